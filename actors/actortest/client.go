@@ -88,7 +88,7 @@ func (c *clientConn) ask(req kmsg.Request, done func(kmsg.Response, error)) {
 		}
 	})
 	c.waiting = append(c.waiting, r)
-	frame := c.client.format.AppendRequest(nil, req, c.next)[4:]
+	frame := c.client.format.AppendRequest(make([]byte, 0, 256), req, c.next)[4:]
 	if c.socket == nil {
 		c.unsent = append(c.unsent, frame)
 		return
@@ -104,8 +104,7 @@ func (c *clientConn) Frame(f env.Frame) {
 		w.Fail("an answer that nobody waits for from %s", c.addr)
 		return
 	}
-	r := c.waiting[0]
-	c.waiting = c.waiting[1:]
+	r := shift(&c.waiting)
 	r.cancel()
 	body := f.Payload[4:]
 	if r.resp.IsFlexible() && r.resp.Key() != int16(kmsg.ApiVersions) {

@@ -65,7 +65,7 @@ func (m *mailbox) step() {
 		m.wake()
 	}()
 	if len(m.system) > 0 {
-		message, m.system = m.system[0], m.system[1:]
+		message = shift(&m.system)
 		switch message.(type) {
 		case *actor.SuspendMailbox:
 			m.suspended = true
@@ -76,7 +76,7 @@ func (m *mailbox) step() {
 		}
 		return
 	}
-	message, m.user = m.user[0], m.user[1:]
+	message = shift(&m.user)
 	before := w.running
 	w.running = m
 	defer func() { w.running = before }()
@@ -90,6 +90,15 @@ func (m *mailbox) step() {
 	if m.node.failed && m.node.alive {
 		w.Fail("node %d goes on although a sync failed", m.node.ID)
 	}
+}
+
+// shift takes the first item off a queue. Most queues hold one item at a time, and keep its place for the next.
+func shift[T any](queue *[]T) T {
+	q := *queue
+	if *queue = q[1:]; len(q) == 1 {
+		*queue = q[:0]
+	}
+	return q[0]
 }
 
 // meanwhile sometimes lets another actor of the node handle a few messages while one is being handled. In

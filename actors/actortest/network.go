@@ -235,11 +235,7 @@ func (s *socket) Send(parts [][]byte, done func()) {
 		s.remoteClosed()
 	}
 	if !s.closed && !s.broken && s.alive() && !s.peer.closed {
-		var payload []byte
-		for _, p := range parts {
-			payload = append(payload, p...)
-		}
-		s.peer.arrive(packet{payload: payload, ready: s.net.world.Now + s.net.delay()})
+		s.peer.arrive(packet{payload: slices.Concat(parts...), ready: s.net.world.Now + s.net.delay()})
 	}
 	if done != nil {
 		done()
@@ -271,8 +267,7 @@ func (s *socket) deliver() {
 	if s.told || !s.alive() || len(s.incoming) == 0 || s.net.cut[[2]int{s.peer.id, s.id}] {
 		return
 	}
-	p := s.incoming[0]
-	s.incoming = s.incoming[1:]
+	p := shift(&s.incoming)
 	w := s.net.world
 	w.mix(uint64(w.Now))
 	w.mixBytes(p.payload)

@@ -2,19 +2,27 @@ package actortest
 
 import (
 	"os"
+	"runtime"
 	"runtime/debug"
 	"strconv"
 	"strings"
 	"testing"
 	"testing/cryptotest"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
-// TestMain makes the garbage collector run rarely: the CPU time that this saves is worth the memory, which
-// must suffice for as many runs as there are CPUs.
+// TestMain gives the process a heap of a fixed size, which is collected when it is full: the CPU time that this
+// saves is worth the memory, which must suffice for as many runs as there are CPUs. With large pages, where the
+// system has them, a seed takes another tenth less time.
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(1000)
-	debug.SetMemoryLimit(600 << 20)
+	const heap = 600 << 20
+	_ = unix.Madvise(make([]byte, heap), unix.MADV_HUGEPAGE)
+	runtime.GC() // all that follows is allocated at these addresses
+	debug.SetGCPercent(-1)
+	debug.SetMemoryLimit(heap)
+	runtime.MemProfileRate = 0 // -test.memprofilerate sets it again
 	os.Exit(m.Run())
 }
 

@@ -64,7 +64,7 @@ type timer struct {
 	at       time.Duration
 	sequence uint64
 	fire     func()
-	off      bool
+	pos      int // in the heap; -1: fired or cancelled
 }
 
 type timerHeap []*timer
@@ -76,22 +76,30 @@ func (h timerHeap) Less(i, j int) bool {
 	}
 	return h[i].sequence < h[j].sequence
 }
-func (h timerHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
-func (h *timerHeap) Push(x any)   { *h = append(*h, x.(*timer)) }
+func (h timerHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].pos, h[j].pos = i, j
+}
+func (h *timerHeap) Push(x any) { *h = append(*h, x.(*timer)) }
 func (h *timerHeap) Pop() any {
 	old := *h
 	last := old[len(old)-1]
 	old[len(old)-1] = nil
 	*h = old[:len(old)-1]
+	last.pos = -1
 	return last
 }
 
 // After schedules a step d from now.
 func (w *World) After(d time.Duration, fire func()) (cancel func()) {
 	w.sequence++
-	t := &timer{at: w.Now + max(d, 0), sequence: w.sequence, fire: fire}
+	t := &timer{at: w.Now + max(d, 0), sequence: w.sequence, fire: fire, pos: len(w.timers)}
 	heap.Push(&w.timers, t)
-	return func() { t.off = true }
+	return func() {
+		if t.pos >= 0 { // most timers are deadlines of requests, and would make the heap deep
+			heap.Remove(&w.timers, t.pos)
+		}
+	}
 }
 
 // Step handles one message of a random runnable actor. If no actor is runnable, it first fires the next
@@ -123,30 +131,22 @@ func (w *World) take(i int) *mailbox {
 }
 
 func (w *World) fireNext() bool {
-	for len(w.timers) > 0 {
-		t := heap.Pop(&w.timers).(*timer)
-		if t.off {
-			continue
-		}
-		w.Now = max(w.Now, t.at)
-		t.fire()
-		return true
+	if len(w.timers) == 0 {
+		return false
 	}
-	return false
+	t := heap.Pop(&w.timers).(*timer)
+	w.Now = max(w.Now, t.at)
+	t.fire()
+	return true
 }
 
 // RunFor runs until the virtual clock has advanced by d.
 func (w *World) RunFor(d time.Duration) {
 	end := w.Now + d
 	for w.Violation == nil {
-		if len(w.runnable) == 0 {
-			for len(w.timers) > 0 && w.timers[0].off {
-				heap.Pop(&w.timers)
-			}
-			if len(w.timers) == 0 || w.timers[0].at > end {
-				w.Now = end
-				return
-			}
+		if len(w.runnable) == 0 && (len(w.timers) == 0 || w.timers[0].at > end) {
+			w.Now = end
+			return
 		}
 		w.Step()
 	}

@@ -91,7 +91,8 @@ func build(ctx context.Context, dir string) (string, error) {
 // job returns the command for a process that runs seeds.
 func job(ctx context.Context, bin string, first, seeds, step uint64) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, bin, "-test.run", "^TestForCommand$", "-test.timeout", "0")
-	cmd.Env = append(os.Environ(), fmt.Sprintf("CHRONIK_SIM_JOB=%d %d %d", first, seeds, step))
+	// A job keeps to one CPU, also while it collects garbage: the others have jobs of their own.
+	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", fmt.Sprintf("CHRONIK_SIM_JOB=%d %d %d", first, seeds, step))
 	cmd.Stderr = os.Stderr
 	return cmd
 }

@@ -243,14 +243,14 @@ func (m *Mem) SyncDir(dir string) error {
 // in reports whether a path is directly in a directory. A simulation would spend a twentieth of its time in
 // path.Dir.
 func in(dir, name string) bool {
-	switch i := strings.LastIndexByte(name, '/'); i {
-	case -1:
-		return dir == "."
-	case 0:
-		return dir == "/"
-	default:
-		return name[:i] == dir
+	switch dir {
+	case ".":
+		return !strings.Contains(name, "/")
+	case "/":
+		dir = ""
 	}
+	n := len(dir)
+	return len(name) > n && name[n] == '/' && name[:n] == dir && !strings.Contains(name[n+1:], "/")
 }
 
 type memLock struct {
@@ -294,7 +294,7 @@ func (m *Mem) Crash(rng *rand.Rand, p float64) *Mem { return m.crash(rng, p, fal
 // completely synced.
 func (m *Mem) crash(rng *rand.Rand, p float64, look bool) *Mem {
 	n := m.empty()
-	entries := map[string]*inode{}
+	entries := make(map[string]*inode, len(m.files))
 	for _, f := range sortedNames(m.stable) {
 		if m.files[f] != nil || rng.Float64() >= p { // an unsynced removal may or may not have happened
 			entries[f] = m.stable[f]
@@ -360,9 +360,8 @@ func (m *Mem) Kill() *Mem {
 }
 
 func (m *Mem) empty() *Mem {
-	n := NewMem()
-	n.Capacity, n.dirs = m.Capacity, maps.Clone(m.dirs)
-	return n
+	return &Mem{files: make(map[string]*inode, len(m.files)), stable: make(map[string]*inode, len(m.files)), dirs: maps.Clone(m.dirs),
+		locks: map[string]bool{}, Capacity: m.Capacity}
 }
 
 func sortedNames(m map[string]*inode) []string {
