@@ -119,9 +119,9 @@ func (n *Node) Step(m *pb.Message) error {
 
 // Propose appends entries in one step, all or none. After an error none of them will ever be in the log.
 func (n *Node) Propose(data [][]byte) error {
-	es := make([]*pb.Entry, len(data))
+	es, made := make([]*pb.Entry, len(data)), make([]pb.Entry, len(data))
 	for i, d := range data {
-		es[i] = &pb.Entry{Data: d}
+		made[i].Data, es[i] = d, &made[i]
 	}
 	return n.rn.Step(&pb.Message{Type: pb.MsgProp.Enum(), From: ptr(uint64(n.id)), Entries: es})
 }
@@ -172,7 +172,8 @@ func (n *Node) Role() Role {
 // Ready returns what is to be done. Call it only if HasReady.
 func (n *Node) Ready() Ready {
 	rd := n.rn.Ready()
-	out := Ready{Reads: rd.ReadStates, RoleSeen: rd.SoftState != nil || rd.HardState != nil}
+	newTerm := rd.HardState != nil && wal.Term(rd.HardState.GetTerm()) != n.st.hard.Term
+	out := Ready{Reads: rd.ReadStates, RoleSeen: rd.SoftState != nil || newTerm}
 	if sn := rd.Snapshot; sn != nil && sn.GetMetadata().GetIndex() > 0 {
 		out.Snapshot = sn
 		n.st.base = wal.Position{Index: wal.Index(sn.GetMetadata().GetIndex()), Term: wal.Term(sn.GetMetadata().GetTerm())}
@@ -183,13 +184,14 @@ func (n *Node) Ready() Ready {
 		out.Entries = fromRaft(rd.Entries)
 		out.Truncated = n.st.append(out.Entries)
 	}
+	// A Ready has at most one message for each of the two threads, and the one that appends has all its entries.
+	out.Messages = rd.Messages[:0]
 	for _, m := range rd.Messages {
 		switch m.GetTo() {
 		case raft.LocalAppendThread:
-			out.Appends = append(out.Appends, n.append(m))
+			out.Appends = append(out.Appends, n.append(m, out.Entries))
 		case raft.LocalApplyThread:
-			out.Committed = append(out.Committed, fromRaft(m.Entries)...)
-			out.applied = append(out.applied, m.Responses...)
+			out.Committed, out.applied = fromRaft(m.Entries), m.Responses
 		default:
 			out.Messages = append(out.Messages, m)
 		}
@@ -197,8 +199,8 @@ func (n *Node) Ready() Ready {
 	return out
 }
 
-func (n *Node) append(m *pb.Message) Append {
-	a := Append{Responses: m.Responses, Entries: fromRaft(m.Entries)}
+func (n *Node) append(m *pb.Message, entries []wal.Entry) Append {
+	a := Append{Responses: m.Responses, Entries: entries}
 	a.Write = len(m.Entries) > 0 || m.Snapshot != nil
 	if sn := m.Snapshot; sn != nil {
 		a.Reset = &wal.Position{Index: wal.Index(sn.GetMetadata().GetIndex()), Term: wal.Term(sn.GetMetadata().GetTerm())}

@@ -1,6 +1,7 @@
 package peerlink
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 
@@ -32,7 +33,7 @@ type raftEncoder struct {
 }
 
 func newRaftEncoder() *raftEncoder {
-	return &raftEncoder{buf: append(make([]byte, 0, 512), frameVersion, kindRaft)} // most frames hold one or two messages
+	return &raftEncoder{buf: append(make([]byte, 0, 128), frameVersion, kindRaft)} // most frames hold one or two messages
 }
 
 func (e *raftEncoder) len() int { return e.size + len(e.buf) }
@@ -54,7 +55,10 @@ func (e *raftEncoder) cut() {
 	if len(e.buf) > 0 {
 		e.parts = append(e.parts, e.buf)
 		e.size += len(e.buf)
-		e.buf = make([]byte, 0, 1024)
+		// What stands between two payloads is a few bytes long, so many such parts share an array.
+		if e.buf = e.buf[len(e.buf):]; cap(e.buf) < 64 {
+			e.buf = make([]byte, 0, 1024)
+		}
 	}
 }
 
@@ -142,7 +146,7 @@ func (r *reader) bytes() []byte {
 		r.b, r.bad = nil, true
 		return nil
 	}
-	v := append(make([]byte, 0, n), r.b[:n]...)
+	v := bytes.Clone(r.b[:n]) // unlike make, this does not fill the memory with zeros first
 	r.b = r.b[n:]
 	return v
 }
@@ -151,16 +155,26 @@ func (r *reader) bytes() []byte {
 // announce.
 const minEntry = 4
 
+// decoded is a message with the values that its fields point to, which would else be eleven allocations.
+type decoded struct {
+	message.RaftMessage
+	msg     raftpb.Message
+	kind    raftpb.MessageType
+	numbers [8]uint64
+}
+
 func (r *reader) message() *message.RaftMessage {
-	out := &message.RaftMessage{Group: wal.GroupID(r.uint())}
+	d := &decoded{}
+	out, m := &d.RaftMessage, &d.msg
+	out.Group = wal.GroupID(r.uint())
 	kind, flags := r.byte(), r.byte()
-	m := &raftpb.Message{Type: raftpb.MessageType(kind).Enum()}
+	d.kind, m.Type = raftpb.MessageType(kind), &d.kind
 	if _, known := raftpb.MessageType_name[int32(kind)]; !known || flags&^(flagReject|flagSnapshot|flagContext|flagEntries) != 0 {
 		r.bad = true
 		return out
 	}
-	for _, f := range [...]**uint64{&m.From, &m.To, &m.Term, &m.LogTerm, &m.Index, &m.Commit, &m.Vote, &m.RejectHint} {
-		*f = new(r.uint())
+	for i, f := range [...]**uint64{&m.From, &m.To, &m.Term, &m.LogTerm, &m.Index, &m.Commit, &m.Vote, &m.RejectHint} {
+		d.numbers[i], *f = r.uint(), &d.numbers[i]
 	}
 	if flags&flagReject != 0 {
 		m.Reject = new(true)
