@@ -91,8 +91,14 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, *Recovery, error) {
 	return l, out, nil
 }
 
-func readAll(f io.ReaderAt, size int64) ([]byte, error) {
-	b := make([]byte, size)
+func readAll(f io.ReaderAt, size int64) ([]byte, error) { return readInto(nil, f, size) }
+
+// readInto reads the first size bytes of a file, into the memory of b if that is large enough.
+func readInto(b []byte, f io.ReaderAt, size int64) ([]byte, error) {
+	if int64(cap(b)) < size {
+		b = make([]byte, size)
+	}
+	b = b[:size]
 	n, err := f.ReadAt(b, 0)
 	if errors.Is(err, io.EOF) && int64(n) == size {
 		err = nil
@@ -153,14 +159,14 @@ func (l *Log) openFiles() error {
 // replay reads all live files in order into rec and returns the payloads of the frames that are not known
 // to be synced.
 func (l *Log) replay(rec *recovery) (tail [][]byte, err error) {
+	var raw []byte // one file after the other: rec copies what it keeps, and the tail is of the last one
 	for i, f := range l.files {
 		last := i == len(l.files)-1
 		end := f.size
 		if !last {
 			end = l.files[i+1].PrevEnd
 		}
-		raw, err := readAll(f.f, min(end, f.size))
-		if err != nil {
+		if raw, err = readInto(raw, f.f, min(end, f.size)); err != nil {
 			return nil, fmt.Errorf("reading %s: %w", f.name, err)
 		}
 		var frames []place
@@ -186,7 +192,9 @@ func (l *Log) replay(rec *recovery) (tail [][]byte, err error) {
 				rec.frameRead(f, frameSize(fr.length))
 			}
 			l.synced = maxPlace(l.synced, fr.synced)
-			frames, payloads = append(frames, place{f.Gen, pos}), append(payloads, payload)
+			if last {
+				frames, payloads = append(frames, place{f.Gen, pos}), append(payloads, payload)
+			}
 			pos += frameSize(fr.length)
 		}
 		if !last {
