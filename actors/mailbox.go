@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -13,6 +14,9 @@ type queue struct {
 	head  int
 }
 
+// keptItems is the most room that an empty queue keeps.
+const keptItems = 1024
+
 func (q *queue) push(x any) { q.items = append(q.items, x) }
 func (q *queue) len() int   { return len(q.items) - q.head }
 
@@ -20,13 +24,11 @@ func (q *queue) pop() any {
 	x := q.items[q.head]
 	q.items[q.head] = nil
 	q.head++
-	if q.head == len(q.items) {
-		if cap(q.items) > 1024 {
-			q.items = nil
-		} else {
-			q.items = q.items[:0]
-		}
-		q.head = 0
+	switch {
+	case q.len() == 0 && cap(q.items) > keptItems:
+		q.items, q.head = nil, 0
+	case q.head >= q.len(): // the queue may never run empty; this moves at most one item per pop, on average
+		q.items, q.head = slices.Delete(q.items, 0, q.head), 0
 	}
 	return x
 }

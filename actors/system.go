@@ -15,8 +15,11 @@ import (
 	cmap "github.com/orcaman/concurrent-map"
 )
 
-// throughput is how many messages an actor handles before others get their turn.
-const throughput = 40
+// How many messages an actor handles before others get their turn.
+const (
+	throughput = 40
+	untilEmpty = 1 << 20
+)
 
 // pool runs non-blocking actors on a few workers. Another worker is woken only while fewer than enough are
 // running, or if those are stuck: handing an actor over to another processor costs more than handling most
@@ -79,6 +82,14 @@ func (p *pool) Schedule(f func()) {
 // Throughput implements actor.Dispatcher.
 func (p *pool) Throughput() int { return throughput }
 
+// hub runs an actor of the pool to which all replicas send. After its turn, each of ten thousand replicas
+// may have one and send it a message, so it must handle all that wait. With the throughput of the others,
+// links fell seconds behind, and the elections that followed kept them there.
+type hub struct{ *pool }
+
+// Throughput implements actor.Dispatcher.
+func (hub) Throughput() int { return untilEmpty }
+
 // own runs each activation on a goroutine of its own, for actors that block.
 type own struct{}
 
@@ -86,7 +97,7 @@ type own struct{}
 func (own) Schedule(f func()) { go f() }
 
 // Throughput implements actor.Dispatcher.
-func (own) Throughput() int { return 1 << 20 }
+func (own) Throughput() int { return untilEmpty }
 
 // DiskThreads is how many of the threads that run Go code are meant for the writers of the log and the
 // segments, which spend most of their time in system calls.
@@ -119,9 +130,13 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 		k, of := Kind(i), &kinds[i]
 		set.NewGauge(fmt.Sprintf(`chronik_mailbox_depth{kind=%q}`, k), func() float64 { return float64(of.depth.Load()) })
 		set.NewGauge(fmt.Sprintf(`chronik_mailbox_depth_max{kind=%q}`, k), func() float64 { return float64(of.maxDepth.Load()) })
-		of.dispatcher = shared
-		if k == KindLogDisk || k == KindSegmentWriter || k == KindSegmentReader || k == KindCleaner || k == KindTelemetry {
+		switch k {
+		case KindLogDisk, KindSegmentWriter, KindSegmentReader, KindCleaner, KindTelemetry:
 			of.dispatcher = own{}
+		case KindBroker, KindMetadata, KindPeerLink, KindWAL:
+			of.dispatcher = hub{shared}
+		default:
+			of.dispatcher = shared
 		}
 		of.failed = func(reason, message any) {
 			if k == KindConnection {

@@ -20,3 +20,18 @@ func TestPoolStartsWithWork(t *testing.T) {
 		}
 	}
 }
+
+// TestQueueThatNeverRunsEmpty: the queue of a busy node's workers may not be empty for hours. Its memory
+// depends on what waits, not on what has passed through.
+func TestQueueThatNeverRunsEmpty(t *testing.T) {
+	const waiting = 100
+	var q queue
+	for i := range 100_000 {
+		if q.push(i); i >= waiting && q.pop() != i-waiting {
+			t.Fatalf("item %d is out of order", i-waiting)
+		}
+	}
+	if q.len() != waiting || cap(q.items) > 5*waiting {
+		t.Errorf("%d items wait in room for %d", q.len(), cap(q.items))
+	}
+}
