@@ -138,6 +138,10 @@ func (n *Node) ForgetLeader() { _ = n.rn.ForgetLeader() }
 // TransferLeader asks Raft to hand leadership over. Raft silently ignores this if it is not possible.
 func (n *Node) TransferLeader(to wal.ReplicaID) { n.rn.TransferLeader(uint64(to)) }
 
+// Transferring reports whether leadership is being handed over. No proposal is taken until that has
+// succeeded, or an election timeout has passed.
+func (n *Node) Transferring() bool { return n.rn.BasicStatus().LeadTransferee != raft.None }
+
 // ReadIndex asks for a linearizable read point. It comes in Ready.Reads, or never.
 func (n *Node) ReadIndex(ctx []byte) { n.rn.ReadIndex(ctx) }
 

@@ -8,7 +8,7 @@ import (
 	"chronik/wal"
 )
 
-// The first leader of a new group may start before the other replicas. It campaigns again before their
+// The replica that should lead a group may start before the others. It campaigns again before their
 // election timeout ends, so that leaders stay where they were placed.
 //
 // When a leader has died, the other voters may not know it yet, and refuse their vote. So a candidate

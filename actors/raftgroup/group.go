@@ -61,7 +61,7 @@ type Config struct {
 	Start       raftnode.Start
 	Restored    *wal.GroupState // what the WAL has of the group; nil: nothing
 	Incarnation uint64
-	// First says that this replica should be the group's first leader: it campaigns as soon as it is created.
+	// First says that this replica should lead the group: it campaigns as soon as it starts.
 	First bool
 }
 
@@ -117,17 +117,19 @@ func New(c Config, m Machine) (*Group, error) {
 	return g, nil
 }
 
-// Begin makes a replica campaign at once if it is the only voter, or should be the first leader.
+// Begin makes a replica campaign at once if it is the only voter, or should lead. So after a restart of all
+// nodes nobody waits for an election timeout, and leaders are spread as they were placed. If the group has a
+// leader, the others ignore the pre-vote.
 func (g *Group) Begin(ctx actor.Context) {
 	g.ctx = ctx
 	g.settle()
 	g.c.Start, g.c.Restored = raftnode.Start{}, nil // it is in rn now
 	conf := g.rn.Conf()
 	alone := conf != nil && len(conf.GetVoters()) == 1 && conf.GetVoters()[0] == uint64(g.c.Self)
-	if alone || g.c.First && g.rn.Last() == 0 {
+	if alone || g.c.First {
 		g.rn.Campaign()
 	}
-	if !alone && g.c.First && g.rn.Last() == 0 {
+	if !alone && g.c.First {
 		g.campaignIn, g.tries, g.pause = retryTicks, firstTries, retryTicks
 	}
 	g.kick()

@@ -13,10 +13,10 @@ import (
 // nobody ticks Raft until something happens. (CockroachDB calls this quiescence.) Meanwhile the links between
 // nodes replace the heartbeats: when a link dies, every group with a member on that node wakes. A follower
 // that does not agree continues to tick, and wakes the leader with its pre-vote.
-const quietTicks = 20
-
-// aloneTicks is the same for a group of one replica, which has nobody to tell.
-const aloneTicks = 4
+//
+// The time is short because thousands of groups wake together when a node starts or dies, and each of their
+// ticks costs four messages. With two seconds, heartbeats were most of what such a cluster did.
+const quietTicks = 4
 
 // quiesceContext marks the last heartbeat. It is removed before Raft sees the message, since Raft would take
 // it for the number of a read.
@@ -56,15 +56,11 @@ func (g *Group) quiesce(n int) bool {
 		g.rest.quiet = 0
 		return false
 	}
-	quiet, peers := quietTicks, g.rn.Peers()
-	if len(peers) == 1 {
-		quiet = aloneTicks
-	}
-	if g.rest.quiet += n; g.rest.quiet < quiet {
+	if g.rest.quiet += n; g.rest.quiet < quietTicks || g.rn.Transferring() {
 		return false
 	}
 	last, term := uint64(g.rn.Last()), uint64(g.role.Term)
-	for _, p := range peers {
+	for _, p := range g.rn.Peers() {
 		if p.ID == g.c.Self || g.c.Node.Link(p.ID) == nil {
 			continue
 		}
