@@ -173,13 +173,15 @@ type (
 		Code    kerror.Code
 		Message string
 	}
-	// Reached is sent by a group's leader when the group's configuration is the target. Generation is
-	// that of the assignment with this target, so that a late message about an earlier one is ignored;
-	// older releases send 0.
+	// Reached is sent by a group's leader to its node's metadata replica when the group's configuration is the
+	// target. Generation is that of the assignment with this target, so that a late message about an earlier
+	// one is ignored; older releases send 0. As the body of CmdReached, it has the reports of other groups
+	// in More. Older releases ignore these, and get them again.
 	Reached struct {
 		Group      wal.GroupID
 		Voters     []wal.ReplicaID
-		Generation uint32 `json:",omitempty"`
+		Generation uint32    `json:",omitempty"`
+		More       []Reached `json:",omitempty"`
 	}
 	// QuorumState answers CmdDescribeQuorum. HighWatermark is the applied index + 1.
 	QuorumState struct {

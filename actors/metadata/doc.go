@@ -2,7 +2,7 @@
 // partitions, configs and producer id blocks.
 //
 //   - Owns: the cluster image.
-//   - Receives: MetaCommand from actors of this node; ForwardMeta and ForwardMetaReply from the
+//   - Receives: MetaCommand and Reached from actors of this node; ForwardMeta and ForwardMetaReply from the
 //     metadata actors of other nodes, over the links; Tick, ReleaseLog; Raft's messages through raftgroup.
 //   - Sends: every new image, published in the View, and ImagePublished to the broker actor, which spawns
 //     and stops replicas.

@@ -79,8 +79,9 @@ type Metadata struct {
 	snapped   wal.Position
 	asked     time.Time // when this node last asked to update its registration
 	raising   raising
-	current   bool      // the image is at least as new as the cluster's was when this node started
-	barrier   time.Time // when this node last sent a barrier to find that out
+	reached   []message.Reached // reports of this node's replicas since the last tick
+	current   bool              // the image is at least as new as the cluster's was when this node started
+	barrier   time.Time         // when this node last sent a barrier to find that out
 }
 
 // New returns the producer of the metadata actor, and publishes the image of the snapshot.
@@ -129,6 +130,8 @@ func (m *Metadata) Receive(ctx actor.Context) {
 		m.g.Begin(ctx)
 	case *message.MetaCommand:
 		m.command(ctx, x)
+	case *message.Reached:
+		m.reached = append(m.reached, *x)
 	case *message.ForwardMeta:
 		m.forwardedHere(ctx, x)
 	case *message.ForwardMetaReply:
@@ -356,6 +359,7 @@ func (m *Metadata) tick(ctx actor.Context, t *message.Tick) {
 	m.expire(ctx)
 	m.catchUp(ctx)
 	m.register(ctx)
+	m.tellReached(ctx)
 	m.driveMembers(ctx)
 	m.raise(ctx)
 }
@@ -397,11 +401,27 @@ func (m *Metadata) register(ctx actor.Context) {
 		return
 	}
 	m.asked = m.now
-	body, err := json.Marshal(want)
-	if err != nil {
-		panic("BUG: a node's row does not encode: " + err.Error())
+	m.own(ctx, message.CmdUpdateNode, want, 5*time.Second)
+}
+
+// tellReached makes one command of all reports that targets are reached. Each command costs a copy of the image,
+// and when a node is replaced, all of its partitions report at once, and again until they are heard.
+func (m *Metadata) tellReached(ctx actor.Context) {
+	if len(m.reached) == 0 {
+		return
 	}
-	m.command(ctx, &message.MetaCommand{Kind: message.CmdUpdateNode, Body: body, Deadline: m.now.Add(5 * time.Second)})
+	all := m.reached[0]
+	all.More, m.reached = m.reached[1:], nil
+	m.own(ctx, message.CmdReached, all, time.Second)
+}
+
+// own issues a command whose reply nobody waits for.
+func (m *Metadata) own(ctx actor.Context, kind message.CommandKind, what any, within time.Duration) {
+	body, err := json.Marshal(what)
+	if err != nil {
+		panic("BUG: a metadata command does not encode: " + err.Error())
+	}
+	m.command(ctx, &message.MetaCommand{Kind: kind, Body: body, Deadline: m.now.Add(within)})
 }
 
 // quorum returns what this leader knows of the replicas of the metadata log.

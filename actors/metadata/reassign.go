@@ -116,15 +116,26 @@ func towards(have *cluster.Partition, nodes []kafka.NodeID, voters []wal.Replica
 	return &p
 }
 
-// reached completes a reassignment when the group's leader reports its present target as reached. Other
-// reports are ignored.
-func (d *decider) reached(c *message.Reached) decision {
-	ref, ok := d.im.ByGroup[c.Group]
-	if ok && sameMembers(ref.Partition.TargetVoters, c.Voters) && (c.Generation == 0 || c.Generation == ref.Partition.Generation) {
-		p := *ref.Partition
+// reached completes the reassignments whose groups' leaders report their present targets as reached, with one
+// record for each topic. Other reports are ignored.
+func (d *decider) reached(all *message.Reached) decision {
+	var topics []kafka.TopicID
+	done := map[kafka.TopicID][]*cluster.Partition{}
+	for _, c := range append([]message.Reached{*all}, all.More...) {
+		ref, ok := d.im.ByGroup[c.Group]
+		if !ok || !sameMembers(ref.Partition.TargetVoters, c.Voters) || c.Generation != 0 && c.Generation != ref.Partition.Generation {
+			continue
+		}
+		p, id := *ref.Partition, ref.Topic.ID
 		p.Replicas, p.Voters = p.Target, p.TargetVoters
 		p.Target, p.TargetVoters, p.Former = nil, nil, nil
-		d.add(record{Assigned: &partitionsRecord{Topic: ref.Topic.ID, Partitions: []*cluster.Partition{&p}}})
+		if done[id] == nil {
+			topics = append(topics, id)
+		}
+		done[id] = append(done[id], &p)
+	}
+	for _, id := range topics {
+		d.add(record{Assigned: &partitionsRecord{Topic: id, Partitions: done[id]}})
 	}
 	return decision{body: struct{}{}}
 }

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"encoding/json"
 	"slices"
 	"time"
 
@@ -104,9 +103,5 @@ func (r *Replica) tellReached(ctx actor.Context) {
 	if r.o.Target == nil || !r.asWanted(ctx) || r.target.reached != r.target.generation {
 		return
 	}
-	body, err := json.Marshal(message.Reached{Group: r.o.Birth.Group, Voters: r.o.Target, Generation: r.target.generation})
-	if err != nil {
-		panic("BUG: a group's members do not encode: " + err.Error())
-	}
-	ctx.Send(r.o.Node.View.Metadata(), &message.MetaCommand{Kind: message.CmdReached, Body: body, Deadline: r.now.Add(tellAgain)})
+	ctx.Send(r.o.Node.View.Metadata(), &message.Reached{Group: r.o.Birth.Group, Voters: r.o.Target, Generation: r.target.generation})
 }

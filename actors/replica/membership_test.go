@@ -66,9 +66,10 @@ func TestTargetOfOldMetadata(t *testing.T) {
 type standIn struct{ reached int }
 
 func (s *standIn) Receive(ctx actor.Context) {
-	if m, ok := ctx.Message().(*message.MetaCommand); ok && m.Kind == message.CmdReached {
+	switch m := ctx.Message().(type) {
+	case *message.Reached:
 		s.reached++
-	} else if ok {
+	case *message.MetaCommand:
 		m.Send(ctx, &message.MetaCommandReply{Answered: message.Answered{Token: m.Token}})
 	}
 }
