@@ -98,8 +98,8 @@ tasks:
     desc: measures what a cluster promises under faults and at rest; writes testdata/figures and the README's table, and fails when a goal is missed (half an hour)
     cmds:
       - mkdir -p .cache && rm -f .cache/figures.jsonl
-      - CHRONIK_FIGURES_OUT=$PWD/.cache/figures.jsonl CHRONIK_KILLS=${CHRONIK_KILLS:-60} CHRONIK_FAILOVERS=${CHRONIK_FAILOVERS:-10} CHRONIK_RESUMES=${CHRONIK_RESUMES:-20} CHRONIK_IDLE_MINUTES=${CHRONIK_IDLE_MINUTES:-5} CHRONIK_CATCHUP_GB=${CHRONIK_CATCHUP_GB:-5}
-        go test -count=1 -timeout 2h -run 'TestKillNine|TestFailover|TestResume|TestNemesis|TestIdleReplicas|TestIdleCluster|TestFullRestart|TestCoordinatorLoad|TestBulkCatchUp' -v ./cmd/e2e
+      - CHRONIK_FIGURES_OUT=$PWD/.cache/figures.jsonl CHRONIK_KILLS=${CHRONIK_KILLS:-60} CHRONIK_FAILOVERS=${CHRONIK_FAILOVERS:-10} CHRONIK_RESUMES=${CHRONIK_RESUMES:-20} CHRONIK_IDLE_MINUTES=${CHRONIK_IDLE_MINUTES:-5} CHRONIK_CATCHUP_GB=${CHRONIK_CATCHUP_GB:-5} CHRONIK_CROWD=10000
+        go test -count=1 -timeout 2h -run 'TestKillNine|TestFailover|TestResume|TestNemesis|TestIdleReplicas|TestIdleCluster|TestCrowdedCluster|TestFullRestart|TestCoordinatorLoad|TestBulkCatchUp' -v ./cmd/e2e
       - CHRONIK_FIGURES_OUT=$PWD/.cache/figures.jsonl CHRONIK_FIGURES=write go test -count=1 -run TestFigures -v ./cmd/e2e
 
   ci:
@@ -136,10 +136,11 @@ tasks:
     cmds: [CHRONIK_POWER_CUTS=400 CHRONIK_NEMESIS=100 CHRONIK_FAILPOINTS=3 go test -count=1 -timeout 8h -run 'TestPower|TestNemesis|TestFailpoints' -v ./cmd/e2e]
 
   verify:long:sizes:
-    desc: 5 GB are fetched again under load, and 100,000 idle partitions start and stay up
+    desc: 5 GB are fetched again under load, 100,000 idle partitions start and stay up, and nodes with 10,000 replicas each restart and are replaced
     cmds:
       - CHRONIK_CATCHUP_GB=5 go test -count=1 -timeout 1h -run TestBulkCatchUp -v ./cmd/e2e
       - CHRONIK_IDLE_REPLICAS=100000 go test -count=1 -timeout 1h -run TestIdleReplicas -v ./cmd/e2e
+      - CHRONIK_CROWD=10000 go test -count=1 -timeout 1h -run TestCrowdedCluster -v ./cmd/e2e
 
   verify:long:clients:
     desc: all other suites of real clients and processes

@@ -40,6 +40,27 @@ type Runtime struct {
 	Props  func(k Kind, produce func() actor.Actor) *actor.Props
 }
 
+// Spawner spawns very many actors of one kind with the same Props, which each of them keeps: that saves 250
+// bytes an actor. It belongs to their parent.
+type Spawner struct {
+	props *actor.Props
+	next  func() actor.Actor
+}
+
+// Spawner returns a Spawner for a kind.
+func (r *Runtime) Spawner(k Kind) *Spawner {
+	s := &Spawner{}
+	s.props = r.Props(k, func() actor.Actor { return s.next() })
+	return s
+}
+
+// Spawn spawns a child. produce is called before it returns, and never again, since no actor is restarted.
+func (s *Spawner) Spawn(ctx actor.Context, produce func() actor.Actor) *actor.PID {
+	s.next = produce
+	defer func() { s.next = nil }()
+	return ctx.Spawn(s.props)
+}
+
 // Node is what every actor of a broker gets when it is created.
 type Node struct {
 	Env     *env.Env

@@ -55,6 +55,7 @@ type Broker struct {
 	kafkaListener, raftListener env.Listener
 	connections                 *connection.Shared
 	replicas                    map[wal.GroupID]*child
+	spawner                     *actors.Spawner                  // of replicas
 	leaving                     map[wal.GroupID]bool             // replicas that are being stopped and deleted
 	order                       []wal.GroupID                    // of replicas, sorted; they get messages in this order
 	awake                       awake                            // the replicas that get ticks
@@ -186,7 +187,7 @@ func (b *Broker) started(ctx actor.Context) {
 	n.View.Shares = ctx.Spawn(p(actors.KindGroup, share.NewManager(n)))
 	n.View.ProducerIDs = ctx.Spawn(p(actors.KindGroup, producerid.New(n)))
 	n.View.Telemetry = ctx.Spawn(p(actors.KindTelemetry, telemetry.New(n)))
-	b.connections = connection.NewShared(n)
+	b.connections, b.spawner = connection.NewShared(n), n.Runtime.Spawner(actors.KindReplica)
 	if b.o.Faults != nil {
 		b.faults = ctx.Spawn(p(actors.KindBroker, b.o.Faults.Keeper(n)))
 	}

@@ -65,7 +65,7 @@
 //	renewal.go    replicas that cannot start with what is on disk
 //	leaders.go    the leadership table
 //	moving.go     handing leadership over
-//	rest.go       which replicas are ticked
+//	rest.go       which replicas are ticked, and how often
 //	topics.go     automatic creation of topics
 //	shutdown.go   shutdown
 package broker

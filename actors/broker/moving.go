@@ -22,8 +22,10 @@ const (
 	stalledTicks = 10
 	wellTicks    = 300
 	// movesPerTick limits how many leaderships are handed over per tick. Each is an election, during which
-	// the partition accepts no writes for some milliseconds.
-	movesPerTick = 5
+	// the partition accepts no writes for some milliseconds. What an unfit node leads accepts none at all, so
+	// unfitMovesPerTick only keeps the elections from delaying each other.
+	movesPerTick      = 5
+	unfitMovesPerTick = 200
 )
 
 // moving is the state of handing leaderships over: one by one to the preferred replicas (Kafka's
@@ -66,7 +68,7 @@ func (b *Broker) tickLeaders(ctx actor.Context) {
 	}
 	m, cfg := &b.moving, b.config.Load()
 	if unfit := b.disk.Full || b.ticks < m.well; unfit != m.unfit {
-		m.unfit, m.check = unfit, b.ticks
+		m.unfit, m.check, m.queue = unfit, b.ticks, nil
 		b.node.View.SetFit(b.node.View.NodeID, !unfit)
 		b.planToTell(ctx)
 	}
@@ -80,7 +82,11 @@ func (b *Broker) tickLeaders(ctx actor.Context) {
 			m.queue = slices.Sorted(maps.Keys(b.leading))
 		}
 	}
-	for moved := 0; moved < movesPerTick && len(m.queue) > 0; m.queue = m.queue[1:] {
+	most := movesPerTick
+	if m.unfit {
+		most = unfitMovesPerTick
+	}
+	for moved := 0; moved < most && len(m.queue) > 0; m.queue = m.queue[1:] {
 		if g := m.queue[0]; b.handOver(ctx, g) {
 			moved++
 		}

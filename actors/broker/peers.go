@@ -252,8 +252,8 @@ func (b *Broker) peerMessage(ctx actor.Context) {
 		b.adopted(ctx, m)
 	case *message.Gossip:
 		b.node.View.SetFit(m.From, !m.Unfit)
-		for i := range m.Rows {
-			b.told(m.Rows[i].Group, &m.Rows[i].Leadership)
+		for _, row := range m.Rows {
+			b.told(row.Group, new(row.Leadership)) // a copy: one row that is kept would keep all
 		}
 	case *tellPeers:
 		b.tellPeers(ctx)

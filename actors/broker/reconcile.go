@@ -10,7 +10,6 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/replica"
@@ -211,7 +210,7 @@ func (b *Broker) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster.Pa
 	delete(b.st.recovery.Groups, p.Group) // the replica owns what was found
 	delete(b.st.inSegments, p.Group)
 	failpoint.Here(failpoint.BeforeReplicaRuns)
-	pid := ctx.Spawn(b.node.Runtime.Props(actors.KindReplica, produce))
+	pid := b.spawner.Spawn(ctx, produce)
 	at, _ := slices.BinarySearch(b.order, p.Group)
 	b.order = slices.Insert(b.order, at, p.Group)
 	b.node.Replicas.Store(int64(len(b.order)))

@@ -79,6 +79,12 @@ var figureRows = []figureRow{
 	{"a node with them is there again after kill -9", "5 s", []string{"restarted"}, atMost("%.1f s", 5)},
 	{"… takes of a core, while nobody uses them", "1 %", []string{"idle CPU"}, atMost("%.2f %%", 1)},
 	{"… and resident memory", "100 MB", []string{"idle memory"}, atMost("%.0f MB", 100)},
+	{"3 nodes with 10,000 replicas each: an idle one takes of a core", "1 %", []string{"crowded CPU"}, atMost("%.2f %%", 1)},
+	{"… and resident memory", "100 MB", []string{"crowded memory"}, atMost("%.0f MB", 100)},
+	{"… all partitions have leaders after kill -9 of all nodes", "", []string{"crowded restart"}, total("%.1f s")},
+	{"… after kill -9 of one node", "", []string{"crowded failover"}, total("%.1f s")},
+	{"… a node that has lost its disk has all replicas again", "", []string{"crowded wipe"}, total("%.0f s")},
+	{"… elections meanwhile", "", []string{"crowded elections"}, total("%.0f")},
 }
 
 // figureTable renders what was noted. Rows without measurements are left out; a goal that was missed is said to be, and its row is

@@ -1,0 +1,141 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// TestCrowdedCluster does to three nodes with thousands of replicas each what wakes all groups at once: all nodes
+// are killed, one is stopped, and one loses its disk. Each time the cluster must come to rest, and not keep itself
+// busy with elections. CHRONIK_CROWD is the number of partitions (2,000); with 10,000, figures are noted.
+func TestCrowdedCluster(t *testing.T) {
+	const topics = 10
+	partitions := 2000
+	fmt.Sscan(os.Getenv("CHRONIK_CROWD"), &partitions)
+	note := func(name string, v float64) {
+		if t.Logf("%s: %.2f", name, v); partitions == 10_000 {
+			figure(t, "crowded "+name, v)
+		}
+	}
+	c := StartCluster(t, 3, "--config", configFile(t, "auto.leader.rebalance.enable=false"))
+	for i := range topics {
+		CreateTopic(t, c.Addrs(), fmt.Sprint("crowd-", i), int32(partitions/topics), 3, nil)
+	}
+	resting(t, c.Nodes...)
+	if partitions == 10_000 {
+		calm(t, c.Nodes...)
+		percent, resident := idle(t, time.Minute, 5, c.Nodes...) // each replica is looked after once a minute
+		note("CPU", percent)
+		note("memory", float64(resident)/1e6)
+	}
+
+	for _, n := range c.Nodes {
+		n.Kill()
+	}
+	from := time.Now()
+	for _, n := range c.Nodes {
+		n.launch(t)
+	}
+	for _, n := range c.Nodes {
+		n.WaitLine(t, readyLine, time.Minute)
+	}
+	ledBy(t, partitions, c.Nodes...)
+	note("restart", time.Since(from).Seconds())
+	resting(t, c.Nodes...)
+
+	c.Nodes[0].Signal(syscall.SIGTERM)
+	if code := c.Nodes[0].WaitExit(t, 10*time.Second); code != 0 {
+		t.Fatalf("after SIGTERM the exit code is %d", code)
+	}
+	c.Nodes[0].Restart(t)
+	c.whole(t, partitions)
+	resting(t, c.Nodes...)
+
+	lost := c.Nodes[2]
+	from = time.Now()
+	lost.Kill()
+	ledBy(t, partitions, c.Nodes[:2]...)
+	note("failover", time.Since(from).Seconds())
+
+	if err := os.RemoveAll(lost.Dir); err != nil {
+		t.Fatal(err)
+	}
+	CreateTopic(t, c.Addrs()[:2], "live", 4, 2, nil)
+	load := StartLoad(t, c.Addrs()[:2], "live", 1, 50)
+	before := c.epochs(t)
+	from = time.Now()
+	lost.Restart(t)
+	c.whole(t, partitions)
+	note("wipe", time.Since(from).Seconds())
+	note("elections", float64(c.epochs(t)-before))
+	load.Verify(t)
+	resting(t, c.Nodes...)
+}
+
+// slowly is Eventually for a question that costs a crowded node some time: it is asked four times a second.
+func slowly(t *testing.T, what string, cond func() error) {
+	t.Helper()
+	tick := time.NewTicker(250 * time.Millisecond)
+	defer tick.Stop()
+	Eventually(t, 5*time.Minute, what, func() error {
+		<-tick.C
+		return cond()
+	})
+}
+
+// sum adds up a metric of some nodes.
+func sum(t *testing.T, name string, nodes []*Node) (all int) {
+	t.Helper()
+	for _, n := range nodes {
+		all += int(metric(t, n, name))
+	}
+	return all
+}
+
+// ledBy waits until some nodes together lead a number of partitions.
+func ledBy(t *testing.T, partitions int, nodes ...*Node) {
+	t.Helper()
+	slowly(t, "leaders", func() error {
+		if led := sum(t, "chronik_partitions_led", nodes); led < partitions {
+			return fmt.Errorf("%d of %d partitions have one", led, partitions)
+		}
+		return nil
+	})
+}
+
+// whole waits until all partitions have a leader and all replicas in sync, and nearly all rest, which those that
+// are being reassigned do not.
+func (c *Cluster) whole(t *testing.T, partitions int) {
+	t.Helper()
+	ledBy(t, partitions, c.Nodes...)
+	slowly(t, "all replicas in sync", func() error {
+		if awake := metric(t, c.Nodes[1], "chronik_replicas_awake"); awake > 10 {
+			return fmt.Errorf("%d replicas are awake", awake)
+		}
+		if n := sum(t, "chronik_partitions_under_replicated", c.Nodes); n > 0 {
+			return fmt.Errorf("%d partitions lack one", n)
+		}
+		return nil
+	})
+}
+
+// epochs adds up the leader epochs of all partitions, as the first node knows them.
+func (c *Cluster) epochs(t *testing.T) (all int) {
+	t.Helper()
+	cl := client(t, c.Addrs()[:1])
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	m, err := kadm.NewClient(cl).Metadata(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.Topics.EachPartition(func(p kadm.PartitionDetail) { all += int(p.LeaderEpoch) })
+	return all
+}
