@@ -132,8 +132,14 @@ func (l *Log) End(r *Round) {
 	clear(r.parts)
 	clear(r.out)
 	r.writes = nil
-	l.spare = append(l.spare, r)
+	if cap(r.hdr) <= keptHeads {
+		l.spare = append(l.spare, r)
+	}
 }
+
+// keptHeads is the most room for heads, in bytes, with which a round is used again. Rounds of thousands of
+// groups are rare, and would leave megabytes behind.
+const keptHeads = 128 << 10
 
 func headBytes(w *Write) int {
 	n := len(w.Entries)*entryHead + 4 + 6*recHead + 24 + 16 + 16

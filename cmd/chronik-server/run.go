@@ -97,7 +97,7 @@ type server struct {
 	runtime  *actors.Runtime
 	handle   *broker.Handle
 	observer *observer
-	started  atomic.Pointer[broker.Handle] // read by /readyz
+	started  atomic.Pointer[broker.Handle] // handle, for other goroutines
 }
 
 // fatal ends the process: after a broken invariant or a failed disk, the node's state cannot be trusted.
@@ -107,8 +107,16 @@ func (n *server) fatal(text string) {
 	os.Exit(exitRefused)
 }
 
+// replicas returns how many partition replicas the node has.
+func (n *server) replicas() int64 {
+	if h := n.started.Load(); h != nil {
+		return h.Node.Replicas.Load()
+	}
+	return 0
+}
+
 func (n *server) start() error {
-	tuneRuntime()
+	tuneRuntime(n.replicas)
 	e := netio.NewEnv(n.log, n.fatal)
 	n.runtime = actors.NewRuntime(n.metrics, n.log, n.fatal)
 	for _, w := range warnings(n.settings) {

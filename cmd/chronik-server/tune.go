@@ -24,7 +24,9 @@ import (
 // With 4,000 batches of 16 KB a second on two CPUs, the median response takes 1.8 instead of 3.1 ms, for
 // a tenth more CPU time, and a Java producer sends 8 to 20 % more. Three nodes that share two CPUs lose a
 // tenth of their throughput.
-func tuneRuntime() {
+//
+// replicas returns how many the node has; it is called from another goroutine.
+func tuneRuntime(replicas func() int64) {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + actors.DiskThreads)
 	}
@@ -35,7 +37,7 @@ func tuneRuntime() {
 	}
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(calmPercent)
-		go spaceCollections(time.NewTicker(time.Second).C)
+		go spaceCollections(time.NewTicker(time.Second).C, replicas)
 	}
 }
 
@@ -74,6 +76,9 @@ const (
 	// Its live heap is small compared with what it allocates, so that it would otherwise collect all the
 	// time, which took 15 % of the CPU time in user space.
 	headroom = 128 << 20
+	// leastLive is the live heap that a busy broker is taken to have. GOGC holds for a second, in which the
+	// heap of one that was idle grows many times.
+	leastLive = 32 << 20
 	// A broker is busy if it has allocated busyFrom bytes in the last second, and calm after calmAfter
 	// seconds in which it was not busy. Then its free memory is returned to the system.
 	busyFrom  = 8 << 20
@@ -82,48 +87,50 @@ const (
 	// or because thousands of partitions are created. Objects that stay are scattered over the memory
 	// that is allocated between two collections, and keep it in use: with Go's default, 10,000 replicas
 	// took 14 MB more.
-	//
-	// The heap is growing if its live part exceeds the maximum since the broker was last calm by an
-	// eighth, and by a sixteenth of what was allocated in the last second. Smaller differences come from
-	// the part of the log that is in memory; taking these for growth cost a broker with small batches a
-	// fifth of its throughput.
 	calmPercent = 30
+	// The heap counts as growing for growsFor seconds after one in which growsFrom replicas were added: their
+	// elections leave objects behind, too. Its size does not tell, since that goes up and down with the part
+	// of the log that is in memory.
+	growsFrom = 200
+	growsFor  = 5
 )
 
 // collections is the state from which GOGC is decided.
 type collections struct {
-	allocated, most uint64 // most: maximum of the live heap since the broker was last calm
-	calm            int
+	allocated   uint64
+	replicas    int64
+	calm, grows int // seconds since the broker was busy, and until the heap has ceased to grow
 }
 
 // look returns the GOGC to set, 0 for no change, and whether to return memory to the system. It does the
 // latter twice, since a sync.Pool frees its content only at the second collection.
-func (c *collections) look(allocated, live uint64) (percent int, giveBack bool) {
-	since := allocated - c.allocated
-	busy, fills := since >= busyFrom, live > c.most+max(c.most/8, since/16)
-	c.allocated, c.most = allocated, max(c.most, live)
-	if c.calm++; busy {
+func (c *collections) look(allocated, live uint64, replicas int64) (percent int, giveBack bool) {
+	busy := allocated-c.allocated >= busyFrom
+	if c.grows--; replicas-c.replicas >= growsFrom {
+		c.grows = growsFor
+	}
+	c.allocated, c.replicas = allocated, replicas
+	if c.calm++; busy || c.grows == growsFor {
 		c.calm = 0
 	}
 	switch {
-	case busy && fills:
+	case c.grows > 0:
 		return calmPercent, false
 	case busy:
-		return int(max(100, 100*headroom/max(live, 1<<20))), false
+		return int(max(100, 100*headroom/max(live, leastLive))), false
 	case c.calm == calmAfter || c.calm == calmAfter+1:
-		c.most = live
 		return calmPercent, true
 	}
 	return 0, false
 }
 
 // spaceCollections adjusts GOGC at each tick.
-func spaceCollections(ticks <-chan time.Time) {
+func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
 	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
 	var c collections
 	for range ticks {
 		metrics.Read(samples)
-		percent, giveBack := c.look(samples[0].Value.Uint64(), samples[1].Value.Uint64())
+		percent, giveBack := c.look(samples[0].Value.Uint64(), samples[1].Value.Uint64(), replicas())
 		if percent > 0 {
 			debug.SetGCPercent(percent)
 		}

@@ -10,19 +10,24 @@ import (
 func TestCollections(t *testing.T) {
 	const mb = 1 << 20
 	var c collections
-	allocated := uint64(0)
+	allocated, replicas := uint64(0), int64(1000)
 	expect := func(alloc, live uint64, percent int, giveBack bool) {
 		t.Helper()
 		allocated += alloc
-		if p, g := c.look(allocated, live); p != percent || g != giveBack {
+		if p, g := c.look(allocated, live, replicas); p != percent || g != giveBack {
 			t.Fatalf("%d MB allocated, %d live: %d %%, %v; wanted %d %%, %v", alloc/mb, live/mb, p, g, percent, giveBack)
 		}
 	}
-	expect(20*mb, 10*mb, calmPercent, false) // it starts
-	expect(40*mb, 30*mb, calmPercent, false)
-	expect(40*mb, 32*mb, 400, false)
-	expect(200*mb, 32*mb, 400, false)
-	expect(200*mb, 256*mb, calmPercent, false)
+	for range growsFor { // it starts
+		expect(40*mb, 30*mb, calmPercent, false)
+	}
+	expect(40*mb, 2*mb, 400, false)
+	replicas += 100 // an ordinary topic
+	expect(200*mb, 64*mb, 200, false)
+	replicas += 1000
+	for range growsFor {
+		expect(200*mb, 256*mb, calmPercent, false)
+	}
 	expect(200*mb, 256*mb, 100, false)
 	for range calmAfter - 1 {
 		expect(mb, 256*mb, 0, false)
