@@ -350,6 +350,15 @@ func (l *Load) Judge(t testing.TB) []history.Anomaly {
 	l.History.Add(history.Op{Process: int(l.clients.Add(1)), Type: history.OK, F: history.Final, Ops: []history.Mop{final}})
 	ops := l.History.Ops()
 	t.Logf("%d records acknowledged, %d of unknown outcome, %d read at the end; %d operations judged", l.acked.Load(), l.failed.Load(), read, len(ops))
+	reasons := map[string]int{}
+	for _, op := range ops {
+		if op.F == history.Send && op.Type == history.Info {
+			reasons[op.What]++
+		}
+	}
+	for why, n := range reasons {
+		t.Logf("producers gave %d records up: %s", n, why)
+	}
 	return history.Check(ops)
 }
 

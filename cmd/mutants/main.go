@@ -131,7 +131,7 @@ func try(ctx context.Context, m mutant) (killer string, err error) {
 	if m.kill == nil { // packages without the bug are compiled only once for all copies
 		env = append(env, "GOFLAGS=-trimpath")
 	}
-	build := exec.CommandContext(ctx, "go", "build", "./...")
+	build := exec.CommandContext(ctx, "go", "build", "-o", os.DevNull, "./"+filepath.Dir(m.file))
 	build.Dir, build.Env = dir, env
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("the planted bug does not compile: %v\n%s", err, out)
