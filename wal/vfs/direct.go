@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"sync"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -32,9 +30,6 @@ func Direct(fsys FS, f File, name string, align int64) File {
 type director interface {
 	direct(f File, name string, align int64) File
 }
-
-// stagingSize is the largest size of one direct write, in bytes.
-const stagingSize = 1 << 20
 
 func (OS) direct(f File, name string, align int64) File {
 	o, ok := f.(*osFile)
@@ -62,8 +57,6 @@ func (OS) direct(f File, name string, align int64) File {
 	return &directFile{osFile: o, d: d, block: block, whole: align > 1}
 }
 
-const pageSize = 4096
-
 // directFile writes through a staging buffer that begins and ends on blocks of the device. It keeps the
 // content of the last, partial block, and writes it again before the data that follows. A crash during that
 // leaves each sector old or new, and both contain the old content.
@@ -77,19 +70,11 @@ type directFile struct {
 	long  bool   // the file is longer than end
 }
 
-// staging has buffers that begin on a page. Each file that is being written uses one.
-var staging = sync.Pool{New: func() any {
-	raw := make([]byte, stagingSize+pageSize)
-	skip := -int(uintptr(unsafe.Pointer(&raw[0]))) & (pageSize - 1)
-	b := raw[skip : skip+stagingSize : skip+stagingSize]
-	return &b
-}}
-
 // WriteV implements File.
 func (f *directFile) WriteV(parts [][]byte, off int64) error {
-	pooled := staging.Get().(*[]byte)
-	defer staging.Put(pooled)
-	buf := *pooled
+	s := takeStaging()
+	defer s.release()
+	buf := s.buf
 	at := off / f.block * f.block // position of the buffer in the file
 	fill := int(off - at)
 	switch {

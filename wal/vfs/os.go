@@ -241,16 +241,16 @@ func (o *osFile) Allocate(size int64) error {
 // zero writes zeros up to size. If possible it bypasses the page cache, since the syncs of all others would
 // have to wait while 64 MiB of dirty pages are written.
 func (o *osFile) zero(size int64) error {
-	zeros := staging.Get().(*[]byte)
-	defer staging.Put(zeros)
-	clear(*zeros)
+	zeros := takeStaging()
+	defer zeros.release()
+	clear(zeros.buf)
 	write := func(b []byte, at int64) error { _, err := o.WriteAt(b, at); return err }
 	if d, ok := (OS{}).direct(o, o.f.Name(), pageSize).(*directFile); ok && size%pageSize == 0 {
 		defer d.d.Close()
 		write = d.write
 	}
 	for at := int64(0); at < size; at += stagingSize {
-		if err := write((*zeros)[:min(stagingSize, size-at)], at); err != nil {
+		if err := write(zeros.buf[:min(stagingSize, size-at)], at); err != nil {
 			return err
 		}
 	}
