@@ -18,13 +18,19 @@ import (
 // because they read only what a manifest covers. Every batch is verified against its row in the index before
 // it is returned.
 type SegmentReader struct {
-	fs  vfs.FS
-	dir string
+	fs     vfs.FS
+	dir    string
+	buffer func(n int) []byte
 }
 
 // NewSegmentReader reads the segments below dir.
 func NewSegmentReader(fsys vfs.FS, dir string) *SegmentReader {
-	return &SegmentReader{fs: fsys, dir: dir}
+	return &SegmentReader{fs: fsys, dir: dir, buffer: func(n int) []byte { return make([]byte, n) }}
+}
+
+// Into returns a reader whose Read puts batches into the n bytes that buffer returns.
+func (r *SegmentReader) Into(buffer func(n int) []byte) *SegmentReader {
+	return &SegmentReader{fs: r.fs, dir: r.dir, buffer: buffer}
 }
 
 // openSegment is one segment opened for reading.
@@ -178,7 +184,7 @@ func (r *SegmentReader) Read(c ColdRange) ([][]byte, error) {
 	if len(rows) == 0 {
 		return nil, nil
 	}
-	buf := make([]byte, size)
+	buf := r.buffer(size)
 	if n, err := s.log.ReadAt(buf, rows[0].pos); n < size {
 		return nil, &CorruptionError{File: s.name, Offset: rows[0].pos, What: fmt.Sprintf("%d of %d bytes could be read: %v", n, size, err)}
 	}

@@ -117,7 +117,7 @@ func (n *Node) Start() {
 	source := func() *rand.Rand { return rand.New(rand.NewPCG(n.world.Rand.Uint64(), uint64(n.ID))) }
 	n.Disk.Before = n.beforeDisk
 	e := &env.Env{Clock: clock{n}, Rand: source(), NewRand: source, Network: &network{world: n.world, node: n, net: n.net}, FS: n.Disk,
-		Log: n.logger(), Fatal: n.fatal, Meanwhile: n.meanwhile}
+		Log: n.logger(), Buffer: buffer, Fatal: n.fatal, Meanwhile: n.meanwhile}
 	if n.Boot != nil {
 		if err := n.Boot(e, n.runtime()); err != nil {
 			n.world.Fail("node %d does not start: %v", n.ID, err)
@@ -140,6 +140,12 @@ func (n *Node) Start() {
 		return
 	}
 	n.Handle = h
+}
+
+// buffer implements env.Env.Buffer. What is freed is wiped, so that a later use shows.
+func buffer(n int) env.Frame {
+	b := make([]byte, n)
+	return env.Frame{Payload: b, Free: func() { clear(b) }}
 }
 
 // Probe handles an event of the node's actors. Start passes it to the broker; Boot must do so itself.

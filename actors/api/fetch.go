@@ -63,7 +63,8 @@ type fetchCall struct {
 	waiting  int           // replicas that have not replied yet
 	parked   bool
 	done     bool
-	cold     int64 // bytes charged to Shared.coldBytes
+	cold     int64    // bytes charged to Shared.coldBytes
+	free     []func() // for the buffers of what was read from segments, once the response is sent
 	cancel   func()
 }
 

@@ -50,9 +50,14 @@ func (f *fetchCall) answer() {
 		f.session.rotate()
 		f.session.busy = false
 	}
-	cold, shared := f.cold, f.Client.Shared
+	cold, buffers, shared := f.cold, f.free, f.Client.Shared
 	f.Client.cold -= cold
-	f.ReplyParts(protocol.EncodeFetch(f.Header.CorrelationID, resp, func(t, p int) [][]byte { return batches[t][p] }), func() { shared.coldBytes.Add(-cold) })
+	f.ReplyParts(protocol.EncodeFetch(f.Header.CorrelationID, resp, func(t, p int) [][]byte { return batches[t][p] }), func() {
+		for _, free := range buffers {
+			free()
+		}
+		shared.coldBytes.Add(-cold)
+	})
 	for _, p := range f.parts { // the session outlives the fetch
 		p.found = found{}
 	}

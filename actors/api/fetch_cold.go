@@ -48,7 +48,7 @@ func (f *fetchCall) readCold() {
 	arrived := gather(len(cold), then)
 	for _, p := range cold {
 		f.Ask(f.Client.Node.SegmentReader, func(r message.ReplyTo) any { return &message.ReadCold{ReplyTo: r, Range: *p.reply.Cold} }, func(reply any) {
-			p.coldRead(reply)
+			f.coldRead(p, reply)
 			f.giveBack(int64(p.reply.Cold.MaxBytes - p.size))
 			arrived()
 		})
@@ -101,14 +101,16 @@ func (p *fetchPart) trim(total, limit int) int {
 	return total
 }
 
-func (p *fetchPart) coldRead(reply any) {
+func (f *fetchCall) coldRead(p *fetchPart, reply any) {
 	r, ok := reply.(*message.ColdRead)
 	switch {
 	case !ok, r.Err != nil:
 		// This includes timeouts: on REQUEST_TIMED_OUT, consumers would fail instead of retrying.
 		p.code = kerror.KafkaStorageError
 	default:
-		p.batches = r.Batches
+		if p.batches = r.Batches; r.Free != nil {
+			f.free = append(f.free, r.Free)
+		}
 		for _, b := range r.Batches {
 			p.size += len(b)
 		}

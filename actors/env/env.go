@@ -28,6 +28,8 @@ type Env struct {
 	Network Network
 	FS      vfs.FS
 	Log     *slog.Logger
+	// Buffer returns n bytes of any content from the pool of frames.
+	Buffer func(n int) Frame
 	// Fatal ends the process. In production it logs the text and does not return. In a simulation it marks
 	// the node as crashed, and fails the run if the text starts with BUG:.
 	Fatal func(text string)
@@ -72,7 +74,7 @@ type Handler interface {
 	Closed(err error)
 }
 
-// Frame is a received payload in a pooled buffer.
+// Frame is a payload in a pooled buffer.
 type Frame struct {
 	Payload []byte
 	Free    func() // gives the buffer back to its pool; call at most once, nil when not pooled

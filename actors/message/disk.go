@@ -107,6 +107,7 @@ type ReadCold struct {
 type ColdRead struct {
 	Answered
 	Batches [][]byte
+	Free    func()               // may be called once, when nothing points into Batches any more; may be nil
 	Aborted []AbortedTransaction // those in Batches, as far as Range.Txns lists them
 	Err     error
 }

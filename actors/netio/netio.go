@@ -228,7 +228,7 @@ func (s *socket) readBurst(a *ahead) error {
 			putBuffer(buf)
 			return net.ErrClosed
 		}
-		s.h.Frame(env.Frame{Payload: buf, Free: func() { putBuffer(buf) }})
+		s.h.Frame(pooled(buf))
 		if a.empty() {
 			return nil
 		}
@@ -402,6 +402,8 @@ func getBuffer(n int) []byte {
 	}
 	return make([]byte, n, 1<<(smallest+c))
 }
+
+func pooled(b []byte) env.Frame { return env.Frame{Payload: b, Free: func() { putBuffer(b) }} }
 
 func putBuffer(b []byte) {
 	c := class(cap(b))

@@ -7,6 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/env"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -261,12 +262,16 @@ func (r *Reader) passOn(ctx actor.Context, m any) bool {
 }
 
 func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
-	batches, rows, err := r.reader.ReadCommitted(m.Range)
+	var buffer env.Frame
+	batches, rows, err := r.reader.Into(func(n int) []byte {
+		buffer = r.node.Env.Buffer(n)
+		return buffer.Payload
+	}).ReadCommitted(m.Range)
 	if err != nil {
 		r.node.Env.Log.Error("a segment cannot be read", "group", m.Range.Group, "base", m.Range.Base, "error", err)
 		report(ctx, r.node, m.Range.Group, err)
 	}
-	out := &message.ColdRead{Answered: message.Answered{Token: m.Token}, Batches: batches, Err: err}
+	out := &message.ColdRead{Answered: message.Answered{Token: m.Token}, Batches: batches, Free: buffer.Free, Err: err}
 	for _, a := range rows {
 		out.Aborted = append(out.Aborted, message.AbortedTransaction{ProducerID: kafka.ProducerID(a.Producer), FirstOffset: kafka.Offset(a.First)})
 	}
