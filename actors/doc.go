@@ -40,10 +40,13 @@
 // # Runtime
 //
 // Mailboxes are unbounded queues, so a send never blocks and never fails. Memory is bounded by credits at
-// the edges: frames in flight per connection, bytes queued per link. Non-blocking actors share a pool of
-// workers; blocking actors have a goroutine each. Those to which all replicas send (broker, metadata, links,
-// WAL writer) empty their mailbox in each turn; the others take turns of a few messages. A panic in a
-// connection closes that connection; a panic anywhere else is a bug and ends the process.
+// the edges: frames in flight per connection, bytes queued per link, and the Backlog of what waits for
+// segments.
+//
+// Non-blocking actors share a pool of workers; blocking actors have a goroutine each. Those to which all
+// replicas send (broker, metadata, links, WAL writer) empty their mailbox in each turn; the others take turns
+// of a few messages. A panic in a connection closes that connection; a panic anywhere else is a bug and ends
+// the process.
 //
 // Where a broker's CPU time goes, and which changes did not improve it, is written down at the end of
 // cmd/chronik-server/tune.go. wal/doc.go has the measurements behind the log's design.

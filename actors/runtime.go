@@ -83,6 +83,8 @@ type Node struct {
 	// Replicas is the number of partition replicas on this node, which share the limits on memory. Only the
 	// broker actor changes it.
 	Replicas atomic.Int64
+	// Backlog is what the replicas have waiting for segments.
+	Backlog Backlog
 	// Rounds is twice the number of rounds of the log that have ended, plus one while any is under way. If
 	// it is odd and does not change, the disk does not answer.
 	Rounds atomic.Uint64

@@ -101,11 +101,11 @@ func (s *storage) append(es []wal.Entry) (truncated wal.Index) {
 	if first <= s.last() {
 		truncated = first
 		keep := int(first - s.base.Index - 1)
-		s.bytes -= bytesOf(s.entries[keep:])
+		s.bytes -= wal.BytesOf(s.entries[keep:])
 		clear(s.entries[keep:])
 		s.entries = s.entries[:keep]
 	}
-	s.bytes += bytesOf(es)
+	s.bytes += wal.BytesOf(es)
 	s.entries = append(s.entries, es...)
 	return truncated
 }
@@ -118,19 +118,12 @@ func (s *storage) compact(upTo wal.Index) {
 	upTo = min(upTo, s.last())
 	n := int(upTo - s.base.Index)
 	s.base = wal.Position{Index: upTo, Term: s.entries[n-1].Term}
-	s.bytes -= bytesOf(s.entries[:n])
+	s.bytes -= wal.BytesOf(s.entries[:n])
 	clear(s.entries[:n])
 	s.entries = s.entries[n:]
 	if len(s.entries) == 0 || cap(s.entries) > 4*len(s.entries)+64 {
 		s.entries = append([]wal.Entry(nil), s.entries...) // free the old array
 	}
-}
-
-func bytesOf(es []wal.Entry) (n int) {
-	for i := range es {
-		n += len(es[i].Data)
-	}
-	return n
 }
 
 // raftEntry is an entry in Raft's form, with the values that its fields point to.

@@ -8,7 +8,7 @@ import (
 type Options struct {
 	FileSize  int64 // bytes of a file, 64 MiB; the very first one is FirstFile
 	FirstFile int64 // 8 MiB, so that a new node starts quickly
-	Files     int   // limit of live files: beyond it, the oldest is rewritten; 8
+	Files     int   // limit of live files: beyond it, the oldest is rewritten; 12
 	// Salt is a random number that clients do not know; 0: none. A new log keeps it for ever and mixes it
 	// into its checksums, so that nobody can store a record that looks like a part of the log in a recycled
 	// file.
@@ -27,7 +27,7 @@ func (o Options) withDefaults() Options {
 		o.FirstFile = min(8<<20, o.FileSize)
 	}
 	if o.Files == 0 {
-		o.Files = 8
+		o.Files = 12
 	}
 	if o.Logf == nil {
 		o.Logf = func(string, ...any) {}

@@ -183,13 +183,7 @@ func appendRecordHead(b []byte, t recordType, g GroupID, size int) []byte {
 	return le.AppendUint32(b, uint32(size))
 }
 
-func entriesSize(es []Entry) int {
-	n := 4
-	for i := range es {
-		n += entryHead + len(es[i].Data)
-	}
-	return n
-}
+func entriesSize(es []Entry) int { return 4 + len(es)*entryHead + BytesOf(es) }
 
 func appendEntryHead(b []byte, e *Entry) []byte {
 	b = le.AppendUint64(b, uint64(e.Index))

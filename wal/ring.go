@@ -179,9 +179,14 @@ type Pin struct {
 	UpTo  Index
 }
 
-// Pinned returns the groups that hold the oldest file when the ring is nearly used up, and nil otherwise.
+// askFrom is the number of live files from which on groups are asked for the oldest, at the latest. The rest of the
+// ring is for the time that segments take: rewriting a file stops all rounds for up to a second, and takes the
+// disk from segments that are behind already.
+const askFrom = 5
+
+// Pinned returns the groups that hold the oldest file when it is time to free it, and nil otherwise.
 func (l *Log) Pinned() []Pin {
-	if len(l.files) < l.o.Files/2+1 {
+	if len(l.files) < min(l.o.Files/2+1, askFrom) {
 		return nil
 	}
 	oldest := l.files[0].Gen

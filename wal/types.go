@@ -53,6 +53,14 @@ type Entry struct {
 	Data  []byte
 }
 
+// BytesOf returns the size of the entries' data.
+func BytesOf(es []Entry) (n int) {
+	for i := range es {
+		n += len(es[i].Data)
+	}
+	return n
+}
+
 // HardState is what Raft must never forget: term and vote. Commit is a hint.
 type HardState struct {
 	Term   Term

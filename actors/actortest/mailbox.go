@@ -146,12 +146,14 @@ const maxMail = 20_000
 // write to its disk, as if the disk did not respond.
 type hold struct {
 	all, disk bool
+	segments  bool     // only the segment writer
 	back      []func() // what became due meanwhile, in order
 }
 
 // held reports whether the actor must not run now.
 func (m *mailbox) held() bool {
-	return m.node.hold.all || m.node.hold.disk && (m.kind == actors.KindLogDisk || m.kind == actors.KindSegmentWriter)
+	h := &m.node.hold
+	return h.all || h.disk && m.kind == actors.KindLogDisk || (h.disk || h.segments) && m.kind == actors.KindSegmentWriter
 }
 
 // Hold stops the node's actors, or only those that write to its disk, for a while.

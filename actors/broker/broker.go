@@ -332,6 +332,7 @@ func (b *Broker) gauges() {
 		return l.Leader == v.NodeID && len(v.InSync(l)) < n
 	}))
 	b.node.Metrics.NewGauge("chronik_replicas_awake", func() float64 { return float64(b.awake.count.Load()) })
+	b.node.Metrics.NewGauge("chronik_segments_backlog_bytes", func() float64 { return float64(b.node.Backlog.Bytes.Load()) })
 	b.handedOver(false)
 	b.handedOver(true)
 	b.node.Metrics.NewGauge("chronik_partitions_led", count(func(l *cluster.Leadership, _ int) bool { return l.Leader == v.NodeID }))

@@ -32,7 +32,7 @@ const (
 // auto.leader.rebalance.enable), and all that others can take while this node is unfit to lead. Each
 // leader's node decides this by itself.
 type moving struct {
-	unfit bool // this node's disk is full, or did not answer recently
+	unfit bool // this node's disk is full, or did not answer or keep up recently
 	round uint64
 	stall int    // for how many ticks the same round of the log has been under way
 	well  uint64 // the tick from which on the disk counts as answering
@@ -60,9 +60,21 @@ func (b *Broker) watchLog() {
 	}
 }
 
+// watchBacklog makes the node unfit while its segments cannot keep up even with what it only follows.
+func (b *Broker) watchBacklog() {
+	if !b.node.Backlog.Full() {
+		return
+	}
+	if b.ticks >= b.moving.well {
+		b.log.Warn("segments are written too slowly: producers wait, and other nodes take over what this one leads", "waiting", b.node.Backlog.Bytes.Load())
+	}
+	b.moving.well = b.ticks + b.quiet()
+}
+
 // tickLeaders hands over leaderships that other nodes should have.
 func (b *Broker) tickLeaders(ctx actor.Context) {
 	b.watchLog()
+	b.watchBacklog()
 	if len(b.peers.byID) == 0 || !b.formed || b.stopping {
 		return
 	}

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,6 +17,7 @@ import (
 	"chronik/actors/env"
 	"chronik/actors/faults"
 	"chronik/actors/metadata"
+	"chronik/actors/replica"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -204,11 +206,17 @@ func (st *opened) close() {
 	}
 }
 
+// backlogFlushes is the limit of the node's backlog, in flushes. As a rule that is 320 MiB: more than the log holds
+// when it asks replicas to flush, and less than half of what it holds before it rewrites: its oldest file stays
+// until the last replica has flushed, and by then as much has come again.
+const backlogFlushes = 20
+
 func newBroker(o Options, st *opened) (*Broker, error) {
 	f := st.dir.Format
 	node := &actors.Node{Env: o.Env, Runtime: o.Runtime, View: cluster.NewView(kafka.NodeID(f.NodeID), o.Env.Meanwhile), DataDir: o.Settings.DataDir, Metrics: o.Metrics, Probe: o.Probe}
 	b := &Broker{o: o, st: st, node: node, log: o.Env.Log, replicas: map[wal.GroupID]*child{}, leaving: map[wal.GroupID]bool{}, admissions: map[uint64]*peer{}, again: map[kafka.TopicID]bool{}, seen: map[kafka.TopicID]*cluster.Topic{},
 		creating: map[string]bool{}, leading: map[wal.GroupID]*cluster.Leadership{}, said: map[wal.GroupID]*cluster.Leadership{}}
+	node.Backlog.Limit = backlogFlushes * cmp.Or(o.FlushBytes, replica.UsualFlushBytes)
 	b.self.Store(uint64(f.Replica))
 	b.introduce()
 	node.Self = func() wal.ReplicaID { return wal.ReplicaID(b.self.Load()) }

@@ -23,7 +23,7 @@ type Connection struct {
 
 	queue   []*slot // requests in order of arrival
 	slots   map[*api.Call]*slot
-	backlog []env.Frame // frames that wait for memory to decode them, or behind a fetch
+	backlog []env.Frame // frames that wait for memory, or behind a fetch
 	fetch   *api.Call   // the one whose response has not gone to the socket; nil: there is none
 	unsent  *unsent
 
@@ -35,6 +35,8 @@ type Connection struct {
 	disarm    func()
 
 	active  time.Duration // when the last request came, or the last response was ready; monotonic
+	paid    time.Duration // until when it has used up its trickle; monotonic
+	left    bool          // the client has closed the socket
 	counted bool          // whether it is counted in Shared.open
 	closing bool          // takes no new requests, and closes when the queue is empty
 	gone    bool          // the socket is dead
@@ -182,7 +184,11 @@ func (c *Connection) complain(what, why string) {
 	}
 }
 
+// ended stops the actor, after it has taken the frames that wait: a producer with acks=0 closes its socket as soon
+// as it has sent them.
 func (c *Connection) ended(error) {
+	c.left = true
+	c.retry()
 	c.gone = true
 	c.ctx.Stop(c.self)
 }

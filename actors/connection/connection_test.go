@@ -68,3 +68,28 @@ func TestNotIdleBehindAnAnswer(t *testing.T) {
 		t.Error("an idle connection stays open")
 	}
 }
+
+// TestTrickle: while the node's backlog is long, a modest producer goes on and a busy one waits. While it is full,
+// both wait, unless they have gone.
+func TestTrickle(t *testing.T) {
+	s := stage.New(t, 1)
+	backlog := &s.Node.Backlog
+	backlog.Limit = 100
+	backlog.Writing.Store(true)
+	for _, x := range []struct {
+		waiting    int64
+		left       bool
+		size, want int // of a request, and how many of 1,000 in ten seconds are taken
+	}{{100, false, trickle, 1000}, {101, false, 1000, 1000}, {101, false, trickle, 11}, {201, false, 1, 0}, {201, true, trickle, 1000}} {
+		backlog.Bytes.Store(x.waiting)
+		c, taken := &Connection{node: s.Node, left: x.left}, 0
+		for range 1000 {
+			if s.Passed += 10 * time.Millisecond; c.mayProduce(x.size) {
+				taken++
+			}
+		}
+		if taken != x.want {
+			t.Errorf("%+v: %d were taken", x, taken)
+		}
+	}
+}

@@ -26,6 +26,9 @@
 //  6. A frame's buffer is pooled. Produce requests use it until every replica has copied its batch; all
 //     other requests are decoded from a copy.
 //
+//  7. While the node's segments are behind (actors.Backlog), produce requests wait, and with them all later
+//     ones of their connection. None is refused for that.
+//
 // # Where to change what
 //
 //	limits.go  limits

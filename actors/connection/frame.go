@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"chronik/actors/api"
 	"chronik/actors/env"
@@ -67,7 +68,7 @@ func free(f env.Frame) {
 	}
 }
 
-// take handles one frame. It returns false if there is no memory to decode it yet.
+// take handles one frame. It returns false if there is no memory for it yet.
 func (c *Connection) take(f env.Frame) bool {
 	if c.shared.Outcast.Load() {
 		free(f)
@@ -83,6 +84,8 @@ func (c *Connection) take(f env.Frame) bool {
 	case err != nil || !served:
 		c.unsupported(f, h)
 		return true
+	case h.Key == keyProduce && !c.mayProduce(len(body)):
+		return false
 	}
 	cost, err := protocol.Measure(h.Key, h.Version, body, protocol.Budget(len(body)))
 	if err != nil {
@@ -96,6 +99,20 @@ func (c *Connection) take(f env.Frame) bool {
 		return false
 	}
 	c.dispatch(f, h, body, row, cost)
+	return true
+}
+
+// mayProduce reports whether the node's backlog allows a produce request of some bytes now. While it is long, the
+// connection may send trickle bytes a second, so that only those wait who cause it.
+func (c *Connection) mayProduce(size int) bool {
+	if !c.node.Backlog.Long() || c.left {
+		return true
+	}
+	now := c.monotonic()
+	if c.node.Backlog.Full() || c.paid > now {
+		return false
+	}
+	c.paid = max(c.paid, now-time.Second) + time.Duration(size)*time.Second/trickle
 	return true
 }
 

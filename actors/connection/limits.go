@@ -16,8 +16,10 @@ const (
 	// Larger requests share maxDecoding.
 	smallRequest = 256 << 10
 	maxDecoding  = 512 << 20
-	// decodeRetry is how long a frame waits before it tries again to get memory for decoding.
+	// decodeRetry is how long a frame waits before it tries again to get memory.
 	decodeRetry = 10 * time.Millisecond
+	// trickle is how many bytes a second a connection may produce while the node's backlog is long.
+	trickle = 128 << 10
 )
 
 // socketLimits returns the limits of a client's socket.

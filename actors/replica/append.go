@@ -237,7 +237,7 @@ func (r *Replica) answerDuplicate(ctx actor.Context, m *message.AppendBatch, b *
 			return
 		}
 	}
-	panic("BUG: " + r.o.Birth.Name + ": a remembered batch is neither in the log nor on its way")
+	panic("BUG: " + r.o.Name + ": a remembered batch is neither in the log nor on its way")
 }
 
 // wait adds an append that is in the log to the waiters, which are sorted by index.
@@ -276,7 +276,7 @@ func (r *Replica) Appended(entries []wal.Entry, truncated wal.Index, leading boo
 // duplicates behind it.
 func (r *Replica) pair(e *wal.Entry) {
 	if len(r.queue) == 0 {
-		panic("BUG: " + r.o.Birth.Name + ": an entry of our own term that nobody proposed")
+		panic("BUG: " + r.o.Name + ": an entry of our own term that nobody proposed")
 	}
 	p := r.queue[0]
 	r.queue[0] = nil
@@ -329,7 +329,7 @@ func (r *Replica) rebuild(until wal.Index) {
 	for i := r.log.flushedTo.Index + 1; i < until; i++ {
 		e, ok := r.g.Node().Entry(i)
 		if !ok {
-			panic("BUG: " + r.o.Birth.Name + ": an entry that is not in segments left memory")
+			panic("BUG: " + r.o.Name + ": an entry that is not in segments left memory")
 		}
 		applyTo(s, &e)
 	}

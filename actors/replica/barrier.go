@@ -43,7 +43,7 @@ func answerBarrier(ctx actor.Context, to message.ReplyTo, code kerror.Code) {
 
 // ReadReady implements raftgroup.Machine.
 func (r *Replica) ReadReady(token uint64, index wal.Index) {
-	if token == r.target.question {
+	if r.target != nil && token == r.target.question {
 		r.target.question = 0
 		r.tellReached(r.context())
 		return

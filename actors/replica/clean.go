@@ -39,7 +39,7 @@ func (r *Replica) sweepCleaning(ctx actor.Context) {
 		return
 	}
 	r.cleaning.busy = true
-	ctx.Send(r.o.Node.Cleaner, &message.CleanSegments{Owner: ctx.Self(), Incarnation: r.o.Incarnation, Job: wal.CleanJob{Group: r.o.Birth.Group, UpTo: int64(upTo),
+	ctx.Send(r.o.Node.Cleaner, &message.CleanSegments{Owner: ctx.Self(), Incarnation: r.o.Incarnation, Job: wal.CleanJob{Group: r.o.Group, UpTo: int64(upTo),
 		Now: r.now.UnixMilli(), DeleteRetention: r.cfg.DeleteRetentionMs, SegmentBytes: r.cfg.SegmentBytes, KeyBuffer: cfg.CleanerBuffer}})
 }
 

@@ -84,11 +84,11 @@ func (r *Replica) Prepare(from wal.ReplicaID, data []byte, pos wal.Position, don
 		return
 	}
 	if err != nil || c.Last != pos || r.copy != nil || r.closing {
-		r.o.Node.Env.Log.Warn("a snapshot is refused", "partition", r.o.Birth.Name, "index", uint64(pos.Index), "error", err)
+		r.o.Node.Env.Log.Warn("a snapshot is refused", "partition", r.o.Name, "index", uint64(pos.Index), "error", err)
 		done(false)
 		return
 	}
-	r.o.Node.Env.Log.Info("copying segments from the leader", "partition", r.o.Birth.Name, "have", uint64(r.log.flushedTo.Index), "want", uint64(pos.Index))
+	r.o.Node.Env.Log.Info("copying segments from the leader", "partition", r.o.Name, "have", uint64(r.log.flushedTo.Index), "want", uint64(pos.Index))
 	r.copy = &copying{from: from, pos: pos, last: c, raw: data, piece: copyBytes, done: done}
 	r.copy.behind(&r.log)
 	if !r.flush.busy { // otherwise it begins when the flush under way has ended
@@ -117,7 +117,7 @@ func (r *Replica) resumeCopy(ctx actor.Context, from wal.ReplicaID, to *checkpoi
 	if from != c.from { // GoneTo differs between replicas
 		c.gone = 0
 	}
-	r.o.Node.Env.Log.Info("copying segments goes on", "partition", r.o.Birth.Name, "from", uint64(c.next), "want", uint64(to.Last.Index))
+	r.o.Node.Env.Log.Info("copying segments goes on", "partition", r.o.Name, "from", uint64(c.next), "want", uint64(to.Last.Index))
 	r.o.Node.Metrics.GetOrCreateCounter("chronik_copies_resumed_total").Inc()
 	c.from, c.pos, c.last, c.raw, c.done, c.paused = from, to.Last, to, raw, done, false
 	r.askEntries(ctx)
@@ -181,7 +181,7 @@ func (r *Replica) askEntries(ctx actor.Context) {
 	}
 	r.nextLookup++
 	c.token, c.since = r.nextLookup, r.o.Node.Env.Clock.Now()
-	ctx.Send(link, &message.SegmentRequest{Group: r.o.Birth.Group, Index: c.next, UpTo: c.pos.Index, MaxBytes: c.piece, Token: c.token,
+	ctx.Send(link, &message.SegmentRequest{Group: r.o.Group, Index: c.next, UpTo: c.pos.Index, MaxBytes: c.piece, Token: c.token,
 		Holes: true, GoneTo: c.gone, Offset: c.offset})
 }
 
@@ -199,7 +199,7 @@ func (r *Replica) chunk(ctx actor.Context, m *message.SegmentChunk) {
 		r.pauseCopy(ctx, m.Why)
 		return
 	}
-	a := wal.SegmentAppend{Group: r.o.Birth.Group, Name: r.o.Birth.Name, NextOffset: c.offset, Hold: true}
+	a := wal.SegmentAppend{Group: r.o.Group, Name: r.o.Name, NextOffset: c.offset, Hold: true}
 	h := m.Copied.Holes
 	if len(m.Copied.Entries) == 0 && (h == nil || h.Last.Index == 0) {
 		// Retention has deleted what this replica lacks, so that everything it has is below the log start. Or
@@ -249,7 +249,7 @@ func (r *Replica) chunk(ctx actor.Context, m *message.SegmentChunk) {
 
 // throttled reports whether a list of throttled replicas (KIP-73) names this one.
 func (r *Replica) throttled(list string) bool {
-	return list != "" && config.Throttles(list, r.o.Birth.Partition, r.o.Node.View.NodeID)
+	return list != "" && config.Throttles(list, r.o.Partition, r.o.Node.View.NodeID)
 }
 
 // accept checks that an entry is the next one, and undamaged. It returns what is wrong, or "".
@@ -334,7 +334,7 @@ func (r *Replica) copied(ctx actor.Context, m *message.SegmentWritten) {
 		r.log.flushed, r.log.flushedTo = c.last.State, c.pos
 		r.log.inSegments(&m.Result)
 		r.recount()
-		r.o.Node.Env.Log.Info("segments copied", "partition", r.o.Birth.Name, "index", uint64(c.pos.Index), "offset", int64(c.last.State.NextOffset))
+		r.o.Node.Env.Log.Info("segments copied", "partition", r.o.Name, "index", uint64(c.pos.Index), "offset", int64(c.last.State.NextOffset))
 		r.endCopy(true)
 	}
 }
@@ -342,7 +342,7 @@ func (r *Replica) copied(ctx actor.Context, m *message.SegmentWritten) {
 // abortCopy ends a copy that has failed, after the copied data was removed.
 func (r *Replica) abortCopy(ctx actor.Context, why string) {
 	c := r.copy
-	r.o.Node.Env.Log.Warn("copying segments ended early; it will be tried again", "partition", r.o.Birth.Name, "why", why)
+	r.o.Node.Env.Log.Warn("copying segments ended early; it will be tried again", "partition", r.o.Name, "why", why)
 	c.token = 0
 	if !c.began {
 		r.endCopy(false)
@@ -356,10 +356,10 @@ func (r *Replica) abortCopy(ctx actor.Context, why string) {
 func (r *Replica) giveUpCopy(ctx actor.Context, why string) {
 	c := r.copy
 	if c.paused {
-		r.o.Node.Env.Log.Info("what was copied is given up", "partition", r.o.Birth.Name, "why", why)
+		r.o.Node.Env.Log.Info("what was copied is given up", "partition", r.o.Name, "why", why)
 	}
 	c.failed, c.paused = true, false
-	r.writeCopy(ctx, wal.SegmentAppend{Group: r.o.Birth.Group, Name: r.o.Birth.Name, Revert: true}, 0)
+	r.writeCopy(ctx, wal.SegmentAppend{Group: r.o.Group, Name: r.o.Name, Revert: true}, 0)
 }
 
 // pauseCopy keeps the copied data for the next leader. Raft continues as if no snapshot had been offered.
@@ -369,7 +369,7 @@ func (r *Replica) pauseCopy(ctx actor.Context, why string) {
 		r.abortCopy(ctx, why)
 		return
 	}
-	r.o.Node.Env.Log.Warn("copying segments pauses", "partition", r.o.Birth.Name, "at", uint64(c.next), "why", why)
+	r.o.Node.Env.Log.Warn("copying segments pauses", "partition", r.o.Name, "at", uint64(c.next), "why", why)
 	c.token, c.paused, c.since, c.had = 0, true, r.now, r.pos.Index
 	done := c.done
 	c.done = nil
@@ -444,7 +444,7 @@ func (r *Replica) segmentRequest(ctx actor.Context, m *message.SegmentRequest) {
 // Restore implements raftgroup.Machine. The log begins after the copied segments.
 func (r *Replica) Restore(data []byte, pos wal.Position, conf *pb.ConfState) {
 	if _, err := decodeCheckpoint(data); err != nil || r.log.flushedTo != pos {
-		panic(fmt.Sprintf("BUG: %s: a snapshot at %d was taken over without its segments (%v)", r.o.Birth.Name, pos.Index, err))
+		panic(fmt.Sprintf("BUG: %s: a snapshot at %d was taken over without its segments (%v)", r.o.Name, pos.Index, err))
 	}
 	ctx := r.context()
 	r.failAll(ctx)

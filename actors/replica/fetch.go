@@ -146,7 +146,7 @@ func (r *Replica) fromMemory(m *message.Fetch, reply *message.FetchReply, limit 
 		}
 		e, ok := r.g.Node().Entry(r.log.first + wal.Index(i))
 		if !ok {
-			panic("BUG: " + r.o.Birth.Name + ": a row without its entry")
+			panic("BUG: " + r.o.Name + ": a row without its entry")
 		}
 		reply.Batches = append(reply.Batches, e.Data)
 		size += row.size
@@ -159,10 +159,10 @@ func (r *Replica) fromMemory(m *message.Fetch, reply *message.FetchReply, limit 
 func (r *Replica) cold(m *message.Fetch, from, limit kafka.Offset) *wal.ColdRange {
 	i := r.log.segmentAt(from)
 	if i == len(r.log.segments) {
-		panic("BUG: " + r.o.Birth.Name + ": an offset that is neither in memory nor in a segment")
+		panic("BUG: " + r.o.Name + ": an offset that is neither in memory nor in a segment")
 	}
 	s := &r.log.segments[i]
-	c := &wal.ColdRange{Group: r.o.Birth.Group, Base: s.Base, Generation: s.Generation, Rows: s.Rows, From: int64(from), To: min(int64(limit), s.NextOffset),
+	c := &wal.ColdRange{Group: r.o.Group, Base: s.Base, Generation: s.Generation, Rows: s.Rows, From: int64(from), To: min(int64(limit), s.NextOffset),
 		// What a small segment does not use is left to other partitions.
 		MaxBytes: int(min(int64(m.MaxBytes), s.Bytes)), MinOne: m.MinOne}
 	if m.ReadCommitted {

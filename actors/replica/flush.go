@@ -2,11 +2,13 @@ package replica
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
+	"chronik/raftnode"
 	"chronik/wal"
 )
 
@@ -18,6 +20,7 @@ type flushing struct {
 	upTo    wal.Index // the WAL asks to move everything up to here
 	waiting amount    // applied and not in segments
 	moving  amount    // the part of it that the flush under way moves
+	counted int64     // what it has added to the node's backlog
 	trim    bool      // the flush under way only moves the log start
 	busy    bool      // one is under way
 }
@@ -62,6 +65,18 @@ const (
 	keepServed = 16 << 20
 )
 
+// countBacklog brings this replica's part of the node's backlog up to date.
+func (r *Replica) countBacklog() {
+	n := r.flush.waiting.bytes
+	if r.closing {
+		n = 0
+	}
+	if n != r.flush.counted {
+		r.o.Node.Backlog.Bytes.Add(n - r.flush.counted)
+		r.flush.counted = n
+	}
+}
+
 // share returns this replica's share of the node's budget, but not more than most.
 func (r *Replica) share(most, budget int64) int64 {
 	return min(most, max(minShare, budget/max(1, r.o.Node.Replicas.Load())))
@@ -83,13 +98,13 @@ func (r *Replica) recount() {
 
 func (r *Replica) startFlush(ctx actor.Context) {
 	s := r.log.flushed.clone()
-	a := wal.SegmentAppend{Group: r.o.Birth.Group, Name: r.o.Birth.Name, NextOffset: int64(s.NextOffset)}
+	a := wal.SegmentAppend{Group: r.o.Group, Name: r.o.Name, NextOffset: int64(s.NextOffset)}
 	bytes := 0
 	r.flush.moving = amount{}
 	for i := r.log.flushedTo.Index + 1; i <= r.pos.Index && bytes < maxFlush; i++ {
 		e, ok := r.g.Node().Entry(i)
 		if !ok {
-			panic(fmt.Sprintf("BUG: %s: entry %d is neither in segments nor in memory", r.o.Birth.Name, i))
+			panic(fmt.Sprintf("BUG: %s: entry %d is neither in segments nor in memory", r.o.Name, i))
 		}
 		row := r.log.row(i)
 		se := wal.SegmentEntry{Entry: e, BaseOffset: int64(row.base), LastOffset: int64(row.last), MaxTimestamp: int64(row.max)}
@@ -131,7 +146,7 @@ func (r *Replica) trimSegments(ctx actor.Context) {
 // writeManifest writes the manifest with a state, without moving entries to segments.
 func (r *Replica) writeManifest(ctx actor.Context, s *state) {
 	r.flush.moving = amount{}
-	r.toSegments(ctx, wal.SegmentAppend{Group: r.o.Birth.Group, Name: r.o.Birth.Name, NextOffset: int64(s.NextOffset)}, r.log.flushedTo, s)
+	r.toSegments(ctx, wal.SegmentAppend{Group: r.o.Group, Name: r.o.Name, NextOffset: int64(s.NextOffset)}, r.log.flushedTo, s)
 }
 
 // flushed records that the flush under way is in segments.
@@ -162,7 +177,7 @@ func (r *Replica) segmentWritten(ctx actor.Context, m *message.SegmentWritten) {
 	r.flushed(m)
 	r.forgetConfs()
 	release := r.log.flushedTo
-	ctx.Send(r.o.Node.WAL, &message.WriteLog{Write: wal.Write{Group: r.o.Birth.Group, Release: &release}})
+	ctx.Send(r.o.Node.WAL, &message.WriteLog{Write: wal.Write{Group: r.o.Group, Release: &release}})
 	r.compact()
 	r.maybeFlush(ctx)
 }
@@ -171,8 +186,8 @@ func (r *Replica) segmentWritten(ctx actor.Context, m *message.SegmentWritten) {
 // that no segment has yet belong to batches that stay in memory.
 func (r *Replica) compact() {
 	keep, upTo := int64(0), r.log.flushedTo.Index
-	limit := int64(0) // a single replica has no followers that could be behind
-	if len(r.conf.GetVoters())+len(r.conf.GetLearners()) > 1 {
+	limit := int64(0)
+	if r.othersMayLack() {
 		limit = r.share(r.o.KeepBytes, keepBudget)
 	}
 	lately := upTo
@@ -189,6 +204,14 @@ func (r *Replica) compact() {
 		r.log.compact(upTo)
 		r.stable.forget(r.log.memoryStart())
 	}
+}
+
+// othersMayLack reports whether another replica may be behind. In a quiesced group, all that can be reached have
+// the whole log.
+func (r *Replica) othersMayLack() bool {
+	return slices.ContainsFunc(r.g.Node().Peers(), func(p raftnode.Peer) bool {
+		return p.ID != r.self() && (!r.g.Quiesced() || r.o.Node.Link(p.ID) == nil)
+	})
 }
 
 func (r *Replica) release(ctx actor.Context, m *message.ReleaseLog) {

@@ -161,5 +161,5 @@ func (r *Replica) announce(ctx actor.Context) {
 	r.isr.version++
 	l.Version = r.isr.version
 	r.isr.announced, r.isr.leader, r.isr.leading = l, role.Leader, leading
-	ctx.Send(r.o.Node.View.Broker(), &message.LeadershipChanged{Group: r.o.Birth.Group, Name: r.o.Birth.Name, Leadership: l, Leader: role.Leader, Leading: leading})
+	ctx.Send(r.o.Node.View.Broker(), &message.LeadershipChanged{Group: r.o.Group, Name: r.o.Name, Leadership: l, Leader: role.Leader, Leading: leading})
 }

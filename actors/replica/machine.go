@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"time"
-
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
@@ -60,7 +58,7 @@ func (r *Replica) RoleChanged(role raftnode.Role) {
 	}
 	r.countAhead()
 	r.isr.reset(r)
-	r.told, r.target = time.Time{}, target{}
+	r.target = nil
 	r.wakeFetches(ctx)
 	r.announce(ctx)
 }
@@ -155,7 +153,7 @@ func (r *Replica) close(ctx actor.Context, m *message.StopReplica) {
 		}
 	}
 	r.queue = nil
-	ctx.Send(r.o.Node.SegmentWriter, &message.WriteSegment{Append: wal.SegmentAppend{Group: r.o.Birth.Group, Delete: true}})
-	ctx.Send(r.o.Node.WAL, &message.WriteLog{Write: wal.Write{Group: r.o.Birth.Group, Drop: true}})
-	ctx.Send(r.o.Node.View.Broker(), &message.ReplicaGone{Group: r.o.Birth.Group})
+	ctx.Send(r.o.Node.SegmentWriter, &message.WriteSegment{Append: wal.SegmentAppend{Group: r.o.Group, Delete: true}})
+	ctx.Send(r.o.Node.WAL, &message.WriteLog{Write: wal.Write{Group: r.o.Group, Drop: true}})
+	ctx.Send(r.o.Node.View.Broker(), &message.ReplicaGone{Group: r.o.Group})
 }

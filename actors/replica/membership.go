@@ -42,7 +42,7 @@ func (r *Replica) forgetConfs() {
 	}
 }
 
-func (r *Replica) self() wal.ReplicaID { return r.o.Birth.Self }
+func (r *Replica) self() wal.ReplicaID { return r.o.Self }
 
 // tellAgain is the pause between two messages of the same kind to the metadata log.
 const tellAgain = time.Second
@@ -51,9 +51,10 @@ const tellAgain = time.Second
 type target struct {
 	current    kafka.LeaderEpoch // epoch in which this node's metadata were found to be up to date
 	asked      time.Time
-	generation uint32 // of the partition's assignment that names the target
-	reached    uint32 // generation whose target was reached when the majority was asked
-	question   uint64 // token of the question to the majority; 0: none
+	told       time.Time // when the metadata log was last told that the target is reached
+	generation uint32    // of the partition's assignment that names the target
+	reached    uint32    // generation whose target was reached when the majority was asked
+	question   uint64    // token of the question to the majority; 0: none
 }
 
 // asWanted reports whether the target is still the cluster's. A node that has just started, or whose metadata
@@ -62,6 +63,9 @@ type target struct {
 // per term. A later change of the target comes only from what this leader reports, as long as there is no
 // other; and once there is another, nothing that this one proposes gets into the log.
 func (r *Replica) asWanted(ctx actor.Context) bool {
+	if r.target == nil {
+		r.target = &target{}
+	}
 	if r.target.current != r.epoch() {
 		if r.now.Sub(r.target.asked) >= tellAgain {
 			r.target.asked = r.now
@@ -69,7 +73,7 @@ func (r *Replica) asWanted(ctx actor.Context) bool {
 		}
 		return false
 	}
-	ref, ok := r.o.Node.View.Image().ByGroup[r.o.Birth.Group]
+	ref, ok := r.o.Node.View.Image().ByGroup[r.o.Group]
 	if !ok {
 		return true
 	}
@@ -80,7 +84,7 @@ func (r *Replica) asWanted(ctx actor.Context) bool {
 // metadataAnswered handles the response of the metadata log's leader: this node has now applied everything
 // that the leader had applied when it was asked.
 func (r *Replica) metadataAnswered(ctx actor.Context, m *message.MetaCommandReply) {
-	if m.Caught() && r.g.Leading() && m.Token == uint64(r.epoch()) {
+	if m.Caught() && r.target != nil && r.g.Leading() && m.Token == uint64(r.epoch()) {
 		r.target.current = r.epoch()
 		r.driveMembers(ctx)
 	}
@@ -89,10 +93,10 @@ func (r *Replica) metadataAnswered(ctx actor.Context, m *message.MetaCommandRepl
 // driveMembers moves the group towards the target of a reassignment, normally on ticks. When the target is
 // reached, it asks the majority; after that, tellReached tells the metadata log.
 func (r *Replica) driveMembers(ctx actor.Context) {
-	if r.o.Target == nil || !r.confirmed || !r.asWanted(ctx) || !r.g.Lead(ctx, raftgroup.Members{Voters: r.o.Target}) || r.now.Sub(r.told) < tellAgain {
+	if r.o.Target == nil || !r.confirmed || !r.asWanted(ctx) || !r.g.Lead(ctx, raftgroup.Members{Voters: r.o.Target}) || r.now.Sub(r.target.told) < tellAgain {
 		return
 	}
-	r.told = r.now
+	r.target.told = r.now
 	r.target.question, r.target.reached = r.g.ReadIndex(ctx), r.target.generation
 }
 
@@ -103,5 +107,5 @@ func (r *Replica) tellReached(ctx actor.Context) {
 	if r.o.Target == nil || !r.asWanted(ctx) || r.target.reached != r.target.generation {
 		return
 	}
-	ctx.Send(r.o.Node.View.Metadata(), &message.Reached{Group: r.o.Birth.Group, Voters: r.o.Target, Generation: r.target.generation})
+	ctx.Send(r.o.Node.View.Metadata(), &message.Reached{Group: r.o.Group, Voters: r.o.Target, Generation: r.target.generation})
 }

@@ -54,13 +54,16 @@ func (r *Replica) keepTime(ctx actor.Context) {
 	switch resting := r.resting(); {
 	case r.rests && !resting:
 		r.rests, r.now = false, r.o.Node.Env.Clock.Now()
-		ctx.Send(r.o.Node.View.Broker(), &message.ReplicaWakes{Group: r.o.Birth.Group})
+		ctx.Send(r.o.Node.View.Broker(), &message.ReplicaWakes{Group: r.o.Group})
 	case tick && resting:
 		rest := maxRest
 		if r.g.Leading() {
 			rest = min(rest, r.lastSweep.Add(r.o.Node.Config().RetentionCheck).Sub(r.now))
 		}
+		if r.log.first <= r.log.flushedTo.Index { // or 10,000 idle replicas would keep gigabytes for nobody
+			r.compact()
+		}
 		r.rests = true
-		ctx.Send(r.o.Node.View.Broker(), &message.ReplicaRests{Group: r.o.Birth.Group, For: rest})
+		ctx.Send(r.o.Node.View.Broker(), &message.ReplicaRests{Group: r.o.Group, For: rest})
 	}
 }

@@ -84,3 +84,19 @@ func TestConsumersLetRest(t *testing.T) {
 		t.Errorf("the consumer is told %+v", r)
 	}
 }
+
+// TestRestFreesMemory checks that a partition at rest keeps in memory what segments have only for a replica that is
+// away.
+func TestRestFreesMemory(t *testing.T) {
+	for _, away := range []bool{false, true} {
+		b := newBench(t, rig.Options{Nodes: 3, FlushBytes: 1000, KeepBytes: 1 << 20})
+		if b.leader(); away {
+			b.follower().Crash(0)
+		}
+		b.put(b.filler(2000))
+		r := b.fetch(b.atRest(), &message.Fetch{MaxBytes: 1 << 20, LeaderEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch}).Wait()
+		if kept := len(r.Batches) > 0; kept != away || kept == (r.Cold != nil) {
+			t.Errorf("a replica is away: %v; the first batch is served with %+v", away, r)
+		}
+	}
+}

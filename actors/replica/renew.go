@@ -41,9 +41,9 @@ func (r *Replica) renew(ctx actor.Context, d *damaged, now time.Time) {
 	raw := newCheckpoint(r.log.flushed, pos, r.confAt(pos.Index)).encode()
 	last, err := decodeCheckpoint(raw)
 	if err != nil {
-		panic("BUG: " + r.o.Birth.Name + ": its own checkpoint does not decode: " + err.Error())
+		panic("BUG: " + r.o.Name + ": its own checkpoint does not decode: " + err.Error())
 	}
-	r.o.Node.Env.Log.Warn("a compacted segment is damaged: all segments come anew from the leader", "partition", r.o.Birth.Name, "leader", uint64(leader.Registration()))
+	r.o.Node.Env.Log.Warn("a compacted segment is damaged: all segments come anew from the leader", "partition", r.o.Name, "leader", uint64(leader.Registration()))
 	r.repairs.renewNotBefore(now.Add(renewRest))
 	// The leader has nothing before its first entry, so it answers with that one, and the copy begins there.
 	r.copy = &copying{from: leader, pos: pos, last: last, raw: raw, piece: copyBytes, renews: true, done: func(bool) {}}

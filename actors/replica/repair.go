@@ -99,7 +99,7 @@ func (r *Replica) restoreManifest(ctx actor.Context, damage *wal.CorruptionError
 	if r.flush.busy || r.copy != nil || r.closing || len(r.log.segments) == 0 {
 		return
 	}
-	r.o.Node.Env.Log.Error("a manifest is damaged, and is written anew", "partition", r.o.Birth.Name, "file", damage.File, "what", damage.What)
+	r.o.Node.Env.Log.Error("a manifest is damaged, and is written anew", "partition", r.o.Name, "file", damage.File, "what", damage.What)
 	r.writeManifest(ctx, r.log.flushed.clone())
 }
 
@@ -111,7 +111,7 @@ func (r *Replica) mark(ctx actor.Context, s *wal.SegmentInfo, from []wal.Replica
 			return
 		}
 	}
-	r.o.Node.Env.Log.Error("a segment is damaged: what does not verify is not served", "partition", r.o.Birth.Name, "file", damage.File, "offset", damage.Offset, "what", damage.What)
+	r.o.Node.Env.Log.Error("a segment is damaged: what does not verify is not served", "partition", r.o.Name, "file", damage.File, "offset", damage.Offset, "what", damage.What)
 	r.o.Node.Metrics.GetOrCreateCounter("chronik_segments_damaged_total").Inc()
 	r.repairs.damaged = append(r.repairs.damaged, &damaged{base: s.Base, generation: s.Generation, from: from, lost: lost, compacted: s.Compacted})
 	r.repairs.retry = time.Time{}
@@ -194,7 +194,7 @@ func (r *Replica) startRepair(ctx actor.Context) {
 	case len(from) == 0:
 		if !d.told {
 			d.told = true
-			r.o.Node.Env.Log.Error("a damaged segment cannot be repaired now", "partition", r.o.Birth.Name, "segment", d.base, "why", "no other replica can be reached")
+			r.o.Node.Env.Log.Error("a damaged segment cannot be repaired now", "partition", r.o.Name, "segment", d.base, "why", "no other replica can be reached")
 		}
 		return
 	case d.compacted:
@@ -229,7 +229,7 @@ func (r *Replica) askRepair(ctx actor.Context) {
 	}
 	r.nextLookup++
 	x.token, x.since = r.nextLookup, r.o.Node.Env.Clock.Now()
-	ctx.Send(link, &message.SegmentRequest{Group: r.o.Birth.Group, Index: x.first + wal.Index(x.at), UpTo: x.first + wal.Index(x.seg.Rows) - 1, MaxBytes: repairBytes,
+	ctx.Send(link, &message.SegmentRequest{Group: r.o.Group, Index: x.first + wal.Index(x.at), UpTo: x.first + wal.Index(x.seg.Rows) - 1, MaxBytes: repairBytes,
 		Token: x.token, Holes: true, Repair: true})
 }
 
@@ -252,7 +252,7 @@ func (r *Replica) repairChunk(ctx actor.Context, m *message.SegmentChunk) bool {
 		r.endRepair("the peer does not have it as it was written")
 		return true
 	}
-	mend := wal.Mend{Group: r.o.Birth.Group, Base: x.seg.Base, Generation: x.seg.Generation, At: x.at, Pos: x.pos, Entries: m.Copied.Entries, Other: len(x.d.from) > 0}
+	mend := wal.Mend{Group: r.o.Group, Base: x.seg.Base, Generation: x.seg.Generation, At: x.at, Pos: x.pos, Entries: m.Copied.Entries, Other: len(x.d.from) > 0}
 	for i := range m.Copied.Entries {
 		if why := x.accept(&m.Copied.Entries[i]); why != "" {
 			r.endRepair(why)
@@ -299,7 +299,7 @@ func (r *Replica) segmentMended(ctx actor.Context, m *message.SegmentMended) {
 	case x.at < x.seg.Rows:
 		r.askRepair(ctx)
 	default:
-		r.o.Node.Env.Log.Info("a damaged segment was repaired", "partition", r.o.Birth.Name, "segment", x.seg.Base, "from", uint64(x.from.Registration()))
+		r.o.Node.Env.Log.Info("a damaged segment was repaired", "partition", r.o.Name, "segment", x.seg.Base, "from", uint64(x.from.Registration()))
 		r.o.Node.Metrics.GetOrCreateCounter("chronik_segments_repaired_total").Inc()
 		r.repairs.damaged = slices.DeleteFunc(r.repairs.damaged, func(d *damaged) bool { return d == x.d })
 		r.repairs.running, r.repairs.retry = nil, time.Time{}
@@ -309,7 +309,7 @@ func (r *Replica) segmentMended(ctx actor.Context, m *message.SegmentMended) {
 
 func (r *Replica) endRepair(why string) {
 	x := r.repairs.running
-	r.o.Node.Env.Log.Warn("a repair ended early; it will be tried again", "partition", r.o.Birth.Name, "segment", x.seg.Base, "peer", uint64(x.from.Registration()), "why", why)
+	r.o.Node.Env.Log.Warn("a repair ended early; it will be tried again", "partition", r.o.Name, "segment", x.seg.Base, "peer", uint64(x.from.Registration()), "why", why)
 	r.repairs.running = nil
 }
 
@@ -336,7 +336,7 @@ func (r *Replica) scrubbed(ctx actor.Context, m *message.SegmentScrubbed) {
 	for _, p := range r.sources(nil) {
 		r.nextLookup++
 		r.repairs.asked[r.nextLookup] = &question{q, p}
-		ctx.Send(r.o.Node.Link(p), &message.SegmentRequest{Group: r.o.Birth.Group, Token: r.nextLookup, MaxBytes: 1, Digest: true, Base: m.Segment.Base})
+		ctx.Send(r.o.Node.Link(p), &message.SegmentRequest{Group: r.o.Group, Token: r.nextLookup, MaxBytes: 1, Digest: true, Base: m.Segment.Base})
 	}
 }
 
@@ -362,7 +362,7 @@ func (r *Replica) compared(ctx actor.Context, m *message.SegmentChunk) bool {
 		}
 		return true
 	}
-	r.o.Node.Env.Log.Error("a segment differs between replicas", "partition", r.o.Birth.Name, "file", q.seg.File(), "peer", uint64(from.Registration()))
+	r.o.Node.Env.Log.Error("a segment differs between replicas", "partition", r.o.Name, "file", q.seg.File(), "peer", uint64(from.Registration()))
 	return true
 }
 

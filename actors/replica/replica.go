@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -38,13 +39,30 @@ type Options struct {
 	KeepBytes int64
 }
 
+// UsualFlushBytes is the default of Options.FlushBytes.
+const UsualFlushBytes = 16 << 20
+
+// kept is what a replica needs of its Options once it runs. A node may have 100,000 replicas, and each of them fits
+// into one KiB.
+type kept struct {
+	Node                  *actors.Node
+	Group                 wal.GroupID
+	Name                  string
+	Partition             int32
+	Self                  wal.ReplicaID
+	Incarnation           uint64
+	Target                []wal.ReplicaID
+	FlushBytes, KeepBytes int64
+}
+
 // Replica is the actor.
 type Replica struct {
-	o   Options
-	g   *raftgroup.Group
-	log partitionLog
-	cfg *config.Topic
-	now time.Time
+	o    kept
+	born *Options // until it has started
+	g    *raftgroup.Group
+	log  partitionLog
+	cfg  *config.Topic
+	now  time.Time
 
 	queue      []*pendingAppend // proposed, not yet seen in the log, in order
 	held       *heldBack        // nil: nothing
@@ -56,9 +74,8 @@ type Replica struct {
 	isr        inSync
 	pos        wal.Position // of the newest applied entry
 	conf       *pb.ConfState
-	confs      []confAt  // configurations that are not in segments yet, and the newest that is
-	told       time.Time // when the metadata log was last told that the target is reached
-	target     target
+	confs      []confAt // configurations that are not in segments yet, and the newest that is
+	target     *target  // nil until it leads towards one
 	flush      flushing
 	cleaning   cleaning
 	repairs    repairs
@@ -85,16 +102,8 @@ var ErrIncomplete = errors.New("entries are missing on disk")
 // New returns the producer of a replica actor. After an error, which is about the recovered data, the replica
 // must not be started.
 func New(o Options) (func() actor.Actor, error) {
-	r := &Replica{o: o}
-	if o.FlushBytes == 0 {
-		r.o.FlushBytes = 16 << 20
-	}
-	if o.KeepBytes == 0 {
-		r.o.KeepBytes = 16 << 20
-	}
-	if r.o.Birth.Self == 0 {
-		r.o.Birth.Self = o.Node.Self()
-	}
+	r := &Replica{born: &o, o: kept{Node: o.Node, Group: o.Birth.Group, Name: o.Birth.Name, Partition: o.Birth.Partition, Self: cmp.Or(o.Birth.Self, o.Node.Self()),
+		Incarnation: o.Incarnation, Target: o.Target, FlushBytes: cmp.Or(o.FlushBytes, UsualFlushBytes), KeepBytes: cmp.Or(o.KeepBytes, 16<<20)}}
 	start, err := r.restore()
 	if err != nil {
 		return nil, err
@@ -110,15 +119,14 @@ func New(o Options) (func() actor.Actor, error) {
 			r.g.Node().Together(e.Index)
 		}
 	}
-	r.o.Restored, r.o.Segments = nil, nil // they are in log and in the group now
 	return func() actor.Actor { return r }, nil
 }
 
 // restore builds the log's view from segments, checkpoint and the WAL's tail.
 func (r *Replica) restore() (raftnode.Start, error) {
-	start := raftnode.Start{Conf: confOf(r.o.Birth.Voters, nil)}
+	start := raftnode.Start{Conf: confOf(r.born.Birth.Voters, nil)}
 	flushed := newState()
-	if s := r.o.Segments; s != nil && s.Last.Index > 0 {
+	if s := r.born.Segments; s != nil && s.Last.Index > 0 {
 		c, err := decodeCheckpoint(s.Checkpoint)
 		if err != nil {
 			return start, err
@@ -131,7 +139,7 @@ func (r *Replica) restore() (raftnode.Start, error) {
 	r.log.flushed, r.log.end, r.stable = flushed, flushed.clone(), stableOf(flushed)
 	r.log.first = r.log.flushedTo.Index + 1
 	r.log.high, r.log.start = flushed.NextOffset, flushed.LogStart
-	if w := r.o.Restored; w != nil {
+	if w := r.born.Restored; w != nil {
 		start.HardState = w.HardState
 		if w.Base.Index > r.log.flushedTo.Index {
 			return start, fmt.Errorf("%w: the log begins behind entry %d, segments end at %d", ErrIncomplete, w.Base.Index, r.log.flushedTo.Index)
@@ -159,7 +167,7 @@ func (r *Replica) restore() (raftnode.Start, error) {
 	if n := len(start.Entries); n > 0 {
 		r.durable.Term = start.Entries[n-1].Term
 	}
-	if s := r.o.Segments; s != nil && s.Copy != nil {
+	if s := r.born.Segments; s != nil && s.Copy != nil {
 		r.takeUpCopy(s.Copy)
 	}
 	return start, nil
@@ -181,9 +189,9 @@ func confOf(voters, learners []wal.ReplicaID) *pb.ConfState {
 func (r *Replica) configure(overrides map[string]string) {
 	cfg, err := config.EffectiveTopic(overrides, r.o.Node.Config())
 	if err != nil {
-		r.o.Node.Env.Log.Warn("a config of a topic does not hold; delete it, or set it anew", "partition", r.o.Birth.Name, "error", err)
+		r.o.Node.Env.Log.Warn("a config of a topic does not hold; delete it, or set it anew", "partition", r.o.Name, "error", err)
 	}
-	r.cfg, r.o.Configs = cfg, overrides
+	r.cfg = cfg
 }
 
 // Receive implements actor.Actor.
@@ -192,6 +200,7 @@ func (r *Replica) Receive(ctx actor.Context) {
 		r.letIn(ctx)
 		r.keepTime(ctx)
 	}
+	r.countBacklog()
 }
 
 // receive dispatches messages.
@@ -200,7 +209,7 @@ func (r *Replica) receive(ctx actor.Context) {
 	if r.closing && r.refuse(ctx) || r.gone {
 		return
 	}
-	if r.diskFull && carriesBatches(ctx.Message()) || r.g.Receive(ctx) {
+	if (r.diskFull || !r.o.Node.Backlog.Follows()) && carriesBatches(ctx.Message()) || r.g.Receive(ctx) {
 		r.leaderLost(ctx)
 		return
 	}
@@ -270,9 +279,10 @@ func (r *Replica) started(ctx actor.Context) {
 		r.copy.since = r.now
 	}
 	r.g.Begin(ctx)
-	for _, d := range r.o.Damaged {
-		r.segmentDamaged(ctx, &message.SegmentDamaged{Group: r.o.Birth.Group, Damage: d})
+	for _, d := range r.born.Damaged {
+		r.segmentDamaged(ctx, &message.SegmentDamaged{Group: r.o.Group, Damage: d})
 	}
+	r.born = nil
 }
 
 func (r *Replica) tick(ctx actor.Context, m *message.Tick) {

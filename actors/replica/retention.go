@@ -37,7 +37,7 @@ func (r *Replica) jitter() int64 {
 		return 0
 	}
 	h := fnv.New64a()
-	_, _ = h.Write(binary.BigEndian.AppendUint64([]byte(r.o.Birth.Name), uint64(r.log.end.OpenFirst)))
+	_, _ = h.Write(binary.BigEndian.AppendUint64([]byte(r.o.Name), uint64(r.log.end.OpenFirst)))
 	return int64(h.Sum64() % uint64(most))
 }
 

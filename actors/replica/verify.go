@@ -97,7 +97,7 @@ func (r *Replica) verified(ctx actor.Context, m *message.AppendBatch, refuse fun
 	}
 	since := r.o.Node.Env.Clock.Now() // r.now is that of the last tick, and a partition that rests has had none for a while
 	r.verifying[id] = &verification{token: r.nextLookup, epoch: m.Header.ProducerEpoch, since: since, waiting: []*message.AppendBatch{m}}
-	ref, ok := r.o.Node.View.Image().ByGroup[r.o.Birth.Group]
+	ref, ok := r.o.Node.View.Image().ByGroup[r.o.Group]
 	if !ok || r.o.Node.View.Transactions == nil {
 		r.endVerification(ctx, id, kerror.NotLeaderOrFollower)
 		return false

@@ -14,8 +14,12 @@ import (
 	"chronik/wal"
 )
 
-// maxRound is the largest number of appends in one round of the writer.
-const maxRound = 64
+// A round of the writer takes no further append when it has maxRound of them, or maxRoundBytes. Producers that
+// wait for the backlog go on only when a round ends.
+const (
+	maxRound      = 64
+	maxRoundBytes = 32 << 20
+)
 
 // Writer is the actor of the segment writer. Everything that arrives while a round is synced shares the next
 // one.
@@ -54,12 +58,15 @@ func (w *Writer) Receive(ctx actor.Context) {
 		w.freer = ctx.Spawn(w.node.Runtime.Props(actors.KindCleaner, newFreer(w.node, w.segments.Leaving())))
 	case *message.WriteSegment:
 		w.queue = append(w.queue, m)
+		w.node.Backlog.Writing.Store(true)
 		w.kick(ctx)
 	case *flush:
 		w.queued = false
 		w.round(ctx)
 		if len(w.queue) > 0 {
 			w.kick(ctx)
+		} else {
+			w.node.Backlog.Writing.Store(false)
 		}
 	case *message.ReplaceSegments:
 		w.replace(ctx, m)
@@ -95,13 +102,12 @@ func (w *Writer) kick(ctx actor.Context) {
 // round writes what waits, but only one append per group, in order.
 func (w *Writer) round(ctx actor.Context) {
 	var now, later []*message.WriteSegment
-	seen := map[wal.GroupID]bool{}
+	seen, bytes := map[wal.GroupID]bool{}, 0
 	for _, m := range w.queue {
-		if g := m.Append.Group; seen[g] || len(now) == maxRound {
+		if g := m.Append.Group; len(now) == maxRound || bytes >= maxRoundBytes || seen[g] {
 			later = append(later, m)
-			seen[g] = true
 		} else {
-			now = append(now, m)
+			now, bytes = append(now, m), bytes+size(m.Append.Entries)
 			seen[g] = true
 		}
 	}

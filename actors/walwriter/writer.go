@@ -83,6 +83,7 @@ func (w *Writer) Receive(ctx actor.Context) {
 			return
 		}
 		w.queue = append(w.queue, m)
+		w.node.Backlog.Unlogged.Add(int64(wal.BytesOf(m.Write.Entries)))
 		if !w.queued {
 			w.queued = true
 			ctx.Send(ctx.Self(), flushMessage)
@@ -236,6 +237,7 @@ func (w *Writer) answer(ctx actor.Context, f *flight, bytes int64) {
 	w.writesDone.Add(len(f.asked))
 	w.bytes.Add(int(bytes))
 	for i, m := range f.asked {
+		w.node.Backlog.Unlogged.Add(-int64(wal.BytesOf(m.Write.Entries)))
 		if m.Owner != nil {
 			ctx.Send(m.Owner, &message.WriteDone{Incarnation: m.Incarnation, Token: m.Token})
 		}

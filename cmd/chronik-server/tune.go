@@ -117,7 +117,7 @@ func (c *collections) look(allocated, live uint64, replicas int64) (percent int,
 	case c.grows > 0:
 		return calmPercent, false
 	case busy:
-		return int(max(100, 100*headroom/max(live, leastLive))), false
+		return int(max(50, 100*headroom/max(live, leastLive))), false
 	case c.calm == calmAfter || c.calm == calmAfter+1:
 		return calmPercent, true
 	}

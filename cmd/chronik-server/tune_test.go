@@ -28,7 +28,7 @@ func TestCollections(t *testing.T) {
 	for range growsFor {
 		expect(200*mb, 256*mb, calmPercent, false)
 	}
-	expect(200*mb, 256*mb, 100, false)
+	expect(200*mb, 256*mb, 50, false)
 	for range calmAfter - 1 {
 		expect(mb, 256*mb, 0, false)
 	}
