@@ -16,7 +16,7 @@ import (
 func TestBenchClients(t *testing.T) {
 	needs(t, "python3")
 	c := newContest(t)
-	both := pair(t)
+	both := c.warm(pair(t))
 	for _, p := range []struct {
 		name string
 		send func(b competitor, topic string) full
@@ -88,7 +88,7 @@ func (c *contest) franz(b competitor, topic string) full {
 // bytes.
 func TestBenchCodecs(t *testing.T) {
 	c := newContest(t)
-	both := pair(t)
+	both := c.warm(pair(t))
 	for _, codec := range []string{"lz4", "zstd"} {
 		ours, kafka := c.alternate(both, codec, 16, func(b competitor, topic string) full {
 			return c.run("produce", b.addr, []int{b.pid}, "--topic", topic, "--batch", "16384", "--codec", codec)

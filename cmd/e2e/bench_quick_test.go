@@ -46,10 +46,7 @@ func TestQuickBench(t *testing.T) {
 	}
 	kafka := StartKafka(t, "1g")
 	both := []competitor{{"chronik", ours.Addr, ours.Cmd.Process.Pid}, {"kafka", kafka.Addr, kafka.Cmd.Process.Pid}}
-	// Kafka's virtual machine compiles for ten seconds; until then a gigabyte costs it up to four times as much.
-	for _, b := range both {
-		c.run("produce", b.addr, []int{b.pid}, "--topic", "quick-warm-up", "--partitions", "16", "--batch", "1024", "--duration", "10s")
-	}
+	c.warm(both)
 	ratios := map[string]float64{}
 	hold := func(work string, o, k []full) {
 		var cost, speed []float64

@@ -25,6 +25,17 @@ func pair(t *testing.T) []competitor {
 	return []competitor{{"chronik", ours.Addr, ours.Cmd.Process.Pid}, {"kafka", theirs.Addr, theirs.Cmd.Process.Pid}}
 }
 
+// warm gives both brokers work that is not measured. We create the files of our log. Kafka's virtual machine
+// compiles, and until it is done a gigabyte costs up to four times as much.
+func (c *contest) warm(both []competitor) []competitor {
+	c.t.Helper()
+	for i, work := range [][]string{{"--batch", "65536", "--duration", "2s"}, {"--batch", "1024", "--duration", "30s"}} {
+		c.run("produce", both[i].addr, nil, append(work, "--topic", "warm-up", "--partitions", "16")...)
+		deleteTopic(c.t, both[i].addr, "warm-up")
+	}
+	return both
+}
+
 // alternate runs something for both brokers, round by round, each time on a topic of its own, and returns the rounds of each.
 func (c *contest) alternate(both []competitor, name string, partitions int32, run func(b competitor, topic string) full) (ours, kafka []full) {
 	c.t.Helper()
@@ -84,13 +95,29 @@ func fullCPU(f full) float64  { return f.CPUPerGB }
 // partitions.
 func TestBenchProduce(t *testing.T) {
 	c := newContest(t)
-	both := pair(t)
+	both := c.warm(pair(t))
+	limit := row{Work: "the disk alone, which gets each batch twice", Figure: "MB/s synced"}
+	for range c.rounds {
+		limit.Ours = append(limit.Ours, diskLimit(t))
+	}
+	c.add(limit)
 	for _, kb := range []int{1, 16, 64, 256} {
+		size := fmt.Sprint(kb << 10)
+		var synced []full
 		ours, kafka := c.alternate(both, fmt.Sprintf("produce-%d", kb), 16, func(b competitor, topic string) full {
-			return c.run("produce", b.addr, []int{b.pid}, "--topic", topic, "--batch", fmt.Sprint(kb<<10))
+			if flushed := topic + "-flushed"; b == both[1] && kb <= 16 {
+				CreateTopic(t, []string{b.addr}, flushed, 16, 1, map[string]*string{"flush.messages": new("1"), "file.delete.delay.ms": new("0")})
+				touch(t, b.addr, flushed, 16)
+				synced = append(synced, c.run("produce", b.addr, nil, "--topic", flushed, "--batch", size))
+				deleteTopic(t, b.addr, flushed)
+			}
+			return c.run("produce", b.addr, []int{b.pid}, "--topic", topic, "--batch", size)
 		})
 		work := fmt.Sprintf("produce, batches of %d KB", kb)
 		c.both(work, "MB/s", ours, kafka, fullMB, 2, false)
+		if synced != nil {
+			c.both(work, "MB/s, Kafka with flush.messages=1", ours, synced, fullMB, 8, false)
+		}
 		c.both(work, "CPU-s/GB", ours, kafka, fullCPU, 1.0/3, true)
 		c.both(work, "p99 ms", ours, kafka, fullP99, 0, true)
 	}
@@ -99,7 +126,7 @@ func TestBenchProduce(t *testing.T) {
 // TestBenchLatency measures latencies in open loop, at half of Kafka's maximum throughput.
 func TestBenchLatency(t *testing.T) {
 	c := newContest(t)
-	both := pair(t)
+	both := c.warm(pair(t))
 	for _, kb := range []int{1, 16} {
 		rate := 0
 		ours, kafka := c.alternate(both, fmt.Sprintf("latency-%d", kb), 16, func(b competitor, topic string) full {
@@ -125,7 +152,7 @@ func TestBenchPartitions(t *testing.T) {
 	c := newContest(t)
 	most := 10_000
 	fmt.Sscan(os.Getenv("CHRONIK_BENCH_PARTITIONS"), &most)
-	both := pair(t)
+	both := c.warm(pair(t))
 	p99 := map[int32]float64{}
 	for _, n := range []int32{1, 10, 100, 1000, 10_000} {
 		if int(n) > most {
@@ -145,7 +172,7 @@ func TestBenchPartitions(t *testing.T) {
 // TestBenchConsume reads a topic from its start, which is in no memory, and from its end while it is written.
 func TestBenchConsume(t *testing.T) {
 	c := newContest(t)
-	both := pair(t)
+	both := c.warm(pair(t))
 	ours, kafka := c.alternate(both, "cold", 16, func(b competitor, topic string) full {
 		c.run("produce", b.addr, nil, "--topic", topic, "--batch", "65536", "--rate", "2000")
 		// What both wrote reaches the disk, and leaves the page cache.
@@ -176,7 +203,7 @@ func TestBenchConsume(t *testing.T) {
 // TestBenchFanOut measures what ten groups together receive from one producer.
 func TestBenchFanOut(t *testing.T) {
 	c := newContest(t)
-	both := pair(t)
+	both := c.warm(pair(t))
 	ours, kafka := c.alternate(both, "fan-out", 4, func(b competitor, topic string) full {
 		return c.run("group", b.addr, []int{b.pid}, "--topic", topic, "--groups", "10", "--batch", "65536", "--record", "16384", "--connections", "1")
 	})
