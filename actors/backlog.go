@@ -24,13 +24,17 @@ type Backlog struct {
 }
 
 // Long reports whether more than Limit waits.
-func (b *Backlog) Long() bool { return b.beyond(b.Limit) }
+func (b *Backlog) Long() bool { return b.beyond(b.Limit) && b.Writing.Load() }
 
 // Full reports whether more than twice Limit waits.
-func (b *Backlog) Full() bool { return b.beyond(2 * b.Limit) }
+func (b *Backlog) Full() bool { return b.beyond(2*b.Limit) && b.Writing.Load() }
+
+// Neglected reports whether more than Limit waits and nothing is being written, because no replica has enough for
+// a flush. That happens with many partitions in a small container.
+func (b *Backlog) Neglected() bool { return b.beyond(b.Limit) && !b.Writing.Load() }
 
 // Follows reports whether followers may take batches. That also ends when more than Limit waits for the log:
 // leaders go on without a node whose disk stands still, and would send it 16 MiB for each partition.
 func (b *Backlog) Follows() bool { return !b.Full() && (b.Limit == 0 || b.Unlogged.Load() <= b.Limit) }
 
-func (b *Backlog) beyond(n int64) bool { return n > 0 && b.Bytes.Load() > n && b.Writing.Load() }
+func (b *Backlog) beyond(n int64) bool { return n > 0 && b.Bytes.Load() > n }

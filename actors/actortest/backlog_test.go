@@ -46,6 +46,17 @@ func TestLogFallsBehind(t *testing.T) {
 	catchesUp(t, slow, w)
 }
 
+// TestSmallBacklog: a node keeps to its limit also if that is reached before any replica has enough for a flush.
+func TestSmallBacklog(t *testing.T) {
+	c, _ := working(t, 1)
+	backlog := &c.Nodes[0].Handle.Node.Backlog
+	backlog.Limit = c.Knobs.FlushBytes / 2
+	c.RunFor(time.Second)
+	if c.RunUntil(5*time.Second, func() bool { return backlog.Bytes.Load() > 2*backlog.Limit }) || c.Violation != nil {
+		t.Errorf("%d bytes wait, with a limit of %d: %v", backlog.Bytes.Load(), backlog.Limit, c.Violation)
+	}
+}
+
 // working returns a cluster with clients at work, whose partitions have a replica on each node.
 func working(t *testing.T, nodes int) (c *Cluster, w *Workload) {
 	t.Helper()

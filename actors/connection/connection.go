@@ -184,8 +184,8 @@ func (c *Connection) complain(what, why string) {
 	}
 }
 
-// ended stops the actor, after it has taken the frames that wait: a producer with acks=0 closes its socket as soon
-// as it has sent them.
+// ended stops the actor, after it has taken the frames that wait, if there is memory for them: a producer with
+// acks=0 closes its socket as soon as it has sent them.
 func (c *Connection) ended(error) {
 	c.left = true
 	c.retry()

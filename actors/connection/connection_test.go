@@ -69,8 +69,8 @@ func TestNotIdleBehindAnAnswer(t *testing.T) {
 	}
 }
 
-// TestTrickle: while the node's backlog is long, a modest producer goes on and a busy one waits. While it is full,
-// both wait, unless they have gone.
+// TestTrickle: while the node's backlog is long, a modest producer goes on and a busy one waits, unless it has
+// gone. While it is full, nothing is taken.
 func TestTrickle(t *testing.T) {
 	s := stage.New(t, 1)
 	backlog := &s.Node.Backlog
@@ -80,7 +80,7 @@ func TestTrickle(t *testing.T) {
 		waiting    int64
 		left       bool
 		size, want int // of a request, and how many of 1,000 in ten seconds are taken
-	}{{100, false, trickle, 1000}, {101, false, 1000, 1000}, {101, false, trickle, 11}, {201, false, 1, 0}, {201, true, trickle, 1000}} {
+	}{{100, false, trickle, 1000}, {101, false, 1000, 1000}, {101, false, trickle, 11}, {201, false, 1, 0}, {101, true, trickle, 1000}, {201, true, 1, 0}} {
 		backlog.Bytes.Store(x.waiting)
 		c, taken := &Connection{node: s.Node, left: x.left}, 0
 		for range 1000 {

@@ -105,11 +105,11 @@ func (c *Connection) take(f env.Frame) bool {
 // mayProduce reports whether the node's backlog allows a produce request of some bytes now. While it is long, the
 // connection may send trickle bytes a second, so that only those wait who cause it.
 func (c *Connection) mayProduce(size int) bool {
-	if !c.node.Backlog.Long() || c.left {
+	if !c.node.Backlog.Long() {
 		return true
 	}
 	now := c.monotonic()
-	if c.node.Backlog.Full() || c.paid > now {
+	if c.node.Backlog.Full() || c.paid > now && !c.left {
 		return false
 	}
 	c.paid = max(c.paid, now-time.Second) + time.Duration(size)*time.Second/trickle

@@ -54,8 +54,8 @@ func isBatch(e *wal.Entry) bool {
 	return e.Type == wal.EntryNormal && len(e.Data) > 0 && e.Data[0] != commandByte
 }
 
-// carriesBatches reports whether a message contains batches that a node with a full disk must refuse. They
-// are neither stored nor acknowledged, and the leader sends them again until there is room.
+// carriesBatches reports whether a message contains batches that a node with a full disk or backlog must
+// refuse. They are neither stored nor acknowledged, and the leader sends them again until there is room.
 //
 // Small entries are accepted: votes, commits, and commands that delete records. Such a command brings the
 // batches before it in the same message, at most 8 MiB (raftnode.Node.Together). Otherwise it could never be

@@ -64,6 +64,9 @@
 //     are therefore always among the replicas that the metadata name for the partition, and a replica
 //     deletes its data only when the metadata no longer name it (membership.go).
 //
+//  13. What is committed and not in segments counts in the node's backlog (actors.Backlog), which bounds it.
+//     What segments have stays in memory only while another replica may lack it (flush.go).
+//
 // # Where to change what
 //
 //	append.go        checks and acknowledgements

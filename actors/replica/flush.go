@@ -44,12 +44,17 @@ func (a *amount) add(e *wal.Entry) {
 // serves all groups.
 const maxFlush = 32 << 20
 
-// maybeFlush starts a flush if enough is committed, if a command waits, or if the WAL asks for it.
+// maybeFlush starts a flush if enough is committed, here or on the whole node, if a command waits, or if the
+// WAL asks for it.
 func (r *Replica) maybeFlush(ctx actor.Context) {
 	if r.flush.busy || r.copy != nil || r.closing || r.pos.Index <= r.log.flushedTo.Index {
 		return
 	}
-	if r.flush.waiting.bytes > r.share(r.o.FlushBytes, flushBudget) || r.flush.waiting.urgent > 0 || r.flush.upTo > r.log.flushedTo.Index {
+	enough := r.share(r.o.FlushBytes, flushBudget)
+	if r.o.Node.Backlog.Neglected() {
+		enough = 0
+	}
+	if r.flush.waiting.bytes > enough || r.flush.waiting.urgent > 0 || r.flush.upTo > r.log.flushedTo.Index {
 		r.startFlush(ctx)
 	}
 }

@@ -50,4 +50,7 @@
 //   - Compacting 1.2 GB at 200 MB/s raised the p99 to 15 ms, and to 25 to 30 ms while 77 segments were
 //     deleted at the end. It is 3.6 ms now, and 3.3 ms at the usual rate.
 //   - Deleting a topic of 1 GB delayed commits by 210 ms. The delay is no longer measurable.
+//
+// The writer stores some 600 partitions a second, since each costs four syncs. With 10,000 busy ones, that is
+// 23 MB/s within the node's backlog (actors.Backlog), and 150 MB/s with 16, which is half of what the disk takes.
 package segmentio

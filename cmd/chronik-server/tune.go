@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"chronik/actors"
+	"chronik/actors/replica"
 )
 
 // tuneRuntime tunes the Go runtime for a broker. The environment variables GOMAXPROCS, GOGC and GOMEMLIMIT
@@ -43,7 +44,7 @@ func tuneRuntime(replicas func() int64) {
 
 // flushBytes returns how much data a partition keeps in memory before it moves to segments, given the limit of
 // memory: as much as usual, or less in a small container.
-func flushBytes(limit int64) int64 { return min(max(limit/64, 1<<20), 16<<20) }
+func flushBytes(limit int64) int64 { return min(max(limit/64, 1<<20), replica.UsualFlushBytes) }
 
 // timerSlack is how much later than requested the system may wake this process's threads. While any
 // thread is in a system call, as a broker's always are, the Go runtime's monitor thread wakes every 20
