@@ -73,11 +73,11 @@ func relaxTimers() {
 }
 
 const (
-	// headroom is the least number of bytes that a busy broker allocates between two garbage collections.
+	// headroom is how many bytes a busy broker may allocate between two garbage collections.
 	// Its live heap is small compared with what it allocates, so that it would otherwise collect all the
 	// time, which took 15 % of the CPU time in user space.
 	headroom = 128 << 20
-	// leastLive is the live heap that a busy broker is taken to have. GOGC holds for a second, in which the
+	// leastLive is the least live heap for which GOGC is set. It holds for a second, in which the
 	// heap of one that was idle grows many times.
 	leastLive = 32 << 20
 	// A broker is busy if it has allocated busyFrom bytes in the last second, and calm after calmAfter

@@ -35,16 +35,7 @@ func TestCrowdedCluster(t *testing.T) {
 		note("memory", float64(resident)/1e6)
 	}
 
-	for _, n := range c.Nodes {
-		n.Kill()
-	}
-	from := time.Now()
-	for _, n := range c.Nodes {
-		n.launch(t)
-	}
-	for _, n := range c.Nodes {
-		n.WaitLine(t, readyLine, time.Minute)
-	}
+	from := c.restartAll(t)
 	ledBy(t, partitions, c.Nodes...)
 	note("restart", time.Since(from).Seconds())
 	resting(t, c.Nodes...)

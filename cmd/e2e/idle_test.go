@@ -138,13 +138,9 @@ func led(t *testing.T, addrs []string, topic string, partitions int) (epoch int3
 	return epoch
 }
 
-// TestFullRestart kills all nodes of a cluster at once. After the restart its groups must have leaders within
-// seconds, and accept records.
-func TestFullRestart(t *testing.T) {
-	const partitions = 300
-	c := StartCluster(t, 3)
-	CreateTopic(t, c.Addrs(), "many", partitions, 3, nil)
-	c.AwaitInSync(t, "many")
+// restartAll kills all nodes, and starts them again at once. It returns when that was.
+func (c *Cluster) restartAll(t *testing.T) time.Time {
+	t.Helper()
 	for _, n := range c.Nodes {
 		n.Kill()
 	}
@@ -155,6 +151,17 @@ func TestFullRestart(t *testing.T) {
 	for _, n := range c.Nodes {
 		n.WaitLine(t, readyLine, 30*time.Second)
 	}
+	return from
+}
+
+// TestFullRestart kills all nodes of a cluster at once. After the restart its groups must have leaders within
+// seconds, and accept records.
+func TestFullRestart(t *testing.T) {
+	const partitions = 300
+	c := StartCluster(t, 3)
+	CreateTopic(t, c.Addrs(), "many", partitions, 3, nil)
+	c.AwaitInSync(t, "many")
+	from := c.restartAll(t)
 	led(t, c.Addrs(), "many", partitions)
 	took := time.Since(from)
 	figure(t, "settled", took.Seconds())
