@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"syscall"
 
@@ -19,11 +20,20 @@ import (
 
 // newClusterID returns a random cluster id in Kafka's form: 16 bytes, URL-safe base64 without padding.
 func (b *Broker) newClusterID() string {
-	var id [16]byte
-	for i := range id {
-		id[i] = byte(b.node.Env.Rand.Uint32())
-	}
+	id := randomID(b.node.Env.Rand)
 	return base64.RawURLEncoding.EncodeToString(id[:])
+}
+
+// randomID returns an id for a cluster or a directory. Its text never begins with a dash: Kafka's tools would take
+// it for an option.
+func randomID(r *rand.Rand) (id [16]byte) {
+	for i := range id {
+		id[i] = byte(r.Uint32())
+	}
+	if base64.RawURLEncoding.EncodeToString(id[:])[0] == '-' {
+		id[0] = ^id[0]
+	}
+	return id
 }
 
 // formAlone forms a cluster of one voter, this directory.

@@ -108,13 +108,9 @@ func Start(o Options) (*Handle, error) {
 
 func open(o Options) (*opened, error) {
 	s, fsys := o.Settings, o.Env.FS
-	var random wal.DirectoryID
-	for i := range random {
-		random[i] = byte(o.Env.Rand.Uint32())
-	}
 	st := &opened{}
 	var err error
-	if st.dir, err = wal.OpenDir(fsys, s.DataDir, s.NodeID, random); err != nil {
+	if st.dir, err = wal.OpenDir(fsys, s.DataDir, s.NodeID, randomID(o.Env.Rand)); err != nil {
 		return nil, err
 	}
 	if st.snapshot, err = metadata.Load(fsys, s.DataDir); errors.Is(err, fs.ErrNotExist) {
