@@ -48,8 +48,8 @@ func (f *fetchCall) readCold() {
 	arrived := gather(len(cold), then)
 	for _, p := range cold {
 		f.Ask(f.Client.Node.SegmentReader, func(r message.ReplyTo) any { return &message.ReadCold{ReplyTo: r, Range: *p.reply.Cold} }, func(reply any) {
-			f.coldRead(p, reply)
-			f.giveBack(int64(p.reply.Cold.MaxBytes - p.size))
+			held := f.coldRead(p, reply)
+			f.giveBack(int64(p.reply.Cold.MaxBytes - held))
 			arrived()
 		})
 	}
@@ -76,8 +76,8 @@ func (f *fetchCall) coldDone() {
 	f.ask(0)
 }
 
-// giveBack returns n charged bytes that were not needed. n is negative if a single batch was larger than
-// its charge.
+// giveBack returns n charged bytes that were not needed. n is negative if a single batch, or the buffer of a
+// read, was larger than its charge.
 func (f *fetchCall) giveBack(n int64) {
 	f.Client.Shared.coldBytes.Add(-n)
 	f.Client.cold -= n
@@ -101,7 +101,8 @@ func (p *fetchPart) trim(total, limit int) int {
 	return total
 }
 
-func (f *fetchCall) coldRead(p *fetchPart, reply any) {
+// coldRead takes a segment reader's reply, and returns how many bytes of memory it holds.
+func (f *fetchCall) coldRead(p *fetchPart, reply any) (held int) {
 	r, ok := reply.(*message.ColdRead)
 	switch {
 	case !ok, r.Err != nil:
@@ -117,5 +118,7 @@ func (f *fetchCall) coldRead(p *fetchPart, reply any) {
 		if n := len(r.Batches); n > 0 {
 			p.aborted = message.MergeAborted(p.aborted, r.Aborted, nextOffset(r.Batches[n-1]))
 		}
+		held = max(p.size, r.Held)
 	}
+	return held
 }

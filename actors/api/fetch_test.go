@@ -301,10 +301,10 @@ func TestColdBytesAreShared(t *testing.T) {
 	answer(d, inSegment)
 	answer(d, inSegment)
 	answer(d, func(_ *message.ReadCold, to message.Answered) any {
-		return &message.ColdRead{Answered: to, Batches: [][]byte{stored(0, 900)}}
+		return &message.ColdRead{Answered: to, Batches: [][]byte{stored(0, 900)}, Held: 4096}
 	})
-	if n := d.client.Shared.coldBytes.Load(); n != 900+1<<20 {
-		t.Errorf("%d bytes are charged for 900 that were read and a read of 1 MiB", n)
+	if n := d.client.Shared.coldBytes.Load(); n != 4096+1<<20 {
+		t.Errorf("%d bytes are charged for a buffer of 4 KiB and a read of 1 MiB", n)
 	}
 	for range 20 {
 		d.asked = nil

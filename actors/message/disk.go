@@ -107,6 +107,7 @@ type ReadCold struct {
 type ColdRead struct {
 	Answered
 	Batches [][]byte
+	Held    int                  // bytes of the buffer that Batches point into, which may be far more than theirs
 	Free    func()               // may be called once, when nothing points into Batches any more; may be nil
 	Aborted []AbortedTransaction // those in Batches, as far as Range.Txns lists them
 	Err     error

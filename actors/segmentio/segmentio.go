@@ -277,7 +277,7 @@ func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 		r.node.Env.Log.Error("a segment cannot be read", "group", m.Range.Group, "base", m.Range.Base, "error", err)
 		report(ctx, r.node, m.Range.Group, err)
 	}
-	out := &message.ColdRead{Answered: message.Answered{Token: m.Token}, Batches: batches, Free: buffer.Free, Err: err}
+	out := &message.ColdRead{Answered: message.Answered{Token: m.Token}, Batches: batches, Held: cap(buffer.Payload), Free: buffer.Free, Err: err}
 	for _, a := range rows {
 		out.Aborted = append(out.Aborted, message.AbortedTransaction{ProducerID: kafka.ProducerID(a.Producer), FirstOffset: kafka.Offset(a.First)})
 	}
