@@ -66,7 +66,7 @@ func (b *Broker) watchBacklog() {
 		return
 	}
 	if b.ticks >= b.moving.well {
-		b.log.Warn("segments are written too slowly: producers wait, and other nodes take over what this one leads", "waiting", b.node.Backlog.Bytes.Load())
+		b.log.Warn("segments are written too slowly: producers wait, and partitions that have other replicas get another leader", "waiting", b.node.Backlog.Bytes.Load())
 	}
 	b.moving.well = b.ticks + b.quiet()
 }

@@ -21,11 +21,11 @@ type Connection struct {
 	ctx    actor.Context // valid inside Receive
 	self   *actor.PID
 
-	queue   []*slot // requests in order of arrival
-	slots   map[*api.Call]*slot
-	backlog []env.Frame // frames that wait for memory, or behind a fetch
-	fetch   *api.Call   // the one whose response has not gone to the socket; nil: there is none
-	unsent  *unsent
+	queue    []*slot // requests in order of arrival
+	slots    map[*api.Call]*slot
+	deferred []env.Frame // frames that wait for memory, or behind a fetch
+	fetch    *api.Call   // the one whose response has not gone to the socket; nil: there is none
+	unsent   *unsent
 
 	questions map[uint64]question
 	token     uint64
@@ -200,12 +200,12 @@ func (c *Connection) stopped() {
 		c.socket.Close()
 	}
 	c.abandon()
-	for _, f := range c.backlog {
+	for _, f := range c.deferred {
 		if f.Free != nil {
 			f.Free()
 		}
 	}
-	c.backlog, c.questions, c.timers = nil, nil, nil
+	c.deferred, c.questions, c.timers = nil, nil, nil
 	if c.disarm != nil {
 		c.disarm()
 	}

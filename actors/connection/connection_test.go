@@ -32,9 +32,9 @@ func TestOneFetchAtATime(t *testing.T) {
 	if c.behindFetch(other) || !c.behindFetch(fetch) {
 		t.Fatal("only fetches wait for a fetch")
 	}
-	c.backlog = []env.Frame{fetch, other}
+	c.deferred = []env.Frame{fetch, other}
 	c.retry()
-	if len(c.backlog) != 2 {
+	if len(c.deferred) != 2 {
 		t.Fatal("they did not wait")
 	}
 	c.Answer(first, nil, nil)

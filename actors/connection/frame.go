@@ -17,7 +17,7 @@ const (
 	keyFetch   = 1
 )
 
-// frame handles a frame from the client, or adds it to the backlog.
+// frame handles a frame from the client, or defers it.
 func (c *Connection) frame(f env.Frame) {
 	if c.gone || c.closing {
 		free(f)
@@ -25,12 +25,12 @@ func (c *Connection) frame(f env.Frame) {
 	}
 	c.active = c.monotonic()
 	c.shared.bytesIn.Add(len(f.Payload) + 4)
-	if len(c.backlog) > 0 || c.behindFetch(f) {
-		c.backlog = append(c.backlog, f)
+	if len(c.deferred) > 0 || c.behindFetch(f) {
+		c.deferred = append(c.deferred, f)
 		return
 	}
 	if !c.take(f) {
-		c.backlog = append(c.backlog, f)
+		c.deferred = append(c.deferred, f)
 		c.schedule(decodeRetry, c.retry)
 	}
 }
@@ -43,23 +43,23 @@ func (c *Connection) behindFetch(f env.Frame) bool {
 	return c.fetch != nil && len(f.Payload) > 1 && f.Payload[0] == 0 && f.Payload[1] == keyFetch
 }
 
-// retry handles the frames in the backlog, in order.
+// retry handles the deferred frames, in order.
 func (c *Connection) retry() {
-	for len(c.backlog) > 0 && !c.closing && !c.gone {
-		if c.behindFetch(c.backlog[0]) {
+	for len(c.deferred) > 0 && !c.closing && !c.gone {
+		if c.behindFetch(c.deferred[0]) {
 			return // send continues
 		}
-		if !c.take(c.backlog[0]) {
+		if !c.take(c.deferred[0]) {
 			c.schedule(decodeRetry, c.retry)
 			return
 		}
-		c.backlog[0] = env.Frame{}
-		c.backlog = c.backlog[1:]
+		c.deferred[0] = env.Frame{}
+		c.deferred = c.deferred[1:]
 	}
-	for _, f := range c.backlog {
+	for _, f := range c.deferred {
 		free(f)
 	}
-	c.backlog = nil
+	c.deferred = nil
 }
 
 func free(f env.Frame) {

@@ -73,7 +73,7 @@ func (c *Connection) flush() {
 
 func (c *Connection) send(s *slot) {
 	if s.call != nil && s.call == c.fetch {
-		if c.fetch = nil; len(c.backlog) > 0 {
+		if c.fetch = nil; len(c.deferred) > 0 {
 			c.schedule(0, c.retry)
 		}
 	}

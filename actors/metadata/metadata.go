@@ -235,11 +235,7 @@ func (m *Metadata) forwardAnswered(ctx actor.Context, r *message.ForwardMetaRepl
 // decide decides a command on the basis of the tip, and proposes its records.
 func (m *Metadata) decide(ctx actor.Context, kind message.CommandKind, body json.RawMessage, validateOnly bool, p *pending) {
 	if kind == message.CmdDescribeQuorum {
-		encoded, err := json.Marshal(m.quorum())
-		if err != nil {
-			panic("BUG: the state of the quorum does not encode: " + err.Error())
-		}
-		m.answer(ctx, p, kerror.None, "", encoded)
+		m.answer(ctx, p, kerror.None, "", mustMarshal(m.quorum()))
 		return
 	}
 	if kind == message.CmdBarrier { // needs no draft of the image, and thousands may arrive at once
@@ -259,11 +255,7 @@ func (m *Metadata) decide(ctx actor.Context, kind message.CommandKind, body json
 		m.unchanged(ctx, p)
 		return
 	}
-	encoded, err := json.Marshal(out.body)
-	if err != nil {
-		panic("BUG: the answer to a metadata command does not encode: " + err.Error())
-	}
-	p.body = encoded
+	p.body = mustMarshal(out.body)
 	if len(out.records) == 0 || validateOnly {
 		m.unchanged(ctx, p)
 		return
@@ -417,11 +409,7 @@ func (m *Metadata) tellReached(ctx actor.Context) {
 
 // own issues a command whose reply nobody waits for.
 func (m *Metadata) own(ctx actor.Context, kind message.CommandKind, what any, within time.Duration) {
-	body, err := json.Marshal(what)
-	if err != nil {
-		panic("BUG: a metadata command does not encode: " + err.Error())
-	}
-	m.command(ctx, &message.MetaCommand{Kind: kind, Body: body, Deadline: m.now.Add(within)})
+	m.command(ctx, &message.MetaCommand{Kind: kind, Body: mustMarshal(what), Deadline: m.now.Add(within)})
 }
 
 // quorum returns what this leader knows of the replicas of the metadata log.

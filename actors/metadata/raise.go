@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"encoding/json"
 	"slices"
 	"time"
 
@@ -68,11 +67,7 @@ func (m *Metadata) raise(ctx actor.Context) {
 		m.o.Node.Env.Log.Info("partitions of an internal topic get the replicas that the cluster has nodes for now", "topic", t.Name, "partitions", len(t.Partitions),
 			"replicas", len(t.Partitions[0].Replicas))
 	}
-	body, err := json.Marshal(message.Reassign{Topics: topics})
-	if err != nil {
-		panic("BUG: a reassignment does not encode: " + err.Error())
-	}
-	m.decide(ctx, message.CmdReassign, body, false, &pending{})
+	m.decide(ctx, message.CmdReassign, mustMarshal(message.Reassign{Topics: topics}), false, &pending{})
 }
 
 // reassigning reports whether partitions of internal topics still get their replicas. Reassignments of other topics

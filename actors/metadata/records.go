@@ -62,12 +62,15 @@ type featureRecord struct {
 	Level int16
 }
 
-func (e *entry) encode() []byte {
-	b, err := json.Marshal(e)
+func (e *entry) encode() []byte { return append([]byte{entryVersion}, mustMarshal(e)...) }
+
+// mustMarshal returns the JSON of a record, a command or a reply.
+func mustMarshal(v any) []byte {
+	b, err := json.Marshal(v)
 	if err != nil {
-		panic("BUG: a metadata record does not encode: " + err.Error())
+		panic(fmt.Sprintf("BUG: %T does not encode: %v", v, err))
 	}
-	return append([]byte{entryVersion}, b...)
+	return b
 }
 
 func decodeEntry(b []byte) (*entry, error) {
