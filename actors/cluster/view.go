@@ -28,8 +28,8 @@ type View struct {
 	NodeID       kafka.NodeID
 	meanwhile    func()
 	image        atomic.Pointer[Image]
-	leaders      sync.Map // wal.GroupID -> *Leadership
-	replicas     sync.Map // wal.GroupID -> *actor.PID
+	leaders      byGroup[Leadership]
+	replicas     byGroup[actor.PID]
 	offline      sync.Map // kafka.NodeID -> struct{}: peers whose link is down
 	unfit        sync.Map // kafka.NodeID -> struct{}: nodes that should not lead
 	broker       atomic.Pointer[actor.PID]
@@ -82,8 +82,8 @@ var unknown = &Leadership{Leader: kafka.NoNode}
 // Leader returns what is known of the group's leader, never nil.
 func (v *View) Leader(g wal.GroupID) *Leadership {
 	v.read()
-	if l, ok := v.leaders.Load(g); ok {
-		return l.(*Leadership)
+	if l := v.leaders.load(g); l != nil {
+		return l
 	}
 	return unknown
 }
@@ -94,19 +94,13 @@ func (v *View) SetLeader(g wal.GroupID, l *Leadership) bool {
 	if !l.Newer(v.Leader(g)) {
 		return false
 	}
-	v.leaders.Store(g, l)
+	v.leaders.store(g, l)
 	return true
 }
 
 // ReplaceLeader replaces the group's leadership even if l is older; nil deletes it. Only the broker actor
 // calls it.
-func (v *View) ReplaceLeader(g wal.GroupID, l *Leadership) {
-	if l == nil {
-		v.leaders.Delete(g)
-		return
-	}
-	v.leaders.Store(g, l)
-}
+func (v *View) ReplaceLeader(g wal.GroupID, l *Leadership) { v.leaders.store(g, l) }
 
 // Newer reports whether l is at least as new as another leadership of the same group.
 func (l *Leadership) Newer(than *Leadership) bool {
@@ -114,25 +108,16 @@ func (l *Leadership) Newer(than *Leadership) bool {
 }
 
 // ForgetGroup deletes what is stored of a group whose partition was deleted.
-func (v *View) ForgetGroup(g wal.GroupID) { v.leaders.Delete(g); v.replicas.Delete(g) }
+func (v *View) ForgetGroup(g wal.GroupID) { v.leaders.store(g, nil); v.replicas.store(g, nil) }
 
 // Replica returns the PID of this node's replica actor of the group, or nil.
 func (v *View) Replica(g wal.GroupID) *actor.PID {
 	v.read()
-	if p, ok := v.replicas.Load(g); ok {
-		return p.(*actor.PID)
-	}
-	return nil
+	return v.replicas.load(g)
 }
 
 // SetReplica sets this node's replica actor of the group; nil deletes it. Only the broker actor calls it.
-func (v *View) SetReplica(g wal.GroupID, p *actor.PID) {
-	if p == nil {
-		v.replicas.Delete(g)
-		return
-	}
-	v.replicas.Store(g, p)
-}
+func (v *View) SetReplica(g wal.GroupID, p *actor.PID) { v.replicas.store(g, p) }
 
 // Online reports whether a node's link is up. The local node is always online.
 func (v *View) Online(n kafka.NodeID) bool {
@@ -164,5 +149,44 @@ func mark(set *sync.Map, n kafka.NodeID, in bool) {
 		set.Store(n, struct{}{})
 	} else {
 		set.Delete(n)
+	}
+}
+
+// byGroup maps groups to pointers, for one writer and many readers. Groups are numbered in order, so neighbours
+// share a page: an entry of its own in a sync.Map would cost each of them 100 bytes, and an allocation per change.
+type byGroup[T any] struct {
+	pages sync.Map // wal.GroupID / pageGroups -> *page[T]; none is empty
+}
+
+const pageGroups = 31 // a page then has 256 bytes
+
+type page[T any] struct {
+	of   [pageGroups]atomic.Pointer[T]
+	used int // for the writer
+}
+
+func (b *byGroup[T]) load(g wal.GroupID) *T {
+	if p, ok := b.pages.Load(g / pageGroups); ok {
+		return p.(*page[T]).of[g%pageGroups].Load()
+	}
+	return nil
+}
+
+// store sets a group's pointer; nil deletes it.
+func (b *byGroup[T]) store(g wal.GroupID, v *T) {
+	found, ok := b.pages.Load(g / pageGroups)
+	if !ok {
+		found = &page[T]{}
+		b.pages.Store(g/pageGroups, found)
+	}
+	p := found.(*page[T])
+	if p.of[g%pageGroups].Swap(v) != nil {
+		p.used--
+	}
+	if v != nil {
+		p.used++
+	}
+	if p.used == 0 {
+		b.pages.Delete(g / pageGroups)
 	}
 }

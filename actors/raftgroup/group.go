@@ -3,7 +3,6 @@ package raftgroup
 import (
 	"encoding/binary"
 	"fmt"
-	"log/slog"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.etcd.io/raft/v3"
@@ -65,6 +64,15 @@ type Config struct {
 	First bool
 }
 
+// identity is what a group keeps of its Config once it runs.
+type identity struct {
+	Node        *actors.Node
+	Group       wal.GroupID
+	Name        string
+	Self        wal.ReplicaID
+	Incarnation uint64
+}
+
 type flush struct{}
 
 var flushMessage = &flush{}
@@ -79,7 +87,8 @@ type pendingAppend struct {
 // Group drives one raftnode inside its owner's mailbox. All methods must be called inside the owner's
 // Receive.
 type Group struct {
-	c          Config
+	c          identity
+	born       *Config // until Begin
 	m          Machine
 	rn         *raftnode.Node
 	ctx        actor.Context
@@ -89,12 +98,11 @@ type Group struct {
 	proposed   [][]byte
 	role       raftnode.Role
 	applied    wal.Index
-	reads      uint64 // the newest token of ReadIndex
-	read       uint64 // the newest that was answered
-	campaignIn int    // ticks until this replica campaigns, in addition to the next one; -1: not planned
-	tries      int    // how often it campaigns again if nobody is elected
-	pause      int    // ticks until it does, in addition to the next one
-	log        *slog.Logger
+	reads      uint64      // the newest token of ReadIndex
+	read       uint64      // the newest that was answered
+	campaignIn int         // ticks until this replica campaigns, in addition to the next one; -1: not planned
+	tries      int         // how often it campaigns again if nobody is elected
+	pause      int         // ticks until it does, in addition to the next one
 	holding    bool        // a snapshot is being prepared
 	offered    *pb.Message // a snapshot that has arrived meanwhile
 	leaderSeen wal.ReplicaID
@@ -107,7 +115,7 @@ type Group struct {
 // New returns a group that continues from what was recovered. The owner calls Begin when it gets its Started
 // message.
 func New(c Config, m Machine) (*Group, error) {
-	g := &Group{c: c, m: m, applied: c.Start.Applied, campaignIn: -1, log: c.Node.Env.Log}
+	g := &Group{c: identity{c.Node, c.Group, c.Name, c.Self, c.Incarnation}, born: &c, m: m, applied: c.Start.Applied, campaignIn: -1}
 	rn, err := raftnode.New(raftnode.Config{ID: c.Self, Name: c.Name}, c.Start, m.Snapshot)
 	if err != nil {
 		return nil, err
@@ -123,13 +131,14 @@ func New(c Config, m Machine) (*Group, error) {
 func (g *Group) Begin(ctx actor.Context) {
 	g.ctx = ctx
 	g.settle()
-	g.c.Start, g.c.Restored = raftnode.Start{}, nil // it is in rn now
+	first := g.born.First
+	g.born = nil
 	conf := g.rn.Conf()
 	alone := conf != nil && len(conf.GetVoters()) == 1 && conf.GetVoters()[0] == uint64(g.c.Self)
-	if alone || g.c.First {
+	if alone || first {
 		g.rn.Campaign()
 	}
-	if !alone && g.c.First {
+	if !alone && first {
 		g.campaignIn, g.tries, g.pause = retryTicks, firstTries, retryTicks
 	}
 	g.kick()

@@ -118,12 +118,12 @@ func (g *Group) take(m *pb.Message) {
 // settle makes the log on disk begin where Start does. After a crash between storing a snapshot or segments
 // and writing that to the log, the next entries would leave a gap in it.
 func (g *Group) settle() {
-	base, r := g.c.Start.Base, g.c.Restored
+	base, r := g.born.Start.Base, g.born.Restored
 	if base.Index == 0 || r != nil && r.Base.Index >= base.Index {
 		return
 	}
 	w := wal.Write{Group: g.c.Group}
-	if n := len(g.c.Start.Entries); n > 0 || r != nil && r.Last() == base {
+	if n := len(g.born.Start.Entries); n > 0 || r != nil && r.Last() == base {
 		w.Release = &base
 	} else {
 		w.Reset = &base

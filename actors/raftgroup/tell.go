@@ -12,7 +12,7 @@ import (
 // tell logs role changes for operators. The texts are stable.
 func (g *Group) tell(was, now raftnode.Role) {
 	if g.c.Group == wal.MetaGroup && (was.State != now.State || was.Term != now.Term) {
-		g.log.Info(fmt.Sprintf("ready() HAS_READY for %s: raft_state=%s, term=%d", g.c.Name, stateName(now.State), now.Term))
+		g.c.Node.Env.Log.Info(fmt.Sprintf("ready() HAS_READY for %s: raft_state=%s, term=%d", g.c.Name, stateName(now.State), now.Term))
 	}
 	if now.Leader != 0 && now.Leader != g.leaderSeen {
 		g.leaderSeen = now.Leader
@@ -20,7 +20,7 @@ func (g *Group) tell(was, now raftnode.Role) {
 		if n := g.c.Node.View.Image().NodeByReplica(now.Leader); n != nil {
 			id = int32(n.ID)
 		}
-		g.log.Info(fmt.Sprintf("leader=%d for %s", id, g.c.Name), "term", now.Term)
+		g.c.Node.Env.Log.Info(fmt.Sprintf("leader=%d for %s", id, g.c.Name), "term", now.Term)
 	}
 }
 

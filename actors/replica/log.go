@@ -21,7 +21,7 @@ type memRow struct {
 type partitionLog struct {
 	first     wal.Index // index of rows[0]
 	rows      []memRow
-	flushed   *state // as of flushedTo
+	flushed   *state // as of flushedTo; it is replaced, never changed
 	flushedTo wal.Position
 	end       *state // as of the last entry and the proposals that wait
 	high      kafka.Offset

@@ -125,7 +125,7 @@ func New(o Options) (func() actor.Actor, error) {
 // restore builds the log's view from segments, checkpoint and the WAL's tail.
 func (r *Replica) restore() (raftnode.Start, error) {
 	start := raftnode.Start{Conf: confOf(r.born.Birth.Voters, nil)}
-	flushed := newState()
+	flushed := blank
 	if s := r.born.Segments; s != nil && s.Last.Index > 0 {
 		c, err := decodeCheckpoint(s.Checkpoint)
 		if err != nil {

@@ -41,6 +41,10 @@ func newState() *state {
 	return &state{OpenFirst: kafka.NoTimestamp, OpenMax: kafka.NoTimestamp}
 }
 
+// blank is the flushed state of all replicas that have no segments. Nobody changes it: it has the map that
+// checkpoint.encode would add.
+var blank = &state{OpenFirst: kafka.NoTimestamp, OpenMax: kafka.NoTimestamp, Producers: producers{}}
+
 func (s *state) clone() *state {
 	c := *s
 	c.Epochs = append([]epochStart(nil), s.Epochs...)

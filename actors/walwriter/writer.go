@@ -16,6 +16,9 @@ import (
 // goes into the next one.
 const depth = 2
 
+// keptWrites is the most room for writes with which a flight is used again. Rounds of thousands of groups are rare.
+const keptWrites = 1024
+
 type flush struct{}
 
 var flushMessage = &flush{}
@@ -245,7 +248,9 @@ func (w *Writer) answer(ctx actor.Context, f *flight, bytes int64) {
 	}
 	f.asked = f.asked[:0]
 	clear(f.writes)
-	w.spare = append(w.spare, f)
+	if cap(f.writes) <= keptWrites {
+		w.spare = append(w.spare, f)
+	}
 	if m := w.pulse.beat(now, took); m != nil {
 		ctx.Send(w.node.SegmentWriter, m)
 		ctx.Send(w.node.SegmentReader, m)

@@ -84,11 +84,11 @@ const (
 	// seconds in which it was not busy. Then its free memory is returned to the system.
 	busyFrom  = 8 << 20
 	calmAfter = 10
-	// calmPercent is GOGC for a broker that is not busy, and for one whose heap grows because it starts
-	// or because thousands of partitions are created. Objects that stay are scattered over the memory
-	// that is allocated between two collections, and keep it in use: with Go's default, 10,000 replicas
-	// took 14 MB more.
-	calmPercent = 30
+	// calmPercent is GOGC for a broker that starts or is not busy, growingPercent for one whose heap grows
+	// by thousands of replicas. Objects that stay are scattered over the memory that is allocated between
+	// two collections, and keep it in use: with Go's default, 10,000 replicas took 14 MB more.
+	calmPercent    = 30
+	growingPercent = 20
 	// The heap counts as growing for growsFor seconds after one in which growsFrom replicas were added: their
 	// elections leave objects behind, too. Its size does not tell, since that goes up and down with the part
 	// of the log that is in memory.
@@ -116,7 +116,7 @@ func (c *collections) look(allocated, live uint64, replicas int64) (percent int,
 	}
 	switch {
 	case c.grows > 0:
-		return calmPercent, false
+		return growingPercent, false
 	case busy:
 		return int(max(50, 100*headroom/max(live, leastLive))), false
 	case c.calm == calmAfter || c.calm == calmAfter+1:

@@ -19,14 +19,14 @@ func TestCollections(t *testing.T) {
 		}
 	}
 	for range growsFor { // it starts
-		expect(40*mb, 30*mb, calmPercent, false)
+		expect(40*mb, 30*mb, growingPercent, false)
 	}
 	expect(40*mb, 2*mb, 400, false)
 	replicas += 100 // an ordinary topic
 	expect(200*mb, 64*mb, 200, false)
 	replicas += 1000
 	for range growsFor {
-		expect(200*mb, 256*mb, calmPercent, false)
+		expect(200*mb, 256*mb, growingPercent, false)
 	}
 	expect(200*mb, 256*mb, 50, false)
 	for range calmAfter - 1 {

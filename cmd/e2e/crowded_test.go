@@ -39,6 +39,11 @@ func TestCrowdedCluster(t *testing.T) {
 	ledBy(t, partitions, c.Nodes...)
 	note("restart", time.Since(from).Seconds())
 	resting(t, c.Nodes...)
+	if partitions == 10_000 {
+		calm(t, c.Nodes...)
+		_, resident := idle(t, 5*time.Second, 5, c.Nodes...)
+		note("memory", float64(resident)/1e6)
+	}
 
 	c.Nodes[0].Signal(syscall.SIGTERM)
 	if code := c.Nodes[0].WaitExit(t, 10*time.Second); code != 0 {
