@@ -37,9 +37,9 @@ func TestBenchClients(t *testing.T) {
 // charged adds what a producer's run cost the broker.
 func (c *contest) charged(b competitor, send func() (bytes int64, seconds float64)) full {
 	c.t.Helper()
-	before := cpu(c.t, b.pid)
+	before := cpu(c.t, b.pids[0])
 	bytes, seconds := send()
-	return full{figures: figures{MBPerSec: float64(bytes) / 1e6 / seconds, CPUPerGB: float64(cpu(c.t, b.pid)-before) / 100 / (float64(bytes) / 1e9)}}
+	return full{figures: figures{MBPerSec: float64(bytes) / 1e6 / seconds, CPUPerGB: float64(cpu(c.t, b.pids[0])-before) / 100 / (float64(bytes) / 1e9)}}
 }
 
 func (c *contest) librdkafka(b competitor, topic string) full {
@@ -91,7 +91,7 @@ func TestBenchCodecs(t *testing.T) {
 	both := c.warm(pair(t))
 	for _, codec := range []string{"lz4", "zstd"} {
 		ours, kafka := c.alternate(both, codec, 16, func(b competitor, topic string) full {
-			return c.run("produce", b.addr, []int{b.pid}, "--topic", topic, "--batch", "16384", "--codec", codec)
+			return c.run("produce", b.addr, b.pids, "--topic", topic, "--batch", "16384", "--codec", codec)
 		})
 		work := fmt.Sprintf("produce, batches of 16 KB with %s", codec)
 		c.both(work, "batches/s", ours, kafka, func(f full) float64 { return f.BatchesPerSec }, 0, false)

@@ -35,13 +35,13 @@ func TestBenchFairness(t *testing.T) {
 		{"slow consumers", slowConsumers},
 	}
 	rows := make([]row, len(neighbours))
-	c.alternate([]competitor{{"chronik", n.Addr, n.Cmd.Process.Pid}}, "modest", 4, func(b competitor, topic string) full {
+	c.alternate([]competitor{ourSide(n)}, "modest", 4, func(b competitor, topic string) full {
 		modest := func() full {
 			return c.run("produce", b.addr, nil, "--topic", topic, "--batch", "1024", "--rate", "300", "--connections", "4")
 		}
 		alone := modest()
 		for i, x := range neighbours {
-			f := c.beside(x, b.addr, modest)
+			f := c.beside(x, b, modest)
 			rows[i].Ours = append(rows[i].Ours, f.P99/alone.P99)
 			t.Logf("p99 %.1f ms alone, %.1f ms beside %s", alone.P99, f.P99, x.name)
 		}
@@ -53,16 +53,15 @@ func TestBenchFairness(t *testing.T) {
 }
 
 // beside measures something while a neighbour is at work, on a topic that has 64 MB for it to read.
-func (c *contest) beside(x neighbour, addr string, measure func() full) full {
+func (c *contest) beside(x neighbour, b competitor, measure func() full) full {
 	c.t.Helper()
 	const topic = "neighbour"
-	now, large := "0", fmt.Sprint(32<<20)
-	CreateTopic(c.t, []string{addr}, topic, 1, 1, map[string]*string{"file.delete.delay.ms": &now, "max.message.bytes": &large})
-	defer deleteTopic(c.t, addr, topic)
-	c.run("produce", addr, nil, "--topic", topic, "--batch", fmt.Sprint(1<<20), "--rate", "64", "--warm-up", "0s", "--duration", "1s")
+	b.create(c.t, topic, 1, map[string]*string{"max.message.bytes": new(fmt.Sprint(32 << 20))})
+	defer b.remove(c.t, topic)
+	c.run("produce", b.addr, nil, "--topic", topic, "--batch", fmt.Sprint(1<<20), "--rate", "64", "--warm-up", "0s", "--duration", "1s")
 	done, failed := make(chan struct{}), error(nil)
 	var wg sync.WaitGroup
-	wg.Go(func() { failed = x.load(addr, topic, done) })
+	wg.Go(func() { failed = x.load(b.addr, topic, done) })
 	f := measure()
 	close(done)
 	if wg.Wait(); failed != nil {

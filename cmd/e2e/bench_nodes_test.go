@@ -16,35 +16,21 @@ import (
 
 // side is a cluster of either broker, as far as both are treated alike.
 type side struct {
-	addrs   []string
-	pids    func() []int
-	kill    func(i int)
-	restart func(i int)
+	competitor // as it was started
+	addrs      []string
+	kill       func(i int)
+	restart    func(i int)
 }
-
-func (s side) bootstrap() string { return strings.Join(s.addrs, ",") }
 
 // sides starts three nodes of each.
 func sides(t *testing.T) []side {
 	t.Helper()
 	ours := StartCluster(t, 3)
-	a := side{addrs: ours.Addrs(), kill: func(i int) { ours.Nodes[i].Kill() }, restart: func(i int) { ours.Nodes[i].Restart(t) }}
-	a.pids = func() (p []int) {
-		for _, n := range ours.Nodes {
-			p = append(p, n.Cmd.Process.Pid)
-		}
-		return p
-	}
-	theirs := StartKafkas(t, 3, "1g", "offsets.topic.replication.factor=3")
-	b := side{kill: func(i int) { theirs[i].Kill() }, restart: func(i int) { theirs[i].launch(t); theirs[i].await(t) }}
+	a := side{ourSide(ours.Nodes...), ours.Addrs(), func(i int) { ours.Nodes[i].Kill() }, func(i int) { ours.Nodes[i].Restart(t) }}
+	theirs := StartKafkas(t, 3, "1g", deletesSoon, "offsets.topic.replication.factor=3")
+	b := side{kafkaSide("kafka", theirs...), nil, func(i int) { theirs[i].Kill() }, func(i int) { theirs[i].launch(t); theirs[i].await(t) }}
 	for _, k := range theirs {
 		b.addrs = append(b.addrs, k.Addr)
-	}
-	b.pids = func() (p []int) {
-		for _, k := range theirs {
-			p = append(p, k.Cmd.Process.Pid)
-		}
-		return p
 	}
 	return []side{a, b}
 }
@@ -52,23 +38,16 @@ func sides(t *testing.T) []side {
 // TestBenchCluster: three nodes each, three replicas, acks=all, 16 partitions.
 func TestBenchCluster(t *testing.T) {
 	c := newContest(t)
-	both := sides(t)
-	now := "0"
+	s := sides(t)
+	both := c.warm([]competitor{s[0].competitor, s[1].competitor})
 	for _, kb := range []int{1, 16, 64, 256} {
-		var got [2][]full
-		for i := range c.rounds {
-			for k, s := range both {
-				topic := fmt.Sprintf("cluster-%d-%d", kb, i)
-				CreateTopic(t, s.addrs, topic, 16, 3, map[string]*string{"file.delete.delay.ms": &now})
-				touch(t, s.addrs[0], topic, 16)
-				got[k] = append(got[k], c.run("produce", s.bootstrap(), s.pids(), "--topic", topic, "--batch", fmt.Sprint(kb<<10)))
-				deleteTopic(t, s.addrs[0], topic)
-			}
-		}
+		ours, kafka := c.alternate(both, fmt.Sprintf("cluster-%d", kb), 16, func(b competitor, topic string) full {
+			return c.run("produce", b.addr, b.pids, "--topic", topic, "--batch", fmt.Sprint(kb<<10))
+		})
 		work := fmt.Sprintf("3 nodes, batches of %d KB", kb)
-		c.both(work, "MB/s", got[0], got[1], fullMB, 3, false)
-		c.both(work, "p99 ms", got[0], got[1], fullP99, 0.5, true)
-		c.both(work, "CPU-s/GB", got[0], got[1], fullCPU, 0.25, true)
+		c.both(work, "MB/s", ours, kafka, fullMB, 3, false)
+		c.both(work, "p99 ms", ours, kafka, fullP99, 0.5, true)
+		c.both(work, "CPU-s/GB", ours, kafka, fullCPU, 0.25, true)
 	}
 }
 
@@ -133,13 +112,13 @@ func TestBenchMemory(t *testing.T) {
 	raiseLimit(t, idlers+1000)
 	both := pair(t)
 	mb := func(pid int) float64 { return float64(rss(t, pid)) / 1e6 }
-	c.add(row{Work: "memory, idle", Figure: "MB", Ours: []float64{mb(both[0].pid)}, Kafka: []float64{mb(both[1].pid)}, Low: true})
-	c.add(row{Work: "memory, idle", Figure: "MB, ours", Ours: []float64{mb(both[0].pid)}, Goal: 40, Low: true})
+	c.add(row{Work: "memory, idle", Figure: "MB", Ours: []float64{mb(both[0].pids[0])}, Kafka: []float64{mb(both[1].pids[0])}, Low: true})
+	c.add(row{Work: "memory, idle", Figure: "MB, ours", Ours: []float64{mb(both[0].pids[0])}, Goal: 40, Low: true})
 	each := row{Work: "memory, 10,000 idle connections", Figure: "KB each", Low: true}
 	for _, b := range both {
-		before := rss(t, b.pid)
+		before := rss(t, b.pids[0])
 		closeAll := connectMany(t, b.addr, idlers)
-		kb := float64(rss(t, b.pid)-before) / idlers / 1e3
+		kb := float64(rss(t, b.pids[0])-before) / idlers / 1e3
 		closeAll()
 		if b.name == "chronik" {
 			each.Ours = append(each.Ours, kb)
@@ -153,7 +132,7 @@ func TestBenchMemory(t *testing.T) {
 	c.add(each)
 	t.Logf("Kafka's: %.1f KB each", theirs[0])
 	ours, kafka := c.alternate(both, "memory", 16, func(b competitor, topic string) full {
-		return c.run("produce", b.addr, []int{b.pid}, "--topic", topic, "--batch", "65536")
+		return c.run("produce", b.addr, b.pids, "--topic", topic, "--batch", "65536")
 	})
 	c.both("memory, full load of 64 KB batches", "MB at most", ours, kafka, func(f full) float64 { return float64(f.PeakRSS) / 1e6 }, 0.25, true)
 }

@@ -44,9 +44,7 @@ func TestQuickBench(t *testing.T) {
 	if idle := rss(t, ours.Cmd.Process.Pid); idle > 64<<20 {
 		t.Errorf("an idle broker takes %d MiB", idle>>20)
 	}
-	kafka := StartKafka(t, "1g")
-	both := []competitor{{"chronik", ours.Addr, ours.Cmd.Process.Pid}, {"kafka", kafka.Addr, kafka.Cmd.Process.Pid}}
-	c.warm(both)
+	both := c.warm([]competitor{ourSide(ours), kafkaSide("kafka", StartKafka(t, "1g", deletesSoon))})
 	ratios := map[string]float64{}
 	hold := func(work string, o, k []full) {
 		var cost, speed []float64
@@ -65,7 +63,7 @@ func TestQuickBench(t *testing.T) {
 		kb         int
 	}{{16, 1}, {16, 16}, {100, 16}} {
 		o, k := c.alternate(both, fmt.Sprintf("quick-%d-%d", w.partitions, w.kb), w.partitions, func(b competitor, topic string) full {
-			return c.run("produce", b.addr, []int{b.pid}, "--topic", topic, "--batch", fmt.Sprint(w.kb<<10))
+			return c.run("produce", b.addr, b.pids, "--topic", topic, "--batch", fmt.Sprint(w.kb<<10))
 		})
 		hold(fmt.Sprintf("%d partitions, %d KB batches", w.partitions, w.kb), o, k)
 	}

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -15,8 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/wcharczuk/go-chart/v2"
 	"github.com/wcharczuk/go-chart/v2/drawing"
 )
@@ -67,46 +64,8 @@ func median(v []float64) float64 {
 	return s[len(s)/2]
 }
 
-// touch writes one record to every partition: Apache Kafka names a leader before that one knows, and a round is not to begin with
-// refusals.
-func touch(t testing.TB, addr, topic string, partitions int32) {
-	t.Helper()
-	cl := client(t, []string{addr}, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DefaultProduceTopic(topic))
-	defer cl.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-	defer cancel()
-	for p := range partitions {
-		if err := cl.ProduceSync(ctx, &kgo.Record{Partition: p, Value: []byte("x")}).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
-// deleteTopic deletes a topic of a bench round.
-func deleteTopic(t testing.TB, addr, topic string) {
-	t.Helper()
-	cl := client(t, []string{addr})
-	defer cl.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-	defer cancel()
-	r, err := kadm.NewClient(cl).DeleteTopics(ctx, topic)
-	if err == nil {
-		err = r.Error()
-	}
-	if err != nil {
-		t.Fatalf("deleting %s at %s: %v", topic, addr, err)
-	}
-}
-
 // fullForm is the number of rounds from which on each work has to keep the floor.
 const fullForm = 5
-
-// competitor is one of the brokers that are compared.
-type competitor struct {
-	name string
-	addr string
-	pid  int
-}
 
 // measured is one row of the table: a work, and the rounds of each competitor.
 type measured struct {
@@ -160,8 +119,8 @@ func TestBench(t *testing.T) {
 	if idle > 64<<20 {
 		t.Errorf("an idle broker takes %d MiB", idle>>20)
 	}
-	plain, synced := StartKafka(t, "1g"), StartKafka(t, "1g", "log.flush.interval.messages=1")
-	all := []competitor{{"chronik", ours.Addr, ours.Cmd.Process.Pid}, {"kafka", plain.Addr, plain.Cmd.Process.Pid}, {"kafka, flush.messages=1", synced.Addr, synced.Cmd.Process.Pid}}
+	plain, synced := StartKafka(t, "1g", deletesSoon), StartKafka(t, "1g", deletesSoon, "log.flush.interval.messages=1")
+	all := []competitor{ourSide(ours), kafkaSide("kafka", plain), kafkaSide("kafka, flush.messages=1", synced)}
 	t.Logf("ours:  %s", strings.Join(ours.Cmd.Args, " "))
 	t.Logf("kafka: %s", strings.Join(plain.Cmd.Args, " "))
 	var table []measured
@@ -175,11 +134,9 @@ func TestBench(t *testing.T) {
 		for i := range rounds {
 			for _, c := range all {
 				topic := fmt.Sprintf("bench-%d-%d", len(table), i)
-				now := "0"
-				CreateTopic(t, []string{c.addr}, topic, partitions, 1, map[string]*string{"file.delete.delay.ms": &now})
-				touch(t, c.addr, topic, partitions)
+				c.create(t, topic, partitions, nil)
 				m.rounds[c.name] = append(m.rounds[c.name], run(c, topic))
-				deleteTopic(t, c.addr, topic)
+				c.remove(t, topic)
 			}
 		}
 		table = append(table, m)
@@ -199,7 +156,7 @@ func TestBench(t *testing.T) {
 	for _, parts := range []int32{1, 6, 100} {
 		for _, size := range []int{1024, 16384} {
 			compare(fmt.Sprintf("%d partitions, batches of %d", parts, size), parts, func(c competitor, topic string) figures {
-				return drive(t, bench, c.addr, c.pid, "--topic", topic, "--batch", fmt.Sprint(size), "--duration", fmt.Sprintf("%ds", seconds))
+				return drive(t, bench, c.addr, c.pids[0], "--topic", topic, "--batch", fmt.Sprint(size), "--duration", fmt.Sprintf("%ds", seconds))
 			})
 		}
 		compare(fmt.Sprintf("%d partitions, Java perf tool", parts), parts, func(c competitor, topic string) figures { return javaPerf(t, c, topic, seconds, rounds >= fullForm) })
@@ -224,7 +181,7 @@ var perfLine = regexp.MustCompile(`records sent, ([\d.]+) records/sec \(([\d.]+)
 // own shell script, and not the small one of the other tests.
 func javaPerf(t testing.TB, c competitor, topic string, seconds int, warm bool) figures {
 	t.Helper()
-	before, records, warmUp := cpu(t, c.pid), 40_000*seconds, 0
+	before, records, warmUp := cpu(t, c.pids[0]), 40_000*seconds, 0
 	if warm {
 		records, warmUp = 120_000*seconds, 60_000*seconds
 	}
@@ -241,8 +198,8 @@ func javaPerf(t testing.TB, c competitor, topic string, seconds int, warm bool) 
 	}
 	m := all[len(all)-1]
 	number := func(s string) float64 { v, _ := strconv.ParseFloat(s, 64); return v }
-	f := figures{MBPerSec: number(m[2]) * 1.048576, P50: number(m[4]), P99: number(m[5]), PeakRSS: procField(t, c.pid, "status", `VmHWM:\s+(\d+) kB`) << 10}
-	f.CPUPerGB = float64(cpu(t, c.pid)-before) / 100 / (float64(records) * 1024 / 1e9)
+	f := figures{MBPerSec: number(m[2]) * 1.048576, P50: number(m[4]), P99: number(m[5]), PeakRSS: procField(t, c.pids[0], "status", `VmHWM:\s+(\d+) kB`) << 10}
+	f.CPUPerGB = float64(cpu(t, c.pids[0])-before) / 100 / (float64(records) * 1024 / 1e9)
 	return f
 }
 

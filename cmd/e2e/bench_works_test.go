@@ -1,15 +1,12 @@
 package e2e
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"slices"
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 func sorted(v []float64) []float64 {
@@ -21,17 +18,18 @@ func sorted(v []float64) []float64 {
 // pair starts one node of each. All works below compare with Kafka's defaults.
 func pair(t *testing.T) []competitor {
 	t.Helper()
-	ours, theirs := StartStandalone(t), StartKafka(t, "1g")
-	return []competitor{{"chronik", ours.Addr, ours.Cmd.Process.Pid}, {"kafka", theirs.Addr, theirs.Cmd.Process.Pid}}
+	return []competitor{ourSide(StartStandalone(t)), kafkaSide("kafka", StartKafka(t, "1g", deletesSoon))}
 }
 
 // warm gives both brokers work that is not measured. We create the files of our log. Kafka's virtual machine
 // compiles, and until it is done a gigabyte costs up to four times as much.
 func (c *contest) warm(both []competitor) []competitor {
 	c.t.Helper()
-	for i, work := range [][]string{{"--batch", "65536", "--duration", "2s"}, {"--batch", "1024", "--duration", "30s"}} {
-		c.run("produce", both[i].addr, nil, append(work, "--topic", "warm-up", "--partitions", "16")...)
-		deleteTopic(c.t, both[i].addr, "warm-up")
+	compiled := fmt.Sprintf("%ds", 30*len(both[1].pids)) // its nodes share the CPUs
+	for i, work := range [][]string{{"--batch", "65536", "--duration", "2s"}, {"--batch", "1024", "--duration", compiled}} {
+		both[i].create(c.t, "warm-up", 16, nil)
+		c.run("produce", both[i].addr, nil, append(work, "--topic", "warm-up")...)
+		both[i].remove(c.t, "warm-up")
 	}
 	return both
 }
@@ -39,17 +37,12 @@ func (c *contest) warm(both []competitor) []competitor {
 // alternate runs something for both brokers, round by round, each time on a topic of its own, and returns the rounds of each.
 func (c *contest) alternate(both []competitor, name string, partitions int32, run func(b competitor, topic string) full) (ours, kafka []full) {
 	c.t.Helper()
-	now := "0"
 	for i := range c.rounds {
 		for k, b := range both {
 			topic := fmt.Sprintf("%s-%d", name, i)
-			CreateTopic(c.t, []string{b.addr}, topic, min(partitions, 1000), 1, map[string]*string{"file.delete.delay.ms": &now})
-			for have := int32(1000); have < partitions; have += 1000 {
-				widen(c.t, b.addr, topic, int(have+1000))
-			}
-			touch(c.t, b.addr, topic, min(partitions, 1000))
+			b.create(c.t, topic, partitions, nil)
 			f := run(b, topic)
-			deleteTopic(c.t, b.addr, topic)
+			b.remove(c.t, topic)
 			if k == 0 {
 				ours = append(ours, f)
 			} else {
@@ -58,22 +51,6 @@ func (c *contest) alternate(both []competitor, name string, partitions int32, ru
 		}
 	}
 	return ours, kafka
-}
-
-func widen(t *testing.T, addr, topic string, to int) {
-	t.Helper()
-	cl := client(t, []string{addr})
-	defer cl.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	r, err := kadm.NewClient(cl).UpdatePartitions(ctx, to, topic)
-	if err == nil {
-		err = r.Error()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	led(t, []string{addr}, topic, to)
 }
 
 // both makes a row of a figure.
@@ -105,13 +82,12 @@ func TestBenchProduce(t *testing.T) {
 		size := fmt.Sprint(kb << 10)
 		var synced []full
 		ours, kafka := c.alternate(both, fmt.Sprintf("produce-%d", kb), 16, func(b competitor, topic string) full {
-			if flushed := topic + "-flushed"; b == both[1] && kb <= 16 {
-				CreateTopic(t, []string{b.addr}, flushed, 16, 1, map[string]*string{"flush.messages": new("1"), "file.delete.delay.ms": new("0")})
-				touch(t, b.addr, flushed, 16)
+			if flushed := "flushed-" + topic; b.name == "kafka" && kb <= 16 {
+				b.create(t, flushed, 16, map[string]*string{"flush.messages": new("1")})
 				synced = append(synced, c.run("produce", b.addr, nil, "--topic", flushed, "--batch", size))
-				deleteTopic(t, b.addr, flushed)
+				b.remove(t, flushed)
 			}
-			return c.run("produce", b.addr, []int{b.pid}, "--topic", topic, "--batch", size)
+			return c.run("produce", b.addr, b.pids, "--topic", topic, "--batch", size)
 		})
 		work := fmt.Sprintf("produce, batches of %d KB", kb)
 		c.both(work, "MB/s", ours, kafka, fullMB, 2, false)
@@ -132,13 +108,12 @@ func TestBenchLatency(t *testing.T) {
 		ours, kafka := c.alternate(both, fmt.Sprintf("latency-%d", kb), 16, func(b competitor, topic string) full {
 			size := fmt.Sprint(kb << 10)
 			if rate == 0 {
-				CreateTopic(t, []string{both[1].addr}, "max-"+size, 16, 1, nil)
-				touch(t, both[1].addr, "max-"+size, 16)
+				both[1].create(t, "max-"+size, 16, nil)
 				c.run("produce", both[1].addr, nil, "--topic", "max-"+size, "--batch", size) // its virtual machine warms up
 				rate = int(c.run("produce", both[1].addr, nil, "--topic", "max-"+size, "--batch", size).BatchesPerSec / 2)
-				deleteTopic(t, both[1].addr, "max-"+size)
+				both[1].remove(t, "max-"+size)
 			}
-			return c.run("produce", b.addr, []int{b.pid}, "--topic", topic, "--batch", size, "--rate", fmt.Sprint(rate))
+			return c.run("produce", b.addr, b.pids, "--topic", topic, "--batch", size, "--rate", fmt.Sprint(rate))
 		})
 		work := fmt.Sprintf("open loop, %d batches/s of %d KB", rate, kb)
 		c.both(work, "p99 ms", ours, kafka, fullP99, 0.5, true)
@@ -159,7 +134,7 @@ func TestBenchPartitions(t *testing.T) {
 			break
 		}
 		ours, kafka := c.alternate(both, fmt.Sprintf("wide-%d", n), n, func(b competitor, topic string) full {
-			return c.run("produce", b.addr, []int{b.pid}, "--topic", topic, "--batch", "1024", "--rate", "2000", "--warm-up", fmt.Sprintf("%ds", 1+n/1500))
+			return c.run("produce", b.addr, b.pids, "--topic", topic, "--batch", "1024", "--rate", "2000", "--warm-up", fmt.Sprintf("%ds", 1+n/1500))
 		})
 		c.both(fmt.Sprintf("2,000 batches/s of 1 KB over %d partitions", n), "p99 ms", ours, kafka, fullP99, 0, true)
 		p99[n] = median(c.rows[len(c.rows)-1].Ours)
@@ -179,7 +154,7 @@ func TestBenchConsume(t *testing.T) {
 		if out, err := Run(t, time.Minute, "", "sh", "-c", "sync; echo 1 >/proc/sys/vm/drop_caches"); err != nil {
 			t.Logf("the page cache stays: %s", out)
 		}
-		return c.run("consume", b.addr, []int{b.pid}, "--topic", topic, "--connections", "4", "--warm-up", "0s")
+		return c.run("consume", b.addr, b.pids, "--topic", topic, "--connections", "4", "--warm-up", "0s")
 	})
 	c.both("consume from cold segments", "MB/s", ours, kafka, fullMB, 1.3, false)
 	c.both("consume from cold segments", "CPU-s/GB", ours, kafka, fullCPU, 0.5, true)
@@ -188,7 +163,7 @@ func TestBenchConsume(t *testing.T) {
 		var err error
 		var wg sync.WaitGroup
 		wg.Go(func() {
-			f, err = c.try("consume", b.addr, []int{b.pid}, "--topic", topic, "--from", "end", "--connections", "4")
+			f, err = c.try("consume", b.addr, b.pids, "--topic", topic, "--from", "end", "--connections", "4")
 		})
 		c.run("produce", b.addr, nil, "--topic", topic, "--batch", "16384", "--connections", "4")
 		if wg.Wait(); err != nil {
@@ -205,7 +180,7 @@ func TestBenchFanOut(t *testing.T) {
 	c := newContest(t)
 	both := c.warm(pair(t))
 	ours, kafka := c.alternate(both, "fan-out", 4, func(b competitor, topic string) full {
-		return c.run("group", b.addr, []int{b.pid}, "--topic", topic, "--groups", "10", "--batch", "65536", "--record", "16384", "--connections", "1")
+		return c.run("group", b.addr, b.pids, "--topic", topic, "--groups", "10", "--batch", "65536", "--record", "16384", "--connections", "1")
 	})
 	c.both("1 producer, 10 groups", "MB/s received", ours, kafka, fullMB, 1.5, false)
 	c.both("1 producer, 10 groups", "CPU-s/GB", ours, kafka, fullCPU, 0, true)

@@ -111,7 +111,7 @@ func TestIdleReplicas(t *testing.T) {
 }
 
 // led waits until every partition of a topic has a leader, and returns the highest leader epoch.
-func led(t *testing.T, addrs []string, topic string, partitions int) (epoch int32) {
+func led(t testing.TB, addrs []string, topic string, partitions int) (epoch int32) {
 	t.Helper()
 	cl := client(t, addrs)
 	defer cl.Close()
