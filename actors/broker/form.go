@@ -24,16 +24,12 @@ func (b *Broker) newClusterID() string {
 	return base64.RawURLEncoding.EncodeToString(id[:])
 }
 
-// randomID returns an id for a cluster or a directory. Its text never begins with a dash: Kafka's tools would take
-// it for an option.
+// randomID returns an id for a cluster or a directory.
 func randomID(r *rand.Rand) (id [16]byte) {
 	for i := range id {
 		id[i] = byte(r.Uint32())
 	}
-	if base64.RawURLEncoding.EncodeToString(id[:])[0] == '-' {
-		id[0] = ^id[0]
-	}
-	return id
+	return kafka.Undashed(id)
 }
 
 // formAlone forms a cluster of one voter, this directory.

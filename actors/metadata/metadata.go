@@ -328,7 +328,7 @@ func (m *Metadata) randomID() kafka.TopicID {
 		}
 		id[6] = id[6]&0x0f | 0x40 // a version 4 UUID, as in Kafka
 		id[8] = id[8]&0x3f | 0x80
-		if !id.IsZero() && m.image.ByID[id] == nil && id.String()[0] != '-' {
+		if id = kafka.Undashed(id); m.image.ByID[id] == nil {
 			return id
 		}
 	}

@@ -41,9 +41,8 @@ func newState() *state {
 	return &state{OpenFirst: kafka.NoTimestamp, OpenMax: kafka.NoTimestamp}
 }
 
-// blank is the flushed state of all replicas that have no segments. Nobody changes it: it has the map that
-// checkpoint.encode would add.
-var blank = &state{OpenFirst: kafka.NoTimestamp, OpenMax: kafka.NoTimestamp, Producers: producers{}}
+// blank is the flushed state of all replicas that have no segments. Nobody changes it.
+var blank = newState()
 
 func (s *state) clone() *state {
 	c := *s
@@ -158,11 +157,12 @@ func (c *checkpoint) conf() *pb.ConfState {
 	return conf
 }
 
-func (c *checkpoint) encode() []byte {
+func (c checkpoint) encode() []byte {
 	if c.State.Producers == nil { // all replicas must have the same bytes, even if one has known producers before
+		c.State = new(*c.State)
 		c.State.Producers = producers{}
 	}
-	b, err := json.Marshal(c)
+	b, err := json.Marshal(&c)
 	if err != nil {
 		panic("BUG: a checkpoint does not encode: " + err.Error())
 	}

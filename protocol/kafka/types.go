@@ -58,6 +58,15 @@ func (t TopicID) String() string { return base64.RawURLEncoding.EncodeToString(t
 // IsZero reports whether there is no id.
 func (t TopicID) IsZero() bool { return t == TopicID{} }
 
+// Undashed makes random bytes fit to be the id of a topic, a cluster or a directory: their text does not begin with
+// a dash, which Kafka's tools would take for an option.
+func Undashed(id [16]byte) [16]byte {
+	if TopicID(id).String()[0] == '-' {
+		id[0] = ^id[0]
+	}
+	return id
+}
+
 // TopicPartition identifies a partition.
 type TopicPartition struct {
 	Topic     string
