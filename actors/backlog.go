@@ -17,6 +17,8 @@ type Backlog struct {
 	Limit int64
 	// Bytes is the sum of all replicas' parts.
 	Bytes atomic.Int64
+	// Gathering is the part of Bytes that replicas have not given to the segment writer yet.
+	Gathering atomic.Int64
 	// Writing is set by the segment writer while it has appends.
 	Writing atomic.Bool
 	// Unlogged is the size of the entries that wait for the log, which the WAL writer counts.

@@ -20,10 +20,13 @@ type flushing struct {
 	upTo    wal.Index // the WAL asks to move everything up to here
 	waiting amount    // applied and not in segments
 	moving  amount    // the part of it that the flush under way moves
-	counted int64     // what it has added to the node's backlog
+	counted backlog   // what it has added to the node's
 	trim    bool      // the flush under way only moves the log start
 	busy    bool      // one is under way
 }
+
+// backlog is a replica's part of actors.Backlog.
+type backlog struct{ bytes, gathering int64 }
 
 // amount is how much there is to flush.
 type amount struct {
@@ -50,11 +53,7 @@ func (r *Replica) maybeFlush(ctx actor.Context) {
 	if r.flush.busy || r.copy != nil || r.closing || r.pos.Index <= r.log.flushedTo.Index {
 		return
 	}
-	enough := r.share(r.o.FlushBytes, flushBudget)
-	if r.o.Node.Backlog.Neglected() {
-		enough = 0
-	}
-	if r.flush.waiting.bytes > enough || r.flush.waiting.urgent > 0 || r.flush.upTo > r.log.flushedTo.Index {
+	if r.flush.waiting.bytes > r.enoughToFlush() || r.flush.waiting.urgent > 0 || r.flush.upTo > r.log.flushedTo.Index {
 		r.startFlush(ctx)
 	}
 }
@@ -62,7 +61,7 @@ func (r *Replica) maybeFlush(ctx actor.Context) {
 const (
 	// flushBudget is how much committed data all replicas of a node keep in memory before they flush it,
 	// keepBudget how much they keep after that. Each replica gets at least minShare.
-	flushBudget = 128 << 20
+	flushBudget = 96 << 20
 	keepBudget  = 256 << 20
 	minShare    = 256 << 10
 	// keepServed is how much recently written data a replica keeps at most while another one copies its
@@ -70,21 +69,32 @@ const (
 	keepServed = 16 << 20
 )
 
-// countBacklog brings this replica's part of the node's backlog up to date.
-func (r *Replica) countBacklog() {
-	n := r.flush.waiting.bytes
-	if r.closing {
-		n = 0
+// enoughToFlush returns from how many bytes on this replica flushes: a quarter of what is left of the node's
+// budget. So idle replicas take nothing from busy ones. And each flush that begins makes the others wait
+// longer, so that equally busy replicas take turns, and move twice as much at a time as with equal shares.
+// Switches divide their buffers like this (Choudhury and Hahne, "Dynamic queue length thresholds", 1998).
+func (r *Replica) enoughToFlush() int64 {
+	node := &r.o.Node.Backlog
+	if node.Neglected() {
+		return 0
 	}
-	if n != r.flush.counted {
-		r.o.Node.Backlog.Bytes.Add(n - r.flush.counted)
-		r.flush.counted = n
-	}
+	return min(r.o.FlushBytes, max(minShare, (flushBudget-node.Gathering.Load())/4))
 }
 
-// share returns this replica's share of the node's budget, but not more than most.
-func (r *Replica) share(most, budget int64) int64 {
-	return min(most, max(minShare, budget/max(1, r.o.Node.Replicas.Load())))
+// countBacklog brings this replica's part of the node's backlog up to date.
+func (r *Replica) countBacklog() {
+	now := backlog{r.flush.waiting.bytes, r.flush.waiting.bytes}
+	switch {
+	case r.closing:
+		now = backlog{}
+	case r.flush.busy:
+		now.gathering = max(0, now.bytes-r.flush.moving.bytes)
+	}
+	if was := r.flush.counted; now != was {
+		r.o.Node.Backlog.Bytes.Add(now.bytes - was.bytes)
+		r.o.Node.Backlog.Gathering.Add(now.gathering - was.gathering)
+		r.flush.counted = now
+	}
 }
 
 // soon reports whether an entry is moved without delay. Commands take effect in segments, and a new member
@@ -193,7 +203,7 @@ func (r *Replica) compact() {
 	keep, upTo := int64(0), r.log.flushedTo.Index
 	limit := int64(0)
 	if r.othersMayLack() {
-		limit = r.share(r.o.KeepBytes, keepBudget)
+		limit = min(r.o.KeepBytes, max(minShare, keepBudget/max(1, r.o.Node.Replicas.Load())))
 	}
 	lately := upTo
 	// A replica that copies segments continues with what was written meanwhile.
