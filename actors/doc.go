@@ -57,7 +57,7 @@
 //   - actors/netio: a reader per socket, and a writer while data is queued; accept loops, dials, timers
 //   - actors/cluster/view.go and actors/broker/broker.go: maps with one writer and many readers (leaders,
 //     links)
-//   - wal/vfs: syncs that run in parallel
+//   - wal/vfs: syncs and writes that run in parallel
 //   - cmd, actors/actortest, actors/inprocess, and tests
 //
 // Package cmd/lint fails on them anywhere else.

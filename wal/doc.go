@@ -88,6 +88,9 @@
 //	 77 MB/s   with new log files each time
 //	200 MB/s   with recycled files and no second write, which only a log that may lose data can have
 //
+// On a faster disk, a loop of nothing but direct writes of 640 KB and syncs made 620 MB/s in a recycled file,
+// 400 MB/s in a new one, and 300 MB/s in both. The broker took 190 to 290 MB/s there.
+//
 // The second write could also wait. With segments that went to the page cache and were synced every 256 MB,
 // the same load got 10 % more, and 35 % more with 1 GB. But the log would have to keep as much, which a start
 // after a crash has to read, and filling pages takes a sixth more CPU time.

@@ -52,13 +52,27 @@ func (s *Segments) AppendAll(as []SegmentAppend) (res []SegmentResult, errs []er
 	if err := s.makeDirs(as); err != nil {
 		return nil, nil, err
 	}
-	for i := range as {
-		if round[i], res[i], err = s.write(&as[i]); err != nil {
-			if !errors.Is(err, syscall.ENOSPC) {
-				return nil, nil, err
-			}
-			errs[i], err = err, nil
+	// fatal returns an error, unless it concerns only this append.
+	fatal := func(i int, err error) error {
+		if !errors.Is(err, syscall.ENOSPC) {
+			return err
 		}
+		round[i], errs[i] = nil, err
+		return nil
+	}
+	for i := range as {
+		if round[i], res[i], err = s.prepare(&as[i]); fatal(i, err) != nil {
+			return nil, nil, err
+		}
+	}
+	err = vfs.WriteAll(s.fs, len(as), s.Hurry, func(i int) error {
+		if round[i] == nil {
+			return nil
+		}
+		return fatal(i, round[i].write(s.fs, &as[i]))
+	})
+	if err != nil {
+		return nil, nil, err
 	}
 	if err := s.settle(round, errs); err != nil {
 		return nil, nil, err
@@ -97,7 +111,7 @@ func (s *Segments) makeDirs(as []SegmentAppend) error {
 			dirs = append(dirs, s.dirOf(a.Group))
 		}
 	}
-	if err := vfs.MakeDirs(s.fs, dirs); !errors.Is(err, syscall.ENOSPC) { // write finds out which groups have no room
+	if err := vfs.MakeDirs(s.fs, dirs); !errors.Is(err, syscall.ENOSPC) { // prepare finds out which groups have no room
 		return err
 	}
 	return nil
@@ -107,9 +121,9 @@ func (s *Segments) dirOf(g GroupID) string {
 	return path.Join(s.dir, strconv.FormatUint(uint64(g), 10))
 }
 
-// write writes an append's data to files, without syncing them. Appends that need no sync are completed here;
-// then x is nil.
-func (s *Segments) write(a *SegmentAppend) (x *appending, res SegmentResult, err error) {
+// prepare does the part of an append that concerns other groups, too. Appends that need no sync are completed
+// here; then x is nil.
+func (s *Segments) prepare(a *SegmentAppend) (x *appending, res SegmentResult, err error) {
 	dir, p := s.dirOf(a.Group), s.groups[a.Group]
 	if a.Delete {
 		return nil, res, s.delete(a.Group, dir)
@@ -146,36 +160,41 @@ func (s *Segments) write(a *SegmentAppend) (x *appending, res SegmentResult, err
 	if err != nil {
 		return nil, res, err
 	}
-	aborted := a.Aborted
+	return x, res, nil
+}
+
+// write writes an append's data to files, without syncing them. It touches nothing but its own group.
+func (x *appending) write(fsys vfs.FS, a *SegmentAppend) (err error) {
+	p, aborted := x.p, a.Aborted
 	for from := 0; from < len(a.Entries); {
 		to := from
 		for to < len(a.Entries) && !a.Entries[to].Roll {
 			to++
 		}
-		if err = p.append(s.fs, &x.next, a.Entries[from:min(to+1, len(a.Entries))], a.NextOffset, a.Holes != nil); err == nil {
+		if err = p.append(fsys, &x.next, a.Entries[from:min(to+1, len(a.Entries))], a.NextOffset, a.Holes != nil); err == nil {
 			n := txnsBelow(aborted, x.next.NextOffset)
-			err = p.appendTxns(s.fs, &x.next.Segments[len(x.next.Segments)-1], aborted[:n])
+			err = p.appendTxns(fsys, &x.next.Segments[len(x.next.Segments)-1], aborted[:n])
 			aborted = aborted[n:]
 		}
 		if err != nil {
 			p.closeFiles()
-			return nil, res, err
+			return err
 		}
 		from = to + 1
 	}
 	if len(aborted) > 0 {
 		panic(fmt.Sprintf("BUG: %s: the abort marker at offset %d is not among what is appended", a.Name, aborted[0].Last))
 	}
-	if err = p.leave(s.fs, &x.next, a); err != nil {
-		return nil, res, err
+	if err = p.leave(fsys, &x.next, a); err != nil {
+		return err
 	}
 	if a.Hold {
 		p.held = &x.next
-		return x, res, nil
+		return nil
 	}
 	x.dropped = append(p.obsolete, x.next.dropBelow(a.LogStart)...)
 	p.held, p.obsolete = nil, nil
-	return x, res, nil
+	return nil
 }
 
 func (st *SegmentState) result() SegmentResult {

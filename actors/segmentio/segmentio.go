@@ -122,6 +122,7 @@ func (w *Writer) round(ctx actor.Context) {
 			as[i].Checkpoint = m.Checkpoint()
 		}
 	}
+	w.segments.Hurry = len(later) > 0
 	res, errs, err := w.segments.AppendAll(as)
 	if err != nil {
 		w.node.Env.Fatal("FATAL: writing segments: " + err.Error())

@@ -2,8 +2,12 @@ package vfs
 
 import "sync"
 
-// maxParallel is how many syncs run at the same time, at most.
-const maxParallel = 32
+// How many syncs, and how many writers, run at the same time, at most. The log's syncs wait for all that the
+// writers have given to the device.
+const (
+	maxSyncs   = 32
+	maxWriters = 4
+)
 
 // parallel is implemented by file systems on which concurrent syncs are faster, since they share one commit
 // of the journal.
@@ -13,21 +17,30 @@ func (OS) parallelSync() {}
 
 // SyncAll makes several files durable, and returns the first error.
 func SyncAll(fsys FS, files []File) error {
-	return each(fsys, len(files), func(i int) error { return files[i].Sync() })
+	return each(fsys, len(files), maxSyncs, func(i int) error { return files[i].Sync() })
 }
 
 // SyncDirs makes the entries of several directories durable, and returns the first error.
 func SyncDirs(fsys FS, dirs []string) error {
-	return each(fsys, len(dirs), func(i int) error { return fsys.SyncDir(dirs[i]) })
+	return each(fsys, len(dirs), maxSyncs, func(i int) error { return fsys.SyncDir(dirs[i]) })
 }
 
 // MakeDirs is MkdirAll for several directories, and returns the first error.
 func MakeDirs(fsys FS, dirs []string) error {
-	return each(fsys, len(dirs), func(i int) error { return fsys.MkdirAll(dirs[i]) })
+	return each(fsys, len(dirs), maxSyncs, func(i int) error { return fsys.MkdirAll(dirs[i]) })
 }
 
-func each(fsys FS, n int, do func(i int) error) error {
-	if _, ok := fsys.(parallel); !ok || n < 2 {
+// WriteAll calls write for each of n sets of files, and returns the first error. If together is set, calls may run
+// at the same time, and must share no state.
+func WriteAll(fsys FS, n int, together bool, write func(i int) error) error {
+	if together {
+		return each(fsys, n, maxWriters, write)
+	}
+	return each(fsys, n, 1, write)
+}
+
+func each(fsys FS, n, atOnce int, do func(i int) error) error {
+	if _, ok := fsys.(parallel); !ok || min(n, atOnce) < 2 {
 		for i := range n {
 			if err := do(i); err != nil {
 				return err
@@ -36,7 +49,7 @@ func each(fsys FS, n int, do func(i int) error) error {
 		return nil
 	}
 	errs := make([]error, n)
-	slots := make(chan struct{}, maxParallel)
+	slots := make(chan struct{}, atOnce)
 	var wg sync.WaitGroup
 	for i := range n {
 		slots <- struct{}{}

@@ -27,7 +27,7 @@ type staging struct {
 // device to fetch, not one for every 4 KiB: on a virtual disk, batches of 16 KB were 15 to 35 % faster. They are
 // kept, since the system may take milliseconds to find a huge page.
 var contiguous = sync.OnceValue(func() []staging {
-	all := make([]staging, 4)
+	all := make([]staging, 2+maxWriters)
 	raw, err := unix.Mmap(-1, 0, len(all)*stagingSize+hugePage, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
 	if err != nil {
 		return nil
