@@ -76,10 +76,9 @@ const (
 	// headroom is how many bytes a busy broker may allocate between two garbage collections.
 	// Its live heap is small compared with what it allocates, so that it would otherwise collect all the
 	// time, which took 15 % of the CPU time in user space.
-	headroom = 128 << 20
-	// leastLive is the least live heap for which GOGC is set. It holds for a second, in which the
-	// heap of one that was idle grows many times.
-	leastLive = 32 << 20
+	headroom = 64 << 20
+	// leastLive is the least live heap for which GOGC is set.
+	leastLive = 16 << 20
 	// A broker is busy if it has allocated busyFrom bytes in the last second, and calm after calmAfter
 	// seconds in which it was not busy. Then its free memory is returned to the system.
 	busyFrom  = 8 << 20
@@ -100,7 +99,8 @@ const (
 type collections struct {
 	allocated   uint64
 	replicas    int64
-	calm, grows int // seconds since the broker was busy, and until the heap has ceased to grow
+	calm, grows int  // seconds since the broker was busy, and until the heap has ceased to grow
+	roomy       bool // GOGC is that of busyPercent
 }
 
 // look returns the GOGC to set, 0 for no change, and whether to return memory to the system. It does the
@@ -116,20 +116,43 @@ func (c *collections) look(allocated, live uint64, replicas int64) (percent int,
 	}
 	switch {
 	case c.grows > 0:
+		c.roomy = false
 		return growingPercent, false
 	case busy:
-		return int(max(50, 100*headroom/max(live, leastLive))), false
+		c.roomy = true
+		return busyPercent(live), false
 	case c.calm == calmAfter || c.calm == calmAfter+1:
+		c.roomy = false
 		return calmPercent, true
 	}
 	return 0, false
 }
 
-// spaceCollections adjusts GOGC at each tick.
+// busyPercent returns the GOGC that gives a live heap of some bytes its headroom.
+func busyPercent(live uint64) int { return int(max(50, 100*headroom/max(live, leastLive))) }
+
+// nextCollection returns a channel that is closed after the next garbage collection.
+func nextCollection() <-chan struct{} {
+	done := make(chan struct{})
+	runtime.AddCleanup(new(*int), func(c chan struct{}) { close(c) }, done)
+	return done
+}
+
+// spaceCollections adjusts GOGC at each tick and, while the broker is busy, after each collection: within a second
+// the live heap may grow many times, and its headroom would grow with it.
 func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
 	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
 	var c collections
-	for range ticks {
+	for collected := nextCollection(); ; {
+		select {
+		case <-collected:
+			if collected = nextCollection(); c.roomy {
+				metrics.Read(samples)
+				debug.SetGCPercent(busyPercent(samples[1].Value.Uint64()))
+			}
+			continue
+		case <-ticks:
+		}
 		metrics.Read(samples)
 		percent, giveBack := c.look(samples[0].Value.Uint64(), samples[1].Value.Uint64(), replicas())
 		if percent > 0 {
@@ -161,6 +184,11 @@ func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
 //   - separate goroutines and threads for those who wait for the disk
 //   - building the server with a profile of the same load (PGO)
 //   - writing and syncing a round with one system call (RWF_DSYNC), on a disk that has no forced unit access
+//   - running the WAL writer before all other actors, or limiting the size of its rounds
+//   - goroutines that are used again for rounds and responses; huge pages for the heap
+//
+// The Java producer with one partition is such a client. Two builds that lose data show how much the disk has
+// to give it: 14 % without any write to segments, and 19 % without the log's sync (16 alternating rounds, ±4 %).
 //
 // Each round waits for the disk twice, once for the data and once for the device's cache. Where each wait
 // takes 0.2 ms, such a client would send twice as much if the log were in memory. The Raft library's clone

@@ -2,7 +2,9 @@ package main
 
 import (
 	"math"
+	"runtime"
 	"testing"
+	"time"
 )
 
 // TestCollections checks that the garbage collector runs often while the heap grows and seldom while the
@@ -23,7 +25,7 @@ func TestCollections(t *testing.T) {
 	}
 	expect(40*mb, 2*mb, 400, false)
 	replicas += 100 // an ordinary topic
-	expect(200*mb, 64*mb, 200, false)
+	expect(200*mb, 64*mb, 100, false)
 	replicas += 1000
 	for range growsFor {
 		expect(200*mb, 256*mb, growingPercent, false)
@@ -35,6 +37,16 @@ func TestCollections(t *testing.T) {
 	expect(mb, 256*mb, calmPercent, true)
 	expect(mb, 200*mb, calmPercent, true)
 	expect(mb, 200*mb, 0, false)
+}
+
+func TestNextCollection(t *testing.T) {
+	collected := nextCollection()
+	runtime.GC()
+	select {
+	case <-collected:
+	case <-time.After(time.Minute):
+		t.Fatal("a collection went unnoticed")
+	}
 }
 
 func TestFlushBytes(t *testing.T) {
