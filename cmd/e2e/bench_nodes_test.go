@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -72,7 +73,7 @@ func firstAck(t *testing.T, addr, topic string) time.Duration {
 }
 
 // TestBenchStart: from the start of the process to the first acknowledged record, with an empty directory and with 10,000
-// partitions, after kill -9.
+// partitions, after kill -9. Only one broker runs at a time: one that has just started is busy for long.
 func TestBenchStart(t *testing.T) {
 	c := newContest(t)
 	empty, many := row{Work: "start to first ack, empty", Figure: "s", Low: true}, row{Work: "start to first ack, 10,000 partitions", Figure: "s", Low: true}
@@ -82,22 +83,30 @@ func TestBenchStart(t *testing.T) {
 		ours = standaloneIn(t, t.TempDir())
 		ours.launch(t)
 		empty.Ours = append(empty.Ours, firstAck(t, ours.Addr, "first").Seconds())
+		ours.Kill()
 		ports := freePorts(t, 2)
 		theirs = newKafka(t, "1g", ports[0], ports[1], []string{"--standalone"})
 		theirs.launch(t)
 		empty.Kafka = append(empty.Kafka, firstAck(t, theirs.Addr, "first").Seconds())
+		theirs.Kill()
+		syscall.Sync()
 	}
 	c.add(empty)
 	c.add(row{Work: empty.Work, Figure: "s, ours", Ours: empty.Ours, Goal: 0.2, Low: true})
+	ours.launch(t)
+	theirs.launch(t)
+	theirs.await(t)
 	for i := range 10 {
 		CreateTopic(t, []string{ours.Addr}, fmt.Sprintf("many-%d", i), 1000, 1, nil)
 		CreateTopic(t, []string{theirs.Addr}, fmt.Sprintf("many-%d", i), 1000, 1, nil)
 	}
+	ours.Kill()
 	for range c.rounds {
-		ours.Kill()
+		theirs.Kill()
+		syscall.Sync()
 		ours.launch(t)
 		many.Ours = append(many.Ours, firstAck(t, ours.Addr, "first").Seconds())
-		theirs.Kill()
+		ours.Kill()
 		theirs.launch(t)
 		many.Kafka = append(many.Kafka, firstAck(t, theirs.Addr, "first").Seconds())
 	}

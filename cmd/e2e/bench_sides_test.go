@@ -40,15 +40,20 @@ func clearOurs(dir, topic string) error {
 			if err := os.RemoveAll(g); err != nil {
 				return err
 			}
-		} else if manifest, _ := os.ReadFile(filepath.Join(g, "manifest")); bytes.Contains(manifest, []byte(topic+"-")) {
+			continue
+		}
+		if manifest, _ := os.ReadFile(filepath.Join(g, "manifest")); bytes.Contains(manifest, []byte(topic+"-")) {
 			return fmt.Errorf("%s is still there", g)
+		}
+		if _, err := os.Stat(g); err != nil { // renamed since it was listed
+			return err
 		}
 	}
 	return nil
 }
 
-// deletesSoon are the only properties in which a competing Kafka differs from the shipped one. That keeps the files of
-// a deleted topic for a minute, whatever the topic's own file.delete.delay.ms.
+// deletesSoon are properties of every competing Kafka. With the shipped ones it keeps the files of a deleted
+// topic for a minute, whatever the topic's own file.delete.delay.ms.
 const deletesSoon = "log.segment.delete.delay.ms=200\nlog.initial.task.delay.ms=1000"
 
 // kafkaSide needs nodes that were started with deletesSoon.

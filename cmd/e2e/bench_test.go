@@ -123,6 +123,9 @@ func TestBench(t *testing.T) {
 	all := []competitor{ourSide(ours), kafkaSide("kafka", plain), kafkaSide("kafka, flush.messages=1", synced)}
 	t.Logf("ours:  %s", strings.Join(ours.Cmd.Args, " "))
 	t.Logf("kafka: %s", strings.Join(plain.Cmd.Args, " "))
+	if rounds >= fullForm { // the short form has no time for it
+		(&contest{t: t, seconds: seconds, bench: bench}).warm(all[:2])
+	}
 	var table []measured
 	var ratios []float64
 	// Each round has a topic of its own, which goes after it: what all rounds together write is more than a disk may hold.
@@ -159,7 +162,12 @@ func TestBench(t *testing.T) {
 				return drive(t, bench, c.addr, c.pids[0], "--topic", topic, "--batch", fmt.Sprint(size), "--duration", fmt.Sprintf("%ds", seconds))
 			})
 		}
-		compare(fmt.Sprintf("%d partitions, Java perf tool", parts), parts, func(c competitor, topic string) figures { return javaPerf(t, c, topic, seconds, rounds >= fullForm) })
+		compare(fmt.Sprintf("%d partitions, Java perf tool", parts), parts, func(c competitor, topic string) figures {
+			if c.addr == synced.Addr { // as many records would take it five times as long
+				return javaPerf(t, c, topic, 1, rounds >= fullForm)
+			}
+			return javaPerf(t, c, topic, seconds, rounds >= fullForm)
+		})
 	}
 	t.Logf("median of all works: %.2f of Kafka's throughput", median(ratios))
 	if median(ratios) < floor {
@@ -170,6 +178,7 @@ func TestBench(t *testing.T) {
 	report(t, table, all, []fact{
 		{"from the start of our process until it listens", fmt.Sprintf("%d ms", started.Milliseconds())},
 		{"our memory, idle", fmt.Sprintf("%d MiB", idle>>20)},
+		{"what the disk makes durable, which gets each of our batches twice", fmt.Sprintf("%.0f MB/s", diskLimit(t))},
 		{"how often all of these works had our log written and synced", fmt.Sprint(syncs)},
 	})
 }
