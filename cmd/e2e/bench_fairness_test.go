@@ -1,9 +1,11 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"sync"
 	"testing"
 	"time"
@@ -102,7 +104,8 @@ func slowConsumers(addr, topic string, done <-chan struct{}) error {
 		case <-ticks.C:
 		}
 		for _, conn := range conns {
-			if _, err := io.CopyN(io.Discard, conn, 64<<10); err != nil {
+			_ = conn.SetReadDeadline(time.Now().Add(5 * time.Millisecond)) // its answers may have been short
+			if _, err := io.CopyN(io.Discard, conn, 64<<10); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 				return err
 			}
 		}
