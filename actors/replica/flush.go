@@ -70,8 +70,8 @@ const (
 )
 
 // enoughToFlush returns from how many bytes on this replica flushes: a quarter of what is left of the node's
-// budget. So idle replicas take nothing from busy ones. And each flush that begins makes the others wait
-// longer, so that equally busy replicas take turns, and move twice as much at a time as with equal shares.
+// budget. So an idle replica takes only what it holds. And each flush that begins makes the others wait
+// longer, so that equally busy replicas take turns, and move up to twice as much at a time as with equal shares.
 // Switches divide their buffers like this (Choudhury and Hahne, "Dynamic queue length thresholds", 1998).
 func (r *Replica) enoughToFlush() int64 {
 	node := &r.o.Node.Backlog

@@ -40,7 +40,7 @@ func TestQuickBench(t *testing.T) {
 		}
 		part := quickRatios(t, 1).of(recorded)
 		t.Logf("together %.2f of the record, %v", part, recorded)
-		if part < 0.8 {
+		if regressed(part) {
 			t.Error("that is below 0.8: a gigabyte has become more expensive")
 		}
 	}
@@ -96,6 +96,20 @@ func quickRatios(t *testing.T, warmUps int) costRatios {
 		t.Fatal("nothing was synced")
 	}
 	return ratios
+}
+
+// regressed reports whether a part of the record is too little.
+func regressed(part float64) bool { return part < 0.8 }
+
+func TestRegressed(t *testing.T) {
+	for _, c := range []struct {
+		ratio, recorded float64
+		want            bool
+	}{{1.5, 1.5, false}, {1.21, 1.5, false}, {1.19, 1.5, true}, {9, 0, true}} {
+		if regressed(costRatios{"a": c.ratio}.of(costRatios{"a": c.recorded})) != c.want {
+			t.Errorf("%v of %v: %v", c.ratio, c.recorded, !c.want)
+		}
+	}
 }
 
 func TestCostRatios(t *testing.T) {
