@@ -21,11 +21,16 @@ const (
 	untilEmpty = 1 << 20
 )
 
-// pool runs non-blocking actors on a few workers. Another worker is woken only while fewer than enough are
-// running, or if those are stuck: handing an actor over to another processor costs more than handling most
-// messages, and the sockets, the log and the segments need processors, too. On two CPUs, one worker
-// instead of four gave 15 to 20 % more throughput. The queue is bounded by the number of actors, since
-// each is in it at most once.
+// pool runs non-blocking actors on a few workers. Handing an actor over to another processor costs more than
+// handling most messages, and the sockets, the log and the segments need processors, too: on two CPUs, one
+// worker instead of four gave 15 to 20 % more throughput. So another worker is woken only
+//
+//   - while fewer than half of the CPUs have one;
+//   - up to one for each CPU, while actors queue up. With 100 busy partitions on two CPUs, that gives a tenth
+//     more throughput. A client that has one partition's few batches in flight leaves it at one worker;
+//   - if those that run are stuck.
+//
+// The queue is bounded by the number of actors, since each is in it at most once.
 //
 // It was also tried to let a goroutine that waits for a socket or a disk run the actors that it gives work
 // to, instead of waking a worker. That took 1 to 3 % less CPU time, but throughput was the same.
@@ -33,17 +38,22 @@ type pool struct {
 	mu      sync.Mutex
 	wake    sync.Cond
 	work    queue
-	enough  int
+	cpus    int
 	idle    int
 	running int
-	taken   time.Time // when an actor was last taken off the queue
+	began   time.Time
+	taken   time.Duration // since began: when an actor was last taken off the queue. time.Now would read two clocks
 }
 
-// patience is how long actors wait for busy workers before another worker is woken.
-const patience = 2 * time.Millisecond
+const (
+	// queueing is how many waiting actors for each running worker count as a queue.
+	queueing = 2
+	// patience is how long actors wait for busy workers before these count as stuck.
+	patience = 2 * time.Millisecond
+)
 
-func newPool(workers, enough int) *pool {
-	p := &pool{enough: enough, running: workers} // workers look for work before they sleep
+func newPool(workers, cpus int) *pool {
+	p := &pool{cpus: cpus, began: time.Now(), running: workers} // workers look for work before they sleep
 	p.wake.L = &p.mu
 	for range workers {
 		go p.serve()
@@ -56,7 +66,7 @@ func (p *pool) serve() {
 	for {
 		for p.work.len() > 0 {
 			f := p.work.pop().(func())
-			p.taken = time.Now()
+			p.taken = time.Since(p.began)
 			p.mu.Unlock()
 			f()
 			p.mu.Lock()
@@ -71,12 +81,17 @@ func (p *pool) serve() {
 func (p *pool) Schedule(f func()) {
 	p.mu.Lock()
 	p.work.push(f)
-	if p.idle > 0 && (p.running < p.enough || time.Since(p.taken) > patience) {
+	if p.idle > 0 && (p.shorthanded() || time.Since(p.began)-p.taken > patience) {
 		p.idle--
 		p.running++
 		p.wake.Signal()
 	}
 	p.mu.Unlock()
+}
+
+// shorthanded reports whether another worker is worth its cost although none is stuck.
+func (p *pool) shorthanded() bool {
+	return p.running < p.cpus/2 || p.running < p.cpus && p.work.len() >= queueing*p.running
 }
 
 // Throughput implements actor.Dispatcher.
@@ -122,7 +137,7 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 	system := actor.NewActorSystem(silent)
 	system.ProcessRegistry.Address = fmt.Sprintf("node-%d", systems.Add(1))
 	threads := runtime.GOMAXPROCS(0)
-	shared := newPool(2*threads, max(1, (threads-DiskThreads)/2))
+	shared := newPool(2*threads, max(1, threads-DiskThreads))
 	var kinds [len(kindNames)]kindOf
 	var options [len(kindNames)][]actor.PropsOption
 	stop := actor.NewOneForOneStrategy(0, 0, func(any) actor.Directive { return actor.StopDirective })

@@ -21,6 +21,27 @@ func TestPoolStartsWithWork(t *testing.T) {
 	}
 }
 
+// TestShorthanded: the first worker is always woken, the second half of the CPUs only for a queue, and no more
+// workers than there are CPUs.
+func TestShorthanded(t *testing.T) {
+	for _, c := range []struct {
+		cpus, running, waiting int
+		want                   bool
+	}{
+		{1, 0, 1, true}, {1, 1, 100, false},
+		{2, 0, 1, true}, {2, 1, 1, false}, {2, 1, 2, true}, {2, 2, 100, false},
+		{8, 3, 1, true}, {8, 4, 7, false}, {8, 4, 8, true}, {8, 8, 100, false},
+	} {
+		p := &pool{cpus: c.cpus, running: c.running}
+		for range c.waiting {
+			p.work.push(nil)
+		}
+		if got := p.shorthanded(); got != c.want {
+			t.Errorf("%d CPUs, %d workers run, %d actors wait: %v", c.cpus, c.running, c.waiting, got)
+		}
+	}
+}
+
 // TestQueueThatNeverRunsEmpty: the queue of a busy node's workers may not be empty for hours. Its memory
 // depends on what waits, not on what has passed through.
 func TestQueueThatNeverRunsEmpty(t *testing.T) {
