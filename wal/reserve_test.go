@@ -101,7 +101,7 @@ func TestReserveTaken(t *testing.T) {
 	disk.Capacity = disk.Used()
 	a := f.append()
 	a.LogStart = f.offset
-	if _, errs, err := s.AppendAll([]SegmentAppend{a}); err != nil || !errors.Is(errs[0], syscall.ENOSPC) {
+	if _, errs, err := s.AppendAll([]SegmentAppend{a}, false); err != nil || !errors.Is(errs[0], syscall.ENOSPC) {
 		t.Fatal(errs, err)
 	}
 	disk.Capacity = 0

@@ -100,10 +100,6 @@ type partition struct {
 // Segments writes the segments of all groups. It has one owner, the segment writer; readers use
 // SegmentReader.
 type Segments struct {
-	// Hurry makes AppendAll write for several groups at the same time. A device serves those most who have most
-	// in its queue: segments then keep up with a busy log, whose syncs take longer.
-	Hurry bool
-
 	fs     vfs.FS
 	dir    string
 	groups map[GroupID]*partition

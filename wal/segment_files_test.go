@@ -90,7 +90,7 @@ func TestManyGroupsComeAndGo(t *testing.T) {
 			as = append(as, of(f))
 		}
 		disk.synced = map[string]int{}
-		if _, errs, err := s.AppendAll(as); err != nil || errs[0] != nil {
+		if _, errs, err := s.AppendAll(as, false); err != nil || errs[0] != nil {
 			t.Fatal(what, err, errs[0])
 		}
 		for dir, n := range disk.synced {

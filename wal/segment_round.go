@@ -15,7 +15,7 @@ import (
 
 // Append is AppendAll for one group.
 func (s *Segments) Append(a SegmentAppend) (SegmentResult, error) {
-	res, errs, err := s.AppendAll([]SegmentAppend{a})
+	res, errs, err := s.AppendAll([]SegmentAppend{a}, false)
 	if err != nil {
 		return SegmentResult{}, err
 	}
@@ -46,7 +46,10 @@ func (x *appending) file() string {
 // and replaces the manifests, with the checkpoints that belong to the last entries. There must be only one
 // append per group. errs has nil or an ENOSPC for each append; after an ENOSPC its manifest is unchanged, and
 // it may be tried again. err is fatal for the process.
-func (s *Segments) AppendAll(as []SegmentAppend) (res []SegmentResult, errs []error, err error) {
+//
+// With hurry, it writes for several groups at the same time. A device serves those most who have most in its
+// queue: segments then keep up with a busy log, whose syncs take longer.
+func (s *Segments) AppendAll(as []SegmentAppend, hurry bool) (res []SegmentResult, errs []error, err error) {
 	res, errs = make([]SegmentResult, len(as)), make([]error, len(as))
 	round := make([]*appending, len(as))
 	if err := s.makeDirs(as); err != nil {
@@ -65,7 +68,7 @@ func (s *Segments) AppendAll(as []SegmentAppend) (res []SegmentResult, errs []er
 			return nil, nil, err
 		}
 	}
-	err = vfs.WriteAll(s.fs, len(as), s.Hurry, func(i int) error {
+	err = vfs.WriteAll(s.fs, len(as), hurry, func(i int) error {
 		if round[i] == nil {
 			return nil
 		}

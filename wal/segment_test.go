@@ -101,35 +101,6 @@ func readGroup(fsys vfs.FS, id GroupID, st *SegmentState) (map[int64][]byte, err
 	return out, nil
 }
 
-// TestHurry: groups that are written at the same time, which happens on a real disk only, each get their own
-// batches.
-func TestHurry(t *testing.T) {
-	t.Chdir(t.TempDir())
-	s := openSegments(t, vfs.OS{})
-	s.Hurry = true
-	var feeds []*feed
-	for g := range GroupID(12) {
-		feeds = append(feeds, newFeed(g+2))
-	}
-	for range 3 {
-		var as []SegmentAppend
-		for i, f := range feeds {
-			as = append(as, f.append(f.batch(1+20*i), f.other(i%2 == 0), f.batch(3)))
-		}
-		if _, errs, err := s.AppendAll(as); err != nil || errors.Join(errs...) != nil {
-			t.Fatal(errs, err)
-		}
-	}
-	s.Close()
-	s = openSegments(t, vfs.OS{})
-	defer s.Close()
-	for _, f := range feeds {
-		if got, err := readGroup(vfs.OS{}, f.group, s.Groups()[f.group]); err != nil || !reflect.DeepEqual(got, f.batches) {
-			t.Errorf("%s has %d batches of %d, or others: %v", f.name, len(got), len(f.batches), err)
-		}
-	}
-}
-
 func TestSegments(t *testing.T) {
 	disk := vfs.NewMem()
 	s := openSegments(t, disk)

@@ -122,8 +122,8 @@ func (w *Writer) round(ctx actor.Context) {
 			as[i].Checkpoint = m.Checkpoint()
 		}
 	}
-	w.segments.Hurry = len(later) > 0
-	res, errs, err := w.segments.AppendAll(as)
+	behind := len(later) > 0
+	res, errs, err := w.segments.AppendAll(as, behind)
 	if err != nil {
 		w.node.Env.Fatal("FATAL: writing segments: " + err.Error())
 		return
