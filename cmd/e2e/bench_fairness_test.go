@@ -72,7 +72,8 @@ func (c *contest) beside(x neighbour, b competitor, measure func() full) full {
 	return f
 }
 
-// slowConsumers ask on 20 connections for far more than they take: 64 KB a tick each.
+// slowConsumers ask on 20 connections for far more than they take: 64 KB a tick each. A broker that
+// sends them nothing is not burdened by them, and fails.
 func slowConsumers(addr, topic string, done <-chan struct{}) error {
 	p := kmsg.NewFetchRequestTopicPartition()
 	p.PartitionMaxBytes = 32 << 20
@@ -97,15 +98,19 @@ func slowConsumers(addr, topic string, done <-chan struct{}) error {
 	}
 	ticks := time.NewTicker(50 * time.Millisecond)
 	defer ticks.Stop()
-	for {
+	for taken := int64(0); ; {
 		select {
 		case <-done:
+			if taken == 0 {
+				return errors.New("the slow consumers were sent nothing")
+			}
 			return nil
 		case <-ticks.C:
 		}
 		for _, conn := range conns {
 			_ = conn.SetReadDeadline(time.Now().Add(5 * time.Millisecond)) // its answers may have been short
-			if _, err := io.CopyN(io.Discard, conn, 64<<10); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+			n, err := io.CopyN(io.Discard, conn, 64<<10)
+			if taken += n; err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 				return err
 			}
 		}
