@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"strings"
 	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
@@ -14,8 +15,8 @@ import (
 	"chronik/actors/replica"
 )
 
-// tuneRuntime tunes the Go runtime for a broker. The environment variables GOMAXPROCS, GOGC and GOMEMLIMIT
-// have precedence.
+// tuneRuntime tunes the Go runtime for a broker. The environment variables GOMAXPROCS, GOGC, GOMEMLIMIT
+// and GODEBUG have precedence.
 //
 // In a container with a memory limit, garbage is collected more often when four fifths of it are in use.
 // The rest is for threads' stacks and what the system does for the process.
@@ -36,11 +37,18 @@ func tuneRuntime(replicas func() int64) {
 			debug.SetMemoryLimit(int64(limit / 5 * 4))
 		}
 	}
+	if !strings.Contains(os.Getenv("GODEBUG"), "memprofilerate") {
+		runtime.MemProfileRate = sampleEvery
+	}
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(calmPercent)
 		go spaceCollections(time.NewTicker(time.Second).C, replicas)
 	}
 }
+
+// sampleEvery is how many bytes are allocated for each sample of the heap profile. Every batch is copied to the
+// heap, and with Go's 512 KiB the samples took 1 % of a busy broker's CPU time.
+const sampleEvery = 4 << 20
 
 // flushBytes returns how much data a partition keeps in memory before it moves to segments, given the limit of
 // memory: as much as usual, or less in a small container.
@@ -198,3 +206,14 @@ func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
 // The Go runtime's monitoring of its threads used to take another sixth. It takes nothing since the process
 // lets the system wake its threads up to a millisecond late; since then it also makes no difference how a
 // thread enters a system call. See timerSlack.
+//
+// Where a shared host changes the speed by a third within seconds, alternating runs cannot show a gain of 5 %. A
+// server that switches each change on and off at random every 40 ms can, to ±1.5 % in 20 s. That gave, for batches
+// of 16 KB over 100 partitions on a disk that syncs 2 GB/s:
+//
+//	+9 %   a second worker while actors queue up (taken: see pool in package actors)
+//	+6 %   no manifests and no syncs of segments at all, which loses data
+//	+2 %   the log's checksum derived from those of the batches; but then a batch that is damaged in memory
+//	       would make the whole log unreadable
+//	none   a third worker, six processors, responses written by the workers, smaller writes to segments, fewer
+//	       syncs at a time
