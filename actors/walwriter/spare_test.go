@@ -3,26 +3,16 @@ package walwriter
 import (
 	"testing"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"chronik/actors/actortest/stage"
 	"chronik/actors/message"
 	"chronik/wal"
-	"chronik/wal/vfs"
 )
 
 // TestRoundsGoOnBesideSpareFile: creating the next file takes as long as writing all of it. No round waits
 // for that while the present file has space.
 func TestRoundsGoOnBesideSpareFile(t *testing.T) {
-	st := stage.New(t, 5)
-	log, _, err := wal.Open(vfs.NewMem(), "wal", wal.Options{FileSize: 64 << 10, FirstFile: 16 << 10})
-	if err != nil {
-		t.Fatal(err)
-	}
-	w := New(st.Node, log)().(*Writer)
-	for range depth {
-		w.disks = append(w.disks, actor.NewPID("here", "disk"))
-	}
+	st, w := newWriter(t)
+	log := w.log
 	token := uint64(0)
 	// round makes one write durable, and returns the spare file that the log asked for meanwhile.
 	round := func() *wal.SpareFile {

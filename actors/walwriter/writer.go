@@ -119,8 +119,8 @@ func (w *Writer) Receive(ctx actor.Context) {
 	}
 }
 
-// next begins what can begin: a round with everything that waits, or, if none is under way, an operation
-// that cannot run beside rounds.
+// next begins what can begin: a round with everything that waits, if that is enough, or, if none is under
+// way, an operation that cannot run beside rounds.
 func (w *Writer) next(ctx actor.Context) {
 	switch {
 	case w.lent || len(w.disks) == 0:
@@ -130,11 +130,21 @@ func (w *Writer) next(ctx actor.Context) {
 			w.lend(ctx, &loan{look: w.look})
 			w.look = false
 		}
-	case len(w.queue) > 0:
+	case w.worthRound():
 		w.begin(ctx)
 	case w.closing != nil && len(w.flights) == 0 && !w.log.Making():
 		w.lend(ctx, &loan{end: true})
 	}
+}
+
+// worthRound reports whether enough waits for a round: anything if the log is idle, and otherwise as many writes as
+// the newest round under way has. A round costs the same system calls and interrupts whatever its size, and a small
+// one behind a large one could not end before it anyway.
+func (w *Writer) worthRound() bool {
+	if n := len(w.flights); n > 0 {
+		return len(w.queue) >= len(w.flights[n-1].asked)
+	}
+	return len(w.queue) > 0
 }
 
 // begin writes everything that waits: as a round beside those under way, or on its own if it does
