@@ -23,11 +23,11 @@ const (
 
 // pool runs non-blocking actors on a few workers. Handing an actor over to another processor costs more than
 // handling most messages, and the sockets, the log and the segments need processors, too: on two CPUs, one
-// worker instead of four gave 15 to 20 % more throughput. So another worker is woken only
+// worker instead of always four gave 15 to 20 % more throughput. So another is woken only
 //
 //   - while fewer than half of the CPUs have one;
-//   - up to one for each CPU, while actors queue up. With 100 busy partitions on two CPUs, that gives a tenth
-//     more throughput. A client that has one partition's few batches in flight leaves it at one worker;
+//   - up to one for each processor, while actors queue up. With 100 busy partitions on two CPUs, that gives
+//     a tenth more throughput. A client with a few batches for one partition leaves it at one worker;
 //   - if those that run are stuck.
 //
 // The queue is bounded by the number of actors, since each is in it at most once.
@@ -38,7 +38,7 @@ type pool struct {
 	mu      sync.Mutex
 	wake    sync.Cond
 	work    queue
-	cpus    int
+	threads int // GOMAXPROCS: the CPUs and DiskThreads
 	idle    int
 	running int
 	began   time.Time
@@ -52,8 +52,8 @@ const (
 	patience = 2 * time.Millisecond
 )
 
-func newPool(workers, cpus int) *pool {
-	p := &pool{cpus: cpus, began: time.Now(), running: workers} // workers look for work before they sleep
+func newPool(workers, threads int) *pool {
+	p := &pool{threads: threads, began: time.Now(), running: workers} // workers look for work before they sleep
 	p.wake.L = &p.mu
 	for range workers {
 		go p.serve()
@@ -91,7 +91,7 @@ func (p *pool) Schedule(f func()) {
 
 // shorthanded reports whether another worker is worth its cost although none is stuck.
 func (p *pool) shorthanded() bool {
-	return p.running < p.cpus/2 || p.running < p.cpus && p.work.len() >= queueing*p.running
+	return p.running < (p.threads-DiskThreads)/2 || p.running < p.threads && p.work.len() >= queueing*p.running
 }
 
 // Throughput implements actor.Dispatcher.
@@ -137,7 +137,7 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 	system := actor.NewActorSystem(silent)
 	system.ProcessRegistry.Address = fmt.Sprintf("node-%d", systems.Add(1))
 	threads := runtime.GOMAXPROCS(0)
-	shared := newPool(2*threads, max(1, threads-DiskThreads))
+	shared := newPool(2*threads, threads)
 	var kinds [len(kindNames)]kindOf
 	var options [len(kindNames)][]actor.PropsOption
 	stop := actor.NewOneForOneStrategy(0, 0, func(any) actor.Directive { return actor.StopDirective })

@@ -21,23 +21,23 @@ func TestPoolStartsWithWork(t *testing.T) {
 	}
 }
 
-// TestShorthanded: the first worker is always woken, the second half of the CPUs only for a queue, and no more
-// workers than there are CPUs.
+// TestShorthanded: the first worker is always woken, more than for half of the CPUs only for a queue, and no
+// more than there are processors.
 func TestShorthanded(t *testing.T) {
 	for _, c := range []struct {
-		cpus, running, waiting int
-		want                   bool
+		threads, running, waiting int
+		want                      bool
 	}{
 		{1, 0, 1, true}, {1, 1, 100, false},
-		{2, 0, 1, true}, {2, 1, 1, false}, {2, 1, 2, true}, {2, 2, 100, false},
-		{8, 3, 1, true}, {8, 4, 7, false}, {8, 4, 8, true}, {8, 8, 100, false},
+		{4, 0, 1, true}, {4, 1, 1, false}, {4, 1, 2, true}, {4, 3, 5, false}, {4, 3, 6, true}, {4, 4, 100, false},
+		{10, 3, 1, true}, {10, 4, 7, false}, {10, 4, 8, true}, {10, 10, 100, false},
 	} {
-		p := &pool{cpus: c.cpus, running: c.running}
+		p := &pool{threads: c.threads, running: c.running}
 		for range c.waiting {
 			p.work.push(nil)
 		}
 		if got := p.shorthanded(); got != c.want {
-			t.Errorf("%d CPUs, %d workers run, %d actors wait: %v", c.cpus, c.running, c.waiting, got)
+			t.Errorf("%d processors, %d workers run, %d actors wait: %v", c.threads, c.running, c.waiting, got)
 		}
 	}
 }

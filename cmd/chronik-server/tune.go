@@ -212,8 +212,12 @@ func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
 // of 16 KB over 100 partitions on a disk that syncs 2 GB/s:
 //
 //	+9 %   a second worker while actors queue up (taken: see pool in package actors)
+//	+4 %   up to four of them (taken)
+//	+4 %   no small round of the log beside a large one (taken: see package walwriter)
 //	+6 %   no manifests and no syncs of segments at all, which loses data
 //	+2 %   the log's checksum derived from those of the batches; but then a batch that is damaged in memory
 //	       would make the whole log unreadable
-//	none   a third worker, six processors, responses written by the workers, smaller writes to segments, fewer
-//	       syncs at a time
+//	none   six processors, responses written by the workers, fewer syncs at a time, threads pinned to CPUs
+//
+// SCHED_BATCH, with which a thread that wakes up preempts nobody, saves a quarter of the CPU time beside a Java
+// producer on the same CPUs. Its throughput is no higher for that, and its responses come later.
