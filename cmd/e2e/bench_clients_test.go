@@ -22,7 +22,8 @@ func TestBenchClients(t *testing.T) {
 		send func(b competitor, topic string) full
 	}{
 		{"the Java perf tool", func(b competitor, topic string) full {
-			return full{figures: javaPerf(t, b, topic, c.seconds, c.rounds >= fullForm)}
+			records, warmUp := javaRecords(c.rounds, c.seconds)
+			return full{figures: javaPerf(t, b, topic, records, warmUp)}
 		}},
 		{"librdkafka", c.librdkafka},
 		{"franz-go", c.franz},

@@ -75,7 +75,9 @@ func quickRatios(t *testing.T, warmUps int) costRatios {
 			return c.run("produce", b.addr, b.pids, "--topic", topic, "--batch", fmt.Sprint(kb<<10))
 		}
 	}
-	java := func(b competitor, topic string) full { return full{figures: javaPerf(t, b, topic, c.seconds, false)} }
+	java := func(b competitor, topic string) full {
+		return full{figures: javaPerf(t, b, topic, 40_000*c.seconds, 0)}
+	}
 	ratios := costRatios{}
 	for n, w := range []struct {
 		partitions int32

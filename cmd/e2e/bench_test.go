@@ -163,10 +163,11 @@ func TestBench(t *testing.T) {
 			})
 		}
 		compare(fmt.Sprintf("%d partitions, Java perf tool", parts), parts, func(c competitor, topic string) figures {
-			if c.addr == synced.Addr { // as many records would take it five times as long
-				return javaPerf(t, c, topic, 1, rounds >= fullForm)
+			records, warmUp := javaRecords(rounds, seconds)
+			if c.addr == synced.Addr { // it takes ten times as long, and is the limit before the tool is warm
+				records, warmUp = min(records, 60_000), min(warmUp, 60_000)
 			}
-			return javaPerf(t, c, topic, seconds, rounds >= fullForm)
+			return javaPerf(t, c, topic, records, warmUp)
 		})
 	}
 	t.Logf("median of all works: %.2f of Kafka's throughput", median(ratios))
@@ -185,15 +186,21 @@ func TestBench(t *testing.T) {
 
 var perfLine = regexp.MustCompile(`records sent, ([\d.]+) records/sec \(([\d.]+) MB/sec\), ([\d.]+) ms avg latency.*?(\d+) ms 50th, .*?(\d+) ms 99th`)
 
-// javaPerf runs kafka-producer-perf-test: records of 1 KB, acks=all, as fast as it goes. In the full form as many records as are
-// measured are sent before (KIP-1052), or the tool measures how its own virtual machine warms up. That has the options of the tool's
-// own shell script, and not the small one of the other tests.
-func javaPerf(t testing.TB, c competitor, topic string, seconds int, warm bool) figures {
-	t.Helper()
-	before, records, warmUp := cpu(t, c.pids[0]), 40_000*seconds, 0
-	if warm {
-		records, warmUp = 120_000*seconds, 60_000*seconds
+// javaRecords returns how many records of the perf tool are measured in rounds of some seconds, and how many it sends before them
+// (KIP-1052). The full form waits until the tool's virtual machine has compiled it. On two CPUs the compiler takes a third of both for
+// the first 450,000 records with one partition, and for 1,100,000 with 100, whichever broker gets them.
+func javaRecords(rounds, seconds int) (records, warmUp int) {
+	if rounds >= fullForm {
+		return 120_000 * seconds, 1_200_000
 	}
+	return 40_000 * seconds, 0
+}
+
+// javaPerf runs kafka-producer-perf-test: records of 1 KB, acks=all, as fast as it goes. Its virtual machine has the options of the
+// tool's own shell script, and not the small one of the other tests.
+func javaPerf(t testing.TB, c competitor, topic string, measured, warmUp int) figures {
+	t.Helper()
+	before, records := cpu(t, c.pids[0]), warmUp+measured
 	line := append(append([]string{"-Xmx512M"}, scriptJVM...), "-cp", classpath(t), tools["kafka-producer-perf-test"],
 		"--topic", topic, "--num-records", fmt.Sprint(records), "--warmup-records", fmt.Sprint(warmUp), "--record-size", "1024", "--throughput", "-1",
 		"--bootstrap-server", c.addr, "--command-property", "acks=all")
