@@ -179,14 +179,12 @@ type Pin struct {
 	UpTo  Index
 }
 
-// askFrom is the number of live files from which on groups are asked for the oldest, at the latest. The rest of the
-// ring is for the time that segments take: rewriting a file stops all rounds for up to a second, and takes the
-// disk from segments that are behind already.
-const askFrom = 5
-
-// Pinned returns the groups that hold the oldest file when it is time to free it, and nil otherwise.
+// Pinned returns the groups that hold the oldest file when it is time to free it, and nil otherwise. That is
+// from half of the ring on. Earlier, many busy groups would have to flush little at a time. The other half is for
+// the time that segments take: rewriting a file stops all rounds for up to a second, and takes the disk from
+// segments that are behind already.
 func (l *Log) Pinned() []Pin {
-	if len(l.files) < min(l.o.Files/2+1, askFrom) {
+	if len(l.files) <= l.o.Files/2 {
 		return nil
 	}
 	oldest := l.files[0].Gen

@@ -61,7 +61,7 @@ func (r *Replica) maybeFlush(ctx actor.Context) {
 const (
 	// flushBudget is how much committed data all replicas of a node keep in memory before they flush it,
 	// keepBudget how much they keep after that. Each replica gets at least minShare.
-	flushBudget = 96 << 20
+	flushBudget = 208 << 20
 	keepBudget  = 256 << 20
 	minShare    = 256 << 10
 	// keepServed is how much recently written data a replica keeps at most while another one copies its
@@ -69,16 +69,24 @@ const (
 	keepServed = 16 << 20
 )
 
-// enoughToFlush returns from how many bytes on this replica flushes: a quarter of what is left of the node's
+// enoughToFlush returns from how many bytes on this replica flushes: a sixteenth of what is left of the node's
 // budget. So an idle replica takes only what it holds. And each flush that begins makes the others wait
 // longer, so that equally busy replicas take turns, and move up to twice as much at a time as with equal shares.
 // Switches divide their buffers like this (Choudhury and Hahne, "Dynamic queue length thresholds", 1998).
+//
+// A flush costs some fifteen requests to the disk whatever its size, so the budget is for many busy replicas: one
+// flushes 12 MiB at a time, 16 flush 9 MiB each and hold 70, and 100 flush 3 MiB each and hold 160. In a small
+// container, the budget leaves a third of the backlog's limit to the flushes under way.
 func (r *Replica) enoughToFlush() int64 {
 	node := &r.o.Node.Backlog
 	if node.Neglected() {
 		return 0
 	}
-	return min(r.o.FlushBytes, max(minShare, (flushBudget-node.Gathering.Load())/4))
+	budget := int64(flushBudget)
+	if node.Limit > 0 {
+		budget = min(budget, node.Limit/3*2)
+	}
+	return min(r.o.FlushBytes, max(minShare, (budget-node.Gathering.Load())/16))
 }
 
 // countBacklog brings this replica's part of the node's backlog up to date.

@@ -22,7 +22,7 @@ func TestFlushShare(t *testing.T) {
 	b.RunFor(time.Second)
 	equal(t, "gathered beside idle replicas", node.Backlog.Gathering.Load(), 3*one)
 
-	const others = 88 * mb
+	const others = 178 * mb
 	node.Backlog.Gathering.Add(others)
 	b.append(b.leader(), b.filler(mb/2))
 	if !b.RunUntil(time.Second, node.Backlog.Writing.Load) {
@@ -33,4 +33,17 @@ func TestFlushShare(t *testing.T) {
 	b.RunFor(time.Second)
 	equal(t, "backlog after the flush", node.Backlog.Bytes.Load(), 0)
 	equal(t, "gathered after the flush", node.Backlog.Gathering.Load(), others)
+}
+
+// TestFlushInSmallContainer: where the backlog's limit is low, replicas flush long before it slows producers down.
+func TestFlushInSmallContainer(t *testing.T) {
+	const mb = 1 << 20
+	b := newBench(t, rig.Options{FlushBytes: 16 * mb, WAL: wal.Options{FileSize: 8 * mb, FirstFile: 8 * mb}})
+	node := b.leader().Actors
+	node.Backlog.Limit = 96 * mb
+	node.Backlog.Gathering.Add(60 * mb)
+	b.append(b.leader(), b.filler(mb/2))
+	if !b.RunUntil(time.Second, node.Backlog.Writing.Load) {
+		t.Fatal("no flush began, although nearly two thirds of the limit are gathered")
+	}
 }
