@@ -11,6 +11,7 @@ import (
 )
 
 // cramped is the real disk, on which only the first batch of a write fits into the files whose names begin with dir.
+// On vfs.Faults, groups would be written one after the other.
 type (
 	cramped struct {
 		vfs.OS

@@ -76,7 +76,8 @@ func quickRatios(t *testing.T, warmUps int) costRatios {
 		}
 	}
 	java := func(b competitor, topic string) full {
-		return full{figures: javaPerf(t, b, topic, 40_000*c.seconds, 0)}
+		records, warmUp := javaRecords(1, c.seconds) // the short form
+		return full{figures: javaPerf(t, b, topic, records, warmUp)}
 	}
 	ratios := costRatios{}
 	for n, w := range []struct {
