@@ -4,6 +4,8 @@ import (
 	"io"
 	"sync"
 	"time"
+
+	"chronik/actors/env"
 )
 
 const (
@@ -38,20 +40,20 @@ var aheads = sync.Pool{New: func() any { return new(ahead) }}
 func (a *ahead) empty() bool { return a.r == a.w }
 
 // frame returns the next n bytes in a buffer from the pool.
-func (a *ahead) frame(n int) ([]byte, error) {
-	buf, had := getBuffer(min(n, earnest)), 0
+func (a *ahead) frame(n int) (env.Frame, error) {
+	f, had := buffer(min(n, earnest)), 0
 	for {
-		if err := a.take(buf[had:]); err != nil {
-			putBuffer(buf)
-			return nil, err
+		if err := a.take(f.Payload[had:]); err != nil {
+			f.Free()
+			return env.Frame{}, err
 		}
-		if len(buf) == n {
-			return buf, nil
+		if len(f.Payload) == n {
+			return f, nil
 		}
-		begun := buf
-		buf = getBuffer(min(n, growth*len(begun)))
-		had = copy(buf, begun)
-		putBuffer(begun)
+		begun := f
+		f = buffer(min(n, growth*len(begun.Payload)))
+		had = copy(f.Payload, begun.Payload)
+		begun.Free()
 	}
 }
 

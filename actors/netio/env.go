@@ -15,7 +15,7 @@ import (
 // end the process and not return.
 func NewEnv(log *slog.Logger, fatal func(text string)) *env.Env {
 	next := sources()
-	return &env.Env{Clock: Clock{}, Rand: next(), NewRand: next, Network: Network{}, FS: vfs.OS{}, Log: log, Buffer: func(n int) env.Frame { return pooled(getBuffer(n)) }, Fatal: fatal}
+	return &env.Env{Clock: Clock{}, Rand: next(), NewRand: next, Network: Network{}, FS: vfs.OS{}, Log: log, Buffer: buffer, Fatal: fatal}
 }
 
 // sources returns a function that creates a new random source with each call.

@@ -92,6 +92,18 @@ type outgoing struct {
 	last  bool // no frame: close the connection after everything queued before
 }
 
+// outbox is what a socket needs while it writes. Busy clients get a few responses at a time, so this begins and ends
+// thousands of times a second.
+type outbox struct {
+	queue []outgoing // guarded by the socket's lock; the rest belongs to the writer
+	taken []outgoing
+	heads []byte
+	parts [][]byte
+	rest  net.Buffers // of parts, what is not written yet
+}
+
+var outboxes = sync.Pool{New: func() any { return new(outbox) }}
+
 type socket struct {
 	c      net.Conn
 	limits env.SocketLimits
@@ -102,9 +114,8 @@ type socket struct {
 	received atomic.Uint64 // bytes
 	mu       sync.Mutex
 	inflight int
-	queue    []outgoing
-	queued   int
-	writing  bool
+	out      *outbox // nil while nothing is written
+	queued   int     // bytes
 	closed   bool
 	cause    error
 }
@@ -219,16 +230,16 @@ func (s *socket) readBurst(a *ahead) error {
 		if n < 0 || s.limits.MaxFrame > 0 && n > s.limits.MaxFrame {
 			return fmt.Errorf("%w: %d bytes announced, at most %d are taken", ErrFrameTooLarge, n, s.limits.MaxFrame)
 		}
-		buf, err := a.frame(n)
+		f, err := a.frame(n)
 		if err != nil {
 			return err
 		}
 		a.taken()
 		if !s.admit() {
-			putBuffer(buf)
+			f.Free()
 			return net.ErrClosed
 		}
-		s.h.Frame(pooled(buf))
+		s.h.Frame(f)
 		if a.empty() {
 			return nil
 		}
@@ -272,62 +283,65 @@ func (s *socket) Send(parts [][]byte, done func()) {
 		}
 		return
 	}
-	s.queue = append(s.queue, o)
-	s.queued += o.size
-	start := !s.writing
-	s.writing = true
-	s.mu.Unlock()
-	if start {
-		go s.write()
+	if s.out == nil {
+		s.out = outboxes.Get().(*outbox)
+		go s.write(s.out)
 	}
+	s.out.queue = append(s.out.queue, o)
+	s.queued += o.size
+	s.mu.Unlock()
 }
 
 // write sends until the queue is empty. Everything that is queued meanwhile is sent with one system call.
-func (s *socket) write() {
-	var batch []outgoing
-	var bufs net.Buffers
+func (s *socket) write(out *outbox) {
+	defer outboxes.Put(out)
 	for {
 		s.mu.Lock()
-		if len(s.queue) == 0 {
-			s.writing = false
+		if len(out.queue) == 0 {
+			s.out = nil
 			s.mu.Unlock()
 			return
 		}
-		batch, s.queue = s.queue, batch[:0]
+		out.taken, out.queue = out.queue, out.taken[:0]
 		dead := s.closed
 		s.mu.Unlock()
-		bufs = bufs[:0]
-		heads := make([]byte, 4*len(batch))
-		size := 0
-		for i, o := range batch {
-			if o.last {
-				continue
-			}
-			head := heads[4*i : 4*i+4]
-			binary.BigEndian.PutUint32(head, uint32(o.size))
-			bufs = append(bufs, head)
-			bufs = append(bufs, o.parts...)
-			size += o.size
-		}
+		size := out.lineUp()
 		if !dead {
-			if err := s.send(bufs); err != nil {
+			if err := s.send(&out.rest); err != nil {
 				s.fail(err)
 			}
 		}
 		s.mu.Lock()
 		s.queued -= size
 		s.mu.Unlock()
-		for i := range batch {
-			if batch[i].done != nil {
-				batch[i].done()
+		for _, o := range out.taken {
+			if o.done != nil {
+				o.done()
 			}
-			batch[i] = outgoing{}
 		}
+		clear(out.taken)
+		clear(out.parts)
 	}
 }
 
+// lineUp sets rest to the frames that were taken, each behind its length, and returns the sum of these lengths.
+func (out *outbox) lineUp() (size int) {
+	out.heads, out.parts = out.heads[:0], out.parts[:0]
+	for _, o := range out.taken {
+		if o.last {
+			continue
+		}
+		at := len(out.heads)
+		out.heads = binary.BigEndian.AppendUint32(out.heads, uint32(o.size))
+		out.parts = append(append(out.parts, out.heads[at:]), o.parts...)
+		size += o.size
+	}
+	out.rest = out.parts
+	return size
+}
+
 // send writes everything, however long that takes, as long as the peer keeps reading.
-func (s *socket) send(out net.Buffers) error {
+func (s *socket) send(out *net.Buffers) error {
 	for {
 		s.patience()
 		n, err := out.WriteTo(s.c) // removes from out what was written
@@ -366,49 +380,12 @@ func (s *socket) fail(err error) {
 // Close implements env.Socket. Frames that were queued before are still sent if the peer reads them.
 func (s *socket) Close() {
 	s.mu.Lock()
-	idle := !s.writing
+	idle := s.out == nil
 	if !idle {
-		s.queue = append(s.queue, outgoing{last: true, done: func() { s.fail(net.ErrClosed) }})
+		s.out.queue = append(s.out.queue, outgoing{last: true, done: func() { s.fail(net.ErrClosed) }})
 	}
 	s.mu.Unlock()
 	if idle {
 		s.fail(net.ErrClosed)
-	}
-}
-
-// Buffers come in powers of two from 4 KiB to 32 MiB.
-const (
-	smallest = 12
-	largest  = 25
-)
-
-var buffers [largest - smallest + 1]sync.Pool
-
-func class(n int) int {
-	c := 0
-	for n > 1<<(smallest+c) {
-		c++
-	}
-	return c
-}
-
-func getBuffer(n int) []byte {
-	c := class(n)
-	if c >= len(buffers) {
-		return make([]byte, n)
-	}
-	if b, ok := buffers[c].Get().(*[]byte); ok {
-		return (*b)[:n]
-	}
-	return make([]byte, n, 1<<(smallest+c))
-}
-
-func pooled(b []byte) env.Frame { return env.Frame{Payload: b, Free: func() { putBuffer(b) }} }
-
-func putBuffer(b []byte) {
-	c := class(cap(b))
-	if c < len(buffers) && cap(b) == 1<<(smallest+c) {
-		b = b[:cap(b)]
-		buffers[c].Put(&b)
 	}
 }

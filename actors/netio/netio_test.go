@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"net"
 	"runtime"
+	"sync"
 	"testing"
 	"time"
 
@@ -157,4 +159,50 @@ func memoryOfHalf(t *testing.T, sent int) uint64 {
 	<-in.closed
 	runtime.ReadMemStats(&after)
 	return after.TotalAlloc - before.TotalAlloc
+}
+
+// TestSendersShareOutboxes: sockets that begin and cease to write all the time take each other's outboxes. Each peer
+// gets its own frames, in order, each done is called once, and Close waits for what was sent before.
+func TestSendersShareOutboxes(t *testing.T) {
+	const sockets, frames = 8, 2000
+	var wg sync.WaitGroup
+	for id := range sockets {
+		near, far := connect(t)
+		in := &taken{s: far, frames: make(chan []byte, frames), closed: make(chan error, 1)}
+		far.Start(env.SocketLimits{}, in)
+		wg.Go(func() {
+			done, read := make(chan int, 2*frames), 0
+			expect := func(upTo int) {
+				for ; read < upTo && !t.Failed(); read++ {
+					if got, want := <-in.frames, fmt.Sprintf("socket %d, frame %d", id, read); string(got) != want {
+						t.Errorf("got %q instead of %q", got, want)
+					} else if i := <-done; i != read {
+						t.Errorf("socket %d: frame %d is done, and not frame %d", id, i, read)
+					}
+				}
+			}
+			for i := range frames {
+				near.Send([][]byte{fmt.Appendf(nil, "socket %d, ", id), fmt.Appendf(nil, "frame %d", i)}, func() { done <- i })
+				if i%(1+5*id) == 0 {
+					expect(i + 1)
+				}
+			}
+			near.Close()
+			expect(frames)
+		})
+	}
+	wg.Wait()
+}
+
+// TestBuffers: a buffer has the length that was asked for, and nobody else has it until it is freed.
+func TestBuffers(t *testing.T) {
+	for _, n := range []int{1, 1 << smallest, 1<<smallest + 1, 1 << largest, 1<<largest + 1} {
+		buffer(n).Free()
+		a, b := buffer(n), buffer(n)
+		if len(a.Payload) != n || len(b.Payload) != n || &a.Payload[0] == &b.Payload[0] {
+			t.Errorf("two buffers of %d bytes have %d at %p and %d at %p", n, len(a.Payload), a.Payload, len(b.Payload), b.Payload)
+		}
+		a.Free()
+		b.Free()
+	}
 }
