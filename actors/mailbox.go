@@ -44,6 +44,7 @@ type mailbox struct {
 
 	invoker actor.MessageInvoker
 	kind    *kindOf
+	turn    func() // run, as a value: each new one would be allocated
 }
 
 // kindOf is what the mailboxes of a kind share.
@@ -68,13 +69,13 @@ func (m *mailbox) post(q *queue, x any) {
 	m.scheduled = m.scheduled || start
 	m.mu.Unlock()
 	if start {
-		m.kind.dispatcher.Schedule(m.run)
+		m.kind.dispatcher.Schedule(m.turn)
 	}
 }
 
 func (m *mailbox) RegisterHandlers(i actor.MessageInvoker, _ actor.Dispatcher) {
 	m.mu.Lock()
-	m.invoker = i
+	m.invoker, m.turn = i, m.run
 	m.mu.Unlock()
 }
 
@@ -112,7 +113,7 @@ func (m *mailbox) run() {
 		}
 		m.invoke(x, system)
 	}
-	m.kind.dispatcher.Schedule(m.run)
+	m.kind.dispatcher.Schedule(m.turn)
 }
 
 func (m *mailbox) invoke(x any, system bool) {

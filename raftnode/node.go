@@ -119,11 +119,26 @@ func (n *Node) Step(m *pb.Message) error {
 
 // Propose appends entries in one step, all or none. After an error none of them will ever be in the log.
 func (n *Node) Propose(data [][]byte) error {
-	es, made := make([]*pb.Entry, len(data)), make([]pb.Entry, len(data))
+	p := &proposal{kind: pb.MsgProp, from: uint64(n.id)}
+	es, made := p.only[:], p.entry[:]
+	if len(data) != 1 {
+		es, made = make([]*pb.Entry, len(data)), make([]pb.Entry, len(data))
+	}
 	for i, d := range data {
 		made[i].Data, es[i] = d, &made[i]
 	}
-	return n.rn.Step(&pb.Message{Type: pb.MsgProp.Enum(), From: ptr(uint64(n.id)), Entries: es})
+	p.Type, p.From, p.Entries = &p.kind, &p.from, es
+	return n.rn.Step(&p.Message)
+}
+
+// proposal is a message with the values that its fields point to, and room for one entry. That is the usual number
+// on a node with many busy partitions.
+type proposal struct {
+	pb.Message
+	kind  pb.MessageType
+	from  uint64
+	only  [1]*pb.Entry
+	entry [1]pb.Entry
 }
 
 // Tick advances Raft's clock by one tick.
@@ -193,7 +208,9 @@ func (n *Node) Ready() Ready {
 	for _, m := range rd.Messages {
 		switch m.GetTo() {
 		case raft.LocalAppendThread:
-			out.Appends = append(out.Appends, n.append(m, out.Entries))
+			if a := n.append(m, out.Entries); a.Write || len(a.Responses) > 0 { // else only the commit index has moved
+				out.Appends = append(out.Appends, a)
+			}
 		case raft.LocalApplyThread:
 			out.Committed, out.applied = fromRaft(m.Entries), m.Responses
 		default:

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -23,11 +24,11 @@ const grace = 2 * time.Second
 type produceCall struct {
 	*Call
 	req  *kmsg.ProduceRequest
-	resp *kmsg.ProduceResponse
+	resp kmsg.ProduceResponse
 	im   *cluster.Image
 	left int // replies still to come, plus one until all partitions have been handed out
 	// leaders are the nodes that the response names as leaders (KIP-951).
-	leaders map[kafka.NodeID]bool
+	leaders []kafka.NodeID
 	refused string // error that makes a request with acks=0 close the connection, "" if none
 }
 
@@ -36,7 +37,7 @@ type produceCall struct {
 // the received frame, which is kept until the replicas have copied them.
 func produce(c *Call) {
 	req := c.Request.(*kmsg.ProduceRequest)
-	p := &produceCall{Call: c, req: req, resp: kmsg.NewPtrProduceResponse(), im: c.Image(), left: 1, leaders: map[kafka.NodeID]bool{}}
+	p := &produceCall{Call: c, req: req, resp: kmsg.NewProduceResponse(), im: c.Image(), left: 1}
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		x := kmsg.NewProduceResponseTopic()
@@ -62,7 +63,7 @@ func produce(c *Call) {
 func (p *produceCall) arrived() {
 	if p.left--; p.left == 0 && !p.Answered() {
 		p.endpoints()
-		p.Reply(p.resp)
+		p.Reply(&p.resp)
 	}
 }
 
@@ -93,8 +94,8 @@ func (p *produceCall) partition(i, j int) {
 
 func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *cluster.Topic, part *cluster.Partition, pid *actor.PID, raw []byte) {
 	now := p.Now()
-	cfg := p.Client.topicConfig(p.im, topic)
-	valid, h, fault := batch.Validate(raw, rules(cfg, topic, part, p.req.Version, now))
+	options := rules(p.Client.topicConfig(p.im, topic), topic, part, p.req.Version, now)
+	valid, h, fault := batch.Validate(raw, &options)
 	if fault != nil {
 		for _, r := range fault.Records {
 			e := kmsg.NewProduceResponseTopicPartitionErrorRecord()
@@ -149,14 +150,14 @@ func (p *produceCall) logStart(out *kmsg.ProduceResponseTopicPartition, pid *act
 	})
 }
 
-func rules(cfg *config.Topic, topic *cluster.Topic, part *cluster.Partition, version int16, now time.Time) *batch.Options {
+func rules(cfg *config.Topic, topic *cluster.Topic, part *cluster.Partition, version int16, now time.Time) batch.Options {
 	codec := batch.KeepCodec
 	if cfg.CompressionType != "producer" {
 		if named, ok := batch.ParseCodec(cfg.CompressionType); ok {
 			codec = named
 		}
 	}
-	return &batch.Options{Partition: kafka.TopicPartition{Topic: topic.Name, Partition: part.Index}, Version: version, Now: kafka.Timestamp(now.UnixMilli()),
+	return batch.Options{Partition: kafka.TopicPartition{Topic: topic.Name, Partition: part.Index}, Version: version, Now: kafka.Timestamp(now.UnixMilli()),
 		LogAppendTime: cfg.TimestampType == "LogAppendTime", TimestampBeforeMaxMs: cfg.TimestampBeforeMaxMs, TimestampAfterMaxMs: cfg.TimestampAfterMaxMs,
 		MaxBytes: cfg.MaxMessageBytes, SegmentBytes: cfg.SegmentBytes, Compression: codec, Level: cfg.CompressionLevel(), KeysRequired: cfg.Compact}
 }
@@ -198,7 +199,9 @@ func (p *produceCall) notLeader(out *kmsg.ProduceResponseTopicPartition, part *c
 	p.refuse(out, code, text)
 	if p.req.Version >= 10 && leader != kafka.NoNode {
 		out.CurrentLeader.LeaderID, out.CurrentLeader.LeaderEpoch = int32(leader), int32(epoch)
-		p.leaders[leader] = true
+		if !slices.Contains(p.leaders, leader) {
+			p.leaders = append(p.leaders, leader)
+		}
 	}
 }
 
@@ -208,7 +211,7 @@ func (p *produceCall) endpoints() {
 		return
 	}
 	for _, b := range p.brokers(p.im) {
-		if p.leaders[b.id] {
+		if slices.Contains(p.leaders, b.id) {
 			x := kmsg.NewProduceResponseBroker()
 			x.NodeID, x.Host, x.Port, x.Rack = int32(b.id), b.host, b.port, b.rack
 			p.resp.Brokers = append(p.resp.Brokers, x)

@@ -26,7 +26,7 @@ func TestOneFetchAtATime(t *testing.T) {
 	s.Node.Runtime = &actors.Runtime{System: s.ActorSystem()}
 	c := &Connection{node: s.Node, socket: &line{}, shared: &Shared{}, unsent: &unsent{}, self: s.Self()}
 	first := &api.Call{}
-	c.queue, c.fetch = []*slot{{call: first, release: func() {}}}, first
+	c.queue, c.fetch = []*slot{{call: first, socket: c.socket}}, first
 	c.slots = map[*api.Call]*slot{first: c.queue[0]}
 	fetch, other := env.Frame{Payload: []byte{0, keyFetch}}, env.Frame{Payload: []byte{0, 3}}
 	if c.behindFetch(other) || !c.behindFetch(fetch) {
@@ -52,7 +52,7 @@ func TestNotIdleBehindAnAnswer(t *testing.T) {
 	socket := &line{}
 	call := &api.Call{}
 	c := &Connection{node: s.Node, socket: socket, shared: &Shared{}, unsent: &unsent{}, self: s.Self(), active: s.Monotonic()}
-	one := &slot{call: call, release: socket.Release}
+	one := &slot{call: call, socket: socket}
 	c.queue, c.slots = []*slot{one}, map[*api.Call]*slot{call: one}
 	s.Passed = time.Minute
 	c.checkIdle()

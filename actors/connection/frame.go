@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"chronik/actors/api"
@@ -119,19 +118,10 @@ func (c *Connection) mayProduce(size int) bool {
 // dispatch decodes a checked request and hands it to its handler.
 func (c *Connection) dispatch(f env.Frame, h protocol.Header, body []byte, row *api.Row, cost int64) {
 	var buffer *api.Buffer
-	release := c.socket.Release
+	s := &slot{socket: c.socket, decoded: cost}
 	if h.Key == keyProduce {
-		// The credit is returned when the response was sent and no replica reads the buffer any more.
-		var holders atomic.Int32
-		holders.Store(2)
-		socket := c.socket
-		release = func() {
-			if holders.Add(-1) == 0 {
-				socket.Release()
-			}
-		}
-		done := release
-		buffer = api.NewBuffer(func() { free(f); done() })
+		s.others.Store(1) // the replicas that read the buffer
+		buffer = api.NewBuffer(func() { free(f); s.release() })
 	} else {
 		body = bytes.Clone(body)
 		free(f)
@@ -141,7 +131,7 @@ func (c *Connection) dispatch(f env.Frame, h protocol.Header, body []byte, row *
 	if err != nil {
 		c.shared.decoding.Add(-cost)
 		buffer.Release()
-		release()
+		s.release()
 		c.reject(fmt.Sprintf("%s: %v", protocol.Name(h.Key), err))
 		return
 	}
@@ -149,7 +139,7 @@ func (c *Connection) dispatch(f env.Frame, h protocol.Header, body []byte, row *
 	if h.Key == keyFetch {
 		c.fetch = call
 	}
-	s := &slot{call: call, release: release, decoded: cost}
+	s.call = call
 	c.queue = append(c.queue, s)
 	c.slots[call] = s
 	row.Handle(call)
@@ -179,7 +169,7 @@ func (c *Connection) unsupported(f env.Frame, h protocol.Header) {
 		c.reject(fmt.Sprintf("%s version %d is not served", protocol.Name(h.Key), h.Version))
 		return
 	}
-	s := &slot{answered: true, parts: protocol.EncodeResponse(h.CorrelationID, resp), release: c.socket.Release}
+	s := &slot{answered: true, parts: protocol.EncodeResponse(h.CorrelationID, resp), socket: c.socket}
 	for _, p := range s.parts {
 		s.size += len(p)
 	}

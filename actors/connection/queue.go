@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"chronik/actors/api"
+	"chronik/actors/env"
 )
 
 // slot is a request in the queue. Responses are sent in the order of the requests.
@@ -13,8 +14,17 @@ type slot struct {
 	parts    [][]byte // nil: no response at all
 	size     int
 	sent     func() // the handler's; called after the response was sent
-	release  func() // returns the frame's credit, once; called from any goroutine
 	decoded  int64  // counted against maxDecoding
+	socket   env.Socket
+	others   atomic.Int32 // how many hold the frame's credit besides the response
+}
+
+// release is called once for the response, when it was sent or dropped, and once by each other holder, from any
+// goroutine. The last call returns the frame's credit to the socket.
+func (s *slot) release() {
+	if s.others.Add(-1) < 0 {
+		s.socket.Release()
+	}
 }
 
 // unsent counts the bytes that the socket has not written yet. If waiting is set, flush continues

@@ -278,12 +278,9 @@ func (r *Replica) pair(e *wal.Entry) {
 	if len(r.queue) == 0 {
 		panic("BUG: " + r.o.Name + ": an entry of our own term that nobody proposed")
 	}
-	p := r.queue[0]
-	r.queue[0] = nil
-	r.queue = r.queue[1:]
-	at := wal.Position{Index: e.Index, Term: e.Term}
 	for {
-		p.at = at
+		p := r.nextQueued()
+		p.at = wal.Position{Index: e.Index, Term: e.Term}
 		if p.free != nil {
 			p.free()
 			p.free = nil
@@ -294,10 +291,18 @@ func (r *Replica) pair(e *wal.Entry) {
 		if len(r.queue) == 0 || !r.queue[0].duplicate {
 			return
 		}
-		p = r.queue[0]
-		r.queue[0] = nil
+	}
+}
+
+// nextQueued takes the oldest proposal from the queue. The place of the last one is used again.
+func (r *Replica) nextQueued() *pendingAppend {
+	p := r.queue[0]
+	if r.queue[0] = nil; len(r.queue) == 1 {
+		r.queue = r.queue[:0]
+	} else {
 		r.queue = r.queue[1:]
 	}
+	return p
 }
 
 // Dropped implements raftgroup.Machine: the newest n proposals never get into the log.

@@ -141,13 +141,14 @@ func (r *Replica) announce(ctx actor.Context) {
 	role := r.g.Role()
 	l := cluster.Leadership{Term: role.Term, Leader: kafka.NoNode}
 	im := r.o.Node.View.Image()
+	inSync := make([]kafka.NodeID, 0, 8) // on the stack: this runs at every commit
 	if r.g.Leading() {
 		l.Leader = r.o.Node.View.NodeID
 		for _, m := range r.isr.members {
 			if n := im.NodeByReplica(m); n != nil {
-				l.InSync = append(l.InSync, n.ID)
+				inSync = append(inSync, n.ID)
 			} else if m == r.self() {
-				l.InSync = append(l.InSync, r.o.Node.View.NodeID)
+				inSync = append(inSync, r.o.Node.View.NodeID)
 			}
 		}
 	} else if n := im.NodeByReplica(role.Leader); n != nil && role.Leader != 0 {
@@ -155,11 +156,11 @@ func (r *Replica) announce(ctx actor.Context) {
 	}
 	leading := r.g.Leading() && r.confirmed
 	a := &r.isr.announced
-	if a.Term == l.Term && a.Leader == l.Leader && r.isr.leader == role.Leader && slices.Equal(a.InSync, l.InSync) && r.isr.leading == leading {
+	if a.Term == l.Term && a.Leader == l.Leader && r.isr.leader == role.Leader && slices.Equal(a.InSync, inSync) && r.isr.leading == leading {
 		return
 	}
 	r.isr.version++
-	l.Version = r.isr.version
+	l.Version, l.InSync = r.isr.version, append([]kafka.NodeID(nil), inSync...)
 	r.isr.announced, r.isr.leader, r.isr.leading = l, role.Leader, leading
 	ctx.Send(r.o.Node.View.Broker(), &message.LeadershipChanged{Group: r.o.Group, Name: r.o.Name, Leadership: l, Leader: role.Leader, Leading: leading})
 }

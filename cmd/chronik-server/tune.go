@@ -217,7 +217,13 @@ func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
 //	+6 %   no manifests and no syncs of segments at all, which loses data
 //	+2 %   the log's checksum derived from those of the batches; but then a batch that is damaged in memory
 //	       would make the whole log unreadable
-//	none   six processors, responses written by the workers, fewer syncs at a time, threads pinned to CPUs
+//	+1 %   each, and no more than the error: reading a batch into the cache before the log's checksum, and
+//	       segments written in pieces of 512 KB
+//	none   six processors, responses written by the workers, fewer syncs at a time, threads pinned to CPUs,
+//	       reads of 256 KB from sockets, a replica's flush without a message to itself
+//
+// A batch that is alone in its Ready allocates some 80 objects, half of them in the Raft library. With batches of
+// 1 KB, 20 objects fewer gave 6 % more throughput, and with 16 KB 3 % (alternating runs, ±2 %).
 //
 // SCHED_BATCH, with which a thread that wakes up preempts nobody, saves a quarter of the CPU time beside a Java
 // producer on the same CPUs. Its throughput is no higher for that, and its responses come later.

@@ -182,8 +182,8 @@ func unknownCodec(h *Header, o *Options) *Error {
 // recordCheck collects the errors of single records. After such an error, the remaining records are still
 // checked.
 type recordCheck struct {
-	o          *Options
-	appendTime bool // the batch claims to have the broker's timestamp
+	o          Options // a pointer would move the caller's to the heap, together with found
+	appendTime bool    // the batch claims to have the broker's timestamp
 	total      int
 	timestamps bool
 	found      []RecordError
@@ -197,7 +197,7 @@ func records(raw []byte, h *Header, o *Options) (kafka.Timestamp, *Error) {
 		return 0, damaged(err, o)
 	}
 	defer c.close()
-	check := recordCheck{o: o, appendTime: h.LogAppendTime()}
+	check := recordCheck{o: *o, appendTime: h.LogAppendTime()}
 	newest := kafka.NoTimestamp
 	for i := int32(0); i < h.RecordCount; i++ {
 		r, ok := c.record()
