@@ -3,6 +3,7 @@ package netio
 import (
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"chronik/actors/env"
@@ -11,7 +12,11 @@ import (
 const (
 	// aheadSize is how many bytes are read at once while frames are small: one system call reads many of
 	// them.
-	aheadSize = 64 << 10
+	aheadSize = 128 << 10
+	// Frames of at least lentFrom bytes are not copied if they came whole with a read of at least lentIn bytes.
+	// They keep the whole buffer in use, so it must be worth it.
+	lentFrom = 8 << 10
+	lentIn   = aheadSize / 2
 	// largeFrame is how many bytes must be missing of a frame for the rest to be read directly into its
 	// buffer, and nothing beyond it. Large frames usually follow one another, so the next read then takes
 	// only beginning bytes: whatever passes through ahead is copied once more.
@@ -31,16 +36,54 @@ type ahead struct {
 	timed   bool          // the socket has a deadline
 	most    int           // bytes to read at a time
 	r, w    int
-	buf     [aheadSize]byte
+	*block
 }
 
-// aheads are shared by all connections. An idle connection holds none.
-var aheads = sync.Pool{New: func() any { return new(ahead) }}
+// block is the memory of an ahead, and of the frames that it has lent.
+type block struct {
+	buf     []byte
+	users   atomic.Int32
+	release func() // the last user's call returns it to blocks
+}
+
+// blocks are shared by all connections. An idle connection holds none.
+var blocks sync.Pool
+
+// borrow gives a an empty block that nobody else uses.
+func (a *ahead) borrow() {
+	b, ok := blocks.Get().(*block)
+	if !ok {
+		b = newBlock()
+	}
+	b.users.Store(1)
+	a.block, a.r, a.w = b, 0, 0
+}
+
+func newBlock() *block {
+	b := &block{buf: make([]byte, aheadSize)}
+	b.release = func() {
+		if b.users.Add(-1) == 0 {
+			blocks.Put(b)
+		}
+	}
+	return b
+}
+
+// giveBack ends a's use of its block.
+func (a *ahead) giveBack() {
+	a.release()
+	a.block = nil
+}
 
 func (a *ahead) empty() bool { return a.r == a.w }
 
-// frame returns the next n bytes in a buffer from the pool.
+// frame returns the next n bytes in a part of the block, or in a buffer from the pool.
 func (a *ahead) frame(n int) (env.Frame, error) {
+	if n >= lentFrom && a.w >= lentIn && n <= a.w-a.r {
+		a.users.Add(1)
+		a.r += n
+		return env.Frame{Payload: a.buf[a.r-n : a.r : a.r], Free: a.release}, nil
+	}
 	f, had := buffer(min(n, earnest)), 0
 	for {
 		if err := a.take(f.Payload[had:]); err != nil {
@@ -75,6 +118,8 @@ func (a *ahead) take(b []byte) error {
 		_, err := io.ReadFull(a.from, missing)
 		return err
 	}
+	a.giveBack() // lent frames may still be in it
+	a.borrow()
 	got, err := io.ReadAtLeast(a.from, a.buf[:max(a.most, len(missing))], len(missing))
 	a.w, a.most = got, aheadSize
 	a.r = copy(missing, a.buf[:got])

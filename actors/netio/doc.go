@@ -11,4 +11,5 @@
 //  1. The handler's methods run on the reader's goroutine, one at a time; Closed is the last.
 //  2. Frames are sent in the order of Send. The peer gets each one as a whole, or not at all.
 //  3. done is called exactly once per Send.
+//  4. Nobody but the handler touches a frame's bytes until it frees them, although frames may share a buffer.
 package netio

@@ -169,21 +169,19 @@ func (s *socket) readFrames() error {
 	if err != nil {
 		return err
 	}
-	most := aheadSize
-	var a *ahead
+	a := &ahead{from: s, timeout: s.limits.ReadTimeout, most: aheadSize}
 	var failed error
 	// arrive reads what is there. It is called only when there is something, so waiting
 	// connections hold no buffer.
 	arrive := func(fd uintptr) bool {
-		a = aheads.Get().(*ahead)
-		a.r = 0
+		a.borrow()
 		for {
-			a.w, failed = unix.Read(int(fd), a.buf[:most])
+			a.w, failed = unix.Read(int(fd), a.buf[:a.most])
 			switch {
 			case failed == unix.EINTR:
 				continue
 			case failed == unix.EAGAIN:
-				aheads.Put(a)
+				a.giveBack()
 				return false
 			case failed == nil && a.w == 0:
 				failed = io.EOF
@@ -198,11 +196,10 @@ func (s *socket) readFrames() error {
 			return err
 		}
 		if failed == nil {
-			a.from, a.timeout, a.timed, a.most = s, s.limits.ReadTimeout, false, aheadSize
+			a.most = aheadSize
 			failed = s.readBurst(a)
-			a.from, most = nil, a.most
 		}
-		aheads.Put(a)
+		a.giveBack()
 		if failed != nil {
 			return failed
 		}

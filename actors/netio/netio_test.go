@@ -206,3 +206,50 @@ func TestBuffers(t *testing.T) {
 		b.Free()
 	}
 }
+
+// keeper keeps the frames from a socket, without freeing them.
+type keeper chan env.Frame
+
+func (k keeper) Frame(f env.Frame) { k <- f }
+func (k keeper) Closed(error)      { close(k) }
+
+// TestLentFrames: frames that lie in the socket's buffer stay as they are until they are freed, whatever is read
+// after them, and whichever of their neighbours are freed or grow.
+func TestLentFrames(t *testing.T) {
+	const frames, size = 400, 2*lentFrom + 100
+	near, far := net.Pipe() // it fills every read, which TCP may not
+	go func() {
+		var all []byte
+		for i := range frames {
+			all = append(binary.BigEndian.AppendUint32(all, size), bytes.Repeat([]byte{byte(i)}, size)...)
+		}
+		_, _ = far.Write(all)
+	}()
+	in, s := make(keeper), newSocket(near)
+	s.h = in
+	go func() {
+		a := &ahead{from: s, most: aheadSize}
+		a.borrow()
+		in.Closed(s.readBurst(a))
+	}()
+	kept, read, lent := map[int]env.Frame{}, 0, 0
+	for f := range in {
+		if cap(f.Payload) == size {
+			lent++
+		}
+		if _ = append(f.Payload, "more than a length"...); read%3 == 0 {
+			kept[read] = f
+		} else {
+			f.Free()
+		}
+		read++
+	}
+	if read != frames || lent < frames/2 {
+		t.Errorf("%d frames of %d arrived, %d without a copy", read, frames, lent)
+	}
+	for i, f := range kept {
+		if !bytes.Equal(f.Payload, bytes.Repeat([]byte{byte(i)}, size)) {
+			t.Fatalf("frame %d has changed", i)
+		}
+	}
+}
