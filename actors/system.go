@@ -13,6 +13,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/asynkron/protoactor-go/actor"
 	cmap "github.com/orcaman/concurrent-map"
+	"golang.org/x/sys/unix"
 )
 
 // How many messages an actor handles before others get their turn.
@@ -30,6 +31,8 @@ const (
 //     a tenth more throughput. A client with a few batches for one partition leaves it at one worker;
 //   - if those that run are stuck.
 //
+// After a rush, a worker that runs out of work lingers before it sleeps.
+//
 // The queue is bounded by the number of actors, since each is in it at most once.
 //
 // It was also tried to let a goroutine that waits for a socket or a disk run the actors that it gives work
@@ -43,6 +46,7 @@ type pool struct {
 	running int
 	began   time.Time
 	taken   time.Duration // since began: when an actor was last taken off the queue. time.Now would read two clocks
+	rushed  time.Duration // since began: until when workers linger
 }
 
 const (
@@ -50,6 +54,9 @@ const (
 	queueing = 2
 	// patience is how long actors wait for busy workers before these count as stuck.
 	patience = 2 * time.Millisecond
+	// A rush begins when rushFrom actors wait, and lasts for rushFor after that.
+	rushFrom = 16
+	rushFor  = 10 * time.Millisecond
 )
 
 func newPool(workers, threads int) *pool {
@@ -64,9 +71,8 @@ func newPool(workers, threads int) *pool {
 func (p *pool) serve() {
 	p.mu.Lock()
 	for {
-		for p.work.len() > 0 {
-			f := p.work.pop().(func())
-			p.taken = time.Since(p.began)
+		for p.work.len() > 0 || p.linger() {
+			f := p.take(time.Since(p.began))
 			p.mu.Unlock()
 			f()
 			p.mu.Lock()
@@ -76,6 +82,35 @@ func (p *pool) serve() {
 		p.wake.Wait() // whoever wakes this worker adjusts idle and running
 	}
 }
+
+// take returns the turn of the actor that has waited longest.
+func (p *pool) take(now time.Duration) func() {
+	if p.taken = now; p.work.len() >= rushFrom {
+		p.rushed = now + rushFor
+	}
+	return p.work.pop().(func())
+}
+
+// rush reports whether many actors have waited lately.
+func (p *pool) rush() bool { return p.taken < p.rushed }
+
+// linger lets other goroutines and then other threads run, once, and reports whether there is work after that. It
+// releases the lock meanwhile. The worker still counts as running, so that what they bring gathers for it, and does
+// not wake a thread piece by piece. With 100 busy partitions on two CPUs that gives 6 % more batches of 1 KB, and
+// 2 % more of 16 KB. Without a rush it does nothing: a Java producer with one partition would lose 7 %.
+func (p *pool) linger() bool {
+	for _, yield := range [...]func(){runtime.Gosched, yieldThread} {
+		if p.work.len() > 0 || !p.rush() {
+			break
+		}
+		p.mu.Unlock()
+		yield()
+		p.mu.Lock()
+	}
+	return p.work.len() > 0
+}
+
+func yieldThread() { unix.RawSyscallNoError(unix.SYS_SCHED_YIELD, 0, 0, 0) }
 
 // Schedule implements actor.Dispatcher.
 func (p *pool) Schedule(f func()) {

@@ -56,3 +56,44 @@ func TestQueueThatNeverRunsEmpty(t *testing.T) {
 		t.Errorf("%d items wait in room for %d", q.len(), cap(q.items))
 	}
 }
+
+// TestRush: workers linger only for a while after many actors have waited.
+func TestRush(t *testing.T) {
+	p := &pool{}
+	work := func(actors int, now time.Duration) {
+		for range actors {
+			p.work.push(func() {})
+		}
+		for range actors {
+			p.take(now)
+		}
+	}
+	for _, c := range []struct {
+		actors int
+		now    time.Duration
+		want   bool
+	}{{rushFrom - 1, 0, false}, {rushFrom, time.Second, true}, {1, time.Second + rushFor - 1, true}, {1, time.Second + rushFor, false}} {
+		if work(c.actors, c.now); p.rush() != c.want {
+			t.Errorf("%d actors at %v: %v", c.actors, c.now, p.rush())
+		}
+	}
+}
+
+// TestNoWorkIsLeftAfterRush: what is scheduled while the only worker lingers wakes nobody, and is done all the same.
+func TestNoWorkIsLeftAfterRush(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // this goroutine runs when the worker yields
+	p, done := newPool(1, 1), make(chan struct{}, rushFrom)
+	for round := range 200 {
+		n := 1 + round%2*(rushFrom-1)
+		for range n {
+			p.Schedule(func() { done <- struct{}{} })
+		}
+		for range n {
+			select {
+			case <-done:
+			case <-time.After(10 * time.Second):
+				t.Fatalf("in round %d work is left", round)
+			}
+		}
+	}
+}

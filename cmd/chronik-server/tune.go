@@ -217,10 +217,12 @@ func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
 //	+6 %   no manifests and no syncs of segments at all, which loses data
 //	+2 %   the log's checksum derived from those of the batches; but then a batch that is damaged in memory
 //	       would make the whole log unreadable
-//	+1 %   each, and no more than the error: reading a batch into the cache before the log's checksum, and
-//	       segments written in pieces of 512 KB
+//	+2 %   workers that linger after a rush (taken); longer than one turn of the other threads gives no more
+//	+1 %   each, to ±0.5 %: a batch is read into the cache before the log's checksum (taken), frames stay in
+//	       the socket's buffer (taken), segments are written in pieces of 512 KB, goroutines are used again
 //	none   six processors, responses written by the workers, fewer syncs at a time, threads pinned to CPUs,
-//	       reads of 256 KB from sockets, a replica's flush without a message to itself
+//	       reads of 256 KB from sockets, a replica's flush without a message to itself, a worker that
+//	       moves to the other CPU when two share one
 //
 // A batch that is alone in its Ready allocates some 80 objects, half of them in the Raft library. With batches of
 // 1 KB, 20 objects fewer gave 6 % more throughput, and with 16 KB 3 % (alternating runs, ±2 %).
