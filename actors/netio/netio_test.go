@@ -224,6 +224,7 @@ func TestLentFrames(t *testing.T) {
 			all = append(binary.BigEndian.AppendUint32(all, size), bytes.Repeat([]byte{byte(i)}, size)...)
 		}
 		_, _ = far.Write(all)
+		far.Close() // a reader that a damaged length has misled must not wait for more
 	}()
 	in, s := make(keeper), newSocket(near)
 	s.h = in

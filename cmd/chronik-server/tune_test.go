@@ -3,6 +3,8 @@ package main
 import (
 	"math"
 	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
 	"testing"
 	"time"
 )
@@ -39,14 +41,39 @@ func TestCollections(t *testing.T) {
 	expect(mb, 200*mb, 0, false)
 }
 
-func TestNextCollection(t *testing.T) {
-	collected := nextCollection()
-	runtime.GC()
-	select {
-	case <-collected:
-	case <-time.After(time.Minute):
-		t.Fatal("a collection went unnoticed")
+// TestHeadroomFollowsCollections: if the live heap of a busy broker grows between two ticks, the next collection
+// lowers GOGC.
+func TestHeadroomFollowsCollections(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(calmPercent))
+	collectUntil := func(what string, holds func(percent uint64) bool) {
+		t.Helper()
+		gogc := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+		for began := time.Now(); ; runtime.GC() {
+			if metrics.Read(gogc); holds(gogc[0].Value.Uint64()) {
+				return
+			}
+			if time.Since(began) > 30*time.Second {
+				t.Fatalf("GOGC is %d with %s", gogc[0].Value.Uint64(), what)
+			}
+		}
 	}
+	ticks, last := make(chan time.Time), make(chan bool, 1)
+	go spaceCollections(ticks, func() int64 {
+		if <-last {
+			runtime.Goexit() // it has no other end
+		}
+		return 0
+	})
+	tick := func(isLast bool) { last <- isLast; ticks <- time.Time{} }
+	defer tick(true)
+
+	small := make([]byte, busyFrom)
+	tick(false)
+	collectUntil("a small heap", func(percent uint64) bool { return percent > 100 })
+	large := make([]byte, 2*headroom)
+	collectUntil("a large heap", func(percent uint64) bool { return percent == uint64(busyPercent(2*headroom)) })
+	runtime.KeepAlive(small)
+	runtime.KeepAlive(large)
 }
 
 func TestFlushBytes(t *testing.T) {
