@@ -160,6 +160,7 @@ func TestOldAnswers(t *testing.T) {
 	if !s.receive(l, &r) || l.Loaded() {
 		t.Fatal("an old answer counts")
 	}
+	s.receive(l, &again{l.token})
 	s.describe(t, l, leading(0, 1))
 	token := s.last(t).(*message.Fetch).Token
 	l.Stop()
@@ -195,6 +196,11 @@ func TestLoadAgain(t *testing.T) {
 			l.Load(s)
 			s.describe(t, l, leading(0, 2))
 			s.fetch(t, l, message.FetchReply{Reason: kerror.NotLeaderOrFollower})
+		}, retry},
+		"the shard gave up its state": {func(t *testing.T, s *theatre, _ *Log, l *Loader) {
+			l.Load(s)
+			s.describe(t, l, leading(0, 0))
+			l.Load(s)
 		}, retry},
 		"damaged": {func(t *testing.T, s *theatre, _ *Log, l *Loader) {
 			l.Load(s)

@@ -32,7 +32,7 @@
 //     not at all.
 //
 //  3. Only the reply to the newest request continues the loading. After a failure loading begins again,
-//     later, until the shard is stopped.
+//     until the shard is stopped. Every beginning but the first follows a pause.
 //
 //  4. Memory while loading is bounded by the state and one chunk.
 //

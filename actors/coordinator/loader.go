@@ -63,11 +63,26 @@ func NewLoader(log *Log, what string, shard Shard) Loader {
 // Loaded reports whether the shard has its complete state.
 func (l *Loader) Loaded() bool { return l.phase == loaded }
 
-// Load loads the log from its start, even if it is loaded or being loaded already.
+// Load loads the log from its start, even if it is loaded or being loaded already. Every call but the first
+// pauses before it reads, since what made the shard give up its state may last: a leader that hands its
+// leadership over can be read, and drops every append.
 func (l *Loader) Load(ctx actor.Context) {
+	l.reset()
+	if l.begun.IsZero() {
+		l.describe(ctx)
+	} else {
+		l.later(ctx, retry)
+	}
+}
+
+func (l *Loader) reset() {
 	l.Stop()
 	l.phase = loading
 	l.shard.Reset()
+}
+
+// describe asks where the log starts and ends, which is the first step of loading.
+func (l *Loader) describe(ctx actor.Context) {
 	l.begun = l.log.Now()
 	l.ask(ctx, func(to message.ReplyTo) any { return &message.DescribeReplica{ReplyTo: to} })
 }
@@ -99,7 +114,8 @@ func (l *Loader) Receive(ctx actor.Context) (taken bool) {
 		}
 	case *again:
 		if l.awaits(m.token) {
-			l.Load(ctx)
+			l.reset()
+			l.describe(ctx)
 		}
 	case *actor.Stopped:
 		l.Stop()
