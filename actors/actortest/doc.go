@@ -99,6 +99,7 @@
 //	  replicas, or refused; no node starts from a rotten log      the end
 //	a node whose sync failed ends                               mailbox.go, in the same step
 //	mailboxes stay short                                        mailbox.go, at each message
+//	actors do not keep each other busy without a pause          world.go, at each step
 //	a node starts with what a crash left, also a crash during   cluster.go: a failed start or a panic
 //	  recovery                                                    fails the run
 //	everything works again soon after all faults have ended     simulate.go (Settled)

@@ -27,9 +27,14 @@ type World struct {
 	nested   bool     // another actor handles a message in the middle of that
 	timers   timerHeap
 	sequence uint64
+	moved    int // the step in which time last passed
 	hash     uint64
 	story    func(string)
 }
+
+// maxStill is how many steps may follow one another while no time passes. Time passes only when no actor has
+// mail, so actors that keep each other busy would make a run last for ever. In production they would use up a CPU.
+const maxStill = 200_000
 
 // Epoch is the wall time at which every simulation begins.
 var Epoch = time.UnixMilli(1_700_000_000_000)
@@ -114,7 +119,9 @@ func (w *World) Step() bool {
 	if n := len(w.runnable); n > 0 {
 		w.take(w.Rand.IntN(n)).step()
 	}
-	w.Steps++
+	if w.Steps++; w.Steps-w.moved > maxStill {
+		w.Fail("livelock: no time has passed in %d steps; the last messages of the story show who is busy", maxStill)
+	}
 	if w.AfterStep != nil {
 		w.AfterStep()
 	}
@@ -135,9 +142,16 @@ func (w *World) fireNext() bool {
 		return false
 	}
 	t := heap.Pop(&w.timers).(*timer)
-	w.Now = max(w.Now, t.at)
+	w.passTo(t.at)
 	t.fire()
 	return true
+}
+
+// passTo moves the clock on to a time, unless that has come already.
+func (w *World) passTo(at time.Duration) {
+	if at > w.Now {
+		w.Now, w.moved = at, w.Steps
+	}
 }
 
 // RunFor runs until the virtual clock has advanced by d.
@@ -145,7 +159,7 @@ func (w *World) RunFor(d time.Duration) {
 	end := w.Now + d
 	for w.Violation == nil {
 		if len(w.runnable) == 0 && (len(w.timers) == 0 || w.timers[0].at > end) {
-			w.Now = end
+			w.passTo(end)
 			return
 		}
 		w.Step()
