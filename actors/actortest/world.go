@@ -27,7 +27,7 @@ type World struct {
 	nested   bool     // another actor handles a message in the middle of that
 	timers   timerHeap
 	sequence uint64
-	moved    int // the step in which time last passed
+	moved    int // the step in which time last passed, or after which RunFor had nothing left to do
 	hash     uint64
 	story    func(string)
 }
@@ -142,16 +142,11 @@ func (w *World) fireNext() bool {
 		return false
 	}
 	t := heap.Pop(&w.timers).(*timer)
-	w.passTo(t.at)
+	if t.at > w.Now {
+		w.Now, w.moved = t.at, w.Steps
+	}
 	t.fire()
 	return true
-}
-
-// passTo moves the clock on to a time, unless that has come already.
-func (w *World) passTo(at time.Duration) {
-	if at > w.Now {
-		w.Now, w.moved = at, w.Steps
-	}
 }
 
 // RunFor runs until the virtual clock has advanced by d.
@@ -159,7 +154,7 @@ func (w *World) RunFor(d time.Duration) {
 	end := w.Now + d
 	for w.Violation == nil {
 		if len(w.runnable) == 0 && (len(w.timers) == 0 || w.timers[0].at > end) {
-			w.passTo(end)
+			w.Now, w.moved = end, w.Steps
 			return
 		}
 		w.Step()
