@@ -197,7 +197,7 @@ func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
 //
 // The Java producer with one partition is such a client. Two builds that lose data show how much the disk has
 // to give it: 14 % without any write to segments, and 19 % without the log's sync (16 alternating rounds, ±4 %).
-// Its throughput follows the disk: on a shared host, one build gave it between 50 and 90 MB/s within half an hour.
+// Its throughput varies widely: on a shared host, one build gave it between 50 and 90 MB/s within half an hour.
 //
 // Each round waits for the disk twice, once for the data and once for the device's cache. Where each wait
 // takes 0.2 ms, such a client would send twice as much if the log were in memory. The Raft library's clone
