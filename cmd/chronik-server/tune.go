@@ -85,8 +85,10 @@ const (
 	// Its live heap is small compared with what it allocates, so that it would otherwise collect all the
 	// time, which took 15 % of the CPU time in user space.
 	headroom = 64 << 20
-	// leastLive is the least live heap for which GOGC is set.
-	leastLive = 16 << 20
+	// leastLive is the least live heap for which GOGC is set; the runtime itself reckons with no less. It must not be
+	// higher. One busy partition has between 4 and 16 MB, depending on when it last flushed, and if the heap's goal
+	// follows that, the runtime keeps returning pages and fetching them again: 3,500 a second, for 5 % of the CPU time.
+	leastLive = 4 << 20
 	// A broker is busy if it has allocated busyFrom bytes in the last second, and calm after calmAfter
 	// seconds in which it was not busy. Then its free memory is returned to the system.
 	busyFrom  = 8 << 20

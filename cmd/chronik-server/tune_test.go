@@ -25,7 +25,7 @@ func TestCollections(t *testing.T) {
 	for range growsFor { // it starts
 		expect(40*mb, 30*mb, growingPercent, false)
 	}
-	expect(40*mb, 2*mb, 400, false)
+	expect(40*mb, 2*mb, 1600, false)
 	replicas += 100 // an ordinary topic
 	expect(200*mb, 64*mb, 100, false)
 	replicas += 1000
@@ -39,6 +39,16 @@ func TestCollections(t *testing.T) {
 	expect(mb, 256*mb, calmPercent, true)
 	expect(mb, 200*mb, calmPercent, true)
 	expect(mb, 200*mb, 0, false)
+}
+
+// TestSteadyHeadroom: a busy broker may allocate the same between two collections, whenever they happen between two
+// flushes of a partition.
+func TestSteadyHeadroom(t *testing.T) {
+	for live := uint64(4 << 20); live <= 32<<20; live += 1 << 20 {
+		if room := live * uint64(busyPercent(live)) / 100; room < headroom*99/100 || room > headroom {
+			t.Errorf("%d MiB live: %d MiB until the next collection", live>>20, room>>20)
+		}
+	}
 }
 
 // TestHeadroomFollowsCollections: if the live heap of a busy broker grows between two ticks, the next collection
