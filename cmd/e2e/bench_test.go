@@ -78,13 +78,14 @@ func (m measured) ratio() float64 {
 	return pick(m.rounds["chronik"], mb) / pick(m.rounds["kafka"], mb)
 }
 
-func pick(f []figures, g func(figures) float64) float64 {
-	var v []float64
+func each(f []figures, g func(figures) float64) (v []float64) {
 	for _, x := range f {
 		v = append(v, g(x))
 	}
-	return median(v)
+	return v
 }
+
+func pick(f []figures, g func(figures) float64) float64 { return median(each(f, g)) }
 
 func mb(x figures) float64   { return x.MBPerSec }
 func p50(x figures) float64  { return x.P50 }
@@ -126,6 +127,7 @@ func TestBench(t *testing.T) {
 	if rounds >= fullForm { // the short form has no time for it
 		(&contest{t: t, seconds: seconds, bench: bench}).warm(all[:2])
 	}
+	stolen := stealMeter(t)
 	var table []measured
 	var ratios []float64
 	// Each round has a topic of its own, which goes after it: what all rounds together write is more than a disk may hold.
@@ -151,6 +153,7 @@ func TestBench(t *testing.T) {
 		}
 		ratio := m.ratio()
 		t.Logf("%s | ratio %.2f", line, ratio)
+		t.Logf("MB/s by round: ours %.0f, kafka %.0f", each(m.rounds["chronik"], mb), each(m.rounds["kafka"], mb))
 		ratios = append(ratios, ratio)
 		if rounds >= fullForm && ratio < floor {
 			t.Errorf("%s: %.2f of Kafka's throughput is below the floor of %.2f", work, ratio, floor)
@@ -179,9 +182,31 @@ func TestBench(t *testing.T) {
 	report(t, table, all, []fact{
 		{"from the start of our process until it listens", fmt.Sprintf("%d ms", started.Milliseconds())},
 		{"our memory, idle", fmt.Sprintf("%d MiB", idle>>20)},
+		{"CPU time that the host of this virtual machine gave to others", fmt.Sprintf("%.1f %%", stolen())},
 		{"what the disk makes durable, which gets each of our batches twice", fmt.Sprintf("%.0f MB/s", diskLimit(t))},
 		{"how often all of these works had our log written and synced", fmt.Sprint(syncs)},
 	})
+}
+
+// stealMeter returns a function that tells how many percent of the CPUs' time since this call were stolen by a hypervisor. It
+// changes no verdict; it tells the reader how calm the machine was.
+func stealMeter(t testing.TB) func() float64 {
+	read := func() (stolen, all float64) {
+		stat, err := os.ReadFile("/proc/stat")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, field := range strings.Fields(string(stat))[1:9] { // the last of them is steal
+			stolen, _ = strconv.ParseFloat(field, 64)
+			all += stolen
+		}
+		return stolen, all
+	}
+	stolenBefore, allBefore := read()
+	return func() float64 {
+		stolen, all := read()
+		return 100 * (stolen - stolenBefore) / (all - allBefore)
+	}
 }
 
 var perfLine = regexp.MustCompile(`records sent, ([\d.]+) records/sec \(([\d.]+) MB/sec\), ([\d.]+) ms avg latency.*?(\d+) ms 50th, .*?(\d+) ms 99th`)
