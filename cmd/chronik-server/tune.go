@@ -149,10 +149,12 @@ func nextCollection() <-chan struct{} {
 }
 
 // spaceCollections adjusts GOGC at each tick and, while the broker is busy, after each collection: within a second
-// the live heap may grow many times, and its headroom would grow with it.
+// the live heap may grow many times, and its headroom would grow with it. A very busy broker's heap is also moved
+// to huge pages.
 func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
 	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
 	var c collections
+	huge := hugePagesAllowed()
 	for collected := nextCollection(); ; {
 		select {
 		case <-collected:
@@ -164,6 +166,9 @@ func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
 		case <-ticks:
 		}
 		metrics.Read(samples)
+		if huge && samples[0].Value.Uint64()-c.allocated >= hugeFrom {
+			collapseHeap()
+		}
 		percent, giveBack := c.look(samples[0].Value.Uint64(), samples[1].Value.Uint64(), replicas())
 		if percent > 0 {
 			debug.SetGCPercent(percent)
@@ -226,6 +231,12 @@ func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
 //	none   six processors, responses written by the workers, fewer syncs at a time, threads pinned to CPUs,
 //	       reads of 256 KB from sockets, a replica's flush without a message to itself, a worker that
 //	       moves to the other CPU when two share one
+//
+// What cannot be switched within a process, such as the heap's pages, can be compared to ±2 % in a minute: each build has
+// its own client, and they take turns of 150 ms, by SIGSTOP and SIGCONT.
+//
+// The Java producer gets 4 % more if one goroutine reads a request, runs the actors, writes the log and responds, and
+// nothing from any part of that alone. It was not taken: a socket would go unread while the disk stalls.
 //
 // A batch that is alone in its Ready allocates some 80 objects, half of them in the Raft library. With batches of
 // 1 KB, 20 objects fewer gave 6 % more throughput, and with 16 KB 3 % (alternating runs, ±2 %).
