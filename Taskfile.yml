@@ -87,7 +87,7 @@ tasks:
   bench:
     desc: side by side with Apache Kafka 4.3.1, five rounds, medians; writes testdata/bench (CHRONIK_BENCH_GOALS=1 - a missed goal fails)
     cmds:
-      - CHRONIK_BENCH=${CHRONIK_BENCH:-5} CHRONIK_BENCH_OUT=${CHRONIK_BENCH_OUT:-$PWD/testdata/bench} go test -count=1 -timeout 2h -run TestBench -v ./cmd/e2e
+      - CHRONIK_BENCH=${CHRONIK_BENCH:-5} CHRONIK_BENCH_OUT=${CHRONIK_BENCH_OUT:-$PWD/testdata/bench} go test -count=1 -timeout 4h -run TestBench -v ./cmd/e2e
 
   bench:quick:
     desc: "two minutes: what a gigabyte costs beside Apache Kafka, held against the record (CHRONIK_QUICK=record makes it, where nothing else runs)"
@@ -154,4 +154,4 @@ tasks:
 
   verify:long:bench:
     desc: side by side with Apache Kafka, five rounds
-    cmds: [CHRONIK_BENCH=5 go test -count=1 -timeout 2h -run TestBench -v ./cmd/e2e]
+    cmds: [CHRONIK_BENCH=5 go test -count=1 -timeout 4h -run TestBench -v ./cmd/e2e]

@@ -67,6 +67,25 @@ func median(v []float64) float64 {
 // fullForm is the number of rounds from which on each work has to keep the floor.
 const fullForm = 5
 
+// turnsPerRound is how often we and Kafka's defaults alternate within one round of the full form. On a shared host, single turns
+// of one broker differ by up to a factor of two, and the medians of five of them gave 0.85 for a work of which fifteen gave 1.22.
+// Longer turns would not do: the host's speed drifts, and more unwritten page cache could slow Kafka down.
+const turnsPerRound = 3
+
+// roundOf returns the figures of a round: the mean of its turns, so that a stall in one of them counts, and their peak of memory.
+func roundOf(turns []figures) (round figures) {
+	n := float64(len(turns))
+	for _, f := range turns {
+		round.BatchesPerSec += f.BatchesPerSec / n
+		round.MBPerSec += f.MBPerSec / n
+		round.P50 += f.P50 / n
+		round.P99 += f.P99 / n
+		round.CPUPerGB += f.CPUPerGB / n
+		round.PeakRSS = max(round.PeakRSS, f.PeakRSS)
+	}
+	return round
+}
+
 // measured is one row of the table: a work, and the rounds of each competitor.
 type measured struct {
 	work   string
@@ -124,25 +143,33 @@ func TestBench(t *testing.T) {
 	all := []competitor{ourSide(ours), kafkaSide("kafka", plain), kafkaSide("kafka, flush.messages=1", synced)}
 	t.Logf("ours:  %s", strings.Join(ours.Cmd.Args, " "))
 	t.Logf("kafka: %s", strings.Join(plain.Cmd.Args, " "))
-	if rounds >= fullForm { // the short form has no time for it
+	alternations := 1
+	if rounds >= fullForm { // the short form has no time for these
+		alternations = turnsPerRound
 		(&contest{t: t, seconds: seconds, bench: bench}).warm(all[:2])
 	}
+	order := append(slices.Repeat(all[:2], alternations), all[2]) // of the turns in a round
 	stolen := stealMeter(t)
 	var table []measured
 	var ratios []float64
-	// Each round has a topic of its own, which goes after it: what all rounds together write is more than a disk may hold.
+	// Each turn has a topic of its own, which goes after it: what all turns together write is more than a disk may hold.
 	compare := func(work string, partitions int32, run func(c competitor, topic string) figures) {
 		if !chosen.MatchString(work) {
 			return
 		}
 		m := measured{work, map[string][]figures{}}
 		for i := range rounds {
-			for _, c := range all {
-				topic := fmt.Sprintf("bench-%d-%d", len(table), i)
+			turns := map[string][]figures{}
+			for turn, c := range order {
+				topic := fmt.Sprintf("bench-%d-%d-%d", len(table), i, turn)
 				c.create(t, topic, partitions, nil)
-				m.rounds[c.name] = append(m.rounds[c.name], run(c, topic))
+				turns[c.name] = append(turns[c.name], run(c, topic))
 				c.remove(t, topic)
 			}
+			for name, f := range turns {
+				m.rounds[name] = append(m.rounds[name], roundOf(f))
+			}
+			t.Logf("%s, round %d of %d, MB/s by turn: ours %.1f, kafka %.1f", work, i+1, rounds, each(turns["chronik"], mb), each(turns["kafka"], mb))
 		}
 		table = append(table, m)
 		line := fmt.Sprintf("%-34s", work)
@@ -153,7 +180,6 @@ func TestBench(t *testing.T) {
 		}
 		ratio := m.ratio()
 		t.Logf("%s | ratio %.2f", line, ratio)
-		t.Logf("MB/s by round: ours %.0f, kafka %.0f", each(m.rounds["chronik"], mb), each(m.rounds["kafka"], mb))
 		ratios = append(ratios, ratio)
 		if rounds >= fullForm && ratio < floor {
 			t.Errorf("%s: %.2f of Kafka's throughput is below the floor of %.2f", work, ratio, floor)
@@ -180,6 +206,7 @@ func TestBench(t *testing.T) {
 	syncs := metric(t, ours, "chronik_wal_rounds_total")
 	t.Logf("our log was written and synced %d times", syncs)
 	report(t, table, all, []fact{
+		{"turns in a round, of ours and of Kafka's defaults each; the round is their mean", fmt.Sprint(alternations)},
 		{"from the start of our process until it listens", fmt.Sprintf("%d ms", started.Milliseconds())},
 		{"our memory, idle", fmt.Sprintf("%d MiB", idle>>20)},
 		{"CPU time that the host of this virtual machine gave to others", fmt.Sprintf("%.1f %%", stolen())},
@@ -311,6 +338,13 @@ func restOf(table []measured, all []competitor, facts []fact) string {
 		fmt.Fprintf(&md, "| %s | %s |\n", f.what, f.value)
 	}
 	return md.String()
+}
+
+func TestRoundOf(t *testing.T) {
+	got := roundOf([]figures{{3, 30, 3, 6, 9, 70}, {3, 30, 3, 6, 9, 90}, {0, 0, 6, 300, 12, 80}})
+	if want := (figures{2, 20, 4, 104, 10, 90}); got != want {
+		t.Errorf("two good turns and one that stalled make %+v, want %+v", got, want)
+	}
 }
 
 // TestReport checks that each work has a row in both tables, and that the figures of the whole run are there.
