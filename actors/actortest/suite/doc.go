@@ -1,0 +1,13 @@
+// Package suite decides which tests run. It imports nothing of the project, so every package's tests can use it.
+//
+// A test that needs only Go and is short runs in a plain `go test ./...`. A test that needs an outside client,
+// root or a long time names its suite with Require, and runs only if CHRONIK_SUITE lists that suite:
+//
+//	CHRONIK_SUITE=integration go test ./cmd/e2e
+//	CHRONIK_SUITE=integration,extended go test -run TestKillNine ./cmd/e2e
+//
+// # Invariants
+//
+//  1. A test belongs to one suite, so running each suite once runs every test.
+//  2. An unknown name in CHRONIK_SUITE fails the tests; it never skips them silently.
+package suite

@@ -1,0 +1,73 @@
+package suite
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Variable is the environment variable that selects suites: a comma-separated list of names, or "all".
+const Variable = "CHRONIK_SUITE"
+
+// Name identifies a suite.
+type Name string
+
+const (
+	// Quick tests need only Go. They run when Variable is not set.
+	Quick Name = "quick"
+	// Integration tests are short, but need outside clients, root or several processes. CI runs them.
+	Integration Name = "integration"
+	// Extended tests take too long for CI. `task verify` runs them.
+	Extended Name = "extended"
+	// Benchmark tests measure time or throughput, and need a quiet machine.
+	Benchmark Name = "benchmark"
+)
+
+var all = []Name{Quick, Integration, Extended, Benchmark}
+
+// Require skips the test unless its suite is selected.
+func Require(t testing.TB, name Name) {
+	t.Helper()
+	if !Selected(t, name) {
+		t.Skipf("set %s=%s to run this test", Variable, name)
+	}
+}
+
+// Selected reports whether a suite is selected.
+func Selected(t testing.TB, name Name) bool {
+	t.Helper()
+	names, err := parse(os.Getenv(Variable))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return slices.Contains(names, name)
+}
+
+// Size returns full if the Extended suite is selected, and short otherwise.
+func Size[T any](t testing.TB, short, full T) T {
+	t.Helper()
+	if Selected(t, Extended) {
+		return full
+	}
+	return short
+}
+
+func parse(value string) ([]Name, error) {
+	switch strings.TrimSpace(value) {
+	case "":
+		return []Name{Quick}, nil
+	case "all":
+		return all, nil
+	}
+	var names []Name
+	for word := range strings.SplitSeq(value, ",") {
+		name := Name(strings.TrimSpace(word))
+		if !slices.Contains(all, name) {
+			return nil, fmt.Errorf("%s: unknown suite %q; use all, or any of %v", Variable, word, all)
+		}
+		names = append(names, name)
+	}
+	return names, nil
+}
