@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -29,6 +30,11 @@ type Client struct {
 	LocalPort int32
 	// Software is the client's name and version from ApiVersions (KIP-511), separated by a space.
 	Software string
+	// Principal is who the client is, as ACLs name it: "User:alice". It is Anonymous until the connection
+	// has authenticated the client, and must not change after the first request that needs authorization.
+	Principal string
+	// Listener is the name of the listener that accepted the connection.
+	Listener string
 
 	sessions sessions
 	shares   shareSessions
@@ -41,14 +47,20 @@ type Client struct {
 	reads   []func() // offset fetches that arrived after them, and wait for them
 }
 
+// Anonymous is the principal of clients that have not authenticated.
+const Anonymous = "User:ANONYMOUS"
+
 // NewClient returns the state of a new connection. local and remote are addresses of the form host:port.
 func NewClient(node *actors.Node, shared *Shared, local, remote string) *Client {
-	c := &Client{Node: node, Shared: shared}
+	c := &Client{Node: node, Shared: shared, Principal: Anonymous, Listener: "PLAINTEXT"}
 	c.LocalHost, c.LocalPort = splitAddress(local)
 	host, port := splitAddress(remote)
 	c.Host, c.Port = "/"+host, port
 	return c
 }
+
+// Address returns the client's IP address, as ACLs and quotas name it.
+func (c *Client) Address() string { return strings.TrimPrefix(c.Host, "/") }
 
 // Close releases what the connection holds on the node. It passes tell the messages that release the
 // records which share sessions have acquired.
