@@ -21,9 +21,10 @@ type Feature struct {
 
 // Features lists the features that work, by name. Some are always on. Raft provides two: leaders are
 // elected among replicas that have all acknowledged records (eligible.leader.replicas.version), and voters
-// can change at runtime (kraft.version). Metadata have a single format of our own, which holds what Apache
-// Kafka's metadata.version 4.3-IV0 does.
+// can change at runtime (kraft.version). Metadata hold what Apache Kafka's metadata.version 4.3-IV0 does, in
+// formats of our own that ChronikVersion versions.
 var Features = []Feature{
+	{Name: ChronikVersion, Min: int16(Level1), Max: int16(MaxLevel), Before: int16(Level1), Fixed: true},
 	{Name: "eligible.leader.replicas.version", Min: 1, Max: 1, Before: 1, Fixed: true},
 	{Name: "group.version", Min: 0, Max: 1, Before: 1}, // KIP-848
 	{Name: "kraft.version", Min: 1, Max: 1, Before: 1, Fixed: true},
@@ -91,7 +92,7 @@ func (s Supports) Range(name string) (least, most int16, ok bool) {
 		y, err2 := strconv.ParseInt(b, 10, 16)
 		return int16(x), int16(y), err == nil && err2 == nil
 	}
-	if s == "" {
+	if s == "" || name == ChronikVersion { // the first release does not list ChronikVersion
 		if f := FeatureOf(name); f != nil && f.Before > 0 {
 			return f.Before, f.Before, true
 		}

@@ -1,0 +1,53 @@
+package cluster
+
+import "fmt"
+
+// ChronikVersion is the feature that versions Chronik's own stored formats and peer messages. Its finalized
+// level is the cluster's feature level.
+const ChronikVersion = "chronik.version"
+
+// FeatureLevel says which stored formats and peer messages a cluster may use. It is raised only when every node
+// supports the new level, and is never lowered. Code that writes a format or sends a message that an older
+// release does not know checks the level first, so that a rollback works until the level is raised.
+type FeatureLevel int16
+
+const (
+	// Level1 is the first release.
+	Level1 FeatureLevel = 1
+	// Level2 is everything that was added after the first release.
+	Level2 FeatureLevel = 2
+	// MaxLevel is the highest level that this program supports. A new cluster starts at it.
+	MaxLevel = Level2
+)
+
+// FeatureLevel returns the cluster's feature level. It is Level1 on a node that has no cluster yet.
+func (im *Image) FeatureLevel() FeatureLevel { return FeatureLevel(im.Level(ChronikVersion)) }
+
+// AtLeast reports whether the cluster may use the formats and messages of a level.
+func (im *Image) AtLeast(level FeatureLevel) bool { return im.FeatureLevel() >= level }
+
+// Require returns a *LevelError unless the cluster is at a level or above. feature names what was asked for, in
+// the singular: "creating an ACL".
+func (im *Image) Require(level FeatureLevel, feature string) error {
+	if im.AtLeast(level) {
+		return nil
+	}
+	return &LevelError{Feature: feature, Need: level, Have: im.FeatureLevel()}
+}
+
+// LevelError refuses a feature that needs a higher feature level. Clients get it as UNSUPPORTED_VERSION.
+type LevelError struct {
+	Feature    string
+	Need, Have FeatureLevel
+}
+
+func (e *LevelError) Error() string {
+	return fmt.Sprintf("%s requires cluster feature level %d, but the cluster is at level %d; "+
+		"upgrade every node, then run `chronik-server cluster upgrade`", e.Feature, e.Need, e.Have)
+}
+
+// MaxLevel returns the highest feature level that a node's program supports.
+func (s Supports) MaxLevel() FeatureLevel {
+	_, most, _ := s.Range(ChronikVersion)
+	return FeatureLevel(most)
+}
