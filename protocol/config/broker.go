@@ -235,6 +235,11 @@ func findBroker(name string) *row {
 	if r := find(brokerRows, name); r != nil {
 		return r
 	}
+	for _, family := range rowFamilies {
+		if r := family(name); r != nil {
+			return r
+		}
+	}
 	if why, ok := refusedBroker[name]; ok {
 		return &row{name: name, typ: TypeString, why: why}
 	}

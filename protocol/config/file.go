@@ -70,21 +70,7 @@ func sortFile(lines []line) (options map[string]line, kafka map[string]string, e
 			fail(l, "%s: there is one data directory, not a list", l.key)
 		case o != nil:
 			put(o.Name, l)
-		case l.key == "listeners":
-			if host, port, err := listener(l.value); err != nil {
-				fail(l, "listeners: %v; other nodes connect to --raft-addr", err)
-			} else {
-				put("kafka-port", line{l.key, port, l.number})
-				if host != "" {
-					put("bind-addr", line{l.key, host, l.number})
-				}
-			}
-		case l.key == "advertised.listeners":
-			if host, port, err := listener(l.value); err != nil {
-				fail(l, "advertised.listeners: %v", err)
-			} else {
-				put("advertised-addr", line{l.key, bracket(host) + ":" + port, l.number})
-			}
+		case l.key == "listeners" || l.key == "advertised.listeners": // see load_listeners.go
 		case findBroker(l.key) == nil:
 			fail(l, "unknown key %s%s", l.key, didYouMean(l.key, fileKeys()))
 		default:
@@ -114,20 +100,4 @@ func fileKeys() []string {
 		keys = append(keys, o.Keys...)
 	}
 	return keys
-}
-
-// listener splits PLAINTEXT://host:port. The host may be empty.
-func listener(text string) (host, port string, err error) {
-	if strings.Contains(text, ",") {
-		return "", "", fmt.Errorf("there is one listener, PLAINTEXT, not %q", text)
-	}
-	rest, ok := strings.CutPrefix(text, "PLAINTEXT://")
-	if !ok {
-		return "", "", fmt.Errorf("%q is not PLAINTEXT://host:port", text)
-	}
-	at := strings.LastIndex(rest, ":")
-	if at < 0 {
-		return "", "", fmt.Errorf("%q has no port", text)
-	}
-	return strings.Trim(rest[:at], "[]"), rest[at+1:], nil
 }

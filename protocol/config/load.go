@@ -21,7 +21,7 @@ type Given struct {
 // Load reads and checks all settings. An error names the flag, variable or line, and says what to do
 // about it.
 func Load(g Given) (*Settings, error) {
-	l := &loader{given: g, file: map[string]line{}, s: &Settings{Mode: g.Mode}}
+	l := &loader{given: g, options: map[string]setting{}, properties: map[string]setting{}, s: &Settings{Mode: g.Mode}}
 	if err := l.readFile(); err != nil {
 		return nil, err
 	}
@@ -33,6 +33,9 @@ func Load(g Given) (*Settings, error) {
 	l.observe()
 	if g.Mode == RaftCluster {
 		l.cluster()
+	}
+	for _, step := range loadSteps {
+		step(l)
 	}
 	if len(l.problems) == 0 {
 		l.ports()
@@ -51,10 +54,14 @@ func Load(g Given) (*Settings, error) {
 }
 
 type loader struct {
-	given    Given
-	file     map[string]line
-	s        *Settings
-	problems []error
+	given      Given
+	options    map[string]setting // those that the config file sets or implies, by option name
+	properties map[string]setting // Kafka's broker configs, by name
+	// controller is the name of the controller listener, or "". Its address is the Raft address, and
+	// property omits it from listeners and advertised.listeners.
+	controller string
+	s          *Settings
+	problems   []error
 }
 
 func (l *loader) readFile() error {
@@ -71,41 +78,77 @@ func (l *loader) readFile() error {
 		return fmt.Errorf("%s: %w", origin, err)
 	}
 	lines, err := parseFile(string(raw))
+	var options map[string]line
 	if err == nil {
-		l.file, l.s.Kafka, err = sortFile(lines)
+		options, l.s.Kafka, err = sortFile(lines)
 	}
 	if err != nil {
 		return fmt.Errorf("%s:\n%w", name, err)
 	}
+	fromFile := func(v line) setting {
+		return setting{v.value, fmt.Sprintf("%s (%s line %d)", v.key, name, v.number), rankFile}
+	}
+	for option, v := range options {
+		l.options[option] = fromFile(v)
+	}
+	for _, v := range lines {
+		l.properties[v.key] = fromFile(v)
+	}
 	return nil
+}
+
+// setting is a value and where it was set.
+type setting struct {
+	value  string
+	origin string // for messages: the flag, the variable, or the key with its file and line
+	rank   int    // the higher one has precedence; 0: not set
+}
+
+// The ranks of the sources.
+const (
+	rankFile = iota + 1
+	rankKafkaEnv
+	rankEnv
+	rankOverride
+	rankFlag
+)
+
+// option returns an option's setting with the highest precedence.
+func (l *loader) option(name string) setting {
+	if v, ok := l.given.Flags[name]; ok {
+		return setting{v, "--" + name, rankFlag}
+	}
+	env := FindOption(name).Env
+	if v := l.given.Env(env); v != "" {
+		return setting{v, env, rankEnv}
+	}
+	return l.options[name]
 }
 
 // value returns the text of an option and where it was set. Both are empty if it is not set.
 func (l *loader) value(name string) (text, origin string) {
-	o := FindOption(name)
-	if v, ok := l.given.Flags[name]; ok {
-		return v, "--" + name
-	}
-	if v := l.given.Env(o.Env); v != "" {
-		return v, o.Env
-	}
-	if v, ok := l.file[name]; ok {
-		return v.value, fmt.Sprintf("%s (%s line %d)", v.key, l.s.ConfigFile, v.number)
-	}
-	return "", ""
+	s := l.option(name)
+	return s.value, s.origin
 }
 
 // rank returns the precedence of the source that an option was set by, 0 if it is not set.
-func (l *loader) rank(name string) int {
-	switch _, origin := l.value(name); origin {
-	case "":
-		return 0
-	case "--" + name:
-		return 3
-	case FindOption(name).Env:
-		return 2
+func (l *loader) rank(name string) int { return l.option(name).rank }
+
+// property returns the setting of a Kafka broker config with the highest precedence.
+func (l *loader) property(name string) (setting, bool) {
+	s, ok := l.properties[name]
+	return s, ok
+}
+
+// imply sets an option to a value that follows from a broker config, unless a source with a higher
+// precedence sets it.
+func (l *loader) imply(option, value string, from setting) {
+	switch old := l.options[option]; {
+	case old.rank == from.rank && old.value != value:
+		l.fail("%s and %s both set --%s; remove one of them", from.origin, old.origin, option)
+	case old.rank < from.rank:
+		l.options[option] = setting{value, from.origin, from.rank}
 	}
-	return 1
 }
 
 func (l *loader) fail(format string, args ...any) {
@@ -205,67 +248,6 @@ func (l *loader) node() {
 	s.FaultInjection = l.boolean("enable-fault-injection")
 	s.Rack, _ = l.value("rack")
 	s.ClusterSecret = l.text("cluster-secret")
-}
-
-func (l *loader) clients() {
-	s := l.s
-	s.KafkaPort = l.port("kafka-port", 1, 9092)
-	bind, bindOrigin := l.value("bind-addr")
-	if bindOrigin == "" {
-		bind = "0.0.0.0"
-	}
-	host, port, err := splitAddress(bind)
-	switch {
-	case err != nil:
-		l.fail("%s: %w", bindOrigin, err)
-	case port != 0:
-		l.fail("%s: %q has a port; the port is --kafka-port", bindOrigin, bind)
-	}
-	s.BindAddr = host
-	l.advertised()
-}
-
-func (l *loader) advertised() {
-	s := l.s
-	addr, origin := l.value("advertised-addr")
-	portText, portOrigin := l.value("advertised-port")
-	if origin == "" {
-		switch {
-		case portOrigin != "":
-			l.fail("%s: %s alone does not say where; give --advertised-addr HOST:%s instead", portOrigin, portText, portText)
-		case s.Mode == RaftCluster && (s.BindAddr == "" || unspecified(s.BindAddr)):
-			l.fail("raft-cluster needs --advertised-addr, the name or address that clients reach this node by (or --bind-addr with one concrete address)")
-		case s.Mode == RaftCluster:
-			s.AdvertisedHost, s.AdvertisedPort = s.BindAddr, s.KafkaPort
-		}
-		return
-	}
-	host, port, err := splitAddress(addr)
-	if err != nil {
-		l.fail("%s: %w; use host, host:port or [v6]:port", origin, err)
-		return
-	}
-	if unspecified(host) {
-		l.fail("%s: %s is every address and none: clients cannot connect to it; use a name or address that they reach this node by", origin, host)
-		return
-	}
-	s.AdvertisedHost, s.AdvertisedPort = host, s.KafkaPort
-	if port != 0 {
-		s.AdvertisedPort = port
-	}
-	if portOrigin == "" {
-		return
-	}
-	n, err := parsePort(portText, 1)
-	switch addrRank, portRank := l.rank("advertised-addr"), l.rank("advertised-port"); {
-	case err != nil:
-		l.fail("%s: %w", portOrigin, err)
-	case port != 0 && addrRank > portRank: // the port in the address has precedence
-	case port != 0 && port != n && addrRank == portRank:
-		l.fail("%s says port %d and %s says %d; give one of them", origin, port, portOrigin, n)
-	default:
-		s.AdvertisedPort = n
-	}
 }
 
 func (l *loader) observe() {

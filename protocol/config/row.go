@@ -67,6 +67,10 @@ type row struct {
 	update update
 	// means is the topic config that this broker config is the default of.
 	means string
+	// atStart marks a config that takes effect through a load step, which reads it with loader.property.
+	atStart bool
+	// own marks a config that is not in Kafka's list, or whose default or update mode differs on purpose.
+	own bool
 }
 
 // update says how a broker config can be changed while the broker runs (KIP-226).
@@ -78,7 +82,7 @@ const (
 	clusterWide
 )
 
-func (r *row) honoured() bool { return r.topic != nil || r.broker != nil || r.means != "" }
+func (r *row) honoured() bool { return r.topic != nil || r.broker != nil || r.means != "" || r.atStart }
 
 // parse parses text according to the config's type and bounds. It does not check whether this broker
 // supports the value.

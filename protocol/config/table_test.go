@@ -69,11 +69,11 @@ func TestEveryKafkaConfigIsKnown(t *testing.T) {
 		if r.typ.String() != k.typ {
 			t.Errorf("%s is a %s, not a %s", k.name, k.typ, r.typ)
 		}
-		if _, meant := otherDefaults[k.name]; !meant && !(r.none && k.def == "null") && (r.none || r.def != k.def) {
+		if _, meant := otherDefaults[k.name]; !meant && !r.own && !(r.none && k.def == "null") && (r.none || r.def != k.def) {
 			t.Errorf("%s: default %q, Kafka's is %q", k.name, r.def, k.def)
 		}
 		mode := map[update]string{readOnly: "read-only", perBroker: "per-broker", clusterWide: "cluster-wide"}[r.update]
-		if k.resource == "broker" && mode != k.update {
+		if k.resource == "broker" && mode != k.update && !r.own {
 			t.Errorf("%s is %s, not %s", k.name, k.update, mode)
 		}
 	}
@@ -83,7 +83,7 @@ func TestEveryKafkaConfigIsKnown(t *testing.T) {
 		}
 	}
 	for _, n := range BrokerConfigNames() {
-		if !seen["broker"+n] && !strings.HasPrefix(n, "log.scrub.") { // Kafka does not scrub
+		if !seen["broker"+n] && !find(brokerRows, n).own && !strings.HasPrefix(n, "log.scrub.") { // Kafka does not scrub
 			t.Errorf("broker config %s is none of Kafka's", n)
 		}
 	}
