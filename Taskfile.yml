@@ -95,7 +95,7 @@ tasks:
       - CHRONIK_QUICK=${CHRONIK_QUICK:-1} go test -count=1 -timeout 10m -run TestQuickBench -v ./cmd/e2e
 
   figures:
-    desc: measures what a cluster promises under faults and at rest; writes testdata/figures and the README's table, and fails when a goal is missed (half an hour)
+    desc: measures what a cluster promises under faults and at rest; writes the table in performance.md, and fails when a goal is missed (half an hour)
     cmds:
       - mkdir -p .cache && rm -f .cache/figures.jsonl
       - CHRONIK_FIGURES_OUT=$PWD/.cache/figures.jsonl CHRONIK_KILLS=${CHRONIK_KILLS:-60} CHRONIK_FAILOVERS=${CHRONIK_FAILOVERS:-10} CHRONIK_RESUMES=${CHRONIK_RESUMES:-20} CHRONIK_IDLE_MINUTES=${CHRONIK_IDLE_MINUTES:-5} CHRONIK_CATCHUP_GB=${CHRONIK_CATCHUP_GB:-5} CHRONIK_CROWD=10000

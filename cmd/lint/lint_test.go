@@ -64,8 +64,8 @@ func TestEachRuleIsFound(t *testing.T) {
 	}
 }
 
-// TestTaskfile checks that the Taskfile can be parsed, and has every task that the README or the Taskfile
-// itself mentions.
+// TestTaskfile checks that the Taskfile can be parsed, and has every task that the README, the manual or the
+// Taskfile itself mentions.
 func TestTaskfile(t *testing.T) {
 	var file struct {
 		Tasks map[string]struct {
@@ -88,6 +88,14 @@ func TestTaskfile(t *testing.T) {
 	readme, err := os.ReadFile(filepath.Join("..", "..", "README.md"))
 	if err != nil {
 		t.Fatal(err)
+	}
+	pages, _ := filepath.Glob(filepath.Join("..", "chronik-server", "docs", "*.md"))
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		readme = append(readme, text...)
 	}
 	named := regexp.MustCompile("(?m)(?:`task |- task: )([a-z:]+)").FindAllStringSubmatch(string(readme)+string(raw), -1)
 	if len(named) < 10 {
