@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
 )
 
 func TestRandomRequests(t *testing.T) {
@@ -116,10 +118,10 @@ func allocated(f func()) int64 {
 }
 
 // within tells whether f takes no longer than limit in one of three attempts: others may keep the machine busy.
-func within(limit time.Duration, f func()) bool {
+func within(t *testing.T, limit time.Duration, f func()) bool {
 	for range 3 {
 		began := time.Now()
-		if f(); time.Since(began) <= limit {
+		if f(); time.Since(began) <= limit || !suite.Timed(t) {
 			return true
 		}
 	}
@@ -130,7 +132,7 @@ func TestTagBomb(t *testing.T) {
 	// An ApiVersions v3 body of two empty strings and a declared 2^32-1 tagged fields.
 	body := []byte{1, 1, 0xff, 0xff, 0xff, 0xff, 0x0f}
 	payload := append([]byte{0, 18, 0, 3, 0, 0, 0, 1, 0xff, 0xff}, 0xff, 0xff, 0xff, 0xff, 0x0f)
-	if !within(50*time.Millisecond, func() {
+	if !within(t, 50*time.Millisecond, func() {
 		if err := Check(18, 3, body, Budget(len(body))); err == nil || !strings.Contains(err.Error(), "tagged fields") {
 			t.Fatalf("tag bomb: %v", err)
 		}
@@ -306,7 +308,7 @@ func TestHugeDeclarations(t *testing.T) {
 		for _, body := range [][]byte{zeros, ones} {
 			var cost int64
 			var err error
-			if !within(200*time.Millisecond, func() { cost, err = Measure(key, version, body, Budget(len(body))) }) {
+			if !within(t, 200*time.Millisecond, func() { cost, err = Measure(key, version, body, Budget(len(body))) }) {
 				t.Errorf("%s v%d takes more than 200 ms", Name(key), version)
 			}
 			if err == nil && cost > 64<<10 { // a small request may stand at the beginning

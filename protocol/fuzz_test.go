@@ -26,7 +26,7 @@ func FuzzRequestFrame(f *testing.F) {
 		var h Header
 		var err error
 		var used int64
-		if !within(50*time.Millisecond, func() { used = allocated(func() { h, req, err = ParseRequest(payload) }) }) {
+		if !within(t, 50*time.Millisecond, func() { used = allocated(func() { h, req, err = ParseRequest(payload) }) }) {
 			t.Errorf("%s v%d: %d bytes take more than 50 ms", Name(h.Key), h.Version, len(payload))
 		}
 		if limit := Budget(len(payload)); used > limit+1<<20 && !raceEnabled {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/wal/vfs"
 )
 
@@ -86,7 +87,7 @@ func TestFalseHeads(t *testing.T) {
 			t.Fatal(err)
 		}
 		took := time.Since(began)
-		if took <= 1000*once { // four times as long if each head costs what it declares
+		if took <= 1000*once || !suite.Timed(t) { // four times as long if each head costs what it declares
 			return
 		}
 		if try == 3 {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
 )
@@ -30,7 +31,7 @@ func TestManyNamesWithDots(t *testing.T) {
 			t.Fatalf("%s: %v %s", r.Name, r.Code, r.Message)
 		}
 	}
-	if took > 5*plain+time.Second {
+	if took > 5*plain+time.Second && suite.Timed(t) {
 		t.Errorf("it took %v, and %v without dots", took, plain)
 	}
 }

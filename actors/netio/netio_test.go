@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/env"
 )
 
@@ -107,6 +108,7 @@ func TestFrames(t *testing.T) {
 // TestSlowReader: a peer that reads a large response slowly gets all of it, however long it takes. A peer
 // that reads nothing is disconnected.
 func TestSlowReader(t *testing.T) {
+	suite.Require(t, suite.Extended) // a pause of this process looks like a stalled peer
 	near, far := connect(t)
 	in := &taken{s: near, frames: make(chan []byte, 1), closed: make(chan error, 1)}
 	out, c := near.(*socket).c.(*net.TCPConn), far.(*socket).c.(*net.TCPConn)

@@ -7,12 +7,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestAdminAcrossLeaders uses APIs that few tools use: the producers of a partition, the ends of leader
 // epochs, deletion of group offsets, and replacing all configs of a topic. Each response must still hold
 // after a change of the leader.
 func TestAdminAcrossLeaders(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	const topic, group = "asked", "askers"
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), topic, 2, 3, nil)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api"
 )
 
@@ -14,6 +15,8 @@ import (
 // responses were recorded, since some depend on the configuration, such as a receiver of telemetry; one of
 // them must match.
 func TestAdvertisedRanges(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
 	n := StartStandalone(t)
 	conn, err := net.Dial("tcp", n.Addr)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api"
 )
 
@@ -90,6 +91,8 @@ var heldBy = map[kmsg.Key]string{
 // TestAPITable checks that the README's table of APIs matches the registry, and that the tests named for each
 // API exist. CHRONIK_README=1 writes the table.
 func TestAPITable(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
 	tests := testNames(t)
 	recorded := map[int16]int{}
 	for _, x := range exchanges(t) {

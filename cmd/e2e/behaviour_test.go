@@ -13,11 +13,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestAdvertisedIsWhereTheClientConnected checks that a standalone node without --advertised-addr returns the
 // address that the client used, in all three responses with an address.
 func TestAdvertisedIsWhereTheClientConnected(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	n := StartStandalone(t)
 	_, port, _ := net.SplitHostPort(n.Addr)
 	for _, host := range []string{"127.0.0.1", "127.0.0.2", "::1"} {
@@ -49,6 +53,8 @@ func TestAdvertisedIsWhereTheClientConnected(t *testing.T) {
 // TestMetadataQuorumTool checks that kafka-metadata-quorum describes the metadata log, whichever node it
 // asks.
 func TestMetadataQuorumTool(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	classpath(t)
 	c := StartCluster(t, 3)
 	c.MetaLeader(t)
@@ -67,6 +73,8 @@ func TestMetadataQuorumTool(t *testing.T) {
 // TestVoters removes a voter from the metadata log with kafka-metadata-quorum, and adds it again, while the
 // cluster is in use.
 func TestVoters(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	classpath(t)
 	c := StartCluster(t, 3)
 	c.AwaitMetaVoters(t, 3)
@@ -102,6 +110,8 @@ func TestVoters(t *testing.T) {
 
 // TestFetchFromFollower checks that a consumer with a rack is sent to the in-sync replica there (KIP-392).
 func TestFetchFromFollower(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := NewCluster(t, 3, "--config", configFile(t, "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector"))
 	for i, n := range c.Nodes {
 		n.Env = []string{fmt.Sprintf("CHRONIK_RACK=rack-%d", i+1)}
@@ -140,6 +150,8 @@ func TestFetchFromFollower(t *testing.T) {
 
 // TestTopicConfigs checks the effects of topic configs that clients can see.
 func TestTopicConfigs(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	n := StartStandalone(t, "--config", configFile(t, "log.retention.check.interval.ms=200"))
 	addrs := []string{n.Addr}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -231,6 +243,8 @@ func TestTopicConfigs(t *testing.T) {
 // TestDeletedTopicLeaves checks that the data of a deleted topic is removed, also on a node that was down at
 // that time.
 func TestDeletedTopicLeaves(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "leaves", 3, 3, nil)
 	c.AwaitInSync(t, "leaves")

@@ -9,11 +9,14 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestBenchClients measures the throughput of real producers, with records of 1 KB over 6 partitions. They
 // are the bottleneck, not the broker.
 func TestBenchClients(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
 	needs(t, "python3")
 	c := newContest(t)
 	both := c.warm(pair(t))
@@ -88,6 +91,7 @@ func (c *contest) franz(b competitor, topic string) full {
 // load generator's records are all alike and become tiny when compressed, so the figures count batches, not
 // bytes.
 func TestBenchCodecs(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
 	c := newContest(t)
 	both := c.warm(pair(t))
 	for _, codec := range []string{"lz4", "zstd"} {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/batch"
 	"chronik/wal"
 	"chronik/wal/vfs"
@@ -42,6 +43,7 @@ func diskLimit(t *testing.T) float64 {
 // TestBenchStartLarge: from the start of the process to the first acknowledged record, after kill -9 of a node with
 // 100 GB in batches of 64 KB. Its indexes are real, and its segments have holes for batches.
 func TestBenchStartLarge(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
 	c := newContest(t)
 	n := StartStandalone(t)
 	n.Damaged = true

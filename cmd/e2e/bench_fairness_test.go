@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
 )
 
 // neighbour is somebody whose load must not be others' latency. Its topic has one partition.
@@ -22,6 +24,7 @@ type neighbour struct {
 // TestBenchFairness measures the p99 latency of a producer with little load beside such neighbours, as a
 // multiple of that without them in the same round.
 func TestBenchFairness(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
 	c := newContest(t)
 	n := StartStandalone(t)
 	longer := fmt.Sprintf("%ds", c.seconds+3) // than the producer and its second of warming up

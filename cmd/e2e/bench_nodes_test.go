@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // side is a cluster of either broker, as far as both are treated alike.
@@ -38,6 +40,7 @@ func sides(t *testing.T) []side {
 
 // TestBenchCluster: three nodes each, three replicas, acks=all, 16 partitions.
 func TestBenchCluster(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
 	c := newContest(t)
 	s := sides(t)
 	both := c.warm([]competitor{s[0].competitor, s[1].competitor})
@@ -75,6 +78,7 @@ func firstAck(t *testing.T, addr, topic string) time.Duration {
 // TestBenchStart: from the start of the process to the first acknowledged record, with an empty directory and with 10,000
 // partitions, after kill -9. Only one broker runs at a time: one that has just started is busy for long.
 func TestBenchStart(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
 	c := newContest(t)
 	empty, many := row{Work: "start to first ack, empty", Figure: "s", Low: true}, row{Work: "start to first ack, 10,000 partitions", Figure: "s", Low: true}
 	var ours *Node
@@ -116,6 +120,7 @@ func TestBenchStart(t *testing.T) {
 
 // TestBenchMemory: resident memory of nodes that idle, that hold 10,000 connections, and that are under full load.
 func TestBenchMemory(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
 	c := newContest(t)
 	const idlers = 10_000
 	raiseLimit(t, idlers+1000)
@@ -178,6 +183,7 @@ func connectMany(t *testing.T, addr string, n int) (closeAll func()) {
 
 // TestBenchFailover: from kill -9 of a partition's leader to the next acknowledgement.
 func TestBenchFailover(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
 	c := newContest(t)
 	r := row{Work: "kill -9 of a leader to the next ack", Figure: "s", Goal: 0.1, Low: true}
 	for k, s := range sides(t) {

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestQuickBench is the benchmark that takes two minutes. It compares the CPU time per gigabyte with that of
@@ -16,6 +18,7 @@ import (
 // depends on the machine's disk on that day (from 0.6 to 1.8 for the same program). CHRONIK_QUICK=1 runs the test;
 // CHRONIK_QUICK=record writes the file, which should only be done on an idle machine.
 func TestQuickBench(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
 	file := filepath.Join(root(), "testdata", "bench", "quick.json")
 	switch os.Getenv("CHRONIK_QUICK") {
 	case "":
@@ -105,6 +108,8 @@ func quickRatios(t *testing.T, warmUps int) costRatios {
 func regressed(part float64) bool { return part < 0.8 }
 
 func TestRegressed(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
 	for _, c := range []struct {
 		ratio, recorded float64
 		want            bool
@@ -116,6 +121,8 @@ func TestRegressed(t *testing.T) {
 }
 
 func TestCostRatios(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
 	record := costRatios{"a": 2, "b": 1}
 	for want, now := range map[float64]costRatios{1: {"a": 1, "b": 2}, 0.5: {"a": 2, "b": 0.25}, 0: {"a": 2, "new": 9}} {
 		if got := now.of(record); got != want {

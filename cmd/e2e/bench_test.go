@@ -16,6 +16,8 @@ import (
 
 	"github.com/wcharczuk/go-chart/v2"
 	"github.com/wcharczuk/go-chart/v2/drawing"
+
+	"chronik/actors/actortest/suite"
 )
 
 // figures is what chronik-bench prints.
@@ -117,6 +119,7 @@ func peak(x figures) float64 { return float64(x.PeakRSS) }
 // form, whose single rounds are noise. The table and a plot go to CHRONIK_BENCH_OUT (a folder), when set. CHRONIK_BENCH_WORKS, a regular
 // expression, chooses among the works.
 func TestBench(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
 	rounds := 0
 	fmt.Sscan(os.Getenv("CHRONIK_BENCH"), &rounds)
 	if rounds == 0 {
@@ -341,6 +344,8 @@ func restOf(table []measured, all []competitor, facts []fact) string {
 }
 
 func TestRoundOf(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
 	got := roundOf([]figures{{3, 30, 3, 6, 9, 70}, {3, 30, 3, 6, 9, 90}, {0, 0, 6, 300, 12, 80}})
 	if want := (figures{2, 20, 4, 104, 10, 90}); got != want {
 		t.Errorf("two good turns and one that stalled make %+v, want %+v", got, want)
@@ -349,6 +354,7 @@ func TestRoundOf(t *testing.T) {
 
 // TestReport checks that each work has a row in both tables, and that the figures of the whole run are there.
 func TestReport(t *testing.T) {
+	suite.Require(t, suite.Quick)
 	dir := t.TempDir()
 	t.Setenv("CHRONIK_BENCH_OUT", dir)
 	one := map[string][]figures{"chronik": {{MBPerSec: 30, P50: 1.5, P99: 9, CPUPerGB: 2, PeakRSS: 70 << 20}}, "kafka": {{MBPerSec: 20, P50: 2.5, P99: 8, CPUPerGB: 6, PeakRSS: 900 << 20}}}

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 func sorted(v []float64) []float64 {
@@ -71,6 +73,7 @@ func fullCPU(f full) float64  { return f.CPUPerGB }
 // TestBenchProduce sends prebuilt batches at full speed, with 16 connections, 5 requests in flight and 16
 // partitions.
 func TestBenchProduce(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
 	c := newContest(t)
 	both := c.warm(pair(t))
 	limit := row{Work: "the disk alone, which gets each batch twice", Figure: "MB/s synced"}
@@ -101,6 +104,7 @@ func TestBenchProduce(t *testing.T) {
 
 // TestBenchLatency measures latencies in open loop, at half of Kafka's maximum throughput.
 func TestBenchLatency(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
 	c := newContest(t)
 	both := c.warm(pair(t))
 	for _, kb := range []int{1, 16} {
@@ -124,6 +128,7 @@ func TestBenchLatency(t *testing.T) {
 
 // TestBenchPartitions sends at the same rate to more and more partitions, up to CHRONIK_BENCH_PARTITIONS.
 func TestBenchPartitions(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
 	c := newContest(t)
 	most := 10_000
 	fmt.Sscan(os.Getenv("CHRONIK_BENCH_PARTITIONS"), &most)
@@ -146,6 +151,7 @@ func TestBenchPartitions(t *testing.T) {
 
 // TestBenchConsume reads a topic from its start, which is in no memory, and from its end while it is written.
 func TestBenchConsume(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
 	c := newContest(t)
 	both := c.warm(pair(t))
 	ours, kafka := c.alternate(both, "cold", 16, func(b competitor, topic string) full {
@@ -177,6 +183,7 @@ func TestBenchConsume(t *testing.T) {
 
 // TestBenchFanOut measures what ten groups together receive from one producer.
 func TestBenchFanOut(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
 	c := newContest(t)
 	both := c.warm(pair(t))
 	ours, kafka := c.alternate(both, "fan-out", 4, func(b competitor, topic string) full {

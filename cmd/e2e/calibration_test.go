@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"chronik/actors/actortest/suite"
 	"chronik/cmd/history"
 )
 
@@ -15,6 +16,7 @@ import (
 // leader that is killed loses acknowledged records, and the checker must find that. With acks=all and
 // idempotent producers nothing is lost, and it must find nothing.
 func TestCheckerOnKafka(t *testing.T) {
+	suite.Require(t, suite.Extended)
 	ks := StartKafkas(t, 3, "384m", "offsets.topic.replication.factor=3", "offsets.topic.num.partitions=3", "min.insync.replicas=2", "group.initial.rebalance.delay.ms=0")
 	var addrs []string
 	for _, k := range ks {

@@ -7,11 +7,14 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestCaptureGoldens plays the scenarios against Apache Kafka and records its responses. It runs only with
 // CHRONIK_CAPTURE=all or the name of an area. The stored responses are always Kafka's, never Chronik's.
 func TestCaptureGoldens(t *testing.T) {
+	suite.Require(t, suite.Extended)
 	asked := os.Getenv("CHRONIK_CAPTURE")
 	if asked == "" {
 		t.Skip("set CHRONIK_CAPTURE=all, or an area of testdata/wire, to record Apache Kafka's answers anew")

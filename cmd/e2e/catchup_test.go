@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"chronik/actors/actortest/suite"
 )
 
 // inSync says whether every partition of a topic has all its replicas in sync.
@@ -58,6 +60,7 @@ func sizeOf(t testing.TB, dir string) (n int64) {
 // to. Clients and the memory of all nodes must hardly be affected. CHRONIK_CATCHUP_GB is the amount of data
 // (0.5).
 func TestBulkCatchUp(t *testing.T) {
+	suite.Require(t, suite.Extended)
 	gb := 0.5
 	if s := os.Getenv("CHRONIK_CATCHUP_GB"); s != "" {
 		var err error

@@ -13,11 +13,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestChecklist walks through what an operator checks of a new cluster, with the official Java tools against three real
 // processes: it forms, a topic that is used is created everywhere, its data is replicated, and /metrics shows how it does.
 func TestChecklist(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	classpath(t)
 	c := StartCluster(t, 3)
 	for _, n := range c.Nodes {
@@ -123,6 +127,7 @@ func firstOffset(t testing.TB, row string) (o int64) {
 // group and a follower, while the official verifiable producer and consumer run: the next record is acknowledged within two
 // seconds, and every acknowledged record is there exactly once. CHRONIK_FAILOVERS sets the kills per role (3).
 func TestFailover(t *testing.T) {
+	suite.Require(t, suite.Extended)
 	classpath(t)
 	kills := 3
 	if n, err := strconv.Atoi(os.Getenv("CHRONIK_FAILOVERS")); err == nil {
@@ -239,6 +244,8 @@ func nextSuccess(t testing.TB, p *Process, mark int, killed time.Time) time.Dura
 // TestRollingRestart stops and starts each node in turn under load. Clients must get nothing but retriable
 // errors.
 func TestRollingRestart(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "rolling", 6, 3, nil)
 	load := StartLoad(t, c.Addrs(), "rolling", 4, 200)
@@ -262,6 +269,8 @@ func TestRollingRestart(t *testing.T) {
 
 // TestSpread checks that of 30 partitions each of three nodes leads 8 to 12.
 func TestSpread(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "spread", 30, 3, nil)
 	c.AwaitInSync(t, "spread")

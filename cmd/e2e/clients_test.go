@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 // target returns the bootstrap address that the client tests talk to: a fresh standalone chronik-server, or Apache Kafka
@@ -41,23 +43,33 @@ func scripted(t *testing.T, interpreter, script string, probe ...string) {
 }
 
 func TestKafkaPython(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	scripted(t, "python3", "kafka_python.py", "-c", "import kafka, snappy, lz4, zstandard")
 }
 
 func TestAiokafka(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	scripted(t, "python3", "aiokafka_client.py", "-c", "import aiokafka, cramjam")
 }
 
 func TestConfluentPython(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	scripted(t, "python3", "confluent.py", "-c", "import confluent_kafka")
 }
 
 func TestKafkaJS(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	scripted(t, "node", "kafkajs.js", "-e", "require('kafkajs'); require('kafkajs-snappy'); require('kafkajs-lz4')")
 }
 
 // TestKcat produces with every codec that kcat has and reads back, alone and as a member of a group.
 func TestKcat(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	needs(t, "kcat")
 	addr := target(t)
 	var want []string
@@ -87,6 +99,8 @@ func TestKcat(t *testing.T) {
 
 // TestJavaTools walks through the console tools as the README's quick start does.
 func TestJavaTools(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	addr := target(t)
 	run := func(in, tool string, args ...string) string {
 		t.Helper()

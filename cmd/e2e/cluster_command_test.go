@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
 )
 
 // command runs `chronik-server cluster …` against some nodes; it must succeed and say all of some words.
@@ -86,6 +88,8 @@ func (s *status) per() (leaders, replicas []int) {
 
 // TestClusterCommand uses everything that `chronik-server cluster` can do, under load.
 func TestClusterCommand(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "ops", 6, 1, nil)
 	CreateTopic(t, c.Addrs(), "wide", 3, 3, nil)
@@ -186,6 +190,8 @@ func (c *Cluster) left(t testing.TB, partitions int) {
 
 // TestClusterDeadNode checks that --force removes a dead node, but not if it has the only copy of some data.
 func TestClusterDeadNode(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "safe", 3, 3, nil)
 	CreateTopic(t, c.Addrs(), "alone", 3, 1, nil)
@@ -226,6 +232,8 @@ func TestClusterDeadNode(t *testing.T) {
 // TestClusterStatusWithoutMajority checks that `cluster status` shows which nodes are up even without a
 // majority.
 func TestClusterStatusWithoutMajority(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "safe", 1, 3, nil)
 	c.AwaitInSync(t, "safe")
@@ -244,6 +252,8 @@ func TestClusterStatusWithoutMajority(t *testing.T) {
 // single node. If one of the last two voters of the metadata log were stopped too early, the log would never
 // have a leader again.
 func TestClusterRemoveAndStop(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3)
 	c.AwaitMetaVoters(t, 3)
 	cl := client(t, c.Addrs()) // who unregisters a voter with another tool is told what comes first
@@ -274,6 +284,8 @@ func TestClusterRemoveAndStop(t *testing.T) {
 // restart. Otherwise it would describe a cluster with only itself, and acknowledge records of partitions that
 // are elsewhere.
 func TestClusterRemovedNode(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3)
 	c.AwaitMetaVoters(t, 3)
 	CreateTopic(t, c.Addrs(), "everywhere", 1, 3, nil)

@@ -14,6 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // tableLoad writes random keys of a compacted topic from one goroutine, each value with a rising number, and remembers what was
@@ -35,7 +37,7 @@ func startTable(t *testing.T, addrs []string, topic string, keys, size int) *tab
 	l := &tableLoad{cl: client(t, addrs, kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(time.Millisecond)), acked: map[string]int{}, sent: map[string]int{}, gone: map[string]bool{},
 		stop: cancel, ended: make(chan struct{})}
 	t.Cleanup(l.cl.Close)
-	rng := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 1))
+	rng := rand.New(rand.NewPCG(faultSeed(t), 1))
 	pad := strings.Repeat("x", size)
 	go func() {
 		defer close(l.ended)
@@ -148,6 +150,8 @@ func (l *tableLoad) verify(t *testing.T, records []*kgo.Record) {
 // acknowledged value of each key and little else. The official tools, librdkafka and franz-go must be able to
 // read it in spite of the gaps.
 func TestCompactedTopic(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3, "--config", configFile(t, "log.cleaner.backoff.ms=300"))
 	if out, err := Java(t, time.Minute, "", "kafka-topics", "--bootstrap-server", c.Bootstrap(), "--create", "--topic", "table", "--partitions", "1", "--replication-factor", "3",
 		"--config", "cleanup.policy=compact", "--config", "segment.bytes=1048576", "--config", "min.cleanable.dirty.ratio=0.1"); err != nil {

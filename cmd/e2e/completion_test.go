@@ -7,11 +7,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestCompletion sends the requests of the completion scripts. No command may run then: it would block the
 // shell, and leave a data directory.
 func TestCompletion(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	bin := Binary(t)
 	for _, c := range []struct{ words, offered, not string }{
 		{"--", "--kafka-port --data-dir --log-format", "--peers raft-cluster"},
@@ -53,6 +57,7 @@ func expectWords(t *testing.T, what string, offered []string, wanted, not string
 
 // TestCompletionScripts checks that each shell accepts its script and completes with it.
 func TestCompletionScripts(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, c := range []struct{ shell, check string }{
 		{"bash", `source "$0"; COMP_WORDS=(chronik-server --log); COMP_CWORD=1; _chronik_server; echo "${COMPREPLY[@]}"
 COMP_WORDS=(chronik-server --); _chronik_server; echo "${COMPREPLY[@]}"`},

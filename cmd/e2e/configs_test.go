@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/config"
 )
 
@@ -37,7 +38,7 @@ func standalone(t *testing.T, lines ...string) *kgo.Client {
 }
 
 func within(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), allow(t, 30*time.Second))
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -175,7 +176,7 @@ var proofs = map[string]proof{
 		}
 	}},
 	"group.initial.rebalance.delay.ms": {run: func(t *testing.T) {
-		if _, _, took := join(t, standalone(t, "group.initial.rebalance.delay.ms=0"), "g", "", 10_000); took >= 3*time.Second { // the default
+		if _, _, took := join(t, standalone(t, "group.initial.rebalance.delay.ms=0"), "g", "", 10_000); took >= 3*time.Second && suite.Timed(t) { // the default
 			t.Errorf("without delay the first member waited %v", took)
 		}
 		if _, _, took := join(t, standalone(t, "group.initial.rebalance.delay.ms=1500"), "g", "", 10_000); took < time.Second {
@@ -377,13 +378,18 @@ func rolls(t *testing.T, name, value string) {
 // TestConfigs checks that every config that is honoured has an effect that clients can see. A new config
 // needs a new proof here.
 func TestConfigs(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	parallelUnlessTimed(t)
 	for _, name := range config.Honoured() {
 		p, ok := proofs[name]
 		switch {
 		case !ok:
 			t.Errorf("%s is honoured and nothing shows it", name)
 		case p.run != nil:
-			t.Run(name, p.run)
+			t.Run(name, func(t *testing.T) {
+				parallelUnlessTimed(t)
+				p.run(t)
+			})
 		default:
 			dir, test, _ := strings.Cut(p.elsewhere, ".")
 			files, _ := filepath.Glob(filepath.Join(root(), dir, "*_test.go"))
@@ -407,6 +413,8 @@ func TestConfigs(t *testing.T) {
 // TestBrokerDefaults checks that a broker config that is the default of a topic config is shown for every
 // topic, with its source.
 func TestBrokerDefaults(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	defaults := map[string]string{"log.retention.bytes": "123456789", "log.retention.ms": "77777777", "log.segment.bytes": "2097152", "log.roll.ms": "5555555",
 		"message.max.bytes": "300000", "min.insync.replicas": "1", "compression.type": "lz4", "log.message.timestamp.type": "LogAppendTime",
 		"log.message.timestamp.after.max.ms": "99999", "log.message.timestamp.before.max.ms": "88888888"}
@@ -453,6 +461,8 @@ func TestBrokerDefaults(t *testing.T) {
 // TestConfigFromPipe checks that the file given by --config may be a pipe, which can be read only once, as in
 // a shell's process substitution.
 func TestConfigFromPipe(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	needs(t, "bash")
 	n := StartStandalone(t)
 	n.Kill()

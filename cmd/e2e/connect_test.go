@@ -14,6 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // connectWorker is the configuration of a Connect worker with exactly-once sources.
@@ -26,14 +28,6 @@ func connectWorker(dir, brokers string, port int) string {
 		fmt.Sprintf("listeners=http://localhost:%d", port), "plugin.discovery=service_load", "plugin.path=" + dir,
 		"session.timeout.ms=6000", "heartbeat.interval.ms=1500", "scheduled.rebalance.max.delay.ms=0",
 	}, "\n") + "\n"
-}
-
-// appRounds is how often an application is killed: once in CI, where these suites have a minute each.
-func appRounds(many int) int {
-	if testing.Short() || os.Getenv("CHRONIK_CI") != "" {
-		return 1
-	}
-	return many
 }
 
 // putJSON sends a body to a REST address and says what came back.
@@ -76,6 +70,7 @@ func awaitCommitted(t testing.TB, addrs []string, topic string, n int, timeout t
 // TestConnect: a distributed Connect worker copies a file into a topic exactly once, while the worker and
 // brokers are killed, and a sink copies the topic back into a file.
 func TestConnect(t *testing.T) {
+	suite.Require(t, suite.Extended)
 	classpath(t)
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "from-file", 1, 3, nil)
@@ -110,7 +105,7 @@ func TestConnect(t *testing.T) {
 	configure("sink", fmt.Sprintf(`{"connector.class":"org.apache.kafka.connect.file.FileStreamSinkConnector","tasks.max":"1","topics":"from-file","file":%q,
 		"consumer.override.isolation.level":"read_committed"}`, sink))
 	awaitCommitted(t, c.Addrs(), "from-file", len(want), time.Minute)
-	for round := range appRounds(3) {
+	for round := range suite.Size(t, 1, 3) {
 		write(300)
 		worker.Kill()
 		c.Nodes[round%3].Kill()
@@ -146,6 +141,7 @@ func TestConnect(t *testing.T) {
 // TestMirrorMaker: MirrorMaker 2 copies topics between Apache Kafka and Chronik in both directions, with
 // their configs and group offsets, and exactly once although MirrorMaker and Chronik are killed.
 func TestMirrorMaker(t *testing.T) {
+	suite.Require(t, suite.Extended)
 	k := StartKafka(t, "512m", "auto.create.topics.enable=false")
 	n := StartStandalone(t)
 	ours, theirs := []string{n.Addr}, []string{k.Addr}
@@ -252,7 +248,7 @@ func TestMirrorMaker(t *testing.T) {
 		}
 		return fmt.Errorf("%+v", r)
 	})
-	for range appRounds(2) {
+	for range suite.Size(t, 1, 2) {
 		produce(theirs, "orders", 500)
 		produce(ours, "payments", 500)
 		mm.Kill()

@@ -12,10 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestConsumerProtocol uses a consumer group of KIP-848 with the official tools.
 func TestConsumerProtocol(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	addr := target(t)
 	CreateTopic(t, []string{addr}, "cp", 4, -1, nil)
 	run := func(in, tool string, args ...string) string {
@@ -81,6 +85,8 @@ func TestConsumerProtocol(t *testing.T) {
 // TestConfluentConsumerProtocol runs librdkafka's consumers of the new protocol: one and several, with both
 // assignors, and static members.
 func TestConfluentConsumerProtocol(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	scripted(t, "python3", "confluent_consumer_protocol.py", "-c", "import confluent_kafka")
 }
 
@@ -121,6 +127,8 @@ func offsetsRise(t *testing.T, addrs []string, group string) (stop func()) {
 // They must continue within the time of a failover, everything must be consumed, and no committed offset may
 // decrease.
 func TestConsumerProtocolFailover(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	classpath(t)
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "cpf", 4, 3, nil)
@@ -220,6 +228,8 @@ func committed(t *testing.T, addrs []string, group string) (sum int64) {
 // back, one member at a time, under load. The group must change its type twice, everything must be consumed,
 // and no committed offset may decrease.
 func TestOnlineUpgrade(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	for _, strategy := range []string{"RangeAssignor", "CooperativeStickyAssignor"} {
 		t.Run(strategy, func(t *testing.T) { rollProtocols(t, "org.apache.kafka.clients.consumer."+strategy) })
 	}

@@ -9,12 +9,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestCrowdedCluster does to three nodes with thousands of replicas each what wakes all groups at once: all nodes
 // are killed, one is stopped, and one loses its disk. Each time the cluster must come to rest, and not keep itself
 // busy with elections. CHRONIK_CROWD is the number of partitions (2,000); with 10,000, figures are noted.
 func TestCrowdedCluster(t *testing.T) {
+	suite.Require(t, suite.Extended)
 	const topics = 10
 	partitions := 2000
 	fmt.Sscan(os.Getenv("CHRONIK_CROWD"), &partitions)

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // sealedFiles are the data files of a node's segments that are as large as the segments of these tests become.
@@ -57,6 +59,8 @@ func flip(t testing.TB, name string) {
 // node, and truncates and removes files of the latter, all under load. No consumer may read wrong data.
 // Scrubbing must find and repair everything, and finally all disks must verify and have the same data.
 func TestDamagedSegments(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "rot", 1, 3, map[string]*string{"segment.bytes": kadm.StringPtr("1048576")})
 	c.AwaitInSync(t, "rot")
@@ -124,6 +128,8 @@ func TestDamagedSegments(t *testing.T) {
 // TestDamageStandalone starts a standalone node with damaged segments. It must log file and offset, refuse
 // the lost data with KAFKA_STORAGE_ERROR, serve everything else, and leave the files as they are.
 func TestDamageStandalone(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	n := StartStandalone(t)
 	CreateTopic(t, []string{n.Addr}, "rot", 1, 1, map[string]*string{"segment.bytes": kadm.StringPtr("1048576")})
 	load := StartLoad(t, []string{n.Addr}, "rot", 0, 1)

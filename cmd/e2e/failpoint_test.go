@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"chronik/actors/actortest/suite"
 	"chronik/cmd/history"
 	"chronik/wal/vfs/failpoint"
 )
@@ -23,6 +24,7 @@ import (
 // load, while topics are created and deleted and segments are written and deleted. Everything acknowledged
 // must be there afterwards. CHRONIK_FAILPOINTS is how often each point is tried on each (1).
 func TestFailpoints(t *testing.T) {
+	suite.Require(t, suite.Extended)
 	rounds := 1
 	if s := os.Getenv("CHRONIK_FAILPOINTS"); s != "" {
 		rounds, _ = strconv.Atoi(s)

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // fault runs `chronik-server fault …` against a node; it must succeed.
@@ -49,6 +51,8 @@ func (n *Node) rehearsed(t testing.TB, id int, kind string) {
 // TestFaultInjection injects every kind of fault into a cluster under load. Each must do what it says for the
 // given time, and appear in the log and the metrics. Nothing acknowledged may be lost.
 func TestFaultInjection(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3, "--enable-fault-injection")
 	CreateTopic(t, c.Addrs(), "rehearsal", 6, 3, nil)
 	CreateTopic(t, c.Addrs(), "many", 20, 3, nil)
@@ -273,6 +277,8 @@ func boundsOfFaults(t *testing.T, n *Node) {
 // TestFaultInjectionOff checks that without the option no faults can be injected. With it, a standalone node
 // also lists its faults, and can be stopped in spite of them.
 func TestFaultInjectionOff(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	n := StartStandalone(t)
 	if code, answer := n.post(t, "application/json", `{"kind":"fill-disk","for":"1s"}`); code != http.StatusForbidden || !strings.Contains(answer, "--enable-fault-injection") {
 		t.Errorf("%d %s", code, answer)

@@ -7,11 +7,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestFeatures checks that kafka-features shows the cluster's features on every node and changes them. A
 // disabled feature must be refused on all nodes, and changes must survive a restart of all.
 func TestFeatures(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	classpath(t)
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "ft", 1, 3, nil)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/cmd/history"
 )
 
@@ -145,6 +146,7 @@ func notedFigures(t *testing.T) (text string, missed []string) {
 // from CHRONIK_FIGURES_OUT, and fails if a goal was missed. CHRONIK_FIGURES=show only prints them, for
 // machines on which other things run.
 func TestFigures(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
 	readme, table := filepath.Join(root(), "README.md"), filepath.Join(root(), "testdata", "figures", "README.md")
 	switch os.Getenv("CHRONIK_FIGURES") {
 	case "show":
@@ -187,6 +189,7 @@ func TestFigures(t *testing.T) {
 
 // TestFigureTable checks that a missed goal is marked, and that figures that were not measured are left out.
 func TestFigureTable(t *testing.T) {
+	suite.Require(t, suite.Quick)
 	got, missed := figureTable(map[string][]float64{"lost": {0, 0, 1}, "duplicated": {0, 0}, "killed": {0.1, 0.2, 1.6}, "failover": {0.1, 0.2, 1.4}})
 	want := `| | goal | measured |
 |---|---|---|
@@ -206,6 +209,7 @@ func TestFigureTable(t *testing.T) {
 // TestJudged checks that only records in another order than they were sent count as reordered. Other records
 // between them are allowed.
 func TestJudged(t *testing.T) {
+	suite.Require(t, suite.Quick)
 	file := filepath.Join(t.TempDir(), "figures")
 	t.Setenv("CHRONIK_FIGURES_OUT", file)
 	judged(t, 7, []history.Anomaly{{Name: "nonmonotonic-send"}, {Name: "int-send-skip", Allowed: true}, {Name: "lost-ack"}, {Name: "int-nonmonotonic-send"}})

@@ -16,6 +16,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"chronik/actors/actortest/suite"
 )
 
 // noFsync makes a node skip every fdatasync: the tests must notice.
@@ -24,6 +26,8 @@ const noFsync = "CHRONIK_TEST_UNSAFE_NO_FSYNC=1"
 // TestFsync checks that a Produce response leaves a node only after an fdatasync that began after the write
 // of the record. With a node that skips every fdatasync, the same check must fail.
 func TestFsync(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	needs(t, "strace")
 	run := func(env ...string) map[string]string {
 		n := StartStandalone(t)
@@ -40,6 +44,8 @@ func TestFsync(t *testing.T) {
 // TestFsyncCluster checks that with three nodes acks=all waits for the fdatasync of two nodes, and acks=1 for
 // that of the leader.
 func TestFsyncCluster(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	needs(t, "strace")
 	run := func(env ...[]string) map[string]string {
 		c := NewCluster(t, 3)

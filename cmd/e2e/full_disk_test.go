@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 )
@@ -22,6 +23,8 @@ import (
 // TestFullDisk checks that on a full disk Produce fails with a storage error and everything else works, and
 // that the node recovers by itself when there is room again. The disk is a small tmpfs, mounted for the test.
 func TestFullDisk(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	dir := smallDisk(t, "320m")
 	n := StartStandalone(t)
 	n.Kill()

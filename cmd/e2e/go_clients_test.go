@@ -9,11 +9,15 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestFranzGo uses the newest version of every API: all codecs, a group of three that rebalances, commits
 // that survive a restart of the broker, and admin requests.
 func TestFranzGo(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
 	n := StartStandalone(t)
 	addrs := []string{n.Addr}
 	CreateTopic(t, addrs, "fg", 6, 1, nil)
@@ -119,6 +123,8 @@ func TestFranzGo(t *testing.T) {
 
 // TestSarama uses old versions.
 func TestSarama(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
 	n := StartStandalone(t)
 	for _, version := range []sarama.KafkaVersion{sarama.V1_0_0_0, sarama.V2_1_0_0, sarama.MaxVersion} {
 		topic := "sarama-" + version.String()

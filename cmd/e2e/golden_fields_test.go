@@ -10,12 +10,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api"
 )
 
 // TestGoldensFillEveryField checks that the recorded requests include every served version, and set every
 // field of every request to something other than its default at least once.
 func TestGoldensFillEveryField(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
 	seen := map[[2]int16]bool{}
 	filled := map[string]bool{}
 	for _, x := range exchanges(t) {

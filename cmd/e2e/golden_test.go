@@ -21,6 +21,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
 )
 
 // goldenShown is how many differences are printed in full.
@@ -118,6 +120,8 @@ func exchangesOf(t testing.TB, area string) (all []exchange) {
 // TestGoldens sends the recorded requests to chronik-server and compares each response with Kafka's, byte by
 // byte. Before that, the volatile fields (see volatile) are replaced by the same constant on both sides.
 func TestGoldens(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	total := 0
 	for _, area := range areas(t) {
 		t.Run(area, func(t *testing.T) { total += playGoldens(t, area) })

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"chronik/actors/actortest/suite"
 )
 
 // stopped ends a node as an operator does.
@@ -96,6 +98,8 @@ func keepOffsets(t testing.TB, addrs []string, group, topic string, partitions i
 // directory, loses each of its nodes for a while under load, becomes a single node again, and runs
 // standalone. No record may be lost or duplicated, and offsets must be kept.
 func TestGrowAndShrink(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c, alone, together, coming := growing(t)
 	old := c.Nodes[2]
 	old.Args = alone
@@ -178,6 +182,8 @@ func (c *Cluster) raised(t testing.TB, topic string, replicas int) {
 // TestGrowByPeers: a standalone node is restarted with --peers. It must admit new nodes that name it in their
 // --peers, and find them again after it was killed.
 func TestGrowByPeers(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c, alone, together, coming := growing(t)
 	old := c.Nodes[2]
 	old.Args = alone

@@ -69,6 +69,18 @@ func unavailable(t testing.TB, why string) {
 	t.Skip(why)
 }
 
+// environ returns the environment for a child process. Variables that configure a broker are left out: those
+// of this process are meant for the tests, or belong to the developer's shell.
+func environ() []string {
+	return slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return strings.HasPrefix(v, "CHRONIK_") || strings.HasPrefix(v, "KAFKA_")
+	})
+}
+
+// givenPorts has the ports that freePorts has returned. None is returned twice, since a node of another
+// test may be about to start or restart on it.
+var givenPorts sync.Map
+
 // freePorts returns n ports that were free a moment ago. If possible, they are outside the range that the
 // kernel uses for outgoing connections.
 func freePorts(t testing.TB, n int) []int {
@@ -79,6 +91,9 @@ func freePorts(t testing.TB, n int) []int {
 		port := 10000 + rand.IntN(20000)
 		if tries > 1000 {
 			port = 0 // any free port
+		}
+		if _, given := givenPorts.LoadOrStore(port, true); given && port != 0 {
+			continue
 		}
 		l, err := net.Listen("tcp", fmt.Sprintf(":%d", port))
 		if err != nil {
@@ -119,7 +134,7 @@ func Start(t testing.TB, name, dir string, env []string, program string, args ..
 	p := &Process{Name: name, Cmd: exec.Command(program, args...), done: make(chan struct{})}
 	p.cond = sync.NewCond(&p.mu)
 	p.Cmd.Dir = dir
-	p.Cmd.Env = append(os.Environ(), env...)
+	p.Cmd.Env = append(environ(), env...)
 	p.Cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	r, w := io.Pipe()
 	p.Cmd.Stdout, p.Cmd.Stderr = w, w
@@ -185,7 +200,7 @@ func (p *Process) Tail(n int) []string {
 // timeout, or if the program ends first.
 func (p *Process) WaitLine(t testing.TB, pattern string, timeout time.Duration) string {
 	t.Helper()
-	line, err := p.Await(pattern, timeout)
+	line, err := p.Await(pattern, allow(t, timeout))
 	if err != nil {
 		t.Fatalf("%s: waiting for %q: %v\nlast output:\n%s", p.Name, pattern, err, strings.Join(p.Tail(40), "\n"))
 	}
@@ -243,6 +258,7 @@ func (p *Process) Signal(s syscall.Signal) { _ = p.Cmd.Process.Signal(s) }
 // WaitExit waits until the program has ended and returns its exit code. The test fails after the timeout.
 func (p *Process) WaitExit(t testing.TB, timeout time.Duration) int {
 	t.Helper()
+	timeout = allow(t, timeout)
 	select {
 	case <-p.done:
 	case <-time.After(timeout):
@@ -254,6 +270,7 @@ func (p *Process) WaitExit(t testing.TB, timeout time.Duration) int {
 // Eventually polls a condition until it returns nil. The test fails after the timeout.
 func Eventually(t testing.TB, timeout time.Duration, what string, cond func() error) {
 	t.Helper()
+	timeout = allow(t, timeout)
 	deadline := time.Now().Add(timeout)
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -272,7 +289,9 @@ func Eventually(t testing.TB, timeout time.Duration, what string, cond func() er
 // Run runs a program and returns its output. in is its standard input.
 func Run(t testing.TB, timeout time.Duration, in string, program string, args ...string) (string, error) {
 	t.Helper()
+	timeout = allow(t, timeout)
 	cmd := exec.Command(program, args...)
+	cmd.Env = environ()
 	cmd.Stdin = strings.NewReader(in)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	var out strings.Builder

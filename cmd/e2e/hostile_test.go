@@ -20,6 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 	"golang.org/x/sys/unix"
+
+	"chronik/actors/actortest/suite"
 )
 
 // frame puts the length in front.
@@ -80,6 +82,8 @@ func descriptors(t testing.TB, pid int) int {
 // TestHostileBytes checks that after any bytes the connection is answered or closed, and other clients are
 // served.
 func TestHostileBytes(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	n := StartStandalone(t)
 	CreateTopic(t, []string{n.Addr}, "fine", 1, 1, nil)
 	tagBomb := append(header(18, 3, true), 1, 1, 0xff, 0xff, 0xff, 0xff, 0x0f)
@@ -150,6 +154,8 @@ func TestHostileBytes(t *testing.T) {
 
 // TestBadBatches checks that each bad batch gets Kafka's error, and that nothing of it is stored.
 func TestBadBatches(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	n := StartStandalone(t)
 	CreateTopic(t, []string{n.Addr}, "strict", 1, 1, nil)
 	good := goodBatch()
@@ -216,6 +222,8 @@ func goodBatch() []byte {
 // TestIdleConnections checks that 10,000 connections (or CHRONIK_IDLE) take few resources, and none once they
 // are closed.
 func TestIdleConnections(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	count := 10_000
 	if s, err := strconv.Atoi(os.Getenv("CHRONIK_IDLE")); err == nil {
 		count = s
@@ -315,6 +323,8 @@ func warm(t *testing.T, addr string, n int) {
 
 // TestConnectionLimits checks max.connections and connections.max.idle.ms.
 func TestConnectionLimits(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	n := StartStandalone(t, "--config", configFile(t, "max.connections=5", "connections.max.idle.ms=1000"))
 	var conns []net.Conn
 	for range 5 {
@@ -341,6 +351,8 @@ func TestConnectionLimits(t *testing.T) {
 // TestDescriptorsLeft checks that connections that clients never close take no file descriptor that the log
 // needs for its next file.
 func TestDescriptorsLeft(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	n := StartStandalone(t)
 	CreateTopic(t, []string{n.Addr}, "t", 1, 1, nil)
 	cl := client(t, []string{n.Addr}, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordDeliveryTimeout(10*time.Second), kgo.DisableIdempotentWrite())

@@ -14,6 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // resting waits until no partition replica of a node is ticked any more.
@@ -66,6 +68,7 @@ func idle(t *testing.T, over time.Duration, limit float64, nodes ...*Node) (perc
 // CHRONIK_IDLE_REPLICAS is another number, a multiple of 1,000; with 100,000, the node must start and stay
 // up.
 func TestIdleReplicas(t *testing.T) {
+	suite.Require(t, suite.Extended)
 	topics := 10
 	if s := os.Getenv("CHRONIK_IDLE_REPLICAS"); s != "" {
 		n, err := strconv.Atoi(s)
@@ -157,6 +160,8 @@ func (c *Cluster) restartAll(t *testing.T) time.Time {
 // TestFullRestart kills all nodes of a cluster at once. After the restart its groups must have leaders within
 // seconds, and accept records.
 func TestFullRestart(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	const partitions = 300
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "many", partitions, 3, nil)
@@ -166,7 +171,7 @@ func TestFullRestart(t *testing.T) {
 	took := time.Since(from)
 	figure(t, "settled", took.Seconds())
 	t.Logf("%d groups have leaders %v after the start of three nodes", partitions, took.Round(time.Millisecond))
-	if took > 15*time.Second { // the goal is held where nothing else runs: see task figures
+	if took > 15*time.Second && suite.Timed(t) { // the goal is held where nothing else runs: see task figures
 		t.Errorf("%v is too long", took)
 	}
 }
@@ -175,6 +180,7 @@ func TestFullRestart(t *testing.T) {
 // quiesced, it must be replaced, and all groups must accept records. CHRONIK_IDLE_MINUTES is the idle time (a
 // sixth).
 func TestIdleCluster(t *testing.T) {
+	suite.Require(t, suite.Extended)
 	const partitions = 1000
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "idle", partitions, 3, nil)
@@ -223,6 +229,8 @@ func TestIdleCluster(t *testing.T) {
 // TestTimerSlack checks that all threads of a node have the timer slack, even those that the Go runtime
 // created before any code of the program ran.
 func TestTimerSlack(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	n := StartStandalone(t)
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", n.Cmd.Process.Pid))
 	if err != nil || len(threads) < 3 {

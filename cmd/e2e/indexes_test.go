@@ -9,11 +9,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestIndexesRebuilt deletes and damages indexes of segments while a node is down. It must start, rebuild
 // them, and serve every record by offset and by time.
 func TestIndexesRebuilt(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	n := StartStandalone(t)
 	set := func(s string) *string { return &s }
 	CreateTopic(t, []string{n.Addr}, "indexed", 1, 1, map[string]*string{"segment.bytes": set("1048576")})

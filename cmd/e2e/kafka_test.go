@@ -3,11 +3,14 @@ package e2e
 import (
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestApacheKafkaRuns checks that the Apache Kafka broker for comparisons starts, and that its own tools can
 // use it.
 func TestApacheKafkaRuns(t *testing.T) {
+	suite.Require(t, suite.Extended)
 	k := StartKafka(t, "512m")
 	out, err := Java(t, time.Minute, "", "kafka-topics", "--bootstrap-server", k.Addr, "--create", "--topic", "yardstick", "--partitions", "3")
 	if err != nil {

@@ -3,27 +3,22 @@ package e2e
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestKillNine kills nodes of a cluster with kill -9 at random moments under load, and restarts them at once.
 // At the end it compares everything that was acknowledged, including changes of topics, with what is there.
-// CHRONIK_KILLS is the number of cycles (30): at least a third hit a leader, a sixth two nodes at once, and a
+// CHRONIK_KILLS is the number of cycles (10 or 60): at least a third hit a leader, a sixth two nodes at once, and a
 // tenth all.
 func TestKillNine(t *testing.T) {
-	cycles := 30
-	if s := os.Getenv("CHRONIK_KILLS"); s != "" {
-		cycles, _ = strconv.Atoi(s)
-	} else if testing.Short() {
-		cycles = 5
-	}
-	seed := uint64(time.Now().UnixNano())
+	suite.Require(t, suite.Integration)
+	parallelUnlessTimed(t)
+	cycles, seed := repetitions(t, "CHRONIK_KILLS", 10, 60), faultSeed(t)
 	rng := rand.New(rand.NewPCG(seed, 1))
-	t.Logf("seed %d, %d cycles", seed, cycles)
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "kills", 6, 3, nil)
 	load := StartLoad(t, c.Addrs(), "kills", 4, 250)
@@ -68,7 +63,7 @@ func TestKillNine(t *testing.T) {
 	if led < cycles/3 || hit[2] < cycles/6 || hit[3] < cycles/10 {
 		t.Error("that is too few")
 	}
-	if rate < 100 { // the goal is held where nothing else runs: see task figures
+	if rate < 100 && suite.Timed(t) { // the goal is held where nothing else runs: see task figures
 		t.Error("there was hardly any load")
 	}
 	load.Verify(t)
@@ -83,10 +78,12 @@ func TestKillNine(t *testing.T) {
 // TestStandaloneKillNine does the same with a single node, where an acknowledgement depends on its fsync
 // alone.
 func TestStandaloneKillNine(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
 	n := StartStandalone(t)
 	CreateTopic(t, []string{n.Addr}, "kills", 4, 1, nil)
 	load := StartLoad(t, []string{n.Addr}, "kills", 4, 250)
-	rng := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 2))
+	rng := rand.New(rand.NewPCG(faultSeed(t), 2))
 	for range 8 {
 		load.AwaitMore(t, int64(100+rng.IntN(700)), 30*time.Second)
 		n.Kill()

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"chronik/actors/actortest/suite"
 )
 
 // leaders returns leader and leader epoch of each partition, and which of its replicas is preferred, as one of the nodes has it.
@@ -59,6 +61,8 @@ func leadersAt(t testing.TB, topic string, addrs ...string) (leaders, epochs, pr
 // TestLeadersGoBack checks that some time after a node is back, leadership returns to the preferred replicas
 // by itself, once, and without errors for clients.
 func TestLeadersGoBack(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3, "--config", configFile(t, "leader.imbalance.check.interval.seconds=1"))
 	CreateTopic(t, c.Addrs(), "back", 9, 3, nil)
 	c.AwaitInSync(t, "back")
@@ -108,6 +112,8 @@ func (c *Cluster) handedHome(t testing.TB) (n int64) {
 
 // TestLeadersStay checks that leadership does not return if auto.leader.rebalance.enable is false.
 func TestLeadersStay(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3, "--config", configFile(t, "leader.imbalance.check.interval.seconds=1", "auto.leader.rebalance.enable=false"))
 	CreateTopic(t, c.Addrs(), "stay", 6, 3, nil)
 	c.AwaitInSync(t, "stay")
@@ -126,6 +132,8 @@ func TestLeadersStay(t *testing.T) {
 // TestSlowDisk checks that a node whose disk does not respond hands over its leaderships, so that writes
 // continue.
 func TestSlowDisk(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	needs(t, "strace")
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "slow", 6, 3, nil)
@@ -164,6 +172,8 @@ func (c *Cluster) leadsNothing(t testing.TB, topic string, n *Node) error {
 // TestFullDiskMovesLeaders checks that a node with a full disk hands over its leaderships, so that writes
 // continue, and catches up when there is room again.
 func TestFullDiskMovesLeaders(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	dir := smallDisk(t, "400m")
 	c := NewCluster(t, 3)
 	c.Nodes[0].moveData(filepath.Join(dir, "data"))

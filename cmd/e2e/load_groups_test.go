@@ -9,11 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestCoordinatorLoad checks that after a million offset commits a coordinator is available within two
 // seconds of the start, since its log is compacted, and that no committed offset is lost.
 func TestCoordinatorLoad(t *testing.T) {
+	suite.Require(t, suite.Extended)
 	const partitions, rounds = 500, 2000
 	n := StartStandalone(t, "--config", configFile(t, "offsets.topic.num.partitions=1"))
 	cl := client(t, []string{n.Addr}, kgo.MaxVersions(kversion.V3_0_0())) // topics by name

@@ -8,11 +8,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestLoadTool runs each mode of chronik-bench against a node, and checks that the records it claims to have
 // verified exist.
 func TestLoadTool(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	bench, n := benchBinary(t), StartStandalone(t)
 	report := filepath.Join(t.TempDir(), "report.html")
 	for _, line := range []string{

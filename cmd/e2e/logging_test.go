@@ -6,11 +6,15 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestJSONLog checks that each line of a JSON log is an object, with the same searchable messages as the text
 // log. One of them is the warning about a low limit of open files.
 func TestJSONLog(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
 	c := NewCluster(t, 1, "--log-format", "json")
 	n := c.Nodes[0]
 	n.Before = []string{"sh", "-c", `ulimit -n 1000 && exec "$0" "$@"`}
@@ -37,6 +41,8 @@ func TestJSONLog(t *testing.T) {
 // TestLogReaderGone checks that a node continues if the reader of its log ends, like `head` or a collector
 // that crashes.
 func TestLogReaderGone(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	needs(t, "bash")
 	n := standaloneIn(t, t.TempDir())
 	n.Before = []string{"bash", "-c", `exec "$0" "$@" 2> >(exec true)`}

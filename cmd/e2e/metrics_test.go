@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // observed expects that every node shows what an operator watches: that all is well, how long things take, and how many records a
@@ -48,6 +50,8 @@ func (c *Cluster) observed(t *testing.T, group string, behind int) {
 // before replica.lag.time.max.ms, both in an idle partition and under load, and that it gets in sync again
 // when it is back.
 func TestInSyncSet(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3, "--config", configFile(t, "replica.lag.time.max.ms=120000", "auto.leader.rebalance.enable=false"))
 	CreateTopic(t, c.Addrs(), "watched", 1, 3, nil)
 	killed := func(when string) {
@@ -90,6 +94,8 @@ func TestInSyncSet(t *testing.T) {
 // TestRoomAtStart checks that the metrics of a node that has just started cause no alert about a disk that
 // was not measured yet.
 func TestRoomAtStart(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	n := StartStandalone(t)
 	for _, name := range []string{"chronik_disk_free_bytes", "chronik_disk_total_bytes", "chronik_disk_seconds_to_full"} {
 		awaitSeries(t, n, name)

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"chronik/actors/actortest/suite"
 	"chronik/cmd/history"
 )
 
@@ -130,17 +130,15 @@ func (w *world) heal(t testing.TB, victim int, n *nemesis) {
 
 // TestNemesis injects faults of every kind into the network and the processes of a cluster under load. While
 // one of three nodes has a fault, records must still be acknowledged; soon after it, every partition must
-// acknowledge again. At the end the checker must find nothing. CHRONIK_NEMESIS is the number of runs (4),
+// acknowledge again. At the end the checker must find nothing. CHRONIK_NEMESIS is the number of runs (1 or 4),
 // each with four kinds of faults.
 func TestNemesis(t *testing.T) {
-	runs := 4
-	if s := os.Getenv("CHRONIK_NEMESIS"); s != "" {
-		runs, _ = strconv.Atoi(s)
-	}
+	suite.Require(t, suite.Integration)
+	parallelUnlessTimed(t)
+	runs := repetitions(t, "CHRONIK_NEMESIS", 1, 4)
 	const each = 4 // faults in a run
-	seed := uint64(time.Now().UnixNano())
+	seed := faultSeed(t)
 	rng := rand.New(rand.NewPCG(seed, 5))
-	t.Logf("seed %d, %d runs", seed, runs)
 	program := withFailpoints(t) // for the clock
 	var order []int
 	for range runs {
@@ -214,7 +212,7 @@ func nemesisRun(t *testing.T, program string, rng *rand.Rand, kinds []*nemesis) 
 			healed := load.AwaitEach(t, partitions, 10*time.Second)
 			figure(t, "healed", healed.Seconds())
 			t.Logf("%s (node %d, %v): %d acknowledgements meanwhile; every partition acknowledges %v after it", n.name, victim+1, lasts, during, healed.Round(time.Millisecond))
-			if during < 100 {
+			if during < 100 && suite.Timed(t) {
 				t.Errorf("%s: the other two nodes acknowledged only %d records", n.name, during)
 			}
 		}

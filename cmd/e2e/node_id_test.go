@@ -6,11 +6,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestNodeIDTaken starts a new node with the id of a running one. The new node must report that, and the
 // running one must not be affected.
 func TestNodeIDTaken(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "kept", 3, 3, nil)
 	c.AwaitInSync(t, "kept")

@@ -7,24 +7,22 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestPowerCuts simulates power failures of one, two or all nodes of a cluster at once, under load. Unsynced
-// data is lost, but everything acknowledged must be there. CHRONIK_POWER_CUTS is the number of cycles (10).
+// data is lost, but everything acknowledged must be there. CHRONIK_POWER_CUTS is the number of cycles (2 or 10).
 func TestPowerCuts(t *testing.T) {
-	cycles := 10
-	if s := os.Getenv("CHRONIK_POWER_CUTS"); s != "" {
-		cycles, _ = strconv.Atoi(s)
-	}
-	seed := uint64(time.Now().UnixNano())
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	cycles, seed := repetitions(t, "CHRONIK_POWER_CUTS", 2, 10), faultSeed(t)
 	rng := rand.New(rand.NewPCG(seed, 3))
-	t.Logf("seed %d, %d cycles", seed, cycles)
 	c := NewCluster(t, 3)
 	disks := make([]*Disk, 3)
 	for i, n := range c.Nodes {
@@ -44,7 +42,7 @@ func TestPowerCuts(t *testing.T) {
 	load.ComeAndGo(t)
 	worst, cut := time.Duration(0), 0
 	for i := range cycles {
-		victims := rng.Perm(3)[:1+i%3]
+		victims := rng.Perm(3)[:3-i%3]
 		cut += len(victims)
 		load.AwaitMore(t, int64(200+rng.IntN(800)), 60*time.Second)
 		for _, v := range victims {
@@ -86,6 +84,7 @@ func indexOf(t testing.TB, list []string, what string) int {
 // TestPowerCutControl validates TestPowerCuts: after the same failure, a server that was built without syncs
 // must have lost acknowledged records.
 func TestPowerCutControl(t *testing.T) {
+	suite.Require(t, suite.Extended)
 	d := NewDisk(t, 2<<30)
 	n := standaloneIn(t, filepath.Join(d.Dir, "node"))
 	n.Program, n.Damaged = withoutSync(t), true

@@ -13,11 +13,14 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestREADMECluster checks that the three commands in the README form a cluster, started from one directory.
 // Only the ports are replaced by free ones.
 func TestREADMECluster(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	commands := threeCommands(t)
 	dir, programs := t.TempDir(), t.TempDir()
 	if err := os.Symlink(Binary(t), filepath.Join(programs, "chronik-server")); err != nil {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"chronik/actors/actortest/suite"
 )
 
 // reassign asks for new replicas of one partition.
@@ -63,6 +65,8 @@ func settled(t testing.TB, adm *kadm.Client, topic string, want map[int32][]int3
 // One replica becomes three, three become one, leaders are moved away, and nodes are killed meanwhile.
 // Nothing acknowledged may be lost.
 func TestReassign(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "moves", 3, 1, nil)
 	cl := client(t, c.Addrs())
@@ -114,6 +118,8 @@ func TestReassign(t *testing.T) {
 // TestReassignTools checks that kafka-reassign-partitions and kafka-leader-election work as with Apache
 // Kafka.
 func TestReassignTools(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	classpath(t)
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "tools", 1, 1, nil)
@@ -148,6 +154,8 @@ func TestReassignTools(t *testing.T) {
 // TestThrottle checks that a reassignment keeps to its throttle, set by Kafka's tool or for the leader alone,
 // and ends soon after the throttle is removed. The tool must remove its throttle at the end.
 func TestThrottle(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	classpath(t)
 	const rate, megabytes = 6_000_000, 72
 	c := StartCluster(t, 3)

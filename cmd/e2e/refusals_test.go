@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"chronik/actors/actortest/suite"
 )
 
 // refused runs the server and expects it to refuse, saying all of some words.
@@ -29,6 +31,8 @@ func refused(t *testing.T, args []string, words ...string) {
 
 // TestRefusals checks that invalid settings are refused, with the flag at fault and the remedy.
 func TestRefusals(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	dir := t.TempDir()
 	raft := func(flags ...string) []string {
 		return append([]string{"--data-dir", dir, "--node-id", "1", "--advertised-addr", "localhost", "raft-cluster"}, flags...)
@@ -70,6 +74,8 @@ func TestRefusals(t *testing.T) {
 // TestStandaloneOnClusterDirectory checks that a standalone node refuses the directory of a node of a
 // cluster.
 func TestStandaloneOnClusterDirectory(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3)
 	c.Nodes[0].WaitLine(t, `leader=\d for __meta-0`, 20*time.Second)
 	c.StopAll(t)
@@ -91,6 +97,8 @@ func (n *Node) readyz(t testing.TB) string {
 // TestLoneNodeWaits checks that a node without its peers says which ones it waits for, and does not end,
 // since they may start later.
 func TestLoneNodeWaits(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := NewCluster(t, 3)
 	c.Nodes[1].launch(t)
 	c.Nodes[1].WaitLine(t, `waiting for node 1 at localhost:\d+, node 3 at localhost:\d+`, 15*time.Second)
@@ -113,6 +121,8 @@ func TestLoneNodeWaits(t *testing.T) {
 // TestTwoBootstraps checks that two nodes with --bootstrap, and lists of peers that disagree, are refused on
 // both sides with the names of the nodes.
 func TestTwoBootstraps(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := NewCluster(t, 3)
 	c.Nodes[1].Args = append(c.Nodes[1].Args, "--bootstrap")
 	for _, n := range c.Nodes[:2] {
@@ -124,6 +134,8 @@ func TestTwoBootstraps(t *testing.T) {
 }
 
 func TestPeerListsDisagree(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := NewCluster(t, 3)
 	for i, a := range c.Nodes[1].Args {
 		if a == "--peers" {
@@ -142,6 +154,8 @@ func TestPeerListsDisagree(t *testing.T) {
 // with a new identity, and vote only when it has caught up. Then the other two are killed in turn, and
 // nothing may be missing. The old directory must never be admitted again.
 func TestWipedNode(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "kept", 3, 3, nil)
 	load := StartLoad(t, c.Addrs(), "kept", 2, 100)
@@ -192,6 +206,8 @@ func TestWipedNode(t *testing.T) {
 // TestJoin lets a cluster grow from one node to three under load. Nodes join with the address of any member,
 // and topics get their replicas.
 func TestJoin(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := NewCluster(t, 3)
 	for i, n := range c.Nodes {
 		at := slices.Index(n.Args, "--peers")
@@ -233,6 +249,8 @@ func TestJoin(t *testing.T) {
 
 // TestSecret checks that nodes with different secrets cannot communicate.
 func TestSecret(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := NewCluster(t, 3)
 	for i, n := range c.Nodes {
 		n.Env = []string{fmt.Sprintf("CHRONIK_CLUSTER_SECRET=secret-%d", i/2)}
@@ -252,6 +270,8 @@ func TestSecret(t *testing.T) {
 // TestCatchUp: while a node is down, far more is written than stays in memory. It must catch up from
 // segments. Then the other two are killed in turn, and nothing may be missing.
 func TestCatchUp(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c := StartCluster(t, 3)
 	configs := map[string]*string{}
 	CreateTopic(t, c.Addrs(), "behind", 3, 3, configs)
@@ -288,6 +308,8 @@ func TestCatchUp(t *testing.T) {
 
 // TestChroot checks that the static binary runs in an otherwise empty root directory.
 func TestChroot(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	if os.Getuid() != 0 {
 		unavailable(t, "chroot needs root")
 	}

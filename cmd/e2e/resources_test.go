@@ -7,11 +7,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestLogDirsAndResources checks that replicas can be moved only to the existing log directory, and that the
 // resources with configs are listed.
 func TestLogDirsAndResources(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
 	n := StartStandalone(t)
 	CreateTopic(t, []string{n.Addr}, "here", 2, 1, nil)
 	cl := client(t, []string{n.Addr})
@@ -49,6 +53,8 @@ func TestLogDirsAndResources(t *testing.T) {
 
 // TestNoACLs checks that requests to list or create ACLs are refused because ACLs are disabled.
 func TestNoACLs(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
 	n := StartStandalone(t)
 	adm := kadm.NewClient(client(t, []string{n.Addr}))
 	defer adm.Close()

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // resumed is how long it takes from now until another node than one has acknowledged a record of a topic's partition 0. Only the
@@ -58,6 +60,8 @@ func (c *Cluster) cutOff(t testing.TB, n *Node) {
 // TestConsumerLeavesCutOffLeader: a consumer is connected only to the leader, which is then cut off from its
 // peers, but still responds. The consumer must continue with the next leader.
 func TestConsumerLeavesCutOffLeader(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	needs(t, "kcat")
 	c := StartCluster(t, 3, "--enable-fault-injection")
 	CreateTopic(t, c.Addrs(), "left", 1, 3, nil)
@@ -76,6 +80,7 @@ func TestConsumerLeavesCutOffLeader(t *testing.T) {
 // TestResume kills or pauses the leader of a partition, or cuts it off from its peers. Another node must
 // acknowledge records soon. CHRONIK_RESUMES is how often each is done (2).
 func TestResume(t *testing.T) {
+	suite.Require(t, suite.Extended)
 	times := 2
 	if n, err := strconv.Atoi(os.Getenv("CHRONIK_RESUMES")); err == nil {
 		times = n

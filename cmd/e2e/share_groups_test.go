@@ -17,11 +17,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/share"
 )
 
 // TestShareGroup uses a share group (KIP-932) with the official tools.
 func TestShareGroup(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	addr := target(t)
 	CreateTopic(t, []string{addr}, "sh", 2, -1, nil)
 	run := func(in, tool string, args ...string) string {
@@ -195,6 +198,8 @@ var recordOffset = regexp.MustCompile(`"offset":(\d+)`)
 // while two other members share that partition. Every record must be delivered and finally acknowledged, and
 // the group's start offset must never decrease.
 func TestShareGroupKill(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	classpath(t)
 	c := StartCluster(t, 3)
 	CreateTopic(t, c.Addrs(), "shk", 1, 3, nil)
@@ -322,6 +327,8 @@ func (c *Cluster) shareCoordinator(t testing.TB, group, topic string, partition 
 // TestShareState sends the requests with which Apache Kafka's brokers store the state of a share-partition:
 // initialize, read, write, summarize, delete.
 func TestShareState(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	addr := target(t)
 	CreateTopic(t, []string{addr}, "state", 1, -1, nil)
 	cl := client(t, []string{addr})

@@ -4,11 +4,15 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestTerminalCloses checks that a node stops as with Ctrl-C when its terminal is closed, and continues with
 // nohup.
 func TestTerminalCloses(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	needs(t, "nohup")
 	n := standaloneIn(t, t.TempDir())
 	n.Before = []string{"env", "--default-signal=HUP"} // the test itself may run behind nohup

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 // quickStreams are settings with which members of streams groups are missed soon.
@@ -14,6 +16,8 @@ var quickStreams = []string{"group.streams.min.session.timeout.ms=5000", "group.
 // TestStreamsGroup: Kafka Streams with the streams protocol (KIP-1071) counts words exactly once on a
 // cluster, while the application and the brokers are killed. Kafka's tools can list and delete its group.
 func TestStreamsGroup(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	classpath(t)
 	c := StartCluster(t, 3, "--config", configFile(t, quickStreams...))
 	run := func(tool string, args ...string) string {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // startWordCount starts testdata/java/WordCount.java, which counts the words of topic lines into topic counts.
@@ -97,7 +99,11 @@ func awaitCounts(t testing.TB, addrs []string, want map[string]int, timeout time
 }
 
 // TestStreams: Kafka Streams counts words exactly once on a cluster, while the application and the brokers are killed.
-func TestStreams(t *testing.T) { streamsUnderKills(t, StartCluster(t, 3), func() {}) }
+func TestStreams(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	streamsUnderKills(t, StartCluster(t, 3), func() {})
+}
 
 // streamsUnderKills calls look when everything is counted, while the application still runs.
 func streamsUnderKills(t *testing.T, c *Cluster, look func(), settings ...string) {
@@ -119,10 +125,7 @@ func streamsUnderKills(t *testing.T, c *Cluster, look func(), settings ...string
 	for _, a := range apps {
 		a.WaitLine(t, "state RUNNING", time.Minute)
 	}
-	rounds := 3
-	if testing.Short() {
-		rounds = 1
-	}
+	rounds := suite.Size(t, 1, 3)
 	out := client(t, c.Addrs(), kgo.ConsumeTopics("counts"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	defer out.Close()
 	progress := func() { // beyond what there is already

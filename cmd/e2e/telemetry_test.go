@@ -10,11 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestClientTelemetry creates a subscription with kafka-client-metrics. Clients of three kinds must push
 // their metrics, and the node must show them. When the subscription is deleted, they must stop.
 func TestClientTelemetry(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	n := StartStandalone(t)
 	CreateTopic(t, []string{n.Addr}, "measured", 2, 1, nil)
 	tool := func(args ...string) string {

@@ -9,11 +9,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestTransactionalCopy copies records from one topic to another exactly once, although every third
 // transaction is aborted: the committed offsets of the group are part of the transactions.
 func TestTransactionalCopy(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	n := StartStandalone(t)
 	addrs := []string{n.Addr}
 	CreateTopic(t, addrs, "from", 2, 1, nil)
@@ -75,6 +79,8 @@ func TestTransactionalCopy(t *testing.T) {
 
 // TestTransactionTools checks that kafka-transactions lists, describes and aborts open transactions.
 func TestTransactionTools(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	classpath(t)
 	n := StartStandalone(t)
 	addrs := []string{n.Addr}

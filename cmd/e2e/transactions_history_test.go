@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"chronik/actors/actortest/suite"
 	"chronik/cmd/history"
 )
 
@@ -25,6 +26,8 @@ import (
 // leaders. The checker must find nothing: no aborted or torn transaction that was read, no read before the
 // commit was requested, and no record that was copied twice or not at all.
 func TestTransactionsHistory(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	classpath(t)
 	needs(t, "python3")
 	c := StartCluster(t, 3, "--config", configFile(t, "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000", "group.initial.rebalance.delay.ms=0"))

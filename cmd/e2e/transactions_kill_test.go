@@ -7,12 +7,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestTransactionsKillNine kills one node after the other while transactions over two partitions are
 // committed and aborted. All records of acknowledged commits must be there exactly once, and none of aborted
 // transactions.
 func TestTransactionsKillNine(t *testing.T) {
+	suite.Require(t, suite.Extended)
 	c := StartCluster(t, 3)
 	addrs := c.Addrs()
 	CreateTopic(t, addrs, "tx", 2, 3, nil)

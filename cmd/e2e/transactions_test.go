@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
 )
 
 // committedValues reads a topic to its end, as its readers of committed data see it.
@@ -32,6 +34,8 @@ func committedValues(t *testing.T, addrs []string, topic string, until string) [
 // TestTransactions checks that committed records are in all partitions, aborted ones in none, and that an
 // older producer with the same transactional id is fenced.
 func TestTransactions(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	n := StartStandalone(t)
 	addrs := []string{n.Addr}
 	CreateTopic(t, addrs, "tx", 1, 1, nil)
@@ -84,6 +88,8 @@ func TestTransactions(t *testing.T) {
 // transaction has its own epoch (KIP-890). Clients also work at lower levels. If the level changes while
 // transactions are open, committed records must stay.
 func TestTransactionVersion(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	n := StartStandalone(t)
 	addrs := []string{n.Addr}
 	CreateTopic(t, addrs, "tv", 1, 1, nil)

@@ -24,6 +24,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 func main() {
@@ -143,7 +145,7 @@ func try(ctx context.Context, m mutant) (killer string, err error) {
 	for _, args := range m.kill {
 		cmd := exec.CommandContext(ctx, "go", append([]string{"test"}, strings.Fields(args)...)...)
 		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "CHRONIK_SIM_SEEDS=150")
+		cmd.Env = append(os.Environ(), "CHRONIK_SIM_SEEDS=150", suite.Variable+"=quick,integration")
 		out, err := cmd.CombinedOutput()
 		if err == nil {
 			continue

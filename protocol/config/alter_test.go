@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestAppendMuch checks that appending to a list takes little time, and that no value becomes longer than
@@ -20,7 +22,7 @@ func TestAppendMuch(t *testing.T) {
 	if err != nil || strings.Count(configs[name]+",", ",7:1,")+strings.Count(configs[name][:4], "7:1,") != 1 {
 		t.Errorf("%v: %.100s", err, configs[name])
 	}
-	if took := time.Since(began); took > time.Minute { // in quadratic time: minutes
+	if took := time.Since(began); took > time.Minute && suite.Timed(t) { // in quadratic time: minutes
 		t.Errorf("it took %v", took)
 	}
 	if err := ValidateTopic(configs, node); err == nil || !strings.Contains(err.Error(), "maximum value size of 32767 bytes") {

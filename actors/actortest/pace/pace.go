@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 // known is how long calibrate takes on the machine for which limits are given: 2 GHz, without the race detector.
@@ -12,7 +14,7 @@ const known = 25 * time.Millisecond
 
 // Check calls f once, and fails the test if that takes longer than limit. On a machine that is slower, or busy, f
 // has as much more time as a known piece of work takes there, before f or after it. It never has less than limit.
-// what is the work's name, and begins the message.
+// what is the work's name, and begins the message. The time is judged only if suite.Timed allows it.
 func Check(t testing.TB, what string, limit time.Duration, f func()) {
 	t.Helper()
 	before := calibrate()
@@ -20,7 +22,7 @@ func Check(t testing.TB, what string, limit time.Duration, f func()) {
 	f()
 	took := time.Since(began)
 	slower := max(1, float64(max(before, calibrate()))/float64(known))
-	if took > time.Duration(slower*float64(limit)) {
+	if suite.Timed(t) && took > time.Duration(slower*float64(limit)) {
 		t.Errorf("%s took %v: this machine is %.1f times as slow as the one on which %v is the limit", what, took, slower, limit)
 	}
 }

@@ -1,6 +1,10 @@
 package pace
 
-import "testing"
+import (
+	"testing"
+
+	"chronik/actors/actortest/suite"
+)
 
 // failures counts what is reported to it.
 type failures struct {
@@ -13,6 +17,7 @@ func (f *failures) Errorf(string, ...any) { f.n++ }
 
 // TestCheck: work within its limit passes, and work that takes many times as long fails.
 func TestCheck(t *testing.T) {
+	suite.Require(t, suite.Extended)
 	f := &failures{TB: t}
 	Check(f, "calibration", 2*known, func() { calibrate() })
 	if f.n != 0 {

@@ -54,6 +54,13 @@ func Size[T any](t testing.TB, short, full T) T {
 	return short
 }
 
+// Timed reports whether a test may fail on a measured time or rate. It may not in the suites that CI runs,
+// whose verdict must not depend on how busy the machine is.
+func Timed(t testing.TB) bool {
+	t.Helper()
+	return Selected(t, Extended) || Selected(t, Benchmark)
+}
+
 func parse(value string) ([]Name, error) {
 	switch strings.TrimSpace(value) {
 	case "":
