@@ -7,6 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"chronik/actors/budget"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/protocol/config"
@@ -83,6 +84,8 @@ type Node struct {
 	// Replicas is the number of partition replicas on this node, which share the limits on memory. Only the
 	// broker actor changes it.
 	Replicas atomic.Int64
+	// Budget is the node's memory and its shares. It never changes.
+	Budget budget.Budget
 	// Backlog is what the replicas have waiting for segments.
 	Backlog Backlog
 	// Rounds is twice the number of rounds of the log that have ended, plus one while any is under way. If

@@ -13,6 +13,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/budget"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/actors/faults"
@@ -29,6 +30,8 @@ type Options struct {
 	Env      *env.Env
 	Runtime  *actors.Runtime
 	Metrics  *metrics.Set
+	// Budget is the node's memory. If it is zero, node.memory.bytes or else budget.DefaultMemory applies.
+	Budget budget.Budget
 	// NoSync skips every fdatasync. Tests use it to prove that they detect lost writes.
 	NoSync bool
 	// Faults lets operators inject faults; Env.FS must then be its Disk. Nil disables this.
@@ -221,6 +224,7 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
+	node.Budget = cmp.Or(o.Budget, budget.Derive(budget.Limits{Setting: cfg.Memory}))
 	b.config.Store(cfg)
 	node.Config = b.config.Load
 	if st.snapshot == nil && o.Settings.Mode == config.Standalone {

@@ -117,6 +117,7 @@ func (n *server) replicas() int64 {
 
 func (n *server) start() error {
 	tuneRuntime(n.replicas)
+	memory := memoryBudget(n.settings, n.log)
 	e := netio.NewEnv(n.log, n.fatal)
 	n.runtime = actors.NewRuntime(n.metrics, n.log, n.fatal)
 	for _, w := range warnings(n.settings) {
@@ -132,7 +133,7 @@ func (n *server) start() error {
 		return err
 	}
 	n.handle, err = broker.Start(broker.Options{Settings: n.settings, Env: e, Runtime: n.runtime, Metrics: n.metrics, Faults: injection, NoSync: os.Getenv(noSyncEnv) == "1",
-		FlushBytes: flushBytes(debug.SetMemoryLimit(-1))})
+		Budget: memory, FlushBytes: flushBytes(debug.SetMemoryLimit(-1))})
 	if err != nil {
 		n.observer.Close()
 		return err

@@ -89,6 +89,7 @@ type Broker struct {
 	FollowerThrottle          int64         // bytes per second that throttled replicas receive
 	RackAwareReads            bool          // consumers that name a rack are sent to an in-sync replica there (KIP-392)
 	TelemetryMaxBytes         int           // limit of a client's pushed metrics, in bytes
+	Memory                    int64         // node.memory.bytes; 0: not set
 	TopicDefaults             Topic
 
 	from layers

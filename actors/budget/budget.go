@@ -1,0 +1,91 @@
+package budget
+
+import (
+	"fmt"
+	"math"
+)
+
+// DefaultMemory is the memory of a node that was told nothing else, such as one in a test or a simulation.
+const DefaultMemory = 8 << 30
+
+// Setting is the broker config that overrides the memory that a node detects.
+const Setting = "node.memory.bytes"
+
+// Budget is the memory of one node. The zero value has DefaultMemory.
+type Budget struct {
+	// Bytes is what the whole process may use.
+	Bytes int64
+	// Source says where Bytes comes from, for the log.
+	Source string
+}
+
+// Limits are the memory limits that a process finds. Zero means that a limit is not set.
+type Limits struct {
+	Setting int64 // node.memory.bytes
+	Cgroup  int64
+	Go      int64 // GOMEMLIMIT
+	Machine int64 // physical memory
+}
+
+// Derive returns the budget for some limits: the setting if there is one, or else the lowest of the others.
+// GOMEMLIMIT counts as four fifths of the process's memory; see Heap.
+func Derive(l Limits) Budget {
+	if l.Setting > 0 {
+		return Budget{l.Setting, Setting}
+	}
+	var b Budget
+	for _, c := range []Budget{
+		{l.Cgroup, "cgroup"}, {min(l.Go, math.MaxInt64/2) / 4 * 5, "GOMEMLIMIT"}, {l.Machine, "physical memory"},
+	} {
+		if c.Bytes > 0 && (b.Bytes == 0 || c.Bytes < b.Bytes) {
+			b = c
+		}
+	}
+	if b.Bytes == 0 {
+		return Budget{DefaultMemory, "default"}
+	}
+	return b
+}
+
+// Memory returns the bytes that the whole process may use.
+func (b Budget) Memory() int64 {
+	if b.Bytes <= 0 {
+		return DefaultMemory
+	}
+	return b.Bytes
+}
+
+// Heap returns the soft limit for the Go runtime. The rest is for what the system holds for the process.
+func (b Budget) Heap() int64 { return b.Memory() / 5 * 4 }
+
+// Requests returns the bytes for requests that are being read or handled.
+func (b Budget) Requests() int64 { return b.Memory() / 8 }
+
+// Responses returns the bytes for responses that are being built or sent.
+func (b Budget) Responses() int64 { return b.Memory() / 16 }
+
+// Sessions returns the bytes for fetch sessions and share sessions together.
+func (b Budget) Sessions() int64 { return b.Memory() / 32 }
+
+// Partitions returns the bytes for the fixed cost of partition replicas.
+func (b Budget) Partitions() int64 { return b.Memory() / 8 }
+
+// Groups returns the bytes for groups, their members and their offsets.
+func (b Budget) Groups() int64 { return b.Memory() / 8 }
+
+// Producers returns the bytes for the state of idempotent producers in all partitions.
+func (b Budget) Producers() int64 { return b.Memory() / 16 }
+
+// Transactions returns the bytes for transactional ids and their open transactions.
+func (b Budget) Transactions() int64 { return b.Memory() / 32 }
+
+// Size formats a number of bytes for messages.
+func Size(bytes int64) string {
+	switch {
+	case bytes >= 1<<30:
+		return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30))
+	case bytes >= 1<<20:
+		return fmt.Sprintf("%d MiB", bytes>>20)
+	}
+	return fmt.Sprintf("%d KiB", bytes>>10)
+}

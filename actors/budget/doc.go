@@ -1,0 +1,13 @@
+// Package budget divides a node's memory among the things that clients can make it hold. It imports nothing
+// of the project and reads nothing from the system: the server finds the memory limit and hands it to the
+// broker, so a simulation behaves the same on every machine.
+//
+// The shares add up to 18/32 of the memory. A quarter is for committed records that wait for segments
+// (actors.Backlog), and the rest is headroom for the garbage collector and the runtime.
+//
+// # Invariants
+//
+//  1. A budget decides only whether something new is admitted. Stored data always loads, and applying a
+//     committed record never consults a budget: nodes with different budgets keep identical replicas.
+//  2. A budget does not change while the node runs.
+package budget
