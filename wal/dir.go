@@ -71,8 +71,11 @@ type Dir struct {
 
 // OpenDir locks a data directory and reads its identity. A new directory is formatted with the given random
 // id. nodeID -1 accepts the directory's own node id (1 for a new one). Errors: vfs.ErrLocked,
-// *WrongNodeError, ErrUnknownVersion; in these cases nothing was written.
+// *WrongNodeError, *ForeignDirError, ErrUnknownVersion; in these cases nothing was written.
 func OpenDir(fsys vfs.FS, dir string, nodeID int32, random DirectoryID) (*Dir, error) {
+	if err := checkOwner(fsys, dir); err != nil {
+		return nil, err
+	}
 	if err := fsys.MkdirAll(dir); err != nil {
 		return nil, err
 	}

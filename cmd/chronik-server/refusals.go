@@ -19,7 +19,11 @@ func refusal(err error, s *config.Settings) error {
 	var listen *broker.ListenError
 	var cluster *broker.MultiNodeError
 	var other *wal.WrongNodeError
+	var foreign *wal.ForeignDirError
 	switch {
+	case errors.As(err, &foreign):
+		return fmt.Errorf("%w; nothing was changed. Choose an empty directory with --data-dir or log.dirs; "+
+			"to copy topics from Kafka, see docs/moving-from-kafka.md in the manual", err)
 	case errors.As(err, &listen) && errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("%s: %s is in use by another process; choose another with %s, or stop what listens there", listen.Flag, listen.Addr, listen.Flag)
 	case errors.As(err, &listen) && !errors.Is(err, syscall.EACCES) && listen.Flag != "--raft-addr":
