@@ -28,11 +28,11 @@ const (
 
 // Format is the identity of a data directory, stored in format.json.
 type Format struct {
-	Version   int
-	Directory DirectoryID
-	NodeID    int32
-	ClusterID string    // "": blank, no cluster was formed or joined yet
-	Replica   ReplicaID // registration number; 0 while blank
+	Version   int         `json:"Version"`
+	Directory DirectoryID `json:"Directory"`
+	NodeID    int32       `json:"NodeID"`
+	ClusterID string      `json:"ClusterID"` // "": blank, no cluster was formed or joined yet
+	Replica   ReplicaID   `json:"Replica"`   // registration number; 0 while blank
 }
 
 // MarshalText returns the id in hex.
@@ -158,7 +158,7 @@ func (d *Dir) Save(f Format) error {
 // formatFile is what format.json holds: the format, and the CRC-32C of its compact JSON.
 type formatFile struct {
 	Format
-	Checksum uint32
+	Checksum uint32 `json:"Checksum"`
 }
 
 func encodeFormat(f Format) ([]byte, error) {
@@ -172,7 +172,9 @@ func encodeFormat(f Format) ([]byte, error) {
 
 // decodeFormat parses format.json. It checks the version first, since other versions may have another layout.
 func decodeFormat(b []byte, name string) (Format, error) {
-	var v struct{ Version int }
+	var v struct {
+		Version int `json:"Version"`
+	}
 	if err := json.Unmarshal(b, &v); err != nil {
 		return Format{}, &CorruptionError{File: name, What: err.Error()}
 	}

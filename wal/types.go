@@ -70,8 +70,8 @@ type HardState struct {
 
 // Position identifies an entry by index and term.
 type Position struct {
-	Index Index
-	Term  Term
+	Index Index `json:"Index"`
+	Term  Term  `json:"Term"`
 }
 
 // Birth is written once, before a group's Raft instance first runs in this directory. It says which group

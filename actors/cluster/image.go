@@ -42,16 +42,16 @@ type PartitionRef struct {
 
 // Node is one registered broker.
 type Node struct {
-	ID        kafka.NodeID
-	Replica   wal.ReplicaID // registration number of its directory, never reused
-	Directory wal.DirectoryID
-	Host      string // where clients connect; "" in standalone: the local address of their connection
-	Port      int32
-	Rack      string
-	PeerAddr  string // where peers connect to
-	Vote      Vote   `json:",omitempty"`
+	ID        kafka.NodeID    `json:"ID"`
+	Replica   wal.ReplicaID   `json:"Replica"` // registration number of its directory, never reused
+	Directory wal.DirectoryID `json:"Directory"`
+	Host      string          `json:"Host"` // where clients connect; "" in standalone: the local address of their connection
+	Port      int32           `json:"Port"`
+	Rack      string          `json:"Rack"`
+	PeerAddr  string          `json:"PeerAddr"` // where peers connect to
+	Vote      Vote            `json:"Vote,omitempty"`
 	// Supports lists the levels of features that the node's program supports.
-	Supports Supports `json:",omitempty"`
+	Supports Supports `json:"Supports,omitempty"`
 }
 
 // Vote is what an operator asked for about a node's vote in the metadata log (KIP-853).
@@ -66,31 +66,31 @@ const (
 
 // Topic is one topic.
 type Topic struct {
-	Name       string
-	ID         kafka.TopicID
-	Internal   bool
-	Partitions []*Partition // by index, dense
-	Configs    map[string]string
+	Name       string            `json:"Name"`
+	ID         kafka.TopicID     `json:"ID"`
+	Internal   bool              `json:"Internal"`
+	Partitions []*Partition      `json:"Partitions"` // by index, dense
+	Configs    map[string]string `json:"Configs"`
 }
 
 // Partition describes a partition: where its replicas should be, where its leader last reported them, and
 // how its group began. Which replicas vote is decided by the Raft configuration in the group's own log.
 type Partition struct {
-	Index    kafka.PartitionIndex
-	Group    wal.GroupID
-	Replicas []kafka.NodeID  // preferred leader first
-	Voters   []wal.ReplicaID // Raft ids of Replicas, same order
+	Index    kafka.PartitionIndex `json:"Index"`
+	Group    wal.GroupID          `json:"Group"`
+	Replicas []kafka.NodeID       `json:"Replicas"` // preferred leader first
+	Voters   []wal.ReplicaID      `json:"Voters"`   // Raft ids of Replicas, same order
 	// Birth is the configuration at the beginning of the group's log; nil means Voters. Generation
 	// counts the reassignments.
-	Birth      []wal.ReplicaID `json:",omitempty"`
-	Generation uint32          `json:",omitempty"`
+	Birth      []wal.ReplicaID `json:"Birth,omitempty"`
+	Generation uint32          `json:"Generation,omitempty"`
 	// Target lists the nodes that a reassignment under way leads to, and TargetVoters their Raft ids in the
 	// same order. Both are nil if there is none.
-	Target       []kafka.NodeID  `json:",omitempty"`
-	TargetVoters []wal.ReplicaID `json:",omitempty"`
+	Target       []kafka.NodeID  `json:"Target,omitempty"`
+	TargetVoters []wal.ReplicaID `json:"TargetVoters,omitempty"`
 	// Former lists replicas that were added for earlier targets. They may vote until the present target is
 	// reached.
-	Former []wal.ReplicaID `json:",omitempty"`
+	Former []wal.ReplicaID `json:"Former,omitempty"`
 }
 
 // Partition returns the partition with an index, or nil. The topic may be nil.

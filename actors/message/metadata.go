@@ -62,140 +62,160 @@ func (r *MetaCommandReply) Caught() bool {
 // The bodies of commands and replies.
 type (
 	// CreateTopics creates topics; each succeeds or fails by itself.
-	CreateTopics struct{ Topics []CreateTopic }
+	CreateTopics struct {
+		Topics []CreateTopic `json:"Topics"`
+	}
 	// CreateTopic is one topic. Partitions and ReplicationFactor may be -1 for the defaults. Assignments
 	// are by partition index.
 	CreateTopic struct {
-		Name              string
-		Partitions        int32
-		ReplicationFactor int16
-		Assignments       map[int32][]int32
-		Configs           map[string]string
-		Internal          bool
+		Name              string            `json:"Name"`
+		Partitions        int32             `json:"Partitions"`
+		ReplicationFactor int16             `json:"ReplicationFactor"`
+		Assignments       map[int32][]int32 `json:"Assignments"`
+		Configs           map[string]string `json:"Configs"`
+		Internal          bool              `json:"Internal"`
 	}
 	// TopicResult is the outcome for one topic.
 	TopicResult struct {
-		Name              string
-		ID                [16]byte
-		Code              kerror.Code
-		Message           string
-		Partitions        int32
-		ReplicationFactor int16
+		Name              string      `json:"Name"`
+		ID                [16]byte    `json:"ID"`
+		Code              kerror.Code `json:"Code"`
+		Message           string      `json:"Message"`
+		Partitions        int32       `json:"Partitions"`
+		ReplicationFactor int16       `json:"ReplicationFactor"`
 	}
 	// TopicResults answers CreateTopics, DeleteTopics and CreatePartitions.
-	TopicResults struct{ Topics []TopicResult }
+	TopicResults struct {
+		Topics []TopicResult `json:"Topics"`
+	}
 	// DeleteTopics deletes by name or, when Name is empty, by id.
-	DeleteTopics struct{ Topics []TopicName }
+	DeleteTopics struct {
+		Topics []TopicName `json:"Topics"`
+	}
 	// TopicName names a topic by name or id.
 	TopicName struct {
-		Name string
-		ID   [16]byte
+		Name string   `json:"Name"`
+		ID   [16]byte `json:"ID"`
 	}
 	// CreatePartitions grows topics.
-	CreatePartitions struct{ Topics []GrowTopic }
+	CreatePartitions struct {
+		Topics []GrowTopic `json:"Topics"`
+	}
 	// GrowTopic is one topic's new partition count; Assignments are for the new partitions only.
 	GrowTopic struct {
-		Name        string
-		Count       int32
-		Assignments [][]int32
+		Name        string    `json:"Name"`
+		Count       int32     `json:"Count"`
+		Assignments [][]int32 `json:"Assignments"`
 	}
 	// AlterConfigs changes configs incrementally.
-	AlterConfigs struct{ Resources []AlterResource }
+	AlterConfigs struct {
+		Resources []AlterResource `json:"Resources"`
+	}
 	// AlterResource changes one resource. Type is Kafka's number: 2 topic, 4 broker, 16 client metrics, 32
 	// group. With Replace, all configs that are not set here are removed.
 	AlterResource struct {
-		Type    int8
-		Name    string
-		Replace bool
-		Ops     []AlterConfig
+		Type    int8          `json:"Type"`
+		Name    string        `json:"Name"`
+		Replace bool          `json:"Replace"`
+		Ops     []AlterConfig `json:"Ops"`
 	}
 	// AlterConfig is one change: Op 0 set, 1 delete, 2 append, 3 subtract (Kafka's numbers).
 	AlterConfig struct {
-		Key   string
-		Value *string
-		Op    int8
+		Key   string  `json:"Key"`
+		Value *string `json:"Value"`
+		Op    int8    `json:"Op"`
 	}
 	// AlterResult is the outcome for one resource.
 	AlterResult struct {
-		Type    int8
-		Name    string
-		Code    kerror.Code
-		Message string
+		Type    int8        `json:"Type"`
+		Name    string      `json:"Name"`
+		Code    kerror.Code `json:"Code"`
+		Message string      `json:"Message"`
 	}
 	// AlterResults answers AlterConfigs.
-	AlterResults struct{ Resources []AlterResult }
+	AlterResults struct {
+		Resources []AlterResult `json:"Resources"`
+	}
 	// UpdateFeatures changes the finalized levels of features, all or none. The reply names the one that
 	// failed.
-	UpdateFeatures struct{ Features []UpdateFeature }
+	UpdateFeatures struct {
+		Features []UpdateFeature `json:"Features"`
+	}
 	// UpdateFeature is one of them. Type is Kafka's number: 1 upgrade, 2 safe downgrade, 3 unsafe downgrade.
 	UpdateFeature struct {
-		Name  string
-		Level int16
-		Type  int8
+		Name  string `json:"Name"`
+		Level int16  `json:"Level"`
+		Type  int8   `json:"Type"`
 	}
 	// Register makes a directory a member. Lost names the node's previous one if an operator has declared it
 	// lost.
 	Register struct {
 		cluster.Node
-		Lost string `json:",omitempty"`
+		Lost string `json:"Lost,omitempty"`
 	}
 	// Unregister removes a node from the cluster.
-	Unregister struct{ Node kafka.NodeID }
+	Unregister struct {
+		Node kafka.NodeID `json:"Node"`
+	}
 	// SetVoter decides whether a node votes in the metadata log.
 	SetVoter struct {
-		Node      kafka.NodeID
-		Directory wal.DirectoryID
-		Votes     bool
+		Node      kafka.NodeID    `json:"Node"`
+		Directory wal.DirectoryID `json:"Directory"`
+		Votes     bool            `json:"Votes"`
 	}
 	// Reassign moves partitions to other nodes. If Replicas is nil, it cancels a reassignment.
 	Reassign struct {
-		Topics      []ReassignTopic
-		KeepFactors bool // refuse changes of the replication factor
+		Topics      []ReassignTopic `json:"Topics"`
+		KeepFactors bool            `json:"KeepFactors"` // refuse changes of the replication factor
 	}
 	// ReassignTopic is the part of one topic.
 	ReassignTopic struct {
-		Name       string
-		Partitions []ReassignPartition
+		Name       string              `json:"Name"`
+		Partitions []ReassignPartition `json:"Partitions"`
 	}
 	// ReassignPartition is one partition's new assignment, preferred leader first.
 	//
 	// Lost names a replica that cannot start since its data are damaged. A new one on the same node takes its
 	// place. Replicas is then the assignment as it is, with which older releases change nothing.
 	ReassignPartition struct {
-		Index    int32
-		Replicas []int32
-		Lost     wal.ReplicaID `json:",omitempty"`
+		Index    int32         `json:"Index"`
+		Replicas []int32       `json:"Replicas"`
+		Lost     wal.ReplicaID `json:"Lost,omitempty"`
 	}
 	// ReassignResults answers Reassign, in the same order.
-	ReassignResults struct{ Partitions []ReassignResult }
+	ReassignResults struct {
+		Partitions []ReassignResult `json:"Partitions"`
+	}
 	// ReassignResult is the outcome for one partition.
 	ReassignResult struct {
-		Code    kerror.Code
-		Message string
+		Code    kerror.Code `json:"Code"`
+		Message string      `json:"Message"`
 	}
 	// Reached is sent by a group's leader to its node's metadata replica when the group's configuration is the
 	// target. Generation is that of the assignment with this target, so that a late message about an earlier
 	// one is ignored; older releases send 0. As the body of CmdReached, it has the reports of other groups
 	// in More. Older releases ignore these, and get them again.
 	Reached struct {
-		Group      wal.GroupID
-		Voters     []wal.ReplicaID
-		Generation uint32    `json:",omitempty"`
-		More       []Reached `json:",omitempty"`
+		Group      wal.GroupID     `json:"Group"`
+		Voters     []wal.ReplicaID `json:"Voters"`
+		Generation uint32          `json:"Generation,omitempty"`
+		More       []Reached       `json:"More,omitempty"`
 	}
 	// QuorumState answers CmdDescribeQuorum. HighWatermark is the applied index + 1.
 	QuorumState struct {
-		Leader        kafka.NodeID
-		Epoch         kafka.LeaderEpoch
-		HighWatermark int64
-		Voters        []VoterState
+		Leader        kafka.NodeID      `json:"Leader"`
+		Epoch         kafka.LeaderEpoch `json:"Epoch"`
+		HighWatermark int64             `json:"HighWatermark"`
+		Voters        []VoterState      `json:"Voters"`
 	}
 	// AllocateProducers asks for a block of producer ids.
-	AllocateProducers struct{ Count int32 }
+	AllocateProducers struct {
+		Count int32 `json:"Count"`
+	}
 	// ProducerBlock answers AllocateProducers.
 	ProducerBlock struct {
-		First int64
-		Count int32
+		First int64 `json:"First"`
+		Count int32 `json:"Count"`
 	}
 )
 
@@ -210,19 +230,19 @@ type TakeSnapshotReply struct {
 
 // ForwardMeta carries a MetaCommand to the node that leads __meta.
 type ForwardMeta struct {
-	From         wal.ReplicaID
-	ID           uint64
-	Kind         CommandKind
-	Body         json.RawMessage
-	ValidateOnly bool
+	From         wal.ReplicaID   `json:"From"`
+	ID           uint64          `json:"ID"`
+	Kind         CommandKind     `json:"Kind"`
+	Body         json.RawMessage `json:"Body"`
+	ValidateOnly bool            `json:"ValidateOnly"`
 }
 
 // ForwardMetaReply answers ForwardMeta. The node that forwarded the command replies to its sender once
 // it has applied Index.
 type ForwardMetaReply struct {
-	ID      uint64
-	Reason  kerror.Code
-	Message string
-	Body    json.RawMessage
-	Index   wal.Index
+	ID      uint64          `json:"ID"`
+	Reason  kerror.Code     `json:"Reason"`
+	Message string          `json:"Message"`
+	Body    json.RawMessage `json:"Body"`
+	Index   wal.Index       `json:"Index"`
 }

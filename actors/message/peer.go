@@ -15,10 +15,10 @@ type Refuse struct{ Why string }
 // members it is sent with Moved: where the sender sees those members that are not at their registered
 // address. Older programs ignore that.
 type Adopt struct {
-	From     kafka.NodeID
-	Snapshot []byte                  // of the metadata
-	Why      string                  `json:",omitempty"`
-	Moved    map[kafka.NodeID]string `json:",omitempty"`
+	From     kafka.NodeID            `json:"From"`
+	Snapshot []byte                  `json:"Snapshot"` // of the metadata
+	Why      string                  `json:"Why,omitempty"`
+	Moved    map[kafka.NodeID]string `json:"Moved,omitempty"`
 }
 
 // Gossip carries leaderships between brokers.
@@ -36,29 +36,30 @@ type GossipRow struct {
 
 // MoveLeadership asks the leader of a group on another node to transfer leadership to a voter.
 type MoveLeadership struct {
-	Group wal.GroupID
-	To    wal.ReplicaID
+	Group wal.GroupID   `json:"Group"`
+	To    wal.ReplicaID `json:"To"`
 }
 
 // SegmentRequest asks the leader of a group for entries that it has only in segments. The replica that
 // asks gets SegmentChunk.
 type SegmentRequest struct {
-	From     wal.ReplicaID // set by the link
-	Group    wal.GroupID
-	Index    wal.Index // first entry
-	UpTo     wal.Index // last entry
-	MaxBytes int
-	Token    uint64
+	From     wal.ReplicaID `json:"From"` // set by the link
+	Group    wal.GroupID   `json:"Group"`
+	Index    wal.Index     `json:"Index"` // first entry
+	UpTo     wal.Index     `json:"UpTo"`  // last entry
+	MaxBytes int           `json:"MaxBytes"`
+	Token    uint64        `json:"Token"`
 	// Holes says that the replica can use compacted segments. GoneTo is the leader's wal.Holes.GoneTo at the
 	// last start of the replica's copy.
-	Holes  bool
-	GoneTo wal.Index
-	Offset int64 // of the first batch that the replica lacks
+	Holes  bool      `json:"Holes"`
+	GoneTo wal.Index `json:"GoneTo"`
+	Offset int64     `json:"Offset"` // of the first batch that the replica lacks
 	// Repair says that the replica repairs a segment of its own, so that replicas that do not lead answer,
 	// too. Digest asks for the checksum of the sealed segment that begins at offset Base, instead of
 	// entries.
-	Repair, Digest bool
-	Base           int64
+	Repair bool  `json:"Repair"`
+	Digest bool  `json:"Digest"`
+	Base   int64 `json:"Base"`
 }
 
 // SegmentChunk answers SegmentRequest. Why is set if nothing can be sent. Copied.Entries is empty if the

@@ -12,9 +12,9 @@ import (
 
 // ShareKey identifies the state of a share group for one partition.
 type ShareKey struct {
-	Group string
-	Topic kafka.TopicID
-	Index int32
+	Group string        `json:"Group"`
+	Topic kafka.TopicID `json:"Topic"`
+	Index int32         `json:"Index"`
 }
 
 // ShareCall passes a request about the state of one share-partition to the share manager:
@@ -50,15 +50,15 @@ type ShareEnd struct {
 // PeerShare carries a ShareCall, a ShareEnd or their replies between the share managers of two nodes.
 type PeerShare struct {
 	From    wal.ReplicaID `json:"-"` // set by the link
-	Token   uint64
-	Answer  bool        `json:",omitempty"`
-	Key     *ShareKey   `json:",omitempty"`
-	API     int16       `json:",omitempty"`
-	Version int16       `json:",omitempty"`
-	Body    []byte      `json:",omitempty"` // the request or the response, as Kafka encodes it
-	End     wal.GroupID `json:",omitempty"` // the partition of a ShareEnd
-	Offset  int64       `json:",omitempty"`
-	Reason  kerror.Code `json:",omitempty"`
+	Token   uint64        `json:"Token"`
+	Answer  bool          `json:"Answer,omitempty"`
+	Key     *ShareKey     `json:"Key,omitempty"`
+	API     int16         `json:"API,omitempty"`
+	Version int16         `json:"Version,omitempty"`
+	Body    []byte        `json:"Body,omitempty"` // the request or the response, as Kafka encodes it
+	End     wal.GroupID   `json:"End,omitempty"`  // the partition of a ShareEnd
+	Offset  int64         `json:"Offset,omitempty"`
+	Reason  kerror.Code   `json:"Reason,omitempty"`
 }
 
 // SharePart identifies a share-partition to the node that leads the partition.

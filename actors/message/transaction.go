@@ -38,12 +38,12 @@ type TxnReply struct {
 // part of the open transaction. With Add, the coordinator adds the partition.
 type VerifyTransaction struct {
 	ReplyTo  `json:"-"`
-	ID       string
-	Producer kafka.ProducerID
-	Epoch    kafka.ProducerEpoch
-	Topic    string
-	Index    kafka.PartitionIndex
-	Add      bool
+	ID       string               `json:"ID"`
+	Producer kafka.ProducerID     `json:"Producer"`
+	Epoch    kafka.ProducerEpoch  `json:"Epoch"`
+	Topic    string               `json:"Topic"`
+	Index    kafka.PartitionIndex `json:"Index"`
+	Add      bool                 `json:"Add"`
 }
 
 // VerifyTransactionReply answers VerifyTransaction.
@@ -56,13 +56,13 @@ type VerifyTransactionReply struct {
 // this node may lead it.
 type WriteMarker struct {
 	ReplyTo          `json:"-"`
-	Group            wal.GroupID
-	Producer         kafka.ProducerID
-	Epoch            kafka.ProducerEpoch
-	CoordinatorEpoch int32
-	Version          int8 // of the transaction: with 2, the marker has an epoch of its own (KIP-890)
-	Commit           bool
-	Local            bool `json:"-"`
+	Group            wal.GroupID         `json:"Group"`
+	Producer         kafka.ProducerID    `json:"Producer"`
+	Epoch            kafka.ProducerEpoch `json:"Epoch"`
+	CoordinatorEpoch int32               `json:"CoordinatorEpoch"`
+	Version          int8                `json:"Version"` // of the transaction: with 2, the marker has an epoch of its own (KIP-890)
+	Commit           bool                `json:"Commit"`
+	Local            bool                `json:"-"`
 }
 
 // WriteMarkerReply answers WriteMarker once the marker is committed, or says why it is not.
@@ -74,12 +74,12 @@ type WriteMarkerReply struct {
 // PeerTransaction carries a VerifyTransaction, a WriteMarker or their replies between the managers of two
 // nodes.
 type PeerTransaction struct {
-	From   wal.ReplicaID `json:"-"` // set by the link
-	Token  uint64
-	Answer bool               `json:",omitempty"`
-	Reason kerror.Code        `json:",omitempty"`
-	Verify *VerifyTransaction `json:",omitempty"`
-	Marker *WriteMarker       `json:",omitempty"`
+	From   wal.ReplicaID      `json:"-"` // set by the link
+	Token  uint64             `json:"Token"`
+	Answer bool               `json:"Answer,omitempty"`
+	Reason kerror.Code        `json:"Reason,omitempty"`
+	Verify *VerifyTransaction `json:"Verify,omitempty"`
+	Marker *WriteMarker       `json:"Marker,omitempty"`
 }
 
 // TransactionEnded tells the group manager that a marker is committed in a partition of __consumer_offsets.

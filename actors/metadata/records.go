@@ -14,52 +14,54 @@ const entryVersion = 1
 
 // entry holds the records of one command.
 type entry struct {
-	Records []record
+	Records []record `json:"Records"`
 }
 
 // record changes one thing; exactly one field is set.
 type record struct {
-	Node       *nodeRecord       `json:",omitempty"`
-	NodeGone   *kafka.NodeID     `json:",omitempty"`
-	Topic      *topicRecord      `json:",omitempty"`
-	Deleted    *kafka.TopicID    `json:",omitempty"`
-	Partitions *partitionsRecord `json:",omitempty"`
-	Assigned   *partitionsRecord `json:",omitempty"` // replaces the partitions of these indexes
-	Configs    *configsRecord    `json:",omitempty"`
-	Producers  *producersRecord  `json:",omitempty"`
-	Feature    *featureRecord    `json:",omitempty"`
+	Node       *nodeRecord       `json:"Node,omitempty"`
+	NodeGone   *kafka.NodeID     `json:"NodeGone,omitempty"`
+	Topic      *topicRecord      `json:"Topic,omitempty"`
+	Deleted    *kafka.TopicID    `json:"Deleted,omitempty"`
+	Partitions *partitionsRecord `json:"Partitions,omitempty"`
+	Assigned   *partitionsRecord `json:"Assigned,omitempty"` // replaces the partitions of these indexes
+	Configs    *configsRecord    `json:"Configs,omitempty"`
+	Producers  *producersRecord  `json:"Producers,omitempty"`
+	Feature    *featureRecord    `json:"Feature,omitempty"`
 }
 
 type nodeRecord = cluster.Node
 
 type topicRecord struct {
-	Name       string
-	ID         kafka.TopicID
-	Internal   bool
-	Partitions []*cluster.Partition
-	Configs    map[string]string
+	Name       string               `json:"Name"`
+	ID         kafka.TopicID        `json:"ID"`
+	Internal   bool                 `json:"Internal"`
+	Partitions []*cluster.Partition `json:"Partitions"`
+	Configs    map[string]string    `json:"Configs"`
 }
 
 type partitionsRecord struct {
-	Topic      kafka.TopicID
-	Partitions []*cluster.Partition
+	Topic      kafka.TopicID        `json:"Topic"`
+	Partitions []*cluster.Partition `json:"Partitions"`
 }
 
 // configsRecord replaces all configs of a resource. Type is Kafka's number: 2 topic, 4 broker, 16
 // subscription to client metrics, 32 group. The name of a broker is its node id, or "" for all brokers.
 type configsRecord struct {
-	Type    int8
-	Name    string
-	Configs map[string]string
+	Type    int8              `json:"Type"`
+	Name    string            `json:"Name"`
+	Configs map[string]string `json:"Configs"`
 }
 
-type producersRecord struct{ Next kafka.ProducerID }
+type producersRecord struct {
+	Next kafka.ProducerID `json:"Next"`
+}
 
 // featureRecord finalizes a feature at a level. It is written only if all nodes of the cluster know such
 // records.
 type featureRecord struct {
-	Name  string
-	Level int16
+	Name  string `json:"Name"`
+	Level int16  `json:"Level"`
 }
 
 func (e *entry) encode() []byte { return append([]byte{entryVersion}, mustMarshal(e)...) }

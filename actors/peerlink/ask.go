@@ -25,15 +25,15 @@ type asking struct {
 
 // describe and described are the frames of a question and its answer.
 type describe struct {
-	Token uint64
-	Group wal.GroupID
+	Token uint64      `json:"Token"`
+	Group wal.GroupID `json:"Group"`
 }
 
 type described struct {
-	Token         uint64
-	Reason        kerror.Code
-	HighWatermark kafka.Offset
-	LogStart      kafka.Offset
+	Token         uint64       `json:"Token"`
+	Reason        kerror.Code  `json:"Reason"`
+	HighWatermark kafka.Offset `json:"HighWatermark"`
+	LogStart      kafka.Offset `json:"LogStart"`
 }
 
 func (d *described) reply(to message.ReplyTo) *message.DescribeReplicaReply {

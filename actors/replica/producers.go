@@ -15,26 +15,27 @@ const window = 5
 
 // producerBatch is one remembered batch of a producer.
 type producerBatch struct {
-	First, Last kafka.Sequence
-	Base        kafka.Offset
-	End         kafka.Offset // offset of its last record
-	Timestamp   kafka.Timestamp
+	First     kafka.Sequence  `json:"First"`
+	Last      kafka.Sequence  `json:"Last"`
+	Base      kafka.Offset    `json:"Base"`
+	End       kafka.Offset    `json:"End"` // offset of its last record
+	Timestamp kafka.Timestamp `json:"Timestamp"`
 }
 
 // producer is the state of one producer id in this partition. It is immutable, since several states of the
 // log share it.
 type producer struct {
-	Epoch         kafka.ProducerEpoch
-	Batches       []producerBatch // oldest first, of Epoch only, at most window
-	LastTimestamp kafka.Timestamp // of its last batch, as the client set it
+	Epoch         kafka.ProducerEpoch `json:"Epoch"`
+	Batches       []producerBatch     `json:"Batches"`       // oldest first, of Epoch only, at most window
+	LastTimestamp kafka.Timestamp     `json:"LastTimestamp"` // of its last batch, as the client set it
 	// Mark is when the leader first noticed that the producer was silent; 0 if it has appended since.
 	// Producer ids expire by it.
-	Mark kafka.Timestamp
+	Mark kafka.Timestamp `json:"Mark"`
 	// Coordinator is the epoch of the coordinator that wrote the last marker, plus one; 0 if there was none.
-	Coordinator int32 `json:",omitempty"`
+	Coordinator int32 `json:"Coordinator,omitempty"`
 	// Open is set if the producer has an open transaction here, which began at TxnFirst.
-	Open     bool         `json:",omitempty"`
-	TxnFirst kafka.Offset `json:",omitempty"`
+	Open     bool         `json:"Open,omitempty"`
+	TxnFirst kafka.Offset `json:"TxnFirst,omitempty"`
 }
 
 // producers maps producer ids to their state (KIP-98, KIP-360). It is a function of the log.

@@ -14,27 +14,27 @@ import (
 
 // epochStart says at which offset a leader epoch begins; only epochs with records have a row.
 type epochStart struct {
-	Epoch kafka.LeaderEpoch
-	Start kafka.Offset
+	Epoch kafka.LeaderEpoch `json:"Epoch"`
+	Start kafka.Offset      `json:"Start"`
 }
 
 // state follows from a prefix of the log alone. Only a stored log start may be ahead of it (see
 // trimSegments).
 type state struct {
-	NextOffset kafka.Offset
-	LogStart   kafka.Offset
-	Epochs     []epochStart
-	Producers  producers
+	NextOffset kafka.Offset `json:"NextOffset"`
+	LogStart   kafka.Offset `json:"LogStart"`
+	Epochs     []epochStart `json:"Epochs"`
+	Producers  producers    `json:"Producers"`
 	// Aborted has the transactions that older versions, whose segments had no .txn files, left in their
 	// checkpoints, in the order of their markers. It only gets shorter, as the log start offset passes them.
-	Aborted []abortedTxn `json:",omitempty"`
+	Aborted []abortedTxn `json:"Aborted,omitempty"`
 	// AbortedTo is the offset after the newest abort marker, or 0 if that is below the log start offset. A
 	// node that cannot read .txn files must not continue from such a checkpoint.
-	AbortedTo kafka.Offset `json:",omitempty"`
+	AbortedTo kafka.Offset `json:"AbortedTo,omitempty"`
 	// The open segment: bytes since the last Roll, and the timestamp of its first batch.
-	OpenBytes int64
-	OpenFirst kafka.Timestamp
-	OpenMax   kafka.Timestamp
+	OpenBytes int64           `json:"OpenBytes"`
+	OpenFirst kafka.Timestamp `json:"OpenFirst"`
+	OpenMax   kafka.Timestamp `json:"OpenMax"`
 }
 
 func newState() *state {
@@ -136,13 +136,13 @@ const (
 // checkpoint is stored with the segments: the state as of their last entry, and the group's Raft
 // configuration at that entry.
 type checkpoint struct {
-	State          *state
-	Voters         []uint64
-	Learners       []uint64
-	VotersOutgoing []uint64 `json:",omitempty"`
-	LearnersNext   []uint64 `json:",omitempty"`
-	AutoLeave      bool     `json:",omitempty"`
-	Last           wal.Position
+	State          *state       `json:"State"`
+	Voters         []uint64     `json:"Voters"`
+	Learners       []uint64     `json:"Learners"`
+	VotersOutgoing []uint64     `json:"VotersOutgoing,omitempty"`
+	LearnersNext   []uint64     `json:"LearnersNext,omitempty"`
+	AutoLeave      bool         `json:"AutoLeave,omitempty"`
+	Last           wal.Position `json:"Last"`
 }
 
 func newCheckpoint(s *state, last wal.Position, c *pb.ConfState) *checkpoint {

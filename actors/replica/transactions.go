@@ -10,9 +10,9 @@ import (
 
 // abortedTxn is an aborted transaction in the checkpoints of older versions: its first offset and its marker.
 type abortedTxn struct {
-	Producer kafka.ProducerID
-	First    kafka.Offset
-	Last     kafka.Offset
+	Producer kafka.ProducerID `json:"Producer"`
+	First    kafka.Offset     `json:"First"`
+	Last     kafka.Offset     `json:"Last"`
 }
 
 // end applies a marker, and reports whether it is an abort marker.

@@ -26,6 +26,8 @@ func TestAdvertisedRanges(t *testing.T) {
 	kafka := map[int16]map[int16]kmsg.ApiVersionsResponseApiKey{} // by version and key
 	asked := map[int16]exchange{}
 	levels := map[string]kmsg.ApiVersionsResponseFinalizedFeature{}
+	// Kafka does not have this one.
+	levels["chronik.version"] = kmsg.ApiVersionsResponseFinalizedFeature{MinVersionLevel: 2, MaxVersionLevel: 2}
 	for _, x := range exchanges(t) {
 		if x.API != "ApiVersions" {
 			continue
