@@ -190,7 +190,8 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 		}
 		of.failed = func(reason, message any) {
 			if k == KindConnection {
-				log.Error("a connection's actor panicked; the connection is closed", "panic", reason, "message", fmt.Sprintf("%T", message), "stack", string(debug.Stack()))
+				log.Error("panic in connection handler; closing connection",
+					"error", reason, "message", fmt.Sprintf("%T", message), "stack", string(debug.Stack()))
 				return
 			}
 			fatal(fmt.Sprintf("BUG: %v (in the %s actor, handling %T)\n%s", reason, k, message, debug.Stack()))

@@ -18,7 +18,7 @@ func TestUnmounted(t *testing.T) {
 	Watch(c)
 	said := map[string]int{}
 	c.Tell(func(line string) {
-		for _, s := range []string{"node 2  ERROR this node was refused", "node 2  INFO no cluster: node 2 comes with an empty directory"} {
+		for _, s := range []string{"node 2  ERROR rejected by peer", "node 2  INFO cannot form or join a cluster: node 2 has an empty data directory"} {
 			if strings.Contains(line, s) && strings.Contains(line, "single-") && strings.Contains(line, "--lost-directory") {
 				said[s]++
 			}
@@ -56,7 +56,7 @@ func TestUnmounted(t *testing.T) {
 	if first.View().Image().Nodes[2].Directory != known || len(said) != 2 {
 		t.Fatalf("the node was admitted, or is silent: %v", said)
 	}
-	if said["node 2  ERROR this node was refused"] > 2 { // once by each of the others
+	if said["node 2  ERROR rejected by peer"] > 2 { // once by each of the others
 		t.Errorf("it repeats itself: %v", said)
 	}
 

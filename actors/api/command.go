@@ -31,7 +31,7 @@ func (c *Call) command(kind message.CommandKind, body any, validateOnly bool, ti
 			then(r.Reason, r.Message)
 		default:
 			if err := json.Unmarshal(r.Body, result); err != nil {
-				then(kerror.UnknownServerError, "the answer of the metadata leader cannot be read: "+err.Error())
+				then(kerror.UnknownServerError, "cannot decode the metadata leader's response: "+err.Error())
 				return
 			}
 			then(kerror.None, "")

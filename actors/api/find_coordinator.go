@@ -59,7 +59,7 @@ func (c *Call) coordinator(key string, kind int8) kmsg.FindCoordinatorResponseCo
 			return fail(kerror.InvalidRequest, kerror.InvalidRequest.Text())
 		}
 	default:
-		return fail(kerror.InvalidRequest, fmt.Sprintf("there is no coordinator of type %d here", kind))
+		return fail(kerror.InvalidRequest, fmt.Sprintf("unsupported coordinator type %d", kind))
 	}
 	im := c.Image()
 	t := im.Topics[name]

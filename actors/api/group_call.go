@@ -35,7 +35,7 @@ func (c *Call) askGroupAs(id string, req kmsg.Request, patience time.Duration, t
 		switch {
 		case c.Answered():
 		case !ok:
-			c.Close("the group coordinator gave no answer")
+			c.Close("no response from the group coordinator")
 		default:
 			then(r.Response)
 		}

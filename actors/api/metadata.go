@@ -63,7 +63,7 @@ func metadata(c *Call) {
 	c.whenLed(made, c.Monotonic()+comeAgain, func() {
 		c.Reply(resp)
 		if c.useless(im, resp) {
-			c.Close("this node is cut off, and others may know who leads")
+			c.Close("this node is disconnected from the cluster; its leader information may be stale")
 		}
 	})
 }

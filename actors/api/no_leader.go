@@ -16,5 +16,5 @@ func (s *Shared) noLeader(c *Call, p *cluster.Partition) {
 	if now < next || !s.nextComplaint.CompareAndSwap(next, now+int64(complainEvery)) {
 		return
 	}
-	c.Env().Log.Warn(NoLeaderText, "group", uint64(p.Group), "partition", int32(p.Index))
+	c.Env().Log.Warn(NoLeaderText, "raft_group", uint64(p.Group), "partition", int32(p.Index))
 }

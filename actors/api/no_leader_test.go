@@ -34,7 +34,7 @@ func TestNoLeaderLine(t *testing.T) {
 		for range 100 {
 			s.noLeader(c, &cluster.Partition{Group: 7})
 		}
-		if n := strings.Count(log.String(), `msg="No leader elected yet" group=7`); n != step.lines || strings.Count(log.String(), "\n") != n {
+		if n := strings.Count(log.String(), `msg="No leader elected yet" raft_group=7`); n != step.lines || strings.Count(log.String(), "\n") != n {
 			t.Fatalf("after %v, not %d lines:\n%s", step.at, step.lines, &log)
 		}
 	}

@@ -19,7 +19,7 @@ func (c *Call) askCoordinator(id string, req kmsg.Request, then func(kmsg.Respon
 		switch {
 		case c.Answered():
 		case !ok:
-			c.Close("the transaction coordinator gave no answer")
+			c.Close("no response from the transaction coordinator")
 		default:
 			then(r.Response)
 		}

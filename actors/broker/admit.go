@@ -36,7 +36,7 @@ func (b *Broker) known(m *message.PeerUp) *peer {
 // whereabouts describes a peer that this node waits for.
 func (p *peer) whereabouts() string {
 	if p.id == peerlink.Anybody {
-		return "an answer at --join " + *p.addr.Load() + ", which has to be the --raft-addr of a node,"
+		return "a response from --join " + *p.addr.Load() + " (which must be a node's --raft-addr)"
 	}
 	return fmt.Sprintf("node %d at %s", p.id, *p.addr.Load())
 }
@@ -54,13 +54,13 @@ func (b *Broker) whyStranger(h *peerlink.Hello) string {
 	self, own := b.node.View.NodeID, b.st.dir.Format.Directory
 	switch {
 	case h.Directory == own:
-		return fmt.Sprintf("node %d reaches itself: name another node with --join or --peers", self)
+		return fmt.Sprintf("node %d connected to itself; point --join or --peers at another node", self)
 	case h.Node == self:
 		return peerlink.Taken(h, own)
 	case b.isOut(h):
 		return outsider(b.node.View.Image(), h.Node, h.Directory, h.Replica)
 	}
-	return fmt.Sprintf("node %d is not named by --peers of node %d, nor is it a member of its cluster", h.Node, self)
+	return fmt.Sprintf("node %d is not a cluster member and is not listed in --peers of node %d", h.Node, self)
 }
 
 // makeRoom closes the oldest link to a node that is offline and no member, if there are too many such
@@ -106,7 +106,9 @@ func (b *Broker) admit(ctx actor.Context, p *peer) {
 	}
 	if n != nil && p.said != m.Directory {
 		p.said = m.Directory
-		b.log.Warn(fmt.Sprintf("node %d is known by directory %s and comes with %s: its data directory was wiped or replaced; it is admitted as somebody else, since it may have forgotten votes and records that it promised to keep, unless partitions need the old one", m.Node, n.Directory, m.Directory))
+		b.log.Warn(fmt.Sprintf("node %d is registered with directory %s but connected with %s: its data directory "+
+			"was wiped or replaced; it will rejoin as a new replica unless partitions need the old directory for a "+
+			"quorum", m.Node, n.Directory, m.Directory))
 	}
 	row := message.Register{Node: m.Row, Lost: m.Lost}
 	row.ID, row.Directory = m.Node, m.Directory
@@ -134,7 +136,7 @@ func (b *Broker) admissionAnswered(ctx actor.Context, m *message.MetaCommandRepl
 		return true
 	}
 	if m.Reason != 0 {
-		b.log.Warn("a node cannot be admitted now", "node", int32(p.id), "why", m.Message, "code", m.Reason.String())
+		b.log.Warn("cannot admit node", "peer", int32(p.id), "error", m.Message, "code", m.Reason.String())
 		return true
 	}
 	if n := b.node.View.Image().Nodes[p.id]; n != nil && n.Directory == p.up.Directory {

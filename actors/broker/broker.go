@@ -224,7 +224,7 @@ func (b *Broker) startMetadata(ctx actor.Context) {
 		Factor:       func(topic string) int16 { return internalTopic(topic, b.config.Load()).ReplicationFactor },
 		FileMetadata: b.o.Settings.FileMetadata, SnapshotEvery: b.o.SnapshotEvery, Incarnation: b.nextIncarnation()})
 	if err != nil {
-		b.node.Env.Fatal("FATAL: starting the metadata log: " + err.Error())
+		b.node.Env.Fatal("FATAL: cannot start the metadata log: " + err.Error())
 		return
 	}
 	b.formed = true
@@ -271,9 +271,9 @@ func (b *Broker) tick(ctx actor.Context) {
 
 func (b *Broker) diskChanged(ctx actor.Context, m *message.DiskState) {
 	if m.Full {
-		b.log.Error("the disk is full: produce and commits are refused until there is room", "why", m.Why)
+		b.log.Error("disk full; rejecting produce requests and offset commits until space is freed", "error", m.Why)
 	} else {
-		b.log.Info("there is room on the disk again")
+		b.log.Info("disk space available again")
 	}
 	b.disk = *m
 	for _, g := range b.order {
@@ -290,9 +290,9 @@ func (b *Broker) readiness(ctx actor.Context, m *message.NodeReady) {
 	case waits != "":
 		out.Why = waits
 	case b.disk.Full:
-		out.Why = "the disk is full: " + b.disk.Why
+		out.Why = "disk full: " + b.disk.Why
 	case b.moving.stalled():
-		out.Why = "the disk does not answer"
+		out.Why = "disk stalled"
 	default:
 		out.Ready = true
 	}
@@ -307,7 +307,7 @@ func (b *Broker) whyNotCurrent() string {
 	case b.node.View.Leader(wal.MetaGroup).Leader == kafka.NoNode:
 		return "No leader elected yet: " + b.waitsFor()
 	case !b.current:
-		return "the metadata log is being read"
+		return "replaying the metadata log"
 	}
 	return ""
 }

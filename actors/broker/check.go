@@ -15,7 +15,7 @@ import (
 func checkPeer(me, h *peerlink.Hello, expected kafka.NodeID, im *cluster.Image) string {
 	switch {
 	case h.Node != expected && expected != peerlink.Anybody:
-		return fmt.Sprintf("the address of node %d is that of node %d", expected, h.Node)
+		return fmt.Sprintf("the address configured for node %d belongs to node %d", expected, h.Node)
 	case me.ClusterID != "" && h.ClusterID != "" && me.ClusterID != h.ClusterID:
 		return fmt.Sprintf("node %d belongs to cluster %s, node %d to cluster %s", h.Node, h.ClusterID, me.Node, me.ClusterID)
 	case me.ClusterID != "":
@@ -26,11 +26,13 @@ func checkPeer(me, h *peerlink.Hello, expected kafka.NodeID, im *cluster.Image) 
 	case h.ClusterID != "":
 		return ""
 	case me.Bootstrap && h.Bootstrap:
-		return fmt.Sprintf("nodes %d and %d both have --bootstrap: exactly one node may", min(me.Node, h.Node), max(me.Node, h.Node))
+		return fmt.Sprintf("nodes %d and %d both have --bootstrap; set it on exactly one node",
+			min(me.Node, h.Node), max(me.Node, h.Node))
 	}
 	mine, theirs := members(me), members(h)
 	if !slices.Equal(mine, theirs) {
-		return fmt.Sprintf("the peer lists disagree: with node %d the cluster is %v, with node %d it is %v", me.Node, mine, h.Node, theirs)
+		return fmt.Sprintf("peer lists differ: node %d expects nodes %v, node %d expects nodes %v",
+			me.Node, mine, h.Node, theirs)
 	}
 	return ""
 }
@@ -66,9 +68,12 @@ func outsider(im *cluster.Image, id kafka.NodeID, d wal.DirectoryID, r wal.Repli
 	case r >= im.NextReplica:
 		return ""
 	case n == nil:
-		return fmt.Sprintf("node %d is no member of the cluster any more; to bring it back, start it on an empty directory", id)
+		return fmt.Sprintf("node %d was removed from the cluster; to add it again, start it with an empty data "+
+			"directory", id)
 	case n.Directory != d:
-		return fmt.Sprintf("node %d is known to cluster %s by directory %s and comes with %s: its data directory was replaced meanwhile; an old one stays out, since it may have forgotten votes and records that it promised to keep", id, im.ClusterID, n.Directory, d)
+		return fmt.Sprintf("node %d is registered in cluster %s with directory %s but connected with %s: a replaced "+
+			"data directory cannot rejoin, because its votes and records may be outdated",
+			id, im.ClusterID, n.Directory, d)
 	}
 	return ""
 }

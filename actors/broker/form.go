@@ -64,7 +64,7 @@ func (b *Broker) placeIn(snapshot []byte) (f wal.Format, err error) {
 		}
 	}
 	if f.Replica == 0 {
-		return f, fmt.Errorf("the cluster %s does not name this directory, %s", known.ClusterID, f.Directory)
+		return f, fmt.Errorf("cluster %s has no member with directory id %s", known.ClusterID, f.Directory)
 	}
 	return f, nil
 }
@@ -120,7 +120,7 @@ func (b *Broker) tryForm(ctx actor.Context) {
 		n.Replica = wal.ReplicaID(i + 1)
 	}
 	if err := b.adopt(metadata.InitialSnapshot(b.newClusterID(), nodes)); err != nil {
-		b.node.Env.Fatal("FATAL: forming the cluster: " + err.Error())
+		b.node.Env.Fatal("FATAL: cannot bootstrap the cluster: " + err.Error())
 		return
 	}
 	for _, p := range b.peers.sorted() {
@@ -144,12 +144,12 @@ func (b *Broker) adopted(ctx actor.Context, m *message.Adopt) {
 	f, err := b.placeIn(m.Snapshot)
 	if err == nil {
 		if err = b.takePlace(m.Snapshot, f); err != nil && !errors.Is(err, syscall.ENOSPC) {
-			b.node.Env.Fatal("FATAL: joining the cluster: " + err.Error())
+			b.node.Env.Fatal("FATAL: cannot join the cluster: " + err.Error())
 			return
 		}
 	}
 	if err != nil {
-		b.log.Error("a cluster that was offered cannot be joined", "from", int32(m.From), "error", err)
+		b.log.Error("cannot join cluster", "peer", int32(m.From), "error", err)
 		return
 	}
 	b.startMetadata(ctx)

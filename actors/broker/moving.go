@@ -47,13 +47,13 @@ func (b *Broker) watchLog() {
 	m, round := &b.moving, b.node.Rounds.Load()
 	if round%2 == 0 || round != m.round {
 		if m.stalled() {
-			b.log.Info("the disk answers again")
+			b.log.Info("disk recovered from stall")
 		}
 		m.round, m.stall = round, 0
 		return
 	}
 	if m.stall++; m.stall == stalledTicks {
-		b.log.Error("the disk does not answer: other nodes take over what this one leads", "for", stalledTicks*tickEvery)
+		b.log.Error("disk stalled; transferring leadership", "duration", stalledTicks*tickEvery)
 	}
 	if m.stalled() {
 		m.well = b.ticks + b.quiet()
@@ -66,7 +66,8 @@ func (b *Broker) watchBacklog() {
 		return
 	}
 	if b.ticks >= b.moving.well {
-		b.log.Warn("segments are written too slowly: producers wait, and partitions that have other replicas get another leader", "waiting", b.node.Backlog.Bytes.Load())
+		b.log.Warn("segment writes are falling behind; throttling producers and transferring leadership of "+
+			"replicated partitions", "backlog_bytes", b.node.Backlog.Bytes.Load())
 	}
 	b.moving.well = b.ticks + b.quiet()
 }

@@ -45,7 +45,8 @@ func (b *Broker) openUp(ctx actor.Context) {
 			b.log.Warn(d)
 		}
 		if join := b.o.Settings.Join; join != "" && len(b.node.View.Image().Nodes) == 1 {
-			b.log.Warn("--join " + join + " does nothing: this data directory has a cluster of its own, with no other node; to join another cluster, start with an empty --data-dir")
+			b.log.Warn("--join " + join + " is ignored: this data directory already holds a single-node cluster; to " +
+				"join another cluster, start with an empty --data-dir")
 		}
 	}
 	b.open = true
@@ -77,14 +78,15 @@ func (b *Broker) tickOpen(ctx actor.Context) {
 	if out != b.connections.Outcast.Load() {
 		b.connections.Outcast.Store(out)
 		if out {
-			b.log.Error("clients are turned away, so that they go to the cluster's nodes", "reason", b.whyNotCurrent())
+			b.log.Error("this node is no longer a cluster member; rejecting client connections",
+				"error", b.whyNotCurrent())
 			b.turnAway()
 		}
 	}
 	if out || b.open || b.stopping || b.ticks < patienceTicks {
 		return
 	}
-	b.log.Warn("clients are served, though this node may not know all that the cluster knows", "reason", b.whyNotCurrent())
+	b.log.Warn("serving clients with possibly stale metadata", "error", b.whyNotCurrent())
 	b.openUp(ctx)
 }
 
@@ -93,7 +95,8 @@ func (b *Broker) tickOpen(ctx actor.Context) {
 func (b *Broker) sayTurnedAway() {
 	if n := b.turned.Swap(0); n > 0 {
 		b.connections.Refused(int(n))
-		b.log.Warn("connections refused: the last descriptors are kept for files and peers; raise the limit of open files, for example with ulimit -n 65536, or look for clients that leave connections open", "connections", n)
+		b.log.Warn("rejecting connections: too few file descriptors left; raise the open file limit (ulimit -n "+
+			"65536) or look for clients that leak connections", "connections", n)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -152,7 +151,8 @@ func (b *Broker) startPeers(ctx actor.Context) {
 			b.ensureLink(ctx, peerlink.Anybody, b.o.Settings.Join)
 		}
 		if b.foundsAlone() {
-			b.log.Info("this node founds a cluster, unless members of one that it belonged to look for it", "in", founderTicks*tickEvery)
+			b.log.Info("bootstrapping a new cluster unless an existing one contacts this node first",
+				"timeout", founderTicks*tickEvery)
 		}
 		return
 	}
@@ -220,14 +220,17 @@ func differences(flags []config.Peer, self kafka.NodeID, im *cluster.Image) (out
 		named[id] = true
 		switch n := im.Nodes[id]; {
 		case n == nil:
-			out = append(out, fmt.Sprintf("--peers names node %d, which is no member of the cluster: the stored membership holds, and the node is admitted only when it comes with an empty directory", id))
+			out = append(out, fmt.Sprintf("--peers lists node %d, which is not a cluster member; using the stored "+
+				"membership (the node can join with an empty data directory)", id))
 		case n.PeerAddr != "" && n.PeerAddr != p.Addr:
-			out = append(out, fmt.Sprintf("--peers has node %d at %s, the cluster has it at %s: this node connects to %s", id, p.Addr, n.PeerAddr, p.Addr))
+			out = append(out, fmt.Sprintf("--peers lists node %d at %s, but it is registered at %s; connecting to %s",
+				id, p.Addr, n.PeerAddr, p.Addr))
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
 		if len(flags) > 0 && !named[id] {
-			out = append(out, fmt.Sprintf("--peers does not name node %d, a member of the cluster: the stored membership holds", id))
+			out = append(out, fmt.Sprintf("--peers does not list node %d, which is a cluster member; using the "+
+				"stored membership", id))
 		}
 	}
 	return out
@@ -277,7 +280,8 @@ func (b *Broker) stranger(ctx actor.Context, f *peerlink.Frame) {
 	h, err := peerlink.ReadHello(f.Payload)
 	f.Done()
 	if err != nil {
-		b.log.Warn("a connection to --raft-addr is not from a node of ours", "from", f.Conn.Socket.RemoteAddr(), "error", err)
+		b.log.Warn("invalid handshake on --raft-addr; closing connection",
+			"remote", f.Conn.Socket.RemoteAddr(), "error", err)
 		f.Conn.Socket.Close()
 		return
 	}
@@ -293,7 +297,7 @@ func (b *Broker) stranger(ctx actor.Context, f *peerlink.Frame) {
 	}
 	if p == nil {
 		why := b.whyStranger(h)
-		b.log.Warn("a node was refused", "why", why, "from", f.Conn.Socket.RemoteAddr())
+		b.log.Warn("rejected peer", "error", why, "remote", f.Conn.Socket.RemoteAddr())
 		f.Conn.Refuse(why, b.isOut(h))
 		return
 	}
@@ -307,7 +311,7 @@ func (b *Broker) peerUp(ctx actor.Context, m *message.PeerUp) {
 		return
 	}
 	p.up, p.since, p.refused, p.out = m, b.ticks, "", false
-	b.log.Info("link to a peer is up", "node", int32(m.Node), "cluster", m.ClusterID)
+	b.log.Info("peer connected", "peer", int32(m.Node), "cluster", m.ClusterID)
 	switch {
 	case !b.formed:
 		b.tryForm(ctx)
@@ -338,7 +342,7 @@ func (b *Broker) peerDown(ctx actor.Context, m *message.PeerDown) {
 	if b.stopping {
 		return
 	}
-	b.log.Warn("link to a peer is down", "node", int32(m.Node))
+	b.log.Warn("peer disconnected", "peer", int32(m.Node))
 	if m.Replica != 0 {
 		b.linkPIDs.Delete(m.Replica)
 		gone := &message.PeerChanged{Replica: m.Replica}
@@ -368,9 +372,9 @@ func (b *Broker) peerRefused(m *message.PeerRefused) {
 	}
 	p.refused, p.byUs, p.out = m.Why, m.ByUs, m.Out
 	if m.ByUs {
-		b.log.Error("a node was refused", "node", int32(m.Node), "why", m.Why)
+		b.log.Error("rejected peer", "peer", int32(m.Node), "error", m.Why)
 	} else {
-		b.log.Error("this node was refused", "by", int32(m.Node), "why", m.Why)
+		b.log.Error("rejected by peer", "peer", int32(m.Node), "error", m.Why)
 	}
 }
 
@@ -395,38 +399,6 @@ func (b *Broker) tickPeers(ctx actor.Context, t *message.Tick) {
 			b.log.Info(why)
 		}
 	}
-}
-
-// waitsFor returns what keeps the node from serving clients, or "".
-func (b *Broker) waitsFor() string {
-	if b.formed && b.node.View.Leader(wal.MetaGroup).Leader != kafka.NoNode {
-		return ""
-	}
-	var missing, refusals []string
-	for _, p := range b.peers.sorted() {
-		switch {
-		case p.refused != "" && !(p.byUs && p.up != nil && p.up.ClusterID != ""): // that was another node with its id
-			refusals = append(refusals, p.refused)
-		case p.up == nil && *p.addr.Load() != "": // without an address, nobody dials it
-			missing = append(missing, p.whereabouts())
-		}
-	}
-	what := "to form a cluster"
-	if b.formed {
-		what = "for a majority to elect a leader"
-	}
-	switch {
-	case len(refusals) > 0:
-		slices.Sort(refusals)
-		return "no cluster: " + strings.Join(slices.Compact(refusals), "; ")
-	case len(missing) > 0:
-		return "waiting for " + strings.Join(missing, ", ") + " " + what
-	case !b.formed && !b.o.Settings.Bootstrap && len(b.peers.byID) == 0:
-		return "waiting for a node of a cluster that has this one in its --peers: without --bootstrap, --peers and --join this node neither founds a cluster nor looks for one"
-	case !b.formed && !b.o.Settings.Bootstrap:
-		return "waiting for the node with --bootstrap " + what
-	}
-	return "waiting " + what
 }
 
 // gossip adds a leadership to the next message to all peers.

@@ -62,9 +62,9 @@ func TestPeersDiffer(t *testing.T) {
 	}{
 		{"", nil},
 		{"2@b:5001,3@c:5001,4@d:5001", nil},
-		{"2@b:5001,4@d:5001", []string{"does not name node 3"}},
-		{"2@moved:5001,3@c:5001,4@d:5001", []string{"node 2 at moved:5001, the cluster has it at b:5001: this node connects to moved:5001"}},
-		{"3@c:5001,4@d:5001,5@e:5001", []string{"names node 5, which is no member", "does not name node 2"}},
+		{"2@b:5001,4@d:5001", []string{"does not list node 3"}},
+		{"2@moved:5001,3@c:5001,4@d:5001", []string{"node 2 at moved:5001, but it is registered at b:5001; connecting to moved:5001"}},
+		{"3@c:5001,4@d:5001,5@e:5001", []string{"lists node 5, which is not a cluster member", "does not list node 2"}},
 	} {
 		peers, err := config.ParsePeers(c.peers)
 		if err != nil {
@@ -101,7 +101,7 @@ func TestJoinWithOwnCluster(t *testing.T) {
 		v.Publish(im)
 		b := &Broker{o: Options{Settings: &config.Settings{Join: "a:5001"}}, node: &actors.Node{View: v}, log: slog.New(slog.NewTextHandler(&log, nil)), current: true}
 		b.openUp(nil)
-		if said := strings.Contains(log.String(), "--join a:5001 does nothing"); said != (nodes == 0) {
+		if said := strings.Contains(log.String(), "--join a:5001 is ignored"); said != (nodes == 0) {
 			t.Errorf("%d other nodes: %s", nodes, &log)
 		}
 	}

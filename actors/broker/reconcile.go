@@ -39,7 +39,7 @@ func (b *Broker) reconfigure(ctx actor.Context) {
 	all, own := im.BrokerConfigs[""], im.BrokerConfigs[fmt.Sprint(b.node.View.NodeID)]
 	cfg, err := config.EffectiveBroker(b.o.Settings, all, own)
 	if err != nil {
-		b.log.Warn("a dynamic broker config was skipped", "error", err)
+		b.log.Warn("ignoring invalid dynamic broker config", "error", err)
 	}
 	if cfg == nil {
 		return
@@ -107,14 +107,14 @@ func (b *Broker) reconcilePartition(ctx actor.Context, im *cluster.Image, t *clu
 		return self == 0 && stored == 0 && b.st.inSegments[p.Group] == nil
 	case c == nil:
 		if stored != 0 || b.st.inSegments[p.Group] != nil {
-			b.log.Info("what is left of a replica that its partition has no more is removed", "topic", t.Name, "partition", int32(p.Index))
+			b.log.Info("deleting stale replica data", "topic", t.Name, "partition", int32(p.Index))
 			b.dismiss(ctx, p.Group)
 		}
 		if self != 0 {
 			b.spawnReplica(ctx, t, p, self)
 		}
 	case c.self != self: // the group has removed it; there may be a new one here
-		b.log.Info("a replica that its partition has no more is removed", "partition", c.name)
+		b.log.Info("deleting reassigned replica", "partition", c.name)
 		b.remove(ctx, t, p)
 	default:
 		if configs := configsOf(t); !sameConfigs(c.configs, configs) {
@@ -201,7 +201,8 @@ func (b *Broker) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster.Pa
 	produce, err := replica.New(replica.Options{Node: b.node, Birth: birth, Restored: restored, Segments: b.st.inSegments[p.Group], Damaged: damage, Configs: configs,
 		First: birth.Voters[0] == self, Target: p.TargetVoters, Incarnation: b.nextIncarnation(), FlushBytes: b.o.FlushBytes, KeepBytes: b.o.KeepBytes})
 	if err != nil {
-		b.log.Error("a replica cannot start with what is on disk", "partition", name, "error", err, "damage", fmt.Sprint(damage))
+		b.log.Error("cannot start replica from its data on disk",
+			"partition", name, "error", err, "corruption", fmt.Sprint(damage))
 		if errors.Is(err, replica.ErrIncomplete) {
 			b.renew(p.Group, self, name)
 		}
@@ -252,7 +253,7 @@ func (b *Broker) sweepDeleted(ctx actor.Context) {
 		if _, alive := im.ByGroup[g]; alive || g == wal.MetaGroup || g >= im.NextGroup || b.replicas[g] != nil {
 			continue
 		}
-		b.log.Info("what is left of a deleted partition is removed", "group", uint64(g))
+		b.log.Info("deleting data of deleted partition", "raft_group", uint64(g))
 		b.dismiss(ctx, g)
 	}
 }

@@ -74,7 +74,7 @@ func (b *Broker) renewed(m *message.MetaCommandReply) bool {
 	for i, g := range b.renewing {
 		if u, r := b.unusable[g], res.Partitions[i]; u != nil && r.Code != kerror.None && r.Message != u.said {
 			u.said = r.Message
-			b.log.Error("a replica that cannot start is not replaced by a new one", "partition", u.name, "why", r.Message)
+			b.log.Error("cannot replace failed replica", "partition", u.name, "error", r.Message)
 		}
 	}
 	return true

@@ -65,7 +65,8 @@ type MultiNodeError struct {
 
 func (e *MultiNodeError) Error() string {
 	if len(e.Nodes) == 1 {
-		return fmt.Sprintf("%s was not alone yet when it was stopped, its log still counts the votes of nodes that were removed: multi-node needs raft-cluster", e.Dir)
+		return fmt.Sprintf("%s was stopped before the removed nodes had left its metadata quorum: multi-node needs "+
+			"raft-cluster", e.Dir)
 	}
 	return fmt.Sprintf("%s belongs to a cluster of %d nodes: multi-node needs raft-cluster", e.Dir, len(e.Nodes))
 }
@@ -149,13 +150,14 @@ func open(o Options) (*opened, error) {
 		return nil, err
 	}
 	if n := st.segments.Reindexed; n > 0 {
-		o.Env.Log.Warn("segments had no index, or a damaged one; it was written anew", "segments", n)
+		o.Env.Log.Warn("rebuilt missing or corrupt segment indexes", "segments", n)
 	}
 	st.inSegments = st.segments.Groups()
 	st.damaged = st.segments.Damaged
 	for _, g := range slices.Sorted(maps.Keys(st.damaged)) {
 		for _, d := range st.damaged[g] {
-			o.Env.Log.Error("a file is damaged; the partition is repaired from its other replicas, or does not serve what is lost", "group", uint64(g), "error", d)
+			o.Env.Log.Error("corrupt file; the affected records are unavailable until repaired from another replica",
+				"raft_group", uint64(g), "error", d)
 		}
 	}
 	return st, nil
@@ -166,7 +168,8 @@ func open(o Options) (*opened, error) {
 func checkSnapshot(s *config.Settings, st *opened) error {
 	if st.snapshot == nil {
 		if st.dir.Format.ClusterID != "" {
-			return fmt.Errorf("%s belongs to cluster %s, but its %s is gone", s.DataDir, st.dir.Format.ClusterID, metadata.SnapshotName)
+			return fmt.Errorf("%s belongs to cluster %s, but its %s is missing",
+				s.DataDir, st.dir.Format.ClusterID, metadata.SnapshotName)
 		}
 		return nil
 	}
@@ -188,7 +191,8 @@ func checkMode(s *config.Settings, st *opened) error {
 		return &MultiNodeError{s.DataDir, m.Nodes, kafka.NodeID(st.dir.Format.NodeID), m.PeerAddr}
 	}
 	if !m.Votes { // it could never elect a leader
-		return fmt.Errorf("this node was taken out of its cluster, which goes on with node %d: start it with an empty directory", m.Nodes[0])
+		return fmt.Errorf("this node was removed from its cluster, which continues on node %d; start it with an "+
+			"empty data directory", m.Nodes[0])
 	}
 	return nil
 }

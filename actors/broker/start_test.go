@@ -18,7 +18,7 @@ func TestStandaloneWithoutAVote(t *testing.T) {
 	for self, refused := range map[wal.ReplicaID]bool{1: true, 2: false} {
 		st := &opened{dir: &wal.Dir{Format: wal.Format{NodeID: int32(self), Replica: self}}, recovery: &wal.Recovery{}, snapshot: snapshot}
 		err := checkMode(&config.Settings{Mode: config.Standalone}, st)
-		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "taken out of its cluster, which goes on with node 2") {
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "removed from its cluster, which continues on node 2") {
 			t.Errorf("node %d: %v", self, err)
 		}
 	}

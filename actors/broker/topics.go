@@ -76,7 +76,7 @@ func (b *Broker) created(ctx actor.Context, m *message.MetaCommandReply) {
 	if code == kerror.None || code == kerror.TopicAlreadyExists {
 		return
 	}
-	b.log.Warn("a topic could not be created automatically", "topic", asked.Name, "reason", code.String(), "text", text)
+	b.log.Warn("automatic topic creation failed", "topic", asked.Name, "code", code.String(), "error", text)
 	if asked.PID != nil {
 		asked.Send(ctx, &message.TopicRefused{Answered: message.Answered{Token: asked.Token}, Name: asked.Name, Text: text})
 	}

@@ -105,7 +105,7 @@ func (k *Keeper) add(ctx actor.Context, m *message.AddFault) {
 		k.total[f.Kind].Inc()
 		id, root, self := f.ID, k.node.Runtime.System.Root, ctx.Self()
 		f.cancel = k.node.Env.Clock.After(time.Duration(f.For), func() { root.Send(self, &expired{id}) })
-		k.node.Env.Log.Warn("FAULT INJECTION: a fault begins", "fault", f.ID, "what", describe(&f.Fault), "for", f.For.String())
+		k.node.Env.Log.Warn("FAULT INJECTION: a fault begins", "fault", f.ID, "description", describe(&f.Fault), "duration", f.For.String())
 		out.Faults = []message.Fault{f.Fault}
 	}
 	m.Send(ctx, out)
@@ -134,7 +134,7 @@ func (k *Keeper) finish(ctx actor.Context, at int, why string) {
 	}
 	k.shapeLinks()
 	k.active[f.Kind].Dec()
-	k.node.Env.Log.Warn("FAULT INJECTION: a fault ends", "fault", f.ID, "what", describe(&f.Fault), "why", why)
+	k.node.Env.Log.Warn("FAULT INJECTION: a fault ends", "fault", f.ID, "description", describe(&f.Fault), "error", why)
 }
 
 // begin starts a fault, or returns why it cannot. unknown then says that what the fault refers to does not

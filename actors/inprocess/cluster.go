@@ -51,7 +51,7 @@ type node struct {
 // Start starts a cluster, and returns once every node serves clients.
 func Start(o Options) (*Cluster, error) {
 	if o.Dir == "" {
-		return nil, fmt.Errorf("inprocess: Options.Dir is empty; a test gives t.TempDir()")
+		return nil, fmt.Errorf("inprocess: Options.Dir is required; in a test, use t.TempDir()")
 	}
 	o.Nodes = max(o.Nodes, 1)
 	if o.Log == nil {
@@ -176,7 +176,7 @@ func (c *Cluster) StopNode(id int) error {
 // Restart starts a stopped node with its data on disk, and returns once it serves clients.
 func (c *Cluster) Restart(id int) error {
 	if c.nodes[id-1].handle != nil {
-		return fmt.Errorf("node %d runs", id)
+		return fmt.Errorf("node %d is already running", id)
 	}
 	if err := c.launch(id - 1); err != nil {
 		return err

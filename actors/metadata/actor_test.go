@@ -310,10 +310,10 @@ func TestReadableFile(t *testing.T) {
 		warn   string
 	}{
 		"as it was": {func(good []byte) []byte { return good }, ""},
-		"stale":     {func([]byte) []byte { return old }, "it is stale"},
-		"edited":    {func(good []byte) []byte { return bytes.Replace(good, []byte(`"Name": "u"`), []byte(`"Name": "x"`), 1) }, "it was edited"},
-		"cut":       {func(good []byte) []byte { return good[:len(good)/2] }, "no JSON of ours"},
-		"empty":     {func([]byte) []byte { return nil }, "no JSON of ours"},
+		"stale":     {func([]byte) []byte { return old }, "is stale"},
+		"edited":    {func(good []byte) []byte { return bytes.Replace(good, []byte(`"Name": "u"`), []byte(`"Name": "x"`), 1) }, "was edited"},
+		"cut":       {func(good []byte) []byte { return good[:len(good)/2] }, "invalid JSON"},
+		"empty":     {func([]byte) []byte { return nil }, "invalid JSON"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m.Crash(0)

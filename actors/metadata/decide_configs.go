@@ -61,7 +61,8 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 		}
 		old = d.im.ClientMetrics[r.Name]
 	default:
-		return kerror.InvalidRequest, fmt.Sprintf("Unsupported resource type %d: topics (2), brokers (4), client metrics (16) and groups (32) have configs here.", r.Type)
+		return kerror.InvalidRequest, fmt.Sprintf("Unsupported resource type %d: supported types are topic (2), "+
+			"broker (4), client metrics (16) and group (32).", r.Type)
 	}
 	next := map[string]string{}
 	if !r.Replace {

@@ -34,7 +34,8 @@ func all(nodes []*cluster.Node, name string, level int16) bool {
 func (s *snapshot) served() error {
 	for _, name := range slices.Sorted(maps.Keys(s.Levels)) {
 		if level := s.Levels[name]; !cluster.OwnSupport().Knows(name, level) {
-			return fmt.Errorf("metadata snapshot: %w: the cluster has %s=%d finalized, which this program does not know: run a newer one", wal.ErrUnknownVersion, name, level)
+			return fmt.Errorf("metadata snapshot: %w: the cluster has finalized %s=%d, which this version does not "+
+				"support; upgrade chronik-server", wal.ErrUnknownVersion, name, level)
 		}
 	}
 	return nil

@@ -49,13 +49,13 @@ func Load(fsys vfs.FS, dir string) ([]byte, error) {
 		return nil, err
 	}
 	if len(b) < fileHead || string(b[:len(fileMagic)]) != fileMagic {
-		return nil, &wal.CorruptionError{File: name, What: "it is none of ours"}
+		return nil, &wal.CorruptionError{File: name, What: "not a Chronik file"}
 	}
 	if v := binary.LittleEndian.Uint32(b[len(fileMagic):]); v != fileVersion {
-		return nil, fmt.Errorf("%s: %w %d (this program knows %d)", name, wal.ErrUnknownVersion, v, fileVersion)
+		return nil, fmt.Errorf("%s: %w %d (supported: %d)", name, wal.ErrUnknownVersion, v, fileVersion)
 	}
 	if crc32.Checksum(b[fileHead:], castagnoli) != binary.LittleEndian.Uint32(b[fileHead-4:]) {
-		return nil, &wal.CorruptionError{File: name, Offset: int64(fileHead), What: "it does not verify"}
+		return nil, &wal.CorruptionError{File: name, Offset: int64(fileHead), What: "checksum mismatch"}
 	}
 	return b[fileHead:], nil
 }
@@ -83,9 +83,9 @@ func (m *Metadata) write(name string, write func() error) bool {
 	case err == nil:
 		return true
 	case errors.Is(err, syscall.ENOSPC):
-		m.o.Node.Env.Log.Warn("no room to write "+path.Join(m.o.Node.DataDir, name), "error", err)
+		m.o.Node.Env.Log.Warn("no space left to write "+path.Join(m.o.Node.DataDir, name), "error", err)
 	default:
-		m.o.Node.Env.Fatal(fmt.Sprintf("FATAL: writing %s: %v", path.Join(m.o.Node.DataDir, name), err))
+		m.o.Node.Env.Fatal(fmt.Sprintf("FATAL: cannot write %s: %v", path.Join(m.o.Node.DataDir, name), err))
 	}
 	return false
 }
@@ -129,7 +129,8 @@ func (m *Metadata) checkReadable() {
 		if why == "" {
 			return
 		}
-		m.o.Node.Env.Log.Warn(path.Join(m.o.Node.DataDir, ReadableName)+" is written anew: the log is the only authority", "why", why)
+		m.o.Node.Env.Log.Warn(path.Join(m.o.Node.DataDir, ReadableName)+" does not match the metadata log; "+
+			"regenerating it", "error", why)
 	}
 	m.show()
 }
@@ -146,17 +147,17 @@ func (m *Metadata) mistrust(b []byte) string {
 	r := readable{snapshot: &snapshot{}}
 	switch err := json.Unmarshal(b, &r); {
 	case err != nil:
-		return "it is no JSON of ours: " + err.Error()
+		return "invalid JSON: " + err.Error()
 	case r.FormatVersion != snapshotVersion:
-		return fmt.Sprintf("its format version is %d", r.FormatVersion)
+		return fmt.Sprintf("unsupported format version %d", r.FormatVersion)
 	case !bytes.Equal(r.snapshot.readable(), b):
-		return "it was edited"
+		return "the file was edited"
 	case r.ClusterID != m.image.ClusterID:
-		return "it is of another cluster"
+		return "the file belongs to another cluster"
 	case r.Index < known:
-		return fmt.Sprintf("it is stale: it ends at change %d, known are %d", r.Index, known)
+		return fmt.Sprintf("the file is stale: it ends at index %d, the metadata at %d", r.Index, known)
 	case r.Index > last:
-		return fmt.Sprintf("it ends at change %d, the log at %d", r.Index, last)
+		return fmt.Sprintf("the file ends at index %d, the log at %d", r.Index, last)
 	}
 	return ""
 }

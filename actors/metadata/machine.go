@@ -127,7 +127,7 @@ func (m *Metadata) RoleChanged(role raftnode.Role) {
 	ctx := m.g.Context()
 	m.confirmed = false
 	for _, p := range m.proposed {
-		m.undone(ctx, p, kerror.RequestTimedOut, "the leader of the metadata log changed; the outcome is not known")
+		m.undone(ctx, p, kerror.RequestTimedOut, "the metadata leader changed; the outcome is unknown")
 	}
 	m.proposed, m.tip = nil, nil
 	m.askAnew(ctx)
@@ -176,7 +176,7 @@ func (m *Metadata) Snapshot() ([]byte, wal.Position, *pb.ConfState, bool) {
 // Prepare implements raftgroup.Machine. It stores the snapshot before Raft relies on it.
 func (m *Metadata) Prepare(_ wal.ReplicaID, data []byte, _ wal.Position, done func(bool)) {
 	if _, err := decodeSnapshot(data); err != nil {
-		m.o.Node.Env.Log.Error("a metadata snapshot from a peer does not decode", "error", err)
+		m.o.Node.Env.Log.Error("cannot decode metadata snapshot from peer", "error", err)
 		done(false)
 		return
 	}

@@ -27,11 +27,12 @@ func (d *decider) register(c *message.Register) decision {
 	have := d.im.Nodes[n.ID]
 	switch {
 	case n.ID < 0 || n.Directory == (wal.DirectoryID{}):
-		return refuse(kerror.InvalidRegistration, "a node needs an id and a directory")
+		return refuse(kerror.InvalidRegistration, "node id and directory id are required")
 	case have != nil && have.Directory == n.Directory:
 		return decision{body: struct{}{}}
 	case slices.Contains(d.im.Retired, n.Directory):
-		return refuse(kerror.InvalidRegistration, fmt.Sprintf("directory %s of node %d was a member before and may have forgotten what it promised: start the node on an empty directory", n.Directory, n.ID))
+		return refuse(kerror.InvalidRegistration, fmt.Sprintf("directory %s of node %d belonged to a former member "+
+			"and may be outdated; start the node with an empty data directory", n.Directory, n.ID))
 	case have != nil && d.online(n.ID):
 		return refuse(kerror.DuplicateBrokerRegistration, fmt.Sprintf("node %d is running with directory %s", n.ID, have.Directory))
 	}
@@ -40,8 +41,10 @@ func (d *decider) register(c *message.Register) decision {
 	}
 	if have != nil && c.Lost != have.Directory.String() {
 		if names := d.needing(have.Replica); len(names) > 0 {
-			return refuse(kerror.InvalidRegistration, fmt.Sprintf("node %d comes with an empty directory, and %d partitions have no majority without its old one, %s: %s. "+
-				"If that disk is only not mounted, mount it and start the node again. If it is lost for good, delete these topics, or start the node with --lost-directory %s: the partitions have no leader any more then",
+			return refuse(kerror.InvalidRegistration, fmt.Sprintf("node %d has an empty data directory, and %d "+
+				"partitions have no quorum without its old directory %s: %s. If that disk is not mounted, mount it "+
+				"and restart the node. If it is lost, delete these topics, or start the node with --lost-directory "+
+				"%s, which leaves these partitions without a leader",
 				n.ID, len(names), have.Directory, few(names), have.Directory))
 		}
 	}
@@ -113,11 +116,14 @@ func (d *decider) unregister(c *message.Unregister) decision {
 	}
 	switch {
 	case held > 0:
-		return refuse(kerror.InvalidRequest, fmt.Sprintf("node %d still has replicas of %d partitions, %s among them: move them to other nodes first", c.Node, held, example))
+		return refuse(kerror.InvalidRequest, fmt.Sprintf("node %d still has replicas of %d partitions, including "+
+			"%s; reassign them first", c.Node, held, example))
 	case len(d.im.Nodes) == 1:
-		return refuse(kerror.InvalidRequest, fmt.Sprintf("node %d is the only one", c.Node))
+		return refuse(kerror.InvalidRequest, fmt.Sprintf("node %d is the last node of the cluster", c.Node))
 	case slices.Contains(d.im.MetaVoters, n.Replica):
-		return refuse(kerror.InvalidRequest, fmt.Sprintf("node %d votes in the metadata quorum: take its vote first, with chronik-server cluster remove-node %d or kafka-metadata-quorum remove-controller", c.Node, c.Node))
+		return refuse(kerror.InvalidRequest, fmt.Sprintf("node %d is a voter in the metadata quorum; remove it "+
+			"first with chronik-server cluster remove-node %d or kafka-metadata-quorum remove-controller",
+			c.Node, c.Node))
 	}
 	id := c.Node
 	d.add(record{NodeGone: &id})
@@ -147,9 +153,11 @@ func (d *decider) setVoter(c *message.SetVoter) decision {
 	case !c.Votes && (n == nil || n.Directory != c.Directory || !votes || len(voters) == 1):
 		return refuse(kerror.VoterNotFound, fmt.Sprintf("Cannot remove voter %s from the set of voters %s", asked, keys))
 	case c.Votes && n == nil:
-		return refuse(kerror.InvalidRequest, fmt.Sprintf("node %d is no member of the cluster: start it with --join first", c.Node))
+		return refuse(kerror.InvalidRequest, fmt.Sprintf("node %d is not a cluster member; start it with --join first",
+			c.Node))
 	case c.Votes && n.Directory != c.Directory:
-		return refuse(kerror.InvalidVoterKey, fmt.Sprintf("node %d is a member with directory %s, not %s", c.Node, n.Directory, c.Directory))
+		return refuse(kerror.InvalidVoterKey, fmt.Sprintf("node %d is registered with directory %s, not %s",
+			c.Node, n.Directory, c.Directory))
 	case c.Votes && votes:
 		return refuse(kerror.DuplicateVoter, fmt.Sprintf("The voter id for %s is already part of the set of voters %s.", asked, keys))
 	}

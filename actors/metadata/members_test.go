@@ -100,7 +100,7 @@ func TestRegistration(t *testing.T) {
 		t.Fatalf("%+v", l.image.Nodes[5])
 	}
 	l.image.MetaVoters = []wal.ReplicaID{11, 12, 15}
-	if out := l.run(message.CmdUnregister, message.Unregister{Node: 5}); out.code != kerror.InvalidRequest || !strings.Contains(out.text, "votes in the metadata quorum") {
+	if out := l.run(message.CmdUnregister, message.Unregister{Node: 5}); out.code != kerror.InvalidRequest || !strings.Contains(out.text, "voter in the metadata quorum") {
 		t.Fatalf("a voter leaves: %+v", out)
 	}
 	l.image.MetaVoters = []wal.ReplicaID{11, 12, 13}
@@ -226,7 +226,7 @@ func TestVoterLeavesNotMidOfCommands(t *testing.T) {
 	m := &Metadata{o: Options{Node: s.Node}, g: &raftgroup.Group{}, image: l.image, tip: draft(l.image), proposed: []*pending{{}}}
 	m.tip.MetaVoters = []wal.ReplicaID{11}
 	m.decide(s, message.CmdUnregister, json.RawMessage(`{"Node": 2}`), false, &pending{})
-	if after := m.proposed[0].after; len(after) != 1 || after[0].code != kerror.InvalidRequest || !strings.Contains(after[0].text, "votes in the metadata quorum") {
+	if after := m.proposed[0].after; len(after) != 1 || after[0].code != kerror.InvalidRequest || !strings.Contains(after[0].text, "voter in the metadata quorum") {
 		t.Errorf("%d answers wait, %d commands are under way", len(after), len(m.proposed))
 	}
 }

@@ -208,7 +208,7 @@ func (m *Metadata) takeBack(leader wal.ReplicaID) {
 func (m *Metadata) forwardedHere(ctx actor.Context, f *message.ForwardMeta) {
 	p := &pending{from: f.From, id: f.ID}
 	if !m.ready() {
-		m.answer(ctx, p, kerror.NotController, "this node does not lead the metadata log", nil)
+		m.answer(ctx, p, kerror.NotController, "this node is not the metadata leader", nil)
 		return
 	}
 	m.decide(ctx, f.Kind, f.Body, f.ValidateOnly, p)
@@ -294,7 +294,7 @@ func (m *Metadata) askAnew(ctx actor.Context) {
 		if p := m.unsure[token]; p.asked != nil {
 			m.waiting = append(m.waiting, p.asked)
 		} else {
-			m.answer(ctx, p, kerror.NotController, "this node does not lead the metadata log", nil)
+			m.answer(ctx, p, kerror.NotController, "this node is not the metadata leader", nil)
 		}
 	}
 	clear(m.unsure)
@@ -372,7 +372,7 @@ func (m *Metadata) expire(ctx actor.Context) {
 	for _, id := range slices.Sorted(maps.Keys(m.forwards)) {
 		if f := m.forwards[id]; late(f) {
 			delete(m.forwards, id)
-			m.answer(ctx, &pending{to: f.m.ReplyTo}, kerror.RequestTimedOut, "the leader of the metadata log did not answer in time", nil)
+			m.answer(ctx, &pending{to: f.m.ReplyTo}, kerror.RequestTimedOut, "timed out waiting for the metadata leader", nil)
 		}
 	}
 }

@@ -64,7 +64,8 @@ func (m *Metadata) raise(ctx actor.Context) {
 		return
 	}
 	for _, t := range topics {
-		m.o.Node.Env.Log.Info("partitions of an internal topic get the replicas that the cluster has nodes for now", "topic", t.Name, "partitions", len(t.Partitions),
+		m.o.Node.Env.Log.Info("increasing replication factor of internal topic",
+			"topic", t.Name, "partitions", len(t.Partitions),
 			"replicas", len(t.Partitions[0].Replicas))
 	}
 	m.decide(ctx, message.CmdReassign, mustMarshal(message.Reassign{Topics: topics}), false, &pending{})

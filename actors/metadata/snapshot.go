@@ -84,12 +84,12 @@ func decodeSnapshot(b []byte) (*snapshot, error) {
 	}
 	for _, n := range s.Nodes {
 		if n == nil {
-			return nil, errors.New("metadata snapshot: a node without a row")
+			return nil, errors.New("metadata snapshot: empty node entry")
 		}
 	}
 	for _, t := range s.Topics {
 		if t == nil || len(t.Partitions) == 0 || slices.Contains(t.Partitions, nil) {
-			return nil, errors.New("metadata snapshot: a topic without partitions")
+			return nil, errors.New("metadata snapshot: topic without partitions")
 		}
 	}
 	return s, s.served()

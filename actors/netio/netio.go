@@ -83,7 +83,7 @@ func (Network) Dial(addr string, timeout time.Duration, done func(env.Socket, er
 var ErrFrameTooLarge = errors.New("frame too large")
 
 // ErrStalled closes a connection whose peer does not read its responses.
-var ErrStalled = errors.New("the peer does not read its answers")
+var ErrStalled = errors.New("the remote end is not reading responses")
 
 type outgoing struct {
 	parts [][]byte
@@ -225,7 +225,7 @@ func (s *socket) readBurst(a *ahead) error {
 		}
 		n := int(int32(binary.BigEndian.Uint32(head[:])))
 		if n < 0 || s.limits.MaxFrame > 0 && n > s.limits.MaxFrame {
-			return fmt.Errorf("%w: %d bytes announced, at most %d are taken", ErrFrameTooLarge, n, s.limits.MaxFrame)
+			return fmt.Errorf("%w: %d bytes, limit %d", ErrFrameTooLarge, n, s.limits.MaxFrame)
 		}
 		f, err := a.frame(n)
 		if err != nil {

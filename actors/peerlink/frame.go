@@ -37,7 +37,7 @@ const maxFrame = 256 << 20
 // frame.
 const maxBatch = 1 << 20
 
-var errVersion = errors.New("peer frame of an unknown format version")
+var errVersion = errors.New("unsupported peer frame version")
 
 func open(frame []byte) (kind byte, body []byte, err error) {
 	if len(frame) < 2 {

@@ -46,7 +46,8 @@ func (h *Hello) AddrOf(id kafka.NodeID) string {
 
 // Taken returns why a node is refused whose id belongs to a running node with another directory.
 func Taken(h *Hello, by wal.DirectoryID) string {
-	return fmt.Sprintf("node %d is running with directory %s, and %s comes under the same id: choose another --node-id for it", h.Node, by, h.Directory)
+	return fmt.Sprintf("node %d is running with directory %s; choose another --node-id for the node with "+
+		"directory %s", h.Node, by, h.Directory)
 }
 
 // answer is the second frame: the hello and the proof of the node that was dialed.
@@ -91,11 +92,11 @@ const (
 func checkSecret(secret, role string, theirs, dialer, acceptor *Hello, given []byte) string {
 	switch {
 	case secret == "" && theirs.Secured:
-		return fmt.Sprintf("node %d has a --cluster-secret and this node has none", theirs.Node)
+		return fmt.Sprintf("node %d has a --cluster-secret, but this node has none", theirs.Node)
 	case secret != "" && !theirs.Secured:
-		return fmt.Sprintf("node %d has no --cluster-secret and this node has one", theirs.Node)
+		return fmt.Sprintf("node %d has no --cluster-secret, but this node has one", theirs.Node)
 	case !hmac.Equal(given, prove(secret, role, dialer, acceptor)):
-		return fmt.Sprintf("node %d has another --cluster-secret", theirs.Node)
+		return fmt.Sprintf("node %d has a different --cluster-secret", theirs.Node)
 	}
 	return ""
 }

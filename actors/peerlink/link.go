@@ -187,7 +187,8 @@ func (l *Link) tick(ctx actor.Context) {
 			l.bytes, l.heard = n, now
 		}
 		if now-l.heard > deadAfter {
-			l.o.Node.Env.Log.Warn("a peer is silent, its link is closed", "node", int32(l.o.Peer), "silent", (now - l.heard).String())
+			l.o.Node.Env.Log.Warn("peer timed out; closing connection",
+				"peer", int32(l.o.Peer), "duration", (now - l.heard).String())
 			l.down(ctx)
 			return
 		}
@@ -261,7 +262,7 @@ func (l *Link) incoming(ctx actor.Context, m *Incoming) {
 		return
 	}
 	if l.dials() && !m.Hello.Joining {
-		m.Conn.Refuse("the node with the lower id opens the connection", false)
+		m.Conn.Refuse("the node with the lower id must open the connection", false)
 		return
 	}
 	if l.state == up && l.now()-l.heard <= 2*pingEvery { // the peer is alive, so its connection stays
@@ -309,7 +310,7 @@ func (l *Link) arrived(ctx actor.Context, f *Frame) {
 		err = l.received(ctx, kind, body)
 	}
 	if err != nil {
-		l.o.Node.Env.Log.Warn("a peer sent what it may not, its link is closed", "node", int32(l.o.Peer), "error", err)
+		l.o.Node.Env.Log.Warn("peer protocol violation; closing connection", "peer", int32(l.o.Peer), "error", err)
 		l.down(ctx)
 	}
 }

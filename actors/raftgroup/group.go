@@ -300,8 +300,10 @@ func (g *Group) hasForgotten(m *pb.Message) bool {
 	if m.GetType() != pb.MsgHeartbeat || m.GetTo() != uint64(g.c.Self) || wal.Index(m.GetCommit()) <= g.rn.Last() {
 		return false
 	}
-	g.c.Node.Env.Fatal(fmt.Sprintf("FATAL: %s is older than what this node has told others: of %s they have its word for entry %d, and the log ends at %d. "+
-		"Was it restored from a backup, or did the disk lose what it had synced? Put the newest state of the directory back; if that is lost, start the node with an empty directory, and --join or --peers: it gets everything from the others",
+	g.c.Node.Env.Fatal(fmt.Sprintf("FATAL: %s has lost acknowledged data: for %s this node acknowledged entry %d, "+
+		"but its log ends at %d. The directory was restored from a backup, or the disk lost synced writes. Restore "+
+		"its latest state, or start the node with an empty data directory and --join or --peers to replicate "+
+		"everything from the other nodes",
 		g.c.Node.DataDir, g.c.Name, m.GetCommit(), g.rn.Last()))
 	return true
 }

@@ -88,7 +88,7 @@ func (r *Replica) Prepare(from wal.ReplicaID, data []byte, pos wal.Position, don
 		done(false)
 		return
 	}
-	r.o.Node.Env.Log.Info("copying segments from the leader", "partition", r.o.Name, "have", uint64(r.log.flushedTo.Index), "want", uint64(pos.Index))
+	r.o.Node.Env.Log.Info("copying segments from the leader", "partition", r.o.Name, "index", uint64(r.log.flushedTo.Index), "target_index", uint64(pos.Index))
 	r.copy = &copying{from: from, pos: pos, last: c, raw: data, piece: copyBytes, done: done}
 	r.copy.behind(&r.log)
 	if !r.flush.busy { // otherwise it begins when the flush under way has ended
@@ -117,7 +117,7 @@ func (r *Replica) resumeCopy(ctx actor.Context, from wal.ReplicaID, to *checkpoi
 	if from != c.from { // GoneTo differs between replicas
 		c.gone = 0
 	}
-	r.o.Node.Env.Log.Info("copying segments goes on", "partition", r.o.Name, "from", uint64(c.next), "want", uint64(to.Last.Index))
+	r.o.Node.Env.Log.Info("copying segments goes on", "partition", r.o.Name, "index", uint64(c.next), "target_index", uint64(to.Last.Index))
 	r.o.Node.Metrics.GetOrCreateCounter("chronik_copies_resumed_total").Inc()
 	c.from, c.pos, c.last, c.raw, c.done, c.paused = from, to.Last, to, raw, done, false
 	r.askEntries(ctx)
@@ -342,7 +342,7 @@ func (r *Replica) copied(ctx actor.Context, m *message.SegmentWritten) {
 // abortCopy ends a copy that has failed, after the copied data was removed.
 func (r *Replica) abortCopy(ctx actor.Context, why string) {
 	c := r.copy
-	r.o.Node.Env.Log.Warn("copying segments ended early; it will be tried again", "partition", r.o.Name, "why", why)
+	r.o.Node.Env.Log.Warn("copying segments ended early; it will be tried again", "partition", r.o.Name, "error", why)
 	c.token = 0
 	if !c.began {
 		r.endCopy(false)
@@ -356,7 +356,7 @@ func (r *Replica) abortCopy(ctx actor.Context, why string) {
 func (r *Replica) giveUpCopy(ctx actor.Context, why string) {
 	c := r.copy
 	if c.paused {
-		r.o.Node.Env.Log.Info("what was copied is given up", "partition", r.o.Name, "why", why)
+		r.o.Node.Env.Log.Info("what was copied is given up", "partition", r.o.Name, "error", why)
 	}
 	c.failed, c.paused = true, false
 	r.writeCopy(ctx, wal.SegmentAppend{Group: r.o.Group, Name: r.o.Name, Revert: true}, 0)
@@ -369,7 +369,7 @@ func (r *Replica) pauseCopy(ctx actor.Context, why string) {
 		r.abortCopy(ctx, why)
 		return
 	}
-	r.o.Node.Env.Log.Warn("copying segments pauses", "partition", r.o.Name, "at", uint64(c.next), "why", why)
+	r.o.Node.Env.Log.Warn("copying segments pauses", "partition", r.o.Name, "index", uint64(c.next), "error", why)
 	c.token, c.paused, c.since, c.had = 0, true, r.now, r.pos.Index
 	done := c.done
 	c.done = nil

@@ -25,7 +25,7 @@ const rebuildRest = time.Minute
 // restoreTxns has the segment writer rebuild a damaged .txn file.
 func (r *Replica) restoreTxns(ctx actor.Context, s *wal.SegmentInfo, damage *wal.CorruptionError) {
 	if r.restoreIndex(ctx, index{s.Base, s.Generation, true}) {
-		r.o.Node.Env.Log.Error("a segment's index of aborted transactions is damaged: it is written anew", "partition", r.o.Name, "file", damage.File, "offset", damage.Offset, "what", damage.What)
+		r.o.Node.Env.Log.Error("a segment's index of aborted transactions is damaged: it is written anew", "partition", r.o.Name, "file", damage.File, "offset", damage.Offset, "error", damage.What)
 		r.o.Node.Metrics.GetOrCreateCounter("chronik_segments_damaged_total").Inc()
 	}
 }
@@ -49,7 +49,7 @@ func (r *Replica) indexRestored(m *message.IndexRestored) {
 	}
 	r.repairs.indexes = slices.DeleteFunc(r.repairs.indexes, func(y index) bool { return y == x })
 	if m.Why != "" {
-		r.o.Node.Env.Log.Warn("a damaged index could not be written anew; it will be tried again", "partition", r.o.Name, "segment", m.Base, "txns", m.Txns, "why", m.Why)
+		r.o.Node.Env.Log.Warn("a damaged index could not be written anew; it will be tried again", "partition", r.o.Name, "segment", m.Base, "txns", m.Txns, "error", m.Why)
 		return
 	}
 	r.o.Node.Env.Log.Info("a damaged index was written anew", "partition", r.o.Name, "segment", m.Base, "txns", m.Txns)

@@ -99,7 +99,7 @@ func (r *Replica) restoreManifest(ctx actor.Context, damage *wal.CorruptionError
 	if r.flush.busy || r.copy != nil || r.closing || len(r.log.segments) == 0 {
 		return
 	}
-	r.o.Node.Env.Log.Error("a manifest is damaged, and is written anew", "partition", r.o.Name, "file", damage.File, "what", damage.What)
+	r.o.Node.Env.Log.Error("a manifest is damaged, and is written anew", "partition", r.o.Name, "file", damage.File, "error", damage.What)
 	r.writeManifest(ctx, r.log.flushed.clone())
 }
 
@@ -111,7 +111,7 @@ func (r *Replica) mark(ctx actor.Context, s *wal.SegmentInfo, from []wal.Replica
 			return
 		}
 	}
-	r.o.Node.Env.Log.Error("a segment is damaged: what does not verify is not served", "partition", r.o.Name, "file", damage.File, "offset", damage.Offset, "what", damage.What)
+	r.o.Node.Env.Log.Error("a segment is damaged: what does not verify is not served", "partition", r.o.Name, "file", damage.File, "offset", damage.Offset, "error", damage.What)
 	r.o.Node.Metrics.GetOrCreateCounter("chronik_segments_damaged_total").Inc()
 	r.repairs.damaged = append(r.repairs.damaged, &damaged{base: s.Base, generation: s.Generation, from: from, lost: lost, compacted: s.Compacted})
 	r.repairs.retry = time.Time{}
@@ -194,7 +194,7 @@ func (r *Replica) startRepair(ctx actor.Context) {
 	case len(from) == 0:
 		if !d.told {
 			d.told = true
-			r.o.Node.Env.Log.Error("a damaged segment cannot be repaired now", "partition", r.o.Name, "segment", d.base, "why", "no other replica can be reached")
+			r.o.Node.Env.Log.Error("a damaged segment cannot be repaired now", "partition", r.o.Name, "segment", d.base, "error", "no other replica can be reached")
 		}
 		return
 	case d.compacted:
@@ -299,7 +299,7 @@ func (r *Replica) segmentMended(ctx actor.Context, m *message.SegmentMended) {
 	case x.at < x.seg.Rows:
 		r.askRepair(ctx)
 	default:
-		r.o.Node.Env.Log.Info("a damaged segment was repaired", "partition", r.o.Name, "segment", x.seg.Base, "from", uint64(x.from.Registration()))
+		r.o.Node.Env.Log.Info("a damaged segment was repaired", "partition", r.o.Name, "segment", x.seg.Base, "peer", uint64(x.from.Registration()))
 		r.o.Node.Metrics.GetOrCreateCounter("chronik_segments_repaired_total").Inc()
 		r.repairs.damaged = slices.DeleteFunc(r.repairs.damaged, func(d *damaged) bool { return d == x.d })
 		r.repairs.running, r.repairs.retry = nil, time.Time{}
@@ -309,7 +309,7 @@ func (r *Replica) segmentMended(ctx actor.Context, m *message.SegmentMended) {
 
 func (r *Replica) endRepair(why string) {
 	x := r.repairs.running
-	r.o.Node.Env.Log.Warn("a repair ended early; it will be tried again", "partition", r.o.Name, "segment", x.seg.Base, "peer", uint64(x.from.Registration()), "why", why)
+	r.o.Node.Env.Log.Warn("a repair ended early; it will be tried again", "partition", r.o.Name, "segment", x.seg.Base, "peer", uint64(x.from.Registration()), "error", why)
 	r.repairs.running = nil
 }
 

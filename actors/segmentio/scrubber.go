@@ -153,7 +153,7 @@ func (s *Scrubber) end() {
 func (s *Scrubber) found(ctx actor.Context, err error) {
 	var damage *wal.CorruptionError
 	if !errors.As(err, &damage) {
-		s.node.Env.Log.Error("a segment cannot be read", "group", uint64(s.group), "error", err)
+		s.node.Env.Log.Error("a segment cannot be read", "raft_group", uint64(s.group), "error", err)
 		return
 	}
 	if now, err := s.reader.Stored(s.group); err == nil && len(s.left) > 0 && !named(now, damage.File) {
@@ -182,7 +182,7 @@ func report(ctx actor.Context, node *actors.Node, g wal.GroupID, err error) {
 		ctx.Send(to, &message.SegmentDamaged{Group: g, Damage: damage})
 		return
 	}
-	node.Env.Log.Error("a file does not verify, and no replica runs that could repair it", "group", uint64(g), "file", damage.File, "offset", damage.Offset, "what", damage.What)
+	node.Env.Log.Error("a file does not verify, and no replica runs that could repair it", "raft_group", uint64(g), "file", damage.File, "offset", damage.Offset, "error", damage.What)
 }
 
 // mend is the segment writer's part of a repair.

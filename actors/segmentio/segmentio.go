@@ -275,7 +275,7 @@ func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 		return buffer.Payload
 	}).ReadCommitted(m.Range)
 	if err != nil {
-		r.node.Env.Log.Error("a segment cannot be read", "group", m.Range.Group, "base", m.Range.Base, "error", err)
+		r.node.Env.Log.Error("a segment cannot be read", "raft_group", m.Range.Group, "segment", m.Range.Base, "error", err)
 		report(ctx, r.node, m.Range.Group, err)
 	}
 	out := &message.ColdRead{Answered: message.Answered{Token: m.Token}, Batches: batches, Held: cap(buffer.Payload), Free: buffer.Free, Err: err}
@@ -298,7 +298,7 @@ func (r *Reader) entries(ctx actor.Context, m *message.ReadEntries) {
 		err = errors.New("the segments are compacted, and the node that asks runs a version from before that")
 	}
 	if err != nil {
-		r.node.Env.Log.Warn("a peer asked for segments that cannot be read", "group", uint64(q.Group), "index", uint64(q.Index), "error", err)
+		r.node.Env.Log.Warn("a peer asked for segments that cannot be read", "raft_group", uint64(q.Group), "index", uint64(q.Index), "error", err)
 		report(ctx, r.node, q.Group, err)
 		out.Why = err.Error()
 	} else {

@@ -175,7 +175,7 @@ func (s *shard) appended(ctx actor.Context, r *message.AppendBatchReply) {
 	case kerror.None, kerror.NotEnoughReplicas, kerror.KafkaStorageError, kerror.MessageTooLarge:
 		s.settle(ctx, r.Reason)
 	default: // the records may or may not be in the log
-		s.log.Logger.Warn("the outcome of an append is unknown; the partition is loaded again", "reason", r.Reason.String())
+		s.log.Logger.Warn("the outcome of an append is unknown; the partition is loaded again", "error", r.Reason.String())
 		s.stop(ctx, coordinator.WriteError(r.Reason))
 		s.loader.Load(ctx)
 	}

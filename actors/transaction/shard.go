@@ -228,7 +228,7 @@ func (s *shard) appended(ctx actor.Context, r *message.AppendBatchReply) {
 	switch r.Reason {
 	case kerror.None, kerror.NotEnoughReplicas, kerror.KafkaStorageError, kerror.MessageTooLarge:
 	default: // the record may be in the log or not
-		s.log.Logger.Warn("the outcome of an append is unknown; the partition is loaded again", "reason", r.Reason.String())
+		s.log.Logger.Warn("the outcome of an append is unknown; the partition is loaded again", "error", r.Reason.String())
 		s.stop(coordinator.WriteError(r.Reason), ctx)
 		s.loader.Load(ctx)
 		return

@@ -29,7 +29,7 @@ func newApp() *cli.App {
 }
 
 func wrongUsage(c *cli.Context, err error, _ bool) error {
-	return usage("%s; %s --help tells more", misread(err), c.Command.HelpName)
+	return usage("%s; see %s --help", misread(err), c.Command.HelpName)
 }
 
 // misread rewords an error of package flag in the style of args.go.
@@ -42,7 +42,7 @@ func misread(err error) string {
 	case "flag provided but not defined":
 		return "unknown option -" + name
 	case "flag needs an argument":
-		return "-" + name + " needs a value"
+		return "-" + name + " requires a value"
 	}
 	return err.Error()
 }

@@ -31,7 +31,7 @@ func checkPlacement(args []string) error {
 		case !strings.HasPrefix(a, "-") || a == "-":
 			if s.command != "" {
 				if s.serves() {
-					return usage("%s takes no argument %q", s.command, a)
+					return usage("%s: unexpected argument %q", s.command, a)
 				}
 				return nil // the command's own arguments
 			}
@@ -85,13 +85,13 @@ func (s *scan) option(args []string) (used int, err error) {
 		case o.Type == config.TypeBoolean:
 			value = "true"
 		case len(args) < 2:
-			return 0, usage("--%s needs a value: %s", name, o.Value)
+			return 0, usage("--%s requires a value: %s", name, o.Value)
 		default:
 			value, used = args[1], 1
 		}
 	}
 	if _, twice := s.flags[name]; twice {
-		return 0, usage("--%s is given twice", name)
+		return 0, usage("--%s is specified more than once", name)
 	}
 	s.flags[name] = value
 	if o.Raft && s.command != "raft-cluster" || !o.Raft && s.command != "" {
@@ -100,7 +100,7 @@ func (s *scan) option(args []string) (used int, err error) {
 	return used, nil
 }
 
-const notTheirs = "--%s is an option of the broker; %s does not take it"
+const notTheirs = "--%s is a broker option and does not apply to %s"
 
 // finish reports misplaced options, and prints the correct command line. It is called at the end, when
 // all options are known.
@@ -112,13 +112,15 @@ func (s *scan) finish() error {
 	raft := config.FindOption(name).Raft
 	switch {
 	case raft && s.command == "raft-cluster":
-		return usage("--%s is an option of raft-cluster and stands behind it:\n  %s", name, config.CommandLine(s.command, s.flags))
+		return usage("--%s must come after raft-cluster:\n  %s", name, config.CommandLine(s.command, s.flags))
 	case raft:
-		return usage("multi-node needs raft-cluster: --%s is one of its options; use\n  %s", name, config.CommandLine("raft-cluster", s.flags))
+		return usage("multi-node needs raft-cluster: --%s is only valid for that command; use\n  %s",
+			name, config.CommandLine("raft-cluster", s.flags))
 	case !s.serves():
 		return usage(notTheirs, name, s.command)
 	}
-	return usage("--%s is a global option and stands before %s:\n  %s", name, s.command, config.CommandLine(s.command, s.flags))
+	return usage("--%s is a global option and must come before %s:\n  %s",
+		name, s.command, config.CommandLine(s.command, s.flags))
 }
 
 func known(command string) bool {
@@ -138,7 +140,7 @@ func suggest(word string) string {
 		}
 	}
 	if best == "" {
-		return "; commands are " + strings.Join(commandNames, ", ")
+		return "; available: " + strings.Join(commandNames, ", ")
 	}
 	return "; did you mean " + best + "?"
 }

@@ -13,26 +13,26 @@ import (
 
 const clusterUsage = `chronik-server cluster COMMAND [OPTIONS]
 
-Looks at a running cluster and changes where its partitions are, by Kafka calls to any node.
+Inspects and manages a running cluster through the Kafka API of any node.
 
-  status [-o table|json|yaml]   nodes, disks, partitions that lack something, moves under way, the metadata quorum
-  transfer-leader TOPIC-P NODE  make NODE, which has a replica in sync, the leader of a partition
+  status [-o table|json|yaml]   show nodes, disks, unhealthy partitions, reassignments and the metadata quorum
+  transfer-leader TOPIC-P NODE  transfer partition leadership to NODE, which must have an in-sync replica
   rebalance [--dry-run]         spread replicas and leaders evenly over all nodes, with as few moves as possible
   set-replication-factor TOPIC N, or --all N
-                                give a topic, or every topic with the internal ones, N replicas
-  remove-node ID [--force]      move everything off a node, then take it out of the cluster; --force: it is dead
-  add-node [RAFT-HOST:PORT]     print the command line for the machine that is to join; the address is the --raft-addr
-                                of any running node, as the new machine reaches it
+                                set the replication factor of one topic, or of all topics including internal ones
+  remove-node ID [--force]      drain a node and remove it from the cluster; --force removes a dead node
+  add-node [RAFT-HOST:PORT]     print the command that starts a new node; the address is the --raft-addr of any
+                                running node, as seen from the new machine
 
 Options
-  --bootstrap-server HOST:PORT[,…]  Kafka address of some running nodes (default: localhost:9092)
-  -o, --output table|json|yaml      of status (default: table)
-  --dry-run                         print the plan of rebalance, set-replication-factor or remove-node, and do nothing
-  --parallel N                      partitions that move at the same time (default: 10)
-  --timeout DURATION                how long moves may take altogether (default: 24h); the nodes finish them anyway
+  --bootstrap-server HOST:PORT[,…]  Kafka addresses of one or more running nodes (default: localhost:9092)
+  -o, --output table|json|yaml      output format of status (default: table)
+  --dry-run                         only print the plan of rebalance, set-replication-factor or remove-node
+  --parallel N                      maximum number of concurrent reassignments (default: 10)
+  --timeout DURATION                how long to wait for all reassignments (default: 24h)
 
-Moves go on without this program: after Ctrl-C, give the same command again, it does what is left.
-Exit code 1: refused or failed, 2: the command line.
+Started reassignments continue after Ctrl-C or a timeout. Run the same command again to resume.
+Exit codes: 1 if the operation was rejected or failed, 2 for a usage error.
 `
 
 // clusterCommand returns the command for operators. It talks to the nodes as a Kafka client.
@@ -45,24 +45,27 @@ func clusterCommand() *cli.Command {
 		}
 	}
 	return &cli.Command{
-		Name: "cluster", Usage: "look at a running cluster, and change it", ArgsUsage: "COMMAND",
+		Name: "cluster", Usage: "inspect and manage a running cluster", ArgsUsage: "COMMAND",
 		CustomHelpTemplate: clusterUsage, OnUsageError: wrongUsage, HideHelpCommand: true,
 		Action: func(c *cli.Context) error {
 			if c.Args().Len() == 0 {
-				return usage("cluster needs a command: %s", strings.Join(clusterCommands(), ", "))
+				return usage("missing command for cluster; available: %s", strings.Join(clusterCommands(), ", "))
 			}
-			return usage("cluster has no command %q; it has %s", c.Args().First(), strings.Join(clusterCommands(), ", "))
+			return usage("unknown command %q for cluster; available: %s",
+				c.Args().First(), strings.Join(clusterCommands(), ", "))
 		},
 		Subcommands: []*cli.Command{
-			sub("status", "nodes, partitions that lack something, moves, the quorum", "", (*operator).status,
+			sub("status", "show nodes, unhealthy partitions, reassignments and the metadata quorum",
+				"", (*operator).status,
 				&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "table, json or yaml"}),
-			sub("transfer-leader", "make a node the leader of a partition", "TOPIC-PARTITION NODE", (*operator).transferLeader),
+			sub("transfer-leader", "transfer partition leadership to a node",
+				"TOPIC-PARTITION NODE", (*operator).transferLeader),
 			sub("rebalance", "spread replicas and leaders evenly", "", (*operator).rebalance, moveFlags()...),
-			sub("set-replication-factor", "give a topic more or fewer replicas", "TOPIC N", (*operator).setFactor,
-				append(moveFlags(), &cli.BoolFlag{Name: "all", Usage: "every topic, the internal ones included"})...),
-			sub("remove-node", "move everything off a node and take it out of the cluster", "ID", (*operator).removeNode,
-				append(moveFlags(), &cli.BoolFlag{Name: "force", Usage: "the node is dead and does not come back"})...),
-			sub("add-node", "print the command line for a machine that is to join", "[RAFT-HOST:PORT]", (*operator).addNode),
+			sub("set-replication-factor", "change the replication factor of a topic", "TOPIC N", (*operator).setFactor,
+				append(moveFlags(), &cli.BoolFlag{Name: "all", Usage: "all topics, including internal ones"})...),
+			sub("remove-node", "drain a node and remove it from the cluster", "ID", (*operator).removeNode,
+				append(moveFlags(), &cli.BoolFlag{Name: "force", Usage: "remove a node that is permanently down"})...),
+			sub("add-node", "print the command that starts a new node", "[RAFT-HOST:PORT]", (*operator).addNode),
 		},
 	}
 }
@@ -72,14 +75,15 @@ func clusterCommands() []string {
 }
 
 func bootstrapFlag() cli.Flag {
-	return &cli.StringFlag{Name: "bootstrap-server", Value: "localhost:9092", Usage: "Kafka address of some running nodes"}
+	return &cli.StringFlag{Name: "bootstrap-server", Value: "localhost:9092", Usage: "Kafka addresses of one or " +
+		"more running nodes"}
 }
 
 func moveFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.BoolFlag{Name: "dry-run", Usage: "print the plan and do nothing"},
-		&cli.IntFlag{Name: "parallel", Value: 10, Usage: "partitions that move at the same time"},
-		&cli.DurationFlag{Name: "timeout", Value: 24 * time.Hour, Usage: "how long moves may take altogether"},
+		&cli.BoolFlag{Name: "dry-run", Usage: "only print the plan"},
+		&cli.IntFlag{Name: "parallel", Value: 10, Usage: "maximum number of concurrent reassignments"},
+		&cli.DurationFlag{Name: "timeout", Value: 24 * time.Hour, Usage: "how long to wait for all reassignments"},
 	}
 }
 
@@ -135,7 +139,8 @@ func commandAt(args []string) int {
 func arguments(c *cli.Context, min, max int) error {
 	if n := c.Args().Len(); n < min || n > max {
 		what := strings.TrimSpace(c.Command.Name + " " + c.Command.ArgsUsage)
-		return usage("%s has %d arguments, it is used as\n  chronik-server cluster %s", c.Command.Name, n, what)
+		return usage("wrong number of arguments for %s (got %d); usage:\n  chronik-server cluster %s",
+			c.Command.Name, n, what)
 	}
 	return nil
 }

@@ -22,9 +22,10 @@ func (o *operator) addNode(c *cli.Context) error {
 		n, bad := strconv.Atoi(port)
 		switch {
 		case err != nil || host == "" || bad != nil || n < 1 || n > 65535:
-			return usage("%q is no address of a node; use HOST:PORT, the --raft-addr of a running node as the new machine reaches it", join)
+			return usage("invalid address %q; use HOST:PORT, the --raft-addr of a running node as seen from the new "+
+				"machine", join)
 		case host == "0.0.0.0" || host == "::":
-			return usage("%q is where a node listens, not where it is reached; put its host name in, for example node-1:%s", join, port)
+			return usage("%q is a wildcard listen address; use the node's host name, for example node-1:%s", join, port)
 		}
 	}
 	v, err := o.look()
@@ -35,7 +36,8 @@ func (o *operator) addNode(c *cli.Context) error {
 	for _, n := range v.nodes {
 		next = max(next, n.id+1)
 		if n.addr == join && join != "" {
-			return fmt.Errorf("%s is the Kafka address of node %d; a node joins by the raft address, which node %d prints at its start behind \"Peers:\"", join, n.id, n.id)
+			return fmt.Errorf("%s is the Kafka address of node %d; use its Raft address, which node %d prints at "+
+				"startup after \"Peers:\"", join, n.id, n.id)
 		}
 	}
 	port := "5001"
@@ -46,11 +48,17 @@ func (o *operator) addNode(c *cli.Context) error {
 	if where == "" {
 		where = joinPlaceholder
 	}
-	fmt.Fprintf(o.out, "run this on the new machine, NEW-HOST being its name, as clients and the other nodes reach it:\n\n")
+	fmt.Fprintf(o.out, "Run this on the new machine. Replace NEW-HOST with the host name that clients and other "+
+		"nodes use for it:\n\n")
 	fmt.Fprintf(o.out, "  chronik-server --node-id %d --advertised-addr NEW-HOST raft-cluster --raft-addr 0.0.0.0:%s --join %s\n\n", next, port, where)
 	if join == "" {
-		fmt.Fprintf(o.out, "%s is the raft address of any running node: its --raft-addr (CHRONIK_RAFT_ADDR), which it prints at its start\nbehind \"Peers:\", with the name by which the new machine reaches it; `%s` fills it in\n", joinPlaceholder, o.command("add-node HOST:PORT"))
+		fmt.Fprintf(o.out, "Replace %s with the --raft-addr (CHRONIK_RAFT_ADDR) of any running node, as seen from "+
+			"the new machine.\n"+
+			"A node prints it at startup after \"Peers:\"; `%s` fills it in.\n",
+			joinPlaceholder, o.command("add-node HOST:PORT"))
 	}
-	_, err = fmt.Fprintf(o.out, "if the cluster has a secret, set CHRONIK_CLUSTER_SECRET there too. Once it has joined (%s), give it its share:\n  %s\n", o.command("status"), o.command("rebalance"))
+	_, err = fmt.Fprintf(o.out, "If the cluster has a secret, also set CHRONIK_CLUSTER_SECRET. Once the node has "+
+		"joined (%s), move replicas to it:\n"+
+		"  %s\n", o.command("status"), o.command("rebalance"))
 	return err
 }

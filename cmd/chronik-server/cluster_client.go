@@ -47,7 +47,7 @@ func operate(c *cli.Context, action func(*operator, *cli.Context) error) error {
 		addrs[i] = strings.TrimSpace(a)
 		host, port, err := net.SplitHostPort(addrs[i])
 		if n, bad := strconv.Atoi(port); err != nil || host == "" || bad != nil || n < 1 || n > 65535 {
-			return usage("--bootstrap-server: %q is no address of a node; use HOST:PORT, its Kafka address, for example localhost:9092", addrs[i])
+			return usage("--bootstrap-server: invalid address %q; use HOST:PORT, for example localhost:9092", addrs[i])
 		}
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
@@ -63,7 +63,7 @@ func operate(c *cli.Context, action func(*operator, *cli.Context) error) error {
 	defer o.cl.Close()
 	err = action(o, c)
 	if err != nil && ctx.Err() != nil {
-		return errors.New("stopped; moves that have begun are finished by the nodes, " + o.command("status") + " shows them")
+		return errors.New("interrupted; started reassignments continue, and " + o.command("status") + " shows them")
 	}
 	return err
 }
@@ -83,7 +83,7 @@ func (o *operator) meet() error {
 			req.Topics = []kmsg.MetadataRequestTopic{}
 			r, err := s.Request(ctx, req)
 			if err == nil && len(r.(*kmsg.MetadataResponse).Brokers) == 0 {
-				err = errors.New("it knows no node: it was taken out of the cluster, or has not joined yet")
+				err = errors.New("the node has no cluster metadata: it was removed or has not joined yet")
 			}
 			errs[i] = err
 		})
@@ -96,7 +96,8 @@ func (o *operator) meet() error {
 		}
 	}
 	if len(good) == 0 {
-		return fmt.Errorf("--bootstrap-server: no node of a cluster answers at %s (%w); name the Kafka address of a running node", o.seeds, errs[0])
+		return fmt.Errorf("--bootstrap-server: cannot reach a cluster at %s (%w); use the Kafka address of a "+
+			"running node", o.seeds, errs[0])
 	}
 	return o.cl.UpdateSeedBrokers(good...)
 }
@@ -186,7 +187,7 @@ func (o *operator) look() (*view, error) {
 	}
 	for _, id := range known {
 		if v.node(id) == nil {
-			v.nodes = append(v.nodes, &nodeView{id: id, why: "the cluster does not reach it", total: -1, usable: -1})
+			v.nodes = append(v.nodes, &nodeView{id: id, why: "unreachable from the other nodes", total: -1, usable: -1})
 		}
 	}
 	slices.SortFunc(v.nodes, func(a, b *nodeView) int { return cmp.Compare(a.id, b.id) })
@@ -222,7 +223,7 @@ func (o *operator) lookAtTopics(v *view, topics ...string) error {
 	}
 	r, err := req.RequestWith(ctx, o.cl)
 	if err != nil {
-		return fmt.Errorf("asking for the cluster's metadata: %w", err)
+		return fmt.Errorf("cannot fetch cluster metadata: %w", err)
 	}
 	if r.ClusterID != nil {
 		v.clusterID = *r.ClusterID
@@ -262,7 +263,7 @@ func (o *operator) lookAtMoves(v *view, only map[string][]int32) error {
 		err = refusalOf(r.ErrorCode, r.ErrorMessage)
 	}
 	if err != nil {
-		return fmt.Errorf("asking for the reassignments under way: %w", err)
+		return fmt.Errorf("cannot list reassignments: %w", err)
 	}
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
@@ -285,12 +286,12 @@ func (o *operator) lookAtQuorum(v *view) (known []int32) {
 	r, err := req.RequestWith(ctx, o.cl)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		err = errors.New("nobody leads it: start the nodes that are down, since more than half of its voters are needed")
+		err = errors.New("no leader; start the stopped nodes, because a majority of the voters is required")
 	case err != nil:
 	case r.ErrorCode != 0:
 		err = refusalOf(r.ErrorCode, r.ErrorMessage)
 	case len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1:
-		err = errors.New("the answer does not name " + metaTopic)
+		err = errors.New("the response does not include " + metaTopic)
 	default:
 		err = refusalOf(r.Topics[0].Partitions[0].ErrorCode, r.Topics[0].Partitions[0].ErrorMessage)
 	}
@@ -325,10 +326,10 @@ func (o *operator) lookAtDisks(v *view) {
 			defer cancel()
 			r, err := o.cl.Broker(int(n.id)).RetriableRequest(ctx, kmsg.NewPtrDescribeLogDirsRequest())
 			if errors.Is(err, context.DeadlineExceeded) {
-				err = fmt.Errorf("nothing came within %v", nodePatience)
+				err = fmt.Errorf("timed out after %v", nodePatience)
 			}
 			if err != nil {
-				n.why = "it does not answer: " + err.Error()
+				n.why = "unreachable: " + err.Error()
 				return
 			}
 			answers[i] = r.(*kmsg.DescribeLogDirsResponse)

@@ -33,20 +33,21 @@ func (o *operator) transferLeader(c *cli.Context) error {
 	case p == nil:
 		return o.noPartition(v, id)
 	case len(p.adding)+len(p.removes) > 0:
-		return fmt.Errorf("%s is being reassigned: wait until %s shows that it is done", id, o.command("status"))
+		return fmt.Errorf("%s is being reassigned; wait until %s shows that it has finished", id, o.command("status"))
 	case !slices.Contains(p.replicas, node):
-		return fmt.Errorf("node %d has no replica of %s; nodes %s have", node, id, idText(p.replicas))
+		return fmt.Errorf("node %d has no replica of %s; its replicas are on nodes %s", node, id, idText(p.replicas))
 	case !v.node(node).reachable():
-		return fmt.Errorf("node %d does not answer (%s): start it first", node, v.node(node).why)
+		return fmt.Errorf("node %d is unreachable (%s); start it first", node, v.node(node).why)
 	case p.leader < 0:
-		return fmt.Errorf("%s has no leader who could hand over: start more of its nodes, %s", id, idText(p.replicas))
+		return fmt.Errorf("%s has no leader; start more of its replicas (nodes %s)", id, idText(p.replicas))
 	case !slices.Contains(p.inSync, node):
-		return fmt.Errorf("node %d is not in sync with %s, nodes %s are: start it, or wait until it has caught up", node, id, idText(p.inSync))
+		return fmt.Errorf("node %d is not in the ISR of %s (ISR: %s); start it or wait until it has caught up",
+			node, id, idText(p.inSync))
 	}
 	before := p.leader
 	to := append([]int32{node}, missing(p.replicas, []int32{node})...)
 	if slices.Equal(to, p.replicas) && before == node {
-		_, err := fmt.Fprintf(o.out, "node %d leads %s already, and is preferred\n", node, id)
+		_, err := fmt.Fprintf(o.out, "node %d is already the leader and preferred leader of %s\n", node, id)
 		return err
 	}
 	if err := o.reorder(change{id, p.replicas, to}); err != nil {
@@ -57,11 +58,14 @@ func (o *operator) transferLeader(c *cli.Context) error {
 	case err != nil:
 		return err
 	case len(left) > 0:
-		return fmt.Errorf("%s prefers node %d now, but it does not lead after %v (%s); once it is in sync, give the same command again", id, node, electPatience, left[id])
+		return fmt.Errorf("the preferred leader of %s is now node %d, but it was not elected within %v (%s); run "+
+			"the command again once it is in sync", id, node, electPatience, left[id])
 	case before == node:
-		_, err = fmt.Fprintf(o.out, "node %d leads %s already, and is preferred from now on; replicas: %s\n", node, id, idText(to))
+		_, err = fmt.Fprintf(o.out, "node %d is already the leader of %s and is now its preferred leader; replicas: "+
+			"%s\n", node, id, idText(to))
 	default:
-		_, err = fmt.Fprintf(o.out, "node %d leads %s now, before it was node %d; replicas: %s\n", node, id, before, idText(to))
+		_, err = fmt.Fprintf(o.out, "node %d is now the leader of %s (was node %d); replicas: %s\n",
+			node, id, before, idText(to))
 	}
 	return err
 }
@@ -83,7 +87,7 @@ func (o *operator) noPartition(v *view, id partitionID) error {
 	if n == 0 {
 		return o.noTopic(v, id.Topic)
 	}
-	return fmt.Errorf("topic %s has no partition %d; it has %d, counted from 0", id.Topic, id.Index, n)
+	return fmt.Errorf("topic %s has no partition %d (partition count: %d, numbered from 0)", id.Topic, id.Index, n)
 }
 
 func (o *operator) noTopic(v *view, topic string) error {
@@ -94,9 +98,9 @@ func (o *operator) noTopic(v *view, topic string) error {
 		}
 	}
 	if len(names) == 0 {
-		return fmt.Errorf("there is no topic %s; this cluster has none", topic)
+		return fmt.Errorf("topic %s does not exist; the cluster has no topics", topic)
 	}
-	return fmt.Errorf("there is no topic %s; there are %s", topic, strings.Join(names, ", "))
+	return fmt.Errorf("topic %s does not exist; available: %s", topic, strings.Join(names, ", "))
 }
 
 // parsePartition parses TOPIC-PARTITION. Topic names may contain dashes, too.
@@ -107,13 +111,13 @@ func parsePartition(s string) (partitionID, error) {
 			return partitionID{s[:at], int32(n)}, nil
 		}
 	}
-	return partitionID{}, usage("%q is no partition; name topic and partition, for example orders-0", s)
+	return partitionID{}, usage("invalid partition %q; use TOPIC-PARTITION, for example orders-0", s)
 }
 
 func parseNode(s string) (int32, error) {
 	n, err := strconv.ParseUint(s, 10, 31)
 	if err != nil {
-		return 0, usage("%q is no node; give its id, a number", s)
+		return 0, usage("invalid node id %q; use a number", s)
 	}
 	return int32(n), nil
 }

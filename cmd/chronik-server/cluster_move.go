@@ -48,10 +48,10 @@ type moving struct {
 // moveOptions checks the options that all moving commands have.
 func moveOptions(c *cli.Context) error {
 	if n := c.Int("parallel"); n < 1 {
-		return usage("--parallel %d: at least one partition has to move at a time", n)
+		return usage("--parallel %d: must be at least 1", n)
 	}
 	if d := c.Duration("timeout"); d <= 0 {
-		return usage("--timeout %v: give moves some time, for example --timeout 1h", d)
+		return usage("--timeout %v: must be positive, for example --timeout 1h", d)
 	}
 	return nil
 }
@@ -78,7 +78,8 @@ func (o *operator) carryOut(c *cli.Context, v *view, plan []change) error {
 	err = m.run()
 	m.progress.end(time.Now())
 	if err == nil && len(stuck) > 0 {
-		err = fmt.Errorf("%d partitions have no leader, and stay as they are: %s\nstart more of their nodes, then give the same command again", len(stuck), firstOf(stuck))
+		err = fmt.Errorf("%d partitions have no leader and were not reassigned: %s\n"+
+			"start more of their replicas, then run the command again", len(stuck), firstOf(stuck))
 	}
 	return err
 }
@@ -128,8 +129,9 @@ func (m *mover) run() error {
 		case len(m.waiting)+len(m.moving) == 0:
 			return nil
 		case time.Now().After(deadline):
-			return fmt.Errorf("%d partitions are not there after %v: %s; the nodes go on with those that have begun, the same command does the rest",
-				len(m.waiting)+len(m.moving), m.timeout, cmp.Or(m.waits(fresh), "the cluster does not answer"))
+			return fmt.Errorf("%d partitions are not reassigned after %v: %s; started reassignments continue; run "+
+				"the command again to resume",
+				len(m.waiting)+len(m.moving), m.timeout, cmp.Or(m.waits(fresh), "the cluster is not responding"))
 		}
 		m.progress.show(time.Now(), m.waits(fresh))
 		if err := m.o.pause(lookEvery); err != nil {
@@ -224,7 +226,7 @@ func (o *operator) reassign(changes []change) (took []partitionID, err error) {
 		err = refusalOf(r.ErrorCode, r.ErrorMessage)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("asking for reassignments: %w", err)
+		return nil, fmt.Errorf("cannot start reassignments: %w", err)
 	}
 	return taken(r)
 }
@@ -247,10 +249,11 @@ func taken(r *kmsg.AlterPartitionAssignmentsResponse) (took []partitionID, err e
 		}
 	}
 	if len(refused) > 0 {
-		return took, finalError{fmt.Errorf("the cluster refuses a reassignment: %s; if nodes changed meanwhile, give the same command again", strings.Join(refused, "; "))}
+		return took, finalError{fmt.Errorf("reassignment rejected: %s; if the cluster's nodes have changed, run the "+
+			"command again", strings.Join(refused, "; "))}
 	}
 	if len(later) > 0 {
-		return took, fmt.Errorf("reassignments are not taken yet: %s", strings.Join(later, "; "))
+		return took, fmt.Errorf("reassignments not accepted yet: %s", strings.Join(later, "; "))
 	}
 	return took, nil
 }
@@ -279,7 +282,8 @@ func (m *mover) settle(fresh *view) error {
 		case p == nil: // the topic was deleted meanwhile
 		case !slices.Equal(p.target(), x.To):
 			if x.other++; time.Since(x.since) > overruledAfter && x.other > looksAgain {
-				return finalError{fmt.Errorf("%s is to be on nodes %s now, not on %s: somebody else changes this cluster too; give the same command again once they are done",
+				return finalError{fmt.Errorf("%s is now assigned to nodes %s instead of %s: another client is "+
+					"changing the cluster; run the command again when it has finished",
 					id, idText(p.target()), idText(x.To))}
 			}
 			continue
@@ -316,23 +320,24 @@ func (m *mover) waits(fresh *view) string {
 	case p.leader < 0:
 		return fmt.Sprintf("%s has no leader", id)
 	case !slices.Equal(p.target(), m.moving[id].To): // normally only for a moment, see overruledAfter
-		return fmt.Sprintf("%s is to be on nodes %s now, not on %s", id, idText(p.target()), idText(m.moving[id].To))
+		return fmt.Sprintf("%s is now assigned to nodes %s instead of %s",
+			id, idText(p.target()), idText(m.moving[id].To))
 	}
 	for _, n := range p.target() {
 		if fresh.node(n) == nil && slices.Contains(p.adding, n) {
-			return fmt.Sprintf("%s waits for node %d, which the cluster does not reach", id, n)
+			return fmt.Sprintf("%s is waiting for node %d, which is unreachable", id, n)
 		}
 	}
 	if behind := lagging(fresh, p); len(behind) > 0 {
 		return fmt.Sprintf("%s is being copied to node %s", id, idText(behind))
 	}
 	if len(p.offline) > 0 {
-		return fmt.Sprintf("%s waits, while node %s is not there", id, idText(p.offline))
+		return fmt.Sprintf("%s is waiting for offline node %s", id, idText(p.offline))
 	}
 	if len(p.removes) == 0 {
-		return fmt.Sprintf("%s is copied to node %s, which is about to vote", id, idText(p.adding))
+		return fmt.Sprintf("%s has been copied to node %s, which is being promoted to voter", id, idText(p.adding))
 	}
-	return fmt.Sprintf("%s is about to drop node %s", id, idText(p.removes))
+	return fmt.Sprintf("%s is removing its replica on node %s", id, idText(p.removes))
 }
 
 // elect has preferred leaders elected. It returns those that do not lead after electPatience, with the
@@ -385,7 +390,7 @@ func (o *operator) electOnce(want map[partitionID]int32, left map[partitionID]st
 		err = refusalOf(r.ErrorCode, nil)
 	}
 	if err != nil {
-		return fmt.Errorf("asking for elections: %w", err)
+		return fmt.Errorf("cannot elect leaders: %w", err)
 	}
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
@@ -408,7 +413,7 @@ func (o *operator) lead(want map[partitionID]int32) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(o.out, "%d of %d leaders are where they should be\n", n-len(left), n)
+	fmt.Fprintf(o.out, "%d of %d leaders transferred\n", n-len(left), n)
 	for i, id := range slices.SortedFunc(maps.Keys(left), comparePartitions) {
 		if i == mostNamed {
 			fmt.Fprintf(o.out, "  and %d more\n", len(left)-i)
@@ -417,7 +422,7 @@ func (o *operator) lead(want map[partitionID]int32) error {
 		fmt.Fprintf(o.out, "  %s is not led by node %d: %s\n", id, want[id], left[id])
 	}
 	if len(left) > 0 {
-		fmt.Fprintf(o.out, "give the same command again once those nodes are in sync (%s)\n", o.command("status"))
+		fmt.Fprintf(o.out, "run the command again once those nodes are in sync (%s)\n", o.command("status"))
 	}
 	return nil
 }
@@ -428,7 +433,7 @@ func (o *operator) printPlan(v *view, plan []change, short bool) error {
 		return nil
 	}
 	w := tabwriter.NewWriter(o.out, 0, 8, 2, ' ', 0)
-	fmt.Fprintln(w, "PARTITION\tREPLICAS NOW\tREPLICAS THEN\tTO COPY")
+	fmt.Fprintln(w, "PARTITION\tCURRENT REPLICAS\tNEW REPLICAS\tTO COPY")
 	copies, bytes := 0, int64(0)
 	for i := range plan {
 		c := &plan[i]
@@ -446,6 +451,7 @@ func (o *operator) printPlan(v *view, plan []change, short bool) error {
 	if more := len(plan) - mostNamed; short && more > 0 {
 		fmt.Fprintf(o.out, "and %d more; --dry-run prints all\n", more)
 	}
-	_, err := fmt.Fprintf(o.out, "%d partitions change, %d replicas are copied, %s\n", len(plan), copies, sizeText(bytes))
+	_, err := fmt.Fprintf(o.out, "plan: reassign %d partitions, copy %d replicas, %s\n",
+		len(plan), copies, sizeText(bytes))
 	return err
 }

@@ -31,7 +31,7 @@ func TestOverruledMoveSaysSo(t *testing.T) {
 	id := partitionID{"t", 0}
 	m := &mover{moving: map[partitionID]*moving{id: {change: change{id, []int32{1, 2}, []int32{1, 3}}}}}
 	fresh := &view{parts: []*partView{{partitionID: id, leader: 1, replicas: []int32{1, 2}, inSync: []int32{1, 2}}}}
-	if text := m.waits(fresh); !strings.Contains(text, "t-0 is to be on nodes 1,2 now, not on 1,3") {
+	if text := m.waits(fresh); !strings.Contains(text, "t-0 is now assigned to nodes 1,2 instead of 1,3") {
 		t.Error(text)
 	}
 }
@@ -42,7 +42,7 @@ func TestNobodyIsDropped(t *testing.T) {
 	id := partitionID{"t", 0}
 	m := &mover{moving: map[partitionID]*moving{id: {change: change{id, []int32{1}, []int32{1, 2}}}}}
 	fresh := &view{nodes: []*nodeView{{id: 1}, {id: 2}}, parts: []*partView{{partitionID: id, leader: 1, replicas: []int32{1, 2}, inSync: []int32{1, 2}, adding: []int32{2}}}}
-	if text := m.waits(fresh); text != "t-0 is copied to node 2, which is about to vote" {
+	if text := m.waits(fresh); text != "t-0 has been copied to node 2, which is being promoted to voter" {
 		t.Error(text)
 	}
 }

@@ -22,23 +22,23 @@ func (o *operator) rebalance(c *cli.Context) error {
 		return err
 	}
 	if away := v.missingNodes(); len(away) > 0 {
-		return fmt.Errorf("node %s does not answer, and replicas are spread over all nodes: start it, or take it out with\n  %s",
+		return fmt.Errorf("node %s is unreachable, and rebalancing needs all nodes; start it, or remove it with\n  %s",
 			strings.Join(away, ", "), o.command("remove-node %s --force", away[0]))
 	}
 	plan := planSpread(v)
 	want := preferred(v, plan)
 	if len(plan) == 0 && len(want) == 0 {
-		_, err := fmt.Fprintf(o.out, "replicas and leaders are spread evenly over %d nodes already\n", len(v.nodes))
+		_, err := fmt.Fprintf(o.out, "replicas and leaders are already balanced over %d nodes\n", len(v.nodes))
 		return err
 	}
 	if err := o.printPlan(v, plan, !c.Bool("dry-run")); err != nil {
 		return err
 	}
 	if len(want) > 0 {
-		fmt.Fprintf(o.out, "%d partitions get another leader\n", len(want))
+		fmt.Fprintf(o.out, "plan: transfer leadership of %d partitions\n", len(want))
 	}
 	if c.Bool("dry-run") {
-		_, err := fmt.Fprintln(o.out, "nothing was done (--dry-run)")
+		_, err := fmt.Fprintln(o.out, "no changes made (--dry-run)")
 		return err
 	}
 	if err := o.carryOut(c, v, plan); err != nil {
@@ -104,14 +104,16 @@ func (o *operator) setFactor(c *cli.Context) error {
 		args = 1
 	}
 	if c.Args().Len() != args {
-		return usage("set-replication-factor takes a topic and a number, or --all and a number:\n  chronik-server cluster set-replication-factor TOPIC N\n  chronik-server cluster set-replication-factor --all N")
+		return usage("wrong number of arguments for set-replication-factor; usage:\n" +
+			"  chronik-server cluster set-replication-factor TOPIC N\n" +
+			"  chronik-server cluster set-replication-factor --all N")
 	}
 	if err := moveOptions(c); err != nil {
 		return err
 	}
 	n, err := strconv.Atoi(c.Args().Get(args - 1))
 	if err != nil || n < 1 {
-		return usage("%q is no replication factor; give the number of replicas, at least 1", c.Args().Get(args-1))
+		return usage("invalid replication factor %q; use a number of at least 1", c.Args().Get(args-1))
 	}
 	v, err := o.lookForNodes(n)
 	if err != nil {
@@ -123,25 +125,27 @@ func (o *operator) setFactor(c *cli.Context) error {
 	}
 	nodes := v.planNodes()
 	if n > len(nodes) {
-		text := fmt.Sprintf("%d replicas need %d nodes, and %d answer: use at most %d, or add a node (%s)", n, n, len(nodes), len(nodes), o.command("add-node"))
+		text := fmt.Sprintf("replication factor %d requires %d nodes (reachable: %d); use at most %d, or add a node "+
+			"(%s)", n, n, len(nodes), len(nodes), o.command("add-node"))
 		if away := v.missingNodes(); len(away) > 0 {
-			text += "; node " + strings.Join(away, ", ") + " is known and does not answer"
+			text += "; node " + strings.Join(away, ", ") + " is registered but unreachable"
 		}
 		return fmt.Errorf("%s", text)
 	}
 	plan := planReplicas(v, func(id partitionID) bool { return all || id.Topic == topic }, n)
 	if len(plan) == 0 {
-		_, err := fmt.Fprintf(o.out, "there are %d replicas already\n", n)
+		_, err := fmt.Fprintf(o.out, "the replication factor is already %d\n", n)
 		return err
 	}
 	if err := o.printPlan(v, plan, !c.Bool("dry-run")); err != nil {
 		return err
 	}
 	if n == 2 {
-		fmt.Fprintln(o.out, "note: with two replicas both nodes must be up; it takes three to do without one")
+		fmt.Fprintln(o.out, "note: replication factor 2 requires both nodes to be up; use 3 to tolerate the failure "+
+			"of one node")
 	}
 	if c.Bool("dry-run") {
-		_, err := fmt.Fprintln(o.out, "nothing was done (--dry-run)")
+		_, err := fmt.Fprintln(o.out, "no changes made (--dry-run)")
 		return err
 	}
 	return o.carryOut(c, v, plan)

@@ -57,7 +57,8 @@ func (o *operator) removeNode(c *cli.Context) error {
 		}
 		if len(plan) == 0 && len(stuck) == 0 && !r.holds(v) {
 			if c.Bool("dry-run") {
-				_, err := fmt.Fprintf(o.out, "node %d holds nothing and would be taken out; nothing was done (--dry-run)\n", id)
+				_, err := fmt.Fprintf(o.out, "node %d has no replicas and would be removed; no changes made "+
+					"(--dry-run)\n", id)
 				return err
 			}
 			return r.unregister()
@@ -66,7 +67,7 @@ func (o *operator) removeNode(c *cli.Context) error {
 			return err
 		}
 		if c.Bool("dry-run") {
-			_, err := fmt.Fprintln(o.out, "nothing was done (--dry-run)")
+			_, err := fmt.Fprintln(o.out, "no changes made (--dry-run)")
 			return errors.Join(err, r.stuckError(stuck))
 		}
 		if err := o.carryOut(c, v, plan); err != nil {
@@ -79,7 +80,8 @@ func (o *operator) removeNode(c *cli.Context) error {
 			return err
 		}
 	}
-	return fmt.Errorf("node %d got new partitions %d times while it was drained, and is not taken out: stop creating topics for a while, then give the same command again", id, drainRounds)
+	return fmt.Errorf("node %d was not removed: it received new partitions %d times while draining; pause topic "+
+		"creation and run the command again", id, drainRounds)
 }
 
 func preferredOf(plan []change) map[partitionID]int32 {
@@ -130,14 +132,18 @@ func (r *removal) check(v *view) error {
 	n := v.node(r.id)
 	switch {
 	case n == nil:
-		return fmt.Errorf("there is no node %d; there are %s", r.id, v.nodeIDs())
+		return fmt.Errorf("node %d does not exist; available: %s", r.id, v.nodeIDs())
 	case r.force && n.reachable():
-		return fmt.Errorf("node %d answers at %s, and --force is for a dead node: leave it out, so that what the node has is moved while it is there", r.id, n.addr)
+		return fmt.Errorf("node %d is reachable at %s, and --force is only for dead nodes; omit it to drain the "+
+			"node safely", r.id, n.addr)
 	case !r.force && !n.reachable():
-		return fmt.Errorf("node %d does not answer (%s): start it, so that it can hand over what it has; if it is lost for good, use\n  %s",
+		return fmt.Errorf("node %d is unreachable (%s); start it so that it can be drained, or, if it is "+
+			"permanently lost, use\n"+
+			"  %s",
 			r.id, n.why, r.command("remove-node %d --force", r.id))
 	case len(v.planNodes(r.id)) == 0:
-		return fmt.Errorf("no other node answers, so node %d has nobody to move to: add a node first (%s)", r.id, r.command("add-node"))
+		return fmt.Errorf("cannot drain node %d: no other node is reachable; add a node first (%s)",
+			r.id, r.command("add-node"))
 	}
 	return nil
 }
@@ -149,12 +155,14 @@ func (r *removal) plan(v *view) (plan []change, stuck []partitionID, err error) 
 	if len(short) > 0 && !r.force {
 		var why []string
 		for _, t := range short {
-			why = append(why, fmt.Sprintf("topic %s has %d replicas, and only %d nodes remain", t.topic, t.replicas, t.left))
+			why = append(why, fmt.Sprintf("topic %s has replication factor %d, but only %d nodes would remain",
+				t.topic, t.replicas, t.left))
 		}
-		text := fmt.Sprintf("node %d cannot be removed: %s\nadd a node first (%s), or have fewer replicas:", r.id, firstOf(why), r.command("add-node"))
+		text := fmt.Sprintf("cannot remove node %d: %s\nadd a node first (%s), or lower the replication factor:",
+			r.id, firstOf(why), r.command("add-node"))
 		for i, t := range short {
 			if i == mostNamed {
-				text += "\n  and so on"
+				text += "\n  ..."
 				break
 			}
 			text += "\n  " + r.command("set-replication-factor %s %d", t.topic, t.left)
@@ -181,11 +189,13 @@ func (r *removal) announce(v *view, plan []change, all bool) error {
 		}
 	}
 	if len(fewer) > 0 {
-		fmt.Fprintf(r.out, "%d partitions lose redundancy, as there are too few nodes: %s\n", len(fewer), firstOf(fewer))
-		fmt.Fprintf(r.out, "after adding a node, raise them again with %s\n", r.command("set-replication-factor TOPIC N"))
+		fmt.Fprintf(r.out, "%d partitions lose redundancy because too few nodes remain: %s\n",
+			len(fewer), firstOf(fewer))
+		fmt.Fprintf(r.out, "after adding a node, restore the replication factor with %s\n",
+			r.command("set-replication-factor TOPIC N"))
 	}
 	if more := len(plan) - len(fewer); more > 0 {
-		fmt.Fprintf(r.out, "%d partitions have one replica fewer until they are copied\n", more)
+		fmt.Fprintf(r.out, "%d partitions are under-replicated until copying finishes\n", more)
 	}
 	return nil
 }
@@ -207,7 +217,9 @@ func (r *removal) stuckError(stuck []partitionID) error {
 	for _, id := range stuck {
 		names = append(names, id.String())
 	}
-	return fmt.Errorf("node %d is not taken out: %d partitions have no leader without it, and what they hold may be on its disk only: %s\nstart the node again, or delete these topics, then give the same command again",
+	return fmt.Errorf("node %d was not removed: %d partitions have no leader without it and may have data only on "+
+		"its disk: %s\n"+
+		"restart the node or delete these topics, then run the command again",
 		r.id, len(stuck), firstOf(names))
 }
 
@@ -215,11 +227,13 @@ func (r *removal) stuckError(stuck []partitionID) error {
 func (r *removal) unregister() error {
 	at, served, err := r.whoUnregisters()
 	if err != nil {
-		return fmt.Errorf("node %d holds nothing any more; asking who can take it out: %w", r.id, err)
+		return fmt.Errorf("node %d is drained, but no node is available to unregister it: %w", r.id, err)
 	}
 	if !served {
-		_, err := fmt.Fprintf(r.out, "node %d is drained, not unregistered: this version of the cluster cannot take a node out (UnregisterBroker: UNSUPPORTED_VERSION)\n"+
-			"it holds nothing and may be off, but it still counts as a node: new topics may be placed on it, and the metadata quorum counts its vote\n", r.id)
+		_, err := fmt.Fprintf(r.out, "node %d is drained but still registered: this cluster version cannot remove "+
+			"nodes (UnregisterBroker: UNSUPPORTED_VERSION)\n"+
+			"it has no replicas and may be stopped, but new topics may be placed on it and it remains a voter in "+
+			"the metadata quorum\n", r.id)
 		return err
 	}
 	if err := r.takeVote(at); err != nil {
@@ -235,12 +249,13 @@ func (r *removal) unregister() error {
 		err = refusalOf(a.ErrorCode, a.ErrorMessage)
 	}
 	if err != nil && !errors.Is(err, kerr.BrokerIDNotRegistered) { // an earlier attempt succeeded, and only its response was lost
-		return fmt.Errorf("node %d is drained, not unregistered: %w; give the same command again", r.id, err)
+		return fmt.Errorf("node %d is drained but still registered: %w; run the command again", r.id, err)
 	}
 	if r.force {
-		_, err = fmt.Fprintf(r.out, "node %d is out of the cluster; its old directory does not come back in\n", r.id)
+		_, err = fmt.Fprintf(r.out, "node %d was removed from the cluster; its old data directory cannot rejoin\n",
+			r.id)
 	} else {
-		_, err = fmt.Fprintf(r.out, "node %d is drained and out of the cluster; stop it now\n", r.id)
+		_, err = fmt.Fprintf(r.out, "node %d was drained and removed from the cluster; stop it now\n", r.id)
 	}
 	return err
 }
@@ -251,7 +266,7 @@ func (r *removal) unregister() error {
 // leader.
 func (r *removal) takeVote(at int32) error {
 	deadline, said := time.Now().Add(quorumPatience), time.Now()
-	var asked, refused error = errors.New("not asked yet"), nil
+	var asked, refused error = errors.New("not requested yet"), nil
 	for {
 		v := &view{}
 		r.lookAtQuorum(v)
@@ -272,13 +287,14 @@ func (r *removal) takeVote(at int32) error {
 		}
 		now := time.Now()
 		if now.After(deadline) {
-			return fmt.Errorf("node %d is drained, not unregistered: it still votes in the metadata quorum after %s (%w)\n"+
-				"keep it running, see to it that the other nodes run (%s), then give the same command again",
-				r.id, roughly(quorumPatience), errors.Join(errors.New("its vote is not taken yet"), v.quorum.err, asked, refused), r.command("status"))
+			return fmt.Errorf("node %d is drained but still registered: it is still a voter in the metadata quorum "+
+				"after %s (%w)\n"+
+				"keep it running, check that the other nodes are up (%s), then run the command again",
+				r.id, roughly(quorumPatience), errors.Join(errors.New("voter removal is pending"), v.quorum.err, asked, refused), r.command("status"))
 		}
 		if now.Sub(said) >= plainEvery {
 			said = now
-			fmt.Fprintf(r.out, "waiting for the metadata quorum to be one without the vote of node %d\n", r.id)
+			fmt.Fprintf(r.out, "waiting for node %d to leave the metadata quorum\n", r.id)
 		}
 		if err := r.pause(lookEvery); err != nil {
 			return err
@@ -306,7 +322,7 @@ func (r *removal) whoUnregisters() (at int32, served bool, err error) {
 		}
 		return 0
 	})
-	err = errors.New("no other node answers")
+	err = errors.New("no other node is reachable")
 	for _, n := range v.nodes {
 		if n.id == r.id {
 			continue

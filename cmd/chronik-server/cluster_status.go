@@ -78,7 +78,7 @@ func (o *operator) status(c *cli.Context) error {
 	}
 	format := c.String("output")
 	if !slices.Contains([]string{"table", "json", "yaml"}, format) {
-		return usage("--output %q: use table, json or yaml", format)
+		return usage("invalid --output %q; use table, json or yaml", format)
 	}
 	v, err := o.look()
 	if err != nil {
@@ -165,21 +165,22 @@ func (s *clusterStatus) table(out io.Writer) error {
 	}
 	fmt.Fprintf(out, "\n%d partitions\n", s.Partitions)
 	fmt.Fprintf(out, "under-replicated: %s\n", s.UnderReplicated)
-	fmt.Fprintf(out, "without a leader: %s\n", s.Leaderless)
-	fmt.Fprintf(out, "reassignments under way: %d\n", len(s.Reassignments))
+	fmt.Fprintf(out, "offline (no leader): %s\n", s.Leaderless)
+	fmt.Fprintf(out, "reassignments in progress: %d\n", len(s.Reassignments))
 	for i, r := range s.Reassignments {
 		if i == mostNamed {
 			fmt.Fprintf(out, "  and %d more\n", len(s.Reassignments)-i)
 			break
 		}
-		fmt.Fprintf(out, "  %s: replicas %s, coming %s, going %s\n", r.Partition, idText(r.Replicas), idText(r.Adding), idText(r.Removing))
+		fmt.Fprintf(out, "  %s: replicas %s, adding %s, removing %s\n",
+			r.Partition, idText(r.Replicas), idText(r.Adding), idText(r.Removing))
 	}
 	return s.Quorum.table(out)
 }
 
 func (q *quorumStatus) table(out io.Writer) error {
 	if q.Problem != "" {
-		_, err := fmt.Fprintf(out, "\nquorum of %s: not known: %s\n", metaTopic, q.Problem)
+		_, err := fmt.Fprintf(out, "\nquorum of %s: unknown: %s\n", metaTopic, q.Problem)
 		return err
 	}
 	fmt.Fprintf(out, "\nquorum of %s: leader %d, epoch %d, high watermark %d\n", metaTopic, q.Leader, q.Epoch, q.HighWatermark)

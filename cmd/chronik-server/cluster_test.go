@@ -46,7 +46,7 @@ func TestClusterUsage(t *testing.T) {
 
 // TestDashedName checks that the name of a topic or group may begin with a dash, after --.
 func TestDashedName(t *testing.T) {
-	if err := execute(strings.Fields("chronik-server cluster transfer-leader -- -odd 1")); err == nil || !strings.Contains(err.Error(), `"-odd" is no partition`) {
+	if err := execute(strings.Fields("chronik-server cluster transfer-leader -- -odd 1")); err == nil || !strings.Contains(err.Error(), `invalid partition "-odd"`) {
 		t.Error(err)
 	}
 }
@@ -55,8 +55,8 @@ func TestDashedName(t *testing.T) {
 // cluster than the command would use.
 func TestBrokerOptions(t *testing.T) {
 	for line, want := range map[string]string{
-		"--kafka-port 9094 cluster status -o nix": "--kafka-port is an option of the broker; cluster does not take it",
-		"--data-dir d --config c version":         "--config is an option of the broker; version does not take it",
+		"--kafka-port 9094 cluster status -o nix": "--kafka-port is a broker option and does not apply to cluster",
+		"--data-dir d --config c version":         "--config is a broker option and does not apply to version",
 	} {
 		if err := execute(strings.Fields("chronik-server " + line)); err == nil || err.Error() != want {
 			t.Errorf("%s: %v", line, err)
@@ -68,10 +68,10 @@ func TestBrokerOptions(t *testing.T) {
 // the help.
 func TestMisread(t *testing.T) {
 	for line, want := range map[string]string{
-		"cluster status --nix":    "unknown option --nix; chronik-server cluster status --help tells more",
-		"cluster status -x":       "unknown option -x; chronik-server cluster status --help tells more",
-		"cluster status --output": "--output needs a value; chronik-server cluster status --help tells more",
-		"version --nix":           "unknown option --nix; chronik-server version --help tells more",
+		"cluster status --nix":    "unknown option --nix; see chronik-server cluster status --help",
+		"cluster status -x":       "unknown option -x; see chronik-server cluster status --help",
+		"cluster status --output": "--output requires a value; see chronik-server cluster status --help",
+		"version --nix":           "unknown option --nix; see chronik-server version --help",
 		"verify-log d --nix":      "unknown option --nix\n" + verifyLogUsage,
 	} {
 		if err := newApp().Run(append([]string{"chronik-server"}, strings.Fields(line)...)); err == nil || err.Error() != want {

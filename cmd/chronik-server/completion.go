@@ -50,7 +50,7 @@ func complete(args []string) error {
 func completionCommand() *cli.Command {
 	return &cli.Command{
 		Name:         "completion",
-		Usage:        "print a script that completes command lines",
+		Usage:        "print a shell completion script",
 		ArgsUsage:    "bash|zsh|fish",
 		OnUsageError: wrongUsage,
 		Action: func(c *cli.Context) error {
@@ -64,7 +64,7 @@ func completionCommand() *cli.Command {
 			case "fish":
 				script, err = c.App.ToFishCompletion()
 			default:
-				return usage("completion needs the name of a shell: chronik-server completion bash|zsh|fish")
+				return usage("missing shell name; usage: chronik-server completion bash|zsh|fish")
 			}
 			if err == nil {
 				_, err = fmt.Fprint(c.App.Writer, script)

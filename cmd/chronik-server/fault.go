@@ -27,29 +27,29 @@ import (
 
 const faultUsage = `chronik-server fault COMMAND [OPTIONS]
 
-Rehearses failures on one node, which was started with --enable-fault-injection.
+Injects faults into a node that was started with --enable-fault-injection.
 
-  add KIND --for DURATION [OPTIONS]   begin a fault; it ends by itself
-  list                                the faults in force
-  clear [ID]                          end a fault, or all of them
+  add KIND --for DURATION [OPTIONS]   inject a fault that expires after DURATION
+  list                                list active faults
+  clear [ID]                          remove one fault, or all
 
-Kinds of faults
-  pause-replica --partition TOPIC-P   the replica on this node gets no messages
+Fault kinds
+  pause-replica --partition TOPIC-P   pause message delivery to this node's replica
   drop-link --node N [--direction to|from|both]
-                                      nothing reaches node N from this one, or the other way round, or both (default)
+                                      drop traffic to node N, from it, or both (default)
   delay-link --node N --delay DURATION [--direction to|from|both]
-                                      everything between them is late
-  fail-fsync                          the next fsync is an error: the process ends, as it promises to
-  slow-fsync --delay DURATION         every fsync takes longer
-  fill-disk                           there is no room on the disk
+                                      delay traffic to node N, from it, or both (default)
+  fail-fsync                          fail the next fsync, which makes the process exit
+  slow-fsync --delay DURATION         delay every fsync
+  fill-disk                           simulate a full disk
 
 Options
   --metrics-server HOST:PORT    metrics address of the node (default: localhost:9093)
-  --for DURATION                time limit of a fault, at most 1h; of add, and required
-  --delay DURATION              at most 30s
-  -o, --output table|json       (default: table)
+  --for DURATION                how long the fault lasts, at most 1h; required by add
+  --delay DURATION              added delay, at most 30s
+  -o, --output table|json       output format (default: table)
 
-Exit code 1: refused or failed, 2: the command line.
+Exit codes: 1 if the operation was rejected or failed, 2 for a usage error.
 `
 
 // faultCommand returns the command that injects faults, through the HTTP server of a node.
@@ -64,23 +64,23 @@ func faultCommand() *cli.Command {
 		}
 	}
 	return &cli.Command{
-		Name: "fault", Usage: "rehearse failures on a node", ArgsUsage: "COMMAND",
+		Name: "fault", Usage: "inject faults into a node", ArgsUsage: "COMMAND",
 		CustomHelpTemplate: faultUsage, OnUsageError: wrongUsage, HideHelpCommand: true,
 		Action: func(c *cli.Context) error {
 			if c.Args().Len() == 0 {
-				return usage("fault needs a command: add, list, clear")
+				return usage("missing command for fault; available: add, list, clear")
 			}
-			return usage("fault has no command %q; it has add, list, clear", c.Args().First())
+			return usage("unknown command %q for fault; available: add, list, clear", c.Args().First())
 		},
 		Subcommands: []*cli.Command{
-			sub("add", "begin a fault", "KIND", (*rehearsal).add,
-				&cli.StringFlag{Name: "partition", Usage: "whose replica is paused"},
-				&cli.IntFlag{Name: "node", Usage: "the other end of the link"},
+			sub("add", "inject a fault", "KIND", (*rehearsal).add,
+				&cli.StringFlag{Name: "partition", Usage: "partition whose replica is paused"},
+				&cli.IntFlag{Name: "node", Usage: "id of the peer node"},
 				&cli.StringFlag{Name: "direction", Usage: "to, from or both"},
-				&cli.DurationFlag{Name: "delay", Usage: "how late or slow"},
-				&cli.DurationFlag{Name: "for", Usage: "time limit"}),
-			sub("list", "the faults in force", "", (*rehearsal).list),
-			sub("clear", "end a fault, or all", "[ID]", (*rehearsal).clear),
+				&cli.DurationFlag{Name: "delay", Usage: "added delay"},
+				&cli.DurationFlag{Name: "for", Usage: "how long the fault lasts"}),
+			sub("list", "list active faults", "", (*rehearsal).list),
+			sub("clear", "remove one fault, or all", "[ID]", (*rehearsal).clear),
 		},
 	}
 }
@@ -97,10 +97,10 @@ func rehearse(c *cli.Context, action func(*rehearsal, *cli.Context) error) error
 	r := &rehearsal{addr: c.String("metrics-server"), json: c.String("output") == "json", out: c.App.Writer}
 	host, port, err := net.SplitHostPort(r.addr)
 	if n, bad := strconv.Atoi(port); err != nil || host == "" || bad != nil || n < 1 || n > 65535 {
-		return usage("--metrics-server: %q is no address; use HOST:PORT, the metrics address of a node, for example localhost:9093", r.addr)
+		return usage("--metrics-server: invalid address %q; use HOST:PORT, for example localhost:9093", r.addr)
 	}
 	if o := c.String("output"); !slices.Contains([]string{"table", "json"}, o) {
-		return usage("--output %q: use table or json", o)
+		return usage("invalid --output %q; use table or json", o)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
@@ -112,7 +112,9 @@ func rehearse(c *cli.Context, action func(*rehearsal, *cli.Context) error) error
 
 func (r *rehearsal) add(c *cli.Context) error {
 	if c.Args().Len() != 1 {
-		return usage("add has %d arguments, it is used as\n  chronik-server fault add KIND --for DURATION; kinds are %s", c.Args().Len(), strings.Join(faults.Kinds, ", "))
+		return usage("wrong number of arguments for add (got %d); usage:\n"+
+			"  chronik-server fault add KIND --for DURATION\n"+
+			"available kinds: %s", c.Args().Len(), strings.Join(faults.Kinds, ", "))
 	}
 	f := message.Fault{Kind: c.Args().First(), Partition: c.String("partition"), Direction: c.String("direction"), Delay: message.Span(c.Duration("delay")),
 		For: message.Span(c.Duration("for"))}
@@ -154,11 +156,11 @@ func (r *rehearsal) list(c *cli.Context) error {
 func (r *rehearsal) clear(c *cli.Context) error {
 	path := "/faults"
 	if c.Args().Len() > 1 {
-		return usage("clear takes the id of one fault, or nothing")
+		return usage("clear takes at most one fault id")
 	}
 	if id := c.Args().First(); id != "" {
 		if n, err := strconv.ParseUint(id, 10, 31); err != nil || n == 0 {
-			return usage("%q is no fault's id; fault list shows them", id)
+			return usage("invalid fault id %q; see fault list", id)
 		}
 		path += "/" + id
 	}
@@ -181,7 +183,8 @@ func (r *rehearsal) call(method, path string, body []byte) (*faultList, error) {
 	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return nil, fmt.Errorf("--metrics-server: no node answers at %s (%w); name the metrics address of a running node", r.addr, errors.Unwrap(err))
+		return nil, fmt.Errorf("--metrics-server: cannot reach %s (%w); use the metrics address of a running node",
+			r.addr, errors.Unwrap(err))
 	}
 	defer resp.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
@@ -193,11 +196,11 @@ func (r *rehearsal) call(method, path string, body []byte) (*faultList, error) {
 		if json.Unmarshal(b, &refused) == nil && refused.Error != "" {
 			return nil, errors.New(refused.Error)
 		}
-		return nil, fmt.Errorf("%s answers %s: it is no node of ours, or one of an older version", r.addr, resp.Status)
+		return nil, fmt.Errorf("%s returned %s: not a Chronik metrics port, or an older version", r.addr, resp.Status)
 	}
 	list := &faultList{}
 	if err := json.Unmarshal(b, list); err != nil {
-		return nil, fmt.Errorf("%s answers with something else than faults: it is no node of ours", r.addr)
+		return nil, fmt.Errorf("%s returned an unexpected response: not a Chronik metrics port", r.addr)
 	}
 	return list, nil
 }
@@ -217,7 +220,7 @@ func (r *rehearsal) show(list *faultList, err error) error {
 		return err
 	}
 	w := tabwriter.NewWriter(r.out, 0, 8, 2, ' ', 0)
-	fmt.Fprintln(w, "ID\tFAULT\tOF\tDELAY\tBEGAN\tENDS IN")
+	fmt.Fprintln(w, "ID\tFAULT\tTARGET\tDELAY\tSTARTED\tEXPIRES IN")
 	for _, f := range list.Faults {
 		of := fmt.Sprintf("node %d", list.Node)
 		switch {

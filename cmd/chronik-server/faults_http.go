@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	faultsOff   = "fault injection is off on this node; start it with --enable-fault-injection to rehearse failures"
+	faultsOff   = "fault injection is disabled on this node; start it with --enable-fault-injection"
 	faultsReply = 5 * time.Second
 )
 
@@ -34,12 +34,13 @@ func (n *server) routeFaults(mux *http.ServeMux) {
 		// Browsers send this type to another origin only with its consent, so no web page can inject
 		// faults.
 		if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind != "application/json" {
-			refuseHTTP(w, http.StatusUnsupportedMediaType, "send a fault with Content-Type: application/json")
+			refuseHTTP(w, http.StatusUnsupportedMediaType, "Content-Type must be application/json")
 			return
 		}
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, faults.MaxBody))
 		if err != nil {
-			refuseHTTP(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("a fault takes at most %d bytes", faults.MaxBody))
+			refuseHTTP(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("request body exceeds %d bytes",
+				faults.MaxBody))
 			return
 		}
 		f, err := faults.Parse(body)
@@ -55,7 +56,7 @@ func (n *server) routeFaults(mux *http.ServeMux) {
 	mux.HandleFunc("DELETE /faults/{id}", func(w http.ResponseWriter, r *http.Request) {
 		id, err := strconv.ParseUint(r.PathValue("id"), 10, 31)
 		if err != nil || id == 0 {
-			refuseHTTP(w, http.StatusBadRequest, fmt.Sprintf("%.100q is no fault's id", r.PathValue("id")))
+			refuseHTTP(w, http.StatusBadRequest, fmt.Sprintf("invalid fault id %.100q", r.PathValue("id")))
 			return
 		}
 		n.askKeeper(w, http.StatusOK, func(to message.ReplyTo) any { return &message.RemoveFaults{ReplyTo: to, ID: int(id)} })
@@ -71,7 +72,7 @@ func (n *server) askKeeper(w http.ResponseWriter, good int, build func(message.R
 	}
 	reply, err := n.ask(h, build, faultsReply)
 	if err != nil {
-		refuseHTTP(w, http.StatusServiceUnavailable, "the broker does not answer: "+err.Error())
+		refuseHTTP(w, http.StatusServiceUnavailable, "the broker is not responding: "+err.Error())
 		return
 	}
 	r := reply.(*message.FaultsReply)

@@ -20,32 +20,32 @@ import (
 
 const groupUsage = `chronik-server group COMMAND [OPTIONS]
 
-Looks at consumer groups, by Kafka calls to any node.
+Inspects consumer groups through the Kafka API of any node.
 
-  why GROUP [-o table|json|yaml]  why the group rebalanced: which member, which timeout or call, how long it took, and for
-                                  whom a rebalance under way waits. The coordinator remembers the last 64, a new one the
-                                  last 8.
+  why GROUP [-o table|json|yaml]  show the cause and duration of recent rebalances, and which members a rebalance in
+                                  progress is waiting for. The coordinator keeps the last 64 rebalances; the last 8
+                                  survive a coordinator change.
 
 Options
-  --bootstrap-server HOST:PORT[,…]  Kafka address of some running nodes (default: localhost:9092)
-  -o, --output table|json|yaml      (default: table)
+  --bootstrap-server HOST:PORT[,…]  Kafka addresses of one or more running nodes (default: localhost:9092)
+  -o, --output table|json|yaml      output format (default: table)
 
-Exit code 1: refused or failed, 2: the command line.
+Exit codes: 1 if the operation was rejected or failed, 2 for a usage error.
 `
 
 // groupCommand returns the command for operators that shows consumer groups.
 func groupCommand() *cli.Command {
 	return &cli.Command{
-		Name: "group", Usage: "look at consumer groups", ArgsUsage: "COMMAND",
+		Name: "group", Usage: "inspect consumer groups", ArgsUsage: "COMMAND",
 		CustomHelpTemplate: groupUsage, OnUsageError: wrongUsage, HideHelpCommand: true,
 		Action: func(c *cli.Context) error {
 			if c.Args().Len() == 0 {
-				return usage("group needs a command: why")
+				return usage("missing command for group; available: why")
 			}
-			return usage("group has no command %q; it has why", c.Args().First())
+			return usage("unknown command %q for group; available: why", c.Args().First())
 		},
 		Subcommands: []*cli.Command{{
-			Name: "why", Usage: "why a group rebalanced", ArgsUsage: "GROUP",
+			Name: "why", Usage: "show why a group rebalanced", ArgsUsage: "GROUP",
 			Flags:              []cli.Flag{bootstrapFlag(), &cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "table, json or yaml"}},
 			CustomHelpTemplate: groupUsage, OnUsageError: wrongUsage, HideHelpCommand: true,
 			Action: func(c *cli.Context) error { return operate(c, (*operator).groupWhy) },
@@ -63,9 +63,10 @@ func (o *operator) groupWhy(c *cli.Context) error {
 	format := c.String("output")
 	switch {
 	case c.Args().Len() != 1:
-		return usage("why has %d arguments, it is used as\n  chronik-server group why GROUP", c.Args().Len())
+		return usage("wrong number of arguments for why (got %d); usage:\n  chronik-server group why GROUP",
+			c.Args().Len())
 	case !slices.Contains([]string{"table", "json", "yaml"}, format):
-		return usage("--output %q: use table, json or yaml", format)
+		return usage("invalid --output %q; use table, json or yaml", format)
 	}
 	if err := o.meet(); err != nil {
 		return err
@@ -121,7 +122,7 @@ func (o *operator) flightOnce(ctx context.Context, name string) (*groupFlight, e
 	find.CoordinatorKey, find.CoordinatorKeys = name, []string{name}
 	found, err := find.RequestWith(ctx, o.cl)
 	if err != nil {
-		return nil, fmt.Errorf("asking for the coordinator of group %s: %w", name, err)
+		return nil, fmt.Errorf("cannot find the coordinator of group %s: %w", name, err)
 	}
 	at := found.NodeID
 	code, text := found.ErrorCode, found.ErrorMessage
@@ -136,7 +137,7 @@ func (o *operator) flightOnce(ctx context.Context, name string) (*groupFlight, e
 	req.UnknownTags.Set(group.WhyTag, []byte{})
 	r, err := o.cl.Broker(int(at)).RetriableRequest(ctx, req)
 	if err != nil {
-		return nil, fmt.Errorf("asking node %d, which coordinates group %s: %w", at, name, err)
+		return nil, fmt.Errorf("cannot query node %d, the coordinator of group %s: %w", at, name, err)
 	}
 	x := r.(*kmsg.ConsumerGroupDescribeResponse).Groups[0]
 	f := &groupFlight{Coordinator: at}
@@ -150,28 +151,29 @@ func (o *operator) flightOnce(ctx context.Context, name string) (*groupFlight, e
 	case slices.Contains([]int16{14, 15, 16}, x.ErrorCode):
 		return nil, &laterError{refusalOf(x.ErrorCode, x.ErrorMessage)}
 	case x.ErrorCode != 0:
-		return nil, fmt.Errorf("node %d, which would coordinate it: %w", at, refusalOf(x.ErrorCode, x.ErrorMessage))
+		return nil, fmt.Errorf("coordinator (node %d): %w", at, refusalOf(x.ErrorCode, x.ErrorMessage))
 	}
-	return nil, fmt.Errorf("node %d, which coordinates group %s, does not keep why it rebalanced: it runs an older version", at, name)
+	return nil, fmt.Errorf("node %d, the coordinator of group %s, runs an older version that keeps no rebalance "+
+		"history", at, name)
 }
 
 // table prints the rebalances for people, the newest last.
 func (f *groupFlight) table(out io.Writer) error {
 	fmt.Fprintf(out, "group %s (%s): %s, epoch %d; coordinated by node %d since %s\n", f.Group, f.Type, f.State, f.Epoch, f.Coordinator, f.Since.Local().Format(time.DateTime))
 	for _, w := range f.Waiting {
-		fmt.Fprintf(out, "waits for %s\n", w)
+		fmt.Fprintf(out, "waiting for %s\n", w)
 	}
 	if len(f.Episodes) == 0 {
-		_, err := fmt.Fprintln(out, "no rebalance since then")
+		_, err := fmt.Fprintln(out, "no rebalances since then")
 		return err
 	}
 	if f.Dropped > 0 {
-		fmt.Fprintf(out, "%d earlier rebalances are forgotten\n", f.Dropped)
+		fmt.Fprintf(out, "%d earlier rebalances are no longer kept\n", f.Dropped)
 	}
 	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
-	fmt.Fprintln(w, "\nBEGAN\tTOOK\tEPOCH\tMEMBERS\tWHY")
+	fmt.Fprintln(w, "\nSTARTED\tDURATION\tEPOCH\tMEMBERS\tCAUSE")
 	for _, e := range f.Episodes {
-		took, epoch, members := "under way", "", ""
+		took, epoch, members := "in progress", "", ""
 		switch {
 		case e.TookMs < -1:
 			took = "unknown"
@@ -183,7 +185,7 @@ func (f *groupFlight) table(out io.Writer) error {
 			fmt.Fprintf(w, "\t\t\t\t  and %s\n", oneLine(also))
 		}
 		if e.Left > 0 {
-			fmt.Fprintf(w, "\t\t\t\t  and %d times more\n", e.Left)
+			fmt.Fprintf(w, "\t\t\t\t  and %d more\n", e.Left)
 		}
 	}
 	return w.Flush()

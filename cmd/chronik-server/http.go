@@ -56,7 +56,7 @@ func startObserver(addr string, set *metrics.Set, log *slog.Logger, ready func()
 		WriteTimeout: 30 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10}}
 	go func() {
 		if err := o.server.Serve(netutil.LimitListener(l, maxObserving)); err != nil && !errors.Is(err, http.ErrServerClosed) {
-			log.Error("the metrics server ended", "error", err)
+			log.Error("metrics server failed", "error", err)
 		}
 	}()
 	return o, nil

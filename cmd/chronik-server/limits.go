@@ -14,7 +14,7 @@ const enoughFiles = 4096
 func raiseFileLimit(log *slog.Logger) {
 	var l unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &l); err != nil {
-		log.Warn("the limit of open files is unknown", "error", err)
+		log.Warn("cannot read the open file limit", "error", err)
 		return
 	}
 	if l.Cur < l.Max {
@@ -24,9 +24,10 @@ func raiseFileLimit(log *slog.Logger) {
 		}
 	}
 	if l.Cur < enoughFiles {
-		log.Warn("the limit of open files is too low for many clients or partitions; raise it, for example with ulimit -n 65536",
-			"limit", l.Cur, "wanted", enoughFiles)
+		log.Warn("open file limit is too low for many clients or partitions; raise it, for example with ulimit -n "+
+			"65536",
+			"limit", l.Cur, "recommended", enoughFiles)
 		return
 	}
-	log.Debug("limit of open files", "limit", l.Cur)
+	log.Debug("open file limit", "limit", l.Cur)
 }

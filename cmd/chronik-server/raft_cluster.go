@@ -10,7 +10,7 @@ import (
 func raftClusterCommand() *cli.Command {
 	return &cli.Command{
 		Name:               "raft-cluster",
-		Usage:              "one node of a cluster",
+		Usage:              "run one node of a cluster",
 		Flags:              optionFlags(true),
 		CustomHelpTemplate: helpText(),
 		OnUsageError:       wrongUsage,

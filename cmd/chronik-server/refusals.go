@@ -25,9 +25,11 @@ func refusal(err error, s *config.Settings) error {
 		return fmt.Errorf("%w; nothing was changed. Choose an empty directory with --data-dir or log.dirs; "+
 			"to copy topics from Kafka, see docs/moving-from-kafka.md in the manual", err)
 	case errors.As(err, &listen) && errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%s: %s is in use by another process; choose another with %s, or stop what listens there", listen.Flag, listen.Addr, listen.Flag)
+		return fmt.Errorf("%s: %s is already in use; choose another with %s, or stop the process that uses it",
+			listen.Flag, listen.Addr, listen.Flag)
 	case errors.As(err, &listen) && !errors.Is(err, syscall.EACCES) && listen.Flag != "--raft-addr":
-		return fmt.Errorf("--bind-addr %s: %w; use an address of this machine, or leave the option out to listen on all", s.BindAddr, err)
+		return fmt.Errorf("--bind-addr %s: %w; use an address of this machine, or omit the option to listen on all "+
+			"interfaces", s.BindAddr, err)
 	case errors.As(err, &listen):
 		return fmt.Errorf("%s: %w", listen.Flag, err)
 	case errors.As(err, &cluster):
@@ -35,7 +37,8 @@ func refusal(err error, s *config.Settings) error {
 	case errors.As(err, &other):
 		return fmt.Errorf("--node-id %d: %w; start it with --node-id %d, or choose another directory with --data-dir", other.Want, err, other.Have)
 	case errors.Is(err, vfs.ErrLocked):
-		return fmt.Errorf("--data-dir %s is used by another process; stop it, or choose another directory with --data-dir", s.DataDir)
+		return fmt.Errorf("--data-dir %s is locked by another process; stop it, or choose another directory with "+
+			"--data-dir", s.DataDir)
 	}
 	return fmt.Errorf("--data-dir %s: %w", s.DataDir, err)
 }
@@ -49,9 +52,10 @@ func alone(e *broker.MultiNodeError, s *config.Settings) error {
 	}
 	text := fmt.Sprintf("%v: use\n  chronik-server --data-dir %s --kafka-port %d --advertised-addr HOST --node-id %d raft-cluster --raft-addr 0.0.0.0:%s\n", e, s.DataDir, s.KafkaPort, e.Self, port)
 	if len(e.Nodes) == 1 {
-		return errors.New(text + "with the nodes that were removed up, until `chronik-server cluster status` shows one voter; then standalone may have it")
+		return errors.New(text + "with the removed nodes running, until `chronik-server cluster status` shows one " +
+			"voter; then it can run standalone")
 	}
-	text += "To run it standalone, first take out all other nodes while the cluster runs:"
+	text += "To run it standalone, first remove all other nodes while the cluster is running:"
 	left := len(e.Nodes)
 	for _, id := range e.Nodes {
 		if id != e.Self {

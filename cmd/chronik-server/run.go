@@ -46,7 +46,9 @@ func serve(c *cli.Context, mode config.Mode) error {
 		if s.Mode == left {
 			left = config.RaftCluster
 		}
-		return usage("--data-dir: %s holds what a %s node left, and this %s node would begin anew in %s; to go on with what is there, give --data-dir %s, or --data-dir %s to leave it behind", d, left, s.Mode, s.DataDir, d, s.DataDir)
+		return usage("--data-dir: %s holds the data of a %s node, but this %s node would start empty in %s; use "+
+			"--data-dir %s to keep the existing data, or --data-dir %s to start empty",
+			d, left, s.Mode, s.DataDir, d, s.DataDir)
 	}
 	// The node continues without the reader of its log. Other commands end then, as expected with `|
 	// head`.
@@ -65,7 +67,7 @@ func serve(c *cli.Context, mode config.Mode) error {
 	defer stop()
 	began := time.Now()
 	if ended, err := startUnless(signals, n.start); ended {
-		log.Info("told to stop while starting")
+		log.Info("shutdown requested during startup")
 		return nil
 	} else if err != nil {
 		return refusal(err, s)
@@ -145,13 +147,16 @@ func (n *server) start() error {
 // warnings returns texts about settings that are slow or unsafe.
 func warnings(s *config.Settings) (out []string) {
 	if s.FileMetadata {
-		out = append(out, "--file-metadata: the metadata snapshot is written and synced at every change: slower, and not recommended")
+		out = append(out, "--file-metadata syncs the metadata snapshot on every change; this is slower and not "+
+			"recommended")
 	}
 	if s.FaultInjection {
-		out = append(out, "--enable-fault-injection: WHOEVER REACHES THE METRICS PORT CAN MAKE THIS NODE FAIL; not for production")
+		out = append(out, "--enable-fault-injection is set: ANYONE WHO CAN REACH THE METRICS PORT CAN MAKE THIS "+
+			"NODE FAIL; do not use in production")
 	}
 	if s.Mode == config.RaftCluster && s.ClusterSecret == "" {
-		out = append(out, "--cluster-secret is not set: whoever reaches --raft-addr can pass for a node of this cluster; give all nodes the same secret, best as CHRONIK_CLUSTER_SECRET")
+		out = append(out, "--cluster-secret is not set: anyone who can reach --raft-addr can impersonate a node; "+
+			"set the same secret on all nodes, preferably with CHRONIK_CLUSTER_SECRET")
 	}
 	return out
 }
@@ -177,7 +182,7 @@ func (n *server) ready() (bool, string) {
 	}
 	reply, err := n.ask(h, func(to message.ReplyTo) any { return &message.NodeReady{ReplyTo: to} }, 2*time.Second)
 	if err != nil {
-		return false, "the broker does not answer: " + err.Error()
+		return false, "the broker is not responding: " + err.Error()
 	}
 	r := reply.(*message.NodeReadyReply)
 	return r.Ready, r.Why
@@ -187,7 +192,7 @@ func (n *server) ready() (bool, string) {
 func (n *server) banner(w io.Writer, took time.Duration) {
 	s := n.settings
 	if n.handle.RaftAddr != "" {
-		n.log.Info(fmt.Sprintf("Raft clustering enabled on node %d", n.handle.NodeID), "raft", n.handle.RaftAddr)
+		n.log.Info(fmt.Sprintf("Raft clustering enabled on node %d", n.handle.NodeID), "address", n.handle.RaftAddr)
 	}
 	host := cmp.Or(s.AdvertisedHost, s.BindAddr) // without it, clients are told the address that they connected to
 	if net.ParseIP(host).IsUnspecified() {
@@ -207,7 +212,10 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 		fmt.Fprintf(w, "  Metrics:       http://%s/metrics (also /healthz, /readyz)\n", n.observer.Addr)
 	}
 	fmt.Fprintf(w, "  Data:          %s\n", s.DataDir)
-	fmt.Fprintf(w, "Try:\n  echo hello | kcat -b %s -t greetings -P\n  kcat -b %s -t greetings -C -e\nCtrl-C stops it; what was acknowledged is on disk.\n", address, address)
+	fmt.Fprintf(w, "Try:\n"+
+		"  echo hello | kcat -b %s -t greetings -P\n"+
+		"  kcat -b %s -t greetings -C -e\n"+
+		"Press Ctrl-C to stop. Acknowledged records are on disk.\n", address, address)
 }
 
 // stop hands leadership over, flushes and closes.
@@ -222,9 +230,9 @@ func (n *server) stop() error {
 	n.observer.Close()
 	if err != nil {
 		// Everything that was acknowledged is on disk already.
-		n.log.Warn("the node did not stop in time and is cut off", "error", err)
+		n.log.Warn("graceful shutdown timed out; exiting", "error", err)
 		return nil
 	}
-	n.log.Info("stopped", "ms", time.Since(began).Milliseconds())
+	n.log.Info("stopped", "duration", time.Since(began).Round(time.Millisecond))
 	return nil
 }

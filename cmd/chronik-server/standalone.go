@@ -10,7 +10,7 @@ import (
 func standaloneCommand() *cli.Command {
 	return &cli.Command{
 		Name:               "standalone",
-		Usage:              "one broker on its own",
+		Usage:              "run a single broker",
 		CustomHelpTemplate: helpText(),
 		OnUsageError:       wrongUsage,
 		Action:             func(c *cli.Context) error { return serve(c, config.Standalone) },

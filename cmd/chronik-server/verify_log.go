@@ -20,12 +20,12 @@ import (
 
 const verifyLogUsage = `chronik-server verify-log DIR [--dump TOPIC-P [--records]]
 
-Checks the data directory of a stopped node and changes nothing: the log, every batch of every segment and of the log
-with its checksums, that offsets are dense and leader epochs never fall. Exit code 1: something is damaged.
+Verifies the data directory of a stopped node without modifying it: the checksums of the write-ahead log and of every
+batch, that offsets are contiguous, and that leader epochs never decrease. Exits with 1 if it finds corruption.
 
-  --dump TOPIC-P   print one line per batch of this partition, and where the high watermark is, instead of the summary;
-                   all in a line that stands before "where" is the same on every replica
-  --records        with --dump: print every record, too, with length and hash of key and value
+  --dump TOPIC-P   instead of the summary, print one line per batch of this partition and its high watermark;
+                   the part of each line before "where" is the same on every replica
+  --records        with --dump: also print each record, with the length and hash of its key and value
 `
 
 func verifyLogCommand() *cli.Command {
@@ -76,9 +76,9 @@ func (v *verification) parse(args []string) error {
 	}
 	switch {
 	case len(dirs) != 1:
-		return usage("verify-log needs one directory\n%s", verifyLogUsage)
+		return usage("verify-log requires exactly one directory\n%s", verifyLogUsage)
 	case v.records && v.dump == "":
-		return usage("--records goes with --dump TOPIC-P")
+		return usage("--records requires --dump TOPIC-P")
 	}
 	v.dir = dirs[0]
 	return nil
@@ -102,15 +102,15 @@ func (v *verification) run(args []string) error {
 	}
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
-		return fmt.Errorf("%s is in use: stop the node that runs on it first (%w)", v.dir, err)
+		return fmt.Errorf("%s is in use; stop the node first (%w)", v.dir, err)
 	case r == nil:
 		return err
 	}
 	for _, p := range r.Problems {
-		fmt.Fprintf(v.err, "damaged: %s\n", p)
+		fmt.Fprintf(v.err, "corrupt: %s\n", p)
 	}
 	if err == nil && r.Damaged() {
-		err = fmt.Errorf("%s is damaged in %d places", v.dir, len(r.Problems))
+		err = fmt.Errorf("%s is corrupt (problems found: %d)", v.dir, len(r.Problems))
 	}
 	return err
 }
@@ -125,7 +125,7 @@ func (v *verification) checkMetadata(r *wal.Report) {
 	b, err := metadata.Load(vfs.ReadOnly(v.fs), v.dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		if r.Format.ClusterID != "" {
-			problem("it is gone, though the directory belongs to cluster %s", r.Format.ClusterID)
+			problem("missing, although the directory belongs to cluster %s", r.Format.ClusterID)
 		}
 		return
 	}
@@ -139,10 +139,10 @@ func (v *verification) checkMetadata(r *wal.Report) {
 		return
 	}
 	if g := r.Group(wal.MetaGroup); g != nil && s.Position.Index < g.Base.Index {
-		problem("it ends at entry %d, the log of the metadata begins behind entry %d", s.Position.Index, g.Base.Index)
+		problem("ends at entry %d, but the metadata log starts after entry %d", s.Position.Index, g.Base.Index)
 	}
 	if r.Format.ClusterID != "" && s.ClusterID != r.Format.ClusterID {
-		problem("it is of cluster %s, the directory belongs to cluster %s", s.ClusterID, r.Format.ClusterID)
+		problem("belongs to cluster %s, but the directory belongs to cluster %s", s.ClusterID, r.Format.ClusterID)
 	}
 }
 
@@ -171,13 +171,14 @@ func (v *verification) summary(r *wal.Report) error {
 	}
 	fmt.Fprintln(w)
 	if r.Torn != nil {
-		fmt.Fprintf(w, "note: the last round of the log was torn by a crash: %d bytes of %s from offset %d on, never acknowledged; the next start cuts them\n", r.Torn.Bytes, r.Torn.File, r.Torn.Offset)
+		fmt.Fprintf(w, "note: a crash left a torn write at the end of the log: %d unacknowledged bytes in %s at "+
+			"offset %d; the next start truncates them\n", r.Torn.Bytes, r.Torn.File, r.Torn.Offset)
 	}
 	for _, n := range r.Notes {
 		fmt.Fprintf(w, "note: %s\n", n)
 	}
 	if !r.Damaged() {
-		fmt.Fprintf(w, "ok: %d groups, %d batches, %d records, no damage\n", len(r.Groups), batches, records)
+		fmt.Fprintf(w, "ok: %d groups, %d batches, %d records, no corruption\n", len(r.Groups), batches, records)
 	}
 	return w.Flush()
 }

@@ -27,7 +27,7 @@ func versionText() string {
 func versionCommand() *cli.Command {
 	return &cli.Command{
 		Name:         "version",
-		Usage:        "what this program is",
+		Usage:        "print the version",
 		OnUsageError: wrongUsage,
 		Action:       printVersion,
 	}

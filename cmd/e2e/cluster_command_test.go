@@ -113,11 +113,11 @@ func TestClusterCommand(t *testing.T) {
 			t.Fatalf("%+v", n)
 		}
 	}
-	c.command(t, []string{"status"}, "under-replicated: 0", "without a leader: 0", "reassignments under way: 0", "voter", c.Nodes[2].Addr)
+	c.command(t, []string{"status"}, "under-replicated: 0", "offline (no leader): 0", "reassignments in progress: 0", "voter", c.Nodes[2].Addr)
 	c.command(t, []string{"status", "-o", "yaml"}, "under_replicated:", "leaderless:", "address: "+c.Nodes[0].Addr)
 
 	for _, node := range []int{1, 3, 2} {
-		c.command(t, []string{"transfer-leader", "wide-1", fmt.Sprint(node)}, fmt.Sprintf("node %d leads wide-1", node))
+		c.command(t, []string{"transfer-leader", "wide-1", fmt.Sprint(node)}, fmt.Sprintf("node %d is ", node), "the leader of wide-1")
 		Eventually(t, 20*time.Second, "nodes that agree", func() error { // the command asked one of them
 			leaders, _, _, err := c.agreed(t, "wide")
 			if err == nil && leaders[1] != int32(node) {
@@ -126,18 +126,18 @@ func TestClusterCommand(t *testing.T) {
 			return err
 		})
 	}
-	c.refusedCommand(t, []string{"transfer-leader", "wide-7", "1"}, "no partition 7", "it has 3")
-	c.refusedCommand(t, []string{"transfer-leader", "wyde-0", "1"}, "no topic wyde", "ops, wide")
+	c.refusedCommand(t, []string{"transfer-leader", "wide-7", "1"}, "no partition 7", "partition count: 3")
+	c.refusedCommand(t, []string{"transfer-leader", "wyde-0", "1"}, "topic wyde does not exist", "ops, wide")
 	c.refusedCommand(t, []string{"transfer-leader", "wide-0", "9"}, "node 9 has no replica of wide-0")
 
-	c.refusedCommand(t, []string{"set-replication-factor", "ops", "4"}, "4 replicas need 4 nodes", "add-node")
+	c.refusedCommand(t, []string{"set-replication-factor", "ops", "4"}, "replication factor 4 requires 4 nodes", "add-node")
 	c.command(t, []string{"set-replication-factor", "ops", "3"}, "6 of 6 partitions done")
 	c.AwaitInSync(t, "ops")
 	load.AwaitMore(t, 50, 20*time.Second)
-	c.command(t, []string{"set-replication-factor", "ops", "3"}, "there are 3 replicas already")
-	c.refusedCommand(t, []string{"remove-node", "3"}, "topic ops has 3 replicas, and only 2 nodes remain", "set-replication-factor ops 2", "add-node")
-	c.refusedCommand(t, []string{"remove-node", "3", "--force"}, "node 3 answers", "--force is for a dead node")
-	c.refusedCommand(t, []string{"remove-node", "8"}, "there is no node 8; there are 1, 2, 3")
+	c.command(t, []string{"set-replication-factor", "ops", "3"}, "replication factor is already 3")
+	c.refusedCommand(t, []string{"remove-node", "3"}, "topic ops has replication factor 3, but only 2 nodes would remain", "set-replication-factor ops 2", "add-node")
+	c.refusedCommand(t, []string{"remove-node", "3", "--force"}, "node 3 is reachable", "--force is only for dead nodes")
+	c.refusedCommand(t, []string{"remove-node", "8"}, "node 8 does not exist; available: 1, 2, 3")
 
 	for _, topic := range []string{"ops", "wide"} { // everything onto node 1
 		n := map[string]int32{"ops": 6, "wide": 3}[topic]
@@ -148,16 +148,16 @@ func TestClusterCommand(t *testing.T) {
 		}
 		settled(t, adm, topic, want)
 	}
-	c.command(t, []string{"rebalance", "--dry-run"}, "6 partitions get another leader", "nothing was done")
+	c.command(t, []string{"rebalance", "--dry-run"}, "transfer leadership of 6 partitions", "no changes made")
 	c.even(t, []int{9, 0, 0})
-	c.command(t, []string{"rebalance", "--parallel", "2"}, "6 partitions change, 6 replicas are copied", "6 of 6 partitions done")
+	c.command(t, []string{"rebalance", "--parallel", "2"}, "reassign 6 partitions, copy 6 replicas", "6 of 6 partitions done")
 	c.even(t, []int{3, 3, 3})
-	c.command(t, []string{"rebalance"}, "spread evenly over 3 nodes already")
+	c.command(t, []string{"rebalance"}, "already balanced over 3 nodes")
 	load.AwaitMore(t, 50, 20*time.Second)
 
 	c.command(t, []string{"add-node", "node-1:5001"}, "chronik-server --node-id 4 --advertised-addr NEW-HOST raft-cluster --raft-addr 0.0.0.0:5001 --join node-1:5001")
-	c.command(t, []string{"set-replication-factor", "--all", "2"}, "9 of 9 partitions done", "both nodes must be up")
-	c.command(t, []string{"remove-node", "3"}, "node 3 is drained and out of the cluster")
+	c.command(t, []string{"set-replication-factor", "--all", "2"}, "9 of 9 partitions done", "requires both nodes to be up")
+	c.command(t, []string{"remove-node", "3"}, "node 3 was drained and removed from the cluster")
 	c.left(t, 9)
 	c.Nodes[2].Kill()
 	load.AwaitMore(t, 100, 20*time.Second)
@@ -200,11 +200,11 @@ func TestClusterDeadNode(t *testing.T) {
 	c.AwaitInSync(t, "safe")
 	c.AwaitMetaVoters(t, 3)
 	c.Nodes[2].Kill()
-	c.refusedCommand(t, []string{"remove-node", "3"}, "node 3 does not answer", "remove-node 3 --force")
-	c.refusedCommand(t, []string{"rebalance"}, "node 3 does not answer", "remove-node 3 --force")
+	c.refusedCommand(t, []string{"remove-node", "3"}, "node 3 is unreachable", "remove-node 3 --force")
+	c.refusedCommand(t, []string{"rebalance"}, "node 3 is unreachable", "remove-node 3 --force")
 	out, err := Run(t, time.Minute, "", Binary(t), "cluster", "remove-node", "3", "--force", "--bootstrap-server", c.Bootstrap())
 	if err == nil || !strings.Contains(out, "3 partitions lose redundancy") || !strings.Contains(out, "3 of 3 partitions done") ||
-		!strings.Contains(out, "node 3 is not taken out: 1 partitions have no leader without it") || !strings.Contains(out, "alone-") {
+		!strings.Contains(out, "node 3 was not removed: 1 partitions have no leader without it") || !strings.Contains(out, "alone-") {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	s := c.status(t)
@@ -223,7 +223,7 @@ func TestClusterDeadNode(t *testing.T) {
 		_, err := kadm.NewClient(cl).DeleteTopics(ctx, "alone")
 		return fmt.Errorf("%d partitions (%v)", s.Partitions, err)
 	})
-	c.command(t, []string{"remove-node", "3", "--force"}, "node 3 is out of the cluster")
+	c.command(t, []string{"remove-node", "3", "--force"}, "node 3 was removed from the cluster")
 	c.left(t, 3)
 	load.AwaitMore(t, 100, 20*time.Second)
 	load.Verify(t)
@@ -241,7 +241,7 @@ func TestClusterStatusWithoutMajority(t *testing.T) {
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
 	Eventually(t, 10*time.Second, "the status of two dead nodes", func() error { // a leader notices after a second
-		if s := c.status(t); len(s.Nodes) != 3 || !s.Nodes[0].Reachable || s.Nodes[1].Reachable || s.Nodes[2].Reachable || !strings.Contains(s.Quorum.Problem, "nobody leads it") {
+		if s := c.status(t); len(s.Nodes) != 3 || !s.Nodes[0].Reachable || s.Nodes[1].Reachable || s.Nodes[2].Reachable || !strings.Contains(s.Quorum.Problem, "no leader") {
 			return fmt.Errorf("%+v", s)
 		}
 		return nil
@@ -260,7 +260,7 @@ func TestClusterRemoveAndStop(t *testing.T) {
 	defer cl.Close()
 	req := kmsg.NewPtrUnregisterBrokerRequest()
 	req.BrokerID = 3
-	if r, err := req.RequestWith(t.Context(), cl); err != nil || r.ErrorCode != kerr.InvalidRequest.Code || r.ErrorMessage == nil || !strings.Contains(*r.ErrorMessage, "votes in the metadata quorum") {
+	if r, err := req.RequestWith(t.Context(), cl); err != nil || r.ErrorCode != kerr.InvalidRequest.Code || r.ErrorMessage == nil || !strings.Contains(*r.ErrorMessage, "voter in the metadata quorum") {
 		t.Fatalf("%+v %v", r, err)
 	}
 	CreateTopic(t, c.Addrs(), "shrinks", 6, 1, nil)
@@ -268,7 +268,7 @@ func TestClusterRemoveAndStop(t *testing.T) {
 	load.AwaitMore(t, 100, 20*time.Second)
 	c.AwaitMetaVoters(t, 3)
 	for _, n := range []int{3, 2} {
-		c.command(t, []string{"remove-node", fmt.Sprint(n)}, fmt.Sprintf("node %d is drained and out of the cluster", n))
+		c.command(t, []string{"remove-node", fmt.Sprint(n)}, fmt.Sprintf("node %d was drained and removed from the cluster", n))
 		c.Nodes[n-1].Kill()
 		load.AwaitMore(t, 100, 20*time.Second)
 	}
@@ -314,7 +314,7 @@ func TestClusterRemovedNode(t *testing.T) {
 	if err := answers(before); err != nil {
 		t.Fatal(err)
 	}
-	c.command(t, []string{"remove-node", "3"}, "node 3 is drained and out of the cluster")
+	c.command(t, []string{"remove-node", "3"}, "node 3 was drained and removed from the cluster")
 	for _, conn := range []func() net.Conn{func() net.Conn { return before }, connect} {
 		Eventually(t, 15*time.Second, "node 3 turns clients away", func() error {
 			if err := answers(conn()); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {

@@ -71,7 +71,7 @@ func TestFailpoints(t *testing.T) {
 				victim.WaitLine(t, readyLine, 30*time.Second)
 				for _, n := range c.Nodes { // a peer may dial only a second later, and counts as dead until then
 					if n != victim {
-						victim.WaitLine(t, fmt.Sprintf(`link to a peer is up" node=%d `, n.ID), 30*time.Second)
+						victim.WaitLine(t, fmt.Sprintf(`peer connected" peer=%d `, n.ID), 30*time.Second)
 					}
 				}
 			}

@@ -58,7 +58,7 @@ func TestFaultInjection(t *testing.T) {
 	CreateTopic(t, c.Addrs(), "many", 20, 3, nil)
 	c.AwaitInSync(t, "rehearsal")
 	c.AwaitInSync(t, "many")
-	c.Nodes[0].WaitLine(t, "WHOEVER REACHES THE METRICS PORT CAN MAKE THIS NODE FAIL", time.Second)
+	c.Nodes[0].WaitLine(t, "ANYONE WHO CAN REACH THE METRICS PORT CAN MAKE THIS NODE FAIL", time.Second)
 	// A replica that is paused answers nothing, not even that another leads now: its clients go on once their own time is up.
 	load := StartLoad(t, c.Addrs(), "rehearsal", 2, 200, kgo.ProduceRequestTimeout(time.Second), kgo.RequestTimeoutOverhead(time.Second))
 	load.Observe(t, 6)
@@ -126,7 +126,7 @@ func TestFaultInjection(t *testing.T) {
 	victim = c.Leader(t, "rehearsal", 1)
 	// The others may have to be well for a while before they lead.
 	begin(victim, "slow-fsync", "60s", "--delay", "2500ms")
-	victim.WaitLine(t, "the disk does not answer", 10*time.Second)
+	victim.WaitLine(t, "disk stalled", 10*time.Second)
 	Eventually(t, 45*time.Second, "leaders elsewhere", func() error { return c.leadsNothing(t, "rehearsal", victim) })
 	t.Logf("500 records in %v beside a slow disk", load.AwaitMore(t, 500, 15*time.Second))
 	victim.mended(t, ids[victim], "slow-fsync")
@@ -134,7 +134,7 @@ func TestFaultInjection(t *testing.T) {
 
 	victim = c.Leader(t, "rehearsal", 2)
 	begin(victim, "fill-disk", "60s")
-	victim.WaitLine(t, "the disk is full", 5*time.Second)
+	victim.WaitLine(t, "disk full", 5*time.Second)
 	if free := metric(t, victim, "chronik_disk_free_bytes"); free != 0 {
 		t.Errorf("%d bytes free on a full disk", free)
 	}
@@ -142,7 +142,7 @@ func TestFaultInjection(t *testing.T) {
 	load.AwaitMore(t, 300, 15*time.Second)
 	victim.mended(t, ids[victim], "fill-disk")
 	c.AwaitInSync(t, "rehearsal")
-	victim.WaitLine(t, "there is room on the disk again", 5*time.Second)
+	victim.WaitLine(t, "disk space available again", 5*time.Second)
 
 	boundsOfFaults(t, c.Nodes[0])
 
@@ -185,7 +185,7 @@ func begin2(t *testing.T, n *Node, ids map[*Node]int, kind, lasts string, args .
 func silences(a, b *Node) (n int) {
 	for _, pair := range [][2]*Node{{a, b}, {b, a}} {
 		for _, l := range pair[0].Lines() {
-			if strings.Contains(l, "a peer is silent") && strings.Contains(l, fmt.Sprintf("node=%d ", pair[1].ID)) {
+			if strings.Contains(l, "peer timed out") && strings.Contains(l, fmt.Sprintf("peer=%d ", pair[1].ID)) {
 				n++
 			}
 		}
@@ -285,7 +285,7 @@ func TestFaultInjectionOff(t *testing.T) {
 	}
 	refused(t, []string{"fault", "list", "--metrics-server", n.metricsAddr()}, "--enable-fault-injection")
 	n.Kill()
-	refused(t, []string{"fault", "list", "--metrics-server", n.metricsAddr()}, "no node answers")
+	refused(t, []string{"fault", "list", "--metrics-server", n.metricsAddr()}, "cannot reach")
 	n.Args = append(n.Args, "--enable-fault-injection")
 	n.Restart(t)
 	CreateTopic(t, []string{n.Addr}, "alone", 1, 1, nil)

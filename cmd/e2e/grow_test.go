@@ -135,7 +135,7 @@ func TestGrowAndShrink(t *testing.T) {
 
 	for i, left := range []int{2, 1} {
 		c.command(t, []string{"set-replication-factor", "--all", fmt.Sprint(left)}, "53 of 53 partitions done")
-		c.command(t, []string{"remove-node", fmt.Sprint(i + 1)}, "is drained and out of the cluster")
+		c.command(t, []string{"remove-node", fmt.Sprint(i + 1)}, "was drained and removed from the cluster")
 		c.Nodes[i].stopped(t)
 		load.AwaitMore(t, 100, 20*time.Second)
 		if left == 2 {

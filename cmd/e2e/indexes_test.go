@@ -53,7 +53,7 @@ func TestIndexesRebuilt(t *testing.T) {
 		}
 	}
 	n.Restart(t)
-	n.WaitLine(t, "it was written anew", time.Second)
+	n.WaitLine(t, "rebuilt missing or corrupt segment indexes", time.Second)
 	got := readOffsets(t, n.Addr, "indexed", records)
 	for i, o := range got {
 		if o != int64(i) {

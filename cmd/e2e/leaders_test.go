@@ -147,14 +147,14 @@ func TestSlowDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	began := time.Now()
-	victim.WaitLine(t, "the disk does not answer", 20*time.Second)
+	victim.WaitLine(t, "disk stalled", 20*time.Second)
 	Eventually(t, 20*time.Second, "leaders elsewhere", func() error { return c.leadsNothing(t, "slow", victim) })
 	t.Logf("leads nothing any more after %v", time.Since(began).Round(10*time.Millisecond))
 	took := load.AwaitMore(t, 1000, 20*time.Second)
 	t.Logf("1000 records in %v beside a disk that takes 2.5 s for a sync", took.Round(10*time.Millisecond))
 	_ = strace.Process.Signal(syscall.SIGTERM)
 	_ = strace.Wait()
-	victim.WaitLine(t, "the disk answers again", 20*time.Second)
+	victim.WaitLine(t, "disk recovered from stall", 20*time.Second)
 	c.AwaitInSync(t, "slow")
 	load.Verify(t)
 }
@@ -196,7 +196,7 @@ func TestFullDiskMovesLeaders(t *testing.T) {
 		defer close(filled)
 		load.FillUntil(t, filling, 10_000, 500_000, 6)
 	}()
-	c.Nodes[0].WaitLine(t, "the disk is full", time.Minute)
+	c.Nodes[0].WaitLine(t, "disk full", time.Minute)
 	stop()
 	<-filled
 	Eventually(t, 30*time.Second, "leaders where there is room", func() error { return c.leadsNothing(t, "room", c.Nodes[0]) })
@@ -204,7 +204,7 @@ func TestFullDiskMovesLeaders(t *testing.T) {
 	if err := os.Remove(ballast); err != nil {
 		t.Fatal(err)
 	}
-	c.Nodes[0].WaitLine(t, "there is room on the disk again", 30*time.Second)
+	c.Nodes[0].WaitLine(t, "disk space available again", 30*time.Second)
 	c.AwaitInSync(t, "room")
 	load.Verify(t)
 }

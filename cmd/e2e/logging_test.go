@@ -19,7 +19,7 @@ func TestJSONLog(t *testing.T) {
 	n := c.Nodes[0]
 	n.Before = []string{"sh", "-c", `ulimit -n 1000 && exec "$0" "$@"`}
 	n.Restart(t)
-	n.WaitLine(t, `"msg":"the limit of open files is too low.*ulimit -n \d+","limit":1000`, 10*time.Second)
+	n.WaitLine(t, `"msg":"open file limit is too low.*ulimit -n \d+","limit":1000`, 10*time.Second)
 	n.WaitLine(t, `"msg":"leader=1 for __meta-0"`, 20*time.Second)
 	CreateTopic(t, c.Addrs(), "events", 1, 1, nil)
 	for _, message := range []string{

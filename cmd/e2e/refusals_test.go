@@ -52,7 +52,7 @@ func TestRefusals(t *testing.T) {
 	refused(t, []string{"stnadalone"}, "standalone")
 	n := StartStandalone(t)
 	refused(t, append([]string(nil), n.Args...), "--metrics-port", "in use")
-	refused(t, append(append([]string(nil), n.Args...), "--metrics-port", "0"), "given twice")
+	refused(t, append(append([]string(nil), n.Args...), "--metrics-port", "0"), "more than once")
 	other := freePorts(t, 2)
 	refused(t, []string{"--kafka-port", fmt.Sprint(other[0]), "--metrics-port", fmt.Sprint(other[1]), "--data-dir", n.Dir}, "--data-dir", "another process")
 	port := strings.TrimPrefix(n.Addr, "localhost:")
@@ -146,7 +146,7 @@ func TestPeerListsDisagree(t *testing.T) {
 		n.launch(t)
 	}
 	for _, n := range c.Nodes[:2] {
-		n.WaitLine(t, `peer lists disagree`, 20*time.Second)
+		n.WaitLine(t, `peer lists differ`, 20*time.Second)
 	}
 }
 
@@ -194,7 +194,7 @@ func TestWipedNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Nodes[2].launch(t)
-	c.Nodes[2].WaitLine(t, `an old one stays out`, 20*time.Second)
+	c.Nodes[2].WaitLine(t, `a replaced data directory cannot rejoin`, 20*time.Second)
 	Eventually(t, 10*time.Second, "/readyz says so", func() error {
 		if s := c.Nodes[2].readyz(t); !strings.Contains(s, "replaced") {
 			return fmt.Errorf("%s", s)
@@ -256,7 +256,7 @@ func TestSecret(t *testing.T) {
 		n.Env = []string{fmt.Sprintf("CHRONIK_CLUSTER_SECRET=secret-%d", i/2)}
 		n.launch(t)
 	}
-	c.Nodes[0].WaitLine(t, `node 3 has another --cluster-secret`, 20*time.Second)
+	c.Nodes[0].WaitLine(t, `node 3 has a different --cluster-secret`, 20*time.Second)
 	for _, n := range c.Nodes {
 		n.Kill()
 		n.Env = []string{"CHRONIK_CLUSTER_SECRET=one"}

@@ -1,0 +1,42 @@
+package broker
+
+import (
+	"slices"
+	"strings"
+
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+// waitsFor returns what keeps the node from serving clients, or "".
+func (b *Broker) waitsFor() string {
+	if b.formed && b.node.View.Leader(wal.MetaGroup).Leader != kafka.NoNode {
+		return ""
+	}
+	var missing, refusals []string
+	for _, p := range b.peers.sorted() {
+		switch {
+		case p.refused != "" && !(p.byUs && p.up != nil && p.up.ClusterID != ""): // that was another node with its id
+			refusals = append(refusals, p.refused)
+		case p.up == nil && *p.addr.Load() != "": // without an address, nobody dials it
+			missing = append(missing, p.whereabouts())
+		}
+	}
+	what := "to form a cluster"
+	if b.formed {
+		what = "for a majority to elect a leader"
+	}
+	switch {
+	case len(refusals) > 0:
+		slices.Sort(refusals)
+		return "cannot form or join a cluster: " + strings.Join(slices.Compact(refusals), "; ")
+	case len(missing) > 0:
+		return "waiting for " + strings.Join(missing, ", ") + " " + what
+	case !b.formed && !b.o.Settings.Bootstrap && len(b.peers.byID) == 0:
+		return "waiting to be contacted by a cluster that lists this node in --peers; none of --bootstrap, --peers " +
+			"and --join is set"
+	case !b.formed && !b.o.Settings.Bootstrap:
+		return "waiting for the node with --bootstrap " + what
+	}
+	return "waiting " + what
+}
