@@ -1,0 +1,20 @@
+// Package acl decides who may do what, with the semantics of Apache Kafka's StandardAuthorizer. It is pure: a
+// decision depends only on a Policy (the node's settings), a Set (the cluster's ACLs) and the Request.
+//
+// # Invariants
+//
+//  1. A super user is always allowed. For all others a matching Deny wins over every Allow.
+//  2. Without a matching ACL a request is denied, unless Policy.AllowIfNoACL is set and no ACL of any
+//     principal covers the resource.
+//  3. Allowing Read, Write, Delete or Alter implies Describe, and AlterConfigs implies DescribeConfigs. A Deny
+//     implies nothing.
+//  4. A Set never changes. Removing an ACL leaves all others as they are.
+//
+// # Where to change what
+//
+//	types.go   resource types, operations and their names
+//	acl.go     one ACL: validation and matching
+//	set.go     the sorted set, and filters
+//	policy.go  decisions
+//	least.go   the least ACLs that allow a list of requests
+package acl

@@ -1,0 +1,90 @@
+package acl
+
+import (
+	"slices"
+	"sort"
+)
+
+// Policy has the settings that decide together with the ACLs.
+type Policy struct {
+	SuperUsers []string // super.users
+	// AllowIfNoACL opens the resources that no ACL covers (allow.everyone.if.no.acl.found).
+	AllowIfNoACL bool
+}
+
+// Reason says what decided a request.
+type Reason string
+
+// The reasons.
+const (
+	BySuperUser Reason = "super user"
+	ByACL       Reason = "ACL"
+	ByNoACL     Reason = "no ACL covers the resource"
+	ByNoMatch   Reason = "no ACL allows it"
+)
+
+// Decision is the answer to a Request. Rule is the ACL that decided, if Reason is ByACL.
+type Decision struct {
+	Allowed bool
+	Reason  Reason
+	Rule    *ACL
+}
+
+// Super reports whether a principal is a super user.
+func (p *Policy) Super(principal string) bool { return slices.Contains(p.SuperUsers, principal) }
+
+// Decide answers a request. It takes a few binary searches for each pattern that covers the resource.
+func (p *Policy) Decide(s *Set, r Request) Decision {
+	if p.Super(r.Principal) {
+		return Decision{Allowed: true, Reason: BySuperUser}
+	}
+	covered := false
+	var allow *ACL
+	for acls := range s.covering(r.Resource, r.Name) {
+		covered = true
+		for _, principal := range [...]string{r.Principal, Everyone} {
+			at := sort.Search(len(acls), func(i int) bool { return acls[i].Principal >= principal })
+			for ; at < len(acls) && acls[at].Principal == principal; at++ {
+				switch a := &acls[at]; {
+				case !a.applies(&r):
+				case a.Permission == Deny:
+					return Decision{Reason: ByACL, Rule: a}
+				case allow == nil:
+					allow = a
+				}
+			}
+		}
+	}
+	switch {
+	case allow != nil:
+		return Decision{Allowed: true, Reason: ByACL, Rule: allow}
+	case !covered:
+		return Decision{Allowed: p.AllowIfNoACL, Reason: ByNoACL}
+	}
+	return Decision{Reason: ByNoMatch}
+}
+
+// AllowsAny reports whether the request is allowed for some resource of its type, whatever its name.
+func (p *Policy) AllowsAny(s *Set, r Request) bool {
+	// No ACL has a name with this byte, which is not UTF-8. So a name that ends in it is covered by the
+	// patterns that cover its beginning as a prefix, and by no others.
+	const fresh = "\xff"
+	allowed := func(name string) bool {
+		r.Name = name
+		return p.Decide(s, r).Allowed
+	}
+	if allowed(fresh) {
+		return true
+	}
+	all := s.All()
+	for i := range all {
+		a := &all[i]
+		if a.Resource != r.Resource || a.Permission != Allow || !a.applies(&r) {
+			continue
+		}
+		if a.Pattern == Literal && allowed(a.Name) || a.Pattern == Prefixed && allowed(a.Name+fresh) {
+			return true
+		}
+	}
+	return false
+}
