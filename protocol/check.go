@@ -82,21 +82,22 @@ func (c *checker) left() int64 { return int64(len(c.b) - c.at) }
 func (c *checker) charge(field string, n int64) bool {
 	c.cost += n
 	if c.cost > c.budget {
-		return c.fail(field, "decoding would cost more memory than allowed")
+		return c.fail(field, "decoding the request would exceed the memory limit")
 	}
 	return true
 }
 
 func (c *checker) count(field string, n int64) bool {
 	if c.elements += n; c.elements > maxElements {
-		return c.fail(field, fmt.Sprintf("the request names more than %d things; use several requests", maxElements))
+		return c.fail(field, fmt.Sprintf("the request has more than %d elements; split it into several requests",
+			maxElements))
 	}
 	return true
 }
 
 func (c *checker) skip(field string, n int64) bool {
 	if n > c.left() {
-		return c.fail(field, "the request ends too early")
+		return c.fail(field, "the request is truncated")
 	}
 	c.at += int(n)
 	return true
@@ -130,7 +131,7 @@ func (c *checker) step(s *step) bool {
 			return ok
 		}
 		if n > c.left()/s.size {
-			return c.fail(s.name, "declares more elements than the request has room for")
+			return c.fail(s.name, "the declared element count exceeds the request size")
 		}
 		if !c.count(s.name, n) {
 			return false
@@ -150,7 +151,7 @@ func (c *checker) array(s *step) bool {
 		return ok
 	}
 	if n > c.left()/s.elem.least {
-		return c.fail(s.name, "declares more elements than the request has room for")
+		return c.fail(s.name, "the declared element count exceeds the request size")
 	}
 	size := n * s.elem.memory
 	if !c.count(s.name, n) || !c.charge(s.name, size+size/4+costAllocation) {
@@ -167,7 +168,7 @@ func (c *checker) array(s *step) bool {
 func (c *checker) nested(s *step) bool {
 	if s.nullable {
 		if c.left() < 1 {
-			return c.fail(s.name, "the request ends too early")
+			return c.fail(s.name, "the request is truncated")
 		}
 		present := int8(c.b[c.at])
 		c.at++
@@ -194,7 +195,7 @@ func (c *checker) length(s *step, wide int) (int64, bool) {
 		}
 		n = int64(v) - 1
 	case c.left() < int64(wide):
-		return 0, c.fail(s.name, "the request ends too early")
+		return 0, c.fail(s.name, "the request is truncated")
 	case wide == 2:
 		n = int64(int16(binary.BigEndian.Uint16(c.b[c.at:])))
 		c.at += 2
@@ -222,7 +223,7 @@ func (c *checker) uvarint(field string) (uint32, bool) {
 	var v uint64
 	for shift := 0; shift < 35; shift += 7 {
 		if c.at >= len(c.b) {
-			return 0, c.fail(field, "the request ends too early")
+			return 0, c.fail(field, "the request is truncated")
 		}
 		b := c.b[c.at]
 		c.at++
@@ -245,7 +246,7 @@ func (c *checker) tags(l *layout) bool {
 		return false
 	}
 	if int64(n) > c.left()/2 { // a tagged field takes at least two bytes
-		return c.fail("", "declares more tagged fields than the request has room for")
+		return c.fail("", "the declared tagged field count exceeds the request size")
 	}
 	unknown := false
 	for ; n > 0; n-- {

@@ -133,10 +133,10 @@ func TestTagBomb(t *testing.T) {
 	body := []byte{1, 1, 0xff, 0xff, 0xff, 0xff, 0x0f}
 	payload := append([]byte{0, 18, 0, 3, 0, 0, 0, 1, 0xff, 0xff}, 0xff, 0xff, 0xff, 0xff, 0x0f)
 	if !within(t, 50*time.Millisecond, func() {
-		if err := Check(18, 3, body, Budget(len(body))); err == nil || !strings.Contains(err.Error(), "tagged fields") {
+		if err := Check(18, 3, body, Budget(len(body))); err == nil || !strings.Contains(err.Error(), "tagged field count") {
 			t.Fatalf("tag bomb: %v", err)
 		}
-		if _, _, err := ParseHeader(payload); err == nil || !strings.Contains(err.Error(), "tagged fields") {
+		if _, _, err := ParseHeader(payload); err == nil || !strings.Contains(err.Error(), "tagged field count") {
 			t.Fatalf("tag bomb in the header: %v", err)
 		}
 	}) {
@@ -284,7 +284,7 @@ func TestTagsOfOtherVersions(t *testing.T) {
 			for _, body := range tagged(l, true, []byte{tag, 3, 0xff, 0xff, 0xff}) {
 				if err := Check(key, version, body, Budget(len(body))); err != nil {
 					refused++
-					if !strings.Contains(err.Error(), "tagged field") && !strings.Contains(err.Error(), "varint") && !strings.Contains(err.Error(), "too early") {
+					if !strings.Contains(err.Error(), "tagged field") && !strings.Contains(err.Error(), "varint") && !strings.Contains(err.Error(), "truncated") {
 						t.Errorf("%s v%d, tag %d: %v", Name(key), version, tag, err)
 					}
 					continue
@@ -321,7 +321,7 @@ func TestHugeDeclarations(t *testing.T) {
 		body := append([]byte{0xff, 0xff, 0, 1, 0, 0, 0, 0}, binary.BigEndian.AppendUint32(nil, uint32(n))...)
 		return append(body, zeros[:6*n]...)
 	}
-	for n, why := range map[int]string{maxElements: "memory", maxElements + 1: "use several requests"} {
+	for n, why := range map[int]string{maxElements: "memory", maxElements + 1: "split it into several requests"} {
 		if body := topics(n); !strings.Contains(fmt.Sprint(Check(0, 8, body, Budget(len(body)))), why) {
 			t.Errorf("Produce to %d topics: %v", n, Check(0, 8, body, Budget(len(body))))
 		}

@@ -18,7 +18,7 @@ func Pattern(text string) (*regexp.Regexp, error) {
 		return nil, err
 	}
 	if n := length(tree); n > maxPattern {
-		return nil, fmt.Errorf("with all repetitions it stands for %d characters, at most %d are allowed", n, maxPattern)
+		return nil, fmt.Errorf("the pattern expands to %d characters; the limit is %d", n, maxPattern)
 	}
 	return regexp.Compile(text)
 }

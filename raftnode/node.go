@@ -103,7 +103,7 @@ func New(c Config, s Start, snapshot func() ([]byte, wal.Position, *pb.ConfState
 }
 
 // ErrForged refuses messages that only the local storage may send, or that are not for this replica.
-var ErrForged = errors.New("a message that no peer may send")
+var ErrForged = errors.New("invalid Raft message from peer")
 
 // Step handles a message from a peer.
 func (n *Node) Step(m *pb.Message) error {

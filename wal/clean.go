@@ -218,7 +218,7 @@ func (c *Cleaning) full() bool { return c.end < c.old[len(c.old)-1].NextOffset }
 func (c *Cleaning) learn(r *row, b []byte) error {
 	h, ok := batch.ParseHeader(b)
 	if !ok {
-		return &CorruptionError{File: c.scan.name, Offset: r.pos, What: "what should be a batch is none"}
+		return &CorruptionError{File: c.scan.name, Offset: r.pos, What: "invalid record batch"}
 	}
 	switch {
 	case h.Control():
@@ -360,7 +360,7 @@ func (c *Cleaning) close() error {
 func (c *Cleaning) rewrite(r *row, b []byte) error {
 	h, ok := batch.ParseHeader(b)
 	if !ok {
-		return &CorruptionError{File: c.scan.name, Offset: r.pos, What: "what should be a batch is none"}
+		return &CorruptionError{File: c.scan.name, Offset: r.pos, What: "invalid record batch"}
 	}
 	left := b
 	var err error

@@ -119,7 +119,7 @@ func (r *SegmentReader) copySegment(c *CopyRange, seg *SegmentInfo, gone Index) 
 			return nil, err
 		}
 		if want := c.From + Index(i-begin); row.index != want && !seg.Compacted {
-			return nil, &CorruptionError{File: s.idxNamed, Offset: i * rowSize, What: fmt.Sprintf("it holds entry %d where %d belongs", row.index, want)}
+			return nil, &CorruptionError{File: s.idxNamed, Offset: i * rowSize, What: fmt.Sprintf("found entry %d, expected %d", row.index, want)}
 		}
 		if seg.Compacted {
 			row.index = max(row.index, index)
@@ -146,7 +146,8 @@ func (r *SegmentReader) copySegment(c *CopyRange, seg *SegmentInfo, gone Index) 
 				return nil, &CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprint(err)}
 			}
 			if crc32.Checksum(e.Data, castagnoli) != row.crc {
-				return nil, &CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf("the batch with offset %d does not verify", row.base)}
+				return nil, &CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf("checksum mismatch in "+
+					"the batch at offset %d", row.base)}
 			}
 		}
 		size += len(e.Data) + rowSize

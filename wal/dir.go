@@ -42,7 +42,7 @@ func (d DirectoryID) MarshalText() ([]byte, error) { return []byte(hex.EncodeToS
 func (d *DirectoryID) UnmarshalText(b []byte) error {
 	raw, err := hex.DecodeString(string(b))
 	if err != nil || len(raw) != len(d) {
-		return fmt.Errorf("%q is no directory id", b)
+		return fmt.Errorf("invalid directory id %q", b)
 	}
 	copy(d[:], raw)
 	return nil
@@ -100,7 +100,8 @@ func (d *Dir) load(nodeID int32, random DirectoryID) error {
 		}
 		for _, n := range names {
 			if n == "wal" || n == "segments" {
-				return fmt.Errorf("%s holds data but no %s: it is not a directory that this program formatted, or that file was lost", d.path, formatName)
+				return fmt.Errorf("%s is not empty and has no %s: it is not a Chronik data directory, or that file "+
+					"was lost", d.path, formatName)
 			}
 		}
 		if nodeID < 0 {
@@ -179,7 +180,7 @@ func decodeFormat(b []byte, name string) (Format, error) {
 		return Format{}, &CorruptionError{File: name, What: err.Error()}
 	}
 	if v.Version != DirVersion {
-		return Format{}, fmt.Errorf("%s: %w %d (this program knows %d)", name, ErrUnknownVersion, v.Version, DirVersion)
+		return Format{}, fmt.Errorf("%s: %w %d (supported: %d)", name, ErrUnknownVersion, v.Version, DirVersion)
 	}
 	var f formatFile
 	if err := json.Unmarshal(b, &f); err != nil {
@@ -190,7 +191,7 @@ func decodeFormat(b []byte, name string) (Format, error) {
 		return Format{}, err
 	}
 	if crc32.Checksum(plain, castagnoli) != f.Checksum {
-		return Format{}, &CorruptionError{File: name, What: "its checksum does not match: it was damaged or edited"}
+		return Format{}, &CorruptionError{File: name, What: "checksum mismatch: the file is corrupt or was edited"}
 	}
 	return f.Format, nil
 }

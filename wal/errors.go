@@ -19,12 +19,12 @@ type CorruptionError struct {
 }
 
 func (e *CorruptionError) Error() string {
-	return fmt.Sprintf("%s is damaged at offset %d: %s", e.File, e.Offset, e.What)
+	return fmt.Sprintf("%s is corrupt at offset %d: %s", e.File, e.Offset, e.What)
 }
 
 // FatalError wraps an error of writing or syncing space that was already allocated. It is then unknown what
 // is on disk, so the process must end; a failed sync is never retried.
 type FatalError struct{ Err error }
 
-func (e *FatalError) Error() string { return "writing the log: " + e.Err.Error() }
+func (e *FatalError) Error() string { return "cannot write the write-ahead log: " + e.Err.Error() }
 func (e *FatalError) Unwrap() error { return e.Err }

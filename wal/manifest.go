@@ -147,26 +147,27 @@ func readState(fsys vfs.FS, name string) (*SegmentState, error) {
 		return nil, err
 	}
 	if len(b) < 16 || string(b[:8]) != manifestMagic {
-		return nil, &CorruptionError{File: name, What: "it is none of ours"}
+		return nil, &CorruptionError{File: name, What: "not a Chronik manifest"}
 	}
 	if crc32.Checksum(b[16:], castagnoli) != le.Uint32(b[12:]) { // it has its place in all versions, those to come as well
-		return nil, &CorruptionError{File: name, Offset: 12, What: "it does not verify"}
+		return nil, &CorruptionError{File: name, Offset: 12, What: "checksum mismatch"}
 	}
 	v := le.Uint32(b[8:])
 	if v > 0 && v <= manifestVersion {
 		if st := decodeManifest(b[16:], v); st != nil {
 			return st, nil
 		}
-		return nil, &CorruptionError{File: name, What: "its fields do not fit its length"}
+		return nil, &CorruptionError{File: name, What: "field sizes do not match the file length"}
 	}
 	// The checksum does not cover the version. If the rest has the form of a known one that differs in a single bit,
 	// that bit has changed: another program's format has other fields.
 	for known := uint32(1); known <= manifestVersion; known++ {
 		if bits.OnesCount32(v^known) == 1 && decodeManifest(b[16:], known) != nil {
-			return nil, &CorruptionError{File: name, Offset: 8, What: fmt.Sprintf("its version was %d, and is %d", known, v)}
+			return nil, &CorruptionError{File: name, Offset: 8, What: fmt.Sprintf("format version changed from %d "+
+				"to %d", known, v)}
 		}
 	}
-	return nil, fmt.Errorf("%s: %w %d (this program knows %d)", name, ErrUnknownVersion, v, manifestVersion)
+	return nil, fmt.Errorf("%s: %w %d (supported: %d)", name, ErrUnknownVersion, v, manifestVersion)
 }
 
 // decodeManifest decodes what follows the checksum. It returns nil if that has not the form of version v.

@@ -104,12 +104,13 @@ func (s *openSegment) row(i int64) (row, error) {
 		got, err := s.idx.ReadAt(s.near[:n], i*rowSize)
 		s.near, s.nearAt = s.near[:got/rowSize*rowSize], i
 		if got < rowSize {
-			return row{}, &CorruptionError{File: s.idxNamed, Offset: i * rowSize, What: fmt.Sprintf("%d of %d bytes of a row could be read: %v", got, rowSize, err)}
+			return row{}, &CorruptionError{File: s.idxNamed, Offset: i * rowSize, What: fmt.Sprintf("short read of "+
+				"an index entry (%d of %d bytes): %v", got, rowSize, err)}
 		}
 	}
 	r, ok := decodeRow(s.near[(i-s.nearAt)*rowSize:])
 	if !ok {
-		return r, &CorruptionError{File: s.idxNamed, Offset: i * rowSize, What: "a row does not verify"}
+		return r, &CorruptionError{File: s.idxNamed, Offset: i * rowSize, What: "checksum mismatch in an index entry"}
 	}
 	return r, nil
 }
@@ -186,14 +187,15 @@ func (r *SegmentReader) Read(c ColdRange) ([][]byte, error) {
 	}
 	buf := r.buffer(size)
 	if n, err := s.log.ReadAt(buf, rows[0].pos); n < size {
-		return nil, &CorruptionError{File: s.name, Offset: rows[0].pos, What: fmt.Sprintf("%d of %d bytes could be read: %v", n, size, err)}
+		return nil, &CorruptionError{File: s.name, Offset: rows[0].pos, What: fmt.Sprintf("short read (%d of %d bytes): %v", n, size, err)}
 	}
 	var out [][]byte
 	for _, row := range rows {
 		b := buf[:row.length:row.length]
 		buf = buf[row.length:]
 		if crc32.Checksum(b, castagnoli) != row.crc {
-			return nil, &CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf("the batch with offset %d does not verify", row.base)}
+			return nil, &CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf("checksum mismatch in the "+
+				"batch at offset %d", row.base)}
 		}
 		out = append(out, b)
 	}
@@ -215,7 +217,8 @@ func (r *SegmentReader) FindBatch(c ColdRange, timestamp int64) ([]byte, error) 
 				return nil, &CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprint(err)}
 			}
 			if crc32.Checksum(b, castagnoli) != row.crc {
-				return nil, &CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf("the batch with offset %d does not verify", row.base)}
+				return nil, &CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf("checksum mismatch in "+
+					"the batch at offset %d", row.base)}
 			}
 			return b, nil
 		}

@@ -71,17 +71,17 @@ func decodeHeader(b []byte, name string) (h fileHeader, live bool, err error) {
 		return h, false, nil
 	}
 	if len(b) < headerUsed || string(b[:8]) != fileMagic {
-		return h, false, &CorruptionError{File: name, What: "its header is none of ours"}
+		return h, false, &CorruptionError{File: name, What: "not a Chronik write-ahead log header"}
 	}
 	if v := le.Uint32(b[8:]); v != fileVersion && v != unsalted {
-		return h, false, fmt.Errorf("%s: %w %d (this program knows %d)", name, ErrUnknownVersion, v, fileVersion)
+		return h, false, fmt.Errorf("%s: %w %d (supported: %d)", name, ErrUnknownVersion, v, fileVersion)
 	}
 	h = fileHeader{Gen: le.Uint64(b[16:]), PrevGen: le.Uint64(b[24:]), PrevEnd: int64(le.Uint64(b[32:])), Synced: int64(le.Uint64(b[40:])), Size: int64(le.Uint64(b[48:])), Salt: le.Uint64(b[56:])}
 	if crc32.Checksum(b[16:], castagnoli) != le.Uint32(b[12:]) {
-		return h, false, &CorruptionError{File: name, Offset: 12, What: "its header does not verify"}
+		return h, false, &CorruptionError{File: name, Offset: 12, What: "header checksum mismatch"}
 	}
 	if h.Gen == 0 || h.Gen > maxGeneration || h.PrevGen >= h.Gen || h.PrevEnd < 0 || h.PrevGen > 0 && h.PrevEnd < headerSize || h.Synced < headerSize {
-		return h, false, &CorruptionError{File: name, Offset: 16, What: "its header contradicts itself"}
+		return h, false, &CorruptionError{File: name, Offset: 16, What: "inconsistent header"}
 	}
 	return h, true, nil
 }

@@ -73,7 +73,8 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, *Recovery, error) {
 		out.Groups[id] = st
 	}
 	if rec.torn > 0 {
-		l.o.Logf("the last round of the log was torn by a crash: %d bytes of %s from offset %d on were never acknowledged and are cut", rec.torn, rec.tornFile, rec.tornAt)
+		l.o.Logf("truncating a torn write left by a crash: %d unacknowledged bytes in %s at offset %d",
+			rec.torn, rec.tornFile, rec.tornAt)
 	}
 	if err := l.startGeneration(tail); err != nil {
 		return nil, nil, err
@@ -143,14 +144,16 @@ func (l *Log) openFiles() error {
 		}
 		f.fileHeader = h
 		if f.size < h.Size {
-			l.o.Logf("%s is %d bytes shorter than it was allocated: something other than this program cut it", f.name, h.Size-f.size)
+			l.o.Logf("%s is %d bytes shorter than its allocated size: another program truncated it",
+				f.name, h.Size-f.size)
 		}
 		l.files = append(l.files, f)
 	}
 	sort.Slice(l.files, func(i, j int) bool { return l.files[i].Gen < l.files[j].Gen })
 	for i := 1; i < len(l.files); i++ {
 		if l.files[i].PrevGen != l.files[i-1].Gen {
-			return &CorruptionError{File: l.files[i].name, What: fmt.Sprintf("it follows generation %d, but the newest before it is %d: a file is missing", l.files[i].PrevGen, l.files[i-1].Gen)}
+			return &CorruptionError{File: l.files[i].name, What: fmt.Sprintf("expected generation %d before this "+
+				"file, found %d: a file is missing", l.files[i].PrevGen, l.files[i-1].Gen)}
 		}
 	}
 	return nil
@@ -176,7 +179,7 @@ func (l *Log) replay(rec *recovery) (tail [][]byte, err error) {
 			fr, payload, ok := decodeFrame(raw, place{f.Gen, pos}, f.Salt)
 			if !ok {
 				if !last {
-					return nil, &CorruptionError{File: f.name, Offset: pos, What: "a frame that was synced does not verify"}
+					return nil, &CorruptionError{File: f.name, Offset: pos, What: "checksum mismatch in a synced frame"}
 				}
 				break
 			}
@@ -225,14 +228,16 @@ func maxPlace(a, b place) place {
 // damage. It is damage if the header or a later valid frame says that this part was synced.
 func (l *Log) checkTail(f *file, raw []byte, pos int64, rec *recovery) error {
 	if pos < f.Synced {
-		return &CorruptionError{File: f.name, Offset: pos, What: fmt.Sprintf("its header says that everything below %d was synced", f.Synced)}
+		return &CorruptionError{File: f.name, Offset: pos, What: fmt.Sprintf("the header marks all data below "+
+			"offset %d as synced", f.Synced)}
 	}
 	for p := pos + frameAlign; p+frameHead <= int64(len(raw)); p += frameAlign {
 		if le.Uint32(raw[p:]) != frameMagic {
 			continue
 		}
 		if fr, _, ok := decodeFrame(raw, place{f.Gen, p}, f.Salt); ok && (place{f.Gen, pos}).less(fr.synced) {
-			return &CorruptionError{File: f.name, Offset: pos, What: fmt.Sprintf("a later frame, at %d, says that this was synced", p)}
+			return &CorruptionError{File: f.name, Offset: pos, What: fmt.Sprintf("a later frame, at offset %d, "+
+				"marks this data as synced", p)}
 		}
 	}
 	if n := int64(len(raw)) - pos; n >= 16+8 && l.begunHere(f, raw, pos) {

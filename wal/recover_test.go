@@ -150,7 +150,7 @@ func TestTruncated(t *testing.T) {
 			if n < last && x.ends[n+1] <= int64(size) {
 				t.Fatalf("%s: round %d is whole and was not found", where, n+1)
 			}
-			if n < last && !strings.Contains(said, "shorter than it was allocated") {
+			if n < last && !strings.Contains(said, "shorter than its allocated size") {
 				t.Fatalf("%s: nothing was said: %q", where, said)
 			}
 			w := Write{Group: 7, Entries: entriesOf(3, 1, 2, 50)}

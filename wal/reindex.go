@@ -97,7 +97,7 @@ func (s *Segments) StepIndex(x *IndexRestore) (n int, done bool, why string, err
 	}
 	n, done, err = p.stepIndex(s.fs, i, x)
 	if errors.Is(err, syscall.ENOSPC) {
-		return n, false, "there is no room", nil
+		return n, false, "not enough disk space", nil
 	}
 	return n, done && err == nil, "", err
 }
@@ -225,34 +225,34 @@ func (p *partition) firstIndexOf(fsys vfs.FS, i int) (Index, error) {
 	if i == len(p.state.Segments)-1 && p.state.Last.Index >= Index(seg.Rows) {
 		return p.state.Last.Index + 1 - Index(seg.Rows), nil
 	}
-	return 0, &CorruptionError{File: path.Join(p.dir, seg.files()[1]), What: "it is damaged, and so are the indexes beside it"}
+	return 0, &CorruptionError{File: path.Join(p.dir, seg.files()[1]), What: "the file and its indexes are corrupt"}
 }
 
 // read verifies the next batches and builds their rows.
 func (x *IndexRestore) read(s *openSegment, seg *SegmentInfo) (n int, err error) {
 	damaged := func(what string) error {
-		return &CorruptionError{File: s.name, Offset: x.pos, What: what + ", and the segment's index is damaged as well"}
+		return &CorruptionError{File: s.name, Offset: x.pos, What: what + ", and the segment's index is also corrupt"}
 	}
 	buf := make([]byte, scanWindow)
 	for x.pos < seg.Bytes && n < stepBytes {
 		head := int(min(batch.HeaderSize, seg.Bytes-x.pos))
 		if got, err := s.log.ReadAt(buf[:head], x.pos); got < head {
-			return n, damaged(fmt.Sprintf("%d of %d bytes could be read: %v", got, head, err))
+			return n, damaged(fmt.Sprintf("short read (%d of %d bytes): %v", got, head, err))
 		}
 		size, ok := batch.Size(buf[:head])
 		if !ok || int64(size) > seg.Bytes-x.pos {
-			return n, damaged("what should be a batch is none")
+			return n, damaged("invalid record batch")
 		}
 		if cap(buf) < size {
 			buf = make([]byte, size)
 		}
 		b := buf[:size]
 		if got, err := s.log.ReadAt(b, x.pos); got < size {
-			return n, damaged(fmt.Sprintf("%d of %d bytes could be read: %v", got, size, err))
+			return n, damaged(fmt.Sprintf("short read (%d of %d bytes): %v", got, size, err))
 		}
 		h, ok := batch.ParseHeader(b)
 		if !ok || !batch.Intact(b) {
-			return n, damaged("a batch does not verify")
+			return n, damaged("batch checksum mismatch")
 		}
 		if base := int64(h.BaseOffset); base < x.next || base > x.next && !seg.Compacted {
 			return n, damaged(fmt.Sprintf("a batch at offset %d follows %d", base, x.next-1))
@@ -260,7 +260,7 @@ func (x *IndexRestore) read(s *openSegment, seg *SegmentInfo) (n int, err error)
 		crc := crc32.Checksum(b, castagnoli)
 		had, ok := x.had(s)
 		if ok && had.crc != crc { // a batch's own CRC does not cover its offset and epoch
-			return n, damaged("a batch is not the one that its row names")
+			return n, damaged("a batch does not match its index entry")
 		}
 		x.add(&row{index: max(x.index, had.index), term: Term(h.LeaderEpoch), kind: EntryNormal, length: uint32(size), pos: x.pos, base: int64(h.BaseOffset),
 			last: int64(h.LastOffset()), crc: crc, timestamp: int64(h.MaxTimestamp)})
@@ -271,7 +271,7 @@ func (x *IndexRestore) read(s *openSegment, seg *SegmentInfo) (n int, err error)
 	}
 	x.had(s)
 	if x.next != seg.End() {
-		return n, damaged(fmt.Sprintf("its batches end before offset %d, the manifest says %d", x.next, seg.End()))
+		return n, damaged(fmt.Sprintf("the batches end before offset %d, but the manifest says %d", x.next, seg.End()))
 	}
 	return n, nil
 }

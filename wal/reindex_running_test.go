@@ -82,7 +82,7 @@ func TestReindexRunning(t *testing.T) {
 				err = reindexed(s, nil, dense)
 			}
 			where := fmt.Sprintf("seed %d, operation %d", seed, n)
-			if done = *count <= n; done && err != nil && !strings.Contains(err.Error(), "beside it") {
+			if done = *count <= n; done && err != nil && !strings.Contains(err.Error(), "its indexes are corrupt") {
 				t.Fatalf("%s: %v", where, err)
 			}
 			run = run.Crash(rand.New(rand.NewPCG(seed, uint64(n))), float64(n%3)/2)
@@ -104,7 +104,7 @@ func TestReindexRunning(t *testing.T) {
 			t.Fatal(err)
 		}
 		open := func(seg *SegmentInfo) bool { return !seg.Sealed }
-		if err := reindexed(s, h, open); err != nil && !strings.Contains(err.Error(), "beside it") {
+		if err := reindexed(s, h, open); err != nil && !strings.Contains(err.Error(), "its indexes are corrupt") {
 			t.Fatal(err)
 		}
 		s.Close()

@@ -37,7 +37,7 @@ func eachRecord(payload []byte, visit func(recordType, GroupID, *reader)) error 
 		t, g, n := recordType(r.u8()), GroupID(r.u64()), int(r.u32())
 		body := &reader{b: r.take(n)}
 		if r.bad {
-			return errors.New("a frame that verifies does not divide into records")
+			return errors.New("a frame has a valid checksum but malformed records")
 		}
 		if t < recEntries || t > recRewritten {
 			return fmt.Errorf("%w of a record: type %d", ErrUnknownVersion, t)

@@ -65,7 +65,7 @@ func (l *Log) liveEntries(f *file, pinned []GroupID) (map[GroupID][][]Entry, err
 	for pos := int64(headerSize); pos < end; {
 		fr, payload, ok := decodeFrame(raw, place{f.Gen, pos}, f.Salt)
 		if !ok {
-			return nil, &CorruptionError{File: f.name, Offset: pos, What: "a synced frame does not verify any more"}
+			return nil, &CorruptionError{File: f.name, Offset: pos, What: "checksum mismatch in a synced frame"}
 		}
 		err := eachRecord(payload, func(t recordType, id GroupID, body *reader) {
 			entries := want[id]
@@ -94,7 +94,7 @@ func (l *Log) liveEntries(f *file, pinned []GroupID) (map[GroupID][][]Entry, err
 			for i := s.first; i <= s.last; i++ {
 				e, ok := want[id][i]
 				if !ok {
-					return nil, &CorruptionError{File: f.name, Offset: 0, What: "an entry that should be live is not there"}
+					return nil, &CorruptionError{File: f.name, Offset: 0, What: "a live entry is missing"}
 				}
 				run = append(run, e)
 			}

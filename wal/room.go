@@ -21,7 +21,7 @@ func crowds(fsys vfs.FS, dir string, little int64, written func() int64) error {
 	if err != nil || free >= little || written() <= free/4 {
 		return nil
 	}
-	return fmt.Errorf("%d bytes are free, which are left to the log: %w", free, syscall.ENOSPC)
+	return fmt.Errorf("only %d bytes are free, and they are reserved for the write-ahead log: %w", free, syscall.ENOSPC)
 }
 
 // written returns the size of the compaction's new segments, in bytes.

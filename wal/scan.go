@@ -62,7 +62,7 @@ func (s *segmentScan) batch(r *row) ([]byte, error) {
 		}
 		got, err := s.log.ReadAt(s.window[:want], r.pos)
 		if got < n {
-			return nil, &CorruptionError{File: s.name, Offset: r.pos, What: fmt.Sprintf("%d of %d bytes could be read: %v", got, n, err)}
+			return nil, &CorruptionError{File: s.name, Offset: r.pos, What: fmt.Sprintf("short read (%d of %d bytes): %v", got, n, err)}
 		}
 		// An error means that something after this batch cannot be read.
 		s.window, s.from = s.window[:got], r.pos
@@ -70,7 +70,8 @@ func (s *segmentScan) batch(r *row) ([]byte, error) {
 	b := s.window[r.pos-s.from:][:n:n]
 	s.read += n
 	if crc32.Checksum(b, castagnoli) != r.crc {
-		return nil, &CorruptionError{File: s.name, Offset: r.pos, What: fmt.Sprintf("the batch with offset %d does not verify", r.base)}
+		return nil, &CorruptionError{File: s.name, Offset: r.pos, What: fmt.Sprintf("checksum mismatch in the batch "+
+			"at offset %d", r.base)}
 	}
 	return b, nil
 }

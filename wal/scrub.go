@@ -70,7 +70,7 @@ func (r *SegmentReader) Scrub(g GroupID, seg SegmentInfo) (*Scrubbing, error) {
 // gone returns a *CorruptionError if a file is missing, and other errors as they are.
 func gone(name string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
-		return &CorruptionError{File: name, What: "the manifest names it, but it is gone"}
+		return &CorruptionError{File: name, What: "listed in the manifest but missing"}
 	}
 	return err
 }
@@ -84,7 +84,8 @@ func (s *Scrubbing) Step() (n int, done bool, err error) {
 		row, _, err := s.scan.next()
 		if errors.Is(err, io.EOF) {
 			if s.pos != s.seg.Bytes {
-				return s.scan.read, false, &CorruptionError{File: s.scan.idxNamed, What: fmt.Sprintf("its rows name %d bytes, the manifest counts %d", s.pos, s.seg.Bytes)}
+				return s.scan.read, false, &CorruptionError{File: s.scan.idxNamed, What: fmt.Sprintf("the index "+
+					"covers %d bytes, but the manifest says %d", s.pos, s.seg.Bytes)}
 			}
 			err = checkTxns(s.fs, s.dir, &s.seg, nil)
 			return s.scan.read + int(s.seg.Aborted*txnSize), err == nil, err
@@ -93,7 +94,7 @@ func (s *Scrubbing) Step() (n int, done bool, err error) {
 			return s.scan.read, false, err
 		}
 		if !s.seg.Compacted && s.next != 0 && row.index != s.next || row.base >= 0 && row.pos != s.pos {
-			return s.scan.read, false, &CorruptionError{File: s.scan.idxNamed, Offset: at, What: "a row stands where another one belongs"}
+			return s.scan.read, false, &CorruptionError{File: s.scan.idxNamed, Offset: at, What: "index entry out of order"}
 		}
 		s.next = row.index + 1
 		s.pos += int64(row.length)
@@ -170,7 +171,7 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 	}
 	i := slices.IndexFunc(p.state.Segments, func(x SegmentInfo) bool { return x.Base == m.Base && x.Generation == m.Generation })
 	if i < 0 || p.state.Segments[i].Compacted || m.At+int64(len(m.Entries)) > p.state.Segments[i].Rows {
-		return "the segment is no longer what it was", nil
+		return "the segment has changed", nil
 	}
 	if i == len(p.state.Segments)-1 { // the writer has to open the file again, since it may remember its end
 		if err := p.leaveFiles(s.fs); err != nil {
@@ -200,11 +201,11 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 		have, ok := decodeRow(b[:])
 		ok = ok && n == rowSize
 		if bad[k] = !ok || have != rows[k]; ok && bad[k] && !m.Other {
-			return fmt.Sprintf("the peer's entry %d is not the one that belongs there", rows[k].index), nil
+			return fmt.Sprintf("the peer's entry %d does not match the local index", rows[k].index), nil
 		}
 	}
 	if pos > p.state.Segments[i].Bytes {
-		return "the peer's entries do not fit", nil
+		return "the peer's entries do not match the segment", nil
 	}
 	for k := range rows {
 		e := &m.Entries[k]
@@ -228,7 +229,7 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 // room turns ENOSPC into a reason to try again later.
 func room(err error) (string, error) {
 	if errors.Is(err, syscall.ENOSPC) {
-		return "there is no room", nil
+		return "not enough disk space", nil
 	}
 	return "", err
 }

@@ -246,10 +246,11 @@ func (p *partition) restoreIndex(fsys vfs.FS, i int, budget *int64) error {
 		return err
 	}
 	if have, err := fsys.Stat(path.Join(p.dir, seg.files()[0])); err != nil || have < seg.Bytes {
-		return &CorruptionError{File: path.Join(p.dir, seg.files()[0]), Offset: max(have, 0), What: "bytes that the manifest counts are gone, and so is the segment's index"}
+		return &CorruptionError{File: path.Join(p.dir, seg.files()[0]), Offset: max(have, 0), What: "the segment is truncated and its index is missing"}
 	}
 	if err := p.reindex(fsys, i); errors.Is(err, syscall.ENOSPC) {
-		return &CorruptionError{File: path.Join(p.dir, seg.files()[1]), What: "it is damaged, and there is no room to write it anew"}
+		return &CorruptionError{File: path.Join(p.dir, seg.files()[1]), What: "corrupt, and there is not enough " +
+			"disk space to rebuild it"}
 	} else if err != nil {
 		return err
 	}
@@ -260,13 +261,14 @@ func (p *partition) restoreIndex(fsys vfs.FS, i int, budget *int64) error {
 func cutTo(fsys vfs.FS, name string, size int64) error {
 	have, err := fsys.Stat(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return &CorruptionError{File: name, What: "the manifest names it, but it is gone"}
+		return &CorruptionError{File: name, What: "listed in the manifest but missing"}
 	}
 	if err != nil {
 		return err
 	}
 	if have < size {
-		return &CorruptionError{File: name, Offset: have, What: fmt.Sprintf("%d bytes are there, the manifest counts %d", have, size)}
+		return &CorruptionError{File: name, Offset: have, What: fmt.Sprintf("the file has %d bytes, but the "+
+			"manifest says %d", have, size)}
 	}
 	if have == size {
 		return nil

@@ -156,14 +156,14 @@ func TestVerifyComparesTxns(t *testing.T) {
 		want string
 	}{
 		{right, ""},
-		{right[:1], "it says that segment 0 has 1 abort markers, its batches hold 2"},
+		{right[:1], "the manifest says segment 0 has 1 abort markers, but its batches have 2"},
 		{nil, ""}, // nothing is promised of rows that no segment has
-		{[]AbortedTxn{{7, 4, 5, 4}, right[1]}, "begins at 4, it is 3"},
-		{[]AbortedTxn{{7, 1, 5, 4}, right[1]}, "begins at 1, it is 3"},
+		{[]AbortedTxn{{7, 4, 5, 4}, right[1]}, "starts at 4, but it starts at 3"},
+		{[]AbortedTxn{{7, 1, 5, 4}, right[1]}, "starts at 1, but it starts at 3"},
 		{[]AbortedTxn{{7, 2, 5, 2}, {8, 0, 6, 2}}, ""}, // earlier is no harm, where nothing is
-		{[]AbortedTxn{{7, 3, 5, 6}, right[1]}, "the last stable offset behind the marker at 5 is 6, it is 4"},
-		{[]AbortedTxn{{9, 3, 5, 4}, right[1]}, "names an abort marker of producer 9"},
-		{[]AbortedTxn{{7, 3, 4, 4}, right[1]}, "at offset 4, the batches have one of 7 at 5"},
+		{[]AbortedTxn{{7, 3, 5, 6}, right[1]}, "the last stable offset after the marker at 5 is 6, but it is 4"},
+		{[]AbortedTxn{{9, 3, 5, 4}, right[1]}, "lists an abort marker of producer 9"},
+		{[]AbortedTxn{{7, 3, 4, 4}, right[1]}, "at offset 4, but the batches have one of producer 7 at 5"},
 	} {
 		disk := vfs.NewMem()
 		n, err := startNode(disk)

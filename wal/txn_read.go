@@ -40,12 +40,13 @@ func (f *txnFile) each(from int64, visit func(int64, *AbortedTxn) (bool, error))
 	for i := from; i < f.rows; {
 		n := int(min(int64(len(buf)), (f.rows-i)*txnSize))
 		if got, err := f.ReadAt(buf[:n], i*txnSize); got < n {
-			return &CorruptionError{File: f.name, Offset: i * txnSize, What: fmt.Sprintf("%d of %d bytes of rows could be read: %v", got, n, err)}
+			return &CorruptionError{File: f.name, Offset: i * txnSize, What: fmt.Sprintf("short read of index "+
+				"entries (%d of %d bytes): %v", got, n, err)}
 		}
 		for b := buf[:n]; len(b) > 0; b = b[txnSize:] {
 			a, ok := decodeTxn(b)
 			if !ok {
-				return &CorruptionError{File: f.name, Offset: i * txnSize, What: "a row does not verify"}
+				return &CorruptionError{File: f.name, Offset: i * txnSize, What: "checksum mismatch in an index entry"}
 			}
 			if more, err := visit(i, &a); err != nil || !more {
 				return err

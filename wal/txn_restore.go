@@ -45,7 +45,7 @@ func (s *Segments) RestoreTxns(g GroupID, base int64, generation uint32) (x *Txn
 	return x, ""
 }
 
-const noRestore = "the segment is no longer there, or is being replaced"
+const noRestore = "the segment was deleted or is being replaced"
 
 // restored finds the segment. i is -1 if it no longer exists, is being replaced, or has no rows.
 func (s *Segments) restored(x *TxnRestore) (p *partition, i int) {
@@ -74,7 +74,8 @@ func (s *Segments) StepRestore(x *TxnRestore) (n int, done bool, why string, err
 		return n, false, "", nil
 	}
 	if have := int64(len(x.rows) / txnSize); have != seg.Aborted {
-		return n, false, fmt.Sprintf("the segment's batches hold %d abort markers, the manifest counts %d", have, seg.Aborted), nil
+		return n, false, fmt.Sprintf("the segment has %d abort markers, but the manifest says %d",
+			have, seg.Aborted), nil
 	}
 	if i == len(p.state.Segments)-1 {
 		if err := p.leaveFiles(s.fs); err != nil {
@@ -83,7 +84,7 @@ func (s *Segments) StepRestore(x *TxnRestore) (n int, done bool, why string, err
 	}
 	err = ReplaceFile(s.fs, p.dir, seg.TxnFile(), x.rows)
 	if errors.Is(err, syscall.ENOSPC) {
-		return n, false, "there is no room", nil
+		return n, false, "not enough disk space", nil
 	}
 	return n, err == nil, "", err
 }
@@ -112,7 +113,7 @@ func (s *Segments) restoreFrom(x *TxnRestore, p *partition, seg *SegmentInfo) (i
 		}
 		h, ok := batch.ParseHeader(b)
 		if !ok {
-			return scan.read, &CorruptionError{File: scan.name, Offset: row.pos, What: "what should be a batch is none"}
+			return scan.read, &CorruptionError{File: scan.name, Offset: row.pos, What: "invalid record batch"}
 		}
 		if a, aborted := x.open.Take(&h, b); aborted && a.Last >= max(x.Base, p.state.IndexedFrom) {
 			x.rows = appendTxn(x.rows, &a)

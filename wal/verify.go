@@ -51,7 +51,7 @@ func openStopped(fsys vfs.FS, dir string, progress Progress) (*stopped, error) {
 	name := path.Join(dir, formatName)
 	b, err := ReadFile(s.fs, name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s is no data directory: it has no %s", dir, formatName)
+		return nil, fmt.Errorf("%s is not a data directory: %s is missing", dir, formatName)
 	}
 	if err != nil {
 		return nil, err
@@ -85,7 +85,7 @@ func (s *stopped) readLog(dir string) error {
 	err := l.openFiles()
 	defer l.Close()
 	if errors.Is(err, fs.ErrNotExist) {
-		s.note("%s is not there: the node never started", dir)
+		s.note("%s is missing: the node never started", dir)
 		s.wal = &recovery{groups: map[GroupID]*groupLog{}}
 		return nil
 	}
@@ -128,16 +128,16 @@ func (s *stopped) readManifests(dir string) error {
 			continue
 		}
 		if strings.HasSuffix(n, deletedSuffix) {
-			s.note("%s is being removed; the next start goes on with it", path.Join(dir, n))
+			s.note("%s is being deleted; the next start completes the deletion", path.Join(dir, n))
 			continue
 		}
 		if err != nil {
-			s.note("%s is not ours", path.Join(dir, n))
+			s.note("%s is not a Chronik file", path.Join(dir, n))
 			continue
 		}
 		st, err := readManifest(s.fs, path.Join(dir, n))
 		if errors.Is(err, fs.ErrNotExist) {
-			s.note("%s has no manifest: nothing in it was promised", path.Join(dir, n))
+			s.note("%s has no manifest and holds no acknowledged data", path.Join(dir, n))
 			continue
 		}
 		if err != nil {

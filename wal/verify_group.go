@@ -39,10 +39,10 @@ type chain struct {
 // entry checks one entry's place in the log.
 func (c *chain) entry(file string, pos int64, i Index, t Term) {
 	if c.next != 0 && i != c.next {
-		c.s.problem(file, pos, "entry %d stands where entry %d belongs", i, c.next)
+		c.s.problem(file, pos, "found entry %d, expected %d", i, c.next)
 	}
 	if t < c.term {
-		c.s.problem(file, pos, "entry %d is of term %d, the one before it of term %d", i, t, c.term)
+		c.s.problem(file, pos, "entry %d has term %d, but the previous entry has term %d", i, t, c.term)
 	}
 	c.next, c.term = i+1, max(c.term, t)
 }
@@ -51,16 +51,19 @@ func (c *chain) entry(file string, pos int64, i Index, t Term) {
 func (c *chain) batch(file string, pos int64, h *batch.Header, t Term) {
 	base, last := int64(h.BaseOffset), int64(h.LastOffset())
 	if c.begun && base != c.off {
-		c.s.problem(file, pos, "the batch begins at offset %d, the one before it ends at %d: offsets are not dense", base, c.off-1)
+		c.s.problem(file, pos, "offsets are not contiguous: the batch starts at offset %d, the previous one ends at %d",
+			base, c.off-1)
 	}
 	if int32(h.LeaderEpoch) < c.epoch {
-		c.s.problem(file, pos, "the batch at offset %d has leader epoch %d, the one before it %d", base, h.LeaderEpoch, c.epoch)
+		c.s.problem(file, pos, "the batch at offset %d has leader epoch %d, but the previous one has %d",
+			base, h.LeaderEpoch, c.epoch)
 	}
 	if int64(h.LeaderEpoch) != int64(t) {
-		c.s.problem(file, pos, "the batch at offset %d has leader epoch %d, its entry term %d", base, h.LeaderEpoch, t)
+		c.s.problem(file, pos, "the batch at offset %d has leader epoch %d, but its entry has term %d",
+			base, h.LeaderEpoch, t)
 	}
 	if last < base || h.RecordCount < 0 {
-		c.s.problem(file, pos, "the batch at offset %d ends at %d and counts %d records", base, last, h.RecordCount)
+		c.s.problem(file, pos, "the batch at offset %d ends at %d but declares %d records", base, last, h.RecordCount)
 		last = base
 	}
 	if c.r.FirstOffset < 0 {
@@ -92,13 +95,13 @@ func (s *stopped) group(id GroupID, visit visitor) error {
 	c := &chain{s: s, r: r}
 	if st != nil && g != nil {
 		if e, ok := g.entries[st.Last.Index]; ok && e.Term != st.Last.Term && st.Last.Index > g.hs.Commit {
-			s.note("group %d (%s): what the log has was overtaken by a copy of segments from the leader", id, st.Name)
+			s.note("group %d (%s): the log entries are superseded by segments copied from the leader", id, st.Name)
 			g = &groupLog{birth: g.birth, hs: g.hs, base: st.Last, hasBase: true}
 		}
 	}
 	if st != nil {
 		if g == nil && s.wal != nil {
-			s.note("group %d (%s) has segments, but the log does not know it: left over from a deletion", id, st.Name)
+			s.note("group %d (%s) has segments but is not in the log: left over from a deletion", id, st.Name)
 		}
 		if err := s.checkSegments(id, st, c, g, visit); err != nil {
 			return err
@@ -136,11 +139,13 @@ func (s *stopped) checkEntries(id GroupID, g *groupLog, st *SegmentState, c *cha
 		c.begun = true // the partition begins here, at offset 0
 	case s.broken[id]:
 	default:
-		s.note("group %d (%s): the log begins behind entry %d and there are no segments: damage, unless its topic was being deleted", id, r.Name, g.base.Index)
+		s.note("group %d (%s): the log starts after entry %d and there are no segments: corrupt, unless the topic "+
+			"was being deleted", id, r.Name, g.base.Index)
 		inSegments = g.base.Index
 	}
 	if g.base.Index > inSegments && !s.broken[id] {
-		s.problem(dir, -1, "group %d (%s): the log begins behind entry %d, segments end at entry %d", id, r.Name, g.base.Index, inSegments)
+		s.problem(dir, -1, "group %d (%s): the log starts after entry %d, but segments end at entry %d",
+			id, r.Name, g.base.Index, inSegments)
 	}
 	if c.next == 0 && inSegments > 0 {
 		c.next = inSegments + 1
@@ -185,7 +190,8 @@ func (s *stopped) logBatch(c *chain, e *Entry, file string, pos int64, visit vis
 		c.r.HighWatermark = int64(h.BaseOffset)
 	}
 	if got := batch.Checksum(e.Data); got != h.CRC {
-		s.problem(file, pos, "the batch at offset %d does not verify: its CRC is %08x, its bytes give %08x", h.BaseOffset, h.CRC, got)
+		s.problem(file, pos, "checksum mismatch in the batch at offset %d: stored CRC %08x, computed %08x",
+			h.BaseOffset, h.CRC, got)
 		b.ok = false
 	}
 	c.batch(file, pos, &h, e.Term)

@@ -18,7 +18,7 @@ func (s *stopped) checkSegments(id GroupID, st *SegmentState, c *chain, g *group
 	dir := s.segmentDir(id)
 	manifest := path.Join(dir, manifestName)
 	if g != nil && g.birth != nil && g.birth.Name != st.Name {
-		s.problem(manifest, -1, "it is that of %q, the log calls group %d %q", st.Name, id, g.birth.Name)
+		s.problem(manifest, -1, "the manifest belongs to %q, but the log names group %d %q", st.Name, id, g.birth.Name)
 	}
 	keep := map[string]bool{manifestName: true}
 	c.txns.from = st.IndexedFrom
@@ -41,19 +41,21 @@ func (s *stopped) checkSegments(id GroupID, st *SegmentState, c *chain, g *group
 		}
 	}
 	if c.begun && c.off != st.NextOffset {
-		s.problem(manifest, -1, "it says that the next offset is %d, the batches end at %d", st.NextOffset, c.off-1)
+		s.problem(manifest, -1, "the manifest's next offset is %d, but the batches end at %d", st.NextOffset, c.off-1)
 	}
 	if !c.begun {
 		c.off, c.begun = st.NextOffset, true
 	}
 	if c.next > st.Last.Index+1 {
-		s.problem(manifest, -1, "it says that segments end at entry %d, their rows end at %d", st.Last.Index, c.next-1)
+		s.problem(manifest, -1, "the manifest ends at entry %d, but the indexes end at %d", st.Last.Index, c.next-1)
 	} else if c.next != 0 && c.next <= st.Last.Index {
-		s.note("%s has no rows for entries %d to %d, which have no records: a copy from the leader was cut off", dir, c.next, st.Last.Index)
+		s.note("%s has no index entries for entries %d to %d, which hold no records: a copy from the leader was "+
+			"interrupted", dir, c.next, st.Last.Index)
 	}
 	c.next, c.term = st.Last.Index+1, max(c.term, st.Last.Term)
 	if held, err := readState(s.fs, path.Join(dir, copyName)); err == nil && held.Last.Index > st.Last.Index {
-		s.note("%s has a part of a copy from the leader, up to entry %d; the next start goes on with it", dir, held.Last.Index)
+		s.note("%s holds a partial copy from the leader, up to entry %d; the next start resumes it",
+			dir, held.Last.Index)
 		keep[copyName] = true
 		for i := range held.Segments {
 			for _, f := range held.Segments[i].all() {
@@ -80,10 +82,10 @@ func (s *stopped) checkSegment(dir string, seg SegmentInfo, c *chain, g *groupLo
 		name, want := path.Join(dir, f.name), f.size
 		switch have := sizeOf(s.fs, name); {
 		case have < want:
-			s.problem(name, have, "%d bytes are there, the manifest counts %d", have, want)
+			s.problem(name, have, "the file has %d bytes, but the manifest says %d", have, want)
 			k.short = k.short || f.name != seg.TxnFile()
 		case have > want:
-			s.note("%s has %d bytes behind what the manifest counts: an append that was cut off", name, have-want)
+			s.note("%s has %d bytes beyond the size in the manifest: an interrupted append", name, have-want)
 		}
 	}
 	if k.short {
@@ -132,14 +134,15 @@ type segmentCheck struct {
 func (k *segmentCheck) row(i int64, b []byte, visit visitor) error {
 	r, ok := decodeRow(b)
 	if !ok {
-		k.problem(k.idxName, i*rowSize, "row %d does not verify", i)
+		k.problem(k.idxName, i*rowSize, "checksum mismatch in index entry %d", i)
 		k.c.next, k.c.txns.unknown = 0, true
 		k.pos = -1
 		return nil
 	}
 	if k.seg.Compacted { // compaction leaves gaps
 		if r.index < k.c.next || r.index < k.seg.FirstIndex || r.index > k.seg.LastIndex {
-			k.problem(k.idxName, i*rowSize, "entry %d stands where one from %d to %d belongs", r.index, max(k.c.next, k.seg.FirstIndex), k.seg.LastIndex)
+			k.problem(k.idxName, i*rowSize, "found entry %d, expected one from %d to %d",
+				r.index, max(k.c.next, k.seg.FirstIndex), k.seg.LastIndex)
 		}
 		k.c.next = r.index
 		if r.base >= k.c.off {
@@ -154,10 +157,11 @@ func (k *segmentCheck) row(i int64, b []byte, visit visitor) error {
 		return nil
 	}
 	if k.pos >= 0 && r.pos != k.pos {
-		k.problem(k.idxName, i*rowSize, "row %d says that its batch begins at %d, the one before it ends at %d", i, r.pos, k.pos)
+		k.problem(k.idxName, i*rowSize, "index entry %d starts at position %d, but the previous batch ends at %d",
+			i, r.pos, k.pos)
 	}
 	if r.pos < 0 || r.pos+int64(r.length) > k.seg.Bytes {
-		k.problem(k.idxName, i*rowSize, "row %d names bytes that the segment does not have", i)
+		k.problem(k.idxName, i*rowSize, "index entry %d points beyond the end of the segment", i)
 		k.c.txns.unknown = true
 		return nil
 	}
@@ -177,19 +181,21 @@ func (k *segmentCheck) batch(r *row, data []byte, visit visitor) error {
 	out := &located{row: *r, data: data, ok: true, file: k.logName, pos: r.pos}
 	before := len(k.Problems)
 	if crc32.Checksum(data, castagnoli) != r.crc {
-		k.problem(k.logName, r.pos, "the batch at offset %d does not match its row's CRC", r.base)
+		k.problem(k.logName, r.pos, "the batch at offset %d does not match the CRC in its index entry", r.base)
 	}
 	h, whole := batch.ParseHeader(data)
 	if !whole || h.Size != len(data) {
-		k.problem(k.logName, r.pos, "what should be the batch at offset %d is none", r.base)
+		k.problem(k.logName, r.pos, "invalid record batch at offset %d", r.base)
 		k.c.off, k.c.begun, k.c.txns.unknown = r.last+1, true, true
 		return nil
 	}
 	if got := batch.Checksum(data); got != h.CRC {
-		k.problem(k.logName, r.pos, "the batch at offset %d does not verify: its CRC is %08x, its bytes give %08x", r.base, h.CRC, got)
+		k.problem(k.logName, r.pos, "checksum mismatch in the batch at offset %d: stored CRC %08x, computed %08x",
+			r.base, h.CRC, got)
 	}
 	if int64(h.BaseOffset) != r.base || int64(h.LastOffset()) != r.last || int64(h.MaxTimestamp) != r.timestamp {
-		k.problem(k.logName, r.pos, "the batch holds offsets %d to %d, its row says %d to %d, or their timestamps differ", h.BaseOffset, h.LastOffset(), r.base, r.last)
+		k.problem(k.logName, r.pos, "the batch (offsets %d to %d) and its index entry (%d to %d) differ in offsets "+
+			"or timestamps", h.BaseOffset, h.LastOffset(), r.base, r.last)
 	}
 	out.ok = len(k.Problems) == before
 	if !out.ok { // continue after the offsets in the row
@@ -217,7 +223,8 @@ func (k *segmentCheck) inLog(r *row) {
 	}
 	e, ok := k.g.entries[r.index]
 	if ok && r.index <= k.g.hs.Commit && (e.Term != r.term || crc32.Checksum(e.Data, castagnoli) != r.crc) {
-		k.problem(k.logName, max(r.pos, 0), "entry %d (term %d) is another one in the log (term %d)", r.index, r.term, e.Term)
+		k.problem(k.logName, max(r.pos, 0), "entry %d (term %d) differs from the log's entry (term %d)",
+			r.index, r.term, e.Term)
 	}
 }
 
@@ -225,19 +232,22 @@ func (k *segmentCheck) inLog(r *row) {
 func (k *segmentCheck) end() {
 	manifest := path.Join(path.Dir(k.logName), manifestName)
 	if k.pos >= 0 && k.pos != k.seg.Bytes {
-		k.problem(k.idxName, -1, "its rows name %d bytes, the manifest counts %d", k.pos, k.seg.Bytes)
+		k.problem(k.idxName, -1, "the index covers %d bytes, but the manifest says %d", k.pos, k.seg.Bytes)
 	}
 	if k.seg.Compacted {
 		if k.c.off != k.seg.DataEnd {
-			k.problem(manifest, -1, "it says that the records of segment %d end before offset %d, they end before %d", k.seg.Base, k.seg.DataEnd, k.c.off)
+			k.problem(manifest, -1, "the manifest says the records of segment %d end before offset %d, but they end "+
+				"before %d", k.seg.Base, k.seg.DataEnd, k.c.off)
 		}
 		k.c.off, k.c.next = k.seg.NextOffset, k.seg.LastIndex+1
 	}
 	k.txns()
 	if k.c.off != k.seg.NextOffset {
-		k.problem(manifest, -1, "it says that segment %d ends before offset %d, its batches end before %d", k.seg.Base, k.seg.NextOffset, k.c.off)
+		k.problem(manifest, -1, "the manifest says segment %d ends before offset %d, but its batches end before %d",
+			k.seg.Base, k.seg.NextOffset, k.c.off)
 	}
 	if k.pos >= 0 && (k.max != k.seg.MaxTimestamp || k.offsetOfMax != k.seg.OffsetOfMax) {
-		k.problem(manifest, -1, "it says that the newest timestamp of segment %d is %d at offset %d, it is %d at %d", k.seg.Base, k.seg.MaxTimestamp, k.seg.OffsetOfMax, k.max, k.offsetOfMax)
+		k.problem(manifest, -1, "the manifest says the largest timestamp of segment %d is %d at offset %d, but it "+
+			"is %d at %d", k.seg.Base, k.seg.MaxTimestamp, k.seg.OffsetOfMax, k.max, k.offsetOfMax)
 	}
 }

@@ -178,7 +178,7 @@ func TestVerifyAfterEveryCrash(t *testing.T) {
 			t.Helper()
 			r, err := Verify(after, "data", nil)
 			if err != nil {
-				if n.acks == 0 && strings.Contains(err.Error(), "no data directory") {
+				if n.acks == 0 && strings.Contains(err.Error(), "not a data directory") {
 					return
 				}
 				t.Fatalf("operation %d, %s: %v", k, when, err)
@@ -291,11 +291,11 @@ func rewritten(n *node, gen uint64, pos int64) bool {
 func TestVerifySaysWhatIsWrong(t *testing.T) {
 	type change func(es []SegmentEntry)
 	cases := map[string]change{
-		"not dense":    func(es []SegmentEntry) { batch.Stamp(es[2].Data, 40, 1); es[2].BaseOffset, es[2].LastOffset = 40, 41 },
-		"leader epoch": func(es []SegmentEntry) { es[0].Term = 5; batch.Stamp(es[0].Data, 0, 5) },
-		"where entry":  func(es []SegmentEntry) { es[2].Index++ },
-		"its row says": func(es []SegmentEntry) { es[1].LastOffset++; es[2].BaseOffset++; es[2].LastOffset++ },
-		"its CRC is":   func(es []SegmentEntry) { es[1].Data[70] ^= 1 },
+		"not contiguous":  func(es []SegmentEntry) { batch.Stamp(es[2].Data, 40, 1); es[2].BaseOffset, es[2].LastOffset = 40, 41 },
+		"leader epoch":    func(es []SegmentEntry) { es[0].Term = 5; batch.Stamp(es[0].Data, 0, 5) },
+		"found entry":     func(es []SegmentEntry) { es[2].Index++ },
+		"its index entry": func(es []SegmentEntry) { es[1].LastOffset++; es[2].BaseOffset++; es[2].LastOffset++ },
+		"its CRC is":      func(es []SegmentEntry) { es[1].Data[70] ^= 1 },
 	}
 	for want, change := range cases {
 		for _, where := range []string{"segments", "log"} {
@@ -313,7 +313,7 @@ func TestVerifySaysWhatIsWrong(t *testing.T) {
 			}
 			w := Write{Group: 2, Birth: &Birth{Group: 2, Name: f.name}, HardState: &HardState{Term: 9}}
 			if where == "log" {
-				if want == "where entry" || want == "its row says" {
+				if want == "found entry" || want == "its index entry" {
 					continue
 				}
 				w.Entries = entries
@@ -324,7 +324,7 @@ func TestVerifySaysWhatIsWrong(t *testing.T) {
 					defer func() { _ = recover() }() // a writer does not take offsets with a gap
 					mustAppend(t, n.segs, SegmentAppend{Group: 2, Name: f.name, Entries: es, Checkpoint: []byte("x")})
 				}()
-				if want == "not dense" {
+				if want == "not contiguous" {
 					continue
 				}
 				mustCommit(t, n.log, Write{Group: 2, Release: &Position{es[2].Index, es[2].Term}})

@@ -51,7 +51,8 @@ func (k *segmentCheck) txns() {
 	dir := path.Dir(k.logName)
 	name, manifest := path.Join(dir, k.seg.TxnFile()), path.Join(dir, manifestName)
 	if !t.unknown && int64(len(want)) != k.seg.Aborted {
-		k.problem(manifest, -1, "it says that segment %d has %d abort markers, its batches hold %d", k.seg.Base, k.seg.Aborted, len(want))
+		k.problem(manifest, -1, "the manifest says segment %d has %d abort markers, but its batches have %d",
+			k.seg.Base, k.seg.Aborted, len(want))
 		return
 	}
 	if k.seg.Aborted == 0 {
@@ -67,11 +68,14 @@ func (k *segmentCheck) txns() {
 		w := &want[i-1]
 		switch {
 		case a.Producer != w.Producer || a.Last != w.Last:
-			k.problem(name, (i-1)*txnSize, "it names an abort marker of producer %d at offset %d, the batches have one of %d at %d", a.Producer, a.Last, w.Producer, w.Last)
+			k.problem(name, (i-1)*txnSize, "the index lists an abort marker of producer %d at offset %d, but the "+
+				"batches have one of producer %d at %d", a.Producer, a.Last, w.Producer, w.Last)
 		case a.First > w.First || a.First <= w.before:
-			k.problem(name, (i-1)*txnSize, "it says that the transaction that was aborted at offset %d begins at %d, it is %d", a.Last, a.First, w.First)
+			k.problem(name, (i-1)*txnSize, "the index says the transaction aborted at offset %d starts at %d, but "+
+				"it starts at %d", a.Last, a.First, w.First)
 		case a.Stable > w.Stable:
-			k.problem(name, (i-1)*txnSize, "it says that the last stable offset behind the marker at %d is %d, it is %d", a.Last, a.Stable, w.Stable)
+			k.problem(name, (i-1)*txnSize, "the index says the last stable offset after the marker at %d is %d, but "+
+				"it is %d", a.Last, a.Stable, w.Stable)
 		}
 	})
 	k.meter.add(k.seg.Aborted * txnSize)
@@ -79,6 +83,7 @@ func (k *segmentCheck) txns() {
 		k.problem(name, -1, "%v", err)
 	}
 	if err == nil && stable < k.seg.Stable {
-		k.problem(manifest, -1, "it says that the last stable offset behind the last abort marker of segment %d is %d, its index says %d", k.seg.Base, k.seg.Stable, stable)
+		k.problem(manifest, -1, "the manifest says the last stable offset after the last abort marker of segment %d "+
+			"is %d, but the index says %d", k.seg.Base, k.seg.Stable, stable)
 	}
 }

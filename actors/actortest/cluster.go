@@ -192,7 +192,7 @@ func (n *Node) beforeDisk(op, name string) error {
 // fatal implements Env.Fatal. A node whose disk has failed or is full crashes; any other reason fails the
 // run.
 func (n *Node) fatal(text string) {
-	full := n.Disk.Capacity > 0 && (strings.Contains(text, "the disk is full") || strings.Contains(text, syscall.ENOSPC.Error()))
+	full := n.Disk.Capacity > 0 && (strings.Contains(text, "disk full") || strings.Contains(text, syscall.ENOSPC.Error()))
 	if (n.failed || full) && strings.HasPrefix(text, "FATAL: ") {
 		panic(crashPoint(text))
 	}

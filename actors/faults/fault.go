@@ -45,14 +45,14 @@ func Parse(body []byte) (message.Fault, error) {
 	err := d.Decode(&f)
 	if err == nil {
 		if _, more := d.Token(); !errors.Is(more, io.EOF) {
-			err = errors.New("something follows the object")
+			err = errors.New("unexpected data after the JSON object")
 		}
 	}
 	if err != nil {
-		return f, fmt.Errorf(`%w; a fault is an object like {"kind": "slow-fsync", "delay": "200ms", "for": "30s"}`, err)
+		return f, fmt.Errorf(`%w; expected an object like {"kind": "slow-fsync", "delay": "200ms", "for": "30s"}`, err)
 	}
 	if f.ID != 0 || !f.Began.IsZero() || !f.Ends.IsZero() {
-		return f, errors.New("id, began and ends are given by the node")
+		return f, errors.New("id, began and ends are set by the node")
 	}
 	return f, Check(&f)
 }
@@ -63,9 +63,9 @@ func Check(f *message.Fault) error {
 	link, delay := f.Kind == DropLink || f.Kind == DelayLink, f.Kind == DelayLink || f.Kind == SlowSync
 	switch {
 	case !slices.Contains(Kinds, f.Kind):
-		return fmt.Errorf("there is no fault %q; there are %s", f.Kind, strings.Join(Kinds, ", "))
+		return fmt.Errorf("unknown fault kind %q; available: %s", f.Kind, strings.Join(Kinds, ", "))
 	case f.For <= 0 || f.For > message.Span(MaxFor):
-		return fmt.Errorf("a fault needs a time limit (for) of more than 0 and at most %v", MaxFor)
+		return fmt.Errorf("the time limit (for) must be positive and at most %v", MaxFor)
 	case (f.Partition != "") != (f.Kind == PauseReplica):
 		return onlyOf("partition", "TOPIC-P", f.Kind, PauseReplica)
 	case (f.Node != nil) != link:
@@ -73,11 +73,11 @@ func Check(f *message.Fault) error {
 	case f.Direction != "" && !link:
 		return onlyOf("direction", "to, from or both", f.Kind, DropLink, DelayLink)
 	case !slices.Contains([]string{"", "to", "from", "both"}, f.Direction):
-		return fmt.Errorf("direction %q: it is to, from or both", f.Direction)
+		return fmt.Errorf("invalid direction %q; use to, from or both", f.Direction)
 	case (f.Delay != 0) != delay:
 		return onlyOf("delay", "a duration", f.Kind, DelayLink, SlowSync)
 	case f.Delay < 0 || f.Delay > message.Span(MaxDelay):
-		return fmt.Errorf("a delay is more than 0 and at most %v", MaxDelay)
+		return fmt.Errorf("delay must be positive and at most %v", MaxDelay)
 	case f.Partition != "":
 		_, _, err := split(f.Partition)
 		return err
@@ -89,9 +89,9 @@ func Check(f *message.Fault) error {
 
 func onlyOf(field, what, kind string, of ...string) error {
 	if slices.Contains(of, kind) {
-		return fmt.Errorf("%s needs %s: %s", kind, field, what)
+		return fmt.Errorf("%s requires %s: %s", kind, field, what)
 	}
-	return fmt.Errorf("%s takes no %s, only %s does", kind, field, strings.Join(of, " and "))
+	return fmt.Errorf("%s takes no %s; it applies only to %s", kind, field, strings.Join(of, " and "))
 }
 
 // split splits TOPIC-P into its parts.
@@ -99,7 +99,7 @@ func split(s string) (topic string, p kafka.PartitionIndex, err error) {
 	at := strings.LastIndexByte(s, '-')
 	n, err := strconv.ParseUint(s[at+1:], 10, 31)
 	if at < 1 || err != nil {
-		return "", 0, fmt.Errorf("%.300q is no partition; use TOPIC-P, for example orders-0", s)
+		return "", 0, fmt.Errorf("invalid partition %.300q; use TOPIC-P, for example orders-0", s)
 	}
 	return s[:at], kafka.PartitionIndex(n), nil
 }

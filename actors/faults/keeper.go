@@ -83,7 +83,7 @@ func (k *Keeper) Receive(ctx actor.Context) {
 		m.Send(ctx, out)
 	case *expired:
 		if at := k.find(m.id); at >= 0 {
-			k.finish(ctx, at, "its time is over")
+			k.finish(ctx, at, "expired")
 		}
 	}
 }
@@ -105,7 +105,8 @@ func (k *Keeper) add(ctx actor.Context, m *message.AddFault) {
 		k.total[f.Kind].Inc()
 		id, root, self := f.ID, k.node.Runtime.System.Root, ctx.Self()
 		f.cancel = k.node.Env.Clock.After(time.Duration(f.For), func() { root.Send(self, &expired{id}) })
-		k.node.Env.Log.Warn("FAULT INJECTION: a fault begins", "fault", f.ID, "description", describe(&f.Fault), "duration", f.For.String())
+		k.node.Env.Log.Warn("FAULT INJECTION: fault started",
+			"fault", f.ID, "description", describe(&f.Fault), "duration", f.For.String())
 		out.Faults = []message.Fault{f.Fault}
 	}
 	m.Send(ctx, out)
@@ -114,12 +115,12 @@ func (k *Keeper) add(ctx actor.Context, m *message.AddFault) {
 func (k *Keeper) remove(ctx actor.Context, m *message.RemoveFaults) {
 	out := &message.FaultsReply{Answered: message.Answered{Token: m.Token}}
 	if m.ID != 0 && k.find(m.ID) < 0 {
-		out.Why, out.Unknown = fmt.Sprintf("there is no fault %d", m.ID), true
+		out.Why, out.Unknown = fmt.Sprintf("fault %d does not exist", m.ID), true
 	}
 	for at := len(k.force) - 1; at >= 0; at-- {
 		if f := k.force[at]; m.ID == 0 || f.ID == m.ID {
 			out.Faults = append(out.Faults, f.Fault)
-			k.finish(ctx, at, "it was removed")
+			k.finish(ctx, at, "removed")
 		}
 	}
 	m.Send(ctx, out)
@@ -134,18 +135,18 @@ func (k *Keeper) finish(ctx actor.Context, at int, why string) {
 	}
 	k.shapeLinks()
 	k.active[f.Kind].Dec()
-	k.node.Env.Log.Warn("FAULT INJECTION: a fault ends", "fault", f.ID, "description", describe(&f.Fault), "error", why)
+	k.node.Env.Log.Warn("FAULT INJECTION: fault ended", "fault", f.ID, "description", describe(&f.Fault), "status", why)
 }
 
 // begin starts a fault, or returns why it cannot. unknown then says that what the fault refers to does not
 // exist.
 func (k *Keeper) begin(ctx actor.Context, f *inForce) (why string, unknown bool) {
 	if len(k.force) >= maxFaults {
-		return fmt.Sprintf("%d faults are in force, and there may be no more; remove some", maxFaults), false
+		return fmt.Sprintf("too many active faults (limit %d); remove some first", maxFaults), false
 	}
 	for _, x := range k.force {
 		if covers(&x.Fault, &f.Fault) {
-			return fmt.Sprintf("fault %d does that already; remove it first", x.ID), false
+			return fmt.Sprintf("conflicts with active fault %d; remove it first", x.ID), false
 		}
 	}
 	switch f.Kind {
@@ -199,16 +200,16 @@ func (k *Keeper) pause(f *inForce) (why string, unknown bool) {
 	v := k.node.View
 	p := v.Image().Topics[name].Partition(int32(index))
 	if p == nil {
-		return fmt.Sprintf("there is no partition %s", f.Partition), true
+		return fmt.Sprintf("partition %s does not exist", f.Partition), true
 	}
 	pid := v.Replica(p.Group)
 	if pid == nil {
-		return fmt.Sprintf("node %d has no replica of %s; it is on %s", v.NodeID, f.Partition, names(p.All())), true
+		return fmt.Sprintf("node %d has no replica of %s; replicas: %s", v.NodeID, f.Partition, names(p.All())), true
 	}
 	registry := k.node.Runtime.System.ProcessRegistry
 	process, ok := registry.Get(pid)
 	if !ok {
-		return fmt.Sprintf("the replica of %s is just stopping", f.Partition), true
+		return fmt.Sprintf("the replica of %s is stopping", f.Partition), true
 	}
 	process.SendSystemMessage(pid, &actor.SuspendMailbox{})
 	f.end = func(actor.Context) {
@@ -225,11 +226,11 @@ func (k *Keeper) knows(n kafka.NodeID) string {
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(v.Image().Nodes)), func(id kafka.NodeID) bool { return id == v.NodeID })
 	switch {
 	case len(others) == 0:
-		return fmt.Sprintf("node %d has no links: there is no other node", v.NodeID)
+		return fmt.Sprintf("node %d has no peers", v.NodeID)
 	case n == v.NodeID:
-		return fmt.Sprintf("node %d is this one; the others are %s", n, names(others))
+		return fmt.Sprintf("node %d is the local node; peers: %s", n, names(others))
 	case !slices.Contains(others, n):
-		return fmt.Sprintf("there is no node %d; the others are %s", n, names(others))
+		return fmt.Sprintf("node %d does not exist; peers: %s", n, names(others))
 	}
 	return ""
 }

@@ -70,9 +70,9 @@ func (g *machine) mustJoin(m *consumer.Member) {
 func (g *machine) classicOverstayed(m *consumer.Member) string {
 	switch {
 	case reached(g.watch.join[m.ID], g.now):
-		return consumerName(m) + " did not join again within its rebalance timeout"
+		return consumerName(m) + " did not rejoin within its rebalance timeout"
 	case reached(g.watch.sync[m.ID], g.now):
-		return consumerName(m) + " did not fetch its assignment within its rebalance timeout"
+		return consumerName(m) + " did not sync within its rebalance timeout"
 	}
 	return ""
 }

@@ -68,7 +68,7 @@ func (g *machine) downgrade(d *decision) {
 	d.stored = func() {
 		g.forgetClassic()
 		g.restore(g.now)
-		g.because("%s; all who are left use the classic protocol, and the group with them", d.draft.Why)
+		g.because("%s; only classic members remain, so the group was downgraded to the classic protocol", d.draft.Why)
 		g.rebalance()
 		d.draft.Why = ""
 	}
@@ -143,7 +143,7 @@ func (g *machine) replaceByClassic(c *call, req *kmsg.JoinGroupRequest) {
 		}
 		d = decision{draft: g.draft()}
 		if len(leaving) > 0 {
-			d.draft.Expel("a member of the classic protocol takes the place of "+leaving[0], leaving...)
+			d.draft.Expel("a classic member replaced "+leaving[0], leaving...)
 			g.downgrade(&d)
 		}
 		if len(d.after) == 0 {

@@ -120,9 +120,9 @@ func (g *machine) overstayed(id string) string {
 	r, revoking := g.watch.revoke[id]
 	switch {
 	case reached(g.watch.session[id], g.now):
-		return consumerName(m) + " was not heard of within its session timeout"
+		return consumerName(m) + " sent no heartbeat within its session timeout"
 	case revoking && reached(r.at, g.now):
-		return consumerName(m) + " did not give partitions back within its rebalance timeout"
+		return consumerName(m) + " did not revoke partitions within its rebalance timeout"
 	case m.Classic != nil:
 		return g.classicOverstayed(m)
 	}

@@ -237,9 +237,9 @@ func (g *machine) waitingFor() (out []string) {
 	for _, m := range g.members {
 		switch {
 		case g.state == preparing && m.join == nil:
-			out = append(out, m.String()+" has not joined again")
+			out = append(out, m.String()+" has not rejoined")
 		case g.state == completing && g.unsynced[m.id]:
-			out = append(out, m.String()+" has not asked for its assignment")
+			out = append(out, m.String()+" has not sent SyncGroup")
 		}
 	}
 	if len(out) > maxAlso {

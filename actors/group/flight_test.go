@@ -45,7 +45,7 @@ func TestFlightOfAClassicGroup(t *testing.T) {
 	if e := r.flightOf().last(); e.TookMs != -1 || !strings.Contains(e.Why, ids[1]) || !strings.Contains(e.Why, "session timeout of 10s") {
 		t.Fatalf("%+v", e)
 	}
-	if f := r.flightOf(); len(f.Waiting) != 1 || !strings.Contains(f.Waiting[0], ids[0]+" (c) has not joined") {
+	if f := r.flightOf(); len(f.Waiting) != 1 || !strings.Contains(f.Waiting[0], ids[0]+" (c) has not rejoined") {
 		t.Fatalf("%+v", f.Waiting)
 	}
 	j := r.joined(r.ask("c", joinRequest(9, ids[0])))
@@ -69,7 +69,7 @@ func TestFlightOfAConsumerGroup(t *testing.T) {
 	settleConsumers(t, cs[0])
 	cs[1].beat()
 	f := r.flightOf()
-	if e := f.last(); !strings.Contains(e.Why, "member b (b) joined") || e.TookMs != -1 || len(f.Waiting) != 2 || !strings.Contains(f.Waiting[1], "others have to give back") {
+	if e := f.last(); !strings.Contains(e.Why, "member b (b) joined") || e.TookMs != -1 || len(f.Waiting) != 2 || !strings.Contains(f.Waiting[1], "other members to revoke") {
 		t.Fatalf("%+v", f)
 	}
 	settleConsumers(t, cs...)
@@ -95,7 +95,7 @@ func TestFlightOfAConsumerGroup(t *testing.T) {
 		t.Fatalf("%+v", f)
 	}
 	r.wait(46 * time.Second)
-	if f := r.flightOf(); !strings.Contains(f.last().Why, "not heard of within its session timeout") || f.State != "Empty" {
+	if f := r.flightOf(); !strings.Contains(f.last().Why, "no heartbeat within its session timeout") || f.State != "Empty" {
 		t.Fatalf("%+v", f)
 	}
 	// It is bounded.
@@ -138,7 +138,7 @@ func TestFlightOfAShareGroup(t *testing.T) {
 	r.wait(30 * time.Second)
 	beat("a")
 	r.wait(20 * time.Second)
-	if e := r.flightOf().last(); !strings.Contains(e.Why, "member b (b) was not heard of within its session timeout") {
+	if e := r.flightOf().last(); !strings.Contains(e.Why, "member b (b) sent no heartbeat within its session timeout") {
 		t.Fatalf("%+v", e)
 	}
 	epochs["a"] = share.Leaving

@@ -120,9 +120,9 @@ func (g *machine) addMember(c *call, req *kmsg.JoinGroupRequest, id string) {
 // rejoin makes a known member wait for the next generation.
 func (g *machine) rejoin(c *call, req *kmsg.JoinGroupRequest, m *member) {
 	if m.id == g.leader {
-		g.because("%v, which leads, joined again%s", m, said(req.Reason))
+		g.because("%v (the leader) rejoined%s", m, said(req.Reason))
 	} else {
-		g.because("%v joined again%s", m, said(req.Reason))
+		g.because("%v rejoined%s", m, said(req.Reason))
 	}
 	g.supersede(m)
 	m.update(req)
@@ -158,7 +158,7 @@ func (g *machine) replaceStatic(c *call, req *kmsg.JoinGroupRequest, m *member, 
 	m.clientID, m.clientHost = c.ClientID, c.ClientHost
 	m.update(req)
 	g.alive(m)
-	g.because("%v takes the place of %s%s", m, old.id, said(req.Reason))
+	g.because("%v replaced %s%s", m, old.id, said(req.Reason))
 	switch {
 	case g.state == stable && g.elect() == g.protocolName():
 		g.storeReplacement(c, m, &old, oldLeader)

@@ -77,7 +77,7 @@ func (g *machine) completeJoin() {
 	for _, m := range append([]*member(nil), g.members...) {
 		if m.join == nil && !m.static() {
 			g.flight.cause = ""
-			g.because("%v did not join again within the rebalance timeout of %v", m, g.rebalanceTimeout())
+			g.because("%v did not rejoin within the rebalance timeout of %v", m, g.rebalanceTimeout())
 			g.rebalanceBegins()
 			g.remove(m)
 		}

@@ -94,7 +94,7 @@ func groupTombstone(group string) record { return record{key: groupKey(group)} }
 // or has a later format, so that the group's state cannot be determined.
 func decode(key, value []byte) (fact, error) {
 	if len(key) < 2 {
-		return fact{}, fmt.Errorf("record key of %d bytes", len(key))
+		return fact{}, fmt.Errorf("invalid record key of %d bytes", len(key))
 	}
 	switch version := int16(binary.BigEndian.Uint16(key)); version {
 	case 0, 1:
@@ -103,7 +103,7 @@ func decode(key, value []byte) (fact, error) {
 		return decodeGroup(key, value)
 	default:
 		if version < 0 {
-			return fact{}, fmt.Errorf("record key version %d", version)
+			return fact{}, fmt.Errorf("unsupported record key version %d", version)
 		}
 		if consumer.Known(version) {
 			return decodeConsumer(key, value)
@@ -141,10 +141,10 @@ func encoded[F interface {
 
 func valueVersion(value []byte, newest int16) error {
 	if len(value) < 2 {
-		return fmt.Errorf("record value of %d bytes", len(value))
+		return fmt.Errorf("invalid record value of %d bytes", len(value))
 	}
 	if v := int16(binary.BigEndian.Uint16(value)); v < 0 || v > newest {
-		return fmt.Errorf("record value version %d, newest known is %d", v, newest)
+		return fmt.Errorf("unsupported record value version %d (supported: up to %d)", v, newest)
 	}
 	return nil
 }

@@ -229,7 +229,7 @@ func (s *shard) lost(ctx actor.Context, l *groupLost) {
 	if s.phase != active {
 		return
 	}
-	s.log.Logger.Warn("the outcome of an append is unknown; the partition is loaded again", "error", l.Reason.String())
+	s.log.Logger.Warn("append outcome unknown; reloading the coordinator partition", "error", l.Reason.String())
 	s.drain(ctx, draining, kerror.CoordinatorLoadInProgress)
 }
 

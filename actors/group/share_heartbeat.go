@@ -236,7 +236,7 @@ func (g *machine) missSharers() {
 				return nil
 			}
 			d = g.shareDraft()
-			d.Expel(g.shared.Members[id].String()+" was not heard of within its session timeout", id)
+			d.Expel(g.shared.Members[id].String()+" sent no heartbeat within its session timeout", id)
 			g.flight.deciding = d.Why
 			return encoded(g.id, d.Facts)
 		}, done: func(code kerror.Code) {

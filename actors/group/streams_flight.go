@@ -12,7 +12,7 @@ func (g *machine) streamersAwaited() (out []string) {
 		return nil
 	}
 	if g.streams.StateName() == streams.StateNotReady {
-		return []string{"the topology cannot be run: topics are missing, or do not fit"}
+		return []string{"the topology is not ready: topics are missing or misconfigured"}
 	}
 	for _, id := range g.streams.IDs() {
 		if m := g.streams.Members[id]; !m.Reconciled(g.streams.TargetEpoch) {

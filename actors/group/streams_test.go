@@ -134,7 +134,7 @@ func TestStreamsTimeouts(t *testing.T) {
 	for _, e := range f.Episodes {
 		why += e.Why + "; " + strings.Join(e.Also, "; ") + "\n"
 	}
-	for _, want := range []string{"joined", "did not give tasks back", "was not heard of"} {
+	for _, want := range []string{"joined", "did not revoke tasks", "sent no heartbeat"} {
 		if !strings.Contains(why, want) {
 			t.Errorf("%q is not in\n%s", want, why)
 		}

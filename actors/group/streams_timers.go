@@ -88,9 +88,9 @@ func (g *machine) streamerOverstayed(id string) string {
 	name := streamerName(g.streams.Members[id])
 	switch {
 	case reached(g.streaming.session[id], g.now):
-		return name + " was not heard of within its session timeout"
+		return name + " sent no heartbeat within its session timeout"
 	case revoking && reached(r.at, g.now):
-		return name + " did not give tasks back within its rebalance timeout"
+		return name + " did not revoke tasks within its rebalance timeout"
 	}
 	return ""
 }

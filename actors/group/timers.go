@@ -78,7 +78,7 @@ func (g *machine) missMembers() {
 	missed := false
 	for _, m := range append([]*member(nil), g.members...) {
 		if reached(m.deadline, g.now) && !m.waiting() {
-			g.because("%v was not heard of within its session timeout of %v", m, m.sessionTimeout)
+			g.because("%v sent no heartbeat within its session timeout of %v", m, m.sessionTimeout)
 			g.expel(m)
 			missed = true
 		}
@@ -103,7 +103,7 @@ func (g *machine) syncTimeUp() {
 	}
 	for _, m := range append([]*member(nil), g.members...) {
 		if g.unsynced[m.id] {
-			g.because("%v did not ask for its assignment within the rebalance timeout", m)
+			g.because("%v did not sync within the rebalance timeout", m)
 			g.expel(m)
 		}
 	}

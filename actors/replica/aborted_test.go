@@ -382,7 +382,7 @@ func TestAbortedIndexDamaged(t *testing.T) {
 				t.Fatalf("%s: refused %d times, written anew: %v", name, refused, now == was)
 			}
 		}
-		if s := strings.Join(*told, "\n"); !strings.Contains(s, ".txn") || !strings.Contains(s, "written anew") {
+		if s := strings.Join(*told, "\n"); !strings.Contains(s, ".txn") || !strings.Contains(s, "rebuilt corrupt index") {
 			t.Errorf("told is\n%s", s)
 		}
 		a.check(m, 1)

@@ -34,7 +34,7 @@ type pendingAppend struct {
 const maxAhead = raftnode.MaxUncommitted - 1<<20
 
 // tooMuch is the error message for a batch that is refused until more is committed.
-const tooMuch = "too much waits for a majority of the replicas"
+const tooMuch = "too much data is waiting for quorum acknowledgement"
 
 // heldBack has the batches with acks=0 that wait for room, in order; at least one.
 type heldBack struct {
@@ -116,9 +116,9 @@ func (r *Replica) mayAppend(m *message.AppendBatch) (kerror.Code, string) {
 	case !r.g.Leading():
 		return kerror.NotLeaderOrFollower, r.noLeaderText()
 	case m.LeaderEpoch != kafka.NoLeaderEpoch && m.LeaderEpoch != r.epoch():
-		return kerror.NotLeaderOrFollower, "the coordinator that appends was loaded in another epoch"
+		return kerror.NotLeaderOrFollower, "the coordinator's leader epoch is stale"
 	case r.diskFull:
-		return kerror.KafkaStorageError, "the disk of this broker is full"
+		return kerror.KafkaStorageError, "the broker's disk is full"
 	case m.Header.Size > int(r.cfg.MaxMessageBytes) && !m.Coordinator:
 		return kerror.MessageTooLarge, ""
 	// What a coordinator stores depends on clients, and links between nodes limit the size of frames.

@@ -84,7 +84,7 @@ func (r *Replica) Prepare(from wal.ReplicaID, data []byte, pos wal.Position, don
 		return
 	}
 	if err != nil || c.Last != pos || r.copy != nil || r.closing {
-		r.o.Node.Env.Log.Warn("a snapshot is refused", "partition", r.o.Name, "index", uint64(pos.Index), "error", err)
+		r.o.Node.Env.Log.Warn("rejected snapshot", "partition", r.o.Name, "index", uint64(pos.Index), "error", err)
 		done(false)
 		return
 	}
@@ -110,14 +110,15 @@ func (r *Replica) resumeCopy(ctx actor.Context, from wal.ReplicaID, to *checkpoi
 	c := r.copy
 	// If the snapshot is older than the copy, this has to start again.
 	if c.next > to.Last.Index || c.offset > int64(to.State.NextOffset) {
-		r.giveUpCopy(ctx, "the next leader's segments end before it")
+		r.giveUpCopy(ctx, "the new leader's segments end before the copied data")
 		c.done = func(bool) { r.Prepare(from, raw, to.Last, done) }
 		return
 	}
 	if from != c.from { // GoneTo differs between replicas
 		c.gone = 0
 	}
-	r.o.Node.Env.Log.Info("copying segments goes on", "partition", r.o.Name, "index", uint64(c.next), "target_index", uint64(to.Last.Index))
+	r.o.Node.Env.Log.Info("segment copy resumed",
+		"partition", r.o.Name, "index", uint64(c.next), "target_index", uint64(to.Last.Index))
 	r.o.Node.Metrics.GetOrCreateCounter("chronik_copies_resumed_total").Inc()
 	c.from, c.pos, c.last, c.raw, c.done, c.paused = from, to.Last, to, raw, done, false
 	r.askEntries(ctx)
@@ -176,7 +177,7 @@ func (r *Replica) askEntries(ctx actor.Context) {
 	c := r.copy
 	link := r.o.Node.Link(c.from)
 	if link == nil {
-		r.pauseCopy(ctx, "the link to the leader is down")
+		r.pauseCopy(ctx, "disconnected from the leader")
 		return
 	}
 	r.nextLookup++
@@ -206,7 +207,7 @@ func (r *Replica) chunk(ctx actor.Context, m *message.SegmentChunk) {
 		// compaction has removed tombstones or markers that it lacks.
 		forgotten := h != nil && h.GoneTo > c.gone
 		if m.Copied.First <= c.next && !forgotten || m.Copied.First > c.pos.Index {
-			r.abortCopy(ctx, fmt.Sprintf("the leader has entries from %d on, wanted is %d", m.Copied.First, c.next))
+			r.abortCopy(ctx, fmt.Sprintf("the leader's entries start at %d, expected %d", m.Copied.First, c.next))
 			return
 		}
 		c.next, c.offset = m.Copied.First, m.Copied.FirstOffset
@@ -258,7 +259,7 @@ func (c *copying) accept(e *wal.SegmentEntry, holes bool) string {
 		c.next = e.Index
 	}
 	if e.Index != c.next || e.Index > c.pos.Index || e.Index == c.pos.Index && e.Term != c.pos.Term {
-		return fmt.Sprintf("entry %d of term %d came where %d was expected", e.Index, e.Term, c.next)
+		return fmt.Sprintf("received entry %d of term %d, expected %d", e.Index, e.Term, c.next)
 	}
 	c.next++
 	if e.BaseOffset < 0 {
@@ -266,7 +267,7 @@ func (c *copying) accept(e *wal.SegmentEntry, holes bool) string {
 	}
 	h, ok := batch.ParseHeader(e.Data)
 	if !ok || int64(h.BaseOffset) != e.BaseOffset || int64(h.LastOffset()) != e.LastOffset || e.BaseOffset < c.offset || e.BaseOffset > c.offset && !holes || batch.Checksum(e.Data) != h.CRC {
-		return fmt.Sprintf("the batch of entry %d does not verify", e.Index)
+		return fmt.Sprintf("checksum mismatch in the batch of entry %d", e.Index)
 	}
 	c.offset = e.LastOffset + 1
 	if a, aborted := c.open.Take(&h, e.Data); aborted {
@@ -342,7 +343,7 @@ func (r *Replica) copied(ctx actor.Context, m *message.SegmentWritten) {
 // abortCopy ends a copy that has failed, after the copied data was removed.
 func (r *Replica) abortCopy(ctx actor.Context, why string) {
 	c := r.copy
-	r.o.Node.Env.Log.Warn("copying segments ended early; it will be tried again", "partition", r.o.Name, "error", why)
+	r.o.Node.Env.Log.Warn("segment copy failed; will retry", "partition", r.o.Name, "error", why)
 	c.token = 0
 	if !c.began {
 		r.endCopy(false)
@@ -356,7 +357,7 @@ func (r *Replica) abortCopy(ctx actor.Context, why string) {
 func (r *Replica) giveUpCopy(ctx actor.Context, why string) {
 	c := r.copy
 	if c.paused {
-		r.o.Node.Env.Log.Info("what was copied is given up", "partition", r.o.Name, "error", why)
+		r.o.Node.Env.Log.Info("discarding partial segment copy", "partition", r.o.Name, "error", why)
 	}
 	c.failed, c.paused = true, false
 	r.writeCopy(ctx, wal.SegmentAppend{Group: r.o.Group, Name: r.o.Name, Revert: true}, 0)
@@ -369,7 +370,7 @@ func (r *Replica) pauseCopy(ctx actor.Context, why string) {
 		r.abortCopy(ctx, why)
 		return
 	}
-	r.o.Node.Env.Log.Warn("copying segments pauses", "partition", r.o.Name, "index", uint64(c.next), "error", why)
+	r.o.Node.Env.Log.Warn("segment copy paused", "partition", r.o.Name, "index", uint64(c.next), "error", why)
 	c.token, c.paused, c.since, c.had = 0, true, r.now, r.pos.Index
 	done := c.done
 	c.done = nil
@@ -388,7 +389,7 @@ func (r *Replica) endCopy(ok bool) {
 func (r *Replica) leaderLost(ctx actor.Context) {
 	m, ok := ctx.Message().(*message.PeerChanged)
 	if c := r.copy; ok && c != nil && !m.Up && m.Replica == c.from.Registration() && c.token != 0 {
-		r.pauseCopy(ctx, "the link to the leader is down")
+		r.pauseCopy(ctx, "disconnected from the leader")
 	}
 }
 
@@ -398,13 +399,13 @@ func (r *Replica) tickCopy(ctx actor.Context) {
 	switch c := r.copy; {
 	case c == nil:
 	case c.paused && (r.pos.Index > c.had || r.g.Leading()):
-		r.giveUpCopy(ctx, "the log goes on without it")
+		r.giveUpCopy(ctx, "the log has caught up without it")
 	case c.token != 0 && r.g.Role().Leader != 0 && r.g.Role().Leader != c.from:
-		r.pauseCopy(ctx, "another node leads the partition")
+		r.pauseCopy(ctx, "the partition leader changed")
 	case c.paused && r.now.Sub(c.since) > pausePatience:
-		r.giveUpCopy(ctx, "no leader goes on with it")
+		r.giveUpCopy(ctx, "no leader resumed the copy")
 	case c.token != 0 && r.now.Sub(c.since) > copyPatience:
-		r.pauseCopy(ctx, "the leader does not answer")
+		r.pauseCopy(ctx, "the leader is not responding")
 	}
 }
 
@@ -424,7 +425,7 @@ func (r *Replica) segmentRequest(ctx actor.Context, m *message.SegmentRequest) {
 	}
 	why := r.withheld()
 	if !r.g.Leading() {
-		why = "this node does not lead the partition"
+		why = "this node is not the partition leader"
 	}
 	if why != "" {
 		ctx.Send(link, &message.SegmentChunk{Group: m.Group, Token: m.Token, Why: why})

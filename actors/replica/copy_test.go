@@ -163,7 +163,7 @@ func TestCopyIsGivenUp(t *testing.T) {
 		}
 	}
 	given := func() bool {
-		return slices.ContainsFunc(*told, func(l string) bool { return strings.Contains(l, "what was copied is given up") })
+		return slices.ContainsFunc(*told, func(l string) bool { return strings.Contains(l, "discarding partial segment copy") })
 	}
 	if given() || !b.RunUntil(time.Minute, given) { // what is flushed, compacted or repaired would wait for it
 		t.Fatalf("given up: %v", given())

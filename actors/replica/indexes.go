@@ -25,7 +25,8 @@ const rebuildRest = time.Minute
 // restoreTxns has the segment writer rebuild a damaged .txn file.
 func (r *Replica) restoreTxns(ctx actor.Context, s *wal.SegmentInfo, damage *wal.CorruptionError) {
 	if r.restoreIndex(ctx, index{s.Base, s.Generation, true}) {
-		r.o.Node.Env.Log.Error("a segment's index of aborted transactions is damaged: it is written anew", "partition", r.o.Name, "file", damage.File, "offset", damage.Offset, "error", damage.What)
+		r.o.Node.Env.Log.Error("corrupt aborted-transaction index; rebuilding it",
+			"partition", r.o.Name, "file", damage.File, "offset", damage.Offset, "error", damage.What)
 		r.o.Node.Metrics.GetOrCreateCounter("chronik_segments_damaged_total").Inc()
 	}
 }
@@ -49,10 +50,11 @@ func (r *Replica) indexRestored(m *message.IndexRestored) {
 	}
 	r.repairs.indexes = slices.DeleteFunc(r.repairs.indexes, func(y index) bool { return y == x })
 	if m.Why != "" {
-		r.o.Node.Env.Log.Warn("a damaged index could not be written anew; it will be tried again", "partition", r.o.Name, "segment", m.Base, "txns", m.Txns, "error", m.Why)
+		r.o.Node.Env.Log.Warn("cannot rebuild corrupt index; will retry",
+			"partition", r.o.Name, "segment", m.Base, "txns", m.Txns, "error", m.Why)
 		return
 	}
-	r.o.Node.Env.Log.Info("a damaged index was written anew", "partition", r.o.Name, "segment", m.Base, "txns", m.Txns)
+	r.o.Node.Env.Log.Info("rebuilt corrupt index", "partition", r.o.Name, "segment", m.Base, "txns", m.Txns)
 	r.o.Node.Metrics.GetOrCreateCounter("chronik_segments_repaired_total").Inc()
 	if !m.Txns { // all batches were read for it, and verified
 		r.log.inSegments(&m.Result)

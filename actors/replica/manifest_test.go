@@ -20,7 +20,7 @@ func TestManifestIsMended(t *testing.T) {
 	if !b.RunUntil(20*time.Second, func() bool { return slices.Equal(b.manifest(m), want) }) {
 		t.Fatalf("it stays damaged: %s", strings.Join(*told, "\n"))
 	}
-	if !strings.Contains(strings.Join(*told, "\n"), "a manifest is damaged") {
+	if !strings.Contains(strings.Join(*told, "\n"), "corrupt manifest") {
 		t.Error("nobody is told")
 	}
 }

@@ -43,7 +43,8 @@ func (r *Replica) renew(ctx actor.Context, d *damaged, now time.Time) {
 	if err != nil {
 		panic("BUG: " + r.o.Name + ": its own checkpoint does not decode: " + err.Error())
 	}
-	r.o.Node.Env.Log.Warn("a compacted segment is damaged: all segments come anew from the leader", "partition", r.o.Name, "leader", uint64(leader.Registration()))
+	r.o.Node.Env.Log.Warn("corrupt compacted segment; copying all segments from the leader",
+		"partition", r.o.Name, "leader", uint64(leader.Registration()))
 	r.repairs.renewNotBefore(now.Add(renewRest))
 	// The leader has nothing before its first entry, so it answers with that one, and the copy begins there.
 	r.copy = &copying{from: leader, pos: pos, last: last, raw: raw, piece: copyBytes, renews: true, done: func(bool) {}}
@@ -54,7 +55,7 @@ func (r *Replica) renew(ctx actor.Context, d *damaged, now time.Time) {
 func (r *Replica) tickRenewal(ctx actor.Context) {
 	if c := r.copy; c != nil && c.renews && c.token != 0 && r.flush.waiting.bytes > renewMost {
 		r.repairs.renewNotBefore(r.now.Add(writtenRest))
-		r.abortCopy(ctx, "too much is written meanwhile")
+		r.abortCopy(ctx, "too many writes during the copy")
 	}
 }
 

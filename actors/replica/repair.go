@@ -99,7 +99,8 @@ func (r *Replica) restoreManifest(ctx actor.Context, damage *wal.CorruptionError
 	if r.flush.busy || r.copy != nil || r.closing || len(r.log.segments) == 0 {
 		return
 	}
-	r.o.Node.Env.Log.Error("a manifest is damaged, and is written anew", "partition", r.o.Name, "file", damage.File, "error", damage.What)
+	r.o.Node.Env.Log.Error("corrupt manifest; rewriting it",
+		"partition", r.o.Name, "file", damage.File, "error", damage.What)
 	r.writeManifest(ctx, r.log.flushed.clone())
 }
 
@@ -111,7 +112,8 @@ func (r *Replica) mark(ctx actor.Context, s *wal.SegmentInfo, from []wal.Replica
 			return
 		}
 	}
-	r.o.Node.Env.Log.Error("a segment is damaged: what does not verify is not served", "partition", r.o.Name, "file", damage.File, "offset", damage.Offset, "error", damage.What)
+	r.o.Node.Env.Log.Error("corrupt segment; the affected records are not served",
+		"partition", r.o.Name, "file", damage.File, "offset", damage.Offset, "error", damage.What)
 	r.o.Node.Metrics.GetOrCreateCounter("chronik_segments_damaged_total").Inc()
 	r.repairs.damaged = append(r.repairs.damaged, &damaged{base: s.Base, generation: s.Generation, from: from, lost: lost, compacted: s.Compacted})
 	r.repairs.retry = time.Time{}
@@ -137,7 +139,7 @@ func (r *Replica) outOfService(s *wal.SegmentInfo) bool {
 func (r *Replica) withheld() string {
 	for i := range r.log.segments {
 		if r.outOfService(&r.log.segments[i]) {
-			return "a segment here is out of service"
+			return "a local segment is corrupt and awaiting repair"
 		}
 	}
 	return ""
@@ -194,7 +196,8 @@ func (r *Replica) startRepair(ctx actor.Context) {
 	case len(from) == 0:
 		if !d.told {
 			d.told = true
-			r.o.Node.Env.Log.Error("a damaged segment cannot be repaired now", "partition", r.o.Name, "segment", d.base, "error", "no other replica can be reached")
+			r.o.Node.Env.Log.Error("cannot repair corrupt segment yet",
+				"partition", r.o.Name, "segment", d.base, "error", "no other replica is reachable")
 		}
 		return
 	case d.compacted:
@@ -224,7 +227,7 @@ func (r *Replica) askRepair(ctx actor.Context) {
 	x := r.repairs.running
 	link := r.o.Node.Link(x.from)
 	if link == nil {
-		r.endRepair("the link to the peer is down")
+		r.endRepair("disconnected from the peer")
 		return
 	}
 	r.nextLookup++
@@ -249,7 +252,7 @@ func (r *Replica) repairChunk(ctx actor.Context, m *message.SegmentChunk) bool {
 		return true
 	case m.Copied.Holes != nil || len(m.Copied.Entries) == 0:
 		x.d.compacted = m.Copied.Holes != nil
-		r.endRepair("the peer does not have it as it was written")
+		r.endRepair("the peer has no intact copy")
 		return true
 	}
 	mend := wal.Mend{Group: r.o.Group, Base: x.seg.Base, Generation: x.seg.Generation, At: x.at, Pos: x.pos, Entries: m.Copied.Entries, Other: len(x.d.from) > 0}
@@ -260,7 +263,7 @@ func (r *Replica) repairChunk(ctx actor.Context, m *message.SegmentChunk) bool {
 		}
 	}
 	if x.at == x.seg.Rows && (x.pos != x.seg.Bytes || x.offset != x.seg.NextOffset) {
-		r.endRepair(fmt.Sprintf("the peer's ends at offset %d after %d bytes", x.offset, x.pos))
+		r.endRepair(fmt.Sprintf("the peer's segment ends at offset %d after %d bytes", x.offset, x.pos))
 		return true
 	}
 	r.nextLookup++
@@ -272,7 +275,7 @@ func (r *Replica) repairChunk(ctx actor.Context, m *message.SegmentChunk) bool {
 // accept checks that an entry is the next one, and undamaged. It returns what is wrong, or "".
 func (x *repair) accept(e *wal.SegmentEntry) string {
 	if want := x.first + wal.Index(x.at); e.Index != want || x.at >= x.seg.Rows {
-		return fmt.Sprintf("entry %d came where %d was expected", e.Index, want)
+		return fmt.Sprintf("received entry %d, expected %d", e.Index, want)
 	}
 	x.at++
 	if e.BaseOffset < 0 {
@@ -280,7 +283,7 @@ func (x *repair) accept(e *wal.SegmentEntry) string {
 	}
 	h, ok := batch.ParseHeader(e.Data)
 	if !ok || int64(h.BaseOffset) != e.BaseOffset || int64(h.LastOffset()) != e.LastOffset || e.BaseOffset != x.offset || batch.Checksum(e.Data) != h.CRC {
-		return fmt.Sprintf("the batch of entry %d does not verify", e.Index)
+		return fmt.Sprintf("checksum mismatch in the batch of entry %d", e.Index)
 	}
 	x.pos, x.offset = x.pos+int64(len(e.Data)), e.LastOffset+1
 	return ""
@@ -299,7 +302,8 @@ func (r *Replica) segmentMended(ctx actor.Context, m *message.SegmentMended) {
 	case x.at < x.seg.Rows:
 		r.askRepair(ctx)
 	default:
-		r.o.Node.Env.Log.Info("a damaged segment was repaired", "partition", r.o.Name, "segment", x.seg.Base, "peer", uint64(x.from.Registration()))
+		r.o.Node.Env.Log.Info("repaired corrupt segment",
+			"partition", r.o.Name, "segment", x.seg.Base, "peer", uint64(x.from.Registration()))
 		r.o.Node.Metrics.GetOrCreateCounter("chronik_segments_repaired_total").Inc()
 		r.repairs.damaged = slices.DeleteFunc(r.repairs.damaged, func(d *damaged) bool { return d == x.d })
 		r.repairs.running, r.repairs.retry = nil, time.Time{}
@@ -309,14 +313,15 @@ func (r *Replica) segmentMended(ctx actor.Context, m *message.SegmentMended) {
 
 func (r *Replica) endRepair(why string) {
 	x := r.repairs.running
-	r.o.Node.Env.Log.Warn("a repair ended early; it will be tried again", "partition", r.o.Name, "segment", x.seg.Base, "peer", uint64(x.from.Registration()), "error", why)
+	r.o.Node.Env.Log.Warn("segment repair failed; will retry",
+		"partition", r.o.Name, "segment", x.seg.Base, "peer", uint64(x.from.Registration()), "error", why)
 	r.repairs.running = nil
 }
 
 // tickRepair continues with repairs that wait, and gives up on a silent peer.
 func (r *Replica) tickRepair(ctx actor.Context) {
 	if x := r.repairs.running; x != nil && r.now.Sub(x.since) > copyPatience {
-		r.endRepair("no answer")
+		r.endRepair("no response")
 	}
 	if len(r.repairs.damaged) > 0 {
 		r.startRepair(ctx)
@@ -357,12 +362,14 @@ func (r *Replica) compared(ctx actor.Context, m *message.SegmentChunk) bool {
 	if with := q.others[d.CRC]; len(with) > voters/2 {
 		for i := range r.log.segments {
 			if s := &r.log.segments[i]; s.Base == q.seg.Base && s.Generation == q.seg.Generation {
-				r.mark(ctx, s, slices.Clone(with), &wal.CorruptionError{File: s.File(), What: fmt.Sprintf("it verifies, but the replicas of nodes %v agree on something else", with)})
+				r.mark(ctx, s, slices.Clone(with), &wal.CorruptionError{File: s.File(), What: fmt.Sprintf("checksums "+
+					"are valid, but the content differs from the replicas on nodes %v", with)})
 			}
 		}
 		return true
 	}
-	r.o.Node.Env.Log.Error("a segment differs between replicas", "partition", r.o.Name, "file", q.seg.File(), "peer", uint64(from.Registration()))
+	r.o.Node.Env.Log.Error("segment differs between replicas",
+		"partition", r.o.Name, "file", q.seg.File(), "peer", uint64(from.Registration()))
 	return true
 }
 
@@ -373,7 +380,7 @@ func (r *Replica) giveForRepair(ctx actor.Context, m *message.SegmentRequest, li
 	if m.UpTo > r.log.flushedTo.Index { // the peer has flushed more than this replica
 		r.flush.upTo = max(r.flush.upTo, min(m.UpTo, r.pos.Index))
 		r.maybeFlush(ctx)
-		why = "not all of it is in segments yet"
+		why = "the requested entries are not flushed to segments yet"
 	}
 	if why != "" {
 		ctx.Send(link, &message.SegmentChunk{Group: m.Group, Token: m.Token, Why: why})

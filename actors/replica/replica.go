@@ -142,7 +142,8 @@ func (r *Replica) restore() (raftnode.Start, error) {
 	if w := r.born.Restored; w != nil {
 		start.HardState = w.HardState
 		if w.Base.Index > r.log.flushedTo.Index {
-			return start, fmt.Errorf("%w: the log begins behind entry %d, segments end at %d", ErrIncomplete, w.Base.Index, r.log.flushedTo.Index)
+			return start, fmt.Errorf("%w: the log starts after entry %d, but segments end at %d",
+				ErrIncomplete, w.Base.Index, r.log.flushedTo.Index)
 		}
 		replaced := false // by copied segments, but a crash came before the WAL recorded that
 		for i := range w.Entries {
@@ -189,7 +190,8 @@ func confOf(voters, learners []wal.ReplicaID) *pb.ConfState {
 func (r *Replica) configure(overrides map[string]string) {
 	cfg, err := config.EffectiveTopic(overrides, r.o.Node.Config())
 	if err != nil {
-		r.o.Node.Env.Log.Warn("a config of a topic does not hold; delete it, or set it anew", "partition", r.o.Name, "error", err)
+		r.o.Node.Env.Log.Warn("ignoring invalid topic config; delete or correct it",
+			"partition", r.o.Name, "error", err)
 	}
 	r.cfg = cfg
 }

@@ -185,7 +185,7 @@ func decodeCheckpoint(b []byte) (*checkpoint, error) {
 		return nil, fmt.Errorf("replica checkpoint: %w", err)
 	}
 	if c.State == nil {
-		return nil, fmt.Errorf("replica checkpoint: it has no state")
+		return nil, fmt.Errorf("replica checkpoint: missing state")
 	}
 	for id, p := range c.State.Producers {
 		if p == nil {

@@ -152,10 +152,10 @@ func (c *Cleaner) failed(ctx actor.Context, err error) {
 		if _, err := c.node.Env.FS.Stat(damage.File); errors.Is(err, fs.ErrNotExist) {
 			break // it was removed while it was read
 		}
-		c.node.Env.Log.Warn("a compaction was given up", "raft_group", uint64(c.queue[0].Job.Group), "error", err)
+		c.node.Env.Log.Warn("compaction aborted", "raft_group", uint64(c.queue[0].Job.Group), "error", err)
 		report(ctx, c.node, c.queue[0].Job.Group, err)
 	default:
-		c.node.Env.Fatal("FATAL: compacting segments: " + err.Error())
+		c.node.Env.Fatal("FATAL: cannot compact segments: " + err.Error())
 		return
 	}
 	c.end(ctx, false)
@@ -173,7 +173,8 @@ func (c *Cleaner) replaced(ctx actor.Context, m *message.SegmentsReplaced) {
 		if c.node.Probe != nil {
 			c.node.Probe(&actors.Compacted{Group: c.done.Group, Removed: c.done.Removed})
 		}
-		c.node.Env.Log.Info("a log was compacted", "raft_group", uint64(c.done.Group), "segments", len(c.done.Old), "segments_after", len(c.done.New), "records_removed", c.done.Removed, "cleaned_to", c.done.CleanedTo)
+		c.node.Env.Log.Info("log compacted",
+			"raft_group", uint64(c.done.Group), "segments", len(c.done.Old), "segments_after", len(c.done.New), "records_removed", c.done.Removed, "cleaned_to", c.done.CleanedTo)
 	}
 	c.end(ctx, m.OK)
 }
@@ -201,7 +202,7 @@ func (c *Cleaner) end(ctx actor.Context, ok bool) {
 func (w *Writer) replace(ctx actor.Context, m *message.ReplaceSegments) {
 	res, ok, err := w.segments.Replace(m.Cleaned)
 	if err != nil {
-		w.node.Env.Fatal("FATAL: writing segments: " + err.Error())
+		w.node.Env.Fatal("FATAL: cannot write segments: " + err.Error())
 		return
 	}
 	w.free(ctx)

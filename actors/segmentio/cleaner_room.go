@@ -29,7 +29,8 @@ func (c *Cleaner) hopeless(g wal.GroupID) bool {
 // noRoom records that a compaction ran out of space.
 func (c *Cleaner) noRoom(g wal.GroupID) {
 	if _, told := c.short[g]; !told {
-		c.node.Env.Log.Warn("a log is not compacted: there is too little room for what is left of it; it will be tried again when there is more", "raft_group", uint64(g), "free_bytes", c.free)
+		c.node.Env.Log.Warn("compaction postponed: not enough disk space",
+			"raft_group", uint64(g), "free_bytes", c.free)
 	}
 	c.short[g] = shortage{c.node.Env.Clock.Monotonic(), c.free}
 }

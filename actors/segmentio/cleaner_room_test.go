@@ -47,7 +47,7 @@ func TestCleanerLeavesRoom(t *testing.T) {
 	if read, _ := try(); read == 0 || c.done != nil {
 		t.Errorf("it was not tried again")
 	}
-	if n := strings.Count(told.String(), "room"); n != 1 {
+	if n := strings.Count(told.String(), "disk space"); n != 1 {
 		t.Errorf("it was told of %d times: %s", n, told)
 	}
 	disk.Capacity += 64 << 20

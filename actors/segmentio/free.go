@@ -83,7 +83,7 @@ func (f *freer) free(ctx actor.Context) {
 	more, err := f.leaving.Free(f.whole)
 	if err != nil && !f.warned {
 		f.warned = true
-		f.node.Env.Log.Warn("a removed segment stays on the disk until the next start", "error", err)
+		f.node.Env.Log.Warn("cannot delete segment file; will retry at the next start", "error", err)
 	}
 	if more {
 		f.next(ctx)

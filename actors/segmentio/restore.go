@@ -45,7 +45,7 @@ func (w *Writer) restoreOn(ctx actor.Context) {
 			report(ctx, w.node, m.Group, damage)
 			why = damage.Error()
 		} else if err != nil {
-			w.node.Env.Fatal("FATAL: writing segments: " + err.Error())
+			w.node.Env.Fatal("FATAL: cannot write segments: " + err.Error())
 			return
 		}
 	}

@@ -135,7 +135,7 @@ func (s *Scrubber) pass() (time.Duration, bool) {
 	s.began, s.first, s.under = now, true, true
 	groups, err := s.reader.StoredGroups()
 	if err != nil {
-		s.node.Env.Log.Error("the segments cannot be listed", "error", err)
+		s.node.Env.Log.Error("cannot list segments", "error", err)
 	}
 	s.groups = groups
 	return max(time.Millisecond, s.pace.passed(segmentCost, cfg.ScrubRate)), false
@@ -153,7 +153,7 @@ func (s *Scrubber) end() {
 func (s *Scrubber) found(ctx actor.Context, err error) {
 	var damage *wal.CorruptionError
 	if !errors.As(err, &damage) {
-		s.node.Env.Log.Error("a segment cannot be read", "raft_group", uint64(s.group), "error", err)
+		s.node.Env.Log.Error("cannot read segment", "raft_group", uint64(s.group), "error", err)
 		return
 	}
 	if now, err := s.reader.Stored(s.group); err == nil && len(s.left) > 0 && !named(now, damage.File) {
@@ -182,14 +182,15 @@ func report(ctx actor.Context, node *actors.Node, g wal.GroupID, err error) {
 		ctx.Send(to, &message.SegmentDamaged{Group: g, Damage: damage})
 		return
 	}
-	node.Env.Log.Error("a file does not verify, and no replica runs that could repair it", "raft_group", uint64(g), "file", damage.File, "offset", damage.Offset, "error", damage.What)
+	node.Env.Log.Error("corrupt file; no running replica can repair it",
+		"raft_group", uint64(g), "file", damage.File, "offset", damage.Offset, "error", damage.What)
 }
 
 // mend is the segment writer's part of a repair.
 func (w *Writer) mend(ctx actor.Context, m *message.MendSegment) {
 	why, err := w.segments.Mend(&m.Mend)
 	if err != nil {
-		w.node.Env.Fatal("FATAL: writing segments: " + err.Error())
+		w.node.Env.Fatal("FATAL: cannot write segments: " + err.Error())
 		return
 	}
 	answerLater(ctx, w.node, w.pace.passed(size(m.Mend.Entries), catchUpRate), m.Owner, &message.SegmentMended{Incarnation: m.Incarnation, Token: m.Token, Why: why})

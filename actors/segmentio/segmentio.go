@@ -125,7 +125,7 @@ func (w *Writer) round(ctx actor.Context) {
 	behind := len(later) > 0
 	res, errs, err := w.segments.AppendAll(as, behind)
 	if err != nil {
-		w.node.Env.Fatal("FATAL: writing segments: " + err.Error())
+		w.node.Env.Fatal("FATAL: cannot write segments: " + err.Error())
 		return
 	}
 	for i, m := range now {
@@ -275,7 +275,7 @@ func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 		return buffer.Payload
 	}).ReadCommitted(m.Range)
 	if err != nil {
-		r.node.Env.Log.Error("a segment cannot be read", "raft_group", m.Range.Group, "segment", m.Range.Base, "error", err)
+		r.node.Env.Log.Error("cannot read segment", "raft_group", m.Range.Group, "segment", m.Range.Base, "error", err)
 		report(ctx, r.node, m.Range.Group, err)
 	}
 	out := &message.ColdRead{Answered: message.Answered{Token: m.Token}, Batches: batches, Held: cap(buffer.Payload), Free: buffer.Free, Err: err}
@@ -295,10 +295,11 @@ func (r *Reader) entries(ctx actor.Context, m *message.ReadEntries) {
 	out := &message.SegmentChunk{Group: q.Group, Token: q.Token}
 	c, err := r.reader.Entries(wal.CopyRange{Group: q.Group, From: q.Index, UpTo: q.UpTo, GoneTo: q.GoneTo, Offset: q.Offset, MaxBytes: min(max(q.MaxBytes, 1), maxCopy)})
 	if err == nil && c.Holes != nil && !q.Holes {
-		err = errors.New("the segments are compacted, and the node that asks runs a version from before that")
+		err = errors.New("the segments are compacted, which the requesting node's version does not support")
 	}
 	if err != nil {
-		r.node.Env.Log.Warn("a peer asked for segments that cannot be read", "raft_group", uint64(q.Group), "index", uint64(q.Index), "error", err)
+		r.node.Env.Log.Warn("cannot read segments requested by peer",
+			"raft_group", uint64(q.Group), "index", uint64(q.Index), "error", err)
 		report(ctx, r.node, q.Group, err)
 		out.Why = err.Error()
 	} else {

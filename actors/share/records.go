@@ -58,13 +58,13 @@ func (f *facts) encode() []byte {
 // nil if there is none, as after a tombstone.
 func decode(key, value []byte, old func(message.ShareKey) *facts) (k message.ShareKey, f *facts, err error) {
 	if len(key) < 2 {
-		return k, nil, fmt.Errorf("record key of %d bytes", len(key))
+		return k, nil, fmt.Errorf("invalid record key of %d bytes", len(key))
 	}
 	kind := binary.BigEndian.Uint16(key)
 	r := kbin.Reader{Src: bytes.Clone(key[2:])}
 	k.Group, k.Topic, k.Index = r.String(), r.Uuid(), r.Int32()
 	if err := r.Complete(); kind > kindUpdate || err != nil || len(r.Src) > 0 {
-		return k, nil, fmt.Errorf("record key of kind %d is damaged, or of a later version", kind)
+		return k, nil, fmt.Errorf("record key of type %d is corrupt or has an unsupported version", kind)
 	}
 	if value == nil {
 		if kind == kindUpdate {
@@ -73,7 +73,7 @@ func decode(key, value []byte, old func(message.ShareKey) *facts) (k message.Sha
 		return k, nil, nil
 	}
 	if len(value) < 2 || binary.BigEndian.Uint16(value) != 0 {
-		return k, nil, fmt.Errorf("record value of kind %d: a version that is not known", kind)
+		return k, nil, fmt.Errorf("record value of type %d has an unsupported version", kind)
 	}
 	v := records.Reader{Reader: kbin.Reader{Src: value[2:]}}
 	f = &facts{complete: unknownCount, snapshot: v.Int32()}
@@ -90,7 +90,7 @@ func decode(key, value []byte, old func(message.ShareKey) *facts) (k message.Sha
 	}
 	v.Tags(func(t *records.Reader) { f.complete = t.Int32() })
 	if err := v.Complete(); err != nil || len(v.Src) > 0 {
-		return k, nil, fmt.Errorf("record value of kind %d is damaged", kind)
+		return k, nil, fmt.Errorf("record value of type %d is corrupt", kind)
 	}
 	if kind == kindUpdate {
 		was := old(k)

@@ -57,7 +57,7 @@ func newShard(node *actors.Node, e *message.CoordinatorElected) func() actor.Act
 	return func() actor.Actor {
 		log := coordinator.NewLog(node, TopicName, e)
 		s := &shard{node: node, log: log, reads: coordinator.NewReads(log)}
-		s.loader = coordinator.NewLoader(log, "states of share groups", s)
+		s.loader = coordinator.NewLoader(log, "share group state", s)
 		return s
 	}
 }
@@ -175,7 +175,7 @@ func (s *shard) appended(ctx actor.Context, r *message.AppendBatchReply) {
 	case kerror.None, kerror.NotEnoughReplicas, kerror.KafkaStorageError, kerror.MessageTooLarge:
 		s.settle(ctx, r.Reason)
 	default: // the records may or may not be in the log
-		s.log.Logger.Warn("the outcome of an append is unknown; the partition is loaded again", "error", r.Reason.String())
+		s.log.Logger.Warn("append outcome unknown; reloading the coordinator partition", "error", r.Reason.String())
 		s.stop(ctx, coordinator.WriteError(r.Reason))
 		s.loader.Load(ctx)
 	}

@@ -220,7 +220,7 @@ func (t *receiver) refresh() {
 	for _, name := range slices.Sorted(maps.Keys(im.ClientMetrics)) {
 		s, err := config.ParseClientMetrics(im.ClientMetrics[name])
 		if err != nil { // written by another version of this program
-			t.node.Env.Log.Warn("a subscription to client metrics cannot be read and is left out", "subscription", name, "error", err)
+			t.node.Env.Log.Warn("ignoring invalid client metrics subscription", "subscription", name, "error", err)
 			continue
 		}
 		t.subs = append(t.subs, s)

@@ -83,7 +83,7 @@ func (t *receiver) show(in *instance, m *message.PushTelemetry) kerror.Code {
 		err = proto.Unmarshal(raw, &data)
 	}
 	if err != nil {
-		t.node.Env.Log.Debug("a client pushed metrics that cannot be read", "client_id", in.client.ID, "error", err)
+		t.node.Env.Log.Debug("cannot decode client metrics", "client_id", in.client.ID, "error", err)
 		return kerror.InvalidRecord
 	}
 	if in.shown == nil {

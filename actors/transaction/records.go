@@ -107,7 +107,7 @@ func (f *facts) encode() []byte {
 // decode decodes a record. f is nil for a tombstone, and id is empty for a record of another kind.
 func decode(key, value []byte) (id string, f *facts, err error) {
 	if len(key) < 2 {
-		return "", nil, fmt.Errorf("record key of %d bytes", len(key))
+		return "", nil, fmt.Errorf("invalid record key of %d bytes", len(key))
 	}
 	if binary.BigEndian.Uint16(key) != keyVersion {
 		return "", nil, nil
@@ -120,14 +120,14 @@ func decode(key, value []byte) (id string, f *facts, err error) {
 		return k.TransactionalID, nil, nil
 	}
 	if len(value) < 2 || int16(binary.BigEndian.Uint16(value)) > valueVersion {
-		return "", nil, fmt.Errorf("transaction value of an unknown version")
+		return "", nil, fmt.Errorf("unsupported transaction value version")
 	}
 	v := kmsg.NewTxnMetadataValue()
 	if err := v.ReadFrom(value); err != nil {
 		return "", nil, fmt.Errorf("transaction value: %w", err)
 	}
 	if v.State < 0 || state(v.State) > prepareEpochFence {
-		return "", nil, fmt.Errorf("transaction state %d", v.State)
+		return "", nil, fmt.Errorf("unknown transaction state %d", v.State)
 	}
 	f = &facts{producer: kafka.ProducerID(v.ProducerID), previous: kafka.ProducerID(v.PreviousProducerID), next: kafka.ProducerID(v.NextProducerID),
 		epoch: kafka.ProducerEpoch(v.ProducerEpoch), lastEpoch: -1, timeout: v.TimeoutMillis, state: state(v.State), parts: map[part]bool{},

@@ -228,7 +228,7 @@ func (s *shard) appended(ctx actor.Context, r *message.AppendBatchReply) {
 	switch r.Reason {
 	case kerror.None, kerror.NotEnoughReplicas, kerror.KafkaStorageError, kerror.MessageTooLarge:
 	default: // the record may be in the log or not
-		s.log.Logger.Warn("the outcome of an append is unknown; the partition is loaded again", "error", r.Reason.String())
+		s.log.Logger.Warn("append outcome unknown; reloading the coordinator partition", "error", r.Reason.String())
 		s.stop(coordinator.WriteError(r.Reason), ctx)
 		s.loader.Load(ctx)
 		return
@@ -367,7 +367,8 @@ func (s *shard) tooFew(ctx actor.Context, p part) {
 		return // already handled for another transaction
 	}
 	if !said {
-		s.log.Logger.Warn("transactions cannot end: a partition has too few replicas in sync for their markers", "topic", p.topic, "partition", p.index)
+		s.log.Logger.Warn("cannot complete transactions: not enough in-sync replicas to write markers",
+			"topic", p.topic, "partition", p.index)
 	}
 	s.short[p] = now + markerPause
 	s.log.After(ctx, markerPause, &again{})

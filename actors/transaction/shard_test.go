@@ -141,7 +141,7 @@ func TestMarkerWithoutReplicas(t *testing.T) {
 		st.Passed += markerPause
 		st.Hand(s, &again{})
 	}
-	if n := strings.Count(said.String(), "too few replicas"); n != 1 {
+	if n := strings.Count(said.String(), "not enough in-sync replicas"); n != 1 {
 		t.Errorf("it was said %d times", n)
 	}
 	st.Hand(s, &message.WriteMarkerReply{Answered: message.Answered{Token: stage.Sent[message.WriteMarker](st).Token}})

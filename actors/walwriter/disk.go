@@ -71,7 +71,7 @@ func (l *loan) use() error {
 func explain(err error) string {
 	var fatal *wal.FatalError
 	if !errors.As(err, &fatal) && errors.Is(err, syscall.ENOSPC) {
-		return "the disk is full and the reserve of the log is used up: " + err.Error()
+		return "disk full and the write-ahead log's reserve is exhausted: " + err.Error()
 	}
 	return err.Error()
 }

@@ -298,9 +298,9 @@ func (w *Writer) tellRoom(ctx actor.Context) {
 		return
 	}
 	w.full = full
-	why := "no room to reserve the next file of the log"
+	why := "no space to preallocate the next write-ahead log file"
 	if w.filled {
-		why = "a fault was injected"
+		why = "injected fault"
 	}
 	ctx.Send(w.node.View.Broker(), &message.DiskState{Full: full, Why: why})
 }

@@ -57,7 +57,7 @@ func TestVerifySeesWhatIsWrong(t *testing.T) {
 	}
 	check("the right one", true, func([]byte) {})
 	check("another send's", false, func(v []byte) { binary.BigEndian.PutUint64(v[len(marker):], 8) })
-	check("not ours", false, func(v []byte) { v[0]++ })
+	check("did not send", false, func(v []byte) { v[0]++ })
 	check("altered", false, func(v []byte) { v[80] ^= 1 })
 }
 

@@ -40,7 +40,7 @@ func runCompare(m mode, o options) error {
 	c := comparison{Brokers: []named{{Name: o.compare[0]}, {Name: o.compare[1]}}, Ratios: map[string]spread{}}
 	pids := o.pids
 	if n := len(pids); n > 0 && n != 2 {
-		return fmt.Errorf("--pid: with --compare it takes one process of each broker, A's first")
+		return fmt.Errorf("--pid: with --compare, give one process per broker, A's first")
 	}
 	ends := make(chan os.Signal, 1)
 	signal.Notify(ends, os.Interrupt, syscall.SIGTERM)
@@ -94,7 +94,7 @@ func measureUntil(ends <-chan os.Signal, m mode, o options) (result, error) {
 		return x.r, x.err
 	case s := <-ends:
 		signal.Reset() // a second signal ends the process
-		return result{}, fmt.Errorf("ended by a signal: %v", s)
+		return result{}, fmt.Errorf("interrupted by signal: %v", s)
 	}
 }
 

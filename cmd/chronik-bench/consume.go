@@ -72,7 +72,7 @@ func consume(o options, m *meter) (result, error) {
 	}
 	r := m.result()
 	if m.bytes.Load() == 0 && r.Refusals() > 0 {
-		return result{}, fmt.Errorf("nothing was read; refused: %v", r.Refused)
+		return result{}, fmt.Errorf("no records were read; errors: %v", r.Refused)
 	}
 	return r, nil
 }
@@ -159,7 +159,7 @@ func (f *fetcher) take(sent time.Time, resp *kmsg.FetchResponse) (refused error)
 				refused = err
 				continue
 			} else if errors.Is(err, kerr.OffsetOutOfRange) && f.o.from == "start" {
-				return fmt.Errorf("partition %d: %w: retention took what was read", p.Partition, err)
+				return fmt.Errorf("partition %d: %w: retention deleted records before they were read", p.Partition, err)
 			} else if err != nil {
 				return fmt.Errorf("partition %d: %w", p.Partition, err)
 			}

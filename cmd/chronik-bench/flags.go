@@ -30,40 +30,46 @@ type options struct {
 }
 
 var commonFlags = []cli.Flag{
-	&cli.StringFlag{Name: "bootstrap", Aliases: []string{"bootstrap-server"}, Value: "localhost:9092", Usage: "brokers to start from, `HOST:PORT[,…]`"},
-	&cli.StringFlag{Name: "compare", Usage: "two brokers instead of --bootstrap, `A,B`: alternating rounds, ratios of A to B with their spread"},
-	&cli.IntFlag{Name: "rounds", Value: 5, Usage: "`N` rounds of each with --compare"},
+	&cli.StringFlag{Name: "bootstrap", Aliases: []string{"bootstrap-server"}, Value: "localhost:9092", Usage: "bootstrap brokers, `HOST:PORT[,…]`"},
+	&cli.StringFlag{Name: "compare", Usage: "compare two brokers `A,B` instead of --bootstrap: alternates rounds " +
+		"and reports the ratios of A to B with their spread"},
+	&cli.IntFlag{Name: "rounds", Value: 5, Usage: "run `N` rounds per broker with --compare"},
 	&cli.StringFlag{Name: "topic", Value: "bench", Usage: "the topic; it must exist unless --partitions is given"},
-	&cli.IntFlag{Name: "partitions", Usage: "make the topic with `N` partitions if it is not there"},
-	&cli.IntFlag{Name: "replication-factor", Value: -1, Usage: "`N` replicas with --partitions; -1 = the broker's default"},
-	&cli.DurationFlag{Name: "warm-up", Value: time.Second, Usage: "not measured, before the rest"},
-	&cli.DurationFlag{Name: "duration", Value: 5 * time.Second, Usage: "what is measured"},
+	&cli.IntFlag{Name: "partitions", Usage: "create the topic with `N` partitions if it does not exist"},
+	&cli.IntFlag{Name: "replication-factor", Value: -1, Usage: "replication factor `N` with --partitions; -1 = the " +
+		"broker's default"},
+	&cli.DurationFlag{Name: "warm-up", Value: time.Second, Usage: "warm-up time, not measured"},
+	&cli.DurationFlag{Name: "duration", Value: 5 * time.Second, Usage: "measurement time"},
 	&cli.IntSliceFlag{Name: "pid", Usage: "the broker's process `ID`, for its CPU time and memory; once per process (A's first with --compare)"},
 	&cli.StringFlag{Name: "html", Usage: "write a report with plots to `FILE`"},
 }
 
 var (
-	rateFlag        = &cli.IntFlag{Name: "rate", Usage: "sends per second in total, open loop; 0 = as fast as it goes"}
+	rateFlag        = &cli.IntFlag{Name: "rate", Usage: "total sends per second, open loop; 0 = unlimited"}
 	recordFlag      = &cli.IntFlag{Name: "record", Value: 1024, Usage: "`BYTES` per record"}
-	keysFlag        = &cli.IntFlag{Name: "keys", Usage: "`N` different keys; 0 = records have none"}
+	keysFlag        = &cli.IntFlag{Name: "keys", Usage: "`N` distinct keys; 0 = no keys"}
 	codecFlag       = &cli.StringFlag{Name: "codec", Value: "none", Usage: strings.Join(codecNames(), ", ")}
 	batchFlag       = &cli.IntFlag{Name: "batch", Value: 16384, Usage: "`BYTES` per batch"}
 	acksFlag        = &cli.IntFlag{Name: "acks", Value: -1, Usage: "-1 (all) or 1"}
 	verifyFlag      = &cli.BoolFlag{Name: "verify", Usage: "read back what was acknowledged; a record that is missing or altered is an error"}
 	connectionsFlag = &cli.IntFlag{Name: "connections", Value: 16}
-	inFlightFlag    = &cli.IntFlag{Name: "in-flight", Value: 5, Usage: "requests in flight per connection; with --rate nothing holds back what is due"}
+	inFlightFlag    = &cli.IntFlag{Name: "in-flight", Value: 5, Usage: "requests in flight per connection; not " +
+		"limited with --rate"}
 
-	produceFlags  = []cli.Flag{batchFlag, recordFlag, keysFlag, codecFlag, connectionsFlag, inFlightFlag, acksFlag, rateFlag, verifyFlag}
-	consumeFlags  = []cli.Flag{&cli.IntFlag{Name: "connections", Value: 16, Usage: "to each broker that leads partitions"}, &cli.StringFlag{Name: "from", Value: "start", Usage: "start (and again once at the end) or end"}}
+	produceFlags = []cli.Flag{batchFlag, recordFlag, keysFlag, codecFlag, connectionsFlag, inFlightFlag, acksFlag, rateFlag, verifyFlag}
+	consumeFlags = []cli.Flag{&cli.IntFlag{Name: "connections", Value: 16, Usage: "connections per partition leader"}, &cli.StringFlag{Name: "from", Value: "start", Usage: "where " +
+		"to read from: start (wraps around at the end) or end"}}
 	endToEndFlags = []cli.Flag{recordFlag, keysFlag, codecFlag, acksFlag, &cli.IntFlag{Name: "rate", Value: 1000, Usage: "records per second, open loop"}, verifyFlag}
-	groupFlags    = []cli.Flag{&cli.IntFlag{Name: "groups", Value: 1, Usage: "`N` groups, each reads everything"}, &cli.IntFlag{Name: "members", Value: 1, Usage: "`M` members per group"},
+	groupFlags    = []cli.Flag{&cli.IntFlag{Name: "groups", Value: 1, Usage: "`N` groups, each reading the whole " +
+		"topic"}, &cli.IntFlag{Name: "members", Value: 1, Usage: "`M` members per group"},
 		batchFlag, recordFlag, keysFlag, codecFlag, &cli.IntFlag{Name: "connections", Value: 4, Usage: "of the producer"}, inFlightFlag, acksFlag, rateFlag}
 )
 
 // parse parses and checks the flags. An error names the flag.
 func parse(c *cli.Context) (options, error) {
 	if c.Args().Present() {
-		return options{}, fmt.Errorf("%q is not expected: everything is told by flags (see chronik-bench %s --help)", c.Args().First(), c.Command.Name)
+		return options{}, fmt.Errorf("unexpected argument %q; see chronik-bench %s --help",
+			c.Args().First(), c.Command.Name)
 	}
 	o := options{bootstrap: c.String("bootstrap"), topic: c.String("topic"), rounds: c.Int("rounds"), partitions: c.Int("partitions"), rf: c.Int("replication-factor"),
 		batch: c.Int("batch"), record: c.Int("record"), keys: c.Int("keys"), codec: c.String("codec"), connections: c.Int("connections"), inFlight: c.Int("in-flight"),
@@ -79,34 +85,34 @@ func parse(c *cli.Context) (options, error) {
 	}{{"rounds", o.rounds, 1, 1000}, {"partitions", o.partitions, 0, 100_000}, {"batch", o.batch, 64, 100 << 20}, {"record", o.record, 16, 100 << 20}, {"keys", o.keys, 0, 1 << 30},
 		{"connections", o.connections, 1, 100_000}, {"in-flight", o.inFlight, 1, 4096}, {"rate", o.rate, 0, 10_000_000}, {"groups", o.groups, 1, 10_000}, {"members", o.members, 1, 10_000}} {
 		if has(n.name) && (n.v < n.from || n.v > n.upTo) {
-			return o, fmt.Errorf("--%s %d: it takes %d to %d", n.name, n.v, n.from, n.upTo)
+			return o, fmt.Errorf("--%s %d: must be between %d and %d", n.name, n.v, n.from, n.upTo)
 		}
 	}
 	if has("acks") && o.acks != -1 && o.acks != 1 {
-		return o, fmt.Errorf("--acks %d: it takes -1 (all) or 1; nothing is answered to acks=0", o.acks)
+		return o, fmt.Errorf("--acks %d: must be -1 (all) or 1; acks=0 has no response to measure", o.acks)
 	}
 	if has("codec") && !slices.Contains(codecNames(), o.codec) {
-		return o, fmt.Errorf("--codec %q: it takes %s", o.codec, strings.Join(codecNames(), ", "))
+		return o, fmt.Errorf("--codec %q: must be one of %s", o.codec, strings.Join(codecNames(), ", "))
 	}
 	if has("from") && o.from != "start" && o.from != "end" {
-		return o, fmt.Errorf("--from %q: it takes start or end", o.from)
+		return o, fmt.Errorf("--from %q: must be start or end", o.from)
 	}
 	if c.Command.Name == "end-to-end" && o.rate == 0 {
-		return o, fmt.Errorf("--rate 0: from end to end is measured in open loop, at a rate of at least 1")
+		return o, fmt.Errorf("--rate 0: end-to-end runs in open loop and requires a rate of at least 1")
 	}
 	if _, _, gone := cpuSeconds(o.pids); gone != 0 {
-		return o, fmt.Errorf("--pid: there is no process %d", gone)
+		return o, fmt.Errorf("--pid: process %d does not exist", gone)
 	}
 	if o.duration <= 0 {
-		return o, fmt.Errorf("--duration %v: it takes a time above 0", o.duration)
+		return o, fmt.Errorf("--duration %v: must be positive", o.duration)
 	}
 	if o.warmUp < 0 {
-		return o, fmt.Errorf("--warm-up %v: it takes 0 or more", o.warmUp)
+		return o, fmt.Errorf("--warm-up %v: must not be negative", o.warmUp)
 	}
 	if o.compare = strings.Split(c.String("compare"), ","); !c.IsSet("compare") {
 		o.compare = nil
 	} else if len(o.compare) != 2 {
-		return o, fmt.Errorf("--compare %q: it takes two brokers, A,B", c.String("compare"))
+		return o, fmt.Errorf("--compare %q: must be two brokers, A,B", c.String("compare"))
 	} else if o.partitions == 0 && c.Command.Name != "consume" {
 		o.partitions = 16 // each round creates its own topic
 	}

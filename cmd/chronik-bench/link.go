@@ -96,7 +96,7 @@ func readAnswer(from io.Reader, buf []byte) (answer, error) {
 	}
 	n := int(binary.BigEndian.Uint32(buf))
 	if n > len(buf) {
-		return answer{}, fmt.Errorf("an answer of %d bytes", n)
+		return answer{}, fmt.Errorf("invalid response size of %d bytes", n)
 	}
 	if _, err := io.ReadFull(from, buf[:n]); err != nil {
 		return answer{}, err

@@ -81,7 +81,7 @@ func produceTo(o options, m *meter, ts []target, acked *ledger, lane func() *lan
 		return err
 	}
 	if m.bytes.Load() == 0 {
-		return fmt.Errorf("nothing was acknowledged; refused: %v", m.result().Refused)
+		return fmt.Errorf("no records were acknowledged; errors: %v", m.result().Refused)
 	}
 	return nil
 }

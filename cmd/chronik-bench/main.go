@@ -27,19 +27,19 @@ var modes = []mode{
 chronik-bench produce --rate 2000 --batch 1024 --html report.html      # open loop
 chronik-bench produce --verify                                         # and read all of it back
 chronik-bench produce --compare localhost:9092,localhost:19092 --rounds 5`, produceFlags, produce},
-	{"consume", "fetch a topic over as many connections as told, without decoding its records",
+	{"consume", "fetch a topic over several connections without decoding its records",
 		`chronik-bench consume --topic bench --connections 4                    # from the start, again and again
 chronik-bench consume --topic bench --from end --duration 1m           # what arrives from now on`, consumeFlags, consume},
-	{"end-to-end", "produce records one by one, and consume them: the latency is from the intended send to the receipt",
+	{"end-to-end", "produce single records and consume them, measuring latency from scheduled send to receipt",
 		`chronik-bench end-to-end --rate 1000 --record 1024
 chronik-bench end-to-end --rate 5000 --codec zstd --keys 1000 --verify`, endToEndFlags, endToEnd},
-	{"group", "consumer groups that all read a topic to which batches are produced",
+	{"group", "produce batches to a topic while consumer groups read it",
 		`chronik-bench group --groups 10 --members 1 --rate 1000 --batch 65536
 chronik-bench group --groups 1 --members 8 --partitions 64`, groupFlags, groups},
 }
 
 func app() *cli.App {
-	a := &cli.App{Name: "chronik-bench", Usage: "load for Kafka brokers, and what came of it",
+	a := &cli.App{Name: "chronik-bench", Usage: "load generator and benchmark for Kafka brokers",
 		Description: "Prints one JSON object. On a terminal a line on stderr says how it goes.\nWith --rate the load is open loop: latencies count from the moment a send was due, whether or not the broker let it go\n(corrected for coordinated omission). Without it the next send waits for a free place in flight.\nWhat a leader refuses because it moved or ended is sent to the next one, and counted."}
 	for _, m := range modes {
 		a.Commands = append(a.Commands, &cli.Command{Name: m.name, Usage: m.usage, Description: "Examples:\n" + m.examples,

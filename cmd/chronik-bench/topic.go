@@ -28,7 +28,7 @@ func admin(o options, f func(ctx context.Context, a *kadm.Client) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	if err := f(ctx, kadm.NewClient(cl)); errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("--bootstrap %s: no answer within 30 s", o.bootstrap)
+		return fmt.Errorf("--bootstrap %s: no response within 30 s", o.bootstrap)
 	} else {
 		return err
 	}
@@ -78,7 +78,7 @@ func leaders(o options) (ts []target, err error) {
 			}
 		}
 		if errors.Is(err, kerr.UnknownTopicOrPartition) {
-			return fmt.Errorf("--topic %s: there is none at %s; --partitions N makes it", o.topic, o.bootstrap)
+			return fmt.Errorf("--topic %s: does not exist at %s; use --partitions N to create it", o.topic, o.bootstrap)
 		}
 		return err
 	})

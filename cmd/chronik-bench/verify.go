@@ -105,7 +105,8 @@ func (l *ledger) readBack() (int64, error) {
 // compare checks one record. Only the first one of an uncompressed batch contains the number of the send.
 func (l *ledger) compare(r *kgo.Record, number uint64, first map[int64]uint64) error {
 	if !bytes.HasPrefix(r.Value, []byte(marker)) || len(r.Value) < len(marker)+8 {
-		return fmt.Errorf("--verify: partition %d offset %d has a record that is not ours", r.Partition, r.Offset)
+		return fmt.Errorf("--verify: partition %d offset %d has a record that this run did not send",
+			r.Partition, r.Offset)
 	}
 	got := binary.BigEndian.Uint64(r.Value[len(marker):])
 	if _, isFirst := first[r.Offset]; !isFirst || l.o.codec != "none" {

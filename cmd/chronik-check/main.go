@@ -12,7 +12,7 @@ import (
 )
 
 func main() {
-	asJSON := flag.Bool("json", false, "one JSON object per anomaly")
+	asJSON := flag.Bool("json", false, "print one JSON object per anomaly")
 	flag.Parse()
 	if flag.NArg() == 0 {
 		fmt.Fprintln(os.Stderr, "usage: chronik-check [-json] FILE...")

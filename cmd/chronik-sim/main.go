@@ -41,26 +41,26 @@ func main() {
 
 func newApp() *cli.App {
 	return &cli.App{
-		Name: "chronik-sim", Usage: "runs seeds of the simulation", HideHelpCommand: true, Action: act,
+		Name: "chronik-sim", Usage: "run the deterministic simulation", HideHelpCommand: true, Action: act,
 		Flags: []cli.Flag{
-			&cli.Uint64Flag{Name: "seed", Usage: "tells the story of one `SEED`"},
-			&cli.BoolFlag{Name: "messages", Usage: "tells of every message too"},
-			&cli.Uint64Flag{Name: "first", Value: 1, Usage: "the first `SEED` of many"},
-			&cli.Uint64Flag{Name: "seeds", Value: 100, Usage: "how many to run"},
-			&cli.BoolFlag{Name: "stop", Usage: "ends when a seed fails"},
-			&cli.DurationFlag{Name: "for", Usage: "ends after `DURATION`, with as many seeds as ran by then"},
-			&cli.Uint64Flag{Name: "least", Value: 1, Usage: "with --for: fails when fewer than `N` seeds ran by then"},
-			&cli.Uint64Flag{Name: "jobs", Aliases: []string{"j"}, Value: uint64(runtime.NumCPU()), Usage: "how many at a time, each in a process of its own"},
+			&cli.Uint64Flag{Name: "seed", Usage: "print the trace of one `SEED`"},
+			&cli.BoolFlag{Name: "messages", Usage: "include every message in the trace"},
+			&cli.Uint64Flag{Name: "first", Value: 1, Usage: "first `SEED` of the range"},
+			&cli.Uint64Flag{Name: "seeds", Value: 100, Usage: "number of seeds to run"},
+			&cli.BoolFlag{Name: "stop", Usage: "stop at the first failing seed"},
+			&cli.DurationFlag{Name: "for", Usage: "stop after `DURATION`"},
+			&cli.Uint64Flag{Name: "least", Value: 1, Usage: "with --for: fail if fewer than `N` seeds ran"},
+			&cli.Uint64Flag{Name: "jobs", Aliases: []string{"j"}, Value: uint64(runtime.NumCPU()), Usage: "number of parallel processes"},
 		},
 	}
 }
 
 func act(c *cli.Context) error {
 	if c.Args().Present() {
-		return fmt.Errorf("%q is no option; see --help", c.Args().First())
+		return fmt.Errorf("unexpected argument %q; see --help", c.Args().First())
 	}
 	if c.Uint64("jobs") == 0 || c.Uint64("seeds") == 0 {
-		return errors.New("--jobs and --seeds are at least 1")
+		return errors.New("--jobs and --seeds must be at least 1")
 	}
 	dir, err := os.MkdirTemp("", "chronik-sim")
 	if err != nil {
@@ -140,9 +140,9 @@ func tell(ctx context.Context, bin string, seed uint64, messages bool, w io.Writ
 			fmt.Fprintln(out, line)
 		case ok && wrong != "":
 			fmt.Fprintln(out, "VIOLATION", wrong)
-			verdict = fmt.Errorf("seed %d fails", seed)
+			verdict = fmt.Errorf("seed %d failed", seed)
 		case ok:
-			fmt.Fprintf(out, "seed %d holds (trace %s): %v\n", seed, hash, x)
+			fmt.Fprintf(out, "seed %d passed (trace %s): %v\n", seed, hash, x)
 			verdict = nil
 		}
 	})
@@ -163,9 +163,9 @@ func (all *total) verdict(seeds, least uint64, late bool) error {
 	left := seeds - uint64(all.done)
 	switch {
 	case len(all.failed) > 0 || !late && left > 0:
-		return fmt.Errorf("%d of %d seeds fail, %d did not run", len(all.failed), seeds, left)
+		return fmt.Errorf("%d of %d seeds failed, %d did not run", len(all.failed), seeds, left)
 	case left > 0 && uint64(all.done) < least:
-		return fmt.Errorf("the time was up after %d seeds, at least %d should run in it", all.done, least)
+		return fmt.Errorf("only %d seeds ran before the time limit, expected at least %d", all.done, least)
 	}
 	return nil
 }
@@ -202,18 +202,20 @@ func many(ctx context.Context, bin string, first, seeds, jobs uint64, stop bool,
 						cancel()
 					}
 				}
-				fmt.Fprintf(os.Stderr, "\r%d of %d seeds, %d failed, %.0f seeds an hour and CPU ", all.done, seeds, len(all.failed), rate())
+				fmt.Fprintf(os.Stderr, "\r%d of %d seeds, %d failed, %.0f seeds per CPU-hour ",
+					all.done, seeds, len(all.failed), rate())
 			})
 			if err != nil && ctx.Err() == nil {
 				all.mu.Lock()
 				defer all.mu.Unlock()
-				all.failed = append(all.failed, fmt.Sprintf("a job ended: %v", err))
+				all.failed = append(all.failed, fmt.Sprintf("job failed: %v", err))
 			}
 		})
 	}
 	wait.Wait()
 	fmt.Fprintln(os.Stderr)
-	fmt.Fprintf(w, "%d seeds in %v, %.0f an hour and CPU: %v\n", all.done, time.Since(began).Round(time.Second), rate(), all.sum)
+	fmt.Fprintf(w, "%d seeds in %v, %.0f per CPU-hour: %v\n",
+		all.done, time.Since(began).Round(time.Second), rate(), all.sum)
 	for _, f := range all.failed {
 		fmt.Fprintln(w, f)
 	}

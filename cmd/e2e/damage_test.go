@@ -100,7 +100,7 @@ func TestDamagedSegments(t *testing.T) {
 	load.AwaitMore(t, 300, 30*time.Second)
 	for n, want := range map[*Node]int{leader: 1, others[0]: 1, stopped: 3} {
 		Eventually(t, 60*time.Second, "repairs", func() error {
-			if have := strings.Count(strings.Join(n.Lines(), "\n"), "a damaged segment was repaired"); have < want {
+			if have := strings.Count(strings.Join(n.Lines(), "\n"), "repaired corrupt segment"); have < want {
 				return fmt.Errorf("node %d has repaired %d of %d", n.ID, have, want)
 			}
 			return nil
@@ -158,7 +158,7 @@ func TestDamageStandalone(t *testing.T) {
 	if err := read(0); !errors.Is(err, kerr.KafkaStorageError) {
 		t.Errorf("what is damaged is answered with %v", err)
 	}
-	n.WaitLine(t, "a segment is damaged.*"+filepath.Base(strings.TrimSuffix(files[0], ".log"))+`.*offset`, 10*time.Second)
+	n.WaitLine(t, "corrupt segment;.*"+filepath.Base(strings.TrimSuffix(files[0], ".log"))+`.*offset`, 10*time.Second)
 	if now, err := os.ReadFile(files[0]); err != nil || string(now) != string(damaged) {
 		t.Errorf("the damaged file was changed (%v)", err)
 	}

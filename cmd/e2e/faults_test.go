@@ -44,7 +44,7 @@ func (n *Node) inForce(t testing.TB, kind string, want int64) {
 // rehearsed waits for the end of a fault.
 func (n *Node) rehearsed(t testing.TB, id int, kind string) {
 	t.Helper()
-	n.WaitLine(t, fmt.Sprintf(`a fault ends.*fault=%d .*its time is over`, id), 30*time.Second)
+	n.WaitLine(t, fmt.Sprintf(`fault ended.*fault=%d .*status=expired`, id), 30*time.Second)
 	n.inForce(t, kind, 0)
 }
 
@@ -68,7 +68,7 @@ func TestFaultInjection(t *testing.T) {
 		t.Helper()
 		n.fault(t, append([]string{"add", kind, "--for", lasts}, args...)...)
 		ids[n]++
-		n.WaitLine(t, fmt.Sprintf(`a fault begins.*fault=%d .*%s`, ids[n], kind), time.Second)
+		n.WaitLine(t, fmt.Sprintf(`fault started.*fault=%d .*%s`, ids[n], kind), time.Second)
 		n.inForce(t, kind, 1)
 		id := ids[n]
 		return func() {
@@ -167,7 +167,7 @@ func TestFaultInjection(t *testing.T) {
 func (n *Node) mended(t *testing.T, id int, kind string) {
 	t.Helper()
 	n.fault(t, "clear")
-	n.WaitLine(t, fmt.Sprintf(`a fault ends.*fault=%d .*it was removed`, id), 10*time.Second)
+	n.WaitLine(t, fmt.Sprintf(`fault ended.*fault=%d .*status=removed`, id), 10*time.Second)
 	n.inForce(t, kind, 0)
 }
 
@@ -178,7 +178,7 @@ func begin2(t *testing.T, n *Node, ids map[*Node]int, kind, lasts string, args .
 	ids[n]++
 	id := ids[n]
 	n.inForce(t, kind, 2)
-	return func() { n.WaitLine(t, fmt.Sprintf(`a fault ends.*fault=%d `, id), 30*time.Second) }
+	return func() { n.WaitLine(t, fmt.Sprintf(`fault ended.*fault=%d `, id), 30*time.Second) }
 }
 
 // silences is how often two nodes gave each other up.
@@ -229,10 +229,10 @@ func boundsOfFaults(t *testing.T, n *Node) {
 		`{"kind":"fill-disk","for":"9999h"}`: "400 time limit",
 		`{"kind":"fill-disk"}`:               "400 time limit",
 		strings.Repeat(" ", 1<<20):           "413 ",
-		`{"kind":"drop-link","node":7,"for":"1s"}`:                     "404 there is no node 7; the others are",
-		fmt.Sprintf(`{"kind":"drop-link","node":%d,"for":"1s"}`, n.ID): "404 is this one",
-		`{"kind":"pause-replica","partition":"many-20","for":"1s"}`:    "404 there is no partition many-20",
-		`{"kind":"pause-replica","partition":"nix-0","for":"1s"}`:      "404 there is no partition nix-0",
+		`{"kind":"drop-link","node":7,"for":"1s"}`:                     "404 node 7 does not exist; peers:",
+		fmt.Sprintf(`{"kind":"drop-link","node":%d,"for":"1s"}`, n.ID): "404 is the local node",
+		`{"kind":"pause-replica","partition":"many-20","for":"1s"}`:    "404 partition many-20 does not exist",
+		`{"kind":"pause-replica","partition":"nix-0","for":"1s"}`:      "404 partition nix-0 does not exist",
 	} {
 		code, answer := n.post(t, "application/json", body)
 		wantCode, wantText, _ := strings.Cut(want, " ")
@@ -251,7 +251,7 @@ func boundsOfFaults(t *testing.T, n *Node) {
 			t.Fatal(code, answer)
 		}
 	}
-	if code, answer := fault(16); code != http.StatusConflict || !strings.Contains(answer, "16 faults are in force") {
+	if code, answer := fault(16); code != http.StatusConflict || !strings.Contains(answer, "too many active faults (limit 16)") {
 		t.Errorf("the 17th: %d %s", code, answer)
 	}
 	var list struct {
@@ -266,10 +266,10 @@ func boundsOfFaults(t *testing.T, n *Node) {
 	}
 	n.fault(t, "clear", fmt.Sprint(list.Faults[3].ID))
 	n.inForce(t, "pause-replica", 15)
-	if code, answer := fault(4); code != http.StatusConflict || !strings.Contains(answer, "does that already") {
+	if code, answer := fault(4); code != http.StatusConflict || !strings.Contains(answer, "conflicts with active fault") {
 		t.Errorf("the same again: %d %s", code, answer)
 	}
-	refused(t, []string{"fault", "clear", "9999", "--metrics-server", n.metricsAddr()}, "there is no fault 9999")
+	refused(t, []string{"fault", "clear", "9999", "--metrics-server", n.metricsAddr()}, "fault 9999 does not exist")
 	n.fault(t, "clear")
 	n.inForce(t, "pause-replica", 0)
 }
@@ -290,7 +290,7 @@ func TestFaultInjectionOff(t *testing.T) {
 	n.Restart(t)
 	CreateTopic(t, []string{n.Addr}, "alone", 1, 1, nil)
 	n.fault(t, "add", "pause-replica", "--partition", "alone-0", "--for", "1h")
-	if code, answer := n.post(t, "application/json", `{"kind":"drop-link","node":2,"for":"1s"}`); code != http.StatusNotFound || !strings.Contains(answer, "there is no other node") {
+	if code, answer := n.post(t, "application/json", `{"kind":"drop-link","node":2,"for":"1s"}`); code != http.StatusNotFound || !strings.Contains(answer, "has no peers") {
 		t.Errorf("%d %s", code, answer)
 	}
 	n.Signal(syscall.SIGTERM)

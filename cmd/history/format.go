@@ -116,15 +116,15 @@ func Read(r io.Reader) ([]Op, error) {
 		switch op.Type {
 		case OK, Fail, Info:
 		default:
-			return nil, fmt.Errorf("line %d: type %q is none of ok, fail, info", n, op.Type)
+			return nil, fmt.Errorf("line %d: invalid type %q; use ok, fail or info", n, op.Type)
 		}
 		switch op.F {
 		case Send, Poll, Txn, Assign, Subscribe, Latest, Commit, Fetched, Create, Delete, Topics, Final, Nemesis:
 		default:
-			return nil, fmt.Errorf("line %d: there is no operation %q", n, op.F)
+			return nil, fmt.Errorf("line %d: unknown operation %q", n, op.F)
 		}
 		if op.F == Latest && op.Type == OK && len(op.Ops) == 0 {
-			return nil, fmt.Errorf("line %d: latest without its answer", n)
+			return nil, fmt.Errorf("line %d: latest operation has no result", n)
 		}
 		h = append(h, op)
 	}

@@ -42,7 +42,7 @@ func finderOfSeeds(out, stderr string) (string, error) {
 	seeds, rest, _ := strings.Cut(out, " seeds in ")
 	_, list, _ := strings.Cut(rest, "\n")
 	for what := range strings.Lines(list) {
-		if what = strings.TrimSpace(what); what != "" && !strings.HasPrefix(what, "a job ended: ") {
+		if what = strings.TrimSpace(what); what != "" && !strings.HasPrefix(what, "job failed: ") {
 			return fmt.Sprintf("seed %s or so: %s", seeds, what), nil
 		}
 	}

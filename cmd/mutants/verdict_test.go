@@ -24,12 +24,12 @@ func TestFinder(t *testing.T) {
 			t.Errorf("%s: %q, %v", c.name, got, err)
 		}
 	}
-	const totals = "31 seeds in 9s, 6200 an hour and CPU: 1 crash\n"
+	const totals = "31 seeds in 9s, 6200 per CPU-hour: 1 crash\n"
 	for _, c := range []struct{ name, out, stderr, want string }{
 		{"a seed fails", totals + "node 2: BUG: x panicked the actor\n    go run ./cmd/chronik-sim --seed 30\n", "", "seed 31 or so: node 2: BUG: x panicked the actor"},
-		{"a job was killed, and a seed fails", totals + "a job ended: signal: killed\noffset 4 was lost\n", "", "seed 31 or so: offset 4 was lost"},
-		{"a job panics", totals + "a job ended: exit status 2\n", "3 of 500 seeds\npanic: BUG: y" + trace, "panic: BUG: y"},
-		{"a job was killed", totals + "a job ended: signal: killed\n", "31 of 500 seeds, 0 failed", ""},
+		{"a job was killed, and a seed fails", totals + "job failed: signal: killed\noffset 4 was lost\n", "", "seed 31 or so: offset 4 was lost"},
+		{"a job panics", totals + "job failed: exit status 2\n", "3 of 500 seeds\npanic: BUG: y" + trace, "panic: BUG: y"},
+		{"a job was killed", totals + "job failed: signal: killed\n", "31 of 500 seeds, 0 failed", ""},
 		{"it does not build", "", "chronik-sim: building the simulation: exit status 1", ""},
 	} {
 		if got, err := finderOfSeeds(c.out, c.stderr); got != c.want || (err == nil) != (c.want != "") {

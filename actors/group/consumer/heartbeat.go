@@ -168,11 +168,11 @@ func (d *Draft) look(changed bool, id string, epoch int32) {
 	case changed && epoch == 0:
 		d.bump("member %s (%s) joined", id, m.ClientID)
 	case changed:
-		d.bump("member %s (%s) subscribes to other topics", id, m.ClientID)
+		d.bump("member %s (%s) changed its subscription", id, m.ClientID)
 	case !d.g.Exists:
 		d.put(&Fact{Kind: KindGroup, Epoch: firstEpoch})
 	case moved && HashOf(d.g.Subscribed(), d.topics) != d.g.Hash:
-		d.bump("topics that the group reads have changed")
+		d.bump("subscribed topics changed")
 	}
 	d.seen = version
 }

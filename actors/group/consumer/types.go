@@ -32,9 +32,9 @@ func (s State) String() string {
 	case Stable:
 		return "stable"
 	case Unrevoked:
-		return "has to give partitions back"
+		return "revoking partitions"
 	case Unreleased:
-		return "waits for partitions that others have to give back"
+		return "waiting for other members to revoke partitions"
 	}
 	return "unknown"
 }

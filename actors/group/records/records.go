@@ -27,19 +27,19 @@ func Decode[K ~int16](key, value []byte, keyed func(K) bool, read func(kind K, k
 		name = r.String()
 	}
 	if err := r.Complete(); err != nil || len(r.Src) > 0 {
-		return "", fmt.Errorf("key of a record of kind %d is damaged: %v, %d bytes are left over", kind, err, len(r.Src))
+		return "", fmt.Errorf("record key of type %d is corrupt: %v, %d trailing bytes", kind, err, len(r.Src))
 	}
 	if value == nil {
 		read(kind, name, nil)
 		return group, nil
 	}
 	if len(value) < 2 || binary.BigEndian.Uint16(value) != 0 {
-		return "", fmt.Errorf("value of a record of kind %d: a version that is not known", kind)
+		return "", fmt.Errorf("record value of type %d has an unsupported version", kind)
 	}
 	v := &Reader{kbin.Reader{Src: value[2:]}}
 	read(kind, name, v)
 	if err := v.Complete(); err != nil || len(v.Src) > 0 {
-		return "", fmt.Errorf("value of a record of kind %d is damaged: %v, %d bytes are left over", kind, err, len(v.Src))
+		return "", fmt.Errorf("record value of type %d is corrupt: %v, %d trailing bytes", kind, err, len(v.Src))
 	}
 	return group, nil
 }

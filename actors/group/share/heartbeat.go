@@ -160,7 +160,7 @@ func (d *Draft) update(m *Member, req *kmsg.ShareGroupHeartbeatRequest, who cons
 	case isNew:
 		d.bump(now.String() + " joined")
 	case !slices.Equal(m.Topics, p.Topics):
-		d.bump(now.String() + " has changed what it subscribes to")
+		d.bump(now.String() + " changed its subscription")
 	}
 }
 
@@ -194,9 +194,9 @@ func (d *Draft) look() {
 	}
 	switch {
 	case consumer.HashOf(d.g.Subscribed(), d.topics) != d.g.Hash:
-		d.bump("topics that it reads have changed")
+		d.bump("subscribed topics changed")
 	case d.g.Epoch == d.g.TargetEpoch && d.unassigned():
-		d.bump("there are partitions that nobody reads yet")
+		d.bump("some partitions are unassigned")
 	case !d.own && len(d.g.Missing(d.topics)) == 0:
 		*d.memory, d.rests = now, true
 	}

@@ -112,15 +112,15 @@ func (d *Draft) look(changed bool, c *Configured) {
 	configs := d.configs()
 	if hash != d.g.Hash {
 		changed = true
-		d.because("topics of the topology have changed")
+		d.because("the topology's topics changed")
 	}
 	if validated != d.g.Validated {
 		changed = true
-		d.because("the topology can be run, or cannot any more")
+		d.because("the topology's readiness changed")
 	}
 	if len(d.g.Configs) > 0 && (len(d.g.Configs) != len(configs) || d.g.Configs[0] != configs[0]) {
 		changed = true
-		d.because("the group's configs have changed")
+		d.because("the group's configs changed")
 	}
 	if changed {
 		d.put(&Fact{Kind: KindGroup, Epoch: d.g.Epoch + 1, Hash: hash, Validated: validated, Configs: configs})

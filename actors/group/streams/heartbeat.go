@@ -239,7 +239,7 @@ func (d *Draft) update(m *Member, p Profile) bool {
 	} else if m.Profile.equal(&p) {
 		return false
 	}
-	d.because("member %s (%s) has changed what it says of itself", m.ID, p.ClientID)
+	d.because("member %s (%s) changed its metadata", m.ID, p.ClientID)
 	d.put(&Fact{Kind: KindMember, Key: m.ID, Profile: &p})
 	return true
 }

@@ -43,9 +43,9 @@ func (s State) String() string {
 	case Stable:
 		return "stable"
 	case Unrevoked:
-		return "has to give tasks back"
+		return "revoking tasks"
 	case Unreleased:
-		return "waits for tasks that others have to give back"
+		return "waiting for other members to revoke tasks"
 	}
 	return "unknown"
 }
