@@ -88,7 +88,7 @@ var heldBy = map[kmsg.Key]string{
 	kmsg.RemoveRaftVoter:            "TestVoters",
 }
 
-// TestAPITable checks that the README's table of APIs matches the registry, and that the tests named for each
+// TestAPITable checks that the manual's table of APIs matches the registry, and that the tests named for each
 // API exist. CHRONIK_README=1 writes the table.
 func TestAPITable(t *testing.T) {
 	suite.Require(t, suite.Quick)
@@ -114,7 +114,7 @@ func TestAPITable(t *testing.T) {
 		fmt.Fprintf(&table, "| %d %s | %d-%d | %d | %s |\n", key, row.Key.Name(), row.Min, row.Max, recorded[key], strings.Join(names, ", "))
 	}
 	const begin, end = "<!-- the APIs: written by CHRONIK_README=1 go test -run TestAPITable ./cmd/e2e -->\n", "<!-- end of the APIs -->\n"
-	name := filepath.Join(root(), "README.md")
+	name := manualPage("apis.md")
 	b, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)
@@ -122,13 +122,13 @@ func TestAPITable(t *testing.T) {
 	before, rest, ok := strings.Cut(string(b), begin)
 	was, after, ok2 := strings.Cut(rest, end)
 	if !ok || !ok2 {
-		t.Fatalf("README.md has no %q … %q", begin, end)
+		t.Fatalf("apis.md has no %q … %q", begin, end)
 	}
 	if was == table.String() {
 		return
 	}
 	if os.Getenv("CHRONIK_README") == "" {
-		t.Fatalf("README.md's table of APIs is not what is served; write it with CHRONIK_README=1 go test -run TestAPITable ./cmd/e2e")
+		t.Fatalf("the table in apis.md is not what is served; write it with CHRONIK_README=1 go test -run TestAPITable ./cmd/e2e")
 	}
 	if err := os.WriteFile(name, []byte(before+begin+table.String()+end+after), 0o644); err != nil {
 		t.Fatal(err)

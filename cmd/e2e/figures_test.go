@@ -142,47 +142,31 @@ func notedFigures(t *testing.T) (text string, missed []string) {
 	return text, missed
 }
 
-// TestFigures checks that the README has the figures of testdata/figures. CHRONIK_FIGURES=write creates both
-// from CHRONIK_FIGURES_OUT, and fails if a goal was missed. CHRONIK_FIGURES=show only prints them, for
+// TestFigures checks that the manual has the table of figures. CHRONIK_FIGURES=write writes it from
+// CHRONIK_FIGURES_OUT, and fails if a goal was missed. CHRONIK_FIGURES=show only prints it, for
 // machines on which other things run.
 func TestFigures(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
-	readme, table := filepath.Join(root(), "README.md"), filepath.Join(root(), "testdata", "figures", "README.md")
-	switch os.Getenv("CHRONIK_FIGURES") {
-	case "show":
-		notedFigures(t)
-		return
-	case "write":
-		text, missed := notedFigures(t)
-		if err := os.MkdirAll(filepath.Dir(table), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(table, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range missed {
-			t.Errorf("a goal was missed: %s", m)
-		}
-	}
-	measured, err := os.ReadFile(table)
-	if err != nil {
-		t.Fatal(err)
-	}
-	b, err := os.ReadFile(readme)
+	page := manualPage("performance.md")
+	b, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
 	before, rest, ok := strings.Cut(string(b), figuresBegin)
 	was, after, ok2 := strings.Cut(rest, figuresEnd)
-	switch {
-	case !ok || !ok2:
-		t.Fatalf("README.md has no %q … %q", figuresBegin, figuresEnd)
-	case was == string(measured):
-	case os.Getenv("CHRONIK_FIGURES") != "write":
-		t.Fatal("README.md's figures are not those of testdata/figures/README.md: write both with task figures")
-	default:
-		if err := os.WriteFile(readme, []byte(before+figuresBegin+string(measured)+figuresEnd+after), 0o644); err != nil {
+	if !ok || !ok2 || !strings.HasPrefix(was, "Measured by") {
+		t.Fatalf("performance.md has no figures between %q and %q: write them with task figures", figuresBegin, figuresEnd)
+	}
+	switch os.Getenv("CHRONIK_FIGURES") {
+	case "show":
+		notedFigures(t)
+	case "write":
+		text, missed := notedFigures(t)
+		if err := os.WriteFile(page, []byte(before+figuresBegin+text+figuresEnd+after), 0o644); err != nil {
 			t.Fatal(err)
+		}
+		for _, m := range missed {
+			t.Errorf("a goal was missed: %s", m)
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -58,16 +57,7 @@ func TestREADMECluster(t *testing.T) {
 // threeCommands are those of the README, each port replaced by the same free one wherever it stands.
 func threeCommands(t *testing.T) []string {
 	t.Helper()
-	b, err := os.ReadFile(filepath.Join(root(), "README.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, text, ok := strings.Cut(string(b), "\n## A cluster in three commands\n\n")
-	text, _, end := strings.Cut(text, "\n\n")
-	commands := strings.Split(strings.ReplaceAll(text, "\\\n", " "), "\n")
-	if !ok || !end || len(commands) != 3 {
-		t.Fatalf("README.md has no cluster in three commands:\n%s", text)
-	}
+	commands := readmeCluster(t)
 	var ports []int
 	Eventually(t, 20*time.Second, "free ports, also for metrics", func() error {
 		ports = freePorts(t, 6)
@@ -85,7 +75,7 @@ func threeCommands(t *testing.T) []string {
 		commands[i] = regexp.MustCompile(`\b9\d{3}\b`).ReplaceAllStringFunc(line, func(was string) string {
 			if others[was] == "" {
 				if len(ports) == len(others) {
-					t.Fatalf("more than %d ports in\n%s", len(ports), text)
+					t.Fatalf("more than %d ports in\n%s", len(ports), commands)
 				}
 				others[was] = fmt.Sprint(ports[len(others)])
 			}
