@@ -43,8 +43,7 @@ type Client struct {
 	// sentAway has the offset with which the client was last sent to a replica in its rack, by partition.
 	sentAway map[wal.GroupID]kafka.Offset
 
-	commits int      // offset commits that coordinators have not answered yet
-	reads   []func() // offset fetches that arrived after them, and wait for them
+	unconfirmed map[wal.GroupID]struct{} // partitions that got batches with acks=0
 }
 
 // Anonymous is the principal of clients that have not authenticated.

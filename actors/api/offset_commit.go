@@ -48,9 +48,7 @@ func offsetCommit(c *Call) {
 		c.Reply(resp)
 		return
 	}
-	c.Client.commits++
 	c.askGroup(req.Group, &known, Patience, func(r kmsg.Response) {
-		c.Client.committed()
 		resp := r.(*kmsg.OffsetCommitResponse)
 		key := func(t *kmsg.OffsetCommitResponseTopic) partKey {
 			if byID {
@@ -63,17 +61,4 @@ func offsetCommit(c *Call) {
 		})
 		c.Reply(resp)
 	})
-}
-
-// committed is called when a coordinator has answered an offset commit. After the last one, the waiting
-// offset fetches go on.
-func (c *Client) committed() {
-	if c.commits--; c.commits > 0 {
-		return
-	}
-	reads := c.reads
-	c.reads = nil
-	for _, read := range reads {
-		read()
-	}
 }

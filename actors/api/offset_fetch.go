@@ -11,13 +11,8 @@ import (
 // form.
 const multiGroup = 8
 
-// offsetFetch answers OffsetFetch 1-10. Each group's coordinator is asked, once all earlier offset
-// commits of the connection have been answered.
+// offsetFetch answers OffsetFetch 1-10. Each group's coordinator is asked.
 func offsetFetch(c *Call) {
-	if c.Client.commits > 0 {
-		c.Client.reads = append(c.Client.reads, func() { offsetFetch(c) })
-		return
-	}
 	req := c.Request.(*kmsg.OffsetFetchRequest)
 	im := c.Image()
 	groups := req.Groups

@@ -48,27 +48,3 @@ func TestOffsetFetchOfOldClients(t *testing.T) {
 		}
 	}
 }
-
-// TestOffsetFetchBehindCommit: an offset fetch sees the commits that the client sent before it on the
-// same connection, even if their responses are still outstanding. Consumers rely on this in a rebalance,
-// since Apache Kafka handles the requests of a connection one after the other.
-func TestOffsetFetchBehindCommit(t *testing.T) {
-	d := newDesk(t)
-	d.Node.View.Groups = actor.NewPID("here", "groups")
-	commit, fetch := kmsg.NewPtrOffsetCommitRequest(), kmsg.NewPtrOffsetFetchRequest()
-	commit.Group, commit.Topics = "g", []kmsg.OffsetCommitRequestTopic{{Topic: "t", Partitions: make([]kmsg.OffsetCommitRequestTopicPartition, 1)}}
-	fetch.Group, fetch.Topics = "g", []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{0}}}
-	d.request(5, commit)
-	d.request(5, fetch)
-	if len(d.asked) != 1 {
-		t.Error("the coordinator is asked for offsets that it is still to store")
-	}
-	for range 2 {
-		answer(d, func(q *message.GroupCall, to message.Answered) any {
-			return &message.GroupReply{Answered: to, Response: group.Refuse(q.Request, kerror.None)}
-		})
-	}
-	if len(d.answers) != 2 {
-		t.Errorf("%d answers", len(d.answers))
-	}
-}

@@ -128,6 +128,7 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 	}
 	if p.req.Acks == 0 {
 		m.ReplyTo = message.ReplyTo{PID: p.host.Self()}
+		p.Client.sentUnconfirmed(part.Group)
 		p.Tell(pid, m)
 		return
 	}

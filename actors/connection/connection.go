@@ -23,8 +23,9 @@ type Connection struct {
 
 	queue    []*slot // requests in order of arrival
 	slots    map[*api.Call]*slot
-	deferred []env.Frame // frames that wait for memory, or behind a fetch
-	fetch    *api.Call   // the one whose response has not gone to the socket; nil: there is none
+	deferred []env.Frame // frames that wait for their turn, or for memory
+	order    order
+	paused   bool // a timer will try the first deferred frame again
 	unsent   *unsent
 
 	questions map[uint64]question
@@ -86,6 +87,11 @@ func (c *Connection) Receive(ctx actor.Context) {
 		c.ended(m.err)
 	case *actor.Stopped:
 		c.stopped()
+	default:
+		return
+	}
+	if len(c.deferred) > 0 && !c.paused {
+		c.retry()
 	}
 }
 
@@ -184,11 +190,16 @@ func (c *Connection) complain(what, why string) {
 	}
 }
 
-// ended stops the actor, after it has taken the frames that wait, if there is memory for them: a producer with
-// acks=0 closes its socket as soon as it has sent them.
+// ended stops the actor once the frames that wait have been taken, or after lingerTimeout. A producer with acks=0
+// closes its socket as soon as it has sent them, and so does a consumer that does not wait for its commits.
 func (c *Connection) ended(error) {
 	c.left = true
-	c.retry()
+	if c.retry(); !c.gone {
+		c.schedule(lingerTimeout, c.stop)
+	}
+}
+
+func (c *Connection) stop() {
 	c.gone = true
 	c.ctx.Stop(c.self)
 }

@@ -20,29 +20,6 @@ type line struct {
 func (l *line) Release() {}
 func (l *line) Close()   { l.closed = true }
 
-// TestOneFetchAtATime: a second fetch waits for the response to the first, and what is behind it waits, too.
-func TestOneFetchAtATime(t *testing.T) {
-	s := stage.New(t, 1)
-	s.Node.Runtime = &actors.Runtime{System: s.ActorSystem()}
-	c := &Connection{node: s.Node, socket: &line{}, shared: &Shared{}, unsent: &unsent{}, self: s.Self()}
-	first := &api.Call{}
-	c.queue, c.fetch = []*slot{{call: first, socket: c.socket}}, first
-	c.slots = map[*api.Call]*slot{first: c.queue[0]}
-	fetch, other := env.Frame{Payload: []byte{0, keyFetch}}, env.Frame{Payload: []byte{0, 3}}
-	if c.behindFetch(other) || !c.behindFetch(fetch) {
-		t.Fatal("only fetches wait for a fetch")
-	}
-	c.deferred = []env.Frame{fetch, other}
-	c.retry()
-	if len(c.deferred) != 2 {
-		t.Fatal("they did not wait")
-	}
-	c.Answer(first, nil, nil)
-	if c.fetch != nil || len(c.timers) != 1 {
-		t.Errorf("nothing continues after the response: fetch %v, %d timers", c.fetch, len(c.timers))
-	}
-}
-
 // TestNotIdleBehindAnAnswer: a request may take longer than connections.max.idle.ms. After the response, the
 // client has that time again for its next request, and must not find the connection closed.
 func TestNotIdleBehindAnAnswer(t *testing.T) {

@@ -9,7 +9,8 @@
 //
 // # Invariants
 //
-//  1. Responses are sent in the order of the requests, however long one takes; the work on them overlaps.
+//  1. Requests take effect, and responses are sent, in the order of the requests, however long one takes. Only
+//     produce requests overlap (order.go).
 //
 //  2. Every request is answered, or the connection is closed. Each question to another actor has a
 //     deadline, so a lost reply does not block the queue.
@@ -19,7 +20,7 @@
 //
 //  4. At most maxInflight frames are in flight. A frame's credit is returned when its response has
 //     been sent or, with acks=0, when the replicas have copied its batches. Responses that are ready but
-//     not sent are bounded by maxUnsent plus one response, and of fetches only one is under way.
+//     not sent are bounded by maxUnsent plus one response.
 //
 //  5. An idle connection holds one timer, for its idle deadline, and no buffer.
 //
@@ -33,7 +34,8 @@
 //
 //	limits.go  limits
 //	frame.go   what is done with a frame
-//	queue.go   order and sending
+//	order.go   when a request may start
+//	queue.go   sending responses in order
 //	timers.go  questions and deadlines
 //	shared.go  what the connections of a node share
 package connection

@@ -11,10 +11,7 @@ import (
 	"chronik/protocol"
 )
 
-const (
-	keyProduce = 0
-	keyFetch   = 1
-)
+const keyProduce = 0
 
 // frame handles a frame from the client, or defers it.
 func (c *Connection) frame(f env.Frame) {
@@ -24,41 +21,37 @@ func (c *Connection) frame(f env.Frame) {
 	}
 	c.active = c.monotonic()
 	c.shared.bytesIn.Add(len(f.Payload) + 4)
-	if len(c.deferred) > 0 || c.behindFetch(f) {
+	if len(c.deferred) > 0 || !c.take(f) {
 		c.deferred = append(c.deferred, f)
-		return
-	}
-	if !c.take(f) {
-		c.deferred = append(c.deferred, f)
-		c.schedule(decodeRetry, c.retry)
 	}
 }
 
-// behindFetch reports whether a frame is a fetch that has to wait for the response to the one before it.
-// Responses to fetches are large, and a client that sent a hundred requests and read nothing would fill the
-// memory. Clients have no use for a second fetch either: Apache Kafka handles one request of a connection at
-// a time.
-func (c *Connection) behindFetch(f env.Frame) bool {
-	return c.fetch != nil && len(f.Payload) > 1 && f.Payload[0] == 0 && f.Payload[1] == keyFetch
-}
-
-// retry handles the deferred frames, in order.
+// retry handles the deferred frames, in order, as far as they may start.
 func (c *Connection) retry() {
 	for len(c.deferred) > 0 && !c.closing && !c.gone {
-		if c.behindFetch(c.deferred[0]) {
-			return // send continues
-		}
-		if !c.take(c.deferred[0]) {
-			c.schedule(decodeRetry, c.retry)
+		f := c.deferred[0]
+		c.deferred[0] = env.Frame{} // so that it is not freed twice after a panic
+		if !c.take(f) {
+			c.deferred[0] = f
 			return
 		}
-		c.deferred[0] = env.Frame{}
 		c.deferred = c.deferred[1:]
 	}
 	for _, f := range c.deferred {
 		free(f)
 	}
 	c.deferred = nil
+	if c.left && !c.gone {
+		c.stop()
+	}
+}
+
+// pause has the deferred frames tried again after decodeRetry, and not before.
+func (c *Connection) pause() {
+	if !c.paused {
+		c.paused = true
+		c.schedule(decodeRetry, func() { c.paused = false })
+	}
 }
 
 func free(f env.Frame) {
@@ -67,7 +60,7 @@ func free(f env.Frame) {
 	}
 }
 
-// take handles one frame. It returns false if there is no memory for it yet.
+// take handles one frame. It returns false if it is not the frame's turn, or there is no memory for it yet.
 func (c *Connection) take(f env.Frame) bool {
 	if c.shared.Outcast.Load() {
 		free(f)
@@ -75,6 +68,9 @@ func (c *Connection) take(f env.Frame) bool {
 		return true
 	}
 	h, body, err := protocol.ParseHeader(f.Payload)
+	if !c.mayStart(h, body) {
+		return false
+	}
 	row, served := api.Find(h.Key, h.Version)
 	switch {
 	case err != nil && !errors.Is(err, protocol.ErrUnsupportedVersion):
@@ -84,6 +80,7 @@ func (c *Connection) take(f env.Frame) bool {
 		c.unsupported(f, h)
 		return true
 	case h.Key == keyProduce && !c.mayProduce(len(body)):
+		c.pause()
 		return false
 	}
 	cost, err := protocol.Measure(h.Key, h.Version, body, protocol.Budget(len(body)))
@@ -95,6 +92,7 @@ func (c *Connection) take(f env.Frame) bool {
 		cost = 0
 	} else if c.shared.decoding.Add(cost) > maxDecoding && c.shared.decoding.Load() != cost {
 		c.shared.decoding.Add(-cost)
+		c.pause()
 		return false
 	}
 	c.dispatch(f, h, body, row, cost)
@@ -136,9 +134,6 @@ func (c *Connection) dispatch(f env.Frame, h protocol.Header, body []byte, row *
 		return
 	}
 	call := api.NewCall(c.client, c, h, req, buffer, c.now())
-	if h.Key == keyFetch {
-		c.fetch = call
-	}
 	s.call = call
 	c.queue = append(c.queue, s)
 	c.slots[call] = s

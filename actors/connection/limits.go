@@ -18,6 +18,8 @@ const (
 	maxDecoding  = 512 << 20
 	// decodeRetry is how long a frame waits before it tries again to get memory.
 	decodeRetry = 10 * time.Millisecond
+	// lingerTimeout is how long requests may still wait for their turn after the client has closed the socket.
+	lingerTimeout = 30 * time.Second
 	// trickle is how many bytes a second a connection may produce while the node's backlog is long.
 	trickle = 128 << 10
 )

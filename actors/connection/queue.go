@@ -82,11 +82,6 @@ func (c *Connection) flush() {
 }
 
 func (c *Connection) send(s *slot) {
-	if s.call != nil && s.call == c.fetch {
-		if c.fetch = nil; len(c.deferred) > 0 {
-			c.schedule(0, c.retry)
-		}
-	}
 	if s.parts == nil {
 		if s.sent != nil {
 			s.sent()

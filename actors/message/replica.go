@@ -32,6 +32,9 @@ type AppendBatch struct {
 	Transaction   *Transaction
 	MarkerVersion int8
 	Free          func()
+	// Barrier means that there is no batch, and Acks is 0. The reply comes when the sender's earlier batches
+	// would have been acknowledged with acks=1.
+	Barrier bool
 }
 
 // AppendBatchReply answers AppendBatch.

@@ -82,6 +82,10 @@ func (r *Replica) nextHeld() *message.AppendBatch {
 
 // appendNow checks a batch, and proposes it if it may be appended.
 func (r *Replica) appendNow(ctx actor.Context, m *message.AppendBatch) {
+	if m.Barrier {
+		r.appendBarrier(ctx, m)
+		return
+	}
 	refuse := func(c kerror.Code, text string) { r.refuseAppend(ctx, m, c, text) }
 	if code, text := r.mayAppend(m); code != kerror.None {
 		r.refuseForNow(ctx, m, code, text)
@@ -360,7 +364,8 @@ func (r *Replica) acknowledgeReady(ctx actor.Context) {
 		if p.acks == -1 {
 			ok = p.at.Index <= r.g.Applied() && (least <= 1 || p.at.Index <= copies)
 		}
-		if ok {
+		// With one replica, the client's next request must find the record below the high watermark.
+		if ok && (p.at.Index <= r.g.Applied() || !r.soleVoter()) {
 			r.acknowledge(ctx, p)
 		} else {
 			keep = append(keep, p)
