@@ -146,8 +146,8 @@ func (r *SegmentReader) copySegment(c *CopyRange, seg *SegmentInfo, gone Index) 
 				return nil, &CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprint(err)}
 			}
 			if crc32.Checksum(e.Data, castagnoli) != row.crc {
-				return nil, &CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf("checksum mismatch in "+
-					"the batch at offset %d", row.base)}
+				return nil, &CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf(
+					"checksum mismatch in the batch at offset %d", row.base)}
 			}
 		}
 		size += len(e.Data) + rowSize

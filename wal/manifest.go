@@ -163,8 +163,8 @@ func readState(fsys vfs.FS, name string) (*SegmentState, error) {
 	// that bit has changed: another program's format has other fields.
 	for known := uint32(1); known <= manifestVersion; known++ {
 		if bits.OnesCount32(v^known) == 1 && decodeManifest(b[16:], known) != nil {
-			return nil, &CorruptionError{File: name, Offset: 8, What: fmt.Sprintf("format version changed from %d "+
-				"to %d", known, v)}
+			return nil, &CorruptionError{File: name, Offset: 8, What: fmt.Sprintf(
+				"format version changed from %d to %d", known, v)}
 		}
 	}
 	return nil, fmt.Errorf("%s: %w %d (supported: %d)", name, ErrUnknownVersion, v, manifestVersion)

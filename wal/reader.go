@@ -104,8 +104,8 @@ func (s *openSegment) row(i int64) (row, error) {
 		got, err := s.idx.ReadAt(s.near[:n], i*rowSize)
 		s.near, s.nearAt = s.near[:got/rowSize*rowSize], i
 		if got < rowSize {
-			return row{}, &CorruptionError{File: s.idxNamed, Offset: i * rowSize, What: fmt.Sprintf("short read of "+
-				"an index entry (%d of %d bytes): %v", got, rowSize, err)}
+			return row{}, &CorruptionError{File: s.idxNamed, Offset: i * rowSize, What: fmt.Sprintf(
+				"short read of an index entry (%d of %d bytes): %v", got, rowSize, err)}
 		}
 	}
 	r, ok := decodeRow(s.near[(i-s.nearAt)*rowSize:])
@@ -194,8 +194,8 @@ func (r *SegmentReader) Read(c ColdRange) ([][]byte, error) {
 		b := buf[:row.length:row.length]
 		buf = buf[row.length:]
 		if crc32.Checksum(b, castagnoli) != row.crc {
-			return nil, &CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf("checksum mismatch in the "+
-				"batch at offset %d", row.base)}
+			return nil, &CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf(
+				"checksum mismatch in the batch at offset %d", row.base)}
 		}
 		out = append(out, b)
 	}
@@ -217,8 +217,8 @@ func (r *SegmentReader) FindBatch(c ColdRange, timestamp int64) ([]byte, error) 
 				return nil, &CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprint(err)}
 			}
 			if crc32.Checksum(b, castagnoli) != row.crc {
-				return nil, &CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf("checksum mismatch in "+
-					"the batch at offset %d", row.base)}
+				return nil, &CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf(
+					"checksum mismatch in the batch at offset %d", row.base)}
 			}
 			return b, nil
 		}

@@ -228,16 +228,16 @@ func maxPlace(a, b place) place {
 // damage. It is damage if the header or a later valid frame says that this part was synced.
 func (l *Log) checkTail(f *file, raw []byte, pos int64, rec *recovery) error {
 	if pos < f.Synced {
-		return &CorruptionError{File: f.name, Offset: pos, What: fmt.Sprintf("the header marks all data below "+
-			"offset %d as synced", f.Synced)}
+		return &CorruptionError{File: f.name, Offset: pos, What: fmt.Sprintf(
+			"the header marks all data below offset %d as synced", f.Synced)}
 	}
 	for p := pos + frameAlign; p+frameHead <= int64(len(raw)); p += frameAlign {
 		if le.Uint32(raw[p:]) != frameMagic {
 			continue
 		}
 		if fr, _, ok := decodeFrame(raw, place{f.Gen, p}, f.Salt); ok && (place{f.Gen, pos}).less(fr.synced) {
-			return &CorruptionError{File: f.name, Offset: pos, What: fmt.Sprintf("a later frame, at offset %d, "+
-				"marks this data as synced", p)}
+			return &CorruptionError{File: f.name, Offset: pos, What: fmt.Sprintf(
+				"a later frame, at offset %d, marks this data as synced", p)}
 		}
 	}
 	if n := int64(len(raw)) - pos; n >= 16+8 && l.begunHere(f, raw, pos) {

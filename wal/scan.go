@@ -70,8 +70,8 @@ func (s *segmentScan) batch(r *row) ([]byte, error) {
 	b := s.window[r.pos-s.from:][:n:n]
 	s.read += n
 	if crc32.Checksum(b, castagnoli) != r.crc {
-		return nil, &CorruptionError{File: s.name, Offset: r.pos, What: fmt.Sprintf("checksum mismatch in the batch "+
-			"at offset %d", r.base)}
+		return nil, &CorruptionError{File: s.name, Offset: r.pos, What: fmt.Sprintf(
+			"checksum mismatch in the batch at offset %d", r.base)}
 	}
 	return b, nil
 }

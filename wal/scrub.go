@@ -84,8 +84,8 @@ func (s *Scrubbing) Step() (n int, done bool, err error) {
 		row, _, err := s.scan.next()
 		if errors.Is(err, io.EOF) {
 			if s.pos != s.seg.Bytes {
-				return s.scan.read, false, &CorruptionError{File: s.scan.idxNamed, What: fmt.Sprintf("the index "+
-					"covers %d bytes, but the manifest says %d", s.pos, s.seg.Bytes)}
+				return s.scan.read, false, &CorruptionError{File: s.scan.idxNamed, What: fmt.Sprintf(
+					"the index covers %d bytes, but the manifest says %d", s.pos, s.seg.Bytes)}
 			}
 			err = checkTxns(s.fs, s.dir, &s.seg, nil)
 			return s.scan.read + int(s.seg.Aborted*txnSize), err == nil, err

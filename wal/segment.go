@@ -249,8 +249,7 @@ func (p *partition) restoreIndex(fsys vfs.FS, i int, budget *int64) error {
 		return &CorruptionError{File: path.Join(p.dir, seg.files()[0]), Offset: max(have, 0), What: "the segment is truncated and its index is missing"}
 	}
 	if err := p.reindex(fsys, i); errors.Is(err, syscall.ENOSPC) {
-		return &CorruptionError{File: path.Join(p.dir, seg.files()[1]), What: "corrupt, and there is not enough " +
-			"disk space to rebuild it"}
+		return &CorruptionError{File: path.Join(p.dir, seg.files()[1]), What: "corrupt, and there is not enough disk space to rebuild it"}
 	} else if err != nil {
 		return err
 	}
@@ -267,8 +266,8 @@ func cutTo(fsys vfs.FS, name string, size int64) error {
 		return err
 	}
 	if have < size {
-		return &CorruptionError{File: name, Offset: have, What: fmt.Sprintf("the file has %d bytes, but the "+
-			"manifest says %d", have, size)}
+		return &CorruptionError{File: name, Offset: have, What: fmt.Sprintf(
+			"the file has %d bytes, but the manifest says %d", have, size)}
 	}
 	if have == size {
 		return nil

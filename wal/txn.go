@@ -189,8 +189,8 @@ func checkTxns(fsys vfs.FS, dir string, seg *SegmentInfo, visit func(*AbortedTxn
 	f := &TxnFile{seg.Base, seg.Generation, seg.Aborted}
 	err := eachTxn(fsys, dir, f, 0, func(i int64, a *AbortedTxn) (bool, error) {
 		if a.Last <= last || a.Last >= seg.NextOffset || a.First > a.Last {
-			return false, &CorruptionError{File: path.Join(dir, seg.TxnFile()), Offset: i * txnSize, What: fmt.Sprintf("index "+
-				"entries out of order: marker at offset %d follows marker at %d", a.Last, last)}
+			return false, &CorruptionError{File: path.Join(dir, seg.TxnFile()), Offset: i * txnSize, What: fmt.Sprintf(
+				"index entries out of order: marker at offset %d follows marker at %d", a.Last, last)}
 		}
 		last = a.Last
 		if visit != nil {

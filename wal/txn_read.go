@@ -40,8 +40,8 @@ func (f *txnFile) each(from int64, visit func(int64, *AbortedTxn) (bool, error))
 	for i := from; i < f.rows; {
 		n := int(min(int64(len(buf)), (f.rows-i)*txnSize))
 		if got, err := f.ReadAt(buf[:n], i*txnSize); got < n {
-			return &CorruptionError{File: f.name, Offset: i * txnSize, What: fmt.Sprintf("short read of index "+
-				"entries (%d of %d bytes): %v", got, n, err)}
+			return &CorruptionError{File: f.name, Offset: i * txnSize, What: fmt.Sprintf(
+				"short read of index entries (%d of %d bytes): %v", got, n, err)}
 		}
 		for b := buf[:n]; len(b) > 0; b = b[txnSize:] {
 			a, ok := decodeTxn(b)

@@ -66,8 +66,8 @@ func (c *Call) awaitVoter(want message.SetVoter, deadline time.Duration, reply f
 	case votes == want.Votes:
 		reply(kerror.None, "")
 	case c.Monotonic() > deadline:
-		reply(kerror.RequestTimedOut, "the change continues in the background; check kafka-metadata-quorum describe "+
-			"--replication")
+		reply(kerror.RequestTimedOut,
+			"the change continues in the background; check kafka-metadata-quorum describe --replication")
 	default:
 		c.After(lookAgain, func() { c.awaitVoter(want, deadline, reply) })
 	}

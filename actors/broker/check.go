@@ -68,8 +68,8 @@ func outsider(im *cluster.Image, id kafka.NodeID, d wal.DirectoryID, r wal.Repli
 	case r >= im.NextReplica:
 		return ""
 	case n == nil:
-		return fmt.Sprintf("node %d was removed from the cluster; to add it again, start it with an empty data "+
-			"directory", id)
+		return fmt.Sprintf(
+			"node %d was removed from the cluster; to add it again, start it with an empty data directory", id)
 	case n.Directory != d:
 		return fmt.Sprintf("node %d is registered in cluster %s with directory %s but connected with %s: a replaced "+
 			"data directory cannot rejoin, because its votes and records may be outdated",

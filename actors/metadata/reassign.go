@@ -91,8 +91,8 @@ func renew(have *cluster.Partition, lost wal.ReplicaID) (*cluster.Partition, ker
 			}
 		}
 		if left <= len(voters)/2 {
-			return nil, kerror.NotEnoughReplicas, fmt.Sprintf("only %d of the other replicas (%d in total) have "+
-				"their data, which is not a quorum", left, len(voters))
+			return nil, kerror.NotEnoughReplicas, fmt.Sprintf(
+				"only %d of the other replicas (%d in total) have their data, which is not a quorum", left, len(voters))
 		}
 	}
 	voters := slices.Clone(aim)

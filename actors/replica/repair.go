@@ -362,8 +362,8 @@ func (r *Replica) compared(ctx actor.Context, m *message.SegmentChunk) bool {
 	if with := q.others[d.CRC]; len(with) > voters/2 {
 		for i := range r.log.segments {
 			if s := &r.log.segments[i]; s.Base == q.seg.Base && s.Generation == q.seg.Generation {
-				r.mark(ctx, s, slices.Clone(with), &wal.CorruptionError{File: s.File(), What: fmt.Sprintf("checksums "+
-					"are valid, but the content differs from the replicas on nodes %v", with)})
+				r.mark(ctx, s, slices.Clone(with), &wal.CorruptionError{File: s.File(), What: fmt.Sprintf(
+					"checksums are valid, but the content differs from the replicas on nodes %v", with)})
 			}
 		}
 		return true

@@ -36,8 +36,7 @@ var commonFlags = []cli.Flag{
 	&cli.IntFlag{Name: "rounds", Value: 5, Usage: "run `N` rounds per broker with --compare"},
 	&cli.StringFlag{Name: "topic", Value: "bench", Usage: "the topic; it must exist unless --partitions is given"},
 	&cli.IntFlag{Name: "partitions", Usage: "create the topic with `N` partitions if it does not exist"},
-	&cli.IntFlag{Name: "replication-factor", Value: -1, Usage: "replication factor `N` with --partitions; -1 = the " +
-		"broker's default"},
+	&cli.IntFlag{Name: "replication-factor", Value: -1, Usage: "replication factor `N` with --partitions; -1 = the broker's default"},
 	&cli.DurationFlag{Name: "warm-up", Value: time.Second, Usage: "warm-up time, not measured"},
 	&cli.DurationFlag{Name: "duration", Value: 5 * time.Second, Usage: "measurement time"},
 	&cli.IntSliceFlag{Name: "pid", Usage: "the broker's process `ID`, for its CPU time and memory; once per process (A's first with --compare)"},
@@ -53,12 +52,10 @@ var (
 	acksFlag        = &cli.IntFlag{Name: "acks", Value: -1, Usage: "-1 (all) or 1"}
 	verifyFlag      = &cli.BoolFlag{Name: "verify", Usage: "read back what was acknowledged; a record that is missing or altered is an error"}
 	connectionsFlag = &cli.IntFlag{Name: "connections", Value: 16}
-	inFlightFlag    = &cli.IntFlag{Name: "in-flight", Value: 5, Usage: "requests in flight per connection; not " +
-		"limited with --rate"}
+	inFlightFlag    = &cli.IntFlag{Name: "in-flight", Value: 5, Usage: "requests in flight per connection; not limited with --rate"}
 
-	produceFlags = []cli.Flag{batchFlag, recordFlag, keysFlag, codecFlag, connectionsFlag, inFlightFlag, acksFlag, rateFlag, verifyFlag}
-	consumeFlags = []cli.Flag{&cli.IntFlag{Name: "connections", Value: 16, Usage: "connections per partition leader"}, &cli.StringFlag{Name: "from", Value: "start", Usage: "where " +
-		"to read from: start (wraps around at the end) or end"}}
+	produceFlags  = []cli.Flag{batchFlag, recordFlag, keysFlag, codecFlag, connectionsFlag, inFlightFlag, acksFlag, rateFlag, verifyFlag}
+	consumeFlags  = []cli.Flag{&cli.IntFlag{Name: "connections", Value: 16, Usage: "connections per partition leader"}, &cli.StringFlag{Name: "from", Value: "start", Usage: "where to read from: start (wraps around at the end) or end"}}
 	endToEndFlags = []cli.Flag{recordFlag, keysFlag, codecFlag, acksFlag, &cli.IntFlag{Name: "rate", Value: 1000, Usage: "records per second, open loop"}, verifyFlag}
 	groupFlags    = []cli.Flag{&cli.IntFlag{Name: "groups", Value: 1, Usage: "`N` groups, each reading the whole " +
 		"topic"}, &cli.IntFlag{Name: "members", Value: 1, Usage: "`M` members per group"},

@@ -75,8 +75,7 @@ func clusterCommands() []string {
 }
 
 func bootstrapFlag() cli.Flag {
-	return &cli.StringFlag{Name: "bootstrap-server", Value: "localhost:9092", Usage: "Kafka addresses of one or " +
-		"more running nodes"}
+	return &cli.StringFlag{Name: "bootstrap-server", Value: "localhost:9092", Usage: "Kafka addresses of one or more running nodes"}
 }
 
 func moveFlags() []cli.Flag {

@@ -48,8 +48,8 @@ func (o *operator) addNode(c *cli.Context) error {
 	if where == "" {
 		where = joinPlaceholder
 	}
-	fmt.Fprintf(o.out, "Run this on the new machine. Replace NEW-HOST with the host name that clients and other "+
-		"nodes use for it:\n\n")
+	fmt.Fprintf(o.out,
+		"Run this on the new machine. Replace NEW-HOST with the host name that clients and other nodes use for it:\n\n")
 	fmt.Fprintf(o.out, "  chronik-server --node-id %d --advertised-addr NEW-HOST raft-cluster --raft-addr 0.0.0.0:%s --join %s\n\n", next, port, where)
 	if join == "" {
 		fmt.Fprintf(o.out, "Replace %s with the --raft-addr (CHRONIK_RAFT_ADDR) of any running node, as seen from "+

@@ -61,8 +61,8 @@ func (o *operator) transferLeader(c *cli.Context) error {
 		return fmt.Errorf("the preferred leader of %s is now node %d, but it was not elected within %v (%s); run "+
 			"the command again once it is in sync", id, node, electPatience, left[id])
 	case before == node:
-		_, err = fmt.Fprintf(o.out, "node %d is already the leader of %s and is now its preferred leader; replicas: "+
-			"%s\n", node, id, idText(to))
+		_, err = fmt.Fprintf(o.out,
+			"node %d is already the leader of %s and is now its preferred leader; replicas: %s\n", node, id, idText(to))
 	default:
 		_, err = fmt.Fprintf(o.out, "node %d is now the leader of %s (was node %d); replicas: %s\n",
 			node, id, before, idText(to))

@@ -141,8 +141,8 @@ func (o *operator) setFactor(c *cli.Context) error {
 		return err
 	}
 	if n == 2 {
-		fmt.Fprintln(o.out, "note: replication factor 2 requires both nodes to be up; use 3 to tolerate the failure "+
-			"of one node")
+		fmt.Fprintln(o.out,
+			"note: replication factor 2 requires both nodes to be up; use 3 to tolerate the failure of one node")
 	}
 	if c.Bool("dry-run") {
 		_, err := fmt.Fprintln(o.out, "no changes made (--dry-run)")

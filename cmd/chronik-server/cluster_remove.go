@@ -57,8 +57,8 @@ func (o *operator) removeNode(c *cli.Context) error {
 		}
 		if len(plan) == 0 && len(stuck) == 0 && !r.holds(v) {
 			if c.Bool("dry-run") {
-				_, err := fmt.Fprintf(o.out, "node %d has no replicas and would be removed; no changes made "+
-					"(--dry-run)\n", id)
+				_, err := fmt.Fprintf(o.out,
+					"node %d has no replicas and would be removed; no changes made (--dry-run)\n", id)
 				return err
 			}
 			return r.unregister()

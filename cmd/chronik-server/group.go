@@ -153,8 +153,8 @@ func (o *operator) flightOnce(ctx context.Context, name string) (*groupFlight, e
 	case x.ErrorCode != 0:
 		return nil, fmt.Errorf("coordinator (node %d): %w", at, refusalOf(x.ErrorCode, x.ErrorMessage))
 	}
-	return nil, fmt.Errorf("node %d, the coordinator of group %s, runs an older version that keeps no rebalance "+
-		"history", at, name)
+	return nil, fmt.Errorf(
+		"node %d, the coordinator of group %s, runs an older version that keeps no rebalance history", at, name)
 }
 
 // table prints the rebalances for people, the newest last.

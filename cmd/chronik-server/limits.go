@@ -24,8 +24,8 @@ func raiseFileLimit(log *slog.Logger) {
 		}
 	}
 	if l.Cur < enoughFiles {
-		log.Warn("open file limit is too low for many clients or partitions; raise it, for example with ulimit -n "+
-			"65536",
+		log.Warn(
+			"open file limit is too low for many clients or partitions; raise it, for example with ulimit -n 65536",
 			"limit", l.Cur, "recommended", enoughFiles)
 		return
 	}

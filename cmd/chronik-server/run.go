@@ -147,8 +147,8 @@ func (n *server) start() error {
 // warnings returns texts about settings that are slow or unsafe.
 func warnings(s *config.Settings) (out []string) {
 	if s.FileMetadata {
-		out = append(out, "--file-metadata syncs the metadata snapshot on every change; this is slower and not "+
-			"recommended")
+		out = append(out,
+			"--file-metadata syncs the metadata snapshot on every change; this is slower and not recommended")
 	}
 	if s.FaultInjection {
 		out = append(out, "--enable-fault-injection is set: ANYONE WHO CAN REACH THE METRICS PORT CAN MAKE THIS "+
