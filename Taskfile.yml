@@ -1,6 +1,6 @@
 version: "3"
 
-# Each task is also the plain command that it shows; nothing here is hidden in a script but .ci/run. A command with braces has a line of
+# Each task is also the plain command that it shows; the only scripts are those in .ci. A command with braces has a line of
 # its own: within [] YAML takes them for its own.
 tasks:
   default:
@@ -16,23 +16,23 @@ tasks:
     cmds: [go run ./cmd/chronik-server]
 
   test:
-    desc: everything that this machine can run; a test whose client is missing says so
-    cmds: [go test -timeout 1h ./...]
+    desc: the tests that need only Go
+    cmds: [go test ./...]
 
   race:
-    desc: the same with the race detector, without the suites of real processes
+    desc: the same with the race detector, without the tests of real processes
     cmds:
       - go test -race -timeout 2h $(go list ./... | grep -v /cmd/e2e)
 
   simulate:
     desc: 200 seeds of the whole cluster on simulated clock, disk and network (CHRONIK_SIM_SEEDS, CHRONIK_SIM_FIRST)
     cmds:
-      - CHRONIK_SIM_SEEDS=${CHRONIK_SIM_SEEDS:-200} go test -count=1 -timeout 2h -run TestSimulation -v ./actors/actortest
+      - CHRONIK_SIM_SEEDS=${CHRONIK_SIM_SEEDS:-200} CHRONIK_SUITE=all go test -count=1 -timeout 2h -run TestSimulation -v ./actors/actortest
 
   kill:
     desc: 30 times kill -9 under load, then everything acknowledged is looked for (CHRONIK_KILLS)
     cmds:
-      - CHRONIK_KILLS=${CHRONIK_KILLS:-30} go test -count=1 -timeout 2h -run KillNine -v ./cmd/e2e
+      - CHRONIK_KILLS=${CHRONIK_KILLS:-30} CHRONIK_SUITE=all go test -count=1 -timeout 2h -run KillNine -v ./cmd/e2e
 
   history:
     desc: the checker of histories, against a history per anomaly that must be flagged and one that must not
@@ -42,20 +42,20 @@ tasks:
     desc: the official Java tools, librdkafka, Python, Node.js and Go clients
     cmds:
       - mvn -q -f testdata/java/pom.xml dependency:copy-dependencies
-      - go test -count=1 -timeout 30m -run 'TestKcat|TestJava|TestKafkaPython|TestAiokafka|TestConfluent|TestKafkaJS|TestFranz|TestSarama|TestTransactions|TestConsumerProtocol|TestOnlineUpgrade' -v ./cmd/e2e
+      - CHRONIK_SUITE=all go test -count=1 -timeout 30m -run 'TestKcat|TestJava|TestKafkaPython|TestAiokafka|TestConfluent|TestKafkaJS|TestFranz|TestSarama|TestTransactions|TestConsumerProtocol|TestOnlineUpgrade' -v ./cmd/e2e
 
   goldens:
     desc: the same bytes as Apache Kafka 4.3.1, for every API and version
-    cmds: [go test -count=1 -run TestGoldens -v ./cmd/e2e]
+    cmds: [CHRONIK_SUITE=all go test -count=1 -run TestGoldens -v ./cmd/e2e]
 
   goldens:capture:
     desc: records Apache Kafka's answers anew (CHRONIK_CAPTURE names one area of testdata/wire)
     cmds:
-      - CHRONIK_CAPTURE=${CHRONIK_CAPTURE:-all} go test -count=1 -run TestCaptureGoldens -v ./cmd/e2e
+      - CHRONIK_CAPTURE=${CHRONIK_CAPTURE:-all} CHRONIK_SUITE=all go test -count=1 -run TestCaptureGoldens -v ./cmd/e2e
 
   lint:
-    desc: the project's own rules
-    cmds: [go vet ./..., go test ./cmd/lint]
+    desc: gofmt, go vet, golangci-lint and the project's own rules (after .ci/run install)
+    cmds: [.ci/run lint, go test ./cmd/lint]
 
   mutants:
     desc: plants a bug against each promise and expects the tests to find it
@@ -68,43 +68,82 @@ tasks:
   power:
     desc: cuts the power of nodes' disks under load (root; file systems in files), and of a server that syncs nothing (CHRONIK_POWER_CUTS)
     cmds:
-      - CHRONIK_POWER_CUTS=${CHRONIK_POWER_CUTS:-10} go test -count=1 -timeout 2h -run TestPower -v ./cmd/e2e
+      - CHRONIK_POWER_CUTS=${CHRONIK_POWER_CUTS:-10} CHRONIK_SUITE=all go test -count=1 -timeout 2h -run TestPower -v ./cmd/e2e
 
   nemesis:
     desc: faults of the network and of processes, in network namespaces (root), under load (CHRONIK_NEMESIS)
     cmds:
-      - CHRONIK_NEMESIS=${CHRONIK_NEMESIS:-4} go test -count=1 -timeout 3h -run TestNemesis -v ./cmd/e2e
+      - CHRONIK_NEMESIS=${CHRONIK_NEMESIS:-4} CHRONIK_SUITE=all go test -count=1 -timeout 3h -run TestNemesis -v ./cmd/e2e
 
   failpoints:
     desc: ends a leader and a follower at every moment around what is made durable, sent and applied (CHRONIK_FAILPOINTS)
     cmds:
-      - CHRONIK_FAILPOINTS=${CHRONIK_FAILPOINTS:-1} go test -count=1 -timeout 2h -run TestFailpoints -v ./cmd/e2e
+      - CHRONIK_FAILPOINTS=${CHRONIK_FAILPOINTS:-1} CHRONIK_SUITE=all go test -count=1 -timeout 2h -run TestFailpoints -v ./cmd/e2e
 
   calibrate:
     desc: holds the checker of histories against Apache Kafka, which loses records with acks=1 and none with acks=all
-    cmds: [go test -count=1 -run TestCheckerOnKafka -v ./cmd/e2e]
+    cmds: [CHRONIK_SUITE=all go test -count=1 -run TestCheckerOnKafka -v ./cmd/e2e]
 
   bench:
     desc: side by side with Apache Kafka 4.3.1, five rounds, medians; writes testdata/bench (CHRONIK_BENCH_GOALS=1 - a missed goal fails)
     cmds:
-      - CHRONIK_BENCH=${CHRONIK_BENCH:-5} CHRONIK_BENCH_OUT=${CHRONIK_BENCH_OUT:-$PWD/testdata/bench} go test -count=1 -timeout 4h -run TestBench -v ./cmd/e2e
+      - CHRONIK_BENCH=${CHRONIK_BENCH:-5} CHRONIK_BENCH_OUT=${CHRONIK_BENCH_OUT:-$PWD/testdata/bench} CHRONIK_SUITE=all go test -count=1 -timeout 4h -run TestBench -v ./cmd/e2e
 
   bench:quick:
     desc: "two minutes: what a gigabyte costs beside Apache Kafka, held against the record (CHRONIK_QUICK=record makes it, where nothing else runs)"
     cmds:
-      - CHRONIK_QUICK=${CHRONIK_QUICK:-1} go test -count=1 -timeout 10m -run TestQuickBench -v ./cmd/e2e
+      - CHRONIK_QUICK=${CHRONIK_QUICK:-1} CHRONIK_SUITE=all go test -count=1 -timeout 10m -run TestQuickBench -v ./cmd/e2e
 
   figures:
     desc: measures what a cluster promises under faults and at rest; writes the table in performance.md, and fails when a goal is missed (half an hour)
     cmds:
       - mkdir -p .cache && rm -f .cache/figures.jsonl
       - CHRONIK_FIGURES_OUT=$PWD/.cache/figures.jsonl CHRONIK_KILLS=${CHRONIK_KILLS:-60} CHRONIK_FAILOVERS=${CHRONIK_FAILOVERS:-10} CHRONIK_RESUMES=${CHRONIK_RESUMES:-20} CHRONIK_IDLE_MINUTES=${CHRONIK_IDLE_MINUTES:-5} CHRONIK_CATCHUP_GB=${CHRONIK_CATCHUP_GB:-5} CHRONIK_CROWD=10000
-        go test -count=1 -timeout 2h -run 'TestKillNine|TestFailover|TestResume|TestNemesis|TestIdleReplicas|TestIdleCluster|TestCrowdedCluster|TestFullRestart|TestCoordinatorLoad|TestBulkCatchUp' -v ./cmd/e2e
-      - CHRONIK_FIGURES_OUT=$PWD/.cache/figures.jsonl CHRONIK_FIGURES=write go test -count=1 -run TestFigures -v ./cmd/e2e
+        CHRONIK_SUITE=all go test -count=1 -timeout 2h -run 'TestKillNine|TestFailover|TestResume|TestNemesis|TestIdleReplicas|TestIdleCluster|TestCrowdedCluster|TestFullRestart|TestCoordinatorLoad|TestBulkCatchUp' -v ./cmd/e2e
+      - CHRONIK_FIGURES_OUT=$PWD/.cache/figures.jsonl CHRONIK_FIGURES=write CHRONIK_SUITE=all go test -count=1 -run TestFigures -v ./cmd/e2e
 
   ci:
     desc: what CI runs
     cmds: [.ci/run]
+
+  verify:
+    desc: what CI leaves out, about an hour; each part is a task of its own (after .ci/run install)
+    cmds:
+      - task: verify:extended
+      - task: verify:seeds
+      - task: verify:fuzz
+      - task: verify:race
+      - task: mutants
+      - task: gate
+      - task: verify:bench
+
+  verify:extended:
+    desc: the extended suite, and the integration suite at full size with new seeds and its time limits judged
+    cmds:
+      - . .ci/env && CHRONIK_CI=1 CHRONIK_SUITE=quick,integration,extended go test -count=1 -timeout 2h -p 1 ./...
+
+  verify:seeds:
+    desc: 200 seeds of the simulation that no run has tried yet
+    cmds:
+      - go run ./cmd/chronik-sim --first "$(date +%s)" --seeds 200
+
+  verify:fuzz:
+    desc: each fuzzer for 30 seconds (CHRONIK_FUZZ)
+    cmds: [.ci/run fuzz]
+
+  verify:race:
+    desc: all packages, and real processes, under the race detector
+    cmds:
+      - task: race
+      - CGO_ENABLED=1 go build -race -o .cache/chronik-server-race ./cmd/chronik-server
+      - CHRONIK_BINARY=$PWD/.cache/chronik-server-race CHRONIK_SUITE=quick,integration go test -count=1 -timeout 30m -parallel 1
+        -run 'TestKillNine|TestFranzGo|TestRolling|TestTopicConfigs|TestHostile|TestDeletedTopic|TestReassign$|TestWiped|TestJoin' ./cmd/e2e
+
+  verify:bench:
+    desc: one short round beside Apache Kafka, and the CPU cost of a gigabyte against its record; needs a quiet machine
+    cmds:
+      - CHRONIK_SUITE=benchmark CHRONIK_BENCH=1 CHRONIK_BENCH_SECONDS=4 CHRONIK_BENCH_FLOOR=0.8 go test -count=1 -timeout 20m -run 'TestBench$' -v ./cmd/e2e
+      - task: bench:quick
 
   verify:long:
     desc: the long forms, one after the other, many hours; each is a task of its own
@@ -124,7 +163,7 @@ tasks:
     desc: 20,000 seeds of the simulation, 200 whose nodes lose their disks, and 200 of which one node never comes back
     cmds:
       - go run ./cmd/chronik-sim --seeds 20000
-      - CHRONIK_SIM_WIPES=200 CHRONIK_SIM_MINORITY=200 go test -count=1 -timeout 4h -run 'TestSimulationWipes|TestSimulationMinority' -v ./actors/actortest
+      - CHRONIK_SIM_WIPES=200 CHRONIK_SIM_MINORITY=200 CHRONIK_SUITE=all go test -count=1 -timeout 4h -run 'TestSimulationWipes|TestSimulationMinority' -v ./actors/actortest
 
   verify:long:kills:
     desc: 2,000 times kill -9, on four clusters of 500 each, so that their histories fit into memory
@@ -133,19 +172,19 @@ tasks:
 
   verify:long:faults:
     desc: 400 power cuts, 100 runs of faults of networks and processes, each failpoint three times (root)
-    cmds: [CHRONIK_POWER_CUTS=400 CHRONIK_NEMESIS=100 CHRONIK_FAILPOINTS=3 go test -count=1 -timeout 8h -run 'TestPower|TestNemesis|TestFailpoints' -v ./cmd/e2e]
+    cmds: [CHRONIK_POWER_CUTS=400 CHRONIK_NEMESIS=100 CHRONIK_FAILPOINTS=3 CHRONIK_SUITE=all go test -count=1 -timeout 8h -run 'TestPower|TestNemesis|TestFailpoints' -v ./cmd/e2e]
 
   verify:long:sizes:
     desc: 5 GB are fetched again under load, 100,000 idle partitions start and stay up, and nodes with 10,000 replicas each restart and are replaced
     cmds:
-      - CHRONIK_CATCHUP_GB=5 go test -count=1 -timeout 1h -run TestBulkCatchUp -v ./cmd/e2e
-      - CHRONIK_IDLE_REPLICAS=100000 go test -count=1 -timeout 1h -run TestIdleReplicas -v ./cmd/e2e
-      - CHRONIK_CROWD=10000 go test -count=1 -timeout 1h -run TestCrowdedCluster -v ./cmd/e2e
+      - CHRONIK_CATCHUP_GB=5 CHRONIK_SUITE=all go test -count=1 -timeout 1h -run TestBulkCatchUp -v ./cmd/e2e
+      - CHRONIK_IDLE_REPLICAS=100000 CHRONIK_SUITE=all go test -count=1 -timeout 1h -run TestIdleReplicas -v ./cmd/e2e
+      - CHRONIK_CROWD=10000 CHRONIK_SUITE=all go test -count=1 -timeout 1h -run TestCrowdedCluster -v ./cmd/e2e
 
   verify:long:clients:
     desc: all other suites of real clients and processes
     cmds:
-      - CHRONIK_FAILOVERS=10 go test -count=1 -timeout 2h -skip 'TestKillNine$|TestPower|TestNemesis|TestFailpoints|TestBench' -v ./cmd/e2e
+      - CHRONIK_FAILOVERS=10 CHRONIK_SUITE=quick,integration,extended go test -count=1 -timeout 2h -skip 'TestKillNine$|TestPower|TestNemesis|TestFailpoints|TestBench' -v ./cmd/e2e
 
   verify:long:fuzz:
     desc: each fuzzer for ten minutes (CHRONIK_FUZZ)
@@ -154,4 +193,4 @@ tasks:
 
   verify:long:bench:
     desc: side by side with Apache Kafka, five rounds
-    cmds: [CHRONIK_BENCH=5 go test -count=1 -timeout 4h -run TestBench -v ./cmd/e2e]
+    cmds: [CHRONIK_BENCH=5 CHRONIK_SUITE=all go test -count=1 -timeout 4h -run TestBench -v ./cmd/e2e]

@@ -6,12 +6,15 @@ import (
 	"testing"
 	"testing/cryptotest"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestSimulationMinority: the faults end, but one node does not return. The others are a majority of every
 // group: each partition acknowledges more records within ten election timeouts, and everything that clients
 // have begun is completed. Then the node returns. CHRONIK_SIM_MINORITY is the number of seeds (6).
 func TestSimulationMinority(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	seeds := uint64(6)
 	if n, err := strconv.ParseUint(os.Getenv("CHRONIK_SIM_MINORITY"), 10, 64); err == nil {
 		seeds = n

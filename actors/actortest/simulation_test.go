@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestMain gives the process a heap of a fixed size, which is collected when it is full: the CPU time that this
@@ -51,7 +53,7 @@ func TestSimulationFindsSkippedSync(t *testing.T) {
 	t.Fatal("50 seeds did not notice that nothing was synced")
 }
 
-// TestSimulation runs CHRONIK_SIM_SEEDS seeds (10) from CHRONIK_SIM_FIRST (1) on. Every 20th runs twice: the same seed must
+// TestSimulation runs CHRONIK_SIM_SEEDS seeds (3) from CHRONIK_SIM_FIRST (1) on. Every 20th runs twice: the same seed must
 // give the same trace.
 func TestSimulation(t *testing.T) {
 	number := func(name string, def int) int {
@@ -60,7 +62,7 @@ func TestSimulation(t *testing.T) {
 		}
 		return def
 	}
-	first, seeds := number("CHRONIK_SIM_FIRST", 1), number("CHRONIK_SIM_SEEDS", 10)
+	first, seeds := number("CHRONIK_SIM_FIRST", 1), number("CHRONIK_SIM_SEEDS", 3)
 	var tell func(string)
 	if os.Getenv("CHRONIK_SIM_TELL") != "" {
 		tell = func(line string) { t.Log(line) }
@@ -88,6 +90,7 @@ func TestSimulation(t *testing.T) {
 // TestSeedsThatFoundSomething runs the seeds of testdata/seeds.txt. Each of them has failed once, for the
 // reason next to it.
 func TestSeedsThatFoundSomething(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	list, err := os.ReadFile("testdata/seeds.txt")
 	if err != nil {
 		t.Fatal(err)
@@ -114,7 +117,8 @@ func TestSeedsThatFoundSomething(t *testing.T) {
 // faults. Each node is admitted again, and nothing that was acknowledged is lost. Half of the nodes that
 // lose their disks are voters of the metadata log.
 func TestSimulationWipes(t *testing.T) {
-	seeds := uint64(12)
+	suite.Require(t, suite.Integration)
+	seeds := suite.Size[uint64](t, 4, 12)
 	if n, err := strconv.ParseUint(os.Getenv("CHRONIK_SIM_WIPES"), 10, 64); err == nil {
 		seeds = n
 	}

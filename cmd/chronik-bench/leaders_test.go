@@ -8,12 +8,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/inprocess"
 )
 
 // TestProduceGoesOnWhenLeadersMove stops a leader under load, and starts it again. The run must report what
 // was refused, get every send acknowledged, and read back every acknowledged record.
 func TestProduceGoesOnWhenLeadersMove(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Nodes: 3})
 	if err != nil {
 		t.Fatal(err)
@@ -52,6 +55,8 @@ func TestProduceGoesOnWhenLeadersMove(t *testing.T) {
 // TestConsumeGoesOnWhenLeadersMove stops a leader while its partitions are read. The run must report that,
 // and continue with the next leader until its end.
 func TestConsumeGoesOnWhenLeadersMove(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Nodes: 3})
 	if err != nil {
 		t.Fatal(err)

@@ -1,0 +1,7 @@
+# .ci/run lint applies this to the files that were added after the first release.
+version: "2"
+linters:
+  default: standard
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0
