@@ -10,8 +10,12 @@ import (
 // a request without any. Each takes a microsecond and 200 bytes to compile.
 const maxPattern = 50_000
 
-// Pattern compiles a regular expression that a client has sent. It returns an error if that is not valid, or if
-// repetitions make it very large: 20 KB of x{1000} would take seconds and 700 MB.
+// maxMatchSteps is how many steps it may take to match one name: a few milliseconds for the longest.
+const maxMatchSteps = 250_000
+
+// Pattern compiles a regular expression that a client has sent; the result matches whole names only. It returns
+// an error if the expression is not valid, if repetitions make it very large (20 KB of x{1000} would take seconds
+// and 700 MB), or if it is so ambiguous that matching would be slow.
 func Pattern(text string) (*regexp.Regexp, error) {
 	tree, err := syntax.Parse(text, syntax.Perl)
 	if err != nil {
@@ -20,7 +24,14 @@ func Pattern(text string) (*regexp.Regexp, error) {
 	if n := length(tree); n > maxPattern {
 		return nil, fmt.Errorf("the pattern expands to %d characters; the limit is %d", n, maxPattern)
 	}
-	return regexp.Compile(text)
+	if n, _ := matchSteps(tree.Simplify(), span{}); n > maxMatchSteps {
+		return nil, fmt.Errorf("matching one name could take %d steps, at most %d are allowed; "+
+			"use fewer optional and repeated parts", n, maxMatchSteps)
+	}
+	if _, err := syntax.Parse(text+`\E`, syntax.Perl); err == nil { // it ends in an open quotation
+		text += `\E`
+	}
+	return regexp.Compile(`\A(?:` + text + `)\z`)
 }
 
 // length returns how many characters an expression stands for.

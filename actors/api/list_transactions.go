@@ -18,7 +18,7 @@ func listTransactions(c *Call) {
 	var pattern *regexp.Regexp
 	if p := req.TransactionalIDPattern; p != nil && *p != "" {
 		var err error
-		if pattern, err = protocol.Pattern("^(?:" + *p + ")$"); err != nil {
+		if pattern, err = protocol.Pattern(*p); err != nil {
 			c.Reply(transaction.Refuse(req, kerror.InvalidRegularExpression))
 			return
 		}

@@ -1,11 +1,9 @@
 package group
 
 import (
-	"maps"
-	"slices"
-
 	"chronik/actors/cluster"
 	"chronik/protocol/kafka"
+	"chronik/wal"
 )
 
 // catalog implements consumer.Topics for a metadata image.
@@ -25,6 +23,25 @@ func (c catalog) Name(id kafka.TopicID) (name string, partitions int, ok bool) {
 	return "", 0, false
 }
 
-func (c catalog) Names() []string { return slices.Collect(maps.Keys(c.im.Topics)) }
+// Mark uses that the Raft groups of partitions are numbered in the order of their creation.
+func (c catalog) Mark() int64 { return int64(c.im.NextGroup) }
+
+func (c catalog) NamesSince(mark int64) (names []string) {
+	first := wal.GroupID(mark)
+	if c.Mark()-mark > int64(len(c.im.Topics)) || mark == 0 {
+		for name, t := range c.im.Topics {
+			if mark == 0 || t.Partitions[0].Group >= first {
+				names = append(names, name)
+			}
+		}
+		return names
+	}
+	for g := first; g < c.im.NextGroup; g++ {
+		if t := c.im.ByGroup[g].Topic; t != nil && t.Partitions[0].Group == g {
+			names = append(names, t.Name)
+		}
+	}
+	return names
+}
 
 func (c catalog) Version() int64 { return int64(c.im.Index) }

@@ -118,7 +118,7 @@ func parsePatterns(list []string) (out []clientPattern, err error) {
 		if !slices.Contains(clientTexts, text) || expression == "" || strings.Contains(expression, "=") {
 			return nil, illegal
 		}
-		whole, err := protocol.Pattern(`^(?:` + expression + `)$`)
+		whole, err := protocol.Pattern(expression)
 		if err != nil {
 			return nil, illegal
 		}

@@ -45,27 +45,28 @@ type Draft struct {
 	// left; nil: none.
 	Classic *kmsg.GroupMetadataValue
 
-	g      *Group
-	own    bool // g is a copy that may be changed
-	topics Topics
-	limits Limits
-	now    time.Time
-	memory *Memory
-	seen   int64 // version of the metadata that was compared
-	newID  func() string
+	g        *Group
+	own      bool // g is a copy that may be changed
+	topics   Topics
+	limits   Limits
+	now      time.Time
+	memory   *Memory
+	seen     Memory // the metadata that was compared
+	resolved string // a new regular expression, which has been matched against all topics
+	newID    func() string
 }
 
 // Memory is what a coordinator remembers of a group between decisions without storing it: the version of
-// the metadata with which the group's topics were last compared.
-type Memory struct{ version int64 }
+// the metadata with which the group's topics were last compared, and its mark.
+type Memory struct{ version, mark int64 }
 
 // NewDraft begins a decision.
 func NewDraft(g *Group, m *Memory, topics Topics, limits Limits, now time.Time, newID func() string) *Draft {
-	return &Draft{g: g, topics: topics, limits: limits, now: now, memory: m, seen: m.version, newID: newID}
+	return &Draft{g: g, topics: topics, limits: limits, now: now, memory: m, seen: *m, newID: newID}
 }
 
 // Stored ends a decision once its facts are stored, or if it has none.
-func (d *Draft) Stored() { d.memory.version = d.seen }
+func (d *Draft) Stored() { *d.memory = d.seen }
 
 // Group returns the group as it will be once the facts are stored.
 func (d *Draft) Group() *Group { return d.g }

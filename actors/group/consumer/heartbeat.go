@@ -132,11 +132,12 @@ func (d *Draft) update(m *Member, p Profile) (changed bool, err error) {
 		return false, nil
 	}
 	if p.Pattern != "" && d.g.Patterns[p.Pattern] == nil {
-		found, err := resolve(p.Pattern, d.topics, d.now.UnixMilli())
+		found, err := resolve(p.Pattern, nil, 0, d.topics, d.now.UnixMilli())
 		if err != nil {
 			return false, err
 		}
 		d.put(&Fact{Kind: KindRegex, Key: p.Pattern, Pattern: found})
+		d.resolved = p.Pattern
 	}
 	isNew := d.g.Members[m.ID] == nil
 	d.put(&Fact{Kind: KindMember, Key: m.ID, Profile: &p})
@@ -154,10 +155,13 @@ func (d *Draft) update(m *Member, p Profile) (changed bool, err error) {
 // subscribe. It compares the topics only if the metadata has changed since the last time.
 func (d *Draft) look(changed bool, id string, epoch int32) {
 	version := d.topics.Version()
-	moved := d.seen != version
+	moved := d.seen.version != version
 	if moved {
 		for _, pattern := range sortedKeys(d.g.Patterns) {
-			p, err := resolve(pattern, d.topics, d.now.UnixMilli())
+			if pattern == d.resolved {
+				continue
+			}
+			p, err := resolve(pattern, d.g.Patterns[pattern].Topics, d.seen.mark, d.topics, d.now.UnixMilli())
 			if err == nil && !slices.Equal(p.Topics, d.g.Patterns[pattern].Topics) {
 				d.put(&Fact{Kind: KindRegex, Key: pattern, Pattern: p})
 			}
@@ -174,7 +178,7 @@ func (d *Draft) look(changed bool, id string, epoch int32) {
 	case moved && HashOf(d.g.Subscribed(), d.topics) != d.g.Hash:
 		d.bump("subscribed topics changed")
 	}
-	d.seen = version
+	d.seen = Memory{version, d.topics.Mark()}
 }
 
 // owned returns the partitions that a member reports as its own, or nil if it reports nothing.

@@ -3,7 +3,6 @@ package consumer
 import (
 	"encoding/binary"
 	"hash/fnv"
-	"slices"
 
 	"chronik/protocol"
 	"chronik/protocol/kafka"
@@ -16,8 +15,10 @@ type Topics interface {
 	Topic(name string) (id kafka.TopicID, partitions int, ok bool)
 	// Name finds a topic by id.
 	Name(id kafka.TopicID) (name string, partitions int, ok bool)
-	// Names lists all topics, in no particular order.
-	Names() []string
+	// Mark returns the present position in the order in which topics are created.
+	Mark() int64
+	// NamesSince lists at least the topics that were created after a mark, in no particular order; for 0, all.
+	NamesSince(mark int64) []string
 	// Version rises with every change of the metadata.
 	Version() int64
 }
@@ -42,33 +43,29 @@ func HashOf(names []string, topics Topics) int64 {
 	return int64(h.Sum64())
 }
 
-// compile compiles a regular expression that must match whole names. Kafka uses RE2/J, which has the syntax
-// of package regexp. The expression may end in an open quotation (\Q), so it cannot be enclosed in anchors;
-// instead, the longest match must span the whole name.
-func compile(pattern string) (matches func(string) bool, err error) {
-	re, err := protocol.Pattern(pattern)
-	if err != nil {
-		return nil, Refuse(kerror.InvalidRegularExpression, "SubscribedTopicRegex %q is not a valid regular expression: %v.", pattern, err)
-	}
-	re.Longest()
-	return func(name string) bool {
-		at := re.FindStringIndex(name)
-		return at != nil && at[0] == 0 && at[1] == len(name)
-	}, nil
-}
-
-// resolve returns the topics that match a regular expression.
-func resolve(pattern string, topics Topics, at int64) (*Pattern, error) {
-	matches, err := compile(pattern)
-	if err != nil {
-		return nil, err
-	}
-	p := &Pattern{Version: topics.Version(), At: at, Topics: []string{}}
-	for _, name := range topics.Names() {
-		if matches(name) {
+// resolve returns the topics that match a regular expression, given those that matched at a mark of the topics.
+// Only newer names are matched. Kafka uses RE2/J, which has the syntax of package regexp.
+func resolve(pattern string, matched []string, mark int64, topics Topics, at int64) (*Pattern, error) {
+	p := &Pattern{Version: topics.Version(), At: at, Topics: make([]string, 0, len(matched))}
+	for _, name := range matched {
+		if _, _, exists := topics.Topic(name); exists {
 			p.Topics = append(p.Topics, name)
 		}
 	}
-	slices.Sort(p.Topics)
+	names := topics.NamesSince(mark)
+	if len(names) == 0 && mark > 0 {
+		return p, nil
+	}
+	re, err := protocol.Pattern(pattern)
+	if err != nil {
+		return nil, Refuse(kerror.InvalidRegularExpression,
+			"SubscribedTopicRegex %q is not a valid regular expression: %v.", pattern, err)
+	}
+	for _, name := range names {
+		if re.MatchString(name) {
+			p.Topics = append(p.Topics, name)
+		}
+	}
+	p.Topics = sortedNames(p.Topics)
 	return p, nil
 }

@@ -39,8 +39,11 @@ func (t *Topics) Name(id kafka.TopicID) (string, int, bool) {
 	return "", 0, false
 }
 
-// Names lists all topics.
-func (t *Topics) Names() []string { return slices.Collect(maps.Keys(t.Sizes)) }
+// Mark returns 0, since the order of creation is not kept.
+func (t *Topics) Mark() int64 { return 0 }
+
+// NamesSince lists all topics.
+func (t *Topics) NamesSince(int64) []string { return slices.Collect(maps.Keys(t.Sizes)) }
 
 // Version rises with every change.
 func (t *Topics) Version() int64 { return t.Changes }
