@@ -32,7 +32,9 @@ type groupActor struct {
 	// decides nothing more.
 	lost bool
 	gone bool
-	lag  lagProbe
+
+	lag      *actor.PID // the lag monitor; nil: none
+	reported bool       // it has been told of offsets
 }
 
 func newGroupActor(node *actors.Node, shard *actor.PID, log wal.GroupID, epoch kafka.LeaderEpoch, m *machine) *groupActor {
@@ -63,10 +65,6 @@ func (a *groupActor) Receive(ctx actor.Context) {
 		a.topicRefused(ctx, m)
 	case *message.TopicsDeleted:
 		a.topicsDeleted(ctx, m)
-	case *probeLag:
-		a.probeLag(ctx)
-	case *message.DescribeReplicaReply:
-		a.described(ctx, m)
 	case *resignGroup:
 		a.resign(ctx, m)
 	case *wake:
@@ -79,6 +77,7 @@ func (a *groupActor) Receive(ctx actor.Context) {
 // started continues what a loaded group has left to do. A new group waits for the call for which it was
 // created.
 func (a *groupActor) started(ctx actor.Context) {
+	a.startReporting(ctx)
 	if !a.m.vacant() {
 		a.carryOut(ctx)
 	}
@@ -182,6 +181,7 @@ func (a *groupActor) carryOut(ctx actor.Context) {
 		t := &out.topics[i]
 		ctx.Send(a.node.View.Broker(), &message.EnsureTopic{Name: t.Name, As: t, ReplyTo: message.ReplyTo{PID: ctx.Self()}})
 	}
+	a.report(ctx, out.offsets)
 	a.announce(ctx)
 	a.reply(ctx, out.replies)
 	a.arm(ctx)
@@ -269,7 +269,7 @@ func (a *groupActor) stopped(ctx actor.Context) {
 	}
 	a.m.resign(kerror.CoordinatorNotAvailable)
 	a.reply(ctx, a.m.drain().replies)
-	a.lag.close(a.node, a.m.id)
+	a.stopReporting(ctx)
 }
 
 func groupReply(token uint64, r kmsg.Response) *message.GroupReply {

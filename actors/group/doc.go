@@ -6,13 +6,14 @@
 // # Actors
 //
 //	Manager            one per node; routes GroupCall to the shard of the group's partition, merges ListGroups
+//	├─ lag monitor     one per node; groups report their offsets to it, and it asks each partition for its end
 //	└─ shard           one per partition that this node leads, for one leader epoch
 //	   └─ group        one per group; parks joins, syncs, commits and reads until they are decided
 //
 // Their messages:
 //
 //   - The manager receives GroupCall, CoordinatorElected and TopicsDeleted; a shard what it asks for while
-//     loading; a group AppendBatchReply, ReadBarrierReply, DescribeReplicaReply, ShareReply,
+//     loading; a group AppendBatchReply, ReadBarrierReply, ShareReply,
 //     ListOffsetsReply and TopicRefused.
 //
 //   - They send GroupReply to whoever asked; ShareCall and ShareEnd to the share manager; EnsureTopic to

@@ -1,6 +1,8 @@
 package group
 
 import (
+	"bytes"
+	"slices"
 	"time"
 
 	"chronik/protocol/kerror"
@@ -23,11 +25,14 @@ func (g *machine) expireOffsets() {
 		}
 		var records []record
 		retention := g.limits().retention
-		g.offsets.each(func(topic string, partition int32, c committed) {
-			if g.expired(topic, c, retention) && !g.undecided.unstable(topic, partition) {
-				records = append(records, offsetTombstone(g.id, topic, partition))
+		for topic, partitions := range g.offsets { // unsorted, since as a rule nothing has expired
+			for partition, c := range partitions {
+				if g.expired(topic, c, retention) && !g.undecided.unstable(topic, partition) {
+					records = append(records, offsetTombstone(g.id, topic, partition))
+				}
 			}
-		})
+		}
+		slices.SortFunc(records, func(a, b record) int { return bytes.Compare(a.key, b.key) })
 		if g.shared == nil && !g.peopled() && len(records) == g.offsets.count() && len(g.pending) == 0 && len(g.undecided) == 0 {
 			if g.stored != nil || g.modern != nil || g.streams != nil {
 				records = append(records, g.groupTombstones()...)

@@ -30,8 +30,15 @@ type (
 	// groupLost (group to shard) reports that the outcome of an append is unknown: the log must be read
 	// again.
 	groupLost struct{ Reason kerror.Code }
-	// probeLag (shard to group) makes the group measure its consumer lag.
-	probeLag struct{}
+	// offsetsChanged (group to lag monitor) reports committed offsets, in the order in which they were applied.
+	offsetsChanged struct {
+		Actor, Group string
+		Changes      []offsetChange
+	}
+	// offsetsGone (group to lag monitor) reports that the group's actor has stopped.
+	offsetsGone struct{ Actor string }
+	// measureLag (timer to lag monitor) begins a measurement.
+	measureLag struct{}
 	// housekeep (timer to shard) starts the periodic work of a shard.
 	housekeep struct{}
 	// wake (timer to group) reports that a deadline has come. At identifies the timer, which may have been

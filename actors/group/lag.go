@@ -1,7 +1,12 @@
 package group
 
 import (
+	"cmp"
 	"fmt"
+	"io"
+	"slices"
+	"sync/atomic"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -12,112 +17,227 @@ import (
 	"chronik/wal"
 )
 
+// lagEvery is how often consumer lag is measured.
+const lagEvery = 15 * time.Second
+
 // maxProbed is how many partitions are asked for their high watermarks at a time.
 const maxProbed = 512
 
-// lagProbe is one measurement of a group's consumer lag. It asks the replicas on this node, which is cheap;
-// they are at most a heartbeat behind the leader. Without a replica here it asks the leader's node. Partitions
-// without a leader are left out.
-type lagProbe struct {
-	unasked []committedAt // partitions whose turn comes later
-	token   uint64        // of the newest request; consecutive
-	first   uint64        // of the first of those that were sent together
-	offsets []int64       // committed offsets, by token - first
-	missing int           // requests without a reply
-	asked   bool          // whether any partition was
-	sum     int64
-	shown   bool
+// lagMonitor measures the consumer lag of all groups that this node coordinates. Groups report their offsets as
+// these change, so a measurement wakes no group, and it asks each partition once, however many groups read it.
+// It asks the replicas on this node, which are at most a heartbeat behind the leader, or else the leader's node.
+// Partitions without a leader are left out.
+type lagMonitor struct {
+	node *actors.Node
+	// groups is keyed by the group's actor: for a moment, an old and a new actor of one group may both exist.
+	groups     map[string]*lagGroup
+	partitions map[topicPartition]*lagPartition
+	cancel     func() // of the timer; nil while there are no groups
+
+	unasked []*lagPartition
+	asked   map[uint64]*lagPartition // by token
+	token   uint64
+
+	published atomic.Pointer[[]measuredLag] // sorted by group; read by /metrics
 }
 
-type committedAt struct {
-	group  wal.GroupID
-	offset int64
+type topicPartition struct {
+	topic     string
+	partition int32
 }
 
-// probeLag begins a measurement. An unfinished one is abandoned.
-func (a *groupActor) probeLag(ctx actor.Context) {
-	if a.lost || a.gone || a.node.Metrics == nil {
+type lagGroup struct {
+	id      string
+	offsets map[*lagPartition]int64
+	gone    atomic.Bool
+}
+
+// lagPartition is a partition for which at least one group has an offset.
+type lagPartition struct {
+	topicPartition
+	groups     int
+	log        wal.GroupID
+	known      bool // start and end are valid
+	start, end kafka.Offset
+}
+
+type measuredLag struct {
+	group   *lagGroup
+	records int64
+}
+
+func newLagMonitor(node *actors.Node) *lagMonitor {
+	l := &lagMonitor{node: node, groups: map[string]*lagGroup{}, partitions: map[topicPartition]*lagPartition{},
+		asked: map[uint64]*lagPartition{}}
+	l.published.Store(new([]measuredLag))
+	node.Metrics.RegisterMetricsWriter(l.writeMetrics)
+	return l
+}
+
+// Receive implements actor.Actor.
+func (l *lagMonitor) Receive(ctx actor.Context) {
+	switch m := ctx.Message().(type) {
+	case *offsetsChanged:
+		l.update(m)
+		l.arm(ctx)
+	case *offsetsGone:
+		l.remove(m.Actor)
+	case *measureLag:
+		l.cancel = nil
+		l.measure(ctx)
+		l.arm(ctx)
+	case *message.DescribeReplicaReply:
+		l.described(ctx, m)
+	case *actor.Stopped:
+		if l.cancel != nil {
+			l.cancel()
+		}
+	}
+}
+
+func (l *lagMonitor) arm(ctx actor.Context) {
+	if l.cancel == nil && len(l.groups) > 0 {
+		root, self := ctx.ActorSystem().Root, ctx.Self()
+		l.cancel = l.node.Env.Clock.After(lagEvery, func() { root.Send(self, &measureLag{}) })
+	}
+}
+
+func (l *lagMonitor) update(m *offsetsChanged) {
+	g := l.groups[m.Actor]
+	if g == nil {
+		g = &lagGroup{id: m.Group, offsets: make(map[*lagPartition]int64, len(m.Changes))}
+		l.groups[m.Actor] = g
+	}
+	for _, c := range m.Changes {
+		p := l.partitions[c.topicPartition]
+		_, had := g.offsets[p]
+		if c.removed {
+			if had {
+				delete(g.offsets, p)
+				l.release(p)
+			}
+			continue
+		}
+		if p == nil {
+			p = &lagPartition{topicPartition: c.topicPartition}
+			l.partitions[c.topicPartition] = p
+		}
+		if !had {
+			p.groups++
+		}
+		g.offsets[p] = c.offset
+	}
+	if len(g.offsets) == 0 {
+		l.remove(m.Actor)
+	}
+}
+
+func (l *lagMonitor) remove(groupActor string) {
+	g := l.groups[groupActor]
+	if g == nil {
 		return
 	}
-	p := &a.lag
-	p.unasked, p.asked, p.sum = p.unasked[:0], false, 0
-	image := a.node.View.Image()
-	for _, name := range a.m.offsets.topics() {
-		topic := image.Topics[name]
-		if topic == nil {
-			continue
-		}
-		for _, partition := range a.m.offsets.partitions(name) {
-			if int(partition) < len(topic.Partitions) {
-				c, _ := a.m.offsets.get(name, partition)
-				p.unasked = append(p.unasked, committedAt{topic.Partitions[partition].Group, c.Offset})
-			}
-		}
+	delete(l.groups, groupActor)
+	g.gone.Store(true)
+	for p := range g.offsets {
+		l.release(p)
 	}
-	a.probeMore(ctx)
+	g.offsets = nil
 }
 
-// probeMore asks the next partitions. After the last ones it sets the gauge.
-func (a *groupActor) probeMore(ctx actor.Context) {
-	p := &a.lag
-	p.first, p.offsets = p.token+1, p.offsets[:0]
-	for len(p.unasked) > 0 && len(p.offsets) < maxProbed {
-		x := p.unasked[0]
-		p.unasked = p.unasked[1:]
-		to := message.ReplyTo{PID: ctx.Self(), Token: p.token + 1}
-		pid := a.node.View.Replica(x.group)
-		var ask any = &message.DescribeReplica{ReplyTo: to}
-		if pid == nil {
-			pid, ask = a.leaderLink(x.group), &message.DescribeAway{ReplyTo: to, Group: x.group}
+func (l *lagMonitor) release(p *lagPartition) {
+	if p.groups--; p.groups == 0 {
+		delete(l.partitions, p.topicPartition)
+	}
+}
+
+// measure begins a measurement. If the last one still waits for replies, it ends with what is known.
+func (l *lagMonitor) measure(ctx actor.Context) {
+	if len(l.asked) > 0 {
+		clear(l.asked)
+		l.publish()
+	}
+	image := l.node.View.Image()
+	l.unasked = make([]*lagPartition, 0, len(l.partitions))
+	for _, p := range l.partitions {
+		if x := image.Topics[p.topic].Partition(p.partition); x != nil {
+			p.log = x.Group
+			l.unasked = append(l.unasked, p)
+		} else {
+			p.known = false
 		}
-		if pid == nil {
+	}
+	slices.SortFunc(l.unasked, func(a, b *lagPartition) int { return cmp.Compare(a.log, b.log) })
+	l.askMore(ctx)
+}
+
+// askMore asks the next partitions. After the last reply it publishes the result.
+func (l *lagMonitor) askMore(ctx actor.Context) {
+	for len(l.unasked) > 0 && len(l.asked) < maxProbed {
+		p := l.unasked[0]
+		l.unasked = l.unasked[1:]
+		l.token++
+		to := message.ReplyTo{PID: ctx.Self(), Token: l.token}
+		if replica := l.node.View.Replica(p.log); replica != nil {
+			ctx.Send(replica, &message.DescribeReplica{ReplyTo: to})
+		} else if link := l.leaderLink(p.log); link != nil {
+			ctx.Send(link, &message.DescribeAway{ReplyTo: to, Group: p.log})
+		} else {
+			p.known = false
 			continue
 		}
-		p.token++
-		p.offsets = append(p.offsets, x.offset)
-		ctx.Send(pid, ask)
+		l.asked[l.token] = p
 	}
-	p.missing = len(p.offsets)
-	switch p.asked = p.asked || p.missing > 0; {
-	case p.missing > 0:
-	case p.asked:
-		a.node.Metrics.GetOrCreateGauge(lagGauge(a.m.id), nil).Set(float64(p.sum))
-		p.shown = true
-	default:
-		p.close(a.node, a.m.id)
+	if len(l.asked) == 0 {
+		l.unasked = nil
+		l.publish()
 	}
 }
 
 // leaderLink returns the link to the node that leads a partition, or nil.
-func (a *groupActor) leaderLink(g wal.GroupID) *actor.PID {
-	n := a.node.View.Image().Nodes[a.node.View.Leader(g).Leader]
+func (l *lagMonitor) leaderLink(g wal.GroupID) *actor.PID {
+	n := l.node.View.Image().Nodes[l.node.View.Leader(g).Leader]
 	if n == nil {
 		return nil
 	}
-	return a.node.Link(n.Replica)
+	return l.node.Link(n.Replica)
 }
 
-// described handles a reply to probeMore.
-func (a *groupActor) described(ctx actor.Context, m *message.DescribeReplicaReply) {
-	p := &a.lag
-	if m.Token < p.first || m.Token > p.token || p.missing == 0 || a.gone || a.node.Metrics == nil {
+func (l *lagMonitor) described(ctx actor.Context, m *message.DescribeReplicaReply) {
+	p := l.asked[m.Token]
+	if p == nil {
 		return
 	}
-	if m.Reason == kerror.None {
-		behind := m.HighWatermark - max(kafka.Offset(p.offsets[m.Token-p.first]), m.LogStart)
-		p.sum += int64(max(behind, 0))
-	}
-	if p.missing--; p.missing == 0 {
-		a.probeMore(ctx)
-	}
+	delete(l.asked, m.Token)
+	p.known, p.start, p.end = m.Reason == kerror.None, m.LogStart, m.HighWatermark
+	l.askMore(ctx)
 }
 
-// close removes the gauge, because the group is not coordinated here any more, or no partition with
-// committed offsets has a leader.
-func (p *lagProbe) close(node *actors.Node, id string) {
-	if p.shown {
-		node.Metrics.UnregisterMetric(lagGauge(id))
-		p.shown = false
+// publish sums up each group's lag. A group none of whose partitions has answered is left out.
+func (l *lagMonitor) publish() {
+	lags := make([]measuredLag, 0, len(l.groups))
+	for _, g := range l.groups {
+		sum, known := int64(0), false
+		for p, offset := range g.offsets {
+			if p.known {
+				sum, known = sum+int64(max(p.end-max(kafka.Offset(offset), p.start), 0)), true
+			}
+		}
+		if known {
+			lags = append(lags, measuredLag{g, sum})
+		}
+	}
+	slices.SortFunc(lags, func(a, b measuredLag) int { return cmp.Compare(a.group.id, b.group.id) })
+	lags = slices.CompactFunc(lags, func(a, b measuredLag) bool { return a.group.id == b.group.id })
+	l.published.Store(&lags)
+}
+
+// writeMetrics runs on the goroutine of an HTTP request.
+func (l *lagMonitor) writeMetrics(w io.Writer) {
+	for _, m := range *l.published.Load() {
+		if !m.group.gone.Load() {
+			_, _ = fmt.Fprintf(w, "%s %d\n", lagGauge(m.group.id), m.records)
+		}
 	}
 }
 

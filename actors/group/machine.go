@@ -49,6 +49,7 @@ type outbox struct {
 	txn     *txnAppend // the transaction of that batch; nil: none
 	barrier uint64     // 0, or the number of a read barrier to ask for; answered by machine.barrierPassed
 	replies []reply
+	offsets []offsetChange       // for the lag monitor
 	shares  []*message.ShareCall // answered by machine.shareAnswered
 	ends    []*message.ShareEnd  // likewise
 	// topics are the internal topics of a streams group that must be created; machine.topicRefused is told of
@@ -93,6 +94,7 @@ type machine struct {
 	expiryAt     time.Time
 	closing      bool // the group's tombstones are being written
 	converting   bool // a decision is being stored that changes the group's kind
+	reporting    bool // changes of offsets go into the outbox
 	watch        watch
 	sharing      sharing
 	streaming    streaming
@@ -133,11 +135,13 @@ func (g *machine) apply(f fact, at kafka.Offset) {
 		if f.Offset == nil {
 			g.offsets.remove(f.Topic, f.Partition)
 			g.undecided.remove(f.Topic, f.Partition) // otherwise the transaction's marker would undo the deletion
+			g.offsetApplied(f.Topic, f.Partition)
 			return
 		}
 		c := *f.Offset
 		c.at = at
 		g.offsets.set(f.Topic, f.Partition, c)
+		g.offsetApplied(f.Topic, f.Partition)
 	}
 }
 

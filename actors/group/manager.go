@@ -18,6 +18,7 @@ type manager struct {
 	shards *coordinator.Shards
 	lists  map[uint64]*listing
 	token  uint64
+	lag    *actor.PID
 }
 
 // listing collects the shards' answers to one ListGroups.
@@ -40,13 +41,19 @@ type listing struct {
 // coordinator may keep byte slices of the request.
 func NewManager(node *actors.Node) func() actor.Actor {
 	return func() actor.Actor {
-		return &manager{node: node, shards: coordinator.NewShards(node, newShard), lists: map[uint64]*listing{}}
+		m := &manager{node: node, lists: map[uint64]*listing{}}
+		m.shards = coordinator.NewShards(node, func(n *actors.Node, e *message.CoordinatorElected) func() actor.Actor {
+			return newShard(n, e, m.lag)
+		})
+		return m
 	}
 }
 
 // Receive implements actor.Actor.
 func (m *manager) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
+	case *actor.Started:
+		m.started(ctx)
 	case *message.GroupCall:
 		m.call(ctx, msg)
 	case *message.GroupReply:
@@ -59,6 +66,12 @@ func (m *manager) Receive(ctx actor.Context) {
 		}
 	case *message.TopicsDeleted:
 		m.topicsDeleted(ctx, msg)
+	}
+}
+
+func (m *manager) started(ctx actor.Context) {
+	if m.node.Metrics != nil {
+		m.lag = ctx.Spawn(m.node.Runtime.Props(actors.KindGroup, func() actor.Actor { return newLagMonitor(m.node) }))
 	}
 }
 

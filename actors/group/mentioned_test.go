@@ -16,7 +16,7 @@ import (
 func TestLongTransactionIsTold(t *testing.T) {
 	st := stage.New(t, 5)
 	st.Node.Config = func() *config.Broker { b := &config.Broker{}; b.Transactions.MaxTimeout = 3 * time.Hour; return b }
-	s := newShard(st.Node, &message.CoordinatorElected{Group: 5, Epoch: 7, Leading: true})().(*shard)
+	s := newShard(st.Node, &message.CoordinatorElected{Group: 5, Epoch: 7, Leading: true}, nil)().(*shard)
 	s.phase = active
 	s.note(1, "first")
 	st.Passed = 2 * time.Hour
@@ -33,7 +33,7 @@ func TestLongTransactionIsTold(t *testing.T) {
 // groups there are.
 func TestMarkerOfOneGroup(t *testing.T) {
 	allocations := func(groups int) float64 {
-		s := newShard(stage.New(t, 5).Node, &message.CoordinatorElected{Group: 5, Epoch: 7, Leading: true})().(*shard)
+		s := newShard(stage.New(t, 5).Node, &message.CoordinatorElected{Group: 5, Epoch: 7, Leading: true}, nil)().(*shard)
 		s.phase = active
 		for i := range groups {
 			s.groups[strconv.Itoa(i)] = &entry{}

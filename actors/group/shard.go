@@ -20,7 +20,7 @@ import (
 	"chronik/wal"
 )
 
-// housekeepEvery is how often a shard has its groups measure their consumer lag.
+// housekeepEvery is how often a shard forgets producers that have gone silent.
 const housekeepEvery = 15 * time.Second
 
 // initializeRetry is how long the share coordinator has to create the state of a share-partition before it
@@ -43,6 +43,7 @@ type shard struct {
 	node   *actors.Node
 	log    *coordinator.Log
 	loader coordinator.Loader
+	lag    *actor.PID // the lag monitor; nil: none
 
 	phase     phase
 	groups    map[string]*entry // while active
@@ -63,9 +64,10 @@ type entry struct {
 	protocolType string
 }
 
-func newShard(node *actors.Node, e *message.CoordinatorElected) func() actor.Actor {
+func newShard(node *actors.Node, e *message.CoordinatorElected, lag *actor.PID) func() actor.Actor {
 	return func() actor.Actor {
-		s := &shard{node: node, log: coordinator.NewLog(node, TopicName, e), groups: map[string]*entry{}, txns: map[kafka.ProducerID]*mentioned{}}
+		s := &shard{node: node, lag: lag, log: coordinator.NewLog(node, TopicName, e),
+			groups: map[string]*entry{}, txns: map[kafka.ProducerID]*mentioned{}}
 		s.loader = coordinator.NewLoader(s.log, "groups", s)
 		return s
 	}
@@ -115,9 +117,6 @@ func (s *shard) housekeep(ctx actor.Context) {
 	}
 	s.startTimer(ctx, housekeepEvery, &housekeep{})
 	s.forgetMentioned()
-	for _, id := range s.ids() {
-		ctx.Send(s.groups[id].pid, &probeLag{})
-	}
 }
 
 func (s *shard) now() time.Time { return s.log.Now() }
@@ -184,7 +183,9 @@ func (s *shard) newMachine(id string) *machine {
 func (s *shard) spawn(ctx actor.Context, m *machine, exists bool) *entry {
 	self := ctx.Self()
 	pid := ctx.Spawn(s.node.Runtime.Props(actors.KindGroup, func() actor.Actor {
-		return newGroupActor(s.node, self, s.log.Group, s.log.Epoch, m)
+		a := newGroupActor(s.node, self, s.log.Group, s.log.Epoch, m)
+		a.lag = s.lag
+		return a
 	}))
 	e := &entry{pid: pid, exists: exists, state: m.stateName(), kind: m.groupType(), protocolType: m.kind()}
 	s.groups[m.id] = e

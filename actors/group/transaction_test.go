@@ -162,7 +162,7 @@ func TestCommitsOnAFullDisk(t *testing.T) {
 func TestGroupOfAnAbortedTransaction(t *testing.T) {
 	st := stage.New(t, 5)
 	st.Node.Env.NewRand = func() *rand.Rand { return rand.New(rand.NewPCG(1, 2)) }
-	s := newShard(st.Node, &message.CoordinatorElected{Group: 5, Epoch: 7, Leading: true})().(*shard)
+	s := newShard(st.Node, &message.CoordinatorElected{Group: 5, Epoch: 7, Leading: true}, nil)().(*shard)
 	s.Reset()
 	replay := func(raw []byte, at kafka.Offset) {
 		batch.Stamp(raw, at, 7)
