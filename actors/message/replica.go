@@ -193,11 +193,11 @@ type DescribeReplicaReply struct {
 
 // VoterState is one replica's progress as its leader sees it.
 type VoterState struct {
-	Replica      wal.ReplicaID
-	LogEnd       int64 // matched Raft index + 1
-	LastFetch    kafka.Timestamp
-	LastCaughtUp kafka.Timestamp
-	Learner      bool
+	Replica      wal.ReplicaID   `json:"Replica"`
+	LogEnd       int64           `json:"LogEnd"` // matched Raft index + 1
+	LastFetch    kafka.Timestamp `json:"LastFetch"`
+	LastCaughtUp kafka.Timestamp `json:"LastCaughtUp"`
+	Learner      bool            `json:"Learner"`
 }
 
 // ProducerInfo is one row of DescribeProducers.

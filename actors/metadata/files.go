@@ -64,7 +64,7 @@ func Load(fsys vfs.FS, dir string) ([]byte, error) {
 // file.
 type readable struct {
 	*snapshot
-	Checksum uint32
+	Checksum uint32 `json:"Checksum"`
 }
 
 func (s *snapshot) readable() []byte {

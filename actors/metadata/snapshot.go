@@ -19,27 +19,27 @@ const snapshotVersion = 1
 
 // snapshot is the image as of one index, with the configuration of __meta at that index.
 type snapshot struct {
-	FormatVersion int
-	Index         wal.Index
-	Term          wal.Term
-	Voters        []uint64
-	Learners      []uint64 `json:",omitempty"`
+	FormatVersion int       `json:"FormatVersion"`
+	Index         wal.Index `json:"Index"`
+	Term          wal.Term  `json:"Term"`
+	Voters        []uint64  `json:"Voters"`
+	Learners      []uint64  `json:"Learners,omitempty"`
 	// The rest of a joint configuration, as in Raft's ConfState.
-	VotersOutgoing []uint64 `json:",omitempty"`
-	LearnersNext   []uint64 `json:",omitempty"`
-	AutoLeave      bool     `json:",omitempty"`
-	ClusterID      string
-	Nodes          []*cluster.Node
-	Topics         []*cluster.Topic
-	BrokerConfigs  map[string]map[string]string `json:",omitempty"`
-	GroupConfigs   map[string]map[string]string `json:",omitempty"`
-	ClientMetrics  map[string]map[string]string `json:",omitempty"`
-	Levels         map[string]int16             `json:",omitempty"`
-	LevelsEpoch    wal.Index                    `json:",omitempty"`
-	Retired        []wal.DirectoryID            `json:",omitempty"`
-	NextGroup      wal.GroupID
-	NextReplica    wal.ReplicaID
-	NextProducer   kafka.ProducerID
+	VotersOutgoing []uint64                     `json:"VotersOutgoing,omitempty"`
+	LearnersNext   []uint64                     `json:"LearnersNext,omitempty"`
+	AutoLeave      bool                         `json:"AutoLeave,omitempty"`
+	ClusterID      string                       `json:"ClusterID"`
+	Nodes          []*cluster.Node              `json:"Nodes"`
+	Topics         []*cluster.Topic             `json:"Topics"`
+	BrokerConfigs  map[string]map[string]string `json:"BrokerConfigs,omitempty"`
+	GroupConfigs   map[string]map[string]string `json:"GroupConfigs,omitempty"`
+	ClientMetrics  map[string]map[string]string `json:"ClientMetrics,omitempty"`
+	Levels         map[string]int16             `json:"Levels,omitempty"`
+	LevelsEpoch    wal.Index                    `json:"LevelsEpoch,omitempty"`
+	Retired        []wal.DirectoryID            `json:"Retired,omitempty"`
+	NextGroup      wal.GroupID                  `json:"NextGroup"`
+	NextReplica    wal.ReplicaID                `json:"NextReplica"`
+	NextProducer   kafka.ProducerID             `json:"NextProducer"`
 }
 
 // conf returns the configuration of __meta at the snapshot.

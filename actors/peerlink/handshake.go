@@ -14,24 +14,24 @@ import (
 
 // Hello is how a node introduces itself. ClusterID is "" while it has no cluster.
 type Hello struct {
-	ClusterID string
-	Node      kafka.NodeID
-	Replica   wal.ReplicaID // registration number; 0: none
-	Directory wal.DirectoryID
-	Bootstrap bool
-	Peers     []PeerAddr   // of --peers, by id
-	Row       cluster.Node // how it wants to be registered
-	Joining   bool         // it dials even with the higher id: it wants to join, or was not dialed in time
-	Secured   bool         // it has a --cluster-secret
-	Lost      string       `json:",omitempty"` // --lost-directory
-	Describes bool         `json:",omitempty"` // it answers kindDescribe
-	Nonce     [16]byte
+	ClusterID string          `json:"ClusterID"`
+	Node      kafka.NodeID    `json:"Node"`
+	Replica   wal.ReplicaID   `json:"Replica"` // registration number; 0: none
+	Directory wal.DirectoryID `json:"Directory"`
+	Bootstrap bool            `json:"Bootstrap"`
+	Peers     []PeerAddr      `json:"Peers"`               // of --peers, by id
+	Row       cluster.Node    `json:"Row"`                 // how it wants to be registered
+	Joining   bool            `json:"Joining"`             // it dials even with the higher id: it wants to join, or was not dialed in time
+	Secured   bool            `json:"Secured"`             // it has a --cluster-secret
+	Lost      string          `json:"Lost,omitempty"`      // --lost-directory
+	Describes bool            `json:"Describes,omitempty"` // it answers kindDescribe
+	Nonce     [16]byte        `json:"Nonce"`
 }
 
 // PeerAddr is an entry of --peers.
 type PeerAddr struct {
-	ID   kafka.NodeID
-	Addr string
+	ID   kafka.NodeID `json:"ID"`
+	Addr string       `json:"Addr"`
 }
 
 // AddrOf returns a node's address in the sender's --peers, or "".
@@ -52,15 +52,17 @@ func Taken(h *Hello, by wal.DirectoryID) string {
 
 // answer is the second frame: the hello and the proof of the node that was dialed.
 type answer struct {
-	Hello Hello
-	Proof []byte
+	Hello Hello  `json:"Hello"`
+	Proof []byte `json:"Proof"`
 }
 
-type proof struct{ Proof []byte }
+type proof struct {
+	Proof []byte `json:"Proof"`
+}
 
 type refusal struct {
-	Why string
-	Out bool // the peer is no longer a member of the cluster, and with its directory can never be
+	Why string `json:"Why"`
+	Out bool   `json:"Out"` // the peer is no longer a member of the cluster, and with its directory can never be
 }
 
 // prove returns an HMAC over both hellos and the role of the prover, so that a proof can be neither

@@ -126,8 +126,8 @@ func (r *Replica) resumeCopy(ctx actor.Context, from wal.ReplicaID, to *checkpoi
 
 // copyNote is what a copy needs, beside its segments, to continue after a restart.
 type copyNote struct {
-	Open   map[int64]int64 `json:",omitempty"`
-	Legacy []abortedTxn    `json:",omitempty"`
+	Open   map[int64]int64 `json:"Open,omitempty"`
+	Legacy []abortedTxn    `json:"Legacy,omitempty"`
 }
 
 const copyNoteVersion = 1
