@@ -88,6 +88,8 @@ func (r *rawClient) roundTrip(req kmsg.Request) []kmsg.Response {
 	return responses
 }
 
+func standalone(n *Node) { n.Settings.Mode, n.Settings.RaftAddr = config.Standalone, "" }
+
 // preparedNode returns a connection to a node with two topics, a stable classic group and a transactional
 // producer, and a source of requests about them.
 func preparedNode(t *testing.T, seed uint64) (*rawClient, *requestSource) {
@@ -95,7 +97,7 @@ func preparedNode(t *testing.T, seed uint64) (*rawClient, *requestSource) {
 	cryptotest.SetGlobalRandom(t, seed)
 	c := NewCluster(seed, 1)
 	c.Brief = true
-	c.Nodes[0].Settings.Mode, c.Nodes[0].Settings.RaftAddr = config.Standalone, ""
+	standalone(c.Nodes[0])
 	// What the node does in the background, or after a while, is no effect of a request.
 	maps.Copy(c.Nodes[0].Settings.Kafka, map[string]string{
 		"auto.create.topics.enable": "false", "group.initial.rebalance.delay.ms": "0",

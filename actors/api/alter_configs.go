@@ -76,6 +76,8 @@ func (c *Call) alter(want []message.AlterResource, validateOnly bool, then func(
 			out[i].Code, out[i].Message = kerror.InvalidRequest, "Each resource must appear at most once."
 		case duplicateKey(r.Ops) != "":
 			out[i].Code, out[i].Message = kerror.InvalidRequest, "Error due to duplicate config keys: "+duplicateKey(r.Ops)
+		case r.Type == resourceBrokerLogger:
+			out[i].Code, out[i].Message = c.alterLogger(r, validateOnly)
 		default:
 			pass.Resources = append(pass.Resources, *r)
 			place = append(place, i)

@@ -15,5 +15,5 @@ func alterShareGroupOffsets(c *Call) {
 		c.Reply(group.Refuse(req, kerror.UnsupportedVersion))
 		return
 	}
-	c.pass(req.GroupID, Patience)
+	c.passShareOffsets(req.GroupID)
 }

@@ -52,6 +52,8 @@ func (c *Call) configsOf(im *cluster.Image, r *kmsg.DescribeConfigsRequestResour
 			return config.DescribeBroker(c.Config()), kerror.None, ""
 		}
 		return nil, kerror.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %s or empty string, but received %s", own, r.ResourceName)
+	case kmsg.ConfigResourceTypeBrokerLogger:
+		return c.describeLogger(r.ResourceName)
 	case kmsg.ConfigResourceTypeGroupConfig:
 		if r.ResourceName == "" {
 			return nil, kerror.InvalidRequest, "Group name must not be empty"

@@ -30,6 +30,6 @@ func describeShareGroupOffsets(c *Call) {
 			answered(group.Refuse(&one, kerror.None)) // the response for a group that does not exist
 			continue
 		}
-		c.askGroup(req.Groups[i].GroupID, &one, Patience, answered)
+		c.askShareOffsets(req.Groups[i].GroupID, &one, c.Monotonic()+shareCoordinatorTimeout, answered)
 	}
 }

@@ -79,7 +79,11 @@ func (p *produceCall) partition(i, j int) {
 	topic, part, pid, code := p.lookup(p.im, t.Topic, t.TopicID, p.req.Version >= 13, rp.Partition)
 	switch {
 	case topic == nil && p.req.Version < 13 && meta.CheckName(t.Topic) == "" && p.mayCreate(t.Topic):
-		p.ensureTopic(t.Topic)
+		// A Produce does not say whether its client wants topics created, and one that has not heard of a
+		// deletion yet must not undo it.
+		if _, deleted := p.im.DeletedNames[t.Topic]; !deleted {
+			p.ensureTopic(t.Topic)
+		}
 		p.refuse(out, code, "")
 	case part == nil:
 		p.refuse(out, code, "")
@@ -94,7 +98,9 @@ func (p *produceCall) partition(i, j int) {
 
 func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *cluster.Topic, part *cluster.Partition, pid *actor.PID, raw []byte) {
 	now := p.Now()
-	options := rules(p.Client.topicConfig(p.im, topic), topic, part, p.req.Version, now)
+	cfg := p.Client.topicConfig(p.im, topic)
+	options := rules(cfg, topic, part, p.req.Version, now)
+	options.Limits = decompressionLimits(p.im, cfg, p.Client.Node.Budget)
 	valid, h, fault := batch.Validate(raw, &options)
 	if fault != nil {
 		for _, r := range fault.Records {
@@ -103,6 +109,9 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 			out.ErrorRecords = append(out.ErrorRecords, e)
 		}
 		text, _ := fault.ClientText()
+		if fault.Limit == batch.DecompressedLimit || fault.Limit == batch.MemoryLimit {
+			text += decompressionRemedy(p.im, fault.Limit)
+		}
 		p.refuse(out, fault.Code, text)
 		if fault.WithLogStart() && p.req.Acks != 0 {
 			p.logStart(out, pid)

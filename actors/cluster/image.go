@@ -15,6 +15,9 @@ type Image struct {
 	Topics    map[string]*Topic
 	ByID      map[kafka.TopicID]*Topic
 	ByGroup   map[wal.GroupID]PartitionRef
+	// DeletedNames holds the names of recently deleted topics that were not created again, with the index of the
+	// deletion. Below feature level 2, snapshots omit them.
+	DeletedNames map[string]wal.Index
 	// BrokerConfigs holds dynamic broker configs: key "" is the cluster-wide default, else the node id in decimal.
 	BrokerConfigs map[string]map[string]string
 	// GroupConfigs holds the configs of consumer groups, by group id.

@@ -1,6 +1,7 @@
 package env
 
 import (
+	"context"
 	"log/slog"
 	"math/rand/v2"
 	"time"
@@ -28,6 +29,8 @@ type Env struct {
 	Network Network
 	FS      vfs.FS
 	Log     *slog.Logger
+	// LogLevel is the level of Log, which clients may change. It is nil if the embedding program owns the logger.
+	LogLevel *slog.LevelVar
 	// Buffer returns n bytes of any content from the pool of frames.
 	Buffer func(n int) Frame
 	// Fatal ends the process. In production it logs the text and does not return. In a simulation it marks
@@ -38,6 +41,9 @@ type Env struct {
 	// production, where Meanwhile is nil.
 	Meanwhile func()
 }
+
+// Logs reports whether Log writes lines of a level.
+func (e *Env) Logs(level slog.Level) bool { return e.Log.Enabled(context.Background(), level) }
 
 // Network opens listeners and connections. Both Kafka clients and peer links use it: frames with a 4-byte big-endian
 // length prefix (not part of the payload).

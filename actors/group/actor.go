@@ -89,6 +89,8 @@ func (a *groupActor) call(ctx actor.Context, m *message.GroupCall) {
 	switch {
 	case a.lost:
 		m.ReplyTo.Send(ctx, groupReply(m.Token, refuseLoading(m.Request)))
+	case a.gone:
+		ctx.Send(a.shard, m) // it has heard of that by then, and answers as for any unknown group
 	default:
 		a.m.handle(a.now(), &call{GroupCall: *m})
 		a.carryOut(ctx)

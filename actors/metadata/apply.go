@@ -17,6 +17,7 @@ func draft(im *cluster.Image) *cluster.Image {
 	d.Nodes = maps.Clone(im.Nodes)
 	d.Topics = maps.Clone(im.Topics)
 	d.ByID = maps.Clone(im.ByID)
+	d.DeletedNames = maps.Clone(im.DeletedNames)
 	d.ByGroup = maps.Clone(im.ByGroup)
 	d.BrokerConfigs, d.GroupConfigs, d.ClientMetrics = maps.Clone(im.BrokerConfigs), maps.Clone(im.GroupConfigs), maps.Clone(im.ClientMetrics)
 	d.Levels = map[string]int16{}
@@ -43,10 +44,12 @@ func apply(d *cluster.Image, r *record) {
 	case r.Topic != nil:
 		t := &cluster.Topic{Name: r.Topic.Name, ID: r.Topic.ID, Internal: r.Topic.Internal, Partitions: r.Topic.Partitions, Configs: r.Topic.Configs}
 		putTopic(d, t)
+		delete(d.DeletedNames, t.Name)
 	case r.Deleted != nil:
 		if t := d.ByID[*r.Deleted]; t != nil {
 			delete(d.ByID, t.ID)
 			delete(d.Topics, t.Name)
+			rememberDeleted(d, t.Name)
 			for _, p := range t.Partitions {
 				delete(d.ByGroup, p.Group)
 			}

@@ -40,6 +40,8 @@ type snapshot struct {
 	NextGroup      wal.GroupID                  `json:"NextGroup"`
 	NextReplica    wal.ReplicaID                `json:"NextReplica"`
 	NextProducer   kafka.ProducerID             `json:"NextProducer"`
+
+	DeletedNames map[string]wal.Index `json:"DeletedNames,omitempty"`
 }
 
 // conf returns the configuration of __meta at the snapshot.
@@ -62,6 +64,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 	for _, t := range im.Topics {
 		s.Topics = append(s.Topics, t)
 	}
+	s.DeletedNames = storedDeletedNames(im)
 	sort.Slice(s.Topics, func(i, j int) bool { return s.Topics[i].Name < s.Topics[j].Name })
 	return s
 }
@@ -110,6 +113,7 @@ func (s *snapshot) image() *cluster.Image {
 	for k, v := range s.GroupConfigs {
 		im.GroupConfigs[k] = v
 	}
+	im.DeletedNames = s.DeletedNames
 	maps.Copy(im.ClientMetrics, s.ClientMetrics)
 	maps.Copy(im.Levels, s.Levels)
 	im.LevelsEpoch = s.LevelsEpoch

@@ -53,12 +53,12 @@ func serve(c *cli.Context, mode config.Mode) error {
 	// The node continues without the reader of its log. Other commands end then, as expected with `|
 	// head`.
 	signal.Ignore(syscall.SIGPIPE)
-	log := newLogger(os.Stderr, s)
+	log, level := newLogger(os.Stderr, s)
 	raiseFileLimit(log)
 	if s.DataDir, err = filepath.Abs(s.DataDir); err != nil {
 		return usage("--data-dir %s: %v", s.DataDir, err)
 	}
-	n := &server{settings: s, log: log, metrics: metrics.NewSet()}
+	n := &server{settings: s, log: log, level: level, metrics: metrics.NewSet()}
 	ends := []os.Signal{syscall.SIGTERM, os.Interrupt, syscall.SIGHUP}
 	if signal.Ignored(syscall.SIGHUP) {
 		ends = ends[:2] // nohup
@@ -95,6 +95,7 @@ func startUnless(stopped context.Context, start func() error) (ended bool, err e
 type server struct {
 	settings *config.Settings
 	log      *slog.Logger
+	level    *slog.LevelVar
 	metrics  *metrics.Set
 	runtime  *actors.Runtime
 	handle   *broker.Handle
@@ -121,6 +122,7 @@ func (n *server) start() error {
 	tuneRuntime(n.replicas)
 	memory := memoryBudget(n.settings, n.log)
 	e := netio.NewEnv(n.log, n.fatal)
+	e.LogLevel = n.level
 	n.runtime = actors.NewRuntime(n.metrics, n.log, n.fatal)
 	for _, w := range warnings(n.settings) {
 		n.log.Warn(w)

@@ -36,16 +36,20 @@ type rawRecord struct {
 	keyLength      int32 // -1: no key
 }
 
-// open starts reading the records section of a batch, which may decompress to at most limit bytes. If it
-// returns nil, close must be called.
-func (c *cursor) open(codec Codec, section []byte, limit int64) error {
-	*c = cursor{window: section, limit: limit}
+// open starts reading the records section of a batch, within limits. If it returns nil,
+// close must be called.
+func (c *cursor) open(codec Codec, section []byte, limit Limits) error {
+	*c = cursor{window: section, limit: limit.Decompressed}
 	if codec == Uncompressed {
 		return nil
 	}
 	s, err := openStream(codec, section, limit)
 	if err != nil {
 		return err
+	}
+	if int64(len(s.whole)) > limit.Decompressed {
+		s.close()
+		return errTooMuch
 	}
 	c.stream, c.src, c.window = s, s.reader, s.window[:0]
 	if s.whole != nil {

@@ -15,23 +15,22 @@ import (
 )
 
 const (
-	// MaxDecompressed is the largest size in bytes that a batch may decompress to. Apache Kafka has no
-	// such limit. Producers of larger batches get MESSAGE_TOO_LARGE, upon which they split the batch.
+	// MaxDecompressed is the default of Limits.Decompressed.
 	MaxDecompressed = 128 << 20
-	// maxInMemory is the largest size of data that has to be decompressed in one piece: a snappy block,
-	// or a zstd frame with a window larger than maxWindow.
+	// maxInMemory is the default of Limits.Memory.
 	maxInMemory = 16 << 20
-	maxWindow   = 8 << 20
+	// maxWindow is the widest zstd window for which pooled decoders keep memory.
+	maxWindow = 8 << 20
 	// smallZstd is the declared size up to which zstd frames are decompressed in one piece, which is
 	// faster.
 	smallZstd  = 1 << 20
 	windowSize = 32 << 10
 )
 
-// decompressError adds context to a codec's error, except for errTooMuch.
+// decompressError adds context to a codec's error, except for those of limits.
 func decompressError(err error) error {
-	if errors.Is(err, errTooMuch) {
-		return errTooMuch
+	if errors.Is(err, errTooMuch) || errors.Is(err, errMemory) || errors.Is(err, errWindow) {
+		return err
 	}
 	return fmt.Errorf("failed to decompress the records: %w", err)
 }
@@ -58,7 +57,7 @@ var streams [Zstd + 1]sync.Pool
 
 // openStream starts decompressing src. Reading from the stream may still fail with errTooMuch or a format
 // error.
-func openStream(codec Codec, src []byte, limit int64) (*stream, error) {
+func openStream(codec Codec, src []byte, limit Limits) (*stream, error) {
 	if !codec.Valid() || codec == Uncompressed {
 		return nil, fmt.Errorf("unknown compression type id: %d", int8(codec))
 	}
@@ -123,17 +122,13 @@ func (s *stream) openLZ4(src []byte) error {
 	return nil
 }
 
-func (s *stream) openZstd(src []byte, limit int64) error {
+func (s *stream) openZstd(src []byte, limit Limits) error {
 	var h zstd.Header
 	if err := h.Decode(src); err != nil {
 		return err
 	}
-	if h.HasFCS && h.FrameContentSize > uint64(limit) {
+	if h.HasFCS && h.FrameContentSize > uint64(limit.Decompressed) {
 		return errTooMuch
-	}
-	window := h.WindowSize
-	if h.SingleSegment {
-		window = h.FrameContentSize
 	}
 	if h.HasFCS && h.FrameContentSize <= smallZstd {
 		// If another frame follows, more comes out than this one declares.
@@ -141,8 +136,8 @@ func (s *stream) openZstd(src []byte, limit int64) error {
 			return err
 		}
 	}
-	if window > maxWindow {
-		return s.wideZstd(src, &h)
+	if size, window := zstdExtent(src); window > maxWindow {
+		return s.wideZstd(src, size, window, limit)
 	}
 	if s.zstd == nil {
 		// With concurrency 1, the decoder starts no goroutine.
@@ -156,21 +151,21 @@ func (s *stream) openZstd(src []byte, limit int64) error {
 	return s.zstd.Reset(&s.source)
 }
 
-// wideZstd decompresses a frame with a window larger than maxWindow in one piece. Streaming would take
-// memory for the whole window, and producers at the highest levels declare up to 128 MiB for small
-// batches; one piece only takes memory for the output.
-func (s *stream) wideZstd(src []byte, h *zstd.Header) error {
-	if h.WindowSize > MaxDecompressed || h.HasFCS && h.FrameContentSize > maxInMemory {
-		return errTooMuch
+// wideZstd decompresses frames with a window larger than maxWindow, of at most size bytes. Streaming takes memory
+// for the whole window, and producers at the highest levels declare up to 128 MiB for small batches. These are
+// decompressed in one piece, which only takes memory for the output.
+func (s *stream) wideZstd(src []byte, size, window int64, limit Limits) error {
+	switch {
+	case window > widestWindow:
+		return errWindow
+	case min(size, window) > limit.Memory:
+		return errMemory
+	case size <= window:
+		return s.wholeZstd(src, int(size))
 	}
-	guess := min(smallZstd+32*len(src), maxInMemory)
-	if h.HasFCS {
-		guess = int(h.FrameContentSize)
-	}
-	err := s.wholeZstd(src, guess)
-	if err == errTooMuch && guess < maxInMemory {
-		err = s.wholeZstd(src, maxInMemory)
-	}
+	d, err := zstd.NewReader(&s.source, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
+		zstd.WithDecoderMaxWindow(uint64(window)))
+	s.reader = d // not pooled, since it keeps its window
 	return err
 }
 
@@ -201,7 +196,7 @@ var xerialMagic = []byte{0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0}
 
 const xerialHeader = 16
 
-func (s *stream) openSnappy(src []byte, limit int64) error {
+func (s *stream) openSnappy(src []byte, limit Limits) error {
 	s.blocks.limit = limit
 	if len(src) >= xerialHeader && bytes.Equal(src[:len(xerialMagic)], xerialMagic) {
 		s.blocks.src = src[xerialHeader:]
@@ -220,7 +215,7 @@ type snappyBlocks struct {
 	src   []byte
 	block []byte // the current block, decoded
 	read  int    // number of bytes of block that were returned
-	limit int64
+	limit Limits
 }
 
 var errSnappy = errors.New("corrupt snappy data")
@@ -258,8 +253,11 @@ func (r *snappyBlocks) decode(src []byte) (err error) {
 	if !ok {
 		return errSnappy
 	}
-	if n > maxInMemory || n > r.limit {
+	if n > r.limit.Decompressed {
 		return errTooMuch
+	}
+	if n > r.limit.Memory {
+		return errMemory
 	}
 	r.read = 0
 	r.block, err = snappy.Decode(r.block[:cap(r.block)], src)

@@ -8,9 +8,9 @@
 //
 // # Invariants
 //
-//  1. No input makes a function panic. Whatever a batch claims about itself, a call uses at most a few
-//     times maxInMemory of memory, and CPU time for at most MaxDecompressed bytes. (Records returns single
-//     records, however large.)
+//  1. No input makes a function panic. Whatever a batch claims about itself, a call uses at most
+//     WorkingMemory and about 50 MiB of buffers, and CPU time for at most Limits.Decompressed bytes. (Records
+//     returns single records, however large.)
 //
 //  2. A batch that Validate returns has a correct CRC, exactly RecordCount records with offset deltas 0, 1,
 //     2, …, a correct MaxTimestamp, and nothing after it. Uncompressed batches are validated without an
@@ -26,6 +26,7 @@
 //	validate.go                   the rules and their error codes
 //	cursor.go                     reading records
 //	decompress.go, compress.go    codecs
+//	limits.go                     what decompression may cost
 //	rewrite.go                    changes to finished batches
 //	builder.go                    new batches
 package batch

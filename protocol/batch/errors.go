@@ -15,7 +15,20 @@ type Error struct {
 	Records []RecordError
 	// Framing is set if the record set is not exactly one batch of magic 2, whatever else is wrong.
 	Framing bool
+	// Limit is the limit of decompression that the batch exceeds, if any.
+	Limit Limit
 }
+
+// Limit names a limit of decompression.
+type Limit int8
+
+// The limits of decompression.
+const (
+	NoLimit           Limit = iota
+	DecompressedLimit       // Limits.Decompressed
+	MemoryLimit             // Limits.Memory
+	FormatLimit             // one that Apache Kafka has, too
+)
 
 // RecordError describes one record at fault. Index counts from 0 within the batch.
 type RecordError struct {
@@ -31,9 +44,9 @@ func (e *Error) Error() string { return e.Code.String() + ": " + e.Text }
 
 // ClientText returns what Apache Kafka puts into error_message of a Produce response: the text if single
 // records were rejected or the bytes are not recognizable as a batch. Otherwise ok is false and the field
-// is null.
+// is null. A limit of decompression is always named.
 func (e *Error) ClientText() (text string, ok bool) {
-	if len(e.Records) == 0 && !(e.Framing && e.Code == kerror.CorruptMessage) {
+	if len(e.Records) == 0 && e.Limit == NoLimit && !(e.Framing && e.Code == kerror.CorruptMessage) {
 		return "", false
 	}
 	return e.Text, true

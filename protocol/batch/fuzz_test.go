@@ -83,14 +83,14 @@ func FuzzCodecs(f *testing.F) {
 		kind := Codec(codec % 5)
 		const limit = 4 << 20
 		var c cursor
-		if err := c.open(kind, section, limit); err == nil {
+		if err := c.open(kind, section, Limits{Decompressed: limit, Memory: limit}); err == nil {
 			out, err := c.rest()
 			if err == nil && int64(len(out)) > limit+windowSize {
 				t.Fatalf("%s: %d bytes came out", kind, len(out))
 			}
 			c.close()
 		}
-		if err := c.open(kind, compress(kind, 0, nil, section), limit); err != nil {
+		if err := c.open(kind, compress(kind, 0, nil, section), Limits{Decompressed: limit, Memory: limit}); err != nil {
 			t.Fatalf("%s: own output: %v", kind, err)
 		}
 		out, err := c.rest()

@@ -36,7 +36,7 @@ func Split(b []byte) iter.Seq2[Header, []byte] {
 }
 
 // Records yields the records of b, one whole batch, in order. If b is damaged, or decompresses to more
-// than MaxDecompressed bytes, the last element has an error. Keys and values alias b if it is not
+// than LargestDecompressed bytes, the last element has an error. Keys and values alias b if it is not
 // compressed. In a LogAppendTime batch, all records have the batch's MaxTimestamp. The CRC is not
 // checked.
 func Records(b []byte) iter.Seq2[Record, error] {
@@ -47,7 +47,7 @@ func Records(b []byte) iter.Seq2[Record, error] {
 			return
 		}
 		var c cursor
-		if err := c.open(h.Codec(), b[HeaderSize:h.Size], MaxDecompressed); err != nil {
+		if err := c.open(h.Codec(), b[HeaderSize:h.Size], storedLimits); err != nil {
 			yield(Record{}, err)
 			return
 		}
@@ -206,7 +206,7 @@ func NewestFrom(b []byte, from kafka.Offset) (offset kafka.Offset, timestamp kaf
 // read the records' content into memory.
 func eachTime(b []byte, h *Header, take func(kafka.Offset, kafka.Timestamp) (more bool)) error {
 	var c cursor
-	if err := c.open(h.Codec(), b[HeaderSize:h.Size], MaxDecompressed); err != nil {
+	if err := c.open(h.Codec(), b[HeaderSize:h.Size], storedLimits); err != nil {
 		return err
 	}
 	defer c.close()

@@ -1,8 +1,10 @@
 package batch
 
 import (
+	"cmp"
 	"encoding/binary"
 	"hash/crc32"
+	"math"
 
 	"chronik/protocol/kafka"
 )
@@ -46,32 +48,42 @@ func seal(b []byte) {
 
 // Recompress returns a copy of b, one whole batch, with its records compressed by another codec. level is
 // that of Kafka's configs; 0 is the codec's default. Apart from the records, only attributes, length and
-// CRC change. All records are decompressed into memory: if they take more than 16 MiB, the error is
-// MESSAGE_TOO_LARGE. Any other error means that b is damaged.
+// CRC change. The error is MESSAGE_TOO_LARGE for a batch beyond the default Limits. Any other error means that b
+// is damaged.
 func Recompress(b []byte, codec Codec, level int) ([]byte, *Error) {
+	return recompress(b, &Options{Compression: codec, Level: level})
+}
+
+// recompress is Recompress with the codec, level and limits of a topic.
+func recompress(b []byte, o *Options) ([]byte, *Error) {
+	codec, level := o.Compression, o.Level
 	h, ok := ParseHeader(b)
 	if !ok || h.Size != len(b) || !codec.Valid() {
 		panic("BUG: Recompress wants one whole batch and a codec")
 	}
 	var c cursor
-	if err := c.open(h.Codec(), b[HeaderSize:], maxInMemory); err != nil {
-		return nil, damaged(err, &Options{})
+	if err := c.open(h.Codec(), b[HeaderSize:], o.Limits.orDefaults()); err != nil {
+		return nil, damaged(err, o)
 	}
 	defer c.close()
 	section, err := c.rest()
 	if err != nil {
-		return nil, damaged(err, &Options{})
+		return nil, damaged(err, o)
 	}
-	out := make([]byte, HeaderSize, HeaderSize+len(section)/2+64)
+	out := make([]byte, HeaderSize, HeaderSize+min(len(section), maxWindow)/2+64)
 	copy(out, b)
 	attributes := binary.BigEndian.Uint16(b[offAttributes:])&^codecMask | uint16(codec)
 	binary.BigEndian.PutUint16(out[offAttributes:], attributes)
-	out = compress(codec, level, out, section)
+	if len(section) <= maxWindow {
+		out = compress(codec, level, out, section)
+	} else if out, err = c.compressRest(codec, level, out, section, int(cmp.Or(o.MaxBytes, math.MaxInt32))); err != nil {
+		return nil, damaged(err, o)
+	}
 	seal(out)
 	return out, nil
 }
 
-// rest returns everything that follows, in one piece.
+// rest returns everything that follows in one piece, or a first piece of more than maxWindow bytes.
 func (c *cursor) rest() ([]byte, error) {
 	if c.src == nil {
 		return c.window[c.pos:], c.err
@@ -80,7 +92,7 @@ func (c *cursor) rest() ([]byte, error) {
 	for {
 		out = append(out, c.window[c.pos:]...)
 		c.pos = len(c.window)
-		if c.src == nil || !c.more() {
+		if c.src == nil || len(out) > maxWindow || !c.more() {
 			return out, c.err
 		}
 	}

@@ -11,7 +11,7 @@ func Unpack(codec Codec, src []byte, limit int64) ([]byte, error) {
 		}
 		return src, nil
 	}
-	s, err := openStream(codec, src, limit)
+	s, err := openStream(codec, src, Limits{Decompressed: limit, Memory: maxInMemory})
 	if err != nil {
 		return nil, err
 	}

@@ -32,11 +32,12 @@ type Options struct {
 	Level int
 	// KeysRequired is set for compacted topics. Records without a key are refused.
 	KeysRequired bool
+	Limits       Limits
 }
 
 // Validate checks the record set of one partition of a Produce request like Apache Kafka 4.3: it must be
 // exactly one batch of magic 2 with valid sizes, CRC-32C, offsets and sequence, and with valid records,
-// which may decompress to at most MaxDecompressed bytes. err is nil on success.
+// which must decompress within Options.Limits. err is nil on success.
 //
 // out is the batch to append, and h its header. It is raw itself, corrected in place if MaxTimestamp or
 // the timestamp type was wrong, or a new buffer if the topic has another compression type.
@@ -66,7 +67,7 @@ func Validate(raw []byte, o *Options) (out []byte, h Header, err *Error) {
 		return nil, h, err
 	}
 	if o.Compression != KeepCodec && o.Compression != h.Codec() {
-		if raw, err = Recompress(raw, o.Compression, o.Level); err != nil {
+		if raw, err = recompress(raw, o); err != nil {
 			return nil, h, err
 		}
 		if err := tooLarge(len(raw), o); err != nil {
@@ -193,10 +194,15 @@ type recordCheck struct {
 // one.
 func records(raw []byte, h *Header, o *Options) (kafka.Timestamp, *Error) {
 	var c cursor
-	if err := c.open(h.Codec(), raw[HeaderSize:], MaxDecompressed); err != nil {
+	if err := c.open(h.Codec(), raw[HeaderSize:], o.Limits.orDefaults()); err != nil {
 		return 0, damaged(err, o)
 	}
 	defer c.close()
+	if h.Codec() == LZ4 {
+		if err := checkLZ4Frame(raw[HeaderSize:]); err != nil {
+			return 0, damaged(err, o)
+		}
+	}
 	check := recordCheck{o: *o, appendTime: h.LogAppendTime()}
 	newest := kafka.NoTimestamp
 	for i := int32(0); i < h.RecordCount; i++ {
@@ -226,8 +232,20 @@ func records(raw []byte, h *Header, o *Options) (kafka.Timestamp, *Error) {
 
 // damaged translates an error of reading records for the client.
 func damaged(err error, o *Options) *Error {
-	if errors.Is(err, errTooMuch) {
-		return refuse(kerror.MessageTooLarge, "The record batch in the append to %s is too large when decompressed", o.Partition)
+	beyond := func(limit Limit, what string, size int64) *Error {
+		e := refuse(kerror.MessageTooLarge, "The record batch in the append to %s "+what, o.Partition, size)
+		e.Limit = limit
+		return e
+	}
+	switch l := o.Limits.orDefaults(); {
+	case errors.Is(err, errTooMuch):
+		return beyond(DecompressedLimit, "exceeds the limit of %d bytes when decompressed", l.Decompressed)
+	case errors.Is(err, errMemory):
+		return beyond(MemoryLimit, "exceeds the limit of %d bytes of memory for decompression", l.Memory)
+	case errors.Is(err, errWindow):
+		return beyond(FormatLimit, "exceeds the limit of %d bytes for the zstd window", widestWindow)
+	case errors.Is(err, errOutputTooLarge):
+		return beyond(FormatLimit, "exceeds max.message.bytes (%d) with the topic's compression.type", int64(o.MaxBytes))
 	}
 	return refuse(kerror.InvalidRecord, "%s in topic partition %s", err, o.Partition)
 }

@@ -1,0 +1,58 @@
+package api
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/budget"
+	"chronik/actors/cluster"
+	"chronik/protocol/batch"
+	"chronik/protocol/config"
+)
+
+// maxExpansion is how many times max.message.bytes a batch may decompress to, if that is above
+// batch.MaxDecompressed.
+const maxExpansion = 16
+
+// decompressionLimits returns the limits for the batches of a topic.
+func decompressionLimits(im *cluster.Image, cfg *config.Topic, b budget.Budget) batch.Limits {
+	if !im.AtLeast(cluster.Level2) {
+		return batch.Limits{} // a node of the first release could not compact or search a larger batch
+	}
+	l := batch.Limits{Memory: codecMemory(b)}
+	l.Decompressed = min(maxExpansion*int64(cfg.MaxMessageBytes), batch.LargestDecompressed)
+	if cfg.Compact { // compaction holds whole records in memory
+		l.Decompressed = min(l.Decompressed, l.Memory)
+	}
+	l.Decompressed = max(l.Decompressed, batch.MaxDecompressed)
+	return l
+}
+
+// codecMemory returns the most memory that decompressing one batch may need.
+func codecMemory(b budget.Budget) int64 {
+	return min(max(b.Requests(), 16<<20), batch.LargestDecompressed)
+}
+
+// decompressionRemedy completes the error for a batch beyond the limits.
+func decompressionRemedy(im *cluster.Image, limit batch.Limit) string {
+	switch {
+	case !im.AtLeast(cluster.Level2):
+		return "; send smaller batches, or run `chronik-server cluster upgrade` for higher limits"
+	case limit == batch.MemoryLimit:
+		return "; send smaller batches, use another codec or a lower level, or raise " + budget.Setting
+	}
+	return "; send smaller batches, or raise max.message.bytes (for a compacted topic also " + budget.Setting + ")"
+}
+
+// WorkingMemory returns the bytes that a request's handler needs until it returns, beyond the request itself.
+func WorkingMemory(req kmsg.Request, b budget.Budget) (n int64) {
+	produce, ok := req.(*kmsg.ProduceRequest)
+	if !ok {
+		return 0
+	}
+	for i := range produce.Topics {
+		for j := range produce.Topics[i].Partitions {
+			n = max(n, batch.WorkingMemory(produce.Topics[i].Partitions[j].Records))
+		}
+	}
+	return min(n, codecMemory(b)) // a batch that needs more is refused
+}
