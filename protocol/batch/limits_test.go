@@ -53,7 +53,7 @@ func TestLargeRecords(t *testing.T) {
 		if got := allocated(func() { _, _, err = Validate(c.batch, o) }); err != nil || int64(got) > need+4<<20 {
 			t.Errorf("%s: %v; %d bytes allocated", c.name, err, got)
 		}
-		if _, _, found, err := FindTimestamp(c.batch, now); !found {
+		if _, _, found, err := FindTimestamp(c.batch, 0); !found {
 			t.Errorf("%s: the stored batch is unreadable: %v", c.name, err)
 		}
 		limits := map[string]Limits{"10000000 bytes when decompressed": {Decompressed: size / 2, Memory: size * 2}}
