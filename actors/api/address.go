@@ -1,28 +1,46 @@
 package api
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
 	"chronik/actors/cluster"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
 
-// Advertised returns the address at which this client reaches a node: the node's own or, for this node if
-// it has none configured, the local address of the client's connection. ok is false if the node is
-// offline or has no such address.
+// SetListener records the listener that accepted the client.
+func (c *Client) SetListener(l *config.Listener) {
+	c.Listener, c.DefaultListener = l.Name, l.Default
+	c.LocalHost, c.LocalPort = cmp.Or(l.AdvertisedHost, c.LocalHost), cmp.Or(int32(l.AdvertisedPort), c.LocalPort)
+}
+
+// Advertised returns the address at which this client reaches a node. ok is false if the node is offline, or
+// does not have the client's listener.
 func (c *Call) Advertised(n *cluster.Node) (host string, port int32, ok bool) {
-	switch {
-	case n == nil || !c.View().Online(n.ID):
-		return "", 0, false
-	case n.Host != "":
-		return n.Host, n.Port, true
-	case n.ID == c.View().NodeID:
-		return c.Client.LocalHost, c.Client.LocalPort, true
-	default:
+	if n == nil || !c.View().Online(n.ID) {
 		return "", 0, false
 	}
+	host, port = c.address(n)
+	return host, port, host != ""
+}
+
+// address returns the address of a node's listener that has the name of the client's. host is "" if there is
+// none. Every address in a response comes from here.
+func (c *Call) address(n *cluster.Node) (host string, port int32) {
+	switch listener := c.Client.Listener; {
+	case n.ID == c.View().NodeID:
+		return c.Client.LocalHost, c.Client.LocalPort
+	case n.Listeners != "":
+		return n.Listeners.Find(listener)
+	case listener == config.PlaintextListener:
+		return n.Host, n.Port
+	case c.Client.DefaultListener && !c.Image().AtLeast(cluster.Level2): // nodes register one address, without a name
+		return n.Host, n.Port
+	}
+	return "", 0
 }
 
 // broker is a node as it is described to clients.
@@ -62,8 +80,8 @@ func (c *Call) brokersOrAll(im *cluster.Image) []broker {
 		return out
 	}
 	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
-		if n := im.Nodes[id]; !c.View().Online(id) && n.Host != "" {
-			out = append(out, broker{id, n.Host, n.Port, nullable(n.Rack)})
+		if host, port := c.address(im.Nodes[id]); !c.View().Online(id) && host != "" {
+			out = append(out, broker{id, host, port, nullable(im.Nodes[id].Rack)})
 		}
 	}
 	return out

@@ -24,8 +24,8 @@ type Client struct {
 	// Host is the client's address, formatted as in DescribeGroups: "/192.0.2.1". Port is its port.
 	Host string
 	Port int32
-	// LocalHost and LocalPort are the local address of the connection, advertised if the node has no
-	// address configured.
+	// LocalHost and LocalPort are this node's address for the client: the one that its listener advertises, or
+	// else the local address of the connection.
 	LocalHost string
 	LocalPort int32
 	// Software is the client's name and version from ApiVersions (KIP-511), separated by a space.
@@ -35,6 +35,8 @@ type Client struct {
 	Principal string
 	// Listener is the name of the listener that accepted the connection.
 	Listener string
+	// DefaultListener is set if that is the one that --kafka-port refers to.
+	DefaultListener bool
 
 	sessions sessions
 	shares   shareSessions

@@ -37,9 +37,10 @@ func describeCluster(c *Call) {
 		resp.Brokers = append(resp.Brokers, x)
 	}
 	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
-		if n := im.Nodes[id]; req.IncludeFencedBrokers && !c.View().Online(id) && n.Host != "" { // KIP-1073
+		n := im.Nodes[id]
+		if host, port := c.address(n); req.IncludeFencedBrokers && !c.View().Online(id) && host != "" { // KIP-1073
 			x := kmsg.NewDescribeClusterResponseBroker()
-			x.NodeID, x.Host, x.Port, x.Rack, x.IsFenced = int32(id), n.Host, n.Port, nullable(n.Rack), true
+			x.NodeID, x.Host, x.Port, x.Rack, x.IsFenced = int32(id), host, port, nullable(n.Rack), true
 			resp.Brokers = append(resp.Brokers, x)
 		}
 	}

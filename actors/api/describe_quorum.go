@@ -68,7 +68,7 @@ func (c *Call) quorum(out *kmsg.DescribeQuorumResponseTopicPartition, resp *kmsg
 		node.NodeID = int32(n.ID)
 		if host, port, ok := c.Advertised(n); ok {
 			l := kmsg.NewDescribeQuorumResponseNodeListener()
-			l.Name, l.Host, l.Port = "PLAINTEXT", host, uint16(port)
+			l.Name, l.Host, l.Port = c.Client.Listener, host, uint16(port)
 			node.Listeners = append(node.Listeners, l)
 		}
 		resp.Nodes = append(resp.Nodes, node)

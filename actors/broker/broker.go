@@ -2,8 +2,6 @@ package broker
 
 import (
 	"log/slog"
-	"net"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -52,6 +50,7 @@ type Broker struct {
 	config   atomic.Pointer[config.Broker]
 	linkPIDs sync.Map // wal.ReplicaID -> *actor.PID; for Node.Link
 
+	listeners                   []config.Listener
 	kafkaListener, raftListener env.Listener
 	connections                 *connection.Shared
 	replicas                    map[wal.GroupID]*child
@@ -75,7 +74,7 @@ type Broker struct {
 	formed                      bool
 	current                     bool         // this node knows everything that the cluster knew when it started
 	open                        bool         // whether clients are served
-	early                       []env.Socket // connections accepted before that
+	early                       []*accepted  // connections accepted before that
 	turned                      atomic.Int64 // connections refused for lack of descriptors, not logged yet
 	ticks                       uint64
 	disk                        message.DiskState
@@ -90,32 +89,6 @@ type Broker struct {
 }
 
 type ticked struct{}
-
-type accepted struct{ socket env.Socket }
-
-// listen opens the Kafka port before any actor starts, so that a port in use makes the start fail cleanly.
-func (b *Broker) listen() error {
-	s := b.o.Settings
-	addr := net.JoinHostPort(s.BindAddr, strconv.Itoa(s.KafkaPort))
-	var err error
-	root := b.node.Runtime.System.Root
-	b.kafkaListener, err = b.node.Env.Network.Listen(addr, func(c env.Socket) {
-		pid := b.node.View.Broker()
-		switch {
-		case c.Scarce(): // closed here, since the next one may come before an actor handles this one
-			b.turned.Add(1)
-			c.Close()
-		case pid == nil:
-			c.Close()
-		default:
-			root.Send(pid, &accepted{c})
-		}
-	})
-	if err != nil {
-		return &ListenError{"--kafka-port", addr, err}
-	}
-	return b.listenPeers()
-}
 
 func (b *Broker) spawn() *Handle {
 	v := b.node.View
@@ -135,7 +108,7 @@ func (b *Broker) Receive(ctx actor.Context) {
 	case *ticked:
 		b.tick(ctx)
 	case *accepted:
-		b.accept(ctx, m.socket)
+		b.accept(ctx, m)
 	case *message.ImagePublished:
 		b.published(ctx, m)
 	case *message.MetadataCurrent:
@@ -243,6 +216,7 @@ func (b *Broker) nextIncarnation() uint64 {
 func (b *Broker) registration() *cluster.Node {
 	s, f := b.o.Settings, b.st.dir.Format
 	n := &cluster.Node{ID: kafka.NodeID(f.NodeID), Replica: f.Replica, Directory: f.Directory, Host: s.AdvertisedHost, Port: int32(s.AdvertisedPort), Rack: s.Rack, PeerAddr: b.peerAddr(), Supports: cluster.OwnSupport()}
+	n.Listeners = b.endpoints()
 	if n.Host != "" && n.Port == 0 {
 		n.Port = int32(s.KafkaPort)
 	}

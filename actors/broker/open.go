@@ -5,7 +5,6 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/connection"
-	"chronik/actors/env"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -21,10 +20,10 @@ const (
 // accept serves a client, or lets it wait until openUp. A node that has not read the metadata log up to
 // where it ended at the node's start would deny that existing topics exist. Until then, the client's
 // requests wait in its socket.
-func (b *Broker) accept(ctx actor.Context, s env.Socket) {
+func (b *Broker) accept(ctx actor.Context, s *accepted) {
 	switch {
 	case b.stopping, b.connections.Outcast.Load(), !b.open && len(b.early) >= maxEarly:
-		s.Close()
+		s.socket.Close()
 	case b.open:
 		b.serve(ctx, s)
 	default:
@@ -32,8 +31,8 @@ func (b *Broker) accept(ctx actor.Context, s env.Socket) {
 	}
 }
 
-func (b *Broker) serve(ctx actor.Context, s env.Socket) {
-	ctx.Spawn(b.node.Runtime.Props(actors.KindConnection, connection.New(b.node, s, b.connections)))
+func (b *Broker) serve(ctx actor.Context, s *accepted) {
+	ctx.Spawn(b.node.Runtime.Props(actors.KindConnection, connection.New(b.node, s.socket, s.listener, b.connections)))
 }
 
 // openUp serves the clients that wait. Once this node knows what the cluster knows, it also compares --peers
@@ -103,7 +102,7 @@ func (b *Broker) sayTurnedAway() {
 // turnAway closes the connections that wait.
 func (b *Broker) turnAway() {
 	for _, s := range b.early {
-		s.Close()
+		s.socket.Close()
 	}
 	b.early = nil
 }

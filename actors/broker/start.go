@@ -221,6 +221,10 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 		creating: map[string]bool{}, leading: map[wal.GroupID]*cluster.Leadership{}, said: map[wal.GroupID]*cluster.Leadership{}}
 	node.Backlog.Limit = backlogFlushes * cmp.Or(o.FlushBytes, replica.UsualFlushBytes)
 	b.self.Store(uint64(f.Replica))
+	var err error
+	if b.listeners, err = o.Settings.Listeners(); err != nil {
+		return nil, err
+	}
 	b.introduce()
 	node.Self = func() wal.ReplicaID { return wal.ReplicaID(b.self.Load()) }
 	node.Link = b.link

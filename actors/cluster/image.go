@@ -55,6 +55,8 @@ type Node struct {
 	Vote      Vote            `json:"Vote,omitempty"`
 	// Supports lists the levels of features that the node's program supports.
 	Supports Supports `json:"Supports,omitempty"`
+	// Listeners has the addresses of all listeners; Host and Port are those of the default one.
+	Listeners Endpoints `json:"Listeners,omitempty"`
 }
 
 // Vote is what an operator asked for about a node's vote in the metadata log (KIP-853).

@@ -9,17 +9,19 @@ import (
 	"chronik/actors/api"
 	"chronik/actors/env"
 	"chronik/actors/message"
+	"chronik/protocol/config"
 	"chronik/protocol/kerror"
 )
 
 // Connection is the actor of one client.
 type Connection struct {
-	node   *actors.Node
-	socket env.Socket
-	shared *Shared
-	client *api.Client
-	ctx    actor.Context // valid inside Receive
-	self   *actor.PID
+	node     *actors.Node
+	socket   env.Socket
+	listener *config.Listener
+	shared   *Shared
+	client   *api.Client
+	ctx      actor.Context // valid inside Receive
+	self     *actor.PID
 
 	queue    []*slot // requests in order of arrival
 	slots    map[*api.Call]*slot
@@ -45,9 +47,10 @@ type Connection struct {
 
 // New returns the producer of a connection's actor (actors.KindConnection). The actor starts reading when
 // it is spawned, and stops when the socket closes. Beyond max.connections it closes the socket at once.
-func New(node *actors.Node, socket env.Socket, shared *Shared) func() actor.Actor {
+func New(node *actors.Node, socket env.Socket, listener *config.Listener, shared *Shared) func() actor.Actor {
 	return func() actor.Actor {
-		return &Connection{node: node, socket: socket, shared: shared, slots: map[*api.Call]*slot{}, questions: map[uint64]question{}, unsent: &unsent{}}
+		return &Connection{node: node, socket: socket, listener: listener, shared: shared,
+			slots: map[*api.Call]*slot{}, questions: map[uint64]question{}, unsent: &unsent{}}
 	}
 }
 
@@ -102,6 +105,7 @@ func (c *Connection) monotonic() time.Duration { return c.node.Env.Clock.Monoton
 func (c *Connection) started() {
 	c.self = c.ctx.Self()
 	c.client = api.NewClient(c.node, c.shared.Shared, c.socket.LocalAddr(), c.socket.RemoteAddr())
+	c.client.SetListener(c.listener)
 	cfg := c.node.Config()
 	if n := c.shared.open.Add(1); cfg.MaxConnections > 0 && n > int64(cfg.MaxConnections) {
 		c.shared.open.Add(-1)

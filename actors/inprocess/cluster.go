@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"path/filepath"
 	"strconv"
@@ -27,6 +28,9 @@ type Options struct {
 	Nodes int
 	// Configs are broker configs by their Kafka names, as in the config file.
 	Configs map[string]string
+	// NodeConfigs, if set, returns more configs for a node, such as its listeners. The listener named PLAINTEXT,
+	// or else the first, is at the node's entry of Addrs, whatever address it names.
+	NodeConfigs func(node int) map[string]string
 	// Log is the logger; nil: nothing is logged.
 	Log *slog.Logger
 	// Fatal is called with the reason when a node has to stop itself. If Fatal is nil, the program panics.
@@ -64,6 +68,11 @@ func Start(o Options) (*Cluster, error) {
 	c := &Cluster{o: o}
 	for i := range o.Nodes {
 		s := config.Settings{Mode: config.Standalone, KafkaPort: ports[i], BindAddr: "127.0.0.1", NodeID: int32(i + 1), DataDir: filepath.Join(o.Dir, "node-"+strconv.Itoa(i+1)), Kafka: o.Configs}
+		if o.NodeConfigs != nil {
+			s.Kafka = map[string]string{}
+			maps.Copy(s.Kafka, o.Configs)
+			maps.Copy(s.Kafka, o.NodeConfigs(i+1))
+		}
 		if o.Nodes > 1 {
 			s.Mode, s.AdvertisedHost, s.AdvertisedPort = config.RaftCluster, "127.0.0.1", ports[i]
 			s.RaftAddr, s.Bootstrap = address(ports[o.Nodes+i]), i == 0

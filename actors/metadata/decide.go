@@ -320,7 +320,7 @@ func (d *decider) updateNode(n *cluster.Node) decision {
 	if why := unsupported(d.im, n); why != "" {
 		return refuse(kerror.UnsupportedVersion, why)
 	}
-	row := *n
+	row := *n.At(d.im)
 	row.Vote = have.Vote
 	if *have != row {
 		d.add(record{Node: &row})

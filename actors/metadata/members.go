@@ -48,7 +48,7 @@ func (d *decider) register(c *message.Register) decision {
 				n.ID, len(names), have.Directory, few(names), have.Directory))
 		}
 	}
-	row := *n
+	row := *n.At(d.im)
 	row.Replica = d.im.NextReplica
 	if have != nil {
 		row.Vote = have.Vote

@@ -387,6 +387,7 @@ func (m *Metadata) register(ctx actor.Context) {
 	if have == nil {
 		return
 	}
+	want = want.At(m.image)
 	row := *want
 	row.Vote = have.Vote // a node does not decide on its own vote
 	if *have == row {

@@ -141,15 +141,14 @@ var birthPosition = wal.Position{Index: 1, Term: 1}
 // vote in __meta. Each of them stores the same bytes before it starts Raft.
 func InitialSnapshot(clusterID string, nodes []*cluster.Node) []byte {
 	im := emptyImage()
-	im.ClusterID = clusterID
+	im.ClusterID, im.Levels = clusterID, firstLevels(nodes)
 	var voters []uint64
 	for _, n := range nodes {
-		im.Nodes[n.ID] = n
+		im.Nodes[n.ID] = n.At(im)
 		im.NextReplica = max(im.NextReplica, n.Replica+1)
 		voters = append(voters, uint64(n.Replica))
 	}
 	sort.Slice(voters, func(i, j int) bool { return voters[i] < voters[j] })
-	im.Levels = firstLevels(nodes)
 	return makeSnapshot(im, birthPosition, &pb.ConfState{Voters: voters}).encode()
 }
 

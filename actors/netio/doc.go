@@ -6,6 +6,9 @@
 // TCP slows the client down. Send never blocks; a connection with more than MaxQueued bytes waiting is
 // closed as stalled.
 //
+// A plain TCP connection is read through its descriptor. Any other, such as one with TLS (tls.go), is read as a
+// stream (stream.go), and so is one whose peer has not authenticated yet.
+//
 // # Invariants
 //
 //  1. The handler's methods run on the reader's goroutine, one at a time; Closed is the last.

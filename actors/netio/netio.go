@@ -106,10 +106,13 @@ var outboxes = sync.Pool{New: func() any { return new(outbox) }}
 
 type socket struct {
 	c      net.Conn
+	tls    *tlsConn // nil: plaintext
 	limits env.SocketLimits
 	h      env.Handler
 	room   *sync.Cond // on mu: inflight may have decreased
 	until  time.Time  // the write deadline; used by the writer only
+
+	restricted atomic.Int64 // the largest frame while the peer has not authenticated; 0 afterwards
 
 	received atomic.Uint64 // bytes
 	mu       sync.Mutex
@@ -140,8 +143,12 @@ const maxSpare = 1024
 // Scarce implements env.Socket. The system assigns the lowest free descriptor, so a high one
 // means that few are left.
 func (s *socket) Scarce() (scarce bool) {
+	c, ok := s.c.(syscall.Conn)
+	if !ok {
+		return false
+	}
 	var l unix.Rlimit
-	raw, err := s.c.(syscall.Conn).SyscallConn()
+	raw, err := c.SyscallConn()
 	if err != nil || unix.Getrlimit(unix.RLIMIT_NOFILE, &l) != nil {
 		return false
 	}
@@ -165,7 +172,17 @@ func (s *socket) read() {
 }
 
 func (s *socket) readFrames() error {
-	raw, err := s.c.(syscall.Conn).SyscallConn()
+	if err := s.handshake(); err != nil {
+		return err
+	}
+	if err := s.readRestricted(); err != nil {
+		return err
+	}
+	c, ok := s.c.(syscall.Conn)
+	if !ok || s.tls != nil {
+		return s.readStream()
+	}
+	raw, err := c.SyscallConn()
 	if err != nil {
 		return err
 	}
@@ -207,8 +224,12 @@ func (s *socket) readFrames() error {
 }
 
 // Read implements io.Reader for the rest of a frame.
-func (s *socket) Read(b []byte) (int, error) {
-	n, err := s.c.Read(b)
+func (s *socket) Read(b []byte) (n int, err error) {
+	if s.tls != nil {
+		n, err = s.tls.Read(b)
+	} else {
+		n, err = s.c.Read(b)
+	}
 	s.received.Add(uint64(n))
 	return n, err
 }
@@ -339,6 +360,13 @@ func (out *outbox) lineUp() (size int) {
 
 // send writes everything, however long that takes, as long as the peer keeps reading.
 func (s *socket) send(out *net.Buffers) error {
+	if s.tls != nil {
+		return s.tls.send(out)
+	}
+	return s.sendPlain(out)
+}
+
+func (s *socket) sendPlain(out *net.Buffers) error {
 	for {
 		s.patience()
 		n, err := out.WriteTo(s.c) // removes from out what was written

@@ -66,14 +66,18 @@ type refusal struct {
 }
 
 // prove returns an HMAC over both hellos and the role of the prover, so that a proof can be neither
-// replayed nor reflected. Without a secret it returns nil. Row.Supports and Describes are left out, since
-// older programs lose them when they decode a hello.
+// replayed nor reflected. Without a secret it returns nil. Row.Supports, Row.Listeners and Describes are left
+// out, since older programs lose them when they decode a hello.
 func prove(secret, role string, dialer, acceptor *Hello) []byte {
 	if secret == "" {
 		return nil
 	}
 	mac := hmac.New(sha256.New, []byte(secret))
-	plain := func(h *Hello) *Hello { x := *h; x.Row.Supports, x.Describes = "", false; return &x }
+	plain := func(h *Hello) *Hello {
+		x := *h
+		x.Row.Supports, x.Row.Listeners, x.Describes = "", "", false
+		return &x
+	}
 	for _, v := range []any{role, plain(dialer), plain(acceptor)} {
 		b, err := json.Marshal(v)
 		if err != nil {

@@ -27,7 +27,8 @@ func refusal(err error, s *config.Settings) error {
 	case errors.As(err, &listen) && errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("%s: %s is already in use; choose another with %s, or stop the process that uses it",
 			listen.Flag, listen.Addr, listen.Flag)
-	case errors.As(err, &listen) && !errors.Is(err, syscall.EACCES) && listen.Flag != "--raft-addr":
+	case errors.As(err, &listen) && !errors.Is(err, syscall.EACCES) && listen.Flag != "--raft-addr" &&
+		listen.Flag != "listeners":
 		return fmt.Errorf("--bind-addr %s: %w; use an address of this machine, or omit the option to listen on all "+
 			"interfaces", s.BindAddr, err)
 	case errors.As(err, &listen):

@@ -207,6 +207,7 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 	address := net.JoinHostPort(host, strconv.Itoa(port))
 	fmt.Fprintf(w, "%s, started in %d ms\n", versionText(), took.Milliseconds())
 	fmt.Fprintf(w, "  Kafka clients: %s (advertised: %s)\n", n.handle.KafkaAddr, address)
+	printListeners(w, s)
 	if n.handle.RaftAddr != "" {
 		fmt.Fprintf(w, "  Peers:         %s\n", n.handle.RaftAddr)
 	}

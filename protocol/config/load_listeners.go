@@ -1,28 +1,102 @@
 package config
 
 import (
-	"fmt"
+	"cmp"
+	"strconv"
 	"strings"
 )
 
-// listenerProperties translates Kafka's listeners and advertised.listeners into options.
+const (
+	keyListeners  = "listeners"
+	keyAdvertised = "advertised.listeners"
+	keyProtocols  = "listener.security.protocol.map"
+)
+
+func init() {
+	addBrokerRows(
+		row{name: keyListeners, typ: TypeList, none: true, atStart: true, own: true,
+			doc: "Where clients connect: NAME://HOST:PORT, separated by commas; an empty host means all addresses."},
+		row{name: keyAdvertised, typ: TypeList, none: true, atStart: true,
+			doc: "The address that the clients of each listener are told to connect to."},
+		row{name: keyProtocols, typ: TypeString, atStart: true, own: true,
+			def: "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT",
+			doc: "The security protocol of each listener: NAME:PROTOCOL, separated by commas."},
+		row{name: "inter.broker.listener.name", typ: TypeString, none: true, atStart: true,
+			doc: "Must name a listener. Nodes talk to each other on the peer port, which --cluster-secret protects."},
+		row{name: "security.inter.broker.protocol", typ: TypeString, def: "PLAINTEXT", atStart: true,
+			check: oneOf("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"),
+			doc:   "Nodes talk to each other on the peer port. In a cluster, any value but PLAINTEXT needs --cluster-secret."},
+	)
+	addLoadStep((*loader).checkListeners)
+}
+
+// listenerProperties keeps the settings of the listeners, and translates those of the default one into options.
 func (l *loader) listenerProperties() {
-	if p, ok := l.property("listeners"); ok {
-		if host, port, err := listener(p.value); err != nil {
-			l.fail("%s: %v; other nodes connect to --raft-addr", p.origin, err)
-		} else {
-			l.imply("kafka-port", port, p)
-			if host != "" {
-				l.imply("bind-addr", host, p)
+	for _, key := range []string{keyListeners, keyAdvertised, keyProtocols} {
+		if p, ok := l.property(key); ok {
+			l.keep(key, p.value)
+		}
+	}
+	bound, advertised, err := DefaultListener(l.s.Kafka)
+	if err != nil {
+		return // checkListeners reports it
+	}
+	if p, _ := l.property(keyListeners); bound != nil {
+		l.imply("kafka-port", strconv.Itoa(bound.Port), p)
+		if bound.Host != "" {
+			l.imply("bind-addr", bound.Host, p)
+		}
+	}
+	if p, _ := l.property(keyAdvertised); advertised != nil && advertised.Host != "" {
+		l.imply("advertised-addr", hostPort(advertised.Host, advertised.Port), p)
+	}
+}
+
+// keep sets a static broker config.
+func (l *loader) keep(key, value string) {
+	if l.s.Kafka == nil {
+		l.s.Kafka = map[string]string{}
+	}
+	l.s.Kafka[key] = value
+}
+
+// checkListeners checks all listeners, and makes their settings describe what options have overridden.
+func (l *loader) checkListeners() {
+	all, err := l.s.Listeners()
+	if err != nil {
+		l.fail("%w", err)
+		return
+	}
+	if p, ok := l.property(keyListeners); ok && len(all) == 1 && strings.Trim(p.value, " ,") == "" {
+		l.fail("%s names no listener for clients; add one, such as PLAINTEXT://:9092", p.origin)
+	}
+	l.checkInterBroker(all)
+	_, given := l.s.Kafka[keyListeners]
+	if _, advertises := l.s.Kafka[keyAdvertised]; given || advertises {
+		l.s.Kafka[keyListeners], l.s.Kafka[keyAdvertised] = describeListeners(all)
+	}
+}
+
+// checkInterBroker refuses settings that ask for protected traffic between nodes, unless the peer port gives it.
+func (l *loader) checkInterBroker(all []Listener) {
+	p, _ := l.property("security.inter.broker.protocol")
+	protocol := SecurityProtocol(cmp.Or(strings.TrimSpace(p.value), string(Plaintext)))
+	if named, _ := l.property("inter.broker.listener.name"); named.value != "" {
+		p, protocol = named, ""
+		for _, x := range all {
+			if strings.EqualFold(x.Name, strings.TrimSpace(named.value)) {
+				protocol = x.Protocol
 			}
 		}
 	}
-	if p, ok := l.property("advertised.listeners"); ok {
-		if host, port, err := listener(p.value); err != nil {
-			l.fail("%s: %v", p.origin, err)
-		} else {
-			l.imply("advertised-addr", bracket(host)+":"+port, p)
-		}
+	switch {
+	case protocol == "":
+		l.fail("%s: %q is not the name of a listener; add it to listeners", p.origin, p.value)
+	case protocol.TLS() && l.s.Mode == RaftCluster:
+		l.fail("%s: traffic between nodes is not encrypted; use a listener without TLS", p.origin)
+	case protocol != Plaintext && l.s.Mode == RaftCluster && l.s.ClusterSecret == "":
+		l.fail("%s asks for %s between nodes, which use the peer port; protect it with --cluster-secret",
+			p.origin, protocol)
 	}
 }
 
@@ -86,20 +160,4 @@ func (l *loader) advertised() {
 	default:
 		s.AdvertisedPort = n
 	}
-}
-
-// listener splits PLAINTEXT://host:port. The host may be empty.
-func listener(text string) (host, port string, err error) {
-	if strings.Contains(text, ",") {
-		return "", "", fmt.Errorf("there is one listener, PLAINTEXT, not %q", text)
-	}
-	rest, ok := strings.CutPrefix(text, "PLAINTEXT://")
-	if !ok {
-		return "", "", fmt.Errorf("%q is not PLAINTEXT://host:port", text)
-	}
-	at := strings.LastIndex(rest, ":")
-	if at < 0 {
-		return "", "", fmt.Errorf("%q has no port", text)
-	}
-	return strings.Trim(rest[:at], "[]"), rest[at+1:], nil
 }

@@ -1,0 +1,71 @@
+package broker
+
+import (
+	"chronik/actors/cluster"
+	"chronik/actors/env"
+	"chronik/protocol/config"
+)
+
+// ports are the open ports of the listeners for Kafka clients, the default one first.
+type ports []env.Listener
+
+// Addr implements env.Listener.
+func (p ports) Addr() string { return p[0].Addr() }
+
+// Close implements env.Listener.
+func (p ports) Close() {
+	for _, l := range p {
+		l.Close()
+	}
+}
+
+// accepted is a client's connection that has no actor yet.
+type accepted struct {
+	socket   env.Socket
+	listener *config.Listener
+}
+
+// listen opens all ports before any actor starts, so that a port in use makes the start fail cleanly.
+func (b *Broker) listen() error {
+	var open ports
+	for i := range b.listeners {
+		l := &b.listeners[i]
+		port, err := b.node.Env.Network.Listen(l.Addr(), func(s env.Socket) { b.connected(&accepted{s, l}) })
+		if err != nil {
+			open.Close()
+			if l.Default {
+				return &ListenError{"--kafka-port", l.Addr(), err}
+			}
+			return &ListenError{"listeners", l.Addr(), err}
+		}
+		open = append(open, port)
+	}
+	b.kafkaListener = open
+	return b.listenPeers()
+}
+
+// connected runs on a listener's goroutine.
+func (b *Broker) connected(a *accepted) {
+	switch pid := b.node.View.Broker(); {
+	case a.socket.Scarce(): // closed here, since the next one may come before an actor handles this one
+		b.turned.Add(1)
+		a.socket.Close()
+	case pid == nil:
+		a.socket.Close()
+	default:
+		b.node.Runtime.System.Root.Send(pid, a)
+	}
+}
+
+// endpoints returns the listeners for this node's registration.
+func (b *Broker) endpoints() (out cluster.Endpoints) {
+	if len(b.listeners) == 1 && b.listeners[0].Name == config.PlaintextListener {
+		return ""
+	}
+	for _, l := range b.listeners {
+		if l.AdvertisedHost != "" {
+			out = out.With(l.Name, l.AdvertisedHost, l.AdvertisedPort)
+		}
+	}
+	return out
+}

@@ -1,0 +1,42 @@
+package env
+
+import (
+	"crypto/tls"
+	"time"
+)
+
+// TLS says how a socket is encrypted.
+type TLS struct {
+	Config *tls.Config
+	// Client is set on the side that dialed.
+	Client bool
+	// Optional lets the accepting side serve a peer that does not begin with a TLS handshake. Nothing may be
+	// sent before the first frame has arrived.
+	Optional bool
+	// Timeout bounds the handshake.
+	Timeout time.Duration
+	// Established, if set, is called after the handshake and before the first frame, like a method of Handler.
+	Established func(tls.ConnectionState)
+}
+
+// HandshakeError ends a connection whose TLS handshake failed.
+type HandshakeError struct{ Err error }
+
+func (e *HandshakeError) Error() string { return "TLS handshake: " + e.Err.Error() }
+func (e *HandshakeError) Unwrap() error { return e.Err }
+
+// SecureSocket is a Socket that supports encryption and authentication. All sockets of production do; those
+// of a simulation need not.
+type SecureSocket interface {
+	Socket
+	// UseTLS encrypts the connection. Call it before Start.
+	UseTLS(TLS)
+	// Restrict is for a peer that has not authenticated: frames are read one at a time, each only after the
+	// Release of the one before, and may have maxFrame bytes. Call it before Start.
+	Restrict(maxFrame int)
+	// Unrestrict applies the limits of Start from the next frame on. Call it before the Release of the last
+	// restricted frame.
+	Unrestrict()
+	// Abort closes the connection without sending what is queued.
+	Abort()
+}

@@ -1,0 +1,208 @@
+package netio
+
+import (
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"runtime"
+	"sync"
+	"time"
+
+	"chronik/actors/env"
+)
+
+const (
+	// tlsHandshakeRecord is the first byte that a TLS client sends. As the first byte of a frame's length it
+	// would announce 352 MiB.
+	tlsHandshakeRecord = 0x16
+	// recordSize is the most plaintext in one TLS record.
+	recordSize = 16 << 10
+	// flushAt is how many bytes of records are collected for one system call.
+	flushAt = 128 << 10
+)
+
+// handshakes has a slot for each handshake that may compute at a time, so that connecting clients leave half of
+// the cores to the connected ones. A handshake that waits for the network holds none.
+var handshakes = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
+
+// tlsConn is the TLS layer of a socket.
+type tlsConn struct {
+	*tls.Conn
+	options env.TLS
+	below   *transport
+	ready   chan struct{} // closed when the handshake has ended
+	plain   bool          // TLS was optional and the peer does not use it; set before ready is closed
+}
+
+// UseTLS implements env.SecureSocket.
+func (s *socket) UseTLS(o env.TLS) {
+	t := &tlsConn{options: o, below: &transport{Conn: s.c, s: s}, ready: make(chan struct{})}
+	if o.Client {
+		t.Conn = tls.Client(t.below, o.Config)
+	} else {
+		t.Conn = tls.Server(t.below, o.Config)
+	}
+	s.tls = t
+}
+
+// handshake runs on the reader's goroutine, before the first frame. It does nothing without UseTLS.
+func (s *socket) handshake() error {
+	t := s.tls
+	if t == nil {
+		return nil
+	}
+	defer close(t.ready)
+	if t.options.Timeout > 0 {
+		_ = s.c.SetDeadline(time.Now().Add(t.options.Timeout))
+		defer func() { _ = s.c.SetDeadline(time.Time{}) }()
+	}
+	if !t.options.Client {
+		first := make([]byte, 1)
+		if _, err := io.ReadFull(s.c, first); err != nil {
+			return err // not a failed handshake: load balancers probe ports like this
+		}
+		t.below.unread = first
+		if t.plain = t.options.Optional && first[0] != tlsHandshakeRecord; t.plain {
+			return nil
+		}
+	}
+	t.below.handshaking = true
+	handshakes <- struct{}{}
+	err := t.Handshake()
+	<-handshakes
+	t.below.handshaking = false
+	if err != nil {
+		return &env.HandshakeError{Err: err}
+	}
+	if t.options.Established != nil {
+		t.options.Established(t.ConnectionState())
+	}
+	return nil
+}
+
+// Read returns the next bytes of frames.
+func (t *tlsConn) Read(b []byte) (int, error) {
+	if t.plain {
+		return t.below.Read(b)
+	}
+	return t.Conn.Read(b)
+}
+
+// records has buffers for the plaintext of one record, batches for the ciphertext of one system call.
+var (
+	records = sync.Pool{New: func() any { return new([recordSize]byte) }}
+	batches = sync.Pool{New: func() any { return new(make([]byte, 0, flushAt+2*recordSize)) }}
+)
+
+// send encrypts and writes parts. Small ones share a record.
+func (t *tlsConn) send(parts *net.Buffers) error {
+	<-t.ready
+	if t.plain {
+		return t.below.s.sendPlain(parts)
+	}
+	record := records.Get().(*[recordSize]byte)
+	defer records.Put(record)
+	t.below.collect()
+	err := t.writeRecords(*parts, record[:0])
+	return errors.Join(err, t.below.flush())
+}
+
+func (t *tlsConn) writeRecords(parts [][]byte, record []byte) error {
+	for _, p := range parts {
+		for len(p) > 0 {
+			whole := p[:len(p)-len(p)%recordSize]
+			if len(record) > 0 || len(whole) == 0 {
+				n := min(len(p), recordSize-len(record))
+				if record, p = append(record, p[:n]...), p[n:]; len(record) < recordSize {
+					continue
+				}
+				whole, record = record, record[:0]
+			} else {
+				p = p[len(whole):]
+			}
+			if _, err := t.Write(whole); err != nil {
+				return err
+			}
+		}
+	}
+	if len(record) == 0 {
+		return nil
+	}
+	_, err := t.Write(record)
+	return err
+}
+
+// transport is the connection below TLS. It continues after a write timeout while the peer keeps reading, which
+// a tls.Conn cannot.
+type transport struct {
+	net.Conn
+	s           *socket
+	unread      []byte // was read to tell TLS from plaintext
+	handshaking bool   // the reader's goroutine is in the handshake, and the writer waits for it
+
+	mu    sync.Mutex // the reader writes, too: alerts and key updates
+	batch *[]byte    // records that wait for flush; nil: write at once
+}
+
+func (t *transport) Read(b []byte) (int, error) {
+	if len(t.unread) > 0 {
+		n := copy(b, t.unread)
+		t.unread = t.unread[n:]
+		return n, nil
+	}
+	if t.handshaking {
+		<-handshakes
+		defer func() { handshakes <- struct{}{} }()
+	}
+	return t.Conn.Read(b)
+}
+
+func (t *transport) Write(b []byte) (int, error) {
+	if t.handshaking {
+		<-handshakes
+		defer func() { handshakes <- struct{}{} }()
+		return t.Conn.Write(b)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.batch == nil {
+		return len(b), t.writeAll(b)
+	}
+	if *t.batch = append(*t.batch, b...); len(*t.batch) < flushAt {
+		return len(b), nil
+	}
+	err := t.writeAll(*t.batch)
+	*t.batch = (*t.batch)[:0]
+	return len(b), err
+}
+
+// collect holds records back until flush.
+func (t *transport) collect() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.batch = batches.Get().(*[]byte)
+}
+
+func (t *transport) flush() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	err := t.writeAll(*t.batch)
+	*t.batch = (*t.batch)[:0]
+	batches.Put(t.batch)
+	t.batch = nil
+	return err
+}
+
+func (t *transport) writeAll(b []byte) error {
+	for len(b) > 0 {
+		t.s.patience()
+		n, err := t.Conn.Write(b)
+		if err != nil && (n == 0 || !errors.Is(err, os.ErrDeadlineExceeded)) {
+			return err
+		}
+		b = b[n:]
+	}
+	return nil
+}
