@@ -71,6 +71,8 @@ type Node struct {
 	Config func() *config.Broker
 	// DataDir is the data directory's path inside Env.FS.
 	DataDir string
+	// Release is the program's version.
+	Release string
 	// Self is this directory's registration number; 0 until the node is registered.
 	Self func() wal.ReplicaID
 	// WAL, SegmentWriter, SegmentReader and Cleaner are the node's disk actors.

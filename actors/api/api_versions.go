@@ -12,6 +12,10 @@ import (
 // softwareName matches what KIP-511 allows as a client's software name or version.
 var softwareName = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
 
+// ReleaseTag is Chronik's own tagged field in ApiVersions. An empty one in the request asks for the version of
+// the node's program, which the response has under the same tag.
+const ReleaseTag = 0x43484b // above all tags that Kafka uses
+
 // apiVersions answers ApiVersions with the rows of the registry and the cluster's features.
 func apiVersions(c *Call) {
 	req := c.Request.(*kmsg.ApiVersionsRequest)
@@ -29,6 +33,11 @@ func apiVersions(c *Call) {
 		resp.ApiKeys = append(resp.ApiKeys, apiKey(r))
 	}
 	if req.Version >= 3 {
+		req.UnknownTags.Each(func(tag uint32, _ []byte) {
+			if tag == ReleaseTag {
+				resp.UnknownTags.Set(tag, []byte(c.Client.Node.Release))
+			}
+		})
 		im := c.Image()
 		resp.FinalizedFeaturesEpoch = int64(im.LevelsEpoch)
 		for _, f := range cluster.Features {

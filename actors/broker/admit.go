@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -171,7 +172,8 @@ func (b *Broker) meetNodes(ctx actor.Context) {
 		if p.up == nil || p.up.ClusterID == "" {
 			continue
 		}
-		if why := outsider(im, p.id, p.up.Directory, p.up.Replica); why != "" {
+		why := cmp.Or(outsider(im, p.id, p.up.Directory, p.up.Replica), outdated(im, p.id, p.up.Row.Supports))
+		if why != "" {
 			ctx.Send(p.pid, &message.Refuse{Why: why})
 		}
 	}

@@ -113,6 +113,7 @@ func (b *Broker) Receive(ctx actor.Context) {
 		b.published(ctx, m)
 	case *message.MetadataCurrent:
 		b.current = true
+		b.logPendingUpgrade()
 		b.metaLast = min(b.metaLast, b.node.View.Image().Index) // entries after that were never committed
 		b.openUp(ctx)
 		b.reconcile(ctx)

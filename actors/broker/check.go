@@ -19,6 +19,9 @@ func checkPeer(me, h *peerlink.Hello, expected kafka.NodeID, im *cluster.Image) 
 	case me.ClusterID != "" && h.ClusterID != "" && me.ClusterID != h.ClusterID:
 		return fmt.Sprintf("node %d belongs to cluster %s, node %d to cluster %s", h.Node, h.ClusterID, me.Node, me.ClusterID)
 	case me.ClusterID != "":
+		if why := outdated(im, h.Node, h.Row.Supports); why != "" {
+			return why
+		}
 		if h.ClusterID == "" {
 			return "" // it may be admitted
 		}

@@ -59,6 +59,7 @@
 //	form.go       forming a cluster
 //	admit.go      nodes that join, come back without their disk, or leave
 //	check.go      which nodes this one talks to
+//	level.go      nodes that are too old for the feature level
 //	peers.go      links, unknown nodes, gossip
 //	seen.go       members whose address has changed
 //	reconcile.go  starting and stopping replicas

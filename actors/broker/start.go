@@ -32,6 +32,8 @@ type Options struct {
 	Metrics  *metrics.Set
 	// Budget is the node's memory. If it is zero, node.memory.bytes or else budget.DefaultMemory applies.
 	Budget budget.Budget
+	// Release is the program's version, which `cluster upgrade` shows.
+	Release string
 	// NoSync skips every fdatasync. Tests use it to prove that they detect lost writes.
 	NoSync bool
 	// Faults lets operators inject faults; Env.FS must then be its Disk. Nil disables this.
@@ -220,6 +222,7 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 	b := &Broker{o: o, st: st, node: node, log: o.Env.Log, replicas: map[wal.GroupID]*child{}, leaving: map[wal.GroupID]bool{}, admissions: map[uint64]*peer{}, again: map[kafka.TopicID]bool{}, seen: map[kafka.TopicID]*cluster.Topic{},
 		creating: map[string]bool{}, leading: map[wal.GroupID]*cluster.Leadership{}, said: map[wal.GroupID]*cluster.Leadership{}}
 	node.Backlog.Limit = backlogFlushes * cmp.Or(o.FlushBytes, replica.UsualFlushBytes)
+	node.Release = o.Release
 	b.self.Store(uint64(f.Replica))
 	var err error
 	if b.listeners, err = o.Settings.Listeners(); err != nil {

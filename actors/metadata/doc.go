@@ -38,6 +38,9 @@
 //     gets a new Raft id. While partitions have no majority without a directory, it is replaced only if an
 //     operator declares it lost.
 //
+//  9. Before an entry that raises the feature level is in the log, the snapshot's file has a version that
+//     older programs refuse (level.go).
+//
 // # Where to change what
 //
 //	place.go                 which nodes get the replicas of new partitions, and the preferred leaders

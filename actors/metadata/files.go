@@ -11,6 +11,7 @@ import (
 	"path"
 	"syscall"
 
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/wal"
 	"chronik/wal/vfs"
@@ -26,7 +27,7 @@ const ReadableName = "metadata.json"
 
 const (
 	fileMagic   = "CHRNMETA"
-	fileVersion = 1
+	fileVersion = 1 // or a higher feature level; see levelMark
 	fileHead    = len(fileMagic) + 8
 )
 
@@ -34,8 +35,12 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Store durably replaces the snapshot of a data directory.
 func Store(fsys vfs.FS, dir string, snapshot []byte) error {
+	return store(fsys, dir, snapshot, fileVersion)
+}
+
+func store(fsys vfs.FS, dir string, snapshot []byte, version uint32) error {
 	b := append(make([]byte, 0, fileHead+len(snapshot)), fileMagic...)
-	b = binary.LittleEndian.AppendUint32(b, fileVersion)
+	b = binary.LittleEndian.AppendUint32(b, version)
 	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(snapshot, castagnoli))
 	return wal.ReplaceFile(fsys, dir, SnapshotName, append(b, snapshot...))
 }
@@ -43,21 +48,27 @@ func Store(fsys vfs.FS, dir string, snapshot []byte) error {
 // Load reads the snapshot of a data directory. It returns fs.ErrNotExist, a *wal.CorruptionError,
 // wal.ErrUnknownVersion, or an I/O error.
 func Load(fsys vfs.FS, dir string) ([]byte, error) {
+	snapshot, _, err := load(fsys, dir)
+	return snapshot, err
+}
+
+func load(fsys vfs.FS, dir string) (snapshot []byte, version uint32, err error) {
 	name := path.Join(dir, SnapshotName)
 	b, err := wal.ReadFile(fsys, name)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	if len(b) < fileHead || string(b[:len(fileMagic)]) != fileMagic {
-		return nil, &wal.CorruptionError{File: name, What: "not a Chronik file"}
+		return nil, 0, &wal.CorruptionError{File: name, What: "not a Chronik file"}
 	}
-	if v := binary.LittleEndian.Uint32(b[len(fileMagic):]); v != fileVersion {
-		return nil, fmt.Errorf("%s: %w %d (supported: %d)", name, wal.ErrUnknownVersion, v, fileVersion)
+	v := binary.LittleEndian.Uint32(b[len(fileMagic):])
+	if v < fileVersion || v > uint32(cluster.MaxLevel) {
+		return nil, 0, fmt.Errorf("%s: %w %d (supported: %d)", name, wal.ErrUnknownVersion, v, cluster.MaxLevel)
 	}
 	if crc32.Checksum(b[fileHead:], castagnoli) != binary.LittleEndian.Uint32(b[fileHead-4:]) {
-		return nil, &wal.CorruptionError{File: name, Offset: int64(fileHead), What: "checksum mismatch"}
+		return nil, 0, &wal.CorruptionError{File: name, Offset: int64(fileHead), What: "checksum mismatch"}
 	}
-	return b[fileHead:], nil
+	return b[fileHead:], v, nil
 }
 
 // readable is a snapshot as --file-metadata writes it. The checksum reveals that somebody has edited the
@@ -96,7 +107,7 @@ func (m *Metadata) snapshot() {
 		return
 	}
 	s := makeSnapshot(m.image, m.pos, m.conf)
-	if !m.write(SnapshotName, func() error { return Store(m.o.Node.Env.FS, m.o.Node.DataDir, s.encode()) }) {
+	if !m.write(SnapshotName, func() error { return m.store(s.encode()) }) {
 		return
 	}
 	m.snapped = m.pos

@@ -17,7 +17,9 @@ import (
 )
 
 // Appended implements raftgroup.Machine. It notes the indexes of the proposed entries.
-func (m *Metadata) Appended(entries []wal.Entry, _ wal.Index, leading bool) {
+func (m *Metadata) Appended(entries []wal.Entry, truncated wal.Index, leading bool) {
+	m.mark.appended(entries, truncated)
+	m.markLevel()
 	if !leading {
 		return
 	}
@@ -180,7 +182,7 @@ func (m *Metadata) Prepare(_ wal.ReplicaID, data []byte, _ wal.Position, done fu
 		done(false)
 		return
 	}
-	done(m.write(SnapshotName, func() error { return Store(m.o.Node.Env.FS, m.o.Node.DataDir, data) }))
+	done(m.write(SnapshotName, func() error { return m.store(data) }))
 }
 
 // Restore implements raftgroup.Machine.
@@ -192,6 +194,7 @@ func (m *Metadata) Restore(data []byte, pos wal.Position, conf *pb.ConfState) {
 	before := m.image
 	m.image, m.pos, m.snapped, m.conf = s.image(), pos, pos, conf
 	m.image.MetaVoters = votersOf(conf)
+	m.mark = levelMark{stale: true} // the snapshot replaces the whole log
 	m.publish(m.g.Context(), before)
 	if m.o.FileMetadata {
 		m.show()

@@ -79,6 +79,7 @@ type Metadata struct {
 	snapped   wal.Position
 	asked     time.Time // when this node last asked to update its registration
 	raising   raising
+	mark      levelMark
 	reached   []message.Reached // reports of this node's replicas since the last tick
 	current   bool              // the image is at least as new as the cluster's was when this node started
 	barrier   time.Time         // when this node last sent a barrier to find that out
@@ -109,6 +110,8 @@ func New(o Options) (func() actor.Actor, error) {
 			}
 		}
 	}
+	m.mark.stale = true
+	m.mark.appended(start.Entries, 0)
 	m.g, err = raftgroup.New(raftgroup.Config{Node: o.Node, Group: wal.MetaGroup, Name: "__meta-0", Self: o.Node.Self(), Start: start, Restored: o.Restored, Incarnation: o.Incarnation}, m)
 	if err != nil {
 		return nil, err
@@ -346,6 +349,7 @@ func (m *Metadata) answer(ctx actor.Context, p *pending, code kerror.Code, text 
 
 func (m *Metadata) tick(ctx actor.Context, t *message.Tick) {
 	m.now = t.Now
+	m.markLevel()
 	m.g.Tick(ctx, t.N)
 	m.forward(ctx)
 	m.expire(ctx)

@@ -23,11 +23,12 @@ Inspects and manages a running cluster through the Kafka API of any node.
   remove-node ID [--force]      drain a node and remove it from the cluster; --force removes a dead node
   add-node [RAFT-HOST:PORT]     print the command that starts a new node; the address is the --raft-addr of any
                                 running node, as seen from the new machine
+  upgrade [--dry-run]           show each node's version and raise the cluster feature level; this cannot be undone
 
 Options
   --bootstrap-server HOST:PORT[,…]  Kafka addresses of one or more running nodes (default: localhost:9092)
   -o, --output table|json|yaml      output format of status (default: table)
-  --dry-run                         only print the plan of rebalance, set-replication-factor or remove-node
+  --dry-run                         only print the plan of rebalance, set-replication-factor, remove-node or upgrade
   --parallel N                      maximum number of concurrent reassignments (default: 10)
   --timeout DURATION                how long to wait for all reassignments (default: 24h)
 
@@ -66,12 +67,15 @@ func clusterCommand() *cli.Command {
 			sub("remove-node", "drain a node and remove it from the cluster", "ID", (*operator).removeNode,
 				append(moveFlags(), &cli.BoolFlag{Name: "force", Usage: "remove a node that is permanently down"})...),
 			sub("add-node", "print the command that starts a new node", "[RAFT-HOST:PORT]", (*operator).addNode),
+			sub("upgrade", "show node versions and raise the cluster feature level", "", (*operator).upgrade,
+				&cli.BoolFlag{Name: "dry-run", Usage: "only check whether the level can be raised"}),
 		},
 	}
 }
 
 func clusterCommands() []string {
-	return []string{"status", "transfer-leader", "rebalance", "set-replication-factor", "remove-node", "add-node"}
+	return []string{"status", "transfer-leader", "rebalance", "set-replication-factor", "remove-node", "add-node",
+		"upgrade"}
 }
 
 func bootstrapFlag() cli.Flag {

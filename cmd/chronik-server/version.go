@@ -13,6 +13,11 @@ var version = "0.1.0-dev"
 
 // versionText returns the release, commit and compiler.
 func versionText() string {
+	return fmt.Sprintf("chronik-server %s (%s, %s/%s)", release(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+}
+
+// release returns the release and commit.
+func release() string {
 	commit := ""
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {
@@ -21,7 +26,7 @@ func versionText() string {
 			}
 		}
 	}
-	return fmt.Sprintf("chronik-server %s%s (%s, %s/%s)", version, commit, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	return version + commit
 }
 
 func versionCommand() *cli.Command {

@@ -1,0 +1,60 @@
+package metadata
+
+import (
+	"testing"
+	"time"
+
+	"chronik/actors/actortest/rig"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/kerror"
+)
+
+// TestLevelIsMarkedBeforeItIsLogged: a directory is closed to older programs as soon as its log may raise the
+// level, also after snapshots and restarts, and is open to them again if that entry is discarded.
+func TestLevelIsMarkedBeforeItIsLogged(t *testing.T) {
+	b := newBench(t, rig.Options{Nodes: 3})
+	b.create(b.Machines[0], "t")
+	l := b.leader()
+	for _, n := range sortedNodes(l.Actors.View.Image()) {
+		row := *n
+		row.Supports = cluster.OwnSupport()
+		if r := b.ask(l, message.CmdUpdateNode, row).Wait(); r == nil || r.Reason != kerror.None {
+			t.Fatalf("%+v", r)
+		}
+	}
+	expect := func(m *rig.Machine, version uint32, level cluster.FeatureLevel) {
+		t.Helper()
+		_, got, err := load(m.Actors.Env.FS, m.Actors.DataDir)
+		if have := m.Actors.View.Image().FeatureLevel(); err != nil || got != version || have != level {
+			t.Fatalf("file version %d at level %d, want %d at %d; %v", got, have, version, level, err)
+		}
+	}
+	raise := message.UpdateFeatures{Features: []message.UpdateFeature{{Name: cluster.ChronikVersion, Level: 2, Type: 1}}}
+	b.Isolate(int(l.Actors.View.NodeID))
+	b.ask(l, message.CmdUpdateFeatures, raise)
+	b.RunFor(50 * time.Millisecond)
+	expect(l, 2, cluster.Level1)
+	l.Send(l.Actors.View.Metadata(), &message.ReleaseLog{})
+	b.RunFor(5 * time.Second)
+	expect(l, 2, cluster.Level1)
+	l.Crash(0)
+	l.Start()
+	b.RunFor(time.Second)
+	expect(l, 2, cluster.Level1)
+
+	b.Heal()
+	b.RunFor(5 * time.Second)
+	expect(l, 1, cluster.Level1)
+	if r := b.ask(l, message.CmdUpdateFeatures, raise).Wait(); r == nil || r.Reason != kerror.None {
+		t.Fatalf("%+v", r)
+	}
+	b.RunFor(time.Second)
+	for _, m := range b.Machines {
+		expect(m, 2, cluster.Level2)
+	}
+	raise.Features[0].Level, raise.Features[0].Type = 1, 3
+	if r := b.ask(l, message.CmdUpdateFeatures, raise).Wait(); r == nil || r.Reason != kerror.InvalidUpdateVersion {
+		t.Fatalf("the level was lowered: %+v", r)
+	}
+}
