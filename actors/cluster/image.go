@@ -31,6 +31,7 @@ type Image struct {
 	NextGroup    wal.GroupID      // next group id to hand out
 	NextReplica  wal.ReplicaID    // next registration number
 	NextProducer kafka.ProducerID // next producer id block starts here
+	Access       *Access          // ACLs and quotas; nil if there are none (see Rules)
 	MetaVoters   []wal.ReplicaID
 	// Retired lists the directories of nodes that left, or were registered again with another directory,
 	// oldest first. They can never return.

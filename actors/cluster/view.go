@@ -28,6 +28,7 @@ type View struct {
 	NodeID       kafka.NodeID
 	meanwhile    func()
 	image        atomic.Pointer[Image]
+	confirmed    atomic.Int64 // see Confirm
 	leaders      byGroup[Leadership]
 	replicas     byGroup[actor.PID]
 	offline      sync.Map // kafka.NodeID -> struct{}: peers whose link is down

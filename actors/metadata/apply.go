@@ -73,6 +73,8 @@ func apply(d *cluster.Image, r *record) {
 		}
 	case r.Configs != nil:
 		applyConfigs(d, r.Configs)
+	case r.Access != nil:
+		applyAccess(d, r.Access)
 	case r.Producers != nil:
 		d.NextProducer = max(d.NextProducer, r.Producers.Next)
 	case r.Feature != nil:

@@ -13,16 +13,24 @@ const barrierEvery = time.Second
 
 // catchUp sends a barrier to the metadata leader until one is answered. The answer arrives when this
 // replica has applied everything that the leader had committed: from then on this node knows what the
-// cluster knew when it started.
+// cluster knew when it started. A node that enforces ACLs keeps sending barriers, to know how old its ACLs
+// may be.
 func (m *Metadata) catchUp(ctx actor.Context) {
-	if m.current || m.g.Role().Leader == 0 || !m.barrier.IsZero() && m.now.Sub(m.barrier) < barrierEvery {
+	if m.current && !m.o.Node.Config().Access.Authorize || m.g.Role().Leader == 0 {
+		return
+	}
+	if since := m.now.Sub(m.barrier); !m.barrier.IsZero() && since >= 0 && since < barrierEvery {
 		return
 	}
 	m.barrier = m.now
-	m.command(ctx, &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self()}, Kind: message.CmdBarrier, Deadline: m.now.Add(barrierEvery)})
+	sent := message.ReplyTo{PID: ctx.Self(), Token: uint64(m.o.Node.Env.Clock.Monotonic())}
+	m.command(ctx, &message.MetaCommand{ReplyTo: sent, Kind: message.CmdBarrier, Deadline: m.now.Add(barrierEvery)})
 }
 
 func (m *Metadata) barrierAnswered(ctx actor.Context, r *message.MetaCommandReply) {
+	if r.Caught() {
+		m.o.Node.View.Confirm(time.Duration(r.Token))
+	}
 	if m.current || !r.Caught() {
 		return
 	}

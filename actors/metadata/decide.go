@@ -97,6 +97,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		if err = json.Unmarshal(body, &c); err == nil {
 			out = d.updateFeatures(&c)
 		}
+	case message.CmdAlterACLs, message.CmdAlterQuotas:
+		out, err = d.decideAccess(kind, body)
 	case message.CmdUpdateNode:
 		var n cluster.Node
 		if err = json.Unmarshal(body, &n); err == nil {

@@ -47,6 +47,7 @@
 //	decide*.go               what a command does
 //	reassign.go, raise.go    moving replicas, and adding them to internal topics
 //	members.go, features.go  nodes and voters; features
+//	access.go                ACLs and quotas
 //	records.go, apply.go     what is logged, and what it changes in the image
 //	snapshot.go, files.go    snapshots
 //

@@ -28,6 +28,7 @@ type record struct {
 	Configs    *configsRecord    `json:"Configs,omitempty"`
 	Producers  *producersRecord  `json:"Producers,omitempty"`
 	Feature    *featureRecord    `json:"Feature,omitempty"`
+	Access     *accessRecord     `json:"Access,omitempty"`
 }
 
 type nodeRecord = cluster.Node

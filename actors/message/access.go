@@ -1,0 +1,53 @@
+package message
+
+import (
+	"chronik/protocol/acl"
+	"chronik/protocol/kerror"
+	"chronik/protocol/quota"
+)
+
+// The metadata commands for ACLs and quotas. They need feature level 2, and AccessResults answers them.
+const (
+	CmdAlterACLs   CommandKind = "alter-acls"
+	CmdAlterQuotas CommandKind = "alter-quotas"
+)
+
+// AlterACLs creates ACLs, deletes those that filters select, and starts or ends observations. It has one
+// result for each creation and filter, in this order.
+type AlterACLs struct {
+	Create  []acl.ACL    `json:"Create,omitempty"`
+	Delete  []acl.Filter `json:"Delete,omitempty"`
+	Observe *Observe     `json:"Observe,omitempty"`
+}
+
+// Observe starts the observation of a principal, or ends it if Until is not after Now. Both are in Unix
+// milliseconds.
+type Observe struct {
+	Principal string `json:"Principal"`
+	Now       int64  `json:"Now"`
+	Until     int64  `json:"Until"`
+}
+
+// AlterQuotas changes the quotas of entities. It has one result for each.
+type AlterQuotas struct {
+	Changes []QuotaChange `json:"Changes"`
+}
+
+// QuotaChange sets and removes quotas of one entity.
+type QuotaChange struct {
+	Entity quota.Entity       `json:"Entity"`
+	Set    map[string]float64 `json:"Set,omitempty"`
+	Remove []string           `json:"Remove,omitempty"`
+}
+
+// AccessResults answers AlterACLs and AlterQuotas.
+type AccessResults struct {
+	Results []AccessResult `json:"Results"`
+}
+
+// AccessResult is the outcome of one change. Deleted has the ACLs that a filter selected.
+type AccessResult struct {
+	Code    kerror.Code `json:"Code,omitempty"`
+	Message string      `json:"Message,omitempty"`
+	Deleted []acl.ACL   `json:"Deleted,omitempty"`
+}

@@ -1,0 +1,87 @@
+package quota
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"sync/atomic"
+	"time"
+)
+
+// Limit is a rate, and the account that is charged for it. The zero Limit has no rate and limits nothing.
+type Limit struct {
+	Rate    float64
+	account [16]byte
+}
+
+// NewLimit returns the limit of an entity. A new rate opens a new account, so that raising a quota takes
+// effect at once. The hash is a strong one because clients choose their ids, and must not be able to charge
+// the account of another.
+func NewLimit(key string, who Entity, rate float64) Limit {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %v %v", key, rate, who))
+	return Limit{Rate: rate, account: [16]byte(sum[:])}
+}
+
+const (
+	meterSets = 4096
+	meterWays = 8
+	// maxDebt keeps a tiny rate from overflowing times, and a throttle time within its field.
+	maxDebt = 24 * time.Hour
+)
+
+// Meters has a token bucket for each account that was charged recently. If there are too many, the one with
+// the least debt is forgotten. The zero value is ready for use.
+type Meters struct {
+	table atomic.Pointer[[meterSets][meterWays]atomic.Pointer[meter]]
+}
+
+type meter struct {
+	account [16]byte
+	paid    atomic.Int64 // the time at which everything that was charged is paid for
+}
+
+// Charge books an amount at a monotonic time, and returns how long the client must pause to keep its rate. An
+// idle account saves up what its rate yields during burst. A negative amount is a refund.
+func (m *Meters) Charge(l Limit, amount float64, now, burst time.Duration) (pause time.Duration) {
+	if l.Rate == 0 {
+		return 0
+	}
+	cost := time.Duration(max(min(amount/l.Rate, maxDebt.Seconds()), -maxDebt.Seconds()) * float64(time.Second))
+	x := m.find(l.account)
+	for {
+		old := x.paid.Load()
+		paid := min(max(time.Duration(old), now-burst)+cost, now+maxDebt)
+		if x.paid.CompareAndSwap(old, int64(paid)) {
+			return max(paid-now, 0)
+		}
+	}
+}
+
+func (m *Meters) find(account [16]byte) *meter {
+	if m.table.Load() == nil {
+		m.table.CompareAndSwap(nil, new([meterSets][meterWays]atomic.Pointer[meter]))
+	}
+	set := &m.table.Load()[binary.BigEndian.Uint32(account[:])%meterSets]
+	for {
+		var victim *meter
+		at, least := 0, int64(math.MaxInt64)
+		for i := range set {
+			x, paid := set[i].Load(), int64(math.MinInt64)
+			if x != nil {
+				if x.account == account {
+					return x
+				}
+				paid = x.paid.Load()
+			}
+			if paid < least {
+				victim, at, least = x, i, paid
+			}
+		}
+		fresh := &meter{account: account}
+		fresh.paid.Store(math.MinInt64 + 1)
+		if set[at].CompareAndSwap(victim, fresh) {
+			return fresh
+		}
+	}
+}
