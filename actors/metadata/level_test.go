@@ -1,13 +1,17 @@
-package metadata
+package metadata_test
 
 import (
+	"encoding/binary"
+	"path"
 	"testing"
 	"time"
 
 	"chronik/actors/actortest/rig"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/metadata"
 	"chronik/protocol/kerror"
+	"chronik/wal"
 )
 
 // TestLevelIsMarkedBeforeItIsLogged: a directory is closed to older programs as soon as its log may raise the
@@ -16,8 +20,8 @@ func TestLevelIsMarkedBeforeItIsLogged(t *testing.T) {
 	b := newBench(t, rig.Options{Nodes: 3})
 	b.create(b.Machines[0], "t")
 	l := b.leader()
-	for _, n := range sortedNodes(l.Actors.View.Image()) {
-		row := *n
+	for _, m := range b.Machines {
+		row := *l.Actors.View.Image().Nodes[m.Actors.View.NodeID]
 		row.Supports = cluster.OwnSupport()
 		if r := b.ask(l, message.CmdUpdateNode, row).Wait(); r == nil || r.Reason != kerror.None {
 			t.Fatalf("%+v", r)
@@ -25,9 +29,13 @@ func TestLevelIsMarkedBeforeItIsLogged(t *testing.T) {
 	}
 	expect := func(m *rig.Machine, version uint32, level cluster.FeatureLevel) {
 		t.Helper()
-		_, got, err := load(m.Actors.Env.FS, m.Actors.DataDir)
-		if have := m.Actors.View.Image().FeatureLevel(); err != nil || got != version || have != level {
-			t.Fatalf("file version %d at level %d, want %d at %d; %v", got, have, version, level, err)
+		file, err := wal.ReadFile(m.Actors.Env.FS, path.Join(m.Actors.DataDir, metadata.SnapshotName))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := binary.LittleEndian.Uint32(file[len("CHRNMETA"):])
+		if have := m.Actors.View.Image().FeatureLevel(); got != version || have != level {
+			t.Fatalf("file version %d at level %d, want %d at %d", got, have, version, level)
 		}
 	}
 	raise := message.UpdateFeatures{Features: []message.UpdateFeature{{Name: cluster.ChronikVersion, Level: 2, Type: 1}}}
