@@ -12,8 +12,6 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/asynkron/protoactor-go/actor"
-	cmap "github.com/orcaman/concurrent-map"
-	"golang.org/x/sys/unix"
 )
 
 // How many messages an actor handles before others get their turn.
@@ -110,8 +108,6 @@ func (p *pool) linger() bool {
 	return p.work.len() > 0
 }
 
-func yieldThread() { unix.RawSyscallNoError(unix.SYS_SCHED_YIELD, 0, 0, 0) }
-
 // Schedule implements actor.Dispatcher.
 func (p *pool) Schedule(f func()) {
 	p.mu.Lock()
@@ -159,10 +155,6 @@ func (k Kind) String() string { return kindNames[k] }
 
 var systems atomic.Int64
 
-// The registry of actors consists of a thousand maps. With the default of 32 shards each, they would take as
-// much memory as the rest of a node.
-func init() { cmap.SHARD_COUNT = 1 }
-
 // NewRuntime returns the production runtime. fatal is called when an actor panics that must not, and ends
 // the process.
 func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Runtime {
@@ -170,6 +162,7 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 		return slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{Level: slog.LevelError + 10}))
 	})
 	system := actor.NewActorSystem(silent)
+	shrinkRegistry(system.ProcessRegistry)
 	system.ProcessRegistry.Address = fmt.Sprintf("node-%d", systems.Add(1))
 	threads := runtime.GOMAXPROCS(0)
 	shared := newPool(2*threads, threads)

@@ -72,6 +72,7 @@ type Log struct {
 	synced   place
 	groups   map[GroupID]*group
 	full     bool
+	low      bool    // see nearMargin
 	making   bool    // a spare file is being created
 	reserved bool    // startReserve exists
 	holder   GroupID // held the oldest file at the last check

@@ -166,8 +166,8 @@ func (l *Log) Due() bool {
 }
 
 // Full reports that no room could be reserved for the next file. New data must be refused until a spare file
-// can be created.
-func (l *Log) Full() bool { return l.full }
+// can be created. On a copy-on-write file system it also reports that the last Reclaim found too little space.
+func (l *Log) Full() bool { return l.full || l.low }
 
 // Newest is the generation of the file that is being written.
 func (l *Log) Newest() uint64 { return l.files[len(l.files)-1].Gen }
@@ -211,6 +211,7 @@ func (l *Log) Pinned() []Pin {
 // there is no room to rewrite (ENOSPC), the log is Full and nothing is lost; a later Reclaim continues.
 func (l *Log) Reclaim() (int, error) {
 	l.alone("Reclaim")
+	l.low = l.nearMargin()
 	freed := 0
 	for len(l.files) > 1 {
 		oldest := l.files[0]

@@ -24,6 +24,18 @@ func crowds(fsys vfs.FS, dir string, little int64, written func() int64) error {
 	return fmt.Errorf("only %d bytes are free, and they are reserved for the write-ahead log: %w", free, syscall.ENOSPC)
 }
 
+// nearMargin reports whether one more file would reach into the margin of a copy-on-write file system. There even a
+// write to a preallocated file needs space, and ends the process if it finds none. So new data must be refused while
+// some is left; segments stop at the margin by themselves (vfs.KeepMargin).
+func (l *Log) nearMargin() bool {
+	margin := vfs.Margin(l.fs, l.dir)
+	if margin == 0 {
+		return false
+	}
+	free, err := l.fs.Free(l.dir)
+	return err == nil && free < margin+l.o.FileSize
+}
+
 // written returns the size of the compaction's new segments, in bytes.
 func (c *Cleaning) written() (n int64) {
 	for i := range c.done {

@@ -44,6 +44,7 @@ func (p *partition) openFiles(fsys vfs.FS, seg SegmentInfo) error {
 		*x.f = f
 	}
 	p.log = vfs.Direct(fsys, p.log, path.Join(p.dir, seg.files()[0]), 1)
+	p.log = vfs.KeepMargin(fsys, p.log, p.dir)
 	return nil
 }
 

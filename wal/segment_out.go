@@ -32,7 +32,7 @@ func newSegmentOut(fsys vfs.FS, dir string, info SegmentInfo) (*segmentOut, erro
 	if s.log, err = fsys.Create(path.Join(dir, names[0])); err != nil {
 		return s, err
 	}
-	s.log = vfs.Direct(fsys, s.log, path.Join(dir, names[0]), 1)
+	s.log = vfs.KeepMargin(fsys, vfs.Direct(fsys, s.log, path.Join(dir, names[0]), 1), dir)
 	s.idx, err = fsys.Create(path.Join(dir, names[1]))
 	return s, err
 }

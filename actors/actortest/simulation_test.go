@@ -10,8 +10,6 @@ import (
 	"testing/cryptotest"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"chronik/actors/actortest/suite"
 )
 
@@ -20,7 +18,7 @@ import (
 // system has them, a seed takes another tenth less time.
 func TestMain(m *testing.M) {
 	const heap = 600 << 20
-	_ = unix.Madvise(make([]byte, heap), unix.MADV_HUGEPAGE)
+	adviseHugePages(make([]byte, heap))
 	runtime.GC() // all that follows is allocated at these addresses
 	debug.SetGCPercent(-1)
 	debug.SetMemoryLimit(heap)

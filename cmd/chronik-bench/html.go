@@ -7,8 +7,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/wcharczuk/go-chart/v2"
-	"github.com/wcharczuk/go-chart/v2/drawing"
+	chart "github.com/go-analyze/charts/chartdraw"
+	"github.com/go-analyze/charts/chartdraw/drawing"
 )
 
 var page = template.Must(template.New("report").Parse(`<!doctype html><meta charset="utf-8"><title>chronik-bench</title>

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
-	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 )
 
 // result has the measurements of a run. A latency counts from the time when a send was due (open loop) or
@@ -188,7 +188,7 @@ func (m *meter) result() result {
 
 // progress prints a line every second if stderr is a terminal, until the returned function is called.
 func (m *meter) progress(what string) (stop func()) {
-	if _, err := unix.IoctlGetTermios(int(os.Stderr.Fd()), unix.TCGETS); err != nil {
+	if !term.IsTerminal(int(os.Stderr.Fd())) {
 		return func() {}
 	}
 	done, ended := make(chan struct{}), make(chan struct{})

@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/urfave/cli/v2"
-	"gopkg.in/yaml.v3"
+	"go.yaml.in/yaml/v3"
 )
 
 // mostNamed is how many items of a list are printed; of the others only the number.

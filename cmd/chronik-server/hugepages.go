@@ -1,3 +1,5 @@
+//go:build linux && !portable
+
 package main
 
 import (
@@ -11,11 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const (
-	hugePage = 2 << 20
-	// hugeFrom is how many bytes a broker must allocate in a second for its heap to be moved to huge pages.
-	hugeFrom = 32 << 20
-)
+const hugePage = 2 << 20
 
 // inHeap is an object whose address tells which of the process's mappings is the heap. The variable makes it
 // escape from the stack.

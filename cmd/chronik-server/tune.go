@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
-	"golang.org/x/sys/unix"
 
 	"chronik/actors"
 	"chronik/actors/replica"
@@ -54,32 +53,6 @@ const sampleEvery = 4 << 20
 // memory: as much as usual, or less in a small container.
 func flushBytes(limit int64) int64 { return min(max(limit/64, 1<<20), replica.UsualFlushBytes) }
 
-// timerSlack is how much later than requested the system may wake this process's threads. While any
-// thread is in a system call, as a broker's always are, the Go runtime's monitor thread wakes every 20
-// µs, which took a sixth of the CPU time. With this slack, a Java producer sent 11 to 14 % more, and
-// three nodes took 23 % more batches of 1 KB. With 4 ms, responses came later.
-const timerSlack = time.Millisecond
-
-// relaxTimers sets timerSlack. Threads inherit the slack of the thread that created them, and the
-// runtime's monitor thread exists before any code of the program runs. So relaxTimers executes the
-// program again in the same process, which takes some milliseconds. It does nothing if the slack is not
-// the system's default, because this is the second execution or the user has set it, or if it cannot be
-// changed.
-func relaxTimers() {
-	const systems = 50 * time.Microsecond
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	if now, err := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0); err != nil || time.Duration(now) != systems {
-		return
-	}
-	program, err := os.Executable()
-	if err != nil || unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(timerSlack), 0, 0, 0) != nil {
-		return
-	}
-	_ = unix.Exec(program, os.Args, os.Environ()) // returns only if it fails
-	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, 0, 0, 0, 0)
-}
-
 const (
 	// headroom is how many bytes a busy broker may allocate between two garbage collections.
 	// Its live heap is small compared with what it allocates, so that it would otherwise collect all the
@@ -103,6 +76,8 @@ const (
 	// of the log that is in memory.
 	growsFrom = 200
 	growsFor  = 5
+	// hugeFrom is how many bytes a broker must allocate in a second for its heap to be moved to huge pages.
+	hugeFrom = 32 << 20
 )
 
 // collections is the state from which GOGC is decided.

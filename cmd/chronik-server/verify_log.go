@@ -11,7 +11,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/urfave/cli/v2"
-	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 
 	"chronik/actors/metadata"
 	"chronik/wal"
@@ -183,10 +183,7 @@ func (v *verification) summary(r *wal.Report) error {
 	return w.Flush()
 }
 
-func isTerminal(f *os.File) bool {
-	_, err := unix.IoctlGetTermios(int(f.Fd()), unix.TCGETS)
-	return err == nil
-}
+func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 
 func showProgress(w io.Writer) wal.Progress {
 	return func(done, total int64) {

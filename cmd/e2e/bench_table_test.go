@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wcharczuk/go-chart/v2"
-	"github.com/wcharczuk/go-chart/v2/drawing"
+	chart "github.com/go-analyze/charts/chartdraw"
+	"github.com/go-analyze/charts/chartdraw/drawing"
 )
 
 // row is one figure of one work: every round of both brokers, and what is aimed at.
@@ -195,7 +195,7 @@ func tableOf(rows []row) string {
 // plotOf draws ratios, blue where the goal is met, red where it is missed, grey where there is none.
 func plotOf(rows []row) chart.BarChart {
 	p := chart.BarChart{Title: "ours / Kafka", Height: 520, Width: 2000, BarWidth: 18, Background: chart.Style{Padding: chart.Box{Top: 40, Bottom: 160}},
-		XAxis: chart.Style{TextRotationDegrees: 75, FontSize: 7}}
+		XAxis: chart.Style{TextRotationDegrees: 75, FontStyle: chart.FontStyle{FontSize: 7}}}
 	for _, r := range rows {
 		if len(r.Kafka) == 0 {
 			continue

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wcharczuk/go-chart/v2"
-	"github.com/wcharczuk/go-chart/v2/drawing"
+	chart "github.com/go-analyze/charts/chartdraw"
+	"github.com/go-analyze/charts/chartdraw/drawing"
 
 	"chronik/actors/actortest/suite"
 )
@@ -294,7 +294,7 @@ func report(t testing.TB, table []measured, all []competitor, facts []fact) {
 	}
 	md.WriteString("\n|---|---|" + strings.Repeat("---|", 3*len(all)) + "\n")
 	chartOf := chart.BarChart{Title: "MB/s", Height: 480, Width: 1800, BarWidth: 28, Background: chart.Style{Padding: chart.Box{Top: 40, Bottom: 120}},
-		XAxis: chart.Style{TextRotationDegrees: 75, FontSize: 7}}
+		XAxis: chart.Style{TextRotationDegrees: 75, FontStyle: chart.FontStyle{FontSize: 7}}}
 	colors := []string{"2a6fdb", "c9c9c9", "8a8a8a"}
 	for _, m := range table {
 		fmt.Fprintf(&md, "| %s | %.2f |", m.work, m.ratio())

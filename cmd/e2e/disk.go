@@ -59,7 +59,7 @@ func (d *Disk) Sync(t testing.TB) {
 	t.Helper()
 	f, err := os.Open(d.Dir)
 	if err == nil {
-		err = unix.Syncfs(int(f.Fd()))
+		err = syncFS(f)
 		f.Close()
 	}
 	if err != nil {

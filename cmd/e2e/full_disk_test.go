@@ -102,10 +102,10 @@ func TestFullDisk(t *testing.T) {
 func smallDisk(t *testing.T, size string) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := syscall.Mount("none", dir, "tmpfs", 0, "size="+size); err != nil {
+	if err := mountTmpfs(dir, size); err != nil {
 		unavailable(t, fmt.Sprintf("mounting a small disk: %v", err))
 	}
-	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
+	t.Cleanup(func() { _ = detachMount(dir) })
 	return dir
 }
 

@@ -135,7 +135,7 @@ func Start(t testing.TB, name, dir string, env []string, program string, args ..
 	p.cond = sync.NewCond(&p.mu)
 	p.Cmd.Dir = dir
 	p.Cmd.Env = append(environ(), env...)
-	p.Cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	p.Cmd.SysProcAttr = dieWithParent()
 	r, w := io.Pipe()
 	p.Cmd.Stdout, p.Cmd.Stderr = w, w
 	if err := p.Cmd.Start(); err != nil {
@@ -293,7 +293,7 @@ func Run(t testing.TB, timeout time.Duration, in string, program string, args ..
 	cmd := exec.Command(program, args...)
 	cmd.Env = environ()
 	cmd.Stdin = strings.NewReader(in)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = dieWithParent()
 	var out strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Start(); err != nil {

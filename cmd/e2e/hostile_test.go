@@ -19,7 +19,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
-	"golang.org/x/sys/unix"
 
 	"chronik/actors/actortest/suite"
 )
@@ -367,7 +366,7 @@ func TestDescriptorsLeft(t *testing.T) {
 	}
 	write(1)
 	const limit = 200
-	if err := unix.Prlimit(n.Cmd.Process.Pid, unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: limit, Max: limit}, nil); err != nil {
+	if err := limitOpenFiles(n.Cmd.Process.Pid, limit); err != nil {
 		t.Fatal(err)
 	}
 	for range limit {

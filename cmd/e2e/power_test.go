@@ -114,12 +114,12 @@ func withoutSync(t testing.TB) string {
 	overlay := struct{ Replace map[string]string }{map[string]string{}}
 	for file, changes := range map[string][][2]string{
 		"os.go": {
-			{"err := unix.Fdatasync(int(o.f.Fd()))", "var err error"},
+			{"return o.syncs.run(datasync)", "return nil"},
 			{"{ return o.f.Sync() }", "{ return nil }"},
 			{"\treturn o.f.Sync()\n", "\treturn nil\n"},
 			{"\treturn d.Sync()\n", "\treturn nil\n"},
 		},
-		"direct.go": {{"o, ok := f.(*osFile)\n\tif !ok {", "o, ok := f.(*osFile)\n\tif ok || !ok {"}},
+		"direct.go": {{"\tif block == 0 {", "\tif block >= 0 {"}},
 	} {
 		from, err := filepath.Abs(filepath.Join("../../wal/vfs", file))
 		if err != nil {

@@ -18,6 +18,7 @@ import (
 // Every write must begin at a multiple of align. If the device needs a larger alignment, Direct returns f.
 // With align 1, writes may begin anywhere, but each must be at the end of the file: data after it is lost up
 // to the next block, and until it is closed, the file may be up to a page longer than its content.
+// With a larger align, two calls of Datasync can overlap (see syncer), also if Direct returns f.
 func Direct(fsys FS, f File, name string, align int64) File {
 	d, ok := fsys.(director)
 	if !ok {
@@ -36,23 +37,30 @@ func (OS) direct(f File, name string, align int64) File {
 	if !ok {
 		return f
 	}
-	var st unix.Statx_t
-	if err := unix.Statx(int(o.f.Fd()), "", unix.AT_EMPTY_PATH, unix.STATX_DIOALIGN, &st); err != nil || st.Mask&unix.STATX_DIOALIGN == 0 {
-		return f
+	if align > 1 {
+		o.syncs.overlap(name)
 	}
-	block := int64(st.Dio_offset_align)
+	return o.bypass(name, align)
+}
+
+// bypass returns a directFile, or o if there can be none.
+func (o *osFile) bypass(name string, align int64) File {
+	block := directBlock(o.f)
+	if block == 0 {
+		return o
+	}
 	if align == 1 {
 		// Such a file grows with its writes. A direct write that began within a block of the file system
 		// would have to wait for all others to the file, and to read the block. With 1 MB at a time beside a
 		// synced log, this made 12 MB/s, and 120 to 300 with whole blocks.
 		block = max(block, pageSize)
 	}
-	if block == 0 || st.Dio_mem_align > pageSize || stagingSize%block != 0 || align > 1 && align%block != 0 {
-		return f
+	if stagingSize%block != 0 || align > 1 && align%block != 0 {
+		return o
 	}
-	d, err := os.OpenFile(name, os.O_RDWR|unix.O_DIRECT, 0)
+	d, err := openDirect(name)
 	if err != nil {
-		return f
+		return o
 	}
 	return &directFile{osFile: o, d: d, block: block, whole: align > 1}
 }

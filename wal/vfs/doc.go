@@ -7,10 +7,14 @@
 //     directory. In a crash Mem loses the rest, each sector of 512 bytes independently.
 //  2. Errors of writes and syncs are returned as they are, and nothing is retried here except after EINTR.
 //  3. A wrapper (Direct, ReadOnly, Faults) keeps the meaning of what it wraps.
+//  4. Datasync of the real disk fails if any write-back failed before it, whoever else syncs the file.
 //
 // # Where to change what
 //
 //	os.go        the real disk
+//	sys_*.go     system calls that only Linux has, and their fallback; the build tag "portable" selects it on Linux
+//	datasync.go  overlapping syncs of one file
+//	space*.go    free space, and the margin on copy-on-write file systems
 //	direct.go    bypassing the page cache
 //	parallel.go  syncs that run in parallel
 //	mem.go       the simulated disk and its crashes

@@ -16,7 +16,12 @@ type OS struct{}
 
 var _ FS = OS{}
 
-type osFile struct{ f *os.File }
+type osFile struct {
+	f     *os.File
+	syncs syncer
+}
+
+func newOSFile(f *os.File) *osFile { return &osFile{f: f, syncs: syncer{first: syncLane{f: f}}} }
 
 // Open implements FS.
 func (OS) Open(name string) (File, error) {
@@ -24,7 +29,7 @@ func (OS) Open(name string) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &osFile{f}, nil
+	return newOSFile(f), nil
 }
 
 // Create implements FS.
@@ -33,7 +38,7 @@ func (OS) Create(name string) (File, error) {
 	if err != nil {
 		return nil, noRoom(err)
 	}
-	return &osFile{f}, nil
+	return newOSFile(f), nil
 }
 
 // MkdirAll implements FS.
@@ -129,24 +134,6 @@ func (OS) Lock(name string) (io.Closer, error) {
 	return f, nil
 }
 
-// Free implements FS.
-func (OS) Free(dir string) (int64, error) {
-	var st unix.Statfs_t
-	if err := unix.Statfs(dir, &st); err != nil {
-		return 0, err
-	}
-	return int64(st.Bavail) * st.Bsize, nil
-}
-
-// Total implements FS.
-func (OS) Total(dir string) (int64, error) {
-	var st unix.Statfs_t
-	if err := unix.Statfs(dir, &st); err != nil {
-		return 0, err
-	}
-	return int64(st.Blocks) * st.Bsize, nil
-}
-
 // noRoom makes a quota that is used up (EDQUOT) look like a full disk (ENOSPC), and leaves other errors as
 // they are.
 func noRoom(err error) error {
@@ -157,7 +144,6 @@ func noRoom(err error) error {
 }
 
 func (o *osFile) ReadAt(p []byte, off int64) (int, error) { return o.f.ReadAt(p, off) }
-func (o *osFile) Close() error                            { return o.f.Close() }
 func (o *osFile) Truncate(size int64) error               { return noRoom(o.f.Truncate(size)) }
 func (o *osFile) Sync() error                             { return o.f.Sync() }
 
@@ -174,13 +160,11 @@ func (o *osFile) Size() (int64, error) {
 	return st.Size(), nil
 }
 
-func (o *osFile) Datasync() error {
-	for {
-		err := unix.Fdatasync(int(o.f.Fd()))
-		if !errors.Is(err, unix.EINTR) {
-			return err
-		}
-	}
+func (o *osFile) Datasync() error { return o.syncs.run(datasync) }
+
+func (o *osFile) Close() error {
+	o.syncs.close()
+	return o.f.Close()
 }
 
 // maxIOV is how many parts one pwritev accepts on Linux.
@@ -194,7 +178,7 @@ func (o *osFile) WriteV(parts [][]byte, off int64) error {
 		rest = rest[len(window):]
 		window = advance(window, 0)
 		for len(window) > 0 {
-			n, err := unix.Pwritev(int(o.f.Fd()), window, off)
+			n, err := writeSome(o.f, window, off)
 			if errors.Is(err, unix.EINTR) {
 				continue
 			}
@@ -227,7 +211,7 @@ func advance(parts [][]byte, n int) [][]byte {
 func (o *osFile) Allocate(size int64) error {
 	err := error(unix.EINTR)
 	for errors.Is(err, unix.EINTR) {
-		err = unix.Fallocate(int(o.f.Fd()), 0, 0, size)
+		err = preallocate(o.f, size)
 	}
 	if err != nil && !errors.Is(err, unix.EOPNOTSUPP) {
 		return fmt.Errorf("allocating %d bytes for %s: %w", size, o.f.Name(), noRoom(err))
@@ -245,9 +229,11 @@ func (o *osFile) zero(size int64) error {
 	defer zeros.release()
 	clear(zeros.buf)
 	write := func(b []byte, at int64) error { _, err := o.WriteAt(b, at); return err }
-	if d, ok := (OS{}).direct(o, o.f.Name(), pageSize).(*directFile); ok && size%pageSize == 0 {
+	if d, ok := o.bypass(o.f.Name(), pageSize).(*directFile); ok {
 		defer d.d.Close()
-		write = d.write
+		if size%pageSize == 0 {
+			write = d.write
+		}
 	}
 	for at := int64(0); at < size; at += stagingSize {
 		if err := write(zeros.buf[:min(stagingSize, size-at)], at); err != nil {

@@ -81,7 +81,7 @@ func (readOnlyOS) Open(name string) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &osFile{f}, nil
+	return newOSFile(f), nil
 }
 
 func (readOnlyOS) Lock(name string) (io.Closer, error) {

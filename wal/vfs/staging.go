@@ -28,12 +28,12 @@ type staging struct {
 // kept, since the system may take milliseconds to find a huge page.
 var contiguous = sync.OnceValue(func() []staging {
 	all := make([]staging, 2+maxWriters)
-	raw, err := unix.Mmap(-1, 0, len(all)*stagingSize+hugePage, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
+	raw, err := unix.Mmap(-1, 0, len(all)*stagingSize+hugePage, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
 		return nil
 	}
 	raw = alignedPart(raw, hugePage)
-	_ = unix.Madvise(raw, unix.MADV_HUGEPAGE)
+	adviseHugePages(raw)
 	for i := range all {
 		all[i].buf = raw[i*stagingSize:][:stagingSize]
 	}

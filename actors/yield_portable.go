@@ -1,0 +1,7 @@
+//go:build !linux || portable
+
+package actors
+
+import "runtime"
+
+func yieldThread() { runtime.Gosched() }

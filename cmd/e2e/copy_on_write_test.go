@@ -1,0 +1,97 @@
+package e2e
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"chronik/actors/actortest/suite"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+)
+
+// btrfsDisk mounts an empty btrfs file system and returns where.
+func btrfsDisk(t *testing.T, size, options string) string {
+	t.Helper()
+	needs(t, "mkfs.btrfs", "mount", "umount")
+	dir, image := t.TempDir(), filepath.Join(t.TempDir(), "image")
+	if out, err := Run(t, time.Minute, "", "sh", "-c", `truncate -s "$1" "$0" && mkfs.btrfs -q "$0"`, image, size); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	if out, err := Run(t, time.Minute, "", "mount", "-o", "loop,"+options, image, dir); err != nil {
+		unavailable(t, "btrfs cannot be mounted here: "+out)
+	}
+	t.Cleanup(func() { _ = detachMount(dir) })
+	return dir
+}
+
+// TestFullCopyOnWriteDisk fills btrfs with records. The node must refuse further ones instead of crashing, keep all that
+// it acknowledged through a restart, and go on when the topic is deleted. With compression, as is usual on ZFS, the
+// zeros of a preallocated file take no space at all.
+func TestFullCopyOnWriteDisk(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	t.Parallel()
+	for _, options := range []string{"compress=no", "compress-force=lzo"} {
+		t.Run(options, func(t *testing.T) {
+			n := standaloneIn(t, filepath.Join(btrfsDisk(t, "1G", options), "data"))
+			addrs := []string{n.Addr}
+			CreateTopic(t, addrs, "full", 1, 1, nil)
+			CreateTopic(t, addrs, "after", 1, 1, nil)
+			value := make([]byte, 900_000)
+			if _, err := rand.Read(value); err != nil {
+				t.Fatal(err)
+			}
+			cl := client(t, addrs, kgo.MaxVersions(kversion.V3_0_0()))
+			defer func() { cl.Close() }()
+			acknowledged := 0
+			for {
+				err := produceOnce(t, cl, "full", value)
+				if errors.Is(err, kerr.KafkaStorageError) {
+					break
+				}
+				if err != nil {
+					t.Fatalf("after %d records: %v", acknowledged, err)
+				}
+				acknowledged++
+			}
+			t.Logf("the disk of 1 GiB was full after %d MB", acknowledged*len(value)/1e6)
+			n.Kill()
+			n.Restart(t)
+			if got := len(ReadAll(t, addrs, "full")); got != acknowledged || got < 100 {
+				t.Fatalf("%d records are there, %d were acknowledged", got, acknowledged)
+			}
+			cl.Close()
+			cl = client(t, addrs, kgo.MaxVersions(kversion.V3_0_0()))
+			if _, err := kadm.NewClient(cl).DeleteTopic(t.Context(), "full"); err != nil {
+				t.Fatal(err)
+			}
+			Eventually(t, 3*time.Minute, "a record is accepted again", func() error { return produceOnce(t, cl, "after", value) })
+		})
+	}
+}
+
+// produceOnce sends one record to partition 0 on node 1, without retries.
+func produceOnce(t *testing.T, cl *kgo.Client, topic string, value []byte) error {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	record := batch.Record{Timestamp: kafka.Timestamp(time.Now().UnixMilli()), Value: value}
+	req := kmsg.NewPtrProduceRequest()
+	req.Acks, req.TimeoutMillis = -1, 60_000
+	req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{
+		{Records: batch.Build(batch.Params{}, []batch.Record{record})},
+	}}}
+	resp, err := req.RequestWith(ctx, cl.Broker(1))
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+}

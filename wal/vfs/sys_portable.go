@@ -1,0 +1,34 @@
+//go:build !linux || portable
+
+package vfs
+
+import (
+	"errors"
+	"os"
+)
+
+// errorsPerOpenFile is false, since only Linux promises that. Syncs of one file then take turns.
+const errorsPerOpenFile = false
+
+// datasync is a full sync. On macOS, where fsync leaves data in the drive's cache, package os uses F_FULLFSYNC.
+func datasync(f *os.File) error { return f.Sync() }
+
+// writeSome writes a prefix of the parts, and returns its length.
+func writeSome(f *os.File, parts [][]byte, off int64) (int, error) {
+	s := takeStaging()
+	defer s.release()
+	n := 0
+	for _, p := range parts {
+		n += copy(s.buf[n:], p)
+	}
+	return f.WriteAt(s.buf[:n], off)
+}
+
+// preallocate does nothing: the zeros that Allocate writes next take the space.
+func preallocate(*os.File, int64) error { return nil }
+
+func adviseHugePages([]byte) {}
+
+func directBlock(*os.File) int64 { return 0 }
+
+func openDirect(string) (*os.File, error) { return nil, errors.ErrUnsupported }
