@@ -17,7 +17,7 @@ import (
 // TestLevelIsMarkedBeforeItIsLogged: a directory is closed to older programs as soon as its log may raise the
 // level, also after snapshots and restarts, and is open to them again if that entry is discarded.
 func TestLevelIsMarkedBeforeItIsLogged(t *testing.T) {
-	b := newBench(t, rig.Options{Nodes: 3})
+	b := newBench(t, rig.Options{Nodes: 3, OldNodes: true})
 	b.create(b.Machines[0], "t")
 	l := b.leader()
 	for _, m := range b.Machines {

@@ -50,6 +50,8 @@ type Options struct {
 	// Silent hides the end of a node's life from its peers: no connection is closed, so that they notice
 	// only the silence.
 	Silent bool
+	// OldNodes registers the nodes as those of an older release, so that the cluster starts at feature level 1.
+	OldNodes bool
 }
 
 // Group is the only group of a rig unless Options.Groups is set.
@@ -148,6 +150,9 @@ func (r *Rig) nodes() []*cluster.Node {
 	for _, m := range r.Machines {
 		n := &cluster.Node{ID: kafka.NodeID(m.ID), Replica: m.Replica, Host: m.Settings.AdvertisedHost, Port: 9092, Supports: cluster.OwnSupport()}
 		n.Directory[0] = byte(m.ID)
+		if r.o.OldNodes {
+			n.Supports = ""
+		}
 		ns = append(ns, n)
 	}
 	return ns
