@@ -39,6 +39,10 @@ func deleteTopics(c *Call) {
 		}
 		code, text := kerror.None, ""
 		switch {
+		case !c.Config().DeleteTopics && req.Version < 3: // these versions do not know the next code
+			code, text = kerror.InvalidRequest, "Topic deletion is disabled."
+		case !c.Config().DeleteTopics:
+			code, text = kerror.TopicDeletionDisabled, kerror.TopicDeletionDisabled.Text()
 		case n.Name != "" && n.ID != [16]byte{}:
 			code, text = kerror.InvalidRequest, "You may not specify both topic name and topic id."
 		case t.Topic != nil && n == message.TopicName{}:

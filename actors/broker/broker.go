@@ -67,6 +67,7 @@ type Broker struct {
 	metaLast                    wal.Index                        // the end of the metadata log when this node started
 	creating                    map[string]bool
 	peers                       peers
+	ignored                     ignoredLog
 	admissions                  map[uint64]*peer                    // blank nodes being admitted, by token of the command
 	leading                     map[wal.GroupID]*cluster.Leadership // groups that this node leads, for gossip
 	said                        map[wal.GroupID]*cluster.Leadership // what leaders on other nodes last reported

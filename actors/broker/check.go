@@ -28,9 +28,6 @@ func checkPeer(me, h *peerlink.Hello, expected kafka.NodeID, im *cluster.Image) 
 		return outsider(im, h.Node, h.Directory, h.Replica)
 	case h.ClusterID != "":
 		return ""
-	case me.Bootstrap && h.Bootstrap:
-		return fmt.Sprintf("nodes %d and %d both have --bootstrap; set it on exactly one node",
-			min(me.Node, h.Node), max(me.Node, h.Node))
 	}
 	mine, theirs := members(me), members(h)
 	if !slices.Equal(mine, theirs) {

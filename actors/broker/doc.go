@@ -30,8 +30,9 @@
 //
 //  4. A standalone node is a cluster of one voter; there is no second code path.
 //
-//  5. A cluster is formed once, by the one node with --bootstrap, after every peer has confirmed over an
-//     authenticated link that it is blank. The node stores the first snapshot before any other hears of it.
+//  5. A cluster is formed once, by the lowest id among the nodes with --bootstrap, after every peer has
+//     confirmed over an authenticated link that it is blank.
+//     The node stores the first snapshot before any other hears of it.
 //     Members give the snapshot to a blank node only if that node's directory is the registered one.
 //     Without --peers the node founds a cluster alone, but only after no member of an existing cluster has
 //     looked for it for a while (form.go).
@@ -67,6 +68,7 @@
 //	leaders.go    the leadership table
 //	moving.go     handing leadership over
 //	rest.go       which replicas are ticked, and how often
+//	ignored.go    logging configs without an effect
 //	topics.go     automatic creation of topics
 //	shutdown.go   shutdown
 package broker

@@ -110,6 +110,9 @@ func (b *Broker) tryForm(ctx actor.Context) {
 		if peer == nil || peer.up == nil || peer.up.ClusterID != "" {
 			return
 		}
+		if peer.up.Bootstrap && peer.id < me.ID { // that one forms the cluster
+			return
+		}
 		if peer.up.AddrOfUs != "" {
 			me.PeerAddr = peer.up.AddrOfUs
 		}

@@ -3,6 +3,7 @@ package broker
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"slices"
 	"sort"
@@ -37,6 +38,7 @@ func (b *Broker) published(ctx actor.Context, m *message.ImagePublished) {
 func (b *Broker) reconfigure(ctx actor.Context) {
 	im := b.node.View.Image()
 	all, own := im.BrokerConfigs[""], im.BrokerConfigs[fmt.Sprint(b.node.View.NodeID)]
+	b.ignored.add(b.log, append(config.IgnoredBrokerConfigs(all), config.IgnoredBrokerConfigs(own)...), slog.Attr{})
 	cfg, err := config.EffectiveBroker(b.o.Settings, all, own)
 	if err != nil {
 		b.log.Warn("ignoring invalid dynamic broker config", "error", err)
@@ -65,6 +67,7 @@ func (b *Broker) reconcile(ctx actor.Context) {
 	sort.Strings(names)
 	for _, name := range names {
 		t := im.Topics[name]
+		b.ignored.add(b.log, config.IgnoredTopicConfigs(t.Configs), slog.String("topic", name))
 		done := true
 		for _, p := range t.Partitions {
 			done = b.reconcilePartition(ctx, im, t, p) && done

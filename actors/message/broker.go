@@ -60,6 +60,7 @@ type PeerUp struct {
 	Row       cluster.Node
 	Lost      string // the directory that the peer's --lost-directory names
 	Joining   bool   // the peer dialed, so nobody has tried the address that this node has of it
+	Bootstrap bool   // the peer has --bootstrap
 }
 
 // PeerDown tells the broker that a link that was up has ended.

@@ -117,7 +117,7 @@ func TestCreateTopicRefusals(t *testing.T) {
 		"too many replicas":   {message.CreateTopic{Name: "x", Partitions: 1, ReplicationFactor: 4}, kerror.InvalidReplicationFactor, "only 3 broker(s) are registered"},
 		"unknown config":      {message.CreateTopic{Name: "x", Partitions: 1, ReplicationFactor: 1, Configs: map[string]string{"no.such": "1"}}, kerror.InvalidConfig, "no.such"},
 		"bad config":          {message.CreateTopic{Name: "x", Partitions: 1, ReplicationFactor: 1, Configs: map[string]string{"retention.ms": "soon"}}, kerror.InvalidConfig, "retention.ms"},
-		"unavailable config":  {message.CreateTopic{Name: "x", Partitions: 1, ReplicationFactor: 1, Configs: map[string]string{"preallocate": "true"}}, kerror.InvalidConfig, "preallocate"},
+		"invalid config":      {message.CreateTopic{Name: "x", Partitions: 1, ReplicationFactor: 1, Configs: map[string]string{"preallocate": "maybe"}}, kerror.InvalidConfig, "preallocate"},
 		"assignment gap":      {assign(map[int32][]int32{0: {1}, 2: {1}}), kerror.InvalidReplicaAssignment, "consecutive 0-based integer sequence"},
 		"assignment from 1":   {assign(map[int32][]int32{1: {1}}), kerror.InvalidReplicaAssignment, "consecutive 0-based integer sequence"},
 		"assignment empty":    {assign(map[int32][]int32{0: {}}), kerror.InvalidReplicaAssignment, "empty replica list"},

@@ -378,7 +378,8 @@ func (l *Link) established(ctx actor.Context) {
 	l.heard = l.now()
 	l.backoff = backoffFrom
 	ctx.Send(l.o.Node.View.Broker(), &message.PeerUp{Node: l.o.Peer, Link: ctx.Self(), Replica: l.theirs.Replica, ClusterID: l.theirs.ClusterID,
-		Directory: l.theirs.Directory, AddrOfUs: l.theirs.AddrOf(l.o.Node.View.NodeID), Row: l.row(), Lost: l.theirs.Lost, Joining: l.theirs.Joining})
+		Directory: l.theirs.Directory, AddrOfUs: l.theirs.AddrOf(l.o.Node.View.NodeID), Row: l.row(), Lost: l.theirs.Lost, Joining: l.theirs.Joining,
+		Bootstrap: l.theirs.Bootstrap})
 }
 
 // refuse tells the peer and the broker why the peer is refused, and closes the connection.

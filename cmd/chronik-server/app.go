@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -18,7 +17,7 @@ func newApp() *cli.App {
 		Usage:                 "a durable Kafka-compatible broker",
 		Version:               version,
 		EnableBashCompletion:  true,
-		Flags:                 optionFlags(false),
+		Flags:                 append(optionFlags(false), &cli.GenericFlag{Name: overrideFlag, Value: &overrides{}}),
 		CustomAppHelpTemplate: helpText(),
 		Action:                func(c *cli.Context) error { return serve(c, config.Standalone) },
 		OnUsageError:          wrongUsage,
@@ -75,13 +74,4 @@ func given(c *cli.Context) map[string]string {
 		}
 	}
 	return flags
-}
-
-// settings combines the command line, the environment and the config file.
-func settings(c *cli.Context, mode config.Mode) (*config.Settings, error) {
-	s, err := config.Load(config.Given{Mode: mode, Flags: given(c), Env: os.Getenv, ReadFile: os.ReadFile})
-	if err != nil {
-		return nil, usage("%v", err)
-	}
-	return s, nil
 }

@@ -68,6 +68,11 @@ func (s *scan) option(args []string) (used int, err error) {
 	switch name {
 	case "help", "h", "version", "v", "generate-bash-completion":
 		return 0, nil
+	case overrideFlag: // kafkaStyle has joined it with its value
+		if s.serves() {
+			s.flags[name] = value
+			return 0, nil
+		}
 	}
 	o := config.FindOption(name)
 	if o == nil {

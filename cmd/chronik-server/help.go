@@ -14,6 +14,7 @@ func helpText() string {
 	b.WriteString(`chronik-server: a durable Kafka-compatible broker
 
   chronik-server [GLOBAL_OPTIONS] [COMMAND]
+  chronik-server server.properties [--override KEY=VALUE]...
 
 Commands
   standalone                    run a single broker; the default command
@@ -28,8 +29,9 @@ Commands
   completion bash|zsh|fish      print a script for shell completion
 
 Global options go before the command, options of raft-cluster after it. Every option can also be set by its
-environment variable, or as key=value in the file given by --config, which can also contain Kafka's broker configs.
-The command line overrides the environment, which overrides the file.
+environment variable, or as key=value in the config file. Kafka's broker configs are set in that file, as KAFKA_*
+or KAFKA_CFG_* variables, or with --override KEY=VALUE. The command line overrides CHRONIK_* variables, these
+override KAFKA_* variables, and these override the file.
 `)
 	for _, raft := range []bool{false, true} {
 		if raft {

@@ -6,6 +6,7 @@
 // /faults.
 //
 //	args.go          options in the wrong place
+//	settings.go      the sources of settings, and the arguments of kafka-server-start.sh
 //	help.go          --help
 //	run.go           starts the broker with the real clock, disk and network, and waits for a signal
 //	http.go          /metrics, /healthz and /readyz
@@ -46,7 +47,7 @@ func execute(args []string) error {
 	if len(args) > 1 && args[len(args)-1] == completionFlag {
 		return complete(args)
 	}
-	args = flagsFirst(args)
+	args = flagsFirst(kafkaStyle(args))
 	if err := checkPlacement(args[1:]); err != nil {
 		return err
 	}

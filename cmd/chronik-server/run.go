@@ -54,6 +54,7 @@ func serve(c *cli.Context, mode config.Mode) error {
 	// head`.
 	signal.Ignore(syscall.SIGPIPE)
 	log, level := newLogger(os.Stderr, s)
+	logNotices(log, s)
 	raiseFileLimit(log)
 	if s.DataDir, err = filepath.Abs(s.DataDir); err != nil {
 		return usage("--data-dir %s: %v", s.DataDir, err)
@@ -215,6 +216,7 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 		fmt.Fprintf(w, "  Metrics:       http://%s/metrics (also /healthz, /readyz)\n", n.observer.Addr)
 	}
 	fmt.Fprintf(w, "  Data:          %s\n", s.DataDir)
+	fmt.Fprintf(w, "  Settings:      %s\n", settingsSources(s))
 	fmt.Fprintf(w, "Try:\n"+
 		"  echo hello | kcat -b %s -t greetings -P\n"+
 		"  kcat -b %s -t greetings -C -e\n"+

@@ -232,7 +232,7 @@ func TestTopicConfigs(t *testing.T) {
 		}
 		return nil
 	})
-	for name, value := range map[string]string{"preallocate": "true", "unclean.leader.election.enable": "true", "no.such.config": "1", "retention.ms": "soon"} {
+	for name, value := range map[string]string{"preallocate": "maybe", "no.such.config": "1", "retention.ms": "soon"} {
 		resp, err := admin.CreateTopic(ctx, 1, 1, map[string]*string{name: &value}, "refused-"+strings.ReplaceAll(name, ".", "-"))
 		if err == nil || !strings.Contains(fmt.Sprint(err, resp.ErrMessage), name) {
 			t.Errorf("%s=%s: %v %q", name, value, err, resp.ErrMessage)

@@ -97,6 +97,7 @@ var proofs = map[string]proof{
 			t.Errorf("a topic came from nothing: %v", err)
 		}
 	}},
+	"delete.topic.enable":                     {elsewhere: "cmd/e2e.TestKafkaServerProperties"},
 	"auto.leader.rebalance.enable":            {elsewhere: "cmd/e2e.TestLeadersStay"},
 	"leader.imbalance.check.interval.seconds": {elsewhere: "cmd/e2e.TestLeadersGoBack"},
 	"follower.replication.throttled.rate":     {elsewhere: "cmd/e2e.TestThrottle"},

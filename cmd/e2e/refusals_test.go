@@ -41,14 +41,13 @@ func TestRefusals(t *testing.T) {
 	refused(t, []string{"--data-dir", dir, "--node-id", "1", "raft-cluster", "--bootstrap"}, "--advertised-addr")
 	refused(t, raft("--peers", "nonsense"), "--peers")
 	refused(t, raft("--peers", "2@a:1,2@b:1"), "--peers", "2")
-	refused(t, raft("--peers", "1@a:1"), "--peers", "1")
 	refused(t, []string{"--data-dir", dir, "--advertised-addr", "0.0.0.0"}, "--advertised-addr")
 	refused(t, []string{"--data-dir", dir, "--advertised-addr", "localhost:9092", "--advertised-port", "9093"}, "--advertised-port")
 	refused(t, []string{"--raft-addr", "0.0.0.0:9192", "raft-cluster", "--node-id", "1"}, "chronik-server --node-id 1", "raft-cluster --raft-addr 0.0.0.0:9192")
 	refused(t, []string{"standalone", "--kafka-port", "9092"}, "chronik-server --kafka-port 9092 standalone")
 	refused(t, []string{"--kafka-prot", "1"}, "--kafka-port")
 	refused(t, []string{"--peers", "2@b:1"}, "multi-node needs raft-cluster")
-	refused(t, []string{"--config", configFile(t, "num.partition=3")}, "num.partitions")
+	refused(t, []string{"--config", configFile(t, "ssl.client.auht=required")}, "ssl.client.auth")
 	refused(t, []string{"stnadalone"}, "standalone")
 	n := StartStandalone(t)
 	refused(t, append([]string(nil), n.Args...), "--metrics-port", "in use")
@@ -118,21 +117,7 @@ func TestLoneNodeWaits(t *testing.T) {
 	}
 }
 
-// TestTwoBootstraps checks that two nodes with --bootstrap, and lists of peers that disagree, are refused on
-// both sides with the names of the nodes.
-func TestTwoBootstraps(t *testing.T) {
-	suite.Require(t, suite.Integration)
-	t.Parallel()
-	c := NewCluster(t, 3)
-	c.Nodes[1].Args = append(c.Nodes[1].Args, "--bootstrap")
-	for _, n := range c.Nodes[:2] {
-		n.launch(t)
-	}
-	for _, n := range c.Nodes[:2] {
-		n.WaitLine(t, `nodes 1 and 2 both have --bootstrap`, 20*time.Second)
-	}
-}
-
+// TestPeerListsDisagree checks that lists of peers that disagree are refused on both sides.
 func TestPeerListsDisagree(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()

@@ -21,7 +21,7 @@ func hostPort(host string, port int) string { return bracket(host) + ":" + strco
 func parsePort(text string, low int) (int, error) {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < low || n > 65535 {
-		return 0, fmt.Errorf("%q is not a port (%d to 65535)", text, low)
+		return 0, fmt.Errorf("invalid port %q; use %d to 65535", text, low)
 	}
 	return n, nil
 }
@@ -35,13 +35,13 @@ func splitAddress(text string) (host string, port int, err error) {
 	case strings.HasPrefix(text, "["):
 		end := strings.IndexByte(text, ']')
 		if end < 0 {
-			return "", 0, fmt.Errorf("%q has no closing bracket", text)
+			return "", 0, fmt.Errorf("invalid address %q: missing closing bracket", text)
 		}
 		if host, rest = text[1:end], text[end+1:]; !strings.Contains(host, ":") {
-			return "", 0, fmt.Errorf("%q: brackets are for v6 addresses", text)
+			return "", 0, fmt.Errorf("invalid address %q: brackets are for IPv6 addresses", text)
 		}
 		if rest != "" && rest[0] != ':' {
-			return "", 0, fmt.Errorf("%q is not [address]:port", text)
+			return "", 0, fmt.Errorf("invalid address %q: expected [ADDR]:PORT", text)
 		}
 	case strings.Count(text, ":") == 1:
 		at := strings.IndexByte(text, ':')
@@ -61,15 +61,15 @@ func checkHost(host string) error {
 		return nil
 	}
 	if host == "" || len(host) > 253 {
-		return fmt.Errorf("%q is not a host name", host)
+		return fmt.Errorf("invalid host name %q", host)
 	}
 	for _, label := range strings.Split(strings.TrimSuffix(host, "."), ".") {
 		if label == "" || len(label) > 63 || strings.Trim(label, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") != "" {
-			return fmt.Errorf("%q is not a host name", host)
+			return fmt.Errorf("invalid host name %q", host)
 		}
 	}
 	if last := host[strings.LastIndexByte(host, '.')+1:]; strings.Trim(last, "0123456789") == "" && strings.Contains(host, ".") {
-		return fmt.Errorf("%q is not an address", host) // 1.2.3 or 1.2.3.999
+		return fmt.Errorf("invalid IP address %q", host) // 1.2.3 or 1.2.3.999
 	}
 	return nil
 }
@@ -92,17 +92,17 @@ func ParsePeers(text string) ([]Peer, error) {
 		id, addr, ok := strings.Cut(entry, "@")
 		n, err := strconv.ParseInt(id, 10, 32)
 		if !ok || err != nil || n < 0 {
-			return nil, fmt.Errorf("%q is not ID@HOST:PORT", entry)
+			return nil, fmt.Errorf("invalid entry %q: expected ID@HOST:PORT", entry)
 		}
 		host, port, err := splitAddress(addr)
 		if err != nil {
 			return nil, fmt.Errorf("%q: %w", entry, err)
 		}
 		if port == 0 {
-			return nil, fmt.Errorf("%q has no port", entry)
+			return nil, fmt.Errorf("invalid entry %q: missing port", entry)
 		}
 		if unspecified(host) {
-			return nil, fmt.Errorf("%q: nobody can connect to %s", entry, host)
+			return nil, fmt.Errorf("invalid entry %q: nodes cannot connect to the wildcard address %s", entry, host)
 		}
 		p := Peer{ID: int32(n), Addr: hostPort(host, port)}
 		for _, o := range out {

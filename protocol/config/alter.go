@@ -19,7 +19,7 @@ const (
 // handle OpDelete, which callers do themselves, since it is allowed for any name. OpAppend and OpSubtract
 // change the effective list, for which b has the default. The result still has to pass ValidateTopic.
 func AlterTopic(overrides map[string]string, name string, op int8, text string, b *Broker) (map[string]string, error) {
-	r := find(topicRows, name)
+	r := findTopic(name)
 	if r == nil {
 		return nil, refuse(name, "Unknown topic config name: %s", name)
 	}

@@ -16,6 +16,8 @@ const (
 // rackAware is the name of the Java class that turns on fetching from the closest replica in Kafka.
 const rackAware = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 
+const defaultPrincipalBuilder = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"
+
 func span(set func(*Broker) *time.Duration, unit time.Duration) func(*Broker, value) {
 	return func(b *Broker, v value) { *set(b) = clampDuration(v.num, unit) }
 }
@@ -28,74 +30,66 @@ func clampDuration(n int64, unit time.Duration) time.Duration {
 	return time.Duration(n) * unit
 }
 
-// brokerRows are the broker configs of Kafka 4.3 that have a meaning here, by name. The others are in
-// refused.go.
-var brokerRows = byName(slices.Concat(brokerGroupRows, brokerShareRows, brokerStreamsRows), []row{
+// brokerRows are the broker configs of Kafka 4.3 that are accepted, by name. The others are in refused.go.
+var brokerRows = byName(slices.Concat(brokerGroupRows, brokerShareRows, brokerStreamsRows, controllerRows, retiredRows, noEffectRows()), []row{
 	{name: "advertised.listeners", typ: TypeList, none: true, why: identity("--advertised-addr"), doc: "What clients are told to connect to."},
 	{name: "authorizer.class.name", typ: TypeString, only: []string{""}, why: "access control is not available yet", doc: "Everybody may do everything."},
 	{name: "auto.create.topics.enable", typ: TypeBoolean, def: "true", broker: func(b *Broker, v value) { b.AutoCreateTopics = v.num == 1 },
-		doc: "Whether a client's wish to read or write an unknown topic creates it."},
+		doc: "Whether a metadata or produce request for an unknown topic creates it."},
 	{name: "auto.leader.rebalance.enable", typ: TypeBoolean, def: "true", broker: func(b *Broker, v value) { b.AutoLeaderRebalance = v.num == 1 },
-		doc: "Whether leaders hand over to the preferred replicas when these have been back for a while."},
-	{name: "broker.id", typ: TypeInt, none: true, why: identity("--node-id"), doc: "The node's number in the cluster."},
-	{name: "broker.rack", typ: TypeString, none: true, why: identity("--rack"), doc: "Where the node is; replicas are spread over racks."},
+		doc: "Whether leadership returns to the preferred replica automatically."},
+	{name: "broker.id", typ: TypeInt, none: true, why: identity("--node-id"), doc: "Alias of node.id."},
+	{name: "broker.rack", typ: TypeString, none: true, why: identity("--rack"), doc: "Rack of this node; same as --rack."},
 	{name: "compression.gzip.level", typ: TypeInt, def: "-1", means: "compression.gzip.level", update: clusterWide},
 	{name: "compression.lz4.level", typ: TypeInt, def: "9", means: "compression.lz4.level", update: clusterWide},
 	{name: "compression.type", typ: TypeString, def: "producer", means: "compression.type", update: clusterWide},
 	{name: "compression.zstd.level", typ: TypeInt, def: "3", means: "compression.zstd.level", update: clusterWide},
 	{name: "connections.max.idle.ms", typ: TypeLong, def: "600000", broker: span(func(b *Broker) *time.Duration { return &b.ConnectionsMaxIdle }, ms),
-		doc: "A connection without a request for that long is closed; negative: never."},
-	{name: "controlled.shutdown.enable", typ: TypeBoolean, def: "true", only: []string{"true"}, why: "a node that is told to stop always hands its leaderships over",
-		doc: "A node that is told to stop hands its leaderships over first."},
+		doc: "Idle time after which a connection is closed; negative: never."},
 	{name: "default.replication.factor", typ: TypeInt, def: "-1", check: positiveOrAuto,
 		broker: func(b *Broker, v value) { b.DefaultReplicationFactor = int16(v.num) },
-		doc:    "Replicas of a topic whose creator does not say; -1: three, or as many as there are nodes."},
-	{name: "delete.topic.enable", typ: TypeBoolean, def: "true", only: []string{"true"}, why: "topics can always be deleted", doc: "Topics can be deleted."},
+		doc:    "Default replication factor of new topics; -1: three, or the number of nodes if that is lower."},
+	{name: "delete.topic.enable", typ: TypeBoolean, def: "true", broker: func(b *Broker, v value) { b.DeleteTopics = v.num == 1 },
+		doc: "Whether topics can be deleted."},
 	{name: "fetch.max.bytes", typ: TypeInt, def: "57671680", check: atLeast(1024), broker: func(b *Broker, v value) { b.FetchMaxBytes = int(v.num) },
-		doc: "The most that one fetch answer carries, however much the client asks for."},
+		doc: "Maximum size of a fetch response."},
 	{name: "follower.replication.throttled.rate", typ: TypeLong, def: neverText, check: atLeast(0), update: clusterWide,
 		broker: func(b *Broker, v value) { b.FollowerThrottle = v.num },
-		doc:    "Bytes per second that this node copies from other nodes' segments, for the replicas that follower.replication.throttled.replicas names."},
-	{name: "group.coordinator.rebalance.protocols", typ: TypeList, def: "classic,consumer", check: listOf("classic", "consumer", "share", "streams"), only: []string{"classic,consumer", "consumer,classic"}, why: "all protocols are always available; share.version and streams.version say whether share and streams groups are",
-		doc: "Group protocols that are served."},
+		doc:    "Bytes per second that this node receives for the replicas in follower.replication.throttled.replicas."},
 	{name: "group.initial.rebalance.delay.ms", typ: TypeInt, def: "3000", check: atLeast(0), broker: span(func(b *Broker) *time.Duration { return &b.GroupInitialRebalanceWait }, ms),
 		doc: "How long an empty group waits for more members before its first rebalance."},
 	{name: "group.max.session.timeout.ms", typ: TypeInt, def: "1800000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.GroupMaxSession }, ms),
-		doc: "The longest session timeout that a member may ask for."},
+		doc: "Maximum session timeout that a member of a classic group may request."},
 	{name: "group.max.size", typ: TypeInt, def: "2147483647", check: atLeast(1), broker: func(b *Broker, v value) { b.GroupMaxSize = int(v.num) },
-		doc: "The most members a group may have."},
+		doc: "Maximum number of members of a classic group."},
 	{name: "group.min.session.timeout.ms", typ: TypeInt, def: "6000", check: atLeast(0), broker: span(func(b *Broker) *time.Duration { return &b.GroupMinSession }, ms),
-		doc: "The shortest session timeout that a member may ask for."},
+		doc: "Minimum session timeout that a member of a classic group may request."},
 	{name: "inter.broker.listener.name", typ: TypeString, none: true, only: []string{"PLAINTEXT"}, why: "nodes talk over their own protocol, see --raft-addr",
 		doc: "Nodes talk over their own protocol, not over a listener."},
 	{name: "leader.imbalance.check.interval.seconds", typ: TypeLong, def: "300", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.LeaderImbalanceCheck }, time.Second),
-		doc: "How often a node looks for leaderships that it holds and that others are preferred for."},
+		doc: "Interval between checks for partitions to hand back to their preferred leader."},
 	{name: "leader.replication.throttled.rate", typ: TypeLong, def: neverText, check: atLeast(0), update: clusterWide,
 		broker: func(b *Broker, v value) { b.LeaderThrottle = v.num },
-		doc:    "Bytes per second that this node gives of its segments to other nodes, for the replicas that leader.replication.throttled.replicas names."},
+		doc:    "Bytes per second that this node sends for the replicas in leader.replication.throttled.replicas."},
 	{name: "listener.security.protocol.map", typ: TypeString, def: "PLAINTEXT:PLAINTEXT", check: protocolMap, only: []string{"PLAINTEXT:PLAINTEXT"}, why: "only PLAINTEXT listeners are available yet", update: perBroker,
 		doc: "There is one listener, PLAINTEXT."},
 	{name: "listeners", typ: TypeList, none: true, why: identity("--bind-addr and --kafka-port"), update: perBroker, doc: "Where clients connect."},
 	{name: "log.cleaner.backoff.ms", typ: TypeLong, def: "15000", check: atLeast(0), broker: span(func(b *Broker) *time.Duration { return &b.CleanerBackoff }, ms), update: clusterWide,
-		doc: "How often a replica looks whether its log can be compacted."},
+		doc: "Interval at which a replica checks whether its log needs compaction."},
 	{name: "log.cleaner.dedupe.buffer.size", typ: TypeLong, def: "134217728", check: atLeast(1 << 20), broker: func(b *Broker, v value) { b.CleanerBuffer = v.num }, update: clusterWide,
-		doc: "Memory for the keys of the log that is being compacted, 24 bytes a key; with more keys it is compacted in parts."},
+		doc: "Memory for the key map of compaction, 24 bytes per key; a log with more keys is compacted in several passes."},
 	{name: "log.cleaner.delete.retention.ms", typ: TypeLong, def: "86400000", means: "delete.retention.ms", update: clusterWide},
 	{name: "log.cleaner.enable", typ: TypeBoolean, def: "true", broker: func(b *Broker, v value) { b.CleanerEnabled = v.num == 1 },
 		doc: "Whether logs with cleanup.policy=compact are compacted."},
-	{name: "log.cleaner.io.buffer.load.factor", typ: TypeDouble, def: "0.9", only: []string{"0.9"}, why: "the buffer of keys is used up to three quarters", update: clusterWide,
-		doc: "The buffer of keys is used up to three quarters, whatever this says."},
-	{name: "log.cleaner.io.buffer.size", typ: TypeInt, def: "524288", check: atLeast(0), only: []string{"524288"}, why: "compaction reads and writes 256 KiB at a time", update: clusterWide,
-		doc: "Compaction reads and writes 256 KiB at a time, whatever this says."},
 	{name: "log.cleaner.io.max.bytes.per.second", typ: TypeDouble, def: unlimitedRate, check: positive, update: clusterWide,
 		broker: func(b *Broker, v value) { b.CleanerRate = v.real },
-		doc:    "Bytes per second that compaction reads and writes on a node at most; while it is not set, 32 MiB. While the log's commits take long it takes less, down to a sixteenth of this, but not below 4 MiB unless this is."},
+		doc:    "Maximum I/O rate of compaction on a node; 32 MiB/s if unset. While commits are slow, compaction backs off to a sixteenth of it, but not below 4 MiB/s."},
 	{name: "log.cleaner.max.compaction.lag.ms", typ: TypeLong, def: neverText, means: "max.compaction.lag.ms", update: clusterWide},
 	{name: "log.cleaner.min.cleanable.ratio", typ: TypeDouble, def: "0.5", means: "min.cleanable.dirty.ratio", update: clusterWide},
 	{name: "log.cleaner.min.compaction.lag.ms", typ: TypeLong, def: "0", means: "min.compaction.lag.ms", update: clusterWide},
 	{name: "log.cleanup.policy", typ: TypeList, def: "delete", means: "cleanup.policy", update: clusterWide},
-	{name: "log.dir", typ: TypeList, none: true, why: identity("--data-dir"), doc: "The data directory."},
-	{name: "log.dirs", typ: TypeList, none: true, why: identity("--data-dir"), doc: "The data directory; there is one."},
+	{name: "log.dir", typ: TypeList, none: true, why: identity("--data-dir"), doc: "The data directory, unless log.dirs is set."},
+	{name: "log.dirs", typ: TypeList, none: true, why: identity("--data-dir"), doc: "The data directory; same as --data-dir. Only one directory of a list is used."},
 	{name: "log.flush.interval.messages", typ: TypeLong, def: neverText, means: "flush.messages", update: clusterWide},
 	{name: "log.flush.interval.ms", typ: TypeLong, none: true, means: "flush.ms", update: clusterWide},
 	{name: "log.flush.scheduler.interval.ms", typ: TypeLong, def: neverText, means: "flush.ms"},
@@ -109,7 +103,7 @@ var brokerRows = byName(slices.Concat(brokerGroupRows, brokerShareRows, brokerSt
 	{name: "log.preallocate", typ: TypeBoolean, def: "false", means: "preallocate", update: clusterWide},
 	{name: "log.retention.bytes", typ: TypeLong, def: "-1", means: "retention.bytes", update: clusterWide},
 	{name: "log.retention.check.interval.ms", typ: TypeLong, def: "300000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.RetentionCheck }, ms),
-		doc: "How often leaders look for segments to delete."},
+		doc: "Interval at which leaders check for segments to delete."},
 	{name: "log.retention.hours", typ: TypeInt, def: "168", check: unlimitedOrPositive, means: "retention.ms"},
 	{name: "log.retention.minutes", typ: TypeInt, none: true, check: unlimitedOrPositive, means: "retention.ms"},
 	{name: "log.retention.ms", typ: TypeLong, none: true, check: unlimitedOrPositive, means: "retention.ms", update: clusterWide},
@@ -118,7 +112,7 @@ var brokerRows = byName(slices.Concat(brokerGroupRows, brokerShareRows, brokerSt
 	{name: "log.roll.jitter.ms", typ: TypeLong, none: true, means: "segment.jitter.ms", update: clusterWide},
 	{name: "log.roll.ms", typ: TypeLong, none: true, means: "segment.ms", update: clusterWide},
 	{name: "log.scrub.interval.ms", typ: TypeLong, def: "86400000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.ScrubInterval }, ms), update: clusterWide,
-		doc: "How often a node verifies all its segments and compares them with those of the other replicas; the first pass begins after five minutes at the latest."},
+		doc: "Interval at which a node verifies its segments and compares them with the other replicas; the first pass starts within five minutes."},
 	{name: "log.scrub.max.bytes.per.second", typ: TypeLong, def: "8388608", check: atLeast(1), broker: func(b *Broker, v value) { b.ScrubRate = v.num }, update: clusterWide,
 		doc: "Bytes per second that a node reads to verify its segments."},
 	{name: "log.segment.bytes", typ: TypeInt, def: "1073741824", means: "segment.bytes", update: clusterWide},
@@ -126,69 +120,67 @@ var brokerRows = byName(slices.Concat(brokerGroupRows, brokerShareRows, brokerSt
 	{name: "max.connection.creation.rate", typ: TypeInt, def: "2147483647", check: atLeast(0), only: []string{"2147483647"}, why: "connection attempts are not throttled", update: clusterWide,
 		doc: "Connection attempts are not throttled."},
 	{name: "max.connections", typ: TypeInt, def: "2147483647", check: atLeast(0), broker: func(b *Broker, v value) { b.MaxConnections = int(v.num) }, update: clusterWide,
-		doc: "The most client connections; further ones are closed at once."},
+		doc: "Maximum number of client connections; further ones are closed."},
 	{name: "max.connections.per.ip", typ: TypeInt, def: "2147483647", check: atLeast(0), only: []string{"2147483647"}, why: "connections are counted in total, see max.connections", update: clusterWide,
 		doc: "Connections are counted in total, not by address."},
 	{name: "max.connections.per.ip.overrides", typ: TypeString, only: []string{""}, why: "connections are counted in total, see max.connections", update: clusterWide,
 		doc: "Connections are counted in total, not by address."},
 	{name: "max.incremental.fetch.session.cache.slots", typ: TypeInt, def: "1000", check: atLeast(0), broker: func(b *Broker, v value) { b.MaxFetchSessions = int(v.num) },
-		doc: "The most fetch sessions that are kept; 0: none."},
-	{name: "max.request.partition.size.limit", typ: TypeInt, def: "2000", check: atLeast(1), only: []string{"2000"}, why: "the limit is fixed",
-		doc: "The most partitions in one answer of DescribeTopicPartitions."},
+		doc: "Maximum number of fetch sessions; 0 disables them."},
 	{name: "message.max.bytes", typ: TypeInt, def: "1048588", check: atLeast(0), means: "max.message.bytes", update: clusterWide},
 	{name: "min.insync.replicas", typ: TypeInt, def: "1", means: "min.insync.replicas", update: clusterWide},
-	{name: "node.id", typ: TypeInt, none: true, why: identity("--node-id"), doc: "The node's number in the cluster."},
+	{name: "node.id", typ: TypeInt, none: true, why: identity("--node-id"), doc: "Id of this node; same as --node-id."},
 	{name: "num.partitions", typ: TypeInt, def: "1", check: atLeast(1), broker: func(b *Broker, v value) { b.NumPartitions = int32(v.num) },
-		doc: "Partitions of a topic whose creator does not say."},
+		doc: "Default number of partitions of new topics."},
 	{name: "offset.metadata.max.bytes", typ: TypeInt, def: "4096", check: atLeast(0), broker: func(b *Broker, v value) { b.OffsetMetadataMaxBytes = int(v.num) },
-		doc: "The longest text that a commit may carry beside its offset."},
+		doc: "Maximum size of the metadata of a committed offset."},
 	{name: "offsets.retention.check.interval.ms", typ: TypeLong, def: "600000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.OffsetsRetentionCheck }, ms),
-		doc: "How often coordinators look for offsets to expire."},
+		doc: "Interval at which coordinators check for expired offsets."},
 	{name: "offsets.retention.minutes", typ: TypeInt, def: "10080", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.OffsetsRetention }, time.Minute),
-		doc: "How long committed offsets outlive their group's last member."},
-	{name: "offsets.topic.compression.codec", typ: TypeInt, def: "0", only: []string{"0"}, why: "the offsets topic is not compressed", doc: "The offsets topic is not compressed."},
+		doc: "How long committed offsets are kept after a group becomes empty."},
 	{name: "offsets.topic.num.partitions", typ: TypeInt, def: "50", check: atLeast(1), broker: func(b *Broker, v value) { b.OffsetsPartitions = int32(v.num) },
-		doc: "Partitions of __consumer_offsets; settled when it is created."},
+		doc: "Partitions of __consumer_offsets; fixed when the topic is created."},
 	{name: "offsets.topic.replication.factor", typ: TypeShort, def: "-1", check: positiveOrAuto,
 		broker: func(b *Broker, v value) { b.OffsetsReplicationFactor = int16(v.num) },
-		doc:    "Replicas of __consumer_offsets; -1: three, or as many as there are nodes."},
+		doc:    "Replicas of __consumer_offsets; -1: three, or the number of nodes if that is lower."},
 	{name: "offsets.topic.segment.bytes", typ: TypeInt, def: "104857600", check: atLeast(1), broker: func(b *Broker, v value) { b.OffsetsSegmentBytes = v.num },
-		doc: "Segment size of __consumer_offsets; settled when it is created."},
-	{name: "process.roles", typ: TypeList, def: "broker,controller", check: listOf("broker", "controller"), only: []string{"broker,controller"}, why: "every node is both",
-		doc: "Every node serves clients and may lead the cluster."},
+		doc: "Segment size of __consumer_offsets; fixed when the topic is created."},
+	{name: "principal.builder.class", typ: TypeClass, def: defaultPrincipalBuilder, only: []string{defaultPrincipalBuilder},
+		why: "Java plugins cannot be loaded", update: perBroker, doc: "Principals are derived as by Kafka's default class."},
 	{name: "producer.id.expiration.ms", typ: TypeInt, def: "86400000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.ProducerIDExpiration }, ms), update: clusterWide,
-		doc: "How long an idempotent producer that went quiet is remembered."},
-	{name: "remote.log.storage.system.enable", typ: TypeBoolean, def: "false", only: []string{"false"}, why: tiered, doc: "Whether old segments may move to remote storage."},
+		doc: "How long the state of an idle idempotent producer is kept."},
+	{name: "remote.log.storage.system.enable", typ: TypeBoolean, def: "false", noEffect: true, warn: ifTrue(tiered), doc: tiered},
 	{name: "replica.lag.time.max.ms", typ: TypeLong, def: "30000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.ReplicaLagMax }, ms),
-		doc: "A replica that was not at the leader's log end for that long is out of the in-sync set."},
-	{name: "replica.selector.class", typ: TypeString, none: true, check: selector, broker: func(b *Broker, v value) { b.RackAwareReads = v.text == rackAware },
-		doc: "The class name of Kafka's rack aware selector lets consumers that name a rack read from an in-sync replica there; without it they read from the leader."},
+		doc: "A replica that has not caught up with the leader for this long leaves the ISR."},
+	{name: "replica.selector.class", typ: TypeString, none: true, warn: otherSelector,
+		broker: func(b *Broker, v value) { b.RackAwareReads = v.text == rackAware },
+		doc:    "With Kafka's RackAwareReplicaSelector, consumers that set client.rack fetch from an in-sync replica in their rack."},
 	{name: "sasl.enabled.mechanisms", typ: TypeList, only: []string{""}, why: "authentication is not available yet", update: perBroker, doc: "Clients are not authenticated."},
 	{name: "security.inter.broker.protocol", typ: TypeString, def: "PLAINTEXT", only: []string{"PLAINTEXT"}, why: "encryption is not available yet", doc: "Links between nodes are not encrypted."},
 	{name: "socket.request.max.bytes", typ: TypeInt, def: "104857600", check: atLeast(1), broker: func(b *Broker, v value) { b.RequestMaxBytes = int(v.num) },
-		doc: "A longer request closes its connection."},
+		doc: "Maximum size of a request; a larger one closes the connection."},
 	{name: "ssl.client.auth", typ: TypeString, def: "none", check: oneOf("required", "requested", "none"), only: []string{"none"}, why: "encryption is not available yet", update: perBroker, doc: "Connections are not encrypted."},
 	{name: "telemetry.max.bytes", typ: TypeInt, def: "1048576", check: atLeast(1), broker: func(b *Broker, v value) { b.TelemetryMaxBytes = int(v.num) },
-		doc: "The most bytes of metrics, compressed, that a client may push at a time."},
+		doc: "Maximum compressed size of a client metrics push."},
 	{name: "transaction.abort.timed.out.transaction.cleanup.interval.ms", typ: TypeInt, def: "10000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.Transactions.AbortCheck }, ms),
-		doc: "How often coordinators look for transactions that take too long."},
+		doc: "Interval at which coordinators check for timed-out transactions."},
 	{name: "transaction.max.timeout.ms", typ: TypeInt, def: "900000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.Transactions.MaxTimeout }, ms),
-		doc: "The longest timeout that a transactional producer may ask for."},
+		doc: "Maximum transaction timeout that a producer may request."},
 	{name: "transaction.state.log.num.partitions", typ: TypeInt, def: "50", check: atLeast(1), broker: func(b *Broker, v value) { b.Transactions.Partitions = int32(v.num) },
-		doc: "Partitions of __transaction_state; settled when it is created."},
+		doc: "Partitions of __transaction_state; fixed when the topic is created."},
 	{name: "transaction.state.log.replication.factor", typ: TypeShort, def: "-1", check: positiveOrAuto,
 		broker: func(b *Broker, v value) { b.Transactions.ReplicationFactor = int16(v.num) },
-		doc:    "Replicas of __transaction_state; -1: three, or as many as there are nodes."},
+		doc:    "Replicas of __transaction_state; -1: three, or the number of nodes if that is lower."},
 	{name: "transaction.state.log.segment.bytes", typ: TypeInt, def: "104857600", check: atLeast(1), broker: func(b *Broker, v value) { b.Transactions.SegmentBytes = v.num },
-		doc: "Segment size of __transaction_state; settled when it is created."},
+		doc: "Segment size of __transaction_state; fixed when the topic is created."},
 	{name: "transactional.id.expiration.ms", typ: TypeInt, def: "604800000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.Transactions.Expiration }, ms),
-		doc: "How long a transactional id that nobody uses is remembered."},
+		doc: "How long an unused transactional id is kept."},
 	{name: "unclean.leader.election.enable", typ: TypeBoolean, def: "false", means: "unclean.leader.election.enable", update: clusterWide},
 })
 
 // identity returns the reason why the configs that identify a node cannot be changed while it runs. They
 // are set by flags, or under their Kafka names in the config file (see flags.go).
-func identity(flags string) string { return "it is set at start, with " + flags }
+func identity(flags string) string { return "set it at start with " + flags }
 
 // unlimitedRate is Kafka's default, the largest double, as Java prints it.
 const unlimitedRate = "1.7976931348623157E308"
@@ -214,11 +206,11 @@ func unlimitedOrPositive(name string, v value) error {
 	return nil
 }
 
-func selector(name string, v value) error {
-	if v.text == "" || v.text == rackAware {
-		return nil
+func otherSelector(v value) string {
+	if v.text == "" || v.text == rackAware || strings.HasSuffix(v.text, ".LeaderSelector") {
+		return ""
 	}
-	return refuse(name, "Invalid value %s for configuration %s: other classes cannot be loaded; the only value is %s", v.text, name, rackAware)
+	return "Java plugins cannot be loaded; consumers fetch from the leader."
 }
 
 // protocolMap also accepts Kafka's default, in which all names other than PLAINTEXT are unused.
@@ -243,7 +235,7 @@ func findBroker(name string) *row {
 	if why, ok := refusedBroker[name]; ok {
 		return &row{name: name, typ: TypeString, why: why}
 	}
-	return nil
+	return findRetired(name)
 }
 
 // scaled returns the value of a broker config in the unit of its topic config.
@@ -270,9 +262,6 @@ func (r *row) scale() int64 {
 func acceptBroker(name, text string) (*row, value, error) {
 	r := findBroker(name)
 	if r == nil {
-		if strings.HasPrefix(name, "listener.name.") {
-			return nil, value{}, refuse(name, "Configuration %s is not available: there is one listener, without security", name)
-		}
 		return nil, value{}, refuse(name, "Unknown broker config name: %s%s", name, didYouMean(name, BrokerConfigNames()))
 	}
 	if isIdentity(r) {
@@ -289,7 +278,9 @@ func acceptBroker(name, text string) (*row, value, error) {
 }
 
 // isIdentity reports whether a config identifies the node, so that its value comes from the command line.
-func isIdentity(r *row) bool { return r.none && !r.honoured() && len(r.only) == 0 && r.doc != "" }
+func isIdentity(r *row) bool {
+	return r.none && !r.honoured() && !r.noEffect && len(r.only) == 0 && r.doc != ""
+}
 
 // Honoured returns the sorted names of the configs that take effect by themselves, and not only as the
 // default of another.
@@ -317,7 +308,7 @@ func TopicDefault(brokerConfig string) string {
 	return ""
 }
 
-// BrokerConfigNames returns the sorted names of the broker configs that have a meaning here.
+// BrokerConfigNames returns the sorted names of the broker configs that have a row.
 func BrokerConfigNames() []string { return names(brokerRows) }
 
 // ValidateBroker checks dynamic broker configs: those of one broker, or the cluster's defaults. They also

@@ -44,9 +44,9 @@ type clientPattern struct {
 
 // clientMetricRows are the configs of a client metrics subscription, by name.
 var clientMetricRows = []row{
-	{name: "interval.ms", typ: TypeInt, def: "300000", doc: "How often the clients push their metrics."},
-	{name: "match", typ: TypeList, doc: "Which clients: a list of TEXT=EXPRESSION, all of which have to hold; " + strings.Join(clientTexts, ", ") + " are the texts. Empty: all clients."},
-	{name: "metrics", typ: TypeList, doc: "Prefixes of the names of the metrics that are wanted; * is all of them."},
+	{name: "interval.ms", typ: TypeInt, def: "300000", doc: "Interval at which clients push their metrics."},
+	{name: "match", typ: TypeList, doc: "Selects clients by a list of PROPERTY=REGEX that must all match; empty: all clients. Properties: " + strings.Join(clientTexts, ", ") + "."},
+	{name: "metrics", typ: TypeList, doc: "Prefixes of the requested metric names; * requests all."},
 }
 
 // RequestError reports a request that is invalid beyond the value of one config. Its error code is

@@ -77,7 +77,7 @@ func describeTopic(overrides map[string]string, b *Broker, choose func([]Synonym
 	for i := range topicRows {
 		r := &topicRows[i]
 		names := synonymsOf(r.name)
-		d := Described{Name: r.name, Source: SourceDefault, Type: r.typ, Doc: r.doc, Synonyms: choose(b.from.values(names), names)}
+		d := Described{Name: r.name, Source: SourceDefault, Type: r.typ, Doc: r.description(), Synonyms: choose(b.from.values(names), names)}
 		text := b.from.topicDefault(r)
 		if len(d.Synonyms) > 0 {
 			d.Source = d.Synonyms[0].Source
@@ -92,6 +92,13 @@ func describeTopic(overrides map[string]string, b *Broker, choose func([]Synonym
 		d.Value = &text
 		out = append(out, d)
 	}
+	for _, r := range retiredTopicRows {
+		if own, ok := overrides[r.name]; ok {
+			out = append(out, Described{Name: r.name, Value: &own, Source: SourceDynamicTopic, Type: r.typ,
+				Doc: r.description(), Synonyms: []Synonym{{r.name, &own, SourceDynamicTopic}}})
+			slices.SortFunc(out, func(a, b Described) int { return strings.Compare(a.Name, b.Name) })
+		}
+	}
 	return out
 }
 
@@ -100,13 +107,10 @@ func DescribeBroker(b *Broker) []Described {
 	out := make([]Described, 0, len(brokerRows))
 	for i := range brokerRows {
 		r := &brokerRows[i]
-		d := Described{Name: r.name, Source: SourceDefault, Type: r.typ, Doc: r.doc, ReadOnly: r.update == readOnly || isIdentity(r),
+		d := Described{Name: r.name, Source: SourceDefault, Type: r.typ, Doc: r.description(), ReadOnly: r.update == readOnly || isIdentity(r),
 			Sensitive: r.typ == TypePassword}
 		chain := []string{r.name}
 		if r.means != "" {
-			if d.Doc == "" {
-				d.Doc = "For topics without their own " + r.means + ": " + find(topicRows, r.means).doc
-			}
 			if r.scale() > 1 || strings.HasSuffix(r.name, ".ms") {
 				chain = synonymsOf(r.means)
 			}
@@ -117,6 +121,9 @@ func DescribeBroker(b *Broker) []Described {
 		d.Value, _ = b.from.resolve(r.name)
 		if d.Sensitive {
 			d.Value = nil
+			for i := range d.Synonyms {
+				d.Synonyms[i].Value = nil
+			}
 		}
 		out = append(out, d)
 	}
@@ -132,9 +139,12 @@ func DescribeClusterDefault(configs map[string]string) []Described {
 		if r == nil {
 			continue
 		}
-		v := configs[name]
-		out = append(out, Described{Name: name, Value: &v, Source: SourceDynamicDefaultBroker, Type: r.typ, Doc: r.doc,
-			Synonyms: []Synonym{{name, &v, SourceDynamicDefaultBroker}}})
+		v := new(configs[name])
+		if r.typ == TypePassword {
+			v = nil
+		}
+		out = append(out, Described{Name: name, Value: v, Source: SourceDynamicDefaultBroker, Type: r.typ,
+			Doc: r.description(), Sensitive: v == nil, Synonyms: []Synonym{{name, v, SourceDynamicDefaultBroker}}})
 	}
 	return out
 }

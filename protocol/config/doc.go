@@ -1,20 +1,38 @@
 // Package config is the table of everything that can be configured: command line flags, environment
 // variables, keys of the config file, and Kafka's broker and topic configs. Each setting is one row, from
-// which parsing, --help, DescribeConfigs and the documentation are derived.
+// which parsing, --help, DescribeConfigs and the manual's page are derived.
+//
+// # Invariants
+//
+//  1. Every config of Kafka is in one class: honoured, accepted without effect, or refused. It is refused only if
+//     ignoring it would weaken security or lose data.
+//  2. Nothing is ignored silently: Load returns a Notice for each setting that it does not use.
+//  3. Settings that describe a cluster never start a single node.
+//  4. Load reads only what Given hands it.
 //
 // # Where to change what
 //
-//	topic.go     topic configs
-//	broker.go    broker configs, also those that are defaults of topic configs
-//	refused.go   broker configs that are refused, and why
-//	typed.go     the values as the program uses them
-//	flags.go     command line options
-//	settings.go  their values
-//	load.go      parsing and checking them
+//	topic.go        topic configs
+//	broker.go       broker configs, also those that are defaults of topic configs
+//	noeffect.go     configs without effect
+//	refused.go      configs that are refused, with the remedy
+//	register.go     how a feature adds configs and options from a file of its own
+//	typed.go        the values as the program uses them
+//	flags.go        command line options
+//	settings.go     their values
+//	load.go         checking them
+//	sources.go      precedence of flags, overrides, variables and the file
+//	properties.go   the file's syntax
+//	environment.go  CHRONIK_*, KAFKA_* and KAFKA_CFG_* variables
+//	unknown.go      unknown keys
+//	controller.go   a KRaft node's controller listener and voters
+//	zookeeper.go    files of Kafka before 4.0
+//	template.go     one template for all nodes
 //
-// A config that takes effect needs a row in topic.go or broker.go, a field in typed.go, and a proof in
-// cmd/e2e/configs_test.go. Most topic configs also have a row in broker.go for their default. Names must be
-// Kafka's: table_test.go compares the rows with Kafka's own list.
+// A config that takes effect needs a row, a field in typed.go, and a proof in cmd/e2e/configs_test.go. Most topic
+// configs also have a row in broker.go for their default. table_test.go compares the rows with Kafka's own list.
 //
 // An option needs a row in flags.go, a field in settings.go, and code in load.go that fills it.
+//
+// After any change, regenerate the manual's page: go test ./protocol/config -run Manual -update
 package config

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -37,25 +38,25 @@ func groups(set func(*Groups) *time.Duration) func(*Broker, value) {
 var brokerGroupRows = []row{
 	{name: "group.consumer.assignment.interval.ms", typ: TypeInt, def: "1000", check: atLeast(0), update: clusterWide,
 		broker: groups(func(g *Groups) *time.Duration { return &g.Defaults.AssignmentInterval }),
-		doc:    "How long the target assignment of a consumer group holds at least before the next one is made."},
+		doc:    "Minimum time between two target assignments of a consumer group."},
 	{name: "group.consumer.assignors", typ: TypeList, def: "uniform,range", check: assignors,
-		broker: func(b *Broker, v value) { b.Groups.Assignors = v.list },
+		broker: func(b *Broker, v value) { b.Groups.Assignors = assignorNames(v.list) },
 		doc:    "Server-side assignors of consumer groups, the default first."},
 	{name: "group.consumer.heartbeat.interval.ms", typ: TypeInt, def: "5000", check: atLeast(1),
 		broker: groups(func(g *Groups) *time.Duration { return &g.Defaults.HeartbeatInterval }),
-		doc:    "How often members of consumer groups are told to send heartbeats."},
+		doc:    "Heartbeat interval of members of consumer groups."},
 	{name: "group.consumer.max.assignment.interval.ms", typ: TypeInt, def: "15000", check: atLeast(0),
 		broker: groups(func(g *Groups) *time.Duration { return &g.maxAssignment }),
-		doc:    "The longest assignment interval that a group's own config can set."},
+		doc:    "Maximum assignment interval that a group config may set."},
 	{name: "group.consumer.max.heartbeat.interval.ms", typ: TypeInt, def: "15000", check: atLeast(1),
 		broker: groups(func(g *Groups) *time.Duration { return &g.maxHeartbeat }),
-		doc:    "The longest heartbeat interval that a group's own config can set."},
+		doc:    "Maximum heartbeat interval that a group config may set."},
 	{name: "group.consumer.max.session.timeout.ms", typ: TypeInt, def: "60000", check: atLeast(1),
 		broker: groups(func(g *Groups) *time.Duration { return &g.maxSession }),
-		doc:    "The longest session timeout that a group's own config can set."},
+		doc:    "Maximum session timeout that a group config may set."},
 	{name: "group.consumer.max.size", typ: TypeInt, def: "2147483647", check: atLeast(1),
 		broker: func(b *Broker, v value) { b.Groups.MaxSize = int(v.num) },
-		doc:    "The most members a consumer group may have."},
+		doc:    "Maximum number of members of a consumer group."},
 	{name: "group.consumer.migration.policy", typ: TypeString, def: "bidirectional", check: oneOf("disabled", "downgrade", "upgrade", "bidirectional"),
 		broker: func(b *Broker, v value) {
 			b.Groups.Upgrade = v.text == "upgrade" || v.text == "bidirectional"
@@ -64,16 +65,16 @@ var brokerGroupRows = []row{
 		doc: "Which groups with members may change their protocol: from classic to consumer (upgrade), back (downgrade), both, or none."},
 	{name: "group.consumer.min.assignment.interval.ms", typ: TypeInt, def: "0", check: atLeast(0),
 		broker: groups(func(g *Groups) *time.Duration { return &g.minAssignment }),
-		doc:    "The shortest assignment interval that a group's own config can set."},
+		doc:    "Minimum assignment interval that a group config may set."},
 	{name: "group.consumer.min.heartbeat.interval.ms", typ: TypeInt, def: "5000", check: atLeast(1),
 		broker: groups(func(g *Groups) *time.Duration { return &g.minHeartbeat }),
-		doc:    "The shortest heartbeat interval that a group's own config can set."},
+		doc:    "Minimum heartbeat interval that a group config may set."},
 	{name: "group.consumer.min.session.timeout.ms", typ: TypeInt, def: "45000", check: atLeast(1),
 		broker: groups(func(g *Groups) *time.Duration { return &g.minSession }),
-		doc:    "The shortest session timeout that a group's own config can set."},
+		doc:    "Minimum session timeout that a group config may set."},
 	{name: "group.consumer.session.timeout.ms", typ: TypeInt, def: "45000", check: atLeast(1),
 		broker: groups(func(g *Groups) *time.Duration { return &g.Defaults.SessionTimeout }),
-		doc:    "How long a member of a consumer group may be silent before it is removed."},
+		doc:    "Time without a heartbeat after which a member of a consumer group is removed."},
 }
 
 // assignors checks a list of assignors. It must not be empty, since its first one is the default for
@@ -82,7 +83,17 @@ func assignors(name string, v value) error {
 	if len(v.list) == 0 {
 		return refuse(name, "Configuration '%s' must not be empty.", name)
 	}
-	return listOf("uniform", "range")(name, v)
+	return listOf("uniform", "range")(name, value{list: assignorNames(v.list)})
+}
+
+// assignorNames replaces the class names of Kafka's own assignors with their short names.
+func assignorNames(list []string) (out []string) {
+	const pkg = "org.apache.kafka.coordinator.group.assignor."
+	short := map[string]string{pkg + "UniformAssignor": "uniform", pkg + "RangeAssignor": "range"}
+	for _, name := range list {
+		out = append(out, cmp.Or(short[name], name))
+	}
+	return out
 }
 
 // groupRow is one config of a group. means is the broker config that is its default, and set stores a
@@ -115,17 +126,17 @@ func millis(of func(*Groups) time.Duration) func(*Groups) int64 {
 // groupRows are the configs of groups (KIP-848, KIP-932, KIP-1071), by name.
 var groupRows = slices.Concat([]groupRow{
 	{row: row{name: "consumer.assignment.interval.ms", typ: TypeInt, def: "1000", check: atLeast(0),
-		doc: "How long the target assignment holds at least before the next one is made."},
+		doc: "Minimum time between two target assignments."},
 		means: "group.consumer.assignment.interval.ms", set: groupSpan(func(g *Group) *time.Duration { return &g.AssignmentInterval }),
 		min: millis(func(g *Groups) time.Duration { return g.minAssignment }), max: millis(func(g *Groups) time.Duration { return g.maxAssignment }),
 		bounds: [2]string{"group.consumer.min.assignment.interval.ms", "group.consumer.max.assignment.interval.ms"}},
 	{row: row{name: "consumer.heartbeat.interval.ms", typ: TypeInt, def: "5000", check: atLeast(1),
-		doc: "How often members are told to send heartbeats."},
+		doc: "Heartbeat interval of members."},
 		means: "group.consumer.heartbeat.interval.ms", set: groupSpan(func(g *Group) *time.Duration { return &g.HeartbeatInterval }),
 		min: millis(func(g *Groups) time.Duration { return g.minHeartbeat }), max: millis(func(g *Groups) time.Duration { return g.maxHeartbeat }),
 		bounds: [2]string{"group.consumer.min.heartbeat.interval.ms", "group.consumer.max.heartbeat.interval.ms"}},
 	{row: row{name: "consumer.session.timeout.ms", typ: TypeInt, def: "45000", check: atLeast(1),
-		doc: "How long a member may be silent before it is removed."},
+		doc: "Time without a heartbeat after which a member is removed."},
 		means: "group.consumer.session.timeout.ms", set: groupSpan(func(g *Group) *time.Duration { return &g.SessionTimeout }),
 		min: millis(func(g *Groups) time.Duration { return g.minSession }), max: millis(func(g *Groups) time.Duration { return g.maxSession }),
 		bounds: [2]string{"group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms"}},

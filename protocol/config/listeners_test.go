@@ -12,7 +12,7 @@ func loadProperties(mode Mode, flags map[string]string, lines string) (*Settings
 	for k, v := range flags {
 		all[k] = v
 	}
-	return Load(Given{Mode: mode, Flags: all, Env: func(string) string { return "" },
+	return Load(Given{Mode: mode, Flags: all,
 		ReadFile: func(string) ([]byte, error) { return []byte(strings.ReplaceAll(lines, "|", "\n")), nil }})
 }
 

@@ -113,7 +113,7 @@ func (l *loader) clients() {
 	case err != nil:
 		l.fail("%s: %w", bindOrigin, err)
 	case port != 0:
-		l.fail("%s: %q has a port; the port is --kafka-port", bindOrigin, bind)
+		l.fail("%s: %q must not have a port; use --kafka-port", bindOrigin, bind)
 	}
 	s.BindAddr = host
 	l.advertised()
@@ -126,9 +126,11 @@ func (l *loader) advertised() {
 	if origin == "" {
 		switch {
 		case portOrigin != "":
-			l.fail("%s: %s alone does not say where; give --advertised-addr HOST:%s instead", portOrigin, portText, portText)
+			l.fail("%s: missing host; use --advertised-addr HOST:%s", portOrigin, portText)
 		case s.Mode == RaftCluster && (s.BindAddr == "" || unspecified(s.BindAddr)):
-			l.fail("raft-cluster needs --advertised-addr, the name or address that clients reach this node by (or --bind-addr with one concrete address)")
+			if s.AdvertisedHost, s.AdvertisedPort = l.defaultAdvertisedHost(), s.KafkaPort; s.AdvertisedHost == "" {
+				l.fail("raft-cluster needs --advertised-addr, the host name or address at which clients reach this node")
+			}
 		case s.Mode == RaftCluster:
 			s.AdvertisedHost, s.AdvertisedPort = s.BindAddr, s.KafkaPort
 		}
@@ -136,11 +138,11 @@ func (l *loader) advertised() {
 	}
 	host, port, err := splitAddress(addr)
 	if err != nil {
-		l.fail("%s: %w; use host, host:port or [v6]:port", origin, err)
+		l.fail("%s: %w; use HOST, HOST:PORT or [IPv6]:PORT", origin, err)
 		return
 	}
 	if unspecified(host) {
-		l.fail("%s: %s is every address and none: clients cannot connect to it; use a name or address that they reach this node by", origin, host)
+		l.fail("%s: clients cannot connect to the wildcard address %s; use this node's name or address", origin, host)
 		return
 	}
 	s.AdvertisedHost, s.AdvertisedPort = host, s.KafkaPort
@@ -156,7 +158,7 @@ func (l *loader) advertised() {
 		l.fail("%s: %w", portOrigin, err)
 	case port != 0 && addrRank > portRank: // the port in the address has precedence
 	case port != 0 && port != n && addrRank == portRank:
-		l.fail("%s says port %d and %s says %d; give one of them", origin, port, portOrigin, n)
+		l.fail("%s sets port %d and %s sets %d; remove one of them", origin, port, portOrigin, n)
 	default:
 		s.AdvertisedPort = n
 	}

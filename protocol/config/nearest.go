@@ -24,3 +24,8 @@ func didYouMean(word string, names []string) string {
 	}
 	return ""
 }
+
+// isTypo reports whether word differs from name by no more than a slip of the fingers.
+func isTypo(word, name string) bool {
+	return len(word) > 8 && smetrics.WagnerFischer(word, name, 1, 1, 1) <= 2
+}

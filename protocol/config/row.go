@@ -50,9 +50,8 @@ type value struct {
 	list []string
 }
 
-// row is one of Kafka's configs. A value that is set is treated in one of three ways. If topic, broker or
-// means is set, it takes effect. If only is set, the listed values are accepted, since they describe what
-// this broker does anyway. All other values are refused.
+// row is one of Kafka's configs. It is in one of three classes: honoured (topic, broker, means or atStart is
+// set), accepted without effect (noEffect), or refused with the remedy in why, except for the values in only.
 type row struct {
 	name   string
 	typ    Type
@@ -69,6 +68,10 @@ type row struct {
 	means string
 	// atStart marks a config that takes effect through a load step, which reads it with loader.property.
 	atStart bool
+	// noEffect marks a config that is harmless to ignore; doc says why.
+	noEffect bool
+	// warn returns why an accepted value does not do what it asks for, or "".
+	warn func(v value) string
 	// own marks a config that is not in Kafka's list, or whose default or update mode differs on purpose.
 	own bool
 }
@@ -132,20 +135,20 @@ func (r *row) parse(text string) (value, error) {
 // accept parses text and refuses values that this broker does not support.
 func (r *row) accept(text string) (value, error) {
 	v, err := r.parse(text)
-	if err != nil || r.honoured() || slices.Contains(r.only, v.text) {
+	if err != nil || r.honoured() || r.noEffect || slices.Contains(r.only, v.text) {
 		return v, err
 	}
 	if len(r.only) > 0 {
-		return v, refuse(r.name, "Invalid value %s for configuration %s: %s; the only value is %s", text, r.name, r.why, quoted(r.only))
+		return v, refuse(r.name, "Invalid value %s for configuration %s: %s; remove the setting or use %s", text, r.name, r.why, quoted(r.only))
 	}
-	return v, refuse(r.name, "Configuration %s is not available: %s", r.name, r.why)
+	return v, refuse(r.name, "Configuration %s is not supported: %s", r.name, r.why)
 }
 
 func quoted(values []string) string {
 	out := make([]string, len(values))
 	for i, v := range values {
 		if out[i] = v; v == "" {
-			out[i] = "the empty one"
+			out[i] = "an empty value"
 		}
 	}
 	return strings.Join(out, " or ")

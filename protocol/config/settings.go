@@ -54,8 +54,11 @@ type Settings struct {
 	// be lost.
 	LostDirectory string
 
-	// Kafka has the broker configs from the config file. All of them are valid.
+	// Kafka has the static broker configs. All of them are valid.
 	Kafka map[string]string
+
+	Sources []string // where settings came from, the highest precedence first
+	Notices []Notice
 }
 
 // identity returns the broker configs that DescribeConfigs derives from the command line.

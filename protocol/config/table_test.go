@@ -39,7 +39,6 @@ var otherDefaults = map[string]string{
 	"offsets.topic.replication.factor":                 "by the number of nodes",
 	"transaction.state.log.replication.factor":         "by the number of nodes",
 	"share.coordinator.state.topic.replication.factor": "by the number of nodes",
-	"group.coordinator.rebalance.protocols":            "not configurable: features decide about streams groups",
 	"listener.security.protocol.map":                   "only PLAINTEXT",
 	"listeners":                                        "from the command line",
 	"log.dir":                                          "from the command line",
@@ -105,8 +104,8 @@ func TestRowsAreSound(t *testing.T) {
 					t.Errorf("default of %s: %v", r.name, err)
 				}
 			}
-			if r.honoured() && len(r.only) > 0 || !r.honoured() && r.why == "" {
-				t.Errorf("%s: neither honoured nor refused, or both", r.name)
+			if accepted := r.honoured() || r.noEffect; r.honoured() && r.noEffect || accepted == (r.why != "") {
+				t.Errorf("%s is not in exactly one class", r.name)
 			}
 			if r.doc == "" && r.means == "" {
 				t.Errorf("%s has no doc", r.name)

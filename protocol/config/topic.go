@@ -9,7 +9,9 @@ import (
 
 const (
 	never  = math.MaxInt64 // Kafka's "never" for intervals
-	tiered = "tiered storage is not available yet"
+	tiered = "Tiered storage is not implemented; all data stays on the local disk."
+
+	noUncleanElection = "A replica that lacks committed records is never elected automatically."
 )
 
 var neverText = strconv.FormatInt(never, 10)
@@ -20,7 +22,7 @@ var topicRows = []row{
 		topic: func(t *Topic, v value) {
 			t.Compact, t.Delete = slices.Contains(v.list, "compact"), slices.Contains(v.list, "delete")
 		},
-		doc: "How old records are discarded. delete: by retention.ms and retention.bytes; compact: all but the newest of each key; both may be given."},
+		doc: "delete discards old segments by retention.ms and retention.bytes; compact keeps the latest record of each key. Both may be given."},
 	{name: "compression.gzip.level", typ: TypeInt, def: "-1", check: gzipLevel,
 		topic: func(t *Topic, v value) { t.GzipLevel = int(v.num) },
 		doc:   "Level for compression.type=gzip; -1 is the codec's default."},
@@ -29,33 +31,33 @@ var topicRows = []row{
 		doc:   "Level for compression.type=lz4; 9 is the codec's default, which is fast."},
 	{name: "compression.type", typ: TypeString, def: "producer", check: oneOf("uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"),
 		topic: func(t *Topic, v value) { t.CompressionType = v.text },
-		doc:   "producer keeps batches as they come; a codec or uncompressed has the leader write them again in that form."},
+		doc:   "producer stores batches as received; a codec or uncompressed makes the leader recompress them."},
 	{name: "compression.zstd.level", typ: TypeInt, def: "3", check: between(-131072, 22),
 		topic: func(t *Topic, v value) { t.ZstdLevel = int(v.num) },
 		doc:   "Level for compression.type=zstd; 3 is the codec's default."},
 	{name: "delete.retention.ms", typ: TypeLong, def: "86400000", check: atLeast(0),
 		topic: func(t *Topic, v value) { t.DeleteRetentionMs = v.num },
-		doc:   "How long tombstones stay after the compaction that first came across them."},
-	{name: "file.delete.delay.ms", typ: TypeLong, def: "60000", check: atLeast(0), only: []string{"60000", "0"}, why: "deleted files go soon after",
-		doc: "The files of a deleted topic or segment lose their names at once and their room on the disk soon after, 200 MB a second, whatever this says; at once while there is little room."},
-	{name: "flush.messages", typ: TypeLong, def: neverText, check: atLeast(1), topic: holdsAnyway,
-		doc: "Every batch is synced to disk before it is acknowledged, whatever this says."},
-	{name: "flush.ms", typ: TypeLong, def: neverText, check: atLeast(0), topic: holdsAnyway,
-		doc: "Every batch is synced to disk before it is acknowledged, whatever this says."},
+		doc:   "How long tombstones are kept after their first compaction."},
+	{name: "file.delete.delay.ms", typ: TypeLong, def: "60000", check: atLeast(0), noEffect: true,
+		doc: "Deleted files are unlinked at once and their space is freed at 200 MB/s, or at once if the disk is nearly full."},
+	{name: "flush.messages", typ: TypeLong, def: neverText, check: atLeast(1), noEffect: true,
+		doc: "Every batch is synced to disk before it is acknowledged."},
+	{name: "flush.ms", typ: TypeLong, def: neverText, check: atLeast(0), noEffect: true,
+		doc: "Every batch is synced to disk before it is acknowledged."},
 	{name: "follower.replication.throttled.replicas", typ: TypeList, check: replicaList, topic: func(t *Topic, v value) { t.FollowerThrottled = v.text },
-		doc: "Replicas (partition:node, or *) that copy what they lack at follower.replication.throttled.rate; others copy at a node's 64 MiB/s."},
-	{name: "index.interval.bytes", typ: TypeInt, def: "4096", check: atLeast(0), topic: holdsAnyway,
-		doc: "Every batch has an index entry, so that none is further apart than this."},
+		doc: "Replicas (PARTITION:NODE, or *) that catch up at follower.replication.throttled.rate; others share 64 MiB/s per node."},
+	{name: "index.interval.bytes", typ: TypeInt, def: "4096", check: atLeast(0), noEffect: true,
+		doc: "Every batch has an index entry."},
 	{name: "leader.replication.throttled.replicas", typ: TypeList, check: replicaList, topic: func(t *Topic, v value) { t.LeaderThrottled = v.text },
-		doc: "Replicas (partition:node, or *) that as leaders give what others lack at leader.replication.throttled.rate."},
-	{name: "local.retention.bytes", typ: TypeLong, def: "-2", check: atLeast(-2), only: []string{"-2"}, why: tiered, doc: "-2: as retention.bytes."},
-	{name: "local.retention.ms", typ: TypeLong, def: "-2", check: atLeast(-2), only: []string{"-2"}, why: tiered, doc: "-2: as retention.ms."},
+		doc: "Replicas (PARTITION:NODE, or *) that send catch-up data at leader.replication.throttled.rate while they lead."},
+	{name: "local.retention.bytes", typ: TypeLong, def: "-2", check: atLeast(-2), noEffect: true, doc: tiered},
+	{name: "local.retention.ms", typ: TypeLong, def: "-2", check: atLeast(-2), noEffect: true, doc: tiered},
 	{name: "max.compaction.lag.ms", typ: TypeLong, def: neverText, check: atLeast(1),
 		topic: func(t *Topic, v value) { t.MaxCompactionLagMs = v.num },
-		doc:   "How long a record may stay uncompacted; the open segment is closed for it."},
+		doc:   "Maximum time a record stays uncompacted; the active segment is rolled if needed."},
 	{name: "max.message.bytes", typ: TypeInt, def: "1048588", check: atLeast(0),
 		topic: func(t *Topic, v value) { t.MaxMessageBytes = int32(v.num) },
-		doc:   "The largest record batch, in bytes as sent; a larger one gets MESSAGE_TOO_LARGE."},
+		doc:   "Maximum size of a record batch as sent; a larger one gets MESSAGE_TOO_LARGE."},
 	{name: "message.timestamp.after.max.ms", typ: TypeLong, def: "3600000", check: atLeast(0),
 		topic: func(t *Topic, v value) { t.TimestampAfterMaxMs = v.num },
 		doc:   "With CreateTime: how far a record's timestamp may be ahead of the leader's clock, else INVALID_TIMESTAMP."},
@@ -70,40 +72,35 @@ var topicRows = []row{
 		doc:   "Share of the closed segments that must be uncompacted before compaction starts."},
 	{name: "min.compaction.lag.ms", typ: TypeLong, def: "0", check: atLeast(0),
 		topic: func(t *Topic, v value) { t.MinCompactionLagMs = v.num },
-		doc:   "How long a record stays uncompacted at least."},
+		doc:   "Minimum time a record stays uncompacted."},
 	{name: "min.insync.replicas", typ: TypeInt, def: "1", check: atLeast(1),
 		topic: func(t *Topic, v value) { t.MinInsyncReplicas = int(v.num) },
 		doc:   "How many replicas must have synced a batch to disk before acks=all is answered; a majority is required besides."},
-	{name: "preallocate", typ: TypeBoolean, def: "false", only: []string{"false"}, why: "segments are written once and not preallocated",
-		doc: "Segments are not preallocated; the log that is written before them always is."},
-	{name: "remote.log.copy.disable", typ: TypeBoolean, def: "false", only: []string{"false"}, why: tiered, doc: "Part of tiered storage."},
-	{name: "remote.log.delete.on.disable", typ: TypeBoolean, def: "false", only: []string{"false"}, why: tiered, doc: "Part of tiered storage."},
-	{name: "remote.storage.enable", typ: TypeBoolean, def: "false", only: []string{"false"}, why: tiered, doc: "Whether old segments move to remote storage."},
+	{name: "preallocate", typ: TypeBoolean, def: "false", noEffect: true,
+		doc: "The write-ahead log is always preallocated, and segments never are."},
+	{name: "remote.log.copy.disable", typ: TypeBoolean, def: "false", noEffect: true, doc: tiered},
+	{name: "remote.log.delete.on.disable", typ: TypeBoolean, def: "false", noEffect: true, doc: tiered},
+	{name: "remote.storage.enable", typ: TypeBoolean, def: "false", noEffect: true, warn: ifTrue(tiered), doc: tiered},
 	{name: "retention.bytes", typ: TypeLong, def: "-1",
 		topic: func(t *Topic, v value) { t.RetentionBytes = v.num },
-		doc:   "How large a partition may grow before its oldest segments are deleted; -1: without limit."},
+		doc:   "Size of a partition above which its oldest segments are deleted; -1: unlimited."},
 	{name: "retention.ms", typ: TypeLong, def: "604800000", check: atLeast(-1),
 		topic: func(t *Topic, v value) { t.RetentionMs = v.num },
-		doc:   "How old a segment's newest record may get before the segment is deleted; -1: without limit."},
+		doc:   "A segment is deleted when its newest record is older than this; -1: unlimited."},
 	{name: "segment.bytes", typ: TypeInt, def: "1073741824", check: atLeast(1 << 20),
 		topic: func(t *Topic, v value) { t.SegmentBytes = v.num },
-		doc:   "Size at which a segment is closed and the next one begins."},
-	{name: "segment.index.bytes", typ: TypeInt, def: "10485760", check: atLeast(4), topic: holdsAnyway,
-		doc: "The index grows with its segment, whatever this says."},
+		doc:   "Size at which a segment is rolled."},
+	{name: "segment.index.bytes", typ: TypeInt, def: "10485760", check: atLeast(4), noEffect: true,
+		doc: "The index grows with its segment."},
 	{name: "segment.jitter.ms", typ: TypeLong, def: "0", check: atLeast(0),
 		topic: func(t *Topic, v value) { t.SegmentJitterMs = v.num },
-		doc:   "By how much segments are closed earlier than segment.ms says, at most, so that those of many partitions are not closed at once."},
+		doc:   "Maximum jitter subtracted from segment.ms, so that partitions do not all roll at once."},
 	{name: "segment.ms", typ: TypeLong, def: "604800000", check: atLeast(1),
 		topic: func(t *Topic, v value) { t.SegmentMs = v.num },
-		doc:   "Age at which a segment is closed and the next one begins."},
-	{name: "unclean.leader.election.enable", typ: TypeBoolean, def: "false", only: []string{"false"}, why: "a leader always has every committed record",
-		doc: "A replica that lacks committed records never becomes leader."},
+		doc:   "Age at which a segment is rolled."},
+	{name: "unclean.leader.election.enable", typ: TypeBoolean, def: "false", noEffect: true,
+		warn: ifTrue(noUncleanElection), doc: noUncleanElection},
 }
-
-// holdsAnyway is for configs that have no effect here, since every value asks for no more than the
-// broker does anyway. They are accepted because topics with them could not be created otherwise: Kafka
-// Streams 2.0 sets segment.index.bytes, and MirrorMaker copies the configs of Apache Kafka's topics.
-func holdsAnyway(*Topic, value) {}
 
 func gzipLevel(name string, v value) error {
 	if v.num == -1 {
@@ -177,7 +174,7 @@ func (t *Topic) override(overrides map[string]string) (problem error) {
 	for _, name := range sortedKeys(overrides) {
 		var v value
 		var err error
-		r := find(topicRows, name)
+		r := findTopic(name)
 		if r == nil {
 			err = refuse(name, "Unknown topic config name: %s", name)
 		} else {

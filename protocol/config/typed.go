@@ -63,6 +63,7 @@ type Broker struct {
 	OffsetsRetentionCheck     time.Duration
 	OffsetMetadataMaxBytes    int
 	AutoCreateTopics          bool
+	DeleteTopics              bool
 	AutoLeaderRebalance       bool          // leadership returns to preferred replicas
 	LeaderImbalanceCheck      time.Duration // how often a node looks for leaderships to hand over
 	RequestMaxBytes           int

@@ -1,0 +1,158 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// controllerRows are the configs by which a KRaft node's file describes its cluster.
+var controllerRows = []row{
+	{name: "controller.listener.names", typ: TypeList, none: true, atStart: true, own: true,
+		doc: "The listener whose address becomes --raft-addr in a cluster. A single node does not open it."},
+	{name: "controller.quorum.bootstrap.servers", typ: TypeList, atStart: true,
+		doc: "May name only this node. A cluster needs controller.quorum.voters, which has the node ids."},
+	{name: "controller.quorum.voters", typ: TypeList, atStart: true,
+		doc: "The founding nodes, as ID@HOST:PORT. More than one means raft-cluster with these --peers and --bootstrap."},
+	{name: "process.roles", typ: TypeList, def: "broker,controller", check: listOf("broker", "controller"),
+		atStart: true, doc: "Every node is both broker and controller. A dedicated controller's file is refused."},
+}
+
+func listenerName(entry string) string {
+	name, _, _ := strings.Cut(entry, "://")
+	return strings.ToUpper(name)
+}
+
+// protocolOf returns the security protocol that the protocol map gives a listener, or else its name.
+func (l *loader) protocolOf(listener string) string {
+	for _, pair := range elements(strings.ToUpper(l.properties["listener.security.protocol.map"].value)) {
+		if name, protocol, _ := strings.Cut(pair, ":"); strings.TrimSpace(name) == listener {
+			return strings.TrimSpace(protocol)
+		}
+	}
+	return listener
+}
+
+// kraft translates a KRaft node's quorum into options, and removes the controller listeners from the listeners.
+func (l *loader) kraft() {
+	names := elements(strings.ToUpper(l.properties["controller.listener.names"].value))
+	if len(names) > 0 {
+		l.controller = names[0]
+	}
+	own := l.ownHosts()
+	bound := l.takeListeners("listeners", names)
+	l.takeListeners("advertised.listeners", names)
+	roles := l.properties["process.roles"]
+	if roles.value == "controller" {
+		l.fail("%s: Chronik has no dedicated controllers; start only the brokers, each with a controller listener "+
+			"and with all brokers in controller.quorum.voters", roles.origin)
+		return
+	}
+	voters := l.properties["controller.quorum.voters"]
+	switch servers := l.properties["controller.quorum.bootstrap.servers"]; {
+	case l.rank("peers") > 0 || l.rank("join") > 0: // Chronik's own options describe the cluster
+	case voters.value != "":
+		l.voters(voters)
+	case servers.value != "" && !namesOnly(servers.value, own, bound.value):
+		l.fail("%s names other nodes without their ids; set controller.quorum.voters=ID@HOST:PORT,... on every "+
+			"node, or remove this setting to run a single node", servers.origin)
+	}
+	if l.s.Mode != RaftCluster || l.controller == "" {
+		return
+	}
+	if strings.HasPrefix(bound.value, ":") {
+		bound.value = "0.0.0.0" + bound.value
+	}
+	if bound.value != "" {
+		l.imply("raft-addr", bound.value, bound)
+	}
+	protocols := l.properties["listener.security.protocol.map"]
+	l.controllerSecurity(cmp.Or(protocols.origin, l.properties["controller.listener.names"].origin))
+}
+
+// controllerSecurity refuses a controller listener whose protection the peer port does not give.
+func (l *loader) controllerSecurity(origin string) {
+	switch protocol := l.protocolOf(l.controller); {
+	case strings.HasSuffix(protocol, "SSL"):
+		l.fail("%s: controller listener %s asks for %s, but traffic between nodes is not encrypted; "+
+			"use PLAINTEXT and --cluster-secret", origin, l.controller, protocol)
+	case protocol == "SASL_PLAINTEXT" && l.rank("cluster-secret") == 0:
+		l.fail("%s: controller listener %s asks for authentication, which nodes do with a shared secret; "+
+			"set CHRONIK_CLUSTER_SECRET on every node", origin, l.controller)
+	}
+}
+
+// takeListeners removes the named listeners from a property, and returns the address of the first name.
+func (l *loader) takeListeners(key string, names []string) (first setting) {
+	p, ok := l.properties[key]
+	if !ok || len(names) == 0 {
+		return first
+	}
+	var rest []string
+	for _, entry := range elements(p.value) {
+		switch name := listenerName(entry); {
+		case name == names[0]:
+			first = p
+			_, first.value, _ = strings.Cut(entry, "://")
+		case !slices.Contains(names, name):
+			rest = append(rest, entry)
+		}
+	}
+	p.value = strings.Join(rest, ",")
+	l.properties[key] = p
+	return first
+}
+
+// ownHosts returns the names by which the settings refer to this node.
+func (l *loader) ownHosts() []string {
+	hosts := []string{"localhost", l.given.Hostname}
+	for _, entry := range elements(l.properties["listeners"].value + "," + l.properties["advertised.listeners"].value) {
+		_, addr, _ := strings.Cut(entry, "://")
+		if host, _, err := splitAddress(addr); err == nil {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
+}
+
+// namesOnly reports whether a list of servers has only this node, whose controller listener is at bound.
+func namesOnly(servers string, own []string, bound string) bool {
+	host, port, err := splitAddress(servers)
+	ip, _ := netip.ParseAddr(host)
+	return err == nil && strings.HasSuffix(bound, ":"+strconv.Itoa(port)) &&
+		(ip.IsLoopback() || slices.ContainsFunc(own, func(h string) bool { return strings.EqualFold(h, host) }))
+}
+
+// voters makes the nodes of a static quorum the founding nodes of the cluster.
+func (l *loader) voters(p setting) {
+	self, ok := l.nodeID()
+	if !ok {
+		if l.rank("node-id") == 0 && (strings.Contains(p.value, ",") || l.s.Mode == RaftCluster) {
+			l.fail("%s needs node.id, the id of this node among the voters", p.origin)
+		}
+		return
+	}
+	single := !strings.Contains(strings.Trim(p.value, ", "), ",")
+	if single && l.s.Mode == Standalone && strings.HasPrefix(p.value, fmt.Sprintf("%d@", self)) {
+		return // nobody connects to its address, which is often 0.0.0.0
+	}
+	peers, err := ParsePeers(strings.Trim(p.value, ", "))
+	switch {
+	case err != nil:
+		l.fail("%s: %w", p.origin, err)
+	case !slices.ContainsFunc(peers, func(x Peer) bool { return x.ID == self }):
+		l.fail("%s does not list this node (%d), and Chronik has no dedicated controllers; list all brokers there, "+
+			"or add this node to a running cluster with raft-cluster --join HOST:PORT", p.origin, self)
+	case l.s.Mode == Standalone && l.given.ExplicitMode:
+		l.fail("%s describes a cluster of %d nodes; remove the command standalone", p.origin, len(peers))
+	default:
+		l.s.Mode = RaftCluster
+		l.imply("peers", strings.Trim(p.value, ", "), p)
+		if l.rank("bootstrap") == 0 {
+			l.imply("bootstrap", "true", p)
+		}
+	}
+}

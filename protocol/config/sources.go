@@ -1,0 +1,244 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+)
+
+// setting is a value and where it was set.
+type setting struct {
+	value  string
+	origin string // for messages: the flag, the variable, or the key with its file and line
+	rank   int    // the higher one has precedence; 0: not set
+}
+
+// The ranks of the sources.
+const (
+	rankFile = iota + 1
+	rankKafkaEnv
+	rankEnv
+	rankOverride
+	rankFlag
+)
+
+// Notice is a log line about the settings, to be written once at start.
+type Notice struct {
+	Level   slog.Level
+	Message string
+	Attrs   []slog.Attr
+}
+
+func (l *loader) notice(level slog.Level, message string, attrs ...slog.Attr) {
+	l.s.Notices = append(l.s.Notices, Notice{level, message, attrs})
+}
+
+// readSources collects the options and properties of all sources.
+func (l *loader) readSources() error {
+	if len(l.given.Flags)+len(l.given.Overrides) > 0 {
+		l.s.Sources = append(l.s.Sources, "command line")
+	}
+	for name, v := range l.given.Flags {
+		l.options[name] = setting{v, "--" + name, rankFlag}
+	}
+	for _, o := range l.given.Overrides {
+		key, v, ok := strings.Cut(o, "=")
+		if key = strings.TrimSpace(key); !ok || key == "" {
+			return fmt.Errorf("--override %q: use --override KEY=VALUE", o)
+		}
+		l.put(key, setting{strings.TrimSpace(v), "--override " + shownKey(key), rankOverride})
+	}
+	l.readChronikVariables()
+	shared := l.readKafkaVariables()
+	if err := l.readFile(); err != nil {
+		return err
+	}
+	l.putSharedVariables(shared)
+	return nil
+}
+
+// put sets a property, unless a source with a higher precedence has set it. Within a source the last one wins.
+func (l *loader) put(key string, s setting) {
+	if s.rank >= l.properties[key].rank {
+		l.properties[key] = s
+	}
+}
+
+func (l *loader) readFile() error {
+	name, origin := l.value("config")
+	l.s.ConfigFile = name
+	switch {
+	case origin == "":
+		return nil
+	case name == "":
+		return fmt.Errorf(emptyText, origin)
+	}
+	raw, err := l.given.ReadFile(name)
+	if err != nil {
+		return fmt.Errorf("%s: %w", origin, err)
+	}
+	lines, err := parseProperties(raw)
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	for _, e := range lines {
+		if e.key == literalKey {
+			e.value = e.raw
+		}
+		key := strings.TrimSpace(e.key) // Java keeps a no-break space, and Kafka then ignores the line
+		origin := fmt.Sprintf("%s (%s line %d)", shownKey(key), name, e.number)
+		l.put(key, setting{strings.TrimSpace(e.value), origin, rankFile})
+	}
+	l.s.Sources = append(l.s.Sources, name)
+	return nil
+}
+
+// classify turns properties into options where they name one, and checks all others.
+func (l *loader) classify() {
+	keys := slices.SortedFunc(maps.Keys(l.properties), func(a, b string) int {
+		return cmp.Or(l.properties[b].rank-l.properties[a].rank, strings.Compare(a, b))
+	})
+	var ineffective []string
+	unknown := 0
+	for _, key := range keys {
+		p := l.properties[key]
+		if o := optionOfKey(key); o != nil {
+			l.optionProperty(o, key, p)
+			continue
+		}
+		r := findBroker(key)
+		if r == nil {
+			if unknown++; unknown > maxUnknownKeys {
+				l.fail("more than %d unknown settings; expected Kafka broker configs as key=value", maxUnknownKeys)
+				return
+			}
+			l.unknownKey(key, p)
+			continue
+		}
+		if isIdentity(r) {
+			continue
+		}
+		_, v, err := acceptBroker(key, p.value)
+		switch {
+		case err != nil:
+			l.fail("%s: %v", p.origin, err)
+		case r.ineffective() && r.warning(v) != "":
+			l.notice(slog.LevelWarn, "setting has no effect", slog.String("setting", p.origin),
+				slog.String("detail", r.warning(v)))
+		case r.ineffective():
+			ineffective = append(ineffective, key)
+		case r.warning(v) != "":
+			l.notice(slog.LevelWarn, "value has no effect", slog.String("setting", p.origin),
+				slog.String("detail", r.warning(v)))
+		}
+		l.checkReferences(p)
+	}
+	if len(ineffective) > 0 {
+		slices.Sort(ineffective)
+		l.notice(slog.LevelInfo, "settings have no effect in Chronik",
+			slog.String("settings", strings.Join(ineffective, ",")))
+	}
+}
+
+// keepProperties stores the static broker configs in the settings.
+func (l *loader) keepProperties() {
+	for key, p := range l.properties {
+		if _, _, err := acceptBroker(key, p.value); err != nil {
+			continue
+		}
+		if l.s.Kafka == nil {
+			l.s.Kafka = map[string]string{}
+		}
+		l.s.Kafka[key] = p.value
+	}
+}
+
+// checkReferences refuses a value that Kafka would resolve through a config provider: taken literally, it could
+// become a password.
+func (l *loader) checkReferences(p setting) {
+	for _, provider := range elements(l.properties["config.providers"].value) {
+		if strings.Contains(p.value, "${"+provider+":") {
+			l.fail("%s: config providers are not supported; set the value itself, for example as a KAFKA_* variable",
+				p.origin)
+		}
+	}
+}
+
+func (l *loader) optionProperty(o *Option, key string, p setting) {
+	_, hasDirs := l.properties["log.dirs"]
+	l.checkReferences(p)
+	switch {
+	case o.Name == "config":
+		l.fail("%s: name the config file with --config or CHRONIK_CONFIG", p.origin)
+	case key == "log.dir" && hasDirs: // as in Kafka
+	case o.Name == "node-id" && key != o.Name && p.value == "-1": // Kafka's "not set"
+	case o.Name == "data-dir" && key != o.Name && strings.Contains(p.value, ","):
+		if l.rank(o.Name) <= p.rank {
+			l.imply(o.Name, l.chooseDirectory(p), p)
+		}
+	case o.Name == "data-dir" && strings.Contains(p.value, ","):
+		l.fail("%s: expected one directory, not a list", p.origin)
+	default:
+		l.imply(o.Name, p.value, p)
+	}
+}
+
+// chooseDirectory picks the node's one data directory from Kafka's list: the one in use, or else the first.
+func (l *loader) chooseDirectory(p setting) string {
+	dirs := slices.DeleteFunc(elements(p.value), func(d string) bool { return d == "" })
+	if len(dirs) < 2 {
+		return strings.Join(dirs, "")
+	}
+	used := slices.DeleteFunc(slices.Clone(dirs), func(d string) bool {
+		_, err := l.given.ReadFile(path.Join(d, "format.json"))
+		return err != nil
+	})
+	if len(used) > 1 {
+		l.fail("%s: both %s and %s hold a node's data; list only one", p.origin, used[0], used[1])
+	}
+	dir := append(used, dirs[0])[0]
+	l.notice(slog.LevelWarn, "a node has one data directory; ignoring the others",
+		slog.String("setting", p.origin), slog.String("dir", dir))
+	return dir
+}
+
+func optionOfKey(key string) *Option {
+	for i := range Options {
+		if Options[i].Name == key || slices.Contains(Options[i].Keys, key) {
+			return &Options[i]
+		}
+	}
+	return nil
+}
+
+// option returns an option's setting with the highest precedence.
+func (l *loader) option(name string) setting { return l.options[name] }
+
+// value returns the text of an option and where it was set. Both are empty if it is not set.
+func (l *loader) value(name string) (text, origin string) {
+	s := l.option(name)
+	return s.value, s.origin
+}
+
+// rank returns the precedence of the source that an option was set by, 0 if it is not set.
+func (l *loader) rank(name string) int { return l.option(name).rank }
+
+// property returns the setting of a Kafka broker config with the highest precedence.
+func (l *loader) property(name string) (setting, bool) {
+	s, ok := l.properties[name]
+	return s, ok
+}
+
+// imply sets an option to a value that follows from a property, unless a source with a higher precedence sets it.
+func (l *loader) imply(option, value string, from setting) {
+	switch old := l.options[option]; {
+	case old.rank == from.rank && old.value != value:
+		l.fail("%s and %s set --%s to different values; remove one of them", from.origin, old.origin, option)
+	case old.rank < from.rank:
+		l.options[option] = setting{value, from.origin, from.rank}
+	}
+}

@@ -1,0 +1,73 @@
+package config
+
+import (
+	"log/slog"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+const (
+	// maxUnknownKeys bounds the warnings and the search for similar names.
+	maxUnknownKeys = 200
+	maxKeyLength   = 128
+)
+
+// securityWords mark a name as that of a security setting.
+var securityWords = strings.Fields(`acl acls auth authentication authorization authorizer cert certificate
+	credentials encrypt encryption everyone jaas kerberos keystore ldap mtls oauth oauthbearer password principal
+	rbac sasl scram secret secure security ssl super superusers tls token truststore`)
+
+func looksLikeSecurity(key string) bool {
+	words := strings.FieldsFunc(strings.ToLower(key), func(r rune) bool { return !unicode.IsLetter(r) })
+	return slices.ContainsFunc(words, func(w string) bool { return slices.Contains(securityWords, w) })
+}
+
+// unknownKey warns about a key, as Kafka starts with unknown ones. It refuses the key if it, or the setting that
+// it probably means, concerns security.
+func (l *loader) unknownKey(key string, p setting) {
+	near := nearestKey(key)
+	if !looksLikeSecurity(key) && !looksLikeSecurity(near) {
+		l.warnUnused("ignoring unknown setting", p.origin, near)
+		return
+	}
+	remedy := "remove it to start without it"
+	if near != "" {
+		remedy = "did you mean " + near + "?"
+	}
+	l.fail("%s: unknown setting that may concern security; %s", p.origin, remedy)
+}
+
+func (l *loader) warnUnused(message, origin, near string) {
+	attrs := []slog.Attr{slog.String("setting", origin)}
+	if near != "" {
+		attrs = append(attrs, slog.String("did_you_mean", near))
+	}
+	l.notice(slog.LevelWarn, message, attrs...)
+}
+
+// nearestKey returns the known key that is most similar to key, or "".
+func nearestKey(key string) string {
+	if len(key) > maxKeyLength {
+		return ""
+	}
+	key = strings.TrimLeft(strings.ToLower(key), "-")
+	if rest, ok := strings.CutPrefix(key, "kafka_"); ok { // a variable, pasted into the file
+		key = strings.TrimPrefix(rest, "cfg_")
+	}
+	key = strings.ReplaceAll(strings.TrimPrefix(key, "chronik_"), "_", ".")
+	return nearest(key, slices.Concat(BrokerConfigNames(), sortedKeys(refusedBroker), OptionNames()))
+}
+
+// shownKey returns a key as messages show it. A long run of letters is hidden: it is probably a line of a private
+// key whose continuation mark is missing.
+func shownKey(key string) string {
+	switch {
+	case len(key) > maxKeyLength || len(key) > 24 && !strings.ContainsAny(key, "._-"):
+		return "text"
+	case key == "" || strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r > '~' }):
+		return strconv.QuoteToASCII(key)
+	}
+	return key
+}

@@ -1,0 +1,60 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// retiredRows are the configs of Kafka before 4.0 that take effect: the addresses, where listeners is not set.
+var retiredRows = []row{
+	{name: "advertised.host.name", typ: TypeString, none: true, atStart: true, own: true,
+		doc: "Kafka before 3.0: the advertised host, unless advertised.listeners is set."},
+	{name: "advertised.port", typ: TypeInt, none: true, atStart: true, own: true,
+		doc: "Kafka before 3.0: the advertised port, unless advertised.listeners is set."},
+	{name: "host.name", typ: TypeString, none: true, atStart: true, own: true,
+		doc: "Kafka before 3.0: the address to listen on, unless listeners is set."},
+	{name: "port", typ: TypeInt, none: true, atStart: true, own: true,
+		doc: "Kafka before 3.0: the port for clients, unless listeners is set."},
+}
+
+// retiredAddresses translates the settings that preceded listeners into options.
+func (l *loader) retiredAddresses() {
+	translate := func(key, option, unless string) {
+		if p := l.properties[key]; p.value != "" && l.properties[unless].value == "" {
+			l.imply(option, p.value, p)
+		}
+	}
+	translate("host.name", "bind-addr", "listeners")
+	translate("port", "kafka-port", "listeners")
+	translate("advertised.host.name", "advertised-addr", "advertised.listeners")
+	if l.rank("advertised-addr") > 0 {
+		translate("advertised.port", "advertised-port", "advertised.listeners")
+	}
+}
+
+// refuseZooKeeperCluster returns an error if the settings are those of one broker among several that found each
+// other through ZooKeeper. Each would otherwise become a cluster of its own.
+func (l *loader) refuseZooKeeperCluster() error {
+	connect := l.properties["zookeeper.connect"]
+	if connect.value == "" || l.s.Mode == RaftCluster || l.properties["controller.quorum.voters"].value != "" {
+		return nil
+	}
+	evidence := ""
+	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor",
+		"transaction.state.log.replication.factor", "min.insync.replicas", "transaction.state.log.min.isr"} {
+		if n, err := strconv.Atoi(l.properties[key].value); err == nil && n > 1 {
+			evidence = cmp.Or(evidence, fmt.Sprintf("%s=%d", key, n))
+		}
+	}
+	if strings.Contains(connect.value, ",") {
+		evidence = cmp.Or(evidence, "several ZooKeeper servers")
+	}
+	if evidence == "" {
+		return nil
+	}
+	return fmt.Errorf("%s: these settings describe a cluster (%s), and Chronik does not use ZooKeeper. Replace "+
+		"zookeeper.connect on every broker with controller.quorum.voters=ID@HOST:PORT,... listing all brokers, each "+
+		"with a free port; see docs/moving-from-kafka.md in the manual", connect.origin, evidence)
+}
