@@ -88,6 +88,8 @@ type Node struct {
 	Replicas atomic.Int64
 	// Budget is the node's memory and its shares. It never changes.
 	Budget budget.Budget
+	// Usage is what groups, producers and transactions use of their shares.
+	Usage budget.Usage
 	// Backlog is what the replicas have waiting for segments.
 	Backlog Backlog
 	// Rounds is twice the number of rounds of the log that have ended, plus one while any is under way. If

@@ -54,10 +54,12 @@ type Broker struct {
 	kafkaListener, raftListener env.Listener
 	connections                 *connection.Shared
 	replicas                    map[wal.GroupID]*child
-	spawner                     *actors.Spawner                  // of replicas
-	leaving                     map[wal.GroupID]bool             // replicas that are being stopped and deleted
-	order                       []wal.GroupID                    // of replicas, sorted; they get messages in this order
-	awake                       awake                            // the replicas that get ticks
+	spawner                     *actors.Spawner      // of replicas
+	leaving                     map[wal.GroupID]bool // replicas that are being stopped and deleted
+	order                       []wal.GroupID        // of replicas, sorted; they get messages in this order
+	awake                       awake                // the replicas that get ticks
+	overfull                    overfull             // the replicas that wait for memory
+	usage                       usage
 	moving                      moving                           // leaderships that are handed over to other nodes
 	seen                        map[kafka.TopicID]*cluster.Topic // topics as of the last reconciliation
 	again                       map[kafka.TopicID]bool           // those in seen that wait for a newer image
@@ -171,6 +173,7 @@ func (b *Broker) started(ctx actor.Context) {
 		b.startMetadata(ctx)
 	}
 	b.gauges()
+	b.registerUsage()
 	n.Env.Clock.After(tickEvery, b.sendTick)
 }
 
@@ -241,6 +244,8 @@ func (b *Broker) tick(ctx actor.Context) {
 	b.tickOpen(ctx)
 	b.tickLeaders(ctx)
 	b.tickRenewals(ctx)
+	b.tickOverfull(ctx)
+	b.logRefusals()
 	b.tickShutdown(ctx)
 	b.node.Env.Clock.After(tickEvery, b.sendTick)
 }

@@ -19,6 +19,8 @@
 //     deletion has been applied. Group numbers are given out in order, so a group below Image.NextGroup
 //     that belongs to no topic was deleted.
 //
+//     The exception is a node whose memory cannot hold all its replicas: the newest wait (overfull.go).
+//
 //  3. A replica without data on disk is created only from an image that includes everything this node has
 //     ever applied. Data of another Raft id than such an image names is deleted. Both are decided from one
 //     image: the View may get a newer one at any moment, which says nothing about the older one.
@@ -64,6 +66,8 @@
 //	peers.go      links, unknown nodes, gossip
 //	seen.go       members whose address has changed
 //	reconcile.go  starting and stopping replicas
+//	overfull.go   replicas that wait for memory
+//	usage.go      metrics and warnings of the memory budget
 //	renewal.go    replicas that cannot start with what is on disk
 //	leaders.go    the leadership table
 //	moving.go     handing leadership over

@@ -1,12 +1,12 @@
 package broker
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
 	"math"
 	"slices"
-	"sort"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -64,7 +64,10 @@ func (b *Broker) reconcile(ctx actor.Context) {
 			names = append(names, name)
 		}
 	}
-	sort.Strings(names)
+	// Oldest first: replicas are then appended to order, and the newest wait if memory is short.
+	slices.SortFunc(names, func(x, y string) int {
+		return cmp.Compare(im.Topics[x].Partitions[0].Group, im.Topics[y].Partitions[0].Group)
+	})
 	for _, name := range names {
 		t := im.Topics[name]
 		b.ignored.add(b.log, config.IgnoredTopicConfigs(t.Configs), slog.String("topic", name))
@@ -101,6 +104,7 @@ func (b *Broker) reconcile(ctx actor.Context) {
 // false if the partition must be looked at again.
 func (b *Broker) reconcilePartition(ctx actor.Context, im *cluster.Image, t *cluster.Topic, p *cluster.Partition) bool {
 	self := p.ReplicaOf(b.node.Self())
+	delete(b.overfull.waiting, p.Group)
 	c, stored := b.replicas[p.Group], b.stored(p.Group)
 	switch {
 	case b.leaving[p.Group]: // replicaGone looks at it again
@@ -190,6 +194,9 @@ func configsOf(t *cluster.Topic) map[string]string {
 
 // spawnReplica starts a partition's replica, which may be new or found on disk.
 func (b *Broker) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster.Partition, self wal.ReplicaID) {
+	if b.postpone(t, p) {
+		return
+	}
 	name := fmt.Sprintf("%s-%d", t.Name, p.Index)
 	birth := wal.Birth{Group: p.Group, Name: name, Topic: t.ID, Partition: int32(p.Index), Voters: p.BirthVoters()}
 	if self != b.node.Self() {
@@ -278,6 +285,7 @@ func (b *Broker) remove(ctx actor.Context, t *cluster.Topic, p *cluster.Partitio
 		delete(b.said, g)
 	}
 	delete(b.leading, g)
+	delete(b.overfull.waiting, g)
 	c := b.replicas[g]
 	if c == nil {
 		return
@@ -289,6 +297,7 @@ func (b *Broker) remove(ctx actor.Context, t *cluster.Topic, p *cluster.Partitio
 	}
 	b.node.Replicas.Store(int64(len(b.order)))
 	b.leaving[g] = true
+	b.overfull.freed = b.ticks + uint64(lingering/tickEvery)
 	// The highest epoch is after any in which the replica led, so that its late reports are ignored.
 	b.elected(ctx, t, p, math.MaxInt32, false)
 	ctx.Send(c.pid, &message.StopReplica{Delete: true})

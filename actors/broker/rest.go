@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -13,23 +14,40 @@ import (
 // awake lists the replicas that get ticks, sorted. Those that rest cost almost nothing: their time is
 // checked now and then.
 type awake struct {
-	groups []wal.GroupID
-	next   wal.GroupID  // the first that gets the next tick, if not all do
-	count  atomic.Int64 // for the gauge
+	groups  []wal.GroupID
+	changes map[wal.GroupID]bool // since the last turn; true: added
+	next    wal.GroupID          // the first that gets the next tick, if not all do
+	count   atomic.Int64         // for the gauge
 }
 
-func (a *awake) add(g wal.GroupID) {
-	if at, ok := slices.BinarySearch(a.groups, g); !ok {
-		a.groups = slices.Insert(a.groups, at, g)
-		a.count.Store(int64(len(a.groups)))
+func (a *awake) add(g wal.GroupID)    { a.change(g, true) }
+func (a *awake) remove(g wal.GroupID) { a.change(g, false) }
+
+func (a *awake) change(g wal.GroupID, in bool) {
+	if a.changes == nil {
+		a.changes = map[wal.GroupID]bool{}
 	}
+	a.changes[g] = in
 }
 
-func (a *awake) remove(g wal.GroupID) {
-	if at, ok := slices.BinarySearch(a.groups, g); ok {
-		a.groups = slices.Delete(a.groups, at, at+1)
-		a.count.Store(int64(len(a.groups)))
+// merge applies the changes in one pass. One at a time, they would cost the square of their number at a start.
+func (a *awake) merge() {
+	if a.changes == nil {
+		return
 	}
+	merged, rest := make([]wal.GroupID, 0, len(a.groups)+len(a.changes)), a.groups
+	for _, g := range slices.Sorted(maps.Keys(a.changes)) {
+		at, found := slices.BinarySearch(rest, g)
+		merged, rest = append(merged, rest[:at]...), rest[at:]
+		if found {
+			rest = rest[1:]
+		}
+		if a.changes[g] {
+			merged = append(merged, g)
+		}
+	}
+	a.groups, a.changes = append(merged, rest...), nil
+	a.count.Store(int64(len(a.groups)))
 }
 
 // Thousands of groups are awake when a node starts, dies or is replaced. With ten heartbeats a second for each,
@@ -44,6 +62,7 @@ const (
 
 // turn calls tick for the replicas that get this tick.
 func (a *awake) turn(tick func(wal.GroupID)) {
+	a.merge()
 	all := len(a.groups)
 	from, _ := slices.BinarySearch(a.groups, a.next)
 	for i := range min(all, max(tickedAtOnce, (all+slowest-1)/slowest)) {

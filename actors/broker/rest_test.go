@@ -1,6 +1,9 @@
 package broker
 
 import (
+	"maps"
+	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"chronik/wal"
@@ -29,6 +32,28 @@ func TestTurns(t *testing.T) {
 		}
 		if len(last) != c.awake {
 			t.Errorf("%d of %d got ticks", len(last), c.awake)
+		}
+	}
+}
+
+func TestAwakeFollowsChanges(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	var a awake
+	want := map[wal.GroupID]bool{}
+	for range 200 {
+		for range r.IntN(20) {
+			if g := wal.GroupID(r.IntN(40)); r.IntN(2) == 0 {
+				a.add(g)
+				want[g] = true
+			} else {
+				a.remove(g)
+				delete(want, g)
+			}
+		}
+		var got []wal.GroupID
+		a.turn(func(g wal.GroupID) { got = append(got, g) })
+		if slices.Sort(got); !slices.Equal(got, slices.Sorted(maps.Keys(want))) || a.count.Load() != int64(len(want)) {
+			t.Fatalf("%v get ticks, want %v", got, want)
 		}
 	}
 }

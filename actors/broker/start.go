@@ -236,6 +236,9 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 		return nil, err
 	}
 	node.Budget = cmp.Or(o.Budget, budget.Derive(budget.Limits{Setting: cfg.Memory}))
+	if err := checkCapacity(o.Settings.Mode, cfg, node.Budget); err != nil {
+		return nil, err
+	}
 	b.config.Store(cfg)
 	node.Config = b.config.Load
 	if st.snapshot == nil && o.Settings.Mode == config.Standalone {

@@ -76,8 +76,28 @@ func (b Budget) Groups() int64 { return b.Memory() / 8 }
 // Producers returns the bytes for the state of idempotent producers in all partitions.
 func (b Budget) Producers() int64 { return b.Memory() / 16 }
 
-// Transactions returns the bytes for transactional ids and their open transactions.
-func (b Budget) Transactions() int64 { return b.Memory() / 32 }
+// TransactionalIDs returns the bytes for transactional ids.
+func (b Budget) TransactionalIDs() int64 { return b.Memory() / 128 * 3 }
+
+// TransactionPartitions returns the bytes for the partitions of open transactions.
+func (b Budget) TransactionPartitions() int64 { return b.Memory() / 128 }
+
+// Configs returns the bytes for the configs of topics, groups and client metrics.
+func (b Budget) Configs() int64 { return b.Memory() / 64 }
+
+// ReplicaBytes is the memory of an idle partition replica, including its metadata.
+const ReplicaBytes = 6 << 10
+
+// MaxReplicas returns the number of partition replicas beyond which the node is given no more.
+func (b Budget) MaxReplicas() int { return int(b.Partitions() / ReplicaBytes) }
+
+// MaxRunningReplicas returns how many replicas the node starts if it already has more than MaxReplicas. They
+// then take half of its memory.
+func (b Budget) MaxRunningReplicas() int { return 4 * b.MaxReplicas() }
+
+// MaxClusterPartitions returns how many partitions the node's cluster may have. Every node holds the metadata of
+// all of them, at about a sixteenth of the cost of a replica.
+func (b Budget) MaxClusterPartitions() int { return 16 * b.MaxReplicas() }
 
 // Size formats a number of bytes for messages.
 func Size(bytes int64) string {

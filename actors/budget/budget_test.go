@@ -29,8 +29,8 @@ func TestDerive(t *testing.T) {
 func TestSharesLeaveHeadroom(t *testing.T) {
 	for _, b := range []Budget{{}, {Bytes: 128 << 20}, {Bytes: 1 << 40}} {
 		sum := b.Requests() + b.Responses() + b.Sessions() + b.Partitions() + b.Groups() + b.Producers() +
-			b.Transactions()
-		if want := b.Memory() / 32 * 18; sum != want {
+			b.TransactionalIDs() + b.TransactionPartitions() + b.Configs()
+		if want := b.Memory() / 64 * 37; sum != want {
 			t.Errorf("the shares of %d bytes add up to %d, want %d", b.Memory(), sum, want)
 		}
 	}

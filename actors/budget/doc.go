@@ -2,7 +2,7 @@
 // of the project and reads nothing from the system: the server finds the memory limit and hands it to the
 // broker, so a simulation behaves the same on every machine.
 //
-// The shares add up to 18/32 of the memory. A quarter is for committed records that wait for segments
+// The shares add up to 37/64 of the memory. A quarter is for committed records that wait for segments
 // (actors.Backlog), and the rest is headroom for the garbage collector and the runtime.
 //
 // # Invariants

@@ -56,6 +56,8 @@ type Node struct {
 	Vote      Vote            `json:"Vote,omitempty"`
 	// Supports lists the levels of features that the node's program supports.
 	Supports Supports `json:"Supports,omitempty"`
+	// Memory is the node's memory budget in bytes; 0 until it has registered that, from feature level 2 on.
+	Memory int64 `json:"Memory,omitempty"`
 	// Listeners has the addresses of all listeners; Host and Port are those of the default one.
 	Listeners Endpoints `json:"Listeners,omitempty"`
 }

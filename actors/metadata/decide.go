@@ -30,6 +30,8 @@ type decider struct {
 	broker *config.Broker
 	out    []record
 	flat   map[string]string // topic names by flat(name); filled on first use, since a command may create thousands
+
+	capacity capacity
 }
 
 func (d *decider) add(r record) {
@@ -172,7 +174,7 @@ func (d *decider) createTopic(t *message.CreateTopic) message.TopicResult {
 
 // maxPartitions is the limit for one topic, and for the partitions that one command creates, so that a
 // single request cannot exhaust a node.
-const maxPartitions = 10_000
+const maxPartitions = config.MaxPartitions
 
 // excessive is Apache Kafka's message for a request above that limit.
 const excessive = "Excessively large number of partitions per request."
@@ -186,6 +188,14 @@ func (d *decider) defaultReplication(configured int16) int16 {
 }
 
 func (d *decider) newTopic(t *message.CreateTopic, ps []*cluster.Partition) message.TopicResult {
+	err := d.capacity.admitPartitions(d.im, ps, t.Internal)
+	if err == nil && !t.Internal {
+		err = d.capacity.admitConfigs(d.im, t.Name, nil, t.Configs)
+	}
+	if err != nil {
+		return message.TopicResult{Name: t.Name, Code: kerror.PolicyViolation, Message: err.Error(),
+			Partitions: -1, ReplicationFactor: -1}
+	}
 	r := topicRecord{Name: t.Name, ID: d.newID(), Internal: t.Internal, Partitions: ps, Configs: t.Configs}
 	d.add(record{Topic: &r})
 	d.flatten(t.Name)
@@ -300,6 +310,9 @@ func (d *decider) grow(g *message.GrowTopic) (kerror.Code, string) {
 	} else {
 		rf := min(len(t.Partitions[0].Replicas), len(d.im.Nodes))
 		ps = place(d.im, d.online, int(have), int(g.Count-have), rf)
+	}
+	if err := d.capacity.admitPartitions(d.im, ps, false); err != nil {
+		return kerror.PolicyViolation, err.Error()
 	}
 	d.add(record{Partitions: &partitionsRecord{Topic: t.ID, Partitions: ps}})
 	return kerror.None, ""

@@ -99,6 +99,11 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 	if r.Type == resourceTopic && d.im.Topics[r.Name] == nil { // Apache Kafka checks the configs first
 		return kerror.UnknownTopicOrPartition, fmt.Sprintf("The topic '%s' does not exist.", r.Name)
 	}
+	if r.Type != resourceBroker {
+		if err := d.capacity.admitConfigs(d.im, r.Name, old, next); err != nil {
+			return kerror.PolicyViolation, err.Error()
+		}
+	}
 	if !maps.Equal(old, next) {
 		d.add(record{Configs: &configsRecord{Type: r.Type, Name: r.Name, Configs: next}})
 	}

@@ -250,6 +250,7 @@ func (m *Metadata) decide(ctx actor.Context, kind message.CommandKind, body json
 		base = m.image
 	}
 	d := &decider{im: draft(base), newID: m.randomID, online: m.o.Node.View.Online, broker: m.o.Node.Config()}
+	d.capacity.own = m.o.Node.Budget
 	// No record changes the voters. While commands keep coming, the tip would still have an old list.
 	d.im.MetaVoters = m.image.MetaVoters
 	out := d.decide(kind, body)
@@ -394,11 +395,14 @@ func (m *Metadata) register(ctx actor.Context) {
 	want = want.At(m.image)
 	row := *want
 	row.Vote = have.Vote // a node does not decide on its own vote
+	if m.image.AtLeast(cluster.Level2) {
+		row.Memory = m.o.Node.Budget.Memory()
+	}
 	if *have == row {
 		return
 	}
 	m.asked = m.now
-	m.own(ctx, message.CmdUpdateNode, want, 5*time.Second)
+	m.own(ctx, message.CmdUpdateNode, &row, 5*time.Second)
 }
 
 // tellReached makes one command of all reports that targets are reached. Each command costs a copy of the image,

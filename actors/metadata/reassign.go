@@ -65,6 +65,9 @@ func (d *decider) retarget(topic string, c *message.ReassignPartition, keepFacto
 	case have.Target == nil && slices.Equal(nodes, have.Replicas):
 		return nil, kerror.None, "" // already there
 	}
+	if err := d.capacity.admitMove(d.im, have, nodes, t.Internal); err != nil {
+		return nil, kerror.PolicyViolation, err.Error()
+	}
 	voters := make([]wal.ReplicaID, len(nodes))
 	for i, id := range nodes {
 		registration := d.im.Nodes[id].Replica

@@ -16,3 +16,13 @@ func memoryOrAuto(name string, v value) error {
 	}
 	return atLeast(leastMemory)(name, v)
 }
+
+// MaxPartitions is the limit for one topic, and for the partitions that one request creates.
+const MaxPartitions = 10_000
+
+func init() {
+	for _, name := range []string{"num.partitions", "offsets.topic.num.partitions",
+		"transaction.state.log.num.partitions", "share.coordinator.state.topic.num.partitions"} {
+		find(brokerRows, name).check = between(1, MaxPartitions)
+	}
+}

@@ -1,0 +1,77 @@
+package broker
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors/budget"
+	"chronik/actors/cluster"
+	"chronik/protocol/config"
+	"chronik/wal"
+)
+
+// overfull holds the replicas that are assigned to this node, but do not run because its memory cannot hold them:
+// it has less than it used to, or the topics were created when there was no limit. Their data stays on disk, and
+// to their peers they are offline. The node serves its other partitions, and topics can be deleted.
+type overfull struct {
+	waiting map[wal.GroupID]bool
+	// freed is the tick from which the replicas that were removed last have given their memory back.
+	freed    uint64
+	reported int
+}
+
+// postpone reports whether a replica must wait for memory. Those of internal topics never do.
+func (b *Broker) postpone(t *cluster.Topic, p *cluster.Partition) bool {
+	if t.Internal || b.hasRoom() {
+		return false
+	}
+	if b.overfull.waiting == nil {
+		b.overfull.waiting = map[wal.GroupID]bool{}
+	}
+	b.overfull.waiting[p.Group] = true
+	return true
+}
+
+func (b *Broker) hasRoom() bool {
+	return len(b.order) < b.node.Budget.MaxRunningReplicas() &&
+		(b.overfull.reported == 0 || b.ticks >= b.overfull.freed)
+}
+
+// tickOverfull starts waiting replicas as far as there is room, oldest first.
+func (b *Broker) tickOverfull(ctx actor.Context) {
+	o := &b.overfull
+	if len(o.waiting) > 0 && !b.stopping && b.hasRoom() {
+		im := b.node.View.Image()
+		for _, g := range slices.Sorted(maps.Keys(o.waiting)) {
+			delete(o.waiting, g)
+			if ref, ok := im.ByGroup[g]; ok && !b.reconcilePartition(ctx, im, ref.Topic, ref.Partition) {
+				b.again[ref.Topic.ID] = true
+			}
+		}
+	}
+	if len(o.waiting) == o.reported {
+		return
+	}
+	o.reported = len(o.waiting)
+	b.usage.waiting.Store(int64(o.reported))
+	if o.reported == 0 {
+		b.log.Info("all partition replicas fit into memory again")
+		return
+	}
+	b.log.Error("not enough memory to start all partition replicas; the newest stay offline and keep their data; "+
+		"delete topics, or give the node more memory (cgroup limit, GOMEMLIMIT or "+budget.Setting+")",
+		"running", len(b.order), "offline", o.reported, "memory", budget.Size(b.node.Budget.Memory()))
+}
+
+// checkCapacity refuses a default for topics that a single node could never create.
+func checkCapacity(mode config.Mode, cfg *config.Broker, b budget.Budget) error {
+	if mode == config.Standalone && int(cfg.NumPartitions) > b.MaxReplicas() {
+		return fmt.Errorf("num.partitions=%d is above the limit of %d partitions for %s of memory; lower it, or give "+
+			"the node more memory (cgroup limit, GOMEMLIMIT or %s)",
+			cfg.NumPartitions, b.MaxReplicas(), budget.Size(b.Memory()), budget.Setting)
+	}
+	return nil
+}

@@ -1,0 +1,69 @@
+package broker
+
+import (
+	"fmt"
+	"sync/atomic"
+
+	"chronik/actors/budget"
+)
+
+// usage reports the node's memory budget in metrics, and its refusals in the log.
+type usage struct {
+	shares  []usageShare
+	waiting atomic.Int64 // replicas that wait for memory
+}
+
+type usageShare struct {
+	kind, remedy string
+	meter        *budget.Meter
+	limit        int64
+	logged       int64 // refusals
+}
+
+func (b *Broker) registerUsage() {
+	n, u := b.node, &b.usage
+	u.shares = []usageShare{
+		{kind: "groups", meter: &n.Usage.Groups, limit: n.Budget.Groups(),
+			remedy: "delete unused groups, lower offsets.retention.minutes"},
+		{kind: "producers", meter: &n.Usage.Producers, limit: n.Budget.Producers(),
+			remedy: "reuse producers instead of creating one per record"},
+		{kind: "transactional_ids", meter: &n.Usage.TransactionalIDs, limit: n.Budget.TransactionalIDs(),
+			remedy: "reuse transactional ids, lower transactional.id.expiration.ms"},
+		{kind: "transaction_partitions", meter: &n.Usage.TransactionPartitions, limit: n.Budget.TransactionPartitions(),
+			remedy: "end transactions sooner"},
+	}
+	gauge := func(name, kind string, value func() int64) {
+		if kind != "" {
+			name = fmt.Sprintf("%s{kind=%q}", name, kind)
+		}
+		n.Metrics.NewGauge(name, func() float64 { return float64(value()) })
+	}
+	gauge("chronik_memory_budget_bytes", "", n.Budget.Memory)
+	gauge("chronik_replicas_waiting_for_memory", "", u.waiting.Load)
+	gauge("chronik_memory_used_bytes", "partitions", func() int64 { return n.Replicas.Load() * budget.ReplicaBytes })
+	gauge("chronik_memory_limit_bytes", "partitions", n.Budget.Partitions)
+	for _, s := range u.shares {
+		gauge("chronik_memory_used_bytes", s.kind, s.meter.Used)
+		gauge("chronik_memory_limit_bytes", s.kind, func() int64 { return s.limit })
+		gauge("chronik_memory_refusals_total", s.kind, s.meter.Refused)
+	}
+}
+
+// refusalTicks is how often refusals are logged. Most responses have no room for a reason.
+const refusalTicks = 100
+
+func (b *Broker) logRefusals() {
+	if b.ticks%refusalTicks != 0 {
+		return
+	}
+	for i := range b.usage.shares {
+		s := &b.usage.shares[i]
+		if refused := s.meter.Refused(); refused > s.logged {
+			b.log.Warn("memory limit reached; refusing requests that need more; "+s.remedy+
+				", or give the node more memory (cgroup limit, GOMEMLIMIT or "+budget.Setting+")",
+				"kind", s.kind, "requests", refused-s.logged,
+				"used", budget.Size(s.meter.Used()), "limit", budget.Size(s.limit))
+			s.logged = refused
+		}
+	}
+}
