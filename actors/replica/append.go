@@ -132,6 +132,8 @@ func (r *Replica) mayAppend(m *message.AppendBatch) (kerror.Code, string) {
 		return kerror.NotEnoughReplicas, ""
 	case r.tooFarAhead(m):
 		return kerror.NotEnoughReplicas, tooMuch
+	case !r.admitsProducer(m):
+		return kerror.ThrottlingQuotaExceeded, tooManyProducers
 	}
 	return kerror.None, ""
 }

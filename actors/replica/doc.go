@@ -70,7 +70,7 @@
 // # Where to change what
 //
 //	append.go        checks and acknowledgements
-//	producers.go     idempotent producers
+//	producers*.go    idempotent producers: their state, memory and encoding
 //	verify.go        first batches of transactions
 //	transactions.go  markers and the last stable offset
 //	indexes.go       damaged indexes

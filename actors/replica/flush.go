@@ -23,6 +23,8 @@ type flushing struct {
 	counted backlog   // what it has added to the node's
 	trim    bool      // the flush under way only moves the log start
 	busy    bool      // one is under way
+	// producers is how many it has added to the node's usage; here it takes no room.
+	producers int32
 }
 
 // backlog is a replica's part of actors.Backlog.
@@ -76,7 +78,8 @@ const (
 //
 // A flush costs some fifteen requests to the disk whatever its size, so the budget is for many busy replicas: one
 // flushes 12 MiB at a time, 16 flush 9 MiB each and hold 70, and 100 flush 3 MiB each and hold 160. In a small
-// container, the budget leaves a third of the backlog's limit to the flushes under way.
+// container, the budget leaves a third of the backlog's limit to the flushes under way. A replica with very many
+// producers waits for more, up to half of the budget.
 func (r *Replica) enoughToFlush() int64 {
 	node := &r.o.Node.Backlog
 	if node.Neglected() {
@@ -86,7 +89,8 @@ func (r *Replica) enoughToFlush() int64 {
 	if node.Limit > 0 {
 		budget = min(budget, node.Limit/3*2)
 	}
-	return min(r.o.FlushBytes, max(minShare, (budget-node.Gathering.Load())/16))
+	left := budget - node.Gathering.Load()
+	return max(min(r.o.FlushBytes, max(minShare, left/16)), min(r.worthACheckpoint(), left))
 }
 
 // countBacklog brings this replica's part of the node's backlog up to date.
@@ -124,7 +128,7 @@ func (r *Replica) startFlush(ctx actor.Context) {
 	a := wal.SegmentAppend{Group: r.o.Group, Name: r.o.Name, NextOffset: int64(s.NextOffset)}
 	bytes := 0
 	r.flush.moving = amount{}
-	for i := r.log.flushedTo.Index + 1; i <= r.pos.Index && bytes < maxFlush; i++ {
+	for i := r.log.flushedTo.Index + 1; i <= r.pos.Index && int64(bytes) < max(maxFlush, 2*r.worthACheckpoint()); i++ {
 		e, ok := r.g.Node().Entry(i)
 		if !ok {
 			panic(fmt.Sprintf("BUG: %s: entry %d is neither in segments nor in memory", r.o.Name, i))
@@ -151,7 +155,7 @@ func (r *Replica) toSegments(ctx actor.Context, a wal.SegmentAppend, to wal.Posi
 	r.flush.token++
 	a.LogStart = int64(s.LogStart)
 	ctx.Send(r.o.Node.SegmentWriter, &message.WriteSegment{Owner: ctx.Self(), Incarnation: r.o.Incarnation, Token: r.flush.token, Append: a,
-		Checkpoint: newCheckpoint(s, to, r.confAt(to.Index)).encode})
+		Checkpoint: encoderOf(newCheckpoint(s, to, r.confAt(to.Index)))})
 }
 
 // trimSegments deletes segments below the log start offset when there was no room to flush anything. On a

@@ -203,6 +203,7 @@ func (r *Replica) Receive(ctx actor.Context) {
 		r.keepTime(ctx)
 	}
 	r.countBacklog()
+	r.countProducers()
 }
 
 // receive dispatches messages.

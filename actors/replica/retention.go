@@ -140,7 +140,7 @@ func keepProducers(configured time.Duration, n int) time.Duration {
 }
 
 func (r *Replica) sweepProducers(ctx actor.Context, now kafka.Timestamp) {
-	keep, passed := keepProducers(r.o.Node.Config().ProducerIDExpiration, len(r.log.end.Producers)), r.now.Sub(r.lastExpiry)
+	keep, passed := r.producerExpiration(), r.now.Sub(r.lastExpiry)
 	if keep <= 0 || len(r.log.end.Producers) == 0 || passed < keep/producerSweeps {
 		return
 	}

@@ -35,6 +35,9 @@ type state struct {
 	OpenBytes int64           `json:"OpenBytes"`
 	OpenFirst kafka.Timestamp `json:"OpenFirst"`
 	OpenMax   kafka.Timestamp `json:"OpenMax"`
+
+	// encoder passes from one flushed state to the next; nil while there are few producers.
+	encoder *checkpointEncoder
 }
 
 func newState() *state {
@@ -157,12 +160,17 @@ func (c *checkpoint) conf() *pb.ConfState {
 	return conf
 }
 
-func (c checkpoint) encode() []byte {
-	if c.State.Producers == nil { // all replicas must have the same bytes, even if one has known producers before
-		c.State = new(*c.State)
-		c.State.Producers = producers{}
+func (c checkpoint) encode() []byte { return c.encodeWith(c.State.Producers) }
+
+// encodeWith encodes the checkpoint with other producers in place of its own.
+func (c checkpoint) encodeWith(ps producers) []byte {
+	if ps == nil { // all replicas must have the same bytes, even if one has known producers before
+		ps = producers{}
 	}
-	b, err := json.Marshal(&c)
+	stored := c
+	stored.State = new(*c.State)
+	stored.State.Producers = ps
+	b, err := json.Marshal(&stored)
 	if err != nil {
 		panic("BUG: a checkpoint does not encode: " + err.Error())
 	}

@@ -60,7 +60,7 @@ func (r *Replica) notLetIn(h *batch.Header, now time.Time) {
 // refuseForNow refuses a batch that mayAppend does not admit.
 func (r *Replica) refuseForNow(ctx actor.Context, m *message.AppendBatch, c kerror.Code, text string) {
 	h := &m.Header
-	comesAgain := c == kerror.NotEnoughReplicas || c == kerror.KafkaStorageError
+	comesAgain := c == kerror.NotEnoughReplicas || c == kerror.KafkaStorageError || c == kerror.ThrottlingQuotaExceeded
 	if comesAgain && h.ProducerID != kafka.NoProducer && h.BaseSequence >= 0 && r.log.end.Producers[h.ProducerID] == nil {
 		r.notLetIn(h, r.o.Node.Env.Clock.Now())
 	}
