@@ -32,6 +32,7 @@ type groupActor struct {
 	// decides nothing more.
 	lost bool
 	gone bool
+	held int64 // its part of the node's usage
 
 	lag      *actor.PID // the lag monitor; nil: none
 	reported bool       // it has been told of offsets
@@ -92,7 +93,9 @@ func (a *groupActor) call(ctx actor.Context, m *message.GroupCall) {
 	case a.gone:
 		ctx.Send(a.shard, m) // it has heard of that by then, and answers as for any unknown group
 	default:
-		a.m.handle(a.now(), &call{GroupCall: *m})
+		if c := (&call{GroupCall: *m}); a.m.admit(c, &a.node.Usage.Groups, a.node.Budget.Groups()) {
+			a.m.handle(a.now(), c)
+		}
 		a.carryOut(ctx)
 	}
 }
@@ -184,6 +187,7 @@ func (a *groupActor) carryOut(ctx actor.Context) {
 		ctx.Send(a.node.View.Broker(), &message.EnsureTopic{Name: t.Name, As: t, ReplyTo: message.ReplyTo{PID: ctx.Self()}})
 	}
 	a.report(ctx, out.offsets)
+	a.node.Usage.Groups.Update(&a.held, a.m.bytes())
 	a.announce(ctx)
 	a.reply(ctx, out.replies)
 	a.arm(ctx)
@@ -271,6 +275,7 @@ func (a *groupActor) stopped(ctx actor.Context) {
 	}
 	a.m.resign(kerror.CoordinatorNotAvailable)
 	a.reply(ctx, a.m.drain().replies)
+	a.node.Usage.Groups.Update(&a.held, 0)
 	a.stopReporting(ctx)
 }
 

@@ -104,6 +104,7 @@
 // # Where to change what
 //
 //	records.go, */records.go   record formats; package records has what the kinds of groups share
+//	memory.go                  what a group costs, and what is refused when the node's share is used up
 //	rebalance.go               what ends a rebalance
 //	timers.go                  when members expire
 //	writes.go                  what is written, and when

@@ -71,6 +71,7 @@ func (s *shard) Replay(h *batch.Header, raw []byte, records iter.Seq2[batch.Reco
 			s.note(h.ProducerID, f.Group)
 		} else {
 			m.apply(f, r.Offset)
+			m.footprint.stored(&f, r.Key, r.Value)
 		}
 		for i := range r.Headers {
 			if r.Headers[i].Key == noteHeader {

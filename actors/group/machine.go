@@ -18,6 +18,7 @@ import (
 type call struct {
 	message.GroupCall
 	answered bool
+	reserved int64 // memory that it holds until it is answered
 	// late is when the call is answered with COORDINATOR_NOT_AVAILABLE at the latest; zero: it waits for other
 	// members.
 	late time.Time
@@ -99,6 +100,7 @@ type machine struct {
 	sharing      sharing
 	streaming    streaming
 	flight       recorder
+	footprint    footprint
 
 	queue     []*op
 	inflight  []*op    // operations whose records are being appended
@@ -132,6 +134,8 @@ func (g *machine) apply(f fact, at kafka.Offset) {
 	case f.IsGroup:
 		g.stored = f.Stored
 	default:
+		before := g.offsets.bytes(f.Topic, f.Partition)
+		defer func() { g.footprint.offsets += g.offsets.bytes(f.Topic, f.Partition) - before }()
 		if f.Offset == nil {
 			g.offsets.remove(f.Topic, f.Partition)
 			g.undecided.remove(f.Topic, f.Partition) // otherwise the transaction's marker would undo the deletion
@@ -263,6 +267,7 @@ func (g *machine) reply(c *call, r kmsg.Response) {
 		return
 	}
 	c.answered = true
+	g.footprint.reserved -= c.reserved
 	g.out.replies = append(g.out.replies, reply{to: c.ReplyTo, response: r})
 }
 

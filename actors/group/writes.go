@@ -104,6 +104,7 @@ func (g *machine) appended(now time.Time, code kerror.Code, at kafka.Offset) {
 				g.applyPending(txn.producer.ID, f, at+kafka.Offset(i))
 			} else {
 				g.apply(f, at+kafka.Offset(i))
+				g.footprint.stored(&f, r.key, r.value)
 			}
 		}
 	}

@@ -57,6 +57,7 @@
 //
 //	requests.go  the rules for each request
 //	machine.go   timeouts, and how transactions end
+//	memory.go    what ids and transactions cost, and when they are refused
 //	records.go   record formats
 //	manager.go   which node is asked for what
 package transaction

@@ -25,6 +25,7 @@ type limits struct {
 	maxTimeout time.Duration // transaction.max.timeout.ms
 	expiration time.Duration // transactional.id.expiration.ms
 	version    int16         // transaction.version
+	memory     memory
 }
 
 // record is a record of __transaction_state; a nil value is a tombstone.
@@ -64,6 +65,8 @@ type machine struct {
 	began   time.Time
 	changed time.Time
 	late    []*lateAdd // wait for the end of the previous transaction
+
+	footprint footprint
 }
 
 // lateAdd is a partition whose first batch of the next transaction has arrived while markers of the

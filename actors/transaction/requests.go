@@ -31,6 +31,9 @@ func (m *machine) initProducer(c *call, req *kmsg.InitProducerIDRequest) {
 	case m.pending():
 		fail(kerror.ConcurrentTransactions)
 		return
+	case f == nil && c.fresh < 0 && !m.limits().memory.admitID(m.id):
+		fail(kerror.PolicyViolation)
+		return
 	case f == nil:
 		if c.fresh < 0 {
 			m.out.needID = c
@@ -146,6 +149,10 @@ func (m *machine) add(id kafka.ProducerID, epoch kafka.ProducerEpoch, parts []pa
 	}
 	for _, p := range parts {
 		f.parts[p] = true
+	}
+	if !m.limits().memory.admitParts(len(m.cur.parts), len(f.parts)) {
+		done(kerror.ConcurrentTransactions) // clients retry, and other transactions end meanwhile
+		return
 	}
 	f.version = version
 	m.write(f, func(code kerror.Code) { done(coordinator.WriteError(code)) })

@@ -116,7 +116,8 @@ func (s *shard) Receive(ctx actor.Context) {
 
 func (s *shard) limits() limits {
 	c := &s.node.Config().Transactions
-	return limits{maxTimeout: c.MaxTimeout, expiration: c.Expiration, version: s.node.View.Image().Level(cluster.TransactionVersion)}
+	return limits{maxTimeout: c.MaxTimeout, expiration: c.Expiration, memory: memory{s.node},
+		version: s.node.View.Image().Level(cluster.TransactionVersion)}
 }
 
 func (s *shard) ordered() []string { return slices.Sorted(maps.Keys(s.machines)) }
@@ -194,6 +195,7 @@ func (s *shard) carryOutOfMemory(ctx actor.Context, m *machine) {
 // carryOut does what a machine's outbox says.
 func (s *shard) carryOut(ctx actor.Context, m *machine) {
 	out := m.drain()
+	s.count(m)
 	if out.append != nil {
 		s.append(ctx, m, out.append)
 	}
@@ -210,6 +212,7 @@ func (s *shard) carryOut(ctx actor.Context, m *machine) {
 	}
 	if m.cur == nil && !m.writing && out.needID == nil {
 		delete(s.machines, m.id)
+		s.release(m)
 	}
 }
 
@@ -472,6 +475,7 @@ func (s *shard) stop(code kerror.Code, ctx actor.Context) {
 	for _, id := range s.ordered() {
 		m := s.machines[id]
 		m.resign(code)
+		s.release(m)
 		for _, r := range m.drain().replies {
 			r.to.Send(ctx, r.m)
 		}

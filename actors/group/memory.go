@@ -1,0 +1,227 @@
+package group
+
+import (
+	"encoding/binary"
+	"hash/fnv"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/budget"
+	"chronik/actors/group/consumer"
+	"chronik/actors/group/share"
+	"chronik/protocol/kerror"
+)
+
+// Estimates of memory in bytes, without the strings that clients choose.
+const (
+	groupBytes   = 4 << 10 // actor, machine, timer, flight recorder
+	topicBytes   = 900     // the smallest map of a topic's offsets
+	offsetBytes  = 170     // in the group and in the lag monitor
+	pendingBytes = 300     // an offset of an open transaction
+	memberBytes  = 600     // a member of a classic group, or an id that was given to a future one
+	recordBytes  = 400     // a stored record other than an offset
+	// decodedFactor is how much larger such a record is in memory than in the log. The record that lists the
+	// partitions of a share group also stands for their state in the share coordinator.
+	decodedFactor    = 4
+	shareStateFactor = 256
+)
+
+// smallRequest is the size up to which the requests of known members are always admitted, and smallMetadata the
+// same for the metadata of a known offset.
+const (
+	smallRequest  = 4 << 10
+	smallMetadata = 64
+)
+
+// footprint is the estimated memory of a group. Its parts are updated where they change, so that neither a
+// heartbeat nor a commit has to look at the whole group.
+type footprint struct {
+	offsets  int64
+	records  int64
+	byKey    map[uint64]int64 // the parts of records, by the hash of the key
+	members  int64
+	counted  int   // members and pending ids when members was computed; -1: it is out of date
+	reserved int64 // for admitted calls that have no answer yet
+}
+
+// stored accounts for a record that was applied.
+func (m *footprint) stored(f *fact, key, value []byte) {
+	if f.Topic != "" || f.Other {
+		return
+	}
+	h := fnv.New64a()
+	_, _ = h.Write(key)
+	id := h.Sum64()
+	m.records -= m.byKey[id]
+	if value == nil {
+		delete(m.byKey, id)
+		return
+	}
+	factor := decodedFactor
+	if binary.BigEndian.Uint16(key) == uint16(share.KindState) {
+		factor = shareStateFactor
+	}
+	if m.byKey == nil {
+		m.byKey = map[uint64]int64{}
+	}
+	m.byKey[id] = int64(recordBytes + len(key) + factor*len(value))
+	m.records += m.byKey[id]
+}
+
+// bytes returns the memory of one offset plus that of its topic, as far as they exist.
+func (t offsetTable) bytes(topic string, partition int32) (n int64) {
+	if c, ok := t.get(topic, partition); ok {
+		n += int64(offsetBytes + len(c.Metadata))
+	}
+	if t[topic] != nil {
+		n += int64(topicBytes + len(topic))
+	}
+	return n
+}
+
+// bytes returns the group's estimated memory.
+func (g *machine) bytes() int64 {
+	m := &g.footprint
+	if n := len(g.members) + len(g.pending); n != m.counted {
+		m.counted, m.members = n, 0
+		for id := range g.pending {
+			m.members += int64(memberBytes + len(id))
+		}
+		for _, x := range g.members {
+			m.members += int64(memberBytes + len(x.id) + len(x.clientID) + len(x.assignment))
+			for _, p := range x.protocols {
+				m.members += int64(40 + len(p.name) + len(p.metadata))
+			}
+		}
+	}
+	return int64(groupBytes+len(g.id)) + m.offsets + m.records + m.members + m.reserved + g.pendingBytes()
+}
+
+func (g *machine) pendingBytes() (n int64) {
+	for _, facts := range g.undecided {
+		for i := range facts {
+			n += int64(pendingBytes + len(facts[i].Offset.Metadata))
+		}
+	}
+	return n
+}
+
+// demand is what a request may add to a group, in bytes.
+type demand struct {
+	added   int64 // new members and offsets
+	changed int64 // large changes of those that the group has
+}
+
+// demandOf returns what a request may add. It is zero for everything that running consumers usually send.
+func (g *machine) demandOf(c *call) demand {
+	switch req := c.Request.(type) {
+	case *kmsg.OffsetCommitRequest:
+		return g.commitDemand(req)
+	case *kmsg.TxnOffsetCommitRequest:
+		d := g.commitDemand(plainCommit(req))
+		if g.pendingBytes() > 16*g.footprint.offsets { // transactions repeat the same offsets, and do not end
+			d.changed += pendingBytes
+		}
+		return d
+	case *kmsg.JoinGroupRequest:
+		g.footprint.counted = -1
+		_, pending := g.pending[req.MemberID]
+		static := req.InstanceID != nil && g.hasStatic(*req.InstanceID)
+		// A member that was given an id counts already, but its subscription does not.
+		d := memberDemand(c, req.MemberID == "" && !static)
+		if pending {
+			d.added, d.changed = d.changed, 0
+		}
+		return d
+	case *kmsg.SyncGroupRequest:
+		if len(req.GroupAssignment) > 0 {
+			g.footprint.counted = -1
+			return memberDemand(c, false)
+		}
+	case *kmsg.ConsumerGroupHeartbeatRequest:
+		known := g.modern != nil && g.modern.Members[req.MemberID] != nil ||
+			req.InstanceID != nil && g.hasStatic(*req.InstanceID)
+		return heartbeatDemand(c, req.MemberEpoch, known)
+	case *kmsg.ShareGroupHeartbeatRequest:
+		return heartbeatDemand(c, req.MemberEpoch, g.shared != nil && g.shared.Members[req.MemberID] != nil)
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		return heartbeatDemand(c, req.MemberEpoch, g.streams != nil && g.streams.Members[req.MemberID] != nil)
+	case *kmsg.AlterShareGroupOffsetsRequest:
+		return memberDemand(c, g.shared == nil)
+	}
+	return demand{}
+}
+
+func (g *machine) hasStatic(instance string) bool {
+	return g.static[instance] != "" || g.modern != nil && g.modern.Static[instance] != ""
+}
+
+func heartbeatDemand(c *call, epoch int32, known bool) demand {
+	if epoch < 0 { // it leaves
+		return demand{}
+	}
+	return memberDemand(c, epoch == 0 && !known)
+}
+
+func memberDemand(c *call, isNew bool) demand {
+	switch size := len(c.Request.AppendTo(nil)); {
+	case isNew:
+		return demand{added: int64(memberBytes + len(c.ClientID) + decodedFactor*size)}
+	case size > smallRequest:
+		return demand{changed: int64(decodedFactor * size)}
+	}
+	return demand{}
+}
+
+func (g *machine) commitDemand(req *kmsg.OffsetCommitRequest) (d demand) {
+	for _, t := range req.Topics {
+		if g.offsets[t.Topic] == nil {
+			d.added += int64(topicBytes + len(t.Topic))
+		}
+		for _, p := range t.Partitions {
+			size := 0
+			if p.Metadata != nil {
+				size = len(*p.Metadata)
+			}
+			if old, ok := g.offsets.get(t.Topic, p.Partition); !ok {
+				d.added += int64(offsetBytes + size)
+			} else if size > max(len(old.Metadata), smallMetadata) {
+				d.changed += int64(size - len(old.Metadata))
+			}
+		}
+	}
+	return d
+}
+
+// admit reserves memory for a call until it is answered, or refuses it. limit is the node's share for groups.
+// New groups end at three quarters of it, so that a flood of them leaves room for the consumers that run. New
+// members and offsets end at the limit. Large changes of known ones end at twice the limit, since a node passes
+// the limit when it takes over the groups of another.
+func (g *machine) admit(c *call, meter *budget.Meter, limit int64) bool {
+	d := g.demandOf(c)
+	if d == (demand{}) {
+		return true
+	}
+	what, upTo := "more members", limit
+	switch {
+	case d.added == 0:
+		what, upTo = "larger subscriptions or assignments", 2*limit
+	case g.absent():
+		what, upTo = "new groups", limit/4*3
+	}
+	if meter.Admit(d.added+d.changed, upTo) {
+		c.reserved = d.added + d.changed
+		g.footprint.reserved += c.reserved
+		return true
+	}
+	code := kerror.GroupMaxSizeReached
+	switch c.Request.(type) {
+	case *kmsg.OffsetCommitRequest, *kmsg.TxnOffsetCommitRequest:
+		code = kerror.InvalidCommitOffsetSize
+	}
+	g.reply(c, refusal(c.Request, consumer.Refuse(code,
+		"The coordinator has no memory for %s: its groups use %s, and the limit is %s. Delete unused groups, or give "+
+			"the node more memory (cgroup limit, GOMEMLIMIT or %s).",
+		what, budget.Size(meter.Used()), budget.Size(upTo), budget.Setting)))
+	return false
+}

@@ -1,0 +1,47 @@
+package transaction
+
+import "chronik/actors"
+
+// Estimates of memory in bytes.
+const (
+	idBytes   = 600 // a transactional id, without its name
+	partBytes = 150 // a partition of an open transaction, including its missing marker
+)
+
+// fewParts is how many partitions a transaction may always have.
+const fewParts = 8
+
+// footprint is a machine's part of the node's usage.
+type footprint struct{ id, parts int64 }
+
+// memory is the node's budget for transactions. The zero value admits everything.
+type memory struct{ node *actors.Node }
+
+func (x memory) admitID(id string) bool {
+	return x.node == nil ||
+		x.node.Usage.TransactionalIDs.Admit(int64(idBytes+len(id)), x.node.Budget.TransactionalIDs())
+}
+
+// admitParts reports whether a transaction may grow from have to want partitions.
+func (x memory) admitParts(have, want int) bool {
+	return x.node == nil || want <= fewParts ||
+		x.node.Usage.TransactionPartitions.Admit(int64(want-have)*partBytes, x.node.Budget.TransactionPartitions())
+}
+
+// count brings the node's usage up to date with a machine.
+func (s *shard) count(m *machine) {
+	parts := 0
+	for _, f := range []*facts{m.cur, m.next} {
+		if f != nil {
+			parts = max(parts, len(f.parts))
+		}
+	}
+	s.node.Usage.TransactionalIDs.Update(&m.footprint.id, int64(idBytes+len(m.id)))
+	s.node.Usage.TransactionPartitions.Update(&m.footprint.parts, int64(parts)*partBytes)
+}
+
+// release takes a machine that the shard drops out of the node's usage.
+func (s *shard) release(m *machine) {
+	s.node.Usage.TransactionalIDs.Update(&m.footprint.id, 0)
+	s.node.Usage.TransactionPartitions.Update(&m.footprint.parts, 0)
+}
