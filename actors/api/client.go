@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -42,6 +43,8 @@ type Client struct {
 	shares   shareSessions
 	topics   topicConfigs
 	cold     int64 // bytes charged to Shared.coldBytes for unfinished fetches
+	// recompressed is the client's part of Shared.recompressed. Replicas decrease it.
+	recompressed atomic.Int64
 	// sentAway has the offset with which the client was last sent to a replica in its rack, by partition.
 	sentAway map[wal.GroupID]kafka.Offset
 
@@ -69,6 +72,7 @@ func (c *Client) Close(tell func(*actor.PID, any)) {
 	c.sessions.clear(c.Shared)
 	c.Shared.coldBytes.Add(-c.cold)
 	c.cold = 0
+	c.Shared.recompressed.Add(-max(c.recompressed.Swap(0), 0))
 	for _, k := range slices.SortedFunc(maps.Keys(c.shares), func(a, b shareKey) int { return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.member, b.member)) }) {
 		for _, m := range c.forgetShare(c.shares[k]) {
 			tell(c.Node.View.Shares, m)

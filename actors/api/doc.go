@@ -28,9 +28,8 @@
 //  4. Errors are codes from package kerror. A code that the request's version does not know is replaced by
 //     the older one that Apache Kafka sends.
 //
-//  5. The memory that a client can hold is bounded: fetch sessions by
-//     max.incremental.fetch.session.cache.slots per node and maxSessions per connection, data read from
-//     segments by Shared.
+//  5. The memory that clients can hold is bounded for the node (Shared.Budget): fetch and share sessions, responses,
+//     and batches that were compressed anew.
 //
 // # Where to change what
 //
@@ -38,7 +37,7 @@
 //	address.go     the addresses of nodes that clients are told
 //	fetch_wait.go  how a fetch waits for data, and why a response may be empty
 //	fetch_cold.go  what a fetch reads from segments
-//	session.go     fetch sessions
+//	session.go     fetch sessions; session_watch.go has their idle partitions
 //
 // A new version of an API needs a higher Max in registry.go; Fetch also what protocol/response.go encodes. A
 // new API needs a row there and a file of its own; one that the group coordinator answers also a case in

@@ -25,15 +25,19 @@ type wanted struct {
 
 // fetchPart is one partition of a fetch. A fetch session keeps it for the next fetch.
 type fetchPart struct {
-	key  partKey
-	want wanted
-	told *told // what the client of a session was last told, nil if nothing
+	key   partKey
+	want  wanted
+	told  *told  // what the client of a session was last told, nil if nothing
+	rank  uint64 // the lowest in a session is served first
+	watch watch
 	found
 }
 
 // found is what a fetch has found of a partition so far.
 type found struct {
+	topic     *cluster.Topic
 	part      *cluster.Partition
+	reserved  int64 // bytes charged for a read from segments
 	pid       *actor.PID
 	code      kerror.Code
 	reply     *message.FetchReply // the latest
@@ -66,6 +70,7 @@ type fetchCall struct {
 	cold     int64    // bytes charged to Shared.coldBytes
 	free     []func() // for the buffers of what was read from segments, once the response is sent
 	cancel   func()
+	starved  time.Duration // how long it has waited for memory
 }
 
 // fetch answers Fetch 4-18.
@@ -83,6 +88,9 @@ func fetch(c *Call) {
 		resp.ErrorCode = int16(code)
 		c.ReplyParts(protocol.EncodeFetch(c.Header.CorrelationID, resp, nil), nil)
 		return
+	}
+	if f.session != nil {
+		f.beginSession()
 	}
 	exists := false
 	for _, p := range f.parts {
@@ -118,7 +126,7 @@ func (f *fetchCall) refuseIsolation() {
 		resp.Topics = append(resp.Topics, t)
 	}
 	if f.partial {
-		f.session.busy = false
+		f.endSession()
 	} else if f.session != nil {
 		f.Client.sessions.remove(f.session.id, f.Client.Shared)
 	}
@@ -138,11 +146,11 @@ func (f *fetchCall) openSession() kerror.Code {
 		f.parts = requested(f.req)
 		f.session = s.add(f.parts, f.req.Version >= 13, f.Config().MaxFetchSessions, shared)
 	default:
-		x, code := s.next(f.req)
+		x, code := s.next(f.req, shared)
 		if code != kerror.None {
 			return code
 		}
-		f.session, f.parts, f.partial = x, x.parts, true
+		f.session, f.partial = x, true
 	}
 	return kerror.None
 }
@@ -150,7 +158,7 @@ func (f *fetchCall) openSession() kerror.Code {
 // resolve finds the partition's local replica.
 func (f *fetchCall) resolve(p *fetchPart) {
 	p.found = found{nearby: kafka.NoNode, preferred: kafka.NoNode}
-	_, p.part, p.pid, p.code = f.lookup(f.im, p.key.topic, p.key.id, f.req.Version >= 13, p.key.index)
+	p.topic, p.part, p.pid, p.code = f.lookup(f.im, p.key.topic, p.key.id, f.req.Version >= 13, p.key.index)
 	if p.code == kerror.None && f.req.Version >= 11 && f.req.Rack != "" && f.Config().RackAwareReads {
 		p.nearby = f.nearby(p)
 	}

@@ -47,8 +47,7 @@ func (f *fetchCall) answer() {
 	}
 	f.endpoints(resp, leaders)
 	if f.session != nil {
-		f.session.rotate()
-		f.session.busy = false
+		f.endSession()
 	}
 	cold, buffers, shared := f.cold, f.free, f.Client.Shared
 	f.Client.cold -= cold
@@ -58,9 +57,6 @@ func (f *fetchCall) answer() {
 		}
 		shared.coldBytes.Add(-cold)
 	})
-	for _, p := range f.parts { // the session outlives the fetch
-		p.found = found{}
-	}
 }
 
 // news reports whether an incremental response must include the partition.

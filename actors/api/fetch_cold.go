@@ -12,35 +12,37 @@ import (
 // what is not in memory.
 func (f *fetchCall) readCold() {
 	f.done = true
-	total := 0
-	// One fetch gets at most a quarter of what is left, so that slow clients do not use up everything.
-	share := max(maxColdBytes-f.Client.Shared.coldBytes.Load(), 0) / 4
+	slices.SortStableFunc(f.parts, byRank)
+	room := f.Client.Shared.fetchRoom()
+	if room <= 0 && slices.ContainsFunc(f.parts, (*fetchPart).hasRecords) {
+		f.awaitMemory()
+		return
+	}
+	limit := min(f.limit, room)
+	total, hot := 0, 0 // total assumes that segments have all that is asked of them
 	var cold []*fetchPart
 	for _, p := range f.parts {
 		switch {
-		case p.code != kerror.None || p.reply == nil:
-		case p.reply.Cold != nil && len(p.batches) == 0:
+		case !p.hasRecords():
+		case len(p.batches) == 0:
 			r := *p.reply.Cold
-			r.MaxBytes = min(max(f.limit-total, 0), r.MaxBytes, int(share-f.cold))
-			r.MinOne = total == 0
+			r.MaxBytes, r.MinOne = min(max(limit-total, 0), r.MaxBytes), total == 0
 			if r.MaxBytes == 0 && !r.MinOne {
 				continue
 			}
-			if !take(&f.Client.Shared.coldBytes, int64(r.MaxBytes), maxColdBytes) {
-				if total > 0 {
-					continue
-				}
-				r.MaxBytes = 0
+			if p.reserved = int64(r.MaxBytes); r.MinOne {
+				p.reserved = max(p.reserved, f.largestBatch(p))
 			}
-			f.cold += int64(r.MaxBytes)
-			f.Client.cold += int64(r.MaxBytes)
+			f.giveBack(-p.reserved)
 			total += max(r.MaxBytes, 1)
 			p.reply.Cold = &r
 			cold = append(cold, p)
 		default:
-			total = p.trim(total, f.limit)
+			p.trim(limit-total, hot == 0)
+			total, hot = total+p.size, hot+p.size
 		}
 	}
+	f.giveBack(-int64(hot))
 	then := f.answer
 	if len(cold) > 0 {
 		then = f.coldDone
@@ -49,16 +51,45 @@ func (f *fetchCall) readCold() {
 	for _, p := range cold {
 		f.Ask(f.Client.Node.SegmentReader, func(r message.ReplyTo) any { return &message.ReadCold{ReplyTo: r, Range: *p.reply.Cold} }, func(reply any) {
 			held := f.coldRead(p, reply)
-			f.giveBack(int64(p.reply.Cold.MaxBytes - held))
+			f.giveBack(p.reserved - int64(held))
 			arrived()
 		})
 	}
+}
+
+// hasRecords reports whether the replica has sent batches, or named a range of a segment.
+func (p *fetchPart) hasRecords() bool {
+	return p.code == kerror.None && p.reply != nil && (len(p.batches) > 0 || p.reply.Cold != nil)
+}
+
+// largestBatch returns the bytes to reserve for a read that returns a batch of any size, in whole MiB.
+func (f *fetchCall) largestBatch(p *fetchPart) int64 {
+	size := int64(f.Client.topicConfig(f.im, p.topic).MaxMessageBytes)
+	return min(size>>20<<20, f.Client.Shared.Budget.Responses()/8)
+}
+
+// awaitMemory tries readCold again soon, and in the end answers without records.
+func (f *fetchCall) awaitMemory() {
+	if f.starved < memoryTimeout {
+		f.starved += memoryBackoff
+		f.After(memoryBackoff, f.readCold)
+		return
+	}
+	for _, p := range f.parts {
+		p.trim(0, false)
+	}
+	f.answer()
 }
 
 // coldDone is called once the segments have been read. If they had no records, the fetch goes on and
 // waits for the other partitions. Compaction leaves holes in the log, and a client whose offset is in a
 // hole that ends at an open transaction would otherwise fetch again at once, over and over.
 func (f *fetchCall) coldDone() {
+	total := 0
+	for _, p := range f.parts { // only now is it known which batch is the first, and how large it is
+		p.trim(f.limit-total, total == 0)
+		total += p.size
+	}
 	left := f.deadline - f.Monotonic()
 	news := slices.ContainsFunc(f.parts, func(p *fetchPart) bool {
 		return p.code != kerror.None && p.part != nil || p.preferred != kafka.NoNode || p.size > 0 || p.reply != nil && p.reply.DivergingEpoch != kafka.NoLeaderEpoch
@@ -73,32 +104,31 @@ func (f *fetchCall) coldDone() {
 		}
 	}
 	f.done = false
+	f.adopt()
 	f.ask(0)
 }
 
 // giveBack returns n charged bytes that were not needed. n is negative if a single batch, or the buffer of a
 // read, was larger than its charge.
 func (f *fetchCall) giveBack(n int64) {
-	f.Client.Shared.coldBytes.Add(-n)
-	f.Client.cold -= n
+	f.Client.charge(-n)
 	f.cold -= n
 }
 
-// trim drops the batches that exceed the limit, given the total size of what the response has already,
-// and returns the new total. The first batch of a response always stays (KIP-74).
-func (p *fetchPart) trim(total, limit int) int {
-	keep := 0
+// trim drops the batches that exceed the room in the response, or the partition's own limit. Only the first batch
+// of a response always stays (KIP-74).
+func (p *fetchPart) trim(room int, first bool) {
+	keep, limit := 0, min(room, p.want.maxBytes)
 	p.size = 0
 	for _, b := range p.batches {
-		if total > 0 && total+len(b) > limit {
+		if p.size+len(b) > limit && (keep > 0 || !first) {
 			break
 		}
-		total += len(b)
 		p.size += len(b)
 		keep++
 	}
+	clear(p.batches[keep:])
 	p.batches = p.batches[:keep]
-	return total
 }
 
 // coldRead takes a segment reader's reply, and returns how many bytes of memory it holds.

@@ -10,7 +10,8 @@ import (
 //
 //   - none of them is below the high watermark or, for read_committed, below the last stable offset
 //   - earlier partitions of the request have used up the limit of the response, or all clients together the
-//     memory for data from segments (maxColdBytes)
+//     memory for responses (response_memory.go)
+//   - its next batch exceeds the partition's limit, and an earlier partition has records
 //   - the response names a preferred replica or a diverging epoch instead
 //   - compaction has removed all records from the offset up to where the client may read (coldDone)
 //
@@ -20,7 +21,7 @@ import (
 // preferred replica to report, data must be read from segments, or MinBytes are there. As in Apache
 // Kafka, unknown partitions do not end the wait, unless there are no others.
 func (f *fetchCall) enough() bool {
-	size, asked := 0, 0
+	size, asked := 0, f.idleParts()
 	for _, p := range f.parts {
 		switch {
 		case p.part == nil:

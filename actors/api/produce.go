@@ -28,8 +28,9 @@ type produceCall struct {
 	im   *cluster.Image
 	left int // replies still to come, plus one until all partitions have been handed out
 	// leaders are the nodes that the response names as leaders (KIP-951).
-	leaders []kafka.NodeID
-	refused string // error that makes a request with acks=0 close the connection, "" if none
+	leaders      []kafka.NodeID
+	refused      string // error that makes a request with acks=0 close the connection, "" if none
+	recompressed int64  // bytes
 }
 
 // produce answers Produce 3-13. Each batch is validated here and appended by the partition's replica,
@@ -127,10 +128,15 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 		p.refuse(out, kerror.InvalidRequest, "")
 		return
 	}
+	free, ok := p.hold(raw, valid)
+	if !ok {
+		p.refuse(out, kerror.MessageTooLarge, tooMuchRecompressed)
+		return
+	}
 	p.Client.Shared.recordsIn.Add(int(h.RecordCount))
 	p.Client.Shared.recordBytesIn.Add(len(valid))
 	timeout := time.Duration(max(p.req.TimeoutMillis, 0)) * time.Millisecond
-	m := &message.AppendBatch{Raw: valid, Header: h, Acks: p.req.Acks, Deadline: now.Add(timeout), LeaderEpoch: kafka.NoLeaderEpoch, Free: p.Retain()}
+	m := &message.AppendBatch{Raw: valid, Header: h, Acks: p.req.Acks, Deadline: now.Add(timeout), LeaderEpoch: kafka.NoLeaderEpoch, Free: free}
 	if h.Transactional() {
 		// From version 12 on, the first batch for a partition adds it to the transaction (KIP-890).
 		m.Transaction = &message.Transaction{ID: *p.req.TransactionID, Add: p.req.Version >= 12, Abortable: p.req.Version >= 11}

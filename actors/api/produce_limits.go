@@ -56,3 +56,28 @@ func WorkingMemory(req kmsg.Request, b budget.Budget) (n int64) {
 	}
 	return min(n, codecMemory(b)) // a batch that needs more is refused
 }
+
+const tooMuchRecompressed = "The request is too large for this broker's memory with the topic's compression.type; " +
+	"send smaller requests, or raise " + budget.Setting
+
+// hold keeps the memory of a validated batch until free is called. A batch that was compressed anew may be much
+// larger than its part of the frame, so it is counted separately. ok is false if the request has too many of them.
+func (p *produceCall) hold(raw, valid []byte) (free func(), ok bool) {
+	if &raw[0] == &valid[0] {
+		return p.Retain(), true
+	}
+	client, shared, size := p.Client, p.Client.Shared, int64(len(valid))
+	if p.recompressed >= shared.Budget.Requests()/2 {
+		return nil, false
+	}
+	p.recompressed += size
+	client.recompressed.Add(size)
+	shared.recompressed.Add(size)
+	release := p.Retain()
+	return func() {
+		if client.recompressed.Add(-size) >= 0 { // else Close has released it
+			shared.recompressed.Add(-size)
+		}
+		release()
+	}, true
+}

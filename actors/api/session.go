@@ -1,6 +1,7 @@
 package api
 
 import (
+	"maps"
 	"math"
 	"slices"
 
@@ -8,10 +9,16 @@ import (
 
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
+	"chronik/wal"
 )
 
 // maxSessions limits the fetch sessions of one connection. Clients use one.
 const maxSessions = 4
+
+// sessionPartBytes is the memory of a partition in a fetch session with its watch, apart from the topic's name.
+const sessionPartBytes = 1024
+
+func (k partKey) sessionBytes() int64 { return sessionPartBytes + int64(len(k.topic)) }
 
 // sessions are the fetch sessions of a connection (KIP-227). A session remembers the partitions that a
 // client fetches, so that the client need not name them each time. It ends with the connection; the
@@ -23,8 +30,16 @@ type session struct {
 	id, epoch int32 // epoch: the one that the next request must have
 	byTopicID bool
 	busy      bool         // a fetch is under way; clients send one at a time
-	parts     []*fetchPart // in the order in which they are served
+	parts     []*fetchPart // those that the next fetch asks about; see session_watch.go
 	index     map[partKey]*fetchPart
+	idle      int
+	ranks     uint64 // the highest
+	bytes     int64  // counted in Shared.sessionBytes
+
+	host  Host
+	call  *fetchCall // the one under way
+	terms fetchTerms // of the last fetch
+	image wal.Index  // of the last fetch
 }
 
 // partKey identifies a partition as the client does: by topic name up to version 12, by topic id from
@@ -36,26 +51,53 @@ type partKey struct {
 }
 
 func (s *sessions) clear(shared *Shared) {
-	shared.sessionCount.Add(-int64(len(s.byID)))
-	s.byID = nil
-}
-
-func (s *sessions) remove(id int32, shared *Shared) {
-	if s.byID[id] != nil {
-		delete(s.byID, id)
-		shared.sessionCount.Add(-1)
+	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
+		s.remove(id, shared)
 	}
 }
 
-// add opens a session for the partitions of a full fetch. It returns nil if there are no partitions, or
-// too many sessions.
+func (s *sessions) remove(id int32, shared *Shared) {
+	x := s.byID[id]
+	if x == nil {
+		return
+	}
+	for _, p := range x.idleWhere(func(*fetchPart) bool { return true }) {
+		x.unwatch(p)
+	}
+	delete(s.byID, id)
+	shared.sessionCount.Add(-1)
+	shared.sessionBytes.Add(-x.bytes)
+}
+
+// resize counts a session with a new size. It returns false if the node has no memory for that.
+func (s *Shared) resize(counted *int64, size int64) bool {
+	if size <= *counted {
+		s.sessionBytes.Add(size - *counted)
+	} else if !take(&s.sessionBytes, size-*counted, s.Budget.Sessions()) {
+		return false
+	}
+	*counted = size
+	return true
+}
+
+// add opens a session for the partitions of a full fetch. It returns nil if there are no partitions, too many
+// sessions, or no memory. The client then goes on without one.
 func (s *sessions) add(parts []*fetchPart, byTopicID bool, limit int, shared *Shared) *session {
 	if len(s.byID) >= maxSessions || len(parts) == 0 || !take(&shared.sessionCount, 1, int64(limit)) {
 		return nil
 	}
 	x := &session{epoch: 1, busy: true, byTopicID: byTopicID, parts: parts, index: map[partKey]*fetchPart{}}
+	var size int64
+	for _, p := range parts {
+		size += p.key.sessionBytes()
+	}
+	if !shared.resize(&x.bytes, size) {
+		shared.sessionCount.Add(-1)
+		return nil
+	}
 	for _, p := range parts {
 		x.index[p.key] = p
+		x.moveLast(p)
 	}
 	for x.id == 0 {
 		x.id = shared.sessionIDs.Add(1) & math.MaxInt32
@@ -67,8 +109,9 @@ func (s *sessions) add(parts []*fetchPart, byTopicID bool, limit int, shared *Sh
 	return x
 }
 
-// next finds the session of an incremental fetch and applies the request's changes to it.
-func (s *sessions) next(req *kmsg.FetchRequest) (*session, kerror.Code) {
+// next finds the session of an incremental fetch and applies the request's changes to it. A session that
+// outgrows the node's memory is evicted.
+func (s *sessions) next(req *kmsg.FetchRequest, shared *Shared) (*session, kerror.Code) {
 	x := s.byID[req.SessionID]
 	switch {
 	case x == nil:
@@ -82,42 +125,43 @@ func (s *sessions) next(req *kmsg.FetchRequest) (*session, kerror.Code) {
 	if x.epoch++; x.epoch < 0 {
 		x.epoch = 1
 	}
-	x.forget(req.ForgottenTopics)
+	size := x.bytes - x.forget(req.ForgottenTopics)
 	for _, p := range requested(req) {
-		if have := x.index[p.key]; have != nil {
+		if have := x.index[p.key]; have == nil {
+			x.index[p.key], x.parts, size = p, append(x.parts, p), size+p.key.sessionBytes()
+			x.moveLast(p)
+		} else if have.want != p.want {
 			have.want = p.want
-			continue
+			x.activate(have)
 		}
-		x.index[p.key] = p
-		x.parts = append(x.parts, p)
+	}
+	if !shared.resize(&x.bytes, size) {
+		s.remove(x.id, shared)
+		return nil, kerror.FetchSessionIDNotFound
 	}
 	return x, kerror.None
 }
 
-func (s *session) forget(topics []kmsg.FetchRequestForgottenTopic) {
-	before := len(s.index)
+// forget removes partitions, and returns the bytes that they were counted with.
+func (s *session) forget(topics []kmsg.FetchRequestForgottenTopic) (freed int64) {
 	for i := range topics {
-		for _, p := range topics[i].Partitions {
-			delete(s.index, partKey{topics[i].Topic, topics[i].TopicID, p})
+		for _, index := range topics[i].Partitions {
+			if p := s.index[partKey{topics[i].Topic, topics[i].TopicID, index}]; p != nil {
+				s.unwatch(p)
+				delete(s.index, p.key)
+				freed += p.key.sessionBytes()
+			}
 		}
 	}
-	if len(s.index) < before {
+	if freed > 0 {
 		s.parts = slices.DeleteFunc(s.parts, func(p *fetchPart) bool { return s.index[p.key] == nil })
 	}
+	return freed
 }
 
-// rotate moves the partitions that got records behind the others, so that busy partitions do not starve
-// them.
-func (s *session) rotate() {
-	var fed, hungry []*fetchPart
-	for _, p := range s.parts {
-		if len(p.batches) > 0 {
-			fed = append(fed, p)
-		} else {
-			hungry = append(hungry, p)
-		}
-	}
-	s.parts = append(hungry, fed...)
+func (s *session) moveLast(p *fetchPart) {
+	s.ranks++
+	p.rank = s.ranks
 }
 
 // requested returns the partitions of a request in order. If one is named repeatedly, the first mention

@@ -46,6 +46,8 @@ type shareFetchCall struct {
 	first    bool // the session's first fetch
 	done     bool
 	cancel   func()
+	held     int64         // bytes of batches, charged to the client
+	starved  time.Duration // how long it has waited for memory
 }
 
 // Acquire modes (KIP-1206).
@@ -85,6 +87,9 @@ func shareFetch(c *Call) {
 	} else {
 		f.session, code = c.shareNext(k, req.ShareSessionEpoch)
 	}
+	if code == kerror.None && req.ShareSessionEpoch != shareCloses {
+		code = c.updateShare(f.session, req)
+	}
 	if code == kerror.ShareSessionLimitReached { // the client tries again at once
 		c.After(millis(req.MaxWaitMillis), func() { fail(code) })
 		return
@@ -94,12 +99,9 @@ func shareFetch(c *Call) {
 		return
 	}
 	f.deadline, f.patience = c.Monotonic()+millis(req.MaxWaitMillis), c.Monotonic()+message.SharePatience
-	if req.ShareSessionEpoch != shareCloses {
-		f.session.update(req)
-		if !req.IsRenewAck {
-			for _, p := range f.session.parts {
-				f.part(p).fetch = true
-			}
+	if req.ShareSessionEpoch != shareCloses && !req.IsRenewAck {
+		for _, p := range f.session.parts {
+			f.part(p).fetch = true
 		}
 	}
 	f.acknowledge()
@@ -177,10 +179,23 @@ func (f *shareFetchCall) acquire(from int) {
 		if f.records <= 0 || f.bytes <= 0 {
 			break
 		}
+		room := min(f.bytes, f.Client.Shared.fetchRoom())
+		if room <= 0 && f.held == 0 && f.starved < memoryTimeout {
+			f.starved += memoryBackoff
+			f.After(memoryBackoff, func() { f.acquire(i) })
+			return
+		}
+		if room <= 0 {
+			f.records = 0
+			break
+		}
+		f.Client.charge(int64(room))
 		f.session.uses(p.at)
-		ask := &message.ShareAcquire{SharePart: p.at, Member: f.session.key.member, Session: f.session.number, MaxBytes: f.bytes, MaxRecords: f.records,
-			Strict: f.req.Version >= 2 && f.req.ShareAcquireMode == acquireStrictly, Patience: max(f.patience-f.Monotonic(), 0)}
+		ask := &message.ShareAcquire{SharePart: p.at, Member: f.session.key.member, Session: f.session.number, MaxBytes: room, MaxRecords: f.records,
+			MustFit: f.held > 0,
+			Strict:  f.req.Version >= 2 && f.req.ShareAcquireMode == acquireStrictly, Patience: max(f.patience-f.Monotonic(), 0)}
 		f.Ask(f.View().Shares, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
+			f.Client.charge(-int64(room))
 			f.acquired(p, reply)
 			f.acquire(i + 1)
 		})
@@ -205,6 +220,8 @@ func (f *shareFetchCall) acquired(p *shareFetchPart, reply any) {
 		}
 		for _, b := range r.Batches {
 			f.bytes -= len(b)
+			f.held += int64(len(b))
+			f.Client.charge(int64(len(b)))
 		}
 	}
 }
@@ -288,6 +305,7 @@ func (f *shareFetchCall) maybeAnswer() {
 			resp.NodeEndpoints = append(resp.NodeEndpoints, x)
 		}
 	}
+	f.Client.charge(-f.held) // the connection counts the encoded response
 	f.Reply(resp)
 }
 

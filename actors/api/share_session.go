@@ -30,6 +30,14 @@ type shareSession struct {
 	parts  []sharePart
 	used   []message.SharePart        // where the member may have acquired records
 	known  map[message.SharePart]bool // the same as a set
+	bytes  int64                      // counted in Shared.sessionBytes
+}
+
+// size returns the session's memory if the member acquires records of all its partitions.
+func (s *shareSession) size() int64 {
+	const fixed, perPart, perUsed = 512, 32, 192
+	return int64(fixed + len(s.key.group) + len(s.key.member) + perPart*len(s.parts) +
+		perUsed*max(len(s.parts), len(s.used)))
 }
 
 // Epochs of a share session with a special meaning.
@@ -78,6 +86,17 @@ func (c *Call) shareNext(k shareKey, epoch int32) (*shareSession, kerror.Code) {
 	return s, kerror.None
 }
 
+// updateShare applies a request's changes to its session. A session that outgrows the node's memory is closed.
+func (c *Call) updateShare(s *shareSession, req *kmsg.ShareFetchRequest) kerror.Code {
+	if s.update(req); c.Client.Shared.resize(&s.bytes, s.size()) {
+		return kerror.None
+	}
+	if c.closeShare(s); req.ShareSessionEpoch == shareOpens {
+		return kerror.ShareSessionLimitReached
+	}
+	return kerror.ShareSessionNotFound
+}
+
 // closeShare ends a session and releases the records that the member has acquired.
 func (c *Call) closeShare(s *shareSession) {
 	for _, m := range c.Client.forgetShare(s) {
@@ -92,6 +111,7 @@ func (c *Client) forgetShare(s *shareSession) (out []*message.ShareRelease) {
 	}
 	delete(c.shares, s.key)
 	c.Shared.shareSessions.Add(-1)
+	c.Shared.resize(&s.bytes, 0)
 	for _, p := range s.used {
 		out = append(out, &message.ShareRelease{SharePart: p, Member: s.key.member, Session: s.number})
 	}

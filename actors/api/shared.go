@@ -4,15 +4,22 @@ import (
 	"sync/atomic"
 
 	"github.com/VictoriaMetrics/metrics"
+
+	"chronik/actors/budget"
 )
 
 // Shared has the counters and limits that all connections of a node share. It is safe for concurrent use.
 type Shared struct {
+	// Budget is the node's memory. It is set before the first connection.
+	Budget budget.Budget
+
+	sessionBytes  atomic.Int64 // of fetch sessions and share sessions
+	recompressed  atomic.Int64
 	sessionCount  atomic.Int64 // fetch sessions
 	shareSessions atomic.Int64
 	shareNumbers  atomic.Uint64 // number of the newest share session
 	sessionIDs    atomic.Int32  // id of the newest fetch session
-	coldBytes     atomic.Int64  // read from segments, or being read, and not sent yet
+	coldBytes     atomic.Int64  // of responses that are being built or sent; see response_memory.go
 	nextComplaint atomic.Int64  // monotonic time, see noLeader
 
 	recordsIn, recordsOut         *metrics.Counter
@@ -28,12 +35,10 @@ func NewShared(set *metrics.Set) *Shared {
 	s.recordBytesOut = set.GetOrCreateCounter("chronik_record_bytes_sent_total")
 	set.GetOrCreateGauge("chronik_fetch_sessions", func() float64 { return float64(s.sessionCount.Load()) })
 	set.GetOrCreateGauge("chronik_share_sessions", func() float64 { return float64(s.shareSessions.Load()) })
+	set.GetOrCreateGauge("chronik_session_memory_bytes", func() float64 { return float64(s.sessionBytes.Load()) })
+	set.GetOrCreateGauge("chronik_response_memory_bytes", func() float64 { return float64(s.coldBytes.Load()) })
 	return s
 }
-
-// maxColdBytes limits the data from segments that a node holds for responses at a time. Beyond it, a
-// fetch gets only the one batch that it must have to make progress (KIP-74).
-const maxColdBytes = 256 << 20
 
 // take adds n to a counter, unless the sum would exceed limit. It reports whether it did.
 func take(counter *atomic.Int64, n, limit int64) bool {

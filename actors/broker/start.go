@@ -239,6 +239,7 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 	if err := checkCapacity(o.Settings.Mode, cfg, node.Budget); err != nil {
 		return nil, err
 	}
+	node.Backlog.Limit = min(node.Backlog.Limit, node.Budget.Backlog())
 	b.config.Store(cfg)
 	node.Config = b.config.Load
 	if st.snapshot == nil && o.Settings.Mode == config.Standalone {

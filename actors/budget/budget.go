@@ -67,6 +67,10 @@ func (b Budget) Responses() int64 { return b.Memory() / 16 }
 // Sessions returns the bytes for fetch sessions and share sessions together.
 func (b Budget) Sessions() int64 { return b.Memory() / 32 }
 
+// Backlog returns the bytes of records that may wait for segments before producers are slowed down. They are
+// stopped at twice as much.
+func (b Budget) Backlog() int64 { return b.Memory() / 8 }
+
 // Partitions returns the bytes for the fixed cost of partition replicas.
 func (b Budget) Partitions() int64 { return b.Memory() / 8 }
 

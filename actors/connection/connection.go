@@ -1,6 +1,7 @@
 package connection
 
 import (
+	"errors"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -27,6 +28,8 @@ type Connection struct {
 	slots    map[*api.Call]*slot
 	deferred []env.Frame // frames that wait for their turn, or for memory
 	order    order
+	demand   demand
+	reader   slowReader
 	paused   bool // a timer will try the first deferred frame again
 	unsent   *unsent
 
@@ -107,7 +110,7 @@ func (c *Connection) started() {
 	c.client = api.NewClient(c.node, c.shared.Shared, c.socket.LocalAddr(), c.socket.RemoteAddr())
 	c.client.SetListener(c.listener)
 	cfg := c.node.Config()
-	if n := c.shared.open.Add(1); cfg.MaxConnections > 0 && n > int64(cfg.MaxConnections) {
+	if n := c.shared.open.Add(1); n > maxConnections(cfg, c.node.Budget) {
 		c.shared.open.Add(-1)
 		c.shared.refused.Inc()
 		c.complain("connection refused", errTooMany.Error())
@@ -121,7 +124,7 @@ func (c *Connection) started() {
 	if cfg.ConnectionsMaxIdle > 0 {
 		c.schedule(cfg.ConnectionsMaxIdle, c.checkIdle)
 	}
-	c.socket.Start(socketLimits(cfg), poster{c.node.Runtime.System, c.self})
+	c.socket.Start(c.shared.socketLimits(cfg), poster{c.node.Runtime.System, c.self})
 }
 
 // checkIdle closes the connection if no request has come, and no response was ready, for
@@ -174,6 +177,7 @@ func (c *Connection) dropFrom(i int) {
 		}
 		if !s.answered {
 			c.shared.decoding.Add(-s.decoded)
+			s.credit.Return()
 		}
 		s.release()
 	}
@@ -196,7 +200,11 @@ func (c *Connection) complain(what, why string) {
 
 // ended stops the actor once the frames that wait have been taken, or after lingerTimeout. A producer with acks=0
 // closes its socket as soon as it has sent them, and so does a consumer that does not wait for its commits.
-func (c *Connection) ended(error) {
+func (c *Connection) ended(err error) {
+	if errors.Is(err, env.ErrSlowFrame) {
+		c.shared.evicted.Inc()
+		c.complain("connection closed", err.Error())
+	}
 	c.left = true
 	if c.retry(); !c.gone {
 		c.schedule(lingerTimeout, c.stop)
@@ -216,9 +224,7 @@ func (c *Connection) stopped() {
 	}
 	c.abandon()
 	for _, f := range c.deferred {
-		if f.Free != nil {
-			f.Free()
-		}
+		free(f)
 	}
 	c.deferred, c.questions, c.timers = nil, nil, nil
 	if c.disarm != nil {

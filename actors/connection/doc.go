@@ -30,9 +30,13 @@
 //  7. While the node's segments are behind (actors.Backlog), produce requests wait, and with them all later
 //     ones of their connection. None is refused for that.
 //
+//  8. What clients make a node hold counts against its memory budget: frames before they are read, decoded
+//     requests, decompression, and responses until they are written. Beyond it, requests wait (memory.go).
+//
 // # Where to change what
 //
 //	limits.go  limits
+//	memory.go  the node's memory budget
 //	frame.go   what is done with a frame
 //	order.go   when a request may start
 //	queue.go   sending responses in order

@@ -58,6 +58,7 @@ func free(f env.Frame) {
 	if f.Free != nil {
 		f.Free()
 	}
+	f.Credit.Return()
 }
 
 // take handles one frame. It returns false if it is not the frame's turn, or there is no memory for it yet.
@@ -79,23 +80,20 @@ func (c *Connection) take(f env.Frame) bool {
 	case err != nil || !served:
 		c.unsupported(f, h)
 		return true
-	case h.Key == keyProduce && !c.mayProduce(len(body)):
+	case h.Key == keyProduce && !c.demand.measured && !c.mayProduce(len(body)):
 		c.pause()
 		return false
 	}
-	cost, err := protocol.Measure(h.Key, h.Version, body, protocol.Budget(len(body)))
+	cost, ok, err := c.memoryAllows(h, body)
 	if err != nil {
 		c.malformed(f, err)
 		return true
 	}
-	if cost <= smallRequest {
-		cost = 0
-	} else if c.shared.decoding.Add(cost) > maxDecoding && c.shared.decoding.Load() != cost {
-		c.shared.decoding.Add(-cost)
+	if !ok || !c.dispatch(f, h, body, row, cost) {
 		c.pause()
 		return false
 	}
-	c.dispatch(f, h, body, row, cost)
+	c.demand = demand{}
 	return true
 }
 
@@ -113,32 +111,47 @@ func (c *Connection) mayProduce(size int) bool {
 	return true
 }
 
-// dispatch decodes a checked request and hands it to its handler.
-func (c *Connection) dispatch(f env.Frame, h protocol.Header, body []byte, row *api.Row, cost int64) {
-	var buffer *api.Buffer
-	s := &slot{socket: c.socket, decoded: cost}
-	if h.Key == keyProduce {
-		s.others.Store(1) // the replicas that read the buffer
-		buffer = api.NewBuffer(func() { free(f); s.release() })
-	} else {
+// dispatch decodes a checked request and hands it to its handler. It returns false if there is no memory to
+// decompress its batches yet.
+func (c *Connection) dispatch(f env.Frame, h protocol.Header, body []byte, row *api.Row, cost int64) bool {
+	if h.Key != keyProduce {
 		body = bytes.Clone(body)
-		free(f)
-		buffer = api.NewBuffer(nil)
 	}
 	req, err := protocol.Decode(h.Key, h.Version, body)
 	if err != nil {
 		c.shared.decoding.Add(-cost)
-		buffer.Release()
-		s.release()
+		free(f)
 		c.reject(fmt.Sprintf("%s: %v", protocol.Name(h.Key), err))
-		return
+		return true
 	}
+	working, ok := c.reserveWorking(req)
+	if !ok {
+		c.shared.decoding.Add(-cost)
+		return false
+	}
+	if working > 0 {
+		defer c.shared.working.Add(-working)
+	}
+	var buffer *api.Buffer
+	s := &slot{socket: c.socket, decoded: cost}
+	if h.Key == keyProduce {
+		s.others.Store(1) // the replicas that read the buffer
+		if !withoutAcks(h, body) {
+			s.credit, f.Credit = f.Credit, env.Credit{}
+		}
+		frame := f // captured by value
+		buffer = api.NewBuffer(func() { free(frame); s.release() })
+	} else {
+		free(f)
+		buffer = api.NewBuffer(nil)
+	}
+	defer buffer.Release() // also after a panic, or the node would lose the frame's credit
 	call := api.NewCall(c.client, c, h, req, buffer, c.now())
 	s.call = call
 	c.queue = append(c.queue, s)
 	c.slots[call] = s
 	row.Handle(call)
-	buffer.Release()
+	return true
 }
 
 // malformed closes the connection: nothing after such a frame can be trusted.

@@ -12,10 +12,8 @@ const (
 	maxInflight = 128
 	// maxUnsent is how many bytes may wait in the socket before further responses are held back.
 	maxUnsent = 1 << 20
-	// smallRequest is how many bytes of memory a request may need for decoding without being counted.
-	// Larger requests share maxDecoding.
+	// smallRequest is how many bytes of memory a Produce may need for decoding without being counted.
 	smallRequest = 256 << 10
-	maxDecoding  = 512 << 20
 	// decodeRetry is how long a frame waits before it tries again to get memory.
 	decodeRetry = 10 * time.Millisecond
 	// lingerTimeout is how long requests may still wait for their turn after the client has closed the socket.
@@ -25,10 +23,12 @@ const (
 )
 
 // socketLimits returns the limits of a client's socket.
-func socketLimits(b *config.Broker) env.SocketLimits {
+func (s *Shared) socketLimits(b *config.Broker) env.SocketLimits {
 	l := env.SocketLimits{MaxFrame: b.RequestMaxBytes, MaxInflight: maxInflight, ReadTimeout: b.ConnectionsMaxIdle, WriteTimeout: b.ConnectionsMaxIdle}
 	if l.MaxFrame <= 0 {
 		l.MaxFrame = 100 << 20
 	}
+	l.MaxFrame = int(min(int64(l.MaxFrame), s.Budget.Memory()/8))
+	l.Memory, l.Overlaps = s.frames, overlaps
 	return l
 }

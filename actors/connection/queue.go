@@ -14,9 +14,13 @@ type slot struct {
 	parts    [][]byte // nil: no response at all
 	size     int
 	sent     func() // the handler's; called after the response was sent
-	decoded  int64  // counted against maxDecoding
+	decoded  int64  // counted in Shared.decoding
 	socket   env.Socket
 	others   atomic.Int32 // how many hold the frame's credit besides the response
+
+	// The memory of a Produce stays counted until it is answered, since the replicas' copies wait for the disk and
+	// for other nodes. With acks=0, it does until they are made.
+	credit env.Credit
 }
 
 // release is called once for the response, when it was sent or dropped, and once by each other holder, from any
@@ -30,8 +34,9 @@ func (s *slot) release() {
 // unsent counts the bytes that the socket has not written yet. If waiting is set, flush continues
 // when there are none.
 type unsent struct {
-	bytes   atomic.Int64
-	waiting atomic.Bool
+	bytes     atomic.Int64
+	waiting   atomic.Bool
+	responses atomic.Int64 // how many it has written
 }
 
 // drained is sent to the actor when the socket has written everything.
@@ -56,6 +61,8 @@ func (c *Connection) Answer(call *api.Call, parts [][]byte, sent func()) {
 		h.Update(c.now().Sub(call.Began).Seconds())
 	}
 	c.shared.decoding.Add(-s.decoded)
+	s.credit.Return()
+	c.holdResponse(s)
 	c.flush()
 }
 
@@ -98,6 +105,7 @@ func (c *Connection) send(s *slot) {
 			s.sent()
 		}
 		s.release()
+		u.responses.Add(1)
 		if u.bytes.Add(-size) == 0 && u.waiting.CompareAndSwap(true, false) {
 			system.Root.Send(self, &drained{})
 		}
@@ -115,6 +123,7 @@ func (c *Connection) abandon() {
 		}
 		if !s.answered {
 			c.shared.decoding.Add(-s.decoded)
+			s.credit.Return()
 		}
 		s.release()
 	}

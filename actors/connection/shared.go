@@ -1,6 +1,7 @@
 package connection
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -10,6 +11,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/api"
+	"chronik/actors/env"
 	"chronik/protocol"
 )
 
@@ -22,13 +24,16 @@ type Shared struct {
 	Outcast atomic.Bool
 
 	open     atomic.Int64
-	decoding atomic.Int64 // memory for decoding that large requests under way may need, in bytes
+	decoding atomic.Int64    // memory for decoding that large requests under way may need, in bytes
+	working  atomic.Int64    // memory for decompression that handlers are using, in bytes
+	frames   env.FrameMemory // nil if the network cannot limit it
 	complain limiter
 
 	seconds           map[int16]*metrics.Histogram // by API key
 	bytesIn, bytesOut *metrics.Counter
 	malformed         *metrics.Counter
 	refused           *metrics.Counter
+	evicted           *metrics.Counter
 }
 
 // NewShared is called once per node.
@@ -46,6 +51,19 @@ func NewShared(node *actors.Node) *Shared {
 	s.malformed = set.GetOrCreateCounter("chronik_requests_malformed_total")
 	s.refused = set.GetOrCreateCounter("chronik_connections_refused_total")
 	set.GetOrCreateGauge("chronik_connections", func() float64 { return float64(s.open.Load()) })
+	s.evicted = set.GetOrCreateCounter("chronik_connections_evicted_total")
+	s.Budget = node.Budget
+	if network, ok := node.Env.Network.(env.MeteredNetwork); ok {
+		s.frames = network.NewFrameMemory(cmp.Or(node.Config().QueuedRequestBytes, node.Budget.Requests()))
+		set.GetOrCreateGauge("chronik_request_memory_bytes", func() float64 {
+			bytes, _ := s.frames.Usage()
+			return float64(bytes + s.decoding.Load() + s.working.Load())
+		})
+		set.GetOrCreateGauge("chronik_connections_waiting_for_memory", func() float64 {
+			_, waiting := s.frames.Usage()
+			return float64(waiting)
+		})
+	}
 	return s
 }
 
@@ -55,7 +73,7 @@ func (s *Shared) Open() int64 { return s.open.Load() }
 // Refused counts connections that were closed before they had an actor.
 func (s *Shared) Refused(n int) { s.refused.Add(n) }
 
-var errTooMany = errors.New("max.connections is reached")
+var errTooMany = errors.New("too many connections; raise max.connections or, if that is not set, node.memory.bytes")
 
 // limiter lets one log line pass per interval and counts the rest.
 type limiter struct {

@@ -69,6 +69,10 @@ type SocketLimits struct {
 	// WriteTimeout closes a connection whose peer has read nothing for between half of it and all of
 	// it; 0 means no limit.
 	WriteTimeout time.Duration
+	// Memory, if not nil, is asked before a frame is read. Overlaps then reports whether the work on the next frame
+	// can begin before this one is released; if not, large frames are not read until then.
+	Memory   FrameMemory
+	Overlaps func(payload []byte) bool
 }
 
 // Handler receives what arrives. Its methods run on the socket's goroutine, one at a time, and must only
@@ -84,6 +88,7 @@ type Handler interface {
 type Frame struct {
 	Payload []byte
 	Free    func() // gives the buffer back to its pool; call at most once, nil when not pooled
+	Credit  Credit // to be returned when the frame, and what was made of it, no longer takes memory
 }
 
 // Socket is one connection. All methods are safe from any goroutine.

@@ -63,7 +63,13 @@ type Fetch struct {
 	Follower         bool // the consumer may read from a follower (KIP-392)
 	// Nearest is the registration number of the node that the consumer prefers to read from, or 0.
 	Nearest wal.ReplicaID
+	// Watch, if set, also ends the wait when the replica's watermarks differ from these. The reply is sent before
+	// the acknowledgement of the batch that changed them.
+	Watch *Watermarks
 }
+
+// Watermarks are a partition's high watermark, last stable offset and log start offset.
+type Watermarks struct{ High, Stable, Start kafka.Offset }
 
 // ReadBarrier asks the leader's replica to confirm that it still leads in LeaderEpoch, by a round of
 // heartbeats to a quorum (Raft ReadIndex, never a lease). What is applied then includes everything that was

@@ -75,6 +75,7 @@ type ShareAcquire struct {
 	Member     string
 	Session    uint64 // of the member with this node; a later one has a higher number
 	MaxBytes   int
+	MustFit    bool // the first batch must not exceed MaxBytes either: the response has records already
 	MaxRecords int
 	Strict     bool          // never more than MaxRecords; otherwise whole batches are acquired
 	Patience   time.Duration // how long it may wait until the state is loaded

@@ -36,6 +36,7 @@ type ahead struct {
 	timed   bool          // the socket has a deadline
 	most    int           // bytes to read at a time
 	r, w    int
+	counted bool // the block counts in the socket's frameMemory
 	*block
 }
 
@@ -43,27 +44,34 @@ type ahead struct {
 type block struct {
 	buf     []byte
 	users   atomic.Int32
-	release func() // the last user's call returns it to blocks
+	release func() // the last user's call returns it to its pool
 }
 
-// blocks are shared by all connections. An idle connection holds none.
-var blocks sync.Pool
+// blocks are shared by all connections. An idle connection holds none. smallBlocks, of beginning bytes, are for
+// those that read while their frameMemory has no block left.
+var blocks, smallBlocks sync.Pool
 
 // borrow gives a an empty block that nobody else uses.
 func (a *ahead) borrow() {
-	b, ok := blocks.Get().(*block)
+	pool, size := &blocks, aheadSize
+	if memory := a.from.memory; memory != nil {
+		if a.counted = memory.takeBlock(); !a.counted {
+			pool, size = &smallBlocks, beginning
+		}
+	}
+	b, ok := pool.Get().(*block)
 	if !ok {
-		b = newBlock()
+		b = newBlock(pool, size)
 	}
 	b.users.Store(1)
 	a.block, a.r, a.w = b, 0, 0
 }
 
-func newBlock() *block {
-	b := &block{buf: make([]byte, aheadSize)}
+func newBlock(pool *sync.Pool, size int) *block {
+	b := &block{buf: make([]byte, size)}
 	b.release = func() {
 		if b.users.Add(-1) == 0 {
-			blocks.Put(b)
+			pool.Put(b)
 		}
 	}
 	return b
@@ -71,6 +79,9 @@ func newBlock() *block {
 
 // giveBack ends a's use of its block.
 func (a *ahead) giveBack() {
+	if a.counted {
+		a.from.memory.blocks.Add(-1)
+	}
 	a.release()
 	a.block = nil
 }
@@ -84,7 +95,13 @@ func (a *ahead) frame(n int) (env.Frame, error) {
 		a.r += n
 		return env.Frame{Payload: a.buf[a.r-n : a.r : a.r], Free: a.release}, nil
 	}
-	f, had := buffer(min(n, earnest)), 0
+	first, factor := earnest, growth
+	if a.from.memory != nil { // all of it is reserved, and each step would hold more than that
+		if factor = n/earnest + 1; n <= largestOrdinary {
+			first = n
+		}
+	}
+	f, had := buffer(min(n, first)), 0
 	for {
 		if err := a.take(f.Payload[had:]); err != nil {
 			f.Free()
@@ -94,7 +111,7 @@ func (a *ahead) frame(n int) (env.Frame, error) {
 			return f, nil
 		}
 		begun := f
-		f = buffer(min(n, growth*len(begun.Payload)))
+		f = buffer(min(n, factor*len(begun.Payload)))
 		had = copy(f.Payload, begun.Payload)
 		begun.Free()
 	}
@@ -120,7 +137,11 @@ func (a *ahead) take(b []byte) error {
 	}
 	a.giveBack() // lent frames may still be in it
 	a.borrow()
-	got, err := io.ReadAtLeast(a.from, a.buf[:max(a.most, len(missing))], len(missing))
+	if len(missing) > len(a.buf) {
+		_, err := io.ReadFull(a.from, missing)
+		return err
+	}
+	got, err := io.ReadAtLeast(a.from, a.buf[:min(max(a.most, len(missing)), len(a.buf))], len(missing))
 	a.w, a.most = got, aheadSize
 	a.r = copy(missing, a.buf[:got])
 	return err

@@ -9,6 +9,9 @@
 // A plain TCP connection is read through its descriptor. Any other, such as one with TLS (tls.go), is read as a
 // stream (stream.go), and so is one whose peer has not authenticated yet.
 //
+// Sockets that share an env.FrameMemory wait for it before they read a frame (memory.go). One that stops in the
+// middle of a frame while others wait is closed.
+//
 // # Invariants
 //
 //  1. The handler's methods run on the reader's goroutine, one at a time; Closed is the last.

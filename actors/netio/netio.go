@@ -121,6 +121,8 @@ type socket struct {
 	queued   int     // bytes
 	closed   bool
 	cause    error
+
+	metering
 }
 
 func newSocket(c net.Conn) *socket {
@@ -159,6 +161,7 @@ func (s *socket) Scarce() (scarce bool) {
 // Start implements env.Socket.
 func (s *socket) Start(l env.SocketLimits, h env.Handler) {
 	s.limits, s.h = l, h
+	s.memory, _ = l.Memory.(*frameMemory)
 	go s.read()
 }
 
@@ -168,6 +171,7 @@ func (s *socket) read() {
 	s.mu.Lock()
 	err = s.cause
 	s.mu.Unlock()
+	s.readerDone()
 	s.h.Closed(err)
 }
 
@@ -193,7 +197,7 @@ func (s *socket) readFrames() error {
 	arrive := func(fd uintptr) bool {
 		a.borrow()
 		for {
-			a.w, failed = unix.Read(int(fd), a.buf[:a.most])
+			a.w, failed = unix.Read(int(fd), a.buf[:min(a.most, len(a.buf))])
 			switch {
 			case failed == unix.EINTR:
 				continue
@@ -248,15 +252,17 @@ func (s *socket) readBurst(a *ahead) error {
 		if n < 0 || s.limits.MaxFrame > 0 && n > s.limits.MaxFrame {
 			return fmt.Errorf("%w: %d bytes, limit %d", ErrFrameTooLarge, n, s.limits.MaxFrame)
 		}
-		f, err := a.frame(n)
+		f, err := s.meteredFrame(a, n)
 		if err != nil {
 			return err
 		}
 		a.taken()
 		if !s.admit() {
 			f.Free()
+			f.Credit.Return()
 			return net.ErrClosed
 		}
+		s.delivering(f)
 		s.h.Frame(f)
 		if a.empty() {
 			return nil
@@ -268,7 +274,7 @@ func (s *socket) readBurst(a *ahead) error {
 func (s *socket) admit() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for s.limits.MaxInflight > 0 && s.inflight >= s.limits.MaxInflight && !s.closed {
+	for s.atMaxInflight() && !s.closed {
 		s.room.Wait()
 	}
 	s.inflight++
@@ -279,6 +285,7 @@ func (s *socket) admit() bool {
 func (s *socket) Release() {
 	s.mu.Lock()
 	s.inflight--
+	s.blocking = max(s.blocking-1, 0)
 	s.mu.Unlock()
 	s.room.Signal()
 }

@@ -80,14 +80,14 @@ func (r *Replica) plan(m *message.Fetch) (reply *message.FetchReply, wait bool) 
 		reply.Elsewhere = true
 		return reply, false
 	case m.Offset >= limit:
-		return r.nothingYet(reply) // also below the log's end: records there may be committed at any moment
+		return r.nothingYet(m, reply) // also below the log's end: records there may be committed at any moment
 	}
 	if m.MaxBytes <= 0 && !m.MinOne {
 		return reply, false
 	}
 	from := r.log.skipHole(m.Offset)
 	if from >= limit {
-		return r.nothingYet(reply)
+		return r.nothingYet(m, reply)
 	}
 	if from < r.log.memoryStart() {
 		if r.outOfService(r.log.segment(from)) {
@@ -105,12 +105,13 @@ func (r *Replica) plan(m *message.Fetch) (reply *message.FetchReply, wait bool) 
 // nothingYet makes a fetch wait for new records, unless no leader is known: other replicas may have one,
 // and a consumer that is not told to look for it stays here until its next regular metadata request,
 // after minutes.
-func (r *Replica) nothingYet(reply *message.FetchReply) (*message.FetchReply, bool) {
+func (r *Replica) nothingYet(m *message.Fetch, reply *message.FetchReply) (*message.FetchReply, bool) {
 	if r.g.Role().Leader == 0 {
 		reply.Reason = kerror.NotLeaderOrFollower
 		return reply, false
 	}
-	return reply, true
+	now := message.Watermarks{High: reply.HighWatermark, Stable: reply.LastStable, Start: reply.LogStart}
+	return reply, m.Watch == nil || *m.Watch == now
 }
 
 // reaches reports whether the replica on another node has everything before an offset. Only a leader knows.
@@ -172,13 +173,17 @@ func (r *Replica) cold(m *message.Fetch, from, limit kafka.Offset) *wal.ColdRang
 }
 
 // wakeFetches answers the parked fetches for which something changed.
-func (r *Replica) wakeFetches(ctx actor.Context) {
+func (r *Replica) wakeFetches(ctx actor.Context) { r.wakeParked(ctx, false) }
+
+func (r *Replica) wakeParked(ctx actor.Context, onlyWatches bool) {
 	if len(r.parked) == 0 {
 		return
 	}
 	keep := r.parked[:0]
 	for _, f := range r.parked {
-		if reply, wait := r.plan(f.m); wait {
+		if onlyWatches && f.m.Watch == nil {
+			keep = append(keep, f)
+		} else if reply, wait := r.plan(f.m); wait {
 			keep = append(keep, f)
 		} else {
 			f.m.Send(ctx, reply)

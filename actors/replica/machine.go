@@ -38,6 +38,7 @@ func (r *Replica) Apply(entries []wal.Entry) {
 	if next := r.log.nextAfter(last.Index); next > r.log.high {
 		r.log.high = next
 	}
+	r.wakeParked(ctx, true) // a fetch that follows an acknowledgement must not skip this partition
 	r.acknowledgeReady(ctx)
 	r.passBarriers(ctx)
 	r.answerDeletes(ctx)

@@ -49,7 +49,7 @@ func (p *partition) read(ctx actor.Context) {
 		}
 		r := &reading{ask: m, token: p.nextToken(), from: p.w.Next()}
 		p.reading = r
-		p.askReplica(ctx, &message.Fetch{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: r.token}, Offset: kafka.Offset(r.from), MaxBytes: max(m.MaxBytes, 1), MinOne: true,
+		p.askReplica(ctx, &message.Fetch{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: r.token}, Offset: kafka.Offset(r.from), MaxBytes: max(m.MaxBytes, 1), MinOne: !m.MustFit,
 			LeaderEpoch: p.epoch, LastFetchedEpoch: kafka.NoLeaderEpoch, ReadCommitted: p.config().ReadCommitted})
 	}
 }
@@ -134,7 +134,7 @@ func (p *partition) give(ctx actor.Context, parts [][]byte) {
 		}
 	}
 	if len(ends) == 0 {
-		if r.cold || r.from < p.w.End() {
+		if !r.ask.MustFit && (r.cold || r.from < p.w.End()) {
 			p.nothing(ctx)
 			return
 		}

@@ -281,6 +281,7 @@ var proofs = map[string]proof{
 	"log.cleaner.backoff.ms":                   {elsewhere: "actors/replica.TestCompactionRules"},
 	"log.cleaner.dedupe.buffer.size":           {elsewhere: "wal.TestCompactionOfManyKeys"},
 	"log.cleaner.io.max.bytes.per.second":      {elsewhere: "actors/segmentio.TestCleanerPace"},
+	"queued.max.request.bytes":                 {elsewhere: "cmd/e2e.TestHalfFrames"},
 	"node.memory.bytes":                        {elsewhere: "cmd/chronik-server.TestMemoryBudget"},
 	"log.scrub.interval.ms":                    {elsewhere: "cmd/e2e.TestDamagedSegments"},
 	"log.scrub.max.bytes.per.second":           {elsewhere: "actors/replica.TestScrubbing"},

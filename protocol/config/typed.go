@@ -66,6 +66,7 @@ type Broker struct {
 	DeleteTopics              bool
 	AutoLeaderRebalance       bool          // leadership returns to preferred replicas
 	LeaderImbalanceCheck      time.Duration // how often a node looks for leaderships to hand over
+	QueuedRequestBytes        int64         // queued.max.request.bytes; 0: derived from the node's memory
 	RequestMaxBytes           int
 	MaxConnections            int
 	ConnectionsMaxIdle        time.Duration // negative: no limit

@@ -1,0 +1,58 @@
+package api
+
+import (
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Responses count in Shared.coldBytes from when their records are chosen, or from when they are encoded, until they
+// are written to the socket. Fetches get three quarters of the limit, so that they cannot hold up Metadata.
+
+const (
+	// A fetch that finds no memory tries again after memoryBackoff, and gives up after memoryTimeout.
+	memoryBackoff = 10 * time.Millisecond
+	memoryTimeout = 500 * time.Millisecond
+)
+
+// fetchRoom returns the bytes of records that the next fetch may take, besides the one batch that it must have to
+// make progress (KIP-74). It is a quarter of what is left, so that slow clients do not use up everything. If it is
+// not positive, the fetch must wait.
+func (s *Shared) fetchRoom() int {
+	return int((s.Budget.Responses()/4*3 - s.coldBytes.Load()) / 4)
+}
+
+// ResponsesScarce reports whether fetches are slowed down noticeably for lack of memory.
+func (s *Shared) ResponsesScarce() bool { return int64(s.fetchRoom()) < s.Budget.Responses()/32 }
+
+// HoldResponse counts n bytes of an encoded response until release is called, on any goroutine.
+func (s *Shared) HoldResponse(n int64) (release func()) {
+	s.coldBytes.Add(n)
+	return func() { s.coldBytes.Add(-n) }
+}
+
+// ResponseMustWait reports whether a request must not start now, because its response may be much larger than
+// itself, and the memory for responses is used up.
+func (s *Shared) ResponseMustWait(key int16) bool {
+	if s.coldBytes.Load() < s.Budget.Responses() {
+		return false
+	}
+	switch k := kmsg.Key(key); k {
+	case kmsg.Metadata, kmsg.OffsetFetch:
+		return true
+	case kmsg.ListOffsets:
+		return false
+	default:
+		return strings.Contains(k.Name(), "Describe") || strings.HasPrefix(k.Name(), "List")
+	}
+}
+
+// Recompressed returns the bytes of batches that were compressed anew, and that replicas have not taken yet.
+func (s *Shared) Recompressed() int64 { return s.recompressed.Load() }
+
+// charge counts n more bytes, or fewer, for a response that is being built. Closing the client releases them.
+func (c *Client) charge(n int64) {
+	c.Shared.coldBytes.Add(n)
+	c.cold += n
+}

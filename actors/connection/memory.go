@@ -1,0 +1,144 @@
+package connection
+
+import (
+	"math"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/api"
+	"chronik/actors/budget"
+	"chronik/actors/env"
+	"chronik/protocol"
+	"chronik/protocol/config"
+)
+
+const (
+	// connectionMemory is the part of the node's memory that allows one connection. A connection needs up to a
+	// third of it without being counted anywhere.
+	connectionMemory = 128 << 10
+	// handlingFactor is about how many times the size of a decoded request its handler holds.
+	handlingFactor = 8
+	// Requests and responses up to these sizes in memory are not counted.
+	uncountedRequest  = 32 << 10
+	uncountedResponse = 16 << 10
+
+	// While memory for responses is scarce, a client gets slowReaderGrace to read what waits for it, and a second
+	// more for each slowReaderRate bytes.
+	slowReaderGrace = 5 * time.Second
+	slowReaderRate  = 1 << 20
+)
+
+// maxConnections returns max.connections or, if that is not set, as many as the node's memory allows.
+func maxConnections(cfg *config.Broker, b budget.Budget) int64 {
+	if cfg.MaxConnections > 0 && cfg.MaxConnections < math.MaxInt32 {
+		return int64(cfg.MaxConnections)
+	}
+	return b.Memory() / connectionMemory
+}
+
+// overlaps reports whether requests may start while this one is under way (see order).
+func overlaps(payload []byte) bool {
+	return len(payload) > 1 && payload[0] == 0 && payload[1] == keyProduce
+}
+
+// demand is the memory that the first deferred frame is known to need. It is kept so that a frame that waits is
+// not checked and decoded again at each attempt.
+type demand struct {
+	measured bool
+	handling int64 // from decoding until the response
+	working  bool  // its handler needs memory for decompression
+}
+
+// memoryAllows reports whether the node has the memory to start a request now. If so, cost is counted in
+// Shared.decoding. An error means that the request is malformed, or could never be decoded.
+func (c *Connection) memoryAllows(h protocol.Header, body []byte) (cost int64, ok bool, err error) {
+	b, d := c.node.Budget, &c.demand
+	if !d.measured {
+		limit := min(protocol.Budget(len(body)), max(b.Memory()/8, protocol.Budget(0)))
+		n, err := protocol.Measure(h.Key, h.Version, body, limit)
+		if err != nil {
+			return 0, false, err
+		}
+		uncounted := int64(smallRequest) // the frame of a Produce stays counted
+		if h.Key != keyProduce {
+			n, uncounted = handlingFactor*n+int64(len(body)), uncountedRequest
+		}
+		if d.measured = true; n > uncounted {
+			d.handling = n
+		}
+	}
+	switch {
+	case d.working && c.shared.working.Load() >= b.Requests()/2:
+	case h.Key == keyProduce && c.shared.Recompressed() >= b.Requests()/2:
+	case withoutAcks(h, body) && c.node.Backlog.Unlogged.Load() >= b.Requests():
+		// With acks, the frame's credit stands for the copy in the log until the response.
+	case c.shared.ResponseMustWait(h.Key):
+	default:
+		return d.handling, admit(&c.shared.decoding, d.handling, b.Requests()/2), nil
+	}
+	return 0, false, nil
+}
+
+func withoutAcks(h protocol.Header, body []byte) bool {
+	p := pipelineOf(h, body)
+	return len(p) > 0 && p[len(p)-1] == 0 && p[len(p)-2] == 0
+}
+
+// admit adds n to a counter unless that has reached its limit. So no request is too large to ever get its turn.
+func admit(counter interface{ Add(int64) int64 }, n, limit int64) bool {
+	if n > 0 && counter.Add(n)-n >= limit {
+		counter.Add(-n)
+		return false
+	}
+	return true
+}
+
+// reserveWorking counts the memory that decompressing a request's batches needs in Shared.working.
+func (c *Connection) reserveWorking(req kmsg.Request) (n int64, ok bool) {
+	n = api.WorkingMemory(req, c.node.Budget)
+	c.demand.working = n > 0
+	return n, admit(&c.shared.working, n, c.node.Budget.Requests()/2)
+}
+
+// holdResponse counts a response until it is sent, unless its handler does.
+func (c *Connection) holdResponse(s *slot) {
+	if s.size <= uncountedResponse {
+		return
+	}
+	if s.sent == nil {
+		s.sent = c.shared.HoldResponse(int64(s.size))
+	}
+	if !c.reader.watched {
+		c.reader = slowReader{watched: true, since: c.monotonic(), responses: c.unsent.responses.Load()}
+		c.schedule(time.Second, c.checkReader)
+	}
+}
+
+// slowReader is the watch over a client for which large responses wait.
+type slowReader struct {
+	watched   bool
+	responses int64         // that were sent
+	since     time.Duration // when that number last changed; monotonic
+}
+
+// checkReader closes the connection if its client does not read, and other clients need the memory.
+func (c *Connection) checkReader() {
+	r, waiting := &c.reader, c.unsent.bytes.Load()
+	if waiting == 0 {
+		r.watched = false
+		return
+	}
+	if n := c.unsent.responses.Load(); n != r.responses {
+		r.responses, r.since = n, c.monotonic()
+	}
+	late := c.monotonic()-r.since >= slowReaderGrace+time.Duration(waiting/slowReaderRate)*time.Second
+	socket, ok := c.socket.(env.SecureSocket)
+	if !ok || !late || !c.shared.ResponsesScarce() {
+		c.schedule(time.Second, c.checkReader)
+		return
+	}
+	c.shared.evicted.Inc()
+	c.complain("connection closed", "the client is not reading its responses, and others need the memory")
+	socket.Abort()
+}

@@ -1,0 +1,33 @@
+package env
+
+import "errors"
+
+// MeteredNetwork is a Network whose sockets can share a limit on the memory of received frames.
+type MeteredNetwork interface {
+	// NewFrameMemory returns a value for SocketLimits.Memory.
+	NewFrameMemory(bytes int64) FrameMemory
+}
+
+// FrameMemory is a limit on the frames that a set of sockets has begun to read, and whose Credit was not returned
+// yet. A socket that gets no memory is not read. It is safe for concurrent use.
+type FrameMemory interface {
+	// Usage returns the bytes in use, and the number of sockets that wait.
+	Usage() (bytes int64, waiting int)
+}
+
+// ErrSlowFrame closes a socket that holds memory for an incomplete frame, while others wait for it.
+var ErrSlowFrame = errors.New("the client stopped in the middle of a request while others were waiting for memory")
+
+// Credit is a frame's part of a FrameMemory. The zero value is no credit.
+type Credit struct {
+	Issuer interface{ Return(Credit) }
+	Bytes  int64
+	Pool   int // for the issuer
+}
+
+// Return gives the credit back. Call it once, on any goroutine.
+func (c Credit) Return() {
+	if c.Issuer != nil {
+		c.Issuer.Return(c)
+	}
+}

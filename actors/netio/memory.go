@@ -1,0 +1,322 @@
+package netio
+
+import (
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"chronik/actors/env"
+)
+
+// A frame's memory comes from one of four pools, so that one kind of client cannot hold up the others.
+const (
+	poolFirst    = iota // a socket's first frame beyond its allowance: it may never complete one
+	poolOrdinary        // the later ones
+	poolLarge           // frames above largestOrdinary
+	poolOwn             // the socket's allowance
+)
+
+const (
+	// allowance is what each socket may use without asking, so that heartbeats and the like never wait.
+	allowance       = 16 << 10
+	largestOrdinary = 2 << 20
+
+	// While sockets wait for a pool, those with an incomplete frame in it are checked every stallTick. They must
+	// receive 1/32 of it, and at least leastProgress bytes, within stallTicks. Counting ticks instead of time
+	// keeps a pause of this process from looking like one of its clients.
+	stallTick     = 250 * time.Millisecond
+	stallTicks    = 8
+	leastProgress = 32 << 10
+	// After a stalled socket was closed, the newest waiters go first for this many ticks: those that arrived
+	// together with it have probably stalled as well.
+	newestFirstTicks = 20
+	// reclaimAfter is how long the frames of a closed socket stay counted at most. An actor that stops drops its
+	// mail, and with it the credits.
+	reclaimAfter = time.Minute
+)
+
+// frameMemory implements env.FrameMemory. Its lock is taken before that of a socket.
+type frameMemory struct {
+	blocks    atomic.Int64 // read-ahead blocks of full size in use
+	maxBlocks int64
+
+	mu       sync.Mutex
+	pools    [poolOwn]framePool
+	watching bool
+	after    func(time.Duration, func()) (cancel func())
+}
+
+// framePool admits frames in order. An empty pool admits a frame of any size.
+type framePool struct {
+	index       int
+	limit, used int64
+	waiting     []*socket
+	reading     map[*socket]struct{} // admitted, with an incomplete frame
+	newestFirst int                  // ticks
+}
+
+// metering is what a socket knows about its frames' memory.
+type metering struct {
+	memory *frameMemory // nil: no limit
+	proven bool         // it has completed a frame from a shared pool; used by the reader only
+
+	// Guarded by the socket's lock.
+	own      int64 // of the allowance
+	blocking int   // frames to be released before the last one that allows no overlap is
+	admitted bool
+
+	// Guarded by the lock of memory.
+	held       [poolOwn]int64
+	wanted     int64
+	incomplete bool
+	mark       uint64 // bytes received at the last progress
+	idleTicks  int
+}
+
+// NewFrameMemory implements env.MeteredNetwork.
+func (Network) NewFrameMemory(bytes int64) env.FrameMemory {
+	m := &frameMemory{maxBlocks: max(bytes/8/aheadSize, 4), after: Clock{}.After}
+	for i, limit := range [...]int64{poolFirst: bytes / 8, poolOrdinary: bytes / 4, poolLarge: bytes / 2} {
+		m.pools[i] = framePool{index: i, limit: limit, reading: map[*socket]struct{}{}}
+	}
+	return m
+}
+
+// Usage implements env.FrameMemory.
+func (m *frameMemory) Usage() (bytes int64, waiting int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i := range m.pools {
+		bytes, waiting = bytes+m.pools[i].used, waiting+len(m.pools[i].waiting)
+	}
+	return bytes, waiting
+}
+
+// takeBlock reports whether a reader may use a read-ahead block of full size, and counts it if so.
+func (m *frameMemory) takeBlock() bool {
+	if m.blocks.Add(1) > m.maxBlocks {
+		m.blocks.Add(-1)
+		return false
+	}
+	return true
+}
+
+// reserve waits for the memory of a frame of n bytes. ok is false if the socket was closed. If the frame is
+// incomplete, completed must be called when it is read, or has failed.
+func (s *socket) reserve(n int, incomplete bool) (credit env.Credit, ok bool) {
+	credit = env.Credit{Issuer: s, Bytes: int64(capacity(n)), Pool: poolOwn}
+	s.mu.Lock()
+	// Shared memory is not taken for a frame that would only wait for its turn, perhaps behind a long poll.
+	for !s.closed && s.own+credit.Bytes > allowance && (s.blocking > 0 || s.atMaxInflight()) {
+		s.room.Wait()
+	}
+	closed, fits := s.closed, s.own+credit.Bytes <= allowance
+	if fits {
+		s.own += credit.Bytes
+	}
+	s.mu.Unlock()
+	switch {
+	case closed || fits:
+		return credit, !closed
+	case credit.Bytes > largestOrdinary:
+		credit.Pool = poolLarge
+	case s.proven:
+		credit.Pool = poolOrdinary
+	default:
+		credit.Pool = poolFirst
+	}
+	s.proven = true // else the socket is closed
+	return credit, s.memory.acquire(s, credit, incomplete)
+}
+
+func (s *socket) atMaxInflight() bool {
+	return s.limits.MaxInflight > 0 && s.inflight >= s.limits.MaxInflight
+}
+
+func (m *frameMemory) acquire(s *socket, credit env.Credit, incomplete bool) bool {
+	p := &m.pools[credit.Pool]
+	m.mu.Lock()
+	s.wanted, s.incomplete = credit.Bytes, incomplete
+	if len(p.waiting) == 0 && p.fits(s) {
+		p.charge(s)
+		m.mu.Unlock()
+		return true
+	}
+	p.waiting = append(p.waiting, s)
+	p.admit()
+	if !m.watching {
+		m.watching = true
+		m.after(stallTick, m.tick)
+	}
+	m.mu.Unlock()
+
+	s.mu.Lock()
+	for !s.admitted && !s.closed {
+		s.room.Wait()
+	}
+	s.admitted = false
+	closed := s.closed
+	s.mu.Unlock()
+	if closed {
+		m.withdraw(s, p)
+	}
+	return !closed
+}
+
+// withdraw removes a closed socket from a pool, whether it still waits or was admitted.
+func (m *frameMemory) withdraw(s *socket, p *framePool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if i := slices.Index(p.waiting, s); i >= 0 {
+		p.waiting = slices.Delete(p.waiting, i, i+1)
+	} else {
+		p.discharge(s, s.wanted)
+		delete(p.reading, s)
+	}
+	p.admit()
+}
+
+// completed ends the watch over an incomplete frame.
+func (s *socket) completed(credit env.Credit) {
+	if credit.Pool == poolOwn {
+		return
+	}
+	s.memory.mu.Lock()
+	delete(s.memory.pools[credit.Pool].reading, s)
+	s.memory.mu.Unlock()
+}
+
+// Return takes back the credit of a frame.
+func (s *socket) Return(credit env.Credit) {
+	if credit.Pool == poolOwn {
+		s.mu.Lock()
+		s.own -= credit.Bytes
+		s.mu.Unlock()
+		s.room.Signal()
+		return
+	}
+	p := &s.memory.pools[credit.Pool]
+	s.memory.mu.Lock()
+	p.discharge(s, credit.Bytes)
+	p.admit()
+	s.memory.mu.Unlock()
+}
+
+// readerDone is called when the socket is closed and reads no more.
+func (s *socket) readerDone() {
+	m := s.memory
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if s.held != [poolOwn]int64{} {
+		m.after(reclaimAfter, func() { m.reclaim(s) })
+	}
+}
+
+func (m *frameMemory) reclaim(s *socket) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i := range m.pools {
+		m.pools[i].discharge(s, s.held[i])
+		m.pools[i].admit()
+	}
+}
+
+func (p *framePool) fits(s *socket) bool { return p.used == 0 || p.used+s.wanted <= p.limit }
+
+func (p *framePool) discharge(s *socket, bytes int64) {
+	bytes = min(bytes, s.held[p.index]) // they may have been reclaimed
+	p.used, s.held[p.index] = p.used-bytes, s.held[p.index]-bytes
+}
+
+func (p *framePool) charge(s *socket) {
+	s.held[p.index] += s.wanted
+	if p.used += s.wanted; s.incomplete {
+		p.reading[s] = struct{}{}
+		s.mark, s.idleTicks = s.received.Load(), 0
+	}
+}
+
+// admit wakes the waiting sockets for which there is room.
+func (p *framePool) admit() {
+	for len(p.waiting) > 0 {
+		i := 0
+		if p.newestFirst > 0 {
+			i = len(p.waiting) - 1
+		}
+		s := p.waiting[i]
+		if !p.fits(s) {
+			return
+		}
+		p.waiting = slices.Delete(p.waiting, i, i+1)
+		p.charge(s)
+		s.mu.Lock()
+		s.admitted = true
+		s.mu.Unlock()
+		s.room.Signal()
+	}
+}
+
+// tick closes the sockets that have stalled in a pool for which others wait.
+func (m *frameMemory) tick() {
+	var stalled []*socket
+	m.mu.Lock()
+	m.watching = false
+	for i := range m.pools {
+		p := &m.pools[i]
+		if len(p.waiting) == 0 {
+			p.newestFirst = 0
+			continue
+		}
+		m.watching, p.newestFirst = true, max(p.newestFirst-1, 0)
+		for s := range p.reading {
+			if got := s.received.Load(); int64(got-s.mark) >= max(s.wanted/32, leastProgress) {
+				s.mark, s.idleTicks = got, 0
+			} else if s.idleTicks++; s.idleTicks == stallTicks {
+				stalled, p.newestFirst = append(stalled, s), newestFirstTicks
+			}
+		}
+	}
+	if m.watching {
+		m.after(stallTick, m.tick)
+	}
+	m.mu.Unlock()
+	for _, s := range stalled {
+		s.fail(env.ErrSlowFrame)
+	}
+}
+
+// meteredFrame reads a frame of n bytes once there is memory for it.
+func (s *socket) meteredFrame(a *ahead, n int) (env.Frame, error) {
+	if s.memory == nil {
+		return a.frame(n)
+	}
+	incomplete := n > a.w-a.r
+	credit, ok := s.reserve(n, incomplete)
+	if !ok {
+		return env.Frame{}, net.ErrClosed
+	}
+	f, err := a.frame(n)
+	if incomplete {
+		s.completed(credit)
+	}
+	if err != nil {
+		credit.Return()
+		return f, err
+	}
+	f.Credit = credit
+	return f, nil
+}
+
+// delivering is called with each admitted frame before the handler gets it.
+func (s *socket) delivering(f env.Frame) {
+	if s.memory != nil && !s.limits.Overlaps(f.Payload) {
+		s.mu.Lock()
+		s.blocking = s.inflight
+		s.mu.Unlock()
+	}
+}
