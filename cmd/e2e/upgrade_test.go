@@ -1,0 +1,110 @@
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
+)
+
+// TestRollingUpgrade replaces the nodes of a cluster of the first release one at a time under load, rolls them
+// back, replaces them again and raises the feature level. From then on the first release must stay out.
+func TestRollingUpgrade(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	const topic, partitions = "rolling", 3
+	old, current := firstReleaseBinary(t), Binary(t)
+	c := NewCluster(t, 3, "--config", configFile(t, "offsets.topic.num.partitions=3"))
+	for _, n := range c.Nodes {
+		n.Program, n.Env = old, []string{"CHRONIK_CLUSTER_SECRET=shared by old and new nodes"}
+		n.launch(t)
+	}
+	for _, n := range c.Nodes {
+		n.WaitLine(t, readyLine, 30*time.Second)
+	}
+	CreateTopic(t, c.Addrs(), topic, partitions, 3, map[string]*string{"segment.ms": new("500")})
+	load := StartLoad(t, c.Addrs(), topic, 2, 100)
+	load.Observe(t, partitions)
+	load.ComeAndGo(t)
+	replace := func(program string, nodes ...*Node) {
+		t.Helper()
+		for _, n := range nodes {
+			n.stopped(t)
+			n.Program = program
+			n.Restart(t)
+			c.AwaitInSyncEverywhere(t, topic)
+			load.AwaitEach(t, partitions, 30*time.Second)
+		}
+	}
+	load.AwaitEach(t, partitions, 30*time.Second)
+
+	replace(current, c.Nodes[0])
+	c.refusedCommand(t, []string{"upgrade"}, "first release", "support only level 1: 2,3")
+	replace(current, c.Nodes[1:]...)
+	c.command(t, []string{"upgrade", "--dry-run"}, "cluster feature level: 1", "can be raised to 2")
+	replace(old, c.Nodes[2], c.Nodes[0], c.Nodes[1])
+	replace(current, c.Nodes...)
+	c.command(t, []string{"upgrade", "--dry-run"}, "can be raised to 2")
+
+	// The command waits for all nodes, but kafka-features.sh relies on what they have registered.
+	absent, others := c.Nodes[2], &Cluster{Nodes: c.Nodes[:2]}
+	absent.stopped(t)
+	others.refusedCommand(t, []string{"upgrade"}, "unreachable nodes: 3")
+	raiseFeatureLevel(t, others.Addrs(), 2)
+	absent.Program = old
+	absent.launch(t)
+	absent.WaitLine(t, "node 3 supports only feature level 1, but the cluster is at level 2", 30*time.Second)
+	replace(current, absent)
+	c.command(t, []string{"upgrade"}, "cluster feature level: 2", "nothing to do")
+	load.Verify(t)
+
+	for _, n := range c.Nodes {
+		n.Kill()
+		refusedByFirstRelease(t, n, "unknown format version")
+	}
+}
+
+func raiseFeatureLevel(t *testing.T, addrs []string, level int16) {
+	t.Helper()
+	cl := client(t, addrs)
+	defer cl.Close()
+	Eventually(t, 30*time.Second, "raising the feature level", func() error {
+		req := kmsg.NewPtrUpdateFeaturesRequest()
+		f := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
+		f.Feature, f.MaxVersionLevel, f.UpgradeType = "chronik.version", level, 1
+		req.FeatureUpdates = append(req.FeatureUpdates, f)
+		resp, err := req.RequestWith(within(t), cl)
+		if err == nil && resp.ErrorCode != 0 {
+			err = fmt.Errorf("%+v", resp)
+		}
+		return err
+	})
+}
+
+// refusedByFirstRelease checks that the first release refuses a stopped node's directory without changing it.
+func refusedByFirstRelease(t *testing.T, n *Node, message string) {
+	t.Helper()
+	before := fingerprintDir(t, n.Dir)
+	p := Start(t, "first release", t.TempDir(), n.Env, firstReleaseBinary(t), n.Args...)
+	code := p.WaitExit(t, 10*time.Second)
+	if out := strings.Join(p.Lines(), "\n"); code == 0 || !strings.Contains(out, message) {
+		t.Errorf("node %d: exit code %d, want %q in:\n%s", n.ID, code, message, out)
+	}
+	if after := fingerprintDir(t, n.Dir); after != before {
+		t.Errorf("node %d: the directory changed from\n%s\nto\n%s", n.ID, before, after)
+	}
+}
+
+// TestFirstReleaseRefusesNewCluster: a new cluster starts at the highest level, which the first release lacks.
+func TestFirstReleaseRefusesNewCluster(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	n := StartStandalone(t)
+	CreateTopic(t, []string{n.Addr}, "new", 1, 1, nil)
+	n.Kill()
+	refusedByFirstRelease(t, n, "chronik.version=2")
+}
