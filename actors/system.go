@@ -12,6 +12,8 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors/metric"
 )
 
 // How many messages an actor handles before others get their turn.
@@ -171,8 +173,10 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 	stop := actor.NewOneForOneStrategy(0, 0, func(any) actor.Directive { return actor.StopDirective })
 	for i := range kinds {
 		k, of := Kind(i), &kinds[i]
-		set.NewGauge(fmt.Sprintf(`chronik_mailbox_depth{kind=%q}`, k), func() float64 { return float64(of.depth.Load()) })
-		set.NewGauge(fmt.Sprintf(`chronik_mailbox_depth_max{kind=%q}`, k), func() float64 { return float64(of.maxDepth.Load()) })
+		set.NewGauge(metric.Name("chronik_mailbox_depth", "kind", fmt.Sprint(k)),
+			func() float64 { return float64(of.depth.Load()) })
+		set.NewGauge(metric.Name("chronik_mailbox_depth_max", "kind", fmt.Sprint(k)),
+			func() float64 { return float64(of.maxDepth.Load()) })
 		switch k {
 		case KindLogDisk, KindSegmentWriter, KindSegmentReader, KindCleaner, KindTelemetry:
 			of.dispatcher = own{}

@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -11,6 +10,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/metric"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -140,7 +140,7 @@ func (b *Broker) handedOver(unfit bool) *metrics.Counter {
 	if unfit {
 		why = "unfit"
 	}
-	return b.node.Metrics.GetOrCreateCounter(fmt.Sprintf("chronik_leaderships_handed_over_total{why=%q}", why))
+	return b.node.Metrics.GetOrCreateCounter(metric.Name("chronik_leaderships_handed_over_total", "why", why))
 }
 
 // betterLeader returns the voter that should lead instead of this node, or 0. Replicas are sorted by

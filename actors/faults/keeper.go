@@ -14,6 +14,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/message"
+	"chronik/actors/metric"
 	"chronik/actors/peerlink"
 	"chronik/protocol/kafka"
 	"chronik/wal/vfs"
@@ -61,8 +62,8 @@ func (in *Injection) Keeper(node *actors.Node) func() actor.Actor {
 	return func() actor.Actor {
 		k := &Keeper{node: node, in: in, active: map[string]*metrics.Gauge{}, total: map[string]*metrics.Counter{}}
 		for _, kind := range Kinds {
-			k.active[kind] = node.Metrics.NewGauge(fmt.Sprintf("chronik_faults_active{kind=%q}", kind), nil)
-			k.total[kind] = node.Metrics.NewCounter(fmt.Sprintf("chronik_faults_injected_total{kind=%q}", kind))
+			k.active[kind] = node.Metrics.NewGauge(metric.Name("chronik_faults_active", "kind", kind), nil)
+			k.total[kind] = node.Metrics.NewCounter(metric.Name("chronik_faults_injected_total", "kind", kind))
 		}
 		return k
 	}

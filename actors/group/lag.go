@@ -12,6 +12,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/message"
+	"chronik/actors/metric"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -241,4 +242,4 @@ func (l *lagMonitor) writeMetrics(w io.Writer) {
 	}
 }
 
-func lagGauge(group string) string { return fmt.Sprintf("chronik_group_lag_records{group=%q}", group) }
+func lagGauge(group string) string { return metric.Name("chronik_group_lag_records", "group", group) }

@@ -7,13 +7,13 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
-	"unicode"
 
 	common "go.opentelemetry.io/proto/otlp/common/v1"
 	otlp "go.opentelemetry.io/proto/otlp/metrics/v1"
 	"google.golang.org/protobuf/proto"
 
 	"chronik/actors/message"
+	"chronik/actors/metric"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -196,7 +196,13 @@ func (l *labels) add(name, text string) {
 	if name = word(name, maxLabel); name == "" || len(l.names) >= maxLabels || slices.Contains(l.names, name) {
 		return
 	}
-	l.names, l.values = append(l.names, name), append(l.values, clean(text))
+	if strings.HasPrefix(name, "__") { // reserved by Prometheus: __name__ would fail the whole scrape
+		return
+	}
+	if len(text) > maxLabel {
+		text = strings.ToValidUTF8(text[:maxLabel], "")
+	}
+	l.names, l.values = append(l.names, name), append(l.values, metric.Escape(text))
 }
 
 func (l *labels) attributes(list []*common.KeyValue) {
@@ -241,18 +247,4 @@ func word(text string, limit int) string {
 		}
 	}
 	return string(out)
-}
-
-// clean returns text in a form that can stand between quotes, cut to maxLabel bytes.
-func clean(text string) string {
-	text = strings.ToValidUTF8(text, "_")
-	if len(text) > maxLabel {
-		text = strings.ToValidUTF8(text[:maxLabel], "")
-	}
-	return strings.Map(func(c rune) rune {
-		if c == '"' || c == '\\' || !unicode.IsPrint(c) {
-			return '_'
-		}
-		return c
-	}, text)
 }

@@ -114,9 +114,9 @@ func TestPushedIsShown(t *testing.T) {
 		t.Fatalf("%+v", s)
 	}
 	id := r.instances[s.Instance].text(config.ClientInstanceID)
-	own := fmt.Sprintf(`{client_id="c",client_instance_id=%q,client_software_name="soft",client_software_version="1",group_id="a _group_"`, id)
-	r.expect("the first push", r.pushes(s, "c", 0, encode(t, sum("org.apache.kafka.producer.sent", 3), gauge("own.app-depth", 1.5, text("9topic", "x\ny")))), kerror.None)
-	r.shows("kafka_client_own_app_depth"+own+",_topic=\"x_y\"} 1.5\n", "kafka_client_producer_sent"+own+"} 3\n")
+	own := fmt.Sprintf(`{client_id="c",client_instance_id=%q,client_software_name="soft",client_software_version="1",group_id="a \"group\""`, id)
+	r.expect("the first push", r.pushes(s, "c", 0, encode(t, sum("org.apache.kafka.producer.sent", 3), gauge("own.app-depth", 1.5, text("9topic", "x\ny"), text("__name__", "up")))), kerror.None)
+	r.shows("kafka_client_own_app_depth"+own+",_topic=\"x\\ny\"} 1.5\n", "kafka_client_producer_sent"+own+"} 3\n")
 	r.clock.pass(time.Second)
 	z, err := zstd.NewWriter(nil)
 	if err != nil {

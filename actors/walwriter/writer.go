@@ -8,6 +8,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/message"
+	"chronik/actors/metric"
 	"chronik/wal"
 )
 
@@ -55,7 +56,7 @@ type Writer struct {
 	ended   uint64 // number of rounds
 
 	rounds, bytes, writesDone *metrics.Counter
-	latency                   *metrics.Histogram
+	latency                   *metric.Latency
 	room                      *room
 	pulse                     pulse
 }
@@ -67,7 +68,7 @@ func New(node *actors.Node, log *wal.Log) func() actor.Actor {
 			rounds:     node.Metrics.NewCounter("chronik_wal_rounds_total"),
 			bytes:      node.Metrics.NewCounter("chronik_wal_bytes_total"),
 			writesDone: node.Metrics.NewCounter("chronik_wal_writes_total"),
-			latency:    node.Metrics.NewHistogram("chronik_wal_commit_seconds"),
+			latency:    metric.NewLatency(node.Metrics, "chronik_wal_commit_seconds"),
 			room:       newRoom(node)}
 	}
 }
@@ -245,7 +246,7 @@ func (w *Writer) answer(ctx actor.Context, f *flight, bytes int64) {
 	w.underWay()
 	now := w.node.Env.Clock.Monotonic()
 	took := now - f.began
-	w.latency.Update(took.Seconds())
+	w.latency.Observe(took)
 	w.rounds.Inc()
 	w.writesDone.Add(len(f.asked))
 	w.bytes.Add(int(bytes))

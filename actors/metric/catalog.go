@@ -1,0 +1,112 @@
+package metric
+
+// Type is the Prometheus type of a family.
+type Type string
+
+// The types that the catalog uses.
+const (
+	Counter   Type = "counter"
+	Gauge     Type = "gauge"
+	Histogram Type = "histogram"
+)
+
+// The types of other sources.
+const (
+	summary Type = "summary"
+	untyped Type = "untyped"
+)
+
+// family is a metric with all its series.
+type family struct {
+	Name   string
+	Type   Type
+	Labels string // comma-separated, for the manual
+	Help   string
+}
+
+// section is one table of the manual.
+type section struct {
+	title    string
+	families []family
+}
+
+var byName = func() map[string]family {
+	m := map[string]family{}
+	for _, s := range catalog {
+		for _, f := range s.families {
+			m[f.Name] = f
+		}
+	}
+	return m
+}()
+
+// catalog declares every metric. A counter's name ends in _total, and units are seconds and bytes.
+var catalog = []section{
+	{"Clients and requests", []family{
+		{"chronik_connections", Gauge, "", "Open client connections."},
+		{"chronik_connections_refused_total", Counter, "",
+			"Client connections rejected for a connection limit or a lack of file descriptors."},
+		{"chronik_client_bytes_received_total", Counter, "", "Bytes of requests received from clients."},
+		{"chronik_client_bytes_sent_total", Counter, "", "Bytes of responses sent to clients."},
+		{"chronik_request_seconds", Histogram, "api",
+			"Time from decoding a request until its response is ready, including long polls."},
+		{"chronik_requests_malformed_total", Counter, "", "Requests that could not be decoded."},
+		{"chronik_fetch_sessions", Gauge, "", "Open incremental fetch sessions."},
+		{"chronik_share_sessions", Gauge, "", "Open share sessions."},
+	}},
+	{"Records and topics", []family{
+		{"chronik_records_received_total", Counter, "", "Records in produced batches that passed validation."},
+		{"chronik_records_sent_total", Counter, "", "Records sent in fetch responses."},
+		{"chronik_record_bytes_received_total", Counter, "", "Bytes of produced batches that passed validation."},
+		{"chronik_record_bytes_sent_total", Counter, "", "Bytes of record batches sent in fetch responses."},
+	}},
+	{"Consumer groups", []family{
+		{"chronik_group_lag_records", Gauge, "group",
+			"Records between a group's committed offsets and the high watermarks."},
+	}},
+	{"Replication", []family{
+		{"chronik_partitions_led", Gauge, "", "Partitions that this node leads."},
+		{"chronik_partitions_leaderless", Gauge, "", "Partitions of the cluster for which this node knows no leader."},
+		{"chronik_partitions_offline", Gauge, "",
+			"Partitions of the cluster whose leader is unknown or unreachable from this node."},
+		{"chronik_partitions_under_replicated", Gauge, "",
+			"Partitions led by this node that have a replica out of sync."},
+		{"chronik_replicas_awake", Gauge, "", "Replicas on this node that are not quiesced."},
+		{"chronik_leaderships_handed_over_total", Counter, "why", "Leadership transfers that this node started."},
+		{"chronik_copies_resumed_total", Counter, "", "Interrupted segment copies that were resumed."},
+	}},
+	{"Storage", []family{
+		{"chronik_disk_free_bytes", Gauge, "", "Free space on the file system of the data directory."},
+		{"chronik_disk_total_bytes", Gauge, "", "Size of the file system of the data directory."},
+		{"chronik_disk_seconds_to_full", Gauge, "",
+			"Time until the disk is full at the recent rate; about 9.2e9 if free space is not shrinking."},
+		{"chronik_wal_commit_seconds", Histogram, "", "Time to write and sync one round of the write-ahead log."},
+		{"chronik_wal_rounds_total", Counter, "", "Rounds of the write-ahead log, each with one sync."},
+		{"chronik_wal_writes_total", Counter, "", "Writes of replicas that were committed to the write-ahead log."},
+		{"chronik_wal_bytes_total", Counter, "", "Bytes written to the write-ahead log."},
+		{"chronik_segments_backlog_bytes", Gauge, "", "Bytes of records that are waiting to be written to segments."},
+		{"chronik_segments_damaged_total", Counter, "", "Corrupt segments and indexes detected."},
+		{"chronik_segments_repaired_total", Counter, "", "Corrupt segments and indexes repaired."},
+		{"chronik_scrub_passes_total", Counter, "", "Completed background verifications of all segments."},
+		{"chronik_scrub_bytes_total", Counter, "", "Bytes verified in the background."},
+		{"chronik_scrub_damaged_total", Counter, "", "Corrupt files found by background verification."},
+		{"chronik_compactions_total", Counter, "", "Completed log compactions."},
+		{"chronik_compaction_bytes_total", Counter, "", "Bytes processed by log compaction."},
+		{"chronik_compaction_records_removed_total", Counter, "", "Records removed by log compaction."},
+	}},
+	{"Client telemetry", []family{
+		{"chronik_telemetry_clients", Gauge, "", "Client instances known for telemetry."},
+		{"chronik_telemetry_series", Gauge, "", "Series pushed by clients that are currently served."},
+		{"chronik_telemetry_pushes_total", Counter, "", "Telemetry pushes accepted."},
+		{"chronik_telemetry_refused_total", Counter, "", "Telemetry requests rejected."},
+		{"chronik_telemetry_series_dropped_total", Counter, "", "Pushed series dropped because of the series limits."},
+	}},
+	{"Node", []family{
+		{"chronik_build_info", Gauge, "version, commit, goversion", "Always 1; the labels identify the build."},
+		{"chronik_mailbox_depth", Gauge, "kind", "Messages queued for all actors of a kind."},
+		{"chronik_mailbox_depth_max", Gauge, "kind", "Highest value of chronik_mailbox_depth so far."},
+		{"chronik_faults_active", Gauge, "kind",
+			"Injected faults that are active. Only with --enable-fault-injection."},
+		{"chronik_faults_injected_total", Counter, "kind", "Faults injected. Only with --enable-fault-injection."},
+	}},
+}

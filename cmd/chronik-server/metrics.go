@@ -1,0 +1,26 @@
+package main
+
+import (
+	"net/http"
+	"runtime"
+	"strings"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"chronik/actors/metric"
+)
+
+// metricsHandler serves a node's metrics and those of the process.
+func metricsHandler(set *metrics.Set) http.Handler {
+	metrics.ExposeMetadata(true) // so that the library tells the types of its process metrics
+	_, id, _ := strings.Cut(versionText(), " commit ")
+	id, _, _ = strings.Cut(id, " ")
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		var page metric.Page
+		metric.Sample(&page, 1, "chronik_build_info", "version", version, "commit", id, "goversion", runtime.Version())
+		set.WritePrometheus(&page)
+		metrics.WriteProcessMetrics(&page)
+		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+		_, _ = page.WriteTo(w)
+	})
+}
