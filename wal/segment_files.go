@@ -8,9 +8,15 @@ import (
 	"chronik/wal/vfs"
 )
 
-// mostOpen is how many groups keep the files open that they append to. With up to three descriptors each, and
-// those of a round, they fit into what clients leave of 4,096 descriptors. A node may have 10,000 groups.
+// mostOpen is how many groups keep the files open that they append to, if there are enough descriptors. A node may
+// have 10,000 groups.
 const mostOpen = 200
+
+// Half of the descriptors for segments are for the groups of a round, and half for those that stay open.
+const descriptorsInRound, descriptorsWhileOpen = 4, 3
+
+// MaxRound returns for how many groups AppendAll has descriptors.
+func (s *Segments) MaxRound() int { return max(vfs.SegmentDescriptors(s.fs)/2/descriptorsInRound, 1) }
 
 // keepOpen closes the files that were opened first if too many groups have open ones. All files must be
 // synced.
@@ -21,7 +27,8 @@ func (s *Segments) keepOpen(round []*appending) {
 			s.open = append(s.open, x.p)
 		}
 	}
-	for ; len(s.open) > mostOpen; s.open = s.open[1:] {
+	most := min(mostOpen, vfs.SegmentDescriptors(s.fs)/2/descriptorsWhileOpen)
+	for ; len(s.open) > most; s.open = s.open[1:] {
 		s.open[0].closeFiles()
 		s.open[0].stays = false
 	}

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"chronik/actors/env"
+	"chronik/wal/vfs"
 )
 
 // Clock is the system's clock.
@@ -138,10 +139,6 @@ func newSocket(c net.Conn) *socket {
 func (s *socket) LocalAddr() string  { return s.c.LocalAddr().String() }
 func (s *socket) RemoteAddr() string { return s.c.RemoteAddr().String() }
 
-// maxSpare is how many file descriptors are kept for other purposes than clients, but at most a quarter of
-// all.
-const maxSpare = 1024
-
 // Scarce implements env.Socket. The system assigns the lowest free descriptor, so a high one
 // means that few are left.
 func (s *socket) Scarce() (scarce bool) {
@@ -149,12 +146,12 @@ func (s *socket) Scarce() (scarce bool) {
 	if !ok {
 		return false
 	}
-	var l unix.Rlimit
 	raw, err := c.SyscallConn()
-	if err != nil || unix.Getrlimit(unix.RLIMIT_NOFILE, &l) != nil {
+	if err != nil {
 		return false
 	}
-	_ = raw.Control(func(fd uintptr) { scarce = uint64(fd) >= l.Cur-min(l.Cur/4, maxSpare) })
+	limit, spare := vfs.DescriptorLimit()
+	_ = raw.Control(func(fd uintptr) { scarce = int(fd) >= limit-spare })
 	return scarce
 }
 

@@ -103,8 +103,9 @@ func (w *Writer) kick(ctx actor.Context) {
 func (w *Writer) round(ctx actor.Context) {
 	var now, later []*message.WriteSegment
 	seen, bytes := map[wal.GroupID]bool{}, 0
+	most := min(maxRound, w.segments.MaxRound())
 	for _, m := range w.queue {
-		if g := m.Append.Group; len(now) == maxRound || bytes >= maxRoundBytes || seen[g] {
+		if g := m.Append.Group; len(now) == most || bytes >= maxRoundBytes || seen[g] {
 			later = append(later, m)
 		} else {
 			now, bytes = append(now, m), bytes+size(m.Append.Entries)

@@ -25,7 +25,7 @@ func newOSFile(f *os.File) *osFile { return &osFile{f: f, syncs: syncer{first: s
 
 // Open implements FS.
 func (OS) Open(name string) (File, error) {
-	f, err := os.OpenFile(name, os.O_RDWR, 0)
+	f, err := openFile(name, os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +34,7 @@ func (OS) Open(name string) (File, error) {
 
 // Create implements FS.
 func (OS) Create(name string) (File, error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o640)
+	f, err := openFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o640)
 	if err != nil {
 		return nil, noRoom(err)
 	}
@@ -75,7 +75,7 @@ func (OS) Link(from, to string) error { return noRoom(os.Link(from, to)) }
 
 // List implements FS.
 func (OS) List(dir string) ([]string, error) {
-	entries, err := os.ReadDir(dir)
+	entries, err := awaitDescriptor(func() ([]os.DirEntry, error) { return os.ReadDir(dir) })
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +107,7 @@ func (OS) Links(name string) (int, error) {
 
 // SyncDir implements FS.
 func (OS) SyncDir(dir string) error {
-	d, err := os.Open(dir)
+	d, err := openFile(dir, os.O_RDONLY, 0)
 	if err != nil {
 		return err
 	}
@@ -120,7 +120,7 @@ var ErrLocked = errors.New("locked by another process")
 
 // Lock implements FS.
 func (OS) Lock(name string) (io.Closer, error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o640)
+	f, err := openFile(name, os.O_RDWR|os.O_CREATE, 0o640)
 	if err != nil {
 		return nil, err
 	}

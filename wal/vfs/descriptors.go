@@ -1,0 +1,61 @@
+package vfs
+
+import (
+	"errors"
+	"math"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// DescriptorLimit returns how many file descriptors the process may have, and how many of them clients must leave
+// for files and peers.
+func DescriptorLimit() (limit, spare int) {
+	const least, most = 192, 1536
+	var l unix.Rlimit
+	if limit = math.MaxInt32; unix.Getrlimit(unix.RLIMIT_NOFILE, &l) == nil {
+		limit = int(min(uint64(l.Cur), math.MaxInt32))
+	}
+	return limit, min(max(limit/4, min(limit/2, least)), most)
+}
+
+// fixedDescriptors is what the log, directory syncs, readers, peers and the HTTP port may use of the spare ones.
+const fixedDescriptors = 128
+
+// limited is implemented by file systems whose open files take descriptors.
+type limited interface{ spareDescriptors() int }
+
+func (OS) spareDescriptors() int {
+	_, spare := DescriptorLimit()
+	return spare
+}
+
+// SegmentDescriptors returns how many descriptors the segments that are appended to may use together.
+func SegmentDescriptors(fsys FS) int {
+	if l, ok := fsys.(limited); ok {
+		return max(l.spareDescriptors()-fixedDescriptors, 0)
+	}
+	return math.MaxInt32
+}
+
+// A lack of descriptors says nothing about the disk, and ends when somebody closes one.
+const (
+	descriptorBackoff = 10 * time.Millisecond
+	descriptorTimeout = time.Minute
+)
+
+// awaitDescriptor repeats open while the process or the system has no descriptor left.
+func awaitDescriptor[T any](open func() (T, error)) (T, error) {
+	for waited := time.Duration(0); ; waited += descriptorBackoff {
+		x, err := open()
+		if !errors.Is(err, unix.EMFILE) && !errors.Is(err, unix.ENFILE) || waited >= descriptorTimeout {
+			return x, err
+		}
+		time.Sleep(descriptorBackoff)
+	}
+}
+
+func openFile(name string, flag int, perm os.FileMode) (*os.File, error) {
+	return awaitDescriptor(func() (*os.File, error) { return os.OpenFile(name, flag, perm) })
+}
