@@ -79,6 +79,9 @@ type Node struct {
 	WAL, SegmentWriter, SegmentReader, Cleaner *actor.PID
 	// Link returns the actor of the link to a peer, or nil.
 	Link func(wal.ReplicaID) *actor.PID
+	// RolledBack, if set, takes the place of Env.Fatal when a replica finds that it has lost acknowledged entries.
+	// It ends the node, too.
+	RolledBack func(what string)
 	// Metrics is this node's own set, so that two nodes can live in one process. A metric is registered where
 	// it is counted. The functions of gauges run on the goroutine of an HTTP request: they may read only
 	// atomic values and View.

@@ -115,6 +115,10 @@ func (d *Dir) load(nodeID int32, random DirectoryID) error {
 	if d.Format, err = decodeFormat(b, path.Join(d.path, formatName)); err != nil {
 		return err
 	}
+	if nodeID >= 0 && d.Format.NodeID != nodeID && d.Format.ClusterID == "" {
+		// A blank directory has promised nothing. It gets a new id too: a cluster may have registered the old one.
+		return d.Save(Format{Version: DirVersion, Directory: random, NodeID: nodeID})
+	}
 	if nodeID >= 0 && d.Format.NodeID != nodeID {
 		return &WrongNodeError{d.path, d.Format.NodeID, nodeID}
 	}

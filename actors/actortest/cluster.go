@@ -49,6 +49,7 @@ type Node struct {
 	hold        hold
 	rotten      bool // its segments may be damaged
 	logRotten   bool // its log may be damaged
+	rolledBack  bool // its disk was replaced by an older copy
 }
 
 // Cluster is a set of nodes that form one raft-cluster in a world, node 1 with --bootstrap.
@@ -126,7 +127,8 @@ func (n *Node) Start() {
 	}
 	settings, k := n.Settings, n.cluster.Knobs
 	h, err := broker.Start(broker.Options{Settings: &settings, Env: e, Runtime: n.runtime(), Metrics: metrics.NewSet(), NoSync: n.NoSync,
-		WAL: k.WAL, FlushBytes: k.FlushBytes, KeepBytes: k.KeepBytes, SnapshotEvery: k.SnapshotEvery, Probe: n.probe})
+		WAL: k.WAL, FlushBytes: k.FlushBytes, KeepBytes: k.KeepBytes, SnapshotEvery: k.SnapshotEvery, Probe: n.probe,
+		Restart: n.restart})
 	if n.Disk.Capacity > 0 && errors.Is(err, syscall.ENOSPC) {
 		n.crash("no room to start", 1)
 		return

@@ -42,7 +42,7 @@
 //   - Leadership that is handed over (faults.go), and partitions that move (mover.go).
 //
 //   - Bits that rot in the segments and the log of one node, in every third seed (damager.go); lost disks
-//     (wiper.go).
+//     (wiper.go); disks that are rolled back to an older copy (rollback.go).
 //
 // The seed also draws sizes, limits and delays (knobs.go).
 //

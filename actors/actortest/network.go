@@ -30,6 +30,8 @@ type Network struct {
 	cut map[[2]int]bool
 	// MinDelay and MaxDelay bound the time that a frame travels.
 	MinDelay, MaxDelay time.Duration
+	// Names maps addresses that are dialed to those that nodes listen on, as DNS does.
+	Names map[string]string
 }
 
 func newNetwork(w *World) *Network {
@@ -82,6 +84,9 @@ var errRefused = errors.New("connection refused")
 
 // Dial implements env.Network.
 func (n *network) Dial(addr string, timeout time.Duration, done func(env.Socket, error)) {
+	if to, ok := n.net.Names[addr]; ok {
+		addr = to
+	}
 	from := n.id()
 	alive := n.aliveFunc()
 	n.world.After(n.net.delay(), func() {

@@ -136,6 +136,9 @@ func (b *Broker) admissionAnswered(ctx actor.Context, m *message.MetaCommandRepl
 		ctx.Send(p.pid, &message.Adopt{Why: m.Message})
 		return true
 	}
+	if m.Reason == kerror.DuplicateBrokerRegistration { // the node exits if this goes on
+		ctx.Send(p.pid, &message.Adopt{Why: m.Message})
+	}
 	if m.Reason != 0 {
 		b.log.Warn("cannot admit node", "peer", int32(p.id), "error", m.Message, "code", m.Reason.String())
 		return true

@@ -68,6 +68,9 @@
 //	reconcile.go  starting and stopping replicas
 //	overfull.go   replicas that wait for memory
 //	usage.go      metrics and warnings of the memory budget
+//	guess.go      where else to look for them
+//	taken.go      a blank node with the id of a running one
+//	rollback.go   a directory that has lost acknowledged entries
 //	renewal.go    replicas that cannot start with what is on disk
 //	leaders.go    the leadership table
 //	moving.go     handing leadership over

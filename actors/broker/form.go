@@ -141,7 +141,8 @@ func (b *Broker) adopted(ctx actor.Context, m *message.Adopt) {
 		return
 	}
 	if m.Why != "" {
-		b.peerRefused(&message.PeerRefused{Node: m.From, Why: m.Why})
+		b.peerRefused(&message.PeerRefused{Node: m.From, Why: m.Why,
+			Taken: peerlink.IsTaken(m.Why, b.node.View.NodeID)})
 		return
 	}
 	f, err := b.placeIn(m.Snapshot)
@@ -153,6 +154,11 @@ func (b *Broker) adopted(ctx actor.Context, m *message.Adopt) {
 	}
 	if err != nil {
 		b.log.Error("cannot join cluster", "peer", int32(m.From), "error", err)
+		return
+	}
+	if b.o.rejoins {
+		b.log.Info("admitted as a new member; restarting to set the rolled-back data aside")
+		b.restart("the rolled-back data must be set aside")
 		return
 	}
 	b.startMetadata(ctx)

@@ -34,6 +34,7 @@ type peers struct {
 	strangers []stranger
 	hello     atomic.Pointer[peerlink.Hello]
 	rows      []message.GossipRow // to be sent
+	taken     takenReports
 	telling   bool
 	compared  bool // --peers was compared with the cluster
 }
@@ -193,7 +194,7 @@ func (b *Broker) ensureLink(ctx actor.Context, id kafka.NodeID, addr string) {
 		Addr: p.next, Self: func() peerlink.Hello { return *b.peers.hello.Load() },
 		Check: func(h *peerlink.Hello, expected kafka.NodeID) string {
 			return checkPeer(b.peers.hello.Load(), h, expected, b.node.View.Image())
-		}, Out: b.isOut}
+		}, Out: b.isOut, Guesses: func() []string { return b.guessAddresses(id) }}
 	if b.o.Faults != nil {
 		o.Shape = b.o.Faults.Link
 	}
@@ -285,6 +286,10 @@ func (b *Broker) stranger(ctx actor.Context, f *peerlink.Frame) {
 		f.Conn.Socket.Close()
 		return
 	}
+	if h.For != nil && *h.For != b.node.View.NodeID {
+		f.Conn.Socket.Close()
+		return
+	}
 	p := b.peers.byID[h.Node]
 	if p == nil && (b.formed && (h.Joining || b.joinedSince(h)) || b.takenBack(h)) {
 		b.makeRoom(ctx)
@@ -363,6 +368,10 @@ func (b *Broker) tellReplicas(ctx actor.Context, m any) {
 
 // peerRefused stores, and logs once per reason, why there is no link.
 func (b *Broker) peerRefused(m *message.PeerRefused) {
+	if m.Taken && !b.formed {
+		b.idTaken()
+		return
+	}
 	p := b.peers.byID[m.Node]
 	if p == nil {
 		p = b.peers.byID[peerlink.Anybody] // the link to --join learns the node's id before the broker does

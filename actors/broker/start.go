@@ -45,6 +45,10 @@ type Options struct {
 	SnapshotEvery         int
 	// Probe is handed to all actors; see actors.Node.
 	Probe func(event any)
+	// Restart, if set, ends the node as a crash would and starts it again. It returns only if it fails.
+	Restart func()
+
+	rejoins bool // the node runs beside its rolled-back data; see rollback.go
 }
 
 // Handle is a started node.
@@ -97,6 +101,10 @@ type opened struct {
 // Start opens the data directory, recovers the log, and starts the node's actors. It returns when Kafka
 // clients can connect. If it returns an error, nothing was started.
 func Start(o Options) (*Handle, error) {
+	o, err := resumeRejoin(o)
+	if err != nil {
+		return nil, err
+	}
 	st, err := open(o)
 	if err != nil {
 		return nil, err
@@ -124,6 +132,9 @@ func open(o Options) (*opened, error) {
 	}
 	if st.snapshot != nil && st.dir.Format.ClusterID == "" {
 		st.snapshot = nil // the process ended while it adopted a cluster: the directory is still blank
+	}
+	if err == nil {
+		err = checkIDFree(fsys, s.DataDir, st.dir.Format)
 	}
 	if err == nil {
 		err = checkSnapshot(s, st)
@@ -230,7 +241,7 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 	}
 	b.introduce()
 	node.Self = func() wal.ReplicaID { return wal.ReplicaID(b.self.Load()) }
-	node.Link = b.link
+	node.Link, node.RolledBack = b.link, b.rolledBack
 	cfg, err := config.EffectiveBroker(o.Settings, nil, nil)
 	if err != nil {
 		return nil, err

@@ -51,6 +51,7 @@ type Network interface {
 	// Listen calls accept for every new connection until the listener is closed.
 	Listen(addr string, accept func(Socket)) (Listener, error)
 	// Dial connects and calls done once, from another goroutine. The socket is nil if there is an error.
+	// The timeout does not include the lookup of the name.
 	Dial(addr string, timeout time.Duration, done func(Socket, error))
 }
 

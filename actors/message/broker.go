@@ -72,10 +72,11 @@ type PeerDown struct {
 // PeerRefused tells the broker that a peer has refused this node or, with ByUs, that this node has refused
 // the peer.
 type PeerRefused struct {
-	Node kafka.NodeID
-	Why  string
-	ByUs bool
-	Out  bool // for good: this node's directory is no longer a member of the cluster
+	Node  kafka.NodeID
+	Why   string
+	ByUs  bool
+	Out   bool // for good: this node's directory is no longer a member of the cluster
+	Taken bool // a running node has this node's id
 }
 
 // EnsureTopic asks the broker to create a topic automatically. Success is visible in the metadata image

@@ -71,7 +71,7 @@ func (Network) Listen(addr string, accept func(env.Socket)) (env.Listener, error
 // Dial implements env.Network.
 func (Network) Dial(addr string, timeout time.Duration, done func(env.Socket, error)) {
 	go func() {
-		c, err := net.DialTimeout("tcp", addr, timeout)
+		c, err := dialTCP(net.DefaultResolver.LookupHost, addr, timeout)
 		if err != nil {
 			done(nil, err)
 			return

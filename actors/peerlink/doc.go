@@ -42,6 +42,8 @@
 // # Where to change what
 //
 //	turn.go   which node dials
+//	dial.go   dialing
+//	search.go other addresses of a peer that is missing
 //	ask.go    questions about replicas on the peer
 //	shape.go  injected faults
 //

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
+	"strings"
 
 	"chronik/actors/cluster"
 	"chronik/protocol/kafka"
@@ -26,6 +27,8 @@ type Hello struct {
 	Lost      string          `json:"Lost,omitempty"`      // --lost-directory
 	Describes bool            `json:"Describes,omitempty"` // it answers kindDescribe
 	Nonce     [16]byte        `json:"Nonce"`
+	// For is set if the address was a guess: any other node closes the connection without complaint.
+	For *kafka.NodeID `json:"For,omitempty"`
 }
 
 // PeerAddr is an entry of --peers.
@@ -50,6 +53,12 @@ func Taken(h *Hello, by wal.DirectoryID) string {
 		"directory %s", h.Node, by, h.Directory)
 }
 
+// IsTaken reports whether a refusal says that a running node has the id. The text is the signal, since the first
+// release sends nothing else; the metadata leader's refusal begins in the same way.
+func IsTaken(why string, id kafka.NodeID) bool {
+	return strings.HasPrefix(why, fmt.Sprintf("node %d is running with directory ", id))
+}
+
 // answer is the second frame: the hello and the proof of the node that was dialed.
 type answer struct {
 	Hello Hello  `json:"Hello"`
@@ -66,8 +75,8 @@ type refusal struct {
 }
 
 // prove returns an HMAC over both hellos and the role of the prover, so that a proof can be neither
-// replayed nor reflected. Without a secret it returns nil. Row.Supports, Row.Listeners and Describes are left
-// out, since older programs lose them when they decode a hello.
+// replayed nor reflected. Without a secret it returns nil. Row.Supports, Row.Listeners, Describes and For are
+// left out, since older programs lose them when they decode a hello.
 func prove(secret, role string, dialer, acceptor *Hello) []byte {
 	if secret == "" {
 		return nil
@@ -76,6 +85,7 @@ func prove(secret, role string, dialer, acceptor *Hello) []byte {
 	plain := func(h *Hello) *Hello {
 		x := *h
 		x.Row.Supports, x.Row.Listeners, x.Describes = "", "", false
+		x.For = nil
 		return &x
 	}
 	for _, v := range []any{role, plain(dialer), plain(acceptor)} {

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	dialTimeout = time.Second
+	dialTimeout = time.Second // for connecting; the network allows a name lookup its own time
 	// backoffFrom and backoffTo bound the pause between dials to a peer that does not answer.
 	backoffFrom = 50 * time.Millisecond
 	backoffTo   = time.Second
@@ -34,6 +34,8 @@ type Options struct {
 	Addr   func() string // where the peer listens; "" if unknown
 	Self   func() Hello  // this node's present hello
 	Secret string
+	// Guesses returns where else the peer may be. It may be nil.
+	Guesses func() []string
 	// Check returns why the sender of h, which may not be the expected node, must be refused, or "".
 	Check func(h *Hello, expected kafka.NodeID) string
 	// Out reports whether a node was removed from the cluster.
@@ -66,6 +68,8 @@ type Link struct {
 	since   time.Duration // when the state began; all times are monotonic
 	retryAt time.Duration
 	missed  time.Duration // since when there is no link, or when this side last dialed out of turn
+	lost    time.Duration // since when there is no link
+	search  search
 	backoff time.Duration
 	heard   time.Duration
 	bytes   uint64 // received, as of the last tick that looked
@@ -116,6 +120,7 @@ func (l *Link) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		l.self, l.missed = ctx.Self(), l.now()-findWithin+firstFind
+		l.lost = l.now()
 	case *message.RaftMessage:
 		l.queue(ctx, m)
 	case *flush:
@@ -174,9 +179,7 @@ func (l *Link) tick(ctx actor.Context) {
 	now := l.now()
 	switch l.state {
 	case idle:
-		if now >= l.retryAt && (l.dials() || l.unfound()) {
-			l.dial(ctx)
-		}
+		l.dialIfDue(ctx)
 	case greeting, proving:
 		if now-l.since > greetWithin {
 			l.down(ctx)
@@ -198,45 +201,6 @@ func (l *Link) tick(ctx actor.Context) {
 	}
 }
 
-func (l *Link) dial(ctx actor.Context) {
-	addr := l.o.Addr()
-	if addr == "" {
-		return
-	}
-	if l.isCut() {
-		l.later()
-		return
-	}
-	l.enter(dialing)
-	node, self := l.o.Node, ctx.Self()
-	root := node.Runtime.System.Root
-	node.Env.Network.Dial(addr, dialTimeout, func(s socket, err error) {
-		if err != nil {
-			root.Send(self, &dialed{err: err})
-			return
-		}
-		root.Send(self, &dialed{conn: Begin(node, s, self)})
-	})
-}
-
-func (l *Link) dialed(ctx actor.Context, m *dialed) {
-	if l.state != dialing {
-		if m.conn != nil {
-			m.conn.Socket.Close()
-		}
-		return
-	}
-	if m.err != nil {
-		l.later()
-		return
-	}
-	l.conn = m.conn
-	l.mine = l.hello()
-	l.mine.Joining = l.mine.Joining || l.o.Node.View.NodeID > l.o.Peer // otherwise the peer would refuse the connection
-	l.enter(greeting)
-	l.send([][]byte{encodeJSON(kindHello, l.mine)})
-}
-
 func (l *Link) hello() Hello {
 	h := l.o.Self()
 	h.Secured, h.Describes = l.o.Secret != "", true
@@ -248,6 +212,7 @@ func (l *Link) hello() Hello {
 
 // later schedules the next dial.
 func (l *Link) later() {
+	l.search.ended(l.now())
 	l.enter(idle)
 	l.retryAt = l.now() + l.backoff
 	l.backoff = min(2*l.backoff, backoffTo)
@@ -265,7 +230,9 @@ func (l *Link) incoming(ctx actor.Context, m *Incoming) {
 		m.Conn.Refuse("the node with the lower id must open the connection", false)
 		return
 	}
-	if l.state == up && l.now()-l.heard <= 2*pingEvery { // the peer is alive, so its connection stays
+	// The peer is alive, so its connection stays. Another directory would replace it for good, and waits longer.
+	silent := l.now() - l.heard
+	if l.state == up && (silent <= 2*pingEvery || silent < deadAfter && m.Hello.Directory != l.theirs.Directory) {
 		if m.Hello.Directory == l.theirs.Directory {
 			m.Conn.Socket.Close()
 			return
@@ -322,7 +289,8 @@ func (l *Link) received(ctx actor.Context, kind byte, body []byte) error {
 		if json.Unmarshal(body, &r) != nil {
 			return errMalformed
 		}
-		ctx.Send(l.o.Node.View.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: r.Why, Out: r.Out})
+		ctx.Send(l.o.Node.View.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: r.Why, Out: r.Out,
+			Taken: l.state != proving && IsTaken(r.Why, l.o.Node.View.NodeID)}) // while proving, it may be anybody
 		l.backoff = backoffTo
 		l.down(ctx)
 		return nil
@@ -375,6 +343,7 @@ func (l *Link) proved(ctx actor.Context, body []byte) error {
 
 func (l *Link) established(ctx actor.Context) {
 	l.enter(up)
+	l.search = search{}
 	l.heard = l.now()
 	l.backoff = backoffFrom
 	ctx.Send(l.o.Node.View.Broker(), &message.PeerUp{Node: l.o.Peer, Link: ctx.Self(), Replica: l.theirs.Replica, ClusterID: l.theirs.ClusterID,
@@ -404,7 +373,7 @@ func (l *Link) down(ctx actor.Context) {
 	l.conn, l.out, l.flight = nil, nil, &atomic.Int64{}
 	l.later()
 	if was == up {
-		l.missed = l.now()
+		l.missed, l.lost = l.now(), l.now()
 		ctx.Send(l.o.Node.View.Broker(), &message.PeerDown{Node: l.o.Peer, Replica: l.theirs.Replica})
 	}
 }

@@ -293,21 +293,6 @@ func (g *Group) step(m *message.RaftMessage) {
 	g.kick()
 }
 
-// hasForgotten ends the node if a leader's heartbeat has a commit index beyond the end of the log: this
-// replica has acknowledged entries that it no longer has. Raft would panic. Votes may be lost, too, so the
-// node must not continue. Heartbeats for a former replica of this node, which was moved away, do not count.
-func (g *Group) hasForgotten(m *pb.Message) bool {
-	if m.GetType() != pb.MsgHeartbeat || m.GetTo() != uint64(g.c.Self) || wal.Index(m.GetCommit()) <= g.rn.Last() {
-		return false
-	}
-	g.c.Node.Env.Fatal(fmt.Sprintf("FATAL: %s has lost acknowledged data: for %s this node acknowledged entry %d, "+
-		"but its log ends at %d. The directory was restored from a backup, or the disk lost synced writes. Restore "+
-		"its latest state, or start the node with an empty data directory and --join or --peers to replicate "+
-		"everything from the other nodes",
-		g.c.Node.DataDir, g.c.Name, m.GetCommit(), g.rn.Last()))
-	return true
-}
-
 // Finish handles everything that is queued, now. The owner calls it before it changes what entries under way
 // would be checked against.
 func (g *Group) Finish() { g.flush() }

@@ -20,7 +20,10 @@ func refusal(err error, s *config.Settings) error {
 	var cluster *broker.MultiNodeError
 	var other *wal.WrongNodeError
 	var foreign *wal.ForeignDirError
+	var taken *broker.IDTakenError
 	switch {
+	case errors.As(err, &taken):
+		return err
 	case errors.As(err, &foreign):
 		return fmt.Errorf("%w; nothing was changed. Choose an empty directory with --data-dir or log.dirs; "+
 			"to copy topics from Kafka, see docs/moving-from-kafka.md in the manual", err)

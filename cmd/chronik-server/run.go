@@ -138,7 +138,7 @@ func (n *server) start() error {
 		return err
 	}
 	n.handle, err = broker.Start(broker.Options{Settings: n.settings, Env: e, Runtime: n.runtime, Metrics: n.metrics, Faults: injection, NoSync: os.Getenv(noSyncEnv) == "1",
-		Release: release(), Budget: memory, FlushBytes: flushBytes(debug.SetMemoryLimit(-1))})
+		Restart: n.restart, Release: release(), Budget: memory, FlushBytes: flushBytes(debug.SetMemoryLimit(-1))})
 	if err != nil {
 		n.observer.Close()
 		return err

@@ -146,7 +146,8 @@ func TestMirrorMaker(t *testing.T) {
 	n := StartStandalone(t)
 	ours, theirs := []string{n.Addr}, []string{k.Addr}
 	compact := "compact"
-	CreateTopic(t, theirs, "orders", 2, 1, map[string]*string{"cleanup.policy": &compact})
+	CreateTopic(t, theirs, "orders", 2, 1, map[string]*string{"cleanup.policy": &compact,
+		"file.delete.delay.ms": new("1000"), "preallocate": new("true")}) // these two have no effect in Chronik
 	CreateTopic(t, ours, "payments", 2, 1, nil)
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	defer cancel()

@@ -115,6 +115,8 @@ func freePorts(t testing.TB, n int) []int {
 type Process struct {
 	Name string
 	Cmd  *exec.Cmd
+	// RolledBack is set if the node is expected to find that it has lost acknowledged data.
+	RolledBack bool
 
 	mu    sync.Mutex
 	cond  *sync.Cond
@@ -166,6 +168,9 @@ func Start(t testing.TB, name, dir string, env []string, program string, args ..
 	t.Cleanup(func() {
 		p.Kill()
 		for i, l := range p.Lines() { // printed by a binary that was built with -race
+			if strings.Contains(l, "has lost acknowledged data") && !p.RolledBack { // the node goes on by itself
+				t.Errorf("%s: %s", name, l)
+			}
 			if strings.Contains(l, "WARNING: DATA RACE") {
 				all := p.Lines()
 				t.Errorf("%s:\n%s", name, strings.Join(all[i:min(len(all), i+60)], "\n"))

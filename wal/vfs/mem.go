@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"path"
+	"slices"
 	"sort"
 	"strings"
 	"syscall"
@@ -153,8 +154,12 @@ func (m *Mem) Rename(from, to string) error {
 			}
 		}
 	}
-	delete(m.dirs, from)
-	m.dirs[to] = true
+	for _, d := range slices.Sorted(maps.Keys(m.dirs)) {
+		if d == from || strings.HasPrefix(d, from+"/") {
+			delete(m.dirs, d)
+			m.dirs[to+d[len(from):]] = true
+		}
+	}
 	return nil
 }
 

@@ -1,0 +1,24 @@
+package broker
+
+import (
+	"net"
+	"slices"
+	"strings"
+
+	"chronik/protocol/kafka"
+)
+
+// guessAddresses returns where a member may be if its IP address has changed: at the host name that it advertises
+// to clients, or at this node's --join. It runs in the link's actor, and reads only immutable data.
+func (b *Broker) guessAddresses(id kafka.NodeID) (out []string) {
+	n := b.node.View.Image().Nodes[id]
+	if n == nil || b.addrByFlags(id) != "" {
+		return nil
+	}
+	_, port, err := net.SplitHostPort(n.PeerAddr)
+	if err == nil && n.Host != "" && !strings.EqualFold(n.Host, "localhost") && !net.ParseIP(n.Host).IsLoopback() {
+		out = append(out, net.JoinHostPort(n.Host, port))
+	}
+	out = append(out, b.o.Settings.Join)
+	return slices.DeleteFunc(slices.Compact(out), func(a string) bool { return a == "" || a == n.PeerAddr })
+}

@@ -1,0 +1,144 @@
+package broker
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+
+	"chronik/actors/metadata"
+	"chronik/protocol/config"
+	"chronik/wal"
+	"chronik/wal/vfs"
+)
+
+// A directory that has lost acknowledged entries must never vote again. It is replaced in three steps, each of which
+// survives a crash:
+//
+//  1. The replica that notices creates the subdirectory rejoinName, and the node restarts.
+//  2. While that exists, the node runs in it as a blank node, and its old data is untouched. The metadata leader
+//     admits it as it does a wiped node: once every partition has a majority without the old directory. The node
+//     restarts again.
+//  3. The start moves the old data aside, and gives the directory the new identity.
+
+const (
+	rejoinName   = "rejoining"
+	rejoinedName = "rejoining.done"
+	asidePrefix  = "rolled-back-"
+	formatName   = "format.json"
+)
+
+// rolledBack implements Node.RolledBack. Any actor may call it.
+func (b *Broker) rolledBack(what string) {
+	if err := b.node.Env.FS.MkdirAll(path.Join(b.node.DataDir, rejoinName)); err != nil {
+		b.node.Env.Fatal(fmt.Sprintf("FATAL: %s; cannot prepare to rejoin: %v. Start the node with an empty data "+
+			"directory", what, err))
+		return
+	}
+	b.log.Error("data directory was rolled back; rejoining the cluster as a new member", "error", what)
+	b.restart(what)
+}
+
+func (b *Broker) restart(why string) {
+	if b.o.Restart != nil {
+		b.o.Restart()
+	}
+	b.node.Env.Fatal("FATAL: " + why + ". Start the node again to rejoin the cluster")
+}
+
+// resumeRejoin continues the replacement of a rolled-back directory, if one is under way. It returns the options
+// to start with.
+func resumeRejoin(o Options) (Options, error) {
+	fsys, dir := o.Env.FS, o.Settings.DataDir
+	names, _ := fsys.List(dir) // wal.OpenDir reports an unusable directory
+	if slices.Contains(names, rejoinedName) {
+		if err := fsys.RemoveAll(path.Join(dir, rejoinedName)); err != nil {
+			return o, err
+		}
+	}
+	if !slices.Contains(names, rejoinName) || !slices.Contains(names, formatName) ||
+		o.Settings.Mode != config.RaftCluster {
+		return o, nil
+	}
+	outer, err := wal.OpenDir(fsys, dir, o.Settings.NodeID, wal.DirectoryID{})
+	if err != nil {
+		return o, err
+	}
+	defer func() { _ = outer.Close() }()
+	inner, err := wal.OpenDir(fsys, path.Join(dir, rejoinName), outer.Format.NodeID, randomID(o.Env.Rand))
+	if err != nil {
+		return o, err
+	}
+	defer func() { _ = inner.Close() }()
+	if inner.Format.ClusterID == "" {
+		o.Env.Log.Warn("data directory was rolled back; keeping its data until the cluster admits this node as a "+
+			"new member", "dir", dir)
+		s := *o.Settings
+		s.DataDir, s.Bootstrap = path.Join(dir, rejoinName), false
+		o.Settings, o.rejoins = &s, true
+		return o, nil
+	}
+	aside := path.Join(dir, asidePrefix+inner.Format.Directory.String()[:8])
+	if err := replaceIdentity(fsys, dir, aside, outer, inner.Format); err != nil {
+		return o, fmt.Errorf("setting rolled-back data aside: %w", err)
+	}
+	o.Env.Log.Warn("rolled-back data was set aside; delete it once this node has caught up", "dir", aside)
+	return o, nil
+}
+
+// replaceIdentity moves a directory's data to aside, and gives it the snapshot and format from its subdirectory
+// rejoinName. It can be repeated after a crash at any point.
+func replaceIdentity(fsys vfs.FS, dir, aside string, d *wal.Dir, f wal.Format) error {
+	if d.Format.Directory != f.Directory {
+		if err := setAside(fsys, dir, aside); err != nil {
+			return err
+		}
+		if err := copyFile(fsys, path.Join(dir, rejoinName), dir, metadata.SnapshotName); err != nil {
+			return err
+		}
+		if err := d.Save(f); err != nil {
+			return err
+		}
+	}
+	if err := fsys.Rename(path.Join(dir, rejoinName), path.Join(dir, rejoinedName)); err != nil {
+		return err
+	}
+	if err := fsys.SyncDir(dir); err != nil {
+		return err
+	}
+	return fsys.RemoveAll(path.Join(dir, rejoinedName))
+}
+
+// setAside makes aside a complete data directory with the data of dir. Its format file comes last.
+func setAside(fsys vfs.FS, dir, aside string) error {
+	if _, err := fsys.Stat(path.Join(aside, formatName)); err == nil {
+		return fsys.SyncDir(aside)
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := fsys.MkdirAll(aside); err != nil {
+		return err
+	}
+	for _, name := range []string{"wal", "segments"} {
+		err := fsys.Rename(path.Join(dir, name), path.Join(aside, name))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	if err := errors.Join(fsys.SyncDir(aside), fsys.SyncDir(dir)); err != nil {
+		return err
+	}
+	if err := copyFile(fsys, dir, aside, metadata.SnapshotName); err != nil {
+		return err
+	}
+	return copyFile(fsys, dir, aside, formatName)
+}
+
+func copyFile(fsys vfs.FS, from, to, name string) error {
+	data, err := wal.ReadFile(fsys, path.Join(from, name))
+	if err != nil {
+		return err
+	}
+	return wal.ReplaceFile(fsys, to, name, data)
+}

@@ -1,0 +1,78 @@
+package broker
+
+import (
+	"errors"
+	"log/slog"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"testing"
+
+	"chronik/actors/env"
+	"chronik/actors/metadata"
+	"chronik/protocol/config"
+	"chronik/wal"
+	"chronik/wal/vfs"
+)
+
+// memberDirectory makes a member's directory whose files all contain text.
+func memberDirectory(t *testing.T, disk *vfs.Mem, dir, text string, id wal.DirectoryID) {
+	t.Helper()
+	d, err := wal.OpenDir(disk, dir, 1, id)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := d.Format
+	f.ClusterID = "c"
+	err = errors.Join(d.Save(f), d.Close())
+	for _, name := range []string{metadata.SnapshotName, "wal/1.wal", "segments/7/manifest"} {
+		in := path.Join(dir, path.Dir(name))
+		err = errors.Join(err, disk.MkdirAll(in), wal.ReplaceFile(disk, in, path.Base(name), []byte(text)))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestSetAsideSurvivesCrashes interrupts the replacement of a rolled-back directory at each disk operation.
+func TestSetAsideSurvivesCrashes(t *testing.T) {
+	for n, finished := 0, false; !finished; n++ {
+		disk, random := vfs.NewMem(), rand.New(rand.NewPCG(uint64(n), 1))
+		memberDirectory(t, disk, "data", "old", wal.DirectoryID{1})
+		memberDirectory(t, disk, "data/rejoining", "new", wal.DirectoryID{2})
+		resume := func() error {
+			_, err := resumeRejoin(Options{Env: &env.Env{FS: disk, Rand: random, Log: slog.New(slog.DiscardHandler)},
+				Settings: &config.Settings{Mode: config.RaftCluster, DataDir: "data", NodeID: 1}})
+			return err
+		}
+		left := n / 3
+		disk.Before = func(string, string) error {
+			if left--; left < 0 {
+				return errors.New("crashed")
+			}
+			return nil
+		}
+		finished = resume() == nil && n%3 == 2
+		disk = disk.Crash(random, float64(n%3)/2)
+		disk.Before = nil
+		if err := resume(); err != nil {
+			t.Fatalf("case %d: %v", n, err)
+		}
+		const aside = "data/rolled-back-02000000"
+		for name, want := range map[string]string{"data/metadata.snapshot": "new", aside + "/metadata.snapshot": "old",
+			aside + "/wal/1.wal": "old", aside + "/segments/7/manifest": "old"} {
+			if got, err := wal.ReadFile(disk, name); string(got) != want {
+				t.Fatalf("case %d: %s is %q, %v", n, name, got, err)
+			}
+		}
+		for dir, want := range map[string]wal.DirectoryID{"data": {2}, aside: {1}} {
+			if d, err := wal.OpenDir(disk, dir, 1, wal.DirectoryID{}); err != nil || d.Format.Directory != want {
+				t.Fatalf("case %d: %s: %+v, %v", n, dir, d, err)
+			}
+		}
+		names, _ := disk.List("data")
+		if slices.Contains(names, "wal") || slices.Contains(names, "segments") || slices.Contains(names, rejoinName) {
+			t.Fatalf("case %d: the directory has %v", n, names)
+		}
+	}
+}

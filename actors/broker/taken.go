@@ -1,0 +1,72 @@
+package broker
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"strconv"
+	"time"
+
+	"chronik/wal"
+	"chronik/wal/vfs"
+)
+
+const (
+	// takenTicks is how long members must report a running node with this node's id. They need a second to notice
+	// that a machine is gone, so the first report may be about the one that this node replaces.
+	takenTicks = uint64(3 * time.Second / tickEvery)
+	// takenName is the file that keeps a blank node from trying the same id again when a supervisor restarts it:
+	// sooner or later it would catch the real node restarting, and take its place. It holds the id.
+	takenName = "id-taken"
+)
+
+// takenReports tracks an unbroken series of reports that this node's id is taken.
+type takenReports struct {
+	first, last uint64 // ticks
+	seen        bool
+}
+
+// add notes a report, and returns whether the series is long enough to be believed.
+func (r *takenReports) add(tick uint64) bool {
+	if !r.seen || tick-r.last > 2*takenTicks {
+		r.first = tick
+	}
+	r.seen, r.last = true, tick
+	return tick-r.first >= takenTicks
+}
+
+// IDTakenError is returned for a blank directory whose node id belonged to a running node at the last attempt.
+type IDTakenError struct {
+	ID  int32
+	Dir string
+}
+
+func (e *IDTakenError) Error() string {
+	return fmt.Sprintf("node id %d is taken: another node of the cluster was running with it. Choose another "+
+		"--node-id; or, to replace that node, stop it and delete %s", e.ID, path.Join(e.Dir, takenName))
+}
+
+// idTaken ends a blank node once it is certain that a running node has its id.
+func (b *Broker) idTaken() {
+	if !b.peers.taken.add(b.ticks) {
+		return
+	}
+	id := b.st.dir.Format.NodeID
+	err := wal.ReplaceFile(b.node.Env.FS, b.node.DataDir, takenName, []byte(strconv.Itoa(int(id))))
+	b.node.Env.Fatal("FATAL: " + errors.Join(&IDTakenError{id, b.node.DataDir}, err).Error())
+}
+
+// checkIDFree returns an *IDTakenError if an earlier start found the id of a blank directory taken.
+func checkIDFree(fsys vfs.FS, dir string, f wal.Format) error {
+	text, err := wal.ReadFile(fsys, path.Join(dir, takenName))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case f.ClusterID == "" && string(text) == strconv.Itoa(int(f.NodeID)):
+		return &IDTakenError{f.NodeID, dir}
+	}
+	return fsys.Remove(path.Join(dir, takenName))
+}
