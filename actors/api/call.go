@@ -60,6 +60,7 @@ func NewCall(client *Client, host Host, h protocol.Header, req kmsg.Request, buf
 // Reply sends resp, encoded in the version of the request.
 func (c *Call) Reply(resp kmsg.Response) {
 	resp.SetVersion(c.Header.Version)
+	c.Client.Shared.errors.count(resp)
 	c.ReplyParts(protocol.EncodeResponse(c.Header.CorrelationID, resp), nil)
 }
 

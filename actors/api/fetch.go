@@ -86,6 +86,7 @@ func fetch(c *Call) {
 		resp := kmsg.NewPtrFetchResponse()
 		resp.SetVersion(req.Version)
 		resp.ErrorCode = int16(code)
+		c.Client.Shared.errors.count(resp)
 		c.ReplyParts(protocol.EncodeFetch(c.Header.CorrelationID, resp, nil), nil)
 		return
 	}
@@ -130,6 +131,7 @@ func (f *fetchCall) refuseIsolation() {
 	} else if f.session != nil {
 		f.Client.sessions.remove(f.session.id, f.Client.Shared)
 	}
+	f.Client.Shared.errors.count(resp)
 	f.ReplyParts(protocol.EncodeFetch(f.Header.CorrelationID, resp, nil), nil)
 }
 

@@ -51,6 +51,7 @@ func (f *fetchCall) answer() {
 	}
 	cold, buffers, shared := f.cold, f.free, f.Client.Shared
 	f.Client.cold -= cold
+	f.Client.Shared.errors.count(resp)
 	f.ReplyParts(protocol.EncodeFetch(f.Header.CorrelationID, resp, func(t, p int) [][]byte { return batches[t][p] }), func() {
 		for _, free := range buffers {
 			free()
@@ -129,6 +130,5 @@ func (f *fetchCall) count(p *fetchPart) {
 	for _, b := range p.batches {
 		n += int(binary.BigEndian.Uint32(b[57:]))
 	}
-	f.Client.Shared.recordsOut.Add(n)
-	f.Client.Shared.recordBytesOut.Add(p.size)
+	f.countSent(f.im, p.part, n, p.size)
 }

@@ -53,7 +53,7 @@ func produce(c *Call) {
 	}
 	switch {
 	case p.refused != "":
-		c.Close("a batch with acks=0 was refused: " + p.refused)
+		c.Close("rejected a batch with acks=0: " + p.refused)
 	case req.Acks == 0:
 		c.NoReply()
 	default:
@@ -133,8 +133,7 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 		p.refuse(out, kerror.MessageTooLarge, tooMuchRecompressed)
 		return
 	}
-	p.Client.Shared.recordsIn.Add(int(h.RecordCount))
-	p.Client.Shared.recordBytesIn.Add(len(valid))
+	p.countReceived(topic, int(h.RecordCount), len(valid))
 	timeout := time.Duration(max(p.req.TimeoutMillis, 0)) * time.Millisecond
 	m := &message.AppendBatch{Raw: valid, Header: h, Acks: p.req.Acks, Deadline: now.Add(timeout), LeaderEpoch: kafka.NoLeaderEpoch, Free: free}
 	if h.Transactional() {

@@ -328,11 +328,14 @@ func (f *shareFetchCall) answerPart(p *shareFetchPart, leaders map[kafka.NodeID]
 	for _, b := range p.batches {
 		x.Records = append(x.Records, b...)
 	}
+	records := 0
 	for _, g := range p.got {
+		records += int(g.Last - g.First + 1)
 		y := kmsg.NewShareFetchResponseTopicPartitionAcquiredRecord()
 		y.FirstOffset, y.LastOffset, y.DeliveryCount = g.First, g.Last, g.Deliveries
 		x.AcquiredRecords = append(x.AcquiredRecords, y)
 	}
+	f.countSent(f.im, p.part, records, len(x.Records))
 	return x
 }
 

@@ -24,11 +24,15 @@ type Shared struct {
 
 	recordsIn, recordsOut         *metrics.Counter
 	recordBytesIn, recordBytesOut *metrics.Counter
+	topics                        topicMetrics
+	errors                        errorMetrics
 }
 
 // NewShared returns the Shared of a node, and registers its metrics with set.
 func NewShared(set *metrics.Set) *Shared {
 	s := &Shared{}
+	s.errors.set = set
+	set.RegisterMetricsWriter(s.topics.write)
 	s.recordsIn = set.GetOrCreateCounter("chronik_records_received_total")
 	s.recordsOut = set.GetOrCreateCounter("chronik_records_sent_total")
 	s.recordBytesIn = set.GetOrCreateCounter("chronik_record_bytes_received_total")

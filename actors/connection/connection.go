@@ -113,7 +113,7 @@ func (c *Connection) started() {
 	if n := c.shared.open.Add(1); n > maxConnections(cfg, c.node.Budget) {
 		c.shared.open.Add(-1)
 		c.shared.refused.Inc()
-		c.complain("connection refused", errTooMany.Error())
+		c.complain("connection rejected", errTooMany.Error())
 		c.gone = true
 		c.socket.Close()
 		c.ctx.Stop(c.self)
@@ -187,15 +187,13 @@ func (c *Connection) dropFrom(i int) {
 // the connection, so that the producer notices and refreshes its metadata.
 func (c *Connection) refusedSilently(m *message.AppendBatchReply) {
 	if m.Token == 0 && m.Reason != kerror.None && !c.closing {
-		c.Close("a batch with acks=0 was refused: " + m.Reason.String())
+		c.Close("rejected a batch with acks=0: " + m.Reason.String())
 	}
 }
 
 // complain logs a warning about the client. All connections of a node share a rate limit for this.
 func (c *Connection) complain(what, why string) {
-	if skipped, ok := c.shared.complain.pass(c.monotonic()); ok {
-		c.node.Env.Log.Warn(what, "client", c.socket.RemoteAddr(), "software", c.client.Software, "reason", why, "suppressed", skipped)
-	}
+	c.warn(&c.shared.complain, what, why)
 }
 
 // ended stops the actor once the frames that wait have been taken, or after lingerTimeout. A producer with acks=0
@@ -205,6 +203,7 @@ func (c *Connection) ended(err error) {
 		c.shared.evicted.Inc()
 		c.complain("connection closed", err.Error())
 	}
+	c.reportBadLength(err)
 	c.left = true
 	if c.retry(); !c.gone {
 		c.schedule(lingerTimeout, c.stop)

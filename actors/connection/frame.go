@@ -65,7 +65,7 @@ func free(f env.Frame) {
 func (c *Connection) take(f env.Frame) bool {
 	if c.shared.Outcast.Load() {
 		free(f)
-		c.Close("this node was taken out of the cluster")
+		c.Close("this node was removed from the cluster")
 		return true
 	}
 	h, body, err := protocol.ParseHeader(f.Payload)
@@ -163,7 +163,7 @@ func (c *Connection) malformed(f env.Frame, err error) {
 
 // reject closes the connection after all earlier requests are answered.
 func (c *Connection) reject(why string) {
-	c.complain("malformed request, connection closed", why)
+	c.complain("malformed request; closing connection", why)
 	c.closing = true
 	c.flush()
 }
@@ -174,7 +174,7 @@ func (c *Connection) unsupported(f env.Frame, h protocol.Header) {
 	free(f)
 	resp := api.Unsupported(h)
 	if resp == nil {
-		c.reject(fmt.Sprintf("%s version %d is not served", protocol.Name(h.Key), h.Version))
+		c.rejectVersion(h)
 		return
 	}
 	s := &slot{answered: true, parts: protocol.EncodeResponse(h.CorrelationID, resp), socket: c.socket}

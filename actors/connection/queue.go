@@ -58,7 +58,7 @@ func (c *Connection) Answer(call *api.Call, parts [][]byte, sent func()) {
 		s.size += len(p)
 	}
 	if h := c.shared.seconds[call.Header.Key]; h != nil {
-		h.Update(c.now().Sub(call.Began).Seconds())
+		h.Observe(c.now().Sub(call.Began))
 	}
 	c.shared.decoding.Add(-s.decoded)
 	s.credit.Return()

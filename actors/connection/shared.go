@@ -3,7 +3,6 @@ package connection
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/api"
 	"chronik/actors/env"
+	"chronik/actors/metric"
 	"chronik/protocol"
 )
 
@@ -29,7 +29,9 @@ type Shared struct {
 	frames   env.FrameMemory // nil if the network cannot limit it
 	complain limiter
 
-	seconds           map[int16]*metrics.Histogram // by API key
+	incompatible incompatible
+
+	seconds           map[int16]*metric.Latency // by API key
 	bytesIn, bytesOut *metrics.Counter
 	malformed         *metrics.Counter
 	refused           *metrics.Counter
@@ -42,10 +44,11 @@ func NewShared(node *actors.Node) *Shared {
 	if set == nil {
 		set = metrics.NewSet()
 	}
-	s := &Shared{Shared: api.NewShared(set), seconds: map[int16]*metrics.Histogram{}}
+	s := &Shared{Shared: api.NewShared(set), seconds: map[int16]*metric.Latency{}}
 	for _, key := range api.Keys() {
-		s.seconds[key] = set.GetOrCreateHistogram(fmt.Sprintf(`chronik_request_seconds{api=%q}`, protocol.Name(key)))
+		s.seconds[key] = metric.NewLatency(set, metric.Name("chronik_request_seconds", "api", protocol.Name(key)))
 	}
+	s.incompatible.register(set)
 	s.bytesIn = set.GetOrCreateCounter("chronik_client_bytes_received_total")
 	s.bytesOut = set.GetOrCreateCounter("chronik_client_bytes_sent_total")
 	s.malformed = set.GetOrCreateCounter("chronik_requests_malformed_total")

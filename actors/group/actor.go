@@ -36,6 +36,7 @@ type groupActor struct {
 
 	lag      *actor.PID // the lag monitor; nil: none
 	reported bool       // it has been told of offsets
+	members  int        // as last reported
 }
 
 func newGroupActor(node *actors.Node, shard *actor.PID, log wal.GroupID, epoch kafka.LeaderEpoch, m *machine) *groupActor {

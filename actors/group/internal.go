@@ -34,6 +34,7 @@ type (
 	offsetsChanged struct {
 		Actor, Group string
 		Changes      []offsetChange
+		Members      int // 0 unless kafka_exporter's series are served
 	}
 	// offsetsGone (group to lag monitor) reports that the group's actor has stopped.
 	offsetsGone struct{ Actor string }

@@ -2,8 +2,6 @@ package group
 
 import (
 	"cmp"
-	"fmt"
-	"io"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -12,7 +10,6 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/message"
-	"chronik/actors/metric"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -39,7 +36,7 @@ type lagMonitor struct {
 	asked   map[uint64]*lagPartition // by token
 	token   uint64
 
-	published atomic.Pointer[[]measuredLag] // sorted by group; read by /metrics
+	published atomic.Pointer[lagReport] // read by /metrics
 }
 
 type topicPartition struct {
@@ -49,6 +46,7 @@ type topicPartition struct {
 
 type lagGroup struct {
 	id      string
+	members int
 	offsets map[*lagPartition]int64
 	gone    atomic.Bool
 }
@@ -60,17 +58,13 @@ type lagPartition struct {
 	log        wal.GroupID
 	known      bool // start and end are valid
 	start, end kafka.Offset
-}
-
-type measuredLag struct {
-	group   *lagGroup
-	records int64
+	history    lagHistory
 }
 
 func newLagMonitor(node *actors.Node) *lagMonitor {
 	l := &lagMonitor{node: node, groups: map[string]*lagGroup{}, partitions: map[topicPartition]*lagPartition{},
 		asked: map[uint64]*lagPartition{}}
-	l.published.Store(new([]measuredLag))
+	l.published.Store(&lagReport{})
 	node.Metrics.RegisterMetricsWriter(l.writeMetrics)
 	return l
 }
@@ -109,6 +103,7 @@ func (l *lagMonitor) update(m *offsetsChanged) {
 		g = &lagGroup{id: m.Group, offsets: make(map[*lagPartition]int64, len(m.Changes))}
 		l.groups[m.Actor] = g
 	}
+	g.members = m.Members
 	for _, c := range m.Changes {
 		p := l.partitions[c.topicPartition]
 		_, had := g.offsets[p]
@@ -128,7 +123,7 @@ func (l *lagMonitor) update(m *offsetsChanged) {
 		}
 		g.offsets[p] = c.offset
 	}
-	if len(g.offsets) == 0 {
+	if len(g.offsets) == 0 && g.members == 0 {
 		l.remove(m.Actor)
 	}
 }
@@ -162,7 +157,9 @@ func (l *lagMonitor) measure(ctx actor.Context) {
 	l.unasked = make([]*lagPartition, 0, len(l.partitions))
 	for _, p := range l.partitions {
 		if x := image.Topics[p.topic].Partition(p.partition); x != nil {
-			p.log = x.Group
+			if p.log != x.Group { // the topic is new, or was created again
+				p.log, p.history = x.Group, nil
+			}
 			l.unasked = append(l.unasked, p)
 		} else {
 			p.known = false
@@ -211,35 +208,8 @@ func (l *lagMonitor) described(ctx actor.Context, m *message.DescribeReplicaRepl
 	}
 	delete(l.asked, m.Token)
 	p.known, p.start, p.end = m.Reason == kerror.None, m.LogStart, m.HighWatermark
+	if p.known {
+		p.history.add(p.end, l.node.Env.Clock.Monotonic())
+	}
 	l.askMore(ctx)
 }
-
-// publish sums up each group's lag. A group none of whose partitions has answered is left out.
-func (l *lagMonitor) publish() {
-	lags := make([]measuredLag, 0, len(l.groups))
-	for _, g := range l.groups {
-		sum, known := int64(0), false
-		for p, offset := range g.offsets {
-			if p.known {
-				sum, known = sum+int64(max(p.end-max(kafka.Offset(offset), p.start), 0)), true
-			}
-		}
-		if known {
-			lags = append(lags, measuredLag{g, sum})
-		}
-	}
-	slices.SortFunc(lags, func(a, b measuredLag) int { return cmp.Compare(a.group.id, b.group.id) })
-	lags = slices.CompactFunc(lags, func(a, b measuredLag) bool { return a.group.id == b.group.id })
-	l.published.Store(&lags)
-}
-
-// writeMetrics runs on the goroutine of an HTTP request.
-func (l *lagMonitor) writeMetrics(w io.Writer) {
-	for _, m := range *l.published.Load() {
-		if !m.group.gone.Load() {
-			_, _ = fmt.Fprintf(w, "%s %d\n", lagGauge(m.group.id), m.records)
-		}
-	}
-}
-
-func lagGauge(group string) string { return metric.Name("chronik_group_lag_records", "group", group) }

@@ -31,10 +31,30 @@ func (a *groupActor) startReporting(ctx actor.Context) {
 }
 
 func (a *groupActor) report(ctx actor.Context, changes []offsetChange) {
-	if a.lag != nil && len(changes) > 0 {
-		a.reported = true
-		ctx.Send(a.lag, &offsetsChanged{Actor: ctx.Self().Id, Group: a.m.id, Changes: changes})
+	if a.lag == nil {
+		return
 	}
+	members := 0
+	if a.node.Config().ExporterMetrics {
+		members = a.m.memberCount()
+	}
+	if len(changes) > 0 || members != a.members {
+		a.reported, a.members = true, members
+		ctx.Send(a.lag, &offsetsChanged{Actor: ctx.Self().Id, Group: a.m.id, Changes: changes, Members: members})
+	}
+}
+
+// memberCount returns the size of a group of any type.
+func (g *machine) memberCount() int {
+	switch {
+	case g.modern != nil:
+		return len(g.modern.Members)
+	case g.shared != nil:
+		return len(g.shared.Members)
+	case g.streams != nil:
+		return len(g.streams.Members)
+	}
+	return len(g.members)
 }
 
 func (a *groupActor) stopReporting(ctx actor.Context) {

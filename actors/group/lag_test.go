@@ -64,7 +64,7 @@ func (l lagTest) metrics() string {
 // expect checks that g has this lag, once; -1 means that it has none.
 func (l lagTest) expect(lag int) {
 	l.t.Helper()
-	text, series := l.metrics(), lagGauge("g")+" "
+	text, series := l.metrics(), `chronik_group_lag_records{group="g"} `
 	if n := strings.Count(text, series); lag < 0 && n > 0 ||
 		lag >= 0 && (n != 1 || !strings.Contains(text, fmt.Sprintf("%s%d\n", series, lag))) {
 		l.t.Errorf("want lag %d, got %q", lag, text)

@@ -52,7 +52,7 @@ func TestCatalogMatchesSource(t *testing.T) {
 			if _, ok := byName[m[1]]; !ok {
 				t.Errorf("%s: %s has no row in actors/metric/catalog.go", path, m[1])
 			}
-			if m[2] == "{" && m[1] != "chronik_request_seconds" {
+			if m[2] == "{" {
 				t.Errorf("%s: build the labels of %s with metric.Name", path, m[1])
 			}
 		}

@@ -81,7 +81,7 @@ func (Network) Dial(addr string, timeout time.Duration, done func(env.Socket, er
 }
 
 // ErrFrameTooLarge closes a connection that announces a frame above MaxFrame.
-var ErrFrameTooLarge = errors.New("frame too large")
+var ErrFrameTooLarge = env.ErrFrameTooLarge
 
 // ErrStalled closes a connection whose peer does not read its responses.
 var ErrStalled = errors.New("the remote end is not reading responses")
@@ -247,6 +247,9 @@ func (s *socket) readBurst(a *ahead) error {
 		}
 		n := int(int32(binary.BigEndian.Uint32(head[:])))
 		if n < 0 || s.limits.MaxFrame > 0 && n > s.limits.MaxFrame {
+			if isTLS(head) {
+				return tooLarge(head, 0)
+			}
 			return fmt.Errorf("%w: %d bytes, limit %d", ErrFrameTooLarge, n, s.limits.MaxFrame)
 		}
 		f, err := s.meteredFrame(a, n)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+
+	"chronik/actors/env"
 )
 
 // Restrict implements env.SecureSocket.
@@ -45,12 +47,15 @@ func (s *socket) readRestricted() error {
 
 // tooLarge returns the error for a restricted frame's length, which may be no length at all.
 func tooLarge(head [4]byte, limit int64) error {
-	if head[0] == tlsHandshakeRecord && head[1] == 3 {
-		return fmt.Errorf("%w: the peer uses TLS, but this port does not", ErrFrameTooLarge)
+	if isTLS(head) {
+		return fmt.Errorf("%w: %w", ErrFrameTooLarge, env.ErrUnexpectedTLS)
 	}
 	return fmt.Errorf("%w: %d bytes announced before authentication, the limit is %d",
 		ErrFrameTooLarge, binary.BigEndian.Uint32(head[:]), limit)
 }
+
+// isTLS reports whether a frame's length is the beginning of a TLS handshake.
+func isTLS(head [4]byte) bool { return head[0] == tlsHandshakeRecord && head[1] == 3 }
 
 // awaitRelease waits until no frame is in flight, or the socket is closed.
 func (s *socket) awaitRelease() {

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"io"
 	"net/http"
 	"runtime"
 	"strings"
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"chronik/actors"
 	"chronik/actors/metric"
 )
 
@@ -22,5 +24,14 @@ func metricsHandler(set *metrics.Set) http.Handler {
 		metrics.WriteProcessMetrics(&page)
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 		_, _ = page.WriteTo(w)
+	})
+}
+
+// registerClusterMetrics adds the series that are computed when a started node is scraped.
+func registerClusterMetrics(node *actors.Node) {
+	partitions := &partitionMetrics{node: node}
+	node.Metrics.RegisterMetricsWriter(func(w io.Writer) {
+		writeMembership(w, node.View)
+		partitions.write(w)
 	})
 }

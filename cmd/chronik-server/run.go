@@ -143,6 +143,7 @@ func (n *server) start() error {
 		n.observer.Close()
 		return err
 	}
+	registerClusterMetrics(n.handle.Node)
 	n.started.Store(n.handle)
 	return nil
 }

@@ -282,6 +282,7 @@ var proofs = map[string]proof{
 	"log.cleaner.dedupe.buffer.size":           {elsewhere: "wal.TestCompactionOfManyKeys"},
 	"log.cleaner.io.max.bytes.per.second":      {elsewhere: "actors/segmentio.TestCleanerPace"},
 	"queued.max.request.bytes":                 {elsewhere: "cmd/e2e.TestHalfFrames"},
+	"metrics.kafka.exporter.enable":            {elsewhere: "actors/group.TestLagUnderExporterNames"},
 	"node.memory.bytes":                        {elsewhere: "cmd/chronik-server.TestMemoryBudget"},
 	"log.scrub.interval.ms":                    {elsewhere: "cmd/e2e.TestDamagedSegments"},
 	"log.scrub.max.bytes.per.second":           {elsewhere: "actors/replica.TestScrubbing"},

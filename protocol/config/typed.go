@@ -92,6 +92,7 @@ type Broker struct {
 	RackAwareReads            bool          // consumers that name a rack are sent to an in-sync replica there (KIP-392)
 	TelemetryMaxBytes         int           // limit of a client's pushed metrics, in bytes
 	Memory                    int64         // node.memory.bytes; 0: not set
+	ExporterMetrics           bool          // metrics.kafka.exporter.enable
 	Access                    Access
 	TopicDefaults             Topic
 

@@ -1,0 +1,11 @@
+package env
+
+import "errors"
+
+// The reasons for which a socket closes at a frame's length.
+var (
+	// ErrFrameTooLarge means that the length is above the socket's limit.
+	ErrFrameTooLarge = errors.New("frame too large")
+	// ErrUnexpectedTLS means that the length is the beginning of a TLS handshake.
+	ErrUnexpectedTLS = errors.New("the peer uses TLS, but this port does not")
+)

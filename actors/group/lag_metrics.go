@@ -1,0 +1,161 @@
+package group
+
+import (
+	"cmp"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"chronik/actors/metric"
+	"chronik/protocol/kafka"
+)
+
+// lagReport is the immutable result of a measurement.
+type lagReport struct {
+	groups []groupLag // largest lag first
+	// What the bounds on series have left out.
+	omittedGroups, omittedTopics, omittedPartitions int
+}
+
+type groupLag struct {
+	group   *lagGroup // only id and gone may be read
+	members int
+	known   bool // whether any partition has answered
+	records int64
+	topics  []topicLag
+}
+
+type topicLag struct {
+	topic   string
+	records int64
+	age     time.Duration // of the oldest unconsumed record
+
+	// kafka_exporter's figures, which include records that retention has deleted.
+	offsetSum, lagSum int64
+	partitions        []partitionLag
+}
+
+type partitionLag struct {
+	partition   int32
+	offset, lag int64
+}
+
+// position returns the offset of the next record that a group will read.
+func (p *lagPartition) position(committed int64) kafka.Offset {
+	return max(kafka.Offset(committed), p.start)
+}
+
+// publish ends a measurement. If there are too many series, the groups with the largest lag keep theirs.
+func (l *lagMonitor) publish() {
+	groups := make([]groupLag, 0, len(l.groups))
+	for _, g := range l.groups {
+		m := groupLag{group: g, members: g.members}
+		for p, offset := range g.offsets {
+			if p.known {
+				m.records, m.known = m.records+int64(max(p.end-p.position(offset), 0)), true
+			}
+		}
+		groups = append(groups, m)
+	}
+	slices.SortFunc(groups, func(a, b groupLag) int { return cmp.Compare(a.group.id, b.group.id) })
+	groups = slices.CompactFunc(groups, func(a, b groupLag) bool { return a.group.id == b.group.id })
+	slices.SortStableFunc(groups, func(a, b groupLag) int { return cmp.Compare(b.records, a.records) })
+
+	r := &lagReport{}
+	groupRoom, topicRoom, partitionRoom := metric.MaxGroups, metric.MaxGroups, metric.MaxPartitions
+	r.groups = admit(groups, &groupRoom, &r.omittedGroups)
+	now := l.node.Env.Clock.Monotonic()
+	for i := range r.groups {
+		g := &r.groups[i]
+		g.topics = admit(g.group.byTopic(now, l.node.Config().ExporterMetrics), &topicRoom, &r.omittedTopics)
+		for j := range g.topics {
+			g.topics[j].partitions = admit(g.topics[j].partitions, &partitionRoom, &r.omittedPartitions)
+		}
+	}
+	l.published.Store(r)
+}
+
+// admit returns as many items as there is room for, and counts the others.
+func admit[T any](items []T, room, omitted *int) []T {
+	n := min(len(items), *room)
+	*room -= n
+	if n == len(items) {
+		return items
+	}
+	*omitted += len(items) - n
+	return append([]T(nil), items[:n]...)
+}
+
+// byTopic returns a group's lag in each topic, sorted by name.
+func (g *lagGroup) byTopic(now time.Duration, withPartitions bool) []topicLag {
+	var topics []topicLag
+	index := map[string]int{}
+	for p, offset := range g.offsets {
+		if !p.known {
+			continue
+		}
+		i, ok := index[p.topic]
+		if !ok {
+			i, index[p.topic] = len(topics), len(topics)
+			topics = append(topics, topicLag{topic: p.topic})
+		}
+		t := &topics[i]
+		if next := p.position(offset); next < p.end {
+			t.records += int64(p.end - next)
+			t.age = max(t.age, p.history.age(next, now))
+		}
+		if withPartitions {
+			lag := int64(-1) // kafka_exporter's value for "no offset"
+			if offset >= 0 {
+				lag = max(int64(p.end)-offset, 0)
+				t.offsetSum, t.lagSum = t.offsetSum+offset, t.lagSum+lag
+			}
+			t.partitions = append(t.partitions, partitionLag{p.partition, offset, lag})
+		}
+	}
+	slices.SortFunc(topics, func(a, b topicLag) int { return cmp.Compare(a.topic, b.topic) })
+	for _, t := range topics {
+		slices.SortFunc(t.partitions, func(a, b partitionLag) int { return cmp.Compare(a.partition, b.partition) })
+	}
+	return topics
+}
+
+// writeMetrics runs on the goroutine of an HTTP request.
+func (l *lagMonitor) writeMetrics(w io.Writer) {
+	r := l.published.Load()
+	for _, g := range r.groups {
+		if g.group.gone.Load() {
+			continue
+		}
+		id := g.group.id
+		if g.known {
+			metric.Sample(w, g.records, "chronik_group_lag_records", "group", id)
+		}
+		for _, t := range g.topics {
+			metric.Sample(w, t.records, "chronik_group_topic_lag_records", "group", id, "topic", t.topic)
+			metric.Sample(w, int64(t.age.Round(time.Second)/time.Second), "chronik_group_topic_lag_seconds",
+				"group", id, "topic", t.topic)
+		}
+		if l.node.Config().ExporterMetrics {
+			g.writeExporterMetrics(w)
+		}
+	}
+	metric.Omitted(w, "group", r.omittedGroups)
+	metric.Omitted(w, "group_topic", r.omittedTopics)
+	metric.Omitted(w, "group_partition", r.omittedPartitions)
+}
+
+func (g *groupLag) writeExporterMetrics(w io.Writer) {
+	metric.Sample(w, g.members, "kafka_consumergroup_members", "consumergroup", g.group.id)
+	for _, t := range g.topics {
+		labels := []string{"consumergroup", g.group.id, "topic", t.topic, "partition", ""}
+		metric.Sample(w, t.offsetSum, "kafka_consumergroup_current_offset_sum", labels[:4]...)
+		metric.Sample(w, t.lagSum, "kafka_consumergroup_lag_sum", labels[:4]...)
+		for _, p := range t.partitions {
+			labels[5] = strconv.Itoa(int(p.partition))
+			metric.Sample(w, p.offset, "kafka_consumergroup_current_offset", labels...)
+			metric.Sample(w, p.lag, "kafka_consumergroup_lag", labels...)
+		}
+	}
+}
