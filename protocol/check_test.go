@@ -219,6 +219,7 @@ func appendLength(b []byte, flexible bool, n int) []byte {
 }
 
 func TestCostCoversWideArrays(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	arrays := 0
 	everyVersion(func(key, version int16) {
 		l := layoutOf(key, version)

@@ -10,6 +10,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"chronik/actors/actortest/suite"
 	"chronik/wal"
 )
 
@@ -128,6 +129,7 @@ func (l *lab) recover(t *testing.T) {
 // TestCrashEverywhere crashes each replica, and all of them, before each step of story, after any number of
 // their pending writes. They restart at once or at the end.
 func TestCrashEverywhere(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	cryptotest.SetGlobalRandom(t, 1)
 	steps := 0
 	story(newLab(3), func() { steps++ })

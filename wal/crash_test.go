@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/wal/vfs"
 )
 
@@ -123,6 +124,8 @@ func life(fsys vfs.FS, seed uint64, rounds int) *outcome {
 // changes the disk. It checks what the next start finds, for several ways in which a disk can lose unsynced
 // data.
 func TestCrashAtEveryOperation(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	const rounds = 60
 	for seed := range uint64(3) {
 		disk := vfs.NewMem()
@@ -179,6 +182,8 @@ func checkRecovery(t *testing.T, disk *vfs.Mem, o *outcome, where string) {
 // at any operation of the next start, or right after it. Nothing acknowledged may be lost, and everything
 // that a completed start has found must be found again.
 func TestKilledThenPowerLoss(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	const rounds = 40
 	for seed := range uint64(2) {
 		disk := vfs.NewMem()

@@ -11,6 +11,7 @@ import (
 
 	"math/rand/v2"
 
+	"chronik/actors/actortest/suite"
 	"chronik/wal/vfs"
 )
 
@@ -61,6 +62,8 @@ func (x *laid) with(t testing.TB, b []byte) *vfs.Mem {
 
 // TestFlippedBits flips every bit of the newest file, from its header to a little after its last round.
 func TestFlippedBits(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	for _, restart := range []bool{false, true} {
 		x := lay(t, restart)
 		whole := x.bytes(t)
@@ -116,6 +119,8 @@ func TestFlippedBits(t *testing.T) {
 // must be complete, otherwise it is damage. Of the others, the remaining whole rounds must be found, and the
 // start must report lost ones.
 func TestTruncated(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	for _, restart := range []bool{false, true} {
 		x := lay(t, restart)
 		whole := x.bytes(t)

@@ -8,6 +8,7 @@ import (
 	"path"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/wal/vfs"
 )
 
@@ -15,6 +16,8 @@ import (
 // everything can be read, timestamps are found, peers can copy the same data, verify-log finds no damage, and
 // more can be appended. A crash at any operation of the start must not change that.
 func TestReindex(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	for seed := range uint64(25) {
 		disk := vfs.NewMem()
 		s := openSegments(t, disk)

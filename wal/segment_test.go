@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal/vfs"
@@ -322,6 +323,8 @@ func (k *kept) matches(want map[GroupID]SegmentState, have map[GroupID]*SegmentS
 // find the state of the last manifest, or that of the step under way, with every batch readable, and be able
 // to continue.
 func TestSegmentCrash(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	const steps = 40
 	for seed := range uint64(3) {
 		disk := vfs.NewMem()

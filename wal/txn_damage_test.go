@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/wal/vfs"
 )
 
@@ -42,6 +43,8 @@ func restore(t *testing.T, s *Segments, seg *SegmentInfo) {
 // return correct results or an error meanwhile. The rebuilt file must be the same as before, byte for byte,
 // even if other indexes are damaged, too, and the partition is written to.
 func TestTxnDamage(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
 	refused := 0
 	for seed := range uint64(2) {
 		disk, s, h := aborting(t, seed, 9)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -23,6 +24,7 @@ func (b *bench) full(but *rig.Machine, full bool) {
 // The leader must return NOT_ENOUGH_REPLICAS, and not NOT_LEADER_OR_FOLLOWER, upon which clients would look
 // for the leader again and again. Commands that delete records must still get into the log.
 func TestTooMuchUncommitted(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	b := newBench(t, rig.Options{Nodes: 3, Configs: map[string]string{"max.message.bytes": "40000000"}})
 	l := b.leader()
 	b.put(b.values("a"))
@@ -81,6 +83,7 @@ func TestFullFollowerIsFarBehind(t *testing.T) {
 // connection. So without room, a batch and those after it must wait until there is some, or until their
 // deadline.
 func TestUnacknowledgedWaitForRoom(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	b := newBench(t, rig.Options{Nodes: 3, Configs: map[string]string{"max.message.bytes": "40000000"}})
 	l := b.leader()
 	b.full(l, true)

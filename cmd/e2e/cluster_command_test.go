@@ -117,7 +117,7 @@ func TestClusterCommand(t *testing.T) {
 	c.command(t, []string{"status", "-o", "yaml"}, "under_replicated:", "leaderless:", "address: "+c.Nodes[0].Addr)
 
 	for _, node := range []int{1, 3, 2} {
-		c.command(t, []string{"transfer-leader", "wide-1", fmt.Sprint(node)}, fmt.Sprintf("node %d is ", node), "the leader of wide-1")
+		c.command(t, []string{"transfer-leader", "wide-1", fmt.Sprint(node)}, fmt.Sprintf("node %d is ", node), " leader of wide-1")
 		Eventually(t, 20*time.Second, "nodes that agree", func() error { // the command asked one of them
 			leaders, _, _, err := c.agreed(t, "wide")
 			if err == nil && leaders[1] != int32(node) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/group/grouptest"
 	"chronik/protocol/kafka"
 )
@@ -232,6 +233,7 @@ func (w *world) replay(compacted bool) *Group {
 // rise, and replaying the log gives the same group. When the faults end, all partitions are evenly
 // assigned.
 func TestRandomHistories(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(150) {
 		w := &world{t: t, r: rand.New(rand.NewPCG(seed, 2)), g: NewGroup(), topics: &grouptest.Topics{Sizes: map[string]int{"t": 5, "u": 3}, Changes: 1},
 			now: time.UnixMilli(1_700_000_000_000), limits: Limits{MaxSize: 8, Assignor: Uniform, AssignmentInterval: time.Second}}
