@@ -183,7 +183,8 @@ func TestSimulationRollbacks(t *testing.T) {
 			}
 			c.RunFor(10 * time.Second)
 			w.Stop()
-			if c.Violation == nil && !c.RunUntil(2*time.Minute, func() bool { return w.Settled() && redundant() == "" }) {
+			settled := func() bool { return w.Settled() && redundant() == "" }
+			if c.Violation == nil && !c.RunUntil(2*time.Minute, settled) {
 				c.Fail("two minutes after the last rollback: %v; %s", w.Stuck(), redundant())
 			}
 			w.Verify()

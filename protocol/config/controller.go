@@ -16,7 +16,7 @@ var controllerRows = []row{
 	{name: "controller.quorum.bootstrap.servers", typ: TypeList, atStart: true,
 		doc: "May name only this node. A cluster needs controller.quorum.voters, which has the node ids."},
 	{name: "controller.quorum.voters", typ: TypeList, atStart: true,
-		doc: "The founding nodes, as ID@HOST:PORT. More than one means raft-cluster with these --peers and --bootstrap."},
+		doc: "The founding nodes, as ID@HOST:PORT. Several mean raft-cluster with these --peers and --bootstrap."},
 	{name: "process.roles", typ: TypeList, def: "broker,controller", check: listOf("broker", "controller"),
 		atStart: true, doc: "Every node is both broker and controller. A dedicated controller's file is refused."},
 }
@@ -49,6 +49,13 @@ func (l *loader) kraft() {
 	if roles.value == "controller" {
 		l.fail("%s: Chronik has no dedicated controllers; start only the brokers, each with a controller listener "+
 			"and with all brokers in controller.quorum.voters", roles.origin)
+		return
+	}
+	quorum := l.properties["controller.quorum.voters"].value + l.properties["controller.quorum.bootstrap.servers"].value
+	_, listens := l.properties["listeners"]
+	if listens && quorum != "" && bound.value == "" && strings.Contains(roles.value, "controller") {
+		l.fail("%s: controller.listener.names must name one of the listeners, but is %q", roles.origin,
+			l.properties["controller.listener.names"].value)
 		return
 	}
 	voters := l.properties["controller.quorum.voters"]

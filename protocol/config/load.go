@@ -44,6 +44,7 @@ func Load(g Given) (*Settings, error) {
 	l.keepProperties()
 	l.node()
 	l.clients()
+	l.keepAdvertisedPort()
 	l.observe()
 	if l.s.Mode == RaftCluster {
 		l.cluster()

@@ -131,7 +131,8 @@ func (p *page) refused() {
 	}
 	for _, r := range brokerRows {
 		if len(r.only) > 0 {
-			byReason[plain(r.why)+"; remove the setting or use "+cmp.Or(code(r.only...), "an empty value")] += " " + r.name
+			allowed := cmp.Or(code(r.only...), "an empty value")
+			byReason[plain(r.why)+"; remove the setting or use "+allowed] += " " + r.name
 		}
 	}
 	for _, why := range sortedKeys(byReason) {

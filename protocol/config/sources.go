@@ -85,6 +85,9 @@ func (l *loader) readFile() error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
+	if len(lines) == 0 {
+		l.notice(slog.LevelWarn, "config file has no settings", slog.String("file", name))
+	}
 	for _, e := range lines {
 		if e.key == literalKey {
 			e.value = e.raw

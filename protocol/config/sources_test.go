@@ -115,7 +115,7 @@ func TestPrecedenceOfKafkaSettings(t *testing.T) {
 func TestKeyOfVariable(t *testing.T) {
 	for name, want := range map[string]string{
 		"ABC_DEF": "abc.def", "ABC__DEF": "abc_def", "ABC___DEF": "abc-def",
-		"LISTENER_NAME_SASL_SSL_SCRAM_SHA_256_SASL_JAAS_CONFIG": "listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config",
+		"LISTENER_NAME_SASL_SSL_SCRAM_SHA_256_SASL_X": "listener.name.sasl_ssl.scram-sha-256.sasl.x",
 	} {
 		if got := keyOfVariable(name); got != want {
 			t.Errorf("%s: %s", name, got)
@@ -148,6 +148,7 @@ func TestForeignVariablesChangeNothing(t *testing.T) {
 func TestWarnings(t *testing.T) {
 	for _, c := range []struct{ env, file, words string }{
 		{"", "num.partition=3", "unknown setting|node.conf line 1|num.partitions"},
+		{"", "# only a comment", "no settings|node.conf"},
 		{"", "kafka-prot=3", "kafka-port"},
 		{"", "KAFKA_LOG_RETENTION_HOURS=1", "log.retention.hours"},
 		{"", "\n\x1b[2Jx", `"\x1b[2Jx" (node.conf line 2)`},
@@ -189,6 +190,7 @@ func TestKafkaSettingsThatAreRefused(t *testing.T) {
 		{"", "config.providers=env\nbroker.rack=${env:ZONE}", "line 2|config providers"},
 		{"", junk.String(), "unknown settings"},
 		{"", voters, "needs node.id"},
+		{"", sampleFile(t, "cluster") + "controller.listener.names=QORUM", `must name one of the listeners|"QORUM"`},
 		{"", voters + "node.id=3", "does not list this node (3)|--join"},
 		{"", "controller.quorum.voters=1@a:9093\nnode.id=2", "does not list this node (2)"},
 		{"", voters + "node.id=1\nprocess.roles=controller", "no dedicated controllers"},
@@ -240,8 +242,10 @@ func TestOneTemplateForAllNodes(t *testing.T) {
 	const template = "node-id=ordinal+1 peers=1@c-0.c:7001,2@c-1.c:7002 bootstrap=true join=c-0.c:7001 "
 	for _, c := range []struct{ hostname, flags, want string }{
 		{"c-0", "", "node 1 0.0.0.0:9092 as c-0.c:9092 raft 0.0.0.0:7001 [{2 c-1.c:7002}] bootstrap=true join="},
-		{"k8s-c1.zone9", "", "node 2 0.0.0.0:9092 as c-1.c:9092 raft 0.0.0.0:7002 [{1 c-0.c:7001}] bootstrap=true join="},
-		{"c-12", "advertised-addr=x", "node 13 0.0.0.0:9092 as x:9092 raft 0.0.0.0:5001 [] bootstrap=false join=c-0.c:7001"},
+		{"k8s-c1.zone9", "",
+			"node 2 0.0.0.0:9092 as c-1.c:9092 raft 0.0.0.0:7002 [{1 c-0.c:7001}] bootstrap=true join="},
+		{"c-12", "advertised-addr=x",
+			"node 13 0.0.0.0:9092 as x:9092 raft 0.0.0.0:5001 [] bootstrap=false join=c-0.c:7001"},
 		{"c.zone9", "advertised-addr=x", `host name "c.zone9" does not end in a number`},
 	} {
 		g := given(RaftCluster, template+c.flags, "", "")
@@ -253,6 +257,12 @@ func TestOneTemplateForAllNodes(t *testing.T) {
 		}
 		wantWords(t, c.hostname, got, c.want)
 	}
+}
+
+func TestAdvertisedListenerWithoutAHost(t *testing.T) {
+	const variable = "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://:19092"
+	s, _ := mustLoad(t, given(Standalone, "", variable, sampleFile(t, "cluster")))
+	wantWords(t, "addresses", addresses(s), "as kafka-2:19092")
 }
 
 func TestMetricsPortAvoidsAListener(t *testing.T) {

@@ -73,6 +73,14 @@ func (l *loader) defaultAdvertisedHost() string {
 	return ""
 }
 
+// keepAdvertisedPort applies the port of an advertised listener without a host, once the host has its default.
+func (l *loader) keepAdvertisedPort() {
+	_, told, _ := DefaultListener(l.s.Kafka)
+	if told != nil && l.s.AdvertisedHost != "" && l.rank("advertised-addr") == 0 {
+		l.s.AdvertisedPort = told.Port
+	}
+}
+
 // listensOn reports whether a client listener has a port.
 func (l *loader) listensOn(port int) bool {
 	return slices.ContainsFunc(elements(l.properties["listeners"].value), func(entry string) bool {
