@@ -13,6 +13,7 @@
 //	        ├─ share manager ── share coordinators and share-partitions
 //	        ├─ producer ids
 //	        ├─ telemetry             a goroutine; metrics pushed by clients
+//	        ├─ auth workers          with TLS or SASL; a goroutine each; verify logins, reload certificates
 //	        ├─ peer links            one per other node
 //	        ├─ fault keeper          only with --enable-fault-injection
 //	        └─ connections           one per client

@@ -32,6 +32,7 @@ const (
 	KindSegmentReader // blocking; several
 	KindCleaner       // blocking; also the scrubber and the freer of removed segments
 	KindTelemetry     // blocking; decoding what clients push takes time
+	KindAuth          // blocking; hashes passwords, reloads certificates
 )
 
 // Runtime makes Props for a kind, in production (NewRuntime) or in a simulation (actortest). Actors must

@@ -151,7 +151,7 @@ func (own) Throughput() int { return untilEmpty }
 // segments, which spend most of their time in system calls.
 const DiskThreads = 2
 
-var kindNames = [...]string{"broker", "replica", "metadata", "group", "connection", "link", "wal", "log-disk", "segment-writer", "segment-reader", "cleaner", "telemetry"}
+var kindNames = [...]string{"broker", "replica", "metadata", "group", "connection", "link", "wal", "log-disk", "segment-writer", "segment-reader", "cleaner", "telemetry", "auth"}
 
 func (k Kind) String() string { return kindNames[k] }
 
@@ -178,7 +178,7 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 		set.NewGauge(metric.Name("chronik_mailbox_depth_max", "kind", fmt.Sprint(k)),
 			func() float64 { return float64(of.maxDepth.Load()) })
 		switch k {
-		case KindLogDisk, KindSegmentWriter, KindSegmentReader, KindCleaner, KindTelemetry:
+		case KindLogDisk, KindSegmentWriter, KindSegmentReader, KindCleaner, KindTelemetry, KindAuth:
 			of.dispatcher = own{}
 		case KindBroker, KindMetadata, KindPeerLink, KindWAL:
 			of.dispatcher = hub{shared}

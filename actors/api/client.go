@@ -12,6 +12,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/auth"
 	"chronik/actors/cluster"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -38,6 +39,8 @@ type Client struct {
 	Listener string
 	// DefaultListener is set if that is the one that --kafka-port refers to.
 	DefaultListener bool
+	// Session is the state of the client's authentication.
+	Session *auth.Session
 
 	sessions sessions
 	shares   shareSessions

@@ -65,7 +65,7 @@ func newDesk(t *testing.T) *desk {
 		v.SetLeader(g, &cluster.Leadership{Term: 1, Leader: 1})
 	}
 	v.Publish(&im)
-	d.client = NewClient(d.Node, NewShared(metrics.NewSet()), "here:9092", "there:1")
+	d.client = NewClient(d.Node, NewShared(metrics.NewSet()), "one:9092", "there:1")
 	return d
 }
 

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/protocol"
-	"chronik/protocol/kerror"
 )
 
 // Row describes one API.
@@ -40,6 +39,10 @@ func init() { // a literal would be an initialization cycle through apiVersions
 		{kmsg.SyncGroup, 0, 5, 0, syncGroup},
 		{kmsg.DescribeGroups, 0, 6, 0, describeGroups},
 		{kmsg.ListGroups, 0, 5, 0, listGroups},
+		{kmsg.SASLHandshake, 0, 1, 0, saslHandshake},
+		{kmsg.SASLAuthenticate, 0, 2, 0, saslAuthenticate},
+		{kmsg.DescribeUserSCRAMCredentials, 0, 0, 0, describeUserScramCredentials},
+		{kmsg.AlterUserSCRAMCredentials, 0, 0, 0, alterUserScramCredentials},
 		{kmsg.ApiVersions, 0, 4, 0, apiVersions},
 		{kmsg.CreateTopics, 2, 7, 2, createTopics},
 		{kmsg.DeleteTopics, 1, 6, 1, deleteTopics},
@@ -111,16 +114,10 @@ func Find(key, version int16) (row *Row, served bool) {
 func Keys() []int16 { return slices.Sorted(maps.Keys(registry)) }
 
 // Unsupported returns the response to a request that is not served, or nil if there is none that the
-// client could decode. ApiVersions has one in the layout of version 0 (KIP-511). SaslHandshake gets the
-// one that Apache Kafka sends on listeners without SASL.
+// client could decode. ApiVersions has one in the layout of version 0 (KIP-511).
 func Unsupported(h protocol.Header) kmsg.Response {
-	switch {
-	case h.Key == int16(kmsg.ApiVersions):
+	if h.Key == int16(kmsg.ApiVersions) {
 		return unsupportedApiVersions()
-	case h.Key == int16(kmsg.SASLHandshake) && h.Version <= 1:
-		resp := kmsg.NewPtrSASLHandshakeResponse()
-		resp.ErrorCode = int16(kerror.IllegalSaslState)
-		return resp
 	}
 	return nil
 }

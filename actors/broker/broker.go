@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/auth"
 	"chronik/actors/cluster"
 	"chronik/actors/connection"
 	"chronik/actors/env"
@@ -50,7 +51,8 @@ type Broker struct {
 	config   atomic.Pointer[config.Broker]
 	linkPIDs sync.Map // wal.ReplicaID -> *actor.PID; for Node.Link
 
-	listeners                   []config.Listener
+	auth                        *auth.Service
+	initialUsers                *cluster.Users // of a cluster that this node forms
 	kafkaListener, raftListener env.Listener
 	connections                 *connection.Shared
 	replicas                    map[wal.GroupID]*child
@@ -116,6 +118,7 @@ func (b *Broker) Receive(ctx actor.Context) {
 		b.published(ctx, m)
 	case *message.MetadataCurrent:
 		b.current = true
+		b.auth.SetCurrent(b.node.View.Image())
 		b.logPendingUpgrade()
 		b.metaLast = min(b.metaLast, b.node.View.Image().Index) // entries after that were never committed
 		b.openUp(ctx)
@@ -168,6 +171,7 @@ func (b *Broker) started(ctx actor.Context) {
 	if b.o.Faults != nil {
 		b.faults = ctx.Spawn(p(actors.KindBroker, b.o.Faults.Keeper(n)))
 	}
+	b.auth.Start(ctx, n)
 	b.startPeers(ctx)
 	if b.st.snapshot != nil {
 		b.startMetadata(ctx)

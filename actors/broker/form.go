@@ -36,7 +36,16 @@ func randomID(r *rand.Rand) (id [16]byte) {
 func (b *Broker) formAlone() error {
 	me := b.registration()
 	me.Replica = 1
-	return b.adopt(metadata.InitialSnapshot(b.newClusterID(), []*cluster.Node{me}))
+	return b.form([]*cluster.Node{me})
+}
+
+// form forms a cluster of some nodes, with the initial users.
+func (b *Broker) form(nodes []*cluster.Node) error {
+	snapshot, err := metadata.WithUsers(metadata.InitialSnapshot(b.newClusterID(), nodes), b.initialUsers)
+	if err != nil {
+		return err
+	}
+	return b.adopt(snapshot)
 }
 
 // adopt makes this directory a member of the cluster of a snapshot. It durably stores the snapshot first,
@@ -122,7 +131,7 @@ func (b *Broker) tryForm(ctx actor.Context) {
 	for i, n := range nodes {
 		n.Replica = wal.ReplicaID(i + 1)
 	}
-	if err := b.adopt(metadata.InitialSnapshot(b.newClusterID(), nodes)); err != nil {
+	if err := b.form(nodes); err != nil {
 		b.node.Env.Fatal("FATAL: cannot bootstrap the cluster: " + err.Error())
 		return
 	}

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"chronik/actors/auth"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/protocol/config"
@@ -22,14 +23,13 @@ func (p ports) Close() {
 // accepted is a client's connection that has no actor yet.
 type accepted struct {
 	socket   env.Socket
-	listener *config.Listener
+	listener *auth.Listener
 }
 
 // listen opens all ports before any actor starts, so that a port in use makes the start fail cleanly.
 func (b *Broker) listen() error {
 	var open ports
-	for i := range b.listeners {
-		l := &b.listeners[i]
+	for _, l := range b.auth.Listeners {
 		port, err := b.node.Env.Network.Listen(l.Addr(), func(s env.Socket) { b.connected(&accepted{s, l}) })
 		if err != nil {
 			open.Close()
@@ -59,10 +59,10 @@ func (b *Broker) connected(a *accepted) {
 
 // endpoints returns the listeners for this node's registration.
 func (b *Broker) endpoints() (out cluster.Endpoints) {
-	if len(b.listeners) == 1 && b.listeners[0].Name == config.PlaintextListener {
+	if len(b.auth.Listeners) == 1 && b.auth.Listeners[0].Name == config.PlaintextListener {
 		return ""
 	}
-	for _, l := range b.listeners {
+	for _, l := range b.auth.Listeners {
 		if l.AdvertisedHost != "" {
 			out = out.With(l.Name, l.AdvertisedHost, l.AdvertisedPort)
 		}

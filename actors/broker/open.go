@@ -32,7 +32,8 @@ func (b *Broker) accept(ctx actor.Context, s *accepted) {
 }
 
 func (b *Broker) serve(ctx actor.Context, s *accepted) {
-	ctx.Spawn(b.node.Runtime.Props(actors.KindConnection, connection.New(b.node, s.socket, s.listener, b.connections)))
+	session := b.auth.Admit(s.listener, s.socket)
+	ctx.Spawn(b.node.Runtime.Props(actors.KindConnection, connection.New(b.node, s.socket, session, b.connections)))
 }
 
 // openUp serves the clients that wait. Once this node knows what the cluster knows, it also compares --peers

@@ -29,6 +29,7 @@ func (b *Broker) published(ctx actor.Context, m *message.ImagePublished) {
 	if len(m.Deleted) > 0 {
 		ctx.Send(b.node.View.Groups, &message.TopicsDeleted{IDs: m.Deleted})
 	}
+	b.auth.Revoke(b.node.View.Image())
 	b.reconfigure(ctx)
 	b.meetNodes(ctx)
 	b.reconcile(ctx)

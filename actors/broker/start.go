@@ -13,6 +13,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/auth"
 	"chronik/actors/budget"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
@@ -34,6 +35,8 @@ type Options struct {
 	Budget budget.Budget
 	// Release is the program's version, which `cluster upgrade` shows.
 	Release string
+	// Auth is the node's authentication, if the caller needs it before the start; nil: Start opens it.
+	Auth *auth.Service
 	// NoSync skips every fdatasync. Tests use it to prove that they detect lost writes.
 	NoSync bool
 	// Faults lets operators inject faults; Env.FS must then be its Disk. Nil disables this.
@@ -101,8 +104,13 @@ type opened struct {
 // Start opens the data directory, recovers the log, and starts the node's actors. It returns when Kafka
 // clients can connect. If it returns an error, nothing was started.
 func Start(o Options) (*Handle, error) {
-	o, err := resumeRejoin(o)
-	if err != nil {
+	var err error
+	if o.Auth == nil { // first, so that a wrong setting leaves the data directory alone
+		if o.Auth, err = auth.Open(o.Env, o.Settings); err != nil {
+			return nil, err
+		}
+	}
+	if o, err = resumeRejoin(o); err != nil {
 		return nil, err
 	}
 	st, err := open(o)
@@ -236,8 +244,10 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 	node.Release = o.Release
 	b.self.Store(uint64(f.Replica))
 	var err error
-	if b.listeners, err = o.Settings.Listeners(); err != nil {
-		return nil, err
+	if b.auth = o.Auth; st.snapshot == nil && o.Settings.InitialUsersFile != "" {
+		if b.initialUsers, err = b.auth.InitialUsers(o.Settings.InitialUsersFile); err != nil {
+			return nil, err
+		}
 	}
 	b.introduce()
 	node.Self = func() wal.ReplicaID { return wal.ReplicaID(b.self.Load()) }

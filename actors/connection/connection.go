@@ -8,21 +8,21 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/api"
+	"chronik/actors/auth"
 	"chronik/actors/env"
 	"chronik/actors/message"
-	"chronik/protocol/config"
 	"chronik/protocol/kerror"
 )
 
 // Connection is the actor of one client.
 type Connection struct {
-	node     *actors.Node
-	socket   env.Socket
-	listener *config.Listener
-	shared   *Shared
-	client   *api.Client
-	ctx      actor.Context // valid inside Receive
-	self     *actor.PID
+	node    *actors.Node
+	socket  env.Socket
+	session *auth.Session
+	shared  *Shared
+	client  *api.Client
+	ctx     actor.Context // valid inside Receive
+	self    *actor.PID
 
 	queue    []*slot // requests in order of arrival
 	slots    map[*api.Call]*slot
@@ -50,9 +50,9 @@ type Connection struct {
 
 // New returns the producer of a connection's actor (actors.KindConnection). The actor starts reading when
 // it is spawned, and stops when the socket closes. Beyond max.connections it closes the socket at once.
-func New(node *actors.Node, socket env.Socket, listener *config.Listener, shared *Shared) func() actor.Actor {
+func New(node *actors.Node, socket env.Socket, session *auth.Session, shared *Shared) func() actor.Actor {
 	return func() actor.Actor {
-		return &Connection{node: node, socket: socket, listener: listener, shared: shared,
+		return &Connection{node: node, socket: socket, session: session, shared: shared,
 			slots: map[*api.Call]*slot{}, questions: map[uint64]question{}, unsent: &unsent{}}
 	}
 }
@@ -83,6 +83,8 @@ func (c *Connection) Receive(ctx actor.Context) {
 		c.started()
 	case *arrived:
 		c.frame(m.frame)
+	case *established:
+		c.established(&m.state)
 	case *wake:
 		c.woken()
 	case *drained:
@@ -108,7 +110,7 @@ func (c *Connection) monotonic() time.Duration { return c.node.Env.Clock.Monoton
 func (c *Connection) started() {
 	c.self = c.ctx.Self()
 	c.client = api.NewClient(c.node, c.shared.Shared, c.socket.LocalAddr(), c.socket.RemoteAddr())
-	c.client.SetListener(c.listener)
+	c.secure()
 	cfg := c.node.Config()
 	if n := c.shared.open.Add(1); n > maxConnections(cfg, c.node.Budget) {
 		c.shared.open.Add(-1)
@@ -204,6 +206,7 @@ func (c *Connection) ended(err error) {
 		c.complain("connection closed", err.Error())
 	}
 	c.reportBadLength(err)
+	c.session.End(err)
 	c.left = true
 	if c.retry(); !c.gone {
 		c.schedule(lingerTimeout, c.stop)
@@ -217,6 +220,7 @@ func (c *Connection) stop() {
 
 // stopped releases everything that the connection holds, also after a panic.
 func (c *Connection) stopped() {
+	c.session.End(nil)
 	if !c.gone {
 		c.gone = true
 		c.socket.Close()

@@ -39,6 +39,7 @@
 //	memory.go  the node's memory budget
 //	frame.go   what is done with a frame
 //	order.go   when a request may start
+//	security.go  TLS and the login (package auth)
 //	queue.go   sending responses in order
 //	timers.go  questions and deadlines
 //	shared.go  what the connections of a node share

@@ -72,6 +72,9 @@ func (c *Connection) take(f env.Frame) bool {
 	if !c.mayStart(h, body) {
 		return false
 	}
+	if c.intercept(f, h.Key) {
+		return true
+	}
 	row, served := api.Find(h.Key, h.Version)
 	switch {
 	case err != nil && !errors.Is(err, protocol.ErrUnsupportedVersion):

@@ -33,6 +33,8 @@ type Env struct {
 	LogLevel *slog.LevelVar
 	// Buffer returns n bytes of any content from the pool of frames.
 	Buffer func(n int) Frame
+	// ReadFile reads a small file that a setting names, such as a key store. It blocks.
+	ReadFile func(name string) ([]byte, error)
 	// Fatal ends the process. In production it logs the text and does not return. In a simulation it marks
 	// the node as crashed, and fails the run if the text starts with BUG:.
 	Fatal func(text string)

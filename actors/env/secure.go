@@ -22,7 +22,7 @@ type TLS struct {
 // HandshakeError ends a connection whose TLS handshake failed.
 type HandshakeError struct{ Err error }
 
-func (e *HandshakeError) Error() string { return "TLS handshake: " + e.Err.Error() }
+func (e *HandshakeError) Error() string { return e.Err.Error() }
 func (e *HandshakeError) Unwrap() error { return e.Err }
 
 // SecureSocket is a Socket that supports encryption and authentication. All sockets of production do; those

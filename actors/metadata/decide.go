@@ -101,6 +101,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		}
 	case message.CmdAlterACLs, message.CmdAlterQuotas:
 		out, err = d.decideAccess(kind, body)
+	case message.CmdAlterUsers:
+		out, err = d.decideUsers(body)
 	case message.CmdUpdateNode:
 		var n cluster.Node
 		if err = json.Unmarshal(body, &n); err == nil {

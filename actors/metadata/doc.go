@@ -49,6 +49,7 @@
 //	reassign.go, raise.go    moving replicas, and adding them to internal topics
 //	members.go, features.go  nodes and voters; features
 //	access.go                ACLs and quotas
+//	users.go                 SCRAM credentials
 //	records.go, apply.go     what is logged, and what it changes in the image
 //	snapshot.go, files.go    snapshots
 //

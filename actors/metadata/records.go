@@ -28,6 +28,7 @@ type record struct {
 	Configs    *configsRecord    `json:"Configs,omitempty"`
 	Producers  *producersRecord  `json:"Producers,omitempty"`
 	Feature    *featureRecord    `json:"Feature,omitempty"`
+	Users      usersRecord       `json:"Users,omitempty"`
 	Access     *accessRecord     `json:"Access,omitempty"`
 }
 

@@ -40,6 +40,7 @@ type snapshot struct {
 	NextGroup      wal.GroupID                  `json:"NextGroup"`
 	NextReplica    wal.ReplicaID                `json:"NextReplica"`
 	NextProducer   kafka.ProducerID             `json:"NextProducer"`
+	Users          usersRecord                  `json:"Users,omitempty"`
 	Access         *accessRecord                `json:"Access,omitempty"`
 
 	DeletedNames map[string]wal.Index `json:"DeletedNames,omitempty"`
@@ -58,7 +59,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 	s := &snapshot{FormatVersion: snapshotVersion, Index: pos.Index, Term: pos.Term, ClusterID: im.ClusterID,
 		Voters: conf.GetVoters(), Learners: conf.GetLearners(), VotersOutgoing: conf.GetVotersOutgoing(), LearnersNext: conf.GetLearnersNext(), AutoLeave: conf.GetAutoLeave(),
 		BrokerConfigs: im.BrokerConfigs, GroupConfigs: im.GroupConfigs, ClientMetrics: im.ClientMetrics, Levels: im.Levels, LevelsEpoch: im.LevelsEpoch, Retired: im.Retired, NextGroup: im.NextGroup, NextReplica: im.NextReplica, NextProducer: im.NextProducer}
-	s.Access = accessOf(im)
+	s.Access, s.Users = accessOf(im), im.Users.All()
 	for _, n := range im.Nodes {
 		s.Nodes = append(s.Nodes, n)
 	}
@@ -120,6 +121,7 @@ func (s *snapshot) image() *cluster.Image {
 	maps.Copy(im.Levels, s.Levels)
 	im.LevelsEpoch = s.LevelsEpoch
 	applyAccess(im, s.Access)
+	applyUsers(im, s.Users)
 	im.NextGroup, im.NextReplica, im.NextProducer = s.NextGroup, s.NextReplica, s.NextProducer
 	im.MetaVoters, im.Retired = votersOf(s.conf()), s.Retired
 	return im

@@ -121,6 +121,12 @@ var catalog = []section{
 		{"chronik_compaction_bytes_total", Counter, "", "Bytes processed by log compaction."},
 		{"chronik_compaction_records_removed_total", Counter, "", "Records removed by log compaction."},
 	}},
+	{"Authentication", []family{
+		{"chronik_authentications_total", Counter, "listener, result",
+			"Logins by SASL or client certificate. Failures include failed TLS handshakes."},
+		{"chronik_tls_certificate_expiry_timestamp_seconds", Gauge, "listener",
+			"When the certificate that a listener serves expires, in Unix time."},
+	}},
 	{"Client telemetry", []family{
 		{"chronik_telemetry_clients", Gauge, "", "Client instances known for telemetry."},
 		{"chronik_telemetry_series", Gauge, "", "Series pushed by clients that are currently served."},

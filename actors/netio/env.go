@@ -15,7 +15,8 @@ import (
 // end the process and not return.
 func NewEnv(log *slog.Logger, fatal func(text string)) *env.Env {
 	next := sources()
-	return &env.Env{Clock: Clock{}, Rand: next(), NewRand: next, Network: Network{}, FS: vfs.OS{}, Log: log, Buffer: buffer, Fatal: fatal}
+	return &env.Env{Clock: Clock{}, Rand: next(), NewRand: next, Network: Network{}, FS: vfs.OS{}, Log: log,
+		Buffer: buffer, Fatal: fatal, ReadFile: ReadFile}
 }
 
 // sources returns a function that creates a new random source with each call.

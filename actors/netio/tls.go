@@ -3,6 +3,7 @@ package netio
 import (
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -21,6 +22,8 @@ const (
 	recordSize = 16 << 10
 	// flushAt is how many bytes of records are collected for one system call.
 	flushAt = 128 << 10
+	// alertLinger is how long a connection stays open after a failed handshake.
+	alertLinger = 100 * time.Millisecond
 )
 
 // handshakes has a slot for each handshake that may compute at a time, so that connecting clients leave half of
@@ -74,7 +77,13 @@ func (s *socket) handshake() error {
 	<-handshakes
 	t.below.handshaking = false
 	if err != nil {
-		return &env.HandshakeError{Err: err}
+		if _, plain := errors.AsType[tls.RecordHeaderError](err); plain {
+			err = errors.New("the peer does not use TLS")
+		}
+		// Closing with unread data would reset the connection, and the peer might lose the alert with the cause.
+		_ = s.c.SetReadDeadline(time.Now().Add(alertLinger))
+		_, _ = io.CopyN(io.Discard, s.c, flushAt)
+		return &env.HandshakeError{Err: fmt.Errorf("TLS handshake: %w", err)}
 	}
 	if t.options.Established != nil {
 		t.options.Established(t.ConnectionState())

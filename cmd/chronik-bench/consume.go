@@ -38,7 +38,7 @@ func consume(o options, m *meter) (result, error) {
 		}
 		byNode[t.node] = append(byNode[t.node], t)
 	}
-	if err := reachable(addrs); err != nil {
+	if err := reachable(o, addrs); err != nil {
 		return result{}, err
 	}
 	m.begin()

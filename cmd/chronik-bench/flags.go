@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
+
+	"chronik/cmd/credentials"
 )
 
 // options are the options of a run.
@@ -27,6 +29,7 @@ type options struct {
 	warmUp, duration      time.Duration
 	pids                  []int
 	html                  string
+	credentials           credentials.Credentials
 }
 
 var commonFlags = []cli.Flag{
@@ -122,5 +125,7 @@ func parse(c *cli.Context) (options, error) {
 			return o, fmt.Errorf("--%s %q: %w", name, a, err)
 		}
 	}
-	return o, nil
+	var err error
+	o.credentials, err = credentials.FromFlags(c)
+	return o, err
 }

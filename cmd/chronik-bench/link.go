@@ -46,7 +46,7 @@ func (c *connection) linkTo(v *view, partition int32) (*link, error) {
 	}
 	l = &link{sent: make(chan send, cap(c.places)), view: v.number}
 	c.links[addr] = l
-	conn, err := net.DialTimeout("tcp", addr, dialTimeout)
+	conn, err := c.o.credentials.Dial(addr, dialTimeout)
 	if err != nil {
 		l.broken.Store(true)
 		return nil, err

@@ -47,7 +47,7 @@ func produceTo(o options, m *meter, ts []target, acked *ledger, lane func() *lan
 		}
 		byLeader[t.addr] = append(byLeader[t.addr], t.partition)
 	}
-	if err := reachable(addrs); err != nil {
+	if err := reachable(o, addrs); err != nil {
 		return err
 	}
 	rs, err := newRoutes(o, ts)
@@ -88,10 +88,10 @@ func produceTo(o options, m *meter, ts []target, acked *ledger, lane func() *lan
 
 // reachable returns an error if none of the leaders accepts a connection, which means that the advertised
 // address or the network is wrong. A single one may just have ended.
-func reachable(addrs []string) (err error) {
+func reachable(o options, addrs []string) (err error) {
 	for _, addr := range addrs {
 		var conn net.Conn
-		if conn, err = net.DialTimeout("tcp", addr, dialTimeout); err == nil {
+		if conn, err = o.credentials.Dial(addr, dialTimeout); err == nil {
 			return conn.Close()
 		}
 	}

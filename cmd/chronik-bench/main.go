@@ -3,8 +3,11 @@ package main
 import (
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/urfave/cli/v2"
+
+	"chronik/cmd/credentials"
 )
 
 func main() {
@@ -43,7 +46,7 @@ func app() *cli.App {
 		Description: "Prints one JSON object. On a terminal a line on stderr says how it goes.\nWith --rate the load is open loop: latencies count from the moment a send was due, whether or not the broker let it go\n(corrected for coordinated omission). Without it the next send waits for a free place in flight.\nWhat a leader refuses because it moved or ended is sent to the next one, and counted."}
 	for _, m := range modes {
 		a.Commands = append(a.Commands, &cli.Command{Name: m.name, Usage: m.usage, Description: "Examples:\n" + m.examples,
-			Flags: append(append([]cli.Flag{}, commonFlags...), m.flags...),
+			Flags: slices.Concat(commonFlags, m.flags, credentials.Flags()),
 			Action: func(c *cli.Context) error {
 				o, err := parse(c)
 				if err != nil {

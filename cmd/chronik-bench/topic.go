@@ -15,6 +15,7 @@ import (
 )
 
 func dial(o options, opts ...kgo.Opt) (*kgo.Client, error) {
+	opts = append(o.credentials.KafkaOptions(10*time.Second), opts...)
 	return kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(strings.Split(o.bootstrap, ",")...), kgo.ClientID("chronik-bench"), kgo.MetadataMinAge(100 * time.Millisecond)}, opts...)...)
 }
 

@@ -22,8 +22,9 @@ func newApp() *cli.App {
 		Action:                func(c *cli.Context) error { return serve(c, config.Standalone) },
 		OnUsageError:          wrongUsage,
 		ExitErrHandler:        func(*cli.Context, error) {},
-		Commands:              []*cli.Command{standaloneCommand(), raftClusterCommand(), clusterCommand(), groupCommand(), faultCommand(), versionCommand(), completionCommand(), verifyLogCommand()},
+		Commands:              []*cli.Command{standaloneCommand(), raftClusterCommand(), clusterCommand(), groupCommand(), userCommand(), faultCommand(), versionCommand(), completionCommand(), verifyLogCommand()},
 	}
+	addCredentials(app.Commands)
 	return app
 }
 

@@ -91,13 +91,13 @@ func moveFlags() []cli.Flag {
 }
 
 // clusterSwitches are the options that take no value.
-var clusterSwitches = []string{"dry-run", "all", "force", "help", "h"}
+var clusterSwitches = []string{"dry-run", "all", "force", "tls", "update", "help", "h"}
 
 // flagsFirst allows options of cluster, group and fault anywhere after the command, by moving them before
 // the other arguments, where cli expects them.
 func flagsFirst(args []string) []string {
 	at := commandAt(args)
-	if at < 0 || !slices.Contains([]string{"cluster", "group", "fault"}, args[at]) {
+	if at < 0 || !slices.Contains([]string{"cluster", "group", "user", "fault"}, args[at]) {
 		return args
 	}
 	var flags, rest []string
@@ -153,6 +153,9 @@ func (o *operator) command(format string, args ...any) string {
 	at := ""
 	if o.seeds != "localhost:9092" {
 		at = " --bootstrap-server " + o.seeds
+	}
+	for _, a := range o.arguments {
+		at += " " + config.Quote(a)
 	}
 	return "chronik-server cluster " + fmt.Sprintf(format, args...) + at
 }

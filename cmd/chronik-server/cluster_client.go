@@ -20,6 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/urfave/cli/v2"
+
+	"chronik/cmd/credentials"
 )
 
 const (
@@ -37,6 +39,9 @@ type operator struct {
 	out   io.Writer
 	term  bool // out is a terminal
 	met   bool // meet was successful
+
+	credentials credentials.Credentials
+	arguments   []string // the flags that gave them
 }
 
 // operate creates the client, which connects with the first request, and runs action.
@@ -53,10 +58,14 @@ func operate(c *cli.Context, action func(*operator, *cli.Context) error) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
 	o.ctx = ctx
-	dialer := &net.Dialer{Timeout: nodePatience}
 	var err error
-	o.cl, err = kgo.NewClient(kgo.SeedBrokers(addrs...), kgo.ClientID("chronik-cluster"), kgo.Dialer(dialer.DialContext),
-		kgo.MetadataMinAge(100*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 200 * time.Millisecond }), kgo.RetryTimeout(callPatience))
+	if o.credentials, err = credentials.FromFlags(c); err != nil {
+		return usage("%v", err)
+	}
+	o.arguments = credentials.Arguments(c)
+	o.cl, err = kgo.NewClient(append(o.credentials.KafkaOptions(nodePatience), kgo.SeedBrokers(addrs...),
+		kgo.ClientID("chronik-cluster"), kgo.MetadataMinAge(100*time.Millisecond), kgo.RetryTimeout(callPatience),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 200 * time.Millisecond }))...)
 	if err != nil {
 		return usage("--bootstrap-server: %v", err)
 	}
@@ -96,8 +105,8 @@ func (o *operator) meet() error {
 		}
 	}
 	if len(good) == 0 {
-		return fmt.Errorf("--bootstrap-server: cannot reach a cluster at %s (%w); use the Kafka address of a "+
-			"running node", o.seeds, errs[0])
+		return fmt.Errorf("--bootstrap-server: cannot reach a cluster at %s (%w); %s", o.seeds, errs[0],
+			cmp.Or(o.credentials.Remedy(errs[0]), "use the Kafka address of a running node"))
 	}
 	return o.cl.UpdateSeedBrokers(good...)
 }

@@ -22,6 +22,7 @@ import (
 
 	"chronik/actors/faults"
 	"chronik/actors/message"
+	"chronik/cmd/credentials"
 	"chronik/protocol/kafka"
 )
 
@@ -87,6 +88,8 @@ func faultCommand() *cli.Command {
 
 // rehearsal is one run of a fault command.
 type rehearsal struct {
+	credentials credentials.Credentials
+
 	ctx  context.Context // ends with Ctrl-C
 	addr string
 	json bool
@@ -107,6 +110,9 @@ func rehearse(c *cli.Context, action func(*rehearsal, *cli.Context) error) error
 	ctx, cancel := context.WithTimeout(ctx, callPatience)
 	defer cancel()
 	r.ctx = ctx
+	if r.credentials, err = credentials.FromFlags(c); err != nil {
+		return usage("%v", err)
+	}
 	return action(r, c)
 }
 
@@ -181,7 +187,7 @@ func (r *rehearsal) call(method, path string, body []byte) (*faultList, error) {
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := r.credentials.Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("--metrics-server: cannot reach %s (%w); use the metrics address of a running node",
 			r.addr, errors.Unwrap(err))

@@ -22,6 +22,7 @@ Commands
   cluster COMMAND               inspect and change a running cluster: status, transfer-leader, rebalance,
                                 set-replication-factor, remove-node, add-node; see cluster --help
   group why GROUP               show why a consumer group rebalanced
+  user COMMAND                  manage the users who log in with a password: create, list, delete
   fault COMMAND                 inject failures into a node that allows it: add, list, clear; see fault --help
   verify-log DIR [--dump TOPIC-P [--records]]
                                 check the data directory of a stopped node, or list its data of a partition

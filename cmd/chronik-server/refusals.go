@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"chronik/actors/auth"
 	"chronik/actors/broker"
 	"chronik/protocol/config"
 	"chronik/wal"
@@ -21,9 +22,12 @@ func refusal(err error, s *config.Settings) error {
 	var other *wal.WrongNodeError
 	var foreign *wal.ForeignDirError
 	var taken *broker.IDTakenError
+	var setting *auth.SettingError
 	switch {
 	case errors.As(err, &taken):
 		return err
+	case errors.As(err, &setting):
+		return usage("%v", err)
 	case errors.As(err, &foreign):
 		return fmt.Errorf("%w; nothing was changed. Choose an empty directory with --data-dir or log.dirs; "+
 			"to copy topics from Kafka, see docs/moving-from-kafka.md in the manual", err)

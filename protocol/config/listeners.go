@@ -125,6 +125,8 @@ type Listener struct {
 	// the host and the port that it connected to.
 	AdvertisedHost string
 	AdvertisedPort int
+
+	configs map[string]string // see Setting
 }
 
 // Addr returns the address to listen on.
@@ -163,6 +165,7 @@ func (s *Settings) Listeners() ([]Listener, error) {
 		}
 	}
 	for i := range out {
+		out[i].configs = s.Kafka
 		if out[i].Protocol, err = securityProtocolOf(out[i].Name, s.Kafka); err != nil {
 			return nil, err
 		}
@@ -212,9 +215,6 @@ func securityProtocolOf(name string, kafka map[string]string) (SecurityProtocol,
 	if !slices.Contains(securityProtocols, found) {
 		return "", refuse(key, "listener %s has no security protocol; add %s:PLAINTEXT or another of %v to %s",
 			name, name, securityProtocols, key)
-	}
-	if found != Plaintext {
-		return "", refuse(key, "listener %s: security protocol %s is not available", name, found)
 	}
 	return found, nil
 }

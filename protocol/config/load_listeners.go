@@ -47,6 +47,9 @@ func (l *loader) listenerProperties() {
 			l.imply("bind-addr", bound.Host, p)
 		}
 	}
+	if advertised != nil && advertised.Host == "" && l.s.Mode == RaftCluster {
+		advertised.Host = l.defaultAdvertisedHost()
+	}
 	if p, _ := l.property(keyAdvertised); advertised != nil && advertised.Host != "" {
 		l.imply("advertised-addr", hostPort(advertised.Host, advertised.Port), p)
 	}

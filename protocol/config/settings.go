@@ -39,11 +39,13 @@ type Settings struct {
 	FileMetadata   bool
 	FaultInjection bool
 	Rack           string
-	ClusterSecret  string
-	MetricsPort    int // 0: none
-	LogLevel       string
-	LogFormat      string
-	ConfigFile     string
+	// InitialUsersFile has the users that a new cluster starts with; "": none.
+	InitialUsersFile string
+	ClusterSecret    string
+	MetricsPort      int // 0: none
+	LogLevel         string
+	LogFormat        string
+	ConfigFile       string
 
 	// In a raft-cluster only.
 	RaftAddr  string

@@ -1,0 +1,49 @@
+package api
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/auth"
+	"chronik/actors/message"
+	"chronik/protocol/kerror"
+)
+
+// saslAuthenticate answers SaslAuthenticate, and the bare messages that follow SaslHandshake version 0.
+func saslAuthenticate(c *Call) {
+	session := c.Client.Session
+	bare := session.Bare()
+	respond := func(r auth.Response) {
+		if r.User != "" {
+			c.Client.Principal = "User:" + r.User
+		}
+		if r.Delay == 0 {
+			c.replySASL(r, bare)
+			return
+		}
+		c.After(r.Delay, func() { c.replySASL(r, bare) })
+	}
+	r, worker, job := session.Authenticate(c.Request.(*kmsg.SASLAuthenticateRequest).SASLAuthBytes)
+	if job == nil {
+		respond(r)
+		return
+	}
+	c.Ask(worker, func(to message.ReplyTo) any { job.ReplyTo = to; return job }, func(reply any) {
+		done, _ := reply.(*auth.JobReply)
+		respond(session.Finish(done))
+	})
+}
+
+func (c *Call) replySASL(r auth.Response, bare bool) {
+	switch {
+	case r.Drop, bare && (r.Code != kerror.None || r.Message == nil): // a bare message cannot carry an error
+		c.NoReply()
+	case bare:
+		c.ReplyParts([][]byte{r.Message}, nil)
+	default:
+		resp := kmsg.NewPtrSASLAuthenticateResponse()
+		resp.ErrorCode, resp.ErrorMessage, resp.SASLAuthBytes = int16(r.Code), nullable(r.Text), r.Message
+		resp.SessionLifetimeMillis = r.Lifetime.Milliseconds()
+		c.Reply(resp)
+	}
+	c.Client.Session.CloseIfFailed()
+}

@@ -1,0 +1,31 @@
+package message
+
+import (
+	"chronik/protocol/kerror"
+	"chronik/protocol/sasl"
+)
+
+// CmdAlterUsers changes SCRAM credentials. It needs feature level 2.
+const CmdAlterUsers CommandKind = "alter-users"
+
+type (
+	// AlterUsers has changes that succeed or fail each by itself.
+	AlterUsers struct {
+		Changes []UserChange `json:"Changes"`
+	}
+	// UserChange sets a user's credential for a mechanism, or deletes it.
+	UserChange struct {
+		User       string          `json:"User"`
+		Delete     bool            `json:"Delete,omitempty"`
+		Credential sasl.Credential `json:"Credential"` // to delete, only its Hash is needed
+	}
+	// UserResults answers AlterUsers, in the same order.
+	UserResults struct {
+		Results []UserResult `json:"Results"`
+	}
+	// UserResult is the outcome of one change.
+	UserResult struct {
+		Code    kerror.Code `json:"Code,omitempty"`
+		Message string      `json:"Message,omitempty"`
+	}
+)

@@ -1,0 +1,207 @@
+// Package credentials gives commands their TLS and SASL settings: from flags, from variables, or from a Kafka
+// client's properties file, in this order of precedence. No flag takes a password, since other users of the
+// machine can see command lines.
+package credentials
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"chronik/protocol/config"
+	"chronik/protocol/keystore"
+	"chronik/protocol/sasl"
+)
+
+const passwordVariable = "CHRONIK_CLIENT_PASSWORD"
+
+// options are the flags. Each sets a property of the file.
+var options = []struct{ flag, value, variable, key, usage string }{
+	{"command-config", "FILE", "CHRONIK_CLIENT_CONFIG", "", "properties of a Java or librdkafka client"},
+	{"sasl-user", "NAME", "CHRONIK_CLIENT_USER", "sasl.username", "user to log in as"},
+	{"sasl-password-file", "FILE", "CHRONIK_CLIENT_PASSWORD_FILE", "", "the password; or set " + passwordVariable},
+	{"sasl-mechanism", "NAME", "CHRONIK_CLIENT_MECHANISM", "sasl.mechanism", "default: SCRAM-SHA-512"},
+	{"tls-ca", "FILE", "CHRONIK_CLIENT_TLS_CA", "ssl.truststore.location", "use TLS, and trust these CAs"},
+	{"tls-cert", "FILE", "CHRONIK_CLIENT_TLS_CERT", "ssl.keystore.location", "client certificate"},
+	{"tls-key", "FILE", "CHRONIK_CLIENT_TLS_KEY", "ssl.key.location", "its key, if that has its own file"},
+}
+
+const tlsVariable, tlsUsage = "CHRONIK_CLIENT_TLS", "use TLS, and trust the system's CAs"
+
+// Flags returns the flags that FromFlags reads.
+func Flags() []cli.Flag {
+	flags := []cli.Flag{&cli.BoolFlag{Name: "tls", Usage: tlsUsage, EnvVars: []string{tlsVariable}}}
+	for _, o := range options {
+		flags = append(flags, &cli.StringFlag{Name: o.flag, Usage: o.usage, EnvVars: []string{o.variable}})
+	}
+	return flags
+}
+
+// Help describes the flags, for commands that have their own help text.
+func Help() string {
+	const line = "  %-27s %-45s $%s\n"
+	text := "Credentials\n"
+	for _, o := range options {
+		text += fmt.Sprintf(line, "--"+o.flag+" "+o.value, o.usage, o.variable)
+	}
+	return text + fmt.Sprintf(line, "--tls", tlsUsage, tlsVariable)
+}
+
+// Arguments returns the credential flags of a command, to repeat them in a suggested one.
+func Arguments(c *cli.Context) (args []string) {
+	for _, o := range options {
+		if v := c.String(o.flag); v != "" && v != os.Getenv(o.variable) {
+			args = append(args, "--"+o.flag, v)
+		}
+	}
+	if c.Bool("tls") && os.Getenv(tlsVariable) == "" {
+		args = append(args, "--tls")
+	}
+	return args
+}
+
+// Credentials say how to connect. The zero value means plaintext without a login.
+type Credentials struct {
+	TLS *tls.Config // nil: plaintext
+	// Mechanism is a SASL mechanism, or "" for no login.
+	Mechanism      string
+	User, Password string
+}
+
+// FromFlags returns the credentials of a command that has Flags.
+func FromFlags(c *cli.Context) (Credentials, error) {
+	p := map[string]string{}
+	if name := c.String("command-config"); name != "" {
+		text, err := os.ReadFile(name)
+		if err == nil {
+			p, err = config.ParseProperties(text)
+		}
+		if err == nil {
+			err = normalize(p)
+		}
+		if err != nil {
+			return Credentials{}, fmt.Errorf("--command-config: %w", err)
+		}
+	}
+	protocol := config.SecurityProtocol(strings.ToUpper(p["security.protocol"]))
+	useTLS, useSASL := protocol.TLS() || c.Bool("tls"), protocol.SASL()
+	for _, o := range options {
+		if v := c.String(o.flag); v != "" {
+			p[o.key] = v
+			useTLS, useSASL = useTLS || strings.HasPrefix(o.flag, "tls-"), useSASL || strings.HasPrefix(o.flag, "sasl-")
+		}
+	}
+	p["sasl.password"] = cmp.Or(os.Getenv(passwordVariable), p["sasl.password"])
+	var out Credentials
+	var err error
+	if name := c.String("sasl-password-file"); name != "" {
+		if p["sasl.password"], err = ReadPassword(name); err != nil {
+			return out, fmt.Errorf("--sasl-password-file: %w", err)
+		}
+	}
+	if useTLS {
+		out.TLS, err = tlsConfig(p)
+	}
+	if useSASL && err == nil {
+		err = out.setLogin(p)
+	}
+	return out, err
+}
+
+// ReadPassword returns the one line of a file.
+func ReadPassword(name string) (string, error) {
+	b, err := os.ReadFile(name)
+	password := strings.TrimRight(string(b), "\r\n")
+	if err == nil && (password == "" || strings.Contains(password, "\n")) {
+		err = fmt.Errorf("%s must have exactly one line", name)
+	}
+	return password, err
+}
+
+// normalize gives each property one name, whether the file is for Java or for librdkafka.
+func normalize(p map[string]string) error {
+	protocols := []string{"", "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
+	if v := p["security.protocol"]; !slices.Contains(protocols, strings.ToUpper(v)) {
+		return fmt.Errorf("invalid security.protocol %q; use one of %s", v, strings.Join(protocols[1:], ", "))
+	}
+	for key, alias := range map[string]string{"sasl.mechanism": "sasl.mechanisms",
+		"ssl.truststore.location": "ssl.ca.location", "ssl.keystore.location": "ssl.certificate.location"} {
+		p[key] = cmp.Or(p[key], p[alias])
+	}
+	if p["sasl.jaas.config"] == "" {
+		return nil
+	}
+	module, err := sasl.ParseJAAS(p["sasl.jaas.config"])
+	if err != nil {
+		return fmt.Errorf("sasl.jaas.config: %w", err)
+	}
+	p["sasl.username"], p["sasl.password"] = module.Options["username"], module.Options["password"]
+	return nil
+}
+
+func (c *Credentials) setLogin(p map[string]string) error {
+	c.Mechanism = strings.ToUpper(cmp.Or(p["sasl.mechanism"], sasl.ScramSHA512))
+	c.User, c.Password = p["sasl.username"], p["sasl.password"]
+	switch {
+	case c.mechanism() == nil:
+		return fmt.Errorf("unsupported SASL mechanism %q; use SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN", c.Mechanism)
+	case c.User == "":
+		return errors.New("missing user name; use --sasl-user")
+	case c.Password == "":
+		return errors.New("missing password; use --sasl-password-file or " + passwordVariable)
+	}
+	return nil
+}
+
+// store returns the content of the file that one property names, or else the value of another.
+func store(p map[string]string, fileKey, textKey string) ([]byte, error) {
+	if p[fileKey] == "" {
+		return []byte(p[textKey]), nil
+	}
+	return os.ReadFile(p[fileKey])
+}
+
+func tlsConfig(p map[string]string) (*tls.Config, error) {
+	c := &tls.Config{MinVersion: tls.VersionTLS12}
+	trusted, err := store(p, "ssl.truststore.location", "ssl.truststore.certificates")
+	if err == nil && len(trusted)+len(p["ssl.truststore.location"]) > 0 {
+		c.RootCAs, err = keystore.Pool(trusted, p["ssl.truststore.password"])
+	}
+	if err != nil {
+		return nil, fmt.Errorf("trust store (--tls-ca): %w", err)
+	}
+	chain, err := store(p, "ssl.keystore.location", "ssl.keystore.certificate.chain")
+	key, keyErr := store(p, "ssl.key.location", "ssl.keystore.key")
+	if err = cmp.Or(err, keyErr); err == nil && len(chain)+len(key)+len(p["ssl.keystore.location"]) > 0 {
+		var pair *tls.Certificate
+		pair, err = keystore.KeyPair(slices.Concat(chain, key), p["ssl.keystore.password"], p["ssl.key.password"])
+		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return pair, nil }
+	}
+	if err != nil {
+		return nil, fmt.Errorf("key store (--tls-cert): %w", err)
+	}
+	if v, set := p["ssl.endpoint.identification.algorithm"]; set && (v == "" || v == "none") {
+		skipHostName(c)
+	}
+	return c, nil
+}
+
+// skipHostName makes a configuration verify the server's certificate, but not the name in it.
+func skipHostName(c *tls.Config) {
+	c.InsecureSkipVerify = true
+	c.VerifyConnection = func(s tls.ConnectionState) error {
+		o := x509.VerifyOptions{Roots: c.RootCAs, Intermediates: x509.NewCertPool()}
+		for _, intermediate := range s.PeerCertificates[1:] {
+			o.Intermediates.AddCert(intermediate)
+		}
+		_, err := s.PeerCertificates[0].Verify(o)
+		return err
+	}
+}

@@ -1,0 +1,176 @@
+package config
+
+import (
+	"slices"
+	"strings"
+)
+
+// listenerPrefix begins the name of a setting that applies to one listener: listener.name.NAME.KEY, or
+// listener.name.NAME.MECHANISM.KEY.
+const listenerPrefix = "listener.name."
+
+// saslMechanisms are the SASL mechanisms that are served.
+var saslMechanisms = []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}
+
+// securityRows are the configs of TLS and SASL; package auth reads them through Listener.Setting. None can be
+// changed at run time, so that no client can make a node read a file or a URL.
+var securityRows = []row{
+	{name: "ssl.keystore.location", typ: TypeString, none: true,
+		doc: "File with a TLS listener's key and certificate chain: PEM, PKCS12 or JKS. It is reloaded when it changes."},
+	{name: "ssl.keystore.type", typ: TypeString, def: "JKS", check: anyCaseOf("JKS", "PKCS12", "PEM"),
+		doc: "JKS, PKCS12 or PEM. The format is recognized by the content in any case."},
+	{name: "ssl.keystore.password", typ: TypePassword, none: true, doc: "Password of a PKCS12 or JKS key store."},
+	{name: "ssl.key.password", typ: TypePassword, none: true,
+		doc: "Password of the private key in a JKS or PEM key store."},
+	{name: "ssl.key.location", typ: TypeString, none: true,
+		doc: "PEM file with the private key, if ssl.keystore.location has only the certificates."},
+	{name: "ssl.keystore.key", typ: TypePassword, none: true, doc: "The private key as PEM text, instead of a file."},
+	{name: "ssl.keystore.certificate.chain", typ: TypePassword, none: true,
+		doc: "The certificate chain as PEM text, instead of a file."},
+	{name: "ssl.truststore.location", typ: TypeString, none: true,
+		doc: "File with the CAs of client certificates: PEM, PKCS12 or JKS. It is reloaded when it changes."},
+	{name: "ssl.truststore.type", typ: TypeString, def: "JKS", check: anyCaseOf("JKS", "PKCS12", "PEM"),
+		doc: "JKS, PKCS12 or PEM. The format is recognized by the content in any case."},
+	{name: "ssl.truststore.password", typ: TypePassword, none: true, doc: "Password of a PKCS12 or JKS trust store."},
+	{name: "ssl.truststore.certificates", typ: TypePassword, none: true,
+		doc: "The CAs of client certificates as PEM text, instead of a file."},
+	{name: "ssl.client.auth", typ: TypeString, def: "none", check: anyCaseOf("required", "requested", "none"),
+		doc: "Whether clients present a certificate. On SASL_SSL, only listener.name.NAME.ssl.client.auth counts."},
+	{name: "ssl.principal.mapping.rules", typ: TypeString, def: "DEFAULT",
+		doc: "How the subject of a client certificate becomes a user name: DEFAULT or RULE:pattern/replacement/[LU]."},
+	{name: "ssl.enabled.protocols", typ: TypeList, def: "TLSv1.2,TLSv1.3",
+		doc: "TLS versions to accept. Versions before TLSv1.2 are never accepted."},
+	{name: "ssl.cipher.suites", typ: TypeList,
+		doc: "Cipher suites to accept; empty: Go's defaults. Listing one suite of TLS 1.3 enables all three."},
+
+	{name: "sasl.enabled.mechanisms", typ: TypeList, check: listOf(saslMechanisms...),
+		doc: "Mechanisms of a SASL listener: " + strings.Join(saslMechanisms, ", ") + "."},
+	{name: "sasl.jaas.config", typ: TypePassword, none: true,
+		doc: `A mechanism's login module. For PLAIN it lists users as user_NAME="PASSWORD".`},
+	{name: "sasl.server.max.receive.size", typ: TypeInt, def: "65536", check: between(1024, 16<<20),
+		doc: "The largest request before authentication, in bytes."},
+	{name: "connections.max.reauth.ms", typ: TypeLong, def: "0",
+		doc: "Time after which a SASL client must authenticate again; 0: only when its token expires."},
+	{name: "connection.failed.authentication.delay.ms", typ: TypeInt, def: "100", check: atLeast(0),
+		doc: "Delay before a failed SASL login is answered."},
+}
+
+func init() {
+	for _, r := range securityRows {
+		r.atStart, r.own = true, true
+		addBrokerRows(r)
+	}
+	for _, r := range brokerLoginRows {
+		r.noEffect, r.own, r.doc = true, true, "Nodes connect to each other on the peer port, not as Kafka clients."
+		addBrokerRows(r)
+	}
+	const reloads, java = "A reloaded certificate may have any names.", "Only Java's default algorithm applies."
+	addBrokerRows(
+		row{name: "ssl.allow.dn.changes", typ: TypeBoolean, def: "false", noEffect: true, doc: reloads},
+		row{name: "ssl.allow.san.changes", typ: TypeBoolean, def: "false", noEffect: true, doc: reloads},
+		row{name: "ssl.keymanager.algorithm", typ: TypeString, def: "SunX509", noEffect: true, own: true, doc: java},
+		row{name: "ssl.trustmanager.algorithm", typ: TypeString, def: "PKIX", noEffect: true, own: true, doc: java},
+	)
+	addRowFamily(listenerRow)
+	addOptions(Option{Name: "initial-users-file", Env: "CHRONIK_INITIAL_USERS_FILE", Type: TypeString, Value: "FILE",
+		Group: groupSecurity, Doc: "file of NAME=PASSWORD lines: the users that a new cluster starts with"})
+	addLoadStep(func(l *loader) {
+		l.s.InitialUsersFile = l.text("initial-users-file")
+		l.checkListenerSettings()
+	})
+}
+
+func anyCaseOf(allowed ...string) func(string, value) error {
+	return func(name string, v value) error {
+		if slices.ContainsFunc(allowed, func(a string) bool { return strings.EqualFold(a, v.text) }) {
+			return nil
+		}
+		return oneOf(allowed...)(name, v)
+	}
+}
+
+// splitListenerKey splits listener.name.LISTENER.[MECHANISM.]KEY. key is "" for any other name.
+func splitListenerKey(name string) (listener, mechanism, key string) {
+	rest, ok := strings.CutPrefix(name, listenerPrefix)
+	if !ok {
+		return "", "", ""
+	}
+	listener, key, _ = strings.Cut(rest, ".")
+	if first, rest, _ := strings.Cut(key, "."); slices.Contains(saslMechanisms, strings.ToUpper(first)) {
+		return listener, first, rest
+	}
+	return listener, "", key
+}
+
+// listenerRow returns the row of a security setting for one listener, or nil.
+func listenerRow(name string) *row {
+	_, mechanism, key := splitListenerKey(name)
+	r := find(brokerRows, key)
+	ofSASL := strings.HasPrefix(key, "sasl.") && key != "sasl.enabled.mechanisms" || key == "connections.max.reauth.ms"
+	if r == nil || !ofSASL && (mechanism != "" || !slices.ContainsFunc(securityRows, func(s row) bool {
+		return s.name == key || strings.HasPrefix(key, "ssl.")
+	})) {
+		return nil
+	}
+	own := *r
+	own.name = name
+	return &own
+}
+
+// checkListenerSettings refuses a security setting that no listener would see, such as one with a mistyped name.
+func (l *loader) checkListenerSettings() {
+	all, err := l.s.Listeners()
+	if err != nil {
+		return
+	}
+	for _, name := range sortedKeys(l.s.Kafka) {
+		listener, _, _ := splitListenerKey(name)
+		known := strings.EqualFold(listener, l.controller) ||
+			slices.ContainsFunc(all, func(x Listener) bool { return strings.EqualFold(x.Name, listener) })
+		if listenerRow(name) != nil && !known {
+			l.fail("%s: there is no listener %q; add it to listeners, or remove the setting",
+				l.properties[name].origin, strings.ToUpper(listener))
+		}
+	}
+}
+
+// Setting is the value that a security setting has for a listener.
+type Setting struct {
+	// Name is the name under which it was set, for messages.
+	Name  string
+	Value string
+}
+
+// Scoped reports whether the setting was made for this listener only.
+func (s Setting) Scoped() bool { return strings.HasPrefix(s.Name, listenerPrefix) }
+
+// List returns the elements of a list.
+func (s Setting) List() []string {
+	return strings.FieldsFunc(s.Value, func(r rune) bool { return r == ',' || r <= ' ' })
+}
+
+// Int returns the value of a number.
+func (s Setting) Int() (int64, error) {
+	v, err := findBroker(s.Name).parse(s.Value)
+	return v.num, err
+}
+
+// Setting returns the listener's own value of a security setting, or else the node's, or else the default.
+func (l *Listener) Setting(key string) Setting { return l.MechanismSetting("", key) }
+
+// MechanismSetting is Setting for a SASL mechanism, whose own value has precedence.
+func (l *Listener) MechanismSetting(mechanism, key string) Setting {
+	found, rank := Setting{key, find(brokerRows, key).def}, 0
+	for _, name := range sortedKeys(l.configs) {
+		listener, m, k := splitListenerKey(name)
+		switch own := k == key && strings.EqualFold(listener, l.Name) && listenerRow(name) != nil; {
+		case name == key && rank == 0:
+			found = Setting{name, l.configs[name]}
+		case own && m == "" && rank < 2:
+			found, rank = Setting{name, l.configs[name]}, 1
+		case own && m != "" && strings.EqualFold(m, mechanism):
+			found, rank = Setting{name, l.configs[name]}, 2
+		}
+	}
+	return found
+}
