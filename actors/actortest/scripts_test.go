@@ -263,7 +263,8 @@ func (s *script) ask(n *Node, told func(string)) {
 	req, t := kmsg.NewPtrMetadataRequest(), kmsg.NewMetadataRequestTopic()
 	req.Version, t.Topic = 9, kmsg.StringPtr("t")
 	req.Topics = append(req.Topics, t)
-	s.client.Ask(KafkaAddr(n.ID), req, func(r kmsg.Response, err error) {
+	// A connection from before a crash may still look open.
+	s.c.NewClient("asker").Ask(KafkaAddr(n.ID), req, func(r kmsg.Response, err error) {
 		if err != nil {
 			told("hung up")
 			return
