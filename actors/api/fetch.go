@@ -73,6 +73,9 @@ type fetchCall struct {
 	starved  time.Duration // how long it has waited for memory
 }
 
+// manyPartitions is the size above which a fetch may hold memory that others need, so that its wait is limited.
+const manyPartitions = 32
+
 // fetch answers Fetch 4-18.
 func fetch(c *Call) {
 	req := c.Request.(*kmsg.FetchRequest)
@@ -92,6 +95,9 @@ func fetch(c *Call) {
 	}
 	if f.session != nil {
 		f.beginSession()
+	}
+	if len(f.parts) > manyPartitions {
+		f.deadline = min(f.deadline, c.Monotonic()+Patience)
 	}
 	exists := false
 	for _, p := range f.parts {

@@ -139,3 +139,16 @@ func TestSessionsShareMemory(t *testing.T) {
 		t.Errorf("%d bytes and %d sessions stay counted", shared.sessionBytes.Load(), shared.sessionCount.Load())
 	}
 }
+
+func TestLargeFetchDoesNotWaitForever(t *testing.T) {
+	d := newDesk(t)
+	req := unknownPartitions(0, -1, 0, manyPartitions)
+	req.Topics, req.MinBytes, req.MaxBytes = append(req.Topics, fetchOf(1, 1000).Topics...), 1, 1000
+	req.MaxWaitMillis = 1 << 30
+	d.request(11, req)
+	answer(d, func(_ *message.Fetch, to message.Answered) any { return fetched(to, 0) })
+	early := len(d.answers)
+	if d.pass(Patience); early != 0 || len(d.answers) != 1 {
+		t.Errorf("%d responses at once, %d after %v", early, len(d.answers), Patience)
+	}
+}

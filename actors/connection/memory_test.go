@@ -1,0 +1,76 @@
+package connection
+
+import (
+	"encoding/binary"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors"
+	"chronik/actors/api"
+	"chronik/actors/budget"
+	"chronik/protocol"
+	"chronik/protocol/batch"
+)
+
+// smallConnection returns a connection of a node with 4 MiB for requests.
+func smallConnection() *Connection {
+	b := budget.Budget{Bytes: 32 << 20}
+	return &Connection{node: &actors.Node{Budget: b}, shared: &Shared{Shared: &api.Shared{Budget: b}}}
+}
+
+func (c *Connection) allows(t *testing.T, req kmsg.Request) (cost int64, ok bool) {
+	t.Helper()
+	c.demand.measured, c.demand.handling = false, 0
+	cost, ok, err := c.memoryAllows(protocol.Header{Key: req.Key(), Version: req.GetVersion()}, req.AppendTo(nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return cost, ok
+}
+
+func TestLargeRequestsTakeTurns(t *testing.T) {
+	c := smallConnection()
+	large := &kmsg.FetchRequest{Version: 11, Topics: []kmsg.FetchRequestTopic{
+		{Partitions: make([]kmsg.FetchRequestTopicPartition, 10_000)},
+	}}
+	cost, first := c.allows(t, large)
+	_, second := c.allows(t, large)
+	_, small := c.allows(t, &kmsg.HeartbeatRequest{})
+	c.shared.decoding.Add(-cost)
+	if _, later := c.allows(t, large); !first || second || !small || !later {
+		t.Errorf("admitted: the first %v, a second %v, a heartbeat %v, the second later %v", first, second, small, later)
+	}
+}
+
+func TestDecompressionTakesTurns(t *testing.T) {
+	c := smallConnection()
+	header := batch.Build(batch.Params{Codec: batch.Snappy}, []batch.Record{{}})[:batch.HeaderSize]
+	raw := binary.AppendUvarint(slices.Clone(header), 10<<20) // the size that a snappy block declares
+	binary.BigEndian.PutUint32(raw[8:], uint32(len(raw)-batch.LengthPrefix))
+	req := &kmsg.ProduceRequest{Version: 7, Acks: 1, Topics: []kmsg.ProduceRequestTopic{
+		{Partitions: []kmsg.ProduceRequestTopicPartition{{Records: raw}}},
+	}}
+	n, first := c.reserveWorking(req)
+	_, second := c.reserveWorking(req)
+	_, early := c.allows(t, req)
+	c.shared.working.Add(-n)
+	if _, later := c.allows(t, req); n != 10<<20 || !first || second || early || !later {
+		t.Errorf("%d bytes; admitted: the first %v, a second %v, its retries %v and %v", n, first, second, early, later)
+	}
+}
+
+func TestUnacknowledgedProducesWaitForTheLog(t *testing.T) {
+	c := smallConnection()
+	c.node.Backlog.Unlogged.Store(c.node.Budget.Requests())
+	for _, version := range []int16{3, 9} {
+		for _, id := range []*string{nil, new("id")} {
+			for acks := int16(-1); acks <= 1; acks++ {
+				if _, ok := c.allows(t, &kmsg.ProduceRequest{Version: version, TransactionID: id, Acks: acks}); ok != (acks != 0) {
+					t.Errorf("version %d, acks=%d: admitted %v", version, acks, ok)
+				}
+			}
+		}
+	}
+}
