@@ -115,6 +115,7 @@ func TestFetchSessionMissesNothing(t *testing.T) {
 		v, began := want[p], c.Now
 		switch random.IntN(5) {
 		case 0: // in one pipeline with the fetch
+			s.stallDisk()
 			s.send(produceTo(p))
 			s.startFetch(0)
 			v.offset++

@@ -68,6 +68,9 @@ func (r *rawClient) send(requests ...kmsg.Request) {
 	}
 }
 
+// stallDisk makes the next requests arrive while the first one waits for the log. A simulated disk takes no time.
+func (r *rawClient) stallDisk() { r.cluster.Nodes[0].Hold(true, 10*time.Millisecond) }
+
 // await returns the responses since the last call, once all have arrived.
 func (r *rawClient) await() (responses []kmsg.Response) {
 	r.t.Helper()
@@ -181,6 +184,7 @@ func comparePipelined(t *testing.T, seed uint64, requests func(*requestSource) [
 		control = append(control, r.roundTrip(req)...)
 	}
 	r, s = preparedNode(t, seed)
+	r.stallDisk()
 	var pipelined []kmsg.Response
 	for _, req := range requests(s) {
 		if continuesAfterResponse(req) {
@@ -260,6 +264,7 @@ func TestListOffsetsSeesEarlierProduce(t *testing.T) {
 	r, _ := preparedNode(t, 1)
 	for i := range 90 {
 		acks := int16(i%3 - 1)
+		r.stallDisk()
 		r.send(produceOf(acks), latest)
 		responses := r.await()
 		if end := responses[len(responses)-1].(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset; end != int64(i+1) {
