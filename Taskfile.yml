@@ -11,6 +11,10 @@ tasks:
     desc: one static binary, bin/chronik-server
     cmds: [CGO_ENABLED=0 go build -trimpath -o bin/chronik-server ./cmd/chronik-server]
 
+  release:
+    desc: archives for Linux and macOS, .deb packages and checksums, in bin/release (VERSION, OUT)
+    cmds: [.ci/release]
+
   run:
     desc: a broker on 9092 with its data in ./data
     cmds: [go run ./cmd/chronik-server]

@@ -11,6 +11,9 @@ import (
 // version is set by the linker for a release.
 var version = "0.1.0-dev"
 
+// commit is set by the linker for a release. Other builds take it from what the go command has recorded.
+var commit string
+
 // versionText returns the release, commit and compiler.
 func versionText() string {
 	return fmt.Sprintf("chronik-server %s (%s, %s/%s)", release(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
@@ -18,15 +21,31 @@ func versionText() string {
 
 // release returns the release and commit.
 func release() string {
-	commit := ""
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, s := range info.Settings {
-			if s.Key == "vcs.revision" && len(s.Value) >= 12 {
-				commit = " commit " + s.Value[:12]
-			}
+	id := commit
+	if info, ok := debug.ReadBuildInfo(); ok && id == "" {
+		id = recordedCommit(info.Settings)
+	}
+	if id != "" {
+		id = " commit " + id
+	}
+	return version + id
+}
+
+// recordedCommit returns "" for a build outside a checkout, and for go run.
+func recordedCommit(settings []debug.BuildSetting) string {
+	var id, suffix string
+	for _, s := range settings {
+		switch {
+		case s.Key == "vcs.revision" && len(s.Value) >= 12:
+			id = s.Value[:12]
+		case s.Key == "vcs.modified" && s.Value == "true":
+			suffix = "-modified"
 		}
 	}
-	return version + commit
+	if id == "" {
+		return ""
+	}
+	return id + suffix
 }
 
 func versionCommand() *cli.Command {

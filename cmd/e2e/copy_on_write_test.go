@@ -43,6 +43,7 @@ func TestFullCopyOnWriteDisk(t *testing.T) {
 	for _, options := range []string{"compress=no", "compress-force=lzo"} {
 		t.Run(options, func(t *testing.T) {
 			n := standaloneIn(t, filepath.Join(btrfsDisk(t, "1G", options), "data"))
+			n.Restart(t)
 			addrs := []string{n.Addr}
 			CreateTopic(t, addrs, "full", 1, 1, nil)
 			CreateTopic(t, addrs, "after", 1, 1, nil)
