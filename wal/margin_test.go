@@ -51,3 +51,27 @@ func TestSegmentsKeepMargin(t *testing.T) {
 		t.Fatalf("the batch is not there: %v", err)
 	}
 }
+
+// TestRingShrinksNearMargin: the log gives its space back, and keeps its entries.
+func TestRingShrinksNearMargin(t *testing.T) {
+	disk := &copyOnWriteDisk{FS: vfs.NewMem(), free: 2 * testMargin}
+	o := Options{FileSize: 16 << 10, FirstFile: 16 << 10, Files: 12}
+	l, _ := mustOpen(t, disk, o)
+	m := model{}
+	commit := func(w Write) { m.apply(w); mustCommit(t, l, w) }
+	commit(Write{Group: 8, Entries: entriesOf(1, 1, 1, 10), HardState: &HardState{1, 1, 1}}) // holds the oldest file
+	for i := Index(1); len(l.files) < 8; i++ {
+		commit(Write{Group: 7, Entries: entriesOf(1, i, i, 1500), HardState: &HardState{1, 1, i}, Release: &Position{i, 1}})
+	}
+	disk.free = testMargin
+	if _, err := l.Reclaim(); err != nil {
+		t.Fatal(err)
+	}
+	if n := len(l.files) + len(l.free); n > 3 {
+		t.Errorf("the ring keeps %d files", n)
+	}
+	_, r := mustOpen(t, disk, o)
+	if why := m.differ(r.Groups); why != "" {
+		t.Fatal(why)
+	}
+}

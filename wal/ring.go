@@ -161,7 +161,7 @@ func (l *Log) Due() bool {
 	if len(l.files) == 1 {
 		return false
 	}
-	stuck := len(l.files) <= l.o.Files || l.forced == l.Newest()
+	stuck := len(l.files) <= l.maxFiles() || l.forced == l.Newest()
 	return !stuck || !l.holds(l.holder, l.files[0].Gen)
 }
 
@@ -184,7 +184,7 @@ type Pin struct {
 // the time that segments take: rewriting a file stops all rounds for up to a second, and takes the disk from
 // segments that are behind already.
 func (l *Log) Pinned() []Pin {
-	if len(l.files) <= l.o.Files/2 {
+	if len(l.files) <= l.maxFiles()/2 {
 		return nil
 	}
 	oldest := l.files[0].Gen
@@ -211,15 +211,17 @@ func (l *Log) Pinned() []Pin {
 // there is no room to rewrite (ENOSPC), the log is Full and nothing is lost; a later Reclaim continues.
 func (l *Log) Reclaim() (int, error) {
 	l.alone("Reclaim")
-	l.low = l.nearMargin()
+	if err := l.watchMargin(); err != nil {
+		return 0, err
+	}
 	freed := 0
 	for len(l.files) > 1 {
 		oldest := l.files[0]
-		if len(l.files) <= l.o.Files && l.holds(l.holder, oldest.Gen) {
+		if len(l.files) <= l.maxFiles() && l.holds(l.holder, oldest.Gen) {
 			break
 		}
 		pinned := l.heldBy(oldest.Gen)
-		if len(pinned) > 0 && (len(l.files) <= l.o.Files || l.forced == l.files[len(l.files)-1].Gen) {
+		if len(pinned) > 0 && (len(l.files) <= l.maxFiles() || l.forced == l.files[len(l.files)-1].Gen) {
 			l.holder = pinned[0]
 			break
 		}
@@ -268,7 +270,7 @@ func (l *Log) heldBy(gen uint64) []GroupID {
 
 // maxFree returns how many free files the ring keeps: enough to reach its limit, so that a log under load
 // creates no new ones, and at least one for the next head.
-func (l *Log) maxFree() int { return max(1, l.o.Files-len(l.files)) }
+func (l *Log) maxFree() int { return max(1, l.maxFiles()-len(l.files)) }
 
 // retire turns the oldest file into a free one. Its header is overwritten and synced before the file can be
 // used again.

@@ -36,6 +36,26 @@ func (l *Log) nearMargin() bool {
 	return err == nil && free < margin+l.o.FileSize
 }
 
+// maxFiles returns how many files the ring may have. Near the margin it shrinks: on a small volume, its own files could
+// otherwise keep the disk full after all topics are deleted.
+func (l *Log) maxFiles() int {
+	if l.low {
+		return min(2, l.o.Files)
+	}
+	return l.o.Files
+}
+
+// watchMargin updates low, and near the margin removes all free files but one.
+func (l *Log) watchMargin() error {
+	for l.low = l.nearMargin(); l.low && len(l.free) > 1; l.free = l.free[1:] {
+		_ = l.free[0].f.Close() // it holds no data
+		if err := l.fs.Remove(l.free[0].name); err != nil {
+			return &FatalError{err}
+		}
+	}
+	return nil
+}
+
 // written returns the size of the compaction's new segments, in bytes.
 func (c *Cleaning) written() (n int64) {
 	for i := range c.done {

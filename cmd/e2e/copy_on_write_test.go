@@ -43,6 +43,10 @@ func TestFullCopyOnWriteDisk(t *testing.T) {
 	for _, options := range []string{"compress=no", "compress-force=lzo"} {
 		t.Run(options, func(t *testing.T) {
 			n := standaloneIn(t, filepath.Join(btrfsDisk(t, "1G", options), "data"))
+			t.Cleanup(func() {
+				usage, _ := Run(t, time.Minute, "", "sh", "-c", `df -m "$0"; du -ma "$0"`, n.Dir)
+				t.Log(usage)
+			})
 			n.Restart(t)
 			addrs := []string{n.Addr}
 			CreateTopic(t, addrs, "full", 1, 1, nil)
@@ -75,7 +79,7 @@ func TestFullCopyOnWriteDisk(t *testing.T) {
 			if _, err := kadm.NewClient(cl).DeleteTopic(t.Context(), "full"); err != nil {
 				t.Fatal(err)
 			}
-			Eventually(t, 3*time.Minute, "a record is accepted again", func() error { return produceOnce(t, cl, "after", value) })
+			Eventually(t, time.Minute, "a record is accepted again", func() error { return produceOnce(t, cl, "after", value) })
 		})
 	}
 }
