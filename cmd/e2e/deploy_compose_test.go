@@ -74,7 +74,7 @@ func TestCompose(t *testing.T) {
 	for file, nodes := range map[string]int{"compose.yaml": 1, "compose-cluster.yaml": 3} {
 		t.Run(file, func(t *testing.T) {
 			t.Parallel()
-			out := mustRun(t, "env", "CHRONIK_CLUSTER_SECRET=0123456789abcdef",
+			out := outputOf(t, "env", "CHRONIK_CLUSTER_SECRET=0123456789abcdef",
 				"docker-compose", "--file", deployFile(file), "config", "--format", "json")
 			var project struct{ Services map[string]composeService }
 			if err := json.Unmarshal([]byte(out), &project); err != nil || len(project.Services) != nodes {

@@ -17,7 +17,7 @@ echo hello | kcat -b localhost:9092 -t greetings -P
 kcat -b localhost:9092 -t greetings -C -c 1 | grep -x hello
 `
 
-func mustRun(t testing.TB, program string, args ...string) string {
+func outputOf(t testing.TB, program string, args ...string) string {
 	t.Helper()
 	out, err := Run(t, 15*time.Minute, "", program, args...)
 	if err != nil {
@@ -32,22 +32,22 @@ func TestRelease(t *testing.T) {
 	t.Parallel()
 	needs(t, "git", "nfpm", "dpkg-deb", "tar", "sha256sum")
 	out, name := t.TempDir(), "chronik_1.2.3_linux_"+runtime.GOARCH
-	mustRun(t, "env", "OUT="+out, "VERSION=1.2.3", filepath.Join(root(), ".ci", "release"), "linux/"+runtime.GOARCH)
-	sums := mustRun(t, "env", "-C", out, "sha256sum", "--check", "SHA256SUMS")
+	outputOf(t, "env", "OUT="+out, "VERSION=1.2.3", filepath.Join(root(), ".ci", "release"), "linux/"+runtime.GOARCH)
+	sums := outputOf(t, "env", "-C", out, "sha256sum", "--check", "SHA256SUMS")
 	if want := name + ".tar.gz: OK\n" + name + ".deb: OK"; sums != want {
 		t.Errorf("checksums:\n%s\nwant:\n%s", sums, want)
 	}
-	commit := " commit " + mustRun(t, "git", "-C", root(), "rev-parse", "HEAD")[:12]
+	commit := " commit " + outputOf(t, "git", "-C", root(), "rev-parse", "HEAD")[:12]
 	checkVersion := func(t *testing.T, server, want string) {
 		t.Helper()
-		if got := mustRun(t, server, "version"); !strings.Contains(got, want) {
+		if got := outputOf(t, server, "version"); !strings.Contains(got, want) {
 			t.Errorf("the version is %q, want %q in it", got, want)
 		}
 	}
 
 	t.Run("archive", func(t *testing.T) {
 		dir := t.TempDir()
-		mustRun(t, "tar", "-C", dir, "-xzf", filepath.Join(out, name+".tar.gz"))
+		outputOf(t, "tar", "-C", dir, "-xzf", filepath.Join(out, name+".tar.gz"))
 		server := filepath.Join(dir, name, "chronik-server")
 		checkVersion(t, server, "1.2.3"+commit)
 		runIsolated(t, server, "chronik-server"+produceAndConsume)
@@ -56,7 +56,7 @@ func TestRelease(t *testing.T) {
 	// The node runs with the unit's command and the package's config file, both moved below the unpacked tree.
 	t.Run("deb", func(t *testing.T) {
 		dir, deb := t.TempDir(), filepath.Join(out, name+".deb")
-		mustRun(t, "dpkg-deb", "--raw-extract", deb, dir)
+		outputOf(t, "dpkg-deb", "--raw-extract", deb, dir)
 		for file, want := range map[string]string{
 			"DEBIAN/control":   "Version: 1.2.3\n",
 			"DEBIAN/conffiles": "/etc/chronik/server.properties",
@@ -81,9 +81,9 @@ test -f %[1]s/var/lib/chronik/format.json`, dir, args, produceAndConsume))
 
 	t.Run("clone", func(t *testing.T) {
 		clone, bin := t.TempDir(), t.TempDir()
-		mustRun(t, "git", "clone", "--quiet", "--depth=1", "file://"+root(), clone)
+		outputOf(t, "git", "clone", "--quiet", "--depth=1", "file://"+root(), clone)
 		// The flags are those of the release, so that its compiled packages are used again.
-		mustRun(t, "env", "-C", clone, "GOBIN="+bin, "CGO_ENABLED=0", "GOFLAGS=-trimpath", "go", "install", "./cmd/chronik-server")
+		outputOf(t, "env", "-C", clone, "GOBIN="+bin, "CGO_ENABLED=0", "GOFLAGS=-trimpath", "go", "install", "./cmd/chronik-server")
 		checkVersion(t, filepath.Join(bin, "chronik-server"), commit)
 		runIsolated(t, filepath.Join(bin, "chronik-server"), "chronik-server"+produceAndConsume)
 	})
