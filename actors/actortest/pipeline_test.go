@@ -87,7 +87,9 @@ func (r *rawClient) roundTrip(req kmsg.Request) []kmsg.Response {
 	r.t.Helper()
 	r.send(req)
 	responses := r.await()
-	r.cluster.RunFor(10 * time.Millisecond)
+	if r.cluster.RunFor(10 * time.Millisecond); continuesAfterResponse(req) {
+		r.cluster.RunFor(time.Second) // a marker may need a second attempt
+	}
 	return responses
 }
 
