@@ -78,15 +78,14 @@ func (b *Broker) tickOpen(ctx actor.Context) {
 	if out != b.connections.Outcast.Load() {
 		b.connections.Outcast.Store(out)
 		if out {
-			b.log.Error("this node is no longer a cluster member; rejecting client connections",
-				"error", b.whyNotCurrent())
+			b.logOutcast()
 			b.turnAway()
 		}
 	}
 	if out || b.open || b.stopping || b.ticks < patienceTicks {
 		return
 	}
-	b.log.Warn("serving clients with possibly stale metadata", "error", b.whyNotCurrent())
+	b.logStale()
 	b.openUp(ctx)
 }
 

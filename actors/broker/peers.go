@@ -37,6 +37,8 @@ type peers struct {
 	taken     takenReports
 	telling   bool
 	compared  bool // --peers was compared with the cluster
+
+	quietUntil uint64 // tick before which removed nodes are not logged again
 }
 
 // stranger is a connection that has not sent its hello yet.
@@ -66,6 +68,7 @@ type peer struct {
 	registered string                 // the registered address when it was last compared with addr; "": not compared yet
 	up         *message.PeerUp        // nil: no link
 	since      uint64                 // the tick at which the link came up, or was created
+	warnAt     uint64                 // the tick at which a lost link becomes a warning; 0: none
 	refused    string                 // why there is no link
 	byUs       bool                   // this node refused the peer, not the other way round
 	out        bool                   // the peer refused this node because it is no longer a member
@@ -300,9 +303,13 @@ func (b *Broker) stranger(ctx actor.Context, f *peerlink.Frame) {
 		f.Conn.Socket.Close()
 		return
 	}
+	if p == nil && !b.formed && b.o.Settings.Join != "" && h.ClusterID != "" {
+		f.Conn.Socket.Close() // members learn of this node before it learns of them, and dial again
+		return
+	}
 	if p == nil {
 		why := b.whyStranger(h)
-		b.log.Warn("rejected peer", "error", why, "remote", f.Conn.Socket.RemoteAddr())
+		b.logStranger(h, why, f.Conn.Socket.RemoteAddr())
 		f.Conn.Refuse(why, b.isOut(h))
 		return
 	}
@@ -347,7 +354,8 @@ func (b *Broker) peerDown(ctx actor.Context, m *message.PeerDown) {
 	if b.stopping {
 		return
 	}
-	b.log.Warn("peer disconnected", "peer", int32(m.Node))
+	b.log.Info("peer disconnected", "peer", int32(m.Node))
+	p.warnAt = b.ticks + unreachableTicks
 	if m.Replica != 0 {
 		b.linkPIDs.Delete(m.Replica)
 		gone := &message.PeerChanged{Replica: m.Replica}
@@ -380,17 +388,14 @@ func (b *Broker) peerRefused(m *message.PeerRefused) {
 		return
 	}
 	p.refused, p.byUs, p.out = m.Why, m.ByUs, m.Out
-	if m.ByUs {
-		b.log.Error("rejected peer", "peer", int32(m.Node), "error", m.Why)
-	} else {
-		b.log.Error("rejected by peer", "peer", int32(m.Node), "error", m.Why)
-	}
+	b.logRefusal(m)
 }
 
 func (b *Broker) tickPeers(ctx actor.Context, t *message.Tick) {
 	b.tryForm(ctx)
 	for _, p := range b.peers.sorted() {
 		ctx.Send(p.pid, t)
+		b.warnIfUnreachable(p)
 		every := uint64(admitEvery)
 		if p.refused != "" { // that changes only when an operator acts
 			every *= 10

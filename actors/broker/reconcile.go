@@ -233,7 +233,7 @@ func (b *Broker) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster.Pa
 		d := b.disk
 		ctx.Send(pid, &d)
 	}
-	b.log.Info(fmt.Sprintf("Successfully created Raft replica for %s with %d peers", name, b.peersOf(p, self)))
+	b.logReplicaCreated(t, name, b.peersOf(p, self))
 }
 
 // peersOf counts the other voters of a partition.

@@ -73,7 +73,7 @@ func resumeRejoin(o Options) (Options, error) {
 	defer func() { _ = inner.Close() }()
 	if inner.Format.ClusterID == "" {
 		o.Env.Log.Warn("data directory was rolled back; keeping its data until the cluster admits this node as a "+
-			"new member", "dir", dir)
+			"new member", "directory", dir)
 		s := *o.Settings
 		s.DataDir, s.Bootstrap = path.Join(dir, rejoinName), false
 		o.Settings, o.rejoins = &s, true
@@ -83,7 +83,7 @@ func resumeRejoin(o Options) (Options, error) {
 	if err := replaceIdentity(fsys, dir, aside, outer, inner.Format); err != nil {
 		return o, fmt.Errorf("setting rolled-back data aside: %w", err)
 	}
-	o.Env.Log.Warn("rolled-back data was set aside; delete it once this node has caught up", "dir", aside)
+	o.Env.Log.Warn("rolled-back data was set aside; delete it once this node has caught up", "directory", aside)
 	return o, nil
 }
 

@@ -1,10 +1,10 @@
 package broker
 
 import (
-	"fmt"
 	"sync/atomic"
 
 	"chronik/actors/budget"
+	"chronik/actors/metric"
 )
 
 // usage reports the node's memory budget in metrics, and its refusals in the log.
@@ -34,7 +34,7 @@ func (b *Broker) registerUsage() {
 	}
 	gauge := func(name, kind string, value func() int64) {
 		if kind != "" {
-			name = fmt.Sprintf("%s{kind=%q}", name, kind)
+			name = metric.Name(name, "kind", kind)
 		}
 		n.Metrics.NewGauge(name, func() float64 { return float64(value()) })
 	}

@@ -95,3 +95,13 @@ func (l *Log) AskMetadata(ctx actor.Context) (token uint64) {
 
 // metadataWait is the timeout of AskMetadata.
 const metadataWait = 3 * time.Second
+
+// Loaded logs that a partition was loaded with n entries of state. Most partitions have none, which is not worth a
+// line at the default level.
+func (l *Log) Loaded(n int, text string, attrs ...any) {
+	if n == 0 {
+		l.Logger.Debug(text, attrs...)
+	} else {
+		l.Logger.Info(text, attrs...)
+	}
+}

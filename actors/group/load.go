@@ -95,7 +95,8 @@ func (s *shard) Loaded(ctx actor.Context, took time.Duration) {
 		m.restore(now)
 		s.spawn(ctx, m, true)
 	}
-	s.log.Logger.Info("groups loaded", "groups", len(machines), "records", s.replayed.records, "duration", took)
+	s.log.Loaded(len(machines), "groups loaded", "groups", len(machines),
+		"records", s.replayed.records, "duration", took)
 	s.replayed = replayed{}
 	ended := s.ended
 	s.ended = nil

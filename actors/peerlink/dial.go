@@ -1,6 +1,13 @@
 package peerlink
 
-import "github.com/asynkron/protoactor-go/actor"
+import (
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+)
+
+// logDialEvery is the least time between two log lines about failed dials during one outage.
+const logDialEvery = time.Minute
 
 // dialIfDue dials a guessed address if there is one to try, or else the peer's address if it is this side's turn.
 func (l *Link) dialIfDue(ctx actor.Context) {
@@ -33,6 +40,15 @@ func (l *Link) dial(ctx actor.Context, addr string) {
 	})
 }
 
+// logDialError logs the cause of a failed dial. That is no warning: peers start at different times, and the broker
+// warns about a member that stays away.
+func (l *Link) logDialError(err error) {
+	if now := l.now(); now >= l.quietUntil && !l.search.guessed {
+		l.quietUntil = now + logDialEvery
+		l.o.Node.Env.Log.Info("cannot connect to peer; will retry", "peer", int32(l.o.Peer), "error", err)
+	}
+}
+
 func (l *Link) dialed(ctx actor.Context, m *dialed) {
 	if l.state != dialing {
 		if m.conn != nil {
@@ -41,6 +57,7 @@ func (l *Link) dialed(ctx actor.Context, m *dialed) {
 		return
 	}
 	if m.err != nil {
+		l.logDialError(m.err)
 		l.later()
 		return
 	}

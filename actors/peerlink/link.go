@@ -75,6 +75,8 @@ type Link struct {
 	bytes   uint64 // received, as of the last tick that looked
 	sent    time.Duration
 
+	quietUntil time.Duration // failed dials are not logged before
+
 	out    []*message.RaftMessage
 	queued bool
 	flight *atomic.Int64 // bytes handed to the socket, but not written yet
@@ -343,6 +345,7 @@ func (l *Link) proved(ctx actor.Context, body []byte) error {
 
 func (l *Link) established(ctx actor.Context) {
 	l.enter(up)
+	l.quietUntil = 0
 	l.search = search{}
 	l.heard = l.now()
 	l.backoff = backoffFrom

@@ -1,6 +1,7 @@
 package raftgroup
 
 import (
+	"context"
 	"fmt"
 
 	"go.etcd.io/raft/v3"
@@ -17,10 +18,12 @@ func (g *Group) tell(was, now raftnode.Role) {
 	if now.Leader != 0 && now.Leader != g.leaderSeen {
 		g.leaderSeen = now.Leader
 		id := int32(now.Leader)
-		if n := g.c.Node.View.Image().NodeByReplica(now.Leader); n != nil {
+		im := g.c.Node.View.Image()
+		if n := im.NodeByReplica(now.Leader); n != nil {
 			id = int32(n.ID)
 		}
-		g.c.Node.Env.Log.Info(fmt.Sprintf("leader=%d for %s", id, g.c.Name), "term", now.Term)
+		g.c.Node.Env.Log.Log(context.Background(), im.ByGroup[g.c.Group].Topic.LogLevel(),
+			fmt.Sprintf("leader=%d for %s", id, g.c.Name), "term", now.Term)
 	}
 }
 

@@ -35,6 +35,6 @@ func (s *shard) Replay(h *batch.Header, _ []byte, records iter.Seq2[batch.Record
 
 // Loaded implements coordinator.Shard.
 func (s *shard) Loaded(ctx actor.Context, took time.Duration) {
-	s.log.Logger.Info("share group state loaded", "partitions", len(s.states), "duration", took)
+	s.log.Loaded(len(s.states), "share group state loaded", "partitions", len(s.states), "duration", took)
 	s.decide(ctx)
 }

@@ -47,7 +47,7 @@ func (s *shard) Replay(h *batch.Header, _ []byte, records iter.Seq2[batch.Record
 // Loaded implements coordinator.Shard. It resumes open transactions, and sends the markers of those whose
 // outcome is decided, perhaps for a second time.
 func (s *shard) Loaded(ctx actor.Context, took time.Duration) {
-	s.log.Logger.Info("transactions loaded", "transactional_ids", len(s.machines), "duration", took)
+	s.log.Loaded(len(s.machines), "transactions loaded", "transactional_ids", len(s.machines), "duration", took)
 	for _, id := range s.ordered() {
 		m := s.machines[id]
 		m.restore(s.log.Now())

@@ -78,8 +78,8 @@ func (o *operator) carryOut(c *cli.Context, v *view, plan []change) error {
 	err = m.run()
 	m.progress.end(time.Now())
 	if err == nil && len(stuck) > 0 {
-		err = fmt.Errorf("%d partitions have no leader and were not reassigned: %s\n"+
-			"start more of their replicas, then run the command again", len(stuck), firstOf(stuck))
+		err = fmt.Errorf("cannot reassign %s without a leader: %s\n"+
+			"start more of their replicas, then run the command again", plural(len(stuck), "partition"), firstOf(stuck))
 	}
 	return err
 }
@@ -129,9 +129,10 @@ func (m *mover) run() error {
 		case len(m.waiting)+len(m.moving) == 0:
 			return nil
 		case time.Now().After(deadline):
-			return fmt.Errorf("%d partitions are not reassigned after %v: %s; started reassignments continue; run "+
+			return fmt.Errorf("%s not reassigned after %v: %s; started reassignments continue; run "+
 				"the command again to resume",
-				len(m.waiting)+len(m.moving), m.timeout, cmp.Or(m.waits(fresh), "the cluster is not responding"))
+				plural(len(m.waiting)+len(m.moving), "partition"), m.timeout,
+				cmp.Or(m.waits(fresh), "the cluster is not responding"))
 		}
 		m.progress.show(time.Now(), m.waits(fresh))
 		if err := m.o.pause(lookEvery); err != nil {
@@ -413,7 +414,7 @@ func (o *operator) lead(want map[partitionID]int32) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(o.out, "%d of %d leaders transferred\n", n-len(left), n)
+	fmt.Fprintf(o.out, "%d of %s transferred\n", n-len(left), plural(n, "leader"))
 	for i, id := range slices.SortedFunc(maps.Keys(left), comparePartitions) {
 		if i == mostNamed {
 			fmt.Fprintf(o.out, "  and %d more\n", len(left)-i)
@@ -451,7 +452,7 @@ func (o *operator) printPlan(v *view, plan []change, short bool) error {
 	if more := len(plan) - mostNamed; short && more > 0 {
 		fmt.Fprintf(o.out, "and %d more; --dry-run prints all\n", more)
 	}
-	_, err := fmt.Fprintf(o.out, "plan: reassign %d partitions, copy %d replicas, %s\n",
-		len(plan), copies, sizeText(bytes))
+	_, err := fmt.Fprintf(o.out, "plan: reassign %s, copy %s, %s\n",
+		plural(len(plan), "partition"), plural(copies, "replica"), sizeText(bytes))
 	return err
 }

@@ -28,14 +28,14 @@ func (o *operator) rebalance(c *cli.Context) error {
 	plan := planSpread(v)
 	want := preferred(v, plan)
 	if len(plan) == 0 && len(want) == 0 {
-		_, err := fmt.Fprintf(o.out, "replicas and leaders are already balanced over %d nodes\n", len(v.nodes))
+		_, err := fmt.Fprintf(o.out, "replicas and leaders are already balanced over %s\n", plural(len(v.nodes), "node"))
 		return err
 	}
 	if err := o.printPlan(v, plan, !c.Bool("dry-run")); err != nil {
 		return err
 	}
 	if len(want) > 0 {
-		fmt.Fprintf(o.out, "plan: transfer leadership of %d partitions\n", len(want))
+		fmt.Fprintf(o.out, "plan: transfer leadership of %s\n", plural(len(want), "partition"))
 	}
 	if c.Bool("dry-run") {
 		_, err := fmt.Fprintln(o.out, "no changes made (--dry-run)")

@@ -185,17 +185,18 @@ func (r *removal) announce(v *view, plan []change, all bool) error {
 	var fewer []string
 	for _, c := range plan {
 		if len(c.To) < len(c.From) {
-			fewer = append(fewer, fmt.Sprintf("%s (%d replicas instead of %d)", c.partitionID, len(c.To), len(c.From)))
+			fewer = append(fewer, fmt.Sprintf("%s (%s instead of %d)", c.partitionID, plural(len(c.To), "replica"),
+				len(c.From)))
 		}
 	}
 	if len(fewer) > 0 {
-		fmt.Fprintf(r.out, "%d partitions lose redundancy because too few nodes remain: %s\n",
-			len(fewer), firstOf(fewer))
+		fmt.Fprintf(r.out, "%s will lose redundancy because too few nodes remain: %s\n",
+			plural(len(fewer), "partition"), firstOf(fewer))
 		fmt.Fprintf(r.out, "after adding a node, restore the replication factor with %s\n",
 			r.command("set-replication-factor TOPIC N"))
 	}
 	if more := len(plan) - len(fewer); more > 0 {
-		fmt.Fprintf(r.out, "%d partitions are under-replicated until copying finishes\n", more)
+		fmt.Fprintf(r.out, "%s will be under-replicated until copying finishes\n", plural(more, "partition"))
 	}
 	return nil
 }
@@ -217,10 +218,10 @@ func (r *removal) stuckError(stuck []partitionID) error {
 	for _, id := range stuck {
 		names = append(names, id.String())
 	}
-	return fmt.Errorf("node %d was not removed: %d partitions have no leader without it and may have data only on "+
+	return fmt.Errorf("node %d was not removed: %s would have no leader without it and may have data only on "+
 		"its disk: %s\n"+
 		"restart the node or delete these topics, then run the command again",
-		r.id, len(stuck), firstOf(names))
+		r.id, plural(len(stuck), "partition"), firstOf(names))
 }
 
 // unregister removes a node that has no replicas from the cluster.

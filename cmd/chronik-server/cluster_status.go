@@ -163,7 +163,7 @@ func (s *clusterStatus) table(out io.Writer) error {
 			fmt.Fprintf(out, "node %d: %s\n", n.ID, n.Problem)
 		}
 	}
-	fmt.Fprintf(out, "\n%d partitions\n", s.Partitions)
+	fmt.Fprintf(out, "\n%s\n", plural(s.Partitions, "partition"))
 	fmt.Fprintf(out, "under-replicated: %s\n", s.UnderReplicated)
 	fmt.Fprintf(out, "offline (no leader): %s\n", s.Leaderless)
 	fmt.Fprintf(out, "reassignments in progress: %d\n", len(s.Reassignments))

@@ -174,7 +174,7 @@ func (r *rehearsal) clear(c *cli.Context) error {
 	if err != nil || r.json {
 		return r.show(list, err)
 	}
-	_, err = fmt.Fprintf(r.out, "node %d: %d faults removed\n", list.Node, len(list.Faults))
+	_, err = fmt.Fprintf(r.out, "node %d: %s removed\n", list.Node, plural(len(list.Faults), "fault"))
 	return err
 }
 

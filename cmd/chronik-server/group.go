@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"chronik/actors/group"
+	"chronik/protocol/kerror"
 )
 
 const groupUsage = `chronik-server group COMMAND [OPTIONS]
@@ -80,9 +80,7 @@ func (o *operator) groupWhy(c *cli.Context) error {
 	}
 	switch format {
 	case "json":
-		e := json.NewEncoder(o.out)
-		e.SetIndent("", "  ")
-		return e.Encode(f)
+		return writePrintableJSON(o.out, f)
 	case "yaml":
 		e := yaml.NewEncoder(o.out)
 		e.SetIndent(2)
@@ -150,6 +148,8 @@ func (o *operator) flightOnce(ctx context.Context, name string) (*groupFlight, e
 		return f, nil
 	case slices.Contains([]int16{14, 15, 16}, x.ErrorCode):
 		return nil, &laterError{refusalOf(x.ErrorCode, x.ErrorMessage)}
+	case x.ErrorCode == int16(kerror.GroupIDNotFound):
+		return nil, fmt.Errorf("group %q does not exist", name)
 	case x.ErrorCode != 0:
 		return nil, fmt.Errorf("coordinator (node %d): %w", at, refusalOf(x.ErrorCode, x.ErrorMessage))
 	}
@@ -159,16 +159,17 @@ func (o *operator) flightOnce(ctx context.Context, name string) (*groupFlight, e
 
 // table prints the rebalances for people, the newest last.
 func (f *groupFlight) table(out io.Writer) error {
-	fmt.Fprintf(out, "group %s (%s): %s, epoch %d; coordinated by node %d since %s\n", f.Group, f.Type, f.State, f.Epoch, f.Coordinator, f.Since.Local().Format(time.DateTime))
+	fmt.Fprintf(out, "group %s (%s): %s, epoch %d; coordinated by node %d since %s\n",
+		printable(f.Group), f.Type, f.State, f.Epoch, f.Coordinator, f.Since.Local().Format(time.DateTime))
 	for _, w := range f.Waiting {
-		fmt.Fprintf(out, "waiting for %s\n", w)
+		fmt.Fprintf(out, "waiting for %s\n", printable(w))
 	}
 	if len(f.Episodes) == 0 {
 		_, err := fmt.Fprintln(out, "no rebalances since then")
 		return err
 	}
 	if f.Dropped > 0 {
-		fmt.Fprintf(out, "%d earlier rebalances are no longer kept\n", f.Dropped)
+		fmt.Fprintf(out, "%s no longer kept\n", plural(f.Dropped, "earlier rebalance"))
 	}
 	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(w, "\nSTARTED\tDURATION\tEPOCH\tMEMBERS\tCAUSE")
@@ -180,23 +181,13 @@ func (f *groupFlight) table(out io.Writer) error {
 		case e.TookMs >= 0:
 			took, epoch, members = (time.Duration(e.TookMs) * time.Millisecond).String(), fmt.Sprint(e.Epoch), fmt.Sprint(e.Members)
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", e.Began.Local().Format("2006-01-02 15:04:05.000"), took, epoch, members, oneLine(e.Why))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", e.Began.Local().Format("2006-01-02 15:04:05.000"), took, epoch, members, printable(e.Why))
 		for _, also := range e.Also {
-			fmt.Fprintf(w, "\t\t\t\t  and %s\n", oneLine(also))
+			fmt.Fprintf(w, "\t\t\t\t  and %s\n", printable(also))
 		}
 		if e.Left > 0 {
 			fmt.Fprintf(w, "\t\t\t\t  and %d more\n", e.Left)
 		}
 	}
 	return w.Flush()
-}
-
-// oneLine replaces control characters, which names chosen by clients may contain.
-func oneLine(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r < ' ' || r == 0x7f {
-			return ' '
-		}
-		return r
-	}, s)
 }

@@ -35,7 +35,7 @@ func run(args []string) int {
 	if err == nil {
 		return 0
 	}
-	fmt.Fprintln(os.Stderr, "chronik-server: "+err.Error())
+	fmt.Fprintln(os.Stderr, "chronik-server: "+printableLines(err.Error()))
 	var u *usageError
 	if errors.As(err, &u) {
 		return exitUsage

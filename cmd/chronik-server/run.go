@@ -158,6 +158,12 @@ func warnings(s *config.Settings) (out []string) {
 		out = append(out, "--enable-fault-injection is set: ANYONE WHO CAN REACH THE METRICS PORT CAN MAKE THIS "+
 			"NODE FAIL; do not use in production")
 	}
+	return out
+}
+
+// notices returns texts about defaults that an operator should know of. They stand in the banner, which is printed at
+// every log level, so that WARN in the log always means that something has changed or gone wrong.
+func notices(s *config.Settings) (out []string) {
 	if s.Mode == config.RaftCluster && s.ClusterSecret == "" {
 		out = append(out, "--cluster-secret is not set: anyone who can reach --raft-addr can impersonate a node; "+
 			"set the same secret on all nodes, preferably with CHRONIK_CLUSTER_SECRET")
@@ -208,16 +214,20 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 	}
 	address := net.JoinHostPort(host, strconv.Itoa(port))
 	fmt.Fprintf(w, "%s, started in %d ms\n", versionText(), took.Milliseconds())
-	fmt.Fprintf(w, "  Kafka clients: %s (advertised: %s)\n", n.handle.KafkaAddr, address)
+	fmt.Fprintf(w, "  Kafka clients: %s (advertised: %s)\n", reachable(n.handle.KafkaAddr, "localhost"), address)
 	printListeners(w, s)
 	if n.handle.RaftAddr != "" {
-		fmt.Fprintf(w, "  Peers:         %s\n", n.handle.RaftAddr)
+		fmt.Fprintf(w, "  Peers:         %s\n", reachable(n.handle.RaftAddr, host))
 	}
 	if n.observer != nil {
-		fmt.Fprintf(w, "  Metrics:       http://%s/metrics (also /healthz, /readyz)\n", n.observer.Addr)
+		fmt.Fprintf(w, "  Metrics:       http://%s/metrics (also /healthz, /readyz)\n",
+			reachable(n.observer.Addr, "localhost"))
 	}
 	fmt.Fprintf(w, "  Data:          %s\n", s.DataDir)
 	fmt.Fprintf(w, "  Settings:      %s\n", settingsSources(s))
+	for _, text := range notices(s) {
+		fmt.Fprintf(w, "  Caution:       %s\n", text)
+	}
 	fmt.Fprintf(w, "Try:\n"+
 		"  echo hello | kcat -b %s -t greetings -P\n"+
 		"  kcat -b %s -t greetings -C -e\n"+

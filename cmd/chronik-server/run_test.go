@@ -101,7 +101,10 @@ func TestWarnsWithoutSecret(t *testing.T) {
 		{config.Settings{Mode: config.RaftCluster, ClusterSecret: "s"}, false},
 		{config.Settings{Mode: config.Standalone}, false},
 	} {
-		if said := strings.Contains(strings.Join(warnings(&c.settings), "\n"), "--cluster-secret is not set"); said != c.warned {
+		var banner strings.Builder
+		n := &server{settings: &c.settings, log: slog.New(slog.DiscardHandler), handle: &broker.Handle{}}
+		n.banner(&banner, time.Second)
+		if said := strings.Contains(banner.String(), "--cluster-secret is not set"); said != c.warned {
 			t.Errorf("%+v: %v", c.settings, said)
 		}
 	}

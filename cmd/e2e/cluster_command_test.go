@@ -203,8 +203,8 @@ func TestClusterDeadNode(t *testing.T) {
 	c.refusedCommand(t, []string{"remove-node", "3"}, "node 3 is unreachable", "remove-node 3 --force")
 	c.refusedCommand(t, []string{"rebalance"}, "node 3 is unreachable", "remove-node 3 --force")
 	out, err := Run(t, time.Minute, "", Binary(t), "cluster", "remove-node", "3", "--force", "--bootstrap-server", c.Bootstrap())
-	if err == nil || !strings.Contains(out, "3 partitions lose redundancy") || !strings.Contains(out, "3 of 3 partitions done") ||
-		!strings.Contains(out, "node 3 was not removed: 1 partitions have no leader without it") || !strings.Contains(out, "alone-") {
+	if err == nil || !strings.Contains(out, "3 partitions will lose redundancy") || !strings.Contains(out, "3 of 3 partitions done") ||
+		!strings.Contains(out, "node 3 was not removed: 1 partition would have no leader without it") || !strings.Contains(out, "alone-") {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	s := c.status(t)

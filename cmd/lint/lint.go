@@ -165,6 +165,8 @@ func (v *visitor) visit(n ast.Node) bool {
 		v.only(n.Pos(), "a channel")
 	case *ast.SelectStmt:
 		v.only(n.Pos(), "a channel")
+	case *ast.CallExpr:
+		v.logCall(n)
 	case *ast.SelectorExpr:
 		v.selector(n)
 	case *ast.FuncDecl:
