@@ -29,6 +29,9 @@ func metricsHandler(set *metrics.Set) http.Handler {
 
 // registerClusterMetrics adds the series that are computed when a started node is scraped.
 func registerClusterMetrics(node *actors.Node) {
+	// An alert on the increase of a counter misses the first event unless the counter starts at 0.
+	node.Metrics.GetOrCreateCounter("chronik_segments_damaged_total")
+	node.Metrics.GetOrCreateCounter("chronik_segments_repaired_total")
 	partitions := &partitionMetrics{node: node}
 	node.Metrics.RegisterMetricsWriter(func(w io.Writer) {
 		writeMembership(w, node.View)
