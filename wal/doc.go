@@ -110,7 +110,8 @@
 //	segment.go, held.go, reader.go         segments, copies from peers, reading
 //	dir.go                                 the directory's identity and lock
 //	verify.go, verify_*.go                 checking the directory of a stopped node
-//	dump.go, walk.go                       listing what it holds of a partition
+//	inspect.go                             the same for `chronik-server recover`
+//	dump.go, walk.go, export.go            listing what it holds of a partition
 //
 // To change the format of a file, change FORMAT.md and:
 //

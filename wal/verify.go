@@ -43,6 +43,7 @@ type stopped struct {
 	segments map[GroupID]*SegmentState
 	broken   map[GroupID]bool // the manifest is damaged
 	meter    meter
+	salvage  bool // read segments whose index is unusable without it
 }
 
 func openStopped(fsys vfs.FS, dir string, progress Progress) (*stopped, error) {

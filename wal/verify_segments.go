@@ -88,8 +88,15 @@ func (s *stopped) checkSegment(dir string, seg SegmentInfo, c *chain, g *groupLo
 			s.note("%s has %d bytes beyond the size in the manifest: an interrupted append", name, have-want)
 		}
 	}
+	if s.salvage && !k.short && !s.indexIntact(k.idxName, seg.Rows) {
+		s.problem(k.idxName, -1, "corrupt index; the segment is read without it")
+		k.short = true
+	}
 	if k.short {
 		c.next, c.off, c.begun, c.txns.unknown = 0, seg.NextOffset, true, true
+		if s.salvage {
+			return s.scanSegment(k.logName, min(seg.Bytes, sizeOf(s.fs, k.logName)), visit)
+		}
 		return nil
 	}
 	idx, err := s.fs.Open(k.idxName)

@@ -105,6 +105,9 @@
 //	everything works again soon after all faults have ended     simulate.go (Settled)
 //	… also without a node that never returns, while there is a  minority_test.go
 //	  majority
+//	after an unclean election or a recovery, what the survivor  last_resort_test.go
+//	  had and what is acknowledged later stays; old members
+//	  stay out
 //	stories of clusters, as their clients see them              scripts_test.go, testdata/clusters
 //	the same seed gives the same run                            simulation_test.go, every 20th seed
 //

@@ -1,6 +1,7 @@
 package actortest
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"hash/maphash"
@@ -28,10 +29,11 @@ type Invariants struct {
 	next    map[nodeGroup]wal.Index
 	seed    maphash.Seed
 	terms   map[promised]wal.Term
-	images  map[wal.Index]string
-	members map[wal.GroupID]members // of each group, as of the replica that has applied most
-	views   map[*cluster.View]bool  // of nodes that have applied metadata since newest was updated
-	newest  *cluster.Image          // the newest that any node ever had
+	images  map[imageAt]string
+	members map[wal.GroupID]members  // of each group, as of the replica that has applied most
+	views   map[*cluster.View]bool   // of nodes that have applied metadata since newest was updated
+	revived map[wal.GroupID]wal.Term // of each group's latest unclean election
+	newest  *cluster.Image           // the newest that any node ever had
 }
 
 type (
@@ -54,6 +56,12 @@ type (
 	groupIndex struct {
 		group wal.GroupID
 		index wal.Index
+		// era counts up with each unclean election or recovery, which replaces the end of the log.
+		era wal.Term
+	}
+	imageAt struct {
+		index          wal.Index
+		recoveredBelow wal.ReplicaID
 	}
 	nodeGroup struct {
 		node        int
@@ -66,6 +74,9 @@ type (
 		hash uint64
 	}
 )
+
+// eraTerms is the least number of terms that an unclean election skips.
+const eraTerms = 100_000
 
 // Watch begins to check a cluster:
 //
@@ -81,7 +92,8 @@ type (
 //     leader.
 func Watch(c *Cluster) *Invariants {
 	inv := &Invariants{c: c, leaders: map[groupTerm]wal.ReplicaID{}, votes: map[ballot]wal.ReplicaID{}, entries: map[groupIndex]entryHash{}, next: map[nodeGroup]wal.Index{}, seed: maphash.MakeSeed(),
-		terms: map[promised]wal.Term{}, images: map[wal.Index]string{}, members: map[wal.GroupID]members{}, views: map[*cluster.View]bool{}, newest: &cluster.Image{}}
+		terms: map[promised]wal.Term{}, images: map[imageAt]string{}, members: map[wal.GroupID]members{}, views: map[*cluster.View]bool{}, newest: &cluster.Image{},
+		revived: map[wal.GroupID]wal.Term{}}
 	c.OnEvent = inv.event
 	c.After(time.Second, inv.compareImages)
 	return inv
@@ -149,18 +161,19 @@ func (inv *Invariants) compareImages() {
 			inv.c.Fail("the metadata of node %d: %v", n.ID, err)
 			return
 		}
-		if known, ok := inv.images[im.Index]; ok && known != string(b) {
+		if known, ok := inv.images[imageAt{im.Index, im.RecoveredBelow}]; ok && known != string(b) {
 			inv.c.Fail("node %d has other metadata at entry %d than was seen before:\n%s\n%s", n.ID, im.Index, b, known)
 			return
 		}
-		inv.images[im.Index] = string(b)
+		inv.images[imageAt{im.Index, im.RecoveredBelow}] = string(b)
 	}
 }
 
 // compareMembers checks that the newest metadata name all members of a group.
 func (inv *Invariants) compareMembers(g wal.GroupID) {
 	for v := range inv.views {
-		if im := v.Image(); im.Index > inv.newest.Index {
+		if im := v.Image(); cmp.Or(cmp.Compare(im.RecoveredBelow, inv.newest.RecoveredBelow),
+			cmp.Compare(im.Index, inv.newest.Index)) > 0 {
 			inv.newest = im
 		}
 	}
@@ -172,7 +185,8 @@ func (inv *Invariants) compareMembers(g wal.GroupID) {
 	p := ref.Partition
 	named, conf := slices.Concat(p.Voters, p.TargetVoters, p.Former), inv.members[g].conf
 	for _, v := range slices.Concat(conf.GetVoters(), conf.GetVotersOutgoing(), conf.GetLearners(), conf.GetLearnersNext()) {
-		if !slices.Contains(named, wal.ReplicaID(v)) {
+		lost := p.Revival != nil && wal.ReplicaID(v).Generation() < p.Revival.Generation // it may be a lost log's member
+		if !lost && !slices.Contains(named, wal.ReplicaID(v)) {
 			inv.c.Fail("group %d has member %d, and the metadata name %v for the partition: its members are %v", g, v, named, conf)
 		}
 	}
@@ -198,18 +212,25 @@ func (c *Cluster) Misplaced() string {
 
 func (inv *Invariants) applied(n *Node, a *actors.Applied) {
 	at := nodeGroup{n.ID, n.incarnation, a.Incarnation, a.Group}
+	if v := n.View(); v != nil {
+		if p := v.Image().ByGroup[a.Group].Partition; p != nil && p.Revival != nil {
+			inv.revived[a.Group] = max(inv.revived[a.Group], p.Revival.Term)
+		}
+	}
 	for _, e := range a.Entries {
 		inv.Applied++
 		if want := inv.next[at]; want != 0 && e.Index < want {
 			inv.c.Fail("node %d applies entry %d of group %d, it should come after %d", n.ID, e.Index, a.Group, want-1)
 		}
 		inv.next[at] = e.Index + 1
-		k, h := groupIndex{a.Group, e.Index}, entryHash{e.Term, maphash.Bytes(inv.seed, e.Data)}
-		if known, ok := inv.entries[k]; ok && known != h {
+		k, h := groupIndex{a.Group, e.Index, e.Term / eraTerms}, entryHash{e.Term, maphash.Bytes(inv.seed, e.Data)}
+		// A survivor commits the end of its log, which the lost majority may have replaced in a later term.
+		forced := e.Term < inv.revived[a.Group]
+		if known, ok := inv.entries[k]; ok && known != h && (!forced || known.term == e.Term) {
 			inv.c.Fail("node %d applies another entry %d of group %d than was applied before (terms %d and %d)", n.ID, e.Index, a.Group, e.Term, known.term)
 		}
 		inv.entries[k] = h
-		if before, ok := inv.entries[groupIndex{a.Group, e.Index - 1}]; ok && before.term > e.Term {
+		if before, ok := inv.entries[groupIndex{a.Group, e.Index - 1, k.era}]; ok && !forced && before.term > e.Term {
 			inv.c.Fail("group %d: entry %d is of term %d, the one before it of term %d", a.Group, e.Index, e.Term, before.term)
 		}
 		if b, ok := batch.ParseHeader(e.Data); ok && a.Group != wal.MetaGroup && e.Data[0] == 0 {

@@ -31,8 +31,7 @@ type election struct {
 }
 
 // electLeaders answers ElectLeaders 0-2 (KIP-183, KIP-460). The current leader hands over to the
-// preferred replica if that is in sync. There are no unclean elections: a Raft group without a majority
-// has no leader until it has a majority again.
+// preferred replica if that is in sync. For unclean elections, see elect_unclean.go.
 func electLeaders(c *Call) {
 	req := c.Request.(*kmsg.ElectLeadersRequest)
 	resp := kmsg.NewPtrElectLeadersResponse()
@@ -78,7 +77,12 @@ func electLeaders(c *Call) {
 	for i := range req.Topics {
 		topic(req.Topics[i].Topic, req.Topics[i].Partitions, true)
 	}
-	c.awaitLeaders(resp, waiting, c.Monotonic()+millis(req.TimeoutMillis))
+	deadline := c.Monotonic() + millis(req.TimeoutMillis)
+	if req.ElectionType == electUnclean {
+		c.electUnclean(im, resp, waiting, deadline)
+		return
+	}
+	c.awaitLeaders(resp, waiting, deadline)
 }
 
 // refuseElections answers a request with an unknown election type.
@@ -112,10 +116,14 @@ func (c *Call) elect(im *cluster.Image, name string, index int32, kind int8) (ke
 	l := c.View().Leader(p.Group)
 	preferred := p.Replicas[0]
 	switch {
-	case kind == electUnclean && l.Leader != kafka.NoNode, kind == electPreferred && l.Leader == preferred:
+	case kind == electUnclean && l.Leader != kafka.NoNode && c.View().Online(l.Leader),
+		kind == electPreferred && l.Leader == preferred:
 		return kerror.ElectionNotNeeded, kerror.ElectionNotNeeded.Text(), nil
 	case kind == electUnclean:
-		return kerror.EligibleLeadersNotAvailable, kerror.EligibleLeadersNotAvailable.Text(), nil
+		if err := im.Require(cluster.Level2, "an unclean election"); err != nil {
+			return kerror.UnsupportedVersion, err.Error(), nil
+		}
+		return kerror.None, "", &election{partition: p}
 	case l.Leader == kafka.NoNode || !slices.Contains(l.InSync, preferred):
 		return kerror.PreferredLeaderNotAvailable, kerror.PreferredLeaderNotAvailable.Text(), nil
 	}

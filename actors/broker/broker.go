@@ -39,6 +39,7 @@ type child struct {
 	name    string
 	configs map[string]string
 	until   uint64 // the tick that ends its rest; 0: it gets ticks
+	revival uint32 // generation of the latest unclean election that it was told of
 }
 
 // Broker is the root actor.
@@ -75,6 +76,8 @@ type Broker struct {
 	admissions                  map[uint64]*peer                    // blank nodes being admitted, by token of the command
 	leading                     map[wal.GroupID]*cluster.Leadership // groups that this node leads, for gossip
 	said                        map[wal.GroupID]*cluster.Leadership // what leaders on other nodes last reported
+	leaderless                  map[wal.GroupID]bool                // replicas that knew no leader at the last look
+	superseded                  string                              // why this node is out, if its cluster was recovered without it
 	incarnation                 uint64
 	formed                      bool
 	current                     bool         // this node knows everything that the cluster knew when it started
@@ -248,6 +251,7 @@ func (b *Broker) tick(ctx actor.Context) {
 	b.tickOpen(ctx)
 	b.tickLeaders(ctx)
 	b.tickRenewals(ctx)
+	b.tickLeaderless()
 	b.tickOverfull(ctx)
 	b.logRefusals()
 	b.tickShutdown(ctx)
@@ -287,6 +291,8 @@ func (b *Broker) readiness(ctx actor.Context, m *message.NodeReady) {
 // whyNotCurrent returns what keeps this node from knowing everything that the cluster knows, or "".
 func (b *Broker) whyNotCurrent() string {
 	switch {
+	case b.superseded != "":
+		return b.superseded
 	case !b.formed:
 		return b.waitsFor()
 	case b.node.View.Leader(wal.MetaGroup).Leader == kafka.NoNode:

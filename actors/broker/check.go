@@ -67,6 +67,10 @@ func outsider(im *cluster.Image, id kafka.NodeID, d wal.DirectoryID, r wal.Repli
 	switch n := im.Nodes[id]; {
 	case r >= im.NextReplica:
 		return ""
+	case im.Superseded(r):
+		return fmt.Sprintf("cluster %s was rebuilt without node %d by `chronik-server recover`, so that node's data "+
+			"is outdated; export what you need with `verify-log --dump`, then start it with an empty data directory",
+			im.ClusterID, id)
 	case n == nil:
 		return fmt.Sprintf(
 			"node %d was removed from the cluster; to add it again, start it with an empty data directory", id)

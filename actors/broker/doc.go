@@ -63,6 +63,7 @@
 //	admit.go      nodes that join, come back without their disk, or leave
 //	check.go      which nodes this one talks to
 //	level.go      nodes that are too old for the feature level
+//	lost_quorum.go  what nodes say when a majority is gone
 //	peers.go      links, unknown nodes, gossip
 //	seen.go       members whose address has changed
 //	reconcile.go  starting and stopping replicas

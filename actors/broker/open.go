@@ -60,6 +60,9 @@ func (b *Broker) openUp(ctx actor.Context) {
 // so, and this node knows no leader of the metadata log. It may still lead partitions whose topics were
 // deleted since, and perhaps created again on other nodes. What it acknowledged would be lost.
 func (b *Broker) outcast() bool {
+	if b.superseded != "" { // the former members may still have a majority among themselves
+		return true
+	}
 	v := b.node.View
 	if l := v.Leader(wal.MetaGroup).Leader; l != kafka.NoNode && v.Online(l) {
 		return false

@@ -26,12 +26,18 @@ func (b *Broker) waitsFor() string {
 	if b.formed {
 		what = "for a majority to elect a leader"
 	}
-	switch {
+	hint := ""
+	if b.formed {
+		hint = "; " + recoverHint
+	}
+	switch lost := b.lostQuorum(); {
 	case len(refusals) > 0:
 		slices.Sort(refusals)
 		return "cannot form or join a cluster: " + strings.Join(slices.Compact(refusals), "; ")
+	case lost != "":
+		return lost
 	case len(missing) > 0:
-		return "waiting for " + strings.Join(missing, ", ") + " " + what
+		return "waiting for " + strings.Join(missing, ", ") + " " + what + hint
 	case !b.formed && !b.o.Settings.Bootstrap && len(b.peers.byID) == 0:
 		return "waiting to be contacted by a cluster that lists this node in --peers; none of --bootstrap, --peers " +
 			"and --join is set"

@@ -310,7 +310,7 @@ func (b *Broker) stranger(ctx actor.Context, f *peerlink.Frame) {
 	if p == nil {
 		why := b.whyStranger(h)
 		b.logStranger(h, why, f.Conn.Socket.RemoteAddr())
-		f.Conn.Refuse(why, b.isOut(h))
+		f.Conn.RefuseMember(why, b.isOut(h), peerlink.Superseded(b.o.Settings.ClusterSecret, b.node.View.Image(), h))
 		return
 	}
 	f.Conn.Hand(p.pid)
@@ -376,6 +376,9 @@ func (b *Broker) tellReplicas(ctx actor.Context, m any) {
 
 // peerRefused stores, and logs once per reason, why there is no link.
 func (b *Broker) peerRefused(m *message.PeerRefused) {
+	if m.Superseded {
+		b.superseded = m.Why
+	}
 	if m.Taken && !b.formed {
 		b.idTaken()
 		return

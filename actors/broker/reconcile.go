@@ -129,6 +129,7 @@ func (b *Broker) reconcilePartition(ctx actor.Context, im *cluster.Image, t *clu
 			c.configs = configs
 			ctx.Send(c.pid, &message.ConfigChanged{Configs: configs})
 		}
+		c.revived(ctx, p.Revival)
 		if !slices.Equal(c.target, p.TargetVoters) {
 			c.target = p.TargetVoters
 			ctx.Send(c.pid, &message.TargetChanged{Target: c.target})
@@ -228,6 +229,7 @@ func (b *Broker) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster.Pa
 	b.node.Replicas.Store(int64(len(b.order)))
 	b.awake.add(p.Group)
 	b.replicas[p.Group] = &child{pid: pid, self: self, target: p.TargetVoters, topic: t.ID, name: name, configs: configs}
+	b.replicas[p.Group].revived(ctx, p.Revival) // before peers can reach it
 	b.node.View.SetReplica(p.Group, pid)
 	if b.disk.Full {
 		d := b.disk

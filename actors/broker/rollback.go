@@ -87,6 +87,19 @@ func resumeRejoin(o Options) (Options, error) {
 	return o, nil
 }
 
+// CancelRejoin makes a rolled-back directory start with its own data again. It is for a recovery, after which there
+// is no cluster to rejoin.
+func CancelRejoin(fsys vfs.FS, dir string) error {
+	done := path.Join(dir, rejoinedName) // the next start deletes it
+	if err := fsys.RemoveAll(done); err != nil {
+		return err
+	}
+	if err := fsys.Rename(path.Join(dir, rejoinName), done); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return fsys.SyncDir(dir)
+}
+
 // replaceIdentity moves a directory's data to aside, and gives it the snapshot and format from its subdirectory
 // rejoinName. It can be repeated after a crash at any point.
 func replaceIdentity(fsys vfs.FS, dir, aside string, d *wal.Dir, f wal.Format) error {

@@ -37,6 +37,8 @@ type Image struct {
 	// Retired lists the directories of nodes that left, or were registered again with another directory,
 	// oldest first. They can never return.
 	Retired []wal.DirectoryID
+	// RecoveredBelow is the first registration number after the latest `chronik-server recover`; 0 if there was none.
+	RecoveredBelow wal.ReplicaID
 }
 
 // PartitionRef is a partition and its topic.
@@ -100,6 +102,8 @@ type Partition struct {
 	// Former lists replicas that were added for earlier targets. They may vote until the present target is
 	// reached.
 	Former []wal.ReplicaID `json:"Former,omitempty"`
+	// Revival is the latest unclean election; nil if there was none. It needs feature level 2.
+	Revival *Revival `json:"Revival,omitempty"`
 }
 
 // Partition returns the partition with an index, or nil. The topic may be nil.

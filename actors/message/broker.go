@@ -77,6 +77,8 @@ type PeerRefused struct {
 	ByUs  bool
 	Out   bool // for good: this node's directory is no longer a member of the cluster
 	Taken bool // a running node has this node's id
+	// Superseded says that the peer has proved that the cluster was recovered without this node.
+	Superseded bool
 }
 
 // EnsureTopic asks the broker to create a topic automatically. Success is visible in the metadata image

@@ -78,4 +78,5 @@ type SegmentChunk struct {
 type DescribeAway struct {
 	ReplyTo
 	Group wal.GroupID
+	Log   bool // ask any replica for its log instead; if it has one, the answer is DescribeLogReply. Feature level 2.
 }

@@ -69,21 +69,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		if err = json.Unmarshal(body, &c); err == nil {
 			out = d.allocateProducers(&c)
 		}
-	case message.CmdRegister:
-		var c message.Register
-		if err = json.Unmarshal(body, &c); err == nil {
-			out = d.register(&c)
-		}
-	case message.CmdUnregister:
-		var c message.Unregister
-		if err = json.Unmarshal(body, &c); err == nil {
-			out = d.unregister(&c)
-		}
-	case message.CmdSetVoter:
-		var c message.SetVoter
-		if err = json.Unmarshal(body, &c); err == nil {
-			out = d.setVoter(&c)
-		}
+	case message.CmdRegister, message.CmdUnregister, message.CmdSetVoter:
+		out, err = d.decideNodes(kind, body)
 	case message.CmdReassign:
 		var c message.Reassign
 		if err = json.Unmarshal(body, &c); err == nil {
@@ -103,6 +90,11 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out, err = d.decideAccess(kind, body)
 	case message.CmdAlterUsers:
 		out, err = d.decideUsers(body)
+	case message.CmdRevive:
+		var c message.Revive
+		if err = json.Unmarshal(body, &c); err == nil {
+			out = d.revive(&c)
+		}
 	case message.CmdUpdateNode:
 		var n cluster.Node
 		if err = json.Unmarshal(body, &n); err == nil {
@@ -116,6 +108,28 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 	}
 	out.records = d.out
 	return out
+}
+
+// decideNodes is decide for the commands about members.
+func (d *decider) decideNodes(kind message.CommandKind, body json.RawMessage) (out decision, err error) {
+	switch kind {
+	case message.CmdRegister:
+		var c message.Register
+		if err = json.Unmarshal(body, &c); err == nil {
+			out = d.register(&c)
+		}
+	case message.CmdUnregister:
+		var c message.Unregister
+		if err = json.Unmarshal(body, &c); err == nil {
+			out = d.unregister(&c)
+		}
+	case message.CmdSetVoter:
+		var c message.SetVoter
+		if err = json.Unmarshal(body, &c); err == nil {
+			out = d.setVoter(&c)
+		}
+	}
+	return out, err
 }
 
 func (d *decider) createTopics(c *message.CreateTopics) decision {

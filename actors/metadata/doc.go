@@ -51,6 +51,7 @@
 //	access.go                ACLs and quotas
 //	users.go                 SCRAM credentials
 //	records.go, apply.go     what is logged, and what it changes in the image
+//	revive.go, recover.go    unclean elections; a cluster of one from a surviving directory
 //	snapshot.go, files.go    snapshots
 //
 // Who leads a partition later is decided elsewhere: after a leader's death in raftgroup/election.go, when a

@@ -44,7 +44,7 @@ func (m *Metadata) Durable(wal.Index, wal.Term) {}
 func (m *Metadata) Apply(entries []wal.Entry) {
 	ctx := m.g.Context()
 	before := m.image
-	next := draft(before)
+	next, revives := draft(before), false
 	for i := range entries {
 		e := &entries[i]
 		if e.Type == wal.EntryNormal && len(e.Data) > 0 {
@@ -55,6 +55,7 @@ func (m *Metadata) Apply(entries []wal.Entry) {
 			next.Index = e.Index
 			for k := range x.Records {
 				apply(next, &x.Records[k])
+				revives = revives || x.Records[k].revives()
 			}
 		}
 		m.pos = wal.Position{Index: e.Index, Term: e.Term}
@@ -66,6 +67,9 @@ func (m *Metadata) Apply(entries []wal.Entry) {
 	next.MetaVoters = votersOf(m.conf)
 	m.image = next
 	failpoint.Here(failpoint.MetadataApplied)
+	if revives { // a survivor must know from its next start on which replicas to ignore
+		m.snapshot()
+	}
 	m.publish(ctx, before)
 	m.settle(ctx)
 	m.catchUp(ctx)

@@ -44,7 +44,7 @@ func (d *decider) register(c *message.Register) decision {
 			return refuse(kerror.InvalidRegistration, fmt.Sprintf("node %d has an empty data directory, and %d "+
 				"partitions have no quorum without its old directory %s: %s. If that disk is not mounted, mount it "+
 				"and restart the node. If it is lost, delete these topics, or start the node with --lost-directory "+
-				"%s, which leaves these partitions without a leader",
+				"%s, which leaves these partitions without a leader until `chronik-server cluster unclean-election`",
 				n.ID, len(names), have.Directory, few(names), have.Directory))
 		}
 	}

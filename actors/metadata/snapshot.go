@@ -44,6 +44,8 @@ type snapshot struct {
 	Access         *accessRecord                `json:"Access,omitempty"`
 
 	DeletedNames map[string]wal.Index `json:"DeletedNames,omitempty"`
+
+	RecoveredBelow wal.ReplicaID `json:"RecoveredBelow,omitempty"`
 }
 
 // conf returns the configuration of __meta at the snapshot.
@@ -60,6 +62,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 		Voters: conf.GetVoters(), Learners: conf.GetLearners(), VotersOutgoing: conf.GetVotersOutgoing(), LearnersNext: conf.GetLearnersNext(), AutoLeave: conf.GetAutoLeave(),
 		BrokerConfigs: im.BrokerConfigs, GroupConfigs: im.GroupConfigs, ClientMetrics: im.ClientMetrics, Levels: im.Levels, LevelsEpoch: im.LevelsEpoch, Retired: im.Retired, NextGroup: im.NextGroup, NextReplica: im.NextReplica, NextProducer: im.NextProducer}
 	s.Access, s.Users = accessOf(im), im.Users.All()
+	s.RecoveredBelow = im.RecoveredBelow
 	for _, n := range im.Nodes {
 		s.Nodes = append(s.Nodes, n)
 	}
@@ -119,7 +122,7 @@ func (s *snapshot) image() *cluster.Image {
 	im.DeletedNames = s.DeletedNames
 	maps.Copy(im.ClientMetrics, s.ClientMetrics)
 	maps.Copy(im.Levels, s.Levels)
-	im.LevelsEpoch = s.LevelsEpoch
+	im.LevelsEpoch, im.RecoveredBelow = s.LevelsEpoch, s.RecoveredBelow
 	applyAccess(im, s.Access)
 	applyUsers(im, s.Users)
 	im.NextGroup, im.NextReplica, im.NextProducer = s.NextGroup, s.NextReplica, s.NextProducer

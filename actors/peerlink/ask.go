@@ -27,6 +27,7 @@ type asking struct {
 type describe struct {
 	Token uint64      `json:"Token"`
 	Group wal.GroupID `json:"Group"`
+	Log   bool        `json:"Log,omitempty"`
 }
 
 type described struct {
@@ -34,6 +35,8 @@ type described struct {
 	Reason        kerror.Code  `json:"Reason"`
 	HighWatermark kafka.Offset `json:"HighWatermark"`
 	LogStart      kafka.Offset `json:"LogStart"`
+
+	Log *message.ReplicaLog `json:"Log,omitempty"`
 }
 
 func (d *described) reply(to message.ReplyTo) *message.DescribeReplicaReply {
@@ -56,7 +59,7 @@ func (l *Link) ask(ctx actor.Context, m *message.DescribeAway) {
 	}
 	l.token++
 	l.asked[l.token] = m.ReplyTo
-	l.send([][]byte{encodeJSON(kindDescribe, describe{l.token, m.Group})})
+	l.send([][]byte{encodeJSON(kindDescribe, describe{l.token, m.Group, m.Log})})
 }
 
 // forget answers what the peer will not answer any more, since the connection ended.
@@ -71,7 +74,14 @@ func (l *Link) forget(ctx actor.Context) {
 // answer sends the peer what a replica answers. The connection may be another one by now, and not ready.
 func (l *Link) answer(m *message.DescribeReplicaReply) {
 	if l.state == up {
-		l.send([][]byte{encodeJSON(kindDescribed, described{m.Token, m.Reason, m.HighWatermark, m.LogStart})})
+		l.send([][]byte{encodeJSON(kindDescribed, described{m.Token, m.Reason, m.HighWatermark, m.LogStart, nil})})
+	}
+}
+
+// answerLog is answer for a question about a replica's log.
+func (l *Link) answerLog(m *message.DescribeLogReply) {
+	if l.state == up {
+		l.send([][]byte{encodeJSON(kindDescribed, described{Token: m.Token, Log: m.Log})})
 	}
 }
 
@@ -82,9 +92,12 @@ func (l *Link) describe(ctx actor.Context, kind byte, body []byte) error {
 		if json.Unmarshal(body, &q) != nil {
 			return errMalformed
 		}
-		if to := l.local(q.Group); to != nil && q.Group != wal.MetaGroup && l.theirs.Replica != 0 {
-			ctx.Send(to, &message.DescribeReplica{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: q.Token}})
-		} else {
+		switch to, back := l.local(q.Group), (message.ReplyTo{PID: ctx.Self(), Token: q.Token}); {
+		case to != nil && q.Group != wal.MetaGroup && l.theirs.Replica != 0 && q.Log:
+			ctx.Send(to, &message.DescribeLog{ReplyTo: back})
+		case to != nil && q.Group != wal.MetaGroup && l.theirs.Replica != 0:
+			ctx.Send(to, &message.DescribeReplica{ReplyTo: back})
+		default:
 			l.answer(&message.DescribeReplicaReply{Answered: message.Answered{Token: q.Token}, Reason: kerror.NotLeaderOrFollower})
 		}
 		return nil
@@ -95,7 +108,11 @@ func (l *Link) describe(ctx actor.Context, kind byte, body []byte) error {
 	}
 	if to, ok := l.asked[a.Token]; ok {
 		delete(l.asked, a.Token)
-		to.Send(ctx, a.reply(to))
+		if a.Log != nil {
+			to.Send(ctx, &message.DescribeLogReply{Answered: message.Answered{Token: to.Token}, Log: a.Log})
+		} else {
+			to.Send(ctx, a.reply(to))
+		}
 	}
 	return nil
 }

@@ -73,7 +73,10 @@ func ReadHello(frame []byte) (*Hello, error) {
 
 // Refuse tells the peer why it is refused, and with out that it is no longer a member of the cluster. Then
 // it closes the connection.
-func (c *Conn) Refuse(why string, out bool) {
+func (c *Conn) Refuse(why string, out bool) { c.RefuseMember(why, out, nil) }
+
+// RefuseMember is Refuse with the result of Superseded.
+func (c *Conn) RefuseMember(why string, out bool, superseded []byte) {
 	s := c.Socket
-	s.Send([][]byte{encodeJSON(kindRefuse, refusal{why, out})}, s.Close)
+	s.Send([][]byte{encodeJSON(kindRefuse, refusal{why, out, superseded})}, s.Close)
 }

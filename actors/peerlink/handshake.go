@@ -72,6 +72,8 @@ type proof struct {
 type refusal struct {
 	Why string `json:"Why"`
 	Out bool   `json:"Out"` // the peer is no longer a member of the cluster, and with its directory can never be
+
+	Superseded []byte `json:"Superseded,omitempty"` // see Superseded
 }
 
 // prove returns an HMAC over both hellos and the role of the prover, so that a proof can be neither

@@ -145,6 +145,8 @@ func (l *Link) Receive(ctx actor.Context) {
 		l.send([][]byte{encodeJSON(kindSegmentRequest, m)})
 	case *message.SegmentChunk:
 		l.send(encodeChunk(m))
+	case *message.DescribeLogReply:
+		l.answerLog(m)
 	case *message.DescribeAway:
 		l.ask(ctx, m)
 	case *message.DescribeReplicaReply:
@@ -244,7 +246,7 @@ func (l *Link) incoming(ctx actor.Context, m *Incoming) {
 			why = Taken(m.Hello, l.theirs.Directory)
 		}
 		ctx.Send(l.o.Node.View.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: why, ByUs: true})
-		m.Conn.Refuse(why, l.o.Out(m.Hello))
+		l.turnAway(m.Conn, why, m.Hello)
 		return
 	}
 	if l.conn != nil {
@@ -292,7 +294,8 @@ func (l *Link) received(ctx actor.Context, kind byte, body []byte) error {
 			return errMalformed
 		}
 		ctx.Send(l.o.Node.View.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: r.Why, Out: r.Out,
-			Taken: l.state != proving && IsTaken(r.Why, l.o.Node.View.NodeID)}) // while proving, it may be anybody
+			Superseded: l.supersedes(&r),
+			Taken:      l.state != proving && IsTaken(r.Why, l.o.Node.View.NodeID)}) // while proving, it may be anybody
 		l.backoff = backoffTo
 		l.down(ctx)
 		return nil
@@ -360,7 +363,7 @@ func (l *Link) refuse(ctx actor.Context, why string) {
 		return
 	}
 	ctx.Send(l.o.Node.View.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: why, ByUs: true})
-	l.conn.Refuse(why, l.o.Out(&l.theirs))
+	l.turnAway(l.conn, why, &l.theirs)
 	l.backoff = backoffTo
 	l.down(ctx)
 }

@@ -43,4 +43,7 @@
 //  11. After a leader's death the other voters campaign one after the other (election.go). None campaigns
 //     while an election in which it voted may still succeed; how long that is depends on how long votes
 //     take to become durable.
+//
+//  12. Only the survivor of an unclean election commits without a majority (revive.go). It does so in a term above
+//     all earlier ones, and no message of a replica from before that election reaches Raft afterwards.
 package raftgroup

@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"chronik/actors"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/raftnode"
 	"chronik/wal"
@@ -110,6 +111,7 @@ type Group struct {
 	snapshots  map[wal.ReplicaID]onTheWay
 	members    membership
 	rest       quiescence
+	revival    *cluster.Revival
 }
 
 // New returns a group that continues from what was recovered. The owner calls Begin when it gets its Started
@@ -269,7 +271,7 @@ func (g *Group) kick() {
 }
 
 func (g *Group) step(m *message.RaftMessage) {
-	if m.Msg == nil {
+	if m.Msg == nil || g.revival.Excludes(wal.ReplicaID(m.Msg.GetFrom())) {
 		return
 	}
 	if lastHeartbeat(m.Msg) {

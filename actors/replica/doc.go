@@ -83,6 +83,7 @@
 //	copy.go          catching up from a leader's segments
 //	repair.go        damaged segments
 //	renew.go         damaged compacted segments
+//	revive.go        unclean elections
 //	isr.go           the in-sync replicas
 //	membership.go    reassignments; their steps are in raftgroup/members.go
 package replica

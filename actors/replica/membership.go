@@ -93,7 +93,10 @@ func (r *Replica) metadataAnswered(ctx actor.Context, m *message.MetaCommandRepl
 // driveMembers moves the group towards the target of a reassignment, normally on ticks. When the target is
 // reached, it asks the majority; after that, tellReached tells the metadata log.
 func (r *Replica) driveMembers(ctx actor.Context) {
-	if r.o.Target == nil || !r.confirmed || !r.asWanted(ctx) || !r.g.Lead(ctx, raftgroup.Members{Voters: r.o.Target}) || r.now.Sub(r.target.told) < tellAgain {
+	if r.o.Target == nil || !r.confirmed || r.g.Reviving() {
+		return
+	}
+	if !r.asWanted(ctx) || !r.g.Lead(ctx, raftgroup.Members{Voters: r.o.Target}) || r.now.Sub(r.target.told) < tellAgain {
 		return
 	}
 	r.target.told = r.now

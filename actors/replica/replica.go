@@ -263,6 +263,10 @@ func (r *Replica) receive(ctx actor.Context) {
 		r.configure(m.Configs)
 	case *message.TargetChanged:
 		r.o.Target = m.Target
+	case *message.Revived:
+		r.g.SetRevival(m.Revival)
+	case *message.DescribeLog:
+		m.Send(ctx, &message.DescribeLogReply{Answered: message.Answered{Token: m.Token}, Log: r.describeLog()})
 	case *message.MetaCommandReply:
 		r.metadataAnswered(ctx, m)
 	case *message.DiskState:
@@ -297,6 +301,7 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.expireVerifications(ctx)
 	r.tickRenewal(ctx)
 	r.tickCopy(ctx)
+	r.tickRevival(ctx)
 	r.tickRepair(ctx)
 	r.sweepInSync(ctx)
 	r.driveMembers(ctx)

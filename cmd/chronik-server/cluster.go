@@ -24,6 +24,8 @@ Inspects and manages a running cluster through the Kafka API of any node.
   add-node [RAFT-HOST:PORT]     print the command that starts a new node; the address is the --raft-addr of any
                                 running node, as seen from the new machine
   upgrade [--dry-run]           show each node's version and raise the cluster feature level; this cannot be undone
+  unclean-election [TOPIC-P… or --all] [--accept-data-loss]
+                                list partitions without a leader, or revive them from their best surviving replica
 
 Options
   --bootstrap-server HOST:PORT[,…]  Kafka addresses of one or more running nodes (default: localhost:9092)
@@ -69,13 +71,16 @@ func clusterCommand() *cli.Command {
 			sub("add-node", "print the command that starts a new node", "[RAFT-HOST:PORT]", (*operator).addNode),
 			sub("upgrade", "show node versions and raise the cluster feature level", "", (*operator).upgrade,
 				&cli.BoolFlag{Name: "dry-run", Usage: "only check whether the level can be raised"}),
+			sub("unclean-election", "revive partitions that have lost their majority", "[TOPIC-PARTITION…]",
+				(*operator).uncleanElection, &cli.BoolFlag{Name: "all", Usage: "all partitions without a leader"},
+				&cli.BoolFlag{Name: "accept-data-loss", Usage: "elect, even though acknowledged records may be lost"}),
 		},
 	}
 }
 
 func clusterCommands() []string {
 	return []string{"status", "transfer-leader", "rebalance", "set-replication-factor", "remove-node", "add-node",
-		"upgrade"}
+		"upgrade", "unclean-election"}
 }
 
 func bootstrapFlag() cli.Flag {
@@ -91,7 +96,7 @@ func moveFlags() []cli.Flag {
 }
 
 // clusterSwitches are the options that take no value.
-var clusterSwitches = []string{"dry-run", "all", "force", "tls", "update", "help", "h"}
+var clusterSwitches = []string{"dry-run", "accept-data-loss", "all", "force", "tls", "update", "help", "h"}
 
 // flagsFirst allows options of cluster, group and fault anywhere after the command, by moving them before
 // the other arguments, where cli expects them.

@@ -295,7 +295,9 @@ func (o *operator) lookAtQuorum(v *view) (known []int32) {
 	r, err := req.RequestWith(ctx, o.cl)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		err = errors.New("no leader; start the stopped nodes, because a majority of the voters is required")
+		err = errors.New("no leader; start the stopped nodes, because a majority of the voters is required; " +
+			"if a majority of the disks is lost for good, stop a node that has its data and run " +
+			"`chronik-server recover DIR` there")
 	case err != nil:
 	case r.ErrorCode != 0:
 		err = refusalOf(r.ErrorCode, r.ErrorMessage)

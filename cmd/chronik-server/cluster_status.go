@@ -166,6 +166,9 @@ func (s *clusterStatus) table(out io.Writer) error {
 	fmt.Fprintf(out, "\n%s\n", plural(s.Partitions, "partition"))
 	fmt.Fprintf(out, "under-replicated: %s\n", s.UnderReplicated)
 	fmt.Fprintf(out, "offline (no leader): %s\n", s.Leaderless)
+	if s.Leaderless.Count > 0 && s.Quorum.Problem == "" {
+		fmt.Fprintln(out, "  start their nodes; if those disks are lost, see `chronik-server cluster unclean-election`")
+	}
 	fmt.Fprintf(out, "reassignments in progress: %d\n", len(s.Reassignments))
 	for i, r := range s.Reassignments {
 		if i == mostNamed {

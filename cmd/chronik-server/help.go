@@ -20,12 +20,15 @@ Commands
   standalone                    run a single broker; the default command
   raft-cluster [RAFT_OPTIONS]   run one node of a cluster
   cluster COMMAND               inspect and change a running cluster: status, transfer-leader, rebalance,
-                                set-replication-factor, remove-node, add-node; see cluster --help
+                                set-replication-factor, remove-node, add-node, upgrade, unclean-election;
+                                see cluster --help
   group why GROUP               show why a consumer group rebalanced
   user COMMAND                  manage the users who log in with a password: create, list, delete
   fault COMMAND                 inject failures into a node that allows it: add, list, clear; see fault --help
-  verify-log DIR [--dump TOPIC-P [--records]]
+  verify-log DIR [--dump TOPIC-P [--records | --json]]
                                 check the data directory of a stopped node, or list its data of a partition
+  recover DIR [--accept-data-loss]
+                                make a surviving node a cluster of one, after the majority of the disks was lost
   version                       print the version
   completion bash|zsh|fish      print a script for shell completion
 

@@ -18,7 +18,7 @@ import (
 	"chronik/wal/vfs"
 )
 
-const verifyLogUsage = `chronik-server verify-log DIR [--dump TOPIC-P [--records]]
+const verifyLogUsage = `chronik-server verify-log DIR [--dump TOPIC-P [--records | --json]]
 
 Verifies the data directory of a stopped node without modifying it: the checksums of the write-ahead log and of every
 batch, that offsets are contiguous, and that leader epochs never decrease. Exits with 1 if it finds corruption.
@@ -26,13 +26,15 @@ batch, that offsets are contiguous, and that leader epochs never decrease. Exits
   --dump TOPIC-P   instead of the summary, print one line per batch of this partition and its high watermark;
                    the part of each line before "where" is the same on every replica
   --records        with --dump: also print each record, with the length and hash of its key and value
+  --json           with --dump: print the records instead, one JSON object per line, with key, value and headers;
+                   what is corrupt is skipped and reported
 `
 
 func verifyLogCommand() *cli.Command {
 	return &cli.Command{
 		Name:               "verify-log",
 		Usage:              "check the data directory of a stopped node",
-		ArgsUsage:          "DIR [--dump TOPIC-P [--records]]",
+		ArgsUsage:          "DIR [--dump TOPIC-P [--records | --json]]",
 		CustomHelpTemplate: verifyLogUsage,
 		SkipFlagParsing:    true, // options may follow DIR
 		Action: func(c *cli.Context) error {
@@ -53,6 +55,7 @@ type verification struct {
 	dir      string
 	dump     string
 	records  bool
+	json     bool
 }
 
 // parse parses the arguments. Options may come before or after DIR.
@@ -61,6 +64,7 @@ func (v *verification) parse(args []string) error {
 	set.SetOutput(io.Discard)
 	set.StringVar(&v.dump, "dump", "", "")
 	set.BoolVar(&v.records, "records", false, "")
+	set.BoolVar(&v.json, "json", false, "")
 	var dirs []string
 	for {
 		if err := set.Parse(args); err != nil {
@@ -79,6 +83,8 @@ func (v *verification) parse(args []string) error {
 		return usage("verify-log requires exactly one directory\n%s", verifyLogUsage)
 	case v.records && v.dump == "":
 		return usage("--records requires --dump TOPIC-P")
+	case v.json && (v.dump == "" || v.records):
+		return usage("--json requires --dump TOPIC-P, and cannot be combined with --records")
 	}
 	v.dir = dirs[0]
 	return nil
@@ -94,7 +100,9 @@ func (v *verification) run(args []string) error {
 		return err
 	}
 	var r *wal.Report
-	if v.dump != "" {
+	if v.json {
+		r, err = wal.Export(v.fs, v.dir, v.dump, v.progress, v.out)
+	} else if v.dump != "" {
 		r, err = wal.Dump(v.fs, v.dir, v.dump, wal.DumpOptions{Records: v.records, Progress: v.progress}, v.out)
 	} else if r, err = wal.Verify(v.fs, v.dir, v.progress); err == nil {
 		v.checkMetadata(r)

@@ -1,0 +1,255 @@
+package actortest
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/cryptotest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
+	"chronik/actors/metadata"
+	"chronik/actors/recovery"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+	"chronik/wal/vfs"
+)
+
+// eachLossSeed runs seeds 1 to CHRONIK_SIM_LOSSES.
+func eachLossSeed(t *testing.T, run func(t *testing.T, seed uint64)) {
+	seeds := suite.Size[uint64](t, 2, 40)
+	if n, err := strconv.ParseUint(os.Getenv("CHRONIK_SIM_LOSSES"), 10, 64); err == nil {
+		seeds = n
+	}
+	for seed := uint64(1); seed <= seeds; seed++ {
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { run(t, seed) })
+	}
+}
+
+// startLoss starts a cluster whose partitions are written and moved under faults.
+func startLoss(t *testing.T, seed uint64, nodes int) (*lossClients, *Faults) {
+	c := NewCluster(seed, nodes)
+	c.Brief = true
+	c.Turn()
+	cryptotest.SetGlobalRandom(t, c.Seed)
+	if os.Getenv("CHRONIK_SIM_TELL") != "" {
+		c.Tell(func(line string) { fmt.Println(line) })
+	}
+	Watch(c)
+	for _, n := range c.Nodes {
+		n.Settings.ClusterSecret = "secret"
+		n.Start()
+	}
+	w := &lossClients{t: t, c: c, client: c.NewClient("admin")}
+	w.client.CreateTopic("t", partitions, 3, w.start)
+	w.await("the first records", func() bool { return len(w.acks) > 20 })
+	w.moving = true
+	f := NewFaults(c)
+	w.await("faults", func() bool { return f.Count >= 3+int(seed%8) })
+	return w, f
+}
+
+// TestSimulationUncleanElection: two of five nodes are lost, and an operator asks for unclean elections again and
+// again. In odd seeds faults go on meanwhile; in even ones the survivors were in sync, so nothing may be lost.
+// Then the nodes return, with their old data or with none.
+func TestSimulationUncleanElection(t *testing.T) {
+	eachLossSeed(t, func(t *testing.T, seed uint64) {
+		w, f := startLoss(t, seed, 5)
+		c, inSync := w.c, seed%2 == 0
+		if w.moving = false; inSync {
+			w.settle(f)
+		}
+		var lost []*Node
+		var first []kafka.NodeID
+		w.await("a node with the metadata", func() bool {
+			if im := w.newest(); im != nil && im.Topics["t"] != nil {
+				first = im.Topics["t"].Partitions[0].Replicas
+			}
+			return first != nil
+		})
+		for _, id := range first[:2] {
+			lost = append(lost, c.Nodes[id-1])
+			c.Nodes[id-1].Leave()
+		}
+		w.paused, w.electing = false, true
+		w.elect()
+		if more := f.Count + 10; !inSync {
+			w.await("faults during elections", func() bool { return f.Count >= more })
+		}
+		f.Stop()
+		c.RunFor(lateFaults)
+		w.awaitAcks()
+		w.electing = false
+		c.RunFor(2 * clientRequest)
+		for _, n := range lost {
+			if c.Rand.IntN(3) == 0 {
+				n.Disk = vfs.NewMem()
+				n.Settings.LostDirectory = w.newest().Nodes[kafka.NodeID(n.ID)].Directory.String()
+			}
+			n.Return()
+		}
+		w.awaitAcks()
+		w.settle(f)
+		if inSync && w.newest().Topics["t"].Partitions[0].Revival == nil {
+			t.Error("partition 0 had no unclean election")
+		}
+		w.verify(inSync)
+	})
+}
+
+// TestSimulationRecover: all nodes but one are lost. The survivor is recovered, with power cuts in the middle of
+// that and of its start. The old nodes return and must stay out; with empty disks they join.
+func TestSimulationRecover(t *testing.T) {
+	eachLossSeed(t, func(t *testing.T, seed uint64) {
+		w, f := startLoss(t, seed, []int{3, 5}[seed%2])
+		c := w.c
+		survivor := c.Nodes[c.Rand.IntN(len(c.Nodes))]
+		survivor.Leave() // the others go on without it for a while
+		f.Stop()
+		c.RunFor(lateFaults)
+		producer := w.producerID()
+		w.moving, w.paused = false, true
+		var others []*Node
+		for _, n := range c.Nodes {
+			if n.Leave(); n != survivor {
+				others = append(others, n)
+			}
+		}
+		c.RunFor(2 * clientRequest)
+
+		if seed%3 == 0 { // it was found to be rolled back, and waited to rejoin
+			if err := survivor.Disk.MkdirAll("data/rejoining"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		plan := recoverWithPowerCuts(t, survivor)
+		survivor.Return()
+		for range 3 {
+			survivor.CrashAtDisk(1 + c.Rand.IntN(30))
+			c.RunFor(time.Duration(c.Rand.IntN(400)) * time.Millisecond)
+			survivor.Crash()
+			survivor.CrashAtDisk(0)
+			survivor.Start()
+		}
+		for _, n := range others {
+			n.Return()
+		}
+		if c.RunFor(20 * time.Second); !w.refusing(others) { // by now they have elected a leader among themselves
+			t.Error("old members serve clients")
+		}
+		for i, p := range plan.Partitions {
+			if got := len(w.read(int32(i))); p.Stored != nil && int64(got) != max(0, p.Stored.NextOffset) {
+				t.Fatalf("%s ends at %d, but the directory held records up to %d", p.Name, got, p.Stored.NextOffset)
+			}
+		}
+		if next := w.producerID(); next <= producer {
+			t.Errorf("producer id %d follows %d", next, producer)
+		}
+		w.paused = false
+		w.awaitAcks()
+
+		for _, n := range others {
+			n.Crash()
+			n.Disk = vfs.NewMem()
+			n.Start()
+		}
+		w.await("all nodes", func() bool { return len(survivor.View().Image().Nodes) == len(c.Nodes) })
+		for p := range int32(partitions) {
+			w.await("three replicas", func() bool {
+				w.move(p)
+				c.RunFor(time.Second)
+				return len(survivor.View().Image().Topics["t"].Partitions[p].Replicas) == 3
+			})
+		}
+		w.awaitAcks()
+		w.settle(f)
+		w.verify(false)
+	})
+}
+
+// recoverWithPowerCuts interrupts the recovery at each disk operation in turn, until it has taken effect.
+func recoverWithPowerCuts(t *testing.T, n *Node) (plan *recovery.Plan) {
+	for allowed := 0; ; allowed++ {
+		n.Disk.Before = nil
+		next, err := recovery.Open(n.Disk, n.Settings.DataDir, nil)
+		if errors.Is(err, metadata.ErrAlone) && plan != nil {
+			return plan
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		plan = next
+		left := allowed
+		n.Disk.Before = func(string, string) error {
+			if left--; left < 0 {
+				return syscall.EIO
+			}
+			return nil
+		}
+		err = plan.Apply()
+		_ = plan.Close()
+		n.Disk = n.Disk.Crash(n.world.Rand, 0.5)
+		if n.Disk.Before = nil; err == nil {
+			return plan
+		}
+	}
+}
+
+// refusing reports whether none of the nodes answers a client.
+func (w *lossClients) refusing(nodes []*Node) bool {
+	answers := 0
+	for _, n := range nodes {
+		w.c.NewClient("probe").Ask(KafkaAddr(n.ID), kmsg.NewPtrApiVersionsRequest(), func(_ kmsg.Response, err error) {
+			if !errors.Is(err, errClosed) {
+				answers++
+			}
+		})
+	}
+	w.c.RunFor(clientRequest + time.Second)
+	return answers == 0
+}
+
+// verify checks what still holds after a loss: no record occurs twice, all replicas are equal, and whatever was
+// acknowledged since a partition's last unclean election is at its offset. With lossless, so is everything else.
+func (w *lossClients) verify(lossless bool) {
+	w.t.Helper()
+	for _, p := range w.newest().Topics["t"].Partitions {
+		values, seen := w.read(int32(p.Index)), map[string]bool{}
+		for offset, v := range values {
+			if seen[v] {
+				w.t.Errorf("partition %d: %q is at offset %d again", p.Index, v, offset)
+			}
+			seen[v] = true
+		}
+		for _, a := range w.acks {
+			if a.partition != int32(p.Index) || !lossless && p.Revival != nil && a.term < p.Revival.Term {
+				continue
+			}
+			if a.offset >= int64(len(values)) || values[a.offset] != a.value {
+				w.t.Fatalf("partition %d lost %+v; its last unclean election: %+v", p.Index, a, p.Revival)
+			}
+		}
+		for _, id := range p.Replicas {
+			n := w.c.Nodes[id-1]
+			disk := n.Disk.Crash(w.c.Rand, 1)
+			disk.Before = nil
+			var out strings.Builder
+			report, err := wal.Export(disk, n.Settings.DataDir, fmt.Sprint("t-", p.Index), nil, &out)
+			if err != nil || report.Damaged() {
+				w.t.Fatalf("node %d, partition %d: %v, %+v", id, p.Index, err, report)
+			}
+			lines := strings.Split(out.String(), "\n")
+			for i, v := range values {
+				if len(lines) != len(values)+1 || !strings.Contains(lines[i], `"value":"`+v+`"`) {
+					w.t.Fatalf("node %d has %d records of partition %d, clients read %d; they differ at offset %d",
+						id, len(lines)-1, p.Index, len(values), i)
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,25 @@
+package cluster
+
+import "chronik/wal"
+
+// Revival is a partition's latest unclean election. One replica, the survivor, continues the log without a
+// majority, and all other replicas that existed then are excluded for good.
+type Revival struct {
+	Survivor wal.ReplicaID `json:"Survivor"`
+	// Generation is that of the assignment that the election made. Replicas of earlier ones are excluded.
+	Generation uint32 `json:"Generation"`
+	// Term is where the survivor continues: far above any term that the excluded replicas may have reached, so
+	// that no leader epoch is used twice.
+	Term wal.Term `json:"Term"`
+}
+
+// Excludes reports whether a replica may no longer take part in the group. r may be nil.
+func (r *Revival) Excludes(id wal.ReplicaID) bool {
+	return r != nil && id != r.Survivor && id.Generation() < r.Generation
+}
+
+// Superseded reports whether a directory was a member before `chronik-server recover` rebuilt the cluster
+// without it.
+func (im *Image) Superseded(registration wal.ReplicaID) bool {
+	return registration != 0 && registration < im.RecoveredBelow && im.NodeByReplica(registration) == nil
+}

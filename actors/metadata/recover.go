@@ -1,0 +1,131 @@
+package metadata
+
+import (
+	"errors"
+	"fmt"
+	"math"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"chronik/actors/cluster"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+// The lost majority may have gone on without the survivor. A recovery skips more of each kind of number than they
+// can have used meanwhile.
+const (
+	recoveryTerms         = 100 * revivalTerms
+	recoveryGenerations   = 1_000_000
+	recoveryRegistrations = 1_000_000
+	recoveryProducers     = 1_000_000_000_000
+)
+
+// ErrAlone means that there is nothing to recover: the directory is a cluster of one already.
+var ErrAlone = errors.New("this node is the only member of its cluster")
+
+// StoredReplica is a partition's replica in the survivor's directory.
+type StoredReplica struct {
+	ID   wal.ReplicaID
+	Term wal.Term
+}
+
+// Recovery turns one surviving directory into a cluster of its own.
+type Recovery struct {
+	// Before is the newest metadata in the directory, including entries that may not have been committed.
+	Before *cluster.Image
+	// Snapshot replaces the directory's snapshot, and supersedes its metadata log. Its only node is the survivor,
+	// and every partition has had an unclean election.
+	Snapshot []byte
+}
+
+// Recover plans a recovery from a directory's snapshot and log of __meta, and its replicas. A partition without a
+// stored replica starts empty.
+func Recover(self wal.ReplicaID, snapshot []byte, log *wal.GroupState,
+	stored map[wal.GroupID]StoredReplica) (*Recovery, error) {
+	members, err := LastMembers(self, snapshot, log)
+	if err != nil {
+		return nil, err
+	}
+	if len(members.Nodes) == 1 && members.Voters == 1 && members.Votes {
+		return nil, ErrAlone
+	}
+	before, last, err := replayAllOf(snapshot, log)
+	if err != nil {
+		return nil, err
+	}
+	node := before.NodeByReplica(self)
+	if node == nil {
+		return nil, errors.New("this directory was removed from its cluster; recover another node's")
+	}
+	if last.Term > maxRevivalTerm-recoveryTerms || before.NextReplica > math.MaxInt32 {
+		return nil, errors.New("this cluster was recovered too often; export its partitions with verify-log --dump")
+	}
+	at := wal.Position{Index: last.Index + 1, Term: last.Term + recoveryTerms}
+	im := draft(before)
+	im.Index = at.Index
+	for _, n := range sortedNodes(before) {
+		if n != node {
+			apply(im, &record{NodeGone: &n.ID})
+		}
+	}
+	row := *node
+	row.Vote, row.Supports = cluster.VoteAsNeeded, cluster.OwnSupport()
+	apply(im, &record{Node: &row})
+	if !im.AtLeast(cluster.Level2) {
+		apply(im, &record{Feature: &featureRecord{Name: cluster.ChronikVersion, Level: int16(cluster.Level2)}})
+	}
+	im.NextReplica += recoveryRegistrations
+	im.RecoveredBelow = im.NextReplica
+	im.NextProducer += recoveryProducers
+	for _, t := range before.Topics {
+		ps, err := recoveredPartitions(t, node.ID, self, stored)
+		if err != nil {
+			return nil, err
+		}
+		apply(im, &record{Assigned: &partitionsRecord{Topic: t.ID, Partitions: ps}})
+	}
+	return &Recovery{before, makeSnapshot(im, at, &pb.ConfState{Voters: []uint64{uint64(self)}}).encode()}, nil
+}
+
+func recoveredPartitions(t *cluster.Topic, node kafka.NodeID, self wal.ReplicaID,
+	stored map[wal.GroupID]StoredReplica) (out []*cluster.Partition, err error) {
+	for _, have := range t.Partitions {
+		generation := have.Generation + recoveryGenerations
+		survivor, ok := stored[have.Group]
+		if !ok {
+			survivor.ID = wal.NewReplicaID(self, generation)
+		}
+		p, err := survivedBy(have, node, survivor.ID, generation, survivor.Term, recoveryTerms)
+		if err != nil {
+			return nil, fmt.Errorf("%s-%d: %w", t.Name, have.Index, err)
+		}
+		out = append(out, p)
+	}
+	return out, nil
+}
+
+// replayAllOf returns the image at the end of the log, that index, and the highest term that the directory knows.
+func replayAllOf(snapshot []byte, log *wal.GroupState) (*cluster.Image, wal.Position, error) {
+	s, err := decodeSnapshot(snapshot)
+	if err != nil {
+		return nil, wal.Position{}, err
+	}
+	im, last := draft(s.image()), wal.Position{Index: s.Index, Term: s.Term}
+	if log == nil {
+		return im, last, nil
+	}
+	if log.Base.Index > s.Index {
+		return nil, last, fmt.Errorf("the metadata log starts after entry %d, but %s ends at entry %d",
+			log.Base.Index, SnapshotName, s.Index)
+	}
+	for i := range log.Entries {
+		if e := &log.Entries[i]; e.Index > s.Index && e.Term >= s.Term && e.Type == wal.EntryNormal {
+			if err := again(im, e); err != nil {
+				return nil, last, fmt.Errorf("entry %d of __meta-0: %w", e.Index, err)
+			}
+		}
+	}
+	end := log.Last()
+	return im, wal.Position{Index: max(s.Index, end.Index), Term: max(s.Term, end.Term, log.HardState.Term)}, nil
+}

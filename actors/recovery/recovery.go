@@ -1,0 +1,112 @@
+package recovery
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"chronik/actors/broker"
+	"chronik/actors/cluster"
+	"chronik/actors/metadata"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+	"chronik/wal/vfs"
+)
+
+// ErrUnusable means that the directory cannot become a cluster, though its records may still be exported.
+var ErrUnusable = errors.New("cannot recover this directory")
+
+// Plan is what a recovery would keep and lose.
+type Plan struct {
+	Format     wal.Format
+	Level      cluster.FeatureLevel
+	Removed    []kafka.NodeID // the other members
+	Partitions []Partition    // by topic and index
+	Problems   []wal.Problem  // corruption in the directory
+
+	fs       vfs.FS
+	dir      *wal.Inspection
+	snapshot []byte
+}
+
+// Partition is one partition of the cluster.
+type Partition struct {
+	Name     string
+	Internal bool
+	Replicas []kafka.NodeID
+	// Stored is what the directory holds of it; nil if it has no replica, so that the partition starts empty.
+	Stored *wal.GroupReport
+}
+
+// Open verifies a directory and plans its recovery. Errors: those of wal.Verify, metadata.ErrAlone, ErrUnusable.
+func Open(fsys vfs.FS, dir string, progress wal.Progress) (*Plan, error) {
+	found, err := wal.Inspect(fsys, dir, progress)
+	if err != nil {
+		return nil, err
+	}
+	p := &Plan{Format: found.Format, Problems: found.Problems, fs: fsys, dir: found}
+	if err := p.compute(); err != nil {
+		_ = found.Close()
+		if !errors.Is(err, metadata.ErrAlone) && !errors.Is(err, wal.ErrUnknownVersion) {
+			err = fmt.Errorf("%w: %w", ErrUnusable, err)
+		}
+		return nil, err
+	}
+	return p, nil
+}
+
+func (p *Plan) compute() error {
+	switch {
+	case (p.dir.Logs == nil || p.Format.ClusterID == "") && len(p.Problems) > 0:
+		return errors.New(p.Problems[0].String())
+	case p.dir.Logs == nil:
+		return errors.New("its write-ahead log is corrupt")
+	case p.Format.ClusterID == "":
+		return errors.New("it has never been part of a cluster")
+	}
+	snapshot, err := metadata.Load(vfs.ReadOnly(p.fs), p.dir.Dir)
+	if err != nil {
+		return err
+	}
+	stored := map[wal.GroupID]metadata.StoredReplica{}
+	for id, log := range p.dir.Logs {
+		if log.Birth != nil {
+			term := max(log.HardState.Term, log.Last().Term, p.dir.Group(id).SegmentLast.Term)
+			stored[id] = metadata.StoredReplica{ID: cmp.Or(log.Birth.Self, p.Format.Replica), Term: term}
+		}
+	}
+	r, err := metadata.Recover(p.Format.Replica, snapshot, p.dir.Logs[wal.MetaGroup], stored)
+	if err != nil {
+		return err
+	}
+	p.snapshot, p.Level = r.Snapshot, r.Before.FeatureLevel()
+	for _, id := range slices.Sorted(maps.Keys(r.Before.Nodes)) {
+		if int32(id) != p.Format.NodeID {
+			p.Removed = append(p.Removed, id)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Before.Topics)) {
+		t := r.Before.Topics[name]
+		for _, x := range t.Partitions {
+			row := Partition{Name: fmt.Sprintf("%s-%d", name, x.Index), Internal: t.Internal, Replicas: x.All()}
+			if _, ok := stored[x.Group]; ok {
+				row.Stored = p.dir.Group(x.Group)
+			}
+			p.Partitions = append(p.Partitions, row)
+		}
+	}
+	return nil
+}
+
+// Apply durably makes the directory a cluster of one.
+func (p *Plan) Apply() error {
+	if err := broker.CancelRejoin(p.fs, p.dir.Dir); err != nil {
+		return err
+	}
+	return metadata.Store(p.fs, p.dir.Dir, p.snapshot)
+}
+
+// Close releases the directory.
+func (p *Plan) Close() error { return p.dir.Close() }

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"errors"
+	"syscall"
+
+	"chronik/protocol/config"
+	"chronik/wal"
+)
+
+// remedy returns what to do about a data directory that is corrupt or unreadable, to be appended to the error. It
+// is "" for other errors.
+func remedy(err error, mode config.Mode) string {
+	var corrupt *wal.CorruptionError
+	switch {
+	case errors.Is(err, wal.ErrUnknownVersion):
+		return "\nA newer release wrote this directory; start that release. If none did, the file is corrupt. " +
+			replaceDirectory(mode)
+	case errors.As(err, &corrupt):
+		return "\n" + replaceDirectory(mode)
+	case errors.Is(err, syscall.EIO):
+		return "\nThe disk reports errors; replace it. " + replaceDirectory(mode)
+	}
+	return ""
+}
+
+func replaceDirectory(mode config.Mode) string {
+	text := "Restore the directory from a backup. Without one, "
+	if mode == config.RaftCluster {
+		text = "If the other nodes have a majority, move the directory aside and start this node with an empty " +
+			"one: it copies its data from them. Otherwise restore a backup, or "
+	}
+	return text + exportHint + "; see docs/recovery.md in the manual."
+}

@@ -1,0 +1,45 @@
+package e2e
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"chronik/actors/actortest/suite"
+)
+
+// TestRefusalsNameTheRemedy corrupts or removes each file without which a node does not start.
+func TestRefusalsNameTheRemedy(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
+	n := StartStandalone(t)
+	CreateTopic(t, []string{n.Addr}, "t", 1, 1, nil)
+	n.stopped(t)
+	logs, err := filepath.Glob(filepath.Join(n.Dir, "wal", "*"))
+	if err != nil || len(logs) == 0 {
+		t.Fatal(logs, err)
+	}
+	for _, name := range []string{filepath.Join(n.Dir, "format.json"), filepath.Join(n.Dir, "metadata.snapshot"), logs[0]} {
+		good, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, at := range []int{8, 30, -1} { // a version, some content, the whole file
+			bad := bytes.Clone(good)
+			if at >= 0 {
+				bad[at] ^= 0x40
+				err = os.WriteFile(name, bad, 0o644)
+			} else if name != logs[0] {
+				err = os.Remove(name)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			refused(t, n.Args, "from a backup", "--dump TOPIC-P --json")
+		}
+		if err := os.WriteFile(name, good, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
