@@ -42,7 +42,7 @@ func (b *Broker) openUp(ctx actor.Context) {
 	if b.current && !b.peers.compared {
 		b.peers.compared = true
 		for _, d := range differences(b.o.Settings.Peers, b.node.View.NodeID, b.node.View.Image()) {
-			b.log.Warn(d)
+			b.log.Info(d) // normal after a node has joined, left or moved
 		}
 		if join := b.o.Settings.Join; join != "" && len(b.node.View.Image().Nodes) == 1 {
 			b.log.Warn("--join " + join + " is ignored: this data directory already holds a single-node cluster; to " +

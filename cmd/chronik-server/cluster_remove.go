@@ -155,8 +155,8 @@ func (r *removal) plan(v *view) (plan []change, stuck []partitionID, err error) 
 	if len(short) > 0 && !r.force {
 		var why []string
 		for _, t := range short {
-			why = append(why, fmt.Sprintf("topic %s has replication factor %d, but only %d nodes would remain",
-				t.topic, t.replicas, t.left))
+			why = append(why, fmt.Sprintf("topic %s has replication factor %d, but only %s would remain",
+				t.topic, t.replicas, plural(t.left, "node")))
 		}
 		text := fmt.Sprintf("cannot remove node %d: %s\nadd a node first (%s), or lower the replication factor:",
 			r.id, firstOf(why), r.command("add-node"))
