@@ -11,12 +11,20 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 	"golang.org/x/net/netutil"
+
+	"chronik/wal/vfs"
 )
 
 // maxObserving is how many connections are served at the same time. Others are not accepted until one
 // ends, so that they take no file descriptor: if the log got none for its next file, the process would
 // have to end.
 const maxObserving = 100
+
+// observerLimit returns maxObserving, or less if the process has few file descriptors.
+func observerLimit() int {
+	_, spare := vfs.DescriptorLimit()
+	return min(maxObserving, max(spare/8, 4))
+}
 
 // observer is the server for /metrics, /healthz, /readyz, /faults and, to find bottlenecks, /debug/pprof.
 type observer struct {
@@ -51,7 +59,7 @@ func startObserver(addr string, set *metrics.Set, log *slog.Logger, ready func()
 	o := &observer{Addr: l.Addr().String(), server: &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
 		WriteTimeout: 30 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10}}
 	go func() {
-		if err := o.server.Serve(netutil.LimitListener(l, maxObserving)); err != nil && !errors.Is(err, http.ErrServerClosed) {
+		if err := o.server.Serve(netutil.LimitListener(l, observerLimit())); err != nil && !errors.Is(err, http.ErrServerClosed) {
 			log.Error("metrics server failed", "error", err)
 		}
 	}()
