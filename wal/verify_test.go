@@ -295,7 +295,7 @@ func TestVerifySaysWhatIsWrong(t *testing.T) {
 		"leader epoch":    func(es []SegmentEntry) { es[0].Term = 5; batch.Stamp(es[0].Data, 0, 5) },
 		"found entry":     func(es []SegmentEntry) { es[2].Index++ },
 		"its index entry": func(es []SegmentEntry) { es[1].LastOffset++; es[2].BaseOffset++; es[2].LastOffset++ },
-		"its CRC is":      func(es []SegmentEntry) { es[1].Data[70] ^= 1 },
+		"stored CRC":      func(es []SegmentEntry) { es[1].Data[70] ^= 1 },
 	}
 	for want, change := range cases {
 		for _, where := range []string{"segments", "log"} {
