@@ -16,10 +16,10 @@ import (
 const (
 	groupBytes   = 4 << 10 // actor, machine, timer, flight recorder
 	topicBytes   = 900     // the smallest map of a topic's offsets
-	offsetBytes  = 170     // in the group and in the lag monitor
+	offsetBytes  = 200     // in the group and in the lag monitor
 	pendingBytes = 300     // an offset of an open transaction
 	memberBytes  = 600     // a member of a classic group, or an id that was given to a future one
-	recordBytes  = 400     // a stored record other than an offset
+	recordBytes  = 500     // a stored record other than an offset
 	// decodedFactor is how much larger such a record is in memory than in the log. The record that lists the
 	// partitions of a share group also stands for their state in the share coordinator.
 	decodedFactor    = 4

@@ -143,6 +143,9 @@ func (r *Replica) startFlush(ctx actor.Context) {
 		r.flush.moving.add(&e)
 		a.Entries = append(a.Entries, se)
 	}
+	if n := len(s.Producers); n >= cachedProducers && (len(a.Entries) > n/8 || r.flush.moving.urgent > 0) {
+		s.Producers.shareWith(r.log.end.Producers) // many of them may have changed
+	}
 	last := a.Entries[len(a.Entries)-1]
 	a.Aborted = r.stable.between(r.log.flushed.NextOffset, s.NextOffset)
 	r.toSegments(ctx, a, wal.Position{Index: last.Index, Term: last.Term}, s)

@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 	"encoding/json"
+	"reflect"
 	"slices"
 	"strconv"
 
@@ -30,9 +31,10 @@ type checkpointEncoder struct {
 // encodedProducer is a member of the JSON object of producers. Its text is part of the last result, which the
 // segment writer keeps anyway.
 type encodedProducer struct {
-	id    kafka.ProducerID
-	state *producer
-	text  []byte
+	id            kafka.ProducerID
+	state         *producer
+	text          []byte
+	transactional bool // a copy, since following state would miss the cache
 }
 
 func encodeProducer(id kafka.ProducerID, p *producer) encodedProducer {
@@ -41,14 +43,15 @@ func encodeProducer(id kafka.ProducerID, p *producer) encodedProducer {
 		panic("BUG: a producer does not encode: " + err.Error())
 	}
 	text := strconv.AppendInt(append(make([]byte, 0, len(value)+24), '"'), int64(id), 10)
-	return encodedProducer{id, p, append(append(text, `":`...), value...)}
+	return encodedProducer{id, p, append(append(text, `":`...), value...), p.transactional()}
 }
 
 // encode returns the encoded checkpoint. Neither it nor the checkpoint's producers may be changed afterwards.
 func (e *checkpointEncoder) encode(c *checkpoint) []byte {
 	size := e.update(c.State.Producers)
 	const field = `"Producers":{`
-	frame := c.encodeWith(producers{})
+	frame := c.encodeWith(producers{},
+		slices.ContainsFunc(e.entries, func(x encodedProducer) bool { return x.transactional }))
 	at := bytes.Index(frame, []byte(field)) + len(field)
 	out := append(make([]byte, 0, len(frame)+size), frame[:at]...)
 	for i := range e.entries {
@@ -124,4 +127,14 @@ func encoderOf(c *checkpoint) func() []byte {
 // worthACheckpoint returns how many bytes of batches make up for writing this replica's producers.
 func (r *Replica) worthACheckpoint() int64 {
 	return int64(len(r.log.flushed.Producers)) * encodedProducerBytes * flushPerCheckpoint
+}
+
+// shareWith replaces producers by equal ones of another state. The end state and the flushed one are computed
+// apart; sharing halves what the garbage collector has to mark.
+func (ps producers) shareWith(other producers) {
+	for id, p := range ps {
+		if q := other[id]; q != nil && q != p && reflect.DeepEqual(p, q) {
+			ps[id] = q
+		}
+	}
 }

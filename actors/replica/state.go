@@ -160,10 +160,10 @@ func (c *checkpoint) conf() *pb.ConfState {
 	return conf
 }
 
-func (c checkpoint) encode() []byte { return c.encodeWith(c.State.Producers) }
+func (c checkpoint) encode() []byte { return c.encodeWith(c.State.Producers, c.State.transactional()) }
 
 // encodeWith encodes the checkpoint with other producers in place of its own.
-func (c checkpoint) encodeWith(ps producers) []byte {
+func (c checkpoint) encodeWith(ps producers, transactional bool) []byte {
 	if ps == nil { // all replicas must have the same bytes, even if one has known producers before
 		ps = producers{}
 	}
@@ -175,7 +175,7 @@ func (c checkpoint) encodeWith(ps producers) []byte {
 		panic("BUG: a checkpoint does not encode: " + err.Error())
 	}
 	version := byte(checkpointPlain)
-	if c.State.transactional() {
+	if transactional || len(c.State.Aborted) > 0 {
 		version = checkpointTransactional
 	}
 	if c.State.AbortedTo > 0 {

@@ -57,12 +57,14 @@ func (s *state) transactional() bool {
 		return true
 	}
 	for _, p := range s.Producers {
-		if p.Open || p.Coordinator > 0 {
+		if p.transactional() {
 			return true
 		}
 	}
 	return false
 }
+
+func (p *producer) transactional() bool { return p.Open || p.Coordinator > 0 }
 
 // stable is what is committed about transactions: the open ones, and the abort markers whose batches are
 // still in memory. Unlike the end state, it has no marker that may still be lost. A flush writes the abort

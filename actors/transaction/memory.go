@@ -4,7 +4,7 @@ import "chronik/actors"
 
 // Estimates of memory in bytes.
 const (
-	idBytes   = 600 // a transactional id, without its name
+	idBytes   = 700 // a transactional id, without its name
 	partBytes = 150 // a partition of an open transaction, including its missing marker
 )
 
