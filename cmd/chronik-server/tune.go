@@ -71,6 +71,9 @@ const (
 	// two collections, and keep it in use: with Go's default, 10,000 replicas took 14 MB more.
 	calmPercent    = 30
 	growingPercent = 20
+	// Beyond manyReplicas, collecting that often would be half of a start's CPU time.
+	manyReplicas = 20_000
+	manyPercent  = 60
 	// The heap counts as growing for growsFor seconds after one in which growsFrom replicas were added: their
 	// elections leave objects behind, too. Its size does not tell, since that goes up and down with the part
 	// of the log that is in memory.
@@ -102,6 +105,9 @@ func (c *collections) look(allocated, live uint64, replicas int64) (percent int,
 	switch {
 	case c.grows > 0:
 		c.roomy = false
+		if replicas > manyReplicas {
+			return manyPercent, false
+		}
 		return growingPercent, false
 	case busy:
 		c.roomy = true

@@ -39,6 +39,8 @@ func TestCollections(t *testing.T) {
 	expect(mb, 256*mb, calmPercent, true)
 	expect(mb, 200*mb, calmPercent, true)
 	expect(mb, 200*mb, 0, false)
+	replicas += manyReplicas
+	expect(200*mb, 256*mb, manyPercent, false)
 }
 
 // TestSteadyHeadroom: a busy broker may allocate the same between two collections, whenever they happen between two
