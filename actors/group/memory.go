@@ -9,15 +9,18 @@ import (
 	"chronik/actors/budget"
 	"chronik/actors/group/consumer"
 	"chronik/actors/group/share"
+	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
 
 // Estimates of memory in bytes, without the strings that clients choose.
 const (
-	groupBytes   = 4 << 10 // actor, machine, timer, flight recorder
+	groupBytes   = 4 << 10 // actor, machine, timer
 	topicBytes   = 900     // the smallest map of a topic's offsets
 	offsetBytes  = 200     // in the group and in the lag monitor
 	pendingBytes = 300     // an offset of an open transaction
+	episodeBytes = 1000    // a rebalance in the flight recorder
+	mentionBytes = 400     // a group that must be told of a producer's markers
 	memberBytes  = 600     // a member of a classic group, or an id that was given to a future one
 	recordBytes  = 500     // a stored record other than an offset
 	// decodedFactor is how much larger such a record is in memory than in the log. The record that lists the
@@ -94,7 +97,8 @@ func (g *machine) bytes() int64 {
 			}
 		}
 	}
-	return int64(groupBytes+len(g.id)) + m.offsets + m.records + m.members + m.reserved + g.pendingBytes()
+	own := int64(groupBytes + len(g.id) + episodeBytes*len(g.flight.episodes))
+	return own + m.offsets + m.records + m.members + m.reserved + g.pendingBytes()
 }
 
 func (g *machine) pendingBytes() (n int64) {
@@ -224,4 +228,29 @@ func (g *machine) admit(c *call, meter *budget.Meter, limit int64) bool {
 			"the node more memory (cgroup limit, GOMEMLIMIT or %s).",
 		what, budget.Size(meter.Used()), budget.Size(upTo), budget.Setting)))
 	return false
+}
+
+// admitMention reports whether there is memory to remember that a producer commits to a group. The shard does
+// that before the producer is verified, and for a long time.
+func (s *shard) admitMention(id kafka.ProducerID, group string) bool {
+	if m := s.txns[id]; m != nil && m.groups[group] {
+		return true
+	}
+	meter, size := &s.node.Usage.Groups, int64(mentionBytes+len(group))
+	if !meter.Admit(size, 2*s.node.Budget.Groups()) {
+		return false
+	}
+	meter.Update(&s.held, s.held+size)
+	return true
+}
+
+// countMentions brings the shard's own part of the node's usage up to date.
+func (s *shard) countMentions() {
+	var n int64
+	for _, m := range s.txns {
+		for group := range m.groups {
+			n += int64(mentionBytes + len(group))
+		}
+	}
+	s.node.Usage.Groups.Update(&s.held, n)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/stage"
 	"chronik/actors/budget"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
@@ -78,7 +79,33 @@ func TestFootprintFollowsTheGroup(t *testing.T) {
 	}
 	r.ask("c", leaveRequest(ids...))
 	r.wait(8 * 24 * time.Hour)
+	r.m.flight.episodes = nil
 	if got := r.m.bytes(); got != blank {
 		t.Errorf("%d bytes are left after everything has expired", got-blank)
+	}
+}
+
+func TestProducersOfGroupsAreLimited(t *testing.T) {
+	st := stage.New(t, 5)
+	st.Node.Budget = budget.Budget{Bytes: 4 * 10 * (mentionBytes + 2)}
+	s := newShard(st.Node, &message.CoordinatorElected{Group: 5, Epoch: 7, Leading: true}, nil)().(*shard)
+	st.Load(s, 7)
+	s.groups["gg"] = &entry{}
+	refused := func(producer int64) bool {
+		st.Hand(s, &message.GroupCall{ReplyTo: message.ReplyTo{PID: st.Self()}, Group: "gg",
+			Request: &kmsg.TxnOffsetCommitRequest{ProducerID: producer}})
+		return stage.Sent[message.GroupReply](st) != nil
+	}
+	for producer := range int64(12) {
+		if got := refused(producer); got != (producer >= 10) {
+			t.Errorf("producer %d: refused %v", producer, got)
+		}
+	}
+	if refused(0) {
+		t.Error("a known producer is refused")
+	}
+	st.Passed += 2 * forgetMentioned
+	if st.Hand(s, &housekeep{}); refused(11) {
+		t.Error("producers that were forgotten still count")
 	}
 }

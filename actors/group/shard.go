@@ -51,6 +51,7 @@ type shard struct {
 	txns      map[kafka.ProducerID]*mentioned
 	ended     []endedTxn               // markers that were reported while loading
 	forgotten []*message.TopicsDeleted // topics that were deleted while loading
+	held      int64                    // the memory of txns in the node's usage
 	drains    uint64
 	cancel    func() // of the timer
 }
@@ -117,6 +118,7 @@ func (s *shard) housekeep(ctx actor.Context) {
 	}
 	s.startTimer(ctx, housekeepEvery, &housekeep{})
 	s.forgetMentioned()
+	s.countMentions()
 }
 
 func (s *shard) now() time.Time { return s.log.Now() }
@@ -159,6 +161,11 @@ func (s *shard) call(ctx actor.Context, c *message.GroupCall) {
 		c.ReplyTo.Send(ctx, groupReply(c.Token, s.list(req)))
 		return
 	}
+	txn, transactional := c.Request.(*kmsg.TxnOffsetCommitRequest)
+	if transactional && !s.admitMention(kafka.ProducerID(txn.ProducerID), c.Group) {
+		c.ReplyTo.Send(ctx, groupReply(c.Token, refuse(txn, kerror.CoordinatorNotAvailable)))
+		return
+	}
 	e := s.groups[c.Group]
 	if e == nil {
 		r, create := absentReply(c.Request)
@@ -170,8 +177,8 @@ func (s *shard) call(ctx actor.Context, c *message.GroupCall) {
 		m.begin(s.now())
 		e = s.spawn(ctx, m, false)
 	}
-	if req, ok := c.Request.(*kmsg.TxnOffsetCommitRequest); ok {
-		s.note(kafka.ProducerID(req.ProducerID), c.Group)
+	if transactional {
+		s.note(kafka.ProducerID(txn.ProducerID), c.Group)
 	}
 	ctx.Send(e.pid, c)
 }
@@ -246,6 +253,7 @@ func (s *shard) drain(ctx actor.Context, next phase, code kerror.Code) {
 	s.stopTimer()
 	s.phase = next
 	s.loader.Stop()
+	s.node.Usage.Groups.Update(&s.held, 0)
 	s.replayed = replayed{}
 	for _, id := range s.ids() {
 		ctx.Send(s.groups[id].pid, &resignGroup{Code: code})
