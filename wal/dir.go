@@ -100,8 +100,8 @@ func (d *Dir) load(nodeID int32, random DirectoryID) error {
 		}
 		for _, n := range names {
 			if n == "wal" || n == "segments" {
-				return fmt.Errorf("%s is not empty and has no %s: it is not a Chronik data directory, or that file "+
-					"was lost", d.path, formatName)
+				return fmt.Errorf("%w: %s is not empty and has no %s; it is not a Chronik data directory, or that file "+
+					"was lost", ErrMissingFile, d.path, formatName)
 			}
 		}
 		if nodeID < 0 {

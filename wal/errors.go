@@ -9,6 +9,9 @@ import (
 // Nothing was written.
 var ErrUnknownVersion = errors.New("unknown format version")
 
+// ErrMissingFile means that a file is gone without which the directory cannot be used.
+var ErrMissingFile = errors.New("a required file is missing")
+
 // CorruptionError says where the bytes on disk are not those that were written, although later writes show
 // that they were once synced. If it is the log, the directory is refused; if it is a segment, the damaged
 // data is not returned. Nothing is cut off.

@@ -74,7 +74,9 @@ func (b *Broker) renewed(m *message.MetaCommandReply) bool {
 	for i, g := range b.renewing {
 		if u, r := b.unusable[g], res.Partitions[i]; u != nil && r.Code != kerror.None && r.Message != u.said {
 			u.said = r.Message
-			b.log.Error("cannot replace failed replica", "partition", u.name, "error", r.Message)
+			b.log.Error("cannot replace failed replica; restore a backup, or stop the node, export the partition with "+
+				"`chronik-server verify-log DIR --dump TOPIC-P --json` and create its topic again",
+				"partition", u.name, "error", r.Message)
 		}
 	}
 	return true

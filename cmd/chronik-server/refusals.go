@@ -48,7 +48,7 @@ func refusal(err error, s *config.Settings) error {
 		return fmt.Errorf("--data-dir %s is locked by another process; stop it, or choose another directory with "+
 			"--data-dir", s.DataDir)
 	}
-	return fmt.Errorf("--data-dir %s: %w", s.DataDir, err)
+	return fmt.Errorf("--data-dir %s: %w%s", s.DataDir, err, remedy(err, s.Mode))
 }
 
 // alone says how to run the directory of a cluster's node, and how to turn the cluster into a standalone
@@ -71,7 +71,7 @@ func alone(e *broker.MultiNodeError, s *config.Settings) error {
 			text += fmt.Sprintf("\n  chronik-server cluster set-replication-factor --all %d\n  chronik-server cluster remove-node %d", left, id)
 		}
 	}
-	return errors.New(text)
+	return errors.New(text + "\nIf the other nodes are lost for good, see `chronik-server recover --help`.")
 }
 
 // formatName is the file that marks a directory as a node's data directory.

@@ -16,7 +16,7 @@ func remedy(err error, mode config.Mode) string {
 	case errors.Is(err, wal.ErrUnknownVersion):
 		return "\nA newer release wrote this directory; start that release. If none did, the file is corrupt. " +
 			replaceDirectory(mode)
-	case errors.As(err, &corrupt):
+	case errors.As(err, &corrupt), errors.Is(err, wal.ErrMissingFile):
 		return "\n" + replaceDirectory(mode)
 	case errors.Is(err, syscall.EIO):
 		return "\nThe disk reports errors; replace it. " + replaceDirectory(mode)
