@@ -71,6 +71,9 @@ func (b Budget) Sessions() int64 { return b.Memory() / 32 }
 // stopped at twice as much.
 func (b Budget) Backlog() int64 { return b.Memory() / 8 }
 
+// Kept returns the bytes of records that stay in memory for followers after they were written to segments.
+func (b Budget) Kept() int64 { return b.Memory() / 16 }
+
 // Partitions returns the bytes for the fixed cost of partition replicas.
 func (b Budget) Partitions() int64 { return b.Memory() / 8 }
 

@@ -218,7 +218,8 @@ func (r *Replica) compact() {
 	keep, upTo := int64(0), r.log.flushedTo.Index
 	limit := int64(0)
 	if r.othersMayLack() {
-		limit = min(r.o.KeepBytes, max(minShare, keepBudget/max(1, r.o.Node.Replicas.Load())))
+		all := min(keepBudget, r.o.Node.Budget.Kept())
+		limit = min(r.o.KeepBytes, max(minShare, all/max(1, r.o.Node.Replicas.Load())))
 	}
 	lately := upTo
 	// A replica that copies segments continues with what was written meanwhile.
