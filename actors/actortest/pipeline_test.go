@@ -135,7 +135,9 @@ func preparedNode(t *testing.T, seed uint64) (*rawClient, *requestSource) {
 	if joined.ErrorCode != 0 || synced.ErrorCode != 0 || producer.ErrorCode != 0 {
 		t.Fatalf("%+v\n%+v\n%+v", joined, synced, producer)
 	}
-	s.producer = batch.Producer{ID: kafka.ProducerID(producer.ProducerID), Epoch: kafka.ProducerEpoch(producer.ProducerEpoch)}
+	s.producer = batch.Producer{
+		ID: kafka.ProducerID(producer.ProducerID), Epoch: kafka.ProducerEpoch(producer.ProducerEpoch),
+	}
 	return r, s
 }
 
