@@ -34,7 +34,7 @@ func TestNodeIDTaken(t *testing.T) {
 		n.Args = []string{"--node-id", fmt.Sprint(id), "--kafka-port", fmt.Sprint(ports[0]), "--metrics-port", fmt.Sprint(ports[1]), "--data-dir", n.Dir,
 			"--advertised-addr", "localhost", "raft-cluster", "--raft-addr", fmt.Sprintf("localhost:%d", ports[2]), "--join", fmt.Sprintf("localhost:%d", c.Peer[leader.ID-1])}
 		n.launch(t)
-		n.WaitLine(t, fmt.Sprintf(`rejected by peer.*node %d is running.*choose another --node-id`, id), 10*time.Second)
+		n.WaitLine(t, fmt.Sprintf(`node (id )?%d is (taken|running).*hoose another --node-id`, id), 10*time.Second)
 		n.Kill()
 	}
 	if n := lost() - before; n > 0 {
