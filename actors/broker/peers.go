@@ -32,6 +32,8 @@ const (
 type peers struct {
 	byID      map[kafka.NodeID]*peer
 	strangers []stranger
+	security  *peerlink.Security
+	warnAt    uint64 // the tick from which a stranger may be logged again
 	hello     atomic.Pointer[peerlink.Hello]
 	rows      []message.GossipRow // to be sent
 	taken     takenReports
@@ -193,7 +195,7 @@ func (b *Broker) ensureLink(ctx actor.Context, id kafka.NodeID, addr string) {
 		p.registered = registered
 		b.node.View.SetOnline(id, false)
 	}
-	o := peerlink.Options{Node: b.node, Peer: id, Secret: b.o.Settings.ClusterSecret,
+	o := peerlink.Options{Node: b.node, Peer: id, Secret: b.o.Settings.ClusterSecret, Security: b.peers.security,
 		Addr: p.next, Self: func() peerlink.Hello { return *b.peers.hello.Load() },
 		Check: func(h *peerlink.Hello, expected kafka.NodeID) string {
 			return checkPeer(b.peers.hello.Load(), h, expected, b.node.View.Image())
@@ -248,7 +250,7 @@ func (b *Broker) peerMessage(ctx actor.Context) {
 	case *peerlink.Frame:
 		b.stranger(ctx, m)
 	case *peerlink.Gone:
-		b.peers.leave(m.Conn)
+		b.strangerGone(m)
 	case *message.PeerUp:
 		b.peerUp(ctx, m)
 	case *message.PeerDown:
@@ -267,26 +269,14 @@ func (b *Broker) peerMessage(ctx actor.Context) {
 	}
 }
 
-func (b *Broker) peerAccepted(ctx actor.Context, s env.Socket) {
-	if b.stopping || len(b.peers.strangers) >= maxStrangers {
-		s.Close()
-		return
-	}
-	b.peers.strangers = append(b.peers.strangers, stranger{peerlink.Begin(b.node, s, ctx.Self()), b.ticks})
-}
-
 // stranger reads a connection's hello, and hands the connection to the link of that peer.
 func (b *Broker) stranger(ctx actor.Context, f *peerlink.Frame) {
 	if !b.peers.leave(f.Conn) {
 		f.Done()
 		return
 	}
-	h, err := peerlink.ReadHello(f.Payload)
-	f.Done()
-	if err != nil {
-		b.log.Warn("invalid handshake on --raft-addr; closing connection",
-			"remote", f.Conn.Socket.RemoteAddr(), "error", err)
-		f.Conn.Socket.Close()
+	h := b.readHello(f)
+	if h == nil {
 		return
 	}
 	if h.For != nil && *h.For != b.node.View.NodeID {

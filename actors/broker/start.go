@@ -249,6 +249,9 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 			return nil, err
 		}
 	}
+	if err := b.securePeers(); err != nil {
+		return nil, err
+	}
 	b.introduce()
 	node.Self = func() wal.ReplicaID { return wal.ReplicaID(b.self.Load()) }
 	node.Link, node.RolledBack = b.link, b.rolledBack

@@ -2,6 +2,7 @@ package env
 
 import (
 	"crypto/tls"
+	"io"
 	"time"
 )
 
@@ -15,6 +16,11 @@ type TLS struct {
 	Optional bool
 	// Timeout bounds the handshake.
 	Timeout time.Duration
+	// Urgent exempts the handshake from the limit on concurrent ones. The caller bounds their number.
+	Urgent bool
+	// Authenticate, if set, may exchange bytes with the peer as the last part of the handshake. It runs on the
+	// socket's goroutine.
+	Authenticate func(peer io.ReadWriter, state *tls.ConnectionState) error
 	// Established, if set, is called after the handshake and before the first frame, like a method of Handler.
 	Established func(tls.ConnectionState)
 }

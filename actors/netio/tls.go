@@ -37,6 +37,7 @@ type tlsConn struct {
 	below   *transport
 	ready   chan struct{} // closed when the handshake has ended
 	plain   bool          // TLS was optional and the peer does not use it; set before ready is closed
+	failure error         // of the handshake; set before ready is closed
 }
 
 // UseTLS implements env.SecureSocket.
@@ -51,12 +52,12 @@ func (s *socket) UseTLS(o env.TLS) {
 }
 
 // handshake runs on the reader's goroutine, before the first frame. It does nothing without UseTLS.
-func (s *socket) handshake() error {
+func (s *socket) handshake() (err error) {
 	t := s.tls
 	if t == nil {
 		return nil
 	}
-	defer close(t.ready)
+	defer func() { t.failure = err; close(t.ready) }()
 	if t.options.Timeout > 0 {
 		_ = s.c.SetDeadline(time.Now().Add(t.options.Timeout))
 		defer func() { _ = s.c.SetDeadline(time.Time{}) }()
@@ -72,9 +73,12 @@ func (s *socket) handshake() error {
 		}
 	}
 	t.below.handshaking = true
-	handshakes <- struct{}{}
-	err := t.Handshake()
-	<-handshakes
+	t.below.acquire()
+	err = t.Handshake()
+	if err == nil && t.options.Authenticate != nil {
+		err = t.options.Authenticate(t.Conn, new(t.ConnectionState()))
+	}
+	t.below.release()
 	t.below.handshaking = false
 	if err != nil {
 		if _, plain := errors.AsType[tls.RecordHeaderError](err); plain {
@@ -108,8 +112,11 @@ var (
 // send encrypts and writes parts. Small ones share a record.
 func (t *tlsConn) send(parts *net.Buffers) error {
 	<-t.ready
-	if t.plain {
+	switch {
+	case t.plain:
 		return t.below.s.sendPlain(parts)
+	case t.failure != nil: // TLS itself may have succeeded
+		return t.failure
 	}
 	record := records.Get().(*[recordSize]byte)
 	defer records.Put(record)
@@ -155,6 +162,19 @@ type transport struct {
 	batch *[]byte    // records that wait for flush; nil: write at once
 }
 
+// acquire waits for a slot in handshakes, and release returns it.
+func (t *transport) acquire() {
+	if !t.s.tls.options.Urgent {
+		handshakes <- struct{}{}
+	}
+}
+
+func (t *transport) release() {
+	if !t.s.tls.options.Urgent {
+		<-handshakes
+	}
+}
+
 func (t *transport) Read(b []byte) (int, error) {
 	if len(t.unread) > 0 {
 		n := copy(b, t.unread)
@@ -162,16 +182,16 @@ func (t *transport) Read(b []byte) (int, error) {
 		return n, nil
 	}
 	if t.handshaking {
-		<-handshakes
-		defer func() { handshakes <- struct{}{} }()
+		t.release()
+		defer t.acquire()
 	}
 	return t.Conn.Read(b)
 }
 
 func (t *transport) Write(b []byte) (int, error) {
 	if t.handshaking {
-		<-handshakes
-		defer func() { handshakes <- struct{}{} }()
+		t.release()
+		defer t.acquire()
 		return t.Conn.Write(b)
 	}
 	t.mu.Lock()

@@ -17,6 +17,10 @@ type Conn struct {
 	Socket env.Socket
 	system *actor.ActorSystem
 	to     atomic.Pointer[actor.PID]
+
+	offersTLS     bool
+	proven        atomic.Bool // it is encrypted, and the peer has proved the secret
+	withoutSecret bool        // the hellos need not prove the secret; set before the link gets the connection
 }
 
 // Frame and Gone are the messages from a Conn to its actor. The receiver of a Frame must call
@@ -46,12 +50,25 @@ type handler struct{ c *Conn }
 func (h handler) Frame(f env.Frame) { h.c.system.Root.Send(h.c.to.Load(), &Frame{h.c, f}) }
 func (h handler) Closed(err error)  { h.c.system.Root.Send(h.c.to.Load(), &Gone{h.c, err}) }
 
-// Begin starts reading a peer's socket, and sends the frames to an actor.
-func Begin(n *actors.Node, s env.Socket, to *actor.PID) *Conn {
+func newConn(n *actors.Node, s env.Socket, to *actor.PID) *Conn {
 	c := &Conn{Socket: s, system: n.Runtime.System}
 	c.to.Store(to)
-	s.Start(env.SocketLimits{MaxFrame: maxFrame, MaxInflight: 64, ReadTimeout: 30 * time.Second, WriteTimeout: 10 * time.Second}, handler{c})
 	return c
+}
+
+// start begins to read. Frames must be small until the link is up.
+func (c *Conn) start() {
+	if s, ok := c.Socket.(env.SecureSocket); ok {
+		s.Restrict(maxHandshakeFrame)
+	}
+	c.Socket.Start(env.SocketLimits{MaxFrame: maxFrame, MaxInflight: 64, ReadTimeout: 30 * time.Second,
+		WriteTimeout: 10 * time.Second}, handler{c})
+}
+
+func (c *Conn) unrestrict() {
+	if s, ok := c.Socket.(env.SecureSocket); ok {
+		s.Unrestrict()
+	}
 }
 
 // Hand makes another actor the receiver. It must be called before anything is sent that the peer replies

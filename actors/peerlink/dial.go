@@ -28,15 +28,16 @@ func (l *Link) dial(ctx actor.Context, addr string) {
 		l.later()
 		return
 	}
+	l.connect(ctx, addr, false)
+}
+
+// connect opens a connection. With plaintext, it does not use TLS although the node has a secret.
+func (l *Link) connect(ctx actor.Context, addr string, plaintext bool) {
 	l.enter(dialing)
-	node, self := l.o.Node, ctx.Self()
-	root := node.Runtime.System.Root
-	node.Env.Network.Dial(addr, dialTimeout, func(s socket, err error) {
-		if err != nil {
-			root.Send(self, &dialed{err: err})
-			return
-		}
-		root.Send(self, &dialed{conn: Begin(node, s, self)})
+	l.addr = addr
+	root, self := l.o.Node.Runtime.System.Root, ctx.Self()
+	l.o.Node.Env.Network.Dial(addr, dialTimeout, func(s socket, err error) {
+		root.Send(self, &dialed{s, plaintext, err})
 	})
 }
 
@@ -51,8 +52,8 @@ func (l *Link) logDialError(err error) {
 
 func (l *Link) dialed(ctx actor.Context, m *dialed) {
 	if l.state != dialing {
-		if m.conn != nil {
-			m.conn.Socket.Close()
+		if m.socket != nil {
+			m.socket.Close()
 		}
 		return
 	}
@@ -61,7 +62,7 @@ func (l *Link) dialed(ctx actor.Context, m *dialed) {
 		l.later()
 		return
 	}
-	l.conn = m.conn
+	l.conn = l.beginDialed(m.socket, m.plaintext)
 	l.mine = l.hello()
 	l.mine.Joining = l.mine.Joining || l.o.Node.View.NodeID > l.o.Peer // or the peer would refuse it
 	if l.search.guessed {

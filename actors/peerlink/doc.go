@@ -12,10 +12,12 @@
 //
 // # The handshake
 //
-// Both sides send a hello: cluster, node, directory, registration number and a nonce. Then both prove that
-// they know the cluster secret, with an HMAC-SHA-256 over both hellos. Without a secret the proof is empty,
-// which a node that has a secret refuses. A peer that is not the expected one is told why (refuse), and the
-// connection is closed.
+// Nodes with a cluster secret first run TLS and prove the secret (secure.go). Then both sides send a hello:
+// cluster, node, directory, registration number and a nonce. A peer that is not the expected one is told why
+// (refuse), and the connection is closed.
+//
+// The first release has no TLS, and proves the secret with an HMAC-SHA-256 over both hellos. That is accepted
+// while the cluster is at feature level 1. Inside TLS, and without a secret, this proof is empty.
 //
 // # Frames
 //

@@ -33,6 +33,9 @@ const (
 // maxFrame is the largest frame that a peer may send, in bytes. Batches of Raft messages are much smaller.
 const maxFrame = 256 << 20
 
+// maxHandshakeFrame is the largest frame before a link is up, in bytes.
+const maxHandshakeFrame = 256 << 10
+
 // maxBatch is the size of a batch of Raft messages, in bytes, from which on the rest goes into another
 // frame.
 const maxBatch = 1 << 20

@@ -34,6 +34,8 @@ type Options struct {
 	Addr   func() string // where the peer listens; "" if unknown
 	Self   func() Hello  // this node's present hello
 	Secret string
+	// Security encrypts the link. It is nil without a secret.
+	Security *Security
 	// Guesses returns where else the peer may be. It may be nil.
 	Guesses func() []string
 	// Check returns why the sender of h, which may not be the expected node, must be refused, or "".
@@ -70,6 +72,8 @@ type Link struct {
 	missed  time.Duration // since when there is no link, or when this side last dialed out of turn
 	lost    time.Duration // since when there is no link
 	search  search
+	addr    string // that was dialed last
+	broken  int    // TLS handshakes that have failed since the link was up
 	backoff time.Duration
 	heard   time.Duration
 	bytes   uint64 // received, as of the last tick that looked
@@ -109,8 +113,9 @@ type (
 )
 
 type dialed struct {
-	conn *Conn
-	err  error
+	socket    socket
+	plaintext bool
+	err       error
 }
 
 type flush struct{}
@@ -163,7 +168,7 @@ func (l *Link) Receive(ctx actor.Context) {
 		l.release(ctx)
 	case *Gone:
 		if m.Conn == l.conn {
-			l.down(ctx)
+			l.gone(ctx, m.Err)
 		}
 	case *message.Refuse:
 		l.refuse(ctx, m.Why)
@@ -189,6 +194,10 @@ func (l *Link) tick(ctx actor.Context) {
 			l.down(ctx)
 		}
 	case up:
+		if l.mustEncrypt() {
+			l.down(ctx)
+			return
+		}
 		// A large frame may take long on a slow line: its first bytes show that the peer is alive.
 		if n := l.conn.Socket.Received(); n != l.bytes && !l.shapesIn() {
 			l.bytes, l.heard = n, now
@@ -207,7 +216,7 @@ func (l *Link) tick(ctx actor.Context) {
 
 func (l *Link) hello() Hello {
 	h := l.o.Self()
-	h.Secured, h.Describes = l.o.Secret != "", true
+	h.Secured, h.Describes = l.secret() != "", true
 	for i := range h.Nonce {
 		h.Nonce[i] = byte(l.random.Uint32())
 	}
@@ -260,7 +269,7 @@ func (l *Link) incoming(ctx actor.Context, m *Incoming) {
 		return
 	}
 	l.enter(proving)
-	l.send([][]byte{encodeJSON(kindAnswer, answer{l.mine, prove(l.o.Secret, roleAcceptor, &l.theirs, &l.mine)})})
+	l.send([][]byte{encodeJSON(kindAnswer, answer{l.mine, prove(l.secret(), roleAcceptor, &l.theirs, &l.mine)})})
 }
 
 func (l *Link) frame(ctx actor.Context, f *Frame) {
@@ -293,7 +302,7 @@ func (l *Link) received(ctx actor.Context, kind byte, body []byte) error {
 		if json.Unmarshal(body, &r) != nil {
 			return errMalformed
 		}
-		ctx.Send(l.o.Node.View.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: r.Why, Out: r.Out,
+		ctx.Send(l.o.Node.View.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: r.Why, Out: r.Out && l.believable(),
 			Superseded: l.supersedes(&r),
 			Taken:      l.state != proving && IsTaken(r.Why, l.o.Node.View.NodeID)}) // while proving, it may be anybody
 		l.backoff = backoffTo
@@ -319,7 +328,7 @@ func (l *Link) answered(ctx actor.Context, body []byte) error {
 	if expected == Anybody {
 		l.o.Peer = l.theirs.Node
 	}
-	why := checkSecret(l.o.Secret, roleAcceptor, &l.theirs, &l.mine, &l.theirs, a.Proof)
+	why := checkSecret(l.secret(), roleAcceptor, &l.theirs, &l.mine, &l.theirs, a.Proof)
 	if why == "" {
 		why = l.o.Check(&l.theirs, expected)
 	}
@@ -328,7 +337,7 @@ func (l *Link) answered(ctx actor.Context, body []byte) error {
 		l.o.Peer = expected
 		return nil
 	}
-	l.send([][]byte{encodeJSON(kindProof, proof{prove(l.o.Secret, roleDialer, &l.mine, &l.theirs)})})
+	l.send([][]byte{encodeJSON(kindProof, proof{prove(l.secret(), roleDialer, &l.mine, &l.theirs)})})
 	l.established(ctx)
 	return nil
 }
@@ -338,7 +347,7 @@ func (l *Link) proved(ctx actor.Context, body []byte) error {
 	if json.Unmarshal(body, &p) != nil {
 		return errMalformed
 	}
-	if why := checkSecret(l.o.Secret, roleDialer, &l.theirs, &l.theirs, &l.mine, p.Proof); why != "" {
+	if why := checkSecret(l.secret(), roleDialer, &l.theirs, &l.theirs, &l.mine, p.Proof); why != "" {
 		l.refuse(ctx, why)
 		return nil
 	}
@@ -349,7 +358,8 @@ func (l *Link) proved(ctx actor.Context, body []byte) error {
 func (l *Link) established(ctx actor.Context) {
 	l.enter(up)
 	l.quietUntil = 0
-	l.search = search{}
+	l.search, l.broken = search{}, 0
+	l.conn.unrestrict()
 	l.heard = l.now()
 	l.backoff = backoffFrom
 	ctx.Send(l.o.Node.View.Broker(), &message.PeerUp{Node: l.o.Peer, Link: ctx.Self(), Replica: l.theirs.Replica, ClusterID: l.theirs.ClusterID,

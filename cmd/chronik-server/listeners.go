@@ -23,3 +23,24 @@ func printListeners(w io.Writer, s *config.Settings) {
 		_, _ = fmt.Fprintf(w, "  Listener:      %s (%s%s)\n", l.Endpoint, l.Protocol, advertised)
 	}
 }
+
+// minSecret is the length below which a cluster secret could be guessed by a host that a node dials.
+const minSecret = 16
+
+// peerWarnings returns texts about a peer port that is not safe.
+func peerWarnings(s *config.Settings) []string {
+	host, _, _ := net.SplitHostPort(s.RaftAddr)
+	switch {
+	case s.Mode != config.RaftCluster || host == "localhost" || net.ParseIP(host).IsLoopback():
+	case s.ClusterSecret == "":
+		return []string{"--cluster-secret is not set: anyone who can reach --raft-addr can impersonate a node and " +
+			"read all data; set the same secret on all nodes, preferably with CHRONIK_CLUSTER_SECRET"}
+	case s.ClusterSecretOptional:
+		return []string{"--cluster-secret-optional is set: anyone who can reach --raft-addr can impersonate a node; " +
+			"remove it once all nodes have the secret"}
+	case len(s.ClusterSecret) < minSecret:
+		return []string{"--cluster-secret is short enough to be guessed; use a random one, such as from " +
+			"`openssl rand -hex 32`"}
+	}
+	return nil
+}

@@ -163,13 +163,7 @@ func warnings(s *config.Settings) (out []string) {
 
 // notices returns texts about defaults that an operator should know of. They stand in the banner, which is printed at
 // every log level, so that WARN in the log always means that something has changed or gone wrong.
-func notices(s *config.Settings) (out []string) {
-	if s.Mode == config.RaftCluster && s.ClusterSecret == "" {
-		out = append(out, "--cluster-secret is not set: anyone who can reach --raft-addr can impersonate a node; "+
-			"set the same secret on all nodes, preferably with CHRONIK_CLUSTER_SECRET")
-	}
-	return out
-}
+func notices(s *config.Settings) []string { return peerWarnings(s) }
 
 // observe starts the HTTP server, unless its port is 0.
 func (n *server) observe() (err error) {

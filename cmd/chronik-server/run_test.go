@@ -99,6 +99,7 @@ func TestWarnsWithoutSecret(t *testing.T) {
 	}{
 		{config.Settings{Mode: config.RaftCluster}, true},
 		{config.Settings{Mode: config.RaftCluster, ClusterSecret: "s"}, false},
+		{config.Settings{Mode: config.RaftCluster, RaftAddr: "127.0.0.1:5001"}, false},
 		{config.Settings{Mode: config.Standalone}, false},
 	} {
 		var banner strings.Builder

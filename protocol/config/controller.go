@@ -82,13 +82,10 @@ func (l *loader) kraft() {
 
 // controllerSecurity refuses a controller listener whose protection the peer port does not give.
 func (l *loader) controllerSecurity(origin string) {
-	switch protocol := l.protocolOf(l.controller); {
-	case strings.HasSuffix(protocol, "SSL"):
-		l.fail("%s: controller listener %s asks for %s, but traffic between nodes is not encrypted; "+
-			"use PLAINTEXT and --cluster-secret", origin, l.controller, protocol)
-	case protocol == "SASL_PLAINTEXT" && l.rank("cluster-secret") == 0:
-		l.fail("%s: controller listener %s asks for authentication, which nodes do with a shared secret; "+
-			"set CHRONIK_CLUSTER_SECRET on every node", origin, l.controller)
+	protocol := l.protocolOf(l.controller)
+	if (strings.HasSuffix(protocol, "SSL") || protocol == "SASL_PLAINTEXT") && l.rank("cluster-secret") == 0 {
+		l.fail("%s: controller listener %s asks for %s, but nodes authenticate and encrypt with a shared secret; "+
+			"set CHRONIK_CLUSTER_SECRET on every node", origin, l.controller, protocol)
 	}
 }
 

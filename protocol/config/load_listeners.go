@@ -95,8 +95,6 @@ func (l *loader) checkInterBroker(all []Listener) {
 	switch {
 	case protocol == "":
 		l.fail("%s: %q is not the name of a listener; add it to listeners", p.origin, p.value)
-	case protocol.TLS() && l.s.Mode == RaftCluster:
-		l.fail("%s: traffic between nodes is not encrypted; use a listener without TLS", p.origin)
 	case protocol != Plaintext && l.s.Mode == RaftCluster && l.s.ClusterSecret == "":
 		l.fail("%s asks for %s between nodes, which use the peer port; protect it with --cluster-secret",
 			p.origin, protocol)

@@ -53,7 +53,7 @@ func parseProperties(data []byte) ([]line, error) {
 		if l.key, ok = unescape(l.key); ok {
 			l.value, ok = unescape(l.raw)
 		}
-		if !ok && l.key != literalKey {
+		if !ok && l.key != literalKey && l.key != "previous-"+literalKey {
 			return nil, fmt.Errorf(`line %d: malformed \uXXXX escape; write a literal backslash as \\`, l.number)
 		}
 		out = append(out, l)

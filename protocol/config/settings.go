@@ -47,6 +47,10 @@ type Settings struct {
 	LogFormat        string
 	ConfigFile       string
 
+	// PreviousClusterSecret is accepted from peers, too. With ClusterSecretOptional they need none.
+	PreviousClusterSecret string
+	ClusterSecretOptional bool
+
 	// In a raft-cluster only.
 	RaftAddr  string
 	Peers     []Peer

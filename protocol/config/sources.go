@@ -89,7 +89,7 @@ func (l *loader) readFile() error {
 		l.notice(slog.LevelWarn, "config file has no settings", slog.String("file", name))
 	}
 	for _, e := range lines {
-		if e.key == literalKey {
+		if e.key == literalKey || e.key == "previous-"+literalKey {
 			e.value = e.raw
 		}
 		key := strings.TrimSpace(e.key) // Java keeps a no-break space, and Kafka then ignores the line
