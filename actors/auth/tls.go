@@ -2,6 +2,7 @@ package auth
 
 import (
 	"crypto/tls"
+	"net"
 	"slices"
 	"strings"
 
@@ -60,4 +61,20 @@ func cipherSuites(names []string) (v12 []uint16, any13 bool) {
 		}
 	}
 	return v12, any13
+}
+
+// VerifiableHost returns the host to tell a TLS client if the listener advertises none. The certificate must have it,
+// and often lacks the local address. Java sends no server name that is without a dot.
+func (l *Listener) VerifiableHost(serverName, localAddress string) string {
+	leaf := l.certificates.leaf()
+	candidates := []string{serverName, l.Host, localAddress}
+	if net.ParseIP(localAddress).IsLoopback() {
+		candidates = append(candidates, "localhost")
+	}
+	for _, host := range append(candidates, leaf.DNSNames...) {
+		if !strings.Contains(host, "*") && leaf.VerifyHostname(host) == nil {
+			return host
+		}
+	}
+	return localAddress
 }

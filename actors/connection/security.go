@@ -3,8 +3,6 @@ package connection
 import (
 	"crypto/tls"
 	"encoding/binary"
-	"net/netip"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -30,17 +28,9 @@ func (c *Connection) established(state *tls.ConnectionState) {
 	if user := c.session.Established(state); user != "" {
 		c.client.Principal = "User:" + user
 	}
-	// Without an advertised address, the client gets the name that it has verified: the certificate may lack the
-	// IP address.
-	if c.session.Listener.AdvertisedHost == "" && isHostName(state.ServerName) {
-		c.client.LocalHost = state.ServerName
+	if l := c.session.Listener; l.AdvertisedHost == "" {
+		c.client.LocalHost = l.VerifiableHost(state.ServerName, c.client.LocalHost)
 	}
-}
-
-func isHostName(name string) bool {
-	_, err := netip.ParseAddr(name)
-	return err != nil && name != "" && len(name) <= 253 &&
-		strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz0123456789.-_") == ""
 }
 
 // intercept handles a frame that must not be handled as a request: one that the client may not send, or a SASL
