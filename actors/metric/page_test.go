@@ -15,7 +15,8 @@ import (
 
 func TestEscape(t *testing.T) {
 	for value, want := range map[string]string{
-		"orders-1.é 日本": "orders-1.é 日本", `a"b\c`: `a\"b\\c`, "a\nb": `a\nb`, "a\rb": `a\\x0db`, `a\x0db`: `a\\x5cx0db`,
+		"orders-1.é 日本": "orders-1.é 日本", `a"b\c`: `a\"b\\c`, "a\nb": `a\nb`,
+		"a\rb": `a\\x0db`, `a\x0db`: `a\\x5cx0db`,
 		"\x1b[2J": `\\x1b[2J`, "\xff": `\\xff`, "\u202e": `\\xe2\\x80\\xae`,
 		strings.Repeat("t", maxValue): strings.Repeat("t", maxValue),
 	} {
