@@ -14,6 +14,7 @@
 //	        ├─ producer ids
 //	        ├─ telemetry             a goroutine; metrics pushed by clients
 //	        ├─ auth workers          with TLS or SASL; a goroutine each; verify logins, reload certificates
+//	        ├─ audit                 a goroutine; the audit log and recent denials
 //	        ├─ peer links            one per other node
 //	        ├─ fault keeper          only with --enable-fault-injection
 //	        └─ connections           one per client

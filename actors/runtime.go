@@ -7,6 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"chronik/actors/audit"
 	"chronik/actors/budget"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
@@ -87,6 +88,8 @@ type Node struct {
 	// it is counted. The functions of gauges run on the goroutine of an HTTP request: they may read only
 	// atomic values and View.
 	Metrics *metrics.Set
+	// Audit takes security events. It is nil if the node has neither an authorizer nor an audit log.
+	Audit *audit.Log
 	// Replicas is the number of partition replicas on this node, which share the limits on memory. Only the
 	// broker actor changes it.
 	Replicas atomic.Int64

@@ -1,41 +1,208 @@
 package api
 
 import (
+	"encoding/json"
+	"fmt"
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/audit"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/acl"
 	"chronik/protocol/kerror"
 )
 
-// There are no ACLs. These handlers answer like an Apache Kafka broker without an authorizer, which
-// clients can deal with. If the APIs were missing, MirrorMaker 2 would report an error again and again.
+// Without an authorizer these handlers answer SECURITY_DISABLED like Apache Kafka, which clients can deal with.
+// If the APIs were missing, MirrorMaker 2 would report an error again and again.
+var noAuthorizer = failure{kerror.SecurityDisabled, nullable("No Authorizer is configured.")}
+
+// maxAccessChanges is how many ACLs, filters or quota entities one request may have, as in Apache Kafka.
+const maxAccessChanges = 10_000
 
 // describeACLs answers DescribeAcls 1-3.
 func describeACLs(c *Call) {
+	req := c.Request.(*kmsg.DescribeACLsRequest)
+	f := acl.Filter{Resource: acl.ResourceType(req.ResourceType), Pattern: acl.PatternType(req.ResourcePatternType),
+		Name: req.ResourceName, Principal: req.Principal, Host: req.Host, Operation: acl.Operation(req.Operation),
+		Permission: acl.Permission(req.PermissionType)}
+	if !c.Config().Access.Authorize {
+		c.Reply(failure{kerror.SecurityDisabled, nullable("No Authorizer is configured on the broker")}.whole(req))
+		return
+	}
+	if err := f.Validate(); err != nil {
+		c.Reply(failure{kerror.InvalidRequest, nullable(err.Error())}.whole(req))
+		return
+	}
 	resp := kmsg.NewPtrDescribeACLsResponse()
-	resp.ErrorCode, resp.ErrorMessage = int16(kerror.SecurityDisabled), nullable("No Authorizer is configured on the broker")
+	resp.ErrorMessage = new(string)
+	selected, _ := c.Image().Rules().ACLs.Select(&f)
+	for i, a := range selected {
+		if i == 0 || a.Name != selected[i-1].Name || a.Pattern != selected[i-1].Pattern ||
+			a.Resource != selected[i-1].Resource {
+			resp.Resources = append(resp.Resources, kmsg.DescribeACLsResponseResource{ResourceName: a.Name,
+				ResourceType: kmsg.ACLResourceType(a.Resource), ResourcePatternType: kmsg.ACLResourcePatternType(a.Pattern)})
+		}
+		r := &resp.Resources[len(resp.Resources)-1]
+		r.ACLs = append(r.ACLs, kmsg.DescribeACLsResponseResourceACL{Principal: a.Principal, Host: a.Host,
+			Operation: kmsg.ACLOperation(a.Operation), PermissionType: kmsg.ACLPermissionType(a.Permission)})
+	}
 	c.Reply(resp)
 }
 
-const noAuthorizer = "No Authorizer is configured."
-
 // createACLs answers CreateAcls 1-3.
 func createACLs(c *Call) {
-	resp := kmsg.NewPtrCreateACLsResponse()
-	for range c.Request.(*kmsg.CreateACLsRequest).Creations {
-		x := kmsg.NewCreateACLsResponseResult()
-		x.ErrorCode, x.ErrorMessage = int16(kerror.SecurityDisabled), nullable(noAuthorizer)
-		resp.Results = append(resp.Results, x)
+	req := c.Request.(*kmsg.CreateACLsRequest)
+	if !c.Config().Access.Authorize {
+		c.Reply(noAuthorizer.each(req))
+		return
 	}
-	c.Reply(resp)
+	if c.answerControl(req) {
+		return
+	}
+	var want message.AlterACLs
+	problems := make([]error, len(req.Creations))
+	for i, x := range req.Creations {
+		a := acl.ACL{Resource: acl.ResourceType(x.ResourceType), Pattern: acl.PatternType(x.ResourcePatternType),
+			Name: x.ResourceName, Principal: x.Principal, Host: x.Host, Operation: acl.Operation(x.Operation),
+			Permission: acl.Permission(x.PermissionType)}
+		if problems[i] = a.Validate(); problems[i] == nil {
+			want.Create = append(want.Create, a)
+		}
+	}
+	c.alterAccess(message.CmdAlterACLs, want, problems, false, func(results []message.AccessResult) {
+		resp := kmsg.NewPtrCreateACLsResponse()
+		for _, r := range results {
+			resp.Results = append(resp.Results,
+				kmsg.CreateACLsResponseResult{ErrorCode: int16(r.Code), ErrorMessage: &r.Message})
+		}
+		c.Reply(resp)
+	})
 }
 
 // deleteACLs answers DeleteAcls 1-3.
 func deleteACLs(c *Call) {
-	resp := kmsg.NewPtrDeleteACLsResponse()
-	for range c.Request.(*kmsg.DeleteACLsRequest).Filters {
-		x := kmsg.NewDeleteACLsResponseResult()
-		x.ErrorCode, x.ErrorMessage = int16(kerror.SecurityDisabled), nullable(noAuthorizer)
-		resp.Results = append(resp.Results, x)
+	req := c.Request.(*kmsg.DeleteACLsRequest)
+	if !c.Config().Access.Authorize {
+		c.Reply(noAuthorizer.each(req))
+		return
 	}
-	c.Reply(resp)
+	var want message.AlterACLs
+	problems := make([]error, len(req.Filters))
+	for i, x := range req.Filters {
+		f := acl.Filter{Resource: acl.ResourceType(x.ResourceType), Pattern: acl.PatternType(x.ResourcePatternType),
+			Name: x.ResourceName, Principal: x.Principal, Host: x.Host, Operation: acl.Operation(x.Operation),
+			Permission: acl.Permission(x.PermissionType)}
+		if problems[i] = f.Validate(); problems[i] == nil {
+			want.Delete = append(want.Delete, f)
+		}
+	}
+	c.alterAccess(message.CmdAlterACLs, want, problems, false, func(results []message.AccessResult) {
+		resp := kmsg.NewPtrDeleteACLsResponse()
+		for _, r := range results {
+			x := kmsg.DeleteACLsResponseResult{ErrorCode: int16(r.Code), ErrorMessage: nullable(r.Message)}
+			for _, a := range r.Deleted {
+				x.MatchingACLs = append(x.MatchingACLs, kmsg.DeleteACLsResponseResultMatchingACL{
+					ResourceType: kmsg.ACLResourceType(a.Resource), ResourceName: a.Name,
+					ResourcePatternType: kmsg.ACLResourcePatternType(a.Pattern), Principal: a.Principal, Host: a.Host,
+					Operation: kmsg.ACLOperation(a.Operation), PermissionType: kmsg.ACLPermissionType(a.Permission)})
+			}
+			resp.Results = append(resp.Results, x)
+		}
+		c.Reply(resp)
+	})
+}
+
+// alterAccess sends a command about ACLs or quotas. problems has an entry for each item of the request; the
+// command holds the items for which it is nil. then gets a result for each item.
+func (c *Call) alterAccess(kind message.CommandKind, body any, problems []error, validateOnly bool,
+	then func([]message.AccessResult),
+) {
+	var got message.AccessResults
+	done := func(code kerror.Code, text string) {
+		results, rest := make([]message.AccessResult, len(problems)), got.Results
+		for i, err := range problems {
+			switch {
+			case err != nil:
+				results[i] = message.AccessResult{Code: kerror.InvalidRequest, Message: err.Error()}
+			case code != kerror.None:
+				results[i] = message.AccessResult{Code: code, Message: text}
+			default:
+				results[i], rest = rest[0], rest[1:]
+			}
+		}
+		then(results)
+	}
+	if len(problems) > maxAccessChanges {
+		done(kerror.PolicyViolation, fmt.Sprintf("a request may have at most %d changes; split it", maxAccessChanges))
+		return
+	}
+	c.accessCommand(kind, body, validateOnly, &got, done)
+}
+
+// accessCommand is command for the commands of feature level 2 about ACLs and quotas.
+func (c *Call) accessCommand(kind message.CommandKind, body any, validateOnly bool, got *message.AccessResults,
+	then func(kerror.Code, string),
+) {
+	im := c.Image()
+	if err := im.Require(cluster.Level2, "changing ACLs or quotas"); err != nil && len(im.Nodes) > 0 {
+		then(kerror.UnsupportedVersion, err.Error())
+		return
+	}
+	c.command(kind, body, validateOnly, commandPatience, got, then)
+}
+
+// maxObservation bounds how long ACLs are suspended if `acl learn` is killed.
+const maxObservation = 24 * time.Hour
+
+// answerControl answers a request of `acl why` or `acl learn`, and reports whether it was one.
+func (c *Call) answerControl(req *kmsg.CreateACLsRequest) bool {
+	var raw []byte
+	req.UnknownTags.Each(func(tag uint32, b []byte) {
+		if tag == audit.Tag {
+			raw = b
+		}
+	})
+	if raw == nil || len(req.Creations) > 0 {
+		return false
+	}
+	reply := func(a audit.Answer) {
+		b, err := json.Marshal(a)
+		if err != nil {
+			panic("BUG: an audit answer does not encode: " + err.Error())
+		}
+		resp := kmsg.NewPtrCreateACLsResponse()
+		resp.UnknownTags.Set(audit.Tag, b)
+		c.Reply(resp)
+	}
+	var ask audit.Control
+	switch err := json.Unmarshal(raw, &ask); {
+	case err != nil:
+		reply(audit.Answer{Error: err.Error()})
+	case ask.ObserveMs == nil:
+		c.Ask(c.Client.Node.Audit.PID(), func(r message.ReplyTo) any {
+			return &audit.Query{ReplyTo: r, Principal: ask.Principal, Observation: ask.Observation}
+		}, func(answer any) {
+			if r, ok := answer.(*audit.Report); ok {
+				reply(audit.Answer{Findings: r.Findings})
+			} else {
+				reply(audit.Answer{Error: "timed out; the disk of the audit log may be stalled"})
+			}
+		})
+	case *ask.ObserveMs < 0 || *ask.ObserveMs > maxObservation.Milliseconds():
+		reply(audit.Answer{Error: fmt.Sprintf("an observation may last at most %v", maxObservation)})
+	default:
+		now := c.Now().UnixMilli()
+		o := &message.Observe{Principal: ask.Principal, Now: now, Until: now + *ask.ObserveMs}
+		c.accessCommand(message.CmdAlterACLs, message.AlterACLs{Observe: o}, false, &message.AccessResults{},
+			func(code kerror.Code, text string) {
+				if code != kerror.None {
+					reply(audit.Answer{Error: code.String() + ": " + text})
+					return
+				}
+				reply(audit.Answer{Observation: o.Until})
+			})
+	}
+	return true
 }

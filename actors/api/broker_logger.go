@@ -76,6 +76,7 @@ func (c *Call) alterLogger(r *message.AlterResource, validateOnly bool) (kerror.
 		e.LogLevel.Set(min(e.LogLevel.Level(), wanted.level))
 		e.Log.Warn("log level changed", "log_level", wanted.name, "remote", c.Client.Host)
 		e.LogLevel.Set(wanted.level)
+		c.recordChange("alter-log-level", 0, r.Name, wanted.name, outcomeOf(kerror.None))
 	}
 	return kerror.None, ""
 }

@@ -47,6 +47,10 @@ type Call struct {
 	buffer   *Buffer
 	answered bool
 
+	grant  grant
+	quotas *clientQuotas       // nil if the cluster has none
+	amend  func(kmsg.Response) // changes the response before it is sent; may be nil
+
 	groups     int      // group requests under way, at most maxGroups
 	moreGroups []func() // call these to send the others, one per reply
 }
@@ -59,6 +63,12 @@ func NewCall(client *Client, host Host, h protocol.Header, req kmsg.Request, buf
 
 // Reply sends resp, encoded in the version of the request.
 func (c *Call) Reply(resp kmsg.Response) {
+	if c.amend != nil {
+		c.amend(resp)
+	}
+	if r, ok := resp.(kmsg.SetThrottleResponse); ok && c.quotas != nil {
+		r.SetThrottle(c.throttleMillis())
+	}
 	resp.SetVersion(c.Header.Version)
 	c.Client.Shared.errors.count(resp)
 	c.ReplyParts(protocol.EncodeResponse(c.Header.CorrelationID, resp), nil)

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -51,6 +52,12 @@ type Client struct {
 	// sentAway has the offset with which the client was last sent to a replica in its rack, by partition.
 	sentAway map[wal.GroupID]kafka.Offset
 
+	verdicts   *verdicts
+	quotas     *clientQuotas // of the last request; nil if the cluster has none
+	mutedUntil time.Duration // monotonic
+	admitted   bool          // counted in Shared.byAddress
+	unaudited  func()        // writes the metadata command under way to the audit log; may be nil
+
 	unconfirmed map[wal.GroupID]struct{} // partitions that got batches with acks=0
 }
 
@@ -72,6 +79,10 @@ func (c *Client) Address() string { return strings.TrimPrefix(c.Host, "/") }
 // Close releases what the connection holds on the node. It passes tell the messages that release the
 // records which share sessions have acquired.
 func (c *Client) Close(tell func(*actor.PID, any)) {
+	if c.unaudited != nil {
+		c.unaudited()
+	}
+	c.leave()
 	c.sessions.clear(c.Shared)
 	c.Shared.coldBytes.Add(-c.cold)
 	c.cold = 0

@@ -15,6 +15,9 @@ const commandPatience = 8 * time.Second
 // command sends a metadata command to the metadata replica. then gets the outcome once this node has
 // applied the change. result is filled in only if code is None.
 func (c *Call) command(kind message.CommandKind, body any, validateOnly bool, timeout time.Duration, result any, then func(code kerror.Code, text string)) {
+	if !validateOnly {
+		then = c.audited(kind, body, result, then)
+	}
 	raw, err := json.Marshal(body)
 	if err != nil {
 		panic("BUG: a metadata command does not encode: " + err.Error())

@@ -24,6 +24,7 @@ func describeUserScramCredentials(c *Call) {
 		names = slices.Sorted(maps.Keys(users))
 	}
 	resp := kmsg.NewPtrDescribeUserSCRAMCredentialsResponse()
+	resp.ErrorMessage = new(string) // as in Apache Kafka
 	for _, name := range names {
 		x := kmsg.NewDescribeUserSCRAMCredentialsResponseResult()
 		switch x.User = name; {

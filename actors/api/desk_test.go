@@ -73,7 +73,7 @@ func newDesk(t *testing.T) *desk {
 func (d *desk) request(version int16, req kmsg.Request) *Call {
 	req.SetVersion(version)
 	c := NewCall(d.client, d, protocol.Header{Key: req.Key(), Version: version, CorrelationID: 1}, req, NewBuffer(nil), d.Now())
-	registry[req.Key()].Handle(c)
+	registry[req.Key()].Serve(c)
 	return c
 }
 

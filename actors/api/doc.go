@@ -31,8 +31,15 @@
 //  5. The memory that clients can hold is bounded for the node (Shared.Budget): fetch and share sessions, responses,
 //     and batches that were compressed anew.
 //
+//  6. A handler runs only through Row.Serve, after the rule of its row. It sees no part of a request that the
+//     client is not authorized for, unless it only reads and the rule amends the response, or it finds the part
+//     with Call.lookup or Call.shareAt, which refuse it.
+//
 // # Where to change what
 //
+//	gate*.go       authorization: what each API needs, and its refusal
+//	throttle.go    quotas; admission.go has those of new connections
+//	audit.go       what the audit log says about changes
 //	registry.go    which APIs and versions are served
 //	address.go     the addresses of nodes that clients are told
 //	fetch_wait.go  how a fetch waits for data, and why a response may be empty
@@ -40,7 +47,7 @@
 //	session.go     fetch sessions; session_watch.go has their idle partitions
 //
 // A new version of an API needs a higher Max in registry.go; Fetch also what protocol/response.go encodes. A
-// new API needs a row there and a file of its own; one that the group coordinator answers also a case in
+// new API needs a row there, with a rule, and a file of its own; one that the group coordinator answers also a case in
 // group/refuse.go. Then, for both:
 //
 //  1. Add requests to testdata/wire/AREA.json (testdata/java/GoldenCapture.java lists the fields), and record

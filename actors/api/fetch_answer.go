@@ -12,8 +12,10 @@ import (
 
 // answer sends the response. Batches are sent from where they are in memory, without a copy.
 func (f *fetchCall) answer() {
+	f.withhold()
 	resp := kmsg.NewPtrFetchResponse()
 	resp.SetVersion(f.req.Version)
+	resp.ThrottleMillis = f.throttleMillis()
 	if f.session != nil {
 		resp.SessionID = f.session.id
 	}
@@ -85,7 +87,8 @@ func (f *fetchCall) partition(p *fetchPart, leaders map[kafka.NodeID]bool) kmsg.
 		if r.DivergingEpoch != kafka.NoLeaderEpoch {
 			x.DivergingEpoch.Epoch, x.DivergingEpoch.EndOffset = int32(r.DivergingEpoch), int64(r.DivergingEnd)
 		}
-	case kerror.UnknownTopicOrPartition, kerror.UnknownTopicID, kerror.UnknownServerError:
+	case kerror.UnknownTopicOrPartition, kerror.UnknownTopicID, kerror.UnknownServerError,
+		kerror.TopicAuthorizationFailed:
 		// Apache Kafka has an empty list here, not null.
 		x.AbortedTransactions = []kmsg.FetchResponseTopicPartitionAbortedTransaction{}
 	case kerror.NotLeaderOrFollower, kerror.FencedLeaderEpoch:

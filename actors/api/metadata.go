@@ -136,7 +136,7 @@ func (c *Call) metadataFor(im *cluster.Image, t *kmsg.MetadataRequestTopic, req 
 
 // mayCreate reports whether a topic is created on first use. Internal topics always are.
 func (c *Call) mayCreate(name string) bool {
-	return c.Config().AutoCreateTopics || internalName(name)
+	return (c.Config().AutoCreateTopics || internalName(name)) && c.mayAutoCreate(name)
 }
 
 func internalName(name string) bool {
@@ -144,6 +144,7 @@ func internalName(name string) bool {
 }
 
 func (c *Call) ensureTopic(name string) {
+	c.recordAutoCreation(name)
 	c.Tell(c.View().Broker(), &message.EnsureTopic{Name: name, Internal: internalName(name)})
 }
 

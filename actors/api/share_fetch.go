@@ -267,6 +267,7 @@ func (f *shareFetchCall) wake() {
 			p.watch = 0
 		}
 	}
+	f.withhold()
 	f.acquire(0)
 }
 
@@ -275,6 +276,7 @@ func (f *shareFetchCall) maybeAnswer() {
 	if !f.done || f.acking > 0 || f.asking || f.Answered() {
 		return
 	}
+	f.withhold()
 	if f.req.ShareSessionEpoch == shareCloses {
 		f.closeShare(f.session)
 	} else {

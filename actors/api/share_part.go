@@ -12,6 +12,9 @@ import (
 func (c *Call) shareAt(im *cluster.Image, group string, p sharePart) (message.SharePart, *cluster.Partition, kerror.Code) {
 	at := message.SharePart{ShareKey: message.ShareKey{Group: group, Topic: p.id, Index: p.index}}
 	t := im.ByID[p.id]
+	if code := c.topicDenied(t, "", true); code != kerror.None {
+		return at, nil, code
+	}
 	if t == nil {
 		return at, nil, kerror.UnknownTopicID
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"chronik/actors/budget"
+	"chronik/protocol/quota"
 )
 
 // Shared has the counters and limits that all connections of a node share. It is safe for concurrent use.
@@ -22,6 +23,10 @@ type Shared struct {
 	coldBytes     atomic.Int64  // of responses that are being built or sent; see response_memory.go
 	nextComplaint atomic.Int64  // monotonic time, see noLeader
 
+	meters    quota.Meters
+	byAddress addressCounts
+	throttled *metrics.Counter
+
 	recordsIn, recordsOut         *metrics.Counter
 	recordBytesIn, recordBytesOut *metrics.Counter
 	topics                        topicMetrics
@@ -33,6 +38,7 @@ func NewShared(set *metrics.Set) *Shared {
 	s := &Shared{}
 	s.errors.set = set
 	set.RegisterMetricsWriter(s.topics.write)
+	s.throttled = set.GetOrCreateCounter("chronik_quota_throttles_total")
 	s.recordsIn = set.GetOrCreateCounter("chronik_records_received_total")
 	s.recordsOut = set.GetOrCreateCounter("chronik_records_sent_total")
 	s.recordBytesIn = set.GetOrCreateCounter("chronik_record_bytes_received_total")

@@ -198,6 +198,7 @@ type Login struct {
 func (s *Service) report(l *Listener, login Login) {
 	const maxShown = 256
 	login.User = login.User[:min(len(login.User), maxShown)]
+	s.record(l, login)
 	if login.Err == nil {
 		l.successes.Inc()
 		s.env.Log.Debug("authenticated", "listener", l.Name, "remote", login.Remote, "mechanism", login.Mechanism,

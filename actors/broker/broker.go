@@ -159,6 +159,7 @@ func (b *Broker) Receive(ctx actor.Context) {
 
 func (b *Broker) started(ctx actor.Context) {
 	n, p := b.node, b.node.Runtime.Props
+	b.startAudit(ctx)
 	n.View.SetBroker(ctx.Self())
 	n.WAL = ctx.Spawn(p(actors.KindWAL, walwriter.New(n, b.st.log)))
 	n.SegmentWriter = ctx.Spawn(p(actors.KindSegmentWriter, segmentio.NewWriter(n, b.st.segments)))

@@ -74,6 +74,8 @@ func (b *Broker) shutdownAnswered(ctx actor.Context) {
 	case 3:
 		ctx.Send(b.node.SegmentWriter, &message.Shutdown{ReplyTo: message.ReplyTo{PID: ctx.Self()}})
 	case 4:
+		b.closeAudit(ctx)
+	case 5:
 		_ = b.st.dir.Close()
 		for _, w := range b.waiting {
 			w.Send(ctx, &message.ShutdownReply{Answered: message.Answered{Token: w.Token}})

@@ -266,6 +266,9 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 	node.Backlog.Limit = min(node.Backlog.Limit, node.Budget.Backlog())
 	b.config.Store(cfg)
 	node.Config = b.config.Load
+	if err := openAudit(node); err != nil {
+		return nil, err
+	}
 	if st.snapshot == nil && o.Settings.Mode == config.Standalone {
 		if err := b.formAlone(); err != nil {
 			return nil, err

@@ -78,6 +78,7 @@ func (p poster) Closed(err error) { p.system.Root.Send(p.to, &ended{err}) }
 // Receive dispatches messages to their methods.
 func (c *Connection) Receive(ctx actor.Context) {
 	c.ctx = ctx
+	c.client.BeginTurn()
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		c.started()
@@ -101,6 +102,7 @@ func (c *Connection) Receive(ctx actor.Context) {
 	if len(c.deferred) > 0 && !c.paused {
 		c.retry()
 	}
+	c.client.EndTurn()
 }
 
 func (c *Connection) now() time.Time { return c.node.Env.Clock.Now() }
@@ -122,6 +124,9 @@ func (c *Connection) started() {
 		return
 	}
 	c.counted = true
+	if !c.admitAddress() {
+		return
+	}
 	c.active = c.monotonic()
 	if cfg.ConnectionsMaxIdle > 0 {
 		c.schedule(cfg.ConnectionsMaxIdle, c.checkIdle)

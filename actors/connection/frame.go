@@ -69,7 +69,7 @@ func (c *Connection) take(f env.Frame) bool {
 		return true
 	}
 	h, body, err := protocol.ParseHeader(f.Payload)
-	if !c.mayStart(h, body) {
+	if c.muted() || !c.mayStart(h, body) {
 		return false
 	}
 	if c.intercept(f, h.Key) {
@@ -153,7 +153,7 @@ func (c *Connection) dispatch(f env.Frame, h protocol.Header, body []byte, row *
 	s.call = call
 	c.queue = append(c.queue, s)
 	c.slots[call] = s
-	row.Handle(call)
+	row.Serve(call)
 	return true
 }
 

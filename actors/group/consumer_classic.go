@@ -35,6 +35,7 @@ func (g *machine) consumerJoin(c *call, req *kmsg.JoinGroupRequest) {
 			return decision{}, &consumer.Refusal{Code: kerror.RebalanceInProgress, Text: ""}
 		}
 		d := decision{draft: g.draft()}
+		g.asClientOf(c, d.draft)
 		m, err := d.draft.Join(req, id, consumer.Client{ID: c.ClientID, Host: c.ClientHost})
 		if err != nil {
 			return d, err

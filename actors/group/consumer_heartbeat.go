@@ -123,6 +123,7 @@ func (g *machine) consumerHeartbeat(c *call, req *kmsg.ConsumerGroupHeartbeatReq
 		if err != nil {
 			return decision{}, err
 		}
+		g.asClientOf(c, d.draft)
 		r, err := d.draft.Heartbeat(req, consumer.Client{ID: c.ClientID, Host: c.ClientHost})
 		if err != nil {
 			return decision{}, err

@@ -119,6 +119,7 @@ func (g *machine) decideStreams(c *call, req *kmsg.StreamsGroupHeartbeatRequest)
 		return d, err
 	}
 	g.streamerHeard(req.MemberID)
+	g.streaming.heard, g.streaming.mayUseTopic = true, c.MayUseTopic
 	g.tellRefused(d.reply)
 	return d, nil
 }
@@ -129,6 +130,9 @@ func (g *machine) settleStreams(d *streams.Draft) {
 	g.watchStreamers()
 	g.step(d.Why)
 	for _, t := range d.Missing() {
+		if !g.mayCreate(t.Name) {
+			continue
+		}
 		x := message.CreateTopic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: t.Replication, Configs: map[string]string{}}
 		if x.ReplicationFactor == 0 {
 			x.ReplicationFactor = -1

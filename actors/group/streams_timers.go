@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"chronik/actors/group/streams"
+	"chronik/protocol/acl"
 	"chronik/protocol/kerror"
 )
 
@@ -16,6 +17,9 @@ type streaming struct {
 	missing map[string]bool      // members whose removal is queued
 	begins  bool                 // making the first target assignment is queued
 	refused map[string]string    // internal topics that could not be created, and why
+
+	heard       bool                             // a heartbeat has come since the group was loaded
+	mayUseTopic func(acl.Operation, string) bool // of the last one
 }
 
 func (s *streaming) soonest() (at time.Time) {

@@ -3,6 +3,7 @@ package message
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/protocol/acl"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -15,6 +16,9 @@ type GroupCall struct {
 	ClientID   string
 	ClientHost string
 	Request    kmsg.Request
+	// MayUseTopic reports whether the client may describe or create a topic that the request does not name. It
+	// may be called from any actor. It is nil if everything is allowed.
+	MayUseTopic func(op acl.Operation, topic string) bool
 }
 
 // GroupReply answers GroupCall with the response of the same key and version.

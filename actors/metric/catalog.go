@@ -134,6 +134,12 @@ var catalog = []section{
 		{"chronik_telemetry_refused_total", Counter, "", "Telemetry requests rejected."},
 		{"chronik_telemetry_series_dropped_total", Counter, "", "Pushed series dropped because of the series limits."},
 	}},
+	{"Authorization and quotas", []family{
+		{"chronik_authorization_denials_total", Counter, "", "Operations that ACLs denied. Only with an authorizer."},
+		{"chronik_audit_events_dropped_total", Counter, "",
+			"Audit events that were not written. Only with an authorizer or an audit log."},
+		{"chronik_quota_throttles_total", Counter, "", "Times that a client was found to be over a quota."},
+	}},
 	{"Node", []family{
 		{"chronik_build_info", Gauge, "version, commit, goversion", "Always 1; the labels identify the build."},
 		{"chronik_mailbox_depth", Gauge, "kind", "Messages queued for all actors of a kind."},

@@ -96,13 +96,14 @@ func moveFlags() []cli.Flag {
 }
 
 // clusterSwitches are the options that take no value.
-var clusterSwitches = []string{"dry-run", "accept-data-loss", "all", "force", "tls", "update", "help", "h"}
+var clusterSwitches = []string{"cluster", "prefixed", "deny", "allow", "match", "default-user", "default-client-id",
+	"default-ip", "dry-run", "accept-data-loss", "all", "force", "tls", "update", "help", "h"}
 
 // flagsFirst allows options of cluster, group and fault anywhere after the command, by moving them before
 // the other arguments, where cli expects them.
 func flagsFirst(args []string) []string {
 	at := commandAt(args)
-	if at < 0 || !slices.Contains([]string{"cluster", "group", "user", "fault"}, args[at]) {
+	if at < 0 || !slices.Contains([]string{"cluster", "group", "user", "acl", "quota", "fault"}, args[at]) {
 		return args
 	}
 	var flags, rest []string

@@ -24,6 +24,8 @@ Commands
                                 see cluster --help
   group why GROUP               show why a consumer group rebalanced
   user COMMAND                  manage the users who log in with a password: create, list, delete
+  acl COMMAND                   manage who may do what: add, list, delete, why, learn
+  quota COMMAND                 limit the rates of clients: set, list
   fault COMMAND                 inject failures into a node that allows it: add, list, clear; see fault --help
   verify-log DIR [--dump TOPIC-P [--records | --json]]
                                 check the data directory of a stopped node, or list its data of a partition

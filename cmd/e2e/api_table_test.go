@@ -42,9 +42,9 @@ var heldBy = map[kmsg.Key]string{
 	kmsg.DeleteRecords:                "TestJavaTools TestTopicConfigs",
 	kmsg.InitProducerID:               "TestJavaTools TestKillNine",
 	kmsg.OffsetForLeaderEpoch:         "TestAdminAcrossLeaders",
-	kmsg.DescribeACLs:                 "TestNoACLs",
-	kmsg.CreateACLs:                   "TestNoACLs",
-	kmsg.DeleteACLs:                   "TestNoACLs",
+	kmsg.DescribeACLs:                 "TestNoACLs TestJavaAccessTools",
+	kmsg.CreateACLs:                   "TestNoACLs TestJavaAccessTools",
+	kmsg.DeleteACLs:                   "TestNoACLs TestJavaAccessTools",
 	kmsg.DescribeConfigs:              "TestConfigs TestBrokerDefaults",
 	kmsg.AlterConfigs:                 "TestAdminAcrossLeaders",
 	kmsg.DescribeLogDirs:              "TestJavaTools TestFullDisk",
@@ -89,6 +89,8 @@ var heldBy = map[kmsg.Key]string{
 	kmsg.ListTransactions:             "TestTransactionTools",
 	kmsg.GetTelemetrySubscriptions:    "TestClientTelemetry",
 	kmsg.PushTelemetry:                "TestClientTelemetry",
+	kmsg.DescribeClientQuotas:         "TestJavaAccessTools",
+	kmsg.AlterClientQuotas:            "TestJavaAccessTools",
 	kmsg.RemoveRaftVoter:              "TestVoters",
 }
 

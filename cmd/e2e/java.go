@@ -50,6 +50,8 @@ var tools = map[string]string{
 	"kafka-console-producer":          "org.apache.kafka.tools.ConsoleProducer",
 	"kafka-console-consumer":          "org.apache.kafka.tools.consumer.ConsoleConsumer",
 	"kafka-consumer-groups":           "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
+	"kafka-acls":                      "org.apache.kafka.tools.AclCommand",
+	"kafka-delegation-tokens":         "org.apache.kafka.tools.DelegationTokenCommand",
 	"kafka-configs":                   "kafka.admin.ConfigCommand",
 	"kafka-get-offsets":               "org.apache.kafka.tools.GetOffsetShell",
 	"kafka-delete-records":            "org.apache.kafka.tools.DeleteRecordsCommand",

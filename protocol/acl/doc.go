@@ -1,4 +1,4 @@
-// Package acl decides who may do what, with the semantics of Apache Kafka's StandardAuthorizer. It is pure: a
+// Package acl decides who may do what, with the semantics of Apache Kafka's standard authorizer. It is pure: a
 // decision depends only on a Policy (the node's settings), a Set (the cluster's ACLs) and the Request.
 //
 // # Invariants

@@ -2,9 +2,11 @@ package acl
 
 import (
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
 	"sort"
+	"strconv"
 	"strings"
 )
 
@@ -171,4 +173,15 @@ func (s *Set) Select(f *Filter) (selected []ACL, examined int) {
 		}
 	}
 	return selected, len(candidates)
+}
+
+func (f *Filter) String() string {
+	text := func(s *string) string {
+		if s == nil {
+			return "ANY"
+		}
+		return strconv.Quote(*s)
+	}
+	return fmt.Sprintf("%v %s from %s %v on %v %v %s", f.Permission, text(f.Principal), text(f.Host), f.Operation,
+		f.Pattern, f.Resource, text(f.Name))
 }

@@ -1,6 +1,11 @@
 package config
 
 import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"strconv"
+	"strings"
 	"time"
 
 	"chronik/protocol/acl"
@@ -32,3 +37,123 @@ type QuotaWindow struct {
 // Burst returns for how long an idle client saves up its rate. Apache Kafka measures over all samples but the
 // current one.
 func (w QuotaWindow) Burst() time.Duration { return time.Duration(max(w.Count-1, 1)) * w.Size }
+
+// StandardAuthorizer is the value of authorizer.class.name that turns ACLs on.
+const StandardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+
+func init() {
+	const noLimit = "2147483647"
+	addBrokerRows(
+		row{name: "authorizer.class.name", typ: TypeString, check: checkAuthorizer,
+			broker: func(b *Broker, v value) { b.Access.Authorize = v.text != "" },
+			doc:    "Set it to " + StandardAuthorizer + " on every node to enforce ACLs."},
+		row{name: "super.users", typ: TypeString, own: true, check: checkSuperUsers,
+			broker: func(b *Broker, v value) { b.Access.Policy.SuperUsers = superUsers(v.text) },
+			doc:    "Principals that may do everything whatever the ACLs say, separated by semicolons."},
+		row{name: "allow.everyone.if.no.acl.found", typ: TypeBoolean, def: "false", own: true,
+			broker: func(b *Broker, v value) { b.Access.Policy.AllowIfNoACL = v.num == 1 },
+			doc:    "Whether a resource that no ACL covers is open to everyone, instead of only to super users."},
+		row{name: "authorizer.max.staleness.ms", typ: TypeInt, def: "30000", own: true, check: checkStaleness,
+			broker: func(b *Broker, v value) { b.Access.MaxStaleness = time.Duration(v.num) * time.Millisecond },
+			doc: "How long a node without contact to the metadata leader keeps serving clients other than super " +
+				"users; -1 means for ever."},
+		row{name: "audit.log.file", typ: TypeString, own: true,
+			broker: func(b *Broker, v value) { b.Access.AuditFile = v.text },
+			doc:    "File for the audit log, absolute or relative to the data directory; empty means no audit log."},
+		row{name: "audit.log.max.bytes", typ: TypeLong, def: "104857600", own: true, check: atLeast(1 << 10),
+			broker: func(b *Broker, v value) { b.Access.AuditMaxBytes = v.num },
+			doc:    "Size at which the audit log is rotated; four earlier files are kept."},
+		row{name: "quota.window.num", typ: TypeInt, def: "11", check: between(1, 10_000),
+			broker: func(b *Broker, v value) { b.Access.Window.Count = v.num },
+			doc:    "An idle client saves up its quota for one window less than this."},
+		row{name: "quota.window.size.seconds", typ: TypeInt, def: "1", check: between(1, 3600),
+			broker: func(b *Broker, v value) { b.Access.Window.Size = time.Duration(v.num) * time.Second },
+			doc:    "Length of each window of quota.window.num."},
+		row{name: "controller.quota.window.num", typ: TypeInt, def: "11", check: between(1, 10_000),
+			broker: func(b *Broker, v value) { b.Access.MutationWindow.Count = v.num },
+			doc:    "An idle client saves up its controller_mutation_rate for this many windows."},
+		row{name: "controller.quota.window.size.seconds", typ: TypeInt, def: "1", check: between(1, 3600),
+			broker: func(b *Broker, v value) { b.Access.MutationWindow.Size = time.Duration(v.num) * time.Second },
+			doc:    "Length of each window of controller.quota.window.num."},
+		row{name: "max.connection.creation.rate", typ: TypeInt, def: noLimit, check: atLeast(1), update: clusterWide,
+			broker: func(b *Broker, v value) { b.Access.ConnectionRate = int(v.num) },
+			doc:    "New client connections per second; further ones wait up to a second, or are closed."},
+		row{name: "max.connections.per.ip", typ: TypeInt, def: noLimit, check: atLeast(0), update: clusterWide,
+			broker: func(b *Broker, v value) { b.Access.ConnectionsPerIP = int(v.num) },
+			doc:    "Maximum number of client connections from one address; further ones are closed."},
+		row{name: "max.connections.per.ip.overrides", typ: TypeString, check: checkOverrides, update: clusterWide,
+			broker: func(b *Broker, v value) { b.Access.ConnectionsByIP, _ = addressLimits(v.text) },
+			doc:    "Limits that replace max.connections.per.ip for some IP addresses, as in 192.0.2.1:200,[::1]:10."},
+	)
+}
+
+// contradiction refuses a change that would lock out every client, including the one that could undo it.
+func (a *Access) contradiction() error {
+	if a.ConnectionsPerIP == 0 && len(a.ConnectionsByIP) == 0 {
+		return refuse("max.connections.per.ip",
+			"max.connections.per.ip can be set to zero only if max.connections.per.ip.overrides property is set.")
+	}
+	return nil
+}
+
+func checkAuthorizer(name string, v value) error {
+	if v.text != "" && v.text != StandardAuthorizer {
+		return refuse(name, "Invalid value %s for configuration %s: Java classes cannot be loaded; use %s", v.text, name,
+			StandardAuthorizer)
+	}
+	return nil
+}
+
+func superUsers(text string) (out []string) {
+	for user := range strings.SplitSeq(text, ";") {
+		if user = strings.TrimSpace(user); user != "" {
+			out = append(out, user)
+		}
+	}
+	return out
+}
+
+func checkSuperUsers(name string, v value) error {
+	for _, user := range superUsers(v.text) {
+		err := acl.ValidatePrincipal(user)
+		if strings.Contains(strings.ReplaceAll(user, " ", ""), ",User:") {
+			err = errors.New("separate principals with semicolons, since the names in certificates contain commas")
+		}
+		if err != nil {
+			return refuse(name, "Invalid value %s for configuration %s: %v", v.text, name, err)
+		}
+	}
+	return nil
+}
+
+func checkStaleness(name string, v value) error {
+	if v.num != -1 && v.num < 3000 { // a node confirms its metadata once a second
+		return refuse(name, "Invalid value %d for configuration %s: Value must be -1 or at least 3000", v.num, name)
+	}
+	return nil
+}
+
+func checkOverrides(name string, v value) error {
+	if _, err := addressLimits(v.text); err != nil {
+		return refuse(name, "Invalid value %s for configuration %s: %v", v.text, name, err)
+	}
+	return nil
+}
+
+// addressLimits parses max.connections.per.ip.overrides.
+func addressLimits(text string) (map[string]int, error) {
+	if text == "" {
+		return nil, nil
+	}
+	out := map[string]int{}
+	for item := range strings.SplitSeq(text, ",") {
+		at := strings.LastIndexByte(item, ':')
+		addr, err := netip.ParseAddr(strings.Trim(item[:max(at, 0)], " []"))
+		n, errCount := strconv.ParseUint(strings.TrimSpace(item[at+1:]), 10, 31)
+		if err != nil || errCount != nil {
+			return nil, fmt.Errorf("write %q as IP:COUNT; host names are not resolved", item)
+		}
+		out[addr.WithZone("").Unmap().String()] = int(n)
+	}
+	return out, nil
+}

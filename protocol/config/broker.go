@@ -33,7 +33,6 @@ func clampDuration(n int64, unit time.Duration) time.Duration {
 // brokerRows are the broker configs of Kafka 4.3 that are accepted, by name. The others are in refused.go.
 var brokerRows = byName(slices.Concat(brokerGroupRows, brokerShareRows, brokerStreamsRows, controllerRows, retiredRows, noEffectRows()), []row{
 	{name: "advertised.listeners", typ: TypeList, none: true, why: identity("--advertised-addr"), doc: "What clients are told to connect to."},
-	{name: "authorizer.class.name", typ: TypeString, only: []string{""}, why: "access control is not available yet", doc: "Everybody may do everything."},
 	{name: "auto.create.topics.enable", typ: TypeBoolean, def: "true", broker: func(b *Broker, v value) { b.AutoCreateTopics = v.num == 1 },
 		doc: "Whether a metadata or produce request for an unknown topic creates it."},
 	{name: "auto.leader.rebalance.enable", typ: TypeBoolean, def: "true", broker: func(b *Broker, v value) { b.AutoLeaderRebalance = v.num == 1 },
@@ -117,14 +116,8 @@ var brokerRows = byName(slices.Concat(brokerGroupRows, brokerShareRows, brokerSt
 		doc: "Bytes per second that a node reads to verify its segments."},
 	{name: "log.segment.bytes", typ: TypeInt, def: "1073741824", means: "segment.bytes", update: clusterWide},
 	{name: "log.segment.delete.delay.ms", typ: TypeLong, def: "60000", means: "file.delete.delay.ms", update: clusterWide},
-	{name: "max.connection.creation.rate", typ: TypeInt, def: "2147483647", check: atLeast(0), only: []string{"2147483647"}, why: "connection attempts are not throttled", update: clusterWide,
-		doc: "Connection attempts are not throttled."},
 	{name: "max.connections", typ: TypeInt, def: "2147483647", check: atLeast(0), broker: func(b *Broker, v value) { b.MaxConnections = int(v.num) }, update: clusterWide,
 		doc: "Maximum number of client connections; further ones are closed."},
-	{name: "max.connections.per.ip", typ: TypeInt, def: "2147483647", check: atLeast(0), only: []string{"2147483647"}, why: "connections are counted in total, see max.connections", update: clusterWide,
-		doc: "Connections are counted in total, not by address."},
-	{name: "max.connections.per.ip.overrides", typ: TypeString, only: []string{""}, why: "connections are counted in total, see max.connections", update: clusterWide,
-		doc: "Connections are counted in total, not by address."},
 	{name: "max.incremental.fetch.session.cache.slots", typ: TypeInt, def: "1000", check: atLeast(0), broker: func(b *Broker, v value) { b.MaxFetchSessions = int(v.num) },
 		doc: "Maximum number of fetch sessions; 0 disables them."},
 	{name: "message.max.bytes", typ: TypeInt, def: "1048588", check: atLeast(0), means: "max.message.bytes", update: clusterWide},
@@ -334,6 +327,9 @@ func ValidateBroker(configs map[string]string, clusterDefault bool, b *Broker) e
 		cluster, own = configs, nil
 	}
 	next, _ := EffectiveBroker(&Settings{Kafka: b.from.static}, cluster, own)
+	if err := next.Access.contradiction(); err != nil {
+		return err
+	}
 	return next.TopicDefaults.contradiction()
 }
 

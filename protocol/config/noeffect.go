@@ -109,10 +109,6 @@ var noEffect = []struct {
 	{"Rates are measured over fixed windows.", []row{
 		{name: "alter.log.dirs.replication.quota.window.num", typ: TypeInt, def: "11"},
 		{name: "alter.log.dirs.replication.quota.window.size.seconds", typ: TypeInt, def: "1"},
-		{name: "controller.quota.window.num", typ: TypeInt, def: "11"},
-		{name: "controller.quota.window.size.seconds", typ: TypeInt, def: "1"},
-		{name: "quota.window.num", typ: TypeInt, def: "11"},
-		{name: "quota.window.size.seconds", typ: TypeInt, def: "1"},
 		{name: "replication.quota.window.num", typ: TypeInt, def: "11"},
 		{name: "replication.quota.window.size.seconds", typ: TypeInt, def: "1"},
 	}},

@@ -68,6 +68,9 @@ func NewDraft(g *Group, m *Memory, topics Topics, limits Limits, now time.Time, 
 // Stored ends a decision once its facts are stored, or if it has none.
 func (d *Draft) Stored() { *d.memory = d.seen }
 
+// UseTopics replaces the topics that the decision sees.
+func (d *Draft) UseTopics(topics Topics) { d.topics = topics }
+
 // Group returns the group as it will be once the facts are stored.
 func (d *Draft) Group() *Group { return d.g }
 

@@ -48,7 +48,7 @@ func HashOf(names []string, topics Topics) int64 {
 func resolve(pattern string, matched []string, mark int64, topics Topics, at int64) (*Pattern, error) {
 	p := &Pattern{Version: topics.Version(), At: at, Topics: make([]string, 0, len(matched))}
 	for _, name := range matched {
-		if _, _, exists := topics.Topic(name); exists {
+		if _, _, exists := topics.Topic(name); exists && mark > 0 {
 			p.Topics = append(p.Topics, name)
 		}
 	}

@@ -1,0 +1,79 @@
+package api
+
+import (
+	"errors"
+	"hash/fnv"
+	"maps"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"chronik/protocol/quota"
+)
+
+// maxAdmissionWait is how long a new connection may be delayed for a rate before it is refused instead.
+const maxAdmissionWait = time.Second
+
+// Admit counts a new connection against the limits of its address and the node's connection rate. It may mute the
+// connection for a moment. An error means that the connection must be closed.
+func (c *Client) Admit() error {
+	a, addr := &c.Node.Config().Access, c.Address()
+	limit, ok := a.ConnectionsByIP[addr]
+	if !ok {
+		limit = a.ConnectionsPerIP
+	}
+	c.admitted = true
+	if c.Shared.byAddress.add(addr, 1) > limit {
+		return errors.New("max.connections.per.ip is reached")
+	}
+	if !c.admitAtRate(c.Node.View.Image().Rules().Quotas.FindIP(addr)) {
+		return errors.New("the connection_creation_rate quota of this address is exceeded")
+	}
+	if a.ConnectionRate < math.MaxInt32 &&
+		!c.admitAtRate(quota.NewLimit(quota.Connection, quota.Entity{}, float64(a.ConnectionRate))) {
+		return errors.New("max.connection.creation.rate is exceeded")
+	}
+	return nil
+}
+
+// admitAtRate charges only connections that are admitted, so that those which are refused do not keep the
+// others out.
+func (c *Client) admitAtRate(l quota.Limit) bool {
+	if c.spend(l, 0, c.burst()); c.Muted() > maxAdmissionWait {
+		return false
+	}
+	if l.Rate != 0 {
+		c.Shared.meters.Charge(l, 1, c.Node.Env.Clock.Monotonic(), c.burst())
+	}
+	return true
+}
+
+// leave undoes Admit.
+func (c *Client) leave() {
+	if c.admitted {
+		c.admitted = false
+		c.Shared.byAddress.add(c.Address(), -1)
+	}
+}
+
+// addressCounts counts the connections of each address. Each bucket is immutable and replaced as a whole.
+type addressCounts [1024]atomic.Pointer[map[string]int]
+
+// add changes the count of an address, and returns the new one.
+func (t *addressCounts) add(addr string, n int) int {
+	h := fnv.New32a()
+	_, _ = h.Write([]byte(addr))
+	bucket := &t[h.Sum32()%uint32(len(t))]
+	for {
+		old, next := bucket.Load(), map[string]int{}
+		if old != nil {
+			maps.Copy(next, *old)
+		}
+		if next[addr] += n; next[addr] == 0 {
+			delete(next, addr)
+		}
+		if bucket.CompareAndSwap(old, &next) {
+			return next[addr]
+		}
+	}
+}

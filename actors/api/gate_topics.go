@@ -1,0 +1,199 @@
+package api
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/protocol/acl"
+	"chronik/protocol/kerror"
+)
+
+const topicDeniedCode = int16(kerror.TopicAuthorizationFailed)
+
+// onTopics returns the rule of an API whose handler finds each partition with Call.lookup.
+func onTopics(p permission) *rule {
+	return newRule(func(c *Call, _ kmsg.Request) bool {
+		c.grant.topics = p.operation
+		return true
+	}, "", p)
+}
+
+// The handler refuses a transactional batch in a request without a transactional id, so the id is checked
+// whatever the flags of the batches say.
+var produceRule = newRule(func(c *Call, req *kmsg.ProduceRequest) bool {
+	c.grant.topics = acl.Write
+	if id := req.TransactionID; id != nil && *id != "" && !c.need(writeTransaction, *id) {
+		c.grant.refusal = kerror.TransactionalIDAuthorizationFailed
+	}
+	return true
+}, "the transactional id only if there is one; either Create to create a missing topic",
+	writeTopic, writeTransaction, createTopic, createInCluster)
+
+var fetchRule = newRule(func(c *Call, req *kmsg.FetchRequest) bool {
+	replica := req.ReplicaID
+	if req.Version >= 15 {
+		replica = req.ReplicaState.ID
+	}
+	if replica < 0 {
+		c.grant.topics = acl.Read
+	} else if !c.need(clusterAction, acl.ClusterName) {
+		c.grant.refusal = kerror.TopicAuthorizationFailed
+	}
+	return true
+}, "ClusterAction instead of Read if the request has a replica id", readTopic, clusterAction)
+
+// withhold drops the records that the client must not get now that they are ready, because the ACLs have changed
+// or it is over its quota.
+func (f *fetchCall) withhold() {
+	if f.grant.rule == nil && f.quotas == nil {
+		return
+	}
+	if g := &f.grant; g.rule != nil && g.topics == 0 && g.refusal == 0 && !f.need(clusterAction, acl.ClusterName) {
+		g.refusal = kerror.TopicAuthorizationFailed
+	}
+	throttled, size := f.overConsumeQuota(), 0
+	for _, p := range f.parts {
+		if p.code != kerror.None {
+			continue
+		}
+		if code, withheld := f.withheld(f.im, p.key.topic, p.key.id, f.req.Version >= 13); withheld || throttled {
+			p.code, p.batches, p.aborted, p.size = code, nil, nil, 0
+		}
+		size += p.size
+	}
+	f.chargeConsumed(size)
+}
+
+var epochRule = newRule(func(c *Call, _ kmsg.Request) bool {
+	if !c.has(clusterAction, acl.ClusterName) {
+		c.grant.topics = acl.Describe
+	}
+	return true
+}, "either", describeTopic, clusterAction)
+
+var metadataRule = newRule(func(c *Call, req *kmsg.MetadataRequest) bool {
+	c.grant.topics = acl.Describe // for mayAutoCreate
+	all := req.Topics == nil || req.Version == 0 && len(req.Topics) == 0
+	byID := slices.ContainsFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool { return t.TopicID != [16]byte{} })
+	creates := req.Version < 4 || req.AllowAutoTopicCreation
+	amend(c, func(resp *kmsg.MetadataResponse) {
+		c.clusterOperations(&resp.AuthorizedOperations)
+		if all {
+			resp.Topics = slices.DeleteFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool {
+				return !c.seesTopic(*t.Topic)
+			})
+		}
+		for i := range resp.Topics {
+			t := &resp.Topics[i]
+			if t.Topic == nil {
+				continue
+			}
+			name, denied := *t.Topic, kmsg.NewMetadataResponseTopic()
+			if denied.ErrorCode, denied.Topic = topicDeniedCode, t.Topic; byID {
+				denied.Topic, denied.TopicID = nil, t.TopicID
+			}
+			uncreatable := creates && t.ErrorCode == int16(kerror.UnknownTopicOrPartition) &&
+				(c.Config().AutoCreateTopics || internalName(name)) &&
+				!c.has(createInCluster, acl.ClusterName) && !c.sees(createTopic, name)
+			if !all && !c.need(describeTopic, name) || uncreatable {
+				*t = denied
+			}
+			c.authorizedOperations(&t.AuthorizedOperations, acl.Topic, name)
+		}
+	})
+	return true
+}, "a listing of all topics is filtered; either Create to create a missing topic; the cluster's Describe for its "+
+	"authorized operations", describeTopic, createTopic, createInCluster, seeCluster)
+
+// The handler leaves out the topics that the client does not see, so that no cursor names one.
+var topicPartitionsRule = newRule(func(c *Call, req *kmsg.DescribeTopicPartitionsRequest) bool {
+	denied := map[string]bool{}
+	for _, t := range req.Topics {
+		if (req.Cursor == nil || t.Topic >= req.Cursor.Topic) && !c.need(describeTopic, t.Topic) {
+			denied[t.Topic] = true
+		}
+	}
+	amend(c, func(resp *kmsg.DescribeTopicPartitionsResponse) {
+		for i := range resp.Topics {
+			t := &resp.Topics[i]
+			delete(denied, *t.Topic) // the whole request was invalid
+			c.authorizedOperations(&t.AuthorizedOperations, acl.Topic, *t.Topic)
+		}
+		for _, name := range slices.Sorted(maps.Keys(denied)) {
+			t := kmsg.NewDescribeTopicPartitionsResponseTopic()
+			t.Topic, t.ErrorCode = &name, topicDeniedCode
+			resp.Topics = append(resp.Topics, t)
+		}
+	})
+	return true
+}, "a listing of all topics is filtered", describeTopic)
+
+var createTopicsRule = newRule(func(c *Call, req *kmsg.CreateTopicsRequest) bool {
+	amend(c, func(resp *kmsg.CreateTopicsResponse) {
+		for i := range resp.Topics {
+			if t := &resp.Topics[i]; t.ErrorCode == 0 && !c.sees(describeTopicConfigs, t.Topic) {
+				t.ConfigErrorCode, t.NumPartitions, t.ReplicationFactor = topicDeniedCode, -1, -1
+				t.Configs = []kmsg.CreateTopicsResponseTopicConfig{}
+			}
+		}
+	})
+	return strip(c, &req.Topics, explained(kerror.TopicAuthorizationFailed),
+		func(t *kmsg.CreateTopicsRequestTopic) bool { return c.mayCreateTopic(t.Topic) })
+}, "either Create; DescribeConfigs to see the new topic's configs", createTopic, createInCluster, describeTopicConfigs)
+
+var createPartitionsRule = newRule(func(c *Call, req *kmsg.CreatePartitionsRequest) bool {
+	return strip(c, &req.Topics, bare(kerror.TopicAuthorizationFailed),
+		func(t *kmsg.CreatePartitionsRequestTopic) bool { return c.need(alterTopic, t.Topic) })
+}, "", alterTopic)
+
+// unifyTopics moves the names of older versions into the list that version 6 uses. The handler reads both.
+func unifyTopics(req *kmsg.DeleteTopicsRequest) {
+	for i := range req.TopicNames {
+		req.Topics = append(req.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &req.TopicNames[i]})
+	}
+	req.TopicNames = nil
+}
+
+var deleteTopicsRule = newRule(guardDeleteTopics, "either Delete; with Describe alone, a missing topic is reported as "+
+	"missing", deleteTopic, deleteInCluster, describeTopic)
+
+// guardDeleteTopics never passes on a topic that this node does not know unless the client may delete it: the
+// metadata leader may know it.
+func guardDeleteTopics(c *Call, req *kmsg.DeleteTopicsRequest) bool {
+	if c.has(deleteInCluster, acl.ClusterName) {
+		return true
+	}
+	unifyTopics(req)
+	im := c.Image()
+	var refused []kmsg.DeleteTopicsResponseTopic
+	req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.DeleteTopicsRequestTopic) bool {
+		x, byID := kmsg.DeleteTopicsResponseTopic{Topic: t.Topic, TopicID: t.TopicID}, t.TopicID != [16]byte{}
+		name := ""
+		if t.Topic != nil {
+			name = *t.Topic
+		}
+		if byID == (name != "") {
+			return false // the handler refuses both and neither
+		}
+		found, code := topicOf(im, name, t.TopicID, byID)
+		if found != nil {
+			name = found.Name
+		}
+		switch {
+		case name == "":
+		case c.need(deleteTopic, name) && (byID || c.need(describeTopic, name)):
+			return false
+		case !c.sees(describeTopic, name):
+			code = kerror.TopicAuthorizationFailed
+		case found != nil:
+			code, x.Topic = kerror.TopicAuthorizationFailed, &name
+		}
+		x.ErrorCode, x.ErrorMessage = int16(code), nullable(code.Text())
+		refused = append(refused, x)
+		return true
+	})
+	amend(c, func(resp *kmsg.DeleteTopicsResponse) { resp.Topics = append(resp.Topics, refused...) })
+	return true
+}

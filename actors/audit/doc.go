@@ -1,0 +1,22 @@
+// Package audit is the actor that keeps a node's security events: it writes the audit log, and remembers recent
+// denials and the needs of observed principals for `acl why` and `acl learn`.
+//
+//   - Owns: the audit log's file, the merged repeats, the denials and the needs.
+//   - Receives: events from any goroutine (Log.Record); Query; its own timer.
+//   - Sends: Report.
+//
+// # Invariants
+//
+//  1. Recording never blocks a request. Events that wait for the actor are bounded in bytes; one that does not
+//     fit is dropped and counted, in the metrics and in the log itself.
+//  2. Changes have a budget of their own and are never merged, so that a flood of denials cannot displace them.
+//  3. The first of equal logins or denials is written at once, and the others of that window as one line.
+//  4. An event has no field for a secret.
+//
+// # Where to change what
+//
+//	log.go      events, and how they reach the actor
+//	actor.go    merging and the timer
+//	file.go     writing and rotation
+//	insight.go  denials and needs
+package audit

@@ -1,0 +1,167 @@
+package audit
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"chronik/actors/message"
+	"chronik/protocol/acl"
+)
+
+// Tag is the tagged field in which CreateAcls carries a Control, and its response an Answer, as JSON. So both
+// need Alter on the cluster. Apache Kafka ignores it.
+const Tag = 0x43484c
+
+// Control is what `acl why` and `acl learn` ask of a node.
+type Control struct {
+	Principal string `json:"principal"`
+	// ObserveMs, if set, starts an observation of that length, or ends it if it is 0.
+	ObserveMs *int64 `json:"observeMs,omitempty"`
+	// Observation, if set, asks for the needs of an observation instead of the denials.
+	Observation int64 `json:"observation,omitempty"`
+}
+
+// Answer answers a Control.
+type Answer struct {
+	Error string `json:"error,omitempty"`
+	// Observation identifies the observation that was started.
+	Observation int64 `json:"observation,omitempty"`
+	Findings
+}
+
+// Findings is what one node knows of a principal.
+type Findings struct {
+	Denials []Denied      `json:"denials,omitempty"`
+	Needs   []acl.Request `json:"needs,omitempty"`
+	// Incomplete is set if needs were dropped.
+	Incomplete bool `json:"incomplete,omitempty"`
+}
+
+// Denied is a request that was denied, with the details of the last time.
+type Denied struct {
+	acl.Request
+	Count    int64      `json:"count"`
+	Last     time.Time  `json:"last"`
+	API      string     `json:"api"`
+	ClientID string     `json:"clientId"`
+	Reason   acl.Reason `json:"reason"`
+	Rule     acl.ACL    `json:"rule,omitzero"`
+}
+
+// Query asks for the recent denials of a principal or, if Observation is set, for its needs. The principal may
+// be acl.Everyone.
+type Query struct {
+	message.ReplyTo
+	Principal   string
+	Observation int64
+}
+
+// Report answers Query.
+type Report struct {
+	message.Answered
+	Findings
+}
+
+const (
+	maxDeniedBytes = 2 << 20 // for each of two generations
+	maxNeedBytes   = 16 << 20
+	// needsKept is how long after the end of an observation its needs can be read at least.
+	needsKept = 10 * time.Minute
+)
+
+// insight has recent denials, and the needs of observations.
+type insight struct {
+	denied, older map[acl.Request]*Denied
+	deniedBytes   int64
+	observations  map[int64]*observation
+	needBytes     int64
+}
+
+type observation struct {
+	needs      map[acl.Request]bool
+	bytes      int64
+	incomplete bool
+}
+
+func (s *insight) add(e *Event, at time.Time) {
+	r := acl.Request{Principal: e.Principal, Host: e.Host, Operation: e.Operation, Resource: e.Resource, Name: e.Name}
+	switch e.Kind {
+	case Denial:
+		s.deny(r, e, at)
+	case Need:
+		r.Host = acl.Wildcard
+		s.need(r, e, at)
+	}
+}
+
+func (s *insight) deny(r acl.Request, e *Event, at time.Time) {
+	count := int64(1)
+	if before := cmp.Or(s.denied[r], s.older[r]); before != nil {
+		count += before.Count
+	}
+	if s.denied[r] == nil {
+		delete(s.older, r)
+		if s.deniedBytes += e.size(); s.denied == nil || s.deniedBytes > maxDeniedBytes {
+			s.older, s.denied, s.deniedBytes = s.denied, map[acl.Request]*Denied{}, e.size()
+		}
+	}
+	s.denied[r] = &Denied{r, count, at, e.Action, e.ClientID, acl.Reason(e.Outcome), e.Rule}
+}
+
+func (s *insight) need(r acl.Request, e *Event, at time.Time) {
+	o := s.observations[e.Observation]
+	if o == nil {
+		o = s.begin(e.Observation, at)
+	}
+	switch {
+	case o.needs[r]:
+	case s.needBytes+e.size() > maxNeedBytes:
+		o.incomplete = true
+	default:
+		o.needs[r], o.bytes, s.needBytes = true, o.bytes+e.size(), s.needBytes+e.size()
+	}
+}
+
+// begin makes room for an observation.
+func (s *insight) begin(until int64, now time.Time) *observation {
+	for end, o := range s.observations {
+		if now.Sub(time.UnixMilli(end)) > needsKept {
+			s.needBytes -= o.bytes
+			delete(s.observations, end)
+		}
+	}
+	if s.observations == nil {
+		s.observations = map[int64]*observation{}
+	}
+	s.observations[until] = &observation{needs: map[acl.Request]bool{}}
+	return s.observations[until]
+}
+
+func (s *insight) report(principal string, until int64) *Report {
+	wanted := func(r acl.Request) bool { return principal == acl.Everyone || principal == r.Principal }
+	out := &Report{}
+	if until != 0 {
+		if o := s.observations[until]; o != nil {
+			out.Needs = slices.DeleteFunc(slices.SortedFunc(maps.Keys(o.needs), compareRequests),
+				func(r acl.Request) bool { return !wanted(r) })
+			out.Incomplete = o.incomplete
+		}
+		return out
+	}
+	for _, generation := range []map[acl.Request]*Denied{s.denied, s.older} {
+		for r, d := range generation {
+			if wanted(r) {
+				out.Denials = append(out.Denials, *d)
+			}
+		}
+	}
+	slices.SortFunc(out.Denials, func(a, b Denied) int { return compareRequests(a.Request, b.Request) })
+	return out
+}
+
+func compareRequests(a, b acl.Request) int {
+	return cmp.Or(cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.Resource, b.Resource),
+		cmp.Compare(a.Name, b.Name), cmp.Compare(a.Operation, b.Operation), cmp.Compare(a.Host, b.Host))
+}

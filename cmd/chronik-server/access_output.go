@@ -1,0 +1,82 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"unicode"
+	"unicode/utf8"
+
+	"chronik/protocol/acl"
+	"chronik/protocol/config"
+)
+
+func printIndented[T any](out io.Writer, v T) error {
+	e := json.NewEncoder(out)
+	e.SetIndent("", "  ")
+	return e.Encode(v)
+}
+
+// unprintable reports whether a terminal would interpret a part of a text, or not show it.
+func unprintable(text string) bool {
+	return !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
+}
+
+// printRows prints a table. Clients choose many of its names, so a cell is quoted if it is unprintable.
+func printRows(out io.Writer, rows [][]string) error {
+	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
+	for _, row := range rows {
+		for i, cell := range row {
+			if cell == "" || unprintable(cell) {
+				row[i] = strconv.Quote(cell)
+			}
+		}
+		_, _ = fmt.Fprintln(w, strings.Join(row, "\t"))
+	}
+	return w.Flush()
+}
+
+// shellWord quotes a text for bash and zsh, on one line.
+func shellWord(text string) string {
+	if !unprintable(text) {
+		return config.Quote(text)
+	}
+	var b strings.Builder
+	for i := range len(text) {
+		fmt.Fprintf(&b, `\x%02x`, text[i])
+	}
+	return "$'" + b.String() + "'"
+}
+
+// aclCommandLine returns the command that adds or deletes exactly one ACL on this cluster.
+func (o *operator) aclCommandLine(verb string, a acl.ACL) string {
+	words := []string{"chronik-server acl", verb, "--principal", shellWord(a.Principal), "--operation",
+		strings.ReplaceAll(strings.ToLower(a.Operation.String()), "_", "-")}
+	for _, r := range resourceOptions {
+		if r.resource == a.Resource {
+			words = append(words, "--"+r.name, shellWord(a.Name))
+		}
+	}
+	if a.Resource == acl.Cluster {
+		words = append(words, "--cluster")
+	}
+	if a.Pattern == acl.Prefixed {
+		words = append(words, "--prefixed")
+	}
+	if a.Host != acl.Wildcard || verb == "delete" {
+		words = append(words, "--host", shellWord(a.Host))
+	}
+	if a.Permission == acl.Deny {
+		words = append(words, "--deny")
+	}
+	if o.seeds != "localhost:9092" {
+		words = append(words, "--bootstrap-server", shellWord(o.seeds))
+	}
+	for _, argument := range o.arguments {
+		words = append(words, shellWord(argument))
+	}
+	return strings.Join(words, " ")
+}

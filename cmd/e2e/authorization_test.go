@@ -1,0 +1,191 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"chronik/actors/actortest/suite"
+	"chronik/protocol/acl"
+	"chronik/protocol/config"
+)
+
+func init() {
+	for test, names := range map[string]string{
+		"cmd/e2e.TestAuthorizationGoldens":                 "authorizer.class.name allow.everyone.if.no.acl.found",
+		"actors/inprocess.TestAuditLog":                    "super.users audit.log.file",
+		"actors/audit.TestRotationAndRestart":              "audit.log.max.bytes",
+		"actors/actortest.TestIsolatedNodeStopsServing":    "authorizer.max.staleness.ms",
+		"actors/actortest.TestProduceQuota":                "quota.window.num quota.window.size.seconds",
+		"actors/actortest.TestMutationQuota":               "controller.quota.window.num controller.quota.window.size.seconds",
+		"actors/actortest.TestConnectionRates":             "max.connection.creation.rate",
+		"actors/actortest.TestConnectionsPerAddress":       "max.connections.per.ip",
+		"actors/inprocess.TestConnectionLimitOfOneAddress": "max.connections.per.ip.overrides",
+	} {
+		for _, name := range strings.Fields(names) {
+			proofs[name] = proof{elsewhere: test}
+		}
+	}
+}
+
+// authorizedNode enforces ACLs. Its plaintext clients are super users; User:app logs in at sasl.
+type authorizedNode struct {
+	*Node
+	t    *testing.T
+	sasl string
+}
+
+func startAuthorized(t *testing.T, lines ...string) *authorizedNode {
+	sasl := fmt.Sprint("127.0.0.1:", freePorts(t, 1)[0])
+	return &authorizedNode{StartStandalone(t, "--config", configFile(t, append(lines,
+		"authorizer.class.name="+config.StandardAuthorizer, "super.users=User:ANONYMOUS",
+		"listeners=PLAINTEXT://:1,SASL_PLAINTEXT://"+sasl, "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
+		`listener.name.sasl_plaintext.plain.sasl.jaas.config=PlainLoginModule required user_app="pw";`,
+		"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
+		"group.initial.rebalance.delay.ms=0")...)), t, sasl}
+}
+
+// appSettings are those of a Java client of User:app.
+var appSettings = []string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN",
+	`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="app" password="pw";`}
+
+// run runs a command of chronik-server as a super user.
+func (n *authorizedNode) run(args ...string) string {
+	n.t.Helper()
+	out, err := Run(n.t, time.Minute, "", Binary(n.t), append(args, "--bootstrap-server", n.Addr)...)
+	if err != nil {
+		n.t.Fatalf("%v: %v\n%s", args, err, out)
+	}
+	return out
+}
+
+func (n *authorizedNode) java(tool string, args ...string) string {
+	n.t.Helper()
+	out, err := Java(n.t, time.Minute, "", tool, append(args, "--bootstrap-server", n.Addr)...)
+	if err != nil {
+		n.t.Fatalf("%s %v: %v\n%s", tool, args, err, out)
+	}
+	return out
+}
+
+func (n *authorizedNode) acls() (acls []acl.ACL) {
+	n.t.Helper()
+	if err := json.Unmarshal([]byte(n.run("acl", "list", "-o", "json")), &acls); err != nil {
+		n.t.Fatal(err)
+	}
+	return acls
+}
+
+func expectText(t *testing.T, out string, wanted ...string) {
+	t.Helper()
+	for _, want := range wanted {
+		if !strings.Contains(out, want) {
+			t.Errorf("no %q in\n%s", want, out)
+		}
+	}
+}
+
+// TestJavaAccessTools: Kafka's tools and Chronik's commands see each other's ACLs and quotas.
+func TestJavaAccessTools(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	n := startAuthorized(t)
+	n.run("acl", "add", "--principal", "User:CN=a,O=b", "--operation", "write", "--topic", "x-", "--prefixed", "--deny")
+	n.java("kafka-acls", "--add", "--allow-principal", "User:app", "--consumer", "--topic", "t", "--group", "g")
+	if got := n.acls(); len(got) != 4 {
+		t.Errorf("%v", got)
+	}
+	expectText(t, n.java("kafka-acls", "--list"), "name=x-, patternType=PREFIXED",
+		"principal=User:CN=a,O=b, host=*, operation=WRITE, permissionType=DENY")
+	n.run("acl", "delete", "--principal", "User:app", "--dry-run")
+	n.run("acl", "delete", "--topic", "x-1", "--match")
+	if got := n.acls(); len(got) != 3 || got[0].Principal != "User:app" {
+		t.Errorf("%v", got)
+	}
+
+	n.run("quota", "set", "--user", "app", "request_percentage=12.5")
+	n.java("kafka-configs", "--alter", "--user", "app", "--add-config", "producer_byte_rate=1000")
+	expectText(t, n.run("quota", "list", "--user", "app", "-o", "json"),
+		`"producer_byte_rate": 1000`, `"request_percentage": 12.5`)
+}
+
+// TestWhyCommandsWork: the commands that `acl why` prints cure the denial, whatever name the client has chosen.
+func TestWhyCommandsWork(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	needs(t, "bash")
+	n := startAuthorized(t)
+	n.run("acl", "add", "--principal", "User:*", "--operation", "all", "--group", "g", "--prefixed", "--deny")
+	app := client(t, []string{n.sasl}, kgo.SASL(plain.Auth{User: "app", Pass: "pw"}.AsMechanism()))
+	groups := []string{"g'; echo $(oops) '", "-\x1b[2J\n", "*"}
+	denied := func() (names []string) {
+		resp, err := app.SeedBrokers()[0].Request(within(t), &kmsg.DescribeGroupsRequest{Groups: groups})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, g := range resp.(*kmsg.DescribeGroupsResponse).Groups {
+			if g.ErrorCode == 30 {
+				names = append(names, g.Group)
+			}
+		}
+		return names
+	}
+	if got := denied(); len(got) != 3 {
+		t.Fatalf("denied: %q", got)
+	}
+	out := n.run("acl", "why", "User:app")
+	_, commands, _ := strings.Cut(out, "To allow these requests:")
+	script := "chronik-server() { \"$0\" \"$@\"; }; set -e" + commands
+	if said, err := Run(t, time.Minute, "", "bash", "-c", script, Binary(t)); err != nil || strings.Contains(out, "\x1b") {
+		t.Fatalf("%v\n%q\n%s", err, out, said)
+	}
+	if got := denied(); !slices.Equal(got, []string{"*"}) { // no ACL can name that one alone
+		t.Errorf("still denied: %q after\n%s", got, out)
+	}
+}
+
+// TestLearnedACLsRunStreams: a Streams application with exactly-once works with nothing but what `acl learn` printed.
+func TestLearnedACLsRunStreams(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	t.Parallel()
+	n := startAuthorized(t, "auto.create.topics.enable=false")
+	if _, err := kadm.NewClient(client(t, []string{n.Addr})).CreateTopics(within(t), 2, 1, nil, "lines", "counts"); err != nil {
+		t.Fatal(err)
+	}
+	words := map[string]int{}
+	count := func(id string) {
+		producer := client(t, []string{n.Addr}, kgo.DefaultProduceTopic("lines"))
+		if err := producer.ProduceSync(within(t), kgo.KeyStringRecord(id, id+"a "+id+"b")).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		words[id+"a"], words[id+"b"] = 1, 1
+		app := startWordCount(t, n.sasl, t.TempDir(), append(appSettings, "application.id=counter",
+			"session.timeout.ms=6000", "heartbeat.interval.ms=1000")...)
+		awaitCounts(t, []string{n.Addr}, words, 3*time.Minute)
+		app.Kill()
+	}
+	learned := filepath.Join(t.TempDir(), "learned.json")
+	learn := Start(t, "learn", t.TempDir(), nil, "sh", "-c", `exec "$0" acl learn User:app --duration 1h --prefix counter `+
+		`-o json --bootstrap-server "$1" > "$2"`, Binary(t), n.Addr, learned)
+	learn.WaitLine(t, "observing", time.Minute)
+	count("first")
+	learn.Signal(syscall.SIGINT)
+	Eventually(t, time.Minute, "the result", func() error {
+		b, _ := os.ReadFile(learned)
+		return json.Unmarshal(b, new([]acl.ACL))
+	})
+	t.Log("\n" + n.run("acl", "add", "--file", learned))
+	count("second")
+	expectText(t, n.run("acl", "why", "User:app"), "no recent denials")
+}
