@@ -33,6 +33,7 @@ type Image struct {
 	NextProducer kafka.ProducerID // next producer id block starts here
 	Access       *Access          // ACLs and quotas; nil if there are none (see Rules)
 	Users        *Users           // nil if there never were any
+	Security     *Security        // nil unless `cluster secure` has run
 	MetaVoters   []wal.ReplicaID
 	// Retired lists the directories of nodes that left, or were registered again with another directory,
 	// oldest first. They can never return.

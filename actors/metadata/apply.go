@@ -75,6 +75,8 @@ func apply(d *cluster.Image, r *record) {
 		applyConfigs(d, r.Configs)
 	case r.Access != nil:
 		applyAccess(d, r.Access)
+	case r.Security != nil:
+		d.Security = r.Security
 	case r.Users != nil:
 		applyUsers(d, r.Users)
 	case r.Producers != nil:

@@ -88,6 +88,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		}
 	case message.CmdAlterACLs, message.CmdAlterQuotas:
 		out, err = d.decideAccess(kind, body)
+	case message.CmdEnableSecurity, message.CmdClosePlaintext:
+		out, err = d.decideSecurity(kind, body)
 	case message.CmdAlterUsers:
 		out, err = d.decideUsers(body)
 	case message.CmdRevive:

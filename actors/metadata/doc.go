@@ -50,6 +50,7 @@
 //	members.go, features.go  nodes and voters; features
 //	access.go                ACLs and quotas
 //	users.go                 SCRAM credentials
+//	security.go              the CA and the administrator of `cluster secure`
 //	records.go, apply.go     what is logged, and what it changes in the image
 //	revive.go, recover.go    unclean elections; a cluster of one from a surviving directory
 //	snapshot.go, files.go    snapshots

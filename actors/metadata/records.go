@@ -29,6 +29,7 @@ type record struct {
 	Producers  *producersRecord  `json:"Producers,omitempty"`
 	Feature    *featureRecord    `json:"Feature,omitempty"`
 	Users      usersRecord       `json:"Users,omitempty"`
+	Security   *cluster.Security `json:"Security,omitempty"`
 	Access     *accessRecord     `json:"Access,omitempty"`
 }
 

@@ -41,6 +41,7 @@ type snapshot struct {
 	NextReplica    wal.ReplicaID                `json:"NextReplica"`
 	NextProducer   kafka.ProducerID             `json:"NextProducer"`
 	Users          usersRecord                  `json:"Users,omitempty"`
+	Security       *cluster.Security            `json:"Security,omitempty"`
 	Access         *accessRecord                `json:"Access,omitempty"`
 
 	DeletedNames map[string]wal.Index `json:"DeletedNames,omitempty"`
@@ -63,6 +64,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 		BrokerConfigs: im.BrokerConfigs, GroupConfigs: im.GroupConfigs, ClientMetrics: im.ClientMetrics, Levels: im.Levels, LevelsEpoch: im.LevelsEpoch, Retired: im.Retired, NextGroup: im.NextGroup, NextReplica: im.NextReplica, NextProducer: im.NextProducer}
 	s.Access, s.Users = accessOf(im), im.Users.All()
 	s.RecoveredBelow = im.RecoveredBelow
+	s.Security = im.Security
 	for _, n := range im.Nodes {
 		s.Nodes = append(s.Nodes, n)
 	}
@@ -125,6 +127,7 @@ func (s *snapshot) image() *cluster.Image {
 	im.LevelsEpoch, im.RecoveredBelow = s.LevelsEpoch, s.RecoveredBelow
 	applyAccess(im, s.Access)
 	applyUsers(im, s.Users)
+	im.Security = s.Security
 	im.NextGroup, im.NextReplica, im.NextProducer = s.NextGroup, s.NextReplica, s.NextProducer
 	im.MetaVoters, im.Retired = votersOf(s.conf()), s.Retired
 	return im

@@ -71,6 +71,10 @@ func (d *decider) alterUsers(c *message.AlterUsers) decision {
 			results[i] = message.UserResult{Code: kerror.ResourceNotFound,
 				Message: "Attempt to delete a user credential that does not exist"}
 			continue
+		case change.Delete && isAdministrator(d.im, change.User):
+			results[i] = message.UserResult{Code: kerror.PolicyViolation, Message: "this user is the cluster's " +
+				"administrator, and deleting it could lock everyone out; change its password instead"}
+			continue
 		case change.Delete:
 			next = slices.Delete(next, at, at+1)
 		case at >= 0:

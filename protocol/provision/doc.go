@@ -1,0 +1,25 @@
+// Package provision has what `chronik-server cluster secure` and the nodes share: their messages, the sealing of
+// secrets for one node, and the cluster's CA.
+//
+// # Steps
+//
+//	Describe  a node's state, and the public key for what is sent to it
+//	Enroll    the node stores the cluster secret; it links with peers that have it, and with those that have none
+//	Require   the node links only with the secret, and serves plaintext only while its metadata is fresh
+//	Enable    one metadata entry adds the CA and the administrator; ports serve SASL_SSL beside plaintext
+//	Close     one metadata entry ends plaintext
+//
+// Enroll and Require go to every node, and each of them only after all nodes have had the step before.
+//
+// # Invariants
+//
+//  1. Every step can be repeated.
+//
+//  2. Secrets reach a node only sealed with HPKE (RFC 9180), and no step returns one.
+//
+//  3. The CA's key enters the metadata log only after all nodes require encrypted links.
+//
+//  4. Every member has stored Require before Enable. So a node that misses later steps knows that it may have.
+//
+//  5. No message names a file or a URL.
+package provision

@@ -1,0 +1,157 @@
+package provision
+
+import (
+	"crypto/hpke"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"slices"
+	"time"
+
+	"chronik/protocol/sasl"
+)
+
+const (
+	// Tag is the tagged field of an empty AlterUserScramCredentials request that has a Request as JSON, and that
+	// of the response with the Status.
+	Tag = 0x43534543
+	// MaxRequest bounds a Request, in bytes.
+	MaxRequest = 64 << 10
+	// MinSecret is the shortest cluster secret that a node accepts. Status shows a hash of it.
+	MinSecret = 32
+	// ClientID is the client id of the command, whose connections are not listed as plaintext clients.
+	ClientID = "chronik-cluster-secure"
+	// History is for how long a node remembers a plaintext client after its last connection.
+	History = time.Hour
+)
+
+// Step is a step of securing a cluster.
+type Step string
+
+// The steps, in their order.
+const (
+	Describe Step = "describe"
+	Enroll   Step = "enroll"
+	Require  Step = "require"
+	Enable   Step = "enable"
+	Close    Step = "close"
+)
+
+// Request asks a node for a step.
+type Request struct {
+	Step Step `json:"Step"`
+	// Sealed is the secret for Enroll, and a Setup as JSON for Enable.
+	Sealed []byte `json:"Sealed,omitempty"`
+	// Nodes, for Enable, are those that have had Require.
+	Nodes []int32 `json:"Nodes,omitempty"`
+}
+
+// Status is a node's state after a step.
+type Status struct {
+	Error     string  `json:"Error,omitempty"`
+	ClusterID string  `json:"ClusterID"`
+	Node      int32   `json:"Node"`
+	Members   []int32 `json:"Members"`
+	// Obstacle says why the node cannot be secured, or is "".
+	Obstacle string `json:"Obstacle,omitempty"`
+	// PublicKey is for Seal. It changes when the node restarts.
+	PublicKey []byte `json:"PublicKey,omitempty"`
+	// OwnSecret is set if the node's settings have a cluster secret. Secret is the Fingerprint of a stored one.
+	OwnSecret bool   `json:"OwnSecret,omitempty"`
+	Secret    string `json:"Secret,omitempty"`
+	// Done is the last step that is in effect on the node.
+	Done Step `json:"Done"`
+	// Settled is set if the node has links to all members, and fresh metadata.
+	Settled   bool              `json:"Settled,omitempty"`
+	Plaintext []PlaintextClient `json:"Plaintext,omitempty"`
+}
+
+// Reached reports whether a step is in effect on the node.
+func (s *Status) Reached(step Step) bool {
+	order := []Step{Describe, Enroll, Require, Enable, Close}
+	return slices.Index(order, s.Done) >= slices.Index(order, step)
+}
+
+// PlaintextClient stands for the plaintext connections with one address and client id. Both are empty in the entry
+// for those that did not fit.
+type PlaintextClient struct {
+	Host        string `json:"Host"`
+	ClientID    string `json:"ClientID"`
+	Connections int    `json:"Connections"`
+	// Gone is the time since the last connection ended, if none is open.
+	Gone time.Duration `json:"Gone,omitempty"`
+}
+
+// Setup is the secret part of Enable.
+type Setup struct {
+	Certificate   []byte            `json:"Certificate"`
+	Key           []byte            `json:"Key"`
+	Administrator string            `json:"Administrator"`
+	Credentials   []sasl.Credential `json:"Credentials"` // in the order of sasl.Hashes
+}
+
+// Validate returns an error if clients could not verify the nodes, or the administrator could not log in.
+func (s *Setup) Validate(now time.Time) error {
+	ca, err := ParseCA(s.Certificate, s.Key)
+	if err == nil {
+		err = ca.check(now)
+	}
+	if err == nil {
+		err = sasl.CheckUserName(s.Administrator)
+	}
+	switch {
+	case err != nil:
+		return err
+	case s.Administrator == "ANONYMOUS" || s.Administrator == "*":
+		return errors.New("the administrator's name is reserved; choose another one")
+	case !slices.EqualFunc(s.Credentials, sasl.Hashes[:], usable):
+		return errors.New("the administrator needs a valid credential for each SCRAM mechanism")
+	}
+	return nil
+}
+
+func usable(c sasl.Credential, h sasl.Hash) bool {
+	return c.Hash == h && len(c.Salt) == sasl.SaltSize && len(c.StoredKey) == h.Size() && len(c.ServerKey) == h.Size() &&
+		c.Iterations >= sasl.MinIterations && c.Iterations <= sasl.MaxIterations
+}
+
+// Fingerprint identifies a public key or a random secret.
+func Fingerprint(b []byte) string {
+	sum := sha256.Sum256(b)
+	return hex.EncodeToString(sum[:16])
+}
+
+// Key opens what was sealed for a node. It exists only in that node's memory.
+type Key struct{ private hpke.PrivateKey }
+
+// NewKey returns a random key.
+func NewKey() (*Key, error) {
+	private, err := hpke.MLKEM768X25519().GenerateKey()
+	if err != nil {
+		return nil, err
+	}
+	return &Key{private}, nil
+}
+
+// Public returns the key for Seal.
+func (k *Key) Public() []byte { return k.private.PublicKey().Bytes() }
+
+func (s Step) info() []byte { return []byte("chronik cluster secure 1 " + s) }
+
+// Seal encrypts the secret of a step for the node with a public key.
+func Seal(public []byte, step Step, secret []byte) ([]byte, error) {
+	key, err := hpke.MLKEM768X25519().NewPublicKey(public)
+	if err != nil {
+		return nil, err
+	}
+	return hpke.Seal(key, hpke.HKDFSHA256(), hpke.AES256GCM(), step.info(), secret)
+}
+
+// Open returns the secret of a request.
+func (k *Key) Open(r *Request) ([]byte, error) {
+	secret, err := hpke.Open(k.private, hpke.HKDFSHA256(), hpke.AES256GCM(), r.Step.info(), r.Sealed)
+	if err != nil {
+		return nil, errors.New("cannot decrypt the request; if the node has restarted, run the command again")
+	}
+	return secret, nil
+}
