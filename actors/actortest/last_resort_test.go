@@ -253,3 +253,32 @@ func (w *lossClients) verify(lossless bool) {
 		}
 	}
 }
+
+// TestUncleanElectionAfterCorruption: two of three replicas cannot start, though their nodes run. The third one
+// takes over with all its records, and the other two are replaced.
+func TestUncleanElectionAfterCorruption(t *testing.T) {
+	w, f := startLoss(t, 3, 3)
+	w.moving = false
+	w.await("segments", func() bool { return len(w.acks) > 600 })
+	w.settle(f)
+	manifest := fmt.Sprintf("data/segments/%d/manifest", w.newest().Topics["t"].Partitions[0].Group)
+	for _, n := range w.c.Nodes[:2] {
+		n.CrashKeeping(1)
+		if _, ok := n.Disk.Flip(manifest, 20, 1); !ok {
+			t.Fatalf("there is no %s", manifest)
+		}
+		n.rotten = true
+		n.Start()
+	}
+	w.paused, w.electing = false, true
+	w.elect()
+	w.awaitAcks()
+	w.electing = false
+	w.settle(f)
+	for _, p := range w.newest().Topics["t"].Partitions {
+		if (p.Revival != nil) != (p.Index == 0) {
+			t.Errorf("partition %d: unclean election %+v", p.Index, p.Revival)
+		}
+	}
+	w.verify(true)
+}

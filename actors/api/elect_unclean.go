@@ -75,8 +75,8 @@ func (c *Call) askLog(im *cluster.Image, e *uncleanElection, id wal.ReplicaID, t
 	to := c.Client.Node.Link(id)
 	question := func(r message.ReplyTo) any { return &message.DescribeAway{ReplyTo: r, Group: group, Log: true} }
 	if node.ID == c.View().NodeID {
-		to = c.View().Replica(group)
-		question = func(r message.ReplyTo) any { return &message.DescribeLog{ReplyTo: r} }
+		to = c.View().Broker()
+		question = func(r message.ReplyTo) any { return &message.DescribeLog{ReplyTo: r, Group: group} }
 	}
 	c.AskWithin(commandPatience, to, question, func(reply any) {
 		if r, ok := reply.(*message.DescribeLogReply); reply == nil && to != nil {

@@ -146,6 +146,8 @@ func (b *Broker) Receive(ctx actor.Context) {
 		b.replicaWakes(m.Group)
 	case *message.NodeReady:
 		b.readiness(ctx, m)
+	case *message.DescribeLog:
+		b.describeLog(ctx, m)
 	case *message.AddFault, *message.RemoveFaults, *message.ListFaults:
 		ctx.Send(b.faults, m)
 	case *message.Shutdown:

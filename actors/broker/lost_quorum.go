@@ -79,3 +79,13 @@ func (c *child) revived(ctx actor.Context, r *cluster.Revival) {
 		ctx.Send(c.pid, &message.Revived{Revival: r})
 	}
 }
+
+// describeLog passes an unclean election's question on. A replica that has not started yet may have the best log,
+// so the question then stays unanswered, and the election fails.
+func (b *Broker) describeLog(ctx actor.Context, m *message.DescribeLog) {
+	if c := b.replicas[m.Group]; c != nil {
+		ctx.Send(c.pid, m)
+	} else if b.unusable[m.Group] != nil {
+		m.Send(ctx, &message.DescribeLogReply{Answered: message.Answered{Token: m.Token}, Log: &message.ReplicaLog{}})
+	}
+}

@@ -74,8 +74,8 @@ func (b *Broker) renewed(m *message.MetaCommandReply) bool {
 	for i, g := range b.renewing {
 		if u, r := b.unusable[g], res.Partitions[i]; u != nil && r.Code != kerror.None && r.Message != u.said {
 			u.said = r.Message
-			b.log.Error("cannot replace failed replica; restore a backup, or stop the node, export the partition with "+
-				"`chronik-server verify-log DIR --dump TOPIC-P --json` and create its topic again",
+			b.log.Error("cannot replace failed replica; restore a backup, or export it with `chronik-server verify-log "+
+				"DIR --dump TOPIC-P --json`; `chronik-server cluster unclean-election` continues from another replica",
 				"partition", u.name, "error", r.Message)
 		}
 	}

@@ -25,8 +25,12 @@ type RevivePartition struct {
 // Revived tells a replica of its partition's latest unclean election.
 type Revived struct{ Revival *cluster.Revival }
 
-// DescribeLog asks a replica of this node for its log. For another node's, see DescribeAway.
-type DescribeLog struct{ ReplyTo }
+// DescribeLog asks for the log of this node's replica of a group. The broker passes it on; for a replica that
+// cannot start, it answers with a zero ReplicaLog. For another node's replica, see DescribeAway.
+type DescribeLog struct {
+	ReplyTo
+	Group wal.GroupID
+}
 
 // DescribeLogReply answers DescribeLog.
 type DescribeLogReply struct {

@@ -93,8 +93,8 @@ func (l *Link) describe(ctx actor.Context, kind byte, body []byte) error {
 			return errMalformed
 		}
 		switch to, back := l.local(q.Group), (message.ReplyTo{PID: ctx.Self(), Token: q.Token}); {
-		case to != nil && q.Group != wal.MetaGroup && l.theirs.Replica != 0 && q.Log:
-			ctx.Send(to, &message.DescribeLog{ReplyTo: back})
+		case q.Log && l.theirs.Replica != 0:
+			ctx.Send(l.o.Node.View.Broker(), &message.DescribeLog{ReplyTo: back, Group: q.Group})
 		case to != nil && q.Group != wal.MetaGroup && l.theirs.Replica != 0:
 			ctx.Send(to, &message.DescribeReplica{ReplyTo: back})
 		default:
