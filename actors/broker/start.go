@@ -189,8 +189,8 @@ func open(o Options) (*opened, error) {
 func checkSnapshot(s *config.Settings, st *opened) error {
 	if st.snapshot == nil {
 		if st.dir.Format.ClusterID != "" {
-			return fmt.Errorf("%s belongs to cluster %s, but its %s is missing",
-				s.DataDir, st.dir.Format.ClusterID, metadata.SnapshotName)
+			return fmt.Errorf("%w: %s belongs to cluster %s, but has no %s",
+				wal.ErrMissingFile, s.DataDir, st.dir.Format.ClusterID, metadata.SnapshotName)
 		}
 		return nil
 	}
