@@ -29,6 +29,9 @@
 //	certificates.go  loading and reloading stores
 //	session.go       the states of a connection
 //	password.go      PLAIN and SCRAM
+//	oauth.go         OAUTHBEARER
+//	kerberos.go      GSSAPI
+//	http.go          the HTTP port
 //	worker.go        slow steps
 //
 // A new mechanism needs a function in the table of listener.go, and its name in protocol/config/security.go.

@@ -34,6 +34,8 @@ type Listener struct {
 	rules        principal.CertificateRules
 
 	mechanisms   []*mechanism
+	fixed        fixedUsers     // of PLAIN
+	tokens       *tokenVerifier // nil without OAUTHBEARER
 	maxFrame     int
 	failureDelay time.Duration
 
@@ -44,16 +46,18 @@ type Listener struct {
 type mechanism struct {
 	name string
 	// begin returns the function that handles each message of one login.
-	begin func() exchange
+	begin func(remote string) exchange
 	// slow is set if its steps compute or wait, and so belong on a worker.
 	slow bool
-	// stored is set if it looks users up in the metadata, and fixed if its settings list users, too.
-	stored, fixed bool
-	maxLifetime   time.Duration // of a session; 0: none
+	// stored is set if it looks users up in the metadata.
+	stored      bool
+	maxLifetime time.Duration // of a session; 0: none
 }
 
 // mechanisms has the function that sets up each mechanism.
 var mechanisms = map[string]func(*Service, *Listener) (*mechanism, error){
+	sasl.OAuthBearer: (*Service).oauth,
+	sasl.GSSAPI:      (*Service).kerberos,
 	sasl.Plain:       (*Service).plain,
 	sasl.ScramSHA256: func(s *Service, _ *Listener) (*mechanism, error) { return s.scram(sasl.SHA256), nil },
 	sasl.ScramSHA512: func(s *Service, _ *Listener) (*mechanism, error) { return s.scram(sasl.SHA512), nil },

@@ -46,7 +46,7 @@ func (s *Service) mismatch(err error) error {
 }
 
 func (s *Service) scram(h sasl.Hash) *mechanism {
-	return &mechanism{stored: true, begin: func() exchange {
+	return &mechanism{stored: true, begin: func(string) exchange {
 		var scram *sasl.Scram
 		var ref *credentialRef
 		return func(message []byte) Outcome {
@@ -83,6 +83,7 @@ type fixedUsers map[string][sha256.Size]byte
 func (s *Service) plain(l *Listener) (*mechanism, error) {
 	options, _, err := l.loginOptions(sasl.Plain, "PlainLoginModule")
 	users := fixedUsers{}
+	l.fixed = users
 	for key, password := range options {
 		if name, ok := strings.CutPrefix(key, "user_"); ok {
 			users[name] = sha256.Sum256([]byte(password))
@@ -93,16 +94,19 @@ func (s *Service) plain(l *Listener) (*mechanism, error) {
 		if err != nil {
 			return Outcome{Err: err}
 		}
-		return s.checkPassword(users, user, password)
+		return s.checkPassword(user, password, users)
 	}
-	return &mechanism{slow: true, stored: true, fixed: len(users) > 0, begin: func() exchange { return step }}, err
+	return &mechanism{slow: true, stored: true, begin: func(string) exchange { return step }}, err
 }
 
 // checkPassword runs on a worker. A failure costs one hash of each kind, whether the user exists or not.
-func (s *Service) checkPassword(fixed fixedUsers, user, password string) Outcome {
-	want, known := fixed[user]
-	if got := sha256.Sum256([]byte(password)); subtle.ConstantTimeCompare(got[:], want[:]) == 1 {
-		return Outcome{Challenge: []byte{}, Done: true, User: user}
+func (s *Service) checkPassword(user, password string, fixed ...fixedUsers) Outcome {
+	known, got := false, sha256.Sum256([]byte(password))
+	for _, users := range fixed {
+		want, listed := users[user]
+		if known = known || listed; subtle.ConstantTimeCompare(got[:], want[:]) == 1 && password != "" {
+			return Outcome{Challenge: []byte{}, Done: true, User: user}
+		}
 	}
 	im := s.node.View.Image()
 	for _, h := range sasl.Hashes {

@@ -42,6 +42,9 @@ type Service struct {
 	env          *env.Env
 	secret       string
 	certificates []*Certificates
+	http         *Listener
+	started      atomic.Pointer[running]
+	replays      replayCache // belongs to the worker of GSSAPI
 	logLimit     *rate.Limiter
 	suppressed   atomic.Int64
 
@@ -70,6 +73,12 @@ func Open(e *env.Env, settings *config.Settings) (*Service, error) {
 			return nil, err
 		}
 		s.Listeners = append(s.Listeners, l)
+	}
+	if err := s.openHTTP(settings); err != nil {
+		return nil, err
+	}
+	if settings.MetricsAuth && !s.Authenticates() {
+		return nil, &SettingError{"--metrics-auth", errors.New("no listener authenticates clients; add one with SASL")}
 	}
 	return s, nil
 }
@@ -102,6 +111,11 @@ func (s *Service) Start(ctx actor.Context, node *actors.Node) {
 			}
 		}
 	}
+	if s.Authenticates() {
+		s.http.successes = logins(node.Metrics, s.http.Name, "success")
+		s.http.failures = logins(node.Metrics, s.http.Name, "failure")
+	}
+	defer s.publish()
 	for _, c := range s.certificates {
 		node.Metrics.GetOrCreateGauge(metric.Name("chronik_tls_certificate_expiry_timestamp_seconds", "listener", c.name),
 			func() float64 { return float64(c.Expiry().Unix()) })
@@ -179,7 +193,8 @@ func (s *Service) SetCurrent(im *cluster.Image) {
 		return
 	}
 	for _, l := range s.Listeners {
-		if l.Protocol.SASL() && !slices.ContainsFunc(l.mechanisms, func(m *mechanism) bool { return !m.stored || m.fixed }) {
+		if l.Protocol.SASL() && len(l.fixed) == 0 &&
+			!slices.ContainsFunc(l.mechanisms, func(m *mechanism) bool { return !m.stored }) {
 			s.env.Log.Warn("no user can log in yet; run `chronik-server user create` on another listener, "+
 				"or start a new cluster with --initial-users-file", "listener", l.Name)
 		}

@@ -241,7 +241,7 @@ func (x *Session) Handshake(name string, version int16) kerror.Code {
 		x.fail("", err)
 		return kerror.UnsupportedSaslMechanism
 	}
-	x.state, x.mechanism, x.exchange, x.bare = exchanging, m, m.begin(), version == 0
+	x.state, x.mechanism, x.exchange, x.bare = exchanging, m, m.begin(x.socket.RemoteAddr()), version == 0
 	return kerror.None
 }
 
@@ -292,7 +292,7 @@ func (x *Session) Finish(reply *JobReply) Response {
 
 func (x *Session) conclude(o Outcome) Response {
 	switch {
-	case errors.Is(o.Err, errOverloaded) || errors.Is(o.Err, errUnavailable):
+	case Temporary(o.Err):
 		x.fail(o.User, o.Err)
 		return Response{Drop: true, Delay: x.Listener.failureDelay}
 	case o.Err != nil && o.Challenge != nil:

@@ -2,8 +2,10 @@ package env
 
 import (
 	"context"
+	"crypto/x509"
 	"log/slog"
 	"math/rand/v2"
+	"net/url"
 	"time"
 
 	"chronik/wal/vfs"
@@ -35,6 +37,8 @@ type Env struct {
 	Buffer func(n int) Frame
 	// ReadFile reads a small file that a setting names, such as a key store. It blocks.
 	ReadFile func(name string) ([]byte, error)
+	// Fetch gets a small document that a setting names, by HTTP. roots is nil for the system's CAs. It blocks.
+	Fetch func(u *url.URL, roots *x509.CertPool) ([]byte, error)
 	// Fatal ends the process. In production it logs the text and does not return. In a simulation it marks
 	// the node as crashed, and fails the run if the text starts with BUG:.
 	Fatal func(text string)

@@ -16,7 +16,7 @@ import (
 func NewEnv(log *slog.Logger, fatal func(text string)) *env.Env {
 	next := sources()
 	return &env.Env{Clock: Clock{}, Rand: next(), NewRand: next, Network: Network{}, FS: vfs.OS{}, Log: log,
-		Buffer: buffer, Fatal: fatal, ReadFile: ReadFile}
+		Buffer: buffer, Fatal: fatal, ReadFile: ReadFile, Fetch: Fetch}
 }
 
 // sources returns a function that creates a new random source with each call.

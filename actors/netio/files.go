@@ -1,9 +1,14 @@
 package netio
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"io"
+	"net/http"
+	"net/url"
 	"os"
+	"time"
 )
 
 // maxFile bounds a file that a setting names. A store with all public CAs has some 200 KiB.
@@ -20,6 +25,26 @@ func ReadFile(name string) ([]byte, error) {
 	}
 	defer func() { _ = f.Close() }()
 	return readAtMost(f, name)
+}
+
+// fetchTimeout bounds Fetch, during which logins with tokens wait.
+const fetchTimeout = 5 * time.Second
+
+// Fetch implements Env.Fetch. It follows no redirect, which could lead from TLS to plaintext.
+func Fetch(u *url.URL, roots *x509.CertPool) ([]byte, error) {
+	client := &http.Client{Timeout: fetchTimeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,
+			TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}}}
+	resp, err := client.Get(u.String())
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("HTTP status %d", resp.StatusCode)
+	}
+	return readAtMost(resp.Body, "the response")
 }
 
 func readAtMost(r io.Reader, name string) ([]byte, error) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -190,7 +191,7 @@ func (r *rehearsal) call(method, path string, body []byte) (*faultList, error) {
 	resp, err := r.credentials.Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("--metrics-server: cannot reach %s (%w); use the metrics address of a running node",
-			r.addr, errors.Unwrap(err))
+			r.addr, cmp.Or(errors.Unwrap(err), err))
 	}
 	defer resp.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -10,15 +11,13 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
-	"golang.org/x/net/netutil"
 
 	"chronik/wal/vfs"
 )
 
-// maxObserving is how many connections are served at the same time. Others are not accepted until one
-// ends, so that they take no file descriptor: if the log got none for its next file, the process would
-// have to end.
-const maxObserving = 100
+// maxObserving is how many connections are open at the same time, so that they take few file descriptors: if the
+// log got none for its next file, the process would have to end.
+const maxObserving = 64
 
 // observerLimit returns maxObserving, or less if the process has few file descriptors.
 func observerLimit() int {
@@ -30,11 +29,13 @@ func observerLimit() int {
 type observer struct {
 	server *http.Server
 	Addr   string
+	Scheme string
 }
 
 // startObserver listens on addr and serves until Close. ready reports whether the node can serve clients,
-// and if not, why. more adds paths.
-func startObserver(addr string, set *metrics.Set, log *slog.Logger, ready func() (bool, string), more func(*http.ServeMux)) (*observer, error) {
+// and if not, why. more adds paths. secure is nil for plaintext; authorize decides all requests but health checks.
+func startObserver(addr string, set *metrics.Set, log *slog.Logger, ready func() (bool, string),
+	more func(*http.ServeMux), secure *tls.Config, authorize authorizer) (*observer, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, err
@@ -56,10 +57,16 @@ func startObserver(addr string, set *metrics.Set, log *slog.Logger, ready func()
 	mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	more(mux)
-	o := &observer{Addr: l.Addr().String(), server: &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
-		WriteTimeout: 30 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10}}
+	connections := &httpConnections{limit: observerLimit(), busy: map[net.Conn]bool{}}
+	o := &observer{Addr: l.Addr().String(), Scheme: "http", server: &http.Server{
+		Handler: connections.guard(mux, authorize), ConnContext: connections.accepted, ConnState: connections.changed,
+		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, WriteTimeout: 30 * time.Second,
+		IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug)}}
+	if secure != nil {
+		l, o.Scheme = tls.NewListener(l, secure), "https"
+	}
 	go func() {
-		if err := o.server.Serve(netutil.LimitListener(l, observerLimit())); err != nil && !errors.Is(err, http.ErrServerClosed) {
+		if err := o.server.Serve(l); err != nil && !errors.Is(err, http.ErrServerClosed) {
 			log.Error("metrics server failed", "error", err)
 		}
 	}()

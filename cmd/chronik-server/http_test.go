@@ -2,12 +2,10 @@ package main
 
 import (
 	"bufio"
-	"errors"
 	"io"
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
 	"testing"
 	"time"
 
@@ -15,42 +13,60 @@ import (
 )
 
 // TestObserversAreLimited checks that many connections to the metrics port take no file descriptors that the
-// log needs.
+// log needs, and keep no health check out.
 func TestObserversAreLimited(t *testing.T) {
-	o, err := startObserver("127.0.0.1:0", metrics.NewSet(), slog.New(slog.DiscardHandler), nil, func(*http.ServeMux) {})
+	running, release := make(chan bool), make(chan bool)
+	slow := func(mux *http.ServeMux) {
+		mux.HandleFunc("/slow", func(http.ResponseWriter, *http.Request) { running <- true; <-release })
+	}
+	o, err := startObserver("127.0.0.1:0", metrics.NewSet(), slog.New(slog.DiscardHandler), nil, slow, nil,
+		func(http.ResponseWriter, *http.Request) bool { return true })
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer o.Close()
-	ask := func() net.Conn {
+	send := func(text string) net.Conn {
 		c, err := net.Dial("tcp", o.Addr)
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { c.Close() })
-		if _, err := io.WriteString(c, "GET /healthz HTTP/1.1\r\nHost: chronik\r\n\r\n"); err != nil {
+		t.Cleanup(func() { _ = c.Close() })
+		_ = c.SetDeadline(time.Now().Add(time.Minute))
+		if _, err := io.WriteString(c, text); err != nil {
 			t.Fatal(err)
 		}
 		return c
 	}
-	answer := func(c net.Conn, patience time.Duration) error {
-		_ = c.SetReadDeadline(time.Now().Add(patience))
-		_, err := http.ReadResponse(bufio.NewReader(c), nil)
-		return err
-	}
-	var first net.Conn
-	for range maxObserving {
-		first = ask()
-		if err := answer(first, 10*time.Second); err != nil {
-			t.Fatal(err)
+	status := func(c net.Conn) int {
+		resp, err := http.ReadResponse(bufio.NewReader(c), nil)
+		if err != nil {
+			return 0
 		}
+		return resp.StatusCode
 	}
-	one := ask()
-	if err := answer(one, 50*time.Millisecond); !errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Fatalf("one connection too many was served: %v", err)
+	const rest = " HTTP/1.1\r\nHost: chronik\r\n\r\n"
+	var busy []net.Conn
+	for range observerLimit() / busyShare {
+		busy = append(busy, send("GET /slow"+rest))
+		<-running
 	}
-	first.Close()
-	if err := answer(one, 10*time.Second); err != nil {
-		t.Errorf("once another one is closed: %v", err)
+	idle := send("GET /slow" + rest)
+	if got := status(idle); got != http.StatusServiceUnavailable {
+		t.Errorf("one request too many got status %d", got)
+	}
+	for range 2 * observerLimit() {
+		send("")
+	}
+	if got := status(send("GET /healthz" + rest)); got != http.StatusOK {
+		t.Errorf("the health check got status %d", got)
+	}
+	if _, err := io.Copy(io.Discard, idle); err != nil {
+		t.Errorf("the oldest idle connection was not closed: %v", err)
+	}
+	close(release)
+	for _, c := range busy {
+		if got := status(c); got != http.StatusOK {
+			t.Errorf("a running request got status %d", got)
+		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/actors"
+	"chronik/actors/auth"
 	"chronik/actors/broker"
 	"chronik/actors/faults"
 	"chronik/actors/message"
@@ -101,6 +102,7 @@ type server struct {
 	runtime  *actors.Runtime
 	handle   *broker.Handle
 	observer *observer
+	auth     *auth.Service
 	started  atomic.Pointer[broker.Handle] // handle, for other goroutines
 }
 
@@ -134,11 +136,15 @@ func (n *server) start() error {
 		e.FS = injection.Disk
 	}
 	var err error
+	if n.auth, err = auth.Open(e, n.settings); err != nil {
+		return err
+	}
 	if err = n.observe(); err != nil {
 		return err
 	}
 	n.handle, err = broker.Start(broker.Options{Settings: n.settings, Env: e, Runtime: n.runtime, Metrics: n.metrics, Faults: injection, NoSync: os.Getenv(noSyncEnv) == "1",
-		Restart: n.restart, Release: release(), Budget: memory, FlushBytes: flushBytes(debug.SetMemoryLimit(-1))})
+		Auth: n.auth, Restart: n.restart, Release: release(), Budget: memory,
+		FlushBytes: flushBytes(debug.SetMemoryLimit(-1))})
 	if err != nil {
 		n.observer.Close()
 		return err
@@ -172,7 +178,8 @@ func (n *server) observe() (err error) {
 		return nil
 	}
 	addr := net.JoinHostPort(s.BindAddr, strconv.Itoa(s.MetricsPort))
-	if n.observer, err = startObserver(addr, n.metrics, n.log, n.ready, n.routeFaults); err != nil {
+	n.observer, err = startObserver(addr, n.metrics, n.log, n.ready, n.routeFaults, n.auth.HTTPConfig(), n.authorizeHTTP)
+	if err != nil {
 		return &broker.ListenError{Flag: "--metrics-port", Addr: addr, Err: err}
 	}
 	return nil
@@ -214,7 +221,7 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 		fmt.Fprintf(w, "  Peers:         %s\n", reachable(n.handle.RaftAddr, host))
 	}
 	if n.observer != nil {
-		fmt.Fprintf(w, "  Metrics:       http://%s/metrics (also /healthz, /readyz)\n",
+		fmt.Fprintf(w, "  Metrics:       %s://%s/metrics (also /healthz, /readyz)\n", n.observer.Scheme,
 			reachable(n.observer.Addr, "localhost"))
 	}
 	fmt.Fprintf(w, "  Data:          %s\n", s.DataDir)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	ksasl "github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
@@ -33,6 +34,13 @@ func (c Credentials) mechanism() ksasl.Mechanism {
 		return scram.Auth{User: c.User, Pass: c.Password}.AsSha256Mechanism()
 	case sasl.ScramSHA512:
 		return scram.Auth{User: c.User, Pass: c.Password}.AsSha512Mechanism()
+	case sasl.OAuthBearer:
+		return oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
+			token, err := c.Token(ctx)
+			return oauth.Auth{Token: token}, err
+		})
+	case sasl.GSSAPI:
+		return c.kerberos
 	}
 	return nil
 }
@@ -132,6 +140,13 @@ func (c Credentials) Do(req *http.Request) (*http.Response, error) {
 	if c.User != "" {
 		req.SetBasicAuth(c.User, c.Password)
 	}
+	if c.Token != nil {
+		token, err := c.Token(req.Context())
+		if err != nil {
+			return nil, err
+		}
+		req.Header.Set("Authorization", "Bearer "+token)
+	}
 	return (&http.Client{Transport: transport}).Do(req)
 }
 
@@ -142,7 +157,7 @@ func (c Credentials) Remedy(err error) string {
 	op, _ := errors.AsType[*net.OpError](err)
 	switch {
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return "check the user name and the password; the node's log has the cause"
+		return "check the user name and the credentials; the node's log has the cause"
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
 		return "choose a mechanism of the listener with --sasl-mechanism"
 	case errors.Is(err, kerr.IllegalSaslState):

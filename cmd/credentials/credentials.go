@@ -5,6 +5,7 @@ package credentials
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -20,7 +21,11 @@ import (
 	"chronik/protocol/sasl"
 )
 
-const passwordVariable = "CHRONIK_CLIENT_PASSWORD"
+const (
+	passwordVariable = "CHRONIK_CLIENT_PASSWORD"
+	// Among the properties, these are the name of --sasl-token-file and the prefix of the login module's options.
+	tokenFileKey, jaasPrefix = "token-file", "jaas."
+)
 
 // options are the flags. Each sets a property of the file.
 var options = []struct{ flag, value, variable, key, usage string }{
@@ -28,6 +33,7 @@ var options = []struct{ flag, value, variable, key, usage string }{
 	{"sasl-user", "NAME", "CHRONIK_CLIENT_USER", "sasl.username", "user to log in as"},
 	{"sasl-password-file", "FILE", "CHRONIK_CLIENT_PASSWORD_FILE", "", "the password; or set " + passwordVariable},
 	{"sasl-mechanism", "NAME", "CHRONIK_CLIENT_MECHANISM", "sasl.mechanism", "default: SCRAM-SHA-512"},
+	{"sasl-token-file", "FILE", "CHRONIK_CLIENT_TOKEN_FILE", tokenFileKey, "OAuth token to log in with"},
 	{"tls-ca", "FILE", "CHRONIK_CLIENT_TLS_CA", "ssl.truststore.location", "use TLS, and trust these CAs"},
 	{"tls-cert", "FILE", "CHRONIK_CLIENT_TLS_CERT", "ssl.keystore.location", "client certificate"},
 	{"tls-key", "FILE", "CHRONIK_CLIENT_TLS_KEY", "ssl.key.location", "its key, if that has its own file"},
@@ -73,6 +79,10 @@ type Credentials struct {
 	// Mechanism is a SASL mechanism, or "" for no login.
 	Mechanism      string
 	User, Password string
+	// Token returns the token for OAUTHBEARER.
+	Token func(context.Context) (string, error)
+
+	kerberos *kerberos
 }
 
 // FromFlags returns the credentials of a command that has Flags.
@@ -143,15 +153,28 @@ func normalize(p map[string]string) error {
 		return fmt.Errorf("sasl.jaas.config: %w", err)
 	}
 	p["sasl.username"], p["sasl.password"] = module.Options["username"], module.Options["password"]
+	for key, value := range module.Options {
+		p[jaasPrefix+key] = value
+	}
 	return nil
 }
 
-func (c *Credentials) setLogin(p map[string]string) error {
-	c.Mechanism = strings.ToUpper(cmp.Or(p["sasl.mechanism"], sasl.ScramSHA512))
+func (c *Credentials) setLogin(p map[string]string) (err error) {
+	switch c.Mechanism = strings.ToUpper(cmp.Or(p["sasl.mechanism"], sasl.ScramSHA512)); {
+	case c.Mechanism == sasl.OAuthBearer || p[tokenFileKey] != "":
+		c.Mechanism = sasl.OAuthBearer
+		c.Token, err = tokenSource(p)
+		return err
+	case c.Mechanism == sasl.GSSAPI || p["sasl.mechanism"] == "" && p[jaasPrefix+"principal"] != "": // Java's default
+		c.Mechanism = sasl.GSSAPI
+		c.kerberos, err = newKerberos(p)
+		return err
+	}
 	c.User, c.Password = p["sasl.username"], p["sasl.password"]
 	switch {
 	case c.mechanism() == nil:
-		return fmt.Errorf("unsupported SASL mechanism %q; use SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN", c.Mechanism)
+		return fmt.Errorf("unsupported SASL mechanism %q; use SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER or GSSAPI",
+			c.Mechanism)
 	case c.User == "":
 		return errors.New("missing user name; use --sasl-user")
 	case c.Password == "":

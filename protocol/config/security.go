@@ -10,7 +10,7 @@ import (
 const listenerPrefix = "listener.name."
 
 // saslMechanisms are the SASL mechanisms that are served.
-var saslMechanisms = []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}
+var saslMechanisms = []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "GSSAPI"}
 
 // securityRows are the configs of TLS and SASL; package auth reads them through Listener.Setting. None can be
 // changed at run time, so that no client can make a node read a file or a URL.
@@ -46,13 +46,37 @@ var securityRows = []row{
 	{name: "sasl.enabled.mechanisms", typ: TypeList, check: listOf(saslMechanisms...),
 		doc: "Mechanisms of a SASL listener: " + strings.Join(saslMechanisms, ", ") + "."},
 	{name: "sasl.jaas.config", typ: TypePassword, none: true,
-		doc: `A mechanism's login module. For PLAIN it lists users as user_NAME="PASSWORD".`},
+		doc: `A mechanism's login module: user_NAME="PASSWORD" for PLAIN, keyTab and principal for GSSAPI.`},
 	{name: "sasl.server.max.receive.size", typ: TypeInt, def: "65536", check: between(1024, 16<<20),
 		doc: "The largest request before authentication, in bytes."},
 	{name: "connections.max.reauth.ms", typ: TypeLong, def: "0",
 		doc: "Time after which a SASL client must authenticate again; 0: only when its token expires."},
 	{name: "connection.failed.authentication.delay.ms", typ: TypeInt, def: "100", check: atLeast(0),
 		doc: "Delay before a failed SASL login is answered."},
+	{name: "sasl.server.callback.handler.class", typ: TypeClass, none: true, check: builtInClass(
+		"oauthbearer.OAuthBearerValidatorCallbackHandler", "oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
+		"plain.internals.PlainServerCallbackHandler", "scram.internals.ScramServerCallbackHandler"),
+		doc: "May name one of Kafka's own handlers, whose checks are built in."},
+
+	{name: "sasl.oauthbearer.jwks.endpoint.url", typ: TypeString, none: true,
+		doc: "The provider's signing keys: an https, http or file URL. Required for OAUTHBEARER."},
+	{name: "sasl.oauthbearer.expected.issuer", typ: TypeString, none: true,
+		doc: "The iss claim that tokens must have. Required for OAUTHBEARER."},
+	{name: "sasl.oauthbearer.expected.audience", typ: TypeList,
+		doc: "Tokens must have one of these in their aud claim. Required for OAUTHBEARER."},
+	{name: "sasl.oauthbearer.sub.claim.name", typ: TypeString, def: "sub", doc: "The claim that has the user name."},
+	{name: "sasl.oauthbearer.clock.skew.seconds", typ: TypeInt, def: "30", check: atLeast(0),
+		doc: "By how much the provider's clock may differ."},
+	{name: "sasl.oauthbearer.jwks.endpoint.refresh.ms", typ: TypeLong, def: "3600000",
+		doc: "Age from which the signing keys are fetched again before a login."},
+	{name: "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", typ: TypeLong, def: "10000",
+		doc: "The least time between two fetches of the signing keys."},
+	{name: "sasl.oauthbearer.jwt.validator.class", typ: TypeClass, none: true,
+		check: builtInClass("oauthbearer.DefaultJwtValidator", "oauthbearer.BrokerJwtValidator"),
+		doc:   "May name Kafka's own validator. Signatures are always verified."},
+
+	{name: "sasl.kerberos.principal.to.local.rules", typ: TypeList, def: "DEFAULT",
+		doc: "How a Kerberos principal becomes a user name. DEFAULT applies to the realm of the node's principal."},
 }
 
 func init() {
@@ -68,6 +92,12 @@ func init() {
 	addBrokerRows(
 		row{name: "ssl.allow.dn.changes", typ: TypeBoolean, def: "false", noEffect: true, doc: reloads},
 		row{name: "ssl.allow.san.changes", typ: TypeBoolean, def: "false", noEffect: true, doc: reloads},
+		row{name: "sasl.kerberos.service.name", typ: TypeString, none: true, noEffect: true, own: true,
+			doc: "The node's service name is part of the principal in sasl.jaas.config."},
+		row{name: "sasl.oauthbearer.scope.claim.name", typ: TypeString, def: "scope", noEffect: true,
+			doc: "Scopes grant nothing; ACLs do."},
+		row{name: "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", typ: TypeLong, def: "100", noEffect: true,
+			doc: "Fetches are spaced by sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms alone."},
 		row{name: "ssl.keymanager.algorithm", typ: TypeString, def: "SunX509", noEffect: true, own: true, doc: java},
 		row{name: "ssl.trustmanager.algorithm", typ: TypeString, def: "PKIX", noEffect: true, own: true, doc: java},
 	)
@@ -78,6 +108,17 @@ func init() {
 		l.s.InitialUsersFile = l.text("initial-users-file")
 		l.checkListenerSettings()
 	})
+}
+
+// builtInClass accepts some classes of Kafka's security package.
+func builtInClass(names ...string) func(string, value) error {
+	return func(name string, v value) error {
+		if v.text == "" || slices.Contains(names, strings.TrimPrefix(v.text, "org.apache.kafka.common.security.")) {
+			return nil
+		}
+		return refuse(name, "Invalid value %s for configuration %s: Java classes cannot be loaded; "+
+			"remove the setting if the built-in checks are enough", v.text, name)
+	}
 }
 
 func anyCaseOf(allowed ...string) func(string, value) error {
@@ -125,7 +166,7 @@ func (l *loader) checkListenerSettings() {
 	}
 	for _, name := range sortedKeys(l.s.Kafka) {
 		listener, _, _ := splitListenerKey(name)
-		known := strings.EqualFold(listener, l.controller) ||
+		known := strings.EqualFold(listener, l.controller) || strings.EqualFold(listener, metricsListener) ||
 			slices.ContainsFunc(all, func(x Listener) bool { return strings.EqualFold(x.Name, listener) })
 		if listenerRow(name) != nil && !known {
 			l.fail("%s: there is no listener %q; add it to listeners, or remove the setting",

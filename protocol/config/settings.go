@@ -50,6 +50,8 @@ type Settings struct {
 	// PreviousClusterSecret is accepted from peers, too. With ClusterSecretOptional they need none.
 	PreviousClusterSecret string
 	ClusterSecretOptional bool
+	// MetricsTLS encrypts the HTTP port. With MetricsAuth, /metrics needs a user.
+	MetricsTLS, MetricsAuth bool
 
 	// In a raft-cluster only.
 	RaftAddr  string

@@ -2,6 +2,7 @@ package principal
 
 import (
 	"encoding/hex"
+	"strings"
 	"testing"
 )
 
@@ -69,6 +70,45 @@ func FuzzCertificateRules(f *testing.F) {
 		rules, _ := ParseCertificateRules(text)
 		if user, err := rules.User(name); err == nil && user == "" {
 			t.Error("empty user name")
+		}
+	})
+}
+
+func TestKerberosRules(t *testing.T) {
+	const several = `RULE:[1:$1@$0](.*@OTHER)s/@.*///L, RULE:[2:$1.$2](app.*)s/\./-/g, RULE:[2:$1.$2]s/\./_//U, DEFAULT`
+	for _, c := range []struct{ rules, name, realm, want string }{
+		{"DEFAULT", "ann/host", "OWN", "ann"},
+		{"DEFAULT", "ann", "OTHER", ""},
+		{"DEFAULT", "a/b/c", "OWN", ""},
+		{"DEFAULT", "ann@OWN", "OWN", ""},
+		{several, "Ann", "OTHER", "ann"},
+		{several, "Ann", "OWN", "Ann"},
+		{several, "Ann", "THIRD", ""},
+		{several, "app/a.b", "OWN", "app-a-b"},
+		{several, "db/a.b", "OWN", "DB_A.B"},
+		{"RULE:[1:$1@$0],DEFAULT", "ann", "OWN", ""},
+	} {
+		rules, err := ParseKerberosRules(c.rules)
+		if err != nil {
+			t.Fatalf("%s: %v", c.rules, err)
+		}
+		if got, err := rules.User(strings.Split(c.name, "/"), c.realm, "OWN"); got != c.want || (err == nil) != (got != "") {
+			t.Errorf("%s of %s@%s: got %q, %v; want %q", c.rules, c.name, c.realm, got, err, c.want)
+		}
+	}
+	for _, text := range []string{"", "RULE:[1:$2]", "RULE:[1:$]", "RULE:[3:$1]", "RULE:[1:$1]([)", "RULE:[1:$1]x"} {
+		if _, err := ParseKerberosRules(text); err == nil {
+			t.Errorf("%q is accepted", text)
+		}
+	}
+}
+
+func FuzzKerberosRules(f *testing.F) {
+	f.Add(`RULE:[2:$1@$0](.*@R)s/(.)@.*/$1/g/L,DEFAULT`, "a/b", "R")
+	f.Fuzz(func(t *testing.T, text, name, realm string) {
+		rules, _ := ParseKerberosRules(text)
+		if user, err := rules.User(strings.Split(name, "/"), realm, "R"); err == nil && isNotSimple(user) {
+			t.Errorf("user %q", user)
 		}
 	})
 }

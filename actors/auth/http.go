@@ -1,0 +1,140 @@
+package auth
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors/message"
+	"chronik/protocol/config"
+	"chronik/protocol/principal"
+	"chronik/protocol/sasl"
+)
+
+// ErrNoCredentials means that an HTTP request has neither a password, a token nor a client certificate.
+var ErrNoCredentials = errors.New("authentication required")
+
+// openHTTP sets up the HTTP port like a listener that has no mechanisms of its own.
+func (s *Service) openHTTP(settings *config.Settings) (err error) {
+	if s.http, err = s.openListener(settings.MetricsListener()); err != nil || s.http.certificates == nil {
+		return err
+	}
+	if c := s.http.certificates; c.base.ClientAuth == tls.RequireAndVerifyClientCert {
+		c.base.ClientAuth = tls.VerifyClientCertIfGiven // health checks have no certificate
+		c.current.Load().ClientAuth = c.base.ClientAuth
+	}
+	return nil
+}
+
+// HTTPConfig returns the TLS configuration of the HTTP port, or nil.
+func (s *Service) HTTPConfig() *tls.Config {
+	if s.http.certificates == nil {
+		return nil
+	}
+	return s.http.certificates.Config()
+}
+
+// Authenticates reports whether any port of the node authenticates clients.
+func (s *Service) Authenticates() bool {
+	return slices.ContainsFunc(s.ports(), func(l *Listener) bool {
+		return l.Protocol.SASL() || l.certificates != nil && l.certificates.base.ClientAuth != tls.NoClientCert
+	})
+}
+
+// ports returns the listeners and the HTTP port.
+func (s *Service) ports() []*Listener { return append(slices.Clone(s.Listeners), s.http) }
+
+// Temporary reports whether a failed login may succeed later.
+func Temporary(err error) bool {
+	return errors.Is(err, errOverloaded) || errors.Is(err, errUnavailable)
+}
+
+// AuthenticateHTTP returns the user of a request: by Basic authentication or a bearer token, as a SASL listener
+// would check them, or by the client certificate. It blocks, and is safe from any goroutine.
+func (s *Service) AuthenticateHTTP(r *http.Request) (user string, err error) {
+	started := s.started.Load()
+	if started == nil {
+		return "", errUnavailable
+	}
+	var o Outcome
+	login := Login{Remote: r.RemoteAddr}
+	name, password, basic := r.BasicAuth()
+	switch scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); {
+	case basic:
+		login.Mechanism = sasl.Plain
+		o = s.await(started.workers[sasl.Plain], r, func() Outcome { return s.checkAnyPassword(started, name, password) })
+	case strings.EqualFold(scheme, "Bearer"):
+		login.Mechanism = sasl.OAuthBearer
+		o = s.await(started.workers[sasl.OAuthBearer], r, func() Outcome { return checkAnyToken(started, token) })
+	case r.TLS != nil && len(r.TLS.VerifiedChains) > 0:
+		login.Mechanism = "TLS"
+		if o.User, o.Err = principal.DistinguishedName(r.TLS.VerifiedChains[0][0].RawSubject); o.Err == nil {
+			o.User, o.Err = s.http.rules.User(o.User)
+		}
+	default:
+		return "", ErrNoCredentials
+	}
+	login.User, login.Err = o.User, o.Err
+	if s.report(s.http, login); o.Err != nil {
+		return "", o.Err
+	}
+	return o.User, nil
+}
+
+// running is what the goroutines of HTTP requests may see of a started Service.
+type running struct {
+	listeners []*Listener
+	workers   map[string]*actor.PID
+}
+
+func (s *Service) publish() {
+	s.started.Store(&running{slices.Clone(s.Listeners), maps.Clone(s.workers)})
+}
+
+func (s *Service) await(worker *actor.PID, r *http.Request, run func() Outcome) Outcome {
+	if worker == nil {
+		return Outcome{Err: errNotEnabled}
+	}
+	system := s.node.Runtime.System
+	future, ended := actor.NewFuture(system, loginTimeout), &atomic.Bool{}
+	defer context.AfterFunc(r.Context(), func() { ended.Store(true) })()
+	system.Root.Send(worker, &Job{ReplyTo: message.ReplyTo{PID: future.PID()}, remote: r.RemoteAddr,
+		ended: ended, run: run})
+	reply, err := future.Result()
+	if err != nil {
+		return Outcome{Err: errOverloaded}
+	}
+	return reply.(*JobReply).Outcome
+}
+
+var errNotEnabled = errors.New("no listener has a mechanism for these credentials")
+
+func (s *Service) checkAnyPassword(started *running, user, password string) Outcome {
+	var fixed []fixedUsers
+	stored := false
+	for _, l := range started.listeners {
+		fixed = append(fixed, l.fixed)
+		stored = stored || slices.ContainsFunc(l.mechanisms, func(m *mechanism) bool { return m.stored })
+	}
+	if !stored {
+		return Outcome{User: user, Err: errNotEnabled}
+	}
+	return s.checkPassword(user, password, fixed...)
+}
+
+func checkAnyToken(started *running, token string) (o Outcome) {
+	o.Err = errNotEnabled
+	for _, l := range started.listeners {
+		if l.tokens != nil && o.Err != nil {
+			o = l.tokens.verify(strings.TrimSpace(token))
+		}
+	}
+	return o
+}

@@ -1,0 +1,209 @@
+package auth
+
+import (
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+	"github.com/go-jose/go-jose/v4/jwt"
+
+	"chronik/actors/env"
+	"chronik/protocol/config"
+	"chronik/protocol/keystore"
+	"chronik/protocol/sasl"
+)
+
+// maxSigningKeys bounds the signatures that are tried for a token without a key id.
+const maxSigningKeys = 64
+
+// signatures are the algorithms of public keys. A token that is unsigned, or signed with a shared secret, is refused.
+var signatures = []jose.SignatureAlgorithm{jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512,
+	jose.ES256, jose.ES384, jose.ES512, jose.EdDSA}
+
+// tokenVerifier is the OAUTHBEARER mechanism of a listener. It belongs to the mechanism's worker.
+type tokenVerifier struct {
+	env      *env.Env
+	issuer   string
+	audience []string
+	claim    string // with the user name
+	skew     time.Duration
+
+	url            *url.URL
+	roots          *x509.CertPool // nil: the system's
+	refresh, pause time.Duration  // between fetches: at most, and at least
+	keys           []jose.JSONWebKey
+	fetched, tried time.Duration // monotonic
+}
+
+func (s *Service) oauth(l *Listener) (*mechanism, error) {
+	setting := func(key string) config.Setting { return l.MechanismSetting(sasl.OAuthBearer, "sasl.oauthbearer."+key) }
+	source, issuer, audience := setting("jwks.endpoint.url"), setting("expected.issuer"), setting("expected.audience")
+	for _, required := range []config.Setting{source, issuer, audience} {
+		if len(required.List()) == 0 {
+			return nil, invalid(required, "required for OAUTHBEARER on listener %s; without it, tokens that were "+
+				"issued for something else would be accepted", l.Name)
+		}
+	}
+	v := &tokenVerifier{env: s.env, issuer: issuer.Value, audience: audience.List(),
+		claim: setting("sub.claim.name").Value}
+	skew, err := setting("clock.skew.seconds").Int()
+	refresh, err2 := milliseconds(setting("jwks.endpoint.refresh.ms"))
+	pause, err3 := milliseconds(setting("jwks.endpoint.retry.backoff.max.ms"))
+	if err = errors.Join(err, err2, err3); err != nil {
+		return nil, &SettingError{"listener " + l.Name, err}
+	}
+	v.skew, v.refresh, v.pause = time.Duration(skew)*time.Second, refresh, pause
+	v.url, err = url.Parse(source.Value)
+	if err != nil || !slices.Contains([]string{"https", "http", "file"}, v.url.Scheme) {
+		return nil, invalid(source, "expected an https, http or file URL")
+	}
+	if v.roots, err = s.providerCAs(l); err != nil {
+		return nil, err
+	}
+	if host := v.url.Hostname(); v.url.Scheme == "http" && host != "localhost" && !net.ParseIP(host).IsLoopback() {
+		s.env.Log.Warn("signing keys are fetched without TLS, so the network can forge tokens; use https",
+			"setting", source.Name)
+	}
+	// A provider that is down must not keep a node from starting.
+	if err := v.fetch(); err != nil && v.url.Scheme == "file" {
+		return nil, invalid(source, "%w", err)
+	}
+	l.tokens = v
+	return &mechanism{slow: true, begin: func(string) exchange { return v.step }}, nil
+}
+
+// providerCAs returns the CAs of the provider's certificate. As in Kafka, they are options of the login module.
+func (s *Service) providerCAs(l *Listener) (pool *x509.CertPool, err error) {
+	options, jaas, err := l.loginOptions(sasl.OAuthBearer, "OAuthBearerLoginModule")
+	if err != nil || options["ssl.truststore.location"] == "" {
+		return nil, err
+	}
+	data, err := s.env.ReadFile(options["ssl.truststore.location"])
+	if err == nil {
+		pool, err = keystore.Pool(data, options["ssl.truststore.password"])
+	}
+	if err != nil {
+		return nil, invalid(jaas, "ssl.truststore.location: %w", err)
+	}
+	return pool, nil
+}
+
+// fetch replaces the keys. If that fails, the old ones stay.
+func (v *tokenVerifier) fetch() error {
+	var data []byte
+	var err error
+	if v.url.Scheme == "file" {
+		data, err = v.env.ReadFile(v.url.Path + v.url.Opaque)
+	} else {
+		data, err = v.env.Fetch(v.url, v.roots)
+	}
+	v.tried = v.env.Clock.Monotonic()
+	var keys []jose.JSONWebKey
+	if err == nil {
+		keys, err = parseKeySet(data)
+	}
+	if err != nil {
+		v.env.Log.Warn("cannot fetch signing keys; keeping the old ones", "url", v.url.Redacted(), "error", err)
+		return err
+	}
+	v.keys, v.fetched = keys, v.tried
+	return nil
+}
+
+// parseKeySet returns the public signing keys of a JWKS. Keys of unknown types are skipped.
+func parseKeySet(data []byte) (keys []jose.JSONWebKey, err error) {
+	var set struct{ Keys []json.RawMessage }
+	if json.Unmarshal(data, &set) != nil {
+		return nil, errors.New("not a JSON Web Key Set")
+	}
+	for _, raw := range set.Keys {
+		var k jose.JSONWebKey
+		if k.UnmarshalJSON(raw) == nil && k.Valid() && k.IsPublic() && k.Use != "enc" && len(keys) < maxSigningKeys {
+			keys = append(keys, k)
+		}
+	}
+	if len(keys) == 0 {
+		return nil, errors.New("the key set has no public signing key")
+	}
+	return keys, nil
+}
+
+// candidates returns the keys that may have signed a token. An unknown id may be that of a new key, so the keys are
+// fetched again, at a limited rate. Only a fresh key set is a reason to refuse a token for good.
+func (v *tokenVerifier) candidates(h jose.Header) ([]jose.JSONWebKey, error) {
+	find := func() []jose.JSONWebKey {
+		return slices.DeleteFunc(slices.Clone(v.keys), func(k jose.JSONWebKey) bool {
+			return h.KeyID != "" && k.KeyID != h.KeyID
+		})
+	}
+	now, fresh := v.env.Clock.Monotonic(), false
+	if (len(find()) == 0 || now-v.fetched > v.refresh) && now-v.tried >= v.pause {
+		fresh = v.fetch() == nil
+	}
+	switch keys := find(); {
+	case len(keys) > 0:
+		return keys, nil
+	case fresh:
+		return nil, fmt.Errorf("the provider has no signing key %.64q", h.KeyID)
+	}
+	return nil, fmt.Errorf("%w: signing key %.64q is not known yet", errUnavailable, h.KeyID)
+}
+
+func (v *tokenVerifier) step(message []byte) Outcome {
+	authorizationID, token, err := sasl.ParseBearer(message)
+	if err != nil {
+		return Outcome{Err: err}
+	}
+	o := v.verify(token)
+	if o.Err == nil && authorizationID != "" && authorizationID != o.User {
+		return Outcome{User: o.User, Err: sasl.ErrAuthorizationID}
+	}
+	if o.Challenge = []byte{}; o.Err != nil {
+		o.Challenge = []byte(sasl.BearerRejection)
+	}
+	return o
+}
+
+func (v *tokenVerifier) verify(text string) Outcome {
+	token, err := jwt.ParseSigned(text, signatures)
+	if err != nil { // its error may quote the token
+		return Outcome{Err: errors.New("the token is not a JWT that is signed with a public-key algorithm")}
+	}
+	header := token.Headers[0]
+	keys, err := v.candidates(header)
+	if err != nil {
+		return Outcome{Err: err}
+	}
+	var claims jwt.Claims
+	var all map[string]json.RawMessage
+	if !slices.ContainsFunc(keys, func(k jose.JSONWebKey) bool {
+		return (k.Algorithm == "" || k.Algorithm == header.Algorithm) && token.Claims(k.Key, &claims, &all) == nil
+	}) {
+		return Outcome{Err: errors.New("the token has a wrong signature, or malformed claims")}
+	}
+	var o Outcome
+	now := v.env.Clock.Now()
+	switch err := claims.ValidateWithLeeway(jwt.Expected{Issuer: v.issuer, AnyAudience: v.audience, Time: now}, v.skew); {
+	case json.Unmarshal(all[v.claim], &o.User) != nil || sasl.CheckUserName(o.User) != nil:
+		o.Err = fmt.Errorf("the token's claim %q is not a user name", v.claim)
+	case errors.Is(err, jwt.ErrInvalidIssuer):
+		o.Err = fmt.Errorf("the token's issuer is %q, but %q is expected", claims.Issuer, v.issuer)
+	case errors.Is(err, jwt.ErrInvalidAudience):
+		o.Err = fmt.Errorf("the token's audience is %q, but one of %q is expected", []string(claims.Audience), v.audience)
+	case err != nil:
+		o.Err = err
+	case claims.Expiry == nil:
+		o.Err = errors.New("the token has no expiry")
+	default:
+		if o.Done, o.Expiry = true, claims.Expiry.Time(); !o.Expiry.After(now) {
+			o.Expiry = o.Expiry.Add(v.skew)
+		}
+	}
+	return o
+}
