@@ -1,0 +1,149 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	// detailTimeout bounds requests whose result is optional, so that one stopped node does not fail a listing.
+	detailTimeout = 5 * time.Second
+	retryInterval = 100 * time.Millisecond
+	// concurrency is the number of requests in flight where each item needs its own.
+	concurrency = 8
+)
+
+// Kinds of errors, for errors.Is. An error from a broker wraps a *kerr.Error instead.
+var (
+	ErrNotFound = errors.New("not found")
+	ErrInvalid  = errors.New("invalid argument")
+	ErrConflict = errors.New("not possible in the current state")
+)
+
+type kindError struct {
+	kind error
+	text string
+}
+
+func (e *kindError) Error() string { return e.text }
+func (e *kindError) Unwrap() error { return e.kind }
+
+func fail(kind error, format string, args ...any) error {
+	return &kindError{kind, fmt.Sprintf(format, args...)}
+}
+
+// explain replaces the generic description of an error code by the broker's message, if there is one.
+func explain(err error, message string) error {
+	if code, ok := errors.AsType[*kerr.Error](err); ok && message != "" {
+		return fail(err, "%s (%s)", strings.TrimSuffix(message, "."), code.Message)
+	}
+	return err
+}
+
+func deref(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
+}
+
+// Client is safe for concurrent use.
+type Client struct {
+	kafka *kgo.Client
+	adm   *kadm.Client
+}
+
+// New wraps a client that neither produces nor consumes. The caller closes it. Consume and NewProducer open clients
+// of their own, with the same options.
+func New(kafka *kgo.Client) *Client { return &Client{kafka, kadm.NewClient(kafka)} }
+
+func (c *Client) clone(opts ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(slices.Concat(c.kafka.Opts(), opts)...)
+}
+
+// retry calls try until it succeeds, fails with an error that is not a retriable Kafka error, or ctx ends.
+func retry(ctx context.Context, try func() error) error {
+	for {
+		err := try()
+		if !kerr.IsRetriable(err) && !errors.Is(err, kerr.ConcurrentTransactions) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(retryInterval):
+		}
+	}
+}
+
+// parallel calls do for 0 to n-1, and waits.
+func parallel(n, limit int, do func(i int)) {
+	var all sync.WaitGroup
+	slots := make(chan struct{}, limit)
+	for i := range n {
+		slots <- struct{}{}
+		all.Go(func() {
+			defer func() { <-slots }()
+			do(i)
+		})
+	}
+	all.Wait()
+}
+
+func list[T any](items []T) []T { return append([]T{}, items...) }
+
+func sortedKeys[V any](m map[string]V) []string { return list(slices.Sorted(maps.Keys(m))) }
+
+// metadata returns the nodes and the given topics, or all topics.
+func (c *Client) metadata(ctx context.Context, topics ...string) (kadm.Metadata, error) {
+	m, err := c.adm.Metadata(kadm.WithAuthorizedOps(ctx), topics...) // this also bypasses the client's cache
+	if err != nil {
+		return m, fmt.Errorf("cannot fetch metadata: %w", err)
+	}
+	return m, nil
+}
+
+// topic returns the metadata of a topic that must exist.
+func (c *Client) topic(ctx context.Context, name string) (kadm.TopicDetail, error) {
+	if name == "" {
+		return kadm.TopicDetail{}, fail(ErrInvalid, "the topic name is empty")
+	}
+	m, err := c.metadata(ctx, name)
+	t, ok := m.Topics[name]
+	switch {
+	case err != nil:
+		return t, fmt.Errorf("topic %q: %w", name, err)
+	case !ok || errors.Is(t.Err, kerr.UnknownTopicOrPartition) || errors.Is(t.Err, kerr.InvalidTopicException):
+		return t, fail(ErrNotFound, "topic %q does not exist", name)
+	case t.Err != nil && len(t.Partitions) == 0:
+		return t, fmt.Errorf("topic %q: %w", name, t.Err)
+	}
+	return t, nil
+}
+
+// awaitNodes waits a while until ready holds for every node, so that the next command sees a change whichever node it
+// asks. The change itself is already committed, so running out of time is no error.
+func (c *Client) awaitNodes(ctx context.Context, ready func(context.Context, *kgo.Broker) (bool, error)) {
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	nodes, _ := c.adm.ListBrokers(ctx)
+	parallel(len(nodes), concurrency, func(i int) {
+		_ = retry(ctx, func() error {
+			ok, err := ready(ctx, c.kafka.Broker(int(nodes[i].NodeID)))
+			if err == nil && !ok {
+				return kerr.RequestTimedOut
+			}
+			return err
+		})
+	})
+}

@@ -1,0 +1,175 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Config is the effective value of a config. Value is nil if it is unset or sensitive.
+type Config struct {
+	Name  string  `json:"name"`
+	Value *string `json:"value"`
+	// Source is where the value was set: topic, node, cluster, static or default.
+	Source    string `json:"source"`
+	ReadOnly  bool   `json:"read_only"`
+	Sensitive bool   `json:"sensitive"`
+}
+
+// ConfigChange sets some configs, and removes the overrides of others.
+type ConfigChange struct {
+	Set    map[string]string
+	Delete []string
+}
+
+// AllNodes stands for the whole cluster in place of a node id.
+const AllNodes = -1
+
+var sources = map[kmsg.ConfigSource]string{
+	kmsg.ConfigSourceDynamicTopicConfig:         "topic",
+	kmsg.ConfigSourceDynamicBrokerConfig:        "node",
+	kmsg.ConfigSourceDynamicDefaultBrokerConfig: "cluster",
+	kmsg.ConfigSourceStaticBrokerConfig:         "static",
+}
+
+func describeConfigs(ctx context.Context, via kmsg.Requestor, kind kmsg.ConfigResourceType,
+	name string) ([]Config, error) {
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}
+	resp, err := req.RequestWith(ctx, via)
+	if err != nil {
+		return nil, err
+	}
+	out := []Config{}
+	for _, r := range resp.Resources {
+		if r.ErrorCode != 0 {
+			return nil, explain(kerr.ErrorForCode(r.ErrorCode), deref(r.ErrorMessage))
+		}
+		for _, x := range r.Configs {
+			out = append(out, Config{x.Name, x.Value, cmp.Or(sources[x.Source], "default"), x.ReadOnly, x.IsSensitive})
+		}
+	}
+	slices.SortFunc(out, func(a, b Config) int { return cmp.Compare(a.Name, b.Name) })
+	return out, nil
+}
+
+// TopicConfigs returns all configs of a topic, sorted by name.
+func (c *Client) TopicConfigs(ctx context.Context, name string) ([]Config, error) {
+	out, err := describeConfigs(ctx, c.kafka, kmsg.ConfigResourceTypeTopic, name)
+	switch {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		return nil, fail(ErrNotFound, "topic %q does not exist", name)
+	case err != nil:
+		return nil, fmt.Errorf("cannot read the configs of topic %q: %w", name, err)
+	}
+	return out, nil
+}
+
+// node checks that a node is running. For AllNodes it returns the running node with the lowest id.
+func (c *Client) node(ctx context.Context, id int32) (int32, error) {
+	nodes, err := c.adm.ListBrokers(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("cannot fetch metadata: %w", err)
+	}
+	ids := nodes.NodeIDs()
+	if id == AllNodes && len(ids) > 0 {
+		return ids[0], nil
+	}
+	if !slices.Contains(ids, id) {
+		return 0, fail(ErrNotFound, "node %d is not running; the running nodes are %v", id, ids)
+	}
+	return id, nil
+}
+
+// NodeConfigs returns all configs of a node, sorted by name. For AllNodes it asks the node with the lowest id.
+func (c *Client) NodeConfigs(ctx context.Context, id int32) ([]Config, error) {
+	id, err := c.node(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	out, err := describeConfigs(ctx, c.kafka, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id)))
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the configs of node %d: %w", id, err)
+	}
+	return out, nil
+}
+
+func (x ConfigChange) operations() (out []kadm.AlterConfig) {
+	for _, name := range sortedKeys(x.Set) {
+		out = append(out, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: new(x.Set[name])})
+	}
+	for _, name := range x.Delete {
+		out = append(out, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: name})
+	}
+	return out
+}
+
+// visible reports whether configs show the change, which was made at the given source.
+func (x ConfigChange) visible(configs []Config, source string) bool {
+	missing := len(x.Set)
+	for _, c := range configs {
+		if c.Source != source {
+			continue
+		}
+		if value, ok := x.Set[c.Name]; ok && (c.Sensitive || deref(c.Value) == value) {
+			missing--
+		} else if slices.Contains(x.Delete, c.Name) {
+			return false
+		}
+	}
+	return missing == 0
+}
+
+func alterError(results kadm.AlterConfigsResponses, err error) error {
+	for _, r := range results {
+		err = cmp.Or(err, explain(r.Err, r.ErrMessage))
+	}
+	return err
+}
+
+// AlterTopic changes configs of a topic, all or none.
+func (c *Client) AlterTopic(ctx context.Context, name string, change ConfigChange) error {
+	err := alterError(c.adm.AlterTopicConfigs(ctx, change.operations(), name))
+	switch {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		return fail(ErrNotFound, "topic %q does not exist", name)
+	case err != nil:
+		return fmt.Errorf("cannot alter topic %q: %w", name, err)
+	}
+	c.awaitNodes(ctx, func(ctx context.Context, node *kgo.Broker) (bool, error) {
+		configs, err := describeConfigs(ctx, node, kmsg.ConfigResourceTypeTopic, name)
+		return change.visible(configs, "topic"), err
+	})
+	return nil
+}
+
+// AlterNode changes configs of one node or of AllNodes, all or none.
+func (c *Client) AlterNode(ctx context.Context, id int32, change ConfigChange) error {
+	var ids []int32
+	if id != AllNodes {
+		if _, err := c.node(ctx, id); err != nil {
+			return err
+		}
+		ids = []int32{id}
+	}
+	if err := alterError(c.adm.AlterBrokerConfigs(ctx, change.operations(), ids...)); err != nil {
+		return fmt.Errorf("cannot alter configs: %w", err)
+	}
+	c.awaitNodes(ctx, func(ctx context.Context, node *kgo.Broker) (bool, error) {
+		if id != AllNodes {
+			configs, err := describeConfigs(ctx, c.kafka, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id)))
+			return change.visible(configs, "node"), err
+		}
+		configs, err := describeConfigs(ctx, node, kmsg.ConfigResourceTypeBroker, "")
+		return change.visible(configs, "cluster"), err
+	})
+	return nil
+}

@@ -1,0 +1,272 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	// idleInterval is how long Consume waits for records before it checks why none come.
+	idleInterval = 500 * time.Millisecond
+	// requestTimeout bounds each step of Consume other than waiting for records.
+	requestTimeout = 30 * time.Second
+	fetchBytes     = 4 << 20 // per node; a larger batch is still delivered
+)
+
+// Query selects records.
+type Query struct {
+	Topic      string
+	Partitions []int32  // empty: all; not with Group
+	From       Position // with Group: only for partitions without a committed offset
+	ToEnd      bool     // stop at the end offsets as they are at the start
+	Max        int64    // stop after this many matching records; 0: no limit
+	Filter     string   // see Record.Contains
+	// Group is a consumer group to join. Offsets are committed after their records were delivered.
+	Group string
+	// Uncommitted includes the records of open and aborted transactions.
+	Uncommitted bool
+	// Progress, if set, is told how many offsets were scanned, and how many lay before the end at the start.
+	Progress func(scanned, total int64)
+}
+
+// reader is one run of Consume.
+type reader struct {
+	*Client
+	Query
+	consumer           *kgo.Client
+	isolation          int8
+	spans              map[TopicPartition]span
+	matched            int64
+	scanned, remaining int64
+
+	mu sync.Mutex // the group's callbacks run concurrently
+	// next is the position in each assigned partition. It is nil while the group rebalances.
+	next map[int32]int64
+}
+
+// Consume passes matching records to deliver, in order within each partition. It returns nil at the query's end, or
+// else the error of ctx, of deliver or of the cluster.
+func (c *Client) Consume(ctx context.Context, q Query, deliver func([]Record) error) error {
+	if q.Group != "" && len(q.Partitions) > 0 {
+		return fail(ErrInvalid, "a group assigns the partitions itself; give either a group or partitions")
+	}
+	r := &reader{Client: c, Query: q, isolation: readCommitted}
+	if err := r.open(ctx); err != nil {
+		return err
+	}
+	defer r.consumer.CloseAllowingRebalance()
+	for !r.done() {
+		wait, cancel := context.WithTimeout(ctx, idleInterval)
+		fetches := r.consumer.PollFetches(wait)
+		cancel()
+		err := r.process(ctx, fetches, deliver)
+		r.consumer.AllowRebalance()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *reader) open(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	level := kgo.ReadCommitted()
+	if r.Uncommitted {
+		r.isolation, level = readUncommitted, kgo.ReadUncommitted()
+	}
+	t, err := r.topic(ctx, r.Topic)
+	if err != nil {
+		return err
+	}
+	parts, err := selectPartitions(t, r.Partitions)
+	if err != nil {
+		return err
+	}
+	if r.spans, err = r.locate(ctx, parts, r.From, r.isolation); err != nil {
+		return err
+	}
+	opts := []kgo.Opt{kgo.FetchIsolationLevel(level), kgo.KeepControlRecords(), kgo.FetchMaxBytes(fetchBytes),
+		kgo.FetchMaxWait(idleInterval), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
+	if r.Group != "" {
+		r.consumer, err = r.clone(append(opts, r.groupOptions()...)...)
+		return err
+	}
+	r.next = map[int32]int64{}
+	from := map[int32]kgo.Offset{}
+	for p, s := range r.spans {
+		r.next[p.Partition], from[p.Partition] = s.at, kgo.NewOffset().At(s.at)
+		r.remaining += s.end - s.at
+	}
+	r.consumer, err = r.clone(append(opts, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{r.Topic: from}))...)
+	return err
+}
+
+// groupOptions use the range assignor, which the other clients offer by default.
+func (r *reader) groupOptions() []kgo.Opt {
+	revoke := func(context.Context, *kgo.Client, map[string][]int32) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.next = nil
+	}
+	assign := func(_ context.Context, _ *kgo.Client, assigned map[string][]int32) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if len(assigned[r.Topic]) == 0 { // otherwise, position follows or has already run
+			r.next = map[int32]int64{}
+		}
+	}
+	position := func(_ context.Context, all map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.next, r.remaining = map[int32]int64{}, r.scanned
+		for p, offset := range all[r.Topic] {
+			s, at := r.span(p), offset.EpochOffset().Offset
+			if at < 0 {
+				at, all[r.Topic][p] = s.at, kgo.NewOffset().At(s.at)
+			}
+			r.next[p] = max(at, s.start)
+			r.remaining += max(s.end-r.next[p], 0)
+		}
+		return all, nil
+	}
+	return []kgo.Opt{kgo.ConsumerGroup(r.Group), kgo.ConsumeTopics(r.Topic), kgo.Balancers(kgo.RangeBalancer()),
+		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.OnPartitionsAssigned(assign),
+		kgo.OnPartitionsRevoked(revoke), kgo.OnPartitionsLost(revoke), kgo.AdjustFetchOffsetsFn(position)}
+}
+
+// span is zero for a partition that was added after the start.
+func (r *reader) span(partition int32) span { return r.spans[TopicPartition{r.Topic, partition}] }
+
+func (r *reader) full() bool { return r.Max > 0 && r.matched >= r.Max }
+
+func (r *reader) done() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.full() || !r.ToEnd || r.next == nil {
+		return r.full()
+	}
+	for p, next := range r.next {
+		if next < r.span(p).end {
+			return false
+		}
+	}
+	return true
+}
+
+func (r *reader) process(ctx context.Context, fetches kgo.Fetches, deliver func([]Record) error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	for _, e := range fetches.Errors() {
+		_, session := errors.AsType[*kgo.ErrGroupSession](e.Err)
+		code, _ := errors.AsType[*kerr.Error](e.Err)
+		switch {
+		case errors.Is(e.Err, context.DeadlineExceeded):
+		case session && (code == nil || code.Retriable || rebalanced(code)): // the client joins again
+		case code == kerr.UnknownTopicID || code == kerr.UnknownTopicOrPartition:
+			return fail(ErrNotFound, "topic %q was deleted", r.Topic)
+		default:
+			return fmt.Errorf("cannot read topic %q: %w", r.Topic, e.Err)
+		}
+	}
+	if fetches.NumRecords() == 0 {
+		r.skipGaps(ctx)
+		return nil
+	}
+	records, last, scanned, total := r.take(fetches)
+	if len(records) > 0 {
+		if err := deliver(records); err != nil {
+			return err
+		}
+	}
+	if r.Progress != nil {
+		r.Progress(scanned, total)
+	}
+	if r.Group == "" || len(last) == 0 {
+		return nil
+	}
+	// What was delivered is committed even if the caller has been interrupted meanwhile.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
+	defer cancel()
+	if err := r.consumer.CommitRecords(ctx, last...); err != nil && (!rebalanced(err) || r.done()) {
+		return fmt.Errorf("cannot commit the offsets of group %q: %w", r.Group, err)
+	}
+	return nil
+}
+
+func rebalanced(err error) bool {
+	return errors.Is(err, kerr.RebalanceInProgress) || errors.Is(err, kerr.IllegalGeneration) ||
+		errors.Is(err, kerr.UnknownMemberID)
+}
+
+// take advances the positions. It returns the matching records, and the last record scanned of each partition.
+func (r *reader) take(fetches kgo.Fetches) (records []Record, last []*kgo.Record, scanned, total int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	filter := []byte(r.Filter)
+	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+		var newest *kgo.Record
+		for _, x := range p.Records {
+			if r.full() || r.next == nil {
+				break
+			}
+			if end := r.span(p.Partition).end; r.ToEnd && x.Offset >= end {
+				r.next[p.Partition] = max(r.next[p.Partition], end)
+				r.consumer.PauseFetchPartitions(map[string][]int32{r.Topic: {p.Partition}})
+				break
+			}
+			r.scanned += max(x.Offset+1-r.next[p.Partition], 0)
+			r.next[p.Partition], newest = x.Offset+1, x
+			if record := recordOf(x); !x.Attrs.IsControl() && record.Contains(filter) {
+				records = append(records, record)
+				r.matched++
+			}
+		}
+		if newest != nil {
+			last = append(last, newest)
+		}
+	})
+	return records, last, r.scanned, r.remaining
+}
+
+// skipGaps finishes the partitions that have no record left before their end, of which the consumer says nothing.
+func (r *reader) skipGaps(ctx context.Context) {
+	if !r.ToEnd {
+		return
+	}
+	r.mu.Lock()
+	positions := maps.Clone(r.next)
+	r.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	t, err := r.topic(ctx, r.Topic)
+	if err != nil {
+		return
+	}
+	for p, next := range positions {
+		end := r.span(p).end
+		record, err := r.peek(ctx, t, p, next, end, r.isolation)
+		if errors.Is(err, kerr.OffsetOutOfRange) { // deleted meanwhile
+			key := TopicPartition{r.Topic, p}
+			if starts, _ := r.listOffsets(ctx, []TopicPartition{key}, earliest, r.isolation); starts[key] >= end {
+				err = nil
+			}
+		}
+		if record != nil {
+			return // the consumer is merely slow
+		}
+		r.mu.Lock()
+		if _, assigned := r.next[p]; assigned && err == nil {
+			r.next[p] = max(r.next[p], end)
+		}
+		r.mu.Unlock()
+	}
+}

@@ -1,0 +1,22 @@
+// Package admin inspects and changes a cluster through the Kafka API, and returns plain results. The command line
+// and the web console share it. It works against Apache Kafka wherever Kafka has the API.
+//
+//	client.go       Client, errors, retries and metadata
+//	offsets.go      positions in partitions
+//	topic.go        list, describe, create, grow, trim and delete topics
+//	config.go       topic and broker configs
+//	record.go       a record and its JSON form
+//	produce.go      writing records
+//	consume.go      reading records, alone or in a group
+//	group.go        list, describe and delete groups of all types
+//	lag.go          a group's offsets and lag
+//	reset.go        planning and applying an offset reset
+//	transaction.go  list, describe and abort transactions; find hanging ones
+//
+// Invariants:
+//  1. Nothing here prints, prompts or parses flags. Strings in results and errors are the clients' own bytes: whoever
+//     shows them escapes them.
+//  2. The JSON names of results are a public interface. Lists are never null. An unknown offset or size is -1.
+//  3. A change that loses data has a plan, which changes nothing, and a method that applies exactly that plan.
+//  4. Every method ends with its context. Only Consume and a Producer should run without a deadline.
+package admin

@@ -1,0 +1,260 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Group summarizes a group.
+type Group struct {
+	Name string `json:"name"`
+	// Type is classic, consumer, share or streams.
+	Type string `json:"type"`
+	// Protocol is the protocol type, such as consumer or connect. It is empty if offsets were only ever committed.
+	Protocol    string `json:"protocol"`
+	State       string `json:"state"`
+	Coordinator int32  `json:"coordinator"`
+}
+
+// Member is a member of a group.
+type Member struct {
+	ID         string           `json:"id"`
+	InstanceID string           `json:"instance_id"`
+	ClientID   string           `json:"client_id"`
+	Host       string           `json:"host"`
+	Assignment []TopicPartition `json:"assignment"`
+}
+
+// GroupDescription is a group with its members and lag.
+type GroupDescription struct {
+	Group
+	Members []Member       `json:"members"`
+	Offsets []PartitionLag `json:"offsets"`
+	// Lag is the sum, and LagSeconds the maximum, over the partitions for which it is known.
+	Lag        int64   `json:"lag"`
+	LagSeconds float64 `json:"lag_seconds"`
+}
+
+// IncompleteError accompanies a list that lacks what some nodes hold.
+type IncompleteError struct {
+	Nodes []int32
+	Err   error
+}
+
+func (e *IncompleteError) Error() string {
+	return fmt.Sprintf("the list is incomplete: no answer from nodes %v: %v", e.Nodes, e.Err)
+}
+
+func (e *IncompleteError) Unwrap() error { return e.Err }
+
+// askNodes calls ask for every running node, and joins the results. The error may be an *IncompleteError.
+func askNodes[T any](ctx context.Context, c *Client, ask func(node int32) ([]T, error)) ([]T, error) {
+	nodes, err := c.adm.ListBrokers(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("cannot fetch metadata: %w", err)
+	}
+	results, errs := make([][]T, len(nodes)), make([]error, len(nodes))
+	parallel(len(nodes), len(nodes), func(i int) { results[i], errs[i] = ask(nodes[i].NodeID) })
+	missing := &IncompleteError{Err: cmp.Or(errs...)}
+	for i, err := range errs {
+		if err != nil {
+			missing.Nodes = append(missing.Nodes, nodes[i].NodeID)
+		}
+	}
+	switch len(missing.Nodes) {
+	case 0:
+		return list(slices.Concat(results...)), nil
+	case len(nodes):
+		return nil, missing.Err
+	}
+	return list(slices.Concat(results...)), missing
+}
+
+func (c *Client) groupsAt(ctx context.Context, node int32) (out []Group, err error) {
+	err = retry(ctx, func() error {
+		resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, c.kafka.Broker(int(node)))
+		if err != nil {
+			return err
+		}
+		out = nil
+		for _, g := range resp.Groups {
+			kind := cmp.Or(strings.ToLower(g.GroupType), "classic")
+			out = append(out, Group{g.Group, kind, g.ProtocolType, g.GroupState, node})
+		}
+		return kerr.ErrorForCode(resp.ErrorCode)
+	})
+	return out, err
+}
+
+// Groups returns the groups of all types, sorted by name. With an *IncompleteError it returns those that it found.
+func (c *Client) Groups(ctx context.Context) ([]Group, error) {
+	out, err := askNodes(ctx, c, func(node int32) ([]Group, error) { return c.groupsAt(ctx, node) })
+	slices.SortFunc(out, func(a, b Group) int { return cmp.Compare(a.Name, b.Name) })
+	return slices.CompactFunc(out, func(a, b Group) bool { return a.Name == b.Name }), err
+}
+
+func (c *Client) coordinator(ctx context.Context, group string) (int32, error) {
+	req := kmsg.NewPtrFindCoordinatorRequest()
+	req.CoordinatorKeys = []string{group}
+	resp, err := req.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return 0, err
+	}
+	if len(resp.Coordinators) == 0 {
+		return resp.NodeID, kerr.ErrorForCode(resp.ErrorCode)
+	}
+	return resp.Coordinators[0].NodeID, kerr.ErrorForCode(resp.Coordinators[0].ErrorCode)
+}
+
+// FindGroup returns the summary of one group. Only a listing tells a group's type.
+func (c *Client) FindGroup(ctx context.Context, name string) (g Group, err error) {
+	err = retry(ctx, func() error {
+		node, err := c.coordinator(ctx, name)
+		if err != nil {
+			return err
+		}
+		all, err := c.groupsAt(ctx, node)
+		if err != nil {
+			return fail(kerr.CoordinatorNotAvailable, "its coordinator, node %d, does not answer: %v", node, err)
+		}
+		if i := slices.IndexFunc(all, func(g Group) bool { return g.Name == name }); i >= 0 {
+			g = all[i]
+			return nil
+		}
+		// The listing may come from a node that has just stopped being the coordinator.
+		req := kmsg.NewPtrDescribeGroupsRequest()
+		req.Groups = []string{name}
+		resp, err := req.RequestWith(ctx, c.kafka.Broker(int(node)))
+		if err == nil && len(resp.Groups) == 1 && resp.Groups[0].ErrorCode != kerr.GroupIDNotFound.Code {
+			err = kerr.ErrorForCode(resp.Groups[0].ErrorCode)
+		}
+		return cmp.Or(err, fail(ErrNotFound, "group %q does not exist", name))
+	})
+	if err != nil && !errors.Is(err, ErrNotFound) {
+		err = fmt.Errorf("cannot find group %q: %w", name, err)
+	}
+	return g, err
+}
+
+// DescribeGroup returns a group of any type.
+func (c *Client) DescribeGroup(ctx context.Context, name string) (*GroupDescription, error) {
+	g, err := c.FindGroup(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	d := &GroupDescription{Group: g}
+	if d.Members, err = c.members(ctx, g); err != nil {
+		return nil, err
+	}
+	return d, c.measureLag(ctx, d)
+}
+
+func (c *Client) members(ctx context.Context, g Group) (out []Member, err error) {
+	describe := map[string]func(context.Context, string) ([]Member, error){
+		"classic": c.classicMembers, "consumer": c.consumerMembers, "share": c.shareMembers, "streams": c.streamsMembers,
+	}[g.Type]
+	if describe == nil {
+		return nil, fmt.Errorf("group %q has the unknown type %q", g.Name, g.Type)
+	}
+	err = retry(ctx, func() (err error) {
+		out, err = describe(ctx, g.Name)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("cannot describe group %q: %w", g.Name, err)
+	}
+	slices.SortFunc(out, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
+	return list(out), nil
+}
+
+func (c *Client) classicMembers(ctx context.Context, name string) (out []Member, err error) {
+	groups, err := c.adm.DescribeGroups(ctx, name)
+	for _, m := range groups[name].Members {
+		var assigned kadm.TopicsSet
+		if a, ok := m.Assigned.AsConsumer(); ok {
+			for _, t := range a.Topics {
+				assigned.Add(t.Topic, t.Partitions...)
+			}
+		}
+		out = append(out, Member{m.MemberID, deref(m.InstanceID), m.ClientID, m.ClientHost, partitionsOf(assigned)})
+	}
+	return out, cmp.Or(err, groups[name].Err)
+}
+
+func (c *Client) consumerMembers(ctx context.Context, name string) (out []Member, err error) {
+	groups, err := c.adm.DescribeConsumerGroups(ctx, name)
+	for _, m := range groups[name].Members {
+		out = append(out, Member{m.MemberID, deref(m.InstanceID), m.ClientID, m.ClientHost, partitionsOf(m.Assignment)})
+	}
+	return out, cmp.Or(err, groups[name].Err)
+}
+
+func (c *Client) shareMembers(ctx context.Context, name string) (out []Member, err error) {
+	groups, err := c.adm.DescribeShareGroups(ctx, name)
+	for _, m := range groups[name].Members {
+		out = append(out, Member{m.MemberID, "", m.ClientID, m.ClientHost, partitionsOf(m.Assignment)})
+	}
+	return out, cmp.Or(err, groups[name].Err)
+}
+
+// streamsMembers gives each member the input partitions of its active tasks.
+func (c *Client) streamsMembers(ctx context.Context, name string) (out []Member, err error) {
+	node, err := c.coordinator(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	req := kmsg.NewPtrStreamsGroupDescribeRequest()
+	req.Groups = []string{name}
+	resp, err := req.RequestWith(ctx, c.kafka.Broker(int(node)))
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range resp.Groups {
+		if g.ErrorCode != 0 {
+			return nil, explain(kerr.ErrorForCode(g.ErrorCode), deref(g.ErrorMessage))
+		}
+		inputs := map[string][]string{}
+		for _, s := range cmp.Or(g.Topology, &kmsg.StreamsGroupDescribeResponseGroupTopology{}).Subtopologies {
+			inputs[s.SubtopologyID] = s.SourceTopics
+			for _, t := range s.RepartitionSourceTopics {
+				inputs[s.SubtopologyID] = append(inputs[s.SubtopologyID], t.Topic)
+			}
+		}
+		for _, m := range g.Members {
+			var assigned kadm.TopicsSet
+			for _, task := range m.Assignment.ActiveTasks {
+				for _, topic := range inputs[task.SubtopologyID] {
+					assigned.Add(topic, task.Partitions...)
+				}
+			}
+			out = append(out, Member{m.MemberID, deref(m.InstanceID), m.ClientID, m.ClientHost, partitionsOf(assigned)})
+		}
+	}
+	return out, nil
+}
+
+// DeleteGroup deletes a group without members, and its offsets.
+func (c *Client) DeleteGroup(ctx context.Context, name string) error {
+	r, err := c.adm.DeleteGroup(ctx, name)
+	switch err = cmp.Or(err, r.Err); {
+	case errors.Is(err, kerr.GroupIDNotFound):
+		return fail(ErrNotFound, "group %q does not exist", name)
+	case errors.Is(err, kerr.NonEmptyGroup):
+		return errActive(name)
+	case err != nil:
+		return fmt.Errorf("cannot delete group %q: %w", name, explain(err, r.ErrMessage))
+	}
+	return nil
+}
+
+func errActive(group string) error {
+	return fail(ErrConflict, "group %q has members; stop its consumers first", group)
+}

@@ -1,0 +1,223 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// TopicPartition names a partition.
+type TopicPartition struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+}
+
+func (p TopicPartition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
+
+func (p TopicPartition) compare(q TopicPartition) int {
+	return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))
+}
+
+func partitionsOf(set kadm.TopicsSet) []TopicPartition {
+	out := []TopicPartition{}
+	set.Each(func(t string, p int32) { out = append(out, TopicPartition{t, p}) })
+	slices.SortFunc(out, TopicPartition.compare)
+	return out
+}
+
+// selectPartitions returns the given partitions of a topic, or all of them.
+func selectPartitions(t kadm.TopicDetail, only []int32) ([]TopicPartition, error) {
+	if len(only) == 0 {
+		only = t.Partitions.Numbers()
+	}
+	var set kadm.TopicsSet
+	for _, p := range only {
+		if _, ok := t.Partitions[p]; !ok {
+			return nil, fail(ErrNotFound, "topic %q has no partition %d; its partitions are 0 to %d",
+				t.Topic, p, len(t.Partitions)-1)
+		}
+		set.Add(t.Topic, p)
+	}
+	return partitionsOf(set), nil
+}
+
+// Position is a place in each partition. The zero value is the end.
+type Position struct {
+	kind  positionKind
+	value int64
+}
+
+type positionKind int
+
+const (
+	atEnd positionKind = iota
+	atStart
+	atOffset
+	atTime
+)
+
+// Start is the oldest record that is retained.
+func Start() Position { return Position{kind: atStart} }
+
+// End is the next record to be written.
+func End() Position { return Position{} }
+
+// AtOffset is an offset, moved into the partition's range. A negative one counts back from the end.
+func AtOffset(offset int64) Position { return Position{atOffset, offset} }
+
+// AtTime is the first record with a timestamp at or after t, or else the end.
+func AtTime(t time.Time) Position { return Position{atTime, max(t.UnixMilli(), 0)} }
+
+// Special timestamps and isolation levels of ListOffsets.
+const (
+	latest, earliest               = -1, -2
+	readUncommitted, readCommitted = 0, 1
+)
+
+// listOffsets returns the offsets that it could get, and the first error.
+func (c *Client) listOffsets(ctx context.Context, parts []TopicPartition, timestamp int64,
+	isolation int8) (map[TopicPartition]int64, error) {
+	out := map[TopicPartition]int64{}
+	if len(parts) == 0 {
+		return out, nil
+	}
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.IsolationLevel = isolation
+	for i, p := range parts {
+		if i == 0 || parts[i-1].Topic != p.Topic {
+			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.Topic})
+		}
+		rp := kmsg.NewListOffsetsRequestTopicPartition()
+		rp.Partition, rp.Timestamp = p.Partition, timestamp
+		t := &req.Topics[len(req.Topics)-1]
+		t.Partitions = append(t.Partitions, rp)
+	}
+	var first error
+	for _, shard := range c.kafka.RequestSharded(ctx, req) {
+		if first = cmp.Or(first, shard.Err); shard.Err != nil {
+			continue
+		}
+		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
+			for _, p := range t.Partitions {
+				if first = cmp.Or(first, kerr.ErrorForCode(p.ErrorCode)); p.ErrorCode == 0 {
+					out[TopicPartition{t.Topic, p.Partition}] = p.Offset
+				}
+			}
+		}
+	}
+	for _, p := range parts {
+		if _, ok := out[p]; !ok {
+			return out, fmt.Errorf("cannot read the offsets of %s: %w", p, cmp.Or[error](first, kerr.LeaderNotAvailable))
+		}
+	}
+	return out, nil
+}
+
+// span is a partition's range of offsets, and a position in it.
+type span struct{ start, at, end int64 }
+
+// locate resolves a position in every partition, or fails.
+func (c *Client) locate(ctx context.Context, parts []TopicPartition, at Position,
+	isolation int8) (map[TopicPartition]span, error) {
+	timestamps := []int64{earliest, latest}
+	if at.kind == atTime {
+		// After the end: a record that arrives in between must not fall before a position that found nothing.
+		timestamps = append(timestamps, at.value)
+	}
+	found := make([]map[TopicPartition]int64, len(timestamps))
+	for i, timestamp := range timestamps {
+		err := retry(ctx, func() (err error) {
+			found[i], err = c.listOffsets(ctx, parts, timestamp, isolation)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	out := map[TopicPartition]span{}
+	for _, p := range parts {
+		s := span{start: found[0][p], at: found[1][p], end: found[1][p]}
+		switch {
+		case at.kind == atStart:
+			s.at = s.start
+		case at.kind == atOffset && at.value < 0:
+			s.at = s.end + at.value
+		case at.kind == atOffset:
+			s.at = at.value
+		case at.kind == atTime && found[2][p] >= 0:
+			s.at = found[2][p]
+		}
+		s.at = max(s.start, min(s.at, s.end))
+		out[p] = s
+	}
+	return out, nil
+}
+
+// bounds returns the start and end offsets of partitions, with -1 for those that are unavailable.
+func (c *Client) bounds(ctx context.Context, topics kadm.TopicDetails, parts []TopicPartition) map[TopicPartition]span {
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	led := slices.DeleteFunc(slices.Clone(parts), func(p TopicPartition) bool {
+		d, ok := topics[p.Topic].Partitions[p.Partition]
+		return !ok || d.Leader < 0
+	})
+	var found [2]map[TopicPartition]int64
+	parallel(2, 2, func(i int) { found[i], _ = c.listOffsets(ctx, led, []int64{earliest, latest}[i], readUncommitted) })
+	out := map[TopicPartition]span{}
+	for _, p := range parts {
+		start, hasStart := found[0][p]
+		end, hasEnd := found[1][p]
+		if out[p] = (span{start: start, end: end}); !hasStart || !hasEnd {
+			out[p] = span{start: -1, end: -1}
+		}
+	}
+	return out
+}
+
+// peek returns the first record in [from, end) that a consumer would see, or nil. Transaction markers, aborted
+// records and compaction leave offsets without one.
+func (c *Client) peek(ctx context.Context, t kadm.TopicDetail, partition int32, from, end int64,
+	isolation int8) (*kgo.Record, error) {
+	opts := kgo.ProcessFetchPartitionOpts{Topic: t.Topic, Partition: partition, IsolationLevel: kgo.ReadUncommitted()}
+	if isolation == readCommitted {
+		opts.IsolationLevel = kgo.ReadCommitted()
+	}
+	for from < end {
+		rp := kmsg.NewFetchRequestTopicPartition()
+		rp.Partition, rp.FetchOffset, rp.PartitionMaxBytes = partition, from, 16<<10
+		req := kmsg.NewPtrFetchRequest()
+		req.IsolationLevel = isolation
+		req.Topics = []kmsg.FetchRequestTopic{
+			{Topic: t.Topic, TopicID: t.ID, Partitions: []kmsg.FetchRequestTopicPartition{rp}}}
+		resp, err := req.RequestWith(ctx, c.kafka.Broker(int(t.Partitions[partition].Leader)))
+		if err != nil {
+			return nil, err
+		}
+		if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+			return nil, cmp.Or[error](kerr.ErrorForCode(resp.ErrorCode), kerr.UnknownServerError)
+		}
+		opts.Offset = from
+		raw := &resp.Topics[0].Partitions[0]
+		fetched, next := kgo.ProcessFetchPartition(opts, raw, kgo.DefaultDecompressor(), nil)
+		switch {
+		case fetched.Err != nil:
+			return nil, fetched.Err
+		case len(fetched.Records) > 0 && fetched.Records[0].Offset < end:
+			return fetched.Records[0], nil
+		case next <= from && (raw.HighWatermark < end || resp.ThrottleMillis > 0 ||
+			isolation == readCommitted && raw.LastStableOffset < end):
+			return nil, kerr.OffsetNotAvailable
+		case next <= from:
+			return nil, nil
+		}
+		from = next
+	}
+	return nil, nil
+}

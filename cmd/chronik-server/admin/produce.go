@@ -1,0 +1,153 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	// MaxRecordBytes is the largest record that a Producer writes, whatever the topic allows.
+	MaxRecordBytes = 64 << 20
+	// DeliveryTimeout is how long a Producer waits without any acknowledgement before it gives up.
+	DeliveryTimeout = time.Minute
+)
+
+// Producer writes records to one topic, idempotently and with acks=all. Only Acknowledged may be called concurrently.
+type Producer struct {
+	kafka      *kgo.Client
+	topic      string
+	partitions int32
+	failed     context.Context // ends with the first failure as its cause
+	fail       context.CancelCauseFunc
+
+	mu                 sync.Mutex
+	sent, acknowledged int64
+	// stalled runs while records are in flight. The client's own timeout would count from a record's timestamp.
+	stalled *time.Timer
+}
+
+// partitioner honours a record's partition, and otherwise places keys as the Java client does.
+type partitioner struct{ kgo.TopicPartitioner }
+
+func (partitioner) ForTopic(topic string) kgo.TopicPartitioner {
+	return partitioner{kgo.StickyKeyPartitioner(nil).ForTopic(topic)}
+}
+
+// explicitPartition is the key of a record's own partition in its context. The client overwrites Record.Partition.
+type explicitPartition struct{}
+
+func (p partitioner) RequiresConsistency(r *kgo.Record) bool {
+	return r.Key != nil || r.Context.Value(explicitPartition{}) != nil
+}
+
+func (p partitioner) Partition(r *kgo.Record, n int) int {
+	if partition, ok := r.Context.Value(explicitPartition{}).(int32); ok {
+		return int(partition)
+	}
+	return p.TopicPartitioner.Partition(r, n)
+}
+
+func (p partitioner) OnNewBatch() { p.TopicPartitioner.(kgo.TopicPartitionerOnNewBatch).OnNewBatch() }
+
+// NewProducer returns a producer for an existing topic. ctx applies only to this call.
+func (c *Client) NewProducer(ctx context.Context, topic string) (*Producer, error) {
+	t, err := c.topic(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	opts := []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(partitioner{}),
+		kgo.MaxBufferedBytes(2 * MaxRecordBytes), kgo.ProducerLinger(5 * time.Millisecond)}
+	configs, _ := c.TopicConfigs(ctx, topic) // without them, the client's default limit applies
+	if i := slices.IndexFunc(configs, func(x Config) bool { return x.Name == "max.message.bytes" }); i >= 0 {
+		if n, err := strconv.Atoi(deref(configs[i].Value)); err == nil {
+			opts = append(opts, kgo.ProducerBatchMaxBytes(int32(max(512, min(n, MaxRecordBytes)))))
+		}
+	}
+	p := &Producer{topic: topic, partitions: int32(len(t.Partitions))}
+	if p.kafka, err = c.clone(opts...); err != nil {
+		return nil, err
+	}
+	p.failed, p.fail = context.WithCancelCause(context.Background())
+	p.stalled = time.AfterFunc(DeliveryTimeout, func() {
+		p.fail(fmt.Errorf("no record was acknowledged for %v; check that topic %q has leaders", DeliveryTimeout, topic))
+	})
+	p.stalled.Stop()
+	return p, nil
+}
+
+// Write queues a record, and blocks while the queue is full. It fails once any earlier record has failed.
+func (p *Producer) Write(r Record) error {
+	if r.Partition != nil && (*r.Partition < 0 || *r.Partition >= p.partitions) {
+		return fail(ErrInvalid, "topic %q has no partition %d; its partitions are 0 to %d",
+			p.topic, *r.Partition, p.partitions-1)
+	}
+	record, err := r.kafka()
+	if err != nil {
+		return err
+	}
+	if err := context.Cause(p.failed); err != nil {
+		return err
+	}
+	if record.Context = p.failed; r.Partition != nil {
+		record.Context = context.WithValue(p.failed, explicitPartition{}, *r.Partition)
+	}
+	p.mu.Lock()
+	if p.sent == p.acknowledged {
+		p.stalled.Reset(DeliveryTimeout)
+	}
+	p.sent++
+	number := p.sent
+	p.mu.Unlock()
+	p.kafka.Produce(p.failed, record, func(_ *kgo.Record, err error) { p.finished(number, err) })
+	return nil
+}
+
+func (p *Producer) finished(number int64, err error) {
+	if errors.Is(err, kerr.MessageTooLarge) {
+		err = fail(err, "it exceeds max.message.bytes of topic %q", p.topic)
+	}
+	if err != nil {
+		p.fail(fmt.Errorf("cannot write record %d: %w", number, err))
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.acknowledged++; p.acknowledged == p.sent {
+		p.stalled.Stop()
+	} else {
+		p.stalled.Reset(DeliveryTimeout)
+	}
+}
+
+// Failed is closed when a record has failed. Flush then returns the cause.
+func (p *Producer) Failed() <-chan struct{} { return p.failed.Done() }
+
+// Acknowledged returns the number of records that are known to be stored.
+func (p *Producer) Acknowledged() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.acknowledged
+}
+
+// Flush returns nil once every record is acknowledged.
+func (p *Producer) Flush(ctx context.Context) error {
+	stop := context.AfterFunc(ctx, func() { p.fail(context.Cause(ctx)) })
+	defer stop()
+	_ = p.kafka.Flush(p.failed) // it fails only with its context
+	return context.Cause(p.failed)
+}
+
+// Close abandons the records that are not flushed.
+func (p *Producer) Close() {
+	p.fail(kgo.ErrClientClosed)
+	p.kafka.Close()
+	p.stalled.Stop()
+}

@@ -1,0 +1,106 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// ResetPlan is a change of a group's offsets.
+type ResetPlan struct {
+	Group string `json:"group"`
+	Type  string `json:"type"`
+	// Exists is false if applying the plan creates the group.
+	Exists bool `json:"exists"`
+	// Members must be 0 when the plan is applied.
+	Members int            `json:"members"`
+	Changes []OffsetChange `json:"changes"`
+}
+
+// PlanReset plans to move a group's offsets. topics lists the partitions of each topic, or none for all of them. If
+// topics is empty, the plan covers the partitions in which the group has offsets.
+func (c *Client) PlanReset(ctx context.Context, name string, topics map[string][]int32,
+	to Position) (*ResetPlan, error) {
+	plan := &ResetPlan{Group: name, Type: "classic"}
+	var current map[TopicPartition]committed
+	switch g, err := c.FindGroup(ctx, name); {
+	case errors.Is(err, ErrNotFound) && len(topics) > 0:
+	case err != nil:
+		return nil, err
+	default:
+		members, err := c.members(ctx, g)
+		if err != nil {
+			return nil, err
+		}
+		if current, err = c.committed(ctx, g); err != nil {
+			return nil, err
+		}
+		plan.Type, plan.Exists, plan.Members = g.Type, true, len(members)
+	}
+	var set kadm.TopicsSet
+	for topic, only := range topics {
+		t, err := c.topic(ctx, topic)
+		if err != nil {
+			return nil, err
+		}
+		parts, err := selectPartitions(t, only)
+		if err != nil {
+			return nil, err
+		}
+		for _, p := range parts {
+			set.Add(topic, p.Partition)
+		}
+	}
+	if len(topics) == 0 {
+		for p := range current {
+			set.Add(p.Topic, p.Partition)
+		}
+	}
+	if len(set) == 0 {
+		return nil, fail(ErrConflict, "group %q has no offsets; name the topics to reset", name)
+	}
+	parts := partitionsOf(set)
+	spans, err := c.locate(ctx, parts, to, readUncommitted)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range parts {
+		change := OffsetChange{p, -1, spans[p].at, spans[p].end}
+		if o, ok := current[p]; ok {
+			change.Current = o.offset
+		}
+		plan.Changes = append(plan.Changes, change)
+	}
+	return plan, nil
+}
+
+// Check returns an error if the plan cannot be applied as the group was when it was made.
+func (p *ResetPlan) Check() error {
+	if p.Members > 0 {
+		return errActive(p.Group)
+	}
+	return nil
+}
+
+// Reset applies a plan. The coordinator rejects it if the group has members.
+func (c *Client) Reset(ctx context.Context, plan *ResetPlan) error {
+	err := retry(ctx, func() error {
+		if plan.Type == "share" {
+			results, err := c.adm.AlterShareGroupOffsets(ctx, plan.Group, newOffsets(plan.Changes))
+			return cmp.Or(err, results.Error())
+		}
+		results, err := c.adm.CommitOffsets(ctx, plan.Group, newOffsets(plan.Changes))
+		return cmp.Or(err, results.Error())
+	})
+	switch {
+	case rebalanced(err) || errors.Is(err, kerr.NonEmptyGroup):
+		return errActive(plan.Group)
+	case err != nil:
+		return fmt.Errorf("cannot reset the offsets of group %q: %w", plan.Group, err)
+	}
+	return nil
+}

@@ -1,0 +1,254 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Topic summarizes a topic.
+type Topic struct {
+	Name              string `json:"name"`
+	Internal          bool   `json:"internal"`
+	PartitionCount    int    `json:"partition_count"`
+	ReplicationFactor int    `json:"replication_factor"`
+	UnderReplicated   int    `json:"under_replicated"`
+	Offline           int    `json:"offline"`
+	// SizeBytes counts each partition once, with its largest replica.
+	SizeBytes int64 `json:"size_bytes"`
+}
+
+// TopicDescription is a topic with its partitions and all its configs.
+type TopicDescription struct {
+	Topic
+	Partitions []Partition `json:"partitions"`
+	Configs    []Config    `json:"configs"`
+}
+
+// Partition is the state of a partition. Leader is -1 if there is none.
+type Partition struct {
+	Partition   int32   `json:"partition"`
+	Leader      int32   `json:"leader"`
+	Replicas    []int32 `json:"replicas"`
+	InSync      []int32 `json:"in_sync"`
+	StartOffset int64   `json:"start_offset"`
+	EndOffset   int64   `json:"end_offset"`
+	SizeBytes   int64   `json:"size_bytes"`
+}
+
+// inSync leaves out unreachable replicas, which stay in the ISR for a while.
+func inSync(p kadm.PartitionDetail) []int32 {
+	return slices.DeleteFunc(list(p.ISR), func(id int32) bool { return slices.Contains(p.OfflineReplicas, id) })
+}
+
+func summarize(t kadm.TopicDetail, sizes map[TopicPartition]int64) Topic {
+	out := Topic{Name: t.Topic, Internal: t.IsInternal, PartitionCount: len(t.Partitions), SizeBytes: -1}
+	for _, p := range t.Partitions {
+		out.ReplicationFactor = max(out.ReplicationFactor, len(p.Replicas))
+		if p.Leader < 0 {
+			out.Offline++
+		}
+		if len(inSync(p)) < len(p.Replicas) {
+			out.UnderReplicated++
+		}
+		if size, ok := sizes[TopicPartition{t.Topic, p.Partition}]; ok {
+			out.SizeBytes = max(out.SizeBytes, 0) + size
+		}
+	}
+	return out
+}
+
+// sizes returns the sizes of the given partitions, or of all, as far as the nodes tell them.
+func (c *Client) sizes(ctx context.Context, only kadm.TopicsSet) map[TopicPartition]int64 {
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	nodes, _ := c.adm.DescribeAllLogDirs(ctx, only)
+	out := map[TopicPartition]int64{}
+	for _, dirs := range nodes {
+		dirs.EachPartition(func(p kadm.DescribedLogDirPartition) {
+			key := TopicPartition{p.Topic, p.Partition}
+			out[key] = max(out[key], p.Size)
+		})
+	}
+	return out
+}
+
+// TopicNames returns the sorted names of all topics. It takes one request.
+func (c *Client) TopicNames(ctx context.Context) ([]string, error) {
+	m, err := c.metadata(ctx)
+	return sortedKeys(m.Topics), err
+}
+
+// Topics returns the topics, sorted by name.
+func (c *Client) Topics(ctx context.Context, internal bool) ([]Topic, error) {
+	m, err := c.metadata(ctx)
+	if err != nil {
+		return nil, err
+	}
+	sizes, out := c.sizes(ctx, nil), []Topic{}
+	for _, t := range m.Topics.Sorted() {
+		if internal || !t.IsInternal {
+			out = append(out, summarize(t, sizes))
+		}
+	}
+	return out, nil
+}
+
+// DescribeTopic returns a topic. Its configs are empty if the user may not read them.
+func (c *Client) DescribeTopic(ctx context.Context, name string) (*TopicDescription, error) {
+	t, err := c.topic(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	configs, err := c.TopicConfigs(ctx, name)
+	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return nil, err
+	}
+	topics := kadm.TopicDetails{name: t}
+	sizes, bounds := c.sizes(ctx, topics.TopicsSet()), c.bounds(ctx, topics, partitionsOf(topics.TopicsSet()))
+	out := &TopicDescription{Topic: summarize(t, sizes), Partitions: []Partition{}, Configs: list(configs)}
+	for _, p := range t.Partitions.Sorted() {
+		key := TopicPartition{name, p.Partition}
+		size, ok := sizes[key]
+		if !ok {
+			size = -1
+		}
+		out.Partitions = append(out.Partitions,
+			Partition{p.Partition, p.Leader, list(p.Replicas), inSync(p), bounds[key].start, bounds[key].end, size})
+	}
+	return out, nil
+}
+
+// NewTopic is a topic to create. Zero for a number means the cluster's default.
+type NewTopic struct {
+	Name              string
+	Partitions        int32
+	ReplicationFactor int16
+	Configs           map[string]string
+}
+
+// CreateTopic creates a topic. If it exists, the error wraps kerr.TopicAlreadyExists.
+func (c *Client) CreateTopic(ctx context.Context, t NewTopic) (Topic, error) {
+	configs := map[string]*string{}
+	for name, value := range t.Configs {
+		configs[name] = &value
+	}
+	r, err := c.adm.CreateTopic(ctx, cmp.Or(t.Partitions, -1), cmp.Or(t.ReplicationFactor, -1), configs, t.Name)
+	if err != nil {
+		return Topic{}, fmt.Errorf("cannot create topic %q: %w", t.Name, explain(err, r.ErrMessage))
+	}
+	c.awaitPartitions(ctx, t.Name, func(n int) bool { return n > 0 })
+	if r.NumPartitions < 0 { // withheld from a user who may not read configs
+		if d, err := c.topic(ctx, t.Name); err == nil {
+			return summarize(d, nil), nil
+		}
+	}
+	return Topic{Name: t.Name, PartitionCount: int(r.NumPartitions), ReplicationFactor: int(r.ReplicationFactor)}, nil
+}
+
+func (c *Client) awaitPartitions(ctx context.Context, topic string, ready func(count int) bool) {
+	c.awaitNodes(ctx, func(ctx context.Context, node *kgo.Broker) (bool, error) {
+		req := kmsg.NewPtrMetadataRequest()
+		req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+		resp, err := req.RequestWith(ctx, node)
+		return err == nil && len(resp.Topics) == 1 && ready(len(resp.Topics[0].Partitions)), err
+	})
+}
+
+// AddPartitions adds partitions to a topic, and returns how many it then has.
+func (c *Client) AddPartitions(ctx context.Context, name string, add int32) (int, error) {
+	t, err := c.topic(ctx, name)
+	if err != nil {
+		return 0, err
+	}
+	total := len(t.Partitions) + int(add)
+	if add < 1 || total != int(int32(total)) {
+		return 0, fail(ErrInvalid, "cannot add %d partitions to a topic that has %d", add, len(t.Partitions))
+	}
+	r, err := c.adm.UpdatePartitions(ctx, total, name)
+	if err = cmp.Or(err, explain(r[name].Err, r[name].ErrMessage)); err != nil {
+		return 0, fmt.Errorf("cannot add partitions to topic %q: %w", name, err)
+	}
+	c.awaitPartitions(ctx, name, func(n int) bool { return n >= total })
+	return total, nil
+}
+
+// DeleteTopic deletes a topic with its records.
+func (c *Client) DeleteTopic(ctx context.Context, name string) error {
+	r, err := c.adm.DeleteTopic(ctx, name)
+	switch {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		return fail(ErrNotFound, "topic %q does not exist", name)
+	case err != nil:
+		return fmt.Errorf("cannot delete topic %q: %w", name, explain(err, r.ErrMessage))
+	}
+	c.awaitPartitions(ctx, name, func(n int) bool { return n == 0 })
+	return nil
+}
+
+// OffsetChange moves the start of a partition, or a group's offset in it.
+type OffsetChange struct {
+	TopicPartition
+	Current   int64 `json:"current"`
+	New       int64 `json:"new"`
+	EndOffset int64 `json:"end_offset"`
+}
+
+// PlanTrim plans to delete the records before a position, in the given partitions or in all.
+func (c *Client) PlanTrim(ctx context.Context, name string, only []int32, before Position) ([]OffsetChange, error) {
+	t, err := c.topic(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	parts, err := selectPartitions(t, only)
+	if err != nil {
+		return nil, err
+	}
+	spans, err := c.locate(ctx, parts, before, readUncommitted)
+	if err != nil {
+		return nil, err
+	}
+	var plan []OffsetChange
+	for _, p := range parts {
+		s := spans[p]
+		if before.kind == atOffset && before.value > s.end { // a typing error must not empty the partition
+			return nil, fail(ErrConflict, "offset %d is beyond the end of %s, which is %d", before.value, p, s.end)
+		}
+		plan = append(plan, OffsetChange{p, s.start, s.at, s.end})
+	}
+	return plan, nil
+}
+
+func newOffsets(changes []OffsetChange) (out kadm.Offsets) {
+	for _, x := range changes {
+		out.AddOffset(x.Topic, x.Partition, x.New, -1)
+	}
+	return out
+}
+
+// Trim applies a plan of PlanTrim. After an error, some partitions may be trimmed.
+func (c *Client) Trim(ctx context.Context, plan []OffsetChange) error {
+	plan = slices.DeleteFunc(slices.Clone(plan), func(x OffsetChange) bool { return x.New <= x.Current })
+	if len(plan) == 0 {
+		return nil
+	}
+	results, err := c.adm.DeleteRecords(ctx, newOffsets(plan))
+	if err != nil {
+		return fmt.Errorf("cannot trim: %w", err)
+	}
+	for _, r := range results.Sorted() {
+		if errors.Is(r.Err, kerr.PolicyViolation) {
+			return fail(r.Err, "cannot trim topic %q: its cleanup.policy does not include delete", r.Topic)
+		} else if r.Err != nil {
+			return fmt.Errorf("cannot trim %s: %w", TopicPartition{r.Topic, r.Partition}, r.Err)
+		}
+	}
+	return nil
+}

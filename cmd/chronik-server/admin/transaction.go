@@ -1,0 +1,245 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Transaction is the state of a transactional id.
+type Transaction struct {
+	ID            string `json:"id"`
+	State         string `json:"state"`
+	Coordinator   int32  `json:"coordinator"`
+	ProducerID    int64  `json:"producer_id"`
+	ProducerEpoch int16  `json:"producer_epoch"`
+	TimeoutMillis int32  `json:"timeout_ms"`
+	// Started is nil if no transaction is open.
+	Started    *time.Time       `json:"started"`
+	Partitions []TopicPartition `json:"partitions"`
+}
+
+// ending reports whether the coordinator has decided the transaction, and is writing its markers.
+func (t *Transaction) ending() bool { return strings.HasPrefix(t.State, "Prepare") }
+
+// Ongoing reports whether a transaction is open and undecided.
+func (t *Transaction) Ongoing() bool { return t.State == "Ongoing" }
+
+func transactionOf(d kadm.DescribedTransaction) Transaction {
+	t := Transaction{d.TxnID, d.State, d.Coordinator, d.ProducerID, d.ProducerEpoch, d.TimeoutMillis, nil,
+		partitionsOf(d.Topics)}
+	if (t.Ongoing() || t.ending()) && d.StartTimestamp >= 0 {
+		t.Started = new(time.UnixMilli(d.StartTimestamp).UTC())
+	}
+	return t
+}
+
+// Transactions returns the transactional ids, sorted. With an *IncompleteError it returns those that it found.
+func (c *Client) Transactions(ctx context.Context) ([]Transaction, error) {
+	return c.transactions(ctx, nil, nil)
+}
+
+func (c *Client) transactions(ctx context.Context, producers []int64, states []string) ([]Transaction, error) {
+	ids, incomplete := askNodes(ctx, c, func(node int32) (ids []string, err error) {
+		err = retry(ctx, func() error {
+			req := kmsg.NewPtrListTransactionsRequest()
+			req.ProducerIDFilters, req.StateFilters = producers, states
+			resp, err := req.RequestWith(ctx, c.kafka.Broker(int(node)))
+			if err != nil {
+				return err
+			}
+			for _, t := range resp.TransactionStates {
+				ids = append(ids, t.TransactionalID)
+			}
+			return kerr.ErrorForCode(resp.ErrorCode)
+		})
+		return ids, err
+	})
+	out := []Transaction{}
+	for batch := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(ids))), 1000) {
+		described, err := c.adm.DescribeTransactions(ctx, batch...)
+		if err != nil {
+			return nil, fmt.Errorf("cannot describe transactions: %w", err)
+		}
+		for _, d := range described.Sorted() {
+			if d.Err == nil {
+				out = append(out, transactionOf(d))
+			} else if !errors.Is(d.Err, kerr.TransactionalIDNotFound) { // expired meanwhile
+				return nil, fmt.Errorf("cannot describe transaction %q: %w", d.TxnID, d.Err)
+			}
+		}
+	}
+	return out, incomplete
+}
+
+// DescribeTransaction returns the state of one transactional id.
+func (c *Client) DescribeTransaction(ctx context.Context, id string) (Transaction, error) {
+	described, err := c.adm.DescribeTransactions(ctx, id)
+	switch err = cmp.Or(err, described[id].Err); {
+	case errors.Is(err, kerr.TransactionalIDNotFound):
+		return Transaction{}, fail(ErrNotFound, "transactional id %q does not exist", id)
+	case err != nil:
+		return Transaction{}, fmt.Errorf("cannot describe transaction %q: %w", id, err)
+	}
+	return transactionOf(described[id]), nil
+}
+
+// CheckAbort returns an error unless there is a transaction to abort.
+func (t *Transaction) CheckAbort() error {
+	if !t.Ongoing() {
+		return fail(ErrConflict, "transactional id %q has no ongoing transaction; its state is %s", t.ID, t.State)
+	}
+	return nil
+}
+
+// AbortTransaction aborts what is open under a transactional id in all its partitions, by fencing its producer.
+func (c *Client) AbortTransaction(ctx context.Context, t Transaction) error {
+	if err := t.CheckAbort(); err != nil {
+		return err
+	}
+	err := retry(ctx, func() error {
+		req := kmsg.NewPtrInitProducerIDRequest()
+		req.TransactionalID, req.TransactionTimeoutMillis = &t.ID, t.TimeoutMillis
+		resp, err := req.RequestWith(ctx, c.kafka)
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(resp.ErrorCode)
+	})
+	if err != nil {
+		return fmt.Errorf("cannot abort transaction %q: %w", t.ID, err)
+	}
+	return nil
+}
+
+// HangingTransaction is open in a partition, but no coordinator will end it. It blocks read_committed consumers.
+type HangingTransaction struct {
+	TopicPartition
+	StartOffset      int64     `json:"start_offset"`
+	ProducerID       int64     `json:"producer_id"`
+	ProducerEpoch    int16     `json:"producer_epoch"`
+	CoordinatorEpoch int32     `json:"coordinator_epoch"`
+	LastWrite        time.Time `json:"last_write"`
+}
+
+func (c *Client) openTransactions(ctx context.Context, parts kadm.TopicsSet) (out []HangingTransaction, err error) {
+	if len(parts) == 0 {
+		return nil, nil
+	}
+	topics, err := c.adm.DescribeProducers(ctx, parts)
+	for _, p := range topics.SortedPartitions() {
+		err = cmp.Or(err, p.Err)
+		for _, x := range p.ActiveProducers.Sorted() {
+			if x.CurrentTxnStartOffset >= 0 {
+				out = append(out, HangingTransaction{TopicPartition{p.Topic, p.Partition}, x.CurrentTxnStartOffset,
+					x.ProducerID, x.ProducerEpoch, x.CoordinatorEpoch, time.UnixMilli(x.LastTimestamp).UTC()})
+			}
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot describe producers: %w", err)
+	}
+	return out, nil
+}
+
+// untracked returns the open transactions that none of the coordinators' transactions accounts for.
+func untracked(open []HangingTransaction, known []Transaction) []HangingTransaction {
+	return slices.DeleteFunc(slices.Clone(open), func(h HangingTransaction) bool {
+		return slices.ContainsFunc(known, func(t Transaction) bool {
+			return t.ProducerID == h.ProducerID &&
+				(t.ending() || t.Ongoing() && slices.Contains(t.Partitions, h.TopicPartition))
+		})
+	})
+}
+
+// HangingTransactions searches the partitions that have a leader, in the given topics or in all. The user must be
+// allowed to describe all transactional ids, or the transactions of the others look as if they hang.
+func (c *Client) HangingTransactions(ctx context.Context, topics ...string) ([]HangingTransaction, error) {
+	m, err := c.metadata(ctx, topics...)
+	if err != nil {
+		return nil, err
+	}
+	var led, suspects kadm.TopicsSet
+	m.Topics.EachPartition(func(p kadm.PartitionDetail) {
+		if p.Leader >= 0 {
+			led.Add(p.Topic, p.Partition)
+		}
+	})
+	open, err := c.openTransactions(ctx, led)
+	if err != nil || len(open) == 0 {
+		return []HangingTransaction{}, err
+	}
+	if err := c.checkCoordinators(ctx); err != nil {
+		return nil, err
+	}
+	var producers []int64
+	for _, h := range open {
+		producers = append(producers, h.ProducerID)
+	}
+	known, err := c.transactions(ctx, producers, nil)
+	if err != nil {
+		return nil, err
+	}
+	open = untracked(open, known)
+	for _, h := range open {
+		suspects.Add(h.Topic, h.Partition)
+	}
+	// A coordinator forgets a transaction only after its markers are written, so one that ended in between is gone now.
+	still, err := c.openTransactions(ctx, suspects)
+	return list(slices.DeleteFunc(still, func(h HangingTransaction) bool {
+		return !slices.ContainsFunc(open, func(o HangingTransaction) bool {
+			return o.TopicPartition == h.TopicPartition && o.StartOffset == h.StartOffset
+		})
+	})), err
+}
+
+// checkCoordinators fails if some transactions have no coordinator now, and would be missing from a listing.
+func (c *Client) checkCoordinators(ctx context.Context) error {
+	m, err := c.metadata(ctx)
+	for _, p := range m.Topics["__transaction_state"].Partitions {
+		if p.Leader < 0 {
+			return fail(ErrConflict, "__transaction_state-%d has no leader; start the stopped nodes", p.Partition)
+		}
+	}
+	return err
+}
+
+// FindHanging returns the hanging transaction that starts at an offset. It refuses one that a coordinator tracks,
+// because aborting that in one partition would break its atomicity.
+func (c *Client) FindHanging(ctx context.Context, p TopicPartition, startOffset int64) (HangingTransaction, error) {
+	if _, err := c.topic(ctx, p.Topic); err != nil {
+		return HangingTransaction{}, err
+	}
+	all, err := c.HangingTransactions(ctx, p.Topic)
+	for _, h := range all {
+		if h.TopicPartition == p && h.StartOffset == startOffset {
+			return h, nil
+		}
+	}
+	return HangingTransaction{}, cmp.Or(err, fail(ErrNotFound, "no hanging transaction starts at offset %d of %s; "+
+		"abort a transaction that has a coordinator by its transactional id", startOffset, p))
+}
+
+// AbortHanging writes an abort marker for a result of FindHanging, if that transaction still hangs.
+func (c *Client) AbortHanging(ctx context.Context, h HangingTransaction) error {
+	h, err := c.FindHanging(ctx, h.TopicPartition, h.StartOffset)
+	if err != nil {
+		return err
+	}
+	marker := kadm.TxnMarkers{ProducerID: h.ProducerID, ProducerEpoch: h.ProducerEpoch,
+		CoordinatorEpoch: max(h.CoordinatorEpoch, 0)}
+	marker.Topics.Add(h.Topic, h.Partition)
+	results, err := c.adm.WriteTxnMarkers(ctx, marker)
+	if err = cmp.Or(err, results[h.ProducerID].Topics[h.Topic].Partitions[h.Partition].Err); err != nil {
+		return fmt.Errorf("cannot abort the transaction in %s: %w", h.TopicPartition, err)
+	}
+	return nil
+}
