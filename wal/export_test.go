@@ -13,7 +13,8 @@ import (
 )
 
 var exportedLines = []string{
-	`{"offset":0,"timestamp":1,"key":"k","value":"<é>\u001b","headers":[{"key":"h","value_base64":"AP8="},{"key":"null"}]}`,
+	`{"offset":0,"timestamp":1,"key":"k","value":"<é>\u001b",` +
+		`"headers":[{"key":"h","value_base64":"AP8="},{"key":"null"}]}`,
 	`{"offset":1,"timestamp":2,"key_base64":"wps=","value":""}`,
 	`{"offset":2,"timestamp":3,"value":"aborted","transaction":"aborted"}`,
 	`{"offset":4,"timestamp":3,"value":"committed","transaction":"committed"}`,
@@ -45,7 +46,8 @@ func exportedNode(t *testing.T) string {
 		h, _ := batch.ParseHeader(b)
 		e := Entry{Index: Index(i + 1), Term: 1, Data: b}
 		w.Entries, next = append(w.Entries, e), h.NextOffset()
-		entries = append(entries, SegmentEntry{Entry: e, BaseOffset: int64(h.BaseOffset), LastOffset: int64(h.LastOffset()),
+		entries = append(entries, SegmentEntry{Entry: e, BaseOffset: int64(h.BaseOffset),
+			LastOffset:   int64(h.LastOffset()),
 			MaxTimestamp: int64(h.MaxTimestamp)})
 	}
 	dir := t.TempDir()

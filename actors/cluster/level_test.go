@@ -10,7 +10,8 @@ func TestRequireNamesTheCommand(t *testing.T) {
 	im := &Image{}
 	var level *LevelError
 	err := im.Require(Level2, "a feature")
-	if !errors.As(err, &level) || level.Have != Level1 || !strings.Contains(err.Error(), "chronik-server cluster upgrade") {
+	if !errors.As(err, &level) || level.Have != Level1 ||
+		!strings.Contains(err.Error(), "chronik-server cluster upgrade") {
 		t.Errorf("at level 1: %v", err)
 	}
 	im.Levels = map[string]int16{ChronikVersion: 2}

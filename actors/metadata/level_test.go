@@ -38,7 +38,8 @@ func TestLevelIsMarkedBeforeItIsLogged(t *testing.T) {
 			t.Fatalf("file version %d at level %d, want %d at %d", got, have, version, level)
 		}
 	}
-	raise := message.UpdateFeatures{Features: []message.UpdateFeature{{Name: cluster.ChronikVersion, Level: 2, Type: 1}}}
+	raise := message.UpdateFeatures{Features: []message.UpdateFeature{{Name: cluster.ChronikVersion, Level: 2,
+		Type: 1}}}
 	b.Isolate(int(l.Actors.View.NodeID))
 	b.ask(l, message.CmdUpdateFeatures, raise)
 	b.RunFor(50 * time.Millisecond)

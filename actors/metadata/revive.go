@@ -69,7 +69,8 @@ func (d *decider) revived(c *message.RevivePartition) (*cluster.Partition, messa
 		if n := d.im.Nodes[id]; n == node {
 			p.Target, p.TargetVoters = append(p.Target, id), append(p.TargetVoters, c.Survivor)
 		} else if n != nil {
-			p.Target, p.TargetVoters = append(p.Target, id), append(p.TargetVoters, wal.NewReplicaID(n.Replica, p.Generation))
+			p.Target = append(p.Target, id)
+			p.TargetVoters = append(p.TargetVoters, wal.NewReplicaID(n.Replica, p.Generation))
 		}
 	}
 	if slices.Equal(p.TargetVoters, p.Voters) {

@@ -10,7 +10,8 @@ import (
 // TestSupersededNeedsTheSecret: only a node with the cluster secret can make a former member stop serving, and
 // its proof is of no use against another node.
 func TestSupersededNeedsTheSecret(t *testing.T) {
-	im := &cluster.Image{ClusterID: "c", RecoveredBelow: 100, Nodes: map[kafka.NodeID]*cluster.Node{1: {ID: 1, Replica: 1}}}
+	im := &cluster.Image{ClusterID: "c", RecoveredBelow: 100,
+		Nodes: map[kafka.NodeID]*cluster.Node{1: {ID: 1, Replica: 1}}}
 	former := Hello{ClusterID: "c", Replica: 2}
 	l := &Link{o: Options{Secret: "s", Self: func() Hello { return former }}}
 	if !l.supersedes(&refusal{Superseded: Superseded("s", im, &former)}) {
@@ -25,7 +26,8 @@ func TestSupersededNeedsTheSecret(t *testing.T) {
 			t.Errorf("%s: accepted", name)
 		}
 	}
-	for _, h := range []Hello{{ClusterID: "c", Replica: 1}, {ClusterID: "c", Replica: 100}, {ClusterID: "d", Replica: 2}} {
+	for _, h := range []Hello{{ClusterID: "c", Replica: 1}, {ClusterID: "c", Replica: 100},
+		{ClusterID: "d", Replica: 2}} {
 		if Superseded("s", im, &h) != nil {
 			t.Errorf("%+v is no former member", h)
 		}

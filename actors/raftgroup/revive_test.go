@@ -32,7 +32,8 @@ func TestSurvivorIgnoresTheOldMajority(t *testing.T) {
 		return reply.Log
 	}
 	before := describe()
-	if !before.Leading || before.Term <= revival.Term || !slices.Equal(before.Voters, []uint64{uint64(survivor.Replica)}) {
+	if !before.Leading || before.Term <= revival.Term ||
+		!slices.Equal(before.Voters, []uint64{uint64(survivor.Replica)}) {
 		t.Fatalf("the survivor does not lead alone: %+v", before)
 	}
 	r.Heal()

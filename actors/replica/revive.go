@@ -15,7 +15,7 @@ func (r *Replica) tickRevival(ctx actor.Context) {
 	case r.copy != nil && r.copy.paused:
 		r.giveUpCopy(ctx, "unclean election")
 	case r.copy == nil && r.g.Revive():
-		r.o.Node.Env.Log.Warn("unclean election: this replica takes over; records that only other replicas had are lost",
+		r.o.Node.Env.Log.Warn("unclean election: taking over; records that only other replicas had are lost",
 			"partition", r.o.Name, "end_offset", int64(r.log.high))
 	}
 }
@@ -24,6 +24,7 @@ func (r *Replica) tickRevival(ctx actor.Context) {
 func (r *Replica) describeLog() *message.ReplicaLog {
 	n := r.g.Node()
 	term, _ := n.TermAt(n.Last())
-	return &message.ReplicaLog{Replica: r.self(), Term: r.g.Role().Term, Last: wal.Position{Index: n.Last(), Term: term},
+	return &message.ReplicaLog{Replica: r.self(), Term: r.g.Role().Term,
+		Last:    wal.Position{Index: n.Last(), Term: term},
 		Leading: r.g.Leading(), Voters: r.conf.GetVoters(), Outgoing: r.conf.GetVotersOutgoing()}
 }

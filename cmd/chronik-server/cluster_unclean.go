@@ -64,8 +64,8 @@ func (o *operator) uncleanElection(c *cli.Context) error {
 		what = "--all"
 	}
 	_, _ = fmt.Fprintf(w, "\nNothing was changed. An unclean election makes the most recent reachable replica the "+
-		"leader, even if it is empty.\nAcknowledged records that it lacks are lost, and the other replicas are deleted "+
-		"when their nodes return.\nIf these nodes cannot be started again, run\n  %s\n",
+		"leader, even if it is empty.\nAcknowledged records that it lacks are lost, and the other replicas are "+
+		"deleted when their nodes return.\nIf these nodes cannot be started again, run\n  %s\n",
 		o.command("unclean-election %s --accept-data-loss", what))
 	return w.Flush()
 }

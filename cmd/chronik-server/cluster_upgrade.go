@@ -74,7 +74,8 @@ func (o *operator) upgrade(c *cli.Context) error {
 		return err
 	}
 	if c.Bool("dry-run") {
-		_, err = fmt.Fprintf(o.out, "dry run: the level can be raised to %d; after that, no rollback is possible\n", lowest)
+		_, err = fmt.Fprintf(o.out, "dry run: the level can be raised to %d; after that, no rollback is possible\n",
+			lowest)
 		return err
 	}
 	if err := o.awaitLevel(v, lowest); err != nil {

@@ -92,8 +92,8 @@ func runRecover(fsys vfs.FS, args []string, progress wal.Progress, out io.Writer
 	if err := plan.Apply(); err != nil {
 		return fmt.Errorf("%w; remove the cause and run the command again", err)
 	}
-	_, err = fmt.Fprintf(out, "\nRecovered: node %d is now a cluster of one. Start it with its usual command. To grow, "+
-		"start the other nodes with empty\ndata directories, then run `chronik-server cluster "+
+	_, err = fmt.Fprintf(out, "\nRecovered: node %d is now a cluster of one. Start it with its usual command. "+
+		"To grow, start the other nodes with empty\ndata directories, then run `chronik-server cluster "+
 		"set-replication-factor --all 3`.\n", plan.Format.NodeID)
 	return err
 }
@@ -122,10 +122,13 @@ func printRecovery(plan *recovery.Plan, out io.Writer) error {
 		if len(p.Replicas) == 1 && int32(p.Replicas[0]) == plan.Format.NodeID {
 			lost = "nothing"
 		}
-		printf("%s\t%s\t%d\t%d\t%d\t%s\n", p.Name, ids(p.Replicas), p.Stored.HardState.Term, p.Stored.Records, end, lost)
+		printf("%s\t%s\t%d\t%d\t%d\t%s\n", p.Name, ids(p.Replicas), p.Stored.HardState.Term, p.Stored.Records, end,
+			lost)
 	}
-	printf("\nPartitions with a replica here: %d. Partitions that would start empty: %d.\n", len(plan.Partitions)-absent, absent)
-	printf("Also lost: topics, configs, ACLs, committed offsets and transaction outcomes that never reached this node.\n")
+	printf("\nPartitions with a replica here: %d. Partitions that would start empty: %d.\n",
+		len(plan.Partitions)-absent, absent)
+	printf("Also lost: topics, configs, ACLs, committed offsets and transaction outcomes that never reached " +
+		"this node.\n")
 	for _, p := range plan.Problems {
 		printf("corrupt, and unavailable after a recovery: %s\n", p)
 	}

@@ -162,7 +162,8 @@ func TestUncleanElection(t *testing.T) {
 	defer cl.Close()
 	for _, topic := range []string{"ours", "theirs"} {
 		CreateTopic(t, c.Addrs(), topic, 1, 2, nil)
-		_, err := kadm.NewClient(cl).AlterPartitionAssignments(within(t), kadm.AlterPartitionAssignmentsReq{topic: {0: {2, 3}}})
+		_, err := kadm.NewClient(cl).AlterPartitionAssignments(within(t),
+			kadm.AlterPartitionAssignmentsReq{topic: {0: {2, 3}}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -57,9 +57,10 @@ func (c *Cluster) startAll(t *testing.T, program string) {
 			if err != nil {
 				return err
 			}
-			if len(m.Brokers) != len(c.Nodes) || slices.ContainsFunc(m.Brokers, func(b kmsg.MetadataResponseBroker) bool {
-				return c.Nodes[b.NodeID-1].Addr != fmt.Sprintf("localhost:%d", b.Port)
-			}) {
+			if len(m.Brokers) != len(c.Nodes) || slices.ContainsFunc(m.Brokers,
+				func(b kmsg.MetadataResponseBroker) bool {
+					return c.Nodes[b.NodeID-1].Addr != fmt.Sprintf("localhost:%d", b.Port)
+				}) {
 				return fmt.Errorf("%+v", m.Brokers)
 			}
 			return nil
@@ -109,8 +110,8 @@ func TestReleaseData(t *testing.T) {
 			defer cl.Close()
 			writeTransaction(t, cl, "after the upgrade", kgo.TryCommit)
 			got := committedValues(t, c.Addrs(), "transactional", "after the upgrade")
-			if want := []string{"committed 1", "committed 2", "committed 3", "after the upgrade"}; !slices.Equal(got, want) {
-				t.Errorf("committed values: %q, want %q", got, want)
+			if !slices.Equal(got, []string{"committed 1", "committed 2", "committed 3", "after the upgrade"}) {
+				t.Errorf("committed values: %q", got)
 			}
 		})
 	}
@@ -176,7 +177,8 @@ func (v *viewer) topics() error {
 	ends.Each(func(end kadm.ListedOffset) {
 		start, _ := starts.Lookup(end.Topic, end.Partition)
 		last, _ := stable.Lookup(end.Topic, end.Partition)
-		v.add("offsets %s-%d start %d stable %d end %d", end.Topic, end.Partition, start.Offset, last.Offset, end.Offset)
+		v.add("offsets %s-%d start %d stable %d end %d", end.Topic, end.Partition, start.Offset, last.Offset,
+			end.Offset)
 		v.records("uncommitted", kgo.ReadUncommitted(), end)
 		if end.Topic == "transactional" {
 			v.records("committed", kgo.ReadCommitted(), last)
@@ -224,7 +226,8 @@ func (v *viewer) configs() error {
 		kmsg.ConfigResourceTypeGroupConfig: {"share"},
 	} {
 		for _, name := range names {
-			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name})
+			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kind,
+				ResourceName: name})
 		}
 	}
 	resp, err := req.RequestWith(v.ctx, v.cl.Broker(1)) // topics inherit the configs of the node that answers

@@ -92,7 +92,8 @@ func writeReleaseData(t *testing.T, nodes int) string {
 	}
 	for _, ids := range [][]int32{nil, {1}} {
 		value := fmt.Sprint(2_000_000 + len(ids))
-		_, err := w.adm.AlterBrokerConfigs(within(t), []kadm.AlterConfig{{Name: "message.max.bytes", Value: &value}}, ids...)
+		_, err := w.adm.AlterBrokerConfigs(within(t), []kadm.AlterConfig{{Name: "message.max.bytes", Value: &value}},
+			ids...)
 		w.check(err)
 	}
 	for i := range 4100 { // enough entries for a snapshot of the metadata; what follows is only in their log
@@ -133,7 +134,8 @@ func writeReleaseData(t *testing.T, nodes int) string {
 			dump := n.Dump(t, partition)
 			if !strings.Contains(dump, "where segment") || !strings.Contains(dump, "where log") ||
 				partition == "compacted-0" && strings.HasPrefix(dump, "batch 0-0 ") {
-				t.Fatalf("node %d: %s must be in segments and in the log, and compacted if it can be:\n%s", n.ID, partition, dump)
+				t.Fatalf("node %d: %s must be in segments and in the log, and compacted if it can be:\n%s", n.ID,
+					partition, dump)
 			}
 		}
 	}
@@ -142,7 +144,8 @@ func writeReleaseData(t *testing.T, nodes int) string {
 
 func (w *releaseWriter) produce(from, to int) {
 	for i := from; i < to; i++ {
-		keyed := &kgo.Record{Topic: "compacted", Key: fmt.Appendf(nil, "key %d", i%5), Value: fmt.Appendf(nil, "value %d", i)}
+		keyed := &kgo.Record{Topic: "compacted", Key: fmt.Appendf(nil, "key %d", i%5),
+			Value: fmt.Appendf(nil, "value %d", i)}
 		if i == 11 {
 			keyed.Value = nil
 		}
@@ -158,7 +161,9 @@ func (w *releaseWriter) groups() {
 	t := w.t
 	for i, group := range []string{"simple", "consumer", "streams"} {
 		offsets := kadm.Offsets{"plain": {0: {Topic: "plain", At: int64(4 + i), LeaderEpoch: 1, Metadata: group}}}
-		Eventually(t, 30*time.Second, "a commit", func() error { return w.adm.CommitAllOffsets(within(t), group, offsets) })
+		Eventually(t, 30*time.Second, "a commit", func() error {
+			return w.adm.CommitAllOffsets(within(t), group, offsets)
+		})
 	}
 	classic := client(t, w.Addrs(), kgo.ConsumerGroup("classic"), kgo.InstanceID("static"), kgo.ConsumeTopics("plain"),
 		kgo.SessionTimeout(30*time.Minute), kgo.DisableAutoCommit())
@@ -176,8 +181,10 @@ func (w *releaseWriter) groups() {
 	streams.Group, streams.MemberID, streams.ProcessID = "streams", "streams-1", new("process-1")
 	streams.RebalanceTimeoutMillis = 1_800_000
 	streams.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{
-		Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"plain"}}}}
-	streams.ActiveTasks, streams.StandbyTasks, streams.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
+		Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0",
+			SourceTopics: []string{"plain"}}}}
+	none := []kmsg.TaskIDs{}
+	streams.ActiveTasks, streams.StandbyTasks, streams.WarmupTasks = none, none, none
 	Eventually(t, 30*time.Second, "a stable streams group", func() error {
 		resp, err := streams.RequestWith(within(t), w.cl.Broker(int(coordinator(t, w.cl, "streams").NodeID)))
 		w.check(err)

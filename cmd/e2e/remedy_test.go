@@ -20,7 +20,8 @@ func TestRefusalsNameTheRemedy(t *testing.T) {
 	if err != nil || len(logs) == 0 {
 		t.Fatal(logs, err)
 	}
-	for _, name := range []string{filepath.Join(n.Dir, "format.json"), filepath.Join(n.Dir, "metadata.snapshot"), logs[0]} {
+	for _, name := range []string{filepath.Join(n.Dir, "format.json"), filepath.Join(n.Dir, "metadata.snapshot"),
+		logs[0]} {
 		good, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
