@@ -3,7 +3,6 @@ package replica
 import (
 	"bytes"
 	"encoding/json"
-	"reflect"
 	"slices"
 	"strconv"
 
@@ -126,15 +125,21 @@ func encoderOf(c *checkpoint) func() []byte {
 
 // worthACheckpoint returns how many bytes of batches make up for writing this replica's producers.
 func (r *Replica) worthACheckpoint() int64 {
-	return int64(len(r.log.flushed.Producers)) * encodedProducerBytes * flushPerCheckpoint
+	return int64(len(r.log.end.Producers)) * encodedProducerBytes * flushPerCheckpoint
 }
 
 // shareWith replaces producers by equal ones of another state. The end state and the flushed one are computed
 // apart; sharing halves what the garbage collector has to mark.
 func (ps producers) shareWith(other producers) {
 	for id, p := range ps {
-		if q := other[id]; q != nil && q != p && reflect.DeepEqual(p, q) {
+		if q := other[id]; q != nil && q != p && p.equal(q) {
 			ps[id] = q
 		}
 	}
+}
+
+func (p *producer) equal(q *producer) bool {
+	return p.Epoch == q.Epoch && p.LastTimestamp == q.LastTimestamp && p.Mark == q.Mark &&
+		p.Coordinator == q.Coordinator && p.Open == q.Open && p.TxnFirst == q.TxnFirst &&
+		slices.Equal(p.Batches, q.Batches)
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 	"math/rand/v2"
+	"reflect"
 	"testing"
 
 	"chronik/protocol/batch"
@@ -56,5 +57,23 @@ func TestCheckpointEncoderSkipsUnchangedProducers(t *testing.T) {
 	})
 	if allocations > 200 {
 		t.Errorf("%v allocations for one changed producer", allocations)
+	}
+}
+
+func TestOnlyEqualProducersAreShared(t *testing.T) {
+	for field := range reflect.TypeFor[producer]().Fields() {
+		changed, same := &producer{}, &producer{}
+		switch v := reflect.ValueOf(changed).Elem().FieldByIndex(field.Index); v.Kind() {
+		case reflect.Bool:
+			v.SetBool(true)
+		case reflect.Slice:
+			v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+		default:
+			v.SetInt(1)
+		}
+		ps := producers{1: {}, 2: {}}
+		if ps.shareWith(producers{1: changed, 2: same}); ps[1] == changed || ps[2] != same {
+			t.Errorf("%s: shared the changed one %v, the equal one %v", field.Name, ps[1] == changed, ps[2] == same)
+		}
 	}
 }
