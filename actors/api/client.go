@@ -15,6 +15,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/auth"
 	"chronik/actors/cluster"
+	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -62,7 +63,7 @@ type Client struct {
 }
 
 // Anonymous is the principal of clients that have not authenticated.
-const Anonymous = "User:ANONYMOUS"
+const Anonymous = acl.Anonymous
 
 // NewClient returns the state of a new connection. local and remote are addresses of the form host:port.
 func NewClient(node *actors.Node, shared *Shared, local, remote string) *Client {

@@ -32,6 +32,9 @@
 //	oauth.go         OAUTHBEARER
 //	kerberos.go      GSSAPI
 //	http.go          the HTTP port
+//	secured.go       plaintext listeners that `cluster secure` has turned into SASL_SSL
+//	enrollment.go    what that command stores in the data directory
+//	plaintext.go     who still uses plaintext
 //	worker.go        slow steps
 //
 // A new mechanism needs a function in the table of listener.go, and its name in protocol/config/security.go.

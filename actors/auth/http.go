@@ -43,6 +43,11 @@ func (s *Service) HTTPConfig() *tls.Config {
 
 // Authenticates reports whether any port of the node authenticates clients.
 func (s *Service) Authenticates() bool {
+	started := s.started.Load()
+	return s.Guarded() || started != nil && started.secured || s.authenticatesBySettings()
+}
+
+func (s *Service) authenticatesBySettings() bool {
 	return slices.ContainsFunc(s.ports(), func(l *Listener) bool {
 		return l.Protocol.SASL() || l.certificates != nil && l.certificates.base.ClientAuth != tls.NoClientCert
 	})
@@ -60,7 +65,7 @@ func Temporary(err error) bool {
 // would check them, or by the client certificate. It blocks, and is safe from any goroutine.
 func (s *Service) AuthenticateHTTP(r *http.Request) (user string, err error) {
 	started := s.started.Load()
-	if started == nil {
+	if started == nil || !started.secured && !s.authenticatesBySettings() {
 		return "", errUnavailable
 	}
 	var o Outcome
@@ -92,10 +97,11 @@ func (s *Service) AuthenticateHTTP(r *http.Request) (user string, err error) {
 type running struct {
 	listeners []*Listener
 	workers   map[string]*actor.PID
+	secured   bool // by `cluster secure`
 }
 
 func (s *Service) publish() {
-	s.started.Store(&running{slices.Clone(s.Listeners), maps.Clone(s.workers)})
+	s.started.Store(&running{slices.Clone(s.Listeners), maps.Clone(s.workers), s.secured != nil})
 }
 
 func (s *Service) await(worker *actor.PID, r *http.Request, run func() Outcome) Outcome {
@@ -118,7 +124,7 @@ var errNotEnabled = errors.New("no listener has a mechanism for these credential
 
 func (s *Service) checkAnyPassword(started *running, user, password string) Outcome {
 	var fixed []fixedUsers
-	stored := false
+	stored := started.secured
 	for _, l := range started.listeners {
 		fixed = append(fixed, l.fixed)
 		stored = stored || slices.ContainsFunc(l.mechanisms, func(m *mechanism) bool { return m.stored })

@@ -80,13 +80,20 @@ func (s *Service) openListener(c config.Listener) (l *Listener, err error) {
 	return l, err
 }
 
-func (s *Service) openSASL(l *Listener) error {
+func (l *Listener) setLoginLimits() error {
 	size, err := l.Setting("sasl.server.max.receive.size").Int()
 	delay, err2 := milliseconds(l.Setting("connection.failed.authentication.delay.ms"))
 	if err = errors.Join(err, err2); err != nil {
 		return &SettingError{"listener " + l.Name, err}
 	}
 	l.maxFrame, l.failureDelay = int(size), min(delay, loginTimeout/2)
+	return nil
+}
+
+func (s *Service) openSASL(l *Listener) error {
+	if err := l.setLoginLimits(); err != nil {
+		return err
+	}
 	enabled := l.Setting("sasl.enabled.mechanisms")
 	for _, name := range enabled.List() {
 		if mechanisms[name] == nil {

@@ -45,6 +45,8 @@ type Service struct {
 	http         *Listener
 	started      atomic.Pointer[running]
 	replays      replayCache // belongs to the worker of GSSAPI
+	dataDir      string
+	enrollment   atomic.Pointer[Enrollment]
 	logLimit     *rate.Limiter
 	suppressed   atomic.Int64
 
@@ -57,6 +59,9 @@ type Service struct {
 	pending      []*Session // oldest first; some may have authenticated or ended since
 	sessions     []*Session // of SASL listeners; some may have ended
 	sweepAt      int        // the length of sessions at which those are removed
+	plaintext    plaintextClients
+	secured      map[*Listener]*Listener // what each plaintext listener has become; see Secure
+	closed       bool                    // plaintext is no longer served
 	users        *cluster.Users
 }
 
@@ -67,6 +72,9 @@ func Open(e *env.Env, settings *config.Settings) (*Service, error) {
 		return nil, err
 	}
 	s := &Service{env: e, secret: settings.ClusterSecret, logLimit: rate.NewLimiter(1, logBurst)}
+	if err := s.loadEnrollment(settings); err != nil {
+		return nil, err
+	}
 	for _, c := range listeners {
 		l, err := s.openListener(c)
 		if err != nil {
@@ -133,7 +141,14 @@ func logins(set *metrics.Set, listener, result string) *metrics.Counter {
 func (s *Service) Admit(l *Listener, socket env.Socket) *Session {
 	x := &Session{Listener: l, service: s, state: authenticated}
 	if l.Protocol == config.Plaintext {
-		return x
+		if !s.closed {
+			x.plaintext = s.plaintext.add(socket, s.env.Clock.Monotonic())
+		}
+		if l = s.secured[l]; l == nil {
+			x.unencrypted.Store(true)
+			return x
+		}
+		x.Listener = l
 	}
 	secure, ok := socket.(env.SecureSocket)
 	if !ok {

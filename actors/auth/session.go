@@ -82,13 +82,15 @@ type Session struct {
 	bare      bool
 	mechanism *mechanism
 	exchange  exchange
-	user      string        // "" until the first login has succeeded
-	expires   time.Duration // monotonic; 0: never
+	user      string         // "" until the first login has succeeded
+	expires   time.Duration  // monotonic; 0: never
+	plaintext *plaintextConn // nil unless the client may do without TLS
 	checked   *cluster.Users
 
-	pending    atomic.Bool // it counts against the limit of connections that have not authenticated
-	ended      atomic.Bool
-	credential atomic.Pointer[credentialRef]
+	pending     atomic.Bool // it counts against the limit of connections that have not authenticated
+	ended       atomic.Bool
+	unencrypted atomic.Bool // it is served as a client of a plaintext listener
+	credential  atomic.Pointer[credentialRef]
 }
 
 // Prepare sets the socket up, before its Start. established is called from the socket's goroutine after a TLS
@@ -97,7 +99,8 @@ type Session struct {
 func (x *Session) Prepare(established func(tls.ConnectionState)) (timeout time.Duration) {
 	l := x.Listener
 	if l.Protocol.TLS() {
-		x.socket.UseTLS(env.TLS{Config: l.certificates.Config(), Timeout: loginTimeout, Established: established})
+		x.socket.UseTLS(env.TLS{Config: l.certificates.Config(), Timeout: loginTimeout, Established: established,
+			Optional: x.plaintext != nil, Plaintext: x.withoutTLS})
 	}
 	if !l.Protocol.SASL() {
 		return 0
@@ -108,6 +111,7 @@ func (x *Session) Prepare(established func(tls.ConnectionState)) (timeout time.D
 
 // Established returns the user that a TLS handshake has authenticated, or "".
 func (x *Session) Established(state *tls.ConnectionState) (user string) {
+	x.leavePlaintext()
 	if x.Listener.Protocol != config.SSL {
 		return ""
 	}
@@ -140,6 +144,7 @@ func (x *Session) End(cause error) {
 	if handshake, ok := errors.AsType[*env.HandshakeError](cause); ok && !x.ended.Load() {
 		x.fail("", handshake.Err)
 	}
+	x.leavePlaintext()
 	x.pending.Store(false)
 	x.ended.Store(true)
 }
@@ -168,6 +173,10 @@ func (x *Session) Bare() bool { return x.bare && x.state != authenticated }
 
 // Accept reports whether a request may be decoded and handled. If not, the connection is closed.
 func (x *Session) Accept(key int16) bool {
+	if x.unencrypted.Load() {
+		x.state = authenticated // also rules out a login
+		return x.service.servesPlaintext()
+	}
 	if x.socket == nil {
 		return true
 	}

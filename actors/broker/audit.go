@@ -11,12 +11,9 @@ import (
 	"chronik/actors/message"
 )
 
-// openAudit gives the node its audit.Log, if its settings need one.
+// openAudit gives the node its audit.Log. Every node has one, since `cluster secure` turns ACLs on at run time.
 func openAudit(n *actors.Node) (err error) {
 	a := &n.Config().Access
-	if !a.Authorize && a.AuditFile == "" {
-		return nil
-	}
 	file, set := a.AuditFile, n.Metrics
 	if file != "" && !path.IsAbs(file) {
 		file = path.Join(n.DataDir, file)

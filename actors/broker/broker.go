@@ -53,6 +53,7 @@ type Broker struct {
 	linkPIDs sync.Map // wal.ReplicaID -> *actor.PID; for Node.Link
 
 	auth                        *auth.Service
+	provisioning                provisioning
 	initialUsers                *cluster.Users // of a cluster that this node forms
 	kafkaListener, raftListener env.Listener
 	connections                 *connection.Shared
@@ -121,6 +122,7 @@ func (b *Broker) Receive(ctx actor.Context) {
 		b.published(ctx, m)
 	case *message.MetadataCurrent:
 		b.current = true
+		b.reconfigure(ctx)
 		b.auth.SetCurrent(b.node.View.Image())
 		b.logPendingUpgrade()
 		b.metaLast = min(b.metaLast, b.node.View.Image().Index) // entries after that were never committed
@@ -144,6 +146,8 @@ func (b *Broker) Receive(ctx actor.Context) {
 		b.replicaRests(m)
 	case *message.ReplicaWakes:
 		b.replicaWakes(m.Group)
+	case *message.Provision:
+		b.provision(ctx, m)
 	case *message.NodeReady:
 		b.readiness(ctx, m)
 	case *message.DescribeLog:

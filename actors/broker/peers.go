@@ -195,7 +195,7 @@ func (b *Broker) ensureLink(ctx actor.Context, id kafka.NodeID, addr string) {
 		p.registered = registered
 		b.node.View.SetOnline(id, false)
 	}
-	o := peerlink.Options{Node: b.node, Peer: id, Secret: b.o.Settings.ClusterSecret, Security: b.peers.security,
+	o := peerlink.Options{Node: b.node, Peer: id, Secret: b.clusterSecret(), Security: b.peers.security,
 		Addr: p.next, Self: func() peerlink.Hello { return *b.peers.hello.Load() },
 		Check: func(h *peerlink.Hello, expected kafka.NodeID) string {
 			return checkPeer(b.peers.hello.Load(), h, expected, b.node.View.Image())
@@ -300,7 +300,7 @@ func (b *Broker) stranger(ctx actor.Context, f *peerlink.Frame) {
 	if p == nil {
 		why := b.whyStranger(h)
 		b.logStranger(h, why, f.Conn.Socket.RemoteAddr())
-		f.Conn.RefuseMember(why, b.isOut(h), peerlink.Superseded(b.o.Settings.ClusterSecret, b.node.View.Image(), h))
+		f.Conn.RefuseMember(why, b.isOut(h), peerlink.Superseded(b.clusterSecret(), b.node.View.Image(), h))
 		return
 	}
 	f.Conn.Hand(p.pid)

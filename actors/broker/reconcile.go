@@ -45,9 +45,10 @@ func (b *Broker) reconfigure(ctx actor.Context) {
 		b.log.Warn("ignoring invalid dynamic broker config", "error", err)
 	}
 	if cfg == nil {
-		return
+		cfg = new(*b.config.Load())
 	}
-	if old := b.config.Swap(cfg); old.TopicDefaults == cfg.TopicDefaults {
+	old := b.config.Swap(b.withSecurity(cfg, im))
+	if b.followSecurity(ctx, im); old.TopicDefaults == cfg.TopicDefaults {
 		return
 	}
 	for _, g := range b.order {

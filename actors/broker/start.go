@@ -264,7 +264,7 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 		return nil, err
 	}
 	node.Backlog.Limit = min(node.Backlog.Limit, node.Budget.Backlog())
-	b.config.Store(cfg)
+	b.config.Store(b.withSecurity(cfg, node.View.Image()))
 	node.Config = b.config.Load
 	if err := openAudit(node); err != nil {
 		return nil, err

@@ -16,8 +16,11 @@ import (
 // feature level keeps them out.
 func (b *Broker) securePeers() (err error) {
 	s := b.o.Settings
-	b.peers.security, err = peerlink.NewSecurity(s.ClusterSecret, s.PreviousClusterSecret, s.ClusterSecretOptional,
+	b.peers.security, err = peerlink.NewSecurity(b.clusterSecret(), s.PreviousClusterSecret, b.secretOptional(),
 		func() bool {
+			if b.auth.Guarded() {
+				return false
+			}
 			im := b.node.View.Image()
 			return b.peers.hello.Load().ClusterID == "" || len(im.Nodes) > 0 && !im.AtLeast(cluster.Level2)
 		})

@@ -72,7 +72,7 @@ func (c *Connection) take(f env.Frame) bool {
 	if c.muted() || !c.mayStart(h, body) {
 		return false
 	}
-	if c.intercept(f, h.Key) {
+	if c.session.Identify(h.ClientID); c.intercept(f, h.Key) {
 		return true
 	}
 	row, served := api.Find(h.Key, h.Version)

@@ -14,6 +14,8 @@ type TLS struct {
 	// Optional lets the accepting side serve a peer that does not begin with a TLS handshake. Nothing may be
 	// sent before the first frame has arrived.
 	Optional bool
+	// Plaintext, if set, is called instead of Established for such a peer.
+	Plaintext func()
 	// Timeout bounds the handshake.
 	Timeout time.Duration
 	// Urgent exempts the handshake from the limit on concurrent ones. The caller bounds their number.

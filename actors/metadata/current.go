@@ -16,7 +16,7 @@ const barrierEvery = time.Second
 // cluster knew when it started. A node that enforces ACLs keeps sending barriers, to know how old its ACLs
 // may be.
 func (m *Metadata) catchUp(ctx actor.Context) {
-	if m.current && !m.o.Node.Config().Access.Authorize || m.g.Role().Leader == 0 {
+	if m.current && !m.o.Node.Config().Access.NeedsFreshness() || m.g.Role().Leader == 0 {
 		return
 	}
 	if since := m.now.Sub(m.barrier); !m.barrier.IsZero() && since >= 0 && since < barrierEvery {

@@ -69,6 +69,9 @@ func (s *socket) handshake() (err error) {
 		}
 		t.below.unread = first
 		if t.plain = t.options.Optional && first[0] != tlsHandshakeRecord; t.plain {
+			if t.options.Plaintext != nil {
+				t.options.Plaintext()
+			}
 			return nil
 		}
 	}

@@ -172,6 +172,8 @@ func (l *Link) Receive(ctx actor.Context) {
 		}
 	case *message.Refuse:
 		l.refuse(ctx, m.Why)
+	case *Rekey:
+		l.rekey(ctx, m)
 	case *Restart:
 		l.down(ctx)
 		l.retryAt = l.now()

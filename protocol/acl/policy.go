@@ -10,7 +10,13 @@ type Policy struct {
 	SuperUsers []string // super.users
 	// AllowIfNoACL opens the resources that no ACL covers (allow.everyone.if.no.acl.found).
 	AllowIfNoACL bool
+	// Migrating is a principal that may do everything but gain lasting rights, or "". It stands for the clients that
+	// have yet to move to TLS while a cluster is being secured.
+	Migrating string
 }
+
+// Anonymous is the principal of clients that have not authenticated.
+const Anonymous = "User:ANONYMOUS"
 
 // Reason says what decided a request.
 type Reason string
@@ -18,6 +24,7 @@ type Reason string
 // The reasons.
 const (
 	BySuperUser Reason = "super user"
+	ByMigration Reason = "plaintext clients are still served"
 	ByACL       Reason = "ACL"
 	ByNoACL     Reason = "no ACL covers the resource"
 	ByNoMatch   Reason = "no ACL allows it"
@@ -37,6 +44,12 @@ func (p *Policy) Super(principal string) bool { return slices.Contains(p.SuperUs
 func (p *Policy) Decide(s *Set, r Request) Decision {
 	if p.Super(r.Principal) {
 		return Decision{Allowed: true, Reason: BySuperUser}
+	}
+	if p.Migrating != "" && r.Principal == p.Migrating {
+		if r.Resource == User || r.Resource == Cluster && r.Operation == Alter {
+			return Decision{Reason: ByNoMatch}
+		}
+		return Decision{Allowed: true, Reason: ByMigration}
 	}
 	covered := false
 	var allow *ACL

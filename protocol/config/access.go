@@ -16,6 +16,8 @@ type Access struct {
 	// Authorize is set if ACLs are enforced.
 	Authorize bool
 	Policy    acl.Policy
+	// Securing is set once `cluster secure` has reached the node, and ACLs may be turned on at any time.
+	Securing bool
 	// MaxStaleness is how old the node's ACLs may be at most; negative: any age, once they are loaded.
 	MaxStaleness time.Duration
 
@@ -27,6 +29,9 @@ type Access struct {
 	ConnectionsPerIP       int
 	ConnectionsByIP        map[string]int // overrides ConnectionsPerIP
 }
+
+// NeedsFreshness reports whether the node must know how old its metadata is.
+func (a *Access) NeedsFreshness() bool { return a.Authorize || a.Securing }
 
 // QuotaWindow is the time over which a rate is measured: Count samples of Size each.
 type QuotaWindow struct {

@@ -48,7 +48,9 @@ type Request struct {
 
 // Status is a node's state after a step.
 type Status struct {
-	Error     string  `json:"Error,omitempty"`
+	Error string `json:"Error,omitempty"`
+	// Retriable is set if the step may succeed when it is repeated.
+	Retriable bool    `json:"Retriable,omitempty"`
 	ClusterID string  `json:"ClusterID"`
 	Node      int32   `json:"Node"`
 	Members   []int32 `json:"Members"`

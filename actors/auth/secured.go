@@ -1,0 +1,156 @@
+package auth
+
+import (
+	"crypto/tls"
+	"net"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/cluster"
+	"chronik/actors/env"
+	"chronik/actors/metric"
+	"chronik/protocol/config"
+	"chronik/protocol/provision"
+	"chronik/protocol/sasl"
+)
+
+// Secure makes the plaintext listeners follow what `cluster secure` has stored: they serve SASL_SSL too, and in the
+// end only that. The broker actor calls it, once ACLs are enforced.
+func (s *Service) Secure(ctx actor.Context, sec *cluster.Security) error {
+	if s.secured == nil {
+		ca, err := provision.ParseCA(sec.Certificate, sec.Key)
+		if err != nil {
+			return err
+		}
+		secured := map[*Listener]*Listener{}
+		for _, l := range s.Listeners {
+			if l.Protocol == config.Plaintext {
+				if secured[l], err = s.securedListener(l, ca); err != nil {
+					return err
+				}
+			}
+		}
+		s.secured = secured
+		s.secureHTTP(ctx)
+		if !sec.Closed {
+			s.env.Log.Info("serving SASL_SSL beside plaintext; run `chronik-server cluster secure --finish` once " +
+				"all clients have moved")
+		}
+	}
+	if sec.Closed && !s.closed {
+		s.closed = true
+		s.env.Log.Info("the cluster is secured; refusing plaintext clients", "closed", s.plaintext.closeAll())
+	}
+	return nil
+}
+
+// secureHTTP lets the stored users log in on the HTTP port. Nothing reads what it adds before publish.
+func (s *Service) secureHTTP(ctx actor.Context) {
+	if s.workers[sasl.Plain] == nil {
+		w := &worker{clock: s.env.Clock, limit: s.pendingLimit}
+		s.workers[sasl.Plain] = ctx.Spawn(s.node.Runtime.Props(actors.KindAuth, func() actor.Actor { return w }))
+	}
+	if s.http.successes == nil {
+		set := s.node.Metrics
+		s.http.successes, s.http.failures = logins(set, s.http.Name, "success"), logins(set, s.http.Name, "failure")
+	}
+	s.publish()
+}
+
+// CanSecure returns an error if a setting would keep Secure from working.
+func (s *Service) CanSecure() error {
+	for _, l := range s.Listeners {
+		if _, err := tlsSettings(&l.Listener); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// securedListener returns the SASL_SSL listener that shares the name and the port of a plaintext one.
+func (s *Service) securedListener(open *Listener, ca *provision.CA) (*Listener, error) {
+	l := &Listener{Listener: open.Listener}
+	l.Protocol = config.SASLSSL
+	if err := l.setLoginLimits(); err != nil {
+		return nil, err
+	}
+	server, err := tlsSettings(&l.Listener)
+	if err != nil {
+		return nil, err
+	}
+	server.ClientAuth = tls.NoClientCert
+	server.GetCertificate = (&issuer{ca: ca, clock: s.env.Clock, advertised: l.AdvertisedHost}).certificate
+	l.certificates = &Certificates{server: server, base: server}
+	for _, h := range sasl.Hashes {
+		m := s.scram(h)
+		m.name = h.String()
+		if m.maxLifetime, err = milliseconds(l.MechanismSetting(m.name, "connections.max.reauth.ms")); err != nil {
+			return nil, err
+		}
+		l.mechanisms = append(l.mechanisms, m)
+	}
+	set := s.node.Metrics
+	l.successes, l.failures = logins(set, l.Name, "success"), logins(set, l.Name, "failure")
+	set.GetOrCreateGauge(metric.Name("chronik_tls_certificate_expiry_timestamp_seconds", "listener", l.Name),
+		func() float64 { return float64(ca.Certificate.NotAfter.Unix()) })
+	return l, nil
+}
+
+// issuer makes a listener's certificates when clients need them, so that they never expire and have whichever name
+// the node is reached by. It is safe for concurrent use.
+type issuer struct {
+	ca         *provision.CA
+	clock      env.Clock
+	advertised string
+	last       atomic.Pointer[issued]
+}
+
+type issued struct {
+	hosts       []string
+	at          time.Time
+	certificate *tls.Certificate
+}
+
+func (i *issuer) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	local, _, _ := net.SplitHostPort(hello.Conn.LocalAddr().String())
+	local, _, _ = strings.Cut(local, "%")
+	hosts := []string{"localhost", "127.0.0.1", "::1"}
+	for _, host := range [...]string{i.advertised, local, hello.ServerName} {
+		if plainHost(host) && !slices.Contains(hosts, host) {
+			hosts = append(hosts, host)
+		}
+	}
+	now := i.clock.Now()
+	if last := i.last.Load(); last != nil && now.Sub(last.at).Abs() < time.Hour && slices.Equal(last.hosts, hosts) {
+		return last.certificate, nil
+	}
+	c, err := i.ca.Issue(hosts, now)
+	if err == nil {
+		i.last.Store(&issued{hosts, now, c})
+	}
+	return c, err
+}
+
+// plainHost reports whether a text is an IP address or a host name without a wildcard.
+func plainHost(host string) bool {
+	return net.ParseIP(host) != nil || host != "" && len(host) <= 253 &&
+		strings.Trim(strings.ToLower(host), "abcdefghijklmnopqrstuvwxyz0123456789.-_") == ""
+}
+
+// servesPlaintext reports whether a request of a plaintext client may start. It is safe from any goroutine.
+func (s *Service) servesPlaintext() bool {
+	v := s.node.View
+	switch sec := v.Image().Security; {
+	case sec == nil && !s.Guarded():
+		return true
+	case sec != nil && sec.Closed:
+		return false
+	}
+	// The node may have missed the end of plaintext.
+	return s.Current.Load() && v.Fresh(s.env.Clock.Monotonic(), s.node.Config().Access.MaxStaleness)
+}
