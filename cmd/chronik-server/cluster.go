@@ -16,6 +16,8 @@ const clusterUsage = `chronik-server cluster COMMAND [OPTIONS]
 Inspects and manages a running cluster through the Kafka API of any node.
 
   status [-o table|json|yaml]   show nodes, disks, unhealthy partitions, reassignments and the metadata quorum
+  doctor                        check the cluster for common problems, and say what to do; see doctor --help
+  config get|set                show or change broker configs; see config --help
   transfer-leader TOPIC-P NODE  transfer partition leadership to NODE, which must have an in-sync replica
   rebalance [--dry-run]         spread replicas and leaders evenly over all nodes, with as few moves as possible
   set-replication-factor TOPIC N, or --all N
@@ -61,6 +63,7 @@ func clusterCommand() *cli.Command {
 			sub("status", "show nodes, unhealthy partitions, reassignments and the metadata quorum",
 				"", (*operator).status,
 				&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "table, json or yaml"}),
+			configCommand(),
 			sub("transfer-leader", "transfer partition leadership to a node",
 				"TOPIC-PARTITION NODE", (*operator).transferLeader),
 			sub("rebalance", "spread replicas and leaders evenly", "", (*operator).rebalance, moveFlags()...),
@@ -80,7 +83,7 @@ func clusterCommand() *cli.Command {
 
 func clusterCommands() []string {
 	return []string{"status", "transfer-leader", "rebalance", "set-replication-factor", "remove-node", "add-node",
-		"upgrade", "unclean-election"}
+		"upgrade", "unclean-election", "config"}
 }
 
 func bootstrapFlag() cli.Flag {
@@ -95,17 +98,32 @@ func moveFlags() []cli.Flag {
 	}
 }
 
-// clusterSwitches are the options that take no value.
-var clusterSwitches = []string{"cluster", "prefixed", "deny", "allow", "match", "default-user", "default-client-id",
-	"default-ip", "dry-run", "accept-data-loss", "all", "force", "tls", "update", "help", "h"}
+// switches returns the options of a command and its subcommands that take no value.
+func switches(c *cli.Command) []string {
+	names := []string{"help", "h"}
+	for _, f := range c.Flags {
+		if _, ok := f.(*cli.BoolFlag); ok {
+			names = append(names, f.Names()...)
+		}
+	}
+	for _, sub := range c.Subcommands {
+		names = append(names, switches(sub)...)
+	}
+	return names
+}
 
-// flagsFirst allows options of cluster, group and fault anywhere after the command, by moving them before
-// the other arguments, where cli expects them.
+// flagsFirst allows the options of a subcommand anywhere after the command, by moving them before the other
+// arguments, where cli expects them.
 func flagsFirst(args []string) []string {
 	at := commandAt(args)
-	if at < 0 || !slices.Contains([]string{"cluster", "group", "user", "acl", "quota", "fault"}, args[at]) {
+	if at < 0 {
 		return args
 	}
+	command := newApp().Command(args[at])
+	if command == nil || len(command.Subcommands) == 0 {
+		return args
+	}
+	valueless := switches(command)
 	var flags, rest []string
 	for i := at + 1; i < len(args); i++ {
 		a := args[i]
@@ -118,16 +136,25 @@ func flagsFirst(args []string) []string {
 			continue
 		}
 		flags = append(flags, a)
-		if !strings.Contains(a, "=") && !slices.Contains(clusterSwitches, strings.TrimLeft(a, "-")) && i+1 < len(args) {
+		switch {
+		case strings.Contains(a, "=") || slices.Contains(valueless, strings.TrimLeft(a, "-")):
+		case i+1 < len(args):
 			i++
 			flags = append(flags, args[i])
+		default: // its value is missing, and it must not take an argument instead
+			rest = rest[:commandDepth(command, rest)]
 		}
 	}
-	out := slices.Clone(args[:at+1])
-	if len(rest) > 0 {
-		out, rest = append(out, rest[0]), rest[1:]
+	depth := commandDepth(command, rest)
+	return slices.Concat(args[:at+1], rest[:depth], flags, rest[depth:])
+}
+
+// commandDepth returns how many of the words after a command are in the place of subcommands.
+func commandDepth(c *cli.Command, words []string) (n int) {
+	for ; n < len(words) && c != nil && len(c.Subcommands) > 0; n++ {
+		c = c.Command(words[n])
 	}
-	return append(append(out, flags...), rest...)
+	return n
 }
 
 // commandAt returns the index of the command in args, or -1 if there is none.

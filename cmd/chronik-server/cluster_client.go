@@ -71,7 +71,7 @@ func operate(c *cli.Context, action func(*operator, *cli.Context) error) error {
 	}
 	defer o.cl.Close()
 	err = action(o, c)
-	if err != nil && ctx.Err() != nil {
+	if err != nil && ctx.Err() != nil && !errors.Is(err, errInterrupted) {
 		return errors.New("interrupted; started reassignments continue, and " + o.command("status") + " shows them")
 	}
 	return err

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"slices"
 
 	"github.com/urfave/cli/v2"
@@ -28,6 +29,14 @@ _chronik_server() {
 }
 compdef _chronik_server chronik-server
 `
+	fishNames = `function __chronik_server_names
+    set -l line (commandline -opc)
+    $line --generate-bash-completion 2>/dev/null
+end
+complete -c chronik-server -f -n '__fish_seen_subcommand_from topic group transaction help' -a '(__chronik_server_names)'
+complete -c chronik-server -x -n '__fish_seen_subcommand_from consume' -l group -a '(__chronik_server_names)'
+complete -c chronik-server -x -n '__fish_seen_subcommand_from reset abort' -l topic -a '(__chronik_server_names)'
+`
 )
 
 // completionFlag is the last argument when a shell asks for completions.
@@ -40,6 +49,8 @@ func complete(args []string) error {
 	words := slices.Clone(args[:len(args)-1])
 	if words[len(words)-1] == "--" {
 		words = words[:len(words)-1]
+	} else if completeNames(os.Stdout, words) {
+		return nil
 	}
 	if slices.Contains(words, "--") {
 		return nil
@@ -63,6 +74,7 @@ func completionCommand() *cli.Command {
 				script = zshCompletion
 			case "fish":
 				script, err = c.App.ToFishCompletion()
+				script += fishNames
 			default:
 				return usage("missing shell name; usage: chronik-server completion bash|zsh|fish")
 			}

@@ -11,47 +11,11 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/urfave/cli/v2"
 	"go.yaml.in/yaml/v3"
 
 	"chronik/actors/group"
 	"chronik/protocol/kerror"
 )
-
-const groupUsage = `chronik-server group COMMAND [OPTIONS]
-
-Inspects consumer groups through the Kafka API of any node.
-
-  why GROUP [-o table|json|yaml]  show the cause and duration of recent rebalances, and which members a rebalance in
-                                  progress is waiting for. The coordinator keeps the last 64 rebalances; the last 8
-                                  survive a coordinator change.
-
-Options
-  --bootstrap-server HOST:PORT[,…]  Kafka addresses of one or more running nodes (default: localhost:9092)
-  -o, --output table|json|yaml      output format (default: table)
-
-Exit codes: 1 if the operation was rejected or failed, 2 for a usage error.
-`
-
-// groupCommand returns the command for operators that shows consumer groups.
-func groupCommand() *cli.Command {
-	return &cli.Command{
-		Name: "group", Usage: "inspect consumer groups", ArgsUsage: "COMMAND",
-		CustomHelpTemplate: groupUsage, OnUsageError: wrongUsage, HideHelpCommand: true,
-		Action: func(c *cli.Context) error {
-			if c.Args().Len() == 0 {
-				return usage("missing command for group; available: why")
-			}
-			return usage("unknown command %q for group; available: why", c.Args().First())
-		},
-		Subcommands: []*cli.Command{{
-			Name: "why", Usage: "show why a group rebalanced", ArgsUsage: "GROUP",
-			Flags:              []cli.Flag{bootstrapFlag(), &cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "table, json or yaml"}},
-			CustomHelpTemplate: groupUsage, OnUsageError: wrongUsage, HideHelpCommand: true,
-			Action: func(c *cli.Context) error { return operate(c, (*operator).groupWhy) },
-		}},
-	}
-}
 
 // groupFlight is the output of `group why`, in all formats.
 type groupFlight struct {
@@ -59,35 +23,27 @@ type groupFlight struct {
 	group.Flight `yaml:",inline"`
 }
 
-func (o *operator) groupWhy(c *cli.Context) error {
-	format := c.String("output")
-	switch {
-	case c.Args().Len() != 1:
-		return usage("wrong number of arguments for why (got %d); usage:\n  chronik-server group why GROUP",
-			c.Args().Len())
-	case !slices.Contains([]string{"table", "json", "yaml"}, format):
-		return usage("invalid --output %q; use table, json or yaml", format)
-	}
+func (r *adminRun) groupWhy() error {
+	o := r.operator
 	if err := o.meet(); err != nil {
 		return err
 	}
 	if err := o.lookAtTopics(&view{}, "__consumer_offsets"); err != nil { // the client has to learn the nodes' addresses
 		return err
 	}
-	f, err := o.flight(c.Args().First())
+	f, err := o.flight(r.c.Args().First())
 	if err != nil {
 		return err
 	}
-	switch format {
+	switch r.format {
 	case "json":
 		return writePrintableJSON(o.out, f)
 	case "yaml":
-		e := yaml.NewEncoder(o.out)
-		e.SetIndent(2)
-		if err := e.Encode(f); err != nil {
+		var node yaml.Node
+		if err := node.Encode(f); err != nil {
 			return err
 		}
-		return e.Close()
+		return writePrintableYAML(o.out, &node)
 	}
 	return f.table(o.out)
 }

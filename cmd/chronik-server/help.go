@@ -21,8 +21,10 @@ Commands
   raft-cluster [RAFT_OPTIONS]   run one node of a cluster
   cluster COMMAND               inspect and change a running cluster: status, transfer-leader, rebalance,
                                 set-replication-factor, remove-node, add-node, upgrade, unclean-election;
-                                see cluster --help
-  group why GROUP               show why a consumer group rebalanced
+                                config, doctor; see cluster --help
+  topic COMMAND                 create, list, describe, alter, add-partitions, trim, delete, produce, consume
+  group COMMAND                 manage consumer groups: list, describe, reset, delete, why
+  transaction COMMAND           inspect and abort transactions: list, describe, abort
   user COMMAND                  manage the users who log in with a password: create, list, delete
   acl COMMAND                   manage who may do what: add, list, delete, why, learn
   quota COMMAND                 limit the rates of clients: set, list
@@ -33,6 +35,7 @@ Commands
                                 make a surviving node a cluster of one, after the majority of the disks was lost
   version                       print the version
   completion bash|zsh|fish      print a script for shell completion
+  help TOPIC                    print a page of the manual; the topics are listed below
 
 Global options go before the command, options of raft-cluster after it. Every option can also be set by its
 environment variable, or as key=value in the config file. Kafka's broker configs are set in that file, as KAFKA_*
@@ -64,7 +67,7 @@ A cluster of three on one machine
   chronik-server --kafka-port 9094 --advertised-addr localhost --node-id 3 \
     raft-cluster --raft-addr 0.0.0.0:9392 --peers "1@localhost:9192,2@localhost:9292"
 `)
-	return b.String()
+	return b.String() + manualIndex()
 }
 
 func optionHelp(o *config.Option) string {

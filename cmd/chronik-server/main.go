@@ -5,6 +5,9 @@
 // and fault are tools for operators: the first two are Kafka clients, the last one uses the node's
 // /faults.
 //
+//	admin_command.go what the commands on top of package admin share: topic, group, transaction, config, doctor
+//	output.go        tables, JSON and YAML that are safe for terminals
+//	manual.go        help TOPIC
 //	args.go          options in the wrong place
 //	settings.go      the sources of settings, and the arguments of kafka-server-start.sh
 //	help.go          --help
@@ -46,6 +49,9 @@ func run(args []string) int {
 func execute(args []string) error {
 	if len(args) > 1 && args[len(args)-1] == completionFlag {
 		return complete(args)
+	}
+	if asksForPage(args) {
+		return printPage(os.Stdout, args[2])
 	}
 	args = flagsFirst(kafkaStyle(args))
 	if err := checkPlacement(args[1:]); err != nil {

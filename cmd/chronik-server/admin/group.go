@@ -241,6 +241,19 @@ func (c *Client) streamsMembers(ctx context.Context, name string) (out []Member,
 	return out, nil
 }
 
+// CheckDeleteGroup returns an error if a group does not exist or has members.
+func (c *Client) CheckDeleteGroup(ctx context.Context, name string) error {
+	g, err := c.FindGroup(ctx, name)
+	if err != nil {
+		return err
+	}
+	members, err := c.members(ctx, g)
+	if len(members) > 0 {
+		return errActive(name)
+	}
+	return err
+}
+
 // DeleteGroup deletes a group without members, and its offsets.
 func (c *Client) DeleteGroup(ctx context.Context, name string) error {
 	r, err := c.adm.DeleteGroup(ctx, name)

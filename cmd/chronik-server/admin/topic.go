@@ -164,7 +164,7 @@ func (c *Client) awaitPartitions(ctx context.Context, topic string, ready func(c
 
 // AddPartitions adds partitions to a topic, and returns how many it then has.
 func (c *Client) AddPartitions(ctx context.Context, name string, add int32) (int, error) {
-	t, err := c.topic(ctx, name)
+	t, err := c.userTopic(ctx, name, "add partitions to")
 	if err != nil {
 		return 0, err
 	}
@@ -180,8 +180,26 @@ func (c *Client) AddPartitions(ctx context.Context, name string, add int32) (int
 	return total, nil
 }
 
+// CheckDeleteTopic returns an error if a topic does not exist, or is one that the brokers themselves need.
+func (c *Client) CheckDeleteTopic(ctx context.Context, name string) error {
+	_, err := c.userTopic(ctx, name, "delete")
+	return err
+}
+
+// userTopic is topic for changes that would lose the offsets or transactions in an internal topic.
+func (c *Client) userTopic(ctx context.Context, name, verb string) (kadm.TopicDetail, error) {
+	t, err := c.topic(ctx, name)
+	if err == nil && t.IsInternal {
+		err = fail(ErrInvalid, "cannot %s topic %q: it is internal", verb, name)
+	}
+	return t, err
+}
+
 // DeleteTopic deletes a topic with its records.
 func (c *Client) DeleteTopic(ctx context.Context, name string) error {
+	if err := c.CheckDeleteTopic(ctx, name); err != nil {
+		return err
+	}
 	r, err := c.adm.DeleteTopic(ctx, name)
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
@@ -203,7 +221,7 @@ type OffsetChange struct {
 
 // PlanTrim plans to delete the records before a position, in the given partitions or in all.
 func (c *Client) PlanTrim(ctx context.Context, name string, only []int32, before Position) ([]OffsetChange, error) {
-	t, err := c.topic(ctx, name)
+	t, err := c.userTopic(ctx, name, "trim")
 	if err != nil {
 		return nil, err
 	}

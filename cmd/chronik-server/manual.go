@@ -1,0 +1,47 @@
+package main
+
+import (
+	"embed"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+//go:embed docs/*.md
+var manual embed.FS
+
+// testHints matches the lines of a page that are only for its tests and generators.
+var testHints = regexp.MustCompile(`(?m)^(<!--(?s:.*?)-->|# not tested: .*)\n`)
+
+func manualTopics() (names []string) {
+	files, _ := manual.ReadDir("docs") // embedded
+	for _, f := range files {
+		names = append(names, strings.TrimSuffix(f.Name(), ".md"))
+	}
+	return names
+}
+
+// manualIndex is the end of --help.
+func manualIndex() string {
+	return "\nPages of the manual, for chronik-server help TOPIC\n  " +
+		strings.Join(wrap(strings.Join(manualTopics(), ", "), 113), "\n  ") + "\n"
+}
+
+// asksForPage reports whether args are "help TOPIC". cli answers "help" and "help COMMAND".
+func asksForPage(args []string) bool {
+	return len(args) > 2 && (args[1] == "help" || args[1] == "h") && !known(args[2]) && !strings.HasPrefix(args[2], "-")
+}
+
+// printPage prints a page of the manual. It also takes the file name, which is how pages link to each other.
+func printPage(out io.Writer, topic string) error {
+	name, _, _ := strings.Cut(strings.ToLower(topic), ".md")
+	if !slices.Contains(manualTopics(), name) {
+		return usage("unknown help topic %q; available: %s", topic, strings.Join(manualTopics(), ", "))
+	}
+	page, err := manual.ReadFile("docs/" + name + ".md")
+	if err == nil {
+		_, err = out.Write(testHints.ReplaceAll(page, nil))
+	}
+	return err
+}

@@ -1,0 +1,196 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+	"unicode"
+	"unicode/utf16"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// sheet collects output for people. Everything that it is given is escaped for terminals.
+type sheet struct {
+	text bytes.Buffer
+	rows [][]string
+}
+
+func (s *sheet) line(format string, args ...any) {
+	s.endTable()
+	s.text.WriteString(printable(fmt.Sprintf(format, args...)) + "\n")
+}
+
+// row adds a line to a table, which ends with the next call of line.
+func (s *sheet) row(cells ...any) {
+	row := make([]string, len(cells))
+	for i, cell := range cells {
+		row[i] = dash(printable(fmt.Sprint(cell)))
+	}
+	s.rows = append(s.rows, row)
+}
+
+func (s *sheet) endTable() {
+	w := tabwriter.NewWriter(&s.text, 0, 8, 2, ' ', 0)
+	for _, row := range s.rows {
+		_, _ = io.WriteString(w, strings.Join(row, "\t")+"\n") // a buffer cannot fail
+	}
+	_ = w.Flush()
+	s.rows = nil
+}
+
+func writeSheet(w io.Writer, fill func(*sheet)) error {
+	var s sheet
+	fill(&s)
+	s.endTable()
+	_, err := s.text.WriteTo(w)
+	return err
+}
+
+// show prints a result in the format of --output.
+func (r *adminRun) show(result any, table func(*sheet)) error {
+	switch r.format {
+	case "json":
+		return writePrintableJSON(r.out, result)
+	case "yaml":
+		return writeJSONAsYAML(r.out, result)
+	}
+	return writeSheet(r.out, table)
+}
+
+// countText formats an offset or a count, which is negative if it is unknown.
+func countText(n int64) string {
+	if n < 0 {
+		return "-"
+	}
+	return strconv.FormatInt(n, 10)
+}
+
+// appendJSONLine appends a value as one line, with the escapes of writePrintableJSON.
+func appendJSONLine(b []byte, value any) ([]byte, error) {
+	encoded, err := json.Marshal(value)
+	for _, r := range string(encoded) {
+		switch {
+		case r >= ' ' && r <= '~':
+			b = append(b, byte(r))
+		case unicode.IsGraphic(r):
+			b = append(b, string(r)...)
+		default:
+			for _, unit := range utf16.AppendRune(nil, r) {
+				b = fmt.Appendf(b, `\u%04x`, unit)
+			}
+		}
+	}
+	return append(b, '\n'), err
+}
+
+// writeJSONAsYAML writes YAML with the names, order and values of the JSON form.
+func writeJSONAsYAML(w io.Writer, value any) error {
+	encoded, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	d := json.NewDecoder(bytes.NewReader(encoded))
+	d.UseNumber()
+	node, err := yamlNode(d)
+	if err != nil {
+		return err
+	}
+	return writePrintableYAML(w, node)
+}
+
+func yamlNode(d *json.Decoder) (*yaml.Node, error) {
+	token, err := d.Token()
+	node := &yaml.Node{Kind: yaml.ScalarNode}
+	switch t := token.(type) {
+	case json.Delim:
+		if node.Kind = yaml.SequenceNode; t == '{' {
+			node.Kind = yaml.MappingNode
+		}
+		for d.More() {
+			child, err := yamlNode(d)
+			if err != nil {
+				return nil, err
+			}
+			node.Content = append(node.Content, child)
+		}
+		_, err = d.Token()
+	case string:
+		if node.SetString(t); !plainInYAML(t) {
+			node.Style = yaml.DoubleQuotedStyle
+		}
+	case nil:
+		node.Value = "null"
+	default:
+		node.Value = fmt.Sprint(t)
+	}
+	return node, err
+}
+
+// plainInYAML reports whether no version of YAML takes a string for a number, a time or a boolean.
+func plainInYAML(s string) bool {
+	return len(s) > 0 && unicode.IsLetter(rune(s[0])) &&
+		!strings.Contains(" y n yes no on off ", " "+strings.ToLower(s)+" ")
+}
+
+// writePrintableYAML escapes the unprintable characters that YAML allows, such as direction overrides.
+func writePrintableYAML(w io.Writer, node *yaml.Node) error {
+	quoteUnprintable(node)
+	var encoded, escaped bytes.Buffer
+	e := yaml.NewEncoder(&encoded)
+	e.SetIndent(2)
+	if err := e.Encode(node); err != nil {
+		return err
+	}
+	if err := e.Close(); err != nil {
+		return err
+	}
+	for _, r := range encoded.String() {
+		if r == '\n' || unicode.IsGraphic(r) {
+			escaped.WriteRune(r)
+		} else {
+			fmt.Fprintf(&escaped, `\U%08X`, r)
+		}
+	}
+	_, err := escaped.WriteTo(w)
+	return err
+}
+
+func quoteUnprintable(node *yaml.Node) {
+	if printable(node.Value) != node.Value {
+		node.Style = yaml.DoubleQuotedStyle
+	}
+	for _, child := range node.Content {
+		quoteUnprintable(child)
+	}
+}
+
+// statusLine shows progress on standard error, if that is a terminal. Short commands show none.
+type statusLine struct {
+	enabled, shown bool
+	last           time.Time
+}
+
+func newStatusLine(enabled bool) *statusLine {
+	return &statusLine{enabled: enabled && isTerminal(os.Stderr), last: time.Now()}
+}
+
+func (s *statusLine) update(format string, args ...any) {
+	if s.enabled && time.Since(s.last) >= 250*time.Millisecond {
+		s.shown, s.last = true, time.Now()
+		fmt.Fprint(os.Stderr, "\r\033[K"+printable(fmt.Sprintf(format, args...)))
+	}
+}
+
+func (s *statusLine) clear() {
+	if s.shown {
+		s.shown = false
+		fmt.Fprint(os.Stderr, "\r\033[K")
+	}
+}
