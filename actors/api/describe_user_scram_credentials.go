@@ -35,6 +35,7 @@ func describeUserScramCredentials(c *Call) {
 			x.ErrorCode = int16(kerror.ResourceNotFound)
 			x.ErrorMessage = new("Attempt to describe a user credential that does not exist: " + name)
 		default:
+			x.ErrorMessage = new("") // as in Kafka
 			for _, credential := range users[name] {
 				info := kmsg.NewDescribeUserSCRAMCredentialsResponseResultCredentialInfo()
 				info.Mechanism, info.Iterations = int8(credential.Hash), credential.Iterations
