@@ -1,14 +1,17 @@
 package inprocess
 
 import (
+	"encoding/json"
 	"errors"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/go-jose/go-jose/v4"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"chronik/actors/actortest/pki"
 	"chronik/actors/actortest/suite"
 	"chronik/cmd/credentials"
 	"chronik/protocol/sasl"
@@ -52,5 +55,31 @@ func TestWrongPasswordsStarveNobody(t *testing.T) {
 	t.Logf("a login and %d requests took %v, beside %d failed logins", requests, time.Since(began), meanwhile)
 	if meanwhile > int64(requests*clients/4) {
 		t.Errorf("%d failed logins of %d clients passed %d requests", meanwhile, clients, requests)
+	}
+}
+
+// TestRejectedToken: OAUTHBEARER refuses in two steps, and nothing else is served in between or afterwards.
+func TestRejectedToken(t *testing.T) {
+	t.Parallel()
+	keys, err := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: pki.NewCA(t).Key.Public()}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := startSecured(t, 1, map[string]string{"sasl.enabled.mechanisms": sasl.OAuthBearer,
+		"sasl.oauthbearer.jwks.endpoint.url": "file:" + pki.File(t, keys),
+		"sasl.oauthbearer.expected.issuer":   "idp", "sasl.oauthbearer.expected.audience": "kafka"})
+	for _, acknowledge := range []bool{false, true} {
+		w := mustDial(t, s.saslPlain, credentials.Credentials{})
+		w.handshake(1, sasl.OAuthBearer)
+		r := w.authenticate("n,,\x01auth=Bearer hush\x01\x01")
+		if r.ErrorCode != 0 || string(r.SASLAuthBytes) != sasl.BearerRejection {
+			t.Errorf("first response: %+v", r)
+		}
+		if acknowledge && w.authenticate("\x01").ErrorCode != kerr.SaslAuthenticationFailed.Code || w.served() {
+			t.Errorf("acknowledged %v: no error, or served", acknowledge)
+		}
+	}
+	if s.logs("the token is not a JWT"); s.log.contains("hush") {
+		t.Error("the token is in the log")
 	}
 }

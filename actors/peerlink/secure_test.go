@@ -6,6 +6,8 @@ import (
 	"io"
 	"net"
 	"testing"
+
+	"chronik/actors/env"
 )
 
 // session returns both ends of a TLS connection, after the handshake.
@@ -63,5 +65,16 @@ func TestUnprovenRefusal(t *testing.T) {
 	}
 	if l.conn.proven.Store(true); !l.believable() {
 		t.Error("a node that has proved the secret is not believed")
+	}
+}
+
+// TestPlaintextEndsWithTheUpgrade: a link that began while old nodes were allowed does not outlast that.
+func TestPlaintextEndsWithTheUpgrade(t *testing.T) {
+	legacy := true
+	s, _ := NewSecurity("a", "", false, func() bool { return legacy })
+	l := &Link{o: Options{Security: s}, conn: &Conn{Socket: struct{ env.SecureSocket }{}}}
+	before := l.mustEncrypt()
+	if legacy = false; before || !l.mustEncrypt() {
+		t.Errorf("must encrypt: before %v, after %v", before, l.mustEncrypt())
 	}
 }

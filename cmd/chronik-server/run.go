@@ -229,6 +229,11 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 	for _, text := range notices(s) {
 		fmt.Fprintf(w, "  Caution:       %s\n", text)
 	}
+	if all, _ := s.Listeners(); len(all) > 0 && all[0].Protocol != config.Plaintext {
+		_, _ = fmt.Fprintf(w, "Clients need security.protocol=%s; see docs/security.md in the manual.\n"+
+			"Press Ctrl-C to stop. Acknowledged records are on disk.\n", all[0].Protocol)
+		return
+	}
 	fmt.Fprintf(w, "Try:\n"+
 		"  echo hello | kcat -b %s -t greetings -P\n"+
 		"  kcat -b %s -t greetings -C -e\n"+
