@@ -3,6 +3,7 @@ package actortest
 import (
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"regexp"
 	"strconv"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/suite"
+	"chronik/actors/api"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 )
@@ -209,3 +211,52 @@ func TestIsolatedNodeStopsServing(t *testing.T) {
 		t.Error("the node does not answer from the new ACLs after the network has healed")
 	}
 }
+
+// TestRandomRequestsAtTheGate: whatever a client asks and whatever its ACLs are, every request is answered. A rule
+// that asks for a permission which it does not declare would close the connection.
+func TestRandomRequestsAtTheGate(t *testing.T) {
+	t.Parallel()
+	denied := 0
+	for seed := range uint64(suite.Size(t, 10, 300)) {
+		c := NewCluster(seed, 1)
+		standalone(c.Nodes[0])
+		maps.Copy(c.Nodes[0].Settings.Kafka, map[string]string{"authorizer.class.name": config.StandardAuthorizer,
+			"allow.everyone.if.no.acl.found": "true", "audit.log.file": "audit.log"})
+		c.Nodes[0].Start()
+		c.RunFor(time.Second)
+		r, s := c.dial(t), &requestSource{Rand: rand.New(rand.NewPCG(seed, 2)), topicIDs: map[string][16]byte{}}
+		for _, name := range []string{"kept", "other"} {
+			s.topicIDs[name] = r.roundTrip(newTopicRequest(name, 1))[0].(*kmsg.CreateTopicsResponse).Topics[0].TopicID
+		}
+		var acls []acl.ACL
+		for _, resource := range []acl.ResourceType{acl.Topic, acl.Group, acl.TransactionalID, acl.Cluster} {
+			a := acl.ACL{Resource: resource, Pattern: acl.Literal, Name: "*", Principal: acl.Everyone, Host: "*",
+				Operation: acl.All, Permission: acl.Allow}
+			if resource == acl.Cluster {
+				a.Name = acl.ClusterName
+			}
+			acls = append(acls, a)
+			if resource == acl.Topic {
+				a.Name = oneOf(s.Rand, "*", "kept", "other")
+			}
+			a.Operation, a.Permission = oneOf(s.Rand, append(resource.Operations(), acl.All)...), acl.Deny
+			acls = append(acls, a)
+		}
+		r.roundTrip(createACLRequest(acls...))
+		for range 300 {
+			key := kmsg.Key(oneOf(s.Rand, api.Keys()...))
+			req := s.request(key)
+			if p, ok := req.(*kmsg.ProduceRequest); ok {
+				p.Acks = -1 // a refusal of acks=0 closes the connection
+			}
+			if key != kmsg.JoinGroup && key != kmsg.SyncGroup { // they may wait for an hour
+				denied += len(deniedCode.FindAllString(results(t, r.roundTrip(req))[0], 1))
+			}
+		}
+	}
+	if denied == 0 {
+		t.Error("nothing was denied")
+	}
+}
+
+var deniedCode = regexp.MustCompile(`"ErrorCode":(29|30|31|53),`)

@@ -141,12 +141,12 @@ func (c *Call) alterAccess(kind message.CommandKind, body any, problems []error,
 	c.accessCommand(kind, body, validateOnly, &got, done)
 }
 
-// accessCommand is command for the commands of feature level 2 about ACLs and quotas.
-func (c *Call) accessCommand(kind message.CommandKind, body any, validateOnly bool, got *message.AccessResults,
+// accessCommand is command for the commands of feature level 2 about ACLs, quotas and tokens.
+func (c *Call) accessCommand(kind message.CommandKind, body any, validateOnly bool, got any,
 	then func(kerror.Code, string),
 ) {
 	im := c.Image()
-	if err := im.Require(cluster.Level2, "changing ACLs or quotas"); err != nil && len(im.Nodes) > 0 {
+	if err := im.Require(cluster.Level2, "changing ACLs, quotas or tokens"); err != nil && len(im.Nodes) > 0 {
 		then(kerror.UnsupportedVersion, err.Error())
 		return
 	}

@@ -112,6 +112,15 @@ func (c *Call) recordCommand(kind message.CommandKind, body, result any, whole s
 			}
 			c.recordChange(action, acl.User, "User:"+u.User, u.Credential.Hash.String(), outcome(i))
 		}
+	case message.AlterToken:
+		got := result.(*message.TokenResult)
+		action, detail := "set-token-expiry", fmt.Sprint("expiry=", got.Expiry)
+		if cmd.Create != nil {
+			action, detail = "create-token", "owner="+cmd.Create.Owner
+		} else if cmd.Remove {
+			action, detail = "delete-token", ""
+		}
+		c.recordChange(action, acl.DelegationToken, got.ID, detail, whole)
 	case message.Reassign:
 		for _, t := range cmd.Topics {
 			c.recordChange("reassign", acl.Topic, t.Name, "", whole)

@@ -26,7 +26,7 @@ var updateRules = flag.Bool("update-rules", false, "write the table of docs/auth
 func TestEveryAPIHasARule(t *testing.T) {
 	t.Parallel()
 	open := []kmsg.Key{kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate, kmsg.GetTelemetrySubscriptions,
-		kmsg.PushTelemetry}
+		kmsg.PushTelemetry, kmsg.RenewDelegationToken, kmsg.ExpireDelegationToken}
 	for _, row := range registry {
 		if row.access == nil || row.access.guard == nil {
 			t.Errorf("%s has no rule", row.Key.Name())

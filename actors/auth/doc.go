@@ -35,6 +35,7 @@
 //	secured.go       plaintext listeners that `cluster secure` has turned into SASL_SSL
 //	enrollment.go    what that command stores in the data directory
 //	plaintext.go     who still uses plaintext
+//	delegation.go    SCRAM with delegation tokens
 //	worker.go        slow steps
 //
 // A new mechanism needs a function in the table of listener.go, and its name in protocol/config/security.go.

@@ -32,7 +32,7 @@ func randomBytes(r *rand.Rand, n int) []byte {
 func (s *Service) lookup(im *cluster.Image, user string, h sasl.Hash) (c sasl.Credential, ref *credentialRef) {
 	c = sasl.Decoy(h, im.ClusterID+s.secret, user) // in any case, so that both take the same time
 	if stored := im.Users.Find(user, h); stored != nil {
-		return stored.Credential, &credentialRef{user, h, stored.ID}
+		return stored.Credential, &credentialRef{user: user, hash: h, id: stored.ID}
 	}
 	return c, nil
 }
@@ -57,11 +57,17 @@ func (s *Service) scram(h sasl.Hash) *mechanism {
 					return Outcome{Err: err}
 				}
 				var c sasl.Credential
-				c, ref = s.lookup(im, scram.User, h)
+				if scram.Token {
+					c = s.tokenCredential(im, scram.User, h)
+				} else {
+					c, ref = s.lookup(im, scram.User, h)
+				}
 				return Outcome{Challenge: scram.Challenge(c, randomBytes(s.env.NewRand(), 24)), User: scram.User}
 			}
 			final, err := scram.Finish(message)
 			switch {
+			case scram.Token:
+				return s.tokenOutcome(im, scram.User, final, err)
 			case ref == nil && len(im.Users.All()[scram.User]) > 0:
 				err = s.mismatch(fmt.Errorf("the user has no credential for %s", h))
 			case ref == nil:

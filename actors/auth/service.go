@@ -63,6 +63,7 @@ type Service struct {
 	secured      map[*Listener]*Listener // what each plaintext listener has become; see Secure
 	closed       bool                    // plaintext is no longer served
 	users        *cluster.Users
+	access       *cluster.Access
 }
 
 // Open checks the security settings of all listeners and reads the files that they name.
@@ -186,10 +187,10 @@ func (s *Service) makeRoom() {
 
 // Revoke closes the connections whose credential an image no longer has. The broker actor calls it.
 func (s *Service) Revoke(im *cluster.Image) {
-	if im.Users == s.users {
+	if im.Users == s.users && im.Access == s.access {
 		return
 	}
-	s.users = im.Users
+	s.users, s.access = im.Users, im.Access
 	closed := 0
 	for _, x := range s.sessions {
 		if c := x.credential.Load(); c != nil && !x.ended.Load() && c.deleted(im) {

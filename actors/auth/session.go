@@ -26,7 +26,7 @@ const maxLoginFrames = 16
 var (
 	errTimeout    = fmt.Errorf("no login within %v", loginTimeout)
 	errExpired    = errors.New("the session has expired and the client did not authenticate again")
-	errDeleted    = errors.New("the user was deleted")
+	errDeleted    = errors.New("the user or token was deleted")
 	errOtherUser  = errors.New("re-authentication cannot change the user")
 	errOverloaded = errors.New("too many logins are waiting")
 	errOutOfOrder = errors.New("SASL request out of order")
@@ -63,9 +63,15 @@ type credentialRef struct {
 	user string
 	hash sasl.Hash
 	id   uint64
+
+	token  string // the id of a delegation token, instead of the fields above
+	expiry int64  // of the token, at the login
 }
 
 func (r *credentialRef) deleted(im *cluster.Image) bool {
+	if r.token != "" {
+		return r.tokenRevoked(im)
+	}
 	c := im.Users.Find(r.user, r.hash)
 	return c == nil || c.ID != r.id
 }
@@ -217,7 +223,7 @@ func (x *Session) revoked() bool {
 		return false
 	}
 	im := x.service.node.View.Image()
-	if im.Users != x.checked && c.deleted(im) {
+	if (im.Users != x.checked || c.token != "") && c.deleted(im) {
 		return true
 	}
 	x.checked = im.Users

@@ -15,6 +15,7 @@ type Access struct {
 	// observation in Unix milliseconds. acl.Everyone stands for all.
 	Observed map[string]int64
 	Quotas   quota.Set
+	Tokens   map[string]*Token // by id
 }
 
 var noAccess = &Access{}

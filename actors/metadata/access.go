@@ -22,17 +22,18 @@ const (
 	maxACLChange = 10_000     // ACLs that one command may delete
 )
 
-// accessRecord changes ACLs, observations and quotas. In a snapshot it creates all of them.
+// accessRecord changes ACLs, observations, quotas and tokens. In a snapshot it creates all of them.
 type accessRecord struct {
 	Add    []acl.ACL `json:"Add,omitempty"`
 	Remove []acl.ACL `json:"Remove,omitempty"`
 	// Observe sets the ends of observations by principal; 0 removes one.
 	Observe map[string]int64 `json:"Observe,omitempty"`
 	Quotas  []quota.Entry    `json:"Quotas,omitempty"`
+	Tokens  tokenChanges     `json:"Tokens,omitempty"`
 }
 
 func (r *accessRecord) empty() bool {
-	return r == nil || len(r.Add)+len(r.Remove)+len(r.Observe)+len(r.Quotas) == 0
+	return r == nil || len(r.Add)+len(r.Remove)+len(r.Observe)+len(r.Quotas)+len(r.Tokens) == 0
 }
 
 // applyAccess applies a record, which may be nil, to a draft.
@@ -50,6 +51,9 @@ func applyAccess(d *cluster.Image, r *accessRecord) {
 	if len(r.Quotas) > 0 {
 		a.Quotas = a.Quotas.With(r.Quotas...)
 	}
+	if len(r.Tokens) > 0 {
+		a.Tokens = r.Tokens.applyTo(a.Tokens)
+	}
 	if len(r.Observe) > 0 {
 		observed := map[string]int64{}
 		maps.Copy(observed, a.Observed)
@@ -59,7 +63,7 @@ func applyAccess(d *cluster.Image, r *accessRecord) {
 			a.Observed = nil
 		}
 	}
-	if d.Access = &a; a.ACLs == nil && a.Observed == nil && a.Quotas == nil {
+	if d.Access = &a; a.ACLs == nil && a.Observed == nil && a.Quotas == nil && a.Tokens == nil {
 		d.Access = nil
 	}
 }
@@ -69,13 +73,17 @@ func accessOf(im *cluster.Image) *accessRecord {
 	if im.Access == nil {
 		return nil
 	}
-	return &accessRecord{Add: im.Access.ACLs.All(), Observe: im.Access.Observed, Quotas: im.Access.Quotas.Entries()}
+	return &accessRecord{Add: im.Access.ACLs.All(), Observe: im.Access.Observed, Quotas: im.Access.Quotas.Entries(),
+		Tokens: im.Access.Tokens}
 }
 
-// decideAccess decides CmdAlterACLs and CmdAlterQuotas.
+// decideAccess decides CmdAlterACLs, CmdAlterQuotas and CmdAlterToken.
 func (d *decider) decideAccess(kind message.CommandKind, body json.RawMessage) (decision, error) {
-	if err := d.im.Require(cluster.Level2, "changing ACLs or quotas"); err != nil {
+	if err := d.im.Require(cluster.Level2, "changing ACLs, quotas or tokens"); err != nil {
 		return refuse(kerror.UnsupportedVersion, err.Error()), nil
+	}
+	if kind == message.CmdAlterToken {
+		return d.decideToken(body)
 	}
 	var r accessRecord
 	var results []message.AccessResult

@@ -86,7 +86,7 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		if err = json.Unmarshal(body, &c); err == nil {
 			out = d.updateFeatures(&c)
 		}
-	case message.CmdAlterACLs, message.CmdAlterQuotas:
+	case message.CmdAlterACLs, message.CmdAlterQuotas, message.CmdAlterToken:
 		out, err = d.decideAccess(kind, body)
 	case message.CmdEnableSecurity, message.CmdClosePlaintext:
 		out, err = d.decideSecurity(kind, body)

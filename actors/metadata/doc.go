@@ -48,7 +48,7 @@
 //	decide*.go               what a command does
 //	reassign.go, raise.go    moving replicas, and adding them to internal topics
 //	members.go, features.go  nodes and voters; features
-//	access.go                ACLs and quotas
+//	access.go, tokens.go     ACLs and quotas; delegation tokens
 //	users.go                 SCRAM credentials
 //	security.go              the CA and the administrator of `cluster secure`
 //	records.go, apply.go     what is logged, and what it changes in the image

@@ -93,6 +93,7 @@ func (d *decider) alterUsers(c *message.AlterUsers) decision {
 	}
 	if len(changed) > 0 {
 		d.add(record{Users: changed})
+		d.removeTokensOf(changed)
 	}
 	return decision{body: message.UserResults{Results: results}}
 }

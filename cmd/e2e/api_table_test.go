@@ -91,6 +91,10 @@ var heldBy = map[kmsg.Key]string{
 	kmsg.PushTelemetry:                "TestClientTelemetry",
 	kmsg.DescribeClientQuotas:         "TestJavaAccessTools",
 	kmsg.AlterClientQuotas:            "TestJavaAccessTools",
+	kmsg.CreateDelegationToken:        "TestDelegationTokens",
+	kmsg.RenewDelegationToken:         "TestDelegationTokens",
+	kmsg.ExpireDelegationToken:        "TestDelegationTokens",
+	kmsg.DescribeDelegationToken:      "TestDelegationTokens",
 	kmsg.RemoveRaftVoter:              "TestVoters",
 }
 

@@ -63,8 +63,21 @@ func TestAuthorizationGoldens(t *testing.T) {
 	}
 	t.Logf("%d exchanges, %d differ", len(played), failed)
 	for _, key := range api.Keys() {
-		if api.NeedsPermission(key) && !slices.ContainsFunc(played, func(x exchange) bool { return x.Key == key }) {
+		token := kmsg.Key(key) == kmsg.CreateDelegationToken || kmsg.Key(key) == kmsg.DescribeDelegationToken
+		if !token && api.NeedsPermission(key) && // tokens need a login: see TestDelegationTokens
+			!slices.ContainsFunc(played, func(x exchange) bool { return x.Key == key }) {
 			t.Errorf("accessRequests has no %s", kmsg.Key(key).Name())
+		}
+	}
+}
+
+// TestGoldensThroughTheGate: a client that may do everything gets the answers of a node without an authorizer.
+func TestGoldensThroughTheGate(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	t.Parallel()
+	for _, area := range areas(t) {
+		if area != "acls" {
+			t.Run(area, func(t *testing.T) { playGoldens(t, area, accessConfigs[:2]...) })
 		}
 	}
 }

@@ -46,12 +46,14 @@ type authorizedNode struct {
 	sasl string
 }
 
+const plainUsers = `PlainLoginModule required user_app="pw" user_renewer="pw" user_other="pw";`
+
 func startAuthorized(t *testing.T, lines ...string) *authorizedNode {
 	sasl := fmt.Sprint("127.0.0.1:", freePorts(t, 1)[0])
 	return &authorizedNode{StartStandalone(t, "--config", configFile(t, append(lines,
 		"authorizer.class.name="+config.StandardAuthorizer, "super.users=User:ANONYMOUS",
 		"listeners=PLAINTEXT://:1,SASL_PLAINTEXT://"+sasl, "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
-		`listener.name.sasl_plaintext.plain.sasl.jaas.config=PlainLoginModule required user_app="pw";`,
+		"listener.name.sasl_plaintext.plain.sasl.jaas.config="+plainUsers,
 		"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
 		"group.initial.rebalance.delay.ms=0")...)), t, sasl}
 }

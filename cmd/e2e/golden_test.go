@@ -131,8 +131,8 @@ func TestGoldens(t *testing.T) {
 	}
 }
 
-func playGoldens(t *testing.T, area string) (total int) {
-	n := StartStandalone(t, "--advertised-addr", "localhost", "--config", configFile(t, append(configsOf(t, area),
+func playGoldens(t *testing.T, area string, configs ...string) (total int) {
+	n := StartStandalone(t, "--advertised-addr", "localhost", "--config", configFile(t, append(append(configsOf(t, area), configs...),
 		"log.segment.bytes=1073741824", "log.retention.hours=168")...)) // as in the server.properties that Kafka ships
 	conn, err := net.Dial("tcp", n.Addr)
 	if err != nil {

@@ -21,6 +21,8 @@ type Access struct {
 	// MaxStaleness is how old the node's ACLs may be at most; negative: any age, once they are loaded.
 	MaxStaleness time.Duration
 
+	Tokens Tokens
+
 	AuditFile     string // "": no audit log
 	AuditMaxBytes int64
 

@@ -28,9 +28,6 @@ var refused = []struct{ why, names string }{
 		sasl.server.callback.handler.class sasl.server.max.receive.size`},
 	{"Java plugins cannot be loaded; remove the setting, and enforce the policy with ACLs and quotas", `
 		alter.config.policy.class.name client.quota.callback.class create.topic.policy.class.name`},
-	{"delegation tokens are not implemented; remove the setting, and give clients their own credentials", `
-		delegation.token.expiry.check.interval.ms delegation.token.expiry.time.ms delegation.token.max.lifetime.ms
-		delegation.token.secret.key`},
 	{"this TLS setting is not implemented; remove it if the default is acceptable", `
 		security.providers ssl.allow.dn.changes ssl.allow.san.changes ssl.cipher.suites ssl.enabled.protocols
 		ssl.endpoint.identification.algorithm ssl.engine.factory.class ssl.key.password ssl.keymanager.algorithm

@@ -73,7 +73,7 @@ func TestScramFinalMessage(t *testing.T) {
 
 func TestFirstMessages(t *testing.T) {
 	for message, want := range map[string]error{
-		"y,,n=a,r=1,ext=1": nil, "n,a=b,n=a,r=1": ErrAuthorizationID, "n,,n=a,r=1,tokenauth=true": errToken,
+		"y,,n=a,r=1,ext=1": nil, "n,a=b,n=a,r=1": ErrAuthorizationID, "n,,n=a,r=1,tokenauth=true": nil,
 		"p=tls-unique,,n=a,r=1": ErrMalformed, "n,,m=x,n=a,r=1": ErrMalformed, "n,,n=a=b,r=1": ErrMalformed,
 		"n,,n=,r=1": ErrMalformed, "n,,n=a,r=": ErrMalformed, "n,,n=a,r=" + strings.Repeat("x", 5000): ErrMalformed,
 	} {

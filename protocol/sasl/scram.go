@@ -18,7 +18,6 @@ var (
 	ErrAuthorizationID = errors.New("the authorization id differs from the user name")
 
 	errNonce = errors.New("the client's final message has a wrong nonce or channel binding")
-	errToken = errors.New("delegation tokens are not supported")
 )
 
 // maxScramMessage bounds what an exchange keeps between its two steps.
@@ -28,6 +27,8 @@ const maxScramMessage = 4096
 type Scram struct {
 	// User is the name that the client claims.
 	User string
+	// Token is set if User is the id of a delegation token.
+	Token bool
 
 	header, clientFirst, serverFirst string // clientFirst is without the header
 	clientNonce, nonce               string
@@ -57,7 +58,7 @@ func BeginScram(message []byte) (*Scram, error) {
 	}
 	for _, extension := range fields[2:] {
 		if strings.EqualFold(extension, "tokenauth=true") {
-			return nil, errToken
+			s.Token = true
 		}
 	}
 	if authorizationID != "" && authorizationID != s.User {
