@@ -2,6 +2,10 @@
 version: "2"
 linters:
   default: standard
+  settings:
+    staticcheck:
+      # The default checks, without SA5012, which crashes on a generic variadic function such as metric.Sample.
+      checks: [all, -ST1000, -ST1003, -ST1016, -ST1020, -ST1021, -ST1022, -SA5012]
 issues:
   max-issues-per-linter: 0
   max-same-issues: 0

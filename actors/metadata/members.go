@@ -117,7 +117,7 @@ func (d *decider) unregister(c *message.Unregister) decision {
 	switch {
 	case held > 0:
 		return refuse(kerror.InvalidRequest, fmt.Sprintf(
-			"node %d still has replicas of %d partitions, including %s; reassign them first", c.Node, held, example))
+			"node %d still has partition replicas (%d, including %s); reassign them first", c.Node, held, example))
 	case len(d.im.Nodes) == 1:
 		return refuse(kerror.InvalidRequest, fmt.Sprintf("node %d is the last node of the cluster", c.Node))
 	case slices.Contains(d.im.MetaVoters, n.Replica):

@@ -53,7 +53,7 @@ func (p *progress) show(now time.Time, waiting string) {
 		return
 	}
 	p.last = now
-	text := fmt.Sprintf("%d of %d partitions", p.done, p.total)
+	text := fmt.Sprintf("%d of %s", p.done, plural(p.total, "partition"))
 	if left := p.left(now); left > 0 {
 		text += ", about " + roughly(left) + " left"
 	}
@@ -75,9 +75,9 @@ func (p *progress) end(now time.Time) {
 		fmt.Fprint(p.out, "\r\033[K")
 	}
 	if p.done == p.total {
-		fmt.Fprintf(p.out, "%d of %d partitions done in %s\n", p.done, p.total, roughly(now.Sub(p.began)))
+		fmt.Fprintf(p.out, "%d of %s done in %s\n", p.done, plural(p.total, "partition"), roughly(now.Sub(p.began)))
 	} else {
-		fmt.Fprintf(p.out, "%d of %d partitions done\n", p.done, p.total)
+		fmt.Fprintf(p.out, "%d of %s done\n", p.done, plural(p.total, "partition"))
 	}
 }
 

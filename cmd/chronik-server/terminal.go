@@ -69,9 +69,12 @@ func reachable(listen, host string) string {
 }
 
 // plural returns a count with its noun, such as "1 partition" or "2 partitions".
-func plural(n int, noun string) string {
+func plural[N int | int64](n N, noun string) string {
 	if n == 1 {
 		return "1 " + noun
+	}
+	if strings.HasSuffix(noun, "ch") {
+		noun += "e"
 	}
 	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -166,7 +166,7 @@ func (v *verification) summary(r *wal.Report) error {
 	for _, f := range r.Files {
 		rounds, bytes = rounds+f.Rounds, bytes+f.Bytes
 	}
-	fmt.Fprintf(w, "log\t%d files, %d rounds, %d bytes\n\n", len(r.Files), rounds, bytes)
+	fmt.Fprintf(w, "log\t%s, %s, %s\n\n", plural(len(r.Files), "file"), plural(rounds, "round"), plural(bytes, "byte"))
 	fmt.Fprintln(w, "GROUP\tNAME\tTERM\tSEGMENTS\tBYTES\tLOG ENTRIES\tBATCHES\tRECORDS\tOFFSETS\tHIGH WATERMARK")
 	batches, records := int64(0), int64(0)
 	for _, g := range r.Groups {
@@ -186,7 +186,8 @@ func (v *verification) summary(r *wal.Report) error {
 		fmt.Fprintf(w, "note: %s\n", n)
 	}
 	if !r.Damaged() {
-		fmt.Fprintf(w, "ok: %d groups, %d batches, %d records, no corruption\n", len(r.Groups), batches, records)
+		fmt.Fprintf(w, "ok: %s, %s, %s, no corruption\n",
+			plural(len(r.Groups), "group"), plural(batches, "batch"), plural(records, "record"))
 	}
 	return w.Flush()
 }

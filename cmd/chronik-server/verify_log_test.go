@@ -49,7 +49,7 @@ func verifyLog(args ...string) (string, string, error) {
 func TestVerifyLog(t *testing.T) {
 	dir := stoppedNode(t)
 	out, _, err := verifyLog(dir)
-	if err != nil || !strings.Contains(out, "ok: 1 groups, 1 batches, 3 records, no corruption") {
+	if err != nil || !strings.Contains(out, "ok: 1 group, 1 batch, 3 records, no corruption") {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	for _, args := range [][]string{{dir, "--dump", "t-0", "--records"}, {"--dump=t-0", "--records", dir}, {"--records", dir, "--dump", "t-0"}} {
