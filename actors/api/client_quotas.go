@@ -30,7 +30,7 @@ func describeClientQuotas(c *Call) {
 			part := *e.Entity.Part(typ)
 			switch want, named := components[typ]; {
 			case !named:
-				matches = matches && !(req.Strict && part.Set)
+				matches = matches && (!req.Strict || !part.Set)
 			case want.MatchType == kmsg.QuotasMatchTypeAny:
 				matches = matches && part.Set
 			default:

@@ -16,7 +16,7 @@ func (b *Broker) waitsFor() string {
 	var missing, refusals []string
 	for _, p := range b.peers.sorted() {
 		switch {
-		case p.refused != "" && !(p.byUs && p.up != nil && p.up.ClusterID != ""): // that was another node with its id
+		case p.refused != "" && (!p.byUs || p.up == nil || p.up.ClusterID == ""): // that was another node with its id
 			refusals = append(refusals, p.refused)
 		case p.up == nil && *p.addr.Load() != "": // without an address, nobody dials it
 			missing = append(missing, p.whereabouts())

@@ -17,7 +17,7 @@ func TestAdmissionByUsage(t *testing.T) {
 	const limit = 4 << 20
 	running, absent := newRig(t), newRig(t)
 	ids, generation := running.stableGroup(1)
-	running.commitCode(commitRequest(ids[0], generation, "t", 0, 1))
+	_ = running.commitCode(commitRequest(ids[0], generation, "t", 0, 1))
 	large := joinRequest(5, ids[0], "range")
 	large.Protocols[0].Metadata = make([]byte, 2*smallRequest)
 	annotated := commitRequest(ids[0], generation, "t", 0, 2)
