@@ -118,7 +118,9 @@ func (v *tokenVerifier) fetch() error {
 
 // parseKeySet returns the public signing keys of a JWKS. Keys of unknown types are skipped.
 func parseKeySet(data []byte) (keys []jose.JSONWebKey, err error) {
-	var set struct{ Keys []json.RawMessage }
+	var set struct {
+		Keys []json.RawMessage `json:"keys"`
+	}
 	if json.Unmarshal(data, &set) != nil {
 		return nil, errors.New("not a JSON Web Key Set")
 	}
