@@ -226,7 +226,7 @@ func (b *Broker) provisionStatus() provision.Status {
 		st.Done = provision.Enroll
 	}
 	if p.applied == nil && p.key != nil {
-		st.PublicKey, st.Obstacle = p.key.Public(), b.obstacle()
+		st.PublicKey, st.Obstacle, st.Retriable = p.key.Public(), b.obstacle(), !b.current
 		if e != nil && e.Secret != "" {
 			st.Secret = provision.Fingerprint([]byte(e.Secret))
 		}

@@ -20,7 +20,7 @@ import (
 
 const aclUsage = `chronik-server acl COMMAND [OPTIONS]
 
-Manages ACLs through the Kafka API of any node. The nodes need authorizer.class.name.
+Manages ACLs through the Kafka API of any node. The nodes need authorizer.class.name, or cluster secure.
 
   add              add an ACL for each operation and resource, or those of --file
   list             list the ACLs that match the options
@@ -285,7 +285,8 @@ func readACLs(name string) (acls []acl.ACL, err error) {
 func aclRefusal(code int16, text *string, needs string) error {
 	switch code {
 	case kerr.SecurityDisabled.Code:
-		return errors.New("ACLs are off; start every node with authorizer.class.name=" + config.StandardAuthorizer)
+		return errors.New("ACLs are off; run `chronik-server cluster secure`, or start every node with " +
+			"authorizer.class.name=" + config.StandardAuthorizer)
 	case kerr.ClusterAuthorizationFailed.Code:
 		return errors.New("not authorized; log in as a super user, or as one with " + needs + " on the cluster")
 	}

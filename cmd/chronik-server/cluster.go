@@ -26,6 +26,7 @@ Inspects and manages a running cluster through the Kafka API of any node.
   add-node [RAFT-HOST:PORT]     print the command that starts a new node; the address is the --raft-addr of any
                                 running node, as seen from the new machine
   upgrade [--dry-run]           show each node's version and raise the cluster feature level; this cannot be undone
+  secure [--finish]             turn on TLS, SCRAM and ACLs without a restart; has its own --help
   unclean-election [TOPIC-P… or --all] [--accept-data-loss]
                                 list partitions without a leader, or revive them from their best surviving replica
 
@@ -74,6 +75,7 @@ func clusterCommand() *cli.Command {
 			sub("add-node", "print the command that starts a new node", "[RAFT-HOST:PORT]", (*operator).addNode),
 			sub("upgrade", "show node versions and raise the cluster feature level", "", (*operator).upgrade,
 				&cli.BoolFlag{Name: "dry-run", Usage: "only check whether the level can be raised"}),
+			secureCommand(),
 			sub("unclean-election", "revive partitions that have lost their majority", "[TOPIC-PARTITION…]",
 				(*operator).uncleanElection, &cli.BoolFlag{Name: "all", Usage: "all partitions without a leader"},
 				&cli.BoolFlag{Name: "accept-data-loss", Usage: "elect, even though acknowledged records may be lost"}),
@@ -83,7 +85,7 @@ func clusterCommand() *cli.Command {
 
 func clusterCommands() []string {
 	return []string{"status", "transfer-leader", "rebalance", "set-replication-factor", "remove-node", "add-node",
-		"upgrade", "unclean-election", "config"}
+		"upgrade", "secure", "unclean-election", "config"}
 }
 
 func bootstrapFlag() cli.Flag {

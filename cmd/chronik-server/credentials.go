@@ -15,7 +15,7 @@ func addCredentials(commands []*cli.Command) (added bool) {
 		connects := slices.ContainsFunc(c.Flags, func(f cli.Flag) bool {
 			return f.Names()[0] == "bootstrap-server" || f.Names()[0] == "metrics-server"
 		})
-		if connects {
+		if connects = connects && c.Name != "secure"; connects { // that one has its own credentials
 			c.Flags = append(c.Flags, credentials.Flags()...)
 		}
 		if below := addCredentials(c.Subcommands); connects || below {

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net"
 	"strconv"
 
+	"chronik/actors/auth"
 	"chronik/protocol/config"
 )
 
@@ -24,6 +26,20 @@ func printListeners(w io.Writer, s *config.Settings) {
 	}
 }
 
+// securedBanner ends the banner of a node on which the commands that it otherwise suggests may be refused.
+const securedBanner = "  Security:      managed by `chronik-server cluster secure`; connect with its client files\n" +
+	"Press Ctrl-C to stop. Acknowledged records are on disk.\n"
+
+// withEnrollment returns the settings with the cluster secret that is in effect. e may be nil.
+func withEnrollment(s *config.Settings, e *auth.Enrollment) *config.Settings {
+	if e == nil || !e.Required {
+		return s
+	}
+	s = new(*s)
+	s.ClusterSecret, s.ClusterSecretOptional = cmp.Or(s.ClusterSecret, e.Secret), false
+	return s
+}
+
 // minSecret is the length below which a cluster secret could be guessed by a host that a node dials.
 const minSecret = 16
 
@@ -34,7 +50,8 @@ func peerWarnings(s *config.Settings) []string {
 	case s.Mode != config.RaftCluster || host == "localhost" || net.ParseIP(host).IsLoopback():
 	case s.ClusterSecret == "":
 		return []string{"--cluster-secret is not set: anyone who can reach --raft-addr can impersonate a node and " +
-			"read all data; set the same secret on all nodes, preferably with CHRONIK_CLUSTER_SECRET"}
+			"read all data; set the same secret on all nodes, preferably with CHRONIK_CLUSTER_SECRET, or run " +
+			"`chronik-server cluster secure`"}
 	case s.ClusterSecretOptional:
 		return []string{"--cluster-secret-optional is set: anyone who can reach --raft-addr can impersonate a node; " +
 			"remove it once all nodes have the secret"}

@@ -226,12 +226,16 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 	}
 	fmt.Fprintf(w, "  Data:          %s\n", s.DataDir)
 	fmt.Fprintf(w, "  Settings:      %s\n", settingsSources(s))
-	for _, text := range notices(s) {
+	for _, text := range notices(withEnrollment(s, n.auth.Enrollment())) {
 		fmt.Fprintf(w, "  Caution:       %s\n", text)
 	}
 	if all, _ := s.Listeners(); len(all) > 0 && all[0].Protocol != config.Plaintext {
 		_, _ = fmt.Fprintf(w, "Clients need security.protocol=%s; see docs/security.md in the manual.\n"+
 			"Press Ctrl-C to stop. Acknowledged records are on disk.\n", all[0].Protocol)
+		return
+	}
+	if n.auth.Guarded() {
+		_, _ = io.WriteString(w, securedBanner)
 		return
 	}
 	fmt.Fprintf(w, "Try:\n"+

@@ -25,6 +25,7 @@ type Load struct {
 	Topic   string
 	History *history.Recorder
 	addrs   []string
+	login   []kgo.Opt // of the consumers
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -196,7 +197,8 @@ func (l *Load) read(fs kgo.Fetches) []history.Mop {
 
 // follow consumes all partitions from the beginning while they are written.
 func (l *Load) follow(t testing.TB, ctx context.Context) {
-	cl := client(t, l.addrs, kgo.ConsumeTopics(l.Topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(500*time.Millisecond))
+	cl := client(t, l.addrs, append([]kgo.Opt{kgo.ConsumeTopics(l.Topic),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(500 * time.Millisecond)}, l.login...)...)
 	l.background(func(process int) {
 		defer cl.Close()
 		for ctx.Err() == nil {
@@ -342,7 +344,7 @@ func (l *Load) Judge(t testing.TB) []history.Anomaly {
 	l.Stop()
 	final := history.Mop{Polled: map[string][][2]int64{}}
 	read := 0
-	for _, s := range ReadAll(t, l.addrs, l.Topic) {
+	for _, s := range ReadAll(t, l.addrs, l.Topic, l.login...) {
 		k := key(l.Topic, s.Partition)
 		final.Polled[k] = append(final.Polled[k], [2]int64{s.Offset, valueOf(&kgo.Record{Offset: s.Offset, Value: []byte(s.Value)})})
 		read++
@@ -377,9 +379,10 @@ func (l *Load) keep(t testing.TB) string {
 
 // ReadAll returns the records of a topic from the first offset to the end offsets at the start of the call,
 // in the order of reading.
-func ReadAll(t testing.TB, addrs []string, topic string) []Seen {
+func ReadAll(t testing.TB, addrs []string, topic string, login ...kgo.Opt) []Seen {
 	t.Helper()
-	cl := client(t, addrs, kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	cl := client(t, addrs, append([]kgo.Opt{kgo.ConsumeTopics(topic),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}, login...)...)
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
