@@ -17,7 +17,7 @@ var (
 
 // tokenCredential returns what verifies the password of a delegation token, or a decoy.
 func (s *Service) tokenCredential(im *cluster.Image, id string, h sasl.Hash) sasl.Credential {
-	c := sasl.Decoy(h, im.ClusterID+s.secret, id)
+	c := s.decoy(im, id, h)
 	if t := im.Rules().Tokens[id]; t != nil {
 		for _, stored := range t.Credentials {
 			if stored.Hash == h {

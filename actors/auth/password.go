@@ -28,9 +28,19 @@ func randomBytes(r *rand.Rand, n int) []byte {
 	return out
 }
 
+// decoy returns the credential that stands in for an unknown name. It is the same on all nodes, and whoever has not
+// logged in must not be able to compute it.
+func (s *Service) decoy(im *cluster.Image, name string, h sasl.Hash) sasl.Credential {
+	secret := im.ClusterID + s.secret
+	if im.Security != nil { // its certificates show the cluster id
+		secret += string(im.Security.Key)
+	}
+	return sasl.Decoy(h, secret, name)
+}
+
 // lookup returns a user's credential or, with a nil ref, a decoy.
 func (s *Service) lookup(im *cluster.Image, user string, h sasl.Hash) (c sasl.Credential, ref *credentialRef) {
-	c = sasl.Decoy(h, im.ClusterID+s.secret, user) // in any case, so that both take the same time
+	c = s.decoy(im, user, h) // in any case, so that both take the same time
 	if stored := im.Users.Find(user, h); stored != nil {
 		return stored.Credential, &credentialRef{user: user, hash: h, id: stored.ID}
 	}

@@ -66,6 +66,9 @@ func cipherSuites(names []string) (v12 []uint16, any13 bool) {
 // VerifiableHost returns the host to tell a TLS client if the listener advertises none. The certificate must have it,
 // and often lacks the local address. Java sends no server name that is without a dot.
 func (l *Listener) VerifiableHost(serverName, localAddress string) string {
+	if l.certificates.server.GetCertificate != nil { // an issuer, whose certificates have the local address
+		return localAddress
+	}
 	leaf := l.certificates.leaf()
 	candidates := []string{serverName, l.Host, localAddress}
 	if net.ParseIP(localAddress).IsLoopback() {

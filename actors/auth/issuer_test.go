@@ -1,0 +1,40 @@
+package auth
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"chronik/actors"
+	"chronik/actors/cluster"
+	"chronik/protocol/config"
+	"chronik/protocol/provision"
+	"chronik/protocol/sasl"
+)
+
+func TestSecuredListenerWithoutAdvertisedHost(t *testing.T) {
+	s, _, err := open(config.Plaintext, "", nil)
+	certificate, key, err2 := provision.NewCA("id", time.Now())
+	if err != nil || err2 != nil {
+		t.Fatal(err, err2)
+	}
+	s.node = &actors.Node{Metrics: metrics.NewSet()}
+	l := must(s.securedListener(s.Listeners[0], must(provision.ParseCA(certificate, key))))
+	if got := l.VerifiableHost("", "192.0.2.1"); got != "192.0.2.1" {
+		t.Errorf("clients are told %q", got)
+	}
+}
+
+// The cluster id is in the name of the CA, which every TLS client sees.
+func TestDecoysOfASecuredClusterNeedItsKey(t *testing.T) {
+	s := &Service{}
+	salt := func(key string) []byte {
+		c, _ := s.lookup(&cluster.Image{ClusterID: "id", Security: &cluster.Security{Key: []byte(key)}}, "x", sasl.SHA512)
+		return c.Salt
+	}
+	if first := salt("a"); !bytes.Equal(first, salt("a")) || bytes.Equal(first, salt("b")) {
+		t.Error("the salt of an unknown user does not follow from the CA's key")
+	}
+}
