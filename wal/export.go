@@ -2,6 +2,7 @@ package wal
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -10,7 +11,6 @@ import (
 	"io/fs"
 	"path"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"chronik/protocol/batch"
@@ -18,33 +18,36 @@ import (
 	"chronik/wal/vfs"
 )
 
-// exportedRecord is one line of Export. Bytes are a string if they are text, and in the base64 field otherwise.
+// exportedRecord is one line of Export, in the form that `chronik-server topic produce --json` reads.
 type exportedRecord struct {
 	Offset      kafka.Offset     `json:"offset"`
 	Timestamp   kafka.Timestamp  `json:"timestamp"`
-	Key         *string          `json:"key,omitempty"`
-	KeyBase64   []byte           `json:"key_base64,omitempty"`
-	Value       *string          `json:"value,omitempty"`
-	ValueBase64 []byte           `json:"value_base64,omitempty"`
+	Key         exportedBytes    `json:"key"`
+	Value       exportedBytes    `json:"value"`
 	Headers     []exportedHeader `json:"headers,omitempty"`
 	Transaction string           `json:"transaction,omitempty"`
 	Unconfirmed bool             `json:"above_high_watermark,omitempty"`
 }
 
 type exportedHeader struct {
-	Key         *string `json:"key,omitempty"`
-	KeyBase64   []byte  `json:"key_base64,omitempty"`
-	Value       *string `json:"value,omitempty"`
-	ValueBase64 []byte  `json:"value_base64,omitempty"`
+	Key   exportedBytes `json:"key"`
+	Value exportedBytes `json:"value"`
 }
 
-// textOrBinary returns b as text if JSON can carry it unchanged and a terminal can show it. Null is neither.
-func textOrBinary(b []byte) (text *string, binary []byte) {
+// exportedBytes is null, a string if JSON can carry it unchanged and a terminal can show it, or else
+// {"base64": "..."}.
+type exportedBytes []byte
+
+// MarshalJSON implements json.Marshaler.
+func (b exportedBytes) MarshalJSON() ([]byte, error) {
 	unescaped := func(r rune) bool { return r >= 0x7f && r <= 0x9f } // control characters that JSON leaves as they are
-	if s := string(b); b != nil && utf8.ValidString(s) && !strings.ContainsFunc(s, unescaped) {
-		return &s, nil
+	switch {
+	case b == nil:
+		return []byte("null"), nil
+	case utf8.Valid(b) && !bytes.ContainsFunc(b, unescaped):
+		return json.Marshal(string(b))
 	}
-	return nil, b
+	return json.Marshal(map[string][]byte{"base64": b})
 }
 
 // transactionEnds has the markers of each producer, by offset.
@@ -107,7 +110,6 @@ func Export(fsys vfs.FS, dir, name string, progress Progress, w io.Writer) (*Rep
 	s.Groups, s.Problems = nil, s.Problems[:problems] // the second pass finds them again
 	out := bufio.NewWriter(w)
 	lines := json.NewEncoder(out)
-	lines.SetEscapeHTML(false)
 	err = s.intactBatches(id, func(b *located, committed bool) error {
 		if b.header.Control() {
 			return nil
@@ -130,13 +132,10 @@ func Export(fsys vfs.FS, dir, name string, progress Progress, w io.Writer) (*Rep
 }
 
 func exported(r *batch.Record, transaction string, committed bool) *exportedRecord {
-	x := &exportedRecord{Offset: r.Offset, Timestamp: r.Timestamp, Transaction: transaction, Unconfirmed: !committed}
-	x.Key, x.KeyBase64 = textOrBinary(r.Key)
-	x.Value, x.ValueBase64 = textOrBinary(r.Value)
-	x.Headers = make([]exportedHeader, len(r.Headers))
-	for i, h := range r.Headers {
-		x.Headers[i].Key, x.Headers[i].KeyBase64 = textOrBinary([]byte(h.Key))
-		x.Headers[i].Value, x.Headers[i].ValueBase64 = textOrBinary(h.Value)
+	x := &exportedRecord{Offset: r.Offset, Timestamp: r.Timestamp, Key: r.Key, Value: r.Value,
+		Transaction: transaction, Unconfirmed: !committed}
+	for _, h := range r.Headers {
+		x.Headers = append(x.Headers, exportedHeader{[]byte(h.Key), h.Value})
 	}
 	return x
 }

@@ -13,12 +13,12 @@ import (
 )
 
 var exportedLines = []string{
-	`{"offset":0,"timestamp":1,"key":"k","value":"<é>\u001b",` +
-		`"headers":[{"key":"h","value_base64":"AP8="},{"key":"null"}]}`,
-	`{"offset":1,"timestamp":2,"key_base64":"wps=","value":""}`,
-	`{"offset":2,"timestamp":3,"value":"aborted","transaction":"aborted"}`,
-	`{"offset":4,"timestamp":3,"value":"committed","transaction":"committed"}`,
-	`{"offset":6,"timestamp":3,"value":"open","transaction":"open","above_high_watermark":true}`,
+	`{"offset":0,"timestamp":1,"key":"k","value":"\u003cé\u003e\u001b",` +
+		`"headers":[{"key":"h","value":{"base64":"AP8="}},{"key":"null","value":null}]}`,
+	`{"offset":1,"timestamp":2,"key":{"base64":"wps="},"value":""}`,
+	`{"offset":2,"timestamp":3,"key":null,"value":"aborted","transaction":"aborted"}`,
+	`{"offset":4,"timestamp":3,"key":null,"value":"committed","transaction":"committed"}`,
+	`{"offset":6,"timestamp":3,"key":null,"value":"open","transaction":"open","above_high_watermark":true}`,
 }
 
 // exportedNode returns a directory with the records of exportedLines: offsets up to 4 in a segment, the rest in

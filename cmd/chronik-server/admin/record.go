@@ -83,6 +83,9 @@ func ParseRecord(text []byte) (Record, error) {
 	var x struct {
 		Record
 		Value json.RawMessage `json:"value"`
+		// These are in the lines of `verify-log --json`.
+		Transaction string `json:"transaction"`
+		Unconfirmed bool   `json:"above_high_watermark"`
 	}
 	if !utf8.Valid(text) { // package json would replace the bytes
 		return Record{}, fail(ErrInvalid, `invalid UTF-8; write binary data as {"base64": "..."}`)
@@ -93,6 +96,9 @@ func ParseRecord(text []byte) (Record, error) {
 	}
 	if err == nil && x.Value == nil {
 		err = errors.New(`"value" is missing; use null for a tombstone`)
+	}
+	if err == nil && x.Transaction != "" && x.Transaction != "committed" {
+		err = fmt.Errorf(`its transaction is %q; remove the line, or its "transaction" to write it anyway`, x.Transaction)
 	}
 	if err == nil {
 		err = x.Record.Value.UnmarshalJSON(x.Value)
