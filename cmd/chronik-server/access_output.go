@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"strconv"
@@ -13,12 +12,6 @@ import (
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 )
-
-func printIndented[T any](out io.Writer, v T) error {
-	e := json.NewEncoder(out)
-	e.SetIndent("", "  ")
-	return e.Encode(v)
-}
 
 // unprintable reports whether a terminal would interpret a part of a text, or not show it.
 func unprintable(text string) bool {

@@ -72,9 +72,7 @@ type accessCommand struct {
 
 // accessCommands returns a command with its subcommands. One whose args end in "…" takes one or more.
 func accessCommands(name, summary, help string, commands ...accessCommand) *cli.Command {
-	parent := &cli.Command{Name: name, Usage: summary, ArgsUsage: "COMMAND", CustomHelpTemplate: help,
-		OnUsageError: wrongUsage, HideHelpCommand: true}
-	var names []string
+	var subcommands []*cli.Command
 	for _, x := range commands {
 		flags := []cli.Flag{bootstrapFlag(),
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "table or json"}}
@@ -84,9 +82,8 @@ func accessCommands(name, summary, help string, commands ...accessCommand) *cli.
 		for _, option := range x.switches {
 			flags = append(flags, &cli.BoolFlag{Name: option})
 		}
-		names = append(names, x.name)
-		parent.Subcommands = append(parent.Subcommands, &cli.Command{
-			Name: x.name, Usage: x.summary, ArgsUsage: x.args, Flags: flags, CustomHelpTemplate: help,
+		subcommands = append(subcommands, &cli.Command{
+			Name: x.name, Usage: x.summary, ArgsUsage: x.args, Flags: flags,
 			OnUsageError: wrongUsage, HideHelpCommand: true,
 			Action: func(c *cli.Context) error {
 				if format := c.String("output"); format != "table" && format != "json" {
@@ -106,13 +103,7 @@ func accessCommands(name, summary, help string, commands ...accessCommand) *cli.
 			},
 		})
 	}
-	parent.Action = func(c *cli.Context) error {
-		if c.Args().Len() == 0 {
-			return usage("missing command for %s; available: %s", name, strings.Join(names, ", "))
-		}
-		return usage("unknown command %q for %s; available: %s", c.Args().First(), name, strings.Join(names, ", "))
-	}
-	return parent
+	return commandGroup(name, summary, help, subcommands...)
 }
 
 // onceValue is the value of an option that must not be repeated: dropping one of two names without a word would
@@ -407,7 +398,7 @@ func (o *operator) deleteACLs(c *cli.Context) error {
 func (o *operator) printACLs(c *cli.Context, acls []acl.ACL) error {
 	acls = append([]acl.ACL{}, (*acl.Set)(nil).With(acls...).All()...)
 	if c.String("output") == "json" {
-		return printIndented(o.out, acls)
+		return writePrintableJSON(o.out, acls)
 	}
 	rows := [][]string{{"PRINCIPAL", "HOST", "PERMISSION", "OPERATION", "RESOURCE", "PATTERN", "NAME"}}
 	for _, a := range acls {

@@ -95,7 +95,7 @@ func (o *operator) aclWhy(c *cli.Context) error {
 	case !answered:
 		return missed
 	case c.String("output") == "json":
-		return errors.Join(printIndented(o.out, denials), missed)
+		return errors.Join(writePrintableJSON(o.out, denials), missed)
 	case len(denials) == 0:
 		_, err := fmt.Fprintf(o.out, "no recent denials of %q\n", principal)
 		return errors.Join(err, missed)

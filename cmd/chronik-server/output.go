@@ -11,7 +11,6 @@ import (
 	"text/tabwriter"
 	"time"
 	"unicode"
-	"unicode/utf16"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -70,24 +69,6 @@ func countText(n int64) string {
 		return "-"
 	}
 	return strconv.FormatInt(n, 10)
-}
-
-// appendJSONLine appends a value as one line, with the escapes of writePrintableJSON.
-func appendJSONLine(b []byte, value any) ([]byte, error) {
-	encoded, err := json.Marshal(value)
-	for _, r := range string(encoded) {
-		switch {
-		case r >= ' ' && r <= '~':
-			b = append(b, byte(r))
-		case unicode.IsGraphic(r):
-			b = append(b, string(r)...)
-		default:
-			for _, unit := range utf16.AppendRune(nil, r) {
-				b = fmt.Appendf(b, `\u%04x`, unit)
-			}
-		}
-	}
-	return append(b, '\n'), err
 }
 
 // writeJSONAsYAML writes YAML with the names, order and values of the JSON form.

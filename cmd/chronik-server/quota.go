@@ -169,7 +169,7 @@ func (o *operator) printQuotas(c *cli.Context, quotas quota.Set) error {
 		}
 	}
 	if c.String("output") == "json" {
-		return printIndented(o.out, views)
+		return writePrintableJSON(o.out, views)
 	}
 	return printRows(o.out, rows)
 }

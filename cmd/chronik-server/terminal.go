@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -39,25 +38,43 @@ func printableLines(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// writePrintableJSON writes indented JSON. It also escapes the unprintable characters outside ASCII, which
-// encoding/json leaves as they are.
+// writePrintableJSON writes indented JSON.
 func writePrintableJSON(w io.Writer, value any) error {
 	encoded, err := json.MarshalIndent(value, "", "  ")
-	if err != nil {
-		return err
+	if err == nil {
+		_, err = w.Write(appendPrintableJSON(nil, encoded))
 	}
-	var b bytes.Buffer
-	for _, r := range string(encoded) + "\n" {
-		if r == '\n' || unicode.IsGraphic(r) {
-			b.WriteRune(r)
+	return err
+}
+
+// writeJSONLine writes a value as one line.
+func writeJSONLine(w io.Writer, value any) error {
+	line, err := appendJSONLine(nil, value)
+	if err == nil {
+		_, err = w.Write(line)
+	}
+	return err
+}
+
+// appendJSONLine appends a value as one line.
+func appendJSONLine(b []byte, value any) ([]byte, error) {
+	encoded, err := json.Marshal(value)
+	return appendPrintableJSON(b, encoded), err
+}
+
+// appendPrintableJSON appends JSON and a line feed. It escapes the unprintable characters that encoding/json leaves
+// as they are.
+func appendPrintableJSON(b, encoded []byte) []byte {
+	for _, r := range string(encoded) {
+		if r >= ' ' && r <= '~' || r == '\n' || unicode.IsGraphic(r) {
+			b = utf8.AppendRune(b, r)
 			continue
 		}
 		for _, unit := range utf16.AppendRune(nil, r) {
-			fmt.Fprintf(&b, `\u%04x`, unit)
+			b = fmt.Appendf(b, `\u%04x`, unit)
 		}
 	}
-	_, err = b.WriteTo(w)
-	return err
+	return append(b, '\n')
 }
 
 // reachable returns a listen address in a form that can be connected to, with host in place of a wildcard.

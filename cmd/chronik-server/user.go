@@ -2,12 +2,10 @@ package main
 
 import (
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -42,7 +40,7 @@ func userCommand() *cli.Command {
 		output := &cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "table or json"}
 		return &cli.Command{
 			Name: name, Usage: summary, ArgsUsage: args, Flags: append([]cli.Flag{bootstrapFlag(), output}, flags...),
-			CustomHelpTemplate: userUsage, OnUsageError: wrongUsage, HideHelpCommand: true,
+			OnUsageError: wrongUsage, HideHelpCommand: true,
 			Action: func(c *cli.Context) error {
 				if format := c.String("output"); format != "table" && format != "json" {
 					return usage("--output: invalid value %q; use table or json", format)
@@ -54,25 +52,14 @@ func userCommand() *cli.Command {
 			},
 		}
 	}
-	return &cli.Command{
-		Name: "user", Usage: "manage users", ArgsUsage: "COMMAND",
-		CustomHelpTemplate: userUsage, OnUsageError: wrongUsage, HideHelpCommand: true,
-		Action: func(c *cli.Context) error {
-			if c.Args().Len() == 0 {
-				return usage("missing command for user; available: create, list, delete")
-			}
-			return usage("unknown command %q for user; available: create, list, delete", c.Args().First())
-		},
-		Subcommands: []*cli.Command{
-			sub("create", "create a user", "NAME", (*operator).createUser,
-				&cli.StringFlag{Name: "password-file", Usage: "file with the new password"},
-				&cli.BoolFlag{Name: "update", Usage: "replace the password if the user exists"},
-				&cli.StringFlag{Name: "mechanism", Usage: "SCRAM-SHA-256 or SCRAM-SHA-512"},
-				&cli.IntFlag{Name: "iterations", Value: sasl.MinIterations, Usage: "4096 to 16384"}),
-			sub("list", "list users", "", (*operator).listUsers),
-			sub("delete", "delete a user", "NAME", (*operator).deleteUser),
-		},
-	}
+	return commandGroup("user", "manage users", userUsage,
+		sub("create", "create a user", "NAME", (*operator).createUser,
+			&cli.StringFlag{Name: "password-file", Usage: "file with the new password"},
+			&cli.BoolFlag{Name: "update", Usage: "replace the password if the user exists"},
+			&cli.StringFlag{Name: "mechanism", Usage: "SCRAM-SHA-256 or SCRAM-SHA-512"},
+			&cli.IntFlag{Name: "iterations", Value: sasl.MinIterations, Usage: "4096 to 16384"}),
+		sub("list", "list users", "", (*operator).listUsers),
+		sub("delete", "delete a user", "NAME", (*operator).deleteUser))
 }
 
 // userView is a user in the output of the commands.
@@ -213,7 +200,7 @@ func (o *operator) setPassword(name string, h sasl.Hash, password string, iterat
 
 func (o *operator) showUser(c *cli.Context, verb string, u userView) error {
 	if c.String("output") == "json" {
-		return json.NewEncoder(o.out).Encode(u)
+		return writeJSONLine(o.out, u)
 	}
 	text := fmt.Sprintf("%s user %q\n", verb, u.Name)
 	if u.Password != "" {
@@ -247,16 +234,11 @@ func (o *operator) listUsers(c *cli.Context) error {
 		return err
 	}
 	if c.String("output") == "json" {
-		return json.NewEncoder(o.out).Encode(all)
+		return writeJSONLine(o.out, all)
 	}
-	w := tabwriter.NewWriter(o.out, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(w, "USER\tMECHANISMS")
+	rows := [][]string{{"USER", "MECHANISMS"}}
 	for _, u := range all {
-		name := fmt.Sprintf("%q", u.Name)
-		if name == `"`+u.Name+`"` {
-			name = u.Name
-		}
-		_, _ = fmt.Fprintf(w, "%s\t%s\n", name, strings.Join(u.Mechanisms, ", "))
+		rows = append(rows, []string{u.Name, strings.Join(u.Mechanisms, ", ")})
 	}
-	return w.Flush()
+	return printRows(o.out, rows)
 }
