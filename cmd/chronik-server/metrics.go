@@ -4,7 +4,6 @@ import (
 	"io"
 	"net/http"
 	"runtime"
-	"strings"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -15,8 +14,7 @@ import (
 // metricsHandler serves a node's metrics and those of the process.
 func metricsHandler(set *metrics.Set) http.Handler {
 	metrics.ExposeMetadata(true) // so that the library tells the types of its process metrics
-	_, id, _ := strings.Cut(versionText(), " commit ")
-	id, _, _ = strings.Cut(id, " ")
+	id := commitID()
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		var page metric.Page
 		metric.Sample(&page, 1, "chronik_build_info", "version", version, "commit", id, "goversion", runtime.Version())

@@ -21,14 +21,18 @@ func versionText() string {
 
 // release returns the release and commit.
 func release() string {
-	id := commit
-	if info, ok := debug.ReadBuildInfo(); ok && id == "" {
-		id = recordedCommit(info.Settings)
+	if id := commitID(); id != "" {
+		return version + " commit " + id
 	}
-	if id != "" {
-		id = " commit " + id
+	return version
+}
+
+// commitID returns the commit that the program was built from, or "".
+func commitID() string {
+	if info, ok := debug.ReadBuildInfo(); ok && commit == "" {
+		return recordedCommit(info.Settings)
 	}
-	return version + id
+	return commit
 }
 
 // recordedCommit returns "" for a build outside a checkout, and for go run.
