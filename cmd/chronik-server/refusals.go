@@ -30,7 +30,7 @@ func refusal(err error, s *config.Settings) error {
 		return usage("%v", err)
 	case errors.As(err, &foreign):
 		return fmt.Errorf("%w; nothing was changed. Choose an empty directory with --data-dir or log.dirs; "+
-			"to copy topics from Kafka, see docs/moving-from-kafka.md in the manual", err)
+			"to copy topics from Kafka, see `chronik-server help moving-from-kafka`", err)
 	case errors.As(err, &listen) && errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("%s: %s is already in use; choose another with %s, or stop the process that uses it",
 			listen.Flag, listen.Addr, listen.Flag)

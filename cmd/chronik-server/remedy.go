@@ -30,5 +30,5 @@ func replaceDirectory(mode config.Mode) string {
 		text = "If the other nodes have a majority, move the directory aside and start this node with an empty " +
 			"one: it copies its data from them. Otherwise restore a backup, or "
 	}
-	return text + exportHint + "; see docs/recovery.md in the manual."
+	return text + exportHint + "; see `chronik-server help recovery`."
 }

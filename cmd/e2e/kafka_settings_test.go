@@ -106,7 +106,7 @@ func TestKafkaDataDirectory(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "meta.properties"), []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, standaloneIn(t, dir).Args, "Apache Kafka", "moving-from-kafka.md")
+	refused(t, standaloneIn(t, dir).Args, "Apache Kafka", "help moving-from-kafka")
 	entries, _ := os.ReadDir(dir)
 	if have, _ := os.ReadFile(filepath.Join(dir, "meta.properties")); string(have) != text || len(entries) != 1 {
 		t.Errorf("the directory now has %v, and meta.properties is %q", entries, have)

@@ -56,5 +56,5 @@ func (l *loader) refuseZooKeeperCluster() error {
 	}
 	return fmt.Errorf("%s: these settings describe a cluster (%s), and Chronik does not use ZooKeeper. Replace "+
 		"zookeeper.connect on every broker with controller.quorum.voters=ID@HOST:PORT,... listing all brokers, each "+
-		"with a free port; see docs/moving-from-kafka.md in the manual", connect.origin, evidence)
+		"with a free port; see `chronik-server help moving-from-kafka`", connect.origin, evidence)
 }
