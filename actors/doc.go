@@ -8,7 +8,7 @@
 //	        ├─ scrubber              a goroutine; verifies segments
 //	        ├─ metadata replica      the Raft group of __meta
 //	        ├─ partition replicas    one per partition that this node holds
-//	        ├─ group manager ── groups
+//	        ├─ group manager ── shards ── groups; and a lag monitor
 //	        ├─ transaction manager ── coordinators
 //	        ├─ share manager ── share coordinators and share-partitions
 //	        ├─ producer ids
@@ -20,6 +20,9 @@
 //	        └─ connections           one per client
 //
 // # How requests travel
+//
+// Every request passes the same steps in its connection: quota pauses and the order of requests, the login (package
+// auth), the memory budget (package budget), then authorization and quotas (api.Row.Serve).
 //
 // Produce: the connection sends AppendBatch to the partition's replica. The replica's next flush makes one
 // proposal of all waiting batches and sends WriteLog to the WAL writer, and at the same time RaftMessage to
@@ -43,7 +46,7 @@
 //
 // Mailboxes are unbounded queues, so a send never blocks and never fails. Memory is bounded by credits at
 // the edges: frames in flight per connection, bytes queued per link, and the Backlog of what waits for
-// segments.
+// segments. Package budget divides the node's memory among these and the state that clients create.
 //
 // Non-blocking actors share a pool of workers; blocking actors have a goroutine each. Those to which all
 // replicas send (broker, metadata, links, WAL writer) empty their mailbox in each turn; the others take turns

@@ -28,5 +28,6 @@
 // tests.
 //
 // Related packages: batch (record batches), kerror (error codes), kafka (types for Kafka's numbers), config
-// (configuration).
+// (configuration), acl and quota (their rules), sasl, principal and keystore (logins), provision (the messages of
+// `cluster secure`).
 package protocol

@@ -65,8 +65,8 @@ var catalog = []section{
 		{"chronik_request_memory_bytes", Gauge, "",
 			"Memory held by requests that are being read, decoded or handled."},
 		{"chronik_response_memory_bytes", Gauge, "",
-			"Memory held by records that were read from segments and are not sent yet."},
-		{"chronik_session_memory_bytes", Gauge, "", "Memory held by fetch sessions."},
+			"Memory held by responses that are being built or sent."},
+		{"chronik_session_memory_bytes", Gauge, "", "Memory held by fetch sessions and share sessions."},
 	}},
 	{"Records and topics", []family{
 		{"chronik_records_received_total", Counter, "", "Records in produced batches that passed validation."},
@@ -135,9 +135,8 @@ var catalog = []section{
 		{"chronik_telemetry_series_dropped_total", Counter, "", "Pushed series dropped because of the series limits."},
 	}},
 	{"Authorization and quotas", []family{
-		{"chronik_authorization_denials_total", Counter, "", "Operations that ACLs denied. Only with an authorizer."},
-		{"chronik_audit_events_dropped_total", Counter, "",
-			"Audit events that were not written. Only with an authorizer or an audit log."},
+		{"chronik_authorization_denials_total", Counter, "", "Operations that ACLs denied."},
+		{"chronik_audit_events_dropped_total", Counter, "", "Audit events that were not written."},
 		{"chronik_quota_throttles_total", Counter, "", "Times that a client was found to be over a quota."},
 	}},
 	{"Node", []family{
