@@ -26,9 +26,9 @@ func (c *Call) recordChange(action string, t acl.ResourceType, name, detail, out
 
 // recordAutoCreation writes that a client has asked for a topic by using it. Clients repeat that until the topic
 // exists, so these events are merged.
-func (c *Call) recordAutoCreation(name string) {
-	if log := c.Client.Node.Audit; log.Writes() && !internalName(name) {
-		e := c.subject().event(audit.AutoCreate)
+func (s subject) recordAutoCreation(name string) {
+	if log := s.node.Audit; log.Writes() && !internalName(name) {
+		e := s.event(audit.AutoCreate)
 		e.Resource, e.Name = acl.Topic, name
 		log.Record(e)
 	}

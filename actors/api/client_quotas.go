@@ -50,9 +50,11 @@ func describeClientQuotas(c *Call) {
 	c.Reply(resp)
 }
 
+type quotaComponents map[string]kmsg.DescribeClientQuotasRequestComponent
+
 // quotaFilter returns the components of a request by entity type, or what is wrong with them.
-func quotaFilter(req *kmsg.DescribeClientQuotasRequest) (map[string]kmsg.DescribeClientQuotasRequestComponent, failure) {
-	out := map[string]kmsg.DescribeClientQuotasRequestComponent{}
+func quotaFilter(req *kmsg.DescribeClientQuotasRequest) (quotaComponents, failure) {
+	out := quotaComponents{}
 	invalid := func(text string) failure { return failure{kerror.InvalidRequest, &text} }
 	for _, x := range req.Components {
 		switch _, twice := out[x.EntityType]; {

@@ -23,6 +23,8 @@ var (
 	describeToken  = permission{acl.Describe, acl.DelegationToken}
 )
 
+type tokenDetail = kmsg.DescribeDelegationTokenResponseTokenDetail
+
 var createTokenRule = newRule(func(c *Call, req *kmsg.CreateDelegationTokenRequest) bool {
 	owner := c.tokenOwner(req)
 	return !c.mayUseTokens() || owner == c.Client.Principal || c.need(createTokens, owner) ||
@@ -34,7 +36,7 @@ var renewTokenRule = &rule{note: "only the token's owner and renewers", guard: a
 var describeTokensRule = newRule(func(c *Call, _ kmsg.Request) bool {
 	amend(c, func(resp *kmsg.DescribeDelegationTokenResponse) {
 		tokens := c.Image().Rules().Tokens
-		resp.TokenDetails = slices.DeleteFunc(resp.TokenDetails, func(x kmsg.DescribeDelegationTokenResponseTokenDetail) bool {
+		resp.TokenDetails = slices.DeleteFunc(resp.TokenDetails, func(x tokenDetail) bool {
 			t := tokens[x.TokenID] // not sees: the response has the tokens' passwords
 			return t == nil || !t.Involves(c.Client.Principal) && !c.has(describeToken, t.ID) && !c.has(describeTokens, t.Owner)
 		})
@@ -68,7 +70,8 @@ func (c *Call) tokenOwner(req *kmsg.CreateDelegationTokenRequest) string {
 	return *req.OwnerPrincipalType + ":" + *req.OwnerPrincipalName
 }
 
-func (c *Call) refusedToken(req *kmsg.CreateDelegationTokenRequest, code kerror.Code) *kmsg.CreateDelegationTokenResponse {
+func (c *Call) refusedToken(req *kmsg.CreateDelegationTokenRequest, code kerror.Code,
+) *kmsg.CreateDelegationTokenResponse {
 	resp := &kmsg.CreateDelegationTokenResponse{ErrorCode: int16(code), IssueTimestamp: -1, ExpiryTimestamp: -1,
 		MaxTimestamp: -1}
 	resp.PrincipalType, resp.PrincipalName, _ = strings.Cut(c.tokenOwner(req), ":")
@@ -190,7 +193,7 @@ func describeDelegationToken(c *Call) {
 		if resp.ErrorCode != 0 || !wanted || t.Expiry < c.Now().UnixMilli()-settings.KeepExpiredMs {
 			continue
 		}
-		x := kmsg.DescribeDelegationTokenResponseTokenDetail{IssueTimestamp: t.Issued, ExpiryTimestamp: t.Expiry,
+		x := tokenDetail{IssueTimestamp: t.Issued, ExpiryTimestamp: t.Expiry,
 			MaxTimestamp: t.MaxExpiry, TokenID: id, HMAC: cluster.TokenHMAC(settings.Secret, id)}
 		x.PrincipalType, x.PrincipalName, _ = strings.Cut(t.Owner, ":")
 		x.TokenRequesterPrincipalType, x.TokenRequesterPrincipalName, _ = strings.Cut(t.Requester, ":")

@@ -45,7 +45,8 @@ func (r *Row) Serve(c *Call) {
 	if c.Config().Access.Authorize && !c.authorize(r.access) {
 		return
 	}
-	if c.meter() {
+	// Until they have logged in, all clients are anonymous and would use up one quota together.
+	if r.access == beforeLogin || c.meter() {
 		r.handle(c)
 	}
 }
@@ -107,9 +108,11 @@ func (s subject) decide(im *cluster.Image, op acl.Operation, t acl.ResourceType,
 	return s.node.Config().Access.Policy.Decide(im.Rules().ACLs, r)
 }
 
-func (s subject) record(k audit.Kind, op acl.Operation, t acl.ResourceType, name string, d acl.Decision, of int64) bool {
+func (s subject) record(k audit.Kind, op acl.Operation, t acl.ResourceType, name string, d acl.Decision,
+	observation int64,
+) bool {
 	e := s.event(k)
-	e.Operation, e.Resource, e.Name, e.Observation, e.Outcome = op, t, name, of, audit.OK
+	e.Operation, e.Resource, e.Name, e.Observation, e.Outcome = op, t, name, observation, audit.OK
 	if !d.Allowed {
 		e.Outcome = string(d.Reason)
 	}
@@ -279,10 +282,11 @@ func (c *Call) withheld(im *cluster.Image, name string, id [16]byte, byID bool) 
 }
 
 // topicAccess returns what the group coordinator asks about topics that no request names: those that match a
-// regular expression (Describe), and the internal topics of a streams group (Create). It is nil without an
-// authorizer.
+// regular expression (Describe), and the internal topics of a streams group (Create). It is nil if there is
+// nothing to decide or to audit.
 func (c *Call) topicAccess() func(acl.Operation, string) bool {
-	if c.grant.rule == nil {
+	authorize := c.grant.rule != nil
+	if !authorize && (c.Header.Key != int16(kmsg.StreamsGroupHeartbeat) || !c.Client.Node.Audit.Writes()) {
 		return nil
 	}
 	s := c.subject()
@@ -292,14 +296,16 @@ func (c *Call) topicAccess() func(acl.Operation, string) bool {
 		d := s.decide(im, op, acl.Topic, topic)
 		switch {
 		case op != acl.Create:
-		case s.decide(im, op, acl.Cluster, acl.ClusterName).Allowed:
-			return true
+			return !authorize || d.Allowed || of != 0
+		case !authorize || s.decide(im, op, acl.Cluster, acl.ClusterName).Allowed:
 		case of != 0:
 			s.record(audit.Need, op, acl.Topic, topic, d, of)
 		case !d.Allowed:
 			s.record(audit.Denial, op, acl.Topic, topic, d, 0)
+			return false
 		}
-		return d.Allowed || of != 0
+		s.recordAutoCreation(topic)
+		return true
 	}
 }
 

@@ -35,7 +35,8 @@ var coordinatorRule = newRule(guardCoordinator, "by the type of the key; Cluster
 	describeGroup, describeTransaction, clusterAction)
 
 func guardCoordinator(c *Call, req *kmsg.FindCoordinatorRequest) bool {
-	code, allowed := kerror.ClusterAuthorizationFailed, func(*string) bool { return c.need(clusterAction, acl.ClusterName) }
+	code := kerror.ClusterAuthorizationFailed
+	allowed := func(*string) bool { return c.need(clusterAction, acl.ClusterName) }
 	switch req.CoordinatorType {
 	case coordinatorGroup:
 		code, allowed = kerror.GroupAuthorizationFailed, func(id *string) bool { return c.need(describeGroup, *id) }

@@ -124,7 +124,8 @@ func TestIdleSessionIsAuthorizedAgain(t *testing.T) {
 	d.publish(cluster.Access{})
 	d.answers = nil
 	d.request(11, next)
-	if resp := answeredFetch(t, d, 11); len(resp.Topics) != 1 || resp.Topics[0].Partitions[0].ErrorCode != topicDeniedCode {
+	resp := answeredFetch(t, d, 11)
+	if len(resp.Topics) != 1 || resp.Topics[0].Partitions[0].ErrorCode != topicDeniedCode {
 		t.Errorf("%+v", resp)
 	}
 }
@@ -224,6 +225,18 @@ func TestRequestQuota(t *testing.T) {
 	}
 	if percent := 100 * busy.Seconds() / d.passed.Seconds(); percent < 18 || percent > 22 {
 		t.Errorf("%.1f %%", percent)
+	}
+}
+
+// TestLoginsShareNoQuota: every client is anonymous at first, so one of them could otherwise delay all logins.
+func TestLoginsShareNoQuota(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	d.publish(cluster.Access{Quotas: quota.Set{{User: quota.Default}: {quota.Request: 1}}})
+	d.request(0, &kmsg.ApiVersionsRequest{})
+	d.pass(time.Minute)
+	if d.client.EndTurn(); d.client.Muted() > 0 {
+		t.Errorf("muted for %v", d.client.Muted())
 	}
 }
 

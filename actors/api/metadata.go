@@ -144,7 +144,7 @@ func internalName(name string) bool {
 }
 
 func (c *Call) ensureTopic(name string) {
-	c.recordAutoCreation(name)
+	c.subject().recordAutoCreation(name)
 	c.Tell(c.View().Broker(), &message.EnsureTopic{Name: name, Internal: internalName(name)})
 }
 

@@ -31,7 +31,8 @@ func startAuthorizing(t *testing.T) *authorizing {
 		"super.users": "User:root; User:ANONYMOUS", "audit.log.file": a.audit, "offsets.topic.num.partitions": "1",
 		"group.consumer.assignment.interval.ms": "0"})
 	var err error
-	a.user, err = kgo.NewClient(kgo.SeedBrokers(a.saslPlain), kgo.SASL(plain.Auth{User: "a", Pass: "hush-a"}.AsMechanism()))
+	a.user, err = kgo.NewClient(kgo.SeedBrokers(a.saslPlain),
+		kgo.SASL(plain.Auth{User: "a", Pass: "hush-a"}.AsMechanism()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +42,8 @@ func startAuthorizing(t *testing.T) *authorizing {
 		t.Fatal(err)
 	}
 	a.grant(kadm.NewACLs().Groups("g").Topics("t-mine").Operations(kadm.OpRead))
-	waitUntil(t, "the group has a coordinator", func() bool { return a.admin.FindGroupCoordinators(t.Context(), "g").Ok() })
+	waitUntil(t, "the group has a coordinator",
+		func() bool { return a.admin.FindGroupCoordinators(t.Context(), "g").Ok() })
 	return a
 }
 
@@ -123,6 +125,11 @@ func TestStreamsGroupNeedsCreate(t *testing.T) {
 		status()
 		return exists()
 	})
+	a.Stop()
+	const event = `"action":"StreamsGroupHeartbeat","resourceType":"TOPIC","name":"changelog"`
+	if b, err := os.ReadFile(a.audit); !strings.Contains(string(b), event) {
+		t.Errorf("%v\n%s", err, b)
+	}
 }
 
 // TestAuditLog also checks that ACLs survive a restart, and that using a topic creates it only with permission.
@@ -130,8 +137,10 @@ func TestAuditLog(t *testing.T) {
 	t.Parallel()
 	a := startAuthorizing(t)
 	a.alterUser("carol", sasl.SHA256, "hush-carol")
-	_, _ = a.admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: kadm.StringPtr("77")}}, "t-mine")
-	_, _ = a.admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "typo", Value: kadm.StringPtr("hush")}}, "t-mine")
+	_, _ = a.admin.AlterTopicConfigs(t.Context(),
+		[]kadm.AlterConfig{{Name: "retention.ms", Value: kadm.StringPtr("77")}}, "t-mine")
+	_, _ = a.admin.AlterTopicConfigs(t.Context(),
+		[]kadm.AlterConfig{{Name: "typo", Value: kadm.StringPtr("hush")}}, "t-mine")
 	_, _ = a.admin.DeleteTopic(t.Context(), "t-other")
 	a.revoke(kadm.NewACLs().Groups("g").Operations(kadm.OpRead))
 	a.grant(kadm.NewACLs().Topics("new").Operations(kadm.OpWrite))

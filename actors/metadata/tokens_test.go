@@ -20,7 +20,8 @@ func TestExpiredTokensMakeRoom(t *testing.T) {
 		return l.run(message.CmdAlterToken, message.AlterToken{ForgetBefore: forgetBefore,
 			Create: &cluster.Token{ID: requester, Requester: requester, Expiry: 200}}).code
 	}
-	if greedy, other := create("User:greedy", 100), create("User:other", 100); greedy != kerror.PolicyViolation || other != 0 {
+	greedy, other := create("User:greedy", 100), create("User:other", 100)
+	if greedy != kerror.PolicyViolation || other != 0 {
 		t.Errorf("at the limit: %v; another user: %v", greedy, other)
 	}
 	if code := create("User:greedy", 101); code != kerror.None || len(l.image.Rules().Tokens) != 2 {

@@ -31,7 +31,8 @@ const (
 )
 
 // The brokers start open, so that the allowed client can create the first ACLs. These then cover every resource.
-var accessConfigs = []string{"authorizer.class.name=" + config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true",
+var accessConfigs = []string{"authorizer.class.name=" + config.StandardAuthorizer,
+	"allow.everyone.if.no.acl.found=true",
 	"transaction.state.log.num.partitions=2", "share.coordinator.state.topic.num.partitions=2",
 	"group.consumer.assignment.interval.ms=0", "group.share.assignment.interval.ms=0",
 	"log.segment.bytes=1073741824", "log.retention.hours=168"}
@@ -271,7 +272,8 @@ func (p *accessPlay) prepare() {
 		grant(partlyHost, resource, "prefixed", "n", "all", "deny")
 	}
 	grant(partlyHost, "topic", "literal", "make-t", "create", "allow")
-	p.until(allowedHost, accessRequest{kmsg.CreateACLs, `{"Creations":[` + strings.Join(acls, ",") + `]}`}, `"ErrorCode":0`)
+	p.until(allowedHost, accessRequest{kmsg.CreateACLs, `{"Creations":[` + strings.Join(acls, ",") + `]}`},
+		`"ErrorCode":0`)
 	p.until(deniedHost, accessRequest{kmsg.Metadata, `{"Topics":[{"Topic":"ok-t"}]}`}, `"ErrorCode":29`)
 
 	const three = `{"Topic":"ok-t",@},{"Topic":"see-t",@},{"Topic":"no-t",@}`
@@ -289,7 +291,8 @@ func (p *accessPlay) prepare() {
 	admin(kmsg.FindCoordinator, `{"CoordinatorType":2,"CoordinatorKeys":["g:AAAAAAAAAAAAAAAAAAAAAQ:0"]}`, allFine)
 	for _, prefix := range []string{"ok", "see", "no"} {
 		offsets := strings.NewReplacer(`"Topic":"ok-t"`, `"TopicID":$id(ok-t)`, `"Topic":"see-t"`, `"TopicID":$id(see-t)`,
-			`"Topic":"no-t"`, `"TopicID":$id(no-t)`).Replace(topics(`"Partitions":[{"Offset":5,"LeaderEpoch":-1,"Metadata":""}]`))
+			`"Topic":"no-t"`, `"TopicID":$id(no-t)`).
+			Replace(topics(`"Partitions":[{"Offset":5,"LeaderEpoch":-1,"Metadata":""}]`))
 		admin(kmsg.OffsetCommit, `{"Group":"`+prefix+`-g",`+offsets+`}`, allFine)
 		txn := `"TransactionalID":"` + prefix + `-open",`
 		id := admin(kmsg.InitProducerID, `{`+txn+`"TransactionTimeoutMillis":600000}`,

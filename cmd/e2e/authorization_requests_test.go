@@ -16,14 +16,15 @@ type accessRequest struct {
 var accessTopics = []string{"ok-t", "see-t", "no-t", "ok-missing", "see-missing", "no-missing"}
 
 const (
-	eachPartition  = `"Topics":[<{"Topic":"$t","TopicID":$id,"Partitions":[{"Partition":0}]}>]`
-	eachIndex      = `"Topics":[<{"Topic":"$t","TopicID":$id,"Partitions":[0]}>]`
-	unknownMember  = `"Group":"$g","GroupID":"$g","MemberID":"$m"`
-	staleProducer  = `"TransactionalID":"$x","ProducerID":999999,"ProducerEpoch":1`
-	noShareState   = `{"GroupID":"",` + eachPartition + `}`
-	someACL        = `"ResourceType":"topic","ResourceName":"other","ResourcePatternType":"literal",` + someACLEntry
-	someACLEntry   = `"Principal":"User:other","Host":"*","Operation":"read","PermissionType":"allow"`
-	someResources  = `{"ResourceType":"group_config","ResourceName":"$g"},{"ResourceType":"client_metrics","ResourceName":"m"}`
+	eachPartition = `"Topics":[<{"Topic":"$t","TopicID":$id,"Partitions":[{"Partition":0}]}>]`
+	eachIndex     = `"Topics":[<{"Topic":"$t","TopicID":$id,"Partitions":[0]}>]`
+	unknownMember = `"Group":"$g","GroupID":"$g","MemberID":"$m"`
+	staleProducer = `"TransactionalID":"$x","ProducerID":999999,"ProducerEpoch":1`
+	noShareState  = `{"GroupID":"",` + eachPartition + `}`
+	someACL       = `"ResourceType":"topic","ResourceName":"other","ResourcePatternType":"literal",` + someACLEntry
+	someACLEntry  = `"Principal":"User:other","Host":"*","Operation":"read","PermissionType":"allow"`
+	someResources = `{"ResourceType":"group_config","ResourceName":"$g"},` +
+		`{"ResourceType":"client_metrics","ResourceName":"m"}`
 	eachResource   = `"Resources":[<{"ResourceType":"topic","ResourceName":"$t"}>,` + someResources + `]`
 	someGroups     = `"Groups":["ok-none","see-none","no-none"],"GroupIDs":["ok-none","see-none","no-none"]`
 	withOperations = `"IncludeAuthorizedOperations":true`
@@ -95,7 +96,8 @@ var accessRequests = []accessRequest{
 	{kmsg.AlterUserSCRAMCredentials, `{"Deletions":[{"Name":"u","Mechanism":1}]}`},
 	{kmsg.DescribeQuorum, `{"Topics":[{"Topic":"ok-t","Partitions":[{}]}]}`},
 	{kmsg.DescribeCluster, `{"IncludeClusterAuthorizedOperations":true}`},
-	{kmsg.UpdateFeatures, `{"ValidateOnly":true,"FeatureUpdates":[{"Feature":"none","MaxVersionLevel":1,"UpgradeType":1}]}`},
+	{kmsg.UpdateFeatures,
+		`{"ValidateOnly":true,"FeatureUpdates":[{"Feature":"none","MaxVersionLevel":1,"UpgradeType":1}]}`},
 	{kmsg.UnregisterBroker, `{"BrokerID":99}`},
 	{kmsg.AddRaftVoter, `{"ClusterID":"another","VoterID":99}`},
 	{kmsg.RemoveRaftVoter, `{"ClusterID":"another","VoterID":99}`},
@@ -143,7 +145,8 @@ var restrictedRequests = []struct {
 	{0, accessRequest{kmsg.Fetch, `{"ReplicaID":7,` + fetchTopics + `}`}},
 	{15, accessRequest{kmsg.Fetch, `{"ReplicaState":{"ID":7},` + fetchTopics + `}`}},
 	{2, accessRequest{kmsg.OffsetFetch, `{"Group":"$g","Groups":[{"Group":"$g","MemberEpoch":-1}]}`}},
-	{1, accessRequest{kmsg.FindCoordinator, `{"CoordinatorType":1,"CoordinatorKey":"$x","CoordinatorKeys":["ok-x","no-x"]}`}},
+	{1, accessRequest{kmsg.FindCoordinator,
+		`{"CoordinatorType":1,"CoordinatorKey":"$x","CoordinatorKeys":["ok-x","no-x"]}`}},
 	{6, accessRequest{kmsg.FindCoordinator, `{"CoordinatorType":2,"CoordinatorKeys":["g:AAAAAAAAAAAAAAAAAAAAAQ:0"]}`}},
 	{0, accessRequest{kmsg.DeleteTopics, `{"TopicNames":["see-t","no-t"],"Topics":[{"Topic":"see-t"},{"Topic":"no-t"}]}`}},
 	{6, accessRequest{kmsg.DeleteTopics, `{"Topics":[{"TopicID":$id(see-t)},{"TopicID":$id(no-t)}]}`}},

@@ -23,12 +23,14 @@ import (
 
 func init() {
 	for test, names := range map[string]string{
-		"cmd/e2e.TestAuthorizationGoldens":                 "authorizer.class.name allow.everyone.if.no.acl.found",
-		"actors/inprocess.TestAuditLog":                    "super.users audit.log.file",
-		"actors/audit.TestRotationAndRestart":              "audit.log.max.bytes",
-		"actors/actortest.TestIsolatedNodeStopsServing":    "authorizer.max.staleness.ms",
-		"actors/actortest.TestProduceQuota":                "quota.window.num quota.window.size.seconds",
-		"actors/actortest.TestMutationQuota":               "controller.quota.window.num controller.quota.window.size.seconds",
+		"cmd/e2e.TestAuthorizationGoldens":              "authorizer.class.name allow.everyone.if.no.acl.found",
+		"actors/inprocess.TestAuditLog":                 "super.users audit.log.file",
+		"actors/audit.TestRotationAndRestart":           "audit.log.max.bytes",
+		"actors/actortest.TestIsolatedNodeStopsServing": "authorizer.max.staleness.ms",
+		"actors/actortest.TestProduceQuota":             "quota.window.num quota.window.size.seconds",
+
+		"actors/actortest.TestMutationQuota": "controller.quota.window.num controller.quota.window.size.seconds",
+
 		"actors/actortest.TestConnectionRates":             "max.connection.creation.rate",
 		"actors/actortest.TestConnectionsPerAddress":       "max.connections.per.ip",
 		"actors/inprocess.TestConnectionLimitOfOneAddress": "max.connections.per.ip.overrides",
@@ -162,7 +164,8 @@ func TestLearnedACLsRunStreams(t *testing.T) {
 	suite.Require(t, suite.Extended)
 	t.Parallel()
 	n := startAuthorized(t, "auto.create.topics.enable=false")
-	if _, err := kadm.NewClient(client(t, []string{n.Addr})).CreateTopics(within(t), 2, 1, nil, "lines", "counts"); err != nil {
+	admin := kadm.NewClient(client(t, []string{n.Addr}))
+	if _, err := admin.CreateTopics(within(t), 2, 1, nil, "lines", "counts"); err != nil {
 		t.Fatal(err)
 	}
 	words := map[string]int{}
@@ -178,8 +181,9 @@ func TestLearnedACLsRunStreams(t *testing.T) {
 		app.Kill()
 	}
 	learned := filepath.Join(t.TempDir(), "learned.json")
-	learn := Start(t, "learn", t.TempDir(), nil, "sh", "-c", `exec "$0" acl learn User:app --duration 1h --prefix counter `+
-		`-o json --bootstrap-server "$1" > "$2"`, Binary(t), n.Addr, learned)
+	learn := Start(t, "learn", t.TempDir(), nil, "sh", "-c",
+		`exec "$0" acl learn User:app --duration 1h --prefix counter `+
+			`-o json --bootstrap-server "$1" > "$2"`, Binary(t), n.Addr, learned)
 	learn.WaitLine(t, "observing", time.Minute)
 	count("first")
 	learn.Signal(syscall.SIGINT)

@@ -109,7 +109,9 @@ func (c tokenClients) login(token *newToken) string {
 	return fmt.Sprint(resp.(*kmsg.MetadataResponse).Topics[0].ErrorCode)
 }
 
-func (c tokenClients) grant(user string, resource kmsg.ACLResourceType, name string, op kmsg.ACLOperation, via *kgo.Client) {
+func (c tokenClients) grant(user string, resource kmsg.ACLResourceType, name string, op kmsg.ACLOperation,
+	via *kgo.Client,
+) {
 	req := &kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{{ResourceType: resource, ResourceName: name,
 		ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral, Principal: "User:" + user, Host: "*", Operation: op,
 		PermissionType: kmsg.ACLPermissionTypeAllow}}}
@@ -142,7 +144,8 @@ func checkTokens(t *testing.T, super *kgo.Client, addr string) {
 	expect("validity", token.ExpiryTimestamp-token.IssueTimestamp, 3600000)
 	expect("lifetime", token.MaxTimestamp-token.IssueTimestamp, 7200000)
 	c.eventually("a login as the owner", "3", func() string { return c.login(token) })
-	c.eventually("a wrong password", "refused", func() string { return c.login(&newToken{TokenID: token.TokenID, HMAC: []byte{1}}) })
+	c.eventually("a wrong password", "refused",
+		func() string { return c.login(&newToken{TokenID: token.TokenID, HMAC: []byte{1}}) })
 	expect("a token by a token", int64(c.create(c.with(token), "", "User", -1).ErrorCode), 64)
 	expect("a renewal by a token", int64(renew(c.with(token), token.HMAC).ErrorCode), 64)
 	expect("a renewer that is no user", int64(c.create(app, "", "Group", -1).ErrorCode), 67)
