@@ -11,7 +11,9 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"chronik/actors/auth"
 	"chronik/actors/broker"
+	"chronik/actors/netio"
 	"chronik/protocol/config"
 )
 
@@ -45,8 +47,11 @@ func TestBannerNamesWhereItListens(t *testing.T) {
 func TestForeignBindAddr(t *testing.T) {
 	s := &config.Settings{BindAddr: "192.0.2.1", MetricsPort: 9093} // for documentation: no machine has it
 	n := &server{settings: s, log: slog.New(slog.DiscardHandler), metrics: metrics.NewSet()}
-	err := n.observe()
-	if err == nil {
+	var err error
+	if n.auth, err = auth.Open(netio.NewEnv(n.log, nil), s); err != nil {
+		t.Fatal(err)
+	}
+	if err = n.observe(); err == nil {
 		t.Fatal("it listens")
 	}
 	if text := refusal(err, s).Error(); !strings.HasPrefix(text, "--bind-addr 192.0.2.1: ") || strings.Contains(text, "--metrics-port") {
