@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -103,8 +104,12 @@ func (a *Access) contradiction() error {
 	return nil
 }
 
+// authorizers are Kafka's own authorizers, those of the ZooKeeper era included. They enforce the same ACLs.
+var authorizers = []string{StandardAuthorizer, "kafka.security.authorizer.AclAuthorizer",
+	"kafka.security.auth.SimpleAclAuthorizer"}
+
 func checkAuthorizer(name string, v value) error {
-	if v.text != "" && v.text != StandardAuthorizer {
+	if v.text != "" && !slices.Contains(authorizers, v.text) {
 		return refuse(name, "Invalid value %s for configuration %s: Java classes cannot be loaded; use %s", v.text, name,
 			StandardAuthorizer)
 	}

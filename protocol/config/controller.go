@@ -52,7 +52,8 @@ func (l *loader) kraft() {
 		return
 	}
 	quorum := l.properties["controller.quorum.voters"].value + l.properties["controller.quorum.bootstrap.servers"].value
-	_, listens := l.properties["listeners"]
+	listeners, listens := l.properties["listeners"]
+	listens = listens && listeners.origin != advertisedVariable
 	if listens && quorum != "" && bound.value == "" && strings.Contains(roles.value, "controller") {
 		l.fail("%s: controller.listener.names must name one of the listeners, but is %q", roles.origin,
 			l.properties["controller.listener.names"].value)

@@ -146,7 +146,7 @@ func (l *loader) readKafkaVariables() (shared map[string]setting) {
 			p.value = text
 		}
 		switch {
-		case v.serviceLink() || p.value == "" && (explicit || !emptyIsAValue(r)):
+		case v.serviceLink() || isSecretVariable(v.name) || p.value == "" && (explicit || !emptyIsAValue(r)):
 			continue
 		case !explicit && l.given.Env("KAFKA_CFG_"+name) != "":
 			unused = append(unused, v.name)

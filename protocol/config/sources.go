@@ -57,7 +57,10 @@ func (l *loader) readSources() error {
 	if err := l.readFile(); err != nil {
 		return err
 	}
+	l.deriveListeners()
+	l.readSecretVariables(shared)
 	l.putSharedVariables(shared)
+	l.warnOfImageUsers()
 	return nil
 }
 

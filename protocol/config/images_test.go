@@ -1,0 +1,80 @@
+package config
+
+import (
+	"io/fs"
+	"log/slog"
+	"strings"
+	"testing"
+)
+
+func TestListenersFromAdvertisedVariable(t *testing.T) {
+	const two = "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka:29092,HOST://localhost:9092 " +
+		"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:PLAINTEXT,HOST:PLAINTEXT "
+	const one = "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka:29092 "
+	const kraft = "KAFKA_NODE_ID=1 KAFKA_PROCESS_ROLES=broker,controller KAFKA_CONTROLLER_QUORUM_VOTERS=1@kafka:9093"
+	for _, c := range []struct{ flags, env, file, want string }{
+		{"", two, "", "PLAINTEXT://0.0.0.0:29092,HOST://0.0.0.0:9092"},
+		{"", one + kraft, "", "PLAINTEXT://0.0.0.0:29092"},
+		{"kafka-port=1 bind-addr=127.0.0.1", one, "", "PLAINTEXT://127.0.0.1:1"},
+		{"", one + "KAFKA_LISTENERS=PLAINTEXT://:2", "", "PLAINTEXT://0.0.0.0:2"},
+		{"", one, "listeners=PLAINTEXT://:3", "PLAINTEXT://0.0.0.0:3"},
+		{"", one, "port=4", "PLAINTEXT://0.0.0.0:4"},
+		{"", one, "kafka-port=5", "PLAINTEXT://0.0.0.0:5"},
+		{"", "", "advertised.listeners=PLAINTEXT://kafka:29092", "PLAINTEXT://0.0.0.0:9092"},
+		{"", "KAFKA_CFG_ADVERTISED_LISTENERS=PLAINTEXT://kafka:29092", "", "PLAINTEXT://0.0.0.0:9092"},
+	} {
+		s, _ := mustLoad(t, given(Standalone, c.flags, c.env, c.file))
+		if got := s.Kafka[keyListeners]; got != c.want || s.AdvertisedHost != "kafka" || s.AdvertisedPort != 29092 {
+			t.Errorf("%+v: listeners %s, %s", c, got, addresses(s))
+		}
+	}
+}
+
+func TestSecretVariables(t *testing.T) {
+	const secrets = "KAFKA_SSL_KEYSTORE_FILENAME=node.jks KAFKA_SSL_KEYSTORE_CREDENTIALS=creds "
+	const tls = "KAFKA_ADVERTISED_LISTENERS=SSL://kafka:9093 "
+	withFile := func(env string) Given {
+		g := given(Standalone, "", env, "")
+		g.ReadFile = func(name string) ([]byte, error) {
+			if name != "/etc/kafka/secrets/creds" {
+				return nil, fs.ErrNotExist
+			}
+			return []byte("changeit\n"), nil
+		}
+		return g
+	}
+	for env, want := range map[string]string{
+		tls + secrets: "/etc/kafka/secrets/node.jks changeit",
+		tls + secrets + "KAFKA_SSL_KEYSTORE_LOCATION=a KAFKA_CFG_SSL_KEYSTORE_PASSWORD=b": "a b",
+		secrets + "KAFKA_SSL_KEY_CREDENTIALS=missing":                                     " ",
+	} {
+		s, _ := mustLoad(t, withFile(env))
+		if got := s.Kafka["ssl.keystore.location"] + " " + s.Kafka["ssl.keystore.password"]; got != want {
+			t.Errorf("%s: got %q, want %q", env, got, want)
+		}
+	}
+	_, err := Load(withFile(tls + secrets + "KAFKA_SSL_KEY_CREDENTIALS=hunter2"))
+	if err == nil || !strings.Contains(err.Error(), "KAFKA_SSL_KEY_CRED") || strings.Contains(err.Error(), "hunter2") {
+		t.Errorf("missing password file: %v", err)
+	}
+}
+
+func TestImageUsers(t *testing.T) {
+	const users = "KAFKA_OPTS=-Djava.security.auth.login.config=jaas.conf KAFKA_CLIENT_USERS=app "
+	s, _ := mustLoad(t, given(Standalone, "", users+"KAFKA_LISTENERS=SASL_PLAINTEXT://:9092", ""))
+	wantWords(t, "warnings", noticesAt(s, slog.LevelWarn), "KAFKA_OPTS|KAFKA_CLIENT_USERS|--initial-users-file")
+	if s, _ = mustLoad(t, given(Standalone, "", users, "")); noticesAt(s, slog.LevelWarn) != "" {
+		t.Errorf("without SASL: %s", noticesAt(s, slog.LevelWarn))
+	}
+}
+
+func TestZooKeeperAuthorizers(t *testing.T) {
+	for _, class := range []string{"kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"} {
+		if _, b := mustLoad(t, given(Standalone, "", "", "authorizer.class.name="+class)); !b.Access.Authorize {
+			t.Errorf("%s does not turn ACLs on", class)
+		}
+	}
+	if _, err := Load(given(Standalone, "", "", "authorizer.class.name=com.example.AclAuthorizer")); err == nil {
+		t.Error("a custom authorizer was accepted")
+	}
+}
