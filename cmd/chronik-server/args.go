@@ -79,11 +79,7 @@ func (s *scan) option(args []string) (used int, err error) {
 		if !s.serves() {
 			return 0, nil // the command checks its own options
 		}
-		hint := config.NearestOption(name)
-		if hint != "" {
-			hint = "; did you mean --" + hint + "?"
-		}
-		return 0, usage("unknown option --%s%s", name, hint)
+		return 0, usage("unknown option --%s%s", name, optionHint(name))
 	}
 	if !inline {
 		switch {
@@ -138,9 +134,12 @@ func known(command string) bool {
 }
 
 func suggest(word string) string {
+	if hint, ok := kafkaHabits[word]; ok {
+		return "; " + hint
+	}
 	best := ""
 	for _, c := range commandNames {
-		if strings.HasPrefix(c, word) || strings.Contains(c, word) {
+		if strings.Contains(c, word) || word == c+"s" {
 			best = c
 		}
 	}
