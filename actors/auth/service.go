@@ -211,8 +211,8 @@ func (s *Service) SetCurrent(im *cluster.Image) {
 	for _, l := range s.Listeners {
 		if l.Protocol.SASL() && len(l.fixed) == 0 &&
 			!slices.ContainsFunc(l.mechanisms, func(m *mechanism) bool { return !m.stored }) {
-			s.env.Log.Warn("no user can log in yet; run `chronik-server user create` on another listener, "+
-				"or start a new cluster with --initial-users-file", "listener", l.Name)
+			s.env.Log.Warn("no user can log in yet; --initial-users-file applies only to an empty data directory; "+
+				"see 'Locked out' in `chronik-server help security`", "listener", l.Name)
 		}
 	}
 }
@@ -242,5 +242,5 @@ func (s *Service) report(l *Listener, login Login) {
 		return
 	}
 	s.env.Log.Warn("authentication failed", "listener", l.Name, "remote", login.Remote, "mechanism", login.Mechanism,
-		"user", login.User, "error", fmt.Sprintf("%.1000s", login.Err), "suppressed", s.suppressed.Swap(0))
+		"user", login.User, "error", fmt.Sprintf("%.1000s", explain(login.Err)), "suppressed", s.suppressed.Swap(0))
 }

@@ -189,6 +189,7 @@ func TestMutualTLS(t *testing.T) {
 	s.logs("mechanism=TLS user=BILLING")
 	for cause, c := range map[string]*tls.Config{
 		"the peer does not use TLS":   nil,
+		"does not trust the node's":   pki.NewCA(t).Config(nil),
 		"provide a certificate":       s.ca.Config(nil),
 		"signed by unknown authority": s.ca.Config(pki.NewCA(t).Issue("app-billing")),
 		"certificate has expired":     s.ca.Config(s.ca.IssueUntil("app-billing", time.Now().Add(-time.Hour))),

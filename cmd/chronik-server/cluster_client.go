@@ -104,6 +104,9 @@ func (o *operator) meet() error {
 			good = append(good, strings.TrimSpace(a))
 		}
 	}
+	if len(good) == 0 && errors.Is(errs[0], kerr.SaslAuthenticationFailed) {
+		return fmt.Errorf("cannot log in at %s (SASL_AUTHENTICATION_FAILED); %s", o.seeds, o.credentials.Remedy(errs[0]))
+	}
 	if len(good) == 0 {
 		return fmt.Errorf("--bootstrap-server: cannot reach a cluster at %s (%w); %s", o.seeds, errs[0],
 			cmp.Or(o.credentials.Remedy(errs[0]), "use the Kafka address of a running node"))
