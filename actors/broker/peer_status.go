@@ -8,6 +8,20 @@ import (
 	"chronik/wal"
 )
 
+// peerRefusalTicks is how long a refusal explains a missing link. A node that is refused tries again every second.
+const peerRefusalTicks = 100
+
+// stillRefused reports whether the last refusal is why a peer is missing.
+func (b *Broker) stillRefused(p *peer) bool {
+	switch {
+	case p.refused == "":
+		return false
+	case p.up != nil:
+		return !p.byUs || p.up.ClusterID == "" // otherwise that was another node with its id
+	}
+	return p.out || b.ticks-p.refusedAt < peerRefusalTicks
+}
+
 // waitsFor returns what keeps the node from serving clients, or "".
 func (b *Broker) waitsFor() string {
 	if b.formed && b.node.View.Leader(wal.MetaGroup).Leader != kafka.NoNode {
@@ -16,7 +30,7 @@ func (b *Broker) waitsFor() string {
 	var missing, refusals []string
 	for _, p := range b.peers.sorted() {
 		switch {
-		case p.refused != "" && (!p.byUs || p.up == nil || p.up.ClusterID == ""): // that was another node with its id
+		case b.stillRefused(p):
 			refusals = append(refusals, p.refused)
 		case p.up == nil && *p.addr.Load() != "": // without an address, nobody dials it
 			missing = append(missing, p.whereabouts())

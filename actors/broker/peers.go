@@ -72,6 +72,7 @@ type peer struct {
 	since      uint64                 // the tick at which the link came up, or was created
 	warnAt     uint64                 // the tick at which a lost link becomes a warning; 0: none
 	refused    string                 // why there is no link
+	refusedAt  uint64                 // the tick of the last refusal
 	byUs       bool                   // this node refused the peer, not the other way round
 	out        bool                   // the peer refused this node because it is no longer a member
 	said       wal.DirectoryID        // the new directory of a peer that has lost its old one
@@ -377,7 +378,10 @@ func (b *Broker) peerRefused(m *message.PeerRefused) {
 	if p == nil {
 		p = b.peers.byID[peerlink.Anybody] // the link to --join learns the node's id before the broker does
 	}
-	if p == nil || p.refused == m.Why {
+	if p == nil {
+		return
+	}
+	if p.refusedAt = b.ticks; p.refused == m.Why {
 		return
 	}
 	p.refused, p.byUs, p.out = m.Why, m.ByUs, m.Out

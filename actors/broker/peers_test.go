@@ -37,6 +37,24 @@ func TestJoinRefused(t *testing.T) {
 	}
 }
 
+// TestRefusalExpires: once the refused node has gone, the status says again which node is missing.
+func TestRefusalExpires(t *testing.T) {
+	p := &peer{id: 2}
+	p.addr.Store(new("b:5001"))
+	b := &Broker{o: Options{Settings: &config.Settings{}}, log: slog.New(slog.DiscardHandler),
+		peers: peers{byID: map[kafka.NodeID]*peer{p.id: p}}}
+	refusal := &message.PeerRefused{Node: 2, Why: "wrong secret", ByUs: true}
+	for range 3 {
+		b.peerRefused(refusal)
+		if b.ticks += peerRefusalTicks - 1; !strings.Contains(b.waitsFor(), refusal.Why) {
+			t.Errorf("while it is refused: %s", b.waitsFor())
+		}
+	}
+	if b.ticks++; !strings.Contains(b.waitsFor(), "waiting for node 2") {
+		t.Errorf("after it has gone: %s", b.waitsFor())
+	}
+}
+
 // TestNobodyToWaitFor: a node whose flags neither let it form a cluster nor name another node says so,
 // instead of waiting silently.
 func TestNobodyToWaitFor(t *testing.T) {
