@@ -90,6 +90,8 @@ type Node struct {
 	Metrics *metrics.Set
 	// Audit takes security events. It is nil if the node has neither an authorizer nor an audit log.
 	Audit *audit.Log
+	// Inspector answers message.Inspect. It is nil if the node has no console.
+	Inspector atomic.Pointer[actor.PID]
 	// Replicas is the number of partition replicas on this node, which share the limits on memory. Only the
 	// broker actor changes it.
 	Replicas atomic.Int64

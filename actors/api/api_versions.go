@@ -19,6 +19,7 @@ const ReleaseTag = 0x43484b // above all tags that Kafka uses
 // apiVersions answers ApiVersions with the rows of the registry and the cluster's features.
 func apiVersions(c *Call) {
 	req := c.Request.(*kmsg.ApiVersionsRequest)
+	c.noteClientID()
 	resp := kmsg.NewPtrApiVersionsResponse()
 	if req.Version >= 3 {
 		if !softwareName.MatchString(req.ClientSoftwareName) || !softwareName.MatchString(req.ClientSoftwareVersion) {

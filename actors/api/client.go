@@ -44,6 +44,7 @@ type Client struct {
 	// Session is the state of the client's authentication.
 	Session *auth.Session
 
+	id       string // client id of the ApiVersions request
 	sessions sessions
 	shares   shareSessions
 	topics   topicConfigs

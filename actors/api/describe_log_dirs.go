@@ -10,6 +10,9 @@ import (
 // describeLogDirs answers DescribeLogDirs 1-5 with this node's only log directory and the replicas in it.
 func describeLogDirs(c *Call) {
 	req := c.Request.(*kmsg.DescribeLogDirsRequest)
+	if c.inspect(req) {
+		return
+	}
 	im := c.Image()
 	resp := kmsg.NewPtrDescribeLogDirsResponse()
 	dir := kmsg.NewDescribeLogDirsResponseDir()

@@ -25,6 +25,9 @@ func (l *Leadership) Epoch() kafka.LeaderEpoch { return kafka.LeaderEpoch(l.Term
 // View is what a node knows of the cluster. Reads take no locks, and each field has one writer (see
 // doc.go).
 type View struct {
+	// Connections has the *actor.PID of each client connection as a key. Each adds and removes its own.
+	Connections sync.Map
+
 	NodeID       kafka.NodeID
 	meanwhile    func()
 	image        atomic.Pointer[Image]

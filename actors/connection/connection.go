@@ -90,6 +90,8 @@ func (c *Connection) Receive(ctx actor.Context) {
 		c.woken()
 	case *drained:
 		c.flush()
+	case *message.DescribeConnection:
+		m.Send(ctx, c.client.Describe(m))
 	case message.Reply:
 		c.replied(m)
 	case *ended:
@@ -112,6 +114,7 @@ func (c *Connection) monotonic() time.Duration { return c.node.Env.Clock.Monoton
 func (c *Connection) started() {
 	c.self = c.ctx.Self()
 	c.client = api.NewClient(c.node, c.shared.Shared, c.socket.LocalAddr(), c.socket.RemoteAddr())
+	c.node.View.Connections.Store(c.self, nil)
 	c.secure()
 	cfg := c.node.Config()
 	if n := c.shared.open.Add(1); n > maxConnections(cfg, c.node.Budget) {
@@ -239,6 +242,7 @@ func (c *Connection) stopped() {
 		c.disarm()
 	}
 	if c.client != nil {
+		c.node.View.Connections.Delete(c.self)
 		c.client.Close(func(to *actor.PID, m any) { c.ctx.Send(to, m) })
 	}
 	if c.counted {

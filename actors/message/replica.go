@@ -193,6 +193,7 @@ type DescribeReplicaReply struct {
 	LogEnd        kafka.Offset
 	LogStart      kafka.Offset
 	SizeBytes     int64
+	Commit        wal.Index
 	Voters        []VoterState // leader only
 	Producers     []ProducerInfo
 }

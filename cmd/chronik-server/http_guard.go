@@ -11,6 +11,7 @@ import (
 
 	"chronik/actors/api"
 	"chronik/actors/auth"
+	"chronik/cmd/chronik-server/console"
 	"chronik/protocol/acl"
 )
 
@@ -23,7 +24,7 @@ type authorizer func(http.ResponseWriter, *http.Request) bool
 // authorizeHTTP is the node's authorizer.
 func (n *server) authorizeHTTP(w http.ResponseWriter, r *http.Request) bool {
 	metrics := r.URL.Path == "/metrics"
-	if !n.auth.Authenticates() || metrics && !n.settings.MetricsAuth {
+	if console.Owns(r.URL.Path) || !n.auth.Authenticates() || metrics && !n.settings.MetricsAuth {
 		return true
 	}
 	operation := acl.Alter

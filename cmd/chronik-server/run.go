@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -102,6 +103,7 @@ type server struct {
 	runtime  *actors.Runtime
 	handle   *broker.Handle
 	observer *observer
+	console  http.Handler // set before started
 	auth     *auth.Service
 	started  atomic.Pointer[broker.Handle] // handle, for other goroutines
 }
@@ -150,6 +152,7 @@ func (n *server) start() error {
 		return err
 	}
 	registerClusterMetrics(n.handle.Node)
+	n.startConsole()
 	n.started.Store(n.handle)
 	return nil
 }
@@ -178,7 +181,7 @@ func (n *server) observe() (err error) {
 		return nil
 	}
 	addr := net.JoinHostPort(s.BindAddr, strconv.Itoa(s.MetricsPort))
-	n.observer, err = startObserver(addr, n.metrics, n.log, n.ready, n.routeFaults, n.auth.HTTPConfig(), n.authorizeHTTP)
+	n.observer, err = startObserver(addr, n.metrics, n.log, n.ready, n.routes, n.auth.HTTPConfig(), n.authorizeHTTP)
 	if err != nil {
 		return &broker.ListenError{Flag: "--metrics-port", Addr: addr, Err: err}
 	}
@@ -223,6 +226,7 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 	if n.observer != nil {
 		fmt.Fprintf(w, "  Metrics:       %s://%s/metrics (also /healthz, /readyz)\n", n.observer.Scheme,
 			reachable(n.observer.Addr, "localhost"))
+		n.printConsole(w)
 	}
 	fmt.Fprintf(w, "  Data:          %s\n", s.DataDir)
 	fmt.Fprintf(w, "  Settings:      %s\n", settingsSources(s))

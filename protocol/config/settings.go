@@ -53,6 +53,10 @@ type Settings struct {
 	// MetricsTLS encrypts the HTTP port. With MetricsAuth, /metrics needs a user.
 	MetricsTLS, MetricsAuth bool
 
+	// Console is "" for ConsoleOn. ConsoleHosts are further names of the HTTP port.
+	Console      ConsoleMode
+	ConsoleHosts []string
+
 	// In a raft-cluster only.
 	RaftAddr  string
 	Peers     []Peer

@@ -1,0 +1,90 @@
+// Routing and login. All state of a page is in the fragment of its address, so links can be shared.
+
+import {api, session, setToken, withQuery} from './api.js';
+import {accessPage, clientsPage} from './access.js';
+import {groupPage, groupsPage} from './groups.js';
+import {insidePage} from './inside.js';
+import {overviewPage} from './overview.js';
+import {topicPage, topicsPage} from './topics.js';
+import {badge, button, empty, failure, field, fill, form, h, heading, input, link, muted, notice, redraw} from './ui.js';
+
+const sections = {Overview: '/', Topics: '/topics', Groups: '/groups', Clients: '/clients', Access: '/access',
+  Inside: '/inside'};
+const pages = new Map([
+  ['/', ['Overview', overviewPage]],
+  ['/topics', ['Topics', topicsPage]],
+  ['/topic', ['Topics', topicPage]],
+  ['/groups', ['Groups', groupsPage]],
+  ['/group', ['Groups', groupPage]],
+  ['/clients', ['Clients', clientsPage]],
+  ['/access', ['Access', accessPage]],
+  ['/inside', ['Inside', insidePage]],
+]);
+const notFound = () => [heading('Not found'), empty('There is no such page. ', link('/', {}, 'Go to the overview'))];
+
+const main = document.querySelector('main');
+let open;
+
+function loginPage() {
+  const exposed = !isSecureContext &&
+    notice('warning', 'This connection is not encrypted, so the network can read your password. See --metrics-tls.');
+  return h('div.card.login', form([
+    heading('Log in'), muted('Use the name and password of a Kafka user.'), exposed,
+    field('User', input('user', {required: true, autocomplete: 'username'})),
+    field('Password', input('password', {required: true, type: 'password', autocomplete: 'current-password'})),
+  ], h('button.primary', {type: 'submit'}, 'Log in'), async body => {
+    setToken((await api('POST', '/session', {body})).token);
+    await start();
+  }));
+}
+
+async function logOut() {
+  await api('DELETE', '/session').catch(failure);
+  setToken(null);
+  await start();
+}
+
+function show() {
+  open?.abort();
+  open = new AbortController();
+  document.querySelectorAll('dialog').forEach(dialog => dialog.close());
+  const [path, search] = (location.hash.slice(1) || '/').split(/\?(.*)/s);
+  const [section, page] = pages.get(path) ?? ['', notFound];
+  const locked = session.login_required && !session.user;
+  redraw(document.querySelector('header nav'), !locked && Object.entries(sections).map(([name, to]) =>
+    h('a', {href: `#${to}`, 'aria-current': name === section && 'page'}, name)));
+  fill(document.getElementById('account'), session.read_only && badge('Read-only'),
+    session.user !== '' && [muted(session.user), button('Log out', logOut, 'link')]);
+  const view = {
+    signal: open.signal, query: Object.fromEntries(new URLSearchParams(search)), onUpdate: [], reload: show,
+    /** Changes the address and repeats the page's requests, without building the page again. */
+    update(change) {
+      if (view.signal.aborted) return;
+      history.replaceState(null, '', `#${withQuery(path, Object.assign(view.query, change))}`);
+      view.onUpdate.forEach(f => f());
+    },
+  };
+  fill(main, locked ? loginPage() : page(view));
+  (locked ? main.querySelector('input') : main).focus({preventScroll: true});
+}
+
+async function start() {
+  try {
+    Object.assign(session, await api('GET', '/session'));
+  } catch (error) {
+    fill(main, failure(error), h('div', button('Try again', start)));
+    return;
+  }
+  show();
+}
+
+addEventListener('hashchange', () => {
+  show();
+  scrollTo(0, 0);
+});
+addEventListener('logged-out', () => {
+  Object.assign(session, {login_required: true, user: ''});
+  setToken(null);
+  show();
+});
+start();

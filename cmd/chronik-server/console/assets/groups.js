@@ -1,0 +1,101 @@
+import {api} from './api.js';
+import {History, chart} from './chart.js';
+import {action, ask, badge, card, count, duration, empty, field, fill, go, h, heading, input, instant, link, listing,
+  live, muted, notice, pager, plural, searchBox, select, table, tiles, time, toast, topicLink} from './ui.js';
+
+const state = g => badge(g.state, {Stable: 'ok', Empty: '', Dead: ''}[g.state] ?? 'warning');
+
+export function groupsPage(view) {
+  return [heading('Groups', searchBox(view, 'Search groups')), listing(view, '/groups', [
+    ['Name', g => link('/group', {id: g.name}, g.name || '(empty id)')],
+    ['State', state],
+    ['Type', g => g.type],
+    ['Coordinator', g => `node ${g.coordinator}`],
+    ['Lag', g => count(g.lag), 'number'],
+  ], () => 'No groups yet. One appears when a consumer joins it or commits an offset.')];
+}
+
+function resetOffsets(view, id) {
+  const to = select('to', [['start', 'The start'], ['end', 'The end'], ['offset', 'An offset'], ['time', 'A time']]);
+  const extra = h('div.stack');
+  to.addEventListener('change', () => fill(extra, {
+    offset: field('Offset', input('offset', {type: 'number', min: 0, required: true})),
+    time: field('Time', input('time', {type: 'datetime-local', step: 1, required: true})),
+  }[to.value]));
+  const send = body => api('POST', '/group/reset', {query: {id}, body});
+  ask('Reset offsets', 'Show plan', [
+    field('Move to', to), extra, field('Topic', input('topic', {placeholder: 'All topics of the group'})),
+  ], async values => {
+    const body = {topic: values.topic, to: values.to === 'time' ? instant(values.time) : values.offset ?? values.to};
+    const plan = await send(body), shown = plan.changes.slice(0, 200);
+    ask('Apply this plan?', 'Apply', [
+      plan.members > 0 && notice('warning', `The group has ${plural(plan.members, 'member')}. Stop them first.`),
+      card(null, table([
+        ['Topic', c => c.topic], ['Partition', c => c.partition, 'number'],
+        ['Current', c => count(c.current), 'number'], ['New', c => h('b', count(c.new)), 'number'],
+      ], shown)),
+      shown.length < plan.changes.length && muted(`and ${plural(plan.changes.length - shown.length, 'more partition')}`),
+    ], async () => {
+      await send({...body, apply: true});
+      toast('Offsets reset');
+      view.update({});
+    }, 'danger');
+  });
+}
+
+function deleteGroup(id) {
+  ask(`Delete ${id}`, 'Delete', h('p', 'This deletes the group and its offsets. It cannot be undone.'), async () => {
+    await api('DELETE', '/group', {query: {id}});
+    toast('Group deleted');
+    go('/groups');
+  }, 'danger');
+}
+
+function assignment(member) {
+  const topics = [...Map.groupBy(member.assignment, p => p.topic)];
+  if (topics.length === 0) return muted('none');
+  return topics.map(([topic, all]) => h('div', topicLink(topic), ` ${all.map(p => p.partition).join(', ')}`));
+}
+
+function timeline(history) {
+  if (history.rebalances.length === 0) return empty(`No rebalances since ${time(history.since)}.`);
+  const outcome = e => e.took_ms === -1 ? 'in progress' :
+    `took ${duration(e.took_ms / 1000)} · epoch ${e.epoch} · ${plural(e.members, 'member')}`;
+  return h('ol.timeline', history.rebalances.toReversed().map(e => h(e.took_ms === -1 ? 'li.warning' : 'li',
+    h('div', e.why), (e.also ?? []).map(text => h('div', `and ${text}`)),
+    e.left_out > 0 && h('div', `and ${e.left_out} more`), muted(`${time(e.began)} · ${outcome(e)}`))));
+}
+
+export function groupPage(view) {
+  const {id = ''} = view.query;
+  const history = new History(`lag:${id}`), lag = chart(view, 'Lag in records', history, {Lag: 1},
+    n => Number.isInteger(n) ? count(n) : '');
+  return [
+    heading(id || '(empty id)', action('Reset offsets', () => resetOffsets(view, id)),
+      action('Delete group', () => deleteGroup(id), 'danger')),
+    live(view, '/group', () => ({id, page: view.query.page}), g => {
+      history.add(g.lag);
+      lag.update();
+      return [
+        g.history?.waiting && notice('warning', `The rebalance is waiting for ${g.history.waiting.join('; ')}.`),
+        tiles({State: g.state, Type: g.type, Members: count(g.member_count), 'Lag in records': count(g.lag),
+          'Lag in time': duration(g.lag_seconds)}),
+        lag,
+        card('Members', table([
+          ['Client', m => m.client_id], ['Host', m => m.host.replace(/^\//, '')],
+          ['Member', m => m.instance_id || m.id], ['Assignment', assignment, 'wrap'],
+        ], g.members, g.member_count ? 'The members are on earlier pages.' : 'No consumer is connected.')),
+        card('Offsets', table([
+          ['Topic', o => topicLink(o.topic)],
+          ['Partition', o => o.partition, 'number'],
+          ['Offset', o => o.offset < 0 ? count(o.offset) :
+            link('/topic', {name: o.topic, partition: o.partition, from: o.offset}, count(o.offset)), 'number'],
+          ['End offset', o => count(o.end_offset), 'number'],
+          ['Lag', o => count(o.lag), 'number'],
+          ['Lag in time', o => duration(o.lag_seconds), 'number'],
+        ], g.offsets, 'No committed offsets.'), pager(view, g)),
+        g.history && card('Rebalances', timeline(g.history)),
+      ];
+    }),
+  ];
+}

@@ -1,0 +1,207 @@
+// Elements that all pages use. Strings only ever become text nodes.
+
+import {Failure, api, pause, session, withQuery} from './api.js';
+
+// Control characters and bidirectional overrides could disguise a name.
+const invisible = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g;
+const visible = text => text.replace(invisible, c => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`);
+
+export function fill(element, ...children) {
+  element.replaceChildren(...children.flat(Infinity).filter(c => c != null && c !== false)
+    .map(c => c instanceof Node ? c : visible(String(c))));
+  return element;
+}
+
+/** h('a.class', {href}, child...) builds an element. */
+export function h(name, ...rest) {
+  const [tag, ...classes] = name.split('.');
+  const element = document.createElement(tag);
+  element.classList.add(...classes.filter(Boolean));
+  for (const [key, value] of Object.entries(rest[0]?.constructor === Object ? rest.shift() : {})) {
+    if (key.startsWith('on')) element.addEventListener(key.slice(2), value);
+    else if (value != null && value !== false) element.setAttribute(key, value);
+  }
+  return fill(element, rest);
+}
+
+const unknown = '–';
+const known = n => n != null && n >= 0;
+const short = n => Number(n.toPrecision(3));
+export const count = n => known(n) ? n.toLocaleString('en-US') : unknown;
+export const plural = (n, word) => `${count(n)} ${word}${n === 1 ? '' : 's'}`;
+export const rate = n => known(n) ? `${bytes(n)}/s` : unknown;
+export const sum = (items, of) => items.reduce((total, item) => total + of(item), 0);
+
+export function bytes(n) {
+  if (!known(n)) return unknown;
+  const power = Math.max(0, Math.min(4, Math.floor(Math.log10(n) / 3)));
+  return `${short(n / 1000 ** power)} ${['B', 'kB', 'MB', 'GB', 'TB'][power]}`;
+}
+
+export function duration(seconds) {
+  if (!known(seconds)) return unknown;
+  const [size, unit] = [[86400, 'd'], [3600, 'h'], [60, 'min'], [1, 's']].find(([s]) => seconds >= s) ?? [0.001, 'ms'];
+  return seconds === 0 ? '0' : `${short(seconds / size)} ${unit}`;
+}
+
+export const time = at => new Date(at).toLocaleString('sv-SE');
+
+/** Turns the value of a datetime-local input into the API's form. */
+export function instant(text) {
+  if (Number.isNaN(Date.parse(text))) throw new Failure('Enter a date and a time.');
+  return new Date(text).toISOString();
+}
+
+export const link = (path, query, ...text) => h('a', {href: `#${withQuery(path, query)}`}, text);
+export const topicLink = name => link('/topic', {name}, name);
+export const go = (path, query) => { location.hash = withQuery(path, query); };
+export const badge = (text, tone = '') => h(`span.badge.${tone}`, text);
+export const muted = text => h('span.muted', text);
+export const empty = (...text) => h('p.empty', text);
+export const notice = (tone, ...text) => h(`div.notice.${tone}`, {role: tone === 'ok' ? 'status' : 'alert'}, text);
+export const card = (title, ...content) => h('section.card', title && h('h2', title), content);
+export const button = (text, onclick, style = '') => h(`button.${style}`, {type: 'button', onclick}, text);
+/** A button that changes something. A read-only console has none. */
+export const action = (...args) => !session.read_only && button(...args);
+export const missing = gaps => gaps?.length > 0 && notice('warning', `Not shown: ${gaps.join('; ')}.`);
+export const tiles = values => h('div.tiles',
+  Object.entries(values).map(([name, value]) => h('div.card.padded', muted(name), h('b', value))));
+export const field = (label, control) => h('label.field', h('span', label), control);
+export const input = (name, attributes) => h('input', {name, autocomplete: 'off', ...attributes});
+export const select = (name, options, chosen) => h('select', {name},
+  options.map(([value, text]) => h('option', {value, selected: value === chosen}, text)));
+export const tabs = (path, query, names, current) => h('nav', {'aria-label': 'Views'}, names.map(name => {
+  const tab = name.toLowerCase();
+  return h('a', {href: `#${withQuery(path, {...query, tab})}`, 'aria-current': tab === current && 'page'}, name);
+}));
+
+export function heading(title, ...controls) {
+  document.title = `${visible(title)} · Chronik`;
+  return h('div.bar', h('h1', title), controls);
+}
+
+let toastTimer;
+export function toast(text) {
+  const element = fill(document.getElementById('toast'), text);
+  clearTimeout(toastTimer);
+  toastTimer = setTimeout(() => fill(element), 4000);
+}
+
+export function failure(error) {
+  if (!(error instanceof Failure)) throw error;
+  return error.status === 403 ? notice('warning', `Not allowed. ${error.message}`) : notice('critical', error.message);
+}
+
+/** columns are [title, cell(row), class]. */
+export function table(columns, rows, whenEmpty) {
+  if (rows.length === 0) return empty(whenEmpty);
+  return h('div.scroll', h('table.table',
+    h('thead', h('tr', columns.map(([title, , style = '']) => h(`th.${style}`, {scope: 'col'}, title)))),
+    h('tbody', rows.map(row => h('tr', columns.map(([, cell, style = '']) => h(`td.${style}`, cell(row))))))));
+}
+
+export function pager(view, {page, pages, total}) {
+  const step = (text, to) => h('button', {type: 'button', disabled: to < 0 || to >= pages,
+    onclick: () => view.update({page: to || ''})}, text);
+  return pages > 1 && h('div.bar.end.pager', muted(`Page ${page + 1} of ${count(pages)} · ${count(total)} in all`),
+    step('Previous', page - 1), step('Next', page + 1));
+}
+
+export function searchBox(view, label) {
+  let timer;
+  return input('q', {type: 'search', placeholder: label, 'aria-label': label, value: view.query.q, oninput: event => {
+    clearTimeout(timer);
+    timer = setTimeout(() => view.update({q: event.target.value, page: ''}), 200);
+  }});
+}
+
+/** Replaces content, and keeps the keyboard focus and the scroll positions where they were. */
+export function redraw(element, ...content) {
+  const focusable = () => [...element.querySelectorAll('a, button')];
+  const focused = focusable().indexOf(document.activeElement);
+  const scrolled = [...element.querySelectorAll('.scroll')].map(e => e.scrollLeft);
+  fill(element, content);
+  focusable()[focused]?.focus({preventScroll: true});
+  element.querySelectorAll('.scroll').forEach((e, i) => { e.scrollLeft = scrolled[i] ?? 0; });
+}
+
+/** Shows draw(response) of a GET request, and repeats it while the view is open and the tab is visible. */
+export function live(view, path, query, draw, every = 5000) {
+  const problem = h('div.stack'), content = h('div.stack', empty('Loading…'));
+  let running, loaded = false;
+  const start = async () => {
+    running?.abort();
+    running = new AbortController();
+    const signal = AbortSignal.any([view.signal, running.signal]);
+    for (let round = 0; ; round++) {
+      try {
+        const data = await api('GET', path, {query: query(), signal});
+        if (signal.aborted) return;
+        const drawn = draw(data);
+        if (!loaded || round === 0 || getSelection().isCollapsed) redraw(content, drawn);
+        fill(problem, missing(data.missing));
+        loaded = true;
+      } catch (error) {
+        if (signal.aborted) return;
+        fill(problem, failure(error));
+        const final = error.status >= 400 && error.status < 500;
+        if (!loaded || final) fill(content);
+        if (final) return;
+      }
+      await pause(round === 0 ? Math.min(every, 1500) : every, signal); // a rate needs a second reading
+    }
+  };
+  view.onUpdate.push(start);
+  start();
+  return h('div.stack', problem, content);
+}
+
+/** A searchable, paged table. */
+export function listing(view, path, columns, whenEmpty) {
+  return live(view, path, () => ({q: view.query.q, page: view.query.page}), data => card(null,
+    table(columns, data.items, view.query.q ? 'Nothing matches the search.' : whenEmpty(data)), pager(view, data)));
+}
+
+export function modal(style, ...content) {
+  const dialog = h(`dialog.${style}`, {onclose: () => dialog.remove()}, content);
+  dialog.setAttribute('aria-label', dialog.querySelector('h2').textContent);
+  document.body.append(dialog);
+  dialog.showModal();
+  return dialog;
+}
+
+/** A form that calls submit(values), and shows its failure. */
+export function form(content, buttons, submit) {
+  const problem = h('div.stack');
+  const element = h('form.stack', {onsubmit: async event => {
+    event.preventDefault();
+    const go = element.querySelector('[type=submit]');
+    go.disabled = true;
+    try {
+      await submit(Object.fromEntries(new FormData(element)));
+    } catch (error) {
+      fill(problem, failure(error));
+    }
+    go.disabled = false;
+  }}, content, problem, h('div.bar.end', buttons));
+  return element;
+}
+
+/** A form in a dialog, which closes when submit succeeds. */
+export function ask(title, verb, content, submit, style = 'primary') {
+  const buttons = [button('Cancel', () => dialog.close()), h(`button.${style}`, {type: 'submit'}, verb)];
+  const dialog = modal('', form([h('h2', title), content], buttons, async values => {
+    await submit(values);
+    dialog.close();
+  }));
+  return dialog;
+}
+
+/** Parses lines of NAME=VALUE. */
+export function pairs(text) {
+  return text.split(/\r?\n/).filter(line => line.trim()).map(line => {
+    const at = line.indexOf('=');
+    if (at < 1) throw new Failure(`Write each line as NAME=VALUE: ${line}`);
+    return [line.slice(0, at).trim(), line.slice(at + 1)];
+  });
+}

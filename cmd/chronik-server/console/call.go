@@ -1,0 +1,187 @@
+package console
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"mime"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/protocol/config"
+)
+
+const (
+	pageSize = 50
+	// maxGaps bounds the list of what a response lacks.
+	maxGaps = 20
+)
+
+// call is one API request.
+type call struct {
+	ctx     context.Context
+	console *Console
+	route   *route
+	r       *http.Request
+
+	session *session
+	cl      *kgo.Client
+	adm     *kadm.Client
+	admin   *admin.Client
+	cleanup []func()
+
+	mu   sync.Mutex
+	gaps []string
+}
+
+// admit checks a request, and gives it its user's client.
+func (c *call) admit() error {
+	if c.route.method != http.MethodGet && !c.route.public && c.console.Settings.Console == config.ConsoleReadOnly {
+		return refuse(http.StatusForbidden, "the console is read-only (--console read-only)")
+	}
+	for name := range c.r.URL.Query() {
+		if !slices.Contains(c.route.params, name) {
+			return invalid("unknown parameter %q; this endpoint takes %q", name, c.route.params)
+		}
+	}
+	if c.route.public {
+		return nil
+	}
+	if err := c.authenticate(); err != nil {
+		return err
+	}
+	if err := c.console.checkHostRules(c.session.principal(), c.r.RemoteAddr); err != nil {
+		return err
+	}
+	if err := c.take(c.console.requests); err != nil {
+		return err
+	}
+	return c.connect()
+}
+
+// take holds a slot until the call ends. It waits only briefly, since a waiting request holds a connection.
+func (c *call) take(s slots) error {
+	ctx, cancel := c.brief()
+	defer cancel()
+	select {
+	case s <- struct{}{}:
+		c.cleanup = append(c.cleanup, func() { <-s })
+		return nil
+	case <-ctx.Done():
+		return refuse(http.StatusServiceUnavailable, "too many requests at a time; try again")
+	}
+}
+
+func (c *call) finish() {
+	for _, f := range slices.Backward(c.cleanup) {
+		f()
+	}
+}
+
+// brief returns the context for a part that the response can do without.
+func (c *call) brief() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(c.ctx, partTimeout)
+}
+
+// optional runs such parts at the same time, and notes the failed ones under their names.
+func (c *call) optional(parts map[string]func(context.Context) error) {
+	ctx, cancel := c.brief()
+	defer cancel()
+	var all sync.WaitGroup
+	for name, part := range parts {
+		all.Go(func() { c.lacks(name, part(ctx)) })
+	}
+	all.Wait()
+}
+
+// lacks notes that the response lacks something, if err is set.
+func (c *call) lacks(what string, err error) {
+	if err == nil {
+		return
+	}
+	text := fmt.Sprintf("%s: %s", what, describe(err))
+	if statusOf(err) == http.StatusForbidden {
+		text = what + ": not allowed for this user"
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.gaps) < maxGaps && !slices.Contains(c.gaps, text) {
+		c.gaps = append(c.gaps, text)
+	}
+}
+
+// partial is part of each response that is given although some of it could not be read.
+type partial struct {
+	Missing []string `json:"missing"`
+}
+
+func (c *call) partial() partial {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	slices.Sort(c.gaps)
+	return partial{append([]string{}, c.gaps...)}
+}
+
+func (c *call) query(name string) string {
+	if !slices.Contains(c.route.params, name) {
+		panic("BUG: " + c.route.path + " reads the undeclared parameter " + name)
+	}
+	return c.r.URL.Query().Get(name)
+}
+
+// number parses a parameter that is not negative and fits into bits.
+func number(name, text string, bits int) (int64, error) {
+	n, err := strconv.ParseInt(text, 10, bits)
+	if err != nil || n < 0 {
+		return 0, invalid("invalid %s %q; use a whole number from 0", name, text)
+	}
+	return n, nil
+}
+
+func (c *call) decode(into any) error {
+	// A form of another site cannot send this type.
+	if t, _, _ := mime.ParseMediaType(c.r.Header.Get("Content-Type")); t != "application/json" {
+		return refuse(http.StatusUnsupportedMediaType, "send the body with Content-Type: application/json")
+	}
+	d := json.NewDecoder(c.r.Body)
+	d.DisallowUnknownFields()
+	if err := d.Decode(into); err != nil {
+		return invalid("invalid body: %v", err)
+	}
+	return nil
+}
+
+// paging says which part of a list a response has. Pages count from 0.
+type paging struct {
+	Page  int `json:"page"`
+	Pages int `json:"pages"`
+	Total int `json:"total"`
+}
+
+// pageOf returns the requested page, or the last. If text is set, only items whose text contains q count.
+func pageOf[T any](c *call, all []T, text func(T) string) ([]T, paging, error) {
+	if text != nil {
+		q := strings.ToLower(c.query("q"))
+		all = slices.DeleteFunc(all, func(item T) bool { return !strings.Contains(strings.ToLower(text(item)), q) })
+	}
+	p := paging{Total: len(all), Pages: max(1, (len(all)+pageSize-1)/pageSize)}
+	if given := c.query("page"); given != "" {
+		n, err := number("page", given, 32)
+		if err != nil {
+			return nil, p, err
+		}
+		p.Page = min(int(n), p.Pages-1)
+	}
+	return slice(all, p.Page), p, nil
+}
+
+func slice[T any](all []T, page int) []T {
+	return present(all[min(len(all), page*pageSize):min(len(all), (page+1)*pageSize)])
+}

@@ -1,0 +1,228 @@
+package console
+
+import (
+	"context"
+	"embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"mime"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/actors"
+	"chronik/cmd/chronik-server/admin"
+	"chronik/protocol/config"
+)
+
+const (
+	apiPrefix = "/api/v1"
+	// maxRequests leaves some of the HTTP port's slots to /metrics. maxLogins and maxReaders are parts of it.
+	maxRequests = 12
+	maxLogins   = 4
+	maxReaders  = 2
+	maxBody     = 2 << 20
+
+	requestTimeout = 25 * time.Second
+	// partTimeout is how long a page waits for one node or one optional part.
+	partTimeout = 5 * time.Second
+
+	securityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+		"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; " +
+		"trusted-types 'none'"
+)
+
+//go:embed assets
+var assets embed.FS
+
+// Options are what the console needs of its node.
+type Options struct {
+	Settings *config.Settings
+	Node     *actors.Node
+	// Authenticates reports whether the node authenticates clients, which may change while it runs.
+	Authenticates func() bool
+}
+
+// Console is the HTTP handler of the paths that Owns reports.
+type Console struct {
+	Options
+	mux                       *http.ServeMux
+	sessions                  sessions
+	requests, logins, readers slots
+}
+
+// Owns reports whether a path belongs to the console, which does its own authentication.
+func Owns(path string) bool {
+	return path == "/" || strings.HasPrefix(path, "/assets/") || strings.HasPrefix(path, apiPrefix+"/")
+}
+
+// New returns the console of a started node, and gives the node its inspector.
+func New(o Options) *Console {
+	s := &Console{Options: o, mux: http.NewServeMux(),
+		requests: make(slots, maxRequests), logins: make(slots, maxLogins), readers: make(slots, maxReaders)}
+	if o.Settings.Console == config.ConsoleOff {
+		return s
+	}
+	startInspector(o.Node)
+	s.mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { serveAsset(w, r, "index.html") })
+	s.mux.HandleFunc("GET /assets/{name...}", func(w http.ResponseWriter, r *http.Request) {
+		serveAsset(w, r, r.PathValue("name"))
+	})
+	s.mux.HandleFunc("GET "+apiPrefix+"/openapi.json", func(w http.ResponseWriter, r *http.Request) {
+		serveAsset(w, r, "openapi.json")
+	})
+	for _, rt := range routes {
+		s.mux.HandleFunc(rt.method+" "+apiPrefix+rt.path, func(w http.ResponseWriter, r *http.Request) {
+			s.serveAPI(w, r, &rt)
+		})
+	}
+	s.mux.HandleFunc(apiPrefix+"/", func(w http.ResponseWriter, _ *http.Request) {
+		writeError(w, refuse(http.StatusNotFound, "no such endpoint or method; see %s/openapi.json", apiPrefix))
+	})
+	return s
+}
+
+func (s *Console) loginRequired() bool {
+	return s.Authenticates() || s.Node.View.Image().Security != nil
+}
+
+// Close ends all sessions.
+func (s *Console) Close() { s.sessions.closeAll() }
+
+func (s *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	h := w.Header()
+	h.Set("Content-Security-Policy", securityPolicy)
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Referrer-Policy", "no-referrer")
+	h.Set("Cross-Origin-Resource-Policy", "same-origin")
+	h.Set("Cross-Origin-Opener-Policy", "same-origin")
+	h.Set("Cache-Control", "no-store")
+	if s.Settings.Console == config.ConsoleOff {
+		writeError(w, refuse(http.StatusNotFound, "the console is turned off (--console off)"))
+	} else if err := s.checkOrigin(r); err != nil {
+		writeError(w, err)
+	} else {
+		s.mux.ServeHTTP(w, r)
+	}
+}
+
+func serveAsset(w http.ResponseWriter, r *http.Request, name string) {
+	data, err := fs.ReadFile(assets, "assets/"+name)
+	if err != nil {
+		http.NotFound(w, r)
+		return
+	}
+	// The system's table of types may be wrong, and a browser runs no module of another type.
+	types := map[string]string{"html": "text/html", "js": "text/javascript", "css": "text/css",
+		"json": "application/json", "svg": "image/svg+xml", "LICENSE": "text/plain"}
+	w.Header().Set("Content-Type", types[name[strings.LastIndexByte(name, '.')+1:]]+"; charset=utf-8")
+	_, _ = w.Write(data)
+}
+
+func (s *Console) serveAPI(w http.ResponseWriter, r *http.Request, rt *route) {
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+	defer cancel()
+	r.Body = http.MaxBytesReader(w, r.Body, maxBody)
+	c := &call{ctx: ctx, console: s, route: rt, r: r}
+	defer c.finish()
+	if err := c.admit(); err != nil {
+		writeError(w, err)
+		return
+	}
+	out, err := rt.handle(c)
+	if err != nil {
+		writeError(w, err)
+	} else if file, ok := out.(download); ok {
+		w.Header().Set("Content-Type", "application/octet-stream")
+		w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": file.name}))
+		_, _ = w.Write(file.data)
+	} else {
+		writeJSON(w, http.StatusOK, out)
+	}
+}
+
+// slots bounds how many of something run at a time.
+type slots chan struct{}
+
+// failure is the body of every response that is not 200.
+type failure struct {
+	Message string `json:"error"`
+	status  int
+}
+
+func (f *failure) Error() string { return f.Message }
+
+func refuse(status int, format string, args ...any) error {
+	return &failure{fmt.Sprintf(format, args...), status}
+}
+
+func invalid(format string, args ...any) error { return refuse(http.StatusBadRequest, format, args...) }
+
+// explained adds a broker's message to its error.
+func explained(err error, message string) error {
+	if e, ok := errors.AsType[*kerr.Error](err); ok && message != "" {
+		return &failure{e.Message + ": " + message, statusOf(err)}
+	}
+	return err
+}
+
+func statusOf(err error) int {
+	if f, ok := errors.AsType[*failure](err); ok {
+		return f.status
+	}
+	e, ok := errors.AsType[*kerr.Error](err)
+	switch {
+	case errors.Is(err, admin.ErrNotFound):
+		return http.StatusNotFound
+	case errors.Is(err, admin.ErrInvalid):
+		return http.StatusBadRequest
+	case errors.Is(err, admin.ErrConflict) || e == kerr.TopicAlreadyExists:
+		return http.StatusConflict
+	case !ok:
+		return http.StatusServiceUnavailable
+	case e == kerr.SaslAuthenticationFailed:
+		return http.StatusUnauthorized
+	case strings.HasSuffix(e.Message, "_AUTHORIZATION_FAILED"):
+		return http.StatusForbidden
+	case e == kerr.UnknownTopicOrPartition || e == kerr.GroupIDNotFound:
+		return http.StatusNotFound
+	case e.Retriable:
+		return http.StatusServiceUnavailable
+	}
+	return http.StatusBadRequest
+}
+
+func describe(err error) string {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return "timed out; a node may be down"
+	}
+	return err.Error()
+}
+
+func writeError(w http.ResponseWriter, err error) {
+	writeJSON(w, statusOf(err), failure{Message: describe(err)})
+}
+
+// writeJSON escapes what a terminal would act on, since the reader may be curl.
+func writeJSON(w http.ResponseWriter, status int, v any) {
+	data, err := json.Marshal(v)
+	if err != nil {
+		http.Error(w, "cannot encode the response: "+err.Error(), http.StatusInternalServerError)
+		return
+	}
+	var b strings.Builder
+	for _, r := range string(data) {
+		if r >= 0x7f && r <= 0x9f || r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069 {
+			_, _ = fmt.Fprintf(&b, `\u%04x`, r)
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_, _ = fmt.Fprintln(w, b.String())
+}

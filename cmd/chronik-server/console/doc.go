@@ -1,0 +1,18 @@
+// Package console is the web console and its JSON API under /api/v1.
+//
+// A handler has no access to the broker. It acts through a Kafka client that has logged in with the user's own
+// credentials (session.go, dial.go), so its requests pass the authorization gate, quotas and the audit log. What
+// Kafka's API cannot tell comes from each node's inspector (inspector.go), through a tagged DescribeLogDirs request.
+//
+// Invariants:
+//
+//  1. No request has more rights than its user has from the browser's address (hosts.go).
+//  2. Only a route whose method is GET runs in read-only mode, besides logging in and out. No GET changes anything.
+//  3. No request outlives its connection or requestTimeout. A search or tail is a series of bounded requests with a
+//     cursor, so the node keeps no state for it.
+//  4. Nothing runs without requests: a session's client is closed when it has been idle for clientIdle.
+//  5. Pages build elements and set their text. The content security policy forbids turning a string into markup.
+//
+// An endpoint is a row in routes.go; `go test -run OpenAPI -update` then rewrites assets/openapi.json. The pages are
+// plain JavaScript modules in assets.
+package console

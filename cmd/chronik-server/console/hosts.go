@@ -1,0 +1,95 @@
+package console
+
+import (
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+
+	"chronik/protocol/acl"
+)
+
+// checkOrigin keeps other websites out. One that points its own name at this node (DNS rebinding) fails on Host.
+func (s *Console) checkOrigin(r *http.Request) error {
+	host := strings.TrimSuffix((&url.URL{Host: r.Host}).Hostname(), ".")
+	if !s.answersTo(host) {
+		return refuse(http.StatusForbidden, "unknown host name %q; if it is this node's, add it to --console-hosts", host)
+	}
+	if !strings.HasPrefix(r.URL.Path, apiPrefix) {
+		return nil // links from other sites may open a page
+	}
+	site, origin := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Origin")
+	if site != "" && site != "same-origin" && site != "none" ||
+		origin != "" && origin != "https://"+r.Host && (origin != "http://"+r.Host || r.TLS != nil) {
+		return refuse(http.StatusForbidden, "requests from other sites are refused")
+	}
+	return nil
+}
+
+func (s *Console) answersTo(host string) bool {
+	if _, err := netip.ParseAddr(host); err == nil {
+		return true
+	}
+	machine, _ := os.Hostname()
+	names := append([]string{"localhost", machine}, s.Settings.ConsoleHosts...)
+	listeners, _ := s.Settings.Listeners()
+	for _, l := range listeners {
+		names = append(names, l.Host, l.AdvertisedHost)
+	}
+	return host != "" && slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, host) })
+}
+
+// checkHostRules refuses a user who would gain a right because brokers see this node's address instead of the
+// browser's: by escaping a Deny for the browser's address, or by meeting an Allow for the node's.
+func (s *Console) checkHostRules(principal, remote string) error {
+	access := &s.Node.Config().Access
+	if !access.Authorize || access.Policy.Super(principal) {
+		return nil
+	}
+	browser, _ := netip.ParseAddrPort(remote)
+	rules := s.Node.View.Image().Rules().ACLs.All()
+	if a := gainedRight(rules, principal, browser.Addr(), localAddresses); a != nil {
+		return refuse(http.StatusForbidden, "an ACL of %s names a host, and the console cannot act from your "+
+			"address; use a Kafka client, or a user whose ACLs apply to all hosts", principal)
+	}
+	return nil
+}
+
+func gainedRight(rules []acl.ACL, principal string, browser netip.Addr, local func() []netip.Addr) *acl.ACL {
+	var own []netip.Addr
+	for i, a := range rules {
+		if a.Host == acl.Wildcard || a.Principal != principal && a.Principal != acl.Everyone {
+			continue
+		}
+		host, err := netip.ParseAddr(a.Host)
+		if err != nil {
+			continue // matches no client
+		}
+		if own == nil {
+			own = local()
+		}
+		host = bare(host)
+		isBrowser := host == bare(browser)
+		isNode := own == nil || host.IsLoopback() || slices.Contains(own, host)
+		if a.Permission == acl.Deny && isBrowser || a.Permission == acl.Allow && isNode && !isBrowser {
+			return &rules[i]
+		}
+	}
+	return nil
+}
+
+func bare(a netip.Addr) netip.Addr { return a.WithZone("").Unmap() }
+
+// localAddresses returns nil if they are unknown.
+func localAddresses() (all []netip.Addr) {
+	addrs, _ := net.InterfaceAddrs()
+	for _, a := range addrs {
+		if p, err := netip.ParsePrefix(a.String()); err == nil {
+			all = append(all, bare(p.Addr()))
+		}
+	}
+	return all
+}

@@ -1,0 +1,219 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/cmd/chronik-server/admin"
+)
+
+type nodeView struct {
+	ID       int32      `json:"id"`
+	Address  string     `json:"address"`
+	Rack     string     `json:"rack"`
+	Online   bool       `json:"online"`
+	Leaders  int        `json:"leaders"`
+	Replicas int        `json:"replicas"`
+	Stats    *nodeStats `json:"stats"`
+}
+
+// overview counts only the topics that the user may describe.
+type overview struct {
+	ClusterID       string     `json:"cluster_id"`
+	Controller      int32      `json:"controller"`
+	Health          string     `json:"health"`
+	Summary         string     `json:"summary"`
+	Topics          int        `json:"topics"`
+	Partitions      int        `json:"partitions"`
+	UnderReplicated int        `json:"under_replicated"`
+	Offline         int        `json:"offline"`
+	Nodes           []nodeView `json:"nodes"`
+	partial
+}
+
+// metadata returns the given topics or all, never from the client's cache.
+func (c *call) metadata(topics ...string) (kadm.Metadata, error) {
+	return c.adm.Metadata(kadm.WithAuthorizedOps(c.ctx), topics...)
+}
+
+// nodes returns the nodes by id, those that are down too.
+func (c *call) nodes() ([]nodeView, error) {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeFencedBrokers = true
+	resp, err := req.RequestWith(c.ctx, c.cl.SeedBrokers()[0])
+	if err != nil {
+		return nil, err
+	}
+	nodes := []nodeView{}
+	for _, b := range resp.Brokers {
+		nodes = append(nodes, nodeView{ID: b.NodeID, Address: net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))),
+			Rack: *cmp.Or(b.Rack, new("")), Online: !b.IsFenced})
+	}
+	slices.SortFunc(nodes, func(a, b nodeView) int { return cmp.Compare(a.ID, b.ID) })
+	return nodes, kerr.ErrorForCode(resp.ErrorCode)
+}
+
+var errDown = errors.New("down")
+
+// online returns the ids of the nodes that are up, and notes that the others are missing.
+func (c *call) online() (ids []int32) {
+	nodes, err := c.nodes()
+	c.lacks("nodes", err)
+	for _, n := range nodes {
+		if n.Online {
+			ids = append(ids, n.ID)
+		} else {
+			c.lacks(fmt.Sprintf("node %d", n.ID), errDown)
+		}
+	}
+	return ids
+}
+
+func (c *call) overview() (out overview, err error) {
+	m, err := c.metadata()
+	if err != nil {
+		return out, err
+	}
+	if out.Nodes, err = c.nodes(); err != nil {
+		return out, err
+	}
+	out.ClusterID, out.Controller = m.Cluster, m.Controller
+	leaders, replicas := map[int32]int{}, map[int32]int{}
+	for _, t := range m.Topics {
+		s := summarize(t)
+		if !t.IsInternal {
+			out.Topics++
+		}
+		out.Partitions += s.PartitionCount
+		out.UnderReplicated += s.UnderReplicated
+		out.Offline += s.Offline
+		for _, p := range t.Partitions {
+			leaders[p.Leader]++
+			for _, id := range p.Replicas {
+				replicas[id]++
+			}
+		}
+	}
+	found := c.inspect("statistics", c.online(), inspection{Stats: true})
+	for i := range out.Nodes {
+		n := &out.Nodes[i]
+		n.Leaders, n.Replicas, n.Stats = leaders[n.ID], replicas[n.ID], found[n.ID].Stats
+	}
+	out.Health, out.Summary = out.judge()
+	out.partial = c.partial()
+	return out, nil
+}
+
+func (o *overview) judge() (health, summary string) {
+	var problems []string
+	for _, n := range o.Nodes {
+		if !n.Online {
+			problems = append(problems, fmt.Sprintf("node %d is down", n.ID))
+		}
+	}
+	count := func(n int, one, many string) {
+		if n == 1 {
+			problems = append(problems, "1 partition "+one)
+		} else if n > 1 {
+			problems = append(problems, fmt.Sprintf("%d partitions %s", n, many))
+		}
+	}
+	count(o.Offline, "has no leader", "have no leader")
+	count(o.UnderReplicated, "is under-replicated", "are under-replicated")
+	switch text := strings.Join(problems, ", "); {
+	case len(problems) == 0 && len(o.Nodes) == 1:
+		return "ok", "The node is up, and every partition is available."
+	case len(problems) == 0:
+		return "ok", fmt.Sprintf("All %d nodes are up, and every partition is fully replicated.", len(o.Nodes))
+	case o.Offline > 0:
+		return "critical", "Not all data is available: " + text + "."
+	default:
+		return "warning", "Redundancy is reduced: " + text + "."
+	}
+}
+
+type reassignment struct {
+	admin.TopicPartition
+	Replicas []int32 `json:"replicas"`
+	Adding   []int32 `json:"adding"`
+	Removing []int32 `json:"removing"`
+	// CopiedBytes is the size of the smallest new replica, and SizeBytes that of the largest replica.
+	CopiedBytes int64 `json:"copied_bytes"`
+	SizeBytes   int64 `json:"size_bytes"`
+}
+
+func (c *call) reassignments() (out list[reassignment], err error) {
+	req := kmsg.NewPtrListPartitionReassignmentsRequest()
+	resp, err := req.RequestWith(c.ctx, c.cl)
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if err != nil {
+		return out, err
+	}
+	var all []reassignment
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			all = append(all, reassignment{TopicPartition: admin.TopicPartition{Topic: t.Topic, Partition: p.Partition},
+				Replicas: present(p.Replicas), Adding: present(p.AddingReplicas), Removing: present(p.RemovingReplicas)})
+		}
+	}
+	if out, err = listOf(c, all, nil); err != nil {
+		return out, err
+	}
+	var set kadm.TopicsSet
+	for _, r := range out.Items {
+		set.Add(r.Topic, r.Partition)
+	}
+	sizes := c.sizes(set)
+	for i := range out.Items {
+		r := &out.Items[i]
+		r.SizeBytes = largest(sizes[r.TopicPartition])
+		r.CopiedBytes = r.SizeBytes
+		for _, id := range r.Adding {
+			r.CopiedBytes = min(r.CopiedBytes, sizes[r.TopicPartition][id])
+		}
+	}
+	out.partial = c.partial()
+	return out, nil
+}
+
+// sizes returns the size of each replica of some partitions, by node.
+func (c *call) sizes(set kadm.TopicsSet) map[admin.TopicPartition]map[int32]int64 {
+	out := map[admin.TopicPartition]map[int32]int64{}
+	if len(set) == 0 {
+		return out
+	}
+	c.optional(map[string]func(context.Context) error{"sizes": func(ctx context.Context) error {
+		nodes, err := c.adm.DescribeAllLogDirs(ctx, set)
+		for _, dirs := range nodes {
+			dirs.EachPartition(func(p kadm.DescribedLogDirPartition) {
+				key := admin.TopicPartition{Topic: p.Topic, Partition: p.Partition}
+				if out[key] == nil {
+					out[key] = map[int32]int64{}
+				}
+				out[key][p.Broker] = p.Size
+			})
+		}
+		return err
+	}})
+	return out
+}
+
+func largest(sizes map[int32]int64) int64 {
+	return slices.Max(append(slices.Collect(maps.Values(sizes)), 0))
+}
+
+// present returns a copy that is not null in JSON.
+func present[T any](items []T) []T { return append([]T{}, items...) }

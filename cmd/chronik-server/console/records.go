@@ -1,0 +1,332 @@
+package console
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	// maxValue, maxKey and maxHeaders bound what a list shows of a record. Header keys and values count as keys.
+	maxValue   = 16 << 10
+	maxKey     = 1 << 10
+	maxHeaders = 32
+	// maxBrowsed is how many partitions one cursor can hold.
+	maxBrowsed = 256
+	// One request stops reading after scanBytes or scanTime.
+	scanBytes = 32 << 20
+	scanTime  = time.Second
+)
+
+// blob is bytes of a record: Text if they are printable UTF-8, otherwise Base64. Size is that of the whole.
+type blob struct {
+	Text      *string `json:"text,omitempty"`
+	Base64    *string `json:"base64,omitempty"`
+	Size      int     `json:"size,omitempty"`
+	Truncated bool    `json:"truncated,omitempty"`
+}
+
+func blobOf(b []byte, limit int) *blob {
+	if b == nil {
+		return nil
+	}
+	out := &blob{Size: len(b), Truncated: len(b) > limit}
+	shown := b[:min(len(b), limit)]
+	for back := 1; back < utf8.UTFMax && out.Truncated && !utf8.RuneStart(b[len(shown)]); back++ {
+		shown = shown[:len(shown)-1]
+	}
+	text := string(shown)
+	if utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool {
+		return unicode.IsControl(r) && r != '\n' && r != '\t' && r != '\r'
+	}) {
+		out.Text = &text
+	} else {
+		out.Base64 = new(base64.StdEncoding.EncodeToString(shown))
+	}
+	return out
+}
+
+func (b *blob) bytes() ([]byte, error) {
+	switch {
+	case b == nil:
+		return nil, nil
+	case b.Truncated || (b.Text == nil) == (b.Base64 == nil):
+		return nil, invalid("give a whole key or value as either text or base64, or null")
+	case b.Text != nil:
+		return append([]byte{}, *b.Text...), nil
+	}
+	data, err := base64.StdEncoding.DecodeString(*b.Base64)
+	if err != nil {
+		return nil, invalid("invalid base64: %v", err)
+	}
+	return data, nil
+}
+
+type header struct {
+	Key   string `json:"key"`
+	Value *blob  `json:"value"`
+}
+
+type recordView struct {
+	Partition   int32 `json:"partition"`
+	Offset      int64 `json:"offset"`
+	TimestampMs int64 `json:"timestamp_ms"`
+	Key         *blob `json:"key"`
+	// Value is nil for a tombstone.
+	Value       *blob    `json:"value"`
+	Headers     []header `json:"headers"`
+	HeaderCount int      `json:"header_count"`
+	Transaction string   `json:"transaction,omitempty"`
+}
+
+func viewOf(r *kgo.Record, transaction string) recordView {
+	v := recordView{Partition: r.Partition, Offset: r.Offset, TimestampMs: r.Timestamp.UnixMilli(),
+		Key: blobOf(r.Key, maxKey), Value: blobOf(r.Value, maxValue), Headers: []header{},
+		HeaderCount: len(r.Headers), Transaction: transaction}
+	for _, h := range r.Headers[:min(len(r.Headers), maxHeaders)] {
+		v.Headers = append(v.Headers, header{strings.Clone(h.Key[:min(len(h.Key), maxKey)]), blobOf(h.Value, maxKey)})
+	}
+	return v
+}
+
+type recordPage struct {
+	Records []recordView `json:"records"`
+	// Cursor continues after this page. Remaining is how many offsets are left from there.
+	Cursor    string `json:"cursor"`
+	Remaining int64  `json:"remaining"`
+	Scanned   int64  `json:"scanned"`
+	partial
+}
+
+func (c *call) listRecords() (out recordPage, err error) {
+	s, err := c.newScan(c.query("partition"))
+	if err == nil {
+		err = s.seek(c.query("from"), c.query("cursor"))
+	}
+	if err != nil {
+		return out, err
+	}
+	out.Records = []recordView{}
+	needle, began := c.query("q"), time.Now()
+	for len(out.Records) < pageSize && s.bytes < scanBytes && (s.bytes == 0 || time.Since(began) < scanTime) {
+		behind := s.behind()
+		if len(behind) == 0 {
+			break
+		}
+		// Each partition gets a share of the page, so that none is starved by the others.
+		share, taken := (pageSize-len(out.Records)+len(behind)-1)/len(behind), map[int32]int{}
+		if !s.fetch(behind, func(r *kgo.Record, transaction string) bool {
+			if taken[r.Partition] == share || len(out.Records) == pageSize {
+				return false
+			}
+			if out.Scanned++; contains(r, needle) {
+				taken[r.Partition]++
+				out.Records = append(out.Records, viewOf(r, transaction))
+			}
+			return true
+		}) {
+			break
+		}
+	}
+	if s.denied != nil {
+		return out, s.denied
+	}
+	slices.SortStableFunc(out.Records, func(a, b recordView) int {
+		if len(s.parts) == 1 {
+			return 0
+		}
+		return cmp.Compare(a.TimestampMs, b.TimestampMs)
+	})
+	var cursor []string
+	for _, index := range slices.Sorted(maps.Keys(s.parts)) {
+		if p := s.parts[index]; p.next >= 0 {
+			cursor = append(cursor, fmt.Sprintf("%d:%d", index, p.next))
+			if !p.failed {
+				out.Remaining += max(0, p.end-p.next)
+			}
+		}
+	}
+	out.Cursor, out.partial = strings.Join(cursor, ","), c.partial()
+	return out, nil
+}
+
+// seek sets where each partition is read from. A partition that a cursor lacks is read from its end.
+func (s *scan) seek(from, cursor string) error {
+	place := func(at func(index int32, p *position) int64) {
+		for index, p := range s.parts {
+			if p.next = at(index, p); !p.failed {
+				p.next = min(max(p.next, p.start), p.end)
+			}
+		}
+	}
+	known := func(p *position, offset int64) int64 {
+		if p.failed {
+			return -1
+		}
+		return offset
+	}
+	switch {
+	case cursor != "":
+		given, err := parseCursor(cursor)
+		place(func(index int32, p *position) int64 {
+			if offset, ok := given[index]; ok {
+				return offset
+			}
+			return known(p, p.end)
+		})
+		return err
+	case from == "" || from == "newest":
+		place(func(_ int32, p *position) int64 { return p.start })
+		share := int64(max(1, pageSize/max(1, len(s.behind()))))
+		place(func(_ int32, p *position) int64 { return known(p, p.end-share) })
+	case from == "start":
+		place(func(_ int32, p *position) int64 { return known(p, p.start) })
+	case from == "end":
+		place(func(_ int32, p *position) int64 { return known(p, p.end) })
+	case strings.Contains(from, "T"):
+		at, err := time.Parse(time.RFC3339, from)
+		if err != nil {
+			return invalid("invalid time %q; write it like 2030-01-31T12:00:00Z", from)
+		}
+		found := s.offsets(max(0, at.UnixMilli()))
+		place(func(index int32, p *position) int64 {
+			if offset := found[index]; offset >= 0 {
+				return known(p, offset)
+			}
+			return known(p, p.end)
+		})
+	default:
+		offset, err := number("from", from, 64)
+		if err != nil {
+			return invalid("invalid from %q; use newest, start, end, an offset or a time", from)
+		}
+		place(func(int32, *position) int64 { return offset })
+	}
+	return nil
+}
+
+func parseCursor(text string) (map[int32]int64, error) {
+	out := map[int32]int64{}
+	for entry := range strings.SplitSeq(text, ",") {
+		left, right, _ := strings.Cut(entry, ":")
+		index, err := number("partition", left, 32)
+		offset, err2 := number("offset", right, 64)
+		if err != nil || err2 != nil {
+			return nil, invalid("invalid cursor; pass that of the previous response unchanged")
+		}
+		out[int32(index)] = offset
+	}
+	return out, nil
+}
+
+// download is a response that is a file.
+type download struct {
+	name string
+	data []byte
+}
+
+func (c *call) downloadRecord() (out download, err error) {
+	field := c.r.PathValue("field")
+	offset, err := number("offset", c.r.PathValue("offset"), 64)
+	if err != nil {
+		return out, err
+	} else if field != "key" && field != "value" {
+		return out, invalid("invalid field %q; use key or value", field)
+	}
+	s, err := c.newScan(c.r.PathValue("partition"))
+	if err != nil {
+		return out, err
+	}
+	for _, p := range s.parts {
+		p.next = max(offset, p.start)
+	}
+	s.fetch(s.behind(), func(r *kgo.Record, _ string) bool {
+		if r.Offset == offset {
+			out = download{fmt.Sprintf("%s-%d-%d-%s.bin", s.topic.Topic, r.Partition, offset, field), r.Value}
+			if field == "key" {
+				out.data = r.Key
+			}
+		}
+		return false
+	})
+	switch gaps := c.partial().Missing; {
+	case out.name != "" || s.denied != nil:
+		return out, s.denied
+	case len(gaps) > 0:
+		return out, refuse(http.StatusServiceUnavailable, "%s", gaps[0])
+	}
+	return out, refuse(http.StatusNotFound, "no record at offset %d", offset)
+}
+
+type newRecord struct {
+	// Partition is chosen by the key if it is nil.
+	Partition *int32   `json:"partition,omitempty"`
+	Key       *blob    `json:"key,omitempty"`
+	Value     *blob    `json:"value"`
+	Headers   []header `json:"headers,omitempty"`
+}
+
+type produced struct {
+	Partition int32 `json:"partition"`
+	Offset    int64 `json:"offset"`
+}
+
+func (c *call) produce(in newRecord) (out produced, err error) {
+	t, err := c.topic()
+	if err != nil {
+		return out, err
+	}
+	r := &kgo.Record{Topic: t.Topic}
+	if r.Key, err = in.Key.bytes(); err != nil {
+		return out, err
+	}
+	if r.Value, err = in.Value.bytes(); err != nil {
+		return out, err
+	}
+	for _, h := range in.Headers {
+		value, err := h.Value.bytes()
+		if err != nil {
+			return out, err
+		}
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: value})
+	}
+	// A client of its own knows the topic as it is now, and takes an unsent record with it when it closes.
+	opts := []kgo.Opt{kgo.ProducerBatchMaxBytes(2 * maxBody), kgo.ProducerLinger(0)}
+	if in.Partition != nil {
+		if err := hasPartition(t, *in.Partition); err != nil {
+			return out, err
+		}
+		r.Partition, opts = *in.Partition, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	}
+	cl, err := c.console.newClient(c.session.credential, opts...)
+	if err != nil {
+		return out, err
+	}
+	defer cl.Close()
+	result := make(chan error, 1)
+	cl.Produce(c.ctx, r, func(_ *kgo.Record, err error) { result <- err })
+	select {
+	case err := <-result:
+		return produced{r.Partition, r.Offset}, err
+	case <-c.ctx.Done():
+		return out, refuse(http.StatusServiceUnavailable, "timed out; the record may or may not have been written")
+	}
+}
+
+func hasPartition(t kadm.TopicDetail, index int32) error {
+	if _, ok := t.Partitions[index]; !ok {
+		return explained(kerr.UnknownTopicOrPartition, fmt.Sprintf("topic %s has no partition %d", t.Topic, index))
+	}
+	return nil
+}

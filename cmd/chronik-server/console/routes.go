@@ -1,0 +1,90 @@
+package console
+
+import (
+	"reflect"
+	"strings"
+)
+
+// route is an endpoint. in and out are the types of its bodies, for the OpenAPI file.
+type route struct {
+	method, path, summary string
+	params                []string // of the query
+	public                bool     // needs no login
+	in, out               reflect.Type
+	handle                func(*call) (any, error)
+}
+
+// done is the response of a change that has no result.
+type done struct{}
+
+var routes = []route{
+	public(on("GET /session", (*call).getSession, "Tell whether a login is needed, and who is logged in")),
+	public(with("POST /session", (*call).logIn, "Log in; send the token as a bearer token")),
+	public(on("DELETE /session", (*call).logOut, "Log out")),
+
+	on("GET /overview", (*call).overview, "Get the cluster's health, its nodes and their counters"),
+	on("GET /reassignments?page", (*call).reassignments, "List running reassignments"),
+
+	on("GET /topics?q&internal&page", (*call).listTopics, "List topics"),
+	with("POST /topics", (*call).createTopic, "Create a topic"),
+	on("DELETE /topics/{topic}", (*call).deleteTopic, "Delete a topic with its records"),
+	on("GET /topics/{topic}/configs", (*call).topicConfigs, "List a topic's configs"),
+	with("PATCH /topics/{topic}/configs", (*call).alterTopic, "Set and remove configs of a topic"),
+	on("GET /topics/{topic}/partitions?page", (*call).listPartitions, "List partitions with their Raft state"),
+	with("POST /topics/{topic}/partitions", (*call).addPartitions, "Add partitions"),
+	on("GET /topics/{topic}/records?partition&from&cursor&q", (*call).listRecords, "Read or search a page of records"),
+	with("POST /topics/{topic}/records", (*call).produce, "Produce a record"),
+	on("GET /topics/{topic}/partitions/{partition}/records/{offset}/{field}", (*call).downloadRecord,
+		"Download a record's whole key or value"),
+
+	// A group id is any text, such as "..", so it cannot be part of a path.
+	on("GET /groups?q&page", (*call).listGroups, "List groups with their lag"),
+	on("GET /group?id&page", (*call).describeGroup, "Get a group's members, offsets and rebalances"),
+	on("DELETE /group?id", (*call).deleteGroup, "Delete a group without members"),
+	with("POST /group/reset?id", (*call).resetGroup, "Plan a reset of a group's offsets, or apply it"),
+
+	on("GET /users?q&page", (*call).listUsers, "List SCRAM users"),
+	on("GET /acls?q&page", (*call).listACLs, "List ACLs"),
+	on("GET /quotas?q&page", (*call).listQuotas, "List client quotas"),
+	on("GET /denials?q&page", (*call).listDenials, "List recently denied requests"),
+	on("GET /clients?q&page", (*call).listClients, "List connected clients"),
+}
+
+// on returns a route without a request body. pattern is "METHOD PATH?PARAMETER&PARAMETER".
+func on[Out any](pattern string, handle func(*call) (Out, error), summary string) route {
+	method, target, _ := strings.Cut(pattern, " ")
+	path, query, _ := strings.Cut(target, "?")
+	return route{method: method, path: path, summary: summary, out: reflect.TypeFor[Out](),
+		params: strings.Fields(strings.ReplaceAll(query, "&", " ")),
+		handle: func(c *call) (any, error) { return handle(c) }}
+}
+
+// with returns a route that takes a JSON body.
+func with[In, Out any](pattern string, handle func(*call, In) (Out, error), summary string) route {
+	r := on(pattern, func(c *call) (out Out, err error) {
+		var in In
+		if err := c.decode(&in); err != nil {
+			return out, err
+		}
+		return handle(c, in)
+	}, summary)
+	r.in = reflect.TypeFor[In]()
+	return r
+}
+
+func public(r route) route {
+	r.public = true
+	return r
+}
+
+// list is a page of items.
+type list[T any] struct {
+	Items []T `json:"items"`
+	paging
+	partial
+}
+
+func listOf[T any](c *call, all []T, text func(T) string) (list[T], error) {
+	items, p, err := pageOf(c, all, text)
+	return list[T]{items, p, c.partial()}, err
+}

@@ -1,0 +1,193 @@
+package console
+
+import (
+	"encoding/base64"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/netip"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"chronik/actors/actortest/pki"
+	"chronik/protocol/acl"
+	"chronik/protocol/config"
+	"chronik/protocol/sasl"
+)
+
+// example returns a request for a route.
+func (rt route) example() string {
+	return rt.method + " " + regexp.MustCompile(`{\w+}`).ReplaceAllString(rt.path, "0")
+}
+
+func TestOtherSitesAreRefused(t *testing.T) {
+	t.Parallel()
+	r := start(t, config.Settings{ConsoleHosts: []string{"kafka.example"}})
+	for host, status := range map[string]int{"localhost": 200, "[::1]:9093": 200, "192.0.2.1:80": 200,
+		"Kafka.example.:9093": 200, "other.example:9093": 403, "localhost.other.example": 403, "": 403} {
+		r.host = host
+		r.expect(status, "GET /session", "")
+		r.expect(status, "GET //", "")
+	}
+	r.host = "localhost:9093"
+	for _, h := range [][2]string{{"Origin", "http://other.example"}, {"Origin", "http://localhost:8080"},
+		{"Origin", "null"}, {"Sec-Fetch-Site", "cross-site"}, {"Sec-Fetch-Site", "same-site"}} {
+		r.header = http.Header{h[0]: {h[1]}}
+		for _, rt := range routes {
+			r.expect(403, rt.example(), "{}")
+		}
+		r.expect(200, "GET //", "")
+	}
+	r.header = http.Header{"Content-Type": {"text/plain"}}
+	r.expect(415, "POST /topics", `{"name":"t"}`)
+	r.header = http.Header{"Origin": {"http://localhost:9093"}, "Sec-Fetch-Site": {"same-origin"}}
+	r.expect(400, "POST /topics", `{"name":"`+strings.Repeat("x", maxBody)+`"}`)
+	for _, request := range []string{"GET //", "GET //assets/app.js", "GET /openapi.json", "GET /absent"} {
+		equal(t, request, r.send(request, "").Header().Get("Content-Security-Policy"), securityPolicy)
+	}
+	if r.console.sessions.anonymous.client.users != 1 {
+		t.Fatal("a finished request still holds the client")
+	}
+}
+
+func TestModes(t *testing.T) {
+	t.Parallel()
+	readOnly, off := start(t, config.Settings{Console: config.ConsoleReadOnly}),
+		start(t, config.Settings{Console: config.ConsoleOff})
+	for _, rt := range routes {
+		if off.expect(404, rt.example(), "{}"); rt.method != http.MethodGet && rt.path != "/session" {
+			readOnly.expect(403, rt.example(), "{}")
+		}
+	}
+	off.expect(404, "GET //", "")
+	equal(t, "inspector", off.console.Node.Inspector.Load(), nil)
+	readOnly.expect(200, "GET /topics", "")
+}
+
+func (r *rig) logIn(user string) {
+	r.t.Helper()
+	out := fetch[loginResult](r, "POST /session", fmt.Sprintf(`{"user":%q,"password":"%s-password"}`, user, user))
+	r.header.Set("Authorization", "Bearer "+out.Token)
+}
+
+func TestUsersHaveOnlyTheirOwnRights(t *testing.T) {
+	t.Parallel()
+	r := start(t, config.Settings{Kafka: map[string]string{
+		"listeners": "SASL_SSL://:1", "sasl.enabled.mechanisms": "SCRAM-SHA-512,PLAIN",
+		"ssl.keystore.location":                         pki.File(t, pki.NewCA(t).Issue("node").PEM()),
+		"listener.name.sasl_ssl.plain.sasl.jaas.config": `PlainLoginModule required user_admin="admin-password";`,
+		"authorizer.class.name":                         "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"super.users":                                   "User:admin", "connection.failed.authentication.delay.ms": "1",
+		"offsets.topic.num.partitions": "1"}})
+	for _, token := range []string{"", "Bearer guess"} {
+		r.header.Set("Authorization", token)
+		for _, rt := range routes {
+			if rt.path != "/session" {
+				r.expect(401, rt.example(), "{}")
+			}
+		}
+	}
+	r.expect(401, "POST /session", `{"user":"admin","password":"wrong"}`)
+	r.expect(401, "POST /session", `{"user":"","password":""}`)
+	r.logIn("admin")
+	for _, topic := range []string{"open", "listed", "secret"} {
+		r.expect(200, "POST /topics", `{"name":"`+topic+`"}`)
+		r.expect(200, "POST /topics/"+topic+"/records", `{"value":{"text":"v"}}`)
+	}
+	adm := kadm.NewClient(r.client(credential{"admin", "admin-password", sasl.Plain}))
+	_, err := adm.AlterUserSCRAMs(t.Context(), nil,
+		[]kadm.UpsertSCRAM{{User: "app", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "app-password"}})
+	check(t, err)
+	grant := func(b *kadm.ACLBuilder, op kadm.ACLOperation) {
+		_, err := adm.CreateACLs(t.Context(), b.ResourcePatternType(kadm.ACLPatternLiteral).Operations(op))
+		check(t, err)
+	}
+	grant(kadm.NewACLs().Allow("User:app").Topics("open"), kadm.OpRead)
+	grant(kadm.NewACLs().Allow("User:app").Topics("listed"), kadm.OpDescribe)
+
+	r.logIn("app")
+	topics := fetch[list[topicRow]](r, "GET /topics?internal=true", "")
+	equal(t, "topics", fmt.Sprint(topics.Total, topics.Items[0].SizeBytes, topics.Items[0].Received), "2 -1 []")
+	equal(t, "statistics", fetch[overview](r, "GET /overview", "").Nodes[0].Stats, nil)
+	equal(t, "clients", fetch[list[connectedClient]](r, "GET /clients", "").Total, 0)
+	equal(t, "records", len(fetch[recordPage](r, "GET /topics/open/records", "").Records), 1)
+	for request, content := range map[string]string{"GET /topics/secret/records": "", "GET /topics/listed/records": "",
+		"GET /topics/listed/partitions/0/records/0/value": "", "GET /topics/secret/partitions": "",
+		"POST /topics/open/records": `{"value":null}`, "POST /topics": `{"name":"new"}`, "DELETE /topics/open": "",
+		"GET /topics/open/configs": "", "PATCH /topics/open/configs": `{"set":{"retention.ms":"1"}}`,
+		"POST /topics/open/partitions": `{"add":1}`, "GET /group?id=g": "", "DELETE /group?id=g": "",
+		"GET /users": "", "GET /acls": "", "GET /quotas": "", "GET /denials": "", "GET /reassignments": ""} {
+		r.expect(403, request, content)
+	}
+
+	// The broker sees the console's address, so it would miss this rule.
+	grant(kadm.NewACLs().Deny("User:app").DenyHosts("192.0.2.7").Topics("open"), kadm.OpRead)
+	r.expect(200, "GET /topics/open/records", "")
+	r.remote = "192.0.2.7:1"
+	r.expect(403, "GET /topics/open/records", "")
+	r.expect(200, "DELETE /session", "")
+	r.expect(401, "GET /topics", "")
+
+	r.header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("admin:admin-password")))
+	equal(t, "users", fetch[list[userRow]](r, "GET /users", "").Items[0].Name, "app")
+	equal(t, "ACLs", fetch[aclList](r, "GET /acls", "").Total, 3)
+	equal(t, "quotas", fetch[list[quotaRow]](r, "GET /quotas", "").Total, 0)
+	equal(t, "denial", fetch[list[denialRow]](r, "GET /denials?q=secret", "").Items[0].Principal, "User:app")
+}
+
+func TestGainedRight(t *testing.T) {
+	t.Parallel()
+	local := func() []netip.Addr { return []netip.Addr{netip.MustParseAddr("192.0.2.1")} }
+	for _, c := range []struct {
+		permission               acl.Permission
+		principal, host, browser string
+		gained                   bool
+	}{
+		{acl.Allow, "User:a", "*", "192.0.2.7", false},
+		{acl.Allow, "User:a", "192.0.2.1", "192.0.2.7", true},
+		{acl.Allow, acl.Everyone, "127.0.0.1", "192.0.2.7", true},
+		{acl.Allow, "User:b", "192.0.2.1", "192.0.2.7", false},
+		{acl.Allow, "User:a", "192.0.2.9", "192.0.2.7", false},
+		{acl.Allow, "User:a", "127.0.0.1", "::ffff:127.0.0.1", false},
+		{acl.Deny, "User:a", "0:0:0:0:0:0:0:1", "::1", true},
+		{acl.Deny, "User:a", "192.0.2.9", "192.0.2.7", false},
+	} {
+		rules := []acl.ACL{{Permission: c.permission, Principal: c.principal, Host: c.host}}
+		equal(t, fmt.Sprint(c), gainedRight(rules, "User:a", netip.MustParseAddr(c.browser), local) != nil, c.gained)
+	}
+}
+
+func TestSessionsAreBounded(t *testing.T) {
+	t.Parallel()
+	var all sessions
+	defer all.closeAll()
+	other, err := all.add(credential{user: "other"})
+	check(t, err)
+	for range 2 * maxSessions {
+		_, err := all.add(credential{user: "busy"})
+		check(t, err)
+	}
+	equal(t, "sessions", len(all.byToken), maxUserSessions+1)
+	for i := range maxSessions {
+		_, err = all.add(credential{user: fmt.Sprint(i)})
+	}
+	if err == nil || len(all.byToken) != maxSessions || all.find(other) == nil {
+		t.Fatalf("%d sessions, error %v", len(all.byToken), err)
+	}
+	all.find(other).began = all.find(other).began.Add(-sessionAge - 1)
+	equal(t, "an old session", all.find(other), nil)
+}
+
+func TestScriptsBuildNoMarkup(t *testing.T) {
+	t.Parallel()
+	names, err := fs.Glob(assets, "assets/*.js")
+	check(t, err)
+	for _, name := range append(names, "assets/vendor/uPlot.iife.min.js") {
+		data, err := assets.ReadFile(name)
+		check(t, err)
+		equal(t, name, string(regexp.MustCompile(`(inner|outer|Adjacent)HTML|eval\(|document\.write`).Find(data)), "")
+	}
+}

@@ -1,0 +1,182 @@
+package console
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/cmd/chronik-server/admin"
+)
+
+type topicRow struct {
+	admin.Topic
+	// Received has each node's count of the bytes produced to the topic.
+	Received []counter `json:"received"`
+}
+
+func inSync(p kadm.PartitionDetail) []int32 {
+	return slices.DeleteFunc(present(p.ISR), func(id int32) bool { return slices.Contains(p.OfflineReplicas, id) })
+}
+
+// summarize leaves the size unknown, which a list reads only for its page.
+func summarize(t kadm.TopicDetail) admin.Topic {
+	out := admin.Topic{Name: t.Topic, Internal: t.IsInternal, PartitionCount: len(t.Partitions), SizeBytes: -1}
+	for _, p := range t.Partitions {
+		out.ReplicationFactor = max(out.ReplicationFactor, len(p.Replicas))
+		if p.Leader < 0 {
+			out.Offline++
+		}
+		if len(inSync(p)) < len(p.Replicas) {
+			out.UnderReplicated++
+		}
+	}
+	return out
+}
+
+func (c *call) listTopics() (out list[topicRow], err error) {
+	m, err := c.metadata()
+	if err != nil {
+		return out, err
+	}
+	var all []topicRow
+	internal := c.query("internal") == "true"
+	for _, t := range m.Topics.Sorted() {
+		if internal || !t.IsInternal {
+			all = append(all, topicRow{summarize(t), []counter{}})
+		}
+	}
+	if out, err = listOf(c, all, func(t topicRow) string { return t.Name }); err != nil || len(out.Items) == 0 {
+		return out, err
+	}
+	var set kadm.TopicsSet
+	for _, t := range out.Items {
+		set.Add(t.Name, m.Topics[t.Name].Partitions.Numbers()...)
+	}
+	// Asking again after a refusal would only fill the list of denials.
+	found := c.inspect("sizes and rates", c.online(), inspection{Traffic: set.Topics()})
+	if out.partial = c.partial(); len(found) == 0 {
+		return out, nil
+	}
+	totals := map[string]int64{}
+	for p, sizes := range c.sizes(set) {
+		totals[p.Topic] += largest(sizes)
+	}
+	for i := range out.Items {
+		t := &out.Items[i]
+		if size, ok := totals[t.Name]; ok {
+			t.SizeBytes = size
+		}
+		for _, f := range found {
+			if n, ok := f.Traffic[t.Name]; ok {
+				t.Received = append(t.Received, n)
+			}
+		}
+	}
+	out.partial = c.partial()
+	return out, nil
+}
+
+// topic returns the topic that the path names.
+func (c *call) topic() (kadm.TopicDetail, error) {
+	name := c.r.PathValue("topic")
+	m, err := c.metadata(name)
+	t, ok := m.Topics[name]
+	switch {
+	case err != nil:
+		return t, err
+	case !ok || t.Err == kerr.UnknownTopicOrPartition || t.Err == kerr.InvalidTopicException:
+		return t, explained(kerr.UnknownTopicOrPartition, "topic "+name+" does not exist")
+	case len(t.Partitions) == 0:
+		return t, cmp.Or[error](t.Err, kerr.LeaderNotAvailable)
+	}
+	return t, nil
+}
+
+type partitionRow struct {
+	admin.Partition
+	// States has what each replica that answered says of itself.
+	States []*replicaState `json:"states"`
+}
+
+func (c *call) listPartitions() (out list[partitionRow], err error) {
+	t, err := c.topic()
+	if err != nil {
+		return out, err
+	}
+	var all []partitionRow
+	for _, p := range t.Partitions.Sorted() {
+		all = append(all, partitionRow{admin.Partition{Partition: p.Partition, Leader: p.Leader,
+			Replicas: present(p.Replicas), InSync: inSync(p), StartOffset: -1, EndOffset: -1, SizeBytes: -1},
+			[]*replicaState{}})
+	}
+	if out, err = listOf(c, all, nil); err != nil {
+		return out, err
+	}
+	var indexes []int32
+	for _, p := range out.Items {
+		indexes = append(indexes, p.Partition.Partition)
+	}
+	bounds := c.bounds(t, indexes).parts
+	found := c.inspect("replica states", c.online(), inspection{Topic: t.Topic, Partitions: indexes})
+	for i, index := range indexes {
+		p := &out.Items[i]
+		if b := bounds[index]; !b.failed {
+			p.StartOffset, p.EndOffset = b.start, b.end
+		}
+		for _, node := range p.Replicas {
+			if state := found[node].Replicas[index]; state != nil {
+				p.States, p.SizeBytes = append(p.States, state), max(p.SizeBytes, state.SizeBytes)
+			}
+		}
+	}
+	out.partial = c.partial()
+	return out, nil
+}
+
+type newTopic struct {
+	Name              string            `json:"name"`
+	Partitions        int32             `json:"partitions,omitempty"`
+	ReplicationFactor int16             `json:"replication_factor,omitempty"`
+	Configs           map[string]string `json:"configs,omitempty"`
+}
+
+func (c *call) createTopic(in newTopic) (admin.Topic, error) {
+	return c.admin.CreateTopic(c.ctx, admin.NewTopic(in))
+}
+
+func (c *call) deleteTopic() (done, error) {
+	return done{}, c.admin.DeleteTopic(c.ctx, c.r.PathValue("topic"))
+}
+
+type configList struct {
+	Configs []admin.Config `json:"configs"`
+}
+
+func (c *call) topicConfigs() (configList, error) {
+	configs, err := c.admin.TopicConfigs(c.ctx, c.r.PathValue("topic"))
+	return configList{configs}, err
+}
+
+type configChange struct {
+	Set    map[string]string `json:"set,omitempty"`
+	Delete []string          `json:"delete,omitempty"`
+}
+
+func (c *call) alterTopic(in configChange) (done, error) {
+	return done{}, c.admin.AlterTopic(c.ctx, c.r.PathValue("topic"), admin.ConfigChange(in))
+}
+
+type morePartitions struct {
+	Add int32 `json:"add"`
+}
+
+type partitionCount struct {
+	Total int `json:"partition_count"`
+}
+
+func (c *call) addPartitions(in morePartitions) (partitionCount, error) {
+	total, err := c.admin.AddPartitions(c.ctx, c.r.PathValue("topic"), in.Add)
+	return partitionCount{total}, err
+}
