@@ -46,8 +46,9 @@ func (v variable) serviceLink() bool {
 		strings.HasSuffix(v.name, "_PORT") && serviceLinkValue.MatchString(v.value)
 }
 
-// testVariables are the prefixes of variables that the program reads outside this package, for tests.
-var testVariables = []string{"CHRONIK_TEST_", "CHRONIK_FAILPOINT"}
+// otherVariables are the prefixes of variables that the program reads outside this package: the credentials of
+// commands, and those for tests.
+var otherVariables = []string{"CHRONIK_CLIENT_", "CHRONIK_TEST_", "CHRONIK_FAILPOINT"}
 
 func (l *loader) readChronikVariables() {
 	var used, links []string
@@ -64,7 +65,7 @@ func (l *loader) readChronikVariables() {
 			} else {
 				l.notice(slog.LevelInfo, "variable overridden by the command line", slog.String("setting", v.name))
 			}
-		case !slices.ContainsFunc(testVariables, func(p string) bool { return strings.HasPrefix(v.name, p) }):
+		case !slices.ContainsFunc(otherVariables, func(p string) bool { return strings.HasPrefix(v.name, p) }):
 			l.warnUnused("ignoring unknown variable", v.name, nearestVariable(v.name))
 		}
 	}

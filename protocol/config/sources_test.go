@@ -259,6 +259,12 @@ func TestOneTemplateForAllNodes(t *testing.T) {
 	}
 }
 
+func TestClientCredentialsInTheShell(t *testing.T) {
+	if s, _ := mustLoad(t, given(Standalone, "", "CHRONIK_CLIENT_USER=admin", "")); len(s.Notices) > 0 {
+		t.Error(s.Notices)
+	}
+}
+
 func TestAdvertisedListenerWithoutAHost(t *testing.T) {
 	const variable = "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://:19092"
 	s, _ := mustLoad(t, given(Standalone, "", variable, sampleFile(t, "cluster")))
