@@ -11,6 +11,7 @@ import (
 	"chronik/actors/budget"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
+	"chronik/actors/health"
 	"chronik/protocol/config"
 	"chronik/wal"
 )
@@ -99,6 +100,8 @@ type Node struct {
 	Budget budget.Budget
 	// Usage is what groups, producers and transactions use of their shares.
 	Usage budget.Usage
+	// Health is what `cluster doctor` is told about the disk and the process.
+	Health health.Gauges
 	// Backlog is what the replicas have waiting for segments.
 	Backlog Backlog
 	// Rounds is twice the number of rounds of the log that have ended, plus one while any is under way. If

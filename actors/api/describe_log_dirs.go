@@ -15,6 +15,7 @@ func describeLogDirs(c *Call) {
 	}
 	im := c.Image()
 	resp := kmsg.NewPtrDescribeLogDirsResponse()
+	c.attachHealth(req, resp)
 	dir := kmsg.NewDescribeLogDirsResponseDir()
 	dir.Dir = c.Client.Node.DataDir
 	dir.TotalBytes, dir.UsableBytes = -1, -1

@@ -56,7 +56,9 @@ func (r *room) look() {
 		r.total.Set(float64(total))
 	}
 	r.free.Set(float64(free))
-	r.left.Set(r.toFull(look{now, free}).Seconds())
+	left := r.toFull(look{now, free})
+	r.left.Set(left.Seconds())
+	r.node.Health.UntilFull.Store(int64(left))
 }
 
 // toFull adds a measurement, and returns how long the free space will last at the pace of the last minutes.

@@ -247,6 +247,7 @@ func (w *Writer) answer(ctx actor.Context, f *flight, bytes int64) {
 	now := w.node.Env.Clock.Monotonic()
 	took := now - f.began
 	w.latency.Observe(took)
+	w.node.Health.ObserveSync(took)
 	w.rounds.Inc()
 	w.writesDone.Add(len(f.asked))
 	w.bytes.Add(int(bytes))

@@ -64,7 +64,7 @@ func clusterCommand() *cli.Command {
 			sub("status", "show nodes, unhealthy partitions, reassignments and the metadata quorum",
 				"", (*operator).status,
 				&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "table, json or yaml"}),
-			configCommand(),
+			doctorCommand(), configCommand(),
 			sub("transfer-leader", "transfer partition leadership to a node",
 				"TOPIC-PARTITION NODE", (*operator).transferLeader),
 			sub("rebalance", "spread replicas and leaders evenly", "", (*operator).rebalance, moveFlags()...),
@@ -85,7 +85,7 @@ func clusterCommand() *cli.Command {
 
 func clusterCommands() []string {
 	return []string{"status", "transfer-leader", "rebalance", "set-replication-factor", "remove-node", "add-node",
-		"upgrade", "secure", "unclean-election", "config"}
+		"upgrade", "secure", "unclean-election", "doctor", "config"}
 }
 
 func bootstrapFlag() cli.Flag {

@@ -38,6 +38,12 @@ func run(args []string) int {
 	if err == nil {
 		return 0
 	}
+	if exit, ok := errors.AsType[*exitError](err); ok {
+		if exit.cause != nil {
+			fmt.Fprintln(os.Stderr, "chronik-server: "+printableLines(exit.cause.Error()))
+		}
+		return exit.code
+	}
 	fmt.Fprintln(os.Stderr, "chronik-server: "+printableLines(err.Error()))
 	var u *usageError
 	if errors.As(err, &u) {

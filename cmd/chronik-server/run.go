@@ -153,6 +153,7 @@ func (n *server) start() error {
 	}
 	registerClusterMetrics(n.handle.Node)
 	n.startConsole()
+	publishHealth(n.handle.Node, n.settings)
 	n.started.Store(n.handle)
 	return nil
 }

@@ -12,6 +12,8 @@
 //	lag.go          a group's offsets and lag
 //	reset.go        planning and applying an offset reset
 //	transaction.go  list, describe and abort transactions; find hanging ones
+//	doctor.go       gathers facts about the cluster
+//	checks.go       judges them, without I/O
 //
 // Invariants:
 //  1. Nothing here prints, prompts or parses flags. Strings in results and errors are the clients' own bytes: whoever

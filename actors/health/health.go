@@ -1,0 +1,84 @@
+package health
+
+import (
+	"crypto/x509"
+	"sync/atomic"
+	"time"
+)
+
+// Tag is the number of Chronik's own tagged field in DescribeLogDirs.
+const Tag = 0x43484b // above all tags that Kafka uses
+
+// Report describes one node. A zero value is unknown.
+type Report struct {
+	NodeID    int32  `json:"node_id"`
+	ClusterID string `json:"cluster_id"`
+	// Sync is the moving average of the time to write and sync a round of the write-ahead log.
+	Sync time.Duration `json:"sync_ns"`
+	// UntilFull is how long the free disk space lasts at the recent rate.
+	UntilFull       time.Duration `json:"until_full_ns"`
+	DescriptorLimit int           `json:"descriptor_limit"`
+	Ports           []Port        `json:"ports"`
+	Certificates    []Certificate `json:"certificates"`
+}
+
+// Port is a listener for clients, or the port for peers.
+type Port struct {
+	Name          string `json:"name"`
+	Address       string `json:"address"` // as bound
+	Peer          bool   `json:"peer"`
+	Authenticates bool   `json:"authenticates"`
+	Encrypts      bool   `json:"encrypts"`
+}
+
+// Certificate is the validity of a certificate in use.
+type Certificate struct {
+	Name      string    `json:"name"`
+	NotBefore time.Time `json:"not_before"`
+	NotAfter  time.Time `json:"not_after"`
+}
+
+// CertificateOf describes a certificate.
+func CertificateOf(name string, c *x509.Certificate) Certificate {
+	return Certificate{name, c.NotBefore, c.NotAfter}
+}
+
+// Process holds the facts that only the program around a node knows.
+type Process struct {
+	DescriptorLimit int
+	Peer            *Port // nil for a standalone node
+}
+
+// Gauges are the parts of a Report that other goroutines provide. Each has one writer. The zero value is ready.
+type Gauges struct {
+	Process   atomic.Pointer[Process]
+	UntilFull atomic.Int64 // nanoseconds
+	sync      atomic.Int64
+
+	// These belong to the writer of the log.
+	syncs   int64
+	average time.Duration
+}
+
+// syncWindow is roughly how many rounds the average covers. minSyncs keeps a slow start out of reports.
+const syncWindow, minSyncs = 64, 16
+
+// ObserveSync adds a round of the write-ahead log.
+func (g *Gauges) ObserveSync(took time.Duration) {
+	g.syncs++
+	g.average += (took - g.average) / time.Duration(min(g.syncs, syncWindow))
+	if g.syncs >= minSyncs {
+		g.sync.Store(int64(g.average))
+	}
+}
+
+// Report returns a report with what the gauges know.
+func (g *Gauges) Report() Report {
+	r := Report{Sync: time.Duration(g.sync.Load()), UntilFull: time.Duration(g.UntilFull.Load())}
+	if p := g.Process.Load(); p != nil {
+		if r.DescriptorLimit = p.DescriptorLimit; p.Peer != nil {
+			r.Ports = append(r.Ports, *p.Peer)
+		}
+	}
+	return r
+}

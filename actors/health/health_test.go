@@ -1,0 +1,25 @@
+package health
+
+import (
+	"testing"
+	"time"
+)
+
+func TestSyncAverageFollowsRecentRounds(t *testing.T) {
+	var g Gauges
+	observe := func(n int, took time.Duration) time.Duration {
+		for range n {
+			g.ObserveSync(took)
+		}
+		return g.Report().Sync
+	}
+	if got := observe(minSyncs-1, time.Second); got != 0 {
+		t.Errorf("%v is reported after too few rounds", got)
+	}
+	if got := observe(1, time.Second); got != time.Second {
+		t.Errorf("got %v, want 1s", got)
+	}
+	if got := observe(10*syncWindow, time.Millisecond); got < time.Millisecond || got > 2*time.Millisecond {
+		t.Errorf("got %v after the disk recovered, want about 1ms", got)
+	}
+}

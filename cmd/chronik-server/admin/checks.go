@@ -1,0 +1,372 @@
+package admin
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/actors/health"
+)
+
+// Thresholds of the checks. docs/cli.md lists them.
+const (
+	slowSync, verySlowSync     = 50 * time.Millisecond, 500 * time.Millisecond
+	lowDisk, veryLowDisk       = 0.10, 0.03
+	soonFull                   = time.Hour
+	enoughDescriptors          = 4096
+	longTransaction            = 15 * time.Minute
+	rebalanceWindow            = 10 * time.Minute
+	manyRebalances             = 10
+	expiresSoon, expiresSooner = 30 * 24 * time.Hour, 7 * 24 * time.Hour
+	// maxFindings bounds what one check reports, and maxNamed the names in one finding.
+	maxFindings, maxNamed = 20, 5
+)
+
+var checks = []struct {
+	name string
+	run  func(*examination)
+}{
+	{"nodes", checkNodes}, {"addresses", checkAddresses}, {"fsync", checkSync}, {"disk", checkDisks},
+	{"descriptors", checkDescriptors}, {"redundancy", checkRedundancy}, {"leaders", checkLeaders},
+	{"transactions", checkTransactions}, {"groups", checkGroups}, {"security", checkSecurity},
+	{"certificates", checkCertificates},
+}
+
+// examination is one run of a check.
+type examination struct {
+	*facts
+	skipped  bool
+	findings []Finding
+}
+
+func (e *examination) find(severity Status, advice, format string, args ...any) {
+	e.findings = append(e.findings, Finding{Severity: severity, Problem: fmt.Sprintf(format, args...), Advice: advice})
+}
+
+// failed reports that a check could not be completed, if err is not nil.
+func (e *examination) failed(err error) {
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		e.find(Unknown, "log in as a user who may describe the cluster", "cannot check: not authorized")
+	} else if err != nil {
+		e.find(Unknown, "solve the other findings, then check again", "cannot check: %v", err)
+	}
+}
+
+// eachReport calls check for the nodes that have sent a health report.
+func (e *examination) eachReport(check func(id int32, r *health.Report)) {
+	var err error
+	for _, n := range e.nodes {
+		if err = cmp.Or(err, n.refused); n.health != nil {
+			check(n.id, n.health)
+		}
+	}
+	e.failed(err)
+	e.skipped = !e.chronik()
+}
+
+func worstFirst(a, b Finding) int { return b.Severity.rank() - a.Severity.rank() }
+
+func diagnose(f *facts) *Report {
+	r := &Report{Status: OK, Findings: []Finding{}}
+	for _, check := range checks {
+		e := examination{facts: f}
+		check.run(&e)
+		slices.SortStableFunc(e.findings, worstFirst)
+		if n := len(e.findings); n > maxFindings {
+			severity := e.findings[maxFindings].Severity
+			e.findings = e.findings[:maxFindings]
+			e.find(severity, "solve the others, then check again", "%d more findings are left out", n-maxFindings)
+		}
+		status := OK
+		if len(e.findings) > 0 {
+			status = e.findings[0].Severity
+		} else if e.skipped {
+			status = Skipped
+		}
+		r.Checks = append(r.Checks, Check{check.name, status})
+		for _, x := range e.findings {
+			x.Check = check.name
+			r.Findings = append(r.Findings, x)
+		}
+	}
+	slices.SortStableFunc(r.Findings, worstFirst)
+	r.conclude()
+	return r
+}
+
+func (r *Report) conclude() {
+	if r.Status = OK; len(r.Findings) > 0 && r.Findings[0].Severity != Info {
+		r.Status = r.Findings[0].Severity
+	}
+}
+
+// Skip removes the findings of the named checks.
+func (r *Report) Skip(names []string) {
+	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool { return slices.Contains(names, f.Check) })
+	for i, c := range r.Checks {
+		if slices.Contains(names, c.Name) {
+			r.Checks[i].Status = Skipped
+		}
+	}
+	r.conclude()
+}
+
+// ValidateChecks returns an error unless all names are those of checks.
+func ValidateChecks(names []string) error {
+	var known []string
+	for _, c := range checks {
+		known = append(known, c.name)
+	}
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return fail(ErrInvalid, "unknown check %q; available: %s", name, strings.Join(known, ", "))
+		}
+	}
+	return nil
+}
+
+// Unreachable returns the report for a cluster that Doctor could not examine.
+func Unreachable(cause error) *Report {
+	return &Report{Critical, []Check{{"nodes", Critical}}, []Finding{{"nodes", Critical, cause.Error(),
+		"check that a node is running, and the address and the credentials"}}}
+}
+
+func someOf(names []string) string {
+	if len(names) > maxNamed {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
+	}
+	return strings.Join(names, ", ")
+}
+
+func severity(critical bool) Status {
+	if critical {
+		return Critical
+	}
+	return Warning
+}
+
+func checkNodes(e *examination) {
+	for _, id := range e.down {
+		e.find(Warning, fmt.Sprintf("start it; if it is lost for good, run `chronik-server cluster remove-node %d --force`",
+			id), "node %d is down, or the other nodes cannot reach it", id)
+	}
+	if errors.Is(e.quorumErr, errNoQuorum) {
+		e.find(Critical, "start the stopped nodes; if their disks are lost, see `chronik-server help recovery`",
+			"%v, so topics and configs cannot be changed", e.quorumErr)
+	} else {
+		e.failed(e.quorumErr)
+	}
+}
+
+func checkAddresses(e *examination) {
+	const advice = "set its --advertised-addr or advertised.listeners to an address at which clients reach that node"
+	for i, n := range e.nodes {
+		same := slices.IndexFunc(e.nodes[:i], func(o nodeFacts) bool { return o.address == n.address })
+		switch {
+		case n.unreachable != nil:
+			e.find(Critical, "if the node is running, check firewalls and DNS, or "+advice,
+				"node %d advertises %s, which cannot be reached from here: %v", n.id, n.address, n.unreachable)
+		case n.health != nil && n.health.ClusterID != e.clusterID:
+			e.find(Critical, advice, "node %d advertises %s, which leads to another cluster", n.id, n.address)
+		case n.health != nil && n.health.NodeID != n.id:
+			e.find(Critical, advice, "node %d advertises %s, which leads to node %d", n.id, n.address, n.health.NodeID)
+		case n.health == nil && same >= 0:
+			e.find(Critical, advice, "node %d advertises %s, as node %d does", n.id, n.address, e.nodes[same].id)
+		}
+	}
+}
+
+func checkSync(e *examination) {
+	e.eachReport(func(id int32, r *health.Report) {
+		if r.Sync > slowSync {
+			e.find(severity(r.Sync > verySlowSync), "every acknowledgement waits for this; use a local SSD, raise the "+
+				"volume's IOPS limit, or move other workloads off the disk",
+				"node %d takes %v on average to write and sync its log", id, r.Sync.Round(time.Millisecond))
+		}
+	})
+}
+
+func checkDisks(e *examination) {
+	const advice = "enlarge the disk, lower retention.ms or retention.bytes of the largest topics " +
+		"(`chronik-server topic list`), or add a node"
+	var err error
+	for _, n := range e.nodes {
+		err = cmp.Or(err, n.refused)
+		for _, d := range n.disks {
+			switch free := float64(d.UsableBytes) / float64(d.TotalBytes); {
+			case d.ErrorCode != 0:
+				e.find(Critical, "see the node's log", "node %d cannot use %s: %v", n.id, d.Dir, kerr.ErrorForCode(d.ErrorCode))
+			case d.TotalBytes > 0 && d.UsableBytes >= 0 && free < lowDisk:
+				e.find(severity(free < veryLowDisk), advice, "node %d has %.1f%% of its disk free (%d MiB)",
+					n.id, 100*free, d.UsableBytes>>20)
+			}
+		}
+		if r := n.health; r != nil && r.UntilFull > 0 && r.UntilFull < soonFull {
+			e.find(Warning, advice, "the disk of node %d will be full in %v at the recent rate",
+				n.id, r.UntilFull.Round(time.Second))
+		}
+	}
+	e.failed(err)
+}
+
+func checkDescriptors(e *examination) {
+	e.eachReport(func(id int32, r *health.Report) {
+		if r.DescriptorLimit > 0 && r.DescriptorLimit < enoughDescriptors {
+			e.find(Warning, "restart it with a higher limit: ulimit -n 65536, or LimitNOFILE=65536 under systemd",
+				"node %d may open only %d files and connections", id, r.DescriptorLimit)
+		}
+	})
+}
+
+func checkRedundancy(e *examination) {
+	needed := 2
+	if e.chronik() {
+		needed = 3 // a majority of two replicas is both
+	}
+	var offline, behind, fragile []string
+	for _, t := range e.topics.Sorted() {
+		few := false
+		for _, p := range t.Partitions.Sorted() {
+			if name := (TopicPartition{t.Topic, p.Partition}).String(); p.Leader < 0 {
+				offline = append(offline, name)
+			} else if len(inSync(p)) < len(p.Replicas) {
+				behind = append(behind, name)
+			}
+			few = few || len(p.Replicas) < needed
+		}
+		if few {
+			fragile = append(fragile, t.Topic)
+		}
+	}
+	if len(offline) > 0 {
+		e.find(Critical, "start their nodes; if those disks are lost, see `chronik-server cluster unclean-election`",
+			"partitions without a leader: %s", someOf(offline))
+	}
+	if len(behind) > 0 {
+		e.find(Warning, "start the stopped nodes, or let them catch up; `chronik-server cluster status` shows more",
+			"partitions with a replica out of sync: %s", someOf(behind))
+	}
+	if len(e.nodes)+len(e.down) < needed {
+		e.find(Info, "for production, run three nodes; see `chronik-server help operations`",
+			"the cluster has too few nodes to stay available when one fails")
+	} else if len(fragile) > 0 {
+		e.find(Warning, "run `chronik-server cluster set-replication-factor TOPIC 3`",
+			"topics with fewer than %d replicas, which one failed node takes offline: %s", needed, someOf(fragile))
+	}
+}
+
+// checkLeaders compares what each node leads with an even share of all partitions.
+func checkLeaders(e *examination) {
+	leads, total := map[int32]int{}, 0
+	for _, t := range e.topics {
+		for _, p := range t.Partitions {
+			leads[p.Leader]++
+			total++
+		}
+	}
+	if len(e.down) > 0 { // the others have taken over, as they should
+		return
+	}
+	share := float64(total) / float64(len(e.nodes))
+	for _, n := range e.nodes {
+		if float64(leads[n.id]) > share+max(5, 0.3*share) {
+			e.find(Warning, "run `chronik-server cluster rebalance`",
+				"node %d leads %d of %d partitions; an even share is %.0f", n.id, leads[n.id], total, share)
+		}
+	}
+}
+
+func checkTransactions(e *examination) {
+	e.failed(e.transactionsErr)
+	for _, h := range e.hanging {
+		e.find(Critical, fmt.Sprintf("run `chronik-server transaction abort --topic %s --partition %d --start-offset %d`",
+			h.Topic, h.Partition, h.StartOffset), "a transaction of producer %d hangs in %s, and blocks "+
+			"read_committed consumers at offset %d", h.ProducerID, h.TopicPartition, h.StartOffset)
+	}
+	for _, t := range e.ongoing {
+		if t.Started != nil && e.now.Sub(*t.Started) > longTransaction {
+			e.find(Warning, "check its producer, or end it with `chronik-server transaction abort ID`",
+				"transaction %q has been open for %v, and blocks read_committed consumers",
+				t.ID, e.now.Sub(*t.Started).Round(time.Second))
+		}
+	}
+}
+
+func checkGroups(e *examination) {
+	const advice = "`chronik-server group why GROUP` shows the causes; look for consumers that crash or exceed " +
+		"max.poll.interval.ms"
+	e.skipped = !e.chronik()
+	e.failed(e.groupsErr)
+	for _, f := range e.flights {
+		recent := 0
+		for _, x := range f.Episodes {
+			if e.now.Sub(x.Began) <= rebalanceWindow {
+				recent++
+			}
+		}
+		if len(f.Episodes) == 0 {
+			continue
+		}
+		switch last := f.Episodes[len(f.Episodes)-1]; {
+		case recent >= manyRebalances:
+			e.find(Warning, advice, "group %q rebalanced %d times in the last %.0f minutes; the last cause: %s",
+				f.Group, recent, rebalanceWindow.Minutes(), last.Why)
+		case last.TookMs == -1 && recent == 0:
+			e.find(Warning, advice, "group %q has been rebalancing for %v", f.Group,
+				e.now.Sub(last.Began).Round(time.Second))
+		}
+	}
+}
+
+func checkSecurity(e *examination) {
+	type exposure struct{ problem, advice string }
+	var order []exposure
+	nodes := map[exposure][]string{}
+	e.eachReport(func(id int32, r *health.Report) {
+		for _, p := range r.Ports {
+			var x exposure
+			switch host, _, _ := net.SplitHostPort(p.Address); {
+			case host == "localhost" || net.ParseIP(host).IsLoopback() || p.Authenticates && p.Encrypts:
+				continue
+			case p.Peer:
+				x = exposure{"the peer port is open to the network without a secret",
+					"set the same --cluster-secret on all nodes; see `chronik-server help security`"}
+			case p.Authenticates:
+				x = exposure{"listener " + p.Name + " is open to the network without encryption",
+					"use SASL_SSL; see `chronik-server help security`"}
+			default:
+				x = exposure{"listener " + p.Name + " is open to the network without authentication",
+					"require a login (`chronik-server help security`), or bind it to 127.0.0.1"}
+			}
+			if nodes[x] == nil {
+				order = append(order, x)
+			}
+			nodes[x] = append(nodes[x], fmt.Sprintf("node %d (%s)", id, p.Address))
+		}
+	})
+	for _, x := range order {
+		e.find(Warning, x.advice, "%s on %s", x.problem, someOf(nodes[x]))
+	}
+}
+
+// checkCertificates scales its thresholds down for short-lived certificates, which are renewed late.
+func checkCertificates(e *examination) {
+	e.eachReport(func(id int32, r *health.Report) {
+		for _, c := range r.Certificates {
+			left, life, verb := c.NotAfter.Sub(e.now), c.NotAfter.Sub(c.NotBefore), "expires"
+			if left < 0 {
+				verb = "expired"
+			}
+			if left < min(expiresSoon, life/4) {
+				e.find(severity(left < min(expiresSooner, life/10)), "renew it; see `chronik-server help security`",
+					"the certificate of %s on node %d %s at %s", c.Name, id, verb, c.NotAfter.UTC().Format(time.RFC3339))
+			}
+		}
+	})
+}

@@ -1,0 +1,213 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/group"
+	"chronik/actors/health"
+)
+
+// Status is the outcome of a check, or the severity of a finding.
+type Status string
+
+// The statuses, from best to worst. Skipped: left out, or the brokers lack the API. Unknown: the check failed.
+const (
+	Skipped  Status = "skipped"
+	OK       Status = "ok"
+	Info     Status = "info"
+	Unknown  Status = "unknown"
+	Warning  Status = "warning"
+	Critical Status = "critical"
+)
+
+func (s Status) rank() int {
+	return slices.Index([]Status{Skipped, OK, Info, Unknown, Warning, Critical}, s)
+}
+
+// Report is the result of Doctor.
+type Report struct {
+	// Status is the worst severity, or OK if there is none worse than Info.
+	Status   Status    `json:"status"`
+	Checks   []Check   `json:"checks"`
+	Findings []Finding `json:"findings"` // the worst first
+}
+
+// Check is the outcome of one check.
+type Check struct {
+	Name   string `json:"name"`
+	Status Status `json:"status"`
+}
+
+// Finding is a problem and what to do about it.
+type Finding struct {
+	Check    string `json:"check"`
+	Severity Status `json:"severity"`
+	Problem  string `json:"problem"`
+	Advice   string `json:"advice"`
+}
+
+// facts is what the checks judge.
+type facts struct {
+	now       time.Time
+	clusterID string
+	nodes     []nodeFacts
+	down      []int32
+	topics    kadm.TopicDetails
+	quorumErr error
+
+	hanging         []HangingTransaction
+	ongoing         []Transaction
+	transactionsErr error
+	flights         []group.Flight
+	groupsErr       error
+}
+
+type nodeFacts struct {
+	id          int32
+	address     string
+	unreachable error
+	refused     error // it answers, but not about its disks
+	disks       []kmsg.DescribeLogDirsResponseDir
+	health      *health.Report // nil from Apache Kafka and older releases
+}
+
+// chronik reports whether the brokers are known to be Chronik's.
+func (f *facts) chronik() bool {
+	return slices.ContainsFunc(f.nodes, func(n nodeFacts) bool { return n.health != nil })
+}
+
+// Doctor checks the cluster, as this client sees it. It fails only if it cannot get the cluster's metadata.
+func (c *Client) Doctor(ctx context.Context) (*Report, error) {
+	m, err := c.metadata(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f := &facts{clusterID: m.Cluster, topics: m.Topics, nodes: make([]nodeFacts, len(m.Brokers))}
+	parallel(len(m.Brokers), len(m.Brokers), func(i int) { f.nodes[i] = c.examineNode(ctx, m.Brokers[i]) })
+	f.down = c.stoppedNodes(ctx, m)
+	search, cancel := context.WithTimeout(ctx, 3*detailTimeout)
+	defer cancel()
+	var all sync.WaitGroup
+	all.Go(func() {
+		if f.hanging, f.transactionsErr = c.HangingTransactions(search); f.transactionsErr == nil {
+			f.ongoing, f.transactionsErr = c.transactions(search, nil, []string{"Ongoing"})
+		}
+	})
+	if f.chronik() {
+		all.Go(func() { f.flights, f.groupsErr = c.flights(search) })
+	}
+	all.Wait()
+	f.quorumErr = c.examineQuorum(ctx) // last: without a leader, it blocks later requests on its connection
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return nil, ctx.Err()
+	}
+	f.now = time.Now()
+	return diagnose(f), nil
+}
+
+func (c *Client) examineNode(ctx context.Context, b kadm.BrokerDetail) nodeFacts {
+	ctx, cancel := context.WithTimeout(ctx, 2*detailTimeout)
+	defer cancel()
+	n := nodeFacts{id: b.NodeID, address: net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))}
+	req := kmsg.NewPtrDescribeLogDirsRequest()
+	req.Topics = []kmsg.DescribeLogDirsRequestTopic{}
+	req.UnknownTags.Set(health.Tag, []byte{})
+	resp, err := req.RequestWith(ctx, c.kafka.Broker(int(b.NodeID)))
+	if n.unreachable = err; err != nil {
+		return n
+	}
+	n.refused, n.disks = kerr.ErrorForCode(resp.ErrorCode), resp.Dirs
+	resp.UnknownTags.Each(func(tag uint32, b []byte) {
+		if r := new(health.Report); tag == health.Tag && json.Unmarshal(b, r) == nil {
+			n.health = r
+		}
+	})
+	return n
+}
+
+// stoppedNodes returns the nodes that are registered or have replicas, but are not in the metadata.
+func (c *Client) stoppedNodes(ctx context.Context, m kadm.Metadata) (ids []int32) {
+	m.Topics.EachPartition(func(p kadm.PartitionDetail) { ids = append(ids, p.Replicas...) })
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeFencedBrokers = true
+	if resp, err := req.RequestWith(ctx, c.kafka); err == nil {
+		for _, b := range resp.Brokers {
+			ids = append(ids, b.NodeID)
+		}
+	}
+	slices.Sort(ids)
+	running := m.Brokers.NodeIDs()
+	return slices.DeleteFunc(slices.Compact(ids), func(id int32) bool { return slices.Contains(running, id) })
+}
+
+func (c *Client) examineQuorum(parent context.Context) error {
+	ctx, cancel := context.WithTimeout(parent, detailTimeout)
+	defer cancel()
+	req := kmsg.NewPtrDescribeQuorumRequest()
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{
+		{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	resp, err := req.RequestWith(ctx, c.kafka)
+	switch {
+	case errors.Is(err, context.DeadlineExceeded) && parent.Err() == nil:
+		return errNoQuorum
+	case err != nil:
+		return err
+	}
+	err = kerr.ErrorForCode(resp.ErrorCode)
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
+		}
+	}
+	if kerr.IsRetriable(err) {
+		return errNoQuorum
+	}
+	return err
+}
+
+var errNoQuorum = errors.New("the metadata quorum has no leader that answers")
+
+// flights returns the rebalance histories of all groups.
+func (c *Client) flights(ctx context.Context) ([]group.Flight, error) {
+	return askNodes(ctx, c, func(node int32) (out []group.Flight, err error) {
+		groups, err := c.groupsAt(ctx, node)
+		if err != nil {
+			return nil, err
+		}
+		for batch := range slices.Chunk(groups, 100) {
+			req := kmsg.NewPtrConsumerGroupDescribeRequest()
+			req.UnknownTags.Set(group.WhyTag, []byte{})
+			for _, g := range batch {
+				req.Groups = append(req.Groups, g.Name)
+			}
+			resp, err := req.RequestWith(ctx, c.kafka.Broker(int(node)))
+			if err != nil {
+				return nil, fmt.Errorf("cannot describe groups: %w", err)
+			}
+			for _, g := range resp.Groups {
+				g.UnknownTags.Each(func(tag uint32, b []byte) {
+					var f group.Flight
+					if tag == group.WhyTag && json.Unmarshal(b, &f) == nil {
+						out = append(out, f)
+					}
+				})
+			}
+		}
+		return out, nil
+	})
+}
