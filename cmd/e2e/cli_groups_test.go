@@ -69,8 +69,7 @@ func joinAs(c commandLine, kind, topic string) (leave func()) {
 	case "share":
 		opts = append(opts, kgo.ShareGroup(kind))
 	case "consumer":
-		//nolint:staticcheck // franz-go asks for this key
-		opts = append(opts, kgo.WithContext(context.WithValue(context.Background(), "opt_in_kafka_next_gen_balancer_beta", true)))
+		opts = append(opts, kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer()))
 		fallthrough
 	default:
 		opts = append(opts, kgo.ConsumerGroup(kind), kgo.DisableAutoCommit())
