@@ -62,16 +62,15 @@ func (b *Broker) tickOverfull(ctx actor.Context) {
 		return
 	}
 	b.log.Error("not enough memory to start all partition replicas; the newest stay offline and keep their data; "+
-		"delete topics, or give the node more memory (cgroup limit, GOMEMLIMIT or "+budget.Setting+")",
+		"delete topics, or "+budget.Remedy,
 		"running", len(b.order), "offline", o.reported, "memory", budget.Size(b.node.Budget.Memory()))
 }
 
 // checkCapacity refuses a default for topics that a single node could never create.
 func checkCapacity(mode config.Mode, cfg *config.Broker, b budget.Budget) error {
 	if mode == config.Standalone && int(cfg.NumPartitions) > b.MaxReplicas() {
-		return fmt.Errorf("num.partitions=%d is above the limit of %d partitions for %s of memory; lower it, or give "+
-			"the node more memory (cgroup limit, GOMEMLIMIT or %s)",
-			cfg.NumPartitions, b.MaxReplicas(), budget.Size(b.Memory()), budget.Setting)
+		return fmt.Errorf("num.partitions=%d is above the limit of %d partitions for %s of memory; lower it, or %s",
+			cfg.NumPartitions, b.MaxReplicas(), budget.Size(b.Memory()), budget.Remedy)
 	}
 	return nil
 }

@@ -59,8 +59,7 @@ func (b *Broker) logRefusals() {
 	for i := range b.usage.shares {
 		s := &b.usage.shares[i]
 		if refused := s.meter.Refused(); refused > s.logged {
-			b.log.Warn("memory limit reached; refusing requests that need more; "+s.remedy+
-				", or give the node more memory (cgroup limit, GOMEMLIMIT or "+budget.Setting+")",
+			b.log.Warn("memory limit reached; refusing requests that need more; "+s.remedy+", or "+budget.Remedy,
 				"kind", s.kind, "requests", refused-s.logged,
 				"used", budget.Size(s.meter.Used()), "limit", budget.Size(s.limit))
 			s.logged = refused

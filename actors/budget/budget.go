@@ -11,6 +11,9 @@ const DefaultMemory = 8 << 30
 // Setting is the broker config that overrides the memory that a node detects.
 const Setting = "node.memory.bytes"
 
+// Remedy tells an operator how to raise the limits, for messages.
+const Remedy = "give the node more memory (cgroup limit, GOMEMLIMIT or " + Setting + ")"
+
 // Budget is the memory of one node. The zero value has DefaultMemory.
 type Budget struct {
 	// Bytes is what the whole process may use.

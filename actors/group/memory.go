@@ -224,9 +224,8 @@ func (g *machine) admit(c *call, meter *budget.Meter, limit int64) bool {
 		code = kerror.InvalidCommitOffsetSize
 	}
 	g.reply(c, refusal(c.Request, consumer.Refuse(code,
-		"The coordinator has no memory for %s: its groups use %s, and the limit is %s. Delete unused groups, or give "+
-			"the node more memory (cgroup limit, GOMEMLIMIT or %s).",
-		what, budget.Size(meter.Used()), budget.Size(upTo), budget.Setting)))
+		"The coordinator has no memory for %s: its groups use %s, and the limit is %s. Delete unused groups, or %s.",
+		what, budget.Size(meter.Used()), budget.Size(upTo), budget.Remedy)))
 	return false
 }
 

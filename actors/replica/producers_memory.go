@@ -16,7 +16,7 @@ const producerBytes = 600
 const fewProducers = 100
 
 const tooManyProducers = "the broker has no memory for more producer ids until idle ones expire; reuse producers, " +
-	"or give the node more memory (cgroup limit, GOMEMLIMIT or " + budget.Setting + ")"
+	"or " + budget.Remedy
 
 // countProducers brings this replica's part of the node's usage up to date.
 func (r *Replica) countProducers() {
