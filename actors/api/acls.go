@@ -10,6 +10,7 @@ import (
 	"chronik/actors/audit"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/protocol"
 	"chronik/protocol/acl"
 	"chronik/protocol/kerror"
 )
@@ -158,12 +159,7 @@ const maxObservation = 24 * time.Hour
 
 // answerControl answers a request of `acl why` or `acl learn`, and reports whether it was one.
 func (c *Call) answerControl(req *kmsg.CreateACLsRequest) bool {
-	var raw []byte
-	req.UnknownTags.Each(func(tag uint32, b []byte) {
-		if tag == audit.Tag {
-			raw = b
-		}
-	})
+	raw, _ := protocol.Tag(&req.UnknownTags, audit.Tag)
 	if raw == nil || len(req.Creations) > 0 {
 		return false
 	}

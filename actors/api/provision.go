@@ -6,18 +6,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/message"
+	"chronik/protocol"
 	"chronik/protocol/kerror"
 	"chronik/protocol/provision"
 )
 
 // answerProvision answers a request of `cluster secure`, and reports whether it was one.
 func (c *Call) answerProvision(req *kmsg.AlterUserSCRAMCredentialsRequest) bool {
-	var raw []byte
-	req.UnknownTags.Each(func(tag uint32, b []byte) {
-		if tag == provision.Tag {
-			raw = b
-		}
-	})
+	raw, _ := protocol.Tag(&req.UnknownTags, provision.Tag)
 	if raw == nil || len(req.Deletions)+len(req.Upsertions) > 0 {
 		return false
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/actors/audit"
+	"chronik/protocol"
 	"chronik/protocol/acl"
 )
 
@@ -38,11 +39,9 @@ func (o *operator) control(node int32, ask audit.Control) (answer audit.Answer, 
 	}
 	// A refusal of a request without creations has no place for an error.
 	err = errors.New("refused; this needs Alter on the cluster, and authorizer.class.name on the node")
-	r.(*kmsg.CreateACLsResponse).UnknownTags.Each(func(tag uint32, b []byte) {
-		if tag == audit.Tag {
-			err = json.Unmarshal(b, &answer)
-		}
-	})
+	if b, ok := protocol.Tag(&r.(*kmsg.CreateACLsResponse).UnknownTags, audit.Tag); ok {
+		err = json.Unmarshal(b, &answer)
+	}
 	if err == nil && answer.Error != "" {
 		err = errors.New(answer.Error)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/cmd/credentials"
+	"chronik/protocol"
 	"chronik/protocol/provision"
 )
 
@@ -115,12 +116,7 @@ func (s *securer) step(addr string, r provision.Request) (st provision.Status, e
 	if err != nil {
 		return st, fmt.Errorf("%s: %w", addr, err)
 	}
-	b = nil
-	resp.(*kmsg.AlterUserSCRAMCredentialsResponse).UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == provision.Tag {
-			b = value
-		}
-	})
+	b, _ = protocol.Tag(&resp.(*kmsg.AlterUserSCRAMCredentialsResponse).UnknownTags, provision.Tag)
 	switch err = json.Unmarshal(b, &st); {
 	case err != nil:
 		return st, fmt.Errorf("%s: invalid response: %w", addr, err)

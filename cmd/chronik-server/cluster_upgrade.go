@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -14,6 +13,7 @@ import (
 
 	"chronik/actors/api"
 	"chronik/actors/cluster"
+	"chronik/protocol"
 )
 
 // nodeVersion is what a node reports about its program and the cluster's feature level.
@@ -100,11 +100,9 @@ func (o *operator) versionOf(n *nodeView) (nodeVersion, error) {
 	if err != nil {
 		return got, err
 	}
-	resp.UnknownTags.Each(func(tag uint32, b []byte) {
-		if tag == api.ReleaseTag {
-			got.release = dash(strings.Trim(strconv.Quote(string(b)), `"`))
-		}
-	})
+	if b, ok := protocol.Tag(&resp.UnknownTags, api.ReleaseTag); ok {
+		got.release = dash(printable(string(b)))
+	}
 	for _, f := range resp.SupportedFeatures {
 		if f.Name == cluster.ChronikVersion {
 			got.supported = cluster.FeatureLevel(f.MaxVersion)
