@@ -21,8 +21,8 @@ import (
 	"chronik/cmd/chronik-server/admin"
 )
 
-// hostileText would retitle a terminal, clear it, and reverse what follows.
-const hostileText = "x\x1b]0;title\a\x1b[2J\u009b\u202ey"
+// escapeText would retitle a terminal, clear it, and reverse what follows.
+const escapeText = "x\x1b]0;title\a\x1b[2J\u009b\u202ey"
 
 // commandLine runs chronik-server against one cluster.
 type commandLine struct {
@@ -151,7 +151,7 @@ func TestCLI(t *testing.T) {
 	t.Run("portable", func(t *testing.T) { portableCommands(t, cluster.Addrs()) })
 	c := commandLine{t, cluster.Addrs()}
 	for _, format := range []string{"table", "json", "yaml"} {
-		c.isText("group why", c.run("group why -o "+format, hostileText))
+		c.isText("group why", c.run("group why -o "+format, escapeText))
 	}
 	cliDoctorOnCluster(c, cluster)
 }
@@ -223,7 +223,7 @@ func cliRecords(c commandLine) {
 		{Key: every, Value: every, Headers: []kgo.RecordHeader{{Key: "h", Value: every}, {Key: "h"}, {Value: []byte{}}}},
 		{Key: []byte("tombstone")},
 		{Key: []byte{}, Value: []byte{}},
-		{Partition: 1, Value: []byte("needle\n" + hostileText)},
+		{Partition: 1, Value: []byte("needle\n" + escapeText)},
 	}
 	cl := c.client(kgo.DefaultProduceTopic("source"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	c.must(cl.ProduceSync(within(c.T), written...).FirstErr())
@@ -248,7 +248,7 @@ func cliRecords(c commandLine) {
 	c.prints("old\n", "topic consume source --partition 0 --max 1 --since", hourAgo.Add(-time.Minute).Format(time.RFC3339))
 	c.prints("", "topic consume source --to-end --since 2200-01-01")
 	c.prints("\n\n", "topic consume source --partition 0 --offset 2 --to-end")
-	c.prints("needle\n"+hostileText+"\n", "topic consume source --offset -1 --to-end --filter needle")
+	c.prints("needle\n"+escapeText+"\n", "topic consume source --offset -1 --to-end --filter needle")
 	c.fails(1, "has no partition 2", "topic consume source --partition 2")
 
 	c.run("topic create keyed --partitions 4")
@@ -302,10 +302,10 @@ func cliConfigs(c commandLine) {
 
 func cliTerminal(c commandLine) {
 	c.run("topic create shown")
-	c.pipe(hostileText+"\xff\n", "topic produce shown --key", hostileText, "--header", hostileText+"="+hostileText)
-	c.run("topic consume shown --to-end --group", hostileText)
+	c.pipe(escapeText+"\xff\n", "topic produce shown --key", escapeText, "--header", escapeText+"="+escapeText)
+	c.run("topic consume shown --to-end --group", escapeText)
 	c.run("topic consume shown --to-end --group shown-readers")
-	member := c.client(kgo.ConsumerGroup(hostileText), kgo.ConsumeTopics("shown"), kgo.ClientID(hostileText))
+	member := c.client(kgo.ConsumerGroup(escapeText), kgo.ConsumeTopics("shown"), kgo.ClientID(escapeText))
 	Eventually(c, time.Minute, "a member", func() error {
 		if _, generation := member.GroupMetadata(); generation < 1 {
 			return errors.New("not joined")
@@ -313,7 +313,7 @@ func cliTerminal(c commandLine) {
 		return nil
 	})
 	for _, format := range []string{"table", "json", "yaml"} {
-		for _, args := range [][]string{{"topic", "consume", "shown", "--to-end"}, {"group", "list"}, {"group", "describe", hostileText}} {
+		for _, args := range [][]string{{"topic", "consume", "shown", "--to-end"}, {"group", "list"}, {"group", "describe", escapeText}} {
 			r := c.onTerminal("", "", append(args, "-o", format)...)
 			if c.isText(args[1], r.stdout); r.code != 0 || !strings.Contains(r.stdout, "title") {
 				c.Errorf("%q: %+v", args, r)
@@ -321,17 +321,17 @@ func cliTerminal(c commandLine) {
 		}
 	}
 	var record struct{ Key string }
-	if c.must(yaml.Unmarshal([]byte(c.run("topic consume shown --to-end -o yaml")), &record)); record.Key != hostileText {
+	if c.must(yaml.Unmarshal([]byte(c.run("topic consume shown --to-end -o yaml")), &record)); record.Key != escapeText {
 		c.Errorf("YAML changed the key to %q", record.Key)
 	}
-	c.isText("an error", c.try("", "group describe", hostileText+"!").stderr)
+	c.isText("an error", c.try("", "group describe", escapeText+"!").stderr)
 
 	complete := func(words ...string) []string {
 		args := slices.Concat(words[:2], c.args(""), words[2:], []string{"--generate-bash-completion"})
 		return strings.Fields(c.exec("", Binary(c), args...).stdout)
 	}
 	expectWords(c.T, "topics", complete("topic", "delete"), "shown", "shown-readers")
-	expectWords(c.T, "groups", complete("group", "describe"), "shown-readers", "shown "+hostileText)
+	expectWords(c.T, "groups", complete("group", "describe"), "shown-readers", "shown "+escapeText)
 	expectWords(c.T, "--group", complete("topic", "consume", "shown", "--group"), "shown-readers", "shown")
 	expectWords(c.T, "--topic", complete("group", "reset", "shown-readers", "--topic"), "shown", "shown-readers")
 
