@@ -110,6 +110,8 @@ func (a anything) fill(v reflect.Value, name string) {
 		v.SetString(a.text(name))
 	case reflect.Bool:
 		v.SetBool(a.IntN(2) == 0)
+	case reflect.Float64:
+		v.SetFloat(float64(a.number(name, 1<<62)))
 	case reflect.Uint8, reflect.Uint16:
 		v.SetUint(uint64(a.IntN(256)))
 	default:

@@ -320,8 +320,9 @@ func simulate(t *testing.T, seed uint64, o rig.Options) (outcome, error) {
 // catchUp waits until every node has everything; who lacks more than the leaders' logs hold must copy segments.
 func (h *history) catchUp() {
 	for range 60 {
+		crashes := h.b.Crashes
 		h.b.RunFor(time.Second)
-		behind := 0
+		behind := h.b.Crashes - crashes // a planned crash may come late, and that node knows no leader yet
 		for _, m := range h.b.Machines {
 			if h.b.Violation != nil {
 				return

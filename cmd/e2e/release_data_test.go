@@ -250,6 +250,9 @@ func (v *viewer) groups() error {
 	if err != nil {
 		return err
 	}
+	if len(listed.Groups) < 5 { // as in Kafka, groups are left out while their partition has no leader
+		return fmt.Errorf("only these groups are listed: %+v", listed.Groups)
+	}
 	for _, g := range listed.Groups {
 		v.add("group %s type %s protocol %q state %s", g.Group, g.GroupType, g.ProtocolType, g.GroupState)
 	}
