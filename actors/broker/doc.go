@@ -72,6 +72,7 @@
 //	guess.go      where else to look for them
 //	taken.go      a blank node with the id of a running one
 //	rollback.go   a directory that has lost acknowledged entries
+//	secure.go     the node's part of `cluster secure`
 //	renewal.go    replicas that cannot start with what is on disk
 //	leaders.go    the leadership table
 //	moving.go     handing leadership over

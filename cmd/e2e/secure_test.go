@@ -109,7 +109,8 @@ func wantNoPlaintext(t *testing.T, n *Node) {
 	}
 	defer func() { _ = conn.Close() }()
 	_ = conn.SetDeadline(time.Now().Add(time.Minute))
-	request := kmsg.NewRequestFormatter().AppendRequest(nil, &kmsg.MetadataRequest{Version: 1}, 1)
+	// No ACL covers this request, so only the port itself can refuse it.
+	request := kmsg.NewRequestFormatter().AppendRequest(nil, &kmsg.ApiVersionsRequest{}, 1)
 	if _, err = conn.Write(request); err == nil {
 		_, err = conn.Read(make([]byte, 1))
 	}
