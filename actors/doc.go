@@ -18,6 +18,7 @@
 //	        ├─ peer links            one per other node
 //	        ├─ fault keeper          only with --enable-fault-injection
 //	        └─ connections           one per client
+//	inspector                        a goroutine; answers the web console (cmd/chronik-server/console)
 //
 // # How requests travel
 //

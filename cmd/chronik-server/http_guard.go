@@ -24,7 +24,7 @@ type authorizer func(http.ResponseWriter, *http.Request) bool
 // authorizeHTTP is the node's authorizer.
 func (n *server) authorizeHTTP(w http.ResponseWriter, r *http.Request) bool {
 	metrics := r.URL.Path == "/metrics"
-	if console.Owns(r.URL.Path) || !n.auth.Authenticates() || metrics && !n.settings.MetricsAuth {
+	if !n.auth.Authenticates() || metrics && !n.settings.MetricsAuth {
 		return true
 	}
 	operation := acl.Alter
@@ -102,10 +102,11 @@ func (h *httpConnections) setBusy(c net.Conn, busy bool) bool {
 	return h.busy[c] == busy
 }
 
-// guard passes health checks on, and other requests if authorize does and there is room.
+// guard passes health checks on, and other requests if authorize does and there is room. The console has its
+// own login and limits; if its requests counted as busy, strangers could keep /metrics out.
 func (h *httpConnections) guard(next http.Handler, authorize authorizer) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/healthz" && r.URL.Path != "/readyz" {
+		if r.URL.Path != "/healthz" && r.URL.Path != "/readyz" && !console.Owns(r.URL.Path) {
 			if !authorize(w, r) {
 				return
 			}

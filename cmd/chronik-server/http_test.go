@@ -17,7 +17,9 @@ import (
 func TestObserversAreLimited(t *testing.T) {
 	running, release := make(chan bool), make(chan bool)
 	slow := func(mux *http.ServeMux) {
-		mux.HandleFunc("/slow", func(http.ResponseWriter, *http.Request) { running <- true; <-release })
+		for _, path := range []string{"/slow", "/api/v1/session"} {
+			mux.HandleFunc(path, func(http.ResponseWriter, *http.Request) { running <- true; <-release })
+		}
 	}
 	o, err := startObserver("127.0.0.1:0", metrics.NewSet(), slog.New(slog.DiscardHandler), nil, slow, nil,
 		func(http.ResponseWriter, *http.Request) bool { return true })
@@ -45,6 +47,8 @@ func TestObserversAreLimited(t *testing.T) {
 		return resp.StatusCode
 	}
 	const rest = " HTTP/1.1\r\nHost: chronik\r\n\r\n"
+	send("POST /api/v1/session" + rest) // the console takes no slot
+	<-running
 	var busy []net.Conn
 	for range observerLimit() / busyShare {
 		busy = append(busy, send("GET /slow"+rest))

@@ -13,10 +13,10 @@ import (
 	"chronik/actors/actortest/suite"
 )
 
-// hostileText would throw if it became markup. hostileShown is how pages show it.
+// hostileHTML would throw if it became markup. hostileShown is how pages show it.
 const (
 	hostileMarkup = `"'><img src=x onerror=null.x>/../&#?%2F`
-	hostileText   = hostileMarkup + "\u202e"
+	hostileHTML   = hostileMarkup + "\u202e"
 	hostileShown  = hostileMarkup + `\u202e`
 )
 
@@ -46,11 +46,11 @@ func TestConsole(t *testing.T) {
 		_, err := adm.CreateTopic(t.Context(), 1, 3, nil, "secret")
 		return err
 	})
-	_, err := adm.CreateACLs(t.Context(), kadm.NewACLs().Allow("User:app").Topics("orders", hostileText).
+	_, err := adm.CreateACLs(t.Context(), kadm.NewACLs().Allow("User:app").Topics("orders", hostileHTML).
 		ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpRead))
 	if err == nil {
 		_, err = adm.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
-			Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: new(hostileText)}},
+			Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: new(hostileHTML)}},
 			Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1e6}}}})
 	}
 	if err != nil {
@@ -58,7 +58,7 @@ func TestConsole(t *testing.T) {
 	}
 
 	b.do(chromedp.Navigate("http://" + c.Nodes[0].metricsAddr() + "/"))
-	b.logIn(hostileText)
+	b.logIn(hostileHTML)
 	b.sees("wrong user name or password")
 	b.fits("login")
 	b.logIn("admin")
@@ -67,7 +67,7 @@ func TestConsole(t *testing.T) {
 	b.fits("overview")
 	b.useTopics()
 	b.useRecords()
-	b.useGroups(connect(kgo.ClientID(hostileText), kgo.ConsumerGroup(hostileText), kgo.ConsumeTopics("orders")))
+	b.useGroups(connect(kgo.ClientID(hostileHTML), kgo.ConsumerGroup(hostileHTML), kgo.ConsumeTopics("orders")))
 
 	b.click("Log out")
 	b.logIn("app")
@@ -98,11 +98,11 @@ func TestConsole(t *testing.T) {
 	b.sees("node 3 is down", "2 of 3", "Throughput")
 	b.fits("node-down")
 	b.open("/topic?name=orders&tab=partitions")
-	b.sees("node 3: down", "3 · out of sync")
+	b.sees("node 3: the node is down", "3 · out of sync")
 	b.click("Records")
 	b.sees(hostileShown)
 	b.click("Delete topic")
-	b.enter("confirm", hostileText)
+	b.enter("confirm", hostileHTML)
 	b.click("Delete")
 	b.sees("That is not the topic's name")
 	b.enter("confirm", "orders")
@@ -122,7 +122,7 @@ func (b *browser) logIn(user string) {
 func (b *browser) useTopics() {
 	b.click("Topics")
 	b.click("Create topic")
-	b.enter("name", hostileText)
+	b.enter("name", hostileHTML)
 	b.click("Create")
 	b.sees("INVALID_TOPIC_EXCEPTION")
 	b.enter("name", "orders", "partitions", "1", "replicas", "3", "configs", "retention.ms=86400000")
@@ -134,7 +134,7 @@ func (b *browser) useTopics() {
 	b.sees("orders has 2 partitions")
 	b.click("Configs")
 	b.click("Edit")
-	b.enter("value", hostileText)
+	b.enter("value", hostileHTML)
 	b.click("Save")
 	b.sees("INVALID_CONFIG")
 	b.enter("value", "172800000")
@@ -166,9 +166,9 @@ func (b *browser) useTopics() {
 func (b *browser) useRecords() {
 	b.enter("from", "end")
 	b.sees("Waiting for new records")
-	for _, value := range []string{`{"id":12345678901234567890,"tags":[]}`, hostileText, "\x1b[2J"} {
+	for _, value := range []string{`{"id":12345678901234567890,"tags":[]}`, hostileHTML, "\x1b[2J"} {
 		b.click("Produce a record")
-		b.enter("key", hostileText, "value", value, "headers", "h="+hostileText, "partition", "0")
+		b.enter("key", hostileHTML, "value", value, "headers", "h="+hostileHTML, "partition", "0")
 		b.click("Produce")
 		b.lacks("Send a tombstone")
 	}

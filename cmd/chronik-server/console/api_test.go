@@ -102,11 +102,11 @@ func TestRecords(t *testing.T) {
 
 	tail := fetch[recordPage](r, "GET /topics/t/records?from=end", "")
 	r.expect(200, "POST /topics/t/records",
-		`{"partition":2,"key":{"base64":"G1sySv8="},"value":null,"headers":[{"key":"\u009b\u202e","value":{"text":""}}]}`)
+		`{"partition":2,"key":{"base64":"G1sySv8="},"value":null,"headers":[{"key":"\u009b\u202e\u200f","value":{"text":""}}]}`)
 	request := "GET /topics/t/records?cursor=" + tail.Cursor
 	v := fetch[recordPage](r, request, "").Records[0]
 	if *v.Key.Base64 != "G1sySv8=" || v.Value != nil || *v.Headers[0].Value.Text != "" ||
-		strings.ContainsAny(r.expect(200, request, ""), "\u009b\u202e") {
+		strings.ContainsAny(r.expect(200, request, ""), "\u009b\u202e\u200f") {
 		t.Fatalf("tailed record: %+v", v)
 	}
 	r.expect(404, "GET /topics/t/partitions/2/records/1/value", "")

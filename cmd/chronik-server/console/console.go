@@ -11,6 +11,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf16"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -21,11 +23,13 @@ import (
 
 const (
 	apiPrefix = "/api/v1"
-	// maxRequests leaves some of the HTTP port's slots to /metrics. maxLogins and maxReaders are parts of it.
+	// These bound the requests of users, those among them that read records, and the logins under way.
 	maxRequests = 12
 	maxLogins   = 4
 	maxReaders  = 2
 	maxBody     = 2 << 20
+	// maxLoginBody bounds what a stranger can make the node hold.
+	maxLoginBody = 8 << 10
 
 	requestTimeout = 25 * time.Second
 	// partTimeout is how long a page waits for one node or one optional part.
@@ -126,7 +130,9 @@ func serveAsset(w http.ResponseWriter, r *http.Request, name string) {
 func (s *Console) serveAPI(w http.ResponseWriter, r *http.Request, rt *route) {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
-	r.Body = http.MaxBytesReader(w, r.Body, maxBody)
+	if r.Body = http.MaxBytesReader(w, r.Body, maxBody); rt.public {
+		r.Body = http.MaxBytesReader(w, r.Body, maxLoginBody)
+	}
 	c := &call{ctx: ctx, console: s, route: rt, r: r}
 	defer c.finish()
 	if err := c.admit(); err != nil {
@@ -216,10 +222,12 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 	}
 	var b strings.Builder
 	for _, r := range string(data) {
-		if r >= 0x7f && r <= 0x9f || r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069 {
-			_, _ = fmt.Fprintf(&b, `\u%04x`, r)
-		} else {
+		if unicode.IsGraphic(r) {
 			b.WriteRune(r)
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			_, _ = fmt.Fprintf(&b, `\u%04x`, unit)
 		}
 	}
 	w.Header().Set("Content-Type", "application/json")

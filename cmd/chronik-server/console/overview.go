@@ -64,7 +64,7 @@ func (c *call) nodes() ([]nodeView, error) {
 	return nodes, kerr.ErrorForCode(resp.ErrorCode)
 }
 
-var errDown = errors.New("down")
+var errDown = errors.New("the node is down")
 
 // online returns the ids of the nodes that are up, and notes that the others are missing.
 func (c *call) online() (ids []int32) {
@@ -74,7 +74,7 @@ func (c *call) online() (ids []int32) {
 		if n.Online {
 			ids = append(ids, n.ID)
 		} else {
-			c.lacks(fmt.Sprintf("node %d", n.ID), errDown)
+			c.lacks(fmt.Sprintf("data from node %d", n.ID), errDown)
 		}
 	}
 	return ids
@@ -105,7 +105,13 @@ func (c *call) overview() (out overview, err error) {
 			}
 		}
 	}
-	found := c.inspect("statistics", c.online(), inspection{Stats: true})
+	var up []int32 // the summary names the others
+	for _, n := range out.Nodes {
+		if n.Online {
+			up = append(up, n.ID)
+		}
+	}
+	found := c.inspect("statistics", up, inspection{Stats: true})
 	for i := range out.Nodes {
 		n := &out.Nodes[i]
 		n.Leaders, n.Replicas, n.Stats = leaders[n.ID], replicas[n.ID], found[n.ID].Stats

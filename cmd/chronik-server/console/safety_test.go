@@ -92,6 +92,7 @@ func TestUsersHaveOnlyTheirOwnRights(t *testing.T) {
 	}
 	r.expect(401, "POST /session", `{"user":"admin","password":"wrong"}`)
 	r.expect(401, "POST /session", `{"user":"","password":""}`)
+	r.expect(400, "POST /session", `{"user":"`+strings.Repeat("x", maxLoginBody)+`"}`)
 	r.logIn("admin")
 	for _, topic := range []string{"open", "listed", "secret"} {
 		r.expect(200, "POST /topics", `{"name":"`+topic+`"}`)

@@ -33,7 +33,7 @@ export function chart(view, title, history, series, format, whenEmpty = 'Collect
   const latest = (plot, i) => plot.data[i]?.at(-1);
   const holder = h('div.chart', {role: 'img', 'aria-label': `Chart: ${title}`}), placeholder = empty(whenEmpty);
   const plot = new uPlot({
-    width: 300, height: 140, padding: [8, 24, 0, 0], cursor: {y: false, drag: {x: false}},
+    width: 300, height: 140, padding: [8, 30, 0, 0], cursor: {y: false, drag: {x: false}},
     scales: {y: {range: (_, __, max) => [0, max * 1.15 || 1]}},
     axes: [
       {...axis, size: 26, space: 90, values: (_, ticks, __, ___, step) => ticks.map(at => clock(at, step < 60))},

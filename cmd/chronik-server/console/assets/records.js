@@ -105,7 +105,7 @@ function controls(view, ...buttons) {
   const at = input('time', {type: 'datetime-local', step: 1, required: true, max: '9999-12-31T23:59:59',
     value: time(kind === 'time' ? from : Date.now() - 600000).replace(' ', 'T')});
   const text = input('q', {type: 'search', placeholder: 'Text in key, value or headers', value: q});
-  const extra = h('div');
+  const extra = h('div.stack');
   const choose = () => fill(extra, {offset: field('Offset', offset), time: field('Time', at)}[start.value]);
   choose();
   const element = h('form.bar.fields', {onsubmit: event => {
@@ -125,11 +125,11 @@ function controls(view, ...buttons) {
 }
 
 export function recordsTab(view, topic) {
-  const problem = h('div.stack'), list = h('div'), status = h('div.bar.pager');
+  const problem = h('div.stack'), list = h('div'), status = h('div.bar.status');
   const columns = [
     ['Offset', r => button(String(r.offset), () => details(topic, r), 'link'), 'number'],
-    ['Partition', r => r.partition, 'number'],
-    ['Time', r => time(r.timestamp_ms)],
+    ['Partition', r => r.partition, 'number.optional'],
+    ['Time', r => time(r.timestamp_ms), 'optional'],
     ['Key', r => preview(r.key)],
     ['Value', r => [marks(r), r.value && preview(r.value)]],
   ];
@@ -139,13 +139,14 @@ export function recordsTab(view, topic) {
     const {from = 'newest', q} = view.query, tail = from === 'end';
     let none = q ? 'No record contains this text.' : 'No records here yet.';
     if (busy) none = tail ? 'Waiting for new records…' : 'Reading…';
-    redraw(list, table(columns, tail || from === 'newest' ? rows.toReversed() : rows, none));
+    redraw(list, table(columns, tail || from === 'newest' ? rows.toReversed() : rows, none),
+      !busy && !tail && remaining > 0 && h('div.pager', button('Load more', read)));
     const stop = () => {
       running.abort();
       draw(false);
     };
     redraw(status, busy && button(tail ? 'Pause' : 'Cancel', stop),
-      !busy && (tail || remaining > 0) && button(tail ? 'Resume' : 'Load more', read),
+      !busy && tail && button('Resume', read),
       busy && (tail ? badge('live', 'ok') : h('progress', {max: scanned + remaining || 1, value: scanned})),
       muted(`${plural(rows.length, 'record')} shown${q ? `, ${count(scanned)} searched` : ''}` +
         `${remaining > 0 ? `, ${count(remaining)} to go` : ''}`));
@@ -165,7 +166,7 @@ export function recordsTab(view, topic) {
         if (signal.aborted) return;
         fill(problem, failure(error));
         draw(false);
-        if (rows.length === 0) fill(list);
+        if (rows.length === 0) fill(list, h('div.padded', button('Try again', read)));
         return;
       }
       if (signal.aborted) return;
@@ -189,5 +190,5 @@ export function recordsTab(view, topic) {
   view.onUpdate.push(restart);
   restart();
   const produced = () => view.query.from === 'end' || restart();
-  return [controls(view, action('Produce a record', () => produce(topic, produced))), problem, card(null, list, status)];
+  return [controls(view, action('Produce a record', () => produce(topic, produced))), problem, card(null, status, list)];
 }

@@ -44,8 +44,8 @@ export function topicsPage(view) {
       const list = table([
         ['Name', t => [topicLink(t.name), ' ', t.internal && badge('internal')]],
         ['State', topicState],
-        ['Partitions', t => count(t.partition_count), 'number'],
-        ['Replicas', t => t.replication_factor, 'number'],
+        ['Partitions', t => count(t.partition_count), 'number.optional'],
+        ['Replicas', t => t.replication_factor, 'number.optional'],
         ['Size', t => bytes(t.size_bytes), 'number'],
         ['Produced', t => rate(rateOf(t.received, previous.get(t.name))), 'number'],
       ], data.items, view.query.q ? 'No topic matches the search.' : 'No topics yet. Create one, or start a producer.');

@@ -3,7 +3,7 @@
 import {Failure, api, pause, session, withQuery} from './api.js';
 
 // Control characters and bidirectional overrides could disguise a name.
-const invisible = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g;
+const invisible = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u061c\u200b\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
 const visible = text => text.replace(invisible, c => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
 export function fill(element, ...children) {
