@@ -235,7 +235,7 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 		fmt.Fprintf(w, "  Caution:       %s\n", text)
 	}
 	if all, _ := s.Listeners(); len(all) > 0 && all[0].Protocol != config.Plaintext {
-		_, _ = fmt.Fprintf(w, "Clients need security.protocol=%s; see docs/security.md in the manual.\n"+
+		_, _ = fmt.Fprintf(w, "Clients need security.protocol=%s; see `chronik-server help security`.\n"+
 			"Press Ctrl-C to stop. Acknowledged records are on disk.\n", all[0].Protocol)
 		return
 	}
