@@ -35,7 +35,7 @@ func TestSessionForgetsMany(t *testing.T) {
 	allocated := testing.AllocsPerRun(1, func() {
 		x, open = open[0], open[1:]
 		next.SessionID, next.SessionEpoch = x.id, 1
-		s.next(next, shared)
+		_, _ = s.next(next, shared)
 	})
 	if allocated > 10 {
 		t.Errorf("the list of partitions was copied again and again: %.0f allocations", allocated)

@@ -31,7 +31,7 @@ func TestStoredUsers(t *testing.T) {
 	d.im.Levels[cluster.ChronikVersion] = int16(cluster.Level2)
 	var seen []uint64
 	for _, deleted := range []bool{false, false, true, false} {
-		if change("ann", deleted); !deleted {
+		if _ = change("ann", deleted); !deleted {
 			seen = append(seen, d.im.Users.Find("ann", sasl.SHA256).ID)
 		}
 	}
