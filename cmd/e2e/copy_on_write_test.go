@@ -40,9 +40,11 @@ func btrfsDisk(t *testing.T, size, options string) string {
 func TestFullCopyOnWriteDisk(t *testing.T) {
 	suite.Require(t, suite.Extended)
 	t.Parallel()
-	for _, options := range []string{"compress=no", "compress-force=lzo"} {
-		t.Run(options, func(t *testing.T) {
-			n := standaloneIn(t, filepath.Join(btrfsDisk(t, "1G", options), "data"))
+	// On the small disk, the log's own files take most of the space. On the larger ones, the log reuses its files while
+	// segments fill the rest.
+	for _, disk := range [][2]string{{"1G", "compress=no"}, {"2G", "compress=no"}, {"2G", "compress-force=lzo"}} {
+		t.Run(disk[0]+","+disk[1], func(t *testing.T) {
+			n := standaloneIn(t, filepath.Join(btrfsDisk(t, disk[0], disk[1]), "data"))
 			t.Cleanup(func() {
 				usage, _ := Run(t, time.Minute, "", "sh", "-c", `df -m "$0"; du -ma "$0"`, n.Dir)
 				t.Log(usage)
@@ -68,7 +70,7 @@ func TestFullCopyOnWriteDisk(t *testing.T) {
 				}
 				acknowledged++
 			}
-			t.Logf("the disk of 1 GiB was full after %d MB", acknowledged*len(value)/1e6)
+			t.Logf("the disk was full after %d MB", acknowledged*len(value)/1e6)
 			n.Kill()
 			n.Restart(t)
 			if got := len(ReadAll(t, addrs, "full")); got != acknowledged || got < 100 {
