@@ -183,6 +183,39 @@ func TestManualLinks(t *testing.T) {
 	}
 }
 
+// TestManualNamesTests checks that each alternative of a `go test -run` in the manual selects a test. The command would
+// otherwise pass without running anything.
+func TestManualNamesTests(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	command := regexp.MustCompile(`go test [^\n\x60]*-run [^\n\x60]*`)
+	pattern := regexp.MustCompile(`-run ['"]?([^ '"/]+)`)
+	alternative := regexp.MustCompile(`(?:[^|(]|\([^)]*\))+`)
+	directory := regexp.MustCompile(` \./[\w/-]+`)
+	declared := regexp.MustCompile(`(?m)^func (Test\w+)`)
+	tests := map[string][]string{} // by directory
+	for _, page := range manualPages(t) {
+		for _, line := range command.FindAllString(strings.ReplaceAll(readText(t, page), `\|`, "|"), -1) {
+			var names []string
+			for _, dir := range directory.FindAllString(line, -1) {
+				if tests[dir] == nil {
+					files, _ := filepath.Glob(filepath.Join(root(), dir[1:], "*_test.go"))
+					for _, file := range files {
+						for _, m := range declared.FindAllStringSubmatch(readText(t, file), -1) {
+							tests[dir] = append(tests[dir], m[1])
+						}
+					}
+				}
+				names = append(names, tests[dir]...)
+			}
+			for _, a := range alternative.FindAllString(pattern.FindStringSubmatch(line)[1], -1) {
+				if re, err := regexp.Compile(a); err != nil || !slices.ContainsFunc(names, re.MatchString) {
+					t.Errorf("%s: %s selects no test in %s", filepath.Base(page), a, line)
+				}
+			}
+		}
+	}
+}
+
 // anchors returns the fragments that GitHub gives to the headings of a page.
 func anchors(text string) []string {
 	var all []string
