@@ -76,7 +76,7 @@ func tryIsolated(t testing.TB, server, script string) (string, error) {
 	script = fmt.Sprintf("%s\nstart_cluster() {\n%s\n}\nreset\n%s\nawait-nodes\n",
 		readText(t, filepath.Join(support, "prelude.sh")), cluster, script)
 	writeProgram(t, filepath.Join(state, "page.sh"), script)
-	return Run(t, 5*time.Minute, "", "unshare", append(isolate, "env",
+	return Run(t, 3*time.Minute, "", "unshare", append(isolate, "env",
 		"PATH="+filepath.Join(support, "bin")+":"+clientWrappers(t, script)+":"+os.Getenv("PATH"),
 		"CHECKOUT="+root(), "GOBIN="+state, "MANUAL_GO="+goProgram, "MANUAL_STATE="+state, "MANUAL_SERVER="+server,
 		"MANUAL_READY="+readyLine, "no_proxy=*", filepath.Join(state, "page.sh"))...)

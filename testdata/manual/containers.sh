@@ -1,4 +1,5 @@
 # Stand-ins for containers, for runIsolated: each has its own network namespace on one bridge, and its own volume.
+export MANUAL_NO_READYZ=1 # the address in a banner is only valid inside its container
 mount -t tmpfs none /run
 ip link add br0 type bridge
 ip addr add 10.0.0.254/24 dev br0

@@ -3,7 +3,7 @@
 set -eEo pipefail
 ip link set lo up
 trap 'echo "FAILED: $BASH_COMMAND"' ERR
-trap '[ $? = 0 ] || tail -n 15 "$MANUAL_STATE"/*.log' EXIT
+trap '[ $? = 0 ] || for file in "$MANUAL_STATE"/*.pid; do tail -v -n 15 "${file%.pid}"; done' EXIT
 
 start_node() { chronik-server "$@"; }
 
