@@ -43,6 +43,19 @@ var nameSources = map[string]nameSource{
 	"topic": (*admin.Client).TopicNames, "group": groupNames, "transaction": transactionNames,
 }
 
+// rejoin undoes bash's splitting of words at colons and equals signs, as in --bootstrap-server=host:9092.
+func rejoin(words []string) (out []string) {
+	separator := func(word string) bool { return word == ":" || word == "=" }
+	for i, word := range words {
+		if i > 0 && (separator(word) || separator(words[i-1])) {
+			out[len(out)-1] += word
+		} else {
+			out = append(out, word)
+		}
+	}
+	return out
+}
+
 // completeNames offers the names of topics, groups, transactions or manual pages, and reports whether one may come
 // next. If the cluster cannot be asked, it offers nothing.
 func completeNames(out io.Writer, words []string) bool {
@@ -50,7 +63,7 @@ func completeNames(out io.Writer, words []string) bool {
 		_, _ = fmt.Fprintln(out, strings.Join(manualTopics(), "\n"))
 		return true
 	}
-	if len(words) < 3 {
+	if words = rejoin(words); len(words) < 3 {
 		return false
 	}
 	parent, last := newApp().Command(words[1]), words[len(words)-1]

@@ -194,7 +194,7 @@ func (r *adminRun) produce() error {
 
 func (r *adminRun) consume() error {
 	q := admin.Query{Topic: r.c.Args().First(), ToEnd: r.c.Bool("to-end"), Filter: r.c.String("filter"),
-		Group: r.c.String("group"), Uncommitted: r.c.Bool("uncommitted")}
+		Group: r.c.String("group"), Uncommitted: r.c.Bool("uncommitted"), Timeout: r.c.Duration("timeout")}
 	if q.ToEnd {
 		q.From = admin.Start()
 	}

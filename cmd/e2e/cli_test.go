@@ -335,6 +335,10 @@ func cliTerminal(c commandLine) {
 	expectWords(c.T, "--group", complete("topic", "consume", "shown", "--group"), "shown-readers", "shown")
 	expectWords(c.T, "--topic", complete("group", "reset", "shown-readers", "--topic"), "shown", "shown-readers")
 
+	split := slices.Concat([]string{"topic", "describe", "--bootstrap-server", "="}, // as bash passes the words
+		strings.Fields(strings.Replace(c.addrs[0], ":", " : ", 1)), []string{"--generate-bash-completion"})
+	expectWords(c.T, "bash", strings.Fields(c.exec("", Binary(c), split...).stdout), "shown", "")
+
 	for _, answer := range []string{"n\n", "\n"} {
 		if r := c.onTerminal(answer, "topic delete shown"); r.code != 1 || !strings.Contains(r.stdout, `Delete topic "shown"`) {
 			c.Errorf("after %q: %+v", answer, r)

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,8 @@ type Query struct {
 	Group string
 	// Uncommitted includes the records of open and aborted transactions.
 	Uncommitted bool
+	// Timeout is how long a query with ToEnd may fail to read a partition; 0 means 30 seconds.
+	Timeout time.Duration
 	// Progress, if set, is told how many offsets were scanned, and how many lay before the end at the start.
 	Progress func(scanned, total int64)
 }
@@ -45,6 +48,7 @@ type reader struct {
 	spans              map[TopicPartition]span
 	matched            int64
 	scanned, remaining int64
+	failingSince       time.Time // zero while the partitions answer
 
 	mu sync.Mutex // the group's callbacks run concurrently
 	// next is the position in each assigned partition. It is nil while the group rebalances.
@@ -111,7 +115,8 @@ func (r *reader) open(ctx context.Context) error {
 
 // groupOptions use the range assignor, which the other clients offer by default.
 func (r *reader) groupOptions() []kgo.Opt {
-	revoke := func(context.Context, *kgo.Client, map[string][]int32) {
+	revoke := func(_ context.Context, cl *kgo.Client, revoked map[string][]int32) {
+		cl.ResumeFetchPartitions(revoked) // the next assignment starts again at the committed offsets
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.next = nil
@@ -178,9 +183,9 @@ func (r *reader) process(ctx context.Context, fetches kgo.Fetches, deliver func(
 		}
 	}
 	if fetches.NumRecords() == 0 {
-		r.skipGaps(ctx)
-		return nil
+		return r.idle(ctx)
 	}
+	r.failingSince = time.Time{}
 	records, last, scanned, total := r.take(fetches)
 	if len(records) > 0 {
 		if err := deliver(records); err != nil {
@@ -237,11 +242,27 @@ func (r *reader) take(fetches kgo.Fetches) (records []Record, last []*kgo.Record
 	return records, last, r.scanned, r.remaining
 }
 
-// skipGaps finishes the partitions that have no record left before their end, of which the consumer says nothing.
-func (r *reader) skipGaps(ctx context.Context) {
+// idle gives up on a query with an end that cannot be reached. A query without an end waits for the cluster.
+func (r *reader) idle(ctx context.Context) error {
 	if !r.ToEnd {
-		return
+		return nil
 	}
+	began := time.Now()
+	switch err := r.skipGaps(ctx); {
+	case err == nil:
+		r.failingSince = time.Time{}
+	case errors.Is(err, ErrNotFound):
+		return err
+	case r.failingSince.IsZero():
+		r.failingSince = began
+	case time.Since(r.failingSince) > cmp.Or(r.Timeout, requestTimeout):
+		return fmt.Errorf("cannot read topic %q to its end: %w", r.Topic, err)
+	}
+	return nil
+}
+
+// skipGaps finishes the partitions that have no record left before their end, of which the consumer says nothing.
+func (r *reader) skipGaps(ctx context.Context) (failure error) {
 	r.mu.Lock()
 	positions := maps.Clone(r.next)
 	r.mu.Unlock()
@@ -249,7 +270,7 @@ func (r *reader) skipGaps(ctx context.Context) {
 	defer cancel()
 	t, err := r.topic(ctx, r.Topic)
 	if err != nil {
-		return
+		return err
 	}
 	for p, next := range positions {
 		end := r.span(p).end
@@ -261,7 +282,10 @@ func (r *reader) skipGaps(ctx context.Context) {
 			}
 		}
 		if record != nil {
-			return // the consumer is merely slow
+			return nil // the consumer is merely slow
+		}
+		if err != nil && failure == nil {
+			failure = fmt.Errorf("partition %d: %w", p, err)
 		}
 		r.mu.Lock()
 		if _, assigned := r.next[p]; assigned && err == nil {
@@ -269,4 +293,5 @@ func (r *reader) skipGaps(ctx context.Context) {
 		}
 		r.mu.Unlock()
 	}
+	return failure
 }

@@ -190,6 +190,9 @@ func (c *Client) peek(ctx context.Context, t kadm.TopicDetail, partition int32, 
 		opts.IsolationLevel = kgo.ReadCommitted()
 	}
 	for from < end {
+		if d, ok := t.Partitions[partition]; !ok || d.Leader < 0 {
+			return nil, kerr.LeaderNotAvailable
+		}
 		rp := kmsg.NewFetchRequestTopicPartition()
 		rp.Partition, rp.FetchOffset, rp.PartitionMaxBytes = partition, from, 16<<10
 		req := kmsg.NewPtrFetchRequest()
