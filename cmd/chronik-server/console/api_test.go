@@ -45,6 +45,7 @@ func TestTopics(t *testing.T) {
 		len(s.Fsync) == 0 || len(s.Mailboxes) == 0 {
 		t.Fatalf("overview: %+v %+v", o, s)
 	}
+	equal(t, "checks", len(fetch[admin.Report](r, "GET /doctor", "").Checks) > 5, true)
 	clients := fetch[list[connectedClient]](r, "GET /clients?q="+clientID, "").Items
 	equal(t, "software", strings.HasPrefix(clients[0].Software, "kgo "), true)
 	equal(t, "reassignments", fetch[list[reassignment]](r, "GET /reassignments", "").Total, 0)
@@ -176,6 +177,7 @@ func TestGroups(t *testing.T) {
 	r.expect(400, "POST /group/reset"+id, `{"to":"","apply":true}`)
 	r.expect(200, "POST /group/reset"+id, `{"to":"start","apply":true}`)
 	equal(t, "lag after a reset", fetch[groupView](r, "GET /group"+id, "").Lag, 3)
+	r.expect(400, "DELETE /topics/__consumer_offsets", "")
 	r.expect(200, "DELETE /group"+id, "")
 	r.expect(404, "GET /group"+id, "")
 }

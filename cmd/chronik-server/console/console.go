@@ -23,10 +23,11 @@ import (
 
 const (
 	apiPrefix = "/api/v1"
-	// These bound the requests of users, those among them that read records, and the logins under way.
+	// These bound the requests of users, those among them that read records or run the doctor, and the logins.
 	maxRequests = 12
 	maxLogins   = 4
 	maxReaders  = 2
+	maxDoctors  = 2
 	maxBody     = 2 << 20
 	// maxLoginBody bounds what a stranger can make the node hold.
 	maxLoginBody = 8 << 10
@@ -54,9 +55,9 @@ type Options struct {
 // Console is the HTTP handler of the paths that Owns reports.
 type Console struct {
 	Options
-	mux                       *http.ServeMux
-	sessions                  sessions
-	requests, logins, readers slots
+	mux                                *http.ServeMux
+	sessions                           sessions
+	requests, logins, readers, doctors slots
 }
 
 // Owns reports whether a path belongs to the console, which does its own authentication.
@@ -67,7 +68,8 @@ func Owns(path string) bool {
 // New returns the console of a started node, and gives the node its inspector.
 func New(o Options) *Console {
 	s := &Console{Options: o, mux: http.NewServeMux(),
-		requests: make(slots, maxRequests), logins: make(slots, maxLogins), readers: make(slots, maxReaders)}
+		requests: make(slots, maxRequests), logins: make(slots, maxLogins), readers: make(slots, maxReaders),
+		doctors: make(slots, maxDoctors)}
 	if o.Settings.Console == config.ConsoleOff {
 		return s
 	}

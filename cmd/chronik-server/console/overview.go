@@ -149,6 +149,24 @@ func (o *overview) judge() (health, summary string) {
 	}
 }
 
+// doctor has a client of its own: without a quorum, its requests would hold up those of other pages.
+func (c *call) doctor() (admin.Report, error) {
+	if err := c.take(c.console.doctors); err != nil {
+		return admin.Report{}, err
+	}
+	cl, err := c.console.newClient(c.session.credential)
+	if err != nil {
+		return admin.Report{}, err
+	}
+	defer cl.Close()
+	report, err := admin.New(cl).Doctor(c.ctx)
+	if err != nil {
+		return admin.Report{}, err
+	}
+	report.Findings = present(report.Findings)
+	return *report, nil
+}
+
 type reassignment struct {
 	admin.TopicPartition
 	Replicas []int32 `json:"replicas"`

@@ -23,6 +23,7 @@ var routes = []route{
 	public(on("DELETE /session", (*call).logOut, "Log out")),
 
 	on("GET /overview", (*call).overview, "Get the cluster's health, its nodes and their counters"),
+	on("GET /doctor", (*call).doctor, "Run the checks of `cluster doctor`"),
 	on("GET /reassignments?page", (*call).reassignments, "List running reassignments"),
 
 	on("GET /topics?q&internal&page", (*call).listTopics, "List topics"),

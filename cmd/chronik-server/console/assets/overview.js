@@ -1,5 +1,6 @@
 import {History, chart} from './chart.js';
-import {badge, bytes, card, count, duration, h, heading, live, muted, notice, rate, sum, table, tiles} from './ui.js';
+import {badge, bytes, card, count, duration, h, heading, live, muted, notice, plural, rate, sum, table, tiles, time}
+  from './ui.js';
 
 /** Estimates a quantile of what the nodes' histograms have gained. */
 function quantile(pairs, name, q) {
@@ -37,6 +38,24 @@ const nodeColumns = controller => [
   ['Disk free', n => [bytes(n.stats?.disk_free), n.stats && muted(` of ${bytes(n.stats.disk_total)}`)], 'number'],
 ];
 
+const tones = {warning: 'warning', critical: 'critical'};
+
+function findingsCard(report) {
+  return card(`Doctor's findings at ${time(Date.now()).slice(-8)}`, table([
+    ['Severity', f => badge(f.severity, tones[f.severity])],
+    ['Problem', f => f.problem, 'wrap'],
+    ['What to do', f => f.advice, 'wrap'],
+  ], report.findings, 'No problems found.'));
+}
+
+/** The overview's sentence, with the doctor's verdict if that is not fine. */
+function health(data, report) {
+  const serious = report?.findings.filter(f => tones[f.severity]) ?? [];
+  const tone = ['critical', 'warning'].find(t => t === data.health || t === report?.status) ?? 'ok';
+  return notice(tone, h('b', data.summary),
+    serious.length > 0 && ` The doctor has found ${plural(serious.length, 'problem')}; see below.`);
+}
+
 export function overviewPage(view) {
   const history = new History('overview'), previous = new Map();
   const charts = [
@@ -46,15 +65,18 @@ export function overviewPage(view) {
     chart(view, 'Free space on the fullest disk', history, {Free: 7}, bytes),
   ];
   const grid = h('div.charts', charts);
+  let report, doctor;
+  const examine = () => live(view, '/doctor', () => ({}), data => findingsCard(report = data), 60000);
   return [heading('Overview'), live(view, '/overview', () => ({}), data => {
     sample(history, data.nodes, previous);
     charts.forEach(c => c.update());
     return [
-      notice(data.health, h('b', data.summary)),
+      health(data, report),
       tiles({'Nodes up': `${data.nodes.filter(n => n.online).length} of ${data.nodes.length}`,
         Topics: count(data.topics), Partitions: count(data.partitions),
         'Under-replicated': count(data.under_replicated), 'Without a leader': count(data.offline)}),
-      data.nodes.some(n => n.stats) && grid,
+      // Both need Describe on the cluster.
+      data.nodes.some(n => n.stats) && [grid, doctor ??= examine()],
       card('Nodes', table(nodeColumns(data.controller), data.nodes)),
     ];
   })];

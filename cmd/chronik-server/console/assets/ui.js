@@ -125,8 +125,10 @@ export function redraw(element, ...content) {
   element.querySelectorAll('.scroll').forEach((e, i) => { e.scrollLeft = scrolled[i] ?? 0; });
 }
 
+const usual = 5000;
+
 /** Shows draw(response) of a GET request, and repeats it while the view is open and the tab is visible. */
-export function live(view, path, query, draw, every = 5000) {
+export function live(view, path, query, draw, every = usual) {
   const problem = h('div.stack'), content = h('div.stack', empty('Loading…'));
   let running, loaded = false;
   const start = async () => {
@@ -148,7 +150,7 @@ export function live(view, path, query, draw, every = 5000) {
         if (!loaded || final) fill(content);
         if (final) return;
       }
-      await pause(round === 0 ? Math.min(every, 1500) : every, signal); // a rate needs a second reading
+      await pause(round === 0 && every === usual ? 1500 : every, signal); // a rate needs a second reading
     }
   };
   view.onUpdate.push(start);
