@@ -72,7 +72,10 @@ func (c *Connection) take(f env.Frame) bool {
 	if c.muted() || !c.mayStart(h, body) {
 		return false
 	}
-	if c.session.Identify(h.ClientID); c.intercept(f, h.Key) {
+	if err == nil { // a client's first ApiVersions may be too new for its header to be parsed
+		c.session.Identify(h.ClientID)
+	}
+	if c.intercept(f, h.Key) {
 		return true
 	}
 	row, served := api.Find(h.Key, h.Version)
