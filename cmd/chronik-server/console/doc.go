@@ -14,5 +14,5 @@
 //  5. Pages build elements and set their text. The content security policy forbids turning a string into markup.
 //
 // An endpoint is a row in routes.go; `go test -run OpenAPI -update` then rewrites assets/openapi.json. The pages are
-// plain JavaScript modules in assets.
+// plain script modules in assets.
 package console
