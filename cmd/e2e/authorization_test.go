@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"chronik/actors/actortest/pki"
 	"chronik/actors/actortest/suite"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
@@ -51,11 +52,15 @@ type authorizedNode struct {
 const plainUsers = `PlainLoginModule required user_app="pw" user_renewer="pw" user_other="pw";`
 
 func startAuthorized(t *testing.T, lines ...string) *authorizedNode {
+	return startAuthorizedOn(t, "SASL_PLAINTEXT", lines...)
+}
+
+func startAuthorizedOn(t *testing.T, protocol string, lines ...string) *authorizedNode {
 	sasl := fmt.Sprint("127.0.0.1:", freePorts(t, 1)[0])
 	return &authorizedNode{StartStandalone(t, "--config", configFile(t, append(lines,
 		"authorizer.class.name="+config.StandardAuthorizer, "super.users=User:ANONYMOUS",
-		"listeners=PLAINTEXT://:1,SASL_PLAINTEXT://"+sasl, "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
-		"listener.name.sasl_plaintext.plain.sasl.jaas.config="+plainUsers,
+		"listeners=PLAINTEXT://:1,"+protocol+"://"+sasl, "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
+		"listener.name."+strings.ToLower(protocol)+".plain.sasl.jaas.config="+plainUsers,
 		"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
 		"group.initial.rebalance.delay.ms=0")...)), t, sasl}
 }
@@ -159,11 +164,17 @@ func TestWhyCommandsWork(t *testing.T) {
 	}
 }
 
-// TestLearnedACLsRunStreams: a Streams application with exactly-once works with nothing but what `acl learn` printed.
+// TestLearnedACLsRunStreams: a Streams application with exactly-once works over SASL_SSL with nothing but what
+// `acl learn` printed.
 func TestLearnedACLsRunStreams(t *testing.T) {
 	suite.Require(t, suite.Extended)
 	t.Parallel()
-	n := startAuthorized(t, "auto.create.topics.enable=false")
+	ca := pki.NewCA(t)
+	n := startAuthorizedOn(t, "SASL_SSL", "auto.create.topics.enable=false",
+		"ssl.keystore.location="+pki.File(t, ca.Issue("node").PEM()))
+	settings := slices.Concat(appSettings, []string{"security.protocol=SASL_SSL", "ssl.truststore.type=PEM",
+		"ssl.truststore.location=" + pki.File(t, ca.CertificatePEM()), "application.id=counter",
+		"session.timeout.ms=6000", "heartbeat.interval.ms=1000"})
 	admin := kadm.NewClient(client(t, []string{n.Addr}))
 	if _, err := admin.CreateTopics(within(t), 2, 1, nil, "lines", "counts"); err != nil {
 		t.Fatal(err)
@@ -175,8 +186,7 @@ func TestLearnedACLsRunStreams(t *testing.T) {
 			t.Fatal(err)
 		}
 		words[id+"a"], words[id+"b"] = 1, 1
-		app := startWordCount(t, n.sasl, t.TempDir(), append(appSettings, "application.id=counter",
-			"session.timeout.ms=6000", "heartbeat.interval.ms=1000")...)
+		app := startWordCount(t, n.sasl, t.TempDir(), settings...)
 		awaitCounts(t, []string{n.Addr}, words, 3*time.Minute)
 		app.Kill()
 	}
