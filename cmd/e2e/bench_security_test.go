@@ -289,7 +289,7 @@ func cpuProfile(n *Node, seconds int) ([]byte, error) {
 
 // allocationsPerBatch sends batches one at a time, so that the count does not depend on how many share a sync.
 func allocationsPerBatch(t *testing.T, n *Node) float64 {
-	const batches, counter = 2000, "go_memstats_mallocs_total"
+	const batches, counter = 3000, "go_memstats_mallocs_total"
 	CreateTopic(t, []string{n.Addr}, "cost", 1, 1, nil)
 	cl := client(t, []string{n.Addr}, kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	defer cl.Close()
@@ -300,8 +300,10 @@ func allocationsPerBatch(t *testing.T, n *Node) float64 {
 			}
 		}
 	}
+	metric(t, n, counter)
 	produce(200) // fills pools and caches
-	before := metric(t, n, counter)
+	first, before := metric(t, n, counter), metric(t, n, counter)
+	scrape := before - first // reading the counter allocates, too
 	produce(batches)
-	return float64(metric(t, n, counter)-before) / batches
+	return float64(metric(t, n, counter)-before-scrape) / batches
 }
