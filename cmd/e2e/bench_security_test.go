@@ -257,8 +257,9 @@ func (s *securityBench) aclShare(work string, load func(seconds int)) row {
 		serve := strings.HasSuffix(f.Name, ".(*Row).Serve") // calls the handlers, too
 		return strings.Contains(f.Filename, gateFiles) && !serve || strings.HasPrefix(f.Name, "chronik/protocol/acl.")
 	})
-	return row{Work: "SASL_SSL: " + work, Figure: fmt.Sprintf("%% of CPU in ACL checks (%d of %d samples)", checks, all),
-		Ours: []float64{100 * float64(checks) / float64(all)}, Goal: 3, Low: true}
+	return row{Work: "SASL_SSL: " + work,
+		Figure: fmt.Sprintf("%% of CPU in ACL checks (%d of %d samples)", checks, all),
+		Ours:   []float64{100 * float64(checks) / float64(all)}, Goal: 3, Low: true}
 }
 
 // countSamples counts the samples of a CPU profile that have a matching function on their stack, inlined or not.

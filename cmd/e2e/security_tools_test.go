@@ -44,7 +44,8 @@ func TestJavaToolsOverSASLSSL(t *testing.T) {
 		create = "kafka-topics --create --topic ann-"
 	)
 
-	expect(true, admin, "kafka-configs --alter --user ann --add-config SCRAM-SHA-512=[password=ann-secret]", "Completed")
+	expect(true, admin, "kafka-configs --alter --user ann --add-config SCRAM-SHA-512=[password=ann-secret]",
+		"Completed")
 	expect(true, admin, "kafka-configs --describe --user ann", "SCRAM-SHA-512=iterations=4096")
 	expect(false, ann, "kafka-acls --add"+rule, "ClusterAuthorizationException")
 	expect(true, admin, "kafka-acls --add"+rule, "Adding ACLs")
