@@ -16,7 +16,7 @@ func (c *Call) attachHealth(req *kmsg.DescribeLogDirsRequest, resp *kmsg.Describ
 	if !asked {
 		return
 	}
-	im, r := c.Image(), c.Client.Node.Health.Report()
+	im, r := c.Image(), c.Client.Node.Health.Report(c.Monotonic())
 	r.NodeID, r.ClusterID = int32(c.View().NodeID), im.ClusterID
 	secured := im.Security != nil && im.Security.Closed
 	for i := range r.Ports { // the port for peers

@@ -52,7 +52,8 @@ type Process struct {
 // Gauges are the parts of a Report that other goroutines provide. Each has one writer. The zero value is ready.
 type Gauges struct {
 	Process   atomic.Pointer[Process]
-	UntilFull atomic.Int64 // nanoseconds
+	untilFull atomic.Int64
+	lookedAt  atomic.Int64 // when untilFull was estimated, on the monotonic clock
 	sync      atomic.Int64
 
 	// These belong to the writer of the log.
@@ -72,9 +73,24 @@ func (g *Gauges) ObserveSync(took time.Duration) {
 	}
 }
 
-// Report returns a report with what the gauges know.
-func (g *Gauges) Report() Report {
-	r := Report{Sync: time.Duration(g.sync.Load()), UntilFull: time.Duration(g.UntilFull.Load())}
+// trendTime is how long the free space must have been watched for an estimate, and how long that stays valid. An idle
+// node makes no new one.
+const trendTime = time.Minute
+
+// ObserveDisk adds an estimate of the time until the disk is full, which is based on the given period.
+func (g *Gauges) ObserveDisk(now, period, untilFull time.Duration) {
+	if period >= trendTime {
+		g.untilFull.Store(int64(untilFull))
+		g.lookedAt.Store(int64(now))
+	}
+}
+
+// Report returns a report with what the gauges know at a time of the monotonic clock.
+func (g *Gauges) Report(now time.Duration) Report {
+	r := Report{Sync: time.Duration(g.sync.Load())}
+	if now-time.Duration(g.lookedAt.Load()) <= trendTime {
+		r.UntilFull = time.Duration(g.untilFull.Load())
+	}
 	if p := g.Process.Load(); p != nil {
 		if r.DescriptorLimit = p.DescriptorLimit; p.Peer != nil {
 			r.Ports = append(r.Ports, *p.Peer)

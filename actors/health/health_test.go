@@ -11,7 +11,7 @@ func TestSyncAverageFollowsRecentRounds(t *testing.T) {
 		for range n {
 			g.ObserveSync(took)
 		}
-		return g.Report().Sync
+		return g.Report(0).Sync
 	}
 	if got := observe(minSyncs-1, time.Second); got != 0 {
 		t.Errorf("%v is reported after too few rounds", got)
@@ -21,5 +21,18 @@ func TestSyncAverageFollowsRecentRounds(t *testing.T) {
 	}
 	if got := observe(10*syncWindow, time.Millisecond); got < time.Millisecond || got > 2*time.Millisecond {
 		t.Errorf("got %v after the disk recovered, want about 1ms", got)
+	}
+}
+
+func TestDiskTrendNeedsRecentEvidence(t *testing.T) {
+	var g Gauges
+	if g.ObserveDisk(time.Hour, time.Second, time.Minute); g.Report(time.Hour).UntilFull != 0 {
+		t.Error("a burst of one second is reported as a trend")
+	}
+	if g.ObserveDisk(time.Hour, trendTime, time.Minute); g.Report(time.Hour).UntilFull != time.Minute {
+		t.Error("a trend is not reported")
+	}
+	if g.Report(2*time.Hour).UntilFull != 0 {
+		t.Error("the trend outlives the writes that caused it")
 	}
 }

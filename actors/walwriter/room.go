@@ -58,7 +58,7 @@ func (r *room) look() {
 	r.free.Set(float64(free))
 	left := r.toFull(look{now, free})
 	r.left.Set(left.Seconds())
-	r.node.Health.UntilFull.Store(int64(left))
+	r.node.Health.ObserveDisk(now, now-r.seen[0].at, left)
 }
 
 // toFull adds a measurement, and returns how long the free space will last at the pace of the last minutes.

@@ -33,7 +33,8 @@ compdef _chronik_server chronik-server
     set -l line (commandline -opc)
     $line --generate-bash-completion 2>/dev/null
 end
-complete -c chronik-server -f -n '__fish_seen_subcommand_from topic group transaction help' -a '(__chronik_server_names)'
+complete -c chronik-server -f -n '__fish_seen_subcommand_from topic group transaction help' \
+    -a '(__chronik_server_names)'
 complete -c chronik-server -x -n '__fish_seen_subcommand_from consume' -l group -a '(__chronik_server_names)'
 complete -c chronik-server -x -n '__fish_seen_subcommand_from reset abort' -l topic -a '(__chronik_server_names)'
 `

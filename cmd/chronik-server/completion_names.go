@@ -76,7 +76,7 @@ func completeNames(out io.Writer, words []string) bool {
 	switch {
 	case forOption:
 		source, words = nameSources[last[2:]], words[:len(words)-1]
-	case strings.HasPrefix(last, "-"):
+	case strings.HasPrefix(last, "-") && !strings.Contains(last, "="):
 	case strings.HasPrefix(command.ArgsUsage, "TOPIC "):
 		source = nameSources["topic"]
 	case command.ArgsUsage != "" && command.Name != "create":

@@ -17,7 +17,8 @@ import (
 )
 
 func TestEveryFormatIsTextAndLossless(t *testing.T) {
-	for _, text := range []string{"", "plain", "null", "true", "no", "012", "1e3", "2026-01-31", "a: b", " a ", "a\nb\n",
+	for _, text := range []string{"", "plain", "null", "true", "no", "012", "1e3", "2026-01-31", "a: b", " a ",
+		"a\nb\n",
 		"a\tb", "\x1b[2J", "a\x7f", "a\u009b", "a\u202e", "a\u2028", "a\U000e0001", "😀", `a\u202e`, "- a", "<<"} {
 		want := map[string][]string{"k" + text: {text}}
 		var table, indented, asYAML bytes.Buffer

@@ -131,7 +131,8 @@ func (r *adminRun) abortHanging() error {
 		return err
 	}
 	what := fmt.Sprintf("the hanging transaction of producer %d in %s", h.ProducerID, h.TopicPartition)
-	if _, err = r.apply("abort "+what, func(ctx context.Context) error { return r.client.AbortHanging(ctx, h) }); err != nil {
+	_, err = r.apply("abort "+what, func(ctx context.Context) error { return r.client.AbortHanging(ctx, h) })
+	if err != nil {
 		return err
 	}
 	return r.show(map[string]admin.HangingTransaction{"aborted": h}, func(s *sheet) { s.line("aborted %s", what) })

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"net"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -47,7 +48,12 @@ func cliDoctorOnCluster(c commandLine, cluster *Cluster) {
 	}
 	c.must(c.diagnosis(1, skip, "takes offline: single", `group "restless" rebalanced`))
 
+	c.run("topic create survivor --partitions 3")
 	cluster.Nodes[2].Kill()
+	for p := range 3 { // the stopped node has led one of them
+		c.pipe("x\n", fmt.Sprint("topic produce survivor --partition ", p))
+	}
+	c.prints("x\nx\nx\n", "topic consume survivor --to-end")
 	Eventually(c, 2*time.Minute, "the stopped node in the report", func() error {
 		return c.diagnosis(2, skip, "node 3 is down", "without a leader: single-", "out of sync")
 	})
@@ -70,7 +76,8 @@ func TestDoctorOnNode(t *testing.T) {
 	ports := freePorts(t, 3)
 	keystore := pki.File(t, pki.NewCA(t).IssueUntil("node", time.Now().Add(time.Minute)).PEM())
 	node := Start(t, "node", t.TempDir(), nil, "sh", "-c", `ulimit -n 1024 && exec "$@"`, "sh", Binary(t),
-		"--metrics-port", fmt.Sprint(ports[2]), "--enable-fault-injection", "--override", "ssl.keystore.location="+keystore,
+		"--metrics-port", fmt.Sprint(ports[2]), "--enable-fault-injection", "--override",
+		"ssl.keystore.location="+keystore,
 		"--override", fmt.Sprintf("listeners=PLAINTEXT://0.0.0.0:%d,SSL://127.0.0.1:%d", ports[0], ports[1]))
 	node.WaitLine(t, readyLine, time.Minute)
 	c := commandLine{t, []string{fmt.Sprint("localhost:", ports[0])}}
@@ -94,6 +101,39 @@ func TestDoctorOnNode(t *testing.T) {
 	})
 	inject("fill-disk")
 	c.must(c.diagnosis(2, "--skip certificates", "0.0% of its disk free"))
+}
+
+func TestCLIOnSecuredNode(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	c, dir := commandLine{t, []string{StartStandalone(t).Addr}}, filepath.Join(t.TempDir(), "security")
+	const skip = " --skip " + machineChecks
+	for _, options := range []string{"--client app", "--finish --force"} {
+		c.must(c.diagnosis(1, skip, "without authentication"))
+		if r := c.try("", "cluster secure "+options, "--dir", dir); r.code != 0 {
+			t.Fatalf("%+v", r)
+		}
+	}
+	as := func(user string) string { return " --command-config " + filepath.Join(dir, user+".java.properties") }
+	c.must(c.diagnosis(0, as("admin")+skip))
+	c.must(c.diagnosis(3, as("app")+skip, "not authorized"))
+	c.run("topic create private" + as("admin"))
+	c.pipe("secret\n", "topic produce private"+as("admin"))
+	c.prints("[]\n", "topic list -o json"+as("app"))
+	c.fails(1, "TOPIC_AUTHORIZATION_FAILED", "topic consume private --to-end"+as("app"))
+	c.run("acl add --principal User:app --operation read --topic private" + as("admin"))
+	c.prints("secret\n", "topic consume private --to-end"+as("app"))
+	c.run("topic describe private" + as("app"))
+	c.fails(1, "GROUP_AUTHORIZATION_FAILED", "topic consume private --to-end --group g"+as("app"))
+	c.fails(1, "TOPIC_AUTHORIZATION_FAILED", "topic delete private --yes"+as("app"))
+	if r := c.try("x\n", "topic produce private"+as("app")); r.code != 1 ||
+		!strings.Contains(r.stderr, "AUTHORIZATION") {
+		t.Errorf("produce without permission: %+v", r)
+	}
+	if r := c.onTerminal("n\n", "user delete app"+as("admin")); r.code != 1 ||
+		!strings.Contains(r.stdout, "cancelled") {
+		t.Errorf("user delete on a terminal: %+v", r)
+	}
 }
 
 func TestDoctorFindsWrongAdvertisedAddress(t *testing.T) {
@@ -125,7 +165,8 @@ func cliHangingTransaction(c commandLine) {
 	binary.BigEndian.PutUint32(raw[17:], crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks, req.TransactionID = -1, new("lost")
-	req.Topics = []kmsg.ProduceRequestTopic{{Topic: "stuck", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: raw}}}}
+	req.Topics = []kmsg.ProduceRequestTopic{{Topic: "stuck",
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: raw}}}}
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(req.Key(), 11) // later ones add the partition to the transaction
 	cl := c.client(kgo.MaxVersions(versions))

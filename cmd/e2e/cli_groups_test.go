@@ -18,12 +18,14 @@ func cliGroups(c commandLine) {
 	c.run("topic create events")
 	var in strings.Builder
 	for i := range 5 { // five to one hours old
-		fmt.Fprintf(&in, `{"value":"%d","timestamp":%d}`+"\n", i, time.Now().Add(time.Duration(i-5)*time.Hour).UnixMilli())
+		fmt.Fprintf(&in, `{"value":"%d","timestamp":%d}`+"\n", i,
+			time.Now().Add(time.Duration(i-5)*time.Hour).UnixMilli())
 	}
 	c.pipe(in.String(), "topic produce events --json")
 	c.prints("0\n1\n", "topic consume events --group readers --from-beginning --max 2")
 	g := decoded[admin.GroupDescription](c, "group describe readers")
-	if g.Type != "classic" || len(g.Members) != 0 || g.Lag != 3 || int(g.LagSeconds/3600) != 3 || g.Offsets[0].Offset != 2 {
+	if g.Type != "classic" || len(g.Members) != 0 || g.Lag != 3 || int(g.LagSeconds/3600) != 3 ||
+		g.Offsets[0].Offset != 2 {
 		c.Errorf("describe: %+v", g)
 	}
 	c.prints("2\n3\n4\n", "topic consume events --group readers --to-end")

@@ -103,7 +103,8 @@ func (c commandLine) onTerminal(typed, line string, more ...string) commandResul
 
 func (c commandLine) isText(what, out string) {
 	c.Helper()
-	if !utf8.ValidString(out) || strings.ContainsFunc(out, func(r rune) bool { return r != '\n' && !unicode.IsGraphic(r) }) {
+	if !utf8.ValidString(out) || strings.ContainsFunc(out,
+		func(r rune) bool { return r != '\n' && !unicode.IsGraphic(r) }) {
 		c.Errorf("%s printed something other than text: %q", what, out)
 	}
 }
@@ -178,7 +179,8 @@ func cliTopics(c commandLine) {
 	c.fails(1, "INVALID_REPLICATION_FACTOR", "topic create wide --replication-factor 9")
 	c.fails(1, "INVALID_TOPIC", "topic create a/b")
 	c.fails(1, "INVALID_CONFIG", "topic alter orders --config retention.ms=soon")
-	for _, command := range []string{"describe", "consume", "produce", "delete -y", "trim --all", "alter --config flush.ms=1"} {
+	for _, command := range []string{"describe", "consume", "produce", "delete -y", "trim --all",
+		"alter --config flush.ms=1"} {
 		c.fails(1, `topic "absent" does not exist`, "topic "+command+" absent")
 	}
 	c.run("topic alter orders --config retention.ms=86400000 --delete-config cleanup.policy")
@@ -190,14 +192,17 @@ func cliTopics(c commandLine) {
 	c.run("topic trim orders --all --dry-run --yes")
 	c.run("topic trim orders --partition 2 --before-offset 3 --yes")
 	d := decoded[admin.TopicDescription](c, "topic describe orders")
-	if p := d.Partitions[2]; p.StartOffset != 3 || p.EndOffset != 4 || len(p.Replicas) != len(c.addrs) || d.SizeBytes <= 0 ||
+	if p := d.Partitions[2]; p.StartOffset != 3 || p.EndOffset != 4 || len(p.Replicas) != len(c.addrs) ||
+		d.SizeBytes <= 0 ||
 		len(d.Configs) != 1 || *d.Configs[0].Value != "86400000" {
 		c.Errorf("describe: %+v", d)
 	}
 	c.prints("d\n", "topic consume orders --to-end")
 
 	listed := func() bool {
-		return slices.ContainsFunc(decoded[[]admin.Topic](c, "topic list"), func(t admin.Topic) bool { return t.Name == "orders" })
+		return slices.ContainsFunc(decoded[[]admin.Topic](c, "topic list"), func(t admin.Topic) bool {
+			return t.Name == "orders"
+		})
 	}
 	c.fails(2, "add --yes", "topic delete orders")
 	c.fails(1, "does not exist", "topic delete orders zzz --yes")
@@ -220,7 +225,8 @@ func cliRecords(c commandLine) {
 	}
 	written := []*kgo.Record{
 		{Value: []byte("old"), Timestamp: hourAgo},
-		{Key: every, Value: every, Headers: []kgo.RecordHeader{{Key: "h", Value: every}, {Key: "h"}, {Value: []byte{}}}},
+		{Key: every, Value: every, Headers: []kgo.RecordHeader{{Key: "h", Value: every}, {Key: "h"},
+			{Value: []byte{}}}},
 		{Key: []byte("tombstone")},
 		{Key: []byte{}, Value: []byte{}},
 		{Partition: 1, Value: []byte("needle\n" + escapeText)},
@@ -236,7 +242,8 @@ func cliRecords(c commandLine) {
 		c.must(fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) {
 			w := written[int64(4*r.Partition)+r.Offset]
-			if copied++; !reflect.DeepEqual([]any{r.Key, r.Value, r.Timestamp.UnixMilli()}, []any{w.Key, w.Value, w.Timestamp.UnixMilli()}) ||
+			if copied++; !reflect.DeepEqual([]any{r.Key, r.Value, r.Timestamp.UnixMilli()},
+				[]any{w.Key, w.Value, w.Timestamp.UnixMilli()}) ||
 				len(r.Headers)+len(w.Headers) > 0 && !reflect.DeepEqual(r.Headers, w.Headers) {
 				c.Errorf("copied %+v as %+v", w, r)
 			}
@@ -245,7 +252,8 @@ func cliRecords(c commandLine) {
 
 	c.prints("old\n", "topic consume source --partition 0 --from-beginning --max 1")
 	c.prints(string(every)+"\n", "topic consume source --partition 0 --since 10m --max 1")
-	c.prints("old\n", "topic consume source --partition 0 --max 1 --since", hourAgo.Add(-time.Minute).Format(time.RFC3339))
+	c.prints("old\n", "topic consume source --partition 0 --max 1 --since",
+		hourAgo.Add(-time.Minute).Format(time.RFC3339))
 	c.prints("", "topic consume source --to-end --since 2200-01-01")
 	c.prints("\n\n", "topic consume source --partition 0 --offset 2 --to-end")
 	c.prints("needle\n"+escapeText+"\n", "topic consume source --offset -1 --to-end --filter needle")
@@ -257,7 +265,8 @@ func cliRecords(c commandLine) {
 	for line := range strings.Lines(c.run("topic consume keyed --to-end -o json")) {
 		r, err := admin.ParseRecord([]byte(line))
 		c.must(err)
-		if want := kgo.StickyKeyPartitioner(nil).ForTopic("").Partition(&kgo.Record{Key: r.Key}, 4); int(*r.Partition) != want {
+		if want := kgo.StickyKeyPartitioner(nil).ForTopic("").Partition(&kgo.Record{Key: r.Key},
+			4); int(*r.Partition) != want {
 			c.Errorf("key %s is in partition %d, want %d", r.Key, *r.Partition, want)
 		}
 		placed = append(placed, fmt.Sprintf("%s %s %s", r.Key, r.Value, r.Headers))
@@ -313,7 +322,8 @@ func cliTerminal(c commandLine) {
 		return nil
 	})
 	for _, format := range []string{"table", "json", "yaml"} {
-		for _, args := range [][]string{{"topic", "consume", "shown", "--to-end"}, {"group", "list"}, {"group", "describe", escapeText}} {
+		for _, args := range [][]string{{"topic", "consume", "shown", "--to-end"}, {"group", "list"},
+			{"group", "describe", escapeText}} {
 			r := c.onTerminal("", "", append(args, "-o", format)...)
 			if c.isText(args[1], r.stdout); r.code != 0 || !strings.Contains(r.stdout, "title") {
 				c.Errorf("%q: %+v", args, r)
@@ -321,7 +331,8 @@ func cliTerminal(c commandLine) {
 		}
 	}
 	var record struct{ Key string }
-	if c.must(yaml.Unmarshal([]byte(c.run("topic consume shown --to-end -o yaml")), &record)); record.Key != escapeText {
+	if c.must(yaml.Unmarshal([]byte(c.run("topic consume shown --to-end -o yaml")),
+		&record)); record.Key != escapeText {
 		c.Errorf("YAML changed the key to %q", record.Key)
 	}
 	c.isText("an error", c.try("", "group describe", escapeText+"!").stderr)
@@ -340,11 +351,13 @@ func cliTerminal(c commandLine) {
 	expectWords(c.T, "bash", strings.Fields(c.exec("", Binary(c), split...).stdout), "shown", "")
 
 	for _, answer := range []string{"n\n", "\n"} {
-		if r := c.onTerminal(answer, "topic delete shown"); r.code != 1 || !strings.Contains(r.stdout, `Delete topic "shown"`) {
+		if r := c.onTerminal(answer, "topic delete shown"); r.code != 1 ||
+			!strings.Contains(r.stdout, `Delete topic "shown"`) {
 			c.Errorf("after %q: %+v", answer, r)
 		}
 	}
-	if r := c.onTerminal("y\n", "topic delete shown"); r.code != 0 || !strings.Contains(r.stdout, "deleted topic shown") {
+	if r := c.onTerminal("y\n", "topic delete shown"); r.code != 0 ||
+		!strings.Contains(r.stdout, "deleted topic shown") {
 		c.Errorf("after yes: %+v", r)
 	}
 }
@@ -381,7 +394,8 @@ func TestCLIUsage(t *testing.T) {
 	if r := c.try("", "cluster doctor"); r.code != 2 || !strings.HasPrefix(r.stdout, "CRITICAL") {
 		t.Errorf("doctor without a cluster: %+v", r)
 	}
-	if r := c.exec("", Binary(t), "help", "cli"); !strings.HasPrefix(r.stdout, "# Command line") || strings.Contains(r.stdout, "<!--") {
+	if r := c.exec("", Binary(t), "help", "cli"); !strings.HasPrefix(r.stdout, "# Command line") ||
+		strings.Contains(r.stdout, "<!--") {
 		t.Errorf("help cli: %+v", r)
 	}
 	if r := c.exec("", Binary(t), "help", "nothing"); r.code != 2 || !strings.Contains(r.stderr, "operations") {

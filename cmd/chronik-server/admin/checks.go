@@ -153,8 +153,8 @@ func severity(critical bool) Status {
 
 func checkNodes(e *examination) {
 	for _, id := range e.down {
-		e.find(Warning, fmt.Sprintf("start it; if it is lost for good, run `chronik-server cluster remove-node %d --force`",
-			id), "node %d is down, or the other nodes cannot reach it", id)
+		const advice = "start it; if it is lost for good, run `chronik-server cluster remove-node %d --force`"
+		e.find(Warning, fmt.Sprintf(advice, id), "node %d is down, or the other nodes cannot reach it", id)
 	}
 	if errors.Is(e.quorumErr, errNoQuorum) {
 		e.find(Critical, "start the stopped nodes; if their disks are lost, see `chronik-server help recovery`",
@@ -201,7 +201,8 @@ func checkDisks(e *examination) {
 		for _, d := range n.disks {
 			switch free := float64(d.UsableBytes) / float64(d.TotalBytes); {
 			case d.ErrorCode != 0:
-				e.find(Critical, "see the node's log", "node %d cannot use %s: %v", n.id, d.Dir, kerr.ErrorForCode(d.ErrorCode))
+				e.find(Critical, "see the node's log", "node %d cannot use %s: %v", n.id, d.Dir,
+					kerr.ErrorForCode(d.ErrorCode))
 			case d.TotalBytes > 0 && d.UsableBytes >= 0 && free < lowDisk:
 				e.find(severity(free < veryLowDisk), advice, "node %d has %.1f%% of its disk free (%d MiB)",
 					n.id, 100*free, d.UsableBytes>>20)
@@ -285,9 +286,10 @@ func checkLeaders(e *examination) {
 func checkTransactions(e *examination) {
 	e.failed(e.transactionsErr)
 	for _, h := range e.hanging {
-		e.find(Critical, fmt.Sprintf("run `chronik-server transaction abort --topic %s --partition %d --start-offset %d`",
-			h.Topic, h.Partition, h.StartOffset), "a transaction of producer %d hangs in %s, and blocks "+
-			"read_committed consumers at offset %d", h.ProducerID, h.TopicPartition, h.StartOffset)
+		const advice = "run `chronik-server transaction abort --topic %s --partition %d --start-offset %d`"
+		e.find(Critical, fmt.Sprintf(advice, h.Topic, h.Partition, h.StartOffset),
+			"a transaction of producer %d hangs in %s, and blocks read_committed consumers at offset %d",
+			h.ProducerID, h.TopicPartition, h.StartOffset)
 	}
 	for _, t := range e.ongoing {
 		if t.Started != nil && e.now.Sub(*t.Started) > longTransaction {
@@ -342,7 +344,7 @@ func checkSecurity(e *examination) {
 					"use SASL_SSL; see `chronik-server help security`"}
 			default:
 				x = exposure{"listener " + p.Name + " is open to the network without authentication",
-					"require a login (`chronik-server help security`), or bind it to 127.0.0.1"}
+					"run `chronik-server cluster secure`, or bind it to 127.0.0.1"}
 			}
 			if nodes[x] == nil {
 				order = append(order, x)
@@ -365,7 +367,8 @@ func checkCertificates(e *examination) {
 			}
 			if left < min(expiresSoon, life/4) {
 				e.find(severity(left < min(expiresSooner, life/10)), "renew it; see `chronik-server help security`",
-					"the certificate of %s on node %d %s at %s", c.Name, id, verb, c.NotAfter.UTC().Format(time.RFC3339))
+					"the certificate of %s on node %d %s at %s", c.Name, id, verb,
+					c.NotAfter.UTC().Format(time.RFC3339))
 			}
 		}
 	})

@@ -21,12 +21,15 @@ const day = 24 * time.Hour
 var now = time.Date(2026, 1, 31, 0, 0, 0, 0, time.UTC)
 
 func healthyFacts() *facts {
-	f := &facts{now: now, clusterID: "c", topics: kadm.TopicDetails{"t": {Topic: "t", Partitions: kadm.PartitionDetails{}}}}
+	f := &facts{now: now, clusterID: "c",
+		topics: kadm.TopicDetails{"t": {Topic: "t", Partitions: kadm.PartitionDetails{}}}}
 	for id := range int32(3) {
 		f.nodes = append(f.nodes, nodeFacts{id: id, address: fmt.Sprint("host:", id),
 			disks: []kmsg.DescribeLogDirsResponseDir{{TotalBytes: 100, UsableBytes: 50}},
-			health: &health.Report{NodeID: id, ClusterID: "c", Sync: time.Millisecond, UntilFull: day, DescriptorLimit: 65536,
-				Ports:        []health.Port{{Address: "0.0.0.0:1", Authenticates: true, Encrypts: true}, {Address: "[::1]:2"}},
+			health: &health.Report{NodeID: id, ClusterID: "c", Sync: time.Millisecond, UntilFull: day,
+				DescriptorLimit: 65536,
+				Ports: []health.Port{{Address: "0.0.0.0:1", Authenticates: true, Encrypts: true},
+					{Address: "[::1]:2"}},
 				Certificates: []health.Certificate{{NotBefore: now.Add(-day), NotAfter: now.Add(day)}}}})
 	}
 	for p := range int32(30) {
@@ -45,7 +48,8 @@ func (f *facts) alter(count int32, change func(*kadm.PartitionDetail)) {
 }
 
 func rebalances(n int, ago time.Duration, tookMs int64) []group.Flight {
-	return []group.Flight{{Group: "g", Episodes: slices.Repeat([]group.Episode{{Began: now.Add(-ago), TookMs: tookMs}}, n)}}
+	return []group.Flight{{Group: "g",
+		Episodes: slices.Repeat([]group.Episode{{Began: now.Add(-ago), TookMs: tookMs}}, n)}}
 }
 
 func expiring(left time.Duration) []health.Certificate {
@@ -74,12 +78,16 @@ func TestEachProblemIsOneFinding(t *testing.T) {
 		{"warning descriptors", func(_ *facts, r *report) { r.DescriptorLimit = 1024 }},
 		{"critical redundancy", func(f *facts, _ *report) { f.alter(1, func(p *partition) { p.Leader = -1 }) }},
 		{"warning redundancy", func(f *facts, _ *report) { f.alter(9, func(p *partition) { p.ISR = p.ISR[:2] }) }},
-		{"warning redundancy", func(f *facts, _ *report) { f.alter(1, func(p *partition) { p.Replicas = p.Replicas[:2] }) }},
+		{"warning redundancy", func(f *facts, _ *report) {
+			f.alter(1, func(p *partition) { p.Replicas = p.Replicas[:2] })
+		}},
 		{"", func(f *facts, _ *report) { f.alter(6, func(p *partition) { p.Leader = 0 }) }},
 		{"warning leaders", func(f *facts, _ *report) { f.alter(12, func(p *partition) { p.Leader = 0 }) }},
 		{"critical transactions", func(f *facts, _ *report) { f.hanging = []HangingTransaction{{}} }},
 		{"", func(f *facts, _ *report) { f.ongoing = []Transaction{{Started: new(now.Add(-time.Minute))}} }},
-		{"warning transactions", func(f *facts, _ *report) { f.ongoing = []Transaction{{Started: new(now.Add(-day))}} }},
+		{"warning transactions", func(f *facts, _ *report) {
+			f.ongoing = []Transaction{{Started: new(now.Add(-day))}}
+		}},
 		{"", func(f *facts, _ *report) { f.flights = rebalances(9, time.Minute, -1) }},
 		{"", func(f *facts, _ *report) { f.flights = rebalances(64, time.Hour, 5) }},
 		{"warning groups", func(f *facts, _ *report) { f.flights = rebalances(10, time.Minute, 5) }},
@@ -107,7 +115,8 @@ func TestEachProblemIsOneFinding(t *testing.T) {
 func TestFindingsAreBounded(t *testing.T) {
 	f := healthyFacts()
 	f.hanging = make([]HangingTransaction, 1000)
-	if r := diagnose(f); len(r.Findings) != maxFindings+1 || !strings.HasPrefix(r.Findings[maxFindings].Problem, "980 more") {
+	if r := diagnose(f); len(r.Findings) != maxFindings+1 ||
+		!strings.HasPrefix(r.Findings[maxFindings].Problem, "980 more") {
 		t.Errorf("got %v", r.Findings)
 	}
 }

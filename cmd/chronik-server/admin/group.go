@@ -159,7 +159,8 @@ func (c *Client) DescribeGroup(ctx context.Context, name string) (*GroupDescript
 
 func (c *Client) members(ctx context.Context, g Group) (out []Member, err error) {
 	describe := map[string]func(context.Context, string) ([]Member, error){
-		"classic": c.classicMembers, "consumer": c.consumerMembers, "share": c.shareMembers, "streams": c.streamsMembers,
+		"classic": c.classicMembers, "consumer": c.consumerMembers, "share": c.shareMembers,
+		"streams": c.streamsMembers,
 	}[g.Type]
 	if describe == nil {
 		return nil, fmt.Errorf("group %q has the unknown type %q", g.Name, g.Type)

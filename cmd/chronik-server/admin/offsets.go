@@ -114,7 +114,8 @@ func (c *Client) listOffsets(ctx context.Context, parts []TopicPartition, timest
 	}
 	for _, p := range parts {
 		if _, ok := out[p]; !ok {
-			return out, fmt.Errorf("cannot read the offsets of %s: %w", p, cmp.Or[error](first, kerr.LeaderNotAvailable))
+			return out, fmt.Errorf("cannot read the offsets of %s: %w", p,
+				cmp.Or[error](first, kerr.LeaderNotAvailable))
 		}
 	}
 	return out, nil
@@ -161,7 +162,8 @@ func (c *Client) locate(ctx context.Context, parts []TopicPartition, at Position
 }
 
 // bounds returns the start and end offsets of partitions, with -1 for those that are unavailable.
-func (c *Client) bounds(ctx context.Context, topics kadm.TopicDetails, parts []TopicPartition) map[TopicPartition]span {
+func (c *Client) bounds(ctx context.Context, topics kadm.TopicDetails,
+	parts []TopicPartition) map[TopicPartition]span {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
 	led := slices.DeleteFunc(slices.Clone(parts), func(p TopicPartition) bool {

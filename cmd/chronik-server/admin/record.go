@@ -98,7 +98,8 @@ func ParseRecord(text []byte) (Record, error) {
 		err = errors.New(`"value" is missing; use null for a tombstone`)
 	}
 	if err == nil && x.Transaction != "" && x.Transaction != "committed" {
-		err = fmt.Errorf(`its transaction is %q; remove the line, or its "transaction" to write it anyway`, x.Transaction)
+		err = fmt.Errorf(`its transaction is %q; remove the line, or its "transaction" to write it anyway`,
+			x.Transaction)
 	}
 	if err == nil {
 		err = x.Record.Value.UnmarshalJSON(x.Value)

@@ -22,7 +22,8 @@ func roundTrip(t *testing.T, want Record) {
 
 func TestRecordsSurviveJSON(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	pieces := []string{"a", "\x00", "\xff", "\n", `"`, `\`, "é", "\ufffd", "\u2028", "😀", "\xed\xa0\x80", "null", `{"base64":""}`}
+	pieces := []string{"a", "\x00", "\xff", "\n", `"`, `\`, "é", "\ufffd", "\u2028", "😀", "\xed\xa0\x80", "null",
+		`{"base64":""}`}
 	some := func() Bytes {
 		if random.IntN(5) == 0 {
 			return nil
