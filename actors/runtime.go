@@ -93,6 +93,8 @@ type Node struct {
 	Audit *audit.Log
 	// Inspector answers message.Inspect. It is nil if the node has no console.
 	Inspector atomic.Pointer[actor.PID]
+	// Sampler picks the batches whose traces go to Inspector.
+	Sampler Sampler
 	// Replicas is the number of partition replicas on this node, which share the limits on memory. Only the
 	// broker actor changes it.
 	Replicas atomic.Int64

@@ -45,3 +45,21 @@ func (c *Client) Describe(m *message.DescribeConnection) *message.DescribeConnec
 func (c *Call) noteClientID() {
 	c.Client.id = strings.Clone(c.Header.ClientID[:min(len(c.Header.ClientID), maxCachedName)])
 }
+
+// startTrace returns nil unless the batch is sampled.
+func (c *Call) startTrace() *message.ProduceTrace {
+	if s := &c.Client.Node.Sampler; s.Enabled() {
+		if now := c.Env().Clock.Monotonic(); s.Pick(now) {
+			return &message.ProduceTrace{Sent: now}
+		}
+	}
+	return nil
+}
+
+// endTrace hands a trace to the inspector, which has enabled the sampler. t may be nil.
+func (c *Call) endTrace(t *message.ProduceTrace) {
+	if t != nil {
+		t.Answered = c.Env().Clock.Monotonic()
+		c.Tell(c.Client.Node.Inspector.Load(), t)
+	}
+}

@@ -147,6 +147,7 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 		return
 	}
 	p.left++
+	m.Trace = p.startTrace()
 	p.AskWithin(max(timeout, Patience)+grace, pid, func(r message.ReplyTo) any { m.ReplyTo = r; return m }, func(reply any) {
 		p.appended(out, part, reply)
 		p.arrived()
@@ -189,6 +190,7 @@ func (p *produceCall) appended(out *kmsg.ProduceResponseTopicPartition, part *cl
 		out.LogStartOffset = int64(r.LogStartOffset)
 	default:
 		out.BaseOffset, out.LogAppendTime, out.LogStartOffset = int64(r.BaseOffset), int64(r.LogAppendTime), int64(r.LogStartOffset)
+		p.endTrace(r.Trace)
 	}
 }
 

@@ -1,5 +1,7 @@
 package message
 
+import "time"
+
 // InspectTag is the tagged field of DescribeLogDirs that carries an Inspect query, and its answer.
 const InspectTag = 0x6373
 
@@ -22,4 +24,14 @@ type DescribeConnection struct{ ReplyTo }
 type DescribeConnectionReply struct {
 	Answered
 	Principal, Address, Listener, ClientID, Software string
+}
+
+// ProduceTrace has the monotonic times at which a sampled batch passed each stage. It travels with AppendBatch and
+// its reply, belongs to whoever has that message, and ends at the inspector.
+type ProduceTrace struct {
+	Sent         time.Duration // by the connection
+	Appended     time.Duration // to the leader's log, in memory
+	Durable      time.Duration // on the leader's disk; 0 if the followers made a quorum before that
+	Acknowledged time.Duration // by the replica
+	Answered     time.Duration // back at the connection
 }

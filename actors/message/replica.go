@@ -35,6 +35,8 @@ type AppendBatch struct {
 	// Barrier means that there is no batch, and Acks is 0. The reply comes when the sender's earlier batches
 	// would have been acknowledged with acks=1.
 	Barrier bool
+	// Trace is nil unless the batch is sampled.
+	Trace *ProduceTrace
 }
 
 // AppendBatchReply answers AppendBatch.
@@ -46,6 +48,7 @@ type AppendBatchReply struct {
 	LogStartOffset kafka.Offset
 	LogAppendTime  kafka.Timestamp // NoTimestamp unless the topic uses LogAppendTime
 	LeaderEpoch    kafka.LeaderEpoch
+	Trace          *ProduceTrace // of the request, if its batch was appended
 }
 
 // Fetch asks a replica for batches from Offset on. If there are none and Wait is not 0, it is parked until

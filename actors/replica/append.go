@@ -23,7 +23,8 @@ type pendingAppend struct {
 	base       kafka.Offset
 	appendTime kafka.Timestamp
 	free       func()
-	at         wal.Position // its position in the log, once it has one
+	at         wal.Position          // its position in the log, once it has one
+	trace      *message.ProduceTrace // nil unless the batch is sampled
 	duplicate  bool
 	command    bool
 }
@@ -156,6 +157,7 @@ func (r *Replica) appendVerified(ctx actor.Context, m *message.AppendBatch) {
 		return
 	}
 	p := &pendingAppend{to: m.ReplyTo, acks: m.Acks, deadline: m.Deadline, base: r.log.end.NextOffset, appendTime: kafka.NoTimestamp, free: m.Free}
+	p.trace = m.Trace
 	if m.Acks == 0 {
 		p.to = message.ReplyTo{}
 	}
@@ -287,6 +289,9 @@ func (r *Replica) pair(e *wal.Entry) {
 	for {
 		p := r.nextQueued()
 		p.at = wal.Position{Index: e.Index, Term: e.Term}
+		if p.trace != nil {
+			p.trace.Appended = r.o.Node.Env.Clock.Monotonic()
+		}
 		if p.free != nil {
 			p.free()
 			p.free = nil
@@ -363,6 +368,9 @@ func (r *Replica) acknowledgeReady(ctx actor.Context) {
 	keep := r.waiters[:0]
 	for _, p := range r.waiters {
 		ok := p.at.Index <= r.durable.Index
+		if ok && p.trace != nil && p.trace.Durable == 0 {
+			p.trace.Durable = r.o.Node.Env.Clock.Monotonic()
+		}
 		if p.acks == -1 {
 			ok = p.at.Index <= r.g.Applied() && (least <= 1 || p.at.Index <= copies)
 		}
@@ -378,8 +386,11 @@ func (r *Replica) acknowledgeReady(ctx actor.Context) {
 }
 
 func (r *Replica) acknowledge(ctx actor.Context, p *pendingAppend) {
+	if p.trace != nil {
+		p.trace.Acknowledged = r.o.Node.Env.Clock.Monotonic()
+	}
 	p.to.Send(ctx, &message.AppendBatchReply{Answered: message.Answered{Token: p.to.Token}, BaseOffset: p.base, LogStartOffset: r.log.start,
-		LogAppendTime: p.appendTime, LeaderEpoch: r.epoch()})
+		LogAppendTime: p.appendTime, LeaderEpoch: r.epoch(), Trace: p.trace})
 }
 
 func (r *Replica) fail(ctx actor.Context, p *pendingAppend, c kerror.Code) {

@@ -67,6 +67,13 @@ func TestConsole(t *testing.T) {
 	b.fits("overview")
 	b.useTopics()
 	b.useRecords()
+	b.open("/inside?tab=latency")
+	b.sees("Node 3")
+	if err := connect().ProduceSync(t.Context(), &kgo.Record{Topic: "secret"}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	b.sees("Log write and fsync", "Quorum")
+	b.fits("latency")
 	b.useGroups(connect(kgo.ClientID(hostileHTML), kgo.ConsumerGroup(hostileHTML), kgo.ConsumeTopics("orders")))
 
 	b.click("Log out")

@@ -3,6 +3,7 @@ package console
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"net/url"
 	"slices"
 	"strings"
@@ -153,6 +154,23 @@ func TestTransactionsAreMarked(t *testing.T) {
 		equal(t, "records", len(all), len(want)-first)
 		for _, v := range all {
 			equal(t, fmt.Sprint("offset ", v.Offset), v.Transaction, *v.Value.Text)
+		}
+	}
+}
+
+func TestLatencyIsSampledOnRequest(t *testing.T) {
+	t.Parallel()
+	r := start(t, config.Settings{})
+	r.expect(200, "POST /topics", `{"name":"t","partitions":1}`)
+	r.expect(200, "POST /topics/t/records", `{"value":null}`)
+	equal(t, "samples before anybody looked", fetch[latencyView](r, "GET /latency", "").Nodes[0].Samples, 0)
+	r.console.Node.Sampler.Enable(math.MaxInt64) // however slow the machine is
+	r.expect(200, "POST /topics/t/records", `{"value":null}`)
+	n := fetch[latencyView](r, "GET /latency", "").Nodes[0]
+	equal(t, "samples and stages", [2]int{n.Samples, len(n.Stages)}, [2]int{1, len(stageNames)})
+	for _, s := range n.Stages {
+		if s.Mean < 0 || s.Name == "disk" && s.Mean == 0 {
+			t.Fatalf("the times of the trace are out of order: %+v", n.Stages)
 		}
 	}
 }

@@ -7,7 +7,8 @@
 // Invariants:
 //
 //  1. No request has more rights than its user has from the browser's address (hosts.go).
-//  2. Only a route whose method is GET runs in read-only mode, besides logging in and out. No GET changes anything.
+//  2. Only a route whose method is GET runs in read-only mode, besides logging in and out. No GET changes stored
+//     state.
 //  3. No request outlives its connection or requestTimeout. A search or tail is a series of bounded requests with a
 //     cursor, so the node keeps no state for it.
 //  4. Nothing runs without requests: a session's client is closed when it has been idle for clientIdle.

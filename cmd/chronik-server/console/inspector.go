@@ -29,6 +29,7 @@ const statsAge = time.Second
 type inspection struct {
 	Stats   bool `json:"stats,omitempty"`
 	Clients bool `json:"clients,omitempty"`
+	Latency bool `json:"latency,omitempty"`
 	// Traffic names the topics whose counters are wanted.
 	Traffic []string `json:"traffic,omitempty"`
 	// Topic and Partitions name the replicas to describe.
@@ -42,6 +43,7 @@ type findings struct {
 	Traffic  map[string]counter      `json:"traffic,omitempty"`
 	Replicas map[int32]*replicaState `json:"replicas,omitempty"`
 	Clients  []connectedClient       `json:"clients,omitempty"`
+	Latency  []stages                `json:"latency,omitempty"`
 	// Unlisted is how many connections Clients leaves out.
 	Unlisted int `json:"unlisted,omitempty"`
 }
@@ -100,6 +102,7 @@ type inspector struct {
 	read    time.Time
 	stats   *nodeStats
 	traffic map[string]int64
+	traces  []*message.ProduceTrace // oldest first
 }
 
 func startInspector(node *actors.Node) {
@@ -108,6 +111,9 @@ func startInspector(node *actors.Node) {
 }
 
 func (in *inspector) Receive(ctx actor.Context) {
+	if t, ok := ctx.Message().(*message.ProduceTrace); ok {
+		in.addTrace(t)
+	}
 	m, ok := ctx.Message().(*message.Inspect)
 	if !ok {
 		return
@@ -129,6 +135,9 @@ func (in *inspector) answer(q inspection) findings {
 		in.read = time.Now()
 		in.stats, in.traffic = parseMetrics(page.String())
 		in.stats.TimeMs = in.read.UnixMilli()
+	}
+	if q.Latency {
+		f.Latency = in.sample()
 	}
 	if q.Clients {
 		f.Clients, f.Unlisted = in.clients()

@@ -24,6 +24,7 @@ var routes = []route{
 
 	on("GET /overview", (*call).overview, "Get the cluster's health, its nodes and their counters"),
 	on("GET /doctor", (*call).doctor, "Run the checks of `cluster doctor`"),
+	on("GET /latency", (*call).latency, "Get sampled produce latency by stage, and sample for 15 more seconds"),
 	on("GET /reassignments?page", (*call).reassignments, "List running reassignments"),
 
 	on("GET /topics?q&internal&page", (*call).listTopics, "List topics"),

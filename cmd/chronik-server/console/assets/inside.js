@@ -1,6 +1,6 @@
 import {topicPath} from './api.js';
-import {badge, bytes, card, count, empty, field, go, h, heading, input, live, pager, table, tabs, topicLink}
-  from './ui.js';
+import {badge, bytes, card, count, duration, empty, field, go, h, heading, input, live, muted, pager, plural, sum,
+  table, tabs, topicLink} from './ui.js';
 
 const pageSize = 50;
 
@@ -40,6 +40,26 @@ function raftTab(view) {
   }, 2000)];
 }
 
+const stages = {
+  queue: ['Queue', 'until the replica appends the batch to its Raft log'],
+  disk: ['Log write and fsync', 'on the leader, with the wait for its round'],
+  quorum: ['Quorum', 'further wait for followers'],
+  response: ['Response', 'until the connection has the result'],
+};
+
+function latencyTab(view) {
+  return live(view, '/latency', () => ({}), ({nodes}) => nodes.map(n => {
+    const total = sum(n.stages, s => s.mean) || 1;
+    return card(`Node ${n.node} · ${plural(n.samples, 'sample')}`, table([
+      ['Stage', s => stages[s.name][0]],
+      ['Share of the mean', s => [h('progress', {max: total, value: s.mean}), ` ${Math.round(100 * s.mean / total)} %`]],
+      ['p50', s => duration(s.p50), 'number'],
+      ['p99', s => duration(s.p99), 'number'],
+      ['Covers', s => muted(stages[s.name][1]), 'optional'],
+    ], n.stages, 'Produce requests are sampled while this page is open. None has arrived yet.'));
+  }), 2000);
+}
+
 function actorsTab(view) {
   return live(view, '/overview', () => ({}), ({nodes}) => card('Messages waiting in mailboxes, by kind of actor', table([
     ['Actors', m => m.kind],
@@ -65,6 +85,7 @@ function reassignmentsTab(view) {
 
 export function insidePage(view) {
   const {tab = 'raft'} = view.query;
-  const content = new Map([['actors', actorsTab], ['reassignments', reassignmentsTab]]).get(tab) ?? raftTab;
-  return [heading('Inside'), tabs('/inside', {}, ['Raft', 'Actors', 'Reassignments'], tab), content(view)];
+  const content = new Map([['latency', latencyTab], ['actors', actorsTab], ['reassignments', reassignmentsTab]])
+    .get(tab) ?? raftTab;
+  return [heading('Inside'), tabs('/inside', {}, ['Raft', 'Latency', 'Actors', 'Reassignments'], tab), content(view)];
 }
