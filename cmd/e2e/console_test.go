@@ -1,12 +1,14 @@
 package e2e
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"chronik/actors/actortest/pki"
@@ -105,6 +107,7 @@ func TestConsole(t *testing.T) {
 	c.Nodes[2].Kill()
 	b.sees("node 3 is down", "2 of 3", "Throughput")
 	b.fits("node-down")
+	b.watchReassignment(connect())
 	b.open("/topic?name=orders&tab=partitions")
 	b.sees("node 3: the node is down", "3 · out of sync")
 	b.click("Records")
@@ -223,4 +226,21 @@ func (b *browser) useGroups(consumer *kgo.Client) {
 	b.click("Delete group")
 	b.click("Delete")
 	b.sees("No groups yet")
+}
+
+// watchReassignment starts a move to node 3, which does not end because that node is down.
+func (b *browser) watchReassignment(cl *kgo.Client) {
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "moving", NumPartitions: -1, ReplicationFactor: -1,
+		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1}}}}}
+	var move kadm.AlterPartitionAssignmentsReq
+	move.Assign("moving", 0, []int32{3})
+	Eventually(b.t, time.Minute, "a reassignment", func() error {
+		_, _ = create.RequestWith(b.t.Context(), cl) // the move fails without the topic
+		results, err := kadm.NewClient(cl).AlterPartitionAssignments(b.t.Context(), move)
+		return cmp.Or(err, results.Error())
+	})
+	b.open("/inside?tab=reassignments")
+	b.sees("moving", "3 · joining", "1 · leaving")
+	b.fits("reassignments")
 }
