@@ -31,6 +31,8 @@ var foreignMarkers = map[string]string{
 	"__cluster_metadata-0":             apacheKafka,
 	"bootstrap.checkpoint":             apacheKafka,
 	"cleaner-offset-checkpoint":        apacheKafka,
+	"leader-epoch-checkpoint":          apacheKafka, // the directory of one partition
+	"partition.metadata":               apacheKafka,
 	"log-start-offset-checkpoint":      apacheKafka,
 	"recovery-point-offset-checkpoint": apacheKafka,
 	"replication-offset-checkpoint":    apacheKafka,

@@ -24,6 +24,7 @@ func TestForeignDirIsRefusedWithoutAWrite(t *testing.T) {
 		files   []string
 	}{
 		{apacheKafka, []string{"meta.properties", "bootstrap.checkpoint"}},
+		{apacheKafka, []string{"partition.metadata", "00000000000000000000.log"}},
 		{apacheKafka, []string{"meta.properties"}},
 		{apacheKafka, []string{"lost+found/x", "orders-12/00000000000000000000.log"}},
 		{"ZooKeeper", []string{"myid", "version-2/log.1"}},

@@ -7,6 +7,7 @@
 //
 //	admin_command.go what the commands on top of package admin share: topic, group, transaction, config, doctor
 //	output.go        tables, JSON and YAML that are safe for terminals
+//	remedies.go      remedies for errors of the Kafka client
 //	manual.go        help TOPIC
 //	args.go          options in the wrong place
 //	settings.go      the sources of settings, and the arguments of kafka-server-start.sh
@@ -44,7 +45,7 @@ func run(args []string) int {
 		}
 		return exit.code
 	}
-	fmt.Fprintln(os.Stderr, "chronik-server: "+printableLines(err.Error()))
+	fmt.Fprintln(os.Stderr, "chronik-server: "+printableLines(withRemedy(err)))
 	var u *usageError
 	if errors.As(err, &u) {
 		return exitUsage

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/urfave/cli/v2"
@@ -111,7 +112,16 @@ func printRecovery(plan *recovery.Plan, out io.Writer) error {
 	printf("node %d of cluster %s; other members: %s\n\n", plan.Format.NodeID, plan.Format.ClusterID, ids(plan.Removed))
 	printf("PARTITION\tREPLICAS\tEPOCH\tRECORDS\tEND OFFSET\tMAY BE LOST\n")
 	absent := 0
-	for _, p := range plan.Partitions {
+	var own, internal []int // users' topics come first
+	for i, p := range plan.Partitions {
+		if strings.HasPrefix(p.Name, "__") {
+			internal = append(internal, i)
+		} else {
+			own = append(own, i)
+		}
+	}
+	for _, i := range append(own, internal...) {
+		p := plan.Partitions[i]
 		if p.Stored == nil {
 			absent++
 			printf("%s\t%s\t-\t-\t-\tall records: no replica here\n", p.Name, ids(p.Replicas))
