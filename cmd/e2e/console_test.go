@@ -241,6 +241,6 @@ func (b *browser) watchReassignment(cl *kgo.Client) {
 		return cmp.Or(err, results.Error())
 	})
 	b.open("/inside?tab=reassignments")
-	b.sees("moving", "3 · joining", "1 · leaving")
+	b.sees("moving", "3 · joining", "1 · leaving", "Not shown: data from node 3: the node is down.")
 	b.fits("reassignments")
 }

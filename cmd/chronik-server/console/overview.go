@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -219,19 +220,24 @@ func (c *call) sizes(set kadm.TopicsSet) map[admin.TopicPartition]map[int32]int6
 	if len(set) == 0 {
 		return out
 	}
-	c.optional(map[string]func(context.Context) error{"sizes": func(ctx context.Context) error {
-		nodes, err := c.adm.DescribeAllLogDirs(ctx, set)
-		for _, dirs := range nodes {
+	var mu sync.Mutex
+	parts := map[string]func(context.Context) error{}
+	for _, node := range c.online() {
+		parts[fmt.Sprintf("sizes of node %d", node)] = func(ctx context.Context) error {
+			dirs, err := c.adm.DescribeBrokerLogDirs(ctx, node, set)
+			mu.Lock()
+			defer mu.Unlock()
 			dirs.EachPartition(func(p kadm.DescribedLogDirPartition) {
 				key := admin.TopicPartition{Topic: p.Topic, Partition: p.Partition}
 				if out[key] == nil {
 					out[key] = map[int32]int64{}
 				}
-				out[key][p.Broker] = p.Size
+				out[key][node] = p.Size
 			})
+			return err
 		}
-		return err
-	}})
+	}
+	c.optional(parts)
 	return out
 }
 
