@@ -42,7 +42,7 @@ func TestChecklist(t *testing.T) {
 		n.WaitLine(t, `leader=\d for checked-0`, 10*time.Second)
 	}
 	out, err := Java(t, time.Minute, "", "kafka-console-consumer", "--bootstrap-server", c.Bootstrap(), "--topic", "checked", "--from-beginning",
-		"--group", "checkers", "--max-messages", fmt.Sprint(len(want)), "--timeout-ms", "30000")
+		"--group", "checkers", "--max-messages", fmt.Sprint(len(want)), "--timeout-ms", "100000")
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

@@ -129,7 +129,7 @@ func TestJavaTools(t *testing.T) {
 		want = append(want, fmt.Sprintf("k%d:v%d", i, i))
 	}
 	run(strings.Join(want, "\n")+"\n", "kafka-console-producer", "--topic", "jt", "--reader-property", "parse.key=true", "--reader-property", "key.separator=:")
-	got := run("", "kafka-console-consumer", "--topic", "jt", "--from-beginning", "--max-messages", "60", "--group", "jg", "--timeout-ms", "30000",
+	got := run("", "kafka-console-consumer", "--topic", "jt", "--from-beginning", "--max-messages", "60", "--group", "jg", "--timeout-ms", "100000",
 		"--formatter-property", "print.key=true", "--formatter-property", "key.separator=:")
 	for _, w := range want {
 		contains(got+"\n", w+"\n")

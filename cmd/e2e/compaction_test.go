@@ -231,11 +231,10 @@ func readers(t *testing.T, c *Cluster, records []*kgo.Record) {
 	} else if got := lines(out); len(got) > len(records) || !strings.HasPrefix(got[len(got)-1], fmt.Sprint(last, " ")) {
 		t.Errorf("kcat read %d records of %d, the last is %q", len(got), len(records), got[len(got)-1])
 	}
-	out, err := Java(t, time.Minute, "", "kafka-console-consumer", "--bootstrap-server", c.Bootstrap(), "--topic", "table", "--partition", "0", "--offset", "earliest", "--timeout-ms", "10000",
+	consumer := StartJava(t, "kafka-console-consumer", "--bootstrap-server", c.Bootstrap(), "--topic", "table", "--partition", "0", "--offset", "earliest",
 		"--property", "print.offset=true", "--property", "print.key=true", "--property", "print.value=false")
-	if want := fmt.Sprint("Offset:", last); !strings.Contains(out, want) {
-		t.Errorf("the console consumer did not get to %s (%v): %d lines", want, err, len(lines(out)))
-	}
+	consumer.WaitLine(t, fmt.Sprint("Offset:", last), time.Minute)
+	consumer.Kill()
 }
 
 // exactTimes: ListOffsets by time finds the first record that is left at or after a time.

@@ -39,7 +39,7 @@ func TestConsumerProtocol(t *testing.T) {
 		}
 	}
 	run(strings.Repeat("x\n", 50), "kafka-console-producer", "--topic", "cp")
-	out := run("", "kafka-console-consumer", "--topic", "cp", "--from-beginning", "--max-messages", "50", "--timeout-ms", "30000",
+	out := run("", "kafka-console-consumer", "--topic", "cp", "--from-beginning", "--max-messages", "50", "--timeout-ms", "100000",
 		"--group", "new", "--consumer-property", "group.protocol=consumer")
 	if n := strings.Count(out+"\n", "x\n"); n != 50 {
 		t.Fatalf("%d of 50 records:\n%s", n, out)

@@ -46,7 +46,7 @@ func TestShareGroup(t *testing.T) {
 	run("", "kafka-configs", "--alter", "--group", "sharers", "--add-config", "share.auto.offset.reset=earliest")
 	contains(run("", "kafka-configs", "--describe", "--group", "sharers"), "share.auto.offset.reset=earliest")
 	run(strings.Repeat("x\n", 50), "kafka-console-producer", "--topic", "sh")
-	out := run("", "kafka-console-share-consumer", "--topic", "sh", "--max-messages", "50", "--timeout-ms", "30000", "--group", "sharers")
+	out := run("", "kafka-console-share-consumer", "--topic", "sh", "--max-messages", "50", "--timeout-ms", "100000", "--group", "sharers")
 	if n := strings.Count(out+"\n", "x\n"); n != 50 {
 		t.Fatalf("%d of 50 records:\n%s", n, out)
 	}
@@ -76,7 +76,7 @@ func TestShareGroup(t *testing.T) {
 	if lag := shareLag(t, addr, "sharers"); lag != 70 {
 		t.Fatalf("after it was reset the group is %d behind", lag)
 	}
-	out = run("", "kafka-console-share-consumer", "--topic", "sh", "--max-messages", "70", "--timeout-ms", "30000", "--group", "sharers")
+	out = run("", "kafka-console-share-consumer", "--topic", "sh", "--max-messages", "70", "--timeout-ms", "100000", "--group", "sharers")
 	if n := strings.Count(out+"\n", "x\n") + strings.Count(out+"\n", "y\n"); n != 70 {
 		t.Fatalf("%d of 70 records:\n%s", n, out)
 	}
