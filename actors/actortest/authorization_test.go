@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strconv"
 	"testing"
+	"testing/cryptotest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -118,6 +119,7 @@ func (r *revocation) fetch(client *Client, node int, offset int64) {
 
 func securedCluster(t *testing.T, seed uint64) *Cluster {
 	c := NewCluster(seed, 3)
+	cryptotest.SetGlobalRandom(t, c.Seed)
 	for _, n := range c.Nodes {
 		maps.Copy(n.Settings.Kafka, map[string]string{"authorizer.class.name": config.StandardAuthorizer,
 			"allow.everyone.if.no.acl.found": "true", "auto.create.topics.enable": "false",
@@ -165,7 +167,6 @@ func revoke(t *testing.T, c *Cluster, topic string, replicas int16, before func(
 // TestRevocationUnderFaults: no node returns a record that was made after its image had a Deny, or later than
 // authorizer.max.staleness.ms after the Deny was acknowledged.
 func TestRevocationUnderFaults(t *testing.T) {
-	t.Parallel()
 	read, refused := 0, 0
 	for seed := range uint64(suite.Size(t, 2, 100)) {
 		c := securedCluster(t, seed)
@@ -183,7 +184,6 @@ func TestRevocationUnderFaults(t *testing.T) {
 // TestIsolatedNodeStopsServing: a node that has the only replica of a partition needs no other node to serve it,
 // and never learns of the Deny.
 func TestIsolatedNodeStopsServing(t *testing.T) {
-	t.Parallel()
 	c := securedCluster(t, 1)
 	var owner int
 	r := revoke(t, c, "t", 1, func() {
@@ -215,10 +215,10 @@ func TestIsolatedNodeStopsServing(t *testing.T) {
 // TestRandomRequestsAtTheGate: whatever a client asks and whatever its ACLs are, every request is answered. A rule
 // that asks for a permission which it does not declare would close the connection.
 func TestRandomRequestsAtTheGate(t *testing.T) {
-	t.Parallel()
 	denied := 0
 	for seed := range uint64(suite.Size(t, 10, 300)) {
 		c := NewCluster(seed, 1)
+		cryptotest.SetGlobalRandom(t, c.Seed)
 		standalone(c.Nodes[0])
 		maps.Copy(c.Nodes[0].Settings.Kafka, map[string]string{"authorizer.class.name": config.StandardAuthorizer,
 			"allow.everyone.if.no.acl.found": "true", "audit.log.file": "audit.log"})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"testing"
+	"testing/cryptotest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,6 +22,7 @@ const quotaRun = 40 * time.Second
 // quotaNode returns a connection to a single node with topic t and one quota.
 func quotaNode(t *testing.T, entity, key string, rate float64, settings map[string]string) *rawClient {
 	c := NewCluster(1, 1)
+	cryptotest.SetGlobalRandom(t, c.Seed)
 	standalone(c.Nodes[0])
 	maps.Copy(c.Nodes[0].Settings.Kafka, map[string]string{"quota.window.num": "2", "quota.window.size.seconds": "1",
 		"controller.quota.window.num": "1", "controller.quota.window.size.seconds": "1"})
@@ -89,7 +91,6 @@ func greedy(t *testing.T, c *Cluster, request func() kmsg.Request, worth func(km
 }
 
 func TestProduceQuota(t *testing.T) {
-	t.Parallel()
 	r := quotaNode(t, quota.User, quota.Produce, 10_000, nil)
 	req := produceValue("t", make([]byte, 2000))
 	checkRate(t, greedy(t, r.cluster, func() kmsg.Request { return req }, func(resp kmsg.Response) int {
@@ -101,7 +102,6 @@ func TestProduceQuota(t *testing.T) {
 }
 
 func TestConsumeQuota(t *testing.T) {
-	t.Parallel()
 	r := quotaNode(t, quota.ClientID, quota.Consume, 10_000, nil)
 	for range 20 {
 		r.roundTrip(produceValue("t", make([]byte, 2000)))
@@ -112,7 +112,6 @@ func TestConsumeQuota(t *testing.T) {
 }
 
 func TestMutationQuota(t *testing.T) {
-	t.Parallel()
 	r := quotaNode(t, quota.User, quota.Mutation, 2, nil)
 	asked, refused := 0, 0
 	checkRate(t, greedy(t, r.cluster, func() kmsg.Request {
@@ -147,7 +146,6 @@ func (c *Cluster) probe(served func(*probe)) {
 }
 
 func TestConnectionRates(t *testing.T) {
-	t.Parallel()
 	for _, r := range []*rawClient{
 		quotaNode(t, quota.IP, quota.Connection, 5, nil),
 		quotaNode(t, quota.IP, quota.Connection, 1000, map[string]string{"max.connection.creation.rate": "5"}),
@@ -165,7 +163,6 @@ func TestConnectionRates(t *testing.T) {
 }
 
 func TestConnectionsPerAddress(t *testing.T) {
-	t.Parallel()
 	c := quotaNode(t, quota.IP, quota.Connection, 1000, map[string]string{"max.connections.per.ip": "3"}).cluster
 	for range 2 { // the second round finds the places free again
 		var open []*probe

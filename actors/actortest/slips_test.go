@@ -31,6 +31,7 @@ func (c *Cluster) linked(nodes ...*Node) bool {
 func TestBootstrapOnEveryNode(t *testing.T) {
 	for seed := range uint64(10) {
 		c := NewCluster(seed, 3)
+		cryptotest.SetGlobalRandom(t, c.Seed)
 		Watch(c)
 		for _, n := range c.Nodes {
 			n.Settings.Bootstrap = seed%2 == 0 || n.ID > 1

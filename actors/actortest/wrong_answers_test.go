@@ -2,6 +2,7 @@ package actortest
 
 import (
 	"testing"
+	"testing/cryptotest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,6 +14,7 @@ import (
 func startedNode(t *testing.T) *rawClient {
 	t.Helper()
 	c := NewCluster(1, 1)
+	cryptotest.SetGlobalRandom(t, c.Seed)
 	standalone(c.Nodes[0])
 	c.Nodes[0].Start()
 	c.RunFor(2 * time.Second)

@@ -48,8 +48,9 @@ func TestCatalogMatchesSource(t *testing.T) {
 		}
 		source, err := os.ReadFile(path)
 		for _, m := range literal.FindAllStringSubmatch(string(source), -1) {
-			used[m[1]] = true
-			if _, ok := byName[m[1]]; !ok {
+			name := strings.TrimSuffix(m[1], "_bucket") // the console reads histograms
+			used[name] = true
+			if _, ok := byName[name]; !ok {
 				t.Errorf("%s: %s has no row in actors/metric/catalog.go", path, m[1])
 			}
 			if m[2] == "{" {

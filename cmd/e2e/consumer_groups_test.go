@@ -68,7 +68,7 @@ func TestConsumerProtocol(t *testing.T) {
 	if why, err = Run(t, time.Minute, "", Binary(t), "group", "why", "-o", "json", "new", "--bootstrap-server", addr); err != nil || !strings.Contains(why, `"took_ms": `) {
 		t.Fatalf("%v\n%s", err, why)
 	}
-	if why, err = Run(t, time.Minute, "", Binary(t), "group", "why", "nobody", "--bootstrap-server", addr); err == nil || !strings.Contains(why, "not found") {
+	if why, err = Run(t, time.Minute, "", Binary(t), "group", "why", "nobody", "--bootstrap-server", addr); err == nil || !strings.Contains(why, "does not exist") {
 		t.Fatalf("%v\n%s", err, why)
 	}
 	member.Signal(syscall.SIGTERM)
