@@ -22,7 +22,7 @@ contents:
   - {src: completions/chronik-server.fish, dst: /usr/share/fish/vendor_completions.d/chronik-server.fish}
   - {src: cmd/chronik-server/docs/, dst: /usr/share/doc/chronik/}
   - {src: LICENSE, dst: /usr/share/doc/chronik/copyright}
-  - {src: cmd/chronik-server/console/assets/vendor/uPlot.LICENSE, dst: /usr/share/doc/chronik/uPlot.LICENSE}
+  - {src: uPlot.LICENSE, dst: /usr/share/doc/chronik/uPlot.LICENSE}
 scripts:
   preinstall: cmd/chronik-server/deploy/deb/preinst
   postinstall: cmd/chronik-server/deploy/deb/postinst
