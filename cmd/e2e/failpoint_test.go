@@ -81,7 +81,7 @@ func TestFailpoints(t *testing.T) {
 	load.Verify(t)
 	c.AwaitInSync(t, "points")
 	for _, n := range c.Nodes { // in sync is also who was it a moment ago; only who has all can lead
-		c.command(t, []string{"transfer-leader", "bulk-0", fmt.Sprint(n.ID)}, fmt.Sprintf("node %d leads bulk-0", n.ID))
+		c.command(t, []string{"transfer-leader", "bulk-0", fmt.Sprint(n.ID)}, fmt.Sprintf("node %d is ", n.ID), " leader of bulk-0")
 	}
 	c.StopAll(t)
 	for p := range 3 {

@@ -34,8 +34,11 @@ func resting(t *testing.T, nodes ...*Node) {
 // calm waits until a node has given back the memory that it does not need, as it does some seconds after its last work.
 func calm(t *testing.T, nodes ...*Node) {
 	t.Helper()
+	poll := time.NewTicker(500 * time.Millisecond) // frequent scrapes would keep the node busy
+	defer poll.Stop()
 	for _, n := range nodes {
 		Eventually(t, 60*time.Second, "memory given back", func() error {
+			<-poll.C
 			if did := metric(t, n, "go_gc_forced_count"); did < 2 {
 				return fmt.Errorf("node %d did so %d times", n.ID, did)
 			}
