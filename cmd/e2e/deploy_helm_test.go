@@ -138,8 +138,8 @@ config: {log.retention.ms: 604800001, num.partitions: 2, log.cleaner.min.cleanab
 		kcat := fmt.Sprintf("inside 100 kcat -b %s:%d -t greetings", service, ports["kafka"])
 		s.add("echo hello | %s -P", kcat)
 		s.add("%s -C -c 1 | grep -x hello", kcat)
-		s.add("%s -L | grep -cE ' %d brokers:|with 2 partitions' | grep -x 2", kcat, set.Replicas)
-		s.add("inside 1 chronik-server cluster status")
+		s.add("eventually prints 2 ' %d brokers:|with 2 partitions' %s -L", set.Replicas, kcat)
+		s.add("eventually inside 1 chronik-server cluster status")
 		s.run(t)
 	}
 }

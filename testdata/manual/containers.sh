@@ -42,4 +42,7 @@ eventually() {
 	done
 }
 
+# prints N PATTERN COMMAND... succeeds if exactly N lines of a command's output match an extended regular expression.
+prints() { [ "$("${@:3}" | grep -cE "$2")" = "$1" ]; }
+
 container 100 client
