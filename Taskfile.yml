@@ -98,6 +98,11 @@ tasks:
     cmds:
       - CHRONIK_QUICK=${CHRONIK_QUICK:-1} CHRONIK_SUITE=all go test -count=1 -timeout 10m -run TestQuickBench -v ./cmd/e2e
 
+  bench:console:
+    desc: the console with 5,000 topics and groups - the time of each page, and its idle cost against --console off (four minutes)
+    cmds:
+      - CHRONIK_SUITE=benchmark go test -count=1 -timeout 20m -run TestLargeCluster -v ./cmd/chronik-server/console
+
   figures:
     desc: measures what a cluster promises under faults and at rest; writes the table in performance.md, and fails when a goal is missed (half an hour)
     cmds:
