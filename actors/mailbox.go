@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -41,6 +42,9 @@ type mailbox struct {
 	system    queue
 	scheduled bool
 	suspended bool
+	// These count during a Watch, and are 0 otherwise. They fit into the padding after the flags.
+	peak     uint16
+	received uint32
 
 	invoker actor.MessageInvoker
 	kind    *kindOf
@@ -49,6 +53,8 @@ type mailbox struct {
 
 // kindOf is what the mailboxes of a kind share.
 type kindOf struct {
+	kind            Kind
+	watch           *Watch
 	dispatcher      actor.Dispatcher
 	failed          func(reason, message any)
 	depth, maxDepth atomic.Int64
@@ -63,6 +69,10 @@ func (m *mailbox) post(q *queue, x any) {
 	if q == &m.user {
 		if d := m.kind.depth.Add(1); d > m.kind.maxDepth.Load() {
 			m.kind.maxDepth.Store(d)
+		}
+		if w := m.kind.watch; w.on.Load() && (m.received > 0 || w.add(m)) {
+			m.received++
+			m.peak = max(m.peak, uint16(min(q.len(), math.MaxUint16)))
 		}
 	}
 	start := !m.scheduled && m.invoker != nil
@@ -141,4 +151,56 @@ func (m *mailbox) suspend(on bool) {
 	m.mu.Lock()
 	m.suspended = on
 	m.mu.Unlock()
+}
+
+// Watch counts the messages of each actor between Start and Stop, which one goroutine calls in turn. At other times
+// it costs a message one atomic load.
+type Watch struct {
+	on   atomic.Bool
+	mu   sync.Mutex // may be taken while a mailbox's is held
+	seen []*mailbox
+}
+
+// Activity is what a Watch saw of an actor.
+type Activity struct {
+	PID  *actor.PID
+	Kind Kind
+	// Actor is only there for its type: its state belongs to it.
+	Actor actor.Actor
+	// Depth is the number of waiting messages at the end. Peak is the highest; it misses peaks above 65,535 that have
+	// passed by the end.
+	Received, Depth, Peak int
+}
+
+// Start begins to count.
+func (w *Watch) Start() { w.on.Store(true) }
+
+// add reports false if the watch has ended meanwhile.
+func (w *Watch) add(m *mailbox) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	on := w.on.Load()
+	if on {
+		w.seen = append(w.seen, m)
+	}
+	return on
+}
+
+// Stop returns the actors that were sent a message since Start.
+func (w *Watch) Stop() (all []Activity) {
+	w.mu.Lock()
+	w.on.Store(false)
+	seen := w.seen
+	w.seen = nil
+	w.mu.Unlock()
+	for _, m := range seen {
+		m.mu.Lock()
+		if ctx, ok := m.invoker.(actor.Context); ok {
+			all = append(all, Activity{PID: ctx.Self(), Kind: m.kind.kind, Actor: ctx.Actor(),
+				Received: int(m.received), Depth: m.user.len(), Peak: max(int(m.peak), m.user.len())})
+		}
+		m.received, m.peak = 0, 0
+		m.mu.Unlock()
+	}
+	return all
 }

@@ -42,6 +42,8 @@ const (
 type Runtime struct {
 	System *actor.ActorSystem
 	Props  func(k Kind, produce func() actor.Actor) *actor.Props
+	// Watch finds the busiest actors. In a simulation it finds none.
+	Watch Watch
 }
 
 // Spawner spawns very many actors of one kind with the same Props, which each of them keeps: that saves 250
@@ -93,6 +95,8 @@ type Node struct {
 	Audit *audit.Log
 	// Inspector answers message.Inspect. It is nil if the node has no console.
 	Inspector atomic.Pointer[actor.PID]
+	// LagMonitor answers message.DescribeLag. It is nil until the group manager has started.
+	LagMonitor atomic.Pointer[actor.PID]
 	// Sampler picks the batches whose traces go to Inspector.
 	Sampler Sampler
 	// Replicas is the number of partition replicas on this node, which share the limits on memory. Only the

@@ -171,8 +171,12 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 	var kinds [len(kindNames)]kindOf
 	var options [len(kindNames)][]actor.PropsOption
 	stop := actor.NewOneForOneStrategy(0, 0, func(any) actor.Directive { return actor.StopDirective })
+	r := &Runtime{System: system, Props: func(k Kind, produce func() actor.Actor) *actor.Props {
+		return actor.PropsFromProducer(produce, options[k]...)
+	}}
 	for i := range kinds {
 		k, of := Kind(i), &kinds[i]
+		of.kind, of.watch = k, &r.Watch
 		set.NewGauge(metric.Name("chronik_mailbox_depth", "kind", fmt.Sprint(k)),
 			func() float64 { return float64(of.depth.Load()) })
 		set.NewGauge(metric.Name("chronik_mailbox_depth_max", "kind", fmt.Sprint(k)),
@@ -195,7 +199,5 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 		}
 		options[k] = []actor.PropsOption{actor.WithDispatcher(of.dispatcher), actor.WithSupervisor(stop), actor.WithMailbox(func() actor.Mailbox { return &mailbox{kind: of} })}
 	}
-	return &Runtime{System: system, Props: func(k Kind, produce func() actor.Actor) *actor.Props {
-		return actor.PropsFromProducer(produce, options[k]...)
-	}}
+	return r
 }

@@ -95,6 +95,9 @@ func (b Budget) TransactionPartitions() int64 { return b.Memory() / 128 }
 // Configs returns the bytes for the configs of topics, groups and client metrics.
 func (b Budget) Configs() int64 { return b.Memory() / 64 }
 
+// Console returns the bytes for records that the web console reads.
+func (b Budget) Console() int64 { return min(b.Memory()/32, 32<<20) }
+
 // ReplicaBytes is the memory of an idle partition replica, including its metadata.
 const ReplicaBytes = 6 << 10
 

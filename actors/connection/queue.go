@@ -3,6 +3,8 @@ package connection
 import (
 	"sync/atomic"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"chronik/actors/api"
 	"chronik/actors/env"
 )
@@ -58,7 +60,10 @@ func (c *Connection) Answer(call *api.Call, parts [][]byte, sent func()) {
 		s.size += len(p)
 	}
 	if h := c.shared.seconds[call.Header.Key]; h != nil {
-		h.Observe(c.now().Sub(call.Began))
+		took := c.now().Sub(call.Began)
+		if h.Observe(took); call.Header.Key == kmsg.Produce.Int16() {
+			c.node.Health.Produces.Observe(took)
+		}
 	}
 	c.shared.decoding.Add(-s.decoded)
 	s.credit.Return()

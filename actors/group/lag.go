@@ -48,6 +48,7 @@ type lagGroup struct {
 	id      string
 	members int
 	offsets map[*lagPartition]int64
+	trend   *lagTrend // nil without a console
 	gone    atomic.Bool
 }
 
@@ -83,6 +84,8 @@ func (l *lagMonitor) Receive(ctx actor.Context) {
 		l.arm(ctx)
 	case *message.DescribeReplicaReply:
 		l.described(ctx, m)
+	case *message.DescribeLag:
+		l.describeTrend(ctx, m)
 	case *actor.Stopped:
 		if l.cancel != nil {
 			l.cancel()

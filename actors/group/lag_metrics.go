@@ -58,6 +58,7 @@ func (l *lagMonitor) publish() {
 		}
 		groups = append(groups, m)
 	}
+	l.remember(groups)
 	slices.SortFunc(groups, func(a, b groupLag) int { return cmp.Compare(a.group.id, b.group.id) })
 	groups = slices.CompactFunc(groups, func(a, b groupLag) bool { return a.group.id == b.group.id })
 	slices.SortStableFunc(groups, func(a, b groupLag) int { return cmp.Compare(b.records, a.records) })

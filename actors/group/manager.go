@@ -72,6 +72,7 @@ func (m *manager) Receive(ctx actor.Context) {
 func (m *manager) started(ctx actor.Context) {
 	if m.node.Metrics != nil {
 		m.lag = ctx.Spawn(m.node.Runtime.Props(actors.KindGroup, func() actor.Actor { return newLagMonitor(m.node) }))
+		m.node.LagMonitor.Store(m.lag)
 	}
 }
 

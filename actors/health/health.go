@@ -56,6 +56,8 @@ type Gauges struct {
 	lookedAt  atomic.Int64 // when untilFull was estimated, on the monotonic clock
 	sync      atomic.Int64
 
+	// Syncs has the rounds of the write-ahead log, and Produces the Produce requests. Any goroutine may add to them.
+	Syncs, Produces Histogram
 	// These belong to the writer of the log.
 	syncs   int64
 	average time.Duration
@@ -66,6 +68,7 @@ const syncWindow, minSyncs = 64, 16
 
 // ObserveSync adds a round of the write-ahead log.
 func (g *Gauges) ObserveSync(took time.Duration) {
+	g.Syncs.Observe(took)
 	g.syncs++
 	g.average += (took - g.average) / time.Duration(min(g.syncs, syncWindow))
 	if g.syncs >= minSyncs {

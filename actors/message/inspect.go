@@ -35,3 +35,21 @@ type ProduceTrace struct {
 	Acknowledged time.Duration // by the replica
 	Answered     time.Duration // back at the connection
 }
+
+// DescribeLag asks the lag monitor for the last hour of a group that this node coordinates.
+type DescribeLag struct {
+	ReplyTo
+	Group string
+}
+
+// DescribeLagReply answers DescribeLag.
+type DescribeLagReply struct {
+	Answered
+	Samples []LagSample // oldest first
+}
+
+// LagSample is a group's lag some time ago.
+type LagSample struct {
+	Age     time.Duration
+	Records int64
+}

@@ -25,8 +25,10 @@ type cursor struct {
 	before int64 // number of bytes consumed that are no longer in the window
 	src    io.Reader
 	limit  int64 // number of bytes that src may still yield
-	stream *stream
-	err    error
+	// largest, unless it is 0, bounds the memory of a decoded record.
+	largest int
+	stream  *stream
+	err     error
 }
 
 // rawRecord has the fields that are checked in every record. The others are skipped.

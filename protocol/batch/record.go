@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"errors"
 	"iter"
 
 	"chronik/protocol/kafka"
@@ -39,7 +40,17 @@ func Split(b []byte) iter.Seq2[Header, []byte] {
 // than LargestDecompressed bytes, the last element has an error. Keys and values alias b if it is not
 // compressed. In a LogAppendTime batch, all records have the batch's MaxTimestamp. The CRC is not
 // checked.
-func Records(b []byte) iter.Seq2[Record, error] {
+func Records(b []byte) iter.Seq2[Record, error] { return RecordsUpTo(b, 0) }
+
+// ErrLargeRecord ends the records of RecordsUpTo.
+var ErrLargeRecord = errors.New("a record is too large to decode")
+
+// headerBytes is the size of a RecordHeader in memory.
+const headerBytes = 40
+
+// RecordsUpTo is like Records, but fails before it decodes a record that takes more than largest bytes of memory.
+// 0 is no limit.
+func RecordsUpTo(b []byte, largest int) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		h, ok := ParseHeader(b)
 		if !ok {
@@ -52,6 +63,7 @@ func Records(b []byte) iter.Seq2[Record, error] {
 			return
 		}
 		defer c.close()
+		c.largest = largest
 		for i := int32(0); i < h.RecordCount; i++ {
 			r, ok := c.decode(&h)
 			if !ok {
@@ -77,11 +89,14 @@ func (c *cursor) decode(h *Header) (r Record, ok bool) {
 	if size < 0 {
 		return r, c.fail(errStructure)
 	}
+	if c.largest > 0 && int(size) > c.largest {
+		return r, c.fail(ErrLargeRecord)
+	}
 	body, ok := c.take(int(size))
 	if !ok {
 		return r, false
 	}
-	in := cursor{window: body}
+	in := cursor{window: body, largest: c.largest}
 	if r, ok = in.body(h); !ok {
 		return r, c.fail(in.err)
 	}
@@ -143,6 +158,9 @@ func (c *cursor) headers() ([]RecordHeader, bool) {
 	}
 	if n == 0 {
 		return nil, true
+	}
+	if c.largest > 0 && len(c.window)+int(n)*headerBytes > c.largest {
+		return nil, c.fail(ErrLargeRecord)
 	}
 	all := make([]RecordHeader, n)
 	for i := range all {
