@@ -19,6 +19,9 @@ import (
 // Batches are counted by their headers and not decoded. Latencies are those of Fetch requests.
 func consume(o options, m *meter) (result, error) {
 	ts, err := leaders(o)
+	if err == nil {
+		ts, err = o.selectPartitions(ts)
+	}
 	if err != nil {
 		return result{}, err
 	}
@@ -93,7 +96,7 @@ func (f *fetcher) run(ctx context.Context) error {
 		return err
 	}
 	defer cl.Close()
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && len(f.leader) > 0 {
 		byNode := map[int32][]int32{}
 		for p, node := range f.leader {
 			byNode[node] = append(byNode[node], p)
@@ -170,6 +173,9 @@ func (f *fetcher) take(sent time.Time, resp *kmsg.FetchResponse) (refused error)
 			bytes, records, batches = bytes+whole.bytes, records+whole.records, batches+whole.batches
 			if f.o.from == "start" && f.next[p.Partition] >= p.HighWatermark {
 				f.next[p.Partition] = f.start[p.Partition]
+				if f.o.once {
+					delete(f.leader, p.Partition)
+				}
 			}
 		}
 	}

@@ -20,6 +20,7 @@
 // # Where to change what
 //
 //	flags.go                             flags and their errors
+//	amount.go                            runs that end after a fixed amount of data
 //	meter.go                             histograms, seconds, the progress line
 //	topic.go                             finding leaders, creating and deleting topics
 //	load.go, link.go, frame.go           the raw producer

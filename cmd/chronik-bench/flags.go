@@ -25,7 +25,9 @@ type options struct {
 	rate                  int
 	groups, members       int
 	from                  string
-	verify                bool
+	verify, once          bool
+	bytes                 int64
+	only                  []int // partitions; nil = all
 	warmUp, duration      time.Duration
 	pids                  []int
 	html                  string
@@ -57,8 +59,12 @@ var (
 	connectionsFlag = &cli.IntFlag{Name: "connections", Value: 16}
 	inFlightFlag    = &cli.IntFlag{Name: "in-flight", Value: 5, Usage: "requests in flight per connection; not limited with --rate"}
 
-	produceFlags  = []cli.Flag{batchFlag, recordFlag, keysFlag, codecFlag, connectionsFlag, inFlightFlag, acksFlag, rateFlag, verifyFlag}
-	consumeFlags  = []cli.Flag{&cli.IntFlag{Name: "connections", Value: 16, Usage: "connections per partition leader"}, &cli.StringFlag{Name: "from", Value: "start", Usage: "where to read from: start (wraps around at the end) or end"}}
+	bytesFlag = &cli.Int64Flag{Name: "bytes", Usage: "stop after about `N` bytes of batches, without a warm-up"}
+	onceFlag  = &cli.BoolFlag{Name: "once", Usage: "stop at the end of the partitions, without a warm-up"}
+	onlyFlag  = &cli.IntSliceFlag{Name: "only-partition", Usage: "read only partition `N`; may be repeated"}
+
+	produceFlags  = []cli.Flag{batchFlag, recordFlag, keysFlag, codecFlag, connectionsFlag, inFlightFlag, acksFlag, rateFlag, verifyFlag, bytesFlag}
+	consumeFlags  = []cli.Flag{&cli.IntFlag{Name: "connections", Value: 16, Usage: "connections per partition leader"}, &cli.StringFlag{Name: "from", Value: "start", Usage: "where to read from: start (wraps around at the end) or end"}, onceFlag, onlyFlag}
 	endToEndFlags = []cli.Flag{recordFlag, keysFlag, codecFlag, acksFlag, &cli.IntFlag{Name: "rate", Value: 1000, Usage: "records per second, open loop"}, verifyFlag}
 	groupFlags    = []cli.Flag{&cli.IntFlag{Name: "groups", Value: 1, Usage: "`N` groups, each reading the whole " +
 		"topic"}, &cli.IntFlag{Name: "members", Value: 1, Usage: "`M` members per group"},
@@ -99,6 +105,9 @@ func parse(c *cli.Context) (options, error) {
 	}
 	if c.Command.Name == "end-to-end" && o.rate == 0 {
 		return o, fmt.Errorf("--rate 0: end-to-end runs in open loop and requires a rate of at least 1")
+	}
+	if err := o.parseAmount(c); err != nil {
+		return o, err
 	}
 	if _, _, gone := cpuSeconds(o.pids); gone != 0 {
 		return o, fmt.Errorf("--pid: process %d does not exist", gone)

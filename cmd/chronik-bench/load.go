@@ -168,7 +168,8 @@ func (c *connection) drive() error {
 // closedLoop sends whenever there is a free place in flight.
 func (c *connection) closedLoop() error {
 	c.alarm.Reset(time.Until(c.m.until))
-	for i := c.id; time.Now().Before(c.m.until); i++ {
+	sends := c.o.sendsPerConnection(len(c.batch.raw))
+	for i := c.id; i-c.id < sends && time.Now().Before(c.m.until); i++ {
 		if ok, err := c.await(c.places); !ok {
 			return err
 		}
@@ -182,7 +183,8 @@ func (c *connection) closedLoop() error {
 func (c *connection) openLoop() error {
 	every := time.Second * time.Duration(c.o.connections) / time.Duration(c.o.rate)
 	at := time.Now().Add(every * time.Duration(c.id) / time.Duration(c.o.connections))
-	for i := c.id; at.Before(c.m.until); i++ {
+	sends := c.o.sendsPerConnection(len(c.batch.raw))
+	for i := c.id; i-c.id < sends && at.Before(c.m.until); i++ {
 		if d := time.Until(at); d > 0 {
 			c.alarm.Reset(d)
 			if _, err := c.await(nil); err != nil {

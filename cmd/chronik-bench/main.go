@@ -28,10 +28,12 @@ var modes = []mode{
 	{"produce", "send prebuilt record batches over plain sockets: the broker is the bottleneck, not the client",
 		`chronik-bench produce --partitions 16 --batch 16384 --duration 30s
 chronik-bench produce --rate 2000 --batch 1024 --html report.html      # open loop
+chronik-bench produce --batch 65536 --bytes 4000000000                 # a fixed amount
 chronik-bench produce --verify                                         # and read all of it back
 chronik-bench produce --compare localhost:9092,localhost:19092 --rounds 5`, produceFlags, produce},
 	{"consume", "fetch a topic over several connections without decoding its records",
 		`chronik-bench consume --topic bench --connections 4                    # from the start, again and again
+chronik-bench consume --topic bench --once --only-partition 3          # one partition, one pass
 chronik-bench consume --topic bench --from end --duration 1m           # what arrives from now on`, consumeFlags, consume},
 	{"end-to-end", "produce single records and consume them, measuring latency from scheduled send to receipt",
 		`chronik-bench end-to-end --rate 1000 --record 1024

@@ -18,6 +18,7 @@ type result struct {
 	BatchesPerSec float64 `json:"batches_per_s,omitempty"`
 	RecordsPerSec float64 `json:"records_per_s,omitempty"`
 	MBPerSec      float64 `json:"mb_per_s"`
+	TotalBytes    int64   `json:"total_bytes"` // acknowledged or received, also outside the measured time
 	P50           float64 `json:"p50_ms"`
 	P99           float64 `json:"p99_ms"`
 	P999          float64 `json:"p999_ms"`
@@ -73,6 +74,7 @@ type lane struct {
 	batches        int64 // 0 if they are not known
 	records, bytes int64
 	late           int64
+	last           time.Time // of the last response in the measured time
 	seconds        []second
 	refused        map[string]int64
 }
@@ -110,6 +112,7 @@ func (l *lane) record(at, now time.Time, batches, records, bytes int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if came {
+		l.last = now
 		l.batches += int64(batches)
 		l.records += int64(records)
 		l.bytes += int64(bytes)
@@ -154,7 +157,8 @@ func (m *meter) result() result {
 	used, rss, gone := cpuSeconds(m.o.pids)
 	all := hdrhistogram.New(1, 120_000_000, 3)
 	var records, bytes int64
-	r := result{PeakRSS: rss, seconds: make([]second, int(m.o.duration/time.Second))}
+	measured := m.measuredTime()
+	r := result{PeakRSS: rss, TotalBytes: m.bytes.Load(), seconds: make([]second, int(measured/time.Second))}
 	for _, l := range m.lanes {
 		all.Merge(l.h)
 		r.Batches += l.batches
@@ -173,7 +177,7 @@ func (m *meter) result() result {
 			r.seconds[i].max = max(r.seconds[i].max, l.seconds[i].max)
 		}
 	}
-	took := m.o.duration.Seconds()
+	took := measured.Seconds()
 	ms := func(q float64) float64 { return float64(all.ValueAtQuantile(q)) / 1000 }
 	r.BatchesPerSec, r.RecordsPerSec, r.MBPerSec = float64(r.Batches)/took, float64(records)/took, float64(bytes)/took/1e6
 	r.P50, r.P99, r.P999, r.Max = ms(50), ms(99), ms(99.9), float64(all.Max())/1000
@@ -184,6 +188,18 @@ func (m *meter) result() result {
 		r.CPUPerGB = (used - float64(m.cpu0.Load())/1000) / (float64(bytes) / 1e9)
 	}
 	return r
+}
+
+// measuredTime returns the duration, or for a fixed amount the time until the last response.
+func (m *meter) measuredTime() time.Duration {
+	var took time.Duration
+	for _, l := range m.lanes {
+		took = max(took, l.last.Sub(m.from))
+	}
+	if !m.o.fixedAmount() || took == 0 {
+		return m.o.duration
+	}
+	return took
 }
 
 // progress prints a line every second if stderr is a terminal, until the returned function is called.
