@@ -89,19 +89,9 @@ tasks:
     cmds: [CHRONIK_SUITE=all go test -count=1 -run TestCheckerOnKafka -v ./cmd/e2e]
 
   bench:
-    desc: side by side with Apache Kafka 4.3.1, five rounds, medians; writes testdata/bench (CHRONIK_BENCH_GOALS=1 - a missed goal fails)
+    desc: throughput, latency, CPU and bytes written, beside Apache Kafka and the bare disk; writes the tables in performance.md, which lists its variables (25 minutes)
     cmds:
-      - CHRONIK_BENCH=${CHRONIK_BENCH:-5} CHRONIK_BENCH_OUT=${CHRONIK_BENCH_OUT:-$PWD/testdata/bench} CHRONIK_SUITE=all go test -count=1 -timeout 4h -run TestBench -v ./cmd/e2e
-
-  bench:quick:
-    desc: "two minutes: what a gigabyte costs beside Apache Kafka, held against the record (CHRONIK_QUICK=record makes it, where nothing else runs)"
-    cmds:
-      - CHRONIK_QUICK=${CHRONIK_QUICK:-1} CHRONIK_SUITE=all go test -count=1 -timeout 10m -run TestQuickBench -v ./cmd/e2e
-
-  bench:console:
-    desc: the console with 5,000 topics and groups - the time of each page, and its idle cost against --console off (four minutes)
-    cmds:
-      - CHRONIK_SUITE=benchmark go test -count=1 -timeout 20m -run TestLargeCluster -v ./cmd/chronik-server/console
+      - CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-all} CHRONIK_SUITE=benchmark go test -count=1 -timeout 2h -run '^TestBench$' -v ./cmd/e2e
 
   figures:
     desc: measures what a cluster promises under faults and at rest; writes the table in performance.md, and fails when a goal is missed (half an hour)
@@ -149,10 +139,10 @@ tasks:
         -run 'TestKillNine|TestFranzGo|TestRolling|TestTopicConfigs|TestHostile|TestDeletedTopic|TestReassign$|TestWiped|TestJoin' ./cmd/e2e
 
   verify:bench:
-    desc: one short round beside Apache Kafka, and the CPU cost of a gigabyte against its record; needs a quiet machine
+    desc: one short round of every row of the benchmark, which shows that it works and writes nothing
     cmds:
-      - CHRONIK_SUITE=benchmark CHRONIK_BENCH=1 CHRONIK_BENCH_SECONDS=4 CHRONIK_BENCH_FLOOR=0.8 go test -count=1 -timeout 20m -run 'TestBench$' -v ./cmd/e2e
-      - task: bench:quick
+      - CHRONIK_BENCH_ROWS=all CHRONIK_BENCH_ROUNDS=1 CHRONIK_BENCH_SECONDS=2 CHRONIK_BENCH_GB=1 CHRONIK_SUITE=benchmark
+        go test -count=1 -timeout 20m -run '^TestBench$' -v ./cmd/e2e
 
   verify:long:
     desc: the long forms, one after the other, many hours; each is a task of its own
@@ -166,7 +156,7 @@ tasks:
       - task: verify:long:clients
       - task: verify:long:fuzz
       - task: mutants
-      - task: verify:long:bench
+      - task: bench
 
   verify:long:sim:
     desc: 20,000 seeds of the simulation, 200 whose nodes lose their disks, and 200 of which one node never comes back
@@ -193,13 +183,9 @@ tasks:
   verify:long:clients:
     desc: all other suites of real clients and processes
     cmds:
-      - CHRONIK_FAILOVERS=10 CHRONIK_SUITE=quick,integration,extended go test -count=1 -timeout 2h -skip 'TestKillNine$|TestPower|TestNemesis|TestFailpoints|TestBench' -v ./cmd/e2e
+      - CHRONIK_FAILOVERS=10 CHRONIK_SUITE=quick,integration,extended go test -count=1 -timeout 2h -skip 'TestKillNine$|TestPower|TestNemesis|TestFailpoints' -v ./cmd/e2e
 
   verify:long:fuzz:
     desc: each fuzzer for ten minutes (CHRONIK_FUZZ)
     cmds:
       - CHRONIK_FUZZ=${CHRONIK_FUZZ:-10m} .ci/run fuzz
-
-  verify:long:bench:
-    desc: side by side with Apache Kafka, five rounds
-    cmds: [CHRONIK_BENCH=5 CHRONIK_SUITE=all go test -count=1 -timeout 4h -run TestBench -v ./cmd/e2e]

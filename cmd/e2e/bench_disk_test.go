@@ -1,116 +1,124 @@
 package e2e
 
 import (
-	"crypto/rand"
-	"encoding/json"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
 	"chronik/actors/actortest/suite"
-	"chronik/protocol/batch"
-	"chronik/wal"
-	"chronik/wal/vfs"
 )
 
-// diskLimit returns how many MB a second the disk makes durable, for one writer of 4 MiB at a time.
-func diskLimit(t *testing.T) float64 {
-	t.Helper()
-	const size = 256 << 20
-	name, piece := filepath.Join(t.TempDir(), "limit"), make([]byte, 4<<20)
-	rand.Read(piece)
-	f, err := vfs.OS{}.Create(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer os.Remove(name)
-	f = vfs.Direct(vfs.OS{}, f, name, 4096)
-	defer f.Close()
-	err = f.Allocate(size)
-	began := time.Now()
-	for at := 0; at < size && err == nil; at += len(piece) {
-		if err = f.WriteV([][]byte{piece}, int64(at)); err == nil {
-			err = f.Datasync()
+// benchReserve is the free space that a benchmark leaves on the disk.
+const benchReserve = 4e9
+
+func freeSpace(dir string) (int64, error) {
+	var s syscall.Statfs_t
+	err := syscall.Statfs(dir, &s)
+	return int64(s.Bavail) * int64(s.Bsize), err
+}
+
+// watchSpace returns an error as soon as less than reserve bytes are free, and nil when the context ends.
+func watchSpace(ctx context.Context, dir string, reserve int64) error {
+	for tick := time.Tick(200 * time.Millisecond); ; {
+		free, err := freeSpace(dir)
+		if err != nil {
+			return err
+		}
+		if free < reserve {
+			return fmt.Errorf("only %.1f GB are free in %s; free some space, or set TMPDIR to a larger disk",
+				float64(free)/1e9, dir)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick:
 		}
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return size / 1e6 / time.Since(began).Seconds()
 }
 
-// TestBenchStartLarge: from the start of the process to the first acknowledged record, after kill -9 of a node with
-// 100 GB in batches of 64 KB. Its indexes are real, and its segments have holes for batches.
-func TestBenchStartLarge(t *testing.T) {
-	suite.Require(t, suite.Benchmark)
-	c := newContest(t)
-	n := StartStandalone(t)
-	n.Damaged = true
-	CreateTopic(t, []string{n.Addr}, "large", 1, 1, nil)
-	c.run("produce", n.Addr, nil, "--topic", "large", "--batch", "65536", "--rate", "500", "--duration", "1s")
-	n.Kill()
-	inflate(t, filepath.Join(n.Dir, "segments"), 100)
-	r := row{Work: "start to first ack, 100 GB", Figure: "s, ours", Goal: 1, Low: true}
-	for range c.rounds {
-		n.launch(t)
-		r.Ours = append(r.Ours, firstAck(t, n.Addr, "large").Seconds())
-		n.Kill()
+// settleDisk waits until the disk has written and discarded what the last turn left. If something else keeps it
+// busy, the run goes on with a warning.
+func settleDisk(t testing.TB, dir string) {
+	const interval, limit = 250 * time.Millisecond, 15 * time.Second
+	syscall.Sync()
+	before, known := diskBusyTime(dir)
+	for began, tick := time.Now(), time.Tick(interval); known; {
+		<-tick
+		now, _ := diskBusyTime(dir)
+		if now-before < interval/20 {
+			return
+		}
+		if before = now; time.Since(began) > limit {
+			t.Logf("the disk is still busy after %v; the next figures may be too low", limit)
+			return
+		}
 	}
-	if size := sizeOf(t, n.Dir); size < 100e9 {
-		t.Fatalf("the node has %d bytes", size)
-	}
-	c.add(r)
 }
 
-// inflate appends segments of 1 GiB to each partition in a directory, as if it had copied them from a leader.
-func inflate(t *testing.T, dir string, segments int) {
+// bytesWritten returns what a process has sent to block devices, directly or through the page cache.
+func bytesWritten(t testing.TB, pid int) int64 {
+	return procField(t, pid, "io", `(?m)^write_bytes: (\d+)`)
+}
+
+// awaitNoWrites waits for a period in which a process writes next to nothing. An idle Kafka still logs heartbeats.
+func awaitNoWrites(t testing.TB, pid int, period time.Duration) {
 	t.Helper()
-	s, err := wal.OpenSegments(sparseFS{vfs.OS{}}, dir)
-	if err != nil {
-		t.Fatal(err)
+	written, since := bytesWritten(t, pid), time.Now()
+	Eventually(t, 5*time.Minute, "an idle broker", func() error {
+		if now := bytesWritten(t, pid); now-written > 256<<10 {
+			written, since = now, time.Now()
+		}
+		if time.Since(since) < period {
+			return errors.New("it still writes")
+		}
+		return nil
+	})
+}
+
+// stopAndCountWrites stops a node cleanly and returns bytesWritten for its whole life.
+func stopAndCountWrites(t testing.TB, n *Node) int64 {
+	t.Helper()
+	n.Signal(syscall.SIGTERM)
+	if code := n.WaitExit(t, 2*time.Minute); code != 0 {
+		t.Fatalf("the node stopped with exit code %d", code)
 	}
-	defer s.Close()
-	now := time.Now().UnixMilli()
-	data := batch.Build(batch.Params{}, []batch.Record{{Value: make([]byte, 64<<10)}})
-	for g, st := range s.Groups() {
-		var checkpoint map[string]any // see actors/replica/state.go
-		if err := json.Unmarshal(st.Checkpoint[1:], &checkpoint); err != nil {
+	return n.Cmd.ProcessState.SysUsage().(*syscall.Rusage).Oublock * 512
+}
+
+// dropCaches removes the files below some directories from the page cache.
+func dropCaches(t testing.TB, dirs []string) {
+	t.Helper()
+	syscall.Sync() // dirty pages would stay
+	for _, dir := range dirs {
+		if err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+			if err == nil && d.Type().IsRegular() {
+				err = dropCache(path)
+			}
+			if errors.Is(err, os.ErrNotExist) { // the broker is running
+				return nil
+			}
+			return err
+		}); err != nil {
 			t.Fatal(err)
 		}
-		for range segments {
-			a := wal.SegmentAppend{Group: g, Name: st.Name, NextOffset: st.NextOffset}
-			for range 1 << 30 / len(data) {
-				st.Last.Index++
-				a.Entries = append(a.Entries, wal.SegmentEntry{Entry: wal.Entry{Index: st.Last.Index, Term: st.Last.Term, Data: data},
-					BaseOffset: st.NextOffset, LastOffset: st.NextOffset, MaxTimestamp: now})
-				st.NextOffset++
-			}
-			a.Entries[len(a.Entries)-1].Roll = true
-			checkpoint["Last"], checkpoint["State"].(map[string]any)["NextOffset"] = st.Last, st.NextOffset
-			raw, _ := json.Marshal(checkpoint) // it was JSON before
-			a.Checkpoint = append(st.Checkpoint[:1:1], raw...)
-			if _, err := s.Append(a); err != nil {
-				t.Fatal(err)
-			}
-		}
 	}
 }
 
-// sparseFS leaves holes where batches are written.
-type (
-	sparseFS   struct{ vfs.FS }
-	sparseFile struct{ vfs.File }
-)
-
-func (s sparseFS) Open(name string) (vfs.File, error)   { return sparse(s.FS.Open(name)) }
-func (s sparseFS) Create(name string) (vfs.File, error) { return sparse(s.FS.Create(name)) }
-
-func sparse(f vfs.File, err error) (vfs.File, error) { return sparseFile{f}, err }
-
-func (f sparseFile) WriteV(parts [][]byte, end int64) error {
-	for _, p := range parts {
-		end += int64(len(p))
+func TestWatchSpace(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := watchSpace(ended, t.TempDir(), 1); err != nil {
+		t.Errorf("with enough space: %v", err)
 	}
-	return f.Truncate(end)
+	if err := watchSpace(ended, t.TempDir(), 1<<62); err == nil {
+		t.Error("no error, though less than the reserve is free")
+	}
 }

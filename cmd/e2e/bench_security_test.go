@@ -68,16 +68,16 @@ func TestBenchSecurity(t *testing.T) {
 	consuming := s.aclShare("consume", func(seconds int) { s.consume(ours, seconds) })
 
 	for _, kb := range []int{1, 16} {
-		a, b := s.alternate(s.sides, fmt.Sprint("bench-", kb), 16, func(b competitor, topic string) full {
+		a, b := s.alternate(s.sides, fmt.Sprint("bench-", kb), 16, func(b competitor, topic string) figures {
 			return s.produce(b, topic, kb, s.seconds)
 		})
-		s.both(fmt.Sprintf("SASL_SSL: produce, batches of %d KB", kb), "MB/s", a, b, fullMB, 1, false)
+		s.both(fmt.Sprintf("SASL_SSL: produce, batches of %d KB", kb), "MB/s", a, b, throughput, 1, false)
 	}
-	var a, b []full
+	var a, b []figures
 	for range s.rounds {
 		a, b = append(a, s.consume(ours, s.seconds)), append(b, s.consume(kafka, s.seconds))
 	}
-	s.both("SASL_SSL: consume", "MB/s", a, b, fullMB, 1, false)
+	s.both("SASL_SSL: consume", "MB/s", a, b, throughput, 1, false)
 	s.add(producing)
 	s.add(consuming)
 
@@ -217,22 +217,22 @@ func (s *securityBench) checkEnforced(b competitor, ca *pki.Identity) {
 	}
 }
 
-func (s *securityBench) produce(b competitor, topic string, kb, seconds int) full {
+func (s *securityBench) produce(b competitor, topic string, kb, seconds int) figures {
 	return s.load("produce", b, seconds, "--topic", topic, "--batch", fmt.Sprint(kb<<10))
 }
 
-func (s *securityBench) consume(b competitor, seconds int) full {
+func (s *securityBench) consume(b competitor, seconds int) figures {
 	return s.load("consume", b, seconds, "--topic", benchStored, "--connections", "4")
 }
 
-func (s *securityBench) load(mode string, b competitor, seconds int, args ...string) full {
+func (s *securityBench) load(mode string, b competitor, seconds int, args ...string) figures {
 	return s.run(mode, s.secured[b.name], b.pids, slices.Concat(args, s.credentials,
 		[]string{"--warm-up", "500ms", "--duration", fmt.Sprintf("%ds", seconds)})...)
 }
 
 // aclShare profiles the node under a load, and returns the share of its CPU time that ACL checks took.
 func (s *securityBench) aclShare(work string, load func(seconds int)) row {
-	seconds := min(s.seconds+1, 20) // the HTTP client has a timeout
+	seconds := s.seconds + 1
 	var raw []byte
 	var err error
 	var wg sync.WaitGroup
@@ -275,7 +275,8 @@ func countSamples(p *profile.Profile, match func(*profile.Function) bool) (n int
 }
 
 func cpuProfile(n *Node, seconds int) ([]byte, error) {
-	resp, err := web.Get(fmt.Sprintf("http://profiler:%s@%s/debug/pprof/profile?seconds=%d",
+	client := http.Client{Timeout: time.Duration(seconds)*time.Second + web.Timeout}
+	resp, err := client.Get(fmt.Sprintf("http://profiler:%s@%s/debug/pprof/profile?seconds=%d",
 		benchPassword, n.metricsAddr(), seconds))
 	if err != nil {
 		return nil, err

@@ -88,7 +88,7 @@ func TestBulkCatchUp(t *testing.T) {
 	steady := func(args ...string) (f figures) {
 		t.Helper()
 		Eventually(t, time.Minute, "a load without a refusal", func() (err error) {
-			f, err = tryDrive(t, bench, addr, c.Nodes[0].Cmd.Process.Pid, args...)
+			f, err = runBench(t, bench, "produce", addr, nil, args...)
 			return err
 		})
 		return f
