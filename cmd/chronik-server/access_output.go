@@ -5,7 +5,6 @@ import (
 	"io"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"unicode"
 	"unicode/utf8"
 
@@ -20,16 +19,14 @@ func unprintable(text string) bool {
 
 // printRows prints a table. Clients choose many of its names, so a cell is quoted if it is unprintable.
 func printRows(out io.Writer, rows [][]string) error {
-	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
 	for _, row := range rows {
 		for i, cell := range row {
 			if cell == "" || unprintable(cell) {
 				row[i] = strconv.Quote(cell)
 			}
 		}
-		_, _ = fmt.Fprintln(w, strings.Join(row, "\t"))
 	}
-	return w.Flush()
+	return writeSheet(out, func(s *sheet) { s.rows = rows })
 }
 
 // shellWord quotes a text for bash and zsh, on one line.

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
@@ -123,20 +124,54 @@ func (b *browser) open(fragment string) {
 	b.until(`location.hash = %s`, fragment)
 }
 
+// press sends keys to the element that has the focus.
+func (b *browser) press(keys string) {
+	b.t.Helper()
+	b.do(chromedp.KeyEvent(keys))
+}
+
+// tabTo presses Tab until the focus is on an element with a text or a name, and visibly so.
+func (b *browser) tabTo(label string) {
+	b.t.Helper()
+	literal, _ := json.Marshal(label)
+	for range 200 {
+		b.press("\t")
+		found, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](`(e => [e.textContent, e.name].includes(`+
+			string(literal)+`) && getComputedStyle(e).outlineStyle !== 'none')(document.activeElement)`))
+		if err != nil {
+			b.t.Fatal(err)
+		} else if found {
+			return
+		}
+	}
+	b.t.Fatalf("the Tab key does not reach %q", label)
+}
+
 // fits checks that the page needs no horizontal scrolling at 400 px. With CHRONIK_SCREENSHOTS=DIR it saves pictures.
 func (b *browser) fits(name string) {
 	b.t.Helper()
 	for _, width := range []int64{400, 1200} {
 		b.do(chromedp.EmulateViewport(width, 800))
-		b.until(`document.documentElement.scrollWidth <= innerWidth`)
+		b.until(`document.documentElement.scrollWidth <= innerWidth && top.scrollWidth <= top.clientWidth`)
 		if dir := os.Getenv("CHRONIK_SCREENSHOTS"); dir != "" {
-			png, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
-			if err == nil {
-				err = os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%d.png", name, width)), png, 0o644)
-			}
-			if err != nil {
-				b.t.Fatal(err)
-			}
+			b.screenshot(filepath.Join(dir, fmt.Sprintf("%s-%d-dark.png", name, width)), "dark")
+			b.screenshot(filepath.Join(dir, fmt.Sprintf("%s-%d.png", name, width)), "light")
 		}
+	}
+}
+
+func (b *browser) screenshot(path, scheme string) {
+	b.t.Helper()
+	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
+		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	png, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
+	if err == nil {
+		err = os.WriteFile(path, png, 0o644)
+	}
+	if err != nil {
+		b.t.Fatal(err)
 	}
 }

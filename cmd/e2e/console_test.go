@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"cmp"
+	"sync"
 	"testing"
 	"time"
 
@@ -107,7 +108,7 @@ func TestConsole(t *testing.T) {
 	c.Nodes[2].Kill()
 	b.sees("node 3 is down", "2 of 3", "Throughput")
 	b.fits("node-down")
-	b.watchReassignment(connect())
+	b.watchReassignment(connect(kgo.ProducerBatchCompression(kgo.NoCompression())))
 	b.open("/topic?name=orders&tab=partitions")
 	b.sees("node 3: the node is down", "3 · out of sync")
 	b.click("Records")
@@ -162,7 +163,7 @@ func (b *browser) useTopics() {
 	b.sees("leader", "follower", "Commit index")
 	b.fits("raft")
 	b.click("Actors")
-	b.sees("Peak since start")
+	b.sees("Busiest actors", "chronik-console at ", "Peak since start")
 	b.fits("actors")
 	b.click("Reassignments")
 	b.sees("No partition is being moved")
@@ -233,14 +234,17 @@ func (b *browser) watchReassignment(cl *kgo.Client) {
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "moving", NumPartitions: -1, ReplicationFactor: -1,
 		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1}}}}}
+	var written sync.Once
 	var move kadm.AlterPartitionAssignmentsReq
 	move.Assign("moving", 0, []int32{3})
 	Eventually(b.t, time.Minute, "a reassignment", func() error {
 		_, _ = create.RequestWith(b.t.Context(), cl) // the move fails without the topic
+		written.Do(func() { cl.Produce(b.t.Context(), &kgo.Record{Topic: "moving", Value: make([]byte, 5e5)}, nil) })
 		results, err := kadm.NewClient(cl).AlterPartitionAssignments(b.t.Context(), move)
 		return cmp.Or(err, results.Error())
 	})
 	b.open("/inside?tab=reassignments")
-	b.sees("moving", "3 · joining", "1 · leaving", "Not shown: data from node 3: the node is down.")
+	b.sees("moving", "3 · joining", "1 · leaving", "0 B of 500 kB",
+		"Not shown: data from node 3: the node is down.")
 	b.fits("reassignments")
 }

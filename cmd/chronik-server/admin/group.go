@@ -146,6 +146,15 @@ func (c *Client) FindGroup(ctx context.Context, name string) (g Group, err error
 
 // DescribeGroup returns a group of any type.
 func (c *Client) DescribeGroup(ctx context.Context, name string) (*GroupDescription, error) {
+	return c.describeGroup(ctx, name, true)
+}
+
+// DescribeOffsets is like DescribeGroup, but reads no records, so LagSeconds is unknown wherever there is lag.
+func (c *Client) DescribeOffsets(ctx context.Context, name string) (*GroupDescription, error) {
+	return c.describeGroup(ctx, name, false)
+}
+
+func (c *Client) describeGroup(ctx context.Context, name string, readRecords bool) (*GroupDescription, error) {
 	g, err := c.FindGroup(ctx, name)
 	if err != nil {
 		return nil, err
@@ -154,7 +163,7 @@ func (c *Client) DescribeGroup(ctx context.Context, name string) (*GroupDescript
 	if d.Members, err = c.members(ctx, g); err != nil {
 		return nil, err
 	}
-	return d, c.measureLag(ctx, d)
+	return d, c.measureLag(ctx, d, readRecords)
 }
 
 func (c *Client) members(ctx context.Context, g Group) (out []Member, err error) {

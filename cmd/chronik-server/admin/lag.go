@@ -48,7 +48,7 @@ func (c *Client) committed(ctx context.Context, g Group) (map[TopicPartition]com
 }
 
 // measureLag fills in the partitions that have an offset or are assigned.
-func (c *Client) measureLag(ctx context.Context, d *GroupDescription) error {
+func (c *Client) measureLag(ctx context.Context, d *GroupDescription, readRecords bool) error {
 	offsets, err := c.committed(ctx, d.Group)
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func (c *Client) measureLag(ctx context.Context, d *GroupDescription) error {
 		if x.Lag == 0 {
 			x.LagSeconds = 0
 		}
-		if x.Lag <= 0 || x.EndOffset < 0 {
+		if x.Lag <= 0 || x.EndOffset < 0 || !readRecords {
 			return
 		}
 		from := max(x.Offset, bounds[x.TopicPartition].start)

@@ -42,8 +42,7 @@ func TestTopics(t *testing.T) {
 		t.Fatalf("no size or traffic: %+v", row)
 	}
 	o := fetch[overview](r, "GET /overview", "")
-	if s := o.Nodes[0].Stats; o.Health != "ok" || o.Topics != 1 || s.BytesIn == 0 || len(s.Produce) == 0 ||
-		len(s.Fsync) == 0 || len(s.Mailboxes) == 0 {
+	if s := o.Nodes[0].Stats; o.Health != "ok" || o.Topics != 1 || s.BytesIn == 0 || s.DiskFree == 0 {
 		t.Fatalf("overview: %+v %+v", o, s)
 	}
 	equal(t, "checks", len(fetch[admin.Report](r, "GET /doctor", "").Checks) > 5, true)
@@ -192,6 +191,8 @@ func TestGroups(t *testing.T) {
 
 	equal(t, "plan", fetch[admin.ResetPlan](r, "POST /group/reset"+id, `{"to":"start"}`).Changes[0].New, 0)
 	equal(t, "lag after a plan", fetch[groupView](r, "GET /group"+id, "").Lag, 2)
+	equal(t, "lag in seconds is known", fetch[groupView](r, "GET /group"+id, "").Offsets[0].LagSeconds >= 0, true)
+	equal(t, "missing of the earlier lag", len(fetch[lagView](r, "GET /group/lag"+id, "").Missing), 0)
 	r.expect(400, "POST /group/reset"+id, `{"to":"","apply":true}`)
 	r.expect(200, "POST /group/reset"+id, `{"to":"start","apply":true}`)
 	equal(t, "lag after a reset", fetch[groupView](r, "GET /group"+id, "").Lag, 3)

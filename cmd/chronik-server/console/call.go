@@ -36,6 +36,9 @@ type call struct {
 	adm     *kadm.Client
 	admin   *admin.Client
 	cleanup []func()
+	// shares is what the call holds of the memory for reading records. alone is set once it has asked for all.
+	shares int
+	alone  bool
 
 	mu   sync.Mutex
 	gaps []string
@@ -70,13 +73,11 @@ func (c *call) admit() error {
 func (c *call) take(s slots) error {
 	ctx, cancel := c.brief()
 	defer cancel()
-	select {
-	case s <- struct{}{}:
-		c.cleanup = append(c.cleanup, func() { <-s })
-		return nil
-	case <-ctx.Done():
+	if !s.acquire(ctx) {
 		return refuse(http.StatusServiceUnavailable, "too many requests at a time; try again")
 	}
+	c.cleanup = append(c.cleanup, func() { <-s })
+	return nil
 }
 
 func (c *call) finish() {

@@ -43,8 +43,8 @@ func (in *inspector) clients() (all []connectedClient, unlisted int) {
 	}
 	counts := map[connectedClient]int{}
 	for _, future := range asked {
-		reply, _ := future.Result()
-		if r, ok := reply.(*message.DescribeConnectionReply); ok {
+		answer, _ := future.Result()
+		if r, ok := answer.(*message.DescribeConnectionReply); ok {
 			counts[connectedClient{int32(in.node.View.NodeID), r.Principal, r.Address, r.Listener, r.ClientID,
 				r.Software[:min(len(r.Software), maxKey/4)], 0}]++
 		}

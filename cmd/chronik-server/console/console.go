@@ -23,14 +23,13 @@ import (
 
 const (
 	apiPrefix = "/api/v1"
-	// These bound the requests of users, those among them that read records or run the doctor, and the logins.
+	// These bound the requests of users, those among them that run the doctor, and the logins.
 	maxRequests = 12
 	maxLogins   = 4
-	maxReaders  = 2
 	maxDoctors  = 2
 	maxBody     = 2 << 20
 	// maxLoginBody bounds what a stranger can make the node hold.
-	maxLoginBody = 8 << 10
+	maxLoginBody = 16 << 10
 
 	requestTimeout = 25 * time.Second
 	// partTimeout is how long a page waits for one node or one optional part.
@@ -55,9 +54,10 @@ type Options struct {
 // Console is the HTTP handler of the paths that Owns reports.
 type Console struct {
 	Options
-	mux                                *http.ServeMux
-	sessions                           sessions
-	requests, logins, readers, doctors slots
+	mux                       *http.ServeMux
+	sessions                  sessions
+	requests, logins, doctors slots
+	readers                   readers
 }
 
 // Owns reports whether a path belongs to the console, which does its own authentication.
@@ -68,7 +68,7 @@ func Owns(path string) bool {
 // New returns the console of a started node, and gives the node its inspector.
 func New(o Options) *Console {
 	s := &Console{Options: o, mux: http.NewServeMux(),
-		requests: make(slots, maxRequests), logins: make(slots, maxLogins), readers: make(slots, maxReaders),
+		requests: make(slots, maxRequests), logins: make(slots, maxLogins), readers: newReaders(o.Node.Budget),
 		doctors: make(slots, maxDoctors)}
 	if o.Settings.Console == config.ConsoleOff {
 		return s
@@ -96,8 +96,13 @@ func (s *Console) loginRequired() bool {
 	return s.Authenticates() || s.Node.View.Image().Security != nil
 }
 
-// Close ends all sessions.
-func (s *Console) Close() { s.sessions.closeAll() }
+// Close ends all sessions, and the sampling.
+func (s *Console) Close() {
+	s.sessions.closeAll()
+	if pid := s.Node.Inspector.Load(); pid != nil {
+		s.Node.Runtime.System.Root.Send(pid, &stopSampling{})
+	}
+}
 
 func (s *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
@@ -155,6 +160,16 @@ func (s *Console) serveAPI(w http.ResponseWriter, r *http.Request, rt *route) {
 
 // slots bounds how many of something run at a time.
 type slots chan struct{}
+
+// acquire reports whether it got a slot before ctx ended.
+func (s slots) acquire(ctx context.Context) bool {
+	select {
+	case s <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
 
 // failure is the body of every response that is not 200.
 type failure struct {

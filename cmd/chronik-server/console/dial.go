@@ -10,12 +10,12 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"chronik/cmd/credentials"
 	"chronik/protocol/config"
 	"chronik/protocol/keystore"
 	"chronik/protocol/sasl"
@@ -26,6 +26,8 @@ const clientID = "chronik-console"
 // passwordMechanisms are in the order in which they are tried.
 var passwordMechanisms = []string{sasl.ScramSHA512, sasl.ScramSHA256, sasl.Plain}
 
+var tokenMechanisms = []string{sasl.OAuthBearer}
+
 // endpoint is the listener that the console connects to.
 type endpoint struct {
 	config.Listener
@@ -33,42 +35,43 @@ type endpoint struct {
 	mechanisms []string
 }
 
-// endpoint returns the default listener for the anonymous user. For a login it returns the first one that takes
-// passwords, with TLS if there is such a one.
-func (s *Console) endpoint(login bool) (endpoint, error) {
+// endpoint returns the default listener for the anonymous user. For a login it returns the first one that has one
+// of the mechanisms, with TLS if there is such a one.
+func (s *Console) endpoint(wanted []string) (endpoint, error) {
 	listeners, err := s.Settings.Listeners()
 	if err != nil {
 		return endpoint{}, err
 	}
-	if !login {
+	if wanted == nil {
 		return endpoint{Listener: listeners[0], tls: listeners[0].Protocol.TLS()}, nil
 	}
 	var usable []endpoint
 	for _, l := range listeners {
 		enabled := l.Setting("sasl.enabled.mechanisms").List()
-		mechanisms := slices.DeleteFunc(slices.Clone(passwordMechanisms), func(m string) bool {
+		mechanisms := slices.DeleteFunc(slices.Clone(wanted), func(m string) bool {
 			return !slices.Contains(enabled, m)
 		})
 		if l.Protocol.SASL() && len(mechanisms) > 0 {
 			usable = append(usable, endpoint{l, l.Protocol.TLS(), mechanisms})
-		} else if l.Protocol == config.Plaintext && s.Node.View.Image().Security != nil {
-			usable = append(usable, endpoint{l, true, passwordMechanisms[:1]})
+		} else if l.Protocol == config.Plaintext && s.Node.View.Image().Security != nil && wanted[0] == sasl.ScramSHA512 {
+			usable = append(usable, endpoint{l, true, wanted[:1]})
 		}
 	}
 	if len(usable) == 0 {
-		return endpoint{}, refuse(http.StatusForbidden, "the console needs a listener with SCRAM or PLAIN to log in to")
+		return endpoint{}, refuse(http.StatusForbidden, "this login needs a listener with the SASL mechanism %s",
+			strings.Join(wanted, " or "))
 	}
 	return usable[max(0, slices.IndexFunc(usable, func(e endpoint) bool { return e.tls }))], nil
 }
 
 // newClient returns a client that has not connected yet.
 func (s *Console) newClient(c credential, more ...kgo.Opt) (*kgo.Client, error) {
-	e, err := s.endpoint(c.user != "")
+	e, err := s.endpoint(c.mechanisms())
 	if err != nil {
 		return nil, err
 	}
 	d := &dialer{console: s, endpoint: e}
-	opts := credentials.Credentials{Mechanism: c.mechanism, User: c.user, Password: c.password}.KafkaOptions(partTimeout)
+	opts := c.kafka().KafkaOptions(partTimeout)
 	return kgo.NewClient(slices.Concat(opts, []kgo.Opt{kgo.SeedBrokers(d.own()), kgo.Dialer(d.dial),
 		kgo.ClientID(clientID), kgo.DisableClientMetrics(), kgo.RetryTimeout(partTimeout),
 		kgo.MetadataMinAge(100 * time.Millisecond), kgo.BrokerMaxReadBytes(1 << 30)}, more)...)

@@ -11,8 +11,10 @@
 //     state.
 //  3. No request outlives its connection or requestTimeout. A search or tail is a series of bounded requests with a
 //     cursor, so the node keeps no state for it.
-//  4. Nothing runs without requests: a session's client is closed when it has been idle for clientIdle.
+//  4. Without requests, only the inspector's sample of a few counters runs (history.go), which asks no actor. A
+//     session's client is closed when it has been idle for clientIdle.
 //  5. Pages build elements and set their text. The content security policy forbids turning a string into markup.
+//  6. Records are only read while the call holds memory for that (memory.go).
 //
 // An endpoint is a row in routes.go; `go test -run OpenAPI -update` then rewrites assets/openapi.json. The pages are
 // plain script modules in assets.

@@ -40,7 +40,8 @@ func (c *call) listGroups() (out list[groupRow], err error) {
 		return out, err
 	}
 	c.optional(map[string]func(context.Context) error{
-		"lag": func(ctx context.Context) error { return c.addLag(ctx, out.Items) }})
+		"lag":                 func(ctx context.Context) error { return c.addLag(ctx, out.Items) },
+		"lag of share groups": func(ctx context.Context) error { return c.addShareLag(ctx, out.Items) }})
 	out.partial = c.partial()
 	return out, nil
 }
@@ -48,9 +49,9 @@ func (c *call) listGroups() (out list[groupRow], err error) {
 // addLag takes a few requests for the whole page, where describing each group would take several for each.
 func (c *call) addLag(ctx context.Context, rows []groupRow) error {
 	var names []string
-	for _, g := range rows {
-		if g.Type != "share" {
-			names = append(names, g.Name)
+	for i := range rows { // not by value: addShareLag writes to the others meanwhile
+		if rows[i].Type != "share" {
+			names = append(names, rows[i].Name)
 		}
 	}
 	if len(names) == 0 {
@@ -63,8 +64,11 @@ func (c *call) addLag(ctx context.Context, rows []groupRow) error {
 	}
 	starts, startErr := c.adm.ListStartOffsets(ctx, topics...)
 	ends, endErr := c.adm.ListEndOffsets(ctx, topics...)
-	for i, g := range rows {
-		offsets := committed[g.Name]
+	for i := range rows {
+		if rows[i].Type == "share" {
+			continue
+		}
+		offsets := committed[rows[i].Name]
 		sum, known := int64(0), offsets.Err == nil && len(offsets.Fetched) > 0
 		offsets.Fetched.Each(func(o kadm.OffsetResponse) {
 			start, hasStart := starts.Lookup(o.Topic, o.Partition)
@@ -90,10 +94,11 @@ type groupView struct {
 }
 
 func (c *call) describeGroup() (out groupView, err error) {
-	d, err := c.admin.DescribeGroup(c.ctx, c.query("id"))
+	d, err := c.admin.DescribeOffsets(c.ctx, c.query("id"))
 	if err != nil {
 		return out, err
 	}
+	c.addLagSeconds(d)
 	out.GroupDescription, out.MemberCount = *d, len(d.Members)
 	if _, out.paging, err = pageOf(c, make([]struct{}, max(len(d.Members), len(d.Offsets))), nil); err != nil {
 		return out, err

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"sync"
@@ -30,6 +29,11 @@ type inspection struct {
 	Stats   bool `json:"stats,omitempty"`
 	Clients bool `json:"clients,omitempty"`
 	Latency bool `json:"latency,omitempty"`
+	History bool `json:"history,omitempty"`
+	// Actors asks for a watch, and excludes all else.
+	Actors bool `json:"actors,omitempty"`
+	// Group names the group whose lag over time is wanted.
+	Group *string `json:"group,omitempty"`
 	// Traffic names the topics whose counters are wanted.
 	Traffic []string `json:"traffic,omitempty"`
 	// Topic and Partitions name the replicas to describe.
@@ -39,16 +43,20 @@ type inspection struct {
 
 // findings answers an inspection.
 type findings struct {
-	Stats    *nodeStats              `json:"stats,omitempty"`
-	Traffic  map[string]counter      `json:"traffic,omitempty"`
-	Replicas map[int32]*replicaState `json:"replicas,omitempty"`
-	Clients  []connectedClient       `json:"clients,omitempty"`
-	Latency  []stages                `json:"latency,omitempty"`
+	Stats     *nodeStats              `json:"stats,omitempty"`
+	Traffic   map[string]counter      `json:"traffic,omitempty"`
+	Replicas  map[int32]*replicaState `json:"replicas,omitempty"`
+	Clients   []connectedClient       `json:"clients,omitempty"`
+	Latency   []stages                `json:"latency,omitempty"`
+	History   []period                `json:"history,omitempty"`
+	Lag       []lagPoint              `json:"lag,omitempty"`
+	Actors    []busyActor             `json:"actors,omitempty"`
+	Mailboxes map[string]*mailbox     `json:"mailboxes,omitempty"`
 	// Unlisted is how many connections Clients leaves out.
 	Unlisted int `json:"unlisted,omitempty"`
 }
 
-// nodeStats has a node's counters since its start. Rates and quantiles follow from two readings.
+// nodeStats has a node's gauges, and its counters since its start.
 type nodeStats struct {
 	TimeMs      int64 `json:"time_ms"`
 	BytesIn     int64 `json:"bytes_in"`
@@ -56,15 +64,6 @@ type nodeStats struct {
 	Connections int64 `json:"connections"`
 	DiskFree    int64 `json:"disk_free"`
 	DiskTotal   int64 `json:"disk_total"`
-	// Produce and Fsync are cumulative histograms.
-	Produce   []bucket            `json:"produce"`
-	Fsync     []bucket            `json:"fsync"`
-	Mailboxes map[string]*mailbox `json:"mailboxes"`
-}
-
-type bucket struct {
-	Seconds float64 `json:"seconds"`
-	Count   int64   `json:"count"`
 }
 
 type mailbox struct {
@@ -96,13 +95,24 @@ type progress struct {
 	Learner bool  `json:"learner"`
 }
 
-// inspector is the actor that answers inspections. It may block, and does nothing unless it is asked.
+// inspector is the actor that answers inspections. It may block. Unless it is asked, it only samples its history.
 type inspector struct {
 	node    *actors.Node
 	read    time.Time
-	stats   *nodeStats
-	traffic map[string]int64
+	metrics parsedMetrics
 	traces  []*message.ProduceTrace // oldest first
+	history history
+	stopped bool
+
+	watchers   []message.ReplyTo
+	watchBegan time.Time
+}
+
+// parsedMetrics is what the console takes from /metrics.
+type parsedMetrics struct {
+	stats     nodeStats
+	traffic   map[string]int64    // by topic
+	mailboxes map[string]*mailbox // by kind
 }
 
 func startInspector(node *actors.Node) {
@@ -111,30 +121,63 @@ func startInspector(node *actors.Node) {
 }
 
 func (in *inspector) Receive(ctx actor.Context) {
-	if t, ok := ctx.Message().(*message.ProduceTrace); ok {
-		in.addTrace(t)
+	switch m := ctx.Message().(type) {
+	case *actor.Started:
+		in.history.last = in.reading()
+		in.after(ctx, in.history.untilSample(), &takeSample{})
+	case *takeSample:
+		if !in.stopped {
+			in.history.add(in.reading())
+			in.after(ctx, in.history.untilSample(), m)
+		}
+	case *stopSampling:
+		in.stopped = true
+	case *endWatch:
+		in.endWatch(ctx)
+	case *message.ProduceTrace:
+		in.addTrace(m)
+	case *message.Inspect:
+		var q inspection
+		if json.Unmarshal(m.Query, &q) != nil {
+			reply(ctx, m.ReplyTo, findings{})
+		} else if q.Actors {
+			in.watch(ctx, m.ReplyTo)
+		} else {
+			reply(ctx, m.ReplyTo, in.answer(q))
+		}
 	}
-	m, ok := ctx.Message().(*message.Inspect)
-	if !ok {
-		return
-	}
-	var q inspection
-	var f findings
-	if json.Unmarshal(m.Query, &q) == nil {
-		f = in.answer(q)
-	}
+}
+
+// after sends the inspector a message later.
+func (in *inspector) after(ctx actor.Context, d time.Duration, m any) {
+	root, self := ctx.ActorSystem().Root, ctx.Self()
+	time.AfterFunc(d, func() { root.Send(self, m) })
+}
+
+func reply(ctx actor.Context, to message.ReplyTo, f findings) {
 	answer, _ := json.Marshal(f) // has no value that JSON lacks
-	m.Send(ctx, &message.InspectReply{Answered: message.Answered{Token: m.Token}, Answer: answer})
+	to.Send(ctx, &message.InspectReply{Answered: message.Answered{Token: to.Token}, Answer: answer})
+}
+
+func (in *inspector) readMetrics() {
+	if time.Since(in.read) > statsAge {
+		var page bytes.Buffer
+		in.node.Metrics.WritePrometheus(&page)
+		in.read, in.metrics = time.Now(), parseMetrics(page.String())
+		in.metrics.stats.TimeMs = in.read.UnixMilli()
+	}
 }
 
 func (in *inspector) answer(q inspection) findings {
 	f := findings{Traffic: map[string]counter{}, Replicas: in.replicas(q.Topic, q.Partitions)}
-	if (q.Stats || len(q.Traffic) > 0) && time.Since(in.read) > statsAge {
-		var page bytes.Buffer
-		in.node.Metrics.WritePrometheus(&page)
-		in.read = time.Now()
-		in.stats, in.traffic = parseMetrics(page.String())
-		in.stats.TimeMs = in.read.UnixMilli()
+	if q.Stats || len(q.Traffic) > 0 {
+		in.readMetrics()
+	}
+	if q.History {
+		f.History = in.history.all(in.reading())
+	}
+	if q.Group != nil {
+		f.Lag = in.lagTrend(*q.Group)
 	}
 	if q.Latency {
 		f.Latency = in.sample()
@@ -143,25 +186,25 @@ func (in *inspector) answer(q inspection) findings {
 		f.Clients, f.Unlisted = in.clients()
 	}
 	if q.Stats {
-		f.Stats = in.stats
+		f.Stats = &in.metrics.stats
 	}
 	for _, topic := range q.Traffic {
 		// A topic without a counter has had no traffic, unless some topics share one.
-		if n, counted := in.traffic[topic]; counted || !in.sharesCounters() {
-			f.Traffic[topic] = counter{int32(in.node.View.NodeID), in.stats.TimeMs, n}
+		if n, counted := in.metrics.traffic[topic]; counted || !in.sharesCounters() {
+			f.Traffic[topic] = counter{int32(in.node.View.NodeID), in.metrics.stats.TimeMs, n}
 		}
 	}
 	return f
 }
 
 func (in *inspector) sharesCounters() bool {
-	_, shared := in.traffic[metric.OtherTopics]
+	_, shared := in.metrics.traffic[metric.OtherTopics]
 	return shared
 }
 
-func parseMetrics(page string) (*nodeStats, map[string]int64) {
-	s := &nodeStats{Produce: []bucket{}, Fsync: []bucket{}, Mailboxes: map[string]*mailbox{}}
-	traffic := map[string]int64{}
+func parseMetrics(page string) parsedMetrics {
+	var s nodeStats
+	traffic, mailboxes := map[string]int64{}, map[string]*mailbox{}
 	plain := map[string]*int64{"chronik_record_bytes_received_total": &s.BytesIn,
 		"chronik_record_bytes_sent_total": &s.BytesOut, "chronik_connections": &s.Connections,
 		"chronik_disk_free_bytes": &s.DiskFree, "chronik_disk_total_bytes": &s.DiskTotal}
@@ -177,22 +220,13 @@ func parseMetrics(page string) (*nodeStats, map[string]int64) {
 			text, _, _ := strings.Cut(rest, `"`)
 			return text
 		}
-		observe := func(h *[]bucket) {
-			if bound, err := strconv.ParseFloat(label("le"), 64); err == nil && !math.IsInf(bound, 0) {
-				*h = append(*h, bucket{bound, int64(value)})
-			}
-		}
 		queue := func() *mailbox {
-			s.Mailboxes[label("kind")] = cmp.Or(s.Mailboxes[label("kind")], &mailbox{})
-			return s.Mailboxes[label("kind")]
+			mailboxes[label("kind")] = cmp.Or(mailboxes[label("kind")], &mailbox{})
+			return mailboxes[label("kind")]
 		}
 		switch {
 		case plain[name] != nil:
 			*plain[name] += int64(value)
-		case name == "chronik_request_seconds_bucket" && label("api") == "Produce":
-			observe(&s.Produce)
-		case name == "chronik_wal_commit_seconds_bucket":
-			observe(&s.Fsync)
 		case name == "chronik_mailbox_depth":
 			queue().Depth = int64(value)
 		case name == "chronik_mailbox_depth_max":
@@ -201,7 +235,7 @@ func parseMetrics(page string) (*nodeStats, map[string]int64) {
 			traffic[label("topic")] = int64(value)
 		}
 	}
-	return s, traffic
+	return parsedMetrics{s, traffic, mailboxes}
 }
 
 func (in *inspector) replicas(topic string, partitions []int32) map[int32]*replicaState {
@@ -222,8 +256,8 @@ func (in *inspector) replicas(topic string, partitions []int32) map[int32]*repli
 	}
 	out := map[int32]*replicaState{}
 	for index, future := range asked {
-		reply, _ := future.Result()
-		r, ok := reply.(*message.DescribeReplicaReply)
+		answer, _ := future.Result()
+		r, ok := answer.(*message.DescribeReplicaReply)
 		if !ok || r.Reason != 0 {
 			continue
 		}

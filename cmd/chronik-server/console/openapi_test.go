@@ -18,19 +18,21 @@ var update = flag.Bool("update", false, "rewrite assets/openapi.json")
 
 // notes describe parameters and fields by name.
 var notes = map[string]string{
-	"page":        "Counts from 0. A page has 50 items.",
-	"q":           "Only items that contain this text. Records are matched with case, all else without.",
-	"internal":    "true for internal topics.",
-	"from":        "newest (default), start, end, an offset, or a time in RFC 3339.",
-	"cursor":      "Continues after the response that returned it, and overrides from.",
-	"field":       "key or value.",
-	"missing":     "What could not be read, and why.",
-	"remaining":   "Offsets between the cursor and the end.",
-	"transaction": "committed, aborted, or unstable if it lies beyond the last stable offset.",
-	"to":          "start, end, an offset, or a time in RFC 3339.",
-	"health":      "ok, warning or critical.",
-	"size_bytes":  "-1 if unknown.",
-	"lag":         "-1 if unknown.",
+	"page":          "Counts from 0. A page has 50 items.",
+	"q":             "Only items that contain this text. Records are matched with case, all else without.",
+	"internal":      "true for internal topics.",
+	"from":          "newest (default), start, end, an offset, or a time in RFC 3339.",
+	"cursor":        "Continues after the response that returned it, and overrides from.",
+	"field":         "key or value.",
+	"missing":       "What could not be read, and why.",
+	"remaining":     "Offsets between the cursor and the end.",
+	"transaction":   "committed, aborted, or unstable if it lies beyond the last stable offset.",
+	"to":            "start, end, an offset, or a time in RFC 3339.",
+	"health":        "ok, warning or critical.",
+	"size_bytes":    "-1 if unknown.",
+	"login_methods": "password and token, if a listener takes them.",
+	"oauth_token":   "A JWT for OAUTHBEARER, instead of user and password.",
+	"lag":           "-1 if unknown.",
 }
 
 type schema struct {

@@ -90,10 +90,10 @@ type recordView struct {
 	Transaction string   `json:"transaction,omitempty"`
 }
 
-func viewOf(r *kgo.Record, transaction string) recordView {
-	v := recordView{Partition: r.Partition, Offset: r.Offset, TimestampMs: r.Timestamp.UnixMilli(),
+func viewOf(r *record) recordView {
+	v := recordView{Partition: r.partition, Offset: int64(r.Offset), TimestampMs: int64(r.Timestamp),
 		Key: blobOf(r.Key, maxKey), Value: blobOf(r.Value, maxValue), Headers: []header{},
-		HeaderCount: len(r.Headers), Transaction: transaction}
+		HeaderCount: len(r.Headers), Transaction: r.transaction}
 	for _, h := range r.Headers[:min(len(r.Headers), maxHeaders)] {
 		v.Headers = append(v.Headers, header{strings.Clone(h.Key[:min(len(h.Key), maxKey)]), blobOf(h.Value, maxKey)})
 	}
@@ -118,21 +118,23 @@ func (c *call) listRecords() (out recordPage, err error) {
 		return out, err
 	}
 	out.Records = []recordView{}
-	needle, began := c.query("q"), time.Now()
-	for len(out.Records) < pageSize && s.bytes < scanBytes && (s.bytes == 0 || time.Since(began) < scanTime) {
+	needle, began, shown := []byte(c.query("q")), time.Now(), 0
+	full := func() bool { return len(out.Records) == pageSize || shown >= pageBytes }
+	for !full() && s.bytes < scanBytes && (s.bytes == 0 || time.Since(began) < scanTime) {
 		behind := s.behind()
 		if len(behind) == 0 {
 			break
 		}
 		// Each partition gets a share of the page, so that none is starved by the others.
 		share, taken := (pageSize-len(out.Records)+len(behind)-1)/len(behind), map[int32]int{}
-		if !s.fetch(behind, func(r *kgo.Record, transaction string) bool {
-			if taken[r.Partition] == share || len(out.Records) == pageSize {
+		if !s.fetch(behind, func(r *record) bool {
+			if taken[r.partition] == share || full() {
 				return false
 			}
-			if out.Scanned++; contains(r, needle) {
-				taken[r.Partition]++
-				out.Records = append(out.Records, viewOf(r, transaction))
+			if out.Scanned++; r.contains(needle) {
+				taken[r.partition]++
+				shown += min(r.size(), maxValue+maxKey+2*maxKey*min(len(r.Headers), maxHeaders))
+				out.Records = append(out.Records, viewOf(r))
 			}
 			return true
 		}) {
@@ -251,9 +253,9 @@ func (c *call) downloadRecord() (out download, err error) {
 	for _, p := range s.parts {
 		p.next = max(offset, p.start)
 	}
-	s.fetch(s.behind(), func(r *kgo.Record, _ string) bool {
-		if r.Offset == offset {
-			out = download{fmt.Sprintf("%s-%d-%d-%s.bin", s.topic.Topic, r.Partition, offset, field), r.Value}
+	s.fetch(s.behind(), func(r *record) bool {
+		if int64(r.Offset) == offset {
+			out = download{fmt.Sprintf("%s-%d-%d-%s.bin", s.topic.Topic, r.partition, offset, field), r.Value}
 			if field == "key" {
 				out.data = r.Key
 			}

@@ -18,6 +18,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/auth"
 	"chronik/actors/broker"
+	"chronik/actors/budget"
 	"chronik/actors/message"
 	"chronik/actors/netio"
 	"chronik/protocol/config"
@@ -42,6 +43,10 @@ type rig struct {
 }
 
 func start(t testing.TB, settings config.Settings) *rig {
+	return startWith(t, settings, budget.Budget{})
+}
+
+func startWith(t testing.TB, settings config.Settings, memory budget.Budget) *rig {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
 	check(t, l.Close())
@@ -51,7 +56,8 @@ func start(t testing.TB, settings config.Settings) *rig {
 	e, runtime := netio.NewEnv(log, fatal), actors.NewRuntime(set, log, fatal)
 	service, err := auth.Open(e, &settings)
 	check(t, err)
-	h, err := broker.Start(broker.Options{Settings: &settings, Env: e, Runtime: runtime, Metrics: set, Auth: service})
+	h, err := broker.Start(broker.Options{Settings: &settings, Env: e, Runtime: runtime, Metrics: set, Auth: service,
+		Budget: memory})
 	check(t, err)
 	r := &rig{t: t, header: http.Header{}, remote: "127.0.0.1:1", host: "localhost:9093",
 		console: New(Options{Settings: &settings, Node: h.Node, Authenticates: service.Authenticates})}

@@ -23,6 +23,8 @@ var routes = []route{
 	public(on("DELETE /session", (*call).logOut, "Log out")),
 
 	on("GET /overview", (*call).overview, "Get the cluster's health, its nodes and their counters"),
+	on("GET /history", (*call).lastHour, "Get the last hour of throughput, latency in seconds and free space"),
+	on("GET /actors", (*call).busiestActors, "Watch the actors for half a second, and list the busiest"),
 	on("GET /doctor", (*call).doctor, "Run the checks of `cluster doctor`"),
 	on("GET /latency", (*call).latency, "Get sampled produce latency by stage, and sample for 15 more seconds"),
 	on("GET /reassignments?page", (*call).reassignments, "List running reassignments"),
@@ -42,6 +44,7 @@ var routes = []route{
 	// A group id is any text, such as "..", so it cannot be part of a path.
 	on("GET /groups?q&page", (*call).listGroups, "List groups with their lag"),
 	on("GET /group?id&page", (*call).describeGroup, "Get a group's members, offsets and rebalances"),
+	on("GET /group/lag?id", (*call).groupLag, "Get a group's lag in each minute of the last hour"),
 	on("DELETE /group?id", (*call).deleteGroup, "Delete a group without members"),
 	with("POST /group/reset?id", (*call).resetGroup, "Plan a reset of a group's offsets, or apply it"),
 

@@ -98,7 +98,7 @@ func TestUsersHaveOnlyTheirOwnRights(t *testing.T) {
 		r.expect(200, "POST /topics", `{"name":"`+topic+`"}`)
 		r.expect(200, "POST /topics/"+topic+"/records", `{"value":{"text":"v"}}`)
 	}
-	adm := kadm.NewClient(r.client(credential{"admin", "admin-password", sasl.Plain}))
+	adm := kadm.NewClient(r.client(credential{user: "admin", secret: "admin-password", mechanism: sasl.Plain}))
 	_, err := adm.AlterUserSCRAMs(t.Context(), nil,
 		[]kadm.UpsertSCRAM{{User: "app", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "app-password"}})
 	check(t, err)

@@ -2,8 +2,8 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,8 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/budget"
+	"chronik/protocol/batch"
 )
 
 const (
@@ -29,13 +31,16 @@ type position struct {
 }
 
 // scan reads partitions of a topic with plain Fetch requests. Unlike a consumer it reads nothing ahead, holds one
-// decompressed batch at a time, and sees aborted records.
+// decompressed record at a time, and sees aborted records.
 type scan struct {
-	c      *call
-	topic  kadm.TopicDetail
-	parts  map[int32]*position
-	bytes  int   // read so far, decompressed
-	denied error // set if the user may not read the topic
+	c     *call
+	topic kadm.TopicDetail
+	parts map[int32]*position
+	bytes int // read so far, decompressed
+	// partitionBytes, unless it is 0, replaces fetchBytes.
+	partitionBytes int32
+	denied         error // set if the user may not read the topic, or there is no memory for it
+	large          bool  // whether a batch needs all of the memory for reading
 }
 
 func (c *call) newScan(partition string) (*scan, error) {
@@ -58,7 +63,7 @@ func (c *call) newScan(partition string) (*scan, error) {
 		return nil, invalid("the topic has more than %d partitions; choose one", maxBrowsed)
 	}
 	s := c.bounds(t, indexes)
-	return s, c.take(c.console.readers)
+	return s, c.reserve()
 }
 
 // bounds returns a scan that knows where partitions start and end.
@@ -85,10 +90,10 @@ func (s *scan) fail(index int32, err error) {
 func (s *scan) byLeader(indexes []int32) map[int32][]int32 {
 	out := map[int32][]int32{}
 	for _, index := range indexes {
-		if leader := s.topic.Partitions[index].Leader; leader < 0 {
+		if p, ok := s.topic.Partitions[index]; !ok || p.Leader < 0 {
 			s.fail(index, errors.New("it has no leader"))
 		} else if !s.parts[index].failed {
-			out[leader] = append(out[leader], index)
+			out[p.Leader] = append(out[p.Leader], index)
 		}
 	}
 	return out
@@ -147,12 +152,34 @@ func (s *scan) behind() (indexes []int32) {
 	return indexes
 }
 
-// visitor gets each record, with the state of its transaction if it has one. If it returns false, the record counts
-// as unread and its partition gets no further in this fetch.
-type visitor func(r *kgo.Record, transaction string) bool
+// record has the state of its transaction, if it is part of one.
+type record struct {
+	batch.Record
+	partition   int32
+	transaction string
+}
+
+// visitor gets each record. If it returns false, the record counts as unread and its partition gets no further in this
+// fetch.
+type visitor func(r *record) bool
 
 // fetch reads once from each leader. It reports whether another round can get further.
 func (s *scan) fetch(indexes []int32, visit visitor) (progressed bool) {
+	s.large = s.large || s.c.console.allowsLargeBatches(s.topic.Topic)
+	for {
+		if s.large && !s.c.alone && len(indexes) > 0 {
+			if err := s.c.reserveAll(); err != nil {
+				s.denied = err
+				return false
+			}
+		}
+		if progressed = s.fetchRound(indexes, visit) || progressed; !s.large || s.c.alone || len(indexes) == 0 {
+			return progressed
+		}
+	}
+}
+
+func (s *scan) fetchRound(indexes []int32, visit visitor) (progressed bool) {
 	ctx, cancel := s.c.brief()
 	defer cancel()
 	for leader, indexes := range s.byLeader(indexes) {
@@ -172,13 +199,13 @@ func (s *scan) fetch(indexes []int32, visit visitor) (progressed bool) {
 
 func (s *scan) fetchFrom(ctx context.Context, leader int32, indexes []int32, committed bool, visit visitor) bool {
 	req := kmsg.NewPtrFetchRequest()
-	if req.MaxBytes, req.SessionEpoch = 4*fetchBytes, -1; committed {
+	if req.MaxBytes, req.SessionEpoch = responseBytes, -1; committed {
 		req.IsolationLevel = 1
 	}
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: s.topic.Topic, TopicID: s.topic.ID}}
 	for _, index := range indexes {
 		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset, p.PartitionMaxBytes = index, s.parts[index].next, fetchBytes
+		p.Partition, p.FetchOffset, p.PartitionMaxBytes = index, s.parts[index].next, cmp.Or(s.partitionBytes, fetchBytes)
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
 	}
 	resp, err := req.RequestWith(ctx, s.c.cl.Broker(int(leader)))
@@ -194,7 +221,9 @@ func (s *scan) fetchFrom(ctx context.Context, leader int32, indexes []int32, com
 		for _, fetched := range t.Partitions {
 			p := s.parts[fetched.Partition]
 			before := *p
-			if err := s.read(p, fetched, committed, visit); err != nil {
+			if err := s.read(p, fetched, committed, visit); err == errLarge {
+				s.large = true
+			} else if err != nil {
 				s.fail(fetched.Partition, err)
 			}
 			progressed = progressed || *p != before
@@ -210,51 +239,79 @@ func (s *scan) read(p *position, fetched kmsg.FetchResponseTopicPartition, commi
 	if committed {
 		p.stable = fetched.LastStableOffset
 	}
-	const lengthEnd = 12 // a batch starts with its offset and its length
-	aborted, rest := fetched.AbortedTransactions, fetched.RecordBatches
-	for len(rest) >= lengthEnd && s.bytes < scanBytes {
-		size := lengthEnd + int(binary.BigEndian.Uint32(rest[8:]))
-		if size > len(rest) {
-			break
+	aborted := fetched.AbortedTransactions
+	for h, b := range batch.Split(fetched.RecordBatches) {
+		covers := func(a kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {
+			return a.ProducerID == int64(h.ProducerID) && a.FirstOffset <= int64(h.BaseOffset)
 		}
-		fetched.RecordBatches, rest = rest[:size], rest[size:]
-		batch, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{KeepControlRecords: true,
-			Offset: p.next, Topic: s.topic.Topic, Partition: fetched.Partition}, &fetched, kgo.DefaultDecompressor(),
-			func(m kgo.FetchBatchMetrics) { s.bytes += m.UncompressedBytes })
-		if batch.Err != nil {
-			return batch.Err
+		r := record{partition: fetched.Partition}
+		switch {
+		case s.bytes >= scanBytes:
+			return nil
+		case !batch.Intact(b):
+			return kerr.CorruptMessage
+		case h.Control():
+			aborted, p.next = slices.DeleteFunc(aborted, covers), max(p.next, int64(h.NextOffset()))
+			continue
+		case !h.Transactional():
+		case !committed:
+			r.transaction = "unstable"
+		case slices.ContainsFunc(aborted, covers):
+			r.transaction = "aborted"
+		default:
+			r.transaction = "committed"
 		}
-		for _, r := range batch.Records {
-			covers := func(a kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {
-				return a.ProducerID == r.ProducerID && a.FirstOffset <= r.Offset
+		whole, err := s.readBatch(p, b, &r, visit)
+		if errors.Is(err, batch.ErrLargeRecord) {
+			if !s.c.alone {
+				s.bytes = 0 // so that the request gets to this batch again
+				return errLarge
 			}
-			state := ""
-			switch {
-			case r.Attrs.IsControl():
-				aborted = slices.DeleteFunc(aborted, covers)
-				continue
-			case !r.Attrs.IsTransactional():
-			case !committed:
-				state = "unstable"
-			case slices.ContainsFunc(aborted, covers):
-				state = "aborted"
-			default:
-				state = "committed"
-			}
-			if !visit(r, state) {
-				p.next = r.Offset
-				return nil
-			}
+			return fmt.Errorf("a record needs more than %s of memory; read it with a Kafka client, or continue at "+
+				"offset %d", budget.Size(int64(s.c.largestRecord())), h.NextOffset())
 		}
-		p.next = max(p.next, next)
+		if !whole {
+			return err
+		}
+		p.next = max(p.next, int64(h.NextOffset()))
 	}
 	return nil
 }
 
-func contains(r *kgo.Record, text string) bool {
-	needle := []byte(text)
+// readBatch reports whether the visitor took all records.
+func (s *scan) readBatch(p *position, b []byte, r *record, visit visitor) (bool, error) {
+	largest := s.c.largestRecord()
+	if len(b) > responseBytes && !s.c.alone || batch.WorkingMemory(b) > int64(largest) {
+		return false, batch.ErrLargeRecord
+	}
+	for decoded, err := range batch.RecordsUpTo(b, largest) {
+		if err != nil {
+			return false, err
+		}
+		r.Record = decoded
+		if s.bytes += r.size(); int64(r.Offset) < p.next {
+			continue
+		}
+		if p.next = int64(r.Offset); !visit(r) {
+			return false, nil
+		}
+		p.next++
+	}
+	return true, nil
+}
+
+func (r *record) size() int {
+	const overhead = 7 // of the smallest record, and more than that of a header
+	n := overhead + len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		n += overhead + len(h.Key) + len(h.Value)
+	}
+	return n
+}
+
+func (r *record) contains(needle []byte) bool {
 	return bytes.Contains(r.Value, needle) || bytes.Contains(r.Key, needle) ||
-		slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool {
+		slices.ContainsFunc(r.Headers, func(h batch.RecordHeader) bool {
 			return bytes.Contains([]byte(h.Key), needle) || bytes.Contains(h.Value, needle)
 		})
 }

@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
-	"errors"
 	"net/http"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/cmd/chronik-server/admin"
@@ -31,9 +29,6 @@ const (
 	maxUserSessions = 16
 	maxCredential   = 1024
 )
-
-// credential is what a user logs in to a listener with. It is zero for the anonymous user.
-type credential struct{ user, password, mechanism string }
 
 // session is a credential and, while it is in use, its Kafka client. All else belongs to sessions.mu.
 type session struct {
@@ -92,7 +87,7 @@ func (all *sessions) find(token string) *session {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	s := all.byToken[sha256.Sum256([]byte(token))]
-	if s == nil || time.Since(s.began) > sessionAge {
+	if s == nil || time.Since(s.began) > sessionAge || !s.expires.IsZero() && time.Now().After(s.expires) {
 		return nil
 	}
 	s.used = time.Now()
@@ -173,15 +168,19 @@ func (c *call) token() string {
 	return token
 }
 
-// authenticate finds the call's session. A password in the request makes one that ends with the call.
+// authenticate finds the call's session. A password or an OAuth token in the request makes one that ends with the call.
 func (c *call) authenticate() error {
 	all := &c.console.sessions
 	if !c.console.loginRequired() {
 		c.session = &all.anonymous
 		return nil
 	}
-	if user, password, ok := c.r.BasicAuth(); ok {
-		verified, err := c.verify(user, password)
+	if user, password, basic := c.r.BasicAuth(); basic || isJWT(c.token()) {
+		in := loginRequest{User: user, Password: password}
+		if !basic {
+			in.OAuthToken = c.token()
+		}
+		verified, err := c.verify(in)
 		c.session = &session{credential: verified}
 		c.cleanup = append(c.cleanup, func() {
 			all.mu.Lock()
@@ -191,46 +190,23 @@ func (c *call) authenticate() error {
 		return err
 	}
 	if c.session = all.find(c.token()); c.session == nil {
-		return refuse(http.StatusUnauthorized, "log in, or send a user's password with Basic authentication")
+		return refuse(http.StatusUnauthorized,
+			"log in, or send a user's password with Basic authentication, or an OAuth token")
 	}
 	return nil
 }
 
-// verify logs in to the node's listener with each mechanism in turn, since a user may have a credential for only one.
-func (c *call) verify(user, password string) (credential, error) {
-	if user == "" || password == "" || len(user)+len(password) > maxCredential {
-		return credential{}, refuse(http.StatusUnauthorized, "give a user name and a password")
-	}
-	e, err := c.console.endpoint(true)
-	if err == nil {
-		err = c.take(c.console.logins)
-	}
-	if err != nil {
-		return credential{}, err
-	}
-	for _, mechanism := range e.mechanisms {
-		attempt := credential{user, password, mechanism}
-		cl, err := c.console.newClient(attempt)
-		if err != nil {
-			return credential{}, err
-		}
-		err = cl.Ping(c.ctx)
-		if cl.Close(); !errors.Is(err, kerr.SaslAuthenticationFailed) {
-			return attempt, err
-		}
-	}
-	return credential{}, refuse(http.StatusUnauthorized, "wrong user name or password")
-}
-
 type sessionView struct {
 	LoginRequired bool `json:"login_required"`
+	// Methods has "password" and "token", if a listener takes them.
+	Methods []string `json:"login_methods"`
 	// User is empty unless the request has a valid token.
 	User     string `json:"user"`
 	ReadOnly bool   `json:"read_only"`
 }
 
 func (c *call) getSession() (sessionView, error) {
-	v := sessionView{LoginRequired: c.console.loginRequired(),
+	v := sessionView{LoginRequired: c.console.loginRequired(), Methods: c.console.loginMethods(),
 		ReadOnly: c.console.Settings.Console == config.ConsoleReadOnly}
 	if s := c.console.sessions.find(c.token()); s != nil {
 		v.User = s.user
@@ -239,8 +215,16 @@ func (c *call) getSession() (sessionView, error) {
 }
 
 type loginRequest struct {
-	User     string `json:"user"`
-	Password string `json:"password"`
+	User       string `json:"user,omitempty"`
+	Password   string `json:"password,omitempty"`
+	OAuthToken string `json:"oauth_token,omitempty"`
+}
+
+func (c *call) verify(in loginRequest) (credential, error) {
+	if in.OAuthToken != "" {
+		return c.verifyToken(strings.TrimSpace(in.OAuthToken))
+	}
+	return c.verifyPassword(in.User, in.Password)
 }
 
 type loginResult struct {
@@ -251,7 +235,7 @@ func (c *call) logIn(in loginRequest) (out loginResult, err error) {
 	if !c.console.loginRequired() {
 		return out, invalid("this node does not authenticate clients; no login is needed")
 	}
-	verified, err := c.verify(in.User, in.Password)
+	verified, err := c.verify(in)
 	if err == nil {
 		out.Token, err = c.console.sessions.add(verified)
 	}

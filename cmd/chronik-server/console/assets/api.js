@@ -2,7 +2,7 @@
 
 const tokenKey = 'chronik-token';
 
-export const session = {login_required: false, user: '', read_only: false};
+export const session = {login_required: false, login_methods: [], user: '', read_only: false};
 
 /** A failure that is shown to the user. Any other exception is a bug. */
 export class Failure extends Error {
@@ -15,7 +15,6 @@ export class Failure extends Error {
 export function setToken(token) {
   if (token) localStorage.setItem(tokenKey, token);
   else localStorage.removeItem(tokenKey);
-  sessionStorage.clear(); // chart samples belong to the previous user
 }
 
 export function withQuery(path, query = {}) {

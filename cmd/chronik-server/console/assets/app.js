@@ -26,12 +26,23 @@ const main = document.querySelector('main');
 let open;
 
 function loginPage() {
+  const [password, token] = ['password', 'token'].map(method => session.login_methods.includes(method));
+  if (!password && !token) {
+    return h('div.card.login.stack', heading('No way to log in'),
+      h('p', 'The console acts as a Kafka client with your password or OAuth token, and no listener of this node ' +
+        'takes either. It cannot act with your client certificate or Kerberos ticket.'),
+      h('p', 'Add a SASL listener with SCRAM-SHA-512 to each node, and create a user with ',
+        h('code', 'chronik-server user'), '. ', h('code', 'chronik-server help console'), ' has the details.'));
+  }
   const exposed = !isSecureContext &&
-    notice('warning', 'This connection is not encrypted, so the network can read your password. See --metrics-tls.');
+    notice('warning', 'This connection is not encrypted, so the network can read what you enter. See --metrics-tls.');
   return h('div.card.login', form([
-    heading('Log in'), muted('Use the name and password of a Kafka user.'), exposed,
-    field('User', input('user', {required: true, autocomplete: 'username'})),
-    field('Password', input('password', {required: true, type: 'password', autocomplete: 'current-password'})),
+    heading('Log in'), exposed,
+    password && [muted('Use the name and password of a Kafka user.'),
+      field('User', input('user', {required: !token, autocomplete: 'username'})),
+      field('Password', input('password', {required: !token, type: 'password', autocomplete: 'current-password'}))],
+    token && [muted(`${password ? 'Or paste' : 'Paste'} an access token from your identity provider.`),
+      field('OAuth token', input('oauth_token', {required: !password, type: 'password'}))],
   ], h('button.primary', {type: 'submit'}, 'Log in'), async body => {
     setToken((await api('POST', '/session', {body})).token);
     await start();
@@ -65,7 +76,7 @@ function show() {
     },
   };
   fill(main, locked ? loginPage() : page(view));
-  (locked ? main.querySelector('input') : main).focus({preventScroll: true});
+  (locked && main.querySelector('input') || main).focus({preventScroll: true});
 }
 
 async function start() {

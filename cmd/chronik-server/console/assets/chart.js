@@ -1,36 +1,25 @@
-// Time series. The browser keeps the samples, so a node does no work while nobody looks.
+// Time series.
 
 import {card, empty, h} from './ui.js';
 
-const hour = 3600;
-// A longer time without a sample is drawn as a gap.
-const maxGap = 30;
-
-/** The samples [seconds, value...] of the last hour, which survive a reload of the tab. */
-export class History {
-  constructor(key) {
-    this.key = key;
-    this.samples = JSON.parse(sessionStorage.getItem(key)) ?? [];
-  }
-
-  add(...values) {
-    const now = Date.now() / 1000, last = this.samples.at(-1);
-    if (last && now - last[0] > maxGap) this.samples.push([last[0] + 1, ...values.map(() => null)]);
-    this.samples = [...this.samples.filter(([at]) => at > now - hour && at < now), [now, ...values]];
-    try {
-      sessionStorage.setItem(this.key, JSON.stringify(this.samples));
-    } catch {
-      sessionStorage.clear(); // full
-    }
-  }
+/** Returns the columns of points, with a gap wherever two are more than maxGap seconds apart. */
+function columns(points, keys, maxGap) {
+  const rows = points.flatMap((p, i) => {
+    const at = p.time_ms / 1000, row = [at, ...keys.map(key => p[key] < 0 ? null : p[key])];
+    return at - points[i - 1]?.time_ms / 1000 > maxGap ? [[at - 1, ...keys.map(() => null)], row] : [row];
+  });
+  return [0, ...keys].map((_, i) => rows.map(row => row[i]));
 }
 
-/** series maps each label to its index in a sample. Call update on the result after adding a sample. */
-export function chart(view, title, history, series, format, whenEmpty = 'Collecting samples…') {
+/** series maps each label to a field of a point. Call update(points, maxGap) on the result. */
+export function chart(view, title, series, format, whenEmpty = 'Collecting samples…') {
   const color = name => () => getComputedStyle(document.body).getPropertyValue(name);
   const axis = {stroke: color('--muted'), grid: {stroke: color('--line'), width: 1}, ticks: {show: false}};
   const clock = (at, seconds) => new Date(at * 1000).toLocaleTimeString('sv-SE').slice(0, seconds ? 8 : 5);
   const latest = (plot, i) => plot.data[i]?.at(-1);
+  // A value between two gaps has no line.
+  const isolated = ({data}, i) =>
+    data[i].flatMap((v, at) => v != null && data[i][at - 1] == null && data[i][at + 1] == null ? [at] : []);
   const holder = h('div.chart', {role: 'img', 'aria-label': `Chart: ${title}`}), placeholder = empty(whenEmpty);
   const plot = new uPlot({
     width: 300, height: 140, padding: [8, 30, 0, 0], cursor: {y: false, drag: {x: false}},
@@ -42,6 +31,7 @@ export function chart(view, title, history, series, format, whenEmpty = 'Collect
     series: [
       {label: 'Time', value: (p, at) => (at ??= latest(p, 0)) ? clock(at, true) : ''},
       ...Object.keys(series).map((label, i) => ({label, width: 2, stroke: color(['--accent', '--second'][i]),
+        points: {show: false, filter: isolated, size: 5, fill: color(['--accent', '--second'][i])},
         value: (p, value, index, at) => format(at == null ? latest(p, index) : value)})),
     ],
   }, [0, ...Object.values(series)].map(() => []), holder);
@@ -50,12 +40,13 @@ export function chart(view, title, history, series, format, whenEmpty = 'Collect
     if (holder.clientWidth > 0 && !view.signal.aborted) plot.setSize({width: holder.clientWidth, height: 140});
   }));
   observer.observe(holder);
+  matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => plot.redraw(false), {signal: view.signal});
   view.signal.addEventListener('abort', () => {
     observer.disconnect();
     plot.destroy();
   });
-  const update = () => {
-    const data = [0, ...Object.values(series)].map(i => history.samples.map(sample => sample[i]));
+  const update = (points, maxGap) => {
+    const data = columns(points, Object.values(series), maxGap);
     placeholder.hidden = data[0].length > 1 && data[1].some(value => value != null);
     if (placeholder.hidden) plot.setData(data);
   };

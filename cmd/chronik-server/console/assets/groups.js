@@ -1,5 +1,5 @@
-import {api} from './api.js';
-import {History, chart} from './chart.js';
+import {Failure, api} from './api.js';
+import {chart} from './chart.js';
 import {action, ask, badge, card, count, duration, empty, field, fill, go, h, heading, input, instant, link, listing,
   live, muted, notice, pager, plural, searchBox, select, table, tiles, time, toast, topicLink} from './ui.js';
 
@@ -66,16 +66,32 @@ function timeline(history) {
     e.left_out > 0 && h('div', `and ${e.left_out} more`), muted(`${time(e.began)} · ${outcome(e)}`))));
 }
 
+/** Shows the coordinator's samples, and after them those that the page adds. */
+function lagChart(view, id) {
+  const element = chart(view, 'Lag in records', {Lag: 'lag'}, n => Number.isInteger(n) ? count(n) : '');
+  let earlier = [], own = [];
+  const update = () => view.signal.aborted || element.update(
+    [...earlier.filter(p => !(p.time_ms >= own[0]?.time_ms)), ...own].filter(p => p.time_ms > Date.now() - 3600e3), 150);
+  api('GET', '/group/lag', {query: {id}, signal: view.signal}).then(({points}) => {
+    earlier = points;
+    update();
+  }, error => {
+    if (!(error instanceof Failure)) throw error; // the page's own request shows a failure
+  });
+  return Object.assign(element, {add(lag) {
+    own = [...own.slice(-1000), {time_ms: Date.now(), lag}];
+    update();
+  }});
+}
+
 export function groupPage(view) {
   const {id = ''} = view.query;
-  const history = new History(`lag:${id}`), lag = chart(view, 'Lag in records', history, {Lag: 1},
-    n => Number.isInteger(n) ? count(n) : '');
+  const lag = lagChart(view, id);
   return [
     heading(id || '(empty id)', action('Reset offsets', () => resetOffsets(view, id)),
       action('Delete group', () => deleteGroup(id), 'danger')),
     live(view, '/group', () => ({id, page: view.query.page}), g => {
-      history.add(g.lag);
-      lag.update();
+      lag.add(g.lag);
       return [
         g.history?.waiting && notice('warning', `The rebalance is waiting for ${g.history.waiting.join('; ')}.`),
         tiles({State: g.state, Type: g.type, Members: count(g.member_count), 'Lag in records': count(g.lag),

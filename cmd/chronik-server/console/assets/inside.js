@@ -1,6 +1,6 @@
 import {topicPath} from './api.js';
-import {badge, bytes, card, count, duration, empty, field, go, h, heading, input, live, muted, pager, plural, sum,
-  table, tabs, topicLink} from './ui.js';
+import {badge, bytes, card, count, duration, empty, field, go, h, heading, input, link, live, muted, pager, plural,
+  sum, table, tabs, topicLink} from './ui.js';
 
 const pageSize = 50;
 
@@ -61,13 +61,23 @@ function latencyTab(view) {
 }
 
 function actorsTab(view) {
-  return live(view, '/overview', () => ({}), ({nodes}) => card('Messages waiting in mailboxes, by kind of actor', table([
-    ['Actors', m => m.kind],
-    ['Node', m => m.node, 'number'],
-    ['Now', m => count(m.depth), 'number'],
-    ['Peak since start', m => count(m.peak), 'number'],
-  ], nodes.flatMap(n => Object.entries(n.stats?.mailboxes ?? {}).map(([kind, m]) => ({kind, node: n.id, ...m})))
-    .sort((a, b) => b.depth - a.depth || b.peak - a.peak).slice(0, pageSize), 'No statistics.')));
+  const name = a => a.topic ? link('/inside', {topic: a.topic, partition: a.partition ?? 0}, a.name) : a.name;
+  return live(view, '/actors', () => ({}), ({actors, kinds}) => [
+    card('Busiest actors in the last half second', table([
+      ['Actor', name, 'wrap'],
+      ['Kind', a => a.kind, 'optional'],
+      ['Node', a => a.node, 'number'],
+      ['Messages/s', a => count(a.messages_per_second), 'number'],
+      ['Waiting', a => count(a.depth), 'number'],
+      ['Most waiting', a => count(a.peak), 'number.optional'],
+    ], actors, 'No actor has received a message.')),
+    card('Messages waiting, by kind of actor', table([
+      ['Kind', m => m.kind],
+      ['Node', m => m.node, 'number'],
+      ['Now', m => count(m.depth), 'number'],
+      ['Peak since start', m => count(m.peak), 'number'],
+    ], kinds, 'No statistics.')),
+  ], 2000);
 }
 
 function reassignmentsTab(view) {

@@ -135,15 +135,17 @@ export function recordsTab(view, topic) {
   ];
   let running, rows, cursor, scanned, remaining;
 
-  const draw = busy => {
+  const draw = (busy, cancelled) => {
     const {from = 'newest', q} = view.query, tail = from === 'end';
     let none = q ? 'No record contains this text.' : 'No records here yet.';
+    if (cancelled) none = tail ? 'Paused.' : 'Cancelled before a record was found.';
     if (busy) none = tail ? 'Waiting for new records…' : 'Reading…';
     redraw(list, table(columns, tail || from === 'newest' ? rows.toReversed() : rows, none),
-      !busy && !tail && remaining > 0 && h('div.pager', button('Load more', read)));
+      !busy && !tail && (cancelled || remaining > 0) &&
+        h('div.pager', button(cancelled ? 'Continue' : 'Load more', read)));
     const stop = () => {
       running.abort();
-      draw(false);
+      draw(false, true);
     };
     redraw(status, busy && button(tail ? 'Pause' : 'Cancel', stop),
       !busy && tail && button('Resume', read),

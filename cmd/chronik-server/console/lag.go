@@ -1,0 +1,132 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"chronik/actors/message"
+	"chronik/cmd/chronik-server/admin"
+)
+
+// peekBytes is what is fetched of a partition to see one record.
+const peekBytes = 16 << 10
+
+type lagPoint struct {
+	TimeMs int64 `json:"time_ms"`
+	Lag    int64 `json:"lag"`
+}
+
+type lagView struct {
+	Points []lagPoint `json:"points"`
+	partial
+}
+
+func (in *inspector) lagTrend(group string) (points []lagPoint) {
+	monitor, system := in.node.LagMonitor.Load(), in.node.Runtime.System
+	if monitor == nil {
+		return nil
+	}
+	future := actor.NewFuture(system, partTimeout/2)
+	system.Root.Send(monitor, &message.DescribeLag{ReplyTo: message.ReplyTo{PID: future.PID()}, Group: group})
+	answer, _ := future.Result()
+	if r, ok := answer.(*message.DescribeLagReply); ok {
+		for _, s := range r.Samples {
+			points = append(points, lagPoint{time.Now().Add(-s.Age).UnixMilli(), s.Records})
+		}
+	}
+	return points
+}
+
+func (c *call) groupLag() (lagView, error) {
+	g, err := c.admin.FindGroup(c.ctx, c.query("id"))
+	if err != nil {
+		return lagView{}, err
+	}
+	found := c.inspect("earlier lag", []int32{g.Coordinator}, inspection{Group: &g.Name})
+	return lagView{present(found[g.Coordinator].Lag), c.partial()}, nil
+}
+
+// addShareLag is addLag for share groups, whose lag the brokers know.
+func (c *call) addShareLag(ctx context.Context, rows []groupRow) error {
+	var names []string
+	for i := range rows {
+		if rows[i].Type == "share" {
+			names = append(names, rows[i].Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	groups, err := c.adm.DescribeShareGroupOffsets(ctx, names...)
+	for i := range rows {
+		if rows[i].Type != "share" {
+			continue
+		}
+		g := groups[rows[i].Name]
+		if failed := cmp.Or(g.Err, g.Offsets.Error()); failed != nil {
+			err = cmp.Or(err, failed)
+			continue
+		}
+		g.Offsets.Each(func(o kadm.ShareOffset) {
+			if o.Lag >= 0 {
+				rows[i].Lag = max(rows[i].Lag, 0) + o.Lag
+			}
+		})
+	}
+	return err
+}
+
+// addLagSeconds reads the first unconsumed record of each partition, within the memory for reading records. What it
+// cannot read soon, or may not, stays unknown.
+func (c *call) addLagSeconds(d *admin.GroupDescription) {
+	behind := map[string]map[int32]*admin.PartitionLag{}
+	for i, o := range d.Offsets {
+		if o.Lag > 0 && o.EndOffset >= 0 {
+			if behind[o.Topic] == nil {
+				behind[o.Topic] = map[int32]*admin.PartitionLag{}
+			}
+			behind[o.Topic][o.Partition] = &d.Offsets[i]
+		}
+	}
+	if len(behind) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, partTimeout/2)
+	defer cancel()
+	quiet := &call{ctx: ctx, console: c.console, cl: c.cl, adm: c.adm}
+	defer quiet.finish()
+	topics := slices.Sorted(maps.Keys(behind))
+	m, err := quiet.metadata(topics...)
+	if err != nil || quiet.reserve() != nil {
+		return
+	}
+	for _, topic := range topics {
+		s := &scan{c: quiet, topic: m.Topics[topic], parts: map[int32]*position{}, partitionBytes: peekBytes}
+		for index, o := range behind[topic] {
+			if s.parts[index] = (&position{next: o.EndOffset - o.Lag, end: o.EndOffset}); d.Type == "share" {
+				s.parts[index].next = o.Offset
+			}
+		}
+		for more := true; more && ctx.Err() == nil && quiet.shares > 0; s.bytes = 0 {
+			more = s.fetch(s.behind(), func(r *record) bool {
+				if o := behind[topic][r.partition]; r.Timestamp >= 0 {
+					o.LagSeconds = float64(max(time.Now().UnixMilli()-int64(r.Timestamp), 0)) / 1000
+					d.LagSeconds = max(d.LagSeconds, o.LagSeconds)
+				}
+				s.parts[r.partition].end = -1 // done
+				return false
+			})
+		}
+		for index, p := range s.parts {
+			if !p.failed && p.end >= 0 && p.next >= p.end { // only markers were left
+				behind[topic][index].LagSeconds = 0
+			}
+		}
+	}
+}

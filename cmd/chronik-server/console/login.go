@@ -1,0 +1,116 @@
+package console
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+	"github.com/go-jose/go-jose/v4/jwt"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/cmd/credentials"
+	"chronik/protocol/sasl"
+)
+
+// credential is what a user logs in to a listener with. It is zero for the anonymous user. With OAUTHBEARER, secret
+// is the token.
+type credential struct {
+	user, secret, mechanism string
+	expires                 time.Time // of a token
+}
+
+func (c credential) kafka() credentials.Credentials {
+	return credentials.Credentials{Mechanism: c.mechanism, User: c.user, Password: c.secret,
+		Token: func(context.Context) (string, error) { return c.secret, nil }}
+}
+
+// mechanisms returns those of which a listener must have one for the credential.
+func (c credential) mechanisms() []string {
+	switch c.mechanism {
+	case "":
+		return nil
+	case sasl.OAuthBearer:
+		return tokenMechanisms
+	}
+	return passwordMechanisms
+}
+
+// loginMethods returns what the node's listeners take. A client certificate is never among them: the console would
+// need its private key to act as its user.
+func (s *Console) loginMethods() []string {
+	methods := []string{}
+	if _, err := s.endpoint(passwordMechanisms); err == nil {
+		methods = append(methods, "password")
+	}
+	if _, err := s.endpoint(tokenMechanisms); err == nil {
+		methods = append(methods, "token")
+	}
+	return methods
+}
+
+// verifyPassword tries each mechanism in turn, since a user may have a credential for only one.
+func (c *call) verifyPassword(user, password string) (credential, error) {
+	if user == "" || password == "" || len(user)+len(password) > maxCredential {
+		return credential{}, refuse(http.StatusUnauthorized, "give a user name and a password")
+	}
+	e, err := c.console.endpoint(passwordMechanisms)
+	if err == nil {
+		err = c.take(c.console.logins)
+	}
+	if err != nil {
+		return credential{}, err
+	}
+	for _, mechanism := range e.mechanisms {
+		attempt := credential{user: user, secret: password, mechanism: mechanism}
+		if err := c.try(attempt); !errors.Is(err, kerr.SaslAuthenticationFailed) {
+			return attempt, err
+		}
+	}
+	return credential{}, refuse(http.StatusUnauthorized, "wrong user name or password")
+}
+
+// try logs in to the node's listener.
+func (c *call) try(attempt credential) error {
+	cl, err := c.console.newClient(attempt)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	return cl.Ping(c.ctx)
+}
+
+// isJWT tells an OAuth token from that of a session, which has no dots.
+func isJWT(token string) bool { return strings.Count(token, ".") == 2 }
+
+// verifyToken leaves all checks to the listener. It reads the user's name as the listener does.
+func (c *call) verifyToken(token string) (credential, error) {
+	e, err := c.console.endpoint(tokenMechanisms)
+	if err == nil {
+		err = c.take(c.console.logins)
+	}
+	if err != nil {
+		return credential{}, err
+	}
+	attempt := credential{secret: token, mechanism: sasl.OAuthBearer}
+	var standard jwt.Claims
+	var claims map[string]json.RawMessage
+	parsed, err := jwt.ParseSigned(token, []jose.SignatureAlgorithm{jose.RS256, jose.RS384, jose.RS512, jose.PS256,
+		jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA})
+	if err != nil || parsed.UnsafeClaimsWithoutVerification(&standard, &claims) != nil {
+		return credential{}, refuse(http.StatusUnauthorized, "the token is not a signed JWT")
+	}
+	claim := e.MechanismSetting(sasl.OAuthBearer, "sasl.oauthbearer.sub.claim.name").Value
+	if json.Unmarshal(claims[claim], &attempt.user) != nil || attempt.user == "" {
+		return credential{}, refuse(http.StatusUnauthorized, "the token's claim %q is not a user name", claim)
+	}
+	attempt.expires = standard.Expiry.Time()
+	// A listener refuses a token with a challenge, which the client reports in words of its own.
+	if err := c.try(attempt); err != nil && c.ctx.Err() == nil {
+		return credential{}, refuse(http.StatusUnauthorized, "the token was refused; the node's log has the cause")
+	}
+	return attempt, c.ctx.Err()
+}
