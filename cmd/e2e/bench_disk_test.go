@@ -81,10 +81,12 @@ func awaitNoWrites(t testing.TB, pid int, period time.Duration) {
 	})
 }
 
-// stopAndCountWrites stops a node cleanly and returns bytesWritten for its whole life.
-func stopAndCountWrites(t testing.TB, n *Node) int64 {
+// stopAndCountWrites stops a node's process cleanly and returns bytesWritten for its whole life.
+func stopAndCountWrites(t testing.TB, n *Node, pid int) int64 {
 	t.Helper()
-	n.Signal(syscall.SIGTERM)
+	if err := syscall.Kill(pid, syscall.SIGTERM); err != nil { // not n.Signal: the node may run under strace
+		t.Fatal(err)
+	}
 	if code := n.WaitExit(t, 2*time.Minute); code != 0 {
 		t.Fatalf("the node stopped with exit code %d", code)
 	}

@@ -110,7 +110,7 @@ func writeAmplificationRow() experiment {
 				var f figures
 				r.profile("", 5, func() { f = r.fill(benchTopic, kb<<10, int64(r.run.gb)*1e9) })
 				r.awaitIdle()
-				written := stopAndCountWrites(r.t, r.nodes[0]) - before
+				written := stopAndCountWrites(r.t, r.nodes[0], r.broker.pids[0]) - before
 				if written < f.TotalBytes {
 					r.t.Fatalf("only %d of %d bytes were counted; set TMPDIR to a disk", written, f.TotalBytes)
 				}
@@ -264,7 +264,7 @@ func clusterRow() experiment {
 	disk := diskTurn(3)
 	turn := producerTurn("3 nodes, 64 KB batches", (*turnRun).startWarm, 16, 64<<10, 8)
 	return experiment{rows: []string{"9"}, nodes: 3, either: true, turns: []benchTurn{turn, disk, turn.on(sideKafka)},
-		method: "8 s at full speed. The nodes share the disk and the CPUs; replication factor 3. Either goal is enough.",
+		method: "8 s at full speed, replication factor 3. The nodes share the disk and the CPUs. Either goal is enough.",
 		lines: []benchLine{
 			turn.line("9", figureRate).againstKafka().atLeast(1.3),
 			turn.line("9", figureRate).against("a third of the disk", disk).atLeast(0.8)}}
