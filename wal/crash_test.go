@@ -7,23 +7,9 @@ import (
 	"testing"
 
 	"chronik/actors/actortest/suite"
+	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
 )
-
-var errCrash = errors.New("the power is gone")
-
-// crashAt lets the first n changing operations of a disk pass and then none.
-func crashAt(m *vfs.Mem, n int) (count *int) {
-	count = new(int)
-	m.Before = func(op, name string) error {
-		*count++
-		if *count > n {
-			return errCrash
-		}
-		return nil
-	}
-	return count
-}
 
 // outcome is what a run has acknowledged, and the round that was under way.
 type outcome struct {
@@ -129,14 +115,14 @@ func TestCrashAtEveryOperation(t *testing.T) {
 	const rounds = 60
 	for seed := range uint64(3) {
 		disk := vfs.NewMem()
-		total := crashAt(disk, 1<<30)
+		total := disktest.CrashAt(disk, 1<<30)
 		life(disk, seed, rounds)
 		if *total < 150 {
 			t.Fatalf("the script makes only %d operations", *total)
 		}
 		for n := 0; n <= *total; n++ {
 			disk := vfs.NewMem()
-			crashAt(disk, n)
+			disktest.CrashAt(disk, n)
 			o := life(disk, seed, rounds)
 			for i, p := range []float64{0, 0.3, 0.7, 1} {
 				rng := rand.New(rand.NewPCG(seed<<32|uint64(n), uint64(i)))
@@ -187,15 +173,15 @@ func TestKilledThenPowerLoss(t *testing.T) {
 	const rounds = 40
 	for seed := range uint64(2) {
 		disk := vfs.NewMem()
-		total := crashAt(disk, 1<<30)
+		total := disktest.CrashAt(disk, 1<<30)
 		life(disk, seed, rounds)
 		for n := 0; n <= *total; n++ {
 			disk := vfs.NewMem()
-			crashAt(disk, n)
+			disktest.CrashAt(disk, n)
 			o := life(disk, seed, rounds)
 			for k := 0; ; k++ {
 				second := disk.Kill()
-				crashAt(second, k)
+				disktest.CrashAt(second, k)
 				l, r, err := Open(second, "wal", small())
 				found := o
 				if err == nil {
@@ -211,7 +197,7 @@ func TestKilledThenPowerLoss(t *testing.T) {
 						mustCommit(t, l, w)
 					}
 					_ = l.Close()
-				} else if !errors.Is(err, errCrash) {
+				} else if !errors.Is(err, disktest.ErrCrash) {
 					t.Fatalf("seed %d, killed at %d: %v", seed, n, err)
 				}
 				p := []float64{0, 0.5}[(n+k)%2]
@@ -241,72 +227,5 @@ func TestNoSyncIsFound(t *testing.T) {
 	after := disk.Crash(rand.New(rand.NewPCG(1, 1)), 0)
 	if _, r, err := Open(after, "wal", small()); err == nil && acked.equal(r.Groups) {
 		t.Fatal("nothing was synced and yet everything is there")
-	}
-}
-
-// TestKilledThenPowerLossOfSegments kills the process while a manifest is being replaced. Then the power
-// fails at any operation of the next process, which cleans up and continues. The manifest that is in force
-// then must not need anything that the killed process had not synced.
-func TestKilledThenPowerLossOfSegments(t *testing.T) {
-	disk := vfs.NewMem()
-	total := crashAt(disk, 1<<30)
-	compactions(disk, 1)
-	for n := 0; n <= *total; n++ {
-		disk := vfs.NewMem()
-		crashAt(disk, n)
-		compactions(disk, 1)
-		for k, err := 0, errCrash; err != nil; k++ {
-			next := disk.Kill()
-			crashAt(next, k)
-			var s *Segments
-			if s, err = OpenSegments(next, "segments"); err == nil && s.Groups()[2] == nil {
-				_, err = s.Append(newFeed(2).append(newFeed(2).batch(1)))
-			}
-			after := next.Crash(rand.New(rand.NewPCG(uint64(k), uint64(n))), 0.5)
-			if s, err := OpenSegments(after, "segments"); err != nil || len(s.Damaged) > 0 {
-				t.Fatalf("killed at operation %d of %d, power loss at %d: %v, damaged %v", n, *total, k, err, s.Damaged)
-			}
-		}
-	}
-}
-
-// TestStartSettlesNames kills the process after a manifest or snapshot was renamed, but before that was
-// durable. The next process and its log rely on the new file, so it must still be there after a power
-// failure.
-func TestStartSettlesNames(t *testing.T) {
-	disk := vfs.NewMem()
-	d, err := OpenDir(disk, "data", 1, DirectoryID{1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s, f := openSegments(t, disk), newFeed(2)
-	mustAppend(t, s, f.append(f.batch(1)))
-	disk.Before = func(op, _ string) error {
-		if op == "syncdir" {
-			return errCrash
-		}
-		return nil
-	}
-	if _, err := s.Append(f.append(f.batch(1))); !errors.Is(err, errCrash) {
-		t.Fatal(err)
-	}
-	if err := ReplaceFile(disk, "data", "snapshot", []byte("new")); !errors.Is(err, errCrash) {
-		t.Fatal(err)
-	}
-	disk = disk.Kill()
-	if d, err = OpenDir(disk, "data", 1, DirectoryID{1}); err != nil {
-		t.Fatal(err)
-	}
-	defer d.Close()
-	s = openSegments(t, disk)
-	if err := s.Settle(map[GroupID]*GroupState{2: {Base: Position{1, 1}}}); err != nil {
-		t.Fatal(err)
-	}
-	disk = disk.Crash(rand.New(rand.NewPCG(1, 1)), 0)
-	if last := openSegments(t, disk).Groups()[2].Last; last != s.Groups()[2].Last {
-		t.Errorf("segments end at %v", last)
-	}
-	if b, err := ReadFile(disk, "data/snapshot"); err != nil || string(b) != "new" {
-		t.Errorf("the snapshot is %q, %v", b, err)
 	}
 }

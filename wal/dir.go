@@ -200,5 +200,26 @@ func decodeFormat(b []byte, name string) (Format, error) {
 	return f.Format, nil
 }
 
+// InspectDir locks the directory of a stopped node, and reads its identity. It writes nothing. If the error is a
+// *CorruptionError, the identity is unknown, but the lock is held.
+func InspectDir(fsys vfs.FS, dir string) (f Format, lock io.Closer, err error) {
+	name := path.Join(dir, formatName)
+	b, err := ReadFile(fsys, name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return f, nil, fmt.Errorf("%s is not a data directory: %s is missing", dir, formatName)
+	}
+	if err != nil {
+		return f, nil, err
+	}
+	if lock, err = fsys.Lock(path.Join(dir, lockName)); errors.Is(err, fs.ErrNotExist) {
+		lock, err = io.NopCloser(nil), nil // a copied directory may have no lock file
+	}
+	if err != nil {
+		return f, nil, err
+	}
+	f, err = decodeFormat(b, name)
+	return f, lock, err
+}
+
 // Close releases the lock.
 func (d *Dir) Close() error { return d.lock.Close() }

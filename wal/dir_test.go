@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
 )
 
@@ -33,12 +34,12 @@ func TestDir(t *testing.T) {
 		t.Fatalf("again: %+v, %v", d, err)
 	}
 	_ = d.Close()
-	whole := readTest(t, disk, "data/format.json")
+	whole := disktest.Read(t, disk, "data/format.json")
 	for i := range whole {
 		b := bytes.Clone(whole)
 		b[i] ^= 0x04
-		writeTest(t, disk, "data", "format.json", b)
-		count := crashAt(disk, 1<<30)
+		disktest.Write(t, disk, "data", "format.json", b)
+		count := disktest.CrashAt(disk, 1<<30)
 		x, err := OpenDir(disk, "data", 3, DirectoryID{9})
 		var damage *CorruptionError
 		switch {
@@ -52,12 +53,12 @@ func TestDir(t *testing.T) {
 		}
 		disk.Before = nil
 	}
-	writeTest(t, disk, "data", "format.json", []byte(`{"Version": 2, "Directory": {"new": "form"}}`))
+	disktest.Write(t, disk, "data", "format.json", []byte(`{"Version": 2, "Directory": {"new": "form"}}`))
 	if _, err := OpenDir(disk, "data", 3, DirectoryID{9}); !errors.Is(err, ErrUnknownVersion) {
 		t.Fatalf("a newer directory: %v", err)
 	}
 	_ = disk.Remove("data/format.json")
-	writeTest(t, disk, "data/wal", "00000001.wal", nil)
+	disktest.Write(t, disk, "data/wal", "00000001.wal", nil)
 	if _, err := OpenDir(disk, "data", 3, DirectoryID{9}); err == nil {
 		t.Fatal("a directory with data and without identity was formatted")
 	}
@@ -71,7 +72,7 @@ func TestDirCrash(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		crashAt(disk, n)
+		disktest.CrashAt(disk, n)
 		g := d.Format
 		g.ClusterID = "c"
 		saved := d.Save(g) == nil

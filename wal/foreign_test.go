@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
 )
 
@@ -13,7 +14,7 @@ func diskWithFiles(t *testing.T, files ...string) *vfs.Mem {
 	t.Helper()
 	disk := vfs.NewMem()
 	for _, f := range files {
-		writeTest(t, disk, path.Join("data", path.Dir(f)), path.Base(f), []byte("theirs"))
+		disktest.Write(t, disk, path.Join("data", path.Dir(f)), path.Base(f), []byte("theirs"))
 	}
 	return disk
 }
@@ -34,7 +35,7 @@ func TestForeignDirIsRefusedWithoutAWrite(t *testing.T) {
 	} {
 		disk := diskWithFiles(t, c.files...)
 		before, _ := disk.List("data")
-		writes := crashAt(disk, 1<<30)
+		writes := disktest.CrashAt(disk, 1<<30)
 		_, err := OpenDir(disk, "data", 1, DirectoryID{1})
 		var foreign *ForeignDirError
 		if err == nil || c.program != "" && (!errors.As(err, &foreign) || foreign.Program != c.program) {
@@ -69,7 +70,7 @@ func TestBlankDirWithKafkasFilesIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = d.Close()
-	writeTest(t, disk, "data", "meta.properties", []byte("theirs"))
+	disktest.Write(t, disk, "data", "meta.properties", []byte("theirs"))
 	var foreign *ForeignDirError
 	if _, err := OpenDir(disk, "data", 1, DirectoryID{1}); !errors.As(err, &foreign) {
 		t.Fatal(err)

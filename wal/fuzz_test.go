@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
 )
 
@@ -14,7 +15,7 @@ import (
 func FuzzRecover(f *testing.F) {
 	x := lay(f, true)
 	f.Add(x.bytes(f), x.bytes(f)[:6000], uint8(0))
-	f.Add(readTest(f, x.disk, "wal/00000001.wal")[:7000], x.bytes(f), uint8(8))
+	f.Add(disktest.Read(f, x.disk, "wal/00000001.wal")[:7000], x.bytes(f), uint8(8))
 	var payload []byte
 	for _, w := range []Write{{Group: 2, Birth: &Birth{Group: 2, Name: "a-0", Voters: []ReplicaID{1, 2}}, HardState: &HardState{1, 2, 3}, Reset: &Position{9, 1}}, {Group: 2, Entries: entriesOf(2, 10, 12, 20), Release: &Position{10, 2}}, {Group: 3, Drop: true}} {
 		r := (&Log{}).newRound([]Write{w})
@@ -48,8 +49,8 @@ func FuzzRecover(f *testing.F) {
 			}
 			second = headers(second, h)
 		}
-		writeTest(t, disk, "wal", "00000001.wal", first)
-		writeTest(t, disk, "wal", "00000002.wal", second)
+		disktest.Write(t, disk, "wal", "00000001.wal", first)
+		disktest.Write(t, disk, "wal", "00000002.wal", second)
 		l, r, err := Open(disk, "wal", small())
 		if err != nil {
 			var damage *CorruptionError
@@ -71,26 +72,6 @@ func FuzzRecover(f *testing.F) {
 		}
 		if why := m.differ(r.Groups); why != "" {
 			t.Fatalf("the second start: %s", why)
-		}
-	})
-}
-
-// FuzzManifest reads arbitrary bytes as a manifest, with the checksum put right.
-func FuzzManifest(f *testing.F) {
-	disk := vfs.NewMem()
-	s := openSegments(f, disk)
-	feed := newFeed(2)
-	mustAppend(f, s, feed.append(feed.batch(1), feed.other(true), feed.batch(2)))
-	f.Add(readTest(f, disk, "segments/2/manifest")[16:])
-	f.Fuzz(func(t *testing.T, b []byte) {
-		disk := vfs.NewMem()
-		head := append([]byte(manifestMagic), make([]byte, 8)...)
-		head[8] = manifestVersion
-		le.PutUint32(head[12:], checksum(0, b))
-		writeTest(t, disk, "segments/2", manifestName, append(head, b...))
-		var damage *CorruptionError
-		if _, err := OpenSegments(disk, "segments"); err != nil && !errors.As(err, &damage) {
-			t.Fatal(err)
 		}
 	})
 }

@@ -1,7 +1,6 @@
 package wal
 
 import (
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"maps"
@@ -176,26 +175,6 @@ func mustCommit(t testing.TB, l *Log, ws ...Write) {
 	}
 }
 
-func readTest(t testing.TB, fsys vfs.FS, name string) []byte {
-	t.Helper()
-	b, err := ReadFile(fsys, name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return b
-}
-
-// writeTest puts bytes under a name, durably.
-func writeTest(t testing.TB, fsys vfs.FS, dir, name string, b []byte) {
-	t.Helper()
-	if err := fsys.MkdirAll(dir); err != nil {
-		t.Fatal(err)
-	}
-	if err := ReplaceFile(fsys, dir, name, b); err != nil {
-		t.Fatal(err)
-	}
-}
-
 func checksum(seed uint32, b []byte) uint32 { return crc32.Update(seed, castagnoli, b) }
 
 // spansMatch says whether the running log knows where each live entry of a model is.
@@ -216,40 +195,4 @@ func spansMatch(l *Log, m model) string {
 		}
 	}
 	return ""
-}
-
-// compactOnce runs a compaction from beginning to end and puts it into force; nil: there was nothing to do.
-func compactOnce(fsys vfs.FS, s *Segments, job CleanJob) (*Cleaned, error) {
-	c, err := NewCleaning(fsys, "segments", job)
-	if err != nil || c == nil {
-		return nil, err
-	}
-	for {
-		_, done, err := c.Step(1 << 20)
-		if err != nil {
-			c.Abandon()
-			return nil, err
-		}
-		if done == nil {
-			continue
-		}
-		if _, ok, err := s.Replace(done); err != nil || !ok {
-			c.Abandon()
-			return nil, errors.Join(err, errors.New("it could not be put into force"))
-		}
-		return done, nil
-	}
-}
-
-// EnsureRoom keeps one free file ahead of the head.
-func (l *Log) EnsureRoom() error {
-	s := l.MakeSpare()
-	if s == nil {
-		return nil
-	}
-	if err := s.Make(); err != nil {
-		return err
-	}
-	l.KeepSpare(s)
-	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
 )
 
@@ -244,9 +245,9 @@ func TestLeftOvers(t *testing.T) {
 	l, _ := mustOpen(t, disk, small())
 	mustCommit(t, l, Write{Group: 2, Entries: entriesOf(1, 1, 1, 10)})
 	_ = l.Close()
-	writeTest(t, disk, "wal", "00000007.wal", make([]byte, 5000))
-	writeTest(t, disk, "wal", "00000008.wal", nil)
-	writeTest(t, disk, "wal", "README", []byte("mine"))
+	disktest.Write(t, disk, "wal", "00000007.wal", make([]byte, 5000))
+	disktest.Write(t, disk, "wal", "00000008.wal", nil)
+	disktest.Write(t, disk, "wal", "README", []byte("mine"))
 	_, r := mustOpen(t, disk, small())
 	names, _ := disk.List("wal")
 	if !slices.Contains(names, "README") || slices.Contains(names, "00000007.wal") || slices.Contains(names, "00000008.wal") {

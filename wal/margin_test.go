@@ -1,60 +1,33 @@
 package wal
 
 import (
-	"errors"
-	"reflect"
-	"syscall"
 	"testing"
 
+	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
 )
 
-const testMargin = 1 << 20
-
-// copyOnWriteDisk has a margin, and reports whatever free space the test sets.
-type copyOnWriteDisk struct {
-	vfs.FS
-	free int64
-}
-
-func (d *copyOnWriteDisk) Margin(string) int64        { return testMargin }
-func (d *copyOnWriteDisk) Free(string) (int64, error) { return d.free, nil }
-
 // TestLogIsFullNearMargin: files can still be created, but new data must be refused.
 func TestLogIsFullNearMargin(t *testing.T) {
-	disk := &copyOnWriteDisk{FS: vfs.NewMem()}
+	disk := &disktest.CopyOnWrite{FS: vfs.NewMem()}
 	o := Options{FileSize: 16 << 10, FirstFile: 16 << 10, Files: 2}
 	l, _ := mustOpen(t, disk, o)
 	for _, full := range []bool{false, true, false} {
-		if disk.free = testMargin + o.FileSize; full {
-			disk.free--
+		if disk.Room = disktest.Margin + o.FileSize; full {
+			disk.Room--
 		}
 		if _, err := l.Reclaim(); err != nil {
 			t.Fatal(err)
 		}
 		if err := l.EnsureRoom(); err != nil || l.Full() != full {
-			t.Fatalf("%d bytes free: full is %v, error %v", disk.free, l.Full(), err)
+			t.Fatalf("%d bytes Room: full is %v, error %v", disk.Room, l.Full(), err)
 		}
-	}
-}
-
-func TestSegmentsKeepMargin(t *testing.T) {
-	disk := &copyOnWriteDisk{FS: vfs.NewMem(), free: testMargin}
-	s, f := openSegments(t, disk), newFeed(2)
-	a := f.append(f.batch(3))
-	if _, err := s.Append(a); !errors.Is(err, syscall.ENOSPC) {
-		t.Fatalf("an append into the margin returned %v, want ENOSPC", err)
-	}
-	disk.free = 2 * testMargin
-	mustAppend(t, s, a)
-	if got, err := readGroup(disk, 2, s.Groups()[2]); err != nil || !reflect.DeepEqual(got, f.batches) {
-		t.Fatalf("the batch is not there: %v", err)
 	}
 }
 
 // TestRingShrinksNearMargin: the log gives its space back, and keeps its entries.
 func TestRingShrinksNearMargin(t *testing.T) {
-	disk := &copyOnWriteDisk{FS: vfs.NewMem(), free: 2 * testMargin}
+	disk := &disktest.CopyOnWrite{FS: vfs.NewMem(), Room: 2 * disktest.Margin}
 	o := Options{FileSize: 16 << 10, FirstFile: 16 << 10, Files: 12}
 	l, _ := mustOpen(t, disk, o)
 	m := model{}
@@ -63,7 +36,7 @@ func TestRingShrinksNearMargin(t *testing.T) {
 	for i := Index(1); len(l.files) < 8; i++ {
 		commit(Write{Group: 7, Entries: entriesOf(1, i, i, 1500), HardState: &HardState{1, 1, i}, Release: &Position{i, 1}})
 	}
-	disk.free = testMargin
+	disk.Room = disktest.Margin
 	if _, err := l.Reclaim(); err != nil {
 		t.Fatal(err)
 	}
@@ -73,5 +46,32 @@ func TestRingShrinksNearMargin(t *testing.T) {
 	_, r := mustOpen(t, disk, o)
 	if why := m.differ(r.Groups); why != "" {
 		t.Fatal(why)
+	}
+}
+
+// TestStartOnFullDisk checks that a node on a full disk can restart more than once.
+func TestStartOnFullDisk(t *testing.T) {
+	disk, o := vfs.NewMem(), Options{FileSize: 1 << 20, FirstFile: 64 << 10}
+	l, _ := mustOpen(t, disk, o)
+	index := Index(0)
+	write := func() {
+		index++
+		mustCommit(t, l, Write{Group: 2, Entries: entriesOf(1, index, index, 1500)})
+	}
+	for len(l.files) < 2 {
+		write()
+		if err := l.EnsureRoom(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	disk.Capacity = disk.Used()
+	for range 3 {
+		write()
+		disk = disk.Kill()
+		again, r, err := Open(disk, "wal", o)
+		if err != nil || r.Groups[2].LastIndex() != index {
+			t.Fatalf("after entry %d: %v", index, err)
+		}
+		l = again
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"runtime"
+
+	"chronik/wal/internal/codec"
 )
 
 // The layout is drawn in FORMAT.md.
@@ -241,64 +243,46 @@ func appendBirth(b []byte, x *Birth) []byte {
 	return b
 }
 
-// reader decodes a record's body. bad is set when a field does not fit.
-type reader struct {
-	b   []byte
-	bad bool
-}
+// reader decodes a record's body.
+type reader struct{ codec.Reader }
 
-func (r *reader) take(n int) []byte {
-	if r.bad || n < 0 || n > len(r.b) {
-		r.bad = true
-		return make([]byte, min(max(n, 0), 16))
-	}
-	x := r.b[:n]
-	r.b = r.b[n:]
-	return x
-}
-
-func (r *reader) u8() byte    { return r.take(1)[0] }
-func (r *reader) u16() uint16 { return le.Uint16(r.take(2)) }
-func (r *reader) u32() uint32 { return le.Uint32(r.take(4)) }
-func (r *reader) u64() uint64 { return le.Uint64(r.take(8)) }
-
-func (r *reader) position() Position { return Position{Index(r.u64()), Term(r.u64())} }
+func (r *reader) position() Position { return Position{Index(r.U64()), Term(r.U64())} }
 
 func (r *reader) hardState() HardState {
-	return HardState{Term(r.u64()), ReplicaID(r.u64()), Index(r.u64())}
+	return HardState{Term(r.U64()), ReplicaID(r.U64()), Index(r.U64())}
 }
 
 func (r *reader) birth(g GroupID) *Birth {
 	x := &Birth{Group: g}
-	x.Name = string(r.take(int(r.u16())))
-	copy(x.Topic[:], r.take(16))
-	x.Partition = int32(r.u32())
-	n := int(r.u32())
-	if n > len(r.b)/8 {
-		r.bad = true
+	x.Name = string(r.Take(int(r.U16())))
+	copy(x.Topic[:], r.Take(16))
+	x.Partition = int32(r.U32())
+	n := int(r.U32())
+	if n > len(r.B)/8 {
+		r.Bad = true
 		return x
 	}
 	for range n {
-		x.Voters = append(x.Voters, ReplicaID(r.u64()))
+		x.Voters = append(x.Voters, ReplicaID(r.U64()))
 	}
-	if len(r.b) > 0 {
-		x.Self = ReplicaID(r.u64())
+	if len(r.B) > 0 {
+		x.Self = ReplicaID(r.U64())
 	}
 	return x
 }
 
 // entries decodes a run of entries; Data is a copy, because the file's bytes are recycled.
 func (r *reader) entries() []Entry {
-	n := int(r.u32())
-	if r.bad || n > len(r.b)/entryHead {
-		r.bad = true
+	n := int(r.U32())
+	if r.Bad || n > len(r.B)/entryHead {
+		r.Bad = true
 		return nil
 	}
 	es := make([]Entry, 0, n)
 	for range n {
-		e := Entry{Index: Index(r.u64()), Term: Term(r.u64()), Type: EntryType(r.u8())}
-		if size := int(r.u32()); size > 0 {
-			e.Data = append([]byte(nil), r.take(size)...)
+		e := Entry{Index: Index(r.U64()), Term: Term(r.U64()), Type: EntryType(r.U8())}
+		if size := int(r.U32()); size > 0 {
+			e.Data = append([]byte(nil), r.Take(size)...)
 		}
 		es = append(es, e)
 	}

@@ -4,14 +4,14 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"path"
 	"strings"
 	"syscall"
 	"testing"
 
-	"math/rand/v2"
-
 	"chronik/actors/actortest/suite"
+	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
 )
 
@@ -51,12 +51,12 @@ func lay(t testing.TB, restart bool) *laid {
 	return x
 }
 
-func (x *laid) bytes(t testing.TB) []byte { return readTest(t, x.disk, x.newest) }
+func (x *laid) bytes(t testing.TB) []byte { return disktest.Read(t, x.disk, x.newest) }
 
 // with returns the disk with other bytes in the newest file.
 func (x *laid) with(t testing.TB, b []byte) *vfs.Mem {
 	d := x.disk.Kill()
-	writeTest(t, d, "wal", path.Base(x.newest), b)
+	disktest.Write(t, d, "wal", path.Base(x.newest), b)
 	return d
 }
 
@@ -265,7 +265,7 @@ func TestTornRound(t *testing.T) {
 		synced := l.head
 		disk.Before = func(op, _ string) error {
 			if op == "sync" {
-				return errCrash
+				return disktest.ErrCrash
 			}
 			return nil
 		}
@@ -306,7 +306,7 @@ func TestFailedSync(t *testing.T) {
 				}
 			}
 			if *syncs > n {
-				return errCrash
+				return disktest.ErrCrash
 			}
 			return nil
 		}
@@ -361,7 +361,7 @@ func TestUnknownVersions(t *testing.T) {
 		b := x.bytes(t)
 		change(b)
 		d := x.with(t, b)
-		count := crashAt(d, 1<<30)
+		count := disktest.CrashAt(d, 1<<30)
 		if _, _, err := Open(d, "wal", small()); !errors.Is(err, ErrUnknownVersion) || !strings.Contains(err.Error(), x.newest) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"sort"
+
+	"chronik/wal/internal/codec"
 )
 
 // recovery collects the content of the frames, in the order in which they were written.
@@ -32,18 +34,18 @@ type groupLog struct {
 // eachRecord calls visit for every record of a frame's payload; an error when the bytes do not divide
 // into records.
 func eachRecord(payload []byte, visit func(recordType, GroupID, *reader)) error {
-	r := &reader{b: payload}
-	for len(r.b) > 0 {
-		t, g, n := recordType(r.u8()), GroupID(r.u64()), int(r.u32())
-		body := &reader{b: r.take(n)}
-		if r.bad {
+	r := &codec.Reader{B: payload}
+	for len(r.B) > 0 {
+		t, g, n := recordType(r.U8()), GroupID(r.U64()), int(r.U32())
+		body := &reader{codec.Reader{B: r.Take(n)}}
+		if r.Bad {
 			return errors.New("a frame has a valid checksum but malformed records")
 		}
 		if t < recEntries || t > recRewritten {
 			return fmt.Errorf("%w of a record: type %d", ErrUnknownVersion, t)
 		}
 		visit(t, g, body)
-		if body.bad {
+		if body.Bad {
 			return fmt.Errorf("a record of type %d is too short", t)
 		}
 	}

@@ -291,3 +291,16 @@ func (l *Log) retire() error {
 	l.free = append(l.free, f)
 	return nil
 }
+
+// EnsureRoom creates a spare file at once, if one is needed.
+func (l *Log) EnsureRoom() error {
+	s := l.MakeSpare()
+	if s == nil {
+		return nil
+	}
+	if err := s.Make(); err != nil {
+		return err
+	}
+	l.KeepSpare(s)
+	return nil
+}

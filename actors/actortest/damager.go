@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"chronik/wal"
+	"chronik/wal/segment"
+	"chronik/wal/verify"
 	"chronik/wal/vfs"
 )
 
@@ -101,7 +102,7 @@ func (d *Damager) segments() {
 	var names []string
 	for _, f := range d.n.Disk.Names() {
 		ext := path.Ext(f)
-		if strings.HasPrefix(f, "data/segments/") && (ext == ".txn" || (!d.alone || groups[path.Base(path.Dir(f))]) && (ext == ".log" || ext == ".idx") || !d.alone && wal.IsManifest(f)) {
+		if strings.HasPrefix(f, "data/segments/") && (ext == ".txn" || (!d.alone || groups[path.Base(path.Dir(f))]) && (ext == ".log" || ext == ".idx") || !d.alone && segment.IsManifest(f)) {
 			names = append(names, f)
 		}
 	}
@@ -137,7 +138,7 @@ func (d *Damager) log() {
 		return
 	}
 	n.CrashKeeping(1)
-	report, err := wal.Verify(n.Disk.Stable(), "data", nil)
+	report, err := verify.Verify(n.Disk.Stable(), "data", nil)
 	if err != nil {
 		c.Fail("the directory of node %d: %v", n.ID, err)
 		return
@@ -154,7 +155,7 @@ func (d *Damager) log() {
 	}
 	f := d.one(past)
 	if f != nil {
-		report, err = wal.Verify(n.Disk.Stable(), "data", nil)
+		report, err = verify.Verify(n.Disk.Stable(), "data", nil)
 	}
 	// The bit is beyond the end of what was written, where nobody reads.
 	if f == nil || err != nil || len(report.Problems) == before {
@@ -195,7 +196,7 @@ func (d *Damager) Stop() {
 func (d *Damager) Verify() {
 	what := ""
 	for range 60 {
-		report, err := wal.Verify(d.n.Disk.Stable(), "data", nil)
+		report, err := verify.Verify(d.n.Disk.Stable(), "data", nil)
 		if err == nil && !report.Damaged() {
 			d.n.rotten = false
 			return

@@ -12,6 +12,7 @@ import (
 
 	"chronik/protocol/batch"
 	"chronik/wal"
+	"chronik/wal/verify"
 )
 
 // Disks checks what the nodes' disks would hold if all of them lost power now. Only what is there is
@@ -54,7 +55,7 @@ func (d *Disks) before(n *Node, op, name string) {
 	}
 	d.Read++
 	group, _ := strconv.ParseUint(path.Base(name), 10, 64)
-	report, err := wal.Walk(disk, "data", func(g wal.GroupID) bool { return g == wal.GroupID(group) }, func(*wal.Birth) {}, func(*wal.Stored) {})
+	report, err := verify.Walk(disk, "data", func(g wal.GroupID) bool { return g == wal.GroupID(group) }, func(*wal.Birth) {}, func(*verify.Stored) {})
 	if err != nil {
 		d.c.Fail("the directory of node %d after a power cut at %s: %v", n.ID, name, err)
 	} else if report.Damaged() {
@@ -93,7 +94,7 @@ func (d *Disks) read(n *Node, want func(wal.GroupID) bool) *copies {
 		self := b.Self
 		x.self[b.Group], x.began[b.Group] = self, b.Voters
 	}
-	report, err := wal.Walk(disk, "data", want, born, func(s *wal.Stored) {
+	report, err := verify.Walk(disk, "data", want, born, func(s *verify.Stored) {
 		if !s.Intact {
 			return
 		}

@@ -68,7 +68,7 @@
 //	  epochs are refused
 //	an acknowledged record is on the disks of a quorum of its   disks.go, at every 256th acknowledgement,
 //	  voters                                                      and for all at the end
-//	what a power cut leaves is a valid directory (wal.Verify)   disks.go, likewise, and while new file
+//	what a power cut leaves is a valid directory (verify.Verify)   disks.go, likewise, and while new file
 //	                                                              names are not synced yet
 //	replicas that know what is committed have the same on       disks.go, at the end
 //	  their disks

@@ -17,7 +17,7 @@ import (
 	"chronik/actors/metadata"
 	"chronik/actors/recovery"
 	"chronik/protocol/kafka"
-	"chronik/wal"
+	"chronik/wal/verify"
 	"chronik/wal/vfs"
 )
 
@@ -239,7 +239,7 @@ func (w *lossClients) verify(lossless bool) {
 			disk := n.Disk.Crash(w.c.Rand, 1)
 			disk.Before = nil
 			var out strings.Builder
-			report, err := wal.Export(disk, n.Settings.DataDir, fmt.Sprint("t-", p.Index), nil, &out)
+			report, err := verify.Export(disk, n.Settings.DataDir, fmt.Sprint("t-", p.Index), nil, &out)
 			if err != nil || report.Damaged() {
 				w.t.Fatalf("node %d, partition %d: %v, %+v", id, p.Index, err, report)
 			}

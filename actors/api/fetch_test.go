@@ -12,7 +12,7 @@ import (
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
-	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 func fetchOf(minBytes, partitionBytes int32) *kmsg.FetchRequest {
@@ -102,7 +102,7 @@ func TestFetchWhereTooManyWait(t *testing.T) {
 // inSegment is the answer of a replica whose next records are in a segment.
 func inSegment(m *message.Fetch, to message.Answered) any {
 	r := fetched(to, 10)
-	r.Cold = &wal.ColdRange{Group: partitionGroup, To: 10, MaxBytes: m.MaxBytes}
+	r.Cold = &segment.ColdRange{Group: partitionGroup, To: 10, MaxBytes: m.MaxBytes}
 	return r
 }
 
@@ -263,7 +263,7 @@ func TestFetchOfAHole(t *testing.T) {
 		d.request(11, fetchOf(1, 1<<20))
 		answer(d, func(_ *message.Fetch, to message.Answered) any {
 			r := fetched(to, 10)
-			r.Cold = &wal.ColdRange{Group: partitionGroup, To: 10}
+			r.Cold = &segment.ColdRange{Group: partitionGroup, To: 10}
 			return r
 		})
 		answer(d, func(_ *message.ReadCold, to message.Answered) any {
@@ -326,7 +326,7 @@ func TestSmallSegmentsTogether(t *testing.T) {
 	for range 2 {
 		answer(d, func(_ *message.Fetch, to message.Answered) any {
 			r := fetched(to, 10)
-			r.Cold = &wal.ColdRange{Group: partitionGroup, To: 10, MaxBytes: 1000}
+			r.Cold = &segment.ColdRange{Group: partitionGroup, To: 10, MaxBytes: 1000}
 			return r
 		})
 	}

@@ -17,6 +17,7 @@ import (
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/segment"
 	"chronik/wal/vfs/failpoint"
 )
 
@@ -162,7 +163,7 @@ func (b *Broker) stored(g wal.GroupID) wal.ReplicaID {
 func (b *Broker) dismiss(ctx actor.Context, g wal.GroupID) {
 	delete(b.st.recovery.Groups, g)
 	delete(b.st.inSegments, g)
-	ctx.Send(b.node.SegmentWriter, &message.WriteSegment{Append: wal.SegmentAppend{Group: g, Delete: true}})
+	ctx.Send(b.node.SegmentWriter, &message.WriteSegment{Append: segment.SegmentAppend{Group: g, Delete: true}})
 	ctx.Send(b.node.WAL, &message.WriteLog{Write: wal.Write{Group: g, Drop: true}})
 }
 

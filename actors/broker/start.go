@@ -23,6 +23,7 @@ import (
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // Options configures a node.
@@ -94,9 +95,9 @@ type opened struct {
 	dir      *wal.Dir
 	log      *wal.Log
 	recovery *wal.Recovery
-	segments *wal.Segments
+	segments *segment.Segments
 	// inSegments is what the segments held at the start; the segment writer owns them from then on.
-	inSegments map[wal.GroupID]*wal.SegmentState
+	inSegments map[wal.GroupID]*segment.SegmentState
 	damaged    map[wal.GroupID][]*wal.CorruptionError // damage found in their files
 	snapshot   []byte                                 // nil if the node has no cluster yet
 }
@@ -157,9 +158,9 @@ func open(o Options) (*opened, error) {
 		err = checkMode(s, st)
 	}
 	if err == nil {
-		openSegments := wal.OpenSegmentsToMend
+		openSegments := segment.OpenSegmentsToMend
 		if s.Mode == config.Standalone {
-			openSegments = wal.OpenSegments
+			openSegments = segment.OpenSegments
 		}
 		st.segments, err = openSegments(fsys, path.Join(s.DataDir, "segments"))
 	}

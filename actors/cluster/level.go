@@ -14,10 +14,12 @@ type FeatureLevel int16
 const (
 	// Level1 is the first release.
 	Level1 FeatureLevel = 1
-	// Level2 is everything that was added after the first release.
+	// Level2 adds security, quotas and recovery.
 	Level2 FeatureLevel = 2
+	// Level3 lets segments refer to the files of the write-ahead log, and adds the object store.
+	Level3 FeatureLevel = 3
 	// MaxLevel is the highest level that this program supports. A new cluster starts at it.
-	MaxLevel = Level2
+	MaxLevel = Level3
 )
 
 // FeatureLevel returns the cluster's feature level. It is Level1 on a node that has no cluster yet.

@@ -16,7 +16,7 @@ import (
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
-	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // theatre is a stage for shards that spawns, and knows who was told to resign.
@@ -241,7 +241,7 @@ func TestCold(t *testing.T) {
 	}
 	ask := func() uint64 {
 		s.describe(t, l, leading(0, 1))
-		s.fetch(t, l, message.FetchReply{Cold: &wal.ColdRange{}})
+		s.fetch(t, l, message.FetchReply{Cold: &segment.ColdRange{}})
 		return s.last(t).(*message.ReadCold).Token
 	}
 	l.Load(s)

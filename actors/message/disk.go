@@ -6,6 +6,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // WriteLog gives the WAL writer one group's writes for the next round. When that round is on disk, Owner
@@ -49,7 +50,7 @@ type WriteSegment struct {
 	Owner       *actor.PID
 	Incarnation uint64
 	Token       uint64
-	Append      wal.SegmentAppend
+	Append      segment.SegmentAppend
 	// Checkpoint, if set, returns the checkpoint for Append. With very many producers that takes a while, so
 	// the segment writer calls it, and not the replica.
 	Checkpoint func() []byte
@@ -63,7 +64,7 @@ type WriteSegment struct {
 type SegmentWritten struct {
 	Incarnation uint64
 	Token       uint64
-	Result      wal.SegmentResult
+	Result      segment.SegmentResult
 	Err         error // ENOSPC only: try later; everything else ends the process
 	Piece       int   // how many bytes to request next, if this was a copy from a peer
 }
@@ -72,7 +73,7 @@ type SegmentWritten struct {
 type CleanSegments struct {
 	Owner       *actor.PID
 	Incarnation uint64
-	Job         wal.CleanJob
+	Job         segment.CleanJob
 }
 
 // ReplaceSegments asks the segment writer to put the result of a compaction into force. If it does, the
@@ -80,7 +81,7 @@ type CleanSegments struct {
 type ReplaceSegments struct {
 	ReplyTo
 	For     *CleanSegments
-	Cleaned *wal.Cleaned
+	Cleaned *segment.Cleaned
 }
 
 // SegmentsReplaced answers ReplaceSegments. OK is false if the segments are no longer those that were
@@ -94,13 +95,13 @@ type SegmentsReplaced struct {
 type SegmentsCleaned struct {
 	Incarnation uint64
 	Done        bool
-	Result      wal.SegmentResult
+	Result      segment.SegmentResult
 }
 
 // ReadCold asks the segment reader for batches of a cold range; answered by ColdRead.
 type ReadCold struct {
 	ReplyTo
-	Range wal.ColdRange
+	Range segment.ColdRange
 }
 
 // ColdRead answers ReadCold. Err is a *wal.CorruptionError when the bytes do not verify: they are not served.
@@ -127,7 +128,7 @@ type ReadEntries struct {
 // FindTimestamp asks the segment reader for the first record at or after a timestamp in a cold range.
 type FindTimestamp struct {
 	ReplyTo
-	Range     wal.ColdRange
+	Range     segment.ColdRange
 	Timestamp int64
 	Largest   bool // find the largest timestamp in the range instead; Timestamp is ignored
 }
@@ -150,7 +151,7 @@ type SegmentDamaged struct {
 // SegmentScrubbed tells a replica that one of its segments is intact, and its checksum.
 type SegmentScrubbed struct {
 	Group   wal.GroupID
-	Segment wal.SegmentInfo
+	Segment segment.SegmentInfo
 	Digest  uint32
 }
 
@@ -160,7 +161,7 @@ type MendSegment struct {
 	Owner       *actor.PID
 	Incarnation uint64
 	Token       uint64
-	Mend        wal.Mend
+	Mend        segment.Mend
 }
 
 // SegmentMended answers MendSegment. Why is set if the repair was refused, or if the disk is full.
@@ -189,5 +190,5 @@ type IndexRestored struct {
 	Generation  uint32
 	Txns        bool
 	Why         string
-	Result      wal.SegmentResult
+	Result      segment.SegmentResult
 }

@@ -6,6 +6,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // Refuse makes a link tell its peer why it is refused, and close the connection.
@@ -69,8 +70,8 @@ type SegmentChunk struct {
 	Token  uint64
 	Why    string
 	Rest   time.Duration
-	Copied wal.Copied
-	Digest *wal.Digest // answers a request for one
+	Copied segment.Copied
+	Digest *segment.Digest // answers a request for one
 }
 
 // DescribeAway asks the link to a partition's leader for its high watermark and log start offset, since this node has

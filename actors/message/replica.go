@@ -12,6 +12,7 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // AppendBatch asks the leader's replica to append one record batch, which the sender has validated
@@ -104,7 +105,7 @@ type FetchReply struct {
 	LogStart       kafka.Offset
 	LeaderEpoch    kafka.LeaderEpoch
 	Batches        [][]byte
-	Cold           *wal.ColdRange
+	Cold           *segment.ColdRange
 	DivergingEpoch kafka.LeaderEpoch // set if the client's log diverges (KIP-595), otherwise NoLeaderEpoch
 	DivergingEnd   kafka.Offset
 	Aborted        []AbortedTransaction

@@ -13,6 +13,7 @@ import (
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // messages returns one message of each form that Raft sends to peers.
@@ -106,14 +107,14 @@ func TestGossipAndChunkRoundTrip(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(got, sent) {
 		t.Fatalf("%+v %v", got, err)
 	}
-	chunk := &message.SegmentChunk{Group: 7, Token: 8, Copied: wal.Copied{First: 5, FirstOffset: 50, Entries: []wal.SegmentEntry{
+	chunk := &message.SegmentChunk{Group: 7, Token: 8, Copied: segment.Copied{First: 5, FirstOffset: 50, Entries: []segment.SegmentEntry{
 		{Entry: wal.Entry{Index: 5, Term: 2, Data: bytes.Repeat([]byte("x"), 2000)}, BaseOffset: 50, LastOffset: 59, MaxTimestamp: 123, RowCRC: 77},
 		{Entry: wal.Entry{Index: 6, Term: 2}, BaseOffset: -1, LastOffset: -1, MaxTimestamp: -1, Roll: true, RowCRC: 78}}}}
 	back, err := decodeChunk(bytes.Join(encodeChunk(chunk), nil)[2:])
 	if err != nil || len(back.Copied.Entries) != 2 || !back.Copied.Entries[1].Roll || back.Copied.Entries[1].BaseOffset != -1 || !bytes.Equal(back.Copied.Entries[0].Data, chunk.Copied.Entries[0].Data) {
 		t.Fatalf("%+v %v", back, err)
 	}
-	chunk.Copied.Holes = &wal.Holes{Last: wal.Position{Index: 9, Term: 2}, NextOffset: 70, GoneTo: 4, Sealed: true}
+	chunk.Copied.Holes = &segment.Holes{Last: wal.Position{Index: 9, Term: 2}, NextOffset: 70, GoneTo: 4, Sealed: true}
 	if back, err = decodeChunk(bytes.Join(encodeChunk(chunk), nil)[2:]); err != nil || !reflect.DeepEqual(back.Copied.Holes, chunk.Copied.Holes) {
 		t.Fatalf("%+v %v", back.Copied.Holes, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"chronik/actors/env"
 	"chronik/actors/message"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 type socket = env.Socket
@@ -155,7 +156,7 @@ func encodeChunk(m *message.SegmentChunk) [][]byte {
 	}
 	h := m.Copied.Holes
 	if h == nil && m.Digest != nil {
-		h = &wal.Holes{}
+		h = &segment.Holes{}
 	}
 	if h != nil { // the request said that the peer can decode this
 		sealed := uint64(0)
@@ -182,7 +183,7 @@ func decodeChunk(b []byte) (*message.SegmentChunk, error) {
 		return nil, errMalformed
 	}
 	for range n {
-		x := wal.SegmentEntry{Entry: wal.Entry{Index: wal.Index(r.uint()), Term: wal.Term(r.uint()), Type: wal.EntryType(r.uint())}, Roll: r.uint() == 1}
+		x := segment.SegmentEntry{Entry: wal.Entry{Index: wal.Index(r.uint()), Term: wal.Term(r.uint()), Type: wal.EntryType(r.uint())}, Roll: r.uint() == 1}
 		x.BaseOffset, x.LastOffset, x.MaxTimestamp = int64(r.uint())-1, int64(r.uint())-1, int64(r.uint())-1
 		x.RowCRC = uint32(r.uint())
 		if x.Data = r.bytes(); len(x.Data) == 0 {
@@ -194,9 +195,9 @@ func decodeChunk(b []byte) (*message.SegmentChunk, error) {
 		m.Copied.Entries = append(m.Copied.Entries, x)
 	}
 	if len(r.b) > 0 {
-		m.Copied.Holes = &wal.Holes{Last: wal.Position{Index: wal.Index(r.uint()), Term: wal.Term(r.uint())}, NextOffset: int64(r.uint()), GoneTo: wal.Index(r.uint()), Sealed: r.uint() == 1}
+		m.Copied.Holes = &segment.Holes{Last: wal.Position{Index: wal.Index(r.uint()), Term: wal.Term(r.uint())}, NextOffset: int64(r.uint()), GoneTo: wal.Index(r.uint()), Sealed: r.uint() == 1}
 		if len(r.b) > 0 {
-			m.Copied.Holes, m.Digest = nil, &wal.Digest{Rows: int64(r.uint()), CRC: uint32(r.uint())}
+			m.Copied.Holes, m.Digest = nil, &segment.Digest{Rows: int64(r.uint()), CRC: uint32(r.uint())}
 		}
 		if r.bad {
 			return nil, errMalformed

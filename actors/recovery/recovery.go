@@ -12,6 +12,7 @@ import (
 	"chronik/actors/metadata"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/verify"
 	"chronik/wal/vfs"
 )
 
@@ -22,12 +23,12 @@ var ErrUnusable = errors.New("cannot recover this directory")
 type Plan struct {
 	Format     wal.Format
 	Level      cluster.FeatureLevel
-	Removed    []kafka.NodeID // the other members
-	Partitions []Partition    // by topic and index
-	Problems   []wal.Problem  // corruption in the directory
+	Removed    []kafka.NodeID   // the other members
+	Partitions []Partition      // by topic and index
+	Problems   []verify.Problem // corruption in the directory
 
 	fs       vfs.FS
-	dir      *wal.Inspection
+	dir      *verify.Inspection
 	snapshot []byte
 }
 
@@ -37,12 +38,12 @@ type Partition struct {
 	Internal bool
 	Replicas []kafka.NodeID
 	// Stored is what the directory holds of it; nil if it has no replica, so that the partition starts empty.
-	Stored *wal.GroupReport
+	Stored *verify.GroupReport
 }
 
-// Open verifies a directory and plans its recovery. Errors: those of wal.Verify, metadata.ErrAlone, ErrUnusable.
-func Open(fsys vfs.FS, dir string, progress wal.Progress) (*Plan, error) {
-	found, err := wal.Inspect(fsys, dir, progress)
+// Open verifies a directory and plans its recovery. Errors: those of verify.Verify, metadata.ErrAlone, ErrUnusable.
+func Open(fsys vfs.FS, dir string, progress verify.Progress) (*Plan, error) {
+	found, err := verify.Inspect(fsys, dir, progress)
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // promise appends records with some acks and says, for each answer, on how many disks the record was when it came, and
@@ -379,7 +380,7 @@ func TestDeletedGroupLeavesNothing(t *testing.T) {
 	if err != nil || rec.Groups[rig.Group] != nil {
 		t.Fatalf("the log still knows the group: %+v, %v", rec.Groups[rig.Group], err)
 	}
-	s, err := wal.OpenSegments(l.Disk, rig.DataDir+"/segments")
+	s, err := segment.OpenSegments(l.Disk, rig.DataDir+"/segments")
 	if err != nil || len(s.Groups()) != 0 {
 		t.Fatalf("segments: %v, %v", s.Groups(), err)
 	}

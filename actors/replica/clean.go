@@ -7,7 +7,7 @@ import (
 
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
-	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // servedRest is how long segments are not compacted after a peer has copied a part of them. If compaction
@@ -39,7 +39,7 @@ func (r *Replica) sweepCleaning(ctx actor.Context) {
 		return
 	}
 	r.cleaning.busy = true
-	ctx.Send(r.o.Node.Cleaner, &message.CleanSegments{Owner: ctx.Self(), Incarnation: r.o.Incarnation, Job: wal.CleanJob{Group: r.o.Group, UpTo: int64(upTo),
+	ctx.Send(r.o.Node.Cleaner, &message.CleanSegments{Owner: ctx.Self(), Incarnation: r.o.Incarnation, Job: segment.CleanJob{Group: r.o.Group, UpTo: int64(upTo),
 		Now: r.now.UnixMilli(), DeleteRetention: r.cfg.DeleteRetentionMs, SegmentBytes: r.cfg.SegmentBytes, KeyBuffer: cfg.CleanerBuffer}})
 }
 
@@ -71,7 +71,7 @@ func (r *Replica) cleanable() (upTo kafka.Offset, ok bool) {
 }
 
 // lately reports whether a segment has records newer than a time.
-func (r *Replica) lately(s *wal.SegmentInfo, after int64) bool {
+func (r *Replica) lately(s *segment.SegmentInfo, after int64) bool {
 	if s.MaxTimestamp < 0 && s.Bytes > 0 && s.NextOffset > int64(r.log.cleanedTo) {
 		return !r.timeless(&r.cleaning.ages, kafka.Offset(s.NextOffset))
 	}

@@ -13,6 +13,7 @@ import (
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 const (
@@ -43,7 +44,7 @@ type copying struct {
 	raw    []byte
 	next   wal.Index
 	offset int64     // of the first batch to come
-	gone   wal.Index // GoneTo of the leader when this copy began, see wal.CopyRange
+	gone   wal.Index // GoneTo of the leader when this copy began, see segment.CopyRange
 	piece  int       // how many bytes are asked for at a time
 	began  bool      // data was sent to the segment writer
 	ended  bool      // the last entry was sent to it
@@ -57,8 +58,8 @@ type copying struct {
 	done   func(bool)
 	// open has the transactions that are open at offset. The rows of copied abort markers are derived from
 	// it.
-	open    wal.OpenTxns
-	aborted []wal.AbortedTxn
+	open    segment.OpenTxns
+	aborted []segment.AbortedTxn
 	legacy  []abortedTxn // aborted transactions without rows in the segments that are kept
 }
 
@@ -142,7 +143,7 @@ func (c *copying) note() []byte {
 
 // takeUpCopy restores a copy that an earlier process has not finished. It is paused until a leader offers a
 // snapshot.
-func (r *Replica) takeUpCopy(s *wal.SegmentState) {
+func (r *Replica) takeUpCopy(s *segment.SegmentState) {
 	c := &copying{began: true, paused: true, piece: copyBytes, next: s.Last.Index + 1, offset: s.NextOffset, had: r.log.last()}
 	r.copy = c
 	var n copyNote
@@ -200,7 +201,7 @@ func (r *Replica) chunk(ctx actor.Context, m *message.SegmentChunk) {
 		r.pauseCopy(ctx, m.Why)
 		return
 	}
-	a := wal.SegmentAppend{Group: r.o.Group, Name: r.o.Name, NextOffset: c.offset, Hold: true}
+	a := segment.SegmentAppend{Group: r.o.Group, Name: r.o.Name, NextOffset: c.offset, Hold: true}
 	h := m.Copied.Holes
 	if len(m.Copied.Entries) == 0 && (h == nil || h.Last.Index == 0) {
 		// Retention has deleted what this replica lacks, so that everything it has is below the log start. Or
@@ -215,7 +216,7 @@ func (r *Replica) chunk(ctx actor.Context, m *message.SegmentChunk) {
 			c.gone = h.GoneTo
 		}
 		a.Restart, a.NextOffset, h = true, c.offset, nil
-		c.open, c.legacy = wal.OpenTxns{}, nil
+		c.open, c.legacy = segment.OpenTxns{}, nil
 	}
 	for i := range m.Copied.Entries {
 		e := &m.Copied.Entries[i]
@@ -254,7 +255,7 @@ func (r *Replica) throttled(list string) bool {
 }
 
 // accept checks that an entry is the next one, and undamaged. It returns what is wrong, or "".
-func (c *copying) accept(e *wal.SegmentEntry, holes bool) string {
+func (c *copying) accept(e *segment.SegmentEntry, holes bool) string {
 	if holes && e.Index > c.next {
 		c.next = e.Index
 	}
@@ -277,7 +278,7 @@ func (c *copying) accept(e *wal.SegmentEntry, holes bool) string {
 }
 
 // pass continues after a compacted part. It returns nil if that part ends in the wrong place.
-func (c *copying) pass(h *wal.Holes) *wal.Holes {
+func (c *copying) pass(h *segment.Holes) *segment.Holes {
 	if h.Last.Index+1 < c.next || h.Last.Index > c.pos.Index {
 		return nil
 	}
@@ -295,7 +296,7 @@ func (c *copying) pass(h *wal.Holes) *wal.Holes {
 }
 
 // writeCopy has the segment writer store copied data. The next request follows when it has answered.
-func (r *Replica) writeCopy(ctx actor.Context, a wal.SegmentAppend, rest time.Duration) {
+func (r *Replica) writeCopy(ctx actor.Context, a segment.SegmentAppend, rest time.Duration) {
 	r.flush.busy = true
 	r.flush.token++
 	r.copy.since = r.o.Node.Env.Clock.Now()
@@ -360,7 +361,7 @@ func (r *Replica) giveUpCopy(ctx actor.Context, why string) {
 		r.o.Node.Env.Log.Info("discarding partial segment copy", "partition", r.o.Name, "error", why)
 	}
 	c.failed, c.paused = true, false
-	r.writeCopy(ctx, wal.SegmentAppend{Group: r.o.Group, Name: r.o.Name, Revert: true}, 0)
+	r.writeCopy(ctx, segment.SegmentAppend{Group: r.o.Group, Name: r.o.Name, Revert: true}, 0)
 }
 
 // pauseCopy keeps the copied data for the next leader. Raft continues as if no snapshot had been offered.

@@ -9,6 +9,7 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // maxParked is how many fetches can wait in one replica. Others get an empty response at once.
@@ -157,17 +158,17 @@ func (r *Replica) fromMemory(m *message.Fetch, reply *message.FetchReply, limit 
 }
 
 // cold returns the part of a segment that answers a fetch. from is the first offset that may have a record.
-func (r *Replica) cold(m *message.Fetch, from, limit kafka.Offset) *wal.ColdRange {
+func (r *Replica) cold(m *message.Fetch, from, limit kafka.Offset) *segment.ColdRange {
 	i := r.log.segmentAt(from)
 	if i == len(r.log.segments) {
 		panic("BUG: " + r.o.Name + ": an offset that is neither in memory nor in a segment")
 	}
 	s := &r.log.segments[i]
-	c := &wal.ColdRange{Group: r.o.Group, Base: s.Base, Generation: s.Generation, Rows: s.Rows, From: int64(from), To: min(int64(limit), s.NextOffset),
+	c := &segment.ColdRange{Group: r.o.Group, Base: s.Base, Generation: s.Generation, Rows: s.Rows, From: int64(from), To: min(int64(limit), s.NextOffset),
 		// What a small segment does not use is left to other partitions.
 		MaxBytes: int(min(int64(m.MaxBytes), s.Bytes)), MinOne: m.MinOne}
 	if m.ReadCommitted {
-		c.Txns = wal.TxnFiles(r.log.segments[i:], c.To)
+		c.Txns = segment.TxnFiles(r.log.segments[i:], c.To)
 	}
 	return c
 }

@@ -10,6 +10,7 @@ import (
 	"chronik/actors/message"
 	"chronik/raftnode"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // flushing is the move of committed entries from memory and WAL into segments. One is under way at a time.
@@ -125,7 +126,7 @@ func (r *Replica) recount() {
 
 func (r *Replica) startFlush(ctx actor.Context) {
 	s := r.log.flushed.clone()
-	a := wal.SegmentAppend{Group: r.o.Group, Name: r.o.Name, NextOffset: int64(s.NextOffset)}
+	a := segment.SegmentAppend{Group: r.o.Group, Name: r.o.Name, NextOffset: int64(s.NextOffset)}
 	bytes := 0
 	r.flush.moving = amount{}
 	for i := r.log.flushedTo.Index + 1; i <= r.pos.Index && int64(bytes) < max(maxFlush, 2*r.worthACheckpoint()); i++ {
@@ -134,7 +135,7 @@ func (r *Replica) startFlush(ctx actor.Context) {
 			panic(fmt.Sprintf("BUG: %s: entry %d is neither in segments nor in memory", r.o.Name, i))
 		}
 		row := r.log.row(i)
-		se := wal.SegmentEntry{Entry: e, BaseOffset: int64(row.base), LastOffset: int64(row.last), MaxTimestamp: int64(row.max)}
+		se := segment.SegmentEntry{Entry: e, BaseOffset: int64(row.base), LastOffset: int64(row.last), MaxTimestamp: int64(row.max)}
 		if isCommand(&e) && decodeCommand(&e).Kind == cmdRoll {
 			se.Roll = true
 		}
@@ -153,7 +154,7 @@ func (r *Replica) startFlush(ctx actor.Context) {
 
 // toSegments sends an append to the segment writer. to and s are the group's position and state after it. s
 // must not change until the response.
-func (r *Replica) toSegments(ctx actor.Context, a wal.SegmentAppend, to wal.Position, s *state) {
+func (r *Replica) toSegments(ctx actor.Context, a segment.SegmentAppend, to wal.Position, s *state) {
 	r.flush.busy, r.flush.to, r.flush.state, r.flush.trim = true, to, s, len(a.Entries) == 0
 	r.flush.token++
 	a.LogStart = int64(s.LogStart)
@@ -176,7 +177,7 @@ func (r *Replica) trimSegments(ctx actor.Context) {
 // writeManifest writes the manifest with a state, without moving entries to segments.
 func (r *Replica) writeManifest(ctx actor.Context, s *state) {
 	r.flush.moving = amount{}
-	r.toSegments(ctx, wal.SegmentAppend{Group: r.o.Group, Name: r.o.Name, NextOffset: int64(s.NextOffset)}, r.log.flushedTo, s)
+	r.toSegments(ctx, segment.SegmentAppend{Group: r.o.Group, Name: r.o.Name, NextOffset: int64(s.NextOffset)}, r.log.flushedTo, s)
 }
 
 // flushed records that the flush under way is in segments.

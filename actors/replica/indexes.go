@@ -8,6 +8,7 @@ import (
 
 	"chronik/actors/message"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // index is a segment's .idx or .txn file that is being rebuilt. It is derived from the batches, so no peer is
@@ -23,7 +24,7 @@ type index struct {
 const rebuildRest = time.Minute
 
 // restoreTxns has the segment writer rebuild a damaged .txn file.
-func (r *Replica) restoreTxns(ctx actor.Context, s *wal.SegmentInfo, damage *wal.CorruptionError) {
+func (r *Replica) restoreTxns(ctx actor.Context, s *segment.SegmentInfo, damage *wal.CorruptionError) {
 	if r.restoreIndex(ctx, index{s.Base, s.Generation, true}) {
 		r.o.Node.Env.Log.Error("corrupt aborted-transaction index; rebuilding it",
 			"partition", r.o.Name, "file", damage.File, "offset", damage.Offset, "error", damage.What)

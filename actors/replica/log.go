@@ -7,6 +7,7 @@ import (
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // memRow is one entry that is in memory. base -1: no records.
@@ -26,7 +27,7 @@ type partitionLog struct {
 	end       *state // as of the last entry and the proposals that wait
 	high      kafka.Offset
 	start     kafka.Offset // committed log start offset
-	segments  []wal.SegmentInfo
+	segments  []segment.SegmentInfo
 	cleanedTo kafka.Offset // segments are compacted up to here
 }
 
@@ -128,7 +129,7 @@ func (l *partitionLog) segmentAt(o kafka.Offset) int {
 }
 
 // segment returns the segment that has an offset, or nil.
-func (l *partitionLog) segment(o kafka.Offset) *wal.SegmentInfo {
+func (l *partitionLog) segment(o kafka.Offset) *segment.SegmentInfo {
 	i := l.segmentAt(o)
 	if i == len(l.segments) {
 		return nil
@@ -147,7 +148,7 @@ func (l *partitionLog) skipHole(o kafka.Offset) kafka.Offset {
 }
 
 // inSegments stores the segment writer's result.
-func (l *partitionLog) inSegments(res *wal.SegmentResult) {
+func (l *partitionLog) inSegments(res *segment.SegmentResult) {
 	l.segments, l.cleanedTo = res.Segments, kafka.Offset(res.CleanedTo)
 }
 

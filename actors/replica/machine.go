@@ -8,6 +8,7 @@ import (
 	"chronik/protocol/kerror"
 	"chronik/raftnode"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 func (r *Replica) context() actor.Context { return r.g.Context() }
@@ -155,7 +156,7 @@ func (r *Replica) close(ctx actor.Context, m *message.StopReplica) {
 		}
 	}
 	r.queue = nil
-	ctx.Send(r.o.Node.SegmentWriter, &message.WriteSegment{Append: wal.SegmentAppend{Group: r.o.Group, Delete: true}})
+	ctx.Send(r.o.Node.SegmentWriter, &message.WriteSegment{Append: segment.SegmentAppend{Group: r.o.Group, Delete: true}})
 	ctx.Send(r.o.Node.WAL, &message.WriteLog{Write: wal.Write{Group: r.o.Group, Drop: true}})
 	ctx.Send(r.o.Node.View.Broker(), &message.ReplicaGone{Group: r.o.Group})
 }

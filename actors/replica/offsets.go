@@ -12,6 +12,7 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // Kafka's special timestamps for ListOffsets.
@@ -84,7 +85,7 @@ func (r *Replica) byTimestamp(ctx actor.Context, m *message.ListOffsets, from in
 		r.lookups[r.nextLookup] = lookup{m, s.NextOffset}
 		ctx.Send(r.o.Node.SegmentReader, &message.FindTimestamp{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: r.nextLookup}, Timestamp: want,
 			Largest: m.Timestamp == askMaxTimestamp && s.Base < begin,
-			Range:   wal.ColdRange{Group: r.o.Group, Base: s.Base, Generation: s.Generation, Rows: s.Rows, From: max(s.Base, begin), To: min(s.NextOffset, int64(r.log.high))}})
+			Range:   segment.ColdRange{Group: r.o.Group, Base: s.Base, Generation: s.Generation, Rows: s.Rows, From: max(s.Base, begin), To: min(s.NextOffset, int64(r.log.high))}})
 		return
 	}
 	for i := range r.log.rows {

@@ -12,6 +12,7 @@ import (
 	"chronik/protocol/batch"
 	"chronik/raftnode"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 const (
@@ -61,7 +62,7 @@ type damaged struct {
 // repair is the repair under way.
 type repair struct {
 	d               *damaged
-	seg             wal.SegmentInfo
+	seg             segment.SegmentInfo
 	from            wal.ReplicaID
 	first           wal.Index
 	at, pos, offset int64 // the next row, its position in the file, and its offset
@@ -71,18 +72,18 @@ type repair struct {
 
 // comparison compares a segment's checksum with those of the peers.
 type comparison struct {
-	seg    wal.SegmentInfo
+	seg    segment.SegmentInfo
 	digest uint32
 	others map[uint32][]wal.ReplicaID
 }
 
 // segmentDamaged records damage, and has it repaired.
 func (r *Replica) segmentDamaged(ctx actor.Context, m *message.SegmentDamaged) {
-	if wal.IsManifest(m.Damage.File) {
+	if segment.IsManifest(m.Damage.File) {
 		r.restoreManifest(ctx, m.Damage)
 		return
 	}
-	i := slices.IndexFunc(r.log.segments, func(s wal.SegmentInfo) bool { return s.Has(m.Damage.File) })
+	i := slices.IndexFunc(r.log.segments, func(s segment.SegmentInfo) bool { return s.Has(m.Damage.File) })
 	if i < 0 {
 		return // retention or compaction has removed it meanwhile
 	}
@@ -104,7 +105,7 @@ func (r *Replica) restoreManifest(ctx actor.Context, damage *wal.CorruptionError
 	r.writeManifest(ctx, r.log.flushed.clone())
 }
 
-func (r *Replica) mark(ctx actor.Context, s *wal.SegmentInfo, from []wal.ReplicaID, damage *wal.CorruptionError) {
+func (r *Replica) mark(ctx actor.Context, s *segment.SegmentInfo, from []wal.ReplicaID, damage *wal.CorruptionError) {
 	lost := path.Base(damage.File) == s.File()
 	for _, d := range r.repairs.damaged {
 		if d.base == s.Base && d.generation == s.Generation {
@@ -126,7 +127,7 @@ func (r *Replica) sound(base int64, generation uint32) {
 }
 
 // outOfService reports whether most replicas have another content in a segment.
-func (r *Replica) outOfService(s *wal.SegmentInfo) bool {
+func (r *Replica) outOfService(s *segment.SegmentInfo) bool {
 	for _, d := range r.repairs.damaged {
 		if len(d.from) > 0 && d.base == s.Base && d.generation == s.Generation {
 			return true
@@ -175,13 +176,13 @@ func (r *Replica) startRepair(ctx actor.Context) {
 		return
 	}
 	x.damaged = slices.DeleteFunc(x.damaged, func(d *damaged) bool { // retention or a copy from the leader has removed it
-		return !slices.ContainsFunc(r.log.segments, func(s wal.SegmentInfo) bool { return s.Base == d.base && s.Generation == d.generation })
+		return !slices.ContainsFunc(r.log.segments, func(s segment.SegmentInfo) bool { return s.Base == d.base && s.Generation == d.generation })
 	})
 	if len(x.damaged) == 0 {
 		return
 	}
 	d := x.damaged[x.tries%len(x.damaged)]
-	i := slices.IndexFunc(r.log.segments, func(s wal.SegmentInfo) bool { return s.Base == d.base && s.Generation == d.generation })
+	i := slices.IndexFunc(r.log.segments, func(s segment.SegmentInfo) bool { return s.Base == d.base && s.Generation == d.generation })
 	from := r.sources(d.from)
 	x.retry = now.Add(repairRest)
 	x.tries++
@@ -255,7 +256,7 @@ func (r *Replica) repairChunk(ctx actor.Context, m *message.SegmentChunk) bool {
 		r.endRepair("the peer has no intact copy")
 		return true
 	}
-	mend := wal.Mend{Group: r.o.Group, Base: x.seg.Base, Generation: x.seg.Generation, At: x.at, Pos: x.pos, Entries: m.Copied.Entries, Other: len(x.d.from) > 0}
+	mend := segment.Mend{Group: r.o.Group, Base: x.seg.Base, Generation: x.seg.Generation, At: x.at, Pos: x.pos, Entries: m.Copied.Entries, Other: len(x.d.from) > 0}
 	for i := range m.Copied.Entries {
 		if why := x.accept(&m.Copied.Entries[i]); why != "" {
 			r.endRepair(why)
@@ -273,7 +274,7 @@ func (r *Replica) repairChunk(ctx actor.Context, m *message.SegmentChunk) bool {
 }
 
 // accept checks that an entry is the next one, and undamaged. It returns what is wrong, or "".
-func (x *repair) accept(e *wal.SegmentEntry) string {
+func (x *repair) accept(e *segment.SegmentEntry) string {
 	if want := x.first + wal.Index(x.at); e.Index != want || x.at >= x.seg.Rows {
 		return fmt.Sprintf("received entry %d, expected %d", e.Index, want)
 	}

@@ -16,16 +16,17 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/raftnode"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // Options of a replica.
 type Options struct {
 	Node        *actors.Node
 	Birth       wal.Birth
-	Restored    *wal.GroupState   // nil: a new replica
-	Segments    *wal.SegmentState // nil: none yet
-	Configs     map[string]string // the topic's own configs
-	First       bool              // it is the first of the partition's replicas: it should lead
+	Restored    *wal.GroupState       // nil: a new replica
+	Segments    *segment.SegmentState // nil: none yet
+	Configs     map[string]string     // the topic's own configs
+	First       bool                  // it is the first of the partition's replicas: it should lead
 	Incarnation uint64
 	// Target has the voters that a reassignment under way leads to; nil if there is none.
 	Target []wal.ReplicaID

@@ -6,6 +6,7 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // abortedTxn is an aborted transaction in the checkpoints of older versions: its first offset and its marker.
@@ -70,12 +71,12 @@ func (p *producer) transactional() bool { return p.Open || p.Coordinator > 0 }
 // still in memory. Unlike the end state, it has no marker that may still be lost. A flush writes the abort
 // markers to the .txn files of segments; memory drops a marker together with its batch.
 type stable struct {
-	wal.OpenTxns
-	aborted []wal.AbortedTxn // in the order of markers
+	segment.OpenTxns
+	aborted []segment.AbortedTxn // in the order of markers
 }
 
 // openOf returns the transactions that are open in a state.
-func openOf(s *state) (open wal.OpenTxns) {
+func openOf(s *state) (open segment.OpenTxns) {
 	for id, p := range s.Producers {
 		if p.Open {
 			open.Begin(int64(id), int64(p.TxnFirst))
@@ -98,7 +99,7 @@ func (st *stable) apply(e *wal.Entry) {
 }
 
 // from returns the abort markers at or after an offset.
-func (st *stable) from(o kafka.Offset) []wal.AbortedTxn {
+func (st *stable) from(o kafka.Offset) []segment.AbortedTxn {
 	i := len(st.aborted)
 	for i > 0 && st.aborted[i-1].Last >= int64(o) {
 		i--
@@ -107,7 +108,7 @@ func (st *stable) from(o kafka.Offset) []wal.AbortedTxn {
 }
 
 // between returns the abort markers in a range of offsets.
-func (st *stable) between(from, to kafka.Offset) []wal.AbortedTxn {
+func (st *stable) between(from, to kafka.Offset) []segment.AbortedTxn {
 	rows := st.from(from)
 	n := len(rows) - len(st.from(to))
 	return rows[:n:n]
@@ -116,7 +117,7 @@ func (st *stable) between(from, to kafka.Offset) []wal.AbortedTxn {
 // forget drops the abort markers below an offset.
 func (st *stable) forget(below kafka.Offset) {
 	if rows := st.from(below); len(rows) < len(st.aborted) {
-		st.aborted = append([]wal.AbortedTxn(nil), rows...)
+		st.aborted = append([]segment.AbortedTxn(nil), rows...)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // txnLog is a log of transactional batches and markers, and what follows from it.
@@ -69,7 +70,7 @@ func TestStableWaitsForCommittedMarkers(t *testing.T) {
 	same(t, "aborted of a part before the second", len(l.stable.abortedIn(nil, 0, 3)), 1)
 	same(t, "what a checkpoint has of them", len(l.state.Aborted), 0)
 	same(t, "rows of the first", len(l.stable.between(0, 3)), 1)
-	same(t, "rows of the second", l.stable.between(3, 6)[0], wal.AbortedTxn{Producer: 1, First: 3, Last: 5, Stable: 6})
+	same(t, "rows of the second", l.stable.between(3, 6)[0], segment.AbortedTxn{Producer: 1, First: 3, Last: 5, Stable: 6})
 	same(t, "the last stable offset behind the first", l.stable.between(0, 3)[0].Stable, 1)
 	l.stable.forget(3)
 	same(t, "aborted, after memory has forgotten the first", len(l.stable.abortedIn(nil, 0, 6)), 1)

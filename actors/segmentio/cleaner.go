@@ -14,6 +14,7 @@ import (
 	"chronik/actors/message"
 	"chronik/protocol/config"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // cleanRate is how many bytes per second a node's compactions read and write at most, unless
@@ -27,8 +28,8 @@ type Cleaner struct {
 	node    *actors.Node
 	dir     string
 	queue   []*message.CleanSegments
-	running *wal.Cleaning
-	done    *wal.Cleaned // finished, and kept until the segment writer has answered
+	running *segment.Cleaning
+	done    *segment.Cleaned // finished, and kept until the segment writer has answered
 	yield   yielding
 	closed  bool
 	step    uint64
@@ -99,7 +100,7 @@ func (c *Cleaner) work(ctx actor.Context) {
 			c.end(ctx, false)
 			return
 		}
-		if c.running, err = wal.NewCleaning(c.node.Env.FS, c.dir, m.Job); err == nil && c.running == nil {
+		if c.running, err = segment.NewCleaning(c.node.Env.FS, c.dir, m.Job); err == nil && c.running == nil {
 			c.end(ctx, false)
 			return
 		}

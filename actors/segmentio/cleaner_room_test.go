@@ -9,7 +9,7 @@ import (
 
 	"chronik/actors/actortest/stage"
 	"chronik/actors/message"
-	"chronik/wal"
+	"chronik/wal/segment"
 	"chronik/wal/vfs"
 )
 
@@ -25,7 +25,7 @@ func TestCleanerLeavesRoom(t *testing.T) {
 	try := func() (read uint64, least int64) {
 		before := c.bytes.Get()
 		least, _ = disk.Free("")
-		p.tell(c, &message.CleanSegments{Job: wal.CleanJob{Group: 2, UpTo: 256, SegmentBytes: 1 << 20, KeyBuffer: 1 << 20}})
+		p.tell(c, &message.CleanSegments{Job: segment.CleanJob{Group: 2, UpTo: 256, SegmentBytes: 1 << 20, KeyBuffer: 1 << 20}})
 		for len(c.queue) > 0 && c.done == nil {
 			p.tell(c, &cleanOn{c.step})
 			free, _ := disk.Free("")

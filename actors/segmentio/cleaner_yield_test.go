@@ -14,6 +14,7 @@ import (
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/segment"
 	"chronik/wal/vfs"
 )
 
@@ -47,18 +48,18 @@ func (p *play) tell(a actor.Actor, m any) {
 }
 
 // newPlay returns one for a node whose disk has a log of 16 MiB in four segments.
-func newPlay(t *testing.T) (*play, *wal.Segments) {
+func newPlay(t *testing.T) (*play, *segment.Segments) {
 	t.Helper()
 	disk := vfs.NewMem()
-	segments, err := wal.OpenSegments(disk, "segments")
+	segments, err := segment.OpenSegments(disk, "segments")
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := wal.SegmentAppend{Group: 2, Name: "t-0", Checkpoint: []byte("x")}
+	a := segment.SegmentAppend{Group: 2, Name: "t-0", Checkpoint: []byte("x")}
 	for i := range int64(256) {
 		b := batch.Build(batch.Params{}, []batch.Record{{Key: fmt.Append(nil, i%64), Value: make([]byte, 64<<10)}})
 		batch.Stamp(b, kafka.Offset(i), 1)
-		a.Entries = append(a.Entries, wal.SegmentEntry{Entry: wal.Entry{Index: wal.Index(i + 1), Term: 1, Data: b}, BaseOffset: i, LastOffset: i, Roll: i%64 == 63})
+		a.Entries = append(a.Entries, segment.SegmentEntry{Entry: wal.Entry{Index: wal.Index(i + 1), Term: 1, Data: b}, BaseOffset: i, LastOffset: i, Roll: i%64 == 63})
 	}
 	if _, err := segments.Append(a); err != nil {
 		t.Fatal(err)
@@ -73,7 +74,7 @@ func newPlay(t *testing.T) (*play, *wal.Segments) {
 // took, and the size of its last piece.
 func (p *play) compact(commits time.Duration) (took time.Duration, piece uint64) {
 	c := NewCleaner(p.Node, "segments")().(*Cleaner)
-	p.tell(c, &message.CleanSegments{Job: wal.CleanJob{Group: 2, UpTo: 256, SegmentBytes: 4 << 20, KeyBuffer: 1 << 20}})
+	p.tell(c, &message.CleanSegments{Job: segment.CleanJob{Group: 2, UpTo: 256, SegmentBytes: 4 << 20, KeyBuffer: 1 << 20}})
 	began, heard := p.now, p.now
 	for c.done == nil {
 		for ; heard+pulse <= p.now+p.rest(); heard += pulse {
@@ -119,7 +120,7 @@ func TestCleanerRests(t *testing.T) {
 	slow.Add(vfs.Fault{Op: vfs.OpRead, Name: "*.log", Delay: 300 * time.Millisecond})
 	p.Node.Env.FS = slow
 	c := NewCleaner(p.Node, "segments")().(*Cleaner)
-	job := &message.CleanSegments{Job: wal.CleanJob{Group: 2, UpTo: 64, SegmentBytes: 4 << 20, KeyBuffer: 1 << 20}}
+	job := &message.CleanSegments{Job: segment.CleanJob{Group: 2, UpTo: 64, SegmentBytes: 4 << 20, KeyBuffer: 1 << 20}}
 	p.tell(c, job)
 	p.tell(c, &cleanOn{c.step})
 	p.Hand(c, &message.LogLatency{Slowest: time.Second, Over: pulse})
@@ -141,7 +142,7 @@ func TestCleanerFailed(t *testing.T) {
 	for file, want := range map[string]bool{"segments/2/manifest": true, "segments/2/gone": false} {
 		p, _ := newPlay(t)
 		c := NewCleaner(p.Node, "segments")().(*Cleaner)
-		p.Hand(c, &message.CleanSegments{Job: wal.CleanJob{Group: 2}})
+		p.Hand(c, &message.CleanSegments{Job: segment.CleanJob{Group: 2}})
 		c.failed(p, &wal.CorruptionError{File: file})
 		if got := stage.Sent[message.SegmentDamaged](p.Stage) != nil; got != want {
 			t.Errorf("%s is reported: %v", file, got)

@@ -7,13 +7,13 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/message"
-	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 const (
 	// freeAfter is how long a removed segment stays whole, so that reads under way can finish.
 	freeAfter = 5 * time.Second
-	// freeEvery is the pause between the pieces of wal.Leaving: that makes 200 MB per second.
+	// freeEvery is the pause between the pieces of segment.Leaving: that makes 200 MB per second.
 	freeEvery = 10 * time.Millisecond
 	// scarce is the free space on the disk, in bytes, below which whole files are deleted without a pause.
 	// The fastest disks tested do not fill that much within freeAfter.
@@ -24,7 +24,7 @@ const (
 // log wait while a device frees much space at once. The next start finds what is left.
 type freer struct {
 	node    *actors.Node
-	leaving *wal.Leaving
+	leaving *segment.Leaving
 	busy    bool
 	whole   bool          // delete the next file at once, not in pieces
 	ripe    time.Duration // when the files found last may be deleted in pieces
@@ -39,7 +39,7 @@ type (
 	freeOn struct{}
 )
 
-func newFreer(node *actors.Node, l *wal.Leaving) func() actor.Actor {
+func newFreer(node *actors.Node, l *segment.Leaving) func() actor.Actor {
 	return func() actor.Actor { return &freer{node: node, leaving: l} }
 }
 

@@ -6,7 +6,7 @@ import (
 
 	"chronik/actors/actortest/stage"
 	"chronik/actors/message"
-	"chronik/wal"
+	"chronik/wal/segment"
 	"chronik/wal/vfs"
 )
 
@@ -49,7 +49,7 @@ func TestScarceRoomGoesAtOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := segments.Append(wal.SegmentAppend{Group: 2, Delete: true}); err != nil {
+	if _, err := segments.Append(segment.SegmentAppend{Group: 2, Delete: true}); err != nil {
 		t.Fatal(err)
 	}
 	f := newFreer(p.Node, segments.Leaving())().(*freer)

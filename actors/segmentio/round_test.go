@@ -11,6 +11,7 @@ import (
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/wal"
+	"chronik/wal/segment"
 	"chronik/wal/vfs"
 )
 
@@ -50,7 +51,7 @@ func TestHurriesWhenBehind(t *testing.T) {
 	const left = 3
 	t.Chdir(t.TempDir())
 	disk := &watched{}
-	segments, err := wal.OpenSegments(disk, "segments")
+	segments, err := segment.OpenSegments(disk, "segments")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,8 +61,8 @@ func TestHurriesWhenBehind(t *testing.T) {
 	w := NewWriter(s.Node, segments)()
 	entry := wal.Entry{Index: 1, Term: 1, Data: batch.Build(batch.Params{}, []batch.Record{{Value: []byte("x")}})}
 	for g := range wal.GroupID(maxRound + left) {
-		s.Hand(w, &message.WriteSegment{Append: wal.SegmentAppend{
-			Group: g + 2, Name: "t-0", Checkpoint: []byte("x"), Entries: []wal.SegmentEntry{{Entry: entry}},
+		s.Hand(w, &message.WriteSegment{Append: segment.SegmentAppend{
+			Group: g + 2, Name: "t-0", Checkpoint: []byte("x"), Entries: []segment.SegmentEntry{{Entry: entry}},
 		}})
 	}
 	for round, want := range []struct{ own, beside int32 }{{0, maxRound}, {left, 0}} {

@@ -10,6 +10,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/message"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 const (
@@ -27,12 +28,12 @@ const (
 // damage to the replicas, and the checksums of intact segments.
 type Scrubber struct {
 	node    *actors.Node
-	reader  *wal.SegmentReader
+	reader  *segment.SegmentReader
 	pace    pace
 	groups  []wal.GroupID // still to come in this pass
 	group   wal.GroupID
-	left    []wal.SegmentInfo // still to come of the group
-	running *wal.Scrubbing
+	left    []segment.SegmentInfo // still to come of the group
+	running *segment.Scrubbing
 	began   time.Duration // when the pass began; before the first pass, when the actor did
 	first   bool          // the first pass has begun
 	under   bool          // a pass is under way
@@ -44,7 +45,7 @@ type Scrubber struct {
 type scrubOn struct{}
 
 // NewScrubber returns the producer of the scrubber.
-func NewScrubber(node *actors.Node, r *wal.SegmentReader) func() actor.Actor {
+func NewScrubber(node *actors.Node, r *segment.SegmentReader) func() actor.Actor {
 	return func() actor.Actor {
 		return &Scrubber{node: node, reader: r, pace: newPace(node.Env.Clock, node.Config().ScrubRate),
 			passes:  node.Metrics.GetOrCreateCounter("chronik_scrub_passes_total"),
@@ -163,7 +164,7 @@ func (s *Scrubber) found(ctx actor.Context, err error) {
 	report(ctx, s.node, s.group, damage)
 }
 
-func named(segs []wal.SegmentInfo, file string) bool {
+func named(segs []segment.SegmentInfo, file string) bool {
 	for i := range segs {
 		if segs[i].Has(file) {
 			return true
@@ -202,7 +203,7 @@ func (r *Reader) digest(ctx actor.Context, m *message.ReadEntries) {
 	d, err := r.reader.Digest(q.Group, q.Base)
 	if err != nil {
 		report(ctx, r.node, q.Group, err)
-		d = wal.Digest{}
+		d = segment.Digest{}
 	}
 	ctx.Send(m.To, &message.SegmentChunk{Group: q.Group, Token: q.Token, Digest: &d})
 }

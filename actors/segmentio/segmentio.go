@@ -12,6 +12,7 @@ import (
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // A round of the writer takes no further append when it has maxRound of them, or maxRoundBytes. Producers that
@@ -25,7 +26,7 @@ const (
 // one.
 type Writer struct {
 	node     *actors.Node
-	segments *wal.Segments
+	segments *segment.Segments
 	queue    []*message.WriteSegment
 	queued   bool
 	closed   bool
@@ -42,7 +43,7 @@ type flush struct{}
 var flushMessage = &flush{}
 
 // NewWriter returns the producer of the segment writer, which owns the segments from then on.
-func NewWriter(node *actors.Node, s *wal.Segments) func() actor.Actor {
+func NewWriter(node *actors.Node, s *segment.Segments) func() actor.Actor {
 	return func() actor.Actor {
 		return &Writer{node: node, segments: s, pace: newPace(node.Env.Clock, catchUpRate), throttle: newPace(node.Env.Clock, catchUpRate), yield: newYielding(catchUpRate)}
 	}
@@ -116,7 +117,7 @@ func (w *Writer) round(ctx actor.Context) {
 	if len(now) == 0 {
 		return
 	}
-	as := make([]wal.SegmentAppend, len(now))
+	as := make([]segment.SegmentAppend, len(now))
 	for i, m := range now {
 		as[i] = m.Append
 		if m.Checkpoint != nil {
@@ -180,7 +181,7 @@ func (w *Writer) settle(ctx actor.Context, o *owing) {
 	answerLater(ctx, w.node, rest, o.to, o.out)
 }
 
-func size(entries []wal.SegmentEntry) (n int) {
+func size(entries []segment.SegmentEntry) (n int) {
 	for i := range entries {
 		n += len(entries[i].Data)
 	}
@@ -200,7 +201,7 @@ func answerLater(ctx actor.Context, node *actors.Node, after time.Duration, to *
 // Reader is the actor of a segment reader.
 type Reader struct {
 	node     *actors.Node
-	reader   *wal.SegmentReader
+	reader   *segment.SegmentReader
 	workers  []*actor.PID
 	next     int
 	pace     *pace // for copies by peers, as is throttle; the children share both
@@ -210,12 +211,12 @@ type Reader struct {
 
 // NewReader returns the producer of a reader that distributes its work to n children. With n = 0 it
 // does the work itself.
-func NewReader(node *actors.Node, r *wal.SegmentReader, n int) func() actor.Actor {
+func NewReader(node *actors.Node, r *segment.SegmentReader, n int) func() actor.Actor {
 	own, throttle := newPace(node.Env.Clock, catchUpRate), newPace(node.Env.Clock, catchUpRate)
 	return newReader(node, r, n, &own, &throttle)
 }
 
-func newReader(node *actors.Node, r *wal.SegmentReader, n int, own, throttle *pace) func() actor.Actor {
+func newReader(node *actors.Node, r *segment.SegmentReader, n int, own, throttle *pace) func() actor.Actor {
 	return func() actor.Actor {
 		x := &Reader{node: node, reader: r, pace: own, throttle: throttle, yield: newYielding(catchUpRate)}
 		x.workers = make([]*actor.PID, n)
@@ -294,7 +295,7 @@ func (r *Reader) entries(ctx actor.Context, m *message.ReadEntries) {
 		return
 	}
 	out := &message.SegmentChunk{Group: q.Group, Token: q.Token}
-	c, err := r.reader.Entries(wal.CopyRange{Group: q.Group, From: q.Index, UpTo: q.UpTo, GoneTo: q.GoneTo, Offset: q.Offset, MaxBytes: min(max(q.MaxBytes, 1), maxCopy)})
+	c, err := r.reader.Entries(segment.CopyRange{Group: q.Group, From: q.Index, UpTo: q.UpTo, GoneTo: q.GoneTo, Offset: q.Offset, MaxBytes: min(max(q.MaxBytes, 1), maxCopy)})
 	if err == nil && c.Holes != nil && !q.Holes {
 		err = errors.New("the segments are compacted, which the requesting node's version does not support")
 	}

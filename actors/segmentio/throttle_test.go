@@ -13,6 +13,7 @@ import (
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // TestThrottleIsRaised: a copy with a throttle of almost nothing, or of nothing, continues soon after the
@@ -27,8 +28,8 @@ func TestThrottleIsRaised(t *testing.T) {
 		for i := range int64(2) { // the first burst passes without a pause
 			b := batch.Build(batch.Params{}, []batch.Record{{Value: make([]byte, paceBurst)}})
 			batch.Stamp(b, kafka.Offset(i), 1)
-			p.Hand(w, &message.WriteSegment{Owner: actor.NewPID("here", "replica"), Throttled: true, Append: wal.SegmentAppend{Group: 3, Name: "t-1", Hold: true, NextOffset: i,
-				Entries: []wal.SegmentEntry{{Entry: wal.Entry{Index: wal.Index(i + 1), Term: 1, Data: b}, BaseOffset: i, LastOffset: i}}}})
+			p.Hand(w, &message.WriteSegment{Owner: actor.NewPID("here", "replica"), Throttled: true, Append: segment.SegmentAppend{Group: 3, Name: "t-1", Hold: true, NextOffset: i,
+				Entries: []segment.SegmentEntry{{Entry: wal.Entry{Index: wal.Index(i + 1), Term: 1, Data: b}, BaseOffset: i, LastOffset: i}}}})
 			p.Hand(w, flushMessage)
 		}
 		if p.rest() == 0 || p.rest() > time.Second {
@@ -54,10 +55,10 @@ func TestRatesAreRaised(t *testing.T) {
 	cfg.CleanerRate, cfg.ScrubRate = 1, 1
 	p.Node.Config = func() *config.Broker { return &cfg }
 	c := NewCleaner(p.Node, "segments")().(*Cleaner)
-	s := NewScrubber(p.Node, wal.NewSegmentReader(p.Node.Env.FS, "segments"))().(*Scrubber)
+	s := NewScrubber(p.Node, segment.NewSegmentReader(p.Node.Env.FS, "segments"))().(*Scrubber)
 	p.Hand(s, &actor.Started{})
 	p.now += scrubAfter
-	p.Hand(c, &message.CleanSegments{Job: wal.CleanJob{Group: 2, UpTo: 256, SegmentBytes: 4 << 20, KeyBuffer: 1 << 20}})
+	p.Hand(c, &message.CleanSegments{Job: segment.CleanJob{Group: 2, UpTo: 256, SegmentBytes: 4 << 20, KeyBuffer: 1 << 20}})
 	work := map[string]func(){"compaction": func() { p.tell(c, &cleanOn{c.step}) }, "scrubbing": func() { p.tell(s, &scrubOn{}) }}
 	read := func() map[string]uint64 {
 		return map[string]uint64{"compaction": c.bytes.Get(), "scrubbing": s.bytes.Get()}

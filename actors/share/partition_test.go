@@ -13,7 +13,7 @@ import (
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
-	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // TestNobodyIsTurnedAway: a share-partition that has ended for lack of readers returns the messages that
@@ -130,7 +130,7 @@ func TestHoleBeforeTransaction(t *testing.T) {
 			}
 			to := message.ReplyTo{PID: s.Self(), Token: 7}
 			s.Hand(p, &message.ShareAcquire{ReplyTo: to, Member: "m", MaxBytes: 1, MaxRecords: 1})
-			s.Hand(p, &message.FetchReply{Answered: message.Answered{Token: stage.Sent[message.Fetch](s).Token}, Cold: &wal.ColdRange{}})
+			s.Hand(p, &message.FetchReply{Answered: message.Answered{Token: stage.Sent[message.Fetch](s).Token}, Cold: &segment.ColdRange{}})
 			s.Hand(p, &message.ColdRead{Answered: message.Answered{Token: stage.Sent[message.ReadCold](s).Token}})
 			if r := stage.Sent[message.ShareAcquireReply](s); r == nil || len(r.Acquired) > 0 {
 				t.Fatalf("acquired %+v", r)
@@ -138,7 +138,7 @@ func TestHoleBeforeTransaction(t *testing.T) {
 			told := func() bool {
 				for _, m := range s.Mail {
 					if f, ok := m.(*message.Fetch); ok {
-						s.Hand(p, &message.FetchReply{Answered: message.Answered{Token: f.Token}, Cold: &wal.ColdRange{}})
+						s.Hand(p, &message.FetchReply{Answered: message.Answered{Token: f.Token}, Cold: &segment.ColdRange{}})
 					}
 				}
 				return stage.Sent[message.ShareWatchReply](s) != nil

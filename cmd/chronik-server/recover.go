@@ -15,7 +15,7 @@ import (
 	"chronik/actors/metadata"
 	"chronik/actors/recovery"
 	"chronik/protocol/kafka"
-	"chronik/wal"
+	"chronik/wal/verify"
 	"chronik/wal/vfs"
 )
 
@@ -40,7 +40,7 @@ func recoverCommand() *cli.Command {
 		CustomHelpTemplate: recoverUsage,
 		SkipFlagParsing:    true, // options may follow DIR
 		Action: func(c *cli.Context) error {
-			var progress wal.Progress
+			var progress verify.Progress
 			if isTerminal(os.Stderr) {
 				progress = showProgress(os.Stderr)
 			}
@@ -49,7 +49,7 @@ func recoverCommand() *cli.Command {
 	}
 }
 
-func runRecover(fsys vfs.FS, args []string, progress wal.Progress, out io.Writer) error {
+func runRecover(fsys vfs.FS, args []string, progress verify.Progress, out io.Writer) error {
 	set := flag.NewFlagSet("recover", flag.ContinueOnError)
 	set.SetOutput(io.Discard)
 	accept := set.Bool("accept-data-loss", false, "")

@@ -15,6 +15,7 @@ import (
 
 	"chronik/actors/metadata"
 	"chronik/wal"
+	"chronik/wal/verify"
 	"chronik/wal/vfs"
 )
 
@@ -51,7 +52,7 @@ func verifyLogCommand() *cli.Command {
 type verification struct {
 	fs       vfs.FS
 	out, err io.Writer
-	progress wal.Progress
+	progress verify.Progress
 	dir      string
 	dump     string
 	records  bool
@@ -99,12 +100,12 @@ func (v *verification) run(args []string) error {
 	if err != nil {
 		return err
 	}
-	var r *wal.Report
+	var r *verify.Report
 	if v.json {
-		r, err = wal.Export(v.fs, v.dir, v.dump, v.progress, v.out)
+		r, err = verify.Export(v.fs, v.dir, v.dump, v.progress, v.out)
 	} else if v.dump != "" {
-		r, err = wal.Dump(v.fs, v.dir, v.dump, wal.DumpOptions{Records: v.records, Progress: v.progress}, v.out)
-	} else if r, err = wal.Verify(v.fs, v.dir, v.progress); err == nil {
+		r, err = verify.Dump(v.fs, v.dir, v.dump, verify.DumpOptions{Records: v.records, Progress: v.progress}, v.out)
+	} else if r, err = verify.Verify(v.fs, v.dir, v.progress); err == nil {
 		v.checkMetadata(r)
 		err = v.summary(r)
 	}
@@ -125,10 +126,10 @@ func (v *verification) run(args []string) error {
 
 // checkMetadata checks the snapshot of the metadata log, which covers the entries that are no longer in
 // the log.
-func (v *verification) checkMetadata(r *wal.Report) {
+func (v *verification) checkMetadata(r *verify.Report) {
 	name := path.Join(v.dir, metadata.SnapshotName)
 	problem := func(format string, args ...any) {
-		r.Problems = append(r.Problems, wal.Problem{File: name, Offset: -1, What: fmt.Sprintf(format, args...)})
+		r.Problems = append(r.Problems, verify.Problem{File: name, Offset: -1, What: fmt.Sprintf(format, args...)})
 	}
 	b, err := metadata.Load(vfs.ReadOnly(v.fs), v.dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -155,7 +156,7 @@ func (v *verification) checkMetadata(r *wal.Report) {
 }
 
 // summary prints the result for people.
-func (v *verification) summary(r *wal.Report) error {
+func (v *verification) summary(r *verify.Report) error {
 	w := tabwriter.NewWriter(v.out, 0, 8, 2, ' ', 0)
 	cluster := r.Format.ClusterID
 	if cluster == "" {
@@ -194,7 +195,7 @@ func (v *verification) summary(r *wal.Report) error {
 
 func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 
-func showProgress(w io.Writer) wal.Progress {
+func showProgress(w io.Writer) verify.Progress {
 	return func(done, total int64) {
 		fmt.Fprintf(w, "\r%3d %% of %d MB", 100*done/max(total, 1), total>>20)
 		if done >= total {

@@ -10,6 +10,7 @@ import (
 
 	"chronik/protocol/batch"
 	"chronik/wal"
+	"chronik/wal/verify"
 	"chronik/wal/vfs"
 )
 
@@ -58,7 +59,7 @@ func TestVerifyLog(t *testing.T) {
 			t.Errorf("%v: %v\n%s", args, err, out)
 		}
 	}
-	if _, _, err = verifyLog(dir, "--dump", "t-1"); !errors.Is(err, wal.ErrNoPartition) {
+	if _, _, err = verifyLog(dir, "--dump", "t-1"); !errors.Is(err, verify.ErrNoPartition) {
 		t.Errorf("no such partition: %v", err)
 	}
 	var wrong *usageError

@@ -45,21 +45,21 @@ func TestRollingUpgrade(t *testing.T) {
 	replace(current, c.Nodes[0])
 	c.refusedCommand(t, []string{"upgrade"}, "first release", "support only level 1: 2,3")
 	replace(current, c.Nodes[1:]...)
-	c.command(t, []string{"upgrade", "--dry-run"}, "cluster feature level: 1", "can be raised to 2")
+	c.command(t, []string{"upgrade", "--dry-run"}, "cluster feature level: 1", "can be raised to 3")
 	replace(old, c.Nodes[2], c.Nodes[0], c.Nodes[1])
 	replace(current, c.Nodes...)
-	c.command(t, []string{"upgrade", "--dry-run"}, "can be raised to 2")
+	c.command(t, []string{"upgrade", "--dry-run"}, "can be raised to 3")
 
 	// The command waits for all nodes, but kafka-features.sh relies on what they have registered.
 	absent, others := c.Nodes[2], &Cluster{Nodes: c.Nodes[:2]}
 	absent.stopped(t)
 	others.refusedCommand(t, []string{"upgrade"}, "unreachable nodes: 3")
-	raiseFeatureLevel(t, others.Addrs(), 2)
+	raiseFeatureLevel(t, others.Addrs(), 3)
 	absent.Program = old
 	absent.launch(t)
-	absent.WaitLine(t, "node 3 supports only feature level 1, but the cluster is at level 2", 30*time.Second)
+	absent.WaitLine(t, "node 3 supports only feature level 1, but the cluster is at level 3", 30*time.Second)
 	replace(current, absent)
-	c.command(t, []string{"upgrade"}, "cluster feature level: 2", "nothing to do")
+	c.command(t, []string{"upgrade"}, "cluster feature level: 3", "nothing to do")
 	load.Verify(t)
 
 	for _, n := range c.Nodes {
@@ -106,5 +106,5 @@ func TestFirstReleaseRefusesNewCluster(t *testing.T) {
 	n := StartStandalone(t)
 	CreateTopic(t, []string{n.Addr}, "new", 1, 1, nil)
 	n.Kill()
-	refusedByFirstRelease(t, n, "chronik.version=2")
+	refusedByFirstRelease(t, n, "chronik.version=3")
 }

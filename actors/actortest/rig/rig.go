@@ -19,6 +19,7 @@ import (
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // DataDir is the data directory of a node.
@@ -165,9 +166,9 @@ func (m *Machine) boot(e *env.Env, rt *actors.Runtime) error {
 	if err != nil {
 		return err
 	}
-	openSegments := wal.OpenSegmentsToMend
+	openSegments := segment.OpenSegmentsToMend
 	if m.rig.o.Nodes == 1 {
-		openSegments = wal.OpenSegments
+		openSegments = segment.OpenSegments
 	}
 	segments, err := openSegments(m.Disk, path.Join(DataDir, "segments"))
 	if err != nil {
@@ -186,9 +187,9 @@ func (m *Machine) boot(e *env.Env, rt *actors.Runtime) error {
 	node.View.SetBroker(spawn(actors.KindBroker, func() actor.Actor { return &stand{m} }))
 	node.WAL = spawn(actors.KindWAL, walwriter.New(node, log))
 	node.SegmentWriter = spawn(actors.KindSegmentWriter, segmentio.NewWriter(node, segments))
-	node.SegmentReader = spawn(actors.KindSegmentReader, segmentio.NewReader(node, wal.NewSegmentReader(m.Disk, path.Join(DataDir, "segments")), 0))
+	node.SegmentReader = spawn(actors.KindSegmentReader, segmentio.NewReader(node, segment.NewSegmentReader(m.Disk, path.Join(DataDir, "segments")), 0))
 	node.Cleaner = spawn(actors.KindCleaner, segmentio.NewCleaner(node, path.Join(DataDir, "segments")))
-	spawn(actors.KindCleaner, segmentio.NewScrubber(node, wal.NewSegmentReader(m.Disk, path.Join(DataDir, "segments"))))
+	spawn(actors.KindCleaner, segmentio.NewScrubber(node, segment.NewSegmentReader(m.Disk, path.Join(DataDir, "segments"))))
 	m.links = map[wal.ReplicaID]*actor.PID{}
 	for _, peer := range m.rig.Machines {
 		if peer != m {
@@ -217,7 +218,7 @@ func (m *Machine) link(to wal.ReplicaID) *actor.PID {
 
 func (m *Machine) nextToken() uint64 { m.incs += 1 << 32; return m.incs }
 
-func (m *Machine) bootGroups(spawn func(actors.Kind, func() actor.Actor) *actor.PID, recovery *wal.Recovery, segments *wal.Segments) error {
+func (m *Machine) bootGroups(spawn func(actors.Kind, func() actor.Actor) *actor.PID, recovery *wal.Recovery, segments *segment.Segments) error {
 	o, node := m.rig.o, m.Actors
 	im := *node.View.Image()
 	im.Nodes = map[kafka.NodeID]*cluster.Node{}

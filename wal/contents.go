@@ -1,0 +1,89 @@
+package wal
+
+import (
+	"maps"
+	"slices"
+
+	"chronik/wal/vfs"
+)
+
+// Contents is what the files of a log hold.
+type Contents struct {
+	Files  []FileReport // live ones, oldest first, then free ones
+	Torn   *Torn        // nil: the last round is whole
+	Groups map[GroupID]*StoredGroup
+}
+
+// FileReport is one file of the log. Generation 0: a free file.
+type FileReport struct {
+	Name       string
+	Generation uint64
+	Rounds     int64
+	Bytes      int64 // of rounds
+	Size       int64
+}
+
+// Torn is a last round that a crash cut short. It was never acknowledged.
+type Torn struct {
+	File   string
+	Offset int64
+	Bytes  int64
+}
+
+// StoredGroup is what the files hold of a group. Unlike in a GroupState, entries may be missing.
+type StoredGroup struct {
+	Birth     *Birth
+	HardState HardState
+	Base      Position
+	Entries   map[Index]Entry
+
+	log   *groupLog
+	id    GroupID
+	dir   string
+	names map[uint64]string // of the files, by generation
+}
+
+// Indexes returns the indexes of the entries, in order.
+func (g *StoredGroup) Indexes() []Index { return slices.Sorted(maps.Keys(g.Entries)) }
+
+// Round returns the file and the position of the round that has an entry.
+func (g *StoredGroup) Round(i Index) (file string, pos int64) {
+	return g.names[g.log.at[i].Gen], g.log.at[i].Pos
+}
+
+// State returns what Open would recover of the group, or a *CorruptionError.
+func (g *StoredGroup) State() (*GroupState, error) { return g.log.state(g.id, g.dir) }
+
+// Read reads the log in dir as Open would, and writes nothing. warn gets what Options.Logf would. After a
+// *CorruptionError the contents have the files that were found, and no groups.
+func Read(fsys vfs.FS, dir string, warn func(format string, args ...any)) (*Contents, error) {
+	l := &Log{fs: fsys, dir: dir, o: Options{Logf: warn}.withDefaults()}
+	defer func() { _ = l.Close() }() // nothing was written
+	c := &Contents{}
+	if err := l.openFiles(); err != nil {
+		return c, err
+	}
+	names := map[uint64]string{}
+	for _, f := range slices.Concat(l.files, l.free) {
+		c.Files = append(c.Files, FileReport{Name: f.name, Generation: f.Gen, Size: f.size})
+		names[f.Gen] = f.name
+	}
+	rec := &recovery{groups: map[GroupID]*groupLog{}}
+	rec.frameRead = func(f *file, bytes int64) {
+		r := &c.Files[slices.Index(l.files, f)]
+		r.Rounds++
+		r.Bytes += bytes
+	}
+	if _, err := l.replay(rec); err != nil {
+		return c, err
+	}
+	if rec.torn > 0 {
+		c.Torn = &Torn{rec.tornFile, rec.tornAt, rec.torn}
+	}
+	c.Groups = map[GroupID]*StoredGroup{}
+	for id, g := range rec.groups {
+		c.Groups[id] = &StoredGroup{Birth: g.birth, HardState: g.hs, Base: g.base, Entries: g.entries,
+			log: g, id: id, dir: dir, names: names}
+	}
+	return c, nil
+}

@@ -1,0 +1,166 @@
+package segment
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"sort"
+
+	"chronik/wal"
+)
+
+// Copied is a part of a group's segments for a peer: entries to be appended there in order. If the entries
+// that it asked for are gone, Entries is empty, and First is where the segments begin. If they come from a
+// compacted segment, Holes is set: its Last and NextOffset say what the entries, of which there may be none,
+// stand for.
+type Copied struct {
+	First       wal.Index
+	FirstOffset int64
+	Entries     []SegmentEntry
+	Holes       *Holes
+}
+
+// CopyRange is what a peer asks for: a group's entries between two indexes, at least one and about MaxBytes
+// of them. GoneTo is the value that the peer got when it started to copy. If tombstones or markers were
+// removed since then that the peer may have copied records before, it must start again.
+type CopyRange struct {
+	Group      wal.GroupID
+	From, UpTo wal.Index
+	GoneTo     wal.Index
+	MaxBytes   int
+	// Offset is the next offset that the peer needs. In compacted segments it is used instead of From, since
+	// a rebuilt index may have lower Raft indexes than the original one (IndexRestore).
+	Offset int64
+}
+
+// Entries reads a range for a peer. All entries come from one segment, and every batch is verified.
+func (r *SegmentReader) Entries(c CopyRange) (*Copied, error) {
+	st, err := readManifest(r.fs, r.groupDir(c.Group))
+	if err != nil {
+		return nil, err
+	}
+	if len(st.Segments) == 0 {
+		return nil, fmt.Errorf("group %d has no segments", c.Group)
+	}
+	first, err := r.firstIndex(c.Group, &st.Segments[0])
+	if err != nil {
+		return nil, err
+	}
+	if c.From < first || c.From > first && c.From <= st.GoneTo && c.GoneTo < st.GoneTo {
+		out := &Copied{First: first, FirstOffset: st.Segments[0].Base}
+		if st.GoneTo > 0 {
+			out.Holes = &Holes{GoneTo: st.GoneTo}
+		}
+		return out, nil
+	}
+	at, failed := 0, error(nil)
+	sort.Search(len(st.Segments), func(i int) bool {
+		x, err := r.firstIndex(c.Group, &st.Segments[i])
+		if err != nil {
+			failed = err
+			return true
+		}
+		if x <= c.From && i >= at {
+			at, first = i, x
+		}
+		return x > c.From
+	})
+	if failed != nil {
+		return nil, failed
+	}
+	return r.copySegment(&c, &st.Segments[at], st.GoneTo)
+}
+
+func (r *SegmentReader) firstIndex(g wal.GroupID, seg *SegmentInfo) (wal.Index, error) {
+	if seg.Compacted {
+		return seg.FirstIndex, nil
+	}
+	s, err := openFiles(r.fs, r.groupDir(g), seg.Base, seg.Generation, seg.Rows)
+	if err != nil {
+		return 0, err
+	}
+	defer s.close()
+	row, err := s.row(0)
+	return row.index, err
+}
+
+func (r *SegmentReader) copySegment(c *CopyRange, seg *SegmentInfo, gone wal.Index) (*Copied, error) {
+	s, err := openFiles(r.fs, r.groupDir(c.Group), seg.Base, seg.Generation, seg.Rows)
+	if err != nil {
+		return nil, err
+	}
+	defer s.close()
+	var failed error
+	begin := int64(sort.Search(int(seg.Rows), func(i int) bool {
+		row, err := s.row(int64(i))
+		if err != nil {
+			failed = err
+		}
+		return err != nil || row.index >= c.From
+	}))
+	if seg.Compacted {
+		if begin, _, err = s.find(c.Offset); errors.Is(err, io.EOF) {
+			begin, err = seg.Rows, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if failed != nil {
+		return nil, failed
+	}
+	out := &Copied{First: c.From, FirstOffset: seg.Base}
+	if seg.Compacted {
+		out.Holes = &Holes{Last: wal.Position{Index: min(seg.LastIndex, c.UpTo)}, NextOffset: seg.NextOffset, GoneTo: gone, Sealed: seg.Sealed && seg.LastIndex <= c.UpTo}
+	}
+	size, next, index := 0, seg.Base, c.From
+	for i := begin; i < seg.Rows; i++ {
+		row, err := s.row(i)
+		if err != nil {
+			return nil, err
+		}
+		if want := c.From + wal.Index(i-begin); row.index != want && !seg.Compacted {
+			return nil, &wal.CorruptionError{File: s.idxNamed, Offset: i * rowSize, What: fmt.Sprintf("found entry %d, expected %d", row.index, want)}
+		}
+		if seg.Compacted {
+			row.index = max(row.index, index)
+			index = row.index + 1
+		}
+		if row.index > c.UpTo {
+			if out.Holes != nil {
+				out.Holes.NextOffset, out.Holes.Sealed = next, false
+			}
+			break
+		}
+		if size >= c.MaxBytes {
+			if out.Holes != nil {
+				last := &out.Entries[len(out.Entries)-1]
+				out.Holes.Last, out.Holes.NextOffset, out.Holes.Sealed = wal.Position{last.Index, last.Term}, next, false
+			}
+			break
+		}
+		e := SegmentEntry{Entry: wal.Entry{Index: row.index, Term: row.term, Type: row.kind}, BaseOffset: row.base, LastOffset: row.last, MaxTimestamp: row.timestamp,
+			RowCRC: row.crc, Roll: seg.Sealed && i == seg.Rows-1}
+		if row.base >= 0 {
+			e.Data = make([]byte, row.length)
+			if n, err := s.log.ReadAt(e.Data, row.pos); n < len(e.Data) {
+				return nil, &wal.CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprint(err)}
+			}
+			if crc32.Checksum(e.Data, castagnoli) != row.crc {
+				return nil, &wal.CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf(
+					"checksum mismatch in the batch at offset %d", row.base)}
+			}
+		}
+		size += len(e.Data) + rowSize
+		next = max(next, row.last+1)
+		out.Entries = append(out.Entries, e)
+	}
+	if out.Holes != nil && seg.LastIndex > c.UpTo { // entries after c.UpTo may have been removed, too
+		out.Holes.NextOffset = next
+	}
+	if len(out.Entries) == 0 && (out.Holes == nil || out.Holes.Last.Index < c.From) {
+		return nil, fmt.Errorf("group %d: entry %d is not in segments yet", c.Group, c.From)
+	}
+	return out, nil
+}

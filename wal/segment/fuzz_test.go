@@ -1,0 +1,31 @@
+package segment
+
+import (
+	"errors"
+	"hash/crc32"
+	"testing"
+
+	"chronik/wal"
+	"chronik/wal/internal/disktest"
+	"chronik/wal/vfs"
+)
+
+// FuzzManifest reads arbitrary bytes as a manifest, with the checksum put right.
+func FuzzManifest(f *testing.F) {
+	disk := vfs.NewMem()
+	s := openSegments(f, disk)
+	feed := newFeed(2)
+	mustAppend(f, s, feed.append(feed.batch(1), feed.other(true), feed.batch(2)))
+	f.Add(disktest.Read(f, disk, "segments/2/manifest")[16:])
+	f.Fuzz(func(t *testing.T, b []byte) {
+		disk := vfs.NewMem()
+		head := append([]byte(manifestMagic), make([]byte, 8)...)
+		head[8] = manifestVersion
+		le.PutUint32(head[12:], crc32.Checksum(b, castagnoli))
+		disktest.Write(t, disk, "segments/2", manifestName, append(head, b...))
+		var damage *wal.CorruptionError
+		if _, err := OpenSegments(disk, "segments"); err != nil && !errors.As(err, &damage) {
+			t.Fatal(err)
+		}
+	})
+}

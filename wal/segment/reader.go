@@ -1,0 +1,253 @@
+package segment
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"path"
+	"slices"
+	"sort"
+	"strconv"
+
+	"chronik/wal"
+	"chronik/wal/vfs"
+)
+
+// SegmentReader reads segments. It keeps no state between calls, and several may work beside the writer,
+// because they read only what a manifest covers. Every batch is verified against its row in the index before
+// it is returned.
+type SegmentReader struct {
+	fs     vfs.FS
+	dir    string
+	buffer func(n int) []byte
+}
+
+// NewSegmentReader reads the segments below dir.
+func NewSegmentReader(fsys vfs.FS, dir string) *SegmentReader {
+	return &SegmentReader{fs: fsys, dir: dir, buffer: func(n int) []byte { return make([]byte, n) }}
+}
+
+// Into returns a reader whose Read puts batches into the n bytes that buffer returns.
+func (r *SegmentReader) Into(buffer func(n int) []byte) *SegmentReader {
+	return &SegmentReader{fs: r.fs, dir: r.dir, buffer: buffer}
+}
+
+// openSegment is one segment opened for reading.
+type openSegment struct {
+	log, idx       vfs.File
+	rows           int64
+	name, idxNamed string
+	near           []byte // the rows read last, from row nearAt on
+	nearAt         int64
+}
+
+func (r *SegmentReader) groupDir(g wal.GroupID) string {
+	return path.Join(r.dir, strconv.FormatUint(uint64(g), 10))
+}
+
+// replacedOften is how many times in a row a segment may be replaced between reading the manifest and opening
+// the files.
+const replacedOften = 5
+
+// open opens the segment of a range. If its files are gone, it opens the segment that replaces it in the
+// manifest. It returns io.EOF if retention has removed them all.
+func (r *SegmentReader) open(c *ColdRange) (*openSegment, error) {
+	dir := r.groupDir(c.Group)
+	s, err := openFiles(r.fs, dir, c.Base, c.Generation, c.Rows)
+	for range replacedOften {
+		if !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+		st, merr := readManifest(r.fs, dir)
+		if merr != nil {
+			return nil, merr
+		}
+		i := slices.IndexFunc(st.Segments, func(x SegmentInfo) bool { return x.NextOffset > c.From })
+		if i < 0 {
+			return nil, io.EOF
+		}
+		x := &st.Segments[i]
+		if x.Base == c.Base && x.Generation == c.Generation {
+			return nil, gone(path.Join(dir, logName(c.Base, c.Generation)), err) // the manifest still names it
+		}
+		s, err = openFiles(r.fs, dir, x.Base, x.Generation, x.Rows)
+	}
+	return s, err
+}
+
+func openFiles(fsys vfs.FS, dir string, base int64, generation uint32, rows int64) (*openSegment, error) {
+	s := &openSegment{rows: rows, name: path.Join(dir, logName(base, generation)), idxNamed: path.Join(dir, idxName(base, generation))}
+	var err error
+	if s.log, err = fsys.Open(s.name); err != nil {
+		return nil, err
+	}
+	if s.idx, err = fsys.Open(s.idxNamed); err != nil {
+		s.log.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *openSegment) close() { s.log.Close(); s.idx.Close() }
+
+// row reads a row. If rows are read in order, it fetches several at a time.
+func (s *openSegment) row(i int64) (row, error) {
+	if behind := s.nearAt + int64(len(s.near)/rowSize); i < s.nearAt || i >= behind {
+		n := rowSize
+		if i == behind {
+			n = int(min(scanRows, s.rows-i)) * rowSize
+		}
+		if cap(s.near) < n {
+			s.near = make([]byte, n)
+		}
+		got, err := s.idx.ReadAt(s.near[:n], i*rowSize)
+		s.near, s.nearAt = s.near[:got/rowSize*rowSize], i
+		if got < rowSize {
+			return row{}, &wal.CorruptionError{File: s.idxNamed, Offset: i * rowSize, What: fmt.Sprintf(
+				"short read of an index entry (%d of %d bytes): %v", got, rowSize, err)}
+		}
+	}
+	r, ok := decodeRow(s.near[(i-s.nearAt)*rowSize:])
+	if !ok {
+		return r, &wal.CorruptionError{File: s.idxNamed, Offset: i * rowSize, What: "checksum mismatch in an index entry"}
+	}
+	return r, nil
+}
+
+// dataRow finds the first row at or after i that has records.
+func (s *openSegment) dataRow(i int64) (int64, row, error) {
+	for ; i < s.rows; i++ {
+		r, err := s.row(i)
+		if err != nil || r.base >= 0 {
+			return i, r, err
+		}
+	}
+	return i, row{}, io.EOF
+}
+
+// find returns the first data row whose batch ends at or after an offset.
+func (s *openSegment) find(offset int64) (int64, row, error) {
+	var failed error
+	i := sort.Search(int(s.rows), func(i int) bool {
+		_, r, err := s.dataRow(int64(i))
+		if errors.Is(err, io.EOF) {
+			return true
+		}
+		if err != nil {
+			failed = err
+			return true
+		}
+		return r.last >= offset
+	})
+	if failed != nil {
+		return 0, row{}, failed
+	}
+	return s.dataRow(int64(i))
+}
+
+// none returns nil for io.EOF, and other errors as they are.
+func none(err error) error {
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
+// Read returns the batches of a range, each verified. After a *CorruptionError the data must not be served.
+func (r *SegmentReader) Read(c ColdRange) ([][]byte, error) {
+	s, err := r.open(&c)
+	if err != nil {
+		return nil, none(err)
+	}
+	defer s.close()
+	i, first, err := s.find(c.From)
+	if err != nil {
+		if errors.Is(err, io.EOF) {
+			err = nil
+		}
+		return nil, err
+	}
+	var rows []row
+	size := 0
+	for row := first; ; {
+		if row.base >= c.To || size+int(row.length) > c.MaxBytes && (len(rows) > 0 || !c.MinOne) {
+			break
+		}
+		rows = append(rows, row)
+		size += int(row.length)
+		if i, row, err = s.dataRow(i + 1); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	buf := r.buffer(size)
+	if n, err := s.log.ReadAt(buf, rows[0].pos); n < size {
+		return nil, &wal.CorruptionError{File: s.name, Offset: rows[0].pos, What: fmt.Sprintf("short read (%d of %d bytes): %v", n, size, err)}
+	}
+	var out [][]byte
+	for _, row := range rows {
+		b := buf[:row.length:row.length]
+		buf = buf[row.length:]
+		if crc32.Checksum(b, castagnoli) != row.crc {
+			return nil, &wal.CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf(
+				"checksum mismatch in the batch at offset %d", row.base)}
+		}
+		out = append(out, b)
+	}
+	return out, nil
+}
+
+// FindBatch returns the first batch of a range that may have a record at or after a timestamp, or nil.
+func (r *SegmentReader) FindBatch(c ColdRange, timestamp int64) ([]byte, error) {
+	s, err := r.open(&c)
+	if err != nil {
+		return nil, none(err)
+	}
+	defer s.close()
+	i, row, err := s.find(c.From)
+	for err == nil && row.base < c.To {
+		if row.timestamp >= timestamp {
+			b := make([]byte, row.length)
+			if n, err := s.log.ReadAt(b, row.pos); n < len(b) {
+				return nil, &wal.CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprint(err)}
+			}
+			if crc32.Checksum(b, castagnoli) != row.crc {
+				return nil, &wal.CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf(
+					"checksum mismatch in the batch at offset %d", row.base)}
+			}
+			return b, nil
+		}
+		i, row, err = s.dataRow(i + 1)
+	}
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return nil, err
+}
+
+// LargestTimestamp returns the largest timestamp of the batches that begin in a range, or -1 if there are
+// none.
+func (r *SegmentReader) LargestTimestamp(c ColdRange) (int64, error) {
+	s, err := r.open(&c)
+	if err != nil {
+		return -1, none(err)
+	}
+	defer s.close()
+	largest := int64(-1)
+	i, row, err := s.find(c.From)
+	for ; err == nil && row.base < c.To; i, row, err = s.dataRow(i + 1) {
+		if row.base >= c.From {
+			largest = max(largest, row.timestamp)
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return largest, err
+}

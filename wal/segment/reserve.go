@@ -1,0 +1,64 @@
+package segment
+
+import (
+	"errors"
+	"io/fs"
+	"path"
+	"syscall"
+)
+
+// reserveName is a file that only reserves disk space. On a full disk, old segments can be removed only after
+// a new manifest without them was written. The reserve is deleted to make room for that manifest, and created
+// again later. It is twice as large as the largest manifest.
+const (
+	reserveName  = "reserve"
+	leastReserve = 64 << 10
+)
+
+// manifestBound returns an upper bound on the size of a state's manifest, in bytes.
+func (st *SegmentState) manifestBound() int64 {
+	return int64(256 + len(st.Name) + len(st.Checkpoint) + 128*len(st.Segments))
+}
+
+// needReserve enlarges the wanted reserve for a manifest that may have to be written on a full disk.
+func (s *Segments) needReserve(st *SegmentState) {
+	s.wanted = max(s.wanted, leastReserve, 2*st.manifestBound())
+}
+
+// keepReserve creates or enlarges the reserve, if there is room for it.
+func (s *Segments) keepReserve() error {
+	if s.wanted = max(s.wanted, leastReserve); s.reserved >= s.wanted {
+		return nil
+	}
+	name := path.Join(s.dir, reserveName)
+	f, err := s.fs.Open(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		f, err = s.fs.Create(name)
+	}
+	if err == nil {
+		defer f.Close()
+		if s.reserved, err = f.Size(); err == nil && s.reserved < s.wanted {
+			err = f.Allocate(2 * s.wanted) // so that it seldom has to grow
+		}
+	}
+	if err == nil {
+		s.reserved, err = f.Size()
+	}
+	if errors.Is(err, syscall.ENOSPC) {
+		err = nil // it keeps its size
+	}
+	return err
+}
+
+// spendReserve deletes the reserve to make room. ok is false if there was none.
+func (s *Segments) spendReserve() (ok bool, err error) {
+	if s.reserved == 0 {
+		return false, nil
+	}
+	s.reserved = 0
+	err = s.fs.Remove(path.Join(s.dir, reserveName))
+	if errors.Is(err, fs.ErrNotExist) { // somebody has already deleted it to make room
+		return false, nil
+	}
+	return true, err
+}

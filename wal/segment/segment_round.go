@@ -1,0 +1,363 @@
+package segment
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"syscall"
+
+	"chronik/wal"
+	"chronik/wal/vfs"
+	"chronik/wal/vfs/failpoint"
+)
+
+// Append is AppendAll for one group.
+func (s *Segments) Append(a SegmentAppend) (SegmentResult, error) {
+	res, errs, err := s.AppendAll([]SegmentAppend{a}, false)
+	if err != nil {
+		return SegmentResult{}, err
+	}
+	return res[0], errs[0]
+}
+
+// appending is one append of a round.
+type appending struct {
+	p       *partition
+	next    SegmentState
+	promise bool // replace the manifest
+	dropped []SegmentInfo
+}
+
+// file returns the name of the file to replace once the data is synced: the manifest, copyName, or "" for
+// neither.
+func (x *appending) file() string {
+	switch {
+	case x.promise:
+		return manifestName
+	case len(x.next.Checkpoint) > 0:
+		return copyName
+	}
+	return ""
+}
+
+// AppendAll moves committed entries of several groups into their open segments, syncs all of them together,
+// and replaces the manifests, with the checkpoints that belong to the last entries. There must be only one
+// append per group. errs has nil or an ENOSPC for each append; after an ENOSPC its manifest is unchanged, and
+// it may be tried again. err is fatal for the process.
+//
+// With hurry, it writes for several groups at the same time. A device serves those most who have most in its
+// queue: segments then keep up with a busy log, whose syncs take longer.
+func (s *Segments) AppendAll(as []SegmentAppend, hurry bool) (res []SegmentResult, errs []error, err error) {
+	res, errs = make([]SegmentResult, len(as)), make([]error, len(as))
+	round := make([]*appending, len(as))
+	if err := s.makeDirs(as); err != nil {
+		return nil, nil, err
+	}
+	// fatal returns an error, unless it concerns only this append.
+	fatal := func(i int, err error) error {
+		if !errors.Is(err, syscall.ENOSPC) {
+			return err
+		}
+		round[i], errs[i] = nil, err
+		return nil
+	}
+	for i := range as {
+		if round[i], res[i], err = s.prepare(&as[i]); fatal(i, err) != nil {
+			return nil, nil, err
+		}
+	}
+	err = vfs.WriteAll(s.fs, len(as), hurry, func(i int) error {
+		if round[i] == nil {
+			return nil
+		}
+		return fatal(i, round[i].write(s.fs, &as[i]))
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := s.settle(round, errs); err != nil {
+		return nil, nil, err
+	}
+	s.keepOpen(round)
+	for i, x := range round {
+		if x == nil || errs[i] != nil || !x.promise {
+			continue
+		}
+		x.p.state = x.next
+		s.needReserve(&x.next)
+		res[i] = x.next.result()
+		if len(x.dropped) > 0 {
+			failpoint.Here(failpoint.BeforeSegmentsGo)
+		}
+		for _, seg := range x.dropped {
+			if err := s.remove(x.p, &seg); err != nil {
+				return nil, nil, err
+			}
+		}
+		if x.p.noted { // the manifest covers the copy, so it does no harm if the file reappears
+			x.p.noted = false
+			if err := s.fs.Remove(path.Join(x.p.dir, copyName)); err != nil {
+				return nil, nil, err
+			}
+		}
+	}
+	return res, errs, s.keepReserve()
+}
+
+// makeDirs creates the directories of new groups together, since there may be thousands.
+func (s *Segments) makeDirs(as []SegmentAppend) error {
+	var dirs []string
+	for i := range as {
+		if a := &as[i]; s.groups[a.Group] == nil && !a.Delete {
+			dirs = append(dirs, s.dirOf(a.Group))
+		}
+	}
+	if err := vfs.MakeDirs(s.fs, dirs); !errors.Is(err, syscall.ENOSPC) { // prepare finds out which groups have no room
+		return err
+	}
+	return nil
+}
+
+func (s *Segments) dirOf(g wal.GroupID) string {
+	return path.Join(s.dir, strconv.FormatUint(uint64(g), 10))
+}
+
+// prepare does the part of an append that concerns other groups, too. Appends that need no sync are completed
+// here; then x is nil.
+func (s *Segments) prepare(a *SegmentAppend) (x *appending, res SegmentResult, err error) {
+	dir, p := s.dirOf(a.Group), s.groups[a.Group]
+	if a.Delete {
+		return nil, res, s.delete(a.Group, dir)
+	}
+	if p == nil {
+		if err = s.fs.MkdirAll(dir); err != nil {
+			return nil, res, err
+		}
+		s.moved = true // the directory may exist with files from an earlier process, and not be durable
+		p = &partition{dir: dir, unnamed: true}
+		if _, err := s.fs.Stat(path.Join(dir, copyName)); err == nil { // beside a damaged manifest
+			p.noted = true
+			if err = p.forgetCopy(s.fs); err != nil {
+				return nil, res, err
+			}
+		}
+		s.groups[a.Group] = p
+	}
+	if a.Revert {
+		p.closeFiles()
+		p.held, p.obsolete = nil, nil
+		if err = p.forgetCopy(s.fs); err != nil {
+			return nil, res, err
+		}
+		_, err = p.clean(s.fs, nil, nil, nil)
+		s.left = true
+		return nil, p.state.result(), err
+	}
+	x = &appending{p: p, promise: !a.Hold}
+	held := p.held
+	if x.next, err = p.next(s.fs, a); err == nil && a.Restart && held != nil {
+		err = s.removeHeld(p, held)
+	}
+	if err != nil {
+		return nil, res, err
+	}
+	return x, res, nil
+}
+
+// write writes an append's data to files, without syncing them. It touches nothing but its own group.
+func (x *appending) write(fsys vfs.FS, a *SegmentAppend) (err error) {
+	p, aborted := x.p, a.Aborted
+	for from := 0; from < len(a.Entries); {
+		to := from
+		for to < len(a.Entries) && !a.Entries[to].Roll {
+			to++
+		}
+		if err = p.append(fsys, &x.next, a.Entries[from:min(to+1, len(a.Entries))], a.NextOffset, a.Holes != nil); err == nil {
+			n := txnsBelow(aborted, x.next.NextOffset)
+			err = p.appendTxns(fsys, &x.next.Segments[len(x.next.Segments)-1], aborted[:n])
+			aborted = aborted[n:]
+		}
+		if err != nil {
+			p.closeFiles()
+			return err
+		}
+		from = to + 1
+	}
+	if len(aborted) > 0 {
+		panic(fmt.Sprintf("BUG: %s: the abort marker at offset %d is not among what is appended", a.Name, aborted[0].Last))
+	}
+	if err = p.leave(fsys, &x.next, a); err != nil {
+		return err
+	}
+	if a.Hold {
+		p.held = &x.next
+		return nil
+	}
+	x.dropped = append(p.obsolete, x.next.dropBelow(a.LogStart)...)
+	p.held, p.obsolete = nil, nil
+	return nil
+}
+
+func (st *SegmentState) result() SegmentResult {
+	return SegmentResult{Last: st.Last, Segments: st.Segments, CleanedTo: st.CleanedTo}
+}
+
+// replaced returns the segments that the compaction read and that still exist, the new ones that replace
+// them, and the later ones, which stay. If the log start has passed some of the old segments meanwhile, new
+// segments that lie wholly below the first remaining one are left out. A new one that reaches across its base
+// is used: nobody reads what it has below the log start, and it is removed with the rest. left is empty if
+// the segments have changed in another way.
+func (st *SegmentState) replaced(c *Cleaned) (left, come, stay []SegmentInfo) {
+	if len(c.Old) == 0 || len(st.Segments) == 0 { // there was nothing to do
+		return nil, nil, st.Segments
+	}
+	i := slices.Index(c.Old, st.Segments[0])
+	if i < 0 {
+		return nil, nil, nil
+	}
+	if left = c.Old[i:]; len(left) > len(st.Segments) || !slices.Equal(left, st.Segments[:len(left)]) {
+		return nil, nil, nil
+	}
+	below := 0
+	for below < len(c.New) && c.New[below].NextOffset <= left[0].Base {
+		below++
+	}
+	return left, c.New[below:], st.Segments[len(left):]
+}
+
+// Replace puts the result of a compaction into force, in place of those segments that it read and that still
+// exist. If ok is false, the group's segments have changed in another way: nothing happened, and the
+// compaction must be abandoned.
+func (s *Segments) Replace(c *Cleaned) (res SegmentResult, ok bool, err error) {
+	p := s.groups[c.Group]
+	if p == nil || p.held != nil {
+		return res, false, nil
+	}
+	left, come, stay := p.state.replaced(c)
+	if len(left) == 0 && len(c.Old) > 0 {
+		return res, false, nil
+	}
+	for i := range come {
+		for _, f := range come[i].all() {
+			if have, err := s.fs.Stat(path.Join(p.dir, f.name)); err != nil || have < f.size {
+				return res, false, nil // reverting a copy has removed them as leftovers
+			}
+		}
+	}
+	next := p.state
+	next.Segments = slices.Concat(come, stay)
+	next.Generation, next.CleanedTo = max(next.Generation, c.Generation), c.CleanedTo
+	// Markers are not removed in order, and a copy from a replica that had removed more may have raised
+	// GoneTo. Peers that know this value must notice the new removals, too, so it always increases.
+	if c.GoneTo > 0 {
+		next.GoneTo = max(next.GoneTo+1, c.GoneTo)
+	}
+	failpoint.Here(failpoint.Compacted)
+	f, err := writeManifest(s.fs, p.dir, manifestName, &next)
+	if err == nil {
+		err = f.Sync()
+		f.Close()
+	}
+	if errors.Is(err, syscall.ENOSPC) {
+		return res, false, nil
+	}
+	name := path.Join(p.dir, manifestName)
+	if err == nil {
+		err = s.fs.Rename(name+".new", name)
+	}
+	if err == nil {
+		err = s.fs.SyncDir(p.dir)
+	}
+	if err != nil { // even ENOSPC is fatal here, since the new manifest may be in force
+		return res, false, err
+	}
+	p.state = next
+	failpoint.Here(failpoint.CompactedPromised)
+	for _, seg := range slices.Concat(left, c.New[:len(c.New)-len(come)]) {
+		if err := s.remove(p, &seg); err != nil {
+			return res, false, err
+		}
+	}
+	return next.result(), true, nil
+}
+
+// manifest writes an append's manifest. If it drops segments, it may use the reserve on a full disk.
+func (s *Segments) manifest(x *appending, name string) (vfs.File, error) {
+	f, err := writeManifest(s.fs, x.p.dir, name, &x.next)
+	if !errors.Is(err, syscall.ENOSPC) || len(x.dropped) == 0 {
+		return f, err
+	}
+	if spent, failed := s.spendReserve(); !spent || failed != nil {
+		return nil, cmp.Or(failed, err)
+	}
+	return writeManifest(s.fs, x.p.dir, name, &x.next)
+}
+
+// settle makes a round durable in two steps, each of which costs the file system one commit of its
+// journal, however many groups there are: first the written bytes and, beside the old manifests, the new
+// ones; then the renames that put these into force. A manifest without its bytes is never in force, since
+// the rename comes after their sync.
+func (s *Segments) settle(round []*appending, errs []error) error {
+	var files, manifests []vfs.File
+	var dirs, names []string
+	var groups []*partition
+	closeAll := func() {
+		for _, f := range manifests {
+			f.Close()
+		}
+	}
+	for i, x := range round {
+		if x == nil {
+			continue
+		}
+		files, groups = append(files, x.p.unsynced()...), append(groups, x.p)
+		name := x.file()
+		if name == "" {
+			continue
+		}
+		f, err := s.manifest(x, name)
+		if errors.Is(err, syscall.ENOSPC) {
+			errs[i] = err
+			continue
+		}
+		if err != nil {
+			closeAll()
+			return err
+		}
+		manifests = append(manifests, f)
+		dirs, names = append(dirs, x.p.dir), append(names, path.Join(x.p.dir, name))
+		x.p.noted = x.p.noted || name == copyName
+	}
+	failpoint.Here(failpoint.SegmentWritten)
+	err := vfs.SyncAll(s.fs, append(files, manifests...))
+	closeAll()
+	if err == nil {
+		err = syncNames(s.fs, groups...)
+	}
+	if err != nil {
+		return err
+	}
+	failpoint.Here(failpoint.ManifestsWritten)
+	for i, x := range round {
+		if x == nil {
+			continue
+		}
+		x.p.synced()
+		if errs[i] != nil {
+			x.p.closeFiles()
+		}
+	}
+	for _, name := range names {
+		if err := s.fs.Rename(name+".new", name); err != nil {
+			return err
+		}
+	}
+	failpoint.Here(failpoint.ManifestsRenamed)
+	if s.moved {
+		dirs, s.moved = append(dirs, s.dir), false
+	}
+	return vfs.SyncDirs(s.fs, dirs)
+}

@@ -1,0 +1,113 @@
+package segment
+
+import (
+	"errors"
+	"reflect"
+	"strings"
+	"syscall"
+	"testing"
+
+	"chronik/wal"
+	"chronik/wal/vfs"
+)
+
+// cramped is the real disk, on which only the first batch of a write fits into the files whose names begin with dir.
+// On vfs.Faults, groups would be written one after the other.
+type (
+	cramped struct {
+		vfs.OS
+		dir *string // "": there is room for all
+	}
+	crampedFile struct {
+		vfs.File
+		name string
+		dir  *string
+	}
+)
+
+func (c cramped) Create(name string) (vfs.File, error) {
+	f, err := c.OS.Create(name)
+	if !strings.HasSuffix(name, ".log") {
+		return f, err
+	}
+	return crampedFile{f, name, c.dir}, err
+}
+
+func (f crampedFile) WriteV(parts [][]byte, off int64) error {
+	if *f.dir == "" || !strings.HasPrefix(f.name, *f.dir) {
+		return f.File.WriteV(parts, off)
+	}
+	return errors.Join(f.File.WriteV(parts[:1], off), syscall.ENOSPC)
+}
+
+// hurried returns twelve groups, and a function that makes the next append for each.
+func hurried() (feeds []*feed, next func() []SegmentAppend) {
+	for g := range wal.GroupID(12) {
+		feeds = append(feeds, newFeed(g+2))
+	}
+	return feeds, func() (as []SegmentAppend) {
+		for i, f := range feeds {
+			as = append(as, f.append(f.batch(1+20*i), f.other(i%2 == 0), f.batch(3)))
+		}
+		return as
+	}
+}
+
+// haveAll checks that a start on the real disk finds all batches of the groups.
+func haveAll(t *testing.T, feeds []*feed) {
+	t.Helper()
+	s := openSegments(t, vfs.OS{})
+	defer s.Close()
+	for _, f := range feeds {
+		if got, err := readGroup(vfs.OS{}, f.group, s.Groups()[f.group]); err != nil || !reflect.DeepEqual(got, f.batches) {
+			t.Errorf("%s has %d batches of %d, or others: %v", f.name, len(got), len(f.batches), err)
+		}
+	}
+}
+
+// TestHurry: groups that are written at the same time, which happens on a real disk only, each get their own
+// batches.
+func TestHurry(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := openSegments(t, vfs.OS{})
+	feeds, next := hurried()
+	for range 3 {
+		if _, errs, err := s.AppendAll(next(), true); err != nil || errors.Join(errs...) != nil {
+			t.Fatal(errs, err)
+		}
+	}
+	s.Close()
+	haveAll(t, feeds)
+}
+
+// TestHurryOnFullDisk: of groups that are written at the same time, only those fail that find no room, and their
+// appends can be repeated.
+func TestHurryOnFullDisk(t *testing.T) {
+	t.Chdir(t.TempDir())
+	full := "segments/1" // groups 10 to 13
+	s := openSegments(t, cramped{dir: &full})
+	feeds, next := hurried()
+	as := next()
+	_, errs, err := s.AppendAll(as, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var again []SegmentAppend
+	for i, a := range as {
+		fits := a.Group < 10
+		if fits && errs[i] != nil || !fits && !errors.Is(errs[i], syscall.ENOSPC) {
+			t.Fatalf("group %d: %v", a.Group, errs[i])
+		}
+		if !fits {
+			again = append(again, a)
+		}
+	}
+	full = ""
+	for _, as := range [][]SegmentAppend{again, next()} {
+		if _, errs, err := s.AppendAll(as, true); err != nil || errors.Join(errs...) != nil {
+			t.Fatal(errs, err)
+		}
+	}
+	s.Close()
+	haveAll(t, feeds)
+}
