@@ -93,6 +93,11 @@ tasks:
     cmds:
       - CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-all} CHRONIK_SUITE=benchmark go test -count=1 -timeout 2h -run '^TestBench$' -v ./cmd/e2e
 
+  bench:console:
+    desc: the console with 5,000 topics and groups - the time of each page, and its idle cost against --console off (three minutes)
+    cmds:
+      - CHRONIK_SUITE=benchmark go test -count=1 -timeout 20m -run TestLargeCluster -v ./cmd/chronik-server/console
+
   figures:
     desc: measures what a cluster promises under faults and at rest; writes the table in performance.md, and fails when a goal is missed (half an hour)
     cmds:

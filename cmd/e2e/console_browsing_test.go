@@ -1,8 +1,10 @@
 package e2e
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"syscall"
@@ -11,6 +13,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+	"github.com/go-jose/go-jose/v4"
+	"github.com/go-jose/go-jose/v4/jwt"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors/actortest/pki"
@@ -24,7 +28,8 @@ func TestConsoleBrowsing(t *testing.T) {
 	b := openBrowser(t)
 	n := StartStandalone(t, "--config", pki.File(t, []byte("offsets.topic.num.partitions=1\n"+
 		"transaction.state.log.num.partitions=1\nshare.coordinator.state.topic.num.partitions=1\n"+
-		"group.streams.initial.rebalance.delay.ms=0\n")))
+		"group.streams.initial.rebalance.delay.ms=0\n"+
+		"group.share.min.heartbeat.interval.ms=200\ngroup.share.heartbeat.interval.ms=200\n")))
 	c := commandLine{T: t, addrs: []string{n.Addr}}
 	b.do(chromedp.Navigate("http://" + n.metricsAddr() + "/"))
 	b.sees("The node is up")
@@ -54,6 +59,31 @@ func TestConsoleBrowsing(t *testing.T) {
 	b.do(chromedp.Navigate("http://" + n.metricsAddr() + "/"))
 	b.sees("No way to log in", "SCRAM-SHA-512")
 	b.fits("no-login")
+	b.logInWithToken()
+}
+
+func (b *browser) logInWithToken() {
+	key := jose.JSONWebKey{Key: pki.NewCA(b.t).Key, KeyID: "1"}
+	keys, keysErr := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{key.Public()}})
+	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: key}, nil)
+	if err = cmp.Or(err, keysErr); err != nil {
+		b.t.Fatal(err)
+	}
+	token, err := jwt.Signed(signer).Claims(jwt.Claims{Issuer: "idp", Subject: "ann", Audience: []string{"kafka"},
+		Expiry: jwt.NewNumericDate(time.Now().Add(time.Hour))}).Serialize()
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	n := StartStandalone(b.t, "--config", pki.File(b.t, []byte("listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT\n"+
+		"sasl.enabled.mechanisms=OAUTHBEARER\nsasl.oauthbearer.expected.issuer=idp\n"+
+		"sasl.oauthbearer.expected.audience=kafka\nsasl.oauthbearer.jwks.endpoint.url=file://"+pki.File(b.t, keys)+"\n")))
+	b.do(chromedp.Navigate("http://" + n.metricsAddr() + "/"))
+	b.enter("oauth_token", hostileHTML)
+	b.click("Log in")
+	b.sees("not a signed JWT")
+	b.enter("oauth_token", token)
+	b.click("Log in")
+	b.sees("ann", "The node is up")
 }
 
 // useKeyboard creates the topic events with one record, and opens that.
@@ -145,7 +175,7 @@ func (b *browser) seeGroupTypes(c commandLine) {
 	b.sees("client-streams", "jobs 0", "Rebalances")
 	b.fits("streams-group")
 	b.open("/group?id=share")
-	b.sees("client-share", "jobs 0")
+	b.sees("client-share", "jobs 0", "Rebalances", "joined")
 	leave()
 	c.pipe("a\nb\nc\n", "topic produce jobs")
 	b.click("Reset offsets")

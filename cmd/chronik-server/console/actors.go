@@ -24,7 +24,7 @@ const (
 type busyActor struct {
 	Node int32  `json:"node"`
 	Kind string `json:"kind"`
-	// Name is a replica's partition, a connection's client id and address, or else the actor's type.
+	// Name is a replica's partition, a connection's client id and address, a link's peer, or else the actor's type.
 	Name string `json:"name"`
 	// Topic and Partition are set for a partition's replica.
 	Topic     string `json:"topic,omitempty"`
@@ -80,6 +80,11 @@ func (in *inspector) name(seen []actors.Activity, took time.Duration) []busyActo
 				a := byID[pid.Id]
 				a.Name, a.Topic, a.Partition = fmt.Sprintf("%s-%d", t.Name, p.Index), t.Name, int32(p.Index)
 			}
+		}
+	}
+	for _, n := range view.Image().Nodes {
+		if pid := in.node.Link(n.Replica); pid != nil && byID[pid.Id] != nil {
+			byID[pid.Id].Name = fmt.Sprintf("link to node %d", n.ID)
 		}
 	}
 	for a, future := range asked {

@@ -104,12 +104,10 @@ func (c *call) describeGroup() (out groupView, err error) {
 		return out, err
 	}
 	out.Members, out.Offsets = slice(d.Members, out.Page), slice(d.Offsets, out.Page)
-	if d.Type != "share" {
-		c.optional(map[string]func(context.Context) error{"rebalances": func(ctx context.Context) (err error) {
-			out.History, err = c.history(ctx, d.Group)
-			return err
-		}})
-	}
+	c.optional(map[string]func(context.Context) error{"rebalances": func(ctx context.Context) (err error) {
+		out.History, err = c.history(ctx, d.Group)
+		return err
+	}})
 	out.partial = c.partial()
 	return out, nil
 }

@@ -1,12 +1,12 @@
-import {badge, count, heading, listing, muted, searchBox, tabs, time} from './ui.js';
+import {badge, count, h, heading, listing, muted, searchBox, tabs, time} from './ui.js';
 
 export function clientsPage(view) {
   return [heading('Clients', searchBox(view, 'Search clients')), listing(view, '/clients', [
     ['Client id', c => c.client_id || muted('none')],
     ['Software', c => c.software || muted('unknown')],
-    ['Principal', c => c.principal],
+    ['Principal', c => c.principal, 'optional'],
     ['Address', c => c.address],
-    ['Listener', c => c.listener],
+    ['Listener', c => c.listener, 'optional'],
     ['Node', c => c.node, 'number'],
     ['Connections', c => count(c.connections), 'number'],
   ], () => 'No clients to show.')];
@@ -21,7 +21,7 @@ const lists = new Map(Object.entries({
     ['Principal', a => a.principal],
     ['Permission', a => badge(a.permission, a.permission.toLowerCase() === 'allow' ? 'ok' : 'critical')],
     ['Operation', a => a.operation],
-    ['Resource', a => [muted(`${a.resourceType} `), a.name]],
+    ['Resource', a => [muted(`${a.resourceType} `), a.name], 'wrap'],
     ['Pattern', a => a.patternType],
     ['Host', a => a.host],
   ], data => data.enforced ? 'No ACLs. Add one with: chronik-server acl add' :
@@ -31,12 +31,12 @@ const lists = new Map(Object.entries({
     ['Limits', q => Object.entries(q.values).map(([name, value]) => badge(`${name} ${count(value)}`)), 'wrap'],
   ], () => 'No quotas. Set one with: chronik-server quota set'],
   denials: [[
-    ['Last', d => time(d.last)],
+    ['Last', d => time(d.last), 'optional'],
     ['Principal', d => d.principal],
-    ['Operation', d => d.operation],
-    ['Resource', d => [muted(`${d.resourceType} `), d.name]],
-    ['Client', d => [d.clientId, muted(` ${d.host}`)]],
-    ['Reason', d => d.reason],
+    ['Operation', d => [d.operation, h('div.muted.optional', `${d.api} on node ${d.node}`)]],
+    ['Resource', d => [muted(`${d.resourceType} `), d.name], 'wrap'],
+    ['Client', d => [d.clientId, h('div.muted', d.host)]],
+    ['Reason', d => d.reason, 'wrap'],
     ['Count', d => count(d.count), 'number'],
   ], () => 'No request was denied recently.'],
 }));

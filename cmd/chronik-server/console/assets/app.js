@@ -6,7 +6,8 @@ import {groupPage, groupsPage} from './groups.js';
 import {insidePage} from './inside.js';
 import {overviewPage} from './overview.js';
 import {topicPage, topicsPage} from './topics.js';
-import {badge, button, empty, failure, field, fill, form, h, heading, input, link, muted, notice, redraw} from './ui.js';
+import {badge, button, empty, failure, field, fill, form, h, heading, input, link, muted, notice, redraw, toast}
+  from './ui.js';
 
 const sections = {Overview: '/', Topics: '/topics', Groups: '/groups', Clients: '/clients', Access: '/access',
   Inside: '/inside'};
@@ -52,6 +53,7 @@ function loginPage() {
 async function logOut() {
   await api('DELETE', '/session').catch(failure);
   setToken(null);
+  toast('');
   await start();
 }
 

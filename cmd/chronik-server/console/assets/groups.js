@@ -60,7 +60,8 @@ function assignment(member) {
 function timeline(history) {
   if (history.rebalances.length === 0) return empty(`No rebalances since ${time(history.since)}.`);
   const outcome = e => e.took_ms === -1 ? 'in progress' :
-    `took ${duration(e.took_ms / 1000)} · epoch ${e.epoch} · ${plural(e.members, 'member')}`;
+    `${e.took_ms < 0 ? 'duration unknown' : `took ${e.took_ms ? duration(e.took_ms / 1000) : 'under 1 ms'}`} · ` +
+    `epoch ${e.epoch} · ${plural(e.members, 'member')}`;
   return h('ol.timeline', history.rebalances.toReversed().map(e => h(e.took_ms === -1 ? 'li.warning' : 'li',
     h('div', e.why), (e.also ?? []).map(text => h('div', `and ${text}`)),
     e.left_out > 0 && h('div', `and ${e.left_out} more`), muted(`${time(e.began)} · ${outcome(e)}`))));
@@ -98,15 +99,15 @@ export function groupPage(view) {
           'Lag in time': duration(g.lag_seconds)}),
         lag,
         card('Members', table([
-          ['Client', m => m.client_id], ['Host', m => m.host.replace(/^\//, '')],
-          ['Member', m => m.instance_id || m.id], ['Assignment', assignment, 'wrap'],
+          ['Client', m => m.client_id], ['Host', m => m.host.replace(/^\//, ''), 'optional'],
+          ['Member', m => m.instance_id || m.id, 'optional'], ['Assignment', assignment, 'wrap'],
         ], g.members, g.member_count ? 'The members are on earlier pages.' : 'No consumer is connected.')),
         card('Offsets', table([
           ['Topic', o => topicLink(o.topic)],
           ['Partition', o => o.partition, 'number'],
           ['Offset', o => o.offset < 0 ? count(o.offset) :
             link('/topic', {name: o.topic, partition: o.partition, from: o.offset}, count(o.offset)), 'number'],
-          ['End offset', o => count(o.end_offset), 'number'],
+          ['End offset', o => count(o.end_offset), 'number.optional'],
           ['Lag', o => count(o.lag), 'number'],
           ['Lag in time', o => duration(o.lag_seconds), 'number'],
         ], g.offsets, 'No committed offsets.'), pager(view, g)),

@@ -52,7 +52,7 @@ function latencyTab(view) {
     const total = sum(n.stages, s => s.mean) || 1;
     return card(`Node ${n.node} · ${plural(n.samples, 'sample')}`, table([
       ['Stage', s => stages[s.name][0]],
-      ['Share of the mean', s => [h('progress', {max: total, value: s.mean}), ` ${Math.round(100 * s.mean / total)} %`]],
+      ['Share of the time', s => [h('progress', {max: total, value: s.mean}), ` ${Math.round(100 * s.mean / total)} %`]],
       ['p50', s => duration(s.p50), 'number'],
       ['p99', s => duration(s.p99), 'number'],
       ['Covers', s => muted(stages[s.name][1]), 'optional'],
@@ -87,9 +87,9 @@ function reassignmentsTab(view) {
     ['Replicas', r => r.replicas.map(node => {
       if (r.adding.includes(node)) return badge(`${node} · joining`, 'ok');
       return r.removing.includes(node) ? badge(`${node} · leaving`, 'warning') : badge(node);
-    })],
+    }), 'wrap'],
     ['Copied', r => [h('progress', {max: r.size_bytes || 1, value: r.copied_bytes}),
-      ` ${bytes(r.copied_bytes)} of ${bytes(r.size_bytes)}`]],
+      ` ${bytes(r.copied_bytes)} of ${bytes(r.size_bytes)}`], 'wrap'],
   ], data.items, 'No partition is being moved.'), pager(view, data)));
 }
 

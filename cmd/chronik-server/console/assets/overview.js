@@ -1,24 +1,26 @@
 import {chart} from './chart.js';
-import {badge, bytes, card, count, duration, h, heading, live, muted, notice, plural, rate, table, tiles, time}
+import {badge, bytes, card, count, duration, fill, h, heading, live, muted, notice, plural, rate, table, tiles, time}
   from './ui.js';
 
 const nodeColumns = controller => [
   ['Node', n => n.id],
   ['State', n => [n.online ? badge('up', 'ok') : badge('down', 'critical'), n.id === controller && badge('controller')]],
-  ['Address', n => [n.address, n.rack !== '' && muted(` rack ${n.rack}`)]],
+  ['Address', n => [n.address, n.rack !== '' && muted(` rack ${n.rack}`)], 'optional'],
   ['Leaders', n => count(n.leaders), 'number'],
-  ['Replicas', n => count(n.replicas), 'number'],
-  ['Connections', n => count(n.stats?.connections), 'number'],
+  ['Replicas', n => count(n.replicas), 'number.optional'],
+  ['Connections', n => count(n.stats?.connections), 'number.optional'],
   ['Disk free', n => [bytes(n.stats?.disk_free), n.stats && muted(` of ${bytes(n.stats.disk_total)}`)], 'number'],
 ];
 
 const tones = {warning: 'warning', critical: 'critical'};
 
+const withCode = text => text.split('`').map((part, i) => i % 2 ? h('code', part) : part);
+
 function findingsCard(report) {
   return card(`Doctor's findings at ${time(Date.now()).slice(-8)}`, table([
     ['Severity', f => badge(f.severity, tones[f.severity])],
-    ['Problem', f => f.problem, 'wrap'],
-    ['What to do', f => f.advice, 'wrap'],
+    ['Problem', f => withCode(f.problem), 'wrap'],
+    ['What to do', f => withCode(f.advice), 'wrap'],
   ], report.findings, 'No problems found.'));
 }
 
@@ -45,13 +47,20 @@ function charts(view) {
 }
 
 export function overviewPage(view) {
-  let report, history, doctor;
-  const examine = () => live(view, '/doctor', () => ({}), data => findingsCard(report = data), 60000);
+  let overview, report, history, doctor;
+  const verdict = h('div.stack'), judge = () => fill(verdict, health(overview, report));
+  const examine = () => live(view, '/doctor', () => ({}), data => {
+    report = data;
+    judge();
+    return findingsCard(report);
+  }, 60000);
   return [heading('Overview'), live(view, '/overview', () => ({}), data => {
+    if (overview && overview.summary !== data.summary) setTimeout(view.update, 0, {}); // the findings are out of date
+    overview = data;
     return [
-      health(data, report),
+      judge(),
       tiles({'Nodes up': `${data.nodes.filter(n => n.online).length} of ${data.nodes.length}`,
-        Topics: count(data.topics), Partitions: count(data.partitions),
+        Topics: count(data.topics), 'Partitions, incl. internal': count(data.partitions),
         'Under-replicated': count(data.under_replicated), 'Without a leader': count(data.offline)}),
       // Both need Describe on the cluster.
       data.nodes.some(n => n.stats) && [history ??= charts(view), doctor ??= examine()],

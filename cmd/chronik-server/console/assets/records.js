@@ -44,6 +44,8 @@ function preview(blob) {
   return blob.text ? h('code', blob.text.slice(0, 200)) : muted('empty');
 }
 
+const whole = blob => blob.base64 ? h('pre.hex', hexDump(atob(blob.base64))) : h('pre', pretty(blob.text));
+
 function details(topic, r) {
   const problem = h('div.stack');
   const save = async part => {
@@ -58,7 +60,7 @@ function details(topic, r) {
   };
   const section = (title, part, blob) => h('div', h('h3', title, blob?.size > 0 && [` · ${bytes(blob.size)} · `,
     blob.truncated && 'only the beginning is shown · ', button(`Download ${part}`, () => save(part), 'link')]),
-  blob?.size ? h('pre', blob.base64 ? hexDump(atob(blob.base64)) : pretty(blob.text)) : preview(blob));
+  blob?.size ? whole(blob) : preview(blob));
   const dialog = modal('wide', h('div.stack',
     h('h2', `Partition ${r.partition}, offset ${r.offset}`),
     h('div', muted(`${time(r.timestamp_ms)} `), marks(r),

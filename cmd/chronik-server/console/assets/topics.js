@@ -68,9 +68,9 @@ function partitionsTab(view, name) {
     ['Partition', p => link('/topic', {name, partition: p.partition}, p.partition)],
     ['Leader', p => p.leader < 0 ? badge('none', 'critical') : `node ${p.leader}`],
     ['Replicas', replicaBadges],
-    ['Start offset', p => count(p.start_offset), 'number'],
+    ['Start offset', p => count(p.start_offset), 'number.optional'],
     ['End offset', p => count(p.end_offset), 'number'],
-    ['Size', p => bytes(p.size_bytes), 'number'],
+    ['Size', p => bytes(p.size_bytes), 'number.optional'],
     ['Raft', p => link('/inside', {topic: name, partition: p.partition}, 'Inspect')],
   ], data.items), pager(view, data)));
 }
@@ -87,9 +87,9 @@ function configsTab(view, name) {
   const reset = c => ask(`Reset ${c.name}`, 'Reset', h('p', 'The topic will use the cluster\'s value again.'),
     () => change({delete: [c.name]}));
   return live(view, path, () => ({}), ({configs}) => card(null, table([
-    ['Name', c => c.name],
+    ['Name', c => c.name.split(/(?<=\.)/).map(part => [part, h('wbr')]), 'wrap'],
     ['Value', c => c.value ? h('code', c.value) : muted(c.sensitive ? 'hidden' : 'empty'), 'wrap'],
-    ['Source', c => own(c) ? badge('topic', 'ok') : muted(c.source)],
+    ['Source', c => own(c) ? badge('topic', 'ok') : muted(c.source), 'optional'],
     ['', c => !c.read_only && h('div.bar.end', own(c) && action('Reset', () => reset(c), 'link'),
       action('Edit', () => edit(c), 'link'))],
   ], configs.toSorted((a, b) => own(b) - own(a)))), 30000);

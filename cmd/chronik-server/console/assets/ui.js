@@ -82,7 +82,7 @@ export function heading(title, ...controls) {
 
 let toastTimer;
 export function toast(text) {
-  const element = fill(document.getElementById('toast'), text);
+  const element = fill(document.getElementById('toast'), text || null);
   clearTimeout(toastTimer);
   toastTimer = setTimeout(() => fill(element), 4000);
 }
