@@ -49,7 +49,8 @@ func TestConsoleBrowsing(t *testing.T) {
 		"/topic?name=events&tab=configs": "cleanup.policy", "/group?id=share": "Lag in records"} {
 		b.open(page)
 		b.sees(shown)
-		b.until(`![...top.querySelectorAll('button')].some(e => /Create|Add|Delete|Produce|Edit|Reset/.test(e.innerText))`)
+		b.until(`![...top.querySelectorAll('button')]
+			.some(e => /Create|Add|Delete|Produce|Edit|Reset/.test(e.innerText))`)
 	}
 
 	ca := pki.NewCA(t)
@@ -74,9 +75,11 @@ func (b *browser) logInWithToken() {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	n := StartStandalone(b.t, "--config", pki.File(b.t, []byte("listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT\n"+
-		"sasl.enabled.mechanisms=OAUTHBEARER\nsasl.oauthbearer.expected.issuer=idp\n"+
-		"sasl.oauthbearer.expected.audience=kafka\nsasl.oauthbearer.jwks.endpoint.url=file://"+pki.File(b.t, keys)+"\n")))
+	n := StartStandalone(b.t, "--config", pki.File(b.t, []byte(
+		"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT\n"+
+			"sasl.enabled.mechanisms=OAUTHBEARER\nsasl.oauthbearer.expected.issuer=idp\n"+
+			"sasl.oauthbearer.expected.audience=kafka\n"+
+			"sasl.oauthbearer.jwks.endpoint.url=file://"+pki.File(b.t, keys)+"\n")))
 	b.do(chromedp.Navigate("http://" + n.metricsAddr() + "/"))
 	b.enter("oauth_token", hostileHTML)
 	b.click("Log in")

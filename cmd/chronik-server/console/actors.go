@@ -67,7 +67,8 @@ func (in *inspector) name(seen []actors.Activity, took time.Duration) []busyActo
 	all, byID, asked := make([]busyActor, len(seen)), map[string]*busyActor{}, map[*busyActor]*actor.Future{}
 	for i, a := range seen {
 		all[i] = busyActor{Node: int32(view.NodeID), Kind: a.Kind.String(), Depth: a.Depth, Peak: a.Peak,
-			Name: strings.TrimPrefix(fmt.Sprintf("%T", a.Actor), "*"), PerSecond: int(float64(a.Received)/took.Seconds() + .5)}
+			Name:      strings.TrimPrefix(fmt.Sprintf("%T", a.Actor), "*"),
+			PerSecond: int(float64(a.Received)/took.Seconds() + .5)}
 		if byID[a.PID.Id] = &all[i]; a.Kind == actors.KindConnection {
 			future := actor.NewFuture(system, watchFor/2) // one that has closed never answers
 			system.Root.Send(a.PID, &message.DescribeConnection{ReplyTo: message.ReplyTo{PID: future.PID()}})

@@ -45,6 +45,7 @@ func (s *Console) endpoint(wanted []string) (endpoint, error) {
 	if wanted == nil {
 		return endpoint{Listener: listeners[0], tls: listeners[0].Protocol.TLS()}, nil
 	}
+	secured := s.Node.View.Image().Security != nil
 	var usable []endpoint
 	for _, l := range listeners {
 		enabled := l.Setting("sasl.enabled.mechanisms").List()
@@ -53,7 +54,7 @@ func (s *Console) endpoint(wanted []string) (endpoint, error) {
 		})
 		if l.Protocol.SASL() && len(mechanisms) > 0 {
 			usable = append(usable, endpoint{l, l.Protocol.TLS(), mechanisms})
-		} else if l.Protocol == config.Plaintext && s.Node.View.Image().Security != nil && wanted[0] == sasl.ScramSHA512 {
+		} else if l.Protocol == config.Plaintext && secured && wanted[0] == sasl.ScramSHA512 {
 			usable = append(usable, endpoint{l, true, wanted[:1]})
 		}
 	}

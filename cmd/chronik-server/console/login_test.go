@@ -22,7 +22,8 @@ func TestLoginWithOAuthToken(t *testing.T) {
 		"listeners": "SASL_PLAINTEXT://:1", "sasl.enabled.mechanisms": "OAUTHBEARER",
 		"sasl.oauthbearer.jwks.endpoint.url": "file://" + pki.File(t, keys), "sasl.oauthbearer.expected.issuer": "idp",
 		"sasl.oauthbearer.expected.audience": "kafka", "connection.failed.authentication.delay.ms": "1",
-		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:admin"}})
+		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"super.users":           "User:admin"}})
 	sign := func(key jose.JSONWebKey, user string, valid time.Duration) string {
 		signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: key}, nil)
 		check(t, err)

@@ -57,7 +57,7 @@ func (c *call) takeShares(n int) error {
 	}
 	if c.shares < n {
 		c.release()
-		return refuse(http.StatusServiceUnavailable, "other requests are using the memory for reading records; try again")
+		return refuse(http.StatusServiceUnavailable, "the memory for reading records is in use; try again")
 	}
 	return nil
 }

@@ -205,7 +205,8 @@ func (s *scan) fetchFrom(ctx context.Context, leader int32, indexes []int32, com
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: s.topic.Topic, TopicID: s.topic.ID}}
 	for _, index := range indexes {
 		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset, p.PartitionMaxBytes = index, s.parts[index].next, cmp.Or(s.partitionBytes, fetchBytes)
+		p.Partition, p.FetchOffset = index, s.parts[index].next
+		p.PartitionMaxBytes = cmp.Or(s.partitionBytes, fetchBytes)
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
 	}
 	resp, err := req.RequestWith(ctx, s.c.cl.Broker(int(leader)))

@@ -40,7 +40,8 @@ export function chart(view, title, series, format, whenEmpty = 'Collecting sampl
     if (holder.clientWidth > 0 && !view.signal.aborted) plot.setSize({width: holder.clientWidth, height: 140});
   }));
   observer.observe(holder);
-  matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => plot.redraw(false), {signal: view.signal});
+  matchMedia('(prefers-color-scheme: dark)')
+    .addEventListener('change', () => plot.redraw(false), {signal: view.signal});
   view.signal.addEventListener('abort', () => {
     observer.disconnect();
     plot.destroy();

@@ -72,7 +72,8 @@ function lagChart(view, id) {
   const element = chart(view, 'Lag in records', {Lag: 'lag'}, n => Number.isInteger(n) ? count(n) : '');
   let earlier = [], own = [];
   const update = () => view.signal.aborted || element.update(
-    [...earlier.filter(p => !(p.time_ms >= own[0]?.time_ms)), ...own].filter(p => p.time_ms > Date.now() - 3600e3), 150);
+    [...earlier.filter(p => !(p.time_ms >= own[0]?.time_ms)), ...own]
+      .filter(p => p.time_ms > Date.now() - 3600e3), 150);
   api('GET', '/group/lag', {query: {id}, signal: view.signal}).then(({points}) => {
     earlier = points;
     update();

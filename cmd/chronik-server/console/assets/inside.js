@@ -52,7 +52,8 @@ function latencyTab(view) {
     const total = sum(n.stages, s => s.mean) || 1;
     return card(`Node ${n.node} · ${plural(n.samples, 'sample')}`, table([
       ['Stage', s => stages[s.name][0]],
-      ['Share of the time', s => [h('progress', {max: total, value: s.mean}), ` ${Math.round(100 * s.mean / total)} %`]],
+      ['Share of the time', s => [h('progress', {max: total, value: s.mean}),
+        ` ${Math.round(100 * s.mean / total)} %`]],
       ['p50', s => duration(s.p50), 'number'],
       ['p99', s => duration(s.p99), 'number'],
       ['Covers', s => muted(stages[s.name][1]), 'optional'],
