@@ -25,7 +25,7 @@ export function chart(view, title, series, format, whenEmpty = 'Collecting sampl
     width: 300, height: 140, padding: [8, 30, 0, 0], cursor: {y: false, drag: {x: false}},
     scales: {y: {range: (_, __, max) => [0, max * 1.15 || 1]}},
     axes: [
-      {...axis, size: 26, space: 90, values: (_, ticks, __, ___, step) => ticks.map(at => clock(at, step < 60))},
+      {...axis, size: 26, space: 64, values: (_, ticks, __, ___, step) => ticks.map(at => clock(at, step < 60))},
       {...axis, size: 76, values: (_, ticks) => ticks.map(format)},
     ],
     series: [
