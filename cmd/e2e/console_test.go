@@ -163,7 +163,7 @@ func (b *browser) useTopics() {
 	b.sees("leader", "follower", "Commit index")
 	b.fits("raft")
 	b.click("Actors")
-	b.sees("Busiest actors", "chronik-console at ", "Peak since start")
+	b.sees("Busiest actors", "link to node ", "Peak since start")
 	b.fits("actors")
 	b.click("Reassignments")
 	b.sees("No partition is being moved")
