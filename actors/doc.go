@@ -62,7 +62,7 @@
 //   - actors/mailbox.go and actors/system.go: the mailbox lock, the workers of the dispatcher
 //   - actors/netio: a reader per socket, and a writer while data is queued; accept loops, dials, timers
 //   - actors/cluster/view.go and actors/broker/broker.go: maps with one writer and many readers (leaders,
-//     links)
+//     links); likewise wal/segment/catalog.go (what each group has in segments)
 //   - wal/vfs: syncs and writes that run in parallel
 //   - cmd, actors/actortest, actors/inprocess, and tests
 //

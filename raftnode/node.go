@@ -304,6 +304,19 @@ func (n *Node) Entry(i wal.Index) (wal.Entry, bool) {
 	return n.st.entries[i-n.st.base.Index-1], true
 }
 
+// Locate records where the log has written some entries, beginning at first. Those that were replaced meanwhile are
+// skipped.
+func (n *Node) Locate(entries []wal.Entry, first wal.Location) {
+	at := first
+	for i := range entries {
+		e := &entries[i]
+		if have, ok := n.Entry(e.Index); ok && have.Term == e.Term && at.File != nil {
+			n.st.entries[e.Index-n.st.base.Index-1].At = at
+		}
+		at = at.After(e)
+	}
+}
+
 // maxTogether is how many bytes Together adds to a message, at most, since a full disk has little room.
 const maxTogether = 8 << 20
 

@@ -12,6 +12,7 @@ type Contents struct {
 	Files  []FileReport // live ones, oldest first, then free ones
 	Torn   *Torn        // nil: the last round is whole
 	Groups map[GroupID]*StoredGroup
+	Shared []*SharedFile // those that segments may refer to, by generation
 }
 
 // FileReport is one file of the log. Generation 0: a free file.
@@ -60,13 +61,15 @@ func Read(fsys vfs.FS, dir string, warn func(format string, args ...any)) (*Cont
 	l := &Log{fs: fsys, dir: dir, o: Options{Logf: warn}.withDefaults()}
 	defer func() { _ = l.Close() }() // nothing was written
 	c := &Contents{}
-	if err := l.openFiles(); err != nil {
+	err := l.openFiles()
+	names, _ := fsys.List(dir) // if that fails, so has openFiles
+	if c.Shared = l.found(names); err != nil {
 		return c, err
 	}
-	names := map[uint64]string{}
+	live := map[uint64]string{}
 	for _, f := range slices.Concat(l.files, l.free) {
 		c.Files = append(c.Files, FileReport{Name: f.name, Generation: f.Gen, Size: f.size})
-		names[f.Gen] = f.name
+		live[f.Gen] = f.name
 	}
 	rec := &recovery{groups: map[GroupID]*groupLog{}}
 	rec.frameRead = func(f *file, bytes int64) {
@@ -83,7 +86,7 @@ func Read(fsys vfs.FS, dir string, warn func(format string, args ...any)) (*Cont
 	c.Groups = map[GroupID]*StoredGroup{}
 	for id, g := range rec.groups {
 		c.Groups[id] = &StoredGroup{Birth: g.birth, HardState: g.hs, Base: g.base, Entries: g.entries,
-			log: g, id: id, dir: dir, names: names}
+			log: g, id: id, dir: dir, names: live}
 	}
 	return c, nil
 }

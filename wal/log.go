@@ -1,6 +1,9 @@
 package wal
 
 import (
+	"cmp"
+	"time"
+
 	"chronik/wal/vfs"
 )
 
@@ -9,6 +12,10 @@ type Options struct {
 	FileSize  int64 // bytes of a file, 64 MiB; the very first one is FirstFile
 	FirstFile int64 // 8 MiB, so that a new node starts quickly
 	Files     int   // limit of live files: beyond it, the oldest is rewritten; 12
+	// LargeEntry and Crowd decide which files are worth keeping; see SharedFile. They are 8 KiB and 256.
+	LargeEntry, Crowd int
+	// PurgeAfter is how long after a deletion the files with the deleted records begin to go; a minute.
+	PurgeAfter time.Duration
 	// Salt is a random number that clients do not know; 0: none. A new log keeps it for ever and mixes it
 	// into its checksums, so that nobody can store a record that looks like a part of the log in a recycled
 	// file.
@@ -29,6 +36,8 @@ func (o Options) withDefaults() Options {
 	if o.Files == 0 {
 		o.Files = 12
 	}
+	o.LargeEntry, o.Crowd = cmp.Or(o.LargeEntry, 8<<10), cmp.Or(o.Crowd, 256)
+	o.PurgeAfter = cmp.Or(o.PurgeAfter, time.Minute)
 	if o.Logf == nil {
 		o.Logf = func(string, ...any) {}
 	}
@@ -50,6 +59,7 @@ type group struct {
 	headGen uint64 // oldest generation that holds the newest birth, hard state or base
 	spans   []span // by index, ascending; of the live entries only
 	hasBase bool
+	counted uint64 // newest generation whose load counts the group
 }
 
 // file is one file of the ring, with its header; Gen 0: free.
@@ -58,6 +68,9 @@ type file struct {
 	name string
 	f    vfs.File
 	size int64
+
+	load   fileLoad
+	shared *SharedFile
 }
 
 // Log is the write-ahead log of a data directory. It has one owner, and is not safe for concurrent use.
@@ -71,12 +84,16 @@ type Log struct {
 	head     int64 // where the next frame goes
 	synced   place
 	groups   map[GroupID]*group
+	sharing  *Sharing
 	full     bool
 	low      bool    // see nearMargin
 	making   bool    // a spare file is being created
 	reserved bool    // startReserve exists
 	holder   GroupID // held the oldest file at the last check
 	forced   uint64  // newest generation when a pinned file was last rewritten
+
+	purged     uint64 // newest generation of the last purge
+	purgeTries int
 
 	under []*Round // rounds under way, in order
 	spare []*Round // ended rounds, to be reused
@@ -115,6 +132,20 @@ func (l *Log) Commit(ws []Write) error {
 	return nil
 }
 
+// CommitAtomic is Commit with a single round: after a crash or an error, all writes are there or none.
+func (l *Log) CommitAtomic(ws []Write) error {
+	size := 0
+	for i := range ws {
+		size += writeBytes(&ws[i])
+	}
+	if frameSize(size) > l.room() {
+		if err := l.nextFile(frameSize(size)); err != nil {
+			return err
+		}
+	}
+	return l.Commit(ws)
+}
+
 // flush writes and ends a complete round.
 func (l *Log) flush(r *Round, ws []Write) error {
 	l.launch(r, ws)
@@ -147,8 +178,9 @@ func (l *Log) group(g GroupID) *group {
 	return x
 }
 
-// note updates what is known of a group after its write became durable in generation gen.
-func (l *Log) note(w *Write, gen uint64) {
+// note updates what is known of a group after its write became durable in a file.
+func (l *Log) note(w *Write, f *file) {
+	gen := f.Gen
 	if w.Drop {
 		delete(l.groups, w.Group)
 		return
@@ -166,6 +198,8 @@ func (l *Log) note(w *Write, gen uint64) {
 		g.spans, g.base, g.hasBase = nil, *w.Reset, true
 	}
 	if len(w.Entries) > 0 {
+		l.count(f, w.Entries, g.counted != gen)
+		g.counted = gen
 		g.add(gen, w.Entries[0].Index, w.Entries[len(w.Entries)-1].Index)
 	}
 	if w.HardState != nil {

@@ -244,7 +244,10 @@ func appendBirth(b []byte, x *Birth) []byte {
 }
 
 // reader decodes a record's body.
-type reader struct{ codec.Reader }
+type reader struct {
+	codec.Reader
+	end int // of the body, in the frame's payload
+}
 
 func (r *reader) position() Position { return Position{Index(r.U64()), Term(r.U64())} }
 
@@ -271,7 +274,8 @@ func (r *reader) birth(g GroupID) *Birth {
 	return x
 }
 
-// entries decodes a run of entries; Data is a copy, because the file's bytes are recycled.
+// entries decodes a run of entries; Data is a copy, because the file's bytes are recycled. Their locations
+// have only the offset in the frame's payload.
 func (r *reader) entries() []Entry {
 	n := int(r.U32())
 	if r.Bad || n > len(r.B)/entryHead {
@@ -282,6 +286,7 @@ func (r *reader) entries() []Entry {
 	for range n {
 		e := Entry{Index: Index(r.U64()), Term: Term(r.U64()), Type: EntryType(r.U8())}
 		if size := int(r.U32()); size > 0 {
+			e.At.Offset = int64(r.end - len(r.B))
 			e.Data = append([]byte(nil), r.Take(size)...)
 		}
 		es = append(es, e)

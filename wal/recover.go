@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -64,6 +65,7 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, *Recovery, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	l.locate(rec)
 	out := &Recovery{Groups: map[GroupID]*GroupState{}, TornBytes: rec.torn, TornFile: rec.tornFile, TornAt: rec.tornAt, Files: len(l.files)}
 	for id, g := range rec.groups {
 		st, err := g.state(id, l.dir)
@@ -90,6 +92,26 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, *Recovery, error) {
 		l.groups[id] = g.track()
 	}
 	return l, out, nil
+}
+
+// locate completes the locations of recovered entries. Those of the tail have none: it may not be durable where it is.
+func (l *Log) locate(rec *recovery) {
+	for _, g := range rec.groups {
+		counted := map[*file]bool{}
+		for i, e := range g.entries {
+			at := g.at[i]
+			f := l.files[slices.IndexFunc(l.files, func(f *file) bool { return f.Gen == at.Gen })]
+			if e.At = (Location{f.shared, at.Pos + frameHead + e.At.Offset}); !at.less(place{l.Newest(), l.head}) {
+				e.At = Location{}
+			}
+			g.entries[i] = e
+			l.count(f, []Entry{e}, !counted[f])
+			counted[f] = true
+		}
+	}
+	for _, f := range l.files {
+		l.classify(f)
+	}
 }
 
 func readAll(f io.ReaderAt, size int64) ([]byte, error) { return readInto(nil, f, size) }
@@ -142,13 +164,13 @@ func (l *Log) openFiles() error {
 			l.free = append(l.free, f)
 			continue
 		}
-		f.fileHeader = h
 		if f.size < h.Size {
 			l.o.Logf("%s is %d bytes shorter than its allocated size: another program truncated it",
 				f.name, h.Size-f.size)
 		}
-		l.files = append(l.files, f)
+		l.use(f, h)
 	}
+	l.sharing = &Sharing{Options: l.o, Found: l.found(names)}
 	sort.Slice(l.files, func(i, j int) bool { return l.files[i].Gen < l.files[j].Gen })
 	for i := 1; i < len(l.files); i++ {
 		if l.files[i].PrevGen != l.files[i-1].Gen {
@@ -345,8 +367,8 @@ func (l *Log) startGeneration(tail [][]byte) error {
 	if err := l.writeHeader(f, h.encode()); err != nil {
 		return err
 	}
-	f.fileHeader = h
-	l.files = append(l.files, f)
+	l.use(f, h)
+	l.publishRing()
 	l.head = pos
 	l.synced = place{h.Gen, pos}
 	return nil

@@ -37,7 +37,8 @@ func eachRecord(payload []byte, visit func(recordType, GroupID, *reader)) error 
 	r := &codec.Reader{B: payload}
 	for len(r.B) > 0 {
 		t, g, n := recordType(r.U8()), GroupID(r.U64()), int(r.U32())
-		body := &reader{codec.Reader{B: r.Take(n)}}
+		body := &reader{Reader: codec.Reader{B: r.Take(n)}}
+		body.end = len(payload) - len(r.B)
 		if r.Bad {
 			return errors.New("a frame has a valid checksum but malformed records")
 		}
@@ -74,8 +75,9 @@ func (rec *recovery) frame(payload []byte, at place) error {
 			}
 		case recRewritten:
 			for _, e := range body.entries() {
-				if _, there := g.entries[e.Index]; there {
-					g.at[e.Index] = at
+				if have, there := g.entries[e.Index]; there {
+					have.At = e.At
+					g.entries[e.Index], g.at[e.Index] = have, at
 				} else {
 					g.put(e, at)
 				}

@@ -25,8 +25,9 @@ func (l *Log) nextFile(need int64) error {
 	if err := l.writeHeader(f, h.encode()); err != nil {
 		return err
 	}
-	f.fileHeader = h
-	l.files = append(l.files, f)
+	last.load.end = l.head
+	l.use(f, h)
+	l.publishRing()
 	l.head = headerSize
 	return nil
 }
@@ -61,20 +62,29 @@ type SpareFile struct {
 	file *file
 	full error // ENOSPC
 
-	reserve bool // whether to create startReserve, too; after Make, whether it exists
+	unwritten bool  // it is not filled with zeros
+	leave     int64 // bytes that must stay free
+	reserve   bool  // whether to create startReserve, too; after Make, whether it exists
 }
 
 func (l *Log) spareFile(size int64) *SpareFile {
 	l.nextID++
-	return &SpareFile{fs: l.fs, dir: l.dir, name: path.Join(l.dir, fmt.Sprintf("%08d.wal", l.nextID)), size: aligned(size)}
+	return &SpareFile{fs: l.fs, dir: l.dir, name: path.Join(l.dir, fmt.Sprintf("%08d.wal", l.nextID)), size: aligned(size),
+		unwritten: len(l.files) > 0 && l.writtenOnce()}
 }
 
-// Make creates the file, filled with zeros. It is called once, from any goroutine, and leaves nothing behind
+// Make creates the file. It is called once, from any goroutine, and leaves nothing behind
 // after an error. Every error is a FatalError. That there is no room for the file is not an error here:
 // KeepSpare reports it.
 func (s *SpareFile) Make() error {
 	if err := s.keepReserve(); err != nil {
 		return &FatalError{err}
+	}
+	if s.leave > 0 {
+		if free, err := s.fs.Free(s.dir); err == nil && free < s.size+s.leave {
+			s.full = syscall.ENOSPC
+			return nil
+		}
 	}
 	f, err := s.create(s.name, s.size)
 	switch {
@@ -94,7 +104,12 @@ func (s *SpareFile) create(name string, size int64) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = f.Allocate(size); err == nil {
+	if s.unwritten {
+		err = vfs.Reserve(f, size)
+	} else {
+		err = f.Allocate(size)
+	}
+	if err == nil {
 		err = s.fs.SyncDir(s.dir)
 	}
 	if err != nil {
@@ -134,12 +149,12 @@ func (l *Log) MakeSpare() *SpareFile {
 		l.full = false
 		return nil
 	}
-	if l.making || l.room() > l.o.FileSize/2 && !l.full && len(l.files) == 1 {
+	if l.making || l.room() > l.o.FileSize/2 && !l.full && len(l.files) == 1 && !l.purges(l.files[0]) {
 		return nil
 	}
 	l.making = true
 	s := l.spareFile(l.o.FileSize)
-	s.reserve = !l.reserved
+	s.reserve, s.leave = !l.reserved, l.sharing.leave.Load()
 	return s
 }
 
@@ -184,7 +199,7 @@ type Pin struct {
 // the time that segments take: rewriting a file stops all rounds for up to a second, and takes the disk from
 // segments that are behind already.
 func (l *Log) Pinned() []Pin {
-	if len(l.files) <= l.maxFiles()/2 {
+	if len(l.files) <= l.maxFiles()/2 && (len(l.files) == 1 || !l.purges(l.files[0])) {
 		return nil
 	}
 	oldest := l.files[0].Gen
@@ -214,14 +229,18 @@ func (l *Log) Reclaim() (int, error) {
 	if err := l.watchMargin(); err != nil {
 		return 0, err
 	}
+	if err := l.advancePurge(); err != nil {
+		return 0, err
+	}
 	freed := 0
 	for len(l.files) > 1 {
 		oldest := l.files[0]
-		if len(l.files) <= l.maxFiles() && l.holds(l.holder, oldest.Gen) {
+		waits := len(l.files) <= l.maxFiles() && !l.overdue(oldest)
+		if waits && l.holds(l.holder, oldest.Gen) {
 			break
 		}
 		pinned := l.heldBy(oldest.Gen)
-		if len(pinned) > 0 && (len(l.files) <= l.maxFiles() || l.forced == l.files[len(l.files)-1].Gen) {
+		if len(pinned) > 0 && (waits || l.forced == l.Newest() && !l.overdue(oldest)) {
 			l.holder = pinned[0]
 			break
 		}
@@ -229,15 +248,15 @@ func (l *Log) Reclaim() (int, error) {
 		if len(pinned) > 0 {
 			l.forced = l.files[len(l.files)-1].Gen
 		}
+		if err == nil {
+			err = l.retire()
+		}
 		if err != nil {
 			var fatal *FatalError
 			if errors.Is(err, syscall.ENOSPC) && !errors.As(err, &fatal) {
 				l.full = true
 				break
 			}
-			return freed, err
-		}
-		if err := l.retire(); err != nil {
 			return freed, err
 		}
 		freed++
@@ -273,15 +292,24 @@ func (l *Log) heldBy(gen uint64) []GroupID {
 func (l *Log) maxFree() int { return max(1, l.maxFiles()-len(l.files)) }
 
 // retire turns the oldest file into a free one. Its header is overwritten and synced before the file can be
-// used again.
+// used again. A file that segments have claimed is handed over to them instead.
 func (l *Log) retire() error {
+	defer l.publishRing()
 	f := l.files[0]
+	if !f.shared.state.CompareAndSwap(unclaimed, recycled) {
+		err := l.keep(f)
+		if err == nil {
+			l.files = append(l.files[:0], l.files[1:]...)
+		}
+		return err
+	}
 	if err := l.writeHeader(f, make([]byte, headerUsed)); err != nil {
 		return err
 	}
 	l.files = append(l.files[:0], l.files[1:]...)
+	purged := l.purges(f)
 	f.fileHeader = fileHeader{}
-	if f.size < l.o.FileSize || len(l.free) >= l.maxFree() { // the small first file, or more than the ring needs
+	if f.size < l.o.FileSize || len(l.free) >= l.maxFree() || purged { // the small first file, or more than the ring needs
 		f.f.Close()
 		if err := l.fs.Remove(f.name); err != nil {
 			return &FatalError{err}

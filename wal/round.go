@@ -126,9 +126,17 @@ func (l *Log) End(r *Round) {
 	if !l.o.NoSync {
 		l.Syncs++
 	}
+	pos := r.at.Pos + frameHead
 	for i := range r.writes {
-		l.note(&r.writes[i], r.at.Gen)
+		w := &r.writes[i]
+		if len(w.Entries) > 0 {
+			w.At = Location{r.f.shared, pos + int64(bytesBeforeEntries(w)) + recHead + 4 + entryHead}
+		}
+		pos += int64(writeBytes(w))
+		l.note(w, r.f)
 	}
+	r.f.load.rounds++
+	l.classify(r.f)
 	clear(r.parts)
 	clear(r.out)
 	r.writes = nil
@@ -149,14 +157,18 @@ func headBytes(w *Write) int {
 	return n
 }
 
-func writeBytes(w *Write) int {
-	n := 0
+func bytesBeforeEntries(w *Write) (n int) {
 	if w.Birth != nil {
 		n += recHead + birthSize(w.Birth)
 	}
 	if w.Reset != nil {
 		n += recHead + 16
 	}
+	return n
+}
+
+func writeBytes(w *Write) int {
+	n := bytesBeforeEntries(w)
 	if len(w.Entries) > 0 {
 		n += recHead + entriesSize(w.Entries)
 	}

@@ -51,6 +51,8 @@ type Entry struct {
 	Term  Term
 	Type  EntryType
 	Data  []byte
+	// At is set once the entry is in this node's log, by its owner or by Open.
+	At Location
 }
 
 // BytesOf returns the size of the entries' data.
@@ -101,4 +103,6 @@ type Write struct {
 	Reset     *Position
 	Release   *Position
 	Drop      bool
+	// At is a result: the location of the first entry, once the write is durable.
+	At Location
 }

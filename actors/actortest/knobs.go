@@ -27,7 +27,8 @@ type Knobs struct {
 
 // usual returns the knobs for tests of single packages and for scripts of clusters.
 func usual() Knobs {
-	return Knobs{WAL: wal.Options{FileSize: 128 << 10, FirstFile: 64 << 10, Files: 4}, FlushBytes: 8 << 10, KeepBytes: 4 << 10, SnapshotEvery: 20,
+	return Knobs{WAL: wal.Options{FileSize: 128 << 10, FirstFile: 64 << 10, Files: 4, LargeEntry: 100, PurgeAfter: 2 * time.Second},
+		FlushBytes: 8 << 10, KeepBytes: 4 << 10, SnapshotEvery: 20,
 		Batch: 8, Flying: maxFlying, FetchBytes: 1 << 20, FetchWait: 500 * time.Millisecond, SegmentMillis: "1000", ShareLock: 1500 * time.Millisecond, Deliveries: 5,
 		FaultPause: 2 * time.Second}
 }
@@ -58,6 +59,7 @@ func (c *Cluster) Turn() {
 		n.Settings.Kafka["log.cleaner.backoff.ms"] = []string{"100", "400", "2000"}[r.IntN(3)]
 		n.Settings.Kafka["group.initial.rebalance.delay.ms"] = []string{"0", "300"}[r.IntN(2)]
 	}
+	k.WAL.LargeEntry, k.WAL.Crowd = []int{1, 100, 200, 0}[r.IntN(4)], []int{1, 4, 0}[r.IntN(3)]
 	k.FaultPause = []time.Duration{500 * time.Millisecond, time.Second, 2 * time.Second}[r.IntN(3)]
 }
 

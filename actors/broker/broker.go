@@ -25,7 +25,6 @@ import (
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
-	"chronik/wal/segment"
 )
 
 // tickEvery is the node's tick, which is also one tick of Raft.
@@ -170,9 +169,9 @@ func (b *Broker) started(ctx actor.Context) {
 	n.View.SetBroker(ctx.Self())
 	n.WAL = ctx.Spawn(p(actors.KindWAL, walwriter.New(n, b.st.log)))
 	n.SegmentWriter = ctx.Spawn(p(actors.KindSegmentWriter, segmentio.NewWriter(n, b.st.segments)))
-	n.SegmentReader = ctx.Spawn(p(actors.KindSegmentReader, segmentio.NewReader(n, segment.NewSegmentReader(n.Env.FS, b.o.Settings.DataDir+"/segments"), 2)))
-	n.Cleaner = ctx.Spawn(p(actors.KindCleaner, segmentio.NewCleaner(n, b.o.Settings.DataDir+"/segments")))
-	ctx.Spawn(p(actors.KindCleaner, segmentio.NewScrubber(n, segment.NewSegmentReader(n.Env.FS, b.o.Settings.DataDir+"/segments"))))
+	n.SegmentReader = ctx.Spawn(p(actors.KindSegmentReader, segmentio.NewReader(n, b.st.segments.Reader(), 2)))
+	n.Cleaner = ctx.Spawn(p(actors.KindCleaner, segmentio.NewCleaner(n, b.st.segments.Reader())))
+	ctx.Spawn(p(actors.KindCleaner, segmentio.NewScrubber(n, b.st.segments.Reader())))
 	n.View.Groups = ctx.Spawn(p(actors.KindGroup, group.NewManager(n)))
 	n.View.Transactions = ctx.Spawn(p(actors.KindGroup, transaction.NewManager(n)))
 	n.View.Shares = ctx.Spawn(p(actors.KindGroup, share.NewManager(n)))

@@ -163,6 +163,7 @@ func (b *Broker) stored(g wal.GroupID) wal.ReplicaID {
 func (b *Broker) dismiss(ctx actor.Context, g wal.GroupID) {
 	delete(b.st.recovery.Groups, g)
 	delete(b.st.inSegments, g)
+	delete(b.st.damaged, g)
 	ctx.Send(b.node.SegmentWriter, &message.WriteSegment{Append: segment.SegmentAppend{Group: g, Delete: true}})
 	ctx.Send(b.node.WAL, &message.WriteLog{Write: wal.Write{Group: g, Drop: true}})
 }
@@ -263,8 +264,11 @@ func (b *Broker) sweepDeleted(ctx actor.Context) {
 			found = append(found, g)
 		}
 	}
+	for g := range b.st.damaged { // without a manifest, it keeps all shared files on the disk
+		found = append(found, g)
+	}
 	slices.Sort(found)
-	for _, g := range found {
+	for _, g := range slices.Compact(found) {
 		if _, alive := im.ByGroup[g]; alive || g == wal.MetaGroup || g >= im.NextGroup || b.replicas[g] != nil {
 			continue
 		}

@@ -162,7 +162,7 @@ func open(o Options) (*opened, error) {
 		if s.Mode == config.Standalone {
 			openSegments = segment.OpenSegments
 		}
-		st.segments, err = openSegments(fsys, path.Join(s.DataDir, "segments"))
+		st.segments, err = openSegments(fsys, path.Join(s.DataDir, "segments"), st.log.Sharing())
 	}
 	if err == nil {
 		err = st.segments.Settle(st.recovery.Groups)

@@ -22,6 +22,7 @@ type WriteLog struct {
 type WriteDone struct {
 	Incarnation uint64
 	Token       uint64
+	At          wal.Location // of its first entry
 }
 
 // DiskState says whether there is space for new data. The WAL writer sends it to the broker actor when it

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
 	"chronik/protocol/kerror"
@@ -356,6 +357,9 @@ func TestDamagedSnapshot(t *testing.T) {
 	for bit := range 8 * len(good) {
 		bad := bytes.Clone(good)
 		bad[bit/8] ^= 1 << (bit % 8)
+		if v := bad[len("CHRNMETA")]; bit/8 == len("CHRNMETA") && v > 0 && v <= byte(cluster.MaxLevel) {
+			continue // all supported versions have the same layout
+		}
 		if err := wal.ReplaceFile(disk, rig.DataDir, metadata.SnapshotName, bad); err != nil {
 			t.Fatal(err)
 		}

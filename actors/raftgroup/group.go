@@ -82,7 +82,8 @@ var flushMessage = &flush{}
 type pendingAppend struct {
 	responses []*pb.Message
 	last      wal.Position // its last entry; zero if it has none
-	conf      wal.Index    // index of the membership change whose commit it records; 0: none
+	entries   []wal.Entry
+	conf      wal.Index // index of the membership change whose commit it records; 0: none
 }
 
 // Group drives one raftnode inside its owner's mailbox. All methods must be called inside the owner's
@@ -385,7 +386,7 @@ func (g *Group) apply(entries []wal.Entry) {
 }
 
 func (g *Group) append(a *raftnode.Append) {
-	p := pendingAppend{responses: a.Responses}
+	p := pendingAppend{responses: a.Responses, entries: a.Entries}
 	if n := len(a.Entries); n > 0 {
 		p.last = wal.Position{Index: a.Entries[n-1].Index, Term: a.Entries[n-1].Term}
 	}
@@ -418,6 +419,7 @@ func (g *Group) writeDone(m *message.WriteDone) {
 	} else {
 		g.writing = g.writing[1:]
 	}
+	g.rn.Locate(p.entries, m.At)
 	g.answer(p)
 	g.kick()
 }

@@ -380,7 +380,7 @@ func TestDeletedGroupLeavesNothing(t *testing.T) {
 	if err != nil || rec.Groups[rig.Group] != nil {
 		t.Fatalf("the log still knows the group: %+v, %v", rec.Groups[rig.Group], err)
 	}
-	s, err := segment.OpenSegments(l.Disk, rig.DataDir+"/segments")
+	s, err := segment.OpenSegments(l.Disk, rig.DataDir+"/segments", nil)
 	if err != nil || len(s.Groups()) != 0 {
 		t.Fatalf("segments: %v, %v", s.Groups(), err)
 	}

@@ -63,8 +63,10 @@ func (r *Replica) maybeFlush(ctx actor.Context) {
 
 const (
 	// flushBudget is how much committed data all replicas of a node keep in memory before they flush it,
-	// keepBudget how much they keep after that. Each replica gets at least minShare.
-	flushBudget = 208 << 20
+	// keepBudget how much they keep after that. Each replica gets at least minFlush of the one, and minShare of the
+	// other.
+	flushBudget = 128 << 20
+	minFlush    = 16 << 10
 	keepBudget  = 256 << 20
 	minShare    = 256 << 10
 	// keepServed is how much recently written data a replica keeps at most while another one copies its
@@ -77,8 +79,8 @@ const (
 // longer, so that equally busy replicas take turns, and move up to twice as much at a time as with equal shares.
 // Switches divide their buffers like this (Choudhury and Hahne, "Dynamic queue length thresholds", 1998).
 //
-// A flush costs some fifteen requests to the disk whatever its size, so the budget is for many busy replicas: one
-// flushes 12 MiB at a time, 16 flush 9 MiB each and hold 70, and 100 flush 3 MiB each and hold 160. In a small
+// A flush of small batches costs some fifteen requests to the disk whatever its size, so the budget is for many busy
+// replicas: one flushes 8 MiB at a time, and 100 flush 2 MiB each. Thousands flush to the journal. In a small
 // container, the budget leaves a third of the backlog's limit to the flushes under way. A replica with very many
 // producers waits for more, up to half of the budget.
 func (r *Replica) enoughToFlush() int64 {
@@ -91,7 +93,7 @@ func (r *Replica) enoughToFlush() int64 {
 		budget = min(budget, node.Limit/3*2)
 	}
 	left := budget - node.Gathering.Load()
-	return max(min(r.o.FlushBytes, max(minShare, left/16)), min(r.worthACheckpoint(), left))
+	return max(min(r.o.FlushBytes, max(minFlush, left/16)), min(r.worthACheckpoint(), left))
 }
 
 // countBacklog brings this replica's part of the node's backlog up to date.

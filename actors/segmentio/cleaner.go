@@ -26,7 +26,7 @@ const cleanRate = 32 << 20
 // to the log as copies do.
 type Cleaner struct {
 	node    *actors.Node
-	dir     string
+	reader  *segment.SegmentReader
 	queue   []*message.CleanSegments
 	running *segment.Cleaning
 	done    *segment.Cleaned // finished, and kept until the segment writer has answered
@@ -43,10 +43,10 @@ type Cleaner struct {
 // cleanOn makes the cleaner continue. It is ignored if Step is not the newest.
 type cleanOn struct{ Step uint64 }
 
-// NewCleaner returns the producer of the cleaner. dir is the directory of the segments.
-func NewCleaner(node *actors.Node, dir string) func() actor.Actor {
+// NewCleaner returns the producer of the cleaner.
+func NewCleaner(node *actors.Node, r *segment.SegmentReader) func() actor.Actor {
 	return func() actor.Actor {
-		return &Cleaner{node: node, dir: dir, yield: newYielding(cleanRate), short: map[wal.GroupID]shortage{},
+		return &Cleaner{node: node, reader: r, yield: newYielding(cleanRate), short: map[wal.GroupID]shortage{},
 			compactions: node.Metrics.GetOrCreateCounter("chronik_compactions_total"),
 			bytes:       node.Metrics.GetOrCreateCounter("chronik_compaction_bytes_total"),
 			removed:     node.Metrics.GetOrCreateCounter("chronik_compaction_records_removed_total")}
@@ -100,7 +100,7 @@ func (c *Cleaner) work(ctx actor.Context) {
 			c.end(ctx, false)
 			return
 		}
-		if c.running, err = segment.NewCleaning(c.node.Env.FS, c.dir, m.Job); err == nil && c.running == nil {
+		if c.running, err = segment.NewCleaning(c.reader, m.Job); err == nil && c.running == nil {
 			c.end(ctx, false)
 			return
 		}

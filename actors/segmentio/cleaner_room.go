@@ -22,7 +22,7 @@ type shortage struct {
 // hopeless reports whether a compaction would only run out of space again.
 func (c *Cleaner) hopeless(g wal.GroupID) bool {
 	s, short := c.short[g]
-	c.free, _ = c.node.Env.FS.Free(c.dir)
+	c.free, _ = c.node.Env.FS.Free(c.node.DataDir)
 	return short && c.free < s.free+moreRoom && c.node.Env.Clock.Monotonic()-s.at < tryAnyway
 }
 

@@ -21,7 +21,7 @@ func TestCleanerLeavesRoom(t *testing.T) {
 	p.Node.Env.Log = slog.New(slog.NewTextHandler(told, nil))
 	const room = 5 << 20 // the compacted log takes 4 MiB
 	disk.Capacity = disk.Used() + room
-	c := NewCleaner(p.Node, "segments")().(*Cleaner)
+	c := NewCleaner(p.Node, stoppedReader(t, p.Node.Env.FS))().(*Cleaner)
 	try := func() (read uint64, least int64) {
 		before := c.bytes.Get()
 		least, _ = disk.Free("")

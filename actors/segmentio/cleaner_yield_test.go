@@ -51,7 +51,7 @@ func (p *play) tell(a actor.Actor, m any) {
 func newPlay(t *testing.T) (*play, *segment.Segments) {
 	t.Helper()
 	disk := vfs.NewMem()
-	segments, err := segment.OpenSegments(disk, "segments")
+	segments, err := segment.OpenSegments(disk, "segments", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,8 +72,8 @@ func newPlay(t *testing.T) (*play, *segment.Segments) {
 
 // compact runs a compaction beside a log whose commits take a given time. It returns how long the compaction
 // took, and the size of its last piece.
-func (p *play) compact(commits time.Duration) (took time.Duration, piece uint64) {
-	c := NewCleaner(p.Node, "segments")().(*Cleaner)
+func (p *play) compact(t *testing.T, commits time.Duration) (took time.Duration, piece uint64) {
+	c := NewCleaner(p.Node, stoppedReader(t, p.Node.Env.FS))().(*Cleaner)
 	p.tell(c, &message.CleanSegments{Job: segment.CleanJob{Group: 2, UpTo: 256, SegmentBytes: 4 << 20, KeyBuffer: 1 << 20}})
 	began, heard := p.now, p.now
 	for c.done == nil {
@@ -97,12 +97,12 @@ const pulse = 100 * time.Millisecond
 // it takes smaller pieces more slowly, but finishes.
 func TestCleanerYields(t *testing.T) {
 	p, _ := newPlay(t)
-	quick, _ := p.compact(time.Millisecond)
+	quick, _ := p.compact(t, time.Millisecond)
 	if quick < 800*time.Millisecond || quick > 1700*time.Millisecond { // reads twice, writes a quarter, and pauses to measure
 		t.Errorf("36 MiB took %v", quick)
 	}
 	p, _ = newPlay(t)
-	long, piece := p.compact(50 * time.Millisecond)
+	long, piece := p.compact(t, 50*time.Millisecond)
 	if long < 3*quick || long > 12*time.Second {
 		t.Errorf("beside a log that minds it took %v, and %v beside one that does not", long, quick)
 	}
@@ -119,7 +119,7 @@ func TestCleanerRests(t *testing.T) {
 	slow.Sleep = func(d time.Duration) { p.now += d }
 	slow.Add(vfs.Fault{Op: vfs.OpRead, Name: "*.log", Delay: 300 * time.Millisecond})
 	p.Node.Env.FS = slow
-	c := NewCleaner(p.Node, "segments")().(*Cleaner)
+	c := NewCleaner(p.Node, stoppedReader(t, p.Node.Env.FS))().(*Cleaner)
 	job := &message.CleanSegments{Job: segment.CleanJob{Group: 2, UpTo: 64, SegmentBytes: 4 << 20, KeyBuffer: 1 << 20}}
 	p.tell(c, job)
 	p.tell(c, &cleanOn{c.step})
@@ -141,7 +141,7 @@ func TestCleanerRests(t *testing.T) {
 func TestCleanerFailed(t *testing.T) {
 	for file, want := range map[string]bool{"segments/2/manifest": true, "segments/2/gone": false} {
 		p, _ := newPlay(t)
-		c := NewCleaner(p.Node, "segments")().(*Cleaner)
+		c := NewCleaner(p.Node, stoppedReader(t, p.Node.Env.FS))().(*Cleaner)
 		p.Hand(c, &message.CleanSegments{Job: segment.CleanJob{Group: 2}})
 		c.failed(p, &wal.CorruptionError{File: file})
 		if got := stage.Sent[message.SegmentDamaged](p.Stage) != nil; got != want {

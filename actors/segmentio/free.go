@@ -73,7 +73,9 @@ func (f *freer) next(ctx actor.Context) {
 	room, err := f.node.Env.FS.Free(f.node.DataDir)
 	f.whole = err == nil && room < scarce
 	rest := freeEvery
-	if !f.whole {
+	if f.leaving.Behind() {
+		rest = 0
+	} else if !f.whole {
 		rest = max(rest, f.ripe-f.node.Env.Clock.Monotonic())
 	}
 	answerLater(ctx, f.node, rest, ctx.Self(), &freeOn{})

@@ -14,7 +14,7 @@ import (
 // can finish, and are then deleted in pieces.
 func TestRemovedSegmentsGoSlowly(t *testing.T) {
 	p, segments := newPlay(t)
-	p.compact(time.Millisecond)
+	p.compact(t, time.Millisecond)
 	old, err := p.Node.Env.FS.Open("segments/2/00000000000000000000.log")
 	if err != nil {
 		t.Fatal(err)

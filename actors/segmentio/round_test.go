@@ -51,7 +51,7 @@ func TestHurriesWhenBehind(t *testing.T) {
 	const left = 3
 	t.Chdir(t.TempDir())
 	disk := &watched{}
-	segments, err := segment.OpenSegments(disk, "segments")
+	segments, err := segment.OpenSegments(disk, "segments", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,4 +72,14 @@ func TestHurriesWhenBehind(t *testing.T) {
 				round+1, own, beside, want.own, want.beside)
 		}
 	}
+}
+
+// stoppedReader returns a reader of the segments on a disk.
+func stoppedReader(t *testing.T, fsys vfs.FS) *segment.SegmentReader {
+	t.Helper()
+	r, err := segment.ReadStopped(fsys, "segments", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
 }

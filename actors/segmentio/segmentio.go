@@ -2,6 +2,8 @@ package segmentio
 
 import (
 	"errors"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -20,14 +22,24 @@ import (
 const (
 	maxRound      = 64
 	maxRoundBytes = 32 << 20
+	// maxJournalRound is the limit for the journal, which writes no batches and has one sync for all.
+	maxJournalRound = 4096
 )
+
+// queued is an append that waits.
+type queued struct {
+	*message.WriteSegment
+	append   segment.SegmentAppend // with its checkpoint, once it was tried
+	tried    bool                  // the journal has not taken it
+	answered bool
+}
 
 // Writer is the actor of the segment writer. Everything that arrives while a round is synced shares the next
 // one.
 type Writer struct {
 	node     *actors.Node
 	segments *segment.Segments
-	queue    []*message.WriteSegment
+	queue    []*queued
 	queued   bool
 	closed   bool
 	// pace and throttle delay the acknowledgement of copies from peers until more may be copied.
@@ -36,6 +48,8 @@ type Writer struct {
 	restores       []*message.RestoreIndex // carried out one after the other
 	restoring      func() (n int, done bool, why string, err error)
 	freer          *actor.PID
+	collecting     bool // a collectOn is due
+	usage          usage
 }
 
 type flush struct{}
@@ -57,8 +71,11 @@ func (w *Writer) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		w.freer = ctx.Spawn(w.node.Runtime.Props(actors.KindCleaner, newFreer(w.node, w.segments.Leaving())))
+		w.usage.register(w.node.Metrics)
+		w.checkLevel()
+		w.collectSoon(ctx)
 	case *message.WriteSegment:
-		w.queue = append(w.queue, m)
+		w.queue = append(w.queue, &queued{WriteSegment: m, append: m.Append})
 		w.node.Backlog.Writing.Store(true)
 		w.kick(ctx)
 	case *flush:
@@ -77,11 +94,14 @@ func (w *Writer) Receive(ctx actor.Context) {
 		w.restore(ctx, m)
 	case *restoreOn:
 		w.restoreOn(ctx)
+	case *collectOn:
+		w.collect(ctx)
 	case *segmentsLeft:
 		ctx.Send(w.freer, m)
 	case *owing:
 		w.settle(ctx, m)
 	case *message.LogLatency:
+		w.checkLevel()
 		w.yield.heard(w.node.Env.Clock.Monotonic(), m)
 	case *message.Shutdown:
 		for len(w.queue) > 0 {
@@ -100,52 +120,80 @@ func (w *Writer) kick(ctx actor.Context) {
 	}
 }
 
-// round writes what waits, but only one append per group, in order.
+// round writes what waits, but only one append per group, in order: first to the journal, and then what that does not
+// take to the groups' own files.
 func (w *Writer) round(ctx actor.Context) {
-	var now, later []*message.WriteSegment
-	seen, bytes := map[wal.GroupID]bool{}, 0
-	most := min(maxRound, w.segments.MaxRound())
-	for _, m := range w.queue {
-		if g := m.Append.Group; len(now) == most || bytes >= maxRoundBytes || seen[g] {
-			later = append(later, m)
-		} else {
-			now, bytes = append(now, m), bytes+size(m.Append.Entries)
-			seen[g] = true
+	w.checkLevel()
+	if now := w.next(maxJournalRound, math.MaxInt, false); len(now) > 0 {
+		res, done, err := w.segments.Journal(appendsOf(now))
+		if err != nil {
+			w.node.Env.Fatal("FATAL: cannot write segments: " + err.Error())
+			return
+		}
+		for i, q := range now {
+			if q.tried = true; done[i] {
+				w.answer(ctx, q, res[i], nil)
+			}
 		}
 	}
-	w.queue = later
-	if len(now) == 0 {
-		return
-	}
-	as := make([]segment.SegmentAppend, len(now))
-	for i, m := range now {
-		as[i] = m.Append
-		if m.Checkpoint != nil {
-			as[i].Checkpoint = m.Checkpoint()
+	if now := w.next(min(maxRound, w.segments.MaxRound()), maxRoundBytes, true); len(now) > 0 {
+		res, errs, err := w.segments.AppendAll(appendsOf(now), len(w.queue) > len(now))
+		if err != nil {
+			w.node.Env.Fatal("FATAL: cannot write segments: " + err.Error())
+			return
+		}
+		for i, q := range now {
+			w.answer(ctx, q, res[i], errs[i])
 		}
 	}
-	behind := len(later) > 0
-	res, errs, err := w.segments.AppendAll(as, behind)
-	if err != nil {
-		w.node.Env.Fatal("FATAL: cannot write segments: " + err.Error())
-		return
-	}
-	for i, m := range now {
-		if m.Owner == nil {
-			continue
-		}
-		out := &message.SegmentWritten{Incarnation: m.Incarnation, Token: m.Token, Result: res[i], Err: errs[i]}
-		if m.Append.Hold && m.Throttled { // the operator's throttle replaces pace and yield
-			w.throttle.passed(size(m.Append.Entries), w.node.Config().FollowerThrottle)
-			out.Piece = mostPiece
-			w.settle(ctx, &owing{to: m.Owner, out: out, until: w.node.Env.Clock.Monotonic() + m.Rest})
-			continue
-		}
-		var rest time.Duration
-		rest, out.Piece = w.rest(m)
-		answerLater(ctx, w.node, rest, m.Owner, out)
-	}
+	w.queue = slices.DeleteFunc(w.queue, func(q *queued) bool { return q.answered })
 	w.free(ctx)
+	w.collectSoon(ctx)
+}
+
+// next returns the oldest append of each group, as far as they were or were not tried with the journal.
+func (w *Writer) next(most, mostBytes int, tried bool) (now []*queued) {
+	w.queue = slices.DeleteFunc(w.queue, func(q *queued) bool { return q.answered })
+	seen, bytes := map[wal.GroupID]bool{}, 0
+	for _, q := range w.queue {
+		if len(now) == most || bytes >= mostBytes {
+			break
+		}
+		if g := q.append.Group; !seen[g] {
+			if seen[g] = true; q.tried == tried {
+				now, bytes = append(now, q), bytes+size(q.append.Entries)
+			}
+		}
+	}
+	return now
+}
+
+func appendsOf(now []*queued) []segment.SegmentAppend {
+	as := make([]segment.SegmentAppend, len(now))
+	for i, q := range now {
+		if q.Checkpoint != nil && !q.tried {
+			q.append.Checkpoint = q.Checkpoint()
+		}
+		as[i] = q.append
+	}
+	return as
+}
+
+func (w *Writer) answer(ctx actor.Context, q *queued, res segment.SegmentResult, err error) {
+	m := q.WriteSegment
+	if q.answered = true; m.Owner == nil {
+		return
+	}
+	out := &message.SegmentWritten{Incarnation: m.Incarnation, Token: m.Token, Result: res, Err: err}
+	if m.Append.Hold && m.Throttled { // the operator's throttle replaces pace and yield
+		w.throttle.passed(size(m.Append.Entries), w.node.Config().FollowerThrottle)
+		out.Piece = mostPiece
+		w.settle(ctx, &owing{to: m.Owner, out: out, until: w.node.Env.Clock.Monotonic() + m.Rest})
+		return
+	}
+	var rest time.Duration
+	rest, out.Piece = w.rest(m)
+	answerLater(ctx, w.node, rest, m.Owner, out)
 }
 
 // rest returns how long a replica waits before it asks its leader for more, and how many bytes it then asks

@@ -54,8 +54,8 @@ func TestRatesAreRaised(t *testing.T) {
 	cfg := *config.Default()
 	cfg.CleanerRate, cfg.ScrubRate = 1, 1
 	p.Node.Config = func() *config.Broker { return &cfg }
-	c := NewCleaner(p.Node, "segments")().(*Cleaner)
-	s := NewScrubber(p.Node, segment.NewSegmentReader(p.Node.Env.FS, "segments"))().(*Scrubber)
+	c := NewCleaner(p.Node, stoppedReader(t, p.Node.Env.FS))().(*Cleaner)
+	s := NewScrubber(p.Node, stoppedReader(t, p.Node.Env.FS))().(*Scrubber)
 	p.Hand(s, &actor.Started{})
 	p.now += scrubAfter
 	p.Hand(c, &message.CleanSegments{Job: segment.CleanJob{Group: 2, UpTo: 256, SegmentBytes: 4 << 20, KeyBuffer: 1 << 20}})

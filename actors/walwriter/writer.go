@@ -254,7 +254,7 @@ func (w *Writer) answer(ctx actor.Context, f *flight, bytes int64) {
 	for i, m := range f.asked {
 		w.node.Backlog.Unlogged.Add(-int64(wal.BytesOf(m.Write.Entries)))
 		if m.Owner != nil {
-			ctx.Send(m.Owner, &message.WriteDone{Incarnation: m.Incarnation, Token: m.Token})
+			ctx.Send(m.Owner, &message.WriteDone{Incarnation: m.Incarnation, Token: m.Token, At: f.writes[i].At})
 		}
 		f.asked[i] = nil
 	}

@@ -23,10 +23,11 @@ const (
 var free = []string{"actors/netio", "wal/vfs", "cmd", "actors/actortest", "actors/inprocess"}
 
 // freeFiles are single files in which they are allowed, too.
-var freeFiles = []string{"actors/mailbox.go", "actors/system.go", "actors/cluster/view.go", "actors/broker/broker.go"}
+var freeFiles = []string{"actors/mailbox.go", "actors/system.go", "actors/cluster/view.go", "actors/broker/broker.go",
+	"wal/segment/catalog.go"}
 
-// The mailbox and the workers are the runtime itself. View and the broker's table of links are maps with many
-// readers and one writer.
+// The mailbox and the workers are the runtime itself. View, the broker's table of links and the catalog of segments
+// are maps with many readers and one writer.
 
 // apart lists forbidden imports: for each directory, prefixes of packages that it must not import.
 var apart = map[string][]string{

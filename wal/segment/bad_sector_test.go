@@ -46,7 +46,7 @@ func (f *badFile) ReadAt(p []byte, off int64) (int, error) {
 // repaired, and keeps no node from starting.
 func TestBadSector(t *testing.T) {
 	mem := vfs.NewMem()
-	segs, err := OpenSegments(mem, "/s")
+	segs, err := OpenSegments(mem, "/s", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,17 +77,17 @@ func TestBadSector(t *testing.T) {
 	}
 	_, _, err = s.Step()
 	damage("scrubbing", err)
-	c, err := NewCleaning(disk, "/s", CleanJob{Group: 2, UpTo: 10, Now: 1, SegmentBytes: 1 << 20})
+	c, err := NewCleaning(NewSegmentReader(disk, "/s"), CleanJob{Group: 2, UpTo: 10, Now: 1, SegmentBytes: 1 << 20})
 	if err != nil || c == nil {
 		t.Fatal(c, err)
 	}
 	_, _, err = c.Step(1 << 20)
 	damage("compaction", err)
 	for _, name := range []string{res.Segments[0].files()[1], manifestName} {
-		if _, err := OpenSegmentsToMend(&badDisk{mem, name, 0}, "/s"); err != nil {
+		if _, err := OpenSegmentsToMend(&badDisk{mem, name, 0}, "/s", nil); err != nil {
 			t.Errorf("a node of a cluster does not start with a bad sector in %s: %v", name, err)
 		}
-		if _, err := OpenSegments(&badDisk{mem, name, 0}, "/s"); err != nil {
+		if _, err := OpenSegments(&badDisk{mem, name, 0}, "/s", nil); err != nil {
 			t.Errorf("a single node does not start with a bad sector in %s: %v", name, err)
 		}
 	}

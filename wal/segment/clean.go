@@ -4,14 +4,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"path"
 	"sort"
-	"strconv"
 
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
-	"chronik/wal/vfs"
 )
 
 // CleanJob says what to compact of a group. UpTo is the end of the sealed segments that may be compacted.
@@ -53,10 +50,10 @@ type Cleaned struct {
 // since no compaction gets past an undecided transaction. The rows of abort markers are written anew for what
 // is left of the log: a transaction without any records left begins at its marker.
 type Cleaning struct {
-	fs  vfs.FS
-	dir string
-	job CleanJob
-	old []SegmentInfo
+	groupFiles
+	reader *SegmentReader
+	job    CleanJob
+	old    []SegmentInfo
 
 	cleaned int64 // earlier compactions cleaned the log up to here
 	gone    wal.Index
@@ -96,13 +93,12 @@ type batchPlace struct {
 }
 
 // NewCleaning prepares a compaction. It returns nil when there is nothing to compact.
-func NewCleaning(fsys vfs.FS, dir string, job CleanJob) (*Cleaning, error) {
-	dir = path.Join(dir, strconv.FormatUint(uint64(job.Group), 10))
-	st, err := readManifest(fsys, dir)
+func NewCleaning(r *SegmentReader, job CleanJob) (*Cleaning, error) {
+	st, err := r.State(job.Group)
 	if err != nil {
 		return nil, err
 	}
-	c := &Cleaning{fs: fsys, dir: dir, job: job, cleaned: st.CleanedTo, gen: st.Generation | 1, indexed: st.IndexedFrom,
+	c := &Cleaning{groupFiles: r.files(job.Group), reader: r, job: job, cleaned: st.CleanedTo, gen: st.Generation | 1, indexed: st.IndexedFrom,
 		aborted: map[kafka.ProducerID][][2]int64{}}
 	if c.gen == st.Generation {
 		c.gen += 2
@@ -161,7 +157,7 @@ func (c *Cleaning) Step(about int) (bytes int64, done *Cleaned, err error) {
 					break
 				}
 			}
-			if c.scan, err = scanSegment(c.fs, c.dir, &c.old[c.at]); err != nil && c.dropped(c.at) {
+			if c.scan, err = c.groupFiles.scan(&c.old[c.at]); err != nil && c.dropped(c.at) {
 				err = nil
 				c.pass()
 			}
@@ -207,7 +203,7 @@ func (c *Cleaning) pass() {
 // dropped reports whether a segment that cannot be read is below the log start by now. Then nothing of it is
 // missed.
 func (c *Cleaning) dropped(i int) bool {
-	st, err := readManifest(c.fs, c.dir)
+	st, err := c.reader.State(c.job.Group)
 	return err == nil && len(st.Segments) > 0 && st.Segments[0].Base >= c.old[i].NextOffset
 }
 
@@ -308,7 +304,7 @@ func (c *Cleaning) learnAgain() error {
 
 // again reads a batch a second time.
 func (c *Cleaning) again(p batchPlace) ([]byte, error) {
-	s, err := scanSegment(c.fs, c.dir, &c.old[p.segment])
+	s, err := c.groupFiles.scan(&c.old[p.segment])
 	if err != nil {
 		return nil, err
 	}

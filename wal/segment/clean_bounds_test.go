@@ -16,7 +16,7 @@ import (
 // the largest key buffer never gets full.
 func TestCompactionBounds(t *testing.T) {
 	disk, h := vfs.NewMem(), newHistory(1)
-	s, err := OpenSegments(disk, "segments")
+	s, err := OpenSegments(disk, "segments", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +83,7 @@ func TestCompactionStepsThroughTransaction(t *testing.T) {
 		mustAppend(t, s, h.append(h.add(batch.Build(batch.Params{Producer: &p, Transactional: true}, []batch.Record{r}), 1)))
 	}
 	mustAppend(t, s, h.append(h.add(batch.BuildMarker(p, batch.Marker{Commit: true}, 5), 1), h.other(true)))
-	c, err := NewCleaning(disk, "segments", CleanJob{Group: 2, UpTo: h.offset, Now: 10, SegmentBytes: 1 << 20})
+	c, err := NewCleaning(NewSegmentReader(disk, "segments"), CleanJob{Group: 2, UpTo: h.offset, Now: 10, SegmentBytes: 1 << 20})
 	for done := (*Cleaned)(nil); done == nil; {
 		n := int64(0)
 		if n, done, err = c.Step(10_000); err != nil || n > 300_000 {

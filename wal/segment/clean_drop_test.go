@@ -20,7 +20,7 @@ func TestCompactionBesideRetention(t *testing.T) {
 		for !segs[sealed-1].Sealed {
 			sealed--
 		}
-		c, err := NewCleaning(disk, "segments", CleanJob{Group: 2, UpTo: segs[sealed-1].NextOffset, DeleteRetention: 1 << 40, SegmentBytes: 2000})
+		c, err := NewCleaning(NewSegmentReader(disk, "segments"), CleanJob{Group: 2, UpTo: segs[sealed-1].NextOffset, DeleteRetention: 1 << 40, SegmentBytes: 2000})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -82,12 +82,12 @@ func TestCompactionBesideCopy(t *testing.T) {
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	mustAppend(t, s, f.append(f.batch(3), f.batch(3), f.other(true)))
-	c, err := NewCleaning(disk, "segments", CleanJob{Group: 2, UpTo: f.offset, SegmentBytes: 2000})
+	c, err := NewCleaning(NewSegmentReader(disk, "segments"), CleanJob{Group: 2, UpTo: f.offset, SegmentBytes: 2000})
 	if err != nil {
 		t.Fatal(err)
 	}
 	a := f.append(f.batch(2), f.other(true))
-	a.Holes = &Holes{Last: wal.Position{f.index, f.term}, NextOffset: f.offset, GoneTo: f.index - 1}
+	a.Holes = &Holes{Last: wal.Position{Index: f.index, Term: f.term}, NextOffset: f.offset, GoneTo: f.index - 1}
 	mustAppend(t, s, a)
 	var done *Cleaned
 	for done == nil {

@@ -366,7 +366,7 @@ func TestCompactionOfManyKeys(t *testing.T) {
 // compactions is a short life with two compactions; it says what was promised, and what may have been when it was cut off.
 func compactions(fsys vfs.FS, seed uint64) (states []map[int64]string, h *history) {
 	h = newHistory(seed)
-	s, err := OpenSegments(fsys, "segments")
+	s, err := OpenSegments(fsys, "segments", nil)
 	promise := func() { states = append(states, h.left()) }
 	promise()
 	cleaned := int64(0)
@@ -408,7 +408,7 @@ func TestCompactionCrash(t *testing.T) {
 				states, _ := compactions(disk, seed)
 				after := disk.Crash(rand.New(rand.NewPCG(seed<<32|uint64(n), uint64(i))), p)
 				where := fmt.Sprintf("seed %d, operation %d of %d, p %v", seed, n, *total, p)
-				s, err := OpenSegments(after, "segments")
+				s, err := OpenSegments(after, "segments", nil)
 				if err != nil {
 					t.Fatalf("%s: %v", where, err)
 				}

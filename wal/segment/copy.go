@@ -36,7 +36,7 @@ type CopyRange struct {
 
 // Entries reads a range for a peer. All entries come from one segment, and every batch is verified.
 func (r *SegmentReader) Entries(c CopyRange) (*Copied, error) {
-	st, err := readManifest(r.fs, r.groupDir(c.Group))
+	st, err := r.State(c.Group)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func (r *SegmentReader) firstIndex(g wal.GroupID, seg *SegmentInfo) (wal.Index, 
 	if seg.Compacted {
 		return seg.FirstIndex, nil
 	}
-	s, err := openFiles(r.fs, r.groupDir(g), seg.Base, seg.Generation, seg.Rows)
+	s, err := r.files(g).open(seg)
 	if err != nil {
 		return 0, err
 	}
@@ -86,7 +86,7 @@ func (r *SegmentReader) firstIndex(g wal.GroupID, seg *SegmentInfo) (wal.Index, 
 }
 
 func (r *SegmentReader) copySegment(c *CopyRange, seg *SegmentInfo, gone wal.Index) (*Copied, error) {
-	s, err := openFiles(r.fs, r.groupDir(c.Group), seg.Base, seg.Generation, seg.Rows)
+	s, err := r.files(c.Group).open(seg)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +136,7 @@ func (r *SegmentReader) copySegment(c *CopyRange, seg *SegmentInfo, gone wal.Ind
 		if size >= c.MaxBytes {
 			if out.Holes != nil {
 				last := &out.Entries[len(out.Entries)-1]
-				out.Holes.Last, out.Holes.NextOffset, out.Holes.Sealed = wal.Position{last.Index, last.Term}, next, false
+				out.Holes.Last, out.Holes.NextOffset, out.Holes.Sealed = wal.Position{Index: last.Index, Term: last.Term}, next, false
 			}
 			break
 		}
@@ -148,8 +148,7 @@ func (r *SegmentReader) copySegment(c *CopyRange, seg *SegmentInfo, gone wal.Ind
 				return nil, &wal.CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprint(err)}
 			}
 			if crc32.Checksum(e.Data, castagnoli) != row.crc {
-				return nil, &wal.CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf(
-					"checksum mismatch in the batch at offset %d", row.base)}
+				return nil, s.mismatch(&row)
 			}
 		}
 		size += len(e.Data) + rowSize

@@ -119,7 +119,7 @@ func TestCopy(t *testing.T) {
 				err := copyFrom(leader, s, want.Last.Index)
 				after := follower.Crash(rand.New(rand.NewPCG(uint64(n), 0)), float64(n%3)/2)
 				where := fmt.Sprintf("log start %d, %d segments before, operation %d", logStart, has, n)
-				s, oerr := OpenSegments(after, "segments")
+				s, oerr := OpenSegments(after, "segments", nil)
 				if oerr != nil {
 					t.Fatalf("%s: %v", where, oerr)
 				}
@@ -277,7 +277,7 @@ func TestCopyBesideDamage(t *testing.T) {
 	disktest.Write(t, disk, "segments/2", idxName(0, 0), make([]byte, 2*rowSize))
 	s.groups[2].closeFiles() // as when many other groups came
 	a := f.append(f.batch(2))
-	a.Hold, a.Holes = true, &Holes{Last: wal.Position{f.index + 1, f.term}, NextOffset: f.offset + 1}
+	a.Hold, a.Holes = true, &Holes{Last: wal.Position{Index: f.index + 1, Term: f.term}, NextOffset: f.offset + 1}
 	mustAppend(t, s, a)
 	if seg := s.groups[2].held.Segments[0]; seg.FirstIndex != 1 || seg.LastIndex != f.index+1 || !seg.Compacted {
 		t.Errorf("with holes it is %+v", seg)

@@ -25,11 +25,11 @@ func TestKilledThenPowerLossOfSegments(t *testing.T) {
 			next := disk.Kill()
 			disktest.CrashAt(next, k)
 			var s *Segments
-			if s, err = OpenSegments(next, "segments"); err == nil && s.Groups()[2] == nil {
+			if s, err = OpenSegments(next, "segments", nil); err == nil && s.Groups()[2] == nil {
 				_, err = s.Append(newFeed(2).append(newFeed(2).batch(1)))
 			}
 			after := next.Crash(rand.New(rand.NewPCG(uint64(k), uint64(n))), 0.5)
-			if s, err := OpenSegments(after, "segments"); err != nil || len(s.Damaged) > 0 {
+			if s, err := OpenSegments(after, "segments", nil); err != nil || len(s.Damaged) > 0 {
 				t.Fatalf("killed at operation %d of %d, power loss at %d: %v, damaged %v", n, *total, k, err, s.Damaged)
 			}
 		}
@@ -65,7 +65,7 @@ func TestStartSettlesNames(t *testing.T) {
 	}
 	defer d.Close()
 	s = openSegments(t, disk)
-	if err := s.Settle(map[wal.GroupID]*wal.GroupState{2: {Base: wal.Position{1, 1}}}); err != nil {
+	if err := s.Settle(map[wal.GroupID]*wal.GroupState{2: {Base: wal.Position{Index: 1, Term: 1}}}); err != nil {
 		t.Fatal(err)
 	}
 	disk = disk.Crash(rand.New(rand.NewPCG(1, 1)), 0)

@@ -24,7 +24,7 @@ func FuzzManifest(f *testing.F) {
 		le.PutUint32(head[12:], crc32.Checksum(b, castagnoli))
 		disktest.Write(t, disk, "segments/2", manifestName, append(head, b...))
 		var damage *wal.CorruptionError
-		if _, err := OpenSegments(disk, "segments"); err != nil && !errors.As(err, &damage) {
+		if _, err := OpenSegments(disk, "segments", nil); err != nil && !errors.As(err, &damage) {
 			t.Fatal(err)
 		}
 	})

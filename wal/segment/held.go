@@ -30,7 +30,7 @@ func (p *partition) takeUp(fsys vfs.FS, damaged bool) (files map[string]int64, e
 	files = map[string]int64{copyName: 0}
 	for i := range st.Segments {
 		for _, f := range st.Segments[i].all() {
-			err := cutTo(fsys, path.Join(p.dir, f.name), f.size)
+			err := cutTo(fsys, p.dir, f)
 			if damage := (*wal.CorruptionError)(nil); errors.As(err, &damage) { // it is gone, or too short
 				return nil, p.forgetCopy(fsys)
 			} else if err != nil {

@@ -10,7 +10,7 @@ import (
 
 // compactOnce runs a compaction from beginning to end and puts it into force; nil: there was nothing to do.
 func compactOnce(fsys vfs.FS, s *Segments, job CleanJob) (*Cleaned, error) {
-	c, err := NewCleaning(fsys, "segments", job)
+	c, err := NewCleaning(NewSegmentReader(fsys, "segments"), job)
 	if err != nil || c == nil {
 		return nil, err
 	}
@@ -48,4 +48,9 @@ func checkTimes(t *testing.T, disk *vfs.Mem, st *SegmentState, h *history) {
 			t.Fatalf("segment %+v: the newest timestamp is in the batch at %d", seg, head.BaseOffset)
 		}
 	}
+}
+
+// NewSegmentReader returns a reader that goes by the manifests on the disk.
+func NewSegmentReader(fsys vfs.FS, dir string) *SegmentReader {
+	return newReader(fsys, dir, &catalog{})
 }

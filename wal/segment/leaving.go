@@ -8,6 +8,7 @@ import (
 	"path"
 	"strings"
 
+	"chronik/wal"
 	"chronik/wal/vfs"
 )
 
@@ -28,19 +29,23 @@ const (
 // does the rest.
 func unlink(fsys vfs.FS, dir, name string) (left bool, err error) {
 	file := path.Join(dir, name)
-	if size, err := fsys.Stat(file); err == nil && size > leavingPiece {
-		gone := path.Join(path.Dir(dir), goneName)
-		if err = fsys.MkdirAll(gone); err == nil {
-			err = fsys.Rename(file, path.Join(gone, path.Base(dir)+"-"+name))
-		}
-		if err == nil {
-			return true, nil
-		}
-	} // without room for the new name, the file is removed at once
+	if leave(fsys, file, path.Dir(dir), path.Base(dir)+"-"+name) {
+		return true, nil
+	}
 	if err = fsys.Remove(file); errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
 	return false, err
+}
+
+// leave moves a large file to goneName in the segments' directory. If it returns false, the file is small or there is
+// no room for the new name, and it must be removed at once.
+func leave(fsys vfs.FS, file, segments, name string) bool {
+	if size, err := fsys.Stat(file); err != nil || size <= leavingPiece {
+		return false
+	}
+	gone := path.Join(segments, goneName)
+	return fsys.MkdirAll(gone) == nil && fsys.Rename(file, path.Join(gone, name)) == nil
 }
 
 // deletedName returns a free name for the directory of a deleted group. The group may have been here before,
@@ -61,6 +66,7 @@ type Leaving struct {
 	fs    vfs.FS
 	dir   string
 	files []string
+	kept  int             // how many of those that Look found were kept files of the log
 	size  int64           // remaining size of the first file, 0 if it is whole
 	stuck map[string]bool // files that could not be removed; the next start tries again
 }
@@ -79,6 +85,7 @@ func (s *Segments) TakeLeft() bool {
 
 // Look finds the files that are to be deleted, and reports whether there are any.
 func (l *Leaving) Look() bool {
+	l.kept = 0
 	names, _ := l.fs.List(l.dir) // files that cannot be listed stay
 	for _, n := range names {
 		if strings.HasSuffix(n, deletedSuffix) {
@@ -95,10 +102,18 @@ func (l *Leaving) lookInto(dir string) {
 	}
 	for _, n := range names {
 		if n = path.Join(dir, n); !l.stuck[n] {
-			l.files = append(l.files, n)
+			if l.files = append(l.files, n); wal.IsKept(n) {
+				l.kept++
+			}
 		}
 	}
 }
+
+// Behind reports whether so many kept files wait that they must be freed as fast as the log writes new ones.
+func (l *Leaving) Behind() bool { return l.kept > mostKeptLeaving }
+
+// mostKeptLeaving is 512 MiB as a rule.
+const mostKeptLeaving = 8
 
 // Free frees the next piece: a part of a large file, or many small files. With whole, it deletes a large file
 // at once, because room is short. A reader that still has the file open may find it short if it is freed in

@@ -52,6 +52,9 @@ func encodeManifest(st *SegmentState) []byte {
 			b = le.AppendUint64(b, uint64(s.Aborted))
 			b = le.AppendUint64(b, uint64(s.Stable))
 		}
+		if version > 3 {
+			b = appendPlacement(b, s.place)
+		}
 	}
 	if version > 1 {
 		b = le.AppendUint64(b, uint64(st.CleanedTo))
@@ -61,6 +64,9 @@ func encodeManifest(st *SegmentState) []byte {
 	if version > 2 {
 		b = le.AppendUint64(b, uint64(st.IndexedFrom))
 	}
+	if version > 3 {
+		b = le.AppendUint64(le.AppendUint64(b, st.logged.first), st.logged.last)
+	}
 	b = le.AppendUint32(b, uint32(len(st.Checkpoint)))
 	b = append(b, st.Checkpoint...)
 	le.PutUint32(b[12:], crc32.Checksum(b[16:], castagnoli))
@@ -68,10 +74,13 @@ func encodeManifest(st *SegmentState) []byte {
 }
 
 // version returns the oldest format that can represent the state, so that older versions of the program can
-// read it, too: 1 has no compaction, 2 no .txn files.
+// read it, too: 1 has no compaction, 2 no .txn files, 3 no references.
 func (st *SegmentState) version() uint32 {
-	if slices.ContainsFunc(st.Segments, func(s SegmentInfo) bool { return s.Aborted > 0 }) {
+	if st.logged.last > 0 || slices.ContainsFunc(st.Segments, func(s SegmentInfo) bool { return s.place != nil }) {
 		return manifestVersion
+	}
+	if slices.ContainsFunc(st.Segments, func(s SegmentInfo) bool { return s.Aborted > 0 }) {
+		return 3
 	}
 	if st.CleanedTo == 0 && st.GoneTo == 0 && st.Generation == 0 && !slices.ContainsFunc(st.Segments, func(s SegmentInfo) bool { return s.Compacted }) {
 		return 1
@@ -158,6 +167,9 @@ func decodeManifest(b []byte, v uint32) *SegmentState {
 			s.Aborted, s.Stable = int64(r.U64()), int64(r.U64())
 			r.Bad = r.Bad || s.Aborted < 0 || s.Aborted > 1<<50
 		}
+		if v > 3 {
+			s.place = decodePlacement(r)
+		}
 		r.Bad = r.Bad || s.Base < 0 || s.NextOffset < s.Base || s.Bytes < 0 || s.Rows < 0 || s.Rows > 1<<50
 		st.Segments = append(st.Segments, s)
 	}
@@ -168,9 +180,40 @@ func decodeManifest(b []byte, v uint32) *SegmentState {
 	if st.IndexedFrom = st.NextOffset; v > 2 {
 		st.IndexedFrom = int64(r.U64())
 	}
+	if v > 3 {
+		st.logged = generations{r.U64(), r.U64()}
+	}
 	st.Checkpoint = append([]byte(nil), r.Take(int(r.U32()))...)
 	if r.Bad || len(r.B) > 0 {
 		return nil
 	}
 	return st
+}
+
+func appendPlacement(b []byte, p *placement) []byte {
+	if p == nil {
+		return append(le.AppendUint64(b, 0), 0)
+	}
+	if p.pendingRows > 0 {
+		panic("BUG: a manifest is to cover rows that only the journal has")
+	}
+	b = append(le.AppendUint64(b, uint64(p.refs)), byte(len(p.spans)))
+	for _, s := range p.spans {
+		b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, s.first), s.last), uint64(s.bytes))
+	}
+	return b
+}
+
+func decodePlacement(r *codec.Reader) *placement {
+	p, spans := &placement{refs: int64(r.U64())}, int(r.U8())
+	r.Bad = r.Bad || p.refs < 0 || p.refs > 1<<50 || spans > maxSpans || (spans == 0) != (p.refs == 0)
+	for range spans {
+		s := span{r.U64(), r.U64(), int64(r.U64())}
+		r.Bad = r.Bad || s.first <= p.lastFile() || s.last < s.first || s.last > 1<<62 || s.bytes < 0
+		p.spans = append(p.spans, s)
+	}
+	if spans == 0 {
+		return nil
+	}
+	return p
 }

@@ -1,17 +1,51 @@
 package segment
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
-	"io"
+	"io/fs"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
 
 	"chronik/wal"
+	"chronik/wal/vfs"
 )
 
 // What package verify needs to check the segments of a stopped node.
+
+// ReadStopped returns a reader for the segments in dir, while no node uses them. shared are the files of the log. If
+// the journal is damaged, the reader knows only what manifests cover, and the error is a *wal.CorruptionError.
+func ReadStopped(fsys vfs.FS, dir string, shared []*wal.SharedFile) (*SegmentReader, error) {
+	r := newReader(fsys, dir, &catalog{})
+	r.catalog.setFiles(shared)
+	dir = path.Join(dir, journalName)
+	journal, err := wal.Read(fsys, dir, nil)
+	if errors.Is(err, fs.ErrNotExist) {
+		return r, nil
+	}
+	for _, id := range slices.Sorted(maps.Keys(journal.Groups)) {
+		st, failed := readManifest(fsys, r.groupDir(id))
+		if errors.Is(failed, fs.ErrNotExist) {
+			st, failed = &SegmentState{}, nil
+		}
+		if failed != nil || id == purgeGroup { // State reports a damaged manifest
+			continue
+		}
+		records, failed := journal.Groups[id].State()
+		ok := false
+		if failed == nil {
+			ok, failed = st.replay(records.Entries, dir)
+		}
+		if err = cmp.Or(err, failed); ok && st.pending() != nil {
+			r.catalog.states.Store(id, st)
+		}
+	}
+	return r, err
+}
 
 // ManifestName is the file that says what a group's directory holds.
 const ManifestName = manifestName
@@ -31,12 +65,14 @@ type Row struct {
 type File struct {
 	Name string
 	Size int64 // according to the manifest
+	// Sparse says that it may be shorter, or missing: shared files or the journal have its content.
+	Sparse bool
 }
 
 // Files returns the files of a segment.
 func (s *SegmentInfo) Files() (out []File) {
 	for _, f := range s.all() {
-		out = append(out, File{f.name, f.size})
+		out = append(out, File{f.name, f.size, f.sparse})
 	}
 	return out
 }
@@ -52,11 +88,6 @@ const (
 
 // Dir returns the directory of a group.
 func (r *SegmentReader) Dir(g wal.GroupID) string { return r.groupDir(g) }
-
-// State returns what a group has in segments. The error is fs.ErrNotExist if it has nothing.
-func (r *SegmentReader) State(g wal.GroupID) (*SegmentState, error) {
-	return readManifest(r.fs, r.groupDir(g))
-}
 
 // Unfinished returns the copy that the next start would continue, or nil.
 func (r *SegmentReader) Unfinished(g wal.GroupID, st *SegmentState) *SegmentState {
@@ -79,6 +110,9 @@ func (r *SegmentReader) Leftovers(g wal.GroupID, st *SegmentState) ([]string, er
 		}
 	}
 	names, err := r.fs.List(r.groupDir(g))
+	if errors.Is(err, fs.ErrNotExist) { // the journal has all of the group
+		err = nil
+	}
 	return slices.DeleteFunc(names, func(n string) bool { return keep[n] }), err
 }
 
@@ -88,7 +122,7 @@ func (r *SegmentReader) Strangers() (deleted, unknown []string, err error) {
 	names, err := r.fs.List(r.dir)
 	for _, n := range names {
 		switch _, notGroup := strconv.ParseUint(n, 10, 64); {
-		case notGroup == nil, n == reserveName:
+		case notGroup == nil, n == reserveName, n == journalName:
 		case strings.HasSuffix(n, deletedSuffix):
 			deleted = append(deleted, path.Join(r.dir, n))
 		default:
@@ -105,7 +139,7 @@ func (r *SegmentReader) CheckTxns(g wal.GroupID, seg *SegmentInfo, visit func(*A
 
 // Index reads a segment's index row by row. A row that does not verify is nil.
 func (r *SegmentReader) Index(g wal.GroupID, seg *SegmentInfo, visit func(i int64, r *Row) error) error {
-	s, err := openFiles(r.fs, r.groupDir(g), seg.Base, seg.Generation, seg.Rows)
+	s, err := r.files(g).open(seg)
 	if err != nil {
 		return err
 	}
@@ -122,15 +156,9 @@ func (r *SegmentReader) Index(g wal.GroupID, seg *SegmentInfo, visit func(i int6
 	return nil
 }
 
-// Batches are the bytes of a segment, not verified.
-type Batches interface {
-	io.ReaderAt
-	io.Closer
-}
-
 // Batches opens the bytes of a segment, without its index.
 func (r *SegmentReader) Batches(g wal.GroupID, seg *SegmentInfo) (Batches, error) {
-	return r.fs.Open(path.Join(r.groupDir(g), seg.File()))
+	return r.files(g).batches(seg, &pendingRows{place: seg.place})
 }
 
 // Guess returns the segments that the names of a group's files suggest, for a group without a manifest. Their
@@ -142,8 +170,25 @@ func (r *SegmentReader) Guess(g wal.GroupID) (segs []SegmentInfo, err error) {
 		_, _ = fmt.Sscanf(name, "%20d-%d", &seg.Base, &seg.Generation) // most names have no generation
 		if name == seg.File() {
 			seg.Bytes, _ = r.fs.Stat(path.Join(r.groupDir(g), name))
+			if size, err := r.fs.Stat(path.Join(r.groupDir(g), refName(seg.Base, seg.Generation))); err == nil {
+				r.files(g).guessPlacement(&seg, size/refSize)
+			}
 			segs = append(segs, seg)
 		}
 	}
 	return segs, err
+}
+
+// guessPlacement completes a segment from its .ref file.
+func (g groupFiles) guessPlacement(seg *SegmentInfo, rows int64) {
+	seg.place = &placement{refs: rows, spans: []span{{first: 1, last: 1 << 62}}}
+	refs, err := g.openRefs(seg, nil)
+	if err != nil {
+		return
+	}
+	defer refs.close()
+	if end := refs.search(func(*ref) bool { return false }); end > 0 {
+		_, last := refs.from(end - 1)
+		seg.Bytes = max(seg.Bytes, last.end())
+	}
 }

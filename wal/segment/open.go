@@ -6,81 +6,122 @@ import (
 	"io/fs"
 	"path"
 	"slices"
-	"strconv"
 	"syscall"
+	"time"
 
 	"chronik/wal"
 	"chronik/wal/vfs"
 )
 
-// OpenSegments reads the manifest of every group in dir, which is created if it is missing, and removes what
-// a crash left behind. Missing and damaged indexes are rebuilt from the batches. Other damage is reported in
-// Damaged and left as it is; a group whose manifest does not verify is treated as absent.
-func OpenSegments(fsys vfs.FS, dir string) (*Segments, error) {
-	return openSegmentsWith(fsys, dir, func(*SegmentInfo) bool { return true })
+// OpenSegments reads the manifest of every group in dir, which is created if it is missing, and the journal, and removes
+// what a crash left behind. Missing and damaged indexes are rebuilt from the batches. Other damage is reported in
+// Damaged and left as it is; a group whose manifest does not verify is treated as absent. A damaged journal is an
+// error. log is that of the same data directory, just opened; if it is nil, no batch can be in a shared file.
+func OpenSegments(fsys vfs.FS, dir string, log *wal.Sharing) (*Segments, error) {
+	return openSegmentsWith(fsys, dir, log, func(*SegmentInfo) bool { return true })
 }
 
 // OpenSegmentsToMend is OpenSegments for a node with peers. It rebuilds the indexes of compacted segments
 // only: the peers can repair the others, and know the Raft indexes that cannot be derived from batches.
-func OpenSegmentsToMend(fsys vfs.FS, dir string) (*Segments, error) {
-	return openSegmentsWith(fsys, dir, func(s *SegmentInfo) bool { return s.Compacted })
+func OpenSegmentsToMend(fsys vfs.FS, dir string, log *wal.Sharing) (*Segments, error) {
+	return openSegmentsWith(fsys, dir, log, func(s *SegmentInfo) bool { return s.Compacted })
 }
 
-func openSegmentsWith(fsys vfs.FS, dir string, reindex func(*SegmentInfo) bool) (*Segments, error) {
-	budget, txns, unpromised := new(int64(checkedRows)), new(int64(checkedRows)), map[wal.GroupID]bool{}
-	s := &Segments{fs: fsys, dir: dir, groups: map[wal.GroupID]*partition{}, Damaged: map[wal.GroupID][]*wal.CorruptionError{}}
-	if err := fsys.MkdirAll(dir); err != nil {
-		return nil, err
-	}
-	names, err := fsys.List(dir)
+func openSegmentsWith(fsys vfs.FS, dir string, log *wal.Sharing, reindex func(*SegmentInfo) bool) (*Segments, error) {
+	s := &Segments{fs: fsys, dir: dir, log: log, catalog: &catalog{}, groups: map[wal.GroupID]*partition{},
+		unknown: map[wal.GroupID]bool{}, Damaged: map[wal.GroupID][]*wal.CorruptionError{},
+		collector: collector{sizes: map[uint64]int64{}, doomed: map[uint64]time.Duration{}, retry: map[uint64]time.Duration{}}}
+	unpromised, err := s.readManifests()
 	if err != nil {
 		return nil, err
 	}
-	for _, n := range names {
-		id, err := strconv.ParseUint(n, 10, 64)
-		if err != nil {
-			continue
-		}
-		p := &partition{dir: path.Join(dir, n)}
-		if err := p.read(fsys); errors.Is(err, fs.ErrNotExist) {
-			if _, err := fsys.Stat(path.Join(p.dir, copyName)); err != nil {
-				continue // a crash before the first manifest: there is nothing to keep
-			}
-			unpromised[wal.GroupID(id)] = true
-		} else if damage := (*wal.CorruptionError)(nil); errors.As(err, &damage) {
-			s.Damaged[wal.GroupID(id)] = append(s.Damaged[wal.GroupID(id)], damage)
-			continue
-		} else if err != nil {
-			return nil, err
-		}
-		s.groups[wal.GroupID(id)] = p
+	stale, err := s.recoverJournal()
+	if err == nil { // all formats are known: only now are segments changed
+		s.adopt()
+		err = s.cleanAll(reindex, unpromised)
 	}
-	for _, id := range s.ids() { // all formats are known: only now are files changed
-		damaged, err := s.groups[id].clean(fsys, reindex, budget, txns)
-		if err != nil {
-			return nil, err
-		}
-		if len(damaged) > 0 {
-			s.Damaged[id] = damaged
-		}
-		s.Reindexed += s.groups[id].reindexed
-		if unpromised[id] && s.groups[id].held == nil {
-			delete(s.groups, id) // its first copy cannot be continued
-		}
+	if err == nil {
+		err = s.dropStale(stale)
 	}
-	for _, p := range s.groups {
-		s.needReserve(&p.state)
+	if err != nil {
+		return nil, err
 	}
 	return s, s.keepReserve()
 }
 
-// read reads the manifest.
-func (p *partition) read(fsys vfs.FS) error {
-	st, err := readManifest(fsys, p.dir)
-	if err == nil {
-		p.state = *st
+// readManifests finds the groups' directories. It returns those that have a copy, but no manifest.
+func (s *Segments) readManifests() (unpromised map[wal.GroupID]bool, err error) {
+	if err := s.fs.MkdirAll(s.dir); err != nil {
+		return nil, err
 	}
-	return err
+	ids, err := listGroups(s.fs, s.dir)
+	if err != nil {
+		return nil, err
+	}
+	unpromised = map[wal.GroupID]bool{}
+	for _, id := range ids {
+		p := s.newPartition(id)
+		st, err := readManifest(s.fs, p.dir)
+		var damage *wal.CorruptionError
+		switch {
+		case err == nil:
+			p.state = *st
+		case errors.Is(err, fs.ErrNotExist):
+			if _, err := s.fs.Stat(path.Join(p.dir, copyName)); err != nil {
+				continue // a crash before the first manifest: there is nothing to keep
+			}
+			unpromised[id] = true
+		case errors.As(err, &damage):
+			s.Damaged[id], s.unknown[id] = append(s.Damaged[id], damage), true
+			continue
+		default:
+			return nil, err
+		}
+		s.groups[id], p.hasDir = p, true
+	}
+	return unpromised, nil
+}
+
+func (s *Segments) cleanAll(reindex func(*SegmentInfo) bool, unpromised map[wal.GroupID]bool) error {
+	budget, txns := new(int64(checkedRows)), new(int64(checkedRows))
+	for _, id := range s.ids() {
+		p := s.groups[id]
+		if p.hasDir {
+			damaged, err := p.clean(s.fs, reindex, budget, txns)
+			if err != nil {
+				return err
+			}
+			if len(damaged) > 0 {
+				s.Damaged[id] = damaged
+			}
+			s.Reindexed += p.reindexed
+		}
+		if unpromised[id] && p.held == nil && p.records == 0 {
+			delete(s.groups, id) // its first copy cannot be continued
+			continue
+		}
+		s.pending += p.state.pendingBytes()
+		s.set(p, p.state)
+	}
+	return nil
+}
+
+// dropStale removes records that do not continue a manifest. The manifests and deletions that make them stale, and
+// shared files unused, may be in the page cache only.
+func (s *Segments) dropStale(ids []wal.GroupID) error {
+	var dirs []string
+	if s.journal != nil || len(s.catalog.files()) > 0 {
+		dirs = append(dirs, s.dir)
+	}
+	for _, id := range ids {
+		if p := s.groups[id]; p != nil {
+			dirs = append(dirs, p.dir)
+		}
+	}
+	if err := vfs.SyncDirs(s.fs, dirs); err != nil {
+		return err
+	}
+	return s.dropRecords(ids)
 }
 
 // clean cuts off what neither the manifest nor a copy that can be continued covers, and removes files that
@@ -110,7 +151,8 @@ func (p *partition) clean(fsys vfs.FS, reindex func(*SegmentInfo) bool, budget, 
 		seg := &p.state.Segments[i]
 		for _, f := range seg.all() {
 			keep[f.name] = true
-			err := cutTo(fsys, path.Join(p.dir, f.name), max(f.size, held[f.name]))
+			f.size = max(f.size, held[f.name])
+			err := cutTo(fsys, p.dir, f)
 			if size := seg.Aborted * txnSize; err == nil && f.name == seg.TxnFile() && txns != nil && *txns >= size {
 				*txns -= size
 				err = checkTxns(fsys, p.dir, seg, nil)
@@ -143,7 +185,7 @@ func (p *partition) restoreIndex(fsys vfs.FS, i int, budget *int64) error {
 	if err != nil || whole {
 		return err
 	}
-	if have, err := fsys.Stat(path.Join(p.dir, seg.files()[0])); err != nil || have < seg.Bytes {
+	if have, err := fsys.Stat(path.Join(p.dir, seg.files()[0])); seg.place == nil && (err != nil || have < seg.Bytes) {
 		return &wal.CorruptionError{File: path.Join(p.dir, seg.files()[0]), Offset: max(have, 0), What: "the segment is truncated and its index is missing"}
 	}
 	if err := p.reindex(fsys, i); errors.Is(err, syscall.ENOSPC) {
@@ -155,8 +197,12 @@ func (p *partition) restoreIndex(fsys vfs.FS, i int, budget *int64) error {
 	return nil
 }
 
-func cutTo(fsys vfs.FS, name string, size int64) error {
+func cutTo(fsys vfs.FS, dir string, file segmentFile) error {
+	name, size := path.Join(dir, file.name), file.size
 	have, err := fsys.Stat(name)
+	if file.sparse && (errors.Is(err, fs.ErrNotExist) || err == nil && have <= size) {
+		return nil
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return &wal.CorruptionError{File: name, What: "listed in the manifest but missing"}
 	}

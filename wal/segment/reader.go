@@ -16,28 +16,39 @@ import (
 )
 
 // SegmentReader reads segments. It keeps no state between calls, and several may work beside the writer,
-// because they read only what a manifest covers. Every batch is verified against its row in the index before
+// because they read only what is durable. Every batch is verified against its row in the index before
 // it is returned.
 type SegmentReader struct {
-	fs     vfs.FS
-	dir    string
-	buffer func(n int) []byte
+	fs      vfs.FS
+	dir     string
+	catalog *catalog
+	buffer  func(n int) []byte
 }
 
-// NewSegmentReader reads the segments below dir.
-func NewSegmentReader(fsys vfs.FS, dir string) *SegmentReader {
-	return &SegmentReader{fs: fsys, dir: dir, buffer: func(n int) []byte { return make([]byte, n) }}
+func newReader(fsys vfs.FS, dir string, c *catalog) *SegmentReader {
+	return &SegmentReader{fs: fsys, dir: dir, catalog: c, buffer: func(n int) []byte { return make([]byte, n) }}
 }
 
 // Into returns a reader whose Read puts batches into the n bytes that buffer returns.
 func (r *SegmentReader) Into(buffer func(n int) []byte) *SegmentReader {
-	return &SegmentReader{fs: r.fs, dir: r.dir, buffer: buffer}
+	return &SegmentReader{fs: r.fs, dir: r.dir, catalog: r.catalog, buffer: buffer}
+}
+
+// State returns what a group has in segments. The error is fs.ErrNotExist if it has nothing. The result must not be
+// changed.
+func (r *SegmentReader) State(g wal.GroupID) (*SegmentState, error) {
+	if st := r.catalog.state(g); st != nil {
+		return st, nil
+	}
+	return readManifest(r.fs, r.groupDir(g))
 }
 
 // openSegment is one segment opened for reading.
 type openSegment struct {
-	log, idx       vfs.File
-	rows           int64
+	log            Batches
+	idx            vfs.File // nil if all rows are pending
+	rows, filed    int64
+	pending        pendingRows
 	name, idxNamed string
 	near           []byte // the rows read last, from row nearAt on
 	nearAt         int64
@@ -47,57 +58,76 @@ func (r *SegmentReader) groupDir(g wal.GroupID) string {
 	return path.Join(r.dir, strconv.FormatUint(uint64(g), 10))
 }
 
-// replacedOften is how many times in a row a segment may be replaced between reading the manifest and opening
+func (r *SegmentReader) files(g wal.GroupID) groupFiles {
+	return groupFiles{r.fs, r.groupDir(g), r.catalog}
+}
+
+// replacedOften is how many times in a row a segment may be replaced between reading the state and opening
 // the files.
 const replacedOften = 5
 
-// open opens the segment of a range. If its files are gone, it opens the segment that replaces it in the
-// manifest. It returns io.EOF if retention has removed them all.
-func (r *SegmentReader) open(c *ColdRange) (*openSegment, error) {
-	dir := r.groupDir(c.Group)
-	s, err := openFiles(r.fs, dir, c.Base, c.Generation, c.Rows)
+// open opens the segment of a range. If that is gone, it opens the segment that replaces it. It returns io.EOF if
+// retention has removed them all.
+func (r *SegmentReader) open(c *ColdRange) (s *openSegment, err error) {
+	var tried *SegmentInfo
 	for range replacedOften {
-		if !errors.Is(err, fs.ErrNotExist) {
-			break
+		st, stateErr := r.State(c.Group)
+		if stateErr != nil {
+			return nil, stateErr
 		}
-		st, merr := readManifest(r.fs, dir)
-		if merr != nil {
-			return nil, merr
+		i := st.find(c.Base, c.Generation)
+		if i < 0 {
+			i = slices.IndexFunc(st.Segments, func(x SegmentInfo) bool { return x.NextOffset > c.From })
 		}
-		i := slices.IndexFunc(st.Segments, func(x SegmentInfo) bool { return x.NextOffset > c.From })
 		if i < 0 {
 			return nil, io.EOF
 		}
-		x := &st.Segments[i]
-		if x.Base == c.Base && x.Generation == c.Generation {
-			return nil, gone(path.Join(dir, logName(c.Base, c.Generation)), err) // the manifest still names it
+		seg := &st.Segments[i]
+		if tried != nil && seg.Base == tried.Base && seg.Generation == tried.Generation { // the state still names it
+			return nil, gone(path.Join(r.groupDir(c.Group), seg.File()), err)
 		}
-		s, err = openFiles(r.fs, dir, x.Base, x.Generation, x.Rows)
+		if s, err = r.files(c.Group).open(seg); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+		tried = seg
 	}
 	return s, err
 }
 
-func openFiles(fsys vfs.FS, dir string, base int64, generation uint32, rows int64) (*openSegment, error) {
-	s := &openSegment{rows: rows, name: path.Join(dir, logName(base, generation)), idxNamed: path.Join(dir, idxName(base, generation))}
-	var err error
-	if s.log, err = fsys.Open(s.name); err != nil {
+func (g groupFiles) open(seg *SegmentInfo) (s *openSegment, err error) {
+	s = &openSegment{rows: seg.Rows, filed: seg.filedRows(), pending: pendingRows{place: seg.place},
+		name: path.Join(g.dir, seg.File()), idxNamed: path.Join(g.dir, seg.IndexFile())}
+	if s.log, err = g.batches(seg, &s.pending); err != nil {
 		return nil, err
 	}
-	if s.idx, err = fsys.Open(s.idxNamed); err != nil {
-		s.log.Close()
+	if s.filed == 0 && seg.place != nil {
+		return s, nil
+	}
+	idx, err := g.fs.Open(s.idxNamed)
+	if err != nil {
+		s.close()
 		return nil, err
 	}
+	s.idx = idx
 	return s, nil
 }
 
-func (s *openSegment) close() { s.log.Close(); s.idx.Close() }
+// close closes the files, which were only read.
+func (s *openSegment) close() {
+	if _ = s.log.Close(); s.idx != nil {
+		_ = s.idx.Close()
+	}
+}
 
 // row reads a row. If rows are read in order, it fetches several at a time.
 func (s *openSegment) row(i int64) (row, error) {
+	if i >= s.filed && i < s.rows {
+		return s.pending.rows()[i-s.filed], nil
+	}
 	if behind := s.nearAt + int64(len(s.near)/rowSize); i < s.nearAt || i >= behind {
 		n := rowSize
 		if i == behind {
-			n = int(min(scanRows, s.rows-i)) * rowSize
+			n = int(min(scanRows, s.filed-i)) * rowSize
 		}
 		if cap(s.near) < n {
 			s.near = make([]byte, n)
@@ -195,8 +225,7 @@ func (r *SegmentReader) Read(c ColdRange) ([][]byte, error) {
 		b := buf[:row.length:row.length]
 		buf = buf[row.length:]
 		if crc32.Checksum(b, castagnoli) != row.crc {
-			return nil, &wal.CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf(
-				"checksum mismatch in the batch at offset %d", row.base)}
+			return nil, s.mismatch(&row)
 		}
 		out = append(out, b)
 	}
@@ -218,8 +247,7 @@ func (r *SegmentReader) FindBatch(c ColdRange, timestamp int64) ([]byte, error) 
 				return nil, &wal.CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprint(err)}
 			}
 			if crc32.Checksum(b, castagnoli) != row.crc {
-				return nil, &wal.CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprintf(
-					"checksum mismatch in the batch at offset %d", row.base)}
+				return nil, s.mismatch(&row)
 			}
 			return b, nil
 		}

@@ -21,7 +21,10 @@ const checkedRows = 64 << 20
 // indexWhole reports whether a segment's index has all its rows and, as far as budget allows checking them,
 // whether they verify.
 func indexWhole(fsys vfs.FS, dir string, seg *SegmentInfo, budget *int64) (bool, error) {
-	name, want := path.Join(dir, seg.files()[1]), seg.Rows*rowSize
+	name, want := path.Join(dir, seg.files()[1]), seg.filedRows()*rowSize
+	if want == 0 && seg.place != nil {
+		return true, nil
+	}
 	have, err := fsys.Stat(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -96,7 +99,11 @@ func (s *Segments) StepIndex(x *IndexRestore) (n int, done bool, why string, err
 	if i < 0 {
 		return 0, false, noRestore, nil
 	}
+	if ok, err := s.fold(x.Group); !ok {
+		return 0, false, "not enough disk space", err
+	}
 	n, done, err = p.stepIndex(s.fs, i, x)
+	s.set(p, p.state)
 	if errors.Is(err, syscall.ENOSPC) {
 		return n, false, "not enough disk space", nil
 	}
@@ -141,7 +148,7 @@ func (p *partition) stepIndex(fsys vfs.FS, i int, x *IndexRestore) (n int, done 
 		return 0, false, err
 	}
 	idx.Close()
-	s, err := openFiles(fsys, p.dir, seg.Base, seg.Generation, seg.Rows)
+	s, err := p.open(seg)
 	if err != nil {
 		return 0, false, gone(path.Join(p.dir, seg.files()[0]), err)
 	}
@@ -156,12 +163,17 @@ func (p *partition) stepIndex(fsys vfs.FS, i int, x *IndexRestore) (n int, done 
 // putIndex replaces the index. After a crash before the manifest has the new number of rows, the index is too
 // short, and is rebuilt again.
 func (p *partition) putIndex(fsys vfs.FS, i int, x *IndexRestore) error {
-	seg := p.state.Segments[i]
-	if i == len(p.state.Segments)-1 { // the writer has to open the new file
-		if err := p.leaveFiles(fsys); err != nil {
-			return err
-		}
+	next := p.state
+	next.Segments = slices.Clone(next.Segments) // replicas still use the old slice
+	if err := p.filePending(&next); err != nil {
+		p.closeFiles()
+		return err
 	}
+	// The writer has to open the new file.
+	if err := errors.Join(p.leaveFiles(fsys), syncNames(fsys, p)); err != nil {
+		return err
+	}
+	seg := next.Segments[i]
 	if err := wal.ReplaceFile(fsys, p.dir, seg.files()[1], x.rows); err != nil {
 		return err
 	}
@@ -173,8 +185,6 @@ func (p *partition) putIndex(fsys vfs.FS, i int, x *IndexRestore) error {
 		seg.Compacted, seg.DataEnd, seg.FirstIndex, seg.LastIndex = true, seg.NextOffset, x.first, x.first+wal.Index(seg.Rows)-1
 	}
 	seg.Rows = n
-	next := p.state
-	next.Segments = slices.Clone(next.Segments) // replicas still use the old slice
 	next.Segments[i] = seg
 	err := wal.ReplaceFile(fsys, p.dir, manifestName, encodeManifest(&next))
 	if err == nil {
@@ -195,7 +205,7 @@ func (p *partition) firstIndexOf(fsys vfs.FS, i int) (wal.Index, error) {
 			}
 			return x.FirstIndex, true
 		}
-		s, err := openFiles(fsys, p.dir, x.Base, x.Generation, x.Rows)
+		s, err := p.open(x)
 		if err != nil || x.Rows == 0 {
 			return 0, false
 		}

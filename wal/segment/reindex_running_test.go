@@ -77,7 +77,7 @@ func TestReindexRunning(t *testing.T) {
 		for n, done := 0, false; !done; n++ {
 			run := disk.Kill()
 			count := disktest.CrashAt(run, n)
-			s, err := OpenSegmentsToMend(run, "segments")
+			s, err := OpenSegmentsToMend(run, "segments", nil)
 			if err == nil {
 				compacted += s.Reindexed
 				err = reindexed(s, nil, dense)
@@ -100,7 +100,7 @@ func TestReindexRunning(t *testing.T) {
 			}
 			s.Close()
 		}
-		s, err := OpenSegmentsToMend(disk, "segments")
+		s, err := OpenSegmentsToMend(disk, "segments", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -135,7 +135,7 @@ func TestReindexComparesRows(t *testing.T) {
 			t.Fatal("nothing was changed")
 		}
 	}
-	if s, err := OpenSegments(disk, "segments"); err != nil || len(s.Damaged[2]) == 0 {
+	if s, err := OpenSegments(disk, "segments", nil); err != nil || len(s.Damaged[2]) == 0 {
 		t.Fatalf("a batch with another epoch: %v, noted is %v", err, s.Damaged)
 	}
 }
@@ -150,7 +150,7 @@ func TestReindexNoRoom(t *testing.T) {
 	disk.Flip("segments/2/"+idxName(0, 0), 5, 1)
 	faults := vfs.NewFaults(disk)
 	faults.Add(vfs.Fault{Op: vfs.OpWrite, Name: "*.idx.new", Err: syscall.ENOSPC})
-	if s, err := OpenSegments(faults, "segments"); err != nil || len(s.Damaged[2]) == 0 {
+	if s, err := OpenSegments(faults, "segments", nil); err != nil || len(s.Damaged[2]) == 0 {
 		t.Fatalf("%v, noted is %v", err, s.Damaged)
 	}
 	if s = openSegments(t, disk); s.Reindexed != 1 || len(s.Damaged) > 0 {

@@ -65,7 +65,7 @@ func TestReindex(t *testing.T) {
 		for n := 0; ; n++ {
 			run := disk.Kill()
 			count := disktest.CrashAt(run, n)
-			s, err := OpenSegments(run, "segments")
+			s, err := OpenSegments(run, "segments", nil)
 			where := fmt.Sprintf("seed %d, operation %d", seed, n)
 			if err != nil {
 				if !errors.Is(err, disktest.ErrCrash) {
@@ -121,7 +121,7 @@ func TestReindexRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	disktest.Write(t, disk, "segments/2", name, b)
-	if s, err := OpenSegments(disk, "segments"); err != nil || len(s.Damaged[2]) == 0 {
+	if s, err := OpenSegments(disk, "segments", nil); err != nil || len(s.Damaged[2]) == 0 {
 		t.Fatalf("a damaged batch without its row: %v, noted is %v", err, s.Damaged)
 	}
 }

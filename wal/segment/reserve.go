@@ -5,11 +5,14 @@ import (
 	"io/fs"
 	"path"
 	"syscall"
+
+	"chronik/wal/vfs"
 )
 
 // reserveName is a file that only reserves disk space. On a full disk, old segments can be removed only after
 // a new manifest without them was written. The reserve is deleted to make room for that manifest, and created
-// again later. It is twice as large as the largest manifest.
+// again later. It is twice as large as the largest manifest. With shared files it also has room for the drain
+// of one of them.
 const (
 	reserveName  = "reserve"
 	leastReserve = 64 << 10
@@ -17,7 +20,7 @@ const (
 
 // manifestBound returns an upper bound on the size of a state's manifest, in bytes.
 func (st *SegmentState) manifestBound() int64 {
-	return int64(256 + len(st.Name) + len(st.Checkpoint) + 128*len(st.Segments))
+	return int64(256 + len(st.Name) + len(st.Checkpoint) + (128+24*maxSpans)*len(st.Segments))
 }
 
 // needReserve enlarges the wanted reserve for a manifest that may have to be written on a full disk.
@@ -27,7 +30,10 @@ func (s *Segments) needReserve(st *SegmentState) {
 
 // keepReserve creates or enlarges the reserve, if there is room for it.
 func (s *Segments) keepReserve() error {
-	if s.wanted = max(s.wanted, leastReserve); s.reserved >= s.wanted {
+	if len(s.catalog.files()) > 0 && s.log != nil {
+		s.wanted = max(s.wanted, s.log.Options.FileSize)
+	}
+	if s.wanted = max(s.wanted, leastReserve); s.reserved >= s.wanted || s.borrowed {
 		return nil
 	}
 	name := path.Join(s.dir, reserveName)
@@ -38,7 +44,7 @@ func (s *Segments) keepReserve() error {
 	if err == nil {
 		defer f.Close()
 		if s.reserved, err = f.Size(); err == nil && s.reserved < s.wanted {
-			err = f.Allocate(2 * s.wanted) // so that it seldom has to grow
+			err = vfs.Reserve(f, 2*s.wanted) // so that it seldom has to grow
 		}
 	}
 	if err == nil {

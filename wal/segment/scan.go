@@ -6,7 +6,6 @@ import (
 	"io"
 
 	"chronik/wal"
-	"chronik/wal/vfs"
 )
 
 // scanWindow is how much of a segment is read at a time, in bytes. scanRows is how many rows of its index are
@@ -26,8 +25,8 @@ type segmentScan struct {
 	read   int   // bytes read since the caller set it to 0
 }
 
-func scanSegment(fsys vfs.FS, dir string, seg *SegmentInfo) (*segmentScan, error) {
-	s, err := openFiles(fsys, dir, seg.Base, seg.Generation, seg.Rows)
+func (g groupFiles) scan(seg *SegmentInfo) (*segmentScan, error) {
+	s, err := g.open(seg)
 	if err != nil {
 		return nil, err
 	}
@@ -71,8 +70,7 @@ func (s *segmentScan) batch(r *row) ([]byte, error) {
 	b := s.window[r.pos-s.from:][:n:n]
 	s.read += n
 	if crc32.Checksum(b, castagnoli) != r.crc {
-		return nil, &wal.CorruptionError{File: s.name, Offset: r.pos, What: fmt.Sprintf(
-			"checksum mismatch in the batch at offset %d", r.base)}
+		return nil, s.mismatch(r)
 	}
 	return b, nil
 }

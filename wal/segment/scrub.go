@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -9,7 +10,6 @@ import (
 	"path"
 	"slices"
 	"strconv"
-	"syscall"
 
 	"chronik/protocol/batch"
 	"chronik/wal"
@@ -33,35 +33,38 @@ const scrubStep = 1 << 20
 
 // StoredGroups lists the groups that have segments, by number.
 func (r *SegmentReader) StoredGroups() ([]wal.GroupID, error) {
-	names, err := r.fs.List(r.dir)
-	if err != nil {
-		return nil, err
-	}
-	var out []wal.GroupID
-	for _, n := range names {
-		if id, err := strconv.ParseUint(n, 10, 64); err == nil {
-			out = append(out, wal.GroupID(id))
-		}
-	}
-	slices.Sort(out)
-	return out, nil
+	ids, err := listGroups(r.fs, r.dir)
+	ids = append(ids, r.catalog.groups()...)
+	slices.Sort(ids)
+	return slices.Compact(ids), err
 }
 
-// Stored returns the segments of a group; nil if it has none, or no longer exists.
+// listGroups lists the groups that have a directory.
+func listGroups(fsys vfs.FS, dir string) (ids []wal.GroupID, err error) {
+	names, err := fsys.List(dir)
+	for _, n := range names {
+		if id, err := strconv.ParseUint(n, 10, 64); err == nil {
+			ids = append(ids, wal.GroupID(id))
+		}
+	}
+	return ids, err
+}
+
+// Stored returns the segments of a group; nil if it has none, or no longer exists. It also verifies the manifest.
 func (r *SegmentReader) Stored(g wal.GroupID) ([]SegmentInfo, error) {
 	st, err := readManifest(r.fs, r.groupDir(g))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
+	}
+	if st = cmp.Or(r.catalog.state(g), st); st == nil {
+		return nil, nil
 	}
 	return st.Segments, nil
 }
 
 // Scrub begins to verify a segment.
 func (r *SegmentReader) Scrub(g wal.GroupID, seg SegmentInfo) (*Scrubbing, error) {
-	s, err := scanSegment(r.fs, r.groupDir(g), &seg)
+	s, err := r.files(g).scan(&seg)
 	if err != nil {
 		return nil, gone(path.Join(r.groupDir(g), seg.files()[0]), err)
 	}
@@ -88,7 +91,7 @@ func (s *Scrubbing) Step() (n int, done bool, err error) {
 				return s.scan.read, false, &wal.CorruptionError{File: s.scan.idxNamed, What: fmt.Sprintf(
 					"the index covers %d bytes, but the manifest says %d", s.pos, s.seg.Bytes)}
 			}
-			err = checkTxns(s.fs, s.dir, &s.seg, nil)
+			err = cmp.Or(RefDamage(s.scan.log), checkTxns(s.fs, s.dir, &s.seg, nil))
 			return s.scan.read + int(s.seg.Aborted*txnSize), err == nil, err
 		}
 		if err != nil {
@@ -135,7 +138,7 @@ func (r *SegmentReader) Digest(g wal.GroupID, base int64) (d Digest, err error) 
 	if i < 0 {
 		return d, nil
 	}
-	s, err := openFiles(r.fs, r.groupDir(g), base, segs[i].Generation, segs[i].Rows)
+	s, err := r.files(g).open(&segs[i])
 	if err != nil {
 		return d, gone(path.Join(r.groupDir(g), segs[i].files()[0]), err)
 	}
@@ -149,90 +152,6 @@ func (r *SegmentReader) Digest(g wal.GroupID, base int64) (d Digest, err error) 
 	}
 	d.Rows = segs[i].Rows
 	return d, nil
-}
-
-// Mend replaces damaged entries of a segment by those of a peer. They begin with row At, at position Pos of
-// the .log file. With Other, entries that do verify are replaced, too: most replicas have something else.
-type Mend struct {
-	Group      wal.GroupID
-	Base       int64
-	Generation uint32
-	At, Pos    int64
-	Entries    []SegmentEntry
-	Other      bool
-}
-
-// Mend overwrites what differs, in place, and syncs it. Names, sizes and the manifest do not change, and
-// after a crash only what was damaged before can be damaged. A row or batch that verifies is never replaced,
-// unless Other is set. If why is not empty, it says why nothing was written.
-func (s *Segments) Mend(m *Mend) (why string, err error) {
-	p := s.groups[m.Group]
-	if p == nil || p.held != nil {
-		return "the segments are being replaced", nil
-	}
-	i := slices.IndexFunc(p.state.Segments, func(x SegmentInfo) bool { return x.Base == m.Base && x.Generation == m.Generation })
-	if i < 0 || p.state.Segments[i].Compacted || m.At+int64(len(m.Entries)) > p.state.Segments[i].Rows {
-		return "the segment has changed", nil
-	}
-	if i == len(p.state.Segments)-1 { // the writer has to open the file again, since it may remember its end
-		if err := p.leaveFiles(s.fs); err != nil {
-			return "", err
-		}
-	}
-	names := p.state.Segments[i].files()
-	var files [2]vfs.File
-	for k := range files {
-		if files[k], err = p.openOrCreate(s.fs, names[k]); err != nil {
-			return room(err)
-		}
-		defer files[k].Close()
-	}
-	if err := syncNames(s.fs, p); err != nil {
-		return "", err
-	}
-	log, idx := files[0], files[1]
-	rows := make([]row, len(m.Entries))
-	bad := make([]bool, len(m.Entries)) // of the rows
-	pos := m.Pos
-	for k := range m.Entries {
-		rows[k] = rowOf(&m.Entries[k], pos)
-		pos += int64(rows[k].length)
-		var b [rowSize]byte
-		n, _ := idx.ReadAt(b[:], (m.At+int64(k))*rowSize)
-		have, ok := decodeRow(b[:])
-		ok = ok && n == rowSize
-		if bad[k] = !ok || have != rows[k]; ok && bad[k] && !m.Other {
-			return fmt.Sprintf("the peer's entry %d does not match the local index", rows[k].index), nil
-		}
-	}
-	if pos > p.state.Segments[i].Bytes {
-		return "the peer's entries do not match the segment", nil
-	}
-	for k := range rows {
-		e := &m.Entries[k]
-		have := make([]byte, rows[k].length)
-		if n, _ := log.ReadAt(have, rows[k].pos); rows[k].base >= 0 && (n < len(have) || crc32.Checksum(have, castagnoli) != rows[k].crc) {
-			if _, err := log.WriteAt(e.Data, rows[k].pos); err != nil {
-				return room(err)
-			}
-		}
-		if bad[k] {
-			var b [rowSize]byte
-			rows[k].encode(b[:])
-			if _, err := idx.WriteAt(b[:], (m.At+int64(k))*rowSize); err != nil {
-				return room(err)
-			}
-		}
-	}
-	return "", vfs.SyncAll(s.fs, []vfs.File{log, idx})
-}
-
-// room turns ENOSPC into a reason to try again later.
-func room(err error) (string, error) {
-	if errors.Is(err, syscall.ENOSPC) {
-		return "not enough disk space", nil
-	}
-	return "", err
 }
 
 // rowOf returns the row of an entry whose batch is at pos.
@@ -253,5 +172,6 @@ func (s *SegmentInfo) File() string { return s.files()[0] }
 // Has reports whether a file belongs to the segment.
 func (s *SegmentInfo) Has(file string) bool {
 	f := s.files()
-	return path.Base(file) == f[0] || path.Base(file) == f[1] || s.Aborted > 0 && path.Base(file) == s.TxnFile()
+	return path.Base(file) == f[0] || path.Base(file) == f[1] || s.place != nil && path.Base(file) == refName(s.Base, s.Generation) ||
+		s.Aborted > 0 && path.Base(file) == s.TxnFile()
 }

@@ -16,12 +16,12 @@ import (
 // The layout is drawn in FORMAT.md.
 const (
 	manifestMagic   = "CHRONIKM"
-	manifestVersion = 3 // 1 is written while nothing was compacted, 2 while nothing was aborted
+	manifestVersion = 4 // an older one is written if it can represent the state
 	manifestName    = "manifest"
 	rowSize         = 64
 )
 
-// SegmentState is what a group has in segments, according to its manifest.
+// SegmentState is what a group has in segments, according to its manifest and the journal.
 type SegmentState struct {
 	Name       string
 	Checkpoint []byte
@@ -41,15 +41,28 @@ type SegmentState struct {
 	// It must be continued or reverted. Only Groups sets it. If the manifest never covered anything of the
 	// group, Last is zero.
 	Copy *SegmentState
+
+	logged generations // the log's files that may have copies of its batches; known from feature level 3 on
+}
+
+// find returns the position of a segment, or -1.
+func (st *SegmentState) find(base int64, generation uint32) int {
+	i := sort.Search(len(st.Segments), func(i int) bool { return st.Segments[i].Base >= base })
+	if i == len(st.Segments) || st.Segments[i].Base != base || st.Segments[i].Generation != generation {
+		return -1
+	}
+	return i
 }
 
 // partition is what the segment writer knows of one group's directory.
 type partition struct {
-	dir   string
-	state SegmentState
-	log   vfs.File // the open segment's files, nil until needed
+	groupFiles
+	id    wal.GroupID
+	state SegmentState // published by Segments.set
+	log   vfs.File     // the open segment's files, nil until needed
 	idx   vfs.File
 	txn   vfs.File // nil unless it has unsynced rows
+	ref   vfs.File // likewise
 	dirty bool     // they were written to and are not synced
 
 	reindexed int // number of damaged indexes that were rebuilt
@@ -58,6 +71,10 @@ type partition struct {
 	noted    bool          // copyName exists
 	obsolete []SegmentInfo // to be removed when the manifest covers held
 
+	records wal.Index // how many the journal has of the group
+	idle    bool      // it has appended nothing since they were merged
+	hasDir  bool
+
 	stays   bool // it is in Segments.open
 	unnamed bool // dir has new files whose names are not durable
 }
@@ -65,12 +82,23 @@ type partition struct {
 // Segments writes the segments of all groups. It has one owner, the segment writer; readers use
 // SegmentReader.
 type Segments struct {
-	fs     vfs.FS
-	dir    string
-	groups map[wal.GroupID]*partition
-	open   []*partition // groups whose files stay open, in the order of opening
-	left   bool         // Leaving has something to do
-	moved  bool         // group directories were created or removed since dir was synced
+	fs      vfs.FS
+	dir     string
+	groups  map[wal.GroupID]*partition
+	catalog *catalog
+	open    []*partition // groups whose files stay open, in the order of opening
+	left    bool         // Leaving has something to do
+	moved   bool         // group directories were created or removed since dir was synced
+
+	log       *wal.Sharing         // nil: there is no log to refer to
+	journal   *wal.Log             // nil until it is needed
+	pending   int64                // bytes of all pending rows
+	runs      []byte               // to encode them
+	unknown   map[wal.GroupID]bool // groups whose manifest is damaged
+	collector collector
+	purge     purge
+	borrowed  bool // a drain uses the room of the reserve
+
 	// reserved is the size of the reserve (see reserveName), wanted the size that it should have, in bytes.
 	reserved, wanted int64
 	// Reindexed is how many segments had a missing or damaged index that was rebuilt when they were opened.
@@ -89,6 +117,28 @@ func segmentName(base int64, generation uint32) string {
 	}
 	return fmt.Sprintf("%020d-%d", base, generation)
 }
+
+func (s *Segments) newPartition(id wal.GroupID) *partition {
+	return &partition{id: id, groupFiles: groupFiles{s.fs, s.dirOf(id), s.catalog}}
+}
+
+// set puts a group's durable state into force, also for readers.
+func (s *Segments) set(p *partition, st SegmentState) {
+	s.pending += st.pendingBytes() - p.state.pendingBytes()
+	p.state = st
+	s.catalog.states.Store(p.id, &st)
+	s.needReserve(&st)
+}
+
+func (st *SegmentState) pendingBytes() int64 {
+	if place := st.pending(); place != nil {
+		return int64(len(place.pending))
+	}
+	return 0
+}
+
+// Reader returns a reader of these segments.
+func (s *Segments) Reader() *SegmentReader { return newReader(s.fs, s.dir, s.catalog) }
 
 // Groups returns what every group has in segments.
 func (s *Segments) Groups() map[wal.GroupID]*SegmentState {
@@ -138,7 +188,9 @@ func (s *Segments) delete(id wal.GroupID, dir string) error {
 	if p := s.groups[id]; p != nil {
 		p.closeFiles()
 		s.open = slices.DeleteFunc(s.open, func(x *partition) bool { return x == p })
+		s.pending -= p.state.pendingBytes()
 		delete(s.groups, id)
+		s.catalog.states.Delete(id)
 	}
 	name := deletedName(s.fs, dir)
 	err := s.fs.Rename(dir, name)
@@ -167,15 +219,36 @@ func (st *SegmentState) dropBelow(logStart int64) []SegmentInfo {
 	return dropped
 }
 
-// begin creates a new segment if none is open.
+// begin adds a segment if none is open, and reports whether it did.
+func (st *SegmentState) begin(firstOffset int64) bool {
+	n := len(st.Segments)
+	if n > 0 && !st.Segments[n-1].Sealed {
+		return false
+	}
+	if n == 0 {
+		st.NextOffset = firstOffset
+	}
+	st.Segments = append(st.Segments, SegmentInfo{Base: st.NextOffset, NextOffset: st.NextOffset, MaxTimestamp: -1,
+		OffsetOfMax: -1, Generation: st.Generation &^ 1})
+	return true
+}
+
+// add counts a row of the open segment.
+func (st *SegmentState) add(seg *SegmentInfo, r *row) {
+	st.Last = wal.Position{Index: r.index, Term: r.term}
+	if seg.Rows++; r.base < 0 {
+		return
+	}
+	st.NextOffset = r.last + 1
+	seg.Bytes, seg.NextOffset = seg.Bytes+int64(r.length), st.NextOffset
+	if r.timestamp > seg.MaxTimestamp {
+		seg.MaxTimestamp, seg.OffsetOfMax = r.timestamp, r.base
+	}
+}
+
+// begin opens the files of the open segment, or of a new one.
 func (p *partition) begin(fsys vfs.FS, st *SegmentState, firstOffset int64) error {
-	if n := len(st.Segments); n == 0 || st.Segments[n-1].Sealed {
-		base := st.NextOffset
-		if n == 0 {
-			base = firstOffset
-			st.NextOffset = base
-		}
-		st.Segments = append(st.Segments, SegmentInfo{Base: base, NextOffset: base, MaxTimestamp: -1, OffsetOfMax: -1, Generation: st.Generation &^ 1})
+	if st.begin(firstOffset) {
 		if err := p.leaveFiles(fsys); err != nil {
 			return err
 		}
@@ -183,7 +256,7 @@ func (p *partition) begin(fsys vfs.FS, st *SegmentState, firstOffset int64) erro
 	return p.openFiles(fsys, st.Segments[len(st.Segments)-1])
 }
 
-// append writes a run of entries. Only its last one can be a Roll, which seals the segment.
+// append writes a run of entries; of batches with a location, only a reference. Only its last one can be a Roll, which seals the segment.
 func (p *partition) append(fsys vfs.FS, st *SegmentState, run []SegmentEntry, firstOffset int64, holes bool) error {
 	if err := p.begin(fsys, st, firstOffset); err != nil {
 		return err
@@ -196,38 +269,32 @@ func (p *partition) append(fsys vfs.FS, st *SegmentState, run []SegmentEntry, fi
 		}
 		seg.pierce(next)
 	}
-	rows := make([]byte, rowSize*len(run))
-	var parts [][]byte
-	pos := seg.Bytes
+	before := *seg
+	rows := make([]row, len(run))
+	var refs []ref
 	for i := range run {
 		e := &run[i]
-		r := rowOf(e, pos)
-		if e.BaseOffset >= 0 {
-			if e.BaseOffset < st.NextOffset || e.BaseOffset > st.NextOffset && !holes {
-				panic(fmt.Sprintf("BUG: %s: a batch at offset %d goes into a segment that ends at %d", st.Name, e.BaseOffset, st.NextOffset))
-			}
-			parts = append(parts, e.Data)
-			pos += int64(len(e.Data))
-			st.NextOffset = e.LastOffset + 1
-			if e.MaxTimestamp > seg.MaxTimestamp {
-				seg.MaxTimestamp, seg.OffsetOfMax = e.MaxTimestamp, e.BaseOffset
-			}
+		if e.BaseOffset >= 0 && (e.BaseOffset < st.NextOffset || e.BaseOffset > st.NextOffset && !holes) {
+			panic(fmt.Sprintf("BUG: %s: a batch at offset %d goes into a segment that ends at %d", st.Name, e.BaseOffset, st.NextOffset))
 		}
-		r.encode(rows[i*rowSize:])
-		st.Last = wal.Position{e.Index, e.Term}
+		if rows[i] = rowOf(e, seg.Bytes); e.BaseOffset >= 0 && e.At.File != nil {
+			if refs == nil {
+				refs, seg.place = make([]ref, 0, len(run)-i), seg.place.changed()
+			}
+			refs = append(refs, ref{seg.Bytes, e.At.File.Gen, uint32(e.At.Offset), rows[i].length})
+			seg.place.refer(&refs[len(refs)-1])
+		}
+		st.add(seg, &rows[i])
 	}
-	if err := p.log.WriteV(parts, seg.Bytes); err != nil {
+	if err := p.writeBatches(run, rows); err != nil {
 		return err
 	}
-	if _, err := p.idx.WriteAt(rows, seg.Rows*rowSize); err != nil {
+	if err := p.writeRows(&before, rows, refs); err != nil {
 		return err
 	}
-	p.dirty = true
-	seg.Bytes, seg.NextOffset = pos, st.NextOffset
-	seg.Rows += int64(len(run))
 	if seg.Compacted {
 		seg.LastIndex = st.Last.Index
-		if len(parts) > 0 {
+		if seg.Bytes > before.Bytes {
 			seg.DataEnd = st.NextOffset
 		}
 	}
@@ -236,6 +303,31 @@ func (p *partition) append(fsys vfs.FS, st *SegmentState, run []SegmentEntry, fi
 		failpoint.Here(failpoint.SegmentRoll)
 	}
 	return nil
+}
+
+// writeBatches writes the batches that have no location to the open segment's file, at the positions of their rows.
+func (p *partition) writeBatches(run []SegmentEntry, rows []row) error {
+	var parts [][]byte
+	var from, end int64
+	for i := range run {
+		if run[i].BaseOffset < 0 || run[i].At.File != nil {
+			continue
+		}
+		if len(parts) > 0 && rows[i].pos != end {
+			if err := p.log.WriteV(parts, from); err != nil {
+				return err
+			}
+			parts = nil
+		}
+		if len(parts) == 0 {
+			from = rows[i].pos
+		}
+		parts, end = append(parts, run[i].Data), rows[i].pos+int64(rows[i].length)
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	return p.log.WriteV(parts, from)
 }
 
 // pierce turns the open segment into one with gaps. next is the index after its last row, which may be
@@ -281,6 +373,9 @@ func (st *SegmentState) leave(h *Holes) {
 func (s *Segments) Close() {
 	for _, id := range s.ids() {
 		s.groups[id].closeFiles()
+	}
+	if s.journal != nil {
+		_ = s.journal.Close() // all that it has is durable
 	}
 }
 

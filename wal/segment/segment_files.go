@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"path"
+	"slices"
 
 	"chronik/wal"
 	"chronik/wal/vfs"
@@ -14,7 +15,7 @@ import (
 const mostOpen = 200
 
 // Half of the descriptors for segments are for the groups of a round, and half for those that stay open.
-const descriptorsInRound, descriptorsWhileOpen = 4, 3
+const descriptorsInRound, descriptorsWhileOpen = 5, 3
 
 // MaxRound returns for how many groups AppendAll has descriptors.
 func (s *Segments) MaxRound() int { return max(vfs.SegmentDescriptors(s.fs)/2/descriptorsInRound, 1) }
@@ -91,7 +92,7 @@ func syncNames(fsys vfs.FS, ps ...*partition) error {
 func (s *Segments) Settle(log map[wal.GroupID]*wal.GroupState) error {
 	var dirs []string
 	for _, id := range s.ids() {
-		if g := log[id]; g == nil || g.Base.Index < s.groups[id].state.Last.Index {
+		if g := log[id]; s.groups[id].hasDir && (g == nil || g.Base.Index < s.groups[id].state.Last.Index) {
 			dirs = append(dirs, s.groups[id].dir)
 		}
 	}
@@ -105,28 +106,27 @@ func (s *Segments) remove(p *partition, seg *SegmentInfo) error {
 		if err != nil {
 			return err
 		}
-		s.left = s.left || left
+		s.left, s.collector.changed = s.left || left, true
 	}
 	return nil
 }
 
 // unsynced returns the files that were written to and not synced.
 func (p *partition) unsynced() []vfs.File {
-	switch {
-	case !p.dirty:
+	if !p.dirty {
 		return nil
-	case p.txn == nil:
-		return []vfs.File{p.log, p.idx}
 	}
-	return []vfs.File{p.log, p.idx, p.txn}
+	return slices.DeleteFunc([]vfs.File{p.log, p.idx, p.txn, p.ref}, func(f vfs.File) bool { return f == nil })
 }
 
 // synced records that these files are durable.
 func (p *partition) synced() {
-	if p.txn != nil {
-		p.txn.Close()
+	for _, f := range []vfs.File{p.txn, p.ref} {
+		if f != nil {
+			_ = f.Close() // a failed write would have failed the sync
+		}
 	}
-	p.txn, p.dirty = nil, false
+	p.txn, p.ref, p.dirty = nil, nil, false
 }
 
 // leaveFiles syncs and closes the files of the open segment.

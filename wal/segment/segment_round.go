@@ -29,6 +29,7 @@ type appending struct {
 	next    SegmentState
 	promise bool // replace the manifest
 	dropped []SegmentInfo
+	entries []SegmentEntry // with a location only for batches that stay in the log's files
 }
 
 // file returns the name of the file to replace once the data is synced: the manifest, copyName, or "" for
@@ -53,9 +54,13 @@ func (x *appending) file() string {
 func (s *Segments) AppendAll(as []SegmentAppend, hurry bool) (res []SegmentResult, errs []error, err error) {
 	res, errs = make([]SegmentResult, len(as)), make([]error, len(as))
 	round := make([]*appending, len(as))
+	if err := errors.Join(s.foldBeforeCopies(as), s.notePurge(as)); err != nil {
+		return nil, nil, err
+	}
 	if err := s.makeDirs(as); err != nil {
 		return nil, nil, err
 	}
+	roomy, recorded := s.sharing() && s.roomy(), s.recorded(as)
 	// fatal returns an error, unless it concerns only this append.
 	fatal := func(i int, err error) error {
 		if !errors.Is(err, syscall.ENOSPC) {
@@ -65,7 +70,7 @@ func (s *Segments) AppendAll(as []SegmentAppend, hurry bool) (res []SegmentResul
 		return nil
 	}
 	for i := range as {
-		if round[i], res[i], err = s.prepare(&as[i]); fatal(i, err) != nil {
+		if round[i], res[i], err = s.prepare(&as[i], roomy); fatal(i, err) != nil {
 			return nil, nil, err
 		}
 	}
@@ -86,8 +91,8 @@ func (s *Segments) AppendAll(as []SegmentAppend, hurry bool) (res []SegmentResul
 		if x == nil || errs[i] != nil || !x.promise {
 			continue
 		}
-		x.p.state = x.next
-		s.needReserve(&x.next)
+		s.set(x.p, x.next)
+		delete(s.unknown, x.p.id)
 		res[i] = x.next.result()
 		if len(x.dropped) > 0 {
 			failpoint.Here(failpoint.BeforeSegmentsGo)
@@ -104,14 +109,44 @@ func (s *Segments) AppendAll(as []SegmentAppend, hurry bool) (res []SegmentResul
 			}
 		}
 	}
+	// Records go last: after a crash before this, a start finds that they do not continue a manifest.
+	recorded = slices.DeleteFunc(recorded, func(id wal.GroupID) bool {
+		p := s.groups[id]
+		return p != nil && p.state.pending() != nil
+	})
+	if err := s.dropRecords(recorded); err != nil {
+		return nil, nil, err
+	}
 	return res, errs, s.keepReserve()
+}
+
+// recorded returns the groups of a round that may have records in the journal.
+func (s *Segments) recorded(as []SegmentAppend) (ids []wal.GroupID) {
+	for i := range as {
+		if p := s.groups[as[i].Group]; p != nil && p.records > 0 || s.unknown[as[i].Group] {
+			ids = append(ids, as[i].Group)
+		}
+	}
+	return ids
+}
+
+// foldBeforeCopies folds the groups that begin a copy, since no manifest may be written until that has ended.
+func (s *Segments) foldBeforeCopies(as []SegmentAppend) error {
+	var ids []wal.GroupID
+	for i := range as {
+		if as[i].Hold || as[i].Restart {
+			ids = append(ids, as[i].Group)
+		}
+	}
+	_, err := s.fold(ids...) // prepare finds out which groups had no room
+	return err
 }
 
 // makeDirs creates the directories of new groups together, since there may be thousands.
 func (s *Segments) makeDirs(as []SegmentAppend) error {
 	var dirs []string
 	for i := range as {
-		if a := &as[i]; s.groups[a.Group] == nil && !a.Delete {
+		if a, p := &as[i], s.groups[as[i].Group]; (p == nil || !p.hasDir) && !a.Delete {
 			dirs = append(dirs, s.dirOf(a.Group))
 		}
 	}
@@ -127,24 +162,31 @@ func (s *Segments) dirOf(g wal.GroupID) string {
 
 // prepare does the part of an append that concerns other groups, too. Appends that need no sync are completed
 // here; then x is nil.
-func (s *Segments) prepare(a *SegmentAppend) (x *appending, res SegmentResult, err error) {
+func (s *Segments) prepare(a *SegmentAppend, roomy bool) (x *appending, res SegmentResult, err error) {
 	dir, p := s.dirOf(a.Group), s.groups[a.Group]
 	if a.Delete {
+		delete(s.unknown, a.Group)
 		return nil, res, s.delete(a.Group, dir)
 	}
-	if p == nil {
+	if p != nil && (a.Hold || a.Restart) && p.state.pending() != nil {
+		return nil, res, syscall.ENOSPC
+	}
+	if p == nil || !p.hasDir {
 		if err = s.fs.MkdirAll(dir); err != nil {
 			return nil, res, err
 		}
 		s.moved = true // the directory may exist with files from an earlier process, and not be durable
-		p = &partition{dir: dir, unnamed: true}
+		if p == nil {
+			p = s.newPartition(a.Group)
+		}
+		p.unnamed = true
 		if _, err := s.fs.Stat(path.Join(dir, copyName)); err == nil { // beside a damaged manifest
 			p.noted = true
 			if err = p.forgetCopy(s.fs); err != nil {
 				return nil, res, err
 			}
 		}
-		s.groups[a.Group] = p
+		s.groups[a.Group], p.hasDir = p, true
 	}
 	if a.Revert {
 		p.closeFiles()
@@ -164,18 +206,24 @@ func (s *Segments) prepare(a *SegmentAppend) (x *appending, res SegmentResult, e
 	if err != nil {
 		return nil, res, err
 	}
+	x.entries, _ = s.place(a, &x.next, roomy)
+	x.next.logged = x.next.logged.union(s.logged(a))
 	return x, res, nil
 }
 
 // write writes an append's data to files, without syncing them. It touches nothing but its own group.
 func (x *appending) write(fsys vfs.FS, a *SegmentAppend) (err error) {
 	p, aborted := x.p, a.Aborted
+	if err = p.filePending(&x.next); err != nil {
+		p.closeFiles()
+		return err
+	}
 	for from := 0; from < len(a.Entries); {
 		to := from
 		for to < len(a.Entries) && !a.Entries[to].Roll {
 			to++
 		}
-		if err = p.append(fsys, &x.next, a.Entries[from:min(to+1, len(a.Entries))], a.NextOffset, a.Holes != nil); err == nil {
+		if err = p.append(fsys, &x.next, x.entries[from:min(to+1, len(a.Entries))], a.NextOffset, a.Holes != nil); err == nil {
 			n := txnsBelow(aborted, x.next.NextOffset)
 			err = p.appendTxns(fsys, &x.next.Segments[len(x.next.Segments)-1], aborted[:n])
 			aborted = aborted[n:]
@@ -236,6 +284,9 @@ func (s *Segments) Replace(c *Cleaned) (res SegmentResult, ok bool, err error) {
 	if p == nil || p.held != nil {
 		return res, false, nil
 	}
+	if ok, err := s.fold(c.Group); !ok {
+		return res, false, err
+	}
 	left, come, stay := p.state.replaced(c)
 	if len(left) == 0 && len(c.Old) > 0 {
 		return res, false, nil
@@ -274,7 +325,7 @@ func (s *Segments) Replace(c *Cleaned) (res SegmentResult, ok bool, err error) {
 	if err != nil { // even ENOSPC is fatal here, since the new manifest may be in force
 		return res, false, err
 	}
-	p.state = next
+	s.set(p, next)
 	failpoint.Here(failpoint.CompactedPromised)
 	for _, seg := range slices.Concat(left, c.New[:len(c.New)-len(come)]) {
 		if err := s.remove(p, &seg); err != nil {

@@ -71,7 +71,7 @@ func (f *feed) append(es ...SegmentEntry) SegmentAppend {
 
 func openSegments(t testing.TB, fsys vfs.FS) *Segments {
 	t.Helper()
-	s, err := OpenSegments(fsys, "segments")
+	s, err := OpenSegments(fsys, "segments", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +112,7 @@ func TestSegments(t *testing.T) {
 	mustAppend(t, s, f.append(f.batch(2), f.other(true), f.batch(5)))
 	f.term++
 	res := mustAppend(t, s, f.append(f.other(false), f.other(true), f.batch(2), f.batch(2)))
-	if len(res.Segments) != 3 || res.Last != (wal.Position{f.index, f.term}) {
+	if len(res.Segments) != 3 || res.Last != (wal.Position{Index: f.index, Term: f.term}) {
 		t.Fatalf("%+v", res)
 	}
 	want := []SegmentInfo{{Base: 0, NextOffset: 6, Rows: 5, Sealed: true}, {Base: 6, NextOffset: 11, Rows: 3, Sealed: true}, {Base: 11, NextOffset: 15, Rows: 2}}
@@ -192,7 +192,7 @@ func TestSegmentDamage(t *testing.T) {
 			disktest.Write(t, d, "segments/2", n, b)
 			var damage *wal.CorruptionError
 			if n == manifestName {
-				s, err := OpenSegments(d, "segments")
+				s, err := OpenSegments(d, "segments", nil)
 				if err != nil || len(s.Damaged[2]) != 1 || s.Groups()[2] != nil {
 					t.Fatalf("%s, byte %d: %v, damaged %v", n, i, err, s.Damaged)
 				}
@@ -206,7 +206,7 @@ func TestSegmentDamage(t *testing.T) {
 	if err := disk.Remove("segments/2/" + logName(0, 0)); err != nil {
 		t.Fatal(err)
 	}
-	s, err := OpenSegments(disk, "segments")
+	s, err := OpenSegments(disk, "segments", nil)
 	if err != nil || len(s.Damaged[2]) != 1 {
 		t.Fatalf("a segment is gone: %v, damaged %v", err, s.Damaged)
 	}
@@ -222,7 +222,7 @@ type kept struct {
 func moves(fsys vfs.FS, seed uint64, steps int) *kept {
 	rng := rand.New(rand.NewPCG(seed, 2))
 	k := &kept{acked: map[wal.GroupID]SegmentState{}, feeds: map[wal.GroupID]*feed{}}
-	s, err := OpenSegments(fsys, "segments")
+	s, err := OpenSegments(fsys, "segments", nil)
 	snapshot := func() map[wal.GroupID]SegmentState {
 		out := map[wal.GroupID]SegmentState{}
 		for id, st := range s.Groups() {
@@ -235,7 +235,7 @@ func moves(fsys vfs.FS, seed uint64, steps int) *kept {
 	for i := 0; err == nil && i < steps; i++ {
 		if rng.IntN(8) == 0 {
 			s.Close()
-			if s, err = OpenSegments(fsys, "segments"); err != nil {
+			if s, err = OpenSegments(fsys, "segments", nil); err != nil {
 				break
 			}
 		}
@@ -301,7 +301,7 @@ func expect(_ vfs.FS, now map[wal.GroupID]SegmentState, a SegmentAppend) map[wal
 	}
 	st := out[a.Group]
 	if n := len(a.Entries); n > 0 {
-		st.Last = wal.Position{a.Entries[n-1].Index, a.Entries[n-1].Term}
+		st.Last = wal.Position{Index: a.Entries[n-1].Index, Term: a.Entries[n-1].Term}
 	}
 	st.Checkpoint = a.Checkpoint
 	out[a.Group] = st
@@ -339,7 +339,7 @@ func TestSegmentCrash(t *testing.T) {
 				k := moves(disk, seed, steps)
 				after := disk.Crash(rand.New(rand.NewPCG(seed, uint64(n*3+i))), p)
 				where := fmt.Sprintf("seed %d, operation %d, p %v", seed, n, p)
-				s, err := OpenSegments(after, "segments")
+				s, err := OpenSegments(after, "segments", nil)
 				if err != nil {
 					t.Fatalf("%s: %v", where, err)
 				}
@@ -427,7 +427,7 @@ func TestSegmentVersions(t *testing.T) {
 	b[8] = 99
 	disktest.Write(t, disk, "segments/3", "manifest", b)
 	count := disktest.CrashAt(disk, 1<<30)
-	if _, err := OpenSegments(disk, "segments"); !errors.Is(err, wal.ErrUnknownVersion) || *count > 0 {
+	if _, err := OpenSegments(disk, "segments", nil); !errors.Is(err, wal.ErrUnknownVersion) || *count > 0 {
 		t.Fatalf("%v, %d operations", err, *count)
 	}
 }

@@ -6,7 +6,7 @@ import "chronik/wal"
 type SegmentInfo struct {
 	Base         int64 // first offset
 	NextOffset   int64
-	Bytes        int64 // of the .log file
+	Bytes        int64 // of its batches
 	Rows         int64 // of the .idx file
 	MaxTimestamp int64 // -1: no records
 	OffsetOfMax  int64 // base offset of the first batch that holds MaxTimestamp
@@ -24,6 +24,8 @@ type SegmentInfo struct {
 	// Aborted is the number of rows of its .txn file, one for each abort marker; 0: there is no such
 	// file. Stable is that of the last row (see AbortedTxn).
 	Aborted, Stable int64
+
+	place *placement
 }
 
 // End is the offset after the last batch. There are no records from there to NextOffset.
@@ -43,14 +45,22 @@ func (s *SegmentInfo) files() [2]string {
 type segmentFile struct {
 	name string
 	size int64
+	// sparse says that it may be shorter, or missing: shared files or the journal have its content.
+	sparse bool
 }
 
-// all returns all of its files.
+// all returns all of its files. They are removed in this order, and readers open the index last: if that succeeds, they
+// have not missed another file.
 func (s *SegmentInfo) all() []segmentFile {
 	f := s.files()
-	out := []segmentFile{{f[0], s.Bytes}, {f[1], s.Rows * rowSize}}
+	refs, filedRefs := s.refs()
+	unfiled := s.place != nil && s.filedRows() == 0
+	out := []segmentFile{{f[1], s.filedRows() * rowSize, unfiled}, {f[0], s.Bytes, unfiled || refs > 0}}
+	if refs > 0 {
+		out = append(out, segmentFile{refName(s.Base, s.Generation), filedRefs * refSize, filedRefs == 0})
+	}
 	if s.Aborted > 0 {
-		out = append(out, segmentFile{s.TxnFile(), s.Aborted * txnSize})
+		out = append(out, segmentFile{s.TxnFile(), s.Aborted * txnSize, false})
 	}
 	return out
 }

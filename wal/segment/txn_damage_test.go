@@ -69,7 +69,7 @@ func TestTxnDamage(t *testing.T) {
 					b[at] ^= 1 << h.rng.IntN(8)
 					disktest.Write(t, run, "segments/2", path.Base(name), b)
 				}
-				s, err := OpenSegmentsToMend(run, "segments")
+				s, err := OpenSegmentsToMend(run, "segments", nil)
 				if err != nil || len(s.Damaged[2]) != 1 || path.Base(s.Damaged[2][0].File) != path.Base(name) {
 					t.Fatalf("seed %d, %s at %d: %v, found is %v", seed, name, at, err, s.Damaged)
 				}

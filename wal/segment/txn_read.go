@@ -131,7 +131,7 @@ func (r *SegmentReader) aborted(c *ColdRange, to int64) (out []AbortedTxn, err e
 // the manifest still names it is damage.
 func (r *SegmentReader) again(c *ColdRange) error {
 	dir := r.groupDir(c.Group)
-	st, err := readManifest(r.fs, dir)
+	st, err := r.State(c.Group)
 	if err != nil {
 		return err
 	}

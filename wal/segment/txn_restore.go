@@ -92,7 +92,7 @@ func (s *Segments) StepRestore(x *TxnRestore) (n int, done bool, why string, err
 
 // restoreFrom reads a part of one segment.
 func (s *Segments) restoreFrom(x *TxnRestore, p *partition, seg *SegmentInfo) (int, error) {
-	scan, err := scanSegment(s.fs, p.dir, seg)
+	scan, err := p.scan(seg)
 	if err != nil {
 		return 0, gone(path.Join(p.dir, seg.files()[0]), err)
 	}

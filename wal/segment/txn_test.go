@@ -50,7 +50,7 @@ func rowsIn(open *OpenTxns, es []SegmentEntry) (rows []AbortedTxn) {
 // openBehind are the transactions that are open behind what is in segments.
 func openBehind(s *Segments, st *SegmentState) (open OpenTxns) {
 	for i := range st.Segments {
-		scan, err := scanSegment(s.fs, s.groups[2].dir, &st.Segments[i])
+		scan, err := groupFiles{s.fs, s.groups[2].dir, &catalog{}}.scan(&st.Segments[i])
 		if err != nil {
 			panic(err)
 		}
@@ -218,7 +218,7 @@ func TestTxnRows(t *testing.T) {
 // start must find rows for all markers that the manifest covers.
 func TestTxnCrash(t *testing.T) {
 	live := func(disk *vfs.Mem) (promised int64) {
-		s, err := OpenSegments(disk, "segments")
+		s, err := OpenSegments(disk, "segments", nil)
 		h := newHistory(3)
 		for range 8 {
 			if err != nil {
@@ -253,7 +253,7 @@ func TestTxnCrash(t *testing.T) {
 			for i := range st.Segments {
 				seg := &st.Segments[i]
 				n := int64(0)
-				scan, err := scanSegment(disk, "segments/2", seg)
+				scan, err := groupFiles{disk, "segments/2", &catalog{}}.scan(seg)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -352,7 +352,7 @@ func TestTxnReplacedBetween(t *testing.T) {
 		for range 25 {
 			disk := first.Kill()
 			s := openSegments(t, disk)
-			c, err := NewCleaning(disk, "segments", CleanJob{Group: 2, UpTo: st.Segments[4].NextOffset, DeleteRetention: 1 << 40, SegmentBytes: 900})
+			c, err := NewCleaning(NewSegmentReader(disk, "segments"), CleanJob{Group: 2, UpTo: st.Segments[4].NextOffset, DeleteRetention: 1 << 40, SegmentBytes: 900})
 			if err != nil {
 				t.Fatal(err)
 			}

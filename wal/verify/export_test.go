@@ -57,7 +57,7 @@ func exportedNode(t *testing.T) string {
 	var errs [3]error
 	n.dir, errs[0] = wal.OpenDir(vfs.OS{}, dir, 1, wal.DirectoryID{1})
 	n.log, _, errs[1] = wal.Open(vfs.OS{}, filepath.Join(dir, "wal"), small())
-	n.segs, errs[2] = segment.OpenSegments(vfs.OS{}, filepath.Join(dir, "segments"))
+	n.segs, errs[2] = segment.OpenSegments(vfs.OS{}, filepath.Join(dir, "segments"), nil)
 	if errs != [3]error{} {
 		t.Fatal(errs)
 	}

@@ -38,6 +38,7 @@ type stopped struct {
 	fs       vfs.FS
 	lock     io.Closer
 	logs     map[wal.GroupID]*wal.StoredGroup // nil: the log is damaged
+	shared   []*wal.SharedFile
 	reader   *segment.SegmentReader
 	segments map[wal.GroupID]*segment.SegmentState
 	broken   map[wal.GroupID]bool // the manifest is damaged
@@ -74,12 +75,14 @@ func (s *stopped) readLog(dir string) error {
 		s.logs = map[wal.GroupID]*wal.StoredGroup{}
 		return nil
 	}
-	s.Files, s.Torn, s.logs = c.Files, c.Torn, c.Groups
+	s.Files, s.Torn, s.logs, s.shared = c.Files, c.Torn, c.Groups, c.Shared
 	return s.failed(err)
 }
 
-func (s *stopped) readManifests(dir string) error {
-	s.reader = segment.NewSegmentReader(s.fs, dir)
+func (s *stopped) readManifests(dir string) (err error) {
+	if s.reader, err = segment.ReadStopped(s.fs, dir, s.shared); s.failed(err) != nil {
+		return err
+	}
 	deleted, unknown, err := s.reader.Strangers()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -67,7 +67,7 @@ func (s *stopped) checkSegment(id wal.GroupID, seg segment.SegmentInfo, c *chain
 	for _, f := range seg.Files() {
 		name, want := path.Join(dir, f.Name), f.Size
 		switch have := sizeOf(s.fs, name); {
-		case have < want:
+		case have < want && !f.Sparse:
 			s.problem(name, have, "the file has %d bytes, but the manifest says %d", have, want)
 			k.short = k.short || f.Name != seg.TxnFile()
 		case have > want:
@@ -96,6 +96,7 @@ func (s *stopped) checkSegment(id wal.GroupID, seg segment.SegmentInfo, c *chain
 	})
 	if err == nil {
 		k.end()
+		err = s.failed(segment.RefDamage(k.log))
 	}
 	return err
 }
@@ -161,10 +162,14 @@ func (k *segmentCheck) row(i int64, r *segment.Row, visit visitor) error {
 }
 
 func (k *segmentCheck) batch(r *segment.Row, data []byte, visit visitor) error {
-	out := &located{row: *r, data: data, ok: true, file: k.logName, pos: r.Pos}
+	out := &located{row: *r, data: data, ok: true}
+	out.file, out.pos = segment.Where(k.log, k.logName, r.Pos)
 	before := len(k.Problems)
 	if crc32.Checksum(data, castagnoli) != r.CRC {
 		k.problem(k.logName, r.Pos, "the batch at offset %d does not match the CRC in its index entry", r.Base)
+		if out.file != k.logName {
+			k.problem(out.file, out.pos, "the corrupt batch of %s at offset %d is stored here", k.c.r.Name, r.Base)
+		}
 	}
 	h, whole := batch.ParseHeader(data)
 	if !whole || h.Size != len(data) {

@@ -40,7 +40,7 @@ func startNode(fsys vfs.FS) (*node, error) {
 	if n.log, _, err = wal.Open(fsys, "data/wal", small()); err != nil {
 		return nil, err
 	}
-	n.segs, err = segment.OpenSegments(fsys, "data/segments")
+	n.segs, err = segment.OpenSegments(fsys, "data/segments", nil)
 	return n, err
 }
 
@@ -70,7 +70,7 @@ func (n *node) step(rng *rand.Rand) error {
 	} else {
 		es = append(es, f.end(kafka.ProducerID(5+rng.IntN(3)), rng.IntN(3) == 0))
 	}
-	w := wal.Write{Group: id, HardState: &wal.HardState{f.term, 1, es[0].Index - 1}}
+	w := wal.Write{Group: id, HardState: &wal.HardState{Term: f.term, Vote: 1, Commit: es[0].Index - 1}}
 	for _, e := range es {
 		w.Entries = append(w.Entries, e.Entry)
 	}
@@ -316,7 +316,7 @@ func TestVerifySaysWhatIsWrong(t *testing.T) {
 				if want == "not contiguous" {
 					continue
 				}
-				mustCommit(t, n.log, wal.Write{Group: 2, Release: &wal.Position{es[2].Index, es[2].Term}})
+				mustCommit(t, n.log, wal.Write{Group: 2, Release: &wal.Position{Index: es[2].Index, Term: es[2].Term}})
 			}
 			n.stop()
 			r := verify(t, disk)
@@ -337,7 +337,7 @@ func TestDump(t *testing.T) {
 		}
 		f := newFeed(2)
 		es := []segment.SegmentEntry{f.other(false), f.batch(2), f.batch(3), f.other(true), f.batch(1), f.batch(2)}
-		w := wal.Write{Group: 2, Birth: &wal.Birth{Group: 2, Name: "a-topic-7"}, HardState: &wal.HardState{1, 1, 5}}
+		w := wal.Write{Group: 2, Birth: &wal.Birth{Group: 2, Name: "a-topic-7"}, HardState: &wal.HardState{Term: 1, Vote: 1, Commit: 5}}
 		for _, e := range es {
 			w.Entries = append(w.Entries, e.Entry)
 		}

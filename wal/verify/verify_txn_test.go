@@ -12,7 +12,7 @@ import (
 // TestVerifyComparesTxns checks that Verify finds missing rows, and rows that verify but contradict the
 // batches.
 func TestVerifyComparesTxns(t *testing.T) {
-	right := []segment.AbortedTxn{{7, 3, 5, 4}, {8, 4, 6, 7}}
+	right := []segment.AbortedTxn{{Producer: 7, First: 3, Last: 5, Stable: 4}, {Producer: 8, First: 4, Last: 6, Stable: 7}}
 	for _, x := range []struct {
 		rows []segment.AbortedTxn
 		want string
@@ -20,12 +20,12 @@ func TestVerifyComparesTxns(t *testing.T) {
 		{right, ""},
 		{right[:1], "the manifest says segment 0 has 1 abort markers, but its batches have 2"},
 		{nil, ""}, // nothing is promised of rows that no segment has
-		{[]segment.AbortedTxn{{7, 4, 5, 4}, right[1]}, "starts at 4, but it starts at 3"},
-		{[]segment.AbortedTxn{{7, 1, 5, 4}, right[1]}, "starts at 1, but it starts at 3"},
-		{[]segment.AbortedTxn{{7, 2, 5, 2}, {8, 0, 6, 2}}, ""}, // earlier is no harm, where nothing is
-		{[]segment.AbortedTxn{{7, 3, 5, 6}, right[1]}, "the last stable offset after the marker at 5 is 6, but it is 4"},
-		{[]segment.AbortedTxn{{9, 3, 5, 4}, right[1]}, "lists an abort marker of producer 9"},
-		{[]segment.AbortedTxn{{7, 3, 4, 4}, right[1]}, "at offset 4, but the batches have one of producer 7 at 5"},
+		{[]segment.AbortedTxn{{Producer: 7, First: 4, Last: 5, Stable: 4}, right[1]}, "starts at 4, but it starts at 3"},
+		{[]segment.AbortedTxn{{Producer: 7, First: 1, Last: 5, Stable: 4}, right[1]}, "starts at 1, but it starts at 3"},
+		{[]segment.AbortedTxn{{Producer: 7, First: 2, Last: 5, Stable: 2}, {Producer: 8, First: 0, Last: 6, Stable: 2}}, ""}, // earlier is no harm, where nothing is
+		{[]segment.AbortedTxn{{Producer: 7, First: 3, Last: 5, Stable: 6}, right[1]}, "the last stable offset after the marker at 5 is 6, but it is 4"},
+		{[]segment.AbortedTxn{{Producer: 9, First: 3, Last: 5, Stable: 4}, right[1]}, "lists an abort marker of producer 9"},
+		{[]segment.AbortedTxn{{Producer: 7, First: 3, Last: 4, Stable: 4}, right[1]}, "at offset 4, but the batches have one of producer 7 at 5"},
 	} {
 		disk := vfs.NewMem()
 		n, err := startNode(disk)

@@ -17,7 +17,8 @@
 //	space*.go    free space, and the margin on copy-on-write file systems
 //	direct.go    bypassing the page cache
 //	parallel.go  syncs that run in parallel
-//	mem.go       the simulated disk and its crashes
+//	ranges.go    scattered reads, and space that is reserved without zeros
+//	mem*.go      the simulated disk and its crashes
 //	faults.go    errors, full and slow disks
 //	readonly.go  read-only access
 package vfs

@@ -5,6 +5,7 @@ package vfs
 import (
 	"errors"
 	"os"
+	"syscall"
 )
 
 // errorsPerOpenFile is false, since only Linux promises that. Syncs of one file then take turns.
@@ -24,8 +25,8 @@ func writeSome(f *os.File, parts [][]byte, off int64) (int, error) {
 	return f.WriteAt(s.buf[:n], off)
 }
 
-// preallocate does nothing: the zeros that Allocate writes next take the space.
-func preallocate(*os.File, int64) error { return nil }
+// preallocate is not supported: the zeros that Allocate writes take the space.
+func preallocate(*os.File, int64) error { return syscall.EOPNOTSUPP }
 
 func adviseHugePages([]byte) {}
 

@@ -170,7 +170,7 @@ func (m *Machine) boot(e *env.Env, rt *actors.Runtime) error {
 	if m.rig.o.Nodes == 1 {
 		openSegments = segment.OpenSegments
 	}
-	segments, err := openSegments(m.Disk, path.Join(DataDir, "segments"))
+	segments, err := openSegments(m.Disk, path.Join(DataDir, "segments"), log.Sharing())
 	if err != nil {
 		return err
 	}
@@ -187,9 +187,9 @@ func (m *Machine) boot(e *env.Env, rt *actors.Runtime) error {
 	node.View.SetBroker(spawn(actors.KindBroker, func() actor.Actor { return &stand{m} }))
 	node.WAL = spawn(actors.KindWAL, walwriter.New(node, log))
 	node.SegmentWriter = spawn(actors.KindSegmentWriter, segmentio.NewWriter(node, segments))
-	node.SegmentReader = spawn(actors.KindSegmentReader, segmentio.NewReader(node, segment.NewSegmentReader(m.Disk, path.Join(DataDir, "segments")), 0))
-	node.Cleaner = spawn(actors.KindCleaner, segmentio.NewCleaner(node, path.Join(DataDir, "segments")))
-	spawn(actors.KindCleaner, segmentio.NewScrubber(node, segment.NewSegmentReader(m.Disk, path.Join(DataDir, "segments"))))
+	node.SegmentReader = spawn(actors.KindSegmentReader, segmentio.NewReader(node, segments.Reader(), 0))
+	node.Cleaner = spawn(actors.KindCleaner, segmentio.NewCleaner(node, segments.Reader()))
+	spawn(actors.KindCleaner, segmentio.NewScrubber(node, segments.Reader()))
 	m.links = map[wal.ReplicaID]*actor.PID{}
 	for _, peer := range m.rig.Machines {
 		if peer != m {

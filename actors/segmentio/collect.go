@@ -1,0 +1,81 @@
+package segmentio
+
+import (
+	"errors"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors/cluster"
+	"chronik/wal/segment"
+)
+
+const (
+	// collectEvery is how often the writer looks for background work when it has none.
+	collectEvery = time.Second
+	// collectPause is how many times as long as a step took the writer pauses after it, unless the work is urgent.
+	collectPause = 3
+)
+
+// collectOn makes the writer continue with its background work.
+type collectOn struct{}
+
+// usage has the metrics of the log's kept files.
+type usage struct {
+	kept, dead metrics.Gauge
+	drained    *metrics.Counter
+}
+
+func (u *usage) register(set *metrics.Set) {
+	set.GetOrCreateGauge("chronik_kept_bytes", u.kept.Get)
+	set.GetOrCreateGauge("chronik_kept_dead_bytes", u.dead.Get)
+	u.drained = set.GetOrCreateCounter("chronik_drained_bytes_total")
+}
+
+// checkLevel lets segments refer to the log's files once the cluster's feature level allows it.
+func (w *Writer) checkLevel() {
+	if w.node.View.Image().AtLeast(cluster.Level3) {
+		w.segments.Share()
+	}
+}
+
+// collectSoon starts the background work, unless it is running.
+func (w *Writer) collectSoon(ctx actor.Context) {
+	if !w.collecting && w.segments.Background() {
+		w.collecting = true
+		answerLater(ctx, w.node, collectEvery, ctx.Self(), &collectOn{})
+	}
+}
+
+// collect does a step of the background work, between two rounds.
+func (w *Writer) collect(ctx actor.Context) {
+	began := w.node.Env.Clock.Monotonic()
+	work, err := w.segments.Collect(began)
+	if damage := (*segment.DrainError)(nil); errors.As(err, &damage) {
+		w.node.Env.Log.Warn("cannot reclaim disk space until a segment is repaired",
+			"raft_group", uint64(damage.Group), "error", err)
+		report(ctx, w.node, damage.Group, err)
+	} else if err != nil {
+		w.node.Env.Fatal("FATAL: cannot write segments: " + err.Error())
+		return
+	}
+	w.free(ctx)
+	u := w.segments.Usage()
+	w.usage.kept.Set(float64(u.Kept))
+	w.usage.dead.Set(float64(u.Dead))
+	w.usage.drained.Set(uint64(u.Drained))
+	switch work {
+	case segment.NoWork:
+		w.collecting = false
+		w.collectSoon(ctx)
+	case segment.SomeWork:
+		pause := max(collectPause*(w.node.Env.Clock.Monotonic()-began), time.Millisecond)
+		if w.node.Env.Clock.Monotonic()-w.yield.heardAt > deaf { // no client is writing
+			pause = time.Millisecond
+		}
+		answerLater(ctx, w.node, pause, ctx.Self(), &collectOn{})
+	case segment.UrgentWork:
+		ctx.Send(ctx.Self(), &collectOn{})
+	}
+}

@@ -1,0 +1,44 @@
+package wal
+
+// A recycled file keeps what was written to it until that is overwritten, which on a quiet node may be never. A purge
+// removes all files that the log has at some moment, so that the records of deleted groups leave the disk.
+
+// purgeTries is how many calls of Reclaim a purge waits for groups to release a file, before it rewrites their entries.
+const purgeTries = 3
+
+// Purge makes the log remove the files that it has now.
+func (s *Sharing) Purge() { s.purge.Store(s.newest.Load()) }
+
+// Purging reports whether a purge is under way.
+func (s *Sharing) Purging() bool { return s.oldest.Load() <= s.purge.Load() }
+
+// advancePurge removes the free files that were used before, and leaves the newest file once a new one is ready.
+func (l *Log) advancePurge() error {
+	if !l.sharing.Purging() {
+		l.purgeTries = 0
+		return nil
+	}
+	if upTo := l.sharing.purge.Load(); upTo != l.purged {
+		if l.Full() { // there might be no room for others
+			return nil
+		}
+		for l.purged = upTo; len(l.free) > 0; l.free = l.free[1:] {
+			_ = l.free[0].f.Close() // it holds no live data
+			if err := l.fs.Remove(l.free[0].name); err != nil {
+				return &FatalError{err}
+			}
+		}
+	}
+	if l.Newest() > l.purged {
+		l.purgeTries++
+	} else if len(l.free) > 0 {
+		return l.nextFile(0)
+	}
+	return nil
+}
+
+// purges reports whether a file must be removed when it is retired.
+func (l *Log) purges(f *file) bool { return f.Gen <= l.purged }
+
+// overdue reports whether the entries in a file must be rewritten because a purge has waited long enough.
+func (l *Log) overdue(f *file) bool { return l.purges(f) && l.purgeTries > purgeTries }

@@ -1,0 +1,255 @@
+package segment
+
+import (
+	"errors"
+	"io/fs"
+	"path"
+	"slices"
+	"time"
+
+	"chronik/wal"
+)
+
+// Work says what Collect has left to do.
+type Work int
+
+// The kinds of Work.
+const (
+	NoWork     Work = iota // call Collect again in a second or so
+	SomeWork               // it may give way to clients
+	UrgentWork             // it must not: space or the journal are running out
+)
+
+// collector gives back the space of kept files. One that no segment refers to is deleted. When too much of the others
+// is dead, the emptiest are drained: their live batches are copied to the segments' own files.
+type collector struct {
+	sizes   map[uint64]int64         // of the kept files, by generation
+	changed bool                     // segments have gone since the last plan
+	scarce  bool                     // the disk was nearly full then
+	doomed  map[uint64]time.Duration // files that nothing refers to, and when reads under way have ended
+	drain   *drain
+	retry   map[uint64]time.Duration // files whose drain has failed, and when to try again
+	usage   Usage
+}
+
+const (
+	readsEnd     = time.Second
+	retryDamaged = 10 * time.Minute
+	retryFull    = 10 * time.Second
+)
+
+// Usage describes the kept files, in bytes, as of the last plan.
+type Usage struct {
+	Kept    int64
+	Dead    int64 // an estimate
+	Drained int64 // since the start
+}
+
+// Usage returns what the kept files hold.
+func (s *Segments) Usage() Usage { return s.collector.usage }
+
+// Background reports whether Collect may have anything to do, now or later.
+func (s *Segments) Background() bool {
+	return s.journal != nil || len(s.catalog.files())+len(s.purge.waiting)+len(s.purge.ripe) > 0
+}
+
+// Collect does a piece of the background work: it compacts the journal, and gives back the space of kept files. now
+// is monotonic. A *DrainError reports damage; any other error is fatal for the process.
+func (s *Segments) Collect(now time.Duration) (Work, error) {
+	if more, err := s.compactJournal(); more || err != nil {
+		return UrgentWork, err
+	}
+	if s.log == nil || len(s.unknown) > 0 { // a damaged manifest may refer to any file
+		return NoWork, nil
+	}
+	c := &s.collector
+	if err := s.deleteKept(s.stillUnused(expired(c.doomed, now)), false); err != nil {
+		return NoWork, err
+	}
+	if c.drain == nil {
+		if err := s.advancePurge(now); err != nil {
+			return NoWork, err
+		}
+		s.plan(now)
+	}
+	if c.drain == nil {
+		return NoWork, nil
+	}
+	return s.drainOn(now)
+}
+
+// keptFile is what a plan knows of a file.
+type keptFile struct {
+	gen        uint64
+	size, live int64 // live is an estimate
+	referred   bool
+}
+
+// survey returns the kept files that are not doomed, and the size of all segments. Their bytes are taken to be spread
+// evenly over each span.
+func (s *Segments) survey(files sharedFiles) (kept []keptFile, total int64) {
+	live, spans := make([]int64, len(files)+1), make([]int, len(files)+1) // differences from the file before
+	for _, p := range s.groups {
+		for i := range p.state.Segments {
+			seg := &p.state.Segments[i]
+			if total += seg.Bytes; seg.place == nil {
+				continue
+			}
+			for _, x := range seg.place.spans {
+				if from, to := files.between(x.first, x.last); from < to {
+					live[from], live[to] = live[from]+x.bytes/x.width(), live[to]-x.bytes/x.width()
+					spans[from], spans[to] = spans[from]+1, spans[to]-1
+				}
+			}
+		}
+	}
+	for i, f := range files {
+		live[i+1], spans[i+1] = live[i+1]+live[i], spans[i+1]+spans[i]
+		if _, doomed := s.collector.doomed[f.Gen]; !doomed {
+			size := s.collector.sizes[f.Gen]
+			kept = append(kept, keptFile{f.Gen, size, min(live[i], size), spans[i] > 0})
+		}
+	}
+	return kept, total
+}
+
+// keptFiles returns the files that the log has handed over, and notes the sizes of new ones.
+func (s *Segments) keptFiles() sharedFiles {
+	files, c := s.catalog.files(), &s.collector
+	for len(files) > 0 && !files[len(files)-1].Kept() {
+		files = files[:len(files)-1]
+	}
+	for i := len(files) - 1; i >= 0 && len(c.sizes) < len(files); i-- {
+		if _, known := c.sizes[files[i].Gen]; !known {
+			c.sizes[files[i].Gen], _ = s.fs.Stat(files[i].KeptName()) // a lost file has no size
+			c.changed = true
+		}
+	}
+	return files
+}
+
+// plan dooms the files that nothing refers to, and begins a drain if one is due.
+func (s *Segments) plan(now time.Duration) {
+	c := &s.collector
+	files, scarce := s.keptFiles(), !s.roomy()
+	if len(expired(c.retry, now)) == 0 && !c.changed && scarce == c.scarce {
+		return
+	}
+	c.changed, c.scarce = false, scarce
+	kept, total := s.survey(files)
+	c.usage.Kept, c.usage.Dead = 0, 0
+	kept = slices.DeleteFunc(kept, func(f keptFile) bool {
+		if !f.referred {
+			c.doomed[f.gen] = now + readsEnd
+			return true
+		}
+		c.usage.Kept, c.usage.Dead = c.usage.Kept+f.size, c.usage.Dead+f.size-f.live
+		return false
+	})
+	// Files of partitions with the same retention empty by themselves, so some dead space is better left alone.
+	size := s.log.Options.FileSize
+	excess := c.usage.Dead - 4*size - total*3/10
+	due := func(f *keptFile) bool {
+		if _, failed := c.retry[f.gen]; failed {
+			return false
+		}
+		return excess > 0 && f.live < f.size*8/10 || scarce && f.live < f.size*9/10 || s.purge.due(f.gen, scarce)
+	}
+	room := 8 * size
+	if free, err := s.fs.Free(s.dir); err == nil {
+		room = min(room, free/4)
+	}
+	if window := chooseWindow(kept, due, room); len(window) > 0 {
+		c.drain = s.newDrain(window, scarce, excess > 4*size+total/10)
+	}
+}
+
+// chooseWindow returns the emptiest of the files that are due, with as many of its neighbours as are due and have
+// room. Draining neighbours together gives each partition larger writes.
+func chooseWindow(kept []keptFile, due func(*keptFile) bool, room int64) []keptFile {
+	best := -1
+	for i := range kept {
+		if due(&kept[i]) && (best < 0 || kept[i].size-kept[i].live > kept[best].size-kept[best].live) {
+			best = i
+		}
+	}
+	if best < 0 {
+		return nil
+	}
+	from, to := best, best+1
+	room -= kept[best].live
+	fits := func(i int) bool {
+		if i < 0 || i == len(kept) || to-from == maxWindow || !due(&kept[i]) || kept[i].live >= room {
+			return false
+		}
+		room -= kept[i].live
+		return true
+	}
+	for fits(from - 1) {
+		from--
+	}
+	for fits(to) {
+		to++
+	}
+	return kept[from:to]
+}
+
+// maxWindow is how many files are drained together. None of them is deleted before all are done.
+const maxWindow = 32
+
+// stillUnused removes the files that a span covers from a list that is in order. Merged spans also cover the files
+// between them; these are left to a drain.
+func (s *Segments) stillUnused(gens []uint64) []uint64 {
+	if len(gens) == 0 {
+		return nil
+	}
+	for _, p := range s.groups {
+		for _, seg := range p.state.Segments {
+			if seg.place == nil {
+				continue
+			}
+			for _, x := range seg.place.spans {
+				from, _ := slices.BinarySearch(gens, x.first)
+				if to, _ := slices.BinarySearch(gens, x.last+1); from < to {
+					gens, s.collector.changed = slices.Delete(gens, from, to), true
+				}
+			}
+		}
+	}
+	return gens
+}
+
+// deleteKept deletes kept files, which are in order: at once, or else by leaving them to Leaving.
+func (s *Segments) deleteKept(gens []uint64, atOnce bool) error {
+	if len(gens) == 0 {
+		return nil
+	}
+	files := s.catalog.files()
+	s.catalog.setFiles(slices.DeleteFunc(slices.Clone(files), func(f *wal.SharedFile) bool {
+		_, found := slices.BinarySearch(gens, f.Gen)
+		return found
+	}))
+	for _, gen := range gens {
+		name := files.find(gen).KeptName()
+		delete(s.collector.sizes, gen)
+		delete(s.collector.retry, gen)
+		if !atOnce && leave(s.fs, name, s.dir, path.Base(name)) {
+			s.left = true
+		} else if err := s.fs.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// expired removes the files whose time has come from a schedule, and returns them in order.
+func expired(schedule map[uint64]time.Duration, now time.Duration) (gens []uint64) {
+	for gen, at := range schedule {
+		if at <= now {
+			gens = append(gens, gen)
+			delete(schedule, gen)
+		}
+	}
+	slices.Sort(gens)
+	return gens
+}

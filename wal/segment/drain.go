@@ -1,0 +1,240 @@
+package segment
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"syscall"
+	"time"
+
+	"chronik/wal"
+	"chronik/wal/vfs"
+)
+
+// drain copies all batches that segments have in some kept files to the segments' own files, each to its position,
+// and syncs these. Deleting the kept files then completes it; no reference and no manifest changes. After a crash the
+// work is done again.
+type drain struct {
+	files  []uint64 // in order
+	todo   []drainedSegment
+	next   int64 // the first segment's next reference; -1 until it is known
+	scarce bool  // the disk is nearly full
+	urgent bool
+	opened map[uint64]vfs.File
+	buf    []byte
+}
+
+type drainedSegment struct {
+	group      wal.GroupID
+	base       int64
+	generation uint32
+}
+
+// DrainError reports damage that keeps a drain from copying a group's batches. Its files stay until it was repaired.
+type DrainError struct {
+	Group wal.GroupID
+	Err   error // a *wal.CorruptionError
+}
+
+func (e *DrainError) Error() string { return e.Err.Error() }
+func (e *DrainError) Unwrap() error { return e.Err }
+
+func (s *Segments) newDrain(window []keptFile, scarce, urgent bool) *drain {
+	d := &drain{next: -1, scarce: scarce, urgent: urgent}
+	for _, f := range window {
+		d.files = append(d.files, f.gen)
+	}
+	for _, id := range s.ids() {
+		for _, seg := range s.groups[id].state.Segments {
+			if seg.place.touches(d.files[0], d.files[len(d.files)-1]) {
+				d.todo = append(d.todo, drainedSegment{id, seg.Base, seg.Generation})
+			}
+		}
+	}
+	return d
+}
+
+// drainOn does a step of the drain. On a nearly full disk it does all of it, with the help of the reserve, so that
+// nothing else takes that room.
+func (s *Segments) drainOn(now time.Duration) (Work, error) {
+	c, d := &s.collector, s.collector.drain
+	err := s.drainStep(d)
+	if d.scarce {
+		err = s.drainRest(d, err)
+	}
+	var damage *DrainError
+	switch {
+	case err == nil && len(d.todo) > 0 && d.urgent:
+		return UrgentWork, nil
+	case err == nil && len(d.todo) > 0:
+		return SomeWork, nil
+	case err == nil: // readers need no time: they find the batches in the own files
+		err = s.deleteKept(d.files, d.scarce)
+	case errors.Is(err, syscall.ENOSPC):
+		c.postpone(d.files, now+retryFull)
+		err = nil
+	case errors.As(err, &damage):
+		c.postpone(d.files, now+retryDamaged)
+	}
+	c.drain, c.changed, s.borrowed = nil, true, false
+	s.log.Leave(0)
+	if err == nil {
+		err = s.keepReserve()
+	}
+	if d.urgent || d.scarce {
+		return UrgentWork, err
+	}
+	return SomeWork, err
+}
+
+func (s *Segments) drainRest(d *drain, err error) error {
+	for err == nil && len(d.todo) > 0 || errors.Is(err, syscall.ENOSPC) && !s.borrowed {
+		if err != nil {
+			s.borrowed = true
+			s.log.Leave(s.reserved)
+			if _, err := s.spendReserve(); err != nil {
+				return err
+			}
+		}
+		err = s.drainStep(d)
+	}
+	return err
+}
+
+func (c *collector) postpone(gens []uint64, until time.Duration) {
+	for _, gen := range gens {
+		c.retry[gen] = until
+	}
+}
+
+// drainStep copies a part, and syncs it. After an error the drain is where it was before.
+func (s *Segments) drainStep(d *drain) error {
+	step := d.todo[:min(len(d.todo), foldsAtOnce, s.MaxRound())]
+	var ids []wal.GroupID
+	for _, x := range step {
+		ids = append(ids, x.group)
+	}
+	// A group with batches in its own files always has a manifest, which goes with them when it is deleted.
+	if ok, err := s.fold(slices.Compact(ids)...); err != nil {
+		return err
+	} else if !ok {
+		return syscall.ENOSPC
+	}
+	var written []vfs.File
+	var groups []*partition
+	d.opened = map[uint64]vfs.File{}
+	defer func() {
+		for _, f := range slices.AppendSeq(written, maps.Values(d.opened)) {
+			_ = f.Close() // what was written is synced, or does not count
+		}
+	}()
+	done, next, budget := 0, d.next, max(s.log.Options.FileSize/16, 1)
+	for ; done < len(step) && budget > 0; done++ {
+		p, i := s.groups[step[done].group], -1
+		if p != nil {
+			i = p.state.find(step[done].base, step[done].generation)
+		}
+		if i < 0 { // it has gone meanwhile
+			next = -1
+			continue
+		}
+		if err := p.leaveFiles(s.fs); err != nil { // the writer may remember the end of the file
+			return err
+		}
+		own, err := p.openOrCreate(s.fs, p.state.Segments[i].File())
+		if err != nil {
+			return err
+		}
+		written, groups = append(written, own), append(groups, p)
+		before := budget
+		if next, err = d.copyBatches(p, &p.state.Segments[i], own, next, &budget); err != nil {
+			return err
+		}
+		if s.collector.usage.Drained += before - budget; next >= 0 {
+			break
+		}
+	}
+	if err := vfs.SyncAll(s.fs, written); err != nil {
+		return fmt.Errorf("syncing drained batches: %s", err) // fatal even if it is ENOSPC
+	}
+	if err := syncNames(s.fs, groups...); err != nil {
+		return err
+	}
+	d.todo, d.next = d.todo[done:], next
+	return nil
+}
+
+// copyBatches copies the batches of a segment, from reference i on, until budget is used up. It returns the next
+// reference, or -1 if it is done.
+func (d *drain) copyBatches(p *partition, seg *SegmentInfo, own vfs.File, i int64, budget *int64) (int64, error) {
+	refs, err := p.openRefs(seg, &pendingRows{place: seg.place})
+	if err != nil {
+		return 0, err
+	}
+	defer refs.close()
+	if i < 0 {
+		i = refs.search(func(r *ref) bool { return r.file >= d.files[0] })
+	}
+	own = vfs.KeepMargin(p.fs, own, p.dir)
+	var pos int64 // of buf in the segment
+	d.buf = d.buf[:0]
+	for ; ; i++ {
+		var r ref
+		i, r = refs.from(i)
+		if refs.damage != nil {
+			return 0, &DrainError{p.id, refs.damage}
+		}
+		end := i == refs.rows || r.file > d.files[len(d.files)-1]
+		if len(d.buf) > 0 && (end || *budget <= 0 || r.pos != pos+int64(len(d.buf)) || len(d.buf) >= outBytes) {
+			if err := own.WriteV([][]byte{d.buf}, pos); err != nil {
+				return 0, err
+			}
+			d.buf = d.buf[:0]
+		}
+		switch {
+		case end:
+			return -1, nil
+		case *budget <= 0:
+			return i, nil
+		case len(d.buf) == 0:
+			pos = r.pos
+		}
+		if err := d.read(p, seg, &r); err != nil {
+			return 0, err
+		}
+		*budget -= int64(r.length)
+	}
+}
+
+// read adds a batch to the buffer, unless its file no longer has it. It is not verified: a corrupt batch stays
+// corrupt, and its row in the index tells.
+func (d *drain) read(p *partition, seg *SegmentInfo, r *ref) error {
+	shared := p.catalog.files().find(r.file)
+	if shared == nil || !slices.Contains(d.files, r.file) {
+		return nil
+	}
+	f := d.opened[r.file]
+	if f == nil {
+		var err error
+		if f, err = shared.Open(p.fs); errors.Is(err, fs.ErrNotExist) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		d.opened[r.file] = f
+	}
+	have := len(d.buf)
+	b := slices.Grow(d.buf, int(r.length))[:have+int(r.length)]
+	switch n, err := f.ReadAt(b[have:], int64(r.offset)); {
+	case n == int(r.length):
+		d.buf = b
+	case !errors.Is(err, io.EOF): // a file is short if a crash has interrupted its deletion
+		return &DrainError{p.id, &wal.CorruptionError{File: path.Join(p.dir, seg.File()), Offset: r.pos,
+			What: fmt.Sprintf("cannot read its batch from %s: %v", shared.Path(), err)}}
+	}
+	return nil
+}

@@ -1,0 +1,222 @@
+package wal
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+
+	"chronik/wal/vfs"
+)
+
+// Segments may refer to a batch where the log has written it, instead of writing it again. They claim its file, and the
+// log then keeps the file when it is retired, under a new name. From then on it belongs to the segments.
+
+// keptSuffix ends the name of a kept file; the rest is its generation.
+const keptSuffix = ".data"
+
+// IsKept reports whether a name is that of a kept file.
+func IsKept(name string) bool { return strings.HasSuffix(name, keptSuffix) }
+
+// The states of a SharedFile. The log and the segments compete for the first step.
+const (
+	unclaimed int32 = iota
+	claimed
+	kept
+	recycled
+)
+
+// SharedFile is one generation of the log, as segments see it. It is safe for concurrent use.
+type SharedFile struct {
+	Gen uint64
+
+	dir, name      string // name is its path while it is in the ring
+	state          atomic.Int32
+	large, crowded atomic.Bool
+}
+
+// Claim makes the log keep the file. It fails if the file has left the ring.
+func (f *SharedFile) Claim() bool { return f.state.CompareAndSwap(unclaimed, claimed) || f.Claimed() }
+
+// Claimed reports whether the file is in the ring, and will be kept.
+func (f *SharedFile) Claimed() bool { return f.state.Load() == claimed }
+
+// Kept reports whether the log has handed the file over.
+func (f *SharedFile) Kept() bool { return f.state.Load() == kept }
+
+// Large reports whether most of its bytes so far are in entries of at least Options.LargeEntry.
+func (f *SharedFile) Large() bool { return f.large.Load() }
+
+// Crowded reports whether more than Options.Crowd groups have entries in it.
+func (f *SharedFile) Crowded() bool { return f.crowded.Load() }
+
+// KeptName returns the path of the file once it is kept.
+func (f *SharedFile) KeptName() string {
+	return path.Join(f.dir, fmt.Sprintf("%020d%s", f.Gen, keptSuffix))
+}
+
+// Path returns the name that the file has now.
+func (f *SharedFile) Path() string {
+	if f.Kept() {
+		return f.KeptName()
+	}
+	return f.name
+}
+
+// Open opens a claimed or kept file.
+func (f *SharedFile) Open(fsys vfs.FS) (vfs.File, error) {
+	if !f.Kept() {
+		if x, err := fsys.Open(f.name); !errors.Is(err, fs.ErrNotExist) { // otherwise it has just been renamed
+			return x, err
+		}
+	}
+	return fsys.Open(f.KeptName())
+}
+
+// Location says where the log has written an entry's data. The zero value means that this is not known.
+type Location struct {
+	File   *SharedFile
+	Offset int64
+}
+
+// After returns the location of the entry that follows e, which is at l, in the same Write.
+func (l Location) After(e *Entry) Location {
+	return Location{l.File, l.Offset + int64(len(e.Data)) + entryHead}
+}
+
+// Sharing is what the segments of a directory may know and ask of its log. It is safe for concurrent use.
+type Sharing struct {
+	// Options are those of the log.
+	Options Options
+	// Found has the files that Open found, kept or in the ring, by generation. The segments must claim those that they
+	// refer to before the log's first Reclaim.
+	Found []*SharedFile
+
+	enabled        atomic.Bool
+	oldest, newest atomic.Uint64
+	purge          atomic.Uint64 // the newest generation to remove
+	leave          atomic.Int64
+}
+
+// Sharing returns the log's interface to the segments.
+func (l *Log) Sharing() *Sharing { return l.sharing }
+
+// Enable says that files may be claimed from now on.
+func (s *Sharing) Enable() { s.enabled.Store(true) }
+
+// Enabled reports whether Enable was called.
+func (s *Sharing) Enabled() bool { return s.enabled.Load() }
+
+// Ring returns the generations of the oldest and the newest live file.
+func (s *Sharing) Ring() (oldest, newest uint64) { return s.oldest.Load(), s.newest.Load() }
+
+// Leave makes the log create no spare file unless so many bytes stay free.
+func (s *Sharing) Leave(bytes int64) { s.leave.Store(bytes) }
+
+// Roomy reports whether free bytes are enough to claim files. Giving back their space needs room for a copy, so a
+// disk that is small or nearly full has its records written to the segments' own files.
+func (s *Sharing) Roomy(free int64) bool { return free >= 16*s.Options.FileSize }
+
+// fileLoad counts what was written to a generation.
+type fileLoad struct {
+	bytes, large   int64 // of entries
+	groups, rounds int
+	// end is where its rounds end. It is 0 if an earlier process wrote them: segments may then refer to rounds beyond
+	// the end that the next header gives, which Open has written again.
+	end int64
+}
+
+// count adds entries to a file. first says that their group had none in it.
+func (l *Log) count(f *file, es []Entry, first bool) {
+	for i := range es {
+		n := int64(len(es[i].Data))
+		if f.load.bytes += n; n >= int64(l.o.LargeEntry) {
+			f.load.large += n
+		}
+	}
+	if first {
+		f.load.groups++
+	}
+}
+
+// classify tells the segments what a file has.
+func (l *Log) classify(f *file) {
+	f.shared.large.Store(2*f.load.large > f.load.bytes)
+	f.shared.crowded.Store(f.load.groups > l.o.Crowd)
+}
+
+// use begins a generation of a file.
+func (l *Log) use(f *file, h fileHeader) {
+	f.fileHeader, f.load, f.shared = h, fileLoad{}, &SharedFile{Gen: h.Gen, dir: l.dir, name: f.name}
+	l.files = append(l.files, f)
+}
+
+// publishRing updates what Sharing.Ring returns.
+func (l *Log) publishRing() {
+	l.sharing.oldest.Store(l.files[0].Gen)
+	l.sharing.newest.Store(l.Newest())
+}
+
+// writtenOnce reports whether the next file will probably be kept. Then it is not filled with zeros first, which would
+// write each byte twice after all. Small rounds are the exception: syncing blocks that were never written takes twice
+// as long for them.
+func (l *Log) writtenOnce() bool {
+	f := l.files[len(l.files)-1]
+	if n := len(l.files); n > 1 && f.load.bytes < l.files[n-2].load.bytes/8 {
+		f = l.files[n-2]
+	}
+	largeRounds := f.load.bytes >= int64(f.load.rounds*l.o.LargeEntry)
+	return l.sharing.Enabled() && (f.shared.Large() || f.shared.Crowded() && largeRounds)
+}
+
+// keep hands a claimed file over to the segments. After ENOSPC nothing has changed.
+func (l *Log) keep(f *file) error {
+	err := l.fs.Rename(f.name, f.shared.KeptName())
+	if errors.Is(err, syscall.ENOSPC) {
+		return err
+	} else if err != nil {
+		return &FatalError{err}
+	}
+	// A crash may have left both names for the file, and then a rename does nothing.
+	if err = l.fs.Remove(f.name); err == nil || errors.Is(err, fs.ErrNotExist) {
+		err = l.fs.SyncDir(l.dir)
+	}
+	if err == nil && f.load.end > 0 && f.size-f.load.end > l.o.FileSize/32 {
+		err = f.f.Truncate(f.load.end)
+	}
+	if err = errors.Join(err, f.f.Close()); err != nil {
+		return &FatalError{err}
+	}
+	f.shared.state.Store(kept)
+	return nil
+}
+
+// found lists the kept files among the names of a directory, and the live ones.
+func (l *Log) found(names []string) (all []*SharedFile) {
+	for _, f := range l.files {
+		all = append(all, f.shared)
+	}
+	live := len(all)
+	for _, name := range names {
+		number, ok := strings.CutSuffix(name, keptSuffix)
+		gen, err := strconv.ParseUint(number, 10, 64)
+		if !ok || err != nil {
+			continue
+		}
+		if i := slices.IndexFunc(all[:live], func(f *SharedFile) bool { return f.Gen == gen }); i >= 0 {
+			all[i].Claim() // a crash interrupted its renaming
+			continue
+		}
+		f := &SharedFile{Gen: gen, dir: l.dir}
+		f.state.Store(kept)
+		all = append(all, f)
+	}
+	slices.SortFunc(all, func(a, b *SharedFile) int { return cmp.Compare(a.Gen, b.Gen) })
+	return all
+}
