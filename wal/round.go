@@ -94,7 +94,10 @@ func (l *Log) launch(r *Round, ws []Write) {
 
 // Write writes and syncs the round. It is called once, from any goroutine, beside the owner and other rounds.
 // Every error is a FatalError.
-func (r *Round) Write() error {
+func (r *Round) Write() error { return r.WriteNotifying(func() {}) }
+
+// WriteNotifying is like Write, and calls written between the write and the sync.
+func (r *Round) WriteNotifying(written func()) error {
 	// The checksum is computed here and not by the owner, since it takes a twelfth of a busy broker's CPU
 	// time. Several rounds can do it at the same time, and the write that follows finds the bytes in this
 	// CPU's caches.
@@ -103,6 +106,7 @@ func (r *Round) Write() error {
 	if err := r.f.f.WriteV(r.out, r.at.Pos); err != nil {
 		return &FatalError{err}
 	}
+	written()
 	failpoint.Here(failpoint.BeforeSync)
 	if !r.l.o.NoSync {
 		if err := r.f.f.Datasync(); err != nil {

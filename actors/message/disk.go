@@ -23,6 +23,8 @@ type WriteDone struct {
 	Incarnation uint64
 	Token       uint64
 	At          wal.Location // of its first entry
+	// Written is the monotonic time at which the sync began, or 0 if the write and the sync were not timed apart.
+	Written time.Duration
 }
 
 // DiskState says whether there is space for new data. The WAL writer sends it to the broker actor when it

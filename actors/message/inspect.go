@@ -31,6 +31,7 @@ type DescribeConnectionReply struct {
 type ProduceTrace struct {
 	Sent         time.Duration // by the connection
 	Appended     time.Duration // to the leader's log, in memory
+	Written      time.Duration // to the file, before the sync; 0 if that is unknown
 	Durable      time.Duration // on the leader's disk; 0 if the followers made a quorum before that
 	Acknowledged time.Duration // by the replica
 	Answered     time.Duration // back at the connection

@@ -370,6 +370,9 @@ func (r *Replica) acknowledgeReady(ctx actor.Context) {
 		ok := p.at.Index <= r.durable.Index
 		if ok && p.trace != nil && p.trace.Durable == 0 {
 			p.trace.Durable = r.o.Node.Env.Clock.Monotonic()
+			if m, done := ctx.Message().(*message.WriteDone); done {
+				p.trace.Written = m.Written
+			}
 		}
 		if p.acks == -1 {
 			ok = p.at.Index <= r.g.Applied() && (least <= 1 || p.at.Index <= copies)

@@ -32,7 +32,7 @@ func (d *disk) Receive(ctx actor.Context) {
 	var err error
 	switch m := ctx.Message().(type) {
 	case *flight:
-		err = m.round.Write()
+		err = m.round.WriteNotifying(func() { m.written = d.node.Env.Clock.Monotonic() })
 	case *loan:
 		err = m.use()
 	case *wal.SpareFile:

@@ -26,12 +26,13 @@ var flushMessage = &flush{}
 
 // flight is a round on its way to the disk, with the messages that wait for it.
 type flight struct {
-	round  *wal.Round
-	asked  []*message.WriteLog
-	writes []wal.Write
-	began  time.Duration // monotonic
-	landed bool
-	disk   *actor.PID
+	written time.Duration // when the sync began; 0 if the log was lent for it
+	round   *wal.Round
+	asked   []*message.WriteLog
+	writes  []wal.Write
+	began   time.Duration // monotonic
+	landed  bool
+	disk    *actor.PID
 }
 
 // Writer is the actor of the WAL writer.
@@ -254,11 +255,12 @@ func (w *Writer) answer(ctx actor.Context, f *flight, bytes int64) {
 	for i, m := range f.asked {
 		w.node.Backlog.Unlogged.Add(-int64(wal.BytesOf(m.Write.Entries)))
 		if m.Owner != nil {
-			ctx.Send(m.Owner, &message.WriteDone{Incarnation: m.Incarnation, Token: m.Token, At: f.writes[i].At})
+			ctx.Send(m.Owner, &message.WriteDone{Incarnation: m.Incarnation, Token: m.Token, At: f.writes[i].At,
+				Written: f.written})
 		}
 		f.asked[i] = nil
 	}
-	f.asked = f.asked[:0]
+	f.asked, f.written = f.asked[:0], 0
 	clear(f.writes)
 	if cap(f.writes) <= keptWrites {
 		w.spare = append(w.spare, f)

@@ -75,7 +75,7 @@ func TestConsole(t *testing.T) {
 	if err := connect().ProduceSync(t.Context(), &kgo.Record{Topic: "secret"}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	b.sees("Log write and fsync", "Quorum")
+	b.sees("Log write", "Fsync", "Quorum")
 	b.fits("latency")
 	b.useGroups(connect(kgo.ClientID(hostileHTML), kgo.ConsumerGroup(hostileHTML), kgo.ConsumeTopics("orders")))
 

@@ -168,7 +168,7 @@ func TestLatencyIsSampledOnRequest(t *testing.T) {
 	n := fetch[latencyView](r, "GET /latency", "").Nodes[0]
 	equal(t, "samples and stages", [2]int{n.Samples, len(n.Stages)}, [2]int{1, len(stageNames)})
 	for _, s := range n.Stages {
-		if s.Mean < 0 || s.Name == "disk" && s.Mean == 0 {
+		if s.Mean < 0 || (s.Name == "write" || s.Name == "fsync") && s.Mean == 0 {
 			t.Fatalf("the times of the trace are out of order: %+v", n.Stages)
 		}
 	}

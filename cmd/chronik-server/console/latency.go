@@ -24,14 +24,17 @@ type stage struct {
 	P99  float64 `json:"p99"`
 }
 
-var stageNames = [...]string{"queue", "disk", "quorum", "response"}
+var stageNames = [...]string{"queue", "write", "fsync", "quorum", "response"}
 
 // stages has seconds in the order of stageNames.
 type stages [len(stageNames)]float64
 
+// stagesOf counts only the waits that held the batch up. If the followers were faster than the leader's disk, that is
+// the quorum alone.
 func stagesOf(t *message.ProduceTrace) stages {
-	durable := cmp.Or(t.Durable, t.Acknowledged)
-	return stages{(t.Appended - t.Sent).Seconds(), (durable - t.Appended).Seconds(),
+	durable := cmp.Or(t.Durable, t.Appended)
+	written := min(max(cmp.Or(t.Written, durable), t.Appended), durable)
+	return stages{(t.Appended - t.Sent).Seconds(), (written - t.Appended).Seconds(), (durable - written).Seconds(),
 		(t.Acknowledged - durable).Seconds(), (t.Answered - t.Acknowledged).Seconds()}
 }
 

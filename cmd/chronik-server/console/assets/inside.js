@@ -42,7 +42,8 @@ function raftTab(view) {
 
 const stages = {
   queue: ['Queue', 'until the replica appends the batch to its Raft log'],
-  disk: ['Log write and fsync', 'on the leader, with the wait for its round'],
+  write: ['Log write', 'on the leader, with the wait for its round'],
+  fsync: ['Fsync', 'until the replica knows that the round is durable'],
   quorum: ['Quorum', 'further wait for followers'],
   response: ['Response', 'until the connection has the result'],
 };
