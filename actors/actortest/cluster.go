@@ -47,6 +47,7 @@ type Node struct {
 	failIn      int // syncs until one fails; 0: not planned
 	failed      bool
 	hold        hold
+	jobs        *executor
 	rotten      bool // its segments may be damaged
 	logRotten   bool // its log may be damaged
 	rolledBack  bool // its disk was replaced by an older copy
@@ -64,6 +65,8 @@ type Cluster struct {
 	committedAt   map[groupTerm]int64   // the same when a leader was elected
 	leads         map[wal.GroupID]leading
 	Disks         *Disks
+	// Objects is nil until UseObjectStore.
+	Objects *ObjectStores
 	// OnEvent is called with the probe events of all nodes.
 	OnEvent func(node *Node, event any)
 	// OnTopic is called when a node has applied the creation of a topic.
@@ -118,7 +121,7 @@ func (n *Node) Start() {
 	source := func() *rand.Rand { return rand.New(rand.NewPCG(n.world.Rand.Uint64(), uint64(n.ID))) }
 	n.Disk.Before = n.beforeDisk
 	e := &env.Env{Clock: clock{n}, Rand: source(), NewRand: source, Network: &network{world: n.world, node: n, net: n.net}, FS: n.Disk,
-		Log: n.logger(), Buffer: buffer, Fatal: n.fatal, Meanwhile: n.meanwhile}
+		Log: n.logger(), Buffer: buffer, Fatal: n.fatal, Meanwhile: n.meanwhile, Objects: n.objectClient()}
 	if n.Boot != nil {
 		if err := n.Boot(e, n.runtime()); err != nil {
 			n.world.Fail("node %d does not start: %v", n.ID, err)
@@ -239,6 +242,7 @@ func (n *Node) crash(why string, p float64) {
 		n.cluster.Lost++
 	}
 	n.Disk = n.Disk.Crash(n.world.Rand, p)
+	n.endJobs()
 }
 
 // damaged reports whether the node's disk was damaged on purpose.

@@ -39,6 +39,9 @@
 //
 //   - Clocks (clock.go): wall clocks jump by up to an hour, while monotonic time goes on.
 //
+//   - The object store (objectstore.go): requests that are slow, fail, stop halfway or take effect after they
+//     have failed; outages. Its jobs are coroutines (jobs.go).
+//
 //   - Leadership that is handed over (faults.go), and partitions that move (mover.go).
 //
 //   - Bits that rot in the segments and the log of one node, in every third seed (damager.go); lost disks

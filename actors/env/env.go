@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"time"
 
+	"chronik/actors/objectstore"
 	"chronik/wal/vfs"
 )
 
@@ -39,6 +40,8 @@ type Env struct {
 	ReadFile func(name string) ([]byte, error)
 	// Fetch gets a small document that a setting names, by HTTP. roots is nil for the system's CAs. It blocks.
 	Fetch func(u *url.URL, roots *x509.CertPool) ([]byte, error)
+	// Objects is the object store. It is nil without --object-store.
+	Objects *objectstore.Client
 	// Fatal ends the process. In production it logs the text and does not return. In a simulation it marks
 	// the node as crashed, and fails the run if the text starts with BUG:.
 	Fatal func(text string)

@@ -20,7 +20,7 @@ const (
 
 // free are the directories in which goroutines, locks and channels are allowed. actors/doc.go has the same
 // list.
-var free = []string{"actors/netio", "wal/vfs", "cmd", "actors/actortest", "actors/inprocess"}
+var free = []string{"actors/netio", "actors/objectstore", "wal/vfs", "cmd", "actors/actortest", "actors/inprocess"}
 
 // freeFiles are single files in which they are allowed, too.
 var freeFiles = []string{"actors/mailbox.go", "actors/system.go", "actors/cluster/view.go", "actors/broker/broker.go",

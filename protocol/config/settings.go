@@ -71,6 +71,9 @@ type Settings struct {
 
 	Sources []string // where settings came from, the highest precedence first
 	Notices []Notice
+
+	// ObjectStore is the URL of the cluster's prefix in an object store; "" if it has none.
+	ObjectStore string
 }
 
 // identity returns the broker configs that DescribeConfigs derives from the command line.

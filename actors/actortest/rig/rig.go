@@ -53,6 +53,8 @@ type Options struct {
 	Silent bool
 	// OldNodes registers the nodes as those of an older release, so that the cluster starts at feature level 1.
 	OldNodes bool
+	// ObjectStore gives the nodes the prefix actortest.ObjectStoreURL in Rig.Objects.
+	ObjectStore bool
 }
 
 // Group is the only group of a rig unless Options.Groups is set.
@@ -121,6 +123,9 @@ func New(o Options) *Rig {
 	}
 	r := &Rig{Cluster: actortest.NewCluster(o.Seed, o.Nodes), o: o, cut: map[[2]int]bool{}, up: map[[2]*Machine]lives{}, MinDelay: 50 * time.Microsecond, MaxDelay: 2 * time.Millisecond}
 	r.Invariants = actortest.Watch(r.Cluster)
+	if o.ObjectStore {
+		r.UseObjectStore(nil, actortest.ObjectStoreURL)
+	}
 	for _, n := range r.Cluster.Nodes {
 		m := &Machine{Node: n, Replica: ReplicaOf(n.ID), rig: r}
 		n.Boot = m.boot

@@ -1,0 +1,80 @@
+package actortest
+
+import (
+	"context"
+	"iter"
+	"runtime/debug"
+	"slices"
+	"time"
+)
+
+// executor runs the object store jobs of one life of a node as coroutines: a job runs only inside a step of the
+// world, and never beside an actor.
+type executor struct {
+	node  *Node
+	life  uint64
+	alive []*coroutine
+}
+
+type coroutine struct {
+	next  func() (time.Duration, bool)
+	stop  func()
+	yield func(time.Duration) bool
+}
+
+type coroutineKey struct{}
+
+// killed unwinds a job whose node has crashed.
+type killed struct{}
+
+func (e *executor) Start(ctx context.Context, job func(context.Context)) {
+	if e.life != e.node.incarnation {
+		return
+	}
+	clock{e.node}.After(0, func() {
+		c := &coroutine{}
+		c.next, c.stop = iter.Pull(func(yield func(time.Duration) bool) {
+			defer e.unwound()
+			c.yield = yield
+			job(context.WithValue(ctx, coroutineKey{}, c))
+		})
+		e.alive = append(e.alive, c)
+		e.resume(c)
+	})
+}
+
+// unwound handles the panic of a job. A planned crash goes on to resume.
+func (e *executor) unwound() {
+	switch r := recover().(type) {
+	case nil, killed:
+	case crashPoint:
+		panic(r)
+	default:
+		e.node.world.Fail("node %d: BUG: an object store job panicked: %v\n%s", e.node.ID, r, debug.Stack())
+	}
+}
+
+func (e *executor) resume(c *coroutine) {
+	defer e.node.caught()
+	if d, suspended := c.next(); suspended {
+		clock{e.node}.After(d, func() { e.resume(c) })
+		return
+	}
+	e.alive = slices.DeleteFunc(e.alive, func(other *coroutine) bool { return other == c })
+}
+
+// Sleep returns at once outside a job, as during a node's start.
+func (e *executor) Sleep(ctx context.Context, d time.Duration) {
+	if c, ok := ctx.Value(coroutineKey{}).(*coroutine); ok && !c.yield(d) {
+		panic(killed{})
+	}
+}
+
+// kill ends the suspended jobs. Their deferred calls run.
+func (e *executor) kill() {
+	alive := e.alive
+	e.alive = nil
+	for _, c := range alive {
+		c.stop()
+	}
+}

@@ -1,0 +1,160 @@
+package objectstore
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Memory is a Store for tests and simulations. The zero value is empty and ready.
+type Memory struct {
+	// Now, if set, dates the objects.
+	Now func() time.Time
+	// PageSize, if set, replaces the package's.
+	PageSize int
+
+	mu      sync.Mutex
+	objects []memoryObject // by key
+}
+
+type memoryObject struct {
+	Object
+	data []byte // immutable
+}
+
+func (m *Memory) search(key string) (int, bool) {
+	return slices.BinarySearchFunc(m.objects, key, func(o memoryObject, key string) int {
+		return strings.Compare(o.Key, key)
+	})
+}
+
+func (m *Memory) find(ctx context.Context, key string) (memoryObject, error) {
+	if err := checkRequest(ctx, CheckKey(key)); err != nil {
+		return memoryObject{}, err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if i, ok := m.search(key); ok {
+		return m.objects[i], nil
+	}
+	return memoryObject{}, fmt.Errorf("%w: %s", ErrNotFound, key)
+}
+
+// checkRequest returns the error of a request's arguments, or else that of its context.
+func checkRequest(ctx context.Context, arguments error) error {
+	if arguments != nil {
+		return arguments
+	}
+	return Interrupted(ctx)
+}
+
+// Put implements Store.
+func (m *Memory) Put(ctx context.Context, key string, size int64, body io.Reader) error {
+	if err := checkRequest(ctx, CheckKey(key)); err != nil {
+		return err
+	}
+	data, err := io.ReadAll(Exactly(body, size))
+	if err != nil {
+		return fmt.Errorf("put %s: %w", key, err)
+	}
+	o := memoryObject{Object{Key: key, Size: int64(len(data))}, data}
+	if m.Now != nil {
+		o.Modified = m.Now()
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if i, ok := m.search(key); ok {
+		m.objects[i] = o
+	} else {
+		m.objects = slices.Insert(m.objects, i, o)
+	}
+	return nil
+}
+
+// Get implements Store.
+func (m *Memory) Get(ctx context.Context, key string, limit int64) ([]byte, error) {
+	o, err := m.find(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	if o.Size > limit {
+		return nil, TooLarge(key, limit)
+	}
+	return bytes.Clone(o.data), nil
+}
+
+// TooLarge returns the error of a Get whose object exceeds the limit.
+func TooLarge(key string, limit int64) error {
+	return fmt.Errorf("%w: %s has more than %d bytes", ErrRange, key, limit)
+}
+
+// TooShort returns the error of a ReadAt that ends beyond its object.
+func TooShort(key string, end int64) error {
+	return fmt.Errorf("%w: %s has fewer than %d bytes", ErrRange, key, end)
+}
+
+// ReadAt implements Store.
+func (m *Memory) ReadAt(ctx context.Context, key string, p []byte, offset int64) error {
+	if err := CheckRead(key, p, offset); err != nil {
+		return err
+	}
+	o, err := m.find(ctx, key)
+	if err != nil {
+		return err
+	}
+	if end := offset + int64(len(p)); end > o.Size {
+		return TooShort(key, end)
+	}
+	copy(p, o.data[offset:])
+	return nil
+}
+
+// Stat implements Store.
+func (m *Memory) Stat(ctx context.Context, key string) (Object, error) {
+	o, err := m.find(ctx, key)
+	return o.Object, err
+}
+
+// List implements Store.
+func (m *Memory) List(ctx context.Context, prefix, after string) (Page, error) {
+	if err := checkRequest(ctx, CheckPrefix(prefix)); err != nil {
+		return Page{}, err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	size := PageSize
+	if m.PageSize > 0 {
+		size = m.PageSize
+	}
+	var page Page
+	first, _ := m.search(max(prefix, after+"\x00"))
+	for _, o := range m.objects[first:] {
+		if !strings.HasPrefix(o.Key, prefix) {
+			break
+		}
+		if len(page.Objects) == size {
+			page.Next = page.Objects[size-1].Key
+			break
+		}
+		page.Objects = append(page.Objects, o.Object)
+	}
+	return page, nil
+}
+
+// Delete implements Store.
+func (m *Memory) Delete(ctx context.Context, key string) error {
+	if err := checkRequest(ctx, CheckKey(key)); err != nil {
+		return err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if i, ok := m.search(key); ok {
+		m.objects = slices.Delete(m.objects, i, i+1)
+	}
+	return nil
+}
