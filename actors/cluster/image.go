@@ -40,6 +40,8 @@ type Image struct {
 	Retired []wal.DirectoryID
 	// RecoveredBelow is the first registration number after the latest `chronik-server recover`; 0 if there was none.
 	RecoveredBelow wal.ReplicaID
+	// Origin is nil unless the cluster was formed from a restore point.
+	Origin *Origin
 }
 
 // PartitionRef is a partition and its topic.
@@ -105,6 +107,8 @@ type Partition struct {
 	Former []wal.ReplicaID `json:"Former,omitempty"`
 	// Revival is the latest unclean election; nil if there was none. It needs feature level 2.
 	Revival *Revival `json:"Revival,omitempty"`
+	// Seed is set while the partition is being restored.
+	Seed *Seed `json:"Seed,omitempty"`
 }
 
 // Partition returns the partition with an index, or nil. The topic may be nil.

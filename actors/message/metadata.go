@@ -74,6 +74,8 @@ type (
 		Assignments       map[int32][]int32 `json:"Assignments"`
 		Configs           map[string]string `json:"Configs"`
 		Internal          bool              `json:"Internal"`
+		// Seed makes it a copy of a topic in a restore point. It needs feature level 3.
+		Seed *cluster.Seed `json:"Seed,omitempty"`
 	}
 	// TopicResult is the outcome for one topic.
 	TopicResult struct {

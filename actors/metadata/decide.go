@@ -92,6 +92,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out, err = d.decideSecurity(kind, body)
 	case message.CmdAlterUsers:
 		out, err = d.decideUsers(body)
+	case message.CmdRestored:
+		out, err = d.restored(body)
 	case message.CmdRevive:
 		var c message.Revive
 		if err = json.Unmarshal(body, &c); err == nil {
@@ -213,6 +215,9 @@ func (d *decider) newTopic(t *message.CreateTopic, ps []*cluster.Partition) mess
 	if err != nil {
 		return message.TopicResult{Name: t.Name, Code: kerror.PolicyViolation, Message: err.Error(),
 			Partitions: -1, ReplicationFactor: -1}
+	}
+	for _, p := range ps {
+		p.Seed = t.Seed
 	}
 	r := topicRecord{Name: t.Name, ID: d.newID(), Internal: t.Internal, Partitions: ps, Configs: t.Configs}
 	d.add(record{Topic: &r})

@@ -47,6 +47,8 @@ type snapshot struct {
 	DeletedNames map[string]wal.Index `json:"DeletedNames,omitempty"`
 
 	RecoveredBelow wal.ReplicaID `json:"RecoveredBelow,omitempty"`
+
+	Origin *cluster.Origin `json:"Origin,omitempty"`
 }
 
 // conf returns the configuration of __meta at the snapshot.
@@ -63,7 +65,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 		Voters: conf.GetVoters(), Learners: conf.GetLearners(), VotersOutgoing: conf.GetVotersOutgoing(), LearnersNext: conf.GetLearnersNext(), AutoLeave: conf.GetAutoLeave(),
 		BrokerConfigs: im.BrokerConfigs, GroupConfigs: im.GroupConfigs, ClientMetrics: im.ClientMetrics, Levels: im.Levels, LevelsEpoch: im.LevelsEpoch, Retired: im.Retired, NextGroup: im.NextGroup, NextReplica: im.NextReplica, NextProducer: im.NextProducer}
 	s.Access, s.Users = accessOf(im), im.Users.All()
-	s.RecoveredBelow = im.RecoveredBelow
+	s.RecoveredBelow, s.Origin = im.RecoveredBelow, im.Origin
 	s.Security = im.Security
 	for _, n := range im.Nodes {
 		s.Nodes = append(s.Nodes, n)
@@ -127,7 +129,7 @@ func (s *snapshot) image() *cluster.Image {
 	im.LevelsEpoch, im.RecoveredBelow = s.LevelsEpoch, s.RecoveredBelow
 	applyAccess(im, s.Access)
 	applyUsers(im, s.Users)
-	im.Security = s.Security
+	im.Security, im.Origin = s.Security, s.Origin
 	im.NextGroup, im.NextReplica, im.NextProducer = s.NextGroup, s.NextReplica, s.NextProducer
 	im.MetaVoters, im.Retired = votersOf(s.conf()), s.Retired
 	return im
@@ -169,6 +171,7 @@ type Summary struct {
 	Nodes     []*cluster.Node
 	Voters    []wal.ReplicaID
 	Position  wal.Position
+	Origin    *cluster.Origin
 }
 
 // Peek returns the summary of an encoded snapshot.
@@ -177,5 +180,6 @@ func Peek(b []byte) (*Summary, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Summary{s.ClusterID, s.Nodes, s.image().MetaVoters, wal.Position{Index: s.Index, Term: s.Term}}, nil
+	at := wal.Position{Index: s.Index, Term: s.Term}
+	return &Summary{s.ClusterID, s.Nodes, s.image().MetaVoters, at, s.Origin}, nil
 }

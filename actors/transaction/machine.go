@@ -26,6 +26,8 @@ type limits struct {
 	expiration time.Duration // transactional.id.expiration.ms
 	version    int16         // transaction.version
 	memory     memory
+
+	firstProducer kafka.ProducerID // lower ids belong to the cluster from which this one was restored
 }
 
 // record is a record of __transaction_state; a nil value is a tombstone.
@@ -149,6 +151,9 @@ func (m *machine) restore(now time.Time) {
 		m.changed = now.Add(-max(now.Sub(time.UnixMilli(m.cur.updated)), 0))
 	}
 	m.sendMarkers()
+	if m.restored() {
+		m.expire(&call{message.TxnCall{ID: m.id}, -1})
+	}
 	m.settle()
 }
 
@@ -235,7 +240,8 @@ func (m *machine) pending() bool { return m.writing || m.cur != nil && m.cur.sta
 // overdue reports whether the open transaction has exceeded its timeout.
 func (m *machine) overdue() bool {
 	f := m.cur
-	return f != nil && f.state == ongoing && m.now.Sub(m.began) > time.Duration(f.timeout)*time.Millisecond
+	return f != nil && f.state == ongoing &&
+		(m.restored() || m.now.Sub(m.began) > time.Duration(f.timeout)*time.Millisecond)
 }
 
 // expire aborts the open transaction if it has timed out.

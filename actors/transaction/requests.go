@@ -40,6 +40,9 @@ func (m *machine) initProducer(c *call, req *kmsg.InitProducerIDRequest) {
 			return
 		}
 		next = &facts{producer: c.fresh, next: -1, lastEpoch: -1, parts: map[part]bool{}}
+	case named && m.restored():
+		fail(kerror.ProducerFenced)
+		return
 	case named && kafka.ProducerID(req.ProducerID) != f.producer && !(kafka.ProducerID(req.ProducerID) == f.previous && exhausted(expected)):
 		fail(kerror.ProducerFenced)
 		return
@@ -89,7 +92,7 @@ func exhausted(e kafka.ProducerEpoch) bool { return e >= maxEpoch-1 }
 func (m *machine) nextEpoch(c *call, named bool, expected kafka.ProducerEpoch) (*facts, kerror.Code) {
 	f := m.cur.clone()
 	switch {
-	case exhausted(f.epoch) && (!named || expected == f.epoch):
+	case m.restored(), exhausted(f.epoch) && (!named || expected == f.epoch):
 		if c.fresh < 0 {
 			m.out.needID = c
 			return nil, kerror.None
@@ -122,7 +125,7 @@ func (m *machine) mayAdd(id kafka.ProducerID, epoch kafka.ProducerEpoch, parts [
 		return kerror.ConcurrentTransactions, false
 	case f == nil, f.producer != id:
 		return kerror.InvalidProducerIDMapping, false
-	case f.epoch != epoch:
+	case f.epoch != epoch, m.restored():
 		return kerror.ProducerFenced, false
 	case f.state != ongoing:
 		return kerror.None, true
@@ -164,7 +167,7 @@ func (m *machine) verify(id kafka.ProducerID, epoch kafka.ProducerEpoch, p part)
 	switch {
 	case f == nil, f.producer != id:
 		return kerror.InvalidProducerIDMapping
-	case f.epoch != epoch:
+	case f.epoch != epoch, m.restored():
 		return kerror.ProducerFenced
 	case f.state.prepared():
 		return kerror.ConcurrentTransactions
@@ -270,7 +273,7 @@ func (m *machine) mayEnd(id kafka.ProducerID, epoch kafka.ProducerEpoch, commit 
 	switch {
 	case f == nil, f.producer != id:
 		return kerror.InvalidProducerIDMapping, false
-	case f.epoch != epoch:
+	case f.epoch != epoch, m.restored():
 		return kerror.ProducerFenced, false
 	case m.pending():
 		return kerror.ConcurrentTransactions, false
@@ -298,7 +301,7 @@ func (m *machine) mayEndV2(id kafka.ProducerID, epoch kafka.ProducerEpoch, commi
 	switch {
 	case f.producer != id && !overflowed:
 		return kerror.InvalidProducerIDMapping, false
-	case f.epoch != epoch && !retry:
+	case f.epoch != epoch && !retry, m.restored():
 		return kerror.ProducerFenced, false
 	case retry:
 		return f.ended(commit), false

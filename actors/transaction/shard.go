@@ -115,9 +115,9 @@ func (s *shard) Receive(ctx actor.Context) {
 }
 
 func (s *shard) limits() limits {
-	c := &s.node.Config().Transactions
+	c, im := &s.node.Config().Transactions, s.node.View.Image()
 	return limits{maxTimeout: c.MaxTimeout, expiration: c.Expiration, memory: memory{s.node},
-		version: s.node.View.Image().Level(cluster.TransactionVersion)}
+		version: im.Level(cluster.TransactionVersion), firstProducer: im.FirstProducer()}
 }
 
 func (s *shard) ordered() []string { return slices.Sorted(maps.Keys(s.machines)) }

@@ -1,0 +1,146 @@
+package metadata
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+// Restoration is what a new cluster takes over from a restore point.
+type Restoration struct {
+	Image         *cluster.Image // of the point
+	Source, Point string
+	// Terms has the highest Raft term of each topic in the point.
+	Terms map[kafka.TopicID]wal.Term
+}
+
+// SeedTerm returns the term at which a restored log continues. The lost cluster may have held elections after the
+// point, and clients ignore leader epochs below those that they have seen.
+func SeedTerm(stored wal.Term) (wal.Term, error) {
+	if stored > maxRevivalTerm-revivalTerms {
+		return 0, fmt.Errorf("leader epoch %d is too close to its limit", stored)
+	}
+	return stored + revivalTerms, nil
+}
+
+// Restore returns the first snapshot of a new cluster with the topics, configs, users, ACLs and quotas of a restore
+// point. Every partition has a seed. notes say what was changed to fit the cluster's nodes.
+func Restore(initial []byte, r *Restoration) (restored []byte, notes []string, err error) {
+	s, err := decodeSnapshot(initial)
+	if err != nil {
+		return nil, nil, err
+	}
+	im, from := s.image(), r.Image
+	if err := im.Require(cluster.Level3, "--restore-from"); err != nil {
+		return nil, nil, err
+	}
+	if from.NextProducer > math.MaxInt64/2 {
+		return nil, nil, fmt.Errorf("producer id %d is too close to its limit", from.NextProducer)
+	}
+	for _, f := range cluster.Features {
+		if level := from.Level(f.Name); f.Name != cluster.ChronikVersion && !f.Fixed && level < im.Level(f.Name) {
+			im.Levels[f.Name] = level // an operator has kept it low
+		}
+	}
+	im.GroupConfigs, im.ClientMetrics = from.GroupConfigs, from.ClientMetrics
+	im.Access, im.Security = from.Access, from.Security
+	applyUsers(im, from.Users.All()) // they replace initial users of the same names
+	im.NextProducer = from.NextProducer + recoveryProducers
+	im.Origin = &cluster.Origin{Source: r.Source, Point: r.Point, Producers: im.NextProducer}
+	notes = restoreBrokerConfigs(im, from)
+	for _, name := range slices.Sorted(maps.Keys(from.Topics)) {
+		t := from.Topics[name]
+		term, err := SeedTerm(r.Terms[t.ID])
+		if err != nil {
+			return nil, nil, fmt.Errorf("topic %s: %w", name, err)
+		}
+		seed := &cluster.Seed{Source: r.Source, Point: r.Point, Topic: t.ID, Term: term}
+		if note := restoreTopic(im, t, seed); note != "" {
+			notes = append(notes, note)
+		}
+	}
+	return makeSnapshot(im, birthPosition, s.conf()).encode(), notes, nil
+}
+
+func restoreBrokerConfigs(im, from *cluster.Image) (notes []string) {
+	for _, name := range slices.Sorted(maps.Keys(from.BrokerConfigs)) {
+		if id, err := strconv.Atoi(name); err == nil && im.Nodes[kafka.NodeID(id)] == nil {
+			notes = append(notes, fmt.Sprintf("dropped the configs of node %d, which the new cluster does not have", id))
+			continue
+		}
+		im.BrokerConfigs[name] = FitConfigs(from.BrokerConfigs[name], len(im.Nodes))
+	}
+	return notes
+}
+
+// restoreTopic places a topic on the image's nodes.
+func restoreTopic(im *cluster.Image, from *cluster.Topic, seed *cluster.Seed) (note string) {
+	t, factor := *from, Factor(from)
+	if factor > len(im.Nodes) {
+		note = fmt.Sprintf("lowered the replication factor of %s from %d to %d", t.Name, factor, len(im.Nodes))
+		factor = len(im.Nodes)
+	}
+	t.Configs = FitConfigs(t.Configs, len(im.Nodes))
+	t.Partitions = place(im, func(kafka.NodeID) bool { return true }, 0, len(from.Partitions), factor)
+	for _, p := range t.Partitions {
+		p.Seed = seed
+	}
+	putTopic(im, &t)
+	return note
+}
+
+// Factor returns the highest replication factor that a topic's partitions have, or will have after reassignments.
+func Factor(t *cluster.Topic) (factor int) {
+	for _, p := range t.Partitions {
+		nodes, _ := p.Aim()
+		factor = max(factor, len(nodes))
+	}
+	return factor
+}
+
+// FitConfigs returns restored configs that ask for no more replicas than there are nodes, and name no replicas of the
+// old assignment.
+func FitConfigs(configs map[string]string, nodes int) map[string]string {
+	out := maps.Clone(configs)
+	for _, key := range []string{"min.insync.replicas", "default.replication.factor"} {
+		if n, err := strconv.Atoi(out[key]); err == nil && n > nodes {
+			out[key] = strconv.Itoa(nodes)
+		}
+	}
+	delete(out, "leader.replication.throttled.replicas")
+	delete(out, "follower.replication.throttled.replicas")
+	return out
+}
+
+// restored removes the seeds of partitions, with one record for each topic.
+func (d *decider) restored(body json.RawMessage) (decision, error) {
+	var c message.Restored
+	if err := json.Unmarshal(body, &c); err != nil {
+		return decision{}, err
+	}
+	var topics []kafka.TopicID
+	done := map[kafka.TopicID][]*cluster.Partition{}
+	for _, g := range c.Groups {
+		ref, ok := d.im.ByGroup[g]
+		if !ok || ref.Partition.Seed == nil {
+			continue
+		}
+		p, id := *ref.Partition, ref.Topic.ID
+		if p.Seed = nil; done[id] == nil {
+			topics = append(topics, id)
+		}
+		done[id] = append(done[id], &p)
+	}
+	for _, id := range topics {
+		d.add(record{Assigned: &partitionsRecord{Topic: id, Partitions: done[id]}})
+	}
+	return decision{body: struct{}{}}, nil
+}
