@@ -1,0 +1,41 @@
+package metadata
+
+import (
+	"fmt"
+	"maps"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"chronik/actors/cluster"
+	"chronik/protocol/config"
+	"chronik/wal"
+)
+
+// Export encodes an image for a restore point: as a whole, and without its credentials. It also describes these.
+func Export(im *cluster.Image) (whole, public []byte, credentials []string) {
+	s := makeSnapshot(im, wal.Position{Index: im.Index}, &pb.ConfState{})
+	whole = s.encode()
+	count := func(n int, what string) {
+		if n > 0 {
+			credentials = append(credentials, fmt.Sprintf("%s (%d)", what, n))
+		}
+	}
+	count(len(s.Users), "users")
+	s.Users = nil
+	if s.Access != nil {
+		count(len(s.Access.Tokens), "delegation tokens")
+		s.Access.Tokens = nil
+	}
+	if s.Security != nil {
+		credentials, s.Security = append(credentials, "the CA of `cluster secure`"), nil
+	}
+	sensitive := 0
+	s.BrokerConfigs = map[string]map[string]string{}
+	for node, configs := range im.BrokerConfigs {
+		kept := maps.Clone(configs)
+		maps.DeleteFunc(kept, func(name, _ string) bool { return config.Sensitive(name) })
+		s.BrokerConfigs[node], sensitive = kept, sensitive+len(configs)-len(kept)
+	}
+	count(sensitive, "sensitive broker configs")
+	return whole, s.encode(), credentials
+}

@@ -1,0 +1,64 @@
+package restorepoint
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+
+	"chronik/actors/objectstore"
+)
+
+const (
+	maxBlob     = 1 << 30
+	maxInflated = 8 << 30
+)
+
+// Blob names a catalog or a part: JSON values, compressed with gzip.
+type Blob struct {
+	Key    string `json:"Key"`
+	Size   int64  `json:"Size"`
+	SHA256 string `json:"SHA256"`
+}
+
+// blobWriter builds a blob in memory, where writes cannot fail.
+type blobWriter struct {
+	buffer bytes.Buffer
+	zip    *gzip.Writer
+}
+
+func (w *blobWriter) add(v any) {
+	if w.zip == nil {
+		w.zip, _ = gzip.NewWriterLevel(&w.buffer, gzip.BestSpeed)
+	}
+	_, _ = w.zip.Write(append(mustJSON(v), '\n'))
+}
+
+func (w *blobWriter) store(ctx context.Context, s objectstore.Store, id, kind string) (Blob, error) {
+	_ = w.zip.Close()
+	data := w.buffer.Bytes()
+	if len(data) > maxBlob {
+		return Blob{}, fmt.Errorf("the %s has %d bytes; the limit is %d", kind, len(data), maxBlob)
+	}
+	hash := hashOf(data)
+	b := Blob{Key: DataDir + id + "/" + kind + "-" + hash[:32], Size: int64(len(data)), SHA256: hash}
+	return b, put(ctx, s, b.Key, data)
+}
+
+// open downloads and verifies the blob.
+func (b Blob) open(ctx context.Context, s objectstore.Store) (*json.Decoder, error) {
+	data, err := s.Get(ctx, b.Key, min(b.Size, maxBlob))
+	if err != nil {
+		return nil, fmt.Errorf("object %s: %w", b.Key, err)
+	}
+	if hashOf(data) != b.SHA256 {
+		return nil, corrupt(b.Key, "hash mismatch")
+	}
+	zip, err := gzip.NewReader(bytes.NewReader(data))
+	if err != nil {
+		return nil, corrupt(b.Key, "%v", err)
+	}
+	return json.NewDecoder(io.LimitReader(zip, maxInflated)), nil
+}

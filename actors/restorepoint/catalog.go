@@ -1,0 +1,63 @@
+package restorepoint
+
+import (
+	"context"
+	"fmt"
+
+	"chronik/actors/objectstore"
+	"chronik/protocol/kafka"
+)
+
+// Catalog is what a point has beside its partitions.
+type Catalog struct {
+	Topics []Topic `json:"Topics,omitempty"` // by name
+	// Committing are the producers whose transactions were decided to commit, and may lack markers. Every other
+	// transaction that is open in a partition must be aborted.
+	Committing []kafka.ProducerID `json:"Committing,omitempty"`
+	// Public is a snapshot of the metadata without credentials. Sealed is the whole snapshot, encrypted; it is nil
+	// if there were no credentials, or no key.
+	Public []byte  `json:"Public,omitempty"`
+	Sealed *Sealed `json:"Sealed,omitempty"`
+}
+
+// Topic is a topic as of a restore point.
+type Topic struct {
+	Name              string            `json:"Name"`
+	ID                kafka.TopicID     `json:"ID"`
+	Internal          bool              `json:"Internal,omitempty"`
+	Partitions        int32             `json:"Partitions"`
+	ReplicationFactor int16             `json:"ReplicationFactor"`
+	Configs           map[string]string `json:"Configs,omitempty"`
+}
+
+// Write stores the catalog of a point.
+func (c *Catalog) Write(ctx context.Context, s objectstore.Store, id string) (Blob, error) {
+	var w blobWriter
+	w.add(c)
+	return w.store(ctx, s, id, "catalog")
+}
+
+// ReadCatalog downloads and verifies the point's catalog.
+func (m *Manifest) ReadCatalog(ctx context.Context, s objectstore.Store) (*Catalog, error) {
+	d, err := m.Catalog.open(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	c := &Catalog{}
+	if err := d.Decode(c); err != nil {
+		return nil, corrupt(m.Catalog.Key, "%v", err)
+	}
+	return c, nil
+}
+
+// Snapshot returns the metadata of the point with an id, with its credentials if it has any. key may be nil.
+func (c *Catalog) Snapshot(id string, key *Key) ([]byte, error) {
+	if c.Sealed == nil {
+		return c.Public, nil
+	}
+	b, err := key.Open(c.Sealed, id)
+	if err != nil {
+		return nil, fmt.Errorf("restore point %s: %w", id, err)
+	}
+	return b, nil
+}

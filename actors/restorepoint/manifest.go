@@ -1,0 +1,214 @@
+package restorepoint
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"chronik/actors/objectstore"
+	"chronik/wal"
+)
+
+// The directories below a prefix.
+const (
+	PointsDir  = objectstore.BackupsDir + "points/"
+	PendingDir = objectstore.BackupsDir + "pending/"
+	DataDir    = objectstore.BackupsDir + "data/"
+)
+
+const (
+	version     = 1
+	maxManifest = 1 << 20
+	idTime      = "20060102T150405Z"
+)
+
+var (
+	// ErrNoPoint means that the store works and has no such restore point.
+	ErrNoPoint = errors.New("no restore point")
+	// ErrCorrupt means that an object does not have the content that was written.
+	ErrCorrupt = errors.New("corrupt")
+)
+
+// Manifest describes a restore point.
+type Manifest struct {
+	ID        string `json:"ID"`
+	ClusterID string `json:"ClusterID"`
+	// Time is when the cut began. The point has everything that was acknowledged with acks=all before.
+	Time      time.Time `json:"Time"`
+	Scheduled bool      `json:"Scheduled,omitempty"`
+
+	Catalog Blob   `json:"Catalog"`
+	Parts   []Blob `json:"Parts,omitempty"`
+	// KeyID identifies the key that its credentials are encrypted with; "" if none were stored.
+	KeyID string `json:"KeyID,omitempty"`
+	// Omitted describes the credentials that were left out for lack of a key.
+	Omitted []string `json:"Omitted,omitempty"`
+
+	Topics     int           `json:"Topics"`
+	Partitions int           `json:"Partitions"`
+	Bytes      int64         `json:"Bytes"`    // of all its batches, tiered ones included
+	Uploaded   int64         `json:"Uploaded"` // bytes of the packs that it wrote
+	Pause      time.Duration `json:"Pause"`    // the longest time for which a coordinator held back decisions
+}
+
+// NewID returns the id of a point that is begun at a time. Ids sort by time.
+func NewID(now time.Time, random uint16) string {
+	return fmt.Sprintf("%s-%03d%04x", now.UTC().Format(idTime), now.Nanosecond()/1e6, random)
+}
+
+var idPattern = regexp.MustCompile(`^[0-9]{8}T[0-9]{6}Z-[0-9]{3}[0-9a-f]{4}$`)
+
+// Began returns the second in which a point was begun. ok is false if id is not an id.
+func Began(id string) (t time.Time, ok bool) {
+	if !idPattern.MatchString(id) {
+		return t, false
+	}
+	t, err := time.Parse(idTime, id[:len(idTime)])
+	return t, err == nil
+}
+
+// CheckID returns an error unless id has the form of an id.
+func CheckID(id string) error {
+	if _, ok := Began(id); !ok {
+		return fmt.Errorf("%w %.64q: an id looks like 20260131T140000Z-123abcd; see `backup list`", ErrNoPoint, id)
+	}
+	return nil
+}
+
+type envelope struct {
+	Version int             `json:"Version"`
+	SHA256  string          `json:"SHA256"`
+	Point   json.RawMessage `json:"Point"`
+}
+
+func hashOf(b []byte) string {
+	sum := sha256.Sum256(b)
+	return hex.EncodeToString(sum[:])
+}
+
+func mustJSON(v any) []byte {
+	b, err := json.Marshal(v)
+	if err != nil {
+		panic("BUG: a restore point does not encode: " + err.Error())
+	}
+	return b
+}
+
+func corrupt(key, format string, args ...any) error {
+	return fmt.Errorf("object %s is %w: %s", key, ErrCorrupt, fmt.Sprintf(format, args...))
+}
+
+func decodeManifest(id string, b []byte) (*Manifest, error) {
+	var e envelope
+	key, m := PointsDir+id, &Manifest{}
+	switch err := json.Unmarshal(b, &e); {
+	case err != nil:
+		return nil, corrupt(key, "%v", err)
+	case e.Version != version:
+		return nil, fmt.Errorf("object %s: %w %d (supported: %d)", key, wal.ErrUnknownVersion, e.Version, version)
+	case e.SHA256 != hashOf(e.Point):
+		return nil, corrupt(key, "hash mismatch")
+	case json.Unmarshal(e.Point, m) != nil || m.ID != id:
+		return nil, corrupt(key, "it is not the manifest of this point")
+	}
+	return m, nil
+}
+
+func put(ctx context.Context, s objectstore.Store, key string, b []byte) error {
+	return s.Put(ctx, key, int64(len(b)), bytes.NewReader(b))
+}
+
+// Commit writes the manifest, which makes the point exist. It may be repeated.
+func (m *Manifest) Commit(ctx context.Context, s objectstore.Store) error {
+	point := mustJSON(m)
+	return put(ctx, s, PointsDir+m.ID, mustJSON(envelope{version, hashOf(point), point}))
+}
+
+// Load reads the manifest of a point.
+func Load(ctx context.Context, s objectstore.Store, id string) (*Manifest, error) {
+	if err := CheckID(id); err != nil {
+		return nil, err
+	}
+	b, err := s.Get(ctx, PointsDir+id, maxManifest)
+	switch {
+	case errors.Is(err, objectstore.ErrNotFound):
+		return nil, fmt.Errorf("%w %s; see `backup list`", ErrNoPoint, id)
+	case errors.Is(err, objectstore.ErrRange):
+		return nil, corrupt(PointsDir+id, "it is too large for a manifest")
+	case err != nil:
+		return nil, err
+	}
+	return decodeManifest(id, b)
+}
+
+func listIDs(ctx context.Context, s objectstore.Store, dir string) (ids []string, err error) {
+	err = objectstore.Walk(ctx, s, dir, func(o objectstore.Object) error {
+		if id := strings.TrimPrefix(o.Key, dir); CheckID(id) == nil {
+			ids = append(ids, id)
+		}
+		return nil
+	})
+	return ids, err
+}
+
+// IDs lists the points, oldest first.
+func IDs(ctx context.Context, s objectstore.Store) ([]string, error) {
+	return listIDs(ctx, s, PointsDir)
+}
+
+// Find returns the newest point that was taken at or before a time, or the newest of all if the time is zero. It
+// fails rather than skip a manifest that it cannot read.
+func Find(ctx context.Context, s objectstore.Store, at time.Time) (*Manifest, error) {
+	ids, err := IDs(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	if len(ids) == 0 {
+		return nil, fmt.Errorf("%w under this prefix", ErrNoPoint)
+	}
+	for _, id := range slices.Backward(ids) {
+		if began, _ := Began(id); !at.IsZero() && began.After(at) {
+			continue
+		}
+		if m, err := Load(ctx, s, id); err != nil || at.IsZero() || !m.Time.After(at) {
+			return m, err
+		}
+	}
+	return nil, fmt.Errorf("%w at or before %s; the oldest is %s", ErrNoPoint, at.UTC().Format(time.RFC3339), ids[0])
+}
+
+// Delete removes a point. A sweep deletes the objects that no other point needs.
+func Delete(ctx context.Context, s objectstore.Store, id string) error {
+	if err := CheckID(id); err != nil {
+		return err
+	}
+	return s.Delete(ctx, PointsDir+id)
+}
+
+// Mark writes the marker of a point that is about to be taken.
+func Mark(ctx context.Context, s objectstore.Store, id string) error {
+	return put(ctx, s, PendingDir+id, []byte(id+"\n"))
+}
+
+// Unmark removes a marker.
+func Unmark(ctx context.Context, s objectstore.Store, id string) error {
+	return s.Delete(ctx, PendingDir+id)
+}
+
+// Markers lists the ids of the points that are marked.
+func Markers(ctx context.Context, s objectstore.Store) ([]string, error) {
+	return listIDs(ctx, s, PendingDir)
+}
+
+// Damaged reports whether an error means that an object is missing or corrupt, rather than out of reach.
+func Damaged(err error) bool {
+	return errors.Is(err, ErrCorrupt) || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrRange)
+}

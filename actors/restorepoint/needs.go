@@ -1,0 +1,152 @@
+package restorepoint
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"chronik/actors/objectstore"
+	"chronik/wal/remote"
+)
+
+// ErrUnderWay means that a restore point is being taken, so that it is not known what is needed.
+var ErrUnderWay = errors.New("a restore point is being taken")
+
+// Needs knows which objects of a prefix the restore points need. It reads each point once, and its size follows the
+// number of objects, not of points. The zero value is ready. Only one job at a time may use it.
+type Needs struct {
+	ids   []string // of the points as of the last Read
+	valid bool
+	read  map[string]bool
+	// named has the first and the last point that named a key. Points in between count as naming it, too.
+	named map[string][2]string
+	pages map[string][]remote.Object
+}
+
+// Read brings n up to date. After an error nothing may be deleted.
+func (n *Needs) Read(ctx context.Context, s objectstore.Store) error {
+	n.valid = false
+	if n.read == nil {
+		n.read, n.named, n.pages = map[string]bool{}, map[string][2]string{}, map[string][]remote.Object{}
+	}
+	if err := noMarkers(ctx, s); err != nil {
+		return err
+	}
+	ids, err := IDs(ctx, s)
+	if err != nil {
+		return err
+	}
+	// A point that has begun meanwhile may build on one that was deleted before the listing.
+	if err := noMarkers(ctx, s); err != nil {
+		return err
+	}
+	for _, id := range ids {
+		if err := n.add(ctx, s, id); Damaged(err) {
+			return fmt.Errorf("nothing is deleted until restore point %s is: %w", id, err)
+		} else if err != nil {
+			return err
+		}
+	}
+	n.ids, n.valid = ids, true
+	maps.DeleteFunc(n.read, func(id string, _ bool) bool { _, ok := slices.BinarySearch(ids, id); return !ok })
+	maps.DeleteFunc(n.named, func(key string, _ [2]string) bool { return !n.Has(key) })
+	maps.DeleteFunc(n.pages, func(key string, _ []remote.Object) bool { return !n.Has(key) })
+	return nil
+}
+
+func noMarkers(ctx context.Context, s objectstore.Store) error {
+	markers, err := Markers(ctx, s)
+	if err == nil && len(markers) > 0 {
+		return ErrUnderWay
+	}
+	return err
+}
+
+func (n *Needs) add(ctx context.Context, s objectstore.Store, id string) error {
+	if n.read[id] {
+		return nil
+	}
+	m, err := Load(ctx, s, id)
+	if err != nil {
+		return err
+	}
+	n.name(m.Catalog.Key, id)
+	for _, part := range m.Parts {
+		h, err := ReadPart(ctx, s, part, nil)
+		if err != nil {
+			return err
+		}
+		for _, key := range slices.AppendSeq(append(h.Keys, part.Key), maps.Keys(h.Packs)) {
+			n.name(key, id)
+		}
+		if err := n.expand(ctx, s, h.Pages, id); err != nil {
+			return err
+		}
+	}
+	n.read[id] = true
+	return nil
+}
+
+func (n *Needs) expand(ctx context.Context, s objectstore.Store, list []remote.Object, id string) error {
+	for _, o := range list {
+		if o.Store != "" {
+			continue
+		}
+		if n.name(o.Key, id); !o.IsPage() {
+			continue
+		}
+		if n.pages[o.Key] == nil {
+			rows, err := ReadPage(ctx, s, o)
+			if err != nil {
+				return err
+			}
+			n.pages[o.Key] = rows
+		}
+		if err := n.expand(ctx, s, n.pages[o.Key], id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (n *Needs) name(key, id string) {
+	span, ok := n.named[key]
+	if !ok {
+		span = [2]string{id, id}
+	}
+	n.named[key] = [2]string{min(span[0], id), max(span[1], id)}
+}
+
+// Has reports whether a point needs a key. Unless the last Read has succeeded, every key is needed.
+func (n *Needs) Has(key string) bool {
+	span, ok := n.named[key]
+	if !ok || !n.valid {
+		return !n.valid
+	}
+	i, _ := slices.BinarySearch(n.ids, span[0])
+	return i < len(n.ids) && n.ids[i] <= span[1]
+}
+
+// Sweep deletes the catalogs, parts and packs that no point needs.
+func (n *Needs) Sweep(ctx context.Context, s objectstore.Store) (deleted int, err error) {
+	var keys []string // listed first: whoever wrote them has a marker or a manifest by now
+	err = objectstore.Walk(ctx, s, DataDir, func(o objectstore.Object) error {
+		keys = append(keys, o.Key)
+		return nil
+	})
+	if err != nil || len(keys) == 0 {
+		return 0, err
+	}
+	if err := n.Read(ctx, s); err != nil {
+		return 0, err
+	}
+	for _, key := range slices.DeleteFunc(keys, n.Has) {
+		if err := s.Delete(ctx, key); err != nil {
+			return deleted, err
+		}
+		deleted++
+	}
+	return deleted, nil
+}

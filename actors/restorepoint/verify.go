@@ -1,0 +1,212 @@
+package restorepoint
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"chronik/actors/objectstore"
+	"chronik/wal/remote"
+	"chronik/wal/segment"
+)
+
+// readAhead is how much of a pack is downloaded at a time, so that small pieces do not cost a request each.
+const readAhead = 4 << 20
+
+// Problem is a missing or corrupt object.
+type Problem struct {
+	Object  string `json:"object"`
+	Missing bool   `json:"missing"`
+	Detail  string `json:"detail"`
+	// Partitions are the first of the Affected partitions whose records it has.
+	Partitions []string `json:"partitions,omitempty"`
+	Affected   int      `json:"affected_partitions"`
+}
+
+// Report is the result of a verification.
+type Report struct {
+	ID       string    `json:"id"`
+	Objects  int       `json:"objects"`
+	Bytes    int64     `json:"bytes"` // of the records that were read
+	Problems []Problem `json:"problems"`
+}
+
+// Verifier checks a restore point.
+type Verifier struct {
+	// Open returns the store at a URL, and for "" that of the point.
+	Open func(url string) (objectstore.Store, error)
+	// Quick checks only that objects with records exist and are long enough.
+	Quick bool
+	// Key, if set, must decrypt the point's credentials.
+	Key *Key
+	// Progress, if set, is told how many bytes are done.
+	Progress func(done, total int64)
+}
+
+type verification struct {
+	Verifier
+	report Report
+	names  map[PartitionID]string // of the partitions whose rows were read
+	found  map[string]int         // positions in report.Problems
+	uses   []use
+}
+
+// use is a range of an object that a partition needs.
+type use struct {
+	remote.Object
+	partition string
+}
+
+// Verify names every object of a point that is missing or corrupt. An error means that it could not find out.
+func (v Verifier) Verify(ctx context.Context, id string) (*Report, error) {
+	s, err := v.Open("")
+	if err != nil {
+		return nil, err
+	}
+	x := &verification{Verifier: v, report: Report{ID: id, Objects: 1, Problems: []Problem{}},
+		names: map[PartitionID]string{}, found: map[string]int{}}
+	m, err := Load(ctx, s, id)
+	if err != nil {
+		return &x.report, x.note(PointsDir+id, "", err)
+	}
+	if err := x.readRows(ctx, s, m); err != nil {
+		return nil, err
+	}
+	return &x.report, x.readRecords(ctx)
+}
+
+// note records a problem of an object, or returns err if it is none.
+func (x *verification) note(object, partition string, err error) error {
+	if _, wrong := errors.AsType[*remote.CorruptionError](err); !wrong && !Damaged(err) {
+		return err
+	}
+	i, known := x.found[object]
+	if !known {
+		i, x.found[object] = len(x.report.Problems), len(x.report.Problems)
+		x.report.Problems = append(x.report.Problems,
+			Problem{Object: object, Missing: errors.Is(err, objectstore.ErrNotFound), Detail: err.Error()})
+	}
+	if p := &x.report.Problems[i]; partition != "" && !slices.Contains(p.Partitions, partition) {
+		if p.Affected++; len(p.Partitions) < 10 {
+			p.Partitions = append(p.Partitions, partition)
+		}
+	}
+	return nil
+}
+
+func (x *verification) readRows(ctx context.Context, s objectstore.Store, m *Manifest) error {
+	x.report.Objects += 1 + len(m.Parts)
+	c, err := m.ReadCatalog(ctx, s)
+	if err == nil && x.Key != nil {
+		_, err = c.Snapshot(m.ID, x.Key)
+	}
+	if err := x.note(m.Catalog.Key, "", err); err != nil {
+		return err
+	}
+	topics, missing := map[PartitionID]Topic{}, 0
+	for _, t := range cmp.Or(c, &Catalog{}).Topics {
+		topics[PartitionID{Topic: t.ID}], missing = t, missing+int(t.Partitions)
+	}
+	for _, part := range m.Parts {
+		_, err := ReadPart(ctx, s, part, func(p *Partition) error {
+			t := topics[PartitionID{Topic: p.Topic}]
+			name := fmt.Sprintf("%s-%d", cmp.Or(t.Name, fmt.Sprint(p.Topic)), p.Index)
+			if x.names[p.PartitionID] == "" && p.Index >= 0 && int32(p.Index) < t.Partitions {
+				x.names[p.PartitionID] = name
+				missing--
+			}
+			return x.expand(ctx, slices.Concat(p.Tiered, p.Pieces), p.Start, name)
+		})
+		if err := x.note(part.Key, "", err); err != nil {
+			return err
+		}
+	}
+	if missing > 0 && len(x.report.Problems) == 0 {
+		return x.note(PointsDir+m.ID, "", corrupt(PointsDir+m.ID, "%d partitions are in no part", missing))
+	}
+	return nil
+}
+
+func (x *verification) expand(ctx context.Context, list []remote.Object, start int64, partition string) error {
+	for _, o := range list {
+		if o.Next <= start {
+			continue
+		}
+		if !o.IsPage() {
+			x.uses = append(x.uses, use{o, partition})
+			continue
+		}
+		s, err := x.Open(o.Store)
+		if err != nil {
+			return err
+		}
+		x.report.Objects++
+		rows, err := ReadPage(ctx, s, o)
+		if err := cmp.Or(x.note(o.Name(), partition, err), x.expand(ctx, rows, start, partition)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (x *verification) readRecords(ctx context.Context) error {
+	slices.SortStableFunc(x.uses, func(a, b use) int {
+		return cmp.Or(cmp.Compare(a.Store, b.Store), cmp.Compare(a.Key, b.Key), cmp.Compare(a.At, b.At))
+	})
+	var done, total int64
+	for i := range x.uses {
+		total += x.uses[i].Size
+	}
+	var w *window
+	for _, u := range x.uses {
+		if w == nil || w.name != u.Name() {
+			s, err := x.Open(u.Store)
+			if err != nil {
+				return err
+			}
+			x.report.Objects++
+			w = &window{store: s, name: u.Name()}
+			w.object, w.err = s.Stat(ctx, u.Key)
+		}
+		err := w.err
+		switch {
+		case err != nil:
+		case u.At+u.Size > w.object.Size:
+			err = corrupt(w.name, "it has %d bytes, expected at least %d", w.object.Size, u.At+u.Size)
+		case !x.Quick:
+			x.report.Bytes += u.Bytes
+			err = remote.Scan(u.Object, func(at, n int64) ([]byte, error) { return w.get(ctx, u.Key, at, n) },
+				func([]byte, *segment.AbortedTxn) error { return nil })
+		}
+		if err := x.note(w.name, u.partition, err); err != nil {
+			return err
+		}
+		if done += u.Size; x.Progress != nil {
+			x.Progress(done, total)
+		}
+	}
+	return nil
+}
+
+// window is the part of an object that was downloaded last.
+type window struct {
+	store  objectstore.Store
+	name   string
+	object objectstore.Object
+	err    error // of Stat
+	at     int64
+	data   []byte
+}
+
+func (w *window) get(ctx context.Context, key string, at, n int64) ([]byte, error) {
+	if at < w.at || at+n > w.at+int64(len(w.data)) {
+		data := make([]byte, max(n, min(readAhead, w.object.Size-at)))
+		if err := w.store.ReadAt(ctx, key, data, at); err != nil {
+			return nil, err
+		}
+		w.at, w.data = at, data
+	}
+	return w.data[at-w.at:][:n], nil
+}
