@@ -17,6 +17,7 @@ import (
 	"chronik/actors/broker"
 	"chronik/actors/message"
 	"chronik/actors/netio"
+	"chronik/actors/objectstore/backend"
 	"chronik/protocol/config"
 )
 
@@ -35,6 +36,8 @@ type Options struct {
 	Log *slog.Logger
 	// Fatal is called with the reason when a node has to stop itself. If Fatal is nil, the program panics.
 	Fatal func(node int, why string)
+	// ObjectStore is the URL for tiered storage and backups, such as "file://" + t.TempDir(); "": none.
+	ObjectStore string
 }
 
 // patience bounds how long a node may take to serve, and to stop.
@@ -68,6 +71,7 @@ func Start(o Options) (*Cluster, error) {
 	c := &Cluster{o: o}
 	for i := range o.Nodes {
 		s := config.Settings{Mode: config.Standalone, KafkaPort: ports[i], BindAddr: "127.0.0.1", NodeID: int32(i + 1), DataDir: filepath.Join(o.Dir, "node-"+strconv.Itoa(i+1)), Kafka: o.Configs}
+		s.ObjectStore = o.ObjectStore
 		if o.NodeConfigs != nil {
 			s.Kafka = map[string]string{}
 			maps.Copy(s.Kafka, o.Configs)
@@ -133,8 +137,12 @@ func (c *Cluster) launch(i int) error {
 	}
 	log, m := c.o.Log.With("node", i+1), metrics.NewSet()
 	n.runtime = actors.NewRuntime(m, log, fatal)
-	settings := n.settings
-	h, err := broker.Start(broker.Options{Settings: &settings, Env: netio.NewEnv(log, fatal), Runtime: n.runtime, Metrics: m})
+	settings, e := n.settings, netio.NewEnv(log, fatal)
+	var err error
+	if e.Objects, err = backend.NewClient(&settings); err != nil {
+		return err
+	}
+	h, err := broker.Start(broker.Options{Settings: &settings, Env: e, Runtime: n.runtime, Metrics: m})
 	if err != nil {
 		return fmt.Errorf("node %d: %w", i+1, err)
 	}
@@ -178,6 +186,9 @@ func (c *Cluster) StopNode(id int) error {
 	}
 	_, err := c.ask(id-1, func(to message.ReplyTo) any { return &message.Shutdown{ReplyTo: to} })
 	err = errors.Join(err, n.runtime.System.Root.StopFuture(n.handle.Broker).Wait())
+	if objects := n.handle.Node.Env.Objects; objects != nil {
+		objects.Close()
+	}
 	n.handle = nil
 	return err
 }

@@ -26,6 +26,7 @@ import (
 	"chronik/actors/faults"
 	"chronik/actors/message"
 	"chronik/actors/netio"
+	"chronik/actors/objectstore/backend"
 	"chronik/protocol/config"
 )
 
@@ -138,6 +139,9 @@ func (n *server) start() error {
 		e.FS = injection.Disk
 	}
 	var err error
+	if e.Objects, err = backend.NewClient(n.settings); err != nil {
+		return err
+	}
 	if n.auth, err = auth.Open(e, n.settings); err != nil {
 		return err
 	}

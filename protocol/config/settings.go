@@ -74,6 +74,8 @@ type Settings struct {
 
 	// ObjectStore is the URL of the cluster's prefix in an object store; "" if it has none.
 	ObjectStore string
+	// ObjectStoreInstanceRole allows requests to the cloud's metadata service.
+	ObjectStoreInstanceRole bool
 }
 
 // identity returns the broker configs that DescribeConfigs derives from the command line.

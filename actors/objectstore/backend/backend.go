@@ -1,0 +1,49 @@
+package backend
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+
+	"chronik/actors/objectstore"
+	"chronik/protocol/config"
+)
+
+// Options says how stores are reached. The zero value is that of a node without further options.
+type Options struct {
+	// InstanceRole allows requests to the cloud's metadata service if there are no other credentials.
+	InstanceRole bool
+	// Getenv, if set, replaces os.Getenv.
+	Getenv func(name string) string
+	// Dial, if set, makes all connections.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// Open returns the store at a URL. It is an objectstore.Opener.
+func (o Options) Open(url string) (objectstore.Store, error) {
+	location, err := config.ParseLocation(url)
+	if err != nil {
+		return nil, err
+	}
+	if location.Bucket == "" {
+		return &dirStore{path: location.Path}, nil
+	}
+	if o.Getenv == nil {
+		o.Getenv = os.Getenv
+	}
+	return openS3(location, o)
+}
+
+// NewClient returns a node's Env.Objects, which is nil if its settings name no object store.
+func NewClient(s *config.Settings) (*objectstore.Client, error) {
+	if s.ObjectStore == "" {
+		return nil, nil
+	}
+	open := Options{InstanceRole: s.ObjectStoreInstanceRole}.Open
+	client, err := objectstore.NewClient(s.ObjectStore, open, objectstore.Goroutines{})
+	if err != nil {
+		return nil, fmt.Errorf("--object-store: %w", err)
+	}
+	return client, nil
+}
