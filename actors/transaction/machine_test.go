@@ -21,11 +21,12 @@ type bench struct {
 	// version is the cluster's transaction.version; fresh the producer id that is given next.
 	version int16
 	fresh   kafka.ProducerID
+	first   kafka.ProducerID // of a restored cluster
 }
 
 func newBench(t *testing.T) *bench {
 	b := &bench{t: t, now: time.UnixMilli(1_000_000), fresh: 100}
-	b.m = newMachine("t", func() limits { return limits{15 * time.Minute, time.Hour, b.version, memory{}} })
+	b.m = newMachine("t", func() limits { return limits{15 * time.Minute, time.Hour, b.version, memory{}, b.first} })
 	return b
 }
 
