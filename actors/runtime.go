@@ -82,6 +82,8 @@ type Node struct {
 	Self func() wal.ReplicaID
 	// WAL, SegmentWriter, SegmentReader and Cleaner are the node's disk actors.
 	WAL, SegmentWriter, SegmentReader, Cleaner *actor.PID
+	// RemoteReader reads tiered data. It is nil if the node has no object store.
+	RemoteReader *actor.PID
 	// Link returns the actor of the link to a peer, or nil.
 	Link func(wal.ReplicaID) *actor.PID
 	// RolledBack, if set, takes the place of Env.Fatal when a replica finds that it has lost acknowledged entries.

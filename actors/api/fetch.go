@@ -37,7 +37,9 @@ type fetchPart struct {
 type found struct {
 	topic     *cluster.Topic
 	part      *cluster.Partition
-	reserved  int64 // bytes charged for a read from segments
+	reserved  int64 // bytes charged for a read from segments or the object store
+	readBytes int   // the limit of that read
+	first     bool  // it returns the first batch of the response, whatever its size
 	pid       *actor.PID
 	code      kerror.Code
 	reply     *message.FetchReply // the latest
@@ -49,6 +51,7 @@ type found struct {
 	token     uint64       // of the request to the replica, 0 if none is under way
 	nearby    kafka.NodeID // in-sync replica in the consumer's rack
 	preferred kafka.NodeID // nearby, if it has the offset that the client asks for
+	remote    remoteState
 }
 
 // told is what an incremental response omits as long as it stays the same.
@@ -57,20 +60,21 @@ type told struct{ high, stable, start kafka.Offset }
 // fetchCall is a Fetch request that is being handled.
 type fetchCall struct {
 	*Call
-	req      *kmsg.FetchRequest
-	im       *cluster.Image
-	session  *session
-	partial  bool // incremental response: unchanged partitions are omitted
-	parts    []*fetchPart
-	limit    int           // bytes for the whole response
-	deadline time.Duration // monotonic
-	waiting  int           // replicas that have not replied yet
-	parked   bool
-	done     bool
-	cold     int64    // bytes charged to Shared.coldBytes
-	free     []func() // for the buffers of what was read from segments, once the response is sent
-	cancel   func()
-	starved  time.Duration // how long it has waited for memory
+	req       *kmsg.FetchRequest
+	im        *cluster.Image
+	session   *session
+	partial   bool // incremental response: unchanged partitions are omitted
+	parts     []*fetchPart
+	limit     int           // bytes for the whole response
+	deadline  time.Duration // monotonic
+	waiting   int           // replicas that have not replied yet
+	parked    bool
+	done      bool
+	downloads bool     // the deadline is that of remote.fetch.max.wait.ms
+	cold      int64    // bytes charged to Shared.coldBytes
+	free      []func() // for the buffers of what was read from segments, once the response is sent
+	cancel    func()
+	starved   time.Duration // how long it has waited for memory
 }
 
 // manyPartitions is the size above which a fetch may hold memory that others need, so that its wait is limited.
@@ -197,7 +201,7 @@ func (f *fetchCall) nearby(p *fetchPart) kafka.NodeID {
 func (f *fetchCall) ask(wait time.Duration) {
 	var asked []*fetchPart
 	for _, p := range f.parts {
-		if p.code == kerror.None && !p.hole {
+		if p.code == kerror.None && !p.hole && p.remote != remoteFailed {
 			asked = append(asked, p)
 		}
 	}
@@ -237,8 +241,7 @@ func nextOffset(b []byte) kafka.Offset {
 
 // answered handles a replica's reply, or nil if there was none in time.
 func (f *fetchCall) answered(p *fetchPart, reply any) {
-	p.token = 0
-	f.waiting--
+	p.token, p.remote = 0, notRemote
 	r, ok := reply.(*message.FetchReply)
 	switch {
 	case !ok:
@@ -263,7 +266,17 @@ func (f *fetchCall) answered(p *fetchPart, reply any) {
 			end = r.LastStable
 		}
 		p.full = len(p.batches) > 0 && nextOffset(p.batches[len(p.batches)-1]) < end
+		if r.Remote != nil && len(p.batches) == 0 {
+			f.awaitRemote(p)
+			return
+		}
 	}
+	f.settled(p)
+}
+
+// settled continues the fetch once it is known what a partition has.
+func (f *fetchCall) settled(p *fetchPart) {
+	f.waiting--
 	switch {
 	case f.done:
 	case f.parked:

@@ -13,6 +13,7 @@ import (
 func (f *fetchCall) readCold() {
 	f.done = true
 	slices.SortStableFunc(f.parts, byRank)
+	f.reportRemoteErrors()
 	room := f.Client.Shared.fetchRoom()
 	if room <= 0 && slices.ContainsFunc(f.parts, (*fetchPart).hasRecords) {
 		f.awaitMemory()
@@ -25,17 +26,14 @@ func (f *fetchCall) readCold() {
 		switch {
 		case !p.hasRecords():
 		case len(p.batches) == 0:
-			r := *p.reply.Cold
-			r.MaxBytes, r.MinOne = min(max(limit-total, 0), r.MaxBytes), total == 0
-			if r.MaxBytes == 0 && !r.MinOne {
+			if p.readBytes, p.first = min(max(limit-total, 0), p.mostToRead()), total == 0; p.readBytes == 0 && !p.first {
 				continue
 			}
-			if p.reserved = int64(r.MaxBytes); r.MinOne {
+			if p.reserved = int64(p.readBytes); p.first {
 				p.reserved = max(p.reserved, f.largestBatch(p))
 			}
 			f.giveBack(-p.reserved)
-			total += max(r.MaxBytes, 1)
-			p.reply.Cold = &r
+			total += max(p.readBytes, 1)
 			cold = append(cold, p)
 		default:
 			p.trim(limit-total, hot == 0)
@@ -49,7 +47,11 @@ func (f *fetchCall) readCold() {
 	}
 	arrived := gather(len(cold), then)
 	for _, p := range cold {
-		f.Ask(f.Client.Node.SegmentReader, func(r message.ReplyTo) any { return &message.ReadCold{ReplyTo: r, Range: *p.reply.Cold} }, func(reply any) {
+		reader := f.Client.Node.SegmentReader
+		if p.remote == remoteReady {
+			reader = f.Client.Node.RemoteReader
+		}
+		f.Ask(reader, p.read, func(reply any) {
 			held := f.coldRead(p, reply)
 			f.giveBack(p.reserved - int64(held))
 			arrived()
@@ -57,9 +59,27 @@ func (f *fetchCall) readCold() {
 	}
 }
 
-// hasRecords reports whether the replica has sent batches, or named a range of a segment.
+// mostToRead returns how many bytes a read from segments or the object store may return.
+func (p *fetchPart) mostToRead() int {
+	if p.remote == remoteReady {
+		return max(p.want.maxBytes, 0)
+	}
+	return p.reply.Cold.MaxBytes
+}
+
+// read returns the message for the segment reader or the remote reader.
+func (p *fetchPart) read(to message.ReplyTo) any {
+	if p.remote == remoteReady {
+		return &message.ReadRemote{ReplyTo: to, Range: *p.reply.Remote, MaxBytes: p.readBytes, MinOne: p.first, Awaited: true}
+	}
+	r := *p.reply.Cold
+	r.MaxBytes, r.MinOne = p.readBytes, p.first
+	return &message.ReadCold{ReplyTo: to, Range: r}
+}
+
+// hasRecords reports whether the replica has sent batches, or named a range that can be read at once.
 func (p *fetchPart) hasRecords() bool {
-	return p.code == kerror.None && p.reply != nil && (len(p.batches) > 0 || p.reply.Cold != nil)
+	return p.code == kerror.None && p.reply != nil && (len(p.batches) > 0 || p.reply.Cold != nil || p.remote == remoteReady)
 }
 
 // largestBatch returns the bytes to reserve for a read that returns a batch of any size, in whole MiB.
@@ -99,8 +119,8 @@ func (f *fetchCall) coldDone() {
 		return
 	}
 	for _, p := range f.parts {
-		if p.reply != nil && p.reply.Cold != nil && p.reply.Cold.MinOne {
-			p.hole, p.reply.Cold = true, nil
+		if p.first {
+			p.hole, p.first, p.reply.Cold, p.remote = true, false, nil, notRemote
 		}
 	}
 	f.done = false
@@ -138,6 +158,8 @@ func (f *fetchCall) coldRead(p *fetchPart, reply any) (held int) {
 	case !ok, r.Err != nil:
 		// This includes timeouts: on REQUEST_TIMED_OUT, consumers would fail instead of retrying.
 		p.code = kerror.KafkaStorageError
+	case r.Pending: // evicted meanwhile
+		p.remote, p.first = remotePending, false
 	default:
 		if p.batches = r.Batches; r.Free != nil {
 			f.free = append(f.free, r.Free)

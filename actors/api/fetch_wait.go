@@ -13,6 +13,7 @@ import (
 //     memory for responses (response_memory.go)
 //   - its next batch exceeds the partition's limit, and an earlier partition has records
 //   - the response names a preferred replica or a diverging epoch instead
+//   - its records are in the object store and not downloaded yet, or exceed the rate limit (fetch_remote.go)
 //   - compaction has removed all records from the offset up to where the client may read (coldDone)
 //
 // An incremental response (KIP-227) omits partitions that have no records and have not changed.
@@ -21,7 +22,7 @@ import (
 // preferred replica to report, data must be read from segments, or MinBytes are there. As in Apache
 // Kafka, unknown partitions do not end the wait, unless there are no others.
 func (f *fetchCall) enough() bool {
-	size, asked := 0, f.idleParts()
+	size, asked, least := 0, f.idleParts(), int(f.req.MinBytes)
 	for _, p := range f.parts {
 		switch {
 		case p.part == nil:
@@ -32,6 +33,10 @@ func (f *fetchCall) enough() bool {
 			return true
 		case p.reply != nil && (p.reply.Cold != nil || p.reply.DivergingEpoch != kafka.NoLeaderEpoch):
 			return true
+		case p.remote == remoteReady:
+			return true
+		case p.remote == remotePending, p.remote == remoteFailed:
+			least = max(least, 1)
 		}
 		asked++
 		if size += p.size; p.full {
@@ -40,7 +45,7 @@ func (f *fetchCall) enough() bool {
 		}
 	}
 	// A response cannot hold more than the limit, so there is no use in waiting for more.
-	return asked == 0 || size >= min(int(f.req.MinBytes), f.limit)
+	return asked == 0 || size >= min(least, f.limit)
 }
 
 // woken handles the reply to a parked fetch. It ends the wait if there is enough, or asks the replica
@@ -50,7 +55,7 @@ func (f *fetchCall) woken(p *fetchPart) {
 		f.finishWait()
 		return
 	}
-	if p.full || p.size >= p.want.maxBytes {
+	if p.full || p.remote != notRemote || p.size >= p.want.maxBytes {
 		return // the other partitions may still add data
 	}
 	f.waiting++

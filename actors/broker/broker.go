@@ -17,6 +17,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/metadata"
 	"chronik/actors/producerid"
+	"chronik/actors/remoteio"
 	"chronik/actors/segmentio"
 	"chronik/actors/share"
 	"chronik/actors/telemetry"
@@ -170,6 +171,9 @@ func (b *Broker) started(ctx actor.Context) {
 	n.WAL = ctx.Spawn(p(actors.KindWAL, walwriter.New(n, b.st.log)))
 	n.SegmentWriter = ctx.Spawn(p(actors.KindSegmentWriter, segmentio.NewWriter(n, b.st.segments)))
 	n.SegmentReader = ctx.Spawn(p(actors.KindSegmentReader, segmentio.NewReader(n, b.st.segments.Reader(), 2)))
+	if n.Env.Objects != nil {
+		n.RemoteReader = ctx.Spawn(p(actors.KindSegmentReader, remoteio.NewReader(n)))
+	}
 	n.Cleaner = ctx.Spawn(p(actors.KindCleaner, segmentio.NewCleaner(n, b.st.segments.Reader())))
 	ctx.Spawn(p(actors.KindCleaner, segmentio.NewScrubber(n, b.st.segments.Reader())))
 	n.View.Groups = ctx.Spawn(p(actors.KindGroup, group.NewManager(n)))

@@ -98,6 +98,9 @@ func (b Budget) Configs() int64 { return b.Memory() / 64 }
 // Console returns the bytes for records that the web console reads.
 func (b Budget) Console() int64 { return min(b.Memory()/32, 32<<20) }
 
+// RemoteCache returns the most that the cache of tiered data may have.
+func (b Budget) RemoteCache() int64 { return b.Memory() / 16 }
+
 // ReplicaBytes is the memory of an idle partition replica, including its metadata.
 const ReplicaBytes = 6 << 10
 

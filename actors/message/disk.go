@@ -114,6 +114,7 @@ type ColdRead struct {
 	Held    int                  // bytes of the buffer that Batches point into, which may be far more than theirs
 	Free    func()               // may be called once, when nothing points into Batches any more; may be nil
 	Aborted []AbortedTransaction // those in Batches, as far as Range.Txns lists them
+	Pending bool                 // only for ReadRemote: the first batch is not downloaded yet, or must wait for the rate limit
 	Err     error
 }
 

@@ -96,7 +96,7 @@ type CancelFetch struct{ ReplyTo }
 
 // FetchReply answers Fetch. Batches are whole, in order and immutable. If the data is no longer in memory,
 // Batches is empty, and Cold is what to ask the segment reader for. The aborted transactions of its reply
-// are then merged with Aborted.
+// are then merged with Aborted. If only the object store has the data, Remote is what to ask the remote reader for.
 type FetchReply struct {
 	Answered
 	Reason         kerror.Code
@@ -106,6 +106,7 @@ type FetchReply struct {
 	LeaderEpoch    kafka.LeaderEpoch
 	Batches        [][]byte
 	Cold           *segment.ColdRange
+	Remote         *RemoteRange
 	DivergingEpoch kafka.LeaderEpoch // set if the client's log diverges (KIP-595), otherwise NoLeaderEpoch
 	DivergingEnd   kafka.Offset
 	Aborted        []AbortedTransaction

@@ -42,6 +42,8 @@ type partition struct {
 	queue   []*message.ShareAcquire
 	watches []watch
 	probe   uint64 // token of the fetch that waits for new records; 0: none
+	// download is the token of the AwaitRemote under way; 0: none. Clients that watch are not woken meanwhile.
+	download uint64
 	// hole is an offset where a fetch finds no records but does not wait either: it is in a gap before an
 	// open transaction, or beyond the end of the log.
 	hole    int64
@@ -63,7 +65,8 @@ type reading struct {
 	ask     *message.ShareAcquire
 	token   uint64
 	from    int64
-	cold    bool // segments are being read
+	cold    bool                 // segments are being read
+	remote  *message.RemoteRange // or else this
 	aborted []message.AbortedTransaction
 }
 
@@ -113,6 +116,8 @@ func (p *partition) Receive(ctx actor.Context) {
 		p.fetched(ctx, m)
 	case *message.ColdRead:
 		p.coldRead(ctx, m)
+	case *message.RemoteReady:
+		p.downloaded(ctx, m)
 	case *retryPart:
 		p.retry(ctx, m)
 	case *wakePart:

@@ -77,6 +77,10 @@ func (p *partition) fetched(ctx actor.Context, m *message.FetchReply) {
 		return
 	}
 	p.reading.aborted = m.Aborted
+	if m.Remote != nil {
+		p.readRemote(ctx, m.Remote)
+		return
+	}
 	if m.Cold != nil {
 		p.reading.token, p.reading.cold = p.nextToken(), true
 		ctx.Send(p.node.SegmentReader, &message.ReadCold{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: p.reading.token}, Range: *m.Cold})
@@ -106,7 +110,12 @@ func (p *partition) coldRead(ctx actor.Context, m *message.ColdRead) {
 	if p.gone != kerror.None || p.reading == nil || m.Token != p.reading.token {
 		return
 	}
+	if m.Pending {
+		p.awaitDownload(ctx)
+		return
+	}
 	if m.Err != nil {
+		p.remoteFailed()
 		p.done(ctx, &message.ShareAcquireReply{Reason: kerror.KafkaStorageError})
 		return
 	}
@@ -257,7 +266,7 @@ func (p *partition) unwatch(m *message.ShareUnwatch) {
 
 // look tells the clients that watch when records can be acquired. If there are none, it watches the log.
 func (p *partition) look(ctx actor.Context) {
-	if p.w == nil || p.gone != kerror.None || len(p.watches) == 0 || !p.acquirable() {
+	if p.w == nil || p.gone != kerror.None || len(p.watches) == 0 || !p.acquirable() || p.download != 0 {
 		return
 	}
 	if p.w.Next() == p.hole && p.now().Before(p.barren) {
@@ -281,7 +290,7 @@ func (p *partition) probed(ctx actor.Context, m *message.FetchReply) {
 	switch {
 	case m.Reason == kerror.NotLeaderOrFollower, m.Reason == kerror.FencedLeaderEpoch, m.Reason == kerror.UnknownLeaderEpoch:
 		p.end(ctx, kerror.NotLeaderOrFollower)
-	case m.Reason != kerror.None, len(m.Batches) > 0, m.Cold != nil:
+	case m.Reason != kerror.None, len(m.Batches) > 0, m.Cold != nil, m.Remote != nil:
 		p.wake(ctx)
 	default:
 		p.look(ctx)

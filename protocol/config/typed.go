@@ -79,6 +79,7 @@ type Broker struct {
 	ProducerIDExpiration      time.Duration
 	Transactions              Transactions
 	FetchMaxBytes             int
+	RemoteFetch               RemoteFetch
 	MaxFetchSessions          int
 	RetentionCheck            time.Duration // how often leaders look for segments to delete
 	ScrubRate                 int64         // bytes per second to verify

@@ -22,6 +22,8 @@ const (
 
 	// ChunkSize is the most that is downloaded with one request, unless a single block is larger.
 	ChunkSize = 4 << 20
+	// SmallChunkSize is for readers that are short of memory.
+	SmallChunkSize = 1 << 20
 )
 
 var le = binary.LittleEndian
@@ -31,6 +33,7 @@ type Index struct {
 	object Object
 	blocks []block
 	chunks []int // the first block of each chunk, and then the number of blocks
+	small  *Index
 }
 
 func encodeIndex(o *Object, blocks []block) []byte {
@@ -84,7 +87,7 @@ func ParseIndex(o Object, b []byte) (*Index, error) {
 	}
 	x := &Index{object: o, blocks: make([]block, n)}
 	r := &codec.Reader{B: b}
-	var pos, chunkPos, bytes int64
+	var pos, bytes int64
 	for i := range x.blocks {
 		k := &x.blocks[i]
 		*k = block{pos: pos, base: base, next: int64(r.U64()), maxTimestamp: int64(r.U64()), bytes: r.U32(),
@@ -93,19 +96,27 @@ func ParseIndex(o Object, b []byte) (*Index, error) {
 			return nil, o.corrupt(end, "invalid index entry %d", i)
 		}
 		base, pos, bytes = k.next, pos+k.size(), bytes+int64(k.bytes)
-		if i == 0 || pos-chunkPos > ChunkSize {
-			x.chunks, chunkPos = append(x.chunks, i), k.pos
-		}
 	}
-	if pos != end || bytes != o.Bytes || base > next || base < next && !o.Compacted {
+	if pos != end || bytes != o.Bytes || base+o.Gap != next || o.Gap < 0 || o.Gap > 0 && !o.Compacted {
 		return nil, o.corrupt(end, "the blocks do not add up to the object")
 	}
-	x.chunks = append(x.chunks, len(x.blocks))
+	x.chunks = group(x.blocks, ChunkSize)
+	x.small = &Index{object: o, blocks: x.blocks, chunks: group(x.blocks, SmallChunkSize)}
 	return x, nil
 }
 
-// Memory returns about how many bytes the index occupies.
-func (x *Index) Memory() int64 { return 512 + int64(len(x.blocks))*56 }
+func group(blocks []block, size int64) (chunks []int) {
+	from := int64(0)
+	for i := range blocks {
+		if k := &blocks[i]; i == 0 || k.pos+k.size()-from > size {
+			chunks, from = append(chunks, i), k.pos
+		}
+	}
+	return append(chunks, len(blocks))
+}
+
+// Small returns the index with chunks of SmallChunkSize, if this is one from ParseIndex.
+func (x *Index) Small() *Index { return x.small }
 
 // Chunks returns the number of chunks: runs of blocks that are downloaded together.
 func (x *Index) Chunks() int { return len(x.chunks) - 1 }

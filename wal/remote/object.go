@@ -28,6 +28,8 @@ type Object struct {
 	MaxTimestamp int64 `json:"MaxTimestamp,omitempty"` // -1: no records
 	// Compacted says that its offsets may have gaps.
 	Compacted bool `json:"Compacted,omitempty"`
+	// Gap is how many offsets there are between its last batch and Next.
+	Gap int64 `json:"Gap,omitempty"`
 	// Objects is the number of descriptors in a page. The fields from Base on are their totals.
 	Objects int `json:"Objects,omitempty"`
 }
@@ -49,6 +51,15 @@ func (o *Object) FileName() string { return fmt.Sprintf("%020d-%020d-%s", o.Base
 // Find returns the position of the first object that ends after an offset, or the length of the list.
 func Find(list []Object, offset int64) int {
 	return sort.Search(len(list), func(i int) bool { return list[i].Next > offset })
+}
+
+// End returns the offset after the last batch of a list that is not empty, or its first offset if it has none.
+func End(list []Object) int64 {
+	i := len(list) - 1
+	for i > 0 && list[i].Batches == 0 {
+		i--
+	}
+	return list[i].Next - list[i].Gap
 }
 
 // CorruptionError says that an object does not have the bytes that its descriptor stands for.

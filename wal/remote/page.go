@@ -39,6 +39,7 @@ func total(list []Object) (o Object, ok bool) {
 		o.Next, o.Bytes, o.Batches = x.Next, o.Bytes+x.Bytes, o.Batches+x.Batches
 		o.MaxTimestamp, o.Compacted = max(o.MaxTimestamp, x.MaxTimestamp), o.Compacted || x.Compacted
 	}
+	o.Gap = o.Next - End(list)
 	return o, true
 }
 

@@ -116,6 +116,7 @@ func (u *Upload) finish(aborted []segment.AbortedTxn) (*Upload, error) {
 	if end := u.end(); end > o.Next || end < o.Next && !o.Compacted {
 		return nil, fmt.Errorf("%s: the batches end at offset %d, expected %d", u.source, end, o.Next)
 	}
+	o.Gap = o.Next - u.end()
 	slices.SortStableFunc(aborted, func(a, b segment.AbortedTxn) int { return cmp.Compare(a.Last, b.Last) })
 	u.aborted = slices.CompactFunc(aborted, func(a, b segment.AbortedTxn) bool { return a.Last == b.Last })
 	slices.SortStableFunc(u.aborted, func(a, b segment.AbortedTxn) int { return cmp.Compare(a.First, b.First) })

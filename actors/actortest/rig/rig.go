@@ -13,6 +13,7 @@ import (
 	"chronik/actors/env"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
+	"chronik/actors/remoteio"
 	"chronik/actors/replica"
 	"chronik/actors/segmentio"
 	"chronik/actors/walwriter"
@@ -193,6 +194,9 @@ func (m *Machine) boot(e *env.Env, rt *actors.Runtime) error {
 	node.WAL = spawn(actors.KindWAL, walwriter.New(node, log))
 	node.SegmentWriter = spawn(actors.KindSegmentWriter, segmentio.NewWriter(node, segments))
 	node.SegmentReader = spawn(actors.KindSegmentReader, segmentio.NewReader(node, segments.Reader(), 0))
+	if e.Objects != nil {
+		node.RemoteReader = spawn(actors.KindSegmentReader, remoteio.NewReader(node))
+	}
 	node.Cleaner = spawn(actors.KindCleaner, segmentio.NewCleaner(node, segments.Reader()))
 	spawn(actors.KindCleaner, segmentio.NewScrubber(node, segments.Reader()))
 	m.links = map[wal.ReplicaID]*actor.PID{}

@@ -1,0 +1,213 @@
+package remoteio
+
+import (
+	"fmt"
+
+	"chronik/actors/message"
+	"chronik/protocol/kafka"
+	"chronik/wal/remote"
+)
+
+const (
+	// A reader that keeps reading has up to maxAhead bytes downloaded ahead of it: enough for 600 MB/s if a request
+	// takes 50 ms. The window doubles with each chunk, so that a look at a few records costs little.
+	maxAhead = 32 << 20
+	// aheadDownloads is how many downloads may be under way for another one to start ahead of need. The rest of the
+	// lane is for readers that wait.
+	aheadDownloads = 12
+	// aheadEntries bounds the search for something to read ahead.
+	aheadEntries = 16
+)
+
+// getter returns the entry with a key, and may create it. of is as for enqueue.
+type getter func(k key, o *remote.Object, of *remote.Index) *entry
+
+// demand is the getter for what a reader needs now.
+func (r *Reader) demand(k key, o *remote.Object, of *remote.Index) *entry {
+	switch e := r.cache.entries[k]; {
+	case e == nil:
+		r.misses.Inc()
+		return r.enqueue(k, o, of)
+	case e.loaded():
+		r.cache.move(e, active, r.now)
+		return e
+	case e.state == queued:
+		e.used = r.now
+		return e
+	default:
+		return e
+	}
+}
+
+// prefetch is the getter for what a reader may need soon. It returns nil if there is no room.
+func (r *Reader) prefetch(k key, o *remote.Object, of *remote.Index) *entry {
+	if e := r.cache.entries[k]; e != nil {
+		return e
+	}
+	if r.crowded() || r.cache.lists[queued].Len()+r.cache.lists[loading].Len() >= aheadDownloads {
+		return nil
+	}
+	return r.enqueue(k, o, of)
+}
+
+// objectAt returns the object that has an offset, or nil after the end of the list. It looks into the pages that
+// enter accepts. If one is not loaded, it returns that, and its entry if get has one.
+func objectAt(list []remote.Object, offset int64, get getter, enter func(*remote.Object) bool) (
+	*remote.Object, *entry, error,
+) {
+	for {
+		i := remote.Find(list, offset)
+		if i == len(list) {
+			return nil, nil, nil
+		}
+		o := &list[i]
+		if o.Base > offset {
+			return nil, nil, fmt.Errorf("no object has offset %d; the next one is %s", offset, o.Name())
+		}
+		if !enter(o) {
+			return o, nil, nil
+		}
+		e := get(keyOf(o, head, false), o, nil)
+		if e == nil {
+			return o, nil, nil
+		}
+		if !e.loaded() || !o.IsPage() {
+			return o, e, e.err
+		}
+		list = e.page
+	}
+}
+
+func always(*remote.Object) bool { return true }
+
+// chunkOf returns the entry with the first batch from an offset on, given the loaded head of an object that has one.
+// A crowded cache takes small chunks: large ones would be evicted before they are read to the end.
+func (r *Reader) chunkOf(h *entry, offset int64, get getter) *entry {
+	if h.chunk != nil {
+		return h
+	}
+	x, small := h.index, h.index.Small()
+	k, smallKey := keyOf(&h.object, x.ChunkAt(offset), false), keyOf(&h.object, small.ChunkAt(offset), true)
+	if r.cache.entries[k] == nil && (r.crowded() || r.cache.entries[smallKey] != nil) {
+		k, x = smallKey, small
+	}
+	return get(k, &h.object, x)
+}
+
+// next returns the offset after what an entry stands for.
+func (e *entry) next() int64 {
+	if e.of == nil {
+		return e.object.Next
+	}
+	_, next := e.of.ChunkOffsets(e.key.chunk)
+	return next
+}
+
+// walk returns the entry with the first batch in [from, to), or the one that must be loaded before that is known.
+// It returns nil if there is no such batch, or if get does.
+func (r *Reader) walk(list []remote.Object, from, to int64, get getter) (*entry, error) {
+	for from < to {
+		o, e, err := objectAt(list, from, get, always)
+		if e == nil || !e.loaded() {
+			return e, err
+		}
+		if from >= o.Next-o.Gap {
+			from = o.Next
+			continue
+		}
+		if e = r.chunkOf(e, from, get); e == nil {
+			break
+		}
+		return e, e.err
+	}
+	return nil, nil
+}
+
+// chunkAt is walk for a reader that needs the batch now.
+func (r *Reader) chunkAt(list []remote.Object, from, to int64) (*entry, error) {
+	return r.walk(list, from, to, r.demand)
+}
+
+// readAhead starts the downloads that follow the entry which a reader is at.
+func (r *Reader) readAhead(c *message.RemoteRange, at *entry) {
+	if at.of == nil && (at.object.IsPage() || at.object.Size > wholeSize) {
+		return // it is not known yet where the reader is
+	}
+	window, e := min(int64(remote.ChunkSize)<<min(at.streak, 8), maxAhead), at
+	for range min(2<<min(at.streak, 8), aheadEntries) {
+		if e, _ = r.walk(c.Objects, e.next(), c.To, r.prefetch); e == nil || e.object.IsPage() {
+			return
+		}
+		e.streak = max(e.streak, at.streak+1)
+		size := e.size
+		if e.of == nil && e.chunk == nil { // an index, in place of the chunks that it will name
+			size = e.object.Size
+		}
+		if window -= size; window < remote.SmallChunkSize {
+			return
+		}
+	}
+}
+
+// read returns what the cache has of a range.
+func (r *Reader) read(m *message.ReadRemote) *message.ColdRead {
+	out := &message.ColdRead{Answered: message.Answered{Token: m.Token}}
+	if !m.Awaited && r.overRate() {
+		r.throttled.Inc()
+		out.Pending = true
+		return out
+	}
+	c, size := &m.Range, 0
+	var at *entry
+	for from, more := c.From, true; more; {
+		e, err := r.chunkAt(c.Objects, from, c.To)
+		if e == nil || !e.loaded() {
+			if len(out.Batches) == 0 {
+				out.Pending, out.Err = e != nil && err == nil, err
+			}
+			break
+		}
+		begin := from
+		for h, b := range e.chunk.Batches(from) {
+			if more = int64(h.BaseOffset) < c.To && (size+len(b) <= m.MaxBytes || size == 0 && m.MinOne); !more {
+				break
+			}
+			out.Batches, size, from = append(out.Batches, b), size+len(b), int64(h.NextOffset())
+		}
+		if c.ReadCommitted && from > begin {
+			out.Aborted = appendAborted(out.Aborted, e.chunk, begin, from)
+		}
+		if at = e; more {
+			r.cache.move(e, spent, r.now)
+		}
+	}
+	if at != nil {
+		r.readAhead(c, at)
+	}
+	if size > 0 {
+		r.detach(out, size)
+	}
+	return out
+}
+
+func appendAborted(to []message.AbortedTransaction, c *remote.Chunk, from, end int64) []message.AbortedTransaction {
+	for _, a := range c.Aborted(from, end) {
+		to = append(to, message.AbortedTransaction{ProducerID: kafka.ProducerID(a.Producer),
+			FirstOffset: kafka.Offset(a.First)})
+	}
+	return to
+}
+
+// detach copies the batches of a reply out of the cache, so that a slow client pins no chunk.
+func (r *Reader) detach(out *message.ColdRead, size int) {
+	buffer := r.node.Env.Buffer(size)
+	rest := buffer.Payload
+	for i, b := range out.Batches {
+		n := copy(rest, b)
+		out.Batches[i], rest = rest[:n:n], rest[n:]
+	}
+	out.Held, out.Free = cap(buffer.Payload), buffer.Free
+	r.throttle.charge(&r.node.Config().RemoteFetch, r.now, size)
+	r.served.Add(size)
+	r.hits.Inc()
+}

@@ -1,0 +1,138 @@
+package remoteio
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+	"github.com/asynkron/protoactor-go/actor"
+	"golang.org/x/time/rate"
+
+	"chronik/actors"
+	"chronik/actors/message"
+)
+
+const (
+	// maxWaiters is how many requests may wait. Others are answered as if their time was up.
+	maxWaiters = 100_000
+	// tickEvery is how often requests that wait are checked for their deadlines and the rate limit.
+	tickEvery = 50 * time.Millisecond
+	// Failed downloads are logged once a second, after a burst.
+	logBurst = 20
+)
+
+// Reader is the actor that serves tiered data.
+type Reader struct {
+	node     *actors.Node
+	now      time.Duration // monotonic, as of the current message
+	cache    cache
+	throttle throttle
+	waiters  []*waiter
+	stopTick func() // nil if no tick is due
+	logs     *rate.Limiter
+
+	memory                                                               atomic.Int64
+	served, throttled, downloads, downloadBytes, hits, misses, evictions *metrics.Counter
+}
+
+// waiter is a request that cannot be answered yet.
+type waiter struct {
+	deadline time.Duration
+	on       *entry // nil: the rate limit
+	// try answers the request if it can, or if last is set. Otherwise it returns what to wait for.
+	try func(ctx actor.Context, last bool) (on *entry, done bool)
+}
+
+type tick struct{}
+
+// NewReader returns the producer of the Reader of a node that has an object store.
+func NewReader(node *actors.Node) func() actor.Actor {
+	counter := node.Metrics.GetOrCreateCounter
+	r := &Reader{node: node, logs: rate.NewLimiter(1, logBurst),
+		served:        counter("chronik_remote_fetch_bytes_total"),
+		throttled:     counter("chronik_remote_fetch_throttled_total"),
+		downloads:     counter("chronik_remote_downloads_total"),
+		downloadBytes: counter("chronik_remote_download_bytes_total"),
+		hits:          counter("chronik_remote_cache_hits_total"),
+		misses:        counter("chronik_remote_cache_misses_total"),
+		evictions:     counter("chronik_remote_cache_evictions_total"),
+	}
+	for _, cause := range []string{"unavailable", "missing", "corrupt"} {
+		counter(errorMetric(cause))
+	}
+	node.Metrics.GetOrCreateGauge("chronik_remote_cache_bytes", func() float64 { return float64(r.memory.Load()) })
+	return func() actor.Actor { return r }
+}
+
+// Receive dispatches messages to their methods.
+func (r *Reader) Receive(ctx actor.Context) {
+	r.now = r.node.Env.Clock.Monotonic()
+	r.cache.age(r.now)
+	switch m := ctx.Message().(type) {
+	case *message.AwaitRemote:
+		r.await(ctx, m)
+	case *message.ReadRemote:
+		m.Send(ctx, r.read(m))
+	case *message.FindRemoteTimestamp:
+		r.findTimestamp(ctx, m)
+	case *downloaded:
+		r.finish(m)
+		r.retry(ctx, func(w *waiter) bool { return w.on == m.entry })
+	case *tick:
+		r.stopTick = nil
+		r.retry(ctx, func(w *waiter) bool {
+			return w.on == nil || w.on.state != loading || r.now >= w.deadline
+		})
+	case *actor.Stopped:
+		if r.stopTick != nil {
+			r.stopTick()
+		}
+		return
+	default:
+		return
+	}
+	r.startDownloads(ctx)
+	if len(r.waiters) > 0 && r.stopTick == nil {
+		root, self := r.node.Runtime.System.Root, ctx.Self()
+		r.stopTick = r.node.Env.Clock.After(tickEvery, func() { root.Send(self, &tick{}) })
+	}
+}
+
+// wait tries a request, and keeps it for at most d if it cannot be answered.
+func (r *Reader) wait(ctx actor.Context, d time.Duration, try func(actor.Context, bool) (*entry, bool)) {
+	if on, done := try(ctx, d <= 0 || len(r.waiters) >= maxWaiters); !done {
+		r.waiters = append(r.waiters, &waiter{r.now + d, on, try})
+	}
+}
+
+func (r *Reader) retry(ctx actor.Context, which func(*waiter) bool) {
+	r.waiters = slices.DeleteFunc(r.waiters, func(w *waiter) (done bool) {
+		if which(w) {
+			w.on, done = w.try(ctx, r.now >= w.deadline)
+		}
+		return done
+	})
+}
+
+// overRate reports whether readers have had more than their rate.
+func (r *Reader) overRate() bool { return r.throttle.exceeded(&r.node.Config().RemoteFetch, r.now) }
+
+func (r *Reader) await(ctx actor.Context, m *message.AwaitRemote) {
+	if m.Wait <= 0 && r.overRate() { // a fetch asks without waiting first
+		r.throttled.Inc()
+	}
+	r.wait(ctx, m.Wait, func(ctx actor.Context, last bool) (on *entry, done bool) {
+		out := &message.RemoteReady{Answered: message.Answered{Token: m.Token}, Throttled: r.overRate()}
+		if !out.Throttled {
+			on, out.Err = r.chunkAt(m.Range.Objects, m.Range.From, m.Range.To)
+			if out.Ready = out.Err == nil && (on == nil || on.loaded()); on != nil && out.Err == nil {
+				r.readAhead(&m.Range, on)
+			}
+		}
+		if done = last || out.Ready || out.Err != nil; done {
+			m.Send(ctx, out)
+		}
+		return on, done
+	})
+}
