@@ -74,6 +74,7 @@ func (b *Broker) reconcile(ctx actor.Context) {
 	for _, name := range names {
 		t := im.Topics[name]
 		b.ignored.add(b.log, config.IgnoredTopicConfigs(t.Configs), slog.String("topic", name))
+		b.ignored.add(b.log, config.IgnoredTiering(t.Configs, b.node.Config()), slog.String("topic", name))
 		done := true
 		for _, p := range t.Partitions {
 			done = b.reconcilePartition(ctx, im, t, p) && done

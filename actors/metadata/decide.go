@@ -163,6 +163,9 @@ func (d *decider) createTopic(t *message.CreateTopic) message.TopicResult {
 	if err := config.ValidateTopic(t.Configs, d.broker); err != nil {
 		return fail(kerror.InvalidConfig, "%s", err)
 	}
+	if err := config.ValidateTiering(nil, t.Configs, d.broker); err != nil {
+		return fail(kerror.InvalidConfig, "%s", err)
+	}
 	if len(t.Assignments) > 0 {
 		ps, code, why := d.assigned(t.Assignments, 0, -1)
 		if code != kerror.None {

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -80,7 +81,7 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 	var err error
 	switch r.Type {
 	case resourceTopic:
-		err = config.ValidateTopic(next, d.broker)
+		err = cmp.Or(config.ValidateTopic(next, d.broker), config.ValidateTiering(old, next, d.broker))
 	case resourceGroup:
 		err = config.ValidateGroup(next, d.broker)
 	case resourceClientMetrics:

@@ -142,7 +142,6 @@ var brokerRows = byName(slices.Concat(brokerGroupRows, brokerShareRows, brokerSt
 		why: "Java plugins cannot be loaded", update: perBroker, doc: "Principals are derived as by Kafka's default class."},
 	{name: "producer.id.expiration.ms", typ: TypeInt, def: "86400000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.ProducerIDExpiration }, ms), update: clusterWide,
 		doc: "How long the state of an idle idempotent producer is kept."},
-	{name: "remote.log.storage.system.enable", typ: TypeBoolean, def: "false", noEffect: true, warn: ifTrue(tiered), doc: tiered},
 	{name: "replica.lag.time.max.ms", typ: TypeLong, def: "30000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.ReplicaLagMax }, ms),
 		doc: "A replica that has not caught up with the leader for this long leaves the ISR."},
 	{name: "replica.selector.class", typ: TypeString, none: true, warn: otherSelector,

@@ -121,16 +121,14 @@ var noEffect = []struct {
 		{name: "metrics.recording.level", typ: TypeString, def: "INFO"},
 		{name: "metrics.sample.window.ms", typ: TypeLong, def: "30000"},
 	}},
-	{"Tiered storage is not implemented; all data stays on the local disk.", []row{
+	{"Tiered storage is built in: it has no plugins, and sizes its own pools and windows.", []row{
 		{name: "follower.fetch.last.tiered.offset.enable", typ: TypeBoolean, def: "false", update: clusterWide},
 		{name: "remote.log.index.file.cache.total.size.bytes", typ: TypeLong, def: "1073741824", update: clusterWide},
 		{name: "remote.log.manager.copier.thread.pool.size", typ: TypeInt, def: "10", update: clusterWide},
-		{name: "remote.log.manager.copy.max.bytes.per.second", typ: TypeLong, def: neverText, update: clusterWide},
 		{name: "remote.log.manager.copy.quota.window.num", typ: TypeInt, def: "11"},
 		{name: "remote.log.manager.copy.quota.window.size.seconds", typ: TypeInt, def: "1"},
 		{name: "remote.log.manager.expiration.thread.pool.size", typ: TypeInt, def: "10", update: clusterWide},
 		{name: "remote.log.manager.follower.thread.pool.size", typ: TypeInt, def: "2", update: clusterWide},
-		{name: "remote.log.manager.task.interval.ms", typ: TypeLong, def: "30000"},
 		{name: "remote.log.manager.thread.pool.size", typ: TypeInt, def: "2"},
 		{name: "remote.log.metadata.custom.metadata.max.bytes", typ: TypeInt, def: "128"},
 		{name: "remote.log.metadata.manager.class.name", typ: TypeString,

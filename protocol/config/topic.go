@@ -8,8 +8,7 @@ import (
 )
 
 const (
-	never  = math.MaxInt64 // Kafka's "never" for intervals
-	tiered = "Tiered storage is not implemented; all data stays on the local disk."
+	never = math.MaxInt64 // Kafka's "never" for intervals
 
 	noUncleanElection = "A replica that lacks committed records is never elected automatically."
 )
@@ -50,8 +49,12 @@ var topicRows = []row{
 		doc: "Every batch has an index entry."},
 	{name: "leader.replication.throttled.replicas", typ: TypeList, check: replicaList, topic: func(t *Topic, v value) { t.LeaderThrottled = v.text },
 		doc: "Replicas (PARTITION:NODE, or *) that send catch-up data at leader.replication.throttled.rate while they lead."},
-	{name: "local.retention.bytes", typ: TypeLong, def: "-2", check: atLeast(-2), noEffect: true, doc: tiered},
-	{name: "local.retention.ms", typ: TypeLong, def: "-2", check: atLeast(-2), noEffect: true, doc: tiered},
+	{name: "local.retention.bytes", typ: TypeLong, def: "-2", check: atLeast(-2),
+		topic: func(t *Topic, v value) { t.Tier.LocalBytes = v.num },
+		doc:   "Local size of a tiered partition above which uploaded segments leave the disks; -2: retention.bytes."},
+	{name: "local.retention.ms", typ: TypeLong, def: "-2", check: atLeast(-2),
+		topic: func(t *Topic, v value) { t.Tier.LocalMs = v.num },
+		doc:   "An uploaded segment leaves the disks when its newest record is older than this; -2: retention.ms."},
 	{name: "max.compaction.lag.ms", typ: TypeLong, def: neverText, check: atLeast(1),
 		topic: func(t *Topic, v value) { t.MaxCompactionLagMs = v.num },
 		doc:   "Maximum time a record stays uncompacted; the active segment is rolled if needed."},
@@ -78,9 +81,15 @@ var topicRows = []row{
 		doc:   "How many replicas must have synced a batch to disk before acks=all is answered; a majority is required besides."},
 	{name: "preallocate", typ: TypeBoolean, def: "false", noEffect: true,
 		doc: "The write-ahead log is always preallocated, and segments never are."},
-	{name: "remote.log.copy.disable", typ: TypeBoolean, def: "false", noEffect: true, doc: tiered},
-	{name: "remote.log.delete.on.disable", typ: TypeBoolean, def: "false", noEffect: true, doc: tiered},
-	{name: "remote.storage.enable", typ: TypeBoolean, def: "false", noEffect: true, warn: ifTrue(tiered), doc: tiered},
+	{name: "remote.log.copy.disable", typ: TypeBoolean, def: "false",
+		topic: func(t *Topic, v value) { t.Tier.CopyDisabled = v.num != 0 },
+		doc:   "Stops the uploads of a tiered topic. What was uploaded stays readable until retention deletes it."},
+	{name: "remote.log.delete.on.disable", typ: TypeBoolean, def: "false",
+		topic: func(t *Topic, v value) { t.Tier.DeleteOnDisable = v.num != 0 },
+		doc:   "Required to turn remote.storage.enable off, which deletes the records that only the object store has."},
+	{name: "remote.storage.enable", typ: TypeBoolean, def: "false",
+		topic: func(t *Topic, v value) { t.Tier.Enabled = v.num != 0 },
+		doc:   "Uploads closed segments to the object store. Without --object-store, all data stays on the local disks."},
 	{name: "retention.bytes", typ: TypeLong, def: "-1",
 		topic: func(t *Topic, v value) { t.RetentionBytes = v.num },
 		doc:   "Size of a partition above which its oldest segments are deleted; -1: unlimited."},

@@ -26,6 +26,7 @@ type Topic struct {
 	MinCleanableDirtyRatio float64
 	LeaderThrottled        string // replicas to which the leader sends at a limited rate, see Throttles
 	FollowerThrottled      string
+	Tier                   TopicTier
 }
 
 // CompressionLevel returns the level for the codec in CompressionType, 0 if it has no levels.
@@ -95,6 +96,7 @@ type Broker struct {
 	Memory                    int64         // node.memory.bytes; 0: not set
 	ExporterMetrics           bool          // metrics.kafka.exporter.enable
 	Access                    Access
+	Tiering                   Tiering
 	TopicDefaults             Topic
 
 	from layers
