@@ -112,6 +112,8 @@ type Node struct {
 	Health health.Gauges
 	// Backlog is what the replicas have waiting for segments.
 	Backlog Backlog
+	// Tiered is what the leaders of tiered partitions share.
+	Tiered Tiered
 	// Rounds is twice the number of rounds of the log that have ended, plus one while any is under way. If
 	// it is odd and does not change, the disk does not answer.
 	Rounds atomic.Uint64

@@ -176,6 +176,7 @@ func (b *Broker) started(ctx actor.Context) {
 	}
 	n.Cleaner = ctx.Spawn(p(actors.KindCleaner, segmentio.NewCleaner(n, b.st.segments.Reader())))
 	ctx.Spawn(p(actors.KindCleaner, segmentio.NewScrubber(n, b.st.segments.Reader())))
+	b.startTiering(ctx)
 	n.View.Groups = ctx.Spawn(p(actors.KindGroup, group.NewManager(n)))
 	n.View.Transactions = ctx.Spawn(p(actors.KindGroup, transaction.NewManager(n)))
 	n.View.Shares = ctx.Spawn(p(actors.KindGroup, share.NewManager(n)))

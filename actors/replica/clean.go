@@ -31,6 +31,9 @@ func (r *Replica) sweepCleaning(ctx actor.Context) {
 		return
 	}
 	r.cleaning.looked = r.now
+	if len(r.log.remote()) > 0 { // a tombstone must not go while an object has what it deletes
+		return
+	}
 	if !r.cleaning.served.IsZero() && r.now.Sub(r.cleaning.served) < servedRest {
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/tier"
 )
 
 // commandByte is the first byte of a command entry. A batch cannot begin with it, since its first byte is the
@@ -27,6 +28,7 @@ const (
 	cmdRoll            commandKind = 1 // seal the open segment here
 	cmdAdvanceLogStart commandKind = 2 // Offset
 	cmdExpireProducers commandKind = 3 // Now, Before
+	cmdTier            commandKind = 4 // Tier; needs feature level 3
 )
 
 // command is decided by the leader and done by all replicas when it is applied.
@@ -37,9 +39,13 @@ type command struct {
 	// with Now, and is forgotten when its mark is older than Before. The timestamps of batches are not used,
 	// since clients may replay old data.
 	Now, Before kafka.Timestamp
+	Tier        *tier.Change
 }
 
 func (c command) encode() []byte {
+	if c.Kind == cmdTier {
+		return encodeTierCommand(c.Tier)
+	}
 	b := []byte{commandByte, commandVersion, byte(c.Kind)}
 	b = binary.BigEndian.AppendUint64(b, uint64(c.Offset))
 	b = binary.BigEndian.AppendUint64(b, uint64(c.Now))
@@ -79,13 +85,16 @@ func carriesBatches(m any) (batches bool) {
 
 // deletes reports whether an entry's data is a command that makes room.
 func deletes(d []byte) bool {
-	return len(d) == commandSize && d[0] == commandByte && commandKind(d[2]) == cmdAdvanceLogStart
+	return len(d) == commandSize && d[0] == commandByte && commandKind(d[2]) == cmdAdvanceLogStart || isTierCommand(d)
 }
 
 func decodeCommand(e *wal.Entry) command {
+	if isTierCommand(e.Data) {
+		return decodeTierCommand(e)
+	}
 	if len(e.Data) != commandSize || e.Data[1] != commandVersion {
 		panic(fmt.Sprintf("BUG: entry %d is a command of an unknown form", e.Index))
 	}
 	return command{commandKind(e.Data[2]), kafka.Offset(binary.BigEndian.Uint64(e.Data[3:])), kafka.Timestamp(binary.BigEndian.Uint64(e.Data[11:])),
-		kafka.Timestamp(binary.BigEndian.Uint64(e.Data[19:]))}
+		kafka.Timestamp(binary.BigEndian.Uint64(e.Data[19:])), nil}
 }

@@ -211,6 +211,10 @@ func (r *Replica) chunk(ctx actor.Context, m *message.SegmentChunk) {
 			r.abortCopy(ctx, fmt.Sprintf("the leader's entries start at %d, expected %d", m.Copied.First, c.next))
 			return
 		}
+		if r.leavesGap(c.last.State, m.Copied.FirstOffset) {
+			r.abortCopy(ctx, "the leader has deleted segments since its snapshot")
+			return
+		}
 		c.next, c.offset = m.Copied.First, m.Copied.FirstOffset
 		if forgotten {
 			c.gone = h.GoneTo
@@ -241,7 +245,7 @@ func (r *Replica) chunk(ctx actor.Context, m *message.SegmentChunk) {
 			return
 		}
 		c.ended = true
-		a.Hold, a.Checkpoint, a.LogStart = false, c.checkpoint(), int64(c.last.State.LogStart)
+		a.Hold, a.Checkpoint, a.LogStart = false, c.checkpoint(), r.keepFrom(c.last.State)
 	} else if len(a.Entries) > 0 && c.fresh >= r.o.FlushBytes {
 		a.Checkpoint, c.fresh = c.note(), 0
 	}

@@ -159,7 +159,7 @@ func (r *Replica) startFlush(ctx actor.Context) {
 func (r *Replica) toSegments(ctx actor.Context, a segment.SegmentAppend, to wal.Position, s *state) {
 	r.flush.busy, r.flush.to, r.flush.state, r.flush.trim = true, to, s, len(a.Entries) == 0
 	r.flush.token++
-	a.LogStart = int64(s.LogStart)
+	a.LogStart = r.keepFrom(s)
 	ctx.Send(r.o.Node.SegmentWriter, &message.WriteSegment{Owner: ctx.Self(), Incarnation: r.o.Incarnation, Token: r.flush.token, Append: a,
 		Checkpoint: encoderOf(newCheckpoint(s, to, r.confAt(to.Index)))})
 }
@@ -170,7 +170,7 @@ func (r *Replica) toSegments(ctx actor.Context, a segment.SegmentAppend, to wal.
 func (r *Replica) trimSegments(ctx actor.Context) {
 	s := r.log.flushed.clone()
 	s.applyCommand(command{Kind: cmdAdvanceLogStart, Offset: r.log.start})
-	if s.LogStart == r.log.flushed.LogStart || len(r.log.segments) == 0 {
+	if !r.trimTier(s) && s.LogStart == r.log.flushed.LogStart || len(r.log.segments) == 0 {
 		return
 	}
 	r.writeManifest(ctx, s)

@@ -8,6 +8,7 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/segment"
+	"chronik/wal/tier"
 )
 
 // memRow is one entry that is in memory. base -1: no records.
@@ -29,6 +30,7 @@ type partitionLog struct {
 	start     kafka.Offset // committed log start offset
 	segments  []segment.SegmentInfo
 	cleanedTo kafka.Offset // segments are compacted up to here
+	applied   *tier.State  // see tier
 }
 
 func (l *partitionLog) last() wal.Index { return l.first + wal.Index(len(l.rows)) - 1 }

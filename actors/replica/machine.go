@@ -26,9 +26,11 @@ func (r *Replica) Apply(entries []wal.Entry) {
 			r.ahead -= int64(len(e.Data))
 		}
 		if isCommand(e) {
-			if c := decodeCommand(e); c.Kind == cmdAdvanceLogStart {
+			c := decodeCommand(e)
+			if c.Kind == cmdAdvanceLogStart {
 				r.log.start = max(r.log.start, min(c.Offset, r.log.nextAfter(e.Index)))
 			}
+			r.log.applyTier(c)
 		}
 		if e.Term == r.g.Role().Term && r.g.Leading() {
 			r.confirmed = true

@@ -56,7 +56,7 @@ func (r *Replica) keepTime(ctx actor.Context) {
 		r.rests, r.now = false, r.o.Node.Env.Clock.Now()
 		ctx.Send(r.o.Node.View.Broker(), &message.ReplicaWakes{Group: r.o.Group})
 	case tick && resting:
-		rest := maxRest
+		rest := r.tiering.rest(maxRest)
 		if r.g.Leading() {
 			rest = min(rest, r.lastSweep.Add(r.o.Node.Config().RetentionCheck).Sub(r.now))
 		}

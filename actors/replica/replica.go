@@ -95,6 +95,7 @@ type Replica struct {
 	lastSweep  time.Time
 	lastExpiry time.Time // of silent producers
 	ages       *ages
+	tiering    *tierLeader
 }
 
 // ErrIncomplete is returned by New if entries that were on disk are gone: a manifest does not verify, for example.
@@ -199,7 +200,8 @@ func (r *Replica) configure(overrides map[string]string) {
 
 // Receive implements actor.Actor.
 func (r *Replica) Receive(ctx actor.Context) {
-	if r.receive(ctx); !r.gone {
+	r.receive(ctx)
+	if r.driveTier(ctx); !r.gone {
 		r.letIn(ctx)
 		r.keepTime(ctx)
 	}
@@ -240,6 +242,8 @@ func (r *Replica) receive(ctx actor.Context) {
 		r.deleteRecords(ctx, m)
 	case *message.DescribeReplica:
 		r.describe(ctx, m)
+	case *message.DescribeTier:
+		r.describeTier(ctx, m)
 	case *message.Tick:
 		r.tick(ctx, m)
 	case *message.SegmentWritten:

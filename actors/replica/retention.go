@@ -80,11 +80,12 @@ func (r *Replica) sweepRetention(ctx actor.Context) {
 	}
 	now := kafka.Timestamp(r.now.UnixMilli())
 	start := r.log.start
+	segments, size := r.retained()
 	byTime := r.cfg.RetentionMs >= 0 && r.cfg.Delete
 	if byTime {
 		r.ages.pass(r, r.cfg.RetentionMs)
-		for i := range r.log.segments {
-			s := &r.log.segments[i]
+		for i := range segments {
+			s := &segments[i]
 			if !s.Sealed || s.Bytes > 0 && !r.expired(kafka.Timestamp(s.MaxTimestamp), kafka.Offset(s.NextOffset)) {
 				break
 			}
@@ -92,9 +93,8 @@ func (r *Replica) sweepRetention(ctx actor.Context) {
 		}
 	}
 	if limit := r.cfg.RetentionBytes; limit >= 0 && r.cfg.Delete {
-		size := r.log.size()
-		for i := range r.log.segments {
-			s := &r.log.segments[i]
+		for i := range segments {
+			s := &segments[i]
 			if !s.Sealed || size-s.Bytes < limit {
 				break
 			}

@@ -10,6 +10,7 @@ import (
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/tier"
 )
 
 // epochStart says at which offset a leader epoch begins; only epochs with records have a row.
@@ -35,6 +36,9 @@ type state struct {
 	OpenBytes int64           `json:"OpenBytes"`
 	OpenFirst kafka.Timestamp `json:"OpenFirst"`
 	OpenMax   kafka.Timestamp `json:"OpenMax"`
+	// Tier names the objects with the old part of the log; nil if there never were any. Like the log start, a stored
+	// one may be ahead.
+	Tier *tier.State `json:"Tier,omitempty"`
 
 	// encoder passes from one flushed state to the next; nil while there are few producers.
 	encoder *checkpointEncoder
@@ -86,6 +90,9 @@ func (s *state) applyCommand(c command) {
 		if s.AbortedTo <= s.LogStart {
 			s.AbortedTo = 0
 		}
+		s.Tier = s.Tier.Trim(int64(s.LogStart))
+	case cmdTier:
+		s.Tier = s.Tier.Apply(c.Tier, int64(s.LogStart))
 	case cmdExpireProducers:
 		s.Producers.expire(c.Now, c.Before)
 	}
@@ -129,11 +136,13 @@ func (s *state) epochAt(o kafka.Offset) kafka.LeaderEpoch {
 // The first byte of an encoded checkpoint is its version. Nodes that only know version 1 would lose
 // transactions, so a checkpoint with transactions has version 2. Nodes that only know version 2 look for
 // aborted transactions in the checkpoint, and would serve the records of those that are only in .txn files.
-// So with such transactions the version is 3.
+// So with such transactions the version is 3. Nodes that only know version 3 would take the records of a tiered
+// partition for deleted, so it has version 4.
 const (
 	checkpointPlain         = 1
 	checkpointTransactional = 2
 	checkpointIndexed       = 3
+	checkpointTiered        = 4
 )
 
 // checkpoint is stored with the segments: the state as of their last entry, and the group's Raft
@@ -181,11 +190,14 @@ func (c checkpoint) encodeWith(ps producers, transactional bool) []byte {
 	if c.State.AbortedTo > 0 {
 		version = checkpointIndexed
 	}
+	if c.State.Tier != nil {
+		version = checkpointTiered
+	}
 	return append([]byte{version}, b...)
 }
 
 func decodeCheckpoint(b []byte) (*checkpoint, error) {
-	if len(b) == 0 || b[0] < checkpointPlain || b[0] > checkpointIndexed {
+	if len(b) == 0 || b[0] < checkpointPlain || b[0] > checkpointTiered {
 		return nil, fmt.Errorf("replica checkpoint: %w", wal.ErrUnknownVersion)
 	}
 	c := &checkpoint{State: newState()}

@@ -340,6 +340,9 @@ func EffectiveBroker(static *Settings, clusterDefault, own map[string]string) (*
 	b := &Broker{from: layers{cluster: clusterDefault, broker: own}}
 	if static != nil {
 		b.from.identity, b.from.static = static.identity(), static.Kafka
+		if static.ObjectStore != "" {
+			b.useStore()
+		}
 	}
 	var problem error
 	for i := range brokerRows {

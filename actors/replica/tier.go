@@ -1,0 +1,285 @@
+package replica
+
+import (
+	"errors"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/objectstore"
+	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+	"chronik/wal/segment"
+	"chronik/wal/tier"
+)
+
+// tierLeader is what the leader of a tiered partition does: it has the uploader take one step at a time, logs the
+// results, and applies local retention. Other replicas have none.
+type tierLeader struct {
+	r    *Replica
+	task *message.TierTask // under way
+	// due is when retention is applied next, and a failed task tried again; by the monotonic clock.
+	due        time.Duration
+	failed     bool
+	unreadable int64 // the end of a page that is missing or corrupt
+	ages       *ages
+	counted    tierFigures
+}
+
+// tierFigures is a partition's part of actors.Tiered.
+type tierFigures struct{ lagBytes, lagSegments, bytes int64 }
+
+// driveTier is called after each message.
+func (r *Replica) driveTier(ctx actor.Context) {
+	if r.tiering == nil && !r.cfg.Tier.Enabled && r.log.end.Tier == nil {
+		return
+	}
+	used := r.log.end.Tier.Value().End > 0 || r.cfg.Tier.Enabled && r.o.Node.Tiered.Uploader != nil
+	if !used || !r.g.Leading() || !r.confirmed || r.closing {
+		if r.tiering != nil {
+			r.tiering.count(&r.o.Node.Tiered, tierFigures{})
+			r.tiering = nil
+		}
+		return
+	}
+	if r.tiering == nil {
+		r.tiering = &tierLeader{r: r}
+	}
+	r.tiering.receive(ctx)
+}
+
+func (t *tierLeader) receive(ctx actor.Context) {
+	node := t.r.o.Node
+	switch m := ctx.Message().(type) {
+	case *message.TierTaskDone:
+		t.done(ctx, m)
+	case *message.ConfigChanged:
+		t.due = 0
+	case *message.SegmentWritten:
+	case *message.Tick:
+		if node.Env.Clock.Monotonic() < t.due {
+			return
+		}
+	default:
+		return
+	}
+	im := node.View.Image()
+	ref, ok := im.ByGroup[t.r.o.Group]
+	if !ok || !im.AtLeast(cluster.Level3) {
+		t.due = node.Env.Clock.Monotonic() + node.Config().Tiering.TaskInterval
+		return
+	}
+	// The replica's own configs may be older than the image, whose index the commands carry.
+	cfg, _ := config.EffectiveTopic(ref.Topic.Configs, node.Config())
+	if now := node.Env.Clock.Monotonic(); now >= t.due {
+		t.due, t.failed = now+node.Config().Tiering.TaskInterval, false
+		t.r.now = node.Env.Clock.Now()
+		t.disable(ctx, cfg, im.Index)
+		t.r.sweepRetention(ctx)
+		t.roll(ctx, cfg)
+	}
+	t.expireLocal(ctx, cfg)
+	dir := tier.Dir{Topic: ref.Topic.ID, Partition: t.r.o.Partition, Group: t.r.o.Group,
+		Generation: t.state().Generation}
+	t.start(ctx, cfg, dir, im.Index)
+	t.count(&node.Tiered, t.figures(cfg))
+}
+
+// rest returns how long the leader can do without a tick, at most as long as given.
+func (t *tierLeader) rest(most time.Duration) time.Duration {
+	if t == nil {
+		return most
+	}
+	return max(0, min(most, t.due-t.r.o.Node.Env.Clock.Monotonic()))
+}
+
+// state includes the changes that are proposed.
+func (t *tierLeader) state() tier.State { return t.r.log.end.Tier.Value() }
+
+// propose logs a change, unless it does not fit the log any more.
+func (t *tierLeader) propose(ctx actor.Context, c tier.Change) {
+	if end := t.r.log.end; end.Tier.Allows(&c, int64(end.LogStart)) {
+		c.Seq = t.state().Seq + 1
+		t.r.command(ctx, command{Kind: cmdTier, Tier: &c})
+	}
+}
+
+// disable gives up the objects, and with them the records that replicas may have deleted locally.
+func (t *tierLeader) disable(ctx actor.Context, cfg *config.Topic, seen wal.Index) {
+	s := t.state()
+	if cfg.Tier.Enabled || !cfg.Tier.DeleteOnDisable || s.End == 0 || uint64(seen) <= s.MetaIndex {
+		return
+	}
+	start := max(kafka.Offset(s.LocalStart), t.r.log.localStart())
+	t.r.o.Node.Env.Log.Info("tiered storage disabled; deleting the partition's objects",
+		"partition", t.r.o.Name, "start_offset", int64(start))
+	t.r.command(ctx, command{Kind: cmdAdvanceLogStart, Offset: start})
+	t.propose(ctx, tier.Change{Disable: true})
+}
+
+func (t *tierLeader) uploads(cfg *config.Topic) bool {
+	return cfg.Uploads() && t.r.o.Node.Config().Tiering.On()
+}
+
+// old reports whether records have outlived a local retention time; see Replica.expired.
+func (t *tierLeader) old(ms int64, newest kafka.Timestamp, next kafka.Offset) bool {
+	if ms >= 0 && newest < 0 {
+		return t.r.timeless(&t.ages, next)
+	}
+	return ms >= 0 && t.r.now.UnixMilli()-int64(newest) > ms
+}
+
+// roll seals the open segment if local retention would keep nothing of it.
+func (t *tierLeader) roll(ctx actor.Context, cfg *config.Topic) {
+	ms, bytes := cfg.LocalRetention()
+	t.ages.pass(t.r, ms)
+	e := t.r.log.end
+	if t.uploads(cfg) && cfg.Delete && e.OpenBytes > 0 && (bytes == 0 || t.old(ms, e.OpenMax, e.NextOffset)) {
+		t.r.command(ctx, command{Kind: cmdRoll})
+	}
+}
+
+// expireLocal lets replicas delete the uploaded segments that local retention no longer keeps.
+func (t *tierLeader) expireLocal(ctx actor.Context, cfg *config.Topic) {
+	if !t.uploads(cfg) {
+		return
+	}
+	ms, bytes := cfg.LocalRetention()
+	if !cfg.Delete { // an empty cleanup.policy has no total retention for the local one to follow
+		ms, bytes = cfg.Tier.LocalMs, cfg.Tier.LocalBytes
+	}
+	s, size := t.state(), t.r.log.size()
+	start := s.LocalStart
+	for i := range t.r.log.segments {
+		seg := &t.r.log.segments[i]
+		size -= seg.Bytes
+		if seg.NextOffset <= start {
+			continue
+		}
+		expired := bytes >= 0 && size >= bytes ||
+			t.old(ms, kafka.Timestamp(seg.MaxTimestamp), kafka.Offset(seg.NextOffset))
+		if !seg.Sealed || seg.NextOffset > s.End || !expired {
+			break
+		}
+		start = seg.NextOffset
+	}
+	t.propose(ctx, tier.Change{LocalStart: start})
+}
+
+// start hands the next step to the uploader.
+func (t *tierLeader) start(ctx actor.Context, cfg *config.Topic, dir tier.Dir, seen wal.Index) {
+	r, s := t.r, t.state()
+	if t.task != nil || t.failed || r.o.Node.Tiered.Uploader == nil {
+		return
+	}
+	task := &message.TierTask{Name: r.o.Name, Dir: dir}
+	if len(s.Objects) > 0 && s.Objects[0].IsPage() && s.Objects[0].Next != t.unreadable {
+		task.Unfold = &s.Objects[0]
+	} else if task.Fold = s.Foldable(dir); task.Fold == nil && !(t.uploads(cfg) && t.nextSegment(ctx, task)) {
+		return
+	}
+	r.nextLookup++
+	task.ReplyTo, task.MetaIndex = message.ReplyTo{PID: ctx.Self(), Token: r.nextLookup}, uint64(seen)
+	t.task = task
+	ctx.Send(r.o.Node.Tiered.Uploader, task)
+}
+
+// nextSegment fills in the range to upload, if there is one. All its transactions must have ended, and their markers
+// be in segments, where the uploader finds the aborted ones.
+func (t *tierLeader) nextSegment(ctx actor.Context, task *message.TierTask) bool {
+	r, s := t.r, t.state()
+	need := max(s.End, int64(r.log.end.LogStart))
+	seg := r.log.segment(kafka.Offset(need))
+	if seg == nil || !seg.Sealed || seg.Base > need || r.outOfService(seg) || seg.NextOffset > int64(r.lastStable()) {
+		return false
+	}
+	open := openOf(r.log.flushed)
+	if first := open.First(); first >= 0 && first < seg.NextOffset {
+		r.release(ctx, &message.ReleaseLog{UpTo: r.pos.Index})
+		return false
+	}
+	task.From, task.To = max(s.End, seg.Base), seg.NextOffset
+	for _, a := range r.log.flushed.Aborted {
+		task.Aborted = append(task.Aborted,
+			segment.AbortedTxn{Producer: int64(a.Producer), First: int64(a.First), Last: int64(a.Last)})
+	}
+	return true
+}
+
+// done logs the result of a task.
+func (t *tierLeader) done(ctx actor.Context, m *message.TierTaskDone) {
+	task := t.task
+	if task == nil || task.Token != m.Token {
+		return
+	}
+	t.task = nil
+	var damage *wal.CorruptionError
+	switch {
+	case task.Dir.Generation != t.state().Generation:
+	case m.Err == nil:
+		t.propose(ctx, m.Change)
+		if task.Unfold != nil {
+			t.due = 0 // retention may have waited for it
+		}
+	case task.Unfold != nil && !objectstore.Retriable(m.Err):
+		t.unreadable = task.Unfold.Next
+	default:
+		t.failed = true
+		if errors.As(m.Err, &damage) && task.To > int64(t.r.log.end.LogStart) {
+			t.r.segmentDamaged(ctx, &message.SegmentDamaged{Group: t.r.o.Group, Damage: damage})
+		}
+	}
+}
+
+func (t *tierLeader) figures(cfg *config.Topic) tierFigures {
+	s := t.state()
+	f := tierFigures{bytes: s.Bytes()}
+	for _, seg := range t.r.log.segments[t.r.log.segmentAt(max(kafka.Offset(s.End), t.r.log.start)):] {
+		if seg.Sealed && t.uploads(cfg) {
+			f.lagBytes, f.lagSegments = f.lagBytes+seg.Bytes, f.lagSegments+1
+		}
+	}
+	return f
+}
+
+func (t *tierLeader) count(node *actors.Tiered, now tierFigures) {
+	node.LagBytes.Add(now.lagBytes - t.counted.lagBytes)
+	node.LagSegments.Add(now.lagSegments - t.counted.lagSegments)
+	node.Bytes.Add(now.bytes - t.counted.bytes)
+	t.counted = now
+}
+
+// retained returns what total retention looks at, and its size: the objects in the guise of segments, and then the
+// segments that are not uploaded. A page counts as open, so that retention waits until it is unfolded, unless it
+// cannot be.
+func (r *Replica) retained() ([]segment.SegmentInfo, int64) {
+	s, size := r.log.end.Tier.Value(), r.log.size()
+	if len(s.Objects) == 0 {
+		return r.log.segments, size
+	}
+	var all []segment.SegmentInfo
+	for _, o := range s.Objects {
+		whole := !o.IsPage() || r.o.Node.Tiered.Uploader == nil || r.tiering != nil && r.tiering.unreadable == o.Next
+		all = append(all,
+			segment.SegmentInfo{NextOffset: o.Next, Bytes: o.Bytes, MaxTimestamp: o.MaxTimestamp, Sealed: whole})
+	}
+	for _, seg := range r.log.segments {
+		if seg.Base < s.End { // its bytes must not count twice
+			size -= seg.Bytes
+			seg.Bytes = min(seg.Bytes, 1)
+		}
+		if seg.NextOffset > s.End {
+			all = append(all, seg)
+		}
+	}
+	return all, size + s.Bytes()
+}
+
+func (r *Replica) describeTier(ctx actor.Context, m *message.DescribeTier) {
+	m.Send(ctx, &message.TierDescribed{Answered: message.Answered{Token: m.Token}, State: r.log.tier(),
+		LogStart: int64(r.log.start)})
+}

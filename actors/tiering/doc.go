@@ -1,0 +1,17 @@
+// Package tiering has the actors that write and delete tiered data. They exist only on a node with an object store.
+// What to upload, and what to delete locally, is decided by each partition's leader (replica/tier.go).
+//
+//   - Uploader: does the leaders' tasks in the order of their arrival, at a pace that all of them share.
+//   - Sweeper: lists the store and deletes what nothing needs. No other actor deletes tiered objects.
+//
+// # Invariants
+//
+//  1. An object is stored before a command names it, and a local segment is deleted only after that command is
+//     committed.
+//  2. A key contains the hash of its content, so a deposed leader or a late request cannot change an object.
+//  3. An object is deleted only if committed state shows that it can never be named again. That stays true however
+//     stale the state is, so the sweeper needs no barrier and no clock that agrees with another.
+//  4. It is deleted only in a later sweep, after object.store.delete.delay.ms, if no restore point needs it and all
+//     points that were being taken when it was found have ended.
+//  5. Only the cluster's own prefix is listed, and a key of an unknown form is left alone.
+package tiering

@@ -1,0 +1,73 @@
+package tier
+
+import (
+	"encoding/base64"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"chronik/protocol/kafka"
+	"chronik/wal"
+	"chronik/wal/remote"
+)
+
+// Prefix begins the keys of all tiered objects.
+const Prefix = "segments/"
+
+// Dir is the directory of one generation of a partition: segments/TOPIC_ID/PARTITION-GROUP/GENERATION/. Groups are
+// numbered in order, so even stale metadata can tell a deleted topic from one that they do not know yet.
+type Dir struct {
+	Topic      kafka.TopicID
+	Partition  int32
+	Group      wal.GroupID
+	Generation uint32
+}
+
+func (d Dir) String() string {
+	return fmt.Sprintf("%s%s/%d-%d/%d/", Prefix, d.Topic, d.Partition, d.Group, d.Generation)
+}
+
+// Key is what the key of a tiered object says.
+type Key struct {
+	Dir
+	Base, Next int64
+	Hash       string
+	Level      int // 0 for batches, 1 for a page of those, 2 for a page of such pages, and so on
+}
+
+// KeyOf returns the key of an object.
+func (d Dir) KeyOf(o *remote.Object, level int) string {
+	return Key{d, o.Base, o.Next, o.Hash, level}.String()
+}
+
+func (k Key) String() string {
+	name := k.Dir.String() + (&remote.Object{Base: k.Base, Next: k.Next, Hash: k.Hash}).FileName()
+	if k.Level > 0 {
+		return name + ".index" + strconv.Itoa(k.Level)
+	}
+	return name
+}
+
+// ParseKey accepts exactly what Key.String returns.
+func ParseKey(text string) (k Key, ok bool) {
+	name, level, _ := strings.Cut(text, ".index")
+	parts := strings.Split(name, "/")
+	if len(parts) != 5 {
+		return k, false
+	}
+	partition, group, _ := strings.Cut(parts[2], "-")
+	file := strings.Split(parts[4], "-")
+	id, err := base64.RawURLEncoding.DecodeString(parts[1])
+	if err != nil || len(file) != 3 || strings.Trim(file[2], "0123456789abcdef") != "" {
+		return k, false
+	}
+	number := func(s string) int64 { // the final comparison finds what is no number
+		n, _ := strconv.ParseInt(s, 10, 64)
+		return n
+	}
+	k = Key{Base: number(file[0]), Next: number(file[1]), Hash: file[2], Level: int(number(level))}
+	k.Partition, k.Group = int32(number(partition)), wal.GroupID(number(group))
+	k.Generation = uint32(number(parts[3]))
+	copy(k.Topic[:], id)
+	return k, k.String() == text
+}
