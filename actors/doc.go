@@ -6,6 +6,7 @@
 //	        ├─ segment readers       several, a goroutine each
 //	        ├─ cleaner               a goroutine; compacts segments
 //	        ├─ scrubber              a goroutine; verifies segments
+//	        ├─ uploader, sweeper     with an object store; write and delete tiered data
 //	        ├─ metadata replica      the Raft group of __meta
 //	        ├─ partition replicas    one per partition that this node holds
 //	        ├─ group manager ── shards ── groups; and a lag monitor

@@ -14,4 +14,5 @@ func (b *Broker) startTiering(ctx actor.Context) {
 		return
 	}
 	n.Tiered.Uploader = ctx.Spawn(n.Runtime.Props(actors.KindGroup, tiering.NewUploader(n, b.st.segments.Reader())))
+	ctx.Spawn(n.Runtime.Props(actors.KindGroup, tiering.NewSweeper(n)))
 }

@@ -18,8 +18,8 @@ const servedRest = 30 * time.Second
 // clock. The remaining records may differ between replicas, but not the latest value of a key.
 type cleaning struct {
 	busy   bool
-	looked time.Time
-	served time.Time // when a peer last copied from here
+	looked time.Duration // by the monotonic clock
+	served time.Time     // when a peer last copied from here
 	ages   *ages
 }
 
@@ -27,10 +27,11 @@ type cleaning struct {
 // never compacted.
 func (r *Replica) sweepCleaning(ctx actor.Context) {
 	cfg := r.o.Node.Config()
-	if !r.cfg.Compact || !cfg.CleanerEnabled || r.cleaning.busy || r.copy != nil || r.closing || r.now.Sub(r.cleaning.looked) < cfg.CleanerBackoff {
+	if !r.cfg.Compact || !cfg.CleanerEnabled || r.cleaning.busy || r.copy != nil || r.closing ||
+		r.o.Node.Env.Clock.Monotonic()-r.cleaning.looked < cfg.CleanerBackoff {
 		return
 	}
-	r.cleaning.looked = r.now
+	r.cleaning.looked = r.o.Node.Env.Clock.Monotonic()
 	if len(r.log.remote()) > 0 { // a tombstone must not go while an object has what it deletes
 		return
 	}

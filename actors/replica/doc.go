@@ -67,6 +67,10 @@
 //  13. What is committed and not in segments counts in the node's backlog (actors.Backlog), which bounds it.
 //     What segments have stays in memory only while another replica may lack it (flush.go).
 //
+//  14. A segment of a tiered partition is deleted above the log start offset only together with storing a state
+//     that names committed objects for it (tier_state.go). Such a segment was uploaded when all of its
+//     transactions had ended.
+//
 // # Where to change what
 //
 //	append.go        checks and acknowledgements
@@ -78,6 +82,7 @@
 //	offsets.go       ListOffsets and leader epochs
 //	barrier.go       linearizable reads
 //	retention.go     rolling segments, retention
+//	tier*.go         uploads, local retention, and the objects in the state
 //	flush.go         moving committed entries to segments
 //	clean.go         compaction
 //	copy.go          catching up from a leader's segments

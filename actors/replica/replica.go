@@ -285,7 +285,7 @@ func (r *Replica) receive(ctx actor.Context) {
 
 func (r *Replica) started(ctx actor.Context) {
 	r.now = r.o.Node.Env.Clock.Now()
-	r.cleaning.looked = r.now
+	r.cleaning.looked = r.o.Node.Env.Clock.Monotonic()
 	r.lastSweep, r.lastExpiry = r.now, r.now
 	if r.copy != nil {
 		r.copy.since = r.now

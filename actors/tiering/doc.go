@@ -11,7 +11,7 @@
 //  2. A key contains the hash of its content, so a deposed leader or a late request cannot change an object.
 //  3. An object is deleted only if committed state shows that it can never be named again. That stays true however
 //     stale the state is, so the sweeper needs no barrier and no clock that agrees with another.
-//  4. It is deleted only in a later sweep, after object.store.delete.delay.ms, if no restore point needs it and all
-//     points that were being taken when it was found have ended.
+//  4. It is deleted only object.store.delete.delay.ms after it was found, and only if the restore points, read after
+//     it was found and while none was being taken, do not need it.
 //  5. Only the cluster's own prefix is listed, and a key of an unknown form is left alone.
 package tiering

@@ -97,13 +97,23 @@ var proofs = map[string]proof{
 			t.Errorf("a topic came from nothing: %v", err)
 		}
 	}},
-	"delete.topic.enable":                     {elsewhere: "cmd/e2e.TestKafkaServerProperties"},
-	"auto.leader.rebalance.enable":            {elsewhere: "cmd/e2e.TestLeadersStay"},
-	"leader.imbalance.check.interval.seconds": {elsewhere: "cmd/e2e.TestLeadersGoBack"},
-	"follower.replication.throttled.rate":     {elsewhere: "cmd/e2e.TestThrottle"},
-	"follower.replication.throttled.replicas": {elsewhere: "cmd/e2e.TestThrottle"},
-	"leader.replication.throttled.rate":       {elsewhere: "cmd/e2e.TestThrottle"},
-	"leader.replication.throttled.replicas":   {elsewhere: "cmd/e2e.TestThrottle"},
+	"delete.topic.enable":                          {elsewhere: "cmd/e2e.TestKafkaServerProperties"},
+	"auto.leader.rebalance.enable":                 {elsewhere: "cmd/e2e.TestLeadersStay"},
+	"leader.imbalance.check.interval.seconds":      {elsewhere: "cmd/e2e.TestLeadersGoBack"},
+	"follower.replication.throttled.rate":          {elsewhere: "cmd/e2e.TestThrottle"},
+	"follower.replication.throttled.replicas":      {elsewhere: "cmd/e2e.TestThrottle"},
+	"leader.replication.throttled.rate":            {elsewhere: "cmd/e2e.TestThrottle"},
+	"leader.replication.throttled.replicas":        {elsewhere: "cmd/e2e.TestThrottle"},
+	"remote.storage.enable":                        {elsewhere: "actors/replica.TestTierUploadsAndDeletesLocally"},
+	"local.retention.bytes":                        {elsewhere: "actors/replica.TestTierUploadsAndDeletesLocally"},
+	"local.retention.ms":                           {elsewhere: "actors/replica.TestTierRetentionByTime"},
+	"remote.log.copy.disable":                      {elsewhere: "actors/replica.TestTierOffAndOn"},
+	"remote.log.delete.on.disable":                 {elsewhere: "actors/replica.TestTierOffAndOn"},
+	"remote.log.storage.system.enable":             {elsewhere: "protocol/config.TestValidateTiering"},
+	"remote.log.manager.copy.max.bytes.per.second": {elsewhere: "actors/replica.TestTierCopyRate"},
+	"remote.log.manager.task.interval.ms":          {elsewhere: "actors/replica.TestTierOutage"},
+	"object.store.sweep.interval.ms":               {elsewhere: "cmd/e2e.TestTieredStorage"},
+	"object.store.delete.delay.ms":                 {elsewhere: "actors/tiering.TestSweepWaitsForTheDelay"},
 	"num.partitions": {run: func(t *testing.T) {
 		cl := standalone(t, "num.partitions=7")
 		if err := put(t, cl, "seven", 1); err != nil {

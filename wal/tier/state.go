@@ -148,17 +148,6 @@ func (s *State) Expired(k Key, logStart int64) bool {
 	return k.Generation < s.Value().Generation || k.Next <= logStart
 }
 
-// Covers reports whether the state may need an object, without reading pages.
-func (s *State) Covers(k Key) bool {
-	rows := s.Value().Objects
-	for i := remote.Find(rows, k.Base); i < len(rows) && rows[i].Base < k.Next; i++ {
-		if row, ok := ParseKey(rows[i].Key); ok && row.Dir == k.Dir && row.Base <= k.Base && k.Next <= row.Next {
-			return true
-		}
-	}
-	return false
-}
-
 // Loader returns the content of a page.
 type Loader func(page remote.Object) ([]remote.Object, error)
 

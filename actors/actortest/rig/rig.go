@@ -16,6 +16,7 @@ import (
 	"chronik/actors/remoteio"
 	"chronik/actors/replica"
 	"chronik/actors/segmentio"
+	"chronik/actors/tiering"
 	"chronik/actors/walwriter"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -54,7 +55,7 @@ type Options struct {
 	Silent bool
 	// OldNodes registers the nodes as those of an older release, so that the cluster starts at feature level 1.
 	OldNodes bool
-	// ObjectStore gives the nodes the prefix actortest.ObjectStoreURL in Rig.Objects.
+	// ObjectStore gives the nodes the prefix actortest.ObjectStoreURL in Rig.Objects, and an uploader.
 	ObjectStore bool
 }
 
@@ -65,6 +66,7 @@ const Group wal.GroupID = 2
 type Rig struct {
 	*actortest.Cluster
 	Invariants *actortest.Invariants
+	configured wal.Index // how often Configure was called
 	Machines   []*Machine
 	// Drop, if set, decides for every message between nodes whether it is lost.
 	Drop func(from, to int, m any) bool
@@ -181,6 +183,7 @@ func (m *Machine) boot(e *env.Env, rt *actors.Runtime) error {
 		return err
 	}
 	cfg := *config.Default()
+	cfg.Tiering.Store, cfg.Tiering.Enabled = o.ObjectStore, o.ObjectStore
 	if o.Broker != nil {
 		o.Broker(&cfg)
 	}
@@ -199,6 +202,9 @@ func (m *Machine) boot(e *env.Env, rt *actors.Runtime) error {
 	}
 	node.Cleaner = spawn(actors.KindCleaner, segmentio.NewCleaner(node, segments.Reader()))
 	spawn(actors.KindCleaner, segmentio.NewScrubber(node, segments.Reader()))
+	if e.Objects != nil {
+		node.Tiered.Uploader = spawn(actors.KindGroup, tiering.NewUploader(node, segments.Reader()))
+	}
 	m.links = map[wal.ReplicaID]*actor.PID{}
 	for _, peer := range m.rig.Machines {
 		if peer != m {
@@ -235,6 +241,9 @@ func (m *Machine) bootGroups(spawn func(actors.Kind, func() actor.Actor) *actor.
 		im.Nodes[n.ID] = n
 	}
 	node.View.Publish(&im)
+	if o.ObjectStore && !o.Metadata {
+		m.publishTopic()
+	}
 	if o.Metadata {
 		snapshot, err := metadata.Load(m.Disk, DataDir)
 		if err != nil {

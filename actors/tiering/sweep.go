@@ -1,0 +1,195 @@
+package tiering
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/env"
+	"chronik/actors/objectstore"
+	"chronik/actors/restorepoint"
+	"chronik/wal"
+	"chronik/wal/remote"
+	"chronik/wal/tier"
+)
+
+// maxUnused is how many unused objects a node keeps track of, at about 200 bytes each. Later sweeps find the rest.
+const maxUnused = 100_000
+
+// evidence is the committed state by which a sweep judges objects. It may be arbitrarily old.
+type evidence struct {
+	image      *cluster.Image
+	partitions map[wal.GroupID]partition // those with a replica on this node
+	leadsMeta  bool
+}
+
+type partition struct {
+	state    *tier.State
+	logStart int64
+	leads    bool
+}
+
+// unused is an object that can never be named again. All nodes that can tell keep track of it, so that a change of
+// leaders does not restart the delay, but only one deletes it.
+type unused struct {
+	key   string
+	size  int64
+	since time.Duration // by the monotonic clock
+	ours  bool
+}
+
+// sweep is the blocking part of the sweeper. It belongs to one job at a time.
+type sweep struct {
+	objects *objectstore.Client
+	clock   env.Clock
+	needs   pins
+	known   bool // needs is up to date as of the last sweep
+	pinned  bool // the last listing has passed over objects that restore points need
+	unused  []unused
+	deleted int // since the actor last looked
+}
+
+// pins is restorepoint.Needs.
+type pins interface {
+	Read(context.Context, objectstore.Store) error
+	Has(key string) bool
+	Sweep(context.Context, objectstore.Store) (int, error)
+}
+
+func newSweep(objects *objectstore.Client, clock env.Clock) *sweep {
+	return &sweep{objects: objects, clock: clock, needs: &restorepoint.Needs{}}
+}
+
+// list finds the unused objects.
+func (s *sweep) list(ctx context.Context, e *evidence) error {
+	since := make(map[string]time.Duration, len(s.unused))
+	for _, u := range s.unused {
+		since[u.key] = u.since
+	}
+	var found []unused
+	now := s.clock.Monotonic()
+	s.pinned = false
+	add := func(o objectstore.Object, ours bool) {
+		first, seen := since[o.Key]
+		if !seen {
+			first = now
+		}
+		if s.known && s.needs.Has(o.Key) {
+			s.pinned = true
+		} else if len(found) < maxUnused {
+			found = append(found, unused{o.Key, o.Size, first, ours})
+		}
+	}
+	var run overlapping
+	endRun := func() {
+		if p := e.partitions[run.dir.Group]; len(run.objects) > 1 {
+			for _, o := range run.objects {
+				if s.displaced(ctx, p.state, o.Key) {
+					add(o, p.leads)
+				}
+			}
+		}
+		run = overlapping{}
+	}
+	err := objectstore.Walk(ctx, s.objects, tier.Prefix, func(o objectstore.Object) error {
+		k, ok := tier.ParseKey(o.Key)
+		p, held := e.partition(k)
+		switch {
+		case !ok:
+		case e.image.ByID[k.Topic] == nil && k.Group < e.image.NextGroup:
+			add(o, e.leadsMeta)
+		case !held:
+		case p.state.Expired(k, p.logStart):
+			add(o, p.leads)
+		case k.Level == 0:
+			if k.Dir != run.dir || k.Base >= run.next {
+				endRun()
+			}
+			run = overlapping{k.Dir, max(run.next, k.Next), append(run.objects, o)}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	endRun()
+	s.unused = found
+	return nil
+}
+
+func (e *evidence) partition(k tier.Key) (partition, bool) {
+	p, held := e.partitions[k.Group]
+	ref, exists := e.image.ByGroup[k.Group]
+	return p, held && exists && ref.Topic.ID == k.Topic
+}
+
+// overlapping is a run of listed objects with offsets in common. Replicas nearly always produce the same key for a
+// segment, so a run of several is rare, and only then are pages read.
+type overlapping struct {
+	dir     tier.Dir
+	next    int64
+	objects []objectstore.Object
+}
+
+var errFound = errors.New("found")
+
+// displaced reports whether the state has another object of the same directory where this one begins.
+func (s *sweep) displaced(ctx context.Context, state *tier.State, key string) (displaced bool) {
+	k, _ := tier.ParseKey(key)
+	load := func(page remote.Object) ([]remote.Object, error) { return LoadPage(ctx, s.objects, page) }
+	_ = state.Walk(k.Base, load, func(o remote.Object) error { // if a page cannot be read, the object stays
+		if o.IsPage() {
+			return nil
+		}
+		named, ok := tier.ParseKey(o.Key)
+		displaced = ok && o.Store == "" && named.Dir == k.Dir && o.Base <= k.Base && o.Key != key
+		return errFound
+	})
+	return displaced
+}
+
+// remove deletes the objects that have been unused for long enough, unless a restore point needs them. The points are
+// read after the objects were found, so one that begins later cannot name them.
+func (s *sweep) remove(ctx context.Context, delay time.Duration) (err error) {
+	if len(s.unused) == 0 && !s.pinned {
+		return nil
+	}
+	now := s.clock.Monotonic()
+	err = s.needs.Read(ctx, s.objects)
+	if s.known = err == nil; err != nil {
+		return err
+	}
+	left := s.unused[:0]
+	for _, u := range s.unused {
+		if s.needs.Has(u.key) {
+			continue
+		}
+		if err == nil && u.ours && now-u.since >= delay {
+			if err = s.objects.Delete(ctx, u.key); err == nil {
+				s.deleted++
+				continue
+			}
+		}
+		left = append(left, u)
+	}
+	s.unused = left
+	return err
+}
+
+// removeBackups deletes what only deleted or abandoned restore points have needed.
+func (s *sweep) removeBackups(ctx context.Context) error {
+	n, err := s.needs.Sweep(ctx, s.objects)
+	s.deleted, s.known = s.deleted+n, s.known && err == nil
+	return err
+}
+
+// lag returns the number and size of the objects that this node is to delete.
+func (s *sweep) lag() (objects, bytes int64) {
+	for _, u := range s.unused {
+		if u.ours {
+			objects, bytes = objects+1, bytes+u.size
+		}
+	}
+	return objects, bytes
+}

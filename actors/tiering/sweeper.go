@@ -1,0 +1,150 @@
+package tiering
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/message"
+	"chronik/actors/objectstore"
+	"chronik/actors/restorepoint"
+	"chronik/wal"
+)
+
+const (
+	// answerTime is how long replicas have to describe their objects. The others are left to the next sweep.
+	answerTime = 500 * time.Millisecond
+	// checkEvery is after how long a changed interval is noticed, and deletions that a restore point has held up are
+	// tried again.
+	checkEvery = 15 * time.Second
+)
+
+// Sweeper is the actor that deletes unused objects. Each node deletes those of the partitions that it leads, and the
+// leader of the metadata those of deleted topics and restore points.
+type Sweeper struct {
+	node     *actors.Node
+	sweep    *sweep
+	evidence *evidence     // being gathered
+	began    time.Duration // of the last listing
+	heldUp   bool          // by a restore point that was being taken
+
+	lagObjects, lagBytes      *metrics.Gauge
+	deleted, sweeps, failures *metrics.Counter
+}
+
+// The sweeper's messages to itself; one is under way at a time.
+type (
+	check    struct{}
+	gathered struct{}
+	swept    struct{ err error }
+)
+
+// NewSweeper returns the producer of the sweeper.
+func NewSweeper(node *actors.Node) func() actor.Actor {
+	m := node.Metrics
+	s := &Sweeper{node: node, sweep: newSweep(node.Env.Objects, node.Env.Clock),
+		lagObjects: m.GetOrCreateGauge("chronik_tier_delete_lag_objects", nil),
+		lagBytes:   m.GetOrCreateGauge("chronik_tier_delete_lag_bytes", nil),
+		deleted:    m.GetOrCreateCounter("chronik_tier_deleted_objects_total"),
+		sweeps:     m.GetOrCreateCounter("chronik_tier_sweeps_total"),
+		failures:   m.GetOrCreateCounter("chronik_tier_sweep_errors_total")}
+	return func() actor.Actor { return s }
+}
+
+// Receive implements actor.Actor.
+func (s *Sweeper) Receive(ctx actor.Context) {
+	switch m := ctx.Message().(type) {
+	case *actor.Started:
+		s.began = s.node.Env.Clock.Monotonic()
+		s.wait(ctx)
+	case *check:
+		s.check(ctx)
+	case *message.TierDescribed:
+		if g := wal.GroupID(m.Token); s.evidence != nil {
+			s.evidence.partitions[g] = partition{m.State, m.LogStart, s.leads(g)}
+		}
+	case *gathered:
+		s.run(ctx, s.evidence)
+		s.evidence = nil
+	case *swept:
+		s.record(m.err)
+		s.wait(ctx)
+	}
+}
+
+func (s *Sweeper) leads(g wal.GroupID) bool {
+	return s.node.View.Leader(g).Leader == s.node.View.NodeID
+}
+
+func (s *Sweeper) after(ctx actor.Context, d time.Duration, m any) {
+	root, self := s.node.Runtime.System.Root, ctx.Self()
+	s.node.Env.Clock.After(d, func() { root.Send(self, m) })
+}
+
+func (s *Sweeper) wait(ctx actor.Context) {
+	s.after(ctx, min(checkEvery, s.node.Config().Tiering.Sweep), &check{})
+}
+
+func (s *Sweeper) check(ctx actor.Context) {
+	switch now := s.node.Env.Clock.Monotonic(); {
+	case now-s.began >= s.node.Config().Tiering.Sweep && s.node.Env.Objects.Owned():
+		s.began = now
+		s.gather(ctx)
+	case s.heldUp:
+		s.run(ctx, nil)
+	default:
+		s.wait(ctx)
+	}
+}
+
+// gather asks all replicas of topics that may ever have been tiered.
+func (s *Sweeper) gather(ctx actor.Context) {
+	im := s.node.View.Image()
+	s.evidence = &evidence{image: im, partitions: map[wal.GroupID]partition{}, leadsMeta: s.leads(wal.MetaGroup)}
+	for _, g := range slices.Sorted(maps.Keys(im.ByGroup)) {
+		if pid := s.node.View.Replica(g); pid != nil && !im.ByGroup[g].Topic.Internal {
+			ctx.Send(pid, &message.DescribeTier{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(g)}})
+		}
+	}
+	s.after(ctx, answerTime, &gathered{})
+}
+
+// run starts a job. Without evidence it only deletes what the last listing has found.
+func (s *Sweeper) run(ctx actor.Context, e *evidence) {
+	root, self, sweep := s.node.Runtime.System.Root, ctx.Self(), s.sweep
+	delay, leadsMeta := s.node.Config().Tiering.DeleteDelay, s.leads(wal.MetaGroup)
+	s.node.Env.Objects.Go(objectstore.Control, func(ctx context.Context) {
+		var err error
+		if e != nil {
+			err = sweep.list(ctx, e)
+		}
+		if err == nil {
+			err = sweep.remove(ctx, delay)
+		}
+		if err == nil && leadsMeta {
+			err = sweep.removeBackups(ctx)
+		}
+		root.Send(self, &swept{err})
+	})
+}
+
+func (s *Sweeper) record(err error) {
+	objects, bytes := s.sweep.lag()
+	s.lagObjects.Set(float64(objects))
+	s.lagBytes.Set(float64(bytes))
+	s.deleted.Add(s.sweep.deleted)
+	s.sweep.deleted, s.heldUp = 0, errors.Is(err, restorepoint.ErrUnderWay)
+	switch {
+	case err == nil:
+		s.sweeps.Inc()
+	case !s.heldUp && !errors.Is(err, context.Canceled):
+		s.failures.Inc()
+		s.node.Env.Log.Warn("cannot delete unused objects; will retry", "error", err)
+	}
+}
