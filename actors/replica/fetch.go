@@ -86,13 +86,17 @@ func (r *Replica) plan(m *message.Fetch) (reply *message.FetchReply, wait bool) 
 	if m.MaxBytes <= 0 && !m.MinOne {
 		return reply, false
 	}
-	from := r.log.skipHole(m.Offset)
+	from := m.Offset
+	if from < r.remoteEnd() {
+		from = r.skipRemoteHole(from)
+	}
+	from = r.log.skipHole(from)
 	if from >= limit {
 		return r.nothingYet(m, reply)
 	}
 	if from < r.log.memoryStart() {
-		if r.outOfService(r.log.segment(from)) {
-			reply.Reason = kerror.KafkaStorageError
+		if from < r.remoteEnd() || r.outOfService(r.log.segment(from)) {
+			r.planRemote(m, reply, from, limit)
 			return reply, false
 		}
 		reply.Cold = r.cold(m, from, limit)

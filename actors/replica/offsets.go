@@ -25,10 +25,12 @@ const (
 	askEarliestPending = -6
 )
 
-// lookup is a ListOffsets that waits for the segment reader.
+// lookup is a ListOffsets that waits for the segment reader or the remote reader.
 type lookup struct {
-	m  *message.ListOffsets
-	to int64 // end of the offsets that are being searched; the segment may grow or be joined with the next one meanwhile
+	m      *message.ListOffsets
+	remote bool
+	from   int64
+	to     int64 // end of the offsets that are being searched; the segment may grow or be joined with the next one meanwhile
 }
 
 // listOffsets answers from what this replica knows, as Apache Kafka does. It does not ask a majority, since
@@ -41,11 +43,10 @@ func (r *Replica) listOffsets(ctx actor.Context, m *message.ListOffsets) {
 		out.Reason = kerror.NotLeaderOrFollower
 	case r.checkEpoch(m.LeaderEpoch) != kerror.None:
 		out.Reason = r.checkEpoch(m.LeaderEpoch)
-	case m.Timestamp == askEarliest, m.Timestamp == askEarliestLocal:
-		out.Offset = r.log.start
-		if out.LeaderEpoch = r.log.end.epochAt(r.log.start); r.log.start == r.log.end.NextOffset {
-			out.LeaderEpoch = r.epoch() // the first record will have this epoch
-		}
+	case m.Timestamp == askEarliest:
+		out.Offset, out.LeaderEpoch = r.withEpoch(r.log.start)
+	case m.Timestamp == askEarliestLocal:
+		out.Offset, out.LeaderEpoch = r.withEpoch(r.remoteEnd())
 	case !r.confirmed:
 		out.Reason = kerror.OffsetNotAvailable // KIP-207: the new leader does not know the high watermark yet
 	case m.Timestamp == askLatest:
@@ -53,7 +54,8 @@ func (r *Replica) listOffsets(ctx actor.Context, m *message.ListOffsets) {
 		if m.ReadCommitted {
 			out.Offset = r.lastStable()
 		}
-	case m.Timestamp == askLatestTiered, m.Timestamp == askEarliestPending: // nothing is tiered, nor will be
+	case m.Timestamp == askLatestTiered, m.Timestamp == askEarliestPending:
+		out.Offset, out.LeaderEpoch = r.tieredOffset(m.Timestamp)
 	default:
 		r.byTimestamp(ctx, m, 0)
 		return
@@ -61,7 +63,31 @@ func (r *Replica) listOffsets(ctx actor.Context, m *message.ListOffsets) {
 	m.Send(ctx, out)
 }
 
-// byTimestamp searches segments (through the segment reader), then memory. from is the first offset that is
+// withEpoch adds the leader epoch of the record at an offset.
+func (r *Replica) withEpoch(o kafka.Offset) (kafka.Offset, kafka.LeaderEpoch) {
+	if o == r.log.end.NextOffset {
+		return o, r.epoch() // the next record will have this epoch
+	}
+	return o, r.log.end.epochAt(o)
+}
+
+func (r *Replica) newLookup(ctx actor.Context, l lookup) message.ReplyTo {
+	r.nextLookup++
+	if r.lookups == nil {
+		r.lookups = map[uint64]lookup{}
+	}
+	r.lookups[r.nextLookup] = l
+	return message.ReplyTo{PID: ctx.Self(), Token: r.nextLookup}
+}
+
+func (r *Replica) failLookup(ctx actor.Context, token uint64, code kerror.Code) {
+	m := r.lookups[token].m
+	delete(r.lookups, token)
+	m.Send(ctx, &message.ListOffsetsReply{Answered: message.Answered{Token: m.Token}, Reason: code,
+		Offset: kafka.NoOffset, Timestamp: kafka.NoTimestamp})
+}
+
+// byTimestamp searches objects and segments (through their readers), then memory. from is the first offset that is
 // still to be searched.
 func (r *Replica) byTimestamp(ctx actor.Context, m *message.ListOffsets, from int64) {
 	want := m.Timestamp
@@ -71,19 +97,18 @@ func (r *Replica) byTimestamp(ctx actor.Context, m *message.ListOffsets, from in
 			return
 		}
 	}
-	begin := max(from, int64(r.log.start))
+	begin, asked := r.searchRemote(ctx, m, max(from, int64(r.log.start)), want)
+	if asked {
+		return
+	}
 	for i := range r.log.segments {
 		s := &r.log.segments[i]
 		if s.NextOffset <= begin || s.MaxTimestamp < want {
 			continue
 		}
 		// If the log starts within this segment, its largest timestamp may be that of a deleted record.
-		r.nextLookup++
-		if r.lookups == nil {
-			r.lookups = map[uint64]lookup{}
-		}
-		r.lookups[r.nextLookup] = lookup{m, s.NextOffset}
-		ctx.Send(r.o.Node.SegmentReader, &message.FindTimestamp{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: r.nextLookup}, Timestamp: want,
+		to := r.newLookup(ctx, lookup{m: m, from: max(s.Base, begin), to: s.NextOffset})
+		ctx.Send(r.o.Node.SegmentReader, &message.FindTimestamp{ReplyTo: to, Timestamp: want,
 			Largest: m.Timestamp == askMaxTimestamp && s.Base < begin,
 			Range:   segment.ColdRange{Group: r.o.Group, Base: s.Base, Generation: s.Generation, Rows: s.Rows, From: max(s.Base, begin), To: min(s.NextOffset, int64(r.log.high))}})
 		return
@@ -118,10 +143,14 @@ func (r *Replica) timestampFound(ctx actor.Context, m *message.TimestampFound) {
 	if !ok {
 		return
 	}
+	if m.Err != nil {
+		r.failLookup(ctx, m.Token, kerror.KafkaStorageError)
+		return
+	}
 	delete(r.lookups, m.Token)
 	switch {
-	case m.Err != nil:
-		l.m.Send(ctx, &message.ListOffsetsReply{Answered: message.Answered{Token: l.m.Token}, Reason: kerror.KafkaStorageError, Offset: kafka.NoOffset, Timestamp: kafka.NoTimestamp})
+	case m.Offset < 0 && !l.remote && len(r.remoteOnly(l.from)) > 0: // the segment may have been deleted meanwhile
+		r.byTimestamp(ctx, l.m, l.from)
 	case m.Offset >= 0 && (l.m.Timestamp != askMaxTimestamp || m.Timestamp >= int64(r.maxTimestamp(l.to))):
 		r.answerOffset(ctx, l.m, kafka.Offset(m.Offset), kafka.Timestamp(m.Timestamp))
 	default:
@@ -132,8 +161,7 @@ func (r *Replica) timestampFound(ctx actor.Context, m *message.TimestampFound) {
 // failLookups refuses everything that waits for the segment reader, since this replica ends.
 func (r *Replica) failLookups(ctx actor.Context) {
 	for _, token := range slices.Sorted(maps.Keys(r.lookups)) {
-		m := r.lookups[token].m
-		m.Send(ctx, &message.ListOffsetsReply{Answered: message.Answered{Token: m.Token}, Reason: kerror.NotLeaderOrFollower, Offset: kafka.NoOffset, Timestamp: kafka.NoTimestamp})
+		r.failLookup(ctx, token, kerror.NotLeaderOrFollower)
 	}
 	r.lookups = nil
 }
@@ -143,6 +171,9 @@ func (r *Replica) failLookups(ctx actor.Context) {
 // count as well.
 func (r *Replica) maxTimestamp(from int64) kafka.Timestamp {
 	m := kafka.NoTimestamp
+	for _, o := range r.remoteOnly(max(from, int64(r.log.start))) {
+		m = max(m, kafka.Timestamp(o.MaxTimestamp))
+	}
 	for i := range r.log.segments {
 		if s := &r.log.segments[i]; s.NextOffset > max(from, int64(r.log.start)) {
 			m = max(m, kafka.Timestamp(s.MaxTimestamp))
