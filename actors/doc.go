@@ -17,6 +17,7 @@
 //	        ├─ auth workers          with TLS or SASL; a goroutine each; verify logins, reload certificates
 //	        ├─ audit                 a goroutine; the audit log and recent denials
 //	        ├─ peer links            one per other node
+//	        ├─ store owner           only with --object-store; checks whose the prefix is
 //	        ├─ fault keeper          only with --enable-fault-injection
 //	        └─ connections           one per client
 //	inspector                        a goroutine; answers the web console (cmd/chronik-server/console)

@@ -18,6 +18,9 @@ func (c *Call) attachHealth(req *kmsg.DescribeLogDirsRequest, resp *kmsg.Describ
 	}
 	im, r := c.Image(), c.Client.Node.Health.Report(c.Monotonic())
 	r.NodeID, r.ClusterID = int32(c.View().NodeID), im.ClusterID
+	if s := im.ObjectStore; s != nil {
+		r.ObjectStore.ClusterURL = s.URL
+	}
 	secured := im.Security != nil && im.Security.Closed
 	for i := range r.Ports { // the port for peers
 		if secured {

@@ -20,6 +20,7 @@ import (
 	"chronik/actors/remoteio"
 	"chronik/actors/segmentio"
 	"chronik/actors/share"
+	"chronik/actors/storeowner"
 	"chronik/actors/telemetry"
 	"chronik/actors/transaction"
 	"chronik/actors/walwriter"
@@ -96,6 +97,8 @@ type Broker struct {
 	shutdownTicks               int
 	replicasToStop              int
 	faults                      *actor.PID // the fault keeper; nil without --enable-fault-injection
+
+	loggedMissingStore bool
 }
 
 type ticked struct{}
@@ -126,6 +129,7 @@ func (b *Broker) Receive(ctx actor.Context) {
 		b.reconfigure(ctx)
 		b.auth.SetCurrent(b.node.View.Image())
 		b.logPendingUpgrade()
+		b.logMissingObjectStore()
 		b.metaLast = min(b.metaLast, b.node.View.Image().Index) // entries after that were never committed
 		b.openUp(ctx)
 		b.reconcile(ctx)
@@ -187,6 +191,7 @@ func (b *Broker) started(ctx actor.Context) {
 		b.faults = ctx.Spawn(p(actors.KindBroker, b.o.Faults.Keeper(n)))
 	}
 	b.auth.Start(ctx, n)
+	storeowner.Start(ctx, n)
 	b.startPeers(ctx)
 	if b.st.snapshot != nil {
 		b.startMetadata(ctx)

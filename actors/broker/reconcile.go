@@ -31,6 +31,7 @@ func (b *Broker) published(ctx actor.Context, m *message.ImagePublished) {
 		ctx.Send(b.node.View.Groups, &message.TopicsDeleted{IDs: m.Deleted})
 	}
 	b.auth.Revoke(b.node.View.Image())
+	b.logMissingObjectStore()
 	b.reconfigure(ctx)
 	b.meetNodes(ctx)
 	b.reconcile(ctx)

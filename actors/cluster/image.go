@@ -42,6 +42,8 @@ type Image struct {
 	RecoveredBelow wal.ReplicaID
 	// Origin is nil unless the cluster was formed from a restore point.
 	Origin *Origin
+	// ObjectStore is nil until a node with --object-store has claimed a prefix.
+	ObjectStore *ObjectStore
 }
 
 // PartitionRef is a partition and its topic.

@@ -20,6 +20,7 @@ type Report struct {
 	DescriptorLimit int           `json:"descriptor_limit"`
 	Ports           []Port        `json:"ports"`
 	Certificates    []Certificate `json:"certificates"`
+	ObjectStore     ObjectStore   `json:"object_store,omitzero"`
 }
 
 // Port is a listener for clients, or the port for peers.
@@ -51,6 +52,9 @@ type Process struct {
 
 // Gauges are the parts of a Report that other goroutines provide. Each has one writer. The zero value is ready.
 type Gauges struct {
+	// ObjectStore is nil without --object-store.
+	ObjectStore atomic.Pointer[ObjectStore]
+
 	Process   atomic.Pointer[Process]
 	untilFull atomic.Int64
 	lookedAt  atomic.Int64 // when untilFull was estimated, on the monotonic clock
@@ -93,6 +97,9 @@ func (g *Gauges) Report(now time.Duration) Report {
 	r := Report{Sync: time.Duration(g.sync.Load())}
 	if now-time.Duration(g.lookedAt.Load()) <= trendTime {
 		r.UntilFull = time.Duration(g.untilFull.Load())
+	}
+	if s := g.ObjectStore.Load(); s != nil {
+		r.ObjectStore = *s
 	}
 	if p := g.Process.Load(); p != nil {
 		if r.DescriptorLimit = p.DescriptorLimit; p.Peer != nil {

@@ -77,6 +77,8 @@ func apply(d *cluster.Image, r *record) {
 		applyAccess(d, r.Access)
 	case r.Security != nil:
 		d.Security = r.Security
+	case r.ObjectStore != nil:
+		d.ObjectStore = r.ObjectStore
 	case r.Users != nil:
 		applyUsers(d, r.Users)
 	case r.Producers != nil:

@@ -90,6 +90,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out, err = d.decideAccess(kind, body)
 	case message.CmdEnableSecurity, message.CmdClosePlaintext:
 		out, err = d.decideSecurity(kind, body)
+	case message.CmdSetObjectStore:
+		out, err = d.setObjectStore(body)
 	case message.CmdAlterUsers:
 		out, err = d.decideUsers(body)
 	case message.CmdRestored:

@@ -31,6 +31,8 @@ type record struct {
 	Users      usersRecord       `json:"Users,omitempty"`
 	Security   *cluster.Security `json:"Security,omitempty"`
 	Access     *accessRecord     `json:"Access,omitempty"`
+
+	ObjectStore *cluster.ObjectStore `json:"ObjectStore,omitempty"`
 }
 
 type nodeRecord = cluster.Node

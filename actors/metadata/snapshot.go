@@ -49,6 +49,8 @@ type snapshot struct {
 	RecoveredBelow wal.ReplicaID `json:"RecoveredBelow,omitempty"`
 
 	Origin *cluster.Origin `json:"Origin,omitempty"`
+
+	ObjectStore *cluster.ObjectStore `json:"ObjectStore,omitempty"`
 }
 
 // conf returns the configuration of __meta at the snapshot.
@@ -67,6 +69,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 	s.Access, s.Users = accessOf(im), im.Users.All()
 	s.RecoveredBelow, s.Origin = im.RecoveredBelow, im.Origin
 	s.Security = im.Security
+	s.ObjectStore = im.ObjectStore
 	for _, n := range im.Nodes {
 		s.Nodes = append(s.Nodes, n)
 	}
@@ -129,6 +132,7 @@ func (s *snapshot) image() *cluster.Image {
 	im.LevelsEpoch, im.RecoveredBelow = s.LevelsEpoch, s.RecoveredBelow
 	applyAccess(im, s.Access)
 	applyUsers(im, s.Users)
+	im.ObjectStore = s.ObjectStore
 	im.Security, im.Origin = s.Security, s.Origin
 	im.NextGroup, im.NextReplica, im.NextProducer = s.NextGroup, s.NextReplica, s.NextProducer
 	im.MetaVoters, im.Retired = votersOf(s.conf()), s.Retired

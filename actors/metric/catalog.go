@@ -185,6 +185,14 @@ var catalog = []section{
 		{"chronik_replicas_waiting_for_memory", Gauge, "",
 			"Replicas that are not started because the node is at its partition limit."},
 	}},
+	{"Object store", []family{
+		{"chronik_object_store_up", Gauge, "", "1 if the node can use its object store, otherwise 0."},
+		{"chronik_object_store_requests_total", Counter, "operation",
+			"Requests to object stores. The retries and parts of one request are not counted."},
+		{"chronik_object_store_errors_total", Counter, "operation",
+			"Requests that failed after their retries. A missing object is not an error."},
+		{"chronik_object_store_bytes_total", Counter, "operation", "Bytes uploaded (put) and downloaded (get)."},
+	}},
 	{"Series of kafka_exporter", []family{
 		{"kafka_brokers", Gauge, "", "Nodes that the metadata leader can reach."},
 		{"kafka_broker_info", Gauge, "id, address", "Always 1, for each reachable node."},

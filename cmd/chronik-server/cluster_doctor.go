@@ -18,7 +18,8 @@ import (
 const doctorUsage = `chronik-server cluster doctor [OPTIONS]
 
 Checks nodes, advertised addresses, fsync time, disk space, descriptor limits, redundancy, the spread of leaders,
-transactions, rebalancing groups, open ports and certificates, and says what to do. Run it where clients run.
+transactions, rebalancing groups, open ports, certificates and the object store, and says what to do. Run it where
+clients run.
 
 Options
   --skip CHECK[,…]                  leave checks out of the report and the exit code, for example security

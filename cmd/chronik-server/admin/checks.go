@@ -35,7 +35,7 @@ var checks = []struct {
 	{"nodes", checkNodes}, {"addresses", checkAddresses}, {"fsync", checkSync}, {"disk", checkDisks},
 	{"descriptors", checkDescriptors}, {"redundancy", checkRedundancy}, {"leaders", checkLeaders},
 	{"transactions", checkTransactions}, {"groups", checkGroups}, {"security", checkSecurity},
-	{"certificates", checkCertificates},
+	{"certificates", checkCertificates}, {"object-store", checkObjectStore},
 }
 
 // examination is one run of a check.

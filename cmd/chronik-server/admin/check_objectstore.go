@@ -1,0 +1,40 @@
+package admin
+
+import (
+	"cmp"
+
+	"chronik/actors/health"
+)
+
+// checkObjectStore reports nodes that cannot use their store, have none, or have another than the rest.
+func checkObjectStore(e *examination) {
+	var used string // by the cluster, or else by any node
+	for _, n := range e.nodes {
+		if n.health != nil {
+			used = cmp.Or(n.health.ObjectStore.ClusterURL, used, n.health.ObjectStore.URL)
+		}
+	}
+	if e.skipped = used == ""; e.skipped {
+		return
+	}
+	var firstID int32
+	var first string
+	e.eachReport(func(id int32, r *health.Report) {
+		switch s := r.ObjectStore; {
+		case s.URL == "":
+			e.find(Critical, "restart it with --object-store "+used,
+				"node %d has no object store, so it cannot upload or serve tiered data", id)
+		case s.Problem != "":
+			severity := Critical
+			if s.Outage {
+				severity = Warning
+			}
+			e.find(severity, s.Advice, "node %d cannot use %s: %s", id, s.URL, s.Problem)
+		case first == "":
+			firstID, first = id, s.URL
+		case s.URL != first:
+			e.find(Critical, "give all nodes the same --object-store; what one uploads to a copy, the others cannot read",
+				"node %d uses %s, but node %d uses %s", id, s.URL, firstID, first)
+		}
+	})
+}
