@@ -18,6 +18,7 @@ import (
 	"chronik/actors/metadata"
 	"chronik/actors/producerid"
 	"chronik/actors/remoteio"
+	"chronik/actors/restore"
 	"chronik/actors/segmentio"
 	"chronik/actors/share"
 	"chronik/actors/storeowner"
@@ -66,6 +67,7 @@ type Broker struct {
 	awake                       awake                // the replicas that get ticks
 	overfull                    overfull             // the replicas that wait for memory
 	usage                       usage
+	restoring                   restoring
 	moving                      moving                           // leaderships that are handed over to other nodes
 	seen                        map[kafka.TopicID]*cluster.Topic // topics as of the last reconciliation
 	again                       map[kafka.TopicID]bool           // those in seen that wait for a newer image
@@ -147,6 +149,10 @@ func (b *Broker) Receive(ctx actor.Context) {
 		b.diskChanged(ctx, m)
 	case *message.ReplicaGone:
 		b.replicaGone(ctx, m)
+	case *planned:
+		b.planned(ctx, m)
+	case *restore.Downloaded:
+		b.downloaded(ctx, m)
 	case *message.ReplicaRests:
 		b.replicaRests(m)
 	case *message.ReplicaWakes:
@@ -293,6 +299,8 @@ func (b *Broker) readiness(ctx actor.Context, m *message.NodeReady) {
 	switch waits := b.whyNotCurrent(); {
 	case b.stopping:
 		out.Why = "shutting down"
+	case b.whyRestoring() != "":
+		out.Why = b.whyRestoring()
 	case waits != "":
 		out.Why = waits
 	case b.disk.Full:

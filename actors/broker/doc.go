@@ -60,6 +60,7 @@
 //	start.go      opening the data directory, reasons to refuse it
 //	open.go       when clients are served
 //	form.go       forming a cluster
+//	restore.go    forming it from a restore point; replicas that wait for their download
 //	admit.go      nodes that join, come back without their disk, or leave
 //	check.go      which nodes this one talks to
 //	level.go      nodes that are too old for the feature level

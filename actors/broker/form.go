@@ -42,6 +42,9 @@ func (b *Broker) formAlone() error {
 // form forms a cluster of some nodes, with the initial users.
 func (b *Broker) form(nodes []*cluster.Node) error {
 	snapshot, err := metadata.WithUsers(metadata.InitialSnapshot(b.newClusterID(), nodes), b.initialUsers)
+	if err == nil {
+		snapshot, err = b.restored(snapshot)
+	}
 	if err != nil {
 		return err
 	}
@@ -64,6 +67,9 @@ func (b *Broker) placeIn(snapshot []byte) (f wal.Format, err error) {
 	known, err := metadata.Peek(snapshot)
 	if err != nil {
 		return f, err
+	}
+	if b.o.Settings.RestoreFrom != "" && known.Origin == nil {
+		return f, errNotRestored
 	}
 	f = b.st.dir.Format
 	f.ClusterID, f.Replica = known.ClusterID, 0
@@ -126,6 +132,9 @@ func (b *Broker) tryForm(ctx actor.Context) {
 			me.PeerAddr = peer.up.AddrOfUs
 		}
 		nodes = append(nodes, &cluster.Node{ID: kafka.NodeID(p.ID), Directory: peer.up.Directory, PeerAddr: p.Addr, Supports: peer.up.Row.Supports})
+	}
+	if !b.readyToForm(ctx, nodes) {
+		return
 	}
 	slices.SortFunc(nodes, func(x, y *cluster.Node) int { return int(x.ID) - int(y.ID) })
 	for i, n := range nodes {

@@ -76,6 +76,7 @@ func (b *Broker) reconcile(ctx actor.Context) {
 		t := im.Topics[name]
 		b.ignored.add(b.log, config.IgnoredTopicConfigs(t.Configs), slog.String("topic", name))
 		b.ignored.add(b.log, config.IgnoredTiering(t.Configs, b.node.Config()), slog.String("topic", name))
+		b.watchSeed(ctx, t)
 		done := true
 		for _, p := range t.Partitions {
 			done = b.reconcilePartition(ctx, im, t, p) && done
@@ -113,6 +114,7 @@ func (b *Broker) reconcilePartition(ctx actor.Context, im *cluster.Image, t *clu
 	c, stored := b.replicas[p.Group], b.stored(p.Group)
 	switch {
 	case b.leaving[p.Group]: // replicaGone looks at it again
+	case b.restoring.downloads[p.Group] != nil: // and so does downloaded
 	case c == nil && self != 0 && stored == self:
 		b.spawnReplica(ctx, t, p, self)
 	case c == nil && !b.upToDate(im): // this node may have known before that the partition has moved
@@ -214,6 +216,9 @@ func (b *Broker) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster.Pa
 		failpoint.Here(failpoint.BeforeReplicaIsBorn)
 		ctx.Send(b.node.WAL, &message.WriteLog{Write: wal.Write{Group: p.Group, Birth: &birth}})
 	}
+	if b.download(ctx, p, &birth) {
+		return
+	}
 	configs, damage := configsOf(t), b.damaged(p.Group)
 	produce, err := replica.New(replica.Options{Node: b.node, Birth: birth, Restored: restored, Segments: b.st.inSegments[p.Group], Damaged: damage, Configs: configs,
 		First: birth.Voters[0] == self, Target: p.TargetVoters, Incarnation: b.nextIncarnation(), FlushBytes: b.o.FlushBytes, KeepBytes: b.o.KeepBytes})
@@ -272,6 +277,9 @@ func (b *Broker) sweepDeleted(ctx actor.Context) {
 	slices.Sort(found)
 	for _, g := range slices.Compact(found) {
 		if _, alive := im.ByGroup[g]; alive || g == wal.MetaGroup || g >= im.NextGroup || b.replicas[g] != nil {
+			continue
+		}
+		if b.restoring.downloads[g] != nil {
 			continue
 		}
 		b.log.Info("deleting data of deleted partition", "raft_group", uint64(g))

@@ -15,6 +15,9 @@ type Seed struct {
 	Topic kafka.TopicID `json:"Topic"`
 	// Term is that of the restored entries. It is above every leader epoch in them.
 	Term wal.Term `json:"Term"`
+	// SegmentBytes and SegmentMs decide where segments end. Configs could change between two replicas' downloads.
+	SegmentBytes int64 `json:"SegmentBytes"`
+	SegmentMs    int64 `json:"SegmentMs"`
 }
 
 // Origin says from what a cluster was restored.

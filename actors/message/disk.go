@@ -61,6 +61,8 @@ type WriteSegment struct {
 	// long the peer asked to wait before the next request.
 	Throttled bool
 	Rest      time.Duration
+	// Unpaced lets a copy go as fast as the disk allows: clients wait for it.
+	Unpaced bool
 }
 
 // SegmentWritten answers WriteSegment: all of it is fsynced.

@@ -201,6 +201,7 @@ type DescribeReplicaReply struct {
 	Commit        wal.Index
 	Voters        []VoterState // leader only
 	Producers     []ProducerInfo
+	Inherits      bool // the log has tiered objects of the partition from which it was restored
 }
 
 // VoterState is one replica's progress as its leader sees it.

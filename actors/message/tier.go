@@ -18,6 +18,8 @@ type TierTask struct {
 	// Fold, if set, is written as a page. Unfold, if set, is a page to read.
 	Fold   []remote.Object
 	Unfold *remote.Object
+	// Inherit, if set, is an object of the partition from which this one was restored, to be copied into Dir.
+	Inherit *remote.Object
 	// Otherwise the offsets [From, To) of a segment are uploaded. Aborted has the aborted transactions that are not
 	// in .txn files.
 	From, To int64

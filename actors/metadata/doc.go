@@ -53,6 +53,7 @@
 //	security.go              the CA and the administrator of `cluster secure`
 //	records.go, apply.go     what is logged, and what it changes in the image
 //	revive.go, recover.go    unclean elections; a cluster of one from a surviving directory
+//	restore.go               a cluster from a restore point
 //	snapshot.go, files.go    snapshots
 //
 // Who leads a partition later is decided elsewhere: after a leader's death in raftgroup/election.go, when a

@@ -14,12 +14,13 @@ import (
 	"chronik/wal"
 )
 
-// Restoration is what a new cluster takes over from a restore point.
-type Restoration struct {
-	Image         *cluster.Image // of the point
-	Source, Point string
-	// Terms has the highest Raft term of each topic in the point.
-	Terms map[kafka.TopicID]wal.Term
+// Import decodes what Export has encoded.
+func Import(snapshot []byte) (*cluster.Image, error) {
+	s, err := decodeSnapshot(snapshot)
+	if err != nil {
+		return nil, err
+	}
+	return s.image(), nil
 }
 
 // SeedTerm returns the term at which a restored log continues. The lost cluster may have held elections after the
@@ -32,13 +33,14 @@ func SeedTerm(stored wal.Term) (wal.Term, error) {
 }
 
 // Restore returns the first snapshot of a new cluster with the topics, configs, users, ACLs and quotas of a restore
-// point. Every partition has a seed. notes say what was changed to fit the cluster's nodes.
-func Restore(initial []byte, r *Restoration) (restored []byte, notes []string, err error) {
+// point. Every partition gets its topic's seed. notes say what was changed to fit the cluster's nodes.
+func Restore(initial []byte, from *cluster.Image, source, point string, seeds map[kafka.TopicID]*cluster.Seed,
+) (restored []byte, notes []string, err error) {
 	s, err := decodeSnapshot(initial)
 	if err != nil {
 		return nil, nil, err
 	}
-	im, from := s.image(), r.Image
+	im := s.image()
 	if err := im.Require(cluster.Level3, "--restore-from"); err != nil {
 		return nil, nil, err
 	}
@@ -54,16 +56,11 @@ func Restore(initial []byte, r *Restoration) (restored []byte, notes []string, e
 	im.Access, im.Security = from.Access, from.Security
 	applyUsers(im, from.Users.All()) // they replace initial users of the same names
 	im.NextProducer = from.NextProducer + recoveryProducers
-	im.Origin = &cluster.Origin{Source: r.Source, Point: r.Point, Producers: im.NextProducer}
+	im.Origin = &cluster.Origin{Source: source, Point: point, Producers: im.NextProducer}
 	notes = restoreBrokerConfigs(im, from)
 	for _, name := range slices.Sorted(maps.Keys(from.Topics)) {
 		t := from.Topics[name]
-		term, err := SeedTerm(r.Terms[t.ID])
-		if err != nil {
-			return nil, nil, fmt.Errorf("topic %s: %w", name, err)
-		}
-		seed := &cluster.Seed{Source: r.Source, Point: r.Point, Topic: t.ID, Term: term}
-		if note := restoreTopic(im, t, seed); note != "" {
+		if note := restoreTopic(im, t, seeds[t.ID]); note != "" {
 			notes = append(notes, note)
 		}
 	}

@@ -150,6 +150,13 @@ var catalog = []section{
 		{"chronik_tier_sweeps_total", Counter, "", "Completed sweeps of the object store."},
 		{"chronik_tier_sweep_errors_total", Counter, "", "Sweeps that failed and will be retried."},
 	}},
+	{"Restoring", []family{
+		{"chronik_restore_replicas_pending", Gauge, "", "Replicas that this node has yet to download."},
+		{"chronik_restore_replicas_failed", Gauge, "", "Those of them whose last attempt has failed."},
+		{"chronik_restore_pending_bytes", Gauge, "", "Bytes of record batches that this node has yet to download."},
+		{"chronik_restore_partitions_dependent", Gauge, "",
+			"Partitions of the cluster that still need the restore point from which they were restored."},
+	}},
 	{"Authentication", []family{
 		{"chronik_authentications_total", Counter, "listener, result",
 			"Logins by SASL or client certificate. Failures include failed TLS handshakes."},

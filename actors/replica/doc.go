@@ -88,6 +88,7 @@
 //	copy.go          catching up from a leader's segments
 //	repair.go        damaged segments
 //	renew.go         damaged compacted segments
+//	seed.go          the first state of a restored partition
 //	revive.go        unclean elections
 //	isr.go           the in-sync replicas
 //	membership.go    reassignments; their steps are in raftgroup/members.go

@@ -180,7 +180,9 @@ func (t *tierLeader) start(ctx actor.Context, cfg *config.Topic, dir tier.Dir, s
 	if len(s.Objects) > 0 && s.Objects[0].IsPage() && s.Objects[0].Next != t.unreadable {
 		task.Unfold = &s.Objects[0]
 	} else if task.Fold = s.Foldable(dir); task.Fold == nil && !(t.uploads(cfg) && t.nextSegment(ctx, task)) {
-		return
+		if task.Inherit = t.inherited(); task.Inherit == nil {
+			return
+		}
 	}
 	r.nextLookup++
 	task.ReplyTo, task.MetaIndex = message.ReplyTo{PID: ctx.Self(), Token: r.nextLookup}, uint64(seen)

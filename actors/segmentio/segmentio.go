@@ -199,7 +199,7 @@ func (w *Writer) answer(ctx actor.Context, q *queued, res segment.SegmentResult,
 // rest returns how long a replica waits before it asks its leader for more, and how many bytes it then asks
 // for.
 func (w *Writer) rest(m *message.WriteSegment) (rest time.Duration, piece int) {
-	if !m.Append.Hold {
+	if !m.Append.Hold || m.Unpaced {
 		return 0, 0
 	}
 	now := w.node.Env.Clock.Monotonic()

@@ -113,6 +113,8 @@ func (u *Uploader) record(m *taskEnded) {
 func (u *Uploader) run(ctx context.Context, task *message.TierTask) (tier.Change, error) {
 	objects := u.node.Env.Objects
 	switch {
+	case task.Inherit != nil:
+		return u.inherit(ctx, task)
 	case task.Unfold != nil:
 		content, err := LoadPage(ctx, objects, *task.Unfold)
 		return tier.Change{Replace: content}, err

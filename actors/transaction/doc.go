@@ -58,6 +58,7 @@
 //	requests.go  the rules for each request
 //	machine.go   timeouts, and how transactions end
 //	memory.go    what ids and transactions cost, and when they are refused
+//	restored.go  producers of the cluster from which this one was restored
 //	records.go   record formats
 //	manager.go   which node is asked for what
 package transaction

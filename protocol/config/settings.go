@@ -1,6 +1,9 @@
 package config
 
-import "strconv"
+import (
+	"strconv"
+	"time"
+)
 
 // Mode is how a node runs.
 type Mode int
@@ -74,6 +77,10 @@ type Settings struct {
 
 	// ObjectStore is the URL of the cluster's prefix in an object store; "" if it has none.
 	ObjectStore string
+	// RestoreFrom is the URL of the prefix from which an empty cluster is restored, RestoreAt the latest time of
+	// the restore point; zero for the newest.
+	RestoreFrom string
+	RestoreAt   time.Time
 	// ObjectStoreInstanceRole allows requests to the cloud's metadata service.
 	ObjectStoreInstanceRole bool
 }

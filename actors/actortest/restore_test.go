@@ -1,0 +1,236 @@
+package actortest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
+	"chronik/actors/message"
+	"chronik/actors/objectstore"
+	"chronik/actors/restorepoint"
+	"chronik/protocol/kafka"
+	"chronik/wal/vfs"
+)
+
+// TestRestore restores one lost cluster in many ways.
+func TestRestore(t *testing.T) {
+	for seed := range suite.Size[uint64](t, 1, 8) {
+		l := runLostCluster(t, seed+1)
+		for _, c := range []struct {
+			name string
+			run  func(*lostCluster)
+		}{
+			{"Topic", restoreTopics}, // first: it needs the cluster alive
+			{"Faults", restoreUnderFaults},
+			{"CrashAtEachStep", restoreWithCrashes},
+			{"MissingObject", restoreMissingObject},
+			{"LateNode", restoreWithLateNode},
+		} {
+			t.Run(fmt.Sprint(seed+1, "/", c.name), func(t *testing.T) { l.t = t; c.run(l) })
+		}
+	}
+}
+
+// restoreTopics brings back a topic with open transactions, and a deleted tiered one, while the store fails and a
+// node crashes.
+func restoreTopics(l *lostCluster) {
+	rows, im := l.rows(l.busy), l.newest()
+	l.c.Objects.FaultRate = 0.05
+	l.restoreTopic(ledgerTopic, "ledger-2", l.busy.Time)
+	l.restoreTopic(historyTopic, "history-2", time.Time{})
+	n := l.c.Nodes[l.c.Rand.IntN(3)]
+	n.Crash()
+	l.c.After(time.Second, n.Start)
+	l.compare(ledgerTopic, im.Topics[ledgerTopic].ID, l.readEnded("ledger-2"), rows, false)
+	l.awaitIndependence()
+	l.c.Objects.FaultRate = 0
+	copied := l.newest().Topics["history-2"].ID
+	if copied == im.Topics[historyTopic].ID {
+		l.t.Fatal("the copy has the id of the original")
+	}
+	l.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+		if op == objectstore.OpGet && strings.Contains(key, im.Topics[historyTopic].ID.String()) {
+			return objectstore.ErrNotFound
+		}
+		return nil
+	}
+	l.restartAll()
+	l.compare(historyTopic, im.Topics[historyTopic].ID, l.readEnded("history-2"), l.rows(l.idle), true)
+	l.c.Objects.Before = nil
+}
+
+// restartAll empties the nodes' caches.
+func (w *lossClients) restartAll() {
+	for _, n := range w.c.Nodes {
+		n.Crash()
+		n.Start()
+	}
+}
+
+// withoutSource makes the source look deleted.
+func withoutSource(_ *Node, url string, _ objectstore.Operation, _ string) error {
+	if url == ObjectStoreURL {
+		return objectstore.ErrNotFound
+	}
+	return nil
+}
+
+// restoreUnderFaults restores to clusters of several sizes while nodes and the store fail. Then the source is deleted,
+// and a node loses its disk and comes back without the option.
+func restoreUnderFaults(l *lostCluster) {
+	for i, nodes := range suite.Size(l.t, []int{2, 4}, []int{2, 3, 3, 4, 5, 5}) {
+		m := []*restorepoint.Manifest{l.idle, l.busy}[i%2]
+		rows, w := l.rows(m), l.successor(nodes, m)
+		c := w.c
+		c.Objects.FaultRate = 0.1
+		for range 8 * nodes {
+			for _, n := range c.Nodes {
+				n.Start()
+			}
+			c.Nodes[c.Rand.IntN(nodes)].CrashAtDisk(1 + c.Rand.IntN(100))
+			c.RunFor(time.Duration(c.Rand.IntN(300)) * time.Millisecond)
+		}
+		for _, n := range c.Nodes {
+			n.CrashAtDisk(0)
+			n.Start()
+		}
+		l.verify(w, m, rows)
+		w.awaitIndependence()
+		c.Objects.FaultRate, c.Objects.Before = 0, withoutSource
+		redundant := func() bool { return (&Wiper{w: &Workload{c: c}}).Redundant() == "" }
+		if w.await("full redundancy", redundant); nodes > 2 && !w.hasSingleReplicas() {
+			n := c.Nodes[c.Rand.IntN(nodes)]
+			n.Crash()
+			n.Disk, n.Settings.RestoreFrom = vfs.NewMem(), ""
+			n.Start()
+			c.RunFor(5 * time.Second)
+			w.await("full redundancy", redundant)
+		}
+		w.restartAll()
+		l.verify(w, m, rows)
+		w.send(historyTopic, Epoch.Add(l.c.Now))
+		if id := w.producerID(); id < 1e12 {
+			l.t.Errorf("the restored cluster gives out producer id %d", id)
+		}
+	}
+}
+
+// hasSingleReplicas reports whether a partition would not survive the loss of a disk.
+func (w *lossClients) hasSingleReplicas() bool {
+	for _, ref := range w.newest().ByGroup {
+		if len(ref.Partition.Replicas) < 3 {
+			return true
+		}
+	}
+	return false
+}
+
+// restoreWithCrashes restores a standalone node, which crashes in the k-th operation of its disk.
+func restoreWithCrashes(l *lostCluster) {
+	rows, crashes := l.rows(l.busy), 0
+	stride := suite.Size(l.t, 149, 1+int(l.c.Seed-1)*7)
+	for k := 1; ; k += stride {
+		w := l.successor(1, l.busy)
+		n := w.c.Nodes[0]
+		n.CrashAtDisk(k)
+		n.Start()
+		w.await("a crash or the end of the restore", func() bool { return !n.Alive() || w.ready(n) == "" })
+		if n.Alive() {
+			break
+		}
+		crashes++
+		n.Start()
+		l.verify(w, l.busy, rows)
+		w.c.EndJobs()
+	}
+	if l.t.Logf("%d crashes", crashes); crashes < 2 {
+		l.t.Error("nothing was tested")
+	}
+}
+
+// ready returns why a node is not ready, as /readyz does.
+func (w *lossClients) ready(n *Node) string {
+	if n.Handle == nil {
+		return "down"
+	}
+	r, _ := w.request(n, n.Handle.Broker, func(to message.ReplyTo) any { return &message.NodeReady{ReplyTo: to} })
+	if reply, ok := r.(*message.NodeReadyReply); ok {
+		return reply.Why
+	}
+	return "down"
+}
+
+// restoreMissingObject: the partition stays offline and the node names the object, until it is back.
+func restoreMissingObject(l *lostCluster) {
+	rows := l.rows(l.idle)
+	pieces := rows[restorepoint.PartitionID{Topic: l.newest().Topics["t"].ID}].Pieces
+	key, w := pieces[len(pieces)-1].Key, l.successor(3, l.idle)
+	source, ctx := w.c.Objects.At(ObjectStoreURL), context.Background()
+	content, err := source.Get(ctx, key, 1<<30)
+	if err == nil {
+		err = source.Delete(ctx, key)
+	}
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	w.restartAll()
+	w.c.RunFor(10 * time.Second)
+	p := w.newest().Topics["t"].Partitions[0]
+	if _, epoch := w.leaderOf(p); epoch > 0 || p.Seed == nil {
+		l.t.Errorf("the partition has a leader in epoch %d, and seed %v", epoch, p.Seed)
+	}
+	if why := w.ready(w.c.Nodes[p.Replicas[0]-1]); !strings.Contains(why, ObjectStoreURL+"/backups/") ||
+		!strings.Contains(why, objectstore.ErrNotFound.Error()) {
+		l.t.Errorf("the node says %q", why)
+	}
+	if err := source.Put(ctx, key, int64(len(content)), strings.NewReader(string(content))); err != nil {
+		l.t.Fatal(err)
+	}
+	l.verify(w, l.idle, rows)
+}
+
+// restoreWithLateNode: a node cannot read the source until that is no longer needed. It then copies from the others,
+// and serves the same log.
+func restoreWithLateNode(l *lostCluster) {
+	rows, w := l.rows(l.idle), l.successor(3, l.idle)
+	late := w.c.Nodes[2]
+	w.c.Objects.Before = func(n *Node, url string, op objectstore.Operation, key string) error {
+		if n != late {
+			return nil
+		}
+		return withoutSource(n, url, op, key)
+	}
+	w.restartAll()
+	w.await("the topics", func() bool { return w.newest() != nil && w.newest().Topics[historyTopic] != nil })
+	w.awaitLeaderOn(historyTopic, 1, 2)
+	p := w.newest().Topics[historyTopic].Partitions[0]
+	w.await("the removal of the seed", func() bool { return w.newest().ByGroup[p.Group].Partition.Seed == nil })
+	w.awaitLeaderOn(historyTopic, 3)
+	id := l.newest().Topics[historyTopic].ID
+	l.compare(historyTopic, id, w.readEnded(historyTopic), rows, true)
+}
+
+// awaitLeaderOn moves the leadership of partition 0 until one of some nodes has it.
+func (w *lossClients) awaitLeaderOn(topic string, nodes ...kafka.NodeID) {
+	w.t.Helper()
+	p := w.newest().Topics[topic].Partitions[0]
+	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	req.TimeoutMillis = 3000
+	if len(nodes) == 1 {
+		req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic,
+			Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{int32(nodes[0])}}}}}
+		w.ask(w.client.anyBroker, req, func(r kmsg.Response) bool {
+			return r.(*kmsg.AlterPartitionAssignmentsResponse).ErrorCode == 0
+		})
+	}
+	w.await("a leader", func() bool {
+		addr, epoch := w.leaderOf(p)
+		return epoch > 0 && slices.ContainsFunc(nodes, func(id kafka.NodeID) bool { return addr == KafkaAddr(int(id)) })
+	})
+}

@@ -1,0 +1,88 @@
+package replica
+
+import (
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+	"chronik/wal/remote"
+	"chronik/wal/segment"
+)
+
+// Seed turns the state of a partition in a restore point into the first checkpoint of a new group. All replicas of
+// the group derive the same bytes.
+type Seed struct{ state *state }
+
+// DecodeSeed decodes a checkpoint of a restore point in the object store at source.
+func DecodeSeed(checkpoint []byte, source string) (*Seed, error) {
+	if len(checkpoint) == 0 {
+		return &Seed{newState()}, nil
+	}
+	c, err := decodeCheckpoint(checkpoint)
+	if err != nil {
+		return nil, err
+	}
+	c.State.Tier = c.State.Tier.Inherit(source)
+	return &Seed{c.State}, nil
+}
+
+// LogStart returns the log start offset.
+func (s *Seed) LogStart() int64 { return int64(s.state.LogStart) }
+
+// Local returns the offsets that must be in local segments.
+func (s *Seed) Local() (from, to int64) {
+	return max(int64(s.state.LogStart), s.state.Tier.Value().End), int64(s.state.NextOffset)
+}
+
+// Marker is a transaction marker, with its row if it aborts.
+type Marker struct {
+	Batch []byte
+	Abort *segment.AbortedTxn
+}
+
+// EndTransactions returns a marker for each open transaction, to be appended to the log, and forgets all producers. It
+// is for a log that no transaction coordinator knows.
+func (s *Seed) EndTransactions(commits func(kafka.ProducerID) bool, epoch kafka.LeaderEpoch,
+	now kafka.Timestamp) (markers []Marker) {
+	open := openOf(s.state)
+	for _, id := range s.state.Producers.ids() {
+		p := s.state.Producers[id]
+		if !p.Open {
+			continue
+		}
+		m := Marker{Batch: batch.BuildMarker(batch.Producer{ID: id, Epoch: p.Epoch},
+			batch.Marker{Commit: commits(id)}, now)}
+		batch.Stamp(m.Batch, s.state.NextOffset, epoch)
+		h, _ := batch.ParseHeader(m.Batch)
+		s.state.applyBatch(&h, m.Batch)
+		if row, aborted := open.Take(&h, m.Batch); aborted {
+			m.Abort = &row
+		}
+		markers = append(markers, m)
+	}
+	s.state.Producers = nil
+	return markers
+}
+
+// OpenSegment describes the batches since the last roll.
+type OpenSegment struct {
+	Bytes int64           `json:"Bytes,omitempty"`
+	First kafka.Timestamp `json:"First,omitempty"`
+	Max   kafka.Timestamp `json:"Max,omitempty"`
+}
+
+// Checkpoint returns the checkpoint of the new group, whose segments end at last.
+func (s *Seed) Checkpoint(last wal.Position, voters []wal.ReplicaID, open OpenSegment) []byte {
+	if open.Bytes == 0 {
+		open.First, open.Max = kafka.NoTimestamp, kafka.NoTimestamp
+	}
+	s.state.OpenBytes, s.state.OpenFirst, s.state.OpenMax = open.Bytes, open.First, open.Max
+	return newCheckpoint(s.state, last, confOf(voters, nil)).encode()
+}
+
+// inherited returns the next object to copy from the partition that this one was restored from, or nil.
+func (t *tierLeader) inherited() *remote.Object {
+	if p := t.r.o.Node.View.Image().ByGroup[t.r.o.Group].Partition; p == nil || p.Seed == nil {
+		return nil
+	}
+	return t.r.log.end.Tier.Inherited(t.r.o.Group)
+}

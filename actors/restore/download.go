@@ -1,0 +1,249 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+
+	"chronik/actors/cluster"
+	"chronik/actors/objectstore"
+	"chronik/actors/replica"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+	"chronik/wal/remote"
+	"chronik/wal/segment"
+)
+
+// firstIndex is the Raft index at which a restored log begins. It is above 1, so that a replica that copies the log
+// from a peer is told at which offset it begins.
+const firstIndex = 2
+
+// partPieces is how many small pieces a part takes at most, so that progress is stored now and then.
+const partPieces = 64
+
+// storedLog is a partition in a restore point.
+type storedLog struct {
+	checkpoint []byte
+	pieces     []remote.Object
+	// committing and taken are the point's: the producers whose commit was decided, and its time.
+	committing map[kafka.ProducerID]bool
+	taken      kafka.Timestamp
+}
+
+func (l *storedLog) bytes() (n int64) {
+	for i := range l.pieces {
+		n += l.pieces[i].Bytes
+	}
+	return n
+}
+
+// download turns a stored log into the segments of one replica, part by part. Its entries and segments depend only on
+// the log and the seed, so they are the same on all replicas. It has one owner at a time: the restorer, or its job.
+type download struct {
+	birth wal.Birth
+	seed  *cluster.Seed
+	log   *storedLog
+	open  opener
+	index *remote.Index // of the piece with the number indexed, which takes several parts
+	// indexed is the number of that piece.
+	indexed int
+}
+
+type opener func(url string) (objectstore.Store, error)
+
+// part is an append for the segment writer, and the position after it. The last one has no Hold.
+type part struct {
+	segment.SegmentAppend
+	position
+	seed  *cluster.Seed
+	holes bool
+}
+
+// next downloads the part that follows a position. It blocks.
+func (d *download) next(ctx context.Context, from position) (*part, error) {
+	p := &part{position: from, seed: d.seed}
+	p.Group, p.Name, p.Hold = d.birth.Group, d.birth.Name, true
+	if from.Last.Index == 0 {
+		first, err := d.check()
+		if err != nil {
+			return nil, err
+		}
+		p.Restart, p.Offset, p.Last = true, first, wal.Position{Index: firstIndex - 1, Term: 1}
+		p.addEmpty(false)
+	}
+	p.NextOffset = p.Offset
+	pieces := d.log.pieces
+	p.holes = p.Piece < len(pieces) && pieces[p.Piece].Compacted
+	for p.Piece < min(len(pieces), from.Piece+partPieces) && pieces[p.Piece].Compacted == p.holes {
+		if p.Bytes > from.Bytes && p.Bytes-from.Bytes+pieces[p.Piece].Bytes > remote.ChunkSize {
+			break
+		}
+		if err := d.readChunk(ctx, p); err != nil {
+			return nil, err
+		}
+	}
+	if p.Piece == len(pieces) && !p.holes {
+		return p, d.finish(p)
+	}
+	if p.holes {
+		p.Holes = &segment.Holes{Last: p.Last, NextOffset: p.Offset}
+	}
+	p.Checkpoint = p.position.encode()
+	return p, nil
+}
+
+// check returns the offset at which the segments begin, or an error if the pieces are not the whole log.
+func (d *download) check() (first int64, err error) {
+	state, err := replica.DecodeSeed(d.log.checkpoint, d.seed.Source)
+	if err != nil {
+		return 0, err
+	}
+	from, to := state.Local()
+	first = from
+	if len(d.log.pieces) > 0 {
+		first = min(from, d.log.pieces[0].Base)
+	}
+	at := first
+	for i := range d.log.pieces {
+		o := &d.log.pieces[i]
+		if o.Base != at || o.Next < o.Base {
+			return 0, fmt.Errorf("object %s has offsets %d to %d, but offset %d comes next", o.Name(), o.Base, o.Next, at)
+		}
+		at = o.Next
+	}
+	if at != to {
+		return 0, fmt.Errorf("the restore point's objects end at offset %d, its log at %d", at, to)
+	}
+	return first, nil
+}
+
+// readChunk adds the next chunk of the current piece, or all of it if it is small.
+func (d *download) readChunk(ctx context.Context, p *part) error {
+	o := d.log.pieces[p.Piece]
+	if o.Store == "" {
+		o.Store = d.seed.Source
+	}
+	get := getter(ctx, d.open, &o)
+	if o.Size <= remote.ChunkSize {
+		if err := remote.Scan(o, get, p.add); err != nil {
+			return err
+		}
+		return p.endPiece(&o)
+	}
+	if d.index == nil || d.indexed != p.Piece {
+		b, err := readRange(&o, get, o.IndexRange)
+		if err != nil {
+			return err
+		}
+		if d.index, err = remote.ParseIndex(o, b); err != nil {
+			return err
+		}
+		d.indexed = p.Piece
+	}
+	i := d.index.ChunkAt(p.Offset)
+	if i < d.index.Chunks() {
+		b, err := readRange(&o, get, func() (int64, int64, error) { at, n := d.index.ChunkRange(i); return at, n, nil })
+		if err != nil {
+			return err
+		}
+		chunk, err := d.index.ParseChunk(i, b)
+		if err != nil {
+			return err
+		}
+		if err := chunk.Each(p.add); err != nil {
+			return fmt.Errorf("object %s: %w", o.Name(), err)
+		}
+	}
+	if i+1 < d.index.Chunks() {
+		return nil
+	}
+	d.index = nil
+	return p.endPiece(&o)
+}
+
+func getter(ctx context.Context, open opener, o *remote.Object) remote.Get {
+	return func(at, n int64) ([]byte, error) {
+		store, err := open(o.Store)
+		if err != nil {
+			return nil, err
+		}
+		b := make([]byte, n)
+		return b, store.ReadAt(ctx, o.Key, b, at)
+	}
+}
+
+func readRange(o *remote.Object, get remote.Get, where func() (at, n int64, err error)) ([]byte, error) {
+	at, n, err := where()
+	if err != nil {
+		return nil, err
+	}
+	b, err := get(at, n)
+	if err != nil {
+		return nil, fmt.Errorf("object %s: %w", o.Name(), err)
+	}
+	return b, nil
+}
+
+// finish makes a part the last one. A topic with a new id is in no coordinator's transactions, so it ends them itself.
+func (d *download) finish(p *part) error {
+	state, err := replica.DecodeSeed(d.log.checkpoint, d.seed.Source)
+	if err != nil {
+		return err
+	}
+	if d.birth.Topic != d.seed.Topic {
+		commits := func(id kafka.ProducerID) bool { return d.log.committing[id] }
+		for _, m := range state.EndTransactions(commits, kafka.LeaderEpoch(d.seed.Term), d.log.taken) {
+			if err := p.add(m.Batch, m.Abort); err != nil {
+				return err
+			}
+		}
+	}
+	if p.Last.Term > d.seed.Term {
+		return fmt.Errorf("the log has leader epoch %d, which is above its term in the restore point", p.Last.Term)
+	}
+	p.Last.Term = d.seed.Term
+	p.addEmpty(false)
+	p.Hold, p.LogStart, p.Checkpoint = false, state.LogStart(), state.Checkpoint(p.Last, d.birth.Voters, p.Open)
+	return nil
+}
+
+// add adds a batch, after a roll if the open segment is full.
+func (p *part) add(b []byte, abort *segment.AbortedTxn) error {
+	h, ok := batch.ParseHeader(b)
+	if base := int64(h.BaseOffset); !ok || base < p.Offset || base > p.Offset && !p.holes {
+		return fmt.Errorf("found a batch at offset %d, expected %d", base, p.Offset)
+	}
+	if o := &p.Open; o.Bytes > 0 && (o.Bytes+int64(len(b)) > p.seed.SegmentBytes ||
+		p.seed.SegmentMs > 0 && int64(h.MaxTimestamp-o.First) > p.seed.SegmentMs) {
+		p.addEmpty(true)
+		p.Open = replica.OpenSegment{}
+	}
+	if p.Open.Bytes == 0 {
+		p.Open.First, p.Open.Max = h.MaxTimestamp, h.MaxTimestamp
+	}
+	p.Open.Bytes, p.Open.Max = p.Open.Bytes+int64(len(b)), max(p.Open.Max, h.MaxTimestamp)
+	p.Last = wal.Position{Index: p.Last.Index + 1, Term: max(p.Last.Term, wal.Term(max(h.LeaderEpoch, 0)))}
+	p.Entries = append(p.Entries, segment.SegmentEntry{Entry: wal.Entry{Index: p.Last.Index, Term: p.Last.Term, Data: b},
+		BaseOffset: int64(h.BaseOffset), LastOffset: int64(h.LastOffset()), MaxTimestamp: int64(h.MaxTimestamp)})
+	if abort != nil {
+		p.Aborted = append(p.Aborted, *abort)
+	}
+	p.Offset, p.Bytes = int64(h.NextOffset()), p.Bytes+int64(len(b))
+	return nil
+}
+
+// addEmpty adds an entry without records.
+func (p *part) addEmpty(roll bool) {
+	p.Last.Index++
+	p.Entries = append(p.Entries, segment.SegmentEntry{Entry: wal.Entry{Index: p.Last.Index, Term: p.Last.Term},
+		BaseOffset: -1, LastOffset: -1, MaxTimestamp: -1, Roll: roll})
+}
+
+func (p *part) endPiece(o *remote.Object) error {
+	if p.Offset > o.Next || p.Offset < o.Next && !p.holes {
+		return fmt.Errorf("object %s ends at offset %d, expected %d", o.Name(), p.Offset, o.Next)
+	}
+	p.Offset = o.Next
+	p.Piece++
+	return nil
+}

@@ -1,0 +1,97 @@
+package restore
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/kerror"
+	"chronik/wal"
+)
+
+const (
+	// reportTicks is the number of ticks between two reports.
+	reportTicks = 4
+	// maxReport is how many partitions a report names at most.
+	maxReport = 2000
+)
+
+// reporter has the seeds of the partitions that this node leads removed, once they need their points no longer. A
+// leader was elected by a majority, and a replica votes only when it has the whole seed.
+type reporter struct {
+	node   *actors.Node
+	ticks  int
+	image  *cluster.Image
+	groups []wal.GroupID // that have seeds in image
+	done   []wal.GroupID // for the next report
+	source bool          // a seed was seen that is in another cluster's store
+}
+
+// seeded returns the groups that have a seed, in order.
+func seeded(im *cluster.Image) (groups []wal.GroupID) {
+	for g, ref := range im.ByGroup {
+		if ref.Partition.Seed != nil {
+			groups = append(groups, g)
+		}
+	}
+	slices.Sort(groups)
+	return groups
+}
+
+// tick reports whether seeds are left.
+func (r *reporter) tick(ctx actor.Context) bool {
+	v := r.node.View
+	if im := v.Image(); im != r.image {
+		r.follow(im)
+	}
+	if len(r.done) > 0 {
+		body, err := json.Marshal(&message.Restored{Groups: r.done[:min(len(r.done), maxReport)]})
+		if err != nil {
+			panic("BUG: a command does not encode: " + err.Error())
+		}
+		ctx.Send(v.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self()},
+			Kind: message.CmdRestored, Body: body, Deadline: r.node.Env.Clock.Now().Add(5 * time.Second)})
+		r.done = nil // what is lost or left is found again
+	}
+	if r.ticks++; r.ticks%reportTicks == 0 {
+		for _, g := range r.groups {
+			if pid := v.Replica(g); pid != nil && v.Leader(g).Leader == v.NodeID {
+				ctx.Send(pid, &message.DescribeReplica{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(g)}})
+			}
+		}
+	}
+	return len(r.groups) > 0
+}
+
+// follow takes a new image, and logs what has been restored.
+func (r *reporter) follow(im *cluster.Image) {
+	groups, source := seeded(im), false
+	pending := map[string]bool{}
+	for _, g := range groups {
+		ref := im.ByGroup[g]
+		pending[ref.Topic.Name], source = true, source || ref.Partition.Seed.Source != ""
+	}
+	for _, g := range r.groups {
+		was := r.image.ByGroup[g]
+		if name := was.Topic.Name; was.Partition.Seed.Source == "" && !pending[name] && im.ByID[was.Topic.ID] != nil {
+			r.node.Env.Log.Info("topic restored", "topic", name, "point", was.Partition.Seed.Point)
+			pending[name] = true
+		}
+	}
+	if r.source && !source {
+		r.node.Env.Log.Info("restore complete; the source prefix is no longer needed, except by restore points "+
+			"that this cluster has taken until now", "source", im.Origin.Source)
+	}
+	r.image, r.groups, r.source = im, groups, source
+}
+
+func (r *reporter) described(m *message.DescribeReplicaReply) {
+	if m.Reason == kerror.None && m.Leader && !m.Inherits {
+		r.done = append(r.done, wal.GroupID(m.Token))
+	}
+}

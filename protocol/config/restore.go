@@ -1,0 +1,66 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"time"
+)
+
+func init() {
+	addOptions(
+		Option{Name: "restore-from", Env: "CHRONIK_RESTORE_FROM", Type: TypeString, Value: "URL",
+			Group: groupObjectStore,
+			Doc:   "form the cluster from a restore point under this prefix; ignored once the node has data"},
+		Option{Name: "restore-at", Env: "CHRONIK_RESTORE_AT", Type: TypeString, Value: "TIME",
+			Group: groupObjectStore,
+			Doc:   "use the last restore point at or before this RFC 3339 time instead of the newest"},
+	)
+	addLoadStep((*loader).restore)
+}
+
+func (l *loader) restore() {
+	if text := l.text("restore-from"); text != "" {
+		if err := CheckRestoreTarget(text, l.text("object-store")); err != nil {
+			l.fail("%s: %v", l.option("restore-from").origin, err)
+			return
+		}
+		source, _ := ParseLocation(text)
+		l.s.RestoreFrom = source.String()
+	}
+	text := l.text("restore-at")
+	if text == "" {
+		return
+	}
+	var err error
+	if l.s.RestoreAt, err = ParseRestoreTime(text); err != nil {
+		l.fail("%s: %v", l.option("restore-at").origin, err)
+	} else if l.s.RestoreFrom == "" {
+		l.fail("%s needs --restore-from", l.option("restore-at").origin)
+	}
+}
+
+// ParseRestoreTime parses the time that selects a restore point. A time without a fraction means the end of its
+// second, so that a point can be selected by the time that a listing shows.
+func ParseRestoreTime(text string) (time.Time, error) {
+	t, err := time.Parse(time.RFC3339, text)
+	if err != nil || t.Unix() <= 0 {
+		return t, fmt.Errorf("invalid time %q; use the form 2026-05-17T14:30:00Z or 2026-05-17T16:30:00+02:00", text)
+	}
+	if t.Nanosecond() == 0 {
+		t = t.Add(time.Second - time.Nanosecond)
+	}
+	return t, nil
+}
+
+// CheckRestoreTarget returns an error unless a cluster with its object store at target can be restored from source.
+func CheckRestoreTarget(source, target string) error {
+	from, err := ParseLocation(source)
+	if err != nil {
+		return err
+	}
+	if to, err := ParseLocation(target); err != nil || to.Overlaps(from) {
+		return errors.New("the restored cluster needs --object-store with a new prefix, neither inside nor around " +
+			"the source")
+	}
+	return nil
+}
