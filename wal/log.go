@@ -69,6 +69,7 @@ type file struct {
 	f    vfs.File
 	size int64
 
+	device int64 // where it begins on its device, as far as that is known
 	load   fileLoad
 	shared *SharedFile
 }

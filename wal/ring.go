@@ -25,7 +25,7 @@ func (l *Log) nextFile(need int64) error {
 	if err := l.writeHeader(f, h.encode()); err != nil {
 		return err
 	}
-	last.load.end = l.head
+	last.load.end, f.device = l.head, vfs.DeviceOffset(f.f)
 	l.use(f, h)
 	l.publishRing()
 	l.head = headerSize

@@ -26,10 +26,24 @@ type Round struct {
 	start   int    // where the part of hdr begins that is not in parts yet
 	parts   [][]byte
 	out     [][]byte
+	fill    []byte // empty frames up to a boundary; see alignment
 	written bool
 }
 
 var padding [frameAlign]byte
+
+// alignment returns how many bytes to add to a round of some size that ends at a position of the device, so that the
+// next write begins on a boundary. It adds a sixteenth at most. Each boundary gave a sixth more throughput on a virtual
+// disk with ext4: a write into part of a block of 4 KiB that was never written waits for all other writes to the file,
+// and such a disk stores larger units itself.
+func alignment(end, size int64) int64 {
+	for _, unit := range [...]int64{64 << 10, 16 << 10, 4 << 10} {
+		if fill := -end & (unit - 1); fill <= size/16 && size >= 64<<10 {
+			return fill
+		}
+	}
+	return 0
+}
 
 // alone panics if rounds are under way. Operations that change files must not run beside them.
 func (l *Log) alone(what string) {
@@ -55,6 +69,17 @@ func (l *Log) Begin(ws []Write) (r *Round, ok bool) {
 	}
 	l.launch(r, ws)
 	return r, true
+}
+
+// Fit returns how many of the writes fit into the newest file as one round.
+func (l *Log) Fit(ws []Write) int {
+	size := 0
+	for i := range ws {
+		if size += writeBytes(&ws[i]); frameSize(size) > l.room() {
+			return i
+		}
+	}
+	return len(ws)
 }
 
 // newRound returns an empty round that has room for the heads of the writes.
@@ -84,11 +109,16 @@ func (r *Round) reset(need int) {
 func (l *Log) launch(r *Round, ws []Write) {
 	r.f, r.writes = l.files[len(l.files)-1], ws
 	r.at, r.mark, r.total = place{r.f.Gen, l.head}, l.synced, frameSize(r.size)
-	l.head += r.total
 	r.out = append(append(r.out[:0], r.head[:]), r.parts...)
 	if pad := r.total - frameHead - int64(r.size); pad > 0 {
 		r.out = append(r.out, padding[:pad])
 	}
+	r.fill = r.fill[:0]
+	if fill := alignment(r.f.device+l.head+r.total, r.total); fill > 0 && r.total+fill <= l.room() {
+		r.fill = append(r.fill, make([]byte, fill)...)
+		r.out, r.total = append(r.out, r.fill), r.total+fill
+	}
+	l.head += r.total
 	l.under = append(l.under, r)
 }
 
@@ -102,6 +132,9 @@ func (r *Round) WriteNotifying(written func()) error {
 	// time. Several rounds can do it at the same time, and the write that follows finds the bytes in this
 	// CPU's caches.
 	encodeFrame(r.head[:], r.at, r.f.Salt, r.mark, r.parts)
+	for i := 0; i < len(r.fill); i += frameAlign {
+		encodeFrame(r.fill[i:], place{r.at.Gen, r.at.Pos + r.total - int64(len(r.fill)-i)}, r.f.Salt, r.mark, nil)
+	}
 	failpoint.Here(failpoint.BeforeWrite)
 	if err := r.f.f.WriteV(r.out, r.at.Pos); err != nil {
 		return &FatalError{err}

@@ -24,6 +24,8 @@ const (
 	maxRoundBytes = 32 << 20
 	// maxJournalRound is the limit for the journal, which writes no batches and has one sync for all.
 	maxJournalRound = 4096
+	// gatherFor is the pause after a round of the journal. Nobody waits for a flush, but the log waits for its sync.
+	gatherFor = 25 * time.Millisecond
 )
 
 // queued is an append that waits.
@@ -48,7 +50,8 @@ type Writer struct {
 	restores       []*message.RestoreIndex // carried out one after the other
 	restoring      func() (n int, done bool, why string, err error)
 	freer          *actor.PID
-	collecting     bool // a collectOn is due
+	gatherUntil    time.Duration // when the next round may begin
+	collecting     bool          // a collectOn is due
 	usage          usage
 }
 
@@ -116,7 +119,7 @@ func (w *Writer) Receive(ctx actor.Context) {
 func (w *Writer) kick(ctx actor.Context) {
 	if !w.queued {
 		w.queued = true
-		ctx.Send(ctx.Self(), flushMessage)
+		answerLater(ctx, w.node, w.gatherUntil-w.node.Env.Clock.Monotonic(), ctx.Self(), flushMessage)
 	}
 }
 
@@ -129,6 +132,9 @@ func (w *Writer) round(ctx actor.Context) {
 		if err != nil {
 			w.node.Env.Fatal("FATAL: cannot write segments: " + err.Error())
 			return
+		}
+		if w.gatherUntil = 0; !slices.Contains(done, false) {
+			w.gatherUntil = w.node.Env.Clock.Monotonic() + gatherFor
 		}
 		for i, q := range now {
 			if q.tried = true; done[i] {

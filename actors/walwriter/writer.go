@@ -1,6 +1,7 @@
 package walwriter
 
 import (
+	"slices"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -12,10 +13,13 @@ import (
 	"chronik/wal"
 )
 
-// depth is how many rounds may be under way at once. With two of them, a disk makes a third more rounds
-// durable per second. More would only make the rounds smaller, since everything that arrives meanwhile
-// goes into the next one.
-const depth = 2
+// depth is how many rounds may be under way at once. With two of them, a disk makes a third more rounds durable per
+// second. The third is only for full rounds, and keeps the disk busy while clients refill the others.
+const depth = 3
+
+// fullRound is how many bytes of entries a round takes, unless one write has more. Larger rounds are no faster, and
+// would hold all batches that clients have in flight, so that CPU and disk took turns.
+const fullRound = 1500_000
 
 // keptWrites is the most room for writes with which a flight is used again. Rounds of thousands of groups are rare.
 const keptWrites = 1024
@@ -37,24 +41,25 @@ type flight struct {
 
 // Writer is the actor of the WAL writer.
 type Writer struct {
-	node    *actors.Node
-	log     *wal.Log // lent to a disk actor while lent is set
-	queue   []*message.WriteLog
-	queued  bool
-	flights []*flight // in the order of their rounds
-	spare   []*flight
-	disks   []*actor.PID   // idle ones
-	maker   *actor.PID     // creates spare files
-	made    *wal.SpareFile // finished while the log was lent
-	lent    bool
-	due     bool // free files and check the disk before the next round
-	looked  time.Duration
-	full    bool
-	filled  bool // an injected fault pretends that the disk is full
-	look    bool // check the disk's space even if that was done recently
-	closing *message.Shutdown
-	asked   uint64 // generation of the log's newest file when groups were last asked to release old ones
-	ended   uint64 // number of rounds
+	node        *actors.Node
+	log         *wal.Log // lent to a disk actor while lent is set
+	queue       []*message.WriteLog
+	queuedBytes int // of their entries
+	queued      bool
+	flights     []*flight // in the order of their rounds
+	spare       []*flight
+	disks       []*actor.PID   // idle ones
+	maker       *actor.PID     // creates spare files
+	made        *wal.SpareFile // finished while the log was lent
+	lent        bool
+	due         bool // free files and check the disk before the next round
+	looked      time.Duration
+	full        bool
+	filled      bool // an injected fault pretends that the disk is full
+	look        bool // check the disk's space even if that was done recently
+	closing     *message.Shutdown
+	asked       uint64 // generation of the log's newest file when groups were last asked to release old ones
+	ended       uint64 // number of rounds
 
 	rounds, bytes, writesDone *metrics.Counter
 	latency                   *metric.Latency
@@ -88,7 +93,9 @@ func (w *Writer) Receive(ctx actor.Context) {
 			return
 		}
 		w.queue = append(w.queue, m)
-		w.node.Backlog.Unlogged.Add(int64(wal.BytesOf(m.Write.Entries)))
+		size := wal.BytesOf(m.Write.Entries)
+		w.queuedBytes += size
+		w.node.Backlog.Unlogged.Add(int64(size))
 		if !w.queued {
 			w.queued = true
 			ctx.Send(ctx.Self(), flushMessage)
@@ -121,7 +128,7 @@ func (w *Writer) Receive(ctx actor.Context) {
 	}
 }
 
-// next begins what can begin: a round with everything that waits, if that is enough, or, if none is under
+// next begins what can begin: rounds with what waits, if that is enough, or, if none is under
 // way, an operation that cannot run beside rounds.
 func (w *Writer) next(ctx actor.Context) {
 	switch {
@@ -141,24 +148,31 @@ func (w *Writer) next(ctx actor.Context) {
 
 // worthRound reports whether enough waits for a round: anything if the log is idle, and otherwise as many writes as
 // the newest round under way has. A round costs the same system calls and interrupts whatever its size, and a small
-// one behind a large one could not end before it anyway.
+// one behind a large one could not end before it anyway. A full round never waits.
 func (w *Writer) worthRound() bool {
 	if n := len(w.flights); n > 0 {
-		return len(w.queue) >= len(w.flights[n-1].asked)
+		return len(w.queue) >= len(w.flights[n-1].asked) && n < 2 || w.queuedBytes >= fullRound
 	}
 	return len(w.queue) > 0
 }
 
-// begin writes everything that waits: as a round beside those under way, or on its own if it does
-// not fit into the file.
+// begin writes what waits, as far as it fits into a round and into the file. A write that needs the next file goes
+// on its own.
 func (w *Writer) begin(ctx actor.Context) {
 	f := w.newFlight()
+	n := max(1, w.log.Fit(f.writes))
+	clear(f.writes[n:])
+	f.writes = f.writes[:n]
 	round, fits := w.log.Begin(f.writes)
 	if !fits && (len(w.flights) > 0 || w.log.Making()) {
 		w.spare = append(w.spare, f)
 		return // until the other rounds have ended and the next file exists
 	}
-	f.asked, w.queue = w.queue, f.asked
+	f.asked = append(f.asked, w.queue[:n]...)
+	w.queue = slices.Delete(w.queue, 0, n)
+	for i := range f.writes {
+		w.queuedBytes -= wal.BytesOf(f.writes[i].Entries)
+	}
 	if !fits {
 		w.lend(ctx, &loan{flight: f})
 		return
@@ -168,16 +182,21 @@ func (w *Writer) begin(ctx actor.Context) {
 	f.disk = w.disk()
 	w.underWay()
 	ctx.Send(f.disk, f)
+	w.next(ctx)
 }
 
-// newFlight returns a flight with the writes of all waiting messages.
+// newFlight returns a flight with the writes of the waiting messages, up to a full round.
 func (w *Writer) newFlight() *flight {
 	f := &flight{}
 	if n := len(w.spare); n > 0 {
 		f, w.spare = w.spare[n-1], w.spare[:n-1]
 	}
 	f.writes, f.landed, f.round, f.began = f.writes[:0], false, nil, w.node.Env.Clock.Monotonic()
+	size := 0
 	for _, m := range w.queue {
+		if size += wal.BytesOf(m.Write.Entries); size > fullRound && len(f.writes) > 0 {
+			break
+		}
 		f.writes = append(f.writes, m.Write)
 	}
 	return f
@@ -219,7 +238,8 @@ func (w *Writer) land(ctx actor.Context) {
 		w.log.End(f.round)
 		w.answer(ctx, f, w.log.Bytes-before)
 	}
-	w.due = w.due || w.log.Due()
+	// A busy log frees files only when it begins a new one, since both stop its rounds.
+	w.due = w.due || len(w.flights)+len(w.queue) == 0 && w.log.Due()
 	if !w.log.Full() { // otherwise tick checks whether there is space again
 		w.ahead(ctx)
 	}

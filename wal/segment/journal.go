@@ -26,7 +26,7 @@ const (
 // journalLimits follow from the size of the log's files. The values are those for 64 MiB.
 type journalLimits struct {
 	file       int64 // size of a file of the journal: 8 MiB
-	rows       int64 // pending rows of a group, which a read may have to decode: 1,024
+	rows       int64 // pending rows of a group, which a read may have to decode: 2,048
 	pending    int64 // bytes of pending rows of all groups: 32 MiB
 	checkpoint int   // bytes of a checkpoint: 64 KiB
 }
@@ -36,7 +36,7 @@ func (s *Segments) limits() journalLimits {
 	if s.log != nil {
 		size = s.log.Options.FileSize
 	}
-	return journalLimits{max(size/8, 16<<10), max(size>>16, 32), size / 2, int(max(size>>10, 4<<10))}
+	return journalLimits{max(size/8, 16<<10), max(size>>15, 32), size / 2, int(max(size>>10, 4<<10))}
 }
 
 // openJournal opens the journal, and creates it if it is missing.

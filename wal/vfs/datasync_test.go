@@ -38,7 +38,7 @@ func TestOverlappingSyncsBothFail(t *testing.T) {
 	var kernel failedWriteBack
 	var second error
 	s := &logFile(t).syncs
-	if s.second.f == nil {
+	if s.lanes[1].f == nil {
 		t.Fatal("syncs of the log cannot overlap")
 	}
 	first := s.run(func(f *os.File) error {

@@ -18,7 +18,7 @@ import (
 // Every write must begin at a multiple of align. If the device needs a larger alignment, Direct returns f.
 // With align 1, writes may begin anywhere, but each must be at the end of the file: data after it is lost up
 // to the next block, and until it is closed, the file may be up to a page longer than its content.
-// With a larger align, two calls of Datasync can overlap (see syncer), also if Direct returns f.
+// With a larger align, calls of Datasync can overlap (see syncer), also if Direct returns f.
 func Direct(fsys FS, f File, name string, align int64) File {
 	d, ok := fsys.(director)
 	if !ok {

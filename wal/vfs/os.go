@@ -21,7 +21,11 @@ type osFile struct {
 	syncs syncer
 }
 
-func newOSFile(f *os.File) *osFile { return &osFile{f: f, syncs: syncer{first: syncLane{f: f}}} }
+func newOSFile(f *os.File) *osFile {
+	o := &osFile{f: f}
+	o.syncs.lanes[0].f = f
+	return o
+}
 
 // Open implements FS.
 func (OS) Open(name string) (File, error) {

@@ -49,3 +49,22 @@ func Reserve(f File, size int64) error {
 	}
 	return o.f.Sync()
 }
+
+// DeviceOffset returns where a file begins on its device, in whole pages, or 0 if that is not known.
+func DeviceOffset(f File) int64 {
+	if o := underlying(f); o != nil {
+		return firstExtent(o.f) &^ (pageSize - 1)
+	}
+	return 0
+}
+
+// underlying returns the file of the real disk that f is or writes to directly, or nil.
+func underlying(f File) *osFile {
+	switch f := f.(type) {
+	case *osFile:
+		return f
+	case *directFile:
+		return f.osFile
+	}
+	return nil
+}

@@ -10,7 +10,7 @@ import (
 
 const (
 	// stagingSize is the largest size of one direct write, in bytes.
-	stagingSize = 1 << 20
+	stagingSize = 2 << 20
 	pageSize    = 4 << 10
 	hugePage    = 2 << 20
 )
@@ -27,7 +27,7 @@ type staging struct {
 // device to fetch, not one for every 4 KiB: on a virtual disk, batches of 16 KB were 15 to 35 % faster. They are
 // kept, since the system may take milliseconds to find a huge page.
 var contiguous = sync.OnceValue(func() []staging {
-	all := make([]staging, 2+maxWriters)
+	all := make([]staging, 3+maxWriters)
 	raw, err := unix.Mmap(-1, 0, len(all)*stagingSize+hugePage, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
 		return nil

@@ -4,6 +4,7 @@ package vfs
 
 import (
 	"os"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -33,3 +34,19 @@ func directBlock(f *os.File) int64 {
 }
 
 func openDirect(name string) (*os.File, error) { return os.OpenFile(name, os.O_RDWR|unix.O_DIRECT, 0) }
+
+// firstExtent returns the position of a file's first extent on its device, or 0. See FS_IOC_FIEMAP in linux/fiemap.h.
+func firstExtent(f *os.File) int64 {
+	const fiemap = 0xC020660B
+	m := struct {
+		start, length                  uint64
+		flags, mapped, count, reserved uint32
+		logical, physical              uint64 // of the one extent
+		rest                           [40]byte
+	}{length: 1, count: 1}
+	_, _, errno := unix.Syscall(unix.SYS_IOCTL, f.Fd(), fiemap, uintptr(unsafe.Pointer(&m)))
+	if errno != 0 || m.mapped != 1 || m.logical != 0 {
+		return 0
+	}
+	return int64(m.physical)
+}

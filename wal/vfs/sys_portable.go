@@ -33,3 +33,5 @@ func adviseHugePages([]byte) {}
 func directBlock(*os.File) int64 { return 0 }
 
 func openDirect(string) (*os.File, error) { return nil, errors.ErrUnsupported }
+
+func firstExtent(*os.File) int64 { return 0 }
