@@ -146,6 +146,7 @@ func (b *Broker) listenPeers() error {
 
 // startPeers makes links to the nodes of the stored cluster, and to those that the flags name.
 func (b *Broker) startPeers(ctx actor.Context) {
+	b.startBackups(ctx)
 	b.peers.byID = map[kafka.NodeID]*peer{}
 	if b.raftListener == nil {
 		return

@@ -43,6 +43,7 @@ type View struct {
 	Shares       *actor.PID // share groups: coordinators and share-partitions
 	ProducerIDs  *actor.PID // hands out producer ids
 	Telemetry    *actor.PID // metrics of clients
+	Backups      *actor.PID // takes restore points; nil without an object store
 }
 
 // Broker returns the node's root actor, or nil before it is spawned.

@@ -21,6 +21,7 @@ type Report struct {
 	Ports           []Port        `json:"ports"`
 	Certificates    []Certificate `json:"certificates"`
 	ObjectStore     ObjectStore   `json:"object_store,omitzero"`
+	Backup          *Backup       `json:"backup,omitempty"`
 }
 
 // Port is a listener for clients, or the port for peers.
@@ -54,6 +55,8 @@ type Process struct {
 type Gauges struct {
 	// ObjectStore is nil without --object-store.
 	ObjectStore atomic.Pointer[ObjectStore]
+	// Backup is nil except on the metadata leader.
+	Backup atomic.Pointer[Backup]
 
 	Process   atomic.Pointer[Process]
 	untilFull atomic.Int64
@@ -94,7 +97,7 @@ func (g *Gauges) ObserveDisk(now, period, untilFull time.Duration) {
 
 // Report returns a report with what the gauges know at a time of the monotonic clock.
 func (g *Gauges) Report(now time.Duration) Report {
-	r := Report{Sync: time.Duration(g.sync.Load())}
+	r := Report{Sync: time.Duration(g.sync.Load()), Backup: g.Backup.Load()}
 	if now-time.Duration(g.lookedAt.Load()) <= trendTime {
 		r.UntilFull = time.Duration(g.untilFull.Load())
 	}

@@ -157,6 +157,14 @@ var catalog = []section{
 		{"chronik_restore_partitions_dependent", Gauge, "",
 			"Partitions of the cluster that still need the restore point from which they were restored."},
 	}},
+	{"Restore points", []family{
+		{"chronik_backup_age_seconds", Gauge, "",
+			"Age of the newest restore point; -1 if there is none, and on all nodes but the metadata leader."},
+		{"chronik_backup_pause_seconds", Gauge, "", "How long the newest restore point held back transactions."},
+		{"chronik_backup_points_total", Counter, "", "Restore points taken."},
+		{"chronik_backup_failures_total", Counter, "", "Restore points abandoned."},
+		{"chronik_backup_uploaded_bytes_total", Counter, "", "Bytes of records that this node uploaded for them."},
+	}},
 	{"Authentication", []family{
 		{"chronik_authentications_total", Counter, "listener, result",
 			"Logins by SASL or client certificate. Failures include failed TLS handshakes."},

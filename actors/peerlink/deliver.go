@@ -1,6 +1,7 @@
 package peerlink
 
 import (
+	"bytes"
 	"encoding/json"
 	"time"
 
@@ -74,6 +75,10 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 		return l.describe(ctx, kind, body)
 	case kindTransaction, kindShare:
 		return l.coordination(ctx, kind, body)
+	case kindBackup:
+		if v.Backups != nil && l.theirs.Replica != 0 {
+			ctx.Send(v.Backups, &message.PeerBackup{From: l.theirs.Replica, Body: bytes.Clone(body)})
+		}
 	case kindSegmentChunk:
 		m, err := decodeChunk(body)
 		if err != nil {

@@ -28,6 +28,7 @@ const (
 	kindShare
 	kindDescribe
 	kindDescribed
+	kindBackup
 )
 
 // maxFrame is the largest frame that a peer may send, in bytes. Batches of Raft messages are much smaller.

@@ -35,7 +35,7 @@ func (r *Replica) sweepCleaning(ctx actor.Context) {
 	if len(r.log.remote()) > 0 { // a tombstone must not go while an object has what it deletes
 		return
 	}
-	if !r.cleaning.served.IsZero() && r.now.Sub(r.cleaning.served) < servedRest {
+	if r.capture.pins() || !r.cleaning.served.IsZero() && r.now.Sub(r.cleaning.served) < servedRest {
 		return
 	}
 	upTo, ok := r.cleanable()

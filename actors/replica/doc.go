@@ -84,6 +84,7 @@
 //	retention.go     rolling segments, retention
 //	tier*.go         uploads, local retention, and the objects in the state
 //	flush.go         moving committed entries to segments
+//	capture.go       positions for restore points
 //	clean.go         compaction
 //	copy.go          catching up from a leader's segments
 //	repair.go        damaged segments

@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
+	"chronik/protocol/kerror"
 	"chronik/raftnode"
 	"chronik/wal"
 	"chronik/wal/segment"
@@ -159,7 +160,7 @@ func (r *Replica) startFlush(ctx actor.Context) {
 func (r *Replica) toSegments(ctx actor.Context, a segment.SegmentAppend, to wal.Position, s *state) {
 	r.flush.busy, r.flush.to, r.flush.state, r.flush.trim = true, to, s, len(a.Entries) == 0
 	r.flush.token++
-	a.LogStart = r.keepFrom(s)
+	a.LogStart = r.capture.keep(r.keepFrom(s), r.log.segments)
 	ctx.Send(r.o.Node.SegmentWriter, &message.WriteSegment{Owner: ctx.Self(), Incarnation: r.o.Incarnation, Token: r.flush.token, Append: a,
 		Checkpoint: encoderOf(newCheckpoint(s, to, r.confAt(to.Index)))})
 }
@@ -168,6 +169,7 @@ func (r *Replica) toSegments(ctx actor.Context, a segment.SegmentAppend, to wal.
 // full disk, deleting makes room, so it must not wait for something that needs room. The new log start offset
 // is committed, and it does no harm that its entry is applied again after a restart.
 func (r *Replica) trimSegments(ctx actor.Context) {
+	r.capture.unpin(kerror.KafkaStorageError)
 	s := r.log.flushed.clone()
 	s.applyCommand(command{Kind: cmdAdvanceLogStart, Offset: r.log.start})
 	if !r.trimTier(s) && s.LogStart == r.log.flushed.LogStart || len(r.log.segments) == 0 {

@@ -96,6 +96,7 @@ type Replica struct {
 	lastExpiry time.Time // of silent producers
 	ages       *ages
 	tiering    *tierLeader
+	capture    *capture // nil unless a restore point is being taken
 }
 
 // ErrIncomplete is returned by New if entries that were on disk are gone: a manifest does not verify, for example.
@@ -201,6 +202,9 @@ func (r *Replica) configure(overrides map[string]string) {
 // Receive implements actor.Actor.
 func (r *Replica) Receive(ctx actor.Context) {
 	r.receive(ctx)
+	if r.capture != nil {
+		r.advanceCapture(ctx)
+	}
 	if r.driveTier(ctx); !r.gone {
 		r.letIn(ctx)
 		r.keepTime(ctx)
@@ -232,6 +236,8 @@ func (r *Replica) receive(ctx actor.Context) {
 		r.listOffsets(ctx, m)
 	case *message.ReadBarrier:
 		r.readBarrier(ctx, m)
+	case *message.Capture:
+		r.captureRequested(ctx, m)
 	case *message.VerifyTransactionReply:
 		r.verificationDone(ctx, m)
 	case *message.TimestampFound:

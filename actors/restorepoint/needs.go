@@ -31,20 +31,22 @@ func (n *Needs) Read(ctx context.Context, s objectstore.Store) error {
 	if n.read == nil {
 		n.read, n.named, n.pages = map[string]bool{}, map[string][2]string{}, map[string][]remote.Object{}
 	}
-	if err := noMarkers(ctx, s); err != nil {
-		return err
-	}
-	ids, err := IDs(ctx, s)
+	// Twice: a point that begins meanwhile may build on one that is deleted before the first listing.
+	first, err := settled(ctx, s)
 	if err != nil {
 		return err
 	}
-	// A point that has begun meanwhile may build on one that was deleted before the listing.
-	if err := noMarkers(ctx, s); err != nil {
+	ids, err := settled(ctx, s)
+	if err != nil {
 		return err
+	}
+	if !slices.Equal(first, ids) {
+		return ErrUnderWay
 	}
 	for _, id := range ids {
 		if err := n.add(ctx, s, id); Damaged(err) {
-			return fmt.Errorf("nothing is deleted until restore point %s is: %w", id, err)
+			return fmt.Errorf("restore point %s is unreadable, so nothing is swept; remove it with `backup delete`: %w",
+				id, err)
 		} else if err != nil {
 			return err
 		}
@@ -56,12 +58,16 @@ func (n *Needs) Read(ctx context.Context, s objectstore.Store) error {
 	return nil
 }
 
-func noMarkers(ctx context.Context, s objectstore.Store) error {
+// settled lists the points, after it has found none under way.
+func settled(ctx context.Context, s objectstore.Store) ([]string, error) {
 	markers, err := Markers(ctx, s)
-	if err == nil && len(markers) > 0 {
-		return ErrUnderWay
+	if err != nil {
+		return nil, err
 	}
-	return err
+	if len(markers) > 0 {
+		return nil, ErrUnderWay
+	}
+	return IDs(ctx, s)
 }
 
 func (n *Needs) add(ctx context.Context, s objectstore.Store, id string) error {
@@ -91,15 +97,13 @@ func (n *Needs) add(ctx context.Context, s objectstore.Store, id string) error {
 
 func (n *Needs) expand(ctx context.Context, s objectstore.Store, list []remote.Object, id string) error {
 	for _, o := range list {
-		if o.Store != "" {
-			continue
-		}
 		if n.name(o.Key, id); !o.IsPage() {
 			continue
 		}
-		if n.pages[o.Key] == nil {
+		if _, known := n.pages[o.Key]; !known {
 			rows, err := ReadPage(ctx, s, o)
-			if err != nil {
+			// A URL may be that of this prefix. If it is another one's, the page is not here.
+			if err != nil && (o.Store == "" || !errors.Is(err, objectstore.ErrNotFound)) {
 				return err
 			}
 			n.pages[o.Key] = rows

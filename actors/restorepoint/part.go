@@ -75,7 +75,7 @@ type Header struct {
 	Rows int `json:"Rows"`
 	// Packs has the size of each pack, by key.
 	Packs map[string]int64 `json:"Packs,omitempty"`
-	// Keys and Pages are the tiered objects under the cluster's own prefix.
+	// Keys and Pages are the tiered objects.
 	Keys  []string        `json:"Keys,omitempty"`
 	Pages []remote.Object `json:"Pages,omitempty"`
 }
@@ -92,11 +92,9 @@ func WritePart(ctx context.Context, s objectstore.Store, id string, rows []*Part
 			h.Packs[o.Key] = packs[o.Key]
 		}
 		for _, o := range p.Tiered {
-			switch {
-			case o.Store != "":
-			case o.IsPage():
+			if o.IsPage() {
 				h.Pages = append(h.Pages, o)
-			default:
+			} else {
 				h.Keys = append(h.Keys, o.Key)
 			}
 		}

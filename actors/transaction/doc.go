@@ -57,6 +57,7 @@
 //
 //	requests.go  the rules for each request
 //	machine.go   timeouts, and how transactions end
+//	hold.go      decisions that wait while a restore point is cut
 //	memory.go    what ids and transactions cost, and when they are refused
 //	restored.go  producers of the cluster from which this one was restored
 //	records.go   record formats

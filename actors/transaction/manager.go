@@ -93,6 +93,8 @@ func (m *manager) Receive(ctx actor.Context) {
 		m.answered(ctx, msg.Token, msg.Reason)
 	case *message.PeerTransaction:
 		m.peer(ctx, msg)
+	case *message.HoldDecisions:
+		m.hold(ctx, msg)
 	case *message.PeerChanged:
 		m.peerChanged(ctx, msg)
 	case *sweep:

@@ -49,6 +49,7 @@ type shard struct {
 	// none.
 	doubted map[sentMarker]bool
 	asked   uint64
+	hold    *hold // nil unless a restore point is being cut
 }
 
 type sentMarker struct {
@@ -92,6 +93,7 @@ func (s *shard) Receive(ctx actor.Context) {
 		s.verify(ctx, m)
 	case *message.AppendBatchReply:
 		s.appended(ctx, m)
+		s.confirmHold(ctx)
 	case *message.AllocateProducerIDReply:
 		s.allocated(ctx, m)
 	case *message.WriteMarkerReply:
@@ -100,6 +102,10 @@ func (s *shard) Receive(ctx actor.Context) {
 		s.confirmed(ctx, m)
 	case *message.MetaCommandReply:
 		s.deleted(ctx, m)
+	case *message.HoldDecisions:
+		s.holdDecisions(ctx, m)
+	case *holdExpired:
+		s.endHold(ctx, m.id)
 	case *woken:
 		s.tick(ctx)
 	case *again:
@@ -196,7 +202,7 @@ func (s *shard) carryOutOfMemory(ctx actor.Context, m *machine) {
 func (s *shard) carryOut(ctx actor.Context, m *machine) {
 	out := m.drain()
 	s.count(m)
-	if out.append != nil {
+	if out.append != nil && !s.hold.defers(m, out.append) {
 		s.append(ctx, m, out.append)
 	}
 	if out.needID != nil {
@@ -472,6 +478,7 @@ func (s *shard) confirmed(ctx actor.Context, r *message.ReadBarrierReply) {
 // stop answers everything that is under way, and clears the state.
 func (s *shard) stop(code kerror.Code, ctx actor.Context) {
 	s.loader.Stop()
+	s.dropHold(ctx, code)
 	for _, id := range s.ordered() {
 		m := s.machines[id]
 		m.resign(code)

@@ -33,7 +33,7 @@ compdef _chronik_server chronik-server
     set -l line (commandline -opc)
     $line --generate-bash-completion 2>/dev/null
 end
-complete -c chronik-server -f -n '__fish_seen_subcommand_from topic group transaction help' \
+complete -c chronik-server -f -n '__fish_seen_subcommand_from topic group transaction backup help' \
     -a '(__chronik_server_names)'
 complete -c chronik-server -x -n '__fish_seen_subcommand_from consume' -l group -a '(__chronik_server_names)'
 complete -c chronik-server -x -n '__fish_seen_subcommand_from reset abort' -l topic -a '(__chronik_server_names)'

@@ -41,6 +41,7 @@ func transactionNames(c *admin.Client, ctx context.Context) (names []string, err
 
 var nameSources = map[string]nameSource{
 	"topic": (*admin.Client).TopicNames, "group": groupNames, "transaction": transactionNames,
+	"backup": (*admin.Client).BackupIDs,
 }
 
 // rejoin undoes bash's splitting of words at colons and equals signs, as in --bootstrap-server=host:9092.

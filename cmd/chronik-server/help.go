@@ -25,6 +25,7 @@ Commands
   topic COMMAND                 create, list, describe, alter, add-partitions, trim, delete, produce, consume
   group COMMAND                 manage consumer groups: list, describe, reset, delete, why
   transaction COMMAND           inspect and abort transactions: list, describe, abort
+  backup COMMAND                manage restore points: create, list, verify, delete
   user COMMAND                  manage the users who log in with a password: create, list, delete
   acl COMMAND                   manage who may do what: add, list, delete, why, learn
   quota COMMAND                 limit the rates of clients: set, list

@@ -86,6 +86,10 @@ func expect(t *testing.T, what string, code int16, want *kerr.Error) {
 }
 
 var proofs = map[string]proof{
+	"backup.interval.ms":         {elsewhere: "actors/actortest.TestBackupSchedule"},
+	"backup.retention.ms":        {elsewhere: "actors/actortest.TestBackupSchedule"},
+	"backup.max.hold.ms":         {elsewhere: "actors/actortest.TestBackupHoldExpires"},
+	"backup.encryption.key.file": {elsewhere: "cmd/e2e.TestBackupCommands"},
 	"auto.create.topics.enable": {run: func(t *testing.T) {
 		if err := put(t, standalone(t), "comes", 1); err != nil {
 			t.Errorf("by default: %v", err)

@@ -97,6 +97,7 @@ type Broker struct {
 	ExporterMetrics           bool          // metrics.kafka.exporter.enable
 	Access                    Access
 	Tiering                   Tiering
+	Backup                    Backup
 	TopicDefaults             Topic
 
 	from layers

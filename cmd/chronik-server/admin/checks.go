@@ -35,7 +35,7 @@ var checks = []struct {
 	{"nodes", checkNodes}, {"addresses", checkAddresses}, {"fsync", checkSync}, {"disk", checkDisks},
 	{"descriptors", checkDescriptors}, {"redundancy", checkRedundancy}, {"leaders", checkLeaders},
 	{"transactions", checkTransactions}, {"groups", checkGroups}, {"security", checkSecurity},
-	{"certificates", checkCertificates}, {"object-store", checkObjectStore},
+	{"certificates", checkCertificates}, {"object-store", checkObjectStore}, {"backup", checkBackups},
 }
 
 // examination is one run of a check.

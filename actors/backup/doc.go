@@ -1,0 +1,50 @@
+// Package backup takes restore points (package restorepoint) and serves the backup commands. With --object-store,
+// each node has one actor. It is a worker for the partitions that its node leads, and on the metadata leader also the
+// coordinator. Requests to the store run as jobs.
+//
+//   - Receives: BackupCall, PeerBackup, and the replies to what it sends.
+//   - Sends: HoldDecisions to the transaction manager, ReadBarrier and Capture to replicas, MetaCommand (barriers) to
+//     the metadata replica, PeerBackup to links.
+//
+// # The cut
+//
+//  1. The transaction coordinators hold back Prepare and Complete records, and finish those under way.
+//  2. The leaders of __consumer_offsets and __share_group_state capture their positions, behind read barriers.
+//  3. The metadata are read behind a barrier. These are the point's topics.
+//  4. The leaders of all other topics capture their positions; then those of __transaction_state.
+//  5. The hold ends. It counts only if it lasted, in the leader epoch of the captured position.
+//
+// Then each node uploads what the store lacks, and the coordinator writes the manifest. An attempt that fails is
+// repeated a few times, and builds on what the earlier ones have uploaded.
+//
+// # Why it is consistent
+//
+// An offset in the point was committed before step 3, so its topic existed then, and its records before step 4.
+// A transaction's state is the same in steps 2 to 4, except that it may begin or grow:
+//
+//   - Complete: its records, offsets and markers were committed before step 2.
+//   - Prepare: so were its records and offsets. The restored coordinator writes the missing markers. The producer's
+//     next transaction cannot have begun, with either transaction.version, since Complete is held back.
+//   - Ongoing: it has no marker anywhere, and names all partitions with its records, since it was captured last.
+//     A restore aborts it.
+//
+// Offsets and transactions name topics by name. So an attempt fails if a name may have passed to another topic
+// between steps 1 and 3, or if an internal topic was created or grew before step 5.
+//
+// # Invariants
+//
+//  1. Safety rests on no clock. Timeouts only end holds, captures and attempts.
+//  2. A row is written only if its replica has kept its segments from the capture until the upload's end.
+//  3. Pieces of an earlier point are reused only if the log has the same batch at their end, and no compaction has
+//     removed anything since that they have or depend on (plan.go).
+//
+// # Where to change what
+//
+//	service.go      the actor; messages between nodes
+//	coordinator.go  the schedule, retention, metrics
+//	tasks.go        the operators' commands
+//	run.go, cut.go  one restore point; the steps of an attempt
+//	worker.go       a node's part in the steps
+//	plan.go         which pieces are reused, merged or packed anew
+//	upload.go       packs
+package backup

@@ -1,0 +1,281 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/objectstore"
+	"chronik/actors/restorepoint"
+	"chronik/protocol/kerror"
+)
+
+const (
+	// maxTasks is how many tasks are remembered, and maxJobs how many of them may read the store at a time.
+	maxTasks = 64
+	maxJobs  = 2
+	// taskTimeout is how long a task is kept if nobody asks for it. A restore point is finished nevertheless.
+	taskTimeout = time.Minute
+)
+
+// Task is the state of an operator's command.
+type Task struct {
+	ID       uint64 `json:"ID"`
+	Finished bool   `json:"Finished,omitempty"`
+	Error    string `json:"Error,omitempty"`
+
+	Phase string `json:"Phase,omitempty"`
+	// Done and Total count partitions for a restore point, and bytes for a verification.
+	Done     int64  `json:"Done,omitempty"`
+	Total    int64  `json:"Total,omitempty"`
+	Uploaded int64  `json:"Uploaded,omitempty"`
+	Retrying string `json:"Retrying,omitempty"` // why the last attempt failed
+
+	Points []Point              `json:"Points,omitempty"`
+	Report *restorepoint.Report `json:"Report,omitempty"`
+}
+
+// Point is a restore point as the commands show it.
+type Point struct {
+	ID            string    `json:"id"`
+	Time          time.Time `json:"time"`
+	ClusterID     string    `json:"cluster_id"`
+	Scheduled     bool      `json:"scheduled"`
+	Topics        int       `json:"topics"`
+	Partitions    int       `json:"partitions"`
+	Bytes         int64     `json:"bytes"`
+	UploadedBytes int64     `json:"uploaded_bytes"`
+	PauseMillis   int64     `json:"pause_ms"`
+	KeyID         string    `json:"key_id,omitempty"`
+	Omitted       []string  `json:"omitted_credentials,omitempty"`
+	Error         string    `json:"error,omitempty"` // why its manifest cannot be read
+}
+
+func pointOf(m *restorepoint.Manifest) Point {
+	return Point{ID: m.ID, Time: m.Time, ClusterID: m.ClusterID, Scheduled: m.Scheduled, Topics: m.Topics,
+		Partitions: m.Partitions, Bytes: m.Bytes, UploadedBytes: m.Uploaded, PauseMillis: m.Pause.Milliseconds(),
+		KeyID: m.KeyID, Omitted: m.Omitted}
+}
+
+// List returns the points of a store, oldest first.
+func List(ctx context.Context, s objectstore.Store) ([]Point, error) {
+	points, _, err := list(ctx, s, nil)
+	return points, err
+}
+
+// list also returns the manifests, and reads only those that are not known.
+func list(ctx context.Context, s objectstore.Store, known map[string]*restorepoint.Manifest,
+) ([]Point, map[string]*restorepoint.Manifest, error) {
+	ids, err := restorepoint.IDs(ctx, s)
+	if err != nil {
+		return nil, nil, err
+	}
+	points, found := []Point{}, map[string]*restorepoint.Manifest{}
+	for _, id := range ids {
+		m, err := known[id], error(nil)
+		if m == nil {
+			m, err = restorepoint.Load(ctx, s, id)
+		}
+		switch began, _ := restorepoint.Began(id); {
+		case errors.Is(err, restorepoint.ErrNoPoint): // it was just deleted
+		case objectstore.Retriable(err):
+			return nil, nil, err
+		case err != nil:
+			points = append(points, Point{ID: id, Time: began, Error: err.Error()})
+		default:
+			points, found[id] = append(points, pointOf(m)), m
+		}
+	}
+	return points, found, nil
+}
+
+// Verify verifies a point, or the newest one if id is empty.
+func Verify(ctx context.Context, v restorepoint.Verifier, id string) (*restorepoint.Report, error) {
+	if id == "" {
+		s, err := v.Open("")
+		if err != nil {
+			return nil, err
+		}
+		ids, err := restorepoint.IDs(ctx, s)
+		if err != nil {
+			return nil, err
+		}
+		if len(ids) == 0 {
+			return nil, fmt.Errorf("%w under this prefix", restorepoint.ErrNoPoint)
+		}
+		id = ids[len(ids)-1]
+	}
+	return v.Verify(ctx, id)
+}
+
+type task struct {
+	Task
+	asked  time.Duration
+	full   bool
+	run    *run
+	cancel func() // of its job; nil if it has none
+
+	done, total atomic.Int64
+}
+
+func (t *task) finish(err error) {
+	if t.Finished, t.run, t.cancel = true, nil, nil; err != nil {
+		t.Error = err.Error()
+	}
+}
+
+// tasks are the recent commands, oldest first.
+type tasks struct {
+	all    []*task
+	queued *task // the restore point that is taken after the current one
+}
+
+func (ts *tasks) dropQueued(why error) {
+	if ts.queued != nil {
+		ts.queued.finish(why)
+		ts.queued = nil
+	}
+}
+
+func (ts *tasks) expire(now time.Duration) {
+	ts.all = slices.DeleteFunc(ts.all, func(t *task) bool {
+		old := now-t.asked > taskTimeout
+		if old && t.cancel != nil {
+			t.cancel()
+		}
+		return old && t.Finished
+	})
+}
+
+// add returns nil if there is no room. It forgets the oldest finished task to make some.
+func (ts *tasks) add(id uint64, job bool) *task {
+	jobs := 0
+	for _, t := range ts.all {
+		if t.cancel != nil {
+			jobs++
+		}
+	}
+	if i := slices.IndexFunc(ts.all, func(t *task) bool { return t.Finished }); len(ts.all) >= maxTasks && i >= 0 {
+		ts.all = slices.Delete(ts.all, i, i+1)
+	}
+	if job && jobs >= maxJobs || len(ts.all) >= maxTasks {
+		return nil
+	}
+	ts.all = append(ts.all, &task{Task: Task{ID: id}})
+	return ts.all[len(ts.all)-1]
+}
+
+func (c *coordinatorState) call(m *message.BackupCall) {
+	reply := &message.BackupReply{Answered: message.Answered{Token: m.Token}}
+	t, code, err := c.taskFor(&m.Request)
+	if err != nil {
+		reply.Reason, reply.Message = code, err.Error()
+		m.Send(c.ctx, reply)
+		return
+	}
+	t.asked = c.now()
+	state := t.Task
+	if state.Done, state.Total = t.done.Load(), t.total.Load(); t.run != nil {
+		t.run.progress(&state)
+	}
+	if reply.Answer, err = json.Marshal(&state); err != nil {
+		reply.Reason, reply.Message = kerror.UnknownServerError, err.Error()
+	}
+	m.Send(c.ctx, reply)
+}
+
+// taskFor finds or starts the task of a request.
+func (c *coordinatorState) taskFor(r *message.BackupRequest) (*task, kerror.Code, error) {
+	if r.Op == message.BackupStatus {
+		if i := slices.IndexFunc(c.tasks.all, func(t *task) bool { return t.ID == r.Task }); i >= 0 {
+			return c.tasks.all[i], kerror.None, nil
+		}
+		return nil, kerror.InvalidRequest, errors.New("the metadata leader has changed or restarted; see `backup list`")
+	}
+	if err := c.node.View.Image().Require(cluster.Level3, "a restore point"); err != nil {
+		return nil, kerror.UnsupportedVersion, err
+	}
+	if !c.lead() {
+		return nil, kerror.NotController, errors.New("this node is not the metadata leader")
+	}
+	start := starters[r.Op]
+	if start == nil {
+		return nil, kerror.InvalidRequest, fmt.Errorf("unknown backup operation %.32q", r.Op)
+	}
+	if t := c.tasks.queued; t != nil && r.Op == message.BackupCreate {
+		t.full = t.full || r.Full
+		return t, kerror.None, nil
+	}
+	t := c.tasks.add(c.tokens(1), r.Op != message.BackupCreate)
+	if t == nil {
+		return nil, kerror.ThrottlingQuotaExceeded, errors.New("too many backup commands are running; try again later")
+	}
+	start(c, t, r)
+	return t, kerror.None, nil
+}
+
+var starters = map[message.BackupOp]func(*coordinatorState, *task, *message.BackupRequest){
+	message.BackupCreate: (*coordinatorState).create,
+	message.BackupList:   (*coordinatorState).list,
+	message.BackupVerify: (*coordinatorState).verify,
+	message.BackupDelete: (*coordinatorState).delete,
+}
+
+// create never joins the point under way, which may lack what was acknowledged before the request.
+func (c *coordinatorState) create(t *task, r *message.BackupRequest) {
+	t.Phase, t.full, c.tasks.queued = "waiting for the restore point under way", r.Full, t
+	c.takeQueued()
+}
+
+func (c *coordinatorState) list(t *task, _ *message.BackupRequest) {
+	var points []Point
+	known := c.manifests
+	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) (err error) {
+		points, _, err = list(ctx, c.objects, known)
+		return err
+	}, func(err error) {
+		t.Points = points
+		t.finish(err)
+	})
+}
+
+func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
+	var report *restorepoint.Report
+	keyFile := c.node.Config().Backup.KeyFile
+	v := restorepoint.Verifier{Open: c.objects.Open, Quick: r.Quick,
+		Progress: func(done, total int64) { t.done.Store(done); t.total.Store(total) }}
+	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) (err error) {
+		if v.Key, err = restorepoint.ReadKey(c.node.Env.ReadFile, keyFile); err == nil {
+			report, err = Verify(ctx, v, r.Point)
+		}
+		return err
+	}, func(err error) {
+		t.Report = report
+		t.finish(err)
+	})
+}
+
+func (c *coordinatorState) delete(t *task, r *message.BackupRequest) {
+	if c.node.View.Image().PointInUse(r.Point) {
+		t.finish(fmt.Errorf("a topic is being restored from restore point %s; wait until it is done", r.Point))
+		return
+	}
+	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) error {
+		_, err := restorepoint.Load(ctx, c.objects, r.Point)
+		if errors.Is(err, restorepoint.ErrNoPoint) || objectstore.Retriable(err) {
+			return err
+		}
+		return restorepoint.Delete(ctx, c.objects, r.Point)
+	}, func(err error) {
+		if t.finish(err); err == nil {
+			c.node.Env.Log.Info("restore point deleted", "point", r.Point)
+			c.surveyAt = 0
+		}
+	})
+}

@@ -1,0 +1,15 @@
+package health
+
+import "time"
+
+// Backup is the state of restore points, which only the metadata leader knows. It is immutable.
+type Backup struct {
+	Interval time.Duration `json:"interval_ns"` // 0: none are scheduled
+	// Newest is the time of the newest point; Pause and Omitted are from its manifest.
+	Newest  time.Time     `json:"newest"`
+	Pause   time.Duration `json:"pause_ns"`
+	Omitted []string      `json:"omitted,omitempty"`
+	// Failures is how many scheduled points have failed in a row, and Error the last cause.
+	Failures int    `json:"failures"`
+	Error    string `json:"error,omitempty"`
+}

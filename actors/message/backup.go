@@ -1,0 +1,114 @@
+package message
+
+import (
+	"encoding/json"
+	"time"
+
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+	"chronik/wal"
+	"chronik/wal/remote"
+	"chronik/wal/segment"
+)
+
+// BackupTag is the tagged field that carries a BackupRequest and its answer: in ListPartitionReassignments if the
+// operation needs Describe on the cluster, in AlterPartitionReassignments if it needs Alter.
+const BackupTag = 0x43424b
+
+// BackupOp is what a BackupRequest asks for.
+type BackupOp string
+
+// The operations. All but BackupStatus start a task, which BackupStatus then follows.
+const (
+	BackupCreate BackupOp = "create"
+	BackupList   BackupOp = "list"
+	BackupVerify BackupOp = "verify"
+	BackupDelete BackupOp = "delete"
+	BackupStatus BackupOp = "status"
+)
+
+// Privileged reports whether the operation needs Alter on the cluster.
+func (op BackupOp) Privileged() bool { return op != BackupList && op != BackupStatus }
+
+// BackupRequest is an operator's request to the metadata leader.
+type BackupRequest struct {
+	Op    BackupOp `json:"Op"`
+	Point string   `json:"Point,omitempty"`
+	Task  uint64   `json:"Task,omitempty"`
+	Full  bool     `json:"Full,omitempty"`  // create: reuse nothing of earlier points
+	Quick bool     `json:"Quick,omitempty"` // verify: do not read records
+}
+
+// BackupCall hands a request to the node's backup actor.
+type BackupCall struct {
+	ReplyTo
+	Request BackupRequest
+}
+
+// BackupReply answers BackupCall. Unless there is a Reason, Answer is a backup.Task in JSON.
+type BackupReply struct {
+	Answered
+	Reason  kerror.Code
+	Message string
+	Answer  []byte
+}
+
+// PeerBackup goes between the backup actors of two nodes. It needs feature level 3.
+type PeerBackup struct {
+	From wal.ReplicaID // set by the link
+	Body json.RawMessage
+}
+
+// HoldDecisions makes a transaction coordinator hold back the records that decide or complete transactions. The
+// reply comes when none is under way. If For is 0, it ends the hold with the same ID instead, and the reply has no
+// Reason only if that has lasted until now.
+type HoldDecisions struct {
+	ReplyTo
+	Partition kafka.PartitionIndex
+	ID        uint64
+	For       time.Duration
+}
+
+// HoldDecisionsReply answers HoldDecisions. Held and Committing are set when a hold ends.
+type HoldDecisionsReply struct {
+	Answered
+	Reason     kerror.Code
+	Epoch      kafka.LeaderEpoch
+	Held       time.Duration
+	Committing []kafka.ProducerID // their transactions are decided to commit, but not complete
+}
+
+// CaptureStage is a step in the life of a capture.
+type CaptureStage int8
+
+const (
+	// CaptureTake notes the applied position. The replica then neither deletes nor compacts segments.
+	CaptureTake CaptureStage = iota
+	// CaptureFlush is answered when segments have the position.
+	CaptureFlush
+	// CaptureRelease ends the capture. The reply has no Reason only if the segments were kept until now.
+	CaptureRelease
+)
+
+// Capture asks a replica for its part in a restore point. A replica has one capture at a time, named by ID.
+type Capture struct {
+	ReplyTo
+	ID    uint64
+	Stage CaptureStage
+}
+
+// CaptureReply answers Capture. Captured is set for CaptureTake.
+type CaptureReply struct {
+	Answered
+	Reason   kerror.Code
+	Captured *Captured
+}
+
+// Captured is a replica's state at a committed position. It is immutable.
+type Captured struct {
+	Term               wal.Term // the replica's, at that time
+	Start, Stable, End int64
+	Tiered             []remote.Object
+	Aborted            []segment.AbortedTxn // those that no .txn file has
+	Checkpoint         func() []byte
+}

@@ -1,0 +1,117 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/backup"
+	"chronik/actors/message"
+	"chronik/protocol"
+)
+
+const maxBackupPoll = 250 * time.Millisecond
+
+// BackupTask is a backup command that the metadata leader has started.
+type BackupTask struct {
+	backup.Task
+	node int32
+}
+
+// StartBackupTask hands a request to the metadata leader.
+func (c *Client) StartBackupTask(ctx context.Context, r message.BackupRequest) (*BackupTask, error) {
+	t := &BackupTask{}
+	return t, retry(ctx, func() error {
+		m, err := c.adm.BrokerMetadata(ctx)
+		if err != nil {
+			return err
+		}
+		if t.node = m.Controller; t.node < 0 {
+			return kerr.NotController
+		}
+		return c.askBackup(ctx, t, r)
+	})
+}
+
+// FollowBackupTask waits until a task has finished, and returns its error. Each request must succeed within timeout.
+func (c *Client) FollowBackupTask(ctx context.Context, t *BackupTask, timeout time.Duration, progress func()) error {
+	for wait := 5 * time.Millisecond; !t.Finished; wait = min(2*wait, maxBackupPoll) {
+		progress()
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(wait):
+		}
+		poll, cancel := context.WithTimeout(ctx, timeout)
+		err := retry(poll, func() error {
+			return c.askBackup(poll, t, message.BackupRequest{Op: message.BackupStatus, Task: t.ID})
+		})
+		if cancel(); err != nil {
+			return err
+		}
+	}
+	if t.Error != "" {
+		return errors.New(t.Error)
+	}
+	return nil
+}
+
+// Backup starts a task and follows it.
+func (c *Client) Backup(ctx context.Context, r message.BackupRequest) (*backup.Task, error) {
+	t, err := c.StartBackupTask(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return &t.Task, c.FollowBackupTask(ctx, t, 2*detailTimeout, func() {})
+}
+
+// BackupIDs returns the ids of the restore points.
+func (c *Client) BackupIDs(ctx context.Context) (ids []string, err error) {
+	t, err := c.Backup(ctx, message.BackupRequest{Op: message.BackupList})
+	for i := 0; err == nil && i < len(t.Points); i++ {
+		ids = append(ids, t.Points[i].ID)
+	}
+	return ids, err
+}
+
+// askBackup sends a request within one that needs the same permission, and changes nothing by itself.
+func (c *Client) askBackup(ctx context.Context, t *BackupTask, r message.BackupRequest) error {
+	body, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	var answer []byte
+	if node := c.kafka.Broker(int(t.node)); r.Op.Privileged() {
+		req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+		req.UnknownTags.Set(message.BackupTag, body)
+		resp, err := req.RequestWith(ctx, node)
+		if err != nil {
+			return err
+		}
+		if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+			return explain(err, deref(resp.ErrorMessage))
+		}
+		answer, _ = protocol.Tag(&resp.UnknownTags, message.BackupTag)
+	} else {
+		req := kmsg.NewPtrListPartitionReassignmentsRequest()
+		req.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{}
+		req.UnknownTags.Set(message.BackupTag, body)
+		resp, err := req.RequestWith(ctx, node)
+		if err != nil {
+			return err
+		}
+		if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+			return explain(err, deref(resp.ErrorMessage))
+		}
+		answer, _ = protocol.Tag(&resp.UnknownTags, message.BackupTag)
+	}
+	if len(answer) == 0 {
+		return fail(ErrConflict, "node %d has no restore points: it is not Chronik, or an older release", t.node)
+	}
+	t.Task = backup.Task{}
+	return json.Unmarshal(answer, &t.Task)
+}

@@ -1,0 +1,42 @@
+package admin
+
+import (
+	"strings"
+	"time"
+
+	"chronik/actors/health"
+)
+
+// A schedule is critical after this many failures in a row, or intervals without a restore point.
+const missedBackups = 3
+
+func checkBackups(e *examination) {
+	e.skipped = true
+	for _, n := range e.nodes {
+		if n.health != nil && n.health.Backup != nil {
+			e.skipped = e.skipped && !judgeBackups(e, n.health.Backup)
+		}
+	}
+}
+
+// judgeBackups reports whether the cluster uses restore points.
+func judgeBackups(e *examination, b *health.Backup) bool {
+	age, newest := e.now.Sub(b.Newest), "there is none yet"
+	if !b.Newest.IsZero() {
+		newest = "the newest is " + age.Round(time.Second).String() + " old"
+	}
+	const advice = "try `chronik-server backup create`, and see the log of the metadata leader"
+	switch {
+	case b.Interval == 0:
+	case b.Failures > 0:
+		e.find(severity(b.Failures >= missedBackups), advice, "scheduled restore points fail (%d in a row; %s): %s",
+			b.Failures, newest, b.Error)
+	case !b.Newest.IsZero() && age/missedBackups > max(b.Interval, time.Minute):
+		e.find(Warning, advice, "restore points are scheduled every %v, but %s", b.Interval, newest)
+	}
+	if len(b.Omitted) > 0 {
+		e.find(Warning, "set backup.encryption.key.file on every node; see `chronik-server help backup`",
+			"the newest restore point lacks credentials: %s", strings.Join(b.Omitted, ", "))
+	}
+	return b.Interval > 0 || !b.Newest.IsZero()
+}

@@ -1,0 +1,279 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"chronik/actors/backup"
+	"chronik/actors/message"
+	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/backend"
+	"chronik/actors/restorepoint"
+	"chronik/cmd/chronik-server/admin"
+)
+
+const backupUsage = `chronik-server backup COMMAND [OPTIONS]
+
+Manages the restore points of a cluster that runs with --object-store. See also: chronik-server help backup
+
+  create [--full]          take a restore point; with --full, reuse nothing that earlier ones have uploaded
+  list                     list the restore points, oldest first
+  verify [ID] [--quick]    read a point, by default the newest, and name every missing or corrupt object;
+                           with --quick, check only the existence and size of objects with records
+  delete ID... [--yes]     delete restore points
+
+Options of list and verify, to work without a cluster
+  --from URL               read s3://BUCKET/PREFIX or file:///DIR directly, with AWS's usual variables
+  --instance-role          allow credentials from the cloud's metadata service
+  --key-file FILE          verify: also check that this key decrypts the point's credentials
+` + adminOptions
+
+func backupCommand() *cli.Command {
+	direct := func(more ...cli.Flag) []cli.Flag {
+		return append(more, &cli.StringFlag{Name: "from", Usage: "read this object store instead of asking a cluster"},
+			&cli.BoolFlag{Name: "instance-role", Usage: "allow credentials from the cloud's metadata service"})
+	}
+	return commandGroup("backup", "take, list, verify and delete restore points", backupUsage,
+		adminCommand("create", "take a restore point", "", (*adminRun).createBackup,
+			&cli.BoolFlag{Name: "full", Usage: "reuse nothing that earlier points have uploaded"}),
+		adminCommand("list", "list the restore points", "", (*adminRun).listBackups, direct()...),
+		adminCommand("verify", "check the objects of a restore point", "[ID]", (*adminRun).verifyBackup, direct(
+			&cli.BoolFlag{Name: "quick", Usage: "do not read records"},
+			&cli.StringFlag{Name: "key-file", Usage: "with --from: the key of the point's credentials"})...),
+		adminCommand("delete", "delete restore points", "ID...", (*adminRun).deleteBackups, yesFlag()))
+}
+
+// backupTask has the cluster do something, and waits for as long as it answers.
+func (r *adminRun) backupTask(request message.BackupRequest, progress func(*backup.Task) string) (*backup.Task, error) {
+	t, err := query(r, func(ctx context.Context) (*admin.BackupTask, error) {
+		return r.client.StartBackupTask(ctx, request)
+	})
+	if err != nil {
+		return nil, err
+	}
+	status := newStatusLine(progress != nil)
+	defer status.clear()
+	err = r.client.FollowBackupTask(r.ctx, t, r.c.Duration("timeout"), func() {
+		if progress != nil {
+			status.update("%s", progress(&t.Task))
+		}
+	})
+	if err != nil && r.ctx.Err() != nil && request.Op == message.BackupCreate {
+		return nil, fmt.Errorf("%w; the cluster continues, see `backup list`", errInterrupted)
+	}
+	return &t.Task, err
+}
+
+// directStores returns the stores that --from stands for, as restorepoint.Verifier needs them, or nil.
+func (r *adminRun) directStores() (func(url string) (objectstore.Store, error), error) {
+	for _, name := range []string{"instance-role", "key-file"} {
+		if r.c.IsSet(name) && !r.c.IsSet("from") {
+			return nil, usage("--%s needs --from", name)
+		}
+	}
+	if !r.c.IsSet("from") {
+		return nil, nil
+	}
+	if r.c.IsSet("bootstrap-server") {
+		return nil, usage("specify either --from or --bootstrap-server")
+	}
+	options := backend.Options{InstanceRole: r.c.Bool("instance-role")}
+	client, err := objectstore.NewClient(r.c.String("from"), options.Open, objectstore.Goroutines{})
+	if err != nil {
+		return nil, usage("--from: %v", err)
+	}
+	client.SetOwned(true) // Open gives only read access
+	return client.Open, nil
+}
+
+func checkPointIDs(ids ...string) error {
+	for _, id := range ids {
+		if err := restorepoint.CheckID(id); err != nil {
+			return usage("%v", err)
+		}
+	}
+	return nil
+}
+
+func credentialsText(p *backup.Point) string {
+	switch {
+	case len(p.Omitted) > 0:
+		return "omitted"
+	case p.KeyID != "":
+		return "key " + p.KeyID
+	}
+	return "none"
+}
+
+func (r *adminRun) createBackup() error {
+	t, err := r.backupTask(message.BackupRequest{Op: message.BackupCreate, Full: r.c.Bool("full")},
+		func(t *backup.Task) string {
+			text := t.Phase
+			if t.Total > 0 {
+				text += fmt.Sprintf(": %d of %s, %s", t.Done, plural(int(t.Total), "partition"), sizeText(t.Uploaded))
+			}
+			if t.Retrying != "" {
+				text += "; retrying after: " + t.Retrying
+			}
+			return text
+		})
+	if err != nil {
+		return fmt.Errorf("cannot take a restore point: %w", err)
+	}
+	if len(t.Points) != 1 {
+		return fmt.Errorf("the cluster reported %d restore points; see `backup list`", len(t.Points))
+	}
+	p := &t.Points[0]
+	if len(p.Omitted) > 0 {
+		fmt.Fprintln(os.Stderr, printable("warning: this restore point lacks "+strings.Join(p.Omitted, ", ")+
+			"; set backup.encryption.key.file on every node to include them, encrypted"))
+	}
+	return r.show(p, func(s *sheet) {
+		s.line("created restore point %s: %s, %s, %s", p.ID, plural(p.Topics, "topic"),
+			plural(p.Partitions, "partition"), sizeText(p.Bytes))
+		s.line("uploaded %s; transactions paused for %d ms", sizeText(p.UploadedBytes), p.PauseMillis)
+	})
+}
+
+func (r *adminRun) restorePoints() ([]backup.Point, error) {
+	open, err := r.directStores()
+	if err != nil {
+		return nil, err
+	}
+	if open == nil {
+		t, err := r.backupTask(message.BackupRequest{Op: message.BackupList}, nil)
+		if err != nil {
+			return nil, err
+		}
+		return append([]backup.Point{}, t.Points...), nil
+	}
+	s, err := open("")
+	if err != nil {
+		return nil, err
+	}
+	return backup.List(r.ctx, s)
+}
+
+func (r *adminRun) listBackups() error {
+	points, err := r.restorePoints()
+	if err != nil {
+		return err
+	}
+	err = r.show(points, func(s *sheet) {
+		s.row("ID", "TIME", "KIND", "TOPICS", "PARTITIONS", "SIZE", "UPLOADED", "CREDENTIALS")
+		for _, p := range points {
+			when, kind := p.Time.Local().Format(time.DateTime), "manual"
+			if p.Scheduled {
+				kind = "scheduled"
+			}
+			if p.Error != "" {
+				s.row(p.ID, when, "unreadable", "", "", "", "", "")
+			} else {
+				s.row(p.ID, when, kind, p.Topics, p.Partitions, sizeText(p.Bytes), sizeText(p.UploadedBytes),
+					credentialsText(&p))
+			}
+		}
+	})
+	if i := slices.IndexFunc(points, func(p backup.Point) bool { return p.Error != "" }); err == nil && i >= 0 {
+		return fmt.Errorf("cannot read restore point %s: %s", points[i].ID, points[i].Error)
+	}
+	return err
+}
+
+func verifyProgress(done, total int64) string {
+	return fmt.Sprintf("verified %s of %s", sizeText(done), sizeText(total))
+}
+
+func (r *adminRun) verification() (*restorepoint.Report, error) {
+	id, quick := r.c.Args().First(), r.c.Bool("quick")
+	if err := checkPointIDs(r.c.Args().Slice()...); err != nil {
+		return nil, err
+	}
+	open, err := r.directStores()
+	if err != nil {
+		return nil, err
+	}
+	if open == nil {
+		t, err := r.backupTask(message.BackupRequest{Op: message.BackupVerify, Point: id, Quick: quick},
+			func(t *backup.Task) string { return verifyProgress(t.Done, t.Total) })
+		if err != nil {
+			return nil, err
+		}
+		return t.Report, nil
+	}
+	key, err := restorepoint.ReadKey(os.ReadFile, r.c.String("key-file"))
+	if err != nil {
+		return nil, err
+	}
+	status := newStatusLine(true)
+	defer status.clear()
+	return backup.Verify(r.ctx, restorepoint.Verifier{Open: open, Quick: quick, Key: key,
+		Progress: func(done, total int64) { status.update("%s", verifyProgress(done, total)) }}, id)
+}
+
+func (r *adminRun) verifyBackup() error {
+	report, err := r.verification()
+	if err != nil {
+		return err
+	}
+	err = r.show(report, func(s *sheet) {
+		if len(report.Problems) == 0 {
+			s.line("restore point %s is complete: %s, %s of records read", report.ID, plural(report.Objects, "object"),
+				sizeText(report.Bytes))
+		}
+		for _, p := range report.Problems {
+			if p.Missing {
+				s.line("missing: %s", p.Object)
+			} else {
+				s.line("corrupt: %s", p.Object)
+				s.line("  %s", p.Detail)
+			}
+			if more := p.Affected - len(p.Partitions); more > 0 {
+				s.line("  affects %s and %d more", strings.Join(p.Partitions, ", "), more)
+			} else if p.Affected > 0 {
+				s.line("  affects %s", strings.Join(p.Partitions, ", "))
+			}
+		}
+	})
+	if n := len(report.Problems); err == nil && n > 0 {
+		return fmt.Errorf("restore point %s has %s; take a new one with `backup create --full`", report.ID,
+			plural(n, "missing or corrupt object"))
+	}
+	return err
+}
+
+func (r *adminRun) deleteBackups() error {
+	ids := slices.Compact(slices.Sorted(slices.Values(r.c.Args().Slice())))
+	if err := checkPointIDs(ids...); err != nil {
+		return err
+	}
+	points, err := r.restorePoints()
+	if err != nil {
+		return err
+	}
+	for _, id := range ids {
+		if !slices.ContainsFunc(points, func(p backup.Point) bool { return p.ID == id }) {
+			return fmt.Errorf("restore point %s does not exist; nothing was deleted", id)
+		}
+	}
+	question := fmt.Sprintf("delete %d of %s", len(ids), plural(len(points), "restore point"))
+	if err := r.confirm(r.c, question); err != nil {
+		return err
+	}
+	for i, id := range ids {
+		if _, err := r.backupTask(message.BackupRequest{Op: message.BackupDelete, Point: id}, nil); err != nil {
+			return fmt.Errorf("cannot delete restore point %s (%d deleted before it): %w", id, i, err)
+		}
+	}
+	return r.show(map[string][]string{"deleted": ids}, func(s *sheet) {
+		for _, id := range ids {
+			s.line("deleted restore point %s", id)
+		}
+	})
+}

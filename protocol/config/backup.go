@@ -1,0 +1,28 @@
+package config
+
+import "time"
+
+// Backup has the settings of restore points.
+type Backup struct {
+	Interval  time.Duration // 0: no schedule
+	Retention time.Duration // negative: for ever
+	MaxHold   time.Duration
+	KeyFile   string
+}
+
+func init() {
+	addBrokerRows(
+		row{name: "backup.interval.ms", typ: TypeLong, def: "0", check: atLeast(0), update: clusterWide, own: true,
+			broker: func(b *Broker, v value) { b.Backup.Interval = clampDuration(v.num, ms) },
+			doc:    "Time between scheduled restore points; 0 takes none. Needs --object-store."},
+		row{name: "backup.retention.ms", typ: TypeLong, def: "604800000", check: atLeast(-1), update: clusterWide,
+			own: true, broker: func(b *Broker, v value) { b.Backup.Retention = clampDuration(v.num, ms) },
+			doc: "Age at which scheduled restore points are deleted, except the newest; -1 keeps them."},
+		row{name: "backup.max.hold.ms", typ: TypeLong, def: "2000", check: atLeast(1), update: clusterWide, own: true,
+			broker: func(b *Broker, v value) { b.Backup.MaxHold = clampDuration(v.num, ms) },
+			doc:    "Longest time for which an attempt at a restore point delays the end of transactions."},
+		row{name: "backup.encryption.key.file", typ: TypeString, none: true, own: true,
+			broker: func(b *Broker, v value) { b.Backup.KeyFile = v.text },
+			doc:    "File with the key that encrypts credentials in restore points; the same on every node."},
+	)
+}
