@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -77,7 +78,7 @@ func AtTime(t time.Time) Position { return Position{atTime, max(t.UnixMilli(), 0
 
 // Special timestamps and isolation levels of ListOffsets.
 const (
-	latest, earliest               = -1, -2
+	latest, earliest, latestTiered = -1, -2, -5
 	readUncommitted, readCommitted = 0, 1
 )
 
@@ -220,9 +221,28 @@ func (c *Client) peek(ctx context.Context, t kadm.TopicDetail, partition int32, 
 			isolation == readCommitted && raw.LastStableOffset < end):
 			return nil, kerr.OffsetNotAvailable
 		case next <= from:
-			return nil, nil
+			if again, err := c.awaitTiered(ctx, TopicPartition{t.Topic, partition}, from); !again {
+				return nil, err
+			}
 		}
-		from = next
+		from = max(from, next)
 	}
 	return nil, nil
+}
+
+// awaitTiered reports, after a pause, whether an empty response may only mean that a download has not ended.
+func (c *Client) awaitTiered(ctx context.Context, p TopicPartition, offset int64) (again bool, err error) {
+	tiered, err := c.listOffsets(ctx, []TopicPartition{p}, latestTiered, readUncommitted)
+	switch {
+	case errors.Is(err, kerr.UnsupportedVersion):
+		return false, nil
+	case err != nil || tiered[p] < offset:
+		return false, err
+	}
+	select {
+	case <-ctx.Done():
+		return false, fmt.Errorf("offset %d is still being read from the object store: %w", offset, ctx.Err())
+	case <-time.After(retryInterval):
+		return true, nil
+	}
 }

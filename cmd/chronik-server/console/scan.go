@@ -20,8 +20,8 @@ import (
 
 const (
 	fetchBytes = 1 << 20
-	// The timestamps with which ListOffsets asks for the ends of a log.
-	latest, earliest = -1, -2
+	// The timestamps with which ListOffsets asks for the ends of a log, and the last offset in the object store.
+	latest, earliest, latestTiered = -1, -2, -5
 )
 
 // position is how far a partition has been read. Transactions from stable on may still be open.
@@ -41,6 +41,7 @@ type scan struct {
 	partitionBytes int32
 	denied         error // set if the user may not read the topic, or there is no memory for it
 	large          bool  // whether a batch needs all of the memory for reading
+	received       bool  // whether the last round has brought any batch
 }
 
 func (c *call) newScan(partition string) (*scan, error) {
@@ -173,7 +174,7 @@ func (s *scan) fetch(indexes []int32, visit visitor) (progressed bool) {
 				return false
 			}
 		}
-		if progressed = s.fetchRound(indexes, visit) || progressed; !s.large || s.c.alone || len(indexes) == 0 {
+		if progressed = s.fetchTiered(indexes, visit) || progressed; !s.large || s.c.alone || len(indexes) == 0 {
 			return progressed
 		}
 	}
@@ -240,6 +241,7 @@ func (s *scan) read(p *position, fetched kmsg.FetchResponseTopicPartition, commi
 	if committed {
 		p.stable = fetched.LastStableOffset
 	}
+	s.received = s.received || len(fetched.RecordBatches) > 0
 	aborted := fetched.AbortedTransactions
 	for h, b := range batch.Split(fetched.RecordBatches) {
 		covers := func(a kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {
