@@ -124,6 +124,7 @@ tasks:
   verify:extended:
     desc: the extended suite, and the integration suite at full size with new seeds and its time limits judged
     cmds:
+      - .ci/install extended
       - . .ci/env && CHRONIK_CI=1 CHRONIK_SUITE=quick,integration,extended go test -count=1 -timeout 2h -p 1 ./...
 
   verify:seeds:

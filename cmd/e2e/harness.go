@@ -73,7 +73,7 @@ func unavailable(t testing.TB, why string) {
 // of this process are meant for the tests, or belong to the developer's shell.
 func environ() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool {
-		return strings.HasPrefix(v, "CHRONIK_") || strings.HasPrefix(v, "KAFKA_")
+		return strings.HasPrefix(v, "CHRONIK_") || strings.HasPrefix(v, "KAFKA_") || strings.HasPrefix(v, "AWS_")
 	})
 }
 

@@ -171,7 +171,7 @@ func moveTo(root *os.Root, temporary, key string) (err error) {
 		if err = root.MkdirAll(path.Dir(key), 0o750); err == nil {
 			err = root.Rename(temporary, key)
 		}
-		if !errors.Is(err, fs.ErrNotExist) {
+		if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist) { // MkdirAll reports both for that
 			break
 		}
 	}

@@ -9,4 +9,5 @@
 //  4. ErrNotFound comes only from a working store: a missing bucket, an unmounted directory and a server that does
 //     not speak S3 are ErrMisconfigured.
 //  5. An upload holds one part in memory.
+//  6. A listing may fail, but never omits a key, even if the server does not sort them (s3_list.go).
 package backend

@@ -11,6 +11,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -33,6 +34,7 @@ type s3Store struct {
 	endpoint       string
 	keys           *provider
 	retries        retryPolicy
+	unordered      atomic.Bool // the server was seen to list keys out of order
 }
 
 func openS3(location config.Location, o Options) (*s3Store, error) {
@@ -230,44 +232,6 @@ func (s *s3Store) Stat(ctx context.Context, key string) (o objectstore.Object, e
 		return err
 	})
 	return o, err
-}
-
-// List leaves out what other programs have stored under names that are not keys.
-func (s *s3Store) List(ctx context.Context, prefix, after string) (page objectstore.Page, err error) {
-	if err := objectstore.CheckPrefix(prefix); err != nil {
-		return page, err
-	}
-	options := minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: true, MaxKeys: objectstore.PageSize,
-		FetchOwner: new(false)}
-	if after != "" {
-		options.StartAfter = s.prefix + after
-	}
-	err = s.request(ctx, objectstore.OpList, prefix, 1<<20, func(ctx context.Context) error {
-		page = objectstore.Page{}
-		seen, previous := 0, options.StartAfter
-		for info := range s.core.ListObjectsIter(ctx, s.bucket, options) {
-			if info.Err != nil {
-				return info.Err
-			}
-			if info.Key <= previous || !strings.HasPrefix(info.Key, options.Prefix) {
-				return fmt.Errorf("%w: it does not list the keys of a prefix in order", errNotS3)
-			}
-			previous = info.Key
-			key := strings.TrimPrefix(info.Key, s.prefix)
-			if objectstore.CheckKey(key) == nil {
-				page.Objects = append(page.Objects, objectstore.Object{Key: key, Size: info.Size, Modified: info.LastModified})
-			}
-			if seen++; seen == objectstore.PageSize {
-				page.Next = key
-				return nil
-			}
-		}
-		return ctx.Err() // the iterator ends without an error when its context does
-	})
-	if err != nil {
-		return objectstore.Page{}, err
-	}
-	return page, nil
 }
 
 func (s *s3Store) Delete(ctx context.Context, key string) error {

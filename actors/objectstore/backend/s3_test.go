@@ -1,0 +1,136 @@
+package backend
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/storetest"
+)
+
+var staticKeys = []string{"AWS_ACCESS_KEY_ID=id", "AWS_SECRET_ACCESS_KEY=the-secret", "AWS_SESSION_TOKEN=the/token"}
+
+func openWith(t *testing.T, o Options, env ...string) *s3Store {
+	t.Helper()
+	if o.Getenv = storetest.Getenv(env...); o.Dial == nil {
+		o.Dial = storetest.DialLoopback
+	}
+	store, err := o.Open("s3://bucket/p")
+	must(t, err)
+	s := store.(*s3Store)
+	s.retries.backoff = time.Microsecond
+	return s
+}
+
+// serve returns a store whose server answers in ways that real ones cannot be made to.
+func serve(t *testing.T, handler http.HandlerFunc, env ...string) *s3Store {
+	server := httptest.NewServer(handler)
+	t.Cleanup(server.Close)
+	return openWith(t, Options{}, append(env, "AWS_ENDPOINT_URL="+server.URL)...)
+}
+
+func refuse(w http.ResponseWriter, status int, code, message string) {
+	w.Header().Set("Content-Type", "application/xml")
+	w.WriteHeader(status)
+	_, _ = fmt.Fprintf(w, "<Error><Code>%s</Code><Message>%s</Message></Error>", code, message)
+}
+
+func object(w http.ResponseWriter, status, length int, body string) {
+	w.Header().Set("Last-Modified", "Mon, 02 Jan 2006 15:04:05 GMT")
+	w.Header().Set("Content-Length", fmt.Sprint(length))
+	w.WriteHeader(status)
+	_, _ = io.WriteString(w, body)
+}
+
+func TestFailuresAreClassifiedAndRetried(t *testing.T) {
+	t.Parallel()
+	type writer = http.ResponseWriter
+	for name, c := range map[string]struct {
+		answer   func(writer)
+		kind     error
+		text     string
+		attempts int64
+	}{
+		"slow down": {func(w writer) { refuse(w, 503, "SlowDown", "") }, objectstore.ErrUnavailable, "SlowDown", 8},
+		"internal":  {func(w writer) { refuse(w, 500, "InternalError", "") }, objectstore.ErrUnavailable, "500", 3},
+		"no key":    {func(w writer) { refuse(w, 404, "NoSuchKey", "") }, objectstore.ErrNotFound, "key", 1},
+		"no route":  {func(w writer) { http.Error(w, "no route", 404) }, objectstore.ErrMisconfigured, "ENDPOINT", 1},
+		"echo": {func(w writer) { refuse(w, 403, "AccessDenied", "the-secret\nthe%2Ftoken the/token") },
+			objectstore.ErrDenied, "[hidden] [hidden] [hidden]; check", 1},
+		"region": {func(w writer) {
+			w.Header().Set("X-Amz-Bucket-Region", "eu-west-1")
+			refuse(w, 301, "PermanentRedirect", "")
+		}, objectstore.ErrMisconfigured, "set AWS_REGION to eu-west-1", 1},
+		"range ignored": {func(w writer) { object(w, 200, 9, "012345678") }, objectstore.ErrMisconfigured, "range", 1},
+		"cut off": {func(w writer) {
+			w.Header().Set("Content-Range", "bytes 2-5/9")
+			object(w, 206, 4, "23")
+		}, objectstore.ErrUnavailable, "EOF", 3},
+	} {
+		var attempts atomic.Int64
+		s := serve(t, func(w writer, _ *http.Request) { attempts.Add(1); c.answer(w) }, staticKeys...)
+		err := s.ReadAt(t.Context(), "key", make([]byte, 4), 2)
+		if !errors.Is(err, c.kind) || !strings.Contains(err.Error(), c.text) || attempts.Load() != c.attempts {
+			t.Errorf("%s: %v, after %d attempts", name, err, attempts.Load())
+		}
+	}
+}
+
+func TestSilentServerTimesOut(t *testing.T) {
+	t.Parallel()
+	s := serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, staticKeys...)
+	s.retries.timeout = 10 * time.Millisecond
+	if _, err := s.Get(t.Context(), "key", 1); !errors.Is(err, objectstore.ErrUnavailable) {
+		t.Errorf("got %v", err)
+	}
+}
+
+// The server's first page is in order, but lacks the smallest key.
+func TestUnorderedListingOmitsNothing(t *testing.T) {
+	t.Parallel()
+	var keys []string
+	for i := range objectstore.PageSize + 1 {
+		keys = append(keys, fmt.Sprintf("p/%04d", (i+1)%(objectstore.PageSize+1)))
+	}
+	s := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		q := r.URL.Query()
+		rest := keys[slices.Index(keys, q.Get("start-after")+q.Get("continuation-token"))+1:]
+		page := rest[:min(len(rest), objectstore.PageSize)]
+		_, _ = fmt.Fprintf(w, "<ListBucketResult><IsTruncated>%v</IsTruncated>"+
+			"<NextContinuationToken>%s</NextContinuationToken><Contents><Key>%s</Key></Contents></ListBucketResult>",
+			len(page) < len(rest), page[len(page)-1], strings.Join(page, "</Key></Contents><Contents><Key>"))
+	}, staticKeys...)
+	var got []string
+	collect := func(o objectstore.Object) error {
+		got = append(got, "p/"+o.Key)
+		return nil
+	}
+	if err := objectstore.Walk(t.Context(), s, "", collect); !objectstore.Retriable(err) {
+		t.Fatalf("the first listing has %d of %d keys (%v)", len(got), len(keys), err)
+	}
+	got = nil
+	must(t, objectstore.Walk(t.Context(), s, "", collect))
+	if !slices.Equal(got, slices.Sorted(slices.Values(keys))) {
+		t.Errorf("the second listing has %d of %d keys", len(got), len(keys))
+	}
+}
+
+func TestInvalidVariablesAreNotQuoted(t *testing.T) {
+	t.Parallel()
+	for _, v := range []string{"AWS_ENDPOINT_URL=https://id:private@host", "AWS_ENDPOINT_URL=private:9000",
+		"AWS_ENDPOINT_URL_S3=http://host/private", "AWS_REGION=private/"} {
+		name, _, _ := strings.Cut(v, "=")
+		_, err := Options{Getenv: storetest.Getenv(v)}.Open("s3://bucket")
+		if err == nil || !strings.Contains(err.Error(), name) || strings.Contains(err.Error(), "private") {
+			t.Errorf("%s: %v", v, err)
+		}
+	}
+}
