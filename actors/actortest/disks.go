@@ -20,6 +20,7 @@ import (
 type Disks struct {
 	Checked int // acknowledged records that were looked for
 	Read    int // directories that were read
+	Tiered  int // records that a directory had only in the object store
 
 	c     *Cluster
 	rand  *rand.Rand // decides what a power cut would leave
@@ -121,6 +122,7 @@ func (d *Disks) read(n *Node, want func(wal.GroupID) bool) *copies {
 		}
 	}
 	d.Read++
+	d.tiered(n, report, x)
 	if report.Damaged() && !n.damaged() {
 		d.c.Fail("the directory of node %d is damaged, and nobody did it: %v", n.ID, report.Problems)
 	}

@@ -75,6 +75,9 @@
 //	                                                              names are not synced yet
 //	replicas that know what is committed have the same on       disks.go, at the end
 //	  their disks
+//	in two seeds of seven, topics are tiered: a replica         tiered.go, with the disks
+//	  deletes only what its checkpoint finds in the store;
+//	  new consumers read every record in the end
 //	committed offsets are neither lost nor older than           committer.go, at each response
 //	  acknowledged
 //	a partition has one owner per generation or epoch; epochs   member.go, consumer_member.go, at each

@@ -42,6 +42,7 @@ func (f *Faults) node() *Node { return f.c.Nodes[f.c.Rand.IntN(len(f.c.Nodes))] 
 
 func (f *Faults) inject() {
 	f.Count++
+	f.storeOutage()
 	c, n := f.c, f.node()
 	switch f.c.Rand.IntN(21) {
 	case 0, 1:

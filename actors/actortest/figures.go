@@ -29,6 +29,7 @@ type Figures struct {
 	Refused      int `is:"damaged logs refused"`
 	Checked      int `is:"acknowledgements looked for on disks"`
 	Disks        int `is:"disks verified"`
+	Tiered       int `is:"records found only in the object store"`
 }
 
 // Add adds the figures of another run.

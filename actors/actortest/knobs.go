@@ -19,10 +19,11 @@ type Knobs struct {
 	FetchBytes            int32         // maximum that a consumer requests of a partition
 	FetchWait             time.Duration // how long it waits for them
 	SegmentMillis         string
-	Shares                bool          // a share group reads the topic as well
-	ShareLock             time.Duration // how long its records are locked
-	Deliveries            int           // maximum number of deliveries of a record
-	FaultPause            time.Duration // maximum time between two faults
+	Shares                bool              // a share group reads the topic as well
+	ShareLock             time.Duration     // how long its records are locked
+	Deliveries            int               // maximum number of deliveries of a record
+	FaultPause            time.Duration     // maximum time between two faults
+	Tier                  map[string]string // the configs that make topics tiered; see Cluster.Tier
 }
 
 // usual returns the knobs for tests of single packages and for scripts of clusters.

@@ -26,6 +26,9 @@ func Simulate(t *testing.T, seed uint64, brief bool, tell func(string)) (Figures
 	c.Brief = brief
 	c.Tell(tell)
 	c.Turn()
+	if seed%7 == 2 || seed%7 == 5 {
+		c.Tier()
+	}
 	x := run(t, c)
 	return x, c.Hash(), c.Violation
 }
@@ -36,6 +39,7 @@ func size(seed uint64) int { return []int{3, 3, 5, 3, 1}[seed%5] }
 // run is Simulate for a cluster that is prepared. It reports errors in c.Violation.
 func run(t *testing.T, c *Cluster) Figures {
 	cryptotest.SetGlobalRandom(t, c.Seed)
+	defer c.EndJobs()
 	inv := Watch(c)
 	for _, n := range c.Nodes {
 		c.After(time.Duration(c.Rand.Int64N(int64(500*time.Millisecond))), n.Start)
@@ -83,6 +87,7 @@ func run(t *testing.T, c *Cluster) Figures {
 		w.PowerCut()
 	}
 	x := Figures{Messages: c.Messages, Faults: f.Count, Resets: f.Resets, Jumps: f.Jumps, Full: f.Full, Lost: c.Lost, Elections: inv.Elections, Compactions: inv.Compactions, Checked: c.Disks.Checked, Disks: c.Disks.Read}
+	x.Tiered = c.Disks.Tiered
 	if d != nil {
 		x.Flips, x.Refused = d.Flips, d.Refused
 	}

@@ -125,6 +125,10 @@ func TestSimulationWipes(t *testing.T) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			c := NewCluster(seed, []int{3, 3, 5}[seed%3])
 			cryptotest.SetGlobalRandom(t, c.Seed)
+			if seed%4 >= 2 {
+				c.Tier()
+				defer c.EndJobs()
+			}
 			inv := Watch(c)
 			for _, n := range c.Nodes {
 				n.Start()

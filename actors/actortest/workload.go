@@ -52,6 +52,7 @@ func (c *Client) CreateTopic(topic string, partitions int32, replicas int16, the
 
 // CreateTopicWith is CreateTopic with topic configs.
 func (c *Client) CreateTopicWith(topic string, partitions int32, replicas int16, configs map[string]string, then func()) {
+	configs = c.cluster.withTier(configs)
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version, req.TimeoutMillis = 5, 3000
 	t := kmsg.NewCreateTopicsRequestTopic()
@@ -296,6 +297,7 @@ func (w *Workload) committedEnd(partition int32) (wal.GroupID, int64) {
 func (w *Workload) Stop() {
 	w.stopped = true
 	w.ledger.stop()
+	w.readFromStart()
 }
 
 // Settled reports whether everything that was begun has been acknowledged and read. It returns false when

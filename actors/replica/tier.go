@@ -48,6 +48,10 @@ func (r *Replica) driveTier(ctx actor.Context) {
 	}
 	if r.tiering == nil {
 		r.tiering = &tierLeader{r: r}
+		if r.o.Node.Env.Objects == nil {
+			r.o.Node.Env.Log.Warn("leading a tiered partition without --object-store: nothing is uploaded, and "+
+				"records that only the object store has are unavailable", "partition", r.o.Name)
+		}
 	}
 	r.tiering.receive(ctx)
 }

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"chronik/actors/metadata"
+	"chronik/actors/replica"
 	"chronik/wal"
 	"chronik/wal/verify"
 	"chronik/wal/vfs"
@@ -107,6 +108,7 @@ func (v *verification) run(args []string) error {
 		r, err = verify.Dump(v.fs, v.dir, v.dump, verify.DumpOptions{Records: v.records, Progress: v.progress}, v.out)
 	} else if r, err = verify.Verify(v.fs, v.dir, v.progress); err == nil {
 		v.checkMetadata(r)
+		noteTiered(r)
 		err = v.summary(r)
 	}
 	switch {
@@ -152,6 +154,17 @@ func (v *verification) checkMetadata(r *verify.Report) {
 	}
 	if r.Format.ClusterID != "" && s.ClusterID != r.Format.ClusterID {
 		problem("belongs to cluster %s, but the directory belongs to cluster %s", s.ClusterID, r.Format.ClusterID)
+	}
+}
+
+// noteTiered says which records are in the object store, which verify-log does not contact.
+func noteTiered(r *verify.Report) {
+	for _, g := range r.Groups {
+		state, start, err := replica.TierOf(g.Checkpoint)
+		if end := state.Value().End; err == nil && start < end {
+			r.Notes = append(r.Notes, fmt.Sprintf(
+				"%s: offsets %d..%d are in the object store, which was not verified", g.Name, start, end))
+		}
 	}
 }
 

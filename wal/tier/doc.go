@@ -3,7 +3,7 @@
 //
 // A State must stay small, so runs of Fanout rows are folded into pages (package remote), and runs of pages into pages
 // of the next level. The first row is unfolded again when it is a page, so that retention sees single objects. With
-// 100,000 objects a State has at most about 120 rows.
+// 100,000 objects a State has at most about 120 rows, or 30 KB.
 //
 // # Invariants
 //

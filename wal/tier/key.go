@@ -14,6 +14,9 @@ import (
 // Prefix begins the keys of all tiered objects.
 const Prefix = "segments/"
 
+// pageSuffix and the level end the key of a page.
+const pageSuffix = ".index"
+
 // Dir is the directory of one generation of a partition: segments/TOPIC_ID/PARTITION-GROUP/GENERATION/. Groups are
 // numbered in order, so even stale metadata can tell a deleted topic from one that they do not know yet.
 type Dir struct {
@@ -43,14 +46,14 @@ func (d Dir) KeyOf(o *remote.Object, level int) string {
 func (k Key) String() string {
 	name := k.Dir.String() + (&remote.Object{Base: k.Base, Next: k.Next, Hash: k.Hash}).FileName()
 	if k.Level > 0 {
-		return name + ".index" + strconv.Itoa(k.Level)
+		return name + pageSuffix + strconv.Itoa(k.Level)
 	}
 	return name
 }
 
 // ParseKey accepts exactly what Key.String returns.
 func ParseKey(text string) (k Key, ok bool) {
-	name, level, _ := strings.Cut(text, ".index")
+	name, level, _ := strings.Cut(text, pageSuffix)
 	parts := strings.Split(name, "/")
 	if len(parts) != 5 {
 		return k, false

@@ -3,6 +3,7 @@ package tier
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"chronik/wal/remote"
 )
@@ -111,14 +112,13 @@ func (s *State) Bytes() (n int64) {
 // Foldable returns the oldest Fanout consecutive rows of one level in the cluster's own directory, or nil. The first
 // row is never among them.
 func (s *State) Foldable(dir Dir) []remote.Object {
-	rows, run, level := s.Value().Objects, 0, 0
+	rows, own, run, level := s.Value().Objects, dir.String(), 0, ""
 	for i := 1; i < len(rows); i++ {
-		k, ok := ParseKey(rows[i].Key)
-		switch {
-		case !ok || rows[i].Store != "" || k.Dir != dir:
+		switch _, suffix, _ := strings.Cut(rows[i].Key, pageSuffix); {
+		case rows[i].Store != "" || !strings.HasPrefix(rows[i].Key, own):
 			run = 0
-		case k.Level != level:
-			run, level = 1, k.Level
+		case suffix != level:
+			run, level = 1, suffix
 		default:
 			run++
 		}

@@ -58,7 +58,8 @@ type GroupReport struct {
 	Segments      int
 	SegmentBytes  int64
 	SegmentLast   wal.Position
-	Batches       int64 // in segments and log
+	Checkpoint    []byte // the replica's state as of SegmentLast
+	Batches       int64  // in segments and log
 	Records       int64
 	FirstOffset   int64
 	NextOffset    int64

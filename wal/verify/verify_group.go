@@ -86,7 +86,7 @@ func (s *stopped) group(id wal.GroupID, visit visitor) error {
 	g := s.logs[id]
 	st := s.segments[id]
 	if st != nil {
-		r.SegmentLast = st.Last
+		r.SegmentLast, r.Checkpoint = st.Last, st.Checkpoint
 		r.Commit, r.LastIndex = st.Last.Index, st.Last.Index
 	}
 	if g != nil {

@@ -1,0 +1,164 @@
+package tiering
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/env"
+	"chronik/actors/objectstore"
+	"chronik/actors/restorepoint"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+	"chronik/wal/remote"
+	"chronik/wal/tier"
+)
+
+type fixedClock struct {
+	env.Clock
+	now time.Duration
+}
+
+func (c *fixedClock) Monotonic() time.Duration { return c.now }
+
+// fakePins are restore points that need some keys.
+type fakePins struct {
+	pins
+	keys, read []string
+	err        error
+}
+
+func (p *fakePins) Read(context.Context, objectstore.Store) error {
+	p.read = p.keys
+	return p.err
+}
+
+func (p *fakePins) Has(key string) bool { return slices.Contains(p.read, key) }
+
+// fixture is a partition in its second generation, with the log start at 10 and objects up to 30.
+type fixture struct {
+	t *testing.T
+	*sweep
+	clock    fixedClock
+	points   fakePins
+	store    objectstore.Memory
+	evidence evidence
+	dir      tier.Dir
+}
+
+func newFixture(t *testing.T) *fixture {
+	f := &fixture{t: t, dir: tier.Dir{Topic: kafka.TopicID{1}, Group: 5, Generation: 1}}
+	client, err := objectstore.NewClient("own", func(string) (objectstore.Store, error) { return &f.store, nil },
+		objectstore.Goroutines{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	client.SetOwned(true)
+	f.sweep = newSweep(client, &f.clock)
+	f.needs = &f.points
+	state := &tier.State{Generation: 1, End: 30, Objects: []remote.Object{
+		{Base: 10, Next: 20, Key: f.put(f.dir, 10, 20, "aa")}, {Base: 20, Next: 30, Key: f.put(f.dir, 20, 30, "aa")}}}
+	topic := &cluster.Topic{ID: f.dir.Topic}
+	f.evidence = evidence{leadsMeta: true, partitions: map[wal.GroupID]partition{5: {state, 10, true}},
+		image: &cluster.Image{NextGroup: 7, ByID: map[kafka.TopicID]*cluster.Topic{topic.ID: topic},
+			ByGroup: map[wal.GroupID]cluster.PartitionRef{5: {Topic: topic}, 6: {Topic: topic}}}}
+	return f
+}
+
+func (f *fixture) put(dir tier.Dir, base, next int64, hash string) string {
+	return f.putKey(tier.Key{Dir: dir, Base: base, Next: next, Hash: hash}.String())
+}
+
+func (f *fixture) putKey(key string) string {
+	if err := f.store.Put(f.t.Context(), key, 1, strings.NewReader("x")); err != nil {
+		f.t.Fatal(err)
+	}
+	return key
+}
+
+func (f *fixture) run(delay time.Duration) error {
+	return errors.Join(f.list(f.t.Context(), &f.evidence), f.remove(f.t.Context(), delay))
+}
+
+func (f *fixture) expect(when, key string, exists bool) {
+	f.t.Helper()
+	if _, err := f.store.Stat(f.t.Context(), key); (err == nil) != exists {
+		f.t.Errorf("%s: %s exists: %v", when, key, err == nil)
+	}
+}
+
+func TestSweepDeletesOnlyWhatCannotBeNamed(t *testing.T) {
+	f := newFixture(t)
+	generation := func(n uint32) tier.Dir { return tier.Dir{Topic: f.dir.Topic, Group: 5, Generation: n} }
+	cases := map[string]struct {
+		key   string
+		stays bool
+	}{
+		"named":                     {f.put(f.dir, 10, 20, "aa"), true},
+		"named beside an orphan":    {f.put(f.dir, 20, 30, "aa"), true},
+		"not committed yet":         {f.put(f.dir, 30, 40, "aa"), true},
+		"another not committed yet": {f.put(f.dir, 30, 40, "bb"), true},
+		"of a later generation":     {f.put(generation(2), 20, 30, "cc"), true},
+		"of another node":           {f.put(tier.Dir{Topic: f.dir.Topic, Group: 6}, 0, 10, "aa"), true},
+		"of a topic not known yet":  {f.put(tier.Dir{Topic: kafka.TopicID{2}, Group: 7}, 0, 10, "aa"), true},
+		"of an unknown form":        {f.putKey(f.dir.String() + "notes"), true},
+		"below the log start":       {f.put(f.dir, 0, 10, "aa"), false},
+		"an orphan":                 {f.put(f.dir, 20, 30, "bb"), false},
+		"of an earlier generation":  {f.put(generation(0), 50, 60, "aa"), false},
+		"of a deleted topic":        {f.put(tier.Dir{Topic: kafka.TopicID{3}, Group: 4}, 0, 10, "aa"), false},
+	}
+	if err := f.run(0); err != nil {
+		t.Fatal(err)
+	}
+	for what, c := range cases {
+		f.expect(what, c.key, c.stays)
+	}
+}
+
+func TestSweepWaitsForTheDelay(t *testing.T) {
+	f := newFixture(t)
+	key, p := f.put(f.dir, 0, 10, "aa"), f.evidence.partitions[5]
+	for _, step := range []struct {
+		at           time.Duration
+		leads, stays bool
+	}{{time.Hour, false, true}, {2*time.Hour - 1, true, true}, {2 * time.Hour, false, true}, {2 * time.Hour, true, false}} {
+		f.clock.now, p.leads = step.at, step.leads
+		f.evidence.partitions[5] = p
+		if err := f.run(time.Hour); err != nil {
+			t.Fatal(err)
+		}
+		f.expect(step.at.String(), key, step.stays)
+	}
+}
+
+func TestSweepKeepsWhatRestorePointsNeed(t *testing.T) {
+	f := newFixture(t)
+	key := f.put(f.dir, 0, 10, "aa")
+	f.points.err = restorepoint.ErrUnderWay
+	if err := f.run(0); !errors.Is(err, restorepoint.ErrUnderWay) {
+		t.Fatal(err)
+	}
+	f.expect("while a point is taken", key, true)
+	f.points.err, f.points.keys = nil, []string{key}
+	if err := errors.Join(f.run(0), f.run(0)); err != nil {
+		t.Fatal(err)
+	}
+	f.expect("while a point needs it", key, true)
+	f.points.keys = nil
+	if err := errors.Join(f.run(0), f.run(0)); err != nil {
+		t.Fatal(err)
+	}
+	f.expect("after the point was deleted", key, false)
+}
+
+func TestUploadRate(t *testing.T) {
+	for _, c := range [][3]int64{{0, 1 << 40, baseRate}, {30 << 30, 1 << 40, 1 << 30}, {30 << 30, 5, 5}} {
+		if got := uploadRate(c[0], c[1]); got != c[2] {
+			t.Errorf("lag %d, limit %d: %d bytes per second", c[0], c[1], got)
+		}
+	}
+}
