@@ -298,3 +298,31 @@ func TestTierMissingPage(t *testing.T) {
 	_, start := r.state(r.leader())
 	equal(t, "the log start", start, 18)
 }
+
+// TestTierCopyLeavesNoGap: the leader uploads and deletes segments between its snapshot and the follower's first
+// request. The follower gets no entries afterwards, so its snapshot must know the objects.
+func TestTierCopyLeavesNoGap(t *testing.T) {
+	r := newTierRig(t, 3, tierConfigs("local.retention.bytes", "1"))
+	behind, leader := r.follower(), r.leader()
+	behind.Crash(1)
+	r.Objects.Down = true
+	r.fill(30)
+	var held *message.SegmentRequest
+	r.Drop = func(_, to int, m any) bool {
+		if request, ok := m.(*message.SegmentRequest); ok && held == nil {
+			held = new(*request)
+			return true
+		}
+		raft, ok := m.(*message.RaftMessage)
+		return ok && held != nil && to == behind.ID && len(raft.Msg.Entries) > 0
+	}
+	behind.Start()
+	r.RunUntil(5*time.Second, func() bool { return held != nil })
+	r.Objects.Down = false
+	r.RunFor(5 * time.Second)
+	equal(t, "the leader's first local offset", r.firstLocal(leader), 29)
+	held.From = behind.Replica
+	leader.Send(leader.PID(rig.Group), held)
+	r.RunFor(20 * time.Second)
+	r.check(behind)
+}

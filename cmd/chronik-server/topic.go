@@ -20,7 +20,7 @@ const topicUsage = `chronik-server topic COMMAND [OPTIONS]
 Manages topics, and writes and reads their records, through the Kafka API of any node.
 
   create NAME [--partitions N] [--replication-factor N] [--config KEY=VALUE]... [--if-not-exists]
-  list [--internal]                 list topics with their sizes
+  list [--internal]                 list topics with their sizes on disk
   describe NAME [--all-configs]     show partitions, offsets and configs
   alter NAME [--config KEY=VALUE]... [--delete-config KEY]...
   add-partitions NAME N             add N partitions; keys then map to other partitions

@@ -1,0 +1,34 @@
+package main
+
+import "slices"
+
+var (
+	tierTests  = []string{"-count=1 -run ^TestTier ./actors/replica"}
+	sweepTests = []string{"-count=1 ./actors/tiering"}
+)
+
+// tieringMutants lose records on their way to the object store, or in it.
+var tieringMutants = []mutant{
+	{"TIER", "a failed upload counts as stored", "actors/tiering/uploader.go",
+		"u.pace.reader(ctx, body)); err != nil {", "u.pace.reader(ctx, body)); err != nil && o.Size < 0 {", tierTests},
+	{"TIER", "a segment is uploaded before its abort markers are in segments", "actors/replica/tier.go",
+		"first >= 0 && first < seg.NextOffset {", "first >= 0 && first < 0 {", tierTests},
+	{"TIER", "a leader with stale metadata turns tiering off", "actors/replica/tier.go",
+		" || uint64(seen) <= s.MetaIndex {", " {", tierTests},
+	{"TIER", "a node without an object store deletes its segments", "actors/replica/tier_state.go",
+		"if s.Tier == nil || r.o.Node.Env.Objects == nil {", "if s.Tier == nil {", tierTests},
+	{"TIER", "uploads do not make room on a full disk", "actors/replica/flush.go",
+		"if !r.trimTier(s) && s.LogStart", "if s.LogStart", tierTests},
+	{"TIER", "a copy begins after the objects of its snapshot", "actors/replica/copy.go",
+		"if r.leavesGap(c.last.State, m.Copied.FirstOffset) {", "if r.leavesGap(c.last.State, 0) {", tierTests},
+	{"TIER", "a change of the tiered state takes effect twice", "wal/tier/state.go",
+		"if c.Seq != n.Seq+1 {", "if c.Seq > n.Seq+1 {", []string{"-count=1 ./wal/tier"}},
+	{"TIER", "the sweep takes a new topic for a deleted one", "actors/tiering/sweep.go",
+		" == nil && k.Group < e.image.NextGroup:", " == nil:", sweepTests},
+	{"TIER", "the sweep deletes the named one of two overlapping objects", "actors/tiering/sweep.go",
+		" && o.Key != key\n", "\n", sweepTests},
+	{"TIER", "the sweep deletes what a restore point needs", "actors/tiering/sweep.go",
+		"		if s.needs.Has(u.key) {\n", "		if s.needs.Has(\"\") {\n", sweepTests},
+}
+
+func init() { mutants = slices.Concat(mutants, tieringMutants) }
