@@ -29,7 +29,7 @@ type repairs struct {
 	damaged []*damaged
 	running *repair
 	tries   int
-	retry   time.Time
+	retry   time.Duration        // on the monotonic clock
 	asked   map[uint64]*question // by token
 	indexes []index              // indexes that are being rebuilt
 }
@@ -117,7 +117,7 @@ func (r *Replica) mark(ctx actor.Context, s *segment.SegmentInfo, from []wal.Rep
 		"partition", r.o.Name, "file", damage.File, "offset", damage.Offset, "error", damage.What)
 	r.o.Node.Metrics.GetOrCreateCounter("chronik_segments_damaged_total").Inc()
 	r.repairs.damaged = append(r.repairs.damaged, &damaged{base: s.Base, generation: s.Generation, from: from, lost: lost, compacted: s.Compacted})
-	r.repairs.retry = time.Time{}
+	r.repairs.retry = 0
 	r.startRepair(ctx)
 }
 
@@ -171,8 +171,8 @@ func (r *Replica) alone() bool {
 // damage may be in its index, which is rebuilt.
 func (r *Replica) startRepair(ctx actor.Context) {
 	x := &r.repairs
-	now := r.o.Node.Env.Clock.Now()
-	if x.running != nil || r.copy != nil || r.closing || now.Before(x.retry) {
+	now, monotonic := r.o.Node.Env.Clock.Now(), r.o.Node.Env.Clock.Monotonic()
+	if x.running != nil || r.copy != nil || r.closing || monotonic < x.retry {
 		return
 	}
 	x.damaged = slices.DeleteFunc(x.damaged, func(d *damaged) bool { // retention or a copy from the leader has removed it
@@ -184,7 +184,7 @@ func (r *Replica) startRepair(ctx actor.Context) {
 	d := x.damaged[x.tries%len(x.damaged)]
 	i := slices.IndexFunc(r.log.segments, func(s segment.SegmentInfo) bool { return s.Base == d.base && s.Generation == d.generation })
 	from := r.sources(d.from)
-	x.retry = now.Add(repairRest)
+	x.retry = monotonic + repairRest
 	x.tries++
 	idx := index{d.base, d.generation, false}
 	switch {
@@ -307,7 +307,7 @@ func (r *Replica) segmentMended(ctx actor.Context, m *message.SegmentMended) {
 			"partition", r.o.Name, "segment", x.seg.Base, "peer", uint64(x.from.Registration()))
 		r.o.Node.Metrics.GetOrCreateCounter("chronik_segments_repaired_total").Inc()
 		r.repairs.damaged = slices.DeleteFunc(r.repairs.damaged, func(d *damaged) bool { return d == x.d })
-		r.repairs.running, r.repairs.retry = nil, time.Time{}
+		r.repairs.running, r.repairs.retry = nil, 0
 		r.startRepair(ctx)
 	}
 }
