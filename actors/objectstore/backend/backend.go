@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
+	"strings"
 
 	"chronik/actors/objectstore"
 	"chronik/protocol/config"
@@ -39,6 +41,10 @@ func (o Options) Open(url string) (objectstore.Store, error) {
 func NewClient(s *config.Settings) (*objectstore.Client, error) {
 	if s.ObjectStore == "" {
 		return nil, nil
+	}
+	if dir, err := filepath.Abs(s.DataDir); err == nil && strings.HasPrefix(s.ObjectStore+"/", "file://"+dir+"/") {
+		return nil, fmt.Errorf("--object-store: %s is in the data directory; name a directory on another disk",
+			s.ObjectStore)
 	}
 	open := Options{InstanceRole: s.ObjectStoreInstanceRole}.Open
 	client, err := objectstore.NewClient(s.ObjectStore, open, objectstore.Goroutines{})

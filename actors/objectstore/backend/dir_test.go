@@ -12,6 +12,7 @@ import (
 
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/storetest"
+	"chronik/protocol/config"
 )
 
 func must(t *testing.T, err error) {
@@ -97,5 +98,14 @@ func TestDirLeavesNothingBehind(t *testing.T) {
 	all.Wait()
 	if left, _ := filepath.Glob(dir + "/*/*"); len(left) != 1 || filepath.Base(left[0]) != "running" {
 		t.Errorf("left: %v", left)
+	}
+}
+
+func TestStoreIsNotInTheDataDirectory(t *testing.T) {
+	t.Parallel()
+	for url, refused := range map[string]bool{"file:///data": true, "file:///data/x": true, "file:///data2": false} {
+		if _, err := NewClient(&config.Settings{DataDir: "/data", ObjectStore: url}); (err != nil) != refused {
+			t.Errorf("%s: %v", url, err)
+		}
 	}
 }

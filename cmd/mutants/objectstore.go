@@ -1,0 +1,36 @@
+package main
+
+import "slices"
+
+var (
+	storeClientTests = []string{"-count=1 ./actors/objectstore"}
+	storeOwnerTests  = []string{"-count=1 ./actors/storeowner"}
+	storeServerTests = []string{"-count=1 -skip TestDir ./actors/objectstore/backend"}
+)
+
+// storeMutants use a prefix that is not the cluster's, take a broken store for an empty one, or leak a secret.
+var storeMutants = []mutant{
+	{"store", "a prefix is used before its owner is known", "actors/objectstore/client.go",
+		"if !c.Owned() {", "if c == nil {", storeClientTests},
+	{"store", "the source of a restore can be changed", "actors/objectstore/client.go",
+		"if op == OpPut || op == OpDelete {", "if op == OpPut {", storeClientTests},
+	{"store", "two clusters can claim one prefix", "actors/objectstore/owner.go",
+		"marked, err := onlyOwner(ctx, s, m.Cluster)\n	if err == nil", "marked, err := true, error(nil)\n	if err == nil",
+		storeClientTests},
+	{"store", "a body of the wrong size is stored", "actors/objectstore/store.go",
+		"r.read > r.size || err == io.EOF && r.read < r.size", "r.read > r.size", storeClientTests},
+	{"store", "a node uses a store that lacks the cluster's marker", "actors/storeowner/owner.go",
+		"o.objects.SetOwned(err == nil)", "o.objects.SetOwned(true)", storeOwnerTests},
+	{"store", "an unmounted directory passes for an empty store", "actors/objectstore/backend/dir.go",
+		"d.marked.Store(true)", "d.marked.Store(false)", storeServerTests},
+	{"store", "a proxy's 404 passes for a missing object", "actors/objectstore/backend/s3.go",
+		"strictTransport{transport}", "transport", storeServerTests},
+	{"store", "a listing omits keys that the server lists late", "actors/objectstore/backend/s3_list.go",
+		`incomplete = after != ""`, `incomplete = false`, storeServerTests},
+	{"store", "the instance role is used without the option", "actors/objectstore/backend/credentials.go",
+		"case o.InstanceRole && !named", "case !named", storeServerTests},
+	{"store", "an error repeats a secret", "actors/objectstore/backend/credentials.go",
+		"	p.remember(v.SecretAccessKey, v.SessionToken)\n", "", storeServerTests},
+}
+
+func init() { mutants = slices.Concat(mutants, storeMutants) }
