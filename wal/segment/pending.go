@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
+	"sync/atomic"
+	"weak"
 
 	"chronik/wal"
 	"chronik/wal/internal/codec"
@@ -95,32 +97,45 @@ func (st *SegmentState) addPending(runs []byte) bool {
 	if !ok || seg == nil {
 		return false
 	}
-	seg.place.pending = append(seg.place.pending, runs...)
+	seg.place.pending, seg.place.cache = append(seg.place.pending, runs...), new(decodedCache)
 	return true
 }
 
 // pendingRows decodes a segment's pending rows when they are first needed.
 type pendingRows struct {
 	place   *placement
-	decoded []row
-	placed  []ref
+	decoded *decodedRows
 }
 
-func (p *pendingRows) decode() {
-	if p.decoded != nil {
-		return
+type decodedRows struct {
+	rows []row
+	refs []ref
+}
+
+// decodedCache lets reads share decoded rows until the next garbage collection, which bounds their memory.
+type decodedCache = atomic.Pointer[weak.Pointer[decodedRows]]
+
+func (p *pendingRows) decode() *decodedRows {
+	if cached := p.place.cache.Load(); p.decoded == nil && cached != nil {
+		p.decoded = cached.Value()
 	}
-	p.decoded, p.placed = make([]row, 0, p.place.pendingRows), make([]ref, 0, p.place.pendingRefs)
+	if p.decoded != nil {
+		return p.decoded
+	}
+	d := &decodedRows{make([]row, 0, p.place.pendingRows), make([]ref, 0, p.place.pendingRefs)}
 	eachPending(p.place.pending, func(r row, at ref, _ int64) bool {
-		if p.decoded = append(p.decoded, r); r.base >= 0 {
-			p.placed = append(p.placed, at)
+		if d.rows = append(d.rows, r); r.base >= 0 {
+			d.refs = append(d.refs, at)
 		}
 		return true
 	})
+	p.decoded = d
+	p.place.cache.Store(new(weak.Make(d)))
+	return d
 }
 
-func (p *pendingRows) rows() []row { p.decode(); return p.decoded }
-func (p *pendingRows) refs() []ref { p.decode(); return p.placed }
+func (p *pendingRows) rows() []row { return p.decode().rows }
+func (p *pendingRows) refs() []ref { return p.decode().refs }
 
 // filePending writes the pending rows of a state to the files of its open segment, without syncing them. The state
 // must have its own slice of segments.

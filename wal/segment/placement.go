@@ -14,6 +14,7 @@ type placement struct {
 	// pending has the last rows of the open segment, with their references, while only the journal has them.
 	pending                  []byte
 	pendingRows, pendingRefs int64
+	cache                    *decodedCache
 }
 
 // span says that a segment has some bytes in the shared files from first to last. It may have none in some of them.

@@ -216,6 +216,7 @@ func (r *SegmentReader) Read(c ColdRange) ([][]byte, error) {
 	if len(rows) == 0 {
 		return nil, nil
 	}
+	prefetch(s.log, rows[0].pos, int64(size))
 	buf := r.buffer(size)
 	if n, err := s.log.ReadAt(buf, rows[0].pos); n < size {
 		return nil, &wal.CorruptionError{File: s.name, Offset: rows[0].pos, What: fmt.Sprintf("short read (%d of %d bytes): %v", n, size, err)}

@@ -13,15 +13,52 @@ type Range struct {
 	Into   []byte
 }
 
+// maxGap is how many bytes between two ranges are read and thrown away, to save a system call.
+const maxGap = 4 << 10
+
 // ReadRanges reads parts of a file, which are in ascending order. It returns how many of them it has read
 // completely, and the error of the next one.
 func ReadRanges(f File, ranges []Range) (int, error) {
-	for i, r := range ranges {
-		if n, err := f.ReadAt(r.Into, r.Offset); n < len(r.Into) {
-			return i, err
+	o := underlying(f)
+	var parts [][]byte
+	var gap []byte
+	for i := 0; i < len(ranges); {
+		first := ranges[i]
+		n, end := 1, first.Offset+int64(len(first.Into))
+		for parts = append(parts[:0], first.Into); o != nil && i+n < len(ranges) && len(parts) < maxIOV-1; n++ {
+			next := ranges[i+n]
+			if next.Offset < end || next.Offset > end+maxGap {
+				break
+			}
+			if gap == nil {
+				gap = make([]byte, maxGap)
+			}
+			parts, end = append(parts, gap[:next.Offset-end], next.Into), next.Offset+int64(len(next.Into))
+		}
+		if n > 1 && readParts(o.f, parts, first.Offset) == end-first.Offset {
+			i += n
+			continue
+		}
+		for ; n > 0; n, i = n-1, i+1 {
+			if got, err := f.ReadAt(ranges[i].Into, ranges[i].Offset); got < len(ranges[i].Into) {
+				return i, err
+			}
 		}
 	}
 	return len(ranges), nil
+}
+
+// Cached reports whether a byte of a file can be read without waiting for the disk. If that is not known, it can.
+func Cached(f File, offset int64) bool {
+	o := underlying(f)
+	return o == nil || cached(o.f, offset)
+}
+
+// Prefetch begins to read a part of a file into the page cache, and does not wait for it.
+func Prefetch(f File, offset, length int64) {
+	if o := underlying(f); o != nil {
+		willNeed(o.f, offset, length)
+	}
 }
 
 // Reserve is Allocate without writing zeros, where the file system can reserve space in another way. Writes below

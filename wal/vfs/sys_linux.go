@@ -3,6 +3,7 @@
 package vfs
 
 import (
+	"errors"
 	"os"
 	"unsafe"
 
@@ -50,3 +51,17 @@ func firstExtent(f *os.File) int64 {
 	}
 	return int64(m.physical)
 }
+
+// readParts fills the parts from a position of a file, and returns how many bytes it got.
+func readParts(f *os.File, parts [][]byte, off int64) int64 {
+	n, _ := unix.Preadv(int(f.Fd()), parts, off)
+	return int64(n)
+}
+
+func cached(f *os.File, off int64) bool {
+	var b [1]byte
+	_, err := unix.Preadv2(int(f.Fd()), [][]byte{b[:]}, off, unix.RWF_NOWAIT)
+	return !errors.Is(err, unix.EAGAIN)
+}
+
+func willNeed(f *os.File, off, n int64) { _ = unix.Fadvise(int(f.Fd()), off, n, unix.FADV_WILLNEED) }

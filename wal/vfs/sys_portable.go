@@ -35,3 +35,10 @@ func directBlock(*os.File) int64 { return 0 }
 func openDirect(string) (*os.File, error) { return nil, errors.ErrUnsupported }
 
 func firstExtent(*os.File) int64 { return 0 }
+
+// readParts reads nothing, so that the parts are read one by one.
+func readParts(*os.File, [][]byte, int64) int64 { return 0 }
+
+func cached(*os.File, int64) bool { return true }
+
+func willNeed(*os.File, int64, int64) {}
