@@ -56,9 +56,6 @@
 // of a few messages. A panic in a connection closes that connection; a panic anywhere else is a bug and ends
 // the process.
 //
-// Where a broker's CPU time goes, and which changes did not improve it, is written down at the end of
-// cmd/chronik-server/tune.go. wal/doc.go has the measurements behind the log's design.
-//
 // # Where goroutines, locks and channels are allowed
 //
 //   - actors/mailbox.go and actors/system.go: the mailbox lock, the workers of the dispatcher

@@ -29,8 +29,25 @@
 //
 //  6. A rewritten entry never truncates the log, and yields to any other record of the same index.
 //
+//  7. A file that segments have claimed is never written again after its generation: it is retired by a durable
+//     rename, and then belongs to them. A claim and a retirement exclude each other.
+//
+//  8. A Location is handed out only for bytes that are synced.
+//
+// # Why it is like this
+//
+// Writes bypass the page cache where the system allows it (vfs.Direct): consumers at the tail are served from memory,
+// and filling pages that nobody reads again takes a fifth of a busy broker's CPU time.
+//
+// A sync lasts until the device has stored everything that it was given, by anyone. So writing batches a second time
+// costs the log both throughput and latency, and large ones stay where they are (share.go). Their files cannot be
+// recycled. Syncing blocks that were never written takes twice as long for a small round and little more for a large
+// one, so a new file is filled with zeros only under a load of small entries, whose files are recycled.
+//
 // # Where to change what
 //
+//	share.go                      what segments may know of the files, and keep
+//	purge.go                      removing files that hold deleted records
 //	log.go, round.go, record.go   writing, and the format with its version
 //	ring.go, rewrite.go, room.go  creating and retiring files
 //	recover.go, replay.go         opening the log again

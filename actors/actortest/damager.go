@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"chronik/wal"
 	"chronik/wal/segment"
 	"chronik/wal/verify"
 	"chronik/wal/vfs"
@@ -103,6 +104,9 @@ func (d *Damager) segments() {
 	for _, f := range d.n.Disk.Names() {
 		ext := path.Ext(f)
 		if strings.HasPrefix(f, "data/segments/") && (ext == ".txn" || (!d.alone || groups[path.Base(path.Dir(f))]) && (ext == ".log" || ext == ".idx") || !d.alone && segment.IsManifest(f)) {
+			names = append(names, f)
+		}
+		if !d.alone && (ext == ".ref" || wal.IsKept(f)) { // a drain would take the bit away before it is restored
 			names = append(names, f)
 		}
 	}

@@ -1,7 +1,7 @@
 // Package segmentio is the actors around segments:
 //
 //   - The writer receives WriteSegment and replies SegmentWritten, in order, once everything is synced.
-//     Only the writer changes manifests.
+//     It tries the journal first, and gives the rest to the groups' own files. Only the writer changes manifests.
 //
 //   - The readers receive ReadCold and FindTimestamp and reply ColdRead and TimestampFound. ColdRead also
 //     names the aborted transactions that the plan's .txn files (ColdRange.Txns) have for its batches. Data
@@ -19,7 +19,8 @@
 //   - The freer deletes the files of removed segments.
 //
 // The writer also rebuilds damaged indexes (RestoreIndex, IndexRestored; restore.go), in pieces of a megabyte
-// between its rounds.
+// between its rounds. Likewise it gives back the space of the log's kept files (collect.go), for a quarter of
+// the time while clients write, and without a pause when that is urgent.
 //
 // # Invariants
 //
@@ -41,16 +42,6 @@
 //     one is a sixteenth of it, but at least 4 MiB/s. They leave most of the disk's last GiB to the log.
 //
 //  6. Only the freer deletes removed segments, and slowly (free.go): it waits for 5 s, then frees 200 MB/s.
-//     While less than 2 GiB are free, it deletes whole files without a pause. It never ends the process.
-//
-// # Measurements
-//
-// Two CPUs, a disk mounted with discard, and 300 batches of 1 KB a second with a p99 of 3 ms:
-//
-//   - Compacting 1.2 GB at 200 MB/s raised the p99 to 15 ms, and to 25 to 30 ms while 77 segments were
-//     deleted at the end. It is 3.6 ms now, and 3.3 ms at the usual rate.
-//   - Deleting a topic of 1 GB delayed commits by 210 ms. The delay is no longer measurable.
-//
-// The writer stores some 600 partitions a second, since each costs four syncs. With 10,000 busy ones, that is
-// 23 MB/s within the node's backlog (actors.Backlog), and 150 MB/s with 16, which is half of what the disk takes.
+//     While less than 2 GiB are free, it deletes whole files without a pause. It does not pause either while it is
+//     behind with kept files. It never ends the process.
 package segmentio

@@ -3,17 +3,16 @@
 // The writer collects WriteLog messages until its own flush, which queues behind all that are already
 // there. They become one round: one write and one fdatasync. The writer never waits for the disk itself;
 // disk actors do (disk.go), one for each round that may be under way. When a round and all rounds before it
-// are on disk, WriteDone goes to every owner, in order.
+// are on disk, WriteDone goes to every owner, in order, with the location of its entries.
 //
 //   - A round begins beside another only if it has at least as many writes. Otherwise its writes wait for more,
-//     or for the other's end; there is no timer.
+//     or for the other's end; there is no timer. A full round (fullRound) always begins, up to three at a time.
 //
 //   - Some operations cannot run beside rounds: beginning a new file, freeing old ones, closing. They wait
 //     until no round is under way, and the log is then lent to a disk actor.
 //
-//   - The next file is created beside the rounds, by a disk actor of its own. Creating one means writing
-//     all of it, which took 40 ms on a fast disk, and used to make every producer wait for each of the
-//     ring's first files.
+//   - The next file is created beside the rounds, by a disk actor of its own. Creating one may mean
+//     writing all of it.
 //
 //   - When the ring of files is nearly used up, the writer asks the groups that hold the oldest file to
 //     move on (ReleaseLog, through the View).
@@ -30,16 +29,4 @@
 //  2. A disk error ends the process; nothing is answered after it.
 //  3. At most one spare file is being created, and a round that needs it waits for it.
 //  4. The writer does not touch the log while it is lent.
-//
-// # Measurements
-//
-// Throughput with the Java producer, one partition and records of 1 KB, on two CPUs:
-//
-//	22.3 MiB/s   the writer waits for its disk
-//	24.8 MiB/s   it does not wait, one round under way
-//	27   MiB/s   two rounds under way; a third gave nothing more
-//	31   MiB/s   Apache Kafka without fsync
-//
-// With 80 batches in flight over 100 partitions, the rule for second rounds gives 4 % more throughput for 4 % less
-// CPU time. It makes no difference to the Java producer.
 package walwriter

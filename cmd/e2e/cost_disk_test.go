@@ -26,7 +26,7 @@ func TestDiskCost(t *testing.T) {
 		batchKB    int
 		partitions int32
 		maxPerMB   float64 // writes and syncs other than those of the log's rounds
-	}{{16, 100, 4}, {64, 16, 1.5}} {
+	}{{16, 100, 2}, {64, 16, 0.75}} {
 		t.Run(fmt.Sprintf("%d KB batches, %d partitions", c.batchKB, c.partitions), func(t *testing.T) {
 			t.Parallel()
 			got := countDiskCost(t, bench, c.batchKB<<10, c.partitions)

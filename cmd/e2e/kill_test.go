@@ -23,6 +23,7 @@ func TestKillNine(t *testing.T) {
 	CreateTopic(t, c.Addrs(), "kills", 6, 3, nil)
 	load := StartLoad(t, c.Addrs(), "kills", 4, 250)
 	load.Observe(t, 6)
+	load.AddBulk(t, 3)
 	load.AwaitMore(t, 500, 20*time.Second)
 	topics := startTopicChanges(t, c.Addrs(), rand.New(rand.NewPCG(seed, 2)))
 	worst := time.Duration(0)

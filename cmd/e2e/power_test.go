@@ -26,7 +26,7 @@ func TestPowerCuts(t *testing.T) {
 	c := NewCluster(t, 3)
 	disks := make([]*Disk, 3)
 	for i, n := range c.Nodes {
-		disks[i] = NewDisk(t, 2<<30)
+		disks[i] = NewDisk(t, 3<<30)
 		dir := filepath.Join(disks[i].Dir, "node")
 		n.Args[indexOf(t, n.Args, n.Dir)], n.Dir = dir, dir
 	}
@@ -40,6 +40,7 @@ func TestPowerCuts(t *testing.T) {
 	load := StartLoad(t, c.Addrs(), "cuts", 4, 250)
 	load.Observe(t, 6)
 	load.ComeAndGo(t)
+	load.AddBulk(t, 3)
 	worst, cut := time.Duration(0), 0
 	for i := range cycles {
 		victims := rng.Perm(3)[:3-i%3]

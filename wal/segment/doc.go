@@ -1,6 +1,10 @@
 // Package segment stores the committed past of all Raft groups of a data directory. Segments belongs to the segment
 // writer; a SegmentReader may work beside it. The files are described in FORMAT.md of package wal.
 //
+// A segment is one range of bytes, the same on all replicas. Each of its batches is in its own .log file, or in a
+// shared file: one that the write-ahead log has written and keeps. A flush that writes no batch need not touch the
+// group's files either: its rows go to the journal, and are pending until a later flush folds them into the files.
+//
 // # Invariants
 //
 //  1. Segments contain only committed entries and are never truncated below their manifest. The manifest
@@ -35,7 +39,7 @@
 //  7. The log start offset may pass segments while they are being compacted. The first new segment may
 //     then begin below it, but no segment lies wholly below it.
 //
-//  8. Every read of a segment verifies row and batch. Mend (scrub.go) repairs in place, and replaces only
+//  8. Every read of a segment verifies row and batch. Mend (mend.go) repairs in place, and replaces only
 //     what does not verify, or what most replicas have differently. OpenSegments reports damage to a
 //     group's segments (Damaged) without changing them.
 //
@@ -44,10 +48,31 @@
 //     names them. A reader that still has such a file open may find it short, which is not damage. A file
 //     with another hard link, such as a backup, is never cut.
 //
+//  10. A group's state is its manifest, continued by its records in the journal. A manifest covers no pending row, and
+//     records are dropped only when a durable manifest covers them, or the group's directory is durably gone.
+//
+//  11. A batch is in the shared file that its reference names for as long as that exists, and otherwise at its position
+//     in the .log file. So a shared file is deleted only if no span of any segment covers it, or after a drain has
+//     synced all its batches there; and not at all while a manifest is damaged.
+//
+// 12. Only files in the log's ring get new references, and a segment's references never go back to an older file.
+//
+//  13. Every reader gets a segment's bytes from groupFiles.batches, and verifies them against the index. So a wrong or
+//     lost reference is damage that is found, and a repair writes the batch to the .log file and erases the reference.
+//
+//  14. The dead bytes in kept files are bounded by a fixed amount plus a share of all segments' bytes (collect.go), and
+//     no file keeps records of a deleted group for long (purge.go).
+//
 // # Where to change what
 //
+//	share.go, placement.go        which batches stay in shared files, and how a segment remembers them
+//	ref.go, batches.go            the rows of .ref files; reading batches wherever they are
+//	journal.go, pending.go        the journal and its rows
+//	collect.go, drain.go          giving back the space of shared files
+//	catalog.go                    what the writer publishes for readers
 //	segment_types.go              what the actors know of segments
-//	segment.go, segment_round.go  opening and appending; the rows of .idx files
+//	segment.go, segment_round.go  appending
+//	open.go, row.go               opening; the rows of .idx files
 //	manifest.go                   manifest and copy
 //	reader.go, scan.go            reading
 //	copy.go, held.go              copies for and from peers
@@ -55,5 +80,5 @@
 //	offline.go                    what package verify needs
 //	actors/replica/state.go       a replica's state in its manifest
 //
-// Files .idx and .txn have no version of their own: a new form of theirs needs a new manifestVersion.
+// Files .idx, .ref and .txn have no version of their own: a new form of theirs needs a new manifestVersion.
 package segment

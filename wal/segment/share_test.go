@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"chronik/protocol/batch"
@@ -274,4 +275,39 @@ func FuzzJournalRecord(f *testing.F) {
 			t.Fatalf("%d rows and %d references for %+v", len(rows.rows()), len(rows.refs()), st.Segments[0])
 		}
 	})
+}
+
+// TestFailedFoldKeepsRecords: the journal has a group's rows until a manifest does.
+func TestFailedFoldKeepsRecords(t *testing.T) {
+	t.Parallel()
+	n, disk := mustStart(t, 1)
+	n.fill(t, 1)
+	disk.Before = func(op, name string) error {
+		if strings.HasSuffix(name, manifestName+".new") {
+			return syscall.ENOSPC
+		}
+		return nil
+	}
+	if ok, err := n.segs.fold(2); ok || err != nil {
+		t.Fatal(ok, err)
+	}
+	n, err := startNode(disk.Crash(rand.New(rand.NewPCG(1, 1)), 0), n.promises, 1)
+	disktest.Must(t, err)
+	disktest.Must(t, n.check())
+}
+
+// TestMergedRecordsAreWhole: the one record that replaces a group's others has all its pending rows.
+func TestMergedRecordsAreWhole(t *testing.T) {
+	t.Parallel()
+	n, disk := mustStart(t, 2)
+	n.fill(t, 1)
+	for p := n.segs.groups[2]; !p.idle; {
+		disktest.Must(t, errors.Join(n.write(3, n.feeds[3].other(false)), n.flush(3), n.collect()))
+	}
+	if p := n.segs.groups[2]; p.records != 1 || p.state.pending().pendingRows < 4 {
+		t.Fatalf("%d records for %+v", p.records, p.state.pending())
+	}
+	n, err := startNode(disk.Crash(rand.New(rand.NewPCG(1, 1)), 0), n.promises, 1)
+	disktest.Must(t, err)
+	disktest.Must(t, n.check())
 }
