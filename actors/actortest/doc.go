@@ -98,6 +98,8 @@
 //	delivery counts rise, and stop at the limit                 sharing.go, at each delivery
 //	each record is dealt with, or was delivered as often as     sharing.go, at the end
 //	  allowed
+//	a restore point with a manifest is and stays complete; no   backups.go, every second and at the end
+//	  offset is ahead of its data, transactions are whole
 //	a partition ends up where it was last moved                 mover.go, at the end
 //	every request gets one response, in order, or a closed      client.go, at each response
 //	  connection

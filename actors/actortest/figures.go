@@ -30,6 +30,7 @@ type Figures struct {
 	Checked      int `is:"acknowledgements looked for on disks"`
 	Disks        int `is:"disks verified"`
 	Tiered       int `is:"records found only in the object store"`
+	Points       int `is:"restore points checked"`
 }
 
 // Add adds the figures of another run.

@@ -29,6 +29,9 @@ func Simulate(t *testing.T, seed uint64, brief bool, tell func(string)) (Figures
 	if seed%7 == 2 || seed%7 == 5 {
 		c.Tier()
 	}
+	if seed%7 == 2 || seed%7 == 3 {
+		c.TakeBackups()
+	}
 	x := run(t, c)
 	return x, c.Hash(), c.Violation
 }
@@ -46,9 +49,11 @@ func run(t *testing.T, c *Cluster) Figures {
 	}
 	var w *Workload
 	var d *Damager
+	var backups *Backups
 	rots := c.Rots()
 	c.NewClient("admin").CreateTopic("t", partitions, int16(min(3, len(c.Nodes))), func() {
 		w = NewWorkload(c, "t", partitions, 2)
+		backups = WatchBackups(w)
 		if rots {
 			d = NewDamager(w)
 		}
@@ -87,7 +92,7 @@ func run(t *testing.T, c *Cluster) Figures {
 		w.PowerCut()
 	}
 	x := Figures{Messages: c.Messages, Faults: f.Count, Resets: f.Resets, Jumps: f.Jumps, Full: f.Full, Lost: c.Lost, Elections: inv.Elections, Compactions: inv.Compactions, Checked: c.Disks.Checked, Disks: c.Disks.Read}
-	x.Tiered = c.Disks.Tiered
+	x.Tiered, x.Points = c.Disks.Tiered, backups.Verify()
 	if d != nil {
 		x.Flips, x.Refused = d.Flips, d.Refused
 	}
