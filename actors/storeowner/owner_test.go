@@ -47,7 +47,8 @@ func (c *testCluster) start() *testCluster {
 func (c *testCluster) await(what string, holds func() bool) {
 	c.t.Helper()
 	if !c.RunUntil(3*time.Minute, holds) || c.Violation != nil {
-		c.t.Fatalf("%s: not reached (%v)\n%s", what, c.Violation, strings.Join(c.story[max(len(c.story)-20, 0):], "\n"))
+		end := c.story[max(len(c.story)-20, 0):]
+		c.t.Fatalf("%s: not reached (%v)\n%s", what, c.Violation, strings.Join(end, "\n"))
 	}
 }
 

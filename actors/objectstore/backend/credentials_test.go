@@ -76,7 +76,8 @@ func signedBy(id string, exchanges *atomic.Int64) http.HandlerFunc {
 		switch identity := r.PostFormValue("WebIdentityToken"); {
 		case identity == "good-jwt" && r.PostFormValue("RoleArn") == "arn":
 			exchanges.Add(1)
-			_, _ = io.WriteString(w, `<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/">
+			_, _ = io.WriteString(w, `<AssumeRoleWithWebIdentityResponse
+				xmlns="https://sts.amazonaws.com/doc/2011-06-15/">
 				<AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>`+id+`</AccessKeyId>
 				<SecretAccessKey>s</SecretAccessKey><Expiration>2100-01-01T00:00:00Z</Expiration>
 				</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`)

@@ -54,7 +54,8 @@ func (d *dirStore) in(ctx context.Context, op objectstore.Operation, key string,
 	case absent(err) && op != objectstore.OpPut:
 		return fmt.Errorf("%w: %s", objectstore.ErrNotFound, key)
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):
-		return fmt.Errorf("%v %s: %w: %v; let this process read and write %s", op, key, objectstore.ErrDenied, err, d.path)
+		return fmt.Errorf("%v %s: %w: %v; let this process read and write %s",
+			op, key, objectstore.ErrDenied, err, d.path)
 	}
 	return fmt.Errorf("%v %s: %w: %v", op, key, objectstore.ErrUnavailable, err)
 }

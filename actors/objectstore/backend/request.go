@@ -94,7 +94,7 @@ func (s *s3Store) explain(op objectstore.Operation, err error) (kind error, caus
 	cause = s.endpoint + ": " + s.keys.printable(err.Error())
 	switch {
 	case errors.As(err, &certificate):
-		return objectstore.ErrMisconfigured, cause + "; check AWS_ENDPOINT_URL, or name the server's CA in AWS_CA_BUNDLE"
+		return objectstore.ErrMisconfigured, cause + "; check AWS_ENDPOINT_URL, or put its CA in AWS_CA_BUNDLE"
 	case errors.Is(err, errNotS3), errors.As(err, &syntax), errors.As(err, &dns) && dns.IsNotFound,
 		errors.Is(err, http.ErrSchemeMismatch), errors.As(err, &tls.RecordHeaderError{}):
 		return objectstore.ErrMisconfigured, cause + "; check AWS_ENDPOINT_URL and AWS_REGION"
@@ -111,14 +111,16 @@ func (s *s3Store) explainResponse(op objectstore.Operation, r minio.ErrorRespons
 	case "NoSuchBucket", "InvalidBucketName":
 		return objectstore.ErrMisconfigured, fmt.Sprintf("create the bucket %s, or correct its name", s.bucket)
 	case "PermanentRedirect", "AuthorizationHeaderMalformed", "InvalidRegion", "IllegalLocationConstraintException":
-		return objectstore.ErrMisconfigured, "set AWS_REGION to " + cmp.Or(s.keys.printable(r.Region), "the bucket's region")
+		region := cmp.Or(s.keys.printable(r.Region), "the bucket's region")
+		return objectstore.ErrMisconfigured, "set AWS_REGION to " + region
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "ExpiredToken":
 		return objectstore.ErrDenied, "correct or renew the credentials from " + s.keys.origin
 	case "RequestTimeTooSkewed":
 		return objectstore.ErrDenied, "correct this machine's clock"
 	case "InvalidObjectState":
 		return objectstore.ErrMisconfigured, "restore the object from its archive storage class"
-	case "RequestTimeout", "BadDigest", "IncompleteBody", "NoSuchUpload", "OperationAborted", "InternalError", "SlowDown":
+	case "RequestTimeout", "BadDigest", "IncompleteBody", "NoSuchUpload", "OperationAborted",
+		"InternalError", "SlowDown":
 		return objectstore.ErrUnavailable, "check the server's load and health"
 	}
 	switch status := r.StatusCode; {

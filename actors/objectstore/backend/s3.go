@@ -134,12 +134,14 @@ func (s *s3Store) putParts(ctx context.Context, key string, part []byte, rest *p
 	}()
 	var done []minio.CompletePart
 	for last := false; ; {
-		number, options := len(done)+1, minio.PutObjectPartOptions{Md5Base64: contentMD5(part), DisableContentSha256: true}
+		number := len(done) + 1
+		options := minio.PutObjectPartOptions{Md5Base64: contentMD5(part), DisableContentSha256: true}
 		if number > maxParts {
 			return fmt.Errorf("put %s: %w: more than %d parts", key, objectstore.ErrInvalid, maxParts)
 		}
 		err = s.request(ctx, objectstore.OpPut, key, int64(len(part)), func(ctx context.Context) error {
-			p, err := s.core.PutObjectPart(ctx, s.bucket, name, id, number, bytes.NewReader(part), int64(len(part)), options)
+			body := bytes.NewReader(part)
+			p, err := s.core.PutObjectPart(ctx, s.bucket, name, id, number, body, body.Size(), options)
 			done = append(done[:number-1], minio.CompletePart{PartNumber: number, ETag: p.ETag})
 			return err
 		})
@@ -222,7 +224,8 @@ func (s *s3Store) Stat(ctx context.Context, key string) (o objectstore.Object, e
 		if status := minio.ToErrorResponse(err).StatusCode; status >= 300 && status < 500 {
 			// The response to HEAD has no body, so a missing bucket looks like a missing object.
 			var body io.ReadCloser
-			if body, info, _, err = s.core.GetObject(ctx, s.bucket, s.prefix+key, minio.GetObjectOptions{}); err == nil {
+			body, info, _, err = s.core.GetObject(ctx, s.bucket, s.prefix+key, minio.GetObjectOptions{})
+			if err == nil {
 				_ = body.Close()
 			}
 		}

@@ -25,7 +25,7 @@ func endpointOf(service, region string, getenv func(string) string) (*url.URL, e
 		u, err := url.Parse(strings.TrimSuffix(getenv(name), "/"))
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" ||
 			*u != (url.URL{Scheme: u.Scheme, Host: u.Host}) {
-			return nil, fmt.Errorf("invalid %s; use https://HOST[:PORT] or http://HOST[:PORT], without user or path", name)
+			return nil, fmt.Errorf("invalid %s; use http(s)://HOST[:PORT] without user or path", name)
 		}
 		return u, nil
 	}
