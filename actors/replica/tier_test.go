@@ -14,6 +14,7 @@ import (
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
+	"chronik/wal"
 	"chronik/wal/remote"
 	"chronik/wal/segment"
 	"chronik/wal/tier"
@@ -268,17 +269,26 @@ func TestTierNodeWithoutStoreKeepsSegments(t *testing.T) {
 
 // TestTierMakesRoomOnAFullDisk: uploads free a disk that has no room for a flush.
 func TestTierMakesRoomOnAFullDisk(t *testing.T) {
-	r := newTierRig(t, 1, tierConfigs("local.retention.bytes", "1"))
+	r := &tierRig{bench: newBench(t, rig.Options{ObjectStore: true, FlushBytes: 700,
+		Configs: tierConfigs("local.retention.bytes", "1", "segment.bytes", "1048576"),
+		WAL:     wal.Options{FileSize: 16 << 20, FirstFile: 16 << 20, LargeEntry: 1 << 20},
+		Broker:  func(c *config.Broker) { c.Tiering.TaskInterval = time.Second }})}
+	defer r.EndJobs()
 	m := r.leader()
 	r.Objects.Down = true
-	for range 20 {
-		r.put(r.filler(100_000))
+	for i := range 6 {
+		if i == 5 { // it fits into the log, whose files exist, but into no segment
+			r.RunFor(time.Second)
+			m.Disk.Capacity = m.Disk.Used() + 10_000
+		}
+		r.put(r.filler(600_000))
 		r.end++
 	}
 	r.RunFor(time.Second)
-	m.Disk.Capacity, r.Objects.Down = m.Disk.Used(), false
+	equal(t, "the segments that wait", m.Actors.Tiered.LagSegments.Load(), 4)
+	r.Objects.Down = false
 	r.RunFor(10 * time.Second)
-	equal(t, "the first local offset", r.firstLocal(m), 19)
+	equal(t, "the first local offset", r.firstLocal(m), 5)
 	r.check(m)
 }
 
@@ -314,7 +324,7 @@ func TestTierCopyLeavesNoGap(t *testing.T) {
 			return true
 		}
 		raft, ok := m.(*message.RaftMessage)
-		return ok && held != nil && to == behind.ID && len(raft.Msg.Entries) > 0
+		return ok && held != nil && to == behind.ID && (len(raft.Msg.Entries) > 0 || raft.Msg.Snapshot != nil)
 	}
 	behind.Start()
 	r.RunUntil(5*time.Second, func() bool { return held != nil })
@@ -323,6 +333,11 @@ func TestTierCopyLeavesNoGap(t *testing.T) {
 	equal(t, "the leader's first local offset", r.firstLocal(leader), 29)
 	held.From = behind.Replica
 	leader.Send(leader.PID(rig.Group), held)
+	r.RunFor(time.Second)
+	if r.describe(behind).LogEnd > 0 {
+		r.check(behind)
+	}
+	r.Drop = nil
 	r.RunFor(20 * time.Second)
 	r.check(behind)
 }
