@@ -117,7 +117,7 @@ func TestNodesAgreeOnOneMarkerDespiteFaults(t *testing.T) {
 	for seed := range uint64(4) {
 		run(seed)
 	}
-	if run(4) != run(4) {
+	if first, second := run(4), run(4); first != second {
 		t.Fatal("two runs of a seed differ")
 	}
 }

@@ -120,7 +120,7 @@ func (r *reporter) report() {
 	switch {
 	case err != nil:
 		var kind error
-		kind, state.Problem, state.Advice = explain(err, r.node.View.Image())
+		state.Problem, state.Advice, kind = explain(err, r.node.View.Image())
 		state.Outage, r.problemAt = kind == objectstore.ErrUnavailable, now
 		if r.logged[kind] {
 			break
@@ -143,21 +143,21 @@ func (r *reporter) report() {
 	r.node.Health.ObjectStore.Store(state)
 }
 
-// explain returns the kind of a problem, its cause and its remedy.
-func explain(err error, im *cluster.Image) (kind error, problem, advice string) {
+// explain returns a problem's cause, remedy and kind.
+func explain(err error, im *cluster.Image) (problem, advice string, kind error) {
 	recorded := im.ObjectStore
 	var level *cluster.LevelError
 	switch {
 	case errors.Is(err, objectstore.ErrForeign) && recorded != nil:
-		return objectstore.ErrForeign, err.Error(), "give this node the cluster's store, which was " + recorded.URL
+		return err.Error(), "give this node the cluster's store, which was " + recorded.URL, objectstore.ErrForeign
 	case errors.Is(err, objectstore.ErrForeign):
-		return objectstore.ErrForeign, err.Error(), "give this cluster an empty prefix of its own; " +
-			"to continue with that data, start empty nodes with --restore-from"
+		return err.Error(), "give this cluster an empty prefix of its own; " +
+			"to continue with that data, start empty nodes with --restore-from", objectstore.ErrForeign
 	case errors.Is(err, objectstore.ErrNotFound) && recorded != nil:
 		key := objectstore.Marker{Cluster: im.ClusterID, ID: recorded.Marker}.Key()
-		return objectstore.ErrNotFound, "this is not the store that the cluster uses: it lacks " + key,
+		return "this is not the store that the cluster uses: it lacks " + key,
 			fmt.Sprintf("give all nodes the same store, which was %s (a directory must be shared); if that is lost "+
-				"for good, create the missing object here, with any content", recorded.URL)
+				"for good, create the missing object here, with any content", recorded.URL), objectstore.ErrNotFound
 	case errors.As(err, &level):
 		kind = errFeatureLevel
 	case errors.Is(err, objectstore.ErrDenied):
@@ -170,7 +170,7 @@ func explain(err error, im *cluster.Image) (kind error, problem, advice string) 
 	// Errors end with their remedy, after a semicolon.
 	text := err.Error()
 	if i := strings.LastIndex(text, "; "); i >= 0 {
-		return kind, text[:i], text[i+2:]
+		return text[:i], text[i+2:], kind
 	}
-	return kind, text, "check the store; local data are kept until they are uploaded"
+	return text, "check the store; local data are kept until they are uploaded", kind
 }

@@ -58,7 +58,7 @@ func (s *s3Store) request(ctx context.Context, op objectstore.Operation, key str
 			status == http.StatusTooManyRequests {
 			attempts = s.retries.throttled
 		}
-		kind, cause := s.explain(op, err)
+		cause, kind := s.explain(op, err)
 		if kind == objectstore.ErrNotFound {
 			return fmt.Errorf("%w: %s", kind, key)
 		}
@@ -70,8 +70,8 @@ func (s *s3Store) request(ctx context.Context, op objectstore.Operation, key str
 	}
 }
 
-// explain returns the kind of an error of the library, and its cause and remedy without secrets.
-func (s *s3Store) explain(op objectstore.Operation, err error) (kind error, cause string) {
+// explain returns the cause and remedy of an error of the library, without secrets, and its kind.
+func (s *s3Store) explain(op objectstore.Operation, err error) (cause string, kind error) {
 	var (
 		response    minio.ErrorResponse
 		noKeys      *credentialsError
@@ -81,12 +81,12 @@ func (s *s3Store) explain(op objectstore.Operation, err error) (kind error, caus
 		wrapper     *url.Error
 	)
 	if errors.As(err, &noKeys) {
-		return noKeys.kind, s.keys.printable(noKeys.cause) + "; " + noKeys.remedy
+		return s.keys.printable(noKeys.cause) + "; " + noKeys.remedy, noKeys.kind
 	}
 	if errors.As(err, &response) && response.StatusCode != 0 {
-		kind, remedy := s.explainResponse(op, response)
-		return kind, fmt.Sprintf("%s answered %d %s; %s", s.endpoint, response.StatusCode,
-			s.keys.printable(response.Code+": "+strings.TrimSuffix(response.Message, ".")), remedy)
+		remedy, kind := s.explainResponse(op, response)
+		return fmt.Sprintf("%s answered %d %s; %s", s.endpoint, response.StatusCode,
+			s.keys.printable(response.Code+": "+strings.TrimSuffix(response.Message, ".")), remedy), kind
 	}
 	if errors.As(err, &wrapper) {
 		err = wrapper.Err // without the request's URL
@@ -94,44 +94,44 @@ func (s *s3Store) explain(op objectstore.Operation, err error) (kind error, caus
 	cause = s.endpoint + ": " + s.keys.printable(err.Error())
 	switch {
 	case errors.As(err, &certificate):
-		return objectstore.ErrMisconfigured, cause + "; check AWS_ENDPOINT_URL, or put its CA in AWS_CA_BUNDLE"
+		return cause + "; check AWS_ENDPOINT_URL, or put its CA in AWS_CA_BUNDLE", objectstore.ErrMisconfigured
 	case errors.Is(err, errNotS3), errors.As(err, &syntax), errors.As(err, &dns) && dns.IsNotFound,
 		errors.Is(err, http.ErrSchemeMismatch), errors.As(err, &tls.RecordHeaderError{}):
-		return objectstore.ErrMisconfigured, cause + "; check AWS_ENDPOINT_URL and AWS_REGION"
+		return cause + "; check AWS_ENDPOINT_URL and AWS_REGION", objectstore.ErrMisconfigured
 	}
-	return objectstore.ErrUnavailable, cause + "; check that the server is running and AWS_ENDPOINT_URL is its address"
+	return cause + "; check that the server is running and AWS_ENDPOINT_URL is its address", objectstore.ErrUnavailable
 }
 
-func (s *s3Store) explainResponse(op objectstore.Operation, r minio.ErrorResponse) (kind error, remedy string) {
+func (s *s3Store) explainResponse(op objectstore.Operation, r minio.ErrorResponse) (remedy string, kind error) {
 	switch r.Code {
 	case "NoSuchKey":
 		if op != objectstore.OpPut && op != objectstore.OpList {
-			return objectstore.ErrNotFound, ""
+			return "", objectstore.ErrNotFound
 		}
 	case "NoSuchBucket", "InvalidBucketName":
-		return objectstore.ErrMisconfigured, fmt.Sprintf("create the bucket %s, or correct its name", s.bucket)
+		return fmt.Sprintf("create the bucket %s, or correct its name", s.bucket), objectstore.ErrMisconfigured
 	case "PermanentRedirect", "AuthorizationHeaderMalformed", "InvalidRegion", "IllegalLocationConstraintException":
 		region := cmp.Or(s.keys.printable(r.Region), "the bucket's region")
-		return objectstore.ErrMisconfigured, "set AWS_REGION to " + region
+		return "set AWS_REGION to " + region, objectstore.ErrMisconfigured
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "ExpiredToken":
-		return objectstore.ErrDenied, "correct or renew the credentials from " + s.keys.origin
+		return "correct or renew the credentials from " + s.keys.origin, objectstore.ErrDenied
 	case "RequestTimeTooSkewed":
-		return objectstore.ErrDenied, "correct this machine's clock"
+		return "correct this machine's clock", objectstore.ErrDenied
 	case "InvalidObjectState":
-		return objectstore.ErrMisconfigured, "restore the object from its archive storage class"
+		return "restore the object from its archive storage class", objectstore.ErrMisconfigured
 	case "RequestTimeout", "BadDigest", "IncompleteBody", "NoSuchUpload", "OperationAborted",
 		"InternalError", "SlowDown":
-		return objectstore.ErrUnavailable, "check the server's load and health"
+		return "check the server's load and health", objectstore.ErrUnavailable
 	}
 	switch status := r.StatusCode; {
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
-		return objectstore.ErrDenied, fmt.Sprintf("check that the credentials from %s may list, get, put and delete "+
-			"objects in s3://%s/%s", s.keys.origin, s.bucket, s.prefix)
+		return fmt.Sprintf("check that the credentials from %s may list, get, put and delete "+
+			"objects in s3://%s/%s", s.keys.origin, s.bucket, s.prefix), objectstore.ErrDenied
 	case status >= 500 && status != http.StatusNotImplemented, status == http.StatusTooManyRequests,
 		status == http.StatusRequestTimeout:
-		return objectstore.ErrUnavailable, "check the server's load and health"
+		return "check the server's load and health", objectstore.ErrUnavailable
 	}
-	return objectstore.ErrMisconfigured, "check AWS_ENDPOINT_URL and AWS_REGION"
+	return "check AWS_ENDPOINT_URL and AWS_REGION", objectstore.ErrMisconfigured
 }
 
 // oneLine makes a server's text short and safe for logs and terminals.
