@@ -70,7 +70,7 @@ func (p *fetchPart) mostToRead() int {
 // read returns the message for the segment reader or the remote reader.
 func (p *fetchPart) read(to message.ReplyTo) any {
 	if p.remote == remoteReady {
-		return &message.ReadRemote{ReplyTo: to, Range: *p.reply.Remote, MaxBytes: p.readBytes, MinOne: p.first, Awaited: true}
+		return &message.ReadRemote{ReplyTo: to, Range: *p.reply.Remote, MaxBytes: p.readBytes, MinOne: p.first}
 	}
 	r := *p.reply.Cold
 	r.MaxBytes, r.MinOne = p.readBytes, p.first
@@ -158,7 +158,7 @@ func (f *fetchCall) coldRead(p *fetchPart, reply any) (held int) {
 	case !ok, r.Err != nil:
 		// This includes timeouts: on REQUEST_TIMED_OUT, consumers would fail instead of retrying.
 		p.code = kerror.KafkaStorageError
-	case r.Pending: // evicted meanwhile
+	case r.Pending: // evicted meanwhile, or other readers have used up the rate
 		p.remote, p.first = remotePending, false
 	default:
 		if p.batches = r.Batches; r.Free != nil {

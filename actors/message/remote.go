@@ -37,7 +37,6 @@ type ReadRemote struct {
 	Range    RemoteRange
 	MaxBytes int
 	MinOne   bool
-	Awaited  bool // AwaitRemote has checked the rate limit
 }
 
 // FindRemoteTimestamp is FindTimestamp for the records of an object from an offset on.

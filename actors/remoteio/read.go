@@ -152,7 +152,7 @@ func (r *Reader) readAhead(c *message.RemoteRange, at *entry) {
 // read returns what the cache has of a range.
 func (r *Reader) read(m *message.ReadRemote) *message.ColdRead {
 	out := &message.ColdRead{Answered: message.Answered{Token: m.Token}}
-	if !m.Awaited && r.overRate() {
+	if r.overRate() { // also after RemoteReady, or all readers that waited would get a response at once
 		r.throttled.Inc()
 		out.Pending = true
 		return out
