@@ -4,6 +4,7 @@
 //	broker ─┬─ WAL writer ── disks   one per data directory; a goroutine per round under way, one creates files
 //	        ├─ segment writer ── freer   a goroutine each; the freer deletes the files of removed segments
 //	        ├─ segment readers       several, a goroutine each
+//	        ├─ remote reader         with an object store; a goroutine; caches tiered data
 //	        ├─ cleaner               a goroutine; compacts segments
 //	        ├─ scrubber              a goroutine; verifies segments
 //	        ├─ uploader, sweeper     with an object store; write and delete tiered data
@@ -35,7 +36,7 @@
 //
 // Fetch: the connection sends Fetch to the replica. The replica replies with a plan (slices of memory, or a
 // range of a segment), or parks the fetch until there is data. The connection has a segment reader read the
-// range and sends the response.
+// range and sends the response. If the plan names objects instead, the remote reader downloads them first.
 //
 // Topic changes: an API handler sends MetaCommand to the metadata replica. The metadata leader decides and
 // logs the command, and every node applies it. ImagePublished then tells each broker actor to spawn the

@@ -54,8 +54,9 @@ type entry struct {
 	size   int64
 	state  state
 	used   time.Duration // monotonic; when it failed, if it did
-	// streak is how many chunks were read in a row before this one.
-	streak  int
+	// stalls is how often its reader has waited for the chunks before it, and awaited whether it has for this one.
+	stalls  int
+	awaited bool
 	element *list.Element
 }
 

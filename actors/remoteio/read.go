@@ -9,12 +9,12 @@ import (
 )
 
 const (
-	// A reader that keeps reading has up to maxAhead bytes downloaded ahead of it: enough for 600 MB/s if a request
-	// takes 50 ms. The window doubles with each chunk, so that a look at a few records costs little.
-	maxAhead = 32 << 20
+	// A reader has up to maxAhead bytes downloaded ahead of it: enough for 1 GB/s if a request takes 50 ms. The window
+	// doubles each time the reader has to wait, so that a slow reader, or a look at a few records, costs little.
+	maxAhead = 64 << 20
 	// aheadDownloads is how many downloads may be under way for another one to start ahead of need. The rest of the
 	// lane is for readers that wait.
-	aheadDownloads = 12
+	aheadDownloads = 14
 	// aheadEntries bounds the search for something to read ahead.
 	aheadEntries = 16
 )
@@ -24,19 +24,18 @@ type getter func(k key, o *remote.Object, of *remote.Index) *entry
 
 // demand is the getter for what a reader needs now.
 func (r *Reader) demand(k key, o *remote.Object, of *remote.Index) *entry {
-	switch e := r.cache.entries[k]; {
-	case e == nil:
+	e := r.cache.entries[k]
+	if e == nil {
 		r.misses.Inc()
-		return r.enqueue(k, o, of)
-	case e.loaded():
-		r.cache.move(e, active, r.now)
-		return e
-	case e.state == queued:
-		e.used = r.now
-		return e
-	default:
-		return e
+		e = r.enqueue(k, o, of)
 	}
+	switch e.state {
+	case active, spent:
+		r.cache.move(e, active, r.now)
+	case queued, loading:
+		e.used, e.awaited = r.now, true
+	}
+	return e
 }
 
 // prefetch is the getter for what a reader may need soon. It returns nil if there is no room.
@@ -133,12 +132,15 @@ func (r *Reader) readAhead(c *message.RemoteRange, at *entry) {
 	if at.of == nil && (at.object.IsPage() || at.object.Size > wholeSize) {
 		return // it is not known yet where the reader is
 	}
-	window, e := min(int64(remote.ChunkSize)<<min(at.streak, 8), maxAhead), at
-	for range min(2<<min(at.streak, 8), aheadEntries) {
+	window, e, stalls := min(int64(remote.ChunkSize)<<at.stalls, maxAhead), at, at.stalls
+	if at.awaited && window < maxAhead {
+		stalls++
+	}
+	for range min(2<<at.stalls, aheadEntries) {
 		if e, _ = r.walk(c.Objects, e.next(), c.To, r.prefetch); e == nil || e.object.IsPage() {
 			return
 		}
-		e.streak = max(e.streak, at.streak+1)
+		e.stalls = max(e.stalls, stalls)
 		size := e.size
 		if e.of == nil && e.chunk == nil { // an index, in place of the chunks that it will name
 			size = e.object.Size

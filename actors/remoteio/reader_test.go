@@ -187,6 +187,20 @@ func TestReadAhead(t *testing.T) {
 	}
 }
 
+func TestSlowReaderHasASmallWindow(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	l, lists := largeObject(f, 1)
+	for from := int64(0); from < l.Next; {
+		for from = endOf(f.fetch(rangeOf(lists[0], from), 1<<20)); len(f.jobs) > 0; {
+			f.download()
+		}
+		if needed := f.reader.cache.needed(); needed > 4*remote.ChunkSize {
+			t.Fatalf("%d bytes are kept for a reader that never waits", needed)
+		}
+	}
+}
+
 // TestCacheIsBounded: readers that need far more than the cache all make progress, without many wasted downloads.
 func TestCacheIsBounded(t *testing.T) {
 	t.Parallel()

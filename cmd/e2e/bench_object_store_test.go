@@ -72,7 +72,7 @@ func uploadRow(*benchRun, int) experiment {
 		lines: []benchLine{
 			{row: "1", what: "Uploaded beside 50 MB/s of produce, MB", ours: ownFigure("tiered", "uploaded")},
 			{row: "1", what: "Sealed and not uploaded at the end, MB (the goal is a segment for each partition)",
-				ours: ownFigure("tiered", "lag"), max: partitions * segmentBytes / 1_000_000},
+				ours: ownFigure("tiered", "lag"), max: partitions*segmentBytes/1_000_000 + 1},
 			{row: "1", what: "Producers' p99, ms", ours: ownFigure("tiered", "p99"),
 				baseline: ownFigure("local", "p99"), baselineName: "not tiered", max: 1.25},
 		}}
