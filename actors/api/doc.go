@@ -9,6 +9,7 @@
 //
 //   - Sends: AppendBatch, Fetch, CancelFetch, ListOffsets, FindEpochEnd, DeleteRecords, DescribeReplica and
 //     TransferLeadership to local replicas; MoveLeadership to the links; ReadCold to the segment readers;
+//     AwaitRemote and ReadRemote to the remote reader;
 //     MetaCommand to the metadata actor; EnsureTopic to the broker; GroupCall to the group manager; TxnCall
 //     and WriteMarker to the transaction manager; the requests of message/share.go to the share manager;
 //     AllocateProducerID to the producer id actor; GetTelemetrySubscriptions and PushTelemetry to the

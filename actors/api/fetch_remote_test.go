@@ -95,7 +95,9 @@ func TestLocalPartitionsDoNotWait(t *testing.T) {
 		req.MaxBytes = 2000
 		d.request(11, req)
 		answer(d, inBucket)
-		answer(d, func(_ *message.Fetch, to message.Answered) any { return fetched(to, 2, stored(0, 900), stored(1, 900)) })
+		answer(d, func(_ *message.Fetch, to message.Answered) any {
+			return fetched(to, 2, stored(0, 900), stored(1, 900))
+		})
 		answer(d, remoteIs(reply))
 		parts := answeredFetch(t, d, 11).Topics[0].Partitions
 		if len(parts[1].RecordBatches) != 1800 || (parts[0].ErrorCode != 0) != (reply.Err != nil) {

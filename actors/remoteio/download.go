@@ -77,7 +77,8 @@ func (r *Reader) startDownloads(ctx actor.Context) {
 			c.remove(e)
 			continue
 		}
-		if n := c.lists[loading].Len(); n >= objectstore.Download.Width() || n > 0 && c.bytes[loading]+e.size > limit/2 {
+		n := c.lists[loading].Len()
+		if n >= objectstore.Download.Width() || n > 0 && c.bytes[loading]+e.size > limit/2 {
 			break
 		}
 		r.evictions.Add(c.shrink(limit - e.size))

@@ -69,7 +69,8 @@ func checkSearches(f *fixture, random *rand.Rand, l *remotetest.Log, all remote.
 		if m.Largest {
 			offset, timestamp, _ = l.Search(m.From, largest)
 		}
-		if got := ask[message.TimestampFound](f, m); got.Err != nil || got.Offset != offset || got.Timestamp != timestamp {
+		got := ask[message.TimestampFound](f, m)
+		if got.Err != nil || got.Offset != offset || got.Timestamp != timestamp {
 			f.t.Fatalf("%+v: %+v, want offset %d at %d", m, got, offset, timestamp)
 		}
 	}

@@ -80,6 +80,7 @@
 //	indexes.go       damaged indexes
 //	fetch.go         reads
 //	offsets.go       ListOffsets and leader epochs
+//	remote.go        reads and searches of what only the object store has
 //	barrier.go       linearizable reads
 //	retention.go     rolling segments, retention
 //	tier*.go         uploads, local retention, and the objects in the state

@@ -63,7 +63,8 @@ func TestOffsetsAcrossTheSeam(t *testing.T) {
 	m := b.leader()
 	expect := func(asked int64, offset int) {
 		t.Helper()
-		if r := b.list(m, asked); r.Reason != kerror.None || int(r.Offset) != offset || r.LeaderEpoch != epochs[offset] {
+		r := b.list(m, asked)
+		if r.Reason != kerror.None || int(r.Offset) != offset || r.LeaderEpoch != epochs[offset] {
 			t.Errorf("ListOffsets(%d): %+v, want offset %d of epoch %d", asked, r, offset, epochs[offset])
 		}
 	}
@@ -137,7 +138,8 @@ func TestRemoteReadsInAnOutage(t *testing.T) {
 	equal(t, "a search in the outage", b.list(b.leader(), 1).Reason, kerror.KafkaStorageError)
 	b.Objects.Down = false
 	b.RunFor(time.Minute)
-	if r := b.remoteBatches(m, f); r.Err != nil || !bytes.Equal(r.Batches[0][batch.HeaderSize:], first[batch.HeaderSize:]) {
+	r := b.remoteBatches(m, f)
+	if r.Err != nil || !bytes.Equal(r.Batches[0][batch.HeaderSize:], first[batch.HeaderSize:]) {
 		t.Errorf("a read after it: %+v", r)
 	}
 	b.leader().Actors.RemoteReader = nil

@@ -19,7 +19,7 @@
 //
 //   - They send replies; AppendBatch, ReadBarrier, DescribeReplica, Fetch and ListOffsets to local
 //     replicas; ReadCold to the segment reader; PeerShare to links; and MetaCommand to the metadata
-//     replica, to learn how far the metadata log is.
+//     replica, to learn how far the metadata log is. For tiered data, ReadRemote and AwaitRemote to the remote reader.
 //
 // # How a group reads a partition
 //

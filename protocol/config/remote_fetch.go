@@ -19,7 +19,8 @@ func init() {
 			doc:    "Memory for tiered data that is being read; at most a sixteenth of node.memory.bytes is used."},
 		row{name: "remote.fetch.max.wait.ms", typ: TypeInt, def: "500", check: atLeast(1), update: clusterWide,
 			broker: func(b *Broker, v value) { b.RemoteFetch.MaxWait = time.Duration(v.num) * time.Millisecond },
-			doc:    "How long a fetch with nothing else to return waits for a download, whatever its own maximum wait."},
+			doc: "How long a fetch with nothing else to return waits for a download, " +
+				"whatever its own maximum wait."},
 		row{name: "remote.list.offsets.request.timeout.ms", typ: TypeLong, def: "30000", check: atLeast(1),
 			update: clusterWide,
 			broker: func(b *Broker, v value) {

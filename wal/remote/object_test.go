@@ -46,7 +46,9 @@ func scanAll(o Object, stored []byte) (batches [][]byte, rows []segment.AbortedT
 }
 
 // inSegments stores a log as group 2, with a roll after every so many batches.
-func inSegments(t *testing.T, disk vfs.FS, l *remotetest.Log, every int) (*segment.SegmentReader, []segment.SegmentInfo) {
+func inSegments(t *testing.T, disk vfs.FS, l *remotetest.Log, every int) (
+	*segment.SegmentReader, []segment.SegmentInfo,
+) {
 	s := must(segment.OpenSegments(disk, "segments", nil))
 	t.Cleanup(s.Close)
 	a := segment.SegmentAppend{Group: 2, Name: "t-0", Aborted: l.Aborted}
@@ -85,7 +87,8 @@ func TestObjectsHoldTheLog(t *testing.T) {
 				return a.Last < o.Base || a.Last >= o.Next
 			})
 			if err != nil || !slices.EqualFunc(batches, want, bytes.Equal) || !slices.Equal(rows, markers) {
-				t.Fatalf("seed %d: %d of %d batches, rows %v, want %v: %v", seed, len(batches), len(want), rows, markers, err)
+				t.Fatalf("seed %d: %d of %d batches, rows %v, want %v: %v",
+					seed, len(batches), len(want), rows, markers, err)
 			}
 			checkChunks(t, random, l, must(ParseIndex(o, stored[len(stored)-int(o.IndexSize):])).Small(), stored)
 		}
@@ -99,7 +102,8 @@ func checkChunks(t *testing.T, random *rand.Rand, l *remotetest.Log, x *Index, s
 		for range 20 {
 			from := base + random.Int64N(next-base)
 			to := from + 1 + random.Int64N(next-from)
-			if got, want := c.Aborted(from, to), l.AbortedIn(from, to); !slices.Equal(got, want) || x.ChunkAt(from) != i {
+			got, want := c.Aborted(from, to), l.AbortedIn(from, to)
+			if !slices.Equal(got, want) || x.ChunkAt(from) != i {
 				t.Fatalf("offsets %d to %d of chunk %d: aborted %v, want %v", from, to, i, got, want)
 			}
 		}
@@ -128,7 +132,8 @@ func TestEveryByteIsVerified(t *testing.T) {
 	for i := range stored {
 		stored[i] ^= 1 << (i % 8)
 		var corrupt *CorruptionError
-		if batches, _, err := scanAll(o, stored); !errors.As(err, &corrupt) || corrupt.Object != o.Key || len(batches) > 0 {
+		batches, _, err := scanAll(o, stored)
+		if !errors.As(err, &corrupt) || corrupt.Object != o.Key || len(batches) > 0 {
 			t.Fatalf("byte %d of %d changed: %d batches, %v", i, len(stored), len(batches), err)
 		}
 		stored[i] ^= 1 << (i % 8)
@@ -183,7 +188,8 @@ func TestLargeSegmentTakesLittleMemory(t *testing.T) {
 	u := &Upload{open: func() (segment.Batches, error) { return source, nil }}
 	for o := &u.Object; o.Bytes < 1<<30; o.Next++ {
 		must(source.ReadAt(b, o.Bytes))
-		must(0, u.add(&segment.Row{Pos: o.Bytes, Base: o.Next, Last: o.Next, Length: uint32(len(b)), CRC: batch.Whole(b)}))
+		must(0, u.add(&segment.Row{Pos: o.Bytes, Base: o.Next, Last: o.Next,
+			Length: uint32(len(b)), CRC: batch.Whole(b)}))
 	}
 	n := must(io.Copy(io.Discard, must(u.finish(nil)).Open()))
 	if runtime.ReadMemStats(&after); n != u.Object.Size || after.TotalAlloc-before.TotalAlloc > 4<<20 {
