@@ -64,7 +64,7 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 	if p.image.Security != nil && s.Mode != config.Standalone && s.ClusterSecret == "" {
 		return errNoSecret
 	}
-	p.terms, err = readTerms(ctx, store, p.manifest, catalog.Topics)
+	p.terms, err = readTerms(ctx, store, p.manifest, catalog.Topics, func(*restorepoint.Partition) {})
 	return err
 }
 
@@ -88,12 +88,14 @@ func checkTarget(ctx context.Context, objects *objectstore.Client, s *config.Set
 	return nil
 }
 
-// readTerms returns the highest term of each of some topics, and makes sure that the point has all their partitions.
+// readTerms visits a point's partitions, and returns each topic's highest term. It makes sure that none of the
+// partitions of some topics is missing.
 func readTerms(ctx context.Context, store objectstore.Store, m *restorepoint.Manifest, topics []restorepoint.Topic,
-) (map[kafka.TopicID]wal.Term, error) {
+	visit func(*restorepoint.Partition)) (map[kafka.TopicID]wal.Term, error) {
 	terms, found := map[kafka.TopicID]wal.Term{}, map[restorepoint.PartitionID]bool{}
 	err := m.EachPartition(ctx, store, func(p *restorepoint.Partition) error {
 		terms[p.Topic], found[p.PartitionID] = max(terms[p.Topic], p.Term), true
+		visit(p)
 		return nil
 	})
 	if err != nil {

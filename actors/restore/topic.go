@@ -12,6 +12,8 @@ import (
 	"chronik/actors/objectstore"
 	"chronik/actors/restorepoint"
 	"chronik/protocol/config"
+	"chronik/wal/remote"
+	"chronik/wal/segment"
 )
 
 // ErrNoTopic means that no restore point that was asked for has the topic.
@@ -23,19 +25,31 @@ type TopicRequest struct {
 	At       time.Time // zero: no limit
 	Nodes    int       // of the cluster
 	Broker   *config.Broker
+	// Progress is told how many bytes are verified.
+	Progress func(done, total int64)
 }
 
 // PlanTopic finds the newest restore point, not after r.At, that has a topic of the name, and returns the command that
-// creates its copy. It blocks. The point must not be deleted until the command has been applied.
-func PlanTopic(ctx context.Context, store objectstore.Store, r *TopicRequest,
+// creates its copy. It verifies what the replicas will download, so that a missing or corrupt object is named to the
+// operator, and leaves no topic behind. It blocks. The point must not be deleted until the command has been applied.
+func PlanTopic(ctx context.Context, objects *objectstore.Client, r *TopicRequest,
 ) (*message.CreateTopic, *restorepoint.Manifest, error) {
+	store := objects.Store
 	m, t, err := findTopic(ctx, store, r)
 	if err != nil {
 		return nil, nil, err
 	}
-	terms, err := readTerms(ctx, store, m, []restorepoint.Topic{*t})
+	var pieces []remote.Object
+	terms, err := readTerms(ctx, store, m, []restorepoint.Topic{*t}, func(p *restorepoint.Partition) {
+		if p.Topic == t.ID {
+			pieces = append(pieces, p.Pieces...)
+		}
+	})
+	if err == nil {
+		err = verify(ctx, objects, pieces, r.Progress)
+	}
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, fmt.Errorf("restore point %s: %w", m.ID, err)
 	}
 	configs := t.Configs
 	if t.Internal {
@@ -45,6 +59,22 @@ func PlanTopic(ctx context.Context, store objectstore.Store, r *TopicRequest,
 		ReplicationFactor: int16(min(int(t.ReplicationFactor), r.Nodes))}
 	c.Seed, err = newSeed("", m.ID, t.ID, terms[t.ID], configs, r.Broker)
 	return c, m, err
+}
+
+func verify(ctx context.Context, objects *objectstore.Client, pieces []remote.Object,
+	progress func(done, total int64)) error {
+	done, total := int64(0), (&storedLog{pieces: pieces}).bytes()
+	for _, o := range pieces {
+		err := remote.Scan(o, getter(ctx, objects.Open, &o), func(b []byte, _ *segment.AbortedTxn) error {
+			done += int64(len(b))
+			progress(done, total)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func findTopic(ctx context.Context, store objectstore.Store, r *TopicRequest,
