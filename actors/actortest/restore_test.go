@@ -1,15 +1,19 @@
 package actortest
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors"
 	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
@@ -30,6 +34,8 @@ func TestRestore(t *testing.T) {
 			{"Faults", restoreUnderFaults},
 			{"CrashAtEachStep", restoreWithCrashes},
 			{"MissingObject", restoreMissingObject},
+			{"CorruptHistory", restoreCorruptHistory},
+			{"Twice", restoreTwice},
 			{"LateNode", restoreWithLateNode},
 		} {
 			t.Run(fmt.Sprint(seed+1, "/", c.name), func(t *testing.T) { l.t = t; c.run(l) })
@@ -37,13 +43,24 @@ func TestRestore(t *testing.T) {
 	}
 }
 
-// restoreTopics brings back a topic with open transactions, and a deleted tiered one, while the store fails and a
+// restoreTopics brings back a topic with open transactions, and a tiered one, while the store fails and a
 // node crashes.
 func restoreTopics(l *lostCluster) {
 	rows, im := l.rows(l.busy), l.newest()
 	l.c.Objects.FaultRate = 0.05
 	l.restoreTopic(ledgerTopic, "ledger-2", l.busy.Time)
+	l.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, _ string) error {
+		if op == objectstore.OpPut {
+			return objectstore.ErrUnavailable
+		}
+		return nil
+	}
 	l.restoreTopic(historyTopic, "history-2", time.Time{})
+	l.c.RunFor(3 * time.Second)
+	if task := l.runBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: l.idle.ID}); task.Error == "" {
+		l.t.Fatal("a restore point was deleted while a topic needed its tiered objects")
+	}
+	l.c.Objects.Before = nil
 	n := l.c.Nodes[l.c.Rand.IntN(3)]
 	n.Crash()
 	l.c.After(time.Second, n.Start)
@@ -154,16 +171,25 @@ func restoreWithCrashes(l *lostCluster) {
 	}
 }
 
+type readyAsker struct{ reply **message.NodeReadyReply }
+
+func (a readyAsker) Receive(ctx actor.Context) { *a.reply, _ = ctx.Message().(*message.NodeReadyReply) }
+
 // ready returns why a node is not ready, as /readyz does.
 func (w *lossClients) ready(n *Node) string {
 	if n.Handle == nil {
 		return "down"
 	}
-	r, _ := w.request(n, n.Handle.Broker, func(to message.ReplyTo) any { return &message.NodeReady{ReplyTo: to} })
-	if reply, ok := r.(*message.NodeReadyReply); ok {
-		return reply.Why
+	var reply *message.NodeReadyReply
+	runtime := n.Handle.Node.Runtime
+	pid := runtime.System.Root.Spawn(runtime.Props(actors.KindGroup, func() actor.Actor {
+		return readyAsker{&reply}
+	}))
+	runtime.System.Root.Send(n.Handle.Broker, &message.NodeReady{ReplyTo: message.ReplyTo{PID: pid}})
+	if !w.c.RunUntil(time.Second, func() bool { return reply != nil }) || !n.Alive() {
+		return "down"
 	}
-	return "down"
+	return reply.Why
 }
 
 // restoreMissingObject: the partition stays offline and the node names the object, until it is back.
@@ -189,10 +215,65 @@ func restoreMissingObject(l *lostCluster) {
 		!strings.Contains(why, objectstore.ErrNotFound.Error()) {
 		l.t.Errorf("the node says %q", why)
 	}
-	if err := source.Put(ctx, key, int64(len(content)), strings.NewReader(string(content))); err != nil {
+	if err := source.Put(ctx, key, int64(len(content)), bytes.NewReader(content)); err != nil {
 		l.t.Fatal(err)
 	}
 	l.verify(w, l.idle, rows)
+}
+
+// restoreCorruptHistory: a corrupt tiered object is not inherited, so the restore is complete only once it is repaired.
+func restoreCorruptHistory(l *lostCluster) {
+	rows := l.rows(l.idle)
+	key := rows[restorepoint.PartitionID{Topic: l.newest().Topics[historyTopic].ID}].Tiered[0].Key
+	w, ctx := l.successor(1, l.idle), context.Background()
+	source := w.c.Objects.At(ObjectStoreURL)
+	flip := func() {
+		content, err := source.Get(ctx, key, 1<<30)
+		if err != nil {
+			l.t.Fatal(err)
+		}
+		content = slices.Clone(content)
+		content[70] ^= 1
+		if err := errors.Join(source.Delete(ctx, key),
+			source.Put(ctx, key, int64(len(content)), bytes.NewReader(content))); err != nil {
+			l.t.Fatal(err)
+		}
+	}
+	flip()
+	named := false
+	w.c.Tell(func(line string) { named = named || strings.Contains(line, key+" is corrupt") })
+	w.restartAll()
+	w.await("the object's name in the log", func() bool { return named })
+	w.c.Tell(nil)
+	if w.c.RunFor(3 * time.Second); w.newest().Topics[historyTopic].Partitions[0].Seed == nil {
+		l.t.Error("the source is no longer needed")
+	}
+	flip()
+	w.awaitIndependence()
+	w.c.Objects.Before = withoutSource
+	l.verify(w, l.idle, rows)
+}
+
+// restoreTwice loses the restored cluster as well, before it has copied what it inherited.
+func restoreTwice(l *lostCluster) {
+	rows, w := l.rows(l.idle), l.successor(1, l.idle)
+	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+		if op == objectstore.OpPut && strings.HasPrefix(key, objectstore.SegmentsDir) {
+			return objectstore.ErrUnavailable
+		}
+		return nil
+	}
+	w.restartAll()
+	l.verify(w, l.idle, rows)
+	w.takePoint()
+	third := l.successor(3, l.idle)
+	for _, n := range third.c.Nodes {
+		n.Settings.RestoreFrom = w.c.Nodes[0].Settings.ObjectStore
+	}
+	third.restartAll()
+	third.awaitIndependence()
+	third.c.Objects.Before = withoutSource
+	l.verify(third, l.idle, rows)
 }
 
 // restoreWithLateNode: a node cannot read the source until that is no longer needed. It then copies from the others,

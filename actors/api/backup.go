@@ -14,6 +14,11 @@ import (
 
 const maxBackupRequest = 4 << 10
 
+// reassignRule is the rule of AlterPartitionReassignments, which also carries the backup commands.
+var reassignRule = newRule(func(c *Call, req kmsg.Request) bool {
+	return c.need(alterCluster, acl.ClusterName) || c.deny(clusterDenied.everywhere(req))
+}, "either Create only for `backup restore-topic`", alterCluster, createTopic, createInCluster)
+
 // listBackup answers a backup command that needs Describe on the cluster, and reports whether it was one.
 func (c *Call) listBackup(req *kmsg.ListPartitionReassignmentsRequest) bool {
 	resp := kmsg.NewPtrListPartitionReassignmentsResponse()
@@ -46,12 +51,16 @@ func (c *Call) backup(tags *kmsg.Tags, mayAlter bool, reply func(kerror.Code, st
 		reply(kerror.InvalidRequest, "malformed backup request", nil)
 	case r.Op.Privileged() && !mayAlter:
 		reply(kerror.ClusterAuthorizationFailed, "this backup operation needs Alter on the cluster", nil)
+	case r.Op == message.BackupRestoreTopic && c.grant.rule != nil && !c.mayCreateTopic(r.As):
+		reply(kerror.TopicAuthorizationFailed, "restoring a topic needs Create on the new topic", nil)
+	case r.Op == message.BackupRestoreTopic && internalName(r.As):
+		reply(kerror.InvalidTopicException, "the new topic cannot have the name of an internal topic", nil)
 	case c.View().Backups == nil:
 		reply(kerror.InvalidRequest, "restore points need an object store; start every node with --object-store", nil)
 	default:
 		record := func(outcome string) {
 			if r.Op.Privileged() && c.Client.Node.Audit.Writes() {
-				c.recordChange("backup-"+string(r.Op), acl.Cluster, acl.ClusterName, r.Point, outcome)
+				c.recordChange("backup-"+string(r.Op), acl.Cluster, acl.ClusterName, cmp.Or(r.As, r.Point), outcome)
 			}
 		}
 		c.Client.unaudited = func() { record(unknownOutcome) }

@@ -30,6 +30,8 @@ type coordinatorState struct {
 	run     *run
 	tasks   tasks
 
+	restores topicRestores
+
 	manifests map[string]*restorepoint.Manifest // immutable; a cache of all that were read
 	newest    *restorepoint.Manifest
 	markers   map[string]time.Duration // when each was first seen
@@ -218,10 +220,11 @@ func (c *coordinatorState) dead(markers []string) (dead []string) {
 
 func (c *coordinatorState) prune(points, markers []string) {
 	points = slices.DeleteFunc(points, c.node.View.Image().PointInUse)
-	if !c.lead() || len(points)+len(markers) == 0 {
+	if !c.lead() || len(points)+len(markers) == 0 || c.restores.choosing > 0 {
 		c.surveying = false
 		return
 	}
+	c.restores.deleting++
 	c.job(objectstore.Control, func(ctx context.Context) error {
 		for _, id := range markers {
 			if err := restorepoint.Unmark(ctx, c.objects, id); err != nil {
@@ -235,6 +238,7 @@ func (c *coordinatorState) prune(points, markers []string) {
 		}
 		return nil
 	}, func(err error) {
+		c.restores.deleting--
 		if c.surveying = false; err != nil {
 			c.node.Env.Log.Warn("cannot delete expired restore points; will retry", "error", err)
 		} else if len(points) > 0 {

@@ -43,6 +43,7 @@
 //	service.go      the actor; messages between nodes
 //	coordinator.go  the schedule, retention, metrics
 //	tasks.go        the operators' commands
+//	restore_topic.go  `backup restore-topic`, up to the creation of the topic
 //	run.go, cut.go  one restore point; the steps of an attempt
 //	worker.go       a node's part in the steps
 //	plan.go         which pieces are reused, merged or packed anew

@@ -108,7 +108,7 @@ func (s *service) Receive(ctx actor.Context) {
 			r.cut.answered(m.From, &f)
 		}
 	case *message.MetaCommandReply:
-		if r := s.coordinator.run; r != nil && r.cut != nil {
+		if r := s.coordinator.run; !s.coordinator.restores.answered(m) && r != nil && r.cut != nil {
 			r.cut.caughtUp(m)
 		}
 	case message.Reply:

@@ -225,6 +225,8 @@ var starters = map[message.BackupOp]func(*coordinatorState, *task, *message.Back
 	message.BackupList:   (*coordinatorState).list,
 	message.BackupVerify: (*coordinatorState).verify,
 	message.BackupDelete: (*coordinatorState).delete,
+
+	message.BackupRestoreTopic: (*coordinatorState).restoreTopic,
 }
 
 // create never joins the point under way, which may lack what was acknowledged before the request.
@@ -266,6 +268,11 @@ func (c *coordinatorState) delete(t *task, r *message.BackupRequest) {
 		t.finish(fmt.Errorf("a topic is being restored from restore point %s; wait until it is done", r.Point))
 		return
 	}
+	if c.restores.choosing > 0 {
+		t.finish(errors.New("a topic is about to be restored, perhaps from this restore point; try again later"))
+		return
+	}
+	c.restores.deleting++
 	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) error {
 		_, err := restorepoint.Load(ctx, c.objects, r.Point)
 		if errors.Is(err, restorepoint.ErrNoPoint) || objectstore.Retriable(err) {
@@ -273,6 +280,7 @@ func (c *coordinatorState) delete(t *task, r *message.BackupRequest) {
 		}
 		return restorepoint.Delete(ctx, c.objects, r.Point)
 	}, func(err error) {
+		c.restores.deleting--
 		if t.finish(err); err == nil {
 			c.node.Env.Log.Info("restore point deleted", "point", r.Point)
 			c.surveyAt = 0

@@ -25,6 +25,8 @@ const (
 	BackupVerify BackupOp = "verify"
 	BackupDelete BackupOp = "delete"
 	BackupStatus BackupOp = "status"
+
+	BackupRestoreTopic BackupOp = "restore-topic"
 )
 
 // Privileged reports whether the operation needs Alter on the cluster.
@@ -37,6 +39,11 @@ type BackupRequest struct {
 	Task  uint64   `json:"Task,omitempty"`
 	Full  bool     `json:"Full,omitempty"`  // create: reuse nothing of earlier points
 	Quick bool     `json:"Quick,omitempty"` // verify: do not read records
+
+	// For restore-topic: the topic's name in the point, that of its copy, and the latest time of the point.
+	Topic string    `json:"Topic,omitempty"`
+	As    string    `json:"As,omitempty"`
+	At    time.Time `json:"At,omitzero"`
 }
 
 // BackupCall hands a request to the node's backup actor.

@@ -218,3 +218,34 @@ func TestDownloadNeverShortensTheLog(t *testing.T) {
 		}
 	}
 }
+
+// TestCopyEndsTransactions: under a new topic id, open transactions get their markers, and no producer is left.
+func TestCopyEndsTransactions(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, 1)
+	f.start, f.next = 10, 10
+	d := f.download(1000)
+	d.birth.Topic, f.log.committing = kafka.TopicID{1}, map[kafka.ProducerID]bool{6: true, 7: true}
+	f.log.checkpoint = append([]byte{2}, `{"State":{"NextOffset":10,"LogStart":10,"Producers":{
+		"5":{"Open":true,"TxnFirst":3},"6":{"Open":true,"TxnFirst":4},"7":{}}}}`...)
+	p, err := d.next(context.Background(), position{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, e := range p.Entries {
+		if h, ok := batch.ParseHeader(e.Data); ok {
+			m, _ := batch.ParseMarker(e.Data)
+			got = append(got, fmt.Sprint(h.BaseOffset, h.LeaderEpoch, h.ProducerID, m.Commit))
+		}
+	}
+	if want := []string{"10 1000 5 false", "11 1000 6 true"}; !slices.Equal(got, want) {
+		t.Errorf("markers %q, expected %q", got, want)
+	}
+	if want := []segment.AbortedTxn{{Producer: 5, First: 3, Last: 10, Stable: 4}}; !slices.Equal(p.Aborted, want) {
+		t.Errorf("aborted %v, expected %v", p.Aborted, want)
+	}
+	if text := string(p.Checkpoint); !strings.Contains(text, `"NextOffset":12`) || strings.Contains(text, "TxnFirst") {
+		t.Errorf("checkpoint %s", text)
+	}
+}

@@ -50,7 +50,11 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 	if err != nil {
 		return err
 	}
-	key, err := restorepoint.ReadKey(e.ReadFile, s.Kafka["backup.encryption.key.file"])
+	cfg, err := config.EffectiveBroker(s, nil, nil)
+	if err != nil {
+		return err
+	}
+	key, err := restorepoint.ReadKey(e.ReadFile, cfg.Backup.KeyFile)
 	if err != nil {
 		return err
 	}

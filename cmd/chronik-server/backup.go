@@ -27,6 +27,11 @@ Manages the restore points of a cluster that runs with --object-store. See also:
   verify [ID] [--quick]    read a point, by default the newest, and name every missing or corrupt object;
                            with --quick, check only the existence and size of objects with records
   delete ID... [--yes]     delete restore points
+  restore-topic NAME --as NEW [--at TIME]
+                           create topic NEW from the newest restore point that has topic NAME, with --at the
+                           newest at or before TIME, and wait until it serves
+
+TIME is an age such as 10m or 7d, or a date such as 2026-01-31T14:00:00 or 2026-01-31T14:00:00Z.
 
 Options of list and verify, to work without a cluster
   --from URL               read s3://BUCKET/PREFIX or file:///DIR directly, with AWS's usual variables
@@ -39,14 +44,15 @@ func backupCommand() *cli.Command {
 		return append(more, &cli.StringFlag{Name: "from", Usage: "read this object store instead of asking a cluster"},
 			&cli.BoolFlag{Name: "instance-role", Usage: "allow credentials from the cloud's metadata service"})
 	}
-	return commandGroup("backup", "take, list, verify and delete restore points", backupUsage,
+	return commandGroup("backup", "manage restore points, and restore topics", backupUsage,
 		adminCommand("create", "take a restore point", "", (*adminRun).createBackup,
 			&cli.BoolFlag{Name: "full", Usage: "reuse nothing that earlier points have uploaded"}),
 		adminCommand("list", "list the restore points", "", (*adminRun).listBackups, direct()...),
 		adminCommand("verify", "check the objects of a restore point", "[ID]", (*adminRun).verifyBackup, direct(
 			&cli.BoolFlag{Name: "quick", Usage: "do not read records"},
 			&cli.StringFlag{Name: "key-file", Usage: "with --from: the key of the point's credentials"})...),
-		adminCommand("delete", "delete restore points", "ID...", (*adminRun).deleteBackups, yesFlag()))
+		adminCommand("delete", "delete restore points", "ID...", (*adminRun).deleteBackups, yesFlag()),
+		restoreTopicCommand())
 }
 
 // backupTask has the cluster do something, and waits for as long as it answers.

@@ -103,6 +103,8 @@ type ledger struct {
 	addrs []string
 	rec   *history.Recorder
 	zero  int64 // of the history, on the clock that all programs have
+
+	copier []kgo.Opt // more options for copy
 }
 
 // outcome of a transaction that was decided, or not: one whose commit was never asked for is not there.
@@ -166,8 +168,8 @@ func (l *ledger) copy(ctx context.Context, number int, from, to string) {
 	var s *kgo.GroupTransactSession
 	open := func() {
 		var err error
-		s, err = kgo.NewGroupTransactSession(kgo.SeedBrokers(l.addrs...), kgo.TransactionalID("franz-copy"), kgo.TransactionTimeout(10*time.Second), kgo.ConsumerGroup("copy-"+from),
-			kgo.ConsumeTopics(from), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.RequireStableFetchOffsets(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		s, err = kgo.NewGroupTransactSession(append([]kgo.Opt{kgo.SeedBrokers(l.addrs...), kgo.TransactionalID("franz-copy"), kgo.TransactionTimeout(10 * time.Second), kgo.ConsumerGroup("copy-" + from),
+			kgo.ConsumeTopics(from), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.RequireStableFetchOffsets(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.ManualPartitioner())}, l.copier...)...)
 		if err != nil {
 			l.t.Error(err)
 		}

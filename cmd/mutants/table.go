@@ -57,7 +57,7 @@ var gate = []mutant{
 	{"S23", "a new leader has forgotten which transactions were aborted", "actors/replica/machine.go",
 		"	r.confirmed = false\n	if !r.g.Leading() {\n", "	r.confirmed = false\n	r.stable.aborted = nil\n	if !r.g.Leading() {\n", nil},
 	{"S24", "who adds partitions to a transaction may have an older epoch", "actors/transaction/requests.go",
-		"	case f.epoch != epoch:\n		return kerror.ProducerFenced, false\n	case f.state != ongoing:", "	case f.epoch < epoch:\n		return kerror.ProducerFenced, false\n	case f.state != ongoing:", nil},
+		"	case f.epoch != epoch, m.restored():\n		return kerror.ProducerFenced, false\n	case f.state != ongoing:", "	case f.epoch < epoch, m.restored():\n		return kerror.ProducerFenced, false\n	case f.state != ongoing:", nil},
 	{"S25", "what a share consumer says of records is answered before it is stored", "actors/share/partition_write.go",
 		"		p.acks = append(p.acks, pendingAck{m.ReplyTo})\n		p.retryAt = p.now()\n", "		m.Send(ctx, &message.ShareAcknowledgeReply{Answered: message.Answered{Token: m.Token}})\n		p.retryAt = p.now()\n", nil},
 	{"S26", "a flush for which there was no room is taken for one that was done", "actors/replica/flush.go",

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -13,7 +14,7 @@ func init() {
 			Doc:   "form the cluster from a restore point under this prefix; ignored once the node has data"},
 		Option{Name: "restore-at", Env: "CHRONIK_RESTORE_AT", Type: TypeString, Value: "TIME",
 			Group: groupObjectStore,
-			Doc:   "use the last restore point at or before this RFC 3339 time instead of the newest"},
+			Doc:   "use the last restore point at or before this time, such as 2026-05-17T14:30:00Z"},
 	)
 	addLoadStep((*loader).restore)
 }
@@ -43,8 +44,12 @@ func (l *loader) restore() {
 // second, so that a point can be selected by the time that a listing shows.
 func ParseRestoreTime(text string) (time.Time, error) {
 	t, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		t, err = time.ParseInLocation(time.DateTime, strings.Replace(text, "T", " ", 1), time.Local)
+	}
 	if err != nil || t.Unix() <= 0 {
-		return t, fmt.Errorf("invalid time %q; use the form 2026-05-17T14:30:00Z or 2026-05-17T16:30:00+02:00", text)
+		return t, fmt.Errorf("invalid time %q; use the form 2026-05-17T14:30:00Z, or \"2026-05-17 16:30:00\" for "+
+			"local time", text)
 	}
 	if t.Nanosecond() == 0 {
 		t = t.Add(time.Second - time.Nanosecond)

@@ -1,0 +1,58 @@
+package main
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"chronik/actors/backup"
+	"chronik/actors/message"
+	"chronik/protocol/config"
+)
+
+func restoreTopicCommand() *cli.Command {
+	return adminCommand("restore-topic", "copy a topic from a restore point into a new topic", "NAME",
+		(*adminRun).restoreTopic,
+		&cli.StringFlag{Name: "as", Usage: "the name of the new topic, which must not exist"},
+		&cli.StringFlag{Name: "at", Usage: "use the last restore point at or before this time"})
+}
+
+func (r *adminRun) restoreTopic() (err error) {
+	request := message.BackupRequest{Op: message.BackupRestoreTopic, Topic: r.c.Args().First(), As: r.c.String("as")}
+	if request.As == "" {
+		return usage("name the new topic with --as; it may be the old name if that topic was deleted")
+	}
+	if text := r.c.String("at"); r.c.IsSet("at") {
+		if request.At, err = config.ParseRestoreTime(text); err != nil {
+			var ok bool
+			if request.At, ok = parseTime(text, time.Now()); !ok || request.At.Unix() <= 0 {
+				return usage("--at: %v; or give an age such as 10m", err)
+			}
+		}
+	}
+	created := false
+	t, err := r.backupTask(request, func(t *backup.Task) string {
+		if created = len(t.Points) > 0; created {
+			return fmt.Sprintf("restored %d of %s", t.Done, plural(int(t.Total), "partition"))
+		}
+		return verifyProgress(t.Done, t.Total)
+	})
+	switch {
+	case err != nil && created:
+		return fmt.Errorf("%w; topic %s was created, and the cluster continues to restore it", err, request.As)
+	case err != nil:
+		return fmt.Errorf("cannot restore topic %s: %w", request.Topic, err)
+	case len(t.Points) != 1:
+		return fmt.Errorf("the cluster reported %d restore points; see `topic list`", len(t.Points))
+	}
+	p := &t.Points[0]
+	return r.show(struct {
+		Topic      string        `json:"topic"`
+		Partitions int64         `json:"partitions"`
+		Point      *backup.Point `json:"point"`
+	}{request.As, t.Total, p}, func(s *sheet) {
+		s.line("restored topic %s as %s: %s, from restore point %s of %s", request.Topic, request.As,
+			plural(int(t.Total), "partition"), p.ID, p.Time.Local().Format(time.DateTime))
+	})
+}

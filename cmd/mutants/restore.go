@@ -1,0 +1,34 @@
+package main
+
+import "slices"
+
+var (
+	restoreSimulation = []string{"-count=1 -run ^TestRestore$ ./actors/actortest"}
+	downloadTests     = []string{"-count=1 ./actors/restore"}
+)
+
+// restoreMutants are faults of restoring.
+var restoreMutants = []mutant{
+	{"RESTORE", "a replica starts without its restored log", "actors/broker/restore.go",
+		"if p.Seed == nil || !votes ||", "if p.Seed == nil || !votes || self != birth.Voters[0] ||", restoreSimulation},
+	{"RESTORE", "a log may lack its last objects", "actors/restore/download.go",
+		"if at != to {", "if at > to {", downloadTests},
+	{"RESTORE", "a restored topic aborts transactions that were committed", "actors/restore/download.go",
+		"return d.log.committing[id] }", "return false }", downloadTests},
+	{"RESTORE", "a seed is removed while tiered objects of the source are needed", "actors/restore/report.go",
+		"m.Leader && !m.Inherits {", "m.Leader {", restoreSimulation},
+	{"RESTORE", "leader epochs continue at those of the restore point", "actors/metadata/restore.go",
+		"return stored + revivalTerms, nil", "return stored, nil", restoreSimulation},
+	{"RESTORE", "the restored cluster gives out the producer ids of the lost one", "actors/metadata/restore.go",
+		"from.NextProducer + recoveryProducers", "from.NextProducer", restoreSimulation},
+	{"RESTORE", "a producer of the lost cluster may go on", "actors/transaction/restored.go",
+		"m.cur.producer < m.limits().firstProducer", "m.cur.producer < 0",
+		[]string{"-count=1 -run TestRestoreFencesOldProducers ./actors/transaction"}},
+	{"RESTORE", "a corrupt object is inherited", "actors/tiering/inherit.go",
+		"_, err = v.index.ParseChunk(v.next, b)", "_, _ = v.index.ParseChunk(v.next, b)", restoreSimulation},
+	{"RESTORE", "restoring a topic needs no right to create it", "actors/api/backup.go",
+		"c.grant.rule != nil && !c.mayCreateTopic(r.As):", "c.grant.rule != nil && r.As == \"\":",
+		[]string{"-count=1 -run TestRestoreTopicNeedsCreate ./actors/inprocess"}},
+}
+
+func init() { mutants = slices.Concat(mutants, restoreMutants) }
