@@ -97,7 +97,7 @@ func TestTaskfile(t *testing.T) {
 		}
 		readme = append(readme, text...)
 	}
-	named := regexp.MustCompile("(?m)(?:`task |- task: )([a-z:-]+)").FindAllStringSubmatch(string(readme)+string(raw), -1)
+	named := regexp.MustCompile("(?m)(?:`task |- task: )([a-z][a-z:-]*)").FindAllStringSubmatch(string(readme)+string(raw), -1)
 	if len(named) < 10 {
 		t.Errorf("only %d tasks are named", len(named))
 	}
