@@ -20,6 +20,8 @@ type Options struct {
 	// into its checksums, so that nobody can store a record that looks like a part of the log in a recycled
 	// file.
 	Salt uint64
+	// Buffered makes writes go through the page cache, and syncs take turns. A file then needs only one descriptor.
+	Buffered bool
 	// NoSync skips every fdatasync, for tests that must detect this.
 	NoSync bool
 	// Logf reports what a person should know, such as a torn tail.
@@ -42,6 +44,13 @@ func (o Options) withDefaults() Options {
 		o.Logf = func(string, ...any) {}
 	}
 	return o
+}
+
+func (o *Options) direct(fsys vfs.FS, f vfs.File, name string) vfs.File {
+	if o.Buffered {
+		return f
+	}
+	return vfs.Direct(fsys, f, name, frameAlign)
 }
 
 // span is a run of a group's live entries that one file holds.

@@ -3,7 +3,7 @@ package wal
 // A recycled file keeps what was written to it until that is overwritten, which on a quiet node may be never. A purge
 // removes all files that the log has at some moment, so that the records of deleted groups leave the disk.
 
-// purgeTries is how many calls of Reclaim a purge waits for groups to release a file, before it rewrites their entries.
+// purgeTries is how many calls of Reclaim a purge waits for one group to release a file, before it rewrites entries.
 const purgeTries = 3
 
 // Purge makes the log remove the files that it has now.
@@ -29,10 +29,15 @@ func (l *Log) advancePurge() error {
 			}
 		}
 	}
-	if l.Newest() > l.purged {
+	switch {
+	case l.Newest() <= l.purged:
+		if len(l.free) > 0 {
+			return l.nextFile(0)
+		}
+	case l.purgeTries > purgeTries || l.holds(l.holder, l.files[0].Gen):
 		l.purgeTries++
-	} else if len(l.free) > 0 {
-		return l.nextFile(0)
+	default:
+		l.purgeTries = 0
 	}
 	return nil
 }

@@ -148,7 +148,7 @@ func (l *Log) openFiles() error {
 			}
 			return err
 		}
-		f.f = vfs.Direct(l.fs, f.f, f.name, frameAlign)
+		f.f = l.o.direct(l.fs, f.f, f.name)
 		if f.size, err = f.f.Size(); err != nil {
 			return err
 		}

@@ -55,6 +55,7 @@ func (l *Log) allocate(size int64) (*file, error) {
 // KeepSpare adds it to the ring. Only Make takes long, up to a second for 64 MiB on a slow disk; it may run
 // beside rounds and anything else that the owner does.
 type SpareFile struct {
+	o    *Options
 	fs   vfs.FS
 	dir  string
 	name string
@@ -69,7 +70,7 @@ type SpareFile struct {
 
 func (l *Log) spareFile(size int64) *SpareFile {
 	l.nextID++
-	return &SpareFile{fs: l.fs, dir: l.dir, name: path.Join(l.dir, fmt.Sprintf("%08d.wal", l.nextID)), size: aligned(size),
+	return &SpareFile{o: &l.o, fs: l.fs, dir: l.dir, name: path.Join(l.dir, fmt.Sprintf("%08d.wal", l.nextID)), size: aligned(size),
 		unwritten: len(l.files) > 0 && l.writtenOnce()}
 }
 
@@ -89,7 +90,7 @@ func (s *SpareFile) Make() error {
 	f, err := s.create(s.name, s.size)
 	switch {
 	case err == nil:
-		s.file = &file{name: s.name, f: vfs.Direct(s.fs, f, s.name, frameAlign), size: s.size}
+		s.file = &file{name: s.name, f: s.o.direct(s.fs, f, s.name), size: s.size}
 	case errors.Is(err, syscall.ENOSPC):
 		s.full = err
 	default:

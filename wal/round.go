@@ -130,7 +130,8 @@ func (r *Round) Write() error { return r.WriteNotifying(func() {}) }
 func (r *Round) WriteNotifying(written func()) error {
 	// The checksum is computed here and not by the owner, since it takes a twelfth of a busy broker's CPU
 	// time. Several rounds can do it at the same time, and the write that follows finds the bytes in this
-	// CPU's caches.
+	// CPU's caches. It is not derived from the batches' own checksums: one batch that is damaged in memory would
+	// then make the whole log unreadable.
 	encodeFrame(r.head[:], r.at, r.f.Salt, r.mark, r.parts)
 	for i := 0; i < len(r.fill); i += frameAlign {
 		encodeFrame(r.fill[i:], place{r.at.Gen, r.at.Pos + r.total - int64(len(r.fill)-i)}, r.f.Salt, r.mark, nil)

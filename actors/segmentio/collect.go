@@ -57,7 +57,7 @@ func (w *Writer) collect(ctx actor.Context) {
 			"raft_group", uint64(damage.Group), "error", err)
 		report(ctx, w.node, damage.Group, err)
 	} else if err != nil {
-		w.node.Env.Fatal("FATAL: cannot write segments: " + err.Error())
+		w.fail(err)
 		return
 	}
 	w.free(ctx)

@@ -130,7 +130,7 @@ func (w *Writer) round(ctx actor.Context) {
 	if now := w.next(maxJournalRound, math.MaxInt, false); len(now) > 0 {
 		res, done, err := w.segments.Journal(appendsOf(now))
 		if err != nil {
-			w.node.Env.Fatal("FATAL: cannot write segments: " + err.Error())
+			w.fail(err)
 			return
 		}
 		if w.gatherUntil = 0; !slices.Contains(done, false) {
@@ -145,7 +145,7 @@ func (w *Writer) round(ctx actor.Context) {
 	if now := w.next(min(maxRound, w.segments.MaxRound()), maxRoundBytes, true); len(now) > 0 {
 		res, errs, err := w.segments.AppendAll(appendsOf(now), len(w.queue) > len(now))
 		if err != nil {
-			w.node.Env.Fatal("FATAL: cannot write segments: " + err.Error())
+			w.fail(err)
 			return
 		}
 		for i, q := range now {
@@ -155,6 +155,12 @@ func (w *Writer) round(ctx actor.Context) {
 	w.queue = slices.DeleteFunc(w.queue, func(q *queued) bool { return q.answered })
 	w.free(ctx)
 	w.collectSoon(ctx)
+}
+
+// fail ends the process. In a simulation it returns, and nothing more may be written.
+func (w *Writer) fail(err error) {
+	w.queue = nil
+	w.node.Env.Fatal("FATAL: cannot write segments: " + err.Error())
 }
 
 // next returns the oldest append of each group, as far as they were or were not tried with the journal.

@@ -2,7 +2,7 @@ package main
 
 import "slices"
 
-var sharingTests = []string{"-count=1 -failfast -skip Killed ./wal/segment ./wal", simulation}
+var sharingTests = []string{"-count=1 -failfast -run Shar|Drain|Space|Purge|Deleted|FullDisk|Records|Locat|Claimed ./wal ./wal/segment"}
 
 // storageMutants lose batches that segments have in the log's files, or keep space that they should give back.
 var storageMutants = []mutant{

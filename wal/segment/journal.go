@@ -41,7 +41,7 @@ func (s *Segments) limits() journalLimits {
 
 // openJournal opens the journal, and creates it if it is missing.
 func (s *Segments) openJournal() (*wal.Recovery, error) {
-	o := wal.Options{FileSize: s.limits().file, FirstFile: s.limits().file, Files: journalFiles}
+	o := wal.Options{FileSize: s.limits().file, FirstFile: s.limits().file, Files: journalFiles, Buffered: true}
 	if s.log != nil {
 		o.Salt, o.NoSync = s.log.Options.Salt, s.log.Options.NoSync
 	}
