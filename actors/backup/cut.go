@@ -218,18 +218,23 @@ func (c *cut) answered(from wal.ReplicaID, f *frame) {
 	}
 }
 
+// disconnected does not end uploads, whose messages are repeated.
+func (c *cut) disconnected(peer wal.ReplicaID) {
+	if id, ok := c.nodes[peer]; ok && c.request.Step != stepUpload {
+		c.end(fmt.Errorf("node %d is disconnected", id))
+	}
+}
+
 func (c *cut) tick() {
 	for _, id := range slices.Sorted(maps.Keys(c.pending)) {
 		switch node := c.nodes[id]; {
 		case c.ended:
-		case !c.node.View.Online(node):
-			c.end(fmt.Errorf("node %d is disconnected", node))
 		case c.now()-c.pending[id] > stepTimeout && c.request.Step == stepBegin:
 			c.end(fmt.Errorf("node %d does not answer; every node needs the same --object-store", node))
 		case c.now()-c.pending[id] > stepTimeout:
 			c.end(fmt.Errorf("node %d does not answer in step %q", node, c.request.Step))
-		case c.request.Step == stepUpload:
-			c.send(id, c.request)
+		case c.request.Step == stepUpload && !c.send(id, c.request) && c.now()-c.pending[id] > reconnectTimeout:
+			c.end(fmt.Errorf("node %d is disconnected", node))
 		}
 	}
 }

@@ -21,6 +21,8 @@ const (
 	tickEvery = time.Second
 	// stepTimeout is how long a node may be silent during an attempt, outside the hold.
 	stepTimeout = 20 * time.Second
+	// reconnectTimeout is how long it may be disconnected while it uploads.
+	reconnectTimeout = 3 * time.Second
 )
 
 // step is what the coordinator asks of a worker.
@@ -107,12 +109,24 @@ func (s *service) Receive(ctx actor.Context) {
 		case r != nil && r.cut != nil:
 			r.cut.answered(m.From, &f)
 		}
+	case *message.PeerChanged:
+		s.disconnected(m.Replica)
 	case *message.MetaCommandReply:
 		if r := s.coordinator.run; !s.coordinator.restores.answered(m) && r != nil && r.cut != nil {
 			r.cut.caughtUp(m)
 		}
 	case message.Reply:
 		s.worker.replied(m)
+	}
+}
+
+// disconnected ends an attempt whose messages may have been lost, so that no transaction waits for them.
+func (s *service) disconnected(peer wal.ReplicaID) {
+	if share := s.worker.share; share != nil && share.from == peer && share.progress == nil {
+		s.worker.end()
+	}
+	if r := s.coordinator.run; r != nil && r.cut != nil {
+		r.cut.disconnected(peer)
 	}
 }
 

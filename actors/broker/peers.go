@@ -354,6 +354,9 @@ func (b *Broker) peerDown(ctx actor.Context, m *message.PeerDown) {
 		b.tellReplicas(ctx, gone)
 		ctx.Send(b.node.View.Transactions, gone)
 		ctx.Send(b.node.View.Shares, gone)
+		if pid := b.node.View.Backups; pid != nil {
+			ctx.Send(pid, gone)
+		}
 	}
 }
 
