@@ -1,0 +1,432 @@
+package actortest
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"testing/cryptotest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
+	"chronik/actors/backup"
+	"chronik/actors/message"
+	"chronik/actors/objectstore"
+	"chronik/actors/restorepoint"
+	"chronik/actors/transaction"
+	"chronik/protocol"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+	"chronik/wal/vfs"
+)
+
+// backedUp is a cluster of three nodes with an object store. far joins when it is started; clients and
+// movers do not know it.
+type backedUp struct {
+	*Cluster
+	t      *testing.T
+	client *Client
+	store  objectstore.Store
+	far    *Node
+}
+
+func newBackedUp(t *testing.T, seed uint64, settings map[string]string) *backedUp {
+	c := NewCluster(seed, 4)
+	far := c.Nodes[3]
+	cryptotest.SetGlobalRandom(t, seed)
+	t.Cleanup(func() {
+		far.endJobs()
+		if c.EndJobs(); c.Violation != nil {
+			t.Error(c.Violation)
+		}
+	})
+	c.Brief = true
+	Watch(c)
+	b := &backedUp{c, t, c.NewClient("operator"), c.UseObjectStore(nil, ObjectStoreURL).At(ObjectStoreURL), far}
+	far.Settings.Peers, far.Settings.Join = nil, c.Nodes[0].Settings.RaftAddr
+	for i, n := range c.Nodes {
+		if maps.Copy(n.Settings.Kafka, settings); i < 3 {
+			n.Settings.Peers = n.Settings.Peers[:2]
+			n.Start()
+		}
+	}
+	c.Nodes = c.Nodes[:3]
+	c.waitFor(t, "a metadata leader", func() bool { return b.leader(wal.MetaGroup) != nil })
+	c.RunFor(time.Second)
+	return b
+}
+
+func (b *backedUp) leader(g wal.GroupID) *Node {
+	if id := b.Nodes[0].View().Leader(g).Leader; id != kafka.NoNode {
+		return b.Nodes[id-1]
+	}
+	return nil
+}
+
+func (b *backedUp) request(n *Node, req kmsg.Request) (resp kmsg.Response) {
+	b.t.Helper()
+	b.client.Ask(KafkaAddr(n.ID), req, func(r kmsg.Response, _ error) { resp = r })
+	b.waitFor(b.t, "a response", func() bool { return resp != nil })
+	return resp
+}
+
+func (b *backedUp) topic(name string, partitions int32, configs map[string]string) {
+	made := false
+	b.client.CreateTopicWith(name, partitions, 3, configs, func() { made = true })
+	b.waitFor(b.t, "the topic", func() bool { return made })
+	b.RunFor(time.Second)
+}
+
+func (b *backedUp) workload() (*Workload, *Backups) {
+	b.topic("t", 2, nil)
+	w := NewWorkload(b.Cluster, "t", 2, 1)
+	checker := WatchBackups(w)
+	b.waitFor(b.t, "transactions", func() bool { return w.ledger.Commits > 5 })
+	return w, checker
+}
+
+func (b *backedUp) call(r message.BackupRequest) (task backup.Task) {
+	b.t.Helper()
+	body, _ := json.Marshal(r)
+	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	req.UnknownTags.Set(message.BackupTag, body)
+	resp := b.request(b.leader(wal.MetaGroup), req).(*kmsg.AlterPartitionAssignmentsResponse)
+	if answer, _ := protocol.Tag(&resp.UnknownTags, message.BackupTag); json.Unmarshal(answer, &task) != nil {
+		b.t.Fatalf("%s: error %d", r.Op, resp.ErrorCode)
+	}
+	return task
+}
+
+// follow returns a finished task, and why its attempts have failed.
+func (b *backedUp) follow(task backup.Task) (backup.Task, string) {
+	b.t.Helper()
+	var failures []string
+	for !task.Finished {
+		b.RunFor(100 * time.Millisecond)
+		task = b.call(message.BackupRequest{Op: message.BackupStatus, Task: task.ID})
+		failures = append(failures, task.Retrying)
+	}
+	return task, strings.Join(slices.Compact(failures), "")
+}
+
+var createPoint = message.BackupRequest{Op: message.BackupCreate}
+
+// create takes a point, whose first attempt must succeed.
+func (b *backedUp) create() backup.Point {
+	b.t.Helper()
+	task, failures := b.follow(b.call(createPoint))
+	if task.Error+failures != "" {
+		b.t.Fatalf("%s %s", task.Error, failures)
+	}
+	return task.Points[0]
+}
+
+func (b *backedUp) keys(dir string) (keys []string) {
+	_ = objectstore.Walk(context.Background(), b.store, dir, func(o objectstore.Object) error {
+		keys = append(keys, o.Key)
+		return nil
+	})
+	return keys
+}
+
+func (b *backedUp) write(topic string, partition int32, value string) {
+	b.t.Helper()
+	req := kmsg.NewPtrProduceRequest()
+	req.Version, req.Acks, req.TimeoutMillis = 8, -1, 3000
+	req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{
+		{Partition: partition, Records: oneRecord(b.Cluster, value)}}}}
+	leader := b.leader(b.Nodes[0].View().Image().Topics[topic].Partitions[partition].Group)
+	if code := b.request(leader, req).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode; code != 0 {
+		b.t.Fatalf("produce: error %d", code)
+	}
+}
+
+func (b *backedUp) values(id, topic string) (values []string) {
+	b.t.Helper()
+	p, err := readPoint(context.Background(), b.store, id)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	for _, r := range p.logs[topicPartition{topic, 0}].records {
+		values = append(values, string(r.Value))
+	}
+	return values
+}
+
+func oneRecord(c *Cluster, value string) []byte {
+	now := kafka.Timestamp(Epoch.Add(c.Now).UnixMilli())
+	return batch.Build(batch.Params{}, []batch.Record{{Timestamp: now, Key: []byte("k"), Value: []byte(value)}})
+}
+
+func TestBackupSchedule(t *testing.T) {
+	b := newBackedUp(t, 1, map[string]string{"backup.interval.ms": "2000", "backup.retention.ms": "5000",
+		"object.store.sweep.interval.ms": "1500", "object.store.delete.delay.ms": "0"})
+	b.topic("t", 1, nil)
+	b.write("t", 0, "first")
+	manual := b.create()
+	b.RunFor(30 * time.Second)
+	points := b.keys(restorepoint.PointsDir)
+	if len(points) < 3 || len(points) > 5 || points[0] != restorepoint.PointsDir+manual.ID {
+		t.Fatalf("after 30 s there are %q; want %s and those of the last 5 s", points, manual.ID)
+	}
+	if data := b.keys(restorepoint.DataDir); len(data) > 2*len(points)+5 {
+		t.Errorf("%d points have left %q", len(points), data)
+	}
+	if got := b.values(manual.ID, "t"); !slices.Equal(got, []string{"first"}) {
+		t.Errorf("the manual point has %q", got)
+	}
+
+	status := &b.leader(wal.MetaGroup).Handle.Node.Health.Backup
+	b.Objects.Down = true
+	b.waitFor(t, "failures", func() bool { return status.Load().Failures >= 2 })
+	if s := status.Load(); !strings.Contains(s.Error, "unavailable") {
+		t.Errorf("during an outage: %+v", s)
+	}
+	b.Objects.Down = false
+	b.waitFor(t, "the next point", func() bool { return status.Load().Failures == 0 })
+}
+
+func TestBackupRequestsFollowChangedBytes(t *testing.T) {
+	b := newBackedUp(t, 1, nil)
+	b.topic("t", 60, nil)
+	for p := range int32(60) {
+		b.write("t", p, "first")
+	}
+	first := b.create()
+	b.write("t", 0, "second")
+	before := b.Objects.Requests
+	second := b.create()
+	puts, gets := b.Objects.Requests[objectstore.OpPut]-before[objectstore.OpPut],
+		b.Objects.Requests[objectstore.OpGet]-before[objectstore.OpGet]
+	if puts != 7 || gets > 12 || second.UploadedBytes > first.UploadedBytes/50 { // marker, pack, parts, catalog, manifest
+		t.Errorf("%d puts and %d gets for %d bytes, after %d", puts, gets, second.UploadedBytes, first.UploadedBytes)
+	}
+	for _, key := range b.keys(restorepoint.DataDir + first.ID + "/pack") {
+		_ = b.store.Delete(context.Background(), key)
+	}
+	if got := b.values(b.create().ID, "t"); !slices.Equal(got, []string{"first", "second"}) {
+		t.Errorf("after the loss of packs, the next point has %q", got)
+	}
+}
+
+// TestBackupAfterRollback: all nodes return to copies of their disks, so that offsets get other records.
+func TestBackupAfterRollback(t *testing.T) {
+	b := newBackedUp(t, 1, nil)
+	b.topic("t", 1, nil)
+	b.OnEvent = nil // terms, votes and entries repeat
+	restart := func(change func(i int, n *Node)) {
+		for _, n := range b.Nodes {
+			n.Crash()
+		}
+		for i, n := range b.Nodes {
+			change(i, n)
+			n.Start()
+		}
+		b.RunFor(10 * time.Second)
+		b.client = b.NewClient("operator")
+	}
+	var copies []*vfs.Mem
+	restart(func(_ int, n *Node) { copies = append(copies, n.CopyDisk()) })
+	b.write("t", 0, "old")
+	b.create()
+	restart(func(i int, n *Node) { n.Disk = copies[i] })
+	b.write("t", 0, "new")
+	if got := b.values(b.create().ID, "t"); !slices.Equal(got, []string{"new"}) {
+		t.Errorf("the point has %q", got)
+	}
+}
+
+// TestBackupPinsSegments: retention passes the records between their capture and their upload.
+func TestBackupPinsSegments(t *testing.T) {
+	b := newBackedUp(t, 1, map[string]string{"log.retention.check.interval.ms": "100"})
+	b.topic("t", 1, map[string]string{"retention.ms": "2000"})
+	b.create()
+	b.write("t", 0, "brief")
+	b.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+		if op == objectstore.OpGet && strings.Contains(key, "/part-") && b.Objects.Latency == 0 {
+			b.Objects.Latency = 6 * time.Second
+			return objectstore.ErrUnavailable
+		}
+		return nil
+	}
+	if got := b.values(b.create().ID, "t"); !slices.Equal(got, []string{"brief"}) {
+		t.Errorf("the point has %q", got)
+	}
+	b.Objects.Latency = 0
+	if p := b.create(); p.Bytes != 0 {
+		t.Errorf("retention has left %d bytes", p.Bytes)
+	}
+}
+
+// stalledCut starts a point whose first attempt holds back transactions and then waits for a node, for a while.
+func stalledCut(t *testing.T, maxHold string) (b *backedUp, w *Workload, checker *Backups, task backup.Task) {
+	b = newBackedUp(t, 1, map[string]string{"backup.interval.ms": "0", "backup.max.hold.ms": maxHold})
+	w, checker = b.workload()
+	far := b.far
+	far.Start()
+	b.waitFor(t, "four nodes", func() bool { return len(far.View().Image().Nodes) == 4 })
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Version, create.TimeoutMillis = 5, 3000
+	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "far", NumPartitions: -1, ReplicationFactor: -1,
+		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{int32(far.ID)}}}}}
+	b.request(b.Nodes[0], create)
+	b.RunFor(time.Second)
+	b.Objects.Latency = time.Microsecond
+	b.Objects.Before = func(n *Node, _ string, op objectstore.Operation, _ string) error {
+		if n == far && op == objectstore.OpStat {
+			b.Objects.Before = nil
+			b.After(100*time.Microsecond, func() { far.Hold(false, 800*time.Millisecond) })
+		}
+		return nil
+	}
+	task = b.call(createPoint)
+	b.RunFor(100 * time.Millisecond)
+	return b, w, checker, task
+}
+
+func (b *backedUp) succeedsAfter(task backup.Task, checker *Backups, failure string) {
+	b.t.Helper()
+	task, failures := b.follow(task)
+	if task.Error != "" || !strings.Contains(failures, failure) || checker.Verify() != 1 {
+		b.t.Errorf("error %q after failures %q; want success after %q", task.Error, failures, failure)
+	}
+	if markers := b.keys(restorepoint.PendingDir); len(markers) > 0 {
+		b.t.Errorf("left %q", markers)
+	}
+}
+
+func TestBackupHoldExpires(t *testing.T) {
+	b, w, checker, task := stalledCut(t, "400")
+	ended := w.ledger.Commits + w.ledger.Aborts
+	if b.RunFor(250 * time.Millisecond); w.ledger.Commits+w.ledger.Aborts != ended {
+		t.Error("transactions ended during the hold")
+	}
+	if b.RunFor(300 * time.Millisecond); w.ledger.Commits+w.ledger.Aborts == ended {
+		t.Error("no transaction ended after the hold's deadline")
+	}
+	b.succeedsAfter(task, checker, `backup.max.hold.ms (400ms); waiting for step "capture" on node 4`)
+}
+
+func TestBackupCoordinatorChangesDuringHold(t *testing.T) {
+	b, _, checker, task := stalledCut(t, "10000")
+	for _, p := range b.Nodes[0].View().Image().Topics[transaction.TopicName].Partitions {
+		b.leader(p.Group).Transfer(p.Group)
+	}
+	b.succeedsAfter(task, checker, "changed while it held back transactions")
+}
+
+func TestBackupTopicDeletedDuringCut(t *testing.T) {
+	b, _, checker, task := stalledCut(t, "10000")
+	b.Nodes[0].ask(t, message.CmdDeleteTopics, message.DeleteTopics{Topics: []message.TopicName{{Name: "far"}}})
+	b.succeedsAfter(task, checker, "node 4: ")
+}
+
+// TestBackupsAreConsistent takes points as fast as it can, on a slow network, while leaders move.
+func TestBackupsAreConsistent(t *testing.T) {
+	for seed := range suite.Size[uint64](t, 1, 6) {
+		b := newBackedUp(t, seed+1, map[string]string{"backup.interval.ms": "0"})
+		w, checker := b.workload()
+		b.Net.MaxDelay = 20 * time.Millisecond
+		for range 25 {
+			task := b.call(createPoint)
+			b.RunFor(time.Duration(b.Rand.IntN(300)) * time.Millisecond)
+			if groups := slices.Sorted(maps.Keys(b.Nodes[0].View().Image().ByGroup)); b.Rand.IntN(4) == 0 {
+				if g := groups[b.Rand.IntN(len(groups))]; b.leader(g) != nil {
+					b.leader(g).Transfer(g)
+				}
+			}
+			b.follow(task)
+		}
+		if n := checker.Verify(); n < 20 || w.ledger.Commits < 20 {
+			t.Errorf("seed %d: %d points beside %d transactions", seed+1, n, w.ledger.Commits)
+		}
+	}
+}
+
+// TestBackupPinsCompaction: a key gets newer values between its capture and its upload.
+func TestBackupPinsCompaction(t *testing.T) {
+	b := newBackedUp(t, 1, nil)
+	b.topic("t", 1, tableConfigs)
+	b.create()
+	b.write("t", 0, "captured")
+	delays := 3
+	b.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+		if b.Objects.Latency = 0; op == objectstore.OpGet && strings.Contains(key, "/part-") && delays > 0 {
+			b.Objects.Latency = 10 * time.Second
+		}
+		return nil
+	}
+	task := b.call(createPoint)
+	for ; delays > 0; delays-- {
+		b.RunFor(2 * time.Second)
+		b.write("t", 0, "later")
+	}
+	task, _ = b.follow(task)
+	if got := b.values(task.Points[0].ID, "t"); !slices.Equal(got, []string{"captured"}) {
+		t.Errorf("the point has %q", got)
+	}
+}
+
+// TestBackupMarker: the marker protects a point's objects for as long as its manifest can appear, and no longer.
+func TestBackupMarker(t *testing.T) {
+	b := newBackedUp(t, 1, nil)
+	b.Objects.Before = func(_ *Node, _ string, _ objectstore.Operation, key string) error {
+		if strings.Contains(key, "/catalog-") {
+			_ = b.store.Delete(context.Background(), b.keys(restorepoint.PendingDir)[0])
+		}
+		return nil
+	}
+	if task, _ := b.follow(b.call(createPoint)); !strings.Contains(task.Error, "its marker was removed") {
+		t.Errorf("without its marker: %+v", task)
+	}
+	b.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+		if op == objectstore.OpPut && strings.HasPrefix(key, restorepoint.PointsDir) {
+			return objectstore.ErrUnavailable
+		}
+		return nil
+	}
+	task, _ := b.follow(b.call(createPoint))
+	if b.RunFor(time.Minute); task.Error == "" || len(b.keys(restorepoint.PendingDir)) != 1 {
+		t.Fatalf("a minute after %q there are %q", task.Error, b.keys(objectstore.BackupsDir))
+	}
+	if suite.Size(t, false, true) {
+		if b.RunFor(45 * time.Minute); len(b.keys(objectstore.BackupsDir)) > 0 {
+			t.Errorf("the abandoned points have left %q", b.keys(objectstore.BackupsDir))
+		}
+	}
+}
+
+func TestBackupNodeLostDuringCut(t *testing.T) {
+	b, w, _, task := stalledCut(t, "60000")
+	ended := w.ledger.Commits + w.ledger.Aborts
+	b.far.Leave()
+	task, _ = b.follow(task)
+	if !strings.Contains(task.Error, "partition far-0 has no leader") || w.ledger.Commits+w.ledger.Aborts < ended+20 {
+		t.Errorf("error %q; %d transactions have ended", task.Error, w.ledger.Commits+w.ledger.Aborts-ended)
+	}
+	if left := slices.Concat(b.keys(restorepoint.PendingDir), b.keys(restorepoint.PointsDir)); len(left) > 0 {
+		t.Errorf("the abandoned point has left %q", left)
+	}
+}
+
+// TestBackupWaitsForDecisions: the disks stall while a transaction is being decided.
+func TestBackupWaitsForDecisions(t *testing.T) {
+	b := newBackedUp(t, 1, map[string]string{"backup.interval.ms": "0"})
+	w, _ := b.workload()
+	b.waitFor(t, "a request to end a transaction", func() bool {
+		s := w.ledger.ids[1].last
+		return s.doing == "*kmsg.EndTxnRequest" && !s.fenced
+	})
+	for _, n := range b.Nodes {
+		n.Hold(true, 600*time.Millisecond)
+	}
+	b.RunFor(50 * time.Millisecond)
+	if task, _ := b.follow(b.call(createPoint)); task.Error != "" || task.Points[0].PauseMillis < 400 {
+		t.Errorf("the cut did not wait: %+v", task)
+	}
+}
