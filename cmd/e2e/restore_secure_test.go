@@ -1,0 +1,56 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"chronik/actors/actortest/suite"
+)
+
+// TestRestoreSecuredCluster: the clients' files work with the restored cluster, and nobody else gets in.
+func TestRestoreSecuredCluster(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	t.Parallel()
+	dir := t.TempDir()
+	key, source := filepath.Join(dir, "key"), "file://"+filepath.Join(dir, "lost")
+	if err := os.WriteFile(key, []byte(strings.Repeat("k", 32)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	config := configFile(t, "backup.encryption.key.file="+key)
+	lost := StartStandalone(t, "--config", config, "--object-store", source, "--advertised-addr", "localhost")
+	c := commandLine{t, []string{lost.Addr}}
+	c.run("topic create t")
+	c.pipe("hello\n", "topic produce t")
+	s := newSecuring(t, lost.Addr)
+	s.succeeds("")
+	s.succeeds("", "--finish")
+	mustRun(t, "", Binary(t), s.asAdmin("backup", "create")...)
+	lost.Kill()
+
+	flags := []string{"--config", config, "--restore-from", source, "--object-store", source + "-2"}
+	open := NewCluster(t, 2, flags...)
+	for _, n := range open.Nodes {
+		n.launch(t)
+	}
+	open.Nodes[0].WaitLine(t, "CHRONIK_CLUSTER_SECRET", time.Minute)
+	open.Nodes[0].WaitExit(t, time.Minute)
+	open.Nodes[1].Damaged = true // it has no cluster to verify
+	open.Nodes[1].Kill()
+
+	restored := NewCluster(t, 3, flags...)
+	for _, n := range restored.Nodes {
+		n.Env = []string{"CHRONIK_CLUSTER_SECRET=" + s.read("cluster.secret")}
+		n.launch(t)
+	}
+	for _, n := range restored.Nodes {
+		n.WaitLine(t, "restore complete", time.Minute)
+		wantNoPlaintext(t, n)
+	}
+	s.servers = restored.Bootstrap()
+	if out := mustRun(t, "", Binary(t), s.asAdmin("topic", "consume", "t", "--to-end")...); out != "hello\n" {
+		t.Errorf("read %q", out)
+	}
+}
