@@ -125,7 +125,10 @@ func TestSweepWaitsForTheDelay(t *testing.T) {
 	for _, step := range []struct {
 		at           time.Duration
 		leads, stays bool
-	}{{time.Hour, false, true}, {2*time.Hour - 1, true, true}, {2 * time.Hour, false, true}, {2 * time.Hour, true, false}} {
+	}{
+		{time.Hour, false, true}, {2*time.Hour - 1, true, true},
+		{2 * time.Hour, false, true}, {2 * time.Hour, true, false},
+	} {
 		f.clock.now, p.leads = step.at, step.leads
 		f.evidence.partitions[5] = p
 		if err := f.run(time.Hour); err != nil {

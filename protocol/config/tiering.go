@@ -161,7 +161,8 @@ func localWithin(unit string, local, total int64) error {
 	switch name := "local.retention." + unit; {
 	case total < 0:
 	case local == -1:
-		return refuse(name, invalid+"Value must not be -1 as retention.%s value is set as %d.", local, name, unit, total)
+		return refuse(name, invalid+"Value must not be -1 as retention.%s value is set as %d.",
+			local, name, unit, total)
 	case local > total:
 		return refuse(name, invalid+"Value must not be more than retention.%s property value: %d",
 			local, name, unit, total)

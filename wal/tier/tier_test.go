@@ -123,7 +123,8 @@ func FuzzParseKey(f *testing.F) {
 	if got, ok := ParseKey(want.String()); !ok || !reflect.DeepEqual(got, want) {
 		f.Fatalf("%s is parsed as %+v", want, got)
 	}
-	for _, foreign := range []string{want.String() + ".tmp", "x" + want.String(), Prefix + "README", want.Dir.String()} {
+	for _, foreign := range []string{want.String() + ".tmp", "x" + want.String(), Prefix + "README",
+		want.Dir.String()} {
 		if _, ok := ParseKey(foreign); ok {
 			f.Errorf("%s is accepted", foreign)
 		}
