@@ -84,7 +84,11 @@ func runLostCluster(t *testing.T, seed uint64) *lostCluster {
 	l.c.RunFor(time.Second)
 	l.work.Stop()
 	l.await("the end of the work", l.work.Settled)
-	l.idle, l.logs = l.takePoint(), l.readAll()
+	l.idle = l.takePoint()
+	for range 2 { // clients see leader epochs that no point has
+		l.restartAll()
+		l.logs = l.readAll()
+	}
 	return l
 }
 
@@ -119,7 +123,11 @@ func (w *lossClients) takePoint() *restorepoint.Manifest {
 
 func (w *lossClients) restoreTopic(name, as string, at time.Time) {
 	w.t.Helper()
-	task := w.runBackupTask(message.BackupRequest{Op: message.BackupRestoreTopic, Topic: name, As: as, At: at})
+	request := message.BackupRequest{Op: message.BackupRestoreTopic, Topic: name, As: as, At: at}
+	task := w.runBackupTask(request)
+	for try := 0; try < 10 && strings.Contains(task.Error, objectstore.ErrUnavailable.Error()); try++ {
+		task = w.runBackupTask(request)
+	}
 	if task.Error != "" {
 		w.t.Fatal(task.Error)
 	}

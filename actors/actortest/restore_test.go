@@ -34,6 +34,7 @@ func TestRestore(t *testing.T) {
 			{"Faults", restoreUnderFaults},
 			{"CrashAtEachStep", restoreWithCrashes},
 			{"MissingObject", restoreMissingObject},
+			{"DeletedMeanwhile", restoreDeletedTopics},
 			{"CorruptHistory", restoreCorruptHistory},
 			{"Twice", restoreTwice},
 			{"LateNode", restoreWithLateNode},
@@ -219,6 +220,36 @@ func restoreMissingObject(l *lostCluster) {
 		l.t.Fatal(err)
 	}
 	l.verify(w, l.idle, rows)
+}
+
+// restoreDeletedTopics: deleting topics ends their downloads, whether they fail or run, and leaves no data.
+func restoreDeletedTopics(l *lostCluster) {
+	w, requests := l.successor(1, l.idle), 0
+	w.c.Objects.Latency = time.Second
+	defer func() { w.c.Objects.Latency = 0 }()
+	w.c.Objects.Before = func(_ *Node, _ string, _ objectstore.Operation, key string) error {
+		if !strings.Contains(key, "pack-") {
+			return nil
+		}
+		if requests++; requests%2 == 0 {
+			return objectstore.ErrNotFound
+		}
+		return nil
+	}
+	w.restartAll()
+	w.await("downloads", func() bool { return requests > 20 })
+	n, im := w.c.Nodes[0], w.newest()
+	req := kmsg.NewPtrDeleteTopicsRequest()
+	req.Version, req.TimeoutMillis, req.TopicNames = 5, 3000, []string{"t", ledgerTopic}
+	w.ask(w.client.anyBroker, req, func(kmsg.Response) bool { return w.newest().Topics["t"] == nil })
+	w.c.Objects.Before = nil
+	w.await("readiness", func() bool { return w.ready(n) == "" })
+	w.c.RunFor(time.Second)
+	for _, p := range slices.Concat(im.Topics["t"].Partitions, im.Topics[ledgerTopic].Partitions) {
+		if _, err := n.Disk.Stat(fmt.Sprint("data/segments/", p.Group)); err == nil {
+			l.t.Errorf("group %d still has segments", p.Group)
+		}
+	}
 }
 
 // restoreCorruptHistory: a corrupt tiered object is not inherited, so the restore is complete only once it is repaired.

@@ -26,7 +26,7 @@ func TestRestoreSecuredCluster(t *testing.T) {
 	c.pipe("hello\n", "topic produce t")
 	s := newSecuring(t, lost.Addr)
 	s.succeeds("")
-	s.succeeds("", "--finish")
+	s.succeeds("", "--finish", "--force")
 	mustRun(t, "", Binary(t), s.asAdmin("backup", "create")...)
 	lost.Kill()
 
