@@ -96,6 +96,11 @@ func (c *coordinatorState) tick() {
 	if c.run == nil && c.due() {
 		c.take(&run{scheduled: true}, nil)
 	}
+	c.publish()
+}
+
+// publish updates what the metrics and `cluster doctor` see.
+func (c *coordinatorState) publish() {
 	status := &health.Backup{Interval: c.node.Config().Backup.Interval, Failures: c.failures, Error: c.failure}
 	if m := c.newest; m != nil {
 		status.Newest, status.Pause, status.Omitted = m.Time, m.Pause, m.Omitted
@@ -137,6 +142,9 @@ func (c *coordinatorState) take(r *run, t *task) {
 				log.Warn("restore point lacks credentials; set backup.encryption.key.file", "omitted", m.Omitted)
 			}
 			c.newest, c.failures, c.failure, c.surveyAt = m, 0, "", 0
+		}
+		if c.leading {
+			c.publish()
 		}
 		if t != nil {
 			if t.finish(err); err == nil {

@@ -82,7 +82,8 @@ func (b *bucket) point(minute int, row Partition) (*Manifest, Partition) {
 }
 
 func (b *bucket) verify(id string, quick bool) (*Report, error) {
-	return Verifier{Open: func(string) (objectstore.Store, error) { return b, nil }, Quick: quick}.Verify(b.t.Context(), id)
+	open := func(string) (objectstore.Store, error) { return b, nil }
+	return Verifier{Open: open, Quick: quick}.Verify(b.t.Context(), id)
 }
 
 func TestVerifyNamesEachDamagedObject(t *testing.T) {
@@ -117,7 +118,8 @@ func TestVerifyNamesEachDamagedObject(t *testing.T) {
 		b.must(put(ctx, b, key, good))
 	}
 	b.must(errors.Join(b.Delete(ctx, "segments/0"), b.Delete(ctx, "segments/1")))
-	if r, err := b.verify(m.ID, false); err != nil || len(r.Problems) != 2 || r.Problems[1].Partitions[0] != "t-0" {
+	if r, err := b.verify(m.ID, false); err != nil || len(r.Problems) != 2 || r.Problems[1].Partitions[0] != "t-0" ||
+		r.Problems[1].TieredTo != 2 {
 		t.Errorf("two objects deleted: %+v, %v", r, err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"chronik/actors/objectstore"
 	"chronik/wal/remote"
@@ -23,6 +24,8 @@ type Problem struct {
 	// Partitions are the first of the Affected partitions whose records it has.
 	Partitions []string `json:"partitions,omitempty"`
 	Affected   int      `json:"affected_partitions"`
+	// TieredTo is the offset after it if it is tiered data, which no new point replaces.
+	TieredTo int64 `json:"tiered_to,omitempty"`
 }
 
 // Report is the result of a verification.
@@ -31,6 +34,10 @@ type Report struct {
 	Objects  int       `json:"objects"`
 	Bytes    int64     `json:"bytes"` // of the records that were read
 	Problems []Problem `json:"problems"`
+	// KeyID and Omitted are the manifest's. KeyChecked says that the credentials were decrypted.
+	KeyID      string   `json:"key_id,omitempty"`
+	KeyChecked bool     `json:"key_checked,omitempty"`
+	Omitted    []string `json:"omitted_credentials,omitempty"`
 }
 
 // Verifier checks a restore point.
@@ -96,11 +103,24 @@ func (x *verification) note(object, partition string, err error) error {
 	return nil
 }
 
+// noteUse is note for an object with records.
+func (x *verification) noteUse(u use, err error) error {
+	if other := x.note(u.Name(), u.partition, err); err == nil || other != nil {
+		return other
+	}
+	if strings.HasPrefix(u.Key, objectstore.SegmentsDir) {
+		x.report.Problems[x.found[u.Name()]].TieredTo = u.Next
+	}
+	return nil
+}
+
 func (x *verification) readRows(ctx context.Context, s objectstore.Store, m *Manifest) error {
 	x.report.Objects += 1 + len(m.Parts)
+	x.report.KeyID, x.report.Omitted = m.KeyID, m.Omitted
 	c, err := m.ReadCatalog(ctx, s)
 	if err == nil && x.Key != nil {
 		_, err = c.Snapshot(m.ID, x.Key)
+		x.report.KeyChecked = err == nil && c.Sealed != nil
 	}
 	if err := x.note(m.Catalog.Key, "", err); err != nil {
 		return err
@@ -144,7 +164,7 @@ func (x *verification) expand(ctx context.Context, list []remote.Object, start i
 		}
 		x.report.Objects++
 		rows, err := ReadPage(ctx, s, o)
-		if err := cmp.Or(x.note(o.Name(), partition, err), x.expand(ctx, rows, start, partition)); err != nil {
+		if err := cmp.Or(x.noteUse(use{o, partition}, err), x.expand(ctx, rows, start, partition)); err != nil {
 			return err
 		}
 	}
@@ -180,7 +200,7 @@ func (x *verification) readRecords(ctx context.Context) error {
 			err = remote.Scan(u.Object, func(at, n int64) ([]byte, error) { return w.get(ctx, u.Key, at, n) },
 				func([]byte, *segment.AbortedTxn) error { return nil })
 		}
-		if err := x.note(w.name, u.partition, err); err != nil {
+		if err := x.noteUse(u, err); err != nil {
 			return err
 		}
 		if done += u.Size; x.Progress != nil {

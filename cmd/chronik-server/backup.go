@@ -22,7 +22,7 @@ const backupUsage = `chronik-server backup COMMAND [OPTIONS]
 
 Manages the restore points of a cluster that runs with --object-store. See also: chronik-server help backup
 
-  create [--full]          take a restore point; with --full, reuse nothing that earlier ones have uploaded
+  create [--full]          take a restore point; with --full, upload all records again, except tiered ones
   list                     list the restore points, oldest first
   verify [ID] [--quick]    read a point, by default the newest, and name every missing or corrupt object;
                            with --quick, check only the existence and size of objects with records
@@ -46,7 +46,7 @@ func backupCommand() *cli.Command {
 	}
 	return commandGroup("backup", "manage restore points, and restore topics", backupUsage,
 		adminCommand("create", "take a restore point", "", (*adminRun).createBackup,
-			&cli.BoolFlag{Name: "full", Usage: "reuse nothing that earlier points have uploaded"}),
+			&cli.BoolFlag{Name: "full", Usage: "upload all records again, except tiered ones"}),
 		adminCommand("list", "list the restore points", "", (*adminRun).listBackups, direct()...),
 		adminCommand("verify", "check the objects of a restore point", "[ID]", (*adminRun).verifyBackup, direct(
 			&cli.BoolFlag{Name: "quick", Usage: "do not read records"},
@@ -163,7 +163,18 @@ func (r *adminRun) restorePoints() ([]backup.Point, error) {
 	if err != nil {
 		return nil, err
 	}
-	return backup.List(r.ctx, s)
+	points, err := backup.List(r.ctx, s)
+	if err != nil || len(points) > 0 {
+		return points, err
+	}
+	owners, err := objectstore.Owners(r.ctx, s)
+	if err == nil && len(owners) == 0 {
+		err = fmt.Errorf("no cluster has used %s: it has no owner marker; check the URL against the cluster's "+
+			"--object-store", r.c.String("from"))
+	} else if err == nil {
+		fmt.Fprintln(os.Stderr, "a cluster has used this prefix, but there are no restore points")
+	}
+	return points, err
 }
 
 func (r *adminRun) listBackups() error {
@@ -229,9 +240,20 @@ func (r *adminRun) verifyBackup() error {
 		return err
 	}
 	err = r.show(report, func(s *sheet) {
-		if len(report.Problems) == 0 {
-			s.line("restore point %s is complete: %s, %s of records read", report.ID, plural(report.Objects, "object"),
-				sizeText(report.Bytes))
+		switch objects := plural(report.Objects, "object"); {
+		case len(report.Problems) > 0:
+		case r.c.Bool("quick"):
+			s.line("restore point %s has all its %s; their records were not checked", report.ID, objects)
+		default:
+			s.line("restore point %s is complete: %s, %s of records read", report.ID, objects, sizeText(report.Bytes))
+		}
+		switch {
+		case len(report.Omitted) > 0:
+			s.line("it was taken without a key, and lacks %s", strings.Join(report.Omitted, ", "))
+		case report.KeyChecked:
+			s.line("its credentials decrypt with key %s", report.KeyID)
+		case report.KeyID != "":
+			s.line("its credentials were not checked; a restore needs key %s", report.KeyID)
 		}
 		for _, p := range report.Problems {
 			if p.Missing {
@@ -245,11 +267,20 @@ func (r *adminRun) verifyBackup() error {
 			} else if p.Affected > 0 {
 				s.line("  affects %s", strings.Join(p.Partitions, ", "))
 			}
+			if p.TieredTo > 0 {
+				s.line("  tiered data, which new points name too: put it back, or give it up with "+
+					"`topic trim --before-offset %d`", p.TieredTo)
+			}
 		}
 	})
 	if n := len(report.Problems); err == nil && n > 0 {
-		return fmt.Errorf("restore point %s has %s; take a new one with `backup create --full`", report.ID,
-			plural(n, "missing or corrupt object"))
+		advice := "take a new one with `backup create --full`"
+		if r.c.IsSet("from") {
+			advice = "recover them from the bucket's versions or a copy, or try an earlier point"
+		} else if slices.ContainsFunc(report.Problems, func(p restorepoint.Problem) bool { return p.TieredTo > 0 }) {
+			advice = "recover or trim the tiered data, then " + advice
+		}
+		return fmt.Errorf("restore point %s has %s; %s", report.ID, plural(n, "missing or corrupt object"), advice)
 	}
 	return err
 }

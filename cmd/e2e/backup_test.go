@@ -3,7 +3,6 @@ package e2e
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -58,12 +57,10 @@ func TestBackupCommands(t *testing.T) {
 	if !strings.Contains(warning, "lacks users (1)") || len(first.Omitted) != 1 {
 		t.Errorf("without a key: %+v, %q", first, warning)
 	}
-	Eventually(t, time.Minute, "the doctor's finding", func() error {
-		if r := c.try("", "cluster doctor"); !strings.Contains(r.stdout, "lacks credentials") {
-			return errors.New(r.stdout)
-		}
-		return nil
-	})
+	if out := c.try("", "cluster doctor").stdout + c.run("backup verify"); !strings.Contains(out, "lacks credentials") ||
+		!strings.Contains(out, "without a key") {
+		t.Errorf("doctor and verify:\n%s", out)
+	}
 	if points := metric(t, n, "chronik_backup_points_total"); points != 1 ||
 		metric(t, n, "chronik_backup_age_seconds") < 0 {
 		t.Errorf("the metrics count %d points, or know no age", points)
@@ -109,7 +106,11 @@ func TestBackupCommands(t *testing.T) {
 		}
 	}
 	direct(0, second.ID, "list")
-	direct(0, "is complete", "verify", second.ID, "--key-file", key)
+	direct(0, "decrypt with key "+second.KeyID, "verify", second.ID, "--key-file", key)
+	direct(0, "a restore needs key "+second.KeyID, "verify")
+	if r := c.exec("", Binary(t), "backup", "list", "--from", "file://"+store+"-typo"); r.code != 1 {
+		t.Errorf("a wrong URL: %+v", r)
+	}
 	direct(1, "encrypted with key \""+second.KeyID, "verify", "--key-file", write(key, strings.Repeat("x", 32)))
 	packs, _ := filepath.Glob(filepath.Join(store, restorepoint.DataDir, first.ID, "pack-*"))
 	if len(packs) != 1 {
