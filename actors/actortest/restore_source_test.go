@@ -78,7 +78,8 @@ func runLostCluster(t *testing.T, seed uint64) *lostCluster {
 	l.client.CreateTopic("t", partitions, 3, func() { l.work = NewWorkload(l.c, "t", partitions, 1) })
 	l.await("work", func() bool { return l.work != nil && l.work.Transactions() >= 10 })
 	l.await("a page of tiered objects", func() bool {
-		return slices.ContainsFunc(l.keys(ObjectStoreURL), func(k string) bool { return strings.HasSuffix(k, ".index1") })
+		return slices.ContainsFunc(l.keys(ObjectStoreURL),
+			func(k string) bool { return strings.HasSuffix(k, ".index1") })
 	})
 	l.busy = l.takePoint()
 	l.c.RunFor(time.Second)
@@ -114,7 +115,8 @@ func (w *lossClients) takePoint() *restorepoint.Manifest {
 	if task.Error != "" {
 		w.t.Fatal(task.Error)
 	}
-	m, err := restorepoint.Load(context.Background(), w.c.Objects.At(w.c.Nodes[0].Settings.ObjectStore), task.Points[0].ID)
+	m, err := restorepoint.Load(context.Background(),
+		w.c.Objects.At(w.c.Nodes[0].Settings.ObjectStore), task.Points[0].ID)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -224,8 +226,8 @@ func (l *lostCluster) compare(topic string, id kafka.TopicID, restored []*served
 	}
 	for _, txn := range l.work.ledger.txns {
 		all := slices.Concat(txn.values[:]...)
-		if left := slices.DeleteFunc(slices.Clone(all), func(v string) bool { return values[v] }); topic == ledgerTopic &&
-			len(left) > 0 && len(left) < len(all) {
+		left := slices.DeleteFunc(slices.Clone(all), func(v string) bool { return values[v] })
+		if topic == ledgerTopic && len(left) > 0 && len(left) < len(all) {
 			l.t.Fatalf("transaction %d lacks %q of %q", txn.number, left, all)
 		}
 	}

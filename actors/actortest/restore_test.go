@@ -279,8 +279,14 @@ func restoreCorruptHistory(l *lostCluster) {
 	if w.c.RunFor(3 * time.Second); w.newest().Topics[historyTopic].Partitions[0].Seed == nil {
 		l.t.Error("the source is no longer needed")
 	}
+	failure := &w.c.Nodes[0].Handle.Node.Health.Inherit
+	if f := failure.Load(); f == nil || !strings.Contains(f.Error, key) {
+		l.t.Errorf("the node's health has %+v", f)
+	}
 	flip()
-	w.awaitIndependence()
+	if w.awaitIndependence(); failure.Load() != nil {
+		l.t.Errorf("the node's health still has %+v", failure.Load())
+	}
 	w.c.Objects.Before = withoutSource
 	l.verify(w, l.idle, rows)
 }

@@ -20,6 +20,9 @@ const (
 	commandTimeout = 20 * time.Second
 )
 
+// PhaseInheriting ends the restore of a tiered topic, whose history is copied afterwards.
+const PhaseInheriting = "copying tiered history"
+
 var errUnwatched = errors.New("nobody waits for the command any more")
 
 // topicRestores keeps restore points from being deleted between the moment that one is chosen for a topic, and the
@@ -49,11 +52,12 @@ type topicRestore struct {
 
 func (c *coordinatorState) restoreTopic(t *task, r *message.BackupRequest) {
 	x := &topicRestore{c: c, task: t, request: restore.TopicRequest{Name: r.Topic, As: r.As, At: r.At,
-		Progress: func(done, total int64) { t.done.Store(done); t.total.Store(total) }}}
+		Point: r.Point, Progress: func(done, total int64) { t.done.Store(done); t.total.Store(total) }}}
 	t.Phase, t.cancel = "verifying", func() { x.canceled = true }
 	c.restores.choosing++
 	// What is wrong with the name is known before any record is read.
-	x.create(&message.CreateTopic{Name: r.As, Partitions: 1, ReplicationFactor: 1}, true, func(kafka.TopicID) { x.plan() })
+	x.create(&message.CreateTopic{Name: r.As, Partitions: 1, ReplicationFactor: 1}, true,
+		func(kafka.TopicID) { x.plan() })
 }
 
 // fail ends a restore whose topic is not in the metadata.
@@ -136,6 +140,9 @@ func (x *topicRestore) watch(id kafka.TopicID) {
 	x.request.Progress(int64(led), int64(len(topic.Partitions)))
 	switch {
 	case led == len(topic.Partitions):
+		if topic.Configs["remote.storage.enable"] == "true" {
+			x.task.Phase = PhaseInheriting
+		}
 		x.task.finish(nil)
 	case x.canceled:
 		x.task.finish(errUnwatched)

@@ -265,7 +265,8 @@ func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
 
 func (c *coordinatorState) delete(t *task, r *message.BackupRequest) {
 	if c.node.View.Image().PointInUse(r.Point) {
-		t.finish(fmt.Errorf("a topic is being restored from restore point %s; wait until it is done", r.Point))
+		t.finish(fmt.Errorf("a topic is being restored from restore point %s; wait until it is done, or "+
+			"delete that topic", r.Point))
 		return
 	}
 	if c.restores.choosing > 0 {

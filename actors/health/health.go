@@ -22,6 +22,9 @@ type Report struct {
 	Certificates    []Certificate `json:"certificates"`
 	ObjectStore     ObjectStore   `json:"object_store,omitzero"`
 	Backup          *Backup       `json:"backup,omitempty"`
+
+	Downloads *Downloads      `json:"downloads,omitempty"`
+	Inherit   *InheritFailure `json:"inherit,omitempty"`
 }
 
 // Port is a listener for clients, or the port for peers.
@@ -57,6 +60,9 @@ type Gauges struct {
 	ObjectStore atomic.Pointer[ObjectStore]
 	// Backup is nil except on the metadata leader.
 	Backup atomic.Pointer[Backup]
+	// Downloads and Inherit are nil except during a restore.
+	Downloads atomic.Pointer[Downloads]
+	Inherit   atomic.Pointer[InheritFailure]
 
 	Process   atomic.Pointer[Process]
 	untilFull atomic.Int64
@@ -98,6 +104,7 @@ func (g *Gauges) ObserveDisk(now, period, untilFull time.Duration) {
 // Report returns a report with what the gauges know at a time of the monotonic clock.
 func (g *Gauges) Report(now time.Duration) Report {
 	r := Report{Sync: time.Duration(g.sync.Load()), Backup: g.Backup.Load()}
+	r.Downloads, r.Inherit = g.Downloads.Load(), g.Inherit.Load()
 	if now-time.Duration(g.lookedAt.Load()) <= trendTime {
 		r.UntilFull = time.Duration(g.untilFull.Load())
 	}

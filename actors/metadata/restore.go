@@ -70,7 +70,7 @@ func Restore(initial []byte, from *cluster.Image, source, point string, seeds ma
 func restoreBrokerConfigs(im, from *cluster.Image) (notes []string) {
 	for _, name := range slices.Sorted(maps.Keys(from.BrokerConfigs)) {
 		if id, err := strconv.Atoi(name); err == nil && im.Nodes[kafka.NodeID(id)] == nil {
-			notes = append(notes, fmt.Sprintf("dropped the configs of node %d, which the new cluster does not have", id))
+			notes = append(notes, fmt.Sprintf("dropped the configs of node %d, which no longer exists", id))
 			continue
 		}
 		im.BrokerConfigs[name] = FitConfigs(from.BrokerConfigs[name], len(im.Nodes))

@@ -17,7 +17,8 @@ func TestRestoreFitsTheNewNodes(t *testing.T) {
 	l.create(message.CreateTopic{Name: "t", Partitions: 4, ReplicationFactor: 3, Configs: map[string]string{
 		"min.insync.replicas": "3", "retention.ms": "5", "leader.replication.throttled.replicas": "0:3"}})
 	lost := draft(l.image)
-	lost.BrokerConfigs = map[string]map[string]string{"": {"min.insync.replicas": "3"}, "2": {"a": "b"}, "3": {"a": "b"}}
+	lost.BrokerConfigs = map[string]map[string]string{"": {"min.insync.replicas": "3"},
+		"2": {"a": "b"}, "3": {"a": "b"}}
 	lost.Levels[cluster.TransactionVersion], lost.NextProducer = 1, 77
 	exported, _, _ := Export(lost)
 	from, err := Import(exported)

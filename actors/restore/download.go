@@ -88,7 +88,7 @@ func (d *download) next(ctx context.Context, from position) (*part, error) {
 	if p.holes {
 		p.Holes = &segment.Holes{Last: p.Last, NextOffset: p.Offset}
 	}
-	p.Checkpoint = p.position.encode()
+	p.Checkpoint = p.encode()
 	return p, nil
 }
 
@@ -107,7 +107,8 @@ func (d *download) check() (first int64, err error) {
 	for i := range d.log.pieces {
 		o := &d.log.pieces[i]
 		if o.Base != at || o.Next < o.Base {
-			return 0, fmt.Errorf("object %s has offsets %d to %d, but offset %d comes next", o.Name(), o.Base, o.Next, at)
+			return 0, fmt.Errorf("object %s has offsets %d to %d, but offset %d comes next",
+				o.Name(), o.Base, o.Next, at)
 		}
 		at = o.Next
 	}
@@ -223,7 +224,8 @@ func (p *part) add(b []byte, abort *segment.AbortedTxn) error {
 	}
 	p.Open.Bytes, p.Open.Max = p.Open.Bytes+int64(len(b)), max(p.Open.Max, h.MaxTimestamp)
 	p.Last = wal.Position{Index: p.Last.Index + 1, Term: max(p.Last.Term, wal.Term(max(h.LeaderEpoch, 0)))}
-	p.Entries = append(p.Entries, segment.SegmentEntry{Entry: wal.Entry{Index: p.Last.Index, Term: p.Last.Term, Data: b},
+	p.Entries = append(p.Entries, segment.SegmentEntry{
+		Entry:      wal.Entry{Index: p.Last.Index, Term: p.Last.Term, Data: b},
 		BaseOffset: int64(h.BaseOffset), LastOffset: int64(h.LastOffset()), MaxTimestamp: int64(h.MaxTimestamp)})
 	if abort != nil {
 		p.Aborted = append(p.Aborted, *abort)

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -17,6 +18,9 @@ import (
 	"chronik/wal"
 )
 
+// ErrPlan marks the errors of NewPlan.
+var ErrPlan = errors.New("cannot restore")
+
 // Plan is the restore point from which a cluster is about to be formed.
 type Plan struct {
 	settings *config.Settings
@@ -28,8 +32,12 @@ type Plan struct {
 // NewPlan reads the restore point that the settings select. It blocks.
 func NewPlan(ctx context.Context, e *env.Env, s *config.Settings) (*Plan, error) {
 	p := &Plan{settings: s}
-	if err := p.read(ctx, e); err != nil {
-		return nil, fmt.Errorf("cannot restore from %s: %w", s.RestoreFrom, err)
+	switch err := p.read(ctx, e); {
+	case restorepoint.Damaged(err):
+		return nil, fmt.Errorf("%w from %s: %w; choose another point with --restore-at ID, from "+
+			"`chronik-server backup list --from %[2]s`", ErrPlan, s.RestoreFrom, err)
+	case err != nil:
+		return nil, fmt.Errorf("%w from %s: %w", ErrPlan, s.RestoreFrom, err)
 	}
 	return p, nil
 }
@@ -43,7 +51,12 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 	if err != nil {
 		return err
 	}
-	if p.manifest, err = restorepoint.Find(ctx, store, s.RestoreAt); err != nil {
+	if s.RestorePoint != "" {
+		p.manifest, err = restorepoint.Load(ctx, store, s.RestorePoint)
+	} else {
+		p.manifest, err = restorepoint.Find(ctx, store, s.RestoreAt)
+	}
+	if err != nil {
 		return err
 	}
 	catalog, err := p.manifest.ReadCatalog(ctx, store)

@@ -32,7 +32,8 @@ func (p *position) encode() []byte {
 func resume(held *segment.SegmentState) position {
 	var p position
 	if held == nil || len(held.Checkpoint) == 0 || held.Checkpoint[0] != positionVersion ||
-		json.Unmarshal(held.Checkpoint[1:], &p) != nil || p.Last.Index != held.Last.Index || p.Offset != held.NextOffset {
+		json.Unmarshal(held.Checkpoint[1:], &p) != nil ||
+		p.Last.Index != held.Last.Index || p.Offset != held.NextOffset {
 		return position{}
 	}
 	return p

@@ -8,6 +8,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/budget"
+	"chronik/actors/health"
 	"chronik/actors/objectstore"
 	"chronik/wal"
 )
@@ -70,7 +71,8 @@ func (p *Progress) failed(node *actors.Node, t *task) {
 		return
 	}
 	if objectstore.Retriable(t.err) {
-		node.Env.Log.Warn("cannot download from the restore point; will retry", "partition", t.birth.Name, "error", t.err)
+		node.Env.Log.Warn("cannot download from the restore point; will retry",
+			"partition", t.birth.Name, "error", t.err)
 		return
 	}
 	node.Env.Log.Error("restore stopped; the partition stays offline until the cause is repaired",
@@ -85,6 +87,7 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 	if len(tasks) == 0 {
 		node.Env.Log.Info("restore downloads ended", "replicas", p.total, "bytes", p.doneBytes)
 		p.status.Store(&status{})
+		node.Health.Downloads.Store(nil)
 		p.total, p.doneBytes, p.logged, p.errors = 0, 0, 0, 0
 		return
 	}
@@ -107,6 +110,8 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 		s.text += fmt.Sprintf("; %d failed, such as %s: %v", s.failed, problem.birth.Name, problem.err)
 	}
 	p.status.Store(s)
+	node.Health.Downloads.Store(
+		&health.Downloads{Progress: s.text, Failed: problem != nil && !objectstore.Retriable(problem.err)})
 	if p.logged == 0 || now-p.logged >= logEvery {
 		node.Env.Log.Info("restoring", "progress", s.text)
 		p.logged, p.errors = now, 0

@@ -49,6 +49,11 @@ func (r *reporter) tick(ctx actor.Context) bool {
 	if im := v.Image(); im != r.image {
 		r.follow(im)
 	}
+	if f := r.node.Health.Inherit.Load(); f != nil {
+		if g := wal.GroupID(f.Group); !slices.Contains(r.groups, g) || v.Leader(g).Leader != v.NodeID {
+			r.node.Health.Inherit.CompareAndSwap(f, nil)
+		}
+	}
 	if len(r.done) > 0 {
 		body, err := json.Marshal(&message.Restored{Groups: r.done[:min(len(r.done), maxReport)]})
 		if err != nil {

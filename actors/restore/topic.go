@@ -23,6 +23,7 @@ var ErrNoTopic = errors.New("no restore point has the topic")
 type TopicRequest struct {
 	Name, As string
 	At       time.Time // zero: no limit
+	Point    string    // "": any
 	Nodes    int       // of the cluster
 	Broker   *config.Broker
 	// Progress is told how many bytes are verified.
@@ -84,7 +85,8 @@ func findTopic(ctx context.Context, store objectstore.Store, r *TopicRequest,
 		return nil, nil, err
 	}
 	for _, id := range slices.Backward(ids) {
-		if began, _ := restorepoint.Began(id); !r.At.IsZero() && began.After(r.At) {
+		if began, _ := restorepoint.Began(id); r.Point != "" && id != r.Point ||
+			!r.At.IsZero() && began.After(r.At) {
 			continue
 		}
 		m, err := restorepoint.Load(ctx, store, id)
@@ -101,6 +103,9 @@ func findTopic(ctx context.Context, store objectstore.Store, r *TopicRequest,
 		if i := slices.IndexFunc(catalog.Topics, func(t restorepoint.Topic) bool { return t.Name == r.Name }); i >= 0 {
 			return m, &catalog.Topics[i], nil
 		}
+	}
+	if r.Point != "" {
+		return nil, nil, fmt.Errorf("%w %.249q and the id %.64q; see `backup list`", ErrNoTopic, r.Name, r.Point)
 	}
 	if r.At.IsZero() {
 		return nil, nil, fmt.Errorf("%w %.249q; see `backup list`", ErrNoTopic, r.Name)

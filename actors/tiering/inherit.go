@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/wal/remote"
@@ -34,12 +35,25 @@ func (u *Uploader) inherit(ctx context.Context, task *message.TierTask) (tier.Ch
 	to.Key = task.Dir.KeyOf(&to, 0)
 	store, err := objects.Open(from.Store)
 	if err == nil {
-		err = objects.Put(ctx, to.Key, to.Size, u.pace.reader(ctx, &verifiedObject{ctx: ctx, store: store, object: from}))
+		body := &verifiedObject{ctx: ctx, store: store, object: from}
+		err = objects.Put(ctx, to.Key, to.Size, u.pace.reader(ctx, body))
 	}
 	if err != nil {
 		return tier.Change{}, fmt.Errorf("copying inherited object %s: %w", from.Name(), err)
 	}
 	return tier.Change{Replace: []remote.Object{to}}, nil
+}
+
+// noteInherited tells `cluster doctor` of an object that is missing or corrupt, until its partition gets on.
+func (u *Uploader) noteInherited(m *taskEnded) {
+	failure, group := &u.node.Health.Inherit, uint64(m.task.Dir.Group)
+	switch known := failure.Load(); {
+	case m.task.Inherit == nil:
+	case m.err == nil && known != nil && known.Group == group:
+		failure.Store(nil)
+	case m.err != nil && !objectstore.Retriable(m.err) && u.node.View.Replica(m.task.Dir.Group) != nil:
+		failure.Store(&health.InheritFailure{Group: group, Partition: m.task.Name, Error: m.err.Error()})
+	}
 }
 
 // verifiedObject reads the bytes of a segment object, and hands out only those that it has verified.

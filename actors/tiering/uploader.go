@@ -62,6 +62,7 @@ func (u *Uploader) Receive(ctx actor.Context) {
 	case *taskEnded:
 		u.running--
 		u.record(m)
+		u.noteInherited(m)
 		answer(ctx, m)
 	}
 	root, self := u.node.Runtime.System.Root, ctx.Self()

@@ -20,12 +20,12 @@ func TestRestoreFencesOldProducers(t *testing.T) {
 		for stored, want := range map[state]state{empty: empty, ongoing: completeAbort, prepareCommit: completeCommit} {
 			b := newBench(t)
 			b.version = version
-			b.init()
+			_, _, _ = b.init()
 			if stored != empty {
-				b.add(0, 0)
+				_ = b.add(0, 0)
 			}
 			if stored == prepareCommit {
-				b.end(4, 0, true)
+				_, _ = b.end(4, 0, true)
 			}
 			b.restoreCluster()
 			b.marked()

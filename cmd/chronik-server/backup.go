@@ -31,7 +31,8 @@ Manages the restore points of a cluster that runs with --object-store. See also:
                            create topic NEW from the newest restore point that has topic NAME, with --at the
                            newest at or before TIME, and wait until it serves
 
-TIME is an age such as 10m or 7d, or a date such as 2026-01-31T14:00:00 or 2026-01-31T14:00:00Z.
+TIME is an age such as 10m or 7d, or a date such as 2026-01-31T14:00:00 or 2026-01-31T14:00:00Z;
+the id of a restore point selects that point.
 
 Options of list and verify, to work without a cluster
   --from URL               read s3://BUCKET/PREFIX or file:///DIR directly, with AWS's usual variables

@@ -15,7 +15,7 @@ func restoreTopicCommand() *cli.Command {
 	return adminCommand("restore-topic", "copy a topic from a restore point into a new topic", "NAME",
 		(*adminRun).restoreTopic,
 		&cli.StringFlag{Name: "as", Usage: "the name of the new topic, which must not exist"},
-		&cli.StringFlag{Name: "at", Usage: "use the last restore point at or before this time"})
+		&cli.StringFlag{Name: "at", Usage: "use the last restore point at or before this time, or this id"})
 }
 
 func (r *adminRun) restoreTopic() (err error) {
@@ -23,7 +23,9 @@ func (r *adminRun) restoreTopic() (err error) {
 	if request.As == "" {
 		return usage("name the new topic with --as; it may be the old name if that topic was deleted")
 	}
-	if text := r.c.String("at"); r.c.IsSet("at") {
+	if text := r.c.String("at"); config.IsRestorePoint(text) {
+		request.Point = text
+	} else if r.c.IsSet("at") {
 		if request.At, err = config.ParseRestoreTime(text); err != nil {
 			var ok bool
 			if request.At, ok = parseTime(text, time.Now()); !ok || request.At.Unix() <= 0 {
@@ -54,5 +56,8 @@ func (r *adminRun) restoreTopic() (err error) {
 	}{request.As, t.Total, p}, func(s *sheet) {
 		s.line("restored topic %s as %s: %s, from restore point %s of %s", request.Topic, request.As,
 			plural(int(t.Total), "partition"), p.ID, p.Time.Local().Format(time.DateTime))
+		if t.Phase == backup.PhaseInheriting {
+			s.line("tiered history is copied and verified in the background; `cluster doctor` reports a failure")
+		}
 	})
 }

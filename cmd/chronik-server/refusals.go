@@ -10,6 +10,7 @@ import (
 
 	"chronik/actors/auth"
 	"chronik/actors/broker"
+	"chronik/actors/restore"
 	"chronik/protocol/config"
 	"chronik/wal"
 	"chronik/wal/vfs"
@@ -44,6 +45,8 @@ func refusal(err error, s *config.Settings) error {
 		return alone(cluster, s)
 	case errors.As(err, &other):
 		return fmt.Errorf("--node-id %d: %w; start it with --node-id %d, or choose another directory with --data-dir", other.Want, err, other.Have)
+	case errors.Is(err, restore.ErrPlan):
+		return err
 	case errors.Is(err, vfs.ErrLocked):
 		return fmt.Errorf("--data-dir %s is locked by another process; stop it, or choose another directory with "+
 			"--data-dir", s.DataDir)

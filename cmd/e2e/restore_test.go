@@ -28,7 +28,8 @@ func TestRestore(t *testing.T) {
 		"transaction.state.log.num.partitions=2", "share.coordinator.state.topic.num.partitions=2",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
 		"group.share.heartbeat.interval.ms=100", "group.share.min.heartbeat.interval.ms=100"}
-	keyless, config := configFile(t, settings...), configFile(t, append(settings, "backup.encryption.key.file="+keyFile)...)
+	keyless := configFile(t, settings...)
+	config := configFile(t, append(settings, "backup.encryption.key.file="+keyFile)...)
 	lost := standaloneIn(t, filepath.Join(dir, "data"), "--config", config, "--object-store", source)
 	c := commandLine{t, []string{lost.Addr}}
 	c.must(os.WriteFile(keyFile, []byte(strings.Repeat("k", 32)), 0o600))
@@ -60,7 +61,7 @@ func TestRestore(t *testing.T) {
 	refused(node(config, source+"/inside"), "new prefix")
 	refused(node(keyless, target), "backup key")
 	refused(node(config, target, "--restore-at", "2001-01-01T00:00:00Z"), "no restore point at or before")
-	n := node(config, target, "--restore-at", point.Time.Add(time.Nanosecond).Format(time.RFC3339Nano))
+	n := node(config, target, "--restore-at", point.ID)
 	n.Restart(t)
 	n.WaitLine(t, "restore complete", time.Minute)
 	if got := describeCluster(c); got != want {
@@ -95,7 +96,8 @@ func fillCluster(c commandLine) *kgo.Client {
 	c.run("acl add --principal User:alice --operation Read --topic orders")
 	c.run("quota set producer_byte_rate=123456 --user alice")
 	admin := kadm.NewClient(c.client())
-	_, err := admin.AlterBrokerConfigs(c.Context(), []kadm.AlterConfig{{Name: "message.max.bytes", Value: new("54321")}})
+	_, err := admin.AlterBrokerConfigs(c.Context(),
+		[]kadm.AlterConfig{{Name: "message.max.bytes", Value: new("54321")}})
 	c.must(err)
 	alter := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	alter.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: 32, ResourceName: "share",
@@ -180,7 +182,7 @@ func restoreOneTopic(c commandLine, first backup.Point, store string) {
 		c.Fatal(packs, err)
 	}
 	c.must(os.Rename(packs[0], packs[0]+"-away"))
-	c.fails(1, filepath.Base(packs[0]), "backup restore-topic orders --as damaged --at", at)
+	c.fails(1, filepath.Base(packs[0]), "backup restore-topic orders --as damaged --at", first.ID)
 	c.fails(1, "does not exist", "topic describe damaged")
 	c.must(os.Rename(packs[0]+"-away", packs[0]))
 }

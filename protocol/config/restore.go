@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 )
@@ -14,7 +15,7 @@ func init() {
 			Doc:   "form the cluster from a restore point under this prefix; ignored once the node has data"},
 		Option{Name: "restore-at", Env: "CHRONIK_RESTORE_AT", Type: TypeString, Value: "TIME",
 			Group: groupObjectStore,
-			Doc:   "use the last restore point at or before this time, such as 2026-05-17T14:30:00Z"},
+			Doc:   "use the last restore point at or before this time (2026-05-17T14:30:00Z), or the one with this id"},
 	)
 	addLoadStep((*loader).restore)
 }
@@ -33,12 +34,22 @@ func (l *loader) restore() {
 		return
 	}
 	var err error
-	if l.s.RestoreAt, err = ParseRestoreTime(text); err != nil {
+	if IsRestorePoint(text) {
+		l.s.RestorePoint = text
+	} else {
+		l.s.RestoreAt, err = ParseRestoreTime(text)
+	}
+	if err != nil {
 		l.fail("%s: %v", l.option("restore-at").origin, err)
 	} else if l.s.RestoreFrom == "" {
 		l.fail("%s needs --restore-from", l.option("restore-at").origin)
 	}
 }
+
+var restorePoint = regexp.MustCompile(`^\d{8}T\d{6}Z-\w{1,16}$`)
+
+// IsRestorePoint reports whether a text is meant as the id of a restore point, rather than as a time.
+func IsRestorePoint(text string) bool { return restorePoint.MatchString(text) }
 
 // ParseRestoreTime parses the time that selects a restore point. A time without a fraction means the end of its
 // second, so that a point can be selected by the time that a listing shows.

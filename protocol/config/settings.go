@@ -81,6 +81,8 @@ type Settings struct {
 	// the restore point; zero for the newest.
 	RestoreFrom string
 	RestoreAt   time.Time
+	// RestorePoint is the id of the restore point, if --restore-at gives one instead of a time.
+	RestorePoint string
 	// ObjectStoreInstanceRole allows requests to the cloud's metadata service.
 	ObjectStoreInstanceRole bool
 }

@@ -11,7 +11,7 @@ import (
 const missedBackups = 3
 
 func checkBackups(e *examination) {
-	e.skipped = true
+	e.skipped = !judgeRestores(e)
 	for _, n := range e.nodes {
 		if n.health != nil && n.health.Backup != nil {
 			e.skipped = e.skipped && !judgeBackups(e, n.health.Backup)

@@ -246,8 +246,7 @@ func checkRedundancy(e *examination) {
 		}
 	}
 	if len(offline) > 0 {
-		e.find(Critical, "start their nodes; if those disks are lost, see `chronik-server cluster unclean-election`",
-			"partitions without a leader: %s", someOf(offline))
+		e.find(Critical, e.leaderlessAdvice(), "partitions without a leader: %s", someOf(offline))
 	}
 	if len(behind) > 0 {
 		e.find(Warning, "start the stopped nodes, or let them catch up; `chronik-server cluster status` shows more",

@@ -1,0 +1,33 @@
+package admin
+
+import "slices"
+
+const repairRestore = "put the object back, or delete the topic and restore an earlier point; " +
+	"see `chronik-server help backup`"
+
+// judgeRestores reports whether anything is being restored.
+func judgeRestores(e *examination) (restoring bool) {
+	for _, n := range e.nodes {
+		if n.health == nil {
+			continue
+		}
+		if d := n.health.Downloads; d != nil && d.Failed {
+			e.find(Critical, repairRestore, "node %d cannot finish a restore: %s", n.id, d.Progress)
+		} else if d != nil {
+			e.find(Warning, "wait", "node %d is restoring: %s", n.id, d.Progress)
+		}
+		if f := n.health.Inherit; f != nil {
+			e.find(Critical, repairRestore, "the tiered history of %s is not restored: %s", f.Partition, f.Error)
+		}
+		restoring = restoring || n.health.Downloads != nil || n.health.Inherit != nil
+	}
+	return restoring
+}
+
+// leaderlessAdvice does not suggest an unclean election for partitions that may only wait for their download.
+func (e *examination) leaderlessAdvice() string {
+	if slices.ContainsFunc(e.nodes, func(n nodeFacts) bool { return n.health != nil && n.health.Downloads != nil }) {
+		return "a restored partition has no leader until it is downloaded; see the findings of the check `backup`"
+	}
+	return "start their nodes; if those disks are lost, see `chronik-server cluster unclean-election`"
+}
