@@ -72,7 +72,9 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, *Recovery, error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		out.Groups[id] = st
+		if out.Groups[id] = st; st.Base.Index > 0 {
+			l.sharing.Released[id] = st.Base.Index
+		}
 	}
 	if rec.torn > 0 {
 		l.o.Logf("truncating a torn write left by a crash: %d unacknowledged bytes in %s at offset %d",
@@ -170,7 +172,7 @@ func (l *Log) openFiles() error {
 		}
 		l.use(f, h)
 	}
-	l.sharing = &Sharing{Options: l.o, Found: l.found(names)}
+	l.sharing = &Sharing{Options: l.o, Found: l.found(names), Released: map[GroupID]Index{}}
 	sort.Slice(l.files, func(i, j int) bool { return l.files[i].Gen < l.files[j].Gen })
 	for i := 1; i < len(l.files); i++ {
 		if l.files[i].PrevGen != l.files[i-1].Gen {

@@ -97,6 +97,8 @@ type Sharing struct {
 	// Found has the files that Open found, kept or in the ring, by generation. The segments must claim those that they
 	// refer to before the log's first Reclaim.
 	Found []*SharedFile
+	// Released has, for the segments to check at their start, up to where groups have released entries.
+	Released map[GroupID]Index
 
 	enabled        atomic.Bool
 	oldest, newest atomic.Uint64

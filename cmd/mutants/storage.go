@@ -31,6 +31,8 @@ var storageMutants = []mutant{
 		"if refs.damage != nil {", "if refs.damage != nil && i < 0 {", sharingTests},
 	{"STORE", "shared files are deleted while a manifest is damaged", "wal/segment/collect.go",
 		"s.log == nil || len(s.unknown) > 0 {", "s.log == nil {", sharingTests},
+	{"STORE", "shared files are deleted while a manifest is missing", "wal/segment/open.go",
+		"		s.findLost()\n", "", sharingTests},
 	{"STORE", "a repaired batch is still read from its shared file", "wal/segment/mend.go",
 		"found && at < refs.rows {", "found && at < 0 {", sharingTests},
 	{"STORE", "dead space is never drained", "wal/segment/collect.go",

@@ -9,6 +9,7 @@ import (
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
 )
 
@@ -84,6 +85,7 @@ func TestCompactionStepsThroughTransaction(t *testing.T) {
 	}
 	mustAppend(t, s, h.append(h.add(batch.BuildMarker(p, batch.Marker{Commit: true}, 5), 1), h.other(true)))
 	c, err := NewCleaning(NewSegmentReader(disk, "segments"), CleanJob{Group: 2, UpTo: h.offset, Now: 10, SegmentBytes: 1 << 20})
+	disktest.Must(t, err)
 	for done := (*Cleaned)(nil); done == nil; {
 		n := int64(0)
 		if n, done, err = c.Step(10_000); err != nil || n > 300_000 {

@@ -29,6 +29,7 @@ type collector struct {
 	doomed  map[uint64]time.Duration // files that nothing refers to, and when reads under way have ended
 	drain   *drain
 	retry   map[uint64]time.Duration // files whose drain has failed, and when to try again
+	suspect ranges                   // files that are drained one at a time, because a drain of several has met damage
 	usage   Usage
 }
 
@@ -160,6 +161,9 @@ func (s *Segments) plan(now time.Duration) {
 		room = min(room, free/4)
 	}
 	if window := chooseWindow(kept, due, room); len(window) > 0 {
+		if i := slices.IndexFunc(window, func(f keptFile) bool { return c.suspect.contain(f.gen) }); i >= 0 {
+			window = window[i : i+1]
+		}
 		c.drain = s.newDrain(window, scarce, excess > 4*size+total/10)
 	}
 }

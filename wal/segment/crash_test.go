@@ -41,7 +41,7 @@ func TestKilledThenPowerLossOfSegments(t *testing.T) {
 // failure.
 func TestStartSettlesNames(t *testing.T) {
 	disk := vfs.NewMem()
-	d, err := wal.OpenDir(disk, "data", 1, wal.DirectoryID{1})
+	_, err := wal.OpenDir(disk, "data", 1, wal.DirectoryID{1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,10 +60,9 @@ func TestStartSettlesNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	disk = disk.Kill()
-	if d, err = wal.OpenDir(disk, "data", 1, wal.DirectoryID{1}); err != nil {
+	if _, err = wal.OpenDir(disk, "data", 1, wal.DirectoryID{1}); err != nil {
 		t.Fatal(err)
 	}
-	defer d.Close()
 	s = openSegments(t, disk)
 	if err := s.Settle(map[wal.GroupID]*wal.GroupState{2: {Base: wal.Position{Index: 1, Term: 1}}}); err != nil {
 		t.Fatal(err)

@@ -77,6 +77,8 @@ func (s *Segments) drainOn(now time.Duration) (Work, error) {
 	case errors.Is(err, syscall.ENOSPC):
 		c.postpone(d.files, now+retryFull)
 		err = nil
+	case errors.As(err, &damage) && len(d.files) > 1: // most of them may not need the damaged part
+		c.suspect = c.suspect.with(generations{d.files[0], d.files[len(d.files)-1]})
 	case errors.As(err, &damage):
 		c.postpone(d.files, now+retryDamaged)
 	}

@@ -41,7 +41,8 @@ func (s *Segments) limits() journalLimits {
 
 // openJournal opens the journal, and creates it if it is missing.
 func (s *Segments) openJournal() (*wal.Recovery, error) {
-	o := wal.Options{FileSize: s.limits().file, FirstFile: s.limits().file, Files: journalFiles, Buffered: true}
+	o := wal.Options{FileSize: s.limits().file, FirstFile: max(s.limits().file/32, 16<<10), Files: journalFiles,
+		Buffered: true}
 	if s.log != nil {
 		o.Salt, o.NoSync = s.log.Options.Salt, s.log.Options.NoSync
 	}
@@ -96,6 +97,9 @@ func (s *Segments) recoverJournal() (stale []wal.GroupID, err error) {
 		return nil, nil
 	}
 	found, err := s.openJournal()
+	if errors.Is(err, syscall.ENOSPC) && s.fs.Remove(path.Join(s.dir, reserveName)) == nil { // a start needs a new file
+		found, err = s.openJournal()
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -190,7 +194,7 @@ func (s *Segments) fitsJournal(p *partition, a *SegmentAppend) bool {
 	switch {
 	case a.Delete || a.Hold || a.Restart || a.Revert || a.Holes != nil || len(a.Aborted) > 0 || len(a.Entries) == 0,
 		p.held != nil || p.noted || s.unknown[p.id] || a.Entries[0].Index != p.state.Last.Index+1,
-		len(segs) > 0 && (segs[len(segs)-1].Compacted || segs[0].Sealed && segs[0].NextOffset <= a.LogStart),
+		len(segs) > 0 && segs[len(segs)-1].Compacted || p.state.drops(a.LogStart),
 		rows > limits.rows || bytes > (limits.pending-s.pending)/16 || len(a.Checkpoint) > limits.checkpoint:
 		return false
 	}

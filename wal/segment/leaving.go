@@ -155,6 +155,6 @@ func (l *Leaving) shorten(name string, size int64) bool {
 	if err != nil {
 		return false
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	return f.Truncate(size) == nil
 }

@@ -96,7 +96,7 @@ func writeManifest(fsys vfs.FS, dir, name string, st *SegmentState) (vfs.File, e
 		return nil, err
 	}
 	if _, err := f.WriteAt(encodeManifest(st), 0); err != nil {
-		f.Close()
+		_ = f.Close()
 		// On a full disk, a partial file would take room that others need.
 		_ = fsys.Remove(path.Join(dir, name+".new"))
 		return nil, err

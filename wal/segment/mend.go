@@ -49,7 +49,7 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 		if files[k], err = p.openOrCreate(s.fs, names[k]); err != nil {
 			return room(err)
 		}
-		defer files[k].Close()
+		defer func() { _ = files[k].Close() }()
 	}
 	if err := syncNames(s.fs, p); err != nil {
 		return "", err
@@ -78,7 +78,7 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 		return "", err
 	}
 	defer func() { _ = stored.Close() }() // it is only read
-	var replaced []int64                  // positions
+	var replaced []row
 	for k := range rows {
 		e := &m.Entries[k]
 		have := make([]byte, rows[k].length)
@@ -86,7 +86,7 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 			if _, err := log.WriteAt(e.Data, rows[k].pos); err != nil {
 				return room(err)
 			}
-			replaced = append(replaced, rows[k].pos)
+			replaced = append(replaced, rows[k])
 		}
 		if bad[k] {
 			var b [rowSize]byte
@@ -102,9 +102,9 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 	return room(p.voidRefs(seg, replaced, m.Pos, pos))
 }
 
-// voidRefs erases the references of batches that were written to the segment's own file, which are in order. It also
+// voidRefs erases the references that would hide batches which were written to the segment's own file. It also
 // erases damaged ones between two positions, where all batches verify now without them.
-func (p *partition) voidRefs(seg *SegmentInfo, replaced []int64, from, to int64) error {
+func (p *partition) voidRefs(seg *SegmentInfo, replaced []row, from, to int64) error {
 	f, err := p.openOrCreate(p.fs, refName(seg.Base, seg.Generation))
 	if err != nil {
 		return err
@@ -116,14 +116,15 @@ func (p *partition) voidRefs(seg *SegmentInfo, replaced []int64, from, to int64)
 			return err
 		}
 	}
-	for i := refs.search(func(r *ref) bool { return r.pos >= from }); i < refs.rows; i++ {
+	for i := refs.search(func(r *ref) bool { return r.end() > from }); i < refs.rows; i++ {
 		refs.damage = nil
 		at, r := refs.from(i)
 		first, end := at, at
 		if refs.damage != nil && (to == seg.Bytes || at < refs.rows && r.pos <= to) {
 			first = i
 		}
-		if _, found := slices.BinarySearch(replaced, r.pos); found && at < refs.rows {
+		found := slices.ContainsFunc(replaced, func(x row) bool { return x.pos < r.end() && r.pos < x.pos+int64(x.length) })
+		if found && at < refs.rows {
 			end++
 		}
 		if _, err := f.WriteAt(make([]byte, (end-first)*refSize), first*refSize); err != nil {

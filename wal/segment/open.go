@@ -37,6 +37,8 @@ func openSegmentsWith(fsys vfs.FS, dir string, log *wal.Sharing, reindex func(*S
 	}
 	stale, err := s.recoverJournal()
 	if err == nil { // all formats are known: only now are segments changed
+		s.findLost()
+		stale = slices.DeleteFunc(stale, func(id wal.GroupID) bool { return s.unknown[id] })
 		s.adopt()
 		err = s.cleanAll(reindex, unpromised)
 	}
@@ -80,6 +82,20 @@ func (s *Segments) readManifests() (unpromised map[wal.GroupID]bool, err error) 
 		s.groups[id], p.hasDir = p, true
 	}
 	return unpromised, nil
+}
+
+// findLost notes the groups of which the log has released more than segments have. Their manifest or the journal is
+// missing, and may be put back.
+func (s *Segments) findLost() {
+	if s.log == nil {
+		return
+	}
+	for id, released := range s.log.Released {
+		if p := s.groups[id]; id != wal.MetaGroup && (p == nil || p.state.Last.Index < released) {
+			s.unknown[id] = true
+		}
+	}
+	s.log.Released = nil
 }
 
 func (s *Segments) cleanAll(reindex func(*SegmentInfo) bool, unpromised map[wal.GroupID]bool) error {
@@ -220,7 +236,7 @@ func cutTo(fsys vfs.FS, dir string, file segmentFile) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	if err := f.Truncate(size); err != nil {
 		return err
 	}

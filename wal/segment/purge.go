@@ -81,9 +81,7 @@ func (s *Segments) notePurge(as []SegmentAppend) error {
 	s.purge.waiting = s.purge.waiting.with(ring)
 	for i := range as {
 		if p := s.groups[as[i].Group]; as[i].Delete && p != nil && p.state.logged.last > 0 {
-			g := p.state.logged
-			g.last = min(g.last+uint64(s.log.Options.Files), ring.last) // a recycled file may not be overwritten to its end
-			s.purge.waiting = s.purge.waiting.with(g)
+			s.purge.waiting = s.purge.waiting.with(p.state.logged)
 		}
 	}
 	s.collector.changed = true
@@ -101,7 +99,10 @@ func (s *Segments) advancePurge(now time.Duration) error {
 	p := &s.purge
 	if len(p.waiting) > 0 {
 		if p.since = cmp.Or(p.since, now); now-p.since >= s.log.Options.PurgeAfter {
+			// Free files had some of the records, and their next use may not overwrite them to the end.
+			_, newest := s.log.Ring()
 			for _, g := range p.waiting {
+				g.last = min(g.last+uint64(s.log.Options.Files), max(g.last, newest))
 				p.ripe = p.ripe.with(g)
 			}
 			p.waiting, p.since, s.collector.changed = nil, 0, true

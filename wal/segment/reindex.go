@@ -40,7 +40,7 @@ func indexWhole(fsys vfs.FS, dir string, seg *SegmentInfo, budget *int64) (bool,
 	if err != nil {
 		return false, err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	buf := make([]byte, scanRows*rowSize)
 	for at := int64(0); at < want; {
 		n := int(min(int64(len(buf)), want-at))
@@ -147,7 +147,7 @@ func (p *partition) stepIndex(fsys vfs.FS, i int, x *IndexRestore) (n int, done 
 	if err != nil {
 		return 0, false, err
 	}
-	idx.Close()
+	_ = idx.Close()
 	s, err := p.open(seg)
 	if err != nil {
 		return 0, false, gone(path.Join(p.dir, seg.files()[0]), err)

@@ -12,7 +12,7 @@ import (
 // reserveName is a file that only reserves disk space. On a full disk, old segments can be removed only after
 // a new manifest without them was written. The reserve is deleted to make room for that manifest, and created
 // again later. It is twice as large as the largest manifest. With shared files it also has room for the drain
-// of one of them.
+// of one of them, and with a journal for the file that a start adds to it.
 const (
 	reserveName  = "reserve"
 	leastReserve = 64 << 10
@@ -30,8 +30,11 @@ func (s *Segments) needReserve(st *SegmentState) {
 
 // keepReserve creates or enlarges the reserve, if there is room for it.
 func (s *Segments) keepReserve() error {
-	if len(s.catalog.files()) > 0 && s.log != nil {
+	shared := len(s.catalog.files()) > 0 && s.log != nil
+	if shared {
 		s.wanted = max(s.wanted, s.log.Options.FileSize)
+	} else if s.journal != nil {
+		s.wanted = max(s.wanted, s.limits().file/4)
 	}
 	if s.wanted = max(s.wanted, leastReserve); s.reserved >= s.wanted || s.borrowed {
 		return nil
@@ -42,9 +45,14 @@ func (s *Segments) keepReserve() error {
 		f, err = s.fs.Create(name)
 	}
 	if err == nil {
-		defer f.Close()
+		defer func() { _ = f.Close() }()
 		if s.reserved, err = f.Size(); err == nil && s.reserved < s.wanted {
 			err = vfs.Reserve(f, 2*s.wanted) // so that it seldom has to grow
+		}
+		if errors.Is(err, syscall.ENOSPC) && shared { // a drain may be next, and the log would take the room
+			if free, failed := s.fs.Free(s.dir); failed == nil && s.reserved+free/8*7 > s.wanted {
+				err = vfs.Reserve(f, s.reserved+free/8*7)
+			}
 		}
 	}
 	if err == nil {

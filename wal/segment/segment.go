@@ -94,7 +94,7 @@ type Segments struct {
 	journal   *wal.Log             // nil until it is needed
 	pending   int64                // bytes of all pending rows
 	runs      []byte               // to encode them
-	unknown   map[wal.GroupID]bool // groups whose manifest is damaged
+	unknown   map[wal.GroupID]bool // groups whose manifest is damaged or lost
 	collector collector
 	purge     purge
 	borrowed  bool // a drain uses the room of the reserve
@@ -206,6 +206,11 @@ func (s *Segments) delete(id wal.GroupID, dir string) error {
 	}
 	s.left, s.moved = true, true
 	return nil
+}
+
+// drops reports whether the oldest segment is sealed and wholly below a log start.
+func (st *SegmentState) drops(logStart int64) bool {
+	return len(st.Segments) > 0 && st.Segments[0].Sealed && st.Segments[0].NextOffset <= logStart
 }
 
 // dropBelow removes sealed segments that are wholly below the log start from the state, and returns them.

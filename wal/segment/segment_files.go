@@ -140,10 +140,10 @@ func (p *partition) leaveFiles(fsys vfs.FS) error {
 
 func (p *partition) closeFiles() {
 	if p.log != nil {
-		p.log.Close()
+		_ = p.log.Close()
 	}
 	if p.idx != nil {
-		p.idx.Close()
+		_ = p.idx.Close()
 	}
 	p.log, p.idx = nil, nil
 	p.synced()

@@ -124,7 +124,7 @@ func (s *segmentOut) close() (SegmentInfo, error) {
 func (s *segmentOut) closeFiles() {
 	for _, f := range []vfs.File{s.log, s.idx, s.txn} {
 		if f != nil {
-			f.Close()
+			_ = f.Close()
 		}
 	}
 	s.log, s.idx, s.txn = nil, nil, nil

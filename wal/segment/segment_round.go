@@ -169,7 +169,15 @@ func (s *Segments) prepare(a *SegmentAppend, roomy bool) (x *appending, res Segm
 		return nil, res, s.delete(a.Group, dir)
 	}
 	if p != nil && (a.Hold || a.Restart) && p.state.pending() != nil {
-		return nil, res, syscall.ENOSPC
+		return nil, res, syscall.ENOSPC // foldBeforeCopies had no room
+	}
+	if p != nil && p.state.pending() != nil && p.state.drops(a.LogStart) {
+		// Deleting must work on a full disk, and its manifest has to cover the pending rows.
+		if free, err := s.fs.Free(s.dir); err == nil && free < s.limits().file/8 {
+			if _, err := s.spendReserve(); err != nil {
+				return nil, res, err
+			}
+		}
 	}
 	if p == nil || !p.hasDir {
 		if err = s.fs.MkdirAll(dir); err != nil {
@@ -310,7 +318,7 @@ func (s *Segments) Replace(c *Cleaned) (res SegmentResult, ok bool, err error) {
 	f, err := writeManifest(s.fs, p.dir, manifestName, &next)
 	if err == nil {
 		err = f.Sync()
-		f.Close()
+		_ = f.Close()
 	}
 	if errors.Is(err, syscall.ENOSPC) {
 		return res, false, nil
@@ -357,7 +365,7 @@ func (s *Segments) settle(round []*appending, errs []error) error {
 	var groups []*partition
 	closeAll := func() {
 		for _, f := range manifests {
-			f.Close()
+			_ = f.Close()
 		}
 	}
 	for i, x := range round {

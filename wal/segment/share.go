@@ -94,7 +94,7 @@ func (s *Segments) adopt() {
 			}
 		}
 	}
-	unknown := len(s.unknown) > 0 && s.journal != nil
+	unknown := len(s.unknown) > 0 && (s.journal != nil || slices.ContainsFunc(s.log.Found, (*wal.SharedFile).Kept))
 	for _, f := range s.log.Found {
 		if unknown || referred.first <= f.Gen && f.Gen <= referred.last {
 			f.Claim()

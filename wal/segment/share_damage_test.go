@@ -104,24 +104,9 @@ func TestDrainKeepsWhatItCannotFind(t *testing.T) {
 	if err := n.check(); err != nil || !reported {
 		t.Fatalf("reported: %v, %v", reported, err)
 	}
-}
-
-// TestDamagedManifestKeepsSharedFiles: nobody knows which files it names, so all stay until it is back or replaced.
-func TestDamagedManifestKeepsSharedFiles(t *testing.T) {
-	t.Parallel()
-	n, disk := mustStart(t, 1)
-	n.fill(t, 12)
-	disk.Flip("data/segments/2/manifest", 20, 1)
-	log, _, err := wal.Open(disk, "data/wal", wal.Options{FileSize: testFileSize})
-	disktest.Must(t, err)
-	n.log = log
-	n.segs, err = OpenSegments(disk, "data/segments", log.Sharing())
-	disktest.Must(t, err)
-	n.wait(t, 5)
-	disk.Flip("data/segments/2/manifest", 20, 1)
-	n, err = startNode(disk, n.promises, 1)
-	disktest.Must(t, err)
-	disktest.Must(t, n.check())
+	if kept := filesEnding(disk, ".data"); len(kept) > 2 {
+		t.Errorf("one damaged reference keeps %v", kept)
+	}
 }
 
 // TestLostIndexOfSharedSegment: a start rebuilds it from the batches, also beside pending rows.
@@ -167,4 +152,27 @@ func TestCompactionOfSharedSegments(t *testing.T) {
 	n.start[2] = end - 40
 	disktest.Must(t, n.check())
 	VerifyDir(t, disk)
+}
+
+// TestDamagedManifestKeepsSharedFiles: nobody knows which files it names, so all stay until it is back or replaced.
+func TestDamagedManifestKeepsSharedFiles(t *testing.T) {
+	t.Parallel()
+	for _, lost := range []bool{false, true} {
+		n, disk := mustStart(t, 1)
+		n.fill(t, 12)
+		manifest := disktest.Read(t, disk, "data/segments/2/manifest")
+		if disk.Flip("data/segments/2/manifest", 20, 1); lost {
+			disktest.Must(t, disk.Remove("data/segments/2/manifest"))
+		}
+		log, _, err := wal.Open(disk, "data/wal", wal.Options{FileSize: testFileSize})
+		disktest.Must(t, err)
+		n.log = log
+		n.segs, err = OpenSegments(disk, "data/segments", log.Sharing())
+		disktest.Must(t, err)
+		n.wait(t, 5)
+		disktest.Write(t, disk, "data/segments/2", manifestName, manifest)
+		n, err = startNode(disk, n.promises, 1)
+		disktest.Must(t, err)
+		disktest.Must(t, n.check())
+	}
 }

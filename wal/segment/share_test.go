@@ -311,3 +311,40 @@ func TestMergedRecordsAreWhole(t *testing.T) {
 	disktest.Must(t, err)
 	disktest.Must(t, n.check())
 }
+
+// TestFullDiskIsFreedByRetention: the group has pending rows, for which its own files have no room.
+func TestFullDiskIsFreedByRetention(t *testing.T) {
+	t.Parallel()
+	n, disk := mustStart(t, 2)
+	n.fill(t, 30)
+	disktest.Must(t, errors.Join(n.write(3, n.feeds[3].other(true)), n.flush(3)))
+	disktest.Must(t, errors.Join(n.write(3, n.feeds[3].batch(40)), n.flush(3)))
+	st := n.segs.Groups()[3]
+	if n.start[3], disk.Capacity = st.Segments[1].Base, disk.Used(); st.pending() == nil {
+		t.Fatal("no row is pending")
+	}
+	mustAppend(t, n.segs, SegmentAppend{Group: 3, Name: st.Name, Checkpoint: st.Checkpoint, LogStart: n.start[3]})
+	n.wait(t, 3)
+	if free, _ := disk.Free(""); free < 8*testFileSize {
+		t.Errorf("%d bytes are free", free)
+	}
+	disktest.Must(t, n.check())
+}
+
+// TestJournalOpensOnFullDisk: each start adds a file to the journal, for which the reserve has room.
+func TestJournalOpensOnFullDisk(t *testing.T) {
+	t.Parallel()
+	n, disk := mustStart(t, 2)
+	n.fill(t, 3)
+	for _, name := range disk.Names() { // its spare file and its own reserve
+		free := !bytes.HasPrefix(disktest.Read(t, disk, name), []byte("CHRONIKW"))
+		if free && strings.Contains(name, journalName) {
+			disktest.Must(t, disk.Remove(name))
+		}
+	}
+	disk.Capacity = disk.Used()
+	s, err := OpenSegments(disk, "data/segments", n.log.Sharing())
+	if err != nil || s.Groups()[2].Last != n.segs.Groups()[2].Last {
+		t.Fatal(err)
+	}
+}

@@ -19,7 +19,7 @@ func eachTxn(fsys vfs.FS, dir string, t *TxnFile, from int64, visit func(int64, 
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	return f.each(from, visit)
 }
 
@@ -116,7 +116,7 @@ func (r *SegmentReader) aborted(c *ColdRange, to int64) (out []AbortedTxn, err e
 				return !ended, nil
 			})
 		}
-		f.Close()
+		_ = f.Close()
 		if err != nil {
 			return nil, err
 		}
