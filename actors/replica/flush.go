@@ -25,6 +25,7 @@ type flushing struct {
 	counted backlog   // what it has added to the node's
 	trim    bool      // the flush under way only moves the log start
 	busy    bool      // one is under way
+	noRoom  bool      // the last one failed, and the next waits for a tick
 	// producers is how many it has added to the node's usage; here it takes no room.
 	producers int32
 }
@@ -54,7 +55,7 @@ const maxFlush = 32 << 20
 // maybeFlush starts a flush if enough is committed, here or on the whole node, if a command waits, or if the
 // WAL asks for it.
 func (r *Replica) maybeFlush(ctx actor.Context) {
-	if r.flush.busy || r.copy != nil || r.closing || r.pos.Index <= r.log.flushedTo.Index {
+	if r.flush.busy || r.flush.noRoom || r.copy != nil || r.closing || r.pos.Index <= r.log.flushedTo.Index {
 		return
 	}
 	if r.flush.waiting.bytes > r.enoughToFlush() || r.flush.waiting.urgent > 0 || r.flush.upTo > r.log.flushedTo.Index {
@@ -203,7 +204,7 @@ func (r *Replica) segmentWritten(ctx actor.Context, m *message.SegmentWritten) {
 		r.copied(ctx, m)
 		return
 	}
-	if m.Err != nil { // no room: the next tick tries again
+	if r.flush.noRoom = m.Err != nil; r.flush.noRoom {
 		if !r.flush.trim {
 			r.trimSegments(ctx)
 		}

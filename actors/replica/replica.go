@@ -320,6 +320,7 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 		r.lastSweep = r.now
 		r.sweepRetention(ctx)
 	}
+	r.flush.noRoom = false
 	r.maybeFlush(ctx)
 	r.sweepCleaning(ctx)
 }
