@@ -11,6 +11,9 @@ import (
 	"chronik/wal"
 )
 
+// ClusterCA is how Export names the credential without which a secured cluster is open. Restore points store it.
+const ClusterCA = "the CA of `cluster secure`"
+
 // Export encodes an image for a restore point: as a whole, and without its credentials. It also describes these.
 func Export(im *cluster.Image) (whole, public []byte, credentials []string) {
 	s := makeSnapshot(im, wal.Position{Index: im.Index}, &pb.ConfState{})
@@ -27,7 +30,7 @@ func Export(im *cluster.Image) (whole, public []byte, credentials []string) {
 		s.Access.Tokens = nil
 	}
 	if s.Security != nil {
-		credentials, s.Security = append(credentials, "the CA of `cluster secure`"), nil
+		credentials, s.Security = append(credentials, ClusterCA), nil
 	}
 	sensitive := 0
 	s.BrokerConfigs = map[string]map[string]string{}

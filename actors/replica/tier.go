@@ -183,7 +183,7 @@ func (t *tierLeader) start(ctx actor.Context, cfg *config.Topic, dir tier.Dir, s
 	task := &message.TierTask{Name: r.o.Name, Dir: dir}
 	if len(s.Objects) > 0 && s.Objects[0].IsPage() && s.Objects[0].Next != t.unreadable {
 		task.Unfold = &s.Objects[0]
-	} else if task.Fold = s.Foldable(dir); task.Fold == nil && !(t.uploads(cfg) && t.nextSegment(ctx, task)) {
+	} else if task.Fold = s.Foldable(dir); task.Fold == nil && (!t.uploads(cfg) || !t.nextSegment(ctx, task)) {
 		if task.Inherit = t.inherited(); task.Inherit == nil {
 			return
 		}

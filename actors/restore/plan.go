@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -58,6 +59,9 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 	}
 	if err != nil {
 		return err
+	}
+	if slices.Contains(p.manifest.Omitted, metadata.ClusterCA) && !s.RestoreUnsecured {
+		return errUnsecured
 	}
 	catalog, err := p.manifest.ReadCatalog(ctx, store)
 	if err != nil {

@@ -54,3 +54,24 @@ func TestRestoreSecuredCluster(t *testing.T) {
 		t.Errorf("read %q", out)
 	}
 }
+
+// TestRestoreDoesNotOpenSecuredCluster: a point without the credentials is restored only on request.
+func TestRestoreDoesNotOpenSecuredCluster(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	t.Parallel()
+	source := "file://" + filepath.Join(t.TempDir(), "lost")
+	lost := StartStandalone(t, "--object-store", source, "--advertised-addr", "localhost")
+	s := newSecuring(t, lost.Addr)
+	s.succeeds("")
+	s.succeeds("", "--finish", "--force")
+	mustRun(t, "", Binary(t), s.asAdmin("backup", "create")...)
+	lost.Kill()
+
+	flags := []string{"--restore-from", source, "--object-store", source + "-2"}
+	refused := standaloneIn(t, filepath.Join(t.TempDir(), "data"), flags...)
+	refused.Damaged = true // it has no cluster to verify
+	refused.launch(t)
+	refused.WaitLine(t, "add --restore-unsecured", time.Minute)
+	refused.WaitExit(t, time.Minute)
+	StartStandalone(t, append(flags, "--restore-unsecured")...).WaitLine(t, "has no credentials", time.Minute)
+}

@@ -16,11 +16,14 @@ func init() {
 		Option{Name: "restore-at", Env: "CHRONIK_RESTORE_AT", Type: TypeString, Value: "TIME",
 			Group: groupObjectStore,
 			Doc:   "use the last restore point at or before this time (2026-05-17T14:30:00Z), or the one with this id"},
+		Option{Name: "restore-unsecured", Env: "CHRONIK_RESTORE_UNSECURED", Type: TypeBoolean, Group: groupObjectStore,
+			Doc: "restore a secured cluster from a point without its credentials; it is then open to everyone"},
 	)
 	addLoadStep((*loader).restore)
 }
 
 func (l *loader) restore() {
+	l.s.RestoreUnsecured = l.boolean("restore-unsecured")
 	if text := l.text("restore-from"); text != "" {
 		if err := CheckRestoreTarget(text, l.text("object-store")); err != nil {
 			l.fail("%s: %v", l.option("restore-from").origin, err)

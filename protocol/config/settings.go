@@ -83,6 +83,8 @@ type Settings struct {
 	RestoreAt   time.Time
 	// RestorePoint is the id of the restore point, if --restore-at gives one instead of a time.
 	RestorePoint string
+	// RestoreUnsecured allows a restore that turns a secured cluster into an open one.
+	RestoreUnsecured bool
 	// ObjectStoreInstanceRole allows requests to the cloud's metadata service.
 	ObjectStoreInstanceRole bool
 }
