@@ -94,7 +94,7 @@ tasks:
       - CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-all} CHRONIK_SUITE=benchmark go test -count=1 -timeout 2h -run '^TestBench$' -v ./cmd/e2e
 
   bench:object-store:
-    desc: uploads beside producers, readers of tiered data, restore points and restores, against a local S3 server; writes the tables in tiered-storage.md and backup.md (seven minutes)
+    desc: uploads beside producers, readers of tiered data, restore points and restores, against a local S3 server; writes the tables in tiered-storage.md and disaster-recovery.md (seven minutes)
     cmds:
       - . .ci/env && CHRONIK_SUITE=benchmark go test -count=1 -timeout 30m -run '^TestBench(ObjectStore|Backup|Restore)$' -v ./cmd/e2e
 

@@ -270,6 +270,7 @@ func TestUncleanElectionAfterCorruption(t *testing.T) {
 		n.rotten = true
 		n.Start()
 	}
+	w.c.RunFor(lateFaults) // until the other partitions have leaders again, the election would apply to them, too
 	w.paused, w.electing = false, true
 	w.elect()
 	w.awaitAcks()

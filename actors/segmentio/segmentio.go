@@ -119,6 +119,9 @@ func (w *Writer) Receive(ctx actor.Context) {
 func (w *Writer) kick(ctx actor.Context) {
 	if !w.queued {
 		w.queued = true
+		if w.node.Backlog.Long() { // producers wait for it
+			w.gatherUntil = 0
+		}
 		answerLater(ctx, w.node, w.gatherUntil-w.node.Env.Clock.Monotonic(), ctx.Self(), flushMessage)
 	}
 }

@@ -20,7 +20,7 @@ import (
 
 const backupUsage = `chronik-server backup COMMAND [OPTIONS]
 
-Manages the restore points of a cluster that runs with --object-store. See also: chronik-server help backup
+Manages the restore points of a cluster that runs with --object-store. See also: chronik-server help disaster-recovery
 
   create [--full]          take a restore point; with --full, upload all records again, except tiered ones
   list                     list the restore points, oldest first

@@ -22,7 +22,7 @@ const (
 )
 
 // TestBenchBackup measures restore points of many idle partitions. At the full size, it replaces its lines in
-// backup.md.
+// disaster-recovery.md.
 func TestBenchBackup(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
 	partitions := benchNumber(t, "CHRONIK_BENCH_PARTITIONS", backupPartitions)
@@ -94,7 +94,7 @@ func TestBenchBackup(t *testing.T) {
 	if fmt.Print("\n", resultsHeader, table, "\n"); partitions != backupPartitions || t.Failed() {
 		return
 	}
-	file := manualPage("backup.md")
+	file := manualPage("disaster-recovery.md")
 	page, err := replaceRows(readText(t, file), "results", resultsHeader, table)
 	if err == nil {
 		page, err = replaceRows(page, "methods", methodsHeader, tableLine("4", "3 nodes on one machine; 10,000 "+

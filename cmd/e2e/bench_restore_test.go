@@ -12,7 +12,7 @@ import (
 )
 
 // TestBenchRestore measures how long a restored cluster takes until it serves, with a tiered history and with a tenth
-// of it. At the full size, it replaces its lines in backup.md.
+// of it. At the full size, it replaces its lines in disaster-recovery.md.
 func TestBenchRestore(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
 	const partitions, rounds = 16, 5
@@ -40,7 +40,7 @@ func TestBenchRestore(t *testing.T) {
 	if fmt.Print("\n", resultsHeader, table, "\n"); mb != tieredMB || t.Failed() {
 		return
 	}
-	file := manualPage("backup.md")
+	file := manualPage("disaster-recovery.md")
 	page, err := replaceRows(readText(t, file), "results", resultsHeader, table)
 	if err == nil {
 		page, err = replaceRows(page, "methods", methodsHeader, tableLine("5", "from the start of 3 empty nodes until "+

@@ -35,7 +35,7 @@ func judgeBackups(e *examination, b *health.Backup) bool {
 		e.find(Warning, advice, "restore points are scheduled every %v, but %s", b.Interval, newest)
 	}
 	if len(b.Omitted) > 0 {
-		e.find(Warning, "set backup.encryption.key.file on every node; see `chronik-server help backup`",
+		e.find(Warning, "set backup.encryption.key.file on every node; see `chronik-server help disaster-recovery`",
 			"the newest restore point lacks credentials: %s", strings.Join(b.Omitted, ", "))
 	}
 	return b.Interval > 0 || !b.Newest.IsZero()

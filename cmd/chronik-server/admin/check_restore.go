@@ -3,7 +3,7 @@ package admin
 import "slices"
 
 const repairRestore = "put the object back, or delete the topic and restore an earlier point; " +
-	"see `chronik-server help backup`"
+	"see `chronik-server help disaster-recovery`"
 
 // judgeRestores reports whether anything is being restored.
 func judgeRestores(e *examination) (restoring bool) {
