@@ -142,14 +142,18 @@ func (r *run) commit(m *restorepoint.Manifest, im *cluster.Image, c *restorepoin
 				return err
 			}
 			err = m.Commit(ctx, r.objects)
-			undecided = err != nil
+			undecided = undecided || err != nil
 			return err
 		})
 	}, func(err error) {
 		switch {
-		case err == nil:
+		case !undecided && err == nil:
 			r.finish(m, nil)
-		case undecided: // the marker stays, and protects the objects until it is removed as dead
+		// The marker stays, and protects the objects until it is removed as dead. That holds after a successful retry,
+		// too: the first request could bring the point back after its deletion.
+		case err == nil:
+			r.done(m, nil)
+		case undecided:
 			r.done(nil, fmt.Errorf("cannot write the manifest: %w", err))
 		default:
 			r.finish(nil, err)

@@ -35,7 +35,7 @@ var backupMutants = []mutant{
 	{"BACKUP", "a point is written although its marker is gone", "actors/backup/run.go",
 		"			_, err = r.objects.Stat(ctx, restorepoint.PendingDir+r.id)\n", "", []string{backupScenes}},
 	{"BACKUP", "the marker goes while the manifest may still appear", "actors/backup/run.go",
-		"undecided = err != nil", "undecided = false", []string{backupScenes}},
+		"undecided = undecided || err != nil", "undecided = false", []string{backupScenes}},
 	{"BACKUP", "the sweep ignores a point under way", "actors/restorepoint/needs.go",
 		"if len(markers) > 0 {", "if len(markers) < 0 {", []string{backupUnits}},
 	{"BACKUP", "the sweep misses a point that comes between its listings", "actors/restorepoint/needs.go",

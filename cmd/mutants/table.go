@@ -61,7 +61,7 @@ var gate = []mutant{
 	{"S25", "what a share consumer says of records is answered before it is stored", "actors/share/partition_write.go",
 		"		p.acks = append(p.acks, pendingAck{m.ReplyTo})\n		p.retryAt = p.now()\n", "		m.Send(ctx, &message.ShareAcknowledgeReply{Answered: message.Answered{Token: m.Token}})\n		p.retryAt = p.now()\n", nil},
 	{"S26", "a flush for which there was no room is taken for one that was done", "actors/replica/flush.go",
-		"	if m.Err != nil { // no room", "	if m.Err != nil && r.closing { // no room", nil},
+		"r.flush.noRoom = m.Err != nil;", "r.flush.noRoom = m.Err != nil && r.closing;", nil},
 	{"S27", "a search for aborted transactions ends at the first marker behind what was read", "wal/segment/txn_read.go",
 		"ended = a.Stable >= to", "ended = a.Last >= to", nil},
 	{"S28", "a replica that copies segments does not note what was aborted in them", "actors/replica/copy.go",

@@ -85,6 +85,7 @@ func (s *stopped) checkSegment(id wal.GroupID, seg segment.SegmentInfo, c *chain
 		}
 		return nil
 	}
+	problems := len(s.Problems)
 	var err error
 	if k.log, err = s.reader.Batches(id, &seg); err != nil {
 		return err
@@ -96,7 +97,7 @@ func (s *stopped) checkSegment(id wal.GroupID, seg segment.SegmentInfo, c *chain
 	})
 	if err == nil {
 		k.end()
-		err = s.failed(segment.RefDamage(k.log))
+		k.references(len(s.Problems) > problems)
 	}
 	return err
 }
@@ -202,6 +203,17 @@ func (k *segmentCheck) batch(r *segment.Row, data []byte, visit visitor) error {
 	}
 	out.header, _ = batch.ParseHeader(data)
 	return visit(out, true)
+}
+
+// references reports a damaged reference. If all batches verify, it is that of a drained one, and does no harm.
+func (k *segmentCheck) references(damaged bool) {
+	switch err := segment.RefDamage(k.log); {
+	case err == nil:
+	case damaged:
+		_ = k.failed(err) // it is always a *wal.CorruptionError
+	default:
+		k.note("%v; no batch depends on it", err)
+	}
 }
 
 // inLog compares a row with the copy of its entry that the log may still have.
