@@ -2,11 +2,8 @@ package e2e
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"strconv"
 	"testing"
 	"time"
@@ -35,25 +32,16 @@ func (c *Cluster) inSync(t testing.TB, topic string) bool {
 	return len(m.Topics[topic].Partitions) > 0
 }
 
-// sizeOf adds up the files under a directory, in bytes.
-func sizeOf(t testing.TB, dir string) (n int64) {
+// sizeOn returns the bytes of a node's replicas.
+func sizeOn(t testing.TB, n *Node) int64 {
 	t.Helper()
-	err := filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) { // a segment that is being replaced
-			return nil
-		}
-		if err == nil && d.Type().IsRegular() {
-			var i fs.FileInfo
-			if i, err = d.Info(); err == nil {
-				n += i.Size()
-			}
-		}
-		return err
-	})
+	cl := client(t, []string{n.Addr})
+	defer cl.Close()
+	dirs, err := kadm.NewClient(cl).DescribeBrokerLogDirs(t.Context(), int32(n.ID), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return n
+	return dirs.Size()
 }
 
 // TestBulkCatchUp: a node that has lost its directory fetches everything again while partitions are written
@@ -95,7 +83,7 @@ func TestBulkCatchUp(t *testing.T) {
 	}
 	for written := 0.0; written < gb; {
 		steady("--topic", "bulk", "--batch", "262144", "--duration", "1s", "--warm-up", "0s")
-		written = float64(sizeOf(t, c.Nodes[0].Dir+"/segments")) / 1e9
+		written = float64(sizeOn(t, c.Nodes[0])) / 1e9
 	}
 	// A window is 800 sends, so that its 99th percentile is the eighth slowest. What is usual is measured on both sides of the copy:
 	// the disk is not ours alone.
@@ -124,7 +112,7 @@ func TestBulkCatchUp(t *testing.T) {
 		for range 3 {
 			usual = append(usual, live("after"))
 		}
-		gb = float64(sizeOf(t, lost.Dir+"/segments")) / 1e9
+		gb = float64(sizeOn(t, lost)) / 1e9
 		t.Logf("%.2f GB fetched again in %v (%.0f MB/s); the 99th percentile of acks was %.1f ms without the copy and %.1f ms with it (medians of %d and %d)", gb,
 			took.Round(time.Second), gb*1000/took.Seconds(), median(usual), median(during), len(usual), len(during))
 		return gb, gb * 1000 / took.Seconds(), median(usual), median(during)

@@ -358,7 +358,7 @@ func rolls(t *testing.T, name, value string) {
 			most := 0
 			dirs, _ := filepath.Glob(filepath.Join(n.Dir, "segments", "*"))
 			for _, d := range dirs {
-				files, _ := filepath.Glob(filepath.Join(d, "*.log"))
+				files, _ := filepath.Glob(filepath.Join(d, "*.idx"))
 				most = max(most, len(files))
 			}
 			return most

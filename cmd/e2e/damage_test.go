@@ -18,6 +18,9 @@ import (
 	"chronik/actors/actortest/suite"
 )
 
+// smallRecord is a size whose batches are copied into the files of their segment. Larger ones stay in shared files.
+const smallRecord = 7000
+
 // sealedFiles are the data files of a node's segments that are as large as the segments of these tests become.
 func (n *Node) sealedFiles(t testing.TB) []string {
 	t.Helper()
@@ -66,7 +69,7 @@ func TestDamagedSegments(t *testing.T) {
 	c.AwaitInSync(t, "rot")
 	load := StartLoad(t, c.Addrs(), "rot", 2, 100)
 	load.Observe(t, 1)
-	load.Fill(t, 80, 100<<10, 1)
+	load.Fill(t, 1200, smallRecord, 1)
 	leader := c.Leader(t, "rot", 0)
 	var others []*Node
 	for _, n := range c.Nodes {
@@ -133,7 +136,7 @@ func TestDamageStandalone(t *testing.T) {
 	n := StartStandalone(t)
 	CreateTopic(t, []string{n.Addr}, "rot", 1, 1, map[string]*string{"segment.bytes": kadm.StringPtr("1048576")})
 	load := StartLoad(t, []string{n.Addr}, "rot", 0, 1)
-	load.Fill(t, 40, 100<<10, 1)
+	load.Fill(t, 600, smallRecord, 1)
 	n.Kill()
 	n.Damaged = true
 	files := n.sealedFiles(t)
@@ -154,7 +157,7 @@ func TestDamageStandalone(t *testing.T) {
 		}
 		return nil
 	}
-	Eventually(t, 20*time.Second, "a leader, and what is whole", func() error { return read(30) })
+	Eventually(t, 20*time.Second, "a leader, and what is whole", func() error { return read(450) })
 	if err := read(0); !errors.Is(err, kerr.KafkaStorageError) {
 		t.Errorf("what is damaged is answered with %v", err)
 	}
