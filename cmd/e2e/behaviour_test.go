@@ -246,7 +246,7 @@ func TestDeletedTopicLeaves(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
 	c := StartCluster(t, 3)
-	CreateTopic(t, c.Addrs(), "leaves", 3, 3, nil)
+	CreateTopic(t, c.Addrs(), "leaves", 3, 3, map[string]*string{"segment.bytes": new("1048576")}) // so that there are files
 	c.AwaitInSync(t, "leaves")
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -260,7 +260,7 @@ func TestDeletedTopicLeaves(t *testing.T) {
 	groups := func(n *Node) (dirs int) {
 		list, _ := os.ReadDir(filepath.Join(n.Dir, "segments"))
 		for _, e := range list {
-			if e.IsDir() { // the reserve for a full disk is a file
+			if e.IsDir() && e.Name() != "journal" { // the reserve for a full disk is a file
 				dirs++
 			}
 		}

@@ -258,6 +258,7 @@ var proofs = map[string]proof{
 		defer cl.Close()
 		three := "3"
 		CreateTopic(t, c.Addrs(), "strict", 1, 3, map[string]*string{"min.insync.replicas": &three})
+		c.AwaitInSync(t, "strict") // the client retries only once
 		if err := put(t, cl, "strict", 1); err != nil {
 			t.Fatal(err)
 		}
@@ -289,7 +290,7 @@ var proofs = map[string]proof{
 	"min.cleanable.dirty.ratio":                                   {elsewhere: "actors/replica.TestCompactionRules"},
 	"log.cleaner.enable":                                          {elsewhere: "actors/replica.TestCompactionRules"},
 	"log.cleaner.backoff.ms":                                      {elsewhere: "actors/replica.TestCompactionRules"},
-	"log.cleaner.dedupe.buffer.size":                              {elsewhere: "wal.TestCompactionOfManyKeys"},
+	"log.cleaner.dedupe.buffer.size":                              {elsewhere: "wal/segment.TestCompactionOfManyKeys"},
 	"log.cleaner.io.max.bytes.per.second":                         {elsewhere: "actors/segmentio.TestCleanerPace"},
 	"queued.max.request.bytes":                                    {elsewhere: "cmd/e2e.TestHalfFrames"},
 	"metrics.kafka.exporter.enable":                               {elsewhere: "actors/group.TestLagUnderExporterNames"},
