@@ -194,6 +194,7 @@ func TestConsumerProtocolFailover(t *testing.T) {
 	cancel()
 	polls.Wait()
 	cl.Close()
+	c.AwaitInSyncEverywhere(t, "__consumer_offsets") // every node must list the restarted one again
 	where := fmt.Sprintf("coordinated by node %d", c.Coordinator(t, "watch").ID)
 	for _, n := range c.Nodes { // any of them finds who knows why
 		out, err := Run(t, time.Minute, "", Binary(t), "group", "why", "watch", "--bootstrap-server", n.Addr)
