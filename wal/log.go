@@ -128,10 +128,8 @@ func (l *Log) Commit(ws []Write) error {
 			}
 			r, from = l.newRound(ws[i:]), i
 		}
-		if frameSize(n) > l.room() {
-			if err := l.nextFile(frameSize(n)); err != nil {
-				return err
-			}
+		if err := l.MakeRoom(w); err != nil {
+			return err
 		}
 		r.add(w)
 	}

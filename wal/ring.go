@@ -13,6 +13,16 @@ import (
 // The log is a ring of files. They are created ahead of time and filled; live entries in the oldest file are
 // rewritten if necessary, so that it can be used again.
 
+// MakeRoom begins the next file, unless a write fits into the newest one. An error is a FatalError, except for ENOSPC,
+// which has changed nothing.
+func (l *Log) MakeRoom(w *Write) error {
+	l.alone("MakeRoom")
+	if need := frameSize(writeBytes(w)); need > l.room() {
+		return l.nextFile(need)
+	}
+	return nil
+}
+
 // nextFile makes a file with at least need bytes of room the head. The new header has the end of the old
 // head, and is synced before any frame is written.
 func (l *Log) nextFile(need int64) error {

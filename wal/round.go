@@ -33,14 +33,17 @@ type Round struct {
 var padding [frameAlign]byte
 
 // alignment returns how many bytes to add to a round of some size that ends at a position of the device, so that the
-// next write begins on a boundary. It adds a sixteenth at most. Each boundary gave a sixth more throughput on a virtual
-// disk with ext4: a write into part of a block of 4 KiB that was never written waits for all other writes to the file,
-// and such a disk stores larger units itself.
+// next write begins on a boundary. Each boundary gave a sixth more throughput on a virtual disk with ext4: a write into
+// part of a block of 4 KiB that was never written waits for all other writes to the file, and such a disk stores larger
+// units itself. The block is worth an eighth of the round, the larger units a sixteenth.
 func alignment(end, size int64) int64 {
-	for _, unit := range [...]int64{64 << 10, 16 << 10, 4 << 10} {
+	for _, unit := range [...]int64{64 << 10, 16 << 10} {
 		if fill := -end & (unit - 1); fill <= size/16 && size >= 64<<10 {
 			return fill
 		}
+	}
+	if fill := -end & (4<<10 - 1); fill <= size/8 && size >= 16<<10 {
+		return fill
 	}
 	return 0
 }
@@ -52,15 +55,15 @@ func (l *Log) alone(what string) {
 	}
 }
 
-// Begin starts a round with all the writes, which must not change until End. If ok is false, they do not fit
-// into the newest file: let the rounds under way end, and call Commit. The head of the log moves on even if
-// the round never ends.
+// Begin starts a round with all the writes, which must not change until End. If ok is false, there are none, or
+// they do not fit into the newest file: let the rounds under way end, and call MakeRoom. The head of the log moves on
+// even if the round never ends.
 func (l *Log) Begin(ws []Write) (r *Round, ok bool) {
 	size := 0
 	for i := range ws {
 		size += writeBytes(&ws[i])
 	}
-	if size == 0 || frameSize(size) > l.room() {
+	if len(ws) == 0 || frameSize(size) > l.room() {
 		return nil, false
 	}
 	r = l.newRound(ws)

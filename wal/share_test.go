@@ -84,16 +84,16 @@ func TestClaimedFileIsKept(t *testing.T) {
 	}
 }
 
-// TestAlignedRounds: large rounds end on a boundary, cost a sixteenth more at most, and are recovered.
+// TestAlignedRounds: large rounds end on a boundary, cost an eighth more at most, and are recovered.
 func TestAlignedRounds(t *testing.T) {
 	t.Parallel()
 	disk, o, m := vfs.NewMem(), Options{FileSize: 4 << 20}, model{}
 	l, _ := mustOpen(t, disk, o)
-	for i, size := range []int{100, 70_000, 1000, 300_000, 1_100_000, 1_100_000, 1_100_000, 1_100_000} {
+	for i, size := range []int{100, 33_000, 100, 70_000, 1000, 300_000, 1_100_000, 1_100_000, 1_100_000, 1_100_000} {
 		w, before := Write{Group: 2, Entries: entriesOf(1, Index(i+1), Index(i+1), size)}, l.Bytes
 		m.apply(w)
 		mustCommit(t, l, w)
-		if plain := frameSize(writeBytes(&w)); l.Bytes-before > plain+plain/16 || size > 64<<10 && l.head%4096 != 0 {
+		if plain := frameSize(writeBytes(&w)); l.Bytes-before > plain+plain/8 || size > 32<<10 && l.head%4096 != 0 {
 			t.Errorf("a round of %d bytes takes %d, and ends at %d", size, l.Bytes-before, l.head)
 		}
 	}

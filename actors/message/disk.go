@@ -23,7 +23,7 @@ type WriteDone struct {
 	Incarnation uint64
 	Token       uint64
 	At          wal.Location // of its first entry
-	// Written is the monotonic time at which the sync began, or 0 if the write and the sync were not timed apart.
+	// Written is the monotonic time at which the sync began.
 	Written time.Duration
 }
 

@@ -16,11 +16,9 @@ type loan struct {
 	room *room
 	disk *actor.PID
 
-	flight *flight // to commit; nil: close the log, or free files and check the disk's space
-	end    bool
-	look   bool // check the disk's space even if that was done recently
-
-	bytes int64 // written to the log for the flight
+	end  bool       // close the log; otherwise free files and check the disk's space
+	next *wal.Write // if set, also begin a file that has room for it
+	look bool       // check the disk's space even if that was done recently
 }
 
 // disk is the actor that waits for the disk. There is one for each round that may be under way, and one that
@@ -52,13 +50,13 @@ func (l *loan) use() error {
 	if l.end {
 		return l.log.Close()
 	}
-	if l.flight != nil {
-		before := l.log.Bytes
-		err := l.log.Commit(l.flight.writes)
-		l.bytes = l.log.Bytes - before
+	if err := l.makeRoom(); err != nil {
 		return err
 	}
 	if _, err := l.log.Reclaim(); err != nil {
+		return err
+	}
+	if err := l.makeRoom(); err != nil { // rewritten entries may have taken it
 		return err
 	}
 	if l.look {
@@ -66,6 +64,13 @@ func (l *loan) use() error {
 	}
 	l.room.watch()
 	return nil
+}
+
+func (l *loan) makeRoom() error {
+	if l.next == nil {
+		return nil
+	}
+	return l.log.MakeRoom(l.next)
 }
 
 func explain(err error) string {

@@ -30,7 +30,7 @@ var flushMessage = &flush{}
 
 // flight is a round on its way to the disk, with the messages that wait for it.
 type flight struct {
-	written time.Duration // when the sync began; 0 if the log was lent for it
+	written time.Duration // when the sync began
 	round   *wal.Round
 	asked   []*message.WriteLog
 	writes  []wal.Write
@@ -156,26 +156,24 @@ func (w *Writer) worthRound() bool {
 	return len(w.queue) > 0
 }
 
-// begin writes what waits, as far as it fits into a round and into the file. A write that needs the next file goes
-// on its own.
+// begin writes what waits, as far as it fits into a round and into the file. If nothing does, it begins the next file,
+// once the other rounds have ended and that file exists.
 func (w *Writer) begin(ctx actor.Context) {
 	f := w.newFlight()
-	n := max(1, w.log.Fit(f.writes))
+	n := w.log.Fit(f.writes)
 	clear(f.writes[n:])
 	f.writes = f.writes[:n]
 	round, fits := w.log.Begin(f.writes)
-	if !fits && (len(w.flights) > 0 || w.log.Making()) {
-		w.spare = append(w.spare, f)
-		return // until the other rounds have ended and the next file exists
+	if !fits {
+		if w.spare = append(w.spare, f); len(w.flights) == 0 && !w.log.Making() {
+			w.lend(ctx, &loan{next: &w.queue[0].Write})
+		}
+		return
 	}
 	f.asked = append(f.asked, w.queue[:n]...)
 	w.queue = slices.Delete(w.queue, 0, n)
 	for i := range f.writes {
 		w.queuedBytes -= wal.BytesOf(f.writes[i].Entries)
-	}
-	if !fits {
-		w.lend(ctx, &loan{flight: f})
-		return
 	}
 	f.round = round
 	w.flights = append(w.flights, f)
@@ -294,17 +292,12 @@ func (w *Writer) answer(ctx actor.Context, f *flight, bytes int64) {
 
 // back takes the log back after a loan.
 func (w *Writer) back(ctx actor.Context, l *loan) {
-	switch {
-	case l.flight != nil:
-		w.answer(ctx, l.flight, l.bytes)
-		w.due = true // probably a new file was begun
-	case l.end:
+	if l.end {
 		w.lent = true // for good: nothing may be written any more
 		w.closing.Send(ctx, &message.ShutdownReply{Answered: message.Answered{Token: w.closing.Token}})
 		return
-	default:
-		w.ended++
 	}
+	w.ended++
 	w.underWay()
 	w.keep(ctx)
 	w.ahead(ctx)
