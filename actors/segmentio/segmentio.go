@@ -335,10 +335,12 @@ func (r *Reader) passOn(ctx actor.Context, m any) bool {
 
 func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 	var buffer env.Frame
-	batches, rows, err := r.reader.Into(func(n int) []byte {
+	reader := r.reader.Into(func(n int) []byte {
 		buffer = r.node.Env.Buffer(n)
 		return buffer.Payload
-	}).ReadCommitted(m.Range)
+	})
+	defer reader.ReadAhead()
+	batches, rows, err := reader.ReadCommitted(m.Range)
 	if err != nil {
 		r.node.Env.Log.Error("cannot read segment", "raft_group", m.Range.Group, "segment", m.Range.Base, "error", err)
 		report(ctx, r.node, m.Range.Group, err)

@@ -23,15 +23,16 @@ type SegmentReader struct {
 	dir     string
 	catalog *catalog
 	buffer  func(n int) []byte
+	ahead   *[]extent // for ReadAhead; nil unless the reader is from Into
 }
 
 func newReader(fsys vfs.FS, dir string, c *catalog) *SegmentReader {
 	return &SegmentReader{fs: fsys, dir: dir, catalog: c, buffer: func(n int) []byte { return make([]byte, n) }}
 }
 
-// Into returns a reader whose Read puts batches into the n bytes that buffer returns.
+// Into returns a reader whose Read puts batches into the n bytes that buffer returns. It is for one goroutine.
 func (r *SegmentReader) Into(buffer func(n int) []byte) *SegmentReader {
-	return &SegmentReader{fs: r.fs, dir: r.dir, catalog: r.catalog, buffer: buffer}
+	return &SegmentReader{fs: r.fs, dir: r.dir, catalog: r.catalog, buffer: buffer, ahead: new([]extent)}
 }
 
 // State returns what a group has in segments. The error is fs.ErrNotExist if it has nothing. The result must not be
@@ -50,8 +51,7 @@ type openSegment struct {
 	rows, filed    int64
 	pending        pendingRows
 	name, idxNamed string
-	near           []byte // the rows read last, from row nearAt on
-	nearAt         int64
+	near           window
 }
 
 func (r *SegmentReader) groupDir(g wal.GroupID) string {
@@ -119,27 +119,16 @@ func (s *openSegment) close() {
 	}
 }
 
-// row reads a row. If rows are read in order, it fetches several at a time.
 func (s *openSegment) row(i int64) (row, error) {
 	if i >= s.filed && i < s.rows {
 		return s.pending.rows()[i-s.filed], nil
 	}
-	if behind := s.nearAt + int64(len(s.near)/rowSize); i < s.nearAt || i >= behind {
-		n := rowSize
-		if i == behind {
-			n = int(min(scanRows, s.filed-i)) * rowSize
-		}
-		if cap(s.near) < n {
-			s.near = make([]byte, n)
-		}
-		got, err := s.idx.ReadAt(s.near[:n], i*rowSize)
-		s.near, s.nearAt = s.near[:got/rowSize*rowSize], i
-		if got < rowSize {
-			return row{}, &wal.CorruptionError{File: s.idxNamed, Offset: i * rowSize, What: fmt.Sprintf(
-				"short read of an index entry (%d of %d bytes): %v", got, rowSize, err)}
-		}
+	b, err := s.near.row(s.idx, rowSize, s.filed, i)
+	if err != nil {
+		return row{}, &wal.CorruptionError{File: s.idxNamed, Offset: i * rowSize, What: fmt.Sprintf(
+			"short read of an index entry (%d of %d bytes): %v", len(b), rowSize, err)}
 	}
-	r, ok := decodeRow(s.near[(i-s.nearAt)*rowSize:])
+	r, ok := decodeRow(b)
 	if !ok {
 		return r, &wal.CorruptionError{File: s.idxNamed, Offset: i * rowSize, What: "checksum mismatch in an index entry"}
 	}
@@ -216,19 +205,36 @@ func (r *SegmentReader) Read(c ColdRange) ([][]byte, error) {
 	if len(rows) == 0 {
 		return nil, nil
 	}
-	prefetch(s.log, rows[0].pos, int64(size))
-	buf := r.buffer(size)
-	if n, err := s.log.ReadAt(buf, rows[0].pos); n < size {
-		return nil, &wal.CorruptionError{File: s.name, Offset: rows[0].pos, What: fmt.Sprintf("short read (%d of %d bytes): %v", n, size, err)}
+	if ahead := prefetch(s.log, rows[0].pos, int64(size)); r.ahead != nil {
+		*r.ahead = ahead
 	}
-	var out [][]byte
-	for _, row := range rows {
-		b := buf[:row.length:row.length]
-		buf = buf[row.length:]
-		if crc32.Checksum(b, castagnoli) != row.crc {
-			return nil, s.mismatch(&row)
+	return s.batchesOf(rows, r.buffer(size))
+}
+
+// verifiedAtOnce is how many bytes are read before they are verified, so that they are still in the CPU's cache.
+const verifiedAtOnce = 256 << 10
+
+// batchesOf reads and verifies the batches of consecutive rows.
+func (s *openSegment) batchesOf(rows []row, buf []byte) ([][]byte, error) {
+	out := make([][]byte, 0, len(rows))
+	for len(rows) > 0 {
+		count, size := 0, 0
+		for ; count < len(rows) && size < verifiedAtOnce; count++ {
+			size += int(rows[count].length)
 		}
-		out = append(out, b)
+		if n, err := s.log.ReadAt(buf[:size], rows[0].pos); n < size {
+			return nil, &wal.CorruptionError{File: s.name, Offset: rows[0].pos,
+				What: fmt.Sprintf("short read (%d of %d bytes): %v", n, size, err)}
+		}
+		for _, row := range rows[:count] {
+			b := buf[:row.length:row.length]
+			buf = buf[row.length:]
+			if crc32.Checksum(b, castagnoli) != row.crc {
+				return nil, s.mismatch(&row)
+			}
+			out = append(out, b)
+		}
+		rows = rows[count:]
 	}
 	return out, nil
 }

@@ -51,8 +51,7 @@ type refTable struct {
 	file        vfs.File // nil if it is missing
 	rows, filed int64
 	pending     *pendingRows
-	near        []byte // the rows read last, from row nearAt on
-	nearAt      int64
+	near        window
 	damage      error // about the first row that was skipped and is not void
 }
 
@@ -103,25 +102,12 @@ func (t *refTable) skipped(i int64, why string) {
 	t.damage = cmp.Or(t.damage, error(&wal.CorruptionError{File: t.name, Offset: i * refSize, What: why}))
 }
 
-// read returns the bytes of a row. If rows are read in order, it fetches several at a time.
+// read returns the bytes of a row.
 func (t *refTable) read(i int64) ([]byte, error) {
 	if t.file == nil {
 		return nil, errors.New("listed in the manifest but missing")
 	}
-	if behind := t.nearAt + int64(len(t.near)/refSize); i < t.nearAt || i >= behind {
-		n := refSize
-		if i == behind {
-			n = int(min(scanRows, t.filed-i)) * refSize
-		}
-		if cap(t.near) < n {
-			t.near = make([]byte, n)
-		}
-		got, err := t.file.ReadAt(t.near[:n], i*refSize)
-		if t.near, t.nearAt = t.near[:got/refSize*refSize], i; got < refSize {
-			return nil, err
-		}
-	}
-	return t.near[(i-t.nearAt)*refSize:][:refSize], nil
+	return t.near.row(t.file, refSize, t.filed, i)
 }
 
 // search returns the row after the last intact one for which reached is false.

@@ -56,6 +56,18 @@ func awaitDescriptor[T any](open func() (T, error)) (T, error) {
 	}
 }
 
-func openFile(name string, flag int, perm os.FileMode) (*os.File, error) {
-	return awaitDescriptor(func() (*os.File, error) { return os.OpenFile(name, flag, perm) })
+// openFile does not use os.OpenFile, which spends five more system calls on finding out that a file cannot be polled.
+// Every read of a segment opens several files.
+func openFile(name string, flag int, perm uint32) (*os.File, error) {
+	return awaitDescriptor(func() (*os.File, error) {
+		for {
+			fd, err := unix.Open(name, flag|unix.O_CLOEXEC, perm)
+			if err == nil {
+				return os.NewFile(uintptr(fd), name), nil
+			}
+			if !errors.Is(err, unix.EINTR) {
+				return nil, &os.PathError{Op: "open", Path: name, Err: err}
+			}
+		}
+	})
 }
