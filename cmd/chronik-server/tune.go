@@ -79,8 +79,9 @@ const (
 	// of the log that is in memory.
 	growsFrom = 200
 	growsFor  = 5
-	// hugeFrom is how many bytes a broker must allocate in a second for its heap to be moved to huge pages.
-	hugeFrom = 32 << 20
+	// hugeFrom is how many bytes a broker must allocate in a second for its heap to be moved to huge pages. Moving
+	// stalls its threads, and is worth that only near the CPUs' limit.
+	hugeFrom = 128 << 20
 )
 
 // collections is the state from which GOGC is decided.
