@@ -28,7 +28,7 @@ const (
 	KindGroup
 	KindConnection // pool; a panic closes that connection
 	KindPeerLink
-	KindWAL           // pool; decides which writes to the log form a round
+	KindWAL           // has a goroutine, but never blocks; decides which writes to the log form a round
 	KindLogDisk       // blocking: writes and syncs the log; any error ends the process
 	KindSegmentWriter // blocking
 	KindSegmentReader // blocking; several

@@ -184,7 +184,9 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 		switch k {
 		case KindLogDisk, KindSegmentWriter, KindSegmentReader, KindCleaner, KindTelemetry, KindAuth:
 			of.dispatcher = own{}
-		case KindBroker, KindMetadata, KindPeerLink, KindWAL:
+		case KindWAL: // it never blocks, but the disk would idle while it queued behind connections and replicas
+			of.dispatcher = own{}
+		case KindBroker, KindMetadata, KindPeerLink:
 			of.dispatcher = hub{shared}
 		default:
 			of.dispatcher = shared
