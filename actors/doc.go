@@ -52,8 +52,8 @@
 // the edges: frames in flight per connection, bytes queued per link, and the Backlog of what waits for
 // segments. Package budget divides the node's memory among these and the state that clients create.
 //
-// Non-blocking actors share a pool of workers; blocking actors have a goroutine each. Those to which all
-// replicas send (broker, metadata, links, WAL writer) empty their mailbox in each turn; the others take turns
+// Non-blocking actors share a pool of workers; blocking actors and the WAL writer have a goroutine each. Those
+// to which all replicas send (broker, metadata, links) empty their mailbox in each turn; the others take turns
 // of a few messages. A panic in a connection closes that connection; a panic anywhere else is a bug and ends
 // the process.
 //

@@ -9,7 +9,8 @@
 //     or for the other's end; there is no timer. A full round (fullRound) always begins, up to three at a time.
 //
 //   - Some operations cannot run beside rounds: beginning a new file, freeing old ones, closing. They wait
-//     until no round is under way, and the log is then lent to a disk actor.
+//     until no round is under way, and the log is then lent to a disk actor. A busy log does the first two in
+//     one loan.
 //
 //   - The next file is created beside the rounds, by a disk actor of its own. Creating one may mean
 //     writing all of it.

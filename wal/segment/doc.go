@@ -75,6 +75,7 @@
 //	open.go, row.go               opening; the rows of .idx files
 //	manifest.go                   manifest and copy
 //	reader.go, scan.go            reading
+//	window.go, prefetch.go        reading rows and batches ahead
 //	copy.go, held.go              copies for and from peers
 //	txn.go                        the rows of .txn files
 //	offline.go                    what package verify needs
