@@ -22,7 +22,7 @@ const depth = 3
 const fullRound = 1500_000
 
 // largestRound is how many bytes a round takes at most when so much waits that the other rounds stay full. Fewer syncs
-// then give 7 % more throughput.
+// then give 4 to 7 % more throughput.
 const largestRound = 4_000_000
 
 // keptWrites is the most room for writes with which a flight is used again. Rounds of thousands of groups are rare.
