@@ -42,11 +42,13 @@
 // A sync lasts until the device has stored everything that it was given, by anyone. So writing batches a second time
 // costs the log both throughput and latency, and large ones stay where they are (share.go). Their files cannot be
 // recycled. Syncing blocks that were never written takes twice as long for a small round and little more for a large
-// one, so a new file is filled with zeros only under a load of small entries, whose files are recycled.
+// one, so a new file is filled with zeros only under a load of small entries, whose files are recycled
+// (unwritten.go).
 //
 // # Where to change what
 //
 //	share.go                      what segments may know of the files, and keep
+//	unwritten.go                  which files are filled with zeros
 //	purge.go                      removing files that hold deleted records
 //	log.go, round.go, record.go   writing, and the format with its version
 //	ring.go, rewrite.go, room.go  creating and retiring files

@@ -78,9 +78,10 @@ type file struct {
 	f    vfs.File
 	size int64
 
-	device int64 // where it begins on its device, as far as that is known
-	load   fileLoad
-	shared *SharedFile
+	device    int64 // where it begins on its device, as far as that is known
+	unwritten bool  // much of it is only allocated
+	load      fileLoad
+	shared    *SharedFile
 }
 
 // Log is the write-ahead log of a data directory. It has one owner, and is not safe for concurrent use.

@@ -22,11 +22,9 @@ func (l *Log) advancePurge() error {
 		if l.Full() { // there might be no room for others
 			return nil
 		}
-		for l.purged = upTo; len(l.free) > 0; l.free = l.free[1:] {
-			_ = l.free[0].f.Close() // it holds no live data
-			if err := l.fs.Remove(l.free[0].name); err != nil {
-				return &FatalError{err}
-			}
+		l.purged = upTo
+		if err := l.removeFree(func(*file) bool { return true }); err != nil {
+			return err
 		}
 	}
 	switch {

@@ -163,6 +163,7 @@ func (l *Log) openFiles() error {
 			return err
 		}
 		if !live {
+			f.unwritten = vfs.Unwritten(f.f, f.size-f.size/8)
 			l.free = append(l.free, f)
 			continue
 		}

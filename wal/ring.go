@@ -35,6 +35,7 @@ func (l *Log) nextFile(need int64) error {
 	if err := l.writeHeader(f, h.encode()); err != nil {
 		return err
 	}
+	last.unwritten = last.unwritten && l.room() > last.size/8
 	last.load.end, f.device = l.head, vfs.DeviceOffset(f.f)
 	l.use(f, h)
 	l.publishRing()
@@ -100,7 +101,7 @@ func (s *SpareFile) Make() error {
 	f, err := s.create(s.name, s.size)
 	switch {
 	case err == nil:
-		s.file = &file{name: s.name, f: s.o.direct(s.fs, f, s.name), size: s.size}
+		s.file = &file{name: s.name, f: s.o.direct(s.fs, f, s.name), size: s.size, unwritten: s.unwritten}
 	case errors.Is(err, syscall.ENOSPC):
 		s.full = err
 	default:
@@ -160,7 +161,8 @@ func (l *Log) MakeSpare() *SpareFile {
 		l.full = false
 		return nil
 	}
-	if l.making || l.room() > l.o.FileSize/2 && !l.full && len(l.files) == 1 && !l.purges(l.files[0]) {
+	early := l.full || l.purges(l.files[0]) || l.slowHead()
+	if l.making || l.room() > l.o.FileSize/2 && len(l.files) == 1 && !early {
 		return nil
 	}
 	l.making = true
@@ -184,6 +186,9 @@ func (l *Log) KeepSpare(s *SpareFile) {
 // Due reports whether Reclaim may have something to do. While the disk is full, call Reclaim from time to
 // time anyway.
 func (l *Log) Due() bool {
+	if l.slowHead() && len(l.free) > 0 {
+		return true
+	}
 	if len(l.files) == 1 {
 		return false
 	}
@@ -241,6 +246,9 @@ func (l *Log) Reclaim() (int, error) {
 		return 0, err
 	}
 	if err := l.advancePurge(); err != nil {
+		return 0, err
+	}
+	if err := l.leaveUnwritten(); err != nil {
 		return 0, err
 	}
 	freed := 0

@@ -176,7 +176,9 @@ func (l *Log) End(r *Round) {
 		pos += int64(writeBytes(w))
 		l.note(w, r.f)
 	}
-	r.f.load.rounds++
+	if r.f.load.rounds++; r.size < l.o.LargeEntry {
+		r.f.load.smallRounds++
+	}
 	l.classify(r.f)
 	clear(r.parts)
 	clear(r.out)

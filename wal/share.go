@@ -129,6 +129,7 @@ func (s *Sharing) Roomy(free int64) bool { return free >= 16*s.Options.FileSize 
 type fileLoad struct {
 	bytes, large   int64 // of entries
 	groups, rounds int
+	smallRounds    int // since the last large entry; those below Options.LargeEntry
 	// end is where its rounds end. It is 0 if an earlier process wrote them: segments may then refer to rounds beyond
 	// the end that the next header gives, which Open has written again.
 	end int64
@@ -139,7 +140,7 @@ func (l *Log) count(f *file, es []Entry, first bool) {
 	for i := range es {
 		n := int64(len(es[i].Data))
 		if f.load.bytes += n; n >= int64(l.o.LargeEntry) {
-			f.load.large += n
+			f.load.large, f.load.smallRounds = f.load.large+n, 0
 		}
 	}
 	if first {
@@ -163,18 +164,6 @@ func (l *Log) use(f *file, h fileHeader) {
 func (l *Log) publishRing() {
 	l.sharing.oldest.Store(l.files[0].Gen)
 	l.sharing.newest.Store(l.Newest())
-}
-
-// writtenOnce reports whether the next file will probably be kept. Then it is not filled with zeros first, which would
-// write each byte twice after all. Small rounds are the exception: syncing blocks that were never written takes twice
-// as long for them.
-func (l *Log) writtenOnce() bool {
-	f := l.files[len(l.files)-1]
-	if n := len(l.files); n > 1 && f.load.bytes < l.files[n-2].load.bytes/8 {
-		f = l.files[n-2]
-	}
-	largeRounds := f.load.bytes >= int64(f.load.rounds*l.o.LargeEntry)
-	return l.sharing.Enabled() && (f.shared.Large() || f.shared.Crowded() && largeRounds)
 }
 
 // keep hands a claimed file over to the segments. After ENOSPC nothing has changed.

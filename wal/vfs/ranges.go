@@ -87,10 +87,22 @@ func Reserve(f File, size int64) error {
 	return o.f.Sync()
 }
 
+// extent is a contiguous part of a file on its device.
+type extent struct {
+	physical  int64 // where it begins
+	unwritten bool
+}
+
+// Unwritten reports whether a byte of a file is only allocated, as Reserve leaves it. If that is not known, it is not.
+func Unwritten(f File, offset int64) bool {
+	o := underlying(f)
+	return o != nil && extentAt(o.f, offset).unwritten
+}
+
 // DeviceOffset returns where a file begins on its device, in whole pages, or 0 if that is not known.
 func DeviceOffset(f File) int64 {
 	if o := underlying(f); o != nil {
-		return firstExtent(o.f) &^ (pageSize - 1)
+		return extentAt(o.f, 0).physical &^ (pageSize - 1)
 	}
 	return 0
 }

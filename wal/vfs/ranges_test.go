@@ -2,6 +2,7 @@ package vfs
 
 import (
 	"bytes"
+	"errors"
 	"math/rand/v2"
 	"path/filepath"
 	"testing"
@@ -40,5 +41,21 @@ func TestReadRanges(t *testing.T) {
 			}
 		}
 		ok(t, f.Close())
+	}
+}
+
+func TestUnwritten(t *testing.T) {
+	t.Parallel()
+	f, err := OS{}.Create(filepath.Join(t.TempDir(), "f"))
+	ok(t, err)
+	defer func() { ok(t, f.Close()) }()
+	ok(t, Reserve(f, 4<<20))
+	if DeviceOffset(f) == 0 {
+		t.Skip("the file system does not report extents")
+	}
+	_, err = f.WriteAt(make([]byte, 1<<20), 0)
+	ok(t, errors.Join(err, f.Sync()))
+	if Unwritten(f, 1<<19) || !Unwritten(f, 3<<20) {
+		t.Errorf("unwritten: the first part %v, the rest %v", Unwritten(f, 1<<19), Unwritten(f, 3<<20))
 	}
 }

@@ -36,20 +36,22 @@ func directBlock(f *os.File) int64 {
 
 func openDirect(name string) (*os.File, error) { return os.OpenFile(name, os.O_RDWR|unix.O_DIRECT, 0) }
 
-// firstExtent returns the position of a file's first extent on its device, or 0. See FS_IOC_FIEMAP in linux/fiemap.h.
-func firstExtent(f *os.File) int64 {
-	const fiemap = 0xC020660B
+// extentAt returns the extent that has a byte of a file, or the zero value. See FS_IOC_FIEMAP in linux/fiemap.h.
+func extentAt(f *os.File, offset int64) extent {
+	const fiemap, unwritten = 0xC020660B, 0x800
 	m := struct {
 		start, length                  uint64
 		flags, mapped, count, reserved uint32
 		logical, physical              uint64 // of the one extent
-		rest                           [40]byte
-	}{length: 1, count: 1}
+		_                              [24]byte
+		extentFlags                    uint32
+		_                              [12]byte
+	}{start: uint64(offset), length: 1, count: 1}
 	_, _, errno := unix.Syscall(unix.SYS_IOCTL, f.Fd(), fiemap, uintptr(unsafe.Pointer(&m)))
-	if errno != 0 || m.mapped != 1 || m.logical != 0 {
-		return 0
+	if errno != 0 || m.mapped != 1 || m.logical > uint64(offset) {
+		return extent{}
 	}
-	return int64(m.physical)
+	return extent{int64(m.physical), m.extentFlags&unwritten != 0}
 }
 
 // readParts fills the parts from a position of a file, and returns how many bytes it got.

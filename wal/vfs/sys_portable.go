@@ -34,7 +34,7 @@ func directBlock(*os.File) int64 { return 0 }
 
 func openDirect(string) (*os.File, error) { return nil, errors.ErrUnsupported }
 
-func firstExtent(*os.File) int64 { return 0 }
+func extentAt(*os.File, int64) extent { return extent{} }
 
 // readParts reads nothing, so that the parts are read one by one.
 func readParts(*os.File, [][]byte, int64) int64 { return 0 }
