@@ -64,19 +64,35 @@ func (m *partitionMetrics) current(im *cluster.Image) map[wal.GroupID]replicaSta
 	return m.stats
 }
 
-// survey asks the local replicas. One that does not answer in time keeps its last values.
+// survey asks the local replicas. One that does not answer in time keeps its last values. One actor receives all
+// replies: a future for each would allocate so much that a scraped node with 10,000 replicas never counted as idle.
 func (m *partitionMetrics) survey(im *cluster.Image, deadline time.Time) map[wal.GroupID]replicaStats {
-	system := m.node.Runtime.System
-	stats := make(map[wal.GroupID]replicaStats, len(m.stats))
-	asked := map[wal.GroupID]*actor.Future{}
-	collect := func() {
-		for g, future := range asked {
-			reply, _ := future.Result()
-			if r, ok := reply.(*message.DescribeReplicaReply); ok && r.Reason == kerror.None {
-				stats[g] = replicaStats{r.SizeBytes, r.LogStart, r.HighWatermark}
+	root := m.node.Runtime.System.Root
+	replies := make(chan *message.DescribeReplicaReply, surveyBatch)
+	receiver := root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
+		if r, ok := ctx.Message().(*message.DescribeReplicaReply); ok {
+			select {
+			case replies <- r:
+			default: // late replies have filled it
 			}
 		}
-		clear(asked)
+	}))
+	defer root.Stop(receiver)
+
+	stats := make(map[wal.GroupID]replicaStats, len(m.stats))
+	asked := map[wal.GroupID]bool{}
+	collect := func() {
+		for timeout := time.After(surveyBatchTimeout); len(asked) > 0; {
+			select {
+			case r := <-replies:
+				g := wal.GroupID(r.Token)
+				if delete(asked, g); r.Reason == kerror.None {
+					stats[g] = replicaStats{r.SizeBytes, r.LogStart, r.HighWatermark}
+				}
+			case <-timeout:
+				clear(asked)
+			}
+		}
 	}
 	for g := range im.ByGroup {
 		pid := m.node.View.Replica(g)
@@ -89,8 +105,8 @@ func (m *partitionMetrics) survey(im *cluster.Image, deadline time.Time) map[wal
 		if time.Now().After(deadline) {
 			continue
 		}
-		asked[g] = actor.NewFuture(system, surveyBatchTimeout)
-		system.Root.Send(pid, &message.DescribeReplica{ReplyTo: message.ReplyTo{PID: asked[g].PID()}})
+		asked[g] = true
+		root.Send(pid, &message.DescribeReplica{ReplyTo: message.ReplyTo{PID: receiver, Token: uint64(g)}})
 		if len(asked) == surveyBatch {
 			collect()
 		}
