@@ -1,6 +1,9 @@
 package config
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // A feature declares its settings in a file of its own, from an init function.
 
@@ -8,9 +11,10 @@ import "slices"
 func addBrokerRows(rows ...row) {
 	for _, r := range rows {
 		brokerRows = slices.DeleteFunc(brokerRows, func(o row) bool { return o.name == r.name })
+		at, _ := slices.BinarySearchFunc(brokerRows, r, func(a, b row) int { return cmp.Compare(a.name, b.name) })
+		brokerRows = slices.Insert(brokerRows, at, r)
 		delete(refusedBroker, r.name)
 	}
-	brokerRows = byName(brokerRows, rows)
 }
 
 // addOptions adds command line options, each after the last one of its group.
