@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -27,7 +28,7 @@ const (
 // skipped.
 func NewDisk(t testing.TB, size int64) *Disk {
 	t.Helper()
-	needs(t, "mkfs.ext4", "mount", "umount")
+	needs(t, "mkfs.ext4", "mount", "umount", "losetup")
 	dir := t.TempDir()
 	d := &Disk{image: filepath.Join(dir, "image"), Dir: filepath.Join(dir, "disk")}
 	f, err := os.Create(d.image)
@@ -84,10 +85,28 @@ func (d *Disk) Cut(t testing.TB) {
 func (d *Disk) Power(t testing.TB) {
 	t.Helper()
 	d.unmount(t)
+	d.release(t)
 	if out, err := Run(t, time.Minute, "", "mount", "-o", "loop", d.image, d.Dir); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	d.mounted = true
+}
+
+// release waits until the unmounted file system is gone. A mount namespace that was created meanwhile has a copy of
+// the mount, and mounting the image would bring that back, still without power. Removing the mount point detaches
+// the copies; see mount_namespaces(7).
+func (d *Disk) release(t testing.TB) {
+	t.Helper()
+	if err := errors.Join(os.Remove(d.Dir), os.Mkdir(d.Dir, 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	Eventually(t, 20*time.Second, "releasing "+d.image, func() error {
+		out, err := Run(t, time.Minute, "", "losetup", "--associated", d.image)
+		if err == nil && out != "" {
+			err = fmt.Errorf("still attached: %s", out)
+		}
+		return err
+	})
 }
 
 func (d *Disk) unmount(t testing.TB) {
