@@ -18,8 +18,10 @@ const (
 	Level2 FeatureLevel = 2
 	// Level3 lets segments refer to the files of the write-ahead log, and adds the object store.
 	Level3 FeatureLevel = 3
+	// Level4 adds the records that detect lost files and stale copies of a cluster.
+	Level4 FeatureLevel = 4
 	// MaxLevel is the highest level that this program supports. A new cluster starts at it.
-	MaxLevel = Level3
+	MaxLevel = Level4
 )
 
 // FeatureLevel returns the cluster's feature level. It is Level1 on a node that has no cluster yet.

@@ -25,6 +25,8 @@ type Report struct {
 
 	Downloads *Downloads      `json:"downloads,omitempty"`
 	Inherit   *InheritFailure `json:"inherit,omitempty"`
+
+	Conditions []ActiveKind `json:"conditions,omitempty"`
 }
 
 // Port is a listener for clients, or the port for peers.
@@ -56,6 +58,9 @@ type Process struct {
 
 // Gauges are the parts of a Report that other goroutines provide. Each has one writer. The zero value is ready.
 type Gauges struct {
+	// Conditions has many writers, but each condition has one.
+	Conditions Conditions
+
 	// ObjectStore is nil without --object-store.
 	ObjectStore atomic.Pointer[ObjectStore]
 	// Backup is nil except on the metadata leader.
@@ -103,7 +108,7 @@ func (g *Gauges) ObserveDisk(now, period, untilFull time.Duration) {
 
 // Report returns a report with what the gauges know at a time of the monotonic clock.
 func (g *Gauges) Report(now time.Duration) Report {
-	r := Report{Sync: time.Duration(g.sync.Load()), Backup: g.Backup.Load()}
+	r := Report{Sync: time.Duration(g.sync.Load()), Backup: g.Backup.Load(), Conditions: g.Conditions.report()}
 	r.Downloads, r.Inherit = g.Downloads.Load(), g.Inherit.Load()
 	if now-time.Duration(g.lookedAt.Load()) <= trendTime {
 		r.UntilFull = time.Duration(g.untilFull.Load())

@@ -115,6 +115,7 @@ var catalog = []section{
 		{"chronik_kept_dead_bytes", Gauge, "", "Estimate of the part of these files that no segment needs."},
 		{"chronik_drained_bytes_total", Counter, "", "Bytes copied out of these files to reclaim their space."},
 		{"chronik_segments_backlog_bytes", Gauge, "", "Bytes of records that are waiting to be written to segments."},
+		{"chronik_conditions", Gauge, "kind, severity", "Lasting faults of this node, which cluster doctor explains."},
 		{"chronik_segments_damaged_total", Counter, "", "Corrupt segments and indexes detected."},
 		{"chronik_segments_repaired_total", Counter, "", "Corrupt segments and indexes repaired."},
 		{"chronik_scrub_passes_total", Counter, "", "Completed background verifications of all segments."},

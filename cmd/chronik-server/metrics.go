@@ -34,5 +34,8 @@ func registerClusterMetrics(node *actors.Node) {
 	node.Metrics.RegisterMetricsWriter(func(w io.Writer) {
 		writeMembership(w, node.View)
 		partitions.write(w)
+		for kind, n := range node.Health.Conditions.Counts() {
+			metric.Sample(w, n, "chronik_conditions", "kind", kind.Name, "severity", string(kind.Severity))
+		}
 	})
 }

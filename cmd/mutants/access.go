@@ -1,7 +1,5 @@
 package main
 
-import "slices"
-
 const (
 	revocationTests = "-count=1 -run TestRevocationUnderFaults|TestIsolatedNodeStopsServing ./actors/actortest"
 	gateTests       = "-count=1 ./actors/api"
@@ -24,5 +22,3 @@ var accessMutants = []mutant{
 		"if may != nil && !may(acl.Create, topic) {", "if may != nil && !may(acl.Describe, topic) {",
 		[]string{"-count=1 -run TestStreamsGroupNeedsCreate ./actors/inprocess"}},
 }
-
-func init() { mutants = slices.Concat(mutants, accessMutants) }

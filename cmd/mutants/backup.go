@@ -1,7 +1,5 @@
 package main
 
-import "slices"
-
 const (
 	backupScenes  = "-count=1 -run ^TestBackup ./actors/actortest"
 	backupUnits   = "-count=1 ./actors/backup ./actors/restorepoint"
@@ -43,5 +41,3 @@ var backupMutants = []mutant{
 	{"BACKUP", "users' keys are stored in plain text", "actors/metadata/export.go",
 		"	s.Users = nil\n", "", []string{backupSecrets}},
 }
-
-func init() { mutants = slices.Concat(mutants, backupMutants) }

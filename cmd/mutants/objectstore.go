@@ -1,7 +1,5 @@
 package main
 
-import "slices"
-
 var (
 	storeClientTests = []string{"-count=1 ./actors/objectstore"}
 	storeOwnerTests  = []string{"-count=1 ./actors/storeowner"}
@@ -32,5 +30,3 @@ var storeMutants = []mutant{
 	{"store", "an error repeats a secret", "actors/objectstore/backend/credentials.go",
 		"	p.remember(v.SecretAccessKey, v.SessionToken)\n", "", storeServerTests},
 }
-
-func init() { mutants = slices.Concat(mutants, storeMutants) }

@@ -1,7 +1,5 @@
 package main
 
-import "slices"
-
 var (
 	objectTests       = []string{"-count=1 ./wal/remote"}
 	remoteReaderTests = []string{"-count=1 ./actors/remoteio"}
@@ -32,5 +30,3 @@ var remoteMutants = []mutant{
 	{"remote", "a search skips a segment that was deleted under it", "actors/replica/offsets.go",
 		"case m.Offset < 0 && !l.remote &&", "case m.Offset < -1 && !l.remote &&", remotePlanTests},
 }
-
-func init() { mutants = slices.Concat(mutants, remoteMutants) }

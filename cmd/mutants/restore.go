@@ -1,7 +1,5 @@
 package main
 
-import "slices"
-
 var (
 	restoreSimulation = []string{"-count=1 -run ^TestRestore$ ./actors/actortest"}
 	downloadTests     = []string{"-count=1 ./actors/restore"}
@@ -30,5 +28,3 @@ var restoreMutants = []mutant{
 		"c.grant.rule != nil && !c.mayCreateTopic(r.As):", "c.grant.rule != nil && r.As == \"\":",
 		[]string{"-count=1 -run TestRestoreTopicNeedsCreate ./actors/inprocess"}},
 }
-
-func init() { mutants = slices.Concat(mutants, restoreMutants) }

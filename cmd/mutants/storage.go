@@ -1,7 +1,5 @@
 package main
 
-import "slices"
-
 var sharingTests = []string{"-count=1 -failfast -run Shar|Drain|Space|Purge|Deleted|FullDisk|Records|Locat|Claimed ./wal ./wal/segment"}
 
 // storageMutants lose batches that segments have in the log's files, or keep space that they should give back.
@@ -44,5 +42,3 @@ var storageMutants = []mutant{
 	{"STORE", "batches are shared below feature level 3", "wal/segment/share.go",
 		"s.log != nil && s.log.Enabled() }", "s.log != nil }", sharingTests},
 }
-
-func init() { mutants = slices.Concat(mutants, storageMutants) }

@@ -73,7 +73,7 @@ const (
 	walTests   = "-count=1 -timeout 10m ./wal/..."
 )
 
-var mutants = []mutant{
+var coreMutants = []mutant{
 	{"P1", "acks=all is answered when the record is in the leader's memory", "actors/replica/append.go",
 		"ok = p.at.Index <= r.g.Applied() && (least <= 1 || p.at.Index <= copies)", "ok = p.at.Index <= r.log.last() || p.at.Index <= copies",
 		[]string{"-count=1 ./actors/replica", simulation}},

@@ -1,7 +1,5 @@
 package main
 
-import "slices"
-
 var (
 	tierTests  = []string{"-count=1 -run ^TestTier ./actors/replica"}
 	sweepTests = []string{"-count=1 ./actors/tiering"}
@@ -30,5 +28,3 @@ var tieringMutants = []mutant{
 	{"TIER", "the sweep deletes what a restore point needs", "actors/tiering/sweep.go",
 		"		if s.needs.Has(u.key) {\n", "		if s.needs.Has(\"\") {\n", sweepTests},
 }
-
-func init() { mutants = slices.Concat(mutants, tieringMutants) }

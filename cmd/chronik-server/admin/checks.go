@@ -28,14 +28,17 @@ const (
 	maxFindings, maxNamed = 20, 5
 )
 
-var checks = []struct {
+type namedCheck struct {
 	name string
 	run  func(*examination)
-}{
+}
+
+var checks = []namedCheck{
 	{"nodes", checkNodes}, {"addresses", checkAddresses}, {"fsync", checkSync}, {"disk", checkDisks},
 	{"descriptors", checkDescriptors}, {"redundancy", checkRedundancy}, {"leaders", checkLeaders},
 	{"transactions", checkTransactions}, {"groups", checkGroups}, {"security", checkSecurity},
 	{"certificates", checkCertificates}, {"object-store", checkObjectStore}, {"backup", checkBackups},
+	{"storage", checkReported}, {"settings", checkReported},
 }
 
 // examination is one run of a check.
@@ -77,6 +80,7 @@ func diagnose(f *facts) *Report {
 	for _, check := range checks {
 		e := examination{facts: f}
 		check.run(&e)
+		e.addConditions(check.name)
 		slices.SortStableFunc(e.findings, worstFirst)
 		if n := len(e.findings); n > maxFindings {
 			severity := e.findings[maxFindings].Severity

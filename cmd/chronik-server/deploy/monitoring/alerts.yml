@@ -89,3 +89,19 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}"
           description: Check that its consumers are running. chronik-server group why shows recent rebalances.
+      - alert: ChronikCriticalCondition
+        expr: chronik_conditions{severity="critical"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Node {{ $labels.instance }} reports {{ $labels.kind }}"
+          description: Records are unreadable or at risk. Run chronik-server cluster doctor for the cause and the remedy.
+      - alert: ChronikWarningCondition
+        expr: chronik_conditions{severity="warning"} > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.instance }} reports {{ $labels.kind }}"
+          description: Run chronik-server cluster doctor for the cause and the remedy.

@@ -1,0 +1,74 @@
+package health
+
+// Severity says how urgent a condition is. The values are those of `cluster doctor`.
+type Severity string
+
+// Critical means that records are unreadable or at risk now.
+const (
+	Warning  Severity = "warning"
+	Critical Severity = "critical"
+)
+
+// Kind is a class of conditions: a row of kinds.
+type Kind int
+
+// The kinds of conditions.
+const (
+	DataCorrupt Kind = iota
+	DataLost
+	DataSetAside
+	DiskFull
+	ReserveMissing
+	ReclaimBlocked
+	ErasureOverdue
+	OptionIgnored
+	PrefixFenced
+	ObjectUnreadable
+	ObjectUnexplained
+	UploadFailing
+	SweepBlocked
+	BackupOverdue
+	BackupPartial
+	BackupCorrupt
+	BackupWithoutStore
+	BackupClockSkew
+	RestoreNeedsSource
+	RestoreIncomplete
+	kindCount
+)
+
+// KindInfo describes a kind.
+type KindInfo struct {
+	Name     string // a label value of chronik_conditions; never renamed
+	Check    string // the check of `cluster doctor` that shows it
+	Severity Severity
+	Meaning  string // for the manual
+}
+
+var kinds = [kindCount]KindInfo{
+	DataCorrupt:    {"data_corrupt", "storage", Critical, "A local file is corrupt or missing, and is not repaired yet."},
+	DataLost:       {"data_lost", "storage", Warning, "A repair has given up records."},
+	DataSetAside:   {"data_set_aside", "storage", Warning, "Local data that the node cannot use or explain is kept."},
+	DiskFull:       {"disk_full", "disk", Critical, "The node rejects writes because its disk is full."},
+	ReserveMissing: {"reserve_missing", "disk", Warning, "The space reserved for a full disk is not allocated."},
+	ReclaimBlocked: {"reclaim_blocked", "disk", Warning, "The space of deleted records cannot be reclaimed."},
+	ErasureOverdue: {"erasure_overdue", "disk", Warning, "Deleted records are still on disk after their deadline."},
+	OptionIgnored:  {"option_ignored", "settings", Warning, "An option or setting of the node has no effect."},
+
+	PrefixFenced:      {"prefix_fenced", "object-store", Critical, "Another copy of the cluster owns the prefix."},
+	ObjectUnreadable:  {"object_unreadable", "object-store", Critical, "A tiered object is corrupt or missing."},
+	ObjectUnexplained: {"object_unexplained", "object-store", Warning, "Objects that the cluster cannot explain are kept."},
+	UploadFailing:     {"upload_failing", "object-store", Warning, "Segments cannot be uploaded, and stay on disk."},
+	SweepBlocked:      {"sweep_blocked", "object-store", Warning, "Expired objects cannot be deleted."},
+
+	BackupOverdue:      {"backup_overdue", "backup", Warning, "A scheduled restore point is late."},
+	BackupPartial:      {"backup_partial", "backup", Warning, "The newest restore point lacks partitions."},
+	BackupCorrupt:      {"backup_corrupt", "backup", Critical, "A restore point has failed verification."},
+	BackupWithoutStore: {"backup_without_store", "backup", Critical, "Restore points are scheduled, but cannot be stored."},
+	BackupClockSkew:    {"backup_clock_skew", "backup", Warning, "A restore point is dated in the future."},
+	RestoreNeedsSource: {"restore_needs_source", "backup", Warning, "Restored data still depends on its source prefix."},
+	RestoreIncomplete:  {"restore_incomplete", "backup", Critical, "A restore lacks data."},
+}
+
+// Info returns the kind's row.
+func (k Kind) Info() KindInfo { return kinds[k] }

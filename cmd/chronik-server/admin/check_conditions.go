@@ -1,0 +1,44 @@
+package admin
+
+import (
+	"slices"
+
+	"chronik/actors/health"
+)
+
+// fallbackCheck shows the conditions of a later release whose check this one lacks.
+const fallbackCheck = "nodes"
+
+// checkReported is a check whose only findings are the conditions that nodes report.
+func checkReported(e *examination) { e.eachReport(func(int32, *health.Report) {}) }
+
+// addConditions adds the conditions that the nodes report for a check.
+func (e *examination) addConditions(name string) {
+	for _, n := range e.nodes {
+		if n.health == nil {
+			continue
+		}
+		for _, kind := range n.health.Conditions {
+			if checkOf(kind) != name {
+				continue
+			}
+			severity := Warning
+			if kind.Severity == health.Critical {
+				severity = Critical
+			}
+			for _, c := range kind.First {
+				e.find(severity, c.Advice, "node %d: %s", n.id, c.Problem)
+			}
+			if more := kind.Count - len(kind.First); more > 0 {
+				e.find(severity, "see the node's log", "node %d: %d more of the kind %s", n.id, more, kind.Kind)
+			}
+		}
+	}
+}
+
+func checkOf(kind health.ActiveKind) string {
+	if slices.ContainsFunc(checks, func(c namedCheck) bool { return c.name == kind.Check }) {
+		return kind.Check
+	}
+	return fallbackCheck
+}

@@ -1,0 +1,15 @@
+package main
+
+import "slices"
+
+// mutants is every planted bug.
+var mutants = slices.Concat(
+	coreMutants,
+	accessMutants,
+	backupMutants,
+	storeMutants,
+	remoteMutants,
+	restoreMutants,
+	storageMutants,
+	tieringMutants,
+)
