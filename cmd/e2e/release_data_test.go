@@ -100,7 +100,7 @@ func TestReleaseData(t *testing.T) {
 				}
 			}
 			same()
-			c.command(t, []string{"upgrade"}, "cluster feature level: 1", "raised the cluster feature level to 3")
+			c.command(t, []string{"upgrade"}, "cluster feature level: 1", "raised the cluster feature level to 4")
 			c.StopAll(t)
 			c.startAll(t, Binary(t))
 			same()

@@ -52,6 +52,19 @@ func rebalances(n int, ago time.Duration, tookMs int64) []group.Flight {
 		Episodes: slices.Repeat([]group.Episode{{Began: now.Add(-ago), TookMs: tookMs}}, n)}}
 }
 
+func reported(check string, severity health.Severity) []health.ActiveKind {
+	return []health.ActiveKind{{Check: check, Severity: severity, Count: 1,
+		First: []health.Condition{{Problem: "a fault", Advice: "its remedy"}}}}
+}
+
+func TestEveryConditionHasItsCheck(t *testing.T) {
+	for kind := range new(health.Conditions).Counts() {
+		if err := ValidateChecks([]string{kind.Check}); err != nil {
+			t.Errorf("%s: %v", kind.Name, err)
+		}
+	}
+}
+
 func expiring(left time.Duration) []health.Certificate {
 	return []health.Certificate{{NotBefore: now.Add(-365 * day), NotAfter: now.Add(left)}}
 }
@@ -64,6 +77,8 @@ func TestEachProblemIsOneFinding(t *testing.T) {
 		plant func(*facts, *report)
 	}{
 		{"", func(*facts, *report) {}},
+		{"critical storage", func(_ *facts, r *report) { r.Conditions = reported("storage", health.Critical) }},
+		{"warning nodes", func(_ *facts, r *report) { r.Conditions = reported("of a later release", "new") }},
 		{"warning nodes", func(f *facts, _ *report) { f.down = []int32{7} }},
 		{"critical nodes", func(f *facts, _ *report) { f.quorumErr = errNoQuorum }},
 		{"unknown nodes", func(f *facts, _ *report) { f.quorumErr = kerr.ClusterAuthorizationFailed }},
