@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/message"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
@@ -32,6 +33,9 @@ func deleteRecords(c *Call) {
 			t, part, pid, code := c.lookup(im, req.Topics[i].Topic, [16]byte{}, false, p.Partition)
 			if code == kerror.None && t.Internal {
 				code = kerror.InvalidTopicException
+			}
+			if code == kerror.None && config.CheckDeletable(t.Name, t.Configs) != nil {
+				code = kerror.PolicyViolation
 			}
 			if part == nil || code != kerror.None {
 				out.ErrorCode = int16(code)

@@ -165,6 +165,9 @@ func (d *decider) createTopic(t *message.CreateTopic) message.TopicResult {
 	if err := config.ValidateTopic(t.Configs, d.broker); err != nil {
 		return fail(kerror.InvalidConfig, "%s", err)
 	}
+	if err := checkProtectionLevel(d.im, t.Configs); err != nil {
+		return fail(kerror.UnsupportedVersion, "%s", err)
+	}
 	if err := config.ValidateTiering(nil, t.Configs, d.broker); err != nil {
 		return fail(kerror.InvalidConfig, "%s", err)
 	}
@@ -282,6 +285,8 @@ func (d *decider) deleteTopics(c *message.DeleteTopics) decision {
 		}
 		if t == nil {
 			r.Code, r.Message = missing, missing.Text()
+		} else if err := config.CheckDeletable(t.Name, t.Configs); err != nil {
+			r.Name, r.ID, r.Code, r.Message = t.Name, t.ID, kerror.PolicyViolation, err.Error()
 		} else {
 			r.Name, r.ID = t.Name, t.ID
 			id := t.ID

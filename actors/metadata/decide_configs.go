@@ -81,6 +81,9 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 	var err error
 	switch r.Type {
 	case resourceTopic:
+		if err := checkProtectionLevel(d.im, next); err != nil {
+			return kerror.UnsupportedVersion, err.Error()
+		}
 		err = cmp.Or(config.ValidateTopic(next, d.broker), config.ValidateTiering(old, next, d.broker))
 	case resourceGroup:
 		err = config.ValidateGroup(next, d.broker)

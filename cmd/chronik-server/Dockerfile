@@ -12,5 +12,5 @@ COPY --from=build --chown=65532:65532 /data /data
 USER 65532:65532
 VOLUME /data
 EXPOSE 9092 9093
-ENV CHRONIK_DATA_DIR=/data
+ENV CHRONIK_DEFAULT_DATA_DIR=/data
 ENTRYPOINT ["/chronik-server"]

@@ -120,4 +120,5 @@ func publishHealth(node *actors.Node, s *config.Settings) {
 		p.Peer = &health.Port{Name: "peer", Address: s.RaftAddr, Peer: true, Authenticates: secret, Encrypts: secret}
 	}
 	node.Health.Process.Store(p)
+	reportNotices(&node.Health.Conditions, s)
 }

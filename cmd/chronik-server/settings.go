@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/actors/health"
 	"chronik/protocol/config"
 )
 
@@ -94,6 +95,26 @@ func namesFile(arg string) bool {
 func logNotices(log *slog.Logger, s *config.Settings) {
 	for _, n := range s.Notices {
 		log.LogAttrs(context.Background(), n.Level, n.Message, n.Attrs...)
+	}
+}
+
+// reportNotices shows the warnings about the settings in `cluster doctor`.
+func reportNotices(conditions *health.Conditions, s *config.Settings) {
+	for _, n := range s.Notices {
+		if n.Level < slog.LevelWarn {
+			continue
+		}
+		advice := "correct or remove the setting, and restart the node"
+		var details []string
+		for _, a := range n.Attrs {
+			if a.Key == config.AdviceKey {
+				advice = a.Value.String()
+			} else {
+				details = append(details, a.String())
+			}
+		}
+		problem := n.Message + ": " + strings.Join(details, ", ")
+		conditions.Raise(health.OptionIgnored, health.Condition{Subject: problem, Problem: problem, Advice: advice})
 	}
 }
 

@@ -92,7 +92,7 @@ func describeTopic(overrides map[string]string, b *Broker, choose func([]Synonym
 		d.Value = &text
 		out = append(out, d)
 	}
-	for _, r := range retiredTopicRows {
+	for _, r := range slices.Concat(ownTopicRows, retiredTopicRows) {
 		if own, ok := overrides[r.name]; ok {
 			out = append(out, Described{Name: r.name, Value: &own, Source: SourceDynamicTopic, Type: r.typ,
 				Doc: r.description(), Synonyms: []Synonym{{r.name, &own, SourceDynamicTopic}}})

@@ -164,13 +164,8 @@ func (l *loader) node() {
 		}
 		l.fail("raft-cluster needs --node-id, unique for each node; for example\n  %s", CommandLine("raft-cluster", flags))
 	}
-	s.DataDir = l.text("data-dir")
-	s.DataDirGiven = s.DataDir != ""
-	if s.DataDir == "" {
-		if s.DataDir = "./data"; s.Mode == RaftCluster {
-			s.DataDir = "./data/node-" + strconv.Itoa(int(s.NodeID))
-		}
-	}
+	l.dataDir()
+	l.checkZooKeeperBroker()
 	s.FileMetadata = l.boolean("file-metadata")
 	s.FaultInjection = l.boolean("enable-fault-injection")
 	s.Rack, _ = l.value("rack")

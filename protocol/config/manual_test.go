@@ -83,7 +83,7 @@ func manualTables() string {
 	}
 	p.table("Topic configs", "A topic without its own value uses the broker config.",
 		"Config", "Default", "Broker config", "Meaning")
-	for _, r := range topicRows {
+	for _, r := range slices.Concat(topicRows, ownTopicRows) {
 		if r.honoured() {
 			p.row(code(r.name), defaultOf(&r), code(synonymsOf(r.name)...), plain(r.doc))
 		}

@@ -195,7 +195,9 @@ func findRetired(name string) *row {
 }
 
 // findTopic returns the row of a topic config, or nil.
-func findTopic(name string) *row { return cmp.Or(find(topicRows, name), find(retiredTopicRows, name)) }
+func findTopic(name string) *row {
+	return cmp.Or(find(topicRows, name), find(ownTopicRows, name), find(retiredTopicRows, name))
+}
 
 // ineffective reports whether a config is accepted without having an effect.
 func (r *row) ineffective() bool {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 )
@@ -32,6 +31,9 @@ type Notice struct {
 	Message string
 	Attrs   []slog.Attr
 }
+
+// AdviceKey is the attribute of a Notice that says what to do.
+const AdviceKey = "advice"
 
 func (l *loader) notice(level slog.Level, message string, attrs ...slog.Attr) {
 	l.s.Notices = append(l.s.Notices, Notice{level, message, attrs})
@@ -182,34 +184,11 @@ func (l *loader) optionProperty(o *Option, key string, p setting) {
 		l.fail("%s: name the config file with --config or CHRONIK_CONFIG", p.origin)
 	case key == "log.dir" && hasDirs: // as in Kafka
 	case o.Name == "node-id" && key != o.Name && p.value == "-1": // Kafka's "not set"
-	case o.Name == "data-dir" && key != o.Name && strings.Contains(p.value, ","):
-		if l.rank(o.Name) <= p.rank {
-			l.imply(o.Name, l.chooseDirectory(p), p)
-		}
-	case o.Name == "data-dir" && strings.Contains(p.value, ","):
+	case key == "data-dir" && strings.Contains(p.value, ","):
 		l.fail("%s: expected one directory, not a list", p.origin)
 	default:
 		l.imply(o.Name, p.value, p)
 	}
-}
-
-// chooseDirectory picks the node's one data directory from Kafka's list: the one in use, or else the first.
-func (l *loader) chooseDirectory(p setting) string {
-	dirs := slices.DeleteFunc(elements(p.value), func(d string) bool { return d == "" })
-	if len(dirs) < 2 {
-		return strings.Join(dirs, "")
-	}
-	used := slices.DeleteFunc(slices.Clone(dirs), func(d string) bool {
-		_, err := l.given.ReadFile(path.Join(d, "format.json"))
-		return err != nil
-	})
-	if len(used) > 1 {
-		l.fail("%s: both %s and %s hold a node's data; list only one", p.origin, used[0], used[1])
-	}
-	dir := append(used, dirs[0])[0]
-	l.notice(slog.LevelWarn, "a node has one data directory; ignoring the others",
-		slog.String("setting", p.origin), slog.String("dir", dir))
-	return dir
 }
 
 func optionOfKey(key string) *Option {

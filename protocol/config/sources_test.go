@@ -70,7 +70,7 @@ func TestKafkaFiles(t *testing.T) {
 		if got := addresses(first); got != want || first.DataDir != "/srv/kafka" {
 			t.Errorf("%s:\n got %s in %s\nwant %s", name, got, first.DataDir, want)
 		}
-		if w := noticesAt(first, slog.LevelWarn); w != "" {
+		if w := noticesAt(first, slog.LevelWarn); (w != "") != (name == "zookeeper") {
 			t.Errorf("%s: %s", name, w)
 		}
 		wantWords(t, name, noticesAt(first, slog.LevelInfo), "have no effect")
@@ -156,7 +156,6 @@ func TestWarnings(t *testing.T) {
 		{"", "unclean.leader.election.enable=true", "never elected automatically"},
 		{"", "remote.log.storage.system.enable=true", "Tiered storage"},
 		{"", "replica.selector.class=com.example.Selector", "fetch from the leader"},
-		{"", "log.dirs=/a,/b", "one data directory|/a"},
 		{"KAFKA_LOG_RETENTION_HOUR=1", "", "KAFKA_LOG_RETENTION_HOUR|log.retention.hours"},
 		{"KAFKA_CFG_WHATEVER=1", "", "KAFKA_CFG_WHATEVER"},
 		{"KAFKA_SSL_KEYSTORE_LOCATION=/k", "", "no listener uses TLS"},

@@ -111,6 +111,13 @@ var topicRows = []row{
 		warn: ifTrue(noUncleanElection), doc: noUncleanElection},
 }
 
+// ownTopicRows are the topic configs that Kafka lacks. They are described only for topics that set them.
+var ownTopicRows = []row{
+	{name: DeletionProtection, typ: TypeBoolean, def: "false",
+		topic: func(t *Topic, v value) { t.Protected = v.num != 0 },
+		doc:   "Makes DeleteTopics and DeleteRecords fail with POLICY_VIOLATION. Retention and compaction still apply."},
+}
+
 func gzipLevel(name string, v value) error {
 	if v.num == -1 {
 		return nil

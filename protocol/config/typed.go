@@ -5,6 +5,7 @@ import "time"
 // Topic is a topic's effective configuration: its own overrides, or else the broker's dynamic or static
 // defaults. Durations and sizes of -1 mean "no limit".
 type Topic struct {
+	Protected              bool // against DeleteTopics and DeleteRecords
 	RetentionMs            int64
 	RetentionBytes         int64
 	SegmentBytes           int64

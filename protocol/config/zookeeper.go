@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
 	"strconv"
 	"strings"
 )
@@ -57,4 +58,24 @@ func (l *loader) refuseZooKeeperCluster() error {
 	return fmt.Errorf("%s: these settings describe a cluster (%s), and Chronik does not use ZooKeeper. Replace "+
 		"zookeeper.connect on every broker with controller.quorum.voters=ID@HOST:PORT,... listing all brokers, each "+
 		"with a free port; see `chronik-server help moving-from-kafka`", connect.origin, evidence)
+}
+
+// checkZooKeeperBroker keeps an empty node from founding a cluster of its own, unless its settings are those of a
+// lone broker: the first id, and the replication factor without which Kafka serves no groups on one broker.
+func (l *loader) checkZooKeeperBroker() {
+	connect := l.properties["zookeeper.connect"]
+	if connect.value == "" || l.given.ExplicitMode || l.s.Mode == RaftCluster ||
+		l.properties["controller.quorum.voters"].value != "" {
+		return
+	}
+	const advice = "for a single broker, remove zookeeper.connect; for a cluster, replace it on every broker with " +
+		"controller.quorum.voters=ID@HOST:PORT,... listing all brokers, each with a free port"
+	lone := l.s.NodeID <= 1 && l.properties["offsets.topic.replication.factor"].value == "1"
+	if used, _ := l.holdsData(l.s.DataDir); !used && !lone {
+		l.fail("%s: cannot tell whether this broker is one of several, since Chronik does not use ZooKeeper; %s",
+			connect.origin, advice)
+		return
+	}
+	l.notice(slog.LevelWarn, "ignoring ZooKeeper; running as a single node", slog.String("setting", connect.origin),
+		slog.String(AdviceKey, advice))
 }

@@ -1,0 +1,16 @@
+package config
+
+import "fmt"
+
+// DeletionProtection is the topic config that makes DeleteTopics and DeleteRecords fail.
+const DeletionProtection = "deletion.protection"
+
+// CheckDeletable returns an error if a topic with these overrides is protected.
+func CheckDeletable(topic string, overrides map[string]string) error {
+	var t Topic
+	_ = t.override(overrides) // an invalid config does not affect the others
+	if !t.Protected {
+		return nil
+	}
+	return fmt.Errorf("topic %q has %s=true; set it to false first", topic, DeletionProtection)
+}
