@@ -136,5 +136,8 @@ func parse(c *cli.Context) (options, error) {
 	}
 	var err error
 	o.credentials, err = credentials.FromFlags(c)
+	if o.credentials.Servers != "" && !c.IsSet("bootstrap") {
+		o.bootstrap = o.credentials.Servers
+	}
 	return o, err
 }

@@ -62,7 +62,7 @@ func (o *operator) aclCommandLine(verb string, a acl.ACL) string {
 	if a.Permission == acl.Deny {
 		words = append(words, "--deny")
 	}
-	if o.seeds != "localhost:9092" {
+	if !o.seedsImplied() {
 		words = append(words, "--bootstrap-server", shellWord(o.seeds))
 	}
 	for _, argument := range o.arguments {

@@ -334,6 +334,14 @@ func (o *operator) listACLs(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	acls, err := o.matchingACLs(filters)
+	if err != nil {
+		return err
+	}
+	return o.printACLs(c, acls)
+}
+
+func (o *operator) matchingACLs(filters []acl.Filter) ([]acl.ACL, error) {
 	var acls []acl.ACL
 	for _, f := range filters {
 		resp, err := request[*kmsg.DescribeACLsResponse](o, &kmsg.DescribeACLsRequest{
@@ -344,7 +352,7 @@ func (o *operator) listACLs(c *cli.Context) error {
 			err = aclRefusal(resp.ErrorCode, resp.ErrorMessage, "Describe")
 		}
 		if err != nil {
-			return fmt.Errorf("cannot list ACLs: %w", err)
+			return nil, fmt.Errorf("cannot list ACLs: %w", err)
 		}
 		for _, r := range resp.Resources {
 			for _, x := range r.ACLs {
@@ -354,7 +362,7 @@ func (o *operator) listACLs(c *cli.Context) error {
 			}
 		}
 	}
-	return o.printACLs(c, acls)
+	return (*acl.Set)(nil).With(acls...).All(), nil
 }
 
 func (o *operator) deleteACLs(c *cli.Context) error {
@@ -366,6 +374,13 @@ func (o *operator) deleteACLs(c *cli.Context) error {
 		return usage("delete needs either options that select ACLs, or --all")
 	case c.Bool("dry-run"):
 		return o.listACLs(c)
+	}
+	change := "delete the matching ACLs"
+	if found, err := o.matchingACLs(filters); err == nil { // else the deletion reports the cause
+		change = "delete " + plural(len(found), "ACL")
+	}
+	if err := o.confirmOnTerminal(c, change); err != nil {
+		return err
 	}
 	req := kmsg.NewPtrDeleteACLsRequest()
 	for _, f := range filters {

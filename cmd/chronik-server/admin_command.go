@@ -1,12 +1,10 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"math"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -90,11 +88,8 @@ func commandGroup(name, summary, help string, commands ...*cli.Command) *cli.Com
 // do runs one exchange with the cluster within --timeout. The first one also checks the bootstrap servers, so usage
 // errors are reported without a cluster.
 func (r *adminRun) do(step func(context.Context) error) error {
-	if !r.met {
-		if err := r.meet(); err != nil {
-			return err
-		}
-		r.met = true
+	if err := r.meetOnce(); err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, r.c.Duration("timeout"))
 	defer cancel()
@@ -165,7 +160,7 @@ func parsePartitions(lists ...string) (out []int32, err error) {
 func parseTime(text string, now time.Time) (time.Time, bool) {
 	const day = 24 * time.Hour
 	if d, err := time.ParseDuration(text); err == nil {
-		return now.Add(-d), d >= 0
+		return now.Add(-d), d >= 0 && strings.TrimLeft(text, "+-") != "0" // a bare 0 could mean now, 1970 or an offset
 	}
 	if days, ok := strings.CutSuffix(text, "d"); ok {
 		n, err := strconv.ParseUint(days, 10, 32)
@@ -221,54 +216,3 @@ func yesFlag() cli.Flag {
 }
 
 func dryRunFlag() cli.Flag { return &cli.BoolFlag{Name: "dry-run", Usage: "only print the plan"} }
-
-// confirm returns nil if the user agrees, with --yes or on the terminal. question has no question mark.
-func (o *operator) confirm(c *cli.Context, question string) error {
-	if c.Bool("yes") {
-		return nil
-	}
-	if !isTerminal(os.Stdin) {
-		return usage("nothing was changed: there is no terminal to ask on; add --yes to %s", question)
-	}
-	return askUser(o.ctx, question)
-}
-
-func askUser(ctx context.Context, question string) error {
-	fmt.Fprintf(os.Stderr, "%s? [y/N] ", printable(strings.ToUpper(question[:1])+question[1:]))
-	answer := make(chan string, 1)
-	go func() {
-		line, _ := bufio.NewReader(os.Stdin).ReadString('\n')
-		answer <- strings.ToLower(strings.TrimSpace(line))
-	}()
-	select {
-	case <-ctx.Done():
-		fmt.Fprintln(os.Stderr)
-	case a := <-answer:
-		if a == "y" || a == "yes" {
-			return nil
-		}
-	}
-	return errors.New("cancelled; nothing was changed")
-}
-
-// addConfirmations makes the commands that cannot be undone, but delete no records or offsets, ask on a terminal.
-func addConfirmations(app *cli.App) {
-	for _, x := range []struct{ parent, name, question string }{
-		{"user", "delete", "delete this user and close their connections"},
-		{"acl", "delete", "delete the matching ACLs"},
-		{"cluster", "upgrade", "raise the feature level, which rules out a rollback"},
-	} {
-		command := app.Command(x.parent).Command(x.name)
-		action := command.Action
-		command.Flags = append(command.Flags, yesFlag())
-		command.CustomHelpTemplate += "On a terminal, " + x.name + " asks for confirmation unless --yes is given.\n"
-		command.Action = func(c *cli.Context) error {
-			if !c.Bool("yes") && !c.Bool("dry-run") && isTerminal(os.Stdin) && isTerminal(os.Stderr) {
-				if err := askUser(c.Context, x.question); err != nil {
-					return err
-				}
-			}
-			return action(c)
-		}
-	}
-}

@@ -300,7 +300,8 @@ func (r *adminRun) deleteBackups() error {
 			return fmt.Errorf("restore point %s does not exist; nothing was deleted", id)
 		}
 	}
-	question := fmt.Sprintf("delete %d of %s", len(ids), plural(len(points), "restore point"))
+	question := fmt.Sprintf("delete %d of %s (%s)", len(ids), plural(len(points), "restore point"),
+		strings.Join(ids, ", "))
 	if err := r.confirm(r.c, question); err != nil {
 		return err
 	}

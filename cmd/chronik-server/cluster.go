@@ -186,7 +186,7 @@ func arguments(c *cli.Context, min, max int) error {
 // command returns another cluster command line for this cluster, to suggest it to the user.
 func (o *operator) command(format string, args ...any) string {
 	at := ""
-	if o.seeds != "localhost:9092" {
+	if !o.seedsImplied() {
 		at = " --bootstrap-server " + o.seeds
 	}
 	for _, a := range o.arguments {

@@ -40,6 +40,9 @@ type operator struct {
 	term  bool // out is a terminal
 	met   bool // meet was successful
 
+	seedsFrom string // the flag or file that gave seeds
+	clusterID string // set by meet
+
 	credentials credentials.Credentials
 	arguments   []string // the flags that gave them
 }
@@ -47,21 +50,25 @@ type operator struct {
 // operate creates the client, which connects with the first request, and runs action.
 func operate(c *cli.Context, action func(*operator, *cli.Context) error) error {
 	o := &operator{seeds: c.String("bootstrap-server"), out: c.App.Writer, term: c.App.Writer == os.Stdout && isTerminal(os.Stdout)}
+	var err error
+	if o.credentials, err = credentials.FromFlags(c); err != nil {
+		return usage("%v", err)
+	}
+	o.seedsFrom = "--bootstrap-server"
+	if servers := o.credentials.Servers; servers != "" && !c.IsSet("bootstrap-server") {
+		o.seeds, o.seedsFrom = servers, "bootstrap.servers in "+c.String("command-config")
+	}
 	addrs := strings.Split(o.seeds, ",")
 	for i, a := range addrs {
 		addrs[i] = strings.TrimSpace(a)
 		host, port, err := net.SplitHostPort(addrs[i])
 		if n, bad := strconv.Atoi(port); err != nil || host == "" || bad != nil || n < 1 || n > 65535 {
-			return usage("--bootstrap-server: invalid address %q; use HOST:PORT, for example localhost:9092", addrs[i])
+			return usage("%s: invalid address %q; use HOST:PORT, for example localhost:9092", o.seedsFrom, addrs[i])
 		}
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
 	o.ctx = ctx
-	var err error
-	if o.credentials, err = credentials.FromFlags(c); err != nil {
-		return usage("%v", err)
-	}
 	o.arguments = credentials.Arguments(c)
 	o.cl, err = kgo.NewClient(append(o.credentials.KafkaOptions(nodePatience), kgo.SeedBrokers(addrs...),
 		kgo.ClientID("chronik-cluster"), kgo.MetadataMinAge(100*time.Millisecond), kgo.RetryTimeout(callPatience),
@@ -77,12 +84,26 @@ func operate(c *cli.Context, action func(*operator, *cli.Context) error) error {
 	return err
 }
 
+// seedsImplied reports whether a command with the same credentials finds this cluster without --bootstrap-server.
+func (o *operator) seedsImplied() bool {
+	return o.seeds == cmp.Or(o.credentials.Servers, "localhost:9092")
+}
+
+// meetOnce calls meet unless it has succeeded.
+func (o *operator) meetOnce() (err error) {
+	if !o.met {
+		err = o.meet()
+		o.met = err == nil
+	}
+	return err
+}
+
 // meet asks all bootstrap servers for the nodes that they know, once, so that a mistyped address is
 // reported soon; the client itself would retry for longer. Those that know no node are not used any more:
 // a node that was removed from the cluster still responds, but its information is outdated.
 func (o *operator) meet() error {
 	seeds := o.cl.SeedBrokers()
-	errs := make([]error, len(seeds))
+	errs, ids := make([]error, len(seeds)), make([]string, len(seeds))
 	var asked sync.WaitGroup
 	for i, s := range seeds {
 		asked.Go(func() {
@@ -94,21 +115,29 @@ func (o *operator) meet() error {
 			if err == nil && len(r.(*kmsg.MetadataResponse).Brokers) == 0 {
 				err = errors.New("the node has no cluster metadata: it was removed or has not joined yet")
 			}
+			if err == nil {
+				ids[i] = *cmp.Or(r.(*kmsg.MetadataResponse).ClusterID, new(""))
+			}
 			errs[i] = err
 		})
 	}
 	asked.Wait()
 	var good []string
 	for i, a := range strings.Split(o.seeds, ",") {
-		if errs[i] == nil {
-			good = append(good, strings.TrimSpace(a))
+		if errs[i] != nil {
+			continue
 		}
+		if len(good) > 0 && ids[i] != o.clusterID {
+			return fmt.Errorf("%s: %s and %s belong to different clusters (%s, %s); name the nodes of one",
+				o.seedsFrom, good[0], strings.TrimSpace(a), o.clusterID, ids[i])
+		}
+		good, o.clusterID = append(good, strings.TrimSpace(a)), ids[i]
 	}
 	if len(good) == 0 && errors.Is(errs[0], kerr.SaslAuthenticationFailed) {
 		return fmt.Errorf("cannot log in at %s (SASL_AUTHENTICATION_FAILED); %s", o.seeds, o.credentials.Remedy(errs[0]))
 	}
 	if len(good) == 0 {
-		return fmt.Errorf("--bootstrap-server: cannot reach a cluster at %s (%w); %s", o.seeds, errs[0],
+		return fmt.Errorf("%s: cannot reach a cluster at %s (%w); %s", o.seedsFrom, o.seeds, errs[0],
 			cmp.Or(o.credentials.Remedy(errs[0]), "use the Kafka address of a running node"))
 	}
 	return o.cl.UpdateSeedBrokers(good...)
@@ -179,11 +208,8 @@ type quorumMember struct {
 // look reads the whole state. It fails only if the cluster's metadata cannot be read; nodes that do not
 // respond are marked as such.
 func (o *operator) look() (*view, error) {
-	if !o.met {
-		if err := o.meet(); err != nil {
-			return nil, err
-		}
-		o.met = true
+	if err := o.meetOnce(); err != nil {
+		return nil, err
 	}
 	v := &view{}
 	if err := o.lookAtTopics(v); err != nil {

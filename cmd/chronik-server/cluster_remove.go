@@ -45,6 +45,11 @@ func (o *operator) removeNode(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	if !c.Bool("dry-run") {
+		if err := o.declare(fmt.Sprintf("remove node %d and its replicas", id)); err != nil {
+			return err
+		}
+	}
 	r := &removal{o, id, c.Bool("force")}
 	for range drainRounds {
 		v, err := r.lookForLeaders()

@@ -51,6 +51,10 @@ func (o *operator) uncleanElection(c *cli.Context) error {
 		_, err = fmt.Fprintln(o.out, "no election needed: these partitions all have a leader")
 		return err
 	case accept:
+		change := fmt.Sprintf("give up the records that only unreachable replicas have of %s", parts)
+		if err := o.declare(change); err != nil {
+			return err
+		}
 		return o.electUnclean(parts)
 	}
 	w := tabwriter.NewWriter(o.out, 0, 8, 2, ' ', 0)

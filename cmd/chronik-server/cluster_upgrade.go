@@ -70,6 +70,10 @@ func (o *operator) upgrade(c *cli.Context) error {
 	case v.quorum.err != nil:
 		return fmt.Errorf("cannot raise the feature level: metadata quorum: %w", v.quorum.err)
 	}
+	change := fmt.Sprintf("irreversibly raise the feature level to %d", lowest)
+	if err := o.confirmOnTerminal(c, change); err != nil {
+		return err
+	}
 	if err := o.raiseLevel(lowest, c.Bool("dry-run")); err != nil {
 		return err
 	}

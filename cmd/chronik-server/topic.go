@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/urfave/cli/v2"
@@ -211,6 +212,10 @@ func (r *adminRun) trimTopic() error {
 	only, err3 := parsePartitions(r.values("partition")...)
 	if err := cmp.Or(err1, err2, err3); err != nil {
 		return err
+	}
+	now := time.Now()
+	if t, ok := parseTime(r.c.String("before"), now); ok && !t.Before(now) {
+		return usage("--before %s is not in the past; to delete all records, use --all", r.c.String("before"))
 	}
 	plan, err := query(r, func(ctx context.Context) ([]admin.OffsetChange, error) {
 		return r.client.PlanTrim(ctx, name, only, before)

@@ -222,6 +222,9 @@ func (o *operator) deleteUser(c *cli.Context) error {
 	if len(found) == 0 {
 		return fmt.Errorf("user %q does not exist; see chronik-server user list", name)
 	}
+	if err := o.confirmOnTerminal(c, fmt.Sprintf("delete user %q and close their connections", name)); err != nil {
+		return err
+	}
 	if err := o.deleteCredentials(name, found[0].hashes); err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ const (
 
 // options are the flags. Each sets a property of the file.
 var options = []struct{ flag, value, variable, key, usage string }{
-	{"command-config", "FILE", "CHRONIK_CLIENT_CONFIG", "", "properties of a Java or librdkafka client"},
+	{"command-config", "FILE", "CHRONIK_CLIENT_CONFIG", "", "Java or librdkafka client's servers and login"},
 	{"sasl-user", "NAME", "CHRONIK_CLIENT_USER", "sasl.username", "user to log in as"},
 	{"sasl-password-file", "FILE", "CHRONIK_CLIENT_PASSWORD_FILE", "", "the password; or set " + passwordVariable},
 	{"sasl-mechanism", "NAME", "CHRONIK_CLIENT_MECHANISM", "sasl.mechanism", "default: SCRAM-SHA-512"},
@@ -75,6 +75,9 @@ func Arguments(c *cli.Context) (args []string) {
 
 // Credentials say how to connect. The zero value means plaintext without a login.
 type Credentials struct {
+	// Servers are the bootstrap servers that the file names, as HOST:PORT,...
+	Servers string
+
 	TLS *tls.Config // nil: plaintext
 	// Mechanism is a SASL mechanism, or "" for no login.
 	Mechanism      string
@@ -109,7 +112,7 @@ func FromFlags(c *cli.Context) (Credentials, error) {
 		}
 	}
 	p["sasl.password"] = cmp.Or(os.Getenv(passwordVariable), p["sasl.password"])
-	var out Credentials
+	out := Credentials{Servers: servers(p)}
 	var err error
 	if name := c.String("sasl-password-file"); name != "" {
 		if p["sasl.password"], err = ReadPassword(name); err != nil {

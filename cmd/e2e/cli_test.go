@@ -63,7 +63,7 @@ func (c commandLine) try(in, line string, more ...string) commandResult {
 func (c commandLine) pipe(in, line string, more ...string) string {
 	c.Helper()
 	r := c.try(in, line, more...)
-	if r.code != 0 || r.stderr != "" {
+	if r.code != 0 || declaration.ReplaceAllString(r.stderr, "") != "" {
 		c.Fatalf("%s %q: %+v", line, more, r)
 	}
 	return r.stdout

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/protocol/config"
 )
 
 // Topic summarizes a topic.
@@ -182,8 +184,25 @@ func (c *Client) AddPartitions(ctx context.Context, name string, add int32) (int
 
 // CheckDeleteTopic returns an error if a topic does not exist, or is one that the brokers themselves need.
 func (c *Client) CheckDeleteTopic(ctx context.Context, name string) error {
-	_, err := c.userTopic(ctx, name, "delete")
-	return err
+	if _, err := c.userTopic(ctx, name, "delete"); err != nil {
+		return err
+	}
+	return c.checkUnprotected(ctx, name)
+}
+
+// checkUnprotected gives the broker's verdict on a protected topic before anything is asked or deleted.
+func (c *Client) checkUnprotected(ctx context.Context, name string) error {
+	configs, _ := c.TopicConfigs(ctx, name) // deleting does not need the right to read them; the broker decides
+	own := map[string]string{}
+	for _, x := range configs {
+		if x.Source == "topic" && x.Value != nil {
+			own[x.Name] = *x.Value
+		}
+	}
+	if err := config.CheckDeletable(name, own); err != nil {
+		return fail(kerr.PolicyViolation, "%v", err)
+	}
+	return nil
 }
 
 // userTopic is topic for changes that would lose the offsets or transactions in an internal topic.
@@ -222,6 +241,9 @@ type OffsetChange struct {
 // PlanTrim plans to delete the records before a position, in the given partitions or in all.
 func (c *Client) PlanTrim(ctx context.Context, name string, only []int32, before Position) ([]OffsetChange, error) {
 	t, err := c.userTopic(ctx, name, "trim")
+	if err == nil {
+		err = c.checkUnprotected(ctx, name)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -263,7 +285,8 @@ func (c *Client) Trim(ctx context.Context, plan []OffsetChange) error {
 	}
 	for _, r := range results.Sorted() {
 		if errors.Is(r.Err, kerr.PolicyViolation) {
-			return fail(r.Err, "cannot trim topic %q: its cleanup.policy does not include delete", r.Topic)
+			return fail(r.Err, "cannot trim topic %q: its cleanup.policy does not include delete, or it has %s=true",
+				r.Topic, config.DeletionProtection)
 		} else if r.Err != nil {
 			return fmt.Errorf("cannot trim %s: %w", TopicPartition{r.Topic, r.Partition}, r.Err)
 		}
