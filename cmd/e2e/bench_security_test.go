@@ -82,7 +82,7 @@ func TestBenchSecurity(t *testing.T) {
 	s.add(consuming)
 
 	old := standaloneIn(t, filepath.Join(t.TempDir(), "data"))
-	old.Program = firstReleaseBinary(t)
+	old.Program = firstRelease.binary(t)
 	old.Restart(t)
 	before, now := allocationsPerBatch(t, old), allocationsPerBatch(t, StartStandalone(t))
 	// Timers allocate too, so the counts are not whole numbers. Less than half an allocation more is none.

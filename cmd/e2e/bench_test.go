@@ -150,7 +150,7 @@ func (b *benchRun) measure(e experiment) samples {
 		b.startKafka(e.nodeCount())
 	}
 	if uses(sideRelease) && b.release == "" {
-		b.release = firstReleaseBinary(b.t)
+		b.release = firstRelease.binary(b.t)
 	}
 	all := samples{}
 	for round := 1; round <= b.rounds; round++ {

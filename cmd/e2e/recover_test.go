@@ -70,7 +70,7 @@ func serverCommand(t *testing.T, want string, args ...string) {
 func TestRecover(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	c := openReleaseData(t, "three-nodes", Binary(t))
+	c := openReleaseData(t, fixture{firstRelease, "three-nodes", 3, 1}, Binary(t))
 	CreateTopic(t, c.Addrs(), "kept", 1, 3, map[string]*string{"min.insync.replicas": new("2")})
 	before := produceValues(t, c.Addrs(), "kept", "a", "b")
 	survivor, lost := c.Nodes[2], c.Nodes[:2]

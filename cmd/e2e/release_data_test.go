@@ -19,13 +19,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/suite"
+	"chronik/actors/cluster"
 )
 
-const releaseData = "../../testdata/formats/ef45ec6"
+// fixture is the data directories of a cluster, as a release left them.
+type fixture struct {
+	by           release
+	name         string
+	nodes, level int
+}
 
-var releaseClusters = map[string]int{"one-node": 1, "three-nodes": 3}
+var fixtures = []fixture{
+	{firstRelease, "one-node", 1, 1},
+	{firstRelease, "three-nodes", 3, 1},
+	{secondRelease, "level-2", 1, 2},
+	{secondRelease, "one-node", 1, 3},
+	{secondRelease, "three-nodes", 3, 3},
+}
 
-// releaseCluster prepares the nodes for data of the first release. Nothing in that data may expire, however old it
+func (f fixture) String() string { return f.by.String() + "-" + f.name }
+
+// raisedToHighest is what `cluster upgrade` prints.
+var raisedToHighest = fmt.Sprint("raised the cluster feature level to ", cluster.MaxLevel)
+
+// releaseCluster prepares the nodes for data of a release. Nothing in that data may expire, however old it
 // gets, so the periodic checks never run.
 func releaseCluster(t *testing.T, nodes int, configs ...string) *Cluster {
 	const never = "2147483647"
@@ -70,29 +87,29 @@ func (c *Cluster) startAll(t *testing.T, program string) {
 }
 
 // openReleaseData starts a program on a copy of the recorded data.
-func openReleaseData(t *testing.T, name, program string) *Cluster {
+func openReleaseData(t *testing.T, f fixture, program string) *Cluster {
 	t.Helper()
-	c := releaseCluster(t, releaseClusters[name])
-	if err := unpackDir(filepath.Join(releaseData, name+".tar.zst"), filepath.Dir(c.Nodes[0].Dir)); err != nil {
+	c := releaseCluster(t, f.nodes)
+	if err := unpackDir(f.by.file(f.name+".tar.zst"), filepath.Dir(c.Nodes[0].Dir)); err != nil {
 		t.Fatal(err)
 	}
 	c.startAll(t, program)
 	return c
 }
 
-// TestReleaseData opens data directories that the first release wrote. Clients must see what they saw with that
+// TestReleaseData opens data directories that a release wrote. Clients must see what they saw with that
 // release, before and after the feature level is raised.
 func TestReleaseData(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	t.Parallel()
-	for name := range releaseClusters {
-		t.Run(name, func(t *testing.T) {
+	for _, f := range fixtures {
+		t.Run(f.String(), func(t *testing.T) {
 			t.Parallel()
-			want, err := os.ReadFile(filepath.Join(releaseData, name+".txt"))
+			want, err := os.ReadFile(f.by.file(f.name + ".txt"))
 			if err != nil {
 				t.Fatal(err)
 			}
-			c := openReleaseData(t, name, Binary(t))
+			c := openReleaseData(t, f, Binary(t))
 			same := func() {
 				t.Helper()
 				if got := clientView(t, c); got != string(want) {
@@ -100,7 +117,7 @@ func TestReleaseData(t *testing.T) {
 				}
 			}
 			same()
-			c.command(t, []string{"upgrade"}, "cluster feature level: 1", "raised the cluster feature level to 4")
+			c.command(t, []string{"upgrade"}, fmt.Sprint("cluster feature level: ", f.level), raisedToHighest)
 			c.StopAll(t)
 			c.startAll(t, Binary(t))
 			same()

@@ -18,24 +18,24 @@ import (
 	"chronik/actors/actortest/suite"
 )
 
-var recordRelease = flag.Bool("record-release", false, "write "+releaseData+" anew with the first release")
+var recordRelease = flag.String("record-release", "", "record the release with this short commit id anew")
 
-// TestRecordReleaseData has the first release write the data of TestReleaseData, and records what its clients see
-// after a restart. Without -record-release it checks that record against the first release.
+// TestRecordReleaseData has a release write the data of TestReleaseData, and records what its clients see after a
+// restart. Without -record-release it checks that record against the release.
 func TestRecordReleaseData(t *testing.T) {
 	suite.Require(t, suite.Extended)
 	t.Parallel()
-	for name, nodes := range releaseClusters {
-		t.Run(name, func(t *testing.T) {
-			file := filepath.Join(releaseData, name)
-			if *recordRelease {
-				dir := writeReleaseData(t, nodes)
+	for _, f := range fixtures {
+		t.Run(f.String(), func(t *testing.T) {
+			file, record := f.by.file(f.name), *recordRelease == f.by.String()
+			if record {
+				dir := writeReleaseData(t, f)
 				if err := packDir(dir, file+".tar.zst"); err != nil {
 					t.Fatal(err)
 				}
 			}
-			got := clientView(t, openReleaseData(t, name, firstReleaseBinary(t)))
-			if *recordRelease {
+			got := clientView(t, openReleaseData(t, f, f.by.binary(t)))
+			if record {
 				if err := os.WriteFile(file+".txt", []byte(got), 0o644); err != nil {
 					t.Fatal(err)
 				}
@@ -47,7 +47,7 @@ func TestRecordReleaseData(t *testing.T) {
 	}
 }
 
-// releaseWriter fills a cluster of the first release.
+// releaseWriter fills a cluster of a release.
 type releaseWriter struct {
 	*Cluster
 	t   *testing.T
@@ -76,9 +76,17 @@ func (w *releaseWriter) setTopicConfig(name, value string, topics ...string) {
 }
 
 // writeReleaseData returns the directory with the data directories of killed nodes.
-func writeReleaseData(t *testing.T, nodes int) string {
+func writeReleaseData(t *testing.T, f fixture) string {
+	nodes := f.nodes
 	w := &releaseWriter{Cluster: releaseCluster(t, nodes, "log.cleaner.backoff.ms=100"), t: t}
-	w.startAll(t, firstReleaseBinary(t))
+	if f.level < f.by.level { // a new cluster would start at the highest level
+		w.startAll(t, firstRelease.binary(t))
+		w.StopAll(t)
+	}
+	w.startAll(t, f.by.binary(t))
+	if f.level < f.by.level {
+		raiseFeatureLevel(t, w.Addrs(), int16(f.level))
+	}
 	w.cl = w.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	w.adm = kadm.NewClient(w.cl)
 	// With segment.ms=1 nearly every batch rolls a segment, which moves it out of the write-ahead log.

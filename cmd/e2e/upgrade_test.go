@@ -9,15 +9,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/suite"
+	"chronik/actors/cluster"
 )
 
-// TestRollingUpgrade replaces the nodes of a cluster of the first release one at a time under load, rolls them
-// back, replaces them again and raises the feature level. From then on the first release must stay out.
+// TestRollingUpgrade replaces the nodes of a cluster of each release one at a time under load, rolls them
+// back, replaces them again and raises the feature level. From then on that release must stay out.
 func TestRollingUpgrade(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
+	for _, r := range releases {
+		t.Run(r.String(), func(t *testing.T) {
+			t.Parallel()
+			rollingUpgrade(t, r)
+		})
+	}
+}
+
+func rollingUpgrade(t *testing.T, from release) {
 	const topic, partitions = "rolling", 3
-	old, current := firstReleaseBinary(t), Binary(t)
+	old, current := from.binary(t), Binary(t)
 	c := NewCluster(t, 3, "--config", configFile(t, "offsets.topic.num.partitions=3"))
 	for _, n := range c.Nodes {
 		n.Program, n.Env = old, []string{"CHRONIK_CLUSTER_SECRET=shared by old and new nodes"}
@@ -43,28 +53,30 @@ func TestRollingUpgrade(t *testing.T) {
 	load.AwaitEach(t, partitions, 30*time.Second)
 
 	replace(current, c.Nodes[0])
-	c.refusedCommand(t, []string{"upgrade"}, "first release", "support only level 1: 2,3")
+	c.refusedCommand(t, []string{"upgrade"}, fmt.Sprintf("support only level %d: 2,3", from.level))
 	replace(current, c.Nodes[1:]...)
-	c.command(t, []string{"upgrade", "--dry-run"}, "cluster feature level: 1", "can be raised to 3")
+	raisable := fmt.Sprint("can be raised to ", cluster.MaxLevel)
+	c.command(t, []string{"upgrade", "--dry-run"}, fmt.Sprint("cluster feature level: ", from.level), raisable)
 	replace(old, c.Nodes[2], c.Nodes[0], c.Nodes[1])
 	replace(current, c.Nodes...)
-	c.command(t, []string{"upgrade", "--dry-run"}, "can be raised to 3")
+	c.command(t, []string{"upgrade", "--dry-run"}, raisable)
 
 	// The command waits for all nodes, but kafka-features.sh relies on what they have registered.
 	absent, others := c.Nodes[2], &Cluster{Nodes: c.Nodes[:2]}
 	absent.stopped(t)
 	others.refusedCommand(t, []string{"upgrade"}, "unreachable nodes: 3")
-	raiseFeatureLevel(t, others.Addrs(), 3)
+	raiseFeatureLevel(t, others.Addrs(), int16(cluster.MaxLevel))
 	absent.Program = old
 	absent.launch(t)
-	absent.WaitLine(t, "node 3 supports only feature level 1, but the cluster is at level 3", 30*time.Second)
+	absent.WaitLine(t, fmt.Sprintf("node 3 supports only feature level %d, but the cluster is at level %d",
+		from.level, cluster.MaxLevel), 30*time.Second)
 	replace(current, absent)
-	c.command(t, []string{"upgrade"}, "cluster feature level: 3", "nothing to do")
+	c.command(t, []string{"upgrade"}, fmt.Sprint("cluster feature level: ", cluster.MaxLevel), "nothing to do")
 	load.Verify(t)
 
 	for _, n := range c.Nodes {
 		n.Kill()
-		refusedByFirstRelease(t, n, "unknown format version")
+		from.refuses(t, n, "unknown format version")
 	}
 }
 
@@ -85,11 +97,11 @@ func raiseFeatureLevel(t *testing.T, addrs []string, level int16) {
 	})
 }
 
-// refusedByFirstRelease checks that the first release refuses a stopped node's directory without changing it.
-func refusedByFirstRelease(t *testing.T, n *Node, message string) {
+// refuses checks that the release refuses a stopped node's directory without changing it.
+func (r release) refuses(t *testing.T, n *Node, message string) {
 	t.Helper()
 	before := fingerprintDir(t, n.Dir)
-	p := Start(t, "first release", t.TempDir(), n.Env, firstReleaseBinary(t), n.Args...)
+	p := Start(t, r.String(), t.TempDir(), n.Env, r.binary(t), n.Args...)
 	code := p.WaitExit(t, 10*time.Second)
 	if out := strings.Join(p.Lines(), "\n"); code == 0 || !strings.Contains(out, message) {
 		t.Errorf("node %d: exit code %d, want %q in:\n%s", n.ID, code, message, out)
@@ -99,12 +111,14 @@ func refusedByFirstRelease(t *testing.T, n *Node, message string) {
 	}
 }
 
-// TestFirstReleaseRefusesNewCluster: a new cluster starts at the highest level, which the first release lacks.
-func TestFirstReleaseRefusesNewCluster(t *testing.T) {
+// TestReleasesRefuseNewCluster: a new cluster starts at the highest level, which the releases lack.
+func TestReleasesRefuseNewCluster(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
 	n := StartStandalone(t)
 	CreateTopic(t, []string{n.Addr}, "new", 1, 1, nil)
 	n.Kill()
-	refusedByFirstRelease(t, n, "chronik.version=3")
+	for _, r := range releases {
+		r.refuses(t, n, fmt.Sprint("chronik.version=", cluster.MaxLevel))
+	}
 }

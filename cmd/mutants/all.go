@@ -8,6 +8,7 @@ var mutants = slices.Concat(
 	accessMutants,
 	backupMutants,
 	storeMutants,
+	operatorMutants,
 	remoteMutants,
 	restoreMutants,
 	storageMutants,

@@ -17,17 +17,37 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// firstRelease is the commit of the first release.
-const firstRelease = "ef45ec623ea2759939101fce33cd4034c0ec1b7e"
+// release is a released version of the program.
+type release struct {
+	commit string
+	level  int // the highest feature level that it supports
+}
 
-// buildFirstRelease builds the first release from git history. The binary stays in the user's cache directory.
-var buildFirstRelease = sync.OnceValues(func() (string, error) {
+var (
+	firstRelease  = release{"ef45ec623ea2759939101fce33cd4034c0ec1b7e", 1}
+	secondRelease = release{"db87c5c3e2bc19c818e4968ab85dddded58d0643", 3}
+	releases      = []release{firstRelease, secondRelease}
+)
+
+func (r release) String() string { return r.commit[:7] }
+
+// file returns the path of something that was recorded of the release.
+func (r release) file(name string) string {
+	return filepath.Join("../../testdata/formats", r.String(), name)
+}
+
+var buildingRelease sync.Mutex
+
+// build builds the release from git history. The binary stays in the user's cache directory.
+func (r release) build() (string, error) {
+	buildingRelease.Lock()
+	defer buildingRelease.Unlock()
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
 	}
 	cache = filepath.Join(cache, "chronik")
-	binary := filepath.Join(cache, "chronik-server-"+firstRelease[:7])
+	binary := filepath.Join(cache, "chronik-server-"+r.String())
 	if _, err := os.Stat(binary); err == nil {
 		return binary, nil
 	}
@@ -40,7 +60,7 @@ var buildFirstRelease = sync.OnceValues(func() (string, error) {
 	}
 	defer func() { _ = os.RemoveAll(source) }()
 	for _, line := range [][]string{
-		{"git", "-C", "../..", "archive", "-o", filepath.Join(source, "source.tar"), firstRelease},
+		{"git", "-C", "../..", "archive", "-o", filepath.Join(source, "source.tar"), r.commit},
 		{"tar", "-C", source, "-xf", filepath.Join(source, "source.tar")},
 		{"go", "-C", source, "build", "-buildvcs=false", "-o", "server", "./cmd/chronik-server"},
 	} {
@@ -49,15 +69,15 @@ var buildFirstRelease = sync.OnceValues(func() (string, error) {
 		}
 	}
 	return binary, os.Rename(filepath.Join(source, "server"), binary)
-})
+}
 
-func firstReleaseBinary(t testing.TB) string {
+func (r release) binary(t testing.TB) string {
 	t.Helper()
 	needs(t, "git", "tar")
-	if exec.Command("git", "cat-file", "-e", firstRelease).Run() != nil {
-		unavailable(t, "the git history lacks the first release; run git fetch --unshallow")
+	if exec.Command("git", "cat-file", "-e", r.commit).Run() != nil {
+		unavailable(t, "the git history lacks release "+r.String()+"; run git fetch --unshallow")
 	}
-	binary, err := buildFirstRelease()
+	binary, err := r.build()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,8 +152,20 @@ func unpackDir(archive, dir string) error {
 		if err != nil {
 			return err
 		}
-		if _, err = io.Copy(f, r); errors.Join(err, f.Close()) != nil {
+		_, err = io.Copy(sparseWriter{f}, r)
+		if err := errors.Join(err, f.Truncate(h.Size), f.Close()); err != nil {
 			return fmt.Errorf("writing %s: %w", name, err)
 		}
 	}
+}
+
+// sparseWriter leaves holes for zeros, of which the log's files mostly consist.
+type sparseWriter struct{ file *os.File }
+
+func (w sparseWriter) Write(b []byte) (int, error) {
+	if bytes.Count(b, []byte{0}) < len(b) {
+		return w.file.Write(b)
+	}
+	_, err := w.file.Seek(int64(len(b)), io.SeekCurrent)
+	return len(b), err
 }
