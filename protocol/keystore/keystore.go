@@ -87,13 +87,7 @@ func Certificates(data []byte, password string) (certs []*x509.Certificate, err 
 	case isJKS(data):
 		certs, err = jksCertificates(data, password)
 	case isPKCS12(data):
-		certs, err = pkcs12.DecodeTrustStore(data, password)
-		if err != nil { // Java also trusts the certificate of a key entry
-			if _, own, others, keyErr := pkcs12.DecodeChain(data, password); keyErr == nil {
-				return append(others, own), nil
-			}
-		}
-		err = pkcs12Error(err)
+		certs, err = pkcs12Certificates(data, password)
 	case isPEM(data):
 		certs, err = pemCertificates(data)
 	default:
