@@ -15,7 +15,7 @@ import (
 // describeShareOffsets answers DescribeShareGroupOffsets 0-1 for this group. Version 1 adds the lag
 // (KIP-1226).
 func (g *machine) describeShareOffsets(c *call, req *kmsg.DescribeShareGroupOffsetsRequest) {
-	ask := &req.Groups[0]
+	ask := req.Groups[0] // a copy: the gate filters the response by what the client has asked for
 	r := refuse(req, kerror.None).(*kmsg.DescribeShareGroupOffsetsResponse)
 	out := &r.Groups[0]
 	if g.shared == nil && ask.Topics == nil && g.absent() {

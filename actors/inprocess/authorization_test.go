@@ -29,7 +29,7 @@ func startAuthorizing(t *testing.T) *authorizing {
 	a := &authorizing{audit: filepath.Join(t.TempDir(), "audit.log")}
 	a.secured = startSecured(t, 1, map[string]string{"authorizer.class.name": config.StandardAuthorizer,
 		"super.users": "User:root; User:ANONYMOUS", "audit.log.file": a.audit, "offsets.topic.num.partitions": "1",
-		"group.consumer.assignment.interval.ms": "0"})
+		"group.consumer.assignment.interval.ms": "0", "share.coordinator.state.topic.num.partitions": "1"})
 	var err error
 	a.user, err = kgo.NewClient(kgo.SeedBrokers(a.saslPlain),
 		kgo.SASL(plain.Auth{User: "a", Pass: "hush-a"}.AsMechanism()))
@@ -189,5 +189,25 @@ func TestConnectionLimitOfOneAddress(t *testing.T) {
 		if (err == nil) != served {
 			t.Errorf("%s: %v", overrides, err)
 		}
+	}
+}
+
+func TestShareOffsetsListOnlyVisibleTopics(t *testing.T) {
+	t.Parallel()
+	a := startAuthorizing(t)
+	root := clientOf(t, a.Addrs()[0])
+	first := []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{}}
+	alter := &kmsg.AlterShareGroupOffsetsRequest{GroupID: "g", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
+		{Topic: "t-mine", Partitions: first}, {Topic: "t-other", Partitions: first}}}
+	list := func(cl *kgo.Client) []kmsg.DescribeShareGroupOffsetsResponseGroupTopic {
+		return askSeed[*kmsg.DescribeShareGroupOffsetsResponse](t, cl, &kmsg.DescribeShareGroupOffsetsRequest{
+			Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "g"}}}).Groups[0].Topics
+	}
+	waitUntil(t, "the group has both topics", func() bool {
+		askSeed[*kmsg.AlterShareGroupOffsetsResponse](t, root, alter)
+		return len(list(root)) == 2
+	})
+	if got := list(a.user); len(got) != 1 || got[0].Topic != "t-mine" {
+		t.Errorf("%+v", got)
 	}
 }

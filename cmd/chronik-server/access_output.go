@@ -29,7 +29,7 @@ func printRows(out io.Writer, rows [][]string) error {
 	return writeSheet(out, func(s *sheet) { s.rows = rows })
 }
 
-// shellWord quotes a text for bash and zsh, on one line.
+// shellWord quotes a text for bash and zsh, on one line. The text must not contain NUL, where a shell would end it.
 func shellWord(text string) string {
 	if !unprintable(text) {
 		return config.Quote(text)
@@ -41,13 +41,43 @@ func shellWord(text string) string {
 	return "$'" + b.String() + "'"
 }
 
-// aclCommandLine returns the command that adds or deletes exactly one ACL on this cluster.
+// aclCommandLine returns the command that adds or deletes exactly one ACL on this cluster. Clients choose the names,
+// so one that a shell might change is passed as JSON.
 func (o *operator) aclCommandLine(verb string, a acl.ACL) string {
-	words := []string{"chronik-server acl", verb, "--principal", shellWord(a.Principal), "--operation",
+	var words []string
+	switch texts := a.Name + a.Principal + a.Host; {
+	case verb == "add" && unprintable(texts):
+		line, _ := appendJSONLine(nil, []acl.ACL{a}) // a valid ACL always encodes
+		words = []string{"printf %s", config.Quote(strings.TrimSpace(string(line))),
+			"| chronik-server acl add --file /dev/stdin"}
+	case strings.Contains(texts, "\x00"):
+		return "# delete the Deny with a Kafka admin client: it contains NUL, which no argument can"
+	default:
+		words = aclWords(verb, a)
+	}
+	if !o.seedsImplied() {
+		words = append(words, "--bootstrap-server", shellWord(o.seeds))
+	}
+	for _, argument := range o.arguments {
+		words = append(words, shellWord(argument))
+	}
+	return strings.Join(words, " ")
+}
+
+// shellOption attaches a value to its option if it would look like another option, or zsh would expand it.
+func shellOption(name, value string) string {
+	if strings.IndexAny(value, "-=") == 0 {
+		return "--" + name + "=" + shellWord(value)
+	}
+	return "--" + name + " " + shellWord(value)
+}
+
+func aclWords(verb string, a acl.ACL) []string {
+	words := []string{"chronik-server acl", verb, shellOption("principal", a.Principal), "--operation",
 		strings.ReplaceAll(strings.ToLower(a.Operation.String()), "_", "-")}
 	for _, r := range resourceOptions {
 		if r.resource == a.Resource {
-			words = append(words, "--"+r.name, shellWord(a.Name))
+			words = append(words, shellOption(r.name, a.Name))
 		}
 	}
 	if a.Resource == acl.Cluster {
@@ -57,16 +87,10 @@ func (o *operator) aclCommandLine(verb string, a acl.ACL) string {
 		words = append(words, "--prefixed")
 	}
 	if a.Host != acl.Wildcard || verb == "delete" {
-		words = append(words, "--host", shellWord(a.Host))
+		words = append(words, shellOption("host", a.Host))
 	}
 	if a.Permission == acl.Deny {
 		words = append(words, "--deny")
 	}
-	if !o.seedsImplied() {
-		words = append(words, "--bootstrap-server", shellWord(o.seeds))
-	}
-	for _, argument := range o.arguments {
-		words = append(words, shellWord(argument))
-	}
-	return strings.Join(words, " ")
+	return words
 }
