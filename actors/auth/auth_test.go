@@ -107,6 +107,30 @@ func TestReload(t *testing.T) {
 	}
 }
 
+func TestExpiryCoversTheChain(t *testing.T) {
+	root := pki.NewCA(t)
+	brief, expired := root.IssueUntil("brief", time.Now().Add(time.Hour)), root.IssueUntil("old", time.Now().Add(-time.Hour))
+	for name, f := range map[string]files{
+		"served issuer": {"store": slices.Concat(brief.Issue("node").PEM(), expired.CertificatePEM(), brief.CertificatePEM()),
+			"trust": root.CertificatePEM()},
+		"trusted issuer": {"store": brief.Issue("node").PEM(), "trust": slices.Concat(root.PEM(), brief.PEM())},
+		"CA of clients":  {"store": root.Issue("node").PEM(), "trust": slices.Concat(expired.PEM(), brief.PEM())},
+	} {
+		s, log, err := open(config.SSL, "ssl.keystore.location=store|ssl.client.auth=required|ssl.truststore.location=trust", f)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := s.Listeners[0].certificates
+		late := root.IssueUntil("late", time.Now().Add(-time.Hour))
+		f["store"] = slices.Concat(late.Issue("next").PEM(), late.CertificatePEM())
+		c.reload()
+		if !c.Expiry().Equal(brief.Certificate.NotAfter) || !strings.Contains(log.String(), "CN=brief") ||
+			c.leaf().Subject.CommonName != "node" {
+			t.Errorf("%s: serves %s until %v\n%s", name, c.leaf().Subject, c.Expiry(), log)
+		}
+	}
+}
+
 func TestInitialUsers(t *testing.T) {
 	f := files{"good": []byte("# users\r\nadmin = p=1\r\n\nbob=2"), "bare": []byte("secret"), "twice": []byte("a=1\na=2"),
 		"empty": []byte("\n")}

@@ -2,9 +2,9 @@ package auth
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -32,6 +32,8 @@ type Certificates struct {
 	base    *tls.Config
 	server  *tls.Config
 	current atomic.Pointer[tls.Config]
+	// expiring is the first to expire of the certificates that handshakes depend on.
+	expiring atomic.Pointer[x509.Certificate]
 
 	chain, key, trusted                       source
 	storePassword, keyPassword, trustPassword string
@@ -102,8 +104,8 @@ func (c *Certificates) Config() *tls.Config { return c.server }
 
 func (c *Certificates) leaf() *x509.Certificate { return c.current.Load().Certificates[0].Leaf }
 
-// Expiry returns when the certificate that is served expires.
-func (c *Certificates) Expiry() time.Time { return c.leaf().NotAfter }
+// Expiry returns when the first certificate of the served chain expires, or the last of the trust store.
+func (c *Certificates) Expiry() time.Time { return c.expiring.Load().NotAfter }
 
 // load reads the stores, and uses them if they have changed and are valid.
 func (c *Certificates) load() (changed bool, err error) {
@@ -127,27 +129,54 @@ func (c *Certificates) load() (changed bool, err error) {
 	if err != nil {
 		return false, c.chain.fail(err)
 	}
-	if err := valid(pair.Leaf, c.env.Clock.Now()); err != nil && old != nil && !pair.Leaf.Equal(c.leaf()) {
+	served, err := x509.ParseCertificates(slices.Concat(pair.Certificate...))
+	if err != nil {
 		return false, c.chain.fail(err)
+	}
+	if old != nil {
+		if err := validChain(keystore.Chain(pair.Leaf, served), &old.Certificates[0], c.env.Clock.Now()); err != nil {
+			return false, c.chain.fail(err)
+		}
 	}
 	next := c.base.Clone()
 	next.Certificates = []tls.Certificate{*pair}
+	var trusted, needed []*x509.Certificate
 	if c.trusted.set() {
-		if next.ClientCAs, err = keystore.Pool(data[2], c.trustPassword); err != nil {
+		if trusted, err = keystore.Certificates(data[2], c.trustPassword); err != nil {
 			return false, c.trusted.fail(err)
 		}
+		next.ClientCAs = x509.NewCertPool()
+		for _, ca := range trusted {
+			next.ClientCAs.AddCert(ca)
+		}
+		needed = append(needed, slices.MaxFunc(trusted, byExpiry)) // bundles often keep CAs that are no longer used
 	}
+	needed = append(keystore.Chain(pair.Leaf, slices.Concat(served, trusted)), needed...)
+	c.expiring.Store(slices.MinFunc(needed, byExpiry))
 	c.loaded = data
 	c.current.Store(next)
 	return true, nil
 }
 
+func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+
+// validChain checks the certificates that a new chain adds. Refusing one that is served already would block a renewal.
+func validChain(chain []*x509.Certificate, old *tls.Certificate, now time.Time) error {
+	for _, c := range chain {
+		known := slices.ContainsFunc(old.Certificate, func(raw []byte) bool { return bytes.Equal(raw, c.Raw) })
+		if err := valid(c, now); err != nil && !known {
+			return err
+		}
+	}
+	return nil
+}
+
 func valid(c *x509.Certificate, now time.Time) error {
 	switch {
 	case now.After(c.NotAfter):
-		return fmt.Errorf("the certificate expired at %s", c.NotAfter.Format(time.RFC3339))
+		return fmt.Errorf("the certificate %q expired at %s", c.Subject, c.NotAfter.Format(time.RFC3339))
 	case now.Before(c.NotBefore):
-		return errors.New("the certificate is not valid before " + c.NotBefore.Format(time.RFC3339))
+		return fmt.Errorf("the certificate %q is not valid before %s", c.Subject, c.NotBefore.Format(time.RFC3339))
 	}
 	return nil
 }
@@ -170,14 +199,15 @@ func (c *Certificates) reload() {
 }
 
 func (c *Certificates) warnOfExpiry() {
-	leaf, now := c.leaf(), c.env.Clock.Now()
+	first, now := c.expiring.Load(), c.env.Clock.Now()
 	if c.env.Clock.Monotonic() < c.warnNext {
 		return
 	}
-	if err := valid(leaf, now); err != nil {
+	if err := cmp.Or(valid(first, now), valid(c.leaf(), now)); err != nil {
 		c.env.Log.Error("clients will refuse the TLS certificate; replace it", "listener", c.name, "error", err)
-	} else if leaf.NotAfter.Sub(now) < min(warnWithin, leaf.NotAfter.Sub(leaf.NotBefore)/3) {
-		c.env.Log.Warn("TLS certificate expires soon; replace it", "listener", c.name, "expires", leaf.NotAfter)
+	} else if first.NotAfter.Sub(now) < min(warnWithin, first.NotAfter.Sub(first.NotBefore)/3) {
+		c.env.Log.Warn("TLS certificate expires soon; replace it", "listener", c.name, "expires", first.NotAfter,
+			"subject", first.Subject.String())
 	} else {
 		return
 	}

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"crypto/tls"
+	"fmt"
 
 	"chronik/actors/health"
 	"chronik/protocol/config"
@@ -21,7 +22,11 @@ func (x *Session) ReportHealth(r *health.Report, secured bool) {
 	}
 	for _, l := range x.service.ports() {
 		if l != nil && l.certificates != nil {
-			r.Certificates = append(r.Certificates, health.CertificateOf("listener "+l.Name, l.certificates.leaf()))
+			name, first := "listener "+l.Name, l.certificates.expiring.Load()
+			if !first.Equal(l.certificates.leaf()) {
+				name = fmt.Sprintf("CA %q of %s", first.Subject, name)
+			}
+			r.Certificates = append(r.Certificates, health.CertificateOf(name, first))
 		}
 	}
 }

@@ -47,6 +47,16 @@ func (s *Service) Authenticates() bool {
 	return s.Guarded() || started != nil && started.secured || s.authenticatesBySettings()
 }
 
+// Unprotected reports whether the node is known to serve anyone. One that has no cluster yet, such as after the loss of
+// its disk, may be about to join or restore a secured one.
+func (s *Service) Unprotected() bool {
+	if s.started.Load() == nil || s.Authenticates() {
+		return false
+	}
+	im := s.node.View.Image()
+	return im.Security == nil && len(im.Nodes) > 0
+}
+
 func (s *Service) authenticatesBySettings() bool {
 	return slices.ContainsFunc(s.ports(), func(l *Listener) bool {
 		return l.Protocol.SASL() || l.certificates != nil && l.certificates.base.ClientAuth != tls.NoClientCert

@@ -145,9 +145,11 @@ func plainHost(host string) bool {
 // servesPlaintext reports whether a request of a plaintext client may start. It is safe from any goroutine.
 func (s *Service) servesPlaintext() bool {
 	v := s.node.View
-	switch sec := v.Image().Security; {
+	im := v.Image()
+	switch sec := im.Security; {
 	case sec == nil && !s.Guarded():
-		return true
+		// With a secret, an empty node may join a secured cluster while the request waits for a leader.
+		return s.secret == "" || len(im.Nodes) > 0
 	case sec != nil && sec.Closed:
 		return false
 	}

@@ -41,6 +41,7 @@ type Service struct {
 
 	env          *env.Env
 	secret       string
+	metricsAuth  bool
 	certificates []*Certificates
 	http         *Listener
 	started      atomic.Pointer[running]
@@ -86,9 +87,7 @@ func Open(e *env.Env, settings *config.Settings) (*Service, error) {
 	if err := s.openHTTP(settings); err != nil {
 		return nil, err
 	}
-	if settings.MetricsAuth && !s.Authenticates() {
-		return nil, &SettingError{"--metrics-auth", errors.New("no listener authenticates clients; add one with SASL")}
-	}
+	s.metricsAuth = settings.MetricsAuth
 	return s, nil
 }
 
@@ -203,9 +202,19 @@ func (s *Service) Revoke(im *cluster.Image) {
 	}
 }
 
+// NoMetricsUsers explains why an open cluster does not serve /metrics with --metrics-auth.
+const NoMetricsUsers = "--metrics-auth is set, but no listener authenticates clients, so /metrics is refused; " +
+	"run `chronik-server cluster secure`, add a SASL listener, or remove the option"
+
 // SetCurrent records that the node has caught up with the cluster, and warns of listeners that nobody can use.
 func (s *Service) SetCurrent(im *cluster.Image) {
-	if s.Current.Swap(true) || len(im.Users.All()) > 0 {
+	if s.Current.Swap(true) {
+		return
+	}
+	if s.metricsAuth && s.Unprotected() {
+		s.env.Log.Warn(NoMetricsUsers)
+	}
+	if len(im.Users.All()) > 0 {
 		return
 	}
 	for _, l := range s.Listeners {

@@ -25,7 +25,7 @@ func (n *server) routes(mux *http.ServeMux) {
 
 func (n *server) startConsole() {
 	n.console = console.New(console.Options{Settings: n.settings, Node: n.handle.Node,
-		Authenticates: n.auth.Authenticates})
+		Authenticates: func() bool { return !n.auth.Unprotected() }})
 }
 
 // printConsole prints the console's line of the banner.

@@ -24,8 +24,15 @@ type authorizer func(http.ResponseWriter, *http.Request) bool
 // authorizeHTTP is the node's authorizer.
 func (n *server) authorizeHTTP(w http.ResponseWriter, r *http.Request) bool {
 	metrics := r.URL.Path == "/metrics"
-	if !n.auth.Authenticates() || metrics && !n.settings.MetricsAuth {
+	switch open := n.auth.Unprotected(); {
+	case metrics && !n.settings.MetricsAuth, open && !metrics:
 		return true
+	case open:
+		refuseHTTP(w, http.StatusForbidden, auth.NoMetricsUsers)
+		return false
+	case !n.auth.Authenticates():
+		refuseHTTP(w, http.StatusServiceUnavailable, "the node has not joined its cluster, which may need a login; try again")
+		return false
 	}
 	operation := acl.Alter
 	if metrics {
