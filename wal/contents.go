@@ -57,8 +57,8 @@ func (g *StoredGroup) State() (*GroupState, error) { return g.log.state(g.id, g.
 
 // Read reads the log in dir as Open would, and writes nothing. warn gets what Options.Logf would. After a
 // *CorruptionError the contents have the files that were found, and no groups.
-func Read(fsys vfs.FS, dir string, warn func(format string, args ...any)) (*Contents, error) {
-	l := &Log{fs: fsys, dir: dir, o: Options{Logf: warn}.withDefaults()}
+func Read(fsys vfs.FS, dir string, owner Owner, warn func(format string, args ...any)) (*Contents, error) {
+	l := &Log{fs: fsys, dir: dir, o: Options{Owner: owner, Logf: warn}.withDefaults()}
 	defer func() { _ = l.Close() }() // nothing was written
 	c := &Contents{}
 	err := l.openFiles()

@@ -17,11 +17,14 @@ var ErrMissingFile = errors.New("a required file is missing")
 // data is not returned. Nothing is cut off.
 type CorruptionError struct {
 	File   string
-	Offset int64
+	Offset int64 // -1: the file or directory as a whole
 	What   string
 }
 
 func (e *CorruptionError) Error() string {
+	if e.Offset < 0 {
+		return fmt.Sprintf("%s is corrupt: %s", e.File, e.What)
+	}
 	return fmt.Sprintf("%s is corrupt at offset %d: %s", e.File, e.Offset, e.What)
 }
 

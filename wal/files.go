@@ -1,6 +1,10 @@
 package wal
 
 import (
+	"errors"
+	"io"
+	"io/fs"
+	"math"
 	"path"
 
 	"chronik/wal/vfs"
@@ -43,4 +47,22 @@ func ReadFile(fsys vfs.FS, name string) ([]byte, error) {
 		return nil, err
 	}
 	return readAll(f, size)
+}
+
+// LinkOrCopy gives a file a second name, or makes a synced copy where there are no hard links. The name must be new.
+func LinkOrCopy(fsys vfs.FS, from, to string) error {
+	if err := fsys.Link(from, to); !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	src, err := fsys.Open(from)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = src.Close() }()
+	dst, err := fsys.Create(to)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(io.NewOffsetWriter(dst, 0), io.NewSectionReader(src, 0, math.MaxInt64))
+	return errors.Join(err, dst.Sync(), dst.Close())
 }

@@ -20,6 +20,8 @@ type Options struct {
 	// into its checksums, so that nobody can store a record that looks like a part of the log in a recycled
 	// file.
 	Salt uint64
+	// Owner is what the log is checked against when it is opened.
+	Owner Owner
 	// Buffered makes writes go through the page cache, and syncs take turns. A file then needs only one descriptor.
 	Buffered bool
 	// NoSync skips every fdatasync, for tests that must detect this.
@@ -105,6 +107,9 @@ type Log struct {
 
 	purged     uint64 // newest generation of the last purge
 	purgeTries int
+
+	witness   vfs.File // nil: there is none
+	witnessed place
 
 	under []*Round // rounds under way, in order
 	spare []*Round // ended rounds, to be reused
@@ -254,7 +259,7 @@ func (g *group) release(upTo Index) {
 // Close closes the files. Everything that Commit returned for is already durable.
 func (l *Log) Close() error {
 	l.alone("Close")
-	var first error
+	first := l.closeWitness()
 	for _, f := range append(append([]*file(nil), l.files...), l.free...) {
 		if err := f.f.Close(); err != nil && first == nil {
 			first = err

@@ -16,7 +16,7 @@ const (
 	fileVersion   = 2
 	unsalted      = 1    // the version of files without a salt
 	headerSize    = 4096 // the header has a block of its own
-	headerUsed    = 64   // of which this much is used
+	headerUsed    = 64   // of which this much is required
 	maxGeneration = 1 << 62
 	frameAlign    = 512 // frames begin on sectors, so that they can be found again after damage
 	frameHead     = 32
@@ -45,6 +45,10 @@ type fileHeader struct {
 	Synced  int64  // frames up to here were synced before this header was written
 	Size    int64  // of the file, allocated
 	Salt    uint64 // part of the seed of its frames' checksums; 0: none
+
+	// These change while the file is in use; see witness.go. Older releases ignore them, and may erase them.
+	Oldest    uint64 // in the newest file: the oldest generation that the log needs; 0: unknown
+	Continued bool   // the next generation has begun
 }
 
 func (h fileHeader) encode() []byte {
@@ -61,6 +65,11 @@ func (h fileHeader) encode() []byte {
 	le.PutUint64(b[48:], uint64(h.Size))
 	le.PutUint64(b[56:], h.Salt)
 	le.PutUint32(b[12:], crc32.Checksum(b[16:headerUsed], castagnoli))
+	le.PutUint64(b[64:], h.Oldest)
+	if h.Continued {
+		b[72] = 1
+	}
+	le.PutUint32(b[76:], crc32.Checksum(b[16:76], castagnoli))
 	return b
 }
 
@@ -68,6 +77,7 @@ func (h fileHeader) encode() []byte {
 // that a crash has lost. All of these begin with zeros, since a sector is written whole or not at all;
 // anything else is damage.
 func decodeHeader(b []byte, name string) (h fileHeader, live bool, err error) {
+	whole := b
 	b = b[:min(len(b), headerUsed)]
 	if bytes.Count(b, []byte{0}) == len(b) {
 		return h, false, nil
@@ -84,6 +94,9 @@ func decodeHeader(b []byte, name string) (h fileHeader, live bool, err error) {
 	}
 	if h.Gen == 0 || h.Gen > maxGeneration || h.PrevGen >= h.Gen || h.PrevEnd < 0 || h.PrevGen > 0 && h.PrevEnd < headerSize || h.Synced < headerSize {
 		return h, false, &CorruptionError{File: name, Offset: 16, What: "inconsistent header"}
+	}
+	if len(whole) >= 80 && crc32.Checksum(whole[16:76], castagnoli) == le.Uint32(whole[76:]) {
+		h.Oldest, h.Continued = le.Uint64(whole[64:]), whole[72] == 1
 	}
 	return h, true, nil
 }

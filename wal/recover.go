@@ -47,6 +47,10 @@ type Recovery struct {
 	TornFile  string
 	TornAt    int64
 	Files     int
+	// Dropped has the groups whose deletion the log still records.
+	Dropped map[GroupID]bool
+	// Proven is false if an older release wrote last, so that a lost first or last file may have gone unnoticed.
+	Proven bool
 }
 
 // Open recovers the log in dir, which is created if it is missing, and returns it ready for Commit. Whatever
@@ -54,9 +58,6 @@ type Recovery struct {
 // Errors: *CorruptionError, ErrUnknownVersion (nothing was written), *FatalError.
 func Open(fsys vfs.FS, dir string, o Options) (*Log, *Recovery, error) {
 	l := &Log{fs: fsys, dir: dir, o: o.withDefaults(), groups: map[GroupID]*group{}}
-	if err := fsys.MkdirAll(dir); err != nil {
-		return nil, nil, err
-	}
 	if err := l.openFiles(); err != nil {
 		return nil, nil, err
 	}
@@ -67,6 +68,7 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, *Recovery, error) {
 	}
 	l.locate(rec)
 	out := &Recovery{Groups: map[GroupID]*GroupState{}, TornBytes: rec.torn, TornFile: rec.tornFile, TornAt: rec.tornAt, Files: len(l.files)}
+	out.Dropped, out.Proven = rec.dropped, len(l.files) > 0 && l.files[len(l.files)-1].Oldest > 0
 	for id, g := range rec.groups {
 		st, err := g.state(id, l.dir)
 		if err != nil {
@@ -79,6 +81,9 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, *Recovery, error) {
 	if rec.torn > 0 {
 		l.o.Logf("truncating a torn write left by a crash: %d unacknowledged bytes in %s at offset %d",
 			rec.torn, rec.tornFile, rec.tornAt)
+	}
+	if err := fsys.MkdirAll(dir); err != nil {
+		return nil, nil, err
 	}
 	if err := l.startGeneration(tail); err != nil {
 		return nil, nil, err
@@ -134,7 +139,7 @@ func readInto(b []byte, f io.ReaderAt, size int64) ([]byte, error) {
 // openFiles opens every file of the directory and sorts them into live ones, by generation, and free ones.
 func (l *Log) openFiles() error {
 	names, err := l.fs.List(l.dir)
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	for _, n := range names {
@@ -228,6 +233,7 @@ func (l *Log) replay(rec *recovery) (tail [][]byte, err error) {
 		if !last {
 			continue
 		}
+		rec.end = place{f.Gen, pos}
 		l.head, l.synced = pos, maxPlace(l.synced, place{f.Gen, f.Synced})
 		if err := l.checkTail(f, raw, pos, rec); err != nil {
 			return nil, err
@@ -239,7 +245,7 @@ func (l *Log) replay(rec *recovery) (tail [][]byte, err error) {
 			}
 		}
 	}
-	return tail, nil
+	return tail, l.checkComplete(rec)
 }
 
 func maxPlace(a, b place) place {
@@ -256,6 +262,10 @@ func (l *Log) checkTail(f *file, raw []byte, pos int64, rec *recovery) error {
 		return &CorruptionError{File: f.name, Offset: pos, What: fmt.Sprintf(
 			"the header marks all data below offset %d as synced", f.Synced)}
 	}
+	if f.size < f.Size && cutAt(raw, pos) {
+		return &CorruptionError{File: f.name, Offset: pos, What: fmt.Sprintf(
+			"the file was truncated from %d to %d bytes", f.Size, f.size)}
+	}
 	for p := pos + frameAlign; p+frameHead <= int64(len(raw)); p += frameAlign {
 		if le.Uint32(raw[p:]) != frameMagic {
 			continue
@@ -271,6 +281,12 @@ func (l *Log) checkTail(f *file, raw []byte, pos int64, rec *recovery) error {
 		rec.torn, rec.tornFile, rec.tornAt = n, f.name, pos
 	}
 	return nil
+}
+
+// cutAt reports whether a file ends too early to show that no whole frame was at pos.
+func cutAt(raw []byte, pos int64) bool {
+	rest := int64(len(raw)) - pos - frameHead
+	return rest < 0 || le.Uint32(raw[pos:]) == frameMagic && int64(le.Uint32(raw[pos+8:])) > rest
 }
 
 // begunHere reports whether the bytes at pos are the beginning of a torn round, and not an unused or recycled
@@ -367,14 +383,13 @@ func (l *Log) startGeneration(tail [][]byte) error {
 		return err
 	}
 	h.Synced, h.Size = pos, f.size
-	if err := l.writeHeader(f, h.encode()); err != nil {
+	if err := l.beginFile(f, h); err != nil {
 		return err
 	}
-	l.use(f, h)
 	l.publishRing()
 	l.head = pos
 	l.synced = place{h.Gen, pos}
-	return nil
+	return l.openWitness()
 }
 
 // firstFile returns a file for the generation that a start begins: a free one, or a new one. On a full disk

@@ -115,9 +115,7 @@ func TestFlippedBits(t *testing.T) {
 	}
 }
 
-// TestTruncated truncates the newest file at every byte. Rounds that a start has rewritten and older files
-// must be complete, otherwise it is damage. Of the others, the remaining whole rounds must be found, and the
-// start must report lost ones.
+// TestTruncated truncates the newest file at every byte. The log is refused unless all rounds are found.
 func TestTruncated(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
@@ -134,7 +132,7 @@ func TestTruncated(t *testing.T) {
 			where := fmt.Sprintf("restart %v, %d bytes", restart, size)
 			if err != nil {
 				var damage *CorruptionError
-				if !errors.As(err, &damage) || damage.File != x.newest || int64(size) >= x.ends[0] {
+				if !errors.As(err, &damage) || damage.File != x.newest && size > 0 || int64(size) >= x.ends[last]+frameHead {
 					t.Fatalf("%s: %v", where, err)
 				}
 				continue
@@ -145,17 +143,10 @@ func TestTruncated(t *testing.T) {
 				}
 				continue // as if the file had never been used
 			}
-			n := last
-			for n >= 0 && !x.after[n].equal(r.Groups) {
-				n--
+			if why := x.after[last].differ(r.Groups); why != "" {
+				t.Fatalf("%s: %s", where, why)
 			}
-			if n < 0 && (restart || int64(size) >= x.ends[0] || len(r.Groups) > 0) {
-				t.Fatalf("%s: what was found never was: %s", where, x.after[0].differ(r.Groups))
-			}
-			if n < last && x.ends[n+1] <= int64(size) {
-				t.Fatalf("%s: round %d is whole and was not found", where, n+1)
-			}
-			if n < last && !strings.Contains(said, "shorter than its allocated size") {
+			if !strings.Contains(said, "shorter than its allocated size") {
 				t.Fatalf("%s: nothing was said: %q", where, said)
 			}
 			w := Write{Group: 7, Entries: entriesOf(3, 1, 2, 50)}

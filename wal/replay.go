@@ -11,6 +11,8 @@ import (
 // recovery collects the content of the frames, in the order in which they were written.
 type recovery struct {
 	groups   map[GroupID]*groupLog
+	dropped  map[GroupID]bool
+	end      place // of the last valid frame
 	torn     int64
 	tornFile string
 	tornAt   int64
@@ -58,6 +60,10 @@ func (rec *recovery) frame(payload []byte, at place) error {
 	return eachRecord(payload, func(t recordType, id GroupID, body *reader) {
 		if t == recDrop {
 			delete(rec.groups, id)
+			if rec.dropped == nil {
+				rec.dropped = map[GroupID]bool{}
+			}
+			rec.dropped[id] = true
 			return
 		}
 		g := rec.groups[id]

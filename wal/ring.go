@@ -32,12 +32,11 @@ func (l *Log) nextFile(need int64) error {
 	}
 	last := l.files[len(l.files)-1]
 	h := fileHeader{Gen: last.Gen + 1, PrevGen: last.Gen, PrevEnd: l.head, Synced: headerSize, Size: f.size, Salt: last.Salt}
-	if err := l.writeHeader(f, h.encode()); err != nil {
+	if err := l.beginFile(f, h); err != nil {
 		return err
 	}
 	last.unwritten = last.unwritten && l.room() > last.size/8
 	last.load.end, f.device = l.head, vfs.DeviceOffset(f.f)
-	l.use(f, h)
 	l.publishRing()
 	l.head = headerSize
 	return nil
@@ -242,6 +241,9 @@ func (l *Log) Pinned() []Pin {
 // there is no room to rewrite (ENOSPC), the log is Full and nothing is lost; a later Reclaim continues.
 func (l *Log) Reclaim() (int, error) {
 	l.alone("Reclaim")
+	if err := l.advanceWitness(); err != nil {
+		return 0, err
+	}
 	if err := l.watchMargin(); err != nil {
 		return 0, err
 	}
@@ -314,6 +316,9 @@ func (l *Log) maxFree() int { return max(1, l.maxFiles()-len(l.files)) }
 // used again. A file that segments have claimed is handed over to them instead.
 func (l *Log) retire() error {
 	defer l.publishRing()
+	if err := l.releaseOldest(); err != nil {
+		return err
+	}
 	f := l.files[0]
 	if !f.shared.state.CompareAndSwap(unclaimed, recycled) {
 		err := l.keep(f)

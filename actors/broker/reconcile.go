@@ -12,7 +12,9 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/cluster"
+	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/metadata"
 	"chronik/actors/replica"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -115,10 +117,14 @@ func (b *Broker) reconcilePartition(ctx actor.Context, im *cluster.Image, t *clu
 	switch {
 	case b.leaving[p.Group]: // replicaGone looks at it again
 	case b.restoring.downloads[p.Group] != nil: // and so does downloaded
+	case c == nil && stored != 0 && !metadata.Names(im, b.st.recovery.Groups[p.Group].Birth):
+		b.keepUnexplained(p.Group)
 	case c == nil && self != 0 && stored == self:
 		b.spawnReplica(ctx, t, p, self)
 	case c == nil && !b.upToDate(im): // this node may have known before that the partition has moved
 		return self == 0 && stored == 0 && b.st.inSegments[p.Group] == nil
+	case c == nil && stored != 0 && !replaced(p, stored, b.node.Self()):
+		b.keepUnexplained(p.Group)
 	case c == nil:
 		if stored != 0 || b.st.inSegments[p.Group] != nil {
 			b.log.Info("deleting stale replica data", "topic", t.Name, "partition", int32(p.Index))
@@ -144,6 +150,22 @@ func (b *Broker) reconcilePartition(ctx actor.Context, im *cluster.Image, t *clu
 	return true
 }
 
+// replaced reports whether a partition, which does not list a replica of this directory, is past the assignment that
+// created it.
+func replaced(p *cluster.Partition, stored, directory wal.ReplicaID) bool {
+	return stored.Registration() == directory && stored.Generation() <= p.Generation
+}
+
+// keepUnexplained reports a stored replica that the metadata neither name nor prove obsolete. It is not started.
+func (b *Broker) keepUnexplained(g wal.GroupID) {
+	name := b.st.recovery.Groups[g].Birth.Name
+	if b.node.Health.Conditions.Raise(health.DataSetAside, health.Condition{Subject: groupSubject(g),
+		Problem: fmt.Sprintf("the stored replica of %s (group %d) does not match the cluster's metadata", name, g),
+		Advice:  repairAdvice}) {
+		b.log.Error("stored replica does not match the metadata; keeping its data", "partition", name)
+	}
+}
+
 // upToDate reports whether an image includes everything that this node has ever applied, before earlier
 // restarts as well. An older image may name replicas that were removed since. With their data they have
 // lost their votes, and must not start again under the same Raft id. An entry is in the log on disk before
@@ -151,7 +173,7 @@ func (b *Broker) reconcilePartition(ctx actor.Context, im *cluster.Image, t *clu
 func (b *Broker) upToDate(im *cluster.Image) bool { return im.Index >= b.metaLast }
 
 // stored returns the Raft id of the replica whose data was found on disk, or 0. A replica's birth is in the
-// log before it has segments, so segments without one are leftovers.
+// log before it has segments, and the start has set aside segments that have neither a birth nor a drop.
 func (b *Broker) stored(g wal.GroupID) wal.ReplicaID {
 	r := b.st.recovery.Groups[g]
 	switch {
@@ -165,6 +187,8 @@ func (b *Broker) stored(g wal.GroupID) wal.ReplicaID {
 
 // dismiss deletes the data of a group that was found on disk at the start.
 func (b *Broker) dismiss(ctx actor.Context, g wal.GroupID) {
+	b.node.Health.Conditions.Clear(health.DataCorrupt, groupSubject(g))
+	b.node.Health.Conditions.Clear(health.DataSetAside, groupSubject(g))
 	delete(b.st.recovery.Groups, g)
 	delete(b.st.inSegments, g)
 	delete(b.st.damaged, g)
@@ -225,6 +249,9 @@ func (b *Broker) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster.Pa
 	if err != nil {
 		b.log.Error("cannot start replica from its data on disk",
 			"partition", name, "error", err, "corruption", fmt.Sprint(damage))
+		b.node.Health.Conditions.Raise(health.DataCorrupt, health.Condition{Subject: groupSubject(p.Group),
+			Problem: fmt.Sprintf("the replica of %s cannot start from segments/%d and segments/journal: %v", name, p.Group, err),
+			Advice:  "if the other replicas have a majority, it is replaced automatically; otherwise " + repairAdvice})
 		if errors.Is(err, replica.ErrIncomplete) {
 			b.renew(p.Group, self, name)
 		}
@@ -258,8 +285,7 @@ func (b *Broker) peersOf(p *cluster.Partition, self wal.ReplicaID) int {
 }
 
 // sweepDeleted deletes data found on disk of groups whose topic was deleted while this node was down, or
-// just before it ended. Group numbers are assigned in order, so a group below NextGroup that belongs to no
-// topic is certain to have been deleted.
+// just before it ended.
 func (b *Broker) sweepDeleted(ctx actor.Context) {
 	im := b.node.View.Image()
 	found := make([]wal.GroupID, 0, len(b.st.recovery.Groups))
@@ -280,6 +306,10 @@ func (b *Broker) sweepDeleted(ctx actor.Context) {
 			continue
 		}
 		if b.restoring.downloads[g] != nil {
+			continue
+		}
+		if b.stored(g) != 0 && !metadata.Deleted(im, b.st.recovery.Groups[g].Birth) {
+			b.keepUnexplained(g)
 			continue
 		}
 		b.log.Info("deleting data of deleted partition", "raft_group", uint64(g))

@@ -35,7 +35,7 @@ func TestOldImageDismissesNothing(t *testing.T) {
 	v := cluster.NewView(3, nil)
 	b := &Broker{st: &opened{}, metaLast: 5, again: map[kafka.TopicID]bool{}, leaving: map[wal.GroupID]bool{}, replicas: map[wal.GroupID]*child{}}
 	b.node = &actors.Node{View: v, Self: func() wal.ReplicaID { return 3 }}
-	b.st.recovery = &wal.Recovery{Groups: map[wal.GroupID]*wal.GroupState{g: {Birth: &wal.Birth{Group: g, Self: now}}}}
+	b.st.recovery = &wal.Recovery{Groups: map[wal.GroupID]*wal.GroupState{g: {Birth: &wal.Birth{Group: g, Topic: kafka.TopicID{1}, Self: now}}}}
 	old, topic := image(4, before)
 	newest, _ := image(5, now)
 	v.Publish(newest)

@@ -25,7 +25,6 @@ import (
 const (
 	rejoinName   = "rejoining"
 	rejoinedName = "rejoining.done"
-	asidePrefix  = "rolled-back-"
 	formatName   = "format.json"
 )
 
@@ -79,7 +78,7 @@ func resumeRejoin(o Options) (Options, error) {
 		o.Settings, o.rejoins = &s, true
 		return o, nil
 	}
-	aside := path.Join(dir, asidePrefix+inner.Format.Directory.String()[:8])
+	aside := path.Join(dir, wal.RolledBackName(inner.Format.Directory))
 	if err := replaceIdentity(fsys, dir, aside, outer, inner.Format); err != nil {
 		return o, fmt.Errorf("setting rolled-back data aside: %w", err)
 	}

@@ -126,6 +126,7 @@ func Start(o Options) (*Handle, error) {
 		st.close()
 		return nil, err
 	}
+	reportAside(b.node)
 	return b.spawn(), nil
 }
 
@@ -150,9 +151,14 @@ func open(o Options) (*opened, error) {
 	}
 	if err == nil {
 		w := o.WAL
+		w.Owner = wal.OwnerOf(fsys, s.DataDir, st.dir.Format)
 		w.Salt = o.Env.NewRand().Uint64()
 		w.NoSync, w.Logf = o.NoSync, func(f string, a ...any) { o.Env.Log.Warn(fmt.Sprintf(f, a...)) }
 		st.log, st.recovery, err = wal.Open(fsys, path.Join(s.DataDir, "wal"), w)
+	}
+	var last *cluster.Image
+	if err == nil {
+		last, err = metadata.CheckStored(s.DataDir, st.dir.Format, st.snapshot, st.recovery.Groups)
 	}
 	if err == nil {
 		err = checkMode(s, st)
@@ -163,6 +169,9 @@ func open(o Options) (*opened, error) {
 			openSegments = segment.OpenSegments
 		}
 		st.segments, err = openSegments(fsys, path.Join(s.DataDir, "segments"), st.log.Sharing())
+	}
+	if err == nil {
+		err = setAsideOrphans(o, st, last)
 	}
 	if err == nil {
 		err = st.segments.Settle(st.recovery.Groups)

@@ -336,6 +336,7 @@ func (w *Writer) tick(ctx actor.Context) {
 	if w.full || now-w.looked >= lookEvery {
 		w.due, w.looked = true, now
 	}
+	w.due = w.due || len(w.flights)+len(w.queue) == 0 && w.log.Unwitnessed()
 	w.next(ctx)
 }
 

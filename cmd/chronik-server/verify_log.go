@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -106,8 +107,7 @@ func (v *verification) run(args []string) error {
 		r, err = verify.Export(v.fs, v.dir, v.dump, v.progress, v.out)
 	} else if v.dump != "" {
 		r, err = verify.Dump(v.fs, v.dir, v.dump, verify.DumpOptions{Records: v.records, Progress: v.progress}, v.out)
-	} else if r, err = verify.Verify(v.fs, v.dir, v.progress); err == nil {
-		v.checkMetadata(r)
+	} else if r, err = v.check(); err == nil {
 		noteTiered(r)
 		err = v.summary(r)
 	}
@@ -126,9 +126,18 @@ func (v *verification) run(args []string) error {
 	return err
 }
 
+func (v *verification) check() (*verify.Report, error) {
+	found, err := verify.Inspect(v.fs, v.dir, v.progress)
+	if err != nil {
+		return nil, err
+	}
+	v.checkMetadata(found)
+	return found.Report, found.Close()
+}
+
 // checkMetadata checks the snapshot of the metadata log, which covers the entries that are no longer in
 // the log.
-func (v *verification) checkMetadata(r *verify.Report) {
+func (v *verification) checkMetadata(r *verify.Inspection) {
 	name := path.Join(v.dir, metadata.SnapshotName)
 	problem := func(format string, args ...any) {
 		r.Problems = append(r.Problems, verify.Problem{File: name, Offset: -1, What: fmt.Sprintf(format, args...)})
@@ -144,16 +153,24 @@ func (v *verification) checkMetadata(r *verify.Report) {
 		problem("%v", err)
 		return
 	}
-	s, err := metadata.Peek(b)
-	if err != nil {
+	im, err := metadata.CheckStored(v.dir, r.Format, b, r.Logs)
+	if mismatch := (*wal.CorruptionError)(nil); errors.As(err, &mismatch) {
+		r.Problems = append(r.Problems, verify.Problem(*mismatch))
+	} else if err != nil {
 		problem("%v", err)
+	}
+	if im == nil {
 		return
 	}
-	if g := r.Group(wal.MetaGroup); g != nil && s.Position.Index < g.Base.Index {
-		problem("ends at entry %d, but the metadata log starts after entry %d", s.Position.Index, g.Base.Index)
-	}
-	if r.Format.ClusterID != "" && s.ClusterID != r.Format.ClusterID {
-		problem("belongs to cluster %s, but the directory belongs to cluster %s", s.ClusterID, r.Format.ClusterID)
+	for _, g := range r.Groups { // only the metadata tell a lost directory from an interrupted deletion
+		log, p := r.Logs[g.Group], im.ByGroup[g.Group].Partition
+		if p == nil || log == nil || log.Birth == nil || g.Base.Index == 0 || g.SegmentLast.Index > 0 {
+			continue
+		}
+		if p.ReplicaOf(r.Format.Replica) == cmp.Or(log.Birth.Self, r.Format.Replica) {
+			r.Problems = append(r.Problems, verify.Problem{File: path.Join(v.dir, "segments", fmt.Sprint(g.Group)), Offset: -1,
+				What: fmt.Sprintf("the segments of %s up to entry %d are missing or unusable", g.Name, g.Base.Index)})
+		}
 	}
 }
 

@@ -23,10 +23,7 @@ func ReadStopped(fsys vfs.FS, dir string, shared []*wal.SharedFile) (*SegmentRea
 	r := newReader(fsys, dir, &catalog{})
 	r.catalog.setFiles(shared)
 	dir = path.Join(dir, journalName)
-	journal, err := wal.Read(fsys, dir, nil)
-	if errors.Is(err, fs.ErrNotExist) {
-		return r, nil
-	}
+	journal, err := wal.Read(fsys, dir, wal.Owner{}, nil)
 	for _, id := range slices.Sorted(maps.Keys(journal.Groups)) {
 		st, failed := readManifest(fsys, r.groupDir(id))
 		if errors.Is(failed, fs.ErrNotExist) {

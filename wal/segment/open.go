@@ -102,7 +102,7 @@ func (s *Segments) cleanAll(reindex func(*SegmentInfo) bool, unpromised map[wal.
 	budget, txns := new(int64(checkedRows)), new(int64(checkedRows))
 	for _, id := range s.ids() {
 		p := s.groups[id]
-		if p.hasDir {
+		if p.hasDir && !s.unknown[id] { // an outdated manifest does not say which bytes are unused
 			damaged, err := p.clean(s.fs, reindex, budget, txns)
 			if err != nil {
 				return err
@@ -179,6 +179,9 @@ func (p *partition) clean(fsys vfs.FS, reindex func(*SegmentInfo) bool, budget, 
 				return nil, err
 			}
 		}
+	}
+	if reindex != nil && len(damaged) > 0 {
+		return damaged, nil // the manifest may be outdated, and the other files the successors of missing ones
 	}
 	names, err := fsys.List(p.dir)
 	names = slices.DeleteFunc(names, func(n string) bool { return keep[n] })

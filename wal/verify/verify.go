@@ -69,11 +69,10 @@ func (s *stopped) close() { _ = s.lock.Close() }
 
 // readLog reads all of the log, as a start would.
 func (s *stopped) readLog(dir string) error {
-	c, err := wal.Read(s.fs, dir, func(format string, args ...any) { s.problem(dir, -1, format, args...) })
-	if errors.Is(err, fs.ErrNotExist) {
+	c, err := wal.Read(s.fs, dir, wal.OwnerOf(s.fs, s.Dir, s.Format),
+		func(format string, args ...any) { s.problem(dir, -1, format, args...) })
+	if err == nil && len(c.Files) == 0 {
 		s.note("%s is missing: the node never started", dir)
-		s.logs = map[wal.GroupID]*wal.StoredGroup{}
-		return nil
 	}
 	s.Files, s.Torn, s.logs, s.shared = c.Files, c.Torn, c.Groups, c.Shared
 	return s.failed(err)
@@ -100,7 +99,12 @@ func (s *stopped) readManifests(dir string) (err error) {
 	for _, id := range ids {
 		st, err := s.reader.State(id)
 		if errors.Is(err, fs.ErrNotExist) {
-			s.note("%s has no manifest and holds no acknowledged data", s.reader.Dir(id))
+			if g := s.logs[id]; g != nil && g.Base.Index > 0 {
+				s.problem(path.Join(s.reader.Dir(id), segment.ManifestName), -1, "missing")
+				s.broken[id] = true
+			} else if s.logs != nil {
+				s.note("%s has no manifest and holds no acknowledged data", s.reader.Dir(id))
+			}
 			continue
 		}
 		if err != nil {

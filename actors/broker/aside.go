@@ -1,0 +1,89 @@
+package broker
+
+import (
+	"fmt"
+	"path"
+	"strings"
+	"time"
+
+	"chronik/actors"
+	"chronik/actors/cluster"
+	"chronik/actors/health"
+	"chronik/wal"
+)
+
+const repairAdvice = "stop the node and run `chronik-server repair DIR` on its data directory"
+
+// groupSubject is the subject of conditions about a stored replica that does not run.
+func groupSubject(g wal.GroupID) string { return fmt.Sprint("group ", g) }
+
+// setAsideOrphans moves away the segments that the log does not account for. A manifest has no topic id, so nothing
+// says whose they are, and a later group with their number must not find them. im is nil in a blank directory.
+func setAsideOrphans(o Options, st *opened, im *cluster.Image) error {
+	fsys, dir := o.Env.FS, o.Settings.DataDir
+	stored, err := st.segments.Stored()
+	if err != nil {
+		return err
+	}
+	var orphans []wal.GroupID
+	for _, g := range stored {
+		if log := st.recovery.Groups[g]; log != nil && log.Birth != nil || st.recovery.Dropped[g] {
+			continue
+		}
+		if im != nil {
+			switch p := im.ByGroup[g].Partition; {
+			case p == nil:
+			case p.Seed != nil: // a download, which the restore point still has
+				continue
+			case p.ReplicaOf(st.dir.Format.Replica) != 0 && !st.recovery.Proven:
+				return &wal.CorruptionError{File: path.Join(dir, "wal"), Offset: -1, What: fmt.Sprintf(
+					"a file is missing: %s-%d has segments, but is not in the log", im.ByGroup[g].Topic.Name, p.Index)}
+			}
+		}
+		orphans = append(orphans, g)
+	}
+	for _, g := range orphans {
+		to, err := wal.NextAside(fsys, dir)
+		if err != nil {
+			return err
+		}
+		if err := st.segments.SetAside(g, to); err != nil {
+			return fmt.Errorf("setting the segments of group %d aside: %w", g, err)
+		}
+		o.Env.Log.Warn("set aside segments that belong to no known replica", "raft_group", uint64(g), "directory", to)
+	}
+	return nil
+}
+
+// asideRecheck is how soon a condition ends after the operator has deleted its directory.
+const asideRecheck = 5 * time.Second
+
+// reportAside raises a condition for each subdirectory with data that was set aside, for as long as it exists.
+func reportAside(n *actors.Node) {
+	names, _ := n.Env.FS.List(n.DataDir) // the start has just read it
+	for _, name := range names {
+		if !strings.HasPrefix(name, wal.AsidePrefix) && !strings.HasPrefix(name, wal.RolledBackPrefix) {
+			continue
+		}
+		dir := path.Join(n.DataDir, name)
+		raiseWhileExists(n, health.DataSetAside, health.Condition{Subject: dir,
+			Problem: dir + " holds data that this node no longer uses",
+			Advice: "delete the directory once all partitions are in sync and no records are missing; " +
+				"`chronik-server verify-log DIR --dump TOPIC-P --json` exports records from it"})
+		report := path.Join(dir, wal.LossReportName)
+		raiseWhileExists(n, health.DataLost, health.Condition{Subject: report,
+			Problem: "a repair has given up data; " + report + " lists it",
+			Advice:  "restore or produce again what is listed, then delete that file"})
+	}
+}
+
+// raiseWhileExists keeps a condition raised until the file that is its subject is gone. It checks on a timer, since the
+// broker must not wait for the disk.
+func raiseWhileExists(n *actors.Node, kind health.Kind, c health.Condition) {
+	if _, err := n.Env.FS.Stat(c.Subject); err != nil {
+		n.Health.Conditions.Clear(kind, c.Subject)
+		return
+	}
+	n.Health.Conditions.Raise(kind, c)
+	n.Env.Clock.After(asideRecheck, func() { raiseWhileExists(n, kind, c) })
+}

@@ -1,0 +1,180 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"path"
+	"syscall"
+
+	"chronik/wal/vfs"
+)
+
+// Headers chain each file to the one before, which proves nothing about the two ends of the log. So a header also
+// names the oldest file and says whether there is a next one, and a witness beside the log's directory records a
+// position that the log has reached. Each is written only once it is true of the disk, and stays true whatever an
+// older release does with the log. So a stale or missing one proves less, but is never wrong.
+
+// WitnessSuffix follows the name of a log's directory in that of its witness.
+const WitnessSuffix = ".witness"
+
+const (
+	witnessMagic = "CHRONIKE"
+	witnessSize  = 52
+)
+
+// Owner is the data directory that a log belongs to.
+type Owner struct {
+	Directory DirectoryID // zero: the log has no witness
+	// Started says that the log was opened before, so that it must have files.
+	Started bool
+}
+
+// witness says that the log of a directory is durable up to a place.
+type witness struct {
+	directory DirectoryID
+	salt      uint64
+	end       place
+}
+
+func (w witness) encode() []byte {
+	b := le.AppendUint64(append([]byte(witnessMagic), w.directory[:]...), w.salt)
+	b = le.AppendUint64(le.AppendUint64(b, w.end.Gen), uint64(w.end.Pos))
+	return le.AppendUint32(b, crc32.Checksum(b, castagnoli))
+}
+
+// readWitness returns the zero witness if the file is missing or does not verify.
+func readWitness(fsys vfs.FS, dir string) (witness, error) {
+	b, err := ReadFile(fsys, dir+WitnessSuffix)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return witness{}, err
+	}
+	if len(b) < witnessSize || string(b[:8]) != witnessMagic || crc32.Checksum(b[:48], castagnoli) != le.Uint32(b[48:]) {
+		return witness{}, nil
+	}
+	return witness{DirectoryID(b[8:24]), le.Uint64(b[24:]), place{le.Uint64(b[32:]), int64(le.Uint64(b[40:]))}}, nil
+}
+
+// checkComplete returns a *CorruptionError if the log that was replayed lacks something at either end.
+func (l *Log) checkComplete(rec *recovery) error {
+	incomplete := func(format string, args ...any) error {
+		return &CorruptionError{File: l.dir, Offset: -1, What: fmt.Sprintf(format, args...)}
+	}
+	w, err := readWitness(l.fs, l.dir)
+	if err != nil {
+		return err
+	}
+	checked := l.o.Owner.Directory != DirectoryID{} && w.end.Gen > 0
+	ours := checked && w.directory == l.o.Owner.Directory
+	found := l.sharing.Found
+	if len(l.files) == 0 {
+		if ours || l.o.Owner.Started || len(found) > 0 {
+			return incomplete("all .wal files in use are missing or blank")
+		}
+		return nil
+	}
+	switch first, last := l.files[0], l.files[len(l.files)-1]; {
+	case ours && w.salt != last.Salt:
+		return incomplete("its files are not those of directory %s", w.directory)
+	case checked && !ours && w.salt == last.Salt && len(rec.groups) > 0:
+		return incomplete("it belongs to directory %s, but %s names %s", w.directory, formatName, l.o.Owner.Directory)
+	case last.Continued, ours && w.end.Gen > last.Gen, found[len(found)-1].Gen > last.Gen:
+		return incomplete("the file after %s (generation %d) is missing or blank", path.Base(last.name), last.Gen+1)
+	case last.Oldest > 0 && last.Oldest < first.Gen:
+		return incomplete("the file before %s (generation %d) is missing or blank", path.Base(first.name), first.Gen-1)
+	case ours && rec.end.less(w.end):
+		return &CorruptionError{File: last.name, Offset: rec.end.Pos, What: fmt.Sprintf(
+			"valid data ends here, but the file was synced up to offset %d", w.end.Pos)}
+	}
+	return nil
+}
+
+// beginFile makes a file the head of the log, durably.
+func (l *Log) beginFile(f *file, h fileHeader) error {
+	h.Oldest = h.Gen
+	if len(l.files) > 0 {
+		h.Oldest = l.files[0].Gen
+	}
+	if err := l.writeHeader(f, h.encode()); err != nil {
+		return err
+	}
+	if n := len(l.files); n > 0 {
+		last := l.files[n-1]
+		last.Continued = true
+		if err := l.writeHeader(last, last.encode()); err != nil {
+			return err
+		}
+	}
+	l.use(f, h)
+	return nil
+}
+
+// releaseOldest durably records that the log is complete without its oldest file.
+func (l *Log) releaseOldest() error {
+	head := l.files[len(l.files)-1]
+	head.Oldest = l.files[1].Gen
+	return l.writeHeader(head, head.encode())
+}
+
+// Unwitnessed reports whether the next Reclaim would advance the witness.
+func (l *Log) Unwitnessed() bool { return l.witness != nil && l.witnessed != l.synced }
+
+// openWitness creates or updates the witness, durably. If the disk has no room for one, this run has none.
+func (l *Log) openWitness() error {
+	if l.o.Owner.Directory == (DirectoryID{}) || l.o.NoSync {
+		return nil
+	}
+	f, err := l.fs.Open(l.dir + WitnessSuffix)
+	if errors.Is(err, fs.ErrNotExist) {
+		if f, err = l.fs.Create(l.dir + WitnessSuffix); err == nil {
+			err = l.fs.SyncDir(path.Dir(l.dir))
+		}
+	}
+	if err != nil {
+		return witnessError(err)
+	}
+	l.witness = f
+	return l.syncWitness()
+}
+
+// advanceWitness does not sync, since rounds wait meanwhile.
+func (l *Log) advanceWitness() error {
+	if !l.Unwitnessed() {
+		return nil
+	}
+	l.witnessed = l.synced
+	_, err := l.witness.WriteAt(witness{l.o.Owner.Directory, l.files[len(l.files)-1].Salt, l.synced}.encode(), 0)
+	return witnessError(err)
+}
+
+func (l *Log) syncWitness() error {
+	if err := l.advanceWitness(); err != nil {
+		return err
+	}
+	return witnessError(l.witness.Datasync())
+}
+
+func (l *Log) closeWitness() error {
+	if l.witness == nil {
+		return nil
+	}
+	return errors.Join(l.syncWitness(), l.witness.Close())
+}
+
+func witnessError(err error) error {
+	if err == nil || errors.Is(err, syscall.ENOSPC) {
+		return nil
+	}
+	return &FatalError{err}
+}
+
+// OwnerOf returns the owner of the log in a data directory. A start opens the log before the segments, and before the
+// directory joins a cluster, unless it rejoins after a rollback.
+func OwnerOf(fsys vfs.FS, dir string, f Format) Owner {
+	has := func(name string) bool {
+		_, err := fsys.Stat(path.Join(dir, name))
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	return Owner{f.Directory, f.ClusterID != "" && (has("segments") || !has(RolledBackName(f.Directory)))}
+}

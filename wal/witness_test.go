@@ -1,0 +1,107 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"path"
+	"testing"
+
+	"chronik/wal/internal/disktest"
+	"chronik/wal/vfs"
+)
+
+func witnessed() Options {
+	o := small()
+	o.Owner.Directory = DirectoryID{1}
+	return o
+}
+
+// threeFiles returns a closed log with a group in each of three files, and its disk before the last round.
+func threeFiles(t *testing.T) (disk, older *vfs.Mem) {
+	disk = vfs.NewMem()
+	for g := range GroupID(3) {
+		l, _ := mustOpen(t, disk, witnessed())
+		mustCommit(t, l, Write{Group: g + 2, Entries: entriesOf(1, 1, 2, 50)})
+		older = disk.Kill()
+		mustCommit(t, l, Write{Group: g + 2, HardState: &HardState{Term: 2}})
+		disktest.Must(t, l.Close())
+	}
+	return disk, older
+}
+
+func wantRefusal(t *testing.T, disk *vfs.Mem, o Options, what string) {
+	t.Helper()
+	writes := disktest.CrashAt(disk, 1<<30)
+	var corrupt *CorruptionError
+	if _, _, err := Open(disk, "wal", o); !errors.As(err, &corrupt) || *writes > 0 {
+		t.Errorf("%s: Open: %v, after %d writes", what, err, *writes)
+	}
+	if _, err := Read(disk, "wal", o.Owner, nil); !errors.As(err, &corrupt) {
+		t.Errorf("%s: Read: %v", what, err)
+	}
+}
+
+func TestIncompleteLogIsRefused(t *testing.T) {
+	whole, older := threeFiles(t)
+	for how, change := range map[string]func([]byte) []byte{
+		"removed": func([]byte) []byte { return nil },
+		"emptied": func(b []byte) []byte { return b[:0] },
+		"cut":     func(b []byte) []byte { return b[:headerSize] },
+		"zeroed":  func(b []byte) []byte { clear(b[:512]); return b },
+	} {
+		for set := 1; set < 15; set++ { // not all four
+			disk := whole.Kill()
+			for i, name := range []string{"wal/00000001.wal", "wal/00000002.wal", "wal/00000003.wal"} {
+				if set&(1<<i) == 0 {
+					continue
+				}
+				if b := change(disktest.Read(t, disk, name)); b != nil {
+					disktest.Write(t, disk, "wal", path.Base(name), b)
+				} else {
+					disktest.Must(t, disk.Remove(name))
+				}
+			}
+			if set >= 8 {
+				disktest.Must(t, disk.Remove("wal.witness"))
+			}
+			if set != 8 {
+				wantRefusal(t, disk, witnessed(), fmt.Sprintf("%s %04b", how, set))
+			} else if _, r := mustOpen(t, disk, witnessed()); len(r.Groups) != 3 {
+				t.Errorf("%d groups without the witness", len(r.Groups))
+			}
+		}
+	}
+	disktest.Write(t, older, ".", "wal.witness", disktest.Read(t, whole, "wal.witness"))
+	wantRefusal(t, older, witnessed(), "an older version")
+	o := witnessed()
+	o.Owner = Owner{DirectoryID{2}, true}
+	wantRefusal(t, whole, o, "another identity")
+	wantRefusal(t, vfs.NewMem(), o, "nothing left")
+}
+
+// No crash, and no earlier version of the witness, makes a complete log look incomplete.
+func TestCompleteLogIsAccepted(t *testing.T) {
+	disk, rng, s := vfs.NewMem(), rand.New(rand.NewPCG(1, 1)), newScript(1)
+	var versions [][]byte
+	disk.Before = func(op, name string) error {
+		after := disk.Crash(rng, 0.5)
+		if len(versions) > 0 && rng.IntN(2) == 0 {
+			disktest.Write(t, after, ".", "wal.witness", versions[rng.IntN(len(versions))])
+		}
+		if _, _, err := Open(after, "wal", witnessed()); err != nil {
+			t.Fatalf("crash before %s %s: %v", op, name, err)
+		}
+		return nil
+	}
+	for range 6 {
+		l, _ := mustOpen(t, disk, witnessed())
+		for range 20 {
+			mustCommit(t, l, s.round()...)
+			_, err := l.Reclaim()
+			disktest.Must(t, errors.Join(err, l.EnsureRoom()))
+			versions = append(versions, disktest.Read(t, disk, "wal.witness"))
+		}
+		disktest.Must(t, l.Close())
+	}
+}
