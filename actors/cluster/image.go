@@ -44,6 +44,9 @@ type Image struct {
 	Origin *Origin
 	// ObjectStore is nil until a node with --object-store has claimed a prefix.
 	ObjectStore *ObjectStore
+	// DeletedTopics holds the ids of the topics that were most recently deleted since then, oldest first: the proof that
+	// their objects may go. Below feature level 4, snapshots omit them.
+	DeletedTopics []string
 }
 
 // PartitionRef is a partition and its topic.

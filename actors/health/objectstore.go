@@ -9,4 +9,8 @@ type ObjectStore struct {
 	Problem string `json:"problem"`
 	Advice  string `json:"advice"`
 	Outage  bool   `json:"outage"`
+	// Writable says that the node has confirmed its cluster's claim of the prefix. RivalEpoch is set while another copy
+	// of the cluster owns it.
+	Writable   bool   `json:"writable,omitempty"`
+	RivalEpoch uint64 `json:"rival_epoch,omitempty"`
 }

@@ -3,3 +3,29 @@ package message
 // CmdSetObjectStore records a cluster.ObjectStore, unless the cluster has one or its Marker is empty. The reply is
 // the one that the cluster has then, with an empty Marker if there is none. It needs feature level 3.
 const CmdSetObjectStore CommandKind = "set-object-store"
+
+// CmdFence applies a FenceChange. The reply is the resulting cluster.Fence. It needs feature level 4.
+const CmdFence CommandKind = "fence"
+
+// FenceTag is the tagged field of AlterPartitionReassignments that carries an operator's FenceOp. The response
+// repeats it.
+const FenceTag = 0x434645
+
+// FenceOp is a kind of FenceChange.
+type FenceOp string
+
+// Nodes ask for the first three, operators for the others.
+const (
+	FenceClaim    FenceOp = "claim"
+	FenceReclaim  FenceOp = "reclaim"
+	FenceNameCopy FenceOp = "name-copy"
+	FenceTakeOver FenceOp = "take-over-store"
+	FenceDetach   FenceOp = "detach-store"
+)
+
+// FenceChange is the body of CmdFence.
+type FenceChange struct {
+	Op FenceOp `json:"Op,omitempty"`
+	// Seen is an epoch from a listing of the prefix: for FenceClaim the cluster's own, otherwise a rival's.
+	Seen uint64 `json:"Seen,omitempty"`
+}

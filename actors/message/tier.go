@@ -41,4 +41,5 @@ type TierDescribed struct {
 	Answered
 	State    *tier.State
 	LogStart int64
+	LogEnd   int64
 }

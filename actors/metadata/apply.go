@@ -50,6 +50,7 @@ func apply(d *cluster.Image, r *record) {
 			delete(d.ByID, t.ID)
 			delete(d.Topics, t.Name)
 			rememberDeleted(d, t.Name)
+			rememberDeletedTopic(d, t.ID)
 			for _, p := range t.Partitions {
 				delete(d.ByGroup, p.Group)
 			}

@@ -92,6 +92,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out, err = d.decideSecurity(kind, body)
 	case message.CmdSetObjectStore:
 		out, err = d.setObjectStore(body)
+	case message.CmdFence:
+		out, err = d.changeFence(body)
 	case message.CmdAlterUsers:
 		out, err = d.decideUsers(body)
 	case message.CmdRestored:

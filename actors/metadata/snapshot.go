@@ -50,7 +50,8 @@ type snapshot struct {
 
 	Origin *cluster.Origin `json:"Origin,omitempty"`
 
-	ObjectStore *cluster.ObjectStore `json:"ObjectStore,omitempty"`
+	ObjectStore   *cluster.ObjectStore `json:"ObjectStore,omitempty"`
+	DeletedTopics []string             `json:"DeletedTopics,omitempty"`
 }
 
 // conf returns the configuration of __meta at the snapshot.
@@ -69,7 +70,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 	s.Access, s.Users = accessOf(im), im.Users.All()
 	s.RecoveredBelow, s.Origin = im.RecoveredBelow, im.Origin
 	s.Security = im.Security
-	s.ObjectStore = im.ObjectStore
+	s.ObjectStore, s.DeletedTopics = im.ObjectStore, storedDeletedTopics(im)
 	for _, n := range im.Nodes {
 		s.Nodes = append(s.Nodes, n)
 	}
@@ -132,7 +133,7 @@ func (s *snapshot) image() *cluster.Image {
 	im.LevelsEpoch, im.RecoveredBelow = s.LevelsEpoch, s.RecoveredBelow
 	applyAccess(im, s.Access)
 	applyUsers(im, s.Users)
-	im.ObjectStore = s.ObjectStore
+	im.ObjectStore, im.DeletedTopics = s.ObjectStore, s.DeletedTopics
 	im.Security, im.Origin = s.Security, s.Origin
 	im.NextGroup, im.NextReplica, im.NextProducer = s.NextGroup, s.NextReplica, s.NextProducer
 	im.MetaVoters, im.Retired = votersOf(s.conf()), s.Retired

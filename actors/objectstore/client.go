@@ -45,6 +45,7 @@ type Client struct {
 	own      Store
 	open     Opener
 	owned    atomic.Bool
+	fence    atomic.Pointer[Fence]
 	observer atomic.Pointer[func(Outcome)]
 
 	mu     sync.Mutex
@@ -61,12 +62,7 @@ func NewClient(url string, open Opener, executor Executor) (*Client, error) {
 		return nil, err
 	}
 	c := &Client{Jobs: newJobs(executor), url: url, own: own, open: open, others: map[string]Store{}}
-	c.Store = &guarded{store: own, client: c, own: true, allow: func(Operation) error {
-		if !c.Owned() {
-			return errUnverified
-		}
-		return nil
-	}}
+	c.Store = &guarded{store: own, client: c, own: true, allow: c.Admit}
 	return c, nil
 }
 
@@ -81,7 +77,8 @@ func (c *Client) SetOwned(owned bool) { c.owned.Store(owned) }
 
 // Unverified returns the own prefix for the check of its owner, and for nothing else.
 func (c *Client) Unverified() Store {
-	return &guarded{store: c.own, client: c, own: true, allow: func(Operation) error { return nil }}
+	return &guarded{store: c.own, client: c, own: true,
+		allow: func(context.Context, Operation, string) error { return nil }}
 }
 
 // Observe sets a function that is called after each request, on the request's goroutine.
@@ -105,7 +102,7 @@ func (c *Client) Open(url string) (Store, error) {
 	return c.others[url], nil
 }
 
-func onlyReads(op Operation) error {
+func onlyReads(_ context.Context, op Operation, _ string) error {
 	if op == OpPut || op == OpDelete {
 		return fmt.Errorf("%w: %v in a store that was opened for reading", ErrInvalid, op)
 	}
@@ -117,11 +114,11 @@ type guarded struct {
 	store  Store
 	client *Client
 	own    bool
-	allow  func(Operation) error
+	allow  func(ctx context.Context, op Operation, key string) error
 }
 
-func (g *guarded) do(ctx context.Context, op Operation, request func() (bytes int64, err error)) error {
-	if err := checkRequest(ctx, g.allow(op)); err != nil {
+func (g *guarded) do(ctx context.Context, op Operation, key string, request func() (bytes int64, err error)) error {
+	if err := checkRequest(ctx, g.allow(ctx, op, key)); err != nil {
 		return err
 	}
 	bytes, err := request()
@@ -137,7 +134,7 @@ func (g *guarded) do(ctx context.Context, op Operation, request func() (bytes in
 }
 
 func (g *guarded) Put(ctx context.Context, key string, size int64, body io.Reader) error {
-	return g.do(ctx, OpPut, func() (int64, error) {
+	return g.do(ctx, OpPut, key, func() (int64, error) {
 		counted := &countingReader{body: body}
 		err := g.store.Put(ctx, key, size, counted)
 		return counted.read, err
@@ -145,7 +142,7 @@ func (g *guarded) Put(ctx context.Context, key string, size int64, body io.Reade
 }
 
 func (g *guarded) Get(ctx context.Context, key string, limit int64) (data []byte, err error) {
-	err = g.do(ctx, OpGet, func() (int64, error) {
+	err = g.do(ctx, OpGet, key, func() (int64, error) {
 		data, err = g.store.Get(ctx, key, limit)
 		return int64(len(data)), err
 	})
@@ -153,11 +150,11 @@ func (g *guarded) Get(ctx context.Context, key string, limit int64) (data []byte
 }
 
 func (g *guarded) ReadAt(ctx context.Context, key string, p []byte, offset int64) error {
-	return g.do(ctx, OpGet, func() (int64, error) { return int64(len(p)), g.store.ReadAt(ctx, key, p, offset) })
+	return g.do(ctx, OpGet, key, func() (int64, error) { return int64(len(p)), g.store.ReadAt(ctx, key, p, offset) })
 }
 
 func (g *guarded) Stat(ctx context.Context, key string) (o Object, err error) {
-	err = g.do(ctx, OpStat, func() (int64, error) {
+	err = g.do(ctx, OpStat, key, func() (int64, error) {
 		o, err = g.store.Stat(ctx, key)
 		return 0, err
 	})
@@ -165,7 +162,7 @@ func (g *guarded) Stat(ctx context.Context, key string) (o Object, err error) {
 }
 
 func (g *guarded) List(ctx context.Context, prefix, after string) (page Page, err error) {
-	err = g.do(ctx, OpList, func() (int64, error) {
+	err = g.do(ctx, OpList, prefix, func() (int64, error) {
 		page, err = g.store.List(ctx, prefix, after)
 		return 0, err
 	})
@@ -173,7 +170,7 @@ func (g *guarded) List(ctx context.Context, prefix, after string) (page Page, er
 }
 
 func (g *guarded) Delete(ctx context.Context, key string) error {
-	return g.do(ctx, OpDelete, func() (int64, error) { return 0, g.store.Delete(ctx, key) })
+	return g.do(ctx, OpDelete, key, func() (int64, error) { return 0, g.store.Delete(ctx, key) })
 }
 
 type countingReader struct {

@@ -25,7 +25,8 @@
 //  1. An object is visible whole or not at all, and is durable when Put returns nil.
 //  2. A Put or Delete that failed may still take effect, also much later. So a key has only one possible
 //     content, and a key that was deleted is never needed again.
-//  3. A Client makes no request to its own prefix until that is known to belong to this cluster.
+//  3. A Client makes no request to its own prefix until that is known to belong to this cluster, and no
+//     write that its Fence refuses.
 //  4. A job runs exactly once, unless its node ends. A Lane bounds the jobs that run and those that wait.
 //  5. No error contains a secret.
 package objectstore

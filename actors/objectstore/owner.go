@@ -89,13 +89,3 @@ func (m Marker) Verify(ctx context.Context, s Store) error {
 	}
 	return err
 }
-
-// RemoveOthers deletes the cluster's markers other than the recorded one. Several nodes may have made claims.
-func (m Marker) RemoveOthers(ctx context.Context, s Store) error {
-	return Walk(ctx, s, OwnerDir+m.Cluster+"/", func(o Object) error {
-		if o.Key == m.Key() {
-			return nil
-		}
-		return s.Delete(ctx, o.Key)
-	})
-}

@@ -75,7 +75,18 @@ var (
 // Retriable reports whether the same request may succeed later, if need be after an operator's repair. Such an
 // error says nothing about the object.
 func Retriable(err error) bool {
-	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrDenied) || errors.Is(err, ErrMisconfigured)
+	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrDenied) || errors.Is(err, ErrMisconfigured) ||
+		errors.Is(err, ErrFenced)
+}
+
+// SplitAdvice separates an error from the remedy with which it ends, after a semicolon. If it has none, the advice is
+// fallback.
+func SplitAdvice(err error, fallback string) (problem, advice string) {
+	text := err.Error()
+	if i := strings.LastIndex(text, "; "); i >= 0 {
+		return text[:i], text[i+2:]
+	}
+	return text, fallback
 }
 
 // CheckKey accepts names of letters, digits and "._-=+@" that are joined by slashes. No name is empty, begins

@@ -85,7 +85,7 @@ func (r *Replica) describe(ctx actor.Context, m *message.DescribeReplica) {
 	}
 	out := &message.DescribeReplicaReply{Answered: message.Answered{Token: m.Token}, Leader: r.g.Leading(), LeaderEpoch: r.epoch(), HighWatermark: r.log.high,
 		LogEnd: r.log.nextAfter(r.log.last()), LogStart: r.log.start, SizeBytes: r.log.size()}
-	out.Inherits = r.log.tier().Inherited(r.o.Group) != nil
+	out.Inherits = r.log.tier().Inherited(r.tierDir()) != nil
 	out.Commit = r.g.Node().HardState().Commit
 	if r.g.Leading() {
 		for _, p := range r.g.Node().Peers() {

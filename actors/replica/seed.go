@@ -4,7 +4,6 @@ import (
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
-	"chronik/wal/remote"
 	"chronik/wal/segment"
 )
 
@@ -77,12 +76,4 @@ func (s *Seed) Checkpoint(last wal.Position, voters []wal.ReplicaID, open OpenSe
 	}
 	s.state.OpenBytes, s.state.OpenFirst, s.state.OpenMax = open.Bytes, open.First, open.Max
 	return newCheckpoint(s.state, last, confOf(voters, nil)).encode()
-}
-
-// inherited returns the next object to copy from the partition that this one was restored from, or nil.
-func (t *tierLeader) inherited() *remote.Object {
-	if p := t.r.o.Node.View.Image().ByGroup[t.r.o.Group].Partition; p == nil || p.Seed == nil {
-		return nil
-	}
-	return t.r.log.end.Tier.Inherited(t.r.o.Group)
 }

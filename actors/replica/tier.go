@@ -184,7 +184,7 @@ func (t *tierLeader) start(ctx actor.Context, cfg *config.Topic, dir tier.Dir, s
 	if len(s.Objects) > 0 && s.Objects[0].IsPage() && s.Objects[0].Next != t.unreadable {
 		task.Unfold = &s.Objects[0]
 	} else if task.Fold = s.Foldable(dir); task.Fold == nil && (!t.uploads(cfg) || !t.nextSegment(ctx, task)) {
-		if task.Inherit = t.inherited(); task.Inherit == nil {
+		if task.Inherit = s.Inherited(dir); task.Inherit == nil {
 			return
 		}
 	}
@@ -285,7 +285,16 @@ func (r *Replica) retained() ([]segment.SegmentInfo, int64) {
 	return all, size + s.Bytes()
 }
 
+// tierDir returns the partition's directory, without the topic if the metadata do not have that.
+func (r *Replica) tierDir() tier.Dir {
+	dir := tier.Dir{Partition: r.o.Partition, Group: r.o.Group, Generation: r.log.end.Tier.Value().Generation}
+	if ref, ok := r.o.Node.View.Image().ByGroup[r.o.Group]; ok {
+		dir.Topic = ref.Topic.ID
+	}
+	return dir
+}
+
 func (r *Replica) describeTier(ctx actor.Context, m *message.DescribeTier) {
 	m.Send(ctx, &message.TierDescribed{Answered: message.Answered{Token: m.Token}, State: r.log.tier(),
-		LogStart: int64(r.log.start)})
+		LogStart: int64(r.log.start), LogEnd: int64(r.log.high)})
 }

@@ -43,10 +43,11 @@ type owner struct {
 	objects  *objectstore.Client
 	rand     *rand.Rand
 	reporter *reporter
+	gate     *gate
 
 	retry    time.Duration
 	proposal string // the id of the marker that this node has put, if it may be recorded
-	claiming bool   // this node may have left markers
+	fencing  bool   // the fence actor runs
 }
 
 // Start spawns the actor, if the node has an object store.
@@ -54,7 +55,9 @@ func Start(ctx actor.Context, node *actors.Node) {
 	if node.Env.Objects == nil {
 		return
 	}
-	o := &owner{node: node, objects: node.Env.Objects, rand: node.Env.NewRand(), reporter: newReporter(node)}
+	g := newGate(node)
+	node.Env.Objects.SetFence(g)
+	o := &owner{node: node, objects: node.Env.Objects, rand: node.Env.NewRand(), reporter: newReporter(node, g), gate: g}
 	ctx.Spawn(node.Runtime.Props(actors.KindGroup, func() actor.Actor { return o }))
 }
 
@@ -104,11 +107,11 @@ func (o *owner) run(ctx actor.Context, job func(context.Context, objectstore.Sto
 func (o *owner) step(ctx actor.Context) {
 	im := o.node.View.Image()
 	if recorded := im.ObjectStore; recorded != nil {
-		marker, clean := objectstore.Marker{Cluster: im.ClusterID, ID: recorded.Marker}, o.claiming
+		marker, proposal := objectstore.Marker{Cluster: im.ClusterID, ID: recorded.Marker}, o.proposal
 		o.run(ctx, func(ctx context.Context, s objectstore.Store) any {
 			err := marker.Verify(ctx, s)
-			if err == nil && clean {
-				_ = marker.RemoveOthers(ctx, s) // they do no harm
+			if err == nil && proposal != "" && proposal != marker.ID { // any other marker may be that of a copy
+				_ = s.Delete(ctx, objectstore.Marker{Cluster: marker.Cluster, ID: proposal}.Key()) // it does no harm
 			}
 			return &verified{err}
 		})
@@ -141,7 +144,6 @@ func (o *owner) answered(ctx actor.Context, m *message.MetaCommandReply) {
 		o.again(ctx, maxPoll)
 	default:
 		marker := objectstore.Marker{Cluster: im.ClusterID, ID: fmt.Sprintf("%016x", o.rand.Uint64())}
-		o.claiming = true
 		o.run(ctx, func(ctx context.Context, s objectstore.Store) any { return &claimed{marker, marker.Claim(ctx, s)} })
 	}
 }
@@ -155,6 +157,10 @@ func (o *owner) verified(ctx actor.Context, err error) {
 		o.again(ctx, maxRetry)
 		return
 	}
-	o.retry, o.claiming = 0, false
+	if !o.fencing {
+		f := &fence{node: o.node, gate: o.gate, rand: o.node.Env.NewRand(), founder: o.proposal != ""}
+		ctx.Spawn(o.node.Runtime.Props(actors.KindGroup, func() actor.Actor { return f }))
+	}
+	o.retry, o.proposal, o.fencing = 0, "", true
 	o.after(ctx, verifyEvery, &stepDue{})
 }

@@ -63,7 +63,7 @@ func (c *testCluster) state(node int) health.ObjectStore {
 func (c *testCluster) awaitOwned(nodes ...int) {
 	c.t.Helper()
 	c.await("the prefix is owned", func() bool {
-		return !slices.ContainsFunc(nodes, func(n int) bool { return !c.objects(n).Owned() || c.state(n).Problem != "" })
+		return !slices.ContainsFunc(nodes, func(n int) bool { return !c.state(n).Writable || c.state(n).Problem != "" })
 	})
 }
 
@@ -81,9 +81,12 @@ func (c *testCluster) logged(text string) (lines int) {
 	return lines
 }
 
+// keys omits the claims of the fence.
 func keys(t *testing.T, s objectstore.Store) (all []string) {
 	err := objectstore.Walk(context.Background(), s, "", func(o objectstore.Object) error {
-		all = append(all, o.Key)
+		if !strings.Contains(o.Key, "/claim-") {
+			all = append(all, o.Key)
+		}
 		return nil
 	})
 	if err != nil {
@@ -215,8 +218,10 @@ func TestOutageIsLoggedOnceAndStopsNoStart(t *testing.T) {
 func TestDeniedUploadsAreReportedAndCounted(t *testing.T) {
 	c := newCluster(t, 5, 1, nil).start()
 	c.awaitOwned(1)
+	denied := 0
 	c.Objects.Before = func(_ *actortest.Node, _ string, op objectstore.Operation, _ string) error {
 		if op == objectstore.OpPut {
+			denied++
 			return fmt.Errorf("%w: read only; allow it", objectstore.ErrDenied)
 		}
 		return nil
@@ -235,7 +240,8 @@ func TestDeniedUploadsAreReportedAndCounted(t *testing.T) {
 	c.awaitOwned(1)
 	var page strings.Builder
 	c.Nodes[0].Handle.Node.Metrics.WritePrometheus(&page)
-	for _, want := range []string{`requests_total{operation="put"} 3`, `errors_total{operation="put"} 1`, "up 1"} {
+	puts := fmt.Sprint(`requests_total{operation="put"} `, c.Objects.Requests[objectstore.OpPut])
+	for _, want := range []string{puts, fmt.Sprint(`errors_total{operation="put"} `, denied), "up 1"} {
 		if !strings.Contains(page.String(), "chronik_object_store_"+want+"\n") {
 			t.Errorf("the metrics lack %s", want)
 		}

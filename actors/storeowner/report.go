@@ -3,7 +3,6 @@ package storeowner
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -26,14 +25,16 @@ const (
 // reporter turns the outcomes of requests and of the owner's checks into metrics, a health report and log lines.
 type reporter struct {
 	node *actors.Node
+	gate *gate
 	// failures has the last request of each operation, if it failed. Jobs write it.
 	failures [objectstore.Operations]atomic.Pointer[failure]
 	up       atomic.Bool
 
-	check     error          // of the last claim or verification
-	logged    map[error]bool // the kinds of problems since the store last worked
-	problemAt time.Duration
-	announced bool
+	check      error          // of the last claim or verification
+	logged     map[error]bool // the kinds of problems since the store last worked
+	problemAt  time.Duration
+	announced  bool
+	verifiedAt time.Duration // when the marker was first found
 }
 
 type failure struct {
@@ -44,8 +45,8 @@ type failure struct {
 // errFeatureLevel is the kind of a cluster.LevelError.
 var errFeatureLevel = errors.New("feature level too low")
 
-func newReporter(node *actors.Node) *reporter {
-	r := &reporter{node: node, logged: map[error]bool{}}
+func newReporter(node *actors.Node, g *gate) *reporter {
+	r := &reporter{node: node, gate: g, logged: map[error]bool{}}
 	var requests, failed, bytes [objectstore.Operations]*metrics.Counter
 	for op := range objectstore.Operations {
 		counter := func(family string) *metrics.Counter {
@@ -97,6 +98,9 @@ func (r *reporter) checked(err error) {
 			r.failures[op].Store(nil)
 		}
 	}
+	if err == nil && r.verifiedAt == 0 {
+		r.verifiedAt = r.node.Env.Clock.Monotonic()
+	}
 	r.check = err
 	r.report()
 }
@@ -116,7 +120,9 @@ func (r *reporter) problem(now time.Duration) error {
 func (r *reporter) report() {
 	objects, log, now := r.node.Env.Objects, r.node.Env.Log, r.node.Env.Clock.Monotonic()
 	state := &health.ObjectStore{URL: objects.URL()}
-	err := r.problem(now)
+	err, refusal, standing := r.problem(now), r.gate.refusal(), r.gate.standing.Load()
+	state.Writable, state.RivalEpoch = standing.owns && refusal == nil, standing.rival
+	r.reportFence(refusal)
 	switch {
 	case err != nil:
 		var kind error
@@ -131,7 +137,11 @@ func (r *reporter) report() {
 			say = log.Warn
 		}
 		say("cannot use the object store", "url", state.URL, "error", state.Problem+"; "+state.Advice)
-	case !objects.Owned():
+	case errors.Is(refusal, errDetached): // an operator's choice, so only a warning
+		state.Problem, state.Advice = objectstore.SplitAdvice(refusal, "")
+		state.Outage = true
+	case refusal != nil:
+	case !objects.Owned(), !standing.owns && now-r.verifiedAt >= commandTimeout:
 		state.Problem, state.Outage = "the owner of the prefix has not been checked yet", true
 		state.Advice = "check again in a minute; the first check needs a metadata leader"
 	case !r.announced || len(r.logged) > 0 && now-r.problemAt >= recoveredAfter:
@@ -139,8 +149,26 @@ func (r *reporter) report() {
 		clear(r.logged)
 		log.Info("object store available", "url", state.URL)
 	}
-	r.up.Store(state.Problem == "")
+	r.up.Store(state.Problem == "" && refusal == nil)
 	r.node.Health.ObjectStore.Store(state)
+}
+
+// reportFence keeps the condition of a prefix that another copy of the cluster owns.
+func (r *reporter) reportFence(refusal error) {
+	conditions := &r.node.Health.Conditions
+	if !errors.Is(refusal, errRival) {
+		conditions.Clear(health.PrefixFenced, "")
+		return
+	}
+	problem, advice := objectstore.SplitAdvice(refusal, "")
+	if !r.node.View.Image().AtLeast(cluster.Level4) {
+		advice = "run `chronik-server cluster upgrade`; then, " + advice
+	}
+	url := r.node.Env.Objects.URL()
+	c := health.Condition{Problem: "nothing is written to " + url + ": " + problem, Advice: advice}
+	if conditions.Raise(health.PrefixFenced, c) {
+		r.node.Env.Log.Error("object store prefix fenced; not uploading or deleting", "url", url, "error", refusal)
+	}
 }
 
 // explain returns a problem's cause, remedy and kind.
@@ -167,10 +195,6 @@ func explain(err error, im *cluster.Image) (problem, advice string, kind error) 
 	default:
 		kind = objectstore.ErrUnavailable
 	}
-	// Errors end with their remedy, after a semicolon.
-	text := err.Error()
-	if i := strings.LastIndex(text, "; "); i >= 0 {
-		return text[:i], text[i+2:], kind
-	}
-	return text, "check the store; local data are kept until they are uploaded", kind
+	problem, advice = objectstore.SplitAdvice(err, "check the store; local data are kept until they are uploaded")
+	return problem, advice, kind
 }

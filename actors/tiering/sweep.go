@@ -7,6 +7,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/env"
+	"chronik/actors/health"
 	"chronik/actors/objectstore"
 	"chronik/actors/restorepoint"
 	"chronik/wal"
@@ -16,6 +17,9 @@ import (
 
 // maxUnused is how many unused objects a node keeps track of, at about 200 bytes each. Later sweeps find the rest.
 const maxUnused = 100_000
+
+// maxFailures is how many deletions in a row the store may refuse, as for locked objects, before a sweep ends.
+const maxFailures = 100
 
 // evidence is the committed state by which a sweep judges objects. It may be arbitrarily old.
 type evidence struct {
@@ -28,6 +32,7 @@ type partition struct {
 	state    *tier.State
 	logStart int64
 	leads    bool
+	logEnd   int64
 }
 
 // unused is an object that can never be named again. All nodes that can tell keep track of it, so that a change of
@@ -48,6 +53,9 @@ type sweep struct {
 	pinned  bool // the last listing has passed over objects that restore points need
 	unused  []unused
 	deleted int // since the actor last looked
+	// strays is what the last listing could not explain, and reported the part that lasts.
+	strays   unexplained
+	reported []health.Condition
 }
 
 // pins is restorepoint.Needs.
@@ -61,7 +69,7 @@ func newSweep(objects *objectstore.Client, clock env.Clock) *sweep {
 	return &sweep{objects: objects, clock: clock, needs: &restorepoint.Needs{}}
 }
 
-// list finds the unused objects.
+// list finds the unused objects, and those that the evidence does not explain.
 func (s *sweep) list(ctx context.Context, e *evidence) error {
 	since := make(map[string]time.Duration, len(s.unused))
 	for _, u := range s.unused {
@@ -81,12 +89,23 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 			found = append(found, unused{o.Key, o.Size, first, ours})
 		}
 	}
+	strays, deleted := unexplained{}, map[string]bool{}
+	keep := func(dir tier.Dir, o objectstore.Object, why reason, ours bool) {
+		if s.known && s.needs.Has(o.Key) {
+			s.pinned = true
+		} else if ours {
+			strays.add(dir, o, why)
+		}
+	}
+	for _, id := range e.image.DeletedTopics {
+		deleted[id] = true
+	}
 	var run overlapping
 	endRun := func() {
-		if p := e.partitions[run.dir.Group]; len(run.objects) > 1 {
+		if p := e.partitions[run.dir.Group]; len(run.objects) > 1 && p.leads {
 			for _, o := range run.objects {
 				if s.displaced(ctx, p.state, o.Key) {
-					add(o, p.leads)
+					keep(run.dir, o, otherHistory, true)
 				}
 			}
 		}
@@ -94,14 +113,18 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 	}
 	err := objectstore.Walk(ctx, s.objects, tier.Prefix, func(o objectstore.Object) error {
 		k, ok := tier.ParseKey(o.Key)
-		p, held := e.partition(k)
+		p, held := e.partitions[k.Group]
 		switch {
 		case !ok:
-		case e.image.ByID[k.Topic] == nil && k.Group < e.image.NextGroup:
+		case e.image.ByID[k.Topic] == nil && deleted[k.Topic.String()]:
 			add(o, e.leadsMeta)
+		case !e.exists(k.Dir):
+			keep(k.Dir, o, unknownPartition, e.leadsMeta)
 		case !held:
 		case p.state.Expired(k, p.logStart):
 			add(o, p.leads)
+		case k.Generation > p.state.Value().Generation || k.Next > p.logEnd:
+			keep(k.Dir, o, otherHistory, p.leads)
 		case k.Level == 0:
 			if k.Dir != run.dir || k.Base >= run.next {
 				endRun()
@@ -114,14 +137,14 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 		return err
 	}
 	endRun()
-	s.unused = found
+	s.unused, s.strays, s.reported = found, strays, strays.conditions(s.strays)
 	return nil
 }
 
-func (e *evidence) partition(k tier.Key) (partition, bool) {
-	p, held := e.partitions[k.Group]
-	ref, exists := e.image.ByGroup[k.Group]
-	return p, held && exists && ref.Topic.ID == k.Topic
+// exists reports whether a directory is that of a partition in the metadata.
+func (e *evidence) exists(dir tier.Dir) bool {
+	p := e.image.ByID[dir.Topic].Partition(dir.Partition)
+	return p != nil && p.Group == dir.Group
 }
 
 // overlapping is a run of listed objects with offsets in common. Replicas nearly always produce the same key for a
@@ -152,7 +175,7 @@ func (s *sweep) displaced(ctx context.Context, state *tier.State, key string) (d
 // remove deletes the objects that have been unused for long enough, unless a restore point needs them. The points are
 // read after the objects were found, so one that begins later cannot name them.
 func (s *sweep) remove(ctx context.Context, delay time.Duration) (err error) {
-	if len(s.unused) == 0 && !s.pinned {
+	if len(s.unused)+len(s.strays) == 0 && !s.pinned {
 		return nil
 	}
 	now := s.clock.Monotonic()
@@ -160,15 +183,20 @@ func (s *sweep) remove(ctx context.Context, delay time.Duration) (err error) {
 	if s.known = err == nil; err != nil {
 		return err
 	}
-	left := s.unused[:0]
+	left, failures := s.unused[:0], 0
 	for _, u := range s.unused {
 		if s.needs.Has(u.key) {
 			continue
 		}
-		if err == nil && u.ours && now-u.since >= delay {
-			if err = s.objects.Delete(ctx, u.key); err == nil {
-				s.deleted++
+		if failures < maxFailures && u.ours && now-u.since >= delay {
+			failure := s.objects.Delete(ctx, u.key)
+			if failure == nil {
+				s.deleted, failures = s.deleted+1, 0
 				continue
+			}
+			err, failures = failure, failures+1
+			if errors.Is(err, objectstore.ErrUnavailable) || errors.Is(err, objectstore.ErrFenced) {
+				failures = maxFailures
 			}
 		}
 		left = append(left, u)

@@ -3,6 +3,7 @@ package tiering
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -62,10 +63,11 @@ func newFixture(t *testing.T) *fixture {
 	f.needs = &f.points
 	state := &tier.State{Generation: 1, End: 30, Objects: []remote.Object{
 		{Base: 10, Next: 20, Key: f.put(f.dir, 10, 20, "aa")}, {Base: 20, Next: 30, Key: f.put(f.dir, 20, 30, "aa")}}}
-	topic := &cluster.Topic{ID: f.dir.Topic}
-	f.evidence = evidence{leadsMeta: true, partitions: map[wal.GroupID]partition{5: {state, 10, true}},
+	topic := &cluster.Topic{ID: f.dir.Topic, Partitions: []*cluster.Partition{{Group: 5}, {Index: 1, Group: 6}}}
+	f.evidence = evidence{leadsMeta: true, partitions: map[wal.GroupID]partition{5: {state, 10, true, 40}},
 		image: &cluster.Image{NextGroup: 7, ByID: map[kafka.TopicID]*cluster.Topic{topic.ID: topic},
-			ByGroup: map[wal.GroupID]cluster.PartitionRef{5: {Topic: topic}, 6: {Topic: topic}}}}
+			DeletedTopics: []string{kafka.TopicID{3}.String()},
+			ByGroup:       map[wal.GroupID]cluster.PartitionRef{5: {Topic: topic}, 6: {Topic: topic}}}}
 	return f
 }
 
@@ -103,11 +105,13 @@ func TestSweepDeletesOnlyWhatCannotBeNamed(t *testing.T) {
 		"not committed yet":         {f.put(f.dir, 30, 40, "aa"), true},
 		"another not committed yet": {f.put(f.dir, 30, 40, "bb"), true},
 		"of a later generation":     {f.put(generation(2), 20, 30, "cc"), true},
-		"of another node":           {f.put(tier.Dir{Topic: f.dir.Topic, Group: 6}, 0, 10, "aa"), true},
+		"of another node":           {f.put(tier.Dir{Topic: f.dir.Topic, Partition: 1, Group: 6}, 0, 10, "aa"), true},
 		"of a topic not known yet":  {f.put(tier.Dir{Topic: kafka.TopicID{2}, Group: 7}, 0, 10, "aa"), true},
 		"of an unknown form":        {f.putKey(f.dir.String() + "notes"), true},
 		"below the log start":       {f.put(f.dir, 0, 10, "aa"), false},
-		"an orphan":                 {f.put(f.dir, 20, 30, "bb"), false},
+		"of another history":        {f.put(f.dir, 20, 30, "bb"), true},
+		"of a forgotten topic":      {f.put(tier.Dir{Topic: kafka.TopicID{4}, Group: 5}, 0, 10, "aa"), true},
+		"of a forgotten partition":  {f.put(tier.Dir{Topic: f.dir.Topic, Partition: 2, Group: 5}, 0, 10, "aa"), true},
 		"of an earlier generation":  {f.put(generation(0), 50, 60, "aa"), false},
 		"of a deleted topic":        {f.put(tier.Dir{Topic: kafka.TopicID{3}, Group: 4}, 0, 10, "aa"), false},
 	}
@@ -116,6 +120,19 @@ func TestSweepDeletesOnlyWhatCannotBeNamed(t *testing.T) {
 	}
 	for what, c := range cases {
 		f.expect(what, c.key, c.stays)
+	}
+	if len(f.reported) > 0 {
+		t.Errorf("reported after one listing: %v", f.reported)
+	}
+	if err := f.run(0); err != nil {
+		t.Fatal(err)
+	}
+	strays := []string{"of a later generation", "of a topic not known yet", "of another history",
+		"of a forgotten topic", "of a forgotten partition"}
+	for what, c := range cases {
+		if reported := strings.Contains(fmt.Sprint(f.reported), c.key); reported != slices.Contains(strays, what) {
+			t.Errorf("%s: reported: %v", what, reported)
+		}
 	}
 }
 

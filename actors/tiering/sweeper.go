@@ -1,8 +1,10 @@
 package tiering
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/actors/restorepoint"
@@ -23,16 +26,23 @@ const (
 	// checkEvery is after how long a changed interval is noticed, and deletions that a restore point has held up are
 	// tried again.
 	checkEvery = 15 * time.Second
+	// A sweep counts as blocked after this many outages in a row, or when restore points have held it up for this long.
+	blockedFailures, blockedAfter = 3, 6 * time.Hour
 )
+
+// The subjects of health.SweepBlocked.
+const byFence, byFailure = "copy", ""
 
 // Sweeper is the actor that deletes unused objects. Each node deletes those of the partitions that it leads, and the
 // leader of the metadata those of deleted topics and restore points.
 type Sweeper struct {
-	node     *actors.Node
-	sweep    *sweep
-	evidence *evidence     // being gathered
-	began    time.Duration // of the last listing
-	heldUp   bool          // by a restore point that was being taken
+	node      *actors.Node
+	sweep     *sweep
+	evidence  *evidence     // being gathered
+	began     time.Duration // of the last listing
+	heldUp    bool          // by a restore point that was being taken
+	failed    int           // sweeps in a row
+	succeeded time.Duration
 
 	lagObjects, lagBytes      *metrics.Gauge
 	deleted, sweeps, failures *metrics.Counter
@@ -62,12 +72,13 @@ func (s *Sweeper) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		s.began = s.node.Env.Clock.Monotonic()
+		s.succeeded = s.began
 		s.wait(ctx)
 	case *check:
 		s.check(ctx)
 	case *message.TierDescribed:
 		if g := wal.GroupID(m.Token); s.evidence != nil {
-			s.evidence.partitions[g] = partition{m.State, m.LogStart, s.leads(g)}
+			s.evidence.partitions[g] = partition{m.State, m.LogStart, s.leads(g), m.LogEnd}
 		}
 	case *gathered:
 		s.run(ctx, s.evidence)
@@ -92,7 +103,16 @@ func (s *Sweeper) wait(ctx actor.Context) {
 }
 
 func (s *Sweeper) check(ctx actor.Context) {
+	err := s.node.Env.Objects.MayExpire()
+	// A cluster that may not write at all has a finding of its own, and nothing to sweep.
+	if store := s.node.Health.ObjectStore.Load(); errors.Is(err, objectstore.ErrFenced) && store.Writable {
+		s.blocked(byFence, err)
+	} else {
+		s.node.Health.Conditions.Clear(health.SweepBlocked, byFence)
+	}
 	switch now := s.node.Env.Clock.Monotonic(); {
+	case err != nil:
+		s.wait(ctx)
 	case now-s.began >= s.node.Config().Tiering.Sweep && s.node.Env.Objects.Owned():
 		s.began = now
 		s.gather(ctx)
@@ -127,8 +147,8 @@ func (s *Sweeper) run(ctx actor.Context, e *evidence) {
 		if err == nil {
 			err = sweep.remove(ctx, delay)
 		}
-		if err == nil && leadsMeta {
-			err = sweep.removeBackups(ctx)
+		if (err == nil || errors.Is(err, objectstore.ErrDenied)) && leadsMeta {
+			err = cmp.Or(err, sweep.removeBackups(ctx))
 		}
 		root.Send(self, &swept{err})
 	})
@@ -140,11 +160,28 @@ func (s *Sweeper) record(err error) {
 	s.lagBytes.Set(float64(bytes))
 	s.deleted.Add(s.sweep.deleted)
 	s.sweep.deleted, s.heldUp = 0, errors.Is(err, restorepoint.ErrUnderWay)
-	switch {
+	s.node.Health.Conditions.Replace(health.ObjectUnexplained, s.sweep.reported...)
+	switch now := s.node.Env.Clock.Monotonic(); {
 	case err == nil:
 		s.sweeps.Inc()
-	case !s.heldUp && !errors.Is(err, context.Canceled):
+		s.failed, s.succeeded = 0, now
+		s.node.Health.Conditions.Clear(health.SweepBlocked, byFailure)
+	case s.heldUp && now-s.succeeded >= blockedAfter+s.node.Config().Tiering.Sweep:
+		s.blocked(byFailure, fmt.Errorf("%w at every sweep; raise backup.interval.ms above the time that a point takes", err))
+	case !s.heldUp && !errors.Is(err, context.Canceled) && !errors.Is(err, objectstore.ErrFenced):
 		s.failures.Inc()
+		s.failed++
 		s.node.Env.Log.Warn("cannot delete unused objects; will retry", "error", err)
+		if s.failed >= blockedFailures || !errors.Is(err, objectstore.ErrUnavailable) {
+			s.blocked(byFailure, err)
+		}
+	}
+}
+
+func (s *Sweeper) blocked(subject string, err error) {
+	problem, advice := objectstore.SplitAdvice(err, "check the object store; the next sweep tries again")
+	c := health.Condition{Subject: subject, Problem: "expired objects are not deleted: " + problem, Advice: advice}
+	if s.node.Health.Conditions.Raise(health.SweepBlocked, c) {
+		s.node.Env.Log.Warn("object sweep blocked", "error", err)
 	}
 }

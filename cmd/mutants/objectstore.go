@@ -8,7 +8,7 @@ var (
 
 // storeMutants use a prefix that is not the cluster's, take a broken store for an empty one, or leak a secret.
 var storeMutants = []mutant{
-	{"store", "a prefix is used before its owner is known", "actors/objectstore/client.go",
+	{"store", "a prefix is used before its owner is known", "actors/objectstore/fence.go",
 		"if !c.Owned() {", "if c == nil {", storeClientTests},
 	{"store", "the source of a restore can be changed", "actors/objectstore/client.go",
 		"if op == OpPut || op == OpDelete {", "if op == OpPut {", storeClientTests},

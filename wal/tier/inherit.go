@@ -1,15 +1,21 @@
 package tier
 
 import (
-	"chronik/wal"
+	"strings"
+
 	"chronik/wal/remote"
 )
 
-// Inherited returns the first row that belongs to the partition from which a group was restored, or nil.
-func (s *State) Inherited(group wal.GroupID) *remote.Object {
+// Inherited returns the first row that belongs to the partition from which that of dir was restored, or nil. The
+// source may have had the same group number, if the metadata were rolled back since.
+func (s *State) Inherited(dir Dir) *remote.Object {
 	rows := s.Value().Objects
+	if len(rows) == 0 {
+		return nil
+	}
+	own := dir.Parent()
 	for i := range rows {
-		if k, _ := ParseKey(rows[i].Key); rows[i].Store != "" || k.Group != group {
+		if rows[i].Store != "" || !strings.HasPrefix(rows[i].Key, own) {
 			return &rows[i]
 		}
 	}

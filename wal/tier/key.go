@@ -17,8 +17,8 @@ const Prefix = "segments/"
 // pageSuffix and the level end the key of a page.
 const pageSuffix = ".index"
 
-// Dir is the directory of one generation of a partition: segments/TOPIC_ID/PARTITION-GROUP/GENERATION/. Groups are
-// numbered in order, so even stale metadata can tell a deleted topic from one that they do not know yet.
+// Dir is the directory of one generation of a partition: segments/TOPIC_ID/PARTITION-GROUP/GENERATION/. Only the
+// topic id is unique: a cluster that was rolled back uses group numbers again.
 type Dir struct {
 	Topic      kafka.TopicID
 	Partition  int32
@@ -26,8 +26,11 @@ type Dir struct {
 	Generation uint32
 }
 
-func (d Dir) String() string {
-	return fmt.Sprintf("%s%s/%d-%d/%d/", Prefix, d.Topic, d.Partition, d.Group, d.Generation)
+func (d Dir) String() string { return fmt.Sprintf("%s%d/", d.Parent(), d.Generation) }
+
+// Parent returns the directory of all generations of the partition.
+func (d Dir) Parent() string {
+	return fmt.Sprintf("%s%s/%d-%d/", Prefix, d.Topic, d.Partition, d.Group)
 }
 
 // Key is what the key of a tiered object says.
