@@ -11,7 +11,7 @@ import (
 // once the new assignment is in the metadata log; the partition's leader then carries it out.
 func alterPartitionReassignments(c *Call) {
 	req := c.Request.(*kmsg.AlterPartitionAssignmentsRequest)
-	if c.alterBackup(req) {
+	if c.alterBackup(req) || alterFence(c, req) {
 		return
 	}
 	resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()

@@ -121,6 +121,8 @@ func (c *Call) recordCommand(kind message.CommandKind, body, result any, whole s
 			action, detail = "delete-token", ""
 		}
 		c.recordChange(action, acl.DelegationToken, got.ID, detail, whole)
+	case message.FenceChange:
+		c.recordChange(string(cmd.Op), acl.Cluster, acl.ClusterName, "", whole)
 	case message.Reassign:
 		for _, t := range cmd.Topics {
 			c.recordChange("reassign", acl.Topic, t.Name, "", whole)

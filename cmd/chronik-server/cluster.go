@@ -29,6 +29,8 @@ Inspects and manages a running cluster through the Kafka API of any node.
   secure [--finish]             turn on TLS, SCRAM and ACLs without a restart; has its own --help
   unclean-election [TOPIC-P… or --all] [--accept-data-loss]
                                 list partitions without a leader, or revive them from their best surviving replica
+  take-over-store [--yes]       make this copy of the cluster the owner of its object store prefix
+  detach-store [--yes]          make this copy of the cluster give up the prefix; it then only reads
 
 Options
   --bootstrap-server HOST:PORT[,…]  Kafka addresses of one or more running nodes (default: localhost:9092)
@@ -76,6 +78,8 @@ func clusterCommand() *cli.Command {
 			sub("upgrade", "show node versions and raise the cluster feature level", "", (*operator).upgrade,
 				&cli.BoolFlag{Name: "dry-run", Usage: "only check whether the level can be raised"}),
 			secureCommand(),
+			sub("take-over-store", "make this copy of the cluster the owner of its prefix", "", (*operator).takeOverStore, yesFlag()),
+			sub("detach-store", "make this copy of the cluster give up its prefix", "", (*operator).detachStore, yesFlag()),
 			sub("unclean-election", "revive partitions that have lost their majority", "[TOPIC-PARTITION…]",
 				(*operator).uncleanElection, &cli.BoolFlag{Name: "all", Usage: "all partitions without a leader"},
 				&cli.BoolFlag{Name: "accept-data-loss", Usage: "elect, even though acknowledged records may be lost"}),
@@ -85,7 +89,7 @@ func clusterCommand() *cli.Command {
 
 func clusterCommands() []string {
 	return []string{"status", "transfer-leader", "rebalance", "set-replication-factor", "remove-node", "add-node",
-		"upgrade", "secure", "unclean-election", "doctor", "config"}
+		"upgrade", "secure", "unclean-election", "doctor", "config", "take-over-store", "detach-store"}
 }
 
 func bootstrapFlag() cli.Flag {

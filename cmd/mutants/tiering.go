@@ -2,6 +2,7 @@ package main
 
 var (
 	tierTests  = []string{"-count=1 -run ^TestTier ./actors/replica"}
+	fenceTests = []string{"-count=1 -run ^TestFence ./actors/actortest"}
 	sweepTests = []string{"-count=1 ./actors/tiering"}
 )
 
@@ -23,6 +24,14 @@ var tieringMutants = []mutant{
 		"if c.Seq != n.Seq+1 {", "if c.Seq > n.Seq+1 {", []string{"-count=1 ./wal/tier"}},
 	{"TIER", "the sweep takes a used group number for proof of a deletion", "actors/tiering/sweep.go",
 		" == nil && deleted[k.Topic.String()]:", " == nil && k.Group < e.image.NextGroup:", sweepTests},
+	{"TIER", "a restored partition takes objects with its group number for its own", "wal/tier/inherit.go",
+		"!strings.HasPrefix(rows[i].Key, own)", "!strings.Contains(rows[i].Key, own[len(Prefix)+22:])", fenceTests},
+	{"TIER", "the fence ignores the claims of other copies", "actors/storeowner/listing.go",
+		"rival = max(rival, e.Epoch)", "rival = 0", fenceTests},
+	{"TIER", "the fence lets the owner delete what a copy needs", "actors/storeowner/gate.go",
+		"l.hasCopies(im.Fence())", "false", fenceTests},
+	{"TIER", "the fence lets a new owner delete at once", "actors/storeowner/fence.go",
+		"if records && !f.founder {", "if false {", fenceTests},
 	{"TIER", "the sweep reports the named one of two overlapping objects", "actors/tiering/sweep.go",
 		" && o.Key != key\n", "\n", sweepTests},
 	{"TIER", "the sweep deletes what a restore point needs", "actors/tiering/sweep.go",
