@@ -31,6 +31,7 @@ type groupPartition struct {
 
 // point is a restore point as a read_committed consumer would see it after a restore.
 type point struct {
+	partial    bool
 	committing []kafka.ProducerID
 	logs       map[topicPartition]pointLog
 }
@@ -50,16 +51,19 @@ func readPoint(ctx context.Context, s objectstore.Store, id string) (*point, err
 	if err != nil {
 		return nil, err
 	}
-	p := &point{committing: c.Committing, logs: map[topicPartition]pointLog{}}
+	p := &point{partial: m.Absent > 0, committing: c.Committing, logs: map[topicPartition]pointLog{}}
 	names, partitions := map[kafka.TopicID]string{}, 0
 	for _, t := range c.Topics {
 		names[t.ID], partitions = t.Name, partitions+int(t.Partitions)
 	}
 	err = m.EachPartition(ctx, s, func(row *restorepoint.Partition) (err error) {
+		if names[row.Topic] == "" { // it was deleted during the upload
+			return nil
+		}
 		p.logs[topicPartition{names[row.Topic], int32(row.Index)}], err = p.readLog(ctx, s, row)
 		return err
 	})
-	if err == nil && len(p.logs) != partitions {
+	if err == nil && len(p.logs)+m.Absent != partitions {
 		err = fmt.Errorf("it has %d of %d partitions", len(p.logs), partitions)
 	}
 	return p, err

@@ -136,10 +136,15 @@ func (b *backedUp) keys(dir string) (keys []string) {
 
 func (b *backedUp) write(topic string, partition int32, value string) {
 	b.t.Helper()
+	b.writeBatch(topic, partition, oneRecord(b.Cluster, value))
+}
+
+func (b *backedUp) writeBatch(topic string, partition int32, raw []byte) {
+	b.t.Helper()
 	req := kmsg.NewPtrProduceRequest()
 	req.Version, req.Acks, req.TimeoutMillis = 8, -1, 3000
 	req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{
-		{Partition: partition, Records: oneRecord(b.Cluster, value)}}}}
+		{Partition: partition, Records: raw}}}}
 	leader := b.leader(b.Nodes[0].View().Image().Topics[topic].Partitions[partition].Group)
 	if code := b.request(leader, req).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode; code != 0 {
 		b.t.Fatalf("produce: error %d", code)
@@ -203,7 +208,7 @@ func TestBackupRequestsFollowChangedBytes(t *testing.T) {
 	second := b.create()
 	puts, gets := b.Objects.Requests[objectstore.OpPut]-before[objectstore.OpPut],
 		b.Objects.Requests[objectstore.OpGet]-before[objectstore.OpGet]
-	if puts != 7 || gets > 12 || second.UploadedBytes > first.UploadedBytes/50 { // marker, pack, parts, catalog, manifest
+	if puts != 8 || gets > 14 || second.UploadedBytes > first.UploadedBytes/50 { // marker, pack, parts, catalog, manifests
 		t.Errorf("%d puts and %d gets for %d bytes, after %d", puts, gets, second.UploadedBytes, first.UploadedBytes)
 	}
 	for _, key := range b.keys(restorepoint.DataDir + first.ID + "/pack") {
@@ -232,11 +237,14 @@ func TestBackupAfterRollback(t *testing.T) {
 	}
 	var copies []*vfs.Mem
 	restart(func(_ int, n *Node) { copies = append(copies, n.CopyDisk()) })
+	last := oneRecord(b.Cluster, "same") // both histories end with this batch
 	b.write("t", 0, "old")
+	b.writeBatch("t", 0, last)
 	b.create()
 	restart(func(i int, n *Node) { n.Disk = copies[i] })
 	b.write("t", 0, "new")
-	if got := b.values(b.create().ID, "t"); !slices.Equal(got, []string{"new"}) {
+	b.writeBatch("t", 0, last)
+	if got := b.values(b.create().ID, "t"); !slices.Equal(got, []string{"new", "same"}) {
 		t.Errorf("the point has %q", got)
 	}
 }
@@ -332,7 +340,7 @@ func TestBackupCoordinatorChangesDuringHold(t *testing.T) {
 func TestBackupTopicDeletedDuringCut(t *testing.T) {
 	b, _, checker, task := stalledCut(t, 1, "10000")
 	b.Nodes[0].ask(t, message.CmdDeleteTopics, message.DeleteTopics{Topics: []message.TopicName{{Name: "far"}}})
-	b.succeedsAfter(task, checker, "node 4: ")
+	b.succeedsAfter(task, checker, "")
 }
 
 // TestBackupsAreConsistent takes points as fast as it can, on a slow network, while leaders move.
@@ -384,12 +392,7 @@ func TestBackupPinsCompaction(t *testing.T) {
 // TestBackupMarker: the marker protects a point's objects for as long as its manifest can appear, and no longer.
 func TestBackupMarker(t *testing.T) {
 	b := newBackedUp(t, 1, nil)
-	b.Objects.Before = func(_ *Node, _ string, _ objectstore.Operation, key string) error {
-		if strings.Contains(key, "/catalog-") {
-			_ = b.store.Delete(context.Background(), b.keys(restorepoint.PendingDir)[0])
-		}
-		return nil
-	}
+	b.atRequest("/catalog-", func() { _ = b.store.Delete(context.Background(), b.keys(restorepoint.PendingDir)[0]) })
 	if task, _ := b.follow(b.call(createPoint)); !strings.Contains(task.Error, "its marker was removed") {
 		t.Errorf("without its marker: %+v", task)
 	}
@@ -415,11 +418,11 @@ func TestBackupNodeLostDuringCut(t *testing.T) {
 	ended := w.ledger.Commits + w.ledger.Aborts
 	b.far.Leave()
 	task, _ = b.follow(task)
-	if !strings.Contains(task.Error, "partition far-0 has no leader") || w.ledger.Commits+w.ledger.Aborts < ended+20 {
+	if !strings.Contains(task.Error, "lacks far-0 (no leader)") || w.ledger.Commits+w.ledger.Aborts < ended+20 {
 		t.Errorf("error %q; %d transactions have ended", task.Error, w.ledger.Commits+w.ledger.Aborts-ended)
 	}
-	if left := slices.Concat(b.keys(restorepoint.PendingDir), b.keys(restorepoint.PointsDir)); len(left) > 0 {
-		t.Errorf("the abandoned point has left %q", left)
+	if left := b.keys(restorepoint.PendingDir); len(left) > 0 {
+		t.Errorf("the partial point has left %q", left)
 	}
 }
 

@@ -26,6 +26,7 @@ func (c *Cluster) TakeBackups() {
 	}
 	for _, n := range c.Nodes {
 		maps.Copy(n.Settings.Kafka, map[string]string{"backup.interval.ms": "500", "backup.retention.ms": "4000",
+			"backup.verify.interval.ms":      "5000",
 			"object.store.sweep.interval.ms": "2000", "object.store.delete.delay.ms": "0"})
 	}
 }
@@ -140,6 +141,9 @@ func (b *Backups) examine(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
+	if p.partial { // nothing is promised across partitions
+		return b.examineRecords(p, b.acked[id])
+	}
 	offsets, err := p.offsets()
 	if err != nil {
 		return err
@@ -156,7 +160,10 @@ func (b *Backups) examine(ctx context.Context, id string) error {
 
 func (b *Backups) examineRecords(p *point, acked []int64) error {
 	for i := range b.w.partitions {
-		log := p.logs[topicPartition{b.w.Topic, int32(i)}]
+		log, present := p.logs[topicPartition{b.w.Topic, int32(i)}]
+		if !present && p.partial {
+			continue
+		}
 		if acked != nil && log.end < acked[i] {
 			return fmt.Errorf("partition %d ends at %d, but %d was acknowledged before", i, log.end, acked[i]-1)
 		}

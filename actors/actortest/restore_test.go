@@ -36,6 +36,8 @@ func TestRestore(t *testing.T) {
 			{"MissingObject", restoreMissingObject},
 			{"DeletedMeanwhile", restoreDeletedTopics},
 			{"CorruptHistory", restoreCorruptHistory},
+			{"CorruptState", restoreCorruptState},
+			{"CorruptPart", restoreCorruptPart},
 			{"Twice", restoreTwice},
 			{"LateNode", restoreWithLateNode},
 		} {

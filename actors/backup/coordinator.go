@@ -3,7 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
-	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -30,25 +30,30 @@ type coordinatorState struct {
 	run     *run
 	tasks   tasks
 
-	restores topicRestores
+	restores  topicRestores
+	verifier  verifier
+	inventory restorepoint.Inventory // belongs to the run
 
-	manifests map[string]*restorepoint.Manifest // immutable; a cache of all that were read
-	newest    *restorepoint.Manifest
-	markers   map[string]time.Duration // when each was first seen
-	surveyed  bool                     // since this node leads
-	surveying bool
-	surveyAt  time.Duration
-	retryAt   time.Duration
-	failures  int // in a row, of scheduled points
-	failure   string
+	history     restorepoint.History
+	newestAt    time.Duration            // when its newest point became known
+	scheduledAt time.Duration            // since when this node leads with a schedule
+	markers     map[string]time.Duration // when each was first seen
+	surveyed    bool                     // since this node leads
+	surveying   bool
+	surveyAt    time.Duration
+	retryAt     time.Duration
+	failures    int // in a row, of scheduled points
+	failure     string
 }
 
 func (c *coordinatorState) init(h *host) {
-	c.host = h
+	c.host, c.verifier = h, verifier{host: h, corrupt: map[string]string{}}
 	status, clock := &h.node.Health.Backup, h.node.Env.Clock
 	h.node.Metrics.NewGauge("chronik_backup_age_seconds", func() float64 {
 		if s := status.Load(); s != nil && !s.Newest.IsZero() {
 			return max(0, clock.Now().Sub(s.Newest).Seconds())
+		} else if s != nil && s.Unknown && s.Interval > 0 {
+			return math.Inf(1)
 		}
 		return -1
 	})
@@ -70,7 +75,11 @@ func (c *coordinatorState) lead() bool {
 		return leads
 	}
 	c.leading, c.surveyed, c.surveyAt, c.retryAt, c.failures, c.failure = leads, false, 0, 0, 0, ""
+	c.scheduledAt = c.now()
+	c.verifier.reset()
 	if !leads {
+		c.node.Health.Conditions.Replace(health.BackupOverdue)
+		reportPoints(&c.node.Health.Conditions, nil, nil, time.Time{})
 		c.node.Health.Backup.Store(nil)
 		c.tasks.dropQueued(errDeposed)
 		if c.run != nil {
@@ -96,16 +105,38 @@ func (c *coordinatorState) tick() {
 	if c.run == nil && c.due() {
 		c.take(&run{scheduled: true}, nil)
 	}
+	if c.node.Config().Backup.Interval == 0 {
+		c.scheduledAt = c.now()
+	}
+	c.verifier.tick(c.history)
 	c.publish()
+}
+
+func (c *coordinatorState) setHistory(h restorepoint.History) {
+	if h.Newest().ID != c.history.Newest().ID {
+		c.newestAt = c.now()
+	}
+	c.history = h
+	c.verifier.forget(h)
 }
 
 // publish updates what the metrics and `cluster doctor` see.
 func (c *coordinatorState) publish() {
-	status := &health.Backup{Interval: c.node.Config().Backup.Interval, Failures: c.failures, Error: c.failure}
-	if m := c.newest; m != nil {
+	if !c.leading {
+		return
+	}
+	now, conditions := c.node.Env.Clock.Now(), &c.node.Health.Conditions
+	status := &health.Backup{Interval: c.node.Config().Backup.Interval, Failures: c.failures, Error: c.failure,
+		Unknown: !c.surveyed}
+	if m := c.history.Newest().Manifest; m != nil {
 		status.Newest, status.Pause, status.Omitted = m.Time, m.Pause, m.Omitted
+		if seen := now.Add(c.newestAt - c.now()); m.Time.After(seen) { // a point from the future ages, too
+			status.Newest = seen
+		}
 	}
 	c.node.Health.Backup.Store(status)
+	conditions.Replace(health.BackupOverdue, overdue(status, now, c.now()-c.scheduledAt)...)
+	reportPoints(conditions, c.history, c.verifier.corrupt, now)
 }
 
 func (c *coordinatorState) due() bool {
@@ -113,7 +144,9 @@ func (c *coordinatorState) due() bool {
 	if interval == 0 || !c.surveyed || c.now() < c.retryAt {
 		return false
 	}
-	return c.newest == nil || c.node.Env.Clock.Now().Sub(c.newest.Time).Abs() >= interval
+	m := c.history.Newest().Manifest
+	return m == nil || c.verifier.reupload ||
+		max(c.node.Env.Clock.Now().Sub(m.Time).Abs(), c.now()-c.newestAt) >= interval
 }
 
 // failed notes why a scheduled point could not be taken.
@@ -124,7 +157,8 @@ func (c *coordinatorState) failed(err error) {
 
 // take starts a run, for a task or for the schedule.
 func (c *coordinatorState) take(r *run, t *task) {
-	c.run, r.host = r, c.host
+	c.run, r.host, r.known, r.inventory = r, c.host, c.history, &c.inventory
+	r.full = r.full || c.verifier.reupload
 	began := c.now()
 	r.done = func(m *restorepoint.Manifest, err error) {
 		c.run = nil
@@ -141,15 +175,16 @@ func (c *coordinatorState) take(r *run, t *task) {
 			if len(m.Omitted) > 0 {
 				log.Warn("restore point lacks credentials; set backup.encryption.key.file", "omitted", m.Omitted)
 			}
-			c.newest, c.failures, c.failure, c.surveyAt = m, 0, "", 0
-		}
-		if c.leading {
-			c.publish()
-		}
-		if t != nil {
-			if t.finish(err); err == nil {
-				t.Points = []Point{pointOf(m)}
+			if !m.Complete() {
+				log.Warn("restore point is partial", "point", m.ID, "missing", restorepoint.Summary(m.Lacking()))
 			}
+			c.setHistory(c.history.With(m))
+			c.failures, c.failure, c.surveyAt = 0, "", 0
+			c.verifier.reupload = c.verifier.reupload && !r.full
+		}
+		c.publish()
+		if t != nil {
+			t.taken(m, err)
 		}
 		c.takeQueued()
 	}
@@ -169,12 +204,12 @@ func (c *coordinatorState) takeQueued() {
 // survey lists the points, deletes those that are too old, and removes dead markers.
 func (c *coordinatorState) survey() {
 	c.surveying, c.surveyAt = true, c.now()+surveyEvery
-	known, newest := c.manifests, c.newest
+	known := c.history
 	var markers []string
-	var found map[string]*restorepoint.Manifest
+	var found restorepoint.History
 	c.job(objectstore.Control, func(ctx context.Context) (err error) {
 		if markers, err = restorepoint.Markers(ctx, c.objects); err == nil {
-			_, found, err = list(ctx, c.objects, known)
+			found, err = restorepoint.ReadHistory(ctx, c.objects, known)
 		}
 		return err
 	}, func(err error) {
@@ -192,21 +227,15 @@ func (c *coordinatorState) survey() {
 		if !c.surveyed {
 			c.failures, c.failure = 0, ""
 		}
-		if c.manifests, c.surveyed = found, c.leading; c.newest == newest { // otherwise one was taken meanwhile
-			c.newest = nil
-			for _, id := range slices.Sorted(maps.Keys(found)) {
-				c.newest = found[id]
-			}
+		c.surveyed = c.leading
+		if newest := c.history.Newest(); newest.ID != known.Newest().ID { // it was taken meanwhile
+			found = found.With(newest.Manifest)
 		}
-		c.prune(expired(found, c.node.Config().Backup.Retention, c.node.Env.Clock.Now()), c.dead(markers))
-	})
-}
-
-// expired returns the scheduled points that are older than the retention, except the newest of all.
-func expired(all map[string]*restorepoint.Manifest, retention time.Duration, now time.Time) []string {
-	ids := slices.Sorted(maps.Keys(all))
-	return slices.DeleteFunc(ids[:max(0, len(ids)-1)], func(id string) bool {
-		return retention < 0 || !all[id].Scheduled || now.Sub(all[id].Time) <= retention
+		c.setHistory(found)
+		c.publish()
+		policy := retention{Backup: c.node.Config().Backup, clusterID: c.node.View.Image().ClusterID,
+			now: c.node.Env.Clock.Now(), watched: c.now() - c.newestAt, corrupt: c.verifier.corrupt}
+		c.prune(policy.expired(found), c.dead(markers))
 	})
 }
 

@@ -37,6 +37,7 @@ type cut struct {
 	pause      time.Duration
 	committing []kafka.ProducerID
 	uploads    map[wal.ReplicaID]*answer
+	omitted    omissions
 }
 
 func offsetsTopic(t *cluster.Topic) bool      { return t.Internal && !transactionsTopic(t) }
@@ -53,6 +54,8 @@ func (c *cut) start() {
 	var first *cluster.Image
 	hold := c.node.Config().Backup.MaxHold
 	c.uploads = map[wal.ReplicaID]*answer{}
+	c.omitted.leaderless, c.omitted.failed = map[wal.GroupID]bool{}, map[wal.GroupID]string{}
+	partial := c.omitted.tolerance > tolerateNothing
 	c.sequence(
 		c.catchUp,
 		func() { c.begin(c.node.View.Image()) },
@@ -75,7 +78,7 @@ func (c *cut) start() {
 				c.end(errors.New("topics were deleted and created during the cut"))
 				return
 			}
-			c.askLeaders(frame{Step: stepCapture}, c.image, dataTopic)
+			c.askLeaders(frame{Step: stepCapture, Partial: partial}, c.image, dataTopic)
 		},
 		func() { c.askLeaders(frame{Step: stepCapture, Hold: hold}, first, transactionsTopic) },
 		func() { c.ask(frame{Step: stepRelease}, nil) },
@@ -88,10 +91,26 @@ func (c *cut) start() {
 			}
 			im := *c.image
 			im.NextProducer, c.image = last.NextProducer, &im // the partitions may know newer producers
-			c.ask(frame{Step: stepUpload, Base: c.base}, nil)
+			c.ask(frame{Step: stepUpload, Base: c.base, Partial: partial}, nil)
 		},
-		func() { c.end(c.uploadError()) },
+		c.uploaded,
+		func() {
+			im, err := c.omitted.settle(c.image, c.node.View.Image())
+			if err == nil {
+				c.image = im
+			}
+			c.end(err)
+		},
 	)
+}
+
+// uploaded continues once it is known which of the partitions without a row were deleted.
+func (c *cut) uploaded() {
+	if err := c.uploadError(); err != nil || len(c.omitted.failed)+len(c.omitted.leaderless) == 0 {
+		c.end(err)
+	} else {
+		c.catchUp()
+	}
 }
 
 func (c *cut) end(err error) {
@@ -159,10 +178,14 @@ func (c *cut) leaders(im *cluster.Image, of func(*cluster.Topic) bool) (map[wal.
 			if n != nil {
 				if _, present := c.nodes[n.Replica]; present {
 					out[n.Replica] = append(out[n.Replica], p.Group)
+					delete(c.omitted.leaderless, p.Group)
 					continue
 				}
 			}
-			return nil, fmt.Errorf("partition %s-%d has no leader", t.Name, p.Index)
+			if c.omitted.tolerance < tolerateLeaderless {
+				return nil, fmt.Errorf("partition %s-%d has no leader", t.Name, p.Index)
+			}
+			c.omitted.leaderless[p.Group] = true
 		}
 	}
 	return out, nil
@@ -246,8 +269,10 @@ func (c *cut) uploadError() error {
 		if partitions += a.Partitions; a.Error != "" {
 			return fmt.Errorf("node %d: %s", c.nodes[id], a.Error)
 		}
+		maps.Copy(c.omitted.failed, a.Failed)
 	}
-	if partitions != len(c.image.ByGroup) {
+	maps.DeleteFunc(c.omitted.leaderless, func(g wal.GroupID, _ bool) bool { return c.image.ByGroup[g].Topic == nil })
+	if partitions+len(c.omitted.failed)+len(c.omitted.leaderless) != len(c.image.ByGroup) {
 		return fmt.Errorf("the nodes have uploaded %d of %d partitions", partitions, len(c.image.ByGroup))
 	}
 	return nil

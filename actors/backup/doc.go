@@ -15,7 +15,8 @@
 //  5. The hold ends. It counts only if it lasted, in the leader epoch of the captured position.
 //
 // Then each node uploads what the store lacks, and the coordinator writes the manifest. An attempt that fails is
-// repeated a few times, and builds on what the earlier ones have uploaded.
+// repeated a few times, and builds on what the earlier ones have uploaded. The last attempts do without the partitions
+// that fail, and mark the point as partial. What follows holds for the partitions that it has.
 //
 // # Why it is consistent
 //
@@ -35,13 +36,18 @@
 //
 //  1. Safety rests on no clock. Timeouts only end holds, captures and attempts.
 //  2. A row is written only if its replica has kept its segments from the capture until the upload's end.
-//  3. Pieces of an earlier point are reused only if the log has the same batch at their end, and no compaction has
+//  3. Pieces of an earlier point are reused only if the log has the same batches, and no compaction has
 //     removed anything since that they have or depend on (plan.go).
+//  4. A manifest is written only after the store has listed each of its objects, or it names those that it lacks.
 //
 // # Where to change what
 //
 //	service.go      the actor; messages between nodes
-//	coordinator.go  the schedule, retention, metrics
+//	coordinator.go  the schedule, metrics
+//	retention.go    which points expire
+//	verifier.go     scheduled verification
+//	conditions.go   what `cluster doctor` is told
+//	partial.go      what a point may lack
 //	tasks.go        the operators' commands
 //	restore_topic.go  `backup restore-topic`, up to the creation of the topic
 //	run.go, cut.go  one restore point; the steps of an attempt

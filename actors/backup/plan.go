@@ -30,7 +30,7 @@ type stretch struct {
 }
 
 // plan divides the offsets that now does not have tiered. earlier are the pieces of an earlier point of the same
-// log; segments are the local ones.
+// log, without a key if they must not be reused; segments are the local ones.
 func plan(now *restorepoint.Partition, earlier []remote.Object, segments []segment.SegmentInfo, packs map[string]pack,
 ) (out []stretch) {
 	from := now.Local()
@@ -59,6 +59,7 @@ func plan(now *restorepoint.Partition, earlier []remote.Object, segments []segme
 	}
 	for i, o := range earlier {
 		p := packs[o.Key]
+		p.lost = p.lost || o.Key == ""
 		sparse := p.used*sparseShare < p.size
 		switch {
 		case i > lastCompacted && (p.lost || sparse):

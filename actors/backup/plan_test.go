@@ -3,10 +3,8 @@ package backup
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"chronik/actors/cluster"
 	"chronik/actors/restorepoint"
@@ -116,18 +114,5 @@ func TestTopicChangesDuringTheCut(t *testing.T) {
 		if r, i := renamed(before, c.after), !sameInternal(before, c.after); r != c.renamed || i != c.internal {
 			t.Errorf("%s: renamed %v, internal topics changed %v", c.name, r, i)
 		}
-	}
-}
-
-func TestRetentionKeepsManualAndNewestPoints(t *testing.T) {
-	t.Parallel()
-	now := time.Unix(1e9, 0)
-	old := &restorepoint.Manifest{Time: now.Add(-2 * time.Hour), Scheduled: true}
-	all := map[string]*restorepoint.Manifest{"1": old, "2": {Time: old.Time}, "3": {Time: now, Scheduled: true}, "4": old}
-	if got := expired(all, time.Hour, now); !slices.Equal(got, []string{"1"}) {
-		t.Errorf("expired: %q", got)
-	}
-	if got := slices.Concat(expired(all, -1, now), expired(nil, 0, now)); len(got) > 0 {
-		t.Errorf("expired without a retention: %q", got)
 	}
 }

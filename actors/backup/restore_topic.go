@@ -7,10 +7,11 @@ import (
 	"fmt"
 	"time"
 
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/actors/restore"
-	"chronik/actors/restorepoint"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
@@ -51,8 +52,17 @@ type topicRestore struct {
 }
 
 func (c *coordinatorState) restoreTopic(t *task, r *message.BackupRequest) {
+	if err := c.node.View.Image().Require(cluster.Level4, "a partial restore"); err != nil && r.Partial {
+		t.finish(err)
+		return
+	}
+	if _, err := config.EffectiveTopic(r.Configs, c.node.Config()); err != nil {
+		t.finish(err)
+		return
+	}
 	x := &topicRestore{c: c, task: t, request: restore.TopicRequest{Name: r.Topic, As: r.As, At: r.At,
-		Point: r.Point, Progress: func(done, total int64) { t.done.Store(done); t.total.Store(total) }}}
+		Point: r.Point, Configs: r.Configs, Partial: r.Partial,
+		Progress: func(done, total int64) { t.done.Store(done); t.total.Store(total) }}}
 	t.Phase, t.cancel = "verifying", func() { x.canceled = true }
 	c.restores.choosing++
 	// What is wrong with the name is known before any record is read.
@@ -73,13 +83,11 @@ func (x *topicRestore) plan() {
 		return
 	}
 	x.request.Nodes, x.request.Broker = len(c.node.View.Image().Nodes), c.node.Config()
-	var topic *message.CreateTopic
-	var point *restorepoint.Manifest
-	stop := c.job(objectstore.Backup, func(ctx context.Context) error {
-		return persist(ctx, c.objects, func() (err error) {
-			topic, point, err = restore.PlanTopic(ctx, c.objects, &x.request)
-			return err
-		})
+	x.request.Now, x.request.Known = c.node.Env.Clock.Now(), c.history
+	var plan *restore.TopicPlan
+	stop := c.job(objectstore.Backup, func(ctx context.Context) (err error) {
+		plan, err = restore.PlanTopic(ctx, c.objects, &x.request)
+		return err
 	}, func(err error) {
 		if err == nil && !c.lead() { // the next leader may delete the point
 			err = errDeposed
@@ -88,10 +96,15 @@ func (x *topicRestore) plan() {
 			x.fail(err)
 			return
 		}
+		topic, point := plan.Create, plan.Point
 		x.create(topic, false, func(id kafka.TopicID) {
 			c.restores.choosing--
 			c.node.Env.Log.Info("restoring topic", "topic", topic.Name, "original", x.request.Name, "point", point.ID)
 			x.task.Phase, x.task.Points = "restoring", []Point{pointOf(point)}
+			x.task.Configs, x.task.Lifted, x.task.Missing = topic.Configs, plan.Lifted, plan.Missing
+			for _, what := range plan.Missing {
+				c.node.Env.Log.Error("records not restored", "topic", topic.Name, "missing", what)
+			}
 			x.watch(id)
 		})
 	})

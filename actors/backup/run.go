@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,7 +24,10 @@ type run struct {
 	scheduled bool
 	full      bool
 	done      func(*restorepoint.Manifest, error)
+	known     restorepoint.History
+	inventory *restorepoint.Inventory
 
+	sequence uint64 // of the point before
 	key      *restorepoint.Key
 	base     []restorepoint.Blob
 	attempts int
@@ -38,29 +42,33 @@ func (r *run) start() {
 	r.id = restorepoint.NewID(r.node.Env.Clock.Now(), uint16(r.tokens(1)>>10))
 	keyFile := r.node.Config().Backup.KeyFile
 	var key *restorepoint.Key
-	var base []restorepoint.Blob
+	var history restorepoint.History
 	r.job(objectstore.Control, func(ctx context.Context) (err error) {
-		if key, err = restorepoint.ReadKey(r.node.Env.ReadFile, keyFile); err != nil {
+		key, err = restorepoint.ReadKey(r.node.Env.ReadFile, keyFile)
+		if err != nil && !r.scheduled {
 			return err
+		} else if err != nil {
+			r.node.Env.Log.Error("taking a restore point without credentials", "error", err)
 		}
-		return persist(ctx, r.objects, func() error {
-			if err := restorepoint.Mark(ctx, r.objects, r.id); err != nil || r.full {
-				return err
+		return restorepoint.Retry(ctx, r.objects, restorepoint.ShortOutage, func() (err error) {
+			if err = restorepoint.Mark(ctx, r.objects, r.id); err == nil {
+				history, err = restorepoint.ReadHistory(ctx, r.objects, r.known)
 			}
-			m, err := restorepoint.Find(ctx, r.objects, time.Time{})
-			if err == nil {
-				base = m.Parts
-			} else if objectstore.Retriable(err) {
-				return err
-			}
-			return nil // there is nothing to build on
+			return err
 		})
 	}, func(err error) {
-		if r.key, r.base = key, base; err != nil {
+		if err != nil {
 			r.finish(nil, err)
-		} else {
-			r.attempt()
+			return
 		}
+		if m := history.Newest().Manifest; m != nil {
+			r.sequence = m.Sequence
+			if !r.full {
+				r.base = m.Parts
+			}
+		}
+		r.key = key
+		r.attempt()
 	})
 }
 
@@ -77,7 +85,8 @@ func (r *run) attempt() {
 		return
 	}
 	r.attempts++
-	r.cut = &cut{host: r.host, id: r.tokens(1), point: r.id, base: r.base, done: r.attempted}
+	r.cut = &cut{host: r.host, id: r.tokens(1), point: r.id, base: r.base, done: r.attempted,
+		omitted: omissions{tolerance: toleranceOf(r.node.View.Image(), r.attempts)}}
 	r.cut.start()
 }
 
@@ -91,10 +100,25 @@ func (r *run) attempted(err error) {
 			m.Parts, m.Partitions, m.Bytes = append(m.Parts, *a.Part), m.Partitions+a.Partitions, m.Bytes+a.Bytes
 		}
 	}
-	switch m.Uploaded = r.uploaded; {
-	case err == nil:
-		slices.Sort(c.committing)
-		r.commit(m, c.image, &restorepoint.Catalog{Committing: c.committing})
+	if err != nil {
+		r.retry(m, err)
+		return
+	}
+	slices.Sort(c.committing)
+	catalog := &restorepoint.Catalog{Committing: c.committing}
+	m.Uploaded, m.Lacks, m.Absent = r.uploaded, c.omitted.lacks, len(c.omitted.lacks)
+	m.Deleted = restorepoint.Abridge(c.omitted.deleted, restorepoint.MaxListed)
+	// A cluster that has returned to a copy from before its upgrade must continue the sequence.
+	if c.image.AtLeast(cluster.Level4) || r.sequence > 0 {
+		m.Sequence, catalog.Config = r.sequence+1, r.node.Config().Record()
+	}
+	r.check(m, c.image, catalog)
+}
+
+// retry starts another attempt, which builds on the parts of the one that has failed.
+func (r *run) retry(m *restorepoint.Manifest, err error) {
+	r.failure, r.writing = err, false
+	switch {
 	case r.aborted != nil:
 		r.finish(nil, r.aborted)
 	case r.attempts == maxAttempts:
@@ -125,16 +149,43 @@ func describe(m *restorepoint.Manifest, c *restorepoint.Catalog, im *cluster.Ima
 	}
 }
 
-// commit writes the catalog, and then the manifest.
-func (r *run) commit(m *restorepoint.Manifest, im *cluster.Image, c *restorepoint.Catalog) {
+// check writes the catalog, and makes sure that the store has every object of the point.
+func (r *run) check(m *restorepoint.Manifest, im *cluster.Image, c *restorepoint.Catalog) {
 	r.writing = true
+	var problems []restorepoint.Problem
+	r.job(objectstore.Backup, func(ctx context.Context) error {
+		describe(m, c, im, r.key)
+		err := persist(ctx, r.objects, func() (err error) {
+			m.Catalog, err = c.Write(ctx, r.objects, r.id)
+			return err
+		})
+		if err == nil {
+			problems, err = r.inventory.Check(ctx, restorepoint.Retrying(r.objects), m)
+		}
+		return err
+	}, func(err error) {
+		if err = cmp.Or(r.aborted, err); err != nil {
+			r.finish(nil, err)
+			return
+		}
+		for _, p := range problems {
+			if p.TieredTo == 0 || m.Sequence == 0 {
+				r.retry(m, fmt.Errorf("object %s is missing or corrupt", p.Object))
+				return
+			}
+			m.Lacks = append(m.Lacks, fmt.Sprintf("records of %s below offset %d (tiered object %s)",
+				p.Partitions[0], p.TieredTo, p.Object))
+		}
+		m.Lacks = restorepoint.Abridge(m.Lacks, restorepoint.MaxListed)
+		r.commit(m)
+	})
+}
+
+// commit writes the manifest, and reads it back.
+func (r *run) commit(m *restorepoint.Manifest) {
 	undecided := false // the manifest may appear although its request has failed
 	r.job(objectstore.Control, func(ctx context.Context) error {
-		describe(m, c, im, r.key)
 		return persist(ctx, r.objects, func() (err error) {
-			if m.Catalog, err = c.Write(ctx, r.objects, r.id); err != nil {
-				return err
-			}
 			_, err = r.objects.Stat(ctx, restorepoint.PendingDir+r.id)
 			if errors.Is(err, objectstore.ErrNotFound) {
 				return errors.New("its marker was removed, so its objects may have been deleted")
@@ -143,6 +194,9 @@ func (r *run) commit(m *restorepoint.Manifest, im *cluster.Image, c *restorepoin
 			}
 			err = m.Commit(ctx, r.objects)
 			undecided = undecided || err != nil
+			if err == nil {
+				_, err = restorepoint.Load(ctx, r.objects, r.id)
+			}
 			return err
 		})
 	}, func(err error) {

@@ -22,7 +22,7 @@ const (
 	// stepTimeout is how long a node may be silent during an attempt, outside the hold.
 	stepTimeout = 20 * time.Second
 	// reconnectTimeout is how long it may be disconnected while it uploads.
-	reconnectTimeout = 3 * time.Second
+	reconnectTimeout = 10 * time.Second
 )
 
 // step is what the coordinator asks of a worker.
@@ -48,6 +48,8 @@ type frame struct {
 	Groups []wal.GroupID       `json:"Groups,omitempty"`
 	Hold   time.Duration       `json:"Hold,omitempty"`
 	Base   []restorepoint.Blob `json:"Base,omitempty"` // parts to build on; later rows replace earlier ones
+	// Partial lets a capture or an upload go on without the partitions that fail. It needs feature level 4.
+	Partial bool `json:"Partial,omitempty"`
 }
 
 type answer struct {
@@ -61,6 +63,8 @@ type answer struct {
 	Partitions int                `json:"Partitions,omitempty"`
 	Bytes      int64              `json:"Bytes,omitempty"`
 	Uploaded   int64              `json:"Uploaded,omitempty"`
+	// Failed says why partitions have no row, if the upload was Partial.
+	Failed map[wal.GroupID]string `json:"Failed,omitempty"`
 }
 
 // host is what the parts of the actor share.
@@ -157,14 +161,9 @@ func (h *host) job(lane objectstore.Lane, work func(context.Context) error, then
 	})
 }
 
-// persist repeats requests that fail because the store is unavailable, a few times.
+// persist repeats the requests of work that is under way until an outage has passed.
 func persist(ctx context.Context, objects *objectstore.Client, requests func() error) error {
-	for try := 1; ; try++ {
-		err := requests()
-		if !objectstore.Retriable(err) || try == 4 || objects.Sleep(ctx, time.Duration(try)*tickEvery/4) != nil {
-			return err
-		}
-	}
+	return restorepoint.Retry(ctx, objects, restorepoint.LongOutage, requests)
 }
 
 // send reports whether there is a link to the node.

@@ -29,6 +29,8 @@ type Task struct {
 	ID       uint64 `json:"ID"`
 	Finished bool   `json:"Finished,omitempty"`
 	Error    string `json:"Error,omitempty"`
+	// Deposed says that the Error is a change of the metadata leader, so that the command can be repeated.
+	Deposed bool `json:"Deposed,omitempty"`
 
 	Phase string `json:"Phase,omitempty"`
 	// Done and Total count partitions for a restore point, and bytes for a verification.
@@ -39,6 +41,11 @@ type Task struct {
 
 	Points []Point              `json:"Points,omitempty"`
 	Report *restorepoint.Report `json:"Report,omitempty"`
+
+	// Of restore-topic: the new topic's configs, the limits that were lifted with their old values, and what it lacks.
+	Configs map[string]string `json:"Configs,omitempty"`
+	Lifted  map[string]string `json:"Lifted,omitempty"`
+	Missing []string          `json:"Missing,omitempty"`
 }
 
 // Point is a restore point as the commands show it.
@@ -54,45 +61,36 @@ type Point struct {
 	PauseMillis   int64     `json:"pause_ms"`
 	KeyID         string    `json:"key_id,omitempty"`
 	Omitted       []string  `json:"omitted_credentials,omitempty"`
+	Lacks         []string  `json:"lacks,omitempty"` // of a partial point
 	Error         string    `json:"error,omitempty"` // why its manifest cannot be read
 }
 
 func pointOf(m *restorepoint.Manifest) Point {
 	return Point{ID: m.ID, Time: m.Time, ClusterID: m.ClusterID, Scheduled: m.Scheduled, Topics: m.Topics,
 		Partitions: m.Partitions, Bytes: m.Bytes, UploadedBytes: m.Uploaded, PauseMillis: m.Pause.Milliseconds(),
-		KeyID: m.KeyID, Omitted: m.Omitted}
+		KeyID: m.KeyID, Omitted: m.Omitted, Lacks: m.Lacking()}
 }
 
 // List returns the points of a store, oldest first.
 func List(ctx context.Context, s objectstore.Store) ([]Point, error) {
-	points, _, err := list(ctx, s, nil)
-	return points, err
+	return list(ctx, s, nil)
 }
 
-// list also returns the manifests, and reads only those that are not known.
-func list(ctx context.Context, s objectstore.Store, known map[string]*restorepoint.Manifest,
-) ([]Point, map[string]*restorepoint.Manifest, error) {
-	ids, err := restorepoint.IDs(ctx, s)
+func list(ctx context.Context, s objectstore.Store, known restorepoint.History) ([]Point, error) {
+	history, err := restorepoint.ReadHistory(ctx, s, known)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	points, found := []Point{}, map[string]*restorepoint.Manifest{}
-	for _, id := range ids {
-		m, err := known[id], error(nil)
-		if m == nil {
-			m, err = restorepoint.Load(ctx, s, id)
+	points := make([]Point, len(history))
+	for i, e := range history {
+		if e.Err != nil {
+			points[i] = Point{ID: e.ID, Error: e.Err.Error()}
+		} else {
+			points[i] = pointOf(e.Manifest)
 		}
-		switch began, _ := restorepoint.Began(id); {
-		case errors.Is(err, restorepoint.ErrNoPoint): // it was just deleted
-		case objectstore.Retriable(err):
-			return nil, nil, err
-		case err != nil:
-			points = append(points, Point{ID: id, Time: began, Error: err.Error()})
-		default:
-			points, found[id] = append(points, pointOf(m)), m
-		}
+		points[i].Time = e.Time
 	}
-	return points, found, nil
+	return points, nil
 }
 
 // Verify verifies a point, or the newest one if id is empty.
@@ -102,14 +100,14 @@ func Verify(ctx context.Context, v restorepoint.Verifier, id string) (*restorepo
 		if err != nil {
 			return nil, err
 		}
-		ids, err := restorepoint.IDs(ctx, s)
+		history, err := restorepoint.ReadHistory(ctx, s, nil)
 		if err != nil {
 			return nil, err
 		}
-		if len(ids) == 0 {
+		if len(history) == 0 {
 			return nil, fmt.Errorf("%w under this prefix", restorepoint.ErrNoPoint)
 		}
-		id = ids[len(ids)-1]
+		id = history[len(history)-1].ID
 	}
 	return v.Verify(ctx, id)
 }
@@ -126,8 +124,19 @@ type task struct {
 
 func (t *task) finish(err error) {
 	if t.Finished, t.run, t.cancel = true, nil, nil; err != nil {
-		t.Error = err.Error()
+		t.Error, t.Deposed = err.Error(), errors.Is(err, errDeposed)
 	}
+}
+
+// taken finishes `backup create`. A point that lacks records of an existing topic is not a success.
+func (t *task) taken(m *restorepoint.Manifest, err error) {
+	if err == nil {
+		t.Points = []Point{pointOf(m)}
+		if len(m.Lacks) > 0 {
+			err = partialError(m)
+		}
+	}
+	t.finish(err)
 }
 
 // tasks are the recent commands, oldest first.
@@ -237,9 +246,12 @@ func (c *coordinatorState) create(t *task, r *message.BackupRequest) {
 
 func (c *coordinatorState) list(t *task, _ *message.BackupRequest) {
 	var points []Point
-	known := c.manifests
+	known := c.history
 	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) (err error) {
-		points, _, err = list(ctx, c.objects, known)
+		s, err := restorepoint.Retrying(c.objects)("")
+		if err == nil {
+			points, err = list(ctx, s, known)
+		}
 		return err
 	}, func(err error) {
 		t.Points = points
@@ -250,7 +262,7 @@ func (c *coordinatorState) list(t *task, _ *message.BackupRequest) {
 func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
 	var report *restorepoint.Report
 	keyFile := c.node.Config().Backup.KeyFile
-	v := restorepoint.Verifier{Open: c.objects.Open, Quick: r.Quick,
+	v := restorepoint.Verifier{Open: restorepoint.Retrying(c.objects), Quick: r.Quick,
 		Progress: func(done, total int64) { t.done.Store(done); t.total.Store(total) }}
 	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) (err error) {
 		if v.Key, err = restorepoint.ReadKey(c.node.Env.ReadFile, keyFile); err == nil {
@@ -258,6 +270,11 @@ func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
 		}
 		return err
 	}, func(err error) {
+		if err == nil {
+			c.verifier.record(report, !r.Quick)
+			c.surveyAt = 0
+			c.publish()
+		}
 		t.Report = report
 		t.finish(err)
 	})
@@ -275,11 +292,16 @@ func (c *coordinatorState) delete(t *task, r *message.BackupRequest) {
 	}
 	c.restores.deleting++
 	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) error {
-		_, err := restorepoint.Load(ctx, c.objects, r.Point)
+		err := restorepoint.Retry(ctx, c.objects, restorepoint.ShortOutage, func() error {
+			_, err := restorepoint.Load(ctx, c.objects, r.Point)
+			return err
+		})
 		if errors.Is(err, restorepoint.ErrNoPoint) || objectstore.Retriable(err) {
 			return err
 		}
-		return restorepoint.Delete(ctx, c.objects, r.Point)
+		return restorepoint.Retry(ctx, c.objects, restorepoint.ShortOutage, func() error {
+			return restorepoint.Delete(ctx, c.objects, r.Point)
+		})
 	}, func(err error) {
 		c.restores.deleting--
 		if t.finish(err); err == nil {

@@ -12,6 +12,7 @@ import (
 
 	"chronik/actors/objectstore"
 	"chronik/actors/restorepoint"
+	"chronik/wal"
 	"chronik/wal/remote"
 	"chronik/wal/segment"
 )
@@ -30,6 +31,8 @@ type upload struct {
 	segments *segment.SegmentReader
 	point    string
 	parts    []*partition
+	partial  bool
+	lastPart restorepoint.Blob // the worker's
 
 	done, uploaded atomic.Int64
 
@@ -70,8 +73,9 @@ func (u *upload) records(ctx context.Context, base []restorepoint.Blob) error {
 func (u *upload) readBase(ctx context.Context, base []restorepoint.Blob,
 ) (map[restorepoint.PartitionID]*restorepoint.Partition, error) {
 	rows, used := map[restorepoint.PartitionID]*restorepoint.Partition{}, map[string]int64{}
+	mine := map[restorepoint.PartitionID]*partition{}
 	for _, p := range u.parts {
-		rows[p.PartitionID] = nil
+		mine[p.PartitionID] = p
 	}
 	u.packs = map[string]pack{}
 	for _, part := range base {
@@ -79,7 +83,8 @@ func (u *upload) readBase(ctx context.Context, base []restorepoint.Blob,
 			for _, o := range p.Pieces {
 				used[o.Key] += o.Size
 			}
-			if _, mine := rows[p.PartitionID]; mine {
+			if now := mine[p.PartitionID]; now != nil && now.err == nil {
+				now.continued = part == u.lastPart && p.Term == now.captured.Term
 				p.Checkpoint, p.Tiered, rows[p.PartitionID] = nil, nil, p
 			}
 			return nil
@@ -153,7 +158,20 @@ func (u *upload) prepare(p *partition, segments []segment.SegmentInfo, earlier *
 			pieces = earlier.Pieces
 		}
 	}
+	if !p.continued {
+		u.compare(p, pieces)
+	}
 	return row, plan(row, pieces, segments, u.packs), err
+}
+
+// compare removes the keys of the pieces whose hashes differ from those of the log. It reads only indexes.
+func (u *upload) compare(p *partition, pieces []remote.Object) {
+	for i, o := range pieces {
+		local, err := remote.FromSegment(u.segments, p.group, o.Base, o.Next, p.captured.Aborted)
+		if err != nil || local.Object.Hash != o.Hash {
+			pieces[i].Key = ""
+		}
+	}
 }
 
 func (u *upload) partition(ctx context.Context, p *partition, earlier *restorepoint.Partition) error {
@@ -277,9 +295,12 @@ func (r *packReader) close() {
 // part writes the rows of the partitions that have succeeded.
 func (u *upload) part(ctx context.Context, out *answer) error {
 	var rows []*restorepoint.Partition
+	out.Failed = map[wal.GroupID]string{}
 	for _, p := range u.parts {
 		if p.err == nil {
 			rows, out.Bytes = append(rows, p.row), out.Bytes+p.row.Bytes()
+		} else if u.partial {
+			out.Failed[p.group] = p.err.Error()
 		} else if out.Error == "" {
 			out.Error = fmt.Sprintf("cannot upload %s: %v", p.name, p.err)
 		}

@@ -21,7 +21,8 @@ import (
 type worker struct {
 	*host
 	segments *segment.SegmentReader
-	share    *share // nil: none
+	share    *share            // nil: none
+	lastPart restorepoint.Blob // that this process has written
 }
 
 // share is a node's part of an attempt.
@@ -51,6 +52,8 @@ type partition struct {
 	captured *message.Captured
 	row      *restorepoint.Partition // once it is uploaded
 	err      error
+	// continued says that its earlier row is from this process and leader epoch, so that the log has only grown.
+	continued bool
 }
 
 // replies are those that a step waits for: one for each token from first on.
@@ -87,7 +90,7 @@ func (w *worker) handle(from wal.ReplicaID, f *frame) {
 		w.release(s)
 	case stepUpload:
 		if s.progress == nil {
-			w.upload(s, f.Base)
+			w.upload(s, f)
 		}
 		w.answer(s, cmp.Or(s.outcome, &answer{Running: true, Uploaded: s.progress.uploaded.Load(),
 			Partitions: int(s.progress.done.Load())}))
@@ -175,12 +178,17 @@ func (w *worker) toReplica(p *partition, to message.ReplyTo, m any) {
 	}
 }
 
-func (w *worker) partitions(groups []wal.GroupID) (out []*partition, err error) {
+func (w *worker) partitions(f *frame) (out []*partition, err error) {
 	im := w.node.View.Image()
-	for _, g := range groups {
+	for _, g := range f.Groups {
 		ref, ok := im.ByGroup[g]
 		if !ok {
-			return nil, errors.New("a topic was created or deleted meanwhile")
+			err := errors.New("a topic was created or deleted meanwhile")
+			if !f.Partial {
+				return nil, err
+			}
+			out = append(out, &partition{group: g, err: err})
+			continue
 		}
 		out = append(out, &partition{group: g, name: fmt.Sprintf("%s-%d", ref.Topic.Name, ref.Partition.Index),
 			PartitionID: restorepoint.PartitionID{Topic: ref.Topic.ID, Index: ref.Partition.Index}})
@@ -191,7 +199,7 @@ func (w *worker) partitions(groups []wal.GroupID) (out []*partition, err error) 
 // begin makes sure that this node sees the same store as the coordinator, before any transaction has to wait.
 func (w *worker) begin(s *share) {
 	s.cancel = w.job(objectstore.Control, func(ctx context.Context) error {
-		return persist(ctx, w.objects, func() error {
+		return restorepoint.Retry(ctx, w.objects, restorepoint.ShortOutage, func() error {
 			_, err := w.objects.Stat(ctx, restorepoint.PendingDir+s.point)
 			return err
 		})
@@ -211,7 +219,7 @@ func (w *worker) begin(s *share) {
 
 func (w *worker) hold(s *share, f *frame) {
 	var err error
-	if s.held, err = w.partitions(f.Groups); err != nil {
+	if s.held, err = w.partitions(f); err != nil {
 		w.fail(s, err)
 		return
 	}
@@ -230,7 +238,7 @@ func (w *worker) hold(s *share, f *frame) {
 
 // capture takes the position of each partition after a read barrier has confirmed its leader.
 func (w *worker) capture(s *share, f *frame) {
-	parts, err := w.partitions(f.Groups)
+	parts, err := w.partitions(f)
 	if err != nil {
 		w.fail(s, err)
 		return
@@ -246,7 +254,10 @@ func (w *worker) capture(s *share, f *frame) {
 		}
 		r, ok := reply.(*message.CaptureReply)
 		if !ok || r.Reason != kerror.None {
-			w.fail(s, fmt.Errorf("the leader of %s has changed", p.name))
+			p.err = cmp.Or(p.err, fmt.Errorf("the leader of %s has changed", p.name))
+			if !f.Partial {
+				w.fail(s, p.err)
+			}
 			return true
 		}
 		p.captured = r.Captured
@@ -280,7 +291,7 @@ func (w *worker) stage(s *share, stage message.CaptureStage, then func()) {
 	w.await(s, s.pinned, func(p *partition, to message.ReplyTo) {
 		w.toReplica(p, to, &message.Capture{ReplyTo: to, ID: s.id, Stage: stage})
 	}, func(p *partition, reply message.Reply) bool {
-		if reply.(*message.CaptureReply).Reason != kerror.None {
+		if reply.(*message.CaptureReply).Reason != kerror.None && p.captured != nil {
 			p.row, p.err = nil, errors.New("the replica was removed or replaced, or its disk is full")
 		}
 		return true
@@ -288,8 +299,9 @@ func (w *worker) stage(s *share, stage message.CaptureStage, then func()) {
 }
 
 // upload has the captured positions flushed, uploads them, releases them, and writes the part.
-func (w *worker) upload(s *share, base []restorepoint.Blob) {
-	u := &upload{objects: w.objects, segments: w.segments, point: s.point, parts: slices.Clone(s.pinned)}
+func (w *worker) upload(s *share, f *frame) {
+	u := &upload{objects: w.objects, segments: w.segments, point: s.point, parts: slices.Clone(s.pinned),
+		partial: f.Partial, lastPart: w.lastPart}
 	s.progress = u
 	run := func(work func(context.Context) error, then func()) {
 		s.cancel = w.job(objectstore.Backup, work, func(err error) {
@@ -301,13 +313,16 @@ func (w *worker) upload(s *share, base []restorepoint.Blob) {
 		})
 	}
 	w.stage(s, message.CaptureFlush, func() {
-		run(func(ctx context.Context) error { return u.records(ctx, base) }, func() {
+		run(func(ctx context.Context) error { return u.records(ctx, f.Base) }, func() {
 			w.node.Metrics.GetOrCreateCounter("chronik_backup_uploaded_bytes_total").AddInt64(u.uploaded.Load())
 			w.stage(s, message.CaptureRelease, func() {
 				s.pinned = nil
 				out := &answer{}
 				run(func(ctx context.Context) error { return u.part(ctx, out) }, func() {
 					s.outcome = out
+					if out.Part != nil {
+						w.lastPart = *out.Part
+					}
 					w.answer(s, out)
 				})
 			})

@@ -5,11 +5,21 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/backup"
+	"chronik/actors/restore"
 )
 
 // startBackups must run before there is a link, since links deliver to the actor.
 func (b *Broker) startBackups(ctx actor.Context) {
 	if n := b.node; n.Env.Objects != nil {
 		n.View.Backups = ctx.Spawn(n.Runtime.Props(actors.KindGroup, backup.New(n, b.st.segments.Reader())))
+	}
+}
+
+// checkBackupSettings reports the backup and restore settings that have no effect.
+func (b *Broker) checkBackupSettings() {
+	n := b.node
+	backup.CheckSettings(&n.Health.Conditions, n.Config())
+	if restore.CheckOptions(&n.Health.Conditions, b.o.Settings, n.View.Image().Origin) {
+		b.log.Warn("ignoring --restore-from and its options: the node already has data")
 	}
 }

@@ -35,6 +35,7 @@ func (b *Broker) published(ctx actor.Context, m *message.ImagePublished) {
 	b.auth.Revoke(b.node.View.Image())
 	b.logMissingObjectStore()
 	b.reconfigure(ctx)
+	b.checkBackupSettings()
 	b.meetNodes(ctx)
 	b.reconcile(ctx)
 }

@@ -18,6 +18,36 @@ type Seed struct {
 	// SegmentBytes and SegmentMs decide where segments end. Configs could change between two replicas' downloads.
 	SegmentBytes int64 `json:"SegmentBytes"`
 	SegmentMs    int64 `json:"SegmentMs"`
+
+	// Gaps are what a partial restore leaves out. EndsTransactions says that it lacks coordinators' state, so that each
+	// partition must end its open transactions. Both need feature level 4.
+	Gaps             []Gap `json:"Gaps,omitempty"`
+	EndsTransactions bool  `json:"EndsTransactions,omitempty"`
+}
+
+// Gap is a part of a partition that is not restored: the Whole of it, or the offsets in [From, To).
+type Gap struct {
+	Partition kafka.PartitionIndex `json:"Partition,omitempty"`
+	Whole     bool                 `json:"Whole,omitempty"`
+	From      int64                `json:"From,omitempty"`
+	To        int64                `json:"To,omitempty"`
+	// Producer, if set, limits the gap to its batches.
+	Producer *kafka.ProducerID `json:"Producer,omitempty"`
+}
+
+// Of returns a topic's seed with the gaps of one partition. s may be nil.
+func (s *Seed) Of(partition kafka.PartitionIndex) *Seed {
+	if s == nil || len(s.Gaps) == 0 {
+		return s
+	}
+	own := *s
+	own.Gaps = nil
+	for _, g := range s.Gaps {
+		if g.Partition == partition {
+			own.Gaps = append(own.Gaps, g)
+		}
+	}
+	return &own
 }
 
 // Origin says from what a cluster was restored.
@@ -26,6 +56,8 @@ type Origin struct {
 	Point  string `json:"Point"`
 	// Producers is the first producer id of this cluster. Lower ones belong to the lost cluster.
 	Producers kafka.ProducerID `json:"Producers"`
+	// Missing describes what a partial restore has left out; abridged. It needs feature level 4.
+	Missing []string `json:"Missing,omitempty"`
 }
 
 // FirstProducer returns the lowest producer id that this cluster can have given out.

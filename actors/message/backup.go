@@ -44,6 +44,9 @@ type BackupRequest struct {
 	Topic string    `json:"Topic,omitempty"`
 	As    string    `json:"As,omitempty"`
 	At    time.Time `json:"At,omitzero"`
+	// Configs replace those of the point. Partial restores what is intact, instead of failing.
+	Configs map[string]string `json:"Configs,omitempty"`
+	Partial bool              `json:"Partial,omitempty"`
 }
 
 // BackupCall hands a request to the node's backup actor.

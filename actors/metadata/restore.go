@@ -34,7 +34,7 @@ func SeedTerm(stored wal.Term) (wal.Term, error) {
 
 // Restore returns the first snapshot of a new cluster with the topics, configs, users, ACLs and quotas of a restore
 // point. Every partition gets its topic's seed. notes say what was changed to fit the cluster's nodes.
-func Restore(initial []byte, from *cluster.Image, source, point string, seeds map[kafka.TopicID]*cluster.Seed,
+func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds map[kafka.TopicID]*cluster.Seed,
 ) (restored []byte, notes []string, err error) {
 	s, err := decodeSnapshot(initial)
 	if err != nil {
@@ -42,6 +42,9 @@ func Restore(initial []byte, from *cluster.Image, source, point string, seeds ma
 	}
 	im := s.image()
 	if err := im.Require(cluster.Level3, "--restore-from"); err != nil {
+		return nil, nil, err
+	}
+	if err := im.Require(cluster.Level4, "--restore-partial"); err != nil && len(origin.Missing) > 0 {
 		return nil, nil, err
 	}
 	if from.NextProducer > math.MaxInt64/2 {
@@ -56,7 +59,7 @@ func Restore(initial []byte, from *cluster.Image, source, point string, seeds ma
 	im.Access, im.Security = from.Access, from.Security
 	applyUsers(im, from.Users.All()) // they replace initial users of the same names
 	im.NextProducer = from.NextProducer + recoveryProducers
-	im.Origin = &cluster.Origin{Source: source, Point: point, Producers: im.NextProducer}
+	origin.Producers, im.Origin = im.NextProducer, &origin
 	notes = restoreBrokerConfigs(im, from)
 	for _, name := range slices.Sorted(maps.Keys(from.Topics)) {
 		t := from.Topics[name]
@@ -88,7 +91,7 @@ func restoreTopic(im *cluster.Image, from *cluster.Topic, seed *cluster.Seed) (n
 	t.Configs = FitConfigs(t.Configs, len(im.Nodes))
 	t.Partitions = place(im, func(kafka.NodeID) bool { return true }, 0, len(from.Partitions), factor)
 	for _, p := range t.Partitions {
-		p.Seed = seed
+		p.Seed = seed.Of(p.Index)
 	}
 	putTopic(im, &t)
 	return note

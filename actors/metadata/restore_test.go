@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"maps"
+	"reflect"
 	"testing"
 
 	"chronik/actors/cluster"
@@ -31,7 +32,7 @@ func TestRestoreFitsTheNewNodes(t *testing.T) {
 			&cluster.Node{ID: kafka.NodeID(i + 1), Replica: wal.ReplicaID(i + 1), Supports: cluster.OwnSupport()})
 	}
 	id, seed := lost.Topics["t"].ID, cluster.Seed{Point: "p", Term: 9}
-	snapshot, notes, err := Restore(InitialSnapshot("new", nodes), from, "s", "p",
+	snapshot, notes, err := Restore(InitialSnapshot("new", nodes), from, cluster.Origin{},
 		map[kafka.TopicID]*cluster.Seed{id: &seed})
 	if err != nil || len(notes) != 2 {
 		t.Fatal(notes, err)
@@ -45,7 +46,7 @@ func TestRestoreFitsTheNewNodes(t *testing.T) {
 		t.Errorf("topic configs %v, expected %v", topic.Configs, want)
 	}
 	for _, p := range topic.Partitions {
-		if len(p.Replicas) != 2 || *p.Seed != seed || p.Group >= im.NextGroup {
+		if len(p.Replicas) != 2 || !reflect.DeepEqual(*p.Seed, seed) || p.Group >= im.NextGroup {
 			t.Errorf("partition %+v", p)
 		}
 	}
@@ -57,7 +58,7 @@ func TestRestoreFitsTheNewNodes(t *testing.T) {
 		t.Errorf("image %+v", im)
 	}
 	nodes[1].Supports = ""
-	if _, _, err := Restore(InitialSnapshot("new", nodes), from, "s", "p", nil); err == nil {
+	if _, _, err := Restore(InitialSnapshot("new", nodes), from, cluster.Origin{}, nil); err == nil {
 		t.Error("a cluster with a node of an older release was restored")
 	}
 }

@@ -18,6 +18,7 @@
 //  3. The manifest of a replica covers nothing until the download is whole. Its progress is stored like that of a
 //     copy from a peer, and continues after a restart.
 //  4. A missing or corrupt object, and a gap between objects, fail the download. It is tried again, never skipped.
+//     A partial restore finds its gaps beforehand, and puts them into the seed.
 //  5. A seed is removed only after its partition has had a leader and refers to no object of the point. A replica
 //     that lacks the log then copies it from the leader.
 //  6. The source is opened read-only, and the cluster's own prefix is empty when it is formed.
@@ -26,6 +27,8 @@
 //
 //	plan.go        what a new cluster takes over; also metadata/restore.go
 //	topic.go       restoring one topic
+//	salvage.go     what a partial restore leaves out
+//	conditions.go  what `cluster doctor` is told
 //	download.go    from objects to segments; also replica/seed.go
 //	restorer.go    order, concurrency and retries of downloads
 //	progress.go    log, metrics and /readyz

@@ -3,6 +3,8 @@ package restore
 import (
 	"context"
 	"fmt"
+	"math"
+	"slices"
 
 	"chronik/actors/cluster"
 	"chronik/actors/objectstore"
@@ -20,6 +22,9 @@ const firstIndex = 2
 
 // partPieces is how many small pieces a part takes at most, so that progress is stored now and then.
 const partPieces = 64
+
+// noProducer is an id that no producer gets.
+const noProducer = math.MaxInt64
 
 // storedLog is a partition in a restore point.
 type storedLog struct {
@@ -73,8 +78,8 @@ func (d *download) next(ctx context.Context, from position) (*part, error) {
 	}
 	p.NextOffset = p.Offset
 	pieces := d.log.pieces
-	p.holes = p.Piece < len(pieces) && pieces[p.Piece].Compacted
-	for p.Piece < min(len(pieces), from.Piece+partPieces) && pieces[p.Piece].Compacted == p.holes {
+	p.holes = p.Piece < len(pieces) && d.hasHoles(&pieces[p.Piece])
+	for p.Piece < min(len(pieces), from.Piece+partPieces) && d.hasHoles(&pieces[p.Piece]) == p.holes {
 		if p.Bytes > from.Bytes && p.Bytes-from.Bytes+pieces[p.Piece].Bytes > remote.ChunkSize {
 			break
 		}
@@ -90,6 +95,29 @@ func (d *download) next(ctx context.Context, from position) (*part, error) {
 	}
 	p.Checkpoint = p.encode()
 	return p, nil
+}
+
+func (d *download) hasHoles(o *remote.Object) bool {
+	return o.Compacted ||
+		slices.ContainsFunc(d.seed.Gaps, func(g cluster.Gap) bool { return g.From < o.Next && g.To > o.Base })
+}
+
+// lost reports whether the seed leaves out a piece or a chunk.
+func (d *download) lost(from, to int64) bool {
+	return slices.ContainsFunc(d.seed.Gaps, func(g cluster.Gap) bool {
+		return g.Producer == nil && g.From <= from && to <= g.To
+	})
+}
+
+// skip passes over lost offsets. At the end of the log it leaves a marker, so that readers can reach that end.
+func (d *download) skip(p *part, to int64) error {
+	if to < d.log.pieces[len(d.log.pieces)-1].Next {
+		p.Offset = to
+		return nil
+	}
+	marker := batch.BuildMarker(batch.Producer{ID: noProducer}, batch.Marker{Commit: true}, d.log.taken)
+	batch.Stamp(marker, kafka.Offset(to-1), kafka.LeaderEpoch(d.seed.Term))
+	return p.add(marker, nil)
 }
 
 // check returns the offset at which the segments begin, or an error if the pieces are not the whole log.
@@ -125,41 +153,68 @@ func (d *download) readChunk(ctx context.Context, p *part) error {
 		o.Store = d.seed.Source
 	}
 	get := getter(ctx, d.open, &o)
-	if o.Size <= remote.ChunkSize {
-		if err := remote.Scan(o, get, p.add); err != nil {
-			return err
-		}
-		return p.endPiece(&o)
+	var err error
+	switch {
+	case d.lost(o.Base, o.Next):
+		err = d.skip(p, o.Next)
+	case o.Size <= remote.ChunkSize:
+		err = remote.Scan(o, get, p.add)
+	default:
+		return d.readLarge(p, &o, get)
 	}
+	if err != nil {
+		return err
+	}
+	return p.endPiece(&o)
+}
+
+func (d *download) readLarge(p *part, o *remote.Object, get remote.Get) (err error) {
 	if d.index == nil || d.indexed != p.Piece {
-		b, err := readRange(&o, get, o.IndexRange)
-		if err != nil {
-			return err
-		}
-		if d.index, err = remote.ParseIndex(o, b); err != nil {
+		if d.index, err = readIndex(o, get); err != nil {
 			return err
 		}
 		d.indexed = p.Piece
 	}
 	i := d.index.ChunkAt(p.Offset)
 	if i < d.index.Chunks() {
-		b, err := readRange(&o, get, func() (int64, int64, error) { at, n := d.index.ChunkRange(i); return at, n, nil })
+		if from, to := d.index.ChunkOffsets(i); d.lost(from, to) {
+			err = d.skip(p, to)
+		} else {
+			err = scanChunk(o, get, d.index, i, p.add)
+		}
 		if err != nil {
 			return err
-		}
-		chunk, err := d.index.ParseChunk(i, b)
-		if err != nil {
-			return err
-		}
-		if err := chunk.Each(p.add); err != nil {
-			return fmt.Errorf("object %s: %w", o.Name(), err)
 		}
 	}
 	if i+1 < d.index.Chunks() {
 		return nil
 	}
 	d.index = nil
-	return p.endPiece(&o)
+	return p.endPiece(o)
+}
+
+func readIndex(o *remote.Object, get remote.Get) (*remote.Index, error) {
+	b, err := readRange(o, get, o.IndexRange)
+	if err != nil {
+		return nil, err
+	}
+	return remote.ParseIndex(*o, b)
+}
+
+func scanChunk(o *remote.Object, get remote.Get, index *remote.Index, i int,
+	visit func([]byte, *segment.AbortedTxn) error) error {
+	b, err := readRange(o, get, func() (int64, int64, error) { at, n := index.ChunkRange(i); return at, n, nil })
+	if err != nil {
+		return err
+	}
+	chunk, err := index.ParseChunk(i, b)
+	if err != nil {
+		return err
+	}
+	if err := chunk.Each(visit); err != nil {
+		return fmt.Errorf("object %s: %w", o.Name(), err)
+	}
+	return nil
 }
 
 func getter(ctx context.Context, open opener, o *remote.Object) remote.Get {
@@ -191,7 +246,7 @@ func (d *download) finish(p *part) error {
 	if err != nil {
 		return err
 	}
-	if d.birth.Topic != d.seed.Topic {
+	if d.birth.Topic != d.seed.Topic || d.seed.EndsTransactions {
 		commits := func(id kafka.ProducerID) bool { return d.log.committing[id] }
 		for _, m := range state.EndTransactions(commits, kafka.LeaderEpoch(d.seed.Term), d.log.taken) {
 			if err := p.add(m.Batch, m.Abort); err != nil {
@@ -213,6 +268,12 @@ func (p *part) add(b []byte, abort *segment.AbortedTxn) error {
 	h, ok := batch.ParseHeader(b)
 	if base := int64(h.BaseOffset); !ok || base < p.Offset || base > p.Offset && !p.holes {
 		return fmt.Errorf("found a batch at offset %d, expected %d", base, p.Offset)
+	}
+	for _, g := range p.seed.Gaps {
+		if base := int64(h.BaseOffset); g.Producer != nil && *g.Producer == h.ProducerID && g.From <= base && base < g.To {
+			p.Offset = int64(h.NextOffset())
+			return nil
+		}
 	}
 	if o := &p.Open; o.Bytes > 0 && (o.Bytes+int64(len(b)) > p.seed.SegmentBytes ||
 		p.seed.SegmentMs > 0 && int64(h.MaxTimestamp-o.First) > p.seed.SegmentMs) {

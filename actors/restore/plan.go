@@ -1,10 +1,12 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +16,7 @@ import (
 	"chronik/actors/metadata"
 	"chronik/actors/objectstore"
 	"chronik/actors/restorepoint"
+	"chronik/actors/transaction"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -28,13 +31,18 @@ type Plan struct {
 	manifest *restorepoint.Manifest
 	image    *cluster.Image
 	terms    map[kafka.TopicID]wal.Term
+	recorded *config.Recorded
+	keyError error // why the point's credentials are left out
+
+	gaps    map[kafka.TopicID][]cluster.Gap
+	missing []string
 }
 
 // NewPlan reads the restore point that the settings select. It blocks.
 func NewPlan(ctx context.Context, e *env.Env, s *config.Settings) (*Plan, error) {
 	p := &Plan{settings: s}
 	switch err := p.read(ctx, e); {
-	case restorepoint.Damaged(err):
+	case salvageable(err):
 		return nil, fmt.Errorf("%w from %s: %w; choose another point with --restore-at ID, from "+
 			"`chronik-server backup list --from %[2]s`", ErrPlan, s.RestoreFrom, err)
 	case err != nil:
@@ -48,7 +56,9 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 	if err := checkTarget(ctx, e.Objects, s); err != nil {
 		return err
 	}
-	store, err := e.Objects.Open(s.RestoreFrom)
+	stores := restorepoint.Retrying(e.Objects)
+	open := func(url string) (objectstore.Store, error) { return stores(cmp.Or(url, s.RestoreFrom)) }
+	store, err := open("")
 	if err != nil {
 		return err
 	}
@@ -71,11 +81,11 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 	if err != nil {
 		return err
 	}
-	key, err := restorepoint.ReadKey(e.ReadFile, cfg.Backup.KeyFile)
-	if err != nil {
+	p.recorded = catalog.Config
+	if err := p.recorded.Check(cfg); err != nil {
 		return err
 	}
-	snapshot, err := catalog.Snapshot(p.manifest.ID, key)
+	snapshot, err := p.unseal(e, catalog, cfg.Backup.KeyFile)
 	if err != nil {
 		return err
 	}
@@ -85,8 +95,50 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 	if p.image.Security != nil && s.Mode != config.Standalone && s.ClusterSecret == "" {
 		return errNoSecret
 	}
-	p.terms, err = readTerms(ctx, store, p.manifest, catalog.Topics, func(*restorepoint.Partition) {})
-	return err
+	rows, err := readRows(ctx, store, p.manifest, catalog.Topics, s.RestorePartial)
+	if salvageable(err) {
+		return fmt.Errorf("%w (--restore-partial restores the rest)", err)
+	} else if err != nil {
+		return err
+	}
+	p.terms = rows.terms()
+	if !s.RestorePartial {
+		return nil
+	}
+	e.Log.Info("reading the restore point to find what is missing", "point", p.manifest.ID)
+	return p.findGaps(ctx, open, catalog.Topics, rows)
+}
+
+// unseal returns the point's metadata: without credentials if these cannot be decrypted, and that is allowed.
+func (p *Plan) unseal(e *env.Env, c *restorepoint.Catalog, keyFile string) (snapshot []byte, err error) {
+	if c.Sealed == nil {
+		return c.Public, nil
+	}
+	key, err := restorepoint.ReadKey(e.ReadFile, keyFile)
+	if err == nil {
+		snapshot, err = c.Snapshot(p.manifest.ID, key)
+	}
+	switch {
+	case err == nil:
+		return snapshot, nil
+	case p.settings.RestoreUnsecured:
+		p.keyError = err
+		return c.Public, nil
+	}
+	return nil, fmt.Errorf("%w; if the key is lost, keep clients away and add --restore-unsecured, which restores "+
+		"everything but the credentials", err)
+}
+
+func (p *Plan) findGaps(ctx context.Context, open opener, topics []restorepoint.Topic, rows storedRows) error {
+	p.gaps = map[kafka.TopicID][]cluster.Gap{}
+	for _, t := range topics {
+		s := salvage{open: open, partial: true}
+		if err := s.topic(ctx, &t, rows); err != nil {
+			return err
+		}
+		p.gaps[t.ID], p.missing = s.gaps, append(p.missing, s.missing...)
+	}
+	return nil
 }
 
 // checkTarget refuses a prefix that is in use. That also stops a node that has lost its disk, but still has the
@@ -98,7 +150,11 @@ func checkTarget(ctx context.Context, objects *objectstore.Client, s *config.Set
 	if err := config.CheckRestoreTarget(s.RestoreFrom, s.ObjectStore); err != nil {
 		return err
 	}
-	page, err := objects.Unverified().List(ctx, "", "")
+	var page objectstore.Page
+	err := restorepoint.FirstRequest(ctx, objects, func() (err error) {
+		page, err = objects.Unverified().List(ctx, "", "")
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("--object-store %s: %w", s.ObjectStore, err)
 	}
@@ -107,29 +163,6 @@ func checkTarget(ctx context.Context, objects *objectstore.Client, s *config.Set
 			s.ObjectStore, page.Objects[0].Key)
 	}
 	return nil
-}
-
-// readTerms visits a point's partitions, and returns each topic's highest term. It makes sure that none of the
-// partitions of some topics is missing.
-func readTerms(ctx context.Context, store objectstore.Store, m *restorepoint.Manifest, topics []restorepoint.Topic,
-	visit func(*restorepoint.Partition)) (map[kafka.TopicID]wal.Term, error) {
-	terms, found := map[kafka.TopicID]wal.Term{}, map[restorepoint.PartitionID]bool{}
-	err := m.EachPartition(ctx, store, func(p *restorepoint.Partition) error {
-		terms[p.Topic], found[p.PartitionID] = max(terms[p.Topic], p.Term), true
-		visit(p)
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	for _, t := range topics {
-		for i := range kafka.PartitionIndex(t.Partitions) {
-			if !found[restorepoint.PartitionID{Topic: t.ID, Index: i}] {
-				return nil, fmt.Errorf("restore point %s lacks partition %s-%d", m.ID, t.Name, i)
-			}
-		}
-	}
-	return terms, nil
 }
 
 // Snapshot turns the first snapshot of a new cluster into that of the restored one.
@@ -141,16 +174,24 @@ func (p *Plan) Snapshot(initial []byte, log *slog.Logger) ([]byte, error) {
 		return nil, err
 	}
 	seeds := map[kafka.TopicID]*cluster.Seed{}
+	overrides, transactions := p.recorded.Overrides(cfg), p.image.Topics[transaction.TopicName]
 	for id, t := range p.image.ByID {
 		configs := t.Configs
 		if t.Internal {
 			configs = config.InternalTopic(configs)
+		} else if len(overrides) > 0 {
+			configs = config.Merge(overrides, configs)
+			t.Configs = configs // the image is the plan's own
 		}
 		if seeds[id], err = newSeed(source, m.ID, id, p.terms[id], configs, cfg); err != nil {
 			return nil, fmt.Errorf("cannot restore topic %s: %w", t.Name, err)
 		}
+		seeds[id].Gaps = p.gaps[id]
+		seeds[id].EndsTransactions = transactions != nil && len(p.gaps[transactions.ID]) > 0
 	}
-	snapshot, notes, err := metadata.Restore(initial, p.image, source, m.ID, seeds)
+	origin := cluster.Origin{Source: source, Point: m.ID,
+		Missing: restorepoint.Abridge(p.missing, restorepoint.MaxListed)}
+	snapshot, notes, err := metadata.Restore(initial, p.image, origin, seeds)
 	if err != nil {
 		return nil, err
 	}
@@ -159,11 +200,33 @@ func (p *Plan) Snapshot(initial []byte, log *slog.Logger) ([]byte, error) {
 	for _, note := range notes {
 		log.Warn("adapting to the new cluster: " + note)
 	}
+	for _, name := range slices.Sorted(maps.Keys(overrides)) {
+		log.Warn("the lost cluster's default differs or is unknown; setting it on restored topics that have no own value",
+			"setting", name+"="+overrides[name])
+	}
+	if unset := p.recorded.Unset(cfg); len(unset) > 0 {
+		log.Warn("the lost cluster had settings that this node lacks", "missing", strings.Join(unset, ", "))
+	}
+	p.logMissing(log)
+	return snapshot, nil
+}
+
+func (p *Plan) logMissing(log *slog.Logger) {
+	m := p.manifest
+	if !m.Complete() {
+		log.Warn("restore point is partial", "point", m.ID, "missing", restorepoint.Summary(m.Lacking()))
+	}
+	for _, what := range p.missing {
+		log.Error("records not restored", "missing", what)
+	}
+	if p.keyError != nil {
+		log.Error("the restored cluster has no credentials; create its users, tokens and sensitive configs again, and "+
+			"run `cluster secure` again if it was secured with it", "error", p.keyError)
+	}
 	if len(m.Omitted) > 0 {
 		log.Error("the restore point was taken without a backup key and has no credentials; create them again, and "+
 			"run `cluster secure` again if the cluster was secured with it", "missing", strings.Join(m.Omitted, ", "))
 	}
-	return snapshot, nil
 }
 
 func newSeed(source, point string, topic kafka.TopicID, stored wal.Term, configs map[string]string,

@@ -90,6 +90,7 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 		node.Env.Log.Info("restore downloads ended", "replicas", p.total, "bytes", p.doneBytes)
 		p.status.Store(&status{})
 		node.Health.Downloads.Store(nil)
+		reportFailure(&node.Health.Conditions, downloadSubject, "")
 		p.total, p.doneBytes, p.logged, p.errors = 0, 0, 0, 0
 		return
 	}
@@ -112,6 +113,11 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 		s.text += fmt.Sprintf("; %d failed, such as %s: %v", s.failed, problem.birth.Name, problem.err)
 	}
 	p.status.Store(s)
+	lasting := ""
+	if problem != nil && (!objectstore.Retriable(problem.err) || problem.retry == lastRetry) {
+		lasting = fmt.Sprintf("cannot restore %s: %v", problem.birth.Name, problem.err)
+	}
+	reportFailure(&node.Health.Conditions, downloadSubject, lasting)
 	node.Health.Downloads.Store(
 		&health.Downloads{Progress: s.text, Failed: problem != nil && !objectstore.Retriable(problem.err)})
 	if p.logged == 0 || now-p.logged >= logEvery {

@@ -49,11 +49,15 @@ func (r *reporter) tick(ctx actor.Context) bool {
 	if im := v.Image(); im != r.image {
 		r.follow(im)
 	}
+	problem := ""
 	if f := r.node.Health.Inherit.Load(); f != nil {
 		if g := wal.GroupID(f.Group); !slices.Contains(r.groups, g) || v.Leader(g).Leader != v.NodeID {
 			r.node.Health.Inherit.CompareAndSwap(f, nil)
+		} else {
+			problem = "cannot restore " + f.Partition + ": " + f.Error
 		}
 	}
+	reportFailure(&r.node.Health.Conditions, inheritSubject, problem)
 	if len(r.done) > 0 {
 		body, err := json.Marshal(&message.Restored{Groups: r.done[:min(len(r.done), maxReport)]})
 		if err != nil {
@@ -75,12 +79,17 @@ func (r *reporter) tick(ctx actor.Context) bool {
 
 // follow takes a new image, and logs what has been restored.
 func (r *reporter) follow(im *cluster.Image) {
-	groups, source := seeded(im), false
+	groups, dependent := seeded(im), 0
 	pending := map[string]bool{}
 	for _, g := range groups {
 		ref := im.ByGroup[g]
-		pending[ref.Topic.Name], source = true, source || ref.Partition.Seed.Source != ""
+		pending[ref.Topic.Name] = true
+		if ref.Partition.Seed.Source != "" {
+			dependent++
+		}
 	}
+	reportSource(&r.node.Health.Conditions, im, dependent)
+	source := dependent > 0
 	for _, g := range r.groups {
 		was := r.image.ByGroup[g]
 		if name := was.Topic.Name; was.Partition.Seed.Source == "" && !pending[name] && im.ByID[was.Topic.ID] != nil {

@@ -12,6 +12,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
+	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/remote"
 	"chronik/wal/segment"
@@ -95,7 +96,8 @@ func (r *restorer) Receive(ctx actor.Context) {
 	case *Wake:
 		r.keepTicking(ctx)
 	case *Download:
-		t := &task{download: download{birth: m.Birth, seed: m.Seed, open: r.open}, at: resume(m.Held)}
+		seed := m.Seed.Of(kafka.PartitionIndex(m.Birth.Partition))
+		t := &task{download: download{birth: m.Birth, seed: seed, open: r.open}, at: resume(m.Held)}
 		r.tasks[m.Birth.Group], r.ready = t, append(r.ready, t)
 		r.progress.added()
 		r.keepTicking(ctx)
@@ -208,7 +210,11 @@ func (r *restorer) loaded(m *loaded) {
 	delete(r.loading, m.point)
 	if m.err != nil {
 		for _, t := range waiting {
-			r.fail(t, m.err)
+			if t.log, _ = m.logs.find(t.seed, t.birth.Partition); t.log != nil { // its own part is intact
+				r.ready = append(r.ready, t)
+			} else {
+				r.fail(t, m.err)
+			}
 		}
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"chronik/actors/objectstore"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 )
 
@@ -18,6 +19,8 @@ type Catalog struct {
 	// if there were no credentials, or no key.
 	Public []byte  `json:"Public,omitempty"`
 	Sealed *Sealed `json:"Sealed,omitempty"`
+	// Config is that of the metadata leader; nil below feature level 4.
+	Config *config.Recorded `json:"Config,omitempty"`
 }
 
 // Topic is a topic as of a restore point.

@@ -6,15 +6,18 @@
 //	backups/data/ID/part-…     one node's partitions: their state, and the pieces and tiered objects of their logs
 //	backups/data/ID/catalog-…  the topics and the metadata
 //	backups/points/ID          the manifest, which names the catalog and the parts
+//	backups/copies/ID          a copy of the manifest, from feature level 4 on
 //
 // # Invariants
 //
-//  1. A point exists if and only if its manifest does. The manifest is written last and deleted first.
+//  1. A point exists if and only if its manifest or the copy does. They are written last and deleted first.
 //  2. A point names everything that it needs, also packs that earlier points wrote. It never needs another point.
 //  3. Each object is verified by a hash in the object that names it; the manifest carries its own.
-//  4. Every partition of the catalog has exactly one row, whose objects cover its offsets without a gap.
+//  4. Every partition of the catalog has exactly one row, whose objects cover its offsets without a gap,
+//     unless the manifest counts it as absent.
 //  5. The marker is written before a point reads anything, and is removed when no manifest can appear any more.
 //     An object may be deleted only if it was found unused by the cluster, and a later Needs.Read succeeded and
 //     did not find it.
 //  6. Credentials are stored encrypted or not at all (seal.go).
+//  7. Points are ordered by their sequence numbers, not by their ids or times (history.go).
 package restorepoint

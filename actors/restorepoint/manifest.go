@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,11 +16,13 @@ import (
 
 	"chronik/actors/objectstore"
 	"chronik/wal"
+	"chronik/wal/remote"
 )
 
 // The directories below a prefix.
 const (
 	PointsDir  = objectstore.BackupsDir + "points/"
+	CopiesDir  = objectstore.BackupsDir + "copies/"
 	PendingDir = objectstore.BackupsDir + "pending/"
 	DataDir    = objectstore.BackupsDir + "data/"
 )
@@ -44,6 +47,14 @@ type Manifest struct {
 	// Time is when the cut began. The point has everything that was acknowledged with acks=all before.
 	Time      time.Time `json:"Time"`
 	Scheduled bool      `json:"Scheduled,omitempty"`
+	// Sequence orders the points of a prefix. It is 0 below feature level 4.
+	Sequence uint64 `json:"Sequence,omitempty"`
+
+	// A partial point, at feature level 4, describes what it Lacks, and names the topics that were Deleted before
+	// their upload. Both lists are abridged. Absent is how many partitions of the catalog have no row.
+	Lacks   []string `json:"Lacks,omitempty"`
+	Deleted []string `json:"Deleted,omitempty"`
+	Absent  int      `json:"Absent,omitempty"`
 
 	Catalog Blob   `json:"Catalog"`
 	Parts   []Blob `json:"Parts,omitempty"`
@@ -59,7 +70,39 @@ type Manifest struct {
 	Pause      time.Duration `json:"Pause"`    // the longest time for which a coordinator held back decisions
 }
 
-// NewID returns the id of a point that is begun at a time. Ids sort by time.
+// Complete reports whether the point has everything that the cluster had.
+func (m *Manifest) Complete() bool { return len(m.Lacks)+len(m.Deleted) == 0 }
+
+// Lacking describes all that a partial point lacks.
+func (m *Manifest) Lacking() []string {
+	out := slices.Clone(m.Lacks)
+	if len(m.Deleted) > 0 {
+		out = append(out, Summary(m.Deleted)+" (deleted during the upload)")
+	}
+	return out
+}
+
+// MaxListed bounds the stored lists of what is missing.
+const MaxListed = 200
+
+// Abridge returns the first n items of a list, and a last one that counts the others.
+func Abridge(list []string, n int) []string {
+	if len(list) <= n {
+		return list
+	}
+	return append(list[:n:n], fmt.Sprintf("and %d more", len(list)-n))
+}
+
+// Summary joins the first items of a list for a message.
+func Summary(list []string) string {
+	const shown = 10
+	if len(list) > shown {
+		return strings.Join(list[:shown], ", ") + " and more"
+	}
+	return strings.Join(list, ", ")
+}
+
+// NewID returns the id of a point that is begun at a time.
 func NewID(now time.Time, random uint16) string {
 	return fmt.Sprintf("%s-%03d%04x", now.UTC().Format(idTime), now.Nanosecond()/1e6, random)
 }
@@ -106,9 +149,9 @@ func corrupt(key, format string, args ...any) error {
 	return fmt.Errorf("object %s is %w: %s", key, ErrCorrupt, fmt.Sprintf(format, args...))
 }
 
-func decodeManifest(id string, b []byte) (*Manifest, error) {
+func decodeManifest(dir, id string, b []byte) (*Manifest, error) {
 	var e envelope
-	key, m := PointsDir+id, &Manifest{}
+	key, m := dir+id, &Manifest{}
 	switch err := json.Unmarshal(b, &e); {
 	case err != nil:
 		return nil, corrupt(key, "%v", err)
@@ -129,65 +172,76 @@ func put(ctx context.Context, s objectstore.Store, key string, b []byte) error {
 // Commit writes the manifest, which makes the point exist. It may be repeated.
 func (m *Manifest) Commit(ctx context.Context, s objectstore.Store) error {
 	point := mustJSON(m)
-	return put(ctx, s, PointsDir+m.ID, mustJSON(envelope{version, hashOf(point), point}))
+	b := mustJSON(envelope{version, hashOf(point), point})
+	if err := put(ctx, s, PointsDir+m.ID, b); err != nil || m.Sequence == 0 {
+		return err
+	}
+	return put(ctx, s, CopiesDir+m.ID, b)
 }
 
-// Load reads the manifest of a point.
+// Load reads the manifest of a point, or its copy if it is missing or corrupt.
 func Load(ctx context.Context, s objectstore.Store, id string) (*Manifest, error) {
+	m, err := loadFrom(ctx, s, PointsDir, id)
+	if err == nil || objectstore.Retriable(err) {
+		return m, err
+	}
+	m, copyErr := loadFrom(ctx, s, CopiesDir, id)
+	if errors.Is(copyErr, ErrNoPoint) {
+		return nil, err
+	}
+	return m, copyErr
+}
+
+func loadFrom(ctx context.Context, s objectstore.Store, dir, id string) (*Manifest, error) {
 	if err := CheckID(id); err != nil {
 		return nil, err
 	}
-	b, err := s.Get(ctx, PointsDir+id, maxManifest)
+	b, err := s.Get(ctx, dir+id, maxManifest)
 	switch {
 	case errors.Is(err, objectstore.ErrNotFound):
 		return nil, fmt.Errorf("%w %s; see `backup list`", ErrNoPoint, id)
 	case errors.Is(err, objectstore.ErrRange):
-		return nil, corrupt(PointsDir+id, "it is too large for a manifest")
+		return nil, corrupt(dir+id, "it is too large for a manifest")
 	case err != nil:
 		return nil, err
 	}
-	return decodeManifest(id, b)
+	return decodeManifest(dir, id, b)
 }
 
-func listIDs(ctx context.Context, s objectstore.Store, dir string) (ids []string, err error) {
-	err = objectstore.Walk(ctx, s, dir, func(o objectstore.Object) error {
+func walkIDs(ctx context.Context, s objectstore.Store, dir string, visit func(id string, stored time.Time)) error {
+	return objectstore.Walk(ctx, s, dir, func(o objectstore.Object) error {
 		if id := strings.TrimPrefix(o.Key, dir); CheckID(id) == nil {
-			ids = append(ids, id)
+			visit(id, o.Modified)
 		}
 		return nil
 	})
-	return ids, err
 }
 
-// IDs lists the points, oldest first.
+func listPoints(ctx context.Context, s objectstore.Store) (map[string]Entry, error) {
+	found := map[string]Entry{}
+	for _, dir := range []string{CopiesDir, PointsDir} {
+		err := walkIDs(ctx, s, dir, func(id string, stored time.Time) {
+			found[id] = Entry{ID: id, OnlyCopy: dir == CopiesDir, stored: stored}
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
+}
+
+// IDs returns the sorted ids of the points. ReadHistory has the order in which they were taken.
 func IDs(ctx context.Context, s objectstore.Store) ([]string, error) {
-	return listIDs(ctx, s, PointsDir)
-}
-
-// Find returns the newest point that was taken at or before a time, or the newest of all if the time is zero. It
-// fails rather than skip a manifest that it cannot read.
-func Find(ctx context.Context, s objectstore.Store, at time.Time) (*Manifest, error) {
-	ids, err := IDs(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	if len(ids) == 0 {
-		return nil, fmt.Errorf("%w under this prefix", ErrNoPoint)
-	}
-	for _, id := range slices.Backward(ids) {
-		if began, _ := Began(id); !at.IsZero() && began.After(at) {
-			continue
-		}
-		if m, err := Load(ctx, s, id); err != nil || at.IsZero() || !m.Time.After(at) {
-			return m, err
-		}
-	}
-	return nil, fmt.Errorf("%w at or before %s; the oldest is %s", ErrNoPoint, at.UTC().Format(time.RFC3339), ids[0])
+	found, err := listPoints(ctx, s)
+	return slices.Sorted(maps.Keys(found)), err
 }
 
 // Delete removes a point. A sweep deletes the objects that no other point needs.
 func Delete(ctx context.Context, s objectstore.Store, id string) error {
 	if err := CheckID(id); err != nil {
+		return err
+	}
+	if err := s.Delete(ctx, CopiesDir+id); err != nil {
 		return err
 	}
 	return s.Delete(ctx, PointsDir+id)
@@ -204,11 +258,15 @@ func Unmark(ctx context.Context, s objectstore.Store, id string) error {
 }
 
 // Markers lists the ids of the points that are marked.
-func Markers(ctx context.Context, s objectstore.Store) ([]string, error) {
-	return listIDs(ctx, s, PendingDir)
+func Markers(ctx context.Context, s objectstore.Store) (ids []string, err error) {
+	err = walkIDs(ctx, s, PendingDir, func(id string, _ time.Time) { ids = append(ids, id) })
+	return ids, err
 }
 
 // Damaged reports whether an error means that an object is missing or corrupt, rather than out of reach.
 func Damaged(err error) bool {
+	if _, wrong := errors.AsType[*remote.CorruptionError](err); wrong {
+		return true
+	}
 	return errors.Is(err, ErrCorrupt) || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrRange)
 }

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
+	"strings"
 
 	"chronik/actors/objectstore"
 	"chronik/wal/remote"
@@ -133,11 +135,16 @@ func (n *Needs) Has(key string) bool {
 	return i < len(n.ids) && n.ids[i] <= span[1]
 }
 
-// Sweep deletes the catalogs, parts and packs that no point needs.
+var blobName = regexp.MustCompile(`^(catalog|part|pack)-[0-9a-f]+$`)
+
+// Sweep deletes the catalogs, parts and packs that no point needs. It leaves objects with other names alone.
 func (n *Needs) Sweep(ctx context.Context, s objectstore.Store) (deleted int, err error) {
 	var keys []string // listed first: whoever wrote them has a marker or a manifest by now
 	err = objectstore.Walk(ctx, s, DataDir, func(o objectstore.Object) error {
-		keys = append(keys, o.Key)
+		id, name, _ := strings.Cut(strings.TrimPrefix(o.Key, DataDir), "/")
+		if CheckID(id) == nil && blobName.MatchString(name) {
+			keys = append(keys, o.Key)
+		}
 		return nil
 	})
 	if err != nil || len(keys) == 0 {

@@ -132,15 +132,23 @@ func ReadPart(ctx context.Context, s objectstore.Store, part Blob, visit func(*P
 	return h, nil
 }
 
-// EachPartition calls visit for each partition of the point, in no particular order.
+// EachPartition calls visit for each partition of the point, in no particular order. A missing or corrupt part
+// is reported after the others have been read.
 func (m *Manifest) EachPartition(ctx context.Context, s objectstore.Store, visit func(*Partition) error) error {
 	rows := 0
+	var damage error
 	for _, part := range m.Parts {
 		h, err := ReadPart(ctx, s, part, visit)
-		if err != nil {
+		if Damaged(err) {
+			damage = err
+			continue
+		} else if err != nil {
 			return err
 		}
 		rows += h.Rows
+	}
+	if damage != nil {
+		return damage
 	}
 	if rows != m.Partitions {
 		return corrupt(PointsDir+m.ID, "its parts have %d partitions, expected %d", rows, m.Partitions)

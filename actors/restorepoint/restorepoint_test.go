@@ -71,7 +71,7 @@ func (b *bucket) tiered() []remote.Object {
 func (b *bucket) point(minute int, row Partition) (*Manifest, Partition) {
 	ctx, at := b.t.Context(), noon.Add(time.Duration(minute)*time.Minute)
 	m := &Manifest{ID: NewID(at, 0), Time: at.Add(time.Second), Partitions: 1}
-	row.Pieces = append(slices.Clip(row.Pieces), b.object(DataDir+m.ID+"/pack", row.End))
+	row.Pieces = append(slices.Clip(row.Pieces), b.object(DataDir+m.ID+"/pack-0", row.End))
 	row.End++
 	part, err := WritePart(ctx, b, m.ID, []*Partition{&row}, nil)
 	b.must(err)
@@ -170,7 +170,7 @@ func TestSweepKeepsWhatPointsNeed(t *testing.T) {
 
 	pending := NewID(noon.Add(time.Hour), 0)
 	b.must(errors.Join(Mark(ctx, b, pending), Delete(ctx, b, first.ID)))
-	b.object(DataDir+pending+"/pack", 0)
+	b.object(DataDir+pending+"/pack-0", 0)
 	if sweep(0, ErrUnderWay); !n.Has("segments/2") {
 		t.Error("a key may be deleted while a point is under way")
 	}
@@ -183,7 +183,7 @@ func TestSweepKeepsWhatPointsNeed(t *testing.T) {
 	b.onList = func(string) {
 		if lists++; lists == 3 {
 			b.must(Delete(ctx, b, second.ID))
-		} else if lists == 4 {
+		} else if lists == 5 {
 			third, _ = b.point(2, row)
 		}
 	}
@@ -234,7 +234,7 @@ func FuzzManifest(f *testing.F) {
 	point := mustJSON(&Manifest{ID: "id"})
 	f.Add(mustJSON(envelope{version, hashOf(point), point}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if m, err := decodeManifest("id", b); err == nil && m.ID != "id" {
+		if m, err := decodeManifest(PointsDir, "id", b); err == nil && m.ID != "id" {
 			t.Errorf("accepted %+v", m)
 		}
 	})

@@ -38,6 +38,9 @@ type Report struct {
 	KeyID      string   `json:"key_id,omitempty"`
 	KeyChecked bool     `json:"key_checked,omitempty"`
 	Omitted    []string `json:"omitted_credentials,omitempty"`
+	// Lacks describes what a partial point was taken without. Absent is how many partitions it has nothing of.
+	Lacks  []string `json:"lacks,omitempty"`
+	Absent int      `json:"absent_partitions,omitempty"`
 }
 
 // Verifier checks a restore point.
@@ -46,6 +49,8 @@ type Verifier struct {
 	Open func(url string) (objectstore.Store, error)
 	// Quick checks only that objects with records exist and are long enough.
 	Quick bool
+	// QuickTiered is Quick for tiered objects alone.
+	QuickTiered bool
 	// Key, if set, must decrypt the point's credentials.
 	Key *Key
 	// Progress, if set, is told how many bytes are done.
@@ -58,6 +63,17 @@ type verification struct {
 	names  map[PartitionID]string // of the partitions whose rows were read
 	found  map[string]int         // positions in report.Problems
 	uses   []use
+
+	stat func(context.Context, objectstore.Store, remote.Object) (objectstore.Object, error)
+	page func(context.Context, objectstore.Store, remote.Object) ([]remote.Object, error)
+}
+
+func (v Verifier) begin(id string) *verification {
+	return &verification{Verifier: v, report: Report{ID: id, Objects: 1, Problems: []Problem{}},
+		names: map[PartitionID]string{}, found: map[string]int{}, page: ReadPage,
+		stat: func(ctx context.Context, s objectstore.Store, o remote.Object) (objectstore.Object, error) {
+			return s.Stat(ctx, o.Key)
+		}}
 }
 
 // use is a range of an object that a partition needs.
@@ -72,8 +88,7 @@ func (v Verifier) Verify(ctx context.Context, id string) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := &verification{Verifier: v, report: Report{ID: id, Objects: 1, Problems: []Problem{}},
-		names: map[PartitionID]string{}, found: map[string]int{}}
+	x := v.begin(id)
 	m, err := Load(ctx, s, id)
 	if err != nil {
 		return &x.report, x.note(PointsDir+id, "", err)
@@ -81,12 +96,27 @@ func (v Verifier) Verify(ctx context.Context, id string) (*Report, error) {
 	if err := x.readRows(ctx, s, m); err != nil {
 		return nil, err
 	}
-	return &x.report, x.readRecords(ctx)
+	if err := x.readRecords(ctx); err != nil {
+		return nil, err
+	}
+	return &x.report, x.checkManifest(ctx, s)
+}
+
+// checkManifest names a manifest whose copy had to stand in. It fails if the point was deleted meanwhile.
+func (x *verification) checkManifest(ctx context.Context, s objectstore.Store) error {
+	id := x.report.ID
+	_, err := loadFrom(ctx, s, PointsDir, id)
+	if errors.Is(err, ErrNoPoint) {
+		if _, err = Load(ctx, s, id); err == nil {
+			err = objectstore.ErrNotFound
+		}
+	}
+	return x.note(PointsDir+id, "", err)
 }
 
 // note records a problem of an object, or returns err if it is none.
 func (x *verification) note(object, partition string, err error) error {
-	if _, wrong := errors.AsType[*remote.CorruptionError](err); !wrong && !Damaged(err) {
+	if !Damaged(err) {
 		return err
 	}
 	i, known := x.found[object]
@@ -117,6 +147,7 @@ func (x *verification) noteUse(u use, err error) error {
 func (x *verification) readRows(ctx context.Context, s objectstore.Store, m *Manifest) error {
 	x.report.Objects += 1 + len(m.Parts)
 	x.report.KeyID, x.report.Omitted = m.KeyID, m.Omitted
+	x.report.Lacks, x.report.Absent = m.Lacking(), m.Absent
 	c, err := m.ReadCatalog(ctx, s)
 	if err == nil && x.Key != nil {
 		_, err = c.Snapshot(m.ID, x.Key)
@@ -143,7 +174,7 @@ func (x *verification) readRows(ctx context.Context, s objectstore.Store, m *Man
 			return err
 		}
 	}
-	if missing > 0 && len(x.report.Problems) == 0 {
+	if missing > m.Absent && len(x.report.Problems) == 0 {
 		return x.note(PointsDir+m.ID, "", corrupt(PointsDir+m.ID, "%d partitions are in no part", missing))
 	}
 	return nil
@@ -163,7 +194,7 @@ func (x *verification) expand(ctx context.Context, list []remote.Object, start i
 			return err
 		}
 		x.report.Objects++
-		rows, err := ReadPage(ctx, s, o)
+		rows, err := x.page(ctx, s, o)
 		if err := cmp.Or(x.noteUse(use{o, partition}, err), x.expand(ctx, rows, start, partition)); err != nil {
 			return err
 		}
@@ -188,13 +219,14 @@ func (x *verification) readRecords(ctx context.Context) error {
 			}
 			x.report.Objects++
 			w = &window{store: s, name: u.Name()}
-			w.object, w.err = s.Stat(ctx, u.Key)
+			w.object, w.err = x.stat(ctx, s, u.Object)
 		}
 		err := w.err
 		switch {
 		case err != nil:
 		case u.At+u.Size > w.object.Size:
 			err = corrupt(w.name, "it has %d bytes, expected at least %d", w.object.Size, u.At+u.Size)
+		case x.QuickTiered && strings.HasPrefix(u.Key, objectstore.SegmentsDir):
 		case !x.Quick:
 			x.report.Bytes += u.Bytes
 			err = remote.Scan(u.Object, func(at, n int64) ([]byte, error) { return w.get(ctx, u.Key, at, n) },

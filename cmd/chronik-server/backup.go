@@ -27,9 +27,10 @@ Manages the restore points of a cluster that runs with --object-store. See also:
   verify [ID] [--quick]    read a point, by default the newest, and name every missing or corrupt object;
                            with --quick, check only the existence and size of objects with records
   delete ID... [--yes]     delete restore points
-  restore-topic NAME --as NEW [--at TIME]
+  restore-topic NAME --as NEW [--at TIME] [--config KEY=VALUE]... [--partial]
                            create topic NEW from the newest restore point that has topic NAME, with --at the
-                           newest at or before TIME, and wait until it serves
+                           newest at or before TIME, and wait until it serves; with --partial, restore what is
+                           intact and list what is missing
 
 TIME is an age such as 10m or 7d, or a date such as 2026-01-31T14:00:00 or 2026-01-31T14:00:00Z;
 the id of a restore point selects that point.
@@ -96,7 +97,7 @@ func (r *adminRun) directStores() (func(url string) (objectstore.Store, error), 
 		return nil, usage("--from: %v", err)
 	}
 	client.SetOwned(true) // Open gives only read access
-	return client.Open, nil
+	return restorepoint.Retrying(client), nil
 }
 
 func checkPointIDs(ids ...string) error {
@@ -130,13 +131,18 @@ func (r *adminRun) createBackup() error {
 			}
 			return text
 		})
-	if err != nil {
+	if err != nil && t != nil && len(t.Points) > 0 {
+		return fmt.Errorf("%w; everything else was stored", err)
+	} else if err != nil {
 		return fmt.Errorf("cannot take a restore point: %w", err)
 	}
 	if len(t.Points) != 1 {
 		return fmt.Errorf("the cluster reported %d restore points; see `backup list`", len(t.Points))
 	}
 	p := &t.Points[0]
+	if len(p.Lacks) > 0 {
+		fmt.Fprintln(os.Stderr, printable("warning: this restore point lacks "+restorepoint.Summary(p.Lacks)))
+	}
 	if len(p.Omitted) > 0 {
 		fmt.Fprintln(os.Stderr, printable("warning: this restore point lacks "+strings.Join(p.Omitted, ", ")+
 			"; set backup.encryption.key.file on every node to include them, encrypted"))
@@ -190,6 +196,9 @@ func (r *adminRun) listBackups() error {
 			if p.Scheduled {
 				kind = "scheduled"
 			}
+			if len(p.Lacks) > 0 {
+				kind += ",partial"
+			}
 			if p.Error != "" {
 				s.row(p.ID, when, "unreadable", "", "", "", "", "")
 			} else {
@@ -242,6 +251,11 @@ func (r *adminRun) verifyBackup() error {
 	}
 	err = r.show(report, func(s *sheet) {
 		switch objects := plural(report.Objects, "object"); {
+		case len(report.Lacks) > 0:
+			s.line("restore point %s is partial; it was taken without:", report.ID)
+			for _, what := range report.Lacks {
+				s.line("  %s", what)
+			}
 		case len(report.Problems) > 0:
 		case r.c.Bool("quick"):
 			s.line("restore point %s has all its %s; their records were not checked", report.ID, objects)
@@ -277,11 +291,15 @@ func (r *adminRun) verifyBackup() error {
 	if n := len(report.Problems); err == nil && n > 0 {
 		advice := "take a new one with `backup create --full`"
 		if r.c.IsSet("from") {
-			advice = "recover them from the bucket's versions or a copy, or try an earlier point"
+			advice = "recover them from the bucket's versions or a copy, try an earlier point, or restore the rest " +
+				"with --restore-partial"
 		} else if slices.ContainsFunc(report.Problems, func(p restorepoint.Problem) bool { return p.TieredTo > 0 }) {
 			advice = "recover or trim the tiered data, then " + advice
 		}
 		return fmt.Errorf("restore point %s has %s; %s", report.ID, plural(n, "missing or corrupt object"), advice)
+	}
+	if err == nil && report.Absent > 0 {
+		return fmt.Errorf("restore point %s lacks %s", report.ID, plural(report.Absent, "partition"))
 	}
 	return err
 }

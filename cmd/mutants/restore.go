@@ -2,6 +2,7 @@ package main
 
 var (
 	restoreSimulation = []string{"-count=1 -run ^TestRestore$ ./actors/actortest"}
+	restoreScenes     = []string{"-count=1 -run ^TestRestore. ./actors/actortest"}
 	downloadTests     = []string{"-count=1 ./actors/restore"}
 )
 
@@ -27,4 +28,12 @@ var restoreMutants = []mutant{
 	{"RESTORE", "restoring a topic needs no right to create it", "actors/api/backup.go",
 		"c.grant.rule != nil && !c.mayCreateTopic(r.As):", "c.grant.rule != nil && r.As == \"\":",
 		[]string{"-count=1 -run TestRestoreTopicNeedsCreate ./actors/inprocess"}},
+	{"RESTORE", "the new node's retention deletes restored records", "actors/restore/plan.go",
+		"len(overrides) > 0", "len(overrides) < 0", restoreScenes},
+	{"RESTORE", "a restored topic expires at once", "actors/restore/topic.go",
+		"|| !passed {", "|| true {", restoreScenes},
+	{"RESTORE", "a gap turns aborted records into committed ones", "actors/restore/salvage.go",
+		"h.Transactional() && !open", "h.Transactional() && open", downloadTests},
+	{"RESTORE", "transactions without a coordinator stay open", "actors/restore/download.go",
+		" || d.seed.EndsTransactions", "", restoreSimulation},
 }

@@ -8,7 +8,13 @@ type Backup struct {
 	Retention time.Duration // negative: for ever
 	MaxHold   time.Duration
 	KeyFile   string
+
+	VerifyInterval time.Duration // 0: never
 }
+
+// BackupSettings are the settings, besides the schedule, that need an object store.
+var BackupSettings = []string{"backup.retention.ms", "backup.max.hold.ms", "backup.verify.interval.ms",
+	"backup.encryption.key.file"}
 
 func init() {
 	addBrokerRows(
@@ -21,6 +27,9 @@ func init() {
 		row{name: "backup.max.hold.ms", typ: TypeLong, def: "2000", check: atLeast(1), update: clusterWide, own: true,
 			broker: func(b *Broker, v value) { b.Backup.MaxHold = clampDuration(v.num, ms) },
 			doc:    "Longest time for which an attempt at a restore point delays the end of transactions."},
+		row{name: "backup.verify.interval.ms", typ: TypeLong, def: "86400000", check: atLeast(0), update: clusterWide,
+			own: true, broker: func(b *Broker, v value) { b.Backup.VerifyInterval = clampDuration(v.num, ms) },
+			doc: "Time between scheduled verifications of restore points; 0 turns them off."},
 		row{name: "backup.encryption.key.file", typ: TypeString, none: true, own: true,
 			broker: func(b *Broker, v value) { b.Backup.KeyFile = v.text },
 			doc:    "File with the key that encrypts credentials in restore points; the same on every node."},

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"regexp"
 	"strings"
 	"time"
@@ -17,13 +18,16 @@ func init() {
 			Group: groupObjectStore,
 			Doc:   "use the last restore point at or before this time (2026-05-17T14:30:00Z), or the one with this id"},
 		Option{Name: "restore-unsecured", Env: "CHRONIK_RESTORE_UNSECURED", Type: TypeBoolean, Group: groupObjectStore,
-			Doc: "restore a secured cluster from a point without its credentials; it is then open to everyone"},
+			Doc: "restore without credentials if the point has none or its key is lost; the cluster may then be open"},
+		Option{Name: "restore-partial", Env: "CHRONIK_RESTORE_PARTIAL", Type: TypeBoolean, Group: groupObjectStore,
+			Doc: "restore what is intact of a partial or corrupt point, and list what is missing"},
 	)
 	addLoadStep((*loader).restore)
 }
 
 func (l *loader) restore() {
-	l.s.RestoreUnsecured = l.boolean("restore-unsecured")
+	l.s.RestoreUnsecured = l.restoreSwitch("restore-unsecured")
+	l.s.RestorePartial = l.restoreSwitch("restore-partial")
 	if text := l.text("restore-from"); text != "" {
 		if err := CheckRestoreTarget(text, l.text("object-store")); err != nil {
 			l.fail("%s: %v", l.option("restore-from").origin, err)
@@ -47,6 +51,15 @@ func (l *loader) restore() {
 	} else if l.s.RestoreFrom == "" {
 		l.fail("%s needs --restore-from", l.option("restore-at").origin)
 	}
+}
+
+func (l *loader) restoreSwitch(name string) bool {
+	on := l.boolean(name)
+	if on && l.text("restore-from") == "" {
+		l.notice(slog.LevelWarn, "setting has no effect", slog.String("setting", l.option(name).origin),
+			slog.String("detail", "It needs --restore-from."))
+	}
+	return on
 }
 
 var restorePoint = regexp.MustCompile(`^\d{8}T\d{6}Z-\w{1,16}$`)

@@ -85,6 +85,8 @@ type Settings struct {
 	RestorePoint string
 	// RestoreUnsecured allows a restore that turns a secured cluster into an open one.
 	RestoreUnsecured bool
+	// RestorePartial allows a restore without what is missing or corrupt in its point.
+	RestorePartial bool
 	// ObjectStoreInstanceRole allows requests to the cloud's metadata service.
 	ObjectStoreInstanceRole bool
 }

@@ -14,17 +14,22 @@ import (
 	"chronik/protocol"
 )
 
-const maxBackupPoll = 250 * time.Millisecond
+const (
+	maxBackupPoll = 250 * time.Millisecond
+	// maxBackupRestarts is how often a task is started again after its metadata leader has gone.
+	maxBackupRestarts = 3
+)
 
 // BackupTask is a backup command that the metadata leader has started.
 type BackupTask struct {
 	backup.Task
-	node int32
+	node    int32
+	request message.BackupRequest
 }
 
 // StartBackupTask hands a request to the metadata leader.
 func (c *Client) StartBackupTask(ctx context.Context, r message.BackupRequest) (*BackupTask, error) {
-	t := &BackupTask{}
+	t := &BackupTask{request: r}
 	return t, retry(ctx, func() error {
 		m, err := c.adm.BrokerMetadata(ctx)
 		if err != nil {
@@ -38,7 +43,26 @@ func (c *Client) StartBackupTask(ctx context.Context, r message.BackupRequest) (
 }
 
 // FollowBackupTask waits until a task has finished, and returns its error. Each request must succeed within timeout.
+// If the metadata leader changes, a task that can be repeated is handed to the next one.
 func (c *Client) FollowBackupTask(ctx context.Context, t *BackupTask, timeout time.Duration, progress func()) error {
+	repeatable := t.request.Op != message.BackupDelete && t.request.Op != message.BackupRestoreTopic
+	for restarts := 0; ; restarts++ {
+		err := c.pollBackupTask(ctx, t, timeout, progress)
+		lost := t.Deposed || !t.Finished && repeatable && !errors.Is(err, kerr.ClusterAuthorizationFailed)
+		if !lost || restarts == maxBackupRestarts || ctx.Err() != nil {
+			return err
+		}
+		start, cancel := context.WithTimeout(ctx, timeout)
+		next, startErr := c.StartBackupTask(start, t.request)
+		cancel()
+		if startErr != nil {
+			return err
+		}
+		*t = *next
+	}
+}
+
+func (c *Client) pollBackupTask(ctx context.Context, t *BackupTask, timeout time.Duration, progress func()) error {
 	for wait := 5 * time.Millisecond; !t.Finished; wait = min(2*wait, maxBackupPoll) {
 		progress()
 		select {
@@ -48,7 +72,11 @@ func (c *Client) FollowBackupTask(ctx context.Context, t *BackupTask, timeout ti
 		}
 		poll, cancel := context.WithTimeout(ctx, timeout)
 		err := retry(poll, func() error {
-			return c.askBackup(poll, t, message.BackupRequest{Op: message.BackupStatus, Task: t.ID})
+			err := c.askBackup(poll, t, message.BackupRequest{Op: message.BackupStatus, Task: t.ID})
+			if _, answered := errors.AsType[*kerr.Error](err); err != nil && !answered {
+				return fail(errors.Join(err, kerr.NetworkException), "%v", err) // which is retried
+			}
+			return err
 		})
 		if cancel(); err != nil {
 			return err

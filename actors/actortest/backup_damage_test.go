@@ -1,0 +1,214 @@
+package actortest
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"chronik/actors/health"
+	"chronik/actors/message"
+	"chronik/actors/objectstore"
+	"chronik/actors/restorepoint"
+	"chronik/wal"
+)
+
+// reportedProblems joins the conditions of a kind on all running nodes.
+func (c *Cluster) reportedProblems(kind health.Kind) (all string) {
+	for _, n := range c.Nodes {
+		if n.Alive() && n.Handle != nil {
+			for _, found := range n.Handle.Node.Health.Conditions.Of(kind) {
+				all += found.Problem + "\n"
+			}
+		}
+	}
+	return all
+}
+
+// awaitProblem waits for a condition that contains a text, or for none if the text is empty.
+func (c *Cluster) awaitProblem(t *testing.T, kind health.Kind, text string) {
+	t.Helper()
+	for range 600 {
+		if all := c.reportedProblems(kind); strings.Contains(all, text) && (text == "") == (all == "") {
+			return
+		}
+		c.RunFor(100 * time.Millisecond)
+	}
+	t.Fatalf("%s is %q, expected %q; %v", kind.Info().Name, c.reportedProblems(kind), text, c.Violation)
+}
+
+func flipStoredBit(t *testing.T, s objectstore.Store, key string, at int64) {
+	t.Helper()
+	content, err := s.Get(t.Context(), key, 1<<30)
+	if err != nil {
+		t.Fatal(err)
+	}
+	content = slices.Clone(content)
+	content[at] ^= 1
+	if err := errors.Join(s.Delete(t.Context(), key),
+		s.Put(t.Context(), key, int64(len(content)), bytes.NewReader(content))); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// atRequest calls do before the first request for a key that contains a text.
+func (b *backedUp) atRequest(text string, do func()) {
+	b.Objects.Before = func(_ *Node, _ string, _ objectstore.Operation, key string) error {
+		if strings.Contains(key, text) {
+			b.Objects.Before = nil
+			do()
+		}
+		return nil
+	}
+}
+
+func TestBackupOutlastsOutages(t *testing.T) {
+	b := newBackedUp(t, 1, nil)
+	b.topic("t", 1, nil)
+	outageAt := func(text string) {
+		b.atRequest(text, func() {
+			end := b.Now + 5*time.Second
+			b.Objects.Before = func(*Node, string, objectstore.Operation, string) error {
+				if b.Now < end {
+					return objectstore.ErrUnavailable
+				}
+				return nil
+			}
+		})
+	}
+	for _, text := range []string{"/pending/", "/part-", "/pack-", "/catalog-"} {
+		b.write("t", 0, text)
+		outageAt(text)
+		b.create()
+	}
+	for _, r := range []message.BackupRequest{{Op: message.BackupVerify},
+		{Op: message.BackupRestoreTopic, Topic: "t", As: "u"}} {
+		outageAt("/pack-")
+		if task, _ := b.follow(b.call(r)); task.Error != "" {
+			t.Errorf("%s: %s", r.Op, task.Error)
+		}
+	}
+}
+
+func TestBackupOverVanishedObjects(t *testing.T) {
+	b := newBackedUp(t, 1, map[string]string{"remote.log.manager.task.interval.ms": "200"})
+	b.topic("t", 1, map[string]string{"remote.storage.enable": "true", "local.retention.bytes": "1", "segment.ms": "500"})
+	b.topic("plain", 1, nil)
+	for _, value := range []string{"a", "b", "c"} {
+		b.write("t", 0, value)
+		b.RunFor(3 * time.Second)
+	}
+	b.write("plain", 0, "kept")
+	b.atRequest("/catalog-", func() {
+		for _, key := range b.keys(restorepoint.DataDir) {
+			if strings.Contains(key, "/pack-") {
+				_ = b.store.Delete(t.Context(), key)
+			}
+		}
+	})
+	task, _ := b.follow(b.call(createPoint))
+	if task.Error != "" || !slices.Equal(b.values(task.Points[0].ID, "plain"), []string{"kept"}) {
+		t.Fatalf("after the loss of its packs: %+v", task)
+	}
+	key := b.keys(objectstore.SegmentsDir)[0]
+	_ = b.store.Delete(t.Context(), key)
+	for _, full := range []bool{false, true} {
+		task, _ := b.follow(b.call(message.BackupRequest{Op: message.BackupCreate, Full: full}))
+		if !strings.Contains(task.Error, key) || len(task.Points) != 1 {
+			t.Errorf("full %v, without %s: %+v", full, key, task)
+		}
+	}
+	b.awaitProblem(t, health.BackupPartial, key)
+}
+
+func TestBackupTopicDeletedDuringUpload(t *testing.T) {
+	b := newBackedUp(t, 1, nil)
+	for _, name := range []string{"t", "scratch"} {
+		b.topic(name, 1, nil)
+		b.write(name, 0, "x")
+	}
+	stalled := false
+	b.Objects.Before = func(_ *Node, _ string, _ objectstore.Operation, key string) error {
+		if strings.Contains(key, "/pack-") {
+			stalled = true
+			return objectstore.ErrUnavailable
+		}
+		return nil
+	}
+	task := b.call(createPoint)
+	b.waitFor(t, "the upload", func() bool { return stalled })
+	b.Nodes[0].ask(t, message.CmdDeleteTopics, message.DeleteTopics{Topics: []message.TopicName{{Name: "scratch"}}})
+	b.RunFor(time.Second)
+	b.Objects.Before = nil
+	task, failures := b.follow(task)
+	if task.Error+failures != "" || task.Points[0].Topics != 1 || len(b.values(task.Points[0].ID, "t")) != 1 {
+		t.Fatalf("%+v after %q", task, failures)
+	}
+	b.awaitProblem(t, health.BackupPartial, "scratch (deleted")
+	b.create()
+	b.awaitProblem(t, health.BackupPartial, "")
+}
+
+// TestBackupVerifiedOnSchedule: a corrupt pack is found, and later points do not inherit it.
+func TestBackupVerifiedOnSchedule(t *testing.T) {
+	b := newBackedUp(t, 1, map[string]string{"backup.verify.interval.ms": "3000"})
+	b.topic("t", 1, nil)
+	b.write("t", 0, "first")
+	id := b.create().ID
+	pack := b.keys(restorepoint.DataDir + id + "/pack")[0]
+	flipStoredBit(t, b.store, pack, 65)
+	b.awaitProblem(t, health.BackupCorrupt, pack)
+	if got := b.values(b.create().ID, "t"); !slices.Equal(got, []string{"first"}) {
+		t.Errorf("the next point has %q", got)
+	}
+	b.follow(b.call(message.BackupRequest{Op: message.BackupDelete, Point: id}))
+	b.awaitProblem(t, health.BackupCorrupt, "")
+}
+
+func TestBackupDatedInTheFuture(t *testing.T) {
+	b := newBackedUp(t, 1, nil)
+	n := b.leader(wal.MetaGroup)
+	n.Skew += 1000 * time.Hour
+	future := b.create()
+	n.Skew -= 1000 * time.Hour
+	next := b.create()
+	if m, err := restorepoint.Find(t.Context(), b.store, time.Time{}); err != nil || m.ID != next.ID {
+		t.Errorf("the newest point is %+v, expected %s; %v", m, next.ID, err)
+	}
+	b.awaitProblem(t, health.BackupClockSkew, future.ID)
+	b.follow(b.call(message.BackupRequest{Op: message.BackupDelete, Point: future.ID}))
+	b.awaitProblem(t, health.BackupClockSkew, "")
+}
+
+func TestBackupOverdueAfterRestart(t *testing.T) {
+	w := newRestoreCluster(t, 1, 1, nil, ObjectStoreURL)
+	n := w.c.Nodes[0]
+	n.Settings.Kafka["backup.interval.ms"] = "5000"
+	n.Start()
+	w.takePoint()
+	w.c.Objects.Down = true
+	w.restartAll()
+	w.c.awaitProblem(t, health.BackupOverdue, "cannot be listed")
+	var metrics strings.Builder
+	n.Handle.Node.Metrics.WritePrometheus(&metrics)
+	if !strings.Contains(metrics.String(), "chronik_backup_age_seconds +Inf") {
+		t.Error("an unknown age is not infinite")
+	}
+	w.c.Objects.Down = false
+	w.c.awaitProblem(t, health.BackupOverdue, "")
+}
+
+func TestBackupSettingsWithoutEffect(t *testing.T) {
+	w := newRestoreCluster(t, 1, 1, nil, "")
+	n := w.c.Nodes[0]
+	n.Settings.Kafka["backup.interval.ms"], n.Settings.Kafka["backup.retention.ms"] = "5000", "-1"
+	n.Start()
+	w.c.awaitProblem(t, health.BackupWithoutStore, "backup.interval.ms")
+	w.c.awaitProblem(t, health.OptionIgnored, "backup.retention.ms")
+	n.Settings.ObjectStore, n.Settings.RestoreFrom = ObjectStoreURL, "s3://simulated/other"
+	w.restartAll()
+	w.c.awaitProblem(t, health.OptionIgnored, "--restore-from")
+	w.c.awaitProblem(t, health.BackupWithoutStore, "")
+}

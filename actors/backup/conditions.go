@@ -1,0 +1,88 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"chronik/actors/health"
+	"chronik/actors/restorepoint"
+	"chronik/protocol/config"
+)
+
+// CheckSettings reports the backup settings that have no effect on a node without an object store.
+func CheckSettings(conditions *health.Conditions, b *config.Broker) {
+	if b.Tiering.Store {
+		return
+	}
+	conditions.Replace(health.BackupWithoutStore, when(b.Backup.Interval > 0, health.Condition{
+		Problem: "backup.interval.ms is set, but the node has no object store, so no restore point is taken",
+		Advice:  "start every node with --object-store, or set backup.interval.ms to 0"})...)
+	for _, name := range config.BackupSettings {
+		if b.IsSet(name) {
+			conditions.Raise(health.OptionIgnored, health.Condition{Subject: name,
+				Problem: name + " has no effect without an object store",
+				Advice:  "start every node with --object-store, or remove the setting"})
+		} else {
+			conditions.Clear(health.OptionIgnored, name)
+		}
+	}
+}
+
+func when(active bool, c health.Condition) []health.Condition {
+	if !active {
+		return nil
+	}
+	return []health.Condition{c}
+}
+
+// reportPoints replaces the conditions of points. corrupt has the results of verifications.
+func reportPoints(conditions *health.Conditions, h restorepoint.History, corrupt map[string]string, now time.Time) {
+	var failed, future, partial []health.Condition
+	for _, e := range h {
+		what := corrupt[e.ID]
+		if e.Err != nil {
+			what = e.Err.Error()
+		} else if e.OnlyCopy {
+			what = cmp.Or(what, "its manifest is missing, and only the copy is left")
+		}
+		const replace = "run `chronik-server backup create`, then `chronik-server backup delete %s`"
+		if what != "" {
+			failed = append(failed, health.Condition{Subject: e.ID, Problem: "restore point " + e.ID + ": " + what,
+				Advice: fmt.Sprintf("put back what `chronik-server backup verify %s` names and run it again; or "+
+					replace, e.ID, e.ID)})
+		}
+		if m := e.Manifest; m != nil && m.Time.Sub(now) > restorepoint.MaxSkew {
+			future = append(future, health.Condition{Subject: e.ID,
+				Problem: "restore point " + e.ID + " is dated in the future",
+				Advice:  fmt.Sprintf("correct the nodes' clocks; if they are right, "+replace, e.ID)})
+		}
+	}
+	if m := h.Newest().Manifest; m != nil && !m.Complete() {
+		partial = []health.Condition{{Problem: fmt.Sprintf("%v; last complete point: %s", partialError(m),
+			cmp.Or(h.Last((*restorepoint.Manifest).Complete).ID, "none")),
+			Advice: "repair the partitions that still exist, then run `chronik-server backup create`"}}
+	}
+	conditions.Replace(health.BackupCorrupt, failed...)
+	conditions.Replace(health.BackupClockSkew, future...)
+	conditions.Replace(health.BackupPartial, partial...)
+}
+
+func partialError(m *restorepoint.Manifest) error {
+	return fmt.Errorf("restore point %s is partial: it lacks %s", m.ID, restorepoint.Summary(m.Lacking()))
+}
+
+// overdue returns the condition of a schedule that is behind. waited is how long the coordinator has had a schedule.
+func overdue(s *health.Backup, now time.Time, waited time.Duration) []health.Condition {
+	age, problem := waited, "there is none yet"
+	if s.Unknown {
+		problem = "the store cannot be listed"
+	} else if !s.Newest.IsZero() {
+		age = now.Sub(s.Newest)
+		problem = fmt.Sprintf("the newest is %v old", age.Round(time.Second))
+	}
+	late := age/2 > max(s.Interval, time.Minute) || s.Failures > 0 && waited > restorepoint.ShortOutage
+	return when(s.Interval > 0 && late, health.Condition{
+		Problem: fmt.Sprintf("a restore point is due every %v, but %s", s.Interval, problem),
+		Advice:  "run `chronik-server backup create`, which names the cause"})
+}

@@ -1,0 +1,73 @@
+package backup
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"chronik/actors/cluster"
+	"chronik/wal"
+)
+
+// tolerance is what an attempt may leave out of its point. Each value includes the ones before.
+type tolerance int
+
+const (
+	tolerateNothing tolerance = iota // below feature level 4, which cannot mark a point as partial
+	tolerateDeleted
+	tolerateLeaderless
+	tolerateFailed
+)
+
+// toleranceOf gives elections and repairs the time of the first attempts.
+func toleranceOf(im *cluster.Image, attempt int) tolerance {
+	switch {
+	case !im.AtLeast(cluster.Level4):
+		return tolerateNothing
+	case attempt < maxAttempts-1:
+		return tolerateDeleted
+	case attempt < maxAttempts:
+		return tolerateLeaderless
+	}
+	return tolerateFailed
+}
+
+// omissions are the partitions that an attempt has no row for.
+type omissions struct {
+	tolerance
+	leaderless map[wal.GroupID]bool
+	failed     map[wal.GroupID]string
+
+	// The results of settle.
+	lacks, deleted []string
+}
+
+// settle returns the image of the cut without the deleted topics that it lacks, or an error if it lacks too much.
+func (o *omissions) settle(cut, now *cluster.Image) (*cluster.Image, error) {
+	im := *cut
+	im.Topics, im.ByID, im.ByGroup = maps.Clone(im.Topics), maps.Clone(im.ByID), maps.Clone(im.ByGroup)
+	for _, name := range slices.Sorted(maps.Keys(cut.Topics)) {
+		t := cut.Topics[name]
+		for _, p := range t.Partitions {
+			switch why, failed := o.failed[p.Group]; {
+			case !failed && !o.leaderless[p.Group] || im.Topics[name] == nil:
+			case now.ByID[t.ID] == nil:
+				o.deleted = append(o.deleted, name)
+				delete(im.Topics, name)
+				delete(im.ByID, t.ID)
+			case !failed:
+				o.lacks = append(o.lacks, fmt.Sprintf("%s-%d (no leader)", name, p.Index))
+			case o.tolerance == tolerateFailed:
+				o.lacks = append(o.lacks, fmt.Sprintf("%s-%d (%.300s)", name, p.Index, why))
+			default:
+				return nil, fmt.Errorf("cannot upload %s-%d: %s", name, p.Index, why)
+			}
+		}
+	}
+	for g, ref := range cut.ByGroup {
+		if im.ByID[ref.Topic.ID] == nil {
+			delete(im.ByGroup, g)
+		}
+	}
+	return &im, nil
+}

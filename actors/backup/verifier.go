@@ -1,0 +1,116 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"chronik/actors/objectstore"
+	"chronik/actors/restorepoint"
+)
+
+// firstVerification bounds the wait of a new coordinator, so that restarts cannot put verification off for ever.
+const firstVerification = 10 * time.Minute
+
+// verifier verifies points on a schedule, and keeps the results of all verifications.
+type verifier struct {
+	*host
+	corrupt map[string]string // what is wrong, by point
+	// reupload says that a pack is corrupt, so that the next point must not build on earlier ones.
+	reupload bool
+
+	last    time.Duration // when the last round began, or the node became the coordinator
+	rounds  int
+	queue   []string
+	retryAt time.Duration
+	cancel  func() // of the job; nil if there is none
+}
+
+// reset starts the schedule anew.
+func (v *verifier) reset() {
+	v.last, v.rounds, v.queue = v.now(), 0, nil
+	if v.cancel != nil {
+		v.cancel()
+	}
+}
+
+func (v *verifier) tick(h restorepoint.History) {
+	every := v.node.Config().Backup.VerifyInterval
+	if v.rounds == 0 {
+		every = min(every, firstVerification)
+	}
+	if every == 0 || v.cancel != nil || len(h) == 0 || v.now() < v.retryAt {
+		return
+	}
+	if len(v.queue) == 0 && v.now()-v.last >= every {
+		v.queue = v.choose(h)
+		v.last, v.rounds = v.now(), v.rounds+1
+	}
+	if len(v.queue) > 0 {
+		v.verify(v.queue[0])
+	}
+}
+
+// choose returns the points of a round: the newest, the last complete one, and one of the manual points in turn.
+func (v *verifier) choose(h restorepoint.History) []string {
+	ids := []string{h.Newest().ID, h.Last((*restorepoint.Manifest).Complete).ID}
+	manual := slices.DeleteFunc(slices.Clone(h), func(e restorepoint.Entry) bool {
+		return e.Manifest == nil || e.Manifest.Scheduled || slices.Contains(ids, e.ID)
+	})
+	if len(manual) > 0 {
+		ids = append(ids, manual[v.rounds%len(manual)].ID)
+	}
+	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return id == "" })
+}
+
+func (v *verifier) verify(id string) {
+	check := restorepoint.Verifier{Open: restorepoint.Retrying(v.objects), QuickTiered: v.corrupt[id] == ""}
+	var report *restorepoint.Report
+	v.cancel = v.job(objectstore.Backup, func(ctx context.Context) (err error) {
+		report, err = check.Verify(ctx, id)
+		return err
+	}, func(err error) {
+		v.cancel = nil
+		v.queue = slices.DeleteFunc(v.queue, func(queued string) bool { return queued == id })
+		switch {
+		case err == nil:
+			v.record(report, !check.QuickTiered)
+		case errors.Is(err, restorepoint.ErrNoPoint), errors.Is(err, context.Canceled):
+		case errors.Is(err, objectstore.ErrUnavailable):
+			v.node.Env.Log.Warn("cannot verify restore point; will retry", "point", id, "error", err)
+			v.queue, v.retryAt = append(v.queue, id), v.now()+retryAfter
+		default:
+			v.corrupt[id] = err.Error()
+		}
+	})
+}
+
+// record takes the result of a verification. Only one that has read everything clears an earlier failure.
+func (v *verifier) record(r *restorepoint.Report, thorough bool) {
+	if len(r.Problems) == 0 {
+		if thorough {
+			delete(v.corrupt, r.ID)
+		}
+		return
+	}
+	what := fmt.Sprintf("missing or corrupt objects: %d, such as %s", len(r.Problems), r.Problems[0].Object)
+	if v.corrupt[r.ID] == what {
+		return
+	}
+	v.node.Env.Log.Error("restore point failed verification", "point", r.ID, "error", what)
+	v.corrupt[r.ID] = what
+	v.reupload = v.reupload || slices.ContainsFunc(r.Problems, func(p restorepoint.Problem) bool {
+		return !p.Missing && p.Affected > 0 && strings.HasPrefix(p.Object, restorepoint.DataDir)
+	})
+}
+
+// forget drops the results of deleted points.
+func (v *verifier) forget(h restorepoint.History) {
+	maps.DeleteFunc(v.corrupt, func(id, _ string) bool {
+		return !slices.ContainsFunc(h, func(e restorepoint.Entry) bool { return e.ID == id })
+	})
+}

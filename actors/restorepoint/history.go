@@ -1,0 +1,124 @@
+package restorepoint
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"chronik/actors/objectstore"
+)
+
+// MaxSkew is how far two clocks may differ before one counts as wrong.
+const MaxSkew = 15 * time.Minute
+
+// Entry is a point in a History.
+type Entry struct {
+	ID string
+	// Manifest is nil if it cannot be read, and Err says why.
+	Manifest *Manifest
+	Err      error
+	// Time is the point's own, unless the store's clock contradicts that.
+	Time time.Time
+	// OnlyCopy says that the manifest is missing, and its copy was read.
+	OnlyCopy bool
+
+	stored   time.Time
+	sequence uint64
+}
+
+// History is the points of a prefix in the order in which they were taken. It is immutable.
+type History []Entry
+
+// ReadHistory lists the points. It reads only the manifests that known lacks.
+func ReadHistory(ctx context.Context, s objectstore.Store, known History) (History, error) {
+	listed, err := listPoints(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	cached := map[string]*Manifest{}
+	for _, e := range known {
+		cached[e.ID] = e.Manifest
+	}
+	var h History
+	for _, id := range slices.Sorted(maps.Keys(listed)) {
+		e := listed[id]
+		if e.Manifest = cached[id]; e.Manifest == nil || e.OnlyCopy {
+			e.Manifest, e.Err = Load(ctx, s, id)
+		}
+		switch {
+		case errors.Is(e.Err, ErrNoPoint): // it was just deleted
+			continue
+		case objectstore.Retriable(e.Err):
+			return nil, e.Err
+		case e.Err != nil:
+			e.Time, _ = Began(id)
+		default:
+			e.Time, e.sequence = e.Manifest.Time, e.Manifest.Sequence
+		}
+		if !e.stored.IsZero() && e.Time.Sub(e.stored) > MaxSkew {
+			e.Time = e.stored
+		}
+		h = append(h, e)
+	}
+	h.sort()
+	return h, nil
+}
+
+// sort orders by sequence number. Time places only the points that have none, or are unreadable.
+func (h History) sort() {
+	slices.SortStableFunc(h, func(a, b Entry) int { return a.Time.Compare(b.Time) })
+	highest := uint64(0)
+	for i := range h {
+		highest = max(highest, h[i].sequence)
+		if h[i].Manifest == nil {
+			h[i].sequence = highest
+		}
+	}
+	slices.SortStableFunc(h, func(a, b Entry) int { return cmp.Compare(a.sequence, b.sequence) })
+	for i := 1; i < len(h); i++ {
+		if before := h[i-1].Time; before.Sub(h[i].Time) > MaxSkew && h[i].stored.After(before) {
+			h[i].Time = h[i].stored
+		}
+	}
+}
+
+// With returns the history with a point that was just taken.
+func (h History) With(m *Manifest) History {
+	others := slices.DeleteFunc(slices.Clone(h), func(e Entry) bool { return e.ID == m.ID })
+	return append(others, Entry{ID: m.ID, Manifest: m, Time: m.Time, sequence: m.Sequence})
+}
+
+// Last returns the newest readable point that matches, or the zero Entry.
+func (h History) Last(matches func(*Manifest) bool) Entry {
+	for _, e := range slices.Backward(h) {
+		if e.Manifest != nil && matches(e.Manifest) {
+			return e
+		}
+	}
+	return Entry{}
+}
+
+// Newest returns the newest readable point, or the zero Entry.
+func (h History) Newest() Entry { return h.Last(func(*Manifest) bool { return true }) }
+
+// Find returns the newest point that was taken at or before a time, or the newest of all if the time is zero. It
+// fails rather than skip a manifest that it cannot read.
+func Find(ctx context.Context, s objectstore.Store, at time.Time) (*Manifest, error) {
+	h, err := ReadHistory(ctx, s, nil)
+	if err != nil {
+		return nil, err
+	}
+	if len(h) == 0 {
+		return nil, fmt.Errorf("%w under this prefix", ErrNoPoint)
+	}
+	for _, e := range slices.Backward(h) {
+		if at.IsZero() || !e.Time.After(at) {
+			return e.Manifest, e.Err
+		}
+	}
+	return nil, fmt.Errorf("%w at or before %s; the oldest is %s", ErrNoPoint, at.UTC().Format(time.RFC3339), h[0].ID)
+}

@@ -1,0 +1,71 @@
+package restorepoint
+
+import (
+	"context"
+	"strings"
+
+	"chronik/actors/objectstore"
+	"chronik/wal/remote"
+)
+
+// Inventory checks that the objects of new points exist. It lists directories, and remembers the pages of the last
+// point, so that it needs no request per object. The zero value is ready. Only one job at a time may use it.
+type Inventory struct {
+	pages, earlier map[string][]remote.Object // by name
+	sizes          map[directory]map[string]int64
+}
+
+type directory struct{ store, prefix string }
+
+// Check returns the objects that a manifest needs, and that are missing or too short.
+func (n *Inventory) Check(ctx context.Context, open func(string) (objectstore.Store, error), m *Manifest,
+) ([]Problem, error) {
+	s, err := open("")
+	if err != nil {
+		return nil, err
+	}
+	n.earlier, n.pages, n.sizes = n.pages, map[string][]remote.Object{}, map[directory]map[string]int64{}
+	defer func() { n.earlier, n.sizes = nil, nil }()
+	x := Verifier{Open: open, Quick: true}.begin(m.ID)
+	x.stat, x.page = n.stat, n.page
+	if err := x.readRows(ctx, s, m); err != nil {
+		return nil, err
+	}
+	err = x.readRecords(ctx)
+	return x.report.Problems, err
+}
+
+func (n *Inventory) stat(ctx context.Context, s objectstore.Store, o remote.Object) (objectstore.Object, error) {
+	dir := directory{o.Store, objectstore.SegmentsDir}
+	if strings.HasPrefix(o.Key, DataDir) {
+		dir.prefix = DataDir
+	}
+	if n.sizes[dir] == nil {
+		n.sizes[dir] = map[string]int64{}
+		err := objectstore.Walk(ctx, s, dir.prefix, func(o objectstore.Object) error {
+			n.sizes[dir][o.Key] = o.Size
+			return nil
+		})
+		if err != nil && o.Store == "" { // the lost source of a restore must not stop the points of other topics
+			return objectstore.Object{}, err
+		}
+	}
+	size, ok := n.sizes[dir][o.Key]
+	if !ok {
+		return objectstore.Object{}, objectstore.ErrNotFound
+	}
+	return objectstore.Object{Key: o.Key, Size: size}, nil
+}
+
+func (n *Inventory) page(ctx context.Context, s objectstore.Store, page remote.Object) ([]remote.Object, error) {
+	o, err := n.stat(ctx, s, page)
+	if err != nil {
+		return nil, err
+	}
+	rows := n.earlier[page.Name()]
+	if rows == nil || o.Size != page.Size {
+		rows, err = ReadPage(ctx, s, page)
+	}
+	n.pages[page.Name()] = rows
+	return rows, err
+}

@@ -1,0 +1,92 @@
+package restorepoint
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"chronik/actors/objectstore"
+)
+
+// How long the pauses between the tries of a request may be in all: before work has begun, and once it would be lost.
+const (
+	ShortOutage = 10 * time.Second
+	LongOutage  = 2 * time.Minute
+)
+
+// Retry repeats requests while they fail for a reason that may pass.
+func Retry(ctx context.Context, c *objectstore.Client, outage time.Duration, requests func() error) error {
+	for pause := 250 * time.Millisecond; ; pause = min(2*pause, 4*time.Second) {
+		err := requests()
+		if !objectstore.Retriable(err) || outage <= 0 || c.Sleep(ctx, pause) != nil {
+			return err
+		}
+		outage -= pause
+	}
+}
+
+// FirstRequest repeats a request during a short outage. A wrong URL or credential fails at once.
+func FirstRequest(ctx context.Context, c *objectstore.Client, request func() error) error {
+	if err := request(); !errors.Is(err, objectstore.ErrUnavailable) {
+		return err
+	}
+	return Retry(ctx, c, ShortOutage, request)
+}
+
+// Retrying is like c.Open, but each read outlasts an outage. The result belongs to one job.
+func Retrying(c *objectstore.Client) func(url string) (objectstore.Store, error) {
+	stores := map[string]objectstore.Store{}
+	return func(url string) (objectstore.Store, error) {
+		if stores[url] == nil {
+			s, err := c.Open(url)
+			if err != nil {
+				return nil, err
+			}
+			stores[url] = &retrying{Store: s, client: c}
+		}
+		return stores[url], nil
+	}
+}
+
+type retrying struct {
+	objectstore.Store
+	client   *objectstore.Client
+	answered bool
+}
+
+func (r *retrying) do(ctx context.Context, request func() error) error {
+	if r.answered {
+		return Retry(ctx, r.client, LongOutage, request)
+	}
+	err := FirstRequest(ctx, r.client, request)
+	r.answered = !objectstore.Retriable(err)
+	return err
+}
+
+func (r *retrying) Get(ctx context.Context, key string, limit int64) (data []byte, err error) {
+	err = r.do(ctx, func() error {
+		data, err = r.Store.Get(ctx, key, limit)
+		return err
+	})
+	return data, err
+}
+
+func (r *retrying) ReadAt(ctx context.Context, key string, p []byte, offset int64) error {
+	return r.do(ctx, func() error { return r.Store.ReadAt(ctx, key, p, offset) })
+}
+
+func (r *retrying) Stat(ctx context.Context, key string) (o objectstore.Object, err error) {
+	err = r.do(ctx, func() error {
+		o, err = r.Store.Stat(ctx, key)
+		return err
+	})
+	return o, err
+}
+
+func (r *retrying) List(ctx context.Context, prefix, after string) (page objectstore.Page, err error) {
+	err = r.do(ctx, func() error {
+		page, err = r.Store.List(ctx, prefix, after)
+		return err
+	})
+	return page, err
+}

@@ -1,0 +1,97 @@
+package config
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+)
+
+// Recorded is what a restore point keeps of a node's effective configuration, whose file may be lost with the node.
+type Recorded struct {
+	// TopicDefaults has the values of the topic configs that a topic does not set itself.
+	TopicDefaults map[string]string `json:"TopicDefaults,omitempty"`
+	// Static names the node's static settings. Their values may be secret.
+	Static []string `json:"Static,omitempty"`
+	// These decide what is deleted, and have no topic config.
+	OffsetsRetentionMinutes int64 `json:"OffsetsRetentionMinutes,omitempty"`
+	CleanerDisabled         bool  `json:"CleanerDisabled,omitempty"`
+}
+
+// keepLimits are the topic configs of which a higher value, or a negative one, keeps more records.
+var keepLimits = []string{"retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms"}
+
+// IsSet reports whether one of some broker configs has a static or dynamic value.
+func (b *Broker) IsSet(names ...string) bool {
+	return slices.ContainsFunc(b.from.values(names), func(s Synonym) bool { return s.Source != SourceDefault })
+}
+
+// Record returns the configuration for a restore point.
+func (b *Broker) Record() *Recorded {
+	r := &Recorded{TopicDefaults: map[string]string{}, Static: sortedKeys(b.from.static),
+		OffsetsRetentionMinutes: int64(b.OffsetsRetention.Minutes()), CleanerDisabled: !b.CleanerEnabled}
+	for i := range topicRows {
+		if t := &topicRows[i]; t.topic != nil && len(synonymsOf(t.name)) > 0 {
+			r.TopicDefaults[t.name] = b.from.topicDefault(t)
+		}
+	}
+	return r
+}
+
+// Overrides returns the configs that a restored topic needs to behave on b as it did. What is set on b applies, unless
+// it could delete more. r is nil for a point that has recorded nothing; no default may then delete its records.
+func (r *Recorded) Overrides(b *Broker) map[string]string {
+	out := map[string]string{}
+	if r == nil {
+		if !b.IsSet(synonymsOf("retention.ms")...) {
+			out["retention.ms"] = "-1"
+		}
+		return out
+	}
+	for name, now := range b.Record().TopicDefaults {
+		was, known := r.TopicDefaults[name]
+		deletesMore := name == "cleanup.policy" || slices.Contains(keepLimits, name) && limitOf(now) < limitOf(was)
+		if known && was != now && (deletesMore || !b.IsSet(synonymsOf(name)...)) {
+			out[name] = was
+		}
+	}
+	return out
+}
+
+func limitOf(text string) int64 {
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n >= 0 {
+		return n
+	}
+	return never
+}
+
+// Check returns an error if a default of b, which no topic config can override, deletes what the recorded node kept.
+func (r *Recorded) Check(b *Broker) error {
+	const lost = "the cluster ran with %s=%v, and the default would delete %s; set it on every node, to any value"
+	const offsets, cleaner = "offsets.retention.minutes", "log.cleaner.enable"
+	switch {
+	case r == nil:
+	case r.OffsetsRetentionMinutes > int64(b.OffsetsRetention.Minutes()) && !b.IsSet(offsets):
+		return fmt.Errorf(lost, offsets, r.OffsetsRetentionMinutes, "group offsets")
+	case r.CleanerDisabled && !b.IsSet(cleaner):
+		return fmt.Errorf(lost, cleaner, false, "records of compacted topics")
+	}
+	return nil
+}
+
+// Unset returns the static settings of the recorded node that b lacks.
+func (r *Recorded) Unset(b *Broker) []string {
+	if r == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(r.Static), func(name string) bool { return b.IsSet(name) })
+}
+
+// Merge returns the union of sets of configs. Later ones have precedence.
+func Merge(sets ...map[string]string) map[string]string {
+	out := map[string]string{}
+	for _, set := range sets {
+		maps.Copy(out, set)
+	}
+	return out
+}
