@@ -1,6 +1,7 @@
 package message
 
 import (
+	"chronik/protocol/kafka"
 	"chronik/wal/remote"
 	"chronik/wal/segment"
 	"chronik/wal/tier"
@@ -20,6 +21,15 @@ type TierTask struct {
 	Unfold *remote.Object
 	// Inherit, if set, is an object of the partition from which this one was restored, to be copied into Dir.
 	Inherit *remote.Object
+	// Verify, if set, is the row with the offset From, whose local copy is to be deleted. The object is read back,
+	// and uploaded again if need be.
+	Verify *remote.Object
+	// Search, if set, asks for objects that the log does not name.
+	Search *TierSearch
+	// Adopting says that the partition refuses writes until such tasks are done.
+	Adopting bool
+	// Empty asks for an object without records for the offsets [From, To).
+	Empty bool
 	// Otherwise the offsets [From, To) of a segment are uploaded. Aborted has the aborted transactions that are not
 	// in .txn files.
 	From, To int64
@@ -30,6 +40,7 @@ type TierTask struct {
 type TierTaskDone struct {
 	Answered
 	Change tier.Change
+	Found  *TierFound // of a Search
 	Err    error
 }
 
@@ -42,4 +53,21 @@ type TierDescribed struct {
 	State    *tier.State
 	LogStart int64
 	LogEnd   int64
+}
+
+// TierSearch describes a log that may have lost records.
+type TierSearch struct {
+	// The first object must have the offset From, and none below Tiered.
+	From, Tiered, LogEnd int64
+	// First says that the log names no object, so that a later generation may be its own.
+	First bool
+	// EpochAt returns the leader epoch of a record in the log. Any goroutine may call it.
+	EpochAt func(offset int64) kafka.LeaderEpoch
+}
+
+// TierFound has consecutive objects that continue a log. If there are none, Resumes is where a later one begins, or 0.
+type TierFound struct {
+	Generation uint32
+	Objects    []remote.Found
+	Resumes    int64
 }

@@ -31,6 +31,7 @@ type Reader struct {
 	waiters  []*waiter
 	stopTick func() // nil if no tick is due
 	logs     *rate.Limiter
+	broken   unreadable
 
 	memory                                                               atomic.Int64
 	served, throttled, downloads, downloadBytes, hits, misses, evictions *metrics.Counter
@@ -49,7 +50,7 @@ type tick struct{}
 // NewReader returns the producer of the Reader of a node that has an object store.
 func NewReader(node *actors.Node) func() actor.Actor {
 	counter := node.Metrics.GetOrCreateCounter
-	r := &Reader{node: node, logs: rate.NewLimiter(1, logBurst),
+	r := &Reader{node: node, logs: rate.NewLimiter(1, logBurst), broken: unreadable{node: node},
 		served:        counter("chronik_remote_fetch_bytes_total"),
 		throttled:     counter("chronik_remote_fetch_throttled_total"),
 		downloads:     counter("chronik_remote_downloads_total"),
@@ -78,6 +79,9 @@ func (r *Reader) Receive(ctx actor.Context) {
 		r.findTimestamp(ctx, m)
 	case *downloaded:
 		r.finish(m)
+		if m.err != nil {
+			r.broken.add(ctx, m.entry)
+		}
 		r.retry(ctx, func(w *waiter) bool { return w.on == m.entry })
 	case *tick:
 		r.stopTick = nil
@@ -90,6 +94,7 @@ func (r *Reader) Receive(ctx actor.Context) {
 		}
 		return
 	default:
+		r.broken.receive(ctx)
 		return
 	}
 	r.startDownloads(ctx)

@@ -124,6 +124,8 @@ func (r *Replica) mayAppend(m *message.AppendBatch) (kerror.Code, string) {
 		return kerror.NotLeaderOrFollower, "the coordinator's leader epoch is stale"
 	case r.diskFull:
 		return kerror.KafkaStorageError, "the broker's disk is full"
+	case r.adopting():
+		return kerror.KafkaStorageError, "the partition is adopting records from the object store"
 	case m.Header.Size > int(r.cfg.MaxMessageBytes) && !m.Coordinator:
 		return kerror.MessageTooLarge, ""
 	// What a coordinator stores depends on clients, and links between nodes limit the size of frames.

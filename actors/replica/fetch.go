@@ -63,6 +63,10 @@ func (r *Replica) plan(m *message.Fetch) (reply *message.FetchReply, wait bool) 
 		reply.Reason = c
 		return reply, false
 	}
+	if m.Offset > r.log.high && r.adopting() { // the consumer must not reset its position
+		reply.Reason = kerror.KafkaStorageError
+		return reply, false
+	}
 	if m.LastFetchedEpoch != kafka.NoLeaderEpoch {
 		switch epoch, end := r.epochEnd(m.LastFetchedEpoch); {
 		case epoch == kafka.NoLeaderEpoch || m.Offset < r.log.start:
@@ -94,7 +98,7 @@ func (r *Replica) plan(m *message.Fetch) (reply *message.FetchReply, wait bool) 
 	if from >= limit {
 		return r.nothingYet(m, reply)
 	}
-	if from < r.log.memoryStart() {
+	if from < r.log.memoryStart() || from < r.remoteEnd() { // memory has only placeholders for adopted records
 		if from < r.remoteEnd() || r.outOfService(r.log.segment(from)) {
 			r.planRemote(m, reply, from, limit)
 			return reply, false

@@ -14,7 +14,8 @@ import (
 // remoteEnd returns the offset below which reads go to the object store. It follows the committed local start, which
 // rises before any segment is deleted. So a read that finds its segment gone knows by then where the records are.
 func (r *Replica) remoteEnd() kafka.Offset {
-	if r.o.Node.RemoteReader == nil { // such a node deletes no uploaded segment
+	// A node without a store deletes no uploaded segment, but has only placeholders for adopted records.
+	if r.o.Node.RemoteReader == nil && (r.log.tier() == nil || r.lossTerm() == 0) {
 		return r.log.localStart()
 	}
 	return max(r.log.localStart(), kafka.Offset(r.log.tier().Value().LocalStart))

@@ -64,7 +64,8 @@ func (s *state) applyBatch(h *batch.Header, raw []byte) {
 	if h.BaseOffset != s.NextOffset {
 		panic(fmt.Sprintf("BUG: a batch at offset %d follows %d", h.BaseOffset, s.NextOffset))
 	}
-	if n := len(s.Epochs); n == 0 || s.Epochs[n-1].Epoch < h.LeaderEpoch {
+	// A batch without records stands for adopted ones, which are of earlier epochs.
+	if n := len(s.Epochs); (n == 0 || s.Epochs[n-1].Epoch < h.LeaderEpoch) && h.RecordCount > 0 {
 		s.Epochs = append(s.Epochs, epochStart{h.LeaderEpoch, h.BaseOffset})
 	}
 	s.NextOffset = h.NextOffset()

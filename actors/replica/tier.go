@@ -13,6 +13,7 @@ import (
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/remote"
 	"chronik/wal/segment"
 	"chronik/wal/tier"
 )
@@ -28,6 +29,12 @@ type tierLeader struct {
 	unreadable int64 // the end of a page that is missing or corrupt
 	ages       *ages
 	counted    tierFigures
+	failures   int // of tasks, in a row
+	// expiredTo is where local retention would have the local start. stuck says that an object below it is beyond
+	// repair for now.
+	expiredTo int64
+	stuck     bool
+	adoption  *adoption // nil unless one is under way
 }
 
 // tierFigures is a partition's part of actors.Tiered.
@@ -42,12 +49,14 @@ func (r *Replica) driveTier(ctx actor.Context) {
 	if !used || !r.g.Leading() || !r.confirmed || r.closing {
 		if r.tiering != nil {
 			r.tiering.count(&r.o.Node.Tiered, tierFigures{})
+			r.tiering.clear()
 			r.tiering = nil
 		}
 		return
 	}
 	if r.tiering == nil {
 		r.tiering = &tierLeader{r: r}
+		r.tiering.adoption = newAdoption(r.tiering)
 		if r.o.Node.Env.Objects == nil {
 			r.o.Node.Env.Log.Warn("leading a tiered partition without --object-store: nothing is uploaded, and "+
 				"records that only the object store has are unavailable", "partition", r.o.Name)
@@ -80,13 +89,13 @@ func (t *tierLeader) receive(ctx actor.Context) {
 	// The replica's own configs may be older than the image, whose index the commands carry.
 	cfg, _ := config.EffectiveTopic(ref.Topic.Configs, node.Config())
 	if now := node.Env.Clock.Monotonic(); now >= t.due {
-		t.due, t.failed = now+node.Config().Tiering.TaskInterval, false
+		t.due, t.failed, t.stuck = now+node.Config().Tiering.TaskInterval, false, false
 		t.r.now = node.Env.Clock.Now()
 		t.disable(ctx, cfg, im.Index)
 		t.r.sweepRetention(ctx)
 		t.roll(ctx, cfg)
 	}
-	t.expireLocal(ctx, cfg)
+	t.expireLocal(cfg)
 	dir := tier.Dir{Topic: ref.Topic.ID, Partition: t.r.o.Partition, Group: t.r.o.Group,
 		Generation: t.state().Generation}
 	t.start(ctx, cfg, dir, im.Index)
@@ -147,8 +156,9 @@ func (t *tierLeader) roll(ctx actor.Context, cfg *config.Topic) {
 	}
 }
 
-// expireLocal lets replicas delete the uploaded segments that local retention no longer keeps.
-func (t *tierLeader) expireLocal(ctx actor.Context, cfg *config.Topic) {
+// expireLocal finds the uploaded segments that local retention no longer keeps.
+func (t *tierLeader) expireLocal(cfg *config.Topic) {
+	t.expiredTo = 0
 	if !t.uploads(cfg) {
 		return
 	}
@@ -171,22 +181,54 @@ func (t *tierLeader) expireLocal(ctx actor.Context, cfg *config.Topic) {
 		}
 		start = seg.NextOffset
 	}
-	t.propose(ctx, tier.Change{LocalStart: start})
+	t.expiredTo = start
+}
+
+// nextRelease fills in the first object below an offset whose local copy is still kept, if there is one.
+func (t *tierLeader) nextRelease(task *message.TierTask, to int64) bool {
+	s := t.state()
+	from := max(s.LocalStart, int64(t.r.log.end.LogStart))
+	i := remote.Find(s.Objects, from)
+	if from >= to || i == len(s.Objects) {
+		return false
+	}
+	task.Verify, task.From, task.To, task.Aborted = &s.Objects[i], from, to, t.aborted()
+	return true
+}
+
+// nextTask fills in the next step, if there is one.
+func (t *tierLeader) nextTask(ctx actor.Context, cfg *config.Topic, task *message.TierTask) bool {
+	s := t.state()
+	switch {
+	case t.adoption != nil:
+		return t.adoption.next(ctx, task, t.uploads(cfg))
+	case len(s.Objects) > 0 && s.Objects[0].IsPage() && s.Objects[0].Next != t.unreadable:
+		task.Unfold = &s.Objects[0]
+	case !t.stuck && t.nextRelease(task, t.expiredTo):
+	default:
+		if !t.stuck { // a repair unfolds pages
+			task.Fold = s.Foldable(task.Dir)
+		}
+		if task.Fold == nil && (!t.uploads(cfg) || !t.nextSegment(ctx, task)) {
+			task.Inherit = s.Inherited(task.Dir)
+			return task.Inherit != nil
+		}
+	}
+	return true
 }
 
 // start hands the next step to the uploader.
 func (t *tierLeader) start(ctx actor.Context, cfg *config.Topic, dir tier.Dir, seen wal.Index) {
-	r, s := t.r, t.state()
+	r := t.r
 	if t.task != nil || t.failed || r.o.Node.Tiered.Uploader == nil {
 		return
 	}
 	task := &message.TierTask{Name: r.o.Name, Dir: dir}
-	if len(s.Objects) > 0 && s.Objects[0].IsPage() && s.Objects[0].Next != t.unreadable {
-		task.Unfold = &s.Objects[0]
-	} else if task.Fold = s.Foldable(dir); task.Fold == nil && (!t.uploads(cfg) || !t.nextSegment(ctx, task)) {
-		if task.Inherit = s.Inherited(dir); task.Inherit == nil {
-			return
+	if !t.nextTask(ctx, cfg, task) {
+		if !t.stuck {
+			t.clear()
 		}
+		return
 	}
 	r.nextLookup++
 	task.ReplyTo, task.MetaIndex = message.ReplyTo{PID: ctx.Self(), Token: r.nextLookup}, uint64(seen)
@@ -209,11 +251,16 @@ func (t *tierLeader) nextSegment(ctx actor.Context, task *message.TierTask) bool
 		return false
 	}
 	task.From, task.To = max(s.End, seg.Base), seg.NextOffset
-	for _, a := range r.log.flushed.Aborted {
-		task.Aborted = append(task.Aborted,
-			segment.AbortedTxn{Producer: int64(a.Producer), First: int64(a.First), Last: int64(a.Last)})
-	}
+	task.Aborted = t.aborted()
 	return true
+}
+
+// aborted returns the aborted transactions that are not in .txn files.
+func (t *tierLeader) aborted() (all []segment.AbortedTxn) {
+	for _, a := range t.r.log.flushed.Aborted {
+		all = append(all, segment.AbortedTxn{Producer: int64(a.Producer), First: int64(a.First), Last: int64(a.Last)})
+	}
+	return all
 }
 
 // done logs the result of a task.
@@ -226,15 +273,34 @@ func (t *tierLeader) done(ctx actor.Context, m *message.TierTaskDone) {
 	var damage *wal.CorruptionError
 	switch {
 	case task.Dir.Generation != t.state().Generation:
+	case m.Err == nil && m.Found != nil:
+		t.adoption.found(ctx, m.Found)
+	case task.Adopting && task.Verify != nil && errors.Is(m.Err, remote.ErrNoSegment): // there is no copy to keep
+		t.propose(ctx, tier.Change{LocalStart: task.Verify.Next})
 	case m.Err == nil:
+		if !task.Adopting { // local retention may have grown meanwhile
+			m.Change.LocalStart = min(m.Change.LocalStart, t.expiredTo)
+		} else if m.Change.Append != nil {
+			t.adoption.searched = false
+		}
 		t.propose(ctx, m.Change)
+		if !t.stuck {
+			t.clear()
+		}
 		if task.Unfold != nil {
 			t.due = 0 // retention may have waited for it
 		}
 	case task.Unfold != nil && !objectstore.Retriable(m.Err):
 		t.unreadable = task.Unfold.Next
 	default:
-		t.failed = true
+		if task.Verify != nil && !task.Adopting && !objectstore.Retriable(m.Err) {
+			t.stuck = true
+		} else {
+			t.failed = true
+		}
+		if task.To == 0 || task.From >= int64(t.r.log.end.LogStart) || objectstore.Retriable(m.Err) {
+			t.report(task, m.Err) // otherwise retention has removed the segment
+		}
 		if errors.As(m.Err, &damage) && task.To > int64(t.r.log.end.LogStart) {
 			t.r.segmentDamaged(ctx, &message.SegmentDamaged{Group: t.r.o.Group, Damage: damage})
 		}

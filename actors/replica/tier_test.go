@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -340,4 +341,31 @@ func TestTierCopyLeavesNoGap(t *testing.T) {
 	r.Drop = nil
 	r.RunFor(20 * time.Second)
 	r.check(behind)
+}
+
+// TestTierUploadsAgain: objects and a page vanish or rot while their segments are still local.
+func TestTierUploadsAgain(t *testing.T) {
+	r := newTierRig(t, 1, tierConfigs())
+	r.fill(40)
+	s, _ := r.state(r.leader())
+	store, n := r.Objects.At(actortest.ObjectStoreURL), 0
+	err := objectstore.Walk(t.Context(), store, "", func(o objectstore.Object) error {
+		n++
+		switch b, _ := store.Get(t.Context(), o.Key, o.Size); {
+		case o.Key == s.Objects[2].Key:
+		case o.Key == s.Objects[1].Key, n%3 == 0:
+			return store.Delete(t.Context(), o.Key)
+		case n%3 == 1:
+			b[100] ^= 1
+			return store.Put(t.Context(), o.Key, o.Size, strings.NewReader(string(b)))
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Configure(tierConfigs("local.retention.bytes", "1"))
+	r.RunFor(10 * time.Second)
+	equal(t, "the first local offset", r.firstLocal(r.leader()), 39)
+	r.check(r.leader())
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"time"
 
 	"chronik/actors/health"
 	"chronik/actors/message"
@@ -17,12 +16,6 @@ import (
 // partition's own directory, or replaces a page by its rows. It blocks.
 func (u *Uploader) inherit(ctx context.Context, task *message.TierTask) (tier.Change, error) {
 	objects, from := u.node.Env.Objects, *task.Inherit
-	// A new cluster has leaders a moment before it has claimed its prefix, and a failed task rests for long.
-	for i := 0; i < 50 && !objects.Owned(); i++ {
-		if err := objects.Sleep(ctx, 100*time.Millisecond); err != nil {
-			return tier.Change{}, err
-		}
-	}
 	if from.IsPage() {
 		rows, err := LoadPage(ctx, objects, from)
 		if err != nil {

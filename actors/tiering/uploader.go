@@ -38,6 +38,7 @@ type Uploader struct {
 type taskEnded struct {
 	task   *message.TierTask
 	change tier.Change
+	found  *message.TierFound
 	err    error
 }
 
@@ -71,8 +72,7 @@ func (u *Uploader) Receive(ctx actor.Context) {
 		u.queue[0], u.queue = nil, u.queue[1:]
 		u.running++
 		u.node.Env.Objects.Go(objectstore.Upload, func(ctx context.Context) {
-			change, err := u.run(ctx, task)
-			root.Send(self, &taskEnded{task, change, err})
+			root.Send(self, u.work(ctx, task))
 		})
 	}
 }
@@ -91,7 +91,8 @@ func (u *Uploader) enqueue(ctx actor.Context, task *message.TierTask) {
 
 func answer(ctx actor.Context, m *taskEnded) {
 	m.task.Send(ctx,
-		&message.TierTaskDone{Answered: message.Answered{Token: m.task.Token}, Change: m.change, Err: m.err})
+		&message.TierTaskDone{Answered: message.Answered{Token: m.task.Token}, Change: m.change,
+			Found: m.found, Err: m.err})
 }
 
 func (u *Uploader) record(m *taskEnded) {
@@ -110,12 +111,28 @@ func (u *Uploader) record(m *taskEnded) {
 	}
 }
 
-// run is a job: it must not touch what the actor changes.
+// work is a job: it must not touch what the actor changes.
+func (u *Uploader) work(ctx context.Context, task *message.TierTask) *taskEnded {
+	objects, m := u.node.Env.Objects, &taskEnded{task: task}
+	// A node has leaders a moment before it has checked its prefix, and a failed task rests for long.
+	for i := 0; i < 30 && !objects.Owned() && m.err == nil; i++ {
+		m.err = objects.Sleep(ctx, 100*time.Millisecond)
+	}
+	if task.Search != nil {
+		m.found, m.err = search(ctx, objects, task.Dir, task.Search)
+	} else {
+		m.change, m.err = u.run(ctx, task)
+	}
+	return m
+}
+
 func (u *Uploader) run(ctx context.Context, task *message.TierTask) (tier.Change, error) {
 	objects := u.node.Env.Objects
 	switch {
 	case task.Inherit != nil:
 		return u.inherit(ctx, task)
+	case task.Verify != nil:
+		return u.release(ctx, task)
 	case task.Unfold != nil:
 		content, err := LoadPage(ctx, objects, *task.Unfold)
 		return tier.Change{Replace: content}, err
@@ -126,17 +143,31 @@ func (u *Uploader) run(ctx context.Context, task *message.TierTask) (tier.Change
 		err := objects.Put(ctx, page.Key, page.Size, bytes.NewReader(data))
 		return tier.Change{Replace: []remote.Object{page}}, err
 	}
-	upload, err := remote.FromSegment(u.reader, task.Dir.Group, task.From, task.To, task.Aborted)
+	o, err := u.uploadRange(ctx, task, task.From, task.To)
 	if err != nil {
 		return tier.Change{}, err
+	}
+	return tier.Change{Append: &o, MetaIndex: task.MetaIndex}, nil
+}
+
+// uploadRange stores offsets of one local segment.
+func (u *Uploader) uploadRange(ctx context.Context, task *message.TierTask, from, to int64) (_ remote.Object, err error) {
+	var upload *remote.Upload
+	if task.Empty {
+		upload, err = remote.FromBatches(from, to, nil, nil)
+	} else {
+		upload, err = remote.FromSegment(u.reader, task.Dir.Group, from, to, task.Aborted)
+	}
+	if err != nil {
+		return remote.Object{}, err
 	}
 	o, body := upload.Object, upload.Open()
 	defer func() { _ = body.Close() }() // it was only read
 	o.Key = task.Dir.KeyOf(&o, 0)
-	if err := objects.Put(ctx, o.Key, o.Size, u.pace.reader(ctx, body)); err != nil {
-		return tier.Change{}, err
+	if err := u.node.Env.Objects.Put(ctx, o.Key, o.Size, u.pace.reader(ctx, body)); err != nil {
+		return remote.Object{}, err
 	}
-	return tier.Change{Append: &o, MetaIndex: task.MetaIndex}, nil
+	return o, nil
 }
 
 // LoadPage reads and verifies a page. It blocks.

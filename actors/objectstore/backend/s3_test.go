@@ -134,3 +134,27 @@ func TestInvalidVariablesAreNotQuoted(t *testing.T) {
 		}
 	}
 }
+
+func TestPageOfAProxyIsNoAnswer(t *testing.T) {
+	t.Parallel()
+	const page = "<html><body>Please sign in</body></html>"
+	for _, status := range []int{200, 404} {
+		s := serve(t, func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+			w.Header().Set("Content-Type", "application/xhtml+xml")
+			w.Header().Set("ETag", `"page"`)
+			object(w, status, len(page), page)
+		}, staticKeys...)
+		ctx := t.Context()
+		_, get := s.Get(ctx, "key", 1)
+		_, stat := s.Stat(ctx, "key")
+		_, list := s.List(ctx, "", "")
+		for name, err := range map[string]error{"get": get, "stat": stat, "list": list, "delete": s.Delete(ctx, "key"),
+			"read": s.ReadAt(ctx, "key", make([]byte, 4), 0), "put": s.Put(ctx, "key", 1, strings.NewReader("x")),
+			"multipart": s.Put(ctx, "key", partSize+1, strings.NewReader(strings.Repeat("x", partSize+1)))} {
+			if !objectstore.Retriable(err) {
+				t.Errorf("%s with status %d: %v", name, status, err)
+			}
+		}
+	}
+}

@@ -1,10 +1,13 @@
 package backend
 
 import (
+	"bufio"
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -58,16 +61,59 @@ func newTransport(o Options) (*http.Transport, error) {
 	return t, nil
 }
 
-// strictTransport refuses a 404 that is not an S3 error, such as that of a load balancer without a route. The
-// library would report it as a missing object.
+// strictTransport refuses a success or a 404 that is not from S3, such as the page of a proxy. The library would take
+// it for a stored, deleted or missing object, or for an empty listing.
 type strictTransport struct{ next http.RoundTripper }
 
 func (t strictTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := t.next.RoundTrip(request)
-	if err == nil && response.StatusCode == http.StatusNotFound && request.Method != http.MethodHead &&
-		!strings.Contains(response.Header.Get("Content-Type"), "xml") {
-		_ = response.Body.Close()
-		return nil, fmt.Errorf("%w: it answered 404 without an error code", errNotS3)
+	if err != nil {
+		return nil, err
 	}
-	return response, err
+	if err := checkResponse(request, response); err != nil {
+		_ = response.Body.Close()
+		return nil, err
+	}
+	return response, nil
+}
+
+func checkResponse(request *http.Request, r *http.Response) error {
+	var lacks string
+	switch method, query := request.Method, request.URL.Query(); {
+	case r.StatusCode == http.StatusNotFound && method != http.MethodHead:
+		return expectElement(r, "Code")
+	case r.StatusCode/100 != 2:
+	case query.Has("list-type"):
+		return expectElement(r, "ListBucket")
+	case query.Has("location"):
+		return expectElement(r, "LocationConstraint")
+	case query.Has("uploads"):
+		return expectElement(r, "UploadId")
+	case method == http.MethodPost: // the library checks the result of a multipart upload
+	case method == http.MethodPut && (r.Header.Get("ETag") == "" || r.ContentLength > 0):
+		lacks = "the receipt of an upload"
+	case r.ContentLength != 0 && (method == http.MethodDelete || strings.Contains(r.Header.Get("Content-Type"), "html")):
+		lacks = "an S3 response"
+	}
+	if lacks != "" {
+		return fmt.Errorf("%w: it answered %d without %s", errNotS3, r.StatusCode, lacks)
+	}
+	return nil
+}
+
+// expectElement looks for an XML element near the start of a body, which stays readable.
+func expectElement(r *http.Response, name string) error {
+	body := bufio.NewReader(r.Body)
+	r.Body = struct {
+		io.Reader
+		io.Closer
+	}{body, r.Body}
+	head, err := body.Peek(body.Size())
+	switch {
+	case bytes.Contains(head, []byte("<"+name)):
+		return nil
+	case err != nil && !errors.Is(err, io.EOF):
+		return err
+	}
+	return fmt.Errorf("%w: it answered %d without the element %s", errNotS3, r.StatusCode, name)
 }

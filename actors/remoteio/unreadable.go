@@ -1,0 +1,103 @@
+package remoteio
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/health"
+	"chronik/actors/message"
+	"chronik/actors/objectstore"
+	"chronik/wal/tier"
+)
+
+const (
+	// maxUnreadable is how many corrupt or missing objects a node reports.
+	maxUnreadable = 100
+	recheckEvery  = 10 * time.Second
+)
+
+// unreadable reports the objects that readers have found corrupt or missing, until they are repaired or no longer
+// part of a log. It probes one at a time.
+type unreadable struct {
+	node    *actors.Node
+	entries []suspect // the first is probed next
+}
+
+type suspect struct {
+	entry
+	expired bool
+}
+
+type (
+	recheckDue struct{}
+	rechecked  struct{ err error }
+)
+
+func (u *unreadable) add(ctx actor.Context, e *entry) {
+	if objectstore.Retriable(e.err) || len(u.entries) == maxUnreadable {
+		return
+	}
+	k, _ := tier.ParseKey(e.object.Key)
+	name := "a restored partition"
+	if t := u.node.View.Image().ByID[k.Topic]; t != nil {
+		name = fmt.Sprintf("%s-%d", t.Name, k.Partition)
+	}
+	if u.node.Health.Conditions.Raise(health.ObjectUnreadable, health.Condition{Subject: e.object.Name(),
+		Problem: fmt.Sprintf("readers of %s cannot get offsets %d to %d: %v", name, e.object.Base, e.object.Next-1, e.err),
+		Advice: fmt.Sprintf("put the object back from an older version or a copy of the bucket, or give up the "+
+			"records before offset %d with `topic trim`", e.object.Next)}) {
+		u.entries = append(u.entries, suspect{entry: entry{key: e.key, object: e.object, of: e.of}})
+		if len(u.entries) == 1 {
+			u.wait(ctx)
+		}
+	}
+}
+
+func (u *unreadable) wait(ctx actor.Context) {
+	if root, self := u.node.Runtime.System.Root, ctx.Self(); len(u.entries) > 0 {
+		u.node.Env.Clock.After(max(recheckEvery/time.Duration(len(u.entries)), retryAfter),
+			func() { root.Send(self, &recheckDue{}) })
+	}
+}
+
+func (u *unreadable) receive(ctx actor.Context) {
+	switch m := ctx.Message().(type) {
+	case *recheckDue:
+		e, root, self, environment := u.entries[0], u.node.Runtime.System.Root, ctx.Self(), u.node.Env
+		environment.Objects.Go(objectstore.Download, func(ctx context.Context) {
+			c := e.download(ctx, environment)
+			if c.free != nil {
+				c.free()
+			}
+			root.Send(self, &rechecked{c.err})
+		})
+	case *rechecked:
+		e := u.entries[0]
+		u.entries = u.entries[1:]
+		k, _ := tier.ParseKey(e.object.Key)
+		// An inherited object of a deleted topic is reported again by its next reader.
+		p := u.node.View.Image().ByID[k.Topic].Partition(k.Partition)
+		if m.err == nil || p == nil || u.node.View.Replica(p.Group) == nil {
+			u.node.Health.Conditions.Clear(health.ObjectUnreadable, e.object.Name())
+		} else if !e.expired {
+			u.entries = append(u.entries, e)
+			ctx.Send(u.node.View.Replica(p.Group),
+				&message.DescribeTier{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(p.Group)}})
+		}
+		u.wait(ctx)
+	case *message.TierDescribed:
+		for i := range u.entries {
+			e := &u.entries[i]
+			k, _ := tier.ParseKey(e.object.Key)
+			p := u.node.View.Image().ByID[k.Topic].Partition(k.Partition)
+			if p != nil && uint64(p.Group) == m.Token && m.State.Expired(k, m.LogStart) {
+				e.expired = true
+				u.node.Health.Conditions.Clear(health.ObjectUnreadable, e.object.Name())
+			}
+		}
+	}
+}

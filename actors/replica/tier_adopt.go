@@ -1,0 +1,176 @@
+package replica
+
+import (
+	"math"
+	"slices"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors/message"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+	"chronik/wal/segment"
+	"chronik/wal/tier"
+)
+
+// adoption returns records to a log that an unclean election, `recover` or a repair has left without them, and that
+// the object store still has. The leader names their objects, raises the local start to their end, and moves the log
+// end there with batches that have no records. It refuses appends meanwhile, since they would take those offsets.
+type adoption struct {
+	t       *tierLeader
+	history state // the log's epochs at the beginning
+	// searched says that no object begins at the tiered offset. resumes is where a later one does, or 0.
+	searched bool
+	resumes  int64
+	unended  []segment.AbortedTxn // of the last object
+}
+
+// lossTerm returns the first term after the log may have lost records, or 0.
+func (r *Replica) lossTerm() wal.Term {
+	term := r.o.Node.Tiered.Repaired[r.o.Group]
+	// A survivor that was the only replica has lost nothing, and stays below the revival's term.
+	p := r.o.Node.View.Image().ByGroup[r.o.Group].Partition
+	if p != nil && p.Revival != nil && p.Revival.Term <= r.g.Role().Term {
+		term = max(term, p.Revival.Term)
+	}
+	return term
+}
+
+// searchesStore reports whether nothing was appended since such a loss, and the store is to be asked.
+func (r *Replica) searchesStore() bool {
+	if r.o.Node.Tiered.Uploader == nil || !r.cfg.Uploads() || !r.o.Node.Config().Tiering.On() {
+		return false
+	}
+	term, end := r.lossTerm(), r.log.end
+	return term > 0 && int64(end.epochAt(end.NextOffset)) < int64(term) && r.o.Node.View.Image().ObjectStore != nil
+}
+
+// adopting reports whether the leader does not know yet where its log ends.
+func (r *Replica) adopting() bool {
+	if t := r.log.end.Tier; t != nil && t.End > int64(r.log.high) && r.lossTerm() > 0 {
+		return true
+	}
+	if r.tiering != nil {
+		return r.tiering.adoption != nil
+	}
+	return r.cfg.Tier.Enabled && r.g.Leading() && r.searchesStore()
+}
+
+// newAdoption returns nil if a new leader has nothing to adopt.
+func newAdoption(t *tierLeader) *adoption {
+	if end := t.r.log.end; t.r.searchesStore() || t.state().End > int64(end.NextOffset) {
+		return &adoption{t: t, history: state{Epochs: slices.Clone(end.Epochs)}}
+	}
+	return nil
+}
+
+// next fills in the next task, and reports whether there is one. When uploads are off, it makes do without the store.
+func (a *adoption) next(ctx actor.Context, task *message.TierTask, uploads bool) bool {
+	t, r, s := a.t, a.t.r, a.t.state()
+	from, end := max(s.End, int64(r.log.end.LogStart)), int64(r.log.end.NextOffset)
+	replaces := s.End > end || r.o.Node.Tiered.Repaired[r.o.Group] > 0
+	task.Adopting = true
+	switch {
+	case !uploads:
+	case !a.searched:
+		task.Search = &message.TierSearch{From: from, Tiered: s.End, LogEnd: end, First: s.End == 0,
+			EpochAt: func(o int64) kafka.LeaderEpoch { return a.history.epochAt(kafka.Offset(o)) }}
+		return true
+	case a.resumes > from:
+		return a.bridge(ctx, task, from, end)
+	case replaces && t.nextRelease(task, min(s.End, end)):
+		return true
+	}
+	if s.End > end {
+		r.o.Node.Env.Log.Info("records adopted from the object store", "partition", r.o.Name,
+			"start_offset", end, "end_offset", s.End)
+		t.propose(ctx, tier.Change{LocalStart: s.End})
+		a.skipTo(ctx, s.End)
+		// All transactions in an object have ended, and it lists the aborted ones. These markers hide no record.
+		a.endTransactions(ctx, s.End, true)
+		for _, txn := range a.unended {
+			a.mark(ctx, kafka.ProducerID(txn.Producer), false)
+		}
+	}
+	t.adoption = nil
+	t.clear()
+	return false
+}
+
+// bridge deals with the offsets before the next object: it uploads those that the log has, and skips the others.
+func (a *adoption) bridge(ctx actor.Context, task *message.TierTask, from, end int64) bool {
+	r, to := a.t.r, a.resumes
+	if local := int64(r.log.localStart()); len(r.log.segments) > 0 && from < max(local, r.log.segments[0].Base) {
+		to = min(to, max(local, r.log.segments[0].Base))
+	} else if from < end {
+		a.endTransactions(ctx, math.MaxInt64, false) // their outcome is lost, and they would hold up the upload
+		a.roll(ctx)
+		return a.t.nextSegment(ctx, task)
+	}
+	r.o.Node.Env.Log.Warn("skipping offsets that neither the log nor the object store has", "partition", r.o.Name,
+		"start_offset", from, "end_offset", to)
+	if from > int64(r.log.end.LogStart) {
+		task.From, task.To, task.Empty = from, to, true
+		return true
+	}
+	a.skipTo(ctx, to)
+	r.command(ctx, command{Kind: cmdAdvanceLogStart, Offset: kafka.Offset(to)})
+	a.searched = false
+	return a.next(ctx, task, true)
+}
+
+// found logs the result of a search.
+func (a *adoption) found(ctx actor.Context, f *message.TierFound) {
+	t := a.t
+	for t.state().End == 0 && t.state().Generation < f.Generation {
+		t.r.command(ctx, command{Kind: cmdTier, Tier: &tier.Change{Seq: t.state().Seq + 1, Disable: true}})
+	}
+	for _, o := range f.Objects {
+		t.propose(ctx, tier.Change{Append: &o.Object, MetaIndex: uint64(t.r.o.Node.View.Image().Index)})
+		a.unended = o.Unended
+	}
+	a.searched, a.resumes = len(f.Objects) == 0, f.Resumes
+}
+
+func (a *adoption) roll(ctx actor.Context) {
+	if r := a.t.r; r.log.end.OpenBytes > 0 {
+		r.command(ctx, command{Kind: cmdRoll})
+	}
+}
+
+// skipTo moves the log end forward.
+func (a *adoption) skipTo(ctx actor.Context, offset int64) {
+	for r := a.t.r; int64(r.log.end.NextOffset) < offset; a.roll(ctx) {
+		a.roll(ctx)
+		a.append(ctx, batch.BuildPlaceholder(int32(min(offset-int64(r.log.end.NextOffset), math.MaxInt32))))
+	}
+}
+
+// endTransactions ends the open transactions that began before an offset.
+func (a *adoption) endTransactions(ctx actor.Context, before int64, commit bool) {
+	all := a.t.r.log.end.Producers
+	for _, id := range all.ids() {
+		if p := all[id]; p.Open && int64(p.TxnFirst) < before {
+			a.mark(ctx, id, commit)
+		}
+	}
+}
+
+func (a *adoption) mark(ctx actor.Context, id kafka.ProducerID, commit bool) {
+	r, who := a.t.r, batch.Producer{ID: id}
+	if p := r.log.end.Producers[id]; p != nil {
+		who.Epoch = p.Epoch
+	}
+	a.append(ctx, batch.BuildMarker(who, batch.Marker{Commit: commit}, kafka.Timestamp(r.now.UnixMilli())))
+}
+
+func (a *adoption) append(ctx actor.Context, raw []byte) {
+	r := a.t.r
+	batch.Stamp(raw, r.log.end.NextOffset, r.epoch())
+	h, _ := batch.ParseHeader(raw)
+	r.log.end.applyBatch(&h, raw)
+	r.ahead += int64(h.Size)
+	r.queue = append(r.queue, &pendingAppend{base: h.BaseOffset})
+	r.g.Propose(ctx, raw)
+}

@@ -1,0 +1,45 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+
+	"chronik/actors/health"
+	"chronik/actors/message"
+	"chronik/actors/objectstore"
+)
+
+// reportedFailures is after how many failed tasks in a row an outage of the store counts as lasting.
+const reportedFailures = 3
+
+// report raises the condition of a task that has failed.
+func (t *tierLeader) report(task *message.TierTask, err error) {
+	name, kind := t.r.o.Name, health.UploadFailing
+	what := "keeps its segments on disk"
+	problem, advice := objectstore.SplitAdvice(err, "check the object store and this node's log; the leader keeps trying")
+	t.failures++
+	switch {
+	case errors.Is(err, objectstore.ErrUnavailable) && t.failures < reportedFailures:
+		return
+	case task.Adopting:
+		kind, what = health.ObjectUnreadable, "refuses writes until it has adopted its records from the object store"
+		advice += "; to go on without them, set remote.log.copy.disable=true on the topic and remove its local retention"
+	case task.Inherit != nil, errors.Is(err, objectstore.ErrFenced): // they have findings of their own
+		return
+	case task.Verify != nil && !objectstore.Retriable(err):
+		kind = health.ObjectUnreadable
+		advice = fmt.Sprintf("put the object back from an older version or a copy of the bucket, or give up the "+
+			"records before offset %d with `topic trim`", task.Verify.Next)
+	}
+	t.r.o.Node.Health.Conditions.Raise(kind,
+		health.Condition{Subject: name, Problem: name + " " + what + ": " + problem, Advice: advice})
+}
+
+// clear ends the partition's conditions.
+func (t *tierLeader) clear() {
+	if t.failures > 0 {
+		t.failures = 0
+		t.r.o.Node.Health.Conditions.Clear(health.UploadFailing, t.r.o.Name)
+		t.r.o.Node.Health.Conditions.Clear(health.ObjectUnreadable, t.r.o.Name)
+	}
+}

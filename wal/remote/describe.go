@@ -1,0 +1,63 @@
+package remote
+
+import (
+	"chronik/protocol/kafka"
+	"chronik/wal/segment"
+)
+
+// Found is a segment object that was described by its own content.
+type Found struct {
+	Object
+	// Epoch is the leader epoch of its last batch, if it has one.
+	Epoch kafka.LeaderEpoch
+	// Unended has its aborted transactions whose markers come after it.
+	Unended []segment.AbortedTxn
+}
+
+// Describe completes a descriptor that has Key, Size, Hash, Base and Next. It verifies the index and the last block.
+func Describe(o Object, get Get) (f Found, err error) {
+	if o.Size < trailerSize {
+		return f, o.corrupt(0, "too short for an index")
+	}
+	t, err := o.download(get, o.Size-trailerSize, trailerSize)
+	if err != nil {
+		return f, err
+	}
+	o.Batches, o.Compacted = int64(le.Uint64(t[16:])), le.Uint64(t[24:]) == flagCompacted
+	o.IndexSize, o.MaxTimestamp, o.Gap = int64(le.Uint32(t[32:]))*entrySize+trailerSize, -1, o.Next-o.Base
+	at, n, err := o.IndexRange()
+	if err != nil {
+		return f, err
+	}
+	b, err := o.download(get, at, n)
+	if err != nil {
+		return f, err
+	}
+	for e := b[:n-trailerSize]; len(e) > 0; e = e[entrySize:] {
+		o.Gap, o.MaxTimestamp = o.Next-int64(le.Uint64(e)), max(o.MaxTimestamp, int64(le.Uint64(e[8:])))
+		o.Bytes += int64(le.Uint32(e[16:]))
+	}
+	f = Found{Object: o, Epoch: kafka.NoLeaderEpoch}
+	x, err := ParseIndex(o, b)
+	if err != nil || len(x.blocks) == 0 {
+		return f, err
+	}
+	x.chunks = []int{len(x.blocks) - 1, len(x.blocks)}
+	at, n = x.ChunkRange(0)
+	if b, err = o.download(get, at, n); err != nil {
+		return f, err
+	}
+	last, err := x.ParseChunk(0, b)
+	if err != nil {
+		return f, err
+	}
+	for h := range last.Batches(0) {
+		f.Epoch = h.LeaderEpoch
+	}
+	for a := range last.aborted(&last.blocks[0]) {
+		if a.Last >= o.Next {
+			f.Unended = append(f.Unended, a)
+		}
+	}
+	return f, nil
+}
