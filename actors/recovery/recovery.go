@@ -26,6 +26,7 @@ type Plan struct {
 	Removed    []kafka.NodeID   // the other members
 	Partitions []Partition      // by topic and index
 	Problems   []verify.Problem // corruption in the directory
+	Store      string           // the URL of the object store, if the cluster has one
 
 	fs       vfs.FS
 	dir      *verify.Inspection
@@ -83,6 +84,9 @@ func (p *Plan) compute() error {
 		return err
 	}
 	p.snapshot, p.Level = r.Snapshot, r.Before.FeatureLevel()
+	if s := r.Before.ObjectStore; s != nil {
+		p.Store = s.URL
+	}
 	for _, id := range slices.Sorted(maps.Keys(r.Before.Nodes)) {
 		if int32(id) != p.Format.NodeID {
 			p.Removed = append(p.Removed, id)
