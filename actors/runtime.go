@@ -120,6 +120,8 @@ type Node struct {
 	// Probe, if set, is called with the events that tests check: Elected, Voted, Compacted, Reconfigured,
 	// Applied. It is nil in production.
 	Probe func(event any)
+
+	expiry expiryClock
 }
 
 // The events of Probe.

@@ -178,7 +178,7 @@ func (l *Log) keep(f *file) error {
 	if err = l.fs.Remove(f.name); err == nil || errors.Is(err, fs.ErrNotExist) {
 		err = l.fs.SyncDir(l.dir)
 	}
-	if err == nil && f.load.end > 0 && f.size-f.load.end > l.o.FileSize/32 {
+	if err == nil && f.load.end > 0 && f.load.end < f.size { // the rest may have records of an earlier use
 		err = f.f.Truncate(f.load.end)
 	}
 	if err = errors.Join(err, f.f.Close()); err != nil {

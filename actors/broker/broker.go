@@ -14,6 +14,7 @@ import (
 	"chronik/actors/connection"
 	"chronik/actors/env"
 	"chronik/actors/group"
+	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
 	"chronik/actors/producerid"
@@ -269,6 +270,7 @@ func (b *Broker) tick(ctx actor.Context) {
 	if b.ticks%10 == 0 {
 		ctx.Send(b.node.WAL, t)
 		b.sayTurnedAway()
+		b.node.ExpiryTime() // a jump of the clock is timed from when it is first seen
 	}
 	b.tickPeers(ctx, t)
 	b.tickOpen(ctx)
@@ -284,7 +286,10 @@ func (b *Broker) tick(ctx actor.Context) {
 func (b *Broker) diskChanged(ctx actor.Context, m *message.DiskState) {
 	if m.Full {
 		b.log.Error("disk full; rejecting produce requests and offset commits until space is freed", "error", m.Why)
+		b.node.Health.Conditions.Raise(health.DiskFull, health.Condition{Problem: "the disk is full: " + m.Why,
+			Advice: "enlarge the volume, delete a topic, run `chronik-server topic trim TOPIC --all`, or shorten retention.ms"})
 	} else {
+		b.node.Health.Conditions.Clear(health.DiskFull, "")
 		b.log.Info("disk space available again")
 	}
 	b.disk = *m

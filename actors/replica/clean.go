@@ -38,6 +38,9 @@ func (r *Replica) sweepCleaning(ctx actor.Context) {
 	if r.capture.pins() || !r.cleaning.served.IsZero() && r.now.Sub(r.cleaning.served) < servedRest {
 		return
 	}
+	if _, steady := r.o.Node.ExpiryTime(); !steady { // delete horizons are set and judged by the clock
+		return
+	}
 	upTo, ok := r.cleanable()
 	if !ok {
 		return

@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
+	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/raftnode"
 	"chronik/wal"
@@ -138,15 +139,10 @@ func (r *Replica) startFlush(ctx actor.Context) {
 		if !ok {
 			panic(fmt.Sprintf("BUG: %s: entry %d is neither in segments nor in memory", r.o.Name, i))
 		}
-		row := r.log.row(i)
-		se := segment.SegmentEntry{Entry: e, BaseOffset: int64(row.base), LastOffset: int64(row.last), MaxTimestamp: int64(row.max)}
-		if isCommand(&e) && decodeCommand(&e).Kind == cmdRoll {
-			se.Roll = true
-		}
 		applyTo(s, &e)
-		bytes += row.size
+		bytes += r.log.row(i).size
 		r.flush.moving.add(&e)
-		a.Entries = append(a.Entries, se)
+		a.Entries = append(a.Entries, r.log.segmentEntry(&e))
 	}
 	if n := len(s.Producers); n >= cachedProducers && (len(a.Entries) > n/8 || r.flush.moving.urgent > 0) {
 		s.Producers.shareWith(r.log.end.Producers) // many of them may have changed
@@ -159,7 +155,7 @@ func (r *Replica) startFlush(ctx actor.Context) {
 // toSegments sends an append to the segment writer. to and s are the group's position and state after it. s
 // must not change until the response.
 func (r *Replica) toSegments(ctx actor.Context, a segment.SegmentAppend, to wal.Position, s *state) {
-	r.flush.busy, r.flush.to, r.flush.state, r.flush.trim = true, to, s, len(a.Entries) == 0
+	r.flush.busy, r.flush.to, r.flush.state, r.flush.trim = true, to, s, len(a.Entries) == 0 || a.Skip
 	r.flush.token++
 	a.LogStart = r.capture.keep(r.keepFrom(s), r.log.segments)
 	ctx.Send(r.o.Node.SegmentWriter, &message.WriteSegment{Owner: ctx.Self(), Incarnation: r.o.Incarnation, Token: r.flush.token, Append: a,
@@ -171,12 +167,58 @@ func (r *Replica) toSegments(ctx actor.Context, a segment.SegmentAppend, to wal.
 // is committed, and it does no harm that its entry is applied again after a restart.
 func (r *Replica) trimSegments(ctx actor.Context) {
 	r.capture.unpin(kerror.KafkaStorageError)
+	if r.skipDeleted(ctx) {
+		return
+	}
 	s := r.log.flushed.clone()
 	s.applyCommand(command{Kind: cmdAdvanceLogStart, Offset: r.log.start})
 	if !r.trimTier(s) && s.LogStart == r.log.flushed.LogStart || len(r.log.segments) == 0 {
 		return
 	}
 	r.writeManifest(ctx, s)
+}
+
+func isRoll(e *wal.Entry) bool { return isCommand(e) && decodeCommand(e).Kind == cmdRoll }
+
+func (l *partitionLog) segmentEntry(e *wal.Entry) segment.SegmentEntry {
+	row := l.row(e.Index)
+	return segment.SegmentEntry{Entry: *e, BaseOffset: int64(row.base), LastOffset: int64(row.last),
+		MaxTimestamp: int64(row.max), Roll: isRoll(e)}
+}
+
+// skipDeleted drops all segments if the log start has passed them, without writing the deleted batches that wait in
+// memory. The new segment begins after a roll or with a batch, so that it ends where those of other replicas do.
+func (r *Replica) skipDeleted(ctx actor.Context) bool {
+	first, next, base, sealed := wal.Index(0), r.log.flushed.NextOffset, int64(0), false
+	if n := len(r.log.segments); n > 0 {
+		base, sealed = r.log.segments[n-1].Base, r.log.segments[n-1].Sealed
+	}
+	filled := r.log.flushed.OpenBytes > 0
+	a := segment.SegmentAppend{Group: r.o.Group, Name: r.o.Name, Skip: true}
+	for i := r.log.flushedTo.Index + 1; i <= r.pos.Index && next <= r.log.start; i++ {
+		e, _ := r.g.Node().Entry(i)
+		if int64(next) > base && (sealed || filled && isBatch(&e)) {
+			first, a.NextOffset = i, int64(next)
+		}
+		sealed, filled = filled && isRoll(&e), isBatch(&e) || filled && !isRoll(&e)
+		next = r.log.nextAfter(i)
+	}
+	if first == 0 {
+		return false
+	}
+	s := r.log.flushed.clone()
+	r.flush.moving = amount{}
+	var e wal.Entry
+	for i := r.log.flushedTo.Index + 1; i <= first; i++ {
+		e, _ = r.g.Node().Entry(i)
+		applyTo(s, &e)
+		r.flush.moving.add(&e)
+	}
+	s.applyCommand(command{Kind: cmdAdvanceLogStart, Offset: r.log.start})
+	a.Entries = []segment.SegmentEntry{r.log.segmentEntry(&e)}
+	a.Aborted = r.stable.between(kafka.Offset(a.NextOffset), s.NextOffset)
+	r.toSegments(ctx, a, wal.Position{Index: e.Index, Term: e.Term}, s)
+	return true
 }
 
 // writeManifest writes the manifest with a state, without moving entries to segments.

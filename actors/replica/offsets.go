@@ -263,6 +263,9 @@ func (r *Replica) deleteRecords(ctx actor.Context, m *message.DeleteRecords) {
 	case before <= r.log.start:
 		reply(kerror.None)
 	default:
+		if e := r.log.end; before == e.NextOffset && e.OpenBytes > 0 { // only sealed segments are deleted
+			r.command(ctx, command{Kind: cmdRoll})
+		}
 		r.command(ctx, command{Kind: cmdAdvanceLogStart, Offset: before})
 		r.deletes = append(r.deletes, pendingDelete{m.ReplyTo, before, m.Deadline})
 	}

@@ -58,7 +58,7 @@ func (r *Replica) keepTime(ctx actor.Context) {
 	case tick && resting:
 		rest := r.tiering.rest(maxRest)
 		if r.g.Leading() {
-			rest = min(rest, r.lastSweep.Add(r.o.Node.Config().RetentionCheck).Sub(r.now))
+			rest = min(rest, r.lastSweep.Add(r.sweepEvery()).Sub(r.now))
 		}
 		if r.log.first <= r.log.flushedTo.Index { // or 10,000 idle replicas would keep gigabytes for nobody
 			r.compact()

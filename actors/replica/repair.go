@@ -8,6 +8,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/raftnode"
@@ -117,13 +118,40 @@ func (r *Replica) mark(ctx actor.Context, s *segment.SegmentInfo, from []wal.Rep
 		"partition", r.o.Name, "file", damage.File, "offset", damage.Offset, "error", damage.What)
 	r.o.Node.Metrics.GetOrCreateCounter("chronik_segments_damaged_total").Inc()
 	r.repairs.damaged = append(r.repairs.damaged, &damaged{base: s.Base, generation: s.Generation, from: from, lost: lost, compacted: s.Compacted})
+	r.o.Node.Health.Conditions.Raise(health.DataCorrupt, health.Condition{Subject: r.damageSubject(s.Base, s.Generation),
+		Problem: fmt.Sprintf("partition %s, offsets %d to %d: %v", r.o.Name, s.Base, s.NextOffset-1, damage),
+		Advice: "start the partition's other replicas, which repair it; if there are none, stop the node and run " +
+			"`chronik-server repair DIR`"})
 	r.repairs.retry = 0
 	r.startRepair(ctx)
 }
 
+func (r *Replica) damageSubject(base int64, generation uint32) string {
+	return fmt.Sprintf("%s/%d-%d", r.o.Name, base, generation)
+}
+
+// forgetDamage removes segments from the damaged ones, and ends their conditions.
+func (r *Replica) forgetDamage(which func(*damaged) bool) {
+	for _, d := range r.repairs.damaged {
+		if which(d) {
+			r.o.Node.Health.Conditions.Clear(health.DataCorrupt, r.damageSubject(d.base, d.generation))
+		}
+	}
+	r.repairs.damaged = slices.DeleteFunc(r.repairs.damaged, which)
+}
+
+// forgetRemovedDamage forgets the segments that retention, a copy or a deletion has removed.
+func (r *Replica) forgetRemovedDamage() {
+	r.forgetDamage(func(d *damaged) bool {
+		return r.gone || !slices.ContainsFunc(r.log.segments, func(s segment.SegmentInfo) bool {
+			return s.Base == d.base && s.Generation == d.generation
+		})
+	})
+}
+
 // sound removes a segment that verifies completely from the damaged ones.
 func (r *Replica) sound(base int64, generation uint32) {
-	r.repairs.damaged = slices.DeleteFunc(r.repairs.damaged, func(d *damaged) bool { return d.base == base && d.generation == generation && len(d.from) == 0 })
+	r.forgetDamage(func(d *damaged) bool { return d.base == base && d.generation == generation && len(d.from) == 0 })
 }
 
 // outOfService reports whether most replicas have another content in a segment.
@@ -175,9 +203,7 @@ func (r *Replica) startRepair(ctx actor.Context) {
 	if x.running != nil || r.copy != nil || r.closing || monotonic < x.retry {
 		return
 	}
-	x.damaged = slices.DeleteFunc(x.damaged, func(d *damaged) bool { // retention or a copy from the leader has removed it
-		return !slices.ContainsFunc(r.log.segments, func(s segment.SegmentInfo) bool { return s.Base == d.base && s.Generation == d.generation })
-	})
+	r.forgetRemovedDamage()
 	if len(x.damaged) == 0 {
 		return
 	}
@@ -306,7 +332,7 @@ func (r *Replica) segmentMended(ctx actor.Context, m *message.SegmentMended) {
 		r.o.Node.Env.Log.Info("repaired corrupt segment",
 			"partition", r.o.Name, "segment", x.seg.Base, "peer", uint64(x.from.Registration()))
 		r.o.Node.Metrics.GetOrCreateCounter("chronik_segments_repaired_total").Inc()
-		r.repairs.damaged = slices.DeleteFunc(r.repairs.damaged, func(d *damaged) bool { return d == x.d })
+		r.forgetDamage(func(d *damaged) bool { return d == x.d })
 		r.repairs.running, r.repairs.retry = nil, 0
 		r.startRepair(ctx)
 	}

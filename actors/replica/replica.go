@@ -211,6 +211,9 @@ func (r *Replica) Receive(ctx actor.Context) {
 	}
 	r.countBacklog()
 	r.countProducers()
+	if len(r.repairs.damaged) > 0 {
+		r.forgetRemovedDamage()
+	}
 }
 
 // receive dispatches messages.
@@ -316,7 +319,7 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.tickRepair(ctx)
 	r.sweepInSync(ctx)
 	r.driveMembers(ctx)
-	if r.g.Leading() && r.now.Sub(r.lastSweep) >= r.o.Node.Config().RetentionCheck {
+	if r.g.Leading() && r.now.Sub(r.lastSweep) >= r.sweepEvery() {
 		r.lastSweep = r.now
 		r.sweepRetention(ctx)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
+	"chronik/wal/segment"
 )
 
 // rollBefore reports whether the open segment must be sealed before a batch is appended, because of its size
@@ -69,7 +70,35 @@ func (r *Replica) expired(newest kafka.Timestamp, next kafka.Offset) bool {
 	if newest < 0 {
 		return r.timeless(&r.ages, next)
 	}
-	return r.now.UnixMilli()-int64(newest) > r.cfg.RetentionMs
+	now, _ := r.o.Node.ExpiryTime()
+	return now.UnixMilli()-int64(newest) > r.cfg.RetentionMs
+}
+
+// sweepEvery returns the time between two sweeps. On a full disk, producers wait for the next one.
+func (r *Replica) sweepEvery() time.Duration {
+	if r.diskFull {
+		return min(r.o.Node.Config().RetentionCheck, 5*time.Second)
+	}
+	return r.o.Node.Config().RetentionCheck
+}
+
+// expiredUnflushed returns the end of the expired segments whose roll has found no room on a full disk, or start.
+func (r *Replica) expiredUnflushed(start kafka.Offset, segments []segment.SegmentInfo) kafka.Offset {
+	for _, s := range segments {
+		if s.Bytes > 0 && s.NextOffset > int64(start) && !r.expired(kafka.Timestamp(s.MaxTimestamp), kafka.Offset(s.NextOffset)) {
+			return start
+		}
+	}
+	for i := r.log.flushedTo.Index + 1; i <= r.pos.Index; i++ {
+		row := r.log.row(i)
+		if row.base >= 0 && !r.expired(row.max, row.next) {
+			break
+		}
+		if e, _ := r.g.Node().Entry(i); isRoll(&e) {
+			start = max(start, row.next)
+		}
+	}
+	return start
 }
 
 // sweepRetention moves the log start offset past the segments that retention.ms and retention.bytes no longer
@@ -78,7 +107,8 @@ func (r *Replica) sweepRetention(ctx actor.Context) {
 	if !r.confirmed {
 		return
 	}
-	now := kafka.Timestamp(r.now.UnixMilli())
+	at, steady := r.o.Node.ExpiryTime()
+	now := kafka.Timestamp(at.UnixMilli())
 	start := r.log.start
 	segments, size := r.retained()
 	byTime := r.cfg.RetentionMs >= 0 && r.cfg.Delete
@@ -91,6 +121,7 @@ func (r *Replica) sweepRetention(ctx actor.Context) {
 			}
 			start = max(start, kafka.Offset(s.NextOffset))
 		}
+		start = r.expiredUnflushed(start, segments)
 	}
 	if limit := r.cfg.RetentionBytes; limit >= 0 && r.cfg.Delete {
 		for i := range segments {
@@ -109,11 +140,13 @@ func (r *Replica) sweepRetention(ctx actor.Context) {
 		// The open segment is sealed if all of it has expired, if nothing may be kept, or if its oldest
 		// record must be compacted, so that the next sweep can do that. If only segment.ms has passed, the
 		// next batch seals it (rollBefore), as in Apache Kafka.
-		if byTime && r.expired(e.OpenMax, e.NextOffset) || r.cfg.Delete && r.cfg.RetentionBytes == 0 || r.cfg.Compact && int64(now-e.OpenFirst) > r.cfg.MaxCompactionLagMs {
+		if e.LogStart == e.NextOffset || byTime && r.expired(e.OpenMax, e.NextOffset) || r.cfg.Delete && r.cfg.RetentionBytes == 0 || r.cfg.Compact && int64(now-e.OpenFirst) > r.cfg.MaxCompactionLagMs {
 			r.command(ctx, command{Kind: cmdRoll})
 		}
 	}
-	r.sweepProducers(ctx, now)
+	if steady {
+		r.sweepProducers(ctx, now)
+	}
 }
 
 // lastIsGone reports whether the newest segment is closed and below the log start offset, but still there. It
@@ -147,6 +180,9 @@ func (r *Replica) sweepProducers(ctx actor.Context, now kafka.Timestamp) {
 	// The time that has really passed counts, since the wall clock may have been set ahead. A producer must
 	// not be forgotten too early: its retries are only recognized by its state.
 	r.lastExpiry = r.lastExpiry.Add(passed)
+	if r.lastExpiry.UnixMilli() > int64(now) { // the replica started while the clock was ahead
+		r.lastExpiry = r.now
+	}
 	steady := kafka.Timestamp(r.lastExpiry.UnixMilli())
 	r.command(ctx, command{Kind: cmdExpireProducers, Now: steady, Before: min(now, steady) - kafka.Timestamp(keep.Milliseconds())})
 }

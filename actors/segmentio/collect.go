@@ -67,6 +67,7 @@ func (w *Writer) collect(ctx actor.Context) {
 	w.usage.drained.Set(uint64(u.Drained))
 	switch work {
 	case segment.NoWork:
+		reportStatus(&w.node.Health.Conditions, w.segments.Status(began))
 		w.collecting = false
 		w.collectSoon(ctx)
 	case segment.SomeWork:

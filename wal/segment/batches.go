@@ -207,6 +207,10 @@ func (s *openSegment) mismatch(r *row) error {
 	what := fmt.Sprintf("checksum mismatch in the batch at offset %d", r.base)
 	if file, offset := Where(s.log, s.name, r.pos); file != s.name {
 		what += fmt.Sprintf(", which is stored in %s at offset %d", file, offset)
+	} else if b, ok := s.log.(*placedBatches); ok {
+		if _, at := b.refs.from(b.refs.search(func(x *ref) bool { return x.end() > r.pos })); at.file > 0 && at.pos <= r.pos {
+			what += fmt.Sprintf(", which was written to wal/%s; that file is gone", (&wal.SharedFile{Gen: at.file}).KeptName())
+		}
 	}
 	return &wal.CorruptionError{File: s.name, Offset: r.pos, What: what}
 }

@@ -31,6 +31,10 @@ type collector struct {
 	retry   map[uint64]time.Duration // files whose drain has failed, and when to try again
 	suspect ranges                   // files that are drained one at a time, because a drain of several has met damage
 	usage   Usage
+
+	erasure    *erasure
+	unerasable map[uint64]bool          // files that only a drain can purge
+	holders    map[uint64][]wal.GroupID // the groups of unknown state in the files that were scanned
 }
 
 const (
@@ -51,7 +55,8 @@ func (s *Segments) Usage() Usage { return s.collector.usage }
 
 // Background reports whether Collect may have anything to do, now or later.
 func (s *Segments) Background() bool {
-	return s.journal != nil || len(s.catalog.files())+len(s.purge.waiting)+len(s.purge.ripe) > 0
+	return s.journal != nil || s.reserved < s.wanted || s.log != nil && !s.purge.resumed ||
+		len(s.catalog.files())+len(s.purge.waiting)+len(s.purge.expired)+len(s.purge.ripe) > 0
 }
 
 // Collect does a piece of the background work: it compacts the journal, and gives back the space of kept files. now
@@ -60,23 +65,34 @@ func (s *Segments) Collect(now time.Duration) (Work, error) {
 	if more, err := s.compactJournal(); more || err != nil {
 		return UrgentWork, err
 	}
-	if s.log == nil || len(s.unknown) > 0 { // a damaged manifest may refer to any file
-		return NoWork, nil
+	if err := s.keepReserve(); err != nil || s.log == nil {
+		return NoWork, err
 	}
 	c := &s.collector
+	if !s.purge.resumed {
+		c.unerasable, c.holders = map[uint64]bool{}, map[uint64][]wal.GroupID{}
+		s.resumePurge()
+	}
 	if err := s.deleteKept(s.stillUnused(expired(c.doomed, now)), false); err != nil {
 		return NoWork, err
 	}
-	if c.drain == nil {
+	if c.drain == nil && c.erasure == nil {
 		if err := s.advancePurge(now); err != nil {
 			return NoWork, err
 		}
 		s.plan(now)
 	}
-	if c.drain == nil {
+	if c.drain != nil {
+		return s.drainOn(now)
+	}
+	if c.erasure == nil {
+		c.erasure = s.nextErasure()
+	}
+	if c.erasure == nil {
 		return NoWork, nil
 	}
-	return s.drainOn(now)
+	s.purge.advanced = now
+	return SomeWork, s.eraseOn()
 }
 
 // keptFile is what a plan knows of a file.
@@ -140,7 +156,7 @@ func (s *Segments) plan(now time.Duration) {
 	kept, total := s.survey(files)
 	c.usage.Kept, c.usage.Dead = 0, 0
 	kept = slices.DeleteFunc(kept, func(f keptFile) bool {
-		if !f.referred {
+		if !f.referred && !s.pinned(f.gen) {
 			c.doomed[f.gen] = now + readsEnd
 			return true
 		}
@@ -151,10 +167,10 @@ func (s *Segments) plan(now time.Duration) {
 	size := s.log.Options.FileSize
 	excess := c.usage.Dead - 4*size - total*3/10
 	due := func(f *keptFile) bool {
-		if _, failed := c.retry[f.gen]; failed {
+		if _, failed := c.retry[f.gen]; failed || s.pinned(f.gen) {
 			return false
 		}
-		return excess > 0 && f.live < f.size*8/10 || scarce && f.live < f.size*9/10 || s.purge.due(f.gen, scarce)
+		return excess > 0 && f.live < f.size*8/10 || scarce && f.live < f.size*9/10 || c.unerasable[f.gen]
 	}
 	room := 8 * size
 	if free, err := s.fs.Free(s.dir); err == nil {
@@ -237,6 +253,8 @@ func (s *Segments) deleteKept(gens []uint64, atOnce bool) error {
 		name := files.find(gen).KeptName()
 		delete(s.collector.sizes, gen)
 		delete(s.collector.retry, gen)
+		delete(s.collector.unerasable, gen)
+		delete(s.collector.holders, gen)
 		if !atOnce && leave(s.fs, name, s.dir, path.Base(name)) {
 			s.left = true
 		} else if err := s.fs.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -192,7 +192,7 @@ func (s *Segments) fitsJournal(p *partition, a *SegmentAppend) bool {
 	}
 	segs := p.state.Segments
 	switch {
-	case a.Delete || a.Hold || a.Restart || a.Revert || a.Holes != nil || len(a.Aborted) > 0 || len(a.Entries) == 0,
+	case a.Delete || a.Hold || a.Restart || a.Skip || a.Revert || a.Holes != nil || len(a.Aborted) > 0 || len(a.Entries) == 0,
 		p.held != nil || p.noted || s.unknown[p.id] || a.Entries[0].Index != p.state.Last.Index+1,
 		len(segs) > 0 && segs[len(segs)-1].Compacted || p.state.drops(a.LogStart),
 		rows > limits.rows || bytes > (limits.pending-s.pending)/16 || len(a.Checkpoint) > limits.checkpoint:

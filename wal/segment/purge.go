@@ -17,11 +17,18 @@ const purgeGroup wal.GroupID = 0
 // maxPurged is how many ranges are remembered. Beyond that the oldest are joined.
 const maxPurged = 64
 
-// purge remembers which of the log's files may have records of deleted groups, until these files are gone. They are
-// drained however full they are, but only after a delay: often more is deleted soon.
+// Retention and compaction remove records all the time, so their purges wait the longer the more there is to read:
+// by PurgeAfter for every filesPerDelay files, which makes 4 MiB/s, and by maxDelays of them at most, which is a day.
+const filesPerDelay, maxDelays = 4, 24 * 60
+
+// purge remembers which of the log's files may have deleted records, until these are erased. That begins only after
+// a delay: often more is deleted soon.
 type purge struct {
-	waiting, ripe ranges
-	since         time.Duration // when the first of the waiting ones was seen; 0: not yet
+	waiting, expired    ranges // of deleted groups, and of removed segments
+	ripe                ranges
+	since, expiredSince time.Duration // when the first of each was seen; 0: not yet
+	advanced            time.Duration // when the ripe ones last made progress
+	resumed             bool
 }
 
 // ranges are in order, and apart.
@@ -44,19 +51,26 @@ func (rs ranges) contain(gen uint64) bool {
 	return slices.ContainsFunc(rs, func(g generations) bool { return g.first <= gen && gen <= g.last })
 }
 
-// due reports whether a file is to be drained now.
-func (p *purge) due(gen uint64, scarce bool) bool {
-	return p.ripe.contain(gen) || scarce && p.waiting.contain(gen)
+func (rs ranges) without(gen uint64) (out ranges) {
+	for _, g := range rs {
+		if g.first < gen {
+			out = append(out, generations{g.first, min(g.last, gen-1)})
+		}
+		if g.last > gen {
+			out = append(out, generations{max(g.first, gen+1), g.last})
+		}
+	}
+	return out
 }
 
 // writes returns what replaces the journal's record.
 func (p *purge) writes() []wal.Write {
 	writes := []wal.Write{{Group: purgeGroup, Drop: true}}
-	if len(p.waiting)+len(p.ripe) == 0 {
+	if len(p.waiting)+len(p.expired)+len(p.ripe) == 0 {
 		return writes
 	}
 	record := []byte{journalVersion}
-	for _, g := range slices.Concat(p.ripe, p.waiting) {
+	for _, g := range slices.Concat(p.ripe, p.waiting, p.expired) {
 		record = le.AppendUint64(le.AppendUint64(record, g.first), g.last)
 	}
 	return append(writes, recordWrite(purgeGroup, 1, record))
@@ -73,7 +87,7 @@ func (p *purge) restore(records []wal.Entry) {
 
 // notePurge records the files of groups that are about to be deleted. On a full disk only memory has them.
 func (s *Segments) notePurge(as []SegmentAppend) error {
-	if !s.sharing() || !slices.ContainsFunc(as, func(a SegmentAppend) bool { return a.Delete }) {
+	if s.log == nil || !slices.ContainsFunc(as, func(a SegmentAppend) bool { return a.Delete }) {
 		return nil
 	}
 	var ring generations // it may have entries that segments never got
@@ -85,7 +99,37 @@ func (s *Segments) notePurge(as []SegmentAppend) error {
 		}
 	}
 	s.collector.changed = true
-	if s.journal == nil && !s.roomy() || s.journal != nil && s.journal.Full() {
+	return s.savePurge()
+}
+
+// noteExpired records the files of a group that has lost a segment.
+func (s *Segments) noteExpired(p *partition) error {
+	if s.log == nil {
+		return nil
+	}
+	before := slices.Clone(s.purge.expired)
+	oldest, newest := s.log.Ring()
+	s.purge.expired = s.purge.expired.with(generations{oldest, newest})
+	if p.state.logged.last > 0 {
+		s.purge.expired = s.purge.expired.with(p.state.logged)
+	}
+	if slices.Equal(before, s.purge.expired) {
+		return nil
+	}
+	return s.savePurge()
+}
+
+// resumePurge schedules all files after a start: a full disk, a crash or an older release may have kept a deletion out
+// of the journal.
+func (s *Segments) resumePurge() {
+	s.purge.resumed = true
+	if _, newest := s.log.Ring(); s.log.Found != nil {
+		s.purge.expired = s.purge.expired.with(generations{1, newest})
+	}
+}
+
+func (s *Segments) savePurge() error {
+	if !s.sharing() || s.journal == nil && (!s.roomy() || len(s.catalog.files()) == 0) || s.journal != nil && s.journal.Full() {
 		return nil
 	}
 	if err := s.commit(s.purge.writes()); !errors.Is(err, syscall.ENOSPC) {
@@ -94,31 +138,50 @@ func (s *Segments) notePurge(as []SegmentAppend) error {
 	return nil
 }
 
+// ripen begins to purge ranges that have waited for a delay.
+func (s *Segments) ripen(rs *ranges, since *time.Duration, delay, now time.Duration) {
+	if len(*rs) == 0 {
+		return
+	}
+	*since = cmp.Or(*since, now)
+	if now-*since < delay {
+		return
+	}
+	if len(s.purge.ripe) == 0 {
+		s.purge.advanced = now
+	}
+	// Free files had some of the records, and their next use may not overwrite them to the end.
+	_, newest := s.log.Ring()
+	for _, g := range *rs {
+		g.last = min(g.last+uint64(s.log.Options.Files), newest)
+		s.purge.ripe = s.purge.ripe.with(g)
+	}
+	*rs, *since, s.collector.changed = nil, 0, true
+	s.log.Purge()
+}
+
 // advancePurge begins the purge when it is time, and forgets the ranges whose files are gone.
 func (s *Segments) advancePurge(now time.Duration) error {
-	p := &s.purge
-	if len(p.waiting) > 0 {
-		if p.since = cmp.Or(p.since, now); now-p.since >= s.log.Options.PurgeAfter {
-			// Free files had some of the records, and their next use may not overwrite them to the end.
-			_, newest := s.log.Ring()
-			for _, g := range p.waiting {
-				g.last = min(g.last+uint64(s.log.Options.Files), max(g.last, newest))
-				p.ripe = p.ripe.with(g)
-			}
-			p.waiting, p.since, s.collector.changed = nil, 0, true
-			s.log.Purge()
-		}
+	p, files := &s.purge, s.catalog.files()
+	delay, cost := s.log.Options.PurgeAfter, s.log.Options.Files
+	for _, g := range p.expired {
+		from, to := files.between(g.first, g.last)
+		cost += to - from
 	}
+	if len(files) > 0 && !s.roomy() { // the space is needed
+		delay, cost = min(delay, readsEnd), 0
+	}
+	s.ripen(&p.waiting, &p.since, delay, now)
+	s.ripen(&p.expired, &p.expiredSince, delay*time.Duration(min(1+cost/filesPerDelay, maxDelays)), now)
 	if len(p.ripe) == 0 || s.log.Purging() {
 		return nil
 	}
-	files := s.catalog.files()
 	p.ripe = slices.DeleteFunc(p.ripe, func(g generations) bool {
 		from, to := files.between(g.first, g.last)
 		return from == to
 	})
-	if len(p.ripe)+len(p.waiting) > 0 {
+	if len(p.ripe) > 0 {
 		return nil
 	}
-	return s.dropRecords([]wal.GroupID{purgeGroup})
+	return s.savePurge()
 }

@@ -36,6 +36,9 @@ func (s *Segments) keepReserve() error {
 	} else if s.journal != nil {
 		s.wanted = max(s.wanted, s.limits().file/4)
 	}
+	if s.log != nil { // for the batch that begins a segment
+		s.wanted = max(s.wanted, s.log.Options.FileSize/32)
+	}
 	if s.wanted = max(s.wanted, leastReserve); s.reserved >= s.wanted || s.borrowed {
 		return nil
 	}
@@ -46,13 +49,17 @@ func (s *Segments) keepReserve() error {
 	}
 	if err == nil {
 		defer func() { _ = f.Close() }()
-		if s.reserved, err = f.Size(); err == nil && s.reserved < s.wanted {
+		if s.reserved, err = vfs.Allocated(s.fs, f, s.dir); err == nil && s.reserved < s.wanted {
 			err = vfs.Reserve(f, 2*s.wanted) // so that it seldom has to grow
 		}
 		if errors.Is(err, syscall.ENOSPC) && shared { // a drain may be next, and the log would take the room
 			if free, failed := s.fs.Free(s.dir); failed == nil && s.reserved+free/8*7 > s.wanted {
 				err = vfs.Reserve(f, s.reserved+free/8*7)
 			}
+		}
+		// A part is better than none: appends would take the room, and the next deletion would find nothing.
+		for more := s.wanted - s.reserved; errors.Is(err, syscall.ENOSPC) && more >= leastReserve; more = more / 4 * 3 {
+			err = vfs.Reserve(f, s.reserved+more)
 		}
 	}
 	if err == nil {
@@ -75,4 +82,40 @@ func (s *Segments) spendReserve() (ok bool, err error) {
 		return false, nil
 	}
 	return true, err
+}
+
+// mayBorrow reports whether an append that found no room may use the reserve: it deletes segments and writes at most
+// one entry, or it lets a purge free the log's files and needs only what the reserve has in excess.
+func (s *Segments) mayBorrow(a *SegmentAppend) bool {
+	if s.borrowed || s.reserved == 0 || a.Hold || a.Restart || a.Revert || a.Delete {
+		return false
+	}
+	p, bytes := s.groups[a.Group], int64(0)
+	for i := range a.Entries {
+		bytes += int64(len(a.Entries[i].Data)) + rowSize
+	}
+	return len(a.Entries) <= 1 && (a.Skip || p != nil && p.state.drops(a.LogStart)) ||
+		s.log != nil && s.log.Purging() && len(s.catalog.files()) > 0 && bytes < s.reserved-s.wanted
+}
+
+// appendWithReserve repeats an append alone, so that no other takes the room of the reserve.
+func (s *Segments) appendWithReserve(a SegmentAppend) (res SegmentResult, full, err error) {
+	if s.log != nil {
+		s.log.Leave(s.reserved)
+		defer s.log.Leave(0)
+	}
+	if _, err := s.spendReserve(); err != nil {
+		return res, nil, err
+	}
+	all, errs, err := s.appendRound([]SegmentAppend{a}, false)
+	if err != nil {
+		return res, nil, err
+	}
+	return all[0], errs[0], nil
+}
+
+// ReleaseReserve deletes the reserve of segments that are not open, for a start that has found no room. It reports
+// whether there was one.
+func ReleaseReserve(fsys vfs.FS, dir string) bool {
+	return fsys.Remove(path.Join(dir, reserveName)) == nil
 }

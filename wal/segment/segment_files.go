@@ -108,7 +108,7 @@ func (s *Segments) remove(p *partition, seg *SegmentInfo) error {
 		}
 		s.left, s.collector.changed = s.left || left, true
 	}
-	return nil
+	return s.noteExpired(p)
 }
 
 // unsynced returns the files that were written to and not synced.

@@ -52,6 +52,19 @@ func (x *appending) file() string {
 // With hurry, it writes for several groups at the same time. A device serves those most who have most in its
 // queue: segments then keep up with a busy log, whose syncs take longer.
 func (s *Segments) AppendAll(as []SegmentAppend, hurry bool) (res []SegmentResult, errs []error, err error) {
+	if err := s.keepReserve(); err != nil { // before the appends take the room
+		return nil, nil, err
+	}
+	res, errs, err = s.appendRound(as, hurry)
+	for i := 0; err == nil && i < len(as); i++ {
+		if errs[i] != nil && s.mayBorrow(&as[i]) {
+			res[i], errs[i], err = s.appendWithReserve(as[i])
+		}
+	}
+	return res, errs, err
+}
+
+func (s *Segments) appendRound(as []SegmentAppend, hurry bool) (res []SegmentResult, errs []error, err error) {
 	res, errs = make([]SegmentResult, len(as)), make([]error, len(as))
 	round := make([]*appending, len(as))
 	if err := errors.Join(s.foldBeforeCopies(as), s.notePurge(as)); err != nil {
@@ -101,6 +114,12 @@ func (s *Segments) AppendAll(as []SegmentAppend, hurry bool) (res []SegmentResul
 			if err := s.remove(x.p, &seg); err != nil {
 				return nil, nil, err
 			}
+		}
+		if as[i].Skip { // failed appends may have left files of skipped segments
+			if _, err := x.p.clean(s.fs, nil, nil, nil); err != nil {
+				return nil, nil, err
+			}
+			s.left = true
 		}
 		if x.p.noted { // the manifest covers the copy, so it does no harm if the file reappears
 			x.p.noted = false
@@ -222,6 +241,11 @@ func (s *Segments) prepare(a *SegmentAppend, roomy bool) (x *appending, res Segm
 // write writes an append's data to files, without syncing them. It touches nothing but its own group.
 func (x *appending) write(fsys vfs.FS, a *SegmentAppend) (err error) {
 	p, aborted := x.p, a.Aborted
+	var skipped []SegmentInfo
+	if a.Skip {
+		p.closeFiles()
+		skipped, x.next.Segments = x.next.Segments, nil
+	}
 	if err = p.filePending(&x.next); err != nil {
 		p.closeFiles()
 		return err
@@ -252,7 +276,7 @@ func (x *appending) write(fsys vfs.FS, a *SegmentAppend) (err error) {
 		p.held = &x.next
 		return nil
 	}
-	x.dropped = append(p.obsolete, x.next.dropBelow(a.LogStart)...)
+	x.dropped = slices.Concat(p.obsolete, skipped, x.next.dropBelow(a.LogStart))
 	p.held, p.obsolete = nil, nil
 	return nil
 }

@@ -91,6 +91,9 @@ type SegmentAppend struct {
 	// Restart replaces all segments: what the group has lies wholly below these entries. The old segments are
 	// removed once the manifest covers the new ones.
 	Restart bool
+	// Skip says that all segments, and the entries between them and Entries, are below the log start. They are
+	// dropped, and a new segment begins at NextOffset, which must be above the base of each.
+	Skip bool
 	// Revert gives up what was copied with Hold.
 	Revert bool
 	// Holes is set when the entries come from a compacted segment.

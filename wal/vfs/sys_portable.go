@@ -42,3 +42,5 @@ func readParts(*os.File, [][]byte, int64) int64 { return 0 }
 func cached(*os.File, int64) bool { return true }
 
 func willNeed(*os.File, int64, int64) {}
+
+func punchHole(*os.File, int64, int64) error { return errors.ErrUnsupported }

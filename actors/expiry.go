@@ -1,0 +1,44 @@
+package actors
+
+import (
+	"sync"
+	"time"
+)
+
+const (
+	// leastJump is the smallest change of the wall clock that is not followed at once.
+	leastJump = time.Minute
+	// A jump is followed when it has lasted as long as it is large, or for maxProbation.
+	maxProbation = time.Hour
+)
+
+// expiryClock compares the wall clock with the monotonic one. Offsets are their difference in milliseconds.
+type expiryClock struct {
+	mu                 sync.Mutex
+	set                bool
+	trusted, candidate int64
+	since              time.Duration // when candidate was first seen
+}
+
+// observe returns the offset to expire by, and how far the wall clock is from the trusted one.
+func (c *expiryClock) observe(offset int64, now time.Duration) (safe, jump int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if max(offset-c.candidate, c.candidate-offset) >= leastJump.Milliseconds() {
+		c.since = now
+	}
+	c.candidate = offset
+	size := max(offset-c.trusted, c.trusted-offset)
+	if !c.set || size < leastJump.Milliseconds() || (now-c.since).Milliseconds() >= min(size, maxProbation.Milliseconds()) {
+		c.set, c.trusted = true, offset
+	}
+	return min(offset, c.trusted), offset - c.trusted
+}
+
+// ExpiryTime returns the time by which data may expire. After a jump of the wall clock it is the earlier of the old
+// and the new time, and steady is false, until the jump has lasted. No deadline may be stored meanwhile.
+func (n *Node) ExpiryTime() (now time.Time, steady bool) {
+	monotonic := n.Env.Clock.Monotonic()
+	offset, jump := n.expiry.observe(n.Env.Clock.Now().UnixMilli()-monotonic.Milliseconds(), monotonic)
+	return time.UnixMilli(offset + monotonic.Milliseconds()), jump == 0
+}

@@ -1,0 +1,97 @@
+package wal
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+
+	"chronik/wal/vfs"
+)
+
+// ErrNotErasable says that a kept file has bytes that are no valid frames, so that nobody knows whose they are.
+var ErrNotErasable = errors.New("the file has data outside of valid frames")
+
+// EraseEntries zeros the data of dead entries in a kept file, for about budget bytes from pos on, which is 0 at first.
+// It returns where to continue, or 0 at the end. Frames get new checksums; a crash may leave one invalid, but changes
+// no other entry. dead must not keep the data.
+func EraseEntries(f vfs.File, gen uint64, pos, budget int64, dead func(GroupID, []byte) bool) (next int64, err error) {
+	size, err := f.Size()
+	if err != nil {
+		return 0, err
+	}
+	b, _ := readAll(f, headerSize) // a short header does not verify
+	h, live, err := decodeHeader(b, "")
+	if err != nil || !live || h.Gen != gen {
+		return 0, ErrNotErasable
+	}
+	pos = max(pos, headerSize)
+	changed := false
+	for end := min(pos+budget, size); pos < end; pos += aligned(int64(len(b))) {
+		if b, err = readInto(b, io.NewSectionReader(f, pos, size), min(frameHead, size-pos)); err != nil {
+			return 0, err
+		}
+		n, framed := end-pos, len(b) == frameHead && le.Uint32(b) == frameMagic
+		if n = aligned(n); framed {
+			n = frameHead + int64(le.Uint32(b[8:]))
+		}
+		if b, err = readInto(b, io.NewSectionReader(f, pos, size), min(n, size-pos)); err != nil {
+			return 0, err
+		}
+		if !framed {
+			if !erased(b) {
+				return 0, ErrNotErasable
+			}
+			continue
+		}
+		wrote, err := eraseFrame(f, b, place{gen, pos}, h.Salt, dead)
+		if err != nil {
+			return 0, err
+		}
+		changed = changed || wrote
+	}
+	// The last sync is for zeros that an earlier process has left in the page cache.
+	if changed || pos >= size {
+		if err := f.Sync(); err != nil {
+			return 0, &FatalError{fmt.Errorf("syncing erased records: %w", err)}
+		}
+	}
+	if pos >= size {
+		return 0, nil
+	}
+	return pos, nil
+}
+
+func erased(b []byte) bool { return bytes.Count(b, []byte{0}) == len(b) }
+
+func eraseFrame(f vfs.File, b []byte, at place, salt uint64, dead func(GroupID, []byte) bool) (bool, error) {
+	head, payload := make([]byte, frameHead), b[frameHead:]
+	synced := place{le.Uint64(b[16:]), int64(le.Uint64(b[24:]))}
+	encodeFrame(head, at, salt, synced, [][]byte{payload})
+	if !bytes.Equal(head, b[:frameHead]) {
+		return false, ErrNotErasable
+	}
+	var parts []vfs.Range
+	err := eachRecord(payload, func(t recordType, id GroupID, body *reader) {
+		if t != recEntries && t != recRewritten {
+			return
+		}
+		for _, e := range body.entries() {
+			if e.Type == EntryNormal && !erased(e.Data) && dead(id, e.Data) {
+				parts = append(parts, vfs.Range{Offset: e.At.Offset, Into: payload[e.At.Offset:][:len(e.Data)]})
+			}
+		}
+	})
+	if err != nil || len(parts) == 0 {
+		return false, err
+	}
+	for _, p := range parts {
+		clear(p.Into)
+		if err := vfs.Erase(f, at.Pos+frameHead+p.Offset, int64(len(p.Into))); err != nil {
+			return false, err
+		}
+	}
+	encodeFrame(head, at, salt, synced, [][]byte{payload})
+	_, err = f.WriteAt(head, at.Pos)
+	return true, err
+}

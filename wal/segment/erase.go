@@ -1,0 +1,103 @@
+package segment
+
+import (
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+	"sort"
+
+	"chronik/protocol/batch"
+	"chronik/wal"
+)
+
+// erasure zeros the dead batches of one kept file in place. It also learns whether groups of unknown state need it.
+type erasure struct {
+	file    *wal.SharedFile
+	pos     int64
+	unknown map[wal.GroupID]bool
+}
+
+// dead reports whether an entry in a kept file is a batch that was deleted, or replaced by compaction. A kept file
+// gets no new references, so it does not matter what the log still has of the group.
+func (s *Segments) dead(id wal.GroupID, gen uint64, data []byte) bool {
+	h, ok := batch.ParseHeader(data)
+	if !ok || h.BaseOffset < 0 || id == wal.MetaGroup || s.unknown[id] {
+		return false
+	}
+	p := s.groups[id]
+	if p == nil {
+		return true
+	}
+	segs := p.state.Segments
+	i := sort.Search(len(segs), func(i int) bool { return segs[i].NextOffset > int64(h.BaseOffset) })
+	return i < len(segs) && (int64(h.BaseOffset) < segs[i].Base || segs[i].Compacted && !segs[i].place.touches(gen, gen))
+}
+
+// pinned reports whether a group of unknown state may have batches in a kept file.
+func (s *Segments) pinned(gen uint64) bool {
+	ids, scanned := s.collector.holders[gen]
+	return len(s.unknown) > 0 && (!scanned || slices.ContainsFunc(ids, func(id wal.GroupID) bool { return s.unknown[id] }))
+}
+
+// nextErasure returns the oldest file that is due and can be erased in place, or nil.
+func (s *Segments) nextErasure() *erasure {
+	c, files := &s.collector, s.catalog.files()
+	for _, g := range s.purge.ripe {
+		from, to := files.between(g.first, g.last)
+		for _, f := range files[from:to] {
+			if _, doomed := c.doomed[f.Gen]; f.Kept() && !doomed && !c.unerasable[f.Gen] {
+				return &erasure{file: f, unknown: map[wal.GroupID]bool{}}
+			}
+		}
+	}
+	return nil
+}
+
+// eraseOn does a step of the erasure. A file that cannot be erased in place is left to a drain.
+func (s *Segments) eraseOn() error {
+	c, e := &s.collector, s.collector.erasure
+	var fatal *wal.FatalError
+	switch err := s.eraseStep(e); {
+	case errors.As(err, &fatal):
+		return err
+	case errors.Is(err, fs.ErrNotExist):
+		s.purge.ripe = s.purge.ripe.without(e.file.Gen)
+	case err != nil:
+		c.unerasable[e.file.Gen], c.changed = true, true
+	case e.pos > 0:
+		return nil
+	default:
+		s.purge.ripe = s.purge.ripe.without(e.file.Gen)
+		if len(s.unknown) > 0 {
+			c.holders[e.file.Gen], c.changed = slices.Sorted(maps.Keys(e.unknown)), true
+		}
+	}
+	c.erasure = nil
+	return s.savePurge()
+}
+
+func (s *Segments) eraseStep(e *erasure) error {
+	links, err := s.fs.Links(e.file.KeptName())
+	if err != nil {
+		return err
+	}
+	f, err := s.fs.Open(e.file.KeptName())
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }() // what was written is synced
+	var refused error
+	e.pos, err = wal.EraseEntries(f, e.file.Gen, e.pos, max(s.log.Options.FileSize/16, 64<<10),
+		func(id wal.GroupID, data []byte) bool {
+			if s.unknown[id] {
+				e.unknown[id] = true
+			}
+			dead := s.dead(id, e.file.Gen, data)
+			if dead && links > 1 { // the other name may be a backup
+				refused = wal.ErrNotErasable
+			}
+			return dead && refused == nil
+		})
+	return errors.Join(err, refused)
+}

@@ -1,0 +1,35 @@
+package segment
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// Status is what keeps segments from giving back space.
+type Status struct {
+	Unknown []string // directories whose manifest is corrupt or missing, while files are kept
+	Stuck   []string // kept files whose drain has failed
+	// ReserveShort is how many bytes the reserve lacks.
+	ReserveShort int64
+	// ErasureStalled says that a purge has made no progress for an hour.
+	ErasureStalled bool
+}
+
+// Status returns the state of the background work. now is as for Collect.
+func (s *Segments) Status(now time.Duration) Status {
+	st := Status{ReserveShort: max(0, s.wanted-s.reserved),
+		ErasureStalled: len(s.purge.ripe) > 0 && now-s.purge.advanced > time.Hour}
+	files := s.catalog.files()
+	for _, id := range slices.Sorted(maps.Keys(s.unknown)) {
+		if len(files) > 0 {
+			st.Unknown = append(st.Unknown, s.dirOf(id))
+		}
+	}
+	for _, gen := range slices.Sorted(maps.Keys(s.collector.retry)) {
+		if f := files.find(gen); f != nil {
+			st.Stuck = append(st.Stuck, f.KeptName())
+		}
+	}
+	return st
+}
