@@ -101,7 +101,7 @@ type Log struct {
 	full     bool
 	low      bool    // see nearMargin
 	making   bool    // a spare file is being created
-	reserved bool    // startReserve exists
+	tooLarge pins    // what the head had no room to rewrite on a full disk
 	holder   GroupID // held the oldest file at the last check
 	forced   uint64  // newest generation when a pinned file was last rewritten
 

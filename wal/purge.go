@@ -19,19 +19,25 @@ func (l *Log) advancePurge() error {
 		return nil
 	}
 	if upTo := l.sharing.purge.Load(); upTo != l.purged {
-		if l.Full() { // there might be no room for others
+		if l.low { // there might be no room for others
 			return nil
 		}
-		l.purged = upTo
-		if err := l.removeFree(func(*file) bool { return true }); err != nil {
+		l.purged = l.Newest() // it may be a recycled file that was begun after the request
+		l.sharing.purge.CompareAndSwap(upTo, l.purged)
+		var spare *file
+		if len(l.free) > 0 && l.tight() {
+			spare = l.free[0]
+			if err := l.wipe(spare); err != nil {
+				return err
+			}
+		}
+		if err := l.removeFree(func(f *file) bool { return f != spare }); err != nil {
 			return err
 		}
 	}
 	switch {
-	case l.Newest() <= l.purged:
-		if len(l.free) > 0 {
-			return l.nextFile(0)
-		}
+	case l.Newest() <= l.purged && len(l.free) > 0:
+		return l.nextFile(0)
 	case l.purgeTries > purgeTries || l.holds(l.holder, l.files[0].Gen):
 		l.purgeTries++
 	default:
@@ -45,3 +51,15 @@ func (l *Log) purges(f *file) bool { return f.Gen <= l.purged }
 
 // overdue reports whether the entries in a file must be rewritten because a purge has waited long enough.
 func (l *Log) overdue(f *file) bool { return l.purges(f) && l.purgeTries > purgeTries }
+
+// wipe overwrites a free file with zeros.
+func (l *Log) wipe(f *file) error {
+	zeros := make([]byte, min(f.size, 1<<20))
+	for at := int64(0); at < f.size; at += int64(len(zeros)) {
+		if err := f.f.WriteV([][]byte{zeros[:min(int64(len(zeros)), f.size-at)]}, at); err != nil {
+			return &FatalError{err}
+		}
+	}
+	f.unwritten = false
+	return l.sync(f.f)
+}

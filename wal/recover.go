@@ -98,7 +98,12 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, *Recovery, error) {
 	for id, g := range rec.groups {
 		l.groups[id] = g.track()
 	}
-	return l, out, nil
+	if l.full || l.tight() {
+		if err := l.shrinkFiles(); err != nil {
+			return nil, nil, err
+		}
+	}
+	return l, out, l.keepReserve()
 }
 
 // locate completes the locations of recovered entries. Those of the tail have none: it may not be durable where it is.
@@ -325,7 +330,7 @@ func (l *Log) settle() error {
 				return err
 			}
 		}
-		if f.size >= l.o.FileSize && len(keep) < l.maxFree() && path.Base(f.name) != startReserve {
+		if f.size >= l.o.FileSize && len(keep) < l.maxFree() && path.Base(f.name) != startReserve && !l.sparse(f) {
 			keep = append(keep, f)
 			continue
 		}
@@ -408,14 +413,7 @@ func (l *Log) firstFile(need int64) (*file, error) {
 	}
 	f, err := l.allocate(max(size, want))
 	if errors.Is(err, syscall.ENOSPC) {
-		l.full = true
-		// The remaining room is kept for the next start, before segments take it.
-		if f, err = l.allocate(need + min(l.o.FirstFile/2, 1<<20)); err == nil {
-			s := l.spareFile(l.o.FileSize)
-			s.reserve = true
-			err = s.keepReserve()
-			l.reserved = s.reserve
-		}
+		return l.smallFile(need)
 	}
 	return f, err
 }

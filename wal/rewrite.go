@@ -2,6 +2,7 @@ package wal
 
 import (
 	"sort"
+	"syscall"
 )
 
 // rewrite writes at the head of the log what would be lost with a file: the live entries of the groups that
@@ -10,6 +11,16 @@ func (l *Log) rewrite(f *file, pinned []GroupID) error {
 	live, err := l.liveEntries(f, pinned)
 	if err != nil {
 		return err
+	}
+	size := 0
+	for _, runs := range live {
+		for _, run := range runs {
+			size += entriesSize(run)
+		}
+	}
+	if l.full && len(l.free) == 0 && int64(size) > l.room()/4*3 { // the rest is for commands that delete
+		l.tooLarge = l.pins(pinned)
+		return syscall.ENOSPC
 	}
 	if err := l.commitRewritten(pinned, live); err != nil {
 		return err

@@ -18,6 +18,14 @@ import (
 func (l *Log) MakeRoom(w *Write) error {
 	l.alone("MakeRoom")
 	if need := frameSize(writeBytes(w)); need > l.room() {
+		if err := l.nextFile(need); !noRoom(err) {
+			return err
+		}
+		f, err := l.smallFile(need + headerSize)
+		if err != nil {
+			return err
+		}
+		l.free = append(l.free, f)
 		return l.nextFile(need)
 	}
 	return nil
@@ -75,7 +83,6 @@ type SpareFile struct {
 
 	unwritten bool  // it is not filled with zeros
 	leave     int64 // bytes that must stay free
-	reserve   bool  // whether to create startReserve, too; after Make, whether it exists
 }
 
 func (l *Log) spareFile(size int64) *SpareFile {
@@ -88,9 +95,6 @@ func (l *Log) spareFile(size int64) *SpareFile {
 // after an error. Every error is a FatalError. That there is no room for the file is not an error here:
 // KeepSpare reports it.
 func (s *SpareFile) Make() error {
-	if err := s.keepReserve(); err != nil {
-		return &FatalError{err}
-	}
 	if s.leave > 0 {
 		if free, err := s.fs.Free(s.dir); err == nil && free < s.size+s.leave {
 			s.full = syscall.ENOSPC
@@ -130,29 +134,6 @@ func (s *SpareFile) create(name string, size int64) (vfs.File, error) {
 	return f, err
 }
 
-// startReserve is a file that only reserves disk space for the next start. This needs a new file, on a full
-// disk a small one, and deletes startReserve first. A node that cannot start could not delete any data
-// either.
-const startReserve = "00000000.wal"
-
-// keepReserve creates startReserve, as large as there is room for.
-func (s *SpareFile) keepReserve() error {
-	if !s.reserve {
-		return nil
-	}
-	for parts := int64(8); parts > 0; parts-- { // each part is enough for a start
-		f, err := s.create(path.Join(s.dir, startReserve), aligned(parts*(s.size/64+headerSize)))
-		if err == nil {
-			return f.Close()
-		}
-		if !errors.Is(err, syscall.ENOSPC) {
-			return err
-		}
-	}
-	s.reserve = false
-	return nil
-}
-
 // MakeSpare returns the file that must be created so that a free one is ready. It returns nil if there is a
 // free one, if one is being created, or if a new log still has half of its first file to fill.
 func (l *Log) MakeSpare() *SpareFile {
@@ -166,7 +147,7 @@ func (l *Log) MakeSpare() *SpareFile {
 	}
 	l.making = true
 	s := l.spareFile(l.o.FileSize)
-	s.reserve, s.leave = !l.reserved, l.sharing.leave.Load()
+	s.leave = l.sharing.leave.Load()
 	return s
 }
 
@@ -176,7 +157,6 @@ func (l *Log) Making() bool { return l.making }
 // KeepSpare adds the created file to the ring. If there was no room for it, the log is Full.
 func (l *Log) KeepSpare(s *SpareFile) {
 	l.making, l.full = false, s.full != nil
-	l.reserved = l.reserved || s.reserve
 	if s.file != nil {
 		l.free = append(l.free, s.file)
 	}
@@ -244,6 +224,9 @@ func (l *Log) Reclaim() (int, error) {
 	if err := l.advanceWitness(); err != nil {
 		return 0, err
 	}
+	if err := l.keepReserve(); err != nil {
+		return 0, err
+	}
 	if err := l.watchMargin(); err != nil {
 		return 0, err
 	}
@@ -261,7 +244,7 @@ func (l *Log) Reclaim() (int, error) {
 			break
 		}
 		pinned := l.heldBy(oldest.Gen)
-		if len(pinned) > 0 && (waits || l.forced == l.Newest() && !l.overdue(oldest)) {
+		if len(pinned) > 0 && (waits || l.forced == l.Newest() && !l.overdue(oldest) || l.full && l.tooLarge == l.pins(pinned)) {
 			l.holder = pinned[0]
 			break
 		}
@@ -273,8 +256,7 @@ func (l *Log) Reclaim() (int, error) {
 			err = l.retire()
 		}
 		if err != nil {
-			var fatal *FatalError
-			if errors.Is(err, syscall.ENOSPC) && !errors.As(err, &fatal) {
+			if noRoom(err) {
 				l.full = true
 				break
 			}
@@ -333,6 +315,10 @@ func (l *Log) retire() error {
 	l.files = append(l.files[:0], l.files[1:]...)
 	purged := l.purges(f)
 	f.fileHeader = fileHeader{}
+	if purged && len(l.free) == 0 && f.size >= l.o.FileSize && l.tight() {
+		l.free = append(l.free, f)
+		return l.wipe(f)
+	}
 	if f.size < l.o.FileSize || len(l.free) >= l.maxFree() || purged { // the small first file, or more than the ring needs
 		f.f.Close()
 		if err := l.fs.Remove(f.name); err != nil {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"syscall"
 
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/asynkron/protoactor-go/actor"
@@ -155,6 +156,9 @@ func open(o Options) (*opened, error) {
 		w.Salt = o.Env.NewRand().Uint64()
 		w.NoSync, w.Logf = o.NoSync, func(f string, a ...any) { o.Env.Log.Warn(fmt.Sprintf(f, a...)) }
 		st.log, st.recovery, err = wal.Open(fsys, path.Join(s.DataDir, "wal"), w)
+		if errors.Is(err, syscall.ENOSPC) && segment.ReleaseReserve(fsys, path.Join(s.DataDir, "segments")) {
+			st.log, st.recovery, err = wal.Open(fsys, path.Join(s.DataDir, "wal"), w)
+		}
 	}
 	var last *cluster.Image
 	if err == nil {

@@ -21,6 +21,7 @@ type cleaning struct {
 	looked time.Duration // by the monotonic clock
 	served time.Time     // when a peer last copied from here
 	ages   *ages
+	trim   *trimming
 }
 
 // sweepCleaning starts a compaction of the sealed segments if cleanup.policy=compact, and enough of them was

@@ -325,6 +325,7 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	}
 	r.flush.noRoom = false
 	r.maybeFlush(ctx)
+	r.sweepTrimmed(ctx)
 	r.sweepCleaning(ctx)
 }
 

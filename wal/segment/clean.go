@@ -22,6 +22,8 @@ type CleanJob struct {
 	Now, DeleteRetention int64
 	SegmentBytes         int64 // new segments are joined up to this size
 	KeyBuffer            int64 // memory for keys, in bytes
+	// Below, unless it is 0, replaces compaction: only the first segment's records below this offset are removed.
+	Below int64
 }
 
 // Cleaned is the result of a compaction: segments that are written and synced, but not in force until
@@ -108,6 +110,9 @@ func NewCleaning(r *SegmentReader, job CleanJob) (*Cleaning, error) {
 			break
 		}
 		c.old = append(c.old, seg)
+	}
+	if len(c.old) > 0 && job.Below > 0 {
+		return c.beginTrim()
 	}
 	if len(c.old) == 0 || c.old[len(c.old)-1].NextOffset <= c.cleaned {
 		return nil, nil
@@ -361,7 +366,9 @@ func (c *Cleaning) rewrite(r *row, b []byte) error {
 	}
 	left := b
 	var err error
-	if t, _ := c.txnsRead.Take(&h, b); h.Control() {
+	if t, _ := c.txnsRead.Take(&h, b); c.job.Below > 0 {
+		left, err = c.trim(&h, b)
+	} else if h.Control() {
 		left, err = c.marker(&h, r, b, t.First < t.Last)
 	} else if int64(h.BaseOffset) < c.end {
 		horizon, marked := h.DeleteHorizon()

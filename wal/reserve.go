@@ -1,0 +1,86 @@
+package wal
+
+import (
+	"errors"
+	"io/fs"
+	"path"
+	"syscall"
+
+	"chronik/wal/vfs"
+)
+
+// startReserve is a file that only reserves disk space for small files of the log. Each start needs a new file, and a
+// node that cannot start or log a command could not delete any data either.
+const startReserve = "00000000.wal"
+
+// keepReserve allocates startReserve, as far as there is room.
+func (l *Log) keepReserve() error {
+	if err := l.growReserve(); err != nil && !errors.Is(err, syscall.ENOSPC) {
+		return &FatalError{err}
+	}
+	return nil
+}
+
+func (l *Log) growReserve() error {
+	name := path.Join(l.dir, startReserve)
+	f, err := l.fs.Open(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		if f, err = l.fs.Create(name); err == nil {
+			err = l.fs.SyncDir(l.dir)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }() // it holds no data
+	have, err := vfs.Allocated(l.fs, f, l.dir)
+	want := aligned(l.o.FileSize/8 + 8*headerSize)
+	for step := want - have; err == nil && have < want && step >= frameAlign; step /= 2 {
+		size := min(have+aligned(step), want)
+		if err = vfs.Reserve(f, size); err == nil {
+			have = size
+		} else if errors.Is(err, syscall.ENOSPC) {
+			err = nil
+		}
+	}
+	return err
+}
+
+// smallFile creates a file with the room of the reserve, which is enough for commands and votes.
+func (l *Log) smallFile(need int64) (*file, error) {
+	l.full = true
+	if err := l.fs.Remove(path.Join(l.dir, startReserve)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, &FatalError{err}
+	}
+	f, err := l.allocate(need + min(l.o.FirstFile/2, l.o.FileSize/64+headerSize))
+	if failed := l.keepReserve(); failed != nil {
+		return nil, failed
+	}
+	return f, err
+}
+
+// shrinkFiles gives back the unused ends of the older files. Each start leaves one, and on a full disk none may be
+// retired.
+func (l *Log) shrinkFiles() error {
+	for i, f := range l.files[:len(l.files)-1] {
+		// Segments may refer to the tail that a start has written again.
+		end := l.files[i+1].PrevEnd + l.files[i+1].Synced - headerSize
+		if f.size-end < headerSize {
+			continue
+		}
+		f.Size, f.size = end, end
+		if err := l.writeHeader(f, f.encode()); err != nil {
+			return err
+		}
+		if err := errors.Join(f.f.Truncate(end), f.f.Sync()); err != nil {
+			return &FatalError{err}
+		}
+	}
+	return nil
+}
+
+// sparse reports whether writes to a file could find the disk full.
+func (l *Log) sparse(f *file) bool {
+	have, err := vfs.Allocated(l.fs, f.f, l.dir)
+	return err == nil && have < f.size
+}

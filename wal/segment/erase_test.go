@@ -1,0 +1,86 @@
+package segment
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"testing"
+
+	"chronik/protocol/batch"
+	"chronik/wal"
+	"chronik/wal/internal/disktest"
+	"chronik/wal/vfs"
+)
+
+var personal = []byte("a record that must not stay")
+
+// withPersonal returns a node whose group 3 has two records, far apart in the files of group 2.
+func withPersonal(t *testing.T) (*node, *vfs.Mem) {
+	t.Helper()
+	n, disk := mustStart(t, 2)
+	f := n.feeds[3]
+	for _, size := range []int{1, 20} {
+		b := batch.Build(batch.Params{}, []batch.Record{{Value: bytes.Repeat(personal, size)}})
+		disktest.Must(t, errors.Join(n.write(3, f.stamped(b)), n.flush(3)))
+		delete(n.feeds, 3)
+		n.fill(t, 8)
+		n.feeds[3] = f
+	}
+	return n, disk
+}
+
+func withRecord(t *testing.T, disk *vfs.Mem) []string {
+	return slices.DeleteFunc(disk.Names(), func(name string) bool { return !bytes.Contains(disktest.Read(t, disk, name), personal) })
+}
+
+func TestDeletedRecordsAreErasedInPlace(t *testing.T) {
+	t.Parallel()
+	for _, how := range []string{"delete", "retention", "retention and restart", "hard link"} {
+		n, disk := withPersonal(t)
+		var want []string
+		if how == "hard link" {
+			names := withRecord(t, disk)
+			want = []string{"copy"}
+			disktest.Must(t, disk.Link(names[len(names)-1], "copy"))
+		}
+		if f := n.feeds[3]; how == "delete" {
+			disktest.Must(t, n.delete(3))
+		} else {
+			n.start[3] = n.acked[3]
+			disktest.Must(t, errors.Join(n.write(3, f.other(true), f.batch(40)), n.flush(3)))
+		}
+		if how == "retention and restart" {
+			var err error
+			disk = disk.Crash(n.rng, 0)
+			n, err = startNode(disk, n.promises, 1)
+			disktest.Must(t, err)
+		}
+		n.wait(t, 60)
+		if names := withRecord(t, disk); !slices.Equal(names, want) || want == nil && n.segs.Usage().Drained > 0 {
+			t.Errorf("%s: the record is in %v, %+v", how, names, n.segs.Usage())
+		}
+		disktest.Must(t, n.check())
+		VerifyDir(t, disk)
+	}
+}
+
+func TestCorruptManifestKeepsOnlyItsOwnSpace(t *testing.T) {
+	t.Parallel()
+	n, disk := withPersonal(t)
+	_, err := n.segs.fold(3)
+	disktest.Must(t, err)
+	disk.Flip("data/segments/3/manifest", 20, 1)
+	n.log, _, err = wal.Open(disk, "data/wal", n.log.Sharing().Options)
+	disktest.Must(t, err)
+	n.segs, err = OpenSegments(disk, "data/segments", n.log.Sharing())
+	disktest.Must(t, err)
+	disktest.Must(t, n.delete(2))
+	n.wait(t, 20)
+	if kept, st := filesEnding(disk, ".data"), n.segs.Status(n.now); len(kept) > 2 || len(st.Unknown) != 1 {
+		t.Errorf("%v are kept, %+v", kept, st)
+	}
+	disk.Flip("data/segments/3/manifest", 20, 1)
+	n, err = startNode(disk, n.promises, 1)
+	disktest.Must(t, err)
+	disktest.Must(t, n.check())
+}
