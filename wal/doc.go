@@ -50,6 +50,8 @@
 //	share.go                      what segments may know of the files, and keep
 //	unwritten.go                  which files are filled with zeros
 //	purge.go                      removing files that hold deleted records
+//	erase.go                      zeroing deleted records in kept files
+//	reserve.go                    room for starts and commands on a full disk
 //	log.go, round.go, record.go   writing, and the format with its version
 //	ring.go, rewrite.go, room.go  creating and retiring files
 //	recover.go, replay.go         opening the log again

@@ -54,7 +54,7 @@ func remedyFullDisk(t *testing.T, size string, restarts int, remedy kmsg.Request
 		return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0
 	}
 	check := func(records int) {
-		if all := ReadAll(t, addrs, "other"); len(all) != records || !bytes.Equal(all[0].Value, value) {
+		if all := ReadAll(t, addrs, "other"); len(all) != records || all[0].Value != string(value) {
 			t.Fatalf("the other topic has %d of %d records", len(all), records)
 		}
 	}

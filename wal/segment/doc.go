@@ -53,7 +53,7 @@
 //
 //  11. A batch is in the shared file that its reference names for as long as that exists, and otherwise at its position
 //     in the .log file. So a shared file is deleted only if no span of any segment covers it, or after a drain has
-//     synced all its batches there; and not at all while a manifest is damaged.
+//     synced all its batches there; and not at all if it may have batches of a group whose manifest is damaged.
 //
 // 12. Only files in the log's ring get new references, and a segment's references never go back to an older file.
 //
@@ -61,7 +61,7 @@
 //     lost reference is damage that is found, and a repair writes the batch to the .log file and erases the reference.
 //
 //  14. The dead bytes in kept files are bounded by a fixed amount plus a share of all segments' bytes (collect.go), and
-//     no file keeps records of a deleted group for long (purge.go).
+//     no file keeps deleted records for long (purge.go, erase.go).
 //
 // # Where to change what
 //

@@ -23,7 +23,7 @@ func withPersonal(t *testing.T) (*node, *vfs.Mem) {
 		b := batch.Build(batch.Params{}, []batch.Record{{Value: bytes.Repeat(personal, size)}})
 		disktest.Must(t, errors.Join(n.write(3, f.stamped(b)), n.flush(3)))
 		delete(n.feeds, 3)
-		n.fill(t, 8)
+		n.fill(t, 3) // with more, the headers of these small files would make them worth a drain
 		n.feeds[3] = f
 	}
 	return n, disk
@@ -60,7 +60,13 @@ func TestDeletedRecordsAreErasedInPlace(t *testing.T) {
 			t.Errorf("%s: the record is in %v, %+v", how, names, n.segs.Usage())
 		}
 		disktest.Must(t, n.check())
-		VerifyDir(t, disk)
+		for _, f := range n.segs.keptFiles() {
+			file, err := f.Open(disk)
+			disktest.Must(t, err)
+			if _, err := wal.EraseEntries(file, f.Gen, 0, testFileSize, func(wal.GroupID, []byte) bool { return false }); err != nil {
+				t.Errorf("%s: the frames of %s do not verify: %v", how, f.Path(), err)
+			}
+		}
 	}
 }
 

@@ -72,7 +72,8 @@ func TestSharedDamageIsFoundAndRepaired(t *testing.T) {
 				m.At, m.Pos = m.At+1, m.Pos+int64(len(e.Data))
 			}
 		}
-		disktest.Must(t, n.delete(3)) // the files are drained
+		disktest.Must(t, n.delete(3))
+		n.drainAll(t)
 		for range 2 {
 			disktest.Must(t, errors.Join(scrub(n.segs.Reader(), 2, seg), n.check()))
 			n.wait(t, 15)
@@ -91,6 +92,7 @@ func TestDrainKeepsWhatItCannotFind(t *testing.T) {
 	refs := "data/segments/2/" + refName(0, 0)
 	disk.Flip(refs, 5*refSize, 1)
 	disktest.Must(t, n.delete(3))
+	n.drainAll(t)
 	reported := false
 	for range 20 {
 		var damage *DrainError
@@ -174,5 +176,16 @@ func TestDamagedManifestKeepsSharedFiles(t *testing.T) {
 		n, err = startNode(disk, n.promises, 1)
 		disktest.Must(t, err)
 		disktest.Must(t, n.check())
+	}
+}
+
+// drainAll makes the collector drain the files that the log has written so far.
+func (n *node) drainAll(t *testing.T) {
+	_, err := n.segs.Collect(n.now)
+	if damage := (*DrainError)(nil); !errors.As(err, &damage) {
+		disktest.Must(t, err)
+	}
+	for gen := range n.log.Newest() + 1 {
+		n.segs.collector.unerasable[gen] = true
 	}
 }
