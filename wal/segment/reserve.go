@@ -63,7 +63,7 @@ func (s *Segments) keepReserve() error {
 		}
 	}
 	if err == nil {
-		s.reserved, err = f.Size()
+		s.reserved, err = vfs.Allocated(s.fs, f, s.dir)
 	}
 	if errors.Is(err, syscall.ENOSPC) {
 		err = nil // it keeps its size
