@@ -9,10 +9,11 @@ import (
 
 // Contents is what the files of a log hold.
 type Contents struct {
-	Files  []FileReport // live ones, oldest first, then free ones
-	Torn   *Torn        // nil: the last round is whole
-	Groups map[GroupID]*StoredGroup
-	Shared []*SharedFile // those that segments may refer to, by generation
+	Files   []FileReport // live ones, oldest first, then free ones
+	Torn    *Torn        // nil: the last round is whole
+	Groups  map[GroupID]*StoredGroup
+	Dropped map[GroupID]bool
+	Shared  []*SharedFile // those that segments may refer to, by generation
 }
 
 // FileReport is one file of the log. Generation 0: a free file.
@@ -46,6 +47,14 @@ type StoredGroup struct {
 
 // Indexes returns the indexes of the entries, in order.
 func (g *StoredGroup) Indexes() []Index { return slices.Sorted(maps.Keys(g.Entries)) }
+
+// After returns the entries that follow an index without a gap.
+func (g *StoredGroup) After(i Index) (run []Entry) {
+	for e, ok := g.Entries[i+1]; ok; e, ok = g.Entries[e.Index+1] {
+		run = append(run, e)
+	}
+	return run
+}
 
 // Round returns the file and the position of the round that has an entry.
 func (g *StoredGroup) Round(i Index) (file string, pos int64) {
@@ -83,10 +92,15 @@ func Read(fsys vfs.FS, dir string, owner Owner, warn func(format string, args ..
 	if rec.torn > 0 {
 		c.Torn = &Torn{rec.tornFile, rec.tornAt, rec.torn}
 	}
-	c.Groups = map[GroupID]*StoredGroup{}
+	c.Groups, c.Dropped = rec.stored(dir, live), rec.dropped
+	return c, nil
+}
+
+func (rec *recovery) stored(dir string, live map[uint64]string) map[GroupID]*StoredGroup {
+	groups := map[GroupID]*StoredGroup{}
 	for id, g := range rec.groups {
-		c.Groups[id] = &StoredGroup{Birth: g.birth, HardState: g.hs, Base: g.base, Entries: g.entries,
+		groups[id] = &StoredGroup{Birth: g.birth, HardState: g.hs, Base: g.base, Entries: g.entries,
 			log: g, id: id, dir: dir, names: live}
 	}
-	return c, nil
+	return groups
 }

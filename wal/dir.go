@@ -73,6 +73,9 @@ type Dir struct {
 // id. nodeID -1 accepts the directory's own node id (1 for a new one). Errors: vfs.ErrLocked,
 // *WrongNodeError, *ForeignDirError, ErrUnknownVersion; in these cases nothing was written.
 func OpenDir(fsys vfs.FS, dir string, nodeID int32, random DirectoryID) (*Dir, error) {
+	if Repairing(fsys, dir) {
+		return nil, interruptedRepair(dir)
+	}
 	if err := checkOwner(fsys, dir); err != nil {
 		return nil, err
 	}
@@ -205,10 +208,11 @@ func decodeFormat(b []byte, name string) (Format, error) {
 func InspectDir(fsys vfs.FS, dir string) (f Format, lock io.Closer, err error) {
 	name := path.Join(dir, formatName)
 	b, err := ReadFile(fsys, name)
-	if errors.Is(err, fs.ErrNotExist) {
+	missing := errors.Is(err, fs.ErrNotExist)
+	if _, err := fsys.Stat(path.Join(dir, "segments")); missing && err != nil {
 		return f, nil, fmt.Errorf("%s is not a data directory: %s is missing", dir, formatName)
 	}
-	if err != nil {
+	if err != nil && !missing {
 		return f, nil, err
 	}
 	if lock, err = fsys.Lock(path.Join(dir, lockName)); errors.Is(err, fs.ErrNotExist) {
@@ -216,6 +220,12 @@ func InspectDir(fsys vfs.FS, dir string) (f Format, lock io.Closer, err error) {
 	}
 	if err != nil {
 		return f, nil, err
+	}
+	switch {
+	case Repairing(fsys, dir):
+		return f, lock, interruptedRepair(dir)
+	case missing:
+		return f, lock, &CorruptionError{File: name, Offset: -1, What: "missing"}
 	}
 	f, err = decodeFormat(b, name)
 	return f, lock, err

@@ -34,6 +34,8 @@
 //
 //  8. A Location is handed out only for bytes that are synced.
 //
+//  9. A log that lacks its oldest or newest file, or ends before its witness, makes Open fail without a write.
+//
 // # Why it is like this
 //
 // Writes bypass the page cache where the system allows it (vfs.Direct): consumers at the tail are served from memory,
@@ -55,6 +57,9 @@
 //	log.go, round.go, record.go   writing, and the format with its version
 //	ring.go, rewrite.go, room.go  creating and retiring files
 //	recover.go, replay.go         opening the log again
+//	witness.go                    proving that it is complete
+//	salvage.go, correct.go        reading what is left of a corrupt log
+//	aside.go, repaired.go         what a repair leaves in a data directory
 //	contents.go                   reading the log of a stopped node
 //	dir.go, foreign.go            the directory's identity and lock; format.json and DirVersion
 //

@@ -28,6 +28,8 @@ type Options struct {
 	NoSync bool
 	// Logf reports what a person should know, such as a torn tail.
 	Logf func(format string, args ...any)
+
+	after uint64 // a new log begins after this generation
 }
 
 func (o Options) withDefaults() Options {

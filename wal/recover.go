@@ -364,7 +364,7 @@ func (l *Log) startGeneration(tail [][]byte) error {
 	if err := l.settle(); err != nil {
 		return err
 	}
-	h := fileHeader{Gen: 1}
+	h := fileHeader{Gen: l.o.after + 1}
 	if n := len(l.files); n > 0 {
 		h = fileHeader{Gen: l.files[n-1].Gen + 1, PrevGen: l.files[n-1].Gen, PrevEnd: l.head, Salt: l.files[n-1].Salt}
 	}

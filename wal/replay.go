@@ -22,15 +22,16 @@ type recovery struct {
 
 // groupLog is one group while its records are read. at says which frame holds the newest copy of an entry.
 type groupLog struct {
-	birth   *Birth
-	hs      HardState
-	hasHS   bool
-	base    Position
-	hasBase bool
-	entries map[Index]Entry
-	at      map[Index]place
-	last    Index
-	headGen uint64
+	birth    *Birth
+	hs       HardState
+	hasHS    bool
+	base     Position
+	hasBase  bool
+	entries  map[Index]Entry
+	at       map[Index]place
+	last     Index
+	headGen  uint64
+	appended place // of its last new entries
 }
 
 // eachRecord calls visit for every record of a frame's payload; an error when the bytes do not divide
@@ -73,6 +74,7 @@ func (rec *recovery) frame(payload []byte, at place) error {
 		}
 		switch t {
 		case recEntries:
+			g.appended = at
 			for i, e := range body.entries() {
 				if i == 0 {
 					g.truncate(e.Index)

@@ -239,7 +239,7 @@ func (w *lossClients) verify(lossless bool) {
 			disk := n.Disk.Crash(w.c.Rand, 1)
 			disk.Before = nil
 			var out strings.Builder
-			report, err := verify.Export(disk, n.Settings.DataDir, fmt.Sprint("t-", p.Index), nil, &out)
+			report, err := verify.Export(disk, n.Settings.DataDir, fmt.Sprint("t-", p.Index), nil, nil, &out)
 			if err != nil || report.Damaged() {
 				w.t.Fatalf("node %d, partition %d: %v, %+v", id, p.Index, err, report)
 			}

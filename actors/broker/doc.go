@@ -16,8 +16,8 @@
 //
 //  2. A replica runs here exactly when the image assigns the partition to this data directory. A group that
 //     is on disk but not in the image is kept, and not started. Its data is deleted only when the topic's
-//     deletion has been applied. Group numbers are given out in order, so a group below Image.NextGroup
-//     that belongs to no topic was deleted.
+//     deletion has been applied. The topic id in its birth record decides that; segments without a
+//     birth or a drop in the log are set aside (aside.go).
 //
 //     The exception is a node whose memory cannot hold all its replicas: the newest wait (overfull.go).
 //

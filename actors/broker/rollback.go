@@ -30,7 +30,7 @@ const (
 
 // rolledBack implements Node.RolledBack. Any actor may call it.
 func (b *Broker) rolledBack(what string) {
-	if err := b.node.Env.FS.MkdirAll(path.Join(b.node.DataDir, rejoinName)); err != nil {
+	if err := RequestRejoin(b.node.Env.FS, b.node.DataDir); err != nil {
 		b.node.Env.Fatal(fmt.Sprintf("FATAL: %s; cannot prepare to rejoin: %v. Start the node with an empty data "+
 			"directory", what, err))
 		return
@@ -85,6 +85,9 @@ func resumeRejoin(o Options) (Options, error) {
 	o.Env.Log.Warn("rolled-back data was set aside; delete it once this node has caught up", "directory", aside)
 	return o, nil
 }
+
+// RequestRejoin makes a directory rejoin its cluster as a new member at the next start.
+func RequestRejoin(fsys vfs.FS, dir string) error { return fsys.MkdirAll(path.Join(dir, rejoinName)) }
 
 // CancelRejoin makes a rolled-back directory start with its own data again. It is for a recovery, after which there
 // is no cluster to rejoin.

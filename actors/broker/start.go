@@ -258,6 +258,9 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 	node.Release = o.Release
 	b.self.Store(uint64(f.Replica))
 	var err error
+	if node.Tiered.Repaired, err = wal.RepairedTerms(o.Env.FS, node.DataDir); err != nil {
+		return nil, err
+	}
 	if b.auth = o.Auth; st.snapshot == nil && o.Settings.InitialUsersFile != "" {
 		if b.initialUsers, err = b.auth.InitialUsers(o.Settings.InitialUsersFile); err != nil {
 			return nil, err

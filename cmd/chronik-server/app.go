@@ -22,7 +22,7 @@ func newApp() *cli.App {
 		Action:                func(c *cli.Context) error { return serve(c, config.Standalone) },
 		OnUsageError:          wrongUsage,
 		ExitErrHandler:        func(*cli.Context, error) {},
-		Commands:              []*cli.Command{standaloneCommand(), raftClusterCommand(), clusterCommand(), topicCommand(), groupCommand(), transactionCommand(), backupCommand(), userCommand(), aclCommand(), quotaCommand(), faultCommand(), versionCommand(), completionCommand(), verifyLogCommand(), recoverCommand()},
+		Commands:              []*cli.Command{standaloneCommand(), raftClusterCommand(), clusterCommand(), topicCommand(), groupCommand(), transactionCommand(), backupCommand(), userCommand(), aclCommand(), quotaCommand(), faultCommand(), versionCommand(), completionCommand(), verifyLogCommand(), repairCommand(), recoverCommand()},
 	}
 	addConfirmations(app)
 	addCredentials(app.Commands)

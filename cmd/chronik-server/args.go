@@ -17,7 +17,7 @@ func (e *usageError) Error() string { return e.text }
 func usage(format string, args ...any) error { return &usageError{fmt.Sprintf(format, args...)} }
 
 // commandNames are the commands, in the order of --help.
-var commandNames = []string{"standalone", "raft-cluster", "cluster", "topic", "group", "transaction", "backup", "user", "acl", "quota", "fault", "version", "completion", "verify-log", "recover", "help"}
+var commandNames = []string{"standalone", "raft-cluster", "cluster", "topic", "group", "transaction", "backup", "user", "acl", "quota", "fault", "version", "completion", "verify-log", "repair", "recover", "help"}
 
 // checkPlacement returns an error if an option of the command line is unknown, given twice, or in the
 // wrong place. Values are parsed later.

@@ -32,6 +32,8 @@ Commands
   fault COMMAND                 inject failures into a node that allows it: add, list, clear; see fault --help
   verify-log DIR [--dump TOPIC-P [--records | --json]]
                                 check the data directory of a stopped node, or list its data of a partition
+  repair DIR [--accept-data-loss]
+                                rebuild the corrupt data directory of a stopped node
   recover DIR [--accept-data-loss]
                                 make a surviving node a cluster of one, after the majority of the disks was lost
   version                       print the version

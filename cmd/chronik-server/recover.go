@@ -49,26 +49,34 @@ func recoverCommand() *cli.Command {
 	}
 }
 
-func runRecover(fsys vfs.FS, args []string, progress verify.Progress, out io.Writer) error {
-	set := flag.NewFlagSet("recover", flag.ContinueOnError)
+// parseLastResort parses DIR [--accept-data-loss]. The directory is "" after an error, or if it has printed the help.
+func parseLastResort(command, help string, args []string, out io.Writer) (string, bool, error) {
+	set := flag.NewFlagSet(command, flag.ContinueOnError)
 	set.SetOutput(io.Discard)
 	accept := set.Bool("accept-data-loss", false, "")
 	var dirs []string
 	for ; ; dirs, args = append(dirs, set.Arg(0)), set.Args()[1:] {
 		if err := set.Parse(args); errors.Is(err, flag.ErrHelp) {
-			_, err = io.WriteString(out, recoverUsage)
-			return err
+			_, err = io.WriteString(out, help)
+			return "", false, err
 		} else if err != nil {
-			return usage("%s\n%s", misread(err), recoverUsage)
+			return "", false, usage("%s\n%s", misread(err), help)
 		}
 		if set.NArg() == 0 {
 			break
 		}
 	}
-	if len(dirs) != 1 {
-		return usage("recover requires one data directory\n%s", recoverUsage)
+	if len(dirs) != 1 || dirs[0] == "" {
+		return "", false, usage("%s requires one data directory\n%s", command, help)
 	}
-	dir := dirs[0]
+	return dirs[0], *accept, nil
+}
+
+func runRecover(fsys vfs.FS, args []string, progress verify.Progress, out io.Writer) error {
+	dir, accept, err := parseLastResort("recover", recoverUsage, args, out)
+	if dir == "" {
+		return err
+	}
 	plan, err := recovery.Open(fsys, dir, progress)
 	switch {
 	case errors.Is(err, metadata.ErrAlone):
@@ -77,7 +85,7 @@ func runRecover(fsys vfs.FS, args []string, progress verify.Progress, out io.Wri
 	case errors.Is(err, vfs.ErrLocked):
 		return fmt.Errorf("%s is in use; stop its node first", dir)
 	case errors.Is(err, recovery.ErrUnusable):
-		return fmt.Errorf("%s: %w; try another node's directory, or %s", dir, err, exportHint)
+		return fmt.Errorf("%s: %w; run `chronik-server repair DIR` first, try another node's directory, or %s", dir, err, exportHint)
 	case err != nil:
 		return err
 	}
@@ -85,7 +93,7 @@ func runRecover(fsys vfs.FS, args []string, progress verify.Progress, out io.Wri
 	if err := printRecovery(plan, out); err != nil {
 		return err
 	}
-	if !*accept {
+	if !accept {
 		_, err = fmt.Fprint(out, "\nNothing was changed. If the other disks are lost for good, copy this directory "+
 			"and run the command again with --accept-data-loss.\n")
 		return err

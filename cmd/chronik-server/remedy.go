@@ -17,7 +17,8 @@ func remedy(err error, mode config.Mode) string {
 		return "\nA newer release wrote this directory; start that release. If none did, the file is corrupt. " +
 			replaceDirectory(mode)
 	case errors.As(err, &corrupt), errors.Is(err, wal.ErrMissingFile):
-		return "\n" + replaceDirectory(mode)
+		return "\n`chronik-server repair DIR` shows what is lost; with --accept-data-loss it keeps everything else. Or:\n" +
+			replaceDirectory(mode)
 	case errors.Is(err, syscall.EIO):
 		return "\nThe disk reports errors; replace it. " + replaceDirectory(mode)
 	}

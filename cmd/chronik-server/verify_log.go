@@ -104,7 +104,7 @@ func (v *verification) run(args []string) error {
 	}
 	var r *verify.Report
 	if v.json {
-		r, err = verify.Export(v.fs, v.dir, v.dump, v.progress, v.out)
+		r, err = verify.Export(v.fs, v.dir, v.dump, v.resolve, v.progress, v.out)
 	} else if v.dump != "" {
 		r, err = verify.Dump(v.fs, v.dir, v.dump, verify.DumpOptions{Records: v.records, Progress: v.progress}, v.out)
 	} else if r, err = v.check(); err == nil {
@@ -121,9 +121,25 @@ func (v *verification) run(args []string) error {
 		fmt.Fprintf(v.err, "corrupt: %s\n", p)
 	}
 	if err == nil && r.Damaged() {
-		err = fmt.Errorf("%s is corrupt (problems found: %d)", v.dir, len(r.Problems))
+		err = fmt.Errorf("%s is corrupt (problems found: %d); `chronik-server repair DIR` shows what is lost", v.dir, len(r.Problems))
 	}
 	return err
+}
+
+// resolve returns the group that the metadata have for the partition to dump, or 0.
+func (v *verification) resolve(found *verify.Salvaged) wal.GroupID {
+	snapshot, _, err := metadata.SalvageSnapshot(vfs.ReadOnly(v.fs), v.dir)
+	if err != nil || found.Search(wal.MetaGroup) != nil {
+		return 0
+	}
+	if m, err := metadata.Salvage(snapshot, found.Metadata); err == nil {
+		for g, ref := range m.Image.ByGroup {
+			if fmt.Sprintf("%s-%d", ref.Topic.Name, ref.Partition.Index) == v.dump {
+				return g
+			}
+		}
+	}
+	return 0
 }
 
 func (v *verification) check() (*verify.Report, error) {

@@ -44,3 +44,21 @@ func TestRefusalsNameTheRemedy(t *testing.T) {
 		}
 	}
 }
+
+// TestLostLogIsRefusedAndRepaired follows the remedy for a lost newest file.
+func TestLostLogIsRefusedAndRepaired(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
+	n := StartStandalone(t)
+	CreateTopic(t, []string{n.Addr}, "t", 1, 1, nil)
+	refused(t, []string{"repair", n.Dir}, "stop its node first")
+	n.stopped(t)
+	if err := os.Remove(filepath.Join(n.Dir, "wal", "00000001.wal")); err != nil {
+		t.Fatal(err)
+	}
+	serverCommand(t, "Metadata may be lost", "repair", n.Dir)
+	refused(t, n.Args, "are missing", "chronik-server repair DIR")
+	refused(t, []string{"verify-log", n.Dir}, "are missing")
+	serverCommand(t, "Repaired", "repair", n.Dir, "--accept-data-loss")
+	serverCommand(t, "no corruption", "verify-log", n.Dir)
+}

@@ -2,8 +2,22 @@ package main
 
 var sharingTests = []string{"-count=1 -failfast -run Shar|Drain|Space|Purge|Deleted|FullDisk|Records|Locat|Claimed ./wal ./wal/segment"}
 
+var completenessTests = []string{"-count=1 -run ompleteLogIs ./wal"}
+
 // storageMutants lose batches that segments have in the log's files, or keep space that they should give back.
 var storageMutants = []mutant{
+	{"LOG", "a lost newest file goes unnoticed without the witness", "wal/witness.go",
+		"last.Continued = true", "last.Continued = false", completenessTests},
+	{"LOG", "a lost oldest file goes unnoticed", "wal/witness.go",
+		"last.Oldest < first.Gen:", "last.Oldest > last.Gen:", completenessTests},
+	{"LOG", "a log may end before its witness", "wal/witness.go",
+		"rec.end.less(w.end):", "rec.end.Gen < w.end.Gen:", completenessTests},
+	{"LOG", "a retired file counts as lost", "wal/witness.go",
+		"head.Oldest = l.files[1].Gen", "head.Oldest = l.files[0].Gen", completenessTests},
+	{"LOG", "a repaired member keeps its vote", "actors/repair/apply.go",
+		"if err == nil && p.Rejoin {", "if err != nil && p.Rejoin {", []string{"-count=1 -run TestRepairedMember ./actors/actortest"}},
+	{"LOG", "unexplained segments are not set aside", "actors/broker/aside.go",
+		"range orphans {", "range orphans[:0] {", []string{"-count=1 -run TestUnexplainedSegments ./actors/actortest"}},
 	{"STORE", "a claimed file is recycled", "wal/ring.go",
 		"if !f.shared.state.CompareAndSwap(unclaimed, recycled) {", "if f.shared.state.Swap(recycled) < 0 {", sharingTests},
 	{"STORE", "a file that has left the ring can be claimed", "wal/share.go",

@@ -78,6 +78,7 @@
 //	window.go, prefetch.go        reading rows and batches ahead
 //	copy.go, held.go              copies for and from peers
 //	txn.go                        the rows of .txn files
+//	rebuild.go, aside.go          writing a repaired group; moving an unexplained one away
 //	offline.go                    what package verify needs
 //	actors/replica/state.go       a replica's state in its manifest
 //

@@ -20,11 +20,22 @@ import (
 // ReadStopped returns a reader for the segments in dir, while no node uses them. shared are the files of the log. If
 // the journal is damaged, the reader knows only what manifests cover, and the error is a *wal.CorruptionError.
 func ReadStopped(fsys vfs.FS, dir string, shared []*wal.SharedFile) (*SegmentReader, error) {
+	journal, err := wal.Read(fsys, path.Join(dir, journalName), wal.Owner{}, nil)
+	for _, id := range slices.Sorted(maps.Keys(journal.Groups)) {
+		_, failed := journal.Groups[id].State()
+		err = cmp.Or(err, failed)
+	}
+	r, failed := ReadWithJournal(fsys, dir, shared, journal.Groups)
+	return r, cmp.Or(err, failed)
+}
+
+// ReadWithJournal is ReadStopped with a journal that was read already. A group's records count up to their first gap.
+func ReadWithJournal(fsys vfs.FS, dir string, shared []*wal.SharedFile,
+	journal map[wal.GroupID]*wal.StoredGroup) (_ *SegmentReader, err error) {
 	r := newReader(fsys, dir, &catalog{})
 	r.catalog.setFiles(shared)
 	dir = path.Join(dir, journalName)
-	journal, err := wal.Read(fsys, dir, wal.Owner{}, nil)
-	for _, id := range slices.Sorted(maps.Keys(journal.Groups)) {
+	for _, id := range slices.Sorted(maps.Keys(journal)) {
 		st, failed := readManifest(fsys, r.groupDir(id))
 		if errors.Is(failed, fs.ErrNotExist) {
 			st, failed = &SegmentState{}, nil
@@ -32,11 +43,7 @@ func ReadStopped(fsys vfs.FS, dir string, shared []*wal.SharedFile) (*SegmentRea
 		if failed != nil || id == purgeGroup { // State reports a damaged manifest
 			continue
 		}
-		records, failed := journal.Groups[id].State()
-		ok := false
-		if failed == nil {
-			ok, failed = st.replay(records.Entries, dir)
-		}
+		ok, failed := st.replay(journal[id].After(0), dir)
 		if err = cmp.Or(err, failed); ok && st.pending() != nil {
 			r.catalog.states.Store(id, st)
 		}

@@ -10,6 +10,7 @@
 //
 //	verify.go, verify_*.go  the checks
 //	inspect.go              the same for `chronik-server recover`
+//	salvage*.go             finding every intact batch, for the export and `chronik-server repair`
 //	dump.go, export.go      listing a partition's batches and records
 //	walk.go                 the batches of some groups, for the simulation
 package verify

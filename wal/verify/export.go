@@ -8,15 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"path"
 	"slices"
 	"unicode/utf8"
 
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
-	"chronik/wal/segment"
 	"chronik/wal/vfs"
 )
 
@@ -80,48 +77,67 @@ func (t transactionEnds) outcome(h *batch.Header) string {
 // Export writes the records of a partition (TOPIC-P) as JSON lines, in the order of offsets. It takes what it can
 // from a corrupt directory: it needs neither manifest nor indexes nor metadata, and skips corrupt batches, which
 // are in the report. Errors: those of Dump.
-func Export(fsys vfs.FS, dir, name string, progress Progress, w io.Writer) (*Report, error) {
-	s, err := openStopped(fsys, dir, progress)
+// The metadata name a group whose birth and manifest are both lost; resolve, which may be nil, looks it up there.
+func Export(fsys vfs.FS, dir, name string, resolve func(*Salvaged) wal.GroupID, progress Progress, w io.Writer) (*Report, error) {
+	format, lock, unknown := wal.InspectDir(vfs.ReadOnly(fsys), dir)
+	if lock == nil {
+		return nil, unknown
+	}
+	defer func() { _ = lock.Close() }()
+	s, err := Salvage(fsys, dir, format, progress)
+	if err == nil {
+		err = s.failed(unknown)
+	}
 	if err != nil {
 		return nil, err
 	}
-	defer s.close()
 	id := wal.GroupID(0)
-	for _, g := range s.ids() { // the last one: earlier ones are left over from deleted topics
-		if g != wal.MetaGroup && s.name(g) == name {
-			id = g
+	for g, r := range s.Replicas { // the last one: earlier ones are left over from deleted topics
+		if r.Name == name {
+			id = max(id, g)
 		}
+	}
+	if id == 0 && resolve != nil && s.Damaged() {
+		id = resolve(s)
 	}
 	if id == 0 {
 		return s.Report, fmt.Errorf("%w: %s", ErrNoPartition, name)
 	}
-	s.salvage, s.meter.total = true, 2*s.meter.total
-	ends, problems := transactionEnds{}, len(s.Problems)
-	err = s.intactBatches(id, func(b *located, _ bool) error {
-		if !b.header.Control() {
+	return s.export(s.Replica(id), w)
+}
+
+func (x *Salvaged) export(replica *Replica, w io.Writer) (*Report, error) {
+	if err := errors.Join(x.Search(replica.Group), replica.Collect()); err != nil {
+		return nil, err
+	}
+	for _, lost := range replica.Lost {
+		x.problem(x.Reader.Dir(replica.Group), -1, "offsets %d to %d are missing", lost.From, lost.To-1)
+	}
+	ends := transactionEnds{}
+	err := replica.Each(func(h *batch.Header, data []byte, _ bool) error {
+		if !h.Control() {
 			return nil
 		}
-		if m, ok := batch.ParseMarker(b.data); ok {
-			ends[b.header.ProducerID] = append(ends[b.header.ProducerID], transactionEnd{b.header.BaseOffset, m.Commit})
+		if m, ok := batch.ParseMarker(data); ok {
+			ends[h.ProducerID] = append(ends[h.ProducerID], transactionEnd{h.BaseOffset, m.Commit})
 		}
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	s.Groups, s.Problems = nil, s.Problems[:problems] // the second pass finds them again
 	out := bufio.NewWriter(w)
 	lines := json.NewEncoder(out)
-	err = s.intactBatches(id, func(b *located, committed bool) error {
-		if b.header.Control() {
+	err = replica.Each(func(h *batch.Header, data []byte, committed bool) error {
+		if h.Control() {
 			return nil
 		}
-		for r, err := range batch.Records(b.data) {
+		for r, err := range batch.Records(data) {
 			if err != nil {
-				s.problem(b.file, b.pos, "cannot decode the batch at offset %d: %v", b.header.BaseOffset, err)
+				x.problem(x.Reader.Dir(replica.Group), -1, "cannot decode the batch at offset %d: %v", h.BaseOffset, err)
 				break
 			}
-			if err := lines.Encode(exported(&r, ends.outcome(&b.header), committed)); err != nil {
+			if err := lines.Encode(exported(&r, ends.outcome(h), committed)); err != nil {
 				return err
 			}
 		}
@@ -130,7 +146,7 @@ func Export(fsys vfs.FS, dir, name string, progress Progress, w io.Writer) (*Rep
 	if err := errors.Join(err, out.Flush()); err != nil {
 		return nil, err
 	}
-	return s.Report, nil
+	return x.Report, nil
 }
 
 func exported(r *batch.Record, transaction string, committed bool) *exportedRecord {
@@ -140,77 +156,4 @@ func exported(r *batch.Record, transaction string, committed bool) *exportedReco
 		x.Headers = append(x.Headers, exportedHeader{[]byte(h.Key), h.Value})
 	}
 	return x
-}
-
-// intactBatches visits each batch of a group that verifies, once.
-func (s *stopped) intactBatches(id wal.GroupID, visit visitor) error {
-	next := kafka.Offset(0)
-	once := func(b *located, committed bool) error {
-		if !b.ok || b.header.BaseOffset < next { // without a manifest, files and log may overlap
-			return nil
-		}
-		next = b.header.NextOffset()
-		return visit(b, committed)
-	}
-	if s.segments[id] == nil {
-		segs, err := s.reader.Guess(id)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		for i := range segs {
-			if err := s.scanSegment(id, &segs[i], once); err != nil {
-				return err
-			}
-		}
-	}
-	return s.group(id, once)
-}
-
-// indexIntact reports whether all rows of a segment's index verify.
-func (s *stopped) indexIntact(id wal.GroupID, seg *segment.SegmentInfo) bool {
-	intact := true
-	return s.reader.Index(id, seg, func(_ int64, r *segment.Row) error {
-		intact = intact && r != nil
-		return nil
-	}) == nil && intact
-}
-
-// scanSegment visits the batches of a segment without its index. It ends where a batch's length is corrupt.
-func (s *stopped) scanSegment(id wal.GroupID, seg *segment.SegmentInfo, visit visitor) error {
-	name, size := path.Join(s.reader.Dir(id), seg.File()), seg.Bytes
-	f, err := s.reader.Batches(id, seg)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer func() { _ = f.Close() }()
-	r := bufio.NewReader(io.NewSectionReader(f, 0, size))
-	for pos := int64(0); pos < size; {
-		head, _ := r.Peek(batch.HeaderSize)
-		length, ok := batch.Size(head)
-		if !ok || pos+int64(length) > size {
-			if slices.ContainsFunc(head, func(b byte) bool { return b != 0 }) { // zeros are padding
-				s.problem(name, pos, "no batch starts here; the rest of the file is skipped")
-			}
-			return nil
-		}
-		b := &located{data: make([]byte, length), file: name, pos: pos}
-		if _, err := io.ReadFull(r, b.data); errors.Is(err, io.ErrUnexpectedEOF) {
-			s.problem(name, pos, "the file ends within a batch")
-			return nil
-		} else if err != nil {
-			return fmt.Errorf("%s at %d: %w", name, pos, err)
-		}
-		b.header, _ = batch.ParseHeader(b.data)
-		if b.ok = batch.Intact(b.data); !b.ok {
-			s.problem(name, pos, "checksum mismatch in the batch at offset %d", b.header.BaseOffset)
-		}
-		if err := visit(b, true); err != nil {
-			return err
-		}
-		pos += int64(length)
-	}
-	return nil
 }

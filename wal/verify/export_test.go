@@ -85,8 +85,8 @@ func TestExport(t *testing.T) {
 		"corrupt index":    {first + ".idx", flip(3), exportedLines},
 		"missing index":    {first + ".idx", nil, exportedLines},
 		"corrupt format":   {"format.json", flip(0), exportedLines},
-		"corrupt batch":    {first + ".log", flip(batch.HeaderSize + 2), exportedLines[2:]},
-		"missing segment":  {first + ".log", nil, exportedLines[4:]},
+		"corrupt batch":    {first + ".log", flip(batch.HeaderSize + 2), exportedLines}, // the log still has a copy
+		"missing segment":  {first + ".log", nil, exportedLines},
 	} {
 		dir := exportedNode(t)
 		if file := filepath.Join(dir, c.file); c.change != nil {
@@ -98,7 +98,7 @@ func TestExport(t *testing.T) {
 			t.Fatal(name)
 		}
 		var out strings.Builder
-		r, err := Export(vfs.OS{}, dir, "t-0", nil, &out)
+		r, err := Export(vfs.OS{}, dir, "t-0", nil, nil, &out)
 		if err != nil {
 			t.Fatal(name, err)
 		}

@@ -43,12 +43,15 @@ type stopped struct {
 	segments map[wal.GroupID]*segment.SegmentState
 	broken   map[wal.GroupID]bool // the manifest is damaged
 	meter    meter
-	salvage  bool // read segments whose index is unusable without it
+}
+
+func newStopped(fsys vfs.FS, dir string, progress Progress) *stopped {
+	return &stopped{Report: &Report{Dir: dir}, fs: vfs.ReadOnly(fsys), segments: map[wal.GroupID]*segment.SegmentState{},
+		broken: map[wal.GroupID]bool{}, meter: meter{report: progress}}
 }
 
 func openStopped(fsys vfs.FS, dir string, progress Progress) (s *stopped, err error) {
-	s = &stopped{Report: &Report{Dir: dir}, fs: vfs.ReadOnly(fsys), segments: map[wal.GroupID]*segment.SegmentState{},
-		broken: map[wal.GroupID]bool{}, meter: meter{report: progress}}
+	s = newStopped(fsys, dir, progress)
 	if s.Format, s.lock, err = wal.InspectDir(s.fs, dir); s.lock == nil {
 		return nil, err
 	}
@@ -82,6 +85,10 @@ func (s *stopped) readManifests(dir string) (err error) {
 	if s.reader, err = segment.ReadStopped(s.fs, dir, s.shared); s.failed(err) != nil {
 		return err
 	}
+	return s.readStates()
+}
+
+func (s *stopped) readStates() error {
 	deleted, unknown, err := s.reader.Strangers()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

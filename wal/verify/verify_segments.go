@@ -74,15 +74,8 @@ func (s *stopped) checkSegment(id wal.GroupID, seg segment.SegmentInfo, c *chain
 			s.note("%s has %d bytes beyond the size in the manifest: an interrupted append", name, have-want)
 		}
 	}
-	if s.salvage && !k.short && !s.indexIntact(id, &seg) {
-		s.problem(k.idxName, -1, "corrupt index; the segment is read without it")
-		k.short = true
-	}
 	if k.short {
 		c.next, c.off, c.begun, c.txns.unknown = 0, seg.NextOffset, true, true
-		if s.salvage {
-			return s.scanSegment(id, &seg, visit)
-		}
 		return nil
 	}
 	problems := len(s.Problems)

@@ -1,0 +1,156 @@
+package metadata
+
+import (
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"chronik/actors/cluster"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+	"chronik/wal/vfs"
+)
+
+// SalvageSnapshot is Load for a file that may be corrupt. It corrects one flipped bit, and otherwise returns nil.
+func SalvageSnapshot(fsys vfs.FS, dir string) (snapshot []byte, intact bool, err error) {
+	snapshot, err = Load(fsys, dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, false, nil
+	} else if corrupt := (*wal.CorruptionError)(nil); !errors.As(err, &corrupt) {
+		return snapshot, true, err
+	}
+	b, err := wal.ReadFile(fsys, path.Join(dir, SnapshotName))
+	if len(b) <= fileHead {
+		return nil, false, err
+	}
+	diff := crc32.Checksum(b[fileHead:], castagnoli) ^ binary.LittleEndian.Uint32(b[fileHead-4:])
+	if diff&(diff-1) == 0 || wal.CorrectBit(b[fileHead:], diff) {
+		snapshot = b[fileHead:]
+	}
+	return snapshot, false, err
+}
+
+// Salvaged is the metadata that a snapshot and the readable entries after it give.
+type Salvaged struct {
+	Image   *cluster.Image
+	Last    wal.Position
+	Skipped bool // entries before Last are missing
+
+	certain wal.GroupID // no creation of a group below it was skipped
+	deleted map[kafka.TopicID]bool
+}
+
+// Salvage applies entries, which may have gaps, to a snapshot.
+func Salvage(snapshot []byte, entries []wal.Entry) (*Salvaged, error) {
+	base, err := decodeSnapshot(snapshot)
+	if err != nil {
+		return nil, err
+	}
+	s := &Salvaged{Image: draft(base.image()), Last: wal.Position{Index: base.Index, Term: base.Term},
+		certain: base.NextGroup, deleted: map[kafka.TopicID]bool{}}
+	for _, e := range entries {
+		if e.Index <= s.Last.Index || e.Term < s.Last.Term {
+			continue
+		}
+		s.Skipped = s.Skipped || e.Index > s.Last.Index+1
+		s.Last, s.Image.Index = wal.Position{Index: e.Index, Term: e.Term}, e.Index
+		if e.Type != wal.EntryNormal || len(e.Data) == 0 {
+			continue
+		}
+		if e.Data[0] == 0 { // erased from a kept file
+			s.Skipped = true
+			continue
+		}
+		x, err := decodeEntry(e.Data)
+		if err != nil {
+			return nil, err
+		}
+		for i := range x.Records {
+			s.apply(&x.Records[i])
+		}
+	}
+	return s, nil
+}
+
+// apply applies a record whose predecessors may be missing.
+func (s *Salvaged) apply(r *record) {
+	switch {
+	case r.Deleted != nil:
+		s.deleted[*r.Deleted] = true
+	case r.Topic != nil && s.Image.Topics[r.Topic.Name] != nil:
+		s.apply(&record{Deleted: &s.Image.Topics[r.Topic.Name].ID})
+	case r.Partitions != nil && len(r.Partitions.Partitions) > 0:
+		if t := s.Image.ByID[r.Partitions.Topic]; t == nil || len(t.Partitions) != int(r.Partitions.Partitions[0].Index) {
+			return
+		}
+	}
+	apply(s.Image, r)
+}
+
+// usualInternalPartitions is the default number of partitions of internal topics, by which their keys were placed.
+const usualInternalPartitions = 50
+
+// Adopt adds the partitions of stored replicas whose creation is lost, and returns the topics that it had to create.
+// These never expire, since their configs are unknown. births are ordered by group; an unknown topic id is zero.
+func (s *Salvaged) Adopt(births []wal.Birth, node *cluster.Node, newID func() kafka.TopicID) (created []string) {
+	im := s.Image
+	for _, b := range births {
+		im.NextGroup = max(im.NextGroup, b.Group+1)
+	}
+	filler := im.NextGroup // groups from here on stand in for partitions without data
+	for _, b := range births {
+		cut := strings.LastIndexByte(b.Name, '-')
+		if _, known := im.ByGroup[b.Group]; known || cut <= 0 || b.Group < s.certain || s.deleted[b.Topic] {
+			continue
+		}
+		name, count, guessed := b.Name[:cut], int(b.Partition)+1, b.Topic == [16]byte{}
+		t := im.Topics[name]
+		if t != nil && t.Partitions[0].Group > b.Group && t.Partitions[0].Group < filler {
+			continue // a later topic has its name
+		}
+		if p := t.Partition(b.Partition); t == nil || p != nil && p.Group < filler || !guessed && t.ID != b.Topic {
+			r := &topicRecord{Name: name, ID: b.Topic, Configs: map[string]string{"retention.ms": "-1", "retention.bytes": "-1"},
+				Internal: slices.Contains([]string{"__consumer_offsets", "__transaction_state", "__share_group_state"}, name)}
+			if guessed {
+				r.ID = newID()
+			}
+			if r.Internal && name != "__share_group_state" {
+				r.Configs["cleanup.policy"] = "compact"
+			}
+			if r.Internal && guessed {
+				count = max(count, usualInternalPartitions)
+			}
+			s.apply(&record{Topic: r})
+			t, created = im.Topics[name], append(created, name)
+		}
+		t = new(*t)
+		for len(t.Partitions) < count {
+			t.Partitions = append(t.Partitions, &cluster.Partition{Index: kafka.PartitionIndex(len(t.Partitions)),
+				Group: im.NextGroup, Replicas: []kafka.NodeID{node.ID}, Voters: []wal.ReplicaID{node.Replica}})
+			im.NextGroup++
+		}
+		p := t.Partitions[b.Partition]
+		delete(im.ByGroup, p.Group)
+		p.Group = b.Group
+		putTopic(im, t)
+	}
+	return created
+}
+
+// Snapshot returns a snapshot that supersedes a log up to known, and its position. It skips the producer ids that
+// lost entries may have handed out.
+func (s *Salvaged) Snapshot(known wal.Position) ([]byte, wal.Position) {
+	at := wal.Position{Index: max(s.Last.Index, known.Index) + revivalTerms, Term: max(s.Last.Term, known.Term) + revivalTerms}
+	im, conf := draft(s.Image), &pb.ConfState{}
+	im.NextProducer += recoveryProducers
+	for _, n := range sortedNodes(im) {
+		conf.Voters = append(conf.Voters, uint64(n.Replica))
+	}
+	return makeSnapshot(im, at, conf).encode(), at
+}

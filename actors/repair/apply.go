@@ -1,0 +1,164 @@
+package repair
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"chronik/actors/broker"
+	"chronik/actors/metadata"
+	"chronik/wal"
+	"chronik/wal/segment"
+	"chronik/wal/vfs"
+)
+
+const journalDir = "segments/" + segment.JournalName
+
+// Apply repairs the directory, and returns where the originals are.
+func (p *Plan) Apply() (aside string, err error) {
+	stage := path.Join(p.o.Dir, wal.RepairDir)
+	if !p.Interrupted {
+		moves, err := p.stage(stage)
+		if err != nil {
+			return "", errors.Join(err, p.o.FS.RemoveAll(stage))
+		}
+		if err := wal.ReplaceFile(p.o.FS, stage, wal.RepairMoves, []byte(strings.Join(moves, "\n"))); err != nil {
+			return "", err
+		}
+	}
+	return move(p.o.FS, p.o.Dir, stage)
+}
+
+// stage writes the new files. It returns the name of the directory for the originals, followed by the paths to replace
+// (+) and to set aside (-). format.json leaves first and returns last, which keeps older releases out meanwhile.
+func (p *Plan) stage(stage string) ([]string, error) {
+	fsys := p.o.FS
+	aside, err := wal.NextAside(fsys, p.o.Dir)
+	if err := errors.Join(err, fsys.RemoveAll(stage)); err != nil {
+		return nil, err
+	}
+	d, err := wal.OpenDir(fsys, stage, p.Format.NodeID, p.Format.Directory)
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(d.Save(p.Format), d.Close(), metadata.Store(fsys, stage, p.snapshot)); err != nil {
+		return nil, err
+	}
+	moves, err := p.stageGroups(stage)
+	if err == nil && p.Loses() {
+		err = wal.ReplaceFile(fsys, stage, wal.LossReportName, []byte(p.Report()))
+	}
+	if err == nil && p.Rejoin {
+		err = broker.RequestRejoin(fsys, p.o.Dir)
+	}
+	return append([]string{path.Base(aside), "+format.json", "+" + metadata.SnapshotName, "+wal",
+		"+wal" + wal.WitnessSuffix}, moves...), err
+}
+
+// stageGroups writes the rebuilt segments, the log and the journal.
+func (p *Plan) stageGroups(stage string) (moves []string, err error) {
+	logs, journal := map[wal.GroupID]*wal.GroupState{wal.MetaGroup: p.meta}, map[wal.GroupID]*wal.GroupState{}
+	if !p.lossy {
+		logs = p.storedLogs()
+	}
+	for id, g := range p.found.Journal.Groups {
+		if records := g.After(0); len(records) > 0 {
+			journal[id] = &wal.GroupState{Entries: records}
+		}
+	}
+	for _, g := range p.orphans {
+		moves = append(moves, fmt.Sprint("-segments/", g))
+		delete(journal, g)
+	}
+	terms, err := wal.RepairedTerms(p.o.FS, p.o.Dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, x := range p.Partitions {
+		g := x.found.Group
+		switch dir := fmt.Sprint("segments/", g); {
+		case x.Rebuilt:
+			last, err := p.rebuild(x, path.Join(stage, dir))
+			if err != nil {
+				return nil, fmt.Errorf("rebuilding %s: %w", x.Name, err)
+			}
+			logs[g], moves = x.log(last, nil), append(moves, "+"+dir)
+			delete(journal, g)
+		case p.lossy:
+			logs[g] = x.log(x.found.Segments.Last, x.found.Tail)
+		default:
+			continue
+		}
+		if x.Tiered {
+			terms[g] = logs[g].HardState.Term + 1
+		}
+	}
+	if len(terms) > 0 {
+		moves, err = append(moves, "+"+wal.RepairedName), wal.StoreRepairedTerms(p.o.FS, stage, terms)
+	}
+	o := p.o.WAL
+	o.Salt, o.FirstFile, o.FileSize = p.o.Rand.Uint64(), 0, cmp.Or(o.FileSize, 8<<20)
+	if len(journal) == 0 {
+		moves = append(moves, "-"+journalDir)
+	} else if err == nil {
+		moves, err = append(moves, "+"+journalDir), p.found.Journal.Recreate(p.o.FS, path.Join(stage, journalDir), o, journal, false)
+	}
+	if err != nil {
+		return nil, err
+	}
+	o.Owner.Directory = p.Format.Directory
+	return moves, p.found.Log.Recreate(p.o.FS, path.Join(stage, "wal"), o, logs, true)
+}
+
+// move carries out the list of moves. It can be repeated after a crash at any point.
+func move(fsys vfs.FS, dir, stage string) (aside string, err error) {
+	text, err := wal.ReadFile(fsys, path.Join(stage, wal.RepairMoves))
+	if err != nil {
+		return "", err
+	}
+	moves := strings.Split(string(text), "\n")
+	invalid := func(m string) bool { return m == "" || !fs.ValidPath(m[1:]) }
+	if !strings.HasPrefix(moves[0], wal.AsidePrefix) || slices.ContainsFunc(moves, invalid) {
+		return "", &wal.CorruptionError{File: path.Join(stage, wal.RepairMoves), Offset: -1, What: "not a list of moves"}
+	}
+	aside, moves = path.Join(dir, moves[0]), moves[1:]
+	var dirs []string
+	for _, root := range []string{aside, dir, stage} {
+		dirs = append(dirs, path.Join(root, "segments"), root)
+		err = cmp.Or(err, fsys.MkdirAll(path.Join(root, "segments")))
+	}
+	has := func(root, name string) bool {
+		_, failed := fsys.Stat(path.Join(root, name))
+		if !errors.Is(failed, fs.ErrNotExist) {
+			err = cmp.Or(err, failed)
+		}
+		return failed == nil
+	}
+	rename := func(from, to, name string) {
+		if has(from, name) && err == nil {
+			err = fsys.Rename(path.Join(from, name), path.Join(to, name))
+		}
+	}
+	err = cmp.Or(err, vfs.SyncDirs(fsys, dirs))
+	for _, m := range moves {
+		if name := m[1:]; (m[0] == '-' || has(stage, name)) && !has(aside, name) {
+			rename(dir, aside, name)
+		}
+	}
+	rename(stage, aside, wal.LossReportName)
+	err = cmp.Or(err, vfs.SyncDirs(fsys, dirs))
+	for _, m := range slices.Backward(moves) {
+		rename(stage, dir, m[1:])
+	}
+	if err = cmp.Or(err, vfs.SyncDirs(fsys, dirs)); err != nil {
+		return "", err
+	}
+	if err := errors.Join(fsys.Remove(path.Join(stage, wal.RepairMoves)), fsys.SyncDir(stage)); err != nil {
+		return "", err
+	}
+	return aside, fsys.RemoveAll(stage)
+}

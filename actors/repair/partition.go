@@ -1,0 +1,169 @@
+package repair
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"chronik/actors/replica"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+	"chronik/wal/segment"
+	"chronik/wal/verify"
+)
+
+// skippedTerms keeps the leader epochs of lost records from being used again.
+const skippedTerms = 100_000
+
+// Partition is what a repair does with one replica.
+type Partition struct {
+	Name      string
+	Replicas  int
+	Corrupt   bool
+	Rebuilt   bool // if it is corrupt and not rebuilt, the running node repairs it from another replica
+	Tiered    bool
+	Lost      []verify.Range
+	End       int64
+	OpenEnded bool // records from End on may be lost
+
+	found  *verify.Replica
+	birth  wal.Birth
+	voters []wal.ReplicaID
+	term   wal.Term
+	state  *replica.Rebuilt
+}
+
+func (p *Plan) planPartitions() error {
+	for g, ref := range p.image.ByGroup {
+		if p.lossy && ref.Partition.ReplicaOf(p.Format.Replica) != 0 {
+			p.found.Replica(g)
+		}
+	}
+	for _, g := range slices.Sorted(maps.Keys(p.found.Replicas)) {
+		r, t, x := p.found.Replicas[g], p.image.ByGroup[g].Topic, p.image.ByGroup[g].Partition
+		if x == nil || x.ReplicaOf(p.Format.Replica) == 0 {
+			if p.lossy { // otherwise a start decides
+				p.orphans = append(p.orphans, g)
+			}
+			continue
+		}
+		self, name := x.ReplicaOf(p.Format.Replica), fmt.Sprintf("%s-%d", t.Name, x.Index)
+		row := &Partition{Name: name, Replicas: len(x.All()), found: r, voters: x.Voters,
+			Corrupt: r.Corrupt || slices.Contains(p.Recreated, t.Name), Tiered: t.Configs["remote.storage.enable"] == "true",
+			End: r.End(), OpenEnded: !p.found.Log.EndKnown(g), term: max(r.Log.HardState.Term, r.Segments.Last.Term),
+			birth: wal.Birth{Group: g, Name: name, Topic: t.ID, Partition: int32(x.Index), Voters: x.BirthVoters(), Self: self}}
+		if x.Revival != nil {
+			row.term = max(row.term, x.Revival.Term)
+		}
+		alone := row.Replicas == 1 && len(x.Former) == 0 && slices.Equal(x.Voters, []wal.ReplicaID{self})
+		row.Rebuilt = row.Corrupt && (p.lossy || alone)
+		p.Partitions, p.Needed = append(p.Partitions, row), p.Needed || row.Rebuilt
+		if !row.Corrupt {
+			continue
+		}
+		if err := row.assess(); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// assess finds out which records of a corrupt replica are lost.
+func (x *Partition) assess() (err error) {
+	r := x.found
+	if err := r.Collect(); err != nil {
+		return err
+	}
+	if x.Tiered && len(r.Segments.Checkpoint) == 0 && r.Offsets.From > 0 { // a higher log start would expire objects
+		r.Lost, r.Offsets.From = slices.Insert(r.Lost, 0, verify.Range{To: r.Offsets.From}), 0
+	}
+	x.End, x.OpenEnded = r.Offsets.To, x.OpenEnded || r.OpenEnded
+	if x.state, err = replica.NewRebuilt(r.Segments.Checkpoint, r.Commands, r.Offsets.From, x.End); err != nil {
+		return err
+	}
+	for _, lost := range r.Lost {
+		if lost.From = max(lost.From, x.state.Needed()); lost.From < lost.To {
+			x.Lost = append(x.Lost, lost)
+		}
+	}
+	return nil
+}
+
+// log returns the replica's new log, which continues segments that end at base.
+func (x *Partition) log(base wal.Position, tail []wal.Entry) *wal.GroupState {
+	g := &wal.GroupState{Birth: &x.birth, Base: base, Entries: tail}
+	g.HardState = wal.HardState{Term: max(x.term, g.Last().Term) + skippedTerms,
+		Commit: max(base.Index, min(x.found.Log.HardState.Commit, g.LastIndex()))}
+	return g
+}
+
+// markers returns the transaction markers to write at lost offsets, in order. Lost abort markers are restored from
+// .txn files, or their records would count as committed. And a lost last offset gets a marker without a transaction,
+// so that readers reach the end of the log.
+func (x *Partition) markers(reader *segment.SegmentReader) (all []marker) {
+	r := x.found
+	lost := func(o int64) bool {
+		return slices.ContainsFunc(r.Lost, func(l verify.Range) bool { return l.From <= o && o < l.To })
+	}
+	for _, seg := range r.Segments.Segments[r.Intact:] {
+		if seg.Aborted == 0 {
+			continue
+		}
+		_ = reader.CheckTxns(r.Group, &seg, func(a *segment.AbortedTxn) { // the plan has reported a corrupt file
+			if lost(a.Last) {
+				all = append(all, marker{a.Last, kafka.ProducerID(a.Producer), false})
+			}
+		})
+	}
+	if n := len(all); lost(x.End-1) && (n == 0 || all[n-1].offset < x.End-1) {
+		all = append(all, marker{x.End - 1, math.MaxInt64, true})
+	}
+	return all
+}
+
+type marker struct {
+	offset   int64
+	producer kafka.ProducerID
+	commit   bool
+}
+
+// rebuild writes a replica's new segments to dir, and returns their last entry.
+func (p *Plan) rebuild(x *Partition, dir string) (wal.Position, error) {
+	r := x.found
+	b, err := p.found.Reader.Rebuild(p.o.FS, dir, r.Group, r.Segments, r.Intact, r.Offsets.From)
+	if err != nil {
+		return wal.Position{}, err
+	}
+	bases, markers := r.Bases, x.markers(p.found.Reader)
+	previous := batch.Header{LeaderEpoch: 1}
+	add := func(data []byte) {
+		previous, _ = batch.ParseHeader(data)
+		for ; len(bases) > 0 && bases[0] <= int64(previous.BaseOffset); bases = bases[1:] {
+			err = cmp.Or(err, b.Roll(bases[0]))
+		}
+		x.state.Add(&previous, data)
+		err = cmp.Or(err, b.Add(&previous, data))
+	}
+	markBelow := func(offset int64) {
+		for ; len(markers) > 0 && markers[0].offset < offset; markers = markers[1:] {
+			m := markers[0]
+			data := batch.BuildMarker(batch.Producer{ID: m.producer}, batch.Marker{Commit: m.commit}, previous.MaxTimestamp)
+			batch.Stamp(data, kafka.Offset(m.offset), max(previous.LeaderEpoch, b.Epoch()))
+			add(data)
+		}
+	}
+	failed := r.Each(func(h *batch.Header, data []byte, _ bool) error {
+		markBelow(int64(h.BaseOffset))
+		add(data)
+		return err
+	})
+	markBelow(x.End)
+	if err = cmp.Or(failed, err); err != nil {
+		return wal.Position{}, err
+	}
+	known := wal.Position{Index: max(r.Known, r.Segments.Last.Index), Term: x.term}
+	return b.Finish(x.Name, x.End, known, func(last wal.Position) []byte { return x.state.Checkpoint(last, x.End, x.voters) })
+}

@@ -1,0 +1,221 @@
+package repair
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"chronik/actors/cluster"
+	"chronik/actors/metadata"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+	"chronik/wal/verify"
+	"chronik/wal/vfs"
+)
+
+// Options of a repair.
+type Options struct {
+	FS       vfs.FS
+	Dir      string
+	Rand     *rand.Rand
+	Progress verify.Progress
+	WAL      wal.Options // overrides sizes, for tests
+}
+
+// Plan is what a repair would keep and lose.
+type Plan struct {
+	Format     wal.Format
+	Problems   []string
+	Partitions []*Partition // all that this directory has a replica of
+	// Needed says that Apply has something to do, and Interrupted that this is to complete an earlier repair.
+	Needed, Interrupted bool
+	// Rejoin says that the node must be admitted again as a new member.
+	Rejoin bool
+	// MetadataLost says that changes of topics, configs, users or ACLs may be lost.
+	MetadataLost bool
+	Recreated    []string // topics whose configs are lost
+
+	o        Options
+	lock     io.Closer
+	found    *verify.Salvaged
+	image    *cluster.Image
+	snapshot []byte
+	meta     *wal.GroupState
+	lossy    bool          // the log or the snapshot has lost something
+	orphans  []wal.GroupID // stored groups that the metadata do not assign to this directory
+}
+
+// Open examines a directory and plans its repair. Errors include vfs.ErrLocked and wal.ErrUnknownVersion.
+func Open(o Options) (*Plan, error) {
+	p := &Plan{o: o}
+	var err error
+	if p.Format, p.lock, err = wal.InspectDir(o.FS, o.Dir); p.lock == nil {
+		return nil, err
+	}
+	if corrupt := (*wal.CorruptionError)(nil); errors.As(err, &corrupt) {
+		err = nil // identify reports it
+	}
+	if p.Interrupted = wal.Repairing(o.FS, o.Dir); p.Interrupted {
+		p.Needed = true
+	} else if err == nil {
+		err = p.examine()
+	}
+	if err != nil {
+		return nil, errors.Join(err, p.Close())
+	}
+	return p, nil
+}
+
+// Close releases the directory.
+func (p *Plan) Close() error { return p.lock.Close() }
+
+func (p *Plan) problem(file, what string) {
+	p.Problems, p.Needed = append(p.Problems, path.Join(p.o.Dir, file)+": "+what), true
+}
+
+func (p *Plan) examine() (err error) {
+	if p.found, err = verify.Salvage(p.o.FS, p.o.Dir, p.Format, p.o.Progress); err != nil {
+		return err
+	}
+	if err := p.found.Search(0); err != nil {
+		return err
+	}
+	p.Problems = slices.Concat(p.found.Log.Gaps, p.found.Journal.Gaps)
+	p.Needed, p.lossy = p.found.Log.Refusal != nil || p.found.Journal.Refusal != nil, len(p.found.Log.Gaps) > 0
+	if err := p.planMetadata(); err != nil {
+		return err
+	}
+	for _, x := range p.found.Problems {
+		p.Problems = append(p.Problems, x.String())
+	}
+	return p.planPartitions()
+}
+
+// readMetadata salvages the snapshot and the entries after it, and with their help the directory's identity.
+func (p *Plan) readMetadata() (*metadata.Salvaged, error) {
+	snapshot, intact, err := metadata.SalvageSnapshot(vfs.ReadOnly(p.o.FS), p.o.Dir)
+	if err != nil {
+		return nil, err
+	}
+	f := p.Format
+	if known, err := metadata.Peek(snapshot); err == nil && f.ClusterID != "" && known.ClusterID != f.ClusterID {
+		snapshot, intact = nil, false
+	}
+	if !intact {
+		p.problem(metadata.SnapshotName, "missing, corrupt, or from another cluster")
+	}
+	if snapshot == nil {
+		if f.ClusterID == "" {
+			return nil, fmt.Errorf("neither format.json nor %s names a cluster; start with an empty directory",
+				metadata.SnapshotName)
+		}
+		p.lossy, p.MetadataLost = true, true
+		snapshot = metadata.InitialSnapshot(f.ClusterID, []*cluster.Node{{ID: kafka.NodeID(f.NodeID),
+			Replica: f.Replica, Directory: f.Directory, Supports: cluster.OwnSupport()}})
+	}
+	m, err := metadata.Salvage(snapshot, p.found.Metadata)
+	if err != nil {
+		return nil, err
+	}
+	p.snapshot, p.image = snapshot, m.Image
+	return m, p.identify()
+}
+
+// identify finds this directory among the members.
+func (p *Plan) identify() error {
+	for _, id := range []wal.DirectoryID{p.found.Log.Directory, p.Format.Directory} {
+		for _, n := range p.image.Nodes {
+			if n.Directory != id {
+				continue
+			}
+			f := wal.Format{Version: wal.DirVersion, Directory: id, NodeID: int32(n.ID), ClusterID: p.image.ClusterID,
+				Replica: n.Replica}
+			if f != p.Format {
+				p.problem("format.json", "missing, corrupt or outdated")
+			}
+			p.Format = f
+			return nil
+		}
+	}
+	return errors.New("the metadata do not list this directory as a member; move it aside and start with an empty one")
+}
+
+func (p *Plan) planMetadata() error {
+	m, err := p.readMetadata()
+	if err != nil {
+		return err
+	}
+	if !p.lossy && p.metadataMatch() {
+		return nil
+	}
+	log := cmp.Or(p.found.Log.Groups[wal.MetaGroup], &wal.StoredGroup{})
+	known := wal.Position{Index: max(log.Base.Index, log.HardState.Commit), Term: log.HardState.Term}
+	p.lossy, p.Rejoin = true, len(p.image.Nodes) > 1
+	births := p.births()
+	for _, b := range append(slices.Clip(births), *cmp.Or(log.Birth, &wal.Birth{})) { // the lost entries may have added members
+		p.Rejoin = p.Rejoin || slices.ContainsFunc(b.Voters, func(v wal.ReplicaID) bool {
+			return v.Registration() != p.Format.Replica && v.Registration() >= p.image.RecoveredBelow && len(p.image.Retired) == 0
+		})
+	}
+	p.Recreated = m.Adopt(births, p.image.NodeByReplica(p.Format.Replica), func() kafka.TopicID {
+		id := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, p.o.Rand.Uint64()), p.o.Rand.Uint64())
+		return kafka.Undashed([16]byte(id))
+	})
+	p.MetadataLost = p.MetadataLost || m.Skipped || m.Last.Index < known.Index || len(p.Recreated) > 0 ||
+		!p.found.Log.EndKnown(wal.MetaGroup)
+	p.snapshot, known = m.Snapshot(known)
+	p.meta = &wal.GroupState{Base: known, HardState: wal.HardState{Term: known.Term, Commit: known.Index},
+		Birth: cmp.Or(log.Birth, &wal.Birth{Group: wal.MetaGroup, Name: "__meta-0", Voters: p.image.MetaVoters})}
+	return nil
+}
+
+// metadataMatch makes the checks of a start on a log without gaps.
+func (p *Plan) metadataMatch() bool {
+	logs := p.storedLogs()
+	im, err := metadata.CheckStored(p.o.Dir, p.Format, p.snapshot, logs)
+	if err != nil {
+		p.Problems, p.Needed = append(p.Problems, err.Error()), true
+		return false
+	}
+	for _, g := range slices.Sorted(maps.Keys(p.found.Replicas)) {
+		r, x := p.found.Replicas[g], im.ByGroup[g].Partition
+		if x != nil && x.Seed == nil && x.ReplicaOf(p.Format.Replica) != 0 && r.Log.Birth == nil && !p.found.Log.Dropped[g] {
+			p.problem("wal", fmt.Sprintf("a file is missing: group %d has data, but no birth", g))
+			return false
+		}
+	}
+	p.image = im
+	return true
+}
+
+// storedLogs returns the groups of a log without gaps.
+func (p *Plan) storedLogs() map[wal.GroupID]*wal.GroupState {
+	logs := map[wal.GroupID]*wal.GroupState{}
+	for id, g := range p.found.Log.Groups {
+		logs[id], _ = g.State() // an error would be a gap
+	}
+	return logs
+}
+
+// births returns what is known of the stored replicas, by group. A manifest tells only the name.
+func (p *Plan) births() (all []wal.Birth) {
+	for _, g := range slices.Sorted(maps.Keys(p.found.Replicas)) {
+		r, b := p.found.Replicas[g], wal.Birth{Group: g}
+		index, err := strconv.ParseInt(r.Name[strings.LastIndexByte(r.Name, '-')+1:], 10, 32)
+		if r.Log.Birth != nil {
+			b = *r.Log.Birth
+		} else if err == nil && !p.found.Log.Dropped[g] {
+			b.Name, b.Partition = r.Name, int32(index)
+		}
+		all = append(all, b)
+	}
+	return all
+}

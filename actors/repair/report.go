@@ -1,0 +1,91 @@
+package repair
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"text/tabwriter"
+)
+
+// shownProblems keeps the table in sight: one lost file gives a problem for each of its batches.
+const shownProblems = 20
+
+func (x *Partition) loses() bool { return len(x.Lost) > 0 || x.OpenEnded }
+
+// Loses reports whether the repair may give up anything that no other node has.
+func (p *Plan) Loses() bool {
+	return p.MetadataLost && !p.Rejoin ||
+		slices.ContainsFunc(p.Partitions, func(x *Partition) bool { return x.loses() && x.Replicas == 1 })
+}
+
+// Report describes the plan for the operator.
+func (p *Plan) Report() string {
+	if p.Interrupted {
+		return "An earlier repair was interrupted, and must be completed.\n"
+	}
+	var out strings.Builder
+	w := tabwriter.NewWriter(&out, 0, 8, 2, ' ', 0)
+	printf := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format, args...) } // a Builder does not fail
+	printf("node %d of cluster %s\n", p.Format.NodeID, p.Format.ClusterID)
+	for _, problem := range p.Problems[:min(len(p.Problems), shownProblems)] {
+		printf("corrupt: %s\n", problem)
+	}
+	if more := len(p.Problems) - shownProblems; more > 0 {
+		printf("and %d more; `chronik-server verify-log` lists them\n", more)
+	}
+	head, tiered := "\nPARTITION\tREPLICAS\tACTION\tOFFSETS LOST HERE\n", false
+	for _, x := range p.Partitions {
+		if x.Corrupt || x.loses() || p.Rejoin && x.Replicas < 3 {
+			printf("%s%s\t%d\t%s\t%s\n", head, x.Name, x.Replicas, p.action(x), x.lostText())
+			head, tiered = "", tiered || x.Tiered && x.loses()
+		}
+	}
+	printf("\n")
+	if tiered {
+		printf("Records of tiered topics that are intact in the object store return when the node starts.\n")
+	}
+	for _, g := range p.orphans {
+		printf("Group %d %q belongs to no known partition, and is set aside.\n", g, p.found.Replicas[g].Name)
+	}
+	switch {
+	case p.Rejoin:
+		printf("This node may have lost votes, so it rejoins as a new member and copies its data from the others. " +
+			"Start them too.\nFor partitions that have no majority without it, see `chronik-server help recovery`.\n")
+	case p.MetadataLost:
+		printf("Metadata may be lost: topics, configs, users, ACLs and the effect of `cluster secure`. " +
+			"Check them before clients can connect.\n")
+		for _, name := range p.Recreated {
+			printf("Topic %s has lost its configs, and gets unlimited retention.\n", name)
+		}
+	case p.Needed && !p.Loses():
+		printf("The repair loses no records.\n")
+	}
+	_ = w.Flush()
+	return out.String()
+}
+
+func (p *Plan) action(x *Partition) string {
+	switch {
+	case p.Rejoin && x.Replicas == 1:
+		return "export and produce again"
+	case p.Rejoin && x.Replicas == 2:
+		return "unclean election"
+	case p.Rejoin, x.Corrupt && !x.Rebuilt:
+		return "copy from another replica"
+	case x.Rebuilt:
+		return "rebuild"
+	}
+	return "keep"
+}
+
+func (x *Partition) lostText() string {
+	var parts []string
+	for _, r := range x.Lost {
+		parts = append(parts, fmt.Sprintf("%d-%d", r.From, r.To-1))
+	}
+	if x.OpenEnded {
+		parts = append(parts, fmt.Sprintf("any from %d", x.End))
+	}
+	return cmp.Or(strings.Join(parts, ", "), "none")
+}

@@ -1,0 +1,53 @@
+package replica
+
+import (
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+// Rebuilt derives the checkpoint of a repaired replica from its old one and the batches that are left.
+type Rebuilt struct{ state *state }
+
+// NewRebuilt continues a checkpoint with the commands after it. Without a checkpoint, the log begins at start.
+func NewRebuilt(checkpoint []byte, commands []wal.Entry, start, end int64) (*Rebuilt, error) {
+	s := newState()
+	s.LogStart = kafka.Offset(start)
+	if len(checkpoint) > 0 {
+		c, err := decodeCheckpoint(checkpoint)
+		if err != nil {
+			return nil, err
+		}
+		s = c.State
+	}
+	covered := s.NextOffset
+	s.NextOffset = kafka.Offset(end)
+	for i := range commands {
+		c := decodeCommand(&commands[i])
+		beyond := c.Kind == cmdTier && c.Tier.Append != nil && c.Tier.Append.Next > end
+		if c.Kind == cmdAdvanceLogStart || c.Kind == cmdTier && !beyond {
+			s.applyCommand(c)
+		}
+	}
+	s.NextOffset = covered
+	return &Rebuilt{s}, nil
+}
+
+// Needed returns the offset below which records are deleted, or in the object store.
+func (r *Rebuilt) Needed() int64 { return max(int64(r.state.LogStart), r.state.Tier.Value().End) }
+
+// Add applies the next batch, unless the old checkpoint covers it.
+func (r *Rebuilt) Add(h *batch.Header, data []byte) {
+	if h.BaseOffset >= r.state.NextOffset {
+		r.state.NextOffset = h.BaseOffset
+		r.state.applyBatch(h, data)
+	}
+}
+
+// Checkpoint returns the checkpoint of sealed segments that end at an entry and an offset.
+func (r *Rebuilt) Checkpoint(last wal.Position, end int64, voters []wal.ReplicaID) []byte {
+	r.state.NextOffset = kafka.Offset(end)
+	r.state.applyCommand(command{Kind: cmdRoll})
+	r.state.dropEpochs()
+	return newCheckpoint(r.state, last, confOf(voters, nil)).encode()
+}

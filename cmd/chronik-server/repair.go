@@ -1,0 +1,70 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+
+	"github.com/urfave/cli/v2"
+
+	"chronik/actors/repair"
+	"chronik/wal/vfs"
+)
+
+const repairUsage = `chronik-server repair DIR [--accept-data-loss]
+
+Shows what is corrupt or missing in the data directory of a stopped node, and which offsets of which partitions are
+lost, without modifying it.
+
+  --accept-data-loss   rebuild the directory from everything that is intact; the replaced files are set aside
+
+It is safe to interrupt; run it again to continue.
+`
+
+func repairCommand() *cli.Command {
+	return &cli.Command{
+		Name:               "repair",
+		Usage:              "rebuild the corrupt data directory of a stopped node",
+		ArgsUsage:          "DIR [--accept-data-loss]",
+		CustomHelpTemplate: repairUsage,
+		SkipFlagParsing:    true, // options may follow DIR
+		Action: func(c *cli.Context) error {
+			dir, accept, err := parseLastResort("repair", repairUsage, c.Args().Slice(), c.App.Writer)
+			if dir == "" {
+				return err
+			}
+			o := repair.Options{FS: vfs.OS{}, Dir: dir, Rand: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))}
+			if isTerminal(os.Stderr) {
+				o.Progress = showProgress(os.Stderr)
+			}
+			return runRepair(o, accept, c.App.Writer)
+		},
+	}
+}
+
+func runRepair(o repair.Options, accept bool, out io.Writer) error {
+	plan, err := repair.Open(o)
+	if errors.Is(err, vfs.ErrLocked) {
+		return fmt.Errorf("%s is in use; stop its node first", o.Dir)
+	} else if err != nil {
+		return fmt.Errorf("cannot repair %s: %w", o.Dir, err)
+	}
+	defer func() { _ = plan.Close() }()
+	if _, err := io.WriteString(out, plan.Report()); err != nil {
+		return err
+	}
+	result := "Nothing was changed. To repair the directory, run the command again with --accept-data-loss."
+	if !plan.Needed {
+		result = "Nothing to repair offline; start the node as usual."
+	} else if accept {
+		aside, err := plan.Apply()
+		if err != nil {
+			return fmt.Errorf("%w; remove the cause and run the command again", err)
+		}
+		result = "Repaired; start the node as usual. The replaced files are in " + aside + "."
+	}
+	_, err = fmt.Fprintln(out, result)
+	return err
+}
