@@ -257,7 +257,7 @@ func (c *coordinatorState) dead(markers []string) (dead []string) {
 
 func (c *coordinatorState) prune(points, markers []string) {
 	points = slices.DeleteFunc(points, c.node.View.Image().PointInUse)
-	if !c.lead() || len(points)+len(markers) == 0 || c.restores.choosing > 0 {
+	if !c.lead() || len(points)+len(markers) == 0 || c.restores.choosing > 0 || c.objects.MayExpire() != nil {
 		c.surveying = false
 		return
 	}

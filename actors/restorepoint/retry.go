@@ -18,7 +18,8 @@ const (
 func Retry(ctx context.Context, c *objectstore.Client, outage time.Duration, requests func() error) error {
 	for pause := 250 * time.Millisecond; ; pause = min(2*pause, 4*time.Second) {
 		err := requests()
-		if !objectstore.Retriable(err) || outage <= 0 || c.Sleep(ctx, pause) != nil {
+		lasting := !objectstore.Retriable(err) || errors.Is(err, objectstore.ErrFenced)
+		if lasting || outage <= 0 || c.Sleep(ctx, pause) != nil {
 			return err
 		}
 		outage -= pause
