@@ -76,6 +76,9 @@ func checkOwner(fsys vfs.FS, dir string) error {
 	if err != nil || f.ClusterID != "" {
 		return err
 	}
+	if slices.Contains(names, "wal"+WitnessSuffix) { // its own, under an outdated format.json: a start reports that
+		names = slices.DeleteFunc(names, func(n string) bool { return n == kafkaName })
+	}
 	// An earlier release may have formatted another program's directory without joining a cluster yet.
 	return findForeign(fsys, dir, names)
 }
