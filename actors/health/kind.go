@@ -22,6 +22,7 @@ const (
 	ReclaimBlocked
 	ErasureOverdue
 	OptionIgnored
+	ClockJumped
 	PrefixFenced
 	ObjectUnreadable
 	ObjectUnexplained
@@ -54,6 +55,7 @@ var kinds = [kindCount]KindInfo{
 	ReclaimBlocked: {"reclaim_blocked", "disk", Warning, "The space of deleted records cannot be reclaimed."},
 	ErasureOverdue: {"erasure_overdue", "disk", Warning, "Deleted records are still on disk after their deadline."},
 	OptionIgnored:  {"option_ignored", "settings", Warning, "An option or setting of the node has no effect."},
+	ClockJumped:    {"clock_jumped", "nodes", Warning, "The node's clock has jumped, and expiry does not follow it yet."},
 
 	PrefixFenced:      {"prefix_fenced", "object-store", Critical, "Another copy of the cluster owns the prefix."},
 	ObjectUnreadable:  {"object_unreadable", "object-store", Critical, "A tiered object is corrupt or missing."},

@@ -160,7 +160,8 @@ var catalog = []section{
 	}},
 	{"Restore points", []family{
 		{"chronik_backup_age_seconds", Gauge, "",
-			"Age of the newest restore point; -1 if there is none, and on all nodes but the metadata leader."},
+			"Age of the newest restore point; +Inf while scheduled points cannot be listed; " +
+				"-1 if there is none, and on all nodes but the metadata leader."},
 		{"chronik_backup_pause_seconds", Gauge, "", "How long the newest restore point held back transactions."},
 		{"chronik_backup_points_total", Counter, "", "Restore points taken."},
 		{"chronik_backup_failures_total", Counter, "", "Restore points abandoned."},
