@@ -242,6 +242,9 @@ func TestBackupAfterRollback(t *testing.T) {
 	b.writeBatch("t", 0, last)
 	b.create()
 	restart(func(i int, n *Node) { n.Disk = copies[i] })
+	takeOver := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	takeOver.UnknownTags.Set(message.FenceTag, []byte(message.FenceTakeOver))
+	b.request(b.leader(wal.MetaGroup), takeOver)
 	b.write("t", 0, "new")
 	b.writeBatch("t", 0, last)
 	if got := b.values(b.create().ID, "t"); !slices.Equal(got, []string{"new", "same"}) {

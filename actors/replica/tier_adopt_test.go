@@ -1,0 +1,37 @@
+package replica_test
+
+import (
+	"testing"
+	"time"
+
+	"chronik/actors/actortest/rig"
+	"chronik/actors/cluster"
+	"chronik/wal"
+)
+
+// TestTierAdoptsAfterRepair: the log has lost its end, with the marker of one transaction and all of another.
+func TestTierAdoptsAfterRepair(t *testing.T) {
+	r := newTierRig(t, 1, tierConfigs())
+	m, a := r.leader(), newAccount(r.bench)
+	r.fill(2)
+	a.data(7, "committed", 1)
+	old, term := m.CopyDisk(), wal.Term(r.describe(m).LeaderEpoch)
+	a.finish(7, true)
+	a.data(8, "aborted after the last object", 1)
+	r.fill(3)
+	a.finish(8, false)
+	r.RunFor(2 * time.Second)
+	before, _ := r.state(m)
+
+	m.Crash(1)
+	m.Disk, r.OnEvent = old, nil // entries repeat
+	m.Start()
+	im := *m.Actors.View.Image()
+	im.ObjectStore = &cluster.ObjectStore{}
+	m.Actors.View.Publish(&im)
+	m.Actors.Tiered.Repaired = map[wal.GroupID]wal.Term{rig.Group: term + 1}
+	r.RunFor(5 * time.Second)
+	after, _ := r.state(m)
+	equal(t, "the tiered offset and local start", [2]int64{after.End, after.LocalStart}, [2]int64{before.End, before.End})
+	equal(t, "the last stable offset, after two markers", int64(r.fetch(m, fetchOf(0)).Wait().LastStable), before.End+2)
+}
