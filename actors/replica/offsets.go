@@ -47,7 +47,7 @@ func (r *Replica) listOffsets(ctx actor.Context, m *message.ListOffsets) {
 		out.Offset, out.LeaderEpoch = r.withEpoch(r.log.start)
 	case m.Timestamp == askEarliestLocal:
 		out.Offset, out.LeaderEpoch = r.withEpoch(r.remoteEnd())
-	case !r.confirmed:
+	case !r.confirmed, r.adopting():
 		out.Reason = kerror.OffsetNotAvailable // KIP-207: the new leader does not know the high watermark yet
 	case m.Timestamp == askLatest:
 		out.Offset, out.LeaderEpoch = r.log.high, r.epoch()
@@ -204,6 +204,8 @@ func (r *Replica) findEpochEnd(ctx actor.Context, m *message.FindEpochEnd) {
 		out.Reason = kerror.NotLeaderOrFollower
 	case r.checkEpoch(m.Current) != kerror.None:
 		out.Reason = r.checkEpoch(m.Current)
+	case r.adopting():
+		out.Reason = kerror.KafkaStorageError
 	default:
 		out.Epoch, out.EndOffset = r.epochEnd(m.Requested)
 	}

@@ -21,7 +21,7 @@ Commands
   raft-cluster [RAFT_OPTIONS]   run one node of a cluster
   cluster COMMAND               inspect and change a running cluster: status, transfer-leader, rebalance,
                                 set-replication-factor, remove-node, add-node, upgrade, unclean-election;
-                                config, doctor; see cluster --help
+                                config, doctor, take-over-store, detach-store; see cluster --help
   topic COMMAND                 create, list, describe, alter, add-partitions, trim, delete, produce, consume
   group COMMAND                 manage consumer groups: list, describe, reset, delete, why
   transaction COMMAND           inspect and abort transactions: list, describe, abort

@@ -147,6 +147,11 @@ func printRecovery(plan *recovery.Plan, out io.Writer) error {
 		len(plan.Partitions)-absent, absent)
 	printf("Also lost: topics, configs, ACLs, committed offsets and transaction outcomes that never reached " +
 		"this node.\n")
+	if plan.Store != "" {
+		printf("Not counted: tiered partitions adopt their intact records in %s when the node starts.\n"+
+			"If `cluster doctor` then reports a fenced prefix, run `chronik-server cluster take-over-store`.\n",
+			printable(plan.Store))
+	}
 	for _, p := range plan.Problems {
 		printf("corrupt, and unavailable after a recovery: %s\n", p)
 	}
