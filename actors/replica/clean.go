@@ -39,7 +39,8 @@ func (r *Replica) sweepCleaning(ctx actor.Context) {
 	if r.capture.pins() || !r.cleaning.served.IsZero() && r.now.Sub(r.cleaning.served) < servedRest {
 		return
 	}
-	if _, steady := r.o.Node.ExpiryTime(); !steady { // delete horizons are set and judged by the clock
+	now, steady := r.o.Node.ExpiryTime()
+	if !steady { // delete horizons are set and judged by the clock
 		return
 	}
 	upTo, ok := r.cleanable()
@@ -48,7 +49,7 @@ func (r *Replica) sweepCleaning(ctx actor.Context) {
 	}
 	r.cleaning.busy = true
 	ctx.Send(r.o.Node.Cleaner, &message.CleanSegments{Owner: ctx.Self(), Incarnation: r.o.Incarnation, Job: segment.CleanJob{Group: r.o.Group, UpTo: int64(upTo),
-		Now: r.now.UnixMilli(), DeleteRetention: r.cfg.DeleteRetentionMs, SegmentBytes: r.cfg.SegmentBytes, KeyBuffer: cfg.CleanerBuffer}})
+		Now: now.UnixMilli(), DeleteRetention: r.cfg.DeleteRetentionMs, SegmentBytes: r.cfg.SegmentBytes, KeyBuffer: cfg.CleanerBuffer}})
 }
 
 // cleanable returns the end of the segments that may be compacted: sealed ones whose records are older than

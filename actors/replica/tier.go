@@ -143,7 +143,8 @@ func (t *tierLeader) old(ms int64, newest kafka.Timestamp, next kafka.Offset) bo
 	if ms >= 0 && newest < 0 {
 		return t.r.timeless(&t.ages, next)
 	}
-	return ms >= 0 && t.r.now.UnixMilli()-int64(newest) > ms
+	now, _ := t.r.o.Node.ExpiryTime()
+	return ms >= 0 && now.UnixMilli()-int64(newest) > ms
 }
 
 // roll seals the open segment if local retention would keep nothing of it.

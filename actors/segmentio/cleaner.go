@@ -207,6 +207,7 @@ func (w *Writer) replace(ctx actor.Context, m *message.ReplaceSegments) {
 		return
 	}
 	w.free(ctx)
+	w.collectSoon(ctx)
 	if ok {
 		ctx.Send(m.For.Owner, &message.SegmentsCleaned{Incarnation: m.For.Incarnation, Done: true, Result: res})
 	}

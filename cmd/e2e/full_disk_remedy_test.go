@@ -27,8 +27,8 @@ func TestFullDiskRemedies(t *testing.T) {
 		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "full",
 		Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "retention.ms", Value: new("1")}}}}}
 	remove := &kmsg.DeleteTopicsRequest{TimeoutMillis: 9000, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new("full")}}}
-	t.Run("trim", func(t *testing.T) { remedyFullDisk(t, "700m", 25, trim) })
-	t.Run("retention", func(t *testing.T) { remedyFullDisk(t, "700m", 0, retention) })
+	t.Run("trim", func(t *testing.T) { remedyFullDisk(t, "700m", 12, trim) })
+	t.Run("retention", func(t *testing.T) { remedyFullDisk(t, "700m", 4, retention) })
 	t.Run("delete", func(t *testing.T) { remedyFullDisk(t, "1600m", 0, remove) })
 }
 
