@@ -1,7 +1,6 @@
 package actors
 
 import (
-	"sync"
 	"time"
 )
 
@@ -14,7 +13,6 @@ const (
 
 // expiryClock compares the wall clock with the monotonic one. Offsets are their difference in milliseconds.
 type expiryClock struct {
-	mu                 sync.Mutex
 	set                bool
 	trusted, candidate int64
 	since              time.Duration // when candidate was first seen
@@ -22,8 +20,6 @@ type expiryClock struct {
 
 // observe returns the offset to expire by, and how far the wall clock is from the trusted one.
 func (c *expiryClock) observe(offset int64, now time.Duration) (safe, jump int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	if max(offset-c.candidate, c.candidate-offset) >= leastJump.Milliseconds() {
 		c.since = now
 	}
@@ -39,6 +35,12 @@ func (c *expiryClock) observe(offset int64, now time.Duration) (safe, jump int64
 // and the new time, and steady is false, until the jump has lasted. No deadline may be stored meanwhile.
 func (n *Node) ExpiryTime() (now time.Time, steady bool) {
 	monotonic := n.Env.Clock.Monotonic()
-	offset, jump := n.expiry.observe(n.Env.Clock.Now().UnixMilli()-monotonic.Milliseconds(), monotonic)
+	var c expiryClock
+	old := n.expiry.Load()
+	if old != nil {
+		c = *old
+	}
+	offset, jump := c.observe(n.Env.Clock.Now().UnixMilli()-monotonic.Milliseconds(), monotonic)
+	n.expiry.CompareAndSwap(old, &c) // if another actor was faster, its observation is as good
 	return time.UnixMilli(offset + monotonic.Milliseconds()), jump == 0
 }

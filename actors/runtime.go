@@ -121,7 +121,7 @@ type Node struct {
 	// Applied. It is nil in production.
 	Probe func(event any)
 
-	expiry expiryClock
+	expiry atomic.Pointer[expiryClock]
 }
 
 // The events of Probe.
