@@ -95,6 +95,9 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 	if p.image.Security != nil && s.Mode != config.Standalone && s.ClusterSecret == "" {
 		return errNoSecret
 	}
+	if err := p.checkAccess(cfg); err != nil {
+		return fmt.Errorf("%w, or add --restore-unsecured", err)
+	}
 	rows, err := readRows(ctx, store, p.manifest, catalog.Topics, s.RestorePartial)
 	if salvageable(err) {
 		return fmt.Errorf("%w (--restore-partial restores the rest)", err)
@@ -107,6 +110,15 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 	}
 	e.Log.Info("reading the restore point to find what is missing", "point", p.manifest.ID)
 	return p.findGaps(ctx, open, catalog.Topics, rows)
+}
+
+// checkAccess refuses to open the records to everyone because the config file was lost.
+func (p *Plan) checkAccess(cfg *config.Broker) error {
+	secured := p.image.Security // `cluster secure` needs no settings
+	if p.settings.RestoreUnsecured || secured != nil && secured.Closed {
+		return nil
+	}
+	return p.recorded.CheckAccess(cfg, secured == nil && len(p.image.Rules().ACLs.All()) > 0)
 }
 
 // unseal returns the point's metadata: without credentials if these cannot be decrypted, and that is allowed.

@@ -75,3 +75,19 @@ func TestRestoreDoesNotOpenSecuredCluster(t *testing.T) {
 	refused.WaitExit(t, time.Minute)
 	StartStandalone(t, append(flags, "--restore-unsecured")...).WaitLine(t, "has no credentials", time.Minute)
 }
+
+func TestRestoreNeedsTheLostAuthorizer(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
+	source := "file://" + filepath.Join(t.TempDir(), "lost")
+	lost := StartStandalone(t, "--object-store", source, "--config", configFile(t, "super.users=User:ANONYMOUS",
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
+	commandLine{t, []string{lost.Addr}}.createBackup()
+	lost.Kill()
+
+	refused := standaloneIn(t, t.TempDir(), "--restore-from", source, "--object-store", source+"-2")
+	refused.Damaged = true // it has no cluster to verify
+	refused.launch(t)
+	refused.WaitLine(t, "set authorizer.class.name", time.Minute)
+	refused.WaitExit(t, time.Minute)
+}

@@ -340,6 +340,7 @@ func EffectiveBroker(static *Settings, clusterDefault, own map[string]string) (*
 	b := &Broker{from: layers{cluster: clusterDefault, broker: own}}
 	if static != nil {
 		b.from.identity, b.from.static = static.identity(), static.Kafka
+		b.from.listeners, _ = static.Listeners() // checked at start
 		if static.ObjectStore != "" {
 			b.useStore()
 		}

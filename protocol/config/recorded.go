@@ -1,10 +1,12 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // Recorded is what a restore point keeps of a node's effective configuration, whose file may be lost with the node.
@@ -16,6 +18,9 @@ type Recorded struct {
 	// These decide what is deleted, and have no topic config.
 	OffsetsRetentionMinutes int64 `json:"OffsetsRetentionMinutes,omitempty"`
 	CleanerDisabled         bool  `json:"CleanerDisabled,omitempty"`
+	// These say that the static settings enforce ACLs, and that they have a listener that authenticates.
+	Authorizer bool `json:"Authorizer,omitempty"`
+	Login      bool `json:"Login,omitempty"`
 }
 
 // keepLimits are the topic configs of which a higher value, or a negative one, keeps more records.
@@ -29,7 +34,12 @@ func (b *Broker) IsSet(names ...string) bool {
 // Record returns the configuration for a restore point.
 func (b *Broker) Record() *Recorded {
 	r := &Recorded{TopicDefaults: map[string]string{}, Static: sortedKeys(b.from.static),
-		OffsetsRetentionMinutes: int64(b.OffsetsRetention.Minutes()), CleanerDisabled: !b.CleanerEnabled}
+		OffsetsRetentionMinutes: int64(b.OffsetsRetention.Minutes()), CleanerDisabled: !b.CleanerEnabled,
+		Authorizer: b.from.static["authorizer.class.name"] != ""}
+	r.Login = slices.ContainsFunc(b.from.listeners, func(l Listener) bool {
+		clientAuth := l.Setting("ssl.client.auth").Value
+		return l.Protocol.SASL() || l.Protocol.TLS() && strings.EqualFold(clientAuth, "required")
+	})
 	for i := range topicRows {
 		if t := &topicRows[i]; t.topic != nil && len(synonymsOf(t.name)) > 0 {
 			r.TopicDefaults[t.name] = b.from.topicDefault(t)
@@ -75,6 +85,21 @@ func (r *Recorded) Check(b *Broker) error {
 		return fmt.Errorf(lost, offsets, r.OffsetsRetentionMinutes, "group offsets")
 	case r.CleanerDisabled && !b.IsSet(cleaner):
 		return fmt.Errorf(lost, cleaner, false, "records of compacted topics")
+	}
+	return nil
+}
+
+// CheckAccess returns an error if b lacks the access control of the recorded node. Of a point that has recorded
+// nothing, it is only known whether it has ACLs.
+func (r *Recorded) CheckAccess(b *Broker, hasACLs bool) error {
+	if r == nil {
+		r = &Recorded{Authorizer: hasACLs}
+	}
+	switch now := b.Record(); {
+	case r.Authorizer && !now.Authorizer:
+		return errors.New("the cluster enforced ACLs, and this node would not; set authorizer.class.name and super.users")
+	case r.Login && !now.Login:
+		return errors.New("the cluster authenticated its clients, and this node would not; set its listeners again")
 	}
 	return nil
 }

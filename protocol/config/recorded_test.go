@@ -38,3 +38,24 @@ func TestRecordedConfig(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordedAccessControl(t *testing.T) {
+	t.Parallel()
+	open := Default()
+	for _, static := range []map[string]string{
+		{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
+		{"listeners": "SASL_PLAINTEXT://:9092"},
+		{"listeners": "SSL://:9092", "listener.name.ssl.ssl.client.auth": "required"},
+	} {
+		lost, err := EffectiveBroker(&Settings{Kafka: static}, nil, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r := lost.Record(); r.CheckAccess(open, false) == nil || r.CheckAccess(lost, true) != nil {
+			t.Errorf("%v: wrong verdict on %+v", static, r)
+		}
+	}
+	if r := (*Recorded)(nil); r.CheckAccess(open, true) == nil || r.CheckAccess(open, false) != nil {
+		t.Error("a point without a record is not judged by its ACLs")
+	}
+}

@@ -18,7 +18,7 @@ func init() {
 			Group: groupObjectStore,
 			Doc:   "use the last restore point at or before this time (2026-05-17T14:30:00Z), or the one with this id"},
 		Option{Name: "restore-unsecured", Env: "CHRONIK_RESTORE_UNSECURED", Type: TypeBoolean, Group: groupObjectStore,
-			Doc: "restore without credentials if the point has none or its key is lost; the cluster may then be open"},
+			Doc: "restore although credentials, their key or security settings are missing; the cluster may be open"},
 		Option{Name: "restore-partial", Env: "CHRONIK_RESTORE_PARTIAL", Type: TypeBoolean, Group: groupObjectStore,
 			Doc: "restore what is intact of a partial or corrupt point, and list what is missing"},
 	)
