@@ -141,7 +141,7 @@ func (n *Node) Start() {
 		return
 	}
 	if err != nil {
-		n.world.Fail("node %d does not start: %v", n.ID, err)
+		n.world.Fail("node %d does not start: %w", n.ID, err)
 		return
 	}
 	n.Handle = h

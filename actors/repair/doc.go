@@ -16,4 +16,5 @@
 //	partition.go  what a partition has lost, and its new segments
 //	apply.go      writing the new files and moving them into place
 //	report.go     what the operator reads
+//	advice.go     the remedy that a refused start names
 package repair

@@ -14,6 +14,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/metadata"
 	"chronik/actors/recovery"
+	"chronik/actors/repair"
 	"chronik/protocol/kafka"
 	"chronik/wal/verify"
 	"chronik/wal/vfs"
@@ -28,9 +29,6 @@ and what may be lost, without modifying it. If the metadata quorum still has a l
 
 It is safe to interrupt. Run it on one node only.
 `
-
-// exportHint says how to get records out of a directory that cannot be used.
-const exportHint = "`chronik-server verify-log DIR --dump TOPIC-P --json` exports the records that are readable"
 
 func recoverCommand() *cli.Command {
 	return &cli.Command{
@@ -85,7 +83,7 @@ func runRecover(fsys vfs.FS, args []string, progress verify.Progress, out io.Wri
 	case errors.Is(err, vfs.ErrLocked):
 		return fmt.Errorf("%s is in use; stop its node first", dir)
 	case errors.Is(err, recovery.ErrUnusable):
-		return fmt.Errorf("%s: %w; run `chronik-server repair DIR` first, try another node's directory, or %s", dir, err, exportHint)
+		return fmt.Errorf("%s: %w; run `chronik-server repair DIR` first, try another node's directory, or %s", dir, err, repair.ExportHint)
 	case err != nil:
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"chronik/actors/auth"
 	"chronik/actors/broker"
+	"chronik/actors/repair"
 	"chronik/actors/restore"
 	"chronik/protocol/config"
 	"chronik/wal"
@@ -51,7 +52,7 @@ func refusal(err error, s *config.Settings) error {
 		return fmt.Errorf("--data-dir %s is locked by another process; stop it, or choose another directory with "+
 			"--data-dir", s.DataDir)
 	}
-	return fmt.Errorf("--data-dir %s: %w%s", s.DataDir, err, remedy(err, s.Mode))
+	return fmt.Errorf("--data-dir %s: %w%s", s.DataDir, err, repair.Advice(err, s.Mode))
 }
 
 // alone says how to run the directory of a cluster's node, and how to turn the cluster into a standalone

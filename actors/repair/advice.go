@@ -1,4 +1,4 @@
-package main
+package repair
 
 import (
 	"errors"
@@ -8,9 +8,12 @@ import (
 	"chronik/wal"
 )
 
-// remedy returns what to do about a data directory that is corrupt or unreadable, to be appended to the error. It
+// ExportHint says how to get records out of a directory that cannot be used.
+const ExportHint = "`chronik-server verify-log DIR --dump TOPIC-P --json` exports the records that are readable"
+
+// Advice returns what to do about a data directory that is corrupt or unreadable, to be appended to the error. It
 // is "" for other errors.
-func remedy(err error, mode config.Mode) string {
+func Advice(err error, mode config.Mode) string {
 	var corrupt *wal.CorruptionError
 	switch {
 	case errors.Is(err, wal.ErrUnknownVersion):
@@ -31,5 +34,5 @@ func replaceDirectory(mode config.Mode) string {
 		text = "If the other nodes have a majority, move the directory aside and start this node with an empty " +
 			"one: it copies its data from them. Otherwise restore a backup, or "
 	}
-	return text + exportHint + "; see `chronik-server help recovery`."
+	return text + ExportHint + "; see `chronik-server help recovery`."
 }
