@@ -129,6 +129,64 @@ func TestMutationQuota(t *testing.T) {
 	}
 }
 
+func TestRefusedTopicsAreNotCharged(t *testing.T) {
+	r := quotaNode(t, quota.User, quota.Mutation, 0.1, nil)
+	for range 2 {
+		req := newTopicRequest("wide", 7)
+		req.Topics[0].NumPartitions = 9000
+		resp := r.roundTrip(req)[0].(*kmsg.CreateTopicsResponse)
+		if resp.ThrottleMillis != 0 || resp.Topics[0].ErrorCode != int16(kerror.InvalidReplicationFactor) {
+			t.Fatalf("%+v", resp)
+		}
+	}
+}
+
+func TestAutoCreationUsesMutationQuota(t *testing.T) {
+	r := quotaNode(t, quota.User, quota.Mutation, 2, map[string]string{"num.partitions": "2"})
+	use := &kmsg.MetadataRequest{Version: 9, AllowAutoTopicCreation: true}
+	for i := range 60 {
+		use.Topics = append(use.Topics, kmsg.MetadataRequestTopic{Topic: new(fmt.Sprint("auto", i))})
+	}
+	client, partitions := r.cluster.NewClient("greedy"), 0
+	var next func(kmsg.Response, error)
+	next = func(resp kmsg.Response, _ error) {
+		if m, ok := resp.(*kmsg.MetadataResponse); ok {
+			partitions = 0
+			for _, topic := range m.Topics {
+				partitions += len(topic.Partitions)
+			}
+		}
+		if partitions < 2*len(use.Topics) {
+			client.Ask(KafkaAddr(1), use, next)
+		}
+	}
+	next(nil, nil)
+	r.cluster.RunFor(quotaRun)
+	checkRate(t, partitions, 2)
+}
+
+// TestClosingDoesNotEndTheQuota: what a producer with acks=0 leaves behind is stored at its rate, and all of it.
+func TestClosingDoesNotEndTheQuota(t *testing.T) {
+	r := quotaNode(t, quota.User, quota.Produce, 2000, nil)
+	req := produceValue("t", make([]byte, 1900))
+	req.Acks = 0
+	frame := kmsg.NewRequestFormatter().AppendRequest(nil, req, 1)[4:]
+	r.cluster.probe(func(p *probe) {
+		for range 60 {
+			p.socket.Send([][]byte{frame}, nil)
+		}
+		p.socket.Close()
+	})
+	stored := func() int {
+		r.cluster.RunFor(quotaRun)
+		return int(r.roundTrip(fetchFrom("t", 0, 0))[0].(*kmsg.FetchResponse).Topics[0].Partitions[0].HighWatermark)
+	}
+	checkRate(t, stored()*len(frame), 2000)
+	if n := stored(); n != 60 {
+		t.Errorf("%d of 60 records are stored", n)
+	}
+}
+
 // probe is a connection that sends one request.
 type probe struct {
 	socket env.Socket

@@ -42,6 +42,7 @@ type Call struct {
 	Request kmsg.Request
 	Client  *Client
 	Began   time.Time
+	Size    int // of the request's frame
 
 	host     Host
 	buffer   *Buffer

@@ -44,6 +44,7 @@ type Client struct {
 	// Session is the state of the client's authentication.
 	Session *auth.Session
 
+	user     string // see SetUser
 	id       string // client id of the ApiVersions request
 	sessions sessions
 	shares   shareSessions
@@ -75,6 +76,10 @@ func NewClient(node *actors.Node, shared *Shared, local, remote string) *Client 
 	return c
 }
 
+// SetUser says whose share of the node's pools the connection uses; see budget.Pool. Call it once, before any request
+// but those of the login.
+func (c *Client) SetUser(user string) { c.user, c.sessions.user = user, user }
+
 // Address returns the client's IP address, as ACLs and quotas name it.
 func (c *Client) Address() string { return strings.TrimPrefix(c.Host, "/") }
 
@@ -86,7 +91,7 @@ func (c *Client) Close(tell func(*actor.PID, any)) {
 	}
 	c.leave()
 	c.sessions.clear(c.Shared)
-	c.Shared.coldBytes.Add(-c.cold)
+	c.Shared.coldBytes.Add(c.user, -c.cold)
 	c.cold = 0
 	c.Shared.recompressed.Add(-max(c.recompressed.Swap(0), 0))
 	for _, k := range slices.SortedFunc(maps.Keys(c.shares), func(a, b shareKey) int { return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.member, b.member)) }) {

@@ -39,7 +39,7 @@
 // # Where to change what
 //
 //	gate*.go       authorization: what each API needs, and its refusal
-//	throttle.go    quotas; admission.go has those of new connections
+//	throttle.go    quotas; throttle_mutations.go has that of topics, admission.go those of new connections
 //	audit.go       what the audit log says about changes
 //	registry.go    which APIs and versions are served
 //	address.go     the addresses of nodes that clients are told

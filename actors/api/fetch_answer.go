@@ -51,14 +51,14 @@ func (f *fetchCall) answer() {
 	if f.session != nil {
 		f.endSession()
 	}
-	cold, buffers, shared := f.cold, f.free, f.Client.Shared
+	cold, buffers, shared, user := f.cold, f.free, f.Client.Shared, f.Client.user
 	f.Client.cold -= cold
 	f.Client.Shared.errors.count(resp)
 	f.ReplyParts(protocol.EncodeFetch(f.Header.CorrelationID, resp, func(t, p int) [][]byte { return batches[t][p] }), func() {
 		for _, free := range buffers {
 			free()
 		}
-		shared.coldBytes.Add(-cold)
+		shared.coldBytes.Add(user, -cold)
 	})
 }
 

@@ -14,7 +14,7 @@ func (f *fetchCall) readCold() {
 	f.done = true
 	slices.SortStableFunc(f.parts, byRank)
 	f.reportRemoteErrors()
-	room := f.Client.Shared.fetchRoom()
+	room := f.Client.Shared.fetchRoom(f.Client.user)
 	if room <= 0 && slices.ContainsFunc(f.parts, (*fetchPart).hasRecords) {
 		f.awaitMemory()
 		return

@@ -75,11 +75,11 @@ func TestFetchWaitsForResponseMemory(t *testing.T) {
 	for _, freed := range []bool{false, true} {
 		d := newDesk(t)
 		shared := d.client.Shared
-		release := shared.HoldResponse(shared.Budget.Responses())
+		release := shared.HoldResponse("", shared.Budget.Responses())
 		d.request(11, fetchOf(1, 1000))
 		answer(d, func(_ *message.Fetch, to message.Answered) any { return fetched(to, 1, stored(0, 900)) })
-		if len(d.answers) > 0 || !shared.ResponseMustWait(int16(kmsg.Metadata)) ||
-			shared.ResponseMustWait(int16(kmsg.Heartbeat)) {
+		if len(d.answers) > 0 || !shared.ResponseMustWait("", int16(kmsg.Metadata)) ||
+			shared.ResponseMustWait("", int16(kmsg.Heartbeat)) {
 			t.Fatal("without memory, exactly the large responses must wait")
 		}
 		want := 0

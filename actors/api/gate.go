@@ -40,15 +40,16 @@ type grant struct {
 	refusal kerror.Code
 }
 
-// Serve handles a call: authorization first, then quotas, then the API's handler.
+// Serve handles a call: quotas and authorization first, then the API's handler.
 func (r *Row) Serve(c *Call) {
-	if c.Config().Access.Authorize && !c.authorize(r.access) {
+	// Until they have logged in, all clients are anonymous and would use up one quota together.
+	if r.access != beforeLogin || c.Client.Principal != Anonymous {
+		c.meter()
+	}
+	if c.Config().Access.Authorize && !c.authorize(r.access) || !c.meterMutations() {
 		return
 	}
-	// Until they have logged in, all clients are anonymous and would use up one quota together.
-	if r.access == beforeLogin || c.meter() {
-		r.handle(c)
-	}
+	r.handle(c)
 }
 
 func (c *Call) authorize(r *rule) bool {

@@ -240,6 +240,23 @@ func TestLoginsShareNoQuota(t *testing.T) {
 	}
 }
 
+// TestRequestPauseIsCapped uses a request that is denied, which is metered like any other.
+func TestRequestPauseIsCapped(t *testing.T) {
+	t.Parallel()
+	d := newGatedDesk(t)
+	d.publish(cluster.Access{Quotas: quota.Set{{User: quota.Default}: {quota.Request: 0.01}}})
+	d.request(1, &kmsg.DescribeACLsRequest{})
+	d.pass(5 * time.Second)
+	d.client.EndTurn()
+	first := d.client.Muted()
+	d.pass(12 * time.Second)
+	d.client.BeginTurn()
+	d.client.EndTurn()
+	if later := d.client.Muted(); first != time.Second || later != 0 {
+		t.Errorf("muted for %v, and after all windows for %v", first, later)
+	}
+}
+
 // BenchmarkAuthorize measures the gate for a produce request among 10,000 ACLs, with few and with many topics.
 func BenchmarkAuthorize(b *testing.B) {
 	var acls []acl.ACL

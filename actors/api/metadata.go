@@ -145,7 +145,11 @@ func internalName(name string) bool {
 
 func (c *Call) ensureTopic(name string) {
 	c.subject().recordAutoCreation(name)
-	c.Tell(c.View().Broker(), &message.EnsureTopic{Name: name, Internal: internalName(name)})
+	m := &message.EnsureTopic{Name: name, Internal: internalName(name)}
+	if !m.Internal { // those serve all clients
+		m.Mutations = c.mutations()
+	}
+	c.Tell(c.View().Broker(), m)
 }
 
 func (c *Call) metadataTopic(im *cluster.Image, t *cluster.Topic, req *kmsg.MetadataRequest) kmsg.MetadataResponseTopic {

@@ -19,23 +19,23 @@ const (
 // fetchRoom returns the bytes of records that the next fetch may take, besides the one batch that it must have to
 // make progress (KIP-74). It is a quarter of what is left, so that slow clients do not use up everything. If it is
 // not positive, the fetch must wait.
-func (s *Shared) fetchRoom() int {
-	return int((s.Budget.Responses()/4*3 - s.coldBytes.Load()) / 4)
+func (s *Shared) fetchRoom(user string) int {
+	return int(s.coldBytes.Room(user, s.Budget.Responses()/4*3) / 4)
 }
 
 // ResponsesScarce reports whether fetches are slowed down noticeably for lack of memory.
-func (s *Shared) ResponsesScarce() bool { return int64(s.fetchRoom()) < s.Budget.Responses()/32 }
+func (s *Shared) ResponsesScarce() bool { return int64(s.fetchRoom("")) < s.Budget.Responses()/32 }
 
 // HoldResponse counts n bytes of an encoded response until release is called, on any goroutine.
-func (s *Shared) HoldResponse(n int64) (release func()) {
-	s.coldBytes.Add(n)
-	return func() { s.coldBytes.Add(-n) }
+func (s *Shared) HoldResponse(user string, n int64) (release func()) {
+	s.coldBytes.Add(user, n)
+	return func() { s.coldBytes.Add(user, -n) }
 }
 
 // ResponseMustWait reports whether a request must not start now, because its response may be much larger than
 // itself, and the memory for responses is used up.
-func (s *Shared) ResponseMustWait(key int16) bool {
-	if s.coldBytes.Load() < s.Budget.Responses() {
+func (s *Shared) ResponseMustWait(user string, key int16) bool {
+	if limit := s.Budget.Responses(); s.coldBytes.Load() < limit/2 || s.coldBytes.Room(user, limit) > 0 {
 		return false
 	}
 	switch k := kmsg.Key(key); k {
@@ -53,6 +53,6 @@ func (s *Shared) Recompressed() int64 { return s.recompressed.Load() }
 
 // charge counts n more bytes, or fewer, for a response that is being built. Closing the client releases them.
 func (c *Client) charge(n int64) {
-	c.Shared.coldBytes.Add(n)
+	c.Shared.coldBytes.Add(c.user, n)
 	c.cold += n
 }

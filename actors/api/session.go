@@ -23,7 +23,10 @@ func (k partKey) sessionBytes() int64 { return sessionPartBytes + int64(len(k.to
 // sessions are the fetch sessions of a connection (KIP-227). A session remembers the partitions that a
 // client fetches, so that the client need not name them each time. It ends with the connection; the
 // client then opens a new one, as after an eviction.
-type sessions struct{ byID map[int32]*session }
+type sessions struct {
+	byID map[int32]*session
+	user string
+}
 
 // session is one fetch session.
 type session struct {
@@ -65,15 +68,15 @@ func (s *sessions) remove(id int32, shared *Shared) {
 		x.unwatch(p)
 	}
 	delete(s.byID, id)
-	shared.sessionCount.Add(-1)
-	shared.sessionBytes.Add(-x.bytes)
+	shared.sessionCount.Add(s.user, -1)
+	shared.sessionBytes.Add(s.user, -x.bytes)
 }
 
 // resize counts a session with a new size. It returns false if the node has no memory for that.
-func (s *Shared) resize(counted *int64, size int64) bool {
+func (s *Shared) resize(user string, counted *int64, size int64) bool {
 	if size <= *counted {
-		s.sessionBytes.Add(size - *counted)
-	} else if !take(&s.sessionBytes, size-*counted, s.Budget.Sessions()) {
+		s.sessionBytes.Add(user, size-*counted)
+	} else if !s.sessionBytes.Take(user, size-*counted, s.Budget.Sessions()) {
 		return false
 	}
 	*counted = size
@@ -83,7 +86,7 @@ func (s *Shared) resize(counted *int64, size int64) bool {
 // add opens a session for the partitions of a full fetch. It returns nil if there are no partitions, too many
 // sessions, or no memory. The client then goes on without one.
 func (s *sessions) add(parts []*fetchPart, byTopicID bool, limit int, shared *Shared) *session {
-	if len(s.byID) >= maxSessions || len(parts) == 0 || !take(&shared.sessionCount, 1, int64(limit)) {
+	if len(s.byID) >= maxSessions || len(parts) == 0 || !shared.sessionCount.Take(s.user, 1, int64(limit)) {
 		return nil
 	}
 	x := &session{epoch: 1, busy: true, byTopicID: byTopicID, parts: parts, index: map[partKey]*fetchPart{}}
@@ -91,8 +94,8 @@ func (s *sessions) add(parts []*fetchPart, byTopicID bool, limit int, shared *Sh
 	for _, p := range parts {
 		size += p.key.sessionBytes()
 	}
-	if !shared.resize(&x.bytes, size) {
-		shared.sessionCount.Add(-1)
+	if !shared.resize(s.user, &x.bytes, size) {
+		shared.sessionCount.Add(s.user, -1)
 		return nil
 	}
 	for _, p := range parts {
@@ -135,7 +138,7 @@ func (s *sessions) next(req *kmsg.FetchRequest, shared *Shared) (*session, kerro
 			x.activate(have)
 		}
 	}
-	if !shared.resize(&x.bytes, size) {
+	if !shared.resize(s.user, &x.bytes, size) {
 		s.remove(x.id, shared)
 		return nil, kerror.FetchSessionIDNotFound
 	}

@@ -179,7 +179,7 @@ func (f *shareFetchCall) acquire(from int) {
 		if f.records <= 0 || f.bytes <= 0 {
 			break
 		}
-		room := min(f.bytes, f.Client.Shared.fetchRoom())
+		room := min(f.bytes, f.Client.Shared.fetchRoom(f.Client.user))
 		if room <= 0 && f.held == 0 && f.starved < memoryTimeout {
 			f.starved += memoryBackoff
 			f.After(memoryBackoff, func() { f.acquire(i) })

@@ -106,7 +106,7 @@ func TestShareFetchOfClosedSession(t *testing.T) {
 // is refused only after the time for which it would wait for records.
 func TestShareSessionLimit(t *testing.T) {
 	d, req := sharing(t, kafka.TopicID{7})
-	d.client.Shared.shareSessions.Store(1 << 40)
+	d.client.Shared.shareSessions.Add("", 1<<40)
 	d.request(1, req)
 	if len(d.answers) > 0 {
 		t.Fatal("the client is refused at once, and will ask again at once")

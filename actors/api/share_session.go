@@ -57,7 +57,8 @@ func (c *Call) openShare(k shareKey) (*shareSession, kerror.Code) {
 		s.epoch, s.parts = 1, nil
 		return s, kerror.None
 	}
-	if len(cl.shares) >= maxShareSessions || !take(&cl.Shared.shareSessions, 1, int64(c.Config().Groups.Share.MaxSessions)) {
+	if len(cl.shares) >= maxShareSessions ||
+		!cl.Shared.shareSessions.Take(cl.user, 1, int64(c.Config().Groups.Share.MaxSessions)) {
 		return nil, kerror.ShareSessionLimitReached
 	}
 	if cl.shares == nil {
@@ -88,7 +89,7 @@ func (c *Call) shareNext(k shareKey, epoch int32) (*shareSession, kerror.Code) {
 
 // updateShare applies a request's changes to its session. A session that outgrows the node's memory is closed.
 func (c *Call) updateShare(s *shareSession, req *kmsg.ShareFetchRequest) kerror.Code {
-	if s.update(req); c.Client.Shared.resize(&s.bytes, s.size()) {
+	if s.update(req); c.Client.Shared.resize(c.Client.user, &s.bytes, s.size()) {
 		return kerror.None
 	}
 	if c.closeShare(s); req.ShareSessionEpoch == shareOpens {
@@ -110,8 +111,8 @@ func (c *Client) forgetShare(s *shareSession) (out []*message.ShareRelease) {
 		return nil
 	}
 	delete(c.shares, s.key)
-	c.Shared.shareSessions.Add(-1)
-	c.Shared.resize(&s.bytes, 0)
+	c.Shared.shareSessions.Add(c.user, -1)
+	c.Shared.resize(c.user, &s.bytes, 0)
 	for _, p := range s.used {
 		out = append(out, &message.ShareRelease{SharePart: p, Member: s.key.member, Session: s.number})
 	}

@@ -14,13 +14,13 @@ type Shared struct {
 	// Budget is the node's memory. It is set before the first connection.
 	Budget budget.Budget
 
-	sessionBytes  atomic.Int64 // of fetch sessions and share sessions
+	sessionBytes  budget.Pool // of fetch sessions and share sessions
 	recompressed  atomic.Int64
-	sessionCount  atomic.Int64 // fetch sessions
-	shareSessions atomic.Int64
+	sessionCount  budget.Pool // fetch sessions
+	shareSessions budget.Pool
 	shareNumbers  atomic.Uint64 // number of the newest share session
 	sessionIDs    atomic.Int32  // id of the newest fetch session
-	coldBytes     atomic.Int64  // of responses that are being built or sent; see response_memory.go
+	coldBytes     budget.Pool   // of responses that are being built or sent; see response_memory.go
 	nextComplaint atomic.Int64  // monotonic time, see noLeader
 
 	meters    quota.Meters
@@ -48,13 +48,4 @@ func NewShared(set *metrics.Set) *Shared {
 	set.GetOrCreateGauge("chronik_session_memory_bytes", func() float64 { return float64(s.sessionBytes.Load()) })
 	set.GetOrCreateGauge("chronik_response_memory_bytes", func() float64 { return float64(s.coldBytes.Load()) })
 	return s
-}
-
-// take adds n to a counter, unless the sum would exceed limit. It reports whether it did.
-func take(counter *atomic.Int64, n, limit int64) bool {
-	if counter.Add(n) > limit {
-		counter.Add(-n)
-		return false
-	}
-	return true
 }

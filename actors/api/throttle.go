@@ -6,8 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/cluster"
-	"chronik/protocol/kerror"
 	"chronik/protocol/quota"
 	"chronik/wal"
 )
@@ -35,13 +33,24 @@ func (c *Client) Muted() time.Duration {
 	return max(left, 0)
 }
 
+// Metered reports whether the connection's next request may have a quota.
+func (c *Client) Metered() bool {
+	if q := c.quotas; q != nil {
+		return q.produce.Rate+q.consume.Rate+q.request.Rate+q.mutation.Rate > 0
+	}
+	return len(c.Node.View.Image().Rules().Quotas) > 0
+}
+
 // spend books an amount, mutes the connection if that exceeds the limit, and reports whether it did.
 func (c *Client) spend(l quota.Limit, amount float64, burst time.Duration) bool {
 	if l.Rate == 0 {
 		return false
 	}
 	now := c.Node.Env.Clock.Monotonic()
-	pause := c.Shared.meters.Charge(l, amount, now, burst)
+	return c.mute(now, c.Shared.meters.Charge(l, amount, now, burst))
+}
+
+func (c *Client) mute(now, pause time.Duration) bool {
 	if pause > 0 {
 		c.Shared.throttled.Inc()
 		c.mutedUntil = max(c.mutedUntil, now+pause)
@@ -65,18 +74,25 @@ func (c *Client) EndTurn() {
 		return
 	}
 	now := c.Node.Env.Clock.Monotonic()
-	c.spend(c.quotas.request, 100*(now-c.quotas.since).Seconds(), c.burst())
+	// As in Apache Kafka, a pause lasts at most one window, and time is forgotten after all windows: it may have been
+	// a stall of the node.
+	l, w, meters := c.quotas.request, c.Node.Config().Access.Window, &c.Shared.meters
+	debt := meters.Charge(l, 100*(now-c.quotas.since).Seconds(), now, w.Burst())
+	if excess := debt - time.Duration(w.Count)*w.Size; excess > 0 {
+		meters.Charge(l, -excess.Seconds()*l.Rate, now, w.Burst())
+	}
+	c.mute(now, min(debt, w.Size))
 	c.quotas.since = now
 }
 
-// meter finds the call's quotas, and charges what is known before the handler runs. It reports whether the
-// handler has anything left to do.
-func (c *Call) meter() bool {
+// meter finds the call's quotas, and charges what is known before the handler runs. Requests that are then
+// denied count, too.
+func (c *Call) meter() {
 	im, cl := c.Image(), c.Client
 	set := im.Rules().Quotas
 	if len(set) == 0 {
 		cl.quotas = nil
-		return true
+		return
 	}
 	if q := cl.quotas; q == nil || q.index != im.Index || q.principal != cl.Principal || q.clientID != c.Header.ClientID {
 		cl.EndTurn()
@@ -88,22 +104,13 @@ func (c *Call) meter() bool {
 	c.quotas = cl.quotas
 	switch req := c.Request.(type) {
 	case *kmsg.ProduceRequest:
-		size := 0
-		for i := range req.Topics {
-			for k := range req.Topics[i].Partitions {
-				size += len(req.Topics[i].Partitions[k].Records)
-			}
-		}
-		cl.spend(c.quotas.produce, float64(size), cl.burst())
+		cl.spend(c.quotas.produce, float64(c.Size), cl.burst())
 	case *kmsg.FetchRequest:
 		req.MaxBytes = c.fetchLimit(req.MaxBytes)
 	case *kmsg.ShareFetchRequest:
 		req.MaxBytes = c.fetchLimit(req.MaxBytes)
 		amend(c, c.chargeShared)
-	default:
-		return c.quotas.mutation.Rate == 0 || c.meterMutations(im)
 	}
-	return true
 }
 
 // fetchLimit keeps one response from exceeding what the quota allows in a whole window.
@@ -144,48 +151,3 @@ func (c *Call) throttleMillis() int32 {
 	c.Client.EndTurn()
 	return int32((c.Client.Muted() + time.Millisecond - 1) / time.Millisecond)
 }
-
-// meterMutations charges the partitions that a request creates or deletes (KIP-599). Versions that know the
-// error are refused a topic while the client is over its quota; older ones are only muted.
-func (c *Call) meterMutations(im *cluster.Image) bool {
-	w := c.Config().Access.MutationWindow
-	burst, exceeded := time.Duration(w.Count)*w.Size, explained(kerror.ThrottlingQuotaExceeded)
-	admit := func(partitions int, strict bool) bool {
-		if partitions <= 0 {
-			return true // the handler refuses it
-		}
-		if strict && c.Client.spend(c.quotas.mutation, 0, burst) {
-			return false
-		}
-		c.Client.spend(c.quotas.mutation, float64(min(partitions, maxChargedPartitions)), burst)
-		return true
-	}
-	switch req := c.Request.(type) {
-	case *kmsg.CreateTopicsRequest:
-		return req.ValidateOnly || strip(c, &req.Topics, exceeded, func(t *kmsg.CreateTopicsRequestTopic) bool {
-			n := max(int(t.NumPartitions), len(t.ReplicaAssignment))
-			if t.NumPartitions == -1 && n == 0 {
-				n = int(c.Config().NumPartitions)
-			}
-			return im.Topics[t.Topic] != nil || admit(n, req.Version >= 6)
-		})
-	case *kmsg.CreatePartitionsRequest:
-		return req.ValidateOnly || strip(c, &req.Topics, exceeded, func(t *kmsg.CreatePartitionsRequestTopic) bool {
-			have := im.Topics[t.Topic]
-			return have == nil || admit(int(t.Count)-len(have.Partitions), req.Version >= 3)
-		})
-	case *kmsg.DeleteTopicsRequest:
-		unifyTopics(req)
-		return strip(c, &req.Topics, exceeded, func(t *kmsg.DeleteTopicsRequestTopic) bool {
-			have := im.ByID[t.TopicID]
-			if have == nil && t.Topic != nil {
-				have = im.Topics[*t.Topic]
-			}
-			return have == nil || admit(len(have.Partitions), req.Version >= 5)
-		})
-	}
-	return true
-}
-
-// maxChargedPartitions keeps a mistyped count, which the metadata leader refuses, from muting a client for a day.
-const maxChargedPartitions = 10_000

@@ -137,6 +137,12 @@ func (x *Session) Established(state *tls.ConnectionState) (user string) {
 	return user
 }
 
+// Pending reports whether the client has yet to authenticate.
+func (x *Session) Pending() bool { return x.pending.Load() }
+
+// HasUsers reports whether the node tells its clients apart.
+func (x *Session) HasUsers() bool { return x.service != nil && x.service.Authenticates() }
+
 // CheckTimeout closes the connection if its client has not logged in.
 func (x *Session) CheckTimeout() {
 	if x.pending.Load() {

@@ -95,7 +95,7 @@ type Broker struct {
 	waiting                     []message.ReplyTo // to be answered after the shutdown
 	stopping                    bool
 	token                       uint64
-	asked                       map[uint64]*message.EnsureTopic // topics being created, by token
+	asked                       map[uint64]*creation // topics being created, by token
 	shutdownPhase               int
 	shutdownTicks               int
 	replicasToStop              int

@@ -11,7 +11,14 @@ import (
 	"chronik/actors/transaction"
 	"chronik/protocol/config"
 	"chronik/protocol/kerror"
+	"chronik/protocol/quota"
 )
+
+// creation is an automatic topic creation under way.
+type creation struct {
+	*message.EnsureTopic
+	charge quota.Charge
+}
 
 // ensureTopic creates a topic on behalf of a client, with at most one command per name at a time.
 func (b *Broker) ensureTopic(ctx actor.Context, m *message.EnsureTopic) {
@@ -25,12 +32,23 @@ func (b *Broker) ensureTopic(ctx actor.Context, m *message.EnsureTopic) {
 	if m.As != nil {
 		t = *m.As
 	}
+	now, partitions := b.node.Env.Clock.Monotonic(), t.Partitions
+	if m.Mutations.Debt(now) > 0 {
+		if m.PID != nil { // other clients see an unknown topic, and ask again
+			m.Send(ctx, &message.TopicRefused{Answered: message.Answered{Token: m.Token}, Name: m.Name,
+				Text: kerror.ThrottlingQuotaExceeded.Text()})
+		}
+		return
+	}
+	if partitions < 0 {
+		partitions = b.config.Load().NumPartitions
+	}
 	b.creating[m.Name] = true
 	b.token++
 	if b.asked == nil {
-		b.asked = map[uint64]*message.EnsureTopic{}
+		b.asked = map[uint64]*creation{}
 	}
-	b.asked[b.token] = m
+	b.asked[b.token] = &creation{m, m.Mutations.Reserve(float64(partitions), now)}
 	b.command(ctx, message.CmdCreateTopics, message.CreateTopics{Topics: []message.CreateTopic{t}}, 5*time.Second)
 }
 
@@ -72,6 +90,9 @@ func (b *Broker) created(ctx actor.Context, m *message.MetaCommandReply) {
 	var got message.TopicResults
 	if err := json.Unmarshal(m.Body, &got); code == kerror.None && err == nil && len(got.Topics) == 1 {
 		code, text = got.Topics[0].Code, got.Topics[0].Message
+	}
+	if code != kerror.None && code != kerror.RequestTimedOut {
+		asked.charge.Refund()
 	}
 	if code == kerror.None || code == kerror.TopicAlreadyExists {
 		return

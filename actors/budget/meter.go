@@ -10,7 +10,8 @@ type Usage struct {
 // Meter is the sum of several actors' estimates of their memory. It is safe for concurrent use. Actors check it
 // and add to it in two steps, so it can pass a limit by what is admitted at the same moment.
 type Meter struct {
-	used, refused atomic.Int64
+	used    Pool
+	refused atomic.Int64
 }
 
 // Used returns the sum in bytes.
@@ -20,8 +21,11 @@ func (m *Meter) Used() int64 { return m.used.Load() }
 func (m *Meter) Refused() int64 { return m.refused.Load() }
 
 // Admit reports whether more bytes fit below a limit. It does not add them.
-func (m *Meter) Admit(bytes, limit int64) bool {
-	if m.used.Load()+bytes <= limit {
+func (m *Meter) Admit(bytes, limit int64) bool { return m.AdmitFor("", bytes, limit) }
+
+// AdmitFor is Admit within a user's share; see Pool.
+func (m *Meter) AdmitFor(user string, bytes, limit int64) bool {
+	if bytes <= m.used.Room(user, limit) {
 		return true
 	}
 	m.refused.Add(1)
@@ -31,7 +35,25 @@ func (m *Meter) Admit(bytes, limit int64) bool {
 // Update replaces an owner's part of the sum, which the owner keeps in held.
 func (m *Meter) Update(held *int64, now int64) {
 	if now != *held {
-		m.used.Add(now - *held)
+		m.used.Add("", now-*held)
 		*held = now
+	}
+}
+
+// Holding is a part of a Meter's sum that counts against a user's share.
+type Holding struct {
+	user  string
+	bytes int64
+}
+
+// Hold is Update for a Holding.
+func (m *Meter) Hold(h *Holding, user string, bytes int64) {
+	if user != h.user {
+		m.used.Add(h.user, -h.bytes)
+		*h = Holding{user: user}
+	}
+	if bytes != h.bytes {
+		m.used.Add(user, bytes-h.bytes)
+		h.bytes = bytes
 	}
 }

@@ -24,11 +24,15 @@ type Connection struct {
 	ctx     actor.Context // valid inside Receive
 	self    *actor.PID
 
+	user    string // whose share of the node's pools it uses; see admitUser
+	hasUser bool
+
 	queue    []*slot // requests in order of arrival
 	slots    map[*api.Call]*slot
 	deferred []env.Frame // frames that wait for their turn, or for memory
 	order    order
 	demand   demand
+	pacing   pacing
 	reader   slowReader
 	paused   bool // a timer will try the first deferred frame again
 	unsent   *unsent
@@ -105,6 +109,9 @@ func (c *Connection) Receive(ctx actor.Context) {
 		c.retry()
 	}
 	c.client.EndTurn()
+	if !c.gone && !c.closing && c.admitUser() {
+		c.pace()
+	}
 }
 
 func (c *Connection) now() time.Time { return c.node.Env.Clock.Now() }
@@ -134,6 +141,7 @@ func (c *Connection) started() {
 	if cfg.ConnectionsMaxIdle > 0 {
 		c.schedule(cfg.ConnectionsMaxIdle, c.checkIdle)
 	}
+	c.pace()
 	c.socket.Start(c.shared.socketLimits(cfg), poster{c.node.Runtime.System, c.self})
 }
 
@@ -186,7 +194,7 @@ func (c *Connection) dropFrom(i int) {
 			s.sent()
 		}
 		if !s.answered {
-			c.shared.decoding.Add(-s.decoded)
+			c.shared.decoding.Add(c.user, -s.decoded)
 			s.credit.Return()
 		}
 		s.release()
@@ -217,8 +225,17 @@ func (c *Connection) ended(err error) {
 	c.session.End(err)
 	c.left = true
 	if c.retry(); !c.gone {
-		c.schedule(lingerTimeout, c.stop)
+		c.schedule(lingerTimeout, c.endLinger)
 	}
+}
+
+// endLinger stops the actor, unless its frames only wait for a quota.
+func (c *Connection) endLinger() {
+	if left := c.client.Muted(); left > 0 {
+		c.schedule(left+lingerTimeout, c.endLinger)
+		return
+	}
+	c.stop()
 }
 
 func (c *Connection) stop() {
@@ -244,6 +261,10 @@ func (c *Connection) stopped() {
 	if c.client != nil {
 		c.node.View.Connections.Delete(c.self)
 		c.client.Close(func(to *actor.PID, m any) { c.ctx.Send(to, m) })
+	}
+	if c.hasUser {
+		c.hasUser = false
+		c.shared.byUser.Add(c.user, -1)
 	}
 	if c.counted {
 		c.counted = false

@@ -33,6 +33,8 @@
 //  8. What clients make a node hold counts against its memory budget: frames before they are read, decoded
 //     requests, decompression, and responses until they are written. Beyond it, requests wait (memory.go).
 //
+//  9. No user gets all of a shared pool, and no frame holds shared memory while it waits for a quota (quota.go).
+//
 // # Where to change what
 //
 //	limits.go  limits

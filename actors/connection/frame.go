@@ -15,6 +15,7 @@ const keyProduce = 0
 
 // frame handles a frame from the client, or defers it.
 func (c *Connection) frame(f env.Frame) {
+	c.pacing.received++
 	if c.gone || c.closing {
 		free(f)
 		return
@@ -68,8 +69,12 @@ func (c *Connection) take(f env.Frame) bool {
 		c.Close("this node was removed from the cluster")
 		return true
 	}
+	if !c.admitUser() {
+		free(f)
+		return true
+	}
 	h, body, err := protocol.ParseHeader(f.Payload)
-	if c.muted() || !c.mayStart(h, body) {
+	if c.muted(f) || !c.mayStart(h, body) {
 		return false
 	}
 	if err == nil { // a client's first ApiVersions may be too new for its header to be parsed
@@ -125,18 +130,18 @@ func (c *Connection) dispatch(f env.Frame, h protocol.Header, body []byte, row *
 	}
 	req, err := protocol.Decode(h.Key, h.Version, body)
 	if err != nil {
-		c.shared.decoding.Add(-cost)
+		c.shared.decoding.Add(c.user, -cost)
 		free(f)
 		c.reject(fmt.Sprintf("%s: %v", protocol.Name(h.Key), err))
 		return true
 	}
 	working, ok := c.reserveWorking(req)
 	if !ok {
-		c.shared.decoding.Add(-cost)
+		c.shared.decoding.Add(c.user, -cost)
 		return false
 	}
 	if working > 0 {
-		defer c.shared.working.Add(-working)
+		defer c.shared.working.Add(c.user, -working)
 	}
 	var buffer *api.Buffer
 	s := &slot{socket: c.socket, decoded: cost}
@@ -153,7 +158,7 @@ func (c *Connection) dispatch(f env.Frame, h protocol.Header, body []byte, row *
 	}
 	defer buffer.Release() // also after a panic, or the node would lose the frame's credit
 	call := api.NewCall(c.client, c, h, req, buffer, c.now())
-	s.call = call
+	s.call, call.Size = call, len(f.Payload)
 	c.queue = append(c.queue, s)
 	c.slots[call] = s
 	row.Serve(call)

@@ -69,13 +69,13 @@ func (c *Connection) memoryAllows(h protocol.Header, body []byte) (cost int64, o
 		}
 	}
 	switch {
-	case d.working && c.shared.working.Load() >= b.Requests()/2:
+	case d.working && c.shared.working.Room(c.user, b.Requests()/2) <= 0:
 	case h.Key == keyProduce && c.shared.Recompressed() >= b.Requests()/2:
 	case withoutAcks(h, body) && c.node.Backlog.Unlogged.Load() >= b.Requests():
 		// With acks, the frame's credit stands for the copy in the log until the response.
-	case c.shared.ResponseMustWait(h.Key):
+	case c.shared.ResponseMustWait(c.user, h.Key):
 	default:
-		return d.handling, admit(&c.shared.decoding, d.handling, b.Requests()/2), nil
+		return d.handling, c.shared.decoding.Overdraw(c.user, d.handling, b.Requests()/2), nil
 	}
 	return 0, false, nil
 }
@@ -85,20 +85,11 @@ func withoutAcks(h protocol.Header, body []byte) bool {
 	return len(p) > 0 && p[len(p)-1] == 0 && p[len(p)-2] == 0
 }
 
-// admit adds n to a counter unless that has reached its limit. So no request is too large to ever get its turn.
-func admit(counter interface{ Add(int64) int64 }, n, limit int64) bool {
-	if n > 0 && counter.Add(n)-n >= limit {
-		counter.Add(-n)
-		return false
-	}
-	return true
-}
-
 // reserveWorking counts the memory that decompressing a request's batches needs in Shared.working.
 func (c *Connection) reserveWorking(req kmsg.Request) (n int64, ok bool) {
 	n = api.WorkingMemory(req, c.node.Budget)
 	c.demand.working = n > 0
-	return n, admit(&c.shared.working, n, c.node.Budget.Requests()/2)
+	return n, c.shared.working.Overdraw(c.user, n, c.node.Budget.Requests()/2)
 }
 
 // holdResponse counts a response until it is sent, unless its handler does.
@@ -107,7 +98,7 @@ func (c *Connection) holdResponse(s *slot) {
 		return
 	}
 	if s.sent == nil {
-		s.sent = c.shared.HoldResponse(int64(s.size))
+		s.sent = c.shared.HoldResponse(c.user, int64(s.size))
 	}
 	if !c.reader.watched {
 		c.reader = slowReader{watched: true, since: c.monotonic(), responses: c.unsent.responses.Load()}

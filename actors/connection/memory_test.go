@@ -38,7 +38,7 @@ func TestLargeRequestsTakeTurns(t *testing.T) {
 	cost, first := c.allows(t, large)
 	_, second := c.allows(t, large)
 	_, small := c.allows(t, &kmsg.HeartbeatRequest{})
-	c.shared.decoding.Add(-cost)
+	c.shared.decoding.Add("", -cost)
 	if _, later := c.allows(t, large); !first || second || !small || !later {
 		t.Errorf("admitted: the first %v, a second %v, a heartbeat %v, the second later %v", first, second, small, later)
 	}
@@ -55,7 +55,7 @@ func TestDecompressionTakesTurns(t *testing.T) {
 	n, first := c.reserveWorking(req)
 	_, second := c.reserveWorking(req)
 	_, early := c.allows(t, req)
-	c.shared.working.Add(-n)
+	c.shared.working.Add("", -n)
 	if _, later := c.allows(t, req); n != 10<<20 || !first || second || early || !later {
 		t.Errorf("%d bytes; admitted: the first %v, a second %v, its retries %v and %v", n, first, second, early, later)
 	}

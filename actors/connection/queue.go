@@ -65,7 +65,7 @@ func (c *Connection) Answer(call *api.Call, parts [][]byte, sent func()) {
 			c.node.Health.Produces.Observe(took)
 		}
 	}
-	c.shared.decoding.Add(-s.decoded)
+	c.shared.decoding.Add(c.user, -s.decoded)
 	s.credit.Return()
 	c.holdResponse(s)
 	c.flush()
@@ -127,7 +127,7 @@ func (c *Connection) abandon() {
 			s.sent()
 		}
 		if !s.answered {
-			c.shared.decoding.Add(-s.decoded)
+			c.shared.decoding.Add(c.user, -s.decoded)
 			s.credit.Return()
 		}
 		s.release()

@@ -1,17 +1,76 @@
 package connection
 
-import "time"
+import (
+	"slices"
+	"time"
 
-// muted reports whether the client is over a quota, so that no request may start. The frames of a client that has
-// left are not held back: they only hold memory.
-func (c *Connection) muted() bool {
+	"chronik/actors/env"
+)
+
+// pacing keeps a client with a quota from holding shared memory while it is muted: its socket reads a large frame only
+// when the frames before it have started, and have not muted the connection.
+type pacing struct {
+	received uint64 // frames
+	stopAt   uint64 // what the socket was told
+}
+
+// pace tells the socket how far it may read.
+func (c *Connection) pace() {
+	var stopAt uint64
 	left := c.client.Muted()
-	if left == 0 || c.left {
+	switch {
+	case left == 0 && !c.client.Metered():
+	case left > 0 || len(c.deferred) > 0:
+		stopAt = c.pacing.received + 1
+	default:
+		stopAt = c.pacing.received + 2
+	}
+	if stopAt == c.pacing.stopAt && left == 0 {
+		return
+	}
+	if socket, ok := c.socket.(env.MeteredSocket); ok {
+		c.pacing.stopAt = stopAt
+		socket.Pace(stopAt)
+		c.awaitUnmute(left)
+	}
+}
+
+// muted reports whether the next frame must wait because the client is over a quota. Frames that got shared memory
+// before that do not wait; the pause after them is longer.
+func (c *Connection) muted(next env.Frame) bool {
+	left, shared := c.client.Muted(), func(f env.Frame) bool { return f.Credit.Shared }
+	if left == 0 || shared(next) || slices.ContainsFunc(c.deferred, shared) {
 		return false
 	}
-	if !c.paused {
+	c.awaitUnmute(left)
+	return true
+}
+
+func (c *Connection) awaitUnmute(left time.Duration) {
+	if left > 0 && !c.paused {
 		c.paused = true
 		c.schedule(min(left, time.Second), func() { c.paused = false })
+	}
+}
+
+// admitUser assigns the connection to its user once that is known, and no request of the login holds memory. It
+// closes the connection and returns false if the user has its share of max.connections.
+func (c *Connection) admitUser() bool {
+	if c.hasUser || c.session.Pending() || len(c.slots) > 0 {
+		return true
+	}
+	if c.session.HasUsers() {
+		c.user = c.client.Principal
+	}
+	c.hasUser = c.shared.byUser.Take(c.user, 1, maxConnections(c.node.Config(), c.node.Budget))
+	if !c.hasUser {
+		c.shared.refused.Inc()
+		c.Close("the user has its share of max.connections; close some of its connections, or raise the limit")
+		return false
+	}
+	c.client.SetUser(c.user)
+	if socket, ok := c.socket.(env.MeteredSocket); ok {
+		socket.SetUser(c.user)
 	}
 	return true
 }

@@ -10,6 +10,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/api"
+	"chronik/actors/budget"
 	"chronik/actors/env"
 	"chronik/actors/metric"
 	"chronik/protocol"
@@ -24,8 +25,9 @@ type Shared struct {
 	Outcast atomic.Bool
 
 	open     atomic.Int64
-	decoding atomic.Int64    // memory for decoding that large requests under way may need, in bytes
-	working  atomic.Int64    // memory for decompression that handlers are using, in bytes
+	byUser   budget.Pool     // connections that have authenticated
+	decoding budget.Pool     // memory for decoding that large requests under way may need, in bytes
+	working  budget.Pool     // memory for decompression that handlers are using, in bytes
 	frames   env.FrameMemory // nil if the network cannot limit it
 	complain limiter
 

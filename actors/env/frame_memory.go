@@ -15,6 +15,15 @@ type FrameMemory interface {
 	Usage() (bytes int64, waiting int)
 }
 
+// MeteredSocket is a Socket of a MeteredNetwork. Its methods may be called after Start.
+type MeteredSocket interface {
+	// SetUser says whose share of the FrameMemory the socket uses; see budget.Pool.
+	SetUser(user string)
+	// Pace keeps the socket from taking shared memory for frame number next, counted from 1, and for later ones. 0 lifts
+	// that. It may be called before Start, too.
+	Pace(next uint64)
+}
+
 // ErrSlowFrame closes a socket that holds memory for an incomplete frame, while others wait for it.
 var ErrSlowFrame = errors.New("the client stopped in the middle of a request while others were waiting for memory")
 
@@ -22,7 +31,8 @@ var ErrSlowFrame = errors.New("the client stopped in the middle of a request whi
 type Credit struct {
 	Issuer interface{ Return(Credit) }
 	Bytes  int64
-	Pool   int // for the issuer
+	Pool   int  // for the issuer
+	Shared bool // other sockets may have to wait for it
 }
 
 // Return gives the credit back. Call it once, on any goroutine.

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors"
+	"chronik/actors/budget"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -32,7 +33,7 @@ type groupActor struct {
 	// decides nothing more.
 	lost bool
 	gone bool
-	held int64 // its part of the node's usage
+	held budget.Holding // its part of the node's usage
 
 	lag      *actor.PID // the lag monitor; nil: none
 	reported bool       // it has been told of offsets
@@ -185,10 +186,11 @@ func (a *groupActor) carryOut(ctx actor.Context) {
 	}
 	for i := range out.topics {
 		t := &out.topics[i]
-		ctx.Send(a.node.View.Broker(), &message.EnsureTopic{Name: t.Name, As: t, ReplyTo: message.ReplyTo{PID: ctx.Self()}})
+		ctx.Send(a.node.View.Broker(), &message.EnsureTopic{Name: t.Name, As: t, Mutations: a.m.streaming.mutations,
+			ReplyTo: message.ReplyTo{PID: ctx.Self()}})
 	}
 	a.report(ctx, out.offsets)
-	a.node.Usage.Groups.Update(&a.held, a.m.bytes())
+	a.node.Usage.Groups.Hold(&a.held, a.m.footprint.user, a.m.bytes())
 	a.announce(ctx)
 	a.reply(ctx, out.replies)
 	a.arm(ctx)
@@ -276,7 +278,7 @@ func (a *groupActor) stopped(ctx actor.Context) {
 	}
 	a.m.resign(kerror.CoordinatorNotAvailable)
 	a.reply(ctx, a.m.drain().replies)
-	a.node.Usage.Groups.Update(&a.held, 0)
+	a.node.Usage.Groups.Hold(&a.held, "", 0)
 	a.stopReporting(ctx)
 }
 

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"encoding/binary"
 	"hash/fnv"
 
@@ -39,6 +40,7 @@ const (
 // footprint is the estimated memory of a group. Its parts are updated where they change, so that neither a
 // heartbeat nor a commit has to look at the whole group.
 type footprint struct {
+	user     string // whose share it counts against: the first to add to the group on this coordinator
 	offsets  int64
 	records  int64
 	byKey    map[uint64]int64 // the parts of records, by the hash of the key
@@ -213,7 +215,8 @@ func (g *machine) admit(c *call, meter *budget.Meter, limit int64) bool {
 	case g.absent():
 		what, upTo = "new groups", limit/4*3
 	}
-	if meter.Admit(d.added+d.changed, upTo) {
+	if user := cmp.Or(g.footprint.user, c.User); meter.AdmitFor(user, d.added+d.changed, upTo) {
+		g.footprint.user = user
 		c.reserved = d.added + d.changed
 		g.footprint.reserved += c.reserved
 		return true
@@ -224,7 +227,8 @@ func (g *machine) admit(c *call, meter *budget.Meter, limit int64) bool {
 		code = kerror.InvalidCommitOffsetSize
 	}
 	g.reply(c, refusal(c.Request, consumer.Refuse(code,
-		"The coordinator has no memory for %s: its groups use %s, and the limit is %s. Delete unused groups, or %s.",
+		"The coordinator has no memory for %s: its groups use %s, and the limit is %s, of which no user gets all. "+
+			"Delete unused groups, or %s.",
 		what, budget.Size(meter.Used()), budget.Size(upTo), budget.Remedy)))
 	return false
 }

@@ -119,7 +119,7 @@ func (g *machine) decideStreams(c *call, req *kmsg.StreamsGroupHeartbeatRequest)
 		return d, err
 	}
 	g.streamerHeard(req.MemberID)
-	g.streaming.heard, g.streaming.mayUseTopic = true, c.MayUseTopic
+	g.streaming.heard, g.streaming.mayUseTopic, g.streaming.mutations = true, c.MayUseTopic, c.Mutations
 	g.tellRefused(d.reply)
 	return d, nil
 }

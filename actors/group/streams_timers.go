@@ -6,6 +6,7 @@ import (
 	"chronik/actors/group/streams"
 	"chronik/protocol/acl"
 	"chronik/protocol/kerror"
+	"chronik/protocol/quota"
 )
 
 // streaming is the state of a streams group that is not stored. A new coordinator starts all deadlines
@@ -20,6 +21,7 @@ type streaming struct {
 
 	heard       bool                             // a heartbeat has come since the group was loaded
 	mayUseTopic func(acl.Operation, string) bool // of the last one
+	mutations   quota.Account                    // likewise
 }
 
 func (s *streaming) soonest() (at time.Time) {

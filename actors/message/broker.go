@@ -7,6 +7,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/protocol/kafka"
+	"chronik/protocol/quota"
 	"chronik/wal"
 )
 
@@ -86,9 +87,10 @@ type PeerRefused struct {
 // most one creation per name is under way.
 type EnsureTopic struct {
 	ReplyTo
-	Name     string
-	Internal bool
-	As       *CreateTopic // the topic to create; nil: with the configured defaults
+	Name      string
+	Internal  bool
+	As        *CreateTopic  // the topic to create; nil: with the configured defaults
+	Mutations quota.Account // is charged for the partitions
 }
 
 // TopicRefused tells the sender of EnsureTopic why the topic could not be created.

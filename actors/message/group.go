@@ -5,6 +5,7 @@ import (
 
 	"chronik/protocol/acl"
 	"chronik/protocol/kafka"
+	"chronik/protocol/quota"
 	"chronik/wal"
 )
 
@@ -19,6 +20,10 @@ type GroupCall struct {
 	// MayUseTopic reports whether the client may describe or create a topic that the request does not name. It
 	// may be called from any actor. It is nil if everything is allowed.
 	MayUseTopic func(op acl.Operation, topic string) bool
+	// User is whose share of the node's memory the request uses; see budget.Pool.
+	User string
+	// Mutations is charged for the topics that the request makes the coordinator create.
+	Mutations quota.Account
 }
 
 // GroupReply answers GroupCall with the response of the same key and version.

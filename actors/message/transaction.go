@@ -26,6 +26,7 @@ type TxnCall struct {
 	ReplyTo
 	ID      string
 	Request kmsg.Request
+	User    string // as in GroupCall
 }
 
 // TxnReply answers TxnCall with the response of the same key and version.

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"chronik/actors/budget"
 	"chronik/actors/env"
 )
 
@@ -48,10 +49,11 @@ type frameMemory struct {
 	after    func(time.Duration, func()) (cancel func())
 }
 
-// framePool admits frames in order. An empty pool admits a frame of any size.
+// framePool admits frames in order, except those of users who have their share. An empty pool admits a frame of any size.
 type framePool struct {
 	index       int
 	limit, used int64
+	byUser      map[string]int64
 	waiting     []*socket
 	reading     map[*socket]struct{} // admitted, with an incomplete frame
 	newestFirst int                  // ticks
@@ -63,11 +65,14 @@ type metering struct {
 	proven bool         // it has completed a frame from a shared pool; used by the reader only
 
 	// Guarded by the socket's lock.
-	own      int64 // of the allowance
-	blocking int   // frames to be released before the last one that allows no overlap is
-	admitted bool
+	own       int64 // of the allowance
+	blocking  int   // frames to be released before the last one that allows no overlap is
+	admitted  bool
+	delivered uint64 // frames
+	stopAt    uint64 // see Pace
 
 	// Guarded by the lock of memory.
+	user       string
 	held       [poolOwn]int64
 	wanted     int64
 	incomplete bool
@@ -79,7 +84,7 @@ type metering struct {
 func (Network) NewFrameMemory(bytes int64) env.FrameMemory {
 	m := &frameMemory{maxBlocks: max(bytes/8/aheadSize, 4), after: Clock{}.After}
 	for i, limit := range [...]int64{poolFirst: bytes / 8, poolOrdinary: bytes / 4, poolLarge: bytes / 2} {
-		m.pools[i] = framePool{index: i, limit: limit, reading: map[*socket]struct{}{}}
+		m.pools[i] = framePool{index: i, limit: limit, byUser: map[string]int64{}, reading: map[*socket]struct{}{}}
 	}
 	return m
 }
@@ -109,7 +114,7 @@ func (s *socket) reserve(n int, incomplete bool) (credit env.Credit, ok bool) {
 	credit = env.Credit{Issuer: s, Bytes: int64(capacity(n)), Pool: poolOwn}
 	s.mu.Lock()
 	// Shared memory is not taken for a frame that would only wait for its turn, perhaps behind a long poll.
-	for !s.closed && s.own+credit.Bytes > allowance && (s.blocking > 0 || s.atMaxInflight()) {
+	for !s.closed && s.own+credit.Bytes > allowance && (s.blocking > 0 || s.atMaxInflight() || s.paced()) {
 		s.room.Wait()
 	}
 	closed, fits := s.closed, s.own+credit.Bytes <= allowance
@@ -127,8 +132,34 @@ func (s *socket) reserve(n int, incomplete bool) (credit env.Credit, ok bool) {
 	default:
 		credit.Pool = poolFirst
 	}
+	credit.Shared = true
 	s.proven = true // else the socket is closed
 	return credit, s.memory.acquire(s, credit, incomplete)
+}
+
+// Pace implements env.MeteredSocket.
+func (s *socket) Pace(next uint64) {
+	s.mu.Lock()
+	s.stopAt = next
+	s.mu.Unlock()
+	s.room.Signal()
+}
+
+func (s *socket) paced() bool { return s.stopAt != 0 && s.delivered+1 >= s.stopAt }
+
+// SetUser implements env.MeteredSocket.
+func (s *socket) SetUser(user string) {
+	m := s.memory
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i := range m.pools {
+		m.pools[i].count(s.user, -s.held[i])
+		m.pools[i].count(user, s.held[i])
+	}
+	s.user = user
 }
 
 func (s *socket) atMaxInflight() bool {
@@ -139,7 +170,7 @@ func (m *frameMemory) acquire(s *socket, credit env.Credit, incomplete bool) boo
 	p := &m.pools[credit.Pool]
 	m.mu.Lock()
 	s.wanted, s.incomplete = credit.Bytes, incomplete
-	if len(p.waiting) == 0 && p.fits(s) {
+	if len(p.waiting) == 0 && p.fits(s) && p.withinShare(s) {
 		p.charge(s)
 		m.mu.Unlock()
 		return true
@@ -228,13 +259,44 @@ func (m *frameMemory) reclaim(s *socket) {
 
 func (p *framePool) fits(s *socket) bool { return p.used == 0 || p.used+s.wanted <= p.limit }
 
+// withinShare reports whether a socket's user may have its frame. Every user may have one.
+func (p *framePool) withinShare(s *socket) bool {
+	held := p.byUser[s.user]
+	return held == 0 || s.wanted <= budget.Share(p.limit-p.used, held)
+}
+
+func (p *framePool) count(user string, bytes int64) {
+	if user == "" {
+		return
+	}
+	p.byUser[user] += bytes
+	if p.byUser[user] == 0 {
+		delete(p.byUser, user)
+	}
+}
+
+// next returns the index of the waiting socket whose turn it is, or -1.
+func (p *framePool) next() int {
+	if p.newestFirst == 0 {
+		return slices.IndexFunc(p.waiting, p.withinShare)
+	}
+	for i, s := range slices.Backward(p.waiting) {
+		if p.withinShare(s) {
+			return i
+		}
+	}
+	return -1
+}
+
 func (p *framePool) discharge(s *socket, bytes int64) {
 	bytes = min(bytes, s.held[p.index]) // they may have been reclaimed
+	p.count(s.user, -bytes)
 	p.used, s.held[p.index] = p.used-bytes, s.held[p.index]-bytes
 }
 
 func (p *framePool) charge(s *socket) {
 	s.held[p.index] += s.wanted
+	p.count(s.user, s.wanted)
 	if p.used += s.wanted; s.incomplete {
 		p.reading[s] = struct{}{}
 		s.mark, s.idleTicks = s.received.Load(), 0
@@ -243,11 +305,7 @@ func (p *framePool) charge(s *socket) {
 
 // admit wakes the waiting sockets for which there is room.
 func (p *framePool) admit() {
-	for len(p.waiting) > 0 {
-		i := 0
-		if p.newestFirst > 0 {
-			i = len(p.waiting) - 1
-		}
+	for i := p.next(); i >= 0; i = p.next() {
 		s := p.waiting[i]
 		if !p.fits(s) {
 			return

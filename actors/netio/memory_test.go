@@ -189,3 +189,20 @@ func TestReadingWithoutBlocks(t *testing.T) {
 		p.finish(f)
 	}
 }
+
+func TestFramesOfOneUserLeaveRoom(t *testing.T) {
+	t.Parallel()
+	m := manualMemory(64 * mib) // 8 MiB for first frames
+	for range 10 {
+		p := newMeteredPeer(t, m)
+		p.socket.SetUser("greedy")
+		p.write(mib, mib, 0)
+		t.Cleanup(p.socket.Abort)
+	}
+	awaitUsage(t, m, 7*mib, 3)
+	other := newMeteredPeer(t, m)
+	other.socket.SetUser("other")
+	other.write(mib, mib, 0)
+	other.finish(receive(t, other.frames))
+	awaitUsage(t, m, 7*mib, 3)
+}

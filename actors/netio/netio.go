@@ -278,6 +278,7 @@ func (s *socket) admit() bool {
 		s.room.Wait()
 	}
 	s.inflight++
+	s.delivered++
 	return !s.closed
 }
 

@@ -1,6 +1,9 @@
 package transaction
 
-import "chronik/actors"
+import (
+	"chronik/actors"
+	"chronik/actors/budget"
+)
 
 // Estimates of memory in bytes.
 const (
@@ -12,20 +15,24 @@ const (
 const fewParts = 8
 
 // footprint is a machine's part of the node's usage.
-type footprint struct{ id, parts int64 }
+type footprint struct {
+	user      string // whose share it counts against: the last to initialize the id on this coordinator
+	id, parts budget.Holding
+}
 
 // memory is the node's budget for transactions. The zero value admits everything.
 type memory struct{ node *actors.Node }
 
-func (x memory) admitID(id string) bool {
+func (x memory) admitID(user, id string) bool {
 	return x.node == nil ||
-		x.node.Usage.TransactionalIDs.Admit(int64(idBytes+len(id)), x.node.Budget.TransactionalIDs())
+		x.node.Usage.TransactionalIDs.AdmitFor(user, int64(idBytes+len(id)), x.node.Budget.TransactionalIDs())
 }
 
 // admitParts reports whether a transaction may grow from have to want partitions.
-func (x memory) admitParts(have, want int) bool {
+func (x memory) admitParts(user string, have, want int) bool {
 	return x.node == nil || want <= fewParts ||
-		x.node.Usage.TransactionPartitions.Admit(int64(want-have)*partBytes, x.node.Budget.TransactionPartitions())
+		x.node.Usage.TransactionPartitions.AdmitFor(user, int64(want-have)*partBytes,
+			x.node.Budget.TransactionPartitions())
 }
 
 // count brings the node's usage up to date with a machine.
@@ -36,12 +43,12 @@ func (s *shard) count(m *machine) {
 			parts = max(parts, len(f.parts))
 		}
 	}
-	s.node.Usage.TransactionalIDs.Update(&m.footprint.id, int64(idBytes+len(m.id)))
-	s.node.Usage.TransactionPartitions.Update(&m.footprint.parts, int64(parts)*partBytes)
+	s.node.Usage.TransactionalIDs.Hold(&m.footprint.id, m.footprint.user, int64(idBytes+len(m.id)))
+	s.node.Usage.TransactionPartitions.Hold(&m.footprint.parts, m.footprint.user, int64(parts)*partBytes)
 }
 
 // release takes a machine that the shard drops out of the node's usage.
 func (s *shard) release(m *machine) {
-	s.node.Usage.TransactionalIDs.Update(&m.footprint.id, 0)
-	s.node.Usage.TransactionPartitions.Update(&m.footprint.parts, 0)
+	s.node.Usage.TransactionalIDs.Hold(&m.footprint.id, m.footprint.user, 0)
+	s.node.Usage.TransactionPartitions.Hold(&m.footprint.parts, m.footprint.user, 0)
 }

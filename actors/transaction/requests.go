@@ -14,6 +14,7 @@ import (
 // transaction that an earlier producer left open is aborted. If a producer names its id and epoch, the
 // epoch is raised once, however often the request is retried (KIP-360).
 func (m *machine) initProducer(c *call, req *kmsg.InitProducerIDRequest) {
+	m.footprint.user = c.User
 	answer := func(code kerror.Code, id kafka.ProducerID, epoch kafka.ProducerEpoch) {
 		r := kmsg.NewPtrInitProducerIDResponse()
 		r.Version, r.ErrorCode, r.ProducerID, r.ProducerEpoch = req.Version, int16(code), int64(id), int16(epoch)
@@ -31,7 +32,7 @@ func (m *machine) initProducer(c *call, req *kmsg.InitProducerIDRequest) {
 	case m.pending():
 		fail(kerror.ConcurrentTransactions)
 		return
-	case f == nil && c.fresh < 0 && !m.limits().memory.admitID(m.id):
+	case f == nil && c.fresh < 0 && !m.limits().memory.admitID(c.User, m.id):
 		fail(kerror.PolicyViolation)
 		return
 	case f == nil:
@@ -153,7 +154,7 @@ func (m *machine) add(id kafka.ProducerID, epoch kafka.ProducerEpoch, parts []pa
 	for _, p := range parts {
 		f.parts[p] = true
 	}
-	if !m.limits().memory.admitParts(len(m.cur.parts), len(f.parts)) {
+	if !m.limits().memory.admitParts(m.footprint.user, len(m.cur.parts), len(f.parts)) {
 		done(kerror.ConcurrentTransactions) // clients retry, and other transactions end meanwhile
 		return
 	}

@@ -44,16 +44,22 @@ type meter struct {
 // Charge books an amount at a monotonic time, and returns how long the client must pause to keep its rate. An
 // idle account saves up what its rate yields during burst. A negative amount is a refund.
 func (m *Meters) Charge(l Limit, amount float64, now, burst time.Duration) (pause time.Duration) {
+	pause, _ = m.book(l, amount, now, burst)
+	return pause
+}
+
+func (m *Meters) book(l Limit, amount float64, now, burst time.Duration) (time.Duration, Charge) {
 	if l.Rate == 0 {
-		return 0
+		return 0, Charge{}
 	}
 	cost := time.Duration(max(min(amount/l.Rate, maxDebt.Seconds()), -maxDebt.Seconds()) * float64(time.Second))
 	x := m.find(l.account)
 	for {
 		old := x.paid.Load()
-		paid := min(max(time.Duration(old), now-burst)+cost, now+maxDebt)
+		from := max(time.Duration(old), now-burst)
+		paid := min(from+cost, now+maxDebt)
 		if x.paid.CompareAndSwap(old, int64(paid)) {
-			return max(paid-now, 0)
+			return max(paid-now, 0), Charge{x, paid - from}
 		}
 	}
 }
@@ -83,5 +89,36 @@ func (m *Meters) find(account [16]byte) *meter {
 		if set[at].CompareAndSwap(victim, fresh) {
 			return fresh
 		}
+	}
+}
+
+// Account is a Limit together with its meter, for any goroutine. The zero value limits nothing.
+type Account struct {
+	Meters *Meters
+	Limit  Limit
+	Burst  time.Duration
+}
+
+// Debt returns for how much longer the account is over its quota.
+func (a Account) Debt(now time.Duration) time.Duration {
+	return a.Meters.Charge(a.Limit, 0, now, a.Burst)
+}
+
+// Reserve books the amount of an operation that may still be refused.
+func (a Account) Reserve(amount float64, now time.Duration) Charge {
+	_, c := a.Meters.book(a.Limit, amount, now, a.Burst)
+	return c
+}
+
+// Charge is what Reserve has booked. That is less than the amount if the debt is at its maximum.
+type Charge struct {
+	meter *meter
+	cost  time.Duration
+}
+
+// Refund takes the charge back. Call it at most once.
+func (c Charge) Refund() {
+	if c.meter != nil {
+		c.meter.paid.Add(-int64(c.cost))
 	}
 }

@@ -1,0 +1,54 @@
+package api
+
+import (
+	"reflect"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+// target is what a part of a response is about. It has no name and no id for the response as a whole.
+type target struct {
+	name      string        // of a topic or a group
+	id        kafka.TopicID // of a topic without a name
+	partition int32
+}
+
+const noPartition = -1
+
+// result is an error code in a response.
+type result struct {
+	target
+	code kerror.Code
+}
+
+// eachResult visits all error codes of a response. Like the refusals of the gate, it relies on kmsg's uniform names.
+func eachResult(resp kmsg.Response, visit func(result)) {
+	walkResults(reflect.ValueOf(resp).Elem(), target{partition: noPartition}, visit)
+}
+
+func walkResults(v reflect.Value, at target, visit func(result)) {
+	for _, field := range [...]string{"Group", "Topic"} {
+		if name := reflect.Indirect(v.FieldByName(field)); name.IsValid() {
+			at.name = name.String()
+		}
+	}
+	if id := v.FieldByName("TopicID"); id.IsValid() && at.name == "" {
+		at.id = id.Interface().([16]byte)
+	}
+	if p := v.FieldByName("Partition"); p.IsValid() {
+		at.partition = int32(p.Int())
+	}
+	if code := v.FieldByName("ErrorCode"); code.IsValid() {
+		visit(result{at, kerror.Code(code.Int())})
+	}
+	for i := range v.NumField() {
+		if list := v.Field(i); list.Kind() == reflect.Slice && list.Type().Elem().Kind() == reflect.Struct {
+			for k := range list.Len() {
+				walkResults(list.Index(k), at, visit)
+			}
+		}
+	}
+}

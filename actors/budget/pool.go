@@ -1,0 +1,93 @@
+package budget
+
+import (
+	"sync"
+	"sync/atomic"
+)
+
+// shareRatio is how many times as much as it leaves free a user may hold: seven eighths of what the others leave.
+const shareRatio = 7
+
+// Share returns how much of what is free a user may add to what it holds.
+func Share(free, held int64) int64 {
+	return min(free, (shareRatio*free-held+shareRatio)/(shareRatio+1))
+}
+
+// Pool counts a resource in all and by user, so that no user can exhaust it for the others. The user "" has no share
+// and may take everything: it stands for the node itself, and for all clients of a node that authenticates none.
+//
+// A Pool is safe for concurrent use. Checking and adding are two steps, so a share can be passed by what is admitted
+// at the same moment.
+type Pool struct {
+	total  atomic.Int64
+	mu     sync.Mutex
+	byUser map[string]int64
+}
+
+// Load returns what all users hold.
+func (p *Pool) Load() int64 { return p.total.Load() }
+
+// Add changes what a user holds, and returns the new total.
+func (p *Pool) Add(user string, n int64) int64 {
+	if user != "" && n != 0 {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.byUser == nil {
+			p.byUser = map[string]int64{}
+		}
+		p.byUser[user] += n
+		if p.byUser[user] == 0 {
+			delete(p.byUser, user)
+		}
+	}
+	return p.total.Add(n)
+}
+
+// Room returns how much more a user may take under a limit; it may be negative. Some pools admit one item of any
+// size. What that puts another user above its share does not count, or it would shut everyone out.
+func (p *Pool) Room(user string, limit int64) int64 {
+	if user == "" {
+		return limit - p.Load()
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	free, reserve := limit-p.Load(), limit/(shareRatio+1)
+	if free < reserve {
+		var excess int64
+		for other, held := range p.byUser {
+			if other != user {
+				excess = max(excess, held-(limit-reserve))
+			}
+		}
+		free += excess
+	}
+	return Share(free, p.byUser[user])
+}
+
+// Take adds n if it fits the limit and the user's share, and reports whether it did.
+func (p *Pool) Take(user string, n, limit int64) bool {
+	if n > p.Room(user, limit) {
+		return false
+	}
+	if p.Add(user, n) > limit {
+		p.Add(user, -n)
+		return false
+	}
+	return true
+}
+
+// Overdraw is Take, but adds any n while the pool and the user have room. So nothing is too large to get its turn.
+func (p *Pool) Overdraw(user string, n, limit int64) bool {
+	if n == 0 {
+		return true
+	}
+	room := p.Room(user, limit)
+	if room <= 0 {
+		return false
+	}
+	if p.Add(user, n)-n >= limit && n > room {
+		p.Add(user, -n)
+		return false
+	}
+	return true
+}
