@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -127,6 +128,8 @@ func (c *Call) recordCommand(kind message.CommandKind, body, result any, whole s
 		for _, t := range cmd.Topics {
 			c.recordChange("reassign", acl.Topic, t.Name, "", whole)
 		}
+	case message.Unregister, message.SetVoter, message.UpdateFeatures:
+		c.recordChange(string(kind), 0, "", fmt.Sprintf("%+v", cmd), whole)
 	default:
 		c.recordChange(string(kind), 0, "", "", whole)
 	}
@@ -175,5 +178,71 @@ func (c *Call) recordACLs(cmd *message.AlterACLs, got *message.AccessResults, wh
 	}
 	if o := cmd.Observe; o != nil {
 		c.recordChange("observe", 0, o.Principal, fmt.Sprint("for ", time.Duration(o.Until-o.Now)*time.Millisecond), whole)
+	}
+}
+
+// pendingChanges are the changes of a request that has no response yet.
+type pendingChanges struct {
+	event   audit.Event
+	changes []change
+}
+
+// lastCommit is a connection's last offset commit from outside a group.
+type lastCommit struct {
+	group string
+	until time.Duration // monotonic
+}
+
+// repeatWithin tells a consumer with manual assignment from a tool that resets offsets. They send the same request,
+// but the consumer repeats it all the time.
+const repeatWithin = time.Minute
+
+// auditEffect has the changes of a call written when it is answered, or when its connection closes.
+func (c *Call) auditEffect(e *effect) {
+	if e.list == nil || !c.Client.Node.Audit.Writes() {
+		return
+	}
+	changes := e.list(c)
+	if len(changes) == 0 {
+		return
+	}
+	p := &pendingChanges{c.subject().event(audit.Change), changes}
+	p.event.Action, p.event.Resource = e.action, e.resource
+	if req, ok := c.Request.(*kmsg.OffsetCommitRequest); ok {
+		if last := c.Client.lastCommit; last.group == req.Group && c.Monotonic() < last.until {
+			p.event.Kind = audit.Commit
+		}
+		c.Client.lastCommit = lastCommit{req.Group, c.Monotonic() + repeatWithin}
+	}
+	c.Client.pending = p
+	amend(c, c.Client.recordPending)
+}
+
+// recordPending writes the pending changes with their outcomes in a response, which is nil if there is none.
+func (c *Client) recordPending(resp kmsg.Response) {
+	p := c.pending
+	if p == nil {
+		return
+	}
+	c.pending = nil
+	codes := map[target]kerror.Code{}
+	if resp != nil {
+		eachResult(resp, func(r result) {
+			if code, again := codes[r.target]; !again || code != kerror.None { // a refused duplicate hides no change
+				codes[r.target] = r.code
+			}
+		})
+	}
+	for _, x := range p.changes {
+		e := p.event
+		e.Name, e.Detail, e.Outcome = x.resource, x.detail, unknownOutcome
+		if resp != nil {
+			e.Outcome = outcomeOf(cmp.Or(codes[wholeRequest], codes[target{id: x.at.id, partition: x.at.partition}],
+				codes[target{name: x.at.name, partition: x.at.partition}]))
+		}
+		if e.Kind == audit.Commit {
+			e.Detail = "topic=" + x.at.name
+		}
+		c.Node.Audit.Record(e)
 	}
 }

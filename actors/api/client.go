@@ -56,10 +56,12 @@ type Client struct {
 	sentAway map[wal.GroupID]kafka.Offset
 
 	verdicts   *verdicts
-	quotas     *clientQuotas // of the last request; nil if the cluster has none
-	mutedUntil time.Duration // monotonic
-	admitted   bool          // counted in Shared.byAddress
-	unaudited  func()        // writes the metadata command under way to the audit log; may be nil
+	quotas     *clientQuotas   // of the last request; nil if the cluster has none
+	mutedUntil time.Duration   // monotonic
+	admitted   bool            // counted in Shared.byAddress
+	unaudited  func()          // writes the metadata command under way to the audit log; may be nil
+	pending    *pendingChanges // of the request under way; may be nil
+	lastCommit lastCommit
 
 	unconfirmed map[wal.GroupID]struct{} // partitions that got batches with acks=0
 }
@@ -89,6 +91,7 @@ func (c *Client) Close(tell func(*actor.PID, any)) {
 	if c.unaudited != nil {
 		c.unaudited()
 	}
+	c.recordPending(nil)
 	c.leave()
 	c.sessions.clear(c.Shared)
 	c.Shared.coldBytes.Add(c.user, -c.cold)

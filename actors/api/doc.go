@@ -40,7 +40,7 @@
 //
 //	gate*.go       authorization: what each API needs, and its refusal
 //	throttle.go    quotas; throttle_mutations.go has that of topics, admission.go those of new connections
-//	audit.go       what the audit log says about changes
+//	audit.go       what the audit log says about metadata commands; effects.go has all other changes
 //	registry.go    which APIs and versions are served
 //	address.go     the addresses of nodes that clients are told
 //	fetch_wait.go  how a fetch waits for data, and why a response may be empty
@@ -48,8 +48,8 @@
 //	session.go     fetch sessions; session_watch.go has their idle partitions
 //
 // A new version of an API needs a higher Max in registry.go; Fetch also what protocol/response.go encodes. A
-// new API needs a row there, with a rule, and a file of its own; one that the group coordinator answers also a case in
-// group/refuse.go. Then, for both:
+// new API needs a row there, with a rule and an effect, and a file of its own; one that the group coordinator answers
+// also a case in group/refuse.go. Then, for both:
 //
 //  1. Add requests to testdata/wire/AREA.json (testdata/java/GoldenCapture.java lists the fields), and record
 //     Apache Kafka's responses with `task goldens:capture`. `task goldens` compares.

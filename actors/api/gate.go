@@ -49,6 +49,7 @@ func (r *Row) Serve(c *Call) {
 	if c.Config().Access.Authorize && !c.authorize(r.access) || !c.meterMutations() {
 		return
 	}
+	c.auditEffect(r.effect)
 	r.handle(c)
 }
 

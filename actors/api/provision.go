@@ -1,17 +1,22 @@
 package api
 
 import (
+	"cmp"
 	"encoding/json"
+	"net"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/audit"
 	"chronik/actors/message"
 	"chronik/protocol"
+	"chronik/protocol/acl"
 	"chronik/protocol/kerror"
 	"chronik/protocol/provision"
 )
 
-// answerProvision answers a request of `cluster secure`, and reports whether it was one.
+// answerProvision answers a request of `cluster secure` or `user logout`, and reports whether it was one.
 func (c *Call) answerProvision(req *kmsg.AlterUserSCRAMCredentialsRequest) bool {
 	raw, _ := protocol.Tag(&req.UnknownTags, provision.Tag)
 	if raw == nil || len(req.Deletions)+len(req.Upsertions) > 0 {
@@ -21,6 +26,8 @@ func (c *Call) answerProvision(req *kmsg.AlterUserSCRAMCredentialsRequest) bool 
 	switch {
 	case len(raw) > provision.MaxRequest || json.Unmarshal(raw, &r) != nil:
 		c.replyProvision(provision.Status{Error: "malformed request"})
+	case r.Step == provision.LogOut:
+		c.logOut(r)
 	case r.Step != provision.Close:
 		c.provision(r)
 	case c.Client.Principal == Anonymous || c.Image().Security == nil:
@@ -32,12 +39,53 @@ func (c *Call) answerProvision(req *kmsg.AlterUserSCRAMCredentialsRequest) bool 
 	return true
 }
 
-func (c *Call) provision(r provision.Request) {
-	ask := func(to message.ReplyTo) any { return &message.Provision{ReplyTo: to, Request: r} }
+// logOut first catches up with the cluster, so that clients cannot come back with a password that was just replaced.
+// If that fails, it closes their connections all the same.
+func (c *Call) logOut(r provision.Request) {
+	const timeout = 3 * time.Second
+	barrier := func(to message.ReplyTo) any {
+		return &message.MetaCommand{ReplyTo: to, Kind: message.CmdBarrier, Deadline: c.Now().Add(timeout)}
+	}
+	c.AskWithin(timeout, c.View().Metadata(), barrier, func(answer any) {
+		caughtUp, _ := answer.(*message.MetaCommandReply)
+		c.askProvision(r, func(reply *message.ProvisionReply) {
+			if caughtUp == nil || !caughtUp.Caught() {
+				reply.Status.Error = "the node has no contact with the metadata leader, and may still accept an old password"
+			}
+			c.replyProvision(reply.Status)
+		})
+	})
+}
+
+// askProvision has the broker take a step, and audits those that change the node itself.
+func (c *Call) askProvision(r provision.Request, then func(*message.ProvisionReply)) {
+	record := func(outcome string) {
+		switch r.Step {
+		case provision.LogOut:
+			c.recordChange(string(r.Step), acl.User, "User:"+r.User, "", outcome)
+		case provision.Enroll, provision.Require:
+			c.recordChange(string(r.Step)+"-secret", acl.Cluster, acl.ClusterName, "", outcome)
+		}
+	}
+	c.Client.unaudited = func() { record(unknownOutcome) }
+	remote := net.JoinHostPort(c.Client.Address(), itoa(int64(c.Client.Port)))
+	ask := func(to message.ReplyTo) any { return &message.Provision{ReplyTo: to, Request: r, Remote: remote} }
 	c.Ask(c.View().Broker(), ask, func(answer any) {
-		switch reply, ok := answer.(*message.ProvisionReply); {
-		case !ok:
-			c.replyProvision(provision.Status{Error: "timed out", Retriable: true})
+		reply, ok := answer.(*message.ProvisionReply)
+		if !ok {
+			reply = &message.ProvisionReply{Status: provision.Status{Error: "timed out", Retriable: true}}
+		}
+		c.Client.unaudited = nil
+		record(cmp.Or(reply.Status.Error, audit.OK))
+		then(reply)
+	})
+}
+
+func (c *Call) provision(r provision.Request) {
+	c.askProvision(r, func(reply *message.ProvisionReply) {
+		switch {
+		case reply.NewCA != nil:
+			c.provisionCommand(message.CmdReplaceCA, reply.NewCA)
 		case reply.Enable != nil:
 			c.provisionCommand(message.CmdEnableSecurity, reply.Enable)
 		default:

@@ -11,12 +11,14 @@ import (
 
 // target is what a part of a response is about. It has no name and no id for the response as a whole.
 type target struct {
-	name      string        // of a topic or a group
+	name      string        // of a topic, a group or a member
 	id        kafka.TopicID // of a topic without a name
 	partition int32
 }
 
 const noPartition = -1
+
+var wholeRequest = target{partition: noPartition}
 
 // result is an error code in a response.
 type result struct {
@@ -26,11 +28,11 @@ type result struct {
 
 // eachResult visits all error codes of a response. Like the refusals of the gate, it relies on kmsg's uniform names.
 func eachResult(resp kmsg.Response, visit func(result)) {
-	walkResults(reflect.ValueOf(resp).Elem(), target{partition: noPartition}, visit)
+	walkResults(reflect.ValueOf(resp).Elem(), wholeRequest, visit)
 }
 
 func walkResults(v reflect.Value, at target, visit func(result)) {
-	for _, field := range [...]string{"Group", "Topic"} {
+	for _, field := range [...]string{"Group", "Topic", "MemberID", "InstanceID"} {
 		if name := reflect.Indirect(v.FieldByName(field)); name.IsValid() {
 			at.name = name.String()
 		}

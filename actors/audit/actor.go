@@ -49,7 +49,7 @@ func newKeeper(l *Log) *keeper { return &keeper{log: l, merged: map[Event]*line{
 func (k *keeper) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *recorded:
-		k.log.queued(m.Kind).Add(-m.size())
+		k.log.queued(m.Kind).Add(m.Principal, -m.size())
 		k.record(m.Event, m.at)
 		if !k.armed {
 			k.armed = true

@@ -8,6 +8,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/budget"
 	"chronik/actors/env"
 	"chronik/protocol/acl"
 )
@@ -23,6 +24,8 @@ const (
 	Need   Kind = "observed"
 	// AutoCreate is a request that makes the broker create a missing topic.
 	AutoCreate Kind = "auto-create"
+	// Commit is a repeated offset commit of a client that is no member of the group.
+	Commit Kind = "commit"
 )
 
 // OK is the Outcome of a login or a change that succeeded.
@@ -78,8 +81,8 @@ type Log struct {
 	system  *actor.ActorSystem
 	pid     *actor.PID
 	file    *file // nil: no audit log; belongs to the actor
-	changes atomic.Int64
-	others  atomic.Int64
+	changes budget.Pool
+	others  budget.Pool
 	lost    atomic.Int64 // the newest observation of which a need was dropped
 
 	denials, dropped *metrics.Counter
@@ -126,8 +129,7 @@ func (l *Log) Record(e Event) bool {
 		l.denials.Inc()
 	}
 	e.clip()
-	if queued := l.queued(e.Kind); queued.Add(e.size()) > maxQueued {
-		queued.Add(-e.size())
+	if !l.queued(e.Kind).Take(e.Principal, e.size(), maxQueued) {
 		l.dropped.Inc()
 		if e.Kind == Need {
 			l.lost.Store(max(l.lost.Load(), e.Observation))
@@ -138,7 +140,7 @@ func (l *Log) Record(e Event) bool {
 	return true
 }
 
-func (l *Log) queued(k Kind) *atomic.Int64 {
+func (l *Log) queued(k Kind) *budget.Pool {
 	if k == Change {
 		return &l.changes
 	}

@@ -14,8 +14,8 @@
 //
 //  4. A connection's principal and mechanism never change.
 //
-//  5. No request starts after a session has expired, or after this node has applied the deletion of its
-//     credential.
+//  5. No request starts after a session has expired or was logged out, or after this node has applied the deletion
+//     of its credential.
 //
 //  6. A client cannot tell an unknown user from a wrong password by the response. The log tells the operator.
 //

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"bytes"
+	"sync/atomic"
 	"testing"
 	"time"
 

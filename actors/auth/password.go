@@ -42,7 +42,7 @@ func (s *Service) decoy(im *cluster.Image, name string, h sasl.Hash) sasl.Creden
 func (s *Service) lookup(im *cluster.Image, user string, h sasl.Hash) (c sasl.Credential, ref *credentialRef) {
 	c = s.decoy(im, user, h) // in any case, so that both take the same time
 	if stored := im.Users.Find(user, h); stored != nil {
-		return stored.Credential, &credentialRef{user: user, hash: h, id: stored.ID}
+		return stored.Credential, &credentialRef{user: user, hash: h, id: stored.ID, key: stored.StoredKey}
 	}
 	return c, nil
 }

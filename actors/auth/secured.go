@@ -22,15 +22,18 @@ import (
 // Secure makes the plaintext listeners follow what `cluster secure` has stored: they serve SASL_SSL too, and in the
 // end only that. The broker actor calls it, once ACLs are enforced.
 func (s *Service) Secure(ctx actor.Context, sec *cluster.Security) error {
+	ca, err := provision.ParseCA(sec.Certificate, sec.Key)
+	if err != nil {
+		return err
+	}
+	if old := s.ca.Swap(ca); old == nil || !old.Certificate.Equal(ca.Certificate) {
+		s.env.Log.Info("issuing certificates with the cluster's CA", "ca", provision.Fingerprint(sec.Certificate))
+	}
 	if s.secured == nil {
-		ca, err := provision.ParseCA(sec.Certificate, sec.Key)
-		if err != nil {
-			return err
-		}
 		secured := map[*Listener]*Listener{}
 		for _, l := range s.Listeners {
 			if l.Protocol == config.Plaintext {
-				if secured[l], err = s.securedListener(l, ca); err != nil {
+				if secured[l], err = s.securedListener(l); err != nil {
 					return err
 				}
 			}
@@ -73,7 +76,7 @@ func (s *Service) CanSecure() error {
 }
 
 // securedListener returns the SASL_SSL listener that shares the name and the port of a plaintext one.
-func (s *Service) securedListener(open *Listener, ca *provision.CA) (*Listener, error) {
+func (s *Service) securedListener(open *Listener) (*Listener, error) {
 	l := &Listener{Listener: open.Listener}
 	l.Protocol = config.SASLSSL
 	if err := l.setLoginLimits(); err != nil {
@@ -84,7 +87,7 @@ func (s *Service) securedListener(open *Listener, ca *provision.CA) (*Listener, 
 		return nil, err
 	}
 	server.ClientAuth = tls.NoClientCert
-	server.GetCertificate = (&issuer{ca: ca, clock: s.env.Clock, advertised: l.AdvertisedHost}).certificate
+	server.GetCertificate = (&issuer{ca: &s.ca, clock: s.env.Clock, advertised: l.AdvertisedHost}).certificate
 	l.certificates = &Certificates{server: server, base: server}
 	for _, h := range sasl.Hashes {
 		m := s.scram(h)
@@ -97,20 +100,21 @@ func (s *Service) securedListener(open *Listener, ca *provision.CA) (*Listener, 
 	set := s.node.Metrics
 	l.successes, l.failures = logins(set, l.Name, "success"), logins(set, l.Name, "failure")
 	set.GetOrCreateGauge(metric.Name("chronik_tls_certificate_expiry_timestamp_seconds", "listener", l.Name),
-		func() float64 { return float64(ca.Certificate.NotAfter.Unix()) })
+		func() float64 { return float64(s.ca.Load().Certificate.NotAfter.Unix()) })
 	return l, nil
 }
 
 // issuer makes a listener's certificates when clients need them, so that they never expire and have whichever name
 // the node is reached by. It is safe for concurrent use.
 type issuer struct {
-	ca         *provision.CA
+	ca         *atomic.Pointer[provision.CA]
 	clock      env.Clock
 	advertised string
 	last       atomic.Pointer[issued]
 }
 
 type issued struct {
+	by          *provision.CA
 	hosts       []string
 	at          time.Time
 	certificate *tls.Certificate
@@ -125,13 +129,13 @@ func (i *issuer) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, erro
 			hosts = append(hosts, host)
 		}
 	}
-	now := i.clock.Now()
-	if last := i.last.Load(); last != nil && now.Sub(last.at).Abs() < time.Hour && slices.Equal(last.hosts, hosts) {
+	now, ca, last := i.clock.Now(), i.ca.Load(), i.last.Load()
+	if last != nil && last.by == ca && now.Sub(last.at).Abs() < time.Hour && slices.Equal(last.hosts, hosts) {
 		return last.certificate, nil
 	}
-	c, err := i.ca.Issue(hosts, now)
+	c, err := ca.Issue(hosts, now)
 	if err == nil {
-		i.last.Store(&issued{hosts, now, c})
+		i.last.Store(&issued{ca, hosts, now, c})
 	}
 	return c, err
 }

@@ -16,6 +16,7 @@ import (
 	"chronik/actors/env"
 	"chronik/actors/metric"
 	"chronik/protocol/config"
+	"chronik/protocol/provision"
 	"chronik/protocol/sasl"
 )
 
@@ -48,6 +49,7 @@ type Service struct {
 	replays      replayCache // belongs to the worker of GSSAPI
 	dataDir      string
 	enrollment   atomic.Pointer[Enrollment]
+	ca           atomic.Pointer[provision.CA] // of `cluster secure`
 	logLimit     *rate.Limiter
 	suppressed   atomic.Int64
 
@@ -58,7 +60,7 @@ type Service struct {
 	// These belong to the broker actor.
 	pendingLimit int
 	pending      []*Session // oldest first; some may have authenticated or ended since
-	sessions     []*Session // of SASL listeners; some may have ended
+	sessions     []*Session // of SASL and TLS listeners; some may have ended
 	sweepAt      int        // the length of sessions at which those are removed
 	plaintext    plaintextClients
 	secured      map[*Listener]*Listener // what each plaintext listener has become; see Secure
@@ -160,12 +162,12 @@ func (s *Service) Admit(l *Listener, socket env.Socket) *Session {
 	s.pending = append(s.pending, x)
 	if l.Protocol.SASL() {
 		x.state = awaitingHandshake
-		if len(s.sessions) >= s.sweepAt {
-			s.sessions = slices.DeleteFunc(s.sessions, func(x *Session) bool { return x.ended.Load() })
-			s.sweepAt = 2*len(s.sessions) + 64
-		}
-		s.sessions = append(s.sessions, x)
 	}
+	if len(s.sessions) >= s.sweepAt {
+		s.sessions = slices.DeleteFunc(s.sessions, func(x *Session) bool { return x.ended.Load() })
+		s.sweepAt = 2*len(s.sessions) + 64
+	}
+	s.sessions = append(s.sessions, x)
 	return x
 }
 
@@ -200,6 +202,21 @@ func (s *Service) Revoke(im *cluster.Image) {
 	if closed > 0 {
 		s.env.Log.Info("closed the connections of deleted users", "connections", closed)
 	}
+}
+
+// LogOut closes the connections of a user, except the one from a remote address, and returns their number. The broker
+// actor calls it.
+func (s *Service) LogOut(user, except string) (closed int) {
+	for _, x := range s.sessions {
+		if name := x.owner.Load(); name != nil && *name == user && x.socket.RemoteAddr() != except {
+			x.loggedOut.Store(true) // also if it has ended: its last requests may still wait
+			if !x.ended.Load() {
+				x.abort()
+				closed++
+			}
+		}
+	}
+	return closed
 }
 
 // NoMetricsUsers explains why an open cluster does not serve /metrics with --metrics-auth.

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/tls"
 	"errors"
@@ -27,6 +28,8 @@ var (
 	errTimeout    = fmt.Errorf("no login within %v", loginTimeout)
 	errExpired    = errors.New("the session has expired and the client did not authenticate again")
 	errDeleted    = errors.New("the user or token was deleted")
+	errLoggedOut  = errors.New("an administrator has ended the session")
+	errReplaced   = errors.New("the password was changed during the login")
 	errOtherUser  = errors.New("re-authentication cannot change the user")
 	errOverloaded = errors.New("too many logins are waiting")
 	errOutOfOrder = errors.New("SASL request out of order")
@@ -63,6 +66,7 @@ type credentialRef struct {
 	user string
 	hash sasl.Hash
 	id   uint64
+	key  []byte // the stored key, at the login
 
 	token  string // the id of a delegation token, instead of the fields above
 	expiry int64  // of the token, at the login
@@ -74,6 +78,12 @@ func (r *credentialRef) deleted(im *cluster.Image) bool {
 	}
 	c := im.Users.Find(r.user, r.hash)
 	return c == nil || c.ID != r.id
+}
+
+// replaced reports whether the password has changed since the login began.
+func (r *credentialRef) replaced(im *cluster.Image) bool {
+	c := im.Users.Find(r.user, r.hash)
+	return c != nil && !bytes.Equal(c.StoredKey, r.key)
 }
 
 // Session is the authentication of one connection. It belongs to the connection's actor, except for its atomic
@@ -95,7 +105,9 @@ type Session struct {
 
 	pending     atomic.Bool // it counts against the limit of connections that have not authenticated
 	ended       atomic.Bool
-	unencrypted atomic.Bool // it is served as a client of a plaintext listener
+	loggedOut   atomic.Bool
+	owner       atomic.Pointer[string] // the user, by any kind of login
+	unencrypted atomic.Bool            // it is served as a client of a plaintext listener
 	credential  atomic.Pointer[credentialRef]
 }
 
@@ -134,6 +146,7 @@ func (x *Session) Established(state *tls.ConnectionState) (user string) {
 		x.state = failed
 		x.abort()
 	}
+	x.owner.Store(new(user))
 	return user
 }
 
@@ -215,6 +228,9 @@ func (x *Session) refusal(key kmsg.Key) error {
 	}
 	if x.expires != 0 && key != kmsg.SASLHandshake && x.service.env.Clock.Monotonic() > x.expires {
 		return errExpired
+	}
+	if x.loggedOut.Load() {
+		return errLoggedOut
 	}
 	if x.revoked() {
 		return errDeleted
@@ -329,8 +345,12 @@ func (x *Session) conclude(o Outcome) Response {
 	}
 	// Stored before it is checked: the broker actor may be looking for deleted users just now.
 	x.credential.Store(o.credential)
+	x.owner.Store(&o.User)
 	if o.credential != nil && o.credential.deleted(x.service.node.View.Image()) {
 		return x.refuse(o.User, errDeleted)
+	}
+	if o.credential != nil && o.credential.replaced(x.service.node.View.Image()) {
+		return x.refuse(o.User, errReplaced)
 	}
 	clock, lifetime := x.service.env.Clock, x.mechanism.maxLifetime
 	if left := o.Expiry.Sub(clock.Now()); !o.Expiry.IsZero() && (lifetime == 0 || left < lifetime) {

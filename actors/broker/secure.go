@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -95,7 +96,17 @@ func (b *Broker) secretOptional() bool {
 func (b *Broker) provision(ctx actor.Context, m *message.Provision) {
 	reply := &message.ProvisionReply{Answered: message.Answered{Token: m.Token}}
 	var err error
-	reply.Enable, err = b.provisionStep(ctx, &m.Request)
+	switch m.Request.Step {
+	case provision.LogOut:
+		reply.Status = b.provisionStatus()
+		reply.Status.LoggedOut = new(b.auth.LogOut(m.Request.User, m.Remote))
+		m.Send(ctx, reply)
+		return
+	case provision.ReplaceCA:
+		reply.NewCA, err = b.provisioning.openCA(&m.Request, b.node.Env.Clock.Now())
+	default:
+		reply.Enable, err = b.provisionStep(ctx, &m.Request)
+	}
 	if reply.Status = b.provisionStatus(); err != nil {
 		reply.Status.Error = err.Error()
 	}
@@ -104,7 +115,7 @@ func (b *Broker) provision(ctx actor.Context, m *message.Provision) {
 
 func (b *Broker) provisionStep(ctx actor.Context, r *provision.Request) (_ *message.EnableSecurity, err error) {
 	p := &b.provisioning
-	if p.key == nil && p.applied == nil {
+	if p.key == nil {
 		if p.key, err = provision.NewKey(); err != nil {
 			return nil, err
 		}
@@ -173,6 +184,24 @@ func (b *Broker) openSetup(r *provision.Request) (*message.EnableSecurity, error
 	return c, nil
 }
 
+func (p *provisioning) openCA(r *provision.Request, now time.Time) (*provision.Setup, error) {
+	if p.key == nil {
+		return nil, errors.New("the node has restarted; run the command again")
+	}
+	text, err := p.key.Open(r)
+	if err != nil {
+		return nil, err
+	}
+	var s provision.Setup
+	if json.Unmarshal(text, &s) != nil {
+		return nil, errors.New("malformed setup")
+	}
+	if err := s.ValidateCA(now); err != nil {
+		return nil, err
+	}
+	return &s, nil
+}
+
 // obstacle returns why this node cannot be secured now, or "".
 func (b *Broker) obstacle() string {
 	s := b.o.Settings
@@ -225,8 +254,13 @@ func (b *Broker) provisionStatus() provision.Status {
 	case e != nil:
 		st.Done = provision.Enroll
 	}
-	if p.applied == nil && p.key != nil {
-		st.PublicKey, st.Obstacle, st.Retriable = p.key.Public(), b.obstacle(), !b.current
+	if p.key != nil {
+		st.PublicKey = p.key.Public()
+	}
+	if p.applied != nil {
+		st.CA, st.Administrator = provision.Fingerprint(p.applied.Certificate), p.applied.Administrator
+	} else {
+		st.Obstacle, st.Retriable = b.obstacle(), !b.current
 		if e != nil && e.Secret != "" {
 			st.Secret = provision.Fingerprint([]byte(e.Secret))
 		}

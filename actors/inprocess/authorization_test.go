@@ -141,6 +141,19 @@ func TestAuditLog(t *testing.T) {
 		[]kadm.AlterConfig{{Name: "retention.ms", Value: kadm.StringPtr("77")}}, "t-mine")
 	_, _ = a.admin.AlterTopicConfigs(t.Context(),
 		[]kadm.AlterConfig{{Name: "typo", Value: kadm.StringPtr("hush")}}, "t-mine")
+	offsets := kadm.Offsets{"t-mine": {0: {Topic: "t-mine", At: 0}}, "t-other": {0: {Topic: "t-other", At: 5}}}
+	_, _ = a.admin.DeleteRecords(t.Context(), offsets)
+	waitUntil(t, "the coordinator has loaded", func() bool {
+		_, err := a.admin.FetchOffsets(t.Context(), "g")
+		return err == nil
+	})
+	for range 2 {
+		_, _ = a.admin.CommitOffsets(t.Context(), "g", offsets)
+	}
+	_, _ = a.admin.DeleteOffsets(t.Context(), "g", kadm.TopicsSet{"t-mine": {0: {}}})
+	_, _ = a.admin.LeaveGroup(t.Context(), kadm.LeaveGroup("g").InstanceIDs("i"))
+	_, _ = a.admin.DeleteGroups(t.Context(), "g", "none")
+	_, _ = a.admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, offsets.TopicsSet())
 	_, _ = a.admin.DeleteTopic(t.Context(), "t-other")
 	a.revoke(kadm.NewACLs().Groups("g").Operations(kadm.OpRead))
 	a.grant(kadm.NewACLs().Topics("new").Operations(kadm.OpWrite))
@@ -169,6 +182,15 @@ func TestAuditLog(t *testing.T) {
 		`"action":"delete-topic","resourceType":"TOPIC","name":"t-other","outcome":"ok"`,
 		`"name":"t-mine","detail":"set retention.ms=77","outcome":"ok"`,
 		`"name":"t-mine","detail":"set typo","outcome":"INVALID_CONFIG"`,
+		`"delete-records","resourceType":"TOPIC","name":"t-mine","detail":"partition=0 offset=0","outcome":"ok"`,
+		`"name":"t-other","detail":"partition=0 offset=5","outcome":"OFFSET_OUT_OF_RANGE"`,
+		`"set-offset","resourceType":"GROUP","name":"g","detail":"topic=t-other partition=0 offset=5","outcome":"ok"`,
+		`"event":"commit"`,
+		`"delete-offset","resourceType":"GROUP","name":"g","detail":"topic=t-mine partition=0","outcome":"ok"`,
+		`"detail":"member=i","outcome":"UNKNOWN_MEMBER_ID"`,
+		`"delete-group","resourceType":"GROUP","name":"g","outcome":"ok"`,
+		`"name":"none","outcome":"GROUP_ID_NOT_FOUND"`,
+		`"detail":"partition=0 unclean=false","outcome":"ELECTION_NOT_NEEDED"`,
 		`"action":"set-credential","resourceType":"USER","name":"User:carol"`,
 		`"action":"create-acl","outcome":"ok","rule":{"resourceType":"TOPIC","patternType":"LITERAL","name":"new"`,
 		`"action":"delete-acl","outcome":"ok","rule":{"resourceType":"GROUP"`,

@@ -11,6 +11,9 @@ const (
 	CmdClosePlaintext CommandKind = "close-plaintext"
 )
 
+// CmdReplaceCA has a provision.Setup with only the CA. It needs feature level 4, and has an empty result.
+const CmdReplaceCA CommandKind = "replace-ca"
+
 type (
 	// EnableSecurity turns TLS, SCRAM and ACLs on.
 	EnableSecurity struct {
@@ -23,6 +26,7 @@ type (
 	Provision struct {
 		ReplyTo
 		Request provision.Request
+		Remote  string // the address of the connection that asks, which a logout spares
 	}
 	// ProvisionReply answers Provision.
 	ProvisionReply struct {
@@ -30,5 +34,7 @@ type (
 		Status provision.Status
 		// Enable is the command that the step still needs, if any.
 		Enable *EnableSecurity
+		// NewCA is likewise the body of CmdReplaceCA.
+		NewCA *provision.Setup
 	}
 )

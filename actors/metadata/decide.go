@@ -88,7 +88,7 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		}
 	case message.CmdAlterACLs, message.CmdAlterQuotas, message.CmdAlterToken:
 		out, err = d.decideAccess(kind, body)
-	case message.CmdEnableSecurity, message.CmdClosePlaintext:
+	case message.CmdEnableSecurity, message.CmdClosePlaintext, message.CmdReplaceCA:
 		out, err = d.decideSecurity(kind, body)
 	case message.CmdSetObjectStore:
 		out, err = d.setObjectStore(body)

@@ -12,7 +12,7 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// decideSecurity decides CmdEnableSecurity and CmdClosePlaintext. Both can be repeated.
+// decideSecurity decides the commands of `cluster secure`. All can be repeated.
 func (d *decider) decideSecurity(kind message.CommandKind, body json.RawMessage) (decision, error) {
 	if err := d.im.Require(cluster.Level2, "securing the cluster"); err != nil {
 		return refuse(kerror.UnsupportedVersion, err.Error()), nil
@@ -24,7 +24,24 @@ func (d *decider) decideSecurity(kind message.CommandKind, body json.RawMessage)
 	if err := json.Unmarshal(body, &c); err != nil {
 		return decision{}, err
 	}
+	if kind == message.CmdReplaceCA {
+		return d.replaceCA(c.Certificate, c.Key), nil
+	}
 	return d.enableSecurity(&c), nil
+}
+
+func (d *decider) replaceCA(certificate, key []byte) decision {
+	if err := d.im.Require(cluster.Level4, "replacing the CA"); err != nil { // older nodes would keep using the old one
+		return refuse(kerror.UnsupportedVersion, err.Error())
+	}
+	if d.im.Security == nil {
+		return refuse(kerror.InvalidRequest, "the cluster has no CA; run `chronik-server cluster secure` first")
+	}
+	if next := *d.im.Security; !bytes.Equal(next.Certificate, certificate) {
+		next.Certificate, next.Key = certificate, key
+		d.add(record{Security: &next})
+	}
+	return decision{body: struct{}{}}
 }
 
 func (d *decider) enableSecurity(c *message.EnableSecurity) decision {

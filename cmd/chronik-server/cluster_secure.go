@@ -39,6 +39,14 @@ Options
   --node-keys KEY,…                 send secrets only to nodes with these keys; each node logs its own at --dry-run
   --timeout DURATION                how long to wait for each step (default: 1m)
 
+Options for a secured cluster
+  --export-ca                       print the certificate of the CA that the cluster uses; needs no login
+  --new-ca                          create the next CA, and make the client files trust both
+  --switch-ca                       make the nodes use that CA, once all clients have the new files
+  --recover                         make a lost --dir again, from --ca and --password-file
+  --ca FILE                         the CA's certificate, from a client or from --export-ca
+  --password-file FILE              the administrator's password
+
 After an interruption, run the same command again. It logs in with the files in --dir, not with other credentials.
 Exit codes: 1 if the operation was rejected or failed, 2 for a usage error.
 `
@@ -54,6 +62,12 @@ func secureCommand() *cli.Command {
 			&cli.BoolFlag{Name: "finish", Usage: "refuse plaintext clients from now on"},
 			&cli.DurationFlag{Name: "quiet-period", Value: time.Minute, Usage: "time without a plaintext client"},
 			&cli.BoolFlag{Name: "force", Usage: "finish although clients use plaintext or nodes are down"},
+			&cli.BoolFlag{Name: "export-ca", Usage: "print the CA's certificate"},
+			&cli.BoolFlag{Name: "new-ca", Usage: "create the next CA"},
+			&cli.BoolFlag{Name: "switch-ca", Usage: "make the nodes use the next CA"},
+			&cli.BoolFlag{Name: "recover", Usage: "make a lost directory again"},
+			&cli.StringFlag{Name: "ca", Usage: "the CA's certificate, for --recover"},
+			&cli.StringFlag{Name: "password-file", Usage: "the administrator's password, for --recover"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only show the state of each node"},
 			&cli.StringSliceFlag{Name: "node-keys", Usage: "send secrets only to nodes with these keys"},
 			&cli.DurationFlag{Name: "timeout", Value: time.Minute, Usage: "how long to wait for each step"}},
@@ -65,7 +79,7 @@ func secureCommand() *cli.Command {
 			var result error // kept from operate, which explains an interruption for other commands
 			err = operate(c, func(o *operator, _ *cli.Context) error {
 				s.operator = o
-				if result = s.run(); result != nil && o.ctx.Err() != nil {
+				if result = s.run(c); result != nil && o.ctx.Err() != nil {
 					result = errors.New("interrupted; run the same command again to resume")
 				}
 				return nil
@@ -112,7 +126,7 @@ func newSecurer(c *cli.Context) (s *securer, err error) {
 	case s.force && !s.finish:
 		return nil, usage("--force needs --finish")
 	}
-	return s, arguments(c, 0, 0)
+	return s, cmp.Or(checkSecureMode(c, have), arguments(c, 0, 0))
 }
 
 func (s *securer) say(format string, args ...any) {
@@ -127,11 +141,19 @@ func (s *securer) again(options string) string {
 	return s.command("secure %s", options)
 }
 
-func (s *securer) run() error {
+func (s *securer) run(c *cli.Context) error {
+	if c.Bool("export-ca") {
+		return s.exportCA(c.App.ErrWriter)
+	}
+	if c.Bool("recover") {
+		if err := s.recoverDir(c.String("ca"), c.String("password-file")); err != nil {
+			return err
+		}
+	}
 	v, err := s.survey()
 	switch {
 	case err != nil && s.dir.progress.ClusterID == "":
-		return fmt.Errorf("%w; if `cluster secure` has run before, name its directory with --dir", err)
+		return fmt.Errorf("%w; if `cluster secure` has run before, name its directory with --dir, or use --recover", err)
 	case err != nil:
 		return err
 	case s.dryRun:
@@ -146,12 +168,19 @@ func (s *securer) run() error {
 	if v, err = s.awaitLogin(); err != nil {
 		return err
 	}
+	if err := s.followRestore(v); err != nil {
+		return err
+	}
 	for _, user := range append([]string{s.admin}, s.clients...) {
 		if err := s.addUser(user, v); err != nil {
 			return err
 		}
 	}
 	switch {
+	case c.Bool("new-ca"):
+		return s.newCA(v)
+	case c.Bool("switch-ca"):
+		return s.switchCA(v)
 	case v.reached(provision.Close) > 0:
 	case s.finish:
 		if err := s.closePlaintext(v); err != nil {
@@ -264,7 +293,7 @@ func (s *securer) enroll(v *survey) (err error) {
 
 // retryStep has a node take a step, unless it has. A secret is sealed for it.
 func (s *securer) retryStep(n *secureNode, r provision.Request, secret []byte) (err error) {
-	if n.Reached(r.Step) {
+	if r.Step != provision.ReplaceCA && n.Reached(r.Step) {
 		return nil
 	}
 	if len(secret) > 0 {

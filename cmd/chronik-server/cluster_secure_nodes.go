@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -77,6 +78,9 @@ func (s *securer) exchange(c credentials.Credentials, addr string, req kmsg.Requ
 	if errors.Is(err, kerr.SaslAuthenticationFailed) {
 		return nil, permanentError{fmt.Errorf("%q cannot log in with the password in %s: %w", c.User,
 			s.dir.file(c.User+".password"), err)}
+	}
+	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
+		return nil, fmt.Errorf("%w; if the cluster's CA was replaced, use --export-ca, and --recover with a new --dir", err)
 	}
 	return resp, err
 }
@@ -156,6 +160,9 @@ func (s *securer) survey() (*survey, error) {
 		return nil, err
 	}
 	v, clusterID := &survey{}, s.dir.progress.ClusterID
+	if s.dir.progress.Enabled {
+		clusterID = "" // the CA identifies the cluster, whose id changes with a restore
+	}
 	for _, id := range slices.Sorted(maps.Keys(addrs)) {
 		n := &secureNode{addr: addrs[id]}
 		if n.Status, err = s.step(n.addr, provision.Request{Step: provision.Describe}); err != nil {

@@ -7,9 +7,11 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 
 	"chronik/actors/api"
+	"chronik/actors/audit"
 	"chronik/actors/auth"
 	"chronik/cmd/chronik-server/console"
 	"chronik/protocol/acl"
@@ -26,6 +28,7 @@ func (n *server) authorizeHTTP(w http.ResponseWriter, r *http.Request) bool {
 	metrics := r.URL.Path == "/metrics"
 	switch open := n.auth.Unprotected(); {
 	case metrics && !n.settings.MetricsAuth, open && !metrics:
+		n.auditHTTP(r, acl.Anonymous)
 		return true
 	case open:
 		refuseHTTP(w, http.StatusForbidden, auth.NoMetricsUsers)
@@ -53,9 +56,20 @@ func (n *server) authorizeHTTP(w http.ResponseWriter, r *http.Request) bool {
 	case !api.AuthorizedOnCluster(h.Node, "User:"+user, host, "HTTP", operation):
 		refuseHTTP(w, http.StatusForbidden, "the user needs the ACL operation "+operation.String()+" on the cluster")
 	default:
+		n.auditHTTP(r, "User:"+user)
 		return true
 	}
 	return false
+}
+
+// auditHTTP records an authorized request that adds or removes faults. The console's changes are Kafka requests.
+func (n *server) auditHTTP(r *http.Request, principal string) {
+	h, changes := n.started.Load(), r.Method == http.MethodPost || r.Method == http.MethodDelete
+	if h != nil && changes && n.settings.FaultInjection && strings.HasPrefix(r.URL.Path, "/faults") {
+		host, _, _ := net.SplitHostPort(r.RemoteAddr)
+		h.Node.Audit.Record(audit.Event{Kind: audit.Change, Principal: principal, Host: host, Action: "alter-faults",
+			Detail: r.Method + " " + r.URL.Path, Outcome: "authorized"})
+	}
 }
 
 // httpConnections bounds the connections of the HTTP port. At the limit, the one that has been quiet for longest

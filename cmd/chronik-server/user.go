@@ -22,11 +22,12 @@ Manages the users who log in with SCRAM or PLAIN, through the Kafka API of any n
   create NAME   create a user; without --password-file, a password is generated and printed
   list          list users and their mechanisms
   delete NAME   delete a user and close their connections; their ACLs stay
+  logout NAME   close a user's connections on all nodes, however the user has logged in
 
 Options
   --bootstrap-server HOST:PORT[,…]  Kafka addresses of one or more running nodes (default: localhost:9092)
   --password-file FILE              file with the new password; /dev/stdin reads it from standard input
-  --update                          replace the password if the user exists; open connections stay
+  --update                          replace the password if the user exists; open connections stay until logout
   --mechanism NAME                  store only SCRAM-SHA-256 or SCRAM-SHA-512 (default: both)
   --iterations N                    4096 to 16384 (default: 4096)
   -o, --output table|json           output format (default: table)
@@ -59,7 +60,8 @@ func userCommand() *cli.Command {
 			&cli.StringFlag{Name: "mechanism", Usage: "SCRAM-SHA-256 or SCRAM-SHA-512"},
 			&cli.IntFlag{Name: "iterations", Value: sasl.MinIterations, Usage: "4096 to 16384"}),
 		sub("list", "list users", "", (*operator).listUsers),
-		sub("delete", "delete a user", "NAME", (*operator).deleteUser))
+		sub("delete", "delete a user", "NAME", (*operator).deleteUser),
+		sub("logout", "close a user's connections", "NAME", (*operator).logOutUser))
 }
 
 // userView is a user in the output of the commands.

@@ -4,6 +4,7 @@
 package credentials
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -11,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -94,7 +96,7 @@ func FromFlags(c *cli.Context) (Credentials, error) {
 	if name := c.String("command-config"); name != "" {
 		text, err := os.ReadFile(name)
 		if err == nil {
-			p, err = config.ParseProperties(text)
+			p, err = parseClientFile(text)
 		}
 		if err == nil {
 			err = normalize(p)
@@ -136,6 +138,19 @@ func ReadPassword(name string) (string, error) {
 		err = fmt.Errorf("%s must have exactly one line", name)
 	}
 	return password, err
+}
+
+var (
+	librdkafkaKey = regexp.MustCompile(`(?m)^\s*(sasl\.password|ssl\.ca\.location)\s*=`)
+	javaKey       = regexp.MustCompile(`(?m)^\s*(sasl\.jaas\.config|ssl\.truststore\.)`)
+)
+
+// parseClientFile reads a file as its client does: in one for librdkafka, a backslash is no escape.
+func parseClientFile(text []byte) (map[string]string, error) {
+	if librdkafkaKey.Match(text) && !javaKey.Match(text) {
+		text = bytes.ReplaceAll(text, []byte(`\`), []byte(`\\`))
+	}
+	return config.ParseProperties(text)
 }
 
 // normalize gives each property one name, whether the file is for Java or for librdkafka.

@@ -50,6 +50,7 @@ func TestRestoreSecuredCluster(t *testing.T) {
 		wantNoPlaintext(t, n)
 	}
 	s.servers = restored.Bootstrap()
+	s.succeeds("was restored from", "--client", "app")
 	if out := mustRun(t, "", Binary(t), s.asAdmin("topic", "consume", "t", "--to-end")...); out != "hello\n" {
 		t.Errorf("read %q", out)
 	}

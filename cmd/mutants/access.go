@@ -7,6 +7,19 @@ const (
 
 // accessMutants are holes in authorization.
 var accessMutants = []mutant{
+	{"ACL", "a PKCS12 trust store trusts the chain of its key", "protocol/keystore/pkcs12.go",
+		"marks[i] || c == own.Leaf", "marks[i] || own.Leaf != nil", []string{"-count=1 ./protocol/keystore"}},
+	{"ACL", "only the node's own certificate is checked for expiry", "actors/auth/certificates.go",
+		"slices.MinFunc(needed, byExpiry)", "needed[0]", []string{"-count=1 ./actors/auth"}},
+	{"ACL", "a listing of share offsets names hidden topics", "actors/group/share_offsets.go",
+		"ask := req.Groups[0]", "ask := &req.Groups[0]", []string{"-count=1 -run TestShareOffsetsList ./actors/inprocess"}},
+	{"ACL", "one user may take all of a pool", "actors/budget/pool.go",
+		"return Share(free, p.byUser[user])", "return limit - p.Load()",
+		[]string{"-count=1 -run TestOneUser ./actors/inprocess"}},
+	{"ACL", "a muted connection is still read", "actors/netio/memory.go",
+		" || s.paced())", ")", []string{"-count=1 -run TestThrottledProducer ./actors/inprocess"}},
+	{"ACL", "changes outside the metadata are not audited", "actors/api/gate.go",
+		"	c.auditEffect(r.effect)\n", "", []string{"-count=1 -run TestAuditLog ./actors/inprocess"}},
 	{"ACL", "a fetch that has waited is not authorized again", "actors/api/gate.go",
 		"	if c.Image() == im {\n", "	if c.Image() != nil {\n", []string{revocationTests}},
 	{"ACL", "a connection keeps its decisions when the ACLs change", "actors/api/gate.go",

@@ -33,7 +33,8 @@ func NewCA(clusterID string, now time.Time) (certificate, key []byte, err error)
 	if err != nil {
 		return nil, nil, err
 	}
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "Chronik cluster " + clusterID},
+	// Clients find an issuer by its name, and trust two CAs of a cluster while one replaces the other.
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: "Chronik cluster " + clusterID + " " + rand.Text()[:8]},
 		NotBefore: now.Add(-backdate), NotAfter: now.AddDate(caYears, 0, 0),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign}
 	if certificate, err = x509.CreateCertificate(rand.Reader, template, template, private.Public(), private); err != nil {
@@ -78,7 +79,7 @@ func (ca *CA) Issue(hosts []string, now time.Time) (*tls.Certificate, error) {
 		return nil, err
 	}
 	leaf, err := x509.ParseCertificate(der)
-	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, err
+	return &tls.Certificate{Certificate: [][]byte{der, ca.Certificate.Raw}, PrivateKey: key, Leaf: leaf}, err
 }
 
 // Pool returns the trust store of a client.

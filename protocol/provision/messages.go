@@ -37,13 +37,21 @@ const (
 	Close    Step = "close"
 )
 
+// The steps that have no place in that order.
+const (
+	ReplaceCA Step = "replace-ca"
+	LogOut    Step = "log-out"
+)
+
 // Request asks a node for a step.
 type Request struct {
 	Step Step `json:"Step"`
-	// Sealed is the secret for Enroll, and a Setup as JSON for Enable.
+	// Sealed is the secret for Enroll, and a Setup as JSON for Enable and, with only the CA, for ReplaceCA.
 	Sealed []byte `json:"Sealed,omitempty"`
 	// Nodes, for Enable, are those that have had Require.
 	Nodes []int32 `json:"Nodes,omitempty"`
+	// User, for LogOut, is whose connections the node closes.
+	User string `json:"User,omitempty"`
 }
 
 // Status is a node's state after a step.
@@ -66,6 +74,11 @@ type Status struct {
 	// Settled is set if the node has links to all members, and fresh metadata.
 	Settled   bool              `json:"Settled,omitempty"`
 	Plaintext []PlaintextClient `json:"Plaintext,omitempty"`
+	// CA is the Fingerprint of the CA that the node's certificates come from.
+	CA            string `json:"CA,omitempty"`
+	Administrator string `json:"Administrator,omitempty"`
+	// LoggedOut is how many connections LogOut has closed. A release without that step leaves it out.
+	LoggedOut *int `json:"LoggedOut,omitempty"`
 }
 
 // Reached reports whether a step is in effect on the node.
@@ -94,10 +107,7 @@ type Setup struct {
 
 // Validate returns an error if clients could not verify the nodes, or the administrator could not log in.
 func (s *Setup) Validate(now time.Time) error {
-	ca, err := ParseCA(s.Certificate, s.Key)
-	if err == nil {
-		err = ca.check(now)
-	}
+	err := s.ValidateCA(now)
 	if err == nil {
 		err = sasl.CheckUserName(s.Administrator)
 	}
@@ -110,6 +120,15 @@ func (s *Setup) Validate(now time.Time) error {
 		return errors.New("the administrator needs a valid credential for each SCRAM mechanism")
 	}
 	return nil
+}
+
+// ValidateCA returns an error if clients could not verify the nodes.
+func (s *Setup) ValidateCA(now time.Time) error {
+	ca, err := ParseCA(s.Certificate, s.Key)
+	if err != nil {
+		return err
+	}
+	return ca.check(now)
 }
 
 func usable(c sasl.Credential, h sasl.Hash) bool {

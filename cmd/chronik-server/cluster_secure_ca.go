@@ -1,0 +1,151 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"chronik/protocol/provision"
+)
+
+// checkSecureMode checks the options that select what `cluster secure` does.
+func checkSecureMode(c *cli.Context, have secureProgress) error {
+	modes := slices.DeleteFunc([]string{"finish", "export-ca", "new-ca", "switch-ca", "recover"},
+		func(name string) bool { return !c.Bool(name) })
+	switch recovers := c.Bool("recover"); {
+	case len(modes) > 1:
+		return usage("--%s excludes --%s", modes[0], modes[1])
+	case recovers != c.IsSet("ca") || recovers != c.IsSet("password-file"):
+		return usage("--recover, --ca and --password-file need each other")
+	case recovers && c.Bool("dry-run"):
+		return usage("--recover excludes --dry-run")
+	case recovers && have.Administrator != "":
+		return usage("--dir is a security directory already; leave out --recover, or name a new directory")
+	case (c.Bool("new-ca") || c.Bool("switch-ca")) && !have.Enabled:
+		return usage("--%s needs the --dir of a secured cluster", modes[0])
+	}
+	return nil
+}
+
+// exportCA prints the CA that a node presents. Only the operator can tell whether that is the right one.
+func (s *securer) exportCA(notes io.Writer) (err error) {
+	for seed := range strings.SplitSeq(s.seeds, ",") {
+		var ca *x509.Certificate
+		if ca, err = presentedCA(strings.TrimSpace(seed)); err == nil {
+			_, _ = fmt.Fprintf(notes, "before you trust this certificate, check that a node's log has ca=%s\n",
+				provision.Fingerprint(ca.Raw))
+			_, err = s.out.Write(certificatePEM(ca.Raw))
+			return err
+		}
+	}
+	return fmt.Errorf("cannot get the CA of a secured cluster at %s: %w", s.seeds, err)
+}
+
+func presentedCA(addr string) (*x509.Certificate, error) {
+	unverified := &tls.Config{InsecureSkipVerify: true} // nothing is sent
+	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: callPatience}, "tcp", addr, unverified)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = conn.Close() }()
+	chain := conn.ConnectionState().PeerCertificates
+	if len(chain) != 2 {
+		return nil, errors.New("the node has certificates of its own, or runs an older release")
+	}
+	return chain[1], chain[0].CheckSignatureFrom(chain[1])
+}
+
+// newCA changes only the directory.
+func (s *securer) newCA(v *survey) error {
+	var next provision.Setup
+	if err := s.dir.loadCA(nextCAFile, &next); err != nil {
+		return fmt.Errorf("--dir: %w", err)
+	}
+	trusted, err := os.ReadFile(s.dir.file(caFile))
+	if err != nil {
+		return err
+	}
+	if added := certificatePEM(next.Certificate); !bytes.Contains(trusted, added) {
+		trusted = slices.Concat(bytes.TrimSpace(trusted), []byte("\n"), added)
+	}
+	if err := s.dir.trust(trusted, v.addrs()); err != nil {
+		return fmt.Errorf("--dir: %w", err)
+	}
+	s.say("%s and the client files trust the current CA and the next one. Restart all clients with them, then run:\n  %s",
+		caFile, s.again("--switch-ca"))
+	return nil
+}
+
+func (s *securer) switchCA(v *survey) error {
+	var next provision.Setup
+	trusted, err := os.ReadFile(s.dir.file(caFile))
+	if err == nil && s.dir.has(nextCAFile) {
+		err = s.dir.loadCA(nextCAFile, &next)
+	}
+	if err != nil {
+		return fmt.Errorf("--dir: %w", err)
+	}
+	if next.Certificate == nil || !bytes.Contains(trusted, certificatePEM(next.Certificate)) {
+		return fmt.Errorf("no next CA is prepared; run `%s` first", s.again("--new-ca"))
+	}
+	if slices.ContainsFunc(v.nodes, func(n *secureNode) bool { return n.CA == "" }) {
+		return errors.New("a node runs an older release; complete the upgrade first")
+	}
+	text, err := json.Marshal(next)
+	if err != nil {
+		return err
+	}
+	if err := s.retryStep(v.nodes[0], provision.Request{Step: provision.ReplaceCA}, text); err != nil {
+		return err
+	}
+	if v, err = s.await(usingCA(provision.Fingerprint(next.Certificate))); err != nil {
+		return err
+	}
+	if err := s.dir.trust(certificatePEM(next.Certificate), v.addrs()); err != nil {
+		return fmt.Errorf("--dir: %w", err)
+	}
+	s.say("Cluster %s uses the new CA. %s and the client files trust only that one; give them to all clients.",
+		v.nodes[0].ClusterID, caFile)
+	return os.Remove(s.dir.file(nextCAFile))
+}
+
+// usingCA returns a condition for await.
+func usingCA(fingerprint string) func(*survey) error {
+	return func(v *survey) error {
+		for _, n := range v.nodes {
+			if n.CA != fingerprint {
+				return fmt.Errorf("node %d still uses the old CA", n.Node)
+			}
+		}
+		return nil
+	}
+}
+
+// trust replaces the certificates that the directory's clients trust.
+func (d *securityDir) trust(certificates []byte, servers []string) error {
+	if err := d.write(caFile, certificates, os.Rename); err != nil {
+		return err
+	}
+	return d.rewriteClientFiles(servers)
+}
+
+func (d *securityDir) rewriteClientFiles(servers []string) error {
+	entries, err := os.ReadDir(d.path)
+	for _, e := range entries {
+		if user, ok := strings.CutSuffix(e.Name(), ".password"); ok && checkFileUser(user) == nil {
+			err = cmp.Or(err, d.writeClientFiles(user, servers))
+		}
+	}
+	return err
+}
