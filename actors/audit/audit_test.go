@@ -90,7 +90,7 @@ func TestFloodIsBounded(t *testing.T) {
 	if kept := len(k.insight.report(acl.Everyone, 0).Denials); kept == 0 || kept*4000 > 2*maxDeniedBytes {
 		t.Errorf("%d denials are kept", kept)
 	}
-	k.log.others.Store(maxQueued)
+	k.log.others.Add("", maxQueued-k.log.others.Load())
 	if k.log.Record(denial("t")) || k.log.dropped.Get() != last.Dropped+1 {
 		t.Error("a full queue took an event, or did not count it")
 	}

@@ -2,7 +2,6 @@ package auth
 
 import (
 	"bytes"
-	"sync/atomic"
 	"testing"
 	"time"
 

@@ -57,3 +57,26 @@ func (m *Meter) Hold(h *Holding, user string, bytes int64) {
 		h.bytes = bytes
 	}
 }
+
+// Holdings are one owner's parts of a Meter's sum, in bytes by user.
+type Holdings map[string]int64
+
+// Grow adds to a user's part.
+func (m *Meter) Grow(h *Holdings, user string, bytes int64) {
+	if *h == nil {
+		*h = Holdings{}
+	}
+	(*h)[user] += bytes
+	m.used.Add(user, bytes)
+}
+
+// Replace is Update for Holdings.
+func (m *Meter) Replace(h *Holdings, now Holdings) {
+	for user, bytes := range *h {
+		m.used.Add(user, -bytes)
+	}
+	for user, bytes := range now {
+		m.used.Add(user, bytes)
+	}
+	*h = now
+}

@@ -40,3 +40,14 @@ func TestHoldingMovesToItsUser(t *testing.T) {
 		t.Errorf("%d used, by user %v", m.Used(), m.used.byUser)
 	}
 }
+
+func TestHoldings(t *testing.T) {
+	var m Meter
+	var h Holdings
+	m.Grow(&h, "b", 700)
+	m.Replace(&h, Holdings{"a": 600})
+	m.Grow(&h, "a", 100)
+	if m.Used() != 700 || m.AdmitFor("a", 50, 800) || !m.AdmitFor("b", 50, 800) {
+		t.Errorf("%d used, by user %v", m.Used(), m.used.byUser)
+	}
+}

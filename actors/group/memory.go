@@ -235,25 +235,25 @@ func (g *machine) admit(c *call, meter *budget.Meter, limit int64) bool {
 
 // admitMention reports whether there is memory to remember that a producer commits to a group. The shard does
 // that before the producer is verified, and for a long time.
-func (s *shard) admitMention(id kafka.ProducerID, group string) bool {
+func (s *shard) admitMention(user string, id kafka.ProducerID, group string) bool {
 	if m := s.txns[id]; m != nil && m.groups[group] {
 		return true
 	}
 	meter, size := &s.node.Usage.Groups, int64(mentionBytes+len(group))
-	if !meter.Admit(size, 2*s.node.Budget.Groups()) {
+	if !meter.AdmitFor(user, size, 2*s.node.Budget.Groups()) {
 		return false
 	}
-	meter.Update(&s.held, s.held+size)
+	meter.Grow(&s.held, user, size)
 	return true
 }
 
 // countMentions brings the shard's own part of the node's usage up to date.
 func (s *shard) countMentions() {
-	var n int64
+	n := budget.Holdings{}
 	for _, m := range s.txns {
 		for group := range m.groups {
-			n += int64(mentionBytes + len(group))
+			n[m.user] += int64(mentionBytes + len(group))
 		}
 	}
-	s.node.Usage.Groups.Update(&s.held, n)
+	s.node.Usage.Groups.Replace(&s.held, n)
 }

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors"
+	"chronik/actors/budget"
 	"chronik/actors/coordinator"
 	"chronik/actors/group/consumer"
 	"chronik/actors/group/share"
@@ -51,7 +53,7 @@ type shard struct {
 	txns      map[kafka.ProducerID]*mentioned
 	ended     []endedTxn               // markers that were reported while loading
 	forgotten []*message.TopicsDeleted // topics that were deleted while loading
-	held      int64                    // the memory of txns in the node's usage
+	held      budget.Holdings          // the memory of txns in the node's usage
 	drains    uint64
 	cancel    func() // of the timer
 }
@@ -162,7 +164,7 @@ func (s *shard) call(ctx actor.Context, c *message.GroupCall) {
 		return
 	}
 	txn, transactional := c.Request.(*kmsg.TxnOffsetCommitRequest)
-	if transactional && !s.admitMention(kafka.ProducerID(txn.ProducerID), c.Group) {
+	if transactional && !s.admitMention(c.User, kafka.ProducerID(txn.ProducerID), c.Group) {
 		c.ReplyTo.Send(ctx, groupReply(c.Token, refuse(txn, kerror.CoordinatorNotAvailable)))
 		return
 	}
@@ -179,6 +181,8 @@ func (s *shard) call(ctx actor.Context, c *message.GroupCall) {
 	}
 	if transactional {
 		s.note(kafka.ProducerID(txn.ProducerID), c.Group)
+		m := s.txns[kafka.ProducerID(txn.ProducerID)]
+		m.user = cmp.Or(m.user, c.User)
 	}
 	ctx.Send(e.pid, c)
 }
@@ -253,7 +257,7 @@ func (s *shard) drain(ctx actor.Context, next phase, code kerror.Code) {
 	s.stopTimer()
 	s.phase = next
 	s.loader.Stop()
-	s.node.Usage.Groups.Update(&s.held, 0)
+	s.node.Usage.Groups.Replace(&s.held, nil)
 	s.replayed = replayed{}
 	for _, id := range s.ids() {
 		ctx.Send(s.groups[id].pid, &resignGroup{Code: code})

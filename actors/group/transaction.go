@@ -206,6 +206,7 @@ func txnResponse(req *kmsg.TxnOffsetCommitRequest, plain *kmsg.OffsetCommitRespo
 type mentioned struct {
 	groups map[string]bool
 	last   time.Time
+	user   string // whose share of the memory it uses
 }
 
 // forgetMentioned is how long a producer must be silent before its groups are forgotten and its next marker
