@@ -198,7 +198,7 @@ func TestObservationGrantsNothingLasting(t *testing.T) {
 func TestGateAllocatesNothing(t *testing.T) {
 	for _, d := range []*desk{newDesk(t), newGatedDesk(t, allow(acl.Write, acl.Topic, "t"))} {
 		c := NewCall(d.client, d, protocol.Header{}, &kmsg.ProduceRequest{}, nil, d.Now())
-		row := &Row{access: produceRule, handle: func(c *Call) {
+		row := &Row{effect: routine, access: produceRule, handle: func(c *Call) {
 			if _, _, _, code := c.lookup(c.Image(), "t", [16]byte{}, false, 0); code != kerror.None {
 				t.Fatal(code)
 			}

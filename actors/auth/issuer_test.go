@@ -21,7 +21,8 @@ func TestSecuredListenerWithoutAdvertisedHost(t *testing.T) {
 		t.Fatal(err, err2)
 	}
 	s.node = &actors.Node{Metrics: metrics.NewSet()}
-	l := must(s.securedListener(s.Listeners[0], must(provision.ParseCA(certificate, key))))
+	s.ca.Store(must(provision.ParseCA(certificate, key)))
+	l := must(s.securedListener(s.Listeners[0]))
 	if got := l.VerifiableHost("", "192.0.2.1"); got != "192.0.2.1" {
 		t.Errorf("clients are told %q", got)
 	}
