@@ -180,7 +180,7 @@ func TestTieredStorage(t *testing.T) {
 	awaitSeries(t, leader, `chronik_tier_copy_lag_segments 10`)
 	leader.Kill()
 	leader.Restart(t)
-	c.await(0, 79, 79)
+	c.await(0, 76, 79) // segments stay until their objects can be read back
 	c.proxy.Down.Store(false)
 	c.await(0, 86, 89)
 	c.readFrom(0)
