@@ -7,6 +7,13 @@ const (
 
 // accessMutants are holes in authorization.
 var accessMutants = []mutant{
+	{"ACL", "closing a connection ends its pause", "actors/connection/quota.go",
+		"left == 0 || shared(next)", "left == 0 || c.left || shared(next)",
+		[]string{"-count=1 -run TestClosingDoesNotEnd ./actors/actortest"}},
+	{"ACL", "automatic creation ignores the mutation quota", "actors/api/metadata.go",
+		"m.Mutations = c.mutations()", "", []string{"-count=1 -run TestAutoCreationUses ./actors/actortest"}},
+	{"ACL", "a refused topic is charged", "actors/api/throttle_mutations.go",
+		"m.settle(resp)", "", []string{"-count=1 -run TestRefusedTopicsAre ./actors/actortest"}},
 	{"ACL", "a PKCS12 trust store trusts the chain of its key", "protocol/keystore/pkcs12.go",
 		"marks[i] || c == own.Leaf", "marks[i] || own.Leaf != nil", []string{"-count=1 ./protocol/keystore"}},
 	{"ACL", "only the node's own certificate is checked for expiry", "actors/auth/certificates.go",
