@@ -20,6 +20,9 @@ const journalDir = "segments/" + segment.JournalName
 
 // Apply repairs the directory, and returns where the originals are.
 func (p *Plan) Apply() (aside string, err error) {
+	if err := p.checkSecurity(); err != nil {
+		return "", err
+	}
 	stage := path.Join(p.o.Dir, wal.RepairDir)
 	if !p.Interrupted {
 		moves, err := p.stage(stage)

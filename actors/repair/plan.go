@@ -28,6 +28,8 @@ type Options struct {
 	Rand     *rand.Rand
 	Progress verify.Progress
 	WAL      wal.Options // overrides sizes, for tests
+	// AcceptUnsecured allows a repair that may undo `cluster secure`.
+	AcceptUnsecured bool
 }
 
 // Plan is what a repair would keep and lose.

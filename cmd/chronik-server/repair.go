@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -19,6 +20,7 @@ Shows what is corrupt or missing in the data directory of a stopped node, and wh
 lost, without modifying it.
 
   --accept-data-loss   rebuild the directory from everything that is intact; the replaced files are set aside
+  --accept-unsecured   do so even if the metadata of cluster secure are lost, which opens the node to everyone
 
 It is safe to interrupt; run it again to continue.
 `
@@ -31,11 +33,13 @@ func repairCommand() *cli.Command {
 		CustomHelpTemplate: repairUsage,
 		SkipFlagParsing:    true, // options may follow DIR
 		Action: func(c *cli.Context) error {
-			dir, accept, err := parseLastResort("repair", repairUsage, c.Args().Slice(), c.App.Writer)
+			args := slices.DeleteFunc(c.Args().Slice(), func(a string) bool { return a == "--accept-unsecured" })
+			dir, accept, err := parseLastResort("repair", repairUsage, args, c.App.Writer)
 			if dir == "" {
 				return err
 			}
 			o := repair.Options{FS: vfs.OS{}, Dir: dir, Rand: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))}
+			o.AcceptUnsecured = len(args) < c.NArg()
 			if isTerminal(os.Stderr) {
 				o.Progress = showProgress(os.Stderr)
 			}
@@ -60,7 +64,9 @@ func runRepair(o repair.Options, accept bool, out io.Writer) error {
 		result = "Nothing to repair offline; start the node as usual."
 	} else if accept {
 		aside, err := plan.Apply()
-		if err != nil {
+		if errors.Is(err, repair.ErrUnsecured) {
+			return err
+		} else if err != nil {
 			return fmt.Errorf("%w; remove the cause and run the command again", err)
 		}
 		result = "Repaired; start the node as usual. The replaced files are in " + aside + "."

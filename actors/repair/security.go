@@ -1,0 +1,26 @@
+package repair
+
+import (
+	"errors"
+	"io/fs"
+	"path"
+
+	"chronik/actors/auth"
+	"chronik/wal"
+)
+
+// ErrUnsecured refuses a repair after which a secured node would serve everyone.
+var ErrUnsecured = errors.New("the metadata of `cluster secure` may be lost, so the repaired node would be open to " +
+	"everyone; add --accept-unsecured, start the node where no client can reach it, and run `cluster secure` " +
+	"with a new --dir")
+
+// checkSecurity goes by the enrollment file, which outlives the metadata.
+func (p *Plan) checkSecurity() error {
+	if p.o.AcceptUnsecured || !p.MetadataLost || p.image.Security != nil && p.image.Security.Closed {
+		return nil
+	}
+	if _, err := wal.ReadFile(p.o.FS, path.Join(p.o.Dir, auth.EnrollmentName)); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return ErrUnsecured
+}
