@@ -1,7 +1,10 @@
 package actors
 
 import (
+	"fmt"
 	"time"
+
+	"chronik/actors/health"
 )
 
 const (
@@ -42,5 +45,19 @@ func (n *Node) ExpiryTime() (now time.Time, steady bool) {
 	}
 	offset, jump := c.observe(n.Env.Clock.Now().UnixMilli()-monotonic.Milliseconds(), monotonic)
 	n.expiry.CompareAndSwap(old, &c) // if another actor was faster, its observation is as good
+	n.reportJump(jump)
 	return time.UnixMilli(offset + monotonic.Milliseconds()), jump == 0
+}
+
+// reportJump raises a condition while expiry does not follow a jump of so many milliseconds.
+func (n *Node) reportJump(jump int64) {
+	if jump == 0 {
+		n.Health.Conditions.Clear(health.ClockJumped, "")
+		return
+	}
+	if n.Health.Conditions.Raise(health.ClockJumped, health.Condition{
+		Problem: fmt.Sprintf("the clock has jumped by %+d seconds; retention uses the earlier time, and compaction pauses", jump/1000),
+		Advice:  "if the new time is wrong, correct it now: the node follows it within an hour, or when it restarts"}) {
+		n.Env.Log.Warn("clock jumped; delaying expiry", "seconds", jump/1000)
+	}
 }

@@ -110,6 +110,8 @@ type Log struct {
 	purged     uint64 // newest generation of the last purge
 	purgeTries int
 
+	reserveShort int64
+
 	witness   vfs.File // nil: there is none
 	witnessed place
 

@@ -21,7 +21,14 @@ func (l *Log) keepReserve() error {
 	return nil
 }
 
+// ReserveShort returns the path of the reserve, and how many bytes it lacked at the last Open or Reclaim.
+func (l *Log) ReserveShort() (name string, bytes int64) {
+	return path.Join(l.dir, startReserve), l.reserveShort
+}
+
 func (l *Log) growReserve() error {
+	want := aligned(l.o.FileSize/8 + 8*headerSize)
+	l.reserveShort = want
 	name := path.Join(l.dir, startReserve)
 	f, err := l.fs.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -34,7 +41,6 @@ func (l *Log) growReserve() error {
 	}
 	defer func() { _ = f.Close() }() // it holds no data
 	have, err := vfs.Allocated(l.fs, f, l.dir)
-	want := aligned(l.o.FileSize/8 + 8*headerSize)
 	for step := want - have; err == nil && have < want && step >= frameAlign; step /= 2 {
 		size := min(have+aligned(step), want)
 		if err = vfs.Reserve(f, size); err == nil {
@@ -43,6 +49,7 @@ func (l *Log) growReserve() error {
 			err = nil
 		}
 	}
+	l.reserveShort = max(0, want-have)
 	return err
 }
 

@@ -287,7 +287,7 @@ func (b *Broker) diskChanged(ctx actor.Context, m *message.DiskState) {
 	if m.Full {
 		b.log.Error("disk full; rejecting produce requests and offset commits until space is freed", "error", m.Why)
 		b.node.Health.Conditions.Raise(health.DiskFull, health.Condition{Problem: "the disk is full: " + m.Why,
-			Advice: "enlarge the volume, delete a topic, run `chronik-server topic trim TOPIC --all`, or shorten retention.ms"})
+			Advice: "enlarge the volume, delete a topic, or run `chronik-server topic trim TOPIC --all`"})
 	} else {
 		b.node.Health.Conditions.Clear(health.DiskFull, "")
 		b.log.Info("disk space available again")

@@ -17,11 +17,13 @@ const servedRest = 30 * time.Second
 // cleaning is the state of this replica's compactions. Each replica compacts its own segments by its own
 // clock. The remaining records may differ between replicas, but not the latest value of a key.
 type cleaning struct {
-	busy   bool
-	looked time.Duration // by the monotonic clock
-	served time.Time     // when a peer last copied from here
-	ages   *ages
-	trim   *trimming
+	busy    bool
+	swept   bool          // sweepTrimmed has run since the start
+	blocked bool          // reportUnfreed has raised its condition
+	looked  time.Duration // by the monotonic clock
+	served  time.Time     // when a peer last copied from here
+	ages    *ages
+	trim    *trimming
 }
 
 // sweepCleaning starts a compaction of the sealed segments if cleanup.policy=compact, and enough of them was

@@ -1,11 +1,13 @@
 package replica
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/wal"
 	"chronik/wal/segment"
@@ -17,6 +19,7 @@ type index struct {
 	base       int64
 	generation uint32
 	txns       bool
+	failed     bool // not under way: this .txn file could not be rebuilt, and has a condition
 }
 
 // rebuildRest is the pause before another attempt to rebuild an .idx file, since each one reads the whole
@@ -25,7 +28,7 @@ const rebuildRest = time.Minute
 
 // restoreTxns has the segment writer rebuild a damaged .txn file.
 func (r *Replica) restoreTxns(ctx actor.Context, s *segment.SegmentInfo, damage *wal.CorruptionError) {
-	if r.restoreIndex(ctx, index{s.Base, s.Generation, true}) {
+	if r.restoreIndex(ctx, index{base: s.Base, generation: s.Generation, txns: true}) {
 		r.o.Node.Env.Log.Error("corrupt aborted-transaction index; rebuilding it",
 			"partition", r.o.Name, "file", damage.File, "offset", damage.Offset, "error", damage.What)
 		r.o.Node.Metrics.GetOrCreateCounter("chronik_segments_damaged_total").Inc()
@@ -45,11 +48,14 @@ func (r *Replica) restoreIndex(ctx actor.Context, x index) bool {
 // indexRestored handles the result. A .txn file that could not be rebuilt is tried again when the damage is
 // found again.
 func (r *Replica) indexRestored(m *message.IndexRestored) {
-	x := index{m.Base, m.Generation, m.Txns}
+	x := index{base: m.Base, generation: m.Generation, txns: m.Txns}
 	if m.Incarnation != r.o.Incarnation || !slices.Contains(r.repairs.indexes, x) {
 		return
 	}
 	r.repairs.indexes = slices.DeleteFunc(r.repairs.indexes, func(y index) bool { return y == x })
+	if m.Txns {
+		r.reportTxns(x, m.Why)
+	}
 	if m.Why != "" {
 		r.o.Node.Env.Log.Warn("cannot rebuild corrupt index; will retry",
 			"partition", r.o.Name, "segment", m.Base, "txns", m.Txns, "error", m.Why)
@@ -61,4 +67,33 @@ func (r *Replica) indexRestored(m *message.IndexRestored) {
 		r.log.inSegments(&m.Result)
 		r.sound(m.Base, m.Generation)
 	}
+}
+
+// reportTxns raises a condition for a .txn file that could not be rebuilt, or ends it if why is empty.
+func (r *Replica) reportTxns(x index, why string) {
+	x.failed = true
+	if why == "" {
+		r.forgetFailedTxns(func(y index) bool { return y == x })
+		return
+	}
+	if !slices.Contains(r.repairs.indexes, x) {
+		r.repairs.indexes = append(r.repairs.indexes, x)
+	}
+	file := (&segment.SegmentInfo{Base: x.base, Generation: x.generation}).TxnFile()
+	r.o.Node.Health.Conditions.Raise(health.DataCorrupt, health.Condition{Subject: r.txnSubject(x),
+		Problem: fmt.Sprintf("partition %s: read_committed fetches fail, since %s is corrupt and cannot be rebuilt: %s",
+			r.o.Name, file, why),
+		Advice: "free disk space and repair the partition's corrupt segments; the next such fetch then rebuilds the file"})
+}
+
+func (r *Replica) txnSubject(x index) string { return r.damageSubject(x.base, x.generation) + ".txn" }
+
+func (r *Replica) forgetFailedTxns(which func(index) bool) {
+	r.repairs.indexes = slices.DeleteFunc(r.repairs.indexes, func(x index) bool {
+		if !x.failed || !which(x) {
+			return false
+		}
+		r.o.Node.Health.Conditions.Clear(health.DataCorrupt, r.txnSubject(x))
+		return true
+	})
 }

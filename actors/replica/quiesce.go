@@ -51,8 +51,9 @@ func (r *Replica) keepTime(ctx actor.Context) {
 		r.g.Wake()
 	}
 	_, tick := ctx.Message().(*message.Tick)
+	_, disk := ctx.Message().(*message.DiskState) // it changes when the next sweep is due
 	switch resting := r.resting(); {
-	case r.rests && !resting:
+	case r.rests && (!resting || disk):
 		r.rests, r.now = false, r.o.Node.Env.Clock.Now()
 		ctx.Send(r.o.Node.View.Broker(), &message.ReplicaWakes{Group: r.o.Group})
 	case tick && resting:

@@ -142,11 +142,13 @@ func (r *Replica) forgetDamage(which func(*damaged) bool) {
 
 // forgetRemovedDamage forgets the segments that retention, a copy or a deletion has removed.
 func (r *Replica) forgetRemovedDamage() {
-	r.forgetDamage(func(d *damaged) bool {
+	removed := func(base int64, generation uint32) bool {
 		return r.gone || !slices.ContainsFunc(r.log.segments, func(s segment.SegmentInfo) bool {
-			return s.Base == d.base && s.Generation == d.generation
+			return s.Base == base && s.Generation == generation
 		})
-	})
+	}
+	r.forgetDamage(func(d *damaged) bool { return removed(d.base, d.generation) })
+	r.forgetFailedTxns(func(x index) bool { return removed(x.base, x.generation) })
 }
 
 // sound removes a segment that verifies completely from the damaged ones.
@@ -212,7 +214,7 @@ func (r *Replica) startRepair(ctx actor.Context) {
 	from := r.sources(d.from)
 	x.retry = monotonic + repairRest
 	x.tries++
-	idx := index{d.base, d.generation, false}
+	idx := index{base: d.base, generation: d.generation}
 	switch {
 	case slices.Contains(x.indexes, idx):
 		return

@@ -211,7 +211,7 @@ func (r *Replica) Receive(ctx actor.Context) {
 	}
 	r.countBacklog()
 	r.countProducers()
-	if len(r.repairs.damaged) > 0 {
+	if len(r.repairs.damaged)+len(r.repairs.indexes) > 0 {
 		r.forgetRemovedDamage()
 	}
 }
@@ -289,6 +289,7 @@ func (r *Replica) receive(ctx actor.Context) {
 		r.g.Transfer(ctx, m.To)
 	case *message.StopReplica:
 		r.close(ctx, m)
+		r.reportUnfreed()
 	}
 }
 
@@ -326,6 +327,7 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.flush.noRoom = false
 	r.maybeFlush(ctx)
 	r.sweepTrimmed(ctx)
+	r.reportUnfreed()
 	r.sweepCleaning(ctx)
 }
 

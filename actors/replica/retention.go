@@ -76,7 +76,7 @@ func (r *Replica) expired(newest kafka.Timestamp, next kafka.Offset) bool {
 
 // sweepEvery returns the time between two sweeps. On a full disk, producers wait for the next one.
 func (r *Replica) sweepEvery() time.Duration {
-	if r.diskFull {
+	if r.diskFull || r.flush.noRoom {
 		return min(r.o.Node.Config().RetentionCheck, 5*time.Second)
 	}
 	return r.o.Node.Config().RetentionCheck
@@ -99,6 +99,18 @@ func (r *Replica) expiredUnflushed(start kafka.Offset, segments []segment.Segmen
 		}
 	}
 	return start
+}
+
+// excessUnflushed is expiredUnflushed for retention.bytes. It returns 0 if there are no such segments.
+func (r *Replica) excessUnflushed(limit int64) kafka.Offset {
+	for i := r.pos.Index; i > r.log.flushedTo.Index; i-- {
+		if row := r.log.row(i); row.base >= 0 {
+			limit -= int64(row.size)
+		} else if e, _ := r.g.Node().Entry(i); limit <= 0 && isRoll(&e) {
+			return row.next
+		}
+	}
+	return 0
 }
 
 // sweepRetention moves the log start offset past the segments that retention.ms and retention.bytes no longer
@@ -132,6 +144,7 @@ func (r *Replica) sweepRetention(ctx actor.Context) {
 			size -= s.Bytes
 			start = max(start, kafka.Offset(s.NextOffset))
 		}
+		start = max(start, r.excessUnflushed(limit))
 	}
 	if start = min(start, r.log.high); start > r.log.end.LogStart || r.lastIsGone() {
 		r.command(ctx, command{Kind: cmdAdvanceLogStart, Offset: start})

@@ -1,10 +1,13 @@
 package replica
 
 import (
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/wal/segment"
 )
@@ -13,29 +16,65 @@ import (
 // the time, the whole segment goes earlier.
 const trimAfter = time.Hour
 
+// trimAfterStart replaces it for a trim from before the start, whose age is unknown.
+const trimAfterStart = time.Minute
+
 // trimming times the erasure of the records that the first segment has below the log start.
 type trimming struct {
-	base int64
-	due  time.Duration
+	base  int64
+	due   time.Duration
+	below int64 // the log start of the last attempt
 }
 
 // sweepTrimmed has such a segment sealed, and rewritten by the cleaner, which first checks that anything is left to do.
 func (r *Replica) sweepTrimmed(ctx actor.Context) {
+	delay := trimAfter
+	if !r.cleaning.swept {
+		r.cleaning.swept, delay = true, trimAfterStart
+	}
 	if len(r.log.segments) == 0 || r.log.segments[0].Base >= int64(r.log.flushed.LogStart) {
 		r.cleaning.trim = nil
 		return
 	}
 	first, now := &r.log.segments[0], r.o.Node.Env.Clock.Monotonic()
+	start := int64(r.log.flushed.LogStart)
 	switch t := r.cleaning.trim; {
 	case t == nil || t.base != first.Base:
-		r.cleaning.trim = &trimming{first.Base, now + trimAfter}
-	case now < t.due || r.cleaning.busy || r.copy != nil || r.closing || r.capture.pins():
+		r.cleaning.trim = &trimming{base: first.Base, due: now + delay}
+	case now < t.due && (!r.diskFull || t.below == start): // on a full disk each trim is tried at once
+	case r.cleaning.busy || r.copy != nil || r.closing || r.capture.pins():
 	case first.Sealed:
-		t.due, r.cleaning.busy = now+trimAfter, true
+		t.due, t.below, r.cleaning.busy = now+trimAfter, start, true
 		ctx.Send(r.o.Node.Cleaner, &message.CleanSegments{Owner: ctx.Self(), Incarnation: r.o.Incarnation,
-			Job: segment.CleanJob{Group: r.o.Group, UpTo: first.NextOffset, Below: int64(r.log.flushed.LogStart)}})
-	case r.g.Leading() && r.confirmed && r.log.end.OpenBytes > 0:
-		t.due = now + time.Minute
+			Job: segment.CleanJob{Group: r.o.Group, UpTo: first.NextOffset, Below: start}})
+	case r.g.Leading() && r.confirmed && r.log.end.OpenBytes > 0 && r.flush.waiting.urgent == 0:
+		t.due, t.below = now+time.Second, start
 		r.command(ctx, command{Kind: cmdRoll})
 	}
+}
+
+// reportUnfreed raises a condition while the disk is full and a trim or retention.bytes ends inside the first segment.
+// Rewriting that takes room, so the condition names the smallest trim that takes none.
+func (r *Replica) reportUnfreed() {
+	blocked := r.diskFull && !r.closing && r.cfg.Delete && len(r.log.segments) > 0 && len(r.log.remote()) == 0
+	if blocked {
+		first := &r.log.segments[0]
+		trimmed := first.Base < int64(r.log.start) && !first.Compacted
+		excess := r.cfg.RetentionBytes >= 0 && r.log.size() > r.cfg.RetentionBytes
+		blocked = first.NextOffset > int64(r.log.start) && (trimmed || excess)
+	}
+	all := &r.o.Node.Health.Conditions
+	if r.cleaning.blocked && !blocked {
+		all.Clear(health.ReclaimBlocked, r.o.Name)
+	}
+	r.cleaning.blocked = blocked
+	if !blocked {
+		return
+	}
+	first, dash := &r.log.segments[0], strings.LastIndexByte(r.o.Name, '-')
+	all.Raise(health.ReclaimBlocked, health.Condition{Subject: r.o.Name,
+		Problem: fmt.Sprintf("partition %s: a trim or retention.bytes ends inside a segment of %d bytes, which the full "+
+			"disk can only free as a whole", r.o.Name, first.Bytes),
+		Advice: fmt.Sprintf("free other space, or give up that segment's records with `chronik-server topic trim %s "+
+			"--partition %s --before-offset %d`", r.o.Name[:max(dash, 0)], r.o.Name[dash+1:], first.NextOffset)})
 }

@@ -65,9 +65,9 @@ func (w *Writer) collect(ctx actor.Context) {
 	w.usage.kept.Set(float64(u.Kept))
 	w.usage.dead.Set(float64(u.Dead))
 	w.usage.drained.Set(uint64(u.Drained))
+	w.conditions.report(&w.node.Health.Conditions, w.segments.Status(began))
 	switch work {
 	case segment.NoWork:
-		reportStatus(&w.node.Health.Conditions, w.segments.Status(began))
 		w.collecting = false
 		w.collectSoon(ctx)
 	case segment.SomeWork:

@@ -2,14 +2,20 @@ package segmentio
 
 import (
 	"fmt"
+	"slices"
 
 	"chronik/actors/health"
 	"chronik/wal/segment"
 )
 
-// reportStatus raises and clears the conditions of the background work.
-func reportStatus(all *health.Conditions, st segment.Status) {
-	var blocked, overdue, reserve []health.Condition
+const reserveSubject = "segments/reserve"
+
+// conditions are those of the background work. Other actors raise some of their kinds, too.
+type conditions struct{ blocked []health.Condition }
+
+// report raises and clears them.
+func (c *conditions) report(all *health.Conditions, st segment.Status) {
+	var blocked, overdue []health.Condition
 	for _, dir := range st.Unknown {
 		blocked = append(blocked, health.Condition{Subject: dir,
 			Problem: "the manifest in " + dir + " is corrupt or missing; log files with its records are kept",
@@ -25,11 +31,20 @@ func reportStatus(all *health.Conditions, st segment.Status) {
 			Advice: "free disk space, and repair any corrupt files that are reported"})
 	}
 	if st.ReserveShort > 0 {
-		reserve = append(reserve, health.Condition{
+		all.Raise(health.ReserveMissing, health.Condition{Subject: reserveSubject,
 			Problem: fmt.Sprintf("segments/reserve lacks %d bytes", st.ReserveShort),
 			Advice:  "free disk space; the node then allocates the reserve again"})
+	} else {
+		all.Clear(health.ReserveMissing, reserveSubject)
 	}
-	all.Replace(health.ReclaimBlocked, blocked...)
+	if !slices.Equal(blocked, c.blocked) {
+		for _, x := range c.blocked {
+			all.Clear(health.ReclaimBlocked, x.Subject)
+		}
+		for _, x := range blocked {
+			all.Raise(health.ReclaimBlocked, x)
+		}
+		c.blocked = blocked
+	}
 	all.Replace(health.ErasureOverdue, overdue...)
-	all.Replace(health.ReserveMissing, reserve...)
 }

@@ -53,6 +53,7 @@ type Writer struct {
 	gatherUntil    time.Duration // when the next round may begin
 	collecting     bool          // a collectOn is due
 	usage          usage
+	conditions     conditions
 }
 
 type flush struct{}

@@ -1,12 +1,15 @@
 package walwriter
 
 import (
+	"fmt"
 	"math"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
 	"chronik/actors"
+	"chronik/actors/health"
+	"chronik/wal"
 )
 
 const (
@@ -74,4 +77,15 @@ func (r *room) toFull(l look) time.Duration {
 	}
 	left := float64(l.free) / float64(gone) * float64(over)
 	return time.Duration(min(left, math.MaxInt64/2))
+}
+
+// reportReserve raises a condition while the log's reserve is short.
+func reportReserve(all *health.Conditions, log *wal.Log) {
+	name, short := log.ReserveShort()
+	if short == 0 {
+		all.Clear(health.ReserveMissing, name)
+		return
+	}
+	all.Raise(health.ReserveMissing, health.Condition{Subject: name, Problem: fmt.Sprintf("%s lacks %d bytes", name, short),
+		Advice: "free disk space before restarting the node; it then allocates the reserve again"})
 }

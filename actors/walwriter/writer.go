@@ -306,6 +306,7 @@ func (w *Writer) back(ctx actor.Context, l *loan) {
 	w.keep(ctx)
 	w.ahead(ctx)
 	w.tellRoom(ctx)
+	reportReserve(&w.node.Health.Conditions, w.log)
 	if newest := w.log.Newest(); newest != w.asked {
 		w.asked = newest
 		w.askRelease(ctx)

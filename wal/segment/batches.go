@@ -31,7 +31,7 @@ func (g groupFiles) batches(seg *SegmentInfo, pending *pendingRows) (Batches, er
 	if seg.place == nil {
 		return g.fs.Open(name)
 	}
-	b := &placedBatches{fs: g.fs, name: name, size: seg.Bytes, files: g.catalog.files()}
+	b := &placedBatches{fs: g.fs, name: name, size: seg.Bytes, files: g.catalog.files(), group: g, seg: *seg}
 	if err := b.openOwn(); err != nil {
 		return nil, err
 	}
@@ -55,6 +55,8 @@ type placedBatches struct {
 	own   vfs.File // nil while it does not exist
 	refs  *refTable
 	files sharedFiles
+	group groupFiles
+	seg   SegmentInfo
 
 	next, nextPos int64 // the reference and the position after the last read
 	gen           uint64
@@ -207,10 +209,8 @@ func (s *openSegment) mismatch(r *row) error {
 	what := fmt.Sprintf("checksum mismatch in the batch at offset %d", r.base)
 	if file, offset := Where(s.log, s.name, r.pos); file != s.name {
 		what += fmt.Sprintf(", which is stored in %s at offset %d", file, offset)
-	} else if b, ok := s.log.(*placedBatches); ok {
-		if _, at := b.refs.from(b.refs.search(func(x *ref) bool { return x.end() > r.pos })); at.file > 0 && at.pos <= r.pos {
-			what += fmt.Sprintf(", which was written to wal/%s; that file is gone", (&wal.SharedFile{Gen: at.file}).KeptName())
-		}
+	} else if file := MissingFile(s.log, r.pos); file != "" {
+		what += fmt.Sprintf(", which was written to %s; that file is gone", file)
 	}
 	return &wal.CorruptionError{File: s.name, Offset: r.pos, What: what}
 }

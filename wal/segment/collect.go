@@ -55,7 +55,7 @@ func (s *Segments) Usage() Usage { return s.collector.usage }
 
 // Background reports whether Collect may have anything to do, now or later.
 func (s *Segments) Background() bool {
-	return s.journal != nil || s.reserved < s.wanted || s.log != nil && !s.purge.resumed ||
+	return s.journal != nil || s.reserved < s.wanted ||
 		len(s.catalog.files())+len(s.purge.waiting)+len(s.purge.expired)+len(s.purge.ripe) > 0
 }
 
@@ -69,10 +69,6 @@ func (s *Segments) Collect(now time.Duration) (Work, error) {
 		return NoWork, err
 	}
 	c := &s.collector
-	if !s.purge.resumed {
-		c.unerasable, c.holders = map[uint64]bool{}, map[uint64][]wal.GroupID{}
-		s.resumePurge()
-	}
 	if err := s.deleteKept(s.stillUnused(expired(c.doomed, now)), false); err != nil {
 		return NoWork, err
 	}

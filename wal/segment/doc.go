@@ -69,6 +69,8 @@
 //	ref.go, batches.go            the rows of .ref files; reading batches wherever they are
 //	journal.go, pending.go        the journal and its rows
 //	collect.go, drain.go          giving back the space of shared files
+//	purge.go, erase.go            erasing deleted records from them
+//	lost.go                       telling lost shared files from drained ones
 //	catalog.go                    what the writer publishes for readers
 //	segment_types.go              what the actors know of segments
 //	segment.go, segment_round.go  appending

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"chronik/protocol/batch"
 	"chronik/wal"
@@ -89,4 +91,99 @@ func TestCorruptManifestKeepsOnlyItsOwnSpace(t *testing.T) {
 	n, err = startNode(disk, n.promises, 1)
 	disktest.Must(t, err)
 	disktest.Must(t, n.check())
+}
+
+// expire removes all records of group 3.
+func (n *node) expire(t *testing.T) {
+	t.Helper()
+	n.start[3] = n.acked[3]
+	disktest.Must(t, errors.Join(n.write(3, n.feeds[3].other(true), n.feeds[3].batch(40)), n.flush(3)))
+}
+
+func (n *node) restarted(t *testing.T) *node {
+	t.Helper()
+	n, err := startNode(n.fs, n.promises, 1)
+	disktest.Must(t, err)
+	return n
+}
+
+func TestRestartsNeitherDelayNorRepeatAPurge(t *testing.T) {
+	t.Parallel()
+	n, disk := withPersonal(t)
+	n.expire(t)
+	for range 8 {
+		n = n.restarted(t)
+		n.wait(t, 12) // less than the delay
+	}
+	n = n.restarted(t)
+	if p, names := &n.segs.purge, withRecord(t, disk); len(p.waiting)+len(p.expired)+len(names) > 0 {
+		t.Errorf("the record is in %v, %+v", names, p)
+	}
+	disktest.Must(t, n.check())
+}
+
+func TestUnrecordedPurgeIsMadeUp(t *testing.T) {
+	t.Parallel()
+	n, disk := withPersonal(t)
+	n.expire(t)
+	disktest.Must(t, n.segs.dropRecords([]wal.GroupID{purgeGroup}))
+	n.restarted(t).wait(t, 60)
+	if names := withRecord(t, disk); len(names) > 0 {
+		t.Errorf("the record is in %v", names)
+	}
+}
+
+func TestReadOfRecordsThatAreErasedMeanwhile(t *testing.T) {
+	t.Parallel()
+	n, _ := withPersonal(t)
+	r := n.segs.Reader().Into(func(size int) []byte {
+		n.expire(t)
+		n.wait(t, 60)
+		return make([]byte, size)
+	})
+	if batches, err := r.Read(ColdRange{Group: 3, To: 2, MaxBytes: 1 << 20}); len(batches) > 0 || err != nil {
+		t.Errorf("%d batches, %v", len(batches), err)
+	}
+}
+
+func TestStalledPurgeIsReported(t *testing.T) {
+	t.Parallel()
+	n, _ := withPersonal(t)
+	disktest.Must(t, n.delete(3))
+	for range 300 { // the log gives up none of its files
+		n.now += time.Minute
+		_, err := n.segs.Collect(n.now)
+		disktest.Must(t, err)
+	}
+	stalled := n.segs.Status(n.now).ErasureStalled
+	n.wait(t, 20)
+	if st := n.segs.Status(n.now); !stalled || st.ErasureStalled {
+		t.Errorf("stalled: %v, then %+v", stalled, st)
+	}
+}
+
+func TestLostSharedFileIsNamed(t *testing.T) {
+	t.Parallel()
+	for _, all := range []bool{false, true} {
+		n, disk, _ := sealed(t)
+		n.fill(t, 6)
+		lost := filesEnding(disk, ".data")
+		if !all {
+			lost = lost[3:4]
+		}
+		for _, name := range lost {
+			disktest.Must(t, disk.Remove(name))
+		}
+		log, _, err := wal.Open(disk, "data/wal", n.log.Sharing().Options)
+		disktest.Must(t, err)
+		n.segs, err = OpenSegments(disk, "data/segments", log.Sharing())
+		disktest.Must(t, err)
+		name := strings.TrimPrefix(lost[0], "data/")
+		if found := n.segs.Damaged[2]; len(found) == 0 || !strings.Contains(found[0].What, name) {
+			t.Errorf("without %s a start finds %v", name, found)
+		}
+		if _, err := n.read(2, 0); err == nil || !strings.Contains(err.Error(), name) {
+			t.Errorf("without %s a read returns %v", name, err)
+		}
+	}
 }

@@ -30,7 +30,8 @@ func OpenSegmentsToMend(fsys vfs.FS, dir string, log *wal.Sharing) (*Segments, e
 func openSegmentsWith(fsys vfs.FS, dir string, log *wal.Sharing, reindex func(*SegmentInfo) bool) (*Segments, error) {
 	s := &Segments{fs: fsys, dir: dir, log: log, catalog: &catalog{}, groups: map[wal.GroupID]*partition{},
 		unknown: map[wal.GroupID]bool{}, Damaged: map[wal.GroupID][]*wal.CorruptionError{},
-		collector: collector{sizes: map[uint64]int64{}, doomed: map[uint64]time.Duration{}, retry: map[uint64]time.Duration{}}}
+		collector: collector{sizes: map[uint64]int64{}, doomed: map[uint64]time.Duration{}, retry: map[uint64]time.Duration{},
+			unerasable: map[uint64]bool{}, holders: map[uint64][]wal.GroupID{}}}
 	unpromised, err := s.readManifests()
 	if err != nil {
 		return nil, err
@@ -40,6 +41,7 @@ func openSegmentsWith(fsys vfs.FS, dir string, log *wal.Sharing, reindex func(*S
 		s.findLost()
 		stale = slices.DeleteFunc(stale, func(id wal.GroupID) bool { return s.unknown[id] })
 		s.adopt()
+		s.resumePurge()
 		err = s.cleanAll(reindex, unpromised)
 	}
 	if err == nil {
@@ -48,6 +50,7 @@ func openSegmentsWith(fsys vfs.FS, dir string, log *wal.Sharing, reindex func(*S
 	if err != nil {
 		return nil, err
 	}
+	s.findLostFiles()
 	return s, s.keepReserve()
 }
 

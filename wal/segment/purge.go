@@ -21,14 +21,18 @@ const maxPurged = 64
 // by PurgeAfter for every filesPerDelay files, which makes 4 MiB/s, and by maxDelays of them at most, which is a day.
 const filesPerDelay, maxDelays = 4, 24 * 60
 
+// purgeTrailer is the size of what follows the ranges of a complete record. Earlier releases read it as an empty range.
+const purgeTrailer = 6
+
 // purge remembers which of the log's files may have deleted records, until these are erased. That begins only after
 // a delay: often more is deleted soon.
 type purge struct {
-	waiting, expired    ranges // of deleted groups, and of removed segments
-	ripe                ranges
-	since, expiredSince time.Duration // when the first of each was seen; 0: not yet
-	advanced            time.Duration // when the ripe ones last made progress
-	resumed             bool
+	waiting, expired   ranges // of deleted groups, and of removed segments
+	ripe               ranges
+	waited, expiredFor time.Duration // how long the first of each has waited
+	seen, saved        time.Duration // when these were last updated, and written to the journal
+	advanced           time.Duration // when the ripe ones last made progress
+	recorded           bool          // the journal has all ranges
 }
 
 // ranges are in order, and apart.
@@ -65,86 +69,123 @@ func (rs ranges) without(gen uint64) (out ranges) {
 
 // writes returns what replaces the journal's record.
 func (p *purge) writes() []wal.Write {
-	writes := []wal.Write{{Group: purgeGroup, Drop: true}}
-	if len(p.waiting)+len(p.expired)+len(p.ripe) == 0 {
-		return writes
-	}
 	record := []byte{journalVersion}
 	for _, g := range slices.Concat(p.ripe, p.waiting, p.expired) {
 		record = le.AppendUint64(le.AppendUint64(record, g.first), g.last)
 	}
-	return append(writes, recordWrite(purgeGroup, 1, record))
+	record = le.AppendUint32(le.AppendUint16(record, uint16(len(p.expired))), uint32(p.expiredFor/time.Second))
+	return []wal.Write{{Group: purgeGroup, Drop: true}, recordWrite(purgeGroup, 1, record)}
 }
 
 func (p *purge) restore(records []wal.Entry) {
 	for _, record := range records {
 		in := codec.Reader{B: record.Data}
-		for in.U8(); len(in.B) > 0 && !in.Bad; {
-			p.waiting = p.waiting.with(generations{in.U64(), in.U64()})
+		var all []generations
+		for in.U8(); len(in.B) >= 16; {
+			all = append(all, generations{in.U64(), in.U64()})
+		}
+		p.recorded = len(in.B) == purgeTrailer
+		soon := len(all) - int(in.U16())
+		p.expiredFor = time.Duration(in.U32()) * time.Second
+		for i, g := range all {
+			if i < soon {
+				p.waiting = p.waiting.with(g)
+			} else {
+				p.expired = p.expired.with(g)
+			}
 		}
 	}
 }
 
-// notePurge records the files of groups that are about to be deleted. On a full disk only memory has them.
+// notePurge records the files of groups that are about to be deleted, or to lose segments.
 func (s *Segments) notePurge(as []SegmentAppend) error {
-	if s.log == nil || !slices.ContainsFunc(as, func(a SegmentAppend) bool { return a.Delete }) {
+	if s.log == nil {
 		return nil
 	}
-	var ring generations // it may have entries that segments never got
-	ring.first, ring.last = s.log.Ring()
-	s.purge.waiting = s.purge.waiting.with(ring)
+	deletes, before := false, slices.Clone(s.purge.expired)
 	for i := range as {
-		if p := s.groups[as[i].Group]; as[i].Delete && p != nil && p.state.logged.last > 0 {
-			s.purge.waiting = s.purge.waiting.with(p.state.logged)
+		if a, p := &as[i], s.groups[as[i].Group]; a.Delete {
+			s.purge.waiting, deletes, s.collector.changed = s.withFilesOf(s.purge.waiting, a.Group), true, true
+		} else if p != nil && p.mayDrop(a) {
+			s.purge.expired = s.withFilesOf(s.purge.expired, a.Group)
 		}
 	}
-	s.collector.changed = true
+	if !deletes && slices.Equal(before, s.purge.expired) {
+		return nil
+	}
 	return s.savePurge()
 }
 
-// noteExpired records the files of a group that has lost a segment.
+// mayDrop reports whether an append may remove one of the present segments.
+func (p *partition) mayDrop(a *SegmentAppend) bool {
+	if a.Hold || len(p.state.Segments) == 0 {
+		return false
+	}
+	first := &p.state.Segments[0]
+	return a.Skip || a.Restart || len(p.obsolete) > 0 || first.Base < a.LogStart && first.NextOffset <= a.LogStart
+}
+
+// withFilesOf adds the files that may have batches of a group. The ring may have some that segments never got.
+func (s *Segments) withFilesOf(rs ranges, id wal.GroupID) ranges {
+	oldest, newest := s.log.Ring()
+	if s.unknown[id] {
+		oldest = 1
+	} else if p := s.groups[id]; p != nil && p.state.logged.last > 0 {
+		rs = rs.with(p.state.logged)
+	}
+	return rs.with(generations{oldest, newest})
+}
+
+// noteExpired records the files of a group that loses a segment.
 func (s *Segments) noteExpired(p *partition) error {
 	if s.log == nil {
 		return nil
 	}
 	before := slices.Clone(s.purge.expired)
-	oldest, newest := s.log.Ring()
-	s.purge.expired = s.purge.expired.with(generations{oldest, newest})
-	if p.state.logged.last > 0 {
-		s.purge.expired = s.purge.expired.with(p.state.logged)
-	}
+	s.purge.expired = s.withFilesOf(s.purge.expired, p.id)
 	if slices.Equal(before, s.purge.expired) {
 		return nil
 	}
 	return s.savePurge()
 }
 
-// resumePurge schedules all files after a start: a full disk, a crash or an older release may have kept a deletion out
-// of the journal.
+// resumePurge schedules all files at a start, unless the journal has a complete record. That is missing after an
+// earlier release, a repair, or a deletion for which the journal had no room.
 func (s *Segments) resumePurge() {
-	s.purge.resumed = true
-	if _, newest := s.log.Ring(); s.log.Found != nil {
+	if s.log == nil || s.purge.recorded {
+		return
+	}
+	if _, newest := s.log.Ring(); newest > 1 {
 		s.purge.expired = s.purge.expired.with(generations{1, newest})
 	}
 }
 
+// savePurge replaces the journal's record. Without room it drops it, which always works.
 func (s *Segments) savePurge() error {
-	if !s.sharing() || s.journal == nil && (!s.roomy() || len(s.catalog.files()) == 0) || s.journal != nil && s.journal.Full() {
+	outdated := s.purge.recorded
+	s.purge.recorded, s.purge.saved = false, s.purge.seen
+	if s.journal == nil && (!s.sharing() || !s.roomy() || len(s.catalog.files()) == 0) {
 		return nil
 	}
-	if err := s.commit(s.purge.writes()); !errors.Is(err, syscall.ENOSPC) {
-		return err
+	if s.journal == nil || !s.journal.Full() {
+		if err := s.commit(s.purge.writes()); !errors.Is(err, syscall.ENOSPC) {
+			s.purge.recorded = true
+			return err
+		}
 	}
-	return nil
+	if !outdated {
+		return nil
+	}
+	return s.dropRecords([]wal.GroupID{purgeGroup})
 }
 
 // ripen begins to purge ranges that have waited for a delay.
-func (s *Segments) ripen(rs *ranges, since *time.Duration, delay, now time.Duration) {
+func (s *Segments) ripen(rs *ranges, waited *time.Duration, delay, now time.Duration) {
 	if len(*rs) == 0 {
 		return
 	}
-	*since = cmp.Or(*since, now)
-	if now-*since < delay {
+	*waited += now - cmp.Or(s.purge.seen, now)
+	if *waited < delay {
 		return
 	}
 	if len(s.purge.ripe) == 0 {
@@ -156,7 +197,7 @@ func (s *Segments) ripen(rs *ranges, since *time.Duration, delay, now time.Durat
 		g.last = min(g.last+uint64(s.log.Options.Files), newest)
 		s.purge.ripe = s.purge.ripe.with(g)
 	}
-	*rs, *since, s.collector.changed = nil, 0, true
+	*rs, *waited, s.collector.changed = nil, 0, true
 	s.log.Purge()
 }
 
@@ -171,8 +212,17 @@ func (s *Segments) advancePurge(now time.Duration) error {
 	if len(files) > 0 && !s.roomy() { // the space is needed
 		delay, cost = min(delay, readsEnd), 0
 	}
-	s.ripen(&p.waiting, &p.since, delay, now)
-	s.ripen(&p.expired, &p.expiredSince, delay*time.Duration(min(1+cost/filesPerDelay, maxDelays)), now)
+	s.ripen(&p.waiting, &p.waited, delay, now)
+	s.ripen(&p.expired, &p.expiredFor, delay*time.Duration(min(1+cost/filesPerDelay, maxDelays)), now)
+	p.seen = now
+	if !p.recorded || len(p.expired) > 0 && now-p.saved >= s.log.Options.PurgeAfter { // a restart must not reset the delay
+		if err := s.savePurge(); err != nil {
+			return err
+		}
+	}
+	if len(p.waiting)+len(p.expired) == 0 { // Collect may not be called for a long time
+		p.seen = 0
+	}
 	if len(p.ripe) == 0 || s.log.Purging() {
 		return nil
 	}

@@ -52,6 +52,8 @@ type openSegment struct {
 	pending        pendingRows
 	name, idxNamed string
 	near           window
+	base           int64
+	generation     uint32
 }
 
 func (r *SegmentReader) groupDir(g wal.GroupID) string {
@@ -96,6 +98,7 @@ func (r *SegmentReader) open(c *ColdRange) (s *openSegment, err error) {
 
 func (g groupFiles) open(seg *SegmentInfo) (s *openSegment, err error) {
 	s = &openSegment{rows: seg.Rows, filed: seg.filedRows(), pending: pendingRows{place: seg.place},
+		base: seg.Base, generation: seg.Generation,
 		name: path.Join(g.dir, seg.File()), idxNamed: path.Join(g.dir, seg.IndexFile())}
 	if s.log, err = g.batches(seg, &s.pending); err != nil {
 		return nil, err
@@ -174,13 +177,35 @@ func none(err error) error {
 	return err
 }
 
-// Read returns the batches of a range, each verified. After a *CorruptionError the data must not be served.
-func (r *SegmentReader) Read(c ColdRange) ([][]byte, error) {
-	s, err := r.open(&c)
-	if err != nil {
-		return nil, none(err)
+// with calls read for the segment of a range, if there is one. A segment that is removed meanwhile may be cut or erased
+// under the reader. That is no damage: read is called again for its successor.
+func (r *SegmentReader) with(c *ColdRange, read func(*openSegment) error) error {
+	for tries := 1; ; tries++ {
+		s, err := r.open(c)
+		if err != nil {
+			return none(err)
+		}
+		err = read(s)
+		s.close()
+		if err == nil || tries == replacedOften {
+			return err
+		}
+		if st, failed := r.State(c.Group); failed == nil && st.find(s.base, s.generation) >= 0 {
+			return err
+		}
 	}
-	defer s.close()
+}
+
+// Read returns the batches of a range, each verified. After a *CorruptionError the data must not be served.
+func (r *SegmentReader) Read(c ColdRange) (batches [][]byte, err error) {
+	err = r.with(&c, func(s *openSegment) (err error) {
+		batches, err = r.read(s, &c)
+		return err
+	})
+	return batches, err
+}
+
+func (r *SegmentReader) read(s *openSegment, c *ColdRange) ([][]byte, error) {
 	i, first, err := s.find(c.From)
 	if err != nil {
 		if errors.Is(err, io.EOF) {
@@ -240,12 +265,15 @@ func (s *openSegment) batchesOf(rows []row, buf []byte) ([][]byte, error) {
 }
 
 // FindBatch returns the first batch of a range that may have a record at or after a timestamp, or nil.
-func (r *SegmentReader) FindBatch(c ColdRange, timestamp int64) ([]byte, error) {
-	s, err := r.open(&c)
-	if err != nil {
-		return nil, none(err)
-	}
-	defer s.close()
+func (r *SegmentReader) FindBatch(c ColdRange, timestamp int64) (b []byte, err error) {
+	err = r.with(&c, func(s *openSegment) (err error) {
+		b, err = s.findBatch(&c, timestamp)
+		return err
+	})
+	return b, err
+}
+
+func (s *openSegment) findBatch(c *ColdRange, timestamp int64) ([]byte, error) {
 	i, row, err := s.find(c.From)
 	for err == nil && row.base < c.To {
 		if row.timestamp >= timestamp {

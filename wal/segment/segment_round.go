@@ -235,6 +235,10 @@ func (s *Segments) prepare(a *SegmentAppend, roomy bool) (x *appending, res Segm
 	}
 	x.entries, _ = s.place(a, &x.next, roomy)
 	x.next.logged = x.next.logged.union(s.logged(a))
+	if s.unknown[a.Group] && len(s.catalog.files()) > 0 { // the lost manifest knew which files have its batches
+		x.next.logged.first = 1
+		_, x.next.logged.last = s.log.Ring()
+	}
 	return x, res, nil
 }
 
@@ -337,6 +341,11 @@ func (s *Segments) Replace(c *Cleaned) (res SegmentResult, ok bool, err error) {
 	// GoneTo. Peers that know this value must notice the new removals, too, so it always increases.
 	if c.GoneTo > 0 {
 		next.GoneTo = max(next.GoneTo+1, c.GoneTo)
+	}
+	if len(left) > 0 {
+		if err := s.noteExpired(p); err != nil {
+			return res, false, err
+		}
 	}
 	failpoint.Here(failpoint.Compacted)
 	f, err := writeManifest(s.fs, p.dir, manifestName, &next)
