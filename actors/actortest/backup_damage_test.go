@@ -3,11 +3,13 @@ package actortest
 import (
 	"bytes"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"chronik/actors/cluster"
 	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
@@ -211,4 +213,43 @@ func TestBackupSettingsWithoutEffect(t *testing.T) {
 	w.restartAll()
 	w.c.awaitProblem(t, health.OptionIgnored, "--restore-from")
 	w.c.awaitProblem(t, health.BackupWithoutStore, "")
+}
+
+// newBackedUpTier has a topic t with tiered objects. Its config is not in lower case.
+func newBackedUpTier(t *testing.T) *backedUp {
+	b := newBackedUp(t, 1, map[string]string{"remote.log.manager.task.interval.ms": "200"})
+	b.topic("t", 1, map[string]string{"remote.storage.enable": "True", "local.retention.bytes": "1", "segment.ms": "500"})
+	for _, value := range []string{"a", "b", "c"} {
+		b.write("t", 0, value)
+		b.RunFor(3 * time.Second)
+	}
+	return b
+}
+
+func TestBackupLacksTieredObjectAtLevel3(t *testing.T) {
+	b := newBackedUpTier(t)
+	key := b.keys(objectstore.SegmentsDir)[0]
+	_ = b.store.Delete(t.Context(), key)
+	im := b.leader(wal.MetaGroup).View().Image()
+	im.Levels = maps.Clone(im.Levels)
+	im.Levels[cluster.ChronikVersion] = int16(cluster.Level3)
+	task, _ := b.follow(b.call(createPoint))
+	m, err := restorepoint.Find(t.Context(), b.store, time.Time{})
+	if err != nil || m.Sequence != 0 || m.Complete() || !strings.Contains(task.Error, key) {
+		t.Errorf("%+v, %v; the command ended with %q", m, err, task.Error)
+	}
+}
+
+func TestBackupDeniedIsNotCorrupt(t *testing.T) {
+	b := newBackedUp(t, 1, map[string]string{"backup.verify.interval.ms": "3000"})
+	b.create()
+	for _, refusal := range []error{objectstore.ErrDenied, objectstore.ErrMisconfigured} {
+		b.Objects.Before = func(*Node, string, objectstore.Operation, string) error { return refusal }
+		b.awaitProblem(t, health.BackupOverdue, refusal.Error())
+		if got := b.reportedProblems(health.BackupCorrupt); got != "" {
+			t.Error(got)
+		}
+	}
+	b.Objects.Before = nil
+	b.awaitProblem(t, health.BackupOverdue, "")
 }

@@ -3,6 +3,8 @@ package backup
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"chronik/actors/health"
@@ -85,4 +87,14 @@ func overdue(s *health.Backup, now time.Time, waited time.Duration) []health.Con
 	return when(s.Interval > 0 && late, health.Condition{
 		Problem: fmt.Sprintf("a restore point is due every %v, but %s", s.Interval, problem),
 		Advice:  "run `chronik-server backup create`, which names the cause"})
+}
+
+// unverified returns the conditions of scheduled verifications that the store has refused.
+func unverified(refused map[string]error) (all []health.Condition) {
+	for _, id := range slices.Sorted(maps.Keys(refused)) {
+		all = append(all, health.Condition{Subject: id,
+			Problem: fmt.Sprintf("restore point %s cannot be verified: %v", id, refused[id]),
+			Advice:  fmt.Sprintf("correct the access to the store, then run `chronik-server backup verify %s`", id)})
+	}
+	return all
 }

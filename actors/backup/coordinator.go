@@ -47,7 +47,7 @@ type coordinatorState struct {
 }
 
 func (c *coordinatorState) init(h *host) {
-	c.host, c.verifier = h, verifier{host: h, corrupt: map[string]string{}}
+	c.host, c.verifier = h, verifier{host: h, corrupt: map[string]string{}, refused: map[string]error{}}
 	status, clock := &h.node.Health.Backup, h.node.Env.Clock
 	h.node.Metrics.NewGauge("chronik_backup_age_seconds", func() float64 {
 		if s := status.Load(); s != nil && !s.Newest.IsZero() {
@@ -135,7 +135,8 @@ func (c *coordinatorState) publish() {
 		}
 	}
 	c.node.Health.Backup.Store(status)
-	conditions.Replace(health.BackupOverdue, overdue(status, now, c.now()-c.scheduledAt)...)
+	conditions.Replace(health.BackupOverdue,
+		append(overdue(status, now, c.now()-c.scheduledAt), unverified(c.verifier.refused)...)...)
 	reportPoints(conditions, c.history, c.verifier.corrupt, now)
 }
 
@@ -264,7 +265,7 @@ func (c *coordinatorState) prune(points, markers []string) {
 	c.restores.deleting++
 	c.job(objectstore.Control, func(ctx context.Context) error {
 		for _, id := range markers {
-			if err := restorepoint.Unmark(ctx, c.objects, id); err != nil {
+			if err := restorepoint.Abandon(ctx, c.objects, id); err != nil {
 				return err
 			}
 		}

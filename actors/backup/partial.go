@@ -13,7 +13,7 @@ import (
 type tolerance int
 
 const (
-	tolerateNothing tolerance = iota // below feature level 4, which cannot mark a point as partial
+	tolerateNothing tolerance = iota // below feature level 4, where every partition needs a row
 	tolerateDeleted
 	tolerateLeaderless
 	tolerateFailed

@@ -72,7 +72,7 @@ func TestChainsStayShort(t *testing.T) {
 			var pieces []remote.Object
 			for _, s := range plan(row, row.Pieces, []segment.SegmentInfo{{NextOffset: row.End}}, nil) {
 				if !s.reused {
-					s.Bytes = s.Next - s.Base
+					s.Key, s.Bytes = "pack", s.Next-s.Base
 					uploaded += s.Bytes
 				}
 				pieces = append(pieces, s.Object)

@@ -153,7 +153,7 @@ func (x *topicRestore) watch(id kafka.TopicID) {
 	x.request.Progress(int64(led), int64(len(topic.Partitions)))
 	switch {
 	case led == len(topic.Partitions):
-		if topic.Configs["remote.storage.enable"] == "true" {
+		if cfg, _ := config.EffectiveTopic(topic.Configs, x.c.node.Config()); cfg.Tier.Enabled {
 			x.task.Phase = PhaseInheriting
 		}
 		x.task.finish(nil)

@@ -27,7 +27,8 @@ type run struct {
 	known     restorepoint.History
 	inventory *restorepoint.Inventory
 
-	sequence uint64 // of the point before
+	sequence uint64 // the highest so far
+	follows  string
 	key      *restorepoint.Key
 	base     []restorepoint.Blob
 	attempts int
@@ -61,11 +62,9 @@ func (r *run) start() {
 			r.finish(nil, err)
 			return
 		}
-		if m := history.Newest().Manifest; m != nil {
-			r.sequence = m.Sequence
-			if !r.full {
-				r.base = m.Parts
-			}
+		r.sequence, r.follows = history.End()
+		if m := history.Newest().Manifest; m != nil && !r.full {
+			r.base = m.Parts
 		}
 		r.key = key
 		r.attempt()
@@ -110,7 +109,7 @@ func (r *run) attempted(err error) {
 	m.Deleted = restorepoint.Abridge(c.omitted.deleted, restorepoint.MaxListed)
 	// A cluster that has returned to a copy from before its upgrade must continue the sequence.
 	if c.image.AtLeast(cluster.Level4) || r.sequence > 0 {
-		m.Sequence, catalog.Config = r.sequence+1, r.node.Config().Record()
+		m.Sequence, m.Follows, catalog.Config = r.sequence+1, r.follows, r.node.Config().Record()
 	}
 	r.check(m, c.image, catalog)
 }
@@ -169,7 +168,7 @@ func (r *run) check(m *restorepoint.Manifest, im *cluster.Image, c *restorepoint
 			return
 		}
 		for _, p := range problems {
-			if p.TieredTo == 0 || m.Sequence == 0 {
+			if p.TieredTo == 0 {
 				r.retry(m, fmt.Errorf("object %s is missing or corrupt", p.Object))
 				return
 			}
@@ -218,6 +217,9 @@ func (r *run) commit(m *restorepoint.Manifest) {
 // finish removes the marker. If that fails, it is removed later as dead.
 func (r *run) finish(m *restorepoint.Manifest, outcome error) {
 	r.job(objectstore.Control, func(ctx context.Context) error {
+		if outcome != nil {
+			return restorepoint.Abandon(ctx, r.objects, r.id)
+		}
 		return restorepoint.Unmark(ctx, r.objects, r.id)
 	}, func(error) { r.done(m, outcome) })
 }

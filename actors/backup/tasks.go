@@ -244,12 +244,23 @@ func (c *coordinatorState) create(t *task, r *message.BackupRequest) {
 	c.takeQueued()
 }
 
-func (c *coordinatorState) list(t *task, _ *message.BackupRequest) {
+// find returns the id of a point if there is something of it to delete, even without a manifest.
+func find(ctx context.Context, s objectstore.Store, id string) ([]Point, error) {
+	err := restorepoint.Deletable(ctx, s, id)
+	if errors.Is(err, restorepoint.ErrNoPoint) {
+		return nil, nil
+	}
+	return []Point{{ID: id}}, err
+}
+
+func (c *coordinatorState) list(t *task, r *message.BackupRequest) {
 	var points []Point
 	known := c.history
 	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) (err error) {
 		s, err := restorepoint.Retrying(c.objects)("")
-		if err == nil {
+		if err == nil && r.Point != "" {
+			points, err = find(ctx, s, r.Point)
+		} else if err == nil {
 			points, err = list(ctx, s, known)
 		}
 		return err
@@ -293,10 +304,9 @@ func (c *coordinatorState) delete(t *task, r *message.BackupRequest) {
 	c.restores.deleting++
 	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) error {
 		err := restorepoint.Retry(ctx, c.objects, restorepoint.ShortOutage, func() error {
-			_, err := restorepoint.Load(ctx, c.objects, r.Point)
-			return err
+			return restorepoint.Deletable(ctx, c.objects, r.Point)
 		})
-		if errors.Is(err, restorepoint.ErrNoPoint) || objectstore.Retriable(err) {
+		if err != nil {
 			return err
 		}
 		return restorepoint.Retry(ctx, c.objects, restorepoint.ShortOutage, func() error {

@@ -20,6 +20,7 @@ const firstVerification = 10 * time.Minute
 type verifier struct {
 	*host
 	corrupt map[string]string // what is wrong, by point
+	refused map[string]error  // the points of this round that the store did not let it read
 	// reupload says that a pack is corrupt, so that the next point must not build on earlier ones.
 	reupload bool
 
@@ -33,6 +34,7 @@ type verifier struct {
 // reset starts the schedule anew.
 func (v *verifier) reset() {
 	v.last, v.rounds, v.queue = v.now(), 0, nil
+	clear(v.refused)
 	if v.cancel != nil {
 		v.cancel()
 	}
@@ -48,6 +50,7 @@ func (v *verifier) tick(h restorepoint.History) {
 	}
 	if len(v.queue) == 0 && v.now()-v.last >= every {
 		v.queue = v.choose(h)
+		maps.DeleteFunc(v.refused, func(id string, _ error) bool { return !slices.Contains(v.queue, id) })
 		v.last, v.rounds = v.now(), v.rounds+1
 	}
 	if len(v.queue) > 0 {
@@ -83,6 +86,8 @@ func (v *verifier) verify(id string) {
 		case errors.Is(err, objectstore.ErrUnavailable):
 			v.node.Env.Log.Warn("cannot verify restore point; will retry", "point", id, "error", err)
 			v.queue, v.retryAt = append(v.queue, id), v.now()+retryAfter
+		case objectstore.Retriable(err): // it needs an operator, and must not hold up the next round
+			v.refused[id] = err
 		default:
 			v.corrupt[id] = err.Error()
 		}
@@ -91,6 +96,7 @@ func (v *verifier) verify(id string) {
 
 // record takes the result of a verification. Only one that has read everything clears an earlier failure.
 func (v *verifier) record(r *restorepoint.Report, thorough bool) {
+	delete(v.refused, r.ID)
 	if len(r.Problems) == 0 {
 		if thorough {
 			delete(v.corrupt, r.ID)
@@ -110,7 +116,9 @@ func (v *verifier) record(r *restorepoint.Report, thorough bool) {
 
 // forget drops the results of deleted points.
 func (v *verifier) forget(h restorepoint.History) {
-	maps.DeleteFunc(v.corrupt, func(id, _ string) bool {
+	gone := func(id string) bool {
 		return !slices.ContainsFunc(h, func(e restorepoint.Entry) bool { return e.ID == id })
-	})
+	}
+	maps.DeleteFunc(v.corrupt, func(id, _ string) bool { return gone(id) })
+	maps.DeleteFunc(v.refused, func(id string, _ error) bool { return gone(id) })
 }

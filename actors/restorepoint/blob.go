@@ -42,9 +42,13 @@ func (w *blobWriter) store(ctx context.Context, s objectstore.Store, id, kind st
 	if len(data) > maxBlob {
 		return Blob{}, fmt.Errorf("the %s has %d bytes; the limit is %d", kind, len(data), maxBlob)
 	}
-	hash := hashOf(data)
-	b := Blob{Key: DataDir + id + "/" + kind + "-" + hash[:32], Size: int64(len(data)), SHA256: hash}
+	b := blobOf(id, kind, data)
 	return b, put(ctx, s, b.Key, data)
+}
+
+func blobOf(id, kind string, data []byte) Blob {
+	hash := hashOf(data)
+	return Blob{Key: DataDir + id + "/" + kind + "-" + hash[:32], Size: int64(len(data)), SHA256: hash}
 }
 
 // open downloads and verifies the blob.

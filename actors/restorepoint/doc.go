@@ -7,10 +7,12 @@
 //	backups/data/ID/catalog-…  the topics and the metadata
 //	backups/points/ID          the manifest, which names the catalog and the parts
 //	backups/copies/ID          a copy of the manifest, from feature level 4 on
+//	backups/deleted/ID         the tombstone of a deleted or abandoned point, until its objects are gone
 //
 // # Invariants
 //
-//  1. A point exists if and only if its manifest or the copy does. They are written last and deleted first.
+//  1. A point exists if and only if its manifest does, or the copy and the catalog. Manifests are written last.
+//     A point that has lost them keeps its objects until it has a tombstone (sweep.go).
 //  2. A point names everything that it needs, also packs that earlier points wrote. It never needs another point.
 //  3. Each object is verified by a hash in the object that names it; the manifest carries its own.
 //  4. Every partition of the catalog has exactly one row, whose objects cover its offsets without a gap,

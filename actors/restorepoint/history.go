@@ -76,6 +76,8 @@ func (h History) sort() {
 		highest = max(highest, h[i].sequence)
 		if h[i].Manifest == nil {
 			h[i].sequence = highest
+		} else if h[i].sequence == 0 && highest > 0 {
+			h[i].sequence = h[:i].lastUnawareOf(h[i].ID)
 		}
 	}
 	slices.SortStableFunc(h, func(a, b Entry) int { return cmp.Compare(a.sequence, b.sequence) })
@@ -84,6 +86,29 @@ func (h History) sort() {
 			h[i].Time = h[i].stored
 		}
 	}
+}
+
+// lastUnawareOf returns the highest sequence number that was given before an unnumbered point existed. An older
+// release takes such points after a return to copied data directories.
+func (h History) lastUnawareOf(id string) (sequence uint64) {
+	for _, e := range h {
+		if m := e.Manifest; m != nil && m.Follows < id {
+			sequence = max(sequence, m.Sequence)
+		}
+	}
+	return sequence
+}
+
+// End returns the highest sequence number, and the highest id of a point without one.
+func (h History) End() (sequence uint64, unnumbered string) {
+	for _, e := range h {
+		if m := e.Manifest; m != nil && m.Sequence > 0 {
+			sequence = max(sequence, m.Sequence)
+		} else {
+			unnumbered = max(unnumbered, e.ID)
+		}
+	}
+	return sequence, unnumbered
 }
 
 // With returns the history with a point that was just taken.

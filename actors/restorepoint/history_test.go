@@ -56,7 +56,30 @@ func TestLostManifestIsNoDeletion(t *testing.T) {
 		}
 	}
 	b.must(Delete(ctx, b, m.ID))
+	b.sweep()
 	if _, err := new(Needs).Sweep(ctx, b); err != nil || !slices.Equal(b.keys(), []string{stranger}) {
 		t.Errorf("left %q, %v", b.keys(), err)
+	}
+}
+
+func TestOrderAcrossReleases(t *testing.T) {
+	t.Parallel()
+	b := &bucket{t: t}
+	var h History
+	for i, p := range []struct {
+		minute   int
+		numbered bool
+	}{{0, false}, {1, true}, {2, true}, {3, false}, {1000, false}, {5, true}, {-9, true}} {
+		m := &Manifest{Time: noon.Add(time.Duration(p.minute) * time.Minute)}
+		m.ID = NewID(m.Time, 0)
+		if p.numbered {
+			m.Sequence, m.Follows = h.End()
+			m.Sequence++
+		}
+		b.must(m.Commit(t.Context(), b))
+		var err error
+		if h, err = ReadHistory(t.Context(), b, nil); err != nil || h.Newest().ID != m.ID {
+			t.Fatalf("point %d: the newest is %s, expected %s; %v", i, h.Newest().ID, m.ID, err)
+		}
 	}
 }

@@ -24,6 +24,7 @@ const (
 	PointsDir  = objectstore.BackupsDir + "points/"
 	CopiesDir  = objectstore.BackupsDir + "copies/"
 	PendingDir = objectstore.BackupsDir + "pending/"
+	DeletedDir = objectstore.BackupsDir + "deleted/"
 	DataDir    = objectstore.BackupsDir + "data/"
 )
 
@@ -49,9 +50,12 @@ type Manifest struct {
 	Scheduled bool      `json:"Scheduled,omitempty"`
 	// Sequence orders the points of a prefix. It is 0 below feature level 4.
 	Sequence uint64 `json:"Sequence,omitempty"`
+	// Follows is the highest id among the points without a Sequence that existed when this one began.
+	Follows string `json:"Follows,omitempty"`
 
-	// A partial point, at feature level 4, describes what it Lacks, and names the topics that were Deleted before
+	// A partial point describes what it Lacks, and names the topics that were Deleted before
 	// their upload. Both lists are abridged. Absent is how many partitions of the catalog have no row.
+	// Below feature level 4 it can lack only tiered objects: older releases ignore these fields.
 	Lacks   []string `json:"Lacks,omitempty"`
 	Deleted []string `json:"Deleted,omitempty"`
 	Absent  int      `json:"Absent,omitempty"`
@@ -227,7 +231,17 @@ func listPoints(ctx context.Context, s objectstore.Store) (map[string]Entry, err
 			return nil, err
 		}
 	}
-	return found, nil
+	return found, dropStaleCopies(ctx, s, found)
+}
+
+// dropStaleCopies omits the points of which an older release has deleted all but the copy, which it does not know.
+func dropStaleCopies(ctx context.Context, s objectstore.Store, points map[string]Entry) error {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(points)), func(e Entry) bool { return e.OnlyCopy }) {
+		return nil
+	}
+	stored, err := listBlobs(ctx, s, DataDir)
+	maps.DeleteFunc(points, func(id string, e Entry) bool { return e.OnlyCopy && len(stored.of(id, "catalog")) == 0 })
+	return err
 }
 
 // IDs returns the sorted ids of the points. ReadHistory has the order in which they were taken.
@@ -239,6 +253,9 @@ func IDs(ctx context.Context, s objectstore.Store) ([]string, error) {
 // Delete removes a point. A sweep deletes the objects that no other point needs.
 func Delete(ctx context.Context, s objectstore.Store, id string) error {
 	if err := CheckID(id); err != nil {
+		return err
+	}
+	if err := putTombstone(ctx, s, id); err != nil {
 		return err
 	}
 	if err := s.Delete(ctx, CopiesDir+id); err != nil {
@@ -257,9 +274,29 @@ func Unmark(ctx context.Context, s objectstore.Store, id string) error {
 	return s.Delete(ctx, PendingDir+id)
 }
 
+// Abandon removes the marker of a run that has failed. Unless it has left a manifest, its objects may then be swept.
+func Abandon(ctx context.Context, s objectstore.Store, id string) error {
+	_, err := s.Stat(ctx, PointsDir+id)
+	if errors.Is(err, objectstore.ErrNotFound) {
+		err = putTombstone(ctx, s, id)
+	}
+	if err != nil {
+		return err
+	}
+	return Unmark(ctx, s, id)
+}
+
+func putTombstone(ctx context.Context, s objectstore.Store, id string) error {
+	return put(ctx, s, DeletedDir+id, nil) // empty, so that it needs no room in a full store
+}
+
 // Markers lists the ids of the points that are marked.
-func Markers(ctx context.Context, s objectstore.Store) (ids []string, err error) {
-	err = walkIDs(ctx, s, PendingDir, func(id string, _ time.Time) { ids = append(ids, id) })
+func Markers(ctx context.Context, s objectstore.Store) ([]string, error) {
+	return listIDs(ctx, s, PendingDir)
+}
+
+func listIDs(ctx context.Context, s objectstore.Store, dir string) (ids []string, err error) {
+	err = walkIDs(ctx, s, dir, func(id string, _ time.Time) { ids = append(ids, id) })
 	return ids, err
 }
 

@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
-	"strings"
 
 	"chronik/actors/objectstore"
 	"chronik/wal/remote"
@@ -19,33 +17,72 @@ var ErrUnderWay = errors.New("a restore point is being taken")
 // Needs knows which objects of a prefix the restore points need. It reads each point once, and its size follows the
 // number of objects, not of points. The zero value is ready. Only one job at a time may use it.
 type Needs struct {
-	ids   []string // of the points as of the last Read
+	ids   []string // of the points as of the last Read, also those that have lost their manifest
 	valid bool
 	read  map[string]bool
 	// named has the first and the last point that named a key. Points in between count as naming it, too.
 	named map[string][2]string
 	pages map[string][]remote.Object
+
+	orphans []string // as of the last Sweep
 }
 
 // Read brings n up to date. After an error nothing may be deleted.
 func (n *Needs) Read(ctx context.Context, s objectstore.Store) error {
 	n.valid = false
-	if n.read == nil {
-		n.read, n.named, n.pages = map[string]bool{}, map[string][2]string{}, map[string][]remote.Object{}
+	l, err := list(ctx, s)
+	if err != nil {
+		return err
+	}
+	return n.update(ctx, s, l)
+}
+
+// listing is the content of the backup directories at a time when no point was under way. Ids are sorted.
+type listing struct {
+	blobs           blobs
+	points, deleted []string
+}
+
+func list(ctx context.Context, s objectstore.Store) (*listing, error) {
+	stored, err := listBlobs(ctx, s, DataDir) // first: whoever wrote them has a marker, manifest or tombstone by now
+	if err != nil {
+		return nil, err
 	}
 	// Twice: a point that begins meanwhile may build on one that is deleted before the first listing.
 	first, err := settled(ctx, s)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	ids, err := settled(ctx, s)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if !slices.Equal(first, ids) {
-		return ErrUnderWay
+		return nil, ErrUnderWay
 	}
-	for _, id := range ids {
+	deleted, err := listIDs(ctx, s, DeletedDir) // last: a tombstone is written before the manifest or marker goes
+	return &listing{stored, ids, deleted}, err
+}
+
+// explains reports whether an id has a manifest or a tombstone.
+func (l *listing) explains(id string) bool {
+	_, exists := slices.BinarySearch(l.points, id)
+	_, deleted := slices.BinarySearch(l.deleted, id)
+	return exists || deleted
+}
+
+// lost returns the points that have a catalog or a part, but neither a manifest nor a tombstone.
+func (l *listing) lost() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.blobs)), func(id string) bool {
+		return l.explains(id) || len(l.blobs.of(id, "pack")) == len(l.blobs[id])
+	})
+}
+
+func (n *Needs) update(ctx context.Context, s objectstore.Store, l *listing) error {
+	if n.read == nil {
+		n.read, n.named, n.pages = map[string]bool{}, map[string][2]string{}, map[string][]remote.Object{}
+	}
+	for _, id := range l.points {
 		if err := n.add(ctx, s, id); Damaged(err) {
 			return fmt.Errorf("restore point %s is unreadable, so nothing is swept; remove it with `backup delete`: %w",
 				id, err)
@@ -53,6 +90,13 @@ func (n *Needs) Read(ctx context.Context, s objectstore.Store) error {
 			return err
 		}
 	}
+	lost := l.lost()
+	for _, id := range lost {
+		if err := n.addLost(ctx, s, id, l.blobs); err != nil {
+			return err
+		}
+	}
+	ids := slices.Sorted(slices.Values(append(lost, l.points...)))
 	n.ids, n.valid = ids, true
 	maps.DeleteFunc(n.read, func(id string, _ bool) bool { _, ok := slices.BinarySearch(ids, id); return !ok })
 	maps.DeleteFunc(n.named, func(key string, _ [2]string) bool { return !n.Has(key) })
@@ -82,19 +126,31 @@ func (n *Needs) add(ctx context.Context, s objectstore.Store, id string) error {
 	}
 	n.name(m.Catalog.Key, id)
 	for _, part := range m.Parts {
-		h, err := ReadPart(ctx, s, part, nil)
-		if err != nil {
-			return err
-		}
-		for _, key := range slices.AppendSeq(append(h.Keys, part.Key), maps.Keys(h.Packs)) {
-			n.name(key, id)
-		}
-		if err := n.expand(ctx, s, h.Pages, id); err != nil {
+		if err := n.addPart(ctx, s, part, id); err != nil {
 			return err
 		}
 	}
 	n.read[id] = true
 	return nil
+}
+
+// addLost keeps all that a point needs if its manifest is put back.
+func (n *Needs) addLost(ctx context.Context, s objectstore.Store, id string, stored blobs) error {
+	for _, key := range stored[id] {
+		n.name(key, id)
+	}
+	return stored.eachPart(ctx, s, id, func(part Blob) error { return n.addPart(ctx, s, part, id) })
+}
+
+func (n *Needs) addPart(ctx context.Context, s objectstore.Store, part Blob, id string) error {
+	h, err := ReadPart(ctx, s, part, nil)
+	if err != nil {
+		return err
+	}
+	for _, key := range slices.AppendSeq(append(h.Keys, part.Key), maps.Keys(h.Packs)) {
+		n.name(key, id)
+	}
+	return n.expand(ctx, s, h.Pages, id)
 }
 
 func (n *Needs) expand(ctx context.Context, s objectstore.Store, list []remote.Object, id string) error {
@@ -133,31 +189,4 @@ func (n *Needs) Has(key string) bool {
 	}
 	i, _ := slices.BinarySearch(n.ids, span[0])
 	return i < len(n.ids) && n.ids[i] <= span[1]
-}
-
-var blobName = regexp.MustCompile(`^(catalog|part|pack)-[0-9a-f]+$`)
-
-// Sweep deletes the catalogs, parts and packs that no point needs. It leaves objects with other names alone.
-func (n *Needs) Sweep(ctx context.Context, s objectstore.Store) (deleted int, err error) {
-	var keys []string // listed first: whoever wrote them has a marker or a manifest by now
-	err = objectstore.Walk(ctx, s, DataDir, func(o objectstore.Object) error {
-		id, name, _ := strings.Cut(strings.TrimPrefix(o.Key, DataDir), "/")
-		if CheckID(id) == nil && blobName.MatchString(name) {
-			keys = append(keys, o.Key)
-		}
-		return nil
-	})
-	if err != nil || len(keys) == 0 {
-		return 0, err
-	}
-	if err := n.Read(ctx, s); err != nil {
-		return 0, err
-	}
-	for _, key := range slices.DeleteFunc(keys, n.Has) {
-		if err := s.Delete(ctx, key); err != nil {
-			return deleted, err
-		}
-		deleted++
-	}
-	return deleted, nil
 }

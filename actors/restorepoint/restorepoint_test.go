@@ -174,16 +174,16 @@ func TestSweepKeepsWhatPointsNeed(t *testing.T) {
 	if sweep(0, ErrUnderWay); !n.Has("segments/2") {
 		t.Error("a key may be deleted while a point is under way")
 	}
-	b.must(Unmark(ctx, b, pending))
+	b.must(Abandon(ctx, b, pending))
 	sweep(3, nil) // the abandoned pack, and the first part and catalog
 
 	// A whole point is taken between two listings, and the one that it builds on is deleted.
 	var third *Manifest
 	lists := 0
 	b.onList = func(string) {
-		if lists++; lists == 3 {
+		if lists++; lists == 4 {
 			b.must(Delete(ctx, b, second.ID))
-		} else if lists == 5 {
+		} else if lists == 6 {
 			third, _ = b.point(2, row)
 		}
 	}

@@ -314,9 +314,19 @@ func (r *adminRun) deleteBackups() error {
 		return err
 	}
 	for _, id := range ids {
-		if !slices.ContainsFunc(points, func(p backup.Point) bool { return p.ID == id }) {
+		matches := func(p backup.Point) bool { return p.ID == id }
+		if slices.ContainsFunc(points, matches) {
+			continue
+		}
+		// A point that has lost its manifest is found only by its id.
+		t, err := r.backupTask(message.BackupRequest{Op: message.BackupList, Point: id}, nil)
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(t.Points, matches) {
 			return fmt.Errorf("restore point %s does not exist; nothing was deleted", id)
 		}
+		points = append(points, backup.Point{ID: id})
 	}
 	question := fmt.Sprintf("delete %d of %s (%s)", len(ids), plural(len(points), "restore point"),
 		strings.Join(ids, ", "))

@@ -50,6 +50,12 @@ var backupMutants = []mutant{
 		"age > r.Retention && ", "", []string{backupUnits}},
 	{"BACKUP", "points are ordered by time", "actors/restorepoint/history.go",
 		"(a.sequence, b.sequence)", "(0, 0)", []string{backupUnits}},
+	{"BACKUP", "a point without a manifest pins nothing", "actors/restorepoint/needs.go",
+		"lost := l.lost()", "lost := l.lost()[:0]", []string{backupUnits}},
+	{"BACKUP", "packs are deleted without a tombstone", "actors/restorepoint/sweep.go",
+		"case l.explains(id):", "case true:", []string{backupUnits}},
+	{"BACKUP", "points of an older release always sort first", "actors/restorepoint/history.go",
+		"m.Follows < id", "false", []string{backupUnits}},
 	{"BACKUP", "a lost manifest counts as deleted", "actors/restorepoint/manifest.go",
 		"{CopiesDir, PointsDir}", "{PointsDir}", []string{backupUnits}},
 }
