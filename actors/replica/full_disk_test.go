@@ -34,7 +34,7 @@ func fullDisk(t *testing.T, free int64) (*bench, *rig.Machine) {
 func (b *bench) freed(t *testing.T, l *rig.Machine, start kafka.Offset) {
 	t.Helper()
 	b.RunFor(30 * time.Second)
-	if free, _ := l.Disk.Free(""); free < 3<<20 {
+	if free, _ := l.Disk.Free(""); free < 2<<20 { // the log takes a part for its spare file
 		t.Errorf("%d bytes are free", free)
 	}
 	same(t, "conditions", l.Actors.Health.Conditions.Of(health.ReclaimBlocked), nil)
@@ -102,4 +102,16 @@ func TestFullDiskReportsMissingReserves(t *testing.T) {
 		equal(t, "missing reserves", len(l.Actors.Health.Conditions.Of(health.ReserveMissing)), want)
 		l.Disk.Capacity = 1 << 30
 	}
+}
+
+func TestFullDiskSurvivesRestarts(t *testing.T) {
+	b, l := fullDisk(t, 0)
+	for range 12 {
+		l.Crash(0)
+		l.Disk.Capacity = l.Disk.Used()
+		l.Start()
+		b.RunFor(2 * time.Second)
+	}
+	b.deleteBefore(22)
+	b.freed(t, l, 22)
 }

@@ -27,9 +27,13 @@ func TestFullDiskRemedies(t *testing.T) {
 		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "full",
 		Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "retention.ms", Value: new("1")}}}}}
 	remove := &kmsg.DeleteTopicsRequest{TimeoutMillis: 9000, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new("full")}}}
-	t.Run("trim", func(t *testing.T) { remedyFullDisk(t, "700m", 12, trim) })
-	t.Run("retention", func(t *testing.T) { remedyFullDisk(t, "700m", 4, retention) })
+	t.Run("trim", func(t *testing.T) { remedyFullDisk(t, "700m", 1, trim) })
+	t.Run("retention", func(t *testing.T) { remedyFullDisk(t, "700m", 0, retention) })
 	t.Run("delete", func(t *testing.T) { remedyFullDisk(t, "1600m", 0, remove) })
+	t.Run("restarts", func(t *testing.T) {
+		suite.Require(t, suite.Extended)
+		remedyFullDisk(t, "700m", 12, trim)
+	})
 }
 
 func remedyFullDisk(t *testing.T, size string, restarts int, remedy kmsg.Request) {
@@ -68,13 +72,17 @@ func remedyFullDisk(t *testing.T, size string, restarts int, remedy kmsg.Request
 		for accepted := true; accepted; {
 			accepted = produce("full")
 		}
-		if fill(t, filepath.Join(dir, fmt.Sprint("ballast", i))); restarts > 0 {
+		fill(t, filepath.Join(dir, fmt.Sprint("ballast", i)))
+		if i < restarts {
 			cl.Close()
 			n.Kill()
 			n.Restart(t)
 			cl = client(t, addrs, kgo.MaxVersions(kversion.V3_0_0()))
 		}
-		check(1)
+	}
+	check(1)
+	for accepted := true; accepted; { // a node that still has room checks retention only every five minutes
+		accepted = produce("full")
 	}
 	if _, err := cl.Request(t.Context(), remedy); err != nil {
 		t.Fatal(err)
