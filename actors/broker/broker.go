@@ -293,6 +293,7 @@ func (b *Broker) diskChanged(ctx actor.Context, m *message.DiskState) {
 		b.log.Info("disk space available again")
 	}
 	b.disk = *m
+	b.node.View.SetDiskFull(m.Full)
 	for _, g := range b.order {
 		ctx.Send(b.replicas[g].pid, m)
 	}

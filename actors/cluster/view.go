@@ -44,6 +44,8 @@ type View struct {
 	ProducerIDs  *actor.PID // hands out producer ids
 	Telemetry    *actor.PID // metrics of clients
 	Backups      *actor.PID // takes restore points; nil without an object store
+
+	diskFull atomic.Bool
 }
 
 // Broker returns the node's root actor, or nil before it is spawned.
@@ -145,6 +147,12 @@ func (v *View) Fit(n kafka.NodeID) bool {
 
 // SetFit records whether a node is fit to lead; only the broker actor calls it.
 func (v *View) SetFit(n kafka.NodeID, fit bool) { mark(&v.unfit, n, !fit) }
+
+// DiskFull reports whether this node's disk is full.
+func (v *View) DiskFull() bool { return v.diskFull.Load() }
+
+// SetDiskFull records whether this node's disk is full; only the broker actor calls it.
+func (v *View) SetDiskFull(full bool) { v.diskFull.Store(full) }
 
 // SetOnline records whether a node's link is up; only the broker actor calls it.
 func (v *View) SetOnline(n kafka.NodeID, up bool) { mark(&v.offline, n, !up) }

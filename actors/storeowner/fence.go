@@ -13,7 +13,6 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/protocol/kerror"
@@ -203,8 +202,7 @@ func (f *fence) incumbent(state cluster.Fence, rival uint64) bool {
 // renews reports whether this node is to outdate the snapshots of its cluster with a new claim.
 func (f *fence) renews() bool {
 	v := f.node.View
-	return f.now() >= f.renewAt && v.Leader(wal.MetaGroup).Leader == v.NodeID &&
-		len(f.node.Health.Conditions.Of(health.DiskFull)) == 0
+	return f.now() >= f.renewAt && v.Leader(wal.MetaGroup).Leader == v.NodeID && !v.DiskFull()
 }
 
 // yield stops writes, and keeps a notice in the prefix until the cluster is detached.
