@@ -18,7 +18,7 @@ const (
 	Level2 FeatureLevel = 2
 	// Level3 lets segments refer to the files of the write-ahead log, and adds the object store.
 	Level3 FeatureLevel = 3
-	// Level4 adds the records that detect lost files and stale copies of a cluster.
+	// Level4 fences the object store against copies of a cluster, and adds partial restore points.
 	Level4 FeatureLevel = 4
 	// MaxLevel is the highest level that this program supports. A new cluster starts at it.
 	MaxLevel = Level4

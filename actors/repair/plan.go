@@ -41,6 +41,8 @@ type Plan struct {
 	Needed, Interrupted bool
 	// Rejoin says that the node must be admitted again as a new member.
 	Rejoin bool
+	// AssumesAlone says that the node will be a cluster of one, although the lost metadata may list other members.
+	AssumesAlone bool
 	// MetadataLost says that changes of topics, configs, users or ACLs may be lost.
 	MetadataLost bool
 	Recreated    []string // topics whose configs are lost
@@ -171,8 +173,10 @@ func (p *Plan) planMetadata() error {
 		id := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, p.o.Rand.Uint64()), p.o.Rand.Uint64())
 		return kafka.Undashed([16]byte(id))
 	})
-	p.MetadataLost = p.MetadataLost || m.Skipped || m.Last.Index < known.Index || len(p.Recreated) > 0 ||
-		!p.found.Log.EndKnown(wal.MetaGroup)
+	entriesLost := m.Skipped || m.Last.Index < known.Index || len(p.Recreated) > 0 || !p.found.Log.EndKnown(wal.MetaGroup)
+	snapshotLost, hadPeerPort := p.MetadataLost, p.image.NodeByReplica(p.Format.Replica).PeerAddr != ""
+	p.AssumesAlone = !p.Rejoin && entriesLost && (snapshotLost || hadPeerPort)
+	p.MetadataLost = snapshotLost || entriesLost
 	p.snapshot, known = m.Snapshot(known)
 	p.meta = &wal.GroupState{Base: known, HardState: wal.HardState{Term: known.Term, Commit: known.Index},
 		Birth: cmp.Or(log.Birth, &wal.Birth{Group: wal.MetaGroup, Name: "__meta-0", Voters: p.image.MetaVoters})}

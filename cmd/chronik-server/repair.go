@@ -21,6 +21,7 @@ lost, without modifying it.
 
   --accept-data-loss   rebuild the directory from everything that is intact; the replaced files are set aside
   --accept-unsecured   do so even if the metadata of cluster secure are lost, which opens the node to everyone
+  --single-node        confirm that the node had no peers, if the list of members is lost
 
 It is safe to interrupt; run it again to continue.
 `
@@ -33,22 +34,29 @@ func repairCommand() *cli.Command {
 		CustomHelpTemplate: repairUsage,
 		SkipFlagParsing:    true, // options may follow DIR
 		Action: func(c *cli.Context) error {
-			args := slices.DeleteFunc(c.Args().Slice(), func(a string) bool { return a == "--accept-unsecured" })
+			args, unsecured := cutSwitch(c.Args().Slice(), "--accept-unsecured")
+			args, alone := cutSwitch(args, "--single-node")
 			dir, accept, err := parseLastResort("repair", repairUsage, args, c.App.Writer)
 			if dir == "" {
 				return err
 			}
 			o := repair.Options{FS: vfs.OS{}, Dir: dir, Rand: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))}
-			o.AcceptUnsecured = len(args) < c.NArg()
+			o.AcceptUnsecured = unsecured
 			if isTerminal(os.Stderr) {
 				o.Progress = showProgress(os.Stderr)
 			}
-			return runRepair(o, accept, c.App.Writer)
+			return runRepair(o, accept, alone, c.App.Writer)
 		},
 	}
 }
 
-func runRepair(o repair.Options, accept bool, out io.Writer) error {
+// cutSwitch removes an option without a value from args.
+func cutSwitch(args []string, name string) (rest []string, found bool) {
+	rest = slices.DeleteFunc(args, func(a string) bool { return a == name })
+	return rest, len(rest) < len(args)
+}
+
+func runRepair(o repair.Options, accept, alone bool, out io.Writer) error {
 	plan, err := repair.Open(o)
 	if errors.Is(err, vfs.ErrLocked) {
 		return fmt.Errorf("%s is in use; stop its node first", o.Dir)
@@ -62,6 +70,10 @@ func runRepair(o repair.Options, accept bool, out io.Writer) error {
 	result := "Nothing was changed. To repair the directory, run the command again with --accept-data-loss."
 	if !plan.Needed {
 		result = "Nothing to repair offline; start the node as usual."
+	} else if accept && plan.AssumesAlone && !alone {
+		return errors.New("nothing was changed: the list of members may be lost, and a member must not become a second " +
+			"cluster. If this node had no peers, add --single-node; otherwise move the directory aside and start " +
+			"the node with an empty one")
 	} else if accept {
 		aside, err := plan.Apply()
 		if errors.Is(err, repair.ErrUnsecured) {

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -21,10 +22,15 @@ func TestRepairDoesNotOpenSecuredNode(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	commandFails(t, "--accept-unsecured", "repair", n.Dir, "--accept-data-loss")
-	mustRun(t, "", Binary(t), "repair", n.Dir, "--accept-unsecured", "--accept-data-loss")
+	commandFails(t, "--single-node", "repair", n.Dir, "--accept-data-loss")
+	commandFails(t, "--accept-unsecured", "repair", n.Dir, "--accept-data-loss", "--single-node")
+	mustRun(t, "", Binary(t), "repair", n.Dir, "--accept-unsecured", "--accept-data-loss", "--single-node")
 	n.Restart(t)
+	secret := s.file("cluster.secret")
 	s = newSecuring(t, n.Addr)
+	if err := errors.Join(os.Mkdir(s.dir, 0o700), os.Rename(secret, s.file("cluster.secret"))); err != nil {
+		t.Fatal(err)
+	}
 	s.succeeds("")
 	s.succeeds("", "--finish", "--force")
 	wantNoPlaintext(t, n)

@@ -28,7 +28,7 @@ var gate = []mutant{
 	{"S6", "four batches of a producer are remembered, and five may be under way", "actors/replica/producers.go",
 		"const window = 5", "const window = 4", nil},
 	{"S7", "a new leader answers with the high watermark that it had before", "actors/replica/offsets.go",
-		"	case !r.confirmed:\n", "	case !r.confirmed && r.closing:\n", nil},
+		"	case !r.confirmed, r.adopting():\n", "	case r.adopting():\n", nil},
 	{"S8", "entries are applied before they are committed", "actors/replica/machine.go",
 		"if next := r.log.nextAfter(last.Index); next > r.log.high {", "if next := r.log.nextAfter(r.log.last()); next > r.log.high {", nil},
 	{"S9", "a new segment's directory is not synced", "wal/segment/segment_files.go",
