@@ -133,7 +133,7 @@ func (n *Node) Start() {
 		WAL: k.WAL, FlushBytes: k.FlushBytes, KeepBytes: k.KeepBytes, SnapshotEvery: k.SnapshotEvery, Probe: n.probe,
 		Restart: n.restart})
 	if n.Disk.Capacity > 0 && errors.Is(err, syscall.ENOSPC) {
-		n.crash("no room to start", 1)
+		n.crash("no room to start: "+err.Error(), 1)
 		return
 	}
 	if damage := (*wal.CorruptionError)(nil); n.logRotten && errors.As(err, &damage) {

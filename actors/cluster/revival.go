@@ -11,6 +11,8 @@ type Revival struct {
 	// Term is where the survivor continues: far above any term that the excluded replicas may have reached, so
 	// that no leader epoch is used twice.
 	Term wal.Term `json:"Term"`
+	// Era is Fence.Era at the election.
+	Era uint64 `json:"Era,omitempty"`
 }
 
 // Excludes reports whether a replica may no longer take part in the group. r may be nil.

@@ -13,6 +13,7 @@ type TierTask struct {
 	ReplyTo
 	Name string // of the partition
 	Dir  tier.Dir
+	Era  uint64 // of the segments that it uploads
 	// MetaIndex is the index of the metadata by which the leader has decided on the task.
 	MetaIndex uint64
 
@@ -63,6 +64,11 @@ type TierSearch struct {
 	First bool
 	// EpochAt returns the leader epoch of a record in the log. Any goroutine may call it.
 	EpochAt func(offset int64) kafka.LeaderEpoch
+	// Era is the cluster's era at the loss. Of the earlier ones, only those that HasEra accepts are its own.
+	Era    uint64
+	HasEra func(era uint64) bool
+	// Survived is where the log ended after the loss. Unless Era is 0, segments have all of that.
+	Survived int64
 }
 
 // TierFound has consecutive objects that continue a log. If there are none, Resumes is where a later one begins, or 0.
@@ -70,4 +76,5 @@ type TierFound struct {
 	Generation uint32
 	Objects    []remote.Found
 	Resumes    int64
+	ResumesEra uint64
 }

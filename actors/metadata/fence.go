@@ -31,6 +31,7 @@ func (d *decider) changeFence(body json.RawMessage) (decision, error) {
 	overtake := func() {
 		f.Floor = max(f.Newest().Epoch, c.Seen) + cluster.TakeoverEpochs
 		f.Claims = []cluster.Claim{{Epoch: f.Floor, Token: token}}
+		f.Eras = append(slices.Clip(f.Eras[max(0, len(f.Eras)+1-cluster.MaxEras):]), f.Floor)
 	}
 	switch {
 	case c.Op == message.FenceTakeOver:

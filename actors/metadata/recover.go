@@ -79,7 +79,7 @@ func Recover(self wal.ReplicaID, snapshot []byte, log *wal.GroupState,
 	im.RecoveredBelow = im.NextReplica
 	im.NextProducer += recoveryProducers
 	for _, t := range before.Topics {
-		ps, err := recoveredPartitions(t, node.ID, self, stored)
+		ps, err := recoveredPartitions(t, node.ID, self, stored, im.Fence().Era())
 		if err != nil {
 			return nil, err
 		}
@@ -89,14 +89,14 @@ func Recover(self wal.ReplicaID, snapshot []byte, log *wal.GroupState,
 }
 
 func recoveredPartitions(t *cluster.Topic, node kafka.NodeID, self wal.ReplicaID,
-	stored map[wal.GroupID]StoredReplica) (out []*cluster.Partition, err error) {
+	stored map[wal.GroupID]StoredReplica, era uint64) (out []*cluster.Partition, err error) {
 	for _, have := range t.Partitions {
 		generation := have.Generation + recoveryGenerations
 		survivor, ok := stored[have.Group]
 		if !ok {
 			survivor.ID = wal.NewReplicaID(self, generation)
 		}
-		p, err := survivedBy(have, node, survivor.ID, generation, survivor.Term, recoveryTerms)
+		p, err := survivedBy(have, node, survivor.ID, generation, survivor.Term, recoveryTerms, era)
 		if err != nil {
 			return nil, fmt.Errorf("%s-%d: %w", t.Name, have.Index, err)
 		}

@@ -60,7 +60,7 @@ func (d *decider) revived(c *message.RevivePartition) (*cluster.Partition, messa
 		return nil, message.ReassignResult{Code: kerror.EligibleLeadersNotAvailable,
 			Message: "the partition's replicas changed during the election; try again"}
 	}
-	p, err := survivedBy(have, node.ID, c.Survivor, have.Generation+1, c.Term, revivalTerms)
+	p, err := survivedBy(have, node.ID, c.Survivor, have.Generation+1, c.Term, revivalTerms, d.im.Fence().Era())
 	if err != nil {
 		return nil, message.ReassignResult{Code: kerror.EligibleLeadersNotAvailable, Message: err.Error()}
 	}
@@ -82,7 +82,7 @@ func (d *decider) revived(c *message.RevivePartition) (*cluster.Partition, messa
 // survivedBy returns a copy of a partition whose only replica is the survivor, which continues skip terms above
 // the highest known one.
 func survivedBy(have *cluster.Partition, node kafka.NodeID, survivor wal.ReplicaID, generation uint32,
-	known, skip wal.Term) (*cluster.Partition, error) {
+	known, skip wal.Term, era uint64) (*cluster.Partition, error) {
 	if have.Revival != nil {
 		known = max(known, have.Revival.Term)
 	}
@@ -94,7 +94,7 @@ func survivedBy(have *cluster.Partition, node kafka.NodeID, survivor wal.Replica
 	p.Birth, p.Generation = have.BirthVoters(), generation
 	p.Replicas, p.Voters = []kafka.NodeID{node}, []wal.ReplicaID{survivor}
 	p.Target, p.TargetVoters, p.Former = nil, nil, nil
-	p.Revival = &cluster.Revival{Survivor: survivor, Generation: generation, Term: known + skip}
+	p.Revival = &cluster.Revival{Survivor: survivor, Generation: generation, Term: known + skip, Era: era}
 	return &p, nil
 }
 

@@ -224,12 +224,17 @@ func (t *tierLeader) start(ctx actor.Context, cfg *config.Topic, dir tier.Dir, s
 	if t.task != nil || t.failed || r.o.Node.Tiered.Uploader == nil {
 		return
 	}
-	task := &message.TierTask{Name: r.o.Name, Dir: dir}
+	task := &message.TierTask{Name: r.o.Name, Dir: dir, Era: r.o.Node.View.Image().Fence().Era()}
 	if !t.nextTask(ctx, cfg, task) {
 		if !t.stuck {
 			t.clear()
 		}
 		return
+	}
+	if rows := t.state().Objects; task.Verify != nil { // restore points name the lost key
+		task.Era = dir.EraOf(task.Verify)
+	} else if len(rows) > 0 { // the previous leader may have had newer metadata
+		task.Era = max(task.Era, dir.EraOf(&rows[len(rows)-1]))
 	}
 	r.nextLookup++
 	task.ReplyTo, task.MetaIndex = message.ReplyTo{PID: ctx.Self(), Token: r.nextLookup}, uint64(seen)

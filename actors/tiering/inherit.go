@@ -25,7 +25,7 @@ func (u *Uploader) inherit(ctx context.Context, task *message.TierTask) (tier.Ch
 	}
 	to := from
 	to.Store, to.At = "", 0
-	to.Key = task.Dir.KeyOf(&to, 0)
+	to.Key = task.Dir.KeyOf(&to, 0, 0) // inherited offsets precede those of every era
 	store, err := objects.Open(from.Store)
 	if err == nil {
 		body := &verifiedObject{ctx: ctx, store: store, object: from}

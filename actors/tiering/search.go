@@ -1,12 +1,16 @@
 package tiering
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
+	"slices"
 
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/wal/remote"
+	"chronik/wal/segment"
 	"chronik/wal/tier"
 )
 
@@ -36,53 +40,71 @@ func describe(ctx context.Context, s objectstore.Store, k tier.Key, size int64) 
 	return remote.Describe(o, (&verifiedObject{ctx: ctx, store: s, object: o}).download)
 }
 
-// search finds the intact objects that continue a log. It only reads, so it works on a fenced prefix.
-func search(ctx context.Context, s objectstore.Store, dir tier.Dir, q *message.TierSearch) (*message.TierFound, error) {
-	out, end := &message.TierFound{Generation: dir.Generation}, int64(0)
+// foreign reports whether another copy of the cluster has uploaded an object. The survivor may have missed later eras.
+func foreign(q *message.TierSearch, k tier.Key) bool { return k.Era < q.Era && !q.HasEra(k.Era) }
+
+// survey returns the lineage of the generation in which a log continues.
+func survey(ctx context.Context, s objectstore.Store, dir tier.Dir, q *message.TierSearch) (*lineage, error) {
+	all := map[uint32]*lineage{dir.Generation: newLineage(dir.Generation)}
 	err := eachSegment(ctx, s, dir.Parent(), func(k tier.Key, _ int64) error {
-		if q.First && k.Generation > out.Generation && k.Generation-dir.Generation <= maxGenerations {
-			out.Generation, end = k.Generation, 0
-		}
-		if k.Generation == out.Generation {
-			end = max(end, k.Next)
+		later := q.First && k.Generation > dir.Generation && k.Generation-dir.Generation <= maxGenerations
+		if (later || k.Generation == dir.Generation) && !foreign(q, k) {
+			if all[k.Generation] == nil {
+				all[k.Generation] = newLineage(k.Generation)
+			}
+			all[k.Generation].add(k)
 		}
 		return nil
 	})
-	if err != nil || end <= q.From {
+	return slices.MaxFunc(slices.Collect(maps.Values(all)), func(a, b *lineage) int {
+		return cmp.Or(cmp.Compare(a.newestEra(), b.newestEra()), cmp.Compare(a.generation, b.generation))
+	}), err
+}
+
+// search finds the intact objects that continue a log. It only reads, so it works on a fenced prefix.
+func search(ctx context.Context, s objectstore.Store, local *segment.SegmentReader, dir tier.Dir,
+	q *message.TierSearch) (*message.TierFound, error) {
+	line, err := survey(ctx, s, dir, q)
+	out := &message.TierFound{Generation: line.generation}
+	if err != nil || line.end <= q.From {
 		return out, err
 	}
 	dir.Generation = out.Generation
-	next := q.From
+	next, era, abandoned := q.From, uint64(0), map[uint64]bool{}
 	return out, eachSegment(ctx, s, dir.String(), func(k tier.Key, size int64) error {
 		n := len(out.Objects)
 		rival := n > 0 && k.Base == out.Objects[n-1].Base
 		switch {
+		case foreign(q, k), line.superseded(k), abandoned[k.Era]:
+			return nil
 		case k.Next <= q.From, !rival && k.Base < next && (n > 0 || k.Base < q.Tiered):
 			return nil
 		case !rival && n > 0 && (k.Base > next || n == maxFound):
 			return errFound
 		}
 		f, err := describe(ctx, s, k, size)
-		if err == nil && k.Base < q.LogEnd { // it will take the place of local records
+		if err == nil && k.Era < q.Era && k.Base < q.Survived {
+			abandoned[k.Era], err = diverges(ctx, s, f.Object, local, dir.Group, q.Survived)
+		} else if err == nil && k.Base < q.LogEnd { // it will take the place of local records
 			err = verify(ctx, s, f.Object)
 		}
 		known := q.EpochAt(min(k.Next, q.LogEnd) - 1)
 		switch {
-		case damaged(err):
+		case damaged(err), abandoned[k.Era]:
 			return nil
 		case err != nil:
 			return err
-		case f.Batches == 0, f.Epoch < known, n > 0 && f.Epoch < out.Objects[n-1].Epoch:
+		case f.Batches == 0, f.Epoch < known, n > 0 && k.Era == era && f.Epoch < out.Objects[n-1].Epoch:
 			return nil // an earlier election has given these records up
-		case f.Epoch > known && known >= 0 && end < q.LogEnd:
+		case f.Epoch > known && known >= 0 && line.end < q.LogEnd:
 			return nil // the log has other records there, and goes further
 		case rival:
 			out.Objects = out.Objects[:n-1]
 		case k.Base > next:
-			out.Resumes = k.Base
+			out.Resumes, out.ResumesEra = k.Base, k.Era
 			return errFound
 		}
-		out.Objects, next = append(out.Objects, f), k.Next
+		out.Objects, next, era = append(out.Objects, f), k.Next, k.Era
 		return nil
 	})
 }

@@ -3,6 +3,9 @@ package tiering
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"chronik/actors/cluster"
@@ -53,6 +56,8 @@ type sweep struct {
 	pinned  bool // the last listing has passed over objects that restore points need
 	unused  []unused
 	deleted int // since the actor last looked
+	// restoring has the points from which topics were being restored at the last listing.
+	restoring []string
 	// strays is what the last listing could not explain, and reported the part that lasts.
 	strays   unexplained
 	reported []health.Condition
@@ -77,7 +82,7 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 	}
 	var found []unused
 	now := s.clock.Monotonic()
-	s.pinned = false
+	s.pinned, s.restoring = false, e.restoring()
 	add := func(o objectstore.Object, ours bool) {
 		first, seen := since[o.Key]
 		if !seen {
@@ -89,10 +94,10 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 			found = append(found, unused{o.Key, o.Size, first, ours})
 		}
 	}
-	strays, deleted := unexplained{}, map[string]bool{}
+	strays, deleted, needed := unexplained{}, map[string]bool{}, map[string]bool{}
 	keep := func(dir tier.Dir, o objectstore.Object, why reason, ours bool) {
 		if s.known && s.needs.Has(o.Key) {
-			s.pinned = true
+			s.pinned, needed[dir.String()] = true, true
 		} else if ours {
 			strays.add(dir, o, why)
 		}
@@ -137,7 +142,10 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 		return err
 	}
 	endRun()
-	s.unused, s.strays, s.reported = found, strays, strays.conditions(s.strays)
+	if s.known || len(strays) == 0 { // the advice is to delete, which needs the same proof as a sweep
+		s.reported = strays.conditions(s.strays, needed)
+	}
+	s.unused, s.strays = found, strays
 	return nil
 }
 
@@ -145,6 +153,38 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 func (e *evidence) exists(dir tier.Dir) bool {
 	p := e.image.ByID[dir.Topic].Partition(dir.Partition)
 	return p != nil && p.Group == dir.Group
+}
+
+// restoring returns the points in the cluster's own store that partitions still depend on.
+func (e *evidence) restoring() []string {
+	points := map[string]bool{}
+	for _, t := range e.image.ByID {
+		for _, p := range t.Partitions {
+			if p.Seed != nil && p.Seed.Source == "" {
+				points[p.Seed.Point] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(points))
+}
+
+// checkRestores fails if a restored topic has outlived its point, as after a rollback. Only the point says which
+// objects of other topics it still reads.
+func (s *sweep) checkRestores(ctx context.Context) error {
+	if len(s.restoring) == 0 {
+		return nil
+	}
+	ids, err := restorepoint.IDs(ctx, s.objects)
+	if err != nil {
+		return err
+	}
+	for _, id := range s.restoring {
+		if !slices.Contains(ids, id) {
+			return fmt.Errorf("a topic is being restored from point %s, which is gone; wait until it has copied its "+
+				"history, or delete it", id)
+		}
+	}
+	return nil
 }
 
 // overlapping is a run of listed objects with offsets in common. Replicas nearly always produce the same key for a
@@ -179,7 +219,9 @@ func (s *sweep) remove(ctx context.Context, delay time.Duration) (err error) {
 		return nil
 	}
 	now := s.clock.Monotonic()
-	err = s.needs.Read(ctx, s.objects)
+	if err = s.needs.Read(ctx, s.objects); err == nil {
+		err = s.checkRestores(ctx)
+	}
 	if s.known = err == nil; err != nil {
 		return err
 	}

@@ -175,6 +175,33 @@ func TestSweepKeepsWhatRestorePointsNeed(t *testing.T) {
 	f.expect("after the point was deleted", key, false)
 }
 
+func TestSweepNeverAdvisesDeletingWhatPointsNeed(t *testing.T) {
+	f, forgotten := newFixture(t), tier.Dir{Topic: kafka.TopicID{4}, Group: 5}
+	needed := []string{f.put(forgotten, 0, 10, "aa")}
+	f.put(forgotten, 10, 20, "aa")
+	for _, points := range []fakePins{{keys: needed, err: restorepoint.ErrUnderWay}, {keys: needed}, {}} {
+		f.points = points
+		for range 3 {
+			if err := f.run(0); !errors.Is(err, points.err) {
+				t.Fatal(err)
+			}
+		}
+		if strings.Contains(fmt.Sprint(f.reported), "delete this directory") != (points.keys == nil) {
+			t.Errorf("with points %+v: %v", points, f.reported)
+		}
+	}
+}
+
+func TestSweepWaitsForARestoreWhosePointIsGone(t *testing.T) {
+	f := newFixture(t)
+	key := f.put(f.dir, 0, 10, "aa")
+	f.evidence.image.ByID[f.dir.Topic].Partitions[1].Seed = &cluster.Seed{Point: restorepoint.NewID(time.Unix(1e9, 0), 1)}
+	if err := f.run(0); err == nil || !strings.Contains(err.Error(), "which is gone") {
+		t.Errorf("the sweep ends with %v", err)
+	}
+	f.expect("during the restore", key, true)
+}
+
 func TestUploadRate(t *testing.T) {
 	for _, c := range [][3]int64{{0, 1 << 40, baseRate}, {30 << 30, 1 << 40, 1 << 30}, {30 << 30, 5, 5}} {
 		if got := uploadRate(c[0], c[1]); got != c[2] {

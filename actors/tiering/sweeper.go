@@ -110,6 +110,10 @@ func (s *Sweeper) check(ctx actor.Context) {
 	} else {
 		s.node.Health.Conditions.Clear(health.SweepBlocked, byFence)
 	}
+	if errors.Is(err, objectstore.ErrFenced) { // another copy of the cluster may need them
+		s.sweep.strays, s.sweep.reported = nil, nil
+		s.node.Health.Conditions.Replace(health.ObjectUnexplained)
+	}
 	switch now := s.node.Env.Clock.Monotonic(); {
 	case err != nil:
 		s.wait(ctx)

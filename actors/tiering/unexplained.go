@@ -26,6 +26,9 @@ var (
 			"need them, then delete the named object, or let retention pass its offsets"}
 )
 
+const partlyNeeded = "they may be the only copy of records from before a rollback or `recover`; keep the directory " +
+	"for as long as restore points need its other objects"
+
 // strays sums up the unexplained objects of a directory.
 type strays struct {
 	reason
@@ -48,10 +51,14 @@ func (u unexplained) add(dir tier.Dir, o objectstore.Object, why reason) {
 	u[dir.String()] = s
 }
 
-// conditions describes what the listing before has found too. A single listing may be ahead of its evidence.
-func (u unexplained) conditions(before unexplained) (all []health.Condition) {
+// conditions describes what the listing before has found too. A single listing may be ahead of its evidence. needed
+// has the directories with other objects that must stay.
+func (u unexplained) conditions(before unexplained, needed map[string]bool) (all []health.Condition) {
 	for _, dir := range slices.Sorted(maps.Keys(u)) {
 		if s := u[dir]; before[dir].first == s.first {
+			if s.reason == unknownPartition && needed[dir] {
+				s.advice = partlyNeeded
+			}
 			all = append(all, health.Condition{Subject: dir, Advice: s.advice, Problem: fmt.Sprintf(
 				"keeping objects in %s that %s (%d, %s), such as %s", dir, s.problem, s.objects, budget.Size(s.bytes),
 				s.first)})

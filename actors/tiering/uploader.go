@@ -119,7 +119,7 @@ func (u *Uploader) work(ctx context.Context, task *message.TierTask) *taskEnded 
 		m.err = objects.Sleep(ctx, 100*time.Millisecond)
 	}
 	if task.Search != nil {
-		m.found, m.err = search(ctx, objects, task.Dir, task.Search)
+		m.found, m.err = search(ctx, objects, u.reader, task.Dir, task.Search)
 	} else {
 		m.change, m.err = u.run(ctx, task)
 	}
@@ -139,7 +139,7 @@ func (u *Uploader) run(ctx context.Context, task *message.TierTask) (tier.Change
 	case task.Fold != nil:
 		first, _ := tier.ParseKey(task.Fold[0].Key)
 		page, data := remote.EncodePage(task.Fold)
-		page.Key = task.Dir.KeyOf(&page, first.Level+1)
+		page.Key = task.Dir.KeyOf(&page, first.Level+1, task.Dir.EraOf(&task.Fold[len(task.Fold)-1]))
 		err := objects.Put(ctx, page.Key, page.Size, bytes.NewReader(data))
 		return tier.Change{Replace: []remote.Object{page}}, err
 	}
@@ -163,7 +163,7 @@ func (u *Uploader) uploadRange(ctx context.Context, task *message.TierTask, from
 	}
 	o, body := upload.Object, upload.Open()
 	defer func() { _ = body.Close() }() // it was only read
-	o.Key = task.Dir.KeyOf(&o, 0)
+	o.Key = task.Dir.KeyOf(&o, 0, task.Era)
 	if err := u.node.Env.Objects.Put(ctx, o.Key, o.Size, u.pace.reader(ctx, body)); err != nil {
 		return remote.Object{}, err
 	}

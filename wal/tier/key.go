@@ -17,6 +17,9 @@ const Prefix = "segments/"
 // pageSuffix and the level end the key of a page.
 const pageSuffix = ".index"
 
+// eraSuffix and the era follow the hash, unless the era is 0.
+const eraSuffix = ".era"
+
 // Dir is the directory of one generation of a partition: segments/TOPIC_ID/PARTITION-GROUP/GENERATION/. Only the
 // topic id is unique: a cluster that was rolled back uses group numbers again.
 type Dir struct {
@@ -39,15 +42,28 @@ type Key struct {
 	Base, Next int64
 	Hash       string
 	Level      int // 0 for batches, 1 for a page of those, 2 for a page of such pages, and so on
+	// Era is the cluster's era (cluster.Fence) at the first upload of these offsets. It never decreases along a log.
+	Era uint64
 }
 
 // KeyOf returns the key of an object.
-func (d Dir) KeyOf(o *remote.Object, level int) string {
-	return Key{d, o.Base, o.Next, o.Hash, level}.String()
+func (d Dir) KeyOf(o *remote.Object, level int, era uint64) string {
+	return Key{d, o.Base, o.Next, o.Hash, level, era}.String()
+}
+
+// EraOf returns the era of a row, or 0 if it is inherited.
+func (d Dir) EraOf(o *remote.Object) uint64 {
+	if k, ok := ParseKey(o.Key); ok && o.Store == "" && k.Dir == d {
+		return k.Era
+	}
+	return 0
 }
 
 func (k Key) String() string {
 	name := k.Dir.String() + (&remote.Object{Base: k.Base, Next: k.Next, Hash: k.Hash}).FileName()
+	if k.Era > 0 {
+		name += eraSuffix + strconv.FormatUint(k.Era, 10)
+	}
 	if k.Level > 0 {
 		return name + pageSuffix + strconv.Itoa(k.Level)
 	}
@@ -57,6 +73,7 @@ func (k Key) String() string {
 // ParseKey accepts exactly what Key.String returns.
 func ParseKey(text string) (k Key, ok bool) {
 	name, level, _ := strings.Cut(text, pageSuffix)
+	name, era, _ := strings.Cut(name, eraSuffix)
 	parts := strings.Split(name, "/")
 	if len(parts) != 5 {
 		return k, false
@@ -73,7 +90,7 @@ func ParseKey(text string) (k Key, ok bool) {
 	}
 	k = Key{Base: number(file[0]), Next: number(file[1]), Hash: file[2], Level: int(number(level))}
 	k.Partition, k.Group = int32(number(partition)), wal.GroupID(number(group))
-	k.Generation = uint32(number(parts[3]))
+	k.Generation, k.Era = uint32(number(parts[3])), uint64(number(era))
 	copy(k.Topic[:], id)
 	return k, k.String() == text
 }

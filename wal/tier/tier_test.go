@@ -33,7 +33,7 @@ func (l *leader) upload() {
 	base := l.state.Value().End
 	o := remote.Object{Base: base, Next: base + 10, Bytes: 1 << 30, Size: 1 << 30, IndexSize: 1 << 20,
 		Batches: 1 << 20, MaxTimestamp: 1 << 41, Hash: "0123456789abcdef0123456789abcdef"}
-	o.Key = testDir.KeyOf(&o, 0)
+	o.Key = testDir.KeyOf(&o, 0, uint64(o.Base/100))
 	l.apply(Change{Append: &o})
 }
 
@@ -44,7 +44,7 @@ func (l *leader) tidy() {
 	for rows := l.state.Foldable(testDir); rows != nil; rows = l.state.Foldable(testDir) {
 		first, _ := ParseKey(rows[0].Key)
 		page, _ := remote.EncodePage(rows)
-		page.Key = testDir.KeyOf(&page, first.Level+1)
+		page.Key = testDir.KeyOf(&page, first.Level+1, first.Era)
 		l.pages[page.Key] = rows
 		l.apply(Change{Replace: []remote.Object{page}})
 	}
@@ -119,7 +119,7 @@ func TestAllows(t *testing.T) {
 }
 
 func FuzzParseKey(f *testing.F) {
-	want := Key{testDir, 5, 9, "0f", 2}
+	want := Key{testDir, 5, 9, "0f", 2, 1000007}
 	if got, ok := ParseKey(want.String()); !ok || !reflect.DeepEqual(got, want) {
 		f.Fatalf("%s is parsed as %+v", want, got)
 	}
