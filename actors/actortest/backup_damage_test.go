@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/backup"
 	"chronik/actors/cluster"
 	"chronik/actors/health"
 	"chronik/actors/message"
@@ -252,4 +253,33 @@ func TestBackupDeniedIsNotCorrupt(t *testing.T) {
 	}
 	b.Objects.Before = nil
 	b.awaitProblem(t, health.BackupOverdue, "")
+}
+
+func TestBackupOfDeletedTieredTopic(t *testing.T) {
+	b := newBackedUpTier(t)
+	b.create()
+	tombstone := objectstore.SegmentsDir + b.Nodes[0].View().Image().Topics["t"].ID.String() + "/-deleted"
+	b.Nodes[0].ask(t, message.CmdDeleteTopics, message.DeleteTopics{Topics: []message.TopicName{{Name: "t"}}})
+	b.RunFor(16 * time.Second)
+	if _, err := b.store.Stat(t.Context(), tombstone); err != nil {
+		t.Errorf("before the first sweep: %v", err)
+	}
+	task, _ := b.follow(b.call(message.BackupRequest{Op: message.BackupRestoreTopic, Topic: "t", As: "u"}))
+	if task.Error != "" || task.Phase != backup.PhaseInheriting {
+		t.Errorf("%+v", task)
+	}
+}
+
+func TestBackupWithoutManifest(t *testing.T) {
+	b := newBackedUp(t, 1, map[string]string{"object.store.sweep.interval.ms": "1500"})
+	id := b.create().ID
+	_ = b.store.Delete(t.Context(), restorepoint.PointsDir+id)
+	_ = b.store.Delete(t.Context(), restorepoint.CopiesDir+id)
+	b.awaitProblem(t, health.ObjectUnexplained, id)
+	if task, _ := b.follow(b.call(message.BackupRequest{Op: message.BackupList, Point: id})); len(task.Points) != 1 {
+		t.Errorf("not found by its id: %+v", task)
+	}
+	b.follow(b.call(message.BackupRequest{Op: message.BackupDelete, Point: id}))
+	b.awaitProblem(t, health.ObjectUnexplained, "")
+	b.waitFor(t, "the sweep", func() bool { return len(b.keys(objectstore.BackupsDir)) == 0 })
 }

@@ -7,7 +7,8 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// keptDeletedTopics is how many ids of deleted topics are remembered. Objects of older ones are kept and reported.
+// keptDeletedTopics is how many ids of deleted topics are remembered. Those with objects also get a tombstone in the
+// store (package tiering).
 const keptDeletedTopics = 10_000
 
 // rememberDeletedTopic adds to a draft's DeletedTopics.

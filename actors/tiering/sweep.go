@@ -61,6 +61,7 @@ type sweep struct {
 	// strays is what the last listing could not explain, and reported the part that lasts.
 	strays   unexplained
 	reported []health.Condition
+	topics   deletions // of the last listing
 }
 
 // pins is restorepoint.Needs.
@@ -68,6 +69,7 @@ type pins interface {
 	Read(context.Context, objectstore.Store) error
 	Has(key string) bool
 	Sweep(context.Context, objectstore.Store) (int, error)
+	Orphans() []string
 }
 
 func newSweep(objects *objectstore.Client, clock env.Clock) *sweep {
@@ -94,16 +96,13 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 			found = append(found, unused{o.Key, o.Size, first, ours})
 		}
 	}
-	strays, deleted, needed := unexplained{}, map[string]bool{}, map[string]bool{}
+	strays, deleted, needed := unexplained{}, newDeletions(e.image.DeletedTopics), map[string]bool{}
 	keep := func(dir tier.Dir, o objectstore.Object, why reason, ours bool) {
 		if s.known && s.needs.Has(o.Key) {
 			s.pinned, needed[dir.String()] = true, true
 		} else if ours {
 			strays.add(dir, o, why)
 		}
-	}
-	for _, id := range e.image.DeletedTopics {
-		deleted[id] = true
 	}
 	var run overlapping
 	endRun := func() {
@@ -117,11 +116,12 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 		run = overlapping{}
 	}
 	err := objectstore.Walk(ctx, s.objects, tier.Prefix, func(o objectstore.Object) error {
+		deleted.note(o.Key)
 		k, ok := tier.ParseKey(o.Key)
 		p, held := e.partitions[k.Group]
 		switch {
 		case !ok:
-		case e.image.ByID[k.Topic] == nil && deleted[k.Topic.String()]:
+		case e.image.ByID[k.Topic] == nil && deleted[k.Topic.String()] != nil:
 			add(o, e.leadsMeta)
 		case !e.exists(k.Dir):
 			keep(k.Dir, o, unknownPartition, e.leadsMeta)
@@ -145,7 +145,7 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 	if s.known || len(strays) == 0 { // the advice is to delete, which needs the same proof as a sweep
 		s.reported = strays.conditions(s.strays, needed)
 	}
-	s.unused, s.strays = found, strays
+	s.unused, s.strays, s.topics = found, strays, deleted
 	return nil
 }
 

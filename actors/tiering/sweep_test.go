@@ -209,3 +209,17 @@ func TestUploadRate(t *testing.T) {
 		}
 	}
 }
+
+func TestSweepRemembersDeletedTopics(t *testing.T) {
+	f, topic := newFixture(t), kafka.TopicID{3}
+	key := f.put(tier.Dir{Topic: topic}, 0, 10, "aa")
+	for _, pinned := range [][]string{{key}, {key}, nil, nil, nil} {
+		f.points.keys = pinned
+		if err := errors.Join(f.run(0), f.topics.store(t.Context(), f.objects)); err != nil || len(f.reported) > 0 {
+			t.Fatal(f.reported, err)
+		}
+		f.evidence.image.DeletedTopics = nil
+	}
+	f.expect("after the point was deleted", key, false)
+	f.expect("after the last object", tombstoneKey(topic.String()), false)
+}

@@ -43,6 +43,7 @@ type Sweeper struct {
 	heldUp    bool          // by a restore point that was being taken
 	failed    int           // sweeps in a row
 	succeeded time.Duration
+	recorded  string // the last deleted topic that has a tombstone, or needs none
 
 	lagObjects, lagBytes      *metrics.Gauge
 	deleted, sweeps, failures *metrics.Counter
@@ -51,6 +52,7 @@ type Sweeper struct {
 // The sweeper's messages to itself; one is under way at a time.
 type (
 	check    struct{}
+	recorded struct{ topic string } // empty after a failure
 	gathered struct{}
 	swept    struct{ err error }
 )
@@ -75,6 +77,9 @@ func (s *Sweeper) Receive(ctx actor.Context) {
 		s.succeeded = s.began
 		s.wait(ctx)
 	case *check:
+		s.recordDeletions(ctx)
+	case *recorded:
+		s.recorded = cmp.Or(m.topic, s.recorded)
 		s.check(ctx)
 	case *message.TierDescribed:
 		if g := wal.GroupID(m.Token); s.evidence != nil {
@@ -100,6 +105,23 @@ func (s *Sweeper) after(ctx actor.Context, d time.Duration, m any) {
 
 func (s *Sweeper) wait(ctx actor.Context) {
 	s.after(ctx, min(checkEvery, s.node.Config().Tiering.Sweep), &check{})
+}
+
+// recordDeletions writes tombstones without waiting for a sweep, and then continues the check.
+func (s *Sweeper) recordDeletions(ctx actor.Context) {
+	root, self, objects := s.node.Runtime.System.Root, ctx.Self(), s.node.Env.Objects
+	topics := recentDeletions(s.node.View.Image().DeletedTopics, s.recorded)
+	if len(topics) == 0 || !s.leads(wal.MetaGroup) || !objects.Owned() {
+		s.check(ctx)
+		return
+	}
+	objects.Go(objectstore.Control, func(ctx context.Context) {
+		m := &recorded{}
+		if recordDeletions(ctx, objects, topics) == nil { // the sweep reports a lasting failure
+			m.topic = topics[len(topics)-1]
+		}
+		root.Send(self, m)
+	})
 }
 
 func (s *Sweeper) check(ctx actor.Context) {
@@ -144,9 +166,12 @@ func (s *Sweeper) run(ctx actor.Context, e *evidence) {
 	root, self, sweep := s.node.Runtime.System.Root, ctx.Self(), s.sweep
 	delay, leadsMeta := s.node.Config().Tiering.DeleteDelay, s.leads(wal.MetaGroup)
 	s.node.Env.Objects.Go(objectstore.Control, func(ctx context.Context) {
-		var err error
+		var err, tombstoneErr error
 		if e != nil {
 			err = sweep.list(ctx, e)
+			if err == nil && leadsMeta { // a store that is full must still be swept
+				tombstoneErr = sweep.topics.store(ctx, sweep.objects)
+			}
 		}
 		if err == nil {
 			err = sweep.remove(ctx, delay)
@@ -154,7 +179,7 @@ func (s *Sweeper) run(ctx actor.Context, e *evidence) {
 		if (err == nil || errors.Is(err, objectstore.ErrDenied)) && leadsMeta {
 			err = cmp.Or(err, sweep.removeBackups(ctx))
 		}
-		root.Send(self, &swept{err})
+		root.Send(self, &swept{cmp.Or(err, tombstoneErr)})
 	})
 }
 
@@ -164,7 +189,11 @@ func (s *Sweeper) record(err error) {
 	s.lagBytes.Set(float64(bytes))
 	s.deleted.Add(s.sweep.deleted)
 	s.sweep.deleted, s.heldUp = 0, errors.Is(err, restorepoint.ErrUnderWay)
-	s.node.Health.Conditions.Replace(health.ObjectUnexplained, s.sweep.reported...)
+	reported := slices.Clip(s.sweep.reported)
+	if ids := s.sweep.needs.Orphans(); len(ids) > 0 && s.leads(wal.MetaGroup) {
+		reported = append(reported, orphanedPoints(ids))
+	}
+	s.node.Health.Conditions.Replace(health.ObjectUnexplained, reported...)
 	switch now := s.node.Env.Clock.Monotonic(); {
 	case err == nil:
 		s.sweeps.Inc()

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"chronik/actors/budget"
 	"chronik/actors/health"
 	"chronik/actors/objectstore"
+	"chronik/actors/restorepoint"
 	"chronik/wal/tier"
 )
 
@@ -65,4 +67,14 @@ func (u unexplained) conditions(before unexplained, needed map[string]bool) (all
 		}
 	}
 	return all
+}
+
+// orphanedPoints describes restore points that have objects, but neither a manifest nor a tombstone.
+func orphanedPoints(ids []string) health.Condition {
+	const shown = 10
+	return health.Condition{Subject: objectstore.BackupsDir,
+		Problem: fmt.Sprintf("keeping objects of restore points that have no manifest and no record of a deletion "+
+			"(%d), such as %s", len(ids), ids[0]),
+		Advice: fmt.Sprintf("put back %sID from an older version of the bucket, or run `chronik-server backup delete %s`",
+			restorepoint.PointsDir, strings.Join(ids[:min(len(ids), shown)], " "))}
 }

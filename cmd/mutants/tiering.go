@@ -23,7 +23,7 @@ var tieringMutants = []mutant{
 	{"TIER", "a change of the tiered state takes effect twice", "wal/tier/state.go",
 		"if c.Seq != n.Seq+1 {", "if c.Seq > n.Seq+1 {", []string{"-count=1 ./wal/tier"}},
 	{"TIER", "the sweep takes a used group number for proof of a deletion", "actors/tiering/sweep.go",
-		" == nil && deleted[k.Topic.String()]:", " == nil && k.Group < e.image.NextGroup:", sweepTests},
+		" == nil && deleted[k.Topic.String()] != nil:", " == nil && k.Group < e.image.NextGroup:", sweepTests},
 	{"TIER", "a restored partition takes objects with its group number for its own", "wal/tier/inherit.go",
 		"!strings.HasPrefix(rows[i].Key, own)", "!strings.Contains(rows[i].Key, own[len(Prefix)+22:])", fenceTests},
 	{"TIER", "the fence ignores the claims of other copies", "actors/storeowner/listing.go",
