@@ -6,10 +6,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestRestoreWithLostKey: the config file names a key that is gone. On request, all but the credentials comes back.
 func TestRestoreWithLostKey(t *testing.T) {
+	suite.Require(t, suite.Quick)
 	t.Parallel()
 	dir := t.TempDir()
 	key, source := filepath.Join(dir, "key"), "file://"+filepath.Join(dir, "lost")

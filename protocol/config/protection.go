@@ -14,3 +14,5 @@ func CheckDeletable(topic string, overrides map[string]string) error {
 	}
 	return fmt.Errorf("topic %q has %s=true; set it to false first", topic, DeletionProtection)
 }
+
+func (t *Topic) dropsTieredData() bool { return !t.Tier.Enabled && t.Tier.DeleteOnDisable }

@@ -112,6 +112,10 @@ func ValidateTiering(old, next map[string]string, b *Broker) error {
 	}
 	was, _ := EffectiveTopic(old, b)
 	t, _ := EffectiveTopic(next, b)
+	if was.Protected && t.dropsTieredData() && !was.dropsTieredData() {
+		return refuse("remote.storage.enable", "This would delete the topic's tiered records; set %s=false first.",
+			DeletionProtection)
+	}
 	if was.Tier.Enabled && !t.Tier.Enabled && !t.Tier.DeleteOnDisable {
 		return refuse("remote.storage.enable", "It is invalid to disable remote storage without deleting remote data. "+
 			"To keep it and stop uploads, set `remote.storage.enable=true,remote.log.copy.disable=true`; "+
