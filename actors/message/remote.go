@@ -3,11 +3,13 @@ package message
 import (
 	"time"
 
+	"chronik/wal"
 	"chronik/wal/remote"
 )
 
 // RemoteRange names committed batches in the object store: those with offsets in [From, To).
 type RemoteRange struct {
+	Group wal.GroupID
 	// Objects are contiguous, and the first one has From. Nobody changes them.
 	Objects       []remote.Object
 	From, To      int64
@@ -42,6 +44,7 @@ type ReadRemote struct {
 // FindRemoteTimestamp is FindTimestamp for the records of an object from an offset on.
 type FindRemoteTimestamp struct {
 	ReplyTo
+	Group     wal.GroupID
 	Object    remote.Object
 	From      int64
 	Timestamp int64

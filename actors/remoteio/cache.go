@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"time"
 
+	"chronik/wal"
 	"chronik/wal/remote"
 )
 
@@ -50,6 +51,7 @@ type entry struct {
 	content
 	key    key
 	object remote.Object
+	group  wal.GroupID   // that asked for it; the key of an inherited object names another
 	of     *remote.Index // that has the chunk; nil for a head
 	size   int64
 	state  state

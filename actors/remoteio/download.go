@@ -55,7 +55,7 @@ func (e *entry) span() (at, n int64, err error) {
 // enqueue adds an entry for the head of an object or, if of is set, for a chunk. If the queue is full, the entry is
 // in no list, and nothing becomes of it.
 func (r *Reader) enqueue(k key, o *remote.Object, of *remote.Index) *entry {
-	e := &entry{key: k, object: *o, of: of, used: r.now}
+	e := &entry{group: r.group, key: k, object: *o, of: of, used: r.now}
 	_, n, _ := e.span() // the job reports the error
 	if of == nil && (o.IsPage() || o.Size > wholeSize) {
 		n *= 2 // when it is decoded

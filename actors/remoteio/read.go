@@ -160,6 +160,7 @@ func (r *Reader) read(m *message.ReadRemote) *message.ColdRead {
 		return out
 	}
 	c, size := &m.Range, 0
+	r.group = c.Group
 	var at *entry
 	for from, more := c.From, true; more; {
 		e, err := r.chunkAt(c.Objects, from, c.To)

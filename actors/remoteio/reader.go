@@ -11,6 +11,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/message"
+	"chronik/wal"
 )
 
 const (
@@ -26,6 +27,7 @@ const (
 type Reader struct {
 	node     *actors.Node
 	now      time.Duration // monotonic, as of the current message
+	group    wal.GroupID   // of the request that is being tried
 	cache    cache
 	throttle throttle
 	waiters  []*waiter
@@ -128,6 +130,7 @@ func (r *Reader) await(ctx actor.Context, m *message.AwaitRemote) {
 		r.throttled.Inc()
 	}
 	r.wait(ctx, m.Wait, func(ctx actor.Context, last bool) (on *entry, done bool) {
+		r.group = m.Range.Group
 		out := &message.RemoteReady{Answered: message.Answered{Token: m.Token}, Throttled: r.overRate()}
 		if !out.Throttled {
 			on, out.Err = r.chunkAt(m.Range.Objects, m.Range.From, m.Range.To)

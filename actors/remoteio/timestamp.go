@@ -31,6 +31,7 @@ func (r *Reader) findTimestamp(ctx actor.Context, m *message.FindRemoteTimestamp
 		s.want, s.sizing = -1, true
 	}
 	r.wait(ctx, r.node.Config().RemoteFetch.LookupTimeout, func(ctx actor.Context, last bool) (*entry, bool) {
+		r.group = m.Group
 		on, err := s.run()
 		if on != nil && err == nil {
 			if !last {

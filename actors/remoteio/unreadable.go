@@ -41,16 +41,15 @@ func (u *unreadable) add(ctx actor.Context, e *entry) {
 	if objectstore.Retriable(e.err) || len(u.entries) == maxUnreadable {
 		return
 	}
-	k, _ := tier.ParseKey(e.object.Key)
-	name := "a restored partition"
-	if t := u.node.View.Image().ByID[k.Topic]; t != nil {
-		name = fmt.Sprintf("%s-%d", t.Name, k.Partition)
+	name := "a deleted partition"
+	if ref, ok := u.node.View.Image().ByGroup[e.group]; ok {
+		name = fmt.Sprintf("%s-%d", ref.Topic.Name, ref.Partition.Index)
 	}
 	if u.node.Health.Conditions.Raise(health.ObjectUnreadable, health.Condition{Subject: e.object.Name(),
 		Problem: fmt.Sprintf("readers of %s cannot get offsets %d to %d: %v", name, e.object.Base, e.object.Next-1, e.err),
 		Advice: fmt.Sprintf("put the object back from an older version or a copy of the bucket, or give up the "+
 			"records before offset %d with `topic trim`", e.object.Next)}) {
-		u.entries = append(u.entries, suspect{entry: entry{key: e.key, object: e.object, of: e.of}})
+		u.entries = append(u.entries, suspect{entry: entry{key: e.key, object: e.object, group: e.group, of: e.of}})
 		if len(u.entries) == 1 {
 			u.wait(ctx)
 		}
@@ -78,23 +77,18 @@ func (u *unreadable) receive(ctx actor.Context) {
 	case *rechecked:
 		e := u.entries[0]
 		u.entries = u.entries[1:]
-		k, _ := tier.ParseKey(e.object.Key)
-		// An inherited object of a deleted topic is reported again by its next reader.
-		p := u.node.View.Image().ByID[k.Topic].Partition(k.Partition)
-		if m.err == nil || p == nil || u.node.View.Replica(p.Group) == nil {
+		if replica := u.node.View.Replica(e.group); m.err == nil || replica == nil {
 			u.node.Health.Conditions.Clear(health.ObjectUnreadable, e.object.Name())
 		} else if !e.expired {
 			u.entries = append(u.entries, e)
-			ctx.Send(u.node.View.Replica(p.Group),
-				&message.DescribeTier{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(p.Group)}})
+			ctx.Send(replica, &message.DescribeTier{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(e.group)}})
 		}
 		u.wait(ctx)
 	case *message.TierDescribed:
 		for i := range u.entries {
 			e := &u.entries[i]
 			k, _ := tier.ParseKey(e.object.Key)
-			p := u.node.View.Image().ByID[k.Topic].Partition(k.Partition)
-			if p != nil && uint64(p.Group) == m.Token && m.State.Expired(k, m.LogStart) {
+			if uint64(e.group) == m.Token && m.State.Expired(k, m.LogStart) {
 				e.expired = true
 				u.node.Health.Conditions.Clear(health.ObjectUnreadable, e.object.Name())
 			}

@@ -39,7 +39,7 @@ func (r *Replica) planRemote(m *message.Fetch, reply *message.FetchReply, from, 
 		reply.Reason = kerror.KafkaStorageError
 		return
 	}
-	reply.Remote = &message.RemoteRange{Objects: list, From: int64(from),
+	reply.Remote = &message.RemoteRange{Group: r.o.Group, Objects: list, From: int64(from),
 		To: min(int64(limit), list[len(list)-1].Next), ReadCommitted: m.ReadCommitted}
 }
 
@@ -65,8 +65,8 @@ func (r *Replica) searchRemote(ctx actor.Context, m *message.ListOffsets, from, 
 			r.failLookup(ctx, to.Token, kerror.KafkaStorageError)
 			return next, true
 		}
-		ctx.Send(r.o.Node.RemoteReader, &message.FindRemoteTimestamp{ReplyTo: to, Object: o, From: max(from, o.Base),
-			Timestamp: want, Largest: m.Timestamp == askMaxTimestamp && o.Base < from})
+		ctx.Send(r.o.Node.RemoteReader, &message.FindRemoteTimestamp{ReplyTo: to, Group: r.o.Group, Object: o,
+			From: max(from, o.Base), Timestamp: want, Largest: m.Timestamp == askMaxTimestamp && o.Base < from})
 		return next, true
 	}
 	return next, false
