@@ -283,3 +283,23 @@ func TestBackupWithoutManifest(t *testing.T) {
 	b.awaitProblem(t, health.ObjectUnexplained, "")
 	b.waitFor(t, "the sweep", func() bool { return len(b.keys(objectstore.BackupsDir)) == 0 })
 }
+
+// TestBackupReuploadsLostObjects: their segments are still local. One object is in a page.
+func TestBackupReuploadsLostObjects(t *testing.T) {
+	b := newBackedUp(t, 1, map[string]string{"remote.log.manager.task.interval.ms": "200"})
+	b.topic("t", 1, map[string]string{"remote.storage.enable": "true", "segment.ms": "500"})
+	for range 24 {
+		b.write("t", 0, "x")
+		b.RunFor(time.Second)
+	}
+	before, keys := b.create(), b.keys(objectstore.SegmentsDir)
+	if !strings.Contains(strings.Join(keys, ""), ".index") {
+		t.Fatalf("no page among %q", keys)
+	}
+	for _, key := range []string{keys[8], keys[len(keys)-1]} {
+		_ = b.store.Delete(t.Context(), key)
+	}
+	if task, _ := b.follow(b.call(createPoint)); task.Error != "" || len(b.values(before.ID, "t")) != 24 {
+		t.Errorf("%+v", task)
+	}
+}

@@ -63,7 +63,9 @@ func reportPoints(conditions *health.Conditions, h restorepoint.History, corrupt
 	if m := h.Newest().Manifest; m != nil && !m.Complete() {
 		partial = []health.Condition{{Problem: fmt.Sprintf("%v; last complete point: %s", partialError(m),
 			cmp.Or(h.Last((*restorepoint.Manifest).Complete).ID, "none")),
-			Advice: "repair the partitions that still exist, then run `chronik-server backup create`"}}
+			Advice: "start the nodes of partitions without a leader, then run `chronik-server backup create`; if it still " +
+				"lacks a tiered object, put that back from an older version of the bucket, or give up its records " +
+				"with `topic trim`"}}
 	}
 	conditions.Replace(health.BackupCorrupt, failed...)
 	conditions.Replace(health.BackupClockSkew, future...)

@@ -21,6 +21,7 @@ type cut struct {
 	id    uint64
 	point string
 	base  []restorepoint.Blob
+	lost  map[string][]int64
 	done  func(error)
 
 	nodes   map[wal.ReplicaID]kafka.NodeID
@@ -78,7 +79,7 @@ func (c *cut) start() {
 				c.end(errors.New("topics were deleted and created during the cut"))
 				return
 			}
-			c.askLeaders(frame{Step: stepCapture, Partial: partial}, c.image, dataTopic)
+			c.askLeaders(frame{Step: stepCapture, Partial: partial, Lost: c.lost}, c.image, dataTopic)
 		},
 		func() { c.askLeaders(frame{Step: stepCapture, Hold: hold}, first, transactionsTopic) },
 		func() { c.ask(frame{Step: stepRelease}, nil) },

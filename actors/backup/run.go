@@ -15,7 +15,13 @@ import (
 	"chronik/actors/restorepoint"
 )
 
-const maxAttempts = 5
+const (
+	maxAttempts = 5
+	// reuploadAttempts is how many attempts fail for a lost tiered object, so that its leader can upload it again.
+	reuploadAttempts = 2
+	// maxLost is how many such objects an attempt names.
+	maxLost = 10_000
+)
 
 // run takes one restore point.
 type run struct {
@@ -31,6 +37,7 @@ type run struct {
 	follows  string
 	key      *restorepoint.Key
 	base     []restorepoint.Blob
+	lost     map[string][]int64 // see frame
 	attempts int
 	failure  error // of the last attempt
 	uploaded int64 // by earlier attempts
@@ -84,7 +91,7 @@ func (r *run) attempt() {
 		return
 	}
 	r.attempts++
-	r.cut = &cut{host: r.host, id: r.tokens(1), point: r.id, base: r.base, done: r.attempted,
+	r.cut = &cut{host: r.host, id: r.tokens(1), point: r.id, base: r.base, lost: r.lost, done: r.attempted,
 		omitted: omissions{tolerance: toleranceOf(r.node.View.Image(), r.attempts)}}
 	r.cut.start()
 }
@@ -167,8 +174,9 @@ func (r *run) check(m *restorepoint.Manifest, im *cluster.Image, c *restorepoint
 			r.finish(nil, err)
 			return
 		}
+		r.lost = lostOffsets(problems)
 		for _, p := range problems {
-			if p.TieredTo == 0 {
+			if p.TieredTo == 0 || r.attempts <= reuploadAttempts {
 				r.retry(m, fmt.Errorf("object %s is missing or corrupt", p.Object))
 				return
 			}
@@ -178,6 +186,17 @@ func (r *run) check(m *restorepoint.Manifest, im *cluster.Image, c *restorepoint
 		m.Lacks = restorepoint.Abridge(m.Lacks, restorepoint.MaxListed)
 		r.commit(m)
 	})
+}
+
+// lostOffsets returns the last offset of each lost tiered object, by partition.
+func lostOffsets(all []restorepoint.Problem) map[string][]int64 {
+	lost := map[string][]int64{}
+	for _, p := range all[max(0, len(all)-maxLost):] {
+		if p.TieredTo > 0 {
+			lost[p.Partitions[0]] = append(lost[p.Partitions[0]], p.TieredTo-1)
+		}
+	}
+	return lost
 }
 
 // commit writes the manifest, and reads it back.

@@ -50,6 +50,8 @@ type frame struct {
 	Base   []restorepoint.Blob `json:"Base,omitempty"` // parts to build on; later rows replace earlier ones
 	// Partial lets a capture or an upload go on without the partitions that fail. It needs feature level 4.
 	Partial bool `json:"Partial,omitempty"`
+	// Lost is message.Capture.Lost by the name of the partition. Older releases ignore it.
+	Lost map[string][]int64 `json:"Lost,omitempty"`
 }
 
 type answer struct {

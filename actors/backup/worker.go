@@ -249,7 +249,7 @@ func (w *worker) capture(s *share, f *frame) {
 	}, func(p *partition, reply message.Reply) bool {
 		if b, ok := reply.(*message.ReadBarrierReply); ok && b.Reason == kerror.None {
 			to := message.ReplyTo{PID: w.self, Token: b.Token}
-			w.toReplica(p, to, &message.Capture{ReplyTo: to, ID: s.id, Stage: message.CaptureTake})
+			w.toReplica(p, to, &message.Capture{ReplyTo: to, ID: s.id, Stage: message.CaptureTake, Lost: f.Lost[p.name]})
 			return false
 		}
 		r, ok := reply.(*message.CaptureReply)

@@ -105,6 +105,8 @@ type Capture struct {
 	ReplyTo
 	ID    uint64
 	Stage CaptureStage
+	// Lost has an offset of each tiered object that the store lacks. The leader uploads those again that it still has.
+	Lost []int64
 }
 
 // CaptureReply answers Capture. Captured is set for CaptureTake.

@@ -35,6 +35,9 @@ type tierLeader struct {
 	expiredTo int64
 	stuck     bool
 	adoption  *adoption // nil unless one is under way
+	// lost has offsets whose objects a restore point has missed. recheck is the last task for one of them.
+	lost    []int64
+	recheck *message.TierTask
 }
 
 // tierFigures is a partition's part of actors.Tiered.
@@ -73,7 +76,7 @@ func (t *tierLeader) receive(ctx actor.Context) {
 	case *message.ConfigChanged:
 		t.due = 0
 	case *message.SegmentWritten:
-	case *message.Tick:
+	case *message.Tick, *message.Capture:
 		if node.Env.Clock.Monotonic() < t.due {
 			return
 		}
@@ -197,6 +200,20 @@ func (t *tierLeader) nextRelease(task *message.TierTask, to int64) bool {
 	return true
 }
 
+// nextLost fills in a lost object whose local copy is still kept, if there is one.
+func (t *tierLeader) nextLost(task *message.TierTask) bool {
+	for s := t.state(); len(t.lost) > 0; {
+		offset := t.lost[0]
+		t.lost = t.lost[1:]
+		if i := remote.Find(s.Objects, offset); i < len(s.Objects) && offset >= max(s.LocalStart, s.Objects[i].Base) {
+			task.Verify, task.From, task.To, task.Aborted = &s.Objects[i], offset, offset+1, t.aborted()
+			t.recheck = task
+			return true
+		}
+	}
+	return false
+}
+
 // nextTask fills in the next step, if there is one.
 func (t *tierLeader) nextTask(ctx actor.Context, cfg *config.Topic, task *message.TierTask) bool {
 	s := t.state()
@@ -205,6 +222,7 @@ func (t *tierLeader) nextTask(ctx actor.Context, cfg *config.Topic, task *messag
 		return t.adoption.next(ctx, task, t.uploads(cfg))
 	case len(s.Objects) > 0 && s.Objects[0].IsPage() && s.Objects[0].Next != t.unreadable:
 		task.Unfold = &s.Objects[0]
+	case t.nextLost(task):
 	case !t.stuck && t.nextRelease(task, t.expiredTo):
 	default:
 		if !t.stuck { // a repair unfolds pages
@@ -283,6 +301,13 @@ func (t *tierLeader) done(ctx actor.Context, m *message.TierTaskDone) {
 		t.adoption.found(ctx, m.Found)
 	case task.Adopting && task.Verify != nil && errors.Is(m.Err, remote.ErrNoSegment): // there is no copy to keep
 		t.propose(ctx, tier.Change{LocalStart: task.Verify.Next})
+	case m.Err == nil && task == t.recheck: // it releases nothing, since the objects before it were not read
+		if len(m.Change.Replace) > 0 {
+			t.propose(ctx, m.Change)
+			if task.Verify.IsPage() { // it may only have been unfolded
+				t.lost = append([]int64{task.From}, t.lost...)
+			}
+		}
 	case m.Err == nil:
 		if !task.Adopting { // local retention may have grown meanwhile
 			m.Change.LocalStart = min(m.Change.LocalStart, t.expiredTo)
