@@ -110,10 +110,14 @@ func (l *Log) beginFile(f *file, h fileHeader) error {
 	return nil
 }
 
-// releaseOldest durably records that the log is complete without its oldest file.
+// releaseOldest durably records that the log is complete without its oldest file. The last round may now have the only
+// copy of what that file held, so it must never pass for a torn one.
 func (l *Log) releaseOldest() error {
 	head := l.files[len(l.files)-1]
 	head.Oldest = l.files[1].Gen
+	if l.synced.Gen == head.Gen {
+		head.Synced = max(head.Synced, l.synced.Pos)
+	}
 	return l.writeHeader(head, head.encode())
 }
 

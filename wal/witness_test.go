@@ -105,3 +105,19 @@ func TestCompleteLogIsAccepted(t *testing.T) {
 		disktest.Must(t, l.Close())
 	}
 }
+
+// The round that replaces a retired file has state of any age. It is not cut off, even if the witness lags.
+func TestIncompleteLogIsRefusedAfterRetirement(t *testing.T) {
+	disk := vfs.NewMem()
+	l, _ := mustOpen(t, disk, small())
+	mustCommit(t, l, Write{Group: 2, HardState: &HardState{Term: 2, Vote: 1}})
+	disktest.Must(t, l.Close())
+	l, _ = mustOpen(t, disk, small())
+	mustCommit(t, l, Write{Group: 3, HardState: &HardState{Term: 1}})
+	if freed, err := l.Reclaim(); freed != 1 || err != nil {
+		t.Fatal(freed, err)
+	}
+	disk = disk.Kill()
+	disk.Flip(l.files[0].name, l.head-frameAlign+frameHead, 1)
+	wantRefusal(t, disk, small(), "a corrupt last round")
+}
