@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"chronik/protocol/batch"
 	"chronik/wal"
 	"chronik/wal/vfs"
 )
@@ -184,11 +185,18 @@ func (d *drain) copyBatches(p *partition, seg *SegmentInfo, own vfs.File, i int6
 	own = vfs.KeepMargin(p.fs, own, p.dir)
 	var pos int64 // of buf in the segment
 	d.buf = d.buf[:0]
-	for ; ; i++ {
+	for checked := false; ; i++ {
 		var r ref
+		from := i
 		i, r = refs.from(i)
 		if refs.damage != nil {
 			return 0, &DrainError{p.id, refs.damage}
+		}
+		if i > from && !checked {
+			if err := checkVoidRefs(p, seg); err != nil {
+				return 0, err
+			}
+			checked = true
 		}
 		end := i == refs.rows || r.file > d.files[len(d.files)-1]
 		if len(d.buf) > 0 && (end || *budget <= 0 || r.pos != pos+int64(len(d.buf)) || len(d.buf) >= outBytes) {
@@ -210,6 +218,31 @@ func (d *drain) copyBatches(p *partition, seg *SegmentInfo, own vfs.File, i int6
 		}
 		*budget -= int64(r.length)
 	}
+}
+
+// checkVoidRefs makes sure that every batch of a segment can be found. A repair zeros the reference of a batch that it
+// has written to the own file, but corruption makes zeros too, and then a kept file has the only copy.
+func checkVoidRefs(p *partition, seg *SegmentInfo) error {
+	s, err := p.open(seg)
+	if err == nil {
+		defer s.close()
+	}
+	for k := int64(0); err == nil && k < seg.Rows; k++ {
+		var r row
+		if r, err = s.row(k); err != nil || r.base < 0 {
+			continue
+		}
+		var prefix [batch.LengthPrefix]byte
+		if _, err = s.log.ReadAt(prefix[:], r.pos); err == nil && prefix == [len(prefix)]byte{} {
+			err = &wal.CorruptionError{File: path.Join(p.dir, refName(seg.Base, seg.Generation)), Offset: -1,
+				What: fmt.Sprintf("no reference leads to the batch at offset %d", r.base)}
+		}
+	}
+	err = gone(path.Join(p.dir, seg.IndexFile()), err)
+	if damage := (*wal.CorruptionError)(nil); errors.As(err, &damage) {
+		return &DrainError{p.id, err}
+	}
+	return err
 }
 
 // read adds a batch to the buffer, unless its file no longer has it. It is not verified: a corrupt batch stays
@@ -239,4 +272,10 @@ func (d *drain) read(p *partition, seg *SegmentInfo, r *ref) error {
 			What: fmt.Sprintf("cannot read its batch from %s: %v", shared.Path(), err)}}
 	}
 	return nil
+}
+
+// Drained reports whether a segment's references lead to no file any more, so that nothing reads them.
+func (r *SegmentReader) Drained(seg *SegmentInfo) bool {
+	b := placedBatches{files: r.catalog.files()}
+	return seg.place == nil || !slices.ContainsFunc(seg.place.spans, b.exists)
 }

@@ -88,9 +88,20 @@ func TestSharedDamageIsFoundAndRepaired(t *testing.T) {
 // TestDrainKeepsWhatItCannotFind: the batch of a damaged reference is still in its file, which must not go.
 func TestDrainKeepsWhatItCannotFind(t *testing.T) {
 	t.Parallel()
+	t.Run("flipped", func(t *testing.T) { drainWithCorruptRef(t, func([]byte) []byte { return []byte{1} }) })
+	t.Run("zeroed", func(t *testing.T) { drainWithCorruptRef(t, slices.Clone) })
+}
+
+func drainWithCorruptRef(t *testing.T, bitsOf func(row []byte) []byte) {
 	n, disk, _ := sealed(t)
 	refs := "data/segments/2/" + refName(0, 0)
-	disk.Flip(refs, 5*refSize, 1)
+	bits := bitsOf(disktest.Read(t, disk, refs)[5*refSize:][:refSize])
+	flip := func() {
+		for i, b := range bits {
+			disk.Flip(refs, int64(5*refSize+i), b)
+		}
+	}
+	flip()
 	disktest.Must(t, n.delete(3))
 	n.drainAll(t)
 	reported := false
@@ -102,7 +113,7 @@ func TestDrainKeepsWhatItCannotFind(t *testing.T) {
 			disktest.Must(t, err)
 		}
 	}
-	disk.Flip(refs, 5*refSize, 1)
+	flip()
 	if err := n.check(); err != nil || !reported {
 		t.Fatalf("reported: %v, %v", reported, err)
 	}

@@ -67,6 +67,8 @@ func (s *stopped) checkSegment(id wal.GroupID, seg segment.SegmentInfo, c *chain
 	for _, f := range seg.Files() {
 		name, want := path.Join(dir, f.Name), f.Size
 		switch have := sizeOf(s.fs, name); {
+		case have < want && path.Ext(name) == ".ref" && s.reader.Drained(&seg):
+			s.note("%s is truncated or missing, but no longer needed", name)
 		case have < want && !f.Sparse:
 			s.problem(name, have, "the file has %d bytes, but the manifest says %d", have, want)
 			k.short = k.short || f.Name != seg.TxnFile()
