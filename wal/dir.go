@@ -186,18 +186,19 @@ func decodeFormat(b []byte, name string) (Format, error) {
 	if err := json.Unmarshal(b, &v); err != nil {
 		return Format{}, &CorruptionError{File: name, What: err.Error()}
 	}
-	if v.Version != DirVersion {
-		return Format{}, fmt.Errorf("%s: %w %d (supported: %d)", name, ErrUnknownVersion, v.Version, DirVersion)
-	}
 	var f formatFile
-	if err := json.Unmarshal(b, &f); err != nil {
-		return Format{}, &CorruptionError{File: name, What: err.Error()}
-	}
+	malformed := json.Unmarshal(b, &f)
+	f.Version = DirVersion // if the checksum matches with this one, another digit is corruption
 	plain, err := json.Marshal(f.Format)
 	if err != nil {
 		return Format{}, err
 	}
-	if crc32.Checksum(plain, castagnoli) != f.Checksum {
+	switch matches := crc32.Checksum(plain, castagnoli) == f.Checksum; {
+	case v.Version > DirVersion && (!matches || v.Version > 9):
+		return Format{}, fmt.Errorf("%s: %w %d (supported: %d)", name, ErrUnknownVersion, v.Version, DirVersion)
+	case malformed != nil:
+		return Format{}, &CorruptionError{File: name, What: malformed.Error()}
+	case v.Version != DirVersion || !matches:
 		return Format{}, &CorruptionError{File: name, What: "checksum mismatch: the file is corrupt or was edited"}
 	}
 	return f.Format, nil

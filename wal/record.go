@@ -69,7 +69,7 @@ func (h fileHeader) encode() []byte {
 	if h.Continued {
 		b[72] = 1
 	}
-	le.PutUint32(b[76:], crc32.Checksum(b[16:76], castagnoli))
+	le.PutUint32(b[76:], crc32.Checksum(b[8:76], castagnoli))
 	return b
 }
 
@@ -86,6 +86,9 @@ func decodeHeader(b []byte, name string) (h fileHeader, live bool, err error) {
 		return h, false, &CorruptionError{File: name, What: "not a Chronik write-ahead log header"}
 	}
 	if v := le.Uint32(b[8:]); v != fileVersion && v != unsalted {
+		if versionCorrupt(whole) {
+			return h, false, &CorruptionError{File: name, Offset: 8, What: "checksum mismatch in the format version"}
+		}
 		return h, false, fmt.Errorf("%s: %w %d (supported: %d)", name, ErrUnknownVersion, v, fileVersion)
 	}
 	h = fileHeader{Gen: le.Uint64(b[16:]), PrevGen: le.Uint64(b[24:]), PrevEnd: int64(le.Uint64(b[32:])), Synced: int64(le.Uint64(b[40:])), Size: int64(le.Uint64(b[48:])), Salt: le.Uint64(b[56:])}
@@ -95,10 +98,23 @@ func decodeHeader(b []byte, name string) (h fileHeader, live bool, err error) {
 	if h.Gen == 0 || h.Gen > maxGeneration || h.PrevGen >= h.Gen || h.PrevEnd < 0 || h.PrevGen > 0 && h.PrevEnd < headerSize || h.Synced < headerSize {
 		return h, false, &CorruptionError{File: name, Offset: 16, What: "inconsistent header"}
 	}
-	if len(whole) >= 80 && crc32.Checksum(whole[16:76], castagnoli) == le.Uint32(whole[76:]) {
+	if len(whole) >= 80 && crc32.Checksum(whole[8:76], castagnoli) == le.Uint32(whole[76:]) {
 		h.Oldest, h.Continued = le.Uint64(whole[64:]), whole[72] == 1
 	}
 	return h, true, nil
+}
+
+// versionCorrupt reports whether a header was written with a known version, whatever it says now.
+func versionCorrupt(header []byte) bool {
+	if len(header) < 80 {
+		return false
+	}
+	b := bytes.Clone(header[8:76])
+	le.PutUint32(b, fileVersion)
+	if le.Uint64(header[56:]) == 0 {
+		le.PutUint32(b, unsalted)
+	}
+	return crc32.Checksum(b, castagnoli) == le.Uint32(header[76:])
 }
 
 // frame is what one round writes: a head, the payload, and padding to the next sector. The payload is a

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"path"
 	"strings"
@@ -332,7 +333,10 @@ func TestFailedSync(t *testing.T) {
 func TestUnknownVersions(t *testing.T) {
 	x := lay(t, true)
 	for name, change := range map[string]func(b []byte){
-		"file": func(b []byte) { b[8] = 3 },
+		"file": func(b []byte) {
+			b[8] = 3
+			le.PutUint32(b[76:], crc32.Checksum(b[8:76], castagnoli))
+		},
 		"frame": func(b []byte) {
 			last := x.ends[len(x.ends)-2]
 			p, _ := decodeHeader2(b)

@@ -41,8 +41,21 @@ func Store(fsys vfs.FS, dir string, snapshot []byte) error {
 func store(fsys vfs.FS, dir string, snapshot []byte, version uint32) error {
 	b := append(make([]byte, 0, fileHead+len(snapshot)), fileMagic...)
 	b = binary.LittleEndian.AppendUint32(b, version)
-	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(snapshot, castagnoli))
+	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(snapshot, castagnoli)^versionMask(version))
 	return wal.ReplaceFile(fsys, dir, SnapshotName, append(b, snapshot...))
+}
+
+// versionMask is XORed into the checksum, so that a flipped bit in the version does not pass for a later release.
+func versionMask(version uint32) uint32 {
+	if version < uint32(cluster.Level4) {
+		return 0
+	}
+	return version
+}
+
+// checksumDiff returns the versionMask that a file was written with, if the rest of it is intact.
+func checksumDiff(file []byte) uint32 {
+	return crc32.Checksum(file[fileHead:], castagnoli) ^ binary.LittleEndian.Uint32(file[fileHead-4:])
 }
 
 // Load reads the snapshot of a data directory. It returns fs.ErrNotExist, a *wal.CorruptionError,
@@ -62,10 +75,11 @@ func load(fsys vfs.FS, dir string) (snapshot []byte, version uint32, err error) 
 		return nil, 0, &wal.CorruptionError{File: name, What: "not a Chronik file"}
 	}
 	v := binary.LittleEndian.Uint32(b[len(fileMagic):])
-	if v < fileVersion || v > uint32(cluster.MaxLevel) {
+	known, diff := v >= fileVersion && v <= uint32(cluster.MaxLevel), checksumDiff(b)
+	if !known && diff > uint32(cluster.MaxLevel) {
 		return nil, 0, fmt.Errorf("%s: %w %d (supported: %d)", name, wal.ErrUnknownVersion, v, cluster.MaxLevel)
 	}
-	if crc32.Checksum(b[fileHead:], castagnoli) != binary.LittleEndian.Uint32(b[fileHead-4:]) {
+	if !known || diff != versionMask(v) {
 		return nil, 0, &wal.CorruptionError{File: name, Offset: int64(fileHead), What: "checksum mismatch"}
 	}
 	return b[fileHead:], v, nil

@@ -3,7 +3,6 @@ package metadata
 import (
 	"encoding/binary"
 	"errors"
-	"hash/crc32"
 	"io/fs"
 	"path"
 	"slices"
@@ -29,8 +28,8 @@ func SalvageSnapshot(fsys vfs.FS, dir string) (snapshot []byte, intact bool, err
 	if len(b) <= fileHead {
 		return nil, false, err
 	}
-	diff := crc32.Checksum(b[fileHead:], castagnoli) ^ binary.LittleEndian.Uint32(b[fileHead-4:])
-	if diff&(diff-1) == 0 || wal.CorrectBit(b[fileHead:], diff) {
+	diff := checksumDiff(b) ^ versionMask(binary.LittleEndian.Uint32(b[len(fileMagic):]))
+	if checksumDiff(b) <= uint32(cluster.MaxLevel) || diff&(diff-1) == 0 || wal.CorrectBit(b[fileHead:], diff) {
 		snapshot = b[fileHead:]
 	}
 	return snapshot, false, err
