@@ -4,17 +4,12 @@ import (
 	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
-
-	"chronik/wal"
 )
 
 // Tiered is what the leaders of a node's tiered partitions share. Each adds its own part to the figures.
 type Tiered struct {
 	// Uploader takes message.TierTask. It is nil if the node has no object store.
 	Uploader *actor.PID
-	// Repaired has, for each partition that a repair has changed, the first term after that. Until the partition has
-	// records of such a term, its leader looks for lost ones in the object store. It is set before replicas start.
-	Repaired map[wal.GroupID]wal.Term
 	// LagBytes and LagSegments count the sealed segments that wait for their upload.
 	LagBytes, LagSegments atomic.Int64
 	// Bytes is the size of the batches in the object store.

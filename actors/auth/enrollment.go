@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"path"
+	"strconv"
 	"syscall"
 
 	"chronik/protocol/config"
@@ -25,6 +27,12 @@ type Enrollment struct {
 	Secret string `json:"Secret,omitempty"`
 	// Required is set once peers must have the secret. From then on the cluster may be secured at any time.
 	Required bool `json:"Required,omitempty"`
+	// Checksum covers the two fields above. Earlier releases neither write nor read it.
+	Checksum uint32 `json:"Checksum,omitempty"`
+}
+
+func (e *Enrollment) checksum() uint32 {
+	return crc32.Checksum(strconv.AppendBool([]byte(e.Secret), e.Required), crc32.MakeTable(crc32.Castagnoli))
 }
 
 func (s *Service) loadEnrollment(settings *config.Settings) error {
@@ -38,7 +46,8 @@ func (s *Service) loadEnrollment(settings *config.Settings) error {
 		return err
 	}
 	var e Enrollment
-	if json.Unmarshal(b, &e) != nil || e.Version != enrollmentVersion { // the parser's error could quote the secret
+	// The parser's error could quote the secret.
+	if json.Unmarshal(b, &e) != nil || e.Version != enrollmentVersion || e.Checksum != 0 && e.Checksum != e.checksum() {
 		return fmt.Errorf("%s is corrupt, or from a newer release; copy it from another node or from a backup", name)
 	}
 	if settings.Mode == config.RaftCluster && e.Secret == "" && settings.ClusterSecret == "" {
@@ -47,6 +56,16 @@ func (s *Service) loadEnrollment(settings *config.Settings) error {
 	}
 	s.enrollment.Store(&e)
 	return nil
+}
+
+// CheckEnrolled is for a node whose metadata say that its cluster is secured. Without a secret, its peer port would
+// be open to anyone.
+func (s *Service) CheckEnrolled(settings *config.Settings) error {
+	if settings.Mode != config.RaftCluster || settings.ClusterSecret != "" || s.Enrollment() != nil {
+		return nil
+	}
+	return fmt.Errorf("the cluster is secured, but %s is missing; copy it from another node or from a backup, or set "+
+		"CHRONIK_CLUSTER_SECRET", path.Join(s.dataDir, EnrollmentName))
 }
 
 // Enrollment returns nil if `cluster secure` has not reached the node. It is safe from any goroutine.
@@ -65,7 +84,7 @@ func (s *Service) Guarded() bool {
 
 // Enroll stores an Enrollment durably. The broker actor calls it.
 func (s *Service) Enroll(e Enrollment) error {
-	e.Version = enrollmentVersion
+	e.Version, e.Checksum = enrollmentVersion, e.checksum()
 	b, err := json.Marshal(e)
 	if err == nil {
 		err = wal.ReplaceFile(s.env.FS, s.dataDir, EnrollmentName, append(b, '\n'))

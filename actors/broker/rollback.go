@@ -65,7 +65,7 @@ func resumeRejoin(o Options) (Options, error) {
 		return o, err
 	}
 	defer func() { _ = outer.Close() }()
-	inner, err := wal.OpenDir(fsys, path.Join(dir, rejoinName), outer.Format.NodeID, randomID(o.Env.Rand))
+	inner, err := openRejoin(o, outer.Format.NodeID)
 	if err != nil {
 		return o, err
 	}
@@ -84,6 +84,43 @@ func resumeRejoin(o Options) (Options, error) {
 	}
 	o.Env.Log.Warn("rolled-back data was set aside; delete it once this node has caught up", "directory", aside)
 	return o, nil
+}
+
+// openRejoin opens the subdirectory rejoinName. It holds no records and has never voted, so a corrupt one is emptied,
+// and the node asks for admission again.
+func openRejoin(o Options, node int32) (*wal.Dir, error) {
+	fsys, dir := o.Env.FS, path.Join(o.Settings.DataDir, rejoinName)
+	d, err := wal.OpenDir(fsys, dir, node, randomID(o.Env.Rand))
+	if err == nil {
+		if err = checkRejoin(fsys, dir, d.Format); err == nil {
+			return d, nil
+		}
+		_ = d.Close()
+	}
+	var corrupt *wal.CorruptionError
+	if !errors.As(err, &corrupt) && !errors.Is(err, wal.ErrMissingFile) && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	o.Env.Log.Warn("discarding a corrupt attempt to rejoin", "error", err)
+	names, err := fsys.List(dir) // the directory itself stays: it keeps the old data from voting
+	for _, name := range names {
+		err = errors.Join(err, fsys.RemoveAll(path.Join(dir, name)))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return wal.OpenDir(fsys, dir, node, randomID(o.Env.Rand))
+}
+
+// checkRejoin verifies what the next step needs: the snapshot of an admitted node, or the log of a blank one.
+func checkRejoin(fsys vfs.FS, dir string, f wal.Format) error {
+	if f.ClusterID != "" {
+		_, err := metadata.Load(fsys, dir)
+		return err
+	}
+	_, log := wal.Read(fsys, path.Join(dir, "wal"), wal.OwnerOf(fsys, dir, f), nil)
+	_, snapshot := metadata.Load(fsys, dir)
+	return errors.Join(slices.DeleteFunc([]error{log, snapshot}, func(e error) bool { return errors.Is(e, fs.ErrNotExist) })...)
 }
 
 // RequestRejoin makes a directory rejoin its cluster as a new member at the next start.

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"bytes"
 	"errors"
 	"log/slog"
 	"math/rand/v2"
@@ -24,8 +25,8 @@ func memberDirectory(t *testing.T, disk *vfs.Mem, dir, text string, id wal.Direc
 	}
 	f := d.Format
 	f.ClusterID = "c"
-	err = errors.Join(d.Save(f), d.Close())
-	for _, name := range []string{metadata.SnapshotName, "wal/1.wal", "segments/7/manifest"} {
+	err = errors.Join(d.Save(f), d.Close(), metadata.Store(disk, dir, []byte(text)))
+	for _, name := range []string{"wal/1.wal", "segments/7/manifest"} {
 		in := path.Join(dir, path.Dir(name))
 		err = errors.Join(err, disk.MkdirAll(in), wal.ReplaceFile(disk, in, path.Base(name), []byte(text)))
 	}
@@ -61,7 +62,7 @@ func TestSetAsideSurvivesCrashes(t *testing.T) {
 		const aside = "data/rolled-back-02000000"
 		for name, want := range map[string]string{"data/metadata.snapshot": "new", aside + "/metadata.snapshot": "old",
 			aside + "/wal/1.wal": "old", aside + "/segments/7/manifest": "old"} {
-			if got, err := wal.ReadFile(disk, name); string(got) != want {
+			if got, err := wal.ReadFile(disk, name); !bytes.HasSuffix(got, []byte(want)) {
 				t.Fatalf("case %d: %s is %q, %v", n, name, got, err)
 			}
 		}

@@ -164,6 +164,9 @@ func open(o Options) (*opened, error) {
 	if err == nil {
 		last, err = metadata.CheckStored(s.DataDir, st.dir.Format, st.snapshot, st.recovery.Groups)
 	}
+	if err == nil && last != nil && last.Security != nil {
+		err = o.Auth.CheckEnrolled(s)
+	}
 	if err == nil {
 		err = checkMode(s, st)
 	}
@@ -258,9 +261,6 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 	node.Release = o.Release
 	b.self.Store(uint64(f.Replica))
 	var err error
-	if node.Tiered.Repaired, err = wal.RepairedTerms(o.Env.FS, node.DataDir); err != nil {
-		return nil, err
-	}
 	if b.auth = o.Auth; st.snapshot == nil && o.Settings.InitialUsersFile != "" {
 		if b.initialUsers, err = b.auth.InitialUsers(o.Settings.InitialUsersFile); err != nil {
 			return nil, err

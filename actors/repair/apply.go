@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"path"
 	"slices"
@@ -29,7 +30,7 @@ func (p *Plan) Apply() (aside string, err error) {
 		if err != nil {
 			return "", errors.Join(err, p.o.FS.RemoveAll(stage))
 		}
-		if err := wal.ReplaceFile(p.o.FS, stage, wal.RepairMoves, []byte(strings.Join(moves, "\n"))); err != nil {
+		if err := storeMoves(p.o.FS, stage, moves); err != nil {
 			return "", err
 		}
 	}
@@ -77,10 +78,6 @@ func (p *Plan) stageGroups(stage string) (moves []string, err error) {
 		moves = append(moves, fmt.Sprint("-segments/", g))
 		delete(journal, g)
 	}
-	terms, err := wal.RepairedTerms(p.o.FS, p.o.Dir)
-	if err != nil {
-		return nil, err
-	}
 	for _, x := range p.Partitions {
 		g := x.found.Group
 		switch dir := fmt.Sprint("segments/", g); {
@@ -93,21 +90,13 @@ func (p *Plan) stageGroups(stage string) (moves []string, err error) {
 			delete(journal, g)
 		case p.lossy:
 			logs[g] = x.log(x.found.Segments.Last, x.found.Tail)
-		default:
-			continue
 		}
-		if x.Tiered {
-			terms[g] = logs[g].HardState.Term + 1
-		}
-	}
-	if len(terms) > 0 {
-		moves, err = append(moves, "+"+wal.RepairedName), wal.StoreRepairedTerms(p.o.FS, stage, terms)
 	}
 	o := p.o.WAL
 	o.Salt, o.FirstFile, o.FileSize = p.o.Rand.Uint64(), 0, cmp.Or(o.FileSize, 8<<20)
 	if len(journal) == 0 {
 		moves = append(moves, "-"+journalDir)
-	} else if err == nil {
+	} else {
 		moves, err = append(moves, "+"+journalDir), p.found.Journal.Recreate(p.o.FS, path.Join(stage, journalDir), o, journal, false)
 	}
 	if err != nil {
@@ -117,16 +106,44 @@ func (p *Plan) stageGroups(stage string) (moves []string, err error) {
 	return moves, p.found.Log.Recreate(p.o.FS, path.Join(stage, "wal"), o, logs, true)
 }
 
+// sealMoves returns the lines of a list of moves, after one with their checksum.
+func sealMoves(moves []string) string {
+	text := strings.Join(moves, "\n")
+	return fmt.Sprintf("%08x\n%s", crc32.Checksum([]byte(text), crc32.MakeTable(crc32.Castagnoli)), text)
+}
+
+func storeMoves(fsys vfs.FS, stage string, moves []string) error {
+	for _, name := range wal.RepairMoves {
+		if err := wal.ReplaceFile(fsys, stage, name, []byte(sealMoves(moves))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// loadMoves reads the first copy that is intact.
+func loadMoves(fsys vfs.FS, stage string) (_ []string, failures error) {
+	invalid := func(m string) bool { return m == "" || !fs.ValidPath(m[1:]) }
+	for _, name := range wal.RepairMoves {
+		text, err := wal.ReadFile(fsys, path.Join(stage, name))
+		moves := strings.Split(string(text), "\n")[1:]
+		if sealMoves(moves) == string(text) && strings.HasPrefix(moves[0], wal.AsidePrefix) &&
+			!slices.ContainsFunc(moves, invalid) {
+			return moves, nil
+		}
+		if err == nil {
+			err = &wal.CorruptionError{File: path.Join(stage, name), Offset: -1, What: "not a list of moves"}
+		}
+		failures = errors.Join(failures, err)
+	}
+	return nil, failures
+}
+
 // move carries out the list of moves. It can be repeated after a crash at any point.
 func move(fsys vfs.FS, dir, stage string) (aside string, err error) {
-	text, err := wal.ReadFile(fsys, path.Join(stage, wal.RepairMoves))
+	moves, err := loadMoves(fsys, stage)
 	if err != nil {
 		return "", err
-	}
-	moves := strings.Split(string(text), "\n")
-	invalid := func(m string) bool { return m == "" || !fs.ValidPath(m[1:]) }
-	if !strings.HasPrefix(moves[0], wal.AsidePrefix) || slices.ContainsFunc(moves, invalid) {
-		return "", &wal.CorruptionError{File: path.Join(stage, wal.RepairMoves), Offset: -1, What: "not a list of moves"}
 	}
 	aside, moves = path.Join(dir, moves[0]), moves[1:]
 	var dirs []string
@@ -160,7 +177,10 @@ func move(fsys vfs.FS, dir, stage string) (aside string, err error) {
 	if err = cmp.Or(err, vfs.SyncDirs(fsys, dirs)); err != nil {
 		return "", err
 	}
-	if err := errors.Join(fsys.Remove(path.Join(stage, wal.RepairMoves)), fsys.SyncDir(stage)); err != nil {
+	for _, name := range wal.RepairMoves {
+		err = cmp.Or(err, fsys.RemoveAll(path.Join(stage, name)))
+	}
+	if err := errors.Join(err, fsys.SyncDir(stage)); err != nil {
 		return "", err
 	}
 	return aside, fsys.RemoveAll(stage)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"chronik/actors/replica"
 	"chronik/protocol/batch"
@@ -36,6 +37,15 @@ type Partition struct {
 	state  *replica.Rebuilt
 }
 
+// keepTiering turns tiering on for the recreated topics that have records in the object store.
+func (p *Plan) keepTiering() {
+	for g, r := range p.found.Replicas {
+		if t := p.image.ByGroup[g].Topic; t != nil && slices.Contains(p.Recreated, t.Name) && replica.WasTiered(r.Segments.Checkpoint) {
+			t.Configs["remote.storage.enable"] = "true"
+		}
+	}
+}
+
 func (p *Plan) planPartitions() error {
 	for g, ref := range p.image.ByGroup {
 		if p.lossy && ref.Partition.ReplicaOf(p.Format.Replica) != 0 {
@@ -52,19 +62,21 @@ func (p *Plan) planPartitions() error {
 		}
 		self, name := x.ReplicaOf(p.Format.Replica), fmt.Sprintf("%s-%d", t.Name, x.Index)
 		row := &Partition{Name: name, Replicas: len(x.All()), found: r, voters: x.Voters,
-			Corrupt: r.Corrupt || slices.Contains(p.Recreated, t.Name), Tiered: t.Configs["remote.storage.enable"] == "true",
-			End: r.End(), OpenEnded: !p.found.Log.EndKnown(g), term: max(r.Log.HardState.Term, r.Segments.Last.Term),
+			Corrupt: r.Corrupt || slices.Contains(p.Recreated, t.Name),
+			Tiered:  strings.EqualFold(strings.TrimSpace(t.Configs["remote.storage.enable"]), "true"),
+			End:     r.End(), OpenEnded: !p.found.Log.EndKnown(g), term: max(r.Log.HardState.Term, r.Segments.Last.Term),
 			birth: wal.Birth{Group: g, Name: name, Topic: t.ID, Partition: int32(x.Index), Voters: x.BirthVoters(), Self: self}}
 		if x.Revival != nil {
 			row.term = max(row.term, x.Revival.Term)
 		}
+		row.Corrupt = row.Corrupt || row.Tiered && row.OpenEnded && !p.Rejoin // only a new checkpoint can ask for a search
 		alone := row.Replicas == 1 && len(x.Former) == 0 && slices.Equal(x.Voters, []wal.ReplicaID{self})
 		row.Rebuilt = row.Corrupt && (p.lossy || alone)
 		p.Partitions, p.Needed = append(p.Partitions, row), p.Needed || row.Rebuilt
 		if !row.Corrupt {
 			continue
 		}
-		if err := row.assess(); err != nil {
+		if err := row.assess(row.Tiered || p.MetadataLost); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
@@ -72,12 +84,12 @@ func (p *Plan) planPartitions() error {
 }
 
 // assess finds out which records of a corrupt replica are lost.
-func (x *Partition) assess() (err error) {
+func (x *Partition) assess(maybeTiered bool) (err error) {
 	r := x.found
 	if err := r.Collect(); err != nil {
 		return err
 	}
-	if x.Tiered && len(r.Segments.Checkpoint) == 0 && r.Offsets.From > 0 { // a higher log start would expire objects
+	if maybeTiered && len(r.Segments.Checkpoint) == 0 && r.Offsets.From > 0 { // a higher log start would expire objects
 		r.Lost, r.Offsets.From = slices.Insert(r.Lost, 0, verify.Range{To: r.Offsets.From}), 0
 	}
 	x.End, x.OpenEnded = r.Offsets.To, x.OpenEnded || r.OpenEnded
@@ -165,5 +177,10 @@ func (p *Plan) rebuild(x *Partition, dir string) (wal.Position, error) {
 		return wal.Position{}, err
 	}
 	known := wal.Position{Index: max(r.Known, r.Segments.Last.Index), Term: x.term}
-	return b.Finish(x.Name, x.End, known, func(last wal.Position) []byte { return x.state.Checkpoint(last, x.End, x.voters) })
+	return b.Finish(x.Name, x.End, known, func(last wal.Position) []byte {
+		if x.Tiered {
+			x.state.SearchStore(x.log(last, nil).HardState.Term + 1)
+		}
+		return x.state.Checkpoint(last, x.End, x.voters)
+	})
 }

@@ -173,6 +173,7 @@ func (p *Plan) planMetadata() error {
 		id := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, p.o.Rand.Uint64()), p.o.Rand.Uint64())
 		return kafka.Undashed([16]byte(id))
 	})
+	p.keepTiering()
 	entriesLost := m.Skipped || m.Last.Index < known.Index || len(p.Recreated) > 0 || !p.found.Log.EndKnown(wal.MetaGroup)
 	snapshotLost, hadPeerPort := p.MetadataLost, p.image.NodeByReplica(p.Format.Replica).PeerAddr != ""
 	p.AssumesAlone = !p.Rejoin && entriesLost && (snapshotLost || hadPeerPort)

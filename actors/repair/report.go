@@ -45,6 +45,10 @@ func (p *Plan) Report() string {
 	if tiered {
 		printf("Records of tiered topics that are intact in the object store return when the node starts.\n")
 	}
+	if p.Loses() && p.image.Topics["__transaction_state"] != nil {
+		printf("A transaction that has lost its marker blocks read_committed consumers. After the start, run " +
+			"`chronik-server transaction list --hanging`, and `transaction abort` for each.\n")
+	}
 	for _, g := range p.orphans {
 		printf("Group %d %q belongs to no known partition, and is set aside.\n", g, p.found.Replicas[g].Name)
 	}

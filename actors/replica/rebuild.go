@@ -51,3 +51,12 @@ func (r *Rebuilt) Checkpoint(last wal.Position, end int64, voters []wal.ReplicaI
 	r.state.dropEpochs()
 	return newCheckpoint(r.state, last, confOf(voters, nil)).encode()
 }
+
+// SearchStore makes leaders from a term on look for lost records in the object store.
+func (r *Rebuilt) SearchStore(term wal.Term) { r.state.Repaired = term }
+
+// WasTiered reports whether a checkpoint is that of a partition with records in the object store.
+func WasTiered(checkpoint []byte) bool {
+	c, err := decodeCheckpoint(checkpoint)
+	return err == nil && (c.State.Tier.Value().End > 0 || c.State.Tier == nil && c.State.Repaired > 0)
+}

@@ -39,6 +39,9 @@ type state struct {
 	// Tier names the objects with the old part of the log; nil if there never were any. Like the log start, a stored
 	// one may be ahead.
 	Tier *tier.State `json:"Tier,omitempty"`
+	// Repaired is the first term after the latest repair of a tiered partition. Until the partition has records of such
+	// a term, its leader looks for lost ones in the object store. Earlier releases ignore it.
+	Repaired wal.Term `json:"Repaired,omitempty"`
 
 	// encoder passes from one flushed state to the next; nil while there are few producers.
 	encoder *checkpointEncoder

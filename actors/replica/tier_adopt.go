@@ -28,7 +28,7 @@ type adoption struct {
 
 // lossTerm returns the first term after the log may have lost records, or 0.
 func (r *Replica) lossTerm() wal.Term {
-	term := r.o.Node.Tiered.Repaired[r.o.Group]
+	term := r.log.end.Repaired
 	// A survivor that was the only replica has lost nothing, and stays below the revival's term.
 	p := r.o.Node.View.Image().ByGroup[r.o.Group].Partition
 	if p != nil && p.Revival != nil && p.Revival.Term <= r.g.Role().Term {
@@ -43,7 +43,8 @@ func (r *Replica) searchesStore() bool {
 		return false
 	}
 	term, end := r.lossTerm(), r.log.end
-	return term > 0 && int64(end.epochAt(end.NextOffset)) < int64(term) && r.o.Node.View.Image().ObjectStore != nil
+	used := end.Repaired > 0 || r.o.Node.View.Image().ObjectStore != nil // a repair may have lost that record
+	return term > 0 && int64(end.epochAt(end.NextOffset)) < int64(term) && used
 }
 
 // adopting reports whether the leader does not know yet where its log ends.
@@ -69,7 +70,7 @@ func newAdoption(t *tierLeader) *adoption {
 func (a *adoption) next(ctx actor.Context, task *message.TierTask, uploads bool) bool {
 	t, r, s := a.t, a.t.r, a.t.state()
 	from, end := max(s.End, int64(r.log.end.LogStart)), int64(r.log.end.NextOffset)
-	replaces := s.End > end || r.o.Node.Tiered.Repaired[r.o.Group] > 0
+	replaces := s.End > end || r.log.end.Repaired > 0
 	task.Adopting = true
 	switch {
 	case !uploads:

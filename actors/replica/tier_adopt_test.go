@@ -28,8 +28,10 @@ func TestTierAdoptsAfterRepair(t *testing.T) {
 	m.Start()
 	im := *m.Actors.View.Image()
 	im.ObjectStore = &cluster.ObjectStore{}
+	ref := im.ByGroup[rig.Group]
+	ref.Partition = &cluster.Partition{Group: rig.Group, Revival: &cluster.Revival{Term: term + 1}}
+	im.ByGroup = map[wal.GroupID]cluster.PartitionRef{rig.Group: ref}
 	m.Actors.View.Publish(&im)
-	m.Actors.Tiered.Repaired = map[wal.GroupID]wal.Term{rig.Group: term + 1}
 	r.RunFor(5 * time.Second)
 	after, _ := r.state(m)
 	equal(t, "the tiered offset and local start", [2]int64{after.End, after.LocalStart}, [2]int64{before.End, before.End})
