@@ -165,6 +165,8 @@ func (k *segmentCheck) batch(r *segment.Row, data []byte, visit visitor) error {
 		k.problem(k.logName, r.Pos, "the batch at offset %d does not match the CRC in its index entry", r.Base)
 		if out.file != k.logName {
 			k.problem(out.file, out.pos, "the corrupt batch of %s at offset %d is stored here", k.c.r.Name, r.Base)
+		} else if file := segment.MissingFile(k.log, r.Pos); file != "" {
+			k.problem(k.logName, r.Pos, "the batch at offset %d was written to %s; that file is gone", r.Base, file)
 		}
 	}
 	h, whole := batch.ParseHeader(data)
