@@ -210,6 +210,8 @@ func (r *matrixRun) follow(x matrixReport) {
 		(&tieredCluster{lossClients: r.lossClients}).alterFence(message.FenceTakeOver)
 	case says("create the missing object here"):
 		r.put(name, []byte("anything"))
+	case says("backup delete "+path.Base(name)) && !says("backup create"):
+		r.runBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: path.Base(name)})
 	case says("backup delete "+x.Subject) && strings.HasPrefix(name, "backups/"):
 		r.takePoint()
 		r.runBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: x.Subject})

@@ -112,6 +112,24 @@ var matrixFixtures = map[string]func(*testing.T) *matrixFixture{
 		r.takePoint()
 		return &f
 	},
+	// A topic and a restore point are deleted, but not yet their objects.
+	"deleting": func(t *testing.T) *matrixFixture {
+		r := fillMatrix(t, 1)
+		scratch := &tieredCluster{lossClients: r.lossClients}
+		scratch.create("scratch", 1)
+		scratch.fill("scratch", 3)
+		id := r.takePoint().ID
+		r.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+			if op == objectstore.OpDelete && (strings.HasPrefix(key, "segments/") || strings.Contains(key, "/data/")) {
+				return objectstore.ErrDenied
+			}
+			return nil
+		}
+		r.runBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: id})
+		r.victim().ask(t, message.CmdDeleteTopics, message.DeleteTopics{Topics: []message.TopicName{{Name: "scratch"}}})
+		r.c.RunFor(10 * time.Second)
+		return r.freeze()
+	},
 	"fenced": func(t *testing.T) *matrixFixture {
 		r := fillMatrix(t, 1)
 		n, old := r.victim(), r.victim().Disk.Kill()

@@ -59,8 +59,10 @@ var storedKinds = []storedKind{
 	kindRow("claim", `owner/[^/]+/claim-.*`, "single three"),
 	kindRow("notice", `owner/[^/]+/copy-.*`, "fenced"),
 	kindRow("marker", `owner/[^/]+/[0-9a-f]+`, "single three"),
-	kindRow("tiered", `segments/.*/\d+-\d+-[0-9a-f]+`, "single three"),
+	kindRow("tiered", `segments/.*/\d+-\d+-[0-9a-f]+(\.era\d+)?`, "single three"),
 	kindRow("page", `segments/.*\.index\d`, "single three"),
+	kindRow("topic-tombstone", `segments/[^/]+/-deleted`, "deleting"),
+	kindRow("point-tombstone", `backups/deleted/.*`, "deleting"),
 	kindRow("pending", `backups/pending/.*`, "uploading"),
 	kindRow("pack", `backups/data/[^/]+/pack-.*`, "single three"),
 	kindRow("part", `backups/data/[^/]+/part-.*`, "single three"),
@@ -113,8 +115,8 @@ func damagesOf(b []byte, older [][]byte) map[string][]byte {
 	return all
 }
 
-// targets returns the files of a kind to damage: the first and the last, on a single node of each directory. Log files
-// and manifests all differ in their roles.
+// targets returns the files of a kind to damage: the first and the last, on a single node of each directory. Files
+// of logs and staging directories all differ in their roles.
 func (f *matrixFixture) targets(t *testing.T, kind string) (chosen []string) {
 	groups := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(f.stored)) {
@@ -171,6 +173,10 @@ func TestDamageMatrix(t *testing.T) {
 	}
 }
 
+// pinnedCells are in every sample, because each is the only test of a check.
+var pinnedCells = regexp.MustCompile(`/single/(format|snapshot|wal)/\d+/flipped-head|/single/ref/\d+/removed|` +
+	`/(repair-moves|repair-stage)/\d+/cut|/(security|rejoining)/\d+/(removed|flipped)/123`)
+
 func (f *matrixFixture) runRow(t *testing.T, kind string) {
 	cells := map[string]matrixCell{}
 	for i, name := range f.targets(t, kind) {
@@ -182,8 +188,11 @@ func (f *matrixFixture) runRow(t *testing.T, kind string) {
 	}
 	seed := func(cell string) int { return int(crc32.ChecksumIEEE([]byte(cell + t.Name()))) }
 	names := slices.SortedFunc(maps.Keys(cells), func(a, b string) int { return seed(a) - seed(b) })
-	sample := min(len(names), 6/len(f.disks))
-	for _, name := range names[:suite.Size(t, sample, len(names))] {
+	sample := suite.Size(t, 6/len(f.disks), len(names))
+	for i, name := range names {
+		if i >= sample && !pinnedCells.MatchString(t.Name()+"/"+name) {
+			continue
+		}
 		seed := uint64(seed(name))
 		t.Run(name, func(t *testing.T) { cells[name].run(t, f, seed) })
 	}
