@@ -67,8 +67,10 @@ type TierSearch struct {
 	// Era is the cluster's era at the loss. Of the earlier ones, only those that HasEra accepts are its own.
 	Era    uint64
 	HasEra func(era uint64) bool
-	// Survived is where the log ended after the loss. Unless Era is 0, segments have all of that.
+	// Survived is where the log ended after the loss. Segments have all of that.
 	Survived int64
+	// Repaired says that the loss was a repair, whose surviving records nothing may replace.
+	Repaired bool
 }
 
 // TierFound has consecutive objects that continue a log. If there are none, Resumes is where a later one begins, or 0.

@@ -19,11 +19,12 @@ import (
 // end there with batches that have no records. It refuses appends meanwhile, since they would take those offsets.
 type adoption struct {
 	t       *tierLeader
-	history state // the log's epochs at the beginning
+	history state // the log's epochs and end at the beginning
 	// searched says that no object begins at the tiered offset. resumes is where a later one does, or 0.
-	searched bool
-	resumes  int64
-	unended  []segment.AbortedTxn // of the last object
+	searched   bool
+	resumes    int64
+	resumesEra uint64
+	unended    []segment.AbortedTxn // of the last object
 }
 
 // lossTerm returns the first term after the log may have lost records, or 0.
@@ -61,7 +62,7 @@ func (r *Replica) adopting() bool {
 // newAdoption returns nil if a new leader has nothing to adopt.
 func newAdoption(t *tierLeader) *adoption {
 	if end := t.r.log.end; t.r.searchesStore() || t.state().End > int64(end.NextOffset) {
-		return &adoption{t: t, history: state{Epochs: slices.Clone(end.Epochs)}}
+		return &adoption{t: t, history: state{Epochs: slices.Clone(end.Epochs), NextOffset: end.NextOffset}}
 	}
 	return nil
 }
@@ -75,10 +76,9 @@ func (a *adoption) next(ctx actor.Context, task *message.TierTask, uploads bool)
 	switch {
 	case !uploads:
 	case !a.searched:
-		task.Search = &message.TierSearch{From: from, Tiered: s.End, LogEnd: end, First: s.End == 0,
-			EpochAt: func(o int64) kafka.LeaderEpoch { return a.history.epochAt(kafka.Offset(o)) }}
-		return true
+		return a.search(ctx, task, from, end)
 	case a.resumes > from:
+		task.Era = a.resumesEra // a later era would supersede the objects that follow
 		return a.bridge(ctx, task, from, end)
 	case replaces && t.nextRelease(task, min(s.End, end)):
 		return true
@@ -97,6 +97,25 @@ func (a *adoption) next(ctx actor.Context, task *message.TierTask, uploads bool)
 	t.adoption = nil
 	t.clear()
 	return false
+}
+
+// search asks for the objects that continue the log. They are compared with its segments.
+func (a *adoption) search(ctx actor.Context, task *message.TierTask, from, end int64) bool {
+	r, tiered := a.t.r, a.t.state().End
+	im := r.o.Node.View.Image()
+	era := im.Fence().Era()
+	if p := im.ByGroup[r.o.Group].Partition; p != nil && p.Revival != nil && p.Revival.Term == r.lossTerm() {
+		era = p.Revival.Era
+	}
+	if r.log.flushed.NextOffset < a.history.NextOffset {
+		r.release(ctx, &message.ReleaseLog{UpTo: r.pos.Index})
+		return false
+	}
+	task.Search = &message.TierSearch{From: from, Tiered: tiered, LogEnd: end, First: tiered == 0,
+		Era: era, HasEra: im.Fence().HasEra, Survived: int64(a.history.NextOffset),
+		Repaired: r.log.end.Repaired == r.lossTerm(),
+		EpochAt:  func(o int64) kafka.LeaderEpoch { return a.history.epochAt(kafka.Offset(o)) }}
+	return true
 }
 
 // bridge deals with the offsets before the next object: it uploads those that the log has, and skips the others.
@@ -131,7 +150,7 @@ func (a *adoption) found(ctx actor.Context, f *message.TierFound) {
 		t.propose(ctx, tier.Change{Append: &o.Object, MetaIndex: uint64(t.r.o.Node.View.Image().Index)})
 		a.unended = o.Unended
 	}
-	a.searched, a.resumes = len(f.Objects) == 0, f.Resumes
+	a.searched, a.resumes, a.resumesEra = len(f.Objects) == 0, f.Resumes, f.ResumesEra
 }
 
 func (a *adoption) roll(ctx actor.Context) {

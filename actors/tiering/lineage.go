@@ -3,8 +3,10 @@ package tiering
 import (
 	"context"
 
+	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/remote"
 	"chronik/wal/segment"
@@ -48,31 +50,50 @@ func (l *lineage) superseded(k tier.Key) bool {
 	return false
 }
 
-// diverges reports whether the local segments have another batch than an object, at its last one below an offset.
-func diverges(ctx context.Context, s objectstore.Store, o remote.Object, r *segment.SegmentReader, g wal.GroupID,
-	below int64) (differs bool, err error) {
-	offset, sum := int64(-1), uint32(0)
-	err = remote.Scan(o, (&verifiedObject{ctx: ctx, store: s, object: o}).download,
-		func(b []byte, _ *segment.AbortedTxn) error {
-			if h, _ := batch.ParseHeader(b); int64(h.BaseOffset) < below {
-				offset, sum = int64(h.BaseOffset), batch.Whole(b)
+var markerSize = uint32(len(batch.BuildMarker(batch.Producer{}, batch.Marker{}, 0)))
+
+// lastOriginal returns the last surviving batch within an object's offsets that no repair, adoption or trim may have
+// written. Its Length is 0 if there is none.
+func lastOriginal(r *segment.SegmentReader, g wal.GroupID, o remote.Object, q *message.TierSearch,
+) (last segment.Row, err error) {
+	local, err := r.State(g)
+	if err != nil {
+		return last, err
+	}
+	to, previous := min(o.Next, q.Survived), int64(0)
+	for _, seg := range local.Segments {
+		if seg.NextOffset < o.Base || seg.Base >= to || err != nil {
+			continue
+		}
+		err = r.Rows(g, &seg, seg.Base, min(to, seg.NextOffset), func(row *segment.Row) error {
+			marker := row.Length == markerSize && row.Timestamp == previous // as a repair writes it
+			trimmed := row.Base < q.From && q.From <= row.Last
+			if row.Base >= o.Base && row.Length > batch.HeaderSize && !marker && !trimmed {
+				last = *row
 			}
+			previous = row.Timestamp
 			return nil
 		})
-	if err != nil || offset < 0 {
-		return false, err
 	}
-	local, err := r.State(g)
+	return last, err
+}
+
+// diverges verifies an object, and reports whether it is of another history than the surviving log. In the log's own
+// era, an election explains a batch of another epoch, unless the log was repaired and so is committed.
+func diverges(ctx context.Context, s objectstore.Store, r *segment.SegmentReader, k tier.Key, o remote.Object,
+	q *message.TierSearch) (differs bool, err error) {
+	row, err := lastOriginal(r, k.Group, o, q)
 	if err != nil {
 		return false, err
 	}
-	for _, seg := range local.Segments {
-		if seg.Base <= offset && offset < seg.NextOffset {
-			err = r.Rows(g, &seg, offset, offset+1, func(row *segment.Row) error {
-				differs = row.Length > batch.HeaderSize && row.CRC != sum // a placeholder contradicts nothing
-				return nil
-			})
-		}
-	}
+	offset := kafka.Offset(row.Base)
+	err = remote.Scan(o, (&verifiedObject{ctx: ctx, store: s, object: o}).download,
+		func(b []byte, _ *segment.AbortedTxn) error {
+			h, _ := batch.ParseHeader(b)
+			if row.Length > 0 && h.BaseOffset <= offset && offset < h.NextOffset() && batch.Whole(b) != row.CRC {
+				differs = k.Era < q.Era || q.Repaired || h.LeaderEpoch == q.EpochAt(row.Base)
+			}
+			return nil
+		})
 	return differs, err
 }

@@ -83,8 +83,8 @@ func search(ctx context.Context, s objectstore.Store, local *segment.SegmentRead
 			return errFound
 		}
 		f, err := describe(ctx, s, k, size)
-		if err == nil && k.Era < q.Era && k.Base < q.Survived {
-			abandoned[k.Era], err = diverges(ctx, s, f.Object, local, dir.Group, q.Survived)
+		if err == nil && k.Base < q.Survived {
+			abandoned[k.Era], err = diverges(ctx, s, local, k, f.Object, q)
 		} else if err == nil && k.Base < q.LogEnd { // it will take the place of local records
 			err = verify(ctx, s, f.Object)
 		}

@@ -36,6 +36,8 @@ var tieringMutants = []mutant{
 		"err = verify(ctx, store, o)", "_ = store", tierTests},
 	{"TIER", "a survivor ignores the records in the store", "actors/replica/tier_adopt.go",
 		"return term > 0 && ", "return false && ", []string{"-count=1 -run ^TestAdopt ./actors/actortest"}},
+	{"TIER", "equal epochs pass for equal records", "actors/tiering/lineage.go",
+		" || h.LeaderEpoch == q.EpochAt(row.Base)", "", []string{"-count=1 -run ^TestTierAdopts ./actors/replica"}},
 	{"TIER", "the sweep reports the named one of two overlapping objects", "actors/tiering/sweep.go",
 		" && o.Key != key\n", "\n", sweepTests},
 	{"TIER", "the sweep deletes what a restore point needs", "actors/tiering/sweep.go",
