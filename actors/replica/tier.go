@@ -48,7 +48,7 @@ func (r *Replica) driveTier(ctx actor.Context) {
 	if r.tiering == nil && !r.cfg.Tier.Enabled && r.log.end.Tier == nil {
 		return
 	}
-	used := r.log.end.Tier.Value().End > 0 || r.cfg.Tier.Enabled && r.o.Node.Tiered.Uploader != nil
+	used := r.log.end.Tier.Value().End > 0 || r.cfg.Tier.Enabled && (r.o.Node.Tiered.Uploader != nil || r.searchesStore())
 	if !used || !r.g.Leading() || !r.confirmed || r.closing {
 		if r.tiering != nil {
 			r.tiering.count(&r.o.Node.Tiered, tierFigures{})
@@ -219,7 +219,7 @@ func (t *tierLeader) nextTask(ctx actor.Context, cfg *config.Topic, task *messag
 	s := t.state()
 	switch {
 	case t.adoption != nil:
-		return t.adoption.next(ctx, task, t.uploads(cfg))
+		return t.adoption.next(ctx, task, cfg.Uploads())
 	case len(s.Objects) > 0 && s.Objects[0].IsPage() && s.Objects[0].Next != t.unreadable:
 		task.Unfold = &s.Objects[0]
 	case t.nextLost(task):
@@ -239,12 +239,12 @@ func (t *tierLeader) nextTask(ctx actor.Context, cfg *config.Topic, task *messag
 // start hands the next step to the uploader.
 func (t *tierLeader) start(ctx actor.Context, cfg *config.Topic, dir tier.Dir, seen wal.Index) {
 	r := t.r
-	if t.task != nil || t.failed || r.o.Node.Tiered.Uploader == nil {
+	if t.task != nil || t.failed || r.o.Node.Tiered.Uploader == nil && t.adoption == nil {
 		return
 	}
 	task := &message.TierTask{Name: r.o.Name, Dir: dir, Era: r.o.Node.View.Image().Fence().Era()}
 	if !t.nextTask(ctx, cfg, task) {
-		if !t.stuck {
+		if !t.stuck && t.adoption == nil {
 			t.clear()
 		}
 		return

@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -25,6 +26,8 @@ type adoption struct {
 	resumes    int64
 	resumesEra uint64
 	unended    []segment.AbortedTxn // of the last object
+	// needsUpgrade says that a search has found records past the log end, below the feature level of placeholders.
+	needsUpgrade bool
 }
 
 // lossTerm returns the first term after the log may have lost records, or 0.
@@ -40,12 +43,14 @@ func (r *Replica) lossTerm() wal.Term {
 
 // searchesStore reports whether nothing was appended since such a loss, and the store is to be asked.
 func (r *Replica) searchesStore() bool {
-	if r.o.Node.Tiered.Uploader == nil || !r.cfg.Uploads() || !r.o.Node.Config().Tiering.On() {
+	node, end := r.o.Node, r.log.end
+	// A repair may have lost the metadata's record of the store.
+	used := node.View.Image().ObjectStore != nil || end.Repaired > 0 && (node.Tiered.Uploader != nil || end.Tier != nil)
+	if !used || !r.cfg.Uploads() {
 		return false
 	}
-	term, end := r.lossTerm(), r.log.end
-	used := end.Repaired > 0 || r.o.Node.View.Image().ObjectStore != nil // a repair may have lost that record
-	return term > 0 && int64(end.epochAt(end.NextOffset)) < int64(term) && used
+	term := r.lossTerm()
+	return term > 0 && int64(end.epochAt(end.NextOffset)) < int64(term)
 }
 
 // adopting reports whether the leader does not know yet where its log ends.
@@ -67,14 +72,21 @@ func newAdoption(t *tierLeader) *adoption {
 	return nil
 }
 
-// next fills in the next task, and reports whether there is one. When uploads are off, it makes do without the store.
+// next fills in the next task, and reports whether there is one. It does without the store only if the topic does
+// not upload.
 func (a *adoption) next(ctx actor.Context, task *message.TierTask, uploads bool) bool {
 	t, r, s := a.t, a.t.r, a.t.state()
 	from, end := max(s.End, int64(r.log.end.LogStart)), int64(r.log.end.NextOffset)
 	replaces := s.End > end || r.log.end.Repaired > 0
 	task.Adopting = true
 	switch {
+	case !a.maySkip() && (s.End > end || a.needsUpgrade && uploads):
+		t.reportHeld("that needs feature level 4", "run `chronik-server cluster upgrade`")
+		return false
 	case !uploads:
+	case r.o.Node.Tiered.Uploader == nil:
+		t.reportHeld("this node has no object store", "restart it with --object-store")
+		return false
 	case !a.searched:
 		return a.search(ctx, task, from, end)
 	case a.resumes > from:
@@ -118,6 +130,9 @@ func (a *adoption) search(ctx actor.Context, task *message.TierTask, from, end i
 	return true
 }
 
+// maySkip reports whether the log may have placeholders, which older releases would serve in place of the records.
+func (a *adoption) maySkip() bool { return a.t.r.o.Node.View.Image().AtLeast(cluster.Level4) }
+
 // bridge deals with the offsets before the next object: it uploads those that the log has, and skips the others.
 func (a *adoption) bridge(ctx actor.Context, task *message.TierTask, from, end int64) bool {
 	r, to := a.t.r, a.resumes
@@ -142,7 +157,12 @@ func (a *adoption) bridge(ctx actor.Context, task *message.TierTask, from, end i
 
 // found logs the result of a search.
 func (a *adoption) found(ctx actor.Context, f *message.TierFound) {
-	t := a.t
+	t, end := a.t, int64(a.t.r.log.end.NextOffset)
+	n := len(f.Objects)
+	a.needsUpgrade = !a.maySkip() && (f.Resumes > end || n > 0 && f.Objects[n-1].Next > end)
+	if a.needsUpgrade {
+		return
+	}
 	for t.state().End == 0 && t.state().Generation < f.Generation {
 		t.r.command(ctx, command{Kind: cmdTier, Tier: &tier.Change{Seq: t.state().Seq + 1, Disable: true}})
 	}

@@ -15,15 +15,14 @@ const reportedFailures = 3
 // report raises the condition of a task that has failed.
 func (t *tierLeader) report(task *message.TierTask, err error) {
 	name, kind := t.r.o.Name, health.UploadFailing
-	what := "keeps its segments on disk"
 	problem, advice := objectstore.SplitAdvice(err, "check the object store and this node's log; the leader keeps trying")
 	t.failures++
 	switch {
 	case errors.Is(err, objectstore.ErrUnavailable) && t.failures < reportedFailures:
 		return
 	case task.Adopting:
-		kind, what = health.ObjectUnreadable, "refuses writes until it has adopted its records from the object store"
-		advice += "; to go on without them, set remote.log.copy.disable=true on the topic and remove its local retention"
+		t.reportHeld(problem, advice)
+		return
 	case task.Inherit != nil, errors.Is(err, objectstore.ErrFenced): // they have findings of their own
 		return
 	case task.Verify != nil && !objectstore.Retriable(err):
@@ -32,7 +31,17 @@ func (t *tierLeader) report(task *message.TierTask, err error) {
 			"records before offset %d with `topic trim`", task.Verify.Next)
 	}
 	t.r.o.Node.Health.Conditions.Raise(kind,
-		health.Condition{Subject: name, Problem: name + " " + what + ": " + problem, Advice: advice})
+		health.Condition{Subject: name, Problem: name + " keeps its segments on disk: " + problem, Advice: advice})
+}
+
+// reportHeld raises the condition of an adoption that cannot go on.
+func (t *tierLeader) reportHeld(problem, advice string) {
+	name := t.r.o.Name
+	t.failures = max(t.failures, 1)
+	t.r.o.Node.Health.Conditions.Raise(health.ObjectUnreadable, health.Condition{Subject: name,
+		Problem: name + " refuses writes until it has adopted its records from the object store: " + problem,
+		Advice: advice + "; to go on without them, set remote.log.copy.disable=true on the topic and remove its " +
+			"local retention"})
 }
 
 // clear ends the partition's conditions.

@@ -1,0 +1,69 @@
+package actortest
+
+import (
+	"maps"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/cluster"
+	"chronik/actors/health"
+	"chronik/actors/message"
+	"chronik/protocol/kerror"
+)
+
+// TestAdoptionHoldsWrites: the survivor of `recover` starts without its store, and then at feature level 3.
+func TestAdoptionHoldsWrites(t *testing.T) {
+	w := newTieredCluster(t, 3)
+	for _, topic := range []string{"behind", "whole"} {
+		w.create(topic, 3)
+		w.fill(topic, 3)
+	}
+	n := w.c.Nodes[0]
+	n.Leave()
+	w.c.RunFor(5 * time.Second)
+	w.fill("behind", 5)
+	want := w.records("behind")[:7]
+	for _, n := range w.c.Nodes {
+		n.Leave()
+	}
+	recoverWithPowerCuts(t, n)
+	produce := func(topic string, want kerror.Code) {
+		t.Helper()
+		req := kmsg.NewPtrProduceRequest()
+		req.Version, req.Acks, req.TimeoutMillis = 8, 1, 3000
+		req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic,
+			Partitions: []kmsg.ProduceRequestTopicPartition{{Records: oneRecord(w.c, "new")}}}}
+		w.ask(func() string { return KafkaAddr(n.ID) }, req, func(r kmsg.Response) bool {
+			if got := kerror.Code(r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode); got != want {
+				t.Errorf("produce to %s: %v, expected %v", topic, got, want)
+			}
+			return true
+		})
+	}
+
+	n.Settings.ObjectStore = ""
+	n.Return()
+	runTogether(w)
+	w.c.awaitProblem(t, health.ObjectUnreadable, "no object store")
+	produce("behind", kerror.KafkaStorageError)
+
+	n.Crash()
+	n.Settings.ObjectStore, w.c.Objects.Down = ObjectStoreURL, true
+	n.Start()
+	runTogether(w)
+	im := n.View().Image()
+	im.Levels = maps.Clone(im.Levels)
+	im.Levels[cluster.ChronikVersion], w.c.Objects.Down = int16(cluster.Level3), false
+	w.c.awaitProblem(t, health.ObjectUnreadable, "feature level 4")
+	runTogether(w)
+	produce("behind", kerror.KafkaStorageError)
+	produce("whole", kerror.None)
+
+	n.ask(t, message.CmdUpdateFeatures, message.UpdateFeatures{Features: []message.UpdateFeature{
+		{Name: cluster.ChronikVersion, Level: int16(cluster.Level4), Type: 1}}})
+	w.c.awaitProblem(t, health.ObjectUnreadable, "")
+	runTogether(w)
+	w.expectRecords("behind", want)
+}
