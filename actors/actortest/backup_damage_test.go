@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"chronik/actors/backup"
 	"chronik/actors/cluster"
 	"chronik/actors/health"
@@ -227,13 +229,29 @@ func newBackedUpTier(t *testing.T) *backedUp {
 	return b
 }
 
+// lowerLevel makes the metadata leader act as at feature level 3.
+func (b *backedUp) lowerLevel() {
+	im := b.leader(wal.MetaGroup).View().Image()
+	im.Levels = maps.Clone(im.Levels)
+	im.Levels[cluster.ChronikVersion] = int16(cluster.Level3)
+}
+
+func TestDetachDoesNotAdviseUpgradingACopy(t *testing.T) {
+	b := newBackedUp(t, 1, nil)
+	b.lowerLevel()
+	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	req.UnknownTags.Set(message.FenceTag, []byte(message.FenceDetach))
+	resp := b.request(b.leader(wal.MetaGroup), req).(*kmsg.AlterPartitionAssignmentsResponse)
+	if resp.ErrorMessage == nil || !strings.Contains(*resp.ErrorMessage, "without --object-store") {
+		t.Errorf("%+v", resp)
+	}
+}
+
 func TestBackupLacksTieredObjectAtLevel3(t *testing.T) {
 	b := newBackedUpTier(t)
 	key := b.keys(objectstore.SegmentsDir)[0]
 	_ = b.store.Delete(t.Context(), key)
-	im := b.leader(wal.MetaGroup).View().Image()
-	im.Levels = maps.Clone(im.Levels)
-	im.Levels[cluster.ChronikVersion] = int16(cluster.Level3)
+	b.lowerLevel()
 	task, _ := b.follow(b.call(createPoint))
 	m, err := restorepoint.Find(t.Context(), b.store, time.Time{})
 	if err != nil || m.Sequence != 0 || m.Complete() || !strings.Contains(task.Error, key) {
@@ -302,4 +320,26 @@ func TestBackupReuploadsLostObjects(t *testing.T) {
 	if task, _ := b.follow(b.call(createPoint)); task.Error != "" || len(b.values(before.ID, "t")) != 24 {
 		t.Errorf("%+v", task)
 	}
+}
+
+func TestBackupVerdictOutlastsRestart(t *testing.T) {
+	b := newBackedUp(t, 1, map[string]string{"object.store.sweep.interval.ms": "1500"})
+	b.topic("t", 1, nil)
+	b.write("t", 0, "first")
+	id := b.create().ID
+	pack := b.keys(restorepoint.DataDir + id + "/pack")[0]
+	flipStoredBit(t, b.store, pack, 65)
+	b.follow(b.call(message.BackupRequest{Op: message.BackupVerify}))
+	for _, n := range b.Nodes {
+		n.Crash()
+		n.Start()
+	}
+	b.RunFor(10 * time.Second)
+	b.client = b.NewClient("operator after the restart")
+	b.awaitProblem(t, health.BackupCorrupt, pack)
+	if got := b.values(b.create().ID, "t"); !slices.Equal(got, []string{"first"}) {
+		t.Errorf("the next point has %q", got)
+	}
+	b.follow(b.call(message.BackupRequest{Op: message.BackupDelete, Point: id}))
+	b.waitFor(t, "the sweep", func() bool { return len(b.keys(restorepoint.CorruptDir)) == 0 })
 }

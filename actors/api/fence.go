@@ -28,6 +28,9 @@ func alterFence(c *Call, req *kmsg.AlterPartitionAssignmentsRequest) bool {
 	switch err := c.Image().Require(cluster.Level4, "fencing the object store"); {
 	case change.Op != message.FenceTakeOver && change.Op != message.FenceDetach:
 		reply(kerror.InvalidRequest, "unknown operation on the object store")
+	case err != nil && change.Op == message.FenceDetach:
+		reply(kerror.UnsupportedVersion, "detaching needs feature level 4, but upgrading a copy would fence the "+
+			"original; restart this copy without --object-store, or with the URL of a copy of the prefix")
 	case err != nil:
 		reply(kerror.UnsupportedVersion, err.Error())
 	case store == nil:

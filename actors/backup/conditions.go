@@ -48,7 +48,7 @@ func reportPoints(conditions *health.Conditions, h restorepoint.History, corrupt
 		} else if e.OnlyCopy {
 			what = cmp.Or(what, "its manifest is missing, and only the copy is left")
 		}
-		const replace = "run `chronik-server backup create`, then `chronik-server backup delete %s`"
+		const replace = "run `chronik-server backup create --full`, then `chronik-server backup delete %s`"
 		if what != "" {
 			failed = append(failed, health.Condition{Subject: e.ID, Problem: "restore point " + e.ID + ": " + what,
 				Advice: fmt.Sprintf("put back what `chronik-server backup verify %s` names and run it again; or "+
@@ -66,6 +66,10 @@ func reportPoints(conditions *health.Conditions, h restorepoint.History, corrupt
 			Advice: "start the nodes of partitions without a leader, then run `chronik-server backup create`; if it still " +
 				"lacks a tiered object, put that back from an older version of the bucket, or give up its records " +
 				"with `topic trim`"}}
+		if len(m.Lacks) == 0 {
+			partial[0].Advice = "it has all topics that still exist, and can be restored; to get a complete point, run " +
+				"`chronik-server backup create` while no topic is being deleted"
+		}
 	}
 	conditions.Replace(health.BackupCorrupt, failed...)
 	conditions.Replace(health.BackupClockSkew, future...)

@@ -205,12 +205,16 @@ func (c *coordinatorState) takeQueued() {
 // survey lists the points, deletes those that are too old, and removes dead markers.
 func (c *coordinatorState) survey() {
 	c.surveying, c.surveyAt = true, c.now()+surveyEvery
-	known := c.history
+	known, first := c.history, !c.surveyed
+	var verdicts restorepoint.Verdicts
 	var markers []string
 	var found restorepoint.History
 	c.job(objectstore.Control, func(ctx context.Context) (err error) {
 		if markers, err = restorepoint.Markers(ctx, c.objects); err == nil {
 			found, err = restorepoint.ReadHistory(ctx, c.objects, known)
+		}
+		if err == nil && first {
+			verdicts, err = restorepoint.ReadVerdicts(ctx, c.objects)
 		}
 		return err
 	}, func(err error) {
@@ -231,6 +235,9 @@ func (c *coordinatorState) survey() {
 		c.surveyed = c.leading
 		if newest := c.history.Newest(); newest.ID != known.Newest().ID { // it was taken meanwhile
 			found = found.With(newest.Manifest)
+		}
+		for _, v := range verdicts {
+			c.verifier.corrupt[v.Point()] = v.Problem
 		}
 		c.setHistory(found)
 		c.publish()

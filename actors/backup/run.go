@@ -50,6 +50,7 @@ func (r *run) start() {
 	r.id = restorepoint.NewID(r.node.Env.Clock.Now(), uint16(r.tokens(1)>>10))
 	keyFile := r.node.Config().Backup.KeyFile
 	var key *restorepoint.Key
+	var base []restorepoint.Blob
 	var history restorepoint.History
 	r.job(objectstore.Control, func(ctx context.Context) (err error) {
 		key, err = restorepoint.ReadKey(r.node.Env.ReadFile, keyFile)
@@ -62,6 +63,12 @@ func (r *run) start() {
 			if err = restorepoint.Mark(ctx, r.objects, r.id); err == nil {
 				history, err = restorepoint.ReadHistory(ctx, r.objects, r.known)
 			}
+			if m := history.Newest().Manifest; err == nil && m != nil && !r.full {
+				var verdicts restorepoint.Verdicts
+				if verdicts, err = restorepoint.ReadVerdicts(ctx, r.objects); err == nil {
+					base, err = verdicts.Reusable(ctx, r.objects, m.Parts)
+				}
+			}
 			return err
 		})
 	}, func(err error) {
@@ -70,10 +77,7 @@ func (r *run) start() {
 			return
 		}
 		r.sequence, r.follows = history.End()
-		if m := history.Newest().Manifest; m != nil && !r.full {
-			r.base = m.Parts
-		}
-		r.key = key
+		r.key, r.base = key, base
 		r.attempt()
 	})
 }

@@ -279,6 +279,9 @@ func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
 		if v.Key, err = restorepoint.ReadKey(c.node.Env.ReadFile, keyFile); err == nil {
 			report, err = Verify(ctx, v, r.Point)
 		}
+		if err == nil {
+			c.verifier.store(ctx, report, !r.Quick)
+		}
 		return err
 	}, func(err error) {
 		if err == nil {

@@ -3,10 +3,8 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"chronik/actors/objectstore"
@@ -74,7 +72,9 @@ func (v *verifier) verify(id string) {
 	check := restorepoint.Verifier{Open: restorepoint.Retrying(v.objects), QuickTiered: v.corrupt[id] == ""}
 	var report *restorepoint.Report
 	v.cancel = v.job(objectstore.Backup, func(ctx context.Context) (err error) {
-		report, err = check.Verify(ctx, id)
+		if report, err = check.Verify(ctx, id); err == nil {
+			v.store(ctx, report, !check.QuickTiered)
+		}
 		return err
 	}, func(err error) {
 		v.cancel = nil
@@ -103,15 +103,22 @@ func (v *verifier) record(r *restorepoint.Report, thorough bool) {
 		}
 		return
 	}
-	what := fmt.Sprintf("missing or corrupt objects: %d, such as %s", len(r.Problems), r.Problems[0].Object)
-	if v.corrupt[r.ID] == what {
+	verdict := r.Verdict()
+	if v.corrupt[r.ID] == verdict.Problem {
 		return
 	}
-	v.node.Env.Log.Error("restore point failed verification", "point", r.ID, "error", what)
-	v.corrupt[r.ID] = what
-	v.reupload = v.reupload || slices.ContainsFunc(r.Problems, func(p restorepoint.Problem) bool {
-		return !p.Missing && p.Affected > 0 && strings.HasPrefix(p.Object, restorepoint.DataDir)
+	v.node.Env.Log.Error("restore point failed verification", "point", r.ID, "error", verdict.Problem)
+	v.corrupt[r.ID], v.reupload = verdict.Problem, v.reupload || len(verdict.Packs) > 0
+}
+
+// store keeps a result for later coordinators. It is part of a job.
+func (v *verifier) store(ctx context.Context, r *restorepoint.Report, thorough bool) {
+	err := restorepoint.Retry(ctx, v.objects, restorepoint.ShortOutage, func() error {
+		return restorepoint.StoreVerdict(ctx, v.objects, r, thorough)
 	})
+	if err != nil {
+		v.node.Env.Log.Warn("cannot store the result of a verification", "point", r.ID, "error", err)
+	}
 }
 
 // forget drops the results of deleted points.

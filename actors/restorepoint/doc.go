@@ -7,6 +7,7 @@
 //	backups/data/ID/catalog-…  the topics and the metadata
 //	backups/points/ID          the manifest, which names the catalog and the parts
 //	backups/copies/ID          a copy of the manifest, from feature level 4 on
+//	backups/corrupt/ID         the verdict of a failed verification
 //	backups/deleted/ID         the tombstone of a deleted or abandoned point, until its objects are gone
 //
 // # Invariants

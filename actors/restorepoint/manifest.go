@@ -25,6 +25,7 @@ const (
 	CopiesDir  = objectstore.BackupsDir + "copies/"
 	PendingDir = objectstore.BackupsDir + "pending/"
 	DeletedDir = objectstore.BackupsDir + "deleted/"
+	CorruptDir = objectstore.BackupsDir + "corrupt/"
 	DataDir    = objectstore.BackupsDir + "data/"
 )
 

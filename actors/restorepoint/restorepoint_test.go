@@ -181,9 +181,9 @@ func TestSweepKeepsWhatPointsNeed(t *testing.T) {
 	var third *Manifest
 	lists := 0
 	b.onList = func(string) {
-		if lists++; lists == 4 {
+		if lists++; lists == 5 {
 			b.must(Delete(ctx, b, second.ID))
-		} else if lists == 6 {
+		} else if lists == 7 {
 			third, _ = b.point(2, row)
 		}
 	}

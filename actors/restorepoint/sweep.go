@@ -54,6 +54,10 @@ func (n *Needs) Sweep(ctx context.Context, s objectstore.Store) (deleted int, er
 	if err != nil {
 		return 0, err
 	}
+	verdicts, err := ReadVerdicts(ctx, s)
+	if err != nil {
+		return 0, err
+	}
 	l, err := list(ctx, s)
 	if err == nil {
 		err = n.update(ctx, s, l)
@@ -72,6 +76,9 @@ func (n *Needs) Sweep(ctx context.Context, s objectstore.Store) (deleted int, er
 			return deleted, err
 		}
 		deleted++
+	}
+	if err := verdicts.removeObsolete(ctx, s, l); err != nil {
+		return deleted, err
 	}
 	return deleted, removeTombstones(ctx, s, l)
 }
