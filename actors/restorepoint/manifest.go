@@ -256,10 +256,10 @@ func Delete(ctx context.Context, s objectstore.Store, id string) error {
 	if err := CheckID(id); err != nil {
 		return err
 	}
-	if err := putTombstone(ctx, s, id); err != nil {
+	if err := s.Delete(ctx, CopiesDir+id); err != nil { // first, so that a refused deletion leaves no tombstone
 		return err
 	}
-	if err := s.Delete(ctx, CopiesDir+id); err != nil {
+	if err := putTombstone(ctx, s, id); err != nil {
 		return err
 	}
 	return s.Delete(ctx, PointsDir+id)
