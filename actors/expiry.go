@@ -61,3 +61,12 @@ func (n *Node) reportJump(jump int64) {
 		n.Env.Log.Warn("clock jumped; delaying expiry", "seconds", jump/1000)
 	}
 }
+
+// PauseRetention keeps configs from deleting records on this node until resume is called.
+func (n *Node) PauseRetention() (resume func()) {
+	n.retentionPauses.Add(1)
+	return func() { n.retentionPauses.Add(-1) }
+}
+
+// RetentionPaused reports whether retention and compaction must wait.
+func (n *Node) RetentionPaused() bool { return n.retentionPauses.Load() > 0 }

@@ -122,6 +122,8 @@ type Node struct {
 	Probe func(event any)
 
 	expiry atomic.Pointer[expiryClock]
+
+	retentionPauses atomic.Int32
 }
 
 // The events of Probe.

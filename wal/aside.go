@@ -15,6 +15,10 @@ const (
 	AsidePrefix = "set-aside-"
 	// LossReportName is the file in such a subdirectory that lists what a repair has given up.
 	LossReportName = "lost.txt"
+	// RetentionPausedLine is in that file if configs may be outdated. A start looks for it, so it must not change.
+	RetentionPausedLine = "After the repair, retention and compaction pause until you delete " + LossReportName + "."
+	// GapReportName is the report of a repair that counts on other nodes, after a line with the directory's id.
+	GapReportName = "gaps.txt"
 	// RolledBackPrefix begins the subdirectories with the data of a former identity.
 	RolledBackPrefix = "rolled-back-"
 )

@@ -91,3 +91,11 @@ func (l *Log) sparse(f *file) bool {
 	have, err := vfs.Allocated(l.fs, f.f, l.dir)
 	return err == nil && have < f.size
 }
+
+// ReleaseReserve deletes the reserve of a log that is not open.
+func ReleaseReserve(fsys vfs.FS, dir string) error {
+	if err := fsys.Remove(path.Join(dir, startReserve)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

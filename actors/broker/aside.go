@@ -1,9 +1,12 @@
 package broker
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"strings"
+	"syscall"
 	"time"
 
 	"chronik/actors"
@@ -69,21 +72,31 @@ func reportAside(n *actors.Node) {
 		raiseWhileExists(n, health.DataSetAside, health.Condition{Subject: dir,
 			Problem: dir + " holds data that this node no longer uses",
 			Advice: "delete the directory once all partitions are in sync and no records are missing; " +
-				"`chronik-server verify-log DIR --dump TOPIC-P --json` exports records from it"})
-		report := path.Join(dir, wal.LossReportName)
-		raiseWhileExists(n, health.DataLost, health.Condition{Subject: report,
-			Problem: "a repair has given up data; " + report + " lists it",
-			Advice:  "restore or produce again what is listed, then delete that file"})
+				"`chronik-server verify-log DIR --dump TOPIC-P --json` exports records from it"}, func() {})
+		reportLoss(n, path.Join(dir, wal.LossReportName))
 	}
+}
+
+// reportLoss raises a condition while a repair's report exists. If the repair may have brought back older configs,
+// nothing is deleted by them meanwhile.
+func reportLoss(n *actors.Node, report string) {
+	c, resume := health.Condition{Subject: report, Problem: "a repair has given up data; " + report + " lists it",
+		Advice: "restore or produce again what is listed, then delete that file"}, func() {}
+	if text, err := wal.ReadFile(n.Env.FS, report); err != nil || strings.Contains(string(text), wal.RetentionPausedLine) {
+		c.Problem += "; retention and compaction are paused"
+		c.Advice, resume = "check the configs of topics and brokers, "+c.Advice, n.PauseRetention()
+	}
+	raiseWhileExists(n, health.DataLost, c, resume)
 }
 
 // raiseWhileExists keeps a condition raised until the file that is its subject is gone. It checks on a timer, since the
 // broker must not wait for the disk.
-func raiseWhileExists(n *actors.Node, kind health.Kind, c health.Condition) {
-	if _, err := n.Env.FS.Stat(c.Subject); err != nil {
+func raiseWhileExists(n *actors.Node, kind health.Kind, c health.Condition, gone func()) {
+	if _, err := n.Env.FS.Stat(c.Subject); errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		gone()
 		n.Health.Conditions.Clear(kind, c.Subject)
 		return
 	}
 	n.Health.Conditions.Raise(kind, c)
-	n.Env.Clock.After(asideRecheck, func() { raiseWhileExists(n, kind, c) })
+	n.Env.Clock.After(asideRecheck, func() { raiseWhileExists(n, kind, c, gone) })
 }

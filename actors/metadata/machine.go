@@ -73,7 +73,12 @@ func (m *Metadata) Apply(entries []wal.Entry) {
 	m.publish(ctx, before)
 	m.settle(ctx)
 	m.catchUp(ctx)
-	if int(m.pos.Index-m.snapped.Index) >= m.o.SnapshotEvery {
+	replayed := m.replayEnd > 0 && m.pos.Index >= m.replayEnd
+	if replayed {
+		m.replayEnd = 0
+	}
+	// Each start begins a log file. Without peers, older files would have the only record of the topics in it.
+	if int(m.pos.Index-m.snapped.Index) >= m.o.SnapshotEvery || replayed && len(m.image.Nodes) == 1 {
 		m.snapshot()
 	}
 	if m.o.FileMetadata {

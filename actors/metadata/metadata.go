@@ -77,6 +77,7 @@ type Metadata struct {
 	conf      *pb.ConfState
 	pos       wal.Position
 	snapped   wal.Position
+	replayEnd wal.Index // of the log at the start; 0 once it is applied
 	asked     time.Time // when this node last asked to update its registration
 	raising   raising
 	mark      levelMark
@@ -107,6 +108,7 @@ func New(o Options) (func() actor.Actor, error) {
 			// noted that.
 			if e.Index > m.pos.Index && e.Term >= m.pos.Term {
 				start.Entries = append(start.Entries, e)
+				m.replayEnd = e.Index
 			}
 		}
 	}

@@ -43,6 +43,7 @@ type Salvaged struct {
 
 	certain wal.GroupID // no creation of a group below it was skipped
 	deleted map[kafka.TopicID]bool
+	dropped map[wal.GroupID]bool // the groups of those topics
 }
 
 // Salvage applies entries, which may have gaps, to a snapshot.
@@ -52,7 +53,7 @@ func Salvage(snapshot []byte, entries []wal.Entry) (*Salvaged, error) {
 		return nil, err
 	}
 	s := &Salvaged{Image: draft(base.image()), Last: wal.Position{Index: base.Index, Term: base.Term},
-		certain: base.NextGroup, deleted: map[kafka.TopicID]bool{}}
+		certain: base.NextGroup, deleted: map[kafka.TopicID]bool{}, dropped: map[wal.GroupID]bool{}}
 	for _, e := range entries {
 		if e.Index <= s.Last.Index || e.Term < s.Last.Term {
 			continue
@@ -82,6 +83,11 @@ func (s *Salvaged) apply(r *record) {
 	switch {
 	case r.Deleted != nil:
 		s.deleted[*r.Deleted] = true
+		if t := s.Image.ByID[*r.Deleted]; t != nil {
+			for _, p := range t.Partitions {
+				s.dropped[p.Group] = true
+			}
+		}
 	case r.Topic != nil && s.Image.Topics[r.Topic.Name] != nil:
 		s.apply(&record{Deleted: &s.Image.Topics[r.Topic.Name].ID})
 	case r.Partitions != nil && len(r.Partitions.Partitions) > 0:
@@ -97,7 +103,7 @@ const usualInternalPartitions = 50
 
 // Adopt adds the partitions of stored replicas whose creation is lost, and returns the topics that it had to create.
 // These never expire, since their configs are unknown. births are ordered by group; an unknown topic id is zero.
-func (s *Salvaged) Adopt(births []wal.Birth, node *cluster.Node, newID func() kafka.TopicID) (created []string) {
+func (s *Salvaged) Adopt(births []wal.Birth, node *cluster.Node, findID func(wal.Birth) kafka.TopicID) (created []string) {
 	im := s.Image
 	for _, b := range births {
 		im.NextGroup = max(im.NextGroup, b.Group+1)
@@ -105,7 +111,7 @@ func (s *Salvaged) Adopt(births []wal.Birth, node *cluster.Node, newID func() ka
 	filler := im.NextGroup // groups from here on stand in for partitions without data
 	for _, b := range births {
 		cut := strings.LastIndexByte(b.Name, '-')
-		if _, known := im.ByGroup[b.Group]; known || cut <= 0 || b.Group < s.certain || s.deleted[b.Topic] {
+		if _, known := im.ByGroup[b.Group]; known || cut <= 0 || b.Group < s.certain || s.deleted[b.Topic] || s.dropped[b.Group] {
 			continue
 		}
 		name, count, guessed := b.Name[:cut], int(b.Partition)+1, b.Topic == [16]byte{}
@@ -117,7 +123,7 @@ func (s *Salvaged) Adopt(births []wal.Birth, node *cluster.Node, newID func() ka
 			r := &topicRecord{Name: name, ID: b.Topic, Configs: map[string]string{"retention.ms": "-1", "retention.bytes": "-1"},
 				Internal: slices.Contains([]string{"__consumer_offsets", "__transaction_state", "__share_group_state"}, name)}
 			if guessed {
-				r.ID = newID()
+				r.ID = findID(b)
 			}
 			if r.Internal && name != "__share_group_state" {
 				r.Configs["cleanup.policy"] = "compact"
@@ -152,4 +158,10 @@ func (s *Salvaged) Snapshot(known wal.Position) ([]byte, wal.Position) {
 		conf.Voters = append(conf.Voters, uint64(n.Replica))
 	}
 	return makeSnapshot(im, at, conf).encode(), at
+}
+
+// Unused reports whether a topic id is valid, and belongs to no existing or deleted topic.
+func (s *Salvaged) Unused(id kafka.TopicID) bool {
+	return id != kafka.TopicID{} && s.Image.ByID[id] == nil && !s.deleted[id] &&
+		!slices.Contains(s.Image.DeletedTopics, id.String())
 }

@@ -27,6 +27,7 @@ type Plan struct {
 	Partitions []Partition      // by topic and index
 	Problems   []verify.Problem // corruption in the directory
 	Store      string           // the URL of the object store, if the cluster has one
+	Gaps       []Gaps
 
 	fs       vfs.FS
 	dir      *verify.Inspection
@@ -72,6 +73,9 @@ func (p *Plan) compute() error {
 	if err != nil {
 		return err
 	}
+	if p.Gaps, err = readGaps(p.fs, p.dir.Dir, p.Format.Directory); err != nil {
+		return err
+	}
 	stored := map[wal.GroupID]metadata.StoredReplica{}
 	for id, log := range p.dir.Logs {
 		if log.Birth != nil {
@@ -107,6 +111,11 @@ func (p *Plan) compute() error {
 
 // Apply durably makes the directory a cluster of one.
 func (p *Plan) Apply() error {
+	for _, g := range p.Gaps {
+		if err := wal.ReplaceFile(p.fs, g.dir, wal.LossReportName, []byte(g.Report)); err != nil {
+			return err
+		}
+	}
 	if err := broker.CancelRejoin(p.fs, p.dir.Dir); err != nil {
 		return err
 	}

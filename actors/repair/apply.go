@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 
 	"chronik/actors/broker"
 	"chronik/actors/metadata"
@@ -26,7 +27,7 @@ func (p *Plan) Apply() (aside string, err error) {
 	}
 	stage := path.Join(p.o.Dir, wal.RepairDir)
 	if !p.Interrupted {
-		moves, err := p.stage(stage)
+		moves, err := p.stageWithReserves(stage)
 		if err != nil {
 			return "", errors.Join(err, p.o.FS.RemoveAll(stage))
 		}
@@ -35,6 +36,37 @@ func (p *Plan) Apply() (aside string, err error) {
 		}
 	}
 	return move(p.o.FS, p.o.Dir, stage)
+}
+
+// smallLogFile is the size of new log files on a full disk.
+const smallLogFile = 64 << 10
+
+// stageWithReserves gives up the node's reserves if the disk is full. Its next start allocates them again.
+func (p *Plan) stageWithReserves(stage string) ([]string, error) {
+	moves, err := p.stage(stage)
+	if !errors.Is(err, syscall.ENOSPC) {
+		return moves, err
+	}
+	segment.ReleaseReserve(p.o.FS, path.Join(p.o.Dir, "segments"))
+	for _, log := range []string{"wal", journalDir} {
+		if err := wal.ReleaseReserve(p.o.FS, path.Join(p.o.Dir, log)); err != nil {
+			return nil, err
+		}
+	}
+	p.o.WAL.FileSize = smallLogFile
+	if moves, err = p.stage(stage); !errors.Is(err, syscall.ENOSPC) {
+		return moves, err
+	}
+	need := int64(len(p.snapshot)) + 32<<20
+	for _, x := range p.Partitions {
+		if x.Rebuilt {
+			need += x.found.RebuildBytes()
+		}
+		for _, e := range x.found.Tail {
+			need += int64(len(e.Data))
+		}
+	}
+	return nil, fmt.Errorf("the repair needs about %d MiB of free space: %w", (need+need/4)>>20, err)
 }
 
 // stage writes the new files. It returns the name of the directory for the originals, followed by the paths to replace
@@ -55,6 +87,9 @@ func (p *Plan) stage(stage string) ([]string, error) {
 	moves, err := p.stageGroups(stage)
 	if err == nil && p.Loses() {
 		err = wal.ReplaceFile(fsys, stage, wal.LossReportName, []byte(p.Report()))
+	}
+	if gaps := p.gapReport(); err == nil && gaps != "" {
+		err = wal.ReplaceFile(fsys, stage, wal.GapReportName, fmt.Appendf(nil, "%s\n%s", p.Format.Directory, gaps))
 	}
 	if err == nil && p.Rejoin {
 		err = broker.RequestRejoin(fsys, p.o.Dir)
@@ -170,6 +205,7 @@ func move(fsys vfs.FS, dir, stage string) (aside string, err error) {
 		}
 	}
 	rename(stage, aside, wal.LossReportName)
+	rename(stage, aside, wal.GapReportName)
 	err = cmp.Or(err, vfs.SyncDirs(fsys, dirs))
 	for _, m := range slices.Backward(moves) {
 		rename(stage, dir, m[1:])

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 
@@ -12,12 +11,17 @@ import (
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
-	"chronik/wal/segment"
 	"chronik/wal/verify"
 )
 
 // skippedTerms keeps the leader epochs of lost records from being used again.
 const skippedTerms = 100_000
+
+// Guess is intact records of a transaction whose outcome is unknown.
+type Guess struct {
+	verify.Range
+	Producer kafka.ProducerID
+}
 
 // Partition is what a repair does with one replica.
 type Partition struct {
@@ -29,12 +33,15 @@ type Partition struct {
 	Lost      []verify.Range
 	End       int64
 	OpenEnded bool // records from End on may be lost
+	Guessed   []Guess
 
-	found  *verify.Replica
-	birth  wal.Birth
-	voters []wal.ReplicaID
-	term   wal.Term
-	state  *replica.Rebuilt
+	topic   string
+	markers []marker // to write, in order
+	found   *verify.Replica
+	birth   wal.Birth
+	voters  []wal.ReplicaID
+	term    wal.Term
+	state   *replica.Rebuilt
 }
 
 // keepTiering turns tiering on for the recreated topics that have records in the object store.
@@ -61,7 +68,7 @@ func (p *Plan) planPartitions() error {
 			continue
 		}
 		self, name := x.ReplicaOf(p.Format.Replica), fmt.Sprintf("%s-%d", t.Name, x.Index)
-		row := &Partition{Name: name, Replicas: len(x.All()), found: r, voters: x.Voters,
+		row := &Partition{Name: name, topic: t.Name, Replicas: len(x.All()), found: r, voters: x.Voters,
 			Corrupt: r.Corrupt || slices.Contains(p.Recreated, t.Name),
 			Tiered:  strings.EqualFold(strings.TrimSpace(t.Configs["remote.storage.enable"]), "true"),
 			End:     r.End(), OpenEnded: !p.found.Log.EndKnown(g), term: max(r.Log.HardState.Term, r.Segments.Last.Term),
@@ -70,6 +77,9 @@ func (p *Plan) planPartitions() error {
 			row.term = max(row.term, x.Revival.Term)
 		}
 		row.Corrupt = row.Corrupt || row.Tiered && row.OpenEnded && !p.Rejoin // only a new checkpoint can ask for a search
+		if row.OpenEnded && !p.Rejoin && !row.Corrupt {
+			row.Corrupt = replica.EndsInTransaction(r.Segments.Checkpoint, r.Tail) // it may need a marker
+		}
 		alone := row.Replicas == 1 && len(x.Former) == 0 && slices.Equal(x.Voters, []wal.ReplicaID{self})
 		row.Rebuilt = row.Corrupt && (p.lossy || alone)
 		p.Partitions, p.Needed = append(p.Partitions, row), p.Needed || row.Rebuilt
@@ -80,8 +90,11 @@ func (p *Plan) planPartitions() error {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	return nil
+	return p.planMarkers()
 }
+
+// hasGaps reports whether batches may be missing here, including those that the object store is known to have.
+func (x *Partition) hasGaps() bool { return len(x.found.Lost) > 0 || x.OpenEnded }
 
 // assess finds out which records of a corrupt replica are lost.
 func (x *Partition) assess(maybeTiered bool) (err error) {
@@ -93,7 +106,7 @@ func (x *Partition) assess(maybeTiered bool) (err error) {
 		r.Lost, r.Offsets.From = slices.Insert(r.Lost, 0, verify.Range{To: r.Offsets.From}), 0
 	}
 	x.End, x.OpenEnded = r.Offsets.To, x.OpenEnded || r.OpenEnded
-	if x.state, err = replica.NewRebuilt(r.Segments.Checkpoint, r.Commands, r.Offsets.From, x.End); err != nil {
+	if x.state, err = replica.NewRebuilt(r.Segments.Checkpoint, r.Commands(), r.Offsets.From, x.End); err != nil {
 		return err
 	}
 	for _, lost := range r.Lost {
@@ -112,36 +125,6 @@ func (x *Partition) log(base wal.Position, tail []wal.Entry) *wal.GroupState {
 	return g
 }
 
-// markers returns the transaction markers to write at lost offsets, in order. Lost abort markers are restored from
-// .txn files, or their records would count as committed. And a lost last offset gets a marker without a transaction,
-// so that readers reach the end of the log.
-func (x *Partition) markers(reader *segment.SegmentReader) (all []marker) {
-	r := x.found
-	lost := func(o int64) bool {
-		return slices.ContainsFunc(r.Lost, func(l verify.Range) bool { return l.From <= o && o < l.To })
-	}
-	for _, seg := range r.Segments.Segments[r.Intact:] {
-		if seg.Aborted == 0 {
-			continue
-		}
-		_ = reader.CheckTxns(r.Group, &seg, func(a *segment.AbortedTxn) { // the plan has reported a corrupt file
-			if lost(a.Last) {
-				all = append(all, marker{a.Last, kafka.ProducerID(a.Producer), false})
-			}
-		})
-	}
-	if n := len(all); lost(x.End-1) && (n == 0 || all[n-1].offset < x.End-1) {
-		all = append(all, marker{x.End - 1, math.MaxInt64, true})
-	}
-	return all
-}
-
-type marker struct {
-	offset   int64
-	producer kafka.ProducerID
-	commit   bool
-}
-
 // rebuild writes a replica's new segments to dir, and returns their last entry.
 func (p *Plan) rebuild(x *Partition, dir string) (wal.Position, error) {
 	r := x.found
@@ -149,7 +132,10 @@ func (p *Plan) rebuild(x *Partition, dir string) (wal.Position, error) {
 	if err != nil {
 		return wal.Position{}, err
 	}
-	bases, markers := r.Bases, x.markers(p.found.Reader)
+	bases, markers, end := r.Bases, x.markers, x.End
+	for _, m := range markers {
+		end = max(end, m.offset+1)
+	}
 	previous := batch.Header{LeaderEpoch: 1}
 	add := func(data []byte) {
 		previous, _ = batch.ParseHeader(data)
@@ -162,7 +148,7 @@ func (p *Plan) rebuild(x *Partition, dir string) (wal.Position, error) {
 	markBelow := func(offset int64) {
 		for ; len(markers) > 0 && markers[0].offset < offset; markers = markers[1:] {
 			m := markers[0]
-			data := batch.BuildMarker(batch.Producer{ID: m.producer}, batch.Marker{Commit: m.commit}, previous.MaxTimestamp)
+			data := batch.BuildMarker(m.producer, batch.Marker{Commit: m.commit}, previous.MaxTimestamp)
 			batch.Stamp(data, kafka.Offset(m.offset), max(previous.LeaderEpoch, b.Epoch()))
 			add(data)
 		}
@@ -172,15 +158,15 @@ func (p *Plan) rebuild(x *Partition, dir string) (wal.Position, error) {
 		add(data)
 		return err
 	})
-	markBelow(x.End)
+	markBelow(end)
 	if err = cmp.Or(failed, err); err != nil {
 		return wal.Position{}, err
 	}
 	known := wal.Position{Index: max(r.Known, r.Segments.Last.Index), Term: x.term}
-	return b.Finish(x.Name, x.End, known, func(last wal.Position) []byte {
-		if x.Tiered {
+	return b.Finish(x.Name, end, known, func(last wal.Position) []byte {
+		if x.Tiered && x.hasGaps() {
 			x.state.SearchStore(x.log(last, nil).HardState.Term + 1)
 		}
-		return x.state.Checkpoint(last, x.End, x.voters)
+		return x.state.Checkpoint(last, end, x.voters)
 	})
 }

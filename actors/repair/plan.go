@@ -15,6 +15,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/metadata"
+	"chronik/actors/replica"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/verify"
@@ -169,9 +170,8 @@ func (p *Plan) planMetadata() error {
 			return v.Registration() != p.Format.Replica && v.Registration() >= p.image.RecoveredBelow && len(p.image.Retired) == 0
 		})
 	}
-	p.Recreated = m.Adopt(births, p.image.NodeByReplica(p.Format.Replica), func() kafka.TopicID {
-		id := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, p.o.Rand.Uint64()), p.o.Rand.Uint64())
-		return kafka.Undashed([16]byte(id))
+	p.Recreated = m.Adopt(births, p.image.NodeByReplica(p.Format.Replica), func(b wal.Birth) kafka.TopicID {
+		return p.topicID(m, b, births)
 	})
 	p.keepTiering()
 	entriesLost := m.Skipped || m.Last.Index < known.Index || len(p.Recreated) > 0 || !p.found.Log.EndKnown(wal.MetaGroup)
@@ -221,8 +221,31 @@ func (p *Plan) births() (all []wal.Birth) {
 			b = *r.Log.Birth
 		} else if err == nil && !p.found.Log.Dropped[g] {
 			b.Name, b.Partition = r.Name, int32(index)
+		} else if !p.found.Log.Dropped[g] && r.HasBatches() {
+			b.Name = verify.FallbackName(g)
 		}
 		all = append(all, b)
 	}
 	return all
+}
+
+// topicID returns the id for a topic whose first stored partition has no birth. Its objects and its other partitions
+// belong to the old id, so a new one is the last resort.
+func (p *Plan) topicID(m *metadata.Salvaged, first wal.Birth, births []wal.Birth) kafka.TopicID {
+	prefix, previous := strings.TrimRight(first.Name, "0123456789"), int32(-1)
+	for _, b := range births {
+		if b.Group < first.Group || b.Name != fmt.Sprint(prefix, b.Partition) {
+			continue
+		}
+		if b.Partition <= previous { // a later topic has its name
+			break
+		}
+		previous = b.Partition
+		r := p.found.Replicas[b.Group]
+		if id := cmp.Or(kafka.TopicID(b.Topic), replica.UploadedAs(b.Group, r.Segments.Checkpoint, r.Commands())); m.Unused(id) {
+			return id
+		}
+	}
+	id := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, p.o.Rand.Uint64()), p.o.Rand.Uint64())
+	return kafka.Undashed([16]byte(id))
 }

@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+
+	"chronik/wal"
+	"chronik/wal/verify"
 )
 
 // shownProblems keeps the table in sight: one lost file gives a problem for each of its batches.
@@ -16,7 +19,9 @@ func (x *Partition) loses() bool { return len(x.Lost) > 0 || x.OpenEnded }
 // Loses reports whether the repair may give up anything that no other node has.
 func (p *Plan) Loses() bool {
 	return p.MetadataLost && !p.Rejoin ||
-		slices.ContainsFunc(p.Partitions, func(x *Partition) bool { return x.loses() && x.Replicas == 1 })
+		slices.ContainsFunc(p.Partitions, func(x *Partition) bool {
+			return (x.loses() || len(x.found.Uncompacted) > 0) && x.Replicas == 1
+		})
 }
 
 // Report describes the plan for the operator.
@@ -35,9 +40,22 @@ func (p *Plan) Report() string {
 		printf("and %d more; `chronik-server verify-log` lists them\n", more)
 	}
 	head, tiered := "\nPARTITION\tREPLICAS\tACTION\tOFFSETS LOST HERE\n", false
+	empty := map[string]int{} // internal topics have many such partitions, which share a row
+	idle := func(x *Partition) bool { return p.image.Topics[x.topic].Internal && x.OpenEnded && x.End == 0 }
 	for _, x := range p.Partitions {
+		if idle(x) {
+			empty[x.topic]++
+		}
+	}
+	for _, x := range p.Partitions {
+		name := x.Name
+		if n := empty[x.topic]; idle(x) && n == 0 {
+			continue
+		} else if idle(x) && n > 1 {
+			name, empty[x.topic] = fmt.Sprintf("%s (%d partitions)", x.topic, n), 0
+		}
 		if x.Corrupt || x.loses() || p.Rejoin && x.Replicas < 3 {
-			printf("%s%s\t%d\t%s\t%s\n", head, x.Name, x.Replicas, p.action(x), x.lostText())
+			printf("%s%s\t%d\t%s\t%s\n", head, name, x.Replicas, p.action(x), x.lostText())
 			head, tiered = "", tiered || x.Tiered && x.loses()
 		}
 	}
@@ -49,6 +67,9 @@ func (p *Plan) Report() string {
 		printf("A transaction that has lost its marker blocks read_committed consumers. After the start, run " +
 			"`chronik-server transaction list --hanging`, and `transaction abort` for each.\n")
 	}
+	for _, x := range p.Partitions {
+		printf("%s", x.warnings())
+	}
 	for _, g := range p.orphans {
 		printf("Group %d %q belongs to no known partition, and is set aside.\n", g, p.found.Replicas[g].Name)
 	}
@@ -59,8 +80,9 @@ func (p *Plan) Report() string {
 	case p.MetadataLost:
 		printf("Metadata may be lost: topics, configs, users, ACLs and the effect of `cluster secure`. " +
 			"Check them before clients can connect.\n")
+		printf("%s\n", wal.RetentionPausedLine)
 		for _, name := range p.Recreated {
-			printf("Topic %s has lost its configs, and gets unlimited retention.\n", name)
+			printf("Topic %s has lost its configs, and gets unlimited retention. Check its number of partitions.\n", name)
 		}
 	case p.Needed && !p.Loses():
 		printf("The repair loses no records.\n")
@@ -92,4 +114,40 @@ func (x *Partition) lostText() string {
 		parts = append(parts, fmt.Sprintf("any from %d", x.End))
 	}
 	return cmp.Or(strings.Join(parts, ", "), "none")
+}
+
+// warnings returns a line for each way in which intact records may appear differently.
+func (x *Partition) warnings() (text string) {
+	if x.Name == verify.FallbackName(x.found.Group) {
+		text = fmt.Sprintf("A partition has lost its name; its records are in topic %s.\n", x.topic)
+	}
+	for _, g := range x.Guessed {
+		text += fmt.Sprintf("%s, offsets %d-%d: the transaction of producer %d may have lost its marker, and its outcome is "+
+			"unknown. Check these records: read_committed consumers may wrongly get or miss them.\n",
+			x.Name, g.From, g.To-1, g.Producer)
+	}
+	for _, r := range x.found.Uncompacted {
+		if x.Rebuilt {
+			text += fmt.Sprintf("%s, offsets %d-%d: restored from before compaction, so deleted keys may be back. "+
+				"Delete them again.\n", x.Name, r.From, r.To-1)
+		}
+	}
+	return text
+}
+
+// gapReport returns what a rejoining node lacks, which is lost if `recover` makes it the only member.
+func (p *Plan) gapReport() (text string) {
+	if !p.Rejoin {
+		return ""
+	}
+	for _, x := range p.Partitions {
+		if x.loses() && (x.End > 0 || !p.image.Topics[x.topic].Internal) {
+			text += fmt.Sprintf("%s lacks offsets: %s\n", x.Name, x.lostText())
+		}
+		text += x.warnings()
+	}
+	if p.MetadataLost {
+		text += "Changes of topics, configs, users and ACLs may be missing.\n" + wal.RetentionPausedLine + "\n"
+	}
+	return text
 }

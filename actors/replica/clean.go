@@ -41,6 +41,9 @@ func (r *Replica) sweepCleaning(ctx actor.Context) {
 	if r.capture.pins() || !r.cleaning.served.IsZero() && r.now.Sub(r.cleaning.served) < servedRest {
 		return
 	}
+	if r.o.Node.RetentionPaused() {
+		return
+	}
 	now, steady := r.o.Node.ExpiryTime()
 	if !steady { // delete horizons are set and judged by the clock
 		return

@@ -1,9 +1,12 @@
 package replica
 
 import (
+	"slices"
+
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/tier"
 )
 
 // Rebuilt derives the checkpoint of a repaired replica from its old one and the batches that are left.
@@ -59,4 +62,44 @@ func (r *Rebuilt) SearchStore(term wal.Term) { r.state.Repaired = term }
 func WasTiered(checkpoint []byte) bool {
 	c, err := decodeCheckpoint(checkpoint)
 	return err == nil && (c.State.Tier.Value().End > 0 || c.State.Tier == nil && c.State.Repaired > 0)
+}
+
+// Ended reports whether the old checkpoint covers the marker of a producer's record. It must precede Add.
+func (r *Rebuilt) Ended(id kafka.ProducerID, offset int64) bool {
+	p := r.state.Producers[id]
+	return offset < int64(r.state.NextOffset) && (p == nil || !p.Open || int64(p.TxnFirst) > offset)
+}
+
+// EndsInTransaction reports whether a transaction is open after a checkpoint and the intact entries that follow it.
+func EndsInTransaction(checkpoint []byte, tail []wal.Entry) bool {
+	var all producers
+	if c, err := decodeCheckpoint(checkpoint); err == nil {
+		all = c.State.Producers
+	}
+	for _, e := range tail {
+		if e.Type == wal.EntryNormal && batch.Intact(e.Data) {
+			h, _ := batch.ParseHeader(e.Data)
+			all.apply(&h, e.Data)
+		}
+	}
+	return slices.ContainsFunc(all.ids(), func(id kafka.ProducerID) bool { return all[id].Open })
+}
+
+// UploadedAs returns the topic id in the key of a group's newest object, or zero.
+func UploadedAs(g wal.GroupID, checkpoint []byte, commands []wal.Entry) (id kafka.TopicID) {
+	var s tier.State
+	if c, err := decodeCheckpoint(checkpoint); err == nil {
+		s.Objects = c.State.Tier.Value().Objects
+	}
+	for i := range commands {
+		if c := decodeCommand(&commands[i]); c.Kind == cmdTier && c.Tier.Append != nil {
+			s.Objects = append(s.Objects, *c.Tier.Append)
+		}
+	}
+	for _, o := range s.Objects {
+		if k, ok := tier.ParseKey(o.Key); ok && o.Store == "" && k.Group == g {
+			id = k.Topic
+		}
+	}
+	return id
 }

@@ -123,7 +123,8 @@ func (r *Replica) sweepRetention(ctx actor.Context) {
 	now := kafka.Timestamp(at.UnixMilli())
 	start := r.log.start
 	segments, size := r.retained()
-	byTime := r.cfg.RetentionMs >= 0 && r.cfg.Delete
+	deletes := r.cfg.Delete && !r.o.Node.RetentionPaused()
+	byTime := r.cfg.RetentionMs >= 0 && deletes
 	if byTime {
 		r.ages.pass(r, r.cfg.RetentionMs)
 		for i := range segments {
@@ -135,7 +136,7 @@ func (r *Replica) sweepRetention(ctx actor.Context) {
 		}
 		start = r.expiredUnflushed(start, segments)
 	}
-	if limit := r.cfg.RetentionBytes; limit >= 0 && r.cfg.Delete {
+	if limit := r.cfg.RetentionBytes; limit >= 0 && deletes {
 		for i := range segments {
 			s := &segments[i]
 			if !s.Sealed || size-s.Bytes < limit {

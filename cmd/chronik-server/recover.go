@@ -145,6 +145,10 @@ func printRecovery(plan *recovery.Plan, out io.Writer) error {
 		len(plan.Partitions)-absent, absent)
 	printf("Also lost: topics, configs, ACLs, committed offsets and transaction outcomes that never reached " +
 		"this node.\n")
+	for _, g := range plan.Gaps {
+		printf("\nThis directory was repaired, which raised its epochs and left gaps. Prefer a node that needed no repair.\n%s",
+			g.Report)
+	}
 	if plan.Store != "" {
 		printf("Not counted: tiered partitions adopt their intact records in %s when the node starts.\n"+
 			"If `cluster doctor` then reports a fenced prefix, run `chronik-server cluster take-over-store`.\n",

@@ -93,7 +93,7 @@ func Export(fsys vfs.FS, dir, name string, resolve func(*Salvaged) wal.GroupID, 
 	}
 	id := wal.GroupID(0)
 	for g, r := range s.Replicas { // the last one: earlier ones are left over from deleted topics
-		if r.Name == name {
+		if cmp.Or(r.Name, FallbackName(g)) == name {
 			id = max(id, g)
 		}
 	}

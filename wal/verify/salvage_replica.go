@@ -3,6 +3,7 @@ package verify
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"slices"
 
@@ -29,11 +30,11 @@ type Replica struct {
 	Known   wal.Index   // the highest index that it is known to have had
 
 	// Collect sets these.
-	Offsets   Range
-	Lost      []Range
-	OpenEnded bool        // entries after the last batch are missing
-	Bases     []int64     // of the former segments, in order
-	Commands  []wal.Entry // those after the segments
+	Offsets     Range
+	Lost        []Range
+	OpenEnded   bool    // entries after the last batch are missing
+	Bases       []int64 // of the former segments, in order
+	Uncompacted []Range // taken from before a compaction, without the tombstones that it has removed
 
 	s                       *stopped
 	floor, tailEnd          int64 // where verified segments end, and Tail
@@ -104,6 +105,7 @@ func (r *Replica) Collect() error {
 		return !r.Corrupt || r.Intact > 0 && g.Base < st.Segments[r.Intact-1].NextOffset
 	})
 	r.Offsets = Range{st.NextOffset, st.NextOffset}
+	var emptied []Range // compacted segments of which nothing is left
 	for i, seg := range slices.Concat(st.Segments, guessed) {
 		if i == 0 {
 			r.Offsets.From = seg.Base
@@ -123,10 +125,13 @@ func (r *Replica) Collect() error {
 		}
 		if seg.Compacted && len(pieces) > 0 {
 			r.cleaned = append(r.cleaned, covers)
+		} else if seg.Compacted && !whole && i < len(st.Segments) && seg.Base < st.CleanedTo {
+			emptied = append(emptied, covers)
 		}
 	}
 	slices.Sort(r.Bases)
 	r.collectFrames()
+	r.undoCompaction(emptied)
 	next := r.Offsets.From
 	for _, p := range r.all {
 		r.lose(next, p.From)
@@ -140,18 +145,66 @@ func (r *Replica) Collect() error {
 func (r *Replica) collectFrames() {
 	reached := r.Segments.Last.Index // no batch is missing between the last one and this entry
 	for _, p := range r.framed {
-		if p.size == 0 && p.data != nil && p.index > r.Segments.Last.Index {
-			r.Commands = append(r.Commands, wal.Entry{Index: p.index, Data: p.data})
-		}
 		if p.size > 0 || p.index == reached+1 {
 			reached = max(reached, p.index)
 		}
 		r.Known = max(r.Known, p.index)
 	}
 	r.OpenEnded = r.interrupted && reached < r.Known
-	r.fill(r.framed, false)
+	r.fill(slices.Clone(r.framed), false)
 	r.fill(r.unverified, true)
 }
+
+// undoCompaction deals with compacted segments that were refilled from older copies, which may have deleted keys. Later
+// segments need their tombstones back, so they are replaced too if the log still has all of their batches.
+func (r *Replica) undoCompaction(emptied []Range) {
+	first := slices.IndexFunc(r.all, func(p piece) bool { return within(emptied, p.From) })
+	if first < 0 {
+		return
+	}
+	var originals []piece
+	next := r.all[first].From
+	for _, p := range r.framed {
+		if p.size > 0 && p.From == next {
+			originals, next = append(originals, p), p.To
+		}
+	}
+	if next < r.Segments.CleanedTo {
+		r.Uncompacted = emptied
+		return
+	}
+	later := slices.DeleteFunc(slices.Clone(r.all), func(p piece) bool { return p.From < next })
+	r.all = slices.Concat(r.all[:first], originals, later)
+}
+
+// Commands returns the commands after the segments that Search has found.
+func (r *Replica) Commands() (all []wal.Entry) {
+	for _, p := range r.framed {
+		if p.size == 0 && p.data != nil && p.index > r.Segments.Last.Index {
+			all = append(all, wal.Entry{Index: p.index, Data: p.data})
+		}
+	}
+	return all
+}
+
+// HasBatches reports whether Search has found a batch, or there are segment files.
+func (r *Replica) HasBatches() bool {
+	files, _ := r.s.reader.Guess(r.Group) // what cannot be listed is set aside
+	return len(files) > 0 || slices.ContainsFunc(r.framed, func(p piece) bool { return p.size > 0 })
+}
+
+// RebuildBytes returns the size of the batches that Collect has found after the intact segments.
+func (r *Replica) RebuildBytes() (n int64) {
+	for _, p := range r.all {
+		if r.Intact == 0 || p.From >= r.Segments.Segments[r.Intact-1].NextOffset {
+			n += int64(p.size)
+		}
+	}
+	return n
+}
+
+// FallbackName is the partition name of a group whose own is lost.
+func FallbackName(g wal.GroupID) string { return fmt.Sprintf("recovered-group-%d-0", g) }
 
 func within(ranges []Range, offset int64) bool {
 	return slices.ContainsFunc(ranges, func(x Range) bool { return x.From <= offset && offset < x.To })
