@@ -211,10 +211,13 @@ func (r *matrixRun) rounds(n int) {
 // last ones leaves several log files in use.
 func (r *matrixRun) finish() *matrixFixture {
 	r.rounds(2)
-	r.victim().Crash()
-	r.victim().Start()
-	r.rounds(2)
-	r.c.RunFor(2500 * time.Millisecond)
+	r.await("a kept file that is not drained yet", func() bool {
+		r.victim().Crash()
+		r.victim().Start()
+		r.rounds(2)
+		r.c.RunFor(2500 * time.Millisecond)
+		return r.has("data/wal/*.data")
+	})
 	for _, n := range r.c.Nodes {
 		n.CrashKeeping(1)
 	}
