@@ -130,6 +130,9 @@ func (t *tierLeader) disable(ctx actor.Context, cfg *config.Topic, seen wal.Inde
 	if cfg.Tier.Enabled || !cfg.Tier.DeleteOnDisable || s.End == 0 || uint64(seen) <= s.MetaIndex {
 		return
 	}
+	if t.r.o.Node.RetentionPaused() {
+		return
+	}
 	start := max(kafka.Offset(s.LocalStart), t.r.log.localStart())
 	t.r.o.Node.Env.Log.Info("tiered storage disabled; deleting the partition's objects",
 		"partition", t.r.o.Name, "start_offset", int64(start))
