@@ -115,3 +115,10 @@ func TestFullDiskSurvivesRestarts(t *testing.T) {
 	b.deleteBefore(22)
 	b.freed(t, l, 22)
 }
+
+func TestFullDiskThatHasJustRecoveredIsFreedByRetention(t *testing.T) {
+	b, l := fullDisk(t, 500_000)
+	l.Send(l.PID(rig.Group), &message.DiskState{})
+	setConfig(l, "retention.ms", "0")
+	b.freed(t, l, 22)
+}

@@ -65,38 +65,39 @@ type Replica struct {
 	cfg  *config.Topic
 	now  time.Time
 
-	queue      []*pendingAppend // proposed, not yet seen in the log, in order
-	held       *heldBack        // nil: nothing
-	waiters    []*pendingAppend // in the log, by index, waiting for their acknowledgement
-	ahead      int64            // on a leader: bytes of batches in both that are not applied
-	durable    wal.Position     // the log is on this disk up to here
-	parked     []*parkedFetch
-	deletes    []pendingDelete
-	isr        inSync
-	pos        wal.Position // of the newest applied entry
-	conf       *pb.ConfState
-	confs      []confAt // configurations that are not in segments yet, and the newest that is
-	target     *target  // nil until it leads towards one
-	flush      flushing
-	cleaning   cleaning
-	repairs    repairs
-	copy       *copying          // from the leader's segments; nil: not needed
-	lookups    map[uint64]lookup // requests that wait for the segment reader
-	nextLookup uint64
-	barriers   barriers
-	stable     stable
-	verifying  map[kafka.ProducerID]*verification
-	unseen     map[kafka.ProducerID]unseen
-	confirmed  bool // the first entry of this leader's own term is applied
-	diskFull   bool
-	closing    bool
-	gone       bool // its data is being deleted
-	rests      bool // the broker was told that no ticks are needed
-	lastSweep  time.Time
-	lastExpiry time.Time // of silent producers
-	ages       *ages
-	tiering    *tierLeader
-	capture    *capture // nil unless a restore point is being taken
+	queue       []*pendingAppend // proposed, not yet seen in the log, in order
+	held        *heldBack        // nil: nothing
+	waiters     []*pendingAppend // in the log, by index, waiting for their acknowledgement
+	ahead       int64            // on a leader: bytes of batches in both that are not applied
+	durable     wal.Position     // the log is on this disk up to here
+	parked      []*parkedFetch
+	deletes     []pendingDelete
+	isr         inSync
+	pos         wal.Position // of the newest applied entry
+	conf        *pb.ConfState
+	confs       []confAt // configurations that are not in segments yet, and the newest that is
+	target      *target  // nil until it leads towards one
+	flush       flushing
+	cleaning    cleaning
+	repairs     repairs
+	copy        *copying          // from the leader's segments; nil: not needed
+	lookups     map[uint64]lookup // requests that wait for the segment reader
+	nextLookup  uint64
+	barriers    barriers
+	stable      stable
+	verifying   map[kafka.ProducerID]*verification
+	unseen      map[kafka.ProducerID]unseen
+	confirmed   bool // the first entry of this leader's own term is applied
+	diskFull    bool
+	quickSweeps uint8 // how many are left since the disk was full
+	closing     bool
+	gone        bool // its data is being deleted
+	rests       bool // the broker was told that no ticks are needed
+	lastSweep   time.Time
+	lastExpiry  time.Time // of silent producers
+	ages        *ages
+	tiering     *tierLeader
+	capture     *capture // nil unless a restore point is being taken
 }
 
 // ErrIncomplete is returned by New if entries that were on disk are gone: a manifest does not verify, for example.
@@ -284,7 +285,7 @@ func (r *Replica) receive(ctx actor.Context) {
 	case *message.MetaCommandReply:
 		r.metadataAnswered(ctx, m)
 	case *message.DiskState:
-		r.diskFull = m.Full
+		r.diskFull, r.quickSweeps = m.Full, sweepsAfterFull
 	case *message.TransferLeadership:
 		r.g.Transfer(ctx, m.To)
 	case *message.StopReplica:
@@ -321,7 +322,7 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.sweepInSync(ctx)
 	r.driveMembers(ctx)
 	if r.g.Leading() && r.now.Sub(r.lastSweep) >= r.sweepEvery() {
-		r.lastSweep = r.now
+		r.lastSweep, r.quickSweeps = r.now, max(r.quickSweeps, 1)-1
 		r.sweepRetention(ctx)
 	}
 	r.flush.noRoom = false

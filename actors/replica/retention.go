@@ -74,9 +74,13 @@ func (r *Replica) expired(newest kafka.Timestamp, next kafka.Offset) bool {
 	return now.UnixMilli()-int64(newest) > r.cfg.RetentionMs
 }
 
+// sweepsAfterFull is how many sweeps stay frequent when a disk is no longer full. Often the log has only given back one
+// of its files, and the disk is about to be full again.
+const sweepsAfterFull = 60
+
 // sweepEvery returns the time between two sweeps. On a full disk, producers wait for the next one.
 func (r *Replica) sweepEvery() time.Duration {
-	if r.diskFull || r.flush.noRoom {
+	if r.diskFull || r.flush.noRoom || r.quickSweeps > 0 {
 		return min(r.o.Node.Config().RetentionCheck, 5*time.Second)
 	}
 	return r.o.Node.Config().RetentionCheck
