@@ -27,7 +27,7 @@ func (c *conditions) report(all *health.Conditions, st segment.Status) {
 			Advice:  "free disk space, and repair any corrupt segments that are reported"})
 	}
 	if st.ErasureStalled {
-		overdue = append(overdue, health.Condition{Problem: "erasing deleted records has made no progress for an hour",
+		overdue = append(overdue, health.Condition{Problem: "erasing deleted records has stalled for an hour, or is an hour late",
 			Advice: "free disk space, and repair any corrupt files that are reported"})
 	}
 	if st.ReserveShort > 0 {

@@ -86,6 +86,8 @@ var storageMutants = []mutant{
 		"case g.hasOwn(seg, &r):", "case true:", sharingTests},
 	{"STORE", "a read reports erased records as corrupt", "wal/segment/reader.go",
 		"tries == replacedOften {", "tries == 1 {", sharingTests},
+	{"STORE", "steady retention starves an erasure", "wal/segment/purge.go",
+		":= s.nextErasure() != nil,", ":= false,", sharingTests},
 	{"STORE", "a hard-linked copy is erased", "wal/segment/erase.go",
 		"dead && links > 1 {", "dead && links < 0 {", sharingTests},
 	{"STORE", "shared files are deleted while a manifest is missing", "wal/segment/open.go",

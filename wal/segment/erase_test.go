@@ -187,3 +187,18 @@ func TestLostSharedFileIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestSteadyRetentionDoesNotStarveAPurge(t *testing.T) {
+	t.Parallel()
+	n, disk := withPersonal(t)
+	disktest.Must(t, n.delete(3))
+	for range 200 {
+		n.now += time.Minute
+		disktest.Must(t, n.segs.noteExpired(n.segs.groups[2]))
+		_, err := n.segs.Collect(n.now) // one file at a time
+		disktest.Must(t, errors.Join(err, n.reclaim()))
+	}
+	if names := withRecord(t, disk); slices.ContainsFunc(names, wal.IsKept) {
+		t.Errorf("the record is in %v", names)
+	}
+}

@@ -3,6 +3,7 @@ package segment
 import (
 	"cmp"
 	"errors"
+	"math"
 	"slices"
 	"syscall"
 	"time"
@@ -32,6 +33,7 @@ type purge struct {
 	waited, expiredFor time.Duration // how long the first of each has waited
 	seen, saved        time.Duration // when these were last updated, and written to the journal
 	advanced           time.Duration // when the ripe ones last made progress
+	rest               time.Duration // before this no further expired ranges ripen
 	recorded           bool          // the journal has all ranges
 }
 
@@ -209,11 +211,24 @@ func (s *Segments) advancePurge(now time.Duration) error {
 		from, to := files.between(g.first, g.last)
 		cost += to - from
 	}
-	if len(files) > 0 && !s.roomy() { // the space is needed
+	scarce := len(files) > 0 && !s.roomy() // the space is needed
+	if scarce {
 		delay, cost = min(delay, readsEnd), 0
 	}
+	// A pass ends before the next begins, or steady deletions would keep it from reaching the newer files.
+	passing, expiredDelay := s.nextErasure() != nil, delay*time.Duration(min(1+cost/filesPerDelay, maxDelays))
+	if passing || now < p.rest {
+		expiredDelay = math.MaxInt64
+	}
+	if passing && !scarce {
+		delay = math.MaxInt64
+	}
+	had := len(p.expired)
 	s.ripen(&p.waiting, &p.waited, delay, now)
-	s.ripen(&p.expired, &p.expiredFor, delay*time.Duration(min(1+cost/filesPerDelay, maxDelays)), now)
+	s.ripen(&p.expired, &p.expiredFor, expiredDelay, now)
+	if len(p.expired) < had {
+		p.rest = now + s.log.Options.PurgeAfter
+	}
 	p.seen = now
 	if !p.recorded || len(p.expired) > 0 && now-p.saved >= s.log.Options.PurgeAfter { // a restart must not reset the delay
 		if err := s.savePurge(); err != nil {

@@ -12,14 +12,15 @@ type Status struct {
 	Stuck   []string // kept files whose drain has failed
 	// ReserveShort is how many bytes the reserve lacks.
 	ReserveShort int64
-	// ErasureStalled says that a purge has made no progress for an hour.
+	// ErasureStalled says that a purge has made no progress for an hour, or is an hour late in beginning.
 	ErasureStalled bool
 }
 
 // Status returns the state of the background work. now is as for Collect.
 func (s *Segments) Status(now time.Duration) Status {
 	st := Status{ReserveShort: max(0, s.wanted-s.reserved),
-		ErasureStalled: len(s.purge.ripe) > 0 && now-s.purge.advanced > time.Hour}
+		ErasureStalled: len(s.purge.ripe) > 0 && now-s.purge.advanced > time.Hour ||
+			s.purge.waited > time.Hour || s.purge.expiredFor > 25*time.Hour}
 	files := s.catalog.files()
 	for _, id := range slices.Sorted(maps.Keys(s.unknown)) {
 		if len(files) > 0 {
