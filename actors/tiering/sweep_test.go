@@ -202,6 +202,15 @@ func TestSweepWaitsForARestoreWhosePointIsGone(t *testing.T) {
 	f.expect("during the restore", key, true)
 }
 
+func TestSweepRevokesTheTombstoneOfALiveTopic(t *testing.T) {
+	f := newFixture(t)
+	key := f.putKey(tombstoneKey(f.dir.Topic.String()))
+	if err := errors.Join(f.run(0), f.topics.store(t.Context(), f.objects)); err != nil {
+		t.Fatal(err)
+	}
+	f.expect("after a rollback", key, false)
+}
+
 func TestUploadRate(t *testing.T) {
 	for _, c := range [][3]int64{{0, 1 << 40, baseRate}, {30 << 30, 1 << 40, 1 << 30}, {30 << 30, 5, 5}} {
 		if got := uploadRate(c[0], c[1]); got != c[2] {

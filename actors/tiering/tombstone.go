@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"chronik/actors/cluster"
 	"chronik/actors/objectstore"
 	"chronik/wal/tier"
 )
@@ -63,6 +64,16 @@ func (d deletions) note(key string) {
 		d[topic] = &deletion{tombstone: true}
 	} else if d[topic] != nil {
 		d[topic].objects = true
+	}
+}
+
+// revoke has the tombstones of live topics deleted. A rollback has undone their deletion, which is no consent to
+// lose the records that they get from now on.
+func (d deletions) revoke(im *cluster.Image) {
+	for id := range im.ByID {
+		if x := d[id.String()]; x != nil {
+			x.objects = false
+		}
 	}
 }
 
