@@ -116,6 +116,9 @@
 //	after an unclean election or a recovery, what the survivor  last_resort_test.go
 //	  had and what is acknowledged later stays; old members
 //	  stay out
+//	whatever an operator copies, rolls back, clones, restores   operator_invariants_test.go, at each deleted
+//	  or recovers: no record is deleted without consent, and      object and after each action of
+//	  health reports explain each one that cannot be read         operator_test.go
 //	stories of clusters, as their clients see them              scripts_test.go, testdata/clusters
 //	the same seed gives the same run                            simulation_test.go, every 20th seed
 //

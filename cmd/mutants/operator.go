@@ -3,6 +3,8 @@ package main
 var (
 	dataDirTests     = []string{"-count=1 -run NeverGuesses ./protocol/config"}
 	destructiveTests = []string{"-count=1 -run TestDestructive|TestDeletionProtection ./cmd/e2e"}
+	operatorSeeds    = []string{"-count=1 -failfast -run ^TestSimulationOperator ./actors/actortest", operatorScripts[0]}
+	operatorScripts  = []string{"-count=1 -failfast -run ^TestOperatorScripts ./actors/actortest"}
 )
 
 // operatorMutants start a node without its data, or delete what the operator did not mean.
@@ -21,4 +23,20 @@ var operatorMutants = []mutant{
 		"CheckDeletable(t.Name, t.Configs)", "CheckDeletable(t.Name, nil)", destructiveTests},
 	{"OPERATOR", "a protected topic is trimmed", "actors/api/delete_records.go",
 		"CheckDeletable(t.Name, t.Configs)", "CheckDeletable(t.Name, nil)", destructiveTests},
+	{"OPERATOR", "after a rollback, the sweep deletes the topics that it has forgotten", "actors/tiering/sweep.go",
+		"keep(k.Dir, o, unknownPartition, e.leadsMeta)", "add(o, e.leadsMeta && k.Group < e.image.NextGroup)", operatorSeeds},
+	{"OPERATOR", "after a rollback, a restored topic does not copy its objects", "wal/tier/inherit.go",
+		"!strings.HasPrefix(rows[i].Key, own)", "!strings.Contains(rows[i].Key, own[len(Prefix)+22:])", operatorSeeds},
+	{"OPERATOR", "a clone deletes the original's objects", "actors/storeowner/listing.go",
+		"rival = max(rival, e.Epoch)", "rival = 0", operatorSeeds},
+	{"OPERATOR", "doctor is silent about an unreadable object", "actors/remoteio/reader.go",
+		"r.broken.add(ctx, m.entry)", "_ = m.entry", operatorSeeds},
+	{"OPERATOR", "uploads do not name their era", "actors/tiering/uploader.go",
+		"KeyOf(&o, 0, task.Era)", "KeyOf(&o, 0, 0)", operatorScripts},
+	{"OPERATOR", "an abandoned history replaces a survivor's records", "actors/tiering/lineage.go",
+		"return differs, err", "return false, err", operatorScripts},
+	{"OPERATOR", "doctor advises deleting what a restore point needs", "actors/tiering/unexplained.go",
+		"s.advice = partlyNeeded", "_ = partlyNeeded", sweepTests},
+	{"OPERATOR", "the sweep deletes the source of a restore whose point is gone", "actors/tiering/sweep.go",
+		"err = s.checkRestores(ctx)", "_ = s.checkRestores(ctx)", sweepTests},
 }

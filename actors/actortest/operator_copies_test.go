@@ -1,0 +1,250 @@
+package actortest
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"chronik/actors/backup"
+	"chronik/actors/health"
+	"chronik/actors/message"
+	"chronik/wal/tier"
+	"chronik/wal/vfs"
+)
+
+// diskSnapshot is a copy of all data directories, from one instant.
+type diskSnapshot struct {
+	*dataModel
+	disks []*vfs.Mem
+}
+
+type savedPoint struct {
+	*dataModel
+	id string
+}
+
+// announceTime is enough for a copy with a metadata leader to leave its notice, and for the owner to see it.
+const announceTime = 5 * time.Second
+
+// busy leaves uploads under way, and sometimes a transaction open.
+func (o *operator) busy(s *site) {
+	o.write(s)
+	if o.rand.IntN(3) == 0 {
+		o.openTransaction(s)
+	}
+}
+
+func (o *operator) copyDisks() bool {
+	s := o.owner()
+	o.busy(s)
+	o.snapshot = &diskSnapshot{dataModel: s.dataModel.clone()}
+	for _, n := range s.c.Nodes {
+		o.snapshot.disks = append(o.snapshot.disks, n.CopyDisk())
+	}
+	return true
+}
+
+func (o *operator) startSnapshot(url string) *site {
+	s := o.newSite(len(o.snapshot.disks), url, o.snapshot.clone())
+	for i, n := range s.c.Nodes {
+		n.Disk = o.snapshot.disks[i].Crash(o.rand, 1)
+	}
+	s.protected = false
+	s.boot()
+	s.awaitRedundancy()
+	s.c.RunFor(announceTime)
+	s.protected = true
+	return s
+}
+
+// claimPrefix follows doctor's advice if the cluster that is to continue is fenced.
+func (o *operator) claimPrefix() {
+	s := o.owner()
+	if s.has(health.PrefixFenced) {
+		s.alterFence(message.FenceTakeOver)
+	}
+	s.awaitWritable()
+}
+
+// rollBack puts the copied disks back, and restores the topics that they lack, before or after the takeover.
+func (o *operator) rollBack() bool {
+	if o.snapshot == nil || len(o.sites) > 1 {
+		return false
+	}
+	if o.rand.IntN(2) == 0 {
+		o.takePoint()
+	}
+	url := o.owner().url()
+	o.stop(o.owner())
+	s := o.startSnapshot(url)
+	if o.rand.IntN(2) == 0 {
+		o.claimPrefix()
+	}
+	for _, p := range o.points[max(0, len(o.points)-1):] {
+		for _, name := range p.names() {
+			if s.topics[name] == nil && len(s.topics) < maxOperatorTopics {
+				o.restoreAs(p, name, name)
+			}
+		}
+	}
+	o.claimPrefix()
+	return true
+}
+
+func (o *operator) startClone() bool {
+	if len(o.sites) > 1 {
+		return false
+	}
+	if o.snapshot == nil || o.rand.IntN(2) == 0 {
+		o.copyDisks()
+	}
+	o.startSnapshot(o.owner().url())
+	o.claimPrefix()
+	return true
+}
+
+func (o *operator) detachClone() bool {
+	if len(o.sites) == 1 {
+		return false
+	}
+	o.sites[1].protected = false
+	o.sites[1].alterFence(message.FenceDetach)
+	return true
+}
+
+// promoteClone leaves the former owner running.
+func (o *operator) promoteClone() bool {
+	if len(o.sites) == 1 {
+		return false
+	}
+	slices.Reverse(o.sites)
+	s := o.owner()
+	s.c.RunFor(announceTime) // a node that has just started does not know the owner yet
+	s.alterFence(message.FenceTakeOver)
+	s.awaitWritable()
+	s.c.RunFor(announceTime)
+	s.protected = true
+	return true
+}
+
+func (o *operator) removeClone() bool {
+	if len(o.sites) == 1 {
+		return false
+	}
+	clone := o.sites[1]
+	clone.restartAll()
+	o.checkSite(clone)
+	o.stop(clone)
+	if clone.protected {
+		o.owner().alterFence(message.FenceTakeOver)
+	}
+	o.owner().awaitWritable()
+	return true
+}
+
+// backup repeats a command that a change of the metadata leader has ended.
+func (o *operator) backup(r message.BackupRequest) backup.Task {
+	for {
+		if task := o.owner().runBackupTask(r); !task.Deposed {
+			return task
+		}
+	}
+}
+
+func (o *operator) takePoint() bool {
+	s := o.owner()
+	s.awaitWritable()
+	o.busy(s)
+	task := o.backup(message.BackupRequest{Op: message.BackupCreate, Full: o.rand.IntN(4) == 0})
+	if len(task.Points) == 0 || task.Error != "" && len(s.missing) == 0 {
+		o.t.Fatalf("no complete restore point: %+v", task)
+	}
+	o.t.Log("   ", task.Points[0].ID, task.Points[0].Lacks)
+	if len(task.Points[0].Lacks) == 0 {
+		p := savedPoint{s.dataModel.clone(), task.Points[0].ID}
+		p.missing, o.points = nil, append(o.points, p)
+	}
+	return true
+}
+
+// deletePoint forgets a point even if the cluster refuses to delete it, because a topic or a clone needs it.
+func (o *operator) deletePoint() bool {
+	if len(o.points) == 0 {
+		return false
+	}
+	i := o.rand.IntN(len(o.points))
+	o.checkPoint(o.points[i])
+	o.t.Log("   ", o.points[i].id, o.backup(message.BackupRequest{Op: message.BackupDelete, Point: o.points[i].id}).Error)
+	o.points = slices.Delete(o.points, i, i+1)
+	return true
+}
+
+func (o *operator) restoreAs(p savedPoint, name, as string) {
+	s, t := o.owner(), p.topics[name].clone()
+	s.topics[as], t.sources, t.id = t, append(t.sources, t.id), [16]byte{}
+	if task := o.backup(message.BackupRequest{Op: message.BackupRestoreTopic, Point: p.id, Topic: name, As: as}); task.Error != "" {
+		o.t.Fatalf("restoring %s from %s: %s", name, p.id, task.Error)
+	}
+	t.id = s.metadata(as).ID
+	o.t.Logf("    %s of %s as %s %v", name, p.id, as, t.id)
+}
+
+func (o *operator) restoreTopic() bool {
+	if len(o.points) == 0 || len(o.owner().topics) >= maxOperatorTopics {
+		return false
+	}
+	p := oneOf(o.rand, o.points...)
+	o.restoreAs(p, oneOf(o.rand, p.names()...), o.newName("topic"))
+	return true
+}
+
+// restoreCluster starts without the old retention setting, which the operator adds later.
+func (o *operator) restoreCluster() bool {
+	if len(o.points) == 0 {
+		return false
+	}
+	p, source := oneOf(o.rand, o.points...), o.owner().url()
+	for len(o.sites) > 0 {
+		o.stop(o.owner())
+	}
+	o.points, o.snapshot = nil, nil
+	s := o.newSite(oneOf(o.rand, 1, 3), o.newName("s3://simulated/restored-"), p.dataModel)
+	o.t.Logf("    %s to %d nodes", p.id, len(s.c.Nodes))
+	for _, n := range s.c.Nodes {
+		n.Settings.RestoreFrom, n.Settings.RestorePoint = source, p.id
+		delete(n.Settings.Kafka, "log.retention.ms")
+	}
+	s.boot()
+	s.awaitWritable()
+	o.checkSite(s)
+	for _, n := range s.c.Nodes {
+		n.Settings.RestoreFrom, n.Settings.RestorePoint, n.Settings.Kafka["log.retention.ms"] = "", "", "-1"
+	}
+	s.restartAll()
+	return true
+}
+
+// deleteUnexplained does literally what doctor advises for objects that the operator does not want back.
+func (o *operator) deleteUnexplained() (deleted bool) {
+	s := o.owner()
+	for _, r := range s.reports() {
+		for _, kind := range r.Conditions {
+			if kind.Kind != health.ObjectUnexplained.Info().Name {
+				continue
+			}
+			for _, c := range kind.First {
+				o.t.Logf("    %s; %s", c.Problem, c.Advice)
+				for _, key := range s.keys(s.url()) {
+					if strings.Contains(c.Advice, "delete this directory") && strings.HasPrefix(key, c.Subject) ||
+						strings.Contains(c.Advice, "delete the named object") && strings.HasSuffix(c.Problem, key) {
+						o.must(o.stores.At(s.url()).Delete(o.t.Context(), key))
+						k, _ := tier.ParseKey(key)
+						o.noteMissing(k)
+						deleted = true
+					}
+				}
+			}
+		}
+	}
+	return deleted
+}

@@ -1,0 +1,223 @@
+package actortest
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/protocol/kafka"
+	"chronik/wal/tier"
+	"chronik/wal/vfs"
+)
+
+// tieredKeys returns the keys of a topic's objects in the owner's prefix.
+func (o *operator) tieredKeys(t *topicModel) []string {
+	return slices.DeleteFunc(o.owner().keys(o.owner().url()), func(key string) bool {
+		k, ok := tier.ParseKey(key)
+		return !ok || k.Topic != t.id
+	})
+}
+
+// leaveBehind stops a node while clients go on writing, and returns the model of that moment.
+func (o *operator) leaveBehind(n *Node) *dataModel {
+	s := o.owner()
+	s.awaitRedundancy()
+	s.c.RunFor(time.Second)
+	before := s.dataModel.clone()
+	n.Leave()
+	s.c.RunFor(3 * time.Second)
+	for range 6 {
+		o.write(s)
+	}
+	return before
+}
+
+// acceptLoss gives up the records that neither the survivor nor the store has.
+func (o *operator) acceptLoss(name string, survivor *Node, before *dataModel) {
+	s := o.owner()
+	t, held := s.topics[name], slices.Contains(s.metadata(name).Partitions[0].Replicas, kafka.NodeID(survivor.ID))
+	o.t.Logf("    %s has a replica on node %d: %v", name, survivor.ID, held)
+	var stored []byte
+	for _, key := range o.tieredKeys(t) {
+		stored = append(stored, o.object(key)...)
+	}
+	t.records = slices.DeleteFunc(t.records, func(r ackedRecord) bool {
+		kept := held && slices.Contains(before.topics[name].records, r) || t.tiered && bytes.Contains(stored, []byte(r.value))
+		return !kept
+	})
+}
+
+// electUnclean makes a replica that is behind the leader, while the other two are away.
+func (o *operator) electUnclean() bool {
+	s := o.owner()
+	name, t := o.anyTopic(s)
+	if t == nil || len(s.newest().MetaVoters) < 5 || s.hasSingleReplicas() {
+		return false
+	}
+	p := s.metadata(name).Partitions[0]
+	survivor := s.c.Nodes[oneOf(o.rand, p.Replicas...)-1]
+	before := o.leaveBehind(survivor)
+	o.acceptLoss(name, survivor, before)
+	for _, id := range p.Replicas {
+		s.c.Nodes[id-1].Leave()
+	}
+	survivor.Return()
+	req := &kmsg.ElectLeadersRequest{Version: 2, ElectionType: 1, TimeoutMillis: 2000,
+		Topics: []kmsg.ElectLeadersRequestTopic{{Topic: name, Partitions: []int32{0}}}}
+	s.ask(s.client.anyBroker, req, func(kmsg.Response) bool {
+		return s.newest().ByGroup[p.Group].Partition.Generation > p.Generation
+	})
+	for _, n := range s.c.Nodes {
+		n.Return()
+	}
+	s.awaitRedundancy()
+	return true
+}
+
+// recoverSurvivor loses all nodes but one, which is behind.
+func (o *operator) recoverSurvivor() bool {
+	s := o.owner()
+	if len(s.c.Nodes) == 1 || len(o.sites) > 1 {
+		return false
+	}
+	survivor := oneOf(o.rand, s.c.Nodes...)
+	before := o.leaveBehind(survivor)
+	for _, name := range s.names() {
+		o.acceptLoss(name, survivor, before)
+	}
+	o.recoverFrom(survivor)
+	return true
+}
+
+// recoverFrom lets the other nodes join with empty disks.
+func (o *operator) recoverFrom(survivor *Node) {
+	s := o.owner()
+	for _, n := range s.c.Nodes {
+		n.Leave()
+	}
+	recoverWithPowerCuts(o.t, survivor)
+	survivor.Return()
+	s.c.RunFor(announceTime)
+	o.claimPrefix()
+	for _, n := range s.c.Nodes {
+		if n != survivor {
+			n.Disk = vfs.NewMem()
+			n.Return()
+		}
+	}
+	s.awaitRedundancy()
+}
+
+func (o *operator) replaceDisk() bool {
+	s := o.anySite()
+	if s.hasSingleReplicas() {
+		return false
+	}
+	s.awaitRedundancy()
+	n := oneOf(o.rand, s.c.Nodes...)
+	n.Crash()
+	n.Disk = vfs.NewMem()
+	n.Start()
+	s.c.RunFor(5 * time.Second)
+	s.awaitRedundancy()
+	return true
+}
+
+// fillDisks lets something else take all free space, while clients write and the nodes restart.
+func (o *operator) fillDisks() bool {
+	s := o.anySite()
+	for _, n := range s.c.Nodes {
+		n.Disk.Capacity = n.Disk.Used() + int64(o.rand.IntN(8<<10))
+	}
+	for range 6 {
+		o.produce(s, oneOf(o.rand, s.names()...), 4)
+		s.c.RunFor(300 * time.Millisecond)
+	}
+	if o.rand.IntN(2) == 0 {
+		s.restartAll()
+	}
+	s.c.RunFor(3 * time.Second)
+	o.checkReported(s)
+	for _, n := range s.c.Nodes {
+		n.Disk.Capacity = 0
+	}
+	s.boot()
+	return true
+}
+
+// loseObject removes or corrupts a tiered object, and later puts it back from an older version of the bucket.
+func (o *operator) loseObject() bool {
+	s := o.owner()
+	_, t := o.anyTopic(s)
+	if t == nil || len(o.tieredKeys(t)) == 0 {
+		return false
+	}
+	key, store, ctx := oneOf(o.rand, o.tieredKeys(t)...), o.stores.At(s.url()), o.t.Context()
+	content := slices.Clone(o.object(key))
+	o.t.Log("   ", key)
+	if o.rand.IntN(2) == 0 {
+		o.must(store.Delete(ctx, key))
+	} else {
+		flipStoredBit(o.t, store, key, int64(o.rand.IntN(len(content))))
+	}
+	s.restartAll()
+	s.awaitWritable()
+	o.checkReported(s)
+	o.must(store.Delete(ctx, key))
+	o.must(store.Put(ctx, key, int64(len(content)), bytes.NewReader(content)))
+	return true
+}
+
+// loseLocalObject removes an object for good, and then lets local retention expire its segment.
+func (o *operator) loseLocalObject() bool {
+	s := o.owner()
+	if len(s.topics) >= maxOperatorTopics {
+		return false
+	}
+	t := &topicModel{}
+	name := o.create(s, t)
+	t.tiered = true
+	s.alter(name, "remote.storage.enable", "true")
+	s.await("an upload", func() bool { o.produce(s, name, 1); return len(o.tieredKeys(t)) > 0 })
+	o.must(o.stores.At(s.url()).Delete(o.t.Context(), oneOf(o.rand, o.tieredKeys(t)...)))
+	s.alter(name, "local.retention.bytes", "0")
+	s.await("local retention", func() bool { return s.listOffset(name, earliestLocalOffset) == s.listOffset(name, latestOffset) })
+	return true
+}
+
+func (o *operator) outage() bool {
+	s := o.owner()
+	s.restartAll()
+	s.awaitWritable()
+	if len(s.c.Nodes) == 1 || o.rand.IntN(2) == 0 {
+		o.stores.Down = true
+	} else {
+		for _, n := range s.c.Nodes[:len(s.c.Nodes)/2+1] {
+			n.Crash()
+		}
+	}
+	o.checkReported(s)
+	o.stores.Down = false
+	s.boot()
+	return true
+}
+
+// randomFaults are those of TestSimulation.
+func (o *operator) randomFaults() bool {
+	s := o.anySite()
+	f := NewFaults(s.c)
+	o.stores.FaultRate = 0.1
+	for f.Count < 5 {
+		o.write(s)
+		s.c.RunFor(500 * time.Millisecond)
+	}
+	f.Stop()
+	o.stores.FaultRate = 0
+	for _, n := range s.c.Nodes {
+		n.Skew = 0
+	}
+	s.c.RunFor(MaxLate)
+	return true
+}

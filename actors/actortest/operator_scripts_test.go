@@ -1,0 +1,118 @@
+package actortest
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"chronik/actors/actortest/suite"
+	"chronik/actors/health"
+	"chronik/actors/objectstore"
+)
+
+// TestOperatorScripts keeps the sequences of actions that have lost records. A seed would not: it draws other actions
+// as soon as the product's timing changes.
+func TestOperatorScripts(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	const first = "topic1" // tiered
+	diverge := func(o *operator, abandoned int) {
+		for range 3 { // the abandoned history has higher leader epochs
+			o.owner().restartAll()
+			o.checkSite(o.owner())
+		}
+		o.produce(o.owner(), first, abandoned)
+		o.owner().c.RunFor(time.Second)
+	}
+	for _, c := range []struct {
+		name  string
+		nodes int
+		run   func(o *operator)
+	}{
+		{"restore a forgotten topic under its old group number", 1, func(o *operator) {
+			o.create(o.owner(), &topicModel{tiered: true})
+			o.owner().c.RunFor(time.Second)
+			o.takePoint()
+			o.rollBack()
+		}},
+		{"a clone trims", 1, func(o *operator) {
+			o.startClone()
+			clone := o.sites[1]
+			end := clone.listOffset(first, latestOffset)
+			clone.topics[first].giveUp(end)
+			clone.trim(first, end)
+			clone.c.RunFor(20 * time.Second)
+		}},
+		{"recover after two rollbacks", 3, func(o *operator) {
+			for range 2 {
+				diverge(o, 40)
+				o.rollBack()
+			}
+			o.produce(o.owner(), first, 5)
+			o.recoverSurvivor()
+			o.checkSite(o.owner())
+			o.recoverSurvivor() // perhaps without a replica
+		}},
+		{"recover before the first upload after a rollback", 3, func(o *operator) {
+			diverge(o, 40)
+			o.stores.Before = func(n *Node, url string, op objectstore.Operation, key string) error {
+				if op == objectstore.OpPut && strings.HasPrefix(key, objectstore.SegmentsDir) {
+					return objectstore.ErrUnavailable
+				}
+				return o.checkRequest(n, url, op, key)
+			}
+			o.rollBack()
+			o.produce(o.owner(), first, 5)
+			o.owner().c.RunFor(time.Second)
+			o.stores.Before = o.checkRequest
+			o.recoverFrom(o.owner().c.Nodes[1])
+		}},
+		{"a point needs a part of a forgotten topic", 1, func(o *operator) {
+			name := o.create(o.owner(), &topicModel{tiered: true})
+			o.takePoint()
+			o.produce(o.owner(), name, 10)
+			o.owner().c.RunFor(300 * time.Millisecond)
+			o.stop(o.owner())
+			o.startSnapshot(ObjectStoreURL)
+			o.claimPrefix()
+			o.owner().c.RunFor(20 * time.Second)
+			o.deleteUnexplained()
+		}},
+		{"an inherited object is lost", 1, func(o *operator) {
+			s := o.owner()
+			o.produce(s, first, 20)
+			s.c.RunFor(time.Second)
+			o.takePoint()
+			key, p, end := o.tieredKeys(s.topics[first])[0], o.points[0], s.listOffset(first, latestOffset)
+			s.topics[first].giveUp(end)
+			s.trim(first, end)
+			o.stores.Before = func(n *Node, url string, op objectstore.Operation, requested string) error {
+				if op == objectstore.OpGet && requested == key {
+					return objectstore.ErrNotFound
+				}
+				return o.checkRequest(n, url, op, requested)
+			}
+			o.restoreAs(p, first, "restored")
+			o.checkReported(s)
+			if problems := s.c.reportedProblems(health.ObjectUnreadable); !strings.Contains(problems, "readers of restored-0") {
+				o.t.Errorf("doctor advises trimming another topic: %s", problems)
+			}
+			o.stores.Before = o.checkRequest
+		}},
+		{"full disks again and again", 1, func(o *operator) {
+			for range 4 {
+				o.fillDisks()
+				o.write(o.owner())
+			}
+		}},
+	} {
+		for seed := range suite.Size[uint64](t, 2, 10) {
+			t.Run(fmt.Sprint(c.name, "/", seed), func(t *testing.T) {
+				o := newOperator(t, seed, c.nodes, map[string]int{})
+				c.run(o)
+				o.checkSite(o.owner())
+				o.finish()
+			})
+		}
+	}
+}
