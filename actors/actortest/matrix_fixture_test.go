@@ -130,6 +130,17 @@ var matrixFixtures = map[string]func(*testing.T) *matrixFixture{
 		r.c.RunFor(10 * time.Second)
 		return r.freeze()
 	},
+	"corrupt-point": func(t *testing.T) *matrixFixture {
+		r := fillMatrix(t, 1)
+		id := r.takePoint().ID
+		for _, key := range r.keys(ObjectStoreURL) {
+			if strings.Contains(key, id+"/catalog-") {
+				flipStoredBit(t, r.c.Objects.At(ObjectStoreURL), key, 20)
+			}
+		}
+		r.runBackupTask(message.BackupRequest{Op: message.BackupVerify, Point: id})
+		return r.freeze()
+	},
 	"fenced": func(t *testing.T) *matrixFixture {
 		r := fillMatrix(t, 1)
 		n, old := r.victim(), r.victim().Disk.Kill()

@@ -63,6 +63,7 @@ var storedKinds = []storedKind{
 	kindRow("page", `segments/.*\.index\d`, "single three"),
 	kindRow("topic-tombstone", `segments/[^/]+/-deleted`, "deleting"),
 	kindRow("point-tombstone", `backups/deleted/.*`, "deleting"),
+	kindRow("verdict", `backups/corrupt/.*`, "corrupt-point"),
 	kindRow("pending", `backups/pending/.*`, "uploading"),
 	kindRow("pack", `backups/data/[^/]+/pack-.*`, "single three"),
 	kindRow("part", `backups/data/[^/]+/part-.*`, "single three"),
