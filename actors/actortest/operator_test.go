@@ -174,7 +174,9 @@ func (o *operator) finish() {
 		o.deletePoint()
 	}
 	s.c.RunFor(12 * time.Second)
-	o.deleteUnexplained()
+	if o.deleteUnexplained() {
+		o.counts["delete unexplained objects"]++
+	}
 	maps.DeleteFunc(o.stores.stores, func(url string, _ *objectstore.Memory) bool { return url != s.url() })
 	s.restartAll()
 	o.checkSite(s)
