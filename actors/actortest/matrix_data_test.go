@@ -184,6 +184,9 @@ func (r *matrixRun) checkTopic(topic string) (why string) {
 			why = fmt.Sprintf("error %d at offset %d; stable %d, end %d", a.ErrorCode, next, a.LastStableOffset, a.HighWatermark)
 		}
 	}
+	if why == "" && !r.endsAt(topic, next) {
+		why = fmt.Sprint("the leader does not confirm the end at offset ", next)
+	}
 	got := log.records
 	for _, x := range r.data.records {
 		if x.topic != topic || why != "" && x.offset >= next {
@@ -201,6 +204,14 @@ func (r *matrixRun) checkTopic(topic string) (why string) {
 		r.t.Fatalf("%s, offset %d: nobody wrote %.20q there", topic, got[0].offset, got[0].value)
 	}
 	return why
+}
+
+// endsAt asks for the latest offset. As in Kafka, a new leader refuses that while its high watermark may be behind.
+func (r *matrixRun) endsAt(topic string, end int64) bool {
+	a, _ := r.try(topic, &kmsg.ListOffsetsRequest{Version: 5, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{
+		Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Timestamp: -1, CurrentLeaderEpoch: -1}},
+	}}}).(*kmsg.ListOffsetsResponse)
+	return a != nil && a.Topics[0].Partitions[0].ErrorCode == 0 && a.Topics[0].Partitions[0].Offset == end
 }
 
 // giveUp excuses the records that a repair has named, but only if the damage has touched them or their marker.
