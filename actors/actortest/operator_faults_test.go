@@ -136,7 +136,11 @@ func (o *operator) fillDisks() bool {
 		s.c.RunFor(300 * time.Millisecond)
 	}
 	if o.rand.IntN(2) == 0 {
-		s.restartAll()
+		for _, n := range s.c.Nodes {
+			n.Crash()
+			n.Disk.Capacity = max(n.Disk.Capacity, n.Disk.Used()) // a simulated crash brings deleted files back
+			n.Start()
+		}
 	}
 	s.c.RunFor(3 * time.Second)
 	o.checkReported(s)
