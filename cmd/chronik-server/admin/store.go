@@ -44,7 +44,9 @@ func (c *Client) Store(ctx context.Context) (store health.ObjectStore, err error
 }
 
 // DetachStore makes the cluster give up its prefix.
-func (c *Client) DetachStore(ctx context.Context) error { return c.alterFence(ctx, message.FenceDetach) }
+func (c *Client) DetachStore(ctx context.Context) error {
+	return c.alterFence(ctx, message.FenceDetach)
+}
 
 // TakeOverStore makes the cluster the owner of its prefix, and waits until the metadata leader may write.
 func (c *Client) TakeOverStore(ctx context.Context) error {
