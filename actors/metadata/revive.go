@@ -86,6 +86,9 @@ func survivedBy(have *cluster.Partition, node kafka.NodeID, survivor wal.Replica
 	if have.Revival != nil {
 		known = max(known, have.Revival.Term)
 	}
+	if have.Seed != nil { // a survivor without the replica knows none of its terms
+		known = max(known, have.Seed.Term)
+	}
 	if known > maxRevivalTerm-skip {
 		return nil, fmt.Errorf("leader epoch %d is too close to its limit; export the partition with "+
 			"verify-log --dump, and create the topic again", known)
