@@ -12,7 +12,7 @@ import (
 // ErrUnsecured refuses a repair after which a secured node would serve everyone.
 var ErrUnsecured = errors.New("the metadata of `cluster secure` may be lost, so the repaired node would be open to " +
 	"everyone; add --accept-unsecured, start the node where no client can reach it, and run `cluster secure` " +
-	"with a new --dir that holds only the old cluster.secret")
+	"with a new --dir")
 
 // checkSecurity goes by the enrollment file, which outlives the metadata.
 func (p *Plan) checkSecurity() error {

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -28,7 +27,8 @@ func TestRepairDoesNotOpenSecuredNode(t *testing.T) {
 	n.Restart(t)
 	secret := s.file("cluster.secret")
 	s = newSecuring(t, n.Addr)
-	if err := errors.Join(os.Mkdir(s.dir, 0o700), os.Rename(secret, s.file("cluster.secret"))); err != nil {
+	s.fails("copy the secret")
+	if err := os.Rename(secret, s.file("cluster.secret")); err != nil {
 		t.Fatal(err)
 	}
 	s.succeeds("")
