@@ -34,6 +34,10 @@ func TestDemotedWhileElected(t *testing.T) {
 			watched(n, event)
 		}
 	}
+	// The leader changes the voters only if it has heard from the second node since its last quorum check.
+	first.ask(t, message.CmdCreateTopics, message.CreateTopics{Topics: []message.CreateTopic{{Name: "wake", Partitions: 1, ReplicationFactor: 1}}})
+	c.waitFor(t, "the second node is active", func() bool { return second.View().Image().Topics["wake"] != nil })
+	c.RunFor(20 * time.Millisecond)
 	c.Net.Cut(1, 2) // only the third one has the change
 	first.ask(t, message.CmdSetVoter, message.SetVoter{Node: 3, Directory: third.Handle.Directory})
 	c.waitFor(t, "the first node has applied the change", func() bool { return demoted })
