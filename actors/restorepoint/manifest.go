@@ -235,13 +235,20 @@ func listPoints(ctx context.Context, s objectstore.Store) (map[string]Entry, err
 	return found, dropStaleCopies(ctx, s, found)
 }
 
-// dropStaleCopies omits the points of which an older release has deleted all but the copy, which it does not know.
+// dropStaleCopies omits deleted points that still have a copy: an older release does not know it, and a request that
+// has failed may store it late.
 func dropStaleCopies(ctx context.Context, s objectstore.Store, points map[string]Entry) error {
 	if !slices.ContainsFunc(slices.Collect(maps.Values(points)), func(e Entry) bool { return e.OnlyCopy }) {
 		return nil
 	}
+	deleted, err := listIDs(ctx, s, DeletedDir)
+	if err != nil {
+		return err
+	}
 	stored, err := listBlobs(ctx, s, DataDir)
-	maps.DeleteFunc(points, func(id string, e Entry) bool { return e.OnlyCopy && len(stored.of(id, "catalog")) == 0 })
+	maps.DeleteFunc(points, func(id string, e Entry) bool {
+		return e.OnlyCopy && (slices.Contains(deleted, id) || len(stored.of(id, "catalog")) == 0)
+	})
 	return err
 }
 
@@ -249,20 +256,6 @@ func dropStaleCopies(ctx context.Context, s objectstore.Store, points map[string
 func IDs(ctx context.Context, s objectstore.Store) ([]string, error) {
 	found, err := listPoints(ctx, s)
 	return slices.Sorted(maps.Keys(found)), err
-}
-
-// Delete removes a point. A sweep deletes the objects that no other point needs.
-func Delete(ctx context.Context, s objectstore.Store, id string) error {
-	if err := CheckID(id); err != nil {
-		return err
-	}
-	if err := s.Delete(ctx, CopiesDir+id); err != nil { // first, so that a refused deletion leaves no tombstone
-		return err
-	}
-	if err := putTombstone(ctx, s, id); err != nil {
-		return err
-	}
-	return s.Delete(ctx, PointsDir+id)
 }
 
 // Mark writes the marker of a point that is about to be taken.
@@ -273,22 +266,6 @@ func Mark(ctx context.Context, s objectstore.Store, id string) error {
 // Unmark removes a marker.
 func Unmark(ctx context.Context, s objectstore.Store, id string) error {
 	return s.Delete(ctx, PendingDir+id)
-}
-
-// Abandon removes the marker of a run that has failed. Unless it has left a manifest, its objects may then be swept.
-func Abandon(ctx context.Context, s objectstore.Store, id string) error {
-	_, err := s.Stat(ctx, PointsDir+id)
-	if errors.Is(err, objectstore.ErrNotFound) {
-		err = putTombstone(ctx, s, id)
-	}
-	if err != nil {
-		return err
-	}
-	return Unmark(ctx, s, id)
-}
-
-func putTombstone(ctx context.Context, s objectstore.Store, id string) error {
-	return put(ctx, s, DeletedDir+id, nil) // empty, so that it needs no room in a full store
 }
 
 // Markers lists the ids of the points that are marked.

@@ -69,8 +69,13 @@ func (n *Needs) Sweep(ctx context.Context, s objectstore.Store) (deleted int, er
 	if err != nil {
 		return 0, err
 	}
-	orphans = slices.Concat(orphans, l.lost(), slices.DeleteFunc(copies, l.explains))
+	orphans = slices.Concat(orphans, l.lost(), slices.DeleteFunc(slices.Clone(copies), l.explains))
 	n.orphans = slices.Compact(slices.Sorted(slices.Values(orphans)))
+	for _, id := range copies {
+		if slices.Contains(l.deleted, id) && !slices.Contains(l.points, id) { // it was stored late
+			keys = slices.Insert(keys, 0, CopiesDir+id)
+		}
+	}
 	for _, key := range keys {
 		if err := s.Delete(ctx, key); err != nil {
 			return deleted, err
