@@ -143,7 +143,7 @@ func (r *matrixRun) reports() (all []matrixReport) {
 // resolve returns once everything is readable, replicated, and nothing is reported. The cluster gets some time to heal
 // itself before each remedy.
 func (r *matrixRun) resolve() {
-	patience := time.Duration(len(r.c.Nodes)) * 12 * time.Second
+	timeout := time.Duration(len(r.c.Nodes)) * 12 * time.Second
 	for since := r.c.Now; ; r.c.RunFor(time.Second) {
 		if r.mayHang {
 			r.abortHanging()
@@ -164,7 +164,7 @@ func (r *matrixRun) resolve() {
 		switch {
 		case len(wrong)+len(reports) == 0:
 			return
-		case named >= 0 && r.c.Now-since > patience:
+		case named >= 0 && r.c.Now-since > timeout:
 			r.follow(reports[named])
 			r.start(reports[named].node)
 			r.c.RunFor(3 * time.Second)

@@ -82,7 +82,8 @@ func reportAside(n *actors.Node) {
 func reportLoss(n *actors.Node, report string) {
 	c, resume := health.Condition{Subject: report, Problem: "a repair has given up data; " + report + " lists it",
 		Advice: "restore or produce again what is listed, then delete that file"}, func() {}
-	if text, err := wal.ReadFile(n.Env.FS, report); err != nil || strings.Contains(string(text), wal.RetentionPausedLine) {
+	text, err := wal.ReadFile(n.Env.FS, report)
+	if err != nil || len(text) == 0 || strings.Contains(string(text), wal.RetentionPausedLine) {
 		c.Problem += "; retention and compaction are paused"
 		c.Advice, resume = "check the configs of topics and brokers, "+c.Advice, n.PauseRetention()
 	}

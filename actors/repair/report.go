@@ -61,7 +61,8 @@ func (p *Plan) Report() string {
 	}
 	printf("\n")
 	if tiered {
-		printf("Records of tiered topics that are intact in the object store return when the node starts.\n")
+		printf("Records of tiered topics that are intact in the object store return when the node starts. " +
+			"Below feature level 4, such a partition may reject writes until `chronik-server cluster upgrade`.\n")
 	}
 	if p.Loses() && p.image.Topics["__transaction_state"] != nil {
 		printf("A transaction that has lost its marker blocks read_committed consumers. After the start, run " +
