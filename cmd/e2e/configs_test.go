@@ -88,6 +88,7 @@ func expect(t *testing.T, what string, code int16, want *kerr.Error) {
 var proofs = map[string]proof{
 	"backup.interval.ms":         {elsewhere: "actors/actortest.TestBackupSchedule"},
 	"backup.retention.ms":        {elsewhere: "actors/actortest.TestBackupSchedule"},
+	"backup.verify.interval.ms":  {elsewhere: "actors/actortest.TestBackupVerifiedOnSchedule"},
 	"backup.max.hold.ms":         {elsewhere: "actors/actortest.TestBackupHoldExpires"},
 	"backup.encryption.key.file": {elsewhere: "cmd/e2e.TestBackupCommands"},
 	"auto.create.topics.enable": {run: func(t *testing.T) {
