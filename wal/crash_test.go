@@ -113,7 +113,7 @@ func TestCrashAtEveryOperation(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
 	const rounds = 60
-	for seed := range uint64(3) {
+	for seed := range suite.Size[uint64](t, 1, 3) {
 		disk := vfs.NewMem()
 		total := disktest.CrashAt(disk, 1<<30)
 		life(disk, seed, rounds)
@@ -171,7 +171,7 @@ func TestKilledThenPowerLoss(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
 	const rounds = 40
-	for seed := range uint64(2) {
+	for seed := range suite.Size[uint64](t, 1, 2) {
 		disk := vfs.NewMem()
 		total := disktest.CrashAt(disk, 1<<30)
 		life(disk, seed, rounds)

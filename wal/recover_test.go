@@ -69,7 +69,8 @@ func TestFlippedBits(t *testing.T) {
 		x := lay(t, restart)
 		whole := x.bytes(t)
 		last := len(x.ends) - 1
-		for bit := range (int(x.ends[last]) + 100) * 8 {
+		step := suite.Size(t, 7, 1) // 7 reaches every byte, at changing positions
+		for bit := 0; bit < (int(x.ends[last])+100)*8; bit += step {
 			at := int64(bit / 8)
 			if at >= headerUsed && at < headerSize-8 {
 				continue // spare
