@@ -8,6 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 )
@@ -26,7 +27,11 @@ func printRows(out io.Writer, rows [][]string) error {
 			}
 		}
 	}
-	return writeSheet(out, func(s *sheet) { s.rows = rows })
+	return term.WriteSheet(out, func(s *term.Sheet) {
+		for _, row := range rows {
+			s.Cells(row...)
+		}
+	})
 }
 
 // shellWord quotes a text for bash and zsh, on one line. The text must not contain NUL, where a shell would end it.
@@ -47,7 +52,7 @@ func (o *operator) aclCommandLine(verb string, a acl.ACL) string {
 	var words []string
 	switch texts := a.Name + a.Principal + a.Host; {
 	case verb == "add" && unprintable(texts):
-		line, _ := appendJSONLine(nil, []acl.ACL{a}) // a valid ACL always encodes
+		line, _ := term.AppendJSONLine(nil, []acl.ACL{a}) // a valid ACL always encodes
 		words = []string{"printf %s", config.Quote(strings.TrimSpace(string(line))),
 			"| chronik-server acl add --file /dev/stdin"}
 	case strings.Contains(texts, "\x00"):

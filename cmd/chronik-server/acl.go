@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 )
@@ -84,14 +85,14 @@ func accessCommands(name, summary, help string, commands ...accessCommand) *cli.
 		}
 		subcommands = append(subcommands, &cli.Command{
 			Name: x.name, Usage: x.summary, ArgsUsage: x.args, Flags: flags,
-			OnUsageError: wrongUsage, HideHelpCommand: true,
+			OnUsageError: term.WrongUsage, HideHelpCommand: true,
 			Action: func(c *cli.Context) error {
 				if format := c.String("output"); format != "table" && format != "json" {
-					return usage("--output: invalid value %q; use table or json", format)
+					return term.Usage("--output: invalid value %q; use table or json", format)
 				}
 				want, have := len(strings.Fields(x.args)), c.Args().Len()
 				if have < want || have > want && !strings.HasSuffix(x.args, "…") {
-					return usage("usage: chronik-server %s %s [OPTIONS]", name, strings.TrimSpace(x.name+" "+x.args))
+					return term.Usage("usage: chronik-server %s %s [OPTIONS]", name, strings.TrimSpace(x.name+" "+x.args))
 				}
 				// operate would take an interruption for that of a reassignment.
 				var result error
@@ -150,7 +151,7 @@ func aclFilters(c *cli.Context) ([]acl.Filter, error) {
 		Host: optional("host"), Operation: acl.AnyOperation, Permission: acl.AnyPermission}
 	switch {
 	case c.Bool("deny") && c.Bool("allow"), c.Bool("match") && c.Bool("prefixed"):
-		return nil, usage("--deny excludes --allow, and --match excludes --prefixed")
+		return nil, term.Usage("--deny excludes --allow, and --match excludes --prefixed")
 	case c.Bool("deny"):
 		base.Permission = acl.Deny
 	case c.Bool("allow"):
@@ -158,7 +159,7 @@ func aclFilters(c *cli.Context) ([]acl.Filter, error) {
 	}
 	if base.Principal != nil {
 		if err := acl.ValidatePrincipal(*base.Principal); err != nil {
-			return nil, usage("--principal: %v", err)
+			return nil, term.Usage("--principal: %v", err)
 		}
 	}
 	named := acl.Literal
@@ -191,7 +192,7 @@ func aclFilters(c *cli.Context) ([]acl.Filter, error) {
 	for word := range strings.SplitSeq(c.String("operation"), ",") {
 		for _, f := range resources {
 			if err := f.Operation.UnmarshalText([]byte(strings.TrimSpace(word))); err != nil {
-				return nil, usage("--operation: %v", err)
+				return nil, term.Usage("--operation: %v", err)
 			}
 			out = append(out, f)
 		}
@@ -212,11 +213,11 @@ func aclsToAdd(c *cli.Context) (acls []acl.ACL, err error) {
 	case err != nil:
 		return nil, err
 	case c.IsSet("file") && narrows(filters):
-		return nil, usage("--file excludes the options that describe an ACL")
+		return nil, term.Usage("--file excludes the options that describe an ACL")
 	case c.IsSet("file"):
 		return readACLs(c.String("file"))
 	case filters[0].Principal == nil || filters[0].Name == nil || filters[0].Operation == acl.AnyOperation:
-		return nil, usage("add needs --principal, --operation and a resource, for example:\n" +
+		return nil, term.Usage("add needs --principal, --operation and a resource, for example:\n" +
 			"  chronik-server acl add --principal User:alice --operation read --topic orders --group billing")
 	}
 	for _, f := range filters {
@@ -227,15 +228,15 @@ func aclsToAdd(c *cli.Context) (acls []acl.ACL, err error) {
 		}
 		if f.Host != nil && *f.Host != acl.Wildcard {
 			if _, err := netip.ParseAddr(*f.Host); err != nil {
-				return nil, usage("--host: %q is not an IP address; names and ranges never match a client", *f.Host)
+				return nil, term.Usage("--host: %q is not an IP address; names and ranges never match a client", *f.Host)
 			}
 			a.Host = *f.Host
 		}
 		if a.Name != acl.Wildcard && strings.HasSuffix(a.Name, "*") && a.Resource == acl.Topic {
-			return nil, usage("--topic: * is a wildcard only on its own; use --prefixed for names that begin alike")
+			return nil, term.Usage("--topic: * is a wildcard only on its own; use --prefixed for names that begin alike")
 		}
 		if err := a.Validate(); err != nil {
-			return nil, usage("%v", err)
+			return nil, term.Usage("%v", err)
 		}
 		// Delete on the cluster allows deleting every topic.
 		if a.Operation == acl.All || slices.Contains(a.Resource.Operations(), a.Operation) ||
@@ -246,7 +247,7 @@ func aclsToAdd(c *cli.Context) (acls []acl.ACL, err error) {
 	for _, f := range filters {
 		if !slices.ContainsFunc(acls, func(a acl.ACL) bool { return a.Operation == f.Operation }) ||
 			!slices.ContainsFunc(acls, func(a acl.ACL) bool { return a.Resource == f.Resource }) {
-			return nil, usage("%v does not apply to a %v; its operations are %v", f.Operation, f.Resource,
+			return nil, term.Usage("%v does not apply to a %v; its operations are %v", f.Operation, f.Resource,
 				f.Resource.Operations())
 		}
 	}
@@ -371,13 +372,13 @@ func (o *operator) deleteACLs(c *cli.Context) error {
 	case err != nil:
 		return err
 	case narrows(filters) == c.Bool("all"):
-		return usage("delete needs either options that select ACLs, or --all")
+		return term.Usage("delete needs either options that select ACLs, or --all")
 	case c.Bool("dry-run"):
 		return o.listACLs(c)
 	}
 	change := "delete the matching ACLs"
 	if found, err := o.matchingACLs(filters); err == nil { // else the deletion reports the cause
-		change = "delete " + plural(len(found), "ACL")
+		change = "delete " + term.Plural(len(found), "ACL")
 	}
 	if err := o.confirmOnTerminal(c, change); err != nil {
 		return err
@@ -413,7 +414,7 @@ func (o *operator) deleteACLs(c *cli.Context) error {
 func (o *operator) printACLs(c *cli.Context, acls []acl.ACL) error {
 	acls = append([]acl.ACL{}, (*acl.Set)(nil).With(acls...).All()...)
 	if c.String("output") == "json" {
-		return writePrintableJSON(o.out, acls)
+		return term.WritePrintableJSON(o.out, acls)
 	}
 	rows := [][]string{{"PRINCIPAL", "HOST", "PERMISSION", "OPERATION", "RESOURCE", "PATTERN", "NAME"}}
 	for _, a := range acls {

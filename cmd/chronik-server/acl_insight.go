@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/actors/audit"
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol"
 	"chronik/protocol/acl"
 )
@@ -51,7 +52,7 @@ func (o *operator) control(node int32, ask audit.Control) (answer audit.Answer, 
 // observedNodes checks the principal of why or learn, and returns the ids of the nodes that are up.
 func (o *operator) observedNodes(principal string) (ids []int32, err error) {
 	if err := acl.ValidatePrincipal(principal); err != nil {
-		return nil, usage("%v", err)
+		return nil, term.Usage("%v", err)
 	}
 	resp, err := request[*kmsg.MetadataResponse](o, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})
 	if err != nil {
@@ -94,7 +95,7 @@ func (o *operator) aclWhy(c *cli.Context) error {
 	case !answered:
 		return missed
 	case c.String("output") == "json":
-		return errors.Join(writePrintableJSON(o.out, denials), missed)
+		return errors.Join(term.WritePrintableJSON(o.out, denials), missed)
 	case len(denials) == 0:
 		_, err := fmt.Fprintf(o.out, "no recent denials of %q\n", principal)
 		return errors.Join(err, missed)
@@ -146,7 +147,7 @@ func (o *operator) aclLearn(c *cli.Context) error {
 	if c.IsSet("duration") {
 		var err error
 		if length, err = time.ParseDuration(c.String("duration")); err != nil || length < time.Millisecond {
-			return usage("--duration: invalid value %q; write it like 90s or 10m", c.String("duration"))
+			return term.Usage("--duration: invalid value %q; write it like 90s or 10m", c.String("duration"))
 		}
 	}
 	nodes, err := o.observedNodes(principal)

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 // TestAccessUsageErrors: slips that would store a useless ACL or quota, or delete too much, are refused before any
@@ -32,7 +34,7 @@ func TestAccessUsageErrors(t *testing.T) {
 		"quota set --default-ip producer_byte_rate=1":          "connection_creation_rate",
 	} {
 		err := execute(append([]string{"chronik-server"}, strings.Fields(line)...))
-		if _, ok := errors.AsType[*usageError](err); !ok || !strings.Contains(err.Error(), want) {
+		if _, ok := errors.AsType[*term.UsageError](err); !ok || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v; want a usage error with %q", line, err, want)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 const adminOptions = `
@@ -37,7 +38,7 @@ type adminRun struct {
 // adminCommand returns a subcommand with the common options. args names its arguments: [OPTIONAL], REPEATED...
 func adminCommand(name, summary, args string, action func(*adminRun) error, flags ...cli.Flag) *cli.Command {
 	return &cli.Command{
-		Name: name, Usage: summary, ArgsUsage: args, OnUsageError: wrongUsage, HideHelpCommand: true,
+		Name: name, Usage: summary, ArgsUsage: args, OnUsageError: term.WrongUsage, HideHelpCommand: true,
 		Flags: append(flags, bootstrapFlag(),
 			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "table, json or yaml"},
 			&cli.DurationFlag{Name: "timeout", Value: 30 * time.Second, Usage: "how long to wait for the cluster"}),
@@ -46,12 +47,12 @@ func adminCommand(name, summary, args string, action func(*adminRun) error, flag
 			least := most - strings.Count(args, "[")
 			switch n := c.Args().Len(); {
 			case n < least || n > most && !strings.Contains(args, "..."):
-				return usage("wrong number of arguments for %s (got %d); usage:\n  %s", name, n,
+				return term.Usage("wrong number of arguments for %s (got %d); usage:\n  %s", name, n,
 					strings.TrimSpace(c.Command.HelpName+" "+args))
 			case !slices.Contains([]string{"table", "json", "yaml"}, c.String("output")):
-				return usage("invalid --output %q; use table, json or yaml", c.String("output"))
+				return term.Usage("invalid --output %q; use table, json or yaml", c.String("output"))
 			case c.Duration("timeout") <= 0:
-				return usage("--timeout must be positive, for example 30s")
+				return term.Usage("--timeout must be positive, for example 30s")
 			}
 			return operate(c, func(o *operator, c *cli.Context) error {
 				err := action(&adminRun{o, c, c.String("output"), admin.New(o.cl)})
@@ -75,12 +76,12 @@ func commandGroup(name, summary, help string, commands ...*cli.Command) *cli.Com
 	}
 	return &cli.Command{
 		Name: name, Usage: summary, ArgsUsage: "COMMAND", Subcommands: commands,
-		CustomHelpTemplate: help, OnUsageError: wrongUsage, HideHelpCommand: true,
+		CustomHelpTemplate: help, OnUsageError: term.WrongUsage, HideHelpCommand: true,
 		Action: func(c *cli.Context) error {
 			if c.Args().Len() == 0 {
-				return usage("missing command for %s; available: %s", name, strings.Join(names, ", "))
+				return term.Usage("missing command for %s; available: %s", name, strings.Join(names, ", "))
 			}
-			return usage("unknown command %q for %s; available: %s", c.Args().First(), name, strings.Join(names, ", "))
+			return term.Usage("unknown command %q for %s; available: %s", c.Args().First(), name, strings.Join(names, ", "))
 		},
 	}
 }
@@ -109,7 +110,7 @@ func query[T any](r *adminRun, step func(context.Context) (T, error)) (result T,
 func (r *adminRun) number(name string, least, most int64) (int64, error) {
 	n := r.c.Int64(name)
 	if r.c.IsSet(name) && (n < least || n > most) {
-		return 0, usage("--%s %d: must be between %d and %d", name, n, least, most)
+		return 0, term.Usage("--%s %d: must be between %d and %d", name, n, least, most)
 	}
 	return n, nil
 }
@@ -132,10 +133,10 @@ func parsePairs(pairs []string) (map[string]string, error) {
 	for _, pair := range pairs {
 		key, value, ok := strings.Cut(pair, "=")
 		if !ok || key == "" {
-			return nil, usage("invalid config %q; use KEY=VALUE", pair)
+			return nil, term.Usage("invalid config %q; use KEY=VALUE", pair)
 		}
 		if _, twice := out[key]; twice {
-			return nil, usage("config %s is specified more than once", key)
+			return nil, term.Usage("config %s is specified more than once", key)
 		}
 		out[key] = value
 	}
@@ -148,7 +149,7 @@ func parsePartitions(lists ...string) (out []int32, err error) {
 		for word := range strings.SplitSeq(list, ",") {
 			n, err := strconv.ParseUint(word, 10, 31)
 			if err != nil {
-				return nil, usage("invalid partition %q; use numbers, for example 0,2", word)
+				return nil, term.Usage("invalid partition %q; use numbers, for example 0,2", word)
 			}
 			out = append(out, int32(n))
 		}
@@ -196,7 +197,7 @@ func (r *adminRun) position(f positionFlags, fallback *admin.Position) (admin.Po
 		case name == f.time:
 			t, ok := parseTime(r.c.String(name), time.Now())
 			if !ok {
-				return admin.End(), usage("--%s: invalid time %q; use an age such as 10m or 7d, "+
+				return admin.End(), term.Usage("--%s: invalid time %q; use an age such as 10m or 7d, "+
 					"or a date such as 2026-01-31, 2026-01-31T14:00 or 2026-01-31T14:00:00Z", name, r.c.String(name))
 			}
 			given = append(given, admin.AtTime(t))
@@ -208,7 +209,7 @@ func (r *adminRun) position(f positionFlags, fallback *admin.Position) (admin.Po
 	case len(given) == 0 && fallback != nil:
 		return *fallback, nil
 	}
-	return admin.End(), usage("specify one of %s", strings.Join(offered, ", "))
+	return admin.End(), term.Usage("specify one of %s", strings.Join(offered, ", "))
 }
 
 func yesFlag() cli.Flag {
@@ -216,3 +217,14 @@ func yesFlag() cli.Flag {
 }
 
 func dryRunFlag() cli.Flag { return &cli.BoolFlag{Name: "dry-run", Usage: "only print the plan"} }
+
+// show prints a result in the format of --output.
+func (r *adminRun) show(result any, table func(*term.Sheet)) error {
+	switch r.format {
+	case "json":
+		return term.WritePrintableJSON(r.out, result)
+	case "yaml":
+		return term.WriteJSONAsYAML(r.out, result)
+	}
+	return term.WriteSheet(r.out, table)
+}

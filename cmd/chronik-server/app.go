@@ -1,11 +1,15 @@
 package main
 
 import (
-	"strings"
+	"fmt"
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/internal/node"
+	"chronik/cmd/chronik-server/internal/offline"
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
+	"chronik/protocol/version"
 )
 
 // newApp defines the command line. All options are strings for cli: package config parses and checks
@@ -15,37 +19,18 @@ func newApp() *cli.App {
 	app := &cli.App{
 		Name:                  "chronik-server",
 		Usage:                 "a durable Kafka-compatible broker",
-		Version:               version,
+		Version:               version.Number,
 		EnableBashCompletion:  true,
-		Flags:                 append(optionFlags(false), &cli.GenericFlag{Name: overrideFlag, Value: &overrides{}}),
+		Flags:                 append(optionFlags(false), &cli.GenericFlag{Name: node.OverrideFlag, Value: &node.Overrides{}}),
 		CustomAppHelpTemplate: helpText(),
-		Action:                func(c *cli.Context) error { return serve(c, config.Standalone) },
-		OnUsageError:          wrongUsage,
+		Action:                func(c *cli.Context) error { return node.Serve(c, config.Standalone) },
+		OnUsageError:          term.WrongUsage,
 		ExitErrHandler:        func(*cli.Context, error) {},
-		Commands:              []*cli.Command{standaloneCommand(), raftClusterCommand(), clusterCommand(), topicCommand(), groupCommand(), transactionCommand(), backupCommand(), userCommand(), aclCommand(), quotaCommand(), faultCommand(), versionCommand(), completionCommand(), verifyLogCommand(), repairCommand(), recoverCommand()},
+		Commands:              []*cli.Command{standaloneCommand(), raftClusterCommand(), clusterCommand(), topicCommand(), groupCommand(), transactionCommand(), backupCommand(), userCommand(), aclCommand(), quotaCommand(), faultCommand(), versionCommand(), completionCommand(), offline.VerifyLogCommand(), offline.RepairCommand(), offline.RecoverCommand()},
 	}
 	addConfirmations(app)
 	addCredentials(app.Commands)
 	return app
-}
-
-func wrongUsage(c *cli.Context, err error, _ bool) error {
-	return usage("%s; see %s --help", misread(err), c.Command.HelpName)
-}
-
-// misread rewords an error of package flag in the style of args.go.
-func misread(err error) string {
-	what, name, _ := strings.Cut(err.Error(), ": -")
-	if len(name) > 1 {
-		name = "-" + name
-	}
-	switch what {
-	case "flag provided but not defined":
-		return "unknown option -" + name
-	case "flag needs an argument":
-		return "-" + name + " requires a value"
-	}
-	return err.Error()
 }
 
 // optionFlags returns the global options, or those of raft-cluster.
@@ -63,17 +48,17 @@ func optionFlags(raft bool) []cli.Flag {
 	return out
 }
 
-// given returns the options that the command line contains.
-func given(c *cli.Context) map[string]string {
-	flags := map[string]string{}
-	for _, o := range config.Options {
-		switch {
-		case !c.IsSet(o.Name):
-		case o.Type == config.TypeBoolean:
-			flags[o.Name] = map[bool]string{true: "true", false: "false"}[c.Bool(o.Name)]
-		default:
-			flags[o.Name] = c.String(o.Name)
-		}
+func versionCommand() *cli.Command {
+	return &cli.Command{
+		Name:         "version",
+		Usage:        "print the version",
+		OnUsageError: term.WrongUsage,
+		Action:       printVersion,
 	}
-	return flags
+}
+
+// printVersion prints the version, also for --version.
+func printVersion(c *cli.Context) error {
+	_, err := fmt.Fprintln(c.App.Writer, version.Text())
+	return err
 }

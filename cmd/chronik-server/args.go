@@ -1,20 +1,16 @@
 package main
 
 import (
-	"fmt"
+	"cmp"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 
+	"chronik/cmd/chronik-server/internal/node"
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
 )
-
-// usageError reports an invalid command line. Its text says how to correct it.
-type usageError struct{ text string }
-
-func (e *usageError) Error() string { return e.text }
-
-func usage(format string, args ...any) error { return &usageError{fmt.Sprintf(format, args...)} }
 
 // commandNames are the commands, in the order of --help.
 var commandNames = []string{"standalone", "raft-cluster", "cluster", "topic", "group", "transaction", "backup", "user", "acl", "quota", "fault", "version", "completion", "verify-log", "repair", "recover", "help"}
@@ -31,15 +27,15 @@ func checkPlacement(args []string) error {
 		case !strings.HasPrefix(a, "-") || a == "-":
 			if s.command != "" {
 				if s.serves() {
-					return usage("%s: unexpected argument %q", s.command, a)
+					return term.Usage("%s: unexpected argument %q", s.command, a)
 				}
 				return nil // the command's own arguments
 			}
 			if s.command = a; !known(a) {
-				return usage("unknown command %q%s", a, suggest(a))
+				return term.Usage("unknown command %q%s", a, suggest(a))
 			}
 			if len(s.flags) > 0 && !s.serves() {
-				return usage(notTheirs, slices.Sorted(maps.Keys(s.flags))[0], a)
+				return term.Usage(notTheirs, slices.Sorted(maps.Keys(s.flags))[0], a)
 			}
 		default:
 			used, err := s.option(args[i:])
@@ -68,7 +64,7 @@ func (s *scan) option(args []string) (used int, err error) {
 	switch name {
 	case "help", "h", "version", "v", "generate-bash-completion":
 		return 0, nil
-	case overrideFlag: // kafkaStyle has joined it with its value
+	case node.OverrideFlag: // kafkaStyle has joined it with its value
 		if s.serves() {
 			s.flags[name] = value
 			return 0, nil
@@ -79,20 +75,20 @@ func (s *scan) option(args []string) (used int, err error) {
 		if !s.serves() {
 			return 0, nil // the command checks its own options
 		}
-		return 0, usage("unknown option --%s%s", name, optionHint(name))
+		return 0, term.Usage("unknown option --%s%s", name, optionHint(name))
 	}
 	if !inline {
 		switch {
 		case o.Type == config.TypeBoolean:
 			value = "true"
 		case len(args) < 2:
-			return 0, usage("--%s requires a value: %s", name, o.Value)
+			return 0, term.Usage("--%s requires a value: %s", name, o.Value)
 		default:
 			value, used = args[1], 1
 		}
 	}
 	if _, twice := s.flags[name]; twice {
-		return 0, usage("--%s is specified more than once", name)
+		return 0, term.Usage("--%s is specified more than once", name)
 	}
 	s.flags[name] = value
 	if o.Raft && s.command != "raft-cluster" || !o.Raft && s.command != "" {
@@ -113,14 +109,14 @@ func (s *scan) finish() error {
 	raft := config.FindOption(name).Raft
 	switch {
 	case raft && s.command == "raft-cluster":
-		return usage("--%s must come after raft-cluster:\n  %s", name, config.CommandLine(s.command, s.flags))
+		return term.Usage("--%s must come after raft-cluster:\n  %s", name, config.CommandLine(s.command, s.flags))
 	case raft:
-		return usage("multi-node needs raft-cluster: --%s is only valid for that command; use\n  %s",
+		return term.Usage("multi-node needs raft-cluster: --%s is only valid for that command; use\n  %s",
 			name, config.CommandLine("raft-cluster", s.flags))
 	case !s.serves():
-		return usage(notTheirs, name, s.command)
+		return term.Usage(notTheirs, name, s.command)
 	}
-	return usage("--%s is a global option and must come before %s:\n  %s",
+	return term.Usage("--%s is a global option and must come before %s:\n  %s",
 		name, s.command, config.CommandLine(s.command, s.flags))
 }
 
@@ -147,4 +143,46 @@ func suggest(word string) string {
 		return "; available: " + strings.Join(commandNames, ", ")
 	}
 	return "; did you mean " + best + "?"
+}
+
+// kafkaStyle rewrites the arguments of kafka-server-start.sh: a file in the place of the command becomes --config,
+// and each --override of a broker moves to the front.
+func kafkaStyle(args []string) []string {
+	var front, rest []string
+	command := ""
+	for i := 1; i < len(args); i++ {
+		a := args[i]
+		name, _, inline := strings.Cut(strings.TrimLeft(a, "-"), "=")
+		switch o := config.FindOption(name); {
+		case a == "--":
+			return slices.Concat(args[:1], front, rest, args[i:])
+		case strings.HasPrefix(a, "-") && name == node.OverrideFlag:
+			if !inline && i+1 < len(args) {
+				i++
+				a += "=" + args[i]
+			} else if !inline {
+				a += "="
+			}
+			front = append(front, a)
+		case strings.HasPrefix(a, "-"):
+			rest = append(rest, a)
+			if o != nil && o.Type != config.TypeBoolean && !inline && i+1 < len(args) {
+				i++
+				rest = append(rest, args[i])
+			}
+		case command == "" && !known(a) && namesFile(a):
+			rest = append(rest, "--config="+a)
+		case command == "" && a != "standalone" && a != "raft-cluster":
+			return slices.Concat(args[:1], front, rest, args[i:])
+		default:
+			command, rest = cmp.Or(command, a), append(rest, a)
+		}
+	}
+	return slices.Concat(args[:min(1, len(args))], front, rest)
+}
+
+// namesFile reports whether an argument is meant as a file, and is not a mistyped command.
+func namesFile(arg string) bool {
+	st, err := os.Stat(arg)
+	return err == nil && !st.IsDir() || strings.ContainsAny(arg, "./")
 }

@@ -16,6 +16,7 @@ import (
 	"chronik/actors/objectstore/backend"
 	"chronik/actors/restorepoint"
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 const backupUsage = `chronik-server backup COMMAND [OPTIONS]
@@ -65,11 +66,11 @@ func (r *adminRun) backupTask(request message.BackupRequest, progress func(*back
 	if err != nil {
 		return nil, err
 	}
-	status := newStatusLine(progress != nil)
-	defer status.clear()
+	status := term.NewStatusLine(progress != nil)
+	defer status.Clear()
 	err = r.client.FollowBackupTask(r.ctx, t, r.c.Duration("timeout"), func() {
 		if progress != nil {
-			status.update("%s", progress(&t.Task))
+			status.Update("%s", progress(&t.Task))
 		}
 	})
 	if err != nil && r.ctx.Err() != nil && request.Op == message.BackupCreate {
@@ -82,19 +83,19 @@ func (r *adminRun) backupTask(request message.BackupRequest, progress func(*back
 func (r *adminRun) directStores() (func(url string) (objectstore.Store, error), error) {
 	for _, name := range []string{"instance-role", "key-file"} {
 		if r.c.IsSet(name) && !r.c.IsSet("from") {
-			return nil, usage("--%s needs --from", name)
+			return nil, term.Usage("--%s needs --from", name)
 		}
 	}
 	if !r.c.IsSet("from") {
 		return nil, nil
 	}
 	if r.c.IsSet("bootstrap-server") {
-		return nil, usage("specify either --from or --bootstrap-server")
+		return nil, term.Usage("specify either --from or --bootstrap-server")
 	}
 	options := backend.Options{InstanceRole: r.c.Bool("instance-role")}
 	client, err := objectstore.NewClient(r.c.String("from"), options.Open, objectstore.Goroutines{})
 	if err != nil {
-		return nil, usage("--from: %v", err)
+		return nil, term.Usage("--from: %v", err)
 	}
 	client.SetOwned(true) // Open gives only read access
 	return restorepoint.Retrying(client), nil
@@ -103,7 +104,7 @@ func (r *adminRun) directStores() (func(url string) (objectstore.Store, error), 
 func checkPointIDs(ids ...string) error {
 	for _, id := range ids {
 		if err := restorepoint.CheckID(id); err != nil {
-			return usage("%v", err)
+			return term.Usage("%v", err)
 		}
 	}
 	return nil
@@ -124,7 +125,7 @@ func (r *adminRun) createBackup() error {
 		func(t *backup.Task) string {
 			text := t.Phase
 			if t.Total > 0 {
-				text += fmt.Sprintf(": %d of %s, %s", t.Done, plural(int(t.Total), "partition"), sizeText(t.Uploaded))
+				text += fmt.Sprintf(": %d of %s, %s", t.Done, term.Plural(int(t.Total), "partition"), term.SizeText(t.Uploaded))
 			}
 			if t.Retrying != "" {
 				text += "; retrying after: " + t.Retrying
@@ -141,16 +142,16 @@ func (r *adminRun) createBackup() error {
 	}
 	p := &t.Points[0]
 	if len(p.Lacks) > 0 {
-		fmt.Fprintln(os.Stderr, printable("warning: this restore point lacks "+restorepoint.Summary(p.Lacks)))
+		fmt.Fprintln(os.Stderr, term.Printable("warning: this restore point lacks "+restorepoint.Summary(p.Lacks)))
 	}
 	if len(p.Omitted) > 0 {
-		fmt.Fprintln(os.Stderr, printable("warning: this restore point lacks "+strings.Join(p.Omitted, ", ")+
+		fmt.Fprintln(os.Stderr, term.Printable("warning: this restore point lacks "+strings.Join(p.Omitted, ", ")+
 			"; set backup.encryption.key.file on every node to include them, encrypted"))
 	}
-	return r.show(p, func(s *sheet) {
-		s.line("created restore point %s: %s, %s, %s", p.ID, plural(p.Topics, "topic"),
-			plural(p.Partitions, "partition"), sizeText(p.Bytes))
-		s.line("uploaded %s; transactions paused for %d ms", sizeText(p.UploadedBytes), p.PauseMillis)
+	return r.show(p, func(s *term.Sheet) {
+		s.Line("created restore point %s: %s, %s, %s", p.ID, term.Plural(p.Topics, "topic"),
+			term.Plural(p.Partitions, "partition"), term.SizeText(p.Bytes))
+		s.Line("uploaded %s; transactions paused for %d ms", term.SizeText(p.UploadedBytes), p.PauseMillis)
 	})
 }
 
@@ -189,8 +190,8 @@ func (r *adminRun) listBackups() error {
 	if err != nil {
 		return err
 	}
-	err = r.show(points, func(s *sheet) {
-		s.row("ID", "TIME", "KIND", "TOPICS", "PARTITIONS", "SIZE", "UPLOADED", "CREDENTIALS")
+	err = r.show(points, func(s *term.Sheet) {
+		s.Row("ID", "TIME", "KIND", "TOPICS", "PARTITIONS", "SIZE", "UPLOADED", "CREDENTIALS")
 		for _, p := range points {
 			when, kind := p.Time.Local().Format(time.DateTime), "manual"
 			if p.Scheduled {
@@ -200,9 +201,9 @@ func (r *adminRun) listBackups() error {
 				kind += ",partial"
 			}
 			if p.Error != "" {
-				s.row(p.ID, when, "unreadable", "", "", "", "", "")
+				s.Row(p.ID, when, "unreadable", "", "", "", "", "")
 			} else {
-				s.row(p.ID, when, kind, p.Topics, p.Partitions, sizeText(p.Bytes), sizeText(p.UploadedBytes),
+				s.Row(p.ID, when, kind, p.Topics, p.Partitions, term.SizeText(p.Bytes), term.SizeText(p.UploadedBytes),
 					credentialsText(&p))
 			}
 		}
@@ -214,7 +215,7 @@ func (r *adminRun) listBackups() error {
 }
 
 func verifyProgress(done, total int64) string {
-	return fmt.Sprintf("verified %s of %s", sizeText(done), sizeText(total))
+	return fmt.Sprintf("verified %s of %s", term.SizeText(done), term.SizeText(total))
 }
 
 func (r *adminRun) verification() (*restorepoint.Report, error) {
@@ -238,10 +239,10 @@ func (r *adminRun) verification() (*restorepoint.Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	status := newStatusLine(true)
-	defer status.clear()
+	status := term.NewStatusLine(true)
+	defer status.Clear()
 	return backup.Verify(r.ctx, restorepoint.Verifier{Open: open, Quick: quick, Key: key,
-		Progress: func(done, total int64) { status.update("%s", verifyProgress(done, total)) }}, id)
+		Progress: func(done, total int64) { status.Update("%s", verifyProgress(done, total)) }}, id)
 }
 
 func (r *adminRun) verifyBackup() error {
@@ -249,41 +250,41 @@ func (r *adminRun) verifyBackup() error {
 	if err != nil {
 		return err
 	}
-	err = r.show(report, func(s *sheet) {
-		switch objects := plural(report.Objects, "object"); {
+	err = r.show(report, func(s *term.Sheet) {
+		switch objects := term.Plural(report.Objects, "object"); {
 		case len(report.Lacks) > 0:
-			s.line("restore point %s is partial; it was taken without:", report.ID)
+			s.Line("restore point %s is partial; it was taken without:", report.ID)
 			for _, what := range report.Lacks {
-				s.line("  %s", what)
+				s.Line("  %s", what)
 			}
 		case len(report.Problems) > 0:
 		case r.c.Bool("quick"):
-			s.line("restore point %s has all its %s; their records were not checked", report.ID, objects)
+			s.Line("restore point %s has all its %s; their records were not checked", report.ID, objects)
 		default:
-			s.line("restore point %s is complete: %s, %s of records read", report.ID, objects, sizeText(report.Bytes))
+			s.Line("restore point %s is complete: %s, %s of records read", report.ID, objects, term.SizeText(report.Bytes))
 		}
 		switch {
 		case len(report.Omitted) > 0:
-			s.line("it was taken without a key, and lacks %s", strings.Join(report.Omitted, ", "))
+			s.Line("it was taken without a key, and lacks %s", strings.Join(report.Omitted, ", "))
 		case report.KeyChecked:
-			s.line("its credentials decrypt with key %s", report.KeyID)
+			s.Line("its credentials decrypt with key %s", report.KeyID)
 		case report.KeyID != "":
-			s.line("its credentials were not checked; a restore needs key %s", report.KeyID)
+			s.Line("its credentials were not checked; a restore needs key %s", report.KeyID)
 		}
 		for _, p := range report.Problems {
 			if p.Missing {
-				s.line("missing: %s", p.Object)
+				s.Line("missing: %s", p.Object)
 			} else {
-				s.line("corrupt: %s", p.Object)
-				s.line("  %s", p.Detail)
+				s.Line("corrupt: %s", p.Object)
+				s.Line("  %s", p.Detail)
 			}
 			if more := p.Affected - len(p.Partitions); more > 0 {
-				s.line("  affects %s and %d more", strings.Join(p.Partitions, ", "), more)
+				s.Line("  affects %s and %d more", strings.Join(p.Partitions, ", "), more)
 			} else if p.Affected > 0 {
-				s.line("  affects %s", strings.Join(p.Partitions, ", "))
+				s.Line("  affects %s", strings.Join(p.Partitions, ", "))
 			}
 			if p.TieredTo > 0 {
-				s.line("  tiered data, which new points name too: put it back, or give it up with "+
+				s.Line("  tiered data, which new points name too: put it back, or give it up with "+
 					"`topic trim --before-offset %d`", p.TieredTo)
 			}
 		}
@@ -296,10 +297,10 @@ func (r *adminRun) verifyBackup() error {
 		} else if slices.ContainsFunc(report.Problems, func(p restorepoint.Problem) bool { return p.TieredTo > 0 }) {
 			advice = "recover or trim the tiered data, then " + advice
 		}
-		return fmt.Errorf("restore point %s has %s; %s", report.ID, plural(n, "missing or corrupt object"), advice)
+		return fmt.Errorf("restore point %s has %s; %s", report.ID, term.Plural(n, "missing or corrupt object"), advice)
 	}
 	if err == nil && report.Absent > 0 {
-		return fmt.Errorf("restore point %s lacks %s", report.ID, plural(report.Absent, "partition"))
+		return fmt.Errorf("restore point %s lacks %s", report.ID, term.Plural(report.Absent, "partition"))
 	}
 	return err
 }
@@ -328,7 +329,7 @@ func (r *adminRun) deleteBackups() error {
 		}
 		points = append(points, backup.Point{ID: id})
 	}
-	question := fmt.Sprintf("delete %d of %s (%s)", len(ids), plural(len(points), "restore point"),
+	question := fmt.Sprintf("delete %d of %s (%s)", len(ids), term.Plural(len(points), "restore point"),
 		strings.Join(ids, ", "))
 	if err := r.confirm(r.c, question); err != nil {
 		return err
@@ -338,9 +339,9 @@ func (r *adminRun) deleteBackups() error {
 			return fmt.Errorf("cannot delete restore point %s (%d deleted before it): %w", id, i, err)
 		}
 	}
-	return r.show(map[string][]string{"deleted": ids}, func(s *sheet) {
+	return r.show(map[string][]string{"deleted": ids}, func(s *term.Sheet) {
 		for _, id := range ids {
-			s.line("deleted restore point %s", id)
+			s.Line("deleted restore point %s", id)
 		}
 	})
 }

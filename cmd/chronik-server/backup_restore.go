@@ -10,6 +10,7 @@ import (
 
 	"chronik/actors/backup"
 	"chronik/actors/message"
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
 )
 
@@ -24,7 +25,7 @@ func restoreTopicCommand() *cli.Command {
 func (r *adminRun) restoreTopic() (err error) {
 	request := message.BackupRequest{Op: message.BackupRestoreTopic, Topic: r.c.Args().First(), As: r.c.String("as")}
 	if request.As == "" {
-		return usage("name the new topic with --as; it may be the old name if that topic was deleted")
+		return term.Usage("name the new topic with --as; it may be the old name if that topic was deleted")
 	}
 	request.Partial = r.c.Bool("partial")
 	if request.Configs, err = parsePairs(r.values("config")); err != nil {
@@ -36,14 +37,14 @@ func (r *adminRun) restoreTopic() (err error) {
 		if request.At, err = config.ParseRestoreTime(text); err != nil {
 			var ok bool
 			if request.At, ok = parseTime(text, time.Now()); !ok || request.At.Unix() <= 0 {
-				return usage("--at: %v; or give an age such as 10m", err)
+				return term.Usage("--at: %v; or give an age such as 10m", err)
 			}
 		}
 	}
 	created := false
 	t, err := r.backupTask(request, func(t *backup.Task) string {
 		if created = len(t.Points) > 0; created {
-			return fmt.Sprintf("restored %d of %s", t.Done, plural(int(t.Total), "partition"))
+			return fmt.Sprintf("restored %d of %s", t.Done, term.Plural(int(t.Total), "partition"))
 		}
 		return verifyProgress(t.Done, t.Total)
 	})
@@ -65,18 +66,18 @@ func (r *adminRun) restoreTopic() (err error) {
 		Point      *backup.Point     `json:"point"`
 		Lifted     map[string]string `json:"lifted_limits,omitempty"`
 		Missing    []string          `json:"missing,omitempty"`
-	}{request.As, t.Total, p, t.Lifted, t.Missing}, func(s *sheet) {
-		s.line("restored topic %s as %s: %s, from restore point %s of %s", request.Topic, request.As,
-			plural(int(t.Total), "partition"), p.ID, p.Time.Local().Format(time.DateTime))
+	}{request.As, t.Total, p, t.Lifted, t.Missing}, func(s *term.Sheet) {
+		s.Line("restored topic %s as %s: %s, from restore point %s of %s", request.Topic, request.As,
+			term.Plural(int(t.Total), "partition"), p.ID, p.Time.Local().Format(time.DateTime))
 		for _, name := range slices.Sorted(maps.Keys(t.Lifted)) {
-			s.line("set %s=-1 to keep the restored records; to undo: chronik-server topic alter %s --config %s=%s",
+			s.Line("set %s=-1 to keep the restored records; to undo: chronik-server topic alter %s --config %s=%s",
 				name, request.As, name, t.Lifted[name])
 		}
 		for _, what := range t.Missing {
-			s.line("missing: %s", what)
+			s.Line("missing: %s", what)
 		}
 		if t.Phase == backup.PhaseInheriting {
-			s.line("tiered history is copied and verified in the background; `cluster doctor` reports a failure")
+			s.Line("tiered history is copied and verified in the background; `cluster doctor` reports a failure")
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
 )
 
@@ -48,18 +49,18 @@ func clusterCommand() *cli.Command {
 	sub := func(name, usage, args string, action func(*operator, *cli.Context) error, flags ...cli.Flag) *cli.Command {
 		return &cli.Command{
 			Name: name, Usage: usage, ArgsUsage: args, Flags: append([]cli.Flag{bootstrapFlag()}, flags...),
-			CustomHelpTemplate: clusterUsage, OnUsageError: wrongUsage, HideHelpCommand: true,
+			CustomHelpTemplate: clusterUsage, OnUsageError: term.WrongUsage, HideHelpCommand: true,
 			Action: func(c *cli.Context) error { return operate(c, action) },
 		}
 	}
 	return &cli.Command{
 		Name: "cluster", Usage: "inspect and manage a running cluster", ArgsUsage: "COMMAND",
-		CustomHelpTemplate: clusterUsage, OnUsageError: wrongUsage, HideHelpCommand: true,
+		CustomHelpTemplate: clusterUsage, OnUsageError: term.WrongUsage, HideHelpCommand: true,
 		Action: func(c *cli.Context) error {
 			if c.Args().Len() == 0 {
-				return usage("missing command for cluster; available: %s", strings.Join(clusterCommands(), ", "))
+				return term.Usage("missing command for cluster; available: %s", strings.Join(clusterCommands(), ", "))
 			}
-			return usage("unknown command %q for cluster; available: %s",
+			return term.Usage("unknown command %q for cluster; available: %s",
 				c.Args().First(), strings.Join(clusterCommands(), ", "))
 		},
 		Subcommands: []*cli.Command{
@@ -181,7 +182,7 @@ func commandAt(args []string) int {
 func arguments(c *cli.Context, min, max int) error {
 	if n := c.Args().Len(); n < min || n > max {
 		what := strings.TrimSpace(c.Command.Name + " " + c.Command.ArgsUsage)
-		return usage("wrong number of arguments for %s (got %d); usage:\n  chronik-server cluster %s",
+		return term.Usage("wrong number of arguments for %s (got %d); usage:\n  chronik-server cluster %s",
 			c.Command.Name, n, what)
 	}
 	return nil

@@ -6,6 +6,8 @@ import (
 	"strconv"
 
 	"github.com/urfave/cli/v2"
+
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 // joinPlaceholder stands for the Raft address of a running node, which Kafka's API does not tell.
@@ -22,10 +24,10 @@ func (o *operator) addNode(c *cli.Context) error {
 		n, bad := strconv.Atoi(port)
 		switch {
 		case err != nil || host == "" || bad != nil || n < 1 || n > 65535:
-			return usage("invalid address %q; use HOST:PORT, the --raft-addr of a running node as seen from the new "+
+			return term.Usage("invalid address %q; use HOST:PORT, the --raft-addr of a running node as seen from the new "+
 				"machine", join)
 		case host == "0.0.0.0" || host == "::":
-			return usage("%q is a wildcard listen address; use the node's host name, for example node-1:%s", join, port)
+			return term.Usage("%q is a wildcard listen address; use the node's host name, for example node-1:%s", join, port)
 		}
 	}
 	v, err := o.look()

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/cmd/credentials"
 )
 
@@ -49,10 +50,10 @@ type operator struct {
 
 // operate creates the client, which connects with the first request, and runs action.
 func operate(c *cli.Context, action func(*operator, *cli.Context) error) error {
-	o := &operator{seeds: c.String("bootstrap-server"), out: c.App.Writer, term: c.App.Writer == os.Stdout && isTerminal(os.Stdout)}
+	o := &operator{seeds: c.String("bootstrap-server"), out: c.App.Writer, term: c.App.Writer == os.Stdout && term.IsTerminal(os.Stdout)}
 	var err error
 	if o.credentials, err = credentials.FromFlags(c); err != nil {
-		return usage("%v", err)
+		return term.Usage("%v", err)
 	}
 	o.seedsFrom = "--bootstrap-server"
 	if servers := o.credentials.Servers; servers != "" && !c.IsSet("bootstrap-server") {
@@ -63,7 +64,7 @@ func operate(c *cli.Context, action func(*operator, *cli.Context) error) error {
 		addrs[i] = strings.TrimSpace(a)
 		host, port, err := net.SplitHostPort(addrs[i])
 		if n, bad := strconv.Atoi(port); err != nil || host == "" || bad != nil || n < 1 || n > 65535 {
-			return usage("%s: invalid address %q; use HOST:PORT, for example localhost:9092", o.seedsFrom, addrs[i])
+			return term.Usage("%s: invalid address %q; use HOST:PORT, for example localhost:9092", o.seedsFrom, addrs[i])
 		}
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
@@ -74,7 +75,7 @@ func operate(c *cli.Context, action func(*operator, *cli.Context) error) error {
 		kgo.ClientID("chronik-cluster"), kgo.MetadataMinAge(100*time.Millisecond), kgo.RetryTimeout(callPatience),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 200 * time.Millisecond }))...)
 	if err != nil {
-		return usage("--bootstrap-server: %v", err)
+		return term.Usage("--bootstrap-server: %v", err)
 	}
 	defer o.cl.Close()
 	err = action(o, c)

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 const configUsage = `chronik-server cluster config COMMAND [OPTIONS]
@@ -30,8 +31,8 @@ func configCommand() *cli.Command {
 			repeatedFlag("delete", "remove a value that was set")))
 }
 
-func configTable(s *sheet, configs []admin.Config) {
-	s.row("CONFIG", "SOURCE", "VALUE")
+func configTable(s *term.Sheet, configs []admin.Config) {
+	s.Row("CONFIG", "SOURCE", "VALUE")
 	for _, c := range configs {
 		value := ""
 		if c.Sensitive {
@@ -39,18 +40,18 @@ func configTable(s *sheet, configs []admin.Config) {
 		} else if c.Value != nil {
 			value = *c.Value
 		}
-		s.row(c.Name, c.Source, value)
+		s.Row(c.Name, c.Source, value)
 	}
 }
 
 func parseConfigChange(set, remove []string, syntax string) (admin.ConfigChange, error) {
 	pairs, err := parsePairs(set)
 	if err == nil && len(set)+len(remove) == 0 {
-		err = usage("nothing to change; specify %s", syntax)
+		err = term.Usage("nothing to change; specify %s", syntax)
 	}
 	for _, name := range remove {
 		if _, both := pairs[name]; both {
-			err = usage("config %s is both set and deleted", name)
+			err = term.Usage("config %s is both set and deleted", name)
 		}
 	}
 	return admin.ConfigChange{Set: pairs, Delete: remove}, err
@@ -62,7 +63,7 @@ func (r *adminRun) showChanged(configs []admin.Config, change admin.ConfigChange
 		_, set := change.Set[c.Name]
 		return !set && !slices.Contains(change.Delete, c.Name)
 	})
-	return r.show(configs, func(s *sheet) { configTable(s, configs) })
+	return r.show(configs, func(s *term.Sheet) { configTable(s, configs) })
 }
 
 func (r *adminRun) getConfigs() error {
@@ -88,7 +89,7 @@ func (r *adminRun) getConfigs() error {
 		}
 		return c.Source == "default" && !r.c.Bool("all")
 	})
-	return r.show(configs, func(s *sheet) { configTable(s, configs) })
+	return r.show(configs, func(s *term.Sheet) { configTable(s, configs) })
 }
 
 func (r *adminRun) setConfigs() error {

@@ -2,17 +2,13 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
-	"chronik/actors"
-	"chronik/actors/health"
 	"chronik/cmd/chronik-server/admin"
-	"chronik/protocol/config"
-	"chronik/wal/vfs"
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 const doctorUsage = `chronik-server cluster doctor [OPTIONS]
@@ -33,26 +29,18 @@ Exit codes, as for a monitoring plugin: 0 ok, 1 warning, 2 critical (also if the
 
 var doctorExitCodes = map[admin.Status]int{admin.OK: 0, admin.Warning: 1, admin.Critical: 2, admin.Unknown: 3}
 
-// exitError ends the program with its own exit code. Without a cause, nothing is printed.
-type exitError struct {
-	code  int
-	cause error
-}
-
-func (e *exitError) Error() string { return fmt.Sprintf("exit code %d: %v", e.code, e.cause) }
-
 func doctorCommand() *cli.Command {
 	c := adminCommand("doctor", "check the cluster for common problems", "", (*adminRun).doctor,
 		repeatedFlag("skip", "checks to leave out"))
 	unknown := func(err error) error {
-		if _, decided := errors.AsType[*exitError](err); err == nil || decided {
+		if _, decided := errors.AsType[*term.ExitError](err); err == nil || decided {
 			return err
 		}
-		return &exitError{doctorExitCodes[admin.Unknown], err}
+		return &term.ExitError{Code: doctorExitCodes[admin.Unknown], Cause: err}
 	}
 	action := c.Action
 	c.Action = func(c *cli.Context) error { return unknown(action(c)) }
-	c.OnUsageError = func(c *cli.Context, err error, sub bool) error { return unknown(wrongUsage(c, err, sub)) }
+	c.OnUsageError = func(c *cli.Context, err error, sub bool) error { return unknown(term.WrongUsage(c, err, sub)) }
 	c.CustomHelpTemplate = doctorUsage
 	return c
 }
@@ -60,7 +48,7 @@ func doctorCommand() *cli.Command {
 func (r *adminRun) doctor() error {
 	skip := strings.FieldsFunc(strings.Join(r.values("skip"), ","), func(r rune) bool { return r == ',' })
 	if err := admin.ValidateChecks(skip); err != nil {
-		return usage("--skip: %v", err)
+		return term.Usage("--skip: %v", err)
 	}
 	report, err := r.examine()
 	switch {
@@ -71,10 +59,10 @@ func (r *adminRun) doctor() error {
 	default:
 		report.Skip(skip)
 	}
-	if err := r.show(report, func(s *sheet) { reportSheet(s, report) }); err != nil || report.Status == admin.OK {
+	if err := r.show(report, func(s *term.Sheet) { reportSheet(s, report) }); err != nil || report.Status == admin.OK {
 		return err
 	}
-	return &exitError{code: doctorExitCodes[report.Status]}
+	return &term.ExitError{Code: doctorExitCodes[report.Status]}
 }
 
 // examine runs the checks. Nodes that do not answer make them slow, so it shows that it is still at work.
@@ -84,41 +72,29 @@ func (r *adminRun) examine() (report *admin.Report, err error) {
 		defer close(done)
 		report, err = query(r, r.client.Doctor)
 	}()
-	status, began := newStatusLine(true), time.Now()
-	defer status.clear()
+	status, began := term.NewStatusLine(true), time.Now()
+	defer status.Clear()
 	for tick := time.Tick(time.Second); ; {
 		select {
 		case <-done:
 			return report, err
 		case <-tick:
-			status.update("checking the cluster: %v", time.Since(began).Round(time.Second))
+			status.Update("checking the cluster: %v", time.Since(began).Round(time.Second))
 		}
 	}
 }
 
 // reportSheet begins with the one line that monitoring systems show.
-func reportSheet(s *sheet, r *admin.Report) {
-	s.line("%s: %s", strings.ToUpper(string(r.Status)), plural(len(r.Findings), "finding"))
+func reportSheet(s *term.Sheet, r *admin.Report) {
+	s.Line("%s: %s", strings.ToUpper(string(r.Status)), term.Plural(len(r.Findings), "finding"))
 	for _, f := range r.Findings {
-		s.line("")
-		s.line("%s [%s] %s", f.Severity, f.Check, f.Problem)
-		s.line("  what to do: %s", f.Advice)
+		s.Line("")
+		s.Line("%s [%s] %s", f.Severity, f.Check, f.Problem)
+		s.Line("  what to do: %s", f.Advice)
 	}
-	s.line("")
-	s.row("CHECK", "STATUS")
+	s.Line("")
+	s.Row("CHECK", "STATUS")
 	for _, c := range r.Checks {
-		s.row(c.Name, c.Status)
+		s.Row(c.Name, c.Status)
 	}
-}
-
-// publishHealth gives a node the facts about its process that the doctor asks for.
-func publishHealth(node *actors.Node, s *config.Settings) {
-	p := &health.Process{}
-	p.DescriptorLimit, _ = vfs.DescriptorLimit()
-	if s.Mode == config.RaftCluster {
-		secret := s.ClusterSecret != "" && !s.ClusterSecretOptional
-		p.Peer = &health.Port{Name: "peer", Address: s.RaftAddr, Peer: true, Authenticates: secret, Encrypts: secret}
-	}
-	node.Health.Process.Store(p)
-	reportNotices(&node.Health.Conditions, s)
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
+
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 // transferLeader makes a node the preferred leader of a partition, the first of its replicas, and has it
@@ -35,14 +37,14 @@ func (o *operator) transferLeader(c *cli.Context) error {
 	case len(p.adding)+len(p.removes) > 0:
 		return fmt.Errorf("%s is being reassigned; wait until %s shows that it has finished", id, o.command("status"))
 	case !slices.Contains(p.replicas, node):
-		return fmt.Errorf("node %d has no replica of %s; its replicas are on nodes %s", node, id, idText(p.replicas))
+		return fmt.Errorf("node %d has no replica of %s; its replicas are on nodes %s", node, id, term.IDText(p.replicas))
 	case !v.node(node).reachable():
 		return fmt.Errorf("node %d is unreachable (%s); start it first", node, v.node(node).why)
 	case p.leader < 0:
-		return fmt.Errorf("%s has no leader; start more of its replicas (nodes %s)", id, idText(p.replicas))
+		return fmt.Errorf("%s has no leader; start more of its replicas (nodes %s)", id, term.IDText(p.replicas))
 	case !slices.Contains(p.inSync, node):
 		return fmt.Errorf("node %d is not in the ISR of %s (ISR: %s); start it or wait until it has caught up",
-			node, id, idText(p.inSync))
+			node, id, term.IDText(p.inSync))
 	}
 	before := p.leader
 	to := append([]int32{node}, missing(p.replicas, []int32{node})...)
@@ -62,10 +64,10 @@ func (o *operator) transferLeader(c *cli.Context) error {
 			"the command again once it is in sync", id, node, electPatience, left[id])
 	case before == node:
 		_, err = fmt.Fprintf(o.out,
-			"node %d is already the leader of %s and is now its preferred leader; replicas: %s\n", node, id, idText(to))
+			"node %d is already the leader of %s and is now its preferred leader; replicas: %s\n", node, id, term.IDText(to))
 	default:
 		_, err = fmt.Fprintf(o.out, "node %d is now the leader of %s (was node %d); replicas: %s\n",
-			node, id, before, idText(to))
+			node, id, before, term.IDText(to))
 	}
 	return err
 }
@@ -111,13 +113,13 @@ func parsePartition(s string) (partitionID, error) {
 			return partitionID{s[:at], int32(n)}, nil
 		}
 	}
-	return partitionID{}, usage("invalid partition %q; use TOPIC-PARTITION, for example orders-0", s)
+	return partitionID{}, term.Usage("invalid partition %q; use TOPIC-PARTITION, for example orders-0", s)
 }
 
 func parseNode(s string) (int32, error) {
 	n, err := strconv.ParseUint(s, 10, 31)
 	if err != nil {
-		return 0, usage("invalid node id %q; use a number", s)
+		return 0, term.Usage("invalid node id %q; use a number", s)
 	}
 	return int32(n), nil
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/urfave/cli/v2"
+
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 const (
@@ -48,10 +50,10 @@ type moving struct {
 // moveOptions checks the options that all moving commands have.
 func moveOptions(c *cli.Context) error {
 	if n := c.Int("parallel"); n < 1 {
-		return usage("--parallel %d: must be at least 1", n)
+		return term.Usage("--parallel %d: must be at least 1", n)
 	}
 	if d := c.Duration("timeout"); d <= 0 {
-		return usage("--timeout %v: must be positive, for example --timeout 1h", d)
+		return term.Usage("--timeout %v: must be positive, for example --timeout 1h", d)
 	}
 	return nil
 }
@@ -68,7 +70,7 @@ func (o *operator) carryOut(c *cli.Context, v *view, plan []change) error {
 	plan = slices.DeleteFunc(slices.Clone(plan), func(x change) bool {
 		alone := alone[x.partitionID]
 		if alone {
-			stuck = append(stuck, fmt.Sprintf("%s (replicas on nodes %s)", x.partitionID, idText(x.From)))
+			stuck = append(stuck, fmt.Sprintf("%s (replicas on nodes %s)", x.partitionID, term.IDText(x.From)))
 		}
 		return alone
 	})
@@ -79,7 +81,7 @@ func (o *operator) carryOut(c *cli.Context, v *view, plan []change) error {
 	m.progress.end(time.Now())
 	if err == nil && len(stuck) > 0 {
 		err = fmt.Errorf("cannot reassign %s without a leader: %s\n"+
-			"start more of their replicas, then run the command again", plural(len(stuck), "partition"), firstOf(stuck))
+			"start more of their replicas, then run the command again", term.Plural(len(stuck), "partition"), firstOf(stuck))
 	}
 	return err
 }
@@ -131,7 +133,7 @@ func (m *mover) run() error {
 		case time.Now().After(deadline):
 			return fmt.Errorf("%s not reassigned after %v: %s; started reassignments continue; run "+
 				"the command again to resume",
-				plural(len(m.waiting)+len(m.moving), "partition"), m.timeout,
+				term.Plural(len(m.waiting)+len(m.moving), "partition"), m.timeout,
 				cmp.Or(m.waits(fresh), "the cluster is not responding"))
 		}
 		m.progress.show(time.Now(), m.waits(fresh))
@@ -285,7 +287,7 @@ func (m *mover) settle(fresh *view) error {
 			if x.other++; time.Since(x.since) > overruledAfter && x.other > looksAgain {
 				return finalError{fmt.Errorf("%s is now assigned to nodes %s instead of %s: another client is "+
 					"changing the cluster; run the command again when it has finished",
-					id, idText(p.target()), idText(x.To))}
+					id, term.IDText(p.target()), term.IDText(x.To))}
 			}
 			continue
 		case len(p.adding)+len(p.removes) > 0 || len(lagging(fresh, p)) > 0:
@@ -322,7 +324,7 @@ func (m *mover) waits(fresh *view) string {
 		return fmt.Sprintf("%s has no leader", id)
 	case !slices.Equal(p.target(), m.moving[id].To): // normally only for a moment, see overruledAfter
 		return fmt.Sprintf("%s is now assigned to nodes %s instead of %s",
-			id, idText(p.target()), idText(m.moving[id].To))
+			id, term.IDText(p.target()), term.IDText(m.moving[id].To))
 	}
 	for _, n := range p.target() {
 		if fresh.node(n) == nil && slices.Contains(p.adding, n) {
@@ -330,15 +332,15 @@ func (m *mover) waits(fresh *view) string {
 		}
 	}
 	if behind := lagging(fresh, p); len(behind) > 0 {
-		return fmt.Sprintf("%s is being copied to node %s", id, idText(behind))
+		return fmt.Sprintf("%s is being copied to node %s", id, term.IDText(behind))
 	}
 	if len(p.offline) > 0 {
-		return fmt.Sprintf("%s is waiting for offline node %s", id, idText(p.offline))
+		return fmt.Sprintf("%s is waiting for offline node %s", id, term.IDText(p.offline))
 	}
 	if len(p.removes) == 0 {
-		return fmt.Sprintf("%s has been copied to node %s, which is being promoted to voter", id, idText(p.adding))
+		return fmt.Sprintf("%s has been copied to node %s, which is being promoted to voter", id, term.IDText(p.adding))
 	}
-	return fmt.Sprintf("%s is removing its replica on node %s", id, idText(p.removes))
+	return fmt.Sprintf("%s is removing its replica on node %s", id, term.IDText(p.removes))
 }
 
 // elect has preferred leaders elected. It returns those that do not lead after electPatience, with the
@@ -414,7 +416,7 @@ func (o *operator) lead(want map[partitionID]int32) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(o.out, "%d of %s transferred\n", n-len(left), plural(n, "leader"))
+	fmt.Fprintf(o.out, "%d of %s transferred\n", n-len(left), term.Plural(n, "leader"))
 	for i, id := range slices.SortedFunc(maps.Keys(left), comparePartitions) {
 		if i == mostNamed {
 			fmt.Fprintf(o.out, "  and %d more\n", len(left)-i)
@@ -444,7 +446,7 @@ func (o *operator) printPlan(v *view, plan []change, short bool) error {
 		if short && i >= mostNamed {
 			continue
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", c.partitionID, idText(c.From), idText(c.To), cmp.Or(map[bool]string{true: "nothing"}[n == 0], sizeText(size)))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", c.partitionID, term.IDText(c.From), term.IDText(c.To), cmp.Or(map[bool]string{true: "nothing"}[n == 0], term.SizeText(size)))
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -453,6 +455,6 @@ func (o *operator) printPlan(v *view, plan []change, short bool) error {
 		fmt.Fprintf(o.out, "and %d more; --dry-run prints all\n", more)
 	}
 	_, err := fmt.Fprintf(o.out, "plan: reassign %s, copy %s, %s\n",
-		plural(len(plan), "partition"), plural(copies, "replica"), sizeText(bytes))
+		term.Plural(len(plan), "partition"), term.Plural(copies, "replica"), term.SizeText(bytes))
 	return err
 }

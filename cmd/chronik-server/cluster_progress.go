@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"time"
+
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 // plainEvery is the interval between progress lines if the output is not a terminal.
@@ -53,9 +55,9 @@ func (p *progress) show(now time.Time, waiting string) {
 		return
 	}
 	p.last = now
-	text := fmt.Sprintf("%d of %s", p.done, plural(p.total, "partition"))
+	text := fmt.Sprintf("%d of %s", p.done, term.Plural(p.total, "partition"))
 	if left := p.left(now); left > 0 {
-		text += ", about " + roughly(left) + " left"
+		text += ", about " + term.Roughly(left) + " left"
 	}
 	if waiting != "" {
 		text += "; " + waiting
@@ -75,21 +77,8 @@ func (p *progress) end(now time.Time) {
 		fmt.Fprint(p.out, "\r\033[K")
 	}
 	if p.done == p.total {
-		fmt.Fprintf(p.out, "%d of %s done in %s\n", p.done, plural(p.total, "partition"), roughly(now.Sub(p.began)))
+		fmt.Fprintf(p.out, "%d of %s done in %s\n", p.done, term.Plural(p.total, "partition"), term.Roughly(now.Sub(p.began)))
 	} else {
-		fmt.Fprintf(p.out, "%d of %s done\n", p.done, plural(p.total, "partition"))
+		fmt.Fprintf(p.out, "%d of %s done\n", p.done, term.Plural(p.total, "partition"))
 	}
-}
-
-// roughly formats a duration with few digits.
-func roughly(d time.Duration) string {
-	switch {
-	case d < time.Second:
-		return d.Round(10 * time.Millisecond).String()
-	case d < 10*time.Second:
-		return d.Round(100 * time.Millisecond).String()
-	case d < time.Hour:
-		return d.Round(time.Second).String()
-	}
-	return d.Round(time.Minute).String()
 }

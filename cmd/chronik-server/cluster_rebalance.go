@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
+
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 // rebalance spreads replicas and leaders evenly over all nodes.
@@ -28,14 +30,14 @@ func (o *operator) rebalance(c *cli.Context) error {
 	plan := planSpread(v)
 	want := preferred(v, plan)
 	if len(plan) == 0 && len(want) == 0 {
-		_, err := fmt.Fprintf(o.out, "replicas and leaders are already balanced over %s\n", plural(len(v.nodes), "node"))
+		_, err := fmt.Fprintf(o.out, "replicas and leaders are already balanced over %s\n", term.Plural(len(v.nodes), "node"))
 		return err
 	}
 	if err := o.printPlan(v, plan, !c.Bool("dry-run")); err != nil {
 		return err
 	}
 	if len(want) > 0 {
-		fmt.Fprintf(o.out, "plan: transfer leadership of %s\n", plural(len(want), "partition"))
+		fmt.Fprintf(o.out, "plan: transfer leadership of %s\n", term.Plural(len(want), "partition"))
 	}
 	if c.Bool("dry-run") {
 		_, err := fmt.Fprintln(o.out, "no changes made (--dry-run)")
@@ -104,7 +106,7 @@ func (o *operator) setFactor(c *cli.Context) error {
 		args = 1
 	}
 	if c.Args().Len() != args {
-		return usage("wrong number of arguments for set-replication-factor; usage:\n" +
+		return term.Usage("wrong number of arguments for set-replication-factor; usage:\n" +
 			"  chronik-server cluster set-replication-factor TOPIC N\n" +
 			"  chronik-server cluster set-replication-factor --all N")
 	}
@@ -113,7 +115,7 @@ func (o *operator) setFactor(c *cli.Context) error {
 	}
 	n, err := strconv.Atoi(c.Args().Get(args - 1))
 	if err != nil || n < 1 {
-		return usage("invalid replication factor %q; use a number of at least 1", c.Args().Get(args-1))
+		return term.Usage("invalid replication factor %q; use a number of at least 1", c.Args().Get(args-1))
 	}
 	v, err := o.lookForNodes(n)
 	if err != nil {

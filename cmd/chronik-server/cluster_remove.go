@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/urfave/cli/v2"
+
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 const (
@@ -161,7 +163,7 @@ func (r *removal) plan(v *view) (plan []change, stuck []partitionID, err error) 
 		var why []string
 		for _, t := range short {
 			why = append(why, fmt.Sprintf("topic %s has replication factor %d, but only %s would remain",
-				t.topic, t.replicas, plural(t.left, "node")))
+				t.topic, t.replicas, term.Plural(t.left, "node")))
 		}
 		text := fmt.Sprintf("cannot remove node %d: %s\nadd a node first (%s), or lower the replication factor:",
 			r.id, firstOf(why), r.command("add-node"))
@@ -190,18 +192,18 @@ func (r *removal) announce(v *view, plan []change, all bool) error {
 	var fewer []string
 	for _, c := range plan {
 		if len(c.To) < len(c.From) {
-			fewer = append(fewer, fmt.Sprintf("%s (%s instead of %d)", c.partitionID, plural(len(c.To), "replica"),
+			fewer = append(fewer, fmt.Sprintf("%s (%s instead of %d)", c.partitionID, term.Plural(len(c.To), "replica"),
 				len(c.From)))
 		}
 	}
 	if len(fewer) > 0 {
 		fmt.Fprintf(r.out, "%s will lose redundancy because too few nodes remain: %s\n",
-			plural(len(fewer), "partition"), firstOf(fewer))
+			term.Plural(len(fewer), "partition"), firstOf(fewer))
 		fmt.Fprintf(r.out, "after adding a node, restore the replication factor with %s\n",
 			r.command("set-replication-factor TOPIC N"))
 	}
 	if more := len(plan) - len(fewer); more > 0 {
-		fmt.Fprintf(r.out, "%s will be under-replicated until copying finishes\n", plural(more, "partition"))
+		fmt.Fprintf(r.out, "%s will be under-replicated until copying finishes\n", term.Plural(more, "partition"))
 	}
 	return nil
 }
@@ -226,7 +228,7 @@ func (r *removal) stuckError(stuck []partitionID) error {
 	return fmt.Errorf("node %d was not removed: %s would have no leader without it and may have data only on "+
 		"its disk: %s\n"+
 		"restart the node or delete these topics, then run the command again",
-		r.id, plural(len(stuck), "partition"), firstOf(names))
+		r.id, term.Plural(len(stuck), "partition"), firstOf(names))
 }
 
 // unregister removes a node that has no replicas from the cluster.
@@ -296,7 +298,7 @@ func (r *removal) takeVote(at int32) error {
 			return fmt.Errorf("node %d is drained but still registered: it is still a voter in the metadata quorum "+
 				"after %s (%w)\n"+
 				"keep it running, check that the other nodes are up (%s), then run the command again",
-				r.id, roughly(quorumPatience), errors.Join(errors.New("voter removal is pending"), v.quorum.err, asked, refused), r.command("status"))
+				r.id, term.Roughly(quorumPatience), errors.Join(errors.New("voter removal is pending"), v.quorum.err, asked, refused), r.command("status"))
 		}
 		if now.Sub(said) >= plainEvery {
 			said = now

@@ -13,6 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
 	"chronik/protocol/provision"
 	"chronik/protocol/sasl"
@@ -54,7 +55,7 @@ Exit codes: 1 if the operation was rejected or failed, 2 for a usage error.
 func secureCommand() *cli.Command {
 	return &cli.Command{
 		Name: "secure", Usage: "turn on TLS, SCRAM and ACLs in a running cluster",
-		CustomHelpTemplate: secureUsage, OnUsageError: wrongUsage, HideHelpCommand: true,
+		CustomHelpTemplate: secureUsage, OnUsageError: term.WrongUsage, HideHelpCommand: true,
 		Flags: []cli.Flag{bootstrapFlag(),
 			&cli.StringFlag{Name: "dir", Value: defaultSecurityDir, Usage: "where secrets and client files are kept"},
 			&cli.StringFlag{Name: "admin", Usage: "the administrator that the first run creates"},
@@ -104,33 +105,33 @@ func newSecurer(c *cli.Context) (s *securer, err error) {
 		finish: c.Bool("finish"), force: c.Bool("force"), dryRun: c.Bool("dry-run"),
 		quiet: c.Duration("quiet-period"), timeout: c.Duration("timeout")}
 	if s.dir, err = openSecurityDir(s.dirFlag); err != nil {
-		return nil, usage("--dir: %v", err)
+		return nil, term.Usage("--dir: %v", err)
 	}
 	have := s.dir.progress
 	s.admin = cmp.Or(c.String("admin"), have.Administrator, "admin")
 	for _, name := range append([]string{s.admin}, s.clients...) {
 		if err := checkFileUser(name); err != nil {
-			return nil, usage("%v", err)
+			return nil, term.Usage("%v", err)
 		}
 	}
 	switch {
 	case have.Enabled && s.admin != have.Administrator:
-		return nil, usage("--admin: the cluster's administrator is %q; give others rights with `acl add`",
+		return nil, term.Usage("--admin: the cluster's administrator is %q; give others rights with `acl add`",
 			have.Administrator)
 	case slices.Contains(s.clients, s.admin):
-		return nil, usage("--client %s: that is the administrator; give applications their own users", s.admin)
+		return nil, term.Usage("--client %s: that is the administrator; give applications their own users", s.admin)
 	case s.quiet < 0 || s.quiet > provision.History:
-		return nil, usage("--quiet-period must be between 0s and %v", provision.History)
+		return nil, term.Usage("--quiet-period must be between 0s and %v", provision.History)
 	case s.timeout <= 0:
-		return nil, usage("--timeout must be positive")
+		return nil, term.Usage("--timeout must be positive")
 	case s.force && !s.finish:
-		return nil, usage("--force needs --finish")
+		return nil, term.Usage("--force needs --finish")
 	}
 	return s, cmp.Or(checkSecureMode(c, have), arguments(c, 0, 0))
 }
 
 func (s *securer) say(format string, args ...any) {
-	_, _ = fmt.Fprintln(s.out, printableLines(fmt.Sprintf(format, args...)))
+	_, _ = fmt.Fprintln(s.out, term.PrintableLines(fmt.Sprintf(format, args...)))
 }
 
 // again returns this command with other options, to suggest it.
@@ -411,7 +412,7 @@ func (s *securer) showNodes(v *survey) {
 		if n.Obstacle != "" {
 			state = "cannot be secured: " + n.Obstacle
 		}
-		_, _ = fmt.Fprintf(w, "%d\t%s\t%s\t%s\n", n.Node, printable(n.addr), key, printable(state))
+		_, _ = fmt.Fprintf(w, "%d\t%s\t%s\t%s\n", n.Node, term.Printable(n.addr), key, term.Printable(state))
 	}
 	for _, id := range v.down {
 		_, _ = fmt.Fprintf(w, "%d\t-\t-\tdown\n", id)
@@ -429,8 +430,8 @@ func (s *securer) showPlaintext(v *survey, within time.Duration) int {
 				seen = c.Gone.Round(time.Second).String() + " ago"
 			}
 			if c.Connections > 0 || c.Gone < within {
-				rows = append(rows, fmt.Sprintf("%s\t%s\t%d\t%d\t%s", printable(cmp.Or(c.Host, "(others)")),
-					printable(cmp.Or(c.ClientID, "-")), n.Node, c.Connections, seen))
+				rows = append(rows, fmt.Sprintf("%s\t%s\t%d\t%d\t%s", term.Printable(cmp.Or(c.Host, "(others)")),
+					term.Printable(cmp.Or(c.ClientID, "-")), n.Node, c.Connections, seen))
 			}
 		}
 	}

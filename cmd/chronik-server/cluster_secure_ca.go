@@ -16,6 +16,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/provision"
 )
 
@@ -25,15 +26,15 @@ func checkSecureMode(c *cli.Context, have secureProgress) error {
 		func(name string) bool { return !c.Bool(name) })
 	switch recovers := c.Bool("recover"); {
 	case len(modes) > 1:
-		return usage("--%s excludes --%s", modes[0], modes[1])
+		return term.Usage("--%s excludes --%s", modes[0], modes[1])
 	case recovers != c.IsSet("ca") || recovers != c.IsSet("password-file"):
-		return usage("--recover, --ca and --password-file need each other")
+		return term.Usage("--recover, --ca and --password-file need each other")
 	case recovers && c.Bool("dry-run"):
-		return usage("--recover excludes --dry-run")
+		return term.Usage("--recover excludes --dry-run")
 	case recovers && have.Administrator != "":
-		return usage("--dir is a security directory already; leave out --recover, or name a new directory")
+		return term.Usage("--dir is a security directory already; leave out --recover, or name a new directory")
 	case (c.Bool("new-ca") || c.Bool("switch-ca")) && !have.Enabled:
-		return usage("--%s needs the --dir of a secured cluster", modes[0])
+		return term.Usage("--%s needs the --dir of a secured cluster", modes[0])
 	}
 	return nil
 }

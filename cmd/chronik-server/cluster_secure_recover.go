@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/cmd/credentials"
 	"chronik/protocol/keystore"
 )
@@ -14,12 +15,12 @@ import (
 func (s *securer) recoverDir(caName, passwordName string) error {
 	password, err := credentials.ReadPassword(passwordName)
 	if err != nil {
-		return usage("--password-file: %v", err)
+		return term.Usage("--password-file: %v", err)
 	}
 	store, readErr := os.ReadFile(caName)
 	certificates, err := keystore.Certificates(store, "")
 	if err = cmp.Or(readErr, err); err != nil {
-		return usage("--ca: %v", err)
+		return term.Usage("--ca: %v", err)
 	}
 	var trusted []byte
 	for _, c := range certificates {
@@ -47,7 +48,7 @@ func (s *securer) recoverDir(caName, passwordName string) error {
 		return fmt.Errorf("check --admin, --ca and --password-file: %w", err)
 	}
 	if admin := v.nodes[0].Administrator; admin != "" && admin != s.admin {
-		return usage("--admin: the cluster's administrator is %q", admin)
+		return term.Usage("--admin: the cluster's administrator is %q", admin)
 	}
 	trial.progress.ClusterID = v.nodes[0].ClusterID
 	if err := cmp.Or(fill(d), d.save(trial.progress), syncDirectory(filepath.Dir(d.path))); err != nil {

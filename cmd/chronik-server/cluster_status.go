@@ -10,6 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 	"go.yaml.in/yaml/v3"
+
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 // mostNamed is how many items of a list are printed; of the others only the number.
@@ -78,7 +80,7 @@ func (o *operator) status(c *cli.Context) error {
 	}
 	format := c.String("output")
 	if !slices.Contains([]string{"table", "json", "yaml"}, format) {
-		return usage("invalid --output %q; use table, json or yaml", format)
+		return term.Usage("invalid --output %q; use table, json or yaml", format)
 	}
 	v, err := o.look()
 	if err != nil {
@@ -153,7 +155,7 @@ func (s *clusterStatus) table(out io.Writer) error {
 		if !n.Reachable {
 			reachable = "NO"
 		}
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%d\t%d\n", n.ID, dash(n.Address), dash(n.Rack), reachable, sizeText(n.DiskTotal), sizeText(n.DiskUsable), n.Leaders, n.Replicas)
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%d\t%d\n", n.ID, term.Dash(n.Address), term.Dash(n.Rack), reachable, term.SizeText(n.DiskTotal), term.SizeText(n.DiskUsable), n.Leaders, n.Replicas)
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -163,7 +165,7 @@ func (s *clusterStatus) table(out io.Writer) error {
 			fmt.Fprintf(out, "node %d: %s\n", n.ID, n.Problem)
 		}
 	}
-	fmt.Fprintf(out, "\n%s\n", plural(s.Partitions, "partition"))
+	fmt.Fprintf(out, "\n%s\n", term.Plural(s.Partitions, "partition"))
 	fmt.Fprintf(out, "under-replicated: %s\n", s.UnderReplicated)
 	fmt.Fprintf(out, "offline (no leader): %s\n", s.Leaderless)
 	if s.Leaderless.Count > 0 && s.Quorum.Problem == "" {
@@ -176,7 +178,7 @@ func (s *clusterStatus) table(out io.Writer) error {
 			break
 		}
 		fmt.Fprintf(out, "  %s: replicas %s, adding %s, removing %s\n",
-			r.Partition, idText(r.Replicas), idText(r.Adding), idText(r.Removing))
+			r.Partition, term.IDText(r.Replicas), term.IDText(r.Adding), term.IDText(r.Removing))
 	}
 	return s.Quorum.table(out)
 }
@@ -207,34 +209,4 @@ func (l partitionList) String() string {
 		s += fmt.Sprintf(" and %d more", more)
 	}
 	return s
-}
-
-func dash(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return s
-}
-
-// idText formats node ids for people.
-func idText(ids []int32) string {
-	if len(ids) == 0 {
-		return "none"
-	}
-	return strings.Trim(strings.ReplaceAll(fmt.Sprint(ids), " ", ","), "[]")
-}
-
-// sizeText formats a number of bytes for people.
-func sizeText(n int64) string {
-	switch {
-	case n < 0:
-		return "-"
-	case n < 10<<10:
-		return fmt.Sprintf("%d B", n)
-	case n < 10<<20:
-		return fmt.Sprintf("%d KiB", n>>10)
-	case n < 10<<30:
-		return fmt.Sprintf("%d MiB", n>>20)
-	}
-	return fmt.Sprintf("%d GiB", n>>30)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 // storeTimeout covers a node that backs off after a failure of the store.
@@ -29,7 +30,7 @@ func (o *operator) detachStore(c *cli.Context) error {
 func (o *operator) changeStore(c *cli.Context, change func(*admin.Client, context.Context) error,
 	question, result string) error {
 	if c.Args().Present() {
-		return usage("%s takes no arguments", c.Command.Name)
+		return term.Usage("%s takes no arguments", c.Command.Name)
 	}
 	if err := o.meetOnce(); err != nil {
 		return err
@@ -49,6 +50,6 @@ func (o *operator) changeStore(c *cli.Context, change func(*admin.Client, contex
 	if err := change(client, ctx); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(o.out, result, printable(store.URL))
+	_, err = fmt.Fprintf(o.out, result, term.Printable(store.URL))
 	return err
 }

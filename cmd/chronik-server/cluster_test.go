@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 func TestFlagsFirst(t *testing.T) {
@@ -35,7 +37,7 @@ func TestClusterUsage(t *testing.T) {
 	for _, line := range []string{"", "nix", "status more", "status -o xml", "status --nix", "status --bootstrap-server localhost", "transfer-leader t-0",
 		"transfer-leader t 1", "transfer-leader t-0 x", "rebalance --parallel 0", "rebalance --timeout 0s", "set-replication-factor t", "set-replication-factor t 0",
 		"set-replication-factor --all t 2", "remove-node", "remove-node one", "add-node host", "add-node 0.0.0.0:1"} {
-		var wrong *usageError
+		var wrong *term.UsageError
 		app := newApp()
 		app.Writer, app.ErrWriter = &bytes.Buffer{}, &bytes.Buffer{}
 		if err := app.Run(append([]string{"chronik-server", "cluster"}, flagsFirst(append([]string{"chronik-server", "cluster"}, strings.Fields(line)...))[2:]...)); !errors.As(err, &wrong) {
@@ -72,7 +74,6 @@ func TestMisread(t *testing.T) {
 		"cluster status -x":       "unknown option -x; see chronik-server cluster status --help",
 		"cluster status --output": "--output requires a value; see chronik-server cluster status --help",
 		"version --nix":           "unknown option --nix; see chronik-server version --help",
-		"verify-log d --nix":      "unknown option --nix\n" + verifyLogUsage,
 	} {
 		if err := newApp().Run(append([]string{"chronik-server"}, strings.Fields(line)...)); err == nil || err.Error() != want {
 			t.Errorf("%s: %v", line, err)
@@ -97,9 +98,9 @@ func TestProgress(t *testing.T) {
 	plan := []change{{partitionID{"t", 0}, []int32{1}, []int32{2}}, {partitionID{"t", 1}, []int32{1}, []int32{2}}}
 	size := func(id partitionID) int64 { return []int64{8 << 20, 28 << 20}[id.Index] } // weigh 10 and 30
 	at := time.Unix(0, 0)
-	for _, term := range []bool{false, true} {
+	for _, tty := range []bool{false, true} {
 		var out bytes.Buffer
-		p := newProgress(&out, term, plan, size, at)
+		p := newProgress(&out, tty, plan, size, at)
 		p.show(at.Add(time.Second), "")
 		p.finished(weigh(&plan[0], size))
 		p.show(at.Add(10*time.Second), "t-1 is being copied to node 2")
@@ -107,11 +108,11 @@ func TestProgress(t *testing.T) {
 		p.end(at.Add(40 * time.Second))
 		lines := strings.FieldsFunc(out.String(), func(r rune) bool { return r == '\n' || r == '\r' })
 		want := []string{"1 of 2 partitions, about 30s left; t-1 is being copied to node 2", "2 of 2 partitions done in 40s"}
-		if term {
+		if tty {
 			want = []string{"\033[K[........................] 0 of 2 partitions", "\033[K[############............] 1 of 2 partitions, about 30s left; t-1 is being copied to node 2", "\033[K2 of 2 partitions done in 40s"}
 		}
 		if !slices.Equal(lines, want) {
-			t.Errorf("terminal %v: %q", term, lines)
+			t.Errorf("terminal %v: %q", tty, lines)
 		}
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/urfave/cli/v2"
+
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 // uncleanTimeout covers a survivor that must first give up a copy of its lost leader's segments.
@@ -29,7 +31,7 @@ func (o *operator) uncleanElection(c *cli.Context) error {
 	}
 	accept := c.Bool("accept-data-loss")
 	if all := c.Bool("all"); all && len(named) > 0 || accept && !all && len(named) == 0 {
-		return usage("unclean-election needs either partitions, such as orders-0, or --all")
+		return term.Usage("unclean-election needs either partitions, such as orders-0, or --all")
 	}
 	v, err := o.look()
 	if err != nil {
@@ -61,7 +63,7 @@ func (o *operator) uncleanElection(c *cli.Context) error {
 	_, _ = fmt.Fprintln(w, "PARTITION\tREPLICAS\tREACHABLE\tLARGEST REPLICA")
 	for _, p := range parts {
 		up := slices.DeleteFunc(slices.Clone(p.replicas), func(id int32) bool { return !v.node(id).reachable() })
-		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", p, idText(p.replicas), idText(up), sizeText(p.size))
+		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", p, term.IDText(p.replicas), term.IDText(up), term.SizeText(p.size))
 	}
 	what := strings.Join(c.Args().Slice(), " ")
 	if what == "" {

@@ -13,6 +13,7 @@ import (
 
 	"chronik/actors/api"
 	"chronik/actors/cluster"
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol"
 )
 
@@ -41,7 +42,7 @@ func (o *operator) upgrade(c *cli.Context) error {
 		got, err := o.versionOf(n)
 		if err != nil {
 			down = append(down, n.id)
-			_, _ = fmt.Fprintf(w, "%d\t%s\tunreachable\t-\n", n.id, dash(n.addr))
+			_, _ = fmt.Fprintf(w, "%d\t%s\tunreachable\t-\n", n.id, term.Dash(n.addr))
 			continue
 		}
 		supported[n.id] = got.supported
@@ -63,10 +64,10 @@ func (o *operator) upgrade(c *cli.Context) error {
 		return err
 	case len(down) > 0:
 		return fmt.Errorf("cannot raise the feature level: unreachable nodes: %s; start them, or remove them with %s",
-			idText(down), o.command("remove-node ID --force"))
+			term.IDText(down), o.command("remove-node ID --force"))
 	case lowest <= level:
 		return fmt.Errorf("cannot raise the feature level: nodes that support only level %d: %s; "+
-			"restart them with a newer chronik-server first", lowest, idText(behind))
+			"restart them with a newer chronik-server first", lowest, term.IDText(behind))
 	case v.quorum.err != nil:
 		return fmt.Errorf("cannot raise the feature level: metadata quorum: %w", v.quorum.err)
 	}
@@ -105,7 +106,7 @@ func (o *operator) versionOf(n *nodeView) (nodeVersion, error) {
 		return got, err
 	}
 	if b, ok := protocol.Tag(&resp.UnknownTags, api.ReleaseTag); ok {
-		got.release = dash(printable(string(b)))
+		got.release = term.Dash(term.Printable(string(b)))
 	}
 	for _, f := range resp.SupportedFeatures {
 		if f.Name == cluster.ChronikVersion {

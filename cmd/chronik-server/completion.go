@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/urfave/cli/v2"
+
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 // The scripts call the program itself for completions.
@@ -64,7 +66,7 @@ func completionCommand() *cli.Command {
 		Name:         "completion",
 		Usage:        "print a shell completion script",
 		ArgsUsage:    "bash|zsh|fish",
-		OnUsageError: wrongUsage,
+		OnUsageError: term.WrongUsage,
 		Action: func(c *cli.Context) error {
 			var script string
 			var err error
@@ -77,7 +79,7 @@ func completionCommand() *cli.Command {
 				script, err = c.App.ToFishCompletion()
 				script += fishNames
 			default:
-				return usage("missing shell name; usage: chronik-server completion bash|zsh|fish")
+				return term.Usage("missing shell name; usage: chronik-server completion bash|zsh|fish")
 			}
 			if err == nil {
 				_, err = fmt.Fprint(c.App.Writer, script)

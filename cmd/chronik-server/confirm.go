@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/urfave/cli/v2"
+
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 // inCluster adds the cluster to the description of a change.
@@ -55,7 +57,7 @@ func (o *operator) checkAdvertised() error {
 func (o *operator) declare(change string) error {
 	change, err := o.inCluster(change)
 	if err == nil {
-		fmt.Fprintln(os.Stderr, "about to", printable(change))
+		fmt.Fprintln(os.Stderr, "about to", term.Printable(change))
 	}
 	return err
 }
@@ -69,8 +71,8 @@ func (o *operator) confirm(c *cli.Context, change string) error {
 	if err != nil {
 		return err
 	}
-	if !isTerminal(os.Stdin) {
-		return usage("nothing was changed: there is no terminal to ask on; add --yes to %s", change)
+	if !term.IsTerminal(os.Stdin) {
+		return term.Usage("nothing was changed: there is no terminal to ask on; add --yes to %s", change)
 	}
 	return askUser(o.ctx, change)
 }
@@ -80,7 +82,7 @@ func (o *operator) confirmOnTerminal(c *cli.Context, change string) error {
 	switch {
 	case c.Bool("dry-run"):
 		return nil
-	case isTerminal(os.Stdin) && isTerminal(os.Stderr):
+	case term.IsTerminal(os.Stdin) && term.IsTerminal(os.Stderr):
 		return o.confirm(c, change)
 	}
 	return o.declare(change)
@@ -96,7 +98,7 @@ func addConfirmations(app *cli.App) {
 }
 
 func askUser(ctx context.Context, question string) error {
-	fmt.Fprintf(os.Stderr, "%s? [y/N] ", printable(strings.ToUpper(question[:1])+question[1:]))
+	fmt.Fprintf(os.Stderr, "%s? [y/N] ", term.Printable(strings.ToUpper(question[:1])+question[1:]))
 	answer := make(chan string, 1)
 	go func() {
 		line, _ := bufio.NewReader(os.Stdin).ReadString('\n')

@@ -23,6 +23,7 @@ import (
 
 	"chronik/actors/faults"
 	"chronik/actors/message"
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/cmd/credentials"
 	"chronik/protocol/kafka"
 )
@@ -58,7 +59,7 @@ Exit codes: 1 if the operation was rejected or failed, 2 for a usage error.
 func faultCommand() *cli.Command {
 	sub := func(name, usage, args string, action func(*rehearsal, *cli.Context) error, flags ...cli.Flag) *cli.Command {
 		return &cli.Command{
-			Name: name, Usage: usage, ArgsUsage: args, CustomHelpTemplate: faultUsage, OnUsageError: wrongUsage, HideHelpCommand: true,
+			Name: name, Usage: usage, ArgsUsage: args, CustomHelpTemplate: faultUsage, OnUsageError: term.WrongUsage, HideHelpCommand: true,
 			Flags: append([]cli.Flag{
 				&cli.StringFlag{Name: "metrics-server", Value: "localhost:9093", Usage: "metrics address of the node"},
 				&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "table or json"}}, flags...),
@@ -67,12 +68,12 @@ func faultCommand() *cli.Command {
 	}
 	return &cli.Command{
 		Name: "fault", Usage: "inject faults into a node", ArgsUsage: "COMMAND",
-		CustomHelpTemplate: faultUsage, OnUsageError: wrongUsage, HideHelpCommand: true,
+		CustomHelpTemplate: faultUsage, OnUsageError: term.WrongUsage, HideHelpCommand: true,
 		Action: func(c *cli.Context) error {
 			if c.Args().Len() == 0 {
-				return usage("missing command for fault; available: add, list, clear")
+				return term.Usage("missing command for fault; available: add, list, clear")
 			}
-			return usage("unknown command %q for fault; available: add, list, clear", c.Args().First())
+			return term.Usage("unknown command %q for fault; available: add, list, clear", c.Args().First())
 		},
 		Subcommands: []*cli.Command{
 			sub("add", "inject a fault", "KIND", (*rehearsal).add,
@@ -101,10 +102,10 @@ func rehearse(c *cli.Context, action func(*rehearsal, *cli.Context) error) error
 	r := &rehearsal{addr: c.String("metrics-server"), json: c.String("output") == "json", out: c.App.Writer}
 	host, port, err := net.SplitHostPort(r.addr)
 	if n, bad := strconv.Atoi(port); err != nil || host == "" || bad != nil || n < 1 || n > 65535 {
-		return usage("--metrics-server: invalid address %q; use HOST:PORT, for example localhost:9093", r.addr)
+		return term.Usage("--metrics-server: invalid address %q; use HOST:PORT, for example localhost:9093", r.addr)
 	}
 	if o := c.String("output"); !slices.Contains([]string{"table", "json"}, o) {
-		return usage("invalid --output %q; use table or json", o)
+		return term.Usage("invalid --output %q; use table or json", o)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
@@ -112,14 +113,14 @@ func rehearse(c *cli.Context, action func(*rehearsal, *cli.Context) error) error
 	defer cancel()
 	r.ctx = ctx
 	if r.credentials, err = credentials.FromFlags(c); err != nil {
-		return usage("%v", err)
+		return term.Usage("%v", err)
 	}
 	return action(r, c)
 }
 
 func (r *rehearsal) add(c *cli.Context) error {
 	if c.Args().Len() != 1 {
-		return usage("wrong number of arguments for add (got %d); usage:\n"+
+		return term.Usage("wrong number of arguments for add (got %d); usage:\n"+
 			"  chronik-server fault add KIND --for DURATION\n"+
 			"available kinds: %s", c.Args().Len(), strings.Join(faults.Kinds, ", "))
 	}
@@ -131,7 +132,7 @@ func (r *rehearsal) add(c *cli.Context) error {
 	}
 	asked := f
 	if err := faults.Check(&asked); err != nil {
-		return usage("%v", err)
+		return term.Usage("%v", err)
 	}
 	body := map[string]any{"kind": f.Kind, "for": f.For}
 	if f.Partition != "" {
@@ -155,7 +156,7 @@ func (r *rehearsal) add(c *cli.Context) error {
 
 func (r *rehearsal) list(c *cli.Context) error {
 	if c.Args().Len() != 0 {
-		return usage("list takes no arguments")
+		return term.Usage("list takes no arguments")
 	}
 	return r.show(r.call(http.MethodGet, "/faults", nil))
 }
@@ -163,11 +164,11 @@ func (r *rehearsal) list(c *cli.Context) error {
 func (r *rehearsal) clear(c *cli.Context) error {
 	path := "/faults"
 	if c.Args().Len() > 1 {
-		return usage("clear takes at most one fault id")
+		return term.Usage("clear takes at most one fault id")
 	}
 	if id := c.Args().First(); id != "" {
 		if n, err := strconv.ParseUint(id, 10, 31); err != nil || n == 0 {
-			return usage("invalid fault id %q; see fault list", id)
+			return term.Usage("invalid fault id %q; see fault list", id)
 		}
 		path += "/" + id
 	}
@@ -175,12 +176,12 @@ func (r *rehearsal) clear(c *cli.Context) error {
 	if err != nil || r.json {
 		return r.show(list, err)
 	}
-	_, err = fmt.Fprintf(r.out, "node %d: %s removed\n", list.Node, plural(len(list.Faults), "fault"))
+	_, err = fmt.Fprintf(r.out, "node %d: %s removed\n", list.Node, term.Plural(len(list.Faults), "fault"))
 	return err
 }
 
 // call sends a request to the node and returns the faults in its response.
-func (r *rehearsal) call(method, path string, body []byte) (*faultList, error) {
+func (r *rehearsal) call(method, path string, body []byte) (*faults.List, error) {
 	req, err := http.NewRequestWithContext(r.ctx, method, "http://"+r.addr+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -198,14 +199,14 @@ func (r *rehearsal) call(method, path string, body []byte) (*faultList, error) {
 	if err != nil {
 		return nil, err
 	}
-	var refused faultRefusal
+	var refused faults.Refusal
 	if resp.StatusCode >= 300 {
 		if json.Unmarshal(b, &refused) == nil && refused.Error != "" {
 			return nil, errors.New(refused.Error)
 		}
 		return nil, fmt.Errorf("%s returned %s: not a Chronik metrics port, or an older version", r.addr, resp.Status)
 	}
-	list := &faultList{}
+	list := &faults.List{}
 	if err := json.Unmarshal(b, list); err != nil {
 		return nil, fmt.Errorf("%s returned an unexpected response: not a Chronik metrics port", r.addr)
 	}
@@ -213,7 +214,7 @@ func (r *rehearsal) call(method, path string, body []byte) (*faultList, error) {
 }
 
 // show prints a node's faults.
-func (r *rehearsal) show(list *faultList, err error) error {
+func (r *rehearsal) show(list *faults.List, err error) error {
 	if err != nil {
 		return err
 	}

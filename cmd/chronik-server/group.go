@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"chronik/actors/group"
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/kerror"
 )
 
@@ -37,13 +38,13 @@ func (r *adminRun) groupWhy() error {
 	}
 	switch r.format {
 	case "json":
-		return writePrintableJSON(o.out, f)
+		return term.WritePrintableJSON(o.out, f)
 	case "yaml":
 		var node yaml.Node
 		if err := node.Encode(f); err != nil {
 			return err
 		}
-		return writePrintableYAML(o.out, &node)
+		return term.WritePrintableYAML(o.out, &node)
 	}
 	return f.table(o.out)
 }
@@ -116,16 +117,16 @@ func (o *operator) flightOnce(ctx context.Context, name string) (*groupFlight, e
 // table prints the rebalances for people, the newest last.
 func (f *groupFlight) table(out io.Writer) error {
 	fmt.Fprintf(out, "group %s (%s): %s, epoch %d; coordinated by node %d since %s\n",
-		printable(f.Group), f.Type, f.State, f.Epoch, f.Coordinator, f.Since.Local().Format(time.DateTime))
+		term.Printable(f.Group), f.Type, f.State, f.Epoch, f.Coordinator, f.Since.Local().Format(time.DateTime))
 	for _, w := range f.Waiting {
-		fmt.Fprintf(out, "waiting for %s\n", printable(w))
+		fmt.Fprintf(out, "waiting for %s\n", term.Printable(w))
 	}
 	if len(f.Episodes) == 0 {
 		_, err := fmt.Fprintln(out, "no rebalances since then")
 		return err
 	}
 	if f.Dropped > 0 {
-		fmt.Fprintf(out, "%s no longer kept\n", plural(f.Dropped, "earlier rebalance"))
+		fmt.Fprintf(out, "%s no longer kept\n", term.Plural(f.Dropped, "earlier rebalance"))
 	}
 	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(w, "\nSTARTED\tDURATION\tEPOCH\tMEMBERS\tCAUSE")
@@ -137,9 +138,9 @@ func (f *groupFlight) table(out io.Writer) error {
 		case e.TookMs >= 0:
 			took, epoch, members = (time.Duration(e.TookMs) * time.Millisecond).String(), fmt.Sprint(e.Epoch), fmt.Sprint(e.Members)
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", e.Began.Local().Format("2006-01-02 15:04:05.000"), took, epoch, members, printable(e.Why))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", e.Began.Local().Format("2006-01-02 15:04:05.000"), took, epoch, members, term.Printable(e.Why))
 		for _, also := range e.Also {
-			fmt.Fprintf(w, "\t\t\t\t  and %s\n", printable(also))
+			fmt.Fprintf(w, "\t\t\t\t  and %s\n", term.Printable(also))
 		}
 		if e.Left > 0 {
 			fmt.Fprintf(w, "\t\t\t\t  and %d more\n", e.Left)

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 const groupUsage = `chronik-server group COMMAND [OPTIONS]
@@ -56,10 +57,10 @@ func (r *adminRun) listGroups() error {
 	if !showable(err) {
 		return err
 	}
-	return cmp.Or(err, r.show(groups, func(s *sheet) {
-		s.row("GROUP", "TYPE", "STATE", "COORDINATOR")
+	return cmp.Or(err, r.show(groups, func(s *term.Sheet) {
+		s.Row("GROUP", "TYPE", "STATE", "COORDINATOR")
 		for _, g := range groups {
-			s.row(g.Name, g.Type, g.State, g.Coordinator)
+			s.Row(g.Name, g.Type, g.State, g.Coordinator)
 		}
 	}))
 }
@@ -68,7 +69,7 @@ func ageText(seconds float64) string {
 	if seconds < 0 {
 		return "-"
 	}
-	return roughly(time.Duration(seconds * float64(time.Second)))
+	return term.Roughly(time.Duration(seconds * float64(time.Second)))
 }
 
 // partitionsText formats sorted partitions as "a:0,1 b:2".
@@ -91,28 +92,28 @@ func (r *adminRun) describeGroup() error {
 	if err != nil {
 		return err
 	}
-	return r.show(g, func(s *sheet) {
-		s.line("group %s (%s): %s, %s, coordinator %d", g.Name, g.Type, g.State, plural(len(g.Members), "member"),
+	return r.show(g, func(s *term.Sheet) {
+		s.Line("group %s (%s): %s, %s, coordinator %d", g.Name, g.Type, g.State, term.Plural(len(g.Members), "member"),
 			g.Coordinator)
 		if len(g.Offsets) > 0 {
 			note := ""
 			if slices.ContainsFunc(g.Offsets, func(x admin.PartitionLag) bool { return x.Lag < 0 }) {
 				note = " (unknown for some partitions)"
 			}
-			s.line("lag: %s, %s%s", plural(int(g.Lag), "record"), ageText(g.LagSeconds), note)
-			s.line("")
-			s.row("TOPIC", "PARTITION", "OFFSET", "END", "LAG", "LAG TIME", "MEMBER")
+			s.Line("lag: %s, %s%s", term.Plural(int(g.Lag), "record"), ageText(g.LagSeconds), note)
+			s.Line("")
+			s.Row("TOPIC", "PARTITION", "OFFSET", "END", "LAG", "LAG TIME", "MEMBER")
 		}
 		for _, x := range g.Offsets {
-			s.row(x.Topic, x.Partition, countText(x.Offset), countText(x.EndOffset), countText(x.Lag),
+			s.Row(x.Topic, x.Partition, term.CountText(x.Offset), term.CountText(x.EndOffset), term.CountText(x.Lag),
 				ageText(x.LagSeconds), strings.Join(x.Members, ", "))
 		}
 		if len(g.Members) > 0 {
-			s.line("")
-			s.row("MEMBER", "INSTANCE", "CLIENT", "HOST", "ASSIGNMENT")
+			s.Line("")
+			s.Row("MEMBER", "INSTANCE", "CLIENT", "HOST", "ASSIGNMENT")
 		}
 		for _, m := range g.Members {
-			s.row(m.ID, m.InstanceID, m.ClientID, m.Host, partitionsText(m.Assignment))
+			s.Row(m.ID, m.InstanceID, m.ClientID, m.Host, partitionsText(m.Assignment))
 		}
 	})
 }
@@ -123,7 +124,7 @@ func parseTopicPartitions(values []string) (map[string][]int32, error) {
 	for _, value := range values {
 		name, list, some := strings.Cut(value, ":")
 		if _, twice := out[name]; twice {
-			return nil, usage("--topic %s is specified more than once; list its partitions as %[1]s:0,2", name)
+			return nil, term.Usage("--topic %s is specified more than once; list its partitions as %[1]s:0,2", name)
 		}
 		var err error
 		if out[name] = nil; some {
@@ -148,13 +149,13 @@ func (r *adminRun) resetGroup() error {
 	if err != nil {
 		return err
 	}
-	err = r.preview(func(s *sheet) {
-		s.row("TOPIC", "PARTITION", "OFFSET", "NEW OFFSET", "NEW LAG")
+	err = r.preview(func(s *term.Sheet) {
+		s.Row("TOPIC", "PARTITION", "OFFSET", "NEW OFFSET", "NEW LAG")
 		for _, x := range plan.Changes {
-			s.row(x.Topic, x.Partition, countText(x.Current), x.New, x.EndOffset-x.New)
+			s.Row(x.Topic, x.Partition, term.CountText(x.Current), x.New, x.EndOffset-x.New)
 		}
 		if !plan.Exists {
-			s.line("group %s does not exist; the reset creates it", plan.Group)
+			s.Line("group %s does not exist; the reset creates it", plan.Group)
 		}
 	})
 	if err == nil && !r.c.Bool("dry-run") {
@@ -163,7 +164,7 @@ func (r *adminRun) resetGroup() error {
 	if err != nil {
 		return err
 	}
-	what := fmt.Sprintf("reset %s of group %q", plural(len(plan.Changes), "offset"), plan.Group)
+	what := fmt.Sprintf("reset %s of group %q", term.Plural(len(plan.Changes), "offset"), plan.Group)
 	applied, err := r.apply(what, func(ctx context.Context) error { return r.client.Reset(ctx, plan) })
 	if err != nil {
 		return err
@@ -171,11 +172,11 @@ func (r *adminRun) resetGroup() error {
 	return r.show(struct {
 		*admin.ResetPlan
 		Applied bool `json:"applied"`
-	}{plan, applied}, func(s *sheet) {
+	}{plan, applied}, func(s *term.Sheet) {
 		if !applied {
 			what = dryRunNote
 		}
-		s.line("%s", what)
+		s.Line("%s", what)
 	})
 }
 

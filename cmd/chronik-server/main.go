@@ -1,22 +1,5 @@
 // Command chronik-server is a Kafka-compatible broker, which runs alone or as a node of a Raft cluster.
 //
-// Each command has its own file: standalone.go, raft_cluster.go, version.go, completion.go,
-// verify_log.go, group.go, fault.go, and cluster.go with a cluster_*.go for each concern. cluster, group
-// and fault are tools for operators: the first two are Kafka clients, the last one uses the node's
-// /faults.
-//
-//	admin_command.go what the commands on top of package admin share: topic, group, transaction, config, doctor
-//	output.go        tables, JSON and YAML that are safe for terminals
-//	remedies.go      remedies for errors of the Kafka client
-//	manual.go        help TOPIC
-//	args.go          options in the wrong place
-//	settings.go      the sources of settings, and the arguments of kafka-server-start.sh
-//	help.go          --help
-//	run.go           starts the broker with the real clock, disk and network, and waits for a signal
-//	http.go          /metrics, /healthz and /readyz
-//	faults_http.go   /faults
-//	refusals.go      translates the broker's errors into the flag at fault and the remedy
-//
 // All settings are defined in package config.
 package main
 
@@ -24,12 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
-)
 
-// Exit codes.
-const (
-	exitRefused = 1 // an operation was refused or failed
-	exitUsage   = 2 // the command line is invalid
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 func main() { os.Exit(run(os.Args)) }
@@ -39,18 +18,18 @@ func run(args []string) int {
 	if err == nil {
 		return 0
 	}
-	if exit, ok := errors.AsType[*exitError](err); ok {
-		if exit.cause != nil {
-			fmt.Fprintln(os.Stderr, "chronik-server: "+printableLines(exit.cause.Error()))
+	if exit, ok := errors.AsType[*term.ExitError](err); ok {
+		if exit.Cause != nil {
+			fmt.Fprintln(os.Stderr, "chronik-server: "+term.PrintableLines(exit.Cause.Error()))
 		}
-		return exit.code
+		return exit.Code
 	}
-	fmt.Fprintln(os.Stderr, "chronik-server: "+printableLines(withRemedy(err)))
-	var u *usageError
+	fmt.Fprintln(os.Stderr, "chronik-server: "+term.PrintableLines(withRemedy(err)))
+	var u *term.UsageError
 	if errors.As(err, &u) {
-		return exitUsage
+		return term.ExitUsage
 	}
-	return exitRefused
+	return term.ExitRefused
 }
 
 func execute(args []string) error {

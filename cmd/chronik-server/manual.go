@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 //go:embed docs/*.md
@@ -37,7 +39,7 @@ func asksForPage(args []string) bool {
 func printPage(out io.Writer, topic string) error {
 	name, _, _ := strings.Cut(strings.ToLower(topic), ".md")
 	if !slices.Contains(manualTopics(), name) {
-		return usage("unknown help topic %q; available: %s", topic, strings.Join(manualTopics(), ", "))
+		return term.Usage("unknown help topic %q; available: %s", topic, strings.Join(manualTopics(), ", "))
 	}
 	page, err := manual.ReadFile("docs/" + name + ".md")
 	if err == nil {

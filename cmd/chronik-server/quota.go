@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/quota"
 )
 
@@ -50,7 +51,7 @@ func quotaEntity(c *cli.Context) (e quota.Entity, err error) {
 	for _, typ := range quota.Types {
 		switch {
 		case c.IsSet(typ) && c.Bool("default-"+typ):
-			return e, usage("--%s excludes --default-%s", typ, typ)
+			return e, term.Usage("--%s excludes --default-%s", typ, typ)
 		case c.IsSet(typ):
 			*e.Part(typ) = quota.Named(c.String(typ))
 		case c.Bool("default-" + typ):
@@ -58,13 +59,13 @@ func quotaEntity(c *cli.Context) (e quota.Entity, err error) {
 		}
 	}
 	if strings.HasPrefix(e.User.Name, "User:") {
-		return e, usage("--user takes the name without User:")
+		return e, term.Usage("--user takes the name without User:")
 	}
 	if e == (quota.Entity{}) && c.Command.Name == "list" {
 		return e, nil
 	}
 	if err := e.Validate(); err != nil {
-		return e, usage("%v", err)
+		return e, term.Usage("%v", err)
 	}
 	return e, nil
 }
@@ -85,11 +86,11 @@ func (o *operator) setQuotas(c *cli.Context) error {
 		op := kmsg.AlterClientQuotasRequestEntryOp{Key: key, Value: 1, Remove: text == "none"}
 		if !op.Remove {
 			if op.Value, err = strconv.ParseFloat(text, 64); err != nil {
-				return usage("invalid quota %q; write KEY=NUMBER or KEY=none, as in producer_byte_rate=1000000", word)
+				return term.Usage("invalid quota %q; write KEY=NUMBER or KEY=none, as in producer_byte_rate=1000000", word)
 			}
 		}
 		if err := e.Check(key, op.Value); err != nil {
-			return usage("%v", err)
+			return term.Usage("%v", err)
 		}
 		change.Ops = append(change.Ops, op)
 	}
@@ -169,7 +170,7 @@ func (o *operator) printQuotas(c *cli.Context, quotas quota.Set) error {
 		}
 	}
 	if c.String("output") == "json" {
-		return writePrintableJSON(o.out, views)
+		return term.WritePrintableJSON(o.out, views)
 	}
 	return printRows(o.out, rows)
 }

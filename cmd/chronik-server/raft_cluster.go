@@ -3,6 +3,8 @@ package main
 import (
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/internal/node"
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
 )
 
@@ -13,7 +15,7 @@ func raftClusterCommand() *cli.Command {
 		Usage:              "run one node of a cluster",
 		Flags:              optionFlags(true),
 		CustomHelpTemplate: helpText(),
-		OnUsageError:       wrongUsage,
-		Action:             func(c *cli.Context) error { return serve(c, config.RaftCluster) },
+		OnUsageError:       term.WrongUsage,
+		Action:             func(c *cli.Context) error { return node.Serve(c, config.RaftCluster) },
 	}
 }

@@ -73,18 +73,23 @@ func namesBelow(command string, flags []cli.Flag, subcommands []*cli.Command) []
 	return names
 }
 
+// jsonDirs declare the JSON that the commands and the HTTP port print.
+var jsonDirs = []string{".", "../../actors/faults"}
+
 // declaredNames returns the names that a healthy node does not all show. The table of metrics is generated.
 func declaredNames(t *testing.T) []string {
 	names := slices.Concat(matchesIn(t, "docs/metrics.md", "(?m)^\\| `(chronik_\\w+)", "metric $1"),
 		matchesIn(t, "deploy/monitoring/alerts.yml", `alert: (\w+)`, "alert $1"))
-	err := filepath.WalkDir(".", func(file string, _ fs.DirEntry, err error) error {
-		if strings.HasSuffix(file, ".go") && !strings.HasSuffix(file, "_test.go") {
-			names = append(names, matchesIn(t, file, `json:"(\w[\w-]*)`, "JSON key $1")...)
+	for _, dir := range jsonDirs {
+		err := filepath.WalkDir(dir, func(file string, _ fs.DirEntry, err error) error {
+			if strings.HasSuffix(file, ".go") && !strings.HasSuffix(file, "_test.go") {
+				names = append(names, matchesIn(t, file, `json:"(\w[\w-]*)`, "JSON key $1")...)
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
 		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 	return names
 }

@@ -3,6 +3,8 @@ package main
 import (
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/internal/node"
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
 )
 
@@ -12,7 +14,7 @@ func standaloneCommand() *cli.Command {
 		Name:               "standalone",
 		Usage:              "run a single broker",
 		CustomHelpTemplate: helpText(),
-		OnUsageError:       wrongUsage,
-		Action:             func(c *cli.Context) error { return serve(c, config.Standalone) },
+		OnUsageError:       term.WrongUsage,
+		Action:             func(c *cli.Context) error { return node.Serve(c, config.Standalone) },
 	}
 }

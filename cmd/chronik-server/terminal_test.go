@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"chronik/actors/group"
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 func TestGroupWhyPrintsNoTerminalEscapes(t *testing.T) {
@@ -18,10 +19,10 @@ func TestGroupWhyPrintsNoTerminalEscapes(t *testing.T) {
 	if err := f.table(&table); err != nil {
 		t.Fatal(err)
 	}
-	if err := writePrintableJSON(&encoded, f); err != nil {
+	if err := term.WritePrintableJSON(&encoded, f); err != nil {
 		t.Fatal(err)
 	}
-	for _, out := range []string{table.String(), encoded.String(), printableLines(text)} {
+	for _, out := range []string{table.String(), encoded.String(), term.PrintableLines(text)} {
 		if !utf8.ValidString(out) ||
 			strings.ContainsFunc(out, func(r rune) bool { return r != '\n' && !unicode.IsGraphic(r) }) {
 			t.Errorf("unprintable output: %q", out)
@@ -33,15 +34,5 @@ func TestGroupWhyPrintsNoTerminalEscapes(t *testing.T) {
 	var decoded groupFlight
 	if err := json.Unmarshal([]byte(encoded.String()), &decoded); err != nil || decoded.Group != text {
 		t.Errorf("JSON decodes to %q: %v", decoded.Group, err)
-	}
-}
-
-func TestReachable(t *testing.T) {
-	for listen, want := range map[string]string{
-		"[::]:9093": "node-1:9093", "0.0.0.0:9093": "node-1:9093", "[::1]:9093": "[::1]:9093", "": "",
-	} {
-		if got := reachable(listen, "node-1"); got != want {
-			t.Errorf("reachable(%q) = %q, want %q", listen, got, want)
-		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 const topicUsage = `chronik-server topic COMMAND [OPTIONS]
@@ -98,7 +99,9 @@ func (r *adminRun) createTopic() error {
 	return r.show(struct {
 		admin.Topic
 		Created bool `json:"created"`
-	}{t, created}, func(s *sheet) { s.line(text, t.Name, plural(t.PartitionCount, "partition"), t.ReplicationFactor) })
+	}{t, created}, func(s *term.Sheet) {
+		s.Line(text, t.Name, term.Plural(t.PartitionCount, "partition"), t.ReplicationFactor)
+	})
 }
 
 func (r *adminRun) listTopics() error {
@@ -108,10 +111,10 @@ func (r *adminRun) listTopics() error {
 	if err != nil {
 		return err
 	}
-	return r.show(topics, func(s *sheet) {
-		s.row("TOPIC", "PARTITIONS", "REPLICAS", "SIZE", "UNDER-REPLICATED", "OFFLINE")
+	return r.show(topics, func(s *term.Sheet) {
+		s.Row("TOPIC", "PARTITIONS", "REPLICAS", "SIZE", "UNDER-REPLICATED", "OFFLINE")
 		for _, t := range topics {
-			s.row(t.Name, t.PartitionCount, t.ReplicationFactor, sizeText(t.SizeBytes), t.UnderReplicated, t.Offline)
+			s.Row(t.Name, t.PartitionCount, t.ReplicationFactor, term.SizeText(t.SizeBytes), t.UnderReplicated, t.Offline)
 		}
 	})
 }
@@ -130,17 +133,17 @@ func (r *adminRun) describeTopic() error {
 	if !r.c.Bool("all-configs") {
 		t.Configs = slices.DeleteFunc(t.Configs, func(c admin.Config) bool { return c.Source != "topic" })
 	}
-	return r.show(t, func(s *sheet) {
-		s.line("topic %s: %s, replication factor %d, size %s", t.Name, plural(t.PartitionCount, "partition"),
-			t.ReplicationFactor, sizeText(t.SizeBytes))
-		s.line("")
-		s.row("PARTITION", "LEADER", "REPLICAS", "IN SYNC", "START", "END", "SIZE")
+	return r.show(t, func(s *term.Sheet) {
+		s.Line("topic %s: %s, replication factor %d, size %s", t.Name, term.Plural(t.PartitionCount, "partition"),
+			t.ReplicationFactor, term.SizeText(t.SizeBytes))
+		s.Line("")
+		s.Row("PARTITION", "LEADER", "REPLICAS", "IN SYNC", "START", "END", "SIZE")
 		for _, p := range t.Partitions {
-			s.row(p.Partition, countText(int64(p.Leader)), idText(p.Replicas), idText(p.InSync),
-				countText(p.StartOffset), countText(p.EndOffset), sizeText(p.SizeBytes))
+			s.Row(p.Partition, term.CountText(int64(p.Leader)), term.IDText(p.Replicas), term.IDText(p.InSync),
+				term.CountText(p.StartOffset), term.CountText(p.EndOffset), term.SizeText(p.SizeBytes))
 		}
 		if len(t.Configs) > 0 {
-			s.line("")
+			s.Line("")
 			configTable(s, t.Configs)
 		}
 	})
@@ -169,7 +172,7 @@ func (r *adminRun) addPartitions() error {
 	name := r.c.Args().First()
 	add, err := parsePartitions(r.c.Args().Get(1))
 	if err != nil || len(add) != 1 || add[0] == 0 {
-		return usage("invalid number of partitions to add: %q; use a positive number", r.c.Args().Get(1))
+		return term.Usage("invalid number of partitions to add: %q; use a positive number", r.c.Args().Get(1))
 	}
 	total, err := query(r, func(ctx context.Context) (int, error) { return r.client.AddPartitions(ctx, name, add[0]) })
 	if err != nil {
@@ -178,16 +181,16 @@ func (r *adminRun) addPartitions() error {
 	return r.show(struct {
 		Name           string `json:"name"`
 		PartitionCount int    `json:"partition_count"`
-	}{name, total}, func(s *sheet) { s.line("topic %s now has %s", name, plural(total, "partition")) })
+	}{name, total}, func(s *term.Sheet) { s.Line("topic %s now has %s", name, term.Plural(total, "partition")) })
 }
 
 // preview prints a plan before it is confirmed: as the output if that is a table, or else beside the question.
-func (r *adminRun) preview(table func(*sheet)) error {
+func (r *adminRun) preview(table func(*term.Sheet)) error {
 	switch {
 	case r.format == "table":
-		return writeSheet(r.out, table)
-	case !r.c.Bool("yes") && !r.c.Bool("dry-run") && isTerminal(os.Stdin):
-		return writeSheet(os.Stderr, table)
+		return term.WriteSheet(r.out, table)
+	case !r.c.Bool("yes") && !r.c.Bool("dry-run") && term.IsTerminal(os.Stdin):
+		return term.WriteSheet(os.Stderr, table)
 	}
 	return nil
 }
@@ -215,7 +218,7 @@ func (r *adminRun) trimTopic() error {
 	}
 	now := time.Now()
 	if t, ok := parseTime(r.c.String("before"), now); ok && !t.Before(now) {
-		return usage("--before %s is not in the past; to delete all records, use --all", r.c.String("before"))
+		return term.Usage("--before %s is not in the past; to delete all records, use --all", r.c.String("before"))
 	}
 	plan, err := query(r, func(ctx context.Context) ([]admin.OffsetChange, error) {
 		return r.client.PlanTrim(ctx, name, only, before)
@@ -227,16 +230,16 @@ func (r *adminRun) trimTopic() error {
 	for _, x := range plan {
 		records += int(x.New - x.Current)
 	}
-	err = r.preview(func(s *sheet) {
-		s.row("PARTITION", "START", "NEW START", "END")
+	err = r.preview(func(s *term.Sheet) {
+		s.Row("PARTITION", "START", "NEW START", "END")
 		for _, x := range plan {
-			s.row(x.Partition, x.Current, x.New, x.EndOffset)
+			s.Row(x.Partition, x.Current, x.New, x.EndOffset)
 		}
 	})
 	if err != nil {
 		return err
 	}
-	what := fmt.Sprintf("%s of topic %s", plural(records, "record"), name)
+	what := fmt.Sprintf("%s of topic %s", term.Plural(records, "record"), name)
 	applied, err := r.apply("delete "+what, func(ctx context.Context) error { return r.client.Trim(ctx, plan) })
 	if err != nil {
 		return err
@@ -244,11 +247,11 @@ func (r *adminRun) trimTopic() error {
 	return r.show(struct {
 		Changes []admin.OffsetChange `json:"changes"`
 		Applied bool                 `json:"applied"`
-	}{plan, applied}, func(s *sheet) {
+	}{plan, applied}, func(s *term.Sheet) {
 		if applied {
-			s.line("deleted %s", what)
+			s.Line("deleted %s", what)
 		} else {
-			s.line(dryRunNote)
+			s.Line(dryRunNote)
 		}
 	})
 }
@@ -276,9 +279,9 @@ func (r *adminRun) deleteNamed(kind, contents string, check, remove func(context
 		}
 		deleted = append(deleted, name)
 	}
-	return cmp.Or(err, r.show(map[string][]string{"deleted": deleted}, func(s *sheet) {
+	return cmp.Or(err, r.show(map[string][]string{"deleted": deleted}, func(s *term.Sheet) {
 		for _, name := range deleted {
-			s.line("deleted %s %s", kind, name)
+			s.Line("deleted %s %s", kind, name)
 		}
 	}))
 }

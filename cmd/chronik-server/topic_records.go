@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 // maxLineBytes leaves room for the largest record in base64.
@@ -60,11 +61,11 @@ func (r *adminRun) lineFormat() (*lineFormat, error) {
 	case err != nil:
 		return nil, err
 	case r.c.IsSet("key-separator") && (f.json || r.c.IsSet("key")):
-		return nil, usage("--key-separator cannot be combined with --json or --key")
+		return nil, term.Usage("--key-separator cannot be combined with --json or --key")
 	case r.c.IsSet("key-separator") && len(f.separator) == 0:
-		return nil, usage("--key-separator must not be empty")
+		return nil, term.Usage("--key-separator must not be empty")
 	case f.repartition && !f.json:
-		return nil, usage("--repartition requires --json")
+		return nil, term.Usage("--repartition requires --json")
 	}
 	if r.c.IsSet("partition") {
 		f.partition = new(int32(partition))
@@ -75,7 +76,7 @@ func (r *adminRun) lineFormat() (*lineFormat, error) {
 	for _, header := range r.values("header") {
 		key, value, ok := strings.Cut(header, "=")
 		if !ok {
-			return nil, usage("invalid --header %q; use KEY=VALUE", header)
+			return nil, term.Usage("invalid --header %q; use KEY=VALUE", header)
 		}
 		f.headers = append(f.headers, admin.Header{Key: []byte(key), Value: append([]byte{}, value...)})
 	}
@@ -111,7 +112,7 @@ func readLine(in *bufio.Reader, line []byte, limit int) ([]byte, error) {
 		line = append(line, bytes.TrimSuffix(part, []byte("\n"))...)
 		switch {
 		case len(line) > limit:
-			return nil, fmt.Errorf("longer than %s", sizeText(int64(limit)))
+			return nil, fmt.Errorf("longer than %s", term.SizeText(int64(limit)))
 		case err == io.EOF && len(line) > 0:
 			return line, nil
 		case !errors.Is(err, bufio.ErrBufferFull):
@@ -156,7 +157,7 @@ func (r *adminRun) produce() error {
 		return err
 	}
 	defer p.Close()
-	if isTerminal(os.Stdin) {
+	if term.IsTerminal(os.Stdin) {
 		fmt.Fprintln(os.Stderr, "type one record per line; end with Ctrl-D")
 	}
 	// Reading standard input cannot be interrupted, so it is left behind if something else ends the command.
@@ -165,11 +166,11 @@ func (r *adminRun) produce() error {
 		err := format.feed(os.Stdin, p.Write)
 		done <- cmp.Or(p.Flush(r.ctx), err)
 	}()
-	status, tick := newStatusLine(!isTerminal(os.Stdin)), time.Tick(100*time.Millisecond)
+	status, tick := term.NewStatusLine(!term.IsTerminal(os.Stdin)), time.Tick(100*time.Millisecond)
 	for running := true; running; {
 		select {
 		case <-tick:
-			status.update("%s written", plural(int(p.Acknowledged()), "record"))
+			status.Update("%s written", term.Plural(int(p.Acknowledged()), "record"))
 		case err = <-done:
 			running = false
 		case <-p.Failed():
@@ -178,8 +179,8 @@ func (r *adminRun) produce() error {
 			err, running = errInterrupted, false
 		}
 	}
-	status.clear()
-	count := plural(int(p.Acknowledged()), "record")
+	status.Clear()
+	count := term.Plural(int(p.Acknowledged()), "record")
 	if err != nil && r.ctx.Err() != nil {
 		err = errInterrupted
 	}
@@ -189,7 +190,7 @@ func (r *adminRun) produce() error {
 	return r.show(struct {
 		Topic   string `json:"topic"`
 		Records int64  `json:"records"`
-	}{name, p.Acknowledged()}, func(s *sheet) { s.line("wrote %s to topic %s", count, name) })
+	}{name, p.Acknowledged()}, func(s *term.Sheet) { s.Line("wrote %s to topic %s", count, name) })
 }
 
 func (r *adminRun) consume() error {
@@ -206,22 +207,22 @@ func (r *adminRun) consume() error {
 	case err != nil:
 		return err
 	case r.c.IsSet("group") && q.Group == "":
-		return usage("--group must not be empty")
+		return term.Usage("--group must not be empty")
 	case q.Group != "" && len(q.Partitions) > 0:
-		return usage("--partition cannot be combined with --group, which assigns the partitions itself")
+		return term.Usage("--partition cannot be combined with --group, which assigns the partitions itself")
 	}
 	if err := r.meet(); err != nil {
 		return err
 	}
 	// A pipe may lead to the same terminal, so progress needs the records to go to a file, or to be filtered here.
 	info, err := os.Stdout.Stat()
-	status := newStatusLine(q.ToEnd && (r.term && q.Filter != "" || err == nil && info.Mode().IsRegular()))
-	defer status.clear()
-	q.Progress = func(scanned, total int64) { status.update("%d of %d records scanned", scanned, total) }
+	status := term.NewStatusLine(q.ToEnd && (r.term && q.Filter != "" || err == nil && info.Mode().IsRegular()))
+	defer status.Clear()
+	q.Progress = func(scanned, total int64) { status.Update("%d of %d records scanned", scanned, total) }
 	out := bufio.NewWriterSize(r.out, 64<<10)
 	err = r.client.Consume(r.ctx, q, func(records []admin.Record) error {
 		if r.term {
-			status.clear()
+			status.Clear()
 		}
 		for i := range records {
 			if err := writeRecord(out, &records[i], r.format, r.term); err != nil {
@@ -241,14 +242,14 @@ func writeRecord(out *bufio.Writer, record *admin.Record, format string, termina
 	switch {
 	case format == "json":
 		var line []byte
-		if line, err = appendJSONLine(out.AvailableBuffer(), record); err == nil {
+		if line, err = term.AppendJSONLine(out.AvailableBuffer(), record); err == nil {
 			_, err = out.Write(line)
 		}
 	case format == "yaml":
 		_, _ = out.WriteString("---\n") // the writer keeps its error
-		err = writeJSONAsYAML(out, record)
+		err = term.WriteJSONAsYAML(out, record)
 	case terminal:
-		_, err = out.WriteString(printable(string(record.Value)) + "\n")
+		_, err = out.WriteString(term.Printable(string(record.Value)) + "\n")
 	default:
 		_, _ = out.Write(record.Value)
 		err = out.WriteByte('\n')

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 const transactionUsage = `chronik-server transaction COMMAND [OPTIONS]
@@ -35,14 +36,14 @@ func transactionCommand() *cli.Command {
 			&cli.Int64Flag{Name: "start-offset", Usage: "its first offset"}))
 }
 
-func transactionTable(s *sheet, all ...admin.Transaction) {
-	s.row("TRANSACTIONAL ID", "STATE", "OPEN FOR", "TIMEOUT", "PRODUCER", "EPOCH", "COORDINATOR")
+func transactionTable(s *term.Sheet, all ...admin.Transaction) {
+	s.Row("TRANSACTIONAL ID", "STATE", "OPEN FOR", "TIMEOUT", "PRODUCER", "EPOCH", "COORDINATOR")
 	for _, t := range all {
 		open := ""
 		if t.Started != nil {
-			open = roughly(max(time.Since(*t.Started), 0))
+			open = term.Roughly(max(time.Since(*t.Started), 0))
 		}
-		s.row(t.ID, t.State, open, time.Duration(t.TimeoutMillis)*time.Millisecond, t.ProducerID, t.ProducerEpoch,
+		s.Row(t.ID, t.State, open, time.Duration(t.TimeoutMillis)*time.Millisecond, t.ProducerID, t.ProducerEpoch,
 			t.Coordinator)
 	}
 }
@@ -55,7 +56,7 @@ func (r *adminRun) listTransactions() error {
 	if !showable(err) {
 		return err
 	}
-	return cmp.Or(err, r.show(all, func(s *sheet) { transactionTable(s, all...) }))
+	return cmp.Or(err, r.show(all, func(s *term.Sheet) { transactionTable(s, all...) }))
 }
 
 func (r *adminRun) listHanging() error {
@@ -65,10 +66,10 @@ func (r *adminRun) listHanging() error {
 	if err != nil {
 		return err
 	}
-	return r.show(all, func(s *sheet) {
-		s.row("TOPIC", "PARTITION", "START OFFSET", "PRODUCER", "EPOCH", "LAST WRITE")
+	return r.show(all, func(s *term.Sheet) {
+		s.Row("TOPIC", "PARTITION", "START OFFSET", "PRODUCER", "EPOCH", "LAST WRITE")
 		for _, h := range all {
-			s.row(h.Topic, h.Partition, h.StartOffset, h.ProducerID, h.ProducerEpoch,
+			s.Row(h.Topic, h.Partition, h.StartOffset, h.ProducerID, h.ProducerEpoch,
 				h.LastWrite.Local().Format(time.DateTime))
 		}
 	})
@@ -85,10 +86,10 @@ func (r *adminRun) describeTransaction() error {
 	if err != nil {
 		return err
 	}
-	return r.show(t, func(s *sheet) {
+	return r.show(t, func(s *term.Sheet) {
 		transactionTable(s, t)
-		s.line("")
-		s.line("partitions: %s", cmp.Or(partitionsText(t.Partitions), "none"))
+		s.Line("")
+		s.Line("partitions: %s", cmp.Or(partitionsText(t.Partitions), "none"))
 	})
 }
 
@@ -103,19 +104,19 @@ func (r *adminRun) abortTransaction() error {
 	case given == 3 && !r.c.Args().Present():
 		return r.abortHanging()
 	case given > 0 || !r.c.Args().Present():
-		return usage("specify either a transactional id, or --topic, --partition and --start-offset")
+		return term.Usage("specify either a transactional id, or --topic, --partition and --start-offset")
 	}
 	t, err := r.fetchTransaction()
 	if err = cmp.Or(err, t.CheckAbort()); err != nil {
 		return err
 	}
-	what := fmt.Sprintf("transaction %q in %s", t.ID, plural(len(t.Partitions), "partition"))
+	what := fmt.Sprintf("transaction %q in %s", t.ID, term.Plural(len(t.Partitions), "partition"))
 	_, err = r.apply("abort "+what+" and fence its producer",
 		func(ctx context.Context) error { return r.client.AbortTransaction(ctx, t) })
 	if err != nil {
 		return err
 	}
-	return r.show(map[string]admin.Transaction{"aborted": t}, func(s *sheet) { s.line("aborted %s", what) })
+	return r.show(map[string]admin.Transaction{"aborted": t}, func(s *term.Sheet) { s.Line("aborted %s", what) })
 }
 
 func (r *adminRun) abortHanging() error {
@@ -135,5 +136,5 @@ func (r *adminRun) abortHanging() error {
 	if err != nil {
 		return err
 	}
-	return r.show(map[string]admin.HangingTransaction{"aborted": h}, func(s *sheet) { s.line("aborted %s", what) })
+	return r.show(map[string]admin.HangingTransaction{"aborted": h}, func(s *term.Sheet) { s.Line("aborted %s", what) })
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/cmd/credentials"
 	"chronik/protocol/sasl"
 )
@@ -41,13 +42,13 @@ func userCommand() *cli.Command {
 		output := &cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "table or json"}
 		return &cli.Command{
 			Name: name, Usage: summary, ArgsUsage: args, Flags: append([]cli.Flag{bootstrapFlag(), output}, flags...),
-			OnUsageError: wrongUsage, HideHelpCommand: true,
+			OnUsageError: term.WrongUsage, HideHelpCommand: true,
 			Action: func(c *cli.Context) error {
 				if format := c.String("output"); format != "table" && format != "json" {
-					return usage("--output: invalid value %q; use table or json", format)
+					return term.Usage("--output: invalid value %q; use table or json", format)
 				}
 				if c.Args().Len() != len(strings.Fields(args)) {
-					return usage("usage: chronik-server user %s [OPTIONS]", strings.TrimSpace(name+" "+args))
+					return term.Usage("usage: chronik-server user %s [OPTIONS]", strings.TrimSpace(name+" "+args))
 				}
 				return operate(c, action)
 			},
@@ -150,14 +151,14 @@ func (o *operator) createUser(c *cli.Context) (err error) {
 	var password string
 	switch err = sasl.CheckUserName(u.Name); {
 	case err != nil:
-		return usage("%v", err)
+		return term.Usage("%v", err)
 	case len(u.hashes) == 0:
-		return usage("--mechanism: invalid value %q; use SCRAM-SHA-256 or SCRAM-SHA-512", c.String("mechanism"))
+		return term.Usage("--mechanism: invalid value %q; use SCRAM-SHA-256 or SCRAM-SHA-512", c.String("mechanism"))
 	case iterations < sasl.MinIterations || iterations > sasl.MaxIterations:
-		return usage("--iterations %d: must be between %d and %d", iterations, sasl.MinIterations, sasl.MaxIterations)
+		return term.Usage("--iterations %d: must be between %d and %d", iterations, sasl.MinIterations, sasl.MaxIterations)
 	case c.IsSet("password-file"):
 		if password, err = credentials.ReadPassword(c.String("password-file")); err != nil {
-			return usage("--password-file: %v", err)
+			return term.Usage("--password-file: %v", err)
 		}
 	default:
 		password = rand.Text()
@@ -202,7 +203,7 @@ func (o *operator) setPassword(name string, h sasl.Hash, password string, iterat
 
 func (o *operator) showUser(c *cli.Context, verb string, u userView) error {
 	if c.String("output") == "json" {
-		return writeJSONLine(o.out, u)
+		return term.WriteJSONLine(o.out, u)
 	}
 	text := fmt.Sprintf("%s user %q\n", verb, u.Name)
 	if u.Password != "" {
@@ -239,7 +240,7 @@ func (o *operator) listUsers(c *cli.Context) error {
 		return err
 	}
 	if c.String("output") == "json" {
-		return writeJSONLine(o.out, all)
+		return term.WriteJSONLine(o.out, all)
 	}
 	rows := [][]string{{"USER", "MECHANISMS"}}
 	for _, u := range all {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol"
 	"chronik/protocol/provision"
 )
@@ -42,9 +43,9 @@ func (o *operator) logOutUser(c *cli.Context) error {
 		}
 	}
 	if c.String("output") == "json" {
-		err = writeJSONLine(o.out, out)
+		err = term.WriteJSONLine(o.out, out)
 	} else {
-		_, err = fmt.Fprintf(o.out, "closed %s of user %q\n", plural(out.Connections, "connection"), out.Name)
+		_, err = fmt.Fprintf(o.out, "closed %s of user %q\n", term.Plural(out.Connections, "connection"), out.Name)
 	}
 	for _, node := range slices.Sorted(maps.Keys(missed)) {
 		err = errors.Join(err, fmt.Errorf("node %d may still serve the user: %w", node, missed[node]))

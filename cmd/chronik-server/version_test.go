@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"chronik/protocol/version"
 )
 
 // TestVersion checks that version and --version print the same, and start no broker.
@@ -12,7 +14,7 @@ func TestVersion(t *testing.T) {
 		var out bytes.Buffer
 		app := newApp()
 		app.Writer = &out
-		if err := app.Run(append([]string{"chronik-server"}, strings.Fields(args)...)); err != nil || out.String() != versionText()+"\n" {
+		if err := app.Run(append([]string{"chronik-server"}, strings.Fields(args)...)); err != nil || out.String() != version.Text()+"\n" {
 			t.Errorf("%s: %v, %q", args, err, out.String())
 		}
 	}

@@ -1,0 +1,9 @@
+// Package node runs a broker as a process, with the real clock, disk and network, until a signal stops it.
+//
+//	run.go       Serve: start, banner and shutdown
+//	settings.go  the sources of settings, which package config defines
+//	refusals.go  translates the broker's errors into the flag at fault and the remedy
+//	http.go      the HTTP port
+//
+// A start may be interrupted anywhere, and a shutdown may time out: to the node, both are a crash.
+package node

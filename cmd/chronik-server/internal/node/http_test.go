@@ -1,0 +1,76 @@
+package node
+
+import (
+	"bufio"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+)
+
+// TestObserversAreLimited checks that many connections to the metrics port take no file descriptors that the
+// log needs, and keep no health check out.
+func TestObserversAreLimited(t *testing.T) {
+	running, release := make(chan bool), make(chan bool)
+	slow := func(mux *http.ServeMux) {
+		for _, path := range []string{"/slow", "/api/v1/session"} {
+			mux.HandleFunc(path, func(http.ResponseWriter, *http.Request) { running <- true; <-release })
+		}
+	}
+	o, err := startObserver("127.0.0.1:0", metrics.NewSet(), slog.New(slog.DiscardHandler), nil, slow, nil,
+		func(http.ResponseWriter, *http.Request) bool { return true })
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer o.Close()
+	send := func(text string) net.Conn {
+		c, err := net.Dial("tcp", o.Addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = c.Close() })
+		_ = c.SetDeadline(time.Now().Add(time.Minute))
+		if _, err := io.WriteString(c, text); err != nil {
+			t.Fatal(err)
+		}
+		return c
+	}
+	status := func(c net.Conn) int {
+		resp, err := http.ReadResponse(bufio.NewReader(c), nil)
+		if err != nil {
+			return 0
+		}
+		return resp.StatusCode
+	}
+	const rest = " HTTP/1.1\r\nHost: chronik\r\n\r\n"
+	send("POST /api/v1/session" + rest) // the console takes no slot
+	<-running
+	var busy []net.Conn
+	for range observerLimit() / busyShare {
+		busy = append(busy, send("GET /slow"+rest))
+		<-running
+	}
+	idle := send("GET /slow" + rest)
+	if got := status(idle); got != http.StatusServiceUnavailable {
+		t.Errorf("one request too many got status %d", got)
+	}
+	for range 2 * observerLimit() {
+		send("")
+	}
+	if got := status(send("GET /healthz" + rest)); got != http.StatusOK {
+		t.Errorf("the health check got status %d", got)
+	}
+	if _, err := io.Copy(io.Discard, idle); err != nil {
+		t.Errorf("the oldest idle connection was not closed: %v", err)
+	}
+	close(release)
+	for _, c := range busy {
+		if got := status(c); got != http.StatusOK {
+			t.Errorf("a running request got status %d", got)
+		}
+	}
+}

@@ -1,0 +1,71 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net"
+	"strconv"
+
+	"chronik/actors/auth"
+	"chronik/protocol/config"
+)
+
+// printListeners adds the listeners to the banner, unless there is only PLAINTEXT.
+func printListeners(w io.Writer, s *config.Settings) {
+	all, _ := s.Listeners() // the node has started with them
+	if len(all) == 1 && all[0].Name == config.PlaintextListener && all[0].Protocol == config.Plaintext {
+		return
+	}
+	for _, l := range all {
+		advertised := ""
+		if l.AdvertisedHost != "" {
+			advertised = ", advertised: " + net.JoinHostPort(l.AdvertisedHost, strconv.Itoa(l.AdvertisedPort))
+		}
+		_, _ = fmt.Fprintf(w, "  Listener:      %s (%s%s)\n", l.Endpoint, l.Protocol, advertised)
+	}
+}
+
+// securedBanner ends the banner of a node on which the commands that it otherwise suggests may be refused.
+const securedBanner = "  Security:      managed by `chronik-server cluster secure`; connect with its client files\n" +
+	"Press Ctrl-C to stop. Acknowledged records are on disk.\n"
+
+// withEnrollment returns the settings with the cluster secret that is in effect. e may be nil.
+func withEnrollment(s *config.Settings, e *auth.Enrollment) *config.Settings {
+	if e == nil || !e.Required {
+		return s
+	}
+	s = new(*s)
+	s.ClusterSecret, s.ClusterSecretOptional = cmp.Or(s.ClusterSecret, e.Secret), false
+	return s
+}
+
+// minSecret is the length below which a cluster secret could be guessed by a host that a node dials.
+const minSecret = 16
+
+// peerWarnings returns texts about a peer port that is not safe.
+func peerWarnings(s *config.Settings) []string {
+	host, _, _ := net.SplitHostPort(s.RaftAddr)
+	switch {
+	case s.Mode != config.RaftCluster || host == "localhost" || net.ParseIP(host).IsLoopback():
+	case s.ClusterSecret == "":
+		return []string{"--cluster-secret is not set: anyone who can reach --raft-addr can impersonate a node and " +
+			"read all data; set the same secret on all nodes, preferably with CHRONIK_CLUSTER_SECRET, or run " +
+			"`chronik-server cluster secure`"}
+	case s.ClusterSecretOptional:
+		return []string{"--cluster-secret-optional is set: anyone who can reach --raft-addr can impersonate a node; " +
+			"remove it once all nodes have the secret"}
+	case len(s.ClusterSecret) < minSecret:
+		return []string{"--cluster-secret is short enough to be guessed; use a random one, such as from " +
+			"`openssl rand -hex 32`"}
+	}
+	return nil
+}
+
+// reachable returns a listen address in a form that can be connected to, with host in place of a wildcard.
+func reachable(listen, host string) string {
+	if h, port, err := net.SplitHostPort(listen); err == nil && net.ParseIP(h).IsUnspecified() {
+		return net.JoinHostPort(host, port)
+	}
+	return listen
+}

@@ -1,0 +1,105 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"chronik/actors/auth"
+	"chronik/actors/broker"
+	"chronik/actors/repair"
+	"chronik/actors/restore"
+	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/config"
+	"chronik/wal"
+	"chronik/wal/vfs"
+)
+
+// refusal translates an error at start into a text that says what to do about it.
+func refusal(err error, s *config.Settings) error {
+	var listen *broker.ListenError
+	var cluster *broker.MultiNodeError
+	var other *wal.WrongNodeError
+	var foreign *wal.ForeignDirError
+	var taken *broker.IDTakenError
+	var setting *auth.SettingError
+	switch {
+	case errors.As(err, &taken):
+		return err
+	case errors.As(err, &setting):
+		return term.Usage("%v", err)
+	case errors.As(err, &foreign):
+		return fmt.Errorf("%w; nothing was changed. Choose an empty directory with --data-dir or log.dirs; "+
+			"to copy topics from Kafka, see `chronik-server help moving-from-kafka`", err)
+	case errors.As(err, &listen) && errors.Is(err, syscall.EADDRINUSE):
+		return fmt.Errorf("%s: %s is already in use; choose another with %s, or stop the process that uses it",
+			listen.Flag, listen.Addr, listen.Flag)
+	case errors.As(err, &listen) && !errors.Is(err, syscall.EACCES) && listen.Flag != "--raft-addr" &&
+		listen.Flag != "listeners":
+		return fmt.Errorf("--bind-addr %s: %w; use an address of this machine, or omit the option to listen on all "+
+			"interfaces", s.BindAddr, err)
+	case errors.As(err, &listen):
+		return fmt.Errorf("%s: %w", listen.Flag, err)
+	case errors.As(err, &cluster):
+		return alone(cluster, s)
+	case errors.As(err, &other):
+		return fmt.Errorf("--node-id %d: %w; start it with --node-id %d, or choose another directory with --data-dir", other.Want, err, other.Have)
+	case errors.Is(err, restore.ErrPlan):
+		return err
+	case errors.Is(err, vfs.ErrLocked):
+		return fmt.Errorf("--data-dir %s is locked by another process; stop it, or choose another directory with "+
+			"--data-dir", s.DataDir)
+	}
+	return fmt.Errorf("--data-dir %s: %w%s", s.DataDir, err, repair.Advice(err, s.Mode))
+}
+
+// alone says how to run the directory of a cluster's node, and how to turn the cluster into a standalone
+// broker.
+func alone(e *broker.MultiNodeError, s *config.Settings) error {
+	port := "5001"
+	if _, registered, err := net.SplitHostPort(e.PeerAddr); err == nil {
+		port = registered // the other nodes connect to this port
+	}
+	text := fmt.Sprintf("%v: use\n  chronik-server --data-dir %s --kafka-port %d --advertised-addr HOST --node-id %d raft-cluster --raft-addr 0.0.0.0:%s\n", e, s.DataDir, s.KafkaPort, e.Self, port)
+	if len(e.Nodes) == 1 {
+		return errors.New(text + "with the removed nodes running, until `chronik-server cluster status` shows one " +
+			"voter; then it can run standalone")
+	}
+	text += "To run it standalone, first remove all other nodes while the cluster is running:"
+	left := len(e.Nodes)
+	for _, id := range e.Nodes {
+		if id != e.Self {
+			left--
+			text += fmt.Sprintf("\n  chronik-server cluster set-replication-factor --all %d\n  chronik-server cluster remove-node %d", left, id)
+		}
+	}
+	return errors.New(text + "\nIf the other nodes are lost for good, see `chronik-server recover --help`.")
+}
+
+// formatName is the file that marks a directory as a node's data directory.
+const formatName = "format.json"
+
+// forgotten returns the default data directory of the other mode if it has data and that of this mode has
+// none: a node that is started in the other mode without --data-dir would silently begin without its
+// data. It returns "" if there is none, or if the node joins a cluster, since the old data then belongs
+// to another one.
+func forgotten(s *config.Settings) string {
+	const alone = "./data"
+	if s.DataDirGiven || s.Join != "" {
+		return ""
+	}
+	if _, err := os.Stat(filepath.Join(s.DataDir, formatName)); err == nil {
+		return "" // this node has data already
+	}
+	others := filepath.Join(alone, formatName)
+	if s.Mode == config.Standalone {
+		others = filepath.Join(alone, "node-*", formatName)
+	}
+	if found, err := filepath.Glob(others); err == nil && len(found) > 0 {
+		return "./" + filepath.Dir(found[0])
+	}
+	return ""
+}

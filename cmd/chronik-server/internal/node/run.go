@@ -1,0 +1,276 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"runtime/debug"
+	"strconv"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+	"github.com/urfave/cli/v2"
+
+	"chronik/actors"
+	"chronik/actors/auth"
+	"chronik/actors/broker"
+	"chronik/actors/faults"
+	"chronik/actors/message"
+	"chronik/actors/netio"
+	"chronik/actors/objectstore/backend"
+	"chronik/cmd/chronik-server/internal/process"
+	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/config"
+	"chronik/protocol/version"
+)
+
+// shutdownPatience is how long a node may take to stop. After that the process ends anyway, as in a
+// crash.
+const shutdownPatience = 5 * time.Second
+
+// noSyncEnv turns off all syncs, for tests that must detect this. No help text mentions it.
+const noSyncEnv = "CHRONIK_TEST_UNSAFE_NO_FSYNC"
+
+// Serve runs one node until it is told to stop.
+func Serve(c *cli.Context, mode config.Mode) error {
+	process.RelaxTimers() // first, since it restarts the program, and the file given by --config may be a pipe
+	s, err := settings(c, mode)
+	if err != nil {
+		return err
+	}
+	if d := forgotten(s); d != "" {
+		left := config.Standalone
+		if s.Mode == left {
+			left = config.RaftCluster
+		}
+		return term.Usage("--data-dir: %s holds the data of a %s node, but this %s node would start empty in %s; use "+
+			"--data-dir %s to keep the existing data, or --data-dir %s to start empty",
+			d, left, s.Mode, s.DataDir, d, s.DataDir)
+	}
+	// The node continues without the reader of its log. Other commands end then, as expected with `|
+	// head`.
+	signal.Ignore(syscall.SIGPIPE)
+	log, level := newLogger(os.Stderr, s)
+	logNotices(log, s)
+	process.RaiseFileLimit(log)
+	if s.DataDir, err = filepath.Abs(s.DataDir); err != nil {
+		return term.Usage("--data-dir %s: %v", s.DataDir, err)
+	}
+	n := &server{settings: s, log: log, level: level, metrics: metrics.NewSet()}
+	ends := []os.Signal{syscall.SIGTERM, os.Interrupt, syscall.SIGHUP}
+	if signal.Ignored(syscall.SIGHUP) {
+		ends = ends[:2] // nohup
+	}
+	signals, stop := signal.NotifyContext(context.Background(), ends...)
+	defer stop()
+	began := time.Now()
+	if ended, err := startUnless(signals, n.start); ended {
+		log.Info("shutdown requested during startup")
+		return nil
+	} else if err != nil {
+		return refusal(err, s)
+	}
+	n.banner(c.App.Writer, time.Since(began))
+	<-signals.Done()
+	stop() // a second Ctrl-C ends the process at once
+	return n.stop()
+}
+
+// startUnless starts a node. If it is told to stop before the start is done, it returns ended at once and
+// leaves the rest to the end of the process, since a start can be interrupted anywhere, as by a crash.
+func startUnless(stopped context.Context, start func() error) (ended bool, err error) {
+	done := make(chan error, 1)
+	go func() { done <- start() }()
+	select {
+	case err := <-done:
+		return false, err
+	case <-stopped.Done():
+		return true, nil
+	}
+}
+
+// server is one running node.
+type server struct {
+	settings *config.Settings
+	log      *slog.Logger
+	level    *slog.LevelVar
+	metrics  *metrics.Set
+	runtime  *actors.Runtime
+	handle   *broker.Handle
+	observer *observer
+	console  http.Handler // set before started
+	auth     *auth.Service
+	started  atomic.Pointer[broker.Handle] // handle, for other goroutines
+}
+
+// fatal ends the process: after a broken invariant or a failed disk, the node's state cannot be trusted.
+func (n *server) fatal(text string) {
+	n.log.Error(text)
+	fmt.Fprintln(os.Stderr, text)
+	os.Exit(term.ExitRefused)
+}
+
+// replicas returns how many partition replicas the node has.
+func (n *server) replicas() int64 {
+	if h := n.started.Load(); h != nil {
+		return h.Node.Replicas.Load()
+	}
+	return 0
+}
+
+func (n *server) start() error {
+	process.TuneRuntime(n.replicas)
+	memory := process.MemoryBudget(n.settings, n.log)
+	e := netio.NewEnv(n.log, n.fatal)
+	e.LogLevel = n.level
+	n.runtime = actors.NewRuntime(n.metrics, n.log, n.fatal)
+	for _, w := range warnings(n.settings) {
+		n.log.Warn(w)
+	}
+	var injection *faults.Injection
+	if n.settings.FaultInjection {
+		injection = faults.New(e.FS, time.Sleep)
+		e.FS = injection.Disk
+	}
+	var err error
+	if e.Objects, err = backend.NewClient(n.settings); err != nil {
+		return err
+	}
+	if n.auth, err = auth.Open(e, n.settings); err != nil {
+		return err
+	}
+	if err = n.observe(); err != nil {
+		return err
+	}
+	n.handle, err = broker.Start(broker.Options{Settings: n.settings, Env: e, Runtime: n.runtime, Metrics: n.metrics, Faults: injection, NoSync: os.Getenv(noSyncEnv) == "1",
+		Auth: n.auth, Restart: n.restart, Release: version.Release(), Budget: memory,
+		FlushBytes: process.FlushBytes(debug.SetMemoryLimit(-1))})
+	if err != nil {
+		n.observer.Close()
+		return err
+	}
+	registerClusterMetrics(n.handle.Node)
+	n.startConsole()
+	publishHealth(n.handle.Node, n.settings)
+	n.started.Store(n.handle)
+	return nil
+}
+
+// warnings returns texts about settings that are slow or unsafe.
+func warnings(s *config.Settings) (out []string) {
+	if s.FileMetadata {
+		out = append(out,
+			"--file-metadata syncs the metadata snapshot on every change; this is slower and not recommended")
+	}
+	if s.FaultInjection {
+		out = append(out, "--enable-fault-injection is set: ANYONE WHO CAN REACH THE METRICS PORT CAN MAKE THIS "+
+			"NODE FAIL; do not use in production")
+	}
+	return out
+}
+
+// notices returns texts about defaults that an operator should know of. They stand in the banner, which is printed at
+// every log level, so that WARN in the log always means that something has changed or gone wrong.
+func notices(s *config.Settings) []string { return peerWarnings(s) }
+
+// observe starts the HTTP server, unless its port is 0.
+func (n *server) observe() (err error) {
+	s := n.settings
+	if s.MetricsPort == 0 {
+		return nil
+	}
+	addr := net.JoinHostPort(s.BindAddr, strconv.Itoa(s.MetricsPort))
+	n.observer, err = startObserver(addr, n.metrics, n.log, n.ready, n.routes, n.auth.HTTPConfig(), n.authorizeHTTP)
+	if err != nil {
+		return &broker.ListenError{Flag: "--metrics-port", Addr: addr, Err: err}
+	}
+	return nil
+}
+
+// ready asks the broker whether it can serve clients, for /readyz.
+func (n *server) ready() (bool, string) {
+	h := n.started.Load()
+	if h == nil {
+		return false, "starting"
+	}
+	reply, err := n.ask(h, func(to message.ReplyTo) any { return &message.NodeReady{ReplyTo: to} }, 2*time.Second)
+	if err != nil {
+		return false, "the broker is not responding: " + err.Error()
+	}
+	r := reply.(*message.NodeReadyReply)
+	return r.Ready, r.Why
+}
+
+// banner prints what is running, and commands to try.
+func (n *server) banner(w io.Writer, took time.Duration) {
+	s := n.settings
+	if n.handle.RaftAddr != "" {
+		n.log.Info(fmt.Sprintf("Raft clustering enabled on node %d", n.handle.NodeID), "address", n.handle.RaftAddr)
+	}
+	host := cmp.Or(s.AdvertisedHost, s.BindAddr) // without it, clients are told the address that they connected to
+	if net.ParseIP(host).IsUnspecified() {
+		host = "localhost"
+	}
+	port := s.AdvertisedPort
+	if port == 0 {
+		port = s.KafkaPort
+	}
+	address := net.JoinHostPort(host, strconv.Itoa(port))
+	fmt.Fprintf(w, "%s, started in %d ms\n", version.Text(), took.Milliseconds())
+	fmt.Fprintf(w, "  Kafka clients: %s (advertised: %s)\n", reachable(n.handle.KafkaAddr, "localhost"), address)
+	printListeners(w, s)
+	if n.handle.RaftAddr != "" {
+		fmt.Fprintf(w, "  Peers:         %s\n", reachable(n.handle.RaftAddr, host))
+	}
+	if n.observer != nil {
+		fmt.Fprintf(w, "  Metrics:       %s://%s/metrics (also /healthz, /readyz)\n", n.observer.Scheme,
+			reachable(n.observer.Addr, "localhost"))
+		n.printConsole(w)
+	}
+	fmt.Fprintf(w, "  Data:          %s\n", s.DataDir)
+	fmt.Fprintf(w, "  Settings:      %s\n", settingsSources(s))
+	for _, text := range notices(withEnrollment(s, n.auth.Enrollment())) {
+		fmt.Fprintf(w, "  Caution:       %s\n", text)
+	}
+	if all, _ := s.Listeners(); len(all) > 0 && all[0].Protocol != config.Plaintext {
+		_, _ = fmt.Fprintf(w, "Clients need security.protocol=%s; see `chronik-server help security`.\n"+
+			"Press Ctrl-C to stop. Acknowledged records are on disk.\n", all[0].Protocol)
+		return
+	}
+	if n.auth.Guarded() {
+		_, _ = io.WriteString(w, securedBanner)
+		return
+	}
+	fmt.Fprintf(w, "Try:\n"+
+		"  echo hello | kcat -b %s -t greetings -P\n"+
+		"  kcat -b %s -t greetings -C -e\n"+
+		"Press Ctrl-C to stop. Acknowledged records are on disk.\n", address, address)
+}
+
+// stop hands leadership over, flushes and closes.
+func (n *server) stop() error {
+	n.log.Info("shutting down")
+	began := time.Now()
+	if n.settings.FaultInjection {
+		// Faults would delay the shutdown.
+		_, _ = n.ask(n.handle, func(to message.ReplyTo) any { return &message.RemoveFaults{ReplyTo: to} }, time.Second)
+	}
+	_, err := n.ask(n.handle, func(to message.ReplyTo) any { return &message.Shutdown{ReplyTo: to} }, shutdownPatience-500*time.Millisecond)
+	n.observer.Close()
+	if err != nil {
+		// Everything that was acknowledged is on disk already.
+		n.log.Warn("graceful shutdown timed out; exiting", "error", err)
+		return nil
+	}
+	n.log.Info("stopped", "duration", time.Since(began).Round(time.Millisecond))
+	return nil
+}

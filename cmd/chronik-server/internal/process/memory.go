@@ -1,0 +1,45 @@
+package process
+
+import (
+	"log/slog"
+	"math"
+	"os"
+	"runtime/debug"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"chronik/actors/budget"
+	"chronik/protocol/config"
+)
+
+// MemoryBudget derives the node's budget. It runs after TuneRuntime, whose soft limit it lowers if
+// node.memory.bytes asks for that. GOMEMLIMIT keeps its precedence.
+func MemoryBudget(s *config.Settings, log *slog.Logger) budget.Budget {
+	cfg, _ := config.EffectiveBroker(s, nil, nil) // the settings have been checked
+	limits := budget.Limits{
+		Setting: cfg.Memory, Cgroup: limitFrom(memlimit.FromCgroup), Machine: limitFrom(memlimit.FromSystem),
+	}
+	soft, explicit := debug.SetMemoryLimit(-1), os.Getenv("GOMEMLIMIT") != ""
+	if explicit {
+		limits.Go = soft
+	}
+	b := budget.Derive(limits)
+	if !explicit && b.Heap() < soft {
+		debug.SetMemoryLimit(b.Heap())
+	}
+	if found := budget.Derive(budget.Limits{Cgroup: limits.Cgroup, Machine: limits.Machine}); b.Bytes > found.Bytes {
+		log.Warn(budget.Setting+" exceeds the available memory; the node may be killed before it refuses clients",
+			"setting", budget.Size(b.Bytes), "available", budget.Size(found.Bytes), "source", found.Source)
+	}
+	log.Debug("memory budget", "memory", budget.Size(b.Bytes), "source", b.Source)
+	return b
+}
+
+// limitFrom returns a provider's limit, or 0 if it has none.
+func limitFrom(p memlimit.Provider) int64 {
+	limit, err := p()
+	if err != nil {
+		return 0
+	}
+	return int64(min(limit, math.MaxInt64))
+}

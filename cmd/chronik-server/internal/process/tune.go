@@ -1,0 +1,162 @@
+package process
+
+import (
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"strings"
+	"time"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"chronik/actors"
+	"chronik/actors/replica"
+)
+
+// TuneRuntime tunes the Go runtime for a broker. The environment variables GOMAXPROCS, GOGC, GOMEMLIMIT
+// and GODEBUG have precedence.
+//
+// In a container with a memory limit, garbage is collected more often when four fifths of it are in use.
+// The rest is for threads' stacks and what the system does for the process.
+//
+// GOMAXPROCS is the number of CPUs and some more for the actors that write to disks: the runtime takes
+// the processor from a thread in a blocking system call only after a while, in which requests would wait.
+// With 4,000 batches of 16 KB a second on two CPUs, the median response takes 1.8 instead of 3.1 ms, for
+// a tenth more CPU time, and a Java producer sends 8 to 20 % more. Three nodes that share two CPUs lose a
+// tenth of their throughput.
+//
+// replicas returns how many the node has; it is called from another goroutine.
+func TuneRuntime(replicas func() int64) {
+	if os.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + actors.DiskThreads)
+	}
+	if os.Getenv("GOMEMLIMIT") == "" {
+		if limit, err := memlimit.FromCgroup(); err == nil {
+			debug.SetMemoryLimit(int64(limit / 5 * 4))
+		}
+	}
+	if !strings.Contains(os.Getenv("GODEBUG"), "memprofilerate") {
+		runtime.MemProfileRate = sampleEvery
+	}
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(calmPercent)
+		go spaceCollections(time.NewTicker(time.Second).C, replicas)
+	}
+}
+
+// sampleEvery is how many bytes are allocated for each sample of the heap profile. Every batch is copied to the
+// heap, and with Go's 512 KiB the samples took 1 % of a busy broker's CPU time.
+const sampleEvery = 4 << 20
+
+// FlushBytes returns how much data a partition keeps in memory before it moves to segments, given the limit of
+// memory: as much as usual, or less in a small container.
+func FlushBytes(limit int64) int64 { return min(max(limit/64, 1<<20), replica.UsualFlushBytes) }
+
+const (
+	// headroom is how many bytes a busy broker may allocate between two garbage collections.
+	// Its live heap is small compared with what it allocates, so that it would otherwise collect all the
+	// time, which took 15 % of the CPU time in user space.
+	headroom = 64 << 20
+	// leastLive is the least live heap for which GOGC is set; the runtime itself reckons with no less. It must not be
+	// higher. One busy partition has between 4 and 16 MB, depending on when it last flushed, and if the heap's goal
+	// follows that, the runtime keeps returning pages and fetching them again: 3,500 a second, for 5 % of the CPU time.
+	leastLive = 4 << 20
+	// A broker is busy if it has allocated busyFrom bytes in the last second, and calm after calmAfter
+	// seconds in which it was not busy. Then its free memory is returned to the system.
+	busyFrom  = 8 << 20
+	calmAfter = 10
+	// calmPercent is GOGC for a broker that starts or is not busy, growingPercent for one whose heap grows
+	// by thousands of replicas. Objects that stay are scattered over the memory that is allocated between
+	// two collections, and keep it in use: with Go's default, 10,000 replicas took 14 MB more.
+	calmPercent    = 30
+	growingPercent = 20
+	// Beyond manyReplicas, collecting that often would be half of a start's CPU time.
+	manyReplicas = 20_000
+	manyPercent  = 60
+	// The heap counts as growing for growsFor seconds after one in which growsFrom replicas were added: their
+	// elections leave objects behind, too. Its size does not tell, since that goes up and down with the part
+	// of the log that is in memory.
+	growsFrom = 200
+	growsFor  = 5
+	// hugeFrom is how many bytes a broker must allocate in a second for its heap to be moved to huge pages. Moving
+	// stalls its threads, and is worth that only near the CPUs' limit.
+	hugeFrom = 128 << 20
+)
+
+// collections is the state from which GOGC is decided.
+type collections struct {
+	allocated   uint64
+	replicas    int64
+	calm, grows int  // seconds since the broker was busy, and until the heap has ceased to grow
+	roomy       bool // GOGC is that of busyPercent
+}
+
+// look returns the GOGC to set, 0 for no change, and whether to return memory to the system. It does the
+// latter twice, since a sync.Pool frees its content only at the second collection.
+func (c *collections) look(allocated, live uint64, replicas int64) (percent int, giveBack bool) {
+	busy := allocated-c.allocated >= busyFrom
+	if c.grows--; replicas-c.replicas >= growsFrom {
+		c.grows = growsFor
+	}
+	c.allocated, c.replicas = allocated, replicas
+	if c.calm++; busy || c.grows == growsFor {
+		c.calm = 0
+	}
+	switch {
+	case c.grows > 0:
+		c.roomy = false
+		if replicas > manyReplicas {
+			return manyPercent, false
+		}
+		return growingPercent, false
+	case busy:
+		c.roomy = true
+		return busyPercent(live), false
+	case c.calm == calmAfter || c.calm == calmAfter+1:
+		c.roomy = false
+		return calmPercent, true
+	}
+	return 0, false
+}
+
+// busyPercent returns the GOGC that gives a live heap of some bytes its headroom.
+func busyPercent(live uint64) int { return int(max(50, 100*headroom/max(live, leastLive))) }
+
+// nextCollection returns a channel that is closed after the next garbage collection.
+func nextCollection() <-chan struct{} {
+	done := make(chan struct{})
+	runtime.AddCleanup(new(*int), func(c chan struct{}) { close(c) }, done)
+	return done
+}
+
+// spaceCollections adjusts GOGC at each tick and, while the broker is busy, after each collection: within a second
+// the live heap may grow many times, and its headroom would grow with it. A very busy broker's heap is also moved
+// to huge pages.
+func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
+	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
+	var c collections
+	huge := hugePagesAllowed()
+	for collected := nextCollection(); ; {
+		select {
+		case <-collected:
+			if collected = nextCollection(); c.roomy {
+				metrics.Read(samples)
+				debug.SetGCPercent(busyPercent(samples[1].Value.Uint64()))
+			}
+			continue
+		case <-ticks:
+		}
+		metrics.Read(samples)
+		if huge && samples[0].Value.Uint64()-c.allocated >= hugeFrom {
+			collapseHeap()
+		}
+		percent, giveBack := c.look(samples[0].Value.Uint64(), samples[1].Value.Uint64(), replicas())
+		if percent > 0 {
+			debug.SetGCPercent(percent)
+		}
+		if giveBack {
+			debug.FreeOSMemory()
+		}
+	}
+}

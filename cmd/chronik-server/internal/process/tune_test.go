@@ -1,0 +1,97 @@
+package process
+
+import (
+	"math"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"testing"
+	"time"
+)
+
+// TestCollections checks that the garbage collector runs often while the heap grows and seldom while the
+// broker is busy, and that a calm broker returns memory to the system twice.
+func TestCollections(t *testing.T) {
+	const mb = 1 << 20
+	var c collections
+	allocated, replicas := uint64(0), int64(1000)
+	expect := func(alloc, live uint64, percent int, giveBack bool) {
+		t.Helper()
+		allocated += alloc
+		if p, g := c.look(allocated, live, replicas); p != percent || g != giveBack {
+			t.Fatalf("%d MB allocated, %d live: %d %%, %v; wanted %d %%, %v", alloc/mb, live/mb, p, g, percent, giveBack)
+		}
+	}
+	for range growsFor { // it starts
+		expect(40*mb, 30*mb, growingPercent, false)
+	}
+	expect(40*mb, 2*mb, 1600, false)
+	replicas += 100 // an ordinary topic
+	expect(200*mb, 64*mb, 100, false)
+	replicas += 1000
+	for range growsFor {
+		expect(200*mb, 256*mb, growingPercent, false)
+	}
+	expect(200*mb, 256*mb, 50, false)
+	for range calmAfter - 1 {
+		expect(mb, 256*mb, 0, false)
+	}
+	expect(mb, 256*mb, calmPercent, true)
+	expect(mb, 200*mb, calmPercent, true)
+	expect(mb, 200*mb, 0, false)
+	replicas += manyReplicas
+	expect(200*mb, 256*mb, manyPercent, false)
+}
+
+// TestSteadyHeadroom: a busy broker may allocate the same between two collections, whenever they happen between two
+// flushes of a partition.
+func TestSteadyHeadroom(t *testing.T) {
+	for live := uint64(4 << 20); live <= 32<<20; live += 1 << 20 {
+		if room := live * uint64(busyPercent(live)) / 100; room < headroom*99/100 || room > headroom {
+			t.Errorf("%d MiB live: %d MiB until the next collection", live>>20, room>>20)
+		}
+	}
+}
+
+// TestHeadroomFollowsCollections: if the live heap of a busy broker grows between two ticks, the next collection
+// lowers GOGC.
+func TestHeadroomFollowsCollections(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(calmPercent))
+	collectUntil := func(what string, holds func(percent uint64) bool) {
+		t.Helper()
+		gogc := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+		for began := time.Now(); ; runtime.GC() {
+			if metrics.Read(gogc); holds(gogc[0].Value.Uint64()) {
+				return
+			}
+			if time.Since(began) > 30*time.Second {
+				t.Fatalf("GOGC is %d with %s", gogc[0].Value.Uint64(), what)
+			}
+		}
+	}
+	ticks, last := make(chan time.Time), make(chan bool, 1)
+	go spaceCollections(ticks, func() int64 {
+		if <-last {
+			runtime.Goexit() // it has no other end
+		}
+		return 0
+	})
+	tick := func(isLast bool) { last <- isLast; ticks <- time.Time{} }
+	defer tick(true)
+
+	small := make([]byte, busyFrom)
+	tick(false)
+	collectUntil("a small heap", func(percent uint64) bool { return percent > 100 })
+	large := make([]byte, 2*headroom)
+	collectUntil("a large heap", func(percent uint64) bool { return percent == uint64(busyPercent(2*headroom)) })
+	runtime.KeepAlive(small)
+	runtime.KeepAlive(large)
+}
+
+func TestFlushBytes(t *testing.T) {
+	for limit, want := range map[int64]int64{math.MaxInt64: 16 << 20, 256 << 20: 4 << 20, 10 << 20: 1 << 20} {
+		if got := FlushBytes(limit); got != want {
+			t.Errorf("a limit of %d: %d", limit, got)
+		}
+	}
+}

@@ -1,0 +1,48 @@
+package term
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+)
+
+// Exit codes.
+const (
+	ExitRefused = 1 // an operation was refused or failed
+	ExitUsage   = 2 // the command line is invalid
+)
+
+// UsageError reports an invalid command line. Its text says how to correct it.
+type UsageError struct{ text string }
+
+func (e *UsageError) Error() string { return e.text }
+
+func Usage(format string, args ...any) error { return &UsageError{fmt.Sprintf(format, args...)} }
+
+func WrongUsage(c *cli.Context, err error, _ bool) error {
+	return Usage("%s; see %s --help", Misread(err), c.Command.HelpName)
+}
+
+// Misread rewords an error of package flag in the style of the other usage errors.
+func Misread(err error) string {
+	what, name, _ := strings.Cut(err.Error(), ": -")
+	if len(name) > 1 {
+		name = "-" + name
+	}
+	switch what {
+	case "flag provided but not defined":
+		return "unknown option -" + name
+	case "flag needs an argument":
+		return "-" + name + " requires a value"
+	}
+	return err.Error()
+}
+
+// ExitError ends the program with its own exit code. Without a cause, nothing is printed.
+type ExitError struct {
+	Code  int
+	Cause error
+}
+
+func (e *ExitError) Error() string { return fmt.Sprintf("exit code %d: %v", e.Code, e.Cause) }

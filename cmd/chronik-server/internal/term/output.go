@@ -1,0 +1,166 @@
+package term
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"text/tabwriter"
+	"time"
+	"unicode"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Sheet collects output for people. Everything that it is given is escaped for terminals.
+type Sheet struct {
+	text bytes.Buffer
+	rows [][]string
+}
+
+func (s *Sheet) Line(format string, args ...any) {
+	s.endTable()
+	s.text.WriteString(Printable(fmt.Sprintf(format, args...)) + "\n")
+}
+
+// Row adds a line to a table, which ends with the next call of Line.
+func (s *Sheet) Row(cells ...any) {
+	row := make([]string, len(cells))
+	for i, cell := range cells {
+		row[i] = Dash(Printable(fmt.Sprint(cell)))
+	}
+	s.rows = append(s.rows, row)
+}
+
+// Cells is like Row, but leaves empty cells blank.
+func (s *Sheet) Cells(cells ...string) {
+	row := make([]string, len(cells))
+	for i, cell := range cells {
+		row[i] = Printable(cell)
+	}
+	s.rows = append(s.rows, row)
+}
+
+func (s *Sheet) endTable() {
+	w := tabwriter.NewWriter(&s.text, 0, 8, 2, ' ', 0)
+	for _, row := range s.rows {
+		_, _ = io.WriteString(w, strings.Join(row, "\t")+"\n") // a buffer cannot fail
+	}
+	_ = w.Flush()
+	s.rows = nil
+}
+
+func WriteSheet(w io.Writer, fill func(*Sheet)) error {
+	var s Sheet
+	fill(&s)
+	s.endTable()
+	_, err := s.text.WriteTo(w)
+	return err
+}
+
+// WriteJSONAsYAML writes YAML with the names, order and values of the JSON form.
+func WriteJSONAsYAML(w io.Writer, value any) error {
+	encoded, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	d := json.NewDecoder(bytes.NewReader(encoded))
+	d.UseNumber()
+	node, err := yamlNode(d)
+	if err != nil {
+		return err
+	}
+	return WritePrintableYAML(w, node)
+}
+
+func yamlNode(d *json.Decoder) (*yaml.Node, error) {
+	token, err := d.Token()
+	node := &yaml.Node{Kind: yaml.ScalarNode}
+	switch t := token.(type) {
+	case json.Delim:
+		if node.Kind = yaml.SequenceNode; t == '{' {
+			node.Kind = yaml.MappingNode
+		}
+		for d.More() {
+			child, err := yamlNode(d)
+			if err != nil {
+				return nil, err
+			}
+			node.Content = append(node.Content, child)
+		}
+		_, err = d.Token()
+	case string:
+		if node.SetString(t); !plainInYAML(t) {
+			node.Style = yaml.DoubleQuotedStyle
+		}
+	case nil:
+		node.Value = "null"
+	default:
+		node.Value = fmt.Sprint(t)
+	}
+	return node, err
+}
+
+// plainInYAML reports whether no version of YAML takes a string for a number, a time or a boolean.
+func plainInYAML(s string) bool {
+	return len(s) > 0 && unicode.IsLetter(rune(s[0])) &&
+		!strings.Contains(" y n yes no on off ", " "+strings.ToLower(s)+" ")
+}
+
+// WritePrintableYAML escapes the unprintable characters that YAML allows, such as direction overrides.
+func WritePrintableYAML(w io.Writer, node *yaml.Node) error {
+	quoteUnprintable(node)
+	var encoded, escaped bytes.Buffer
+	e := yaml.NewEncoder(&encoded)
+	e.SetIndent(2)
+	if err := e.Encode(node); err != nil {
+		return err
+	}
+	if err := e.Close(); err != nil {
+		return err
+	}
+	for _, r := range encoded.String() {
+		if r == '\n' || unicode.IsGraphic(r) {
+			escaped.WriteRune(r)
+		} else {
+			fmt.Fprintf(&escaped, `\U%08X`, r)
+		}
+	}
+	_, err := escaped.WriteTo(w)
+	return err
+}
+
+func quoteUnprintable(node *yaml.Node) {
+	if Printable(node.Value) != node.Value {
+		node.Style = yaml.DoubleQuotedStyle
+	}
+	for _, child := range node.Content {
+		quoteUnprintable(child)
+	}
+}
+
+// StatusLine shows progress on standard error, if that is a terminal. Short commands show none.
+type StatusLine struct {
+	enabled, shown bool
+	last           time.Time
+}
+
+func NewStatusLine(enabled bool) *StatusLine {
+	return &StatusLine{enabled: enabled && IsTerminal(os.Stderr), last: time.Now()}
+}
+
+func (s *StatusLine) Update(format string, args ...any) {
+	if s.enabled && time.Since(s.last) >= 250*time.Millisecond {
+		s.shown, s.last = true, time.Now()
+		fmt.Fprint(os.Stderr, "\r\033[K"+Printable(fmt.Sprintf(format, args...)))
+	}
+}
+
+func (s *StatusLine) Clear() {
+	if s.shown {
+		s.shown = false
+		fmt.Fprint(os.Stderr, "\r\033[K")
+	}
+}

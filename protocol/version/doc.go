@@ -1,0 +1,5 @@
+// Package version names the release. The version command, the release name that a node reports to `cluster upgrade`,
+// and .ci/release read Number. The Helm chart repeats it, and a test keeps the two equal.
+//
+// The version is for people only: feature levels decide what nodes may store and send.
+package version
