@@ -29,13 +29,7 @@ func (l *Log) ReserveShort() (name string, bytes int64) {
 func (l *Log) growReserve() error {
 	want := aligned(l.o.FileSize/8 + 8*headerSize)
 	l.reserveShort = want
-	name := path.Join(l.dir, startReserve)
-	f, err := l.fs.Open(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		if f, err = l.fs.Create(name); err == nil {
-			err = l.fs.SyncDir(l.dir)
-		}
-	}
+	f, err := l.openOrCreate(path.Join(l.dir, startReserve))
 	if err != nil {
 		return err
 	}
@@ -56,7 +50,7 @@ func (l *Log) growReserve() error {
 // smallFile creates a file with the room of the reserve, which is enough for commands and votes.
 func (l *Log) smallFile(need int64) (*file, error) {
 	l.full = true
-	if err := l.fs.Remove(path.Join(l.dir, startReserve)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := ReleaseReserve(l.fs, l.dir); err != nil {
 		return nil, &FatalError{err}
 	}
 	f, err := l.allocate(need + min(l.o.FirstFile/2, l.o.FileSize/64+headerSize))
@@ -92,10 +86,25 @@ func (l *Log) sparse(f *file) bool {
 	return err == nil && have < f.size
 }
 
-// ReleaseReserve deletes the reserve of a log that is not open.
+// ReleaseReserve deletes the reserve of a log.
 func ReleaseReserve(fsys vfs.FS, dir string) error {
 	if err := fsys.Remove(path.Join(dir, startReserve)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
+}
+
+// openOrCreate opens a file. If it has to create it, its name is durable.
+func (l *Log) openOrCreate(name string) (vfs.File, error) {
+	f, err := l.fs.Open(name)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return f, err
+	}
+	if f, err = l.fs.Create(name); err != nil {
+		return nil, err
+	}
+	if err := l.fs.SyncDir(path.Dir(name)); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
 }

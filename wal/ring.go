@@ -221,9 +221,6 @@ func (l *Log) Pinned() []Pin {
 // there is no room to rewrite (ENOSPC), the log is Full and nothing is lost; a later Reclaim continues.
 func (l *Log) Reclaim() (int, error) {
 	l.alone("Reclaim")
-	if err := l.advanceWitness(); err != nil {
-		return 0, err
-	}
 	if err := l.keepReserve(); err != nil {
 		return 0, err
 	}

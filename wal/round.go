@@ -28,6 +28,8 @@ type Round struct {
 	out     [][]byte
 	fill    []byte // empty frames up to a boundary; see alignment
 	written bool
+	number  int64 // how many rounds began before it
+	receipt [receiptSize]byte
 }
 
 var padding [frameAlign]byte
@@ -122,6 +124,7 @@ func (l *Log) launch(r *Round, ws []Write) {
 		r.out, r.total = append(r.out, r.fill), r.total+fill
 	}
 	l.head += r.total
+	r.number = l.Rounds + int64(len(l.under))
 	l.under = append(l.under, r)
 }
 
@@ -151,6 +154,9 @@ func (r *Round) WriteNotifying(written func()) error {
 		}
 	}
 	failpoint.Here(failpoint.AfterSync)
+	if err := r.writeReceipt(); err != nil {
+		return err
+	}
 	r.written = true
 	return nil
 }

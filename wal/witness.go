@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"path"
+	"slices"
 	"syscall"
 
 	"chronik/wal/vfs"
@@ -22,6 +23,10 @@ const WitnessSuffix = ".witness"
 const (
 	witnessMagic = "CHRONIKE"
 	witnessSize  = 52
+
+	// A receipt says that one round was synced. Rounds finish in any order and on several goroutines, so each that is
+	// under way has its own slot. More rounds than slots would only prove less.
+	receiptSlots, receiptSize = 4, 36
 )
 
 // Owner is the data directory that a log belongs to.
@@ -53,7 +58,43 @@ func readWitness(fsys vfs.FS, dir string) (witness, error) {
 	if len(b) < witnessSize || string(b[:8]) != witnessMagic || crc32.Checksum(b[:48], castagnoli) != le.Uint32(b[48:]) {
 		return witness{}, nil
 	}
-	return witness{DirectoryID(b[8:24]), le.Uint64(b[24:]), place{le.Uint64(b[32:]), int64(le.Uint64(b[40:]))}}, nil
+	w := witness{DirectoryID(b[8:24]), le.Uint64(b[24:]), place{le.Uint64(b[32:]), int64(le.Uint64(b[40:]))}}
+	for range receiptSlots { // each pass follows at least one link of the chain
+		for receipt := range slices.Chunk(b[witnessSize:], receiptSize) {
+			w.extend(receipt)
+		}
+	}
+	return w, nil
+}
+
+// extend applies a receipt. A round that was synced behind a gap was never acknowledged, and does not count.
+func (w *witness) extend(b []byte) {
+	if len(b) < receiptSize || receiptCRC(b, w.salt) != le.Uint32(b[32:]) {
+		return
+	}
+	at := func(i int) place { return place{le.Uint64(b), int64(le.Uint64(b[i:]))} }
+	mark, from, to := at(8), at(16), at(24)
+	w.end = maxPlace(w.end, mark)
+	if w.end == from {
+		w.end = to
+	}
+}
+
+func receiptCRC(b []byte, salt uint64) uint32 { return crc32.Update(uint32(salt), castagnoli, b[:32]) }
+
+// writeReceipt runs between the round's sync and its acknowledgement, so that after a crash of the process a corrupt
+// last round cannot pass for a torn one. It writes only to the page cache.
+func (r *Round) writeReceipt() error {
+	if r.l.witness == nil {
+		return nil
+	}
+	b, mark := r.receipt[:], maxPlace(r.mark, place{r.at.Gen, headerSize}) // a file begins once the last is synced
+	for i, v := range [...]int64{int64(r.at.Gen), mark.Pos, r.at.Pos, r.at.Pos + r.total} {
+		le.PutUint64(b[8*i:], uint64(v))
+	}
+	le.PutUint32(b[32:], receiptCRC(b, r.f.Salt))
+	_, err := r.l.witness.WriteAt(b, witnessSize+r.number%receiptSlots*receiptSize)
+	return witnessError(err)
 }
 
 // checkComplete returns a *CorruptionError if the log that was replayed lacks something at either end.
@@ -121,7 +162,7 @@ func (l *Log) releaseOldest() error {
 	return l.writeHeader(head, head.encode())
 }
 
-// Unwitnessed reports whether the next Reclaim would advance the witness.
+// Unwitnessed reports whether rounds have ended since the witness was last synced.
 func (l *Log) Unwitnessed() bool { return l.witness != nil && l.witnessed != l.synced }
 
 // openWitness creates or updates the witness, durably. If the disk has no room for one, this run has none.
@@ -129,32 +170,24 @@ func (l *Log) openWitness() error {
 	if l.o.Owner.Directory == (DirectoryID{}) || l.o.NoSync {
 		return nil
 	}
-	f, err := l.fs.Open(l.dir + WitnessSuffix)
-	if errors.Is(err, fs.ErrNotExist) {
-		if f, err = l.fs.Create(l.dir + WitnessSuffix); err == nil {
-			err = l.fs.SyncDir(path.Dir(l.dir))
-		}
-	}
+	f, err := l.openOrCreate(l.dir + WitnessSuffix)
 	if err != nil {
 		return witnessError(err)
 	}
 	l.witness = f
-	return l.syncWitness()
+	return l.SyncWitness()
 }
 
-// advanceWitness does not sync, since rounds wait meanwhile.
-func (l *Log) advanceWitness() error {
+// SyncWitness makes the witness of all rounds survive a power failure. It matters most when the log falls idle: until
+// then each round marks the earlier ones as synced.
+func (l *Log) SyncWitness() error {
 	if !l.Unwitnessed() {
 		return nil
 	}
 	l.witnessed = l.synced
-	_, err := l.witness.WriteAt(witness{l.o.Owner.Directory, l.files[len(l.files)-1].Salt, l.synced}.encode(), 0)
-	return witnessError(err)
-}
-
-func (l *Log) syncWitness() error {
-	if err := l.advanceWitness(); err != nil {
-		return err
+	b := witness{l.o.Owner.Directory, l.files[len(l.files)-1].Salt, l.synced}.encode()
+	if _, err := l.witness.WriteAt(append(b, make([]byte, receiptSlots*receiptSize)...), 0); err != nil {
+		return witnessError(err)
 	}
 	return witnessError(l.witness.Datasync())
 }
@@ -163,7 +196,7 @@ func (l *Log) closeWitness() error {
 	if l.witness == nil {
 		return nil
 	}
-	return errors.Join(l.syncWitness(), l.witness.Close())
+	return errors.Join(l.SyncWitness(), l.witness.Close())
 }
 
 func witnessError(err error) error {

@@ -121,3 +121,38 @@ func TestIncompleteLogIsRefusedAfterRetirement(t *testing.T) {
 	disk.Flip(l.files[0].name, l.head-frameAlign+frameHead, 1)
 	wantRefusal(t, disk, small(), "a corrupt last round")
 }
+
+// Overlapping rounds are synced in any order. After a kill, corruption is refused in exactly those that could have
+// been acknowledged.
+func TestIncompleteLogIsRefusedRightAfterARound(t *testing.T) {
+	disk, rng, o := vfs.NewMem(), rand.New(rand.NewPCG(2, 2)), witnessed()
+	l, _ := mustOpen(t, disk, o)
+	for term := range Term(200) {
+		w := []Write{{Group: 2, HardState: &HardState{Term: term + 1}}}
+		if len(l.under) == 0 {
+			disktest.Must(t, l.MakeRoom(&w[0]))
+		}
+		for range 3 - len(l.under) {
+			l.Begin(w)
+		}
+		r := l.under[rng.IntN(len(l.under))]
+		if r.written {
+			continue
+		}
+		disktest.Must(t, r.Write())
+		mustOpen(t, disk.Kill(), o)
+		for len(l.under) > 0 && l.under[0].written {
+			r, after := l.under[0], disk.Kill()
+			after.Flip(r.f.name, r.at.Pos+frameHead, 1)
+			wantRefusal(t, after, o, fmt.Sprint("the round at ", r.at))
+			l.End(r)
+		}
+	}
+	if l.Newest() < 2 {
+		t.Error("no round began a new file")
+	}
+	disktest.Must(t, l.SyncWitness())
+	if w, err := readWitness(disk.Crash(rng, 0), "wal"); err != nil || w.end != l.synced {
+		t.Errorf("after a power failure the witness has %v, expected %v: %v", w.end, l.synced, err)
+	}
+}

@@ -218,7 +218,7 @@ func (r *matrixRun) rounds(n int) {
 	}
 }
 
-// finish writes records that no point has, and kills the nodes once the witness covers them. A restart before the
+// finish writes records that no point has, and kills the nodes. A restart before the
 // last ones leaves several log files in use.
 func (r *matrixRun) finish() *matrixFixture {
 	r.rounds(2)

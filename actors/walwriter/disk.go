@@ -19,6 +19,7 @@ type loan struct {
 	end  bool       // close the log; otherwise free files and check the disk's space
 	next *wal.Write // if set, also begin a file that has room for it
 	look bool       // check the disk's space even if that was done recently
+	idle bool       // also sync the witness
 }
 
 // disk is the actor that waits for the disk. There is one for each round that may be under way, and one that
@@ -63,6 +64,9 @@ func (l *loan) use() error {
 		l.room.look()
 	}
 	l.room.watch()
+	if l.idle {
+		return l.log.SyncWitness()
+	}
 	return nil
 }
 

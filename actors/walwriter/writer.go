@@ -64,6 +64,8 @@ type Writer struct {
 	closing     *message.Shutdown
 	asked       uint64 // generation of the log's newest file when groups were last asked to release old ones
 	ended       uint64 // number of rounds
+	lastTick    int64  // the log's count of rounds at the last tick
+	idle        bool   // a whole tick has passed without a round
 
 	rounds, bytes, writesDone *metrics.Counter
 	latency                   *metric.Latency
@@ -140,8 +142,8 @@ func (w *Writer) next(ctx actor.Context) {
 	case w.due:
 		if len(w.flights) == 0 {
 			w.due = false
-			w.lend(ctx, &loan{look: w.look})
-			w.look = false
+			w.lend(ctx, &loan{look: w.look, idle: w.idle})
+			w.look, w.idle = false, false
 		}
 	case w.worthRound():
 		w.begin(ctx)
@@ -337,7 +339,10 @@ func (w *Writer) tick(ctx actor.Context) {
 	if w.full || now-w.looked >= lookEvery {
 		w.due, w.looked = true, now
 	}
-	w.due = w.due || len(w.flights)+len(w.queue) == 0 && w.log.Unwitnessed()
+	if w.log.Rounds == w.lastTick && len(w.flights)+len(w.queue) == 0 && w.log.Unwitnessed() {
+		w.due, w.idle = true, true
+	}
+	w.lastTick = w.log.Rounds
 	w.next(ctx)
 }
 

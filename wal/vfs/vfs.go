@@ -21,8 +21,8 @@ type FS interface {
 	Total(dir string) (bytes int64, err error) // size of the device
 }
 
-// File is an open file. It has one writer; ReadAt is safe beside it. With OS, Datasync and calls of WriteV
-// with parts that do not overlap may run at the same time, as long as nothing else is written.
+// File is an open file. It has one writer; ReadAt is safe beside it. With OS, Datasync and calls of WriteV or
+// WriteAt with parts that do not overlap may run at the same time, as long as nothing else is written.
 type File interface {
 	io.ReaderAt
 	io.WriterAt
