@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"syscall"
 
 	"chronik/wal/vfs"
 )
@@ -52,7 +53,9 @@ func EraseEntries(f vfs.File, gen uint64, pos, budget int64, dead func(GroupID, 
 	}
 	// The last sync is for zeros that an earlier process has left in the page cache.
 	if changed || pos >= size {
-		if err := f.Sync(); err != nil {
+		if err := f.Sync(); errors.Is(err, syscall.ENOSPC) { // copy-on-write: the old blocks are untouched
+			return 0, err
+		} else if err != nil {
 			return 0, &FatalError{fmt.Errorf("syncing erased records: %w", err)}
 		}
 	}

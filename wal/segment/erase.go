@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"maps"
@@ -40,13 +41,19 @@ func (s *Segments) pinned(gen uint64) bool {
 	return len(s.unknown) > 0 && (!scanned || slices.ContainsFunc(ids, func(id wal.GroupID) bool { return s.unknown[id] }))
 }
 
-// nextErasure returns the oldest file that is due and can be erased in place, or nil.
+// nextErasure returns the erasure whose turn it is, or nil.
 func (s *Segments) nextErasure() *erasure {
+	return cmp.Or(s.nextDue(s.purge.urgentTurn), s.nextDue(!s.purge.urgentTurn))
+}
+
+// nextDue returns the oldest urgent or other file that is due and can be erased in place, or nil.
+func (s *Segments) nextDue(urgent bool) *erasure {
 	c, files := &s.collector, s.catalog.files()
 	for _, g := range s.purge.ripe {
 		from, to := files.between(g.first, g.last)
 		for _, f := range files[from:to] {
-			if _, doomed := c.doomed[f.Gen]; f.Kept() && !doomed && !c.unerasable[f.Gen] {
+			_, doomed := c.doomed[f.Gen]
+			if f.Kept() && !doomed && !c.unerasable[f.Gen] && s.purge.urgent.contain(f.Gen) == urgent {
 				return &erasure{file: f, unknown: map[wal.GroupID]bool{}}
 			}
 		}
@@ -62,13 +69,13 @@ func (s *Segments) eraseOn() error {
 	case errors.As(err, &fatal):
 		return err
 	case errors.Is(err, fs.ErrNotExist):
-		s.purge.ripe = s.purge.ripe.without(e.file.Gen)
+		s.purge.erased(e.file.Gen)
 	case err != nil:
 		c.unerasable[e.file.Gen], c.changed = true, true
 	case e.pos > 0:
 		return nil
 	default:
-		s.purge.ripe = s.purge.ripe.without(e.file.Gen)
+		s.purge.erased(e.file.Gen)
 		if len(s.unknown) > 0 {
 			c.holders[e.file.Gen], c.changed = slices.Sorted(maps.Keys(e.unknown)), true
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -199,6 +200,46 @@ func TestSteadyRetentionDoesNotStarveAPurge(t *testing.T) {
 		disktest.Must(t, errors.Join(err, n.reclaim()))
 	}
 	if names := withRecord(t, disk); slices.ContainsFunc(names, wal.IsKept) {
+		t.Errorf("the record is in %v", names)
+	}
+}
+
+func TestDeletedTopicDoesNotWaitForALongPass(t *testing.T) {
+	t.Parallel()
+	n, disk := mustStart(t, 2)
+	f := n.feeds[3]
+	delete(n.feeds, 3)
+	n.fill(t, 60)
+	n.feeds[3] = f
+	b := batch.Build(batch.Params{}, []batch.Record{{Value: bytes.Repeat(personal, 20)}})
+	disktest.Must(t, errors.Join(n.write(3, f.stamped(b)), n.flush(3)))
+	n.segs.purge.ripe = ranges{{1, n.log.Newest()}}
+	disktest.Must(t, n.delete(3))
+	middle := n.log.Newest() / 2
+	for step := 0; len(withRecord(t, disk)) > 0; step++ {
+		if step > 200 || !n.segs.purge.ripe.contain(middle) {
+			t.Fatalf("after %d steps the record is in %v: %+v", step, withRecord(t, disk), n.segs.purge)
+		}
+		n.now += time.Minute
+		_, err := n.segs.Collect(n.now) // one file at a time
+		disktest.Must(t, errors.Join(err, n.reclaim()))
+	}
+}
+
+// A copy-on-write file system needs room to overwrite.
+func TestErasureWithoutRoomIsLeftToADrain(t *testing.T) {
+	t.Parallel()
+	n, disk := withPersonal(t)
+	disktest.Must(t, n.delete(3))
+	disk.Before = func(op, name string) error {
+		if op == "sync" && wal.IsKept(name) {
+			return syscall.ENOSPC
+		}
+		return nil
+	}
+	n.wait(t, 60)
+	disktest.Must(t, n.check())
+	if names := withRecord(t, disk.Crash(n.rng, 0)); slices.ContainsFunc(names, wal.IsKept) {
 		t.Errorf("the record is in %v", names)
 	}
 }

@@ -30,6 +30,8 @@ const purgeTrailer = 6
 type purge struct {
 	waiting, expired   ranges // of deleted groups, and of removed segments
 	ripe               ranges
+	urgent             ranges        // the ripe ones of deleted groups
+	urgentTurn         bool          // they alternate with the others, so that neither wait for a long pass
 	waited, expiredFor time.Duration // how long the first of each has waited
 	seen, saved        time.Duration // when these were last updated, and written to the journal
 	advanced           time.Duration // when the ripe ones last made progress
@@ -67,6 +69,12 @@ func (rs ranges) without(gen uint64) (out ranges) {
 		}
 	}
 	return out
+}
+
+// erased records that a file has no deleted records left.
+func (p *purge) erased(gen uint64) {
+	p.urgentTurn = !p.urgent.contain(gen)
+	p.ripe, p.urgent = p.ripe.without(gen), p.urgent.without(gen)
 }
 
 // writes returns what replaces the journal's record.
@@ -181,14 +189,14 @@ func (s *Segments) savePurge() error {
 	return s.dropRecords([]wal.GroupID{purgeGroup})
 }
 
-// ripen begins to purge ranges that have waited for a delay.
-func (s *Segments) ripen(rs *ranges, waited *time.Duration, delay, now time.Duration) {
+// ripen begins to purge ranges that have waited for a delay, and returns them.
+func (s *Segments) ripen(rs *ranges, waited *time.Duration, delay, now time.Duration) (begun ranges) {
 	if len(*rs) == 0 {
-		return
+		return nil
 	}
 	*waited += now - cmp.Or(s.purge.seen, now)
 	if *waited < delay {
-		return
+		return nil
 	}
 	if len(s.purge.ripe) == 0 {
 		s.purge.advanced = now
@@ -197,10 +205,11 @@ func (s *Segments) ripen(rs *ranges, waited *time.Duration, delay, now time.Dura
 	_, newest := s.log.Ring()
 	for _, g := range *rs {
 		g.last = min(g.last+uint64(s.log.Options.Files), newest)
-		s.purge.ripe = s.purge.ripe.with(g)
+		s.purge.ripe, begun = s.purge.ripe.with(g), append(begun, g)
 	}
 	*rs, *waited, s.collector.changed = nil, 0, true
 	s.log.Purge()
+	return begun
 }
 
 // advancePurge begins the purge when it is time, and forgets the ranges whose files are gone.
@@ -215,16 +224,18 @@ func (s *Segments) advancePurge(now time.Duration) error {
 	if scarce {
 		delay, cost = min(delay, readsEnd), 0
 	}
-	// A pass ends before the next begins, or steady deletions would keep it from reaching the newer files.
-	passing, expiredDelay := s.nextErasure() != nil, delay*time.Duration(min(1+cost/filesPerDelay, maxDelays))
-	if passing || now < p.rest {
+	// A pass ends before the next of its kind begins, or steady deletions would keep it from reaching the newer files.
+	expiredDelay := delay * time.Duration(min(1+cost/filesPerDelay, maxDelays))
+	if s.nextDue(false) != nil || now < p.rest {
 		expiredDelay = math.MaxInt64
 	}
-	if passing && !scarce {
+	if s.nextDue(true) != nil && !scarce {
 		delay = math.MaxInt64
 	}
 	had := len(p.expired)
-	s.ripen(&p.waiting, &p.waited, delay, now)
+	for _, g := range s.ripen(&p.waiting, &p.waited, delay, now) {
+		p.urgent = p.urgent.with(g)
+	}
 	s.ripen(&p.expired, &p.expiredFor, expiredDelay, now)
 	if len(p.expired) < had {
 		p.rest = now + s.log.Options.PurgeAfter
@@ -248,5 +259,6 @@ func (s *Segments) advancePurge(now time.Duration) error {
 	if len(p.ripe) > 0 {
 		return nil
 	}
+	p.urgent = nil
 	return s.savePurge()
 }
