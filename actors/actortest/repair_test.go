@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -300,5 +301,14 @@ func TestOutdatedIdentityOrSnapshotIsRefused(t *testing.T) {
 		if got := len(r.fetchAll()); got != len(r.acks) || plan.Loses() {
 			t.Errorf("%s: %d of %d records\n%s", name, got, len(r.acks), plan.Report())
 		}
+	}
+}
+
+func TestRepairOnAFailingDiskSaysWhatToDo(t *testing.T) {
+	r := newRepairRun(t, 1)
+	disk := vfs.NewFaults(r.n.Disk)
+	disk.Add(vfs.Fault{Op: vfs.OpRead, Name: "*.wal", Err: syscall.EIO})
+	if _, err := repair.Open(repair.Options{FS: disk, Dir: "data"}); err == nil || !strings.Contains(err.Error(), "ddrescue") {
+		t.Error(err)
 	}
 }

@@ -11,6 +11,10 @@ import (
 // ExportHint says how to get records out of a directory that cannot be used.
 const ExportHint = "`chronik-server verify-log DIR --dump TOPIC-P --json` exports the records that are readable"
 
+// rescueHint says how to repair a directory on a disk with unreadable sectors.
+const rescueHint = "Copy the files to a healthy disk with a tool that skips unreadable sectors, such as ddrescue, " +
+	"and run `chronik-server repair` on the copy"
+
 // Advice returns what to do about a data directory that is corrupt or unreadable, to be appended to the error. It
 // is "" for other errors.
 func Advice(err error, mode config.Mode) string {
@@ -23,7 +27,7 @@ func Advice(err error, mode config.Mode) string {
 		return "\n`chronik-server repair DIR` shows what is lost; with --accept-data-loss it keeps everything else. Or:\n" +
 			replaceDirectory(mode)
 	case errors.Is(err, syscall.EIO):
-		return "\nThe disk reports errors; replace it. " + replaceDirectory(mode)
+		return "\nThe disk reports errors; replace it. " + rescueHint + ". Or:\n" + replaceDirectory(mode)
 	}
 	return ""
 }

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"chronik/actors/cluster"
 	"chronik/actors/metadata"
@@ -72,6 +73,9 @@ func Open(o Options) (*Plan, error) {
 		p.Needed = true
 	} else if err == nil {
 		err = p.examine()
+	}
+	if errors.Is(err, syscall.EIO) {
+		err = fmt.Errorf("%w. %s", err, rescueHint)
 	}
 	if err != nil {
 		return nil, errors.Join(err, p.Close())
