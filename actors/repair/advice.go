@@ -36,7 +36,8 @@ func replaceDirectory(mode config.Mode) string {
 	text := "Restore the directory from a backup. Without one, "
 	if mode == config.RaftCluster {
 		text = "If the other nodes have a majority, move the directory aside and start this node with an empty " +
-			"one: it copies its data from them. Otherwise restore a backup, or "
+			"one: it copies its data from them. After `cluster secure` it needs CHRONIK_CLUSTER_SECRET for that, from " +
+			"the file cluster.secret. Without a majority, restore a backup, or "
 	}
 	return text + ExportHint + "; see `chronik-server help recovery`."
 }
