@@ -16,22 +16,21 @@ type Backup struct {
 var BackupSettings = []string{"backup.retention.ms", "backup.max.hold.ms", "backup.verify.interval.ms",
 	"backup.encryption.key.file"}
 
-func init() {
-	addBrokerRows(
-		row{name: "backup.interval.ms", typ: TypeLong, def: "0", check: atLeast(0), update: clusterWide, own: true,
-			broker: func(b *Broker, v value) { b.Backup.Interval = clampDuration(v.num, ms) },
-			doc:    "Time between scheduled restore points; 0 takes none. Needs --object-store."},
-		row{name: "backup.retention.ms", typ: TypeLong, def: "604800000", check: atLeast(-1), update: clusterWide,
-			own: true, broker: func(b *Broker, v value) { b.Backup.Retention = clampDuration(v.num, ms) },
-			doc: "Age at which scheduled restore points are deleted, except the newest; -1 keeps them."},
-		row{name: "backup.max.hold.ms", typ: TypeLong, def: "2000", check: atLeast(1), update: clusterWide, own: true,
-			broker: func(b *Broker, v value) { b.Backup.MaxHold = clampDuration(v.num, ms) },
-			doc:    "Longest time for which an attempt at a restore point delays the end of transactions."},
-		row{name: "backup.verify.interval.ms", typ: TypeLong, def: "86400000", check: atLeast(0), update: clusterWide,
-			own: true, broker: func(b *Broker, v value) { b.Backup.VerifyInterval = clampDuration(v.num, ms) },
-			doc: "Time between scheduled verifications of restore points; 0 turns them off."},
-		row{name: "backup.encryption.key.file", typ: TypeString, none: true, own: true,
-			broker: func(b *Broker, v value) { b.Backup.KeyFile = v.text },
-			doc:    "File with the key that encrypts credentials in restore points; the same on every node."},
-	)
+// backupRows are the configs of restore points.
+var backupRows = []row{
+	{name: "backup.interval.ms", typ: TypeLong, def: "0", check: atLeast(0), update: clusterWide, own: true,
+		broker: func(b *Broker, v value) { b.Backup.Interval = clampDuration(v.num, ms) },
+		doc:    "Time between scheduled restore points; 0 takes none. Needs --object-store."},
+	{name: "backup.retention.ms", typ: TypeLong, def: "604800000", check: atLeast(-1), update: clusterWide,
+		own: true, broker: func(b *Broker, v value) { b.Backup.Retention = clampDuration(v.num, ms) },
+		doc: "Age at which scheduled restore points are deleted, except the newest; -1 keeps them."},
+	{name: "backup.max.hold.ms", typ: TypeLong, def: "2000", check: atLeast(1), update: clusterWide, own: true,
+		broker: func(b *Broker, v value) { b.Backup.MaxHold = clampDuration(v.num, ms) },
+		doc:    "Longest time for which an attempt at a restore point delays the end of transactions."},
+	{name: "backup.verify.interval.ms", typ: TypeLong, def: "86400000", check: atLeast(0), update: clusterWide,
+		own: true, broker: func(b *Broker, v value) { b.Backup.VerifyInterval = clampDuration(v.num, ms) },
+		doc: "Time between scheduled verifications of restore points; 0 turns them off."},
+	{name: "backup.encryption.key.file", typ: TypeString, none: true, own: true,
+		broker: func(b *Broker, v value) { b.Backup.KeyFile = v.text },
+		doc:    "File with the key that encrypts credentials in restore points; the same on every node."},
 }

@@ -31,8 +31,12 @@ func clampDuration(n int64, unit time.Duration) time.Duration {
 }
 
 // brokerRows are the broker configs of Kafka 4.3 that are accepted, by name. The others are in refused.go.
-var brokerRows = byName(slices.Concat(brokerGroupRows, brokerShareRows, brokerStreamsRows, controllerRows, retiredRows, noEffectRows()), []row{
-	{name: "advertised.listeners", typ: TypeList, none: true, why: identity("--advertised-addr"), doc: "What clients are told to connect to."},
+var brokerRows = byName(generalRows, listenerRows, controllerRows, securityRows, accessRows, tokenRows,
+	brokerGroupRows, brokerShareRows, brokerStreamsRows, tieringRows, remoteFetchRows, backupRows, retiredRows,
+	noEffectRows(noEffect), noEffectRows(securityNoEffect))
+
+// generalRows are the broker configs that have no table of their subject.
+var generalRows = []row{
 	{name: "auto.create.topics.enable", typ: TypeBoolean, def: "true", broker: func(b *Broker, v value) { b.AutoCreateTopics = v.num == 1 },
 		doc: "Whether a metadata or produce request for an unknown topic creates it."},
 	{name: "auto.leader.rebalance.enable", typ: TypeBoolean, def: "true", broker: func(b *Broker, v value) { b.AutoLeaderRebalance = v.num == 1 },
@@ -63,16 +67,11 @@ var brokerRows = byName(slices.Concat(brokerGroupRows, brokerShareRows, brokerSt
 		doc: "Maximum number of members of a classic group."},
 	{name: "group.min.session.timeout.ms", typ: TypeInt, def: "6000", check: atLeast(0), broker: span(func(b *Broker) *time.Duration { return &b.GroupMinSession }, ms),
 		doc: "Minimum session timeout that a member of a classic group may request."},
-	{name: "inter.broker.listener.name", typ: TypeString, none: true, only: []string{"PLAINTEXT"}, why: "nodes talk over their own protocol, see --raft-addr",
-		doc: "Nodes talk over their own protocol, not over a listener."},
 	{name: "leader.imbalance.check.interval.seconds", typ: TypeLong, def: "300", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.LeaderImbalanceCheck }, time.Second),
 		doc: "Interval between checks for partitions to hand back to their preferred leader."},
 	{name: "leader.replication.throttled.rate", typ: TypeLong, def: neverText, check: atLeast(0), update: clusterWide,
 		broker: func(b *Broker, v value) { b.LeaderThrottle = v.num },
 		doc:    "Bytes per second that this node sends for the replicas in leader.replication.throttled.replicas."},
-	{name: "listener.security.protocol.map", typ: TypeString, def: "PLAINTEXT:PLAINTEXT", check: protocolMap, only: []string{"PLAINTEXT:PLAINTEXT"}, why: "only PLAINTEXT listeners are available yet", update: perBroker,
-		doc: "There is one listener, PLAINTEXT."},
-	{name: "listeners", typ: TypeList, none: true, why: identity("--bind-addr and --kafka-port"), update: perBroker, doc: "Where clients connect."},
 	{name: "log.cleaner.backoff.ms", typ: TypeLong, def: "15000", check: atLeast(0), broker: span(func(b *Broker) *time.Duration { return &b.CleanerBackoff }, ms), update: clusterWide,
 		doc: "Interval at which a replica checks whether its log needs compaction."},
 	{name: "log.cleaner.dedupe.buffer.size", typ: TypeLong, def: "134217728", check: atLeast(1 << 20), broker: func(b *Broker, v value) { b.CleanerBuffer = v.num }, update: clusterWide,
@@ -121,9 +120,16 @@ var brokerRows = byName(slices.Concat(brokerGroupRows, brokerShareRows, brokerSt
 	{name: "max.incremental.fetch.session.cache.slots", typ: TypeInt, def: "1000", check: atLeast(0), broker: func(b *Broker, v value) { b.MaxFetchSessions = int(v.num) },
 		doc: "Maximum number of fetch sessions; 0 disables them."},
 	{name: "message.max.bytes", typ: TypeInt, def: "1048588", check: atLeast(0), means: "max.message.bytes", update: clusterWide},
+	{name: "metrics.kafka.exporter.enable", own: true, typ: TypeBoolean, def: "false",
+		broker: func(b *Broker, v value) { b.ExporterMetrics = v.num == 1 },
+		doc:    "Also serve kafka_exporter's series under their names, for existing dashboards and alerts."},
 	{name: "min.insync.replicas", typ: TypeInt, def: "1", means: "min.insync.replicas", update: clusterWide},
 	{name: "node.id", typ: TypeInt, none: true, why: identity("--node-id"), doc: "Id of this node; same as --node-id."},
-	{name: "num.partitions", typ: TypeInt, def: "1", check: atLeast(1), broker: func(b *Broker, v value) { b.NumPartitions = int32(v.num) },
+	{name: "node.memory.bytes", own: true, typ: TypeLong, def: "-1", check: memoryOrAuto,
+		broker: func(b *Broker, v value) { b.Memory = max(v.num, 0) },
+		doc: "Memory of the node, from which its limits on requests, partitions, groups and producers are derived; " +
+			"-1: the lowest of the cgroup's limit, 5/4 of GOMEMLIMIT and the machine's memory."},
+	{name: "num.partitions", typ: TypeInt, def: "1", check: between(1, MaxPartitions), broker: func(b *Broker, v value) { b.NumPartitions = int32(v.num) },
 		doc: "Default number of partitions of new topics."},
 	{name: "offset.metadata.max.bytes", typ: TypeInt, def: "4096", check: atLeast(0), broker: func(b *Broker, v value) { b.OffsetMetadataMaxBytes = int(v.num) },
 		doc: "Maximum size of the metadata of a committed offset."},
@@ -131,7 +137,7 @@ var brokerRows = byName(slices.Concat(brokerGroupRows, brokerShareRows, brokerSt
 		doc: "Interval at which coordinators check for expired offsets."},
 	{name: "offsets.retention.minutes", typ: TypeInt, def: "10080", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.OffsetsRetention }, time.Minute),
 		doc: "How long committed offsets are kept after a group becomes empty."},
-	{name: "offsets.topic.num.partitions", typ: TypeInt, def: "50", check: atLeast(1), broker: func(b *Broker, v value) { b.OffsetsPartitions = int32(v.num) },
+	{name: "offsets.topic.num.partitions", typ: TypeInt, def: "50", check: between(1, MaxPartitions), broker: func(b *Broker, v value) { b.OffsetsPartitions = int32(v.num) },
 		doc: "Partitions of __consumer_offsets; fixed when the topic is created."},
 	{name: "offsets.topic.replication.factor", typ: TypeShort, def: "-1", check: positiveOrAuto,
 		broker: func(b *Broker, v value) { b.OffsetsReplicationFactor = int16(v.num) },
@@ -142,23 +148,24 @@ var brokerRows = byName(slices.Concat(brokerGroupRows, brokerShareRows, brokerSt
 		why: "Java plugins cannot be loaded", update: perBroker, doc: "Principals are derived as by Kafka's default class."},
 	{name: "producer.id.expiration.ms", typ: TypeInt, def: "86400000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.ProducerIDExpiration }, ms), update: clusterWide,
 		doc: "How long the state of an idle idempotent producer is kept."},
+	{name: "queued.max.request.bytes", typ: TypeLong, def: "-1",
+		broker: func(b *Broker, v value) { b.QueuedRequestBytes = max(v.num, 0) },
+		doc: "Memory for requests that are being read or handled; beyond it, connections are not read. " +
+			"-1: an eighth of node.memory.bytes."},
 	{name: "replica.lag.time.max.ms", typ: TypeLong, def: "30000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.ReplicaLagMax }, ms),
 		doc: "A replica that has not caught up with the leader for this long leaves the ISR."},
 	{name: "replica.selector.class", typ: TypeString, none: true, warn: otherSelector,
 		broker: func(b *Broker, v value) { b.RackAwareReads = v.text == rackAware },
 		doc:    "With Kafka's RackAwareReplicaSelector, consumers that set client.rack fetch from an in-sync replica in their rack."},
-	{name: "sasl.enabled.mechanisms", typ: TypeList, only: []string{""}, why: "authentication is not available yet", update: perBroker, doc: "Clients are not authenticated."},
-	{name: "security.inter.broker.protocol", typ: TypeString, def: "PLAINTEXT", only: []string{"PLAINTEXT"}, why: "encryption is not available yet", doc: "Links between nodes are not encrypted."},
 	{name: "socket.request.max.bytes", typ: TypeInt, def: "104857600", check: atLeast(1), broker: func(b *Broker, v value) { b.RequestMaxBytes = int(v.num) },
 		doc: "Maximum size of a request; a larger one closes the connection."},
-	{name: "ssl.client.auth", typ: TypeString, def: "none", check: oneOf("required", "requested", "none"), only: []string{"none"}, why: "encryption is not available yet", update: perBroker, doc: "Connections are not encrypted."},
 	{name: "telemetry.max.bytes", typ: TypeInt, def: "1048576", check: atLeast(1), broker: func(b *Broker, v value) { b.TelemetryMaxBytes = int(v.num) },
 		doc: "Maximum compressed size of a client metrics push."},
 	{name: "transaction.abort.timed.out.transaction.cleanup.interval.ms", typ: TypeInt, def: "10000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.Transactions.AbortCheck }, ms),
 		doc: "Interval at which coordinators check for timed-out transactions."},
 	{name: "transaction.max.timeout.ms", typ: TypeInt, def: "900000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.Transactions.MaxTimeout }, ms),
 		doc: "Maximum transaction timeout that a producer may request."},
-	{name: "transaction.state.log.num.partitions", typ: TypeInt, def: "50", check: atLeast(1), broker: func(b *Broker, v value) { b.Transactions.Partitions = int32(v.num) },
+	{name: "transaction.state.log.num.partitions", typ: TypeInt, def: "50", check: between(1, MaxPartitions), broker: func(b *Broker, v value) { b.Transactions.Partitions = int32(v.num) },
 		doc: "Partitions of __transaction_state; fixed when the topic is created."},
 	{name: "transaction.state.log.replication.factor", typ: TypeShort, def: "-1", check: positiveOrAuto,
 		broker: func(b *Broker, v value) { b.Transactions.ReplicationFactor = int16(v.num) },
@@ -168,7 +175,7 @@ var brokerRows = byName(slices.Concat(brokerGroupRows, brokerShareRows, brokerSt
 	{name: "transactional.id.expiration.ms", typ: TypeInt, def: "604800000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.Transactions.Expiration }, ms),
 		doc: "How long an unused transactional id is kept."},
 	{name: "unclean.leader.election.enable", typ: TypeBoolean, def: "false", means: "unclean.leader.election.enable", update: clusterWide},
-})
+}
 
 // identity returns the reason why the configs that identify a node cannot be changed while it runs. They
 // are set by flags, or under their Kafka names in the config file (see flags.go).
@@ -205,24 +212,12 @@ func otherSelector(v value) string {
 	return "Java plugins cannot be loaded; consumers fetch from the leader."
 }
 
-// protocolMap also accepts Kafka's default, in which all names other than PLAINTEXT are unused.
-func protocolMap(name string, v value) error {
-	for _, pair := range strings.Split(v.text, ",") {
-		if l, p, ok := strings.Cut(pair, ":"); !ok || l == "" || p == "" {
-			return refuse(name, "Invalid value %s for configuration %s: expected NAME:PROTOCOL,…", v.text, name)
-		}
-	}
-	return nil
-}
-
 func findBroker(name string) *row {
 	if r := find(brokerRows, name); r != nil {
 		return r
 	}
-	for _, family := range rowFamilies {
-		if r := family(name); r != nil {
-			return r
-		}
+	if r := listenerRow(name); r != nil {
+		return r
 	}
 	if why, ok := refusedBroker[name]; ok {
 		return &row{name: name, typ: TypeString, why: why}
@@ -340,7 +335,7 @@ func EffectiveBroker(static *Settings, clusterDefault, own map[string]string) (*
 	b := &Broker{from: layers{cluster: clusterDefault, broker: own}}
 	if static != nil {
 		b.from.identity, b.from.static = static.identity(), static.Kafka
-		b.from.listeners, _ = static.Listeners() // checked at start
+		b.settings = static
 		if static.ObjectStore != "" {
 			b.useStore()
 		}

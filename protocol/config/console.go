@@ -12,16 +12,6 @@ const (
 	ConsoleOff      ConsoleMode = "off"
 )
 
-func init() {
-	addOptions(
-		Option{Name: "console", Env: "CHRONIK_CONSOLE", Type: TypeString, Default: string(ConsoleOn), Value: "MODE",
-			Group: groupObserve, Doc: "web console and JSON API on the metrics port: on, read-only or off"},
-		Option{Name: "console-hosts", Env: "CHRONIK_CONSOLE_HOSTS", Type: TypeString, Value: "NAMES",
-			Group: groupObserve, Doc: "more host names that the console answers to, separated by commas"},
-	)
-	addLoadStep((*loader).console)
-}
-
 func (l *loader) console() {
 	switch mode := ConsoleMode(l.text("console")); mode {
 	case "", ConsoleOn:

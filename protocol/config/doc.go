@@ -9,18 +9,18 @@
 //  2. Nothing is ignored silently: Load returns a Notice for each setting that it does not use.
 //  3. Settings that describe a cluster never start a single node.
 //  4. Load reads only what Given hands it.
+//  5. A name, flag or variable has one row, and no table changes after its declaration.
 //
 // # Where to change what
 //
 //	topic.go        topic configs
-//	broker.go       broker configs, also those that are defaults of topic configs
+//	broker.go       brokerRows, which lists the tables of broker configs; the general ones
 //	noeffect.go     configs without effect
 //	refused.go      configs that are refused, with the remedy
-//	register.go     how a feature adds configs and options from a file of its own
 //	typed.go        the values as the program uses them
 //	flags.go        command line options
 //	settings.go     their values
-//	load.go         checking them
+//	load.go         the steps that read and check them
 //	sources.go      precedence of flags, overrides, variables and the file
 //	properties.go   the file's syntax
 //	environment.go  CHRONIK_*, KAFKA_* and KAFKA_CFG_* variables
@@ -32,7 +32,7 @@
 // A config that takes effect needs a row, a field in typed.go, and a proof in cmd/e2e/configs_test.go. Most topic
 // configs also have a row in broker.go for their default. table_test.go compares the rows with Kafka's own list.
 //
-// An option needs a row in flags.go, a field in settings.go, and code in load.go that fills it.
+// An option needs a row in flags.go, a field in settings.go, and a step of Load that fills it.
 //
 // After any change, regenerate the manual's page: go test ./protocol/config -run Manual -update
 package config

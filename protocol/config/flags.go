@@ -20,6 +20,8 @@ const (
 	groupObserve  = "Logging and metrics"
 	groupSecurity = "Security"
 	groupRaft     = "Cluster"
+
+	groupObjectStore = "Object store"
 )
 
 // Options has all options, in the order of --help.
@@ -44,14 +46,28 @@ var Options = []Option{
 		Doc: "properties file, such as Kafka's server.properties; keys are Kafka broker configs or option names"},
 	{Name: "cluster-secret", Env: "CHRONIK_CLUSTER_SECRET", Type: TypePassword, Value: "TEXT", Group: groupSecurity,
 		Doc: "shared secret with which nodes authenticate each other; prefer the environment variable"},
+	{Name: "initial-users-file", Env: "CHRONIK_INITIAL_USERS_FILE", Type: TypeString, Value: "FILE",
+		Group: groupSecurity, Doc: "file of NAME=PASSWORD lines: the users that a new cluster starts with"},
+	{Name: "previous-cluster-secret", Env: "CHRONIK_PREVIOUS_CLUSTER_SECRET", Type: TypePassword, Value: "TEXT",
+		Group: groupSecurity, Doc: "also link with nodes that have this secret, while the secret is rotated"},
+	{Name: "cluster-secret-optional", Env: "CHRONIK_CLUSTER_SECRET_OPTIONAL", Type: TypeBoolean,
+		Group: groupSecurity, Doc: "also link with nodes that have no secret, while one is added to a running cluster"},
+	{Name: "metrics-tls", Env: "CHRONIK_METRICS_TLS", Type: TypeBoolean, Group: groupSecurity,
+		Doc: "serve the metrics port with TLS, using the ssl.* settings or listener.name.metrics.ssl.*"},
+	{Name: "metrics-auth", Env: "CHRONIK_METRICS_AUTH", Type: TypeBoolean, Group: groupSecurity,
+		Doc: "require an authenticated user for /metrics, too"},
 	{Name: "metrics-port", Env: "CHRONIK_METRICS_PORT", Type: TypeInt, Default: "9093 for a standalone node on port 9092, otherwise the Kafka port + 4000", Value: "PORT", Group: groupObserve,
-		Doc: "HTTP port for /metrics, /healthz and /readyz; 0 disables it"},
+		Doc: "HTTP port for /metrics, /healthz, /readyz and the web console, which can change the cluster (see --console); 0 disables it"},
 	{Name: "log-level", Env: "CHRONIK_LOG_LEVEL", Type: TypeString, Default: "info", Value: "LEVEL", Group: groupObserve,
 		Doc: "debug, info, warn or error"},
 	{Name: "log-format", Env: "CHRONIK_LOG_FORMAT", Type: TypeString, Default: "text", Value: "FORMAT", Group: groupObserve,
 		Doc: "text or json"},
 	{Name: "enable-fault-injection", Env: "CHRONIK_ENABLE_FAULT_INJECTION", Type: TypeBoolean, Group: groupObserve,
 		Doc: "let anyone who can reach the metrics port inject failures (chronik-server fault); not for production"},
+	{Name: "console", Env: "CHRONIK_CONSOLE", Type: TypeString, Default: string(ConsoleOn), Value: "MODE",
+		Group: groupObserve, Doc: "web console and JSON API on the metrics port: on, read-only or off"},
+	{Name: "console-hosts", Env: "CHRONIK_CONSOLE_HOSTS", Type: TypeString, Value: "NAMES",
+		Group: groupObserve, Doc: "more host names that the console answers to, separated by commas"},
 	{Name: "raft-addr", Env: "CHRONIK_RAFT_ADDR", Type: TypeString, Default: "0.0.0.0 with this node's port in --peers, or 5001", Value: "ADDR:PORT", Group: groupRaft, Raft: true,
 		Doc: "address to listen on for connections from other nodes"},
 	{Name: "peers", Env: "CHRONIK_RAFT_PEERS", Type: TypeString, Value: "N@HOST:PORT,…", Group: groupRaft, Raft: true,
@@ -62,6 +78,22 @@ var Options = []Option{
 		Doc: "create the cluster once all peers have confirmed that their data directories are empty; set it on one node or on all"},
 	{Name: "lost-directory", Env: "CHRONIK_RAFT_LOST_DIRECTORY", Type: TypeString, Value: "ID", Group: groupRaft, Raft: true,
 		Doc: "confirm that this node's former data directory with this id is permanently lost, so that it rejoins even if partitions lose their quorum"},
+	{Name: "object-store", Env: "CHRONIK_OBJECT_STORE", Type: TypeString, Value: "URL",
+		Group: groupObjectStore,
+		Doc:   "s3://BUCKET/PREFIX or file:///DIR for tiered storage and backups; the same on all nodes"},
+	{Name: "object-store-instance-role", Env: "CHRONIK_OBJECT_STORE_INSTANCE_ROLE", Type: TypeBoolean,
+		Group: groupObjectStore,
+		Doc:   "without other credentials, ask the cloud's metadata service for those of the machine's role"},
+	{Name: "restore-from", Env: "CHRONIK_RESTORE_FROM", Type: TypeString, Value: "URL",
+		Group: groupObjectStore,
+		Doc:   "form the cluster from a restore point under this prefix; ignored once the node has data"},
+	{Name: "restore-at", Env: "CHRONIK_RESTORE_AT", Type: TypeString, Value: "TIME",
+		Group: groupObjectStore,
+		Doc:   "use the last restore point at or before this time (2026-05-17T14:30:00Z), or the one with this id"},
+	{Name: "restore-unsecured", Env: "CHRONIK_RESTORE_UNSECURED", Type: TypeBoolean, Group: groupObjectStore,
+		Doc: "restore although credentials, their key or security settings are missing; the cluster may be open"},
+	{Name: "restore-partial", Env: "CHRONIK_RESTORE_PARTIAL", Type: TypeBoolean, Group: groupObjectStore,
+		Doc: "restore what is intact of a partial or corrupt point, and list what is missing"},
 }
 
 // FindOption returns the option with a name, or nil.

@@ -49,9 +49,12 @@ func Load(g Given) (*Settings, error) {
 	if l.s.Mode == RaftCluster {
 		l.cluster()
 	}
-	for _, step := range loadSteps {
-		step(l)
-	}
+	l.console()
+	l.checkListeners()
+	l.objectStore()
+	l.restore()
+	l.security()
+	l.tiering()
 	if len(l.problems) == 0 {
 		l.ports()
 	}

@@ -12,22 +12,20 @@ const (
 	keyProtocols  = "listener.security.protocol.map"
 )
 
-func init() {
-	addBrokerRows(
-		row{name: keyListeners, typ: TypeList, none: true, atStart: true, own: true,
-			doc: "Where clients connect: NAME://HOST:PORT, separated by commas; an empty host means all addresses."},
-		row{name: keyAdvertised, typ: TypeList, none: true, atStart: true,
-			doc: "The address that the clients of each listener are told to connect to."},
-		row{name: keyProtocols, typ: TypeString, atStart: true, own: true,
-			def: "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT",
-			doc: "The security protocol of each listener: NAME:PROTOCOL, separated by commas."},
-		row{name: "inter.broker.listener.name", typ: TypeString, none: true, atStart: true,
-			doc: "Must name a listener. Nodes talk to each other on the peer port, which --cluster-secret protects."},
-		row{name: "security.inter.broker.protocol", typ: TypeString, def: "PLAINTEXT", atStart: true,
-			check: oneOf("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"),
-			doc:   "Nodes talk to each other on the peer port. In a cluster, any value but PLAINTEXT needs --cluster-secret."},
-	)
-	addLoadStep((*loader).checkListeners)
+// listenerRows are the configs of the listeners.
+var listenerRows = []row{
+	{name: keyListeners, typ: TypeList, none: true, atStart: true, own: true,
+		doc: "Where clients connect: NAME://HOST:PORT, separated by commas; an empty host means all addresses."},
+	{name: keyAdvertised, typ: TypeList, none: true, atStart: true,
+		doc: "The address that the clients of each listener are told to connect to."},
+	{name: keyProtocols, typ: TypeString, atStart: true, own: true,
+		def: "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT",
+		doc: "The security protocol of each listener: NAME:PROTOCOL, separated by commas."},
+	{name: "inter.broker.listener.name", typ: TypeString, none: true, atStart: true,
+		doc: "Must name a listener. Nodes talk to each other on the peer port, which --cluster-secret protects."},
+	{name: "security.inter.broker.protocol", typ: TypeString, def: "PLAINTEXT", atStart: true,
+		check: oneOf("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"),
+		doc:   "Nodes talk to each other on the peer port. In a cluster, any value but PLAINTEXT needs --cluster-secret."},
 }
 
 // listenerProperties keeps the settings of the listeners, and translates those of the default one into options.

@@ -6,12 +6,15 @@ import (
 	"strings"
 )
 
-// noEffect lists the broker configs of Kafka 4.3 that are harmless to ignore, with the reason. They are accepted,
-// stored and described with Kafka's type, default and update mode.
-var noEffect = []struct {
+// noEffectGroup is configs that have no effect for the same reason.
+type noEffectGroup struct {
 	why  string
 	rows []row
-}{
+}
+
+// noEffect lists the broker configs of Kafka 4.3 that are harmless to ignore, with the reason. They are accepted,
+// stored and described with Kafka's type, default and update mode.
+var noEffect = []noEffectGroup{
 	{"Chronik sizes its own thread pools.", []row{
 		{name: "background.threads", typ: TypeInt, def: "10", update: clusterWide},
 		{name: "group.coordinator.background.threads", typ: TypeInt, def: "2"},
@@ -31,7 +34,6 @@ var noEffect = []struct {
 		{name: "max.request.partition.size.limit", typ: TypeInt, def: "2000"},
 		{name: "offsets.load.buffer.size", typ: TypeInt, def: "5242880"},
 		{name: "producer.purgatory.purge.interval.requests", typ: TypeInt, def: "1000"},
-		{name: "queued.max.request.bytes", typ: TypeLong, def: "-1"},
 		{name: "queued.max.requests", typ: TypeInt, def: "500"},
 		{name: "share.fetch.purgatory.purge.interval.requests", typ: TypeInt, def: "1000"},
 	}},
@@ -157,8 +159,8 @@ var noEffect = []struct {
 	}},
 }
 
-func noEffectRows() (out []row) {
-	for _, g := range noEffect {
+func noEffectRows(groups []noEffectGroup) (out []row) {
+	for _, g := range groups {
 		for _, r := range g.rows {
 			r.noEffect, r.doc = true, g.why
 			out = append(out, r)

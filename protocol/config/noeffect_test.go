@@ -44,7 +44,7 @@ func TestConfigsWithoutEffectAreDescribed(t *testing.T) {
 }
 
 func TestNoSecuritySettingIsIgnored(t *testing.T) {
-	for _, r := range noEffectRows() {
+	for _, r := range noEffectRows(noEffect) {
 		if looksLikeSecurity(r.name) {
 			t.Errorf("%s has no effect", r.name)
 		}

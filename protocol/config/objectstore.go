@@ -8,20 +8,6 @@ import (
 	"unicode"
 )
 
-const groupObjectStore = "Object store"
-
-func init() {
-	addOptions(
-		Option{Name: "object-store", Env: "CHRONIK_OBJECT_STORE", Type: TypeString, Value: "URL",
-			Group: groupObjectStore,
-			Doc:   "s3://BUCKET/PREFIX or file:///DIR for tiered storage and backups; the same on all nodes"},
-		Option{Name: "object-store-instance-role", Env: "CHRONIK_OBJECT_STORE_INSTANCE_ROLE", Type: TypeBoolean,
-			Group: groupObjectStore,
-			Doc:   "without other credentials, ask the cloud's metadata service for those of the machine's role"},
-	)
-	addLoadStep((*loader).objectStore)
-}
-
 func (l *loader) objectStore() {
 	l.s.ObjectStoreInstanceRole = l.boolean("object-store-instance-role")
 	text := l.text("object-store")

@@ -35,17 +35,22 @@ func (b *Broker) IsSet(names ...string) bool {
 func (b *Broker) Record() *Recorded {
 	r := &Recorded{TopicDefaults: map[string]string{}, Static: sortedKeys(b.from.static),
 		OffsetsRetentionMinutes: int64(b.OffsetsRetention.Minutes()), CleanerDisabled: !b.CleanerEnabled,
-		Authorizer: b.from.static["authorizer.class.name"] != ""}
-	r.Login = slices.ContainsFunc(b.from.listeners, func(l Listener) bool {
-		clientAuth := l.Setting("ssl.client.auth").Value
-		return l.Protocol.SASL() || l.Protocol.TLS() && strings.EqualFold(clientAuth, "required")
-	})
+		Authorizer: b.from.static["authorizer.class.name"] != "", Login: b.settings != nil && b.settings.authenticates()}
 	for i := range topicRows {
 		if t := &topicRows[i]; t.topic != nil && len(synonymsOf(t.name)) > 0 {
 			r.TopicDefaults[t.name] = b.from.topicDefault(t)
 		}
 	}
 	return r
+}
+
+// authenticates reports whether a listener authenticates its clients.
+func (s *Settings) authenticates() bool {
+	listeners, _ := s.Listeners() // checked at start
+	return slices.ContainsFunc(listeners, func(l Listener) bool {
+		clientAuth := l.Setting("ssl.client.auth").Value
+		return l.Protocol.SASL() || l.Protocol.TLS() && strings.EqualFold(clientAuth, "required")
+	})
 }
 
 // Overrides returns the configs that a restored topic needs to behave on b as it did. What is set on b applies, unless

@@ -9,22 +9,6 @@ import (
 	"time"
 )
 
-func init() {
-	addOptions(
-		Option{Name: "restore-from", Env: "CHRONIK_RESTORE_FROM", Type: TypeString, Value: "URL",
-			Group: groupObjectStore,
-			Doc:   "form the cluster from a restore point under this prefix; ignored once the node has data"},
-		Option{Name: "restore-at", Env: "CHRONIK_RESTORE_AT", Type: TypeString, Value: "TIME",
-			Group: groupObjectStore,
-			Doc:   "use the last restore point at or before this time (2026-05-17T14:30:00Z), or the one with this id"},
-		Option{Name: "restore-unsecured", Env: "CHRONIK_RESTORE_UNSECURED", Type: TypeBoolean, Group: groupObjectStore,
-			Doc: "restore although credentials, their key or security settings are missing; the cluster may be open"},
-		Option{Name: "restore-partial", Env: "CHRONIK_RESTORE_PARTIAL", Type: TypeBoolean, Group: groupObjectStore,
-			Doc: "restore what is intact of a partial or corrupt point, and list what is missing"},
-	)
-	addLoadStep((*loader).restore)
-}
-
 func (l *loader) restore() {
 	l.s.RestoreUnsecured = l.restoreSwitch("restore-unsecured")
 	l.s.RestorePartial = l.restoreSwitch("restore-partial")

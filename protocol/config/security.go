@@ -15,99 +15,87 @@ var saslMechanisms = []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHB
 // securityRows are the configs of TLS and SASL; package auth reads them through Listener.Setting. None can be
 // changed at run time, so that no client can make a node read a file or a URL.
 var securityRows = []row{
-	{name: "ssl.keystore.location", typ: TypeString, none: true,
+	{name: "ssl.keystore.location", typ: TypeString, none: true, atStart: true, own: true,
 		doc: "File with a TLS listener's key and certificate chain: PEM, PKCS12 or JKS. It is reloaded when it changes."},
-	{name: "ssl.keystore.type", typ: TypeString, def: "JKS", check: anyCaseOf("JKS", "PKCS12", "PEM"),
-		doc: "JKS, PKCS12 or PEM. The format is recognized by the content in any case."},
-	{name: "ssl.keystore.password", typ: TypePassword, none: true, doc: "Password of a PKCS12 or JKS key store."},
-	{name: "ssl.key.password", typ: TypePassword, none: true,
+	{name: "ssl.keystore.type", typ: TypeString, def: "JKS", atStart: true, own: true,
+		check: anyCaseOf("JKS", "PKCS12", "PEM"),
+		doc:   "JKS, PKCS12 or PEM. The format is recognized by the content in any case."},
+	{name: "ssl.keystore.password", typ: TypePassword, none: true, atStart: true, own: true,
+		doc: "Password of a PKCS12 or JKS key store."},
+	{name: "ssl.key.password", typ: TypePassword, none: true, atStart: true, own: true,
 		doc: "Password of the private key in a JKS or PEM key store."},
-	{name: "ssl.key.location", typ: TypeString, none: true,
+	{name: "ssl.key.location", typ: TypeString, none: true, atStart: true, own: true,
 		doc: "PEM file with the private key, if ssl.keystore.location has only the certificates."},
-	{name: "ssl.keystore.key", typ: TypePassword, none: true, doc: "The private key as PEM text, instead of a file."},
-	{name: "ssl.keystore.certificate.chain", typ: TypePassword, none: true,
+	{name: "ssl.keystore.key", typ: TypePassword, none: true, atStart: true, own: true,
+		doc: "The private key as PEM text, instead of a file."},
+	{name: "ssl.keystore.certificate.chain", typ: TypePassword, none: true, atStart: true, own: true,
 		doc: "The certificate chain as PEM text, instead of a file."},
-	{name: "ssl.truststore.location", typ: TypeString, none: true,
+	{name: "ssl.truststore.location", typ: TypeString, none: true, atStart: true, own: true,
 		doc: "File with the CAs of client certificates: PEM, PKCS12 or JKS. It is reloaded when it changes."},
-	{name: "ssl.truststore.type", typ: TypeString, def: "JKS", check: anyCaseOf("JKS", "PKCS12", "PEM"),
-		doc: "JKS, PKCS12 or PEM. The format is recognized by the content in any case."},
-	{name: "ssl.truststore.password", typ: TypePassword, none: true, doc: "Password of a PKCS12 or JKS trust store."},
-	{name: "ssl.truststore.certificates", typ: TypePassword, none: true,
+	{name: "ssl.truststore.type", typ: TypeString, def: "JKS", atStart: true, own: true,
+		check: anyCaseOf("JKS", "PKCS12", "PEM"),
+		doc:   "JKS, PKCS12 or PEM. The format is recognized by the content in any case."},
+	{name: "ssl.truststore.password", typ: TypePassword, none: true, atStart: true, own: true,
+		doc: "Password of a PKCS12 or JKS trust store."},
+	{name: "ssl.truststore.certificates", typ: TypePassword, none: true, atStart: true, own: true,
 		doc: "The CAs of client certificates as PEM text, instead of a file."},
-	{name: "ssl.client.auth", typ: TypeString, def: "none", check: anyCaseOf("required", "requested", "none"),
-		doc: "Whether clients present a certificate. On SASL_SSL, only listener.name.NAME.ssl.client.auth counts."},
-	{name: "ssl.principal.mapping.rules", typ: TypeString, def: "DEFAULT",
+	{name: "ssl.client.auth", typ: TypeString, def: "none", atStart: true, own: true,
+		check: anyCaseOf("required", "requested", "none"),
+		doc:   "Whether clients present a certificate. On SASL_SSL, only listener.name.NAME.ssl.client.auth counts."},
+	{name: "ssl.principal.mapping.rules", typ: TypeString, def: "DEFAULT", atStart: true, own: true,
 		doc: "How the subject of a client certificate becomes a user name: DEFAULT or RULE:pattern/replacement/[LU]."},
-	{name: "ssl.enabled.protocols", typ: TypeList, def: "TLSv1.2,TLSv1.3",
+	{name: "ssl.enabled.protocols", typ: TypeList, def: "TLSv1.2,TLSv1.3", atStart: true, own: true,
 		doc: "TLS versions to accept. Versions before TLSv1.2 are never accepted."},
-	{name: "ssl.cipher.suites", typ: TypeList,
+	{name: "ssl.cipher.suites", typ: TypeList, atStart: true, own: true,
 		doc: "Cipher suites to accept; empty: Go's defaults. Listing one suite of TLS 1.3 enables all three."},
 
-	{name: "sasl.enabled.mechanisms", typ: TypeList, check: listOf(saslMechanisms...),
-		doc: "Mechanisms of a SASL listener: " + strings.Join(saslMechanisms, ", ") + "."},
-	{name: "sasl.jaas.config", typ: TypePassword, none: true,
+	{name: "sasl.enabled.mechanisms", typ: TypeList, atStart: true, own: true,
+		check: listOf(saslMechanisms...),
+		doc:   "Mechanisms of a SASL listener: " + strings.Join(saslMechanisms, ", ") + "."},
+	{name: "sasl.jaas.config", typ: TypePassword, none: true, atStart: true, own: true,
 		doc: `A mechanism's login module: user_NAME="PASSWORD" for PLAIN, keyTab and principal for GSSAPI.`},
-	{name: "sasl.server.max.receive.size", typ: TypeInt, def: "65536", check: between(1024, 16<<20),
-		doc: "The largest request before authentication, in bytes."},
-	{name: "connections.max.reauth.ms", typ: TypeLong, def: "0",
+	{name: "sasl.server.max.receive.size", typ: TypeInt, def: "65536", atStart: true, own: true,
+		check: between(1024, 16<<20),
+		doc:   "The largest request before authentication, in bytes."},
+	{name: "connections.max.reauth.ms", typ: TypeLong, def: "0", atStart: true, own: true,
 		doc: "Time after which a SASL client must authenticate again; 0: only when its token expires."},
-	{name: "connection.failed.authentication.delay.ms", typ: TypeInt, def: "100", check: atLeast(0),
-		doc: "Delay before a failed SASL login is answered."},
-	{name: "sasl.server.callback.handler.class", typ: TypeClass, none: true, check: builtInClass(
-		"oauthbearer.OAuthBearerValidatorCallbackHandler", "oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
-		"plain.internals.PlainServerCallbackHandler", "scram.internals.ScramServerCallbackHandler"),
+	{name: "connection.failed.authentication.delay.ms", typ: TypeInt, def: "100", atStart: true, own: true,
+		check: atLeast(0),
+		doc:   "Delay before a failed SASL login is answered."},
+	{name: "sasl.server.callback.handler.class", typ: TypeClass, none: true, atStart: true, own: true,
+		check: builtInClass(
+			"oauthbearer.OAuthBearerValidatorCallbackHandler", "oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
+			"plain.internals.PlainServerCallbackHandler", "scram.internals.ScramServerCallbackHandler"),
 		doc: "May name one of Kafka's own handlers, whose checks are built in."},
 
-	{name: "sasl.oauthbearer.jwks.endpoint.url", typ: TypeString, none: true,
+	{name: "sasl.oauthbearer.jwks.endpoint.url", typ: TypeString, none: true, atStart: true, own: true,
 		doc: "The provider's signing keys: an https, http or file URL. Required for OAUTHBEARER."},
-	{name: "sasl.oauthbearer.expected.issuer", typ: TypeString, none: true,
+	{name: "sasl.oauthbearer.expected.issuer", typ: TypeString, none: true, atStart: true, own: true,
 		doc: "The iss claim that tokens must have. Required for OAUTHBEARER."},
-	{name: "sasl.oauthbearer.expected.audience", typ: TypeList,
+	{name: "sasl.oauthbearer.expected.audience", typ: TypeList, atStart: true, own: true,
 		doc: "Tokens must have one of these in their aud claim. Required for OAUTHBEARER."},
-	{name: "sasl.oauthbearer.sub.claim.name", typ: TypeString, def: "sub", doc: "The claim that has the user name."},
-	{name: "sasl.oauthbearer.clock.skew.seconds", typ: TypeInt, def: "30", check: atLeast(0),
-		doc: "By how much the provider's clock may differ."},
-	{name: "sasl.oauthbearer.jwks.endpoint.refresh.ms", typ: TypeLong, def: "3600000",
+	{name: "sasl.oauthbearer.sub.claim.name", typ: TypeString, def: "sub", atStart: true, own: true,
+		doc: "The claim that has the user name."},
+	{name: "sasl.oauthbearer.clock.skew.seconds", typ: TypeInt, def: "30", atStart: true, own: true,
+		check: atLeast(0),
+		doc:   "By how much the provider's clock may differ."},
+	{name: "sasl.oauthbearer.jwks.endpoint.refresh.ms", typ: TypeLong, def: "3600000", atStart: true, own: true,
 		doc: "Age from which the signing keys are fetched again before a login."},
-	{name: "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", typ: TypeLong, def: "10000",
+	{name: "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", typ: TypeLong, def: "10000", atStart: true, own: true,
 		doc: "The least time between two fetches of the signing keys."},
-	{name: "sasl.oauthbearer.jwt.validator.class", typ: TypeClass, none: true,
+	{name: "sasl.oauthbearer.jwt.validator.class", typ: TypeClass, none: true, atStart: true, own: true,
 		check: builtInClass("oauthbearer.DefaultJwtValidator", "oauthbearer.BrokerJwtValidator"),
 		doc:   "May name Kafka's own validator. Signatures are always verified."},
 
-	{name: "sasl.kerberos.principal.to.local.rules", typ: TypeList, def: "DEFAULT",
+	{name: "sasl.kerberos.principal.to.local.rules", typ: TypeList, def: "DEFAULT", atStart: true, own: true,
 		doc: "How a Kerberos principal becomes a user name. DEFAULT applies to the realm of the node's principal."},
 }
 
-func init() {
-	for _, r := range securityRows {
-		r.atStart, r.own = true, true
-		addBrokerRows(r)
-	}
-	for _, r := range brokerLoginRows {
-		r.noEffect, r.own, r.doc = true, true, "Nodes connect to each other on the peer port, not as Kafka clients."
-		addBrokerRows(r)
-	}
-	const reloads, java = "A reloaded certificate may have any names.", "Only Java's default algorithm applies."
-	addBrokerRows(
-		row{name: "ssl.allow.dn.changes", typ: TypeBoolean, def: "false", noEffect: true, doc: reloads},
-		row{name: "ssl.allow.san.changes", typ: TypeBoolean, def: "false", noEffect: true, doc: reloads},
-		row{name: "sasl.kerberos.service.name", typ: TypeString, none: true, noEffect: true, own: true,
-			doc: "The node's service name is part of the principal in sasl.jaas.config."},
-		row{name: "sasl.oauthbearer.scope.claim.name", typ: TypeString, def: "scope", noEffect: true,
-			doc: "Scopes grant nothing; ACLs do."},
-		row{name: "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", typ: TypeLong, def: "100", noEffect: true,
-			doc: "Fetches are spaced by sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms alone."},
-		row{name: "ssl.keymanager.algorithm", typ: TypeString, def: "SunX509", noEffect: true, own: true, doc: java},
-		row{name: "ssl.trustmanager.algorithm", typ: TypeString, def: "PKIX", noEffect: true, own: true, doc: java},
-	)
-	addRowFamily(listenerRow)
-	addOptions(Option{Name: "initial-users-file", Env: "CHRONIK_INITIAL_USERS_FILE", Type: TypeString, Value: "FILE",
-		Group: groupSecurity, Doc: "file of NAME=PASSWORD lines: the users that a new cluster starts with"})
-	addLoadStep(func(l *loader) {
-		l.s.InitialUsersFile = l.text("initial-users-file")
-		l.checkListenerSettings()
-	})
+func (l *loader) security() {
+	l.s.InitialUsersFile = l.text("initial-users-file")
+	l.checkListenerSettings()
+	l.peerSecurity()
+	l.s.MetricsTLS, l.s.MetricsAuth = l.boolean("metrics-tls"), l.boolean("metrics-auth")
 }
 
 // builtInClass accepts some classes of Kafka's security package.

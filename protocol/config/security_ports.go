@@ -1,20 +1,5 @@
 package config
 
-func init() {
-	addOptions(
-		Option{Name: "previous-cluster-secret", Env: "CHRONIK_PREVIOUS_CLUSTER_SECRET", Type: TypePassword, Value: "TEXT",
-			Group: groupSecurity, Doc: "also link with nodes that have this secret, while the secret is rotated"},
-		Option{Name: "cluster-secret-optional", Env: "CHRONIK_CLUSTER_SECRET_OPTIONAL", Type: TypeBoolean,
-			Group: groupSecurity, Doc: "also link with nodes that have no secret, while one is added to a running cluster"},
-		Option{Name: "metrics-tls", Env: "CHRONIK_METRICS_TLS", Type: TypeBoolean, Group: groupSecurity,
-			Doc: "serve the metrics port with TLS, using the ssl.* settings or listener.name.metrics.ssl.*"},
-		Option{Name: "metrics-auth", Env: "CHRONIK_METRICS_AUTH", Type: TypeBoolean, Group: groupSecurity,
-			Doc: "require an authenticated user for /metrics, too"},
-	)
-	addLoadStep((*loader).peerSecurity)
-	addLoadStep(func(l *loader) { l.s.MetricsTLS, l.s.MetricsAuth = l.boolean("metrics-tls"), l.boolean("metrics-auth") })
-}
-
 // metricsListener is the name of the HTTP port in settings, logs and metrics.
 const metricsListener = "METRICS"
 

@@ -151,7 +151,7 @@ var brokerShareRows = []row{
 	{name: "group.share.session.timeout.ms", typ: TypeInt, def: "45000", check: atLeast(1),
 		broker: shareOwn(func(g *ShareGroup) *time.Duration { return &g.SessionTimeout }),
 		doc:    "Time without a heartbeat after which a member of a share group is removed."},
-	{name: "share.coordinator.state.topic.num.partitions", typ: TypeInt, def: "50", check: atLeast(1),
+	{name: "share.coordinator.state.topic.num.partitions", typ: TypeInt, def: "50", check: between(1, MaxPartitions),
 		broker: func(b *Broker, v value) { b.Groups.Share.Partitions = int32(v.num) },
 		doc:    "Partitions of __share_group_state; fixed when the topic is created."},
 	{name: "share.coordinator.state.topic.replication.factor", typ: TypeShort, def: "-1", check: positiveOrAuto,

@@ -47,27 +47,25 @@ func (t *Topic) LocalRetention() (ms, bytes int64) {
 	return ms, bytes
 }
 
-func init() {
-	addBrokerRows(
-		row{name: tieringSwitch, typ: TypeBoolean, def: "false",
-			broker: func(b *Broker, v value) { b.Tiering.Enabled = v.num != 0 },
-			doc:    "Allows tiered topics. --object-store turns it on, unless it is set to false."},
-		row{name: "remote.log.manager.copy.max.bytes.per.second", typ: TypeLong, def: neverText, update: clusterWide,
-			broker: func(b *Broker, v value) { b.Tiering.CopyRate = max(v.num, 1) },
-			doc:    "Maximum rate at which a node uploads the segments of tiered topics."},
-		row{name: "remote.log.manager.task.interval.ms", typ: TypeLong, def: "30000",
-			broker: span(func(b *Broker) *time.Duration { return &b.Tiering.TaskInterval }, time.Millisecond),
-			doc:    "Interval at which leaders of tiered partitions apply retention and retry failed uploads."},
-		row{name: "object.store.sweep.interval.ms", typ: TypeLong, def: "600000", check: atLeast(1), own: true,
-			update: clusterWide,
-			broker: span(func(b *Broker) *time.Duration { return &b.Tiering.Sweep }, time.Millisecond),
-			doc:    "Interval at which the object store is listed for objects that nothing needs any more."},
-		row{name: "object.store.delete.delay.ms", typ: TypeLong, def: "3600000", check: atLeast(0), own: true,
-			update: clusterWide,
-			broker: span(func(b *Broker) *time.Duration { return &b.Tiering.DeleteDelay }, time.Millisecond),
-			doc:    "How long an object stays in the object store after a sweep has found that nothing needs it."},
-	)
-	addLoadStep((*loader).tiering)
+// tieringRows are the configs of uploading and deleting tiered data.
+var tieringRows = []row{
+	{name: tieringSwitch, typ: TypeBoolean, def: "false",
+		broker: func(b *Broker, v value) { b.Tiering.Enabled = v.num != 0 },
+		doc:    "Allows tiered topics. --object-store turns it on, unless it is set to false."},
+	{name: "remote.log.manager.copy.max.bytes.per.second", typ: TypeLong, def: neverText, update: clusterWide,
+		broker: func(b *Broker, v value) { b.Tiering.CopyRate = max(v.num, 1) },
+		doc:    "Maximum rate at which a node uploads the segments of tiered topics."},
+	{name: "remote.log.manager.task.interval.ms", typ: TypeLong, def: "30000",
+		broker: span(func(b *Broker) *time.Duration { return &b.Tiering.TaskInterval }, time.Millisecond),
+		doc:    "Interval at which leaders of tiered partitions apply retention and retry failed uploads."},
+	{name: "object.store.sweep.interval.ms", typ: TypeLong, def: "600000", check: atLeast(1), own: true,
+		update: clusterWide,
+		broker: span(func(b *Broker) *time.Duration { return &b.Tiering.Sweep }, time.Millisecond),
+		doc:    "Interval at which the object store is listed for objects that nothing needs any more."},
+	{name: "object.store.delete.delay.ms", typ: TypeLong, def: "3600000", check: atLeast(0), own: true,
+		update: clusterWide,
+		broker: span(func(b *Broker) *time.Duration { return &b.Tiering.DeleteDelay }, time.Millisecond),
+		doc:    "How long an object stays in the object store after a sweep has found that nothing needs it."},
 }
 
 func (l *loader) tiering() {

@@ -6,21 +6,21 @@ type Tokens struct {
 	MaxLifetimeMs, RenewalMs, KeepExpiredMs int64
 }
 
-func init() {
-	// A longer time is as good as for ever, and could overflow.
-	millis := func(v value) int64 { return min(v.num, 1<<50) }
-	addBrokerRows(
-		row{name: "delegation.token.secret.key", typ: TypePassword, none: true,
-			broker: func(b *Broker, v value) { b.Access.Tokens.Secret = v.text },
-			doc:    "Secret from which the passwords of delegation tokens are derived; the same on every node."},
-		row{name: "delegation.token.max.lifetime.ms", typ: TypeLong, def: "604800000", check: atLeast(1),
-			broker: func(b *Broker, v value) { b.Access.Tokens.MaxLifetimeMs = millis(v) },
-			doc:    "Time beyond which a delegation token cannot be renewed."},
-		row{name: "delegation.token.expiry.time.ms", typ: TypeLong, def: "86400000", check: atLeast(1),
-			broker: func(b *Broker, v value) { b.Access.Tokens.RenewalMs = millis(v) },
-			doc:    "Time for which a delegation token is valid unless it is renewed."},
-		row{name: "delegation.token.expiry.check.interval.ms", typ: TypeLong, def: "3600000", check: atLeast(1),
-			broker: func(b *Broker, v value) { b.Access.Tokens.KeepExpiredMs = millis(v) },
-			doc:    "Time for which an expired delegation token is still listed."},
-	)
+// tokenRows are the configs of delegation tokens.
+var tokenRows = []row{
+	{name: "delegation.token.secret.key", typ: TypePassword, none: true,
+		broker: func(b *Broker, v value) { b.Access.Tokens.Secret = v.text },
+		doc:    "Secret from which the passwords of delegation tokens are derived; the same on every node."},
+	{name: "delegation.token.max.lifetime.ms", typ: TypeLong, def: "604800000", check: atLeast(1),
+		broker: func(b *Broker, v value) { b.Access.Tokens.MaxLifetimeMs = tokenMillis(v) },
+		doc:    "Time beyond which a delegation token cannot be renewed."},
+	{name: "delegation.token.expiry.time.ms", typ: TypeLong, def: "86400000", check: atLeast(1),
+		broker: func(b *Broker, v value) { b.Access.Tokens.RenewalMs = tokenMillis(v) },
+		doc:    "Time for which a delegation token is valid unless it is renewed."},
+	{name: "delegation.token.expiry.check.interval.ms", typ: TypeLong, def: "3600000", check: atLeast(1),
+		broker: func(b *Broker, v value) { b.Access.Tokens.KeepExpiredMs = tokenMillis(v) },
+		doc:    "Time for which an expired delegation token is still listed."},
 }
+
+// tokenMillis caps a time. A longer one is as good as for ever, and could overflow.
+func tokenMillis(v value) int64 { return min(v.num, 1<<50) }

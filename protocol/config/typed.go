@@ -101,13 +101,12 @@ type Broker struct {
 	Backup                    Backup
 	TopicDefaults             Topic
 
-	from layers
+	from     layers
+	settings *Settings // that the node was started with; may be nil
 }
 
 // layers has the sources of a broker's values, for DescribeConfigs. Later fields have precedence.
 type layers struct {
-	listeners []Listener // of the static settings
-
 	identity map[string]string // from the command line: what this node is
 	static   map[string]string // from the config file
 	cluster  map[string]string // dynamic, for all brokers
