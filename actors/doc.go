@@ -18,10 +18,14 @@
 //	        ├─ auth workers          with TLS or SASL; a goroutine each; verify logins, reload certificates
 //	        ├─ audit                 a goroutine; the audit log and recent denials
 //	        ├─ peer links            one per other node
-//	        ├─ store owner           only with --object-store; checks whose the prefix is
+//	        ├─ store owner ── fence  with an object store; check whose the prefix is
+//	        ├─ backup                with an object store; takes and verifies restore points
+//	        ├─ restorer              during a restore; downloads the segments of replicas
 //	        ├─ fault keeper          only with --enable-fault-injection
 //	        └─ connections           one per client
 //	inspector                        a goroutine; answers the web console (cmd/chronik-server/console)
+//
+// Each has a Kind (kind.go), under which its mailbox is measured. Those of which a node has one are in Addresses.
 //
 // # How requests travel
 //

@@ -16,27 +16,6 @@ import (
 	"chronik/wal"
 )
 
-// Kind is a class of actors. It decides their dispatcher, mailbox and supervision.
-type Kind int
-
-// The kinds. Pool kinds share workers and never block in Receive; each actor of a blocking kind has a
-// goroutine.
-const (
-	KindBroker Kind = iota // pool; a panic is a bug and ends the process
-	KindReplica
-	KindMetadata
-	KindGroup
-	KindConnection // pool; a panic closes that connection
-	KindPeerLink
-	KindWAL           // has a goroutine, but never blocks; decides which writes to the log form a round
-	KindLogDisk       // blocking: writes and syncs the log; any error ends the process
-	KindSegmentWriter // blocking
-	KindSegmentReader // blocking; several
-	KindCleaner       // blocking; also the scrubber and the freer of removed segments
-	KindTelemetry     // blocking; decoding what clients push takes time
-	KindAuth          // blocking; hashes passwords, reloads certificates
-)
-
 // Runtime makes Props for a kind, in production (NewRuntime) or in a simulation (actortest). Actors must
 // spawn all children with it.
 type Runtime struct {
@@ -69,6 +48,8 @@ func (s *Spawner) Spawn(ctx actor.Context, produce func() actor.Actor) *actor.PI
 
 // Node is what every actor of a broker gets when it is created.
 type Node struct {
+	Addresses
+
 	Env     *env.Env
 	Runtime *Runtime
 	View    *cluster.View
@@ -80,10 +61,6 @@ type Node struct {
 	Release string
 	// Self is this directory's registration number; 0 until the node is registered.
 	Self func() wal.ReplicaID
-	// WAL, SegmentWriter, SegmentReader and Cleaner are the node's disk actors.
-	WAL, SegmentWriter, SegmentReader, Cleaner *actor.PID
-	// RemoteReader reads tiered data. It is nil if the node has no object store.
-	RemoteReader *actor.PID
 	// Link returns the actor of the link to a peer, or nil.
 	Link func(wal.ReplicaID) *actor.PID
 	// RolledBack, if set, takes the place of Env.Fatal when a replica finds that it has lost acknowledged entries.
@@ -95,10 +72,6 @@ type Node struct {
 	Metrics *metrics.Set
 	// Audit takes security events. It is nil if the node has neither an authorizer nor an audit log.
 	Audit *audit.Log
-	// Inspector answers message.Inspect. It is nil if the node has no console.
-	Inspector atomic.Pointer[actor.PID]
-	// LagMonitor answers message.DescribeLag. It is nil until the group manager has started.
-	LagMonitor atomic.Pointer[actor.PID]
 	// Sampler picks the batches whose traces go to Inspector.
 	Sampler Sampler
 	// Replicas is the number of partition replicas on this node, which share the limits on memory. Only the

@@ -151,10 +151,6 @@ func (own) Throughput() int { return untilEmpty }
 // segments, which spend most of their time in system calls.
 const DiskThreads = 2
 
-var kindNames = [...]string{"broker", "replica", "metadata", "group", "connection", "link", "wal", "log-disk", "segment-writer", "segment-reader", "cleaner", "telemetry", "auth"}
-
-func (k Kind) String() string { return kindNames[k] }
-
 var systems atomic.Int64
 
 // NewRuntime returns the production runtime. fatal is called when an actor panics that must not, and ends
@@ -168,8 +164,9 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 	system.ProcessRegistry.Address = fmt.Sprintf("node-%d", systems.Add(1))
 	threads := runtime.GOMAXPROCS(0)
 	shared := newPool(2*threads, threads)
-	var kinds [len(kindNames)]kindOf
-	var options [len(kindNames)][]actor.PropsOption
+	dispatchers := [...]actor.Dispatcher{pooled: shared, poolHub: hub{shared}, dedicated: own{}}
+	var kinds [kindCount]kindOf
+	var options [kindCount][]actor.PropsOption
 	stop := actor.NewOneForOneStrategy(0, 0, func(any) actor.Directive { return actor.StopDirective })
 	r := &Runtime{System: system, Props: func(k Kind, produce func() actor.Actor) *actor.Props {
 		return actor.PropsFromProducer(produce, options[k]...)
@@ -181,16 +178,7 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 			func() float64 { return float64(of.depth.Load()) })
 		set.NewGauge(metric.Name("chronik_mailbox_depth_max", "kind", fmt.Sprint(k)),
 			func() float64 { return float64(of.maxDepth.Load()) })
-		switch k {
-		case KindLogDisk, KindSegmentWriter, KindSegmentReader, KindCleaner, KindTelemetry, KindAuth:
-			of.dispatcher = own{}
-		case KindWAL: // it never blocks, but the disk would idle while it queued behind connections and replicas
-			of.dispatcher = own{}
-		case KindBroker, KindMetadata, KindPeerLink:
-			of.dispatcher = hub{shared}
-		default:
-			of.dispatcher = shared
-		}
+		of.dispatcher = dispatchers[kindTable[k].dispatch]
 		of.failed = func(reason, message any) {
 			if k == KindConnection {
 				log.Error("panic in connection handler; closing connection",

@@ -313,7 +313,7 @@ func (r *matrixRun) secure() *matrixFixture {
 	}
 	r.restartAll()
 	r.await("security", func() bool {
-		if r.victim().View().Metadata() != nil {
+		if r.victim().Client.Node.Metadata() != nil {
 			r.victim().ask(r.t, message.CmdEnableSecurity, enable)
 		}
 		return r.newest().Security != nil

@@ -46,7 +46,7 @@ func (n *Node) ask(t *testing.T, kind message.CommandKind, what any) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.Handle.Node.Runtime.System.Root.Send(n.View().Metadata(), &message.MetaCommand{Kind: kind, Body: body})
+	n.Handle.Node.Runtime.System.Root.Send(n.Client.Node.Metadata(), &message.MetaCommand{Kind: kind, Body: body})
 }
 
 // leadMetadata makes a node lead the metadata log; it votes from now on.
@@ -61,7 +61,7 @@ func (c *Cluster) leadMetadata(t *testing.T, id kafka.NodeID) {
 			return
 		} else if l > 0 {
 			from := c.Nodes[l-1].Handle.Node
-			from.Runtime.System.Root.Send(from.View.Metadata(), &message.TransferLeadership{To: n.Replica})
+			from.Runtime.System.Root.Send(from.Metadata(), &message.TransferLeadership{To: n.Replica})
 		}
 	}
 	t.Fatalf("node %d does not lead the metadata log: %v", id, c.Violation)

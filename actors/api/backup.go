@@ -55,7 +55,7 @@ func (c *Call) backup(tags *kmsg.Tags, mayAlter bool, reply func(kerror.Code, st
 		reply(kerror.TopicAuthorizationFailed, "restoring a topic needs Create on the new topic", nil)
 	case r.Op == message.BackupRestoreTopic && internalName(r.As):
 		reply(kerror.InvalidTopicException, "the new topic cannot have the name of an internal topic", nil)
-	case c.View().Backups == nil:
+	case c.Client.Node.Backups == nil:
 		reply(kerror.InvalidRequest, "restore points need an object store; start every node with --object-store", nil)
 	default:
 		record := func(outcome string) {
@@ -65,7 +65,7 @@ func (c *Call) backup(tags *kmsg.Tags, mayAlter bool, reply func(kerror.Code, st
 		}
 		c.Client.unaudited = func() { record(unknownOutcome) }
 		ask := func(to message.ReplyTo) any { return &message.BackupCall{ReplyTo: to, Request: r} }
-		c.Ask(c.View().Backups, ask, func(answer any) {
+		c.Ask(c.Client.Node.Backups, ask, func(answer any) {
 			got, _ := answer.(*message.BackupReply)
 			got = cmp.Or(got, &message.BackupReply{Reason: kerror.RequestTimedOut})
 			c.Client.unaudited = nil

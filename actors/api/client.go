@@ -99,7 +99,7 @@ func (c *Client) Close(tell func(*actor.PID, any)) {
 	c.Shared.recompressed.Add(-max(c.recompressed.Swap(0), 0))
 	for _, k := range slices.SortedFunc(maps.Keys(c.shares), func(a, b shareKey) int { return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.member, b.member)) }) {
 		for _, m := range c.forgetShare(c.shares[k]) {
-			tell(c.Node.View.Shares, m)
+			tell(c.Node.Shares, m)
 		}
 	}
 }

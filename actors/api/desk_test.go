@@ -54,7 +54,7 @@ func newDesk(t *testing.T) *desk {
 	d.Node.Config = func() *config.Broker { return cfg }
 	v := d.Node.View
 	v.SetReplica(partitionGroup+1, actor.NewPID("here", "second"))
-	v.Shares = actor.NewPID("here", "shares")
+	d.Node.Shares = actor.NewPID("here", "shares")
 	topic := &cluster.Topic{Name: "t", ID: kafka.TopicID{7}}
 	im := *v.Image()
 	im.Topics, im.ByID = map[string]*cluster.Topic{"t": topic}, map[kafka.TopicID]*cluster.Topic{topic.ID: topic}

@@ -75,7 +75,7 @@ func (c *Call) askLog(im *cluster.Image, e *uncleanElection, id wal.ReplicaID, t
 	to := c.Client.Node.Link(id)
 	question := func(r message.ReplyTo) any { return &message.DescribeAway{ReplyTo: r, Group: group, Log: true} }
 	if node.ID == c.View().NodeID {
-		to = c.View().Broker()
+		to = c.Client.Node.Broker()
 		question = func(r message.ReplyTo) any { return &message.DescribeLog{ReplyTo: r, Group: group} }
 	}
 	c.AskWithin(commandPatience, to, question, func(reply any) {

@@ -19,7 +19,7 @@ func getTelemetrySubscriptions(c *Call) {
 	req := c.Request.(*kmsg.GetTelemetrySubscriptionsRequest)
 	resp := kmsg.NewPtrGetTelemetrySubscriptionsResponse()
 	client := c.telemetryClient()
-	c.Ask(c.View().Telemetry, func(r message.ReplyTo) any {
+	c.Ask(c.Client.Node.Telemetry, func(r message.ReplyTo) any {
 		return &message.GetTelemetrySubscriptions{ReplyTo: r, Instance: req.ClientInstanceID, Client: client}
 	}, func(reply any) {
 		r, ok := reply.(*message.GetTelemetrySubscriptionsReply)

@@ -16,7 +16,7 @@ import (
 // all are answered.
 func TestManyGroups(t *testing.T) {
 	d := newDesk(t)
-	d.Node.View.Groups = actor.NewPID("here", "groups")
+	d.Node.Groups = actor.NewPID("here", "groups")
 	req := kmsg.NewPtrDescribeGroupsRequest()
 	for i := range 5000 {
 		req.Groups = append(req.Groups, strconv.Itoa(i))

@@ -23,7 +23,7 @@ func initProducerID(c *Call) {
 		c.passTransaction(*req.TransactionalID)
 		return
 	default:
-		c.Ask(c.View().ProducerIDs, func(r message.ReplyTo) any { return &message.AllocateProducerID{ReplyTo: r} }, func(reply any) {
+		c.Ask(c.Client.Node.ProducerIDs, func(r message.ReplyTo) any { return &message.AllocateProducerID{ReplyTo: r} }, func(reply any) {
 			r, ok := reply.(*message.AllocateProducerIDReply)
 			switch {
 			case !ok:

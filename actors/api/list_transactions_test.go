@@ -17,7 +17,7 @@ import (
 func TestListTransactionsByPattern(t *testing.T) {
 	list := func(pattern string) (ids string, code kerror.Code) {
 		d := newDesk(t)
-		d.Node.View.Transactions = actor.NewPID("here", "transactions")
+		d.Node.Transactions = actor.NewPID("here", "transactions")
 		req := kmsg.NewPtrListTransactionsRequest()
 		req.TransactionalIDPattern = &pattern
 		d.request(2, req)

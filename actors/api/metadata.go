@@ -149,7 +149,7 @@ func (c *Call) ensureTopic(name string) {
 	if !m.Internal { // those serve all clients
 		m.Mutations = c.mutations()
 	}
-	c.Tell(c.View().Broker(), m)
+	c.Tell(c.Client.Node.Broker(), m)
 }
 
 func (c *Call) metadataTopic(im *cluster.Image, t *cluster.Topic, req *kmsg.MetadataRequest) kmsg.MetadataResponseTopic {

@@ -1,19 +1,10 @@
 package api
 
-import (
-	"time"
+import "chronik/actors/cluster"
 
-	"chronik/actors/cluster"
-)
-
-// complainEvery is the least time between two log lines about requests that found no leader.
-const complainEvery = time.Second
-
-// noLeader logs that a request found no leader, unless the node has logged that within complainEvery.
+// noLeader logs that a request found no leader, unless the node has logged that within a second.
 func (s *Shared) noLeader(c *Call, p *cluster.Partition) {
-	now := int64(c.Env().Clock.Monotonic())
-	next := s.nextComplaint.Load()
-	if now < next || !s.nextComplaint.CompareAndSwap(next, now+int64(complainEvery)) {
+	if _, ok := s.noLeaderLog.Allow(c.Env().Clock.Monotonic()); !ok {
 		return
 	}
 	c.Env().Log.Warn(NoLeaderText, "raft_group", uint64(p.Group), "partition", int32(p.Index))

@@ -31,7 +31,7 @@ func TestOffsetsOfManyTopics(t *testing.T) {
 	}
 	for version, req := range map[int16]kmsg.Request{9: commit, 0: forget} {
 		d := newDesk(t)
-		d.Node.View.Groups = actor.NewPID("here", "groups")
+		d.Node.Groups = actor.NewPID("here", "groups")
 		pace.Check(t, fmt.Sprintf("%T", req), 5*time.Second, func() {
 			d.request(version, req)
 			answer(d, func(q *message.GroupCall, to message.Answered) any {

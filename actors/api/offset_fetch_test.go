@@ -16,7 +16,7 @@ import (
 func TestOffsetFetchOfOldClients(t *testing.T) {
 	for version := int16(1); version <= 7; version++ {
 		d := newDesk(t)
-		d.Node.View.Groups = actor.NewPID("here", "groups")
+		d.Node.Groups = actor.NewPID("here", "groups")
 		req := kmsg.NewPtrOffsetFetchRequest()
 		req.Group, req.Topics = "g", []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{0, 1}}}
 		d.request(version, req)

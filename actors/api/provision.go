@@ -46,7 +46,7 @@ func (c *Call) logOut(r provision.Request) {
 	barrier := func(to message.ReplyTo) any {
 		return &message.MetaCommand{ReplyTo: to, Kind: message.CmdBarrier, Deadline: c.Now().Add(timeout)}
 	}
-	c.AskWithin(timeout, c.View().Metadata(), barrier, func(answer any) {
+	c.AskWithin(timeout, c.Client.Node.Metadata(), barrier, func(answer any) {
 		caughtUp, _ := answer.(*message.MetaCommandReply)
 		c.askProvision(r, func(reply *message.ProvisionReply) {
 			if caughtUp == nil || !caughtUp.Caught() {
@@ -70,7 +70,7 @@ func (c *Call) askProvision(r provision.Request, then func(*message.ProvisionRep
 	c.Client.unaudited = func() { record(unknownOutcome) }
 	remote := net.JoinHostPort(c.Client.Address(), itoa(int64(c.Client.Port)))
 	ask := func(to message.ReplyTo) any { return &message.Provision{ReplyTo: to, Request: r, Remote: remote} }
-	c.Ask(c.View().Broker(), ask, func(answer any) {
+	c.Ask(c.Client.Node.Broker(), ask, func(answer any) {
 		reply, ok := answer.(*message.ProvisionReply)
 		if !ok {
 			reply = &message.ProvisionReply{Status: provision.Status{Error: "timed out", Retriable: true}}

@@ -14,7 +14,7 @@ func pushTelemetry(c *Call) {
 	resp := kmsg.NewPtrPushTelemetryResponse()
 	client, free := c.telemetryClient(), c.Retain()
 	asked := false
-	c.Ask(c.View().Telemetry, func(r message.ReplyTo) any {
+	c.Ask(c.Client.Node.Telemetry, func(r message.ReplyTo) any {
 		asked = true
 		return &message.PushTelemetry{ReplyTo: r, Instance: req.ClientInstanceID, Client: client, Subscription: req.SubscriptionID,
 			Terminating: req.Terminating, Codec: req.CompressionType, Metrics: req.Metrics, Free: free}

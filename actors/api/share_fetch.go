@@ -194,7 +194,7 @@ func (f *shareFetchCall) acquire(from int) {
 		ask := &message.ShareAcquire{SharePart: p.at, Member: f.session.key.member, Session: f.session.number, MaxBytes: room, MaxRecords: f.records,
 			MustFit: f.held > 0,
 			Strict:  f.req.Version >= 2 && f.req.ShareAcquireMode == acquireStrictly, Patience: max(f.patience-f.Monotonic(), 0)}
-		f.Ask(f.View().Shares, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
+		f.Ask(f.Client.Node.Shares, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
 			f.Client.charge(-int64(room))
 			f.acquired(p, reply)
 			f.acquire(i + 1)
@@ -245,7 +245,7 @@ func (f *shareFetchCall) collected() {
 	for _, p := range f.parts {
 		if p.fetch && p.code == kerror.None {
 			ask := &message.ShareWatch{SharePart: p.at, Wait: left + grace}
-			p.watch = f.AskWithin(left+Patience, f.View().Shares, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(any) {
+			p.watch = f.AskWithin(left+Patience, f.Client.Node.Shares, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(any) {
 				p.watch = 0
 				f.wake()
 			})
@@ -263,7 +263,7 @@ func (f *shareFetchCall) wake() {
 	for _, p := range f.parts {
 		if p.watch != 0 {
 			f.Forget(p.watch)
-			f.Tell(f.View().Shares, &message.ShareUnwatch{ReplyTo: message.ReplyTo{PID: f.host.Self(), Token: p.watch}, SharePart: p.at})
+			f.Tell(f.Client.Node.Shares, &message.ShareUnwatch{ReplyTo: message.ReplyTo{PID: f.host.Self(), Token: p.watch}, SharePart: p.at})
 			p.watch = 0
 		}
 	}

@@ -27,7 +27,7 @@ func (c *Call) askShares(then func([]kmsg.Response)) {
 			continue
 		}
 		ask := &message.ShareCall{Key: k, Request: asks[i]}
-		c.Ask(c.View().Shares, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
+		c.Ask(c.Client.Node.Shares, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
 			if r, ok := reply.(*message.ShareReply); ok {
 				out[i] = r.Response
 			} else {

@@ -70,7 +70,7 @@ func (c *Call) acknowledgeShare(at message.SharePart, member string, acks []mess
 		return
 	}
 	ask := &message.ShareAcknowledge{SharePart: at, Member: member, Batches: acks}
-	c.Ask(c.View().Shares, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
+	c.Ask(c.Client.Node.Shares, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
 		r, ok := reply.(*message.ShareAcknowledgeReply)
 		if !ok {
 			then(kerror.RequestTimedOut, "")

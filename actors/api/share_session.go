@@ -101,7 +101,7 @@ func (c *Call) updateShare(s *shareSession, req *kmsg.ShareFetchRequest) kerror.
 // closeShare ends a session and releases the records that the member has acquired.
 func (c *Call) closeShare(s *shareSession) {
 	for _, m := range c.Client.forgetShare(s) {
-		c.Tell(c.View().Shares, m)
+		c.Tell(c.Client.Node.Shares, m)
 	}
 }
 

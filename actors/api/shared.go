@@ -5,6 +5,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"chronik/actors"
 	"chronik/actors/budget"
 	"chronik/protocol/quota"
 )
@@ -21,7 +22,7 @@ type Shared struct {
 	shareNumbers  atomic.Uint64 // number of the newest share session
 	sessionIDs    atomic.Int32  // id of the newest fetch session
 	coldBytes     budget.Pool   // of responses that are being built or sent; see response_memory.go
-	nextComplaint atomic.Int64  // monotonic time, see noLeader
+	noLeaderLog   actors.LogLimiter
 
 	meters    quota.Meters
 	byAddress addressCounts

@@ -78,7 +78,7 @@ func (c *Call) joinTransaction(im *cluster.Image, req *kmsg.TxnOffsetCommitReque
 		then()
 		return
 	}
-	c.AskWithin(message.TransactionWait, c.View().Transactions, func(r message.ReplyTo) any {
+	c.AskWithin(message.TransactionWait, c.Client.Node.Transactions, func(r message.ReplyTo) any {
 		return &message.VerifyTransaction{ReplyTo: r, ID: req.TransactionalID, Producer: kafka.ProducerID(req.ProducerID), Epoch: kafka.ProducerEpoch(req.ProducerEpoch),
 			Topic: group.TopicName, Index: group.PartitionFor(req.Group, len(topic.Partitions)), Add: true}
 	}, func(reply any) {

@@ -18,7 +18,7 @@ import (
 func TestTxnOffsetCommitOfOldClients(t *testing.T) {
 	for version, want := range []kerror.Code{kerror.CoordinatorNotAvailable, kerror.CoordinatorNotAvailable, kerror.CoordinatorLoadInProgress} {
 		d := newDesk(t)
-		d.Node.View.Groups = actor.NewPID("here", "groups")
+		d.Node.Groups = actor.NewPID("here", "groups")
 		req := kmsg.NewPtrTxnOffsetCommitRequest()
 		req.Group, req.TransactionalID = "g", "x"
 		req.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "t", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{}}}}
@@ -42,7 +42,7 @@ func TestTxnOffsetCommitOfOldClients(t *testing.T) {
 func TestFencedProducerOfAnEarlierGeneration(t *testing.T) {
 	d := newDesk(t)
 	v := d.Node.View
-	v.Groups, v.Transactions = actor.NewPID("here", "groups"), actor.NewPID("here", "transactions")
+	d.Node.Groups, d.Node.Transactions = actor.NewPID("here", "groups"), actor.NewPID("here", "transactions")
 	im := *v.Image()
 	im.Topics = maps.Clone(im.Topics)
 	im.Topics[group.TopicName] = &cluster.Topic{Name: group.TopicName, Partitions: []*cluster.Partition{{}}}

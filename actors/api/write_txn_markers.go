@@ -42,7 +42,7 @@ func writeTxnMarkers(c *Call) {
 				}
 				w := &message.WriteMarker{Group: part.Group, Producer: kafka.ProducerID(m.ProducerID), Epoch: kafka.ProducerEpoch(m.ProducerEpoch),
 					CoordinatorEpoch: m.CoordinatorEpoch, Version: m.TransactionVersion, Commit: m.Committed, Local: true}
-				c.Ask(c.View().Transactions, func(r message.ReplyTo) any { w.ReplyTo = r; return w }, func(reply any) {
+				c.Ask(c.Client.Node.Transactions, func(r message.ReplyTo) any { w.ReplyTo = r; return w }, func(reply any) {
 					if r, ok := reply.(*message.WriteMarkerReply); ok {
 						out.ErrorCode = int16(r.Reason)
 					} else {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/asynkron/protoactor-go/actor"
-	"golang.org/x/time/rate"
 
 	"chronik/actors"
 	"chronik/actors/cluster"
@@ -50,8 +49,7 @@ type Service struct {
 	dataDir      string
 	enrollment   atomic.Pointer[Enrollment]
 	ca           atomic.Pointer[provision.CA] // of `cluster secure`
-	logLimit     *rate.Limiter
-	suppressed   atomic.Int64
+	logLimit     actors.LogLimiter
 
 	// Set by Start.
 	node    *actors.Node
@@ -75,7 +73,7 @@ func Open(e *env.Env, settings *config.Settings) (*Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Service{env: e, secret: settings.ClusterSecret, logLimit: rate.NewLimiter(1, logBurst)}
+	s := &Service{env: e, secret: settings.ClusterSecret, logLimit: actors.LogLimiter{Burst: logBurst}}
 	if err := s.loadEnrollment(settings); err != nil {
 		return nil, err
 	}
@@ -263,10 +261,10 @@ func (s *Service) report(l *Listener, login Login) {
 		return
 	}
 	l.failures.Inc()
-	if !s.logLimit.AllowN(s.env.Clock.Now(), 1) {
-		s.suppressed.Add(1)
+	suppressed, ok := s.logLimit.Allow(s.env.Clock.Monotonic())
+	if !ok {
 		return
 	}
 	s.env.Log.Warn("authentication failed", "listener", l.Name, "remote", login.Remote, "mechanism", login.Mechanism,
-		"user", login.User, "error", fmt.Sprintf("%.1000s", explain(login.Err)), "suppressed", s.suppressed.Swap(0))
+		"user", login.User, "error", fmt.Sprintf("%.1000s", explain(login.Err)), "suppressed", suppressed)
 }

@@ -70,7 +70,7 @@ func (c *coordinatorState) init(h *host) {
 // lead reports whether this node is the coordinator, after starting or ending that.
 func (c *coordinatorState) lead() bool {
 	v := c.node.View
-	leads := v.Metadata() != nil && v.Leader(wal.MetaGroup).Leader == v.NodeID && v.Image().AtLeast(cluster.Level3)
+	leads := c.node.Metadata() != nil && v.Leader(wal.MetaGroup).Leader == v.NodeID && v.Image().AtLeast(cluster.Level3)
 	if leads == c.leading {
 		return leads
 	}

@@ -141,7 +141,7 @@ func (c *cut) awaited() string {
 // catchUp continues when this node's image has everything that is committed.
 func (c *cut) catchUp() {
 	c.barrier = c.tokens(1)
-	c.ctx.Send(c.node.View.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: c.self, Token: c.barrier},
+	c.ctx.Send(c.node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: c.self, Token: c.barrier},
 		Kind: message.CmdBarrier, Deadline: c.node.Env.Clock.Now().Add(stepTimeout)})
 }
 

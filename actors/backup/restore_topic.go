@@ -131,7 +131,7 @@ func (x *topicRestore) create(topic *message.CreateTopic, validateOnly bool, the
 			then(results.Topics[0].ID)
 		}
 	}
-	c.ctx.Send(c.node.View.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: c.self, Token: token},
+	c.ctx.Send(c.node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: c.self, Token: token},
 		Kind: message.CmdCreateTopics, Body: body, ValidateOnly: validateOnly,
 		Deadline: c.node.Env.Clock.Now().Add(commandTimeout)})
 }

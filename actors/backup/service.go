@@ -87,7 +87,7 @@ type service struct {
 	coordinator coordinatorState
 }
 
-// New returns the producer of a node's backup actor, which is to be spawned as View.Backups.
+// New returns the producer of a node's backup actor, which is to be spawned as Node.Backups.
 func New(node *actors.Node, segments *segment.SegmentReader) func() actor.Actor {
 	h := &host{node: node, objects: node.Env.Objects, token: coordinator.FirstToken(node)}
 	s := &service{host: h, worker: worker{host: h, segments: segments}}

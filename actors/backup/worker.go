@@ -117,7 +117,7 @@ func (w *worker) end() {
 	w.share = nil
 	s.cancel()
 	for _, p := range s.held {
-		w.ctx.Send(w.node.View.Transactions, &message.HoldDecisions{Partition: p.Index, ID: s.id})
+		w.ctx.Send(w.node.Transactions, &message.HoldDecisions{Partition: p.Index, ID: s.id})
 	}
 	for _, p := range s.pinned {
 		if pid := w.node.View.Replica(p.group); pid != nil {
@@ -225,7 +225,7 @@ func (w *worker) hold(s *share, f *frame) {
 	}
 	s.epochs = map[wal.GroupID]kafka.LeaderEpoch{}
 	w.await(s, s.held, func(p *partition, to message.ReplyTo) {
-		w.ctx.Send(w.node.View.Transactions,
+		w.ctx.Send(w.node.Transactions,
 			&message.HoldDecisions{ReplyTo: to, Partition: p.Index, ID: s.id, For: f.Hold})
 	}, func(p *partition, reply message.Reply) bool {
 		r := reply.(*message.HoldDecisionsReply)
@@ -272,7 +272,7 @@ func (w *worker) capture(s *share, f *frame) {
 func (w *worker) release(s *share) {
 	out := &answer{}
 	w.await(s, s.held, func(p *partition, to message.ReplyTo) {
-		w.ctx.Send(w.node.View.Transactions, &message.HoldDecisions{ReplyTo: to, Partition: p.Index, ID: s.id})
+		w.ctx.Send(w.node.Transactions, &message.HoldDecisions{ReplyTo: to, Partition: p.Index, ID: s.id})
 	}, func(p *partition, reply message.Reply) bool {
 		r := reply.(*message.HoldDecisionsReply)
 		if r.Reason != kerror.None {

@@ -102,7 +102,7 @@ func (b *Broker) admit(ctx actor.Context, p *peer) {
 	b.admissions[b.token] = p
 	n := b.node.View.Image().Nodes[m.Node]
 	if n != nil && n.Directory == m.Directory {
-		ctx.Send(b.node.View.Metadata(), &message.TakeSnapshot{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: b.token}})
+		ctx.Send(b.node.Metadata(), &message.TakeSnapshot{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: b.token}})
 		return
 	}
 	if n != nil && p.said != m.Directory {

@@ -28,7 +28,7 @@ func openAudit(n *actors.Node) (err error) {
 func (b *Broker) startAudit(ctx actor.Context) {
 	if n := b.node; n.Audit != nil {
 		n.Audit.Start(n.Runtime.System, func(produce func() actor.Actor) *actor.PID {
-			return ctx.Spawn(n.Runtime.Props(actors.KindTelemetry, produce))
+			return ctx.Spawn(n.Runtime.Props(actors.KindAudit, produce))
 		})
 	}
 }

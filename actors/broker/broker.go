@@ -108,8 +108,8 @@ type ticked struct{}
 
 func (b *Broker) spawn() *Handle {
 	v := b.node.View
-	v.SetBroker(b.node.Runtime.System.Root.Spawn(b.node.Runtime.Props(actors.KindBroker, func() actor.Actor { return b })))
-	h := &Handle{Node: b.node, Broker: v.Broker(), KafkaAddr: b.kafkaListener.Addr(), Directory: b.st.dir.Format.Directory, NodeID: v.NodeID}
+	b.node.SetBroker(b.node.Runtime.System.Root.Spawn(b.node.Runtime.Props(actors.KindBroker, func() actor.Actor { return b })))
+	h := &Handle{Node: b.node, Broker: b.node.Broker(), KafkaAddr: b.kafkaListener.Addr(), Directory: b.st.dir.Format.Directory, NodeID: v.NodeID}
 	if b.raftListener != nil {
 		h.RaftAddr = b.raftListener.Addr()
 	}
@@ -178,24 +178,24 @@ func (b *Broker) Receive(ctx actor.Context) {
 func (b *Broker) started(ctx actor.Context) {
 	n, p := b.node, b.node.Runtime.Props
 	b.startAudit(ctx)
-	n.View.SetBroker(ctx.Self())
+	n.SetBroker(ctx.Self())
 	n.WAL = ctx.Spawn(p(actors.KindWAL, walwriter.New(n, b.st.log)))
 	n.SegmentWriter = ctx.Spawn(p(actors.KindSegmentWriter, segmentio.NewWriter(n, b.st.segments)))
 	n.SegmentReader = ctx.Spawn(p(actors.KindSegmentReader, segmentio.NewReader(n, b.st.segments.Reader(), 2)))
 	if n.Env.Objects != nil {
-		n.RemoteReader = ctx.Spawn(p(actors.KindSegmentReader, remoteio.NewReader(n)))
+		n.RemoteReader = ctx.Spawn(p(actors.KindRemoteReader, remoteio.NewReader(n)))
 	}
 	n.Cleaner = ctx.Spawn(p(actors.KindCleaner, segmentio.NewCleaner(n, b.st.segments.Reader())))
-	ctx.Spawn(p(actors.KindCleaner, segmentio.NewScrubber(n, b.st.segments.Reader())))
+	ctx.Spawn(p(actors.KindScrubber, segmentio.NewScrubber(n, b.st.segments.Reader())))
 	b.startTiering(ctx)
-	n.View.Groups = ctx.Spawn(p(actors.KindGroup, group.NewManager(n)))
-	n.View.Transactions = ctx.Spawn(p(actors.KindGroup, transaction.NewManager(n)))
-	n.View.Shares = ctx.Spawn(p(actors.KindGroup, share.NewManager(n)))
-	n.View.ProducerIDs = ctx.Spawn(p(actors.KindGroup, producerid.New(n)))
-	n.View.Telemetry = ctx.Spawn(p(actors.KindTelemetry, telemetry.New(n)))
+	n.Groups = ctx.Spawn(p(actors.KindGroup, group.NewManager(n)))
+	n.Transactions = ctx.Spawn(p(actors.KindTransaction, transaction.NewManager(n)))
+	n.Shares = ctx.Spawn(p(actors.KindShare, share.NewManager(n)))
+	n.ProducerIDs = ctx.Spawn(p(actors.KindProducerIDs, producerid.New(n)))
+	n.Telemetry = ctx.Spawn(p(actors.KindTelemetry, telemetry.New(n)))
 	b.connections, b.spawner = connection.NewShared(n), n.Runtime.Spawner(actors.KindReplica)
 	if b.o.Faults != nil {
-		b.faults = ctx.Spawn(p(actors.KindBroker, b.o.Faults.Keeper(n)))
+		b.faults = ctx.Spawn(p(actors.KindFaultKeeper, b.o.Faults.Keeper(n)))
 	}
 	b.auth.Start(ctx, n)
 	storeowner.Start(ctx, n)
@@ -208,7 +208,7 @@ func (b *Broker) started(ctx actor.Context) {
 	n.Env.Clock.After(tickEvery, b.sendTick)
 }
 
-func (b *Broker) sendTick() { b.node.Runtime.System.Root.Send(b.node.View.Broker(), &ticked{}) }
+func (b *Broker) sendTick() { b.node.Runtime.System.Root.Send(b.node.Broker(), &ticked{}) }
 
 // startMetadata starts the metadata replica, when the node starts, or when it has formed or joined a
 // cluster.
@@ -237,7 +237,7 @@ func (b *Broker) startMetadata(ctx actor.Context) {
 		return
 	}
 	b.formed = true
-	b.node.View.SetMetadata(ctx.Spawn(b.node.Runtime.Props(actors.KindMetadata, produce)))
+	b.node.SetMetadata(ctx.Spawn(b.node.Runtime.Props(actors.KindMetadata, produce)))
 	b.log.Info("cluster "+known.ClusterID, "node", f.NodeID, "directory", f.Directory.String())
 	b.meetNodes(ctx)
 	b.reconcile(ctx)
@@ -263,8 +263,8 @@ func (b *Broker) registration() *cluster.Node {
 func (b *Broker) tick(ctx actor.Context) {
 	b.ticks++
 	t := &message.Tick{Now: b.node.Env.Clock.Now(), N: 1}
-	if b.node.View.Metadata() != nil {
-		ctx.Send(b.node.View.Metadata(), t)
+	if b.node.Metadata() != nil {
+		ctx.Send(b.node.Metadata(), t)
 	}
 	b.tickReplicas(ctx, t)
 	if b.ticks%10 == 0 {

@@ -51,14 +51,14 @@ func (b *Broker) leadershipChanged(ctx actor.Context, m *message.LeadershipChang
 
 // elected tells the coordinators' manager whether this node leads a partition of their internal topic.
 func (b *Broker) elected(ctx actor.Context, t *cluster.Topic, p *cluster.Partition, epoch kafka.LeaderEpoch, leading bool) {
-	v, m := b.node.View, &message.CoordinatorElected{Partition: p.Index, Group: p.Group, Epoch: epoch, Leading: leading}
+	n, m := b.node, &message.CoordinatorElected{Partition: p.Index, Group: p.Group, Epoch: epoch, Leading: leading}
 	switch t.Name {
 	case group.TopicName:
-		ctx.Send(v.Groups, m)
+		ctx.Send(n.Groups, m)
 	case transaction.TopicName:
-		ctx.Send(v.Transactions, m)
+		ctx.Send(n.Transactions, m)
 	case share.TopicName:
-		ctx.Send(v.Shares, m)
+		ctx.Send(n.Shares, m)
 	}
 }
 

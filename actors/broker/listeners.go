@@ -46,7 +46,7 @@ func (b *Broker) listen() error {
 
 // connected runs on a listener's goroutine.
 func (b *Broker) connected(a *accepted) {
-	switch pid := b.node.View.Broker(); {
+	switch pid := b.node.Broker(); {
 	case a.socket.Scarce(): // closed here, since the next one may come before an actor handles this one
 		b.turned.Add(1)
 		a.socket.Close()

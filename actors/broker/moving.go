@@ -116,7 +116,7 @@ func (b *Broker) handOver(ctx actor.Context, g wal.GroupID) bool {
 	if g == wal.MetaGroup {
 		to := b.otherVoter()
 		if to != 0 {
-			ctx.Send(b.node.View.Metadata(), &message.TransferLeadership{To: to})
+			ctx.Send(b.node.Metadata(), &message.TransferLeadership{To: to})
 		}
 		return to != 0
 	}

@@ -131,7 +131,7 @@ func (b *Broker) listenPeers() error {
 	root := b.node.Runtime.System.Root
 	var err error
 	b.raftListener, err = b.node.Env.Network.Listen(s.RaftAddr, func(c env.Socket) {
-		if pid := b.node.View.Broker(); pid != nil {
+		if pid := b.node.Broker(); pid != nil {
 			root.Send(pid, &peerAccepted{c})
 		} else {
 			c.Close()
@@ -352,17 +352,17 @@ func (b *Broker) peerDown(ctx actor.Context, m *message.PeerDown) {
 		b.linkPIDs.Delete(m.Replica)
 		gone := &message.PeerChanged{Replica: m.Replica}
 		b.tellReplicas(ctx, gone)
-		ctx.Send(b.node.View.Transactions, gone)
-		ctx.Send(b.node.View.Shares, gone)
-		if pid := b.node.View.Backups; pid != nil {
+		ctx.Send(b.node.Transactions, gone)
+		ctx.Send(b.node.Shares, gone)
+		if pid := b.node.Backups; pid != nil {
 			ctx.Send(pid, gone)
 		}
 	}
 }
 
 func (b *Broker) tellReplicas(ctx actor.Context, m any) {
-	if b.node.View.Metadata() != nil {
-		ctx.Send(b.node.View.Metadata(), m)
+	if b.node.Metadata() != nil {
+		ctx.Send(b.node.Metadata(), m)
 	}
 	for _, g := range b.order {
 		ctx.Send(b.replicas[g].pid, m)

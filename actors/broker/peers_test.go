@@ -147,7 +147,7 @@ func TestMovedBeforeTheFirstLook(t *testing.T) {
 // may wait for its reply.
 func TestPeerDownIsTold(t *testing.T) {
 	st := stage.New(t, 5)
-	st.Node.View.Transactions, st.Node.View.Shares = actor.NewPID("here", "transactions"), actor.NewPID("here", "shares")
+	st.Node.Transactions, st.Node.Shares = actor.NewPID("here", "transactions"), actor.NewPID("here", "shares")
 	b := &Broker{node: st.Node, log: st.Node.Env.Log, peers: peers{byID: map[kafka.NodeID]*peer{2: {id: 2, up: &message.PeerUp{}}}}}
 	b.peerDown(st, &message.PeerDown{Node: 2, Replica: 2})
 	if len(st.Mail) != 3 {

@@ -30,7 +30,7 @@ func (b *Broker) published(ctx actor.Context, m *message.ImagePublished) {
 		delete(b.creating, t)
 	}
 	if len(m.Deleted) > 0 {
-		ctx.Send(b.node.View.Groups, &message.TopicsDeleted{IDs: m.Deleted})
+		ctx.Send(b.node.Groups, &message.TopicsDeleted{IDs: m.Deleted})
 	}
 	b.auth.Revoke(b.node.View.Image())
 	b.logMissingObjectStore()

@@ -33,7 +33,7 @@ func (b *Broker) renew(g wal.GroupID, self wal.ReplicaID, name string) {
 
 // tickRenewals asks the metadata leader for new replicas in place of those that cannot start.
 func (b *Broker) tickRenewals(ctx actor.Context) {
-	if len(b.unusable) == 0 || b.ticks%renewEvery != 0 || b.node.View.Metadata() == nil {
+	if len(b.unusable) == 0 || b.ticks%renewEvery != 0 || b.node.Metadata() == nil {
 		return
 	}
 	im := b.node.View.Image()

@@ -114,7 +114,7 @@ func (b *Broker) restorer(ctx actor.Context) *actor.PID {
 	r := &b.restoring
 	if r.restorer == nil {
 		r.downloads = map[wal.GroupID]*cluster.Seed{}
-		r.restorer = ctx.Spawn(b.node.Runtime.Props(actors.KindGroup, restore.New(b.node, &r.progress)))
+		r.restorer = ctx.Spawn(b.node.Runtime.Props(actors.KindRestore, restore.New(b.node, &r.progress)))
 	}
 	return r.restorer
 }

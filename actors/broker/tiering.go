@@ -13,6 +13,6 @@ func (b *Broker) startTiering(ctx actor.Context) {
 	if n.Env.Objects == nil {
 		return
 	}
-	n.Tiered.Uploader = ctx.Spawn(n.Runtime.Props(actors.KindGroup, tiering.NewUploader(n, b.st.segments.Reader())))
-	ctx.Spawn(n.Runtime.Props(actors.KindGroup, tiering.NewSweeper(n)))
+	n.Uploader = ctx.Spawn(n.Runtime.Props(actors.KindUploader, tiering.NewUploader(n, b.st.segments.Reader())))
+	ctx.Spawn(n.Runtime.Props(actors.KindSweeper, tiering.NewSweeper(n)))
 }

@@ -22,7 +22,7 @@ type creation struct {
 
 // ensureTopic creates a topic on behalf of a client, with at most one command per name at a time.
 func (b *Broker) ensureTopic(ctx actor.Context, m *message.EnsureTopic) {
-	if b.creating[m.Name] || b.node.View.Image().Topics[m.Name] != nil || b.node.View.Metadata() == nil {
+	if b.creating[m.Name] || b.node.View.Image().Topics[m.Name] != nil || b.node.Metadata() == nil {
 		return
 	}
 	t := message.CreateTopic{Name: m.Name, Partitions: -1, ReplicationFactor: -1}
@@ -58,7 +58,7 @@ func (b *Broker) command(ctx actor.Context, kind message.CommandKind, what any, 
 	if err != nil {
 		panic("BUG: a command does not encode: " + err.Error())
 	}
-	ctx.Send(b.node.View.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: b.token}, Kind: kind, Body: body,
+	ctx.Send(b.node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: b.token}, Kind: kind, Body: body,
 		Deadline: b.node.Env.Clock.Now().Add(within)})
 }
 

@@ -2,7 +2,7 @@
 // image and the leadership of each partition, as immutable values behind atomic pointers (View).
 //
 //   - Written by the metadata actor (Image, after apply) and the broker actor (Leadership, from local
-//     replicas and peer links; local PIDs).
+//     replicas and peer links; the PIDs of local replicas).
 //   - Read by connections, API handlers and coordinators.
 //
 // # Invariants

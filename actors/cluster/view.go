@@ -28,37 +28,17 @@ type View struct {
 	// Connections has the *actor.PID of each client connection as a key. Each adds and removes its own.
 	Connections sync.Map
 
-	NodeID       kafka.NodeID
-	meanwhile    func()
-	image        atomic.Pointer[Image]
-	confirmed    atomic.Int64 // see Confirm
-	leaders      byGroup[Leadership]
-	replicas     byGroup[actor.PID]
-	offline      sync.Map // kafka.NodeID -> struct{}: peers whose link is down
-	unfit        sync.Map // kafka.NodeID -> struct{}: nodes that should not lead
-	broker       atomic.Pointer[actor.PID]
-	metadata     atomic.Pointer[actor.PID]
-	Groups       *actor.PID // group coordinator manager
-	Transactions *actor.PID // transaction coordinator manager
-	Shares       *actor.PID // share groups: coordinators and share-partitions
-	ProducerIDs  *actor.PID // hands out producer ids
-	Telemetry    *actor.PID // metrics of clients
-	Backups      *actor.PID // takes restore points; nil without an object store
+	NodeID    kafka.NodeID
+	meanwhile func()
+	image     atomic.Pointer[Image]
+	confirmed atomic.Int64 // see Confirm
+	leaders   byGroup[Leadership]
+	replicas  byGroup[actor.PID]
+	offline   sync.Map // kafka.NodeID -> struct{}: peers whose link is down
+	unfit     sync.Map // kafka.NodeID -> struct{}: nodes that should not lead
 
 	diskFull atomic.Bool
 }
-
-// Broker returns the node's root actor, or nil before it is spawned.
-func (v *View) Broker() *actor.PID { return v.broker.Load() }
-
-// SetBroker sets the root actor.
-func (v *View) SetBroker(p *actor.PID) { v.broker.Store(p) }
-
-// Metadata returns the node's replica of the metadata log, or nil while the node has no cluster.
-func (v *View) Metadata() *actor.PID { return v.metadata.Load() }
-
-// SetMetadata sets the replica of the metadata log; only the broker actor calls it.
-func (v *View) SetMetadata(p *actor.PID) { v.metadata.Store(p) }
 
 // NewView returns a view with an empty image. meanwhile is Meanwhile of the environment, and may be nil.
 func NewView(id kafka.NodeID, meanwhile func()) *View {

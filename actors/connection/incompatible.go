@@ -7,6 +7,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"chronik/actors"
 	"chronik/actors/api"
 	"chronik/actors/env"
 	"chronik/actors/metric"
@@ -18,7 +19,7 @@ import (
 type incompatible struct {
 	set                *metrics.Set
 	tls                *metrics.Counter
-	tlsLog, versionLog limiter
+	tlsLog, versionLog actors.LogLimiter
 }
 
 func (i *incompatible) register(set *metrics.Set) {
@@ -53,8 +54,8 @@ func (c *Connection) reportBadLength(err error) {
 }
 
 // warn logs a warning about the client, unless the limiter suppresses it.
-func (c *Connection) warn(l *limiter, text, cause string) {
-	if skipped, ok := l.pass(c.monotonic()); ok {
+func (c *Connection) warn(l *actors.LogLimiter, text, cause string) {
+	if skipped, ok := l.Allow(c.monotonic()); ok {
 		c.node.Env.Log.Warn(text, "remote", c.socket.RemoteAddr(), "software", c.client.Software, "error", cause,
 			"suppressed", skipped)
 	}

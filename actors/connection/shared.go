@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"sync/atomic"
-	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -29,7 +28,7 @@ type Shared struct {
 	decoding budget.Pool     // memory for decoding that large requests under way may need, in bytes
 	working  budget.Pool     // memory for decompression that handlers are using, in bytes
 	frames   env.FrameMemory // nil if the network cannot limit it
-	complain limiter
+	complain actors.LogLimiter
 
 	incompatible incompatible
 
@@ -79,21 +78,3 @@ func (s *Shared) Open() int64 { return s.open.Load() }
 func (s *Shared) Refused(n int) { s.refused.Add(n) }
 
 var errTooMany = errors.New("too many connections; raise max.connections or, if that is not set, node.memory.bytes")
-
-// limiter lets one log line pass per interval and counts the rest.
-type limiter struct {
-	next    atomic.Int64 // monotonic
-	skipped atomic.Int64
-}
-
-const complainEvery = time.Second
-
-// pass reports whether a line may be logged now, and how many were skipped since the last one.
-func (l *limiter) pass(now time.Duration) (skipped int64, ok bool) {
-	next := l.next.Load()
-	if int64(now) < next || !l.next.CompareAndSwap(next, int64(now+complainEvery)) {
-		l.skipped.Add(1)
-		return 0, false
-	}
-	return l.skipped.Swap(0), true
-}

@@ -310,7 +310,7 @@ func TestReads(t *testing.T) {
 func TestShards(t *testing.T) {
 	s, log, _, _ := rig(t)
 	log.Node.Runtime = &actors.Runtime{Props: func(actors.Kind, func() actor.Actor) *actor.Props { return nil }}
-	shards := NewShards(log.Node, func(*actors.Node, *message.CoordinatorElected) func() actor.Actor { return nil })
+	shards := NewShards(log.Node, actors.KindGroup, func(*actors.Node, *message.CoordinatorElected) func() actor.Actor { return nil })
 	elect := func(p kafka.PartitionIndex, e kafka.LeaderEpoch, leading bool) *actor.PID {
 		shards.Elected(s, &message.CoordinatorElected{Partition: p, Epoch: e, Leading: leading})
 		return shards.Of(p)

@@ -89,7 +89,7 @@ func WriteError(code kerror.Code) kerror.Code {
 // its image then was deleted, and not just created a moment ago.
 func (l *Log) AskMetadata(ctx actor.Context) (token uint64) {
 	token = l.Token()
-	ctx.Send(l.Node.View.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: token}, Kind: message.CmdBarrier, Deadline: l.Now().Add(metadataWait)})
+	ctx.Send(l.Node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: token}, Kind: message.CmdBarrier, Deadline: l.Now().Add(metadataWait)})
 	return token
 }
 

@@ -20,6 +20,7 @@ type Resign struct{}
 // the replica refuses appends from older ones.
 type Shards struct {
 	node    *actors.Node
+	kind    actors.Kind
 	produce func(*actors.Node, *message.CoordinatorElected) func() actor.Actor
 	refs    map[kafka.PartitionIndex]ref
 }
@@ -31,8 +32,8 @@ type ref struct {
 }
 
 // NewShards returns an empty set of shards. produce returns the function that creates a shard's actor.
-func NewShards(node *actors.Node, produce func(*actors.Node, *message.CoordinatorElected) func() actor.Actor) *Shards {
-	return &Shards{node: node, produce: produce, refs: map[kafka.PartitionIndex]ref{}}
+func NewShards(node *actors.Node, kind actors.Kind, produce func(*actors.Node, *message.CoordinatorElected) func() actor.Actor) *Shards {
+	return &Shards{node: node, kind: kind, produce: produce, refs: map[kafka.PartitionIndex]ref{}}
 }
 
 // Elected starts or stops the shard of a partition. It ignores outdated messages.
@@ -46,7 +47,7 @@ func (s *Shards) Elected(ctx actor.Context, e *message.CoordinatorElected) {
 		ctx.Send(old.pid, &Resign{})
 	}
 	if e.Leading {
-		s.refs[e.Partition] = ref{ctx.Spawn(s.node.Runtime.Props(actors.KindGroup, s.produce(s.node, e))), e.Group, e.Epoch}
+		s.refs[e.Partition] = ref{ctx.Spawn(s.node.Runtime.Props(s.kind, s.produce(s.node, e))), e.Group, e.Epoch}
 	}
 }
 

@@ -178,15 +178,15 @@ func (a *groupActor) carryOut(ctx actor.Context) {
 	}
 	for _, c := range out.shares {
 		c.PID = ctx.Self()
-		ctx.Send(a.node.View.Shares, c)
+		ctx.Send(a.node.Shares, c)
 	}
 	for _, e := range out.ends {
 		e.PID = ctx.Self()
-		ctx.Send(a.node.View.Shares, e)
+		ctx.Send(a.node.Shares, e)
 	}
 	for i := range out.topics {
 		t := &out.topics[i]
-		ctx.Send(a.node.View.Broker(), &message.EnsureTopic{Name: t.Name, As: t, Mutations: a.m.streaming.mutations,
+		ctx.Send(a.node.Broker(), &message.EnsureTopic{Name: t.Name, As: t, Mutations: a.m.streaming.mutations,
 			ReplyTo: message.ReplyTo{PID: ctx.Self()}})
 	}
 	a.report(ctx, out.offsets)

@@ -30,7 +30,7 @@ type listing struct {
 }
 
 // NewManager returns the producer of a node's group manager. The manager is spawned with KindGroup, and
-// View.Groups refers to it. It expects CoordinatorElected for every partition of __consumer_offsets whose
+// Node.Groups refers to it. It expects CoordinatorElected for every partition of __consumer_offsets whose
 // leadership the node gains or loses, and GroupCall from connections. Each call gets exactly one
 // GroupReply. JoinGroup and SyncGroup may wait for other members, up to the group's rebalance timeout; all
 // other calls are answered within 5 seconds.
@@ -42,7 +42,7 @@ type listing struct {
 func NewManager(node *actors.Node) func() actor.Actor {
 	return func() actor.Actor {
 		m := &manager{node: node, lists: map[uint64]*listing{}}
-		m.shards = coordinator.NewShards(node, func(n *actors.Node, e *message.CoordinatorElected) func() actor.Actor {
+		m.shards = coordinator.NewShards(node, actors.KindGroup, func(n *actors.Node, e *message.CoordinatorElected) func() actor.Actor {
 			return newShard(n, e, m.lag)
 		})
 		return m
@@ -71,7 +71,7 @@ func (m *manager) Receive(ctx actor.Context) {
 
 func (m *manager) started(ctx actor.Context) {
 	if m.node.Metrics != nil {
-		m.lag = ctx.Spawn(m.node.Runtime.Props(actors.KindGroup, func() actor.Actor { return newLagMonitor(m.node) }))
+		m.lag = ctx.Spawn(m.node.Runtime.Props(actors.KindLagMonitor, func() actor.Actor { return newLagMonitor(m.node) }))
 		m.node.LagMonitor.Store(m.lag)
 	}
 }

@@ -35,5 +35,5 @@ func (m *Metadata) barrierAnswered(ctx actor.Context, r *message.MetaCommandRepl
 		return
 	}
 	m.current = true
-	ctx.Send(m.o.Node.View.Broker(), &message.MetadataCurrent{})
+	ctx.Send(m.o.Node.Broker(), &message.MetadataCurrent{})
 }

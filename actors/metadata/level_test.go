@@ -44,7 +44,7 @@ func TestLevelIsMarkedBeforeItIsLogged(t *testing.T) {
 	b.ask(l, message.CmdUpdateFeatures, raise)
 	b.RunFor(50 * time.Millisecond)
 	expect(l, 2, cluster.Level1)
-	l.Send(l.Actors.View.Metadata(), &message.ReleaseLog{})
+	l.Send(l.Actors.Metadata(), &message.ReleaseLog{})
 	b.RunFor(5 * time.Second)
 	expect(l, 2, cluster.Level1)
 	l.Crash(0)

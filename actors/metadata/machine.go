@@ -102,7 +102,7 @@ func (m *Metadata) publish(ctx actor.Context, before *cluster.Image) {
 		}
 	}
 	sort.Strings(created)
-	ctx.Send(m.o.Node.View.Broker(), &message.ImagePublished{Created: created, Deleted: deleted})
+	ctx.Send(m.o.Node.Broker(), &message.ImagePublished{Created: created, Deleted: deleted})
 }
 
 // settle answers the commands whose records are applied now. It also decides or forwards commands that
@@ -147,7 +147,7 @@ func (m *Metadata) RoleChanged(role raftnode.Role) {
 	if n := m.image.NodeByReplica(role.Leader); n != nil {
 		leader.Leader = n.ID
 	}
-	ctx.Send(m.o.Node.View.Broker(), &message.LeadershipChanged{Group: wal.MetaGroup, Name: "__meta-0", Leadership: leader, Leader: role.Leader})
+	ctx.Send(m.o.Node.Broker(), &message.LeadershipChanged{Group: wal.MetaGroup, Name: "__meta-0", Leadership: leader, Leader: role.Leader})
 	m.forward(ctx)
 }
 

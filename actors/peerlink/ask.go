@@ -94,7 +94,7 @@ func (l *Link) describe(ctx actor.Context, kind byte, body []byte) error {
 		}
 		switch to, back := l.local(q.Group), (message.ReplyTo{PID: ctx.Self(), Token: q.Token}); {
 		case q.Log && l.theirs.Replica != 0:
-			ctx.Send(l.o.Node.View.Broker(), &message.DescribeLog{ReplyTo: back, Group: q.Group})
+			ctx.Send(l.o.Node.Broker(), &message.DescribeLog{ReplyTo: back, Group: q.Group})
 		case to != nil && q.Group != wal.MetaGroup && l.theirs.Replica != 0:
 			ctx.Send(to, &message.DescribeReplica{ReplyTo: back})
 		default:

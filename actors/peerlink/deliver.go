@@ -17,7 +17,7 @@ type socket = env.Socket
 
 // deliver passes a frame from an authenticated peer to the actor that it is for.
 func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
-	v := l.o.Node.View
+	n := l.o.Node
 	switch kind {
 	case kindPing:
 		return nil
@@ -29,23 +29,23 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 			return err
 		}
 		m.From = l.o.Peer
-		ctx.Send(v.Broker(), m)
+		ctx.Send(n.Broker(), m)
 	case kindForward:
 		m := &message.ForwardMeta{}
 		if json.Unmarshal(body, m) != nil {
 			return errMalformed
 		}
 		m.From = l.theirs.Replica
-		if v.Metadata() != nil && m.From != 0 {
-			ctx.Send(v.Metadata(), m)
+		if n.Metadata() != nil && m.From != 0 {
+			ctx.Send(n.Metadata(), m)
 		}
 	case kindForwardReply:
 		m := &message.ForwardMetaReply{}
 		if json.Unmarshal(body, m) != nil {
 			return errMalformed
 		}
-		if v.Metadata() != nil {
-			ctx.Send(v.Metadata(), m)
+		if n.Metadata() != nil {
+			ctx.Send(n.Metadata(), m)
 		}
 	case kindAdopt:
 		m := &message.Adopt{}
@@ -53,7 +53,7 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 			return errMalformed
 		}
 		m.From = l.o.Peer
-		ctx.Send(v.Broker(), m)
+		ctx.Send(n.Broker(), m)
 	case kindSegmentRequest:
 		m := &message.SegmentRequest{}
 		if json.Unmarshal(body, m) != nil {
@@ -76,8 +76,8 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 	case kindTransaction, kindShare:
 		return l.coordination(ctx, kind, body)
 	case kindBackup:
-		if v.Backups != nil && l.theirs.Replica != 0 {
-			ctx.Send(v.Backups, &message.PeerBackup{From: l.theirs.Replica, Body: bytes.Clone(body)})
+		if n.Backups != nil && l.theirs.Replica != 0 {
+			ctx.Send(n.Backups, &message.PeerBackup{From: l.theirs.Replica, Body: bytes.Clone(body)})
 		}
 	case kindSegmentChunk:
 		m, err := decodeChunk(body)
@@ -95,14 +95,14 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 
 // coordination passes on messages between the coordinators of two nodes.
 func (l *Link) coordination(ctx actor.Context, kind byte, body []byte) error {
-	v := l.o.Node.View
+	n := l.o.Node
 	if kind == kindShare {
 		m := &message.PeerShare{}
 		if json.Unmarshal(body, m) != nil {
 			return errMalformed
 		}
 		m.From = l.theirs.Replica
-		if to := v.Shares; to != nil && m.From != 0 {
+		if to := n.Shares; to != nil && m.From != 0 {
 			ctx.Send(to, m)
 		}
 		return nil
@@ -112,7 +112,7 @@ func (l *Link) coordination(ctx actor.Context, kind byte, body []byte) error {
 		return errMalformed
 	}
 	m.From = l.theirs.Replica
-	if to := v.Transactions; to != nil && m.From != 0 {
+	if to := n.Transactions; to != nil && m.From != 0 {
 		ctx.Send(to, m)
 	}
 	return nil

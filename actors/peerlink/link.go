@@ -258,7 +258,7 @@ func (l *Link) incoming(ctx actor.Context, m *Incoming) {
 		if why == "" {
 			why = Taken(m.Hello, l.theirs.Directory)
 		}
-		ctx.Send(l.o.Node.View.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: why, ByUs: true})
+		ctx.Send(l.o.Node.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: why, ByUs: true})
 		l.turnAway(m.Conn, why, m.Hello)
 		return
 	}
@@ -306,7 +306,7 @@ func (l *Link) received(ctx actor.Context, kind byte, body []byte) error {
 		if json.Unmarshal(body, &r) != nil {
 			return errMalformed
 		}
-		ctx.Send(l.o.Node.View.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: r.Why, Out: r.Out && l.believable(),
+		ctx.Send(l.o.Node.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: r.Why, Out: r.Out && l.believable(),
 			Superseded: l.supersedes(&r),
 			Taken:      l.state != proving && IsTaken(r.Why, l.o.Node.View.NodeID)}) // while proving, it may be anybody
 		l.backoff = backoffTo
@@ -366,7 +366,7 @@ func (l *Link) established(ctx actor.Context) {
 	l.conn.unrestrict()
 	l.heard = l.now()
 	l.backoff = backoffFrom
-	ctx.Send(l.o.Node.View.Broker(), &message.PeerUp{Node: l.o.Peer, Link: ctx.Self(), Replica: l.theirs.Replica, ClusterID: l.theirs.ClusterID,
+	ctx.Send(l.o.Node.Broker(), &message.PeerUp{Node: l.o.Peer, Link: ctx.Self(), Replica: l.theirs.Replica, ClusterID: l.theirs.ClusterID,
 		Directory: l.theirs.Directory, AddrOfUs: l.theirs.AddrOf(l.o.Node.View.NodeID), Row: l.row(), Lost: l.theirs.Lost, Joining: l.theirs.Joining,
 		Bootstrap: l.theirs.Bootstrap})
 }
@@ -376,7 +376,7 @@ func (l *Link) refuse(ctx actor.Context, why string) {
 	if l.conn == nil {
 		return
 	}
-	ctx.Send(l.o.Node.View.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: why, ByUs: true})
+	ctx.Send(l.o.Node.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: why, ByUs: true})
 	l.turnAway(l.conn, why, &l.theirs)
 	l.backoff = backoffTo
 	l.down(ctx)
@@ -394,7 +394,7 @@ func (l *Link) down(ctx actor.Context) {
 	l.later()
 	if was == up {
 		l.missed, l.lost = l.now(), l.now()
-		ctx.Send(l.o.Node.View.Broker(), &message.PeerDown{Node: l.o.Peer, Replica: l.theirs.Replica})
+		ctx.Send(l.o.Node.Broker(), &message.PeerDown{Node: l.o.Peer, Replica: l.theirs.Replica})
 	}
 }
 
@@ -476,7 +476,7 @@ func (l *Link) dropped(ctx actor.Context, m *message.RaftMessage) {
 // local returns this node's replica of a group, or nil.
 func (l *Link) local(g wal.GroupID) *actor.PID {
 	if g == wal.MetaGroup {
-		return l.o.Node.View.Metadata()
+		return l.o.Node.Metadata()
 	}
 	return l.o.Node.View.Replica(g)
 }

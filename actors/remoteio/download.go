@@ -143,8 +143,9 @@ func (r *Reader) finish(m *downloaded) {
 	}
 	r.cache.move(e, failed, r.now)
 	r.node.Metrics.GetOrCreateCounter(errorMetric(causeOf(e.err))).Inc()
-	if r.logs.AllowN(time.Unix(0, int64(r.now)), 1) {
-		r.node.Env.Log.Error("cannot read tiered data", "object", e.object.Name(), "error", e.err)
+	if suppressed, ok := r.logs.Allow(r.now); ok {
+		r.node.Env.Log.Error("cannot read tiered data", "object", e.object.Name(), "error", e.err,
+			"suppressed", suppressed)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/asynkron/protoactor-go/actor"
-	"golang.org/x/time/rate"
 
 	"chronik/actors"
 	"chronik/actors/message"
@@ -32,7 +31,7 @@ type Reader struct {
 	throttle throttle
 	waiters  []*waiter
 	stopTick func() // nil if no tick is due
-	logs     *rate.Limiter
+	logs     actors.LogLimiter
 	broken   unreadable
 
 	memory                                                               atomic.Int64
@@ -52,7 +51,7 @@ type tick struct{}
 // NewReader returns the producer of the Reader of a node that has an object store.
 func NewReader(node *actors.Node) func() actor.Actor {
 	counter := node.Metrics.GetOrCreateCounter
-	r := &Reader{node: node, logs: rate.NewLimiter(1, logBurst), broken: unreadable{node: node},
+	r := &Reader{node: node, logs: actors.LogLimiter{Burst: logBurst}, broken: unreadable{node: node},
 		served:        counter("chronik_remote_fetch_bytes_total"),
 		throttled:     counter("chronik_remote_fetch_throttled_total"),
 		downloads:     counter("chronik_remote_downloads_total"),

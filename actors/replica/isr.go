@@ -162,5 +162,5 @@ func (r *Replica) announce(ctx actor.Context) {
 	r.isr.version++
 	l.Version, l.InSync = r.isr.version, append([]kafka.NodeID(nil), inSync...)
 	r.isr.announced, r.isr.leader, r.isr.leading = l, role.Leader, leading
-	ctx.Send(r.o.Node.View.Broker(), &message.LeadershipChanged{Group: r.o.Group, Name: r.o.Name, Leadership: l, Leader: role.Leader, Leading: leading})
+	ctx.Send(r.o.Node.Broker(), &message.LeadershipChanged{Group: r.o.Group, Name: r.o.Name, Leadership: l, Leader: role.Leader, Leading: leading})
 }

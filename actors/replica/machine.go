@@ -161,5 +161,5 @@ func (r *Replica) close(ctx actor.Context, m *message.StopReplica) {
 	r.queue = nil
 	ctx.Send(r.o.Node.SegmentWriter, &message.WriteSegment{Append: segment.SegmentAppend{Group: r.o.Group, Delete: true}})
 	ctx.Send(r.o.Node.WAL, &message.WriteLog{Write: wal.Write{Group: r.o.Group, Drop: true}})
-	ctx.Send(r.o.Node.View.Broker(), &message.ReplicaGone{Group: r.o.Group})
+	ctx.Send(r.o.Node.Broker(), &message.ReplicaGone{Group: r.o.Group})
 }

@@ -69,7 +69,7 @@ func (r *Replica) asWanted(ctx actor.Context) bool {
 	if r.target.current != r.epoch() {
 		if r.now.Sub(r.target.asked) >= tellAgain {
 			r.target.asked = r.now
-			ctx.Send(r.o.Node.View.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(r.epoch())}, Kind: message.CmdBarrier, Deadline: r.now.Add(tellAgain)})
+			ctx.Send(r.o.Node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(r.epoch())}, Kind: message.CmdBarrier, Deadline: r.now.Add(tellAgain)})
 		}
 		return false
 	}
@@ -110,5 +110,5 @@ func (r *Replica) tellReached(ctx actor.Context) {
 	if r.o.Target == nil || !r.asWanted(ctx) || r.target.reached != r.target.generation {
 		return
 	}
-	ctx.Send(r.o.Node.View.Metadata(), &message.Reached{Group: r.o.Group, Voters: r.o.Target, Generation: r.target.generation})
+	ctx.Send(r.o.Node.Metadata(), &message.Reached{Group: r.o.Group, Voters: r.o.Target, Generation: r.target.generation})
 }

@@ -81,7 +81,7 @@ func TestDeposedLeaderReachesNothing(t *testing.T) {
 	b.put(b.values("x"))
 	l, s := b.leader(), &standIn{}
 	rt := l.Actors.Runtime
-	l.Actors.View.SetMetadata(rt.System.Root.Spawn(rt.Props(actors.KindMetadata, func() actor.Actor { return s })))
+	l.Actors.SetMetadata(rt.System.Root.Spawn(rt.Props(actors.KindMetadata, func() actor.Actor { return s })))
 	l.Send(l.PID(rig.Group), &message.TargetChanged{Target: b.Voters()})
 	if !b.RunUntil(5*time.Second, func() bool { return s.reached > 1 }) {
 		t.Fatal("nobody says that the target is reached")

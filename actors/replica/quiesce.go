@@ -55,7 +55,7 @@ func (r *Replica) keepTime(ctx actor.Context) {
 	switch resting := r.resting(); {
 	case r.rests && (!resting || disk):
 		r.rests, r.now = false, r.o.Node.Env.Clock.Now()
-		ctx.Send(r.o.Node.View.Broker(), &message.ReplicaWakes{Group: r.o.Group})
+		ctx.Send(r.o.Node.Broker(), &message.ReplicaWakes{Group: r.o.Group})
 	case tick && resting:
 		rest := r.tiering.rest(maxRest)
 		if r.g.Leading() {
@@ -65,6 +65,6 @@ func (r *Replica) keepTime(ctx actor.Context) {
 			r.compact()
 		}
 		r.rests = true
-		ctx.Send(r.o.Node.View.Broker(), &message.ReplicaRests{Group: r.o.Group, For: rest})
+		ctx.Send(r.o.Node.Broker(), &message.ReplicaRests{Group: r.o.Group, For: rest})
 	}
 }

@@ -48,7 +48,7 @@ func (r *Replica) driveTier(ctx actor.Context) {
 	if r.tiering == nil && !r.cfg.Tier.Enabled && r.log.end.Tier == nil {
 		return
 	}
-	used := r.log.end.Tier.Value().End > 0 || r.cfg.Tier.Enabled && (r.o.Node.Tiered.Uploader != nil || r.searchesStore())
+	used := r.log.end.Tier.Value().End > 0 || r.cfg.Tier.Enabled && (r.o.Node.Uploader != nil || r.searchesStore())
 	if !used || !r.g.Leading() || !r.confirmed || r.closing {
 		if r.tiering != nil {
 			r.tiering.count(&r.o.Node.Tiered, tierFigures{})
@@ -242,7 +242,7 @@ func (t *tierLeader) nextTask(ctx actor.Context, cfg *config.Topic, task *messag
 // start hands the next step to the uploader.
 func (t *tierLeader) start(ctx actor.Context, cfg *config.Topic, dir tier.Dir, seen wal.Index) {
 	r := t.r
-	if t.task != nil || t.failed || r.o.Node.Tiered.Uploader == nil && t.adoption == nil {
+	if t.task != nil || t.failed || r.o.Node.Uploader == nil && t.adoption == nil {
 		return
 	}
 	task := &message.TierTask{Name: r.o.Name, Dir: dir, Era: r.o.Node.View.Image().Fence().Era()}
@@ -260,7 +260,7 @@ func (t *tierLeader) start(ctx actor.Context, cfg *config.Topic, dir tier.Dir, s
 	r.nextLookup++
 	task.ReplyTo, task.MetaIndex = message.ReplyTo{PID: ctx.Self(), Token: r.nextLookup}, uint64(seen)
 	t.task = task
-	ctx.Send(r.o.Node.Tiered.Uploader, task)
+	ctx.Send(r.o.Node.Uploader, task)
 }
 
 // nextSegment fills in the range to upload, if there is one. All its transactions must have ended, and their markers
@@ -369,7 +369,7 @@ func (r *Replica) retained() ([]segment.SegmentInfo, int64) {
 	}
 	var all []segment.SegmentInfo
 	for _, o := range s.Objects {
-		whole := !o.IsPage() || r.o.Node.Tiered.Uploader == nil || r.tiering != nil && r.tiering.unreadable == o.Next
+		whole := !o.IsPage() || r.o.Node.Uploader == nil || r.tiering != nil && r.tiering.unreadable == o.Next
 		all = append(all,
 			segment.SegmentInfo{NextOffset: o.Next, Bytes: o.Bytes, MaxTimestamp: o.MaxTimestamp, Sealed: whole})
 	}

@@ -45,7 +45,7 @@ func (r *Replica) lossTerm() wal.Term {
 func (r *Replica) searchesStore() bool {
 	node, end := r.o.Node, r.log.end
 	// A repair may have lost the metadata's record of the store.
-	used := node.View.Image().ObjectStore != nil || end.Repaired > 0 && (node.Tiered.Uploader != nil || end.Tier != nil)
+	used := node.View.Image().ObjectStore != nil || end.Repaired > 0 && (node.Uploader != nil || end.Tier != nil)
 	if !used || !r.cfg.Uploads() {
 		return false
 	}
@@ -84,7 +84,7 @@ func (a *adoption) next(ctx actor.Context, task *message.TierTask, uploads bool)
 		t.reportHeld("that needs feature level 4", "run `chronik-server cluster upgrade`")
 		return false
 	case !uploads:
-	case r.o.Node.Tiered.Uploader == nil:
+	case r.o.Node.Uploader == nil:
 		t.reportHeld("this node has no object store", "restart it with --object-store")
 		return false
 	case !a.searched:

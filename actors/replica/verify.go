@@ -98,11 +98,11 @@ func (r *Replica) verified(ctx actor.Context, m *message.AppendBatch, refuse fun
 	since := r.o.Node.Env.Clock.Now() // r.now is that of the last tick, and a partition that rests has had none for a while
 	r.verifying[id] = &verification{token: r.nextLookup, epoch: m.Header.ProducerEpoch, since: since, waiting: []*message.AppendBatch{m}}
 	ref, ok := r.o.Node.View.Image().ByGroup[r.o.Group]
-	if !ok || r.o.Node.View.Transactions == nil {
+	if !ok || r.o.Node.Transactions == nil {
 		r.endVerification(ctx, id, kerror.NotLeaderOrFollower)
 		return false
 	}
-	ctx.Send(r.o.Node.View.Transactions, &message.VerifyTransaction{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: r.nextLookup}, ID: t.ID, Producer: id,
+	ctx.Send(r.o.Node.Transactions, &message.VerifyTransaction{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: r.nextLookup}, ID: t.ID, Producer: id,
 		Epoch: m.Header.ProducerEpoch, Topic: ref.Topic.Name, Index: ref.Partition.Index, Add: t.Add})
 	return false
 }

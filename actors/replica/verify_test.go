@@ -20,7 +20,7 @@ func silentCoordinator(l *rig.Machine) {
 	topic := &cluster.Topic{Name: "t", Partitions: []*cluster.Partition{{Group: rig.Group}}}
 	im.ByGroup = map[wal.GroupID]cluster.PartitionRef{rig.Group: {Topic: topic, Partition: topic.Partitions[0]}}
 	v.Publish(&im)
-	v.Transactions = v.Broker() // it says nothing
+	l.Actors.Transactions = l.Actors.Broker() // it says nothing
 }
 
 // TestVerificationAfterRest checks that a transaction coordinator has its full six seconds to respond, even

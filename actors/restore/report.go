@@ -63,7 +63,7 @@ func (r *reporter) tick(ctx actor.Context) bool {
 		if err != nil {
 			panic("BUG: a command does not encode: " + err.Error())
 		}
-		ctx.Send(v.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self()},
+		ctx.Send(r.node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self()},
 			Kind: message.CmdRestored, Body: body, Deadline: r.node.Env.Clock.Now().Add(5 * time.Second)})
 		r.done = nil // what is lost or left is found again
 	}

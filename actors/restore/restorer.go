@@ -280,7 +280,7 @@ func (r *restorer) end(ctx actor.Context, t *task, state *segment.SegmentState) 
 		clear(r.points)
 		r.progress.publish(r.node, r.tasks)
 	}
-	ctx.Send(r.node.View.Broker(), &Downloaded{Group: t.birth.Group, Segments: state})
+	ctx.Send(r.node.Broker(), &Downloaded{Group: t.birth.Group, Segments: state})
 }
 
 func sortedGroups(tasks map[wal.GroupID]*task) []wal.GroupID { return slices.Sorted(maps.Keys(tasks)) }

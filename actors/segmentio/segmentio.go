@@ -74,7 +74,7 @@ func (w *Writer) Receive(ctx actor.Context) {
 	}
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
-		w.freer = ctx.Spawn(w.node.Runtime.Props(actors.KindCleaner, newFreer(w.node, w.segments.Leaving())))
+		w.freer = ctx.Spawn(w.node.Runtime.Props(actors.KindFreer, newFreer(w.node, w.segments.Leaving())))
 		w.usage.register(w.node.Metrics)
 		w.checkLevel()
 		w.collectSoon(ctx)

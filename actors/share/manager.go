@@ -56,11 +56,11 @@ type (
 	}
 )
 
-// NewManager returns the producer of a node's share manager. The manager is spawned with KindGroup, and
-// View.Shares refers to it.
+// NewManager returns the producer of a node's share manager. The manager is spawned with KindShare, and
+// Node.Shares refers to it.
 func NewManager(node *actors.Node) func() actor.Actor {
 	return func() actor.Actor {
-		return &manager{node: node, shards: coordinator.NewShards(node, newShard), parts: map[message.ShareKey]*partRef{}, pending: map[uint64]*pending{},
+		return &manager{node: node, shards: coordinator.NewShards(node, actors.KindShare, newShard), parts: map[message.ShareKey]*partRef{}, pending: map[uint64]*pending{},
 			token: coordinator.FirstToken(node)}
 	}
 }
@@ -121,7 +121,7 @@ func (m *manager) part(ctx actor.Context, p message.SharePart, msg any, refuse f
 	if ref == nil {
 		self := ctx.Self()
 		ref = &partRef{epoch: l.Epoch()}
-		ref.pid = ctx.Spawn(m.node.Runtime.Props(actors.KindGroup, func() actor.Actor { return newPartition(m.node, self, p, ref.epoch) }))
+		ref.pid = ctx.Spawn(m.node.Runtime.Props(actors.KindShare, func() actor.Actor { return newPartition(m.node, self, p, ref.epoch) }))
 		m.parts[p.ShareKey] = ref
 	}
 	ctx.Send(ref.pid, msg)
@@ -239,7 +239,7 @@ func (m *manager) call(ctx actor.Context, c *message.ShareCall) {
 	case s != nil:
 		ctx.Send(s, c)
 	case !ok && c.Anywhere:
-		ctx.Send(m.node.View.Broker(), &message.EnsureTopic{Name: TopicName, Internal: true})
+		ctx.Send(m.node.Broker(), &message.EnsureTopic{Name: TopicName, Internal: true})
 		reply(ctx, c, Refuse(c.Request, c.Key, kerror.CoordinatorNotAvailable))
 	case c.Anywhere:
 		p := &pending{call: c, to: c.ReplyTo}

@@ -116,7 +116,7 @@ func (f *fence) list(ctx actor.Context, first *entry) {
 
 func (f *fence) command(ctx actor.Context, kind message.CommandKind, body []byte,
 	then func(actor.Context, *message.MetaCommandReply)) {
-	metadata := f.node.View.Metadata()
+	metadata := f.node.Metadata()
 	if metadata == nil {
 		f.failed(ctx)
 		return

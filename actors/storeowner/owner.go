@@ -58,7 +58,7 @@ func Start(ctx actor.Context, node *actors.Node) {
 	g := newGate(node)
 	node.Env.Objects.SetFence(g)
 	o := &owner{node: node, objects: node.Env.Objects, rand: node.Env.NewRand(), reporter: newReporter(node, g), gate: g}
-	ctx.Spawn(node.Runtime.Props(actors.KindGroup, func() actor.Actor { return o }))
+	ctx.Spawn(node.Runtime.Props(actors.KindStoreOwner, func() actor.Actor { return o }))
 }
 
 // Receive implements actor.Actor.
@@ -117,7 +117,7 @@ func (o *owner) step(ctx actor.Context) {
 		})
 		return
 	}
-	if o.node.View.Metadata() == nil || im.ClusterID == "" {
+	if o.node.Metadata() == nil || im.ClusterID == "" {
 		o.again(ctx, maxPoll)
 		return
 	}
@@ -130,7 +130,7 @@ func (o *owner) step(ctx actor.Context) {
 	if err != nil {
 		panic("BUG: an object store's identity does not encode: " + err.Error())
 	}
-	ctx.Send(o.node.View.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self()},
+	ctx.Send(o.node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self()},
 		Kind: message.CmdSetObjectStore, Body: body, Deadline: o.node.Env.Clock.Now().Add(commandTimeout)})
 }
 
@@ -159,7 +159,7 @@ func (o *owner) verified(ctx actor.Context, err error) {
 	}
 	if !o.fencing {
 		f := &fence{node: o.node, gate: o.gate, rand: o.node.Env.NewRand(), founder: o.proposal != ""}
-		ctx.Spawn(o.node.Runtime.Props(actors.KindGroup, func() actor.Actor { return f }))
+		ctx.Spawn(o.node.Runtime.Props(actors.KindStoreFence, func() actor.Actor { return f }))
 	}
 	o.retry, o.proposal, o.fencing = 0, "", true
 	o.after(ctx, verifyEvery, &stepDue{})

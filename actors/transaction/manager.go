@@ -63,10 +63,10 @@ type listing struct {
 type sweep struct{}
 
 // NewManager returns the function that creates a node's transaction manager, which is to be spawned with
-// KindGroup as View.Transactions.
+// KindTransaction as Node.Transactions.
 func NewManager(node *actors.Node) func() actor.Actor {
 	return func() actor.Actor {
-		return &manager{node: node, shards: coordinator.NewShards(node, newShard), pending: map[uint64]*pending{}, lists: map[uint64]*listing{},
+		return &manager{node: node, shards: coordinator.NewShards(node, actors.KindTransaction, newShard), pending: map[uint64]*pending{}, lists: map[uint64]*listing{},
 			token: coordinator.FirstToken(node)}
 	}
 }
@@ -220,7 +220,7 @@ func (m *manager) answered(ctx actor.Context, token uint64, code kerror.Code) {
 // group offsets.
 func (m *manager) ended(ctx actor.Context, w *message.WriteMarker, at kafka.Offset) {
 	if ref, ok := m.node.View.Image().ByGroup[w.Group]; ok && ref.Topic.Name == group.TopicName {
-		ctx.Send(m.node.View.Groups, &message.TransactionEnded{Partition: ref.Partition.Index, Producer: w.Producer, Commit: w.Commit, Offset: at})
+		ctx.Send(m.node.Groups, &message.TransactionEnded{Partition: ref.Partition.Index, Producer: w.Producer, Commit: w.Commit, Offset: at})
 	}
 }
 

@@ -208,7 +208,7 @@ func (s *shard) carryOut(ctx actor.Context, m *machine) {
 	if out.needID != nil {
 		token := s.log.Token()
 		s.ids[token] = out.needID
-		ctx.Send(s.node.View.ProducerIDs, &message.AllocateProducerID{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: token}})
+		ctx.Send(s.node.ProducerIDs, &message.AllocateProducerID{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: token}})
 	}
 	for _, r := range out.replies {
 		r.to.Send(ctx, r.m)
@@ -286,7 +286,7 @@ func (s *shard) sendMarkers(ctx actor.Context, m *machine) {
 		}
 		way.at = now
 		s.markers[way.token], s.sent[x] = x, way
-		ctx.Send(s.node.View.Transactions, &message.WriteMarker{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: way.token}, Group: at.Group,
+		ctx.Send(s.node.Transactions, &message.WriteMarker{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: way.token}, Group: at.Group,
 			Producer: m.cur.producer, Epoch: m.cur.epoch, CoordinatorEpoch: int32(s.log.Epoch), Version: int8(m.cur.version), Commit: m.cur.state == prepareCommit})
 	}
 }

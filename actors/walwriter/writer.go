@@ -326,7 +326,7 @@ func (w *Writer) tellRoom(ctx actor.Context) {
 	if w.filled {
 		why = "injected fault"
 	}
-	ctx.Send(w.node.View.Broker(), &message.DiskState{Full: full, Why: why})
+	ctx.Send(w.node.Broker(), &message.DiskState{Full: full, Why: why})
 }
 
 // tick checks what may change without a message: the disk's space, and which groups hold the oldest file.
@@ -351,7 +351,7 @@ func (w *Writer) askRelease(ctx actor.Context) {
 	for _, p := range w.log.Pinned() {
 		pid := w.node.View.Replica(p.Group)
 		if p.Group == wal.MetaGroup {
-			pid = w.node.View.Metadata()
+			pid = w.node.Metadata()
 		}
 		if pid != nil {
 			ctx.Send(pid, &message.ReleaseLog{Group: p.Group, UpTo: p.UpTo})

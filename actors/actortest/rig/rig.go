@@ -193,17 +193,17 @@ func (m *Machine) boot(e *env.Env, rt *actors.Runtime) error {
 	m.asker = &asker{answers: map[uint64]any{}, next: m.nextToken()}
 	spawn := func(k actors.Kind, p func() actor.Actor) *actor.PID { return rt.System.Root.Spawn(rt.Props(k, p)) }
 	m.asker.pid = spawn(actors.KindConnection, func() actor.Actor { return m.asker })
-	node.View.SetBroker(spawn(actors.KindBroker, func() actor.Actor { return &stand{m} }))
+	node.SetBroker(spawn(actors.KindBroker, func() actor.Actor { return &stand{m} }))
 	node.WAL = spawn(actors.KindWAL, walwriter.New(node, log))
 	node.SegmentWriter = spawn(actors.KindSegmentWriter, segmentio.NewWriter(node, segments))
 	node.SegmentReader = spawn(actors.KindSegmentReader, segmentio.NewReader(node, segments.Reader(), 0))
 	if e.Objects != nil {
-		node.RemoteReader = spawn(actors.KindSegmentReader, remoteio.NewReader(node))
+		node.RemoteReader = spawn(actors.KindRemoteReader, remoteio.NewReader(node))
 	}
 	node.Cleaner = spawn(actors.KindCleaner, segmentio.NewCleaner(node, segments.Reader()))
-	spawn(actors.KindCleaner, segmentio.NewScrubber(node, segments.Reader()))
+	spawn(actors.KindScrubber, segmentio.NewScrubber(node, segments.Reader()))
 	if e.Objects != nil {
-		node.Tiered.Uploader = spawn(actors.KindGroup, tiering.NewUploader(node, segments.Reader()))
+		node.Uploader = spawn(actors.KindUploader, tiering.NewUploader(node, segments.Reader()))
 	}
 	m.links = map[wal.ReplicaID]*actor.PID{}
 	for _, peer := range m.rig.Machines {
@@ -258,7 +258,7 @@ func (m *Machine) bootGroups(spawn func(actors.Kind, func() actor.Actor) *actor.
 		if err != nil {
 			return err
 		}
-		node.View.SetMetadata(spawn(actors.KindMetadata, p))
+		node.SetMetadata(spawn(actors.KindMetadata, p))
 	}
 	for i, g := range o.Groups {
 		birth := wal.Birth{Group: g, Name: "t-" + string(rune('0'+i)), Partition: int32(i), Voters: m.rig.Voters()}
@@ -283,7 +283,7 @@ func (m *Machine) tick() {
 	node := m.Actors
 	node.Env.Clock.After(Tick, func() {
 		t := &message.Tick{Now: node.Env.Clock.Now(), N: 1}
-		for _, pid := range []*actor.PID{node.WAL, node.View.Metadata()} {
+		for _, pid := range []*actor.PID{node.WAL, node.Metadata()} {
 			m.Send(pid, t)
 		}
 		for i, pid := range m.pids {
@@ -351,7 +351,7 @@ func (r *Rig) linkIs(of, to *Machine, up bool) {
 		return
 	}
 	r.up[ends] = is
-	for _, pid := range append([]*actor.PID{of.Actors.View.Metadata()}, of.pids...) {
+	for _, pid := range append([]*actor.PID{of.Actors.Metadata()}, of.pids...) {
 		if was != (lives{}) {
 			of.Send(pid, &message.PeerChanged{Replica: to.Replica})
 		}

@@ -39,8 +39,9 @@ func New(t testing.TB, replica wal.GroupID) *Stage {
 	t.Cleanup(s.system.Shutdown)
 	view := cluster.NewView(1, nil)
 	view.SetReplica(replica, actor.NewPID("here", "replica"))
-	view.SetMetadata(actor.NewPID("here", "metadata"))
-	s.Node = &actors.Node{View: view, SegmentReader: actor.NewPID("here", "reader"), Metrics: metrics.NewSet(), Env: &env.Env{Clock: s, FS: vfs.NewMem(), Log: slog.New(slog.NewTextHandler(io.Discard, nil))}, Config: func() *config.Broker { return &config.Broker{} }}
+	s.Node = &actors.Node{View: view, Metrics: metrics.NewSet(), Env: &env.Env{Clock: s, FS: vfs.NewMem(), Log: slog.New(slog.NewTextHandler(io.Discard, nil))}, Config: func() *config.Broker { return &config.Broker{} }}
+	s.Node.SegmentReader = actor.NewPID("here", "reader")
+	s.Node.SetMetadata(actor.NewPID("here", "metadata"))
 	return s
 }
 

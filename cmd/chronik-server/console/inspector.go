@@ -116,7 +116,7 @@ type parsedMetrics struct {
 }
 
 func startInspector(node *actors.Node) {
-	props := node.Runtime.Props(actors.KindTelemetry, func() actor.Actor { return &inspector{node: node} })
+	props := node.Runtime.Props(actors.KindInspector, func() actor.Actor { return &inspector{node: node} })
 	node.Inspector.Store(node.Runtime.System.Root.Spawn(props))
 }
 

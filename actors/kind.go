@@ -1,0 +1,84 @@
+package actors
+
+// Kind is a class of actors. It decides their dispatcher and supervision, and labels their mailbox metrics.
+type Kind int
+
+// The kinds. A panic in any but KindConnection is a bug and ends the process.
+const (
+	KindBroker Kind = iota
+	KindReplica
+	KindMetadata
+	KindGroup      // the manager, its shards and their groups
+	KindConnection // a panic closes that connection
+	KindPeerLink
+	KindWAL     // never blocks, but the disk would idle while it queued behind connections and replicas
+	KindLogDisk // writes and syncs the log; any error ends the process
+	KindSegmentWriter
+	KindSegmentReader // several
+	KindCleaner
+	KindTelemetry   // decoding what clients push takes time
+	KindAuth        // hashes passwords, reloads certificates
+	KindTransaction // the manager and its coordinators
+	KindShare       // the manager, its coordinators and share-partitions
+	KindProducerIDs
+	KindLagMonitor
+	KindBackup
+	KindRestore
+	KindUploader
+	KindSweeper
+	KindStoreOwner
+	KindStoreFence
+	KindRemoteReader
+	KindScrubber
+	KindFreer // deletes the files of removed segments
+	KindAudit
+	KindInspector
+	KindFaultKeeper
+	kindCount
+)
+
+// dispatch says where the actors of a kind run.
+type dispatch int
+
+const (
+	pooled    dispatch = iota // on shared workers, a few messages per turn; must never block in Receive
+	poolHub                   // likewise, but each turn empties the mailbox
+	dedicated                 // on a goroutine each; may block
+)
+
+var kindTable = [kindCount]struct {
+	name     string
+	dispatch dispatch
+}{
+	KindBroker:        {"broker", poolHub},
+	KindReplica:       {"replica", pooled},
+	KindMetadata:      {"metadata", poolHub},
+	KindGroup:         {"group", pooled},
+	KindConnection:    {"connection", pooled},
+	KindPeerLink:      {"link", poolHub},
+	KindWAL:           {"wal", dedicated},
+	KindLogDisk:       {"log-disk", dedicated},
+	KindSegmentWriter: {"segment-writer", dedicated},
+	KindSegmentReader: {"segment-reader", dedicated},
+	KindCleaner:       {"cleaner", dedicated},
+	KindTelemetry:     {"telemetry", dedicated},
+	KindAuth:          {"auth", dedicated},
+	KindTransaction:   {"transaction", pooled},
+	KindShare:         {"share", pooled},
+	KindProducerIDs:   {"producer-ids", pooled},
+	KindLagMonitor:    {"lag-monitor", pooled},
+	KindBackup:        {"backup", pooled},
+	KindRestore:       {"restore", pooled},
+	KindUploader:      {"uploader", pooled},
+	KindSweeper:       {"sweeper", pooled},
+	KindStoreOwner:    {"store-owner", pooled},
+	KindStoreFence:    {"store-fence", pooled},
+	KindRemoteReader:  {"remote-reader", dedicated},
+	KindScrubber:      {"scrubber", dedicated},
+	KindFreer:         {"freer", dedicated},
+	KindAudit:         {"audit", dedicated},
+	KindInspector:     {"inspector", dedicated},
+	KindFaultKeeper:   {"fault-keeper", poolHub},
+}
+
+func (k Kind) String() string { return kindTable[k].name }
