@@ -2,16 +2,15 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/admincall"
 	"chronik/actors/backup"
 	"chronik/actors/message"
-	"chronik/protocol"
+	"chronik/protocol/extension"
 )
 
 const (
@@ -30,13 +29,9 @@ type BackupTask struct {
 // StartBackupTask hands a request to the metadata leader.
 func (c *Client) StartBackupTask(ctx context.Context, r message.BackupRequest) (*BackupTask, error) {
 	t := &BackupTask{request: r}
-	return t, retry(ctx, func() error {
-		m, err := c.adm.BrokerMetadata(ctx)
-		if err != nil {
+	return t, retry(ctx, func() (err error) {
+		if t.node, err = c.controller(ctx); err != nil {
 			return err
-		}
-		if t.node = m.Controller; t.node < 0 {
-			return kerr.NotController
 		}
 		return c.askBackup(ctx, t, r)
 	})
@@ -106,40 +101,14 @@ func (c *Client) BackupIDs(ctx context.Context) (ids []string, err error) {
 	return ids, err
 }
 
-// askBackup sends a request within one that needs the same permission, and changes nothing by itself.
 func (c *Client) askBackup(ctx context.Context, t *BackupTask, r message.BackupRequest) error {
-	body, err := json.Marshal(r)
-	if err != nil {
-		return err
+	call, ok := admincall.Backup[r.Op]
+	if !ok {
+		return fail(ErrInvalid, "unknown backup operation %q", r.Op)
 	}
-	var answer []byte
-	if node := c.kafka.Broker(int(t.node)); r.Op.Privileged() {
-		req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-		req.UnknownTags.Set(message.BackupTag, body)
-		resp, err := req.RequestWith(ctx, node)
-		if err != nil {
-			return err
-		}
-		if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-			return explain(err, deref(resp.ErrorMessage))
-		}
-		answer, _ = protocol.Tag(&resp.UnknownTags, message.BackupTag)
-	} else {
-		req := kmsg.NewPtrListPartitionReassignmentsRequest()
-		req.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{}
-		req.UnknownTags.Set(message.BackupTag, body)
-		resp, err := req.RequestWith(ctx, node)
-		if err != nil {
-			return err
-		}
-		if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-			return explain(err, deref(resp.ErrorMessage))
-		}
-		answer, _ = protocol.Tag(&resp.UnknownTags, message.BackupTag)
+	task, err := extension.Do(ctx, c.kafka.Broker(int(t.node)), call, r)
+	if err == nil {
+		t.Task = task
 	}
-	if len(answer) == 0 {
-		return fail(ErrConflict, "node %d has no restore points: it is not Chronik, or an older release", t.node)
-	}
-	t.Task = backup.Task{}
-	return json.Unmarshal(answer, &t.Task)
+	return err
 }

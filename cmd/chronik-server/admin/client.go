@@ -50,6 +50,11 @@ func explain(err error, message string) error {
 	return err
 }
 
+// responseError returns the error in a response, or nil.
+func responseError(code int16, message *string) error {
+	return explain(kerr.ErrorForCode(code), deref(message))
+}
+
 func deref(s *string) string {
 	if s == nil {
 		return ""

@@ -3,9 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -16,8 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/admincall"
 	"chronik/actors/group"
 	"chronik/actors/health"
+	"chronik/protocol/extension"
 )
 
 // Status is the outcome of a check, or the severity of a finding.
@@ -122,19 +122,16 @@ func (c *Client) examineNode(ctx context.Context, b kadm.BrokerDetail) nodeFacts
 	ctx, cancel := context.WithTimeout(ctx, 2*detailTimeout)
 	defer cancel()
 	n := nodeFacts{id: b.NodeID, address: net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))}
-	req := kmsg.NewPtrDescribeLogDirsRequest()
-	req.Topics = []kmsg.DescribeLogDirsRequestTopic{}
-	req.UnknownTags.Set(health.Tag, []byte{})
-	resp, err := req.RequestWith(ctx, c.kafka.Broker(int(b.NodeID)))
-	if n.unreachable = err; err != nil {
+	report, outer, err := extension.Exchange(ctx, c.kafka.Broker(int(b.NodeID)), admincall.Health, extension.None{})
+	resp, answered := outer.(*kmsg.DescribeLogDirsResponse)
+	if !answered {
+		n.unreachable = err
 		return n
 	}
 	n.refused, n.disks = kerr.ErrorForCode(resp.ErrorCode), resp.Dirs
-	resp.UnknownTags.Each(func(tag uint32, b []byte) {
-		if r := new(health.Report); tag == health.Tag && json.Unmarshal(b, r) == nil {
-			n.health = r
-		}
-	})
+	if err == nil {
+		n.health = &report
+	}
 	return n
 }
 
@@ -181,33 +178,3 @@ func (c *Client) examineQuorum(parent context.Context) error {
 }
 
 var errNoQuorum = errors.New("the metadata quorum has no leader that answers")
-
-// flights returns the rebalance histories of all groups.
-func (c *Client) flights(ctx context.Context) ([]group.Flight, error) {
-	return askNodes(ctx, c, func(node int32) (out []group.Flight, err error) {
-		groups, err := c.groupsAt(ctx, node)
-		if err != nil {
-			return nil, err
-		}
-		for batch := range slices.Chunk(groups, 100) {
-			req := kmsg.NewPtrConsumerGroupDescribeRequest()
-			req.UnknownTags.Set(group.WhyTag, []byte{})
-			for _, g := range batch {
-				req.Groups = append(req.Groups, g.Name)
-			}
-			resp, err := req.RequestWith(ctx, c.kafka.Broker(int(node)))
-			if err != nil {
-				return nil, fmt.Errorf("cannot describe groups: %w", err)
-			}
-			for _, g := range resp.Groups {
-				g.UnknownTags.Each(func(tag uint32, b []byte) {
-					var f group.Flight
-					if tag == group.WhyTag && json.Unmarshal(b, &f) == nil {
-						out = append(out, f)
-					}
-				})
-			}
-		}
-		return out, nil
-	})
-}

@@ -1,0 +1,8 @@
+// Package admincall is the table of Chronik's admin calls: what Kafka's API cannot ask. Clients and nodes share it.
+// It has no behaviour: package extension encodes a call, and package api enforces its row and runs its handler.
+//
+// # Invariants
+//
+//  1. A released call keeps its name, carrier and JSON fields.
+//  2. Every call needs a permission, except Release. One that needs Alter and changes anything has an audit event.
+package admincall

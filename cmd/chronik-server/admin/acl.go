@@ -1,0 +1,125 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/admincall"
+	"chronik/actors/audit"
+	"chronik/protocol/acl"
+	"chronik/protocol/config"
+	"chronik/protocol/extension"
+)
+
+// aclRefusal is responseError with the cure for the usual errors.
+func aclRefusal(code int16, text *string, needs string) error {
+	switch code {
+	case kerr.SecurityDisabled.Code:
+		return fail(kerr.SecurityDisabled, "ACLs are off; run `chronik-server cluster secure`, or start every node "+
+			"with authorizer.class.name=%s", config.StandardAuthorizer)
+	case kerr.ClusterAuthorizationFailed.Code:
+		return fail(kerr.ClusterAuthorizationFailed,
+			"not authorized; log in as a super user, or as one with %s on the cluster", needs)
+	}
+	return responseError(code, text)
+}
+
+func sortedACLs(acls []acl.ACL) []acl.ACL { return list((*acl.Set)(nil).With(acls...).All()) }
+
+// ACLs returns the ACLs that match any filter. If ACLs are off, the error wraps kerr.SecurityDisabled.
+func (c *Client) ACLs(ctx context.Context, filters ...acl.Filter) ([]acl.ACL, error) {
+	var acls []acl.ACL
+	for _, f := range filters {
+		req := &kmsg.DescribeACLsRequest{
+			ResourceType: kmsg.ACLResourceType(f.Resource), ResourcePatternType: kmsg.ACLResourcePatternType(f.Pattern),
+			ResourceName: f.Name, Principal: f.Principal, Host: f.Host, Operation: kmsg.ACLOperation(f.Operation),
+			PermissionType: kmsg.ACLPermissionType(f.Permission)}
+		resp, err := req.RequestWith(ctx, c.kafka)
+		if err == nil {
+			err = aclRefusal(resp.ErrorCode, resp.ErrorMessage, "Describe")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("cannot list ACLs: %w", err)
+		}
+		for _, r := range resp.Resources {
+			for _, x := range r.ACLs {
+				acls = append(acls, acl.ACL{Resource: acl.ResourceType(r.ResourceType), Name: r.ResourceName,
+					Pattern: acl.PatternType(r.ResourcePatternType), Principal: x.Principal, Host: x.Host,
+					Operation: acl.Operation(x.Operation), Permission: acl.Permission(x.PermissionType)})
+			}
+		}
+	}
+	return sortedACLs(acls), nil
+}
+
+// AddACLs adds any number of ACLs. Denies go first, so that no Allow is in force without them if a request fails.
+func (c *Client) AddACLs(ctx context.Context, acls []acl.ACL) error {
+	acls = slices.SortedStableFunc(slices.Values(acls), func(a, b acl.ACL) int { return int(a.Permission - b.Permission) })
+	for chunk := range slices.Chunk(acls, 1000) {
+		req := kmsg.NewPtrCreateACLsRequest()
+		for _, a := range chunk {
+			req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
+				ResourceType: kmsg.ACLResourceType(a.Resource), ResourcePatternType: kmsg.ACLResourcePatternType(a.Pattern),
+				ResourceName: a.Name, Principal: a.Principal, Host: a.Host, Operation: kmsg.ACLOperation(a.Operation),
+				PermissionType: kmsg.ACLPermissionType(a.Permission)})
+		}
+		resp, err := req.RequestWith(ctx, c.kafka)
+		if err != nil {
+			return fmt.Errorf("cannot add ACLs: %w", err)
+		}
+		for i, r := range resp.Results[:min(len(resp.Results), len(chunk))] {
+			if err := aclRefusal(r.ErrorCode, r.ErrorMessage, "Alter"); err != nil {
+				return fmt.Errorf("cannot add %v: %w", chunk[i], err)
+			}
+		}
+	}
+	return nil
+}
+
+// DeleteACLs deletes the ACLs that match any filter, and returns them.
+func (c *Client) DeleteACLs(ctx context.Context, filters ...acl.Filter) ([]acl.ACL, error) {
+	req := kmsg.NewPtrDeleteACLsRequest()
+	for _, f := range filters {
+		req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
+			ResourceType: kmsg.ACLResourceType(f.Resource), ResourcePatternType: kmsg.ACLResourcePatternType(f.Pattern),
+			ResourceName: f.Name, Principal: f.Principal, Host: f.Host, Operation: kmsg.ACLOperation(f.Operation),
+			PermissionType: kmsg.ACLPermissionType(f.Permission)})
+	}
+	resp, err := req.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return nil, fmt.Errorf("cannot delete ACLs: %w", err)
+	}
+	var acls []acl.ACL
+	for _, r := range resp.Results {
+		if err := aclRefusal(r.ErrorCode, r.ErrorMessage, "Alter"); err != nil {
+			return nil, fmt.Errorf("cannot delete ACLs: %w", err)
+		}
+		for _, x := range r.MatchingACLs {
+			acls = append(acls, acl.ACL{Resource: acl.ResourceType(x.ResourceType), Name: x.ResourceName,
+				Pattern: acl.PatternType(x.ResourcePatternType), Principal: x.Principal, Host: x.Host,
+				Operation: acl.Operation(x.Operation), Permission: acl.Permission(x.PermissionType)})
+		}
+	}
+	return sortedACLs(acls), nil
+}
+
+// Findings returns what one node knows of a principal, which may be acl.Everyone: its needs during an observation
+// or, if that is 0, its recent denials.
+func (c *Client) Findings(ctx context.Context, node int32, principal string, observation int64) (audit.Findings, error) {
+	ask := audit.Control{Principal: principal, Observation: observation}
+	answer, err := extension.Do(ctx, c.toNode(node), admincall.ACLFindings, ask)
+	return answer.Findings, err
+}
+
+// Observe suspends a principal's ACLs and records its needs; a length of 0 ends that. It returns the observation's
+// id, which is its end in Unix milliseconds.
+func (c *Client) Observe(ctx context.Context, principal string, length time.Duration) (int64, error) {
+	ask := audit.Control{Principal: principal, ObserveMs: new(length.Milliseconds())}
+	answer, err := extension.Do(ctx, c.kafka, admincall.ACLObserve, ask)
+	return answer.Observation, err
+}

@@ -1,0 +1,104 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/admincall"
+	"chronik/actors/cluster"
+	"chronik/protocol/extension"
+	"chronik/protocol/provision"
+)
+
+// RequestFunc is a function that implements kmsg.Requestor.
+type RequestFunc func(context.Context, kmsg.Request) (kmsg.Response, error)
+
+// Request calls f.
+func (f RequestFunc) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return f(ctx, req)
+}
+
+// toNode sends to one node, again if the connection breaks.
+func (c *Client) toNode(id int32) RequestFunc { return c.kafka.Broker(int(id)).RetriableRequest }
+
+// NodeIDs returns the sorted ids of the nodes that are up.
+func (c *Client) NodeIDs(ctx context.Context) (ids []int32, err error) {
+	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
+	resp, err := req.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return nil, fmt.Errorf("cannot fetch metadata: %w", err)
+	}
+	for _, b := range resp.Brokers {
+		ids = append(ids, b.NodeID)
+	}
+	slices.Sort(ids)
+	return ids, nil
+}
+
+// controller returns the id of the metadata leader.
+func (c *Client) controller(ctx context.Context) (int32, error) {
+	m, err := c.adm.BrokerMetadata(ctx)
+	if err == nil && m.Controller < 0 {
+		err = kerr.NotController
+	}
+	return m.Controller, err
+}
+
+// NodeVersion is what a node runs.
+type NodeVersion struct {
+	// Release is nil if the node does not report one.
+	Release              *string
+	Supported, Finalized cluster.FeatureLevel
+}
+
+// Version returns a node's release and feature levels. A level that it does not report is 1.
+func (c *Client) Version(ctx context.Context, node int32) (NodeVersion, error) {
+	v := NodeVersion{Supported: cluster.Level1, Finalized: cluster.Level1}
+	release, outer, err := extension.Exchange(ctx, c.kafka.Broker(int(node)), admincall.Release, extension.None{})
+	resp, answered := outer.(*kmsg.ApiVersionsResponse)
+	if !answered {
+		return v, err
+	}
+	if err == nil {
+		v.Release = &release
+	}
+	for _, f := range resp.SupportedFeatures {
+		if f.Name == cluster.ChronikVersion {
+			v.Supported = cluster.FeatureLevel(f.MaxVersion)
+		}
+	}
+	for _, f := range resp.FinalizedFeatures {
+		if f.Name == cluster.ChronikVersion {
+			v.Finalized = cluster.FeatureLevel(f.MaxVersionLevel)
+		}
+	}
+	return v, kerr.ErrorForCode(resp.ErrorCode)
+}
+
+// Inspect sends a query of the console to a node's inspector.
+func (c *Client) Inspect(ctx context.Context, node int32, query json.RawMessage) (json.RawMessage, error) {
+	answer, err := extension.Do(ctx, c.kafka.Broker(int(node)), admincall.Inspect, query)
+	if errors.Is(err, kerr.UnsupportedVersion) {
+		err = errors.New("its console is off, or it runs an older version")
+	}
+	return answer, err
+}
+
+// Provision asks a node for a step of `cluster secure`, and returns its state after that. It takes no Client, since
+// the steps change how the node is reached. The node's refusal is an *extension.Error; see kerr.IsRetriable.
+func Provision(ctx context.Context, node kmsg.Requestor, r provision.Request) (provision.Status, error) {
+	if r.Step == provision.ReplaceCA {
+		return extension.Do(ctx, node, admincall.ReplaceCA, admincall.ReplaceCARequest{Sealed: r.Sealed})
+	}
+	call, ok := admincall.Secure[r.Step]
+	if !ok {
+		return provision.Status{}, fail(ErrInvalid, "unknown step %q", r.Step)
+	}
+	return extension.Do(ctx, node, call, r)
+}
