@@ -36,7 +36,7 @@ tasks:
   kill:
     desc: 30 times kill -9 under load, then everything acknowledged is looked for (CHRONIK_KILLS)
     cmds:
-      - CHRONIK_KILLS=${CHRONIK_KILLS:-30} CHRONIK_SUITE=all go test -count=1 -timeout 2h -run KillNine -v ./cmd/e2e
+      - CHRONIK_KILLS=${CHRONIK_KILLS:-30} CHRONIK_SUITE=all go test -count=1 -timeout 2h -run KillNine -v -p 1 ./cmd/e2e/clients ./cmd/e2e/durability
 
   history:
     desc: the checker of histories, against a history per anomaly that must be flagged and one that must not
@@ -46,16 +46,16 @@ tasks:
     desc: the official Java tools, librdkafka, Python, Node.js and Go clients
     cmds:
       - mvn -q -f testdata/java/pom.xml dependency:copy-dependencies
-      - CHRONIK_SUITE=all go test -count=1 -timeout 30m -run 'TestKcat|TestJava|TestKafkaPython|TestAiokafka|TestConfluent|TestKafkaJS|TestFranz|TestSarama|TestTransactions|TestConsumerProtocol|TestOnlineUpgrade' -v ./cmd/e2e
+      - CHRONIK_SUITE=all go test -count=1 -timeout 30m -run 'TestKcat|TestJava|TestKafkaPython|TestAiokafka|TestConfluent|TestKafkaJS|TestFranz|TestSarama|TestTransactions|TestConsumerProtocol|TestOnlineUpgrade' -v -p 1 ./cmd/e2e/clients ./cmd/e2e/security
 
   goldens:
     desc: the same bytes as Apache Kafka 4.3.1, for every API and version
-    cmds: [CHRONIK_SUITE=all go test -count=1 -run TestGoldens -v ./cmd/e2e]
+    cmds: [CHRONIK_SUITE=all go test -count=1 -run TestGoldens -v ./cmd/e2e/wire]
 
   goldens:capture:
     desc: records Apache Kafka's answers anew (CHRONIK_CAPTURE names one area of testdata/wire)
     cmds:
-      - CHRONIK_CAPTURE=${CHRONIK_CAPTURE:-all} CHRONIK_SUITE=all go test -count=1 -run TestCaptureGoldens -v ./cmd/e2e
+      - CHRONIK_CAPTURE=${CHRONIK_CAPTURE:-all} CHRONIK_SUITE=all go test -count=1 -run TestCaptureGoldens -v ./cmd/e2e/wire
 
   lint:
     desc: gofmt, go vet, golangci-lint and the project's own rules (after .ci/run install)
@@ -72,31 +72,31 @@ tasks:
   power:
     desc: cuts the power of nodes' disks under load (root; file systems in files), and of a server that syncs nothing (CHRONIK_POWER_CUTS)
     cmds:
-      - CHRONIK_POWER_CUTS=${CHRONIK_POWER_CUTS:-10} CHRONIK_SUITE=all go test -count=1 -timeout 2h -run TestPower -v ./cmd/e2e
+      - CHRONIK_POWER_CUTS=${CHRONIK_POWER_CUTS:-10} CHRONIK_SUITE=all go test -count=1 -timeout 2h -run TestPower -v ./cmd/e2e/durability
 
   nemesis:
     desc: faults of the network and of processes, in network namespaces (root), under load (CHRONIK_NEMESIS)
     cmds:
-      - CHRONIK_NEMESIS=${CHRONIK_NEMESIS:-4} CHRONIK_SUITE=all go test -count=1 -timeout 3h -run TestNemesis -v ./cmd/e2e
+      - CHRONIK_NEMESIS=${CHRONIK_NEMESIS:-4} CHRONIK_SUITE=all go test -count=1 -timeout 3h -run TestNemesis -v ./cmd/e2e/durability
 
   failpoints:
     desc: ends a leader and a follower at every moment around what is made durable, sent and applied (CHRONIK_FAILPOINTS)
     cmds:
-      - CHRONIK_FAILPOINTS=${CHRONIK_FAILPOINTS:-1} CHRONIK_SUITE=all go test -count=1 -timeout 2h -run TestFailpoints -v ./cmd/e2e
+      - CHRONIK_FAILPOINTS=${CHRONIK_FAILPOINTS:-1} CHRONIK_SUITE=all go test -count=1 -timeout 2h -run TestFailpoints -v ./cmd/e2e/durability
 
   calibrate:
     desc: holds the checker of histories against Apache Kafka, which loses records with acks=1 and none with acks=all
-    cmds: [CHRONIK_SUITE=all go test -count=1 -run TestCheckerOnKafka -v ./cmd/e2e]
+    cmds: [CHRONIK_SUITE=all go test -count=1 -run TestCheckerOnKafka -v ./cmd/e2e/durability]
 
   bench:
     desc: throughput, latency, CPU and bytes written, beside Apache Kafka and the bare disk; writes the tables in performance.md, which lists its variables (25 minutes)
     cmds:
-      - CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-all} CHRONIK_SUITE=benchmark go test -count=1 -timeout 2h -run '^TestBench$' -v ./cmd/e2e
+      - CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-all} CHRONIK_SUITE=benchmark go test -count=1 -timeout 2h -run '^TestBench$' -v ./cmd/e2e/bench
 
   bench:object-store:
     desc: uploads beside producers, readers of tiered data, restore points and restores, against a local S3 server; writes the tables in tiered-storage.md and disaster-recovery.md (seven minutes)
     cmds:
-      - . .ci/env && CHRONIK_SUITE=benchmark go test -count=1 -timeout 30m -run '^TestBench(ObjectStore|Backup|Restore)$' -v ./cmd/e2e
+      - . .ci/env && CHRONIK_SUITE=benchmark go test -count=1 -timeout 30m -run '^TestBench(ObjectStore|Backup|Restore)$' -v ./cmd/e2e/bench
 
   bench:console:
     desc: the console with 5,000 topics and groups - the time of each page, and its idle cost against --console off (three minutes)
@@ -108,8 +108,8 @@ tasks:
     cmds:
       - mkdir -p .cache && rm -f .cache/figures.jsonl
       - CHRONIK_FIGURES_OUT=$PWD/.cache/figures.jsonl CHRONIK_KILLS=${CHRONIK_KILLS:-60} CHRONIK_FAILOVERS=${CHRONIK_FAILOVERS:-10} CHRONIK_RESUMES=${CHRONIK_RESUMES:-20} CHRONIK_IDLE_MINUTES=${CHRONIK_IDLE_MINUTES:-5} CHRONIK_CATCHUP_GB=${CHRONIK_CATCHUP_GB:-5} CHRONIK_CROWD=10000
-        CHRONIK_SUITE=all go test -count=1 -timeout 2h -run 'TestKillNine|TestFailover|TestResume|TestNemesis|TestIdleReplicas|TestIdleCluster|TestCrowdedCluster|TestFullRestart|TestCoordinatorLoad|TestBulkCatchUp' -v ./cmd/e2e
-      - CHRONIK_FIGURES_OUT=$PWD/.cache/figures.jsonl CHRONIK_FIGURES=write CHRONIK_SUITE=all go test -count=1 -run TestFigures -v ./cmd/e2e
+        CHRONIK_SUITE=all go test -count=1 -timeout 2h -run 'TestKillNine|TestFailover|TestResume|TestNemesis|TestIdleReplicas|TestIdleCluster|TestCrowdedCluster|TestFullRestart|TestCoordinatorLoad|TestBulkCatchUp' -v -p 1 ./cmd/e2e/clients ./cmd/e2e/durability ./cmd/e2e/replication
+      - CHRONIK_FIGURES_OUT=$PWD/.cache/figures.jsonl CHRONIK_FIGURES=write CHRONIK_SUITE=all go test -count=1 -run TestFigures -v ./cmd/e2e/bench
 
   ci:
     desc: what CI runs
@@ -147,13 +147,13 @@ tasks:
       - task: race
       - CGO_ENABLED=1 go build -race -o .cache/chronik-server-race ./cmd/chronik-server
       - CHRONIK_BINARY=$PWD/.cache/chronik-server-race CHRONIK_SUITE=quick,integration go test -count=1 -timeout 30m -parallel 1
-        -run 'TestKillNine|TestFranzGo|TestRolling|TestTopicConfigs|TestHostile|TestDeletedTopic|TestReassign$|TestWiped|TestJoin' ./cmd/e2e
+        -run 'TestKillNine|TestFranzGo|TestRolling|TestTopicConfigs|TestHostile|TestDeletedTopic|TestReassign$|TestWiped|TestJoin' -p 1 ./cmd/e2e/clients ./cmd/e2e/durability ./cmd/e2e/release ./cmd/e2e/replication ./cmd/e2e/security ./cmd/e2e/wire
 
   verify:bench:
     desc: one short round of every row of the benchmark, which shows that it works and writes nothing
     cmds:
       - CHRONIK_BENCH_ROWS=all CHRONIK_BENCH_ROUNDS=1 CHRONIK_BENCH_SECONDS=2 CHRONIK_BENCH_GB=1 CHRONIK_SUITE=benchmark
-        go test -count=1 -timeout 20m -run '^TestBench$' -v ./cmd/e2e
+        go test -count=1 -timeout 20m -run '^TestBench$' -v ./cmd/e2e/bench
 
   verify:long:
     desc: the long forms, one after the other, many hours; each is a task of its own
@@ -178,23 +178,23 @@ tasks:
   verify:long:kills:
     desc: 2,000 times kill -9, on four clusters of 500 each, so that their histories fit into memory
     cmds:
-      - CHRONIK_KILLS=500 go test -count=4 -timeout 8h -run 'TestKillNine$' -v ./cmd/e2e
+      - CHRONIK_KILLS=500 go test -count=4 -timeout 8h -run 'TestKillNine$' -v ./cmd/e2e/durability
 
   verify:long:faults:
     desc: 400 power cuts, 100 runs of faults of networks and processes, each failpoint three times (root)
-    cmds: [CHRONIK_POWER_CUTS=400 CHRONIK_NEMESIS=100 CHRONIK_FAILPOINTS=3 CHRONIK_SUITE=all go test -count=1 -timeout 8h -run 'TestPower|TestNemesis|TestFailpoints' -v ./cmd/e2e]
+    cmds: [CHRONIK_POWER_CUTS=400 CHRONIK_NEMESIS=100 CHRONIK_FAILPOINTS=3 CHRONIK_SUITE=all go test -count=1 -timeout 8h -run 'TestPower|TestNemesis|TestFailpoints' -v ./cmd/e2e/durability]
 
   verify:long:sizes:
     desc: 5 GB are fetched again under load, 100,000 idle partitions start and stay up, and nodes with 10,000 replicas each restart and are replaced
     cmds:
-      - CHRONIK_CATCHUP_GB=5 CHRONIK_SUITE=all go test -count=1 -timeout 1h -run TestBulkCatchUp -v ./cmd/e2e
-      - CHRONIK_IDLE_REPLICAS=100000 CHRONIK_SUITE=all go test -count=1 -timeout 1h -run TestIdleReplicas -v ./cmd/e2e
-      - CHRONIK_CROWD=10000 CHRONIK_SUITE=all go test -count=1 -timeout 1h -run TestCrowdedCluster -v ./cmd/e2e
+      - CHRONIK_CATCHUP_GB=5 CHRONIK_SUITE=all go test -count=1 -timeout 1h -run TestBulkCatchUp -v ./cmd/e2e/replication
+      - CHRONIK_IDLE_REPLICAS=100000 CHRONIK_SUITE=all go test -count=1 -timeout 1h -run TestIdleReplicas -v ./cmd/e2e/replication
+      - CHRONIK_CROWD=10000 CHRONIK_SUITE=all go test -count=1 -timeout 1h -run TestCrowdedCluster -v ./cmd/e2e/replication
 
   verify:long:clients:
     desc: all other suites of real clients and processes
     cmds:
-      - CHRONIK_FAILOVERS=10 CHRONIK_SUITE=quick,integration,extended go test -count=1 -timeout 2h -skip 'TestKillNine$|TestPower|TestNemesis|TestFailpoints' -v ./cmd/e2e
+      - CHRONIK_FAILOVERS=10 CHRONIK_SUITE=quick,integration,extended go test -count=1 -timeout 2h -skip 'TestKillNine$|TestPower|TestNemesis|TestFailpoints' -v ./cmd/e2e/...
 
   verify:long:fuzz:
     desc: each fuzzer for ten minutes (CHRONIK_FUZZ)

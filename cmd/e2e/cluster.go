@@ -20,10 +20,10 @@ func StartCluster(t testing.TB, n int, flags ...string) *Cluster {
 	t.Helper()
 	c := NewCluster(t, n, flags...)
 	for _, node := range c.Nodes {
-		node.launch(t)
+		node.Launch(t)
 	}
 	for _, node := range c.Nodes {
-		node.WaitLine(t, readyLine, 30*time.Second)
+		node.WaitLine(t, ReadyLine, 30*time.Second)
 	}
 	return c
 }
@@ -31,7 +31,7 @@ func StartCluster(t testing.TB, n int, flags ...string) *Cluster {
 // NewCluster prepares n nodes without starting them.
 func NewCluster(t testing.TB, n int, flags ...string) *Cluster {
 	t.Helper()
-	ports := freePorts(t, 3*n)
+	ports := FreePorts(t, 3*n)
 	dir := t.TempDir()
 	c := &Cluster{Peer: ports[n : 2*n]}
 	for i := range n {

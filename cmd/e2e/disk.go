@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -28,7 +30,7 @@ const (
 // skipped.
 func NewDisk(t testing.TB, size int64) *Disk {
 	t.Helper()
-	needs(t, "mkfs.ext4", "mount", "umount", "losetup")
+	Needs(t, "mkfs.ext4", "mount", "umount", "losetup")
 	dir := t.TempDir()
 	d := &Disk{image: filepath.Join(dir, "image"), Dir: filepath.Join(dir, "disk")}
 	f, err := os.Create(d.image)
@@ -48,7 +50,7 @@ func NewDisk(t testing.TB, size int64) *Disk {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	if out, err := Run(t, time.Minute, "", "mount", "-o", "loop", d.image, d.Dir); err != nil {
-		unavailable(t, fmt.Sprintf("file systems in files cannot be mounted here: %v %s", err, out))
+		Unavailable(t, fmt.Sprintf("file systems in files cannot be mounted here: %v %s", err, out))
 	}
 	d.mounted = true
 	t.Cleanup(func() { d.unmount(t) })
@@ -121,4 +123,40 @@ func (d *Disk) unmount(t testing.TB) {
 		return nil
 	})
 	d.mounted = false
+}
+
+// SmallDisk mounts a disk of a size in memory and returns where.
+func SmallDisk(t *testing.T, size string) string {
+	t.Helper()
+	dir := t.TempDir()
+	if err := mountTmpfs(dir, size); err != nil {
+		Unavailable(t, fmt.Sprintf("mounting a small disk: %v", err))
+	}
+	t.Cleanup(func() { _ = DetachMount(dir) })
+	return dir
+}
+
+// MoveData lets a node that does not run have its data elsewhere from now on.
+func (n *Node) MoveData(dir string) {
+	n.Args[slices.Index(n.Args, "--data-dir")+1] = dir
+	n.Dir = dir
+}
+
+// Fill writes a file until there is no room.
+func Fill(t *testing.T, name string) {
+	t.Helper()
+	f, err := os.Create(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	for size := 1 << 20; size >= 4096; size /= 2 {
+		for err == nil {
+			_, err = f.Write(make([]byte, size))
+		}
+		if !errors.Is(err, syscall.ENOSPC) {
+			t.Fatal(err)
+		}
+		err = nil
+	}
 }

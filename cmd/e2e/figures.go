@@ -8,9 +8,9 @@ import (
 	"chronik/cmd/history"
 )
 
-// figure records a measurement for `task figures`, which sets CHRONIK_FIGURES_OUT to the name of a file. A
+// Figure records a measurement for `task figures`, which sets CHRONIK_FIGURES_OUT to the name of a file. A
 // test may record several values with the same name.
-func figure(t testing.TB, name string, value float64) {
+func Figure(t testing.TB, name string, value float64) {
 	t.Helper()
 	file := os.Getenv("CHRONIK_FIGURES_OUT")
 	if file == "" {
@@ -21,18 +21,18 @@ func figure(t testing.TB, name string, value float64) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	if err := json.NewEncoder(f).Encode(noted{t.Name(), name, value}); err != nil {
+	if err := json.NewEncoder(f).Encode(Noted{t.Name(), name, value}); err != nil {
 		t.Fatal(err)
 	}
 }
 
-type noted struct {
+type Noted struct {
 	Test, Name string
 	Value      float64
 }
 
-// judged records how many anomalies the history checker found among the acknowledged records.
-func judged(t testing.TB, acked int64, found []history.Anomaly) {
+// Judged records how many anomalies the history checker found among the acknowledged records.
+func Judged(t testing.TB, acked int64, found []history.Anomaly) {
 	t.Helper()
 	n := map[string]float64{}
 	for _, a := range found {
@@ -45,8 +45,8 @@ func judged(t testing.TB, acked int64, found []history.Anomaly) {
 			n["reordered"]++
 		}
 	}
-	figure(t, "acked", float64(acked))
+	Figure(t, "acked", float64(acked))
 	for _, name := range []string{"lost", "duplicated", "reordered"} {
-		figure(t, name, n[name])
+		Figure(t, name, n[name])
 	}
 }

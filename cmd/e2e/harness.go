@@ -19,49 +19,17 @@ import (
 	"time"
 )
 
-var build struct {
-	once      sync.Once
-	dir, path string
-	err       error
-}
-
-// Binary builds chronik-server once per test process and returns its path. CHRONIK_BINARY can name an
-// existing binary instead.
-func Binary(t testing.TB) string {
-	t.Helper()
-	build.once.Do(func() {
-		if p := os.Getenv("CHRONIK_BINARY"); p != "" {
-			build.path = p
-			return
-		}
-		dir, err := os.MkdirTemp("", "chronik-e2e")
-		if err != nil {
-			build.err = err
-			return
-		}
-		build.dir, build.path = dir, filepath.Join(dir, "chronik-server")
-		out, err := exec.Command("go", "build", "-o", build.path, "chronik/cmd/chronik-server").CombinedOutput()
-		if err != nil {
-			build.err = fmt.Errorf("%w: %s", err, out)
-		}
-	})
-	if build.err != nil {
-		t.Fatalf("building chronik-server: %v", build.err)
-	}
-	return build.path
-}
-
-// needs skips the test if a program is missing. In CI (CHRONIK_CI=1), the test fails instead.
-func needs(t testing.TB, programs ...string) {
+// Needs skips the test if a program is missing. In CI (CHRONIK_CI=1), the test fails instead.
+func Needs(t testing.TB, programs ...string) {
 	t.Helper()
 	for _, p := range programs {
 		if _, err := exec.LookPath(p); err != nil {
-			unavailable(t, p+" is not installed")
+			Unavailable(t, p+" is not installed")
 		}
 	}
 }
 
-func unavailable(t testing.TB, why string) {
+func Unavailable(t testing.TB, why string) {
 	t.Helper()
 	if os.Getenv("CHRONIK_CI") != "" {
 		t.Fatalf("%s (a skip is a failure in CI)", why)
@@ -77,13 +45,13 @@ func environ() []string {
 	})
 }
 
-// givenPorts has the ports that freePorts has returned. None is returned twice, since a node of another
+// givenPorts has the ports that FreePorts has returned. None is returned twice, since a node of another
 // test may be about to start or restart on it.
-var givenPorts sync.Map
+var givenPorts = numbers{name: "ports"}
 
-// freePorts returns n ports that were free a moment ago. If possible, they are outside the range that the
+// FreePorts returns n ports that were free a moment ago. If possible, they are outside the range that the
 // kernel uses for outgoing connections.
-func freePorts(t testing.TB, n int) []int {
+func FreePorts(t testing.TB, n int) []int {
 	t.Helper()
 	var ls []net.Listener
 	var ports []int
@@ -92,7 +60,7 @@ func freePorts(t testing.TB, n int) []int {
 		if tries > 1000 {
 			port = 0 // any free port
 		}
-		if _, given := givenPorts.LoadOrStore(port, true); given && port != 0 {
+		if port != 0 && !givenPorts.reserve(t, port) {
 			continue
 		}
 		l, err := net.Listen("tcp", fmt.Sprintf(":%d", port))
@@ -123,7 +91,7 @@ type Process struct {
 	lines []string
 	ended bool
 	err   error
-	done  chan struct{}
+	Done  chan struct{}
 }
 
 // chatter matches the lines that every start and election prints for each internal partition. They are left
@@ -133,7 +101,7 @@ var chatter = regexp.MustCompile(`(leader=\d+|Successfully created Raft replica)
 // Start starts a program, which is killed at the end of the test.
 func Start(t testing.TB, name, dir string, env []string, program string, args ...string) *Process {
 	t.Helper()
-	p := &Process{Name: name, Cmd: exec.Command(program, args...), done: make(chan struct{})}
+	p := &Process{Name: name, Cmd: exec.Command(program, args...), Done: make(chan struct{})}
 	p.cond = sync.NewCond(&p.mu)
 	p.Cmd.Dir = dir
 	p.Cmd.Env = append(environ(), env...)
@@ -163,7 +131,7 @@ func Start(t testing.TB, name, dir string, env []string, program string, args ..
 		p.ended, p.err = true, err
 		p.cond.Broadcast()
 		p.mu.Unlock()
-		close(p.done)
+		close(p.Done)
 	}()
 	t.Cleanup(func() {
 		p.Kill()
@@ -244,13 +212,13 @@ func (p *Process) Await(pattern string, timeout time.Duration) (string, error) {
 // Kill sends SIGKILL and waits until the process has ended.
 func (p *Process) Kill() {
 	_ = p.Cmd.Process.Kill()
-	<-p.done
+	<-p.Done
 }
 
 // killed reports whether the process was ended by a signal.
 func (p *Process) killed() bool {
 	select {
-	case <-p.done:
+	case <-p.Done:
 		return p.Cmd.ProcessState.ExitCode() < 0
 	default:
 		return false
@@ -265,7 +233,7 @@ func (p *Process) WaitExit(t testing.TB, timeout time.Duration) int {
 	t.Helper()
 	timeout = allow(t, timeout)
 	select {
-	case <-p.done:
+	case <-p.Done:
 	case <-time.After(timeout):
 		t.Fatalf("%s did not end within %v\n%s", p.Name, timeout, strings.Join(p.Tail(40), "\n"))
 	}
@@ -334,32 +302,32 @@ type Node struct {
 // ready.
 func StartStandalone(t testing.TB, flags ...string) *Node {
 	t.Helper()
-	n := standaloneIn(t, filepath.Join(t.TempDir(), "data"), flags...)
+	n := StandaloneIn(t, filepath.Join(t.TempDir(), "data"), flags...)
 	n.Restart(t)
 	return n
 }
 
-// standaloneIn returns a standalone broker for a directory, without starting it.
-func standaloneIn(t testing.TB, dir string, flags ...string) *Node {
+// StandaloneIn returns a standalone broker for a directory, without starting it.
+func StandaloneIn(t testing.TB, dir string, flags ...string) *Node {
 	t.Helper()
-	ports := freePorts(t, 2)
+	ports := FreePorts(t, 2)
 	return &Node{ID: 1, Addr: fmt.Sprintf("localhost:%d", ports[0]), Dir: dir,
 		Args: append([]string{"--kafka-port", fmt.Sprint(ports[0]), "--metrics-port", fmt.Sprint(ports[1]), "--data-dir", dir}, flags...)}
 }
 
-// readyLine is what a node prints once Kafka clients can connect.
-const readyLine = `Kafka clients: `
+// ReadyLine is what a node prints once Kafka clients can connect.
+const ReadyLine = `Kafka clients: `
 
 // Restart starts the node, possibly again, and waits until it is ready.
 func (n *Node) Restart(t testing.TB) {
 	t.Helper()
-	n.launch(t)
-	n.WaitLine(t, readyLine, 30*time.Second)
+	n.Launch(t)
+	n.WaitLine(t, ReadyLine, 30*time.Second)
 }
 
-// launch starts the node. If it is ever killed, its directory is verified when the test and all processes
+// Launch starts the node. If it is ever killed, its directory is verified when the test and all processes
 // have ended.
-func (n *Node) launch(t testing.TB) {
+func (n *Node) Launch(t testing.TB) {
 	t.Helper()
 	if n.Process == nil {
 		t.Cleanup(func() {

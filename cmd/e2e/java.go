@@ -10,36 +10,41 @@ import (
 	"time"
 )
 
-// root returns the top directory of the repository. Tests run in the directory of their package.
-func root() string {
+// Root returns the top directory of the repository. Tests run in the directory of their package.
+func Root() string {
 	dir, err := os.Getwd()
 	if err != nil {
 		panic(err)
 	}
-	return filepath.Join(dir, "..", "..")
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+			return dir
+		}
+	}
+	panic("the tests must run inside the repository")
 }
 
-// classpath returns the class path of the official jars. They are fetched by mvn -f testdata/java/pom.xml
+// Classpath returns the class path of the official jars. They are fetched by mvn -f testdata/java/pom.xml
 // dependency:copy-dependencies.
-func classpath(t testing.TB) string {
+func Classpath(t testing.TB) string {
 	t.Helper()
-	needs(t, "java")
-	dir := filepath.Join(root(), "testdata", "java", "target", "dependency")
+	Needs(t, "java")
+	dir := filepath.Join(Root(), "testdata", "java", "target", "dependency")
 	if _, err := os.Stat(dir); err != nil {
-		unavailable(t, "the Java clients are not there: mvn -f testdata/java/pom.xml dependency:copy-dependencies")
+		Unavailable(t, "the Java clients are not there: mvn -f testdata/java/pom.xml dependency:copy-dependencies")
 	}
 	return dir + "/*"
 }
 
-// classes is the output directory of compile. It is no part of classpath: a JVM uses an archive (see archive) only
+// Classes is the output directory of compile. It is no part of classpath: a JVM uses an archive (see archive) only
 // if its class path has nothing but jars.
-var classes = filepath.Join(root(), "testdata", "java", "target", "classes")
+var Classes = filepath.Join(Root(), "testdata", "java", "target", "classes")
 
-// compile compiles a class of testdata/java that other Java programs load.
-func compile(t testing.TB, name string) {
+// Compile compiles a class of testdata/java that other Java programs load.
+func Compile(t testing.TB, name string) {
 	t.Helper()
-	needs(t, "javac")
-	if out, err := Run(t, time.Minute, "", "javac", "-d", classes, "-cp", classpath(t), filepath.Join(root(), "testdata", "java", name+".java")); err != nil {
+	Needs(t, "javac")
+	if out, err := Run(t, time.Minute, "", "javac", "-d", Classes, "-cp", Classpath(t), filepath.Join(Root(), "testdata", "java", name+".java")); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 }
@@ -76,7 +81,7 @@ var tools = map[string]string{
 	"connect-mirror-maker":            "org.apache.kafka.connect.mirror.MirrorMaker",
 }
 
-func javaArgs(t testing.TB, tool string, args []string) []string {
+func JavaArgs(t testing.TB, tool string, args []string) []string {
 	t.Helper()
 	main, ok := tools[tool]
 	if !ok {
@@ -89,7 +94,7 @@ func javaArgs(t testing.TB, tool string, args []string) []string {
 func jvm(t testing.TB) []string {
 	t.Helper()
 	loaded.once.Do(func() { loaded.options = archive(t) })
-	return slices.Concat(small, loaded.options, []string{"-cp", classpath(t)})
+	return slices.Concat(small, loaded.options, []string{"-cp", Classpath(t)})
 }
 
 var small = []string{"-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:+IgnoreUnrecognizedVMOptions", "-Xlog:disable",
@@ -106,9 +111,14 @@ var loaded struct {
 // other jars or of another Java.
 func archive(t testing.TB) []string {
 	t.Helper()
-	file := filepath.Join(filepath.Dir(classes), "clients.jsa")
+	file := filepath.Join(filepath.Dir(Classes), "clients.jsa")
+	unlock, err := lockPath(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unlock()
 	if _, err := os.Stat(file); err != nil {
-		line := slices.Concat(small, []string{"-XX:ArchiveClassesAtExit=" + file + ".new", "-cp", classpath(t), "org.apache.kafka.tools.EndToEndLatency",
+		line := slices.Concat(small, []string{"-XX:ArchiveClassesAtExit=" + file + ".new", "-cp", Classpath(t), "org.apache.kafka.tools.EndToEndLatency",
 			"--bootstrap-server", StartStandalone(t).Addr, "--topic", "t", "--num-records", "10", "--producer-acks", "all", "--record-size", "100"})
 		if out, err := Run(t, time.Minute, "", "java", line...); err != nil {
 			t.Fatalf("%v\n%s", err, out)
@@ -120,27 +130,27 @@ func archive(t testing.TB) []string {
 	return []string{"-XX:SharedArchiveFile=" + file}
 }
 
-// startProgram starts a program of testdata/java from its source file.
-func startProgram(t testing.TB, name string, args ...string) *Process {
+// StartProgram starts a program of testdata/java from its source file.
+func StartProgram(t testing.TB, name string, args ...string) *Process {
 	t.Helper()
-	line := append(jvm(t), filepath.Join(root(), "testdata", "java", name+".java"))
+	line := append(jvm(t), filepath.Join(Root(), "testdata", "java", name+".java"))
 	return Start(t, name, t.TempDir(), nil, "java", append(line, args...)...)
 }
 
 // Java runs one of Kafka's tools and returns its output.
 func Java(t testing.TB, timeout time.Duration, in, tool string, args ...string) (string, error) {
 	t.Helper()
-	return Run(t, timeout, in, "java", javaArgs(t, tool, args)...)
+	return Run(t, timeout, in, "java", JavaArgs(t, tool, args)...)
 }
 
 // StartJava starts one of Kafka's tools in the background.
 func StartJava(t testing.TB, tool string, args ...string) *Process {
 	t.Helper()
-	return Start(t, tool, t.TempDir(), nil, "java", javaArgs(t, tool, args)...)
+	return Start(t, tool, t.TempDir(), nil, "java", JavaArgs(t, tool, args)...)
 }
 
-// lines returns the lines of a tool's output, without those of the JVM and its logger.
-func lines(out string) []string {
+// Lines returns the lines of a tool's output, without those of the JVM and its logger.
+func Lines(out string) []string {
 	var keep []string
 	for _, l := range strings.Split(out, "\n") {
 		l = strings.TrimRight(l, "\r")

@@ -17,9 +17,9 @@ type Kafka struct {
 	line []string // its command line
 }
 
-// kafkaProperties returns Kafka's default config/server.properties with these ports and this directory. Lines
+// KafkaProperties returns Kafka's default config/server.properties with these ports and this directory. Lines
 // in extra override it.
-func kafkaProperties(dir string, port, controller int, extra ...string) string {
+func KafkaProperties(dir string, port, controller int, extra ...string) string {
 	return strings.Join(append([]string{
 		"process.roles=broker,controller",
 		"node.id=1",
@@ -42,17 +42,17 @@ func kafkaProperties(dir string, port, controller int, extra ...string) string {
 // StartKafka starts Apache Kafka with a new directory. Lines in extra override its properties.
 func StartKafka(t testing.TB, heap string, extra ...string) *Kafka {
 	t.Helper()
-	ports := freePorts(t, 2)
-	k := newKafka(t, heap, ports[0], ports[1], []string{"--standalone"}, extra...)
-	k.launch(t)
-	k.await(t)
+	ports := FreePorts(t, 2)
+	k := NewKafka(t, heap, ports[0], ports[1], []string{"--standalone"}, extra...)
+	k.Launch(t)
+	k.Await(t)
 	return k
 }
 
 // StartKafkas starts a cluster of n nodes, each of which is a broker and a controller.
 func StartKafkas(t testing.TB, n int, heap string, extra ...string) []*Kafka {
 	t.Helper()
-	ports := freePorts(t, 2*n)
+	ports := FreePorts(t, 2*n)
 	var voters []string
 	for i := range n {
 		voters = append(voters, fmt.Sprintf("%d@localhost:%d", i+1, ports[n+i]))
@@ -60,23 +60,23 @@ func StartKafkas(t testing.TB, n int, heap string, extra ...string) []*Kafka {
 	var ks []*Kafka
 	for i := range n {
 		own := append([]string{fmt.Sprintf("node.id=%d", i+1), "controller.quorum.bootstrap.servers=", "controller.quorum.voters=" + strings.Join(voters, ",")}, extra...)
-		k := newKafka(t, heap, ports[i], ports[n+i], nil, own...)
-		k.launch(t)
+		k := NewKafka(t, heap, ports[i], ports[n+i], nil, own...)
+		k.Launch(t)
 		ks = append(ks, k)
 	}
 	for _, k := range ks {
-		k.await(t)
+		k.Await(t)
 	}
 	return ks
 }
 
-// newKafka returns a broker with a new, formatted directory, without starting it.
-func newKafka(t testing.TB, heap string, port, controller int, format []string, extra ...string) *Kafka {
+// NewKafka returns a broker with a new, formatted directory, without starting it.
+func NewKafka(t testing.TB, heap string, port, controller int, format []string, extra ...string) *Kafka {
 	t.Helper()
-	cp := classpath(t) + string(os.PathListSeparator) + classes
+	cp := Classpath(t) + string(os.PathListSeparator) + Classes
 	dir := t.TempDir()
 	props := filepath.Join(dir, "server.properties")
-	if err := os.WriteFile(props, []byte(kafkaProperties(dir, port, controller, extra...)), 0o644); err != nil {
+	if err := os.WriteFile(props, []byte(KafkaProperties(dir, port, controller, extra...)), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	args := append([]string{"-Xshare:auto", "-cp", cp, "kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qk", "-c", props}, format...)
@@ -89,13 +89,13 @@ func newKafka(t testing.TB, heap string, port, controller int, format []string, 
 // scriptJVM are the JVM options that Kafka's own scripts use, apart from the heap size.
 var scriptJVM = []string{"-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "-Djava.awt.headless=true"}
 
-// launch starts the broker, possibly again.
-func (k *Kafka) launch(t testing.TB) {
+// Launch starts the broker, possibly again.
+func (k *Kafka) Launch(t testing.TB) {
 	t.Helper()
 	k.Process = Start(t, "apache-kafka", k.Dir, nil, k.line[0], k.line[1:]...)
 }
 
-func (k *Kafka) await(t testing.TB) {
+func (k *Kafka) Await(t testing.TB) {
 	t.Helper()
 	k.WaitLine(t, `Kafka Server started|started \(kafka`, 90*time.Second)
 }

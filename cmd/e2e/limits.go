@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-func crc32c(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
+func Crc32c(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
 
-// raiseLimit allows this process to open n files. If that is not possible, the test is skipped.
-func raiseLimit(t testing.TB, n uint64) {
+// RaiseLimit allows this process to open n files. If that is not possible, the test is skipped.
+func RaiseLimit(t testing.TB, n uint64) {
 	t.Helper()
 	var l syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l); err != nil {
@@ -20,6 +20,6 @@ func raiseLimit(t testing.TB, n uint64) {
 	}
 	l.Cur = min(n, l.Max)
 	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &l); err != nil || l.Cur < n {
-		unavailable(t, "the limit of open files is too low (ulimit -n)")
+		Unavailable(t, "the limit of open files is too low (ulimit -n)")
 	}
 }

@@ -24,10 +24,10 @@ import (
 type Load struct {
 	Topic   string
 	History *history.Recorder
-	addrs   []string
-	login   []kgo.Opt // of the consumers
+	Addrs   []string
+	Login   []kgo.Opt // of the consumers
 
-	stop    context.CancelFunc
+	Cancel  context.CancelFunc
 	running sync.WaitGroup
 	acked   atomic.Int64
 	failed  atomic.Int64
@@ -46,7 +46,7 @@ type Seen struct {
 // CreateTopic creates a topic and waits until every partition has a leader.
 func CreateTopic(t testing.TB, addrs []string, topic string, partitions int32, rf int16, configs map[string]*string) {
 	t.Helper()
-	cl := client(t, addrs)
+	cl := Client(t, addrs)
 	defer cl.Close()
 	adm := kadm.NewClient(cl)
 	Eventually(t, 20*time.Second, "creating "+topic, func() error {
@@ -80,7 +80,7 @@ func CreateTopic(t testing.TB, addrs []string, topic string, partitions int32, r
 	})
 }
 
-func client(t testing.TB, addrs []string, opts ...kgo.Opt) *kgo.Client {
+func Client(t testing.TB, addrs []string, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(addrs...), kgo.MetadataMinAge(100 * time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond })}, opts...)...)
 	if err != nil {
@@ -94,19 +94,19 @@ func client(t testing.TB, addrs []string, opts ...kgo.Opt) *kgo.Client {
 func StartLoad(t testing.TB, addrs []string, topic string, producers, perSecond int, opts ...kgo.Opt) *Load {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	l := &Load{Topic: topic, History: history.NewRecorder(), addrs: addrs, stop: cancel}
+	l := &Load{Topic: topic, History: history.NewRecorder(), Addrs: addrs, Cancel: cancel}
 	for range producers {
-		cl := client(t, addrs, append([]kgo.Opt{kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(time.Millisecond), kgo.RecordDeliveryTimeout(2 * time.Minute),
+		cl := Client(t, addrs, append([]kgo.Opt{kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(time.Millisecond), kgo.RecordDeliveryTimeout(2 * time.Minute),
 			kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.DefaultProduceTopic(topic)}, opts...)...)
-		l.background(func(process int) { l.produce(ctx, cl, process, time.Second/time.Duration(perSecond)) })
+		l.Background(func(process int) { l.Produce(ctx, cl, process, time.Second/time.Duration(perSecond)) })
 	}
-	l.follow(t, ctx)
+	l.Follow(t, ctx)
 	t.Cleanup(func() { l.Stop() })
 	return l
 }
 
-// background runs a client in a goroutine, with its process number in the history.
-func (l *Load) background(run func(process int)) {
+// Background runs a client in a goroutine, with its process number in the history.
+func (l *Load) Background(run func(process int)) {
 	process := int(l.clients.Add(1))
 	l.running.Add(1)
 	go func() {
@@ -115,21 +115,21 @@ func (l *Load) background(run func(process int)) {
 	}()
 }
 
-func key(topic string, partition int32) string { return fmt.Sprintf("%s-%d", topic, partition) }
+func Key(topic string, partition int32) string { return fmt.Sprintf("%s-%d", topic, partition) }
 
-// payload returns a record of size bytes, at least 12, that contains a value and a checksum.
-func payload(value int64, size int) []byte {
+// Payload returns a record of size bytes, at least 12, that contains a value and a checksum.
+func Payload(value int64, size int) []byte {
 	b := make([]byte, max(size, 12))
 	binary.BigEndian.PutUint64(b, uint64(value))
 	_, _ = rand.NewChaCha8([32]byte(binary.BigEndian.AppendUint64(make([]byte, 24), uint64(value)))).Read(b[12:])
-	binary.BigEndian.PutUint32(b[8:], crc32c(append(bytes.Clone(b[:8]), b[12:]...)))
+	binary.BigEndian.PutUint32(b[8:], Crc32c(append(bytes.Clone(b[:8]), b[12:]...)))
 	return b
 }
 
 // valueOf returns the value in a record, or a negative number if payload did not create the record.
 func valueOf(r *kgo.Record) int64 {
 	b := r.Value
-	if len(b) < 12 || binary.BigEndian.Uint32(b[8:]) != crc32c(append(bytes.Clone(b[:8]), b[12:]...)) {
+	if len(b) < 12 || binary.BigEndian.Uint32(b[8:]) != Crc32c(append(bytes.Clone(b[:8]), b[12:]...)) {
 		return -1 - r.Offset
 	}
 	return int64(binary.BigEndian.Uint64(b))
@@ -137,7 +137,7 @@ func valueOf(r *kgo.Record) int64 {
 
 // sent records the outcome of a send. After an error, it is unknown whether the record was appended.
 func (l *Load) sent(process int, began, value int64, r *kgo.Record, err error) {
-	op := history.Op{Began: began, Process: process, Type: history.OK, F: history.Send, Ops: []history.Mop{{Key: key(l.Topic, r.Partition), Value: value, Offset: r.Offset}}}
+	op := history.Op{Began: began, Process: process, Type: history.OK, F: history.Send, Ops: []history.Mop{{Key: Key(l.Topic, r.Partition), Value: value, Offset: r.Offset}}}
 	if err != nil {
 		op.Type, op.Ops[0].Offset, op.What = history.Info, -1, err.Error()
 		l.failed.Add(1)
@@ -168,13 +168,13 @@ func (l *Load) AwaitEach(t testing.TB, partitions int32, timeout time.Duration) 
 	return time.Since(began)
 }
 
-func (l *Load) produce(ctx context.Context, cl *kgo.Client, process int, every time.Duration) {
+func (l *Load) Produce(ctx context.Context, cl *kgo.Client, process int, every time.Duration) {
 	defer cl.Close()
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		value, began := l.values.Add(1), l.History.Now()
-		cl.Produce(context.Background(), &kgo.Record{Value: payload(value, 12)}, func(r *kgo.Record, err error) { l.sent(process, began, value, r, err) })
+		cl.Produce(context.Background(), &kgo.Record{Value: Payload(value, 12)}, func(r *kgo.Record, err error) { l.sent(process, began, value, r, err) })
 		select {
 		case <-ctx.Done():
 		case <-tick.C:
@@ -189,17 +189,17 @@ func (l *Load) produce(ctx context.Context, cl *kgo.Client, process int, every t
 func (l *Load) read(fs kgo.Fetches) []history.Mop {
 	m := history.Mop{Polled: map[string][][2]int64{}}
 	fs.EachRecord(func(r *kgo.Record) {
-		k := key(r.Topic, r.Partition)
+		k := Key(r.Topic, r.Partition)
 		m.Polled[k] = append(m.Polled[k], [2]int64{r.Offset, valueOf(r)})
 	})
 	return []history.Mop{m}
 }
 
-// follow consumes all partitions from the beginning while they are written.
-func (l *Load) follow(t testing.TB, ctx context.Context) {
-	cl := client(t, l.addrs, append([]kgo.Opt{kgo.ConsumeTopics(l.Topic),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(500 * time.Millisecond)}, l.login...)...)
-	l.background(func(process int) {
+// Follow consumes all partitions from the beginning while they are written.
+func (l *Load) Follow(t testing.TB, ctx context.Context) {
+	cl := Client(t, l.Addrs, append([]kgo.Opt{kgo.ConsumeTopics(l.Topic),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(500 * time.Millisecond)}, l.Login...)...)
+	l.Background(func(process int) {
 		defer cl.Close()
 		for ctx.Err() == nil {
 			began := l.History.Now()
@@ -214,12 +214,12 @@ func (l *Load) follow(t testing.TB, ctx context.Context) {
 func (l *Load) Observe(t testing.TB, partitions int32) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	stop := l.stop
-	l.stop = func() { stop(); cancel() }
+	stop := l.Cancel
+	l.Cancel = func() { stop(); cancel() }
 	// A commit must be a single request. With a retry, the first attempt could arrive late and overwrite
 	// later commits.
-	ends, groups := client(t, l.addrs), client(t, l.addrs, kgo.RequestRetries(0))
-	l.background(func(process int) {
+	ends, groups := Client(t, l.Addrs), Client(t, l.Addrs, kgo.RequestRetries(0))
+	l.Background(func(process int) {
 		defer ends.Close()
 		l.everySome(ctx, func(ctx context.Context) {
 			began := l.History.Now()
@@ -229,19 +229,19 @@ func (l *Load) Observe(t testing.TB, partitions int32) {
 			}
 			got.Each(func(o kadm.ListedOffset) {
 				if o.Err == nil {
-					l.History.Add(history.Op{Began: began, Process: process, Type: history.OK, F: history.Latest, Ops: []history.Mop{{Key: key(o.Topic, o.Partition), Offset: o.Offset}}})
+					l.History.Add(history.Op{Began: began, Process: process, Type: history.OK, F: history.Latest, Ops: []history.Mop{{Key: Key(o.Topic, o.Partition), Offset: o.Offset}}})
 				}
 			})
 		})
 	})
-	l.background(func(process int) {
+	l.Background(func(process int) {
 		defer groups.Close()
 		group, next := "of-"+l.Topic, int64(0)
 		l.everySome(ctx, func(ctx context.Context) {
 			next++
 			var want kadm.Offsets
 			want.Add(kadm.Offset{Topic: l.Topic, Partition: int32(next) % partitions, At: next, LeaderEpoch: -1})
-			k := group + "/" + key(l.Topic, int32(next)%partitions)
+			k := group + "/" + Key(l.Topic, int32(next)%partitions)
 			op := history.Op{Began: l.History.Now(), Process: process, Type: history.OK, F: history.Commit, Ops: []history.Mop{{Key: k, Offset: next}}}
 			done, err := kadm.NewClient(groups).CommitOffsets(ctx, group, want)
 			if err != nil || done.Error() != nil {
@@ -254,7 +254,7 @@ func (l *Load) Observe(t testing.TB, partitions int32) {
 				return
 			}
 			got.Each(func(o kadm.OffsetResponse) {
-				l.History.Add(history.Op{Began: began, Process: process, Type: history.OK, F: history.Fetched, Ops: []history.Mop{{Key: group + "/" + key(o.Topic, o.Partition), Offset: o.At}}})
+				l.History.Add(history.Op{Began: began, Process: process, Type: history.OK, F: history.Fetched, Ops: []history.Mop{{Key: group + "/" + Key(o.Topic, o.Partition), Offset: o.At}}})
 			})
 		})
 	})
@@ -290,12 +290,12 @@ func (l *Load) Fill(t testing.TB, n, size int, partitions int32) {
 // FillUntil is like Fill, but stops when ctx ends or a record is finally refused. It returns the number of
 // acknowledged records.
 func (l *Load) FillUntil(t testing.TB, ctx context.Context, n, size int, partitions int32) (done int) {
-	cl := client(t, l.addrs, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic(l.Topic))
+	cl := Client(t, l.Addrs, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic(l.Topic))
 	defer cl.Close()
 	process := int(l.clients.Add(1))
 	for ; done < n && ctx.Err() == nil; done++ {
 		value, began := l.values.Add(1), l.History.Now()
-		r := &kgo.Record{Partition: int32(done) % partitions, Value: payload(value, size)}
+		r := &kgo.Record{Partition: int32(done) % partitions, Value: Payload(value, size)}
 		err := cl.ProduceSync(ctx, r).FirstErr()
 		l.sent(process, began, value, r, err)
 		if err != nil {
@@ -325,14 +325,14 @@ func (l *Load) AwaitMore(t testing.TB, n int64, timeout time.Duration) time.Dura
 }
 
 // Stop ends the clients after all sends have a result. It may be called more than once.
-func (l *Load) Stop() { l.stop(); l.running.Wait() }
+func (l *Load) Stop() { l.Cancel(); l.running.Wait() }
 
 // Verify reads the topic from the beginning with a new client and checks the history. The test fails if it
 // has anomalies that are not allowed.
 func (l *Load) Verify(t testing.TB) {
 	t.Helper()
 	found := l.Judge(t)
-	judged(t, l.acked.Load(), found)
+	Judged(t, l.acked.Load(), found)
 	if bad := history.Blamed(found); len(bad) > 0 {
 		t.Fatalf("%d violations, the first: %+v\n%s", len(bad), bad[:min(len(bad), 10)], l.keep(t))
 	}
@@ -344,8 +344,8 @@ func (l *Load) Judge(t testing.TB) []history.Anomaly {
 	l.Stop()
 	final := history.Mop{Polled: map[string][][2]int64{}}
 	read := 0
-	for _, s := range ReadAll(t, l.addrs, l.Topic, l.login...) {
-		k := key(l.Topic, s.Partition)
+	for _, s := range ReadAll(t, l.Addrs, l.Topic, l.Login...) {
+		k := Key(l.Topic, s.Partition)
 		final.Polled[k] = append(final.Polled[k], [2]int64{s.Offset, valueOf(&kgo.Record{Offset: s.Offset, Value: []byte(s.Value)})})
 		read++
 	}
@@ -381,7 +381,7 @@ func (l *Load) keep(t testing.TB) string {
 // in the order of reading.
 func ReadAll(t testing.TB, addrs []string, topic string, login ...kgo.Opt) []Seen {
 	t.Helper()
-	cl := client(t, addrs, append([]kgo.Opt{kgo.ConsumeTopics(topic),
+	cl := Client(t, addrs, append([]kgo.Opt{kgo.ConsumeTopics(topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}, login...)...)
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)

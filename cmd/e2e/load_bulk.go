@@ -14,15 +14,15 @@ import (
 func (l *Load) AddBulk(t testing.TB, replicas int16) {
 	t.Helper()
 	topic := l.Topic + "-bulk"
-	CreateTopic(t, l.addrs, topic, 1, replicas, map[string]*string{"segment.bytes": new("8388608")})
+	CreateTopic(t, l.Addrs, topic, 1, replicas, map[string]*string{"segment.bytes": new("8388608")})
 	ctx, cancel := context.WithCancel(context.Background())
-	stop := l.stop
-	l.stop = func() { stop(); cancel() }
-	cl := client(t, l.addrs, kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	stop := l.Cancel
+	l.Cancel = func() { stop(); cancel() }
+	cl := Client(t, l.Addrs, kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	context.AfterFunc(ctx, cl.Close) // a request to a node that is down would not end otherwise
-	l.background(func(int) {
+	l.Background(func(int) {
 		const size, kept = 256 << 10, 200 // bytes of a record, and records
-		value, ticks := payload(0, size), time.NewTicker(20*time.Millisecond)
+		value, ticks := Payload(0, size), time.NewTicker(20*time.Millisecond)
 		defer ticks.Stop()
 		for ; ctx.Err() == nil; <-ticks.C {
 			r, err := cl.ProduceSync(ctx, &kgo.Record{Value: value}).First()

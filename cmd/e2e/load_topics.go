@@ -23,10 +23,10 @@ const changesOfAName = 40
 func (l *Load) ComeAndGo(t testing.TB) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	stop := l.stop
-	l.stop = func() { stop(); cancel() }
-	cl := client(t, l.addrs, kgo.RequestRetries(0)) // a retry would be another operation
-	l.background(func(process int) {
+	stop := l.Cancel
+	l.Cancel = func() { stop(); cancel() }
+	cl := Client(t, l.Addrs, kgo.RequestRetries(0)) // a retry would be another operation
+	l.Background(func(process int) {
 		defer cl.Close()
 		names, n := 0, 0
 		l.everySome(ctx, func(ctx context.Context) {

@@ -12,17 +12,17 @@ import (
 	"time"
 )
 
-// metricsAddr returns the address of the node's HTTP server.
-func (n *Node) metricsAddr() string {
+// MetricsAddr returns the address of the node's HTTP server.
+func (n *Node) MetricsAddr() string {
 	return "localhost:" + n.Args[slices.Index(n.Args, "--metrics-port")+1]
 }
 
-// web has a timeout, in case a node does not respond.
-var web = http.Client{Timeout: 30 * time.Second}
+// Web has a timeout, in case a node does not respond.
+var Web = http.Client{Timeout: 30 * time.Second}
 
-// get returns the response of the node's HTTP server, whatever its status.
-func (n *Node) get(path string) (string, error) {
-	r, err := web.Get("http://" + n.metricsAddr() + path)
+// Get returns the response of the node's HTTP server, whatever its status.
+func (n *Node) Get(path string) (string, error) {
+	r, err := Web.Get("http://" + n.MetricsAddr() + path)
 	if err != nil {
 		return "", err
 	}
@@ -31,10 +31,10 @@ func (n *Node) get(path string) (string, error) {
 	return strings.TrimSpace(string(b)), err
 }
 
-// metric returns the value of a metric at /metrics.
-func metric(t testing.TB, n *Node, name string) int64 {
+// Metric returns the value of a metric at /metrics.
+func Metric(t testing.TB, n *Node, name string) int64 {
 	t.Helper()
-	text, err := n.get("/metrics")
+	text, err := n.Get("/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,13 +46,13 @@ func metric(t testing.TB, n *Node, name string) int64 {
 	return v
 }
 
-// awaitSeries waits until a node has a metric whose line matches the regular expression.
-func awaitSeries(t testing.TB, n *Node, line string) {
+// AwaitSeries waits until a node has a metric whose line matches the regular expression.
+func AwaitSeries(t testing.TB, n *Node, line string) {
 	t.Helper()
 	want := regexp.MustCompile("(?m)^" + line)
 	name := regexp.MustCompile(`^\w+`).FindString(line)
 	Eventually(t, time.Minute, "a series "+line, func() error {
-		text, err := n.get("/metrics")
+		text, err := n.Get("/metrics")
 		if err != nil || want.MatchString(text) {
 			return err
 		}

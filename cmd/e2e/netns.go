@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -17,19 +16,22 @@ type Net struct {
 	Hosts []string // IP addresses of the nodes
 }
 
-// nets counts the bridges that this process has created.
-var nets atomic.Int64
+// givenSubnets has the subnets of the bridges that were created.
+var givenSubnets = numbers{name: "subnets"}
 
 // NewNet creates namespaces for n nodes. If that is not possible here, the test is skipped.
 func NewNet(t testing.TB, n int) *Net {
 	t.Helper()
-	needs(t, "ip", "nft", "tc")
+	Needs(t, "ip", "nft", "tc")
 	// Names and addresses are always new, as the kernel may take a while to remove deleted ones.
-	k := os.Getpid()*8 + int(nets.Add(1))
+	k := os.Getpid() * 8
+	for !givenSubnets.reserve(t, k%(50*250)) {
+		k++
+	}
 	w := &Net{id: fmt.Sprintf("ck%d", k%1_000_000)}
 	subnet := fmt.Sprintf("10.%d.%d", 200+k/250%50, k%250)
 	if out, err := Run(t, 10*time.Second, "", "ip", "link", "add", w.id, "type", "bridge"); err != nil {
-		unavailable(t, fmt.Sprintf("network namespaces cannot be made here: %v %s", err, out))
+		Unavailable(t, fmt.Sprintf("network namespaces cannot be made here: %v %s", err, out))
 	}
 	t.Cleanup(func() { w.ip(t, "link", "del", w.id) })
 	w.ip(t, "addr", "add", subnet+".254/24", "dev", w.id)

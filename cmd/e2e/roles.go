@@ -16,7 +16,7 @@ import (
 // Leader returns the node that leads a partition.
 func (c *Cluster) Leader(t testing.TB, topic string, partition int32) *Node {
 	t.Helper()
-	cl := client(t, c.Addrs())
+	cl := Client(t, c.Addrs())
 	defer cl.Close()
 	var leader int32
 	Eventually(t, 20*time.Second, fmt.Sprintf("a leader of %s-%d", topic, partition), func() error {
@@ -46,13 +46,13 @@ func (c *Cluster) Follower(t testing.TB, topic string, partition int32) *Node {
 // Coordinator returns the node that coordinates a group.
 func (c *Cluster) Coordinator(t testing.TB, group string) *Node {
 	t.Helper()
-	cl := client(t, c.Addrs())
+	cl := Client(t, c.Addrs())
 	defer cl.Close()
-	return c.Nodes[coordinator(t, cl, group).NodeID-1]
+	return c.Nodes[Coordinator(t, cl, group).NodeID-1]
 }
 
-// coordinator asks the brokers for the coordinator of a group.
-func coordinator(t testing.TB, cl *kgo.Client, group string) (at kmsg.FindCoordinatorResponseCoordinator) {
+// Coordinator asks the brokers for the coordinator of a group.
+func Coordinator(t testing.TB, cl *kgo.Client, group string) (at kmsg.FindCoordinatorResponseCoordinator) {
 	t.Helper()
 	Eventually(t, 20*time.Second, "a coordinator of "+group, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
@@ -76,7 +76,7 @@ func coordinator(t testing.TB, cl *kgo.Client, group string) (at kmsg.FindCoordi
 // AwaitMetaVoters waits until the metadata log has n voters, none of which lags, and no learner.
 func (c *Cluster) AwaitMetaVoters(t testing.TB, n int) {
 	t.Helper()
-	cl := client(t, c.Addrs())
+	cl := Client(t, c.Addrs())
 	defer cl.Close()
 	Eventually(t, 30*time.Second, fmt.Sprintf("%d voters of the metadata log", n), func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
@@ -133,7 +133,7 @@ func (c *Cluster) MetaLeader(t testing.TB) *Node {
 // AwaitInSync waits until all replicas of a topic are in sync.
 func (c *Cluster) AwaitInSync(t testing.TB, topic string) {
 	t.Helper()
-	cl := client(t, c.Addrs(), kgo.MetadataMaxAge(time.Second))
+	cl := Client(t, c.Addrs(), kgo.MetadataMaxAge(time.Second))
 	defer cl.Close()
 	Eventually(t, time.Minute, topic+" in sync", func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)

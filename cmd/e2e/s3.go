@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -24,7 +25,7 @@ import (
 	"chronik/actors/objectstore/storetest"
 )
 
-const s3Bucket, s3AccessKey, s3SecretKey = "chronik", "test-access-key", "test-secret-key"
+const S3Bucket, s3AccessKey, S3SecretKey = "chronik", "test-access-key", "test-secret-key"
 
 // S3 is an S3 server on loopback with one bucket, or a proxy in front of one. It stops at the end of the test.
 type S3 struct {
@@ -36,15 +37,15 @@ type S3 struct {
 // StartS3 starts rclone's S3 server.
 func StartS3(t testing.TB) *S3 {
 	t.Helper()
-	needs(t, "rclone")
-	dir, address := t.TempDir(), fmt.Sprint("127.0.0.1:", freePorts(t, 1)[0])
-	s := &S3{Endpoint: "http://" + address, Dir: filepath.Join(dir, "buckets", s3Bucket)}
+	Needs(t, "rclone")
+	dir, address := t.TempDir(), fmt.Sprint("127.0.0.1:", FreePorts(t, 1)[0])
+	s := &S3{Endpoint: "http://" + address, Dir: filepath.Join(dir, "buckets", S3Bucket)}
 	if err := os.MkdirAll(s.Dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
 	// Without ETags, the server need not hash a whole file for each range that is read.
 	Start(t, "rclone", dir, []string{"HOME=" + dir, "TMPDIR=" + dir}, "rclone", "serve", "s3", "buckets",
-		"--addr", address, "--auth-key", s3AccessKey+","+s3SecretKey, "--config", "", "--etag-hash", "")
+		"--addr", address, "--auth-key", s3AccessKey+","+S3SecretKey, "--config", "", "--etag-hash", "")
 	s.awaitBucket(t)
 	return s
 }
@@ -52,10 +53,10 @@ func StartS3(t testing.TB) *S3 {
 // StartSeaweedFS starts a second kind of S3 server, for the Extended suite.
 func StartSeaweedFS(t testing.TB) *S3 {
 	t.Helper()
-	needs(t, "weed")
-	dir, ports := t.TempDir(), freePorts(t, 8)
+	Needs(t, "weed")
+	dir, ports := t.TempDir(), FreePorts(t, 8)
 	identities := fmt.Sprintf(`{"identities": [{"name": "test", "actions": ["Admin", "Read", "Write", "List"],
-		"credentials": [{"accessKey": %q, "secretKey": %q}]}]}`, s3AccessKey, s3SecretKey)
+		"credentials": [{"accessKey": %q, "secretKey": %q}]}]}`, s3AccessKey, S3SecretKey)
 	if err := os.WriteFile(filepath.Join(dir, "s3.json"), []byte(identities), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -72,11 +73,11 @@ func StartSeaweedFS(t testing.TB) *S3 {
 	return s
 }
 
-// client returns a client that has nothing of the broker's code.
-func (s *S3) client(t testing.TB) *minio.Core {
+// Client returns a client that has nothing of the broker's code.
+func (s *S3) Client(t testing.TB) *minio.Core {
 	t.Helper()
 	c, err := minio.NewCore(strings.TrimPrefix(s.Endpoint, "http://"), &minio.Options{Region: "us-east-1",
-		Creds: credentials.NewStaticV4(s3AccessKey, s3SecretKey, ""), MaxRetries: 1})
+		Creds: credentials.NewStaticV4(s3AccessKey, S3SecretKey, ""), MaxRetries: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,24 +86,24 @@ func (s *S3) client(t testing.TB) *minio.Core {
 
 func (s *S3) awaitBucket(t testing.TB) {
 	t.Helper()
-	c := s.client(t)
+	c := s.Client(t)
 	Eventually(t, 2*time.Minute, "the S3 server", func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		if exists, err := c.BucketExists(ctx, s3Bucket); exists || err != nil {
+		if exists, err := c.BucketExists(ctx, S3Bucket); exists || err != nil {
 			return err
 		}
-		return c.MakeBucket(ctx, s3Bucket, minio.MakeBucketOptions{})
+		return c.MakeBucket(ctx, S3Bucket, minio.MakeBucketOptions{})
 	})
 }
 
 // URL returns a value for --object-store.
-func (s *S3) URL(prefix string) string { return "s3://" + s3Bucket + "/" + prefix }
+func (s *S3) URL(prefix string) string { return "s3://" + S3Bucket + "/" + prefix }
 
 // Env returns the variables with which a node reaches the server.
 func (s *S3) Env() []string {
 	return []string{"AWS_ENDPOINT_URL=" + s.Endpoint, "AWS_REGION=us-east-1", "AWS_ACCESS_KEY_ID=" + s3AccessKey,
-		"AWS_SECRET_ACCESS_KEY=" + s3SecretKey}
+		"AWS_SECRET_ACCESS_KEY=" + S3SecretKey}
 }
 
 // Open returns the store at a URL, as a node sees it. more overrides variables of Env.
@@ -177,4 +178,23 @@ func (p *S3Proxy) admit(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	return true
+}
+
+// StartTiered starts a standalone node with an object store, and lines of a config file.
+func StartTiered(t *testing.T, s3 *S3, lines ...string) *Node {
+	t.Helper()
+	n := StandaloneIn(t, filepath.Join(t.TempDir(), "data"), "--object-store", s3.URL("tiered"),
+		"--config", ConfigFile(t, lines...))
+	n.Env = s3.Env()
+	n.Restart(t)
+	return n
+}
+
+// TieredConfigs returns the configs of a tiered topic, with further names and values.
+func TieredConfigs(pairs ...string) map[string]*string {
+	configs := map[string]*string{"remote.storage.enable": new("true")}
+	for pair := range slices.Chunk(pairs, 2) {
+		configs[pair[0]] = &pair[1]
+	}
+	return configs
 }

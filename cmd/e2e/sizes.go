@@ -19,16 +19,16 @@ func allow(t testing.TB, d time.Duration) time.Duration {
 	return max(2*d, time.Minute)
 }
 
-// parallelUnlessTimed runs a test beside others, unless its times are judged.
-func parallelUnlessTimed(t *testing.T) {
+// ParallelUnlessTimed runs a test beside others, unless its times are judged.
+func ParallelUnlessTimed(t *testing.T) {
 	t.Helper()
 	if !suite.Timed(t) {
 		t.Parallel()
 	}
 }
 
-// repetitions returns the number in an environment variable, or else short or full (see suite.Size).
-func repetitions(t testing.TB, variable string, short, full int) int {
+// Repetitions returns the number in an environment variable, or else short or full (see suite.Size).
+func Repetitions(t testing.TB, variable string, short, full int) int {
 	t.Helper()
 	s := os.Getenv(variable)
 	if s == "" {
@@ -41,11 +41,11 @@ func repetitions(t testing.TB, variable string, short, full int) int {
 	return n
 }
 
-// faultSeed returns the seed of a test's random choices: the one in CHRONIK_SEED, or else a new one in the
+// FaultSeed returns the seed of a test's random choices: the one in CHRONIK_SEED, or else a new one in the
 // extended suite and a fixed one in CI.
-func faultSeed(t testing.TB) uint64 {
+func FaultSeed(t testing.TB) uint64 {
 	t.Helper()
-	seed := repetitions(t, "CHRONIK_SEED", 1, int(time.Now().UnixNano()))
+	seed := Repetitions(t, "CHRONIK_SEED", 1, int(time.Now().UnixNano()))
 	t.Logf("CHRONIK_SEED=%d", seed)
 	return uint64(seed)
 }

@@ -13,7 +13,7 @@ import (
 // TestEveryTestNamesItsSuite keeps `go test ./...` short, and keeps CI from running a test twice.
 func TestEveryTestNamesItsSuite(t *testing.T) {
 	suite.Require(t, suite.Quick)
-	files, err := filepath.Glob("*_test.go")
+	files, err := filepath.Glob("*/*_test.go")
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
 	}

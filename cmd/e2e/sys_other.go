@@ -16,6 +16,6 @@ func syncFS(*os.File) error { return errors.ErrUnsupported }
 
 func mountTmpfs(string, string) error { return errors.ErrUnsupported }
 
-func detachMount(string) error { return errors.ErrUnsupported }
+func DetachMount(string) error { return errors.ErrUnsupported }
 
-func limitOpenFiles(int, uint64) error { return errors.ErrUnsupported }
+func LimitOpenFiles(int, uint64) error { return errors.ErrUnsupported }

@@ -1,0 +1,86 @@
+package bench
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// diskRate returns the MB/s that two writers make durable in a new file whose blocks are only allocated. Each writes
+// 2 MiB with O_DIRECT and then calls fdatasync. It ends after the duration or at the end of the file.
+func diskRate(dir string, size int64, duration time.Duration) (rate float64, err error) {
+	const writers, chunk = 2, 2 << 20
+	// Each writer gets one huge page: virtual disks may split a write at every gap in physical memory.
+	memory, err := unix.Mmap(-1, 0, (writers+1)*chunk, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, unix.Munmap(memory)) }()
+	_ = unix.Madvise(memory, unix.MADV_HUGEPAGE) // the kernel may have none
+	pages := memory[chunk-uintptr(unsafe.Pointer(&memory[0]))%chunk:]
+	_, _ = rand.Read(pages) // never fails
+
+	f, err := os.OpenFile(filepath.Join(dir, "disk-rate"), os.O_WRONLY|os.O_CREATE|os.O_EXCL|unix.O_DIRECT, 0o600)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, f.Close(), os.Remove(f.Name())) }()
+	fd, chunks := int(f.Fd()), size/chunk
+	if err := errors.Join(unix.Fallocate(fd, 0, 0, size), f.Sync()); err != nil {
+		return 0, err
+	}
+
+	var claimed atomic.Int64
+	began, done := time.Now(), make(chan error)
+	for w := range writers {
+		go func() {
+			var err error
+			for err == nil && time.Since(began) < duration {
+				next := claimed.Add(1) - 1
+				if next >= chunks {
+					break
+				}
+				if _, err = f.WriteAt(pages[w*chunk:][:chunk], next*chunk); err == nil {
+					err = unix.Fdatasync(fd)
+				}
+			}
+			done <- err
+		}()
+	}
+	for range writers {
+		err = errors.Join(err, <-done)
+	}
+	return float64(min(claimed.Load(), chunks)*chunk) / 1e6 / time.Since(began).Seconds(), err
+}
+
+// diskBusyTime returns for how long the device of a directory has had requests in flight, if it is a block device.
+func diskBusyTime(dir string) (busy time.Duration, known bool) {
+	var s unix.Stat_t
+	if unix.Stat(dir, &s) != nil {
+		return 0, false
+	}
+	raw, err := os.ReadFile(fmt.Sprintf("/sys/dev/block/%d:%d/stat", unix.Major(s.Dev), unix.Minor(s.Dev)))
+	fields := strings.Fields(string(raw))
+	if err != nil || len(fields) < 10 {
+		return 0, false
+	}
+	ms, err := strconv.ParseInt(fields[9], 10, 64) // io_ticks
+	return time.Duration(ms) * time.Millisecond, err == nil
+}
+
+func dropCache(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED), f.Close())
+}

@@ -1,0 +1,227 @@
+package bench
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"chronik/actors/actortest/suite"
+	"chronik/cmd/e2e"
+	"chronik/cmd/history"
+)
+
+// figureRow is a row of the table: which figures it shows, how, and the goal for what it shows first.
+type figureRow struct {
+	what, goal string
+	names      []string
+	show       func(v ...[]float64) (text string, ok bool)
+}
+
+// total, percentiles and worst are ways to show measurements.
+func total(format string) func(v ...[]float64) (string, bool) {
+	return func(v ...[]float64) (string, bool) {
+		sum := 0.0
+		for _, x := range v[0] {
+			sum += x
+		}
+		return fmt.Sprintf(format, sum), true
+	}
+}
+
+func none(v ...[]float64) (string, bool) { text, _ := total("%.0f")(v...); return text, text == "0" }
+
+// percentiles shows how long it took mostly, and nearly always.
+func percentiles(p50, p99 float64) func(v ...[]float64) (string, bool) {
+	return func(v ...[]float64) (string, bool) {
+		s := e2e.Sorted(v[0])
+		half, nearly := s[len(s)/2], s[(len(s)*99+99)/100-1]
+		return fmt.Sprintf("p50 %.2f s, p99 %.2f s, of %d", half, nearly, len(s)), half <= p50 && nearly <= p99
+	}
+}
+
+func atMost(format string, limit float64) func(v ...[]float64) (string, bool) {
+	return func(v ...[]float64) (string, bool) { return fmt.Sprintf(format, most(v[0])), most(v[0]) <= limit }
+}
+
+func atLeast(format string, limit float64) func(v ...[]float64) (string, bool) {
+	return func(v ...[]float64) (string, bool) {
+		least := slices.Min(v[0])
+		return fmt.Sprintf(format, least), least >= limit
+	}
+}
+
+var figureRows = []figureRow{
+	{"records acknowledged, and looked for", "", []string{"acked"}, total("%.0f")},
+	{"of these lost", "0", []string{"lost"}, none},
+	{"duplicated, by idempotent producers", "0", []string{"duplicated"}, none},
+	{"reordered", "0", []string{"reordered"}, none},
+	{"acknowledged in a second, while nodes are killed again and again", "500", []string{"rate while killing"}, atLeast("%.0f", 500)},
+	{"kill -9 of a leader to the next acknowledgement", "p50 0.5 s, p99 1.5 s", []string{"killed"}, percentiles(0.5, 1.5)},
+	{"the same, as Kafka's verifiable producer sees it", "p50 0.5 s, p99 1.5 s", []string{"failover"}, percentiles(0.5, 1.5)},
+	{"SIGSTOP of a leader to the next acknowledgement", "election timeout, 1 to 2 s, + 1 s", []string{"stopped"}, percentiles(3, 3)},
+	{"isolation of a leader from its peers to the next acknowledgement", "election timeout, 1 to 2 s, + 1 s", []string{"isolated"}, percentiles(3, 3)},
+	{"every partition acknowledges again after a fault of the network ended", "", []string{"healed"}, percentiles(10, 10)},
+	{"highest term of 3 nodes that idle for a while", "3", []string{"idle term", "idle minutes"}, func(v ...[]float64) (string, bool) {
+		return fmt.Sprintf("%.0f after %.1f minutes", most(v[0]), most(v[1])), most(v[0]) <= 3
+	}},
+	{"300 groups have leaders after the start of all 3 nodes", "5 s", []string{"settled"}, atMost("%.1f s", 5)},
+	{"a coordinator is there again after a million commits and kill -9", "2 s", []string{"coordinator load"}, atMost("%.1f s", 2)},
+	{"a lost disk is fetched again under load", "p99 of acks at most 3 times its own (and 5 ms)", []string{"catch-up GB", "catch-up MB/s", "p99 without", "p99 with"}, func(v ...[]float64) (string, bool) {
+		return fmt.Sprintf("%.1f GB at %.0f MB/s; p99 %.1f ms, without the copy %.1f ms", most(v[0]), e2e.Median(v[1]), e2e.Median(v[3]), e2e.Median(v[2])), e2e.Median(v[3]) <= 3*e2e.Median(v[2])+5
+	}},
+	{"… most memory of a node meanwhile", "1,500 MB", []string{"catch-up memory"}, atMost("%.0f MB", 1573)},
+	{"10,000 partitions are created", "60 s", []string{"created"}, atMost("%.1f s", 60)},
+	{"a node with them is there again after kill -9", "5 s", []string{"restarted"}, atMost("%.1f s", 5)},
+	{"… takes of a core, while nobody uses them", "1 %", []string{"idle CPU"}, atMost("%.2f %%", 1)},
+	{"… and resident memory", "100 MB", []string{"idle memory"}, atMost("%.0f MB", 100)},
+	{"3 nodes with 10,000 replicas each: an idle one takes of a core", "1 %", []string{"crowded CPU"}, atMost("%.2f %%", 1)},
+	{"… and resident memory", "100 MB", []string{"crowded memory"}, atMost("%.0f MB", 100)},
+	{"… all partitions have leaders after kill -9 of all nodes", "", []string{"crowded restart"}, total("%.1f s")},
+	{"… after kill -9 of one node", "", []string{"crowded failover"}, total("%.1f s")},
+	{"… a node that has lost its disk has all replicas again", "", []string{"crowded wipe"}, total("%.0f s")},
+	{"… elections meanwhile", "", []string{"crowded elections"}, total("%.0f")},
+}
+
+// figureTable renders what was noted. Rows without measurements are left out; a goal that was missed is said to be, and its row is
+// among those returned.
+func figureTable(all map[string][]float64) (table string, missed []string) {
+	var b strings.Builder
+	b.WriteString("| | goal | measured |\n|---|---|---|\n")
+rows:
+	for _, r := range figureRows {
+		var v [][]float64
+		for _, n := range r.names {
+			if len(all[n]) == 0 {
+				continue rows
+			}
+			v = append(v, all[n])
+		}
+		text, ok := r.show(v...)
+		if !ok {
+			text += " (missed)"
+			missed = append(missed, r.what+": "+text)
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", r.what, r.goal, text)
+	}
+	return b.String(), missed
+}
+
+const (
+	figuresBegin = "<!-- the figures: written by task figures -->\n"
+	figuresEnd   = "<!-- end of the figures -->\n"
+)
+
+// notedFigures makes the table of what tests noted in CHRONIK_FIGURES_OUT, shows it, and returns the goals that were missed too.
+func notedFigures(t *testing.T) (text string, missed []string) {
+	t.Helper()
+	f, err := os.Open(os.Getenv("CHRONIK_FIGURES_OUT"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	all := map[string][]float64{}
+	for s := bufio.NewScanner(f); s.Scan(); {
+		var n e2e.Noted
+		if err := json.Unmarshal(s.Bytes(), &n); err != nil {
+			t.Fatal(err)
+		}
+		if !slices.ContainsFunc(figureRows, func(r figureRow) bool { return slices.Contains(r.names, n.Name) }) {
+			t.Fatalf("%s noted %q, which no row shows", n.Test, n.Name)
+		}
+		all[n.Name] = append(all[n.Name], n.Value)
+	}
+	rows, missed := figureTable(all)
+	text = fmt.Sprintf("Measured by the tests of `task figures` on %s.\n\n%s", machine(t), rows)
+	t.Log("\n" + text)
+	return text, missed
+}
+
+// TestFigures checks that the manual has the table of figures. CHRONIK_FIGURES=write writes it from
+// CHRONIK_FIGURES_OUT, and fails if a goal was missed. CHRONIK_FIGURES=show only prints it, for
+// machines on which other things run.
+func TestFigures(t *testing.T) {
+	suite.Require(t, suite.Benchmark)
+	page := e2e.ManualPage("performance.md")
+	b, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, rest, ok := strings.Cut(string(b), figuresBegin)
+	was, after, ok2 := strings.Cut(rest, figuresEnd)
+	if !ok || !ok2 || !strings.HasPrefix(was, "Measured by") {
+		t.Fatalf("performance.md has no figures between %q and %q: write them with task figures", figuresBegin, figuresEnd)
+	}
+	switch os.Getenv("CHRONIK_FIGURES") {
+	case "show":
+		notedFigures(t)
+	case "write":
+		text, missed := notedFigures(t)
+		if err := os.WriteFile(page, []byte(before+figuresBegin+text+figuresEnd+after), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range missed {
+			t.Errorf("a goal was missed: %s", m)
+		}
+	}
+}
+
+// TestFigureTable checks that a missed goal is marked, and that figures that were not measured are left out.
+func TestFigureTable(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	got, missed := figureTable(map[string][]float64{"lost": {0, 0, 1}, "duplicated": {0, 0}, "killed": {0.1, 0.2, 1.6}, "failover": {0.1, 0.2, 1.4}})
+	want := `| | goal | measured |
+|---|---|---|
+| of these lost | 0 | 1 (missed) |
+| duplicated, by idempotent producers | 0 | 0 |
+| kill -9 of a leader to the next acknowledgement | p50 0.5 s, p99 1.5 s | p50 0.20 s, p99 1.60 s, of 3 (missed) |
+| the same, as Kafka's verifiable producer sees it | p50 0.5 s, p99 1.5 s | p50 0.20 s, p99 1.40 s, of 3 |
+`
+	if got != want {
+		t.Errorf("%s", got)
+	}
+	if len(missed) != 2 || !strings.HasPrefix(missed[0], "of these lost: 1") || !strings.HasPrefix(missed[1], "kill -9 of a leader") {
+		t.Errorf("missed: %q", missed)
+	}
+}
+
+// TestJudged checks that only records in another order than they were sent count as reordered. Other records
+// between them are allowed.
+func TestJudged(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	file := filepath.Join(t.TempDir(), "figures")
+	t.Setenv("CHRONIK_FIGURES_OUT", file)
+	e2e.Judged(t, 7, []history.Anomaly{{Name: "nonmonotonic-send"}, {Name: "int-send-skip", Allowed: true}, {Name: "lost-ack"}, {Name: "int-nonmonotonic-send"}})
+	got, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := `{"Test":"TestJudged","Name":"acked","Value":7}
+{"Test":"TestJudged","Name":"lost","Value":1}
+{"Test":"TestJudged","Name":"duplicated","Value":0}
+{"Test":"TestJudged","Name":"reordered","Value":2}
+`
+	if string(got) != want {
+		t.Errorf("%s", got)
+	}
+}
+
+// machine says on what was measured.
+func machine(t testing.TB) string {
+	t.Helper()
+	raw, err := os.ReadFile("/proc/cpuinfo")
+	if err != nil {
+		t.Fatal(err)
+	}
+	model := "unknown"
+	if m := regexp.MustCompile(`(?m)^model name\s*: (.*)$`).FindSubmatch(raw); m != nil {
+		model = string(m[1])
+	}
+	return fmt.Sprintf("%d CPUs (%s), %s, load %.1f at its end", runtime.NumCPU(), model, runtime.GOOS, machineLoad(t))
+}

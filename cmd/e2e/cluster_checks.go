@@ -1,0 +1,111 @@
+package e2e
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// StopAll ends all nodes as an operator does; each exits with 0 within 5 seconds.
+func (c *Cluster) StopAll(t testing.TB) {
+	t.Helper()
+	for _, n := range c.Nodes {
+		n.Signal(syscall.SIGTERM)
+	}
+	for _, n := range c.Nodes {
+		if code := n.WaitExit(t, 5*time.Second); code != 0 {
+			t.Fatalf("node %d exited with %d", n.ID, code)
+		}
+	}
+}
+
+// SameOnDisk compares what the stopped nodes have of a partition, record by record, up to the least high watermark and from
+// the first batch that all of them still have: each node removes segments at a time of its own, none before the log start.
+func (c *Cluster) SameOnDisk(t testing.TB, partition string) {
+	t.Helper()
+	all := make([][]string, len(c.Nodes))
+	for i, n := range c.Nodes {
+		for _, l := range strings.Split(n.Dump(t, partition), "\n") {
+			if row, _, ok := strings.Cut(l, " where "); ok && strings.HasPrefix(row, "batch ") {
+				all[i] = append(all[i], row)
+			}
+		}
+		if len(all[i]) == 0 {
+			t.Fatalf("node %d has nothing of %s", n.ID, partition)
+		}
+	}
+	first := slices.MaxFunc(all, func(a, b []string) int { return cmp.Compare(firstOffset(t, a[0]), firstOffset(t, b[0])) })
+	for i, rows := range all {
+		from := slices.Index(rows, first[0])
+		if from < 0 {
+			t.Fatalf("%s: node %d lacks %s", partition, c.Nodes[i].ID, first[0])
+		}
+		for j := range min(len(first), len(rows)-from) {
+			if first[j] != rows[from+j] {
+				t.Fatalf("%s differs on node %d:\n%s\n%s", partition, c.Nodes[i].ID, first[j], rows[from+j])
+			}
+		}
+	}
+}
+
+// firstOffset is that of a batch in a dump.
+func firstOffset(t testing.TB, row string) (o int64) {
+	t.Helper()
+	if _, err := fmt.Sscanf(row, "batch %d-", &o); err != nil {
+		t.Fatalf("%q: %v", row, err)
+	}
+	return o
+}
+
+// Stopped ends a node as an operator does.
+func (n *Node) Stopped(t testing.TB) {
+	t.Helper()
+	n.Signal(syscall.SIGTERM)
+	if code := n.WaitExit(t, 5*time.Second); code != 0 {
+		t.Fatalf("node %d exited with %d", n.ID, code)
+	}
+}
+
+// Agreed is leaders, when all nodes say the same: each learns of a leader at its own time.
+func (c *Cluster) Agreed(t testing.TB, topic string) (leaders, epochs, preferred map[int32]int32, err error) {
+	t.Helper()
+	for _, n := range c.Nodes {
+		l, e, p, err := LeadersAt(t, topic, n.Addr)
+		switch {
+		case err != nil:
+			return nil, nil, nil, err
+		case leaders != nil && (!maps.Equal(leaders, l) || !maps.Equal(epochs, e)):
+			return nil, nil, nil, fmt.Errorf("node %d knows other leaders, %v in epochs %v, than those before it, %v in %v", n.ID, l, e, leaders, epochs)
+		}
+		leaders, epochs, preferred = l, e, p
+	}
+	return leaders, epochs, preferred, nil
+}
+
+func LeadersAt(t testing.TB, topic string, addrs ...string) (leaders, epochs, preferred map[int32]int32, err error) {
+	t.Helper()
+	cl := Client(t, addrs)
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	m, err := kadm.NewClient(cl).Metadata(ctx, topic) // the first request of a client goes to a seed
+	if err == nil {
+		err = m.Topics[topic].Err
+	}
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	leaders, epochs, preferred = map[int32]int32{}, map[int32]int32{}, map[int32]int32{}
+	for _, p := range m.Topics[topic].Partitions {
+		leaders[p.Partition], epochs[p.Partition], preferred[p.Partition] = p.Leader, p.LeaderEpoch, p.Replicas[0]
+	}
+	return leaders, epochs, preferred, nil
+}

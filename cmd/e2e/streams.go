@@ -1,0 +1,46 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// StartWordCount starts testdata/java/WordCount.java, which counts the words of topic lines into topic counts.
+func StartWordCount(t testing.TB, brokers, state string, settings ...string) *Process {
+	t.Helper()
+	return StartProgram(t, "WordCount", append([]string{brokers, state, "lines", "counts"}, settings...)...)
+}
+
+// AwaitCounts reads topic counts as committed data until every word has its count, and expects of each word 1, 2, 3, … to the
+// last: nothing was counted twice, nothing was left out, and no aborted count was read.
+func AwaitCounts(t testing.TB, addrs []string, want map[string]int, timeout time.Duration) {
+	t.Helper()
+	cl := Client(t, addrs, kgo.ConsumeTopics("counts"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	got, left, bad := map[string]int{}, 0, 0
+	for _, n := range want {
+		left += n
+	}
+	for left > 0 && ctx.Err() == nil {
+		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
+			w := string(r.Key)
+			got[w]++
+			left--
+			if string(r.Value) != fmt.Sprint(got[w]) && bad < 10 {
+				bad++
+				t.Errorf("%s of partition %d at %d is %s, after %d counts of it", w, r.Partition, r.Offset, r.Value, got[w]-1)
+			}
+		})
+	}
+	for w, n := range want {
+		if got[w] != n {
+			t.Errorf("%s was counted %d times, not %d", w, got[w], n)
+		}
+	}
+}

@@ -1,0 +1,101 @@
+package wire
+
+import "testing"
+
+// allProofs returns the proof of each config.
+func allProofs(t *testing.T) map[string]proof {
+	all := map[string]proof{}
+	for _, table := range []map[string]proof{brokerProofs, groupProofs(), shareProofs(), streamsProofs(), otherTests} {
+		for name, p := range table {
+			if _, ok := all[name]; ok {
+				t.Errorf("%s has two proofs", name)
+			}
+			all[name] = p
+		}
+	}
+	return all
+}
+
+// otherTests has the configs whose effect another test shows.
+var otherTests = map[string]proof{
+	"allow.everyone.if.no.acl.found":                     {elsewhere: "cmd/e2e/wire.TestAuthorizationGoldens"},
+	"audit.log.file":                                     {elsewhere: "actors/inprocess.TestAuditLog"},
+	"audit.log.max.bytes":                                {elsewhere: "actors/audit.TestRotationAndRestart"},
+	"authorizer.class.name":                              {elsewhere: "cmd/e2e/wire.TestAuthorizationGoldens"},
+	"authorizer.max.staleness.ms":                        {elsewhere: "actors/actortest.TestIsolatedNodeStopsServing"},
+	"auto.leader.rebalance.enable":                       {elsewhere: "cmd/e2e/replication.TestLeadersStay"},
+	"backup.encryption.key.file":                         {elsewhere: "cmd/e2e/objectstore.TestBackupCommands"},
+	"backup.interval.ms":                                 {elsewhere: "actors/actortest.TestBackupSchedule"},
+	"backup.max.hold.ms":                                 {elsewhere: "actors/actortest.TestBackupHoldExpires"},
+	"backup.retention.ms":                                {elsewhere: "actors/actortest.TestBackupSchedule"},
+	"backup.verify.interval.ms":                          {elsewhere: "actors/actortest.TestBackupVerifiedOnSchedule"},
+	"cleanup.policy":                                     {elsewhere: "actors/replica.TestCompactionRules"},
+	"compression.gzip.level":                             {elsewhere: "protocol/batch.TestCompressionLevels"},
+	"compression.lz4.level":                              {elsewhere: "protocol/batch.TestCompressionLevels"},
+	"compression.type":                                   {elsewhere: "cmd/e2e/wire.TestTopicConfigs"},
+	"compression.zstd.level":                             {elsewhere: "protocol/batch.TestCompressionLevels"},
+	"connections.max.idle.ms":                            {elsewhere: "cmd/e2e/wire.TestConnectionLimits"},
+	"controller.quota.window.num":                        {elsewhere: "actors/actortest.TestMutationQuota"},
+	"controller.quota.window.size.seconds":               {elsewhere: "actors/actortest.TestMutationQuota"},
+	"delegation.token.expiry.check.interval.ms":          {elsewhere: "actors/metadata.TestExpiredTokensMakeRoom"},
+	"delegation.token.expiry.time.ms":                    {elsewhere: "cmd/e2e/security.TestDelegationTokens"},
+	"delegation.token.max.lifetime.ms":                   {elsewhere: "cmd/e2e/security.TestDelegationTokens"},
+	"delegation.token.secret.key":                        {elsewhere: "cmd/e2e/security.TestDelegationTokens"},
+	"delete.retention.ms":                                {elsewhere: "actors/replica.TestCompactionRules"},
+	"delete.topic.enable":                                {elsewhere: "cmd/e2e/wire.TestKafkaServerProperties"},
+	"follower.replication.throttled.rate":                {elsewhere: "cmd/e2e/replication.TestThrottle"},
+	"follower.replication.throttled.replicas":            {elsewhere: "cmd/e2e/replication.TestThrottle"},
+	"leader.imbalance.check.interval.seconds":            {elsewhere: "cmd/e2e/replication.TestLeadersGoBack"},
+	"leader.replication.throttled.rate":                  {elsewhere: "cmd/e2e/replication.TestThrottle"},
+	"leader.replication.throttled.replicas":              {elsewhere: "cmd/e2e/replication.TestThrottle"},
+	"local.retention.bytes":                              {elsewhere: "actors/replica.TestTierUploadsAndDeletesLocally"},
+	"local.retention.ms":                                 {elsewhere: "actors/replica.TestTierRetentionByTime"},
+	"log.cleaner.backoff.ms":                             {elsewhere: "actors/replica.TestCompactionRules"},
+	"log.cleaner.dedupe.buffer.size":                     {elsewhere: "wal/segment.TestCompactionOfManyKeys"},
+	"log.cleaner.enable":                                 {elsewhere: "actors/replica.TestCompactionRules"},
+	"log.cleaner.io.max.bytes.per.second":                {elsewhere: "actors/segmentio.TestCleanerPace"},
+	"log.retention.check.interval.ms":                    {elsewhere: "cmd/e2e/wire.TestTopicConfigs"}, // it asks for 200 ms and waits 20 s, the default is 5 minutes
+	"log.scrub.interval.ms":                              {elsewhere: "cmd/e2e/durability.TestDamagedSegments"},
+	"log.scrub.max.bytes.per.second":                     {elsewhere: "actors/replica.TestScrubbing"},
+	"max.compaction.lag.ms":                              {elsewhere: "actors/replica.TestCompactionRules"},
+	"max.connection.creation.rate":                       {elsewhere: "actors/actortest.TestConnectionRates"},
+	"max.connections":                                    {elsewhere: "cmd/e2e/wire.TestConnectionLimits"},
+	"max.connections.per.ip":                             {elsewhere: "actors/actortest.TestConnectionsPerAddress"},
+	"max.connections.per.ip.overrides":                   {elsewhere: "actors/inprocess.TestConnectionLimitOfOneAddress"},
+	"max.message.bytes":                                  {elsewhere: "cmd/e2e/wire.TestTopicConfigs"},
+	"message.timestamp.before.max.ms":                    {elsewhere: "cmd/e2e/wire.TestTopicConfigs"},
+	"message.timestamp.type":                             {elsewhere: "cmd/e2e/wire.TestTopicConfigs"},
+	"metrics.kafka.exporter.enable":                      {elsewhere: "actors/group.TestLagUnderExporterNames"},
+	"min.cleanable.dirty.ratio":                          {elsewhere: "actors/replica.TestCompactionRules"},
+	"min.compaction.lag.ms":                              {elsewhere: "actors/replica.TestCompactionRules"},
+	"node.memory.bytes":                                  {elsewhere: "cmd/chronik-server.TestMemoryBudget"},
+	"object.store.delete.delay.ms":                       {elsewhere: "actors/tiering.TestSweepWaitsForTheDelay"},
+	"object.store.sweep.interval.ms":                     {elsewhere: "cmd/e2e/objectstore.TestTieredStorage"},
+	"offsets.retention.check.interval.ms":                {elsewhere: "actors/group.TestExpiry"},
+	"offsets.retention.minutes":                          {elsewhere: "actors/group.TestExpiry"},
+	"offsets.topic.replication.factor":                   {elsewhere: "cmd/e2e/wire.TestConfigs"}, // with default.replication.factor
+	"producer.id.expiration.ms":                          {elsewhere: "actors/replica.TestSilentProducersExpire"},
+	"queued.max.request.bytes":                           {elsewhere: "cmd/e2e/wire.TestHalfFrames"},
+	"quota.window.num":                                   {elsewhere: "actors/actortest.TestProduceQuota"},
+	"quota.window.size.seconds":                          {elsewhere: "actors/actortest.TestProduceQuota"},
+	"remote.fetch.cache.bytes":                           {elsewhere: "actors/remoteio.TestCacheIsBounded"},
+	"remote.fetch.max.wait.ms":                           {elsewhere: "actors/api.TestFetchWaitsForDownloads"},
+	"remote.list.offsets.request.timeout.ms":             {elsewhere: "actors/remoteio.TestSearchTimesOut"},
+	"remote.log.copy.disable":                            {elsewhere: "actors/replica.TestTierOffAndOn"},
+	"remote.log.delete.on.disable":                       {elsewhere: "actors/replica.TestTierOffAndOn"},
+	"remote.log.manager.copy.max.bytes.per.second":       {elsewhere: "actors/replica.TestTierCopyRate"},
+	"remote.log.manager.fetch.max.bytes.per.second":      {elsewhere: "actors/remoteio.TestRateLimit"},
+	"remote.log.manager.fetch.quota.window.num":          {elsewhere: "actors/remoteio.TestRateLimit"},
+	"remote.log.manager.fetch.quota.window.size.seconds": {elsewhere: "actors/remoteio.TestRateLimit"},
+	"remote.log.manager.task.interval.ms":                {elsewhere: "actors/replica.TestTierOutage"},
+	"remote.log.storage.system.enable":                   {elsewhere: "protocol/config.TestValidateTiering"},
+	"remote.storage.enable":                              {elsewhere: "actors/replica.TestTierUploadsAndDeletesLocally"},
+	"replica.lag.time.max.ms":                            {elsewhere: "actors/replica.TestInSyncNeedsProgress"},
+	"replica.selector.class":                             {elsewhere: "cmd/e2e/wire.TestFetchFromFollower"},
+	"retention.bytes":                                    {elsewhere: "cmd/e2e/wire.TestTopicConfigs"},
+	"retention.ms":                                       {elsewhere: "cmd/e2e/wire.TestTopicConfigs"},
+	"segment.jitter.ms":                                  {elsewhere: "actors/replica.TestRollJitter"},
+	"super.users":                                        {elsewhere: "actors/inprocess.TestAuditLog"},
+	"transaction.state.log.replication.factor":           {elsewhere: "cmd/e2e/wire.TestConfigs"}, // with the number of partitions
+	"transaction.state.log.segment.bytes":                {elsewhere: "cmd/e2e/wire.TestConfigs"}, // likewise
+}
