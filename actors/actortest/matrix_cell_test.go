@@ -1,6 +1,7 @@
 package actortest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -35,6 +36,7 @@ type matrixRun struct {
 
 	remedies                           int
 	offsetsLost, metadataLost, mayHang bool // as a repair has announced
+	unreportedLoss                     bool // records were given up, and data_lost has not been seen yet
 }
 
 // matrixReport is a refusal to start, or a finding of `cluster doctor`.
@@ -146,10 +148,14 @@ func (r *matrixRun) resolve() {
 	timeout := time.Duration(len(r.c.Nodes)) * 12 * time.Second
 	for since := r.c.Now; ; r.c.RunFor(time.Second) {
 		if r.mayHang {
-			r.abortHanging()
+			abortHanging("txn", r.try)
 		}
 		wrong := r.unreadable()
 		r.must(r.c.Violation)
+		r.unreportedLoss = r.unreportedLoss && len(r.victim().Handle.Node.Health.Conditions.Of(health.DataLost)) == 0
+		if r.unreportedLoss {
+			wrong = append(wrong, "records were given up without a finding")
+		}
 		if why := (&Wiper{w: &Workload{c: r.c}}).Redundant(); why != "" {
 			wrong = append(wrong, why)
 		}
@@ -201,6 +207,9 @@ func (r *matrixRun) follow(x matrixReport) {
 		r.t.Fatalf("the remedy does not work: %s", x.Advice)
 	case says("start this node with an empty one") && len(r.c.Nodes) > 1 && r.c.Seed%2 == 0:
 		x.node.Disk = vfs.NewMem()
+		if r.f.secured && says("CHRONIK_CLUSTER_SECRET") {
+			x.node.Settings.ClusterSecret = matrixSecret
+		}
 	case says("chronik-server repair DIR"):
 		x.node.CrashKeeping(1)
 		r.must(r.repair(x.node))
@@ -257,10 +266,10 @@ func (r *matrixRun) checkDisk() {
 	for _, name := range append(n.Disk.Names(), r.keys(ObjectStoreURL)...) {
 		storedKindOf(r.t, name)
 	}
-	if r.cell.name == "data/"+auth.EnrollmentName {
+	if r.f.secured {
 		service, err := auth.Open(n.Handle.Node.Env, &n.Settings)
 		r.must(err)
-		if !service.Guarded() || len(r.c.Nodes) > 1 && service.Enrollment().Secret != matrixSecret {
+		if !service.Guarded() || len(r.c.Nodes) > 1 && cmp.Or(n.Settings.ClusterSecret, service.Enrollment().Secret) != matrixSecret {
 			r.t.Fatalf("the node runs with %+v", service.Enrollment())
 		}
 	}

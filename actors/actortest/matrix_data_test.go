@@ -2,6 +2,7 @@ package actortest
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -219,8 +220,8 @@ func (r *matrixRun) giveUp(partition string, lost verify.Range) {
 	r.offsetsLost = r.offsetsLost || partition == group.TopicName+"-0"
 	named := func(offset int64) bool { return lost.From <= offset && offset < lost.To }
 	for i, x := range r.data.records {
-		if x.topic+"-0" == partition && (named(x.offset) && r.touched(x) || x.transactional && named(x.offset+1)) {
-			r.data.records[i].optional = true
+		if x.topic+"-0" == partition && (named(x.offset) && r.touched(x) || named(x.offset+1) && r.touchedMarker(x)) {
+			r.data.records[i].optional, r.unreportedLoss = true, true
 		}
 	}
 }
@@ -232,25 +233,37 @@ func (r *matrixRun) touched(x matrixRecord) bool {
 			return false
 		}
 	}
+	return r.changed([]byte(x.value), 1)
+}
+
+// touchedMarker reports whether the damage has changed the marker of a record's transaction.
+func (r *matrixRun) touchedMarker(x matrixRecord) bool {
+	const length = 66 // of a control batch, after its offset and this field
+	head := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, uint64(x.offset+1)), length)
+	return x.transactional && r.changed(head, length)
+}
+
+// changed reports whether the damage has changed the batch that has some bytes, and rest more after them.
+func (r *matrixRun) changed(part []byte, rest int) bool {
 	const headers = 160 // of the batch, its entry and its frame
 	before, after := r.f.stored[r.cell.name], r.cell.content
-	at := bytes.Index(before, []byte(x.value))
-	from, to := max(at-headers, 0), at+len(x.value)+1
+	at := bytes.Index(before, part)
+	from, to := max(at-headers, 0), at+len(part)+rest
 	return at >= 0 && (to > len(after) || !bytes.Equal(before[from:to], after[from:to]))
 }
 
-// abortHanging does what `transaction abort` does. The test itself leaves no transaction open.
-func (r *matrixRun) abortHanging() {
-	a, _ := r.try("txn", &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{
-		{Topic: "txn", Partitions: []int32{0}}}}).(*kmsg.DescribeProducersResponse)
+// abortHanging does what `transaction abort` does, for all open transactions of a topic.
+func abortHanging(topic string, try func(topic string, req kmsg.Request) kmsg.Response) {
+	a, _ := try(topic, &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{
+		{Topic: topic, Partitions: []int32{0}}}}).(*kmsg.DescribeProducersResponse)
 	if a == nil {
 		return
 	}
 	for _, p := range a.Topics[0].Partitions[0].ActiveProducers {
 		if p.CurrentTxnStartOffset >= 0 {
-			r.try("txn", &kmsg.WriteTxnMarkersRequest{Version: 1, Markers: []kmsg.WriteTxnMarkersRequestMarker{{
+			try(topic, &kmsg.WriteTxnMarkersRequest{Version: 1, Markers: []kmsg.WriteTxnMarkersRequestMarker{{
 				ProducerID: p.ProducerID, ProducerEpoch: int16(p.ProducerEpoch), CoordinatorEpoch: p.CoordinatorEpoch,
-				Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "txn", Partitions: []int32{0}}}}}})
+				Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: topic, Partitions: []int32{0}}}}}})
 		}
 	}
 }

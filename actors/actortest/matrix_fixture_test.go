@@ -63,6 +63,16 @@ var matrixFixtures = map[string]func(*testing.T) *matrixFixture{
 		r.rounds(8)
 		return r.finish()
 	},
+	// They are killed at the moment of an acknowledgement.
+	"two-busy": func(t *testing.T) *matrixFixture {
+		r := fillMatrix(t, 3)
+		r.c.Nodes[2].Crash()
+		r.c.RunFor(5 * time.Second)
+		r.rounds(2)
+		r.remember()
+		r.write("plain", "last", 0, nil)
+		return r.freeze()
+	},
 	"secured-single": func(t *testing.T) *matrixFixture { return fillMatrix(t, 1).secure() },
 	"secured":        func(t *testing.T) *matrixFixture { return fillMatrix(t, 3).secure() },
 	"leftovers": func(t *testing.T) *matrixFixture {

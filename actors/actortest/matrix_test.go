@@ -36,16 +36,16 @@ var storedKinds = []storedKind{
 	kindRow("rejoining", `data/rejoining(\.done)?/.*`, "rejoining"),
 	kindRow("rolled-back", `data/rolled-back-\w+/.*`, "rejoined"),
 	kindRow("leftover", `data/(.*\.new|segments/.*\.deleted/.*|id-taken)`, "leftovers"),
-	kindRow("format", `data/format\.json`, "single alone three two"),
+	kindRow("format", `data/format\.json`, "single alone three two secured-single secured"),
 	kindRow("properties", `data/meta\.properties`, "single two"),
 	kindRow("lock", `data/lock`, "leftovers"),
-	kindRow("snapshot", `data/metadata\.snapshot`, "single alone three two"),
+	kindRow("snapshot", `data/metadata\.snapshot`, "single alone three two secured"),
 	kindRow("readable", `data/metadata\.json`, "single two"),
 	kindRow("security", `data/security\.json`, "secured-single secured"),
 	kindRow("audit", `data/audit\.log(\.\d+)?`, "single two"),
 	kindRow("witness", `data/wal\.witness`, "single alone three two"),
 	kindRow("reserve", `data/(.*/0{8}\.wal|segments/reserve)`, "single two"),
-	kindRow("wal", `data/wal/\d+\.wal`, "single alone three two"),
+	kindRow("wal", `data/wal/\d+\.wal`, "single alone three two two-busy"),
 	kindRow("kept", `data/wal/\d+\.data`, "single alone three two"),
 	kindRow("journal", `data/segments/journal/\d+\.wal`, "single alone three two"),
 	kindRow("manifest", `data/segments/\d+/manifest`, "single alone three two"),
@@ -176,7 +176,8 @@ func TestDamageMatrix(t *testing.T) {
 
 // pinnedCells are in every sample, because each is the only test of a check.
 var pinnedCells = regexp.MustCompile(`/single/(format|snapshot|wal)/\d+/flipped-head|/single/ref/\d+/removed|` +
-	`/(repair-moves|repair-stage)/\d+/cut|/(security|rejoining)/\d+/(removed|flipped)/123`)
+	`/(repair-moves|repair-stage)/\d+/cut|/(security|rejoining)/\d+/(removed|flipped)/123|` +
+	`/two-busy/wal/\d+/older/132`)
 
 func (f *matrixFixture) runRow(t *testing.T, kind string) {
 	cells := map[string]matrixCell{}

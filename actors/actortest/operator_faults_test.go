@@ -7,7 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/cluster"
+	"chronik/actors/transaction"
 	"chronik/protocol/kafka"
+	"chronik/wal"
 	"chronik/wal/tier"
 	"chronik/wal/vfs"
 )
@@ -87,7 +90,16 @@ func (o *operator) recoverSurvivor() bool {
 	for _, name := range s.names() {
 		o.acceptLoss(name, survivor, before)
 	}
+	losesCoordinator := slices.ContainsFunc(s.metadata(transaction.TopicName).Partitions, func(p *cluster.Partition) bool {
+		return !slices.Contains(p.Replicas, kafka.NodeID(survivor.ID))
+	})
 	o.recoverFrom(survivor)
+	if losesCoordinator { // doctor finds these itself, by comparing partitions with coordinators
+		s.c.RunFor(5 * time.Second)
+		for _, name := range s.names() {
+			abortHanging(name, func(topic string, req kmsg.Request) kmsg.Response { return s.once(s.leaderAddr(topic)(), req) })
+		}
+	}
 	return true
 }
 
@@ -122,6 +134,38 @@ func (o *operator) replaceDisk() bool {
 	n.Start()
 	s.c.RunFor(5 * time.Second)
 	s.awaitRedundancy()
+	return true
+}
+
+// repairLog flips a bit in a log or a journal, which `repair` corrects without any loss.
+func (o *operator) repairLog() bool {
+	s := o.anySite()
+	r := &repairRun{lossClients: s.lossClients, n: oneOf(o.rand, s.c.Nodes...)}
+	r.n.CrashKeeping(1)
+	log, err := wal.Read(r.n.Disk, oneOf(o.rand, "data/wal", "data/segments/journal"), wal.Owner{}, nil)
+	if err == nil && len(log.Files) > 0 {
+		const firstFrame = 4096
+		r.n.Disk.Flip(oneOf(o.rand, log.Files...).Name, firstFrame+o.rand.Int64N(64), 1)
+	}
+	plan := r.repair(r.n.Disk, func() {})
+	if plan.Loses() {
+		o.t.Fatal(plan.Report())
+	}
+	s.boot()
+	s.c.RunFor(announceTime)
+	return plan.Needed
+}
+
+// fillBucket refuses uploads, while local retention and the sweep go on.
+func (o *operator) fillBucket() bool {
+	s := o.owner()
+	o.bucketFull = true
+	for range 8 {
+		o.write(s)
+		s.c.RunFor(time.Second)
+	}
+	o.checkReported(s)
+	o.bucketFull = false
 	return true
 }
 

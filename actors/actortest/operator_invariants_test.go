@@ -35,6 +35,9 @@ func (o *operator) checkRequest(n *Node, url string, op objectstore.Operation, k
 	if url != n.Settings.ObjectStore {
 		n.world.Fail("a restored cluster changes its source: %v %s", op, key)
 	}
+	if op == objectstore.OpPut && o.bucketFull {
+		return objectstore.ErrDenied
+	}
 	k, tiered := tier.ParseKey(key)
 	if !tiered || op != objectstore.OpDelete {
 		return nil
@@ -99,7 +102,12 @@ func (o *operator) checkTopic(s *site, name string) {
 	if lacking := t.lacking(log); len(lacking) > 0 {
 		o.t.Fatalf("%s has silently lost %d records, the first at offset %d", name, len(lacking), lacking[0].offset)
 	}
+	seen := map[string]bool{}
 	for _, r := range log.records {
+		if seen[string(r.value)] {
+			o.t.Fatalf("%s serves a record again at offset %d", name, r.offset)
+		}
+		seen[string(r.value)] = true
 		if o.uncommitted[string(r.value)] {
 			o.t.Fatalf("%s serves an uncommitted record at offset %d", name, r.offset)
 		}

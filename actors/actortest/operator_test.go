@@ -50,6 +50,8 @@ var operatorActions = []operatorAction{
 	{"elect an unclean leader", 5, (*operator).electUnclean},
 	{"delete unexplained objects", 4, (*operator).deleteUnexplained},
 	{"replace a disk", 1, (*operator).replaceDisk},
+	{"corrupt a log and repair it", 2, (*operator).repairLog},
+	{"fill the bucket", 1, (*operator).fillBucket},
 	{"fill the disks", 1, (*operator).fillDisks},
 	{"lose an object", 1, (*operator).loseObject},
 	{"lose an object that is still local", 1, (*operator).loseLocalObject},
@@ -75,6 +77,7 @@ type operator struct {
 
 	now         time.Duration
 	advancing   bool
+	bucketFull  bool
 	serial, day int
 	uncommitted map[string]bool // values
 	hash        uint64          // of the worlds that have ended
