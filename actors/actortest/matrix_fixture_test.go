@@ -323,7 +323,7 @@ func (r *matrixRun) secure() *matrixFixture {
 	}
 	r.restartAll()
 	r.await("security", func() bool {
-		if r.victim().Client.Node.Metadata() != nil {
+		if r.victim().Handle.Node.Metadata() != nil {
 			r.victim().ask(r.t, message.CmdEnableSecurity, enable)
 		}
 		return r.newest().Security != nil

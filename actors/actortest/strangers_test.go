@@ -46,7 +46,7 @@ func (n *Node) ask(t *testing.T, kind message.CommandKind, what any) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.Handle.Node.Runtime.System.Root.Send(n.Client.Node.Metadata(), &message.MetaCommand{Kind: kind, Body: body})
+	n.Handle.Node.Runtime.System.Root.Send(n.Handle.Node.Metadata(), &message.MetaCommand{Kind: kind, Body: body})
 }
 
 // leadMetadata makes a node lead the metadata log; it votes from now on.
