@@ -114,6 +114,8 @@ type Partition struct {
 	Revival *Revival `json:"Revival,omitempty"`
 	// Seed is set while the partition is being restored.
 	Seed *Seed `json:"Seed,omitempty"`
+	// RestoredTerm is the seed's term, kept when the restore has finished. It needs feature level 4.
+	RestoredTerm wal.Term `json:"RestoredTerm,omitempty"`
 }
 
 // Partition returns the partition with an index, or nil. The topic may be nil.

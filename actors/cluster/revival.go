@@ -25,3 +25,15 @@ func (r *Revival) Excludes(id wal.ReplicaID) bool {
 func (im *Image) Superseded(registration wal.ReplicaID) bool {
 	return registration != 0 && registration < im.RecoveredBelow && im.NodeByReplica(registration) == nil
 }
+
+// TermFloor returns the highest term that the metadata know of. A node that has lost its replica knows no other.
+func (p *Partition) TermFloor() wal.Term {
+	term := p.RestoredTerm
+	if p.Revival != nil {
+		term = max(term, p.Revival.Term)
+	}
+	if p.Seed != nil {
+		term = max(term, p.Seed.Term)
+	}
+	return term
+}

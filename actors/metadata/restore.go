@@ -134,7 +134,11 @@ func (d *decider) restored(body json.RawMessage) (decision, error) {
 			continue
 		}
 		p, id := *ref.Partition, ref.Topic.ID
-		if p.Seed = nil; done[id] == nil {
+		if d.im.AtLeast(cluster.Level4) {
+			p.RestoredTerm = p.Seed.Term
+		}
+		p.Seed = nil
+		if done[id] == nil {
 			topics = append(topics, id)
 		}
 		done[id] = append(done[id], &p)

@@ -83,12 +83,7 @@ func (d *decider) revived(c *message.RevivePartition) (*cluster.Partition, messa
 // the highest known one.
 func survivedBy(have *cluster.Partition, node kafka.NodeID, survivor wal.ReplicaID, generation uint32,
 	known, skip wal.Term, era uint64) (*cluster.Partition, error) {
-	if have.Revival != nil {
-		known = max(known, have.Revival.Term)
-	}
-	if have.Seed != nil { // a survivor without the replica knows none of its terms
-		known = max(known, have.Seed.Term)
-	}
+	known = max(known, have.TermFloor())
 	if known > maxRevivalTerm-skip {
 		return nil, fmt.Errorf("leader epoch %d is too close to its limit; export the partition with "+
 			"verify-log --dump, and create the topic again", known)
