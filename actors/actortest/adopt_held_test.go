@@ -47,6 +47,18 @@ func TestAdoptionHoldsWrites(t *testing.T) {
 	n.Return()
 	runTogether(w)
 	w.c.awaitProblem(t, health.ObjectUnreadable, "no object store")
+	for _, change := range [][2]string{{"remote.storage.enable", "false"}, {"cleanup.policy", "compact"}} {
+		name, value := change[0], change[1]
+		req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+		req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic,
+			ResourceName: "behind", Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}}}}
+		w.ask(func() string { return KafkaAddr(n.ID) }, req, func(r kmsg.Response) bool {
+			if got := kerror.Code(r.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode); got != kerror.InvalidConfig {
+				t.Errorf("%s=%s: %v", name, value, got)
+			}
+			return true
+		})
+	}
 	produce("behind", kerror.KafkaStorageError)
 
 	n.Crash()

@@ -84,7 +84,7 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 		if err := checkProtectionLevel(d.im, next); err != nil {
 			return kerror.UnsupportedVersion, err.Error()
 		}
-		err = cmp.Or(config.ValidateTopic(next, d.broker), config.ValidateTiering(old, next, d.broker))
+		err = cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(old, next))
 	case resourceGroup:
 		err = config.ValidateGroup(next, d.broker)
 	case resourceClientMetrics:
