@@ -1,6 +1,7 @@
 package message
 
 import (
+	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal/remote"
 	"chronik/wal/segment"
@@ -27,6 +28,8 @@ type TierTask struct {
 	Verify *remote.Object
 	// Search, if set, asks for objects that the log does not name.
 	Search *TierSearch
+	// Replay, if set, has consecutive segment objects whose producers are wanted.
+	Replay []remote.Object
 	// Adopting says that the partition refuses writes until such tasks are done.
 	Adopting bool
 	// Empty asks for an object without records for the offsets [From, To).
@@ -40,9 +43,10 @@ type TierTask struct {
 // TierTaskDone has the change that the leader may log, or an error.
 type TierTaskDone struct {
 	Answered
-	Change tier.Change
-	Found  *TierFound // of a Search
-	Err    error
+	Change    tier.Change
+	Found     *TierFound     // of a Search
+	Producers *TierProducers // of a Replay
+	Err       error
 }
 
 // DescribeTier asks a replica for what is committed about its objects. The reply is TierDescribed.
@@ -79,4 +83,12 @@ type TierFound struct {
 	Objects    []remote.Found
 	Resumes    int64
 	ResumesEra uint64
+	// Unadopted has the objects that were passed over, and may have records that the log lacks.
+	Unadopted []tier.Span
+}
+
+// TierProducers has the last batches of each producer, oldest first, in the objects from the offset From on.
+type TierProducers struct {
+	From    kafka.Offset
+	Batches map[kafka.ProducerID][]batch.Header
 }

@@ -29,6 +29,7 @@ const (
 	cmdAdvanceLogStart commandKind = 2 // Offset
 	cmdExpireProducers commandKind = 3 // Now, Before
 	cmdTier            commandKind = 4 // Tier; needs feature level 3
+	cmdSetProducers    commandKind = 5 // Producers; needs feature level 4
 )
 
 // command is decided by the leader and done by all replicas when it is applied.
@@ -40,11 +41,15 @@ type command struct {
 	// since clients may replay old data.
 	Now, Before kafka.Timestamp
 	Tier        *tier.Change
+	Producers   *producers
 }
 
 func (c command) encode() []byte {
 	if c.Kind == cmdTier {
 		return encodeTierCommand(c.Tier)
+	}
+	if c.Kind == cmdSetProducers {
+		return encodeProducersCommand(*c.Producers)
 	}
 	b := []byte{commandByte, commandVersion, byte(c.Kind)}
 	b = binary.BigEndian.AppendUint64(b, uint64(c.Offset))
@@ -92,9 +97,12 @@ func decodeCommand(e *wal.Entry) command {
 	if isTierCommand(e.Data) {
 		return decodeTierCommand(e)
 	}
+	if isProducersCommand(e.Data) {
+		return decodeProducersCommand(e)
+	}
 	if len(e.Data) != commandSize || e.Data[1] != commandVersion {
 		panic(fmt.Sprintf("BUG: entry %d is a command of an unknown form", e.Index))
 	}
 	return command{commandKind(e.Data[2]), kafka.Offset(binary.BigEndian.Uint64(e.Data[3:])), kafka.Timestamp(binary.BigEndian.Uint64(e.Data[11:])),
-		kafka.Timestamp(binary.BigEndian.Uint64(e.Data[19:])), nil}
+		kafka.Timestamp(binary.BigEndian.Uint64(e.Data[19:])), nil, nil}
 }

@@ -119,7 +119,7 @@ func (l *partitionLog) find(o kafka.Offset) int {
 // returns the last entry there: whoever has that entry also has the batch. ok is false if the batch is not in
 // the log.
 func (l *partitionLog) indexOf(base kafka.Offset) (wal.Index, bool) {
-	if i := l.find(base); i < len(l.rows) && l.rows[i].base == base {
+	if i := l.find(base); i < len(l.rows) && l.rows[i].base >= 0 && l.rows[i].base <= base { // or its placeholder
 		return l.first + wal.Index(i), true
 	}
 	return l.flushedTo.Index, base < l.flushed.NextOffset

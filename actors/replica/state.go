@@ -97,6 +97,11 @@ func (s *state) applyCommand(c command) {
 		s.Tier = s.Tier.Trim(int64(s.LogStart))
 	case cmdTier:
 		s.Tier = s.Tier.Apply(c.Tier, int64(s.LogStart))
+		if c.Tier.Disable { // it may interrupt an adoption
+			s.Producers.cut(s.NextOffset)
+		}
+	case cmdSetProducers:
+		s.Producers.set(*c.Producers)
 	case cmdExpireProducers:
 		s.Producers.expire(c.Now, c.Before)
 	}

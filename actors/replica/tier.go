@@ -302,6 +302,8 @@ func (t *tierLeader) done(ctx actor.Context, m *message.TierTaskDone) {
 	case task.Dir.Generation != t.state().Generation:
 	case m.Err == nil && m.Found != nil:
 		t.adoption.found(ctx, m.Found)
+	case m.Err == nil && m.Producers != nil:
+		t.adoption.producers = m.Producers
 	case task.Adopting && task.Verify != nil && errors.Is(m.Err, remote.ErrNoSegment): // there is no copy to keep
 		t.propose(ctx, tier.Change{LocalStart: task.Verify.Next})
 	case m.Err == nil && task == t.recheck: // it releases nothing, since the objects before it were not read

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"cmp"
+	"maps"
 	"math"
 	"slices"
 
@@ -19,8 +21,10 @@ import (
 // the object store still has. The leader names their objects, raises the local start to their end, and moves the log
 // end there with batches that have no records. It refuses appends meanwhile, since they would take those offsets.
 type adoption struct {
-	t       *tierLeader
-	history state // the log's epochs and end at the beginning
+	t         *tierLeader
+	history   state                  // the log's epochs and end at the beginning
+	tiered    int64                  // the tiered offset at the beginning
+	producers *message.TierProducers // of the last objects, once they are read
 	// searched says that no object begins at the tiered offset. resumes is where a later one does, or 0.
 	searched   bool
 	resumes    int64
@@ -67,7 +71,8 @@ func (r *Replica) adopting() bool {
 // newAdoption returns nil if a new leader has nothing to adopt.
 func newAdoption(t *tierLeader) *adoption {
 	if end := t.r.log.end; t.r.searchesStore() || t.state().End > int64(end.NextOffset) {
-		return &adoption{t: t, history: state{Epochs: slices.Clone(end.Epochs), NextOffset: end.NextOffset}}
+		return &adoption{t: t, tiered: t.state().End,
+			history: state{Epochs: slices.Clone(end.Epochs), NextOffset: end.NextOffset}}
 	}
 	return nil
 }
@@ -94,6 +99,11 @@ func (a *adoption) next(ctx actor.Context, task *message.TierTask, uploads bool)
 		return a.bridge(ctx, task, from, end)
 	case replaces && t.nextRelease(task, min(s.End, end)):
 		return true
+	case replaces && a.replay(task):
+		return true
+	}
+	if replaces && a.maySkip() {
+		a.adoptProducers(ctx)
 	}
 	if s.End > end {
 		r.o.Node.Env.Log.Info("records adopted from the object store", "partition", r.o.Name,
@@ -115,19 +125,61 @@ func (a *adoption) next(ctx actor.Context, task *message.TierTask, uploads bool)
 func (a *adoption) search(ctx actor.Context, task *message.TierTask, from, end int64) bool {
 	r, tiered := a.t.r, a.t.state().End
 	im := r.o.Node.View.Image()
-	era := im.Fence().Era()
-	if p := im.ByGroup[r.o.Group].Partition; p != nil && p.Revival != nil && p.Revival.Term == r.lossTerm() {
-		era = p.Revival.Era
-	}
 	if r.log.flushed.NextOffset < a.history.NextOffset {
 		r.release(ctx, &message.ReleaseLog{UpTo: r.pos.Index})
 		return false
 	}
 	task.Search = &message.TierSearch{From: from, Tiered: tiered, LogEnd: end, First: tiered == 0,
-		Era: era, HasEra: im.Fence().HasEra, Survived: int64(a.history.NextOffset),
+		Era: a.era(), HasEra: im.Fence().HasEra, Survived: int64(a.history.NextOffset),
 		Repaired: r.log.end.Repaired == r.lossTerm(),
 		EpochAt:  func(o int64) kafka.LeaderEpoch { return a.history.epochAt(kafka.Offset(o)) }}
 	return true
+}
+
+// era returns the cluster's era at the loss.
+func (a *adoption) era() uint64 {
+	r := a.t.r
+	im := r.o.Node.View.Image()
+	if p := im.ByGroup[r.o.Group].Partition; p != nil && p.Revival != nil && p.Revival.Term == r.lossTerm() {
+		return p.Revival.Era
+	}
+	return im.Fence().Era()
+}
+
+// replayBytes is after how much of the newest objects no further one is read for its producers. Writes wait for it.
+const replayBytes = 256 << 20
+
+// replay asks for the producers of the newest objects. Those that end in an earlier era may be from before a rollback:
+// their producer ids are used again, and a new batch must not pass for a retry.
+func (a *adoption) replay(task *message.TierTask) bool {
+	rows := a.t.state().Objects
+	i := len(rows)
+	if a.producers != nil || i == 0 || !a.maySkip() || task.Dir.EraOf(&rows[i-1]) < a.era() {
+		return false
+	}
+	for size := int64(0); i > 0 && size < replayBytes; i-- {
+		o := &rows[i-1]
+		if o.IsPage() || o.Store != "" || o.Next <= min(a.tiered, int64(a.history.NextOffset)) {
+			break
+		}
+		task.Replay, size = rows[i-1:], size+o.Size
+	}
+	return task.Replay != nil
+}
+
+// adoptProducers precedes the placeholders, so that the next leader repeats it if they are not committed.
+func (a *adoption) adoptProducers(ctx actor.Context) {
+	r := a.t.r
+	found := cmp.Or(a.producers, &message.TierProducers{From: math.MaxInt64})
+	replaced := min(found.From, kafka.Offset(a.tiered))
+	if r.log.end.Repaired == r.lossTerm() || a.t.state().End <= int64(r.log.end.NextOffset) {
+		replaced = math.MaxInt64
+	}
+	unissued := r.o.Node.View.Image().NextProducer
+	maps.DeleteFunc(found.Batches, func(id kafka.ProducerID, _ []batch.Header) bool { return id >= unissued })
+	for _, c := range r.log.end.Producers.adopted(replaced, found.Batches) {
+		r.command(ctx, c)
+	}
 }
 
 // maySkip reports whether the log may have placeholders, which older releases would serve in place of the records.
@@ -165,6 +217,11 @@ func (a *adoption) found(ctx actor.Context, f *message.TierFound) {
 	}
 	for t.state().End == 0 && t.state().Generation < f.Generation {
 		t.r.command(ctx, command{Kind: cmdTier, Tier: &tier.Change{Seq: t.state().Seq + 1, Disable: true}})
+	}
+	if a.maySkip() {
+		for _, span := range f.Unadopted {
+			t.propose(ctx, tier.Change{Keep: &span})
+		}
 	}
 	for _, o := range f.Objects {
 		t.propose(ctx, tier.Change{Append: &o.Object, MetaIndex: uint64(t.r.o.Node.View.Image().Index)})

@@ -1,12 +1,17 @@
 package replica_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"chronik/actors/actortest/rig"
 	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/tier"
 )
 
 // TestTierAdoptsAfterRepair: the log has lost its end, with the marker of one transaction and all of another.
@@ -63,4 +68,117 @@ func TestTierAdoptsNoOtherHistory(t *testing.T) {
 	r.RunFor(5 * time.Second)
 	r.put(r.values("next"))
 	equal(t, "the log end", r.fetch(m, fetchOf(2)).Wait().LastStable, 4)
+}
+
+// takeOver gives a node's cluster these eras.
+func takeOver(m *rig.Machine, eras ...uint64) {
+	m.Actors.View.Image().ObjectStore = &cluster.ObjectStore{Fence: &cluster.Fence{Eras: eras}}
+}
+
+// survive makes a stopped node the survivor of an unclean election.
+func (r *tierRig) survive(m *rig.Machine, eras ...uint64) {
+	for _, other := range r.Machines {
+		if other.Alive() {
+			other.Crash(1)
+		}
+	}
+	r.OnEvent = nil // entries repeat
+	m.Start()
+	takeOver(m, eras...)
+	im := m.Actors.View.Image()
+	revival := &cluster.Revival{Survivor: m.Replica, Generation: 1, Term: 1000, Era: im.Fence().Era()}
+	im.NextProducer, im.ByGroup[rig.Group].Partition.Revival = 100, revival
+	m.Send(m.PID(rig.Group), &message.Revived{Revival: revival})
+	r.RunFor(10 * time.Second)
+}
+
+// strand stops the leader with a batch that no other replica has.
+func (r *tierRig) strand(raw []byte) *rig.Machine {
+	m := r.leader()
+	others := slices.DeleteFunc(slices.Clone(r.Machines), func(x *rig.Machine) bool { return x == m })
+	for _, other := range others {
+		other.Crash(1)
+	}
+	r.append(m, raw, acks(1)).Wait()
+	m.Crash(1)
+	for _, other := range others {
+		other.Start()
+	}
+	return m
+}
+
+// TestTierAdoptsAcrossTakeover: the survivor's uncommitted batch differs from an object of an earlier era.
+func TestTierAdoptsAcrossTakeover(t *testing.T) {
+	for _, continued := range []bool{true, false} {
+		r := newTierRig(t, 3, tierConfigs())
+		r.fill(2)
+		m := r.strand(r.filler(1001))
+		r.fill(4)
+		if continued {
+			takeOver(r.leader(), 9)
+			r.fill(2)
+		}
+		before, _ := r.state(r.leader())
+		r.survive(m, 9)
+		after, _ := r.state(m)
+		if continued {
+			same(t, "the objects", after.Objects, before.Objects)
+			continue
+		}
+		// A rollback looks the same, so neither history may replace the other.
+		equal(t, "the log end", r.describe(m).LogEnd, 3)
+		for _, o := range before.Objects {
+			k, _ := tier.ParseKey(o.Key)
+			equal(t, "whether retention deletes "+o.Key, after.Expired(k, 100), o.Base < 2)
+		}
+	}
+}
+
+func (r *tierRig) sequenced(id kafka.ProducerID, sequence kafka.Sequence) []byte {
+	return r.at(r.stamp(), &batch.Producer{ID: id, Sequence: sequence}, "v")
+}
+
+func TestTierAdoptsProducers(t *testing.T) {
+	r := newTierRig(t, 3, tierConfigs())
+	txn := func(p batch.Producer) []byte {
+		return batch.Build(batch.Params{Producer: &p, Transactional: true}, []batch.Record{{Timestamp: r.stamp()}})
+	}
+	r.put(r.sequenced(1, 0))
+	r.put(txn(batch.Producer{ID: 4}))
+	r.fill(2)
+	replaced := r.sequenced(3, 0)
+	m := r.strand(replaced)
+	retries := [][]byte{r.sequenced(1, 1), r.sequenced(2, 0), r.sequenced(2, 1), txn(batch.Producer{ID: 4, Sequence: 1})}
+	for _, raw := range retries {
+		r.put(raw)
+	}
+	r.put(txn(batch.Producer{ID: 5, Epoch: 7}))
+	for _, p := range []batch.Producer{{ID: 4}, {ID: 5, Epoch: 7}} {
+		r.put(batch.BuildMarker(p, batch.Marker{Commit: true}, r.stamp()))
+	}
+	r.fill(3)
+	for range 2 { // the second time from the checkpoint
+		r.survive(m)
+		for i, raw := range retries {
+			equal(t, "the offset of a retry", r.put(raw).BaseOffset, kafka.Offset(4+i))
+		}
+	}
+	end := r.describe(m).LogEnd
+	equal(t, "the last stable offset", r.fetch(m, fetchOf(end)).Wait().LastStable, end)
+	equal(t, "the offset of a batch that adoption has replaced", r.put(replaced).BaseOffset, end)
+	r.put(r.sequenced(1, 2))
+	r.put(txn(batch.Producer{ID: 5, Epoch: 1})) // the coordinator may have lost the later epochs
+}
+
+// TestTierAdoptsUncontradictedHistory: objects from before a takeover may be the only copy of the log's own records.
+// They may also be from before a rollback, after which producer ids repeat.
+func TestTierAdoptsUncontradictedHistory(t *testing.T) {
+	r := newTierRig(t, 3, tierConfigs())
+	r.fill(2)
+	m := r.follower()
+	m.Crash(1)
+	r.put(r.sequenced(1, 0))
+	r.fill(3)
+	r.survive(m, 9)
+	equal(t, "the offset of a new producer's batch", r.put(r.sequenced(1, 0)).BaseOffset, 5)
 }

@@ -12,7 +12,8 @@
 //  3. An object is deleted only on a committed fact: its topic id was deleted, or its partition's log start offset
 //     or generation has passed it. That stays true however stale the state is, so the sweeper needs no barrier and no
 //     clock that agrees with another. Other objects that no log names are kept and reported. A tombstone in the
-//     store keeps the fact of a deletion when the metadata forget it.
+//     store keeps the fact of a deletion when the metadata forget it. What an adoption has passed over outlasts the
+//     log start offset.
 //  4. It is deleted only object.store.delete.delay.ms after it was found, and only if the restore points, read after
 //     it was found and while none was being taken, do not need it.
 //  5. Only the cluster's own prefix is listed, and a key of an unknown form is left alone.

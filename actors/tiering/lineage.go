@@ -17,20 +17,42 @@ import (
 // offsets and leader epochs, but eras never decrease along a log.
 type lineage struct {
 	generation uint32
-	starts     map[uint64]int64 // the lowest offset of each era
-	end        int64
+	starts     map[uint64]int64    // the lowest offset of each era
+	last       map[uint64]tier.Key // of each era
+	// continues maps an era to the earlier one at the end of whose object it begins.
+	continues map[uint64]uint64
+	end       int64
 }
 
 func newLineage(generation uint32) *lineage {
-	return &lineage{generation: generation, starts: map[uint64]int64{}}
+	return &lineage{generation: generation, starts: map[uint64]int64{}, last: map[uint64]tier.Key{},
+		continues: map[uint64]uint64{}}
 }
 
 // add takes keys in the order of their offsets.
 func (l *lineage) add(k tier.Key) {
 	if _, known := l.starts[k.Era]; !known {
 		l.starts[k.Era] = k.Base
+		for era, last := range l.last {
+			if era < k.Era && (last.Next == k.Base || last.Base == k.Base) {
+				l.continues[k.Era] = max(l.continues[k.Era], era)
+			}
+		}
 	}
-	l.end = max(l.end, k.Next)
+	l.last[k.Era], l.end = k, max(l.end, k.Next)
+}
+
+// confirmed reports whether the objects of an era that are not superseded are known to be the log's own: no takeover
+// has followed them, or the uploads after it have continued them.
+func (l *lineage) confirmed(era uint64, q *message.TierSearch) bool {
+	for at := q.Era; at > era; {
+		earlier, ok := l.continues[at]
+		if !ok {
+			return false
+		}
+		at = earlier
+	}
+	return true
 }
 
 func (l *lineage) newestEra() (newest uint64) {
@@ -78,10 +100,10 @@ func lastOriginal(r *segment.SegmentReader, g wal.GroupID, o remote.Object, q *m
 	return last, err
 }
 
-// diverges verifies an object, and reports whether it is of another history than the surviving log. In the log's own
+// diverges verifies an object, and reports whether it is of another history than the surviving log. In a confirmed
 // era, an election explains a batch of another epoch, unless the log was repaired and so is committed.
 func diverges(ctx context.Context, s objectstore.Store, r *segment.SegmentReader, k tier.Key, o remote.Object,
-	q *message.TierSearch) (differs bool, err error) {
+	q *message.TierSearch, confirmed bool) (differs bool, err error) {
 	row, err := lastOriginal(r, k.Group, o, q)
 	if err != nil {
 		return false, err
@@ -91,7 +113,7 @@ func diverges(ctx context.Context, s objectstore.Store, r *segment.SegmentReader
 		func(b []byte, _ *segment.AbortedTxn) error {
 			h, _ := batch.ParseHeader(b)
 			if row.Length > 0 && h.BaseOffset <= offset && offset < h.NextOffset() && batch.Whole(b) != row.CRC {
-				differs = k.Era < q.Era || q.Repaired || h.LeaderEpoch == q.EpochAt(row.Base)
+				differs = !confirmed || q.Repaired || h.LeaderEpoch == q.EpochAt(row.Base)
 			}
 			return nil
 		})

@@ -71,6 +71,14 @@ func search(ctx context.Context, s objectstore.Store, local *segment.SegmentRead
 	}
 	dir.Generation = out.Generation
 	next, era, abandoned := q.From, uint64(0), map[uint64]bool{}
+	pass := func(k tier.Key, to int64) error {
+		if n := len(out.Unadopted); n > 0 && out.Unadopted[n-1].Era == k.Era && out.Unadopted[n-1].Next >= k.Base {
+			out.Unadopted[n-1].Next = max(out.Unadopted[n-1].Next, to)
+		} else {
+			out.Unadopted = append(out.Unadopted, tier.Span{Era: k.Era, Base: k.Base, Next: to})
+		}
+		return nil
+	}
 	return out, eachSegment(ctx, s, dir.String(), func(k tier.Key, size int64) error {
 		n := len(out.Objects)
 		rival := n > 0 && k.Base == out.Objects[n-1].Base
@@ -84,20 +92,26 @@ func search(ctx context.Context, s objectstore.Store, local *segment.SegmentRead
 		}
 		f, err := describe(ctx, s, k, size)
 		if err == nil && k.Base < q.Survived {
-			abandoned[k.Era], err = diverges(ctx, s, local, k, f.Object, q)
+			abandoned[k.Era], err = diverges(ctx, s, local, k, f.Object, q, line.confirmed(k.Era, q))
 		} else if err == nil && k.Base < q.LogEnd { // it will take the place of local records
 			err = verify(ctx, s, f.Object)
 		}
 		known := q.EpochAt(min(k.Next, q.LogEnd) - 1)
 		switch {
-		case damaged(err), abandoned[k.Era]:
+		case abandoned[k.Era]:
+			return pass(k, line.last[k.Era].Next)
+		case damaged(err) && k.Next <= q.Survived && !q.Repaired: // it is uploaded again
 			return nil
+		case damaged(err):
+			return pass(k, k.Next)
 		case err != nil:
 			return err
-		case f.Batches == 0, f.Epoch < known, n > 0 && k.Era == era && f.Epoch < out.Objects[n-1].Epoch:
-			return nil // an earlier election has given these records up
+		case f.Batches == 0:
+			return nil
+		case f.Epoch < known, n > 0 && k.Era == era && f.Epoch < out.Objects[n-1].Epoch:
+			return pass(k, k.Next) // an earlier election has given these records up
 		case f.Epoch > known && known >= 0 && line.end < q.LogEnd:
-			return nil // the log has other records there, and goes further
+			return pass(k, k.Next) // the log has other records there, and goes further
 		case rival:
 			out.Objects = out.Objects[:n-1]
 		case k.Base > next:

@@ -128,6 +128,8 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 		case !held:
 		case p.state.Expired(k, p.logStart):
 			add(o, p.leads)
+		case p.state.Keeps(k) && (k.Next <= p.logStart || k.Next > p.state.End || s.displaced(ctx, p.state, o.Key)):
+			keep(k.Dir, o, unadopted, p.leads)
 		case k.Generation > p.state.Value().Generation || k.Next > p.logEnd:
 			keep(k.Dir, o, otherHistory, p.leads)
 		case k.Level == 0:

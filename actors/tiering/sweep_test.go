@@ -232,3 +232,18 @@ func TestSweepRemembersDeletedTopics(t *testing.T) {
 	f.expect("after the point was deleted", key, false)
 	f.expect("after the last object", tombstoneKey(topic.String()), false)
 }
+
+func TestSweepKeepsAndReportsUnadoptedObjects(t *testing.T) {
+	for _, base := range []int64{0, 20, 30} { // below the log start, beside a named object, and not uploaded yet
+		f := newFixture(t)
+		f.evidence.partitions[5].state.Unadopted = []tier.Span{{Next: 40}}
+		key := f.put(f.dir, base, base+10, "bb")
+		if err := errors.Join(f.run(0), f.run(0)); err != nil {
+			t.Fatal(err)
+		}
+		f.expect("after two sweeps", key, true)
+		if r := f.reported; len(r) != 1 || r[0].Advice != unadopted.advice || !strings.HasSuffix(r[0].Problem, key) {
+			t.Errorf("%s is reported as %v", key, r)
+		}
+	}
+}

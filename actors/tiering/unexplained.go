@@ -26,6 +26,9 @@ var (
 	otherHistory = reason{"are not part of their partition's log",
 		"they hold records that a rollback or unclean election gave up, or are a second upload; copy them if you " +
 			"need them, then delete the named object, or let retention pass its offsets"}
+	unadopted = reason{"were not adopted, since they contradict the surviving log or are corrupt",
+		"they may be the only copy of acknowledged records, so retention keeps them; copy them if you need them, " +
+			"then delete the named object"}
 )
 
 const partlyNeeded = "they may be the only copy of records from before a rollback or `recover`; keep the directory " +

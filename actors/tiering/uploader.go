@@ -36,10 +36,11 @@ type Uploader struct {
 
 // taskEnded is the result of a job.
 type taskEnded struct {
-	task   *message.TierTask
-	change tier.Change
-	found  *message.TierFound
-	err    error
+	task      *message.TierTask
+	change    tier.Change
+	found     *message.TierFound
+	producers *message.TierProducers
+	err       error
 }
 
 // NewUploader returns the producer of the uploader.
@@ -92,7 +93,7 @@ func (u *Uploader) enqueue(ctx actor.Context, task *message.TierTask) {
 func answer(ctx actor.Context, m *taskEnded) {
 	m.task.Send(ctx,
 		&message.TierTaskDone{Answered: message.Answered{Token: m.task.Token}, Change: m.change,
-			Found: m.found, Err: m.err})
+			Found: m.found, Producers: m.producers, Err: m.err})
 }
 
 func (u *Uploader) record(m *taskEnded) {
@@ -118,9 +119,12 @@ func (u *Uploader) work(ctx context.Context, task *message.TierTask) *taskEnded 
 	for i := 0; i < 30 && !objects.Owned() && m.err == nil; i++ {
 		m.err = objects.Sleep(ctx, 100*time.Millisecond)
 	}
-	if task.Search != nil {
+	switch {
+	case task.Search != nil:
 		m.found, m.err = search(ctx, objects, u.reader, task.Dir, task.Search)
-	} else {
+	case task.Replay != nil:
+		m.producers, m.err = replay(ctx, objects, task.Replay)
+	default:
 		m.change, m.err = u.run(ctx, task)
 	}
 	return m

@@ -25,7 +25,19 @@ type State struct {
 	// older metadata must not turn it off.
 	MetaIndex uint64          `json:"MetaIndex,omitempty"`
 	Objects   []remote.Object `json:"Objects,omitempty"`
+	// Unadopted has the objects of this generation that an adoption has passed over. Their offsets go to other records,
+	// so the log start offset says nothing about them. It needs feature level 4.
+	Unadopted []Span `json:"Unadopted,omitempty"`
 }
+
+// Span stands for the segment objects of an era within the offsets [Base, Next).
+type Span struct {
+	Era  uint64 `json:"Era,omitempty"`
+	Base int64  `json:"Base,omitempty"`
+	Next int64  `json:"Next,omitempty"`
+}
+
+func (s Span) within(o Span) bool { return s.Era == o.Era && o.Base <= s.Base && s.Next <= o.Next }
 
 // Change is a command of the leader. Besides Seq and MetaIndex, one field is set.
 type Change struct {
@@ -39,6 +51,8 @@ type Change struct {
 	LocalStart int64 `json:"LocalStart,omitempty"`
 	// Disable discards all objects. The log start offset must have reached LocalStart.
 	Disable bool `json:"Disable,omitempty"`
+	// Keep is added to State.Unadopted.
+	Keep *Span `json:"Keep,omitempty"`
 }
 
 // Value returns the state, or the zero one for nil.
@@ -61,6 +75,8 @@ func (s *State) Allows(c *Change, logStart int64) bool {
 			v.Objects[to-1].Next == c.Replace[len(c.Replace)-1].Next
 	case c.Disable:
 		return v.End > 0 && logStart >= v.LocalStart
+	case c.Keep != nil:
+		return !slices.ContainsFunc(v.Unadopted, c.Keep.within)
 	}
 	return v.LocalStart < c.LocalStart && c.LocalStart <= v.End
 }
@@ -84,7 +100,9 @@ func (s *State) Apply(c *Change, logStart int64) *State {
 		from, to := n.span(c.Replace)
 		n.Objects = slices.Concat(n.Objects[:from], c.Replace, n.Objects[to:])
 	case c.Disable:
-		n.Generation, n.End, n.LocalStart, n.Objects = n.Generation+1, 0, 0, nil
+		n.Generation, n.End, n.LocalStart, n.Objects, n.Unadopted = n.Generation+1, 0, 0, nil, nil
+	case c.Keep != nil:
+		n.Unadopted = append(slices.Clip(n.Unadopted), *c.Keep)
 	default:
 		n.LocalStart = c.LocalStart
 	}
@@ -135,7 +153,7 @@ func (s *State) Inherit(url string) *State {
 		return nil
 	}
 	n := *s
-	n.LocalStart, n.MetaIndex, n.Objects = n.End, 0, slices.Clone(n.Objects)
+	n.LocalStart, n.MetaIndex, n.Objects, n.Unadopted = n.End, 0, slices.Clone(n.Objects), nil
 	for i := range n.Objects {
 		n.Objects[i].Store = cmp.Or(n.Objects[i].Store, url)
 	}
@@ -145,7 +163,13 @@ func (s *State) Inherit(url string) *State {
 // Expired reports whether an object of the partition can never be named again, because it is below the committed log
 // start offset or of an earlier generation.
 func (s *State) Expired(k Key, logStart int64) bool {
-	return k.Generation < s.Value().Generation || k.Next <= logStart
+	return k.Generation < s.Value().Generation || k.Next <= logStart && !s.Keeps(k)
+}
+
+// Keeps reports whether an adoption may have passed over an object, which then never expires.
+func (s *State) Keeps(k Key) bool {
+	return s != nil && k.Generation == s.Generation && k.Level == 0 &&
+		slices.ContainsFunc(s.Unadopted, Span{k.Era, k.Base, k.Next}.within)
 }
 
 // Loader returns the content of a page.

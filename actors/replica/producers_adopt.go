@@ -1,0 +1,111 @@
+package replica
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+// producersPerCommand keeps a cmdSetProducers at about half a megabyte.
+const producersPerCommand = 1000
+
+// adopted returns the commands that bring the state in line with adopted records: batches from the offset replaced on
+// are forgotten, and the found ones added.
+//
+// The transactions in objects have all ended, so none is opened. Nor does a transactional producer's epoch rise: its
+// coordinator may have lost that epoch, and would then be fenced, or give it out again.
+func (ps producers) adopted(replaced kafka.Offset, found map[kafka.ProducerID][]batch.Header) (out []command) {
+	next := producers{}
+	for id, p := range ps {
+		if cut := p.before(replaced); cut != p {
+			next[id] = cut
+		}
+	}
+	for id, headers := range found {
+		for _, h := range headers {
+			p := next[id]
+			if p == nil {
+				p = ps[id]
+			}
+			if p.follows(&h) {
+				next[id], h.Attributes = p, 0
+				next.apply(&h, nil)
+			}
+		}
+	}
+	for ids := range slices.Chunk(next.ids(), producersPerCommand) {
+		c := command{Kind: cmdSetProducers, Producers: &producers{}}
+		for _, id := range ids {
+			(*c.Producers)[id] = next[id]
+		}
+		out = append(out, c)
+	}
+	return out
+}
+
+// follows reports whether an adopted batch is to be remembered. p may be nil.
+func (p *producer) follows(h *batch.Header) bool {
+	if p == nil {
+		return !h.Transactional()
+	}
+	if n := len(p.Batches); n > 0 && h.BaseOffset <= p.Batches[n-1].Base {
+		return false
+	}
+	return h.ProducerEpoch == p.Epoch || h.ProducerEpoch > p.Epoch && !h.Transactional()
+}
+
+// before returns a producer without its batches from an offset on.
+func (p *producer) before(offset kafka.Offset) *producer {
+	i := slices.IndexFunc(p.Batches, func(b producerBatch) bool { return b.Base >= offset })
+	if i < 0 {
+		return p
+	}
+	cut := *p
+	cut.Batches = p.Batches[:i:i]
+	return &cut
+}
+
+// set applies cmdSetProducers. An idempotent producer without batches is forgotten, so that any sequence may follow.
+func (ps *producers) set(changed producers) {
+	if *ps == nil {
+		*ps = producers{}
+	}
+	maps.Copy(*ps, changed)
+	for id, p := range changed {
+		if len(p.Batches) == 0 && !p.transactional() {
+			delete(*ps, id)
+		}
+	}
+}
+
+// cut forgets the batches from an offset on.
+func (ps *producers) cut(offset kafka.Offset) {
+	for _, c := range ps.adopted(offset, nil) {
+		ps.set(*c.Producers)
+	}
+}
+
+func encodeProducersCommand(ps producers) []byte {
+	b, err := json.Marshal(ps)
+	if err != nil {
+		panic("BUG: producers do not encode: " + err.Error())
+	}
+	return append([]byte{commandByte, tierCommandVersion, byte(cmdSetProducers)}, b...)
+}
+
+func isProducersCommand(d []byte) bool {
+	return len(d) > 3 && d[1] == tierCommandVersion && commandKind(d[2]) == cmdSetProducers
+}
+
+func decodeProducersCommand(e *wal.Entry) command {
+	c := command{Kind: cmdSetProducers}
+	if err := json.Unmarshal(e.Data[3:], &c.Producers); err != nil {
+		panic(fmt.Sprintf("BUG: entry %d has invalid producers: %v", e.Index, err))
+	}
+	return c
+}
