@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/VictoriaMetrics/metrics"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/backup"
@@ -239,9 +240,7 @@ func (b *backedUp) lowerLevel() {
 func TestDetachDoesNotAdviseUpgradingACopy(t *testing.T) {
 	b := newBackedUp(t, 1, nil)
 	b.lowerLevel()
-	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	req.UnknownTags.Set(message.FenceTag, []byte(message.FenceDetach))
-	resp := b.request(b.leader(wal.MetaGroup), req).(*kmsg.AlterPartitionAssignmentsResponse)
+	resp := b.request(b.leader(wal.MetaGroup), fenceRequest(message.FenceDetach)).(*kmsg.DescribeClusterResponse)
 	if resp.ErrorMessage == nil || !strings.Contains(*resp.ErrorMessage, "without --object-store") {
 		t.Errorf("%+v", resp)
 	}

@@ -242,9 +242,7 @@ func TestBackupAfterRollback(t *testing.T) {
 	b.writeBatch("t", 0, last)
 	b.create()
 	restart(func(i int, n *Node) { n.Disk = copies[i] })
-	takeOver := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	takeOver.UnknownTags.Set(message.FenceTag, []byte(message.FenceTakeOver))
-	b.request(b.leader(wal.MetaGroup), takeOver)
+	b.request(b.leader(wal.MetaGroup), fenceRequest(message.FenceTakeOver))
 	b.write("t", 0, "new")
 	b.writeBatch("t", 0, last)
 	if got := b.values(b.create().ID, "t"); !slices.Equal(got, []string{"new", "same"}) {

@@ -9,9 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/admincall"
 	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
+	"chronik/protocol/extension"
 )
 
 // tieredCluster has topics in which each record is a segment.
@@ -95,11 +97,19 @@ func (w *tieredCluster) trim(topic string, before int64) {
 	})
 }
 
+func fenceRequest(op message.FenceOp) kmsg.Request {
+	call := admincall.TakeOverStore
+	if op == message.FenceDetach {
+		call = admincall.DetachStore
+	}
+	req, _ := call.Request(extension.None{})
+	return req
+}
+
 func (w *tieredCluster) alterFence(op message.FenceOp) {
-	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	req.UnknownTags.Set(message.FenceTag, []byte(op))
+	req := fenceRequest(op)
 	w.ask(func() string { return KafkaAddr(1 + slices.IndexFunc(w.c.Nodes, (*Node).Alive)) }, req,
-		func(r kmsg.Response) bool { return r.(*kmsg.AlterPartitionAssignmentsResponse).ErrorCode == 0 })
+		func(r kmsg.Response) bool { return r.(*kmsg.DescribeClusterResponse).ErrorCode == 0 })
 }
 
 func (w *tieredCluster) has(kind health.Kind) bool {

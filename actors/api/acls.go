@@ -1,16 +1,12 @@
 package api
 
 import (
-	"encoding/json"
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/audit"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
-	"chronik/protocol"
 	"chronik/protocol/acl"
 	"chronik/protocol/kerror"
 )
@@ -57,9 +53,6 @@ func createACLs(c *Call) {
 	req := c.Request.(*kmsg.CreateACLsRequest)
 	if !c.Config().Access.Authorize {
 		c.Reply(noAuthorizer.each(req))
-		return
-	}
-	if c.answerControl(req) {
 		return
 	}
 	var want message.AlterACLs
@@ -146,59 +139,16 @@ func (c *Call) alterAccess(kind message.CommandKind, body any, problems []error,
 func (c *Call) accessCommand(kind message.CommandKind, body any, validateOnly bool, got any,
 	then func(kerror.Code, string),
 ) {
-	im := c.Image()
-	if err := im.Require(cluster.Level2, "changing ACLs, quotas or tokens"); err != nil && len(im.Nodes) > 0 {
+	if err := requireAccessLevel(c.Image()); err != nil {
 		then(kerror.UnsupportedVersion, err.Error())
 		return
 	}
 	c.command(kind, body, validateOnly, commandPatience, got, then)
 }
 
-// maxObservation bounds how long ACLs are suspended if `acl learn` is killed.
-const maxObservation = 24 * time.Hour
-
-// answerControl answers a request of `acl why` or `acl learn`, and reports whether it was one.
-func (c *Call) answerControl(req *kmsg.CreateACLsRequest) bool {
-	raw, _ := protocol.Tag(&req.UnknownTags, audit.Tag)
-	if raw == nil || len(req.Creations) > 0 {
-		return false
+func requireAccessLevel(im *cluster.Image) error {
+	if len(im.Nodes) == 0 { // the node does not know its cluster yet
+		return nil
 	}
-	reply := func(a audit.Answer) {
-		b, err := json.Marshal(a)
-		if err != nil {
-			panic("BUG: an audit answer does not encode: " + err.Error())
-		}
-		resp := kmsg.NewPtrCreateACLsResponse()
-		resp.UnknownTags.Set(audit.Tag, b)
-		c.Reply(resp)
-	}
-	var ask audit.Control
-	switch err := json.Unmarshal(raw, &ask); {
-	case err != nil:
-		reply(audit.Answer{Error: err.Error()})
-	case ask.ObserveMs == nil:
-		c.Ask(c.Client.Node.Audit.PID(), func(r message.ReplyTo) any {
-			return &audit.Query{ReplyTo: r, Principal: ask.Principal, Observation: ask.Observation}
-		}, func(answer any) {
-			if r, ok := answer.(*audit.Report); ok {
-				reply(audit.Answer{Findings: r.Findings})
-			} else {
-				reply(audit.Answer{Error: "timed out; the disk of the audit log may be stalled"})
-			}
-		})
-	case *ask.ObserveMs < 0 || *ask.ObserveMs > maxObservation.Milliseconds():
-		reply(audit.Answer{Error: fmt.Sprintf("an observation may last at most %v", maxObservation)})
-	default:
-		now := c.Now().UnixMilli()
-		o := &message.Observe{Principal: ask.Principal, Now: now, Until: now + *ask.ObserveMs}
-		c.accessCommand(message.CmdAlterACLs, message.AlterACLs{Observe: o}, false, &message.AccessResults{},
-			func(code kerror.Code, text string) {
-				if code != kerror.None {
-					reply(audit.Answer{Error: code.String() + ": " + text})
-					return
-				}
-				reply(audit.Answer{Observation: o.Until})
-			})
-	}
-	return true
+	return im.Require(cluster.Level2, "changing ACLs, quotas or tokens")
 }

@@ -11,9 +11,6 @@ import (
 // once the new assignment is in the metadata log; the partition's leader then carries it out.
 func alterPartitionReassignments(c *Call) {
 	req := c.Request.(*kmsg.AlterPartitionAssignmentsRequest)
-	if c.alterBackup(req) || alterFence(c, req) {
-		return
-	}
 	resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	resp.AllowReplicationFactorChange = req.AllowReplicationFactorChange
 	want := message.Reassign{KeepFactors: c.Header.Version >= 1 && !req.AllowReplicationFactorChange}

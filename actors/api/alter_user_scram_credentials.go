@@ -38,9 +38,6 @@ func (u *userChanges) add(change message.UserChange, result message.UserResult) 
 // be enough to log in.
 func alterUserScramCredentials(c *Call) {
 	req := c.Request.(*kmsg.AlterUserSCRAMCredentialsRequest)
-	if c.answerProvision(req) {
-		return
-	}
 	u := userChanges{index: map[string]int{}}
 	tooMany := len(req.Deletions)+len(req.Upsertions) > maxUserChanges
 	for _, d := range req.Deletions {

@@ -34,11 +34,6 @@ func apiVersions(c *Call) {
 		resp.ApiKeys = append(resp.ApiKeys, apiKey(r))
 	}
 	if req.Version >= 3 {
-		req.UnknownTags.Each(func(tag uint32, _ []byte) {
-			if tag == ReleaseTag {
-				resp.UnknownTags.Set(tag, []byte(c.Client.Node.Release))
-			}
-		})
 		im := c.Image()
 		resp.FinalizedFeaturesEpoch = int64(im.LevelsEpoch)
 		for _, f := range cluster.Features {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"chronik/actors/gate"
 	"chronik/actors/message"
 	"chronik/protocol/config"
 	"chronik/protocol/kerror"
@@ -76,7 +77,7 @@ func (c *Call) alterLogger(r *message.AlterResource, validateOnly bool) (kerror.
 		e.LogLevel.Set(min(e.LogLevel.Level(), wanted.level))
 		e.Log.Warn("log level changed", "log_level", wanted.name, "remote", c.Client.Host)
 		e.LogLevel.Set(wanted.level)
-		c.recordChange("alter-log-level", 0, r.Name, wanted.name, outcomeOf(kerror.None))
+		c.recorder().Change("alter-log-level", 0, r.Name, wanted.name, gate.Outcome(kerror.None))
 	}
 	return kerror.None, ""
 }

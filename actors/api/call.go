@@ -8,7 +8,9 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/env"
+	"chronik/actors/gate"
 	"chronik/actors/message"
+	"chronik/actors/throttle"
 	"chronik/protocol"
 	"chronik/protocol/config"
 )
@@ -48,8 +50,8 @@ type Call struct {
 	buffer   *Buffer
 	answered bool
 
-	grant  grant
-	quotas *clientQuotas       // nil if the cluster has none
+	grant  gate.Grant
+	quotas *throttle.Quotas    // nil if the cluster has none
 	amend  func(kmsg.Response) // changes the response before it is sent; may be nil
 
 	groups     int      // group requests under way, at most maxGroups
@@ -68,7 +70,7 @@ func (c *Call) Reply(resp kmsg.Response) {
 		c.amend(resp)
 	}
 	if r, ok := resp.(kmsg.SetThrottleResponse); ok && c.quotas != nil {
-		r.SetThrottle(c.throttleMillis())
+		r.SetThrottle(c.quotas.ThrottleMillis())
 	}
 	resp.SetVersion(c.Header.Version)
 	c.Client.Shared.errors.count(resp)

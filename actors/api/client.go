@@ -8,13 +8,14 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
 	"chronik/actors/auth"
 	"chronik/actors/cluster"
+	"chronik/actors/gate"
+	"chronik/actors/throttle"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -43,6 +44,8 @@ type Client struct {
 	DefaultListener bool
 	// Session is the state of the client's authentication.
 	Session *auth.Session
+	// Throttle has the connection's quotas.
+	Throttle *throttle.Client
 
 	user     string // see SetUser
 	id       string // client id of the ApiVersions request
@@ -55,13 +58,11 @@ type Client struct {
 	// sentAway has the offset with which the client was last sent to a replica in its rack, by partition.
 	sentAway map[wal.GroupID]kafka.Offset
 
-	verdicts   *verdicts
-	quotas     *clientQuotas   // of the last request; nil if the cluster has none
-	mutedUntil time.Duration   // monotonic
-	admitted   bool            // counted in Shared.byAddress
-	unaudited  func()          // writes the metadata command under way to the audit log; may be nil
-	pending    *pendingChanges // of the request under way; may be nil
-	lastCommit lastCommit
+	gate      *gate.Gate
+	verdicts  gate.Cache
+	unaudited func()          // writes the command or admin call under way to the audit log; may be nil
+	pending   *pendingChanges // of the request under way; may be nil
+	commits   commitSeries
 
 	unconfirmed map[wal.GroupID]struct{} // partitions that got batches with acks=0
 }
@@ -72,6 +73,7 @@ const Anonymous = acl.Anonymous
 // NewClient returns the state of a new connection. local and remote are addresses of the form host:port.
 func NewClient(node *actors.Node, shared *Shared, local, remote string) *Client {
 	c := &Client{Node: node, Shared: shared, Principal: Anonymous, Listener: "PLAINTEXT"}
+	c.gate, c.Throttle = gate.Of(node), shared.throttle.NewClient(node.Config, node.View, node.Env.Clock)
 	c.LocalHost, c.LocalPort = splitAddress(local)
 	host, port := splitAddress(remote)
 	c.Host, c.Port = "/"+host, port
@@ -92,7 +94,7 @@ func (c *Client) Close(tell func(*actor.PID, any)) {
 		c.unaudited()
 	}
 	c.recordPending(nil)
-	c.leave()
+	c.Throttle.Leave()
 	c.sessions.clear(c.Shared)
 	c.Shared.coldBytes.Add(c.user, -c.cold)
 	c.cold = 0

@@ -18,6 +18,13 @@ func (c *Call) command(kind message.CommandKind, body any, validateOnly bool, ti
 	if !validateOnly {
 		then = c.audited(kind, body, result, then)
 	}
+	c.propose(kind, body, validateOnly, timeout, result, then)
+}
+
+// propose is command without the audit event.
+func (c *Call) propose(kind message.CommandKind, body any, validateOnly bool, timeout time.Duration, result any,
+	then func(code kerror.Code, text string),
+) {
 	raw, err := json.Marshal(body)
 	if err != nil {
 		panic("BUG: a metadata command does not encode: " + err.Error())

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
+	"chronik/actors/gate"
 	"chronik/actors/message"
 	"chronik/protocol/acl"
 	"chronik/protocol/kerror"
@@ -18,16 +19,16 @@ import (
 )
 
 var (
-	createTokens   = permission{acl.CreateTokens, acl.User}
-	describeTokens = permission{acl.DescribeTokens, acl.User}
-	describeToken  = permission{acl.Describe, acl.DelegationToken}
+	createTokens   = gate.On(acl.User, acl.CreateTokens)
+	describeTokens = gate.On(acl.User, acl.DescribeTokens)
+	describeToken  = gate.On(acl.DelegationToken, acl.Describe)
 )
 
 type tokenDetail = kmsg.DescribeDelegationTokenResponseTokenDetail
 
 var createTokenRule = newRule(func(c *Call, req *kmsg.CreateDelegationTokenRequest) bool {
 	owner := c.tokenOwner(req)
-	return !c.mayUseTokens() || owner == c.Client.Principal || c.need(createTokens, owner) ||
+	return !c.mayUseTokens() || owner == c.Client.Principal || c.grant.Need(createTokens, owner) ||
 		c.deny(c.refusedToken(req, kerror.DelegationTokenAuthorizationFailed))
 }, "only for a token of another user", createTokens)
 
@@ -38,7 +39,7 @@ var describeTokensRule = newRule(func(c *Call, _ kmsg.Request) bool {
 		tokens := c.Image().Rules().Tokens
 		resp.TokenDetails = slices.DeleteFunc(resp.TokenDetails, func(x tokenDetail) bool {
 			t := tokens[x.TokenID] // not sees: the response has the tokens' passwords
-			return t == nil || !t.Involves(c.Client.Principal) && !c.has(describeToken, t.ID) && !c.has(describeTokens, t.Owner)
+			return t == nil || !t.Involves(c.Client.Principal) && !c.grant.Has(describeToken, t.ID) && !c.grant.Has(describeTokens, t.Owner)
 		})
 	})
 	return true

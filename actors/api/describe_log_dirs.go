@@ -10,12 +10,8 @@ import (
 // describeLogDirs answers DescribeLogDirs 1-5 with this node's only log directory and the replicas in it.
 func describeLogDirs(c *Call) {
 	req := c.Request.(*kmsg.DescribeLogDirsRequest)
-	if c.inspect(req) {
-		return
-	}
 	im := c.Image()
 	resp := kmsg.NewPtrDescribeLogDirsResponse()
-	c.attachHealth(req, resp)
 	dir := kmsg.NewDescribeLogDirsResponseDir()
 	dir.Dir = c.Client.Node.DataDir
 	dir.TotalBytes, dir.UsableBytes = -1, -1

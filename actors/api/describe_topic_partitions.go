@@ -42,7 +42,7 @@ func describeTopicPartitions(c *Call) {
 	}
 	var order []string
 	for name := range names {
-		if (req.Cursor == nil || name >= req.Cursor.Topic) && c.seesTopic(name) {
+		if (req.Cursor == nil || name >= req.Cursor.Topic) && c.grant.SeesTopic(name) {
 			order = append(order, name)
 		}
 	}

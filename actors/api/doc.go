@@ -38,9 +38,10 @@
 //
 // # Where to change what
 //
-//	gate*.go       authorization: what each API needs, and its refusal
-//	throttle.go    quotas; throttle_mutations.go has that of topics, admission.go those of new connections
-//	audit.go       what the audit log says about metadata commands; effects.go has all other changes
+//	gate*.go       what each API needs, and its refusal; package gate decides
+//	throttle.go    what each API is charged; package throttle has the quotas
+//	audit.go       when changes are audited; effects.go lists those outside the metadata
+//	admin*.go      admin calls: admin.go enforces the rows of package admincall, admin_registry.go names the handlers
 //	registry.go    which APIs and versions are served
 //	address.go     the addresses of nodes that clients are told
 //	fetch_wait.go  how a fetch waits for data, and why a response may be empty

@@ -15,7 +15,7 @@ func (f *fetchCall) answer() {
 	f.withhold()
 	resp := kmsg.NewPtrFetchResponse()
 	resp.SetVersion(f.req.Version)
-	resp.ThrottleMillis = f.throttleMillis()
+	resp.ThrottleMillis = f.quotas.ThrottleMillis()
 	if f.session != nil {
 		resp.SessionID = f.session.id
 	}

@@ -6,39 +6,40 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/gate"
 	"chronik/protocol/acl"
 	"chronik/protocol/kerror"
 )
 
 // The permissions that rules name.
 var (
-	readTopic            = permission{acl.Read, acl.Topic}
-	writeTopic           = permission{acl.Write, acl.Topic}
-	createTopic          = permission{acl.Create, acl.Topic}
-	deleteTopic          = permission{acl.Delete, acl.Topic}
-	alterTopic           = permission{acl.Alter, acl.Topic}
-	describeTopic        = permission{acl.Describe, acl.Topic}
-	describeTopicConfigs = permission{acl.DescribeConfigs, acl.Topic}
+	readTopic            = gate.On(acl.Topic, acl.Read)
+	writeTopic           = gate.On(acl.Topic, acl.Write)
+	createTopic          = gate.On(acl.Topic, acl.Create)
+	deleteTopic          = gate.On(acl.Topic, acl.Delete)
+	alterTopic           = gate.On(acl.Topic, acl.Alter)
+	describeTopic        = gate.On(acl.Topic, acl.Describe)
+	describeTopicConfigs = gate.On(acl.Topic, acl.DescribeConfigs)
 
-	readGroup     = permission{acl.Read, acl.Group}
-	deleteGroup   = permission{acl.Delete, acl.Group}
-	describeGroup = permission{acl.Describe, acl.Group}
+	readGroup     = gate.On(acl.Group, acl.Read)
+	deleteGroup   = gate.On(acl.Group, acl.Delete)
+	describeGroup = gate.On(acl.Group, acl.Describe)
 
-	writeTransaction    = permission{acl.Write, acl.TransactionalID}
-	describeTransaction = permission{acl.Describe, acl.TransactionalID}
+	writeTransaction    = gate.On(acl.TransactionalID, acl.Write)
+	describeTransaction = gate.On(acl.TransactionalID, acl.Describe)
 
-	createInCluster        = permission{acl.Create, acl.Cluster}
-	deleteInCluster        = permission{acl.Delete, acl.Cluster}
-	alterCluster           = permission{acl.Alter, acl.Cluster}
-	seeCluster             = permission{acl.Describe, acl.Cluster}
-	clusterAction          = permission{acl.ClusterAction, acl.Cluster}
-	idempotentWrite        = permission{acl.IdempotentWrite, acl.Cluster}
-	describeClusterConfigs = permission{acl.DescribeConfigs, acl.Cluster}
-	alterClusterConfigs    = permission{acl.AlterConfigs, acl.Cluster}
+	createInCluster        = gate.On(acl.Cluster, acl.Create)
+	deleteInCluster        = gate.On(acl.Cluster, acl.Delete)
+	alterCluster           = gate.On(acl.Cluster, acl.Alter)
+	seeCluster             = gate.On(acl.Cluster, acl.Describe)
+	clusterAction          = gate.On(acl.Cluster, acl.ClusterAction)
+	idempotentWrite        = gate.On(acl.Cluster, acl.IdempotentWrite)
+	describeClusterConfigs = gate.On(acl.Cluster, acl.DescribeConfigs)
+	alterClusterConfigs    = gate.On(acl.Cluster, acl.AlterConfigs)
 )
 
 // newRule returns a rule whose guard gets the request.
-func newRule[R kmsg.Request](guard func(*Call, R) bool, note string, needs ...permission) *rule {
+func newRule[R kmsg.Request](guard func(*Call, R) bool, note string, needs ...gate.Permission) *rule {
 	return &rule{needs, note, func(c *Call) bool { return guard(c, c.Request.(R)) }}
 }
 
@@ -52,9 +53,9 @@ var (
 var clusterDenied = explained(kerror.ClusterAuthorizationFailed)
 
 // onCluster returns the rule of an API that needs one permission on the cluster.
-func onCluster(p permission, refusal func(kmsg.Request) kmsg.Response) *rule {
+func onCluster(p gate.Permission, refusal func(kmsg.Request) kmsg.Response) *rule {
 	return newRule(func(c *Call, req kmsg.Request) bool {
-		return c.need(p, acl.ClusterName) || c.deny(refusal(req))
+		return c.grant.Need(p, acl.ClusterName) || c.deny(refusal(req))
 	}, "", p)
 }
 
@@ -95,7 +96,7 @@ var describeClusterRule = newRule(func(c *Call, _ kmsg.Request) bool {
 }, "only for the authorized operations", seeCluster)
 
 func (c *Call) clusterOperations(field *int32) {
-	if c.authorizedOperations(field, acl.Cluster, acl.ClusterName); *field > 0 && !c.has(seeCluster, acl.ClusterName) {
+	if c.grant.AuthorizedOperations(field, acl.Cluster, acl.ClusterName); *field > 0 && !c.grant.Has(seeCluster, acl.ClusterName) {
 		*field = 0
 	}
 }
@@ -143,7 +144,7 @@ func configsRule[R kmsg.Request, T any](op acl.Operation, resources func(R) *[]T
 				default:
 					name = acl.ClusterName
 				}
-				return t != owner.resource || c.need(permission{op, t}, name)
+				return t != owner.resource || c.grant.Need(gate.On(t, op), name)
 			}
 			if !strip(c, resources(req), explained(owner.code), allowed) {
 				return false
@@ -151,7 +152,7 @@ func configsRule[R kmsg.Request, T any](op acl.Operation, resources func(R) *[]T
 		}
 		return true
 	}, "by the type of each resource; brokers, loggers and client metrics belong to the cluster",
-		permission{op, acl.Topic}, permission{op, acl.Group}, permission{op, acl.Cluster})
+		gate.On(acl.Topic, op), gate.On(acl.Group, op), gate.On(acl.Cluster, op))
 }
 
 var (

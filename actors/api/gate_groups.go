@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/gate"
 	"chronik/actors/group"
 	"chronik/protocol/acl"
 	"chronik/protocol/kerror"
@@ -13,14 +14,14 @@ import (
 var groupDenied = bare(kerror.GroupAuthorizationFailed)
 
 // mayUseGroup answers the call unless the client has a permission on a group.
-func (c *Call) mayUseGroup(p permission, id string) bool {
-	return c.need(p, id) || c.deny(group.Refuse(c.Request, kerror.GroupAuthorizationFailed))
+func (c *Call) mayUseGroup(p gate.Permission, id string) bool {
+	return c.grant.Need(p, id) || c.deny(group.Refuse(c.Request, kerror.GroupAuthorizationFailed))
 }
 
 // memberRule returns the rule of an API for members of a group.
 func memberRule[R kmsg.Request](id func(R) string) *rule {
 	return newRule(func(c *Call, req R) bool {
-		return c.need(readGroup, id(req)) || c.deny(groupDenied.whole(req))
+		return c.grant.Need(readGroup, id(req)) || c.deny(groupDenied.whole(req))
 	}, "", readGroup)
 }
 
@@ -36,13 +37,13 @@ var coordinatorRule = newRule(guardCoordinator, "by the type of the key; Cluster
 
 func guardCoordinator(c *Call, req *kmsg.FindCoordinatorRequest) bool {
 	code := kerror.ClusterAuthorizationFailed
-	allowed := func(*string) bool { return c.need(clusterAction, acl.ClusterName) }
+	allowed := func(*string) bool { return c.grant.Need(clusterAction, acl.ClusterName) }
 	switch req.CoordinatorType {
 	case coordinatorGroup:
-		code, allowed = kerror.GroupAuthorizationFailed, func(id *string) bool { return c.need(describeGroup, *id) }
+		code, allowed = kerror.GroupAuthorizationFailed, func(id *string) bool { return c.grant.Need(describeGroup, *id) }
 	case coordinatorTransaction:
 		code = kerror.TransactionalIDAuthorizationFailed
-		allowed = func(id *string) bool { return c.need(describeTransaction, *id) }
+		allowed = func(id *string) bool { return c.grant.Need(describeTransaction, *id) }
 	}
 	amend(c, func(resp *kmsg.FindCoordinatorResponse) {
 		if resp.ErrorCode == int16(code) {
@@ -68,15 +69,15 @@ var commitRule = newRule(func(c *Call, req *kmsg.OffsetCommitRequest) bool {
 	return c.mayUseGroup(readGroup, req.Group) && strip(c, &req.Topics, bare(kerror.UnknownTopicID), known) &&
 		strip(c, &req.Topics, bare(kerror.TopicAuthorizationFailed), func(t *kmsg.OffsetCommitRequestTopic) bool {
 			if byID {
-				return c.need(readTopic, im.ByID[t.TopicID].Name)
+				return c.grant.Need(readTopic, im.ByID[t.TopicID].Name)
 			}
-			return c.need(readTopic, t.Topic)
+			return c.grant.Need(readTopic, t.Topic)
 		})
 }, "", readGroup, readTopic)
 
 var offsetDeleteRule = newRule(func(c *Call, req *kmsg.OffsetDeleteRequest) bool {
 	return c.mayUseGroup(deleteGroup, req.Group) && strip(c, &req.Topics, bare(kerror.TopicAuthorizationFailed),
-		func(t *kmsg.OffsetDeleteRequestTopic) bool { return c.need(readTopic, t.Topic) })
+		func(t *kmsg.OffsetDeleteRequestTopic) bool { return c.grant.Need(readTopic, t.Topic) })
 }, "", deleteGroup, readTopic)
 
 var offsetFetchRule = newRule(guardOffsetFetch, "a listing of all topics is filtered", describeGroup, describeTopic)
@@ -92,7 +93,7 @@ func guardOffsetFetch(c *Call, req *kmsg.OffsetFetchRequest) bool {
 			}
 		})
 		return strip(c, &req.Groups, groupDenied,
-			func(g *kmsg.OffsetFetchRequestGroup) bool { return c.need(describeGroup, g.Group) })
+			func(g *kmsg.OffsetFetchRequestGroup) bool { return c.grant.Need(describeGroup, g.Group) })
 	}
 	hide := func(t *kmsg.OffsetFetchResponseTopic, code kerror.Code) {
 		for i, p := range t.Partitions {
@@ -100,7 +101,7 @@ func guardOffsetFetch(c *Call, req *kmsg.OffsetFetchRequest) bool {
 				Metadata: new(string), ErrorCode: int16(code)}
 		}
 	}
-	if !c.need(describeGroup, req.Group) {
+	if !c.grant.Need(describeGroup, req.Group) {
 		if req.Version >= 2 {
 			return c.deny(groupDenied.whole(req))
 		}
@@ -113,9 +114,9 @@ func guardOffsetFetch(c *Call, req *kmsg.OffsetFetchRequest) bool {
 	amend(c, func(resp *kmsg.OffsetFetchResponse) {
 		resp.Topics = slices.DeleteFunc(resp.Topics, func(t kmsg.OffsetFetchResponseTopic) bool {
 			if req.Topics == nil {
-				return !c.seesTopic(t.Topic)
+				return !c.grant.SeesTopic(t.Topic)
 			}
-			if !c.need(describeTopic, t.Topic) {
+			if !c.grant.Need(describeTopic, t.Topic) {
 				hide(&t, kerror.TopicAuthorizationFailed)
 			}
 			return false
@@ -137,9 +138,9 @@ func (c *Call) hideOffsets(g *kmsg.OffsetFetchResponseGroup, listing bool) {
 			}
 		}
 		if listing {
-			return code == kerror.UnknownTopicID || !c.seesTopic(name)
+			return code == kerror.UnknownTopicID || !c.grant.SeesTopic(name)
 		}
-		if code == kerror.UnknownTopicID || !c.need(describeTopic, name) {
+		if code == kerror.UnknownTopicID || !c.grant.Need(describeTopic, name) {
 			for i, p := range t.Partitions {
 				t.Partitions[i] = kmsg.OffsetFetchResponseGroupTopicPartition{Partition: p.Partition, Offset: -1,
 					LeaderEpoch: -1, Metadata: new(string), ErrorCode: int16(code)}
@@ -150,14 +151,14 @@ func (c *Call) hideOffsets(g *kmsg.OffsetFetchResponseGroup, listing bool) {
 }
 
 // stripGroups is strip for a list of group ids.
-func (c *Call) stripGroups(ids *[]string, p permission) bool {
-	return strip(c, ids, groupDenied, func(id *string) bool { return c.need(p, *id) })
+func (c *Call) stripGroups(ids *[]string, p gate.Permission) bool {
+	return strip(c, ids, groupDenied, func(id *string) bool { return c.grant.Need(p, *id) })
 }
 
 var describeGroupsRule = newRule(func(c *Call, req *kmsg.DescribeGroupsRequest) bool {
 	amend(c, func(resp *kmsg.DescribeGroupsResponse) {
 		for i := range resp.Groups {
-			c.authorizedOperations(&resp.Groups[i].AuthorizedOperations, acl.Group, resp.Groups[i].Group)
+			c.grant.AuthorizedOperations(&resp.Groups[i].AuthorizedOperations, acl.Group, resp.Groups[i].Group)
 		}
 	})
 	return c.stripGroups(&req.Groups, describeGroup)
@@ -170,7 +171,7 @@ var deleteGroupsRule = newRule(func(c *Call, req *kmsg.DeleteGroupsRequest) bool
 var listGroupsRule = newRule(func(c *Call, _ kmsg.Request) bool {
 	amend(c, func(resp *kmsg.ListGroupsResponse) {
 		resp.Groups = slices.DeleteFunc(resp.Groups, func(g kmsg.ListGroupsResponseGroup) bool {
-			return !c.has(seeCluster, acl.ClusterName) && !c.sees(describeGroup, g.Group)
+			return !c.grant.Has(seeCluster, acl.ClusterName) && !c.grant.Sees(describeGroup, g.Group)
 		})
 	})
 	return true
@@ -183,7 +184,7 @@ func (c *Call) maySubscribe(id string, topics []string) bool {
 	}
 	allowed := true
 	for _, name := range topics { // all of them, so that `acl why` shows every missing permission
-		allowed = c.need(describeTopic, name) && allowed
+		allowed = c.grant.Need(describeTopic, name) && allowed
 	}
 	return allowed || c.deny(group.Refuse(c.Request, kerror.TopicAuthorizationFailed))
 }
@@ -205,14 +206,14 @@ var consumerDescribeRule = newRule(func(c *Call, req *kmsg.ConsumerGroupDescribe
 			g, allowed := &resp.Groups[i], true
 			for _, m := range g.Members {
 				for _, t := range slices.Concat(m.Assignment.TopicPartitions, m.TargetAssignment.TopicPartitions) {
-					allowed = allowed && c.need(describeTopic, t.Topic)
+					allowed = allowed && c.grant.Need(describeTopic, t.Topic)
 				}
 			}
 			if !allowed {
 				*g = kmsg.ConsumerGroupDescribeResponseGroup{Group: g.Group, ErrorCode: topicDeniedCode,
 					ErrorMessage: hiddenTopics, AuthorizedOperations: noOperations}
 			}
-			c.authorizedOperations(&g.AuthorizedOperations, acl.Group, g.Group)
+			c.grant.AuthorizedOperations(&g.AuthorizedOperations, acl.Group, g.Group)
 		}
 	})
 	return c.stripGroups(&req.Groups, describeGroup)
@@ -222,11 +223,11 @@ var streamsDescribeRule = newRule(func(c *Call, req *kmsg.StreamsGroupDescribeRe
 	amend(c, func(resp *kmsg.StreamsGroupDescribeResponse) {
 		for i := range resp.Groups {
 			g := &resp.Groups[i]
-			if slices.ContainsFunc(describedTopics(g.Topology), func(t string) bool { return !c.need(describeTopic, t) }) {
+			if slices.ContainsFunc(describedTopics(g.Topology), func(t string) bool { return !c.grant.Need(describeTopic, t) }) {
 				*g = kmsg.StreamsGroupDescribeResponseGroup{Group: g.Group, ErrorCode: topicDeniedCode,
 					ErrorMessage: hiddenTopics, AuthorizedOperations: noOperations}
 			}
-			c.authorizedOperations(&g.AuthorizedOperations, acl.Group, g.Group)
+			c.grant.AuthorizedOperations(&g.AuthorizedOperations, acl.Group, g.Group)
 		}
 	})
 	return c.stripGroups(&req.Groups, describeGroup)

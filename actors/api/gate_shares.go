@@ -19,14 +19,14 @@ var shareDescribeRule = newRule(func(c *Call, req *kmsg.ShareGroupDescribeReques
 			g, allowed := &resp.Groups[i], true
 			for _, m := range g.Members {
 				for _, t := range m.Assignment.TopicPartitions {
-					allowed = allowed && c.need(describeTopic, t.Topic)
+					allowed = allowed && c.grant.Need(describeTopic, t.Topic)
 				}
 			}
 			if !allowed {
 				*g = kmsg.ShareGroupDescribeResponseGroup{GroupID: g.GroupID, ErrorCode: topicDeniedCode,
 					ErrorMessage: hiddenTopics, AuthorizedOperations: noOperations}
 			}
-			c.authorizedOperations(&g.AuthorizedOperations, acl.Group, g.GroupID)
+			c.grant.AuthorizedOperations(&g.AuthorizedOperations, acl.Group, g.GroupID)
 		}
 	})
 	return c.stripGroups(&req.GroupIDs, describeGroup)
@@ -35,9 +35,9 @@ var shareDescribeRule = newRule(func(c *Call, req *kmsg.ShareGroupDescribeReques
 // shareRecordsRule returns the rule of an API whose handler finds each partition with Call.shareAt.
 func shareRecordsRule[R kmsg.Request](groupOf func(R) *string) *rule {
 	return newRule(func(c *Call, req R) bool {
-		c.grant.topics = acl.Read
+		c.grant.Topics = acl.Read
 		id := groupOf(req)
-		return id == nil || c.need(readGroup, *id) || c.deny(groupDenied.whole(req)) // the handler refuses nil
+		return id == nil || c.grant.Need(readGroup, *id) || c.deny(groupDenied.whole(req)) // the handler refuses nil
 	}, "", readGroup, readTopic)
 }
 
@@ -49,10 +49,10 @@ var (
 // withhold ends the fetching from partitions that the client may no longer read. Records that were acquired
 // meanwhile are delivered again when their locks expire.
 func (f *shareFetchCall) withhold() {
-	if f.grant.rule == nil {
+	if !f.grant.Enforced() {
 		return
 	}
-	member := f.need(readGroup, f.session.key.group)
+	member := f.grant.Need(readGroup, f.session.key.group)
 	for _, p := range f.parts {
 		if p.code != kerror.None {
 			continue
@@ -77,19 +77,21 @@ var describeShareOffsetsRule = newRule(func(c *Call, req *kmsg.DescribeShareGrou
 		}
 	})
 	return strip(c, &req.Groups, groupDenied,
-		func(g *kmsg.DescribeShareGroupOffsetsRequestGroup) bool { return c.need(describeGroup, g.GroupID) })
+		func(g *kmsg.DescribeShareGroupOffsetsRequestGroup) bool {
+			return c.grant.Need(describeGroup, g.GroupID)
+		})
 }, "a listing of all topics is filtered", describeGroup, describeTopic)
 
 func (c *Call) hideShareOffsets(g *kmsg.DescribeShareGroupOffsetsResponseGroup, listing bool) {
 	if listing {
 		g.Topics = slices.DeleteFunc(g.Topics, func(t kmsg.DescribeShareGroupOffsetsResponseGroupTopic) bool {
-			return !c.seesTopic(t.Topic)
+			return !c.grant.SeesTopic(t.Topic)
 		})
 		return
 	}
 	for i := range g.Topics {
 		t := &g.Topics[i]
-		if c.need(describeTopic, t.Topic) {
+		if c.grant.Need(describeTopic, t.Topic) {
 			continue
 		}
 		t.TopicID = [16]byte{}
@@ -104,10 +106,10 @@ func (c *Call) hideShareOffsets(g *kmsg.DescribeShareGroupOffsetsResponseGroup, 
 
 var alterShareOffsetsRule = newRule(func(c *Call, req *kmsg.AlterShareGroupOffsetsRequest) bool {
 	return c.mayUseGroup(readGroup, req.GroupID) && strip(c, &req.Topics, explained(kerror.TopicAuthorizationFailed),
-		func(t *kmsg.AlterShareGroupOffsetsRequestTopic) bool { return c.need(readTopic, t.Topic) })
+		func(t *kmsg.AlterShareGroupOffsetsRequestTopic) bool { return c.grant.Need(readTopic, t.Topic) })
 }, "", readGroup, readTopic)
 
 var deleteShareOffsetsRule = newRule(func(c *Call, req *kmsg.DeleteShareGroupOffsetsRequest) bool {
 	return c.mayUseGroup(deleteGroup, req.GroupID) && strip(c, &req.Topics, explained(kerror.TopicAuthorizationFailed),
-		func(t *kmsg.DeleteShareGroupOffsetsRequestTopic) bool { return c.need(readTopic, t.Topic) })
+		func(t *kmsg.DeleteShareGroupOffsetsRequestTopic) bool { return c.grant.Need(readTopic, t.Topic) })
 }, "", deleteGroup, readTopic)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
+	"chronik/actors/gate"
 	"chronik/actors/message"
 	"chronik/protocol"
 	"chronik/protocol/acl"
@@ -42,15 +43,10 @@ func TestManualHasTheRules(t *testing.T) {
 	const begin = "<!-- written by go test ./actors/api -run TestManualHasTheRules -update-rules -->\n"
 	table := begin + "| API | Permissions | Notes |\n|---|---|---|\n"
 	for _, key := range Keys() {
-		var needs []string
-		for _, p := range registry[key].access.needs {
-			needs = append(needs, fmt.Sprint(p.operation, " on ", p.resource))
-		}
-		if needs == nil {
-			needs = []string{"none"}
-		}
-		table += fmt.Sprintf("| %s | %s | %s |\n", protocol.Name(key), strings.Join(needs, ", "), registry[key].access.note)
+		r := registry[key].access
+		table += fmt.Sprintf("| %s | %s | %s |\n", protocol.Name(key), permissionList(r.needs), r.note)
 	}
+	table += adminTable()
 	b, err := os.ReadFile(page)
 	before, _, found := strings.Cut(string(b), begin)
 	switch {
@@ -155,7 +151,9 @@ func TestParkedShareFetchIsAuthorizedAgain(t *testing.T) {
 func TestStaleACLsServeOnlySuperUsers(t *testing.T) {
 	t.Parallel()
 	d := newGatedDesk(t, allow(acl.All, acl.Topic, "*"), allow(acl.Alter, acl.Cluster, acl.ClusterName))
-	onCluster := func() bool { return AuthorizedOnCluster(d.Node, Anonymous, "there", "test", acl.Alter) }
+	onCluster := func() bool {
+		return gate.Of(d.Node).Authorize(gate.Subject{Principal: Anonymous}, alterCluster, acl.ClusterName) == nil
+	}
 	if !onCluster() {
 		t.Error("denied by fresh ACLs")
 	}
@@ -216,12 +214,12 @@ func TestRequestQuota(t *testing.T) {
 	d.publish(cluster.Access{Quotas: quota.Set{{User: quota.Default}: {quota.Request: 20}}})
 	var busy time.Duration
 	for d.passed < 300*time.Second {
-		d.client.BeginTurn()
+		d.client.Throttle.BeginTurn()
 		d.request(9, kmsg.NewPtrMetadataRequest())
 		d.pass(10 * time.Millisecond)
 		busy += 10 * time.Millisecond
-		d.client.EndTurn()
-		d.pass(d.client.Muted())
+		d.client.Throttle.EndTurn()
+		d.pass(d.client.Throttle.Muted())
 	}
 	if percent := 100 * busy.Seconds() / d.passed.Seconds(); percent < 18 || percent > 22 {
 		t.Errorf("%.1f %%", percent)
@@ -235,8 +233,8 @@ func TestLoginsShareNoQuota(t *testing.T) {
 	d.publish(cluster.Access{Quotas: quota.Set{{User: quota.Default}: {quota.Request: 1}}})
 	d.request(0, &kmsg.ApiVersionsRequest{})
 	d.pass(time.Minute)
-	if d.client.EndTurn(); d.client.Muted() > 0 {
-		t.Errorf("muted for %v", d.client.Muted())
+	if d.client.Throttle.EndTurn(); d.client.Throttle.Muted() > 0 {
+		t.Errorf("muted for %v", d.client.Throttle.Muted())
 	}
 }
 
@@ -247,12 +245,12 @@ func TestRequestPauseIsCapped(t *testing.T) {
 	d.publish(cluster.Access{Quotas: quota.Set{{User: quota.Default}: {quota.Request: 0.01}}})
 	d.request(1, &kmsg.DescribeACLsRequest{})
 	d.pass(5 * time.Second)
-	d.client.EndTurn()
-	first := d.client.Muted()
+	d.client.Throttle.EndTurn()
+	first := d.client.Throttle.Muted()
 	d.pass(12 * time.Second)
-	d.client.BeginTurn()
-	d.client.EndTurn()
-	if later := d.client.Muted(); first != time.Second || later != 0 {
+	d.client.Throttle.BeginTurn()
+	d.client.Throttle.EndTurn()
+	if later := d.client.Throttle.Muted(); first != time.Second || later != 0 {
 		t.Errorf("muted for %v, and after all windows for %v", first, later)
 	}
 }
@@ -270,7 +268,7 @@ func BenchmarkAuthorize(b *testing.B) {
 			d := newGatedDesk(&testing.T{}, acls...)
 			c := NewCall(d.client, d, protocol.Header{}, &kmsg.ProduceRequest{}, nil, d.Now())
 			for i := 0; b.Loop(); i++ {
-				if !c.authorize(produceRule) || c.topicDenied(nil, acls[i%topics].Name, false) != kerror.None {
+				if !c.authorize(produceRule) || c.grant.TopicDenied(nil, acls[i%topics].Name, false) != kerror.None {
 					b.Fatal("denied")
 				}
 			}

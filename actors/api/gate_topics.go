@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/gate"
 	"chronik/protocol/acl"
 	"chronik/protocol/kerror"
 )
@@ -13,9 +14,9 @@ import (
 const topicDeniedCode = int16(kerror.TopicAuthorizationFailed)
 
 // onTopics returns the rule of an API whose handler finds each partition with Call.lookup.
-func onTopics(p permission) *rule {
+func onTopics(p gate.Permission) *rule {
 	return newRule(func(c *Call, _ kmsg.Request) bool {
-		c.grant.topics = p.operation
+		c.grant.Topics = p.Operation
 		return true
 	}, "", p)
 }
@@ -23,9 +24,9 @@ func onTopics(p permission) *rule {
 // The handler refuses a transactional batch in a request without a transactional id, so the id is checked
 // whatever the flags of the batches say.
 var produceRule = newRule(func(c *Call, req *kmsg.ProduceRequest) bool {
-	c.grant.topics = acl.Write
-	if id := req.TransactionID; id != nil && *id != "" && !c.need(writeTransaction, *id) {
-		c.grant.refusal = kerror.TransactionalIDAuthorizationFailed
+	c.grant.Topics = acl.Write
+	if id := req.TransactionID; id != nil && *id != "" && !c.grant.Need(writeTransaction, *id) {
+		c.grant.Refusal = kerror.TransactionalIDAuthorizationFailed
 	}
 	return true
 }, "the transactional id only if there is one; either Create to create a missing topic",
@@ -37,9 +38,9 @@ var fetchRule = newRule(func(c *Call, req *kmsg.FetchRequest) bool {
 		replica = req.ReplicaState.ID
 	}
 	if replica < 0 {
-		c.grant.topics = acl.Read
-	} else if !c.need(clusterAction, acl.ClusterName) {
-		c.grant.refusal = kerror.TopicAuthorizationFailed
+		c.grant.Topics = acl.Read
+	} else if !c.grant.Need(clusterAction, acl.ClusterName) {
+		c.grant.Refusal = kerror.TopicAuthorizationFailed
 	}
 	return true
 }, "ClusterAction instead of Read if the request has a replica id", readTopic, clusterAction)
@@ -47,13 +48,13 @@ var fetchRule = newRule(func(c *Call, req *kmsg.FetchRequest) bool {
 // withhold drops the records that the client must not get now that they are ready, because the ACLs have changed
 // or it is over its quota.
 func (f *fetchCall) withhold() {
-	if f.grant.rule == nil && f.quotas == nil {
+	if !f.grant.Enforced() && f.quotas == nil {
 		return
 	}
-	if g := &f.grant; g.rule != nil && g.topics == 0 && g.refusal == 0 && !f.need(clusterAction, acl.ClusterName) {
-		g.refusal = kerror.TopicAuthorizationFailed
+	if g := &f.grant; g.Enforced() && g.Topics == 0 && g.Refusal == 0 && !f.grant.Need(clusterAction, acl.ClusterName) {
+		g.Refusal = kerror.TopicAuthorizationFailed
 	}
-	throttled, size := f.overConsumeQuota(), 0
+	throttled, size := f.quotas.OverConsumeQuota(), 0
 	for _, p := range f.parts {
 		if p.code != kerror.None {
 			continue
@@ -63,18 +64,18 @@ func (f *fetchCall) withhold() {
 		}
 		size += p.size
 	}
-	f.chargeConsumed(size)
+	f.quotas.ChargeConsumed(size)
 }
 
 var epochRule = newRule(func(c *Call, _ kmsg.Request) bool {
-	if !c.has(clusterAction, acl.ClusterName) {
-		c.grant.topics = acl.Describe
+	if !c.grant.Has(clusterAction, acl.ClusterName) {
+		c.grant.Topics = acl.Describe
 	}
 	return true
 }, "either", describeTopic, clusterAction)
 
 var metadataRule = newRule(func(c *Call, req *kmsg.MetadataRequest) bool {
-	c.grant.topics = acl.Describe // for mayAutoCreate
+	c.grant.Topics = acl.Describe // for MayAutoCreate
 	all := req.Topics == nil || req.Version == 0 && len(req.Topics) == 0
 	byID := slices.ContainsFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool { return t.TopicID != [16]byte{} })
 	creates := req.Version < 4 || req.AllowAutoTopicCreation
@@ -82,7 +83,7 @@ var metadataRule = newRule(func(c *Call, req *kmsg.MetadataRequest) bool {
 		c.clusterOperations(&resp.AuthorizedOperations)
 		if all {
 			resp.Topics = slices.DeleteFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool {
-				return !c.seesTopic(*t.Topic)
+				return !c.grant.SeesTopic(*t.Topic)
 			})
 		}
 		for i := range resp.Topics {
@@ -96,11 +97,11 @@ var metadataRule = newRule(func(c *Call, req *kmsg.MetadataRequest) bool {
 			}
 			uncreatable := creates && t.ErrorCode == int16(kerror.UnknownTopicOrPartition) &&
 				(c.Config().AutoCreateTopics || internalName(name)) &&
-				!c.has(createInCluster, acl.ClusterName) && !c.sees(createTopic, name)
-			if !all && !c.need(describeTopic, name) || uncreatable {
+				!c.grant.Has(createInCluster, acl.ClusterName) && !c.grant.Sees(createTopic, name)
+			if !all && !c.grant.Need(describeTopic, name) || uncreatable {
 				*t = denied
 			}
-			c.authorizedOperations(&t.AuthorizedOperations, acl.Topic, name)
+			c.grant.AuthorizedOperations(&t.AuthorizedOperations, acl.Topic, name)
 		}
 	})
 	return true
@@ -111,7 +112,7 @@ var metadataRule = newRule(func(c *Call, req *kmsg.MetadataRequest) bool {
 var topicPartitionsRule = newRule(func(c *Call, req *kmsg.DescribeTopicPartitionsRequest) bool {
 	denied := map[string]bool{}
 	for _, t := range req.Topics {
-		if (req.Cursor == nil || t.Topic >= req.Cursor.Topic) && !c.need(describeTopic, t.Topic) {
+		if (req.Cursor == nil || t.Topic >= req.Cursor.Topic) && !c.grant.Need(describeTopic, t.Topic) {
 			denied[t.Topic] = true
 		}
 	}
@@ -119,7 +120,7 @@ var topicPartitionsRule = newRule(func(c *Call, req *kmsg.DescribeTopicPartition
 		for i := range resp.Topics {
 			t := &resp.Topics[i]
 			delete(denied, *t.Topic) // the whole request was invalid
-			c.authorizedOperations(&t.AuthorizedOperations, acl.Topic, *t.Topic)
+			c.grant.AuthorizedOperations(&t.AuthorizedOperations, acl.Topic, *t.Topic)
 		}
 		for _, name := range slices.Sorted(maps.Keys(denied)) {
 			t := kmsg.NewDescribeTopicPartitionsResponseTopic()
@@ -133,19 +134,19 @@ var topicPartitionsRule = newRule(func(c *Call, req *kmsg.DescribeTopicPartition
 var createTopicsRule = newRule(func(c *Call, req *kmsg.CreateTopicsRequest) bool {
 	amend(c, func(resp *kmsg.CreateTopicsResponse) {
 		for i := range resp.Topics {
-			if t := &resp.Topics[i]; t.ErrorCode == 0 && !c.sees(describeTopicConfigs, t.Topic) {
+			if t := &resp.Topics[i]; t.ErrorCode == 0 && !c.grant.Sees(describeTopicConfigs, t.Topic) {
 				t.ConfigErrorCode, t.NumPartitions, t.ReplicationFactor = topicDeniedCode, -1, -1
 				t.Configs = []kmsg.CreateTopicsResponseTopicConfig{}
 			}
 		}
 	})
 	return strip(c, &req.Topics, explained(kerror.TopicAuthorizationFailed),
-		func(t *kmsg.CreateTopicsRequestTopic) bool { return c.mayCreateTopic(t.Topic) })
+		func(t *kmsg.CreateTopicsRequestTopic) bool { return c.grant.MayCreateTopic(t.Topic) })
 }, "either Create; DescribeConfigs to see the new topic's configs", createTopic, createInCluster, describeTopicConfigs)
 
 var createPartitionsRule = newRule(func(c *Call, req *kmsg.CreatePartitionsRequest) bool {
 	return strip(c, &req.Topics, bare(kerror.TopicAuthorizationFailed),
-		func(t *kmsg.CreatePartitionsRequestTopic) bool { return c.need(alterTopic, t.Topic) })
+		func(t *kmsg.CreatePartitionsRequestTopic) bool { return c.grant.Need(alterTopic, t.Topic) })
 }, "", alterTopic)
 
 // unifyTopics moves the names of older versions into the list that version 6 uses. The handler reads both.
@@ -162,7 +163,7 @@ var deleteTopicsRule = newRule(guardDeleteTopics, "either Delete; with Describe 
 // guardDeleteTopics never passes on a topic that this node does not know unless the client may delete it: the
 // metadata leader may know it.
 func guardDeleteTopics(c *Call, req *kmsg.DeleteTopicsRequest) bool {
-	if c.has(deleteInCluster, acl.ClusterName) {
+	if c.grant.Has(deleteInCluster, acl.ClusterName) {
 		return true
 	}
 	unifyTopics(req)
@@ -183,9 +184,9 @@ func guardDeleteTopics(c *Call, req *kmsg.DeleteTopicsRequest) bool {
 		}
 		switch {
 		case name == "":
-		case c.need(deleteTopic, name) && (byID || c.need(describeTopic, name)):
+		case c.grant.Need(deleteTopic, name) && (byID || c.grant.Need(describeTopic, name)):
 			return false
-		case !c.sees(describeTopic, name):
+		case !c.grant.Sees(describeTopic, name):
 			code = kerror.TopicAuthorizationFailed
 		case found != nil:
 			code, x.Topic = kerror.TopicAuthorizationFailed, &name

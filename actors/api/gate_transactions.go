@@ -12,7 +12,7 @@ import (
 
 // mayTransact answers the call unless the client may write with a transactional id.
 func (c *Call) mayTransact(id string) bool {
-	return c.need(writeTransaction, id) ||
+	return c.grant.Need(writeTransaction, id) ||
 		c.deny(transaction.Refuse(c.Request, kerror.TransactionalIDAuthorizationFailed))
 }
 
@@ -20,12 +20,10 @@ var initProducerRule = newRule(func(c *Call, req *kmsg.InitProducerIDRequest) bo
 	if req.TransactionalID != nil {
 		return c.mayTransact(*req.TransactionalID)
 	}
-	s, im := c.subject(), c.Image()
-	write := acl.Request{Principal: s.principal, Host: s.host, Operation: acl.Write, Resource: acl.Topic}
-	if c.has(idempotentWrite, acl.ClusterName) || c.Config().Access.Policy.AllowsAny(im.Rules().ACLs, write) {
+	if c.grant.Has(idempotentWrite, acl.ClusterName) || c.grant.HasAny(writeTopic) {
 		return true
 	}
-	return c.need(idempotentWrite, acl.ClusterName) || c.deny(transaction.Refuse(req, kerror.ClusterAuthorizationFailed))
+	return c.grant.Need(idempotentWrite, acl.ClusterName) || c.deny(transaction.Refuse(req, kerror.ClusterAuthorizationFailed))
 }, "without a transactional id: IdempotentWrite, or Write on any topic", writeTransaction, idempotentWrite, writeTopic)
 
 var addPartitionsRule = newRule(guardAddPartitions, "from version 4 on, which is for brokers, only ClusterAction",
@@ -34,7 +32,7 @@ var addPartitionsRule = newRule(guardAddPartitions, "from version 4 on, which is
 // guardAddPartitions adds no partition if one is denied.
 func guardAddPartitions(c *Call, req *kmsg.AddPartitionsToTxnRequest) bool {
 	if req.Version >= 4 {
-		return c.need(clusterAction, acl.ClusterName) || c.deny(clusterDenied.whole(req))
+		return c.grant.Need(clusterAction, acl.ClusterName) || c.deny(clusterDenied.whole(req))
 	}
 	if !c.mayTransact(req.TransactionalID) {
 		return false
@@ -43,7 +41,7 @@ func guardAddPartitions(c *Call, req *kmsg.AddPartitionsToTxnRequest) bool {
 	anyRefused(c.Image(), resp.Topics)
 	allowed := true
 	for _, t := range resp.Topics {
-		if c.need(writeTopic, t.Topic) {
+		if c.grant.Need(writeTopic, t.Topic) {
 			continue
 		}
 		allowed = false
@@ -56,7 +54,7 @@ func guardAddPartitions(c *Call, req *kmsg.AddPartitionsToTxnRequest) bool {
 
 var addOffsetsRule = newRule(func(c *Call, req *kmsg.AddOffsetsToTxnRequest) bool {
 	return c.mayTransact(req.TransactionalID) &&
-		(c.need(readGroup, req.Group) || c.deny(transaction.Refuse(req, kerror.GroupAuthorizationFailed)))
+		(c.grant.Need(readGroup, req.Group) || c.deny(transaction.Refuse(req, kerror.GroupAuthorizationFailed)))
 }, "", writeTransaction, readGroup)
 
 var endTxnRule = newRule(func(c *Call, req *kmsg.EndTxnRequest) bool {
@@ -64,15 +62,15 @@ var endTxnRule = newRule(func(c *Call, req *kmsg.EndTxnRequest) bool {
 }, "", writeTransaction)
 
 var txnCommitRule = newRule(func(c *Call, req *kmsg.TxnOffsetCommitRequest) bool {
-	if !c.need(writeTransaction, req.TransactionalID) {
+	if !c.grant.Need(writeTransaction, req.TransactionalID) {
 		return c.deny(bare(kerror.TransactionalIDAuthorizationFailed).each(req))
 	}
 	return c.mayUseGroup(readGroup, req.Group) && strip(c, &req.Topics, bare(kerror.TopicAuthorizationFailed),
-		func(t *kmsg.TxnOffsetCommitRequestTopic) bool { return c.need(readTopic, t.Topic) })
+		func(t *kmsg.TxnOffsetCommitRequestTopic) bool { return c.grant.Need(readTopic, t.Topic) })
 }, "", writeTransaction, readGroup, readTopic)
 
 var markersRule = newRule(func(c *Call, req kmsg.Request) bool {
-	return c.has(clusterAction, acl.ClusterName) || c.need(alterCluster, acl.ClusterName) ||
+	return c.grant.Has(clusterAction, acl.ClusterName) || c.grant.Need(alterCluster, acl.ClusterName) ||
 		c.deny(clusterDenied.each(req))
 }, "either", alterCluster, clusterAction)
 
@@ -81,19 +79,19 @@ var describeTxnsRule = newRule(func(c *Call, req *kmsg.DescribeTransactionsReque
 		for i := range resp.TransactionStates {
 			x := &resp.TransactionStates[i]
 			x.Topics = slices.DeleteFunc(x.Topics, func(t kmsg.DescribeTransactionsResponseTransactionStateTopic) bool {
-				return !c.seesTopic(t.Topic)
+				return !c.grant.SeesTopic(t.Topic)
 			})
 		}
 	})
 	return strip(c, &req.TransactionalIDs, bare(kerror.TransactionalIDAuthorizationFailed),
-		func(id *string) bool { return c.need(describeTransaction, *id) })
+		func(id *string) bool { return c.grant.Need(describeTransaction, *id) })
 }, "topics are filtered", describeTransaction, describeTopic)
 
 var listTxnsRule = newRule(func(c *Call, _ kmsg.Request) bool {
 	amend(c, func(resp *kmsg.ListTransactionsResponse) {
 		resp.TransactionStates = slices.DeleteFunc(resp.TransactionStates,
 			func(x kmsg.ListTransactionsResponseTransactionState) bool {
-				return !c.sees(describeTransaction, x.TransactionalID)
+				return !c.grant.Sees(describeTransaction, x.TransactionalID)
 			})
 	})
 	return true

@@ -1,39 +1,13 @@
 package api
 
 import (
-	"bytes"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/message"
 )
 
-// maxInspectQuery bounds what a connection can queue for the inspector.
-const maxInspectQuery = 64 << 10
-
-// inspect answers a DescribeLogDirs request that carries a query of the console, which therefore needs Describe on
-// the cluster. It reports whether it did.
-func (c *Call) inspect(req *kmsg.DescribeLogDirsRequest) bool {
-	var query []byte
-	req.UnknownTags.Each(func(tag uint32, b []byte) {
-		if tag == message.InspectTag && len(b) <= maxInspectQuery {
-			query = bytes.Clone(b)
-		}
-	})
-	inspector := c.Client.Node.Inspector.Load()
-	if query == nil || inspector == nil {
-		return false
-	}
-	c.Ask(inspector, func(r message.ReplyTo) any { return &message.Inspect{ReplyTo: r, Query: query} }, func(reply any) {
-		resp := kmsg.NewPtrDescribeLogDirsResponse()
-		if r, ok := reply.(*message.InspectReply); ok {
-			resp.UnknownTags.Set(message.InspectTag, r.Answer)
-		}
-		c.Reply(resp)
-	})
-	return true
-}
+// maxClientID bounds what a connection keeps of its client id.
+const maxClientID = 255
 
 // Describe answers m.
 func (c *Client) Describe(m *message.DescribeConnection) *message.DescribeConnectionReply {
@@ -43,7 +17,7 @@ func (c *Client) Describe(m *message.DescribeConnection) *message.DescribeConnec
 
 // noteClientID keeps the beginning of the client id for Describe.
 func (c *Call) noteClientID() {
-	c.Client.id = strings.Clone(c.Header.ClientID[:min(len(c.Header.ClientID), maxCachedName)])
+	c.Client.id = strings.Clone(c.Header.ClientID[:min(len(c.Header.ClientID), maxClientID)])
 }
 
 // startTrace returns nil unless the batch is sampled.

@@ -13,9 +13,6 @@ import (
 // the given topics or for all.
 func listPartitionReassignments(c *Call) {
 	req := c.Request.(*kmsg.ListPartitionReassignmentsRequest)
-	if c.listBackup(req) {
-		return
-	}
 	resp := kmsg.NewPtrListPartitionReassignmentsResponse()
 	im := c.Image()
 	list := func(t *cluster.Topic, wanted func(int32) bool) {

@@ -136,7 +136,7 @@ func (c *Call) metadataFor(im *cluster.Image, t *kmsg.MetadataRequestTopic, req 
 
 // mayCreate reports whether a topic is created on first use. Internal topics always are.
 func (c *Call) mayCreate(name string) bool {
-	return (c.Config().AutoCreateTopics || internalName(name)) && c.mayAutoCreate(name)
+	return (c.Config().AutoCreateTopics || internalName(name)) && c.grant.MayAutoCreate(name)
 }
 
 func internalName(name string) bool {
@@ -144,10 +144,10 @@ func internalName(name string) bool {
 }
 
 func (c *Call) ensureTopic(name string) {
-	c.subject().recordAutoCreation(name)
+	recordAutoCreation(c.recorder(), name)
 	m := &message.EnsureTopic{Name: name, Internal: internalName(name)}
 	if !m.Internal { // those serve all clients
-		m.Mutations = c.mutations()
+		m.Mutations = c.quotas.Mutations()
 	}
 	c.Tell(c.Client.Node.Broker(), m)
 }

@@ -59,7 +59,7 @@ func (c *Call) named(im *cluster.Image, l *cluster.Leadership) (kafka.NodeID, ka
 // error.
 func (c *Call) lookup(im *cluster.Image, name string, id [16]byte, byID bool, index int32) (*cluster.Topic, *cluster.Partition, *actor.PID, kerror.Code) {
 	t, code := topicOf(im, name, id, byID)
-	if code = cmp.Or(c.topicDenied(t, name, byID), code); code != kerror.None {
+	if code = cmp.Or(c.grant.TopicDenied(t, name, byID), code); code != kerror.None {
 		return nil, nil, nil, code
 	}
 	p := t.Partition(index)

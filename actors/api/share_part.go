@@ -12,7 +12,7 @@ import (
 func (c *Call) shareAt(im *cluster.Image, group string, p sharePart) (message.SharePart, *cluster.Partition, kerror.Code) {
 	at := message.SharePart{ShareKey: message.ShareKey{Group: group, Topic: p.id, Index: p.index}}
 	t := im.ByID[p.id]
-	if code := c.topicDenied(t, "", true); code != kerror.None {
+	if code := c.grant.TopicDenied(t, "", true); code != kerror.None {
 		return at, nil, code
 	}
 	if t == nil {

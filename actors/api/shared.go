@@ -7,7 +7,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/budget"
-	"chronik/protocol/quota"
+	"chronik/actors/throttle"
 )
 
 // Shared has the counters and limits that all connections of a node share. It is safe for concurrent use.
@@ -24,9 +24,7 @@ type Shared struct {
 	coldBytes     budget.Pool   // of responses that are being built or sent; see response_memory.go
 	noLeaderLog   actors.LogLimiter
 
-	meters    quota.Meters
-	byAddress addressCounts
-	throttled *metrics.Counter
+	throttle *throttle.Shared
 
 	recordsIn, recordsOut         *metrics.Counter
 	recordBytesIn, recordBytesOut *metrics.Counter
@@ -39,7 +37,7 @@ func NewShared(set *metrics.Set) *Shared {
 	s := &Shared{}
 	s.errors.set = set
 	set.RegisterMetricsWriter(s.topics.write)
-	s.throttled = set.GetOrCreateCounter("chronik_quota_throttles_total")
+	s.throttle = throttle.NewShared(set)
 	s.recordsIn = set.GetOrCreateCounter("chronik_records_received_total")
 	s.recordsOut = set.GetOrCreateCounter("chronik_records_sent_total")
 	s.recordBytesIn = set.GetOrCreateCounter("chronik_record_bytes_received_total")

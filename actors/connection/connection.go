@@ -82,7 +82,9 @@ func (p poster) Closed(err error) { p.system.Root.Send(p.to, &ended{err}) }
 // Receive dispatches messages to their methods.
 func (c *Connection) Receive(ctx actor.Context) {
 	c.ctx = ctx
-	c.client.BeginTurn()
+	if c.client != nil {
+		c.client.Throttle.BeginTurn()
+	}
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		c.started()
@@ -108,7 +110,9 @@ func (c *Connection) Receive(ctx actor.Context) {
 	if len(c.deferred) > 0 && !c.paused {
 		c.retry()
 	}
-	c.client.EndTurn()
+	if c.client != nil {
+		c.client.Throttle.EndTurn()
+	}
 	if !c.gone && !c.closing && c.admitUser() {
 		c.pace()
 	}
@@ -231,7 +235,7 @@ func (c *Connection) ended(err error) {
 
 // endLinger stops the actor, unless its frames only wait for a quota.
 func (c *Connection) endLinger() {
-	if left := c.client.Muted(); left > 0 {
+	if left := c.client.Throttle.Muted(); left > 0 {
 		c.schedule(left+lingerTimeout, c.endLinger)
 		return
 	}

@@ -17,9 +17,9 @@ type pacing struct {
 // pace tells the socket how far it may read.
 func (c *Connection) pace() {
 	var stopAt uint64
-	left := c.client.Muted()
+	left := c.client.Throttle.Muted()
 	switch {
-	case left == 0 && !c.client.Metered():
+	case left == 0 && !c.client.Throttle.Metered():
 	case left > 0 || len(c.deferred) > 0:
 		stopAt = c.pacing.received + 1
 	default:
@@ -38,7 +38,7 @@ func (c *Connection) pace() {
 // muted reports whether the next frame must wait because the client is over a quota. Frames that got shared memory
 // before that do not wait; the pause after them is longer.
 func (c *Connection) muted(next env.Frame) bool {
-	left, shared := c.client.Muted(), func(f env.Frame) bool { return f.Credit.Shared }
+	left, shared := c.client.Throttle.Muted(), func(f env.Frame) bool { return f.Credit.Shared }
 	if left == 0 || shared(next) || slices.ContainsFunc(c.deferred, shared) {
 		return false
 	}
@@ -77,7 +77,7 @@ func (c *Connection) admitUser() bool {
 
 // admitAddress closes a new connection that exceeds a limit of its address, or the node's connection rate.
 func (c *Connection) admitAddress() bool {
-	err := c.client.Admit()
+	err := c.client.Throttle.Admit(c.client.Address())
 	if err == nil {
 		return true
 	}

@@ -147,7 +147,7 @@ func TestAuditLog(t *testing.T) {
 		_, err := a.admin.FetchOffsets(t.Context(), "g")
 		return err == nil
 	})
-	for range 2 {
+	for range 11 { // the last is taken for a consumer's
 		_, _ = a.admin.CommitOffsets(t.Context(), "g", offsets)
 	}
 	_, _ = a.admin.DeleteOffsets(t.Context(), "g", kadm.TopicsSet{"t-mine": {0: {}}})

@@ -7,10 +7,6 @@ const CmdSetObjectStore CommandKind = "set-object-store"
 // CmdFence applies a FenceChange. The reply is the resulting cluster.Fence. It needs feature level 4.
 const CmdFence CommandKind = "fence"
 
-// FenceTag is the tagged field of AlterPartitionReassignments that carries an operator's FenceOp. The response
-// repeats it.
-const FenceTag = 0x434645
-
 // FenceOp is a kind of FenceChange.
 type FenceOp string
 

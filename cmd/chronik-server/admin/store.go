@@ -6,11 +6,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/admincall"
 	"chronik/actors/health"
-	"chronik/actors/message"
-	"chronik/protocol"
+	"chronik/protocol/extension"
 )
 
 const storePoll = 100 * time.Millisecond
@@ -45,12 +44,12 @@ func (c *Client) Store(ctx context.Context) (store health.ObjectStore, err error
 
 // DetachStore makes the cluster give up its prefix.
 func (c *Client) DetachStore(ctx context.Context) error {
-	return c.alterFence(ctx, message.FenceDetach)
+	return c.alterFence(ctx, admincall.DetachStore)
 }
 
 // TakeOverStore makes the cluster the owner of its prefix, and waits until the metadata leader may write.
 func (c *Client) TakeOverStore(ctx context.Context) error {
-	if err := c.alterFence(ctx, message.FenceTakeOver); err != nil {
+	if err := c.alterFence(ctx, admincall.TakeOverStore); err != nil {
 		return err
 	}
 	for {
@@ -66,18 +65,15 @@ func (c *Client) TakeOverStore(ctx context.Context) error {
 	}
 }
 
-func (c *Client) alterFence(ctx context.Context, op message.FenceOp) error {
-	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	req.UnknownTags.Set(message.FenceTag, []byte(op))
-	resp, err := req.RequestWith(ctx, c.kafka)
-	if err != nil {
+// alterFence asks the metadata leader, which knows the epoch of a rival.
+func (c *Client) alterFence(ctx context.Context, call *extension.Call[extension.None, extension.None]) error {
+	var node int32
+	err := retry(ctx, func() (err error) {
+		node, err = c.controller(ctx)
 		return err
+	})
+	if err == nil {
+		_, err = extension.Do(ctx, c.toNode(node), call, extension.None{})
 	}
-	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-		return explain(err, deref(resp.ErrorMessage))
-	}
-	if done, _ := protocol.Tag(&resp.UnknownTags, message.FenceTag); len(done) == 0 {
-		return fail(ErrConflict, "nothing was changed: the cluster runs a release without %s; upgrade it", op)
-	}
-	return nil
+	return err
 }

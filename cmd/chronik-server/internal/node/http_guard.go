@@ -10,9 +10,9 @@ import (
 	"strings"
 	"sync"
 
-	"chronik/actors/api"
 	"chronik/actors/audit"
 	"chronik/actors/auth"
+	"chronik/actors/gate"
 	"chronik/cmd/chronik-server/console"
 	"chronik/protocol/acl"
 )
@@ -53,7 +53,8 @@ func (n *server) authorizeHTTP(w http.ResponseWriter, r *http.Request) bool {
 		}
 		w.Header().Set("WWW-Authenticate", `Basic realm="chronik", charset="UTF-8"`)
 		refuseHTTP(w, http.StatusUnauthorized, why)
-	case !api.AuthorizedOnCluster(h.Node, "User:"+user, host, "HTTP", operation):
+	case gate.Of(h.Node).Authorize(gate.Subject{Principal: "User:" + user, Host: host, Action: "HTTP"},
+		gate.On(acl.Cluster, operation), acl.ClusterName) != nil:
 		refuseHTTP(w, http.StatusForbidden, "the user needs the ACL operation "+operation.String()+" on the cluster")
 	default:
 		n.auditHTTP(r, "User:"+user)

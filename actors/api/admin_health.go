@@ -2,20 +2,12 @@ package api
 
 import (
 	"crypto/x509"
-	"encoding/json"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/health"
+	"chronik/protocol/extension"
 )
 
-// attachHealth adds the node's health report to a response if the request asks for it.
-func (c *Call) attachHealth(req *kmsg.DescribeLogDirsRequest, resp *kmsg.DescribeLogDirsResponse) {
-	asked := false
-	req.UnknownTags.Each(func(tag uint32, _ []byte) { asked = asked || tag == health.Tag })
-	if !asked {
-		return
-	}
+func reportHealth(c *Call, _ *extension.None, reply respond[health.Report]) {
 	im, r := c.Image(), c.Client.Node.Health.Report(c.Monotonic())
 	r.NodeID, r.ClusterID = int32(c.View().NodeID), im.ClusterID
 	if s := im.ObjectStore; s != nil {
@@ -33,7 +25,5 @@ func (c *Call) attachHealth(req *kmsg.DescribeLogDirsRequest, resp *kmsg.Describ
 			r.Certificates = append(r.Certificates, health.CertificateOf("the cluster's CA", ca))
 		}
 	}
-	if b, err := json.Marshal(r); err == nil { // a certificate's dates may be out of range
-		resp.UnknownTags.Set(health.Tag, b)
-	}
+	reply(&r, nil)
 }

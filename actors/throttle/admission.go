@@ -1,4 +1,4 @@
-package api
+package throttle
 
 import (
 	"errors"
@@ -16,17 +16,17 @@ const maxAdmissionWait = time.Second
 
 // Admit counts a new connection against the limits of its address and the node's connection rate. It may mute the
 // connection for a moment. An error means that the connection must be closed.
-func (c *Client) Admit() error {
-	a, addr := &c.Node.Config().Access, c.Address()
+func (c *Client) Admit(addr string) error {
+	a := &c.config().Access
 	limit, ok := a.ConnectionsByIP[addr]
 	if !ok {
 		limit = a.ConnectionsPerIP
 	}
-	c.admitted = true
-	if c.Shared.byAddress.add(addr, 1) > limit {
+	c.address, c.admitted = addr, true
+	if c.shared.byAddress.add(addr, 1) > limit {
 		return errors.New("max.connections.per.ip is reached")
 	}
-	if !c.admitAtRate(c.Node.View.Image().Rules().Quotas.FindIP(addr)) {
+	if !c.admitAtRate(c.view.Image().Rules().Quotas.FindIP(addr)) {
 		return errors.New("the connection_creation_rate quota of this address is exceeded")
 	}
 	if a.ConnectionRate < math.MaxInt32 &&
@@ -43,16 +43,16 @@ func (c *Client) admitAtRate(l quota.Limit) bool {
 		return false
 	}
 	if l.Rate != 0 {
-		c.Shared.meters.Charge(l, 1, c.Node.Env.Clock.Monotonic(), c.burst())
+		c.shared.meters.Charge(l, 1, c.clock.Monotonic(), c.burst())
 	}
 	return true
 }
 
-// leave undoes Admit.
-func (c *Client) leave() {
+// Leave undoes Admit.
+func (c *Client) Leave() {
 	if c.admitted {
 		c.admitted = false
-		c.Shared.byAddress.add(c.Address(), -1)
+		c.shared.byAddress.add(c.address, -1)
 	}
 }
 

@@ -1,0 +1,151 @@
+package api
+
+import (
+	"cmp"
+	"encoding/json"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/audit"
+	"chronik/actors/gate"
+	"chronik/protocol/acl"
+	"chronik/protocol/extension"
+	"chronik/protocol/kerror"
+)
+
+// respond ends an admin call, exactly once. With an error, the response may be nil.
+type respond[Resp any] func(*Resp, *extension.Error)
+
+// adminHandler gets a request that is decoded and authorized. It audits nothing, and so changes the metadata with
+// Call.propose.
+type adminHandler[Req, Resp any] func(*Call, *Req, respond[Resp])
+
+// adminRow is an admin call with its handler.
+type adminRow struct {
+	name, event string
+	via         *extension.Carrier
+	limit       int
+	needs       []gate.Permission
+	// serve gets the row of the carrier's API too.
+	serve func(*Call, extension.Envelope, *Row)
+}
+
+// serveAdmin answers a request that carries an admin call, and reports whether it was one.
+func serveAdmin(c *Call, carrier *Row) bool {
+	e, err := extension.Open(c.Request)
+	if e.Via == nil {
+		return false
+	}
+	for _, row := range adminRows {
+		if err == nil && row.name == e.Name && row.via.Tag == e.Via.Tag {
+			row.serve(c, e, carrier)
+			return true
+		}
+	}
+	c.Reply(e.Reply(nil, cmp.Or(err, extension.Unsupported(e.Name))))
+	return true
+}
+
+// bind returns the row that enforces a call's permissions, size limit and audit event around its handler.
+func bind[Req, Resp any](call *extension.Call[Req, Resp], handle adminHandler[Req, Resp]) *adminRow {
+	row := &adminRow{name: call.Name, event: call.Event, via: call.Via, limit: call.Limit}
+	if call.OnCluster != 0 {
+		row.needs = append(row.needs, gate.On(acl.Cluster, call.OnCluster))
+	}
+	for _, n := range call.Needs {
+		if n.Name == nil && !call.Via.Piggyback {
+			panic("BUG: a permission of " + call.Name + " names no resource")
+		}
+		row.needs = append(row.needs, gate.On(n.Resource, n.Operation))
+	}
+	declared := append([]gate.Permission{createInCluster}, row.needs...) // for Grant.MayCreateTopic
+	row.serve = func(c *Call, e extension.Envelope, carrier *Row) {
+		s := c.subject()
+		if call.Via == extension.Shared {
+			s.Action = call.Name
+		}
+		if len(row.needs) > 0 && c.Client.gate.Enforced() && !c.beginGrant(s, declared) {
+			return
+		}
+		req, err := admit(call, e, &c.grant)
+		if err != nil {
+			c.Reply(e.Reply(nil, err))
+			return
+		}
+		record := auditAdmin(c, call, req)
+		handle(c, req, func(resp *Resp, err *extension.Error) {
+			body, unencodable := encodeAdmin(resp)
+			record(err)
+			if err != nil || !call.Via.Piggyback {
+				c.Reply(e.Reply(body, cmp.Or(err, unencodable)))
+				return
+			}
+			if body != nil {
+				amend(c, func(resp kmsg.Response) { e.Attach(resp, body) })
+			}
+			carrier.serveAPI(c)
+		})
+	}
+	return row
+}
+
+// admit authorizes and decodes a call.
+func admit[Req, Resp any](call *extension.Call[Req, Resp], e extension.Envelope, grant *gate.Grant,
+) (*Req, *extension.Error) {
+	if call.OnCluster != 0 {
+		if err := require(grant, call.Name, gate.On(acl.Cluster, call.OnCluster), acl.ClusterName); err != nil {
+			return nil, err
+		}
+	}
+	req, err := call.Decode(e)
+	for _, n := range call.Needs {
+		if err == nil && n.Name != nil {
+			err = require(grant, call.Name, gate.On(n.Resource, n.Operation), n.Name(req))
+		}
+	}
+	return req, err
+}
+
+var denialCodes = map[acl.ResourceType]kerror.Code{acl.Topic: kerror.TopicAuthorizationFailed,
+	acl.Group: kerror.GroupAuthorizationFailed, acl.TransactionalID: kerror.TransactionalIDAuthorizationFailed}
+
+func require(grant *gate.Grant, call string, p gate.Permission, name string) *extension.Error {
+	if !grant.Enforced() || p == createTopic && grant.MayCreateTopic(name) || p != createTopic && grant.Need(p, name) {
+		return nil
+	}
+	return extension.Errorf(cmp.Or(denialCodes[p.Resource], kerror.ClusterAuthorizationFailed),
+		"%s needs %v %.255q", call, p, name)
+}
+
+// auditAdmin returns the function that writes a call's event. If the connection closes first, it writes the event.
+func auditAdmin[Req, Resp any](c *Call, call *extension.Call[Req, Resp], req *Req) func(*extension.Error) {
+	if call.Event == "" {
+		return func(*extension.Error) {}
+	}
+	t := extension.Target{Resource: acl.Cluster, Name: acl.ClusterName}
+	if call.Target != nil {
+		t = call.Target(req)
+	}
+	record := func(outcome string) { c.recorder().Change(call.Event, t.Resource, t.Name, t.Detail, outcome) }
+	c.Client.unaudited = func() { record(unknownOutcome) }
+	return func(err *extension.Error) {
+		c.Client.unaudited = nil
+		if err != nil {
+			record(gate.Outcome(err.Code))
+		} else {
+			record(audit.OK)
+		}
+	}
+}
+
+// encodeAdmin can fail for a time that is out of range, such as a certificate's.
+func encodeAdmin[Resp any](resp *Resp) ([]byte, *extension.Error) {
+	if resp == nil {
+		return nil, nil
+	}
+	body, err := json.Marshal(resp)
+	if err != nil {
+		return nil, extension.Errorf(kerror.UnknownServerError, "cannot encode the response: %v", err)
+	}
+	return body, nil
+}

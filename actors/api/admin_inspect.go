@@ -1,0 +1,34 @@
+package api
+
+import (
+	"encoding/json"
+
+	"chronik/actors/group"
+	"chronik/actors/message"
+	"chronik/protocol/extension"
+	"chronik/protocol/kerror"
+)
+
+// inspect passes a query of the console to the inspector.
+func inspect(c *Call, query *json.RawMessage, reply respond[json.RawMessage]) {
+	inspector := c.Client.Node.Inspector.Load()
+	if inspector == nil {
+		reply(nil, extension.Errorf(kerror.UnsupportedVersion, "the console is off"))
+		return
+	}
+	ask := func(to message.ReplyTo) any { return &message.Inspect{ReplyTo: to, Query: *query} }
+	c.Ask(inspector, ask, func(answer any) {
+		if r, ok := answer.(*message.InspectReply); ok {
+			reply(new(json.RawMessage(r.Answer)), nil)
+		} else {
+			reply(nil, extension.ErrorFor(kerror.RequestTimedOut, ""))
+		}
+	})
+}
+
+func releaseName(c *Call, _ *extension.None, reply respond[string]) {
+	reply(&c.Client.Node.Release, nil)
+}
+
+// groupWhy leaves the response to the groups' coordinators, which get the Kafka request with its tag.
+func groupWhy(_ *Call, _ *[]string, reply respond[[]group.Flight]) { reply(nil, nil) }

@@ -1,0 +1,63 @@
+package api
+
+import (
+	"net"
+
+	"chronik/actors/admincall"
+	"chronik/actors/message"
+	"chronik/protocol/extension"
+	"chronik/protocol/kerror"
+	"chronik/protocol/provision"
+)
+
+// provisionStep answers a step of `cluster secure`.
+func provisionStep(c *Call, r *provision.Request, reply respond[provision.Status]) {
+	askProvision(c, *r, func(got *message.ProvisionReply) {
+		switch {
+		case got == nil:
+			reply(nil, extension.Errorf(kerror.RequestTimedOut, "timed out"))
+		case got.NewCA != nil:
+			provisionCommand(c, message.CmdReplaceCA, got.NewCA, reply)
+		case got.Enable != nil:
+			provisionCommand(c, message.CmdEnableSecurity, got.Enable, reply)
+		case got.Status.Error != "":
+			reply(&got.Status, extension.ErrorFor(kerror.InvalidRequest, got.Status.Error))
+		default:
+			reply(&got.Status, nil)
+		}
+	})
+}
+
+func replaceCA(c *Call, r *admincall.ReplaceCARequest, reply respond[provision.Status]) {
+	provisionStep(c, &provision.Request{Step: provision.ReplaceCA, Sealed: r.Sealed}, reply)
+}
+
+func closePlaintext(c *Call, _ *provision.Request, reply respond[provision.Status]) {
+	// Whoever ends plaintext must have shown that they can do without it.
+	if c.Client.Principal == Anonymous || c.Image().Security == nil {
+		reply(nil, extension.Errorf(kerror.InvalidRequest,
+			"plaintext can be ended only by an administrator who has logged in"))
+		return
+	}
+	provisionCommand(c, message.CmdClosePlaintext, struct{}{}, reply)
+}
+
+// askProvision has the broker take a step. then gets nil after a timeout.
+func askProvision(c *Call, r provision.Request, then func(*message.ProvisionReply)) {
+	remote := net.JoinHostPort(c.Client.Address(), itoa(int64(c.Client.Port)))
+	ask := func(to message.ReplyTo) any { return &message.Provision{ReplyTo: to, Request: r, Remote: remote} }
+	c.Ask(c.Client.Node.Broker(), ask, func(answer any) {
+		got, _ := answer.(*message.ProvisionReply)
+		then(got)
+	})
+}
+
+func provisionCommand(c *Call, kind message.CommandKind, body any, reply respond[provision.Status]) {
+	c.propose(kind, body, false, commandPatience, &struct{}{}, func(code kerror.Code, text string) {
+		if code != kerror.None {
+			reply(nil, extension.ErrorFor(code, text))
+			return
+		}
+		provisionStep(c, &provision.Request{Step: provision.Describe}, reply)
+	})
+}

@@ -1,0 +1,32 @@
+package api
+
+import (
+	"chronik/actors/admincall"
+	"chronik/actors/message"
+	"chronik/protocol/provision"
+)
+
+// adminRows has the admin calls that are served. The manual's table is generated from it.
+var adminRows = []*adminRow{
+	bind(admincall.ACLFindings, aclFindings),
+	bind(admincall.ACLObserve, aclObserve),
+	bind(admincall.Backup[message.BackupCreate], backupTask),
+	bind(admincall.Backup[message.BackupDelete], backupTask),
+	bind(admincall.Backup[message.BackupList], backupTask),
+	bind(admincall.Backup[message.BackupRestoreTopic], backupTask),
+	bind(admincall.Backup[message.BackupStatus], backupTask),
+	bind(admincall.Backup[message.BackupVerify], backupTask),
+	bind(admincall.DetachStore, alterFence(message.FenceDetach)),
+	bind(admincall.GroupWhy, groupWhy),
+	bind(admincall.Health, reportHealth),
+	bind(admincall.Inspect, inspect),
+	bind(admincall.LogOut, logOut),
+	bind(admincall.Release, releaseName),
+	bind(admincall.ReplaceCA, replaceCA),
+	bind(admincall.Secure[provision.Close], closePlaintext),
+	bind(admincall.Secure[provision.Describe], provisionStep),
+	bind(admincall.Secure[provision.Enable], provisionStep),
+	bind(admincall.Secure[provision.Enroll], provisionStep),
+	bind(admincall.Secure[provision.Require], provisionStep),
+	bind(admincall.TakeOverStore, alterFence(message.FenceTakeOver)),
+}

@@ -1,0 +1,47 @@
+package gate
+
+import (
+	"chronik/actors/cluster"
+	"chronik/protocol/config"
+	"chronik/wal"
+)
+
+// Cache has a connection's last decisions. The zero value is empty, and small.
+type Cache struct{ verdicts *verdicts }
+
+// verdicts are valid for one image, configuration and principal. They hold no image: an idle connection would keep
+// it in memory.
+type verdicts struct {
+	index     wal.Index
+	config    *config.Broker
+	principal string
+	slots     [32]verdict
+}
+
+type verdict struct {
+	permission Permission
+	allowed    bool
+	name       string
+	observed   int64 // the observation that has been told of this need
+}
+
+const maxCachedName = 255
+
+// slot returns the place for a decision, which may hold another one.
+func (c *Cache) slot(im *cluster.Image, cfg *config.Broker, principal string, p Permission, name string) *verdict {
+	if len(name) > maxCachedName {
+		return &verdict{}
+	}
+	if c.verdicts == nil {
+		c.verdicts = &verdicts{}
+	}
+	v := c.verdicts
+	if v.index != im.Index || v.config != cfg || v.principal != principal {
+		*v = verdicts{index: im.Index, config: cfg, principal: principal}
+	}
+	hash := uint(p.Operation)
+	for i := range len(name) {
+		hash = hash*31 + uint(name[i])
+	}
+	return &v.slots[hash%uint(len(v.slots))]
+}

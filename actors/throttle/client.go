@@ -1,0 +1,106 @@
+package throttle
+
+import (
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"chronik/actors/cluster"
+	"chronik/actors/env"
+	"chronik/protocol/config"
+	"chronik/protocol/quota"
+)
+
+// Shared has the meters of all connections of a node.
+type Shared struct {
+	meters    quota.Meters
+	byAddress addressCounts
+	throttled *metrics.Counter
+}
+
+// NewShared registers its metric with set.
+func NewShared(set *metrics.Set) *Shared {
+	return &Shared{throttled: set.GetOrCreateCounter("chronik_quota_throttles_total")}
+}
+
+// Client throttles one connection.
+type Client struct {
+	shared *Shared
+	config func() *config.Broker
+	view   *cluster.View
+	clock  env.Clock
+
+	quotas     *Quotas       // of the last request; nil if the cluster has none
+	mutedUntil time.Duration // monotonic
+	address    string
+	admitted   bool // address is counted in Shared.byAddress
+}
+
+// NewClient returns the state of a new connection.
+func (s *Shared) NewClient(settings func() *config.Broker, view *cluster.View, clock env.Clock) *Client {
+	return &Client{shared: s, config: settings, view: view, clock: clock}
+}
+
+// Muted returns for how much longer the connection must not start a request.
+func (c *Client) Muted() time.Duration {
+	if c.mutedUntil == 0 {
+		return 0
+	}
+	left := c.mutedUntil - c.clock.Monotonic()
+	if left <= 0 {
+		c.mutedUntil = 0
+	}
+	return max(left, 0)
+}
+
+// Metered reports whether the connection's next request may have a quota.
+func (c *Client) Metered() bool {
+	if q := c.quotas; q != nil {
+		return q.produce.Rate+q.consume.Rate+q.request.Rate+q.mutation.Rate > 0
+	}
+	return len(c.view.Image().Rules().Quotas) > 0
+}
+
+// spend books an amount, mutes the connection if that exceeds the limit, and reports whether it did.
+func (c *Client) spend(l quota.Limit, amount float64, burst time.Duration) bool {
+	if l.Rate == 0 {
+		return false
+	}
+	now := c.clock.Monotonic()
+	return c.mute(now, c.shared.meters.Charge(l, amount, now, burst))
+}
+
+func (c *Client) mute(now, pause time.Duration) bool {
+	if pause > 0 {
+		c.shared.throttled.Inc()
+		c.mutedUntil = max(c.mutedUntil, now+pause)
+	}
+	return pause > 0
+}
+
+func (c *Client) burst() time.Duration { return c.config().Access.Window.Burst() }
+
+// BeginTurn and EndTurn enclose the handling of a message by the connection actor, which is the time that
+// request_percentage limits.
+func (c *Client) BeginTurn() {
+	if c.quotas != nil && c.quotas.request.Rate != 0 {
+		c.quotas.since = c.clock.Monotonic()
+	}
+}
+
+// EndTurn charges the time since BeginTurn, or since it was last called.
+func (c *Client) EndTurn() {
+	if c.quotas == nil || c.quotas.request.Rate == 0 {
+		return
+	}
+	now := c.clock.Monotonic()
+	// As in Apache Kafka, a pause lasts at most one window, and time is forgotten after all windows: it may have been
+	// a stall of the node.
+	l, w, meters := c.quotas.request, c.config().Access.Window, &c.shared.meters
+	debt := meters.Charge(l, 100*(now-c.quotas.since).Seconds(), now, w.Burst())
+	if excess := debt - time.Duration(w.Count)*w.Size; excess > 0 {
+		meters.Charge(l, -excess.Seconds()*l.Rate, now, w.Burst())
+	}
+	c.mute(now, min(debt, w.Size))
+	c.quotas.since = now
+}

@@ -1,0 +1,71 @@
+package throttle
+
+import (
+	"strings"
+	"time"
+
+	"chronik/protocol/quota"
+	"chronik/wal"
+)
+
+// Quotas are the limits of a connection, for one image, principal and client id. A nil Quotas limits nothing.
+type Quotas struct {
+	client                              *Client
+	index                               wal.Index
+	principal, clientID                 string
+	produce, consume, request, mutation quota.Limit
+	since                               time.Duration // the actor's time is charged up to here; monotonic
+}
+
+// Find returns the quotas of a request, or nil if the cluster has none.
+func (c *Client) Find(principal, clientID string) *Quotas {
+	im := c.view.Image()
+	set := im.Rules().Quotas
+	if len(set) == 0 {
+		c.quotas = nil
+	} else if q := c.quotas; q == nil || q.index != im.Index || q.principal != principal || q.clientID != clientID {
+		c.EndTurn()
+		_, user, _ := strings.Cut(principal, ":")
+		find := func(key string) quota.Limit { return set.Find(key, user, clientID) }
+		c.quotas = &Quotas{c, im.Index, principal, clientID, find(quota.Produce), find(quota.Consume),
+			find(quota.Request), find(quota.Mutation), c.clock.Monotonic()}
+	}
+	return c.quotas
+}
+
+// ChargeProduced charges the size of a produce request.
+func (q *Quotas) ChargeProduced(size int) {
+	if q != nil {
+		q.client.spend(q.produce, float64(size), q.client.burst())
+	}
+}
+
+// ChargeConsumed charges the size of the records in a response.
+func (q *Quotas) ChargeConsumed(size int) {
+	if q != nil && size > 0 {
+		q.client.spend(q.consume, float64(size), q.client.burst())
+	}
+}
+
+// FetchLimit keeps one response from exceeding what the quota allows in a whole window.
+func (q *Quotas) FetchLimit(asked int32) int32 {
+	if q != nil && q.consume.Rate > 0 {
+		return int32(min(float64(asked), q.consume.Rate*q.client.burst().Seconds()))
+	}
+	return asked
+}
+
+// OverConsumeQuota reports whether a fetch must return no records. Muting alone would let a client with many
+// connections have a response on each.
+func (q *Quotas) OverConsumeQuota() bool {
+	return q != nil && q.client.spend(q.consume, 0, q.client.burst())
+}
+
+// ThrottleMillis returns the value for the response's throttle time.
+func (q *Quotas) ThrottleMillis() int32 {
+	if q == nil {
+		return 0
+	}
+	q.client.EndTurn()
+	return int32((q.client.Muted() + time.Millisecond - 1) / time.Millisecond)
+}
