@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -32,7 +31,7 @@ func TestOffsetsOfManyTopics(t *testing.T) {
 	for version, req := range map[int16]kmsg.Request{9: commit, 0: forget} {
 		d := newDesk(t)
 		d.Node.Groups = actor.NewPID("here", "groups")
-		pace.Check(t, fmt.Sprintf("%T", req), 5*time.Second, func() {
+		pace.Check(t, fmt.Sprintf("%T", req), 10_000_000, func() {
 			d.request(version, req)
 			answer(d, func(q *message.GroupCall, to message.Answered) any {
 				resp := group.Refuse(q.Request, kerror.None)

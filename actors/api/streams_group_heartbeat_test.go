@@ -3,7 +3,6 @@ package api
 import (
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -16,7 +15,7 @@ func TestTopologyOfManyTopics(t *testing.T) {
 	for i := range 400_000 {
 		s.SourceTopics = append(s.SourceTopics, strconv.Itoa(i/2))
 	}
-	pace.Check(t, "checking 400,000 topics", 5*time.Second, func() {
+	pace.Check(t, "checking 400,000 topics", 5_000_000, func() {
 		if n := len(topologyTopics(&kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{s}})); n != 200_000 {
 			t.Errorf("%d topics", n)
 		}

@@ -277,7 +277,7 @@ func TestManyProtocols(t *testing.T) {
 		return req
 	}
 	r.waiting(r.ask("c", many("a")))
-	pace.Check(t, "comparing 100,000 protocols", 5*time.Second, func() {
+	pace.Check(t, "comparing 100,000 protocols", 2_000_000, func() {
 		if x := at[*kmsg.JoinGroupResponse](r, r.ask("c", many("b"))); kerror.Code(x.ErrorCode) != kerror.InconsistentGroupProtocol {
 			t.Errorf("joined with other protocols: %v", kerror.Code(x.ErrorCode))
 		}

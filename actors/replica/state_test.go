@@ -179,7 +179,10 @@ func TestManyProducers(t *testing.T) {
 	for id := range 200_000 {
 		batchOf(id, 0)
 	}
-	pace.Check(t, "cloning the state of 200,000 producers fifty times", 5*time.Second, func() {
+	if n := testing.AllocsPerRun(1, func() { now.clone() }); n > 10_000 {
+		t.Errorf("a clone makes %.0f allocations; it must share the producers", n)
+	}
+	pace.Check(t, "cloning the state of 200,000 producers fifty times", 15_000_000, func() {
 		for i := range 50 {
 			was := now.clone()
 			batchOf(7, kafka.Sequence(i+1))

@@ -102,7 +102,7 @@ func TestManyAborted(t *testing.T) {
 	}
 	p.reading = &reading{aborted: []message.AbortedTransaction{{ProducerID: 1, FirstOffset: 0}}}
 	got := p.w.Acquire(0, ends, window.Take{Member: "m", Until: p.now().Add(time.Minute), Records: n, Locks: n})
-	pace.Check(t, "dropping the records of aborted transactions", 3*time.Second, func() {
+	pace.Check(t, "dropping the records of aborted transactions", 1_500_000, func() {
 		got = p.dropAborted(got, headers, raws)
 	})
 	if len(got) != n/2 || got[0].Last != 0 || got[n/2-1].First != n-2 || len(p.unsaved) != n/2 || p.w.Complete() != n/2 {

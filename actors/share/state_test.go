@@ -4,7 +4,6 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -124,7 +123,7 @@ func TestManyBatches(t *testing.T) {
 	for i := range int64(n) {
 		stored = append(stored, window.Batch{First: i, Last: i, State: []window.State{window.Available, window.Acknowledged}[i%2], Deliveries: 1})
 	}
-	pace.Check(t, "combining 100,000 batches", 5*time.Second, func() {
+	pace.Check(t, "combining 100,000 batches", 20_000_000, func() {
 		if got := combine(stored, []window.Batch{{State: window.Acknowledged, Deliveries: 1}}, 0); len(got) != n-1 {
 			t.Errorf("%d batches", len(got))
 		}
@@ -139,7 +138,7 @@ func TestNestedBatches(t *testing.T) {
 	for i := range int64(n) {
 		nested = append(nested, window.Batch{First: i, Last: 2*n - i, State: window.Acknowledged, Deliveries: int16(i % 2)})
 	}
-	pace.Check(t, "combining 50,000 nested batches", 5*time.Second, func() {
+	pace.Check(t, "combining 50,000 nested batches", 15_000_000, func() {
 		if got := combine(nil, nested, 0); len(got) != 3 {
 			t.Errorf("%d batches", len(got))
 		}

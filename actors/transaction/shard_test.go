@@ -198,7 +198,7 @@ func TestManyIDs(t *testing.T) {
 		s.machines[id] = m
 	}
 	asked := stage.Sent[message.WriteMarker](st)
-	pace.Check(t, "sending a hundred markers again", time.Second, func() {
+	pace.Check(t, "sending a hundred markers again", 10_000, func() {
 		for range 100 {
 			st.Hand(s, &message.WriteMarkerReply{Answered: message.Answered{Token: asked.Token}, Reason: kerror.NotLeaderOrFollower})
 			st.Hand(s, &again{})
@@ -207,7 +207,7 @@ func TestManyIDs(t *testing.T) {
 			}
 		}
 	})
-	pace.Check(t, "ten looks at the time", 3*time.Second, func() {
+	pace.Check(t, "ten looks at the time", 3_000_000, func() {
 		for range 10 {
 			st.Hand(s, &woken{})
 		}

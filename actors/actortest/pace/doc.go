@@ -1,4 +1,13 @@
-// Package pace lets a test say that some work takes little time, on machines of any speed and with the race
-// detector. It is for work that must not grow with the square of its input, or with what lies beside it: the
-// limits are several times what the work takes, and the mistake that a test guards against takes many times more.
+// Package pace guards against work that grows with the square of its input, or with what lies beside it. It counts
+// steps, so its verdict does not depend on the machine.
+//
+// Product code has no counters. TestGuards, in the integration suite, finds the tests that call Check and runs them
+// on an instrumented copy of their packages and those below them (go test -overlay). A step is a function call, an
+// iteration of a loop, or an element handed to copy, append or a linear function of slices and maps; sorting takes
+// n log n. Work in other packages is not counted.
+//
+//	CHRONIK_SUITE=integration go test -v ./actors/actortest/pace
+//
+// prints each count. The order of maps can move a count a little, so leave room in a limit, and plant the mistake
+// once to see that it takes more.
 package pace

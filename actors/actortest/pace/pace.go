@@ -1,42 +1,72 @@
 package pace
 
 import (
-	"slices"
-	"strconv"
+	"math/bits"
+	"os"
+	"reflect"
+	"sync/atomic"
 	"testing"
-	"time"
-
-	"chronik/actors/actortest/suite"
 )
 
-// known is how long calibrate takes on the machine for which limits are given: 2 GHz, without the race detector.
-const known = 25 * time.Millisecond
+// instrumented is the environment variable that TestGuards sets.
+const instrumented = "CHRONIK_PACE"
 
-// Check calls f once, and fails the test if that takes longer than limit. On a machine that is slower, or busy, f
-// has as much more time as a known piece of work takes there, before f or after it. It never has less than limit.
-// what is the work's name, and begins the message. The time is judged only if suite.Timed allows it.
-func Check(t testing.TB, what string, limit time.Duration, f func()) {
+var (
+	counting atomic.Bool
+	left     atomic.Int64
+)
+
+// exhausted is the panic that ends work at its limit, since quadratic work could take hours.
+type exhausted struct{}
+
+// Check calls f once. Under TestGuards, it fails the test if that takes more than limit steps. what is the work's
+// name, and begins the message.
+func Check(t testing.TB, what string, limit int64, f func()) {
 	t.Helper()
-	before := calibrate()
-	began := time.Now()
-	f()
-	took := time.Since(began)
-	slower := max(1, float64(max(before, calibrate()))/float64(known))
-	if suite.Timed(t) && took > time.Duration(slower*float64(limit)) {
-		t.Errorf("%s took %v: this machine is %.1f times as slow as the one on which %v is the limit", what, took, slower, limit)
+	if os.Getenv(instrumented) == "" {
+		f()
+		return
+	}
+	switch steps := count(limit, f); {
+	case steps > limit:
+		t.Fatalf("%s takes more than %d steps", what, limit)
+	case steps == 0:
+		t.Fatalf("%s ran no instrumented code", what)
+	default:
+		t.Logf("%s: %d of %d steps", what, steps, limit)
 	}
 }
 
-// calibrate does some of everything that the measured work consists of, and returns how long it took.
-func calibrate() time.Duration {
-	began := time.Now()
-	seen := map[string]int{}
-	var names []string
-	for i := range 20_000 {
-		names = append(names, strconv.Itoa(i*7919%20_011))
-		seen[names[i]] = i
+func count(limit int64, f func()) (steps int64) {
+	left.Store(limit)
+	counting.Store(true)
+	defer func() {
+		counting.Store(false)
+		steps = limit - left.Load()
+		if r := recover(); r != nil && r != (exhausted{}) {
+			panic(r)
+		}
+	}()
+	f()
+	return
+}
+
+// Steps counts n steps and returns n. Only instrumented code calls it.
+func Steps(n int) int {
+	if counting.Load() && left.Add(-int64(n)) < 0 {
+		panic(exhausted{})
 	}
-	slices.SortFunc(names, func(a, b string) int { return seen[a] - seen[b] })
-	slices.Sort(names)
-	return time.Since(began)
+	return n
+}
+
+// Elements counts a step for each element of a slice, map or string, and returns it. Only instrumented code calls it.
+func Elements[T any](v T) T {
+	Steps(reflect.ValueOf(v).Len())
+	return v
+}
+
+// Sorting counts the n log n steps of sorting a slice, and returns it. Only instrumented code calls it.
+func Sorting[S ~[]E, E any](s S) S {
+	Steps(len(s) * bits.Len(uint(len(s))))
+	return s
 }

@@ -1,10 +1,6 @@
 package pace
 
-import (
-	"testing"
-
-	"chronik/actors/actortest/suite"
-)
+import "testing"
 
 // failures counts what is reported to it.
 type failures struct {
@@ -13,22 +9,28 @@ type failures struct {
 }
 
 func (f *failures) Helper()               { f.TB.Helper() }
-func (f *failures) Errorf(string, ...any) { f.n++ }
+func (f *failures) Fatalf(string, ...any) { f.n++ }
 
-// TestCheck: work within its limit passes, and work that takes many times as long fails.
+// TestCheck: work within its limit passes. Work beyond it is ended and fails, as does work that is not counted.
 func TestCheck(t *testing.T) {
-	suite.Require(t, suite.Extended)
-	f := &failures{TB: t}
-	Check(f, "calibration", 2*known, func() { calibrate() })
-	if f.n != 0 {
-		t.Error("the calibration takes longer than itself")
-	}
-	Check(f, "twenty calibrations", known, func() {
-		for range 20 {
-			calibrate()
+	t.Setenv(instrumented, "1")
+	for name, c := range map[string]struct {
+		work     func()
+		failures int
+	}{
+		"at the limit": {func() { Steps(10) }, 0},
+		"one more":     {func() { Elements(make([]int, 11)) }, 1},
+		"not counted":  {func() {}, 1},
+		"endless": {func() {
+			for {
+				Steps(1)
+			}
+		}, 1},
+	} {
+		f := &failures{TB: t}
+		Check(f, name, 10, c.work)
+		if f.n != c.failures {
+			t.Errorf("%s: %d failures, want %d", name, f.n, c.failures)
 		}
-	})
-	if f.n != 1 {
-		t.Error("twenty times the limit passes")
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"testing"
-	"time"
 
 	"chronik/actors/actortest/pace"
 	"chronik/actors/group/grouptest"
@@ -48,7 +47,7 @@ func crowd(members int, alike bool) (*Group, *grouptest.Topics) {
 // members read other topics than the rest, as during an upgrade of an application.
 func TestManyMembers(t *testing.T) {
 	g, topics := crowd(2000, false)
-	pace.Check(t, "the target of members who read different topics", 5*time.Second, func() { g.Target = g.target(Uniform, topics) })
+	pace.Check(t, "the target of members who read different topics", 200_000_000, func() { g.Target = g.target(Uniform, topics) })
 	for id, s := range g.Target {
 		n := 0
 		for _, ps := range s {
@@ -59,7 +58,7 @@ func TestManyMembers(t *testing.T) {
 		}
 	}
 	g, _ = crowd(20_000, true)
-	pace.Check(t, "what members subscribe to, each time that one of fifty joins,", 5*time.Second, func() {
+	pace.Check(t, "what members subscribe to, each time that one of fifty joins,", 150_000_000, func() {
 		for range 50 {
 			g.Subscribed()
 		}

@@ -3,7 +3,6 @@ package consumer
 import (
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -26,7 +25,7 @@ func TestManyClassicProtocols(t *testing.T) {
 		g.Members[name] = m
 	}
 	g.Members["modern"] = &Member{ID: "modern"}
-	pace.Check(t, "comparing 200,000 protocols", 5*time.Second, func() {
+	pace.Check(t, "comparing 200,000 protocols", 10_000_000, func() {
 		if g.supports(req) {
 			t.Error("a member may join that has nothing in common with others")
 		}

@@ -3,7 +3,6 @@ package streams
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -17,7 +16,7 @@ func TestManyTasks(t *testing.T) {
 	for i := range down {
 		down[i] = int32(n - i - 1)
 	}
-	pace.Check(t, "reading 1,000,000 tasks", 5*time.Second, func() {
+	pace.Check(t, "reading 1,000,000 tasks", 50_000_000, func() {
 		tasks := tasksOf([]kmsg.TaskIDs{{SubtopologyID: "0", Partitions: down}, {SubtopologyID: "1"}, {SubtopologyID: "0", Partitions: down[:9]}})
 		if len(tasks) != 1 || len(tasks["0"]) != n || !slices.IsSorted(tasks["0"]) {
 			t.Errorf("%d subtopologies, %d tasks", len(tasks), len(tasks["0"]))

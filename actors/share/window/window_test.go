@@ -311,7 +311,7 @@ func TestManyRuns(t *testing.T) {
 		types[i] = []int8{TypeRelease, TypeAccept}[i%2]
 		single[i] = Ack{int64(i), int64(i), types[i : i+1]}
 	}
-	pace.Check(t, "acknowledging 10,000 records", 5*time.Second, func() {
+	pace.Check(t, "acknowledging 10,000 records", 5_000_000, func() {
 		for _, acks := range [][]Ack{{{0, n - 1, types}}, single} {
 			w := *w
 			op, changed, err := w.Acknowledge("m", acks, false, now)
