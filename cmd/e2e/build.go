@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
@@ -27,10 +28,12 @@ var builds sync.Map
 
 // Build returns the path of a program in cmd, built with flags. All test processes use the same path for the
 // same flags, so the first one links the program and go build finds it up to date in the others.
+// The path is below .cache/e2e, or below CHRONIK_BUILD_DIR.
 func Build(t testing.TB, program string, flags ...string) string {
 	t.Helper()
 	variant := sha256.Sum256(fmt.Append(nil, os.Getenv("GOFLAGS"), flags))
-	path := filepath.Join(Root(), ".cache", "e2e", fmt.Sprintf("%x", variant[:4]), program)
+	dir := cmp.Or(os.Getenv("CHRONIK_BUILD_DIR"), filepath.Join(Root(), ".cache", "e2e"))
+	path := filepath.Join(dir, fmt.Sprintf("%x", variant[:4]), program)
 	once, _ := builds.LoadOrStore(path, sync.OnceValue(func() error { return build(path, flags) }))
 	if err := once.(func() error)(); err != nil {
 		t.Fatalf("building %s: %v", program, err)

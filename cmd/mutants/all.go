@@ -6,6 +6,9 @@ import "slices"
 var mutants = slices.Concat(
 	coreMutants,
 	accessMutants,
+	authenticationMutants,
+	memoryMutants,
+	httpMutants,
 	backupMutants,
 	storeMutants,
 	operatorMutants,

@@ -1,16 +1,18 @@
 // Command mutants checks that the tests can fail. It plants bugs that break a promise (table.go), one at a
-// time, into a copy of the project, runs the unchanged test suites, and reports which test found each bug.
+// time, with an overlay of go build, runs the unchanged test suites, and reports which test found each bug.
 // The run fails if a bug is not found, or if the suites ended without a verdict (verdict.go), because of a
 // timeout or a failed build.
 //
 //	go run ./cmd/mutants                     all bugs
 //	go run ./cmd/mutants -only P1,P9         some
+//	go run ./cmd/mutants -only "any proof"   those with these words in their description
 //	go run ./cmd/mutants -draw 4 -by COMMIT  four, chosen at random with a text as seed
 //	go run ./cmd/mutants -gate               those that the simulation must find by itself; also with -draw
 package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -20,19 +22,22 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"chronik/actors/actortest/suite"
 )
 
 func main() {
-	only := flag.String("only", "", "promises, separated by commas")
+	only := flag.String("only", "", "promises or phrases of descriptions, separated by commas")
 	draw := flag.Int("draw", 0, "how many to draw; 0: all")
 	by := flag.String("by", "", "the text that decides the draw")
 	alone := flag.Bool("gate", false, "the bugs that the simulation must find by itself")
+	jobs := flag.Int("jobs", runtime.GOMAXPROCS(0), "how many bugs to try at the same time")
 	flag.Parse()
 	from := mutants
 	if *alone {
@@ -40,9 +45,9 @@ func main() {
 	}
 	list, err := choose(from, *only, *draw, *by)
 	if err == nil {
-		// After Ctrl-C, the tests are ended and the copy is removed.
+		// After Ctrl-C, the tests are ended and the overlays are removed.
 		ctx, _ := signal.NotifyContext(context.Background(), os.Interrupt)
-		err = run(ctx, list)
+		err = run(ctx, list, max(*jobs, 1))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "mutants:", err)
@@ -56,7 +61,7 @@ func choose(from []mutant, only string, draw int, by string) ([]mutant, error) {
 		want := strings.Split(only, ",")
 		list = nil
 		for _, m := range from {
-			if slices.Contains(want, m.promise) {
+			if slices.ContainsFunc(want, func(w string) bool { return w == m.promise || strings.Contains(w, " ") && strings.Contains(m.what, w) }) {
 				list = append(list, m)
 			}
 		}
@@ -82,25 +87,41 @@ func promises(list []mutant) string {
 	return strings.Join(slices.Compact(names), ", ")
 }
 
-func run(ctx context.Context, list []mutant) error {
-	survived, undecided := 0, 0
-	for i, m := range list {
+func run(ctx context.Context, list []mutant, jobs int) error {
+	var mu sync.Mutex
+	tried, survived, undecided := 0, 0, 0
+	var running sync.WaitGroup
+	slots := make(chan struct{}, jobs)
+	for _, m := range list {
+		slots <- struct{}{}
 		if ctx.Err() != nil {
-			return fmt.Errorf("interrupted after %d of %d planted bugs", i, len(list))
+			break
 		}
-		began := time.Now()
-		killer, err := try(ctx, m)
-		took := time.Since(began).Round(time.Second)
-		switch {
-		case err != nil:
-			undecided++
-			fmt.Printf("%-4s UNDECIDED  %s (%s, %v): %v\n", m.promise, m.what, m.file, took, err)
-		case killer == "":
-			survived++
-			fmt.Printf("%-4s SURVIVED   %s (%s, %v)\n", m.promise, m.what, m.file, took)
-		default:
-			fmt.Printf("%-4s found      %s: by %s (%v)\n", m.promise, m.what, killer, took)
-		}
+		running.Go(func() {
+			defer func() { <-slots }()
+			began := time.Now()
+			killer, err := try(ctx, m)
+			took := time.Since(began).Round(time.Second)
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case ctx.Err() != nil:
+				return
+			case err != nil:
+				undecided++
+				fmt.Printf("%-4s UNDECIDED  %s (%s, %v): %v\n", m.promise, m.what, m.file, took, err)
+			case killer == "":
+				survived++
+				fmt.Printf("%-4s SURVIVED   %s (%s, %v)\n", m.promise, m.what, m.file, took)
+			default:
+				fmt.Printf("%-4s found      %s: by %s (%v)\n", m.promise, m.what, killer, took)
+			}
+			tried++
+		})
+	}
+	running.Wait()
+	if tried < len(list) {
+		return fmt.Errorf("interrupted after %d of %d planted bugs", tried, len(list))
 	}
 	if survived+undecided > 0 {
 		return fmt.Errorf("of %d planted bugs %d were not found, and %d runs ended without a verdict", len(list), survived, undecided)
@@ -108,44 +129,31 @@ func run(ctx context.Context, list []mutant) error {
 	return nil
 }
 
-// try plants a bug in a copy of the project and returns the test that found it, or "" if none did.
+// try plants a bug and returns the test that found it, or "" if none did.
 func try(ctx context.Context, m mutant) (killer string, err error) {
 	dir, err := os.MkdirTemp("", "mutant")
 	if err != nil {
 		return "", err
 	}
 	defer os.RemoveAll(dir)
-	if err := copyProject(dir); err != nil {
-		return "", err
-	}
-	file := filepath.Join(dir, m.file)
-	src, err := os.ReadFile(file)
+	overlay, err := plant(m, dir)
 	if err != nil {
 		return "", err
 	}
-	if n := strings.Count(string(src), m.old); n != 1 {
-		return "", fmt.Errorf("%s holds the code to change %d times", m.file, n)
-	}
-	if err := os.WriteFile(file, []byte(strings.Replace(string(src), m.old, m.new, 1)), 0o644); err != nil {
-		return "", err
-	}
-	env := os.Environ()
-	if m.kill == nil { // packages without the bug are compiled only once for all copies
-		env = append(env, "GOFLAGS=-trimpath")
-	}
+	// GOFLAGS also reaches the go build of tests that run the server.
+	env := append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay, "CHRONIK_BINARY=", "CHRONIK_BUILD_DIR="+dir)
 	build := exec.CommandContext(ctx, "go", "build", "-o", os.DevNull, "./"+filepath.Dir(m.file))
-	build.Dir, build.Env = dir, env
+	build.Env = env
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("the planted bug does not compile: %v\n%s", err, out)
 	}
 	if m.kill == nil {
-		return simulate(ctx, dir, env)
+		return simulate(ctx, env)
 	}
 	var undecided error
 	for _, args := range m.kill {
-		cmd := exec.CommandContext(ctx, "go", append([]string{"test"}, strings.Fields(args)...)...)
-		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "CHRONIK_SIM_SEEDS=150", suite.Variable+"=quick,integration")
+		cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-vet=off", "-failfast"}, strings.Fields(args)...)...)
+		cmd.Env = append(env, "CHRONIK_SIM_SEEDS=150", suite.Variable+"=quick,integration")
 		out, err := cmd.CombinedOutput()
 		if err == nil {
 			continue
@@ -161,11 +169,11 @@ func try(ctx context.Context, m mutant) (killer string, err error) {
 // seedsOfGate is the number of seeds in which the simulation must find a bug.
 const seedsOfGate = 500
 
-// simulate runs the copy's simulation until a seed fails.
-func simulate(ctx context.Context, dir string, env []string) (killer string, err error) {
+// simulate runs the simulation until a seed fails.
+func simulate(ctx context.Context, env []string) (killer string, err error) {
 	cmd := exec.CommandContext(ctx, "go", "run", "./cmd/chronik-sim", "--stop", "--seeds", strconv.Itoa(seedsOfGate))
 	var stderr strings.Builder
-	cmd.Dir, cmd.Env, cmd.Stderr = dir, env, &stderr
+	cmd.Env, cmd.Stderr = env, &stderr
 	out, err := cmd.Output()
 	if err == nil {
 		return "", nil
@@ -173,24 +181,25 @@ func simulate(ctx context.Context, dir string, env []string) (killer string, err
 	return finderOfSeeds(string(out), stderr.String())
 }
 
-// copyProject copies all files that are under version control or new.
-func copyProject(dir string) error {
-	out, err := exec.Command("git", "ls-files", "--cached", "--others", "--exclude-standard").Output()
+// plant writes the changed file into dir, and returns the overlay that makes go build use it. Only the packages that
+// depend on the file are compiled again.
+func plant(m mutant, dir string) (overlay string, err error) {
+	file, err := filepath.Abs(m.file)
 	if err != nil {
-		return fmt.Errorf("listing the project's files: %w", err)
+		return "", err
 	}
-	for _, name := range strings.Fields(string(out)) {
-		b, err := os.ReadFile(name)
-		if err != nil {
-			continue // deleted and not committed yet
-		}
-		to := filepath.Join(dir, name)
-		if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
-			return err
-		}
-		if err := os.WriteFile(to, b, 0o644); err != nil {
-			return err
-		}
+	src, err := os.ReadFile(file)
+	if err != nil {
+		return "", err
 	}
-	return nil
+	if n := strings.Count(string(src), m.old); n != 1 {
+		return "", fmt.Errorf("%s holds the code to change %d times", m.file, n)
+	}
+	changed, overlay := filepath.Join(dir, "changed"), filepath.Join(dir, "overlay.json")
+	list, err := json.Marshal(map[string]map[string]string{"Replace": {file: changed}})
+	if err != nil {
+		return "", err
+	}
+	return overlay, errors.Join(os.WriteFile(overlay, list, 0o644),
+		os.WriteFile(changed, []byte(strings.Replace(string(src), m.old, m.new, 1)), 0o644))
 }

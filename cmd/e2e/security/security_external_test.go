@@ -109,11 +109,13 @@ func TestHTTPPortSecurity(t *testing.T) {
 	ca := pki.NewCA(t)
 	caFile := pki.File(t, ca.CertificatePEM())
 	n := e2e.StartStandalone(t, "--metrics-tls", "--metrics-auth", "--enable-fault-injection",
-		"--initial-users-file", propertiesFile(t, "admin=secret", "ann=secret"), "--config", propertiesFile(t,
+		"--initial-users-file", propertiesFile(t, "admin=secret", "ann=secret", "monitor=secret"), "--config", propertiesFile(t,
 			"listeners=SASL_PLAINTEXT://localhost:1", "sasl.enabled.mechanisms=SCRAM-SHA-512",
 			"ssl.keystore.location="+pki.File(t, ca.Issue("node").PEM()), "ssl.truststore.location="+caFile,
 			"listener.name.metrics.ssl.client.auth=required", "super.users=User:admin;User:CN=ops,O=Test",
 			"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
+	e2e.MustRun(t, "", e2e.Binary(t), "acl", "add", "--principal", "User:monitor", "--operation", "describe", "--cluster",
+		"--bootstrap-server", n.Addr, "--sasl-user", "admin", "--sasl-password-file", propertiesFile(t, "secret"))
 	for _, c := range []struct{ path, flag, value, want string }{
 		{"/healthz", "", "", "200"},
 		{"/readyz", "", "", "200"},
@@ -124,6 +126,8 @@ func TestHTTPPortSecurity(t *testing.T) {
 		{"/debug/pprof/", "--oauth2-bearer", "x", "401"},
 		{"/debug/pprof/", "-u", "ann:secret", "403"},
 		{"/metrics", "--cert", pki.File(t, ca.Issue("app").PEM()), "403"},
+		{"/metrics", "-u", "monitor:secret", "200"},
+		{"/faults", "-u", "monitor:secret", "403"},
 		{"/debug/pprof/", "-u", "admin:secret", "200"},
 		{"/metrics", "--cert", pki.File(t, ca.Issue("ops").PEM()), "200"},
 	} {

@@ -68,7 +68,7 @@ var otherTests = map[string]proof{
 	"metrics.kafka.exporter.enable":                      {elsewhere: "actors/group.TestLagUnderExporterNames"},
 	"min.cleanable.dirty.ratio":                          {elsewhere: "actors/replica.TestCompactionRules"},
 	"min.compaction.lag.ms":                              {elsewhere: "actors/replica.TestCompactionRules"},
-	"node.memory.bytes":                                  {elsewhere: "cmd/chronik-server.TestMemoryBudget"},
+	"node.memory.bytes":                                  {elsewhere: "cmd/chronik-server/internal/process.TestMemoryBudget"},
 	"object.store.delete.delay.ms":                       {elsewhere: "actors/tiering.TestSweepWaitsForTheDelay"},
 	"object.store.sweep.interval.ms":                     {elsewhere: "cmd/e2e/objectstore.TestTieredStorage"},
 	"offsets.retention.check.interval.ms":                {elsewhere: "actors/group.TestExpiry"},

@@ -1,0 +1,30 @@
+package main
+
+var (
+	loginTests = []string{"-count=1 -run TestLogins|TestMutualTLS|TestBeforeAuth|TestReauth|TestUsersInACluster ./actors/inprocess"}
+	oauthTests = []string{"-count=1 -run TestTokens ./actors/auth"}
+	scramTests = []string{"-count=1 -run TestScram ./protocol/sasl"}
+)
+
+// authenticationMutants let a client in without valid credentials, or let it stay.
+var authenticationMutants = []mutant{
+	{"AUTH", "SCRAM accepts any proof", "protocol/sasl/scram.go",
+		"hmac.Equal(h.sum(proof), s.credential.StoredKey)", "hmac.Equal(proof, proof)", scramTests},
+	{"AUTH", "SCRAM accepts the nonce of another login", "protocol/sasl/scram.go",
+		`fields[1] != "r="+s.nonce &&`, `fields[1] == "" &&`, scramTests},
+	{"AUTH", "PLAIN accepts any password of a stored user", "actors/auth/password.go",
+		"c.Matches(password) && ref != nil", "c.Matches(password) || ref != nil", loginTests},
+	{"AUTH", "requests are served before the login", "actors/auth/session.go",
+		"case !isSASL && (key != kmsg.ApiVersions || x.state != awaitingHandshake):",
+		"case !isSASL && x.state != awaitingHandshake:", loginTests},
+	{"AUTH", "an expired session is still served", "actors/auth/session.go",
+		"return errExpired", "return nil", loginTests},
+	{"AUTH", "re-authentication may change the user", "actors/auth/session.go",
+		`case x.user != "" && o.User != x.user:`, "case false:", loginTests},
+	{"AUTH", "a required client certificate is optional", "actors/auth/tls.go",
+		"tls.RequireAndVerifyClientCert", "tls.VerifyClientCertIfGiven", loginTests},
+	{"AUTH", "the signature of an OAuth token is not checked", "actors/auth/oauth.go",
+		"token.Claims(k.Key, &claims, &all)", "token.UnsafeClaimsWithoutVerification(&claims, &all)", oauthTests},
+	{"AUTH", "an OAuth token for another audience is accepted", "actors/auth/oauth.go",
+		"AnyAudience: v.audience, ", "", oauthTests},
+}

@@ -1,0 +1,24 @@
+package main
+
+var (
+	frameMemoryTests   = []string{"-count=1 -run Frames|SharedMemory|LostCredit ./actors/netio"}
+	requestMemoryTests = []string{"-count=1 ./actors/connection"}
+)
+
+// memoryMutants let requests take more than their part of a node's memory, or keep it.
+var memoryMutants = []mutant{
+	{"MEM", "a full pool admits more frames", "actors/netio/memory.go",
+		"p.used == 0 || p.used+s.wanted <= p.limit", "p.used == 0 || s.wanted <= p.limit", frameMemoryTests},
+	{"MEM", "a stalled frame keeps its memory", "actors/netio/memory.go",
+		"s.fail(env.ErrSlowFrame)", "_ = s", frameMemoryTests},
+	{"MEM", "the frames of a closed socket stay counted", "actors/netio/memory.go",
+		"m.pools[i].discharge(s, s.held[i])", "", frameMemoryTests},
+	{"MEM", "one user's frames may fill a pool", "actors/netio/memory.go",
+		"return held == 0 ||", "return held >= 0 ||", frameMemoryTests},
+	{"MEM", "decoded requests are not counted", "actors/connection/memory.go",
+		"d.handling = n", "d.handling = 0", requestMemoryTests},
+	{"MEM", "memory for decompression has no limit", "actors/connection/memory.go",
+		"Overdraw(c.user, n, c.node.Budget.Requests()/2)", "Overdraw(c.user, n, 1<<50)", requestMemoryTests},
+	{"MEM", "produces with acks=0 pile up in front of the log", "actors/connection/memory.go",
+		"Unlogged.Load() >= b.Requests():", "Unlogged.Load() < 0:", requestMemoryTests},
+}
