@@ -1,5 +1,8 @@
 version: "3"
 
+env:
+  GOFLAGS: -trimpath # as in .ci/run, so that both use the same compiled packages
+
 # Each task is also the plain command that it shows; the only scripts are those in .ci. A command with braces has a line of
 # its own: within [] YAML takes them for its own.
 tasks:
@@ -24,9 +27,9 @@ tasks:
     cmds: [go test ./...]
 
   race:
-    desc: the same with the race detector, without the tests of real processes
+    desc: the same with the race detector, without the tests of real processes and the simulation, which has one goroutine
     cmds:
-      - go test -race -timeout 2h $(go list ./... | grep -v /cmd/e2e)
+      - CGO_ENABLED=1 go test -race -timeout 2h $(go list ./... | grep -vE '/cmd/e2e|/actortest$')
 
   simulate:
     desc: 200 seeds of the whole cluster on simulated clock, disk and network (CHRONIK_SIM_SEEDS, CHRONIK_SIM_FIRST)
@@ -46,7 +49,7 @@ tasks:
     desc: the official Java tools, librdkafka, Python, Node.js and Go clients
     cmds:
       - mvn -q -f testdata/java/pom.xml dependency:copy-dependencies
-      - CHRONIK_SUITE=all go test -count=1 -timeout 30m -run 'TestKcat|TestJava|TestKafkaPython|TestAiokafka|TestConfluent|TestKafkaJS|TestFranz|TestSarama|TestTransactions|TestConsumerProtocol|TestOnlineUpgrade' -v -p 1 ./cmd/e2e/clients ./cmd/e2e/security
+      - . .ci/env && CHRONIK_SUITE=all go test -count=1 -timeout 30m -run 'TestKcat|TestJava|TestKafkaPython|TestAiokafka|TestConfluent|TestKafkaJS|TestFranz|TestSarama|TestTransactions|TestConsumerProtocol|TestOnlineUpgrade' -v -p 1 ./cmd/e2e/clients ./cmd/e2e/security
 
   goldens:
     desc: the same bytes as Apache Kafka 4.3.1, for every API and version
@@ -116,21 +119,19 @@ tasks:
     cmds: [.ci/run]
 
   verify:
-    desc: what CI leaves out, about an hour; each part is a task of its own (after .ci/run install)
+    desc: what CI leaves out, some hours on two cores; runs every part and ends with their verdicts (after .ci/run install)
     cmds:
-      - task: verify:extended
-      - task: verify:seeds
-      - task: verify:fuzz
-      - task: verify:race
-      - task: mutants
-      - task: gate
-      - task: verify:bench
+      - .ci/verify verify:e2e verify:extended mutants gate verify:seeds verify:fuzz race verify:race verify:bench
 
-  verify:extended:
-    desc: the extended suite, and the integration suite at full size with new seeds and its time limits judged
+  verify:e2e:
+    desc: real processes - the extended suite, and the integration suite at full size with new seeds and its time limits judged
     cmds:
       - .ci/install extended
-      - . .ci/env && CHRONIK_CI=1 CHRONIK_SUITE=quick,integration,extended go test -count=1 -timeout 2h -p 1 ./...
+      - . .ci/env && CHRONIK_CI=1 CHRONIK_SUITE=quick,integration,extended go test -count=1 -timeout 1h -p 1 ./cmd/e2e/...
+
+  verify:extended:
+    desc: the same suites in all other packages
+    cmds: [.ci/extended]
 
   verify:seeds:
     desc: 200 seeds of the simulation that no run has tried yet
@@ -142,12 +143,11 @@ tasks:
     cmds: [.ci/run fuzz]
 
   verify:race:
-    desc: all packages, and real processes, under the race detector
+    desc: real processes under the race detector
     cmds:
-      - task: race
       - CGO_ENABLED=1 go build -race -o .cache/chronik-server-race ./cmd/chronik-server
-      - CHRONIK_BINARY=$PWD/.cache/chronik-server-race CHRONIK_SUITE=quick,integration go test -count=1 -timeout 30m -parallel 1
-        -run 'TestKillNine|TestFranzGo|TestRolling|TestTopicConfigs|TestHostile|TestDeletedTopic|TestReassign$|TestWiped|TestJoin' -p 1 ./cmd/e2e/clients ./cmd/e2e/durability ./cmd/e2e/release ./cmd/e2e/replication ./cmd/e2e/security ./cmd/e2e/wire
+      - . .ci/env && CHRONIK_CI=1 CHRONIK_BINARY=$PWD/.cache/chronik-server-race CHRONIK_SUITE=quick,integration go test -count=1 -timeout 30m -parallel 1
+        -run 'TestKillNine|TestFranzGo|TestRolling|TestTopicConfigs|TestHostile|TestDeletedTopic|TestReassign$|TestWiped|TestJoin' -p 1 ./cmd/e2e/...
 
   verify:bench:
     desc: one short round of every row of the benchmark, which shows that it works and writes nothing
@@ -158,16 +158,7 @@ tasks:
   verify:long:
     desc: the long forms, one after the other, many hours; each is a task of its own
     cmds:
-      - task: race
-      - task: verify:long:sim
-      - task: gate
-      - task: verify:long:kills
-      - task: verify:long:faults
-      - task: verify:long:sizes
-      - task: verify:long:clients
-      - task: verify:long:fuzz
-      - task: mutants
-      - task: bench
+      - .ci/verify race verify:long:sim gate verify:long:kills verify:long:faults verify:long:sizes verify:long:clients verify:long:fuzz mutants bench
 
   verify:long:sim:
     desc: 20,000 seeds of the simulation, 200 whose nodes lose their disks, and 200 of which one node never comes back
@@ -178,7 +169,7 @@ tasks:
   verify:long:kills:
     desc: 2,000 times kill -9, on four clusters of 500 each, so that their histories fit into memory
     cmds:
-      - CHRONIK_KILLS=500 go test -count=4 -timeout 8h -run 'TestKillNine$' -v ./cmd/e2e/durability
+      - CHRONIK_KILLS=500 CHRONIK_SUITE=all go test -count=4 -timeout 8h -run 'TestKillNine$' -v ./cmd/e2e/durability
 
   verify:long:faults:
     desc: 400 power cuts, 100 runs of faults of networks and processes, each failpoint three times (root)
@@ -194,7 +185,7 @@ tasks:
   verify:long:clients:
     desc: all other suites of real clients and processes
     cmds:
-      - CHRONIK_FAILOVERS=10 CHRONIK_SUITE=quick,integration,extended go test -count=1 -timeout 2h -skip 'TestKillNine$|TestPower|TestNemesis|TestFailpoints' -v ./cmd/e2e/...
+      - . .ci/env && CHRONIK_FAILOVERS=10 CHRONIK_SUITE=quick,integration,extended go test -count=1 -timeout 2h -skip 'TestKillNine$|TestPower|TestNemesis|TestFailpoints' -v -p 1 ./cmd/e2e/...
 
   verify:long:fuzz:
     desc: each fuzzer for ten minutes (CHRONIK_FUZZ)
