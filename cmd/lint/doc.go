@@ -1,5 +1,5 @@
-// Package lint checks the project's own rules, as a test: where goroutines, locks, channels and clocks are
-// allowed, how long a file and a function may be, that every package has a doc comment, that names in doc.go
+// Package lint checks the project's own rules, as a test: where goroutines, locks, channels, clocks and init
+// functions are allowed, how long a file and a function may be, that every package has a doc comment, that names in doc.go
 // files exist (names.go), and which packages may import which. It also compares the stored and
 // transmitted formats with testdata/formats/fields.txt (formats.go).
 //

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -28,6 +29,15 @@ var freeFiles = []string{"actors/mailbox.go", "actors/system.go", "actors/cluste
 
 // The mailbox and the workers are the runtime itself. View, the broker's table of links and the catalog of segments
 // are maps with many readers and one writer.
+
+// initFiles are the only files that may have an init function, one each.
+var initFiles = []string{
+	"actors/actortest/shards.go", // sets a library's global before any actor system exists
+	"actors/api/registry.go",     // the table refers to itself through ApiVersions
+	"actors/netio/wall_jumps.go", // only with the build tag failpoints
+	"wal/vfs/failpoint/on.go",    // likewise
+	"wal/segment/verify_test.go", // the package's own tests cannot import wal/verify
+}
 
 // apart lists forbidden imports: for each directory, prefixes of packages that it must not import.
 var apart = map[string][]string{
@@ -125,7 +135,7 @@ func checkFile(name, rel string, all *names) (bad []string, doc bool, err error)
 	if path.Base(rel) == "doc.go" {
 		all.docs[rel] = f.Doc.Text()
 	}
-	v := visitor{say: say, imports: imports, names: all.identifiers, test: test, free: test || allowed(rel)}
+	v := visitor{say: say, imports: imports, names: all.identifiers, test: test, free: test || allowed(rel), mayInit: slices.Contains(initFiles, rel)}
 	ast.Inspect(f, v.visit)
 	return bad, f.Doc != nil, nil
 }
@@ -152,6 +162,7 @@ type visitor struct {
 	names   map[string]bool
 	test    bool
 	free    bool
+	mayInit bool
 }
 
 func (v *visitor) visit(n ast.Node) bool {
@@ -171,6 +182,12 @@ func (v *visitor) visit(n ast.Node) bool {
 	case *ast.SelectorExpr:
 		v.selector(n)
 	case *ast.FuncDecl:
+		if n.Name.Name == "init" && n.Recv == nil {
+			if !v.mayInit {
+				v.say(n.Pos(), "an init function: put the rows in the table itself, or call the setup explicitly")
+			}
+			v.mayInit = false
+		}
 		if !v.test && n.Body != nil && strings.Count(bodyText(n), "") > maxFunctionLines {
 			v.say(n.Pos(), "%s has more than %d statements", n.Name.Name, maxFunctionLines)
 		}

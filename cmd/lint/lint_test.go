@@ -42,6 +42,8 @@ func TestEachRuleIsFound(t *testing.T) {
 		"clock":      {"actors/x/x.go", "// Package x.\npackage x\nimport \"time\"\nvar t = time.Now()", "time.Now"},
 		"chance":     {"actors/x/x.go", "// Package x.\npackage x\nimport \"math/rand/v2\"\nvar n = rand.IntN(3)", "rand/v2.IntN"},
 		"sleep":      {"cmd/x/x_test.go", "package x\nimport \"time\"\nfunc f() { time.Sleep(1) }", "sleeps"},
+		"init":       {"cmd/x/x_test.go", "package x\nfunc init() {}", "an init function"},
+		"two inits":  {initFiles[0], "// Package x.\npackage x\nfunc init() {}\nfunc init() {}", ":4: an init function"},
 		"no doc":     {"actors/x/x.go", "package x", "no package comment"},
 		"long file":  {"actors/x/x.go", "// Package x.\npackage x\n" + strings.Repeat("\n", 600), "the limit is"},
 		"long func":  {"actors/x/x.go", "// Package x.\npackage x\nfunc f(i int) {\n" + strings.Repeat("i++\n", 100) + "}", "more than"},
@@ -100,6 +102,11 @@ func TestTaskfile(t *testing.T) {
 	named := regexp.MustCompile("(?m)(?:`task |- task: )([a-z][a-z:-]*)").FindAllStringSubmatch(string(readme)+string(raw), -1)
 	if len(named) < 10 {
 		t.Errorf("only %d tasks are named", len(named))
+	}
+	for _, m := range regexp.MustCompile(`- \.ci/verify (.*)`).FindAllStringSubmatch(string(raw), -1) {
+		for _, part := range strings.Fields(m[1]) {
+			named = append(named, []string{m[0], part})
+		}
 	}
 	for _, n := range named {
 		if len(file.Tasks[n[1]].Cmds) == 0 {
