@@ -67,7 +67,7 @@
 //   - actors/health/condition.go: the lock of the faults that actors report, which no decision reads
 //   - actors/budget/pool.go: the lock of the counters by user
 //   - actors/netio: a reader per socket, and a writer while data is queued; accept loops, dials, timers
-//   - actors/cluster/view.go and actors/broker/broker.go: maps with one writer and many readers (leaders,
+//   - actors/cluster/view.go and actors/broker/peers.go: maps with one writer and many readers (leaders,
 //     links); likewise wal/segment/catalog.go (what each group has in segments)
 //   - actors/objectstore: a goroutine per job under way
 //   - wal/vfs: syncs and writes that run in parallel

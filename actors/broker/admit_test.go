@@ -4,33 +4,15 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/VictoriaMetrics/metrics"
-	"github.com/asynkron/protoactor-go/actor"
-
-	"chronik/actors"
 	"chronik/actors/actortest/stage"
+	"chronik/actors/cluster"
 	"chronik/actors/env"
+	"chronik/actors/message"
 	"chronik/actors/peerlink"
-	"chronik/protocol/config"
 	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+	"chronik/wal"
 )
-
-// nursery is a stage on which actors can be spawned, which do nothing.
-type nursery struct {
-	*stage.Stage
-	born, ended int
-}
-
-func (n *nursery) Spawn(*actor.Props) *actor.PID {
-	n.born++
-	return actor.NewPID("here", fmt.Sprint(n.born))
-}
-
-func (n *nursery) Send(_ *actor.PID, m any) {
-	if _, ok := m.(*peerlink.Close); ok {
-		n.ended++
-	}
-}
 
 type mute struct{ env.Socket }
 
@@ -39,19 +21,57 @@ func (mute) Release() {}
 // TestStrangersLeaveNoLinks: anyone who reaches --raft-addr can claim to be any node that wants to join,
 // without proving anything. The memory for this is bounded.
 func TestStrangersLeaveNoLinks(t *testing.T) {
-	s := &nursery{Stage: stage.New(t, 5)}
-	s.Node.Runtime = actors.NewRuntime(metrics.NewSet(), s.Node.Env.Log, func(text string) { t.Error(text) })
-	b := &Broker{o: Options{Settings: &config.Settings{}}, node: s.Node, log: s.Node.Env.Log, formed: true, raftListener: struct{ env.Listener }{}, peers: peers{byID: map[kafka.NodeID]*peer{}}}
+	f := newFixture(t)
+	f.life.formed = true
+	ss := f.strangers()
 	for id := range 1000 {
 		c := &peerlink.Conn{Socket: mute{}}
-		b.peers.strangers = append(b.peers.strangers, stranger{conn: c})
-		b.ticks++
-		b.stranger(s, &peerlink.Frame{Conn: c, Frame: env.Frame{Payload: fmt.Appendf(nil, "\x01\x01{\"Node\": %d, \"Joining\": true}", id+2)}})
+		ss.waiting = append(ss.waiting, stranger{conn: c})
+		f.life.ticks++
+		ss.stranger(f, &peerlink.Frame{Conn: c, Frame: env.Frame{Payload: fmt.Appendf(nil, "\x01\x01{\"Node\": %d, \"Joining\": true}", id+2)}})
 	}
-	if len(b.peers.byID) > maxStrangers || s.born != 1000 || s.born-s.ended != len(b.peers.byID) {
-		t.Errorf("%d links, %d were made and %d ended", len(b.peers.byID), s.born, s.ended)
+	born, ended := len(f.spawned), 0
+	for _, m := range f.Mail {
+		if _, ok := m.(*peerlink.Close); ok {
+			ended++
+		}
 	}
-	if b.peers.byID[1001] == nil {
+	if len(f.peers.byID) > maxStrangers || born != 1000 || born-ended != len(f.peers.byID) {
+		t.Errorf("%d links, %d were made and %d ended", len(f.peers.byID), born, ended)
+	}
+	if f.peers.byID[1001] == nil {
 		t.Error("who came last has no link")
+	}
+}
+
+func TestAdmissionRegistersBeforeItSendsASnapshot(t *testing.T) {
+	f := newFixture(t)
+	a := &admissions{node: f.Node, log: f.Node.Env.Log, life: &f.life, identity: &identity{}, peers: f.peers,
+		commands: &commands{node: f.Node}, pending: map[uint64]*peer{}}
+	p := f.connect(message.PeerUp{Node: 2})
+	answer := func(reason kerror.Code, registered wal.DirectoryID) {
+		t.Helper()
+		a.admit(f, p)
+		c := stage.Sent[message.MetaCommand](f.Stage)
+		f.Node.View.Publish(&cluster.Image{Nodes: map[kafka.NodeID]*cluster.Node{2: {ID: 2, Directory: registered}}})
+		reply := &message.MetaCommandReply{Message: "why"}
+		reply.Token, reply.Reason = c.Token, reason
+		if c.Kind != message.CmdRegister || !a.admissionAnswered(f, reply) || a.admissionAnswered(f, reply) {
+			t.Fatalf("want a registration whose reply counts once, got %+v", c)
+		}
+	}
+	answer(kerror.InvalidRegistration, wal.DirectoryID{9})
+	if m := stage.Sent[message.Adopt](f.Stage); m == nil || m.Why != "why" || m.Snapshot != nil {
+		t.Errorf("a refused node got %+v", m)
+	}
+	answer(kerror.None, wal.DirectoryID{9})
+	if len(f.Mail) > 0 {
+		t.Errorf("sent %v, though another directory is registered", f.Mail)
+	}
+	answer(kerror.None, p.up.Directory)
+	token := stage.Sent[message.TakeSnapshot](f.Stage).Token
+	a.snapshotTaken(f, &message.TakeSnapshotReply{Answered: message.Answered{Token: token}, Snapshot: []byte("new")})
+	if m := stage.Sent[message.Adopt](f.Stage); m == nil || string(m.Snapshot) != "new" || len(a.pending) > 0 {
+		t.Errorf("a registered node got %+v; pending: %v", m, a.pending)
 	}
 }

@@ -2,17 +2,14 @@ package broker
 
 import (
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/auth"
 	"chronik/actors/cluster"
 	"chronik/actors/connection"
-	"chronik/actors/env"
 	"chronik/actors/group"
 	"chronik/actors/health"
 	"chronik/actors/message"
@@ -34,74 +31,71 @@ import (
 // tickEvery is the node's tick, which is also one tick of Raft.
 const tickEvery = 100 * time.Millisecond
 
-// child is a replica actor of this node.
-type child struct {
-	pid     *actor.PID
-	self    wal.ReplicaID
-	target  []wal.ReplicaID
-	topic   kafka.TopicID
-	name    string
-	configs map[string]string
-	until   uint64 // the tick that ends its rest; 0: it gets ticks
-	revival uint32 // generation of the latest unclean election that it was told of
+// lifecycle is how far the node is between its start and its end. Only Broker changes it; its parts read it.
+type lifecycle struct {
+	ticks    uint64
+	formed   bool // the node has a cluster, and its metadata replica runs
+	current  bool // this node knows everything that the cluster knew when it started
+	stopping bool
 }
 
-// Broker is the root actor.
+// Broker is the root actor. It passes each message to the parts that it concerns.
 type Broker struct {
-	o        Options
-	st       *opened
-	node     *actors.Node
-	log      *slog.Logger
-	self     atomic.Uint64 // registration number
-	config   atomic.Pointer[config.Broker]
-	linkPIDs sync.Map // wal.ReplicaID -> *actor.PID; for Node.Link
+	o      Options
+	st     *opened
+	node   *actors.Node
+	log    *slog.Logger
+	config atomic.Pointer[config.Broker]
+	life   lifecycle
 
-	auth                        *auth.Service
-	provisioning                provisioning
-	initialUsers                *cluster.Users // of a cluster that this node forms
-	kafkaListener, raftListener env.Listener
-	connections                 *connection.Shared
-	replicas                    map[wal.GroupID]*child
-	spawner                     *actors.Spawner      // of replicas
-	leaving                     map[wal.GroupID]bool // replicas that are being stopped and deleted
-	order                       []wal.GroupID        // of replicas, sorted; they get messages in this order
-	awake                       awake                // the replicas that get ticks
-	overfull                    overfull             // the replicas that wait for memory
-	usage                       usage
-	restoring                   restoring
-	moving                      moving                           // leaderships that are handed over to other nodes
-	seen                        map[kafka.TopicID]*cluster.Topic // topics as of the last reconciliation
-	again                       map[kafka.TopicID]bool           // those in seen that wait for a newer image
-	unusable                    map[wal.GroupID]*unusable        // replicas that cannot start
-	renewing                    []wal.GroupID                    // those of them that the last command named
-	renewal                     uint64                           // its token
-	metaLast                    wal.Index                        // the end of the metadata log when this node started
-	creating                    map[string]bool
-	peers                       peers
-	ignored                     ignoredLog
-	admissions                  map[uint64]*peer                    // blank nodes being admitted, by token of the command
-	leading                     map[wal.GroupID]*cluster.Leadership // groups that this node leads, for gossip
-	said                        map[wal.GroupID]*cluster.Leadership // what leaders on other nodes last reported
-	leaderless                  map[wal.GroupID]bool                // replicas that knew no leader at the last look
-	superseded                  string                              // why this node is out, if its cluster was recovered without it
-	incarnation                 uint64
-	formed                      bool
-	current                     bool         // this node knows everything that the cluster knew when it started
-	open                        bool         // whether clients are served
-	early                       []*accepted  // connections accepted before that
-	turned                      atomic.Int64 // connections refused for lack of descriptors, not logged yet
-	ticks                       uint64
-	disk                        message.DiskState
-	waiting                     []message.ReplyTo // to be answered after the shutdown
-	stopping                    bool
-	token                       uint64
-	asked                       map[uint64]*creation // topics being created, by token
-	shutdownPhase               int
-	shutdownTicks               int
-	replicasToStop              int
-	faults                      *actor.PID // the fault keeper; nil without --enable-fault-injection
+	identity     *identity
+	peers        *peers
+	strangers    *strangers
+	formation    *formation
+	admissions   *admissions
+	rollback     *rollback
+	provisioning *provisioning
+	restoring    *restoring
+	replicas     *replicas
+	renewals     *renewals
+	leaders      *leaders
+	moving       *moving
+	topics       *topicCreator
+	clients      *clients
+	usage        usage
+	ignored      ignoredLog
+
+	closing closing
+	faults  *actor.PID // the fault keeper; nil without --enable-fault-injection
 
 	loggedMissingStore bool
+}
+
+// assemble creates the parts. Each is given only parts that were created before it.
+func (b *Broker) assemble() {
+	o, node, settings, log, life := &b.o, b.node, b.o.Settings, b.log, &b.life
+	commands := &commands{node: node}
+	b.identity = newIdentity(node, settings, b.st.dir, b.st.snapshot, endpoints(o.Auth.Listeners))
+	b.rollback = &rollback{env: o.Env, dir: node.DataDir, restartNode: o.Restart}
+	b.peers = newPeers(node, settings, life, b.identity.hello.Load)
+	b.peers.faults = o.Faults
+	b.strangers = &strangers{node: node, settings: settings, log: log, life: life, peers: b.peers}
+	b.restoring = &restoring{node: node, settings: settings, log: log}
+	b.formation = &formation{node: node, settings: settings, log: log, life: life, identity: b.identity,
+		peers: b.peers, restoring: b.restoring}
+	b.admissions = &admissions{node: node, log: log, life: life, identity: b.identity, peers: b.peers,
+		commands: commands, pending: map[uint64]*peer{}}
+	b.provisioning = &provisioning{node: node, settings: settings, log: log, life: life, auth: o.Auth, peers: b.peers}
+	b.leaders = newLeaders(node, b.peers)
+	b.renewals = &renewals{node: node, log: log, commands: commands}
+	b.replicas = &replicas{node: node, log: log, life: life, st: &b.st.onDisk, ignored: &b.ignored,
+		leaders: b.leaders, restoring: b.restoring, renewals: b.renewals,
+		flushBytes: o.FlushBytes, keepBytes: o.KeepBytes, spawner: node.Runtime.Spawner(actors.KindReplica),
+		running: map[wal.GroupID]*child{}, leaving: map[wal.GroupID]bool{},
+		seen: map[kafka.TopicID]*cluster.Topic{}, again: map[kafka.TopicID]bool{}}
+	b.moving = &moving{node: node, log: log, life: life, peers: b.peers, leaders: b.leaders, replica: b.replicas.pid}
+	b.topics = &topicCreator{node: node, log: log, commands: commands, creating: map[string]bool{}}
+	b.clients = &clients{node: node, log: log, life: life, auth: o.Auth}
 }
 
 type ticked struct{}
@@ -109,9 +103,9 @@ type ticked struct{}
 func (b *Broker) spawn() *Handle {
 	v := b.node.View
 	b.node.SetBroker(b.node.Runtime.System.Root.Spawn(b.node.Runtime.Props(actors.KindBroker, func() actor.Actor { return b })))
-	h := &Handle{Node: b.node, Broker: b.node.Broker(), KafkaAddr: b.kafkaListener.Addr(), Directory: b.st.dir.Format.Directory, NodeID: v.NodeID}
-	if b.raftListener != nil {
-		h.RaftAddr = b.raftListener.Addr()
+	h := &Handle{Node: b.node, Broker: b.node.Broker(), KafkaAddr: b.clients.kafkaListener.Addr(), Directory: b.st.dir.Format.Directory, NodeID: v.NodeID}
+	if b.peers.raftListener != nil {
+		h.RaftAddr = b.peers.raftListener.Addr()
 	}
 	return h
 }
@@ -124,46 +118,51 @@ func (b *Broker) Receive(ctx actor.Context) {
 	case *ticked:
 		b.tick(ctx)
 	case *accepted:
-		b.accept(ctx, m)
+		b.clients.accept(ctx, m)
 	case *message.ImagePublished:
 		b.published(ctx, m)
 	case *message.MetadataCurrent:
-		b.current = true
+		b.life.current = true
 		b.reconfigure(ctx)
-		b.auth.SetCurrent(b.node.View.Image())
+		b.o.Auth.SetCurrent(b.node.View.Image())
 		b.logPendingUpgrade()
 		b.logMissingObjectStore()
-		b.metaLast = min(b.metaLast, b.node.View.Image().Index) // entries after that were never committed
-		b.openUp(ctx)
-		b.reconcile(ctx)
+		b.replicas.metadataCurrent()
+		b.peers.compareFlags()
+		b.clients.openUp(ctx)
+		b.replicas.reconcile(ctx)
 	case *message.LeadershipChanged:
-		b.leadershipChanged(ctx, m)
+		if m.Group == wal.MetaGroup || b.replicas.running[m.Group] != nil { // otherwise the replica was removed
+			b.leaders.leadershipChanged(ctx, m)
+		}
 	case *message.EnsureTopic:
-		b.ensureTopic(ctx, m)
+		b.topics.ensureTopic(ctx, m)
 	case *message.MetaCommandReply:
-		if !b.renewed(m) && !b.admissionAnswered(ctx, m) {
-			b.created(ctx, m)
+		if !b.renewals.renewed(m) && !b.admissions.admissionAnswered(ctx, m) {
+			b.topics.created(ctx, m)
 		}
 	case *message.TakeSnapshotReply:
-		b.snapshotTaken(ctx, m)
+		b.admissions.snapshotTaken(ctx, m)
 	case *message.DiskState:
 		b.diskChanged(ctx, m)
 	case *message.ReplicaGone:
-		b.replicaGone(ctx, m)
+		b.replicas.replicaGone(ctx, m)
 	case *planned:
-		b.planned(ctx, m)
+		if b.restoring.planned(m, !b.life.formed && !b.life.stopping) {
+			b.advanceFormation(ctx)
+		}
 	case *restore.Downloaded:
-		b.downloaded(ctx, m)
+		b.replicas.downloaded(ctx, m)
 	case *message.ReplicaRests:
-		b.replicaRests(m)
+		b.replicas.replicaRests(m)
 	case *message.ReplicaWakes:
-		b.replicaWakes(m.Group)
+		b.replicas.replicaWakes(m.Group)
 	case *message.Provision:
-		b.provision(ctx, m)
+		b.provisioning.provision(ctx, m, b.reconfigure)
 	case *message.NodeReady:
 		b.readiness(ctx, m)
 	case *message.DescribeLog:
-		b.describeLog(ctx, m)
+		b.replicas.describeLog(ctx, m)
 	case *message.AddFault, *message.RemoveFaults, *message.ListFaults:
 		ctx.Send(b.faults, m)
 	case *message.Shutdown:
@@ -193,18 +192,19 @@ func (b *Broker) started(ctx actor.Context) {
 	n.Shares = ctx.Spawn(p(actors.KindShare, share.NewManager(n)))
 	n.ProducerIDs = ctx.Spawn(p(actors.KindProducerIDs, producerid.New(n)))
 	n.Telemetry = ctx.Spawn(p(actors.KindTelemetry, telemetry.New(n)))
-	b.connections, b.spawner = connection.NewShared(n), n.Runtime.Spawner(actors.KindReplica)
+	b.clients.connections = connection.NewShared(n)
 	if b.o.Faults != nil {
 		b.faults = ctx.Spawn(p(actors.KindFaultKeeper, b.o.Faults.Keeper(n)))
 	}
-	b.auth.Start(ctx, n)
+	b.o.Auth.Start(ctx, n)
 	storeowner.Start(ctx, n)
-	b.startPeers(ctx)
-	if b.st.snapshot != nil {
+	b.startBackups(ctx)
+	b.peers.startPeers(ctx, b.identity.snapshot)
+	if b.identity.snapshot != nil {
 		b.startMetadata(ctx)
 	}
 	b.gauges()
-	b.registerUsage()
+	b.usage.register(n, b.replicas.overfull.gauge.Load)
 	n.Env.Clock.After(tickEvery, b.sendTick)
 }
 
@@ -213,72 +213,52 @@ func (b *Broker) sendTick() { b.node.Runtime.System.Root.Send(b.node.Broker(), &
 // startMetadata starts the metadata replica, when the node starts, or when it has formed or joined a
 // cluster.
 func (b *Broker) startMetadata(ctx actor.Context) {
-	known, err := metadata.Peek(b.st.snapshot)
+	known, err := metadata.Peek(b.identity.snapshot)
 	if err != nil {
 		b.node.Env.Fatal("FATAL: " + err.Error())
 		return
 	}
 	f := b.st.dir.Format
-	b.self.Store(uint64(f.Replica))
 	restored := b.st.recovery.Groups[wal.MetaGroup]
-	b.metaLast = known.Position.Index
-	if restored != nil {
-		b.metaLast = max(b.metaLast, restored.Last().Index)
-	}
+	b.replicas.metadataStarted(known.Position.Index, restored)
 	if restored == nil || restored.Birth == nil {
 		// The log continues after the snapshot.
 		ctx.Send(b.node.WAL, &message.WriteLog{Write: wal.Write{Group: wal.MetaGroup, Reset: &known.Position, Birth: &wal.Birth{Group: wal.MetaGroup, Name: "__meta-0", Voters: known.Voters}}})
 	}
-	produce, err := metadata.New(metadata.Options{Node: b.node, Restored: restored, Snapshot: b.st.snapshot, Register: b.registration(),
+	produce, err := metadata.New(metadata.Options{Node: b.node, Restored: restored, Snapshot: b.identity.snapshot, Register: b.identity.registration(),
 		Factor:       func(topic string) int16 { return internalTopic(topic, b.config.Load()).ReplicationFactor },
-		FileMetadata: b.o.Settings.FileMetadata, SnapshotEvery: b.o.SnapshotEvery, Incarnation: b.nextIncarnation()})
+		FileMetadata: b.o.Settings.FileMetadata, SnapshotEvery: b.o.SnapshotEvery, Incarnation: b.replicas.nextIncarnation()})
 	if err != nil {
 		b.node.Env.Fatal("FATAL: cannot start the metadata log: " + err.Error())
 		return
 	}
-	b.formed = true
+	b.life.formed = true
 	b.node.SetMetadata(ctx.Spawn(b.node.Runtime.Props(actors.KindMetadata, produce)))
 	b.log.Info("cluster "+known.ClusterID, "node", f.NodeID, "directory", f.Directory.String())
-	b.meetNodes(ctx)
-	b.reconcile(ctx)
-}
-
-func (b *Broker) nextIncarnation() uint64 {
-	b.incarnation++
-	return b.incarnation
-}
-
-// registration returns this node's own registration as its flags define it.
-func (b *Broker) registration() *cluster.Node {
-	s, f := b.o.Settings, b.st.dir.Format
-	n := &cluster.Node{ID: kafka.NodeID(f.NodeID), Replica: f.Replica, Directory: f.Directory, Host: s.AdvertisedHost, Port: int32(s.AdvertisedPort), Rack: s.Rack, PeerAddr: b.peerAddr(), Supports: cluster.OwnSupport()}
-	n.Listeners = b.endpoints()
-	if n.Host != "" && n.Port == 0 {
-		n.Port = int32(s.KafkaPort)
-	}
-	return n
+	b.peers.meetNodes(ctx)
+	b.replicas.reconcile(ctx)
 }
 
 // tick passes ticks on. The WAL writer gets one per second, to check its free space.
 func (b *Broker) tick(ctx actor.Context) {
-	b.ticks++
+	b.life.ticks++
 	t := &message.Tick{Now: b.node.Env.Clock.Now(), N: 1}
 	if b.node.Metadata() != nil {
 		ctx.Send(b.node.Metadata(), t)
 	}
-	b.tickReplicas(ctx, t)
-	if b.ticks%10 == 0 {
+	b.replicas.tickReplicas(ctx, t)
+	if b.life.ticks%10 == 0 {
 		ctx.Send(b.node.WAL, t)
-		b.sayTurnedAway()
+		b.clients.sayTurnedAway()
 		b.node.ExpiryTime() // a jump of the clock is timed from when it is first seen
 	}
 	b.tickPeers(ctx, t)
-	b.tickOpen(ctx)
-	b.tickLeaders(ctx)
-	b.tickRenewals(ctx)
-	b.tickLeaderless()
-	b.tickOverfull(ctx)
-	b.logRefusals()
+	b.clients.tickOpen(ctx, b.peers.outcast(), b.peers.whyNotCurrent)
+	b.moving.tickLeaders(ctx)
+	b.renewals.tickRenewals(ctx, b.life.ticks)
+	b.replicas.tickLeaderless()
+	b.replicas.tickOverfull(ctx)
+	b.usage.logRefusals(b.log, b.life.ticks)
 	b.tickShutdown(ctx)
 	b.node.Env.Clock.After(tickEvery, b.sendTick)
 }
@@ -292,46 +272,28 @@ func (b *Broker) diskChanged(ctx actor.Context, m *message.DiskState) {
 		b.node.Health.Conditions.Clear(health.DiskFull, "")
 		b.log.Info("disk space available again")
 	}
-	b.disk = *m
 	b.node.View.SetDiskFull(m.Full)
-	for _, g := range b.order {
-		ctx.Send(b.replicas[g].pid, m)
-	}
+	b.replicas.setDisk(ctx, m)
 }
 
 // readiness answers a request to /readyz.
 func (b *Broker) readiness(ctx actor.Context, m *message.NodeReady) {
 	out := &message.NodeReadyReply{Answered: message.Answered{Token: m.Token}, Node: b.node.View.NodeID}
-	switch waits := b.whyNotCurrent(); {
-	case b.stopping:
+	switch waits := b.peers.whyNotCurrent(); {
+	case b.life.stopping:
 		out.Why = "shutting down"
-	case b.whyRestoring() != "":
-		out.Why = b.whyRestoring()
+	case b.restoring.whyRestoring() != "":
+		out.Why = b.restoring.whyRestoring()
 	case waits != "":
 		out.Why = waits
-	case b.disk.Full:
-		out.Why = "disk full: " + b.disk.Why
+	case b.replicas.disk.Full:
+		out.Why = "disk full: " + b.replicas.disk.Why
 	case b.moving.stalled():
 		out.Why = "disk stalled"
 	default:
 		out.Ready = true
 	}
 	m.Send(ctx, out)
-}
-
-// whyNotCurrent returns what keeps this node from knowing everything that the cluster knows, or "".
-func (b *Broker) whyNotCurrent() string {
-	switch {
-	case b.superseded != "":
-		return b.superseded
-	case !b.formed:
-		return b.waitsFor()
-	case b.node.View.Leader(wal.MetaGroup).Leader == kafka.NoNode:
-		return "No leader elected yet: " + b.waitsFor()
-	case !b.current:
-		return "replaying the metadata log"
-	}
-	return ""
 }
 
 // gauges registers the node's gauges.
@@ -353,9 +315,9 @@ func (b *Broker) gauges() {
 	b.node.Metrics.NewGauge("chronik_partitions_under_replicated", count(func(l *cluster.Leadership, n int) bool {
 		return l.Leader == v.NodeID && len(v.InSync(l)) < n
 	}))
-	b.node.Metrics.NewGauge("chronik_replicas_awake", func() float64 { return float64(b.awake.count.Load()) })
+	b.node.Metrics.NewGauge("chronik_replicas_awake", func() float64 { return float64(b.replicas.awake.count.Load()) })
 	b.node.Metrics.NewGauge("chronik_segments_backlog_bytes", func() float64 { return float64(b.node.Backlog.Bytes.Load()) })
-	b.handedOver(false)
-	b.handedOver(true)
+	b.moving.handedOver(false)
+	b.moving.handedOver(true)
 	b.node.Metrics.NewGauge("chronik_partitions_led", count(func(l *cluster.Leadership, _ int) bool { return l.Leader == v.NodeID }))
 }

@@ -48,14 +48,14 @@ func members(h *peerlink.Hello) []kafka.NodeID {
 }
 
 // joinedSince reports whether an unknown node is a member of this node's cluster.
-func (b *Broker) joinedSince(h *peerlink.Hello) bool {
-	im := b.node.View.Image()
+func (ps *peers) joinedSince(h *peerlink.Hello) bool {
+	im := ps.node.View.Image()
 	return h.ClusterID == im.ClusterID && outsider(im, h.Node, h.Directory, h.Replica) == ""
 }
 
 // isOut reports whether a node was a member of this node's cluster and no longer is.
-func (b *Broker) isOut(h *peerlink.Hello) bool {
-	im := b.node.View.Image()
+func (ps *peers) isOut(h *peerlink.Hello) bool {
+	im := ps.node.View.Image()
 	return h.ClusterID != "" && h.ClusterID == im.ClusterID && outsider(im, h.Node, h.Directory, h.Replica) != ""
 }
 

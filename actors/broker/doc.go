@@ -57,28 +57,39 @@
 //
 // # Where to change what
 //
-//	start.go      opening the data directory, reasons to refuse it
-//	open.go       when clients are served
-//	form.go       forming a cluster
-//	restore.go    forming it from a restore point; replicas that wait for their download
-//	admit.go      nodes that join, come back without their disk, or leave
-//	check.go      which nodes this one talks to
-//	level.go      nodes that are too old for the feature level
-//	lost_quorum.go  what nodes say when a majority is gone
-//	peers.go      links, unknown nodes, gossip
-//	seen.go       members whose address has changed
-//	reconcile.go  starting and stopping replicas
-//	overfull.go   replicas that wait for memory
-//	usage.go      metrics and warnings of the memory budget
-//	guess.go      where else to look for them
-//	taken.go      a blank node with the id of a running one
-//	rollback.go   a directory that has lost acknowledged entries
-//	secure.go     the node's part of `cluster secure`
-//	renewal.go    replicas that cannot start with what is on disk
-//	leaders.go    the leadership table
-//	moving.go     handing leadership over
-//	rest.go       which replicas are ticked, and how often
-//	ignored.go    logging configs without an effect
-//	topics.go     automatic creation of topics
-//	shutdown.go   shutdown
+// Broker passes messages and ticks on to its parts, and orders what concerns several. Each part owns its state and
+// runs in the broker's actor. None holds the Broker; assemble shows which uses which.
+//
+//	Broker        broker.go       messages, ticks, children
+//	              start.go        opening the data directory, reasons to refuse it
+//	              image.go        new metadata and configs
+//	              peer_events.go  what follows when a link goes up or down
+//	              shutdown.go     shutdown
+//	identity      identity.go     this node's registration, hello and place in a cluster
+//	              taken.go        a blank node with the id of a running one
+//	peers         peers.go        links and gossip
+//	              peer_status.go  whom the node waits for, and why
+//	              check.go        which nodes this one talks to
+//	              level.go        nodes that are too old for the feature level
+//	              seen.go         members whose address has changed
+//	              guess.go        where else to look for them
+//	strangers     strangers.go    connections to the peer port before their hello
+//	formation     form.go         forming or joining a cluster
+//	admissions    admit.go        nodes that join, or come back without their disk
+//	restoring     restore.go      the restore point; replicas that wait for their download
+//	rollback      rollback.go     a directory that has lost acknowledged entries
+//	provisioning  secure.go       the node's part of `cluster secure`
+//	replicas      replicas.go     the running replicas
+//	              reconcile.go    starting and stopping them
+//	              overfull.go     those that wait for memory
+//	              rest.go         which are ticked, and how often
+//	              lost_quorum.go  those whose majority is gone
+//	renewals      renewal.go      replicas that cannot start with what is on disk
+//	leaders       leaders.go      the leadership table
+//	moving        moving.go       handing leadership over
+//	clients       open.go         when clients are served
+//	              listeners.go    their ports
+//	topicCreator  topics.go       automatic creation of topics
+//	usage         usage.go        metrics and warnings of the memory budget
+//	ignoredLog    ignored.go      logging configs without an effect
 package broker

@@ -3,24 +3,38 @@ package broker
 import (
 	"encoding/base64"
 	"errors"
-	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"syscall"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
-	"chronik/actors/peerlink"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
 
+// formation gets a blank node its cluster, by forming or joining one.
+type formation struct {
+	node      *actors.Node
+	settings  *config.Settings
+	log       *slog.Logger
+	life      *lifecycle
+	identity  *identity
+	peers     *peers
+	restoring *restoring
+
+	initialUsers *cluster.Users // of a cluster that this node forms
+}
+
 // newClusterID returns a random cluster id in Kafka's form: 16 bytes, URL-safe base64 without padding.
-func (b *Broker) newClusterID() string {
-	id := randomID(b.node.Env.Rand)
+func (fm *formation) newClusterID() string {
+	id := randomID(fm.node.Env.Rand)
 	return base64.RawURLEncoding.EncodeToString(id[:])
 }
 
@@ -33,69 +47,22 @@ func randomID(r *rand.Rand) (id [16]byte) {
 }
 
 // formAlone forms a cluster of one voter, this directory.
-func (b *Broker) formAlone() error {
-	me := b.registration()
+func (fm *formation) formAlone() error {
+	me := fm.identity.registration()
 	me.Replica = 1
-	return b.form([]*cluster.Node{me})
+	return fm.form([]*cluster.Node{me})
 }
 
 // form forms a cluster of some nodes, with the initial users.
-func (b *Broker) form(nodes []*cluster.Node) error {
-	snapshot, err := metadata.WithUsers(metadata.InitialSnapshot(b.newClusterID(), nodes), b.initialUsers)
+func (fm *formation) form(nodes []*cluster.Node) error {
+	snapshot, err := metadata.WithUsers(metadata.InitialSnapshot(fm.newClusterID(), nodes), fm.initialUsers)
 	if err == nil {
-		snapshot, err = b.restored(snapshot)
+		snapshot, err = fm.restoring.restored(snapshot)
 	}
 	if err != nil {
 		return err
 	}
-	return b.adopt(snapshot)
-}
-
-// adopt makes this directory a member of the cluster of a snapshot. It durably stores the snapshot first,
-// then the directory's identity. After a crash in between, the directory is still blank and may adopt
-// again.
-func (b *Broker) adopt(snapshot []byte) error {
-	f, err := b.placeIn(snapshot)
-	if err != nil {
-		return err
-	}
-	return b.takePlace(snapshot, f)
-}
-
-// placeIn returns this directory's identity in the cluster of a snapshot.
-func (b *Broker) placeIn(snapshot []byte) (f wal.Format, err error) {
-	known, err := metadata.Peek(snapshot)
-	if err != nil {
-		return f, err
-	}
-	if b.o.Settings.RestoreFrom != "" && known.Origin == nil {
-		return f, errNotRestored
-	}
-	f = b.st.dir.Format
-	f.ClusterID, f.Replica = known.ClusterID, 0
-	for _, n := range known.Nodes {
-		if n.Directory == f.Directory {
-			f.Replica = n.Replica
-		}
-	}
-	if f.Replica == 0 {
-		return f, fmt.Errorf("cluster %s has no member with directory id %s", known.ClusterID, f.Directory)
-	}
-	return f, nil
-}
-
-// takePlace stores the snapshot and that identity. Its errors are I/O errors.
-func (b *Broker) takePlace(snapshot []byte, f wal.Format) error {
-	if err := metadata.Store(b.node.Env.FS, b.node.DataDir, snapshot); err != nil {
-		return err
-	}
-	if err := b.st.dir.Save(f); err != nil {
-		return err
-	}
-	b.st.snapshot = snapshot
-	b.self.Store(uint64(f.Replica))
-	b.introduce()
-	return nil
+	return fm.identity.adopt(snapshot)
 }
 
 // founderTicks is how long a node with an empty directory waits before it forms a cluster alone. It may be the
@@ -104,83 +71,67 @@ func (b *Broker) takePlace(snapshot []byte, f wal.Format) error {
 const founderTicks = 70
 
 // foundsAlone reports whether this node is to form a cluster by itself, which others can join.
-func (b *Broker) foundsAlone() bool {
-	return !b.formed && b.o.Settings.Bootstrap && len(b.o.Settings.Peers) == 0
+func (l *lifecycle) foundsAlone(s *config.Settings) bool {
+	return !l.formed && s.Bootstrap && len(s.Peers) == 0
 }
 
 // tryForm forms a cluster of this node and its peers, once each peer has said over an authenticated link
 // that it is blank, too. This node stores the first snapshot before any other hears of it. If it crashes
 // then, it sends the snapshot when it is back.
-func (b *Broker) tryForm(ctx actor.Context) {
-	if b.formed || !b.o.Settings.Bootstrap || b.stopping {
-		return
+func (fm *formation) tryForm(ctx actor.Context) (formed bool) {
+	if fm.life.formed || !fm.settings.Bootstrap || fm.life.stopping {
+		return false
 	}
-	if b.foundsAlone() && (b.ticks < founderTicks || len(b.peers.byID) > 0) {
-		return
+	if fm.life.foundsAlone(fm.settings) && (fm.life.ticks < founderTicks || !fm.peers.none()) {
+		return false
 	}
-	me := b.registration()
+	me := fm.identity.registration()
 	nodes := []*cluster.Node{me}
-	for _, p := range b.o.Settings.Peers {
-		peer := b.peers.byID[kafka.NodeID(p.ID)]
-		if peer == nil || peer.up == nil || peer.up.ClusterID != "" {
-			return
+	for _, p := range fm.settings.Peers {
+		peer := fm.peers.connected(kafka.NodeID(p.ID))
+		if peer == nil || peer.up.ClusterID != "" {
+			return false
 		}
 		if peer.up.Bootstrap && peer.id < me.ID { // that one forms the cluster
-			return
+			return false
 		}
 		if peer.up.AddrOfUs != "" {
 			me.PeerAddr = peer.up.AddrOfUs
 		}
 		nodes = append(nodes, &cluster.Node{ID: kafka.NodeID(p.ID), Directory: peer.up.Directory, PeerAddr: p.Addr, Supports: peer.up.Row.Supports})
 	}
-	if !b.readyToForm(ctx, nodes) {
-		return
+	if !fm.restoring.readyToForm(ctx) {
+		return false
+	}
+	if fm.settings.RestoreFrom != "" {
+		for _, n := range nodes[1:] { // replicas are placed before these nodes can register their racks
+			n.Rack = fm.peers.connected(n.ID).up.Row.Rack
+		}
 	}
 	slices.SortFunc(nodes, func(x, y *cluster.Node) int { return int(x.ID) - int(y.ID) })
 	for i, n := range nodes {
 		n.Replica = wal.ReplicaID(i + 1)
 	}
-	if err := b.form(nodes); err != nil {
-		b.node.Env.Fatal("FATAL: cannot bootstrap the cluster: " + err.Error())
-		return
+	if err := fm.form(nodes); err != nil {
+		fm.node.Env.Fatal("FATAL: cannot bootstrap the cluster: " + err.Error())
+		return false
 	}
-	for _, p := range b.peers.sorted() {
-		ctx.Send(p.pid, &message.Adopt{Snapshot: b.st.snapshot})
-	}
-	b.startMetadata(ctx)
+	fm.peers.broadcast(ctx, &message.Adopt{Snapshot: fm.identity.snapshot})
+	return true
 }
 
-// adopted handles what a member sends to a blank node: the snapshot of its cluster, which this node then
-// joins, or why it may not join. Members of the cluster get the new addresses of others in the same
-// message.
-func (b *Broker) adopted(ctx actor.Context, m *message.Adopt) {
-	if b.formed || b.stopping || m.Moved != nil {
-		b.heardWhoMoved(m.Moved)
-		return
-	}
-	if m.Why != "" {
-		b.peerRefused(&message.PeerRefused{Node: m.From, Why: m.Why,
-			Taken: peerlink.IsTaken(m.Why, b.node.View.NodeID)})
-		return
-	}
-	f, err := b.placeIn(m.Snapshot)
+// join stores the snapshot that a member has sent.
+func (fm *formation) join(m *message.Adopt) (joined bool) {
+	f, err := fm.identity.placeIn(m.Snapshot)
 	if err == nil {
-		if err = b.takePlace(m.Snapshot, f); err != nil && !errors.Is(err, syscall.ENOSPC) {
-			b.node.Env.Fatal("FATAL: cannot join the cluster: " + err.Error())
-			return
+		if err = fm.identity.takePlace(m.Snapshot, f); err != nil && !errors.Is(err, syscall.ENOSPC) {
+			fm.node.Env.Fatal("FATAL: cannot join the cluster: " + err.Error())
+			return false
 		}
 	}
 	if err != nil {
-		b.log.Error("cannot join cluster", "peer", int32(m.From), "error", err)
-		return
+		fm.log.Error("cannot join cluster", "peer", int32(m.From), "error", err)
+		return false
 	}
-	if b.o.rejoins {
-		b.log.Info("admitted as a new member; restarting to set the rolled-back data aside")
-		b.restart("the rolled-back data must be set aside")
-		return
-	}
-	b.startMetadata(ctx)
-	for _, p := range b.peers.sorted() { // tell them this node's new identity
-		ctx.Send(p.pid, &peerlink.Restart{})
-	}
+	return true
 }

@@ -1,8 +1,12 @@
 package broker
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/group"
 	"chronik/actors/message"
@@ -12,16 +16,39 @@ import (
 	"chronik/wal"
 )
 
+// leaders keeps the leadership table of the View, from what local replicas and other nodes report.
+type leaders struct {
+	node  *actors.Node
+	peers *peers
+
+	leading map[wal.GroupID]*cluster.Leadership // groups that this node leads, for gossip
+	said    map[wal.GroupID]*cluster.Leadership // what leaders on other nodes last reported
+}
+
+func newLeaders(node *actors.Node, ps *peers) *leaders {
+	return &leaders{node: node, peers: ps, leading: map[wal.GroupID]*cluster.Leadership{},
+		said: map[wal.GroupID]*cluster.Leadership{}}
+}
+
+// led returns the groups that this node leads, sorted.
+func (ls *leaders) led() []wal.GroupID { return slices.Sorted(maps.Keys(ls.leading)) }
+
+// gossipRows returns all that this node leads, for a peer that has connected.
+func (ls *leaders) gossipRows() []message.GossipRow {
+	rows := make([]message.GossipRow, 0, len(ls.leading))
+	for _, g := range ls.led() {
+		rows = append(rows, message.GossipRow{Group: g, Leadership: *ls.leading[g]})
+	}
+	return rows
+}
+
 // leadershipChanged stores what a local replica reports about its group's leader, and tells the peers when
 // this node begins or ceases to lead.
-func (b *Broker) leadershipChanged(ctx actor.Context, m *message.LeadershipChanged) {
+func (ls *leaders) leadershipChanged(ctx actor.Context, m *message.LeadershipChanged) {
 	l := m.Leadership
-	v := b.node.View
-	if b.replicas[m.Group] == nil && m.Group != wal.MetaGroup {
-		return // the replica was removed
-	}
+	v := ls.node.View
 	if l.Leader == kafka.NoNode && m.Leader != 0 {
-		l.Leader = b.peers.behind(m.Leader)
+		l.Leader = ls.peers.behind(m.Leader)
 	}
 	if l.Leader != v.NodeID {
 		// A follower knows the leader, but not which replicas are in sync. Its report must not replace what
@@ -30,28 +57,29 @@ func (b *Broker) leadershipChanged(ctx actor.Context, m *message.LeadershipChang
 		if known := v.Leader(m.Group); known.Term == l.Term {
 			l.Version = known.Version
 		}
-		if said := b.said[m.Group]; said != nil && said.Term == l.Term && said.Leader == l.Leader {
+		if said := ls.said[m.Group]; said != nil && said.Term == l.Term && said.Leader == l.Leader {
 			l.InSync = said.InSync
 		}
 	}
 	v.SetLeader(m.Group, &l)
 	if l.Leader == v.NodeID {
-		b.leading[m.Group] = &l
-		b.gossip(ctx, m.Group, l)
+		ls.leading[m.Group] = &l
+		ls.peers.gossip(ctx, m.Group, l)
 	} else {
-		if was := b.leading[m.Group]; was != nil && l.Leader == kafka.NoNode { // there may be no next leader to report it
-			b.gossip(ctx, m.Group, cluster.Leadership{Term: was.Term, Version: was.Version, Leader: kafka.NoNode})
+		if was := ls.leading[m.Group]; was != nil && l.Leader == kafka.NoNode { // there may be no next leader to report it
+			ls.peers.gossip(ctx, m.Group, cluster.Leadership{Term: was.Term, Version: was.Version, Leader: kafka.NoNode})
 		}
-		delete(b.leading, m.Group)
+		delete(ls.leading, m.Group)
 	}
 	if ref, ok := v.Image().ByGroup[m.Group]; ok {
-		b.elected(ctx, ref.Topic, ref.Partition, kafka.LeaderEpoch(l.Term), m.Leading)
+		ls.elected(ctx, ref.Topic, ref.Partition, kafka.LeaderEpoch(l.Term), m.Leading)
 	}
 }
 
 // elected tells the coordinators' manager whether this node leads a partition of their internal topic.
-func (b *Broker) elected(ctx actor.Context, t *cluster.Topic, p *cluster.Partition, epoch kafka.LeaderEpoch, leading bool) {
-	n, m := b.node, &message.CoordinatorElected{Partition: p.Index, Group: p.Group, Epoch: epoch, Leading: leading}
+func (ls *leaders) elected(ctx actor.Context, t *cluster.Topic, p *cluster.Partition,
+	epoch kafka.LeaderEpoch, leading bool) {
+	n, m := ls.node, &message.CoordinatorElected{Partition: p.Index, Group: p.Group, Epoch: epoch, Leading: leading}
 	switch t.Name {
 	case group.TopicName:
 		ctx.Send(n.Groups, m)
@@ -64,36 +92,48 @@ func (b *Broker) elected(ctx actor.Context, t *cluster.Topic, p *cluster.Partiti
 
 // told stores what the leader of a group reports from another node. That node may not know yet that
 // the topic was deleted.
-func (b *Broker) told(g wal.GroupID, l *cluster.Leadership) {
-	if im := b.node.View.Image(); g != wal.MetaGroup && g < im.NextGroup {
+func (ls *leaders) told(g wal.GroupID, l *cluster.Leadership) {
+	if im := ls.node.View.Image(); g != wal.MetaGroup && g < im.NextGroup {
 		if _, lives := im.ByGroup[g]; !lives {
 			return
 		}
 	}
-	if was := b.said[g]; was == nil || l.Newer(was) {
-		b.said[g] = l
+	if was := ls.said[g]; was == nil || l.Newer(was) {
+		ls.said[g] = l
 	}
-	b.node.View.SetLeader(g, l)
+	ls.node.View.SetLeader(g, l)
 }
 
 // askedAnew forgets which groups a node led, because its link is up again and it reports all that it leads
 // now. Groups that it led before may have no leader, which nobody would report.
-func (b *Broker) askedAnew(n kafka.NodeID) {
-	for g, l := range b.said {
+func (ls *leaders) askedAnew(n kafka.NodeID) {
+	for g, l := range ls.said {
 		if l.Leader != n {
 			continue
 		}
-		delete(b.said, g)
-		if known := b.node.View.Leader(g); known.Leader == n {
-			b.node.View.ReplaceLeader(g, &cluster.Leadership{Term: known.Term, Version: known.Version, Leader: kafka.NoNode})
+		delete(ls.said, g)
+		if known := ls.node.View.Leader(g); known.Leader == n {
+			ls.node.View.ReplaceLeader(g, &cluster.Leadership{Term: known.Term, Version: known.Version, Leader: kafka.NoNode})
 		}
 	}
 }
 
 // disown restores the leader's own report for a partition whose replica on this node was removed. A replica
 // that was removed while it was offline gets no messages any more, and knows no leader.
-func (b *Broker) disown(g wal.GroupID) {
-	if known := b.node.View.Leader(g).Leader; known == kafka.NoNode || known == b.node.View.NodeID {
-		b.node.View.ReplaceLeader(g, b.said[g])
+func (ls *leaders) disown(g wal.GroupID) {
+	if known := ls.node.View.Leader(g).Leader; known == kafka.NoNode || known == ls.node.View.NodeID {
+		ls.node.View.ReplaceLeader(g, ls.said[g])
 	}
+}
+
+// replicaRemoved takes this node's replica of a group out of the View, and the whole group if it was deleted.
+func (ls *leaders) replicaRemoved(g wal.GroupID) {
+	if _, lives := ls.node.View.Image().ByGroup[g]; lives {
+		ls.node.View.SetReplica(g, nil)
+		ls.disown(g)
+	} else {
+		ls.node.View.ForgetGroup(g)
+		delete(ls.said, g)
+	}
+	delete(ls.leading, g)
 }

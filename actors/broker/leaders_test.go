@@ -17,23 +17,23 @@ import (
 func TestDismissedReplica(t *testing.T) {
 	const g = wal.GroupID(7)
 	v := cluster.NewView(3, nil)
-	b := &Broker{node: &actors.Node{View: v}, replicas: map[wal.GroupID]*child{g: {}}, leading: map[wal.GroupID]*cluster.Leadership{}, said: map[wal.GroupID]*cluster.Leadership{}}
+	ls := newLeaders(&actors.Node{View: v}, &peers{})
 	said := cluster.Leadership{Term: 4, Version: 4, Leader: 2, InSync: []kafka.NodeID{2}}
-	b.told(g, &said)
-	b.leadershipChanged(nil, &message.LeadershipChanged{Group: g, Leadership: cluster.Leadership{Term: 4, Leader: kafka.NoNode}})
+	ls.told(g, &said)
+	ls.leadershipChanged(nil, &message.LeadershipChanged{Group: g, Leadership: cluster.Leadership{Term: 4, Leader: kafka.NoNode}})
 	if l := v.Leader(g).Leader; l != kafka.NoNode {
 		t.Fatalf("the replica knows no leader, and %d is told", l)
 	}
-	b.disown(g)
+	ls.disown(g)
 	if l := v.Leader(g); l.Leader != 2 || len(l.InSync) != 1 {
 		t.Errorf("the leader said %v, known is %v", said, *l)
 	}
-	b.told(g, &cluster.Leadership{Term: 3, Leader: 1})
+	ls.told(g, &cluster.Leadership{Term: 3, Leader: 1})
 	if l := v.Leader(g).Leader; l != 2 {
 		t.Errorf("an older word counts: %d", l)
 	}
 	v.SetLeader(g, &cluster.Leadership{Term: 5, Leader: 1})
-	b.disown(g)
+	ls.disown(g)
 	if l := v.Leader(g).Leader; l != 1 {
 		t.Errorf("a leader that is known was forgotten: %d", l)
 	}
@@ -44,10 +44,10 @@ func TestDismissedReplica(t *testing.T) {
 func TestForgottenLeaderIsBack(t *testing.T) {
 	const g = wal.GroupID(7)
 	v := cluster.NewView(3, nil)
-	b := &Broker{node: &actors.Node{View: v}, replicas: map[wal.GroupID]*child{g: {}}, leading: map[wal.GroupID]*cluster.Leadership{}, said: map[wal.GroupID]*cluster.Leadership{}}
-	b.told(g, &cluster.Leadership{Term: 4, Version: 4, Leader: 2, InSync: []kafka.NodeID{1, 2, 3}})
+	ls := newLeaders(&actors.Node{View: v}, &peers{})
+	ls.told(g, &cluster.Leadership{Term: 4, Version: 4, Leader: 2, InSync: []kafka.NodeID{1, 2, 3}})
 	for _, leader := range []kafka.NodeID{kafka.NoNode, 2} {
-		b.leadershipChanged(nil, &message.LeadershipChanged{Group: g, Leadership: cluster.Leadership{Term: 4, Leader: leader}})
+		ls.leadershipChanged(nil, &message.LeadershipChanged{Group: g, Leadership: cluster.Leadership{Term: 4, Leader: leader}})
 	}
 	if l := v.Leader(g); l.Leader != 2 || len(l.InSync) != 3 {
 		t.Errorf("known is %v", *l)
@@ -58,11 +58,11 @@ func TestForgottenLeaderIsBack(t *testing.T) {
 // leads its partitions. Such reports are dropped.
 func TestLateWordOnDeletedPartition(t *testing.T) {
 	v := cluster.NewView(3, nil)
-	b := &Broker{node: &actors.Node{View: v}, said: map[wal.GroupID]*cluster.Leadership{}}
+	ls := newLeaders(&actors.Node{View: v}, &peers{})
 	v.Publish(&cluster.Image{NextGroup: 8})
 	for g := wal.GroupID(7); g <= 8; g++ { // this node does not know the second group yet
-		b.told(g, &cluster.Leadership{Term: 4, Leader: 2})
-		if kept := b.said[g] != nil; kept != (g == 8) || kept != (v.Leader(g).Leader == 2) {
+		ls.told(g, &cluster.Leadership{Term: 4, Leader: 2})
+		if kept := ls.said[g] != nil; kept != (g == 8) || kept != (v.Leader(g).Leader == 2) {
 			t.Errorf("group %d: kept %v, the leader is %d", g, kept, v.Leader(g).Leader)
 		}
 	}
@@ -73,8 +73,9 @@ func TestLateWordOnDeletedPartition(t *testing.T) {
 func TestRemovedCoordinator(t *testing.T) {
 	const g = wal.GroupID(7)
 	s := stage.New(t, g)
-	b := &Broker{node: s.Node, leaving: map[wal.GroupID]bool{}, replicas: map[wal.GroupID]*child{g: {}}}
-	b.remove(s, &cluster.Topic{Name: transaction.TopicName}, &cluster.Partition{Group: g, Index: 3})
+	rs := &replicas{node: s.Node, life: &lifecycle{}, leaders: newLeaders(s.Node, nil),
+		leaving: map[wal.GroupID]bool{}, running: map[wal.GroupID]*child{g: {}}}
+	rs.remove(s, &cluster.Topic{Name: transaction.TopicName}, &cluster.Partition{Group: g, Index: 3})
 	if e := stage.Sent[message.CoordinatorElected](s); e == nil || e.Leading || e.Group != g || e.Partition != 3 {
 		t.Errorf("told is %+v", e)
 	}

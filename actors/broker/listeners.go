@@ -26,11 +26,22 @@ type accepted struct {
 	listener *auth.Listener
 }
 
-// listen opens all ports before any actor starts, so that a port in use makes the start fail cleanly.
-func (b *Broker) listen() error {
+// openPorts opens all ports before any actor starts, so that a port in use makes the start fail cleanly.
+func (b *Broker) openPorts() error {
+	if err := b.clients.listen(); err != nil {
+		return err
+	}
+	err := b.peers.listenPeers()
+	if err != nil {
+		b.clients.kafkaListener.Close()
+	}
+	return err
+}
+
+func (c *clients) listen() error {
 	var open ports
-	for _, l := range b.auth.Listeners {
-		port, err := b.node.Env.Network.Listen(l.Addr(), func(s env.Socket) { b.connected(&accepted{s, l}) })
+	for _, l := range c.auth.Listeners {
+		port, err := c.node.Env.Network.Listen(l.Addr(), func(s env.Socket) { c.connected(&accepted{s, l}) })
 		if err != nil {
 			open.Close()
 			if l.Default {
@@ -40,29 +51,29 @@ func (b *Broker) listen() error {
 		}
 		open = append(open, port)
 	}
-	b.kafkaListener = open
-	return b.listenPeers()
+	c.kafkaListener = open
+	return nil
 }
 
 // connected runs on a listener's goroutine.
-func (b *Broker) connected(a *accepted) {
-	switch pid := b.node.Broker(); {
+func (c *clients) connected(a *accepted) {
+	switch pid := c.node.Broker(); {
 	case a.socket.Scarce(): // closed here, since the next one may come before an actor handles this one
-		b.turned.Add(1)
+		c.turned.Add(1)
 		a.socket.Close()
 	case pid == nil:
 		a.socket.Close()
 	default:
-		b.node.Runtime.System.Root.Send(pid, a)
+		c.node.Runtime.System.Root.Send(pid, a)
 	}
 }
 
 // endpoints returns the listeners for this node's registration.
-func (b *Broker) endpoints() (out cluster.Endpoints) {
-	if len(b.auth.Listeners) == 1 && b.auth.Listeners[0].Name == config.PlaintextListener {
+func endpoints(listeners []*auth.Listener) (out cluster.Endpoints) {
+	if len(listeners) == 1 && listeners[0].Name == config.PlaintextListener {
 		return ""
 	}
-	for _, l := range b.auth.Listeners {
+	for _, l := range listeners {
 		if l.AdvertisedHost != "" {
 			out = out.With(l.Name, l.AdvertisedHost, l.AdvertisedPort)
 		}

@@ -6,7 +6,6 @@ import (
 	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
-	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -16,29 +15,28 @@ import (
 func TestMetaGoesToWhoIsFit(t *testing.T) {
 	v := cluster.NewView(1, nil)
 	im := &cluster.Image{Nodes: map[kafka.NodeID]*cluster.Node{}}
-	b := &Broker{node: &actors.Node{View: v}}
-	b.peers.byID = map[kafka.NodeID]*peer{}
-	b.config.Store(&config.Broker{})
+	m := &moving{node: &actors.Node{View: v}, peers: &peers{}}
+	m.peers.byID = map[kafka.NodeID]*peer{}
 	for id := kafka.NodeID(1); id <= 3; id++ {
 		im.Nodes[id] = &cluster.Node{ID: id, Replica: wal.ReplicaID(id)}
 		im.MetaVoters = append(im.MetaVoters, wal.ReplicaID(id))
 		if id > 1 {
-			b.peers.byID[id] = &peer{id: id, up: &message.PeerUp{}}
+			m.peers.byID[id] = &peer{id: id, up: &message.PeerUp{}}
 		}
 	}
 	v.Publish(im)
 	expect := func(when string, want wal.ReplicaID) {
 		t.Helper()
-		if got := b.otherVoter(); got != want {
+		if got := m.otherVoter(); got != want {
 			t.Errorf("%s: %d, not %d", when, got, want)
 		}
 	}
 	expect("this node is fit", 0)
-	b.moving.unfit = true
+	m.unfit = true
 	expect("all others are fit", 2)
 	v.SetFit(2, false)
 	expect("node 2 is unfit", 3)
-	b.peers.byID[3].up = nil
+	m.peers.byID[3].up = nil
 	expect("and node 3 is gone", 0)
 }
 
@@ -47,12 +45,12 @@ func TestMetaGoesToWhoIsFit(t *testing.T) {
 func TestFitReplicaOfReplacedDisk(t *testing.T) {
 	v := cluster.NewView(1, nil)
 	v.Publish(&cluster.Image{Nodes: map[kafka.NodeID]*cluster.Node{1: {ID: 1, Replica: 1}, 2: {ID: 2, Replica: 5}}})
-	b := &Broker{node: &actors.Node{View: v}}
-	b.peers.byID = map[kafka.NodeID]*peer{2: {id: 2, up: &message.PeerUp{}}}
-	b.moving.unfit = true
+	m := &moving{node: &actors.Node{View: v}, peers: &peers{}}
+	m.peers.byID = map[kafka.NodeID]*peer{2: {id: 2, up: &message.PeerUp{}}}
+	m.unfit = true
 	now := wal.NewReplicaID(5, 1)
 	p := &cluster.Partition{Replicas: []kafka.NodeID{1, 2}, Voters: []wal.ReplicaID{1, 2}, Target: []kafka.NodeID{1, 2}, TargetVoters: []wal.ReplicaID{1, now}}
-	if to := b.betterLeader(p, &cluster.Leadership{Leader: 1, InSync: []kafka.NodeID{1, 2}}); to != now {
+	if to := m.betterLeader(p, &cluster.Leadership{Leader: 1, InSync: []kafka.NodeID{1, 2}}); to != now {
 		t.Errorf("handed over to %d, not to %d", to, now)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -21,34 +22,35 @@ type overfull struct {
 	// freed is the tick from which the replicas that were removed last have given their memory back.
 	freed    uint64
 	reported int
+	gauge    atomic.Int64 // reported, for other goroutines
 }
 
 // postpone reports whether a replica must wait for memory. Those of internal topics never do.
-func (b *Broker) postpone(t *cluster.Topic, p *cluster.Partition) bool {
-	if t.Internal || b.hasRoom() {
+func (rs *replicas) postpone(t *cluster.Topic, p *cluster.Partition) bool {
+	if t.Internal || rs.hasRoom() {
 		return false
 	}
-	if b.overfull.waiting == nil {
-		b.overfull.waiting = map[wal.GroupID]bool{}
+	if rs.overfull.waiting == nil {
+		rs.overfull.waiting = map[wal.GroupID]bool{}
 	}
-	b.overfull.waiting[p.Group] = true
+	rs.overfull.waiting[p.Group] = true
 	return true
 }
 
-func (b *Broker) hasRoom() bool {
-	return len(b.order) < b.node.Budget.MaxRunningReplicas() &&
-		(b.overfull.reported == 0 || b.ticks >= b.overfull.freed)
+func (rs *replicas) hasRoom() bool {
+	return len(rs.order) < rs.node.Budget.MaxRunningReplicas() &&
+		(rs.overfull.reported == 0 || rs.life.ticks >= rs.overfull.freed)
 }
 
 // tickOverfull starts waiting replicas as far as there is room, oldest first.
-func (b *Broker) tickOverfull(ctx actor.Context) {
-	o := &b.overfull
-	if len(o.waiting) > 0 && !b.stopping && b.hasRoom() {
-		im := b.node.View.Image()
+func (rs *replicas) tickOverfull(ctx actor.Context) {
+	o := &rs.overfull
+	if len(o.waiting) > 0 && !rs.life.stopping && rs.hasRoom() {
+		im := rs.node.View.Image()
 		for _, g := range slices.Sorted(maps.Keys(o.waiting)) {
 			delete(o.waiting, g)
-			if ref, ok := im.ByGroup[g]; ok && !b.reconcilePartition(ctx, im, ref.Topic, ref.Partition) {
-				b.again[ref.Topic.ID] = true
+			if ref, ok := im.ByGroup[g]; ok && !rs.reconcilePartition(ctx, im, ref.Topic, ref.Partition) {
+				rs.again[ref.Topic.ID] = true
 			}
 		}
 	}
@@ -56,14 +58,14 @@ func (b *Broker) tickOverfull(ctx actor.Context) {
 		return
 	}
 	o.reported = len(o.waiting)
-	b.usage.waiting.Store(int64(o.reported))
+	o.gauge.Store(int64(o.reported))
 	if o.reported == 0 {
-		b.log.Info("all partition replicas fit into memory again")
+		rs.log.Info("all partition replicas fit into memory again")
 		return
 	}
-	b.log.Error("not enough memory to start all partition replicas; the newest stay offline and keep their data; "+
+	rs.log.Error("not enough memory to start all partition replicas; the newest stay offline and keep their data; "+
 		"delete topics, or "+budget.Remedy,
-		"running", len(b.order), "offline", o.reported, "memory", budget.Size(b.node.Budget.Memory()))
+		"running", len(rs.order), "offline", o.reported, "memory", budget.Size(rs.node.Budget.Memory()))
 }
 
 // checkCapacity refuses a default for topics that a single node could never create.

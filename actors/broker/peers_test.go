@@ -1,17 +1,13 @@
 package broker
 
 import (
-	"bytes"
-	"log/slog"
 	"strings"
 	"testing"
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"chronik/actors"
 	"chronik/actors/actortest/stage"
 	"chronik/actors/cluster"
-	"chronik/actors/env"
 	"chronik/actors/message"
 	"chronik/actors/peerlink"
 	"chronik/protocol/config"
@@ -22,18 +18,18 @@ import (
 // TestJoinRefused: a node that joins by an address logs why it is refused, although it did not know
 // which node is there.
 func TestJoinRefused(t *testing.T) {
-	var log bytes.Buffer
 	p := &peer{id: peerlink.Anybody}
 	at := "a:9092"
 	p.addr.Store(&at)
-	b := &Broker{o: Options{Settings: &config.Settings{}}, log: slog.New(slog.NewTextHandler(&log, nil)), peers: peers{byID: map[kafka.NodeID]*peer{p.id: p}}}
-	if s := b.waitsFor(); !strings.Contains(s, "--join a:9092") || !strings.Contains(s, "--raft-addr") {
+	f := newFixture(t)
+	f.peers.byID[p.id] = p
+	if s := f.peers.waitsFor(); !strings.Contains(s, "--join a:9092") || !strings.Contains(s, "--raft-addr") {
 		t.Error(s)
 	}
 	why := "node 1 has no --cluster-secret and this node has one"
-	b.peerRefused(&message.PeerRefused{Node: 1, Why: why, ByUs: true})
-	if !strings.Contains(log.String(), why) || !strings.Contains(b.waitsFor(), why) {
-		t.Errorf("log: %s\nwaits: %s", &log, b.waitsFor())
+	f.peers.linkRefused(&message.PeerRefused{Node: 1, Why: why, ByUs: true})
+	if !strings.Contains(f.logged.String(), why) || !strings.Contains(f.peers.waitsFor(), why) {
+		t.Errorf("log: %s\nwaits: %s", &f.logged, f.peers.waitsFor())
 	}
 }
 
@@ -41,29 +37,29 @@ func TestJoinRefused(t *testing.T) {
 func TestRefusalExpires(t *testing.T) {
 	p := &peer{id: 2}
 	p.addr.Store(new("b:5001"))
-	b := &Broker{o: Options{Settings: &config.Settings{}}, log: slog.New(slog.DiscardHandler),
-		peers: peers{byID: map[kafka.NodeID]*peer{p.id: p}}}
+	f := newFixture(t)
+	f.peers.byID[p.id] = p
 	refusal := &message.PeerRefused{Node: 2, Why: "wrong secret", ByUs: true}
 	for range 3 {
-		b.peerRefused(refusal)
-		if b.ticks += peerRefusalTicks - 1; !strings.Contains(b.waitsFor(), refusal.Why) {
-			t.Errorf("while it is refused: %s", b.waitsFor())
+		f.peers.linkRefused(refusal)
+		if f.life.ticks += peerRefusalTicks - 1; !strings.Contains(f.peers.waitsFor(), refusal.Why) {
+			t.Errorf("while it is refused: %s", f.peers.waitsFor())
 		}
 	}
-	if b.ticks++; !strings.Contains(b.waitsFor(), "waiting for node 2") {
-		t.Errorf("after it has gone: %s", b.waitsFor())
+	if f.life.ticks++; !strings.Contains(f.peers.waitsFor(), "waiting for node 2") {
+		t.Errorf("after it has gone: %s", f.peers.waitsFor())
 	}
 }
 
 // TestNobodyToWaitFor: a node whose flags neither let it form a cluster nor name another node says so,
 // instead of waiting silently.
 func TestNobodyToWaitFor(t *testing.T) {
-	var log bytes.Buffer
-	b := &Broker{o: Options{Settings: &config.Settings{}}, log: slog.New(slog.NewTextHandler(&log, nil)), raftListener: struct{ env.Listener }{}, ticks: sayEvery + 10}
-	b.tickPeers(nil, nil)
+	f := newFixture(t)
+	f.life.ticks = sayEvery + 10
+	f.peers.logWaiting()
 	for _, option := range []string{"--bootstrap", "--peers", "--join"} {
-		if !strings.Contains(log.String(), option) {
-			t.Errorf("%s is missing in: %s", option, &log)
+		if !strings.Contains(f.logged.String(), option) {
+			t.Errorf("%s is missing in: %s", option, &f.logged)
 		}
 	}
 }
@@ -88,20 +84,20 @@ func TestPeersDiffer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var log bytes.Buffer
 		v := cluster.NewView(1, nil)
 		v.Publish(im)
-		b := &Broker{o: Options{Settings: &config.Settings{Peers: peers}}, node: &actors.Node{View: v}, log: slog.New(slog.NewTextHandler(&log, nil))}
-		b.openUp(nil) // after a while without a cluster
-		b.current = true
-		b.openUp(nil) // in one
-		b.openUp(nil)
-		if n := strings.Count(log.String(), "\n"); n != len(c.said) {
-			t.Errorf("--peers %q: %d lines, wanted %d:\n%s", c.peers, n, len(c.said), &log)
+		f := newFixture(t)
+		f.Node.View, f.settings.Peers = v, peers
+		f.peers.compareFlags() // after a while without a cluster
+		f.life.current = true
+		f.peers.compareFlags() // in one
+		f.peers.compareFlags()
+		if n := strings.Count(f.logged.String(), "\n"); n != len(c.said) {
+			t.Errorf("--peers %q: %d lines, wanted %d:\n%s", c.peers, n, len(c.said), &f.logged)
 		}
 		for _, s := range c.said {
-			if !strings.Contains(log.String(), s) {
-				t.Errorf("--peers %q: %q is missing in:\n%s", c.peers, s, &log)
+			if !strings.Contains(f.logged.String(), s) {
+				t.Errorf("--peers %q: %q is missing in:\n%s", c.peers, s, &f.logged)
 			}
 		}
 	}
@@ -114,13 +110,13 @@ func TestJoinWithOwnCluster(t *testing.T) {
 		for id := range kafka.NodeID(nodes) + 1 {
 			im.Nodes[id] = &cluster.Node{ID: id}
 		}
-		var log bytes.Buffer
 		v := cluster.NewView(0, nil)
 		v.Publish(im)
-		b := &Broker{o: Options{Settings: &config.Settings{Join: "a:5001"}}, node: &actors.Node{View: v}, log: slog.New(slog.NewTextHandler(&log, nil)), current: true}
-		b.openUp(nil)
-		if said := strings.Contains(log.String(), "--join a:5001 is ignored"); said != (nodes == 0) {
-			t.Errorf("%d other nodes: %s", nodes, &log)
+		f := newFixture(t)
+		f.Node.View, f.settings.Join, f.life.current = v, "a:5001", true
+		f.peers.compareFlags()
+		if said := strings.Contains(f.logged.String(), "--join a:5001 is ignored"); said != (nodes == 0) {
+			t.Errorf("%d other nodes: %s", nodes, &f.logged)
 		}
 	}
 }
@@ -130,14 +126,15 @@ func TestJoinWithOwnCluster(t *testing.T) {
 // dialed at the new one.
 func TestMovedBeforeTheFirstLook(t *testing.T) {
 	v := cluster.NewView(1, nil)
-	b := &Broker{o: Options{Settings: &config.Settings{}}, node: &actors.Node{View: v}, raftListener: struct{ env.Listener }{}, peers: peers{byID: map[kafka.NodeID]*peer{}}}
+	f := newFixture(t)
+	f.Node.View = v
 	p := &peer{id: 2}
 	at := ""
 	p.addr.Store(&at)
-	b.peers.byID[2] = p
-	b.ensureLink(nil, 2, "old:1")
+	f.peers.byID[2] = p
+	f.peers.ensureLink(nil, 2, "old:1")
 	v.Publish(&cluster.Image{Nodes: map[kafka.NodeID]*cluster.Node{2: {ID: 2, PeerAddr: "new:1"}}})
-	b.meetNodes(nil)
+	f.peers.meetNodes(nil)
 	if at := *p.addr.Load(); at != "new:1" {
 		t.Errorf("it is looked for at %s", at)
 	}
@@ -146,9 +143,10 @@ func TestMovedBeforeTheFirstLook(t *testing.T) {
 // TestPeerDownIsTold: when a node goes offline, not only replicas are told, but also the managers that
 // may wait for its reply.
 func TestPeerDownIsTold(t *testing.T) {
-	st := stage.New(t, 5)
+	st := newFixture(t)
 	st.Node.Transactions, st.Node.Shares = actor.NewPID("here", "transactions"), actor.NewPID("here", "shares")
-	b := &Broker{node: st.Node, log: st.Node.Env.Log, peers: peers{byID: map[kafka.NodeID]*peer{2: {id: 2, up: &message.PeerUp{}}}}}
+	st.peers.byID[2] = &peer{id: 2, up: &message.PeerUp{}}
+	b := &Broker{node: st.Node, peers: st.peers, replicas: &replicas{node: st.Node}}
 	b.peerDown(st, &message.PeerDown{Node: 2, Replica: 2})
 	if len(st.Mail) != 3 {
 		t.Errorf("the metadata replica, the transaction manager and the share manager are to be told: %v", st.Mail)
@@ -160,21 +158,58 @@ func TestPeerDownIsTold(t *testing.T) {
 func TestOutcast(t *testing.T) {
 	v := cluster.NewView(3, nil)
 	p := &peer{id: 2}
-	b := &Broker{node: &actors.Node{View: v}, log: slog.New(slog.DiscardHandler), peers: peers{byID: map[kafka.NodeID]*peer{2: p, 1: {id: 1}}}}
+	f := newFixture(t)
+	f.Node.View, f.peers.byID = v, map[kafka.NodeID]*peer{2: p, 1: {id: 1}}
 	is := func(want bool, when string) {
 		t.Helper()
-		if b.outcast() != want {
+		if f.peers.outcast() != want {
 			t.Errorf("%s: %v", when, !want)
 		}
 	}
 	is(false, "cut off")
-	b.peerRefused(&message.PeerRefused{Node: 2, Why: "another secret"})
+	f.peers.linkRefused(&message.PeerRefused{Node: 2, Why: "another secret"})
 	is(false, "refused for now")
 	v.SetLeader(wal.MetaGroup, &cluster.Leadership{Term: 2, Leader: 1})
-	b.peerRefused(&message.PeerRefused{Node: 2, Why: "no member", Out: true})
+	f.peers.linkRefused(&message.PeerRefused{Node: 2, Why: "no member", Out: true})
 	is(false, "the cluster knows it")
 	v.SetOnline(1, false)
 	is(true, "its last leader is gone")
 	v.SetOnline(1, true)
 	is(false, "it is there again")
+}
+
+func TestLinkIsUsableOnlyWhileUp(t *testing.T) {
+	f := newFixture(t)
+	expect := func(when string, want bool) {
+		t.Helper()
+		if linked, online := f.peers.link(7) != nil, f.Node.View.Online(2); linked != want || online != want {
+			t.Errorf("%s: linked %v, online %v", when, linked, online)
+		}
+	}
+	p := f.connect(message.PeerUp{Node: 2, Replica: 7, ClusterID: "c"})
+	expect("before it counts as a member", false)
+	f.peers.setOnline(p.up)
+	expect("as a member", true)
+	for _, first := range []bool{true, false} {
+		if f.peers.linkDown(&message.PeerDown{Node: 2, Replica: 7}) != first {
+			t.Error("the end of a link must be reported once")
+		}
+		expect("after its end", false)
+	}
+}
+
+func TestGossipIsBatchedAndOnlyForMembers(t *testing.T) {
+	f := newFixture(t)
+	f.connect(message.PeerUp{Node: 2, ClusterID: "c"})
+	f.connect(message.PeerUp{Node: 3})
+	for range 2 {
+		f.Mail = nil
+		f.peers.gossip(f, 7, cluster.Leadership{})
+		f.peers.gossip(f, 8, cluster.Leadership{})
+		f.peers.tellPeers(f, true)
+		sent := len(f.Mail) // one reminder to itself, and one for node 2
+		if m := stage.Sent[message.Gossip](f.Stage); sent != 2 || len(m.Rows) != 2 || !m.Unfit {
+			t.Errorf("%d messages, the last %+v", sent, m)
+		}
+	}
 }

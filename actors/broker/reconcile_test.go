@@ -33,23 +33,23 @@ func TestOldImageDismissesNothing(t *testing.T) {
 			ByGroup: map[wal.GroupID]cluster.PartitionRef{g: {Topic: topic, Partition: p}}, NextGroup: g + 1}, topic
 	}
 	v := cluster.NewView(3, nil)
-	b := &Broker{st: &opened{}, metaLast: 5, again: map[kafka.TopicID]bool{}, leaving: map[wal.GroupID]bool{}, replicas: map[wal.GroupID]*child{}}
-	b.node = &actors.Node{View: v, Self: func() wal.ReplicaID { return 3 }}
-	b.st.recovery = &wal.Recovery{Groups: map[wal.GroupID]*wal.GroupState{g: {Birth: &wal.Birth{Group: g, Topic: kafka.TopicID{1}, Self: now}}}}
+	rs := &replicas{life: &lifecycle{}, restoring: &restoring{}, st: &onDisk{}, metaLast: 5, again: map[kafka.TopicID]bool{}, leaving: map[wal.GroupID]bool{}, running: map[wal.GroupID]*child{}}
+	rs.node = &actors.Node{View: v, Self: func() wal.ReplicaID { return 3 }}
+	rs.st.recovery = &wal.Recovery{Groups: map[wal.GroupID]*wal.GroupState{g: {Birth: &wal.Birth{Group: g, Topic: kafka.TopicID{1}, Self: now}}}}
 	old, topic := image(4, before)
 	newest, _ := image(5, now)
 	v.Publish(newest)
-	if b.reconcilePartition(nil, old, topic, topic.Partitions[0]) { // dismiss would panic without a context
+	if rs.reconcilePartition(nil, old, topic, topic.Partitions[0]) { // dismiss would panic without a context
 		t.Error("an image that does not have everything yet settled a partition")
 	}
-	if b.stored(g) != now {
+	if rs.stored(g) != now {
 		t.Error("the data of the replica is forgotten")
 	}
 
-	b.leaving[g] = true
+	rs.leaving[g] = true
 	v.Publish(old)
-	b.replicaGone(nil, &message.ReplicaGone{Group: g})
-	if !b.again[topic.ID] {
+	rs.replicaGone(nil, &message.ReplicaGone{Group: g})
+	if !rs.again[topic.ID] {
 		t.Error("a partition whose replica has gone is not looked at again")
 	}
 }
@@ -72,15 +72,16 @@ func TestRemovedReplicaStillRefuses(t *testing.T) {
 	silent := slog.New(slog.NewTextHandler(io.Discard, nil))
 	runtime := actors.NewRuntime(metrics.NewSet(), silent, func(text string) { t.Error(text) })
 	clock := &later{}
-	b := &Broker{leaving: map[wal.GroupID]bool{}, order: []wal.GroupID{g}}
-	b.node = &actors.Node{View: cluster.NewView(1, nil), Env: &env.Env{Clock: clock, Log: silent}, Runtime: runtime}
+	rs := &replicas{life: &lifecycle{}, leaving: map[wal.GroupID]bool{}, order: []wal.GroupID{g}}
+	rs.node = &actors.Node{View: cluster.NewView(1, nil), Env: &env.Env{Clock: clock, Log: silent}, Runtime: runtime}
+	rs.leaders = newLeaders(rs.node, nil)
 	heard := make(chan any, 10)
 	parent := runtime.System.Root.Spawn(runtime.Props(actors.KindBroker, func() actor.Actor {
 		return actor.ReceiveFunc(func(ctx actor.Context) {
 			if _, ok := ctx.Message().(*actor.Started); ok {
 				replica := ctx.Spawn(runtime.Props(actors.KindReplica, func() actor.Actor { return actor.ReceiveFunc(func(ctx actor.Context) { heard <- ctx.Message() }) }))
-				b.replicas = map[wal.GroupID]*child{g: {pid: replica}}
-				b.remove(ctx, &cluster.Topic{Name: "t"}, &cluster.Partition{Group: g})
+				rs.running = map[wal.GroupID]*child{g: {pid: replica}}
+				rs.remove(ctx, &cluster.Topic{Name: "t"}, &cluster.Partition{Group: g})
 				heard <- replica
 			}
 		})
@@ -113,7 +114,7 @@ func TestRemovedReplicaStillRefuses(t *testing.T) {
 	for _, f := range clock.due {
 		f()
 	}
-	if _, ok := next().(*actor.Stopping); !ok || slices.Contains(b.order, g) {
+	if _, ok := next().(*actor.Stopping); !ok || slices.Contains(rs.order, g) {
 		t.Errorf("the replica's actor does not end: it heard %v", before)
 	}
 }

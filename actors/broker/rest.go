@@ -78,26 +78,26 @@ const restRounds = 10
 
 // tickReplicas passes the tick on to replicas that are awake. It also checks a part of the others, and
 // wakes those whose rest is over.
-func (b *Broker) tickReplicas(ctx actor.Context, t *message.Tick) {
-	n, part := len(b.order), int(b.ticks%restRounds)
-	for _, g := range b.order[n*part/restRounds : n*(part+1)/restRounds] {
-		if c := b.replicas[g]; c.until > 0 && b.ticks >= c.until {
-			b.replicaWakes(g)
+func (rs *replicas) tickReplicas(ctx actor.Context, t *message.Tick) {
+	n, part := len(rs.order), int(rs.life.ticks%restRounds)
+	for _, g := range rs.order[n*part/restRounds : n*(part+1)/restRounds] {
+		if c := rs.running[g]; c.until > 0 && rs.life.ticks >= c.until {
+			rs.replicaWakes(g)
 		}
 	}
-	b.awake.turn(func(g wal.GroupID) { ctx.Send(b.replicas[g].pid, t) })
+	rs.awake.turn(func(g wal.GroupID) { ctx.Send(rs.running[g].pid, t) })
 }
 
-func (b *Broker) replicaRests(m *message.ReplicaRests) {
-	if c := b.replicas[m.Group]; c != nil {
-		c.until = b.ticks + uint64(max(m.For, 0)/tickEvery)
-		b.awake.remove(m.Group)
+func (rs *replicas) replicaRests(m *message.ReplicaRests) {
+	if c := rs.running[m.Group]; c != nil {
+		c.until = rs.life.ticks + uint64(max(m.For, 0)/tickEvery)
+		rs.awake.remove(m.Group)
 	}
 }
 
-func (b *Broker) replicaWakes(g wal.GroupID) {
-	if c := b.replicas[g]; c != nil && c.until > 0 {
+func (rs *replicas) replicaWakes(g wal.GroupID) {
+	if c := rs.running[g]; c != nil && c.until > 0 {
 		c.until = 0
-		b.awake.add(g)
+		rs.awake.add(g)
 	}
 }

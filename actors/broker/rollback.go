@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 
+	"chronik/actors/env"
 	"chronik/actors/metadata"
 	"chronik/protocol/config"
 	"chronik/wal"
@@ -28,22 +29,29 @@ const (
 	formatName   = "format.json"
 )
 
+// rollback restarts the node between those steps.
+type rollback struct {
+	env         *env.Env
+	dir         string
+	restartNode func() // Options.Restart
+}
+
 // rolledBack implements Node.RolledBack. Any actor may call it.
-func (b *Broker) rolledBack(what string) {
-	if err := RequestRejoin(b.node.Env.FS, b.node.DataDir); err != nil {
-		b.node.Env.Fatal(fmt.Sprintf("FATAL: %s; cannot prepare to rejoin: %v. Start the node with an empty data "+
+func (r *rollback) rolledBack(what string) {
+	if err := RequestRejoin(r.env.FS, r.dir); err != nil {
+		r.env.Fatal(fmt.Sprintf("FATAL: %s; cannot prepare to rejoin: %v. Start the node with an empty data "+
 			"directory", what, err))
 		return
 	}
-	b.log.Error("data directory was rolled back; rejoining the cluster as a new member", "error", what)
-	b.restart(what)
+	r.env.Log.Error("data directory was rolled back; rejoining the cluster as a new member", "error", what)
+	r.restart(what)
 }
 
-func (b *Broker) restart(why string) {
-	if b.o.Restart != nil {
-		b.o.Restart()
+func (r *rollback) restart(why string) {
+	if r.restartNode != nil {
+		r.restartNode()
 	}
-	b.node.Env.Fatal("FATAL: " + why + ". Start the node again to rejoin the cluster")
+	r.env.Fatal("FATAL: " + why + ". Start the node again to rejoin the cluster")
 }
 
 // resumeRejoin continues the replacement of a rolled-back directory, if one is under way. It returns the options

@@ -77,3 +77,13 @@ func TestSetAsideSurvivesCrashes(t *testing.T) {
 		}
 	}
 }
+
+func TestRollbackIsRecordedBeforeTheRestart(t *testing.T) {
+	f := newFixture(t)
+	err := errors.New("no restart")
+	r := &rollback{env: f.Node.Env, dir: "data", restartNode: func() { _, err = f.Node.Env.FS.List("data/rejoining") }}
+	r.rolledBack("entries are missing")
+	if err != nil || f.fatal == "" {
+		t.Errorf("at the restart: %v; after its failure: %q", err, f.fatal)
+	}
+}

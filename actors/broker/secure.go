@@ -5,16 +5,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors"
 	"chronik/actors/auth"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
-	"chronik/actors/peerlink"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -23,15 +24,22 @@ import (
 
 // provisioning is a node's part of `cluster secure`; package provision describes the steps.
 type provisioning struct {
+	node     *actors.Node
+	settings *config.Settings
+	log      *slog.Logger
+	life     *lifecycle
+	auth     *auth.Service
+	peers    *peers
+
 	key     *provision.Key    // nil until the command first asks
 	applied *cluster.Security // what the listeners follow
 }
 
 // withSecurity turns ACLs on in a new configuration, if the cluster is secured or may be.
-func (b *Broker) withSecurity(cfg *config.Broker, im *cluster.Image) *config.Broker {
+func (p *provisioning) withSecurity(cfg *config.Broker, im *cluster.Image) *config.Broker {
 	a := &cfg.Access
-	a.Securing = b.auth.Enrollment() != nil
-	a.Authorize = a.Authorize || im.Security != nil || b.auth.Guarded() && !b.current
+	a.Securing = p.auth.Enrollment() != nil
+	a.Authorize = a.Authorize || im.Security != nil || p.auth.Guarded() && !p.life.current
 	if sec := im.Security; sec != nil {
 		if admin := "User:" + sec.Administrator; !a.Policy.Super(admin) {
 			a.Policy.SuperUsers = append(slices.Clone(a.Policy.SuperUsers), admin)
@@ -44,107 +52,112 @@ func (b *Broker) withSecurity(cfg *config.Broker, im *cluster.Image) *config.Bro
 }
 
 // followSecurity applies an image to the ports. The configuration must have been made from the same image.
-func (b *Broker) followSecurity(ctx actor.Context, im *cluster.Image) {
-	p := &b.provisioning
+func (p *provisioning) followSecurity(ctx actor.Context, im *cluster.Image) {
 	if im.Security == nil || im.Security == p.applied {
 		return
 	}
-	if err := b.auth.Secure(ctx, im.Security); err != nil {
-		b.node.Env.Fatal("FATAL: cannot serve TLS with the cluster's CA: " + err.Error())
+	if err := p.auth.Secure(ctx, im.Security); err != nil {
+		p.node.Env.Fatal("FATAL: cannot serve TLS with the cluster's CA: " + err.Error())
 		return
 	}
 	p.applied = im.Security
-	if b.auth.Guarded() {
+	if p.auth.Guarded() {
 		return
 	}
 	// The node has joined a secured cluster. Its metadata says so from the start, so a failure is harmless.
-	e := *cmp.Or(b.auth.Enrollment(), &auth.Enrollment{})
+	e := *cmp.Or(p.auth.Enrollment(), &auth.Enrollment{})
 	e.Required = true
-	if err := b.enroll(ctx, e); err != nil {
-		b.log.Warn("cannot record that the cluster is secured", "error", err)
+	if err := p.enroll(ctx, e); err != nil {
+		p.log.Warn("cannot record that the cluster is secured", "error", err)
 	}
 }
 
 // enroll stores an enrollment, and applies it to the links.
-func (b *Broker) enroll(ctx actor.Context, e auth.Enrollment) error {
-	if err := b.auth.Enroll(e); err != nil {
+func (p *provisioning) enroll(ctx actor.Context, e auth.Enrollment) error {
+	if err := p.auth.Enroll(e); err != nil {
 		return err
 	}
-	if err := b.securePeers(); err != nil {
+	if err := p.securePeers(); err != nil {
 		return err
 	}
-	for _, p := range b.peers.sorted() {
-		ctx.Send(p.pid, &peerlink.Rekey{Secret: b.clusterSecret(), Security: b.peers.security})
-	}
+	p.peers.rekey(ctx)
 	return nil
 }
 
+func (p *provisioning) securePeers() error {
+	return p.peers.secure(p.clusterSecret(), p.secretOptional(), p.auth.Guarded)
+}
+
 // clusterSecret returns the secret of the node's links. One in the settings has precedence, so that it can be rotated.
-func (b *Broker) clusterSecret() string {
-	if e := b.auth.Enrollment(); e != nil {
-		return cmp.Or(b.o.Settings.ClusterSecret, e.Secret)
+func (p *provisioning) clusterSecret() string {
+	if e := p.auth.Enrollment(); e != nil {
+		return cmp.Or(p.settings.ClusterSecret, e.Secret)
 	}
-	return b.o.Settings.ClusterSecret
+	return p.settings.ClusterSecret
 }
 
 // secretOptional reports whether peers without the secret are accepted.
-func (b *Broker) secretOptional() bool {
-	s := b.o.Settings
-	return !b.auth.Guarded() && (s.ClusterSecretOptional || s.ClusterSecret == "")
+func (p *provisioning) secretOptional() bool {
+	s := p.settings
+	return !p.auth.Guarded() && (s.ClusterSecretOptional || s.ClusterSecret == "")
 }
 
-func (b *Broker) provision(ctx actor.Context, m *message.Provision) {
+// provision runs a step. If that enrolls the node, it calls reconfigure before it replies.
+func (p *provisioning) provision(ctx actor.Context, m *message.Provision, reconfigure func(actor.Context)) {
 	reply := &message.ProvisionReply{Answered: message.Answered{Token: m.Token}}
 	var err error
 	switch m.Request.Step {
 	case provision.LogOut:
-		reply.Status = b.provisionStatus()
-		reply.Status.LoggedOut = new(b.auth.LogOut(m.Request.User, m.Remote))
+		reply.Status = p.provisionStatus()
+		reply.Status.LoggedOut = new(p.auth.LogOut(m.Request.User, m.Remote))
 		m.Send(ctx, reply)
 		return
 	case provision.ReplaceCA:
-		reply.NewCA, err = b.provisioning.openCA(&m.Request, b.node.Env.Clock.Now())
+		reply.NewCA, err = p.openCA(&m.Request, p.node.Env.Clock.Now())
 	default:
-		reply.Enable, err = b.provisionStep(ctx, &m.Request)
+		before := p.auth.Enrollment()
+		reply.Enable, err = p.provisionStep(ctx, &m.Request)
+		if err == nil && before == nil && p.auth.Enrollment() != nil {
+			reconfigure(ctx)
+		}
 	}
-	if reply.Status = b.provisionStatus(); err != nil {
+	if reply.Status = p.provisionStatus(); err != nil {
 		reply.Status.Error = err.Error()
 	}
 	m.Send(ctx, reply)
 }
 
-func (b *Broker) provisionStep(ctx actor.Context, r *provision.Request) (_ *message.EnableSecurity, err error) {
-	p := &b.provisioning
+func (p *provisioning) provisionStep(ctx actor.Context, r *provision.Request) (_ *message.EnableSecurity, err error) {
 	if p.key == nil {
 		if p.key, err = provision.NewKey(); err != nil {
 			return nil, err
 		}
-		b.log.Info("created a key for `cluster secure`", "fingerprint", provision.Fingerprint(p.key.Public()))
+		p.log.Info("created a key for `cluster secure`", "fingerprint", provision.Fingerprint(p.key.Public()))
 	}
 	if r.Step == provision.Describe || p.applied != nil {
 		return nil, nil
 	}
-	if why := b.obstacle(); why != "" {
+	if why := p.obstacle(); why != "" {
 		return nil, errors.New(why)
 	}
-	switch have := b.auth.Enrollment(); {
+	switch have := p.auth.Enrollment(); {
 	case r.Step == provision.Enroll:
-		return nil, b.storeSecret(ctx, r)
-	case r.Step == provision.Require && b.auth.Guarded():
+		return nil, p.storeSecret(ctx, r)
+	case r.Step == provision.Require && p.auth.Guarded():
 		return nil, nil
 	case r.Step == provision.Require && have != nil:
-		b.log.Info("requiring the cluster secret from peers")
-		return nil, b.enroll(ctx, auth.Enrollment{Secret: have.Secret, Required: true})
-	case r.Step == provision.Enable && b.auth.Guarded():
-		return b.openSetup(r)
+		p.log.Info("requiring the cluster secret from peers")
+		return nil, p.enroll(ctx, auth.Enrollment{Secret: have.Secret, Required: true})
+	case r.Step == provision.Enable && p.auth.Guarded():
+		return p.openSetup(r)
 	}
 	return nil, fmt.Errorf("step %.32q is unknown or out of order", r.Step)
 }
 
-func (b *Broker) storeSecret(ctx actor.Context, r *provision.Request) error {
+func (p *provisioning) storeSecret(ctx actor.Context, r *provision.Request) error {
 	var e auth.Enrollment
-	if b.o.Settings.ClusterSecret == "" {
-		secret, err := b.provisioning.key.Open(r)
+	if p.settings.ClusterSecret == "" {
+		secret, err := p.key.Open(r)
 		if err != nil {
 			return err
 		}
@@ -152,22 +165,21 @@ func (b *Broker) storeSecret(ctx actor.Context, r *provision.Request) error {
 			return fmt.Errorf("the cluster secret has fewer than %d characters", provision.MinSecret)
 		}
 	}
-	if have := b.auth.Enrollment(); have != nil {
+	if have := p.auth.Enrollment(); have != nil {
 		if e.Secret != "" && provision.Fingerprint([]byte(have.Secret)) != provision.Fingerprint([]byte(e.Secret)) {
 			return errors.New("the node has another cluster secret from an earlier run; use the --dir of that run")
 		}
 		return nil
 	}
-	if err := b.enroll(ctx, e); err != nil {
+	if err := p.enroll(ctx, e); err != nil {
 		return err
 	}
-	b.log.Info("enrolled by `cluster secure`")
-	b.reconfigure(ctx)
+	p.log.Info("enrolled by `cluster secure`")
 	return nil
 }
 
-func (b *Broker) openSetup(r *provision.Request) (*message.EnableSecurity, error) {
-	text, err := b.provisioning.key.Open(r)
+func (p *provisioning) openSetup(r *provision.Request) (*message.EnableSecurity, error) {
+	text, err := p.key.Open(r)
 	if err != nil {
 		return nil, err
 	}
@@ -175,7 +187,7 @@ func (b *Broker) openSetup(r *provision.Request) (*message.EnableSecurity, error
 	if json.Unmarshal(text, &c.Setup) != nil {
 		return nil, errors.New("malformed setup")
 	}
-	if err := c.Validate(b.node.Env.Clock.Now()); err != nil {
+	if err := c.Validate(p.node.Env.Clock.Now()); err != nil {
 		return nil, err
 	}
 	for _, id := range r.Nodes {
@@ -203,16 +215,16 @@ func (p *provisioning) openCA(r *provision.Request, now time.Time) (*provision.S
 }
 
 // obstacle returns why this node cannot be secured now, or "".
-func (b *Broker) obstacle() string {
-	s := b.o.Settings
+func (p *provisioning) obstacle() string {
+	s := p.settings
 	const byHand = "; `cluster secure` is for open clusters, so secure this one with its settings"
-	if !b.current {
+	if !p.life.current {
 		return "the node has not caught up with the cluster; wait for that"
 	}
-	if err := b.node.View.Image().Require(cluster.Level2, "securing the cluster"); err != nil {
+	if err := p.node.View.Image().Require(cluster.Level2, "securing the cluster"); err != nil {
 		return err.Error()
 	}
-	for _, l := range b.auth.Listeners {
+	for _, l := range p.auth.Listeners {
 		if l.Protocol != config.Plaintext {
 			return fmt.Sprintf("listener %s uses %s%s", l.Name, l.Protocol, byHand)
 		}
@@ -220,27 +232,27 @@ func (b *Broker) obstacle() string {
 	if s.Kafka["authorizer.class.name"] != "" {
 		return "authorizer.class.name is set" + byHand
 	}
-	if b.config.Load().Access.Policy.Super(acl.Anonymous) {
+	if p.node.Config().Access.Policy.Super(acl.Anonymous) {
 		return "super.users lists " + acl.Anonymous + "; remove it"
 	}
 	if s.ClusterSecretOptional || s.PreviousClusterSecret != "" {
 		return "the cluster secret is being changed; complete that first"
 	}
-	if err := b.auth.CanSecure(); err != nil {
+	if err := p.auth.CanSecure(); err != nil {
 		return err.Error()
 	}
 	return ""
 }
 
-func (b *Broker) provisionStatus() provision.Status {
-	v, p, e := b.node.View, &b.provisioning, b.auth.Enrollment()
+func (p *provisioning) provisionStatus() provision.Status {
+	v, e := p.node.View, p.auth.Enrollment()
 	im := v.Image()
 	st := provision.Status{ClusterID: im.ClusterID, Node: int32(v.NodeID), Done: provision.Describe,
-		OwnSecret: b.o.Settings.ClusterSecret != "", Plaintext: b.auth.PlaintextClients(),
-		Settled: v.Fresh(b.node.Env.Clock.Monotonic(), b.config.Load().Access.MaxStaleness)}
+		OwnSecret: p.settings.ClusterSecret != "", Plaintext: p.auth.PlaintextClients(),
+		Settled: v.Fresh(p.node.Env.Clock.Monotonic(), p.node.Config().Access.MaxStaleness)}
 	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
 		st.Members = append(st.Members, int32(id))
-		if peer := b.peers.byID[id]; id != v.NodeID && (peer == nil || peer.up == nil) {
+		if id != v.NodeID && p.peers.connected(id) == nil {
 			st.Settled = false
 		}
 	}
@@ -249,7 +261,7 @@ func (b *Broker) provisionStatus() provision.Status {
 		st.Done = provision.Close
 	case p.applied != nil:
 		st.Done = provision.Enable
-	case b.auth.Guarded():
+	case p.auth.Guarded():
 		st.Done = provision.Require
 	case e != nil:
 		st.Done = provision.Enroll
@@ -260,7 +272,7 @@ func (b *Broker) provisionStatus() provision.Status {
 	if p.applied != nil {
 		st.CA, st.Administrator = provision.Fingerprint(p.applied.Certificate), p.applied.Administrator
 	} else {
-		st.Obstacle, st.Retriable = b.obstacle(), !b.current
+		st.Obstacle, st.Retriable = p.obstacle(), !p.life.current
 		if e != nil && e.Secret != "" {
 			st.Secret = provision.Fingerprint([]byte(e.Secret))
 		}

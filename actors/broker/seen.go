@@ -19,10 +19,10 @@ func (p *peer) next() string {
 
 // tellWhoMoved tells all connected members which of them this node sees at another address than the
 // registered one. Two members that have both moved have no other way to find each other.
-func (b *Broker) tellWhoMoved(ctx actor.Context) {
-	moved, im := map[kafka.NodeID]string{}, b.node.View.Image()
+func (ps *peers) tellWhoMoved(ctx actor.Context) {
+	moved, im := map[kafka.NodeID]string{}, ps.node.View.Image()
 	var linked []*peer
-	for _, p := range b.peers.sorted() {
+	for _, p := range ps.sorted() {
 		if p.up == nil || p.up.ClusterID == "" {
 			continue
 		}
@@ -39,10 +39,10 @@ func (b *Broker) tellWhoMoved(ctx actor.Context) {
 }
 
 // heardWhoMoved stores where another node sees members. Nodes that are no longer members are skipped.
-func (b *Broker) heardWhoMoved(moved map[kafka.NodeID]string) {
-	im := b.node.View.Image()
+func (ps *peers) heardWhoMoved(moved map[kafka.NodeID]string) {
+	im := ps.node.View.Image()
 	for id, at := range moved {
-		if p := b.peers.byID[id]; p != nil && im.Nodes[id] != nil {
+		if p := ps.byID[id]; p != nil && im.Nodes[id] != nil {
 			p.seen.Store(&at)
 		}
 	}

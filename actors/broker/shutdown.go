@@ -9,25 +9,33 @@ import (
 // handOverTicks is how long other nodes have to take over leaderships before this node stops anyway.
 const handOverTicks = 15
 
+// closing is the progress of the shutdown.
+type closing struct {
+	waiting        []message.ReplyTo // to be answered after the shutdown
+	phase          int
+	ticks          int // left for handing leaderships over
+	replicasToStop int
+}
+
 // shutdown hands leaderships over, stops the replicas, closes the log and the segments, and answers.
 func (b *Broker) shutdown(ctx actor.Context, m *message.Shutdown) {
-	b.waiting = append(b.waiting, m.ReplyTo)
-	if b.stopping {
+	b.closing.waiting = append(b.closing.waiting, m.ReplyTo)
+	if b.life.stopping {
 		return
 	}
-	b.stopping = true
-	b.kafkaListener.Close()
-	b.turnAway()
-	for _, g := range b.order {
-		if _, leads := b.leading[g]; leads {
-			ctx.Send(b.replicas[g].pid, &message.TransferLeadership{})
+	b.life.stopping = true
+	b.clients.kafkaListener.Close()
+	b.clients.turnAway()
+	for _, g := range b.replicas.order {
+		if _, leads := b.leaders.leading[g]; leads {
+			ctx.Send(b.replicas.running[g].pid, &message.TransferLeadership{})
 		}
 	}
 	if b.node.Metadata() != nil {
 		ctx.Send(b.node.Metadata(), &message.TransferLeadership{})
 	}
 	if !b.alone() {
-		b.shutdownTicks = handOverTicks
+		b.closing.ticks = handOverTicks
 	}
 	b.tickShutdown(ctx)
 }
@@ -37,38 +45,36 @@ func (b *Broker) alone() bool { return len(b.node.View.Image().Nodes) <= 1 }
 
 // tickShutdown continues once this node leads nothing any more, or time is up.
 func (b *Broker) tickShutdown(ctx actor.Context) {
-	if !b.stopping || b.shutdownPhase > 0 {
+	if !b.life.stopping || b.closing.phase > 0 {
 		return
 	}
-	if b.shutdownTicks > 0 && len(b.leading) > 0 {
-		b.shutdownTicks--
+	if b.closing.ticks > 0 && len(b.leaders.leading) > 0 {
+		b.closing.ticks--
 		return
 	}
-	b.shutdownPhase = 1
-	b.closePeers(ctx)
-	for _, g := range b.order {
-		ctx.Send(b.replicas[g].pid, &message.StopReplica{ReplyTo: message.ReplyTo{PID: ctx.Self()}})
-	}
-	b.replicasToStop = len(b.order)
+	b.closing.phase = 1
+	b.peers.closePeers(ctx)
+	b.replicas.broadcast(ctx, &message.StopReplica{ReplyTo: message.ReplyTo{PID: ctx.Self()}})
+	b.closing.replicasToStop = len(b.replicas.order)
 	b.closeLog(ctx)
 }
 
 // closeLog closes the log once every replica has recorded its commit index.
 func (b *Broker) closeLog(ctx actor.Context) {
-	if b.replicasToStop == 0 {
+	if b.closing.replicasToStop == 0 {
 		ctx.Send(b.node.WAL, &message.Shutdown{ReplyTo: message.ReplyTo{PID: ctx.Self()}})
 	}
 }
 
 // shutdownAnswered closes the rest in this order: log, cleaner, segments, and the directory with its lock.
 func (b *Broker) shutdownAnswered(ctx actor.Context) {
-	if b.replicasToStop > 0 {
-		b.replicasToStop--
+	if b.closing.replicasToStop > 0 {
+		b.closing.replicasToStop--
 		b.closeLog(ctx)
 		return
 	}
-	b.shutdownPhase++
-	switch b.shutdownPhase {
+	b.closing.phase++
+	switch b.closing.phase {
 	case 2:
 		ctx.Send(b.node.Cleaner, &message.Shutdown{ReplyTo: message.ReplyTo{PID: ctx.Self()}})
 	case 3:
@@ -77,9 +83,9 @@ func (b *Broker) shutdownAnswered(ctx actor.Context) {
 		b.closeAudit(ctx)
 	case 5:
 		_ = b.st.dir.Close()
-		for _, w := range b.waiting {
+		for _, w := range b.closing.waiting {
 			w.Send(ctx, &message.ShutdownReply{Answered: message.Answered{Token: w.Token}})
 		}
-		b.waiting = nil
+		b.closing.waiting = nil
 	}
 }

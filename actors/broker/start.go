@@ -95,12 +95,17 @@ func (e *ListenError) Unwrap() error { return e.Err }
 type opened struct {
 	dir      *wal.Dir
 	log      *wal.Log
-	recovery *wal.Recovery
 	segments *segment.Segments
+	snapshot []byte // nil if the node had no cluster
+	onDisk
+}
+
+// onDisk is the data of replicas that do not run yet.
+type onDisk struct {
+	recovery *wal.Recovery
 	// inSegments is what the segments held at the start; the segment writer owns them from then on.
 	inSegments map[wal.GroupID]*segment.SegmentState
 	damaged    map[wal.GroupID][]*wal.CorruptionError // damage found in their files
-	snapshot   []byte                                 // nil if the node has no cluster yet
 }
 
 // Start opens the data directory, recovers the log, and starts the node's actors. It returns when Kafka
@@ -121,7 +126,7 @@ func Start(o Options) (*Handle, error) {
 	}
 	b, err := newBroker(o, st)
 	if err == nil {
-		err = b.listen()
+		err = b.openPorts()
 	}
 	if err != nil {
 		st.close()
@@ -255,23 +260,21 @@ const backlogFlushes = 20
 func newBroker(o Options, st *opened) (*Broker, error) {
 	f := st.dir.Format
 	node := &actors.Node{Env: o.Env, Runtime: o.Runtime, View: cluster.NewView(kafka.NodeID(f.NodeID), o.Env.Meanwhile), DataDir: o.Settings.DataDir, Metrics: o.Metrics, Probe: o.Probe}
-	b := &Broker{o: o, st: st, node: node, log: o.Env.Log, replicas: map[wal.GroupID]*child{}, leaving: map[wal.GroupID]bool{}, admissions: map[uint64]*peer{}, again: map[kafka.TopicID]bool{}, seen: map[kafka.TopicID]*cluster.Topic{},
-		creating: map[string]bool{}, leading: map[wal.GroupID]*cluster.Leadership{}, said: map[wal.GroupID]*cluster.Leadership{}}
+	b := &Broker{o: o, st: st, node: node, log: o.Env.Log}
 	node.Backlog.Limit = backlogFlushes * cmp.Or(o.FlushBytes, replica.UsualFlushBytes)
 	node.Release = o.Release
-	b.self.Store(uint64(f.Replica))
+	b.assemble()
 	var err error
-	if b.auth = o.Auth; st.snapshot == nil && o.Settings.InitialUsersFile != "" {
-		if b.initialUsers, err = b.auth.InitialUsers(o.Settings.InitialUsersFile); err != nil {
+	if st.snapshot == nil && o.Settings.InitialUsersFile != "" {
+		if b.formation.initialUsers, err = b.o.Auth.InitialUsers(o.Settings.InitialUsersFile); err != nil {
 			return nil, err
 		}
 	}
-	if err := b.securePeers(); err != nil {
+	if err := b.provisioning.securePeers(); err != nil {
 		return nil, err
 	}
-	b.introduce()
-	node.Self = func() wal.ReplicaID { return wal.ReplicaID(b.self.Load()) }
-	node.Link, node.RolledBack = b.link, b.rolledBack
+	node.Self = func() wal.ReplicaID { return wal.ReplicaID(b.identity.self.Load()) }
+	node.Link, node.RolledBack = b.peers.link, b.rollback.rolledBack
 	cfg, err := config.EffectiveBroker(o.Settings, nil, nil)
 	if err != nil {
 		return nil, err
@@ -281,13 +284,13 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 		return nil, err
 	}
 	node.Backlog.Limit = min(node.Backlog.Limit, node.Budget.Backlog())
-	b.config.Store(b.withSecurity(cfg, node.View.Image()))
+	b.config.Store(b.provisioning.withSecurity(cfg, node.View.Image()))
 	node.Config = b.config.Load
 	if err := openAudit(node); err != nil {
 		return nil, err
 	}
 	if st.snapshot == nil && o.Settings.Mode == config.Standalone {
-		if err := b.formAlone(); err != nil {
+		if err := b.formation.formAlone(); err != nil {
 			return nil, err
 		}
 	}

@@ -16,7 +16,7 @@ import (
 func TestStandaloneWithoutAVote(t *testing.T) {
 	snapshot := metadata.InitialSnapshot("c", []*cluster.Node{{ID: 2, Replica: 2}})
 	for self, refused := range map[wal.ReplicaID]bool{1: true, 2: false} {
-		st := &opened{dir: &wal.Dir{Format: wal.Format{NodeID: int32(self), Replica: self}}, recovery: &wal.Recovery{}, snapshot: snapshot}
+		st := &opened{dir: &wal.Dir{Format: wal.Format{NodeID: int32(self), Replica: self}}, onDisk: onDisk{recovery: &wal.Recovery{}}, snapshot: snapshot}
 		err := checkMode(&config.Settings{Mode: config.Standalone}, st)
 		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "removed from its cluster, which continues on node 2") {
 			t.Errorf("node %d: %v", self, err)

@@ -3,72 +3,175 @@ package broker
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"chronik/actors/cluster"
+	"chronik/actors"
 	"chronik/actors/env"
 	"chronik/actors/peerlink"
+	"chronik/protocol/config"
 )
 
-// securePeers sets up the encryption of links. Nodes of the first release have none, so it is required only once the
-// feature level keeps them out.
-func (b *Broker) securePeers() (err error) {
-	s := b.o.Settings
-	b.peers.security, err = peerlink.NewSecurity(b.clusterSecret(), s.PreviousClusterSecret, b.secretOptional(),
-		func() bool {
-			if b.auth.Guarded() {
-				return false
-			}
-			im := b.node.View.Image()
-			return b.peers.hello.Load().ClusterID == "" || len(im.Nodes) > 0 && !im.AtLeast(cluster.Level2)
-		})
-	return err
+// maxStrangers bounds the connections without a hello; strangerTicks is how long they may be so.
+const (
+	maxStrangers  = 64
+	strangerTicks = 50
+)
+
+// strangers holds the connections to the peer port until their hello says which link gets them.
+type strangers struct {
+	node     *actors.Node
+	settings *config.Settings
+	log      *slog.Logger
+	life     *lifecycle
+	peers    *peers
+
+	waiting    []stranger // oldest first
+	warnAt     uint64     // the tick from which a stranger may be logged again
+	quietUntil uint64     // tick before which removed nodes are not logged again
+}
+
+// stranger is a connection that has not sent its hello yet.
+type stranger struct {
+	conn  *peerlink.Conn
+	since uint64 // tick of arrival
+}
+
+// leave removes a connection from the list of strangers, and reports whether it was there.
+func (ss *strangers) leave(c *peerlink.Conn) bool {
+	for i := range ss.waiting {
+		if ss.waiting[i].conn == c {
+			ss.waiting = slices.Delete(ss.waiting, i, i+1)
+			return true
+		}
+	}
+	return false
+}
+
+// expire closes the connections that have waited too long.
+func (ss *strangers) expire() {
+	for len(ss.waiting) > 0 && ss.life.ticks-ss.waiting[0].since > strangerTicks {
+		ss.waiting[0].conn.Socket.Close()
+		ss.waiting = ss.waiting[1:]
+	}
 }
 
 // peerAccepted waits for a connection's hello. The oldest one that waits gives way, so that idle connections keep no
 // node out.
-func (b *Broker) peerAccepted(ctx actor.Context, s env.Socket) {
-	if b.stopping {
+func (ss *strangers) peerAccepted(ctx actor.Context, s env.Socket) {
+	if ss.life.stopping {
 		s.Close()
 		return
 	}
-	if len(b.peers.strangers) >= maxStrangers {
-		b.peers.strangers[0].conn.Socket.Close()
-		b.peers.strangers = slices.Delete(b.peers.strangers, 0, 1)
+	if len(ss.waiting) >= maxStrangers {
+		ss.waiting[0].conn.Socket.Close()
+		ss.waiting = slices.Delete(ss.waiting, 0, 1)
 	}
-	b.peers.strangers = append(b.peers.strangers, stranger{b.peers.security.Accept(b.node, s, ctx.Self()), b.ticks})
+	ss.waiting = append(ss.waiting, stranger{ss.peers.security.Accept(ss.node, s, ctx.Self()), ss.life.ticks})
 }
 
 // strangerGone handles the end of a connection that has sent no hello.
-func (b *Broker) strangerGone(m *peerlink.Gone) {
-	if _, failed := errors.AsType[*env.HandshakeError](m.Err); b.peers.leave(m.Conn) && failed {
-		b.warnOfStranger(m.Conn, m.Err)
+func (ss *strangers) strangerGone(m *peerlink.Gone) {
+	if _, failed := errors.AsType[*env.HandshakeError](m.Err); ss.leave(m.Conn) && failed {
+		ss.warnOfStranger(m.Conn, m.Err)
 	}
 }
 
 // readHello returns the hello in a connection's first frame. If it is nil, the connection was closed.
-func (b *Broker) readHello(f *peerlink.Frame) *peerlink.Hello {
+func (ss *strangers) readHello(f *peerlink.Frame) *peerlink.Hello {
 	h, err := peerlink.ReadHello(f.Payload)
 	f.Done()
 	switch {
 	case err != nil:
 		f.Conn.Socket.Close()
-	case !b.peers.security.Admits(f.Conn, h):
+	case !ss.peers.security.Admits(f.Conn, h):
 		err = errors.New("the peer does not use TLS; it has no --cluster-secret, or an old release")
-		f.Conn.Refuse(cmp.Or(outdated(b.node.View.Image(), h.Node, h.Row.Supports), peerlink.PlaintextRefusal), false)
+		f.Conn.Refuse(cmp.Or(outdated(ss.node.View.Image(), h.Node, h.Row.Supports), peerlink.PlaintextRefusal), false)
 	default:
 		return h
 	}
-	b.warnOfStranger(f.Conn, err)
+	ss.warnOfStranger(f.Conn, err)
 	return nil
 }
 
 // warnOfStranger logs at most one line in sayEvery ticks: anyone can cause them.
-func (b *Broker) warnOfStranger(c *peerlink.Conn, err error) {
-	if b.ticks >= b.peers.warnAt {
-		b.peers.warnAt = b.ticks + sayEvery
-		b.log.Warn("invalid handshake on --raft-addr; closing connection", "remote", c.Socket.RemoteAddr(), "error", err)
+func (ss *strangers) warnOfStranger(c *peerlink.Conn, err error) {
+	if ss.life.ticks >= ss.warnAt {
+		ss.warnAt = ss.life.ticks + sayEvery
+		ss.log.Warn("invalid handshake on --raft-addr; closing connection", "remote", c.Socket.RemoteAddr(), "error", err)
+	}
+}
+
+// stranger reads a connection's hello, and hands the connection to the link of that peer.
+func (ss *strangers) stranger(ctx actor.Context, f *peerlink.Frame) {
+	if !ss.leave(f.Conn) {
+		f.Done()
+		return
+	}
+	h := ss.readHello(f)
+	if h == nil {
+		return
+	}
+	if h.For != nil && *h.For != ss.node.View.NodeID {
+		f.Conn.Socket.Close()
+		return
+	}
+	p := ss.peers.byID[h.Node]
+	if p == nil && (ss.life.formed && (h.Joining || ss.peers.joinedSince(h)) || ss.takenBack(h)) {
+		ss.peers.makeRoom(ctx)
+		ss.peers.ensureLink(ctx, h.Node, "")
+		p = ss.peers.byID[h.Node]
+	}
+	if p == nil && h.Joining && ss.life.foundsAlone(ss.settings) {
+		f.Conn.Socket.Close() // once the cluster exists, the node is admitted at its next attempt
+		return
+	}
+	if p == nil && !ss.life.formed && ss.settings.Join != "" && h.ClusterID != "" {
+		f.Conn.Socket.Close() // members learn of this node before it learns of them, and dial again
+		return
+	}
+	if p == nil {
+		why := ss.whyStranger(h)
+		ss.logStranger(h, why, f.Conn.Socket.RemoteAddr())
+		f.Conn.RefuseMember(why, ss.peers.isOut(h), peerlink.Superseded(ss.peers.secret, ss.node.View.Image(), h))
+		return
+	}
+	f.Conn.Hand(p.pid)
+	ctx.Send(p.pid, &peerlink.Incoming{Conn: f.Conn, Hello: h})
+}
+
+// takenBack reports whether this node may accept a member of a cluster that its flags do not name. This
+// node must be blank, and its flags must name no other node: then it may be the first node of that
+// cluster, without its disk.
+func (ss *strangers) takenBack(h *peerlink.Hello) bool {
+	s := ss.settings
+	return !ss.life.formed && h.ClusterID != "" && len(s.Peers) == 0 && s.Join == ""
+}
+
+// whyStranger returns why a node without a link here is refused.
+func (ss *strangers) whyStranger(h *peerlink.Hello) string {
+	self, own := ss.node.View.NodeID, ss.peers.hello().Directory
+	switch {
+	case h.Directory == own:
+		return fmt.Sprintf("node %d connected to itself; point --join or --peers at another node", self)
+	case h.Node == self:
+		return peerlink.Taken(h, own)
+	case ss.peers.isOut(h):
+		return outsider(ss.node.View.Image(), h.Node, h.Directory, h.Replica)
+	}
+	return fmt.Sprintf("node %d is not a cluster member and is not listed in --peers of node %d", h.Node, self)
+}
+
+// logStranger logs that a node without a link was refused. A removed node dials every second until it is stopped,
+// so it is logged rarely.
+func (ss *strangers) logStranger(h *peerlink.Hello, why, remote string) {
+	if !ss.peers.isOut(h) || ss.node.View.Image().Nodes[h.Node] != nil {
+		ss.log.Warn("rejected peer", "error", why, "remote", remote)
+	} else if ss.life.ticks >= ss.quietUntil {
+		ss.quietUntil = ss.life.ticks + 6*sayEvery
+		ss.log.Info("rejected peer", "peer", int32(h.Node), "error", why, "remote", remote)
 	}
 }

@@ -48,13 +48,13 @@ func (e *IDTakenError) Error() string {
 }
 
 // idTaken ends a blank node once it is certain that a running node has its id.
-func (b *Broker) idTaken() {
-	if !b.peers.taken.add(b.ticks) {
+func (me *identity) idTaken(tick uint64) {
+	if !me.taken.add(tick) {
 		return
 	}
-	id := b.st.dir.Format.NodeID
-	err := wal.ReplaceFile(b.node.Env.FS, b.node.DataDir, takenName, []byte(strconv.Itoa(int(id))))
-	b.node.Env.Fatal("FATAL: " + errors.Join(&IDTakenError{id, b.node.DataDir}, err).Error())
+	id := me.dir.Format.NodeID
+	err := wal.ReplaceFile(me.node.Env.FS, me.node.DataDir, takenName, []byte(strconv.Itoa(int(id))))
+	me.node.Env.Fatal("FATAL: " + errors.Join(&IDTakenError{id, me.node.DataDir}, err).Error())
 }
 
 // checkIDFree returns an *IDTakenError if an earlier start found the id of a blank directory taken.

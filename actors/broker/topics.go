@@ -2,10 +2,12 @@ package broker
 
 import (
 	"encoding/json"
+	"log/slog"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors"
 	"chronik/actors/message"
 	"chronik/actors/share"
 	"chronik/actors/transaction"
@@ -14,6 +16,19 @@ import (
 	"chronik/protocol/quota"
 )
 
+// topicCreator creates topics on demand.
+type topicCreator struct {
+	node     *actors.Node
+	log      *slog.Logger
+	commands *commands
+
+	creating map[string]bool
+	asked    map[uint64]*creation // topics being created, by token
+}
+
+// exists ends the creation of a topic that an image has brought.
+func (tc *topicCreator) exists(name string) { delete(tc.creating, name) }
+
 // creation is an automatic topic creation under way.
 type creation struct {
 	*message.EnsureTopic
@@ -21,18 +36,18 @@ type creation struct {
 }
 
 // ensureTopic creates a topic on behalf of a client, with at most one command per name at a time.
-func (b *Broker) ensureTopic(ctx actor.Context, m *message.EnsureTopic) {
-	if b.creating[m.Name] || b.node.View.Image().Topics[m.Name] != nil || b.node.Metadata() == nil {
+func (tc *topicCreator) ensureTopic(ctx actor.Context, m *message.EnsureTopic) {
+	if tc.creating[m.Name] || tc.node.View.Image().Topics[m.Name] != nil || tc.node.Metadata() == nil {
 		return
 	}
 	t := message.CreateTopic{Name: m.Name, Partitions: -1, ReplicationFactor: -1}
 	if m.Internal {
-		t = internalTopic(m.Name, b.config.Load())
+		t = internalTopic(m.Name, tc.node.Config())
 	}
 	if m.As != nil {
 		t = *m.As
 	}
-	now, partitions := b.node.Env.Clock.Monotonic(), t.Partitions
+	now, partitions := tc.node.Env.Clock.Monotonic(), t.Partitions
 	if m.Mutations.Debt(now) > 0 {
 		if m.PID != nil { // other clients see an unknown topic, and ask again
 			m.Send(ctx, &message.TopicRefused{Answered: message.Answered{Token: m.Token}, Name: m.Name,
@@ -41,25 +56,14 @@ func (b *Broker) ensureTopic(ctx actor.Context, m *message.EnsureTopic) {
 		return
 	}
 	if partitions < 0 {
-		partitions = b.config.Load().NumPartitions
+		partitions = tc.node.Config().NumPartitions
 	}
-	b.creating[m.Name] = true
-	b.token++
-	if b.asked == nil {
-		b.asked = map[uint64]*creation{}
+	tc.creating[m.Name] = true
+	if tc.asked == nil {
+		tc.asked = map[uint64]*creation{}
 	}
-	b.asked[b.token] = &creation{m, m.Mutations.Reserve(float64(partitions), now)}
-	b.command(ctx, message.CmdCreateTopics, message.CreateTopics{Topics: []message.CreateTopic{t}}, 5*time.Second)
-}
-
-// command gives the metadata log a command, which ends at the deadline. The MetaCommandReply has the newest token.
-func (b *Broker) command(ctx actor.Context, kind message.CommandKind, what any, within time.Duration) {
-	body, err := json.Marshal(what)
-	if err != nil {
-		panic("BUG: a command does not encode: " + err.Error())
-	}
-	ctx.Send(b.node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: b.token}, Kind: kind, Body: body,
-		Deadline: b.node.Env.Clock.Now().Add(within)})
+	tc.asked[tc.commands.nextToken()] = &creation{m, m.Mutations.Reserve(float64(partitions), now)}
+	tc.commands.command(ctx, message.CmdCreateTopics, message.CreateTopics{Topics: []message.CreateTopic{t}}, 5*time.Second)
 }
 
 // internalTopic returns the command that creates an internal topic.
@@ -79,13 +83,13 @@ func internalTopic(name string, cfg *config.Broker) message.CreateTopic {
 	return t
 }
 
-func (b *Broker) created(ctx actor.Context, m *message.MetaCommandReply) {
-	asked := b.asked[m.Token]
-	delete(b.asked, m.Token)
+func (tc *topicCreator) created(ctx actor.Context, m *message.MetaCommandReply) {
+	asked := tc.asked[m.Token]
+	delete(tc.asked, m.Token)
 	if asked == nil {
 		return
 	}
-	delete(b.creating, asked.Name)
+	delete(tc.creating, asked.Name)
 	code, text := m.Reason, m.Message
 	var got message.TopicResults
 	if err := json.Unmarshal(m.Body, &got); code == kerror.None && err == nil && len(got.Topics) == 1 {
@@ -97,7 +101,7 @@ func (b *Broker) created(ctx actor.Context, m *message.MetaCommandReply) {
 	if code == kerror.None || code == kerror.TopicAlreadyExists {
 		return
 	}
-	b.log.Warn("automatic topic creation failed", "topic", asked.Name, "code", code.String(), "error", text)
+	tc.log.Warn("automatic topic creation failed", "topic", asked.Name, "code", code.String(), "error", text)
 	if asked.PID != nil {
 		asked.Send(ctx, &message.TopicRefused{Answered: message.Answered{Token: asked.Token}, Name: asked.Name, Text: text})
 	}

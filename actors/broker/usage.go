@@ -1,16 +1,16 @@
 package broker
 
 import (
-	"sync/atomic"
+	"log/slog"
 
+	"chronik/actors"
 	"chronik/actors/budget"
 	"chronik/actors/metric"
 )
 
 // usage reports the node's memory budget in metrics, and its refusals in the log.
 type usage struct {
-	shares  []usageShare
-	waiting atomic.Int64 // replicas that wait for memory
+	shares []usageShare
 }
 
 type usageShare struct {
@@ -20,8 +20,8 @@ type usageShare struct {
 	logged       int64 // refusals
 }
 
-func (b *Broker) registerUsage() {
-	n, u := b.node, &b.usage
+// register creates the gauges. waiting counts the replicas that wait for memory.
+func (u *usage) register(n *actors.Node, waiting func() int64) {
 	u.shares = []usageShare{
 		{kind: "groups", meter: &n.Usage.Groups, limit: n.Budget.Groups(),
 			remedy: "delete unused groups, lower offsets.retention.minutes"},
@@ -39,7 +39,7 @@ func (b *Broker) registerUsage() {
 		n.Metrics.NewGauge(name, func() float64 { return float64(value()) })
 	}
 	gauge("chronik_memory_budget_bytes", "", n.Budget.Memory)
-	gauge("chronik_replicas_waiting_for_memory", "", u.waiting.Load)
+	gauge("chronik_replicas_waiting_for_memory", "", waiting)
 	gauge("chronik_memory_used_bytes", "partitions", func() int64 { return n.Replicas.Load() * budget.ReplicaBytes })
 	gauge("chronik_memory_limit_bytes", "partitions", n.Budget.Partitions)
 	for _, s := range u.shares {
@@ -52,14 +52,14 @@ func (b *Broker) registerUsage() {
 // refusalTicks is how often refusals are logged. Most responses have no room for a reason.
 const refusalTicks = 100
 
-func (b *Broker) logRefusals() {
-	if b.ticks%refusalTicks != 0 {
+func (u *usage) logRefusals(log *slog.Logger, tick uint64) {
+	if tick%refusalTicks != 0 {
 		return
 	}
-	for i := range b.usage.shares {
-		s := &b.usage.shares[i]
+	for i := range u.shares {
+		s := &u.shares[i]
 		if refused := s.meter.Refused(); refused > s.logged {
-			b.log.Warn("memory limit reached; refusing requests that need more; "+s.remedy+", or "+budget.Remedy,
+			log.Warn("memory limit reached; refusing requests that need more; "+s.remedy+", or "+budget.Remedy,
 				"kind", s.kind, "requests", refused-s.logged,
 				"used", budget.Size(s.meter.Used()), "limit", budget.Size(s.limit))
 			s.logged = refused

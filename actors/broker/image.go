@@ -1,0 +1,56 @@
+package broker
+
+import (
+	"fmt"
+	"log/slog"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors/message"
+	"chronik/protocol/config"
+)
+
+// published handles a new image.
+func (b *Broker) published(ctx actor.Context, m *message.ImagePublished) {
+	for _, t := range m.Created {
+		b.log.Info(fmt.Sprintf("Topic creation callback fired for '%s'", t))
+		b.topics.exists(t)
+	}
+	if len(m.Deleted) > 0 {
+		ctx.Send(b.node.Groups, &message.TopicsDeleted{IDs: m.Deleted})
+	}
+	b.o.Auth.Revoke(b.node.View.Image())
+	b.logMissingObjectStore()
+	b.reconfigure(ctx)
+	b.checkBackupSettings()
+	b.peers.meetNodes(ctx)
+	b.replicas.reconcile(ctx)
+}
+
+// reconfigure applies dynamic broker configs. Replicas are told only if the defaults of topics changed.
+func (b *Broker) reconfigure(ctx actor.Context) {
+	im := b.node.View.Image()
+	all, own := im.BrokerConfigs[""], im.BrokerConfigs[fmt.Sprint(b.node.View.NodeID)]
+	b.ignored.add(b.log, append(config.IgnoredBrokerConfigs(all), config.IgnoredBrokerConfigs(own)...), slog.Attr{})
+	cfg, err := config.EffectiveBroker(b.o.Settings, all, own)
+	if err != nil {
+		b.log.Warn("ignoring invalid dynamic broker config", "error", err)
+	}
+	if cfg == nil {
+		cfg = new(*b.config.Load())
+	}
+	old := b.config.Swap(b.provisioning.withSecurity(cfg, im))
+	if b.provisioning.followSecurity(ctx, im); old.TopicDefaults == cfg.TopicDefaults {
+		return
+	}
+	b.replicas.defaultsChanged(ctx)
+}
+
+// logMissingObjectStore reports once that the cluster has an object store and this node has none.
+func (b *Broker) logMissingObjectStore() {
+	if s := b.node.View.Image().ObjectStore; s != nil && b.node.Env.Objects == nil && !b.loggedMissingStore {
+		b.loggedMissingStore = true
+		b.log.Error("the cluster uses an object store, but this node has none; it cannot upload or serve tiered data "+
+			"until it is restarted with --object-store", "url", s.URL)
+	}
+}

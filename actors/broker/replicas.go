@@ -1,0 +1,112 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+// child is a replica actor of this node.
+type child struct {
+	pid     *actor.PID
+	self    wal.ReplicaID
+	target  []wal.ReplicaID
+	topic   kafka.TopicID
+	name    string
+	configs map[string]string
+	until   uint64 // the tick that ends its rest; 0: it gets ticks
+	revival uint32 // generation of the latest unclean election that it was told of
+}
+
+// replicas runs the partition replicas that the metadata assign to this node.
+type replicas struct {
+	node      *actors.Node
+	log       *slog.Logger
+	life      *lifecycle
+	ignored   *ignoredLog
+	leaders   *leaders
+	restoring *restoring
+	renewals  *renewals
+	spawner   *actors.Spawner
+
+	flushBytes, keepBytes int64 // see Options
+
+	st          *onDisk
+	running     map[wal.GroupID]*child
+	order       []wal.GroupID                    // of running, sorted; they get messages in this order
+	leaving     map[wal.GroupID]bool             // replicas that are being stopped and deleted
+	awake       awake                            // the replicas that get ticks
+	overfull    overfull                         // the replicas that wait for memory
+	leaderless  map[wal.GroupID]bool             // replicas that knew no leader at the last look
+	seen        map[kafka.TopicID]*cluster.Topic // topics as of the last reconciliation
+	again       map[kafka.TopicID]bool           // those in seen that wait for a newer image
+	metaLast    wal.Index                        // the end of the metadata log when this node started
+	incarnation uint64
+	disk        message.DiskState
+}
+
+// pid returns the actor of a running replica, or nil.
+func (rs *replicas) pid(g wal.GroupID) *actor.PID {
+	if c := rs.running[g]; c != nil {
+		return c.pid
+	}
+	return nil
+}
+
+// broadcast sends a message to all running partition replicas.
+func (rs *replicas) broadcast(ctx actor.Context, m any) {
+	for _, g := range rs.order {
+		ctx.Send(rs.running[g].pid, m)
+	}
+}
+
+// tellReplicas is broadcast, including the metadata replica.
+func (rs *replicas) tellReplicas(ctx actor.Context, m *message.PeerChanged) {
+	if pid := rs.node.Metadata(); pid != nil {
+		ctx.Send(pid, m)
+	}
+	rs.broadcast(ctx, m)
+}
+
+// setDisk tells running replicas, and those that start later, whether the disk is full.
+func (rs *replicas) setDisk(ctx actor.Context, m *message.DiskState) {
+	rs.disk = *m
+	rs.broadcast(ctx, m)
+}
+
+// defaultsChanged makes the replicas apply their topics' configs to new defaults.
+func (rs *replicas) defaultsChanged(ctx actor.Context) {
+	for _, g := range rs.order {
+		c := rs.running[g]
+		ctx.Send(c.pid, &message.ConfigChanged{Configs: c.configs})
+	}
+}
+
+// metadataStarted records where the stored metadata log ends; see upToDate.
+func (rs *replicas) metadataStarted(snapshot wal.Index, log *wal.GroupState) {
+	rs.metaLast = snapshot
+	if log != nil {
+		rs.metaLast = max(snapshot, log.Last().Index)
+	}
+}
+
+// metadataCurrent records that the node has caught up. Stored entries after its image were never committed.
+func (rs *replicas) metadataCurrent() { rs.metaLast = min(rs.metaLast, rs.node.View.Image().Index) }
+
+func (rs *replicas) nextIncarnation() uint64 {
+	rs.incarnation++
+	return rs.incarnation
+}
+
+func (rs *replicas) logReplicaCreated(t *cluster.Topic, name string, peers int) {
+	rs.log.Log(context.Background(), t.LogLevel(),
+		fmt.Sprintf("Successfully created Raft replica for %s with %d peers", name, peers))
+}
