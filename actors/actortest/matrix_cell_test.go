@@ -210,9 +210,13 @@ func (r *matrixRun) follow(x matrixReport) {
 		if r.f.secured && says("CHRONIK_CLUSTER_SECRET") {
 			x.node.Settings.ClusterSecret = matrixSecret
 		}
-	case says("chronik-server repair DIR"):
+	case says("chronik-server repair DIR"), says("chronik-server repair data"):
 		x.node.CrashKeeping(1)
-		r.must(r.repair(x.node))
+		err := r.repair(x.node, false)
+		if errors.Is(err, repair.ErrUnsecured) && strings.Contains(err.Error(), "start it as usual") {
+			err = r.repair(x.node, true)
+		}
+		r.must(err)
 	case says("--restore-at ID"):
 		x.node.Settings.RestorePoint, r.data = r.f.points[0].id, r.f.points[0].clone()
 	case says("take-over-store"):
@@ -235,8 +239,9 @@ func (r *matrixRun) follow(x matrixReport) {
 }
 
 // repair runs `repair --accept-data-loss`. Only a single node may lose anything by it.
-func (r *matrixRun) repair(n *Node) error {
-	plan, err := repair.Open(repair.Options{FS: n.Disk, Dir: "data", Rand: r.c.Rand, WAL: r.c.Knobs.WAL})
+func (r *matrixRun) repair(n *Node, acceptUnsecured bool) error {
+	plan, err := repair.Open(repair.Options{FS: n.Disk, Dir: "data", Rand: r.c.Rand, WAL: r.c.Knobs.WAL,
+		AcceptUnsecured: acceptUnsecured})
 	if err != nil {
 		return err
 	}

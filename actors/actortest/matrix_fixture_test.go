@@ -88,7 +88,7 @@ var matrixFixtures = map[string]func(*testing.T) *matrixFixture{
 	},
 	"repaired": func(t *testing.T) *matrixFixture {
 		r := needingRepair(t)
-		r.must(r.repair(r.victim()))
+		r.must(r.repair(r.victim(), false))
 		return r.freeze()
 	},
 	"repairing": func(t *testing.T) *matrixFixture {
@@ -100,7 +100,7 @@ var matrixFixtures = map[string]func(*testing.T) *matrixFixture{
 			}
 			return nil
 		}
-		if err := r.repair(r.victim()); !errors.Is(err, interrupted) {
+		if err := r.repair(r.victim(), false); !errors.Is(err, interrupted) {
 			t.Fatalf("the repair was not interrupted: %v", err)
 		}
 		r.f.troubled = true

@@ -15,8 +15,6 @@ import (
 	"chronik/wal"
 )
 
-const repairAdvice = "stop the node and run `chronik-server repair DIR` on its data directory"
-
 // groupSubject is the subject of conditions about a stored replica that does not run.
 func groupSubject(g wal.GroupID) string { return fmt.Sprint("group ", g) }
 
@@ -72,7 +70,7 @@ func reportAside(n *actors.Node) {
 		raiseWhileExists(n, health.DataSetAside, health.Condition{Subject: dir,
 			Problem: dir + " holds data that this node no longer uses",
 			Advice: "delete the directory once all partitions are in sync and no records are missing; " +
-				"`chronik-server verify-log DIR --dump TOPIC-P --json` exports records from it"}, func() {})
+				health.ExportCommand(dir, "TOPIC-P") + " exports records from it"}, func() {})
 		reportLoss(n, path.Join(dir, wal.LossReportName))
 	}
 }

@@ -124,7 +124,7 @@ func (rs *replicas) keepUnexplained(g wal.GroupID) {
 	name := rs.st.recovery.Groups[g].Birth.Name
 	if rs.node.Health.Conditions.Raise(health.DataSetAside, health.Condition{Subject: groupSubject(g),
 		Problem: fmt.Sprintf("the stored replica of %s (group %d) does not match the cluster's metadata", name, g),
-		Advice:  repairAdvice}) {
+		Advice:  health.RepairAdvice(rs.node.DataDir)}) {
 		rs.log.Error("stored replica does not match the metadata; keeping its data", "partition", name)
 	}
 }
@@ -229,7 +229,8 @@ func (rs *replicas) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster
 			"partition", name, "error", err, "corruption", fmt.Sprint(damage))
 		rs.node.Health.Conditions.Raise(health.DataCorrupt, health.Condition{Subject: groupSubject(p.Group),
 			Problem: fmt.Sprintf("the replica of %s cannot start from segments/%d and segments/journal: %v", name, p.Group, err),
-			Advice:  "if the other replicas have a majority, it is replaced automatically; otherwise " + repairAdvice})
+			Advice: "if the other replicas have a majority, it is replaced automatically; otherwise " +
+				health.RepairAdvice(rs.node.DataDir)})
 		if errors.Is(err, replica.ErrIncomplete) {
 			rs.renewals.renew(p.Group, self, name)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -86,8 +87,9 @@ func (rn *renewals) renewed(m *message.MetaCommandReply) bool {
 	for i, g := range rn.renewing {
 		if u, r := rn.unusable[g], res.Partitions[i]; u != nil && r.Code != kerror.None && r.Message != u.said {
 			u.said = r.Message
-			rn.log.Error("cannot replace failed replica; restore a backup, or export it with `chronik-server verify-log "+
-				"DIR --dump TOPIC-P --json`; `chronik-server cluster unclean-election` continues from another replica",
+			rn.log.Error("cannot replace failed replica; restore a backup, or export it with "+
+				health.ExportCommand(rn.node.DataDir, u.name)+
+				"; `chronik-server cluster unclean-election` continues from another replica",
 				"partition", u.name, "error", r.Message)
 		}
 	}

@@ -2,6 +2,7 @@ package repair
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"path"
 
@@ -9,10 +10,8 @@ import (
 	"chronik/wal"
 )
 
-// ErrUnsecured refuses a repair after which a secured node would serve everyone.
-var ErrUnsecured = errors.New("the metadata of `cluster secure` may be lost, so the repaired node would be open to " +
-	"everyone; add --accept-unsecured, start the node where no client can reach it, and run `cluster secure` " +
-	"with a new --dir")
+// ErrUnsecured refuses a repair after which a secured node could serve everyone.
+var ErrUnsecured = errors.New("the metadata of `cluster secure` may be lost")
 
 // checkSecurity goes by the enrollment file, which outlives the metadata.
 func (p *Plan) checkSecurity() error {
@@ -22,5 +21,11 @@ func (p *Plan) checkSecurity() error {
 	if _, err := wal.ReadFile(p.o.FS, path.Join(p.o.Dir, auth.EnrollmentName)); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return ErrUnsecured
+	advice := "so the repaired node would be open to everyone; add --accept-unsecured, start the node where no " +
+		"client can reach it, and run `cluster secure` with a new --dir"
+	if p.Rejoin { // consent is still needed: nothing forces the node to rejoin
+		advice = "but this node gets them back when it rejoins its cluster; add --accept-unsecured and start it as " +
+			"usual. Do not start it standalone or run `recover` on it before then: it would be open to everyone"
+	}
+	return fmt.Errorf("%w, %s", ErrUnsecured, advice)
 }

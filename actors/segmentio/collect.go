@@ -65,7 +65,7 @@ func (w *Writer) collect(ctx actor.Context) {
 	w.usage.kept.Set(float64(u.Kept))
 	w.usage.dead.Set(float64(u.Dead))
 	w.usage.drained.Set(uint64(u.Drained))
-	w.conditions.report(&w.node.Health.Conditions, w.segments.Status(began))
+	w.conditions.report(&w.node.Health.Conditions, w.node.DataDir, w.segments.Status(began))
 	switch work {
 	case segment.NoWork:
 		w.collecting = false

@@ -14,12 +14,12 @@ const reserveSubject = "segments/reserve"
 type conditions struct{ blocked []health.Condition }
 
 // report raises and clears them.
-func (c *conditions) report(all *health.Conditions, st segment.Status) {
+func (c *conditions) report(all *health.Conditions, dataDir string, st segment.Status) {
 	var blocked, overdue []health.Condition
 	for _, dir := range st.Unknown {
 		blocked = append(blocked, health.Condition{Subject: dir,
 			Problem: "the manifest in " + dir + " is corrupt or missing; log files with its records are kept",
-			Advice:  "stop the node and run `chronik-server repair DIR`, or delete the partition's topic"})
+			Advice:  health.RepairAdvice(dataDir) + ", or delete the partition's topic"})
 	}
 	for _, file := range st.Stuck {
 		blocked = append(blocked, health.Condition{Subject: file,

@@ -16,7 +16,7 @@ var operatorMutants = []mutant{
 	{"OPERATOR", "a command follows an advertised address into another cluster", "cmd/chronik-server/confirm.go",
 		"*m.ClusterID == o.clusterID {", `*m.ClusterID != "" {`, destructiveTests},
 	{"OPERATOR", "a repair opens a secured node", "actors/repair/security.go",
-		"return ErrUnsecured", "return nil", []string{"-count=1 -run TestRepairDoesNotOpen ./cmd/e2e/security"}},
+		"if p.o.AcceptUnsecured ||", "if !p.o.AcceptUnsecured ||", []string{"-count=1 -run TestRepairDoesNotOpen ./cmd/e2e/security"}},
 	{"OPERATOR", "a restore drops the authorizer", "protocol/config/recorded.go",
 		"r.Authorizer && !now.Authorizer", "false", []string{"-count=1 -run TestRecordedAccess ./protocol/config"}},
 	{"OPERATOR", "a protected topic is deleted", "actors/metadata/decide.go",
