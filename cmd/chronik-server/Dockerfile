@@ -13,4 +13,5 @@ USER 65532:65532
 VOLUME /data
 EXPOSE 9092 9093
 ENV CHRONIK_DEFAULT_DATA_DIR=/data
+LABEL org.opencontainers.image.version="0.3.0"
 ENTRYPOINT ["/chronik-server"]

@@ -5,6 +5,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/internal/accesscmd"
+	"chronik/cmd/chronik-server/internal/clustercmd"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/datacmd"
 	"chronik/cmd/chronik-server/internal/node"
 	"chronik/cmd/chronik-server/internal/offline"
 	"chronik/cmd/chronik-server/internal/term"
@@ -12,11 +16,45 @@ import (
 	"chronik/protocol/version"
 )
 
+// commands returns the tree of all commands, in the order of --help.
+func commands() *command.Command {
+	return &command.Command{Subcommands: []command.Command{
+		nodeCommand("standalone", "run a single broker; the default command", config.Standalone),
+		nodeCommand("raft-cluster", "run one node of a cluster", config.RaftCluster),
+		clustercmd.Cluster(),
+		datacmd.Topic(),
+		datacmd.Group(),
+		datacmd.Transaction(),
+		datacmd.Backup(),
+		accesscmd.User(),
+		accesscmd.ACL(),
+		accesscmd.Quota(),
+		clustercmd.Fault(),
+		{Name: "version", Summary: "print the version", Local: printVersion},
+		completionCommand(),
+		offline.VerifyLog(),
+		offline.Repair(),
+		offline.Recover(),
+	}}
+}
+
+// nodeCommand returns a command that runs a node.
+func nodeCommand(name, summary string, mode config.Mode) command.Command {
+	c := command.Command{Name: name, Summary: summary, NodeHelp: helpText,
+		Local: func(c *cli.Context) error { return node.Serve(c, mode) }}
+	if mode == config.RaftCluster {
+		for _, f := range optionFlags(true) {
+			c.Options = append(c.Options, command.Option{Flag: f.(cli.DocGenerationFlag)})
+		}
+	}
+	return c
+}
+
 // newApp defines the command line. All options are strings for cli: package config parses and checks
 // them, together with the environment and the config file.
 func newApp() *cli.App {
 	cli.VersionPrinter = func(c *cli.Context) { _ = printVersion(c) }
-	app := &cli.App{
+	return &cli.App{
 		Name:                  "chronik-server",
 		Usage:                 "a durable Kafka-compatible broker",
 		Version:               version.Number,
@@ -26,11 +64,8 @@ func newApp() *cli.App {
 		Action:                func(c *cli.Context) error { return node.Serve(c, config.Standalone) },
 		OnUsageError:          term.WrongUsage,
 		ExitErrHandler:        func(*cli.Context, error) {},
-		Commands:              []*cli.Command{standaloneCommand(), raftClusterCommand(), clusterCommand(), topicCommand(), groupCommand(), transactionCommand(), backupCommand(), userCommand(), aclCommand(), quotaCommand(), faultCommand(), versionCommand(), completionCommand(), offline.VerifyLogCommand(), offline.RepairCommand(), offline.RecoverCommand()},
+		Commands:              commands().Build(),
 	}
-	addConfirmations(app)
-	addCredentials(app.Commands)
-	return app
 }
 
 // optionFlags returns the global options, or those of raft-cluster.
@@ -46,15 +81,6 @@ func optionFlags(raft bool) []cli.Flag {
 		}
 	}
 	return out
-}
-
-func versionCommand() *cli.Command {
-	return &cli.Command{
-		Name:         "version",
-		Usage:        "print the version",
-		OnUsageError: term.WrongUsage,
-		Action:       printVersion,
-	}
 }
 
 // printVersion prints the version, also for --version.

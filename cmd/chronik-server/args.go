@@ -12,8 +12,10 @@ import (
 	"chronik/protocol/config"
 )
 
-// commandNames are the commands, in the order of --help.
-var commandNames = []string{"standalone", "raft-cluster", "cluster", "topic", "group", "transaction", "backup", "user", "acl", "quota", "fault", "version", "completion", "verify-log", "repair", "recover", "help"}
+// commandNames returns the commands, in the order of --help.
+func commandNames() []string { return append(commands().Names(), "help") }
+
+func known(name string) bool { return name == "h" || slices.Contains(commandNames(), name) }
 
 // checkPlacement returns an error if an option of the command line is unknown, given twice, or in the
 // wrong place. Values are parsed later.
@@ -120,27 +122,18 @@ func (s *scan) finish() error {
 		name, s.command, config.CommandLine(s.command, s.flags))
 }
 
-func known(command string) bool {
-	for _, c := range commandNames {
-		if c == command {
-			return true
-		}
-	}
-	return command == "h"
-}
-
 func suggest(word string) string {
 	if hint, ok := kafkaHabits[word]; ok {
 		return "; " + hint
 	}
 	best := ""
-	for _, c := range commandNames {
+	for _, c := range commandNames() {
 		if strings.Contains(c, word) || word == c+"s" {
 			best = c
 		}
 	}
 	if best == "" {
-		return "; available: " + strings.Join(commandNames, ", ")
+		return "; available: " + strings.Join(commandNames(), ", ")
 	}
 	return "; did you mean " + best + "?"
 }

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 )
 
@@ -35,10 +37,7 @@ compdef _chronik_server chronik-server
     set -l line (commandline -opc)
     $line --generate-bash-completion 2>/dev/null
 end
-complete -c chronik-server -f -n '__fish_seen_subcommand_from topic group transaction backup help' \
-    -a '(__chronik_server_names)'
-complete -c chronik-server -x -n '__fish_seen_subcommand_from consume' -l group -a '(__chronik_server_names)'
-complete -c chronik-server -x -n '__fish_seen_subcommand_from reset abort' -l topic -a '(__chronik_server_names)'
+complete -c chronik-server -f -n '__fish_seen_subcommand_from help' -a '(__chronik_server_names)'
 `
 )
 
@@ -52,7 +51,10 @@ func complete(args []string) error {
 	words := slices.Clone(args[:len(args)-1])
 	if words[len(words)-1] == "--" {
 		words = words[:len(words)-1]
-	} else if completeNames(os.Stdout, words) {
+	} else if len(words) == 2 && words[1] == "help" {
+		_, err := fmt.Println(strings.Join(manualTopics(), "\n"))
+		return err
+	} else if commands().CompleteNames(os.Stdout, words) {
 		return nil
 	}
 	if slices.Contains(words, "--") {
@@ -61,13 +63,10 @@ func complete(args []string) error {
 	return newApp().Run(append(words, completionFlag))
 }
 
-func completionCommand() *cli.Command {
-	return &cli.Command{
-		Name:         "completion",
-		Usage:        "print a shell completion script",
-		ArgsUsage:    "bash|zsh|fish",
-		OnUsageError: term.WrongUsage,
-		Action: func(c *cli.Context) error {
+func completionCommand() command.Command {
+	return command.Command{
+		Name: "completion", Args: "bash|zsh|fish", Summary: "print a script for shell completion",
+		Local: func(c *cli.Context) error {
 			var script string
 			var err error
 			switch c.Args().First() {
@@ -77,9 +76,9 @@ func completionCommand() *cli.Command {
 				script = zshCompletion
 			case "fish":
 				script, err = c.App.ToFishCompletion()
-				script += fishNames
+				script += fishNames + commands().FishRules("__chronik_server_names")
 			default:
-				return term.Usage("missing shell name; usage: chronik-server completion bash|zsh|fish")
+				return term.Usage("unknown shell %q; use bash, zsh or fish", c.Args().First())
 			}
 			if err == nil {
 				_, err = fmt.Fprint(c.App.Writer, script)

@@ -17,7 +17,7 @@ func TestFaultUsage(t *testing.T) {
 		var wrong *term.UsageError
 		app := newApp()
 		app.Writer, app.ErrWriter = &bytes.Buffer{}, &bytes.Buffer{}
-		args := flagsFirst(append([]string{"chronik-server", "fault"}, strings.Fields(line)...))
+		args := commands().FlagsFirst(append([]string{"chronik-server", "fault"}, strings.Fields(line)...))
 		if err := app.Run(args); !errors.As(err, &wrong) {
 			t.Errorf("fault %s: %v", line, err)
 		}

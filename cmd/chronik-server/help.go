@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"chronik/cmd/chronik-server/internal/command"
 	"chronik/protocol/config"
 )
 
@@ -17,29 +18,7 @@ func helpText() string {
   chronik-server server.properties [--override KEY=VALUE]...
 
 Commands
-  standalone                    run a single broker; the default command
-  raft-cluster [RAFT_OPTIONS]   run one node of a cluster
-  cluster COMMAND               inspect and change a running cluster: status, transfer-leader, rebalance,
-                                set-replication-factor, remove-node, add-node, upgrade, unclean-election;
-                                config, doctor, take-over-store, detach-store; see cluster --help
-  topic COMMAND                 create, list, describe, alter, add-partitions, trim, delete, produce, consume
-  group COMMAND                 manage consumer groups: list, describe, reset, delete, why
-  transaction COMMAND           inspect and abort transactions: list, describe, abort
-  backup COMMAND                manage restore points: create, list, verify, delete
-  user COMMAND                  manage the users who log in with a password: create, list, delete
-  acl COMMAND                   manage who may do what: add, list, delete, why, learn
-  quota COMMAND                 limit the rates of clients: set, list
-  fault COMMAND                 inject failures into a node that allows it: add, list, clear; see fault --help
-  verify-log DIR [--dump TOPIC-P [--records | --json]]
-                                check the data directory of a stopped node, or list its data of a partition
-  repair DIR [--accept-data-loss]
-                                rebuild the corrupt data directory of a stopped node
-  recover DIR [--accept-data-loss]
-                                make a surviving node a cluster of one, after the majority of the disks was lost
-  version                       print the version
-  completion bash|zsh|fish      print a script for shell completion
-  help TOPIC                    print a page of the manual; the topics are listed below
-
+` + commands().List() + command.HelpEntry("help TOPIC", "print a page of the manual; the topics are listed below") + `
 Global options go before the command, options of raft-cluster after it. Every option can also be set by its
 environment variable, or as key=value in the config file. Kafka's broker configs are set in that file, as KAFKA_*
 or KAFKA_CFG_* variables, or with --override KEY=VALUE. The command line overrides CHRONIK_* variables, these
@@ -82,26 +61,5 @@ func optionHelp(o *config.Option) string {
 	if o.Default != "" {
 		tail = " (default: " + o.Default + ")"
 	}
-	var b strings.Builder
-	for _, l := range append(wrap(o.Doc+tail, helpWidth), "$"+o.Env) {
-		fmt.Fprintf(&b, "  %-31s %s\n", head, l)
-		head = ""
-	}
-	return b.String()
-}
-
-// helpWidth is the maximum length of a line of an option's description, in characters. With the option's
-// name, the line has up to 115.
-const helpWidth = 81
-
-// wrap breaks a text into lines of at most width characters.
-func wrap(text string, width int) (lines []string) {
-	line := ""
-	for _, word := range strings.Fields(text) {
-		if line != "" && len(line)+1+len(word) > width {
-			lines, line = append(lines, line), ""
-		}
-		line = strings.TrimSpace(line + " " + word)
-	}
-	return append(lines, line)
+	return command.HelpEntry(head, o.Doc+tail, "$"+o.Env)
 }

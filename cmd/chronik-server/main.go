@@ -1,6 +1,18 @@
 // Command chronik-server is a Kafka-compatible broker, which runs alone or as a node of a Raft cluster.
 //
-// All settings are defined in package config.
+// This package lists the commands (app.go), checks where a node's options stand (args.go), and embeds the manual. The
+// work is done below internal, where each package imports only later ones:
+//
+//	clustercmd  cluster and fault
+//	accesscmd   user, acl, quota and cluster secure
+//	datacmd     topic, group, transaction and backup
+//	offline     verify-log, repair and recover
+//	command     the builder of all commands
+//	node        runs a broker
+//	process     tunes its process
+//	term        tables, JSON, YAML, progress and exit codes
+//
+// Package admin is the client that the commands and the console share. All settings are defined in package config.
 package main
 
 import (
@@ -8,6 +20,7 @@ import (
 	"fmt"
 	"os"
 
+	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 )
 
@@ -24,7 +37,7 @@ func run(args []string) int {
 		}
 		return exit.Code
 	}
-	fmt.Fprintln(os.Stderr, "chronik-server: "+term.PrintableLines(withRemedy(err)))
+	fmt.Fprintln(os.Stderr, "chronik-server: "+term.PrintableLines(command.WithRemedy(err)))
 	var u *term.UsageError
 	if errors.As(err, &u) {
 		return term.ExitUsage
@@ -39,7 +52,7 @@ func execute(args []string) error {
 	if asksForPage(args) {
 		return printPage(os.Stdout, args[2])
 	}
-	args = flagsFirst(kafkaStyle(args))
+	args = commands().FlagsFirst(kafkaStyle(args))
 	if err := checkPlacement(args[1:]); err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ func manualTopics() (names []string) {
 // manualIndex is the end of --help.
 func manualIndex() string {
 	return "\nPages of the manual, for chronik-server help TOPIC\n  " +
-		strings.Join(wrap(strings.Join(manualTopics(), ", "), 113), "\n  ") + "\n"
+		strings.Join(term.Wrap(strings.Join(manualTopics(), ", "), 113), "\n  ") + "\n"
 }
 
 // asksForPage reports whether args are "help TOPIC". cli answers "help" and "help COMMAND".

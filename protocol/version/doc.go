@@ -1,5 +1,5 @@
 // Package version names the release. The version command, the release name that a node reports to `cluster upgrade`,
-// and .ci/release read Number. The Helm chart repeats it, and a test keeps the two equal.
+// and .ci/release read Number. The Helm chart and the image repeat it; TestVersionsAgree keeps them equal.
 //
 // The version is for people only: feature levels decide what nodes may store and send.
 package version

@@ -78,17 +78,10 @@ func (c *Client) clone(opts ...kgo.Opt) (*kgo.Client, error) {
 
 // retry calls try until it succeeds, fails with an error that is not a retriable Kafka error, or ctx ends.
 func retry(ctx context.Context, try func() error) error {
-	for {
+	return Retry(ctx, retryInterval, func() (bool, error) {
 		err := try()
-		if !kerr.IsRetriable(err) && !errors.Is(err, kerr.ConcurrentTransactions) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(retryInterval):
-		}
-	}
+		return kerr.IsRetriable(err) || errors.Is(err, kerr.ConcurrentTransactions), err
+	})
 }
 
 // parallel calls do for 0 to n-1, and waits.

@@ -12,6 +12,11 @@
 //	lag.go          a group's offsets and lag
 //	reset.go        planning and applying an offset reset
 //	transaction.go  list, describe and abort transactions; find hanging ones
+//	seeds.go        which cluster the bootstrap servers and advertised addresses lead to
+//	cluster.go      View: nodes, replicas and the metadata quorum
+//	reassign.go     reassignments and elections
+//	membership.go   removing a node
+//	features.go     raising the feature level
 //	doctor.go       gathers facts about the cluster
 //	checks.go       judges them, without I/O
 //

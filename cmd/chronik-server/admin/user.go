@@ -84,6 +84,20 @@ func (c *Client) SetPassword(ctx context.Context, name, password string, hashes 
 	return u, c.deleteCredentials(ctx, name, stale)
 }
 
+// AddMechanisms stores a password for the mechanisms that a user lacks, and leaves the others unchanged. u is from
+// Users, or has only a name.
+func (c *Client) AddMechanisms(ctx context.Context, u User, password string) error {
+	for _, h := range sasl.Hashes {
+		if slices.Contains(u.hashes, h) {
+			continue
+		}
+		if err := c.storeCredential(ctx, u.Name, h, password, sasl.MinIterations); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // DeleteUser deletes the credentials of a user that Users has returned.
 func (c *Client) DeleteUser(ctx context.Context, u User) error {
 	if len(u.hashes) == 0 {

@@ -5,56 +5,34 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
-	"slices"
 
 	"github.com/urfave/cli/v2"
 
 	"chronik/actors/repair"
-	"chronik/cmd/chronik-server/internal/term"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/wal/verify"
 	"chronik/wal/vfs"
 )
 
-const repairUsage = `chronik-server repair DIR [--accept-data-loss]
-
-Shows what is corrupt or missing in the data directory of a stopped node, and which offsets of which partitions are
-lost, without modifying it.
-
-  --accept-data-loss   rebuild the directory from everything that is intact; the replaced files are set aside
-  --accept-unsecured   do so even if the metadata of cluster secure are lost, which opens the node to everyone
-  --single-node        confirm that the node had no peers, if the list of members is lost
-
-It is safe to interrupt; run it again to continue.
-`
-
-func RepairCommand() *cli.Command {
-	return &cli.Command{
-		Name:               "repair",
-		Usage:              "rebuild the corrupt data directory of a stopped node",
-		ArgsUsage:          "DIR [--accept-data-loss]",
-		CustomHelpTemplate: repairUsage,
-		SkipFlagParsing:    true, // options may follow DIR
-		Action: func(c *cli.Context) error {
-			args, unsecured := cutSwitch(c.Args().Slice(), "--accept-unsecured")
-			args, alone := cutSwitch(args, "--single-node")
-			dir, accept, err := parseLastResort("repair", repairUsage, args, c.App.Writer)
-			if dir == "" {
-				return err
-			}
-			o := repair.Options{FS: vfs.OS{}, Dir: dir, Rand: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))}
-			o.AcceptUnsecured = unsecured
-			if term.IsTerminal(os.Stderr) {
-				o.Progress = showProgress(os.Stderr)
-			}
-			return runRepair(o, accept, alone, c.App.Writer)
+// Repair returns the command repair.
+func Repair() command.Command {
+	return command.Command{
+		Name: "repair", Args: "DIR", Summary: "rebuild the corrupt data directory of a stopped node",
+		Details: `Without --accept-data-loss, it only shows what is corrupt or missing, and which offsets of which partitions are
+lost. It is safe to interrupt; run it again to continue.`,
+		Options: []command.Option{
+			command.Bool("accept-data-loss",
+				"rebuild the directory from everything that is intact; the replaced files are set aside"),
+			command.Bool("accept-unsecured",
+				"do so even if the metadata of cluster secure are lost, which opens the node to everyone"),
+			command.Bool("single-node", "confirm that the node had no peers, if the list of members is lost"),
 		},
+		Local: onDirectory(func(c *cli.Context, dir string, progress verify.Progress) error {
+			o := repair.Options{FS: vfs.OS{}, Dir: dir, Rand: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+				AcceptUnsecured: c.Bool("accept-unsecured"), Progress: progress}
+			return runRepair(o, c.Bool("accept-data-loss"), c.Bool("single-node"), c.App.Writer)
+		}),
 	}
-}
-
-// cutSwitch removes an option without a value from args.
-func cutSwitch(args []string, name string) (rest []string, found bool) {
-	rest = slices.DeleteFunc(args, func(a string) bool { return a == name })
-	return rest, len(rest) < len(args)
 }
 
 func runRepair(o repair.Options, accept, alone bool, out io.Writer) error {

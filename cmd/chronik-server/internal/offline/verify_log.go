@@ -3,50 +3,41 @@ package offline
 import (
 	"cmp"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path"
-	"text/tabwriter"
 
 	"github.com/urfave/cli/v2"
 
 	"chronik/actors/metadata"
 	"chronik/actors/replica"
+	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/wal"
 	"chronik/wal/verify"
 	"chronik/wal/vfs"
 )
 
-const verifyLogUsage = `chronik-server verify-log DIR [--dump TOPIC-P [--records | --json]]
-
-Verifies the data directory of a stopped node without modifying it: the checksums of the write-ahead log and of every
-batch, that offsets are contiguous, and that leader epochs never decrease. Exits with 1 if it finds corruption.
-
-  --dump TOPIC-P   instead of the summary, print one line per batch of this partition and its high watermark;
-                   the part of each line before "where" is the same on every replica
-  --records        with --dump: also print each record, with the length and hash of its key and value
-  --json           with --dump: print the records instead, one JSON object per line, with key, value and headers;
-                   what is corrupt is skipped and reported
-`
-
-func VerifyLogCommand() *cli.Command {
-	return &cli.Command{
-		Name:               "verify-log",
-		Usage:              "check the data directory of a stopped node",
-		ArgsUsage:          "DIR [--dump TOPIC-P [--records | --json]]",
-		CustomHelpTemplate: verifyLogUsage,
-		SkipFlagParsing:    true, // options may follow DIR
-		Action: func(c *cli.Context) error {
-			v := verification{fs: vfs.OS{}, out: c.App.Writer, err: c.App.ErrWriter}
-			if term.IsTerminal(os.Stderr) {
-				v.progress = showProgress(os.Stderr)
-			}
-			return v.run(c.Args().Slice())
+// VerifyLog returns the command verify-log.
+func VerifyLog() command.Command {
+	return command.Command{
+		Name: "verify-log", Args: "DIR", Example: "./data --dump orders-0",
+		Summary: "check the data directory of a stopped node, or list its data of a partition",
+		Details: `Verifies the checksums of the write-ahead log and of every batch, that offsets are contiguous, and that leader
+epochs never decrease. Modifies nothing. Exits with 1 if it finds corruption.`,
+		Options: []command.Option{
+			command.String("dump", "TOPIC-P", "instead of the summary, print one line per batch of this partition and its "+
+				`high watermark; the part of each line before "where" is the same on every replica`),
+			command.Bool("records", "with --dump: also print each record, with the length and hash of its key and value"),
+			command.Bool("json", "with --dump: print the records instead, one JSON object per line, with key, value and "+
+				"headers; what is corrupt is skipped and reported"),
 		},
+		Local: onDirectory(func(c *cli.Context, dir string, progress verify.Progress) error {
+			v := verification{fs: vfs.OS{}, out: c.App.Writer, err: c.App.ErrWriter, progress: progress, dir: dir,
+				dump: c.String("dump"), records: c.Bool("records"), json: c.Bool("json")}
+			return v.run()
+		}),
 	}
 }
 
@@ -61,46 +52,12 @@ type verification struct {
 	json     bool
 }
 
-// parse parses the arguments. Options may come before or after DIR.
-func (v *verification) parse(args []string) error {
-	set := flag.NewFlagSet("verify-log", flag.ContinueOnError)
-	set.SetOutput(io.Discard)
-	set.StringVar(&v.dump, "dump", "", "")
-	set.BoolVar(&v.records, "records", false, "")
-	set.BoolVar(&v.json, "json", false, "")
-	var dirs []string
-	for {
-		if err := set.Parse(args); err != nil {
-			if errors.Is(err, flag.ErrHelp) {
-				return err
-			}
-			return term.Usage("%s\n%s", term.Misread(err), verifyLogUsage)
-		}
-		if args = set.Args(); len(args) == 0 {
-			break
-		}
-		dirs, args = append(dirs, args[0]), args[1:]
-	}
+func (v *verification) run() (err error) {
 	switch {
-	case len(dirs) != 1:
-		return term.Usage("verify-log requires exactly one directory\n%s", verifyLogUsage)
 	case v.records && v.dump == "":
 		return term.Usage("--records requires --dump TOPIC-P")
 	case v.json && (v.dump == "" || v.records):
 		return term.Usage("--json requires --dump TOPIC-P, and cannot be combined with --records")
-	}
-	v.dir = dirs[0]
-	return nil
-}
-
-func (v *verification) run(args []string) error {
-	err := v.parse(args)
-	if errors.Is(err, flag.ErrHelp) {
-		_, err = io.WriteString(v.out, verifyLogUsage)
-		return err
-	}
-	if err != nil {
-		return err
 	}
 	var r *verify.Report
 	if v.json {
@@ -109,7 +66,7 @@ func (v *verification) run(args []string) error {
 		r, err = verify.Dump(v.fs, v.dir, v.dump, verify.DumpOptions{Records: v.records, Progress: v.progress}, v.out)
 	} else if r, err = v.check(); err == nil {
 		noteTiered(r)
-		err = v.summary(r)
+		err = term.WriteSheet(v.out, func(s *term.Sheet) { summary(s, r) })
 	}
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
@@ -202,48 +159,40 @@ func noteTiered(r *verify.Report) {
 }
 
 // summary prints the result for people.
-func (v *verification) summary(r *verify.Report) error {
-	w := tabwriter.NewWriter(v.out, 0, 8, 2, ' ', 0)
+func summary(s *term.Sheet, r *verify.Report) {
 	cluster := r.Format.ClusterID
 	if cluster == "" {
 		cluster = "none yet"
 	}
-	fmt.Fprintf(w, "directory\t%s\nnode\t%d, directory id %s\ncluster\t%s\n", r.Dir, r.Format.NodeID, r.Format.Directory, cluster)
+	s.Row("directory", r.Dir)
+	s.Row("node", fmt.Sprintf("%d, directory id %s", r.Format.NodeID, r.Format.Directory))
+	s.Row("cluster", cluster)
 	rounds, bytes := int64(0), int64(0)
 	for _, f := range r.Files {
 		rounds, bytes = rounds+f.Rounds, bytes+f.Bytes
 	}
-	fmt.Fprintf(w, "log\t%s, %s, %s\n\n", term.Plural(len(r.Files), "file"), term.Plural(rounds, "round"), term.Plural(bytes, "byte"))
-	fmt.Fprintln(w, "GROUP\tNAME\tTERM\tSEGMENTS\tBYTES\tLOG ENTRIES\tBATCHES\tRECORDS\tOFFSETS\tHIGH WATERMARK")
+	s.Row("log", fmt.Sprintf("%s, %s, %s", term.Plural(len(r.Files), "file"), term.Plural(rounds, "round"), term.Plural(bytes, "byte")))
+	s.Line("")
+	s.Row("GROUP", "NAME", "TERM", "SEGMENTS", "BYTES", "LOG ENTRIES", "BATCHES", "RECORDS", "OFFSETS", "HIGH WATERMARK")
 	batches, records := int64(0), int64(0)
 	for _, g := range r.Groups {
 		offsets, high := "", ""
 		if g.NextOffset >= 0 {
 			offsets, high = fmt.Sprintf("%d..%d", max(g.FirstOffset, 0), g.NextOffset), fmt.Sprint(g.HighWatermark)
 		}
-		fmt.Fprintf(w, "%d\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%s\t%s\n", g.Group, g.Name, g.HardState.Term, g.Segments, g.SegmentBytes, g.LogEntries, g.Batches, g.Records, offsets, high)
+		s.Cells(g.Group, g.Name, g.HardState.Term, g.Segments, g.SegmentBytes, g.LogEntries, g.Batches, g.Records, offsets, high)
 		batches, records = batches+g.Batches, records+g.Records
 	}
-	fmt.Fprintln(w)
+	s.Line("")
 	if r.Torn != nil {
-		fmt.Fprintf(w, "note: a crash left a torn write at the end of the log: %d unacknowledged bytes in %s at "+
-			"offset %d; the next start truncates them\n", r.Torn.Bytes, r.Torn.File, r.Torn.Offset)
+		s.Line("note: a crash left a torn write at the end of the log: %d unacknowledged bytes in %s at "+
+			"offset %d; the next start truncates them", r.Torn.Bytes, r.Torn.File, r.Torn.Offset)
 	}
 	for _, n := range r.Notes {
-		fmt.Fprintf(w, "note: %s\n", n)
+		s.Line("note: %s", n)
 	}
 	if !r.Damaged() {
-		fmt.Fprintf(w, "ok: %s, %s, %s, no corruption\n",
+		s.Line("ok: %s, %s, %s, no corruption",
 			term.Plural(len(r.Groups), "group"), term.Plural(batches, "batch"), term.Plural(records, "record"))
-	}
-	return w.Flush()
-}
-
-func showProgress(w io.Writer) verify.Progress {
-	return func(done, total int64) {
-		fmt.Fprintf(w, "\r%3d %% of %d MB", 100*done/max(total, 1), total>>20)
-		if done >= total {
-			fmt.Fprint(w, "\r\033[K")
-		}
 	}
 }

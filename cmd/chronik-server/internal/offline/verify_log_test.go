@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/urfave/cli/v2"
+
+	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/batch"
 	"chronik/wal"
@@ -43,8 +46,9 @@ func stoppedNode(t *testing.T) string {
 
 func verifyLog(args ...string) (string, string, error) {
 	var out, errs bytes.Buffer
-	v := verification{fs: vfs.OS{}, out: &out, err: &errs}
-	err := v.run(args)
+	root := command.Command{Subcommands: []command.Command{VerifyLog()}}
+	app := cli.App{Commands: root.Build(), Writer: &out, ErrWriter: &errs}
+	err := app.Run(root.FlagsFirst(append([]string{"chronik-server", "verify-log"}, args...)))
 	return out.String(), errs.String(), err
 }
 
@@ -68,9 +72,6 @@ func TestVerifyLog(t *testing.T) {
 		if _, _, err = verifyLog(args...); !errors.As(err, &wrong) {
 			t.Errorf("%v: %v", args, err)
 		}
-	}
-	if _, _, err = verifyLog(dir, "--nix"); err == nil || err.Error() != "unknown option --nix\n"+verifyLogUsage {
-		t.Errorf("an unknown option: %v", err)
 	}
 	d, err := wal.OpenDir(vfs.OS{}, dir, -1, wal.DirectoryID{})
 	if err != nil {

@@ -21,11 +21,11 @@ func (e *UsageError) Error() string { return e.text }
 func Usage(format string, args ...any) error { return &UsageError{fmt.Sprintf(format, args...)} }
 
 func WrongUsage(c *cli.Context, err error, _ bool) error {
-	return Usage("%s; see %s --help", Misread(err), c.Command.HelpName)
+	return Usage("%s; see %s --help", misread(err), c.Command.HelpName)
 }
 
-// Misread rewords an error of package flag in the style of the other usage errors.
-func Misread(err error) string {
+// misread rewords an error of package flag in the style of the other usage errors.
+func misread(err error) string {
 	what, name, _ := strings.Cut(err.Error(), ": -")
 	if len(name) > 1 {
 		name = "-" + name

@@ -5,10 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"text/tabwriter"
-	"time"
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
@@ -25,6 +23,12 @@ func (s *Sheet) Line(format string, args ...any) {
 	s.text.WriteString(Printable(fmt.Sprintf(format, args...)) + "\n")
 }
 
+// Lines is like Line, but keeps line breaks. Text from clients must be Printable already.
+func (s *Sheet) Lines(format string, args ...any) {
+	s.endTable()
+	s.text.WriteString(PrintableLines(fmt.Sprintf(format, args...)) + "\n")
+}
+
 // Row adds a line to a table, which ends with the next call of Line.
 func (s *Sheet) Row(cells ...any) {
 	row := make([]string, len(cells))
@@ -35,10 +39,10 @@ func (s *Sheet) Row(cells ...any) {
 }
 
 // Cells is like Row, but leaves empty cells blank.
-func (s *Sheet) Cells(cells ...string) {
+func (s *Sheet) Cells(cells ...any) {
 	row := make([]string, len(cells))
 	for i, cell := range cells {
-		row[i] = Printable(cell)
+		row[i] = Printable(fmt.Sprint(cell))
 	}
 	s.rows = append(s.rows, row)
 }
@@ -60,8 +64,8 @@ func WriteSheet(w io.Writer, fill func(*Sheet)) error {
 	return err
 }
 
-// WriteJSONAsYAML writes YAML with the names, order and values of the JSON form.
-func WriteJSONAsYAML(w io.Writer, value any) error {
+// writeJSONAsYAML writes YAML with the names, order and values of the JSON form.
+func writeJSONAsYAML(w io.Writer, value any) error {
 	encoded, err := json.Marshal(value)
 	if err != nil {
 		return err
@@ -72,7 +76,7 @@ func WriteJSONAsYAML(w io.Writer, value any) error {
 	if err != nil {
 		return err
 	}
-	return WritePrintableYAML(w, node)
+	return writePrintableYAML(w, node)
 }
 
 func yamlNode(d *json.Decoder) (*yaml.Node, error) {
@@ -109,8 +113,8 @@ func plainInYAML(s string) bool {
 		!strings.Contains(" y n yes no on off ", " "+strings.ToLower(s)+" ")
 }
 
-// WritePrintableYAML escapes the unprintable characters that YAML allows, such as direction overrides.
-func WritePrintableYAML(w io.Writer, node *yaml.Node) error {
+// writePrintableYAML escapes the unprintable characters that YAML allows, such as direction overrides.
+func writePrintableYAML(w io.Writer, node *yaml.Node) error {
 	quoteUnprintable(node)
 	var encoded, escaped bytes.Buffer
 	e := yaml.NewEncoder(&encoded)
@@ -141,26 +145,14 @@ func quoteUnprintable(node *yaml.Node) {
 	}
 }
 
-// StatusLine shows progress on standard error, if that is a terminal. Short commands show none.
-type StatusLine struct {
-	enabled, shown bool
-	last           time.Time
-}
-
-func NewStatusLine(enabled bool) *StatusLine {
-	return &StatusLine{enabled: enabled && IsTerminal(os.Stderr), last: time.Now()}
-}
-
-func (s *StatusLine) Update(format string, args ...any) {
-	if s.enabled && time.Since(s.last) >= 250*time.Millisecond {
-		s.shown, s.last = true, time.Now()
-		fmt.Fprint(os.Stderr, "\r\033[K"+Printable(fmt.Sprintf(format, args...)))
+// WriteYAML writes a value as its JSON form, unless it has a YAML form of its own.
+func WriteYAML(w io.Writer, value any) error {
+	if _, own := value.(yaml.Marshaler); !own {
+		return writeJSONAsYAML(w, value)
 	}
-}
-
-func (s *StatusLine) Clear() {
-	if s.shown {
-		s.shown = false
-		fmt.Fprint(os.Stderr, "\r\033[K")
+	var node yaml.Node
+	if err := node.Encode(value); err != nil {
+		return err
 	}
+	return writePrintableYAML(w, &node)
 }

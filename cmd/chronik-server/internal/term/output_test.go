@@ -20,7 +20,7 @@ func TestEveryFormatIsTextAndLossless(t *testing.T) {
 		var fromLine, fromIndented, fromYAML map[string][]string
 		var untyped map[string][]any
 		for _, err := range []error{err, WriteSheet(&table, func(s *Sheet) { s.Line("%s", text); s.Row(text, text) }),
-			WritePrintableJSON(&indented, want), WriteJSONAsYAML(&asYAML, want), json.Unmarshal(line, &fromLine),
+			WritePrintableJSON(&indented, want), writeJSONAsYAML(&asYAML, want), json.Unmarshal(line, &fromLine),
 			json.Unmarshal(indented.Bytes(), &fromIndented), yaml.Unmarshal(asYAML.Bytes(), &fromYAML),
 			yaml.Unmarshal(asYAML.Bytes(), &untyped)} {
 			if err != nil {

@@ -1,0 +1,313 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/placement"
+)
+
+const (
+	RequestTimeout = 15 * time.Second // for one request, including retries
+	NodeTimeout    = 4 * time.Second  // for a first response, to find out whether a node is reachable
+	leadPatience   = 5 * time.Second  // for the metadata log to have a leader; an election takes less
+	MetaTopic      = "__cluster_metadata"
+)
+
+// View is the state of the cluster at one moment.
+type View struct {
+	ClusterID  string
+	Controller int32
+	Nodes      []*NodeView // by id, including known nodes that are missing
+	Parts      []*PartView // sorted by topic and partition
+	Quorum     QuorumView
+}
+
+// NodeView is a node in a View.
+type NodeView struct {
+	ID            int32
+	Addr, Rack    string
+	Listed        bool   // whether the cluster's metadata contains it
+	Why           string // why it does not respond; "" if it does
+	Total, Usable int64  // size and free space of its disks in bytes; -1: unknown
+}
+
+func (n *NodeView) Reachable() bool { return n.Listed && n.Why == "" }
+
+// PartView is a partition in a View.
+type PartView struct {
+	placement.PartitionID
+	Internal                                   bool
+	Leader                                     int32
+	Replicas, InSync, Offline, Adding, Removes []int32
+	Size                                       int64
+}
+
+// Target returns the replicas that the partition has, or will have after its reassignment.
+func (p *PartView) Target() []int32 { return placement.Missing(p.Replicas, p.Removes) }
+
+// QuorumView is the metadata quorum, or why it is unknown.
+type QuorumView struct {
+	Err      error
+	Leader   int32
+	Epoch    int32
+	End      int64
+	Voters   []QuorumMember
+	Watchers []QuorumMember
+}
+
+// QuorumMember is a voter or an observer.
+type QuorumMember struct {
+	ID  int32
+	Lag int64
+	Dir [16]byte
+}
+
+// Look reads the whole state. It fails only if the cluster's metadata cannot be read; nodes that do not
+// respond are marked as such.
+func (c *Client) Look(ctx context.Context) (*View, error) {
+	v := &View{}
+	if err := c.lookAtTopics(ctx, v); err != nil {
+		return nil, err
+	}
+	if err := c.lookAtMoves(ctx, v, nil); err != nil {
+		return nil, err
+	}
+	c.lookAtDisks(ctx, v) // before the quorum: that request blocks later ones to the same node while the metadata log has no leader
+	known := c.LookAtQuorum(ctx, v)
+	for _, p := range v.Parts {
+		known = append(known, p.Replicas...)
+	}
+	for _, id := range known {
+		if v.Node(id) == nil {
+			v.Nodes = append(v.Nodes, &NodeView{ID: id, Why: "unreachable from the other nodes", Total: -1, Usable: -1})
+		}
+	}
+	slices.SortFunc(v.Nodes, func(a, b *NodeView) int { return cmp.Compare(a.ID, b.ID) })
+	return v, ctx.Err() // after the deadline, every node seems unreachable
+}
+
+func (v *View) Node(id int32) *NodeView {
+	for _, n := range v.Nodes {
+		if n.ID == id {
+			return n
+		}
+	}
+	return nil
+}
+
+func (v *View) Part(id placement.PartitionID) *PartView {
+	at, ok := slices.BinarySearchFunc(v.Parts, id, func(p *PartView, id placement.PartitionID) int { return placement.Compare(p.PartitionID, id) })
+	if !ok {
+		return nil
+	}
+	return v.Parts[at]
+}
+
+// lookAtTopics reads the nodes, and the given topics or all.
+func (c *Client) lookAtTopics(ctx context.Context, v *View, topics ...string) error {
+	req := kmsg.NewPtrMetadataRequest()
+	for _, t := range topics {
+		rt := kmsg.NewMetadataRequestTopic()
+		rt.Topic = &t
+		req.Topics = append(req.Topics, rt)
+	}
+	r, err := req.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return fmt.Errorf("cannot fetch cluster metadata: %w", err)
+	}
+	if r.ClusterID != nil {
+		v.ClusterID = *r.ClusterID
+	}
+	v.Controller = r.ControllerID
+	v.Nodes, v.Parts = nil, nil
+	for _, b := range r.Brokers {
+		n := &NodeView{ID: b.NodeID, Addr: net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))), Listed: true, Total: -1, Usable: -1}
+		if b.Rack != nil {
+			n.Rack = *b.Rack
+		}
+		v.Nodes = append(v.Nodes, n)
+	}
+	for _, t := range r.Topics {
+		for _, p := range t.Partitions {
+			v.Parts = append(v.Parts, &PartView{PartitionID: placement.PartitionID{Topic: *t.Topic, Index: p.Partition}, Internal: t.IsInternal, Leader: p.Leader,
+				Replicas: p.Replicas, InSync: p.ISR, Offline: p.OfflineReplicas})
+		}
+	}
+	slices.SortFunc(v.Parts, func(a, b *PartView) int { return placement.Compare(a.PartitionID, b.PartitionID) })
+	return nil
+}
+
+// lookAtMoves adds the reassignments under way, of the given partitions or of all.
+func (c *Client) lookAtMoves(ctx context.Context, v *View, only map[string][]int32) error {
+	req := kmsg.NewPtrListPartitionReassignmentsRequest()
+	req.TimeoutMillis = int32(RequestTimeout / time.Millisecond)
+	for t, ps := range only {
+		rt := kmsg.NewListPartitionReassignmentsRequestTopic()
+		rt.Topic, rt.Partitions = t, ps
+		req.Topics = append(req.Topics, rt)
+	}
+	r, err := req.RequestWith(ctx, c.kafka)
+	if err == nil {
+		err = responseError(r.ErrorCode, r.ErrorMessage)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot list reassignments: %w", err)
+	}
+	for _, t := range r.Topics {
+		for _, p := range t.Partitions {
+			if x := v.Part(placement.PartitionID{Topic: t.Topic, Index: p.Partition}); x != nil {
+				x.Replicas, x.Adding, x.Removes = p.Replicas, p.AddingReplicas, p.RemovingReplicas
+			}
+		}
+	}
+	return nil
+}
+
+// LookAtQuorum adds the state of the metadata quorum. It returns the ids of all its members.
+func (c *Client) LookAtQuorum(ctx context.Context, v *View) (known []int32) {
+	ctx, cancel := context.WithTimeout(ctx, leadPatience)
+	defer cancel()
+	req := kmsg.NewPtrDescribeQuorumRequest()
+	topic := kmsg.NewDescribeQuorumRequestTopic()
+	topic.Topic, topic.Partitions = MetaTopic, []kmsg.DescribeQuorumRequestTopicPartition{{}}
+	req.Topics = append(req.Topics, topic)
+	r, err := req.RequestWith(ctx, c.kafka)
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		err = errors.New("no leader; start the stopped nodes, because a majority of the voters is required; " +
+			"if a majority of the disks is lost for good, stop a node that has its data and run " +
+			"`chronik-server recover DIR` there")
+	case err != nil:
+	case r.ErrorCode != 0:
+		err = responseError(r.ErrorCode, r.ErrorMessage)
+	case len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1:
+		err = errors.New("the response does not include " + MetaTopic)
+	default:
+		err = responseError(r.Topics[0].Partitions[0].ErrorCode, r.Topics[0].Partitions[0].ErrorMessage)
+	}
+	if err != nil {
+		v.Quorum = QuorumView{Err: err, Leader: -1}
+		return nil
+	}
+	p := &r.Topics[0].Partitions[0]
+	members := func(list []kmsg.DescribeQuorumResponseTopicPartitionReplicaState) (out []QuorumMember) {
+		for _, m := range list {
+			out = append(out, QuorumMember{m.ReplicaID, max(0, p.HighWatermark-m.LogEndOffset), m.ReplicaDirectoryID})
+			known = append(known, m.ReplicaID)
+		}
+		slices.SortFunc(out, func(a, b QuorumMember) int { return cmp.Compare(a.ID, b.ID) })
+		return out
+	}
+	v.Quorum = QuorumView{Leader: p.LeaderID, Epoch: p.LeaderEpoch, End: p.HighWatermark, Voters: members(p.CurrentVoters), Watchers: members(p.Observers)}
+	return known
+}
+
+// lookAtDisks asks all listed nodes at the same time for their log directories. This gives the size of
+// disks and replicas, and shows which nodes respond.
+func (c *Client) lookAtDisks(ctx context.Context, v *View) {
+	var asked sync.WaitGroup
+	answers := make([]*kmsg.DescribeLogDirsResponse, len(v.Nodes))
+	for i, n := range v.Nodes {
+		if !n.Listed {
+			continue
+		}
+		asked.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, NodeTimeout)
+			defer cancel()
+			r, err := c.kafka.Broker(int(n.ID)).RetriableRequest(ctx, kmsg.NewPtrDescribeLogDirsRequest())
+			if errors.Is(err, context.DeadlineExceeded) {
+				err = fmt.Errorf("timed out after %v", NodeTimeout)
+			}
+			if err != nil {
+				n.Why = "unreachable: " + err.Error()
+				return
+			}
+			answers[i] = r.(*kmsg.DescribeLogDirsResponse)
+		})
+	}
+	asked.Wait()
+	for i, n := range v.Nodes {
+		if answers[i] != nil {
+			v.noteDisk(n, answers[i])
+		}
+	}
+}
+
+func (v *View) noteDisk(n *NodeView, r *kmsg.DescribeLogDirsResponse) {
+	for _, d := range r.Dirs {
+		if r.Version >= 4 && d.ErrorCode == 0 && d.TotalBytes >= 0 {
+			n.Total, n.Usable = max(0, n.Total)+d.TotalBytes, max(0, n.Usable)+d.UsableBytes
+		}
+		for _, t := range d.Topics {
+			for _, p := range t.Partitions {
+				if x := v.Part(placement.PartitionID{Topic: t.Topic, Index: p.Partition}); x != nil {
+					x.Size = max(x.Size, p.Size)
+				}
+			}
+		}
+	}
+}
+
+// PlanNodes returns the nodes that may get replicas.
+func (v *View) PlanNodes(but ...int32) (out []placement.Node) {
+	for _, n := range v.Nodes {
+		if n.Reachable() && !slices.Contains(but, n.ID) {
+			out = append(out, placement.Node{ID: n.ID, Rack: n.Rack})
+		}
+	}
+	return out
+}
+
+// Placed returns the layout that a plan starts from, as if the reassignments under way were done.
+func (v *View) Placed() (out []placement.Placed) {
+	for _, p := range v.Parts {
+		out = append(out, placement.Placed{PartitionID: p.PartitionID, Leader: p.Leader, Replicas: p.Target()})
+	}
+	return out
+}
+
+// MissingNodes returns the ids of the known nodes that do not respond.
+func (v *View) MissingNodes() (out []string) {
+	for _, n := range v.Nodes {
+		if !n.Reachable() {
+			out = append(out, fmt.Sprint(n.ID))
+		}
+	}
+	return out
+}
+
+func (v *View) NodeIDs() string {
+	var out []string
+	for _, n := range v.Nodes {
+		out = append(out, fmt.Sprint(n.ID))
+	}
+	return strings.Join(out, ", ")
+}
+
+// LookAt reads the state of some partitions, including their reassignments.
+func (c *Client) LookAt(ctx context.Context, ids []placement.PartitionID) (*View, error) {
+	only := map[string][]int32{}
+	for _, id := range ids {
+		only[id.Topic] = append(only[id.Topic], id.Index)
+	}
+	v := &View{}
+	if len(only) == 0 {
+		return v, nil
+	}
+	if err := c.lookAtTopics(ctx, v, slices.Sorted(maps.Keys(only))...); err != nil {
+		return nil, err
+	}
+	return v, c.lookAtMoves(ctx, v, only)
+}

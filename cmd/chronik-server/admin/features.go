@@ -1,0 +1,32 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/cluster"
+)
+
+// RaiseLevel finalizes a level. It retries a refusal, since a node that has just started may not have registered
+// its new program yet.
+func (c *Client) RaiseLevel(ctx context.Context, to cluster.FeatureLevel, dryRun bool) error {
+	update := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
+	update.Feature, update.MaxVersionLevel, update.UpgradeType = cluster.ChronikVersion, int16(to), 1
+	return Retry(ctx, retryInterval, func() (bool, error) {
+		req := kmsg.NewPtrUpdateFeaturesRequest()
+		req.TimeoutMillis, req.ValidateOnly = int32(RequestTimeout/time.Millisecond), dryRun
+		req.FeatureUpdates = append(req.FeatureUpdates, update)
+		resp, err := req.RequestWith(ctx, c.kafka)
+		if err == nil {
+			err = responseError(resp.ErrorCode, resp.ErrorMessage)
+		}
+		if err != nil {
+			err = fmt.Errorf("raising the feature level to %d: %w", to, err)
+		}
+		return resp != nil && resp.ErrorCode == kerr.InvalidUpdateVersion.Code, err
+	})
+}

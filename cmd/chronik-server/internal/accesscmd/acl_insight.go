@@ -1,0 +1,185 @@
+package accesscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"chronik/actors/audit"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/acl"
+)
+
+// findings reads what a node has observed. It works after Ctrl-C too, which ends an observation.
+func findings(r *command.Run, node int32, principal string, observation int64) (audit.Findings, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Ctx), r.Timeout)
+	defer cancel()
+	return r.Client.Findings(ctx, node, principal, observation)
+}
+
+// observe starts an observation, or with length 0 ends it. It works after Ctrl-C too.
+func observe(r *command.Run, principal string, length time.Duration) (int64, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Ctx), r.Timeout)
+	defer cancel()
+	return r.Client.Observe(ctx, principal, length)
+}
+
+// observedNodes checks the principal of why or learn, and returns the ids of the nodes that are up.
+func observedNodes(r *command.Run, principal string) (ids []int32, err error) {
+	if err := acl.ValidatePrincipal(principal); err != nil {
+		return nil, term.Usage("%v", err)
+	}
+	return command.Query(r, r.Client.NodeIDs)
+}
+
+// denialView is a denial in the output of `acl why`.
+type denialView struct {
+	Node int32 `json:"node"`
+	audit.Denied
+	// Commands would allow the request.
+	Commands []string `json:"commands"`
+}
+
+func aclWhy(r *command.Run) error {
+	principal := r.CLI.Args().First()
+	nodes, err := observedNodes(r, principal)
+	if err != nil {
+		return err
+	}
+	denials, answered := []denialView{}, false
+	var missed error
+	for _, node := range nodes {
+		answer, err := findings(r, node, principal, 0)
+		if answered = answered || err == nil; err != nil {
+			missed = errors.Join(missed, fmt.Errorf("node %d: %w", node, err))
+		}
+		for _, d := range answer.Denials {
+			denials = append(denials, denialView{node, d, cure(r, d)})
+		}
+	}
+	slices.SortStableFunc(denials, func(a, b denialView) int { return a.Last.Compare(b.Last) })
+	if !answered {
+		return missed
+	}
+	return errors.Join(r.Show(denials, func(s *term.Sheet) { printDenials(s, principal, denials) }), missed)
+}
+
+// cure returns the commands that would allow a request.
+func cure(r *command.Run, d audit.Denied) []string {
+	commands := []string{}
+	if d.Reason == acl.ByACL {
+		commands = append(commands, aclCommandLine(r, "delete", d.Rule))
+	}
+	for _, a := range acl.Least([]acl.Request{d.Request}, nil) {
+		commands = append(commands, aclCommandLine(r, "add", a))
+	}
+	return commands
+}
+
+func printDenials(s *term.Sheet, principal string, denials []denialView) {
+	if len(denials) == 0 {
+		s.Line("no recent denials of %q", principal)
+		return
+	}
+	rows := [][]string{{"LAST", "COUNT", "NODE", "PRINCIPAL", "HOST", "API", "OPERATION", "RESOURCE", "NAME", "REASON"}}
+	var commands []string
+	listed := map[string]bool{}
+	for _, d := range denials {
+		reason := string(d.Reason)
+		if d.Reason == acl.ByACL {
+			reason = d.Rule.String()
+		}
+		rows = append(rows, []string{d.Last.Local().Format(time.DateTime), fmt.Sprint(d.Count), fmt.Sprint(d.Node),
+			d.Principal, d.Host, d.API, d.Operation.String(), d.Resource.String(), d.Name, reason})
+		for _, line := range d.Commands {
+			if !listed[line] {
+				listed[line], commands = true, append(commands, line)
+			}
+		}
+	}
+	addRows(s, rows)
+	if len(commands) > 0 {
+		s.Lines("\nTo allow these requests:\n  %s", strings.Join(commands, "\n  "))
+	}
+}
+
+// collectEvery is how often `acl learn` reads the nodes' findings, which a restart would lose.
+const collectEvery = 5 * time.Second
+
+func aclLearn(r *command.Run) error {
+	principal, length := r.CLI.Args().First(), 5*time.Minute
+	if r.CLI.IsSet("duration") {
+		var err error
+		if length, err = time.ParseDuration(r.CLI.String("duration")); err != nil || length < time.Millisecond {
+			return term.Usage("--duration: invalid value %q; write it like 90s or 10m", r.CLI.String("duration"))
+		}
+	}
+	nodes, err := observedNodes(r, principal)
+	if err != nil {
+		return err
+	}
+	started, err := observe(r, principal, length)
+	if err != nil {
+		return fmt.Errorf("cannot start the observation: %w", err)
+	}
+	r.Note("observing %q for %v; its requests are not refused meanwhile. Start the "+
+		"client now, and press Ctrl-C when it has done all that it does.", principal, length)
+	needs := map[acl.Request]bool{}
+	collect := func() (missed error) {
+		if now, err := observedNodes(r, principal); err == nil {
+			nodes = slices.Compact(slices.Sorted(slices.Values(append(nodes, now...))))
+		}
+		for _, node := range nodes {
+			answer, err := findings(r, node, principal, started)
+			if err == nil && answer.Incomplete {
+				err = errors.New("it had no room for all requests; observe fewer clients at a time")
+			}
+			if err != nil {
+				missed = errors.Join(missed, fmt.Errorf("the ACLs may be incomplete: node %d: %w", node, err))
+			}
+			for _, r := range answer.Needs {
+				needs[r] = true
+			}
+		}
+		return missed
+	}
+	ctx, cancel := context.WithTimeout(r.Ctx, length)
+	defer cancel()
+	for ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+		case <-time.After(collectEvery):
+			_ = collect() // only the last round counts: a node keeps its findings
+		}
+	}
+	_, ended := observe(r, principal, 0)
+	if ended != nil {
+		ended = fmt.Errorf("cannot end the observation, which lasts until %s: %w",
+			time.UnixMilli(started).Format(time.DateTime), ended)
+	}
+	missed := collect()
+	err = errors.Join(printLearned(r, needs), ended, missed)
+	if err != nil && r.Ctx.Err() != nil { // Ctrl-C is the usual end, and must not hide the cause
+		return fmt.Errorf("%w; %w", command.ErrInterrupted, err)
+	}
+	return err
+}
+
+func printLearned(r *command.Run, needs map[acl.Request]bool) error {
+	acls := acl.Least(slices.Collect(maps.Keys(needs)), strings.Split(r.CLI.String("prefix"), ","))
+	if len(needs) == 0 {
+		r.Note("no request needed a permission; super users are not observed")
+	}
+	if r.Format != "table" {
+		return printACLs(r, acls)
+	}
+	for _, a := range acls {
+		r.Say("%s", aclCommandLine(r, "add", a))
+	}
+	return nil
+}

@@ -1,0 +1,224 @@
+package accesscmd
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/credentials"
+	"chronik/protocol/extension"
+	"chronik/protocol/provision"
+)
+
+var errNotAllowed = errors.New("the node refuses the request: it enforces ACLs already, or runs an older release")
+
+// permanentError is an error that waiting does not cure.
+type permanentError struct{ error }
+
+func (e permanentError) Unwrap() error { return e.error }
+
+// secureNode is a node as `cluster secure` last saw it.
+type secureNode struct {
+	provision.Status
+	addr string
+}
+
+// survey is the state of all members.
+type survey struct {
+	nodes []*secureNode // by id
+	down  []int32       // members that the cluster does not reach
+}
+
+// reached returns how many nodes have had a step.
+func (v *survey) reached(step provision.Step) (count int) {
+	for _, n := range v.nodes {
+		if n.Reached(step) {
+			count++
+		}
+	}
+	return count
+}
+
+func (v *survey) addrs() (out []string) {
+	for _, n := range v.nodes {
+		out = append(out, n.addr)
+	}
+	return out
+}
+
+// nodeCall talks to the one bootstrap server of a client.
+type nodeCall func(context.Context, *admin.Client) error
+
+// exchange makes a call on a new connection.
+func (s *securer) exchange(c credentials.Credentials, addr string, call nodeCall) error {
+	client, disconnect, err := command.Dial(c, provision.ClientID, addr)
+	if err != nil {
+		return err
+	}
+	defer disconnect()
+	ctx, cancel := context.WithTimeout(s.Ctx, min(s.Timeout, admin.RequestTimeout))
+	defer cancel()
+	err = call(ctx, client)
+	if errors.Is(err, kerr.SaslAuthenticationFailed) {
+		return permanentError{fmt.Errorf("%q cannot log in with the password in %s: %w", c.User,
+			s.dir.file(c.User+".password"), err)}
+	}
+	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
+		return fmt.Errorf("%w; if the cluster's CA was replaced, use --export-ca, and --recover with a new --dir", err)
+	}
+	return err
+}
+
+// request reaches a node in plaintext until the cluster is known to be secured, and otherwise as the administrator.
+func (s *securer) request(addr string, call nodeCall) (err error) {
+	p := s.dir.progress
+	if !p.Enabled {
+		if err = s.exchange(credentials.Credentials{}, addr, call); err == nil || p.Administrator == "" {
+			return err
+		}
+	}
+	login, secureErr := s.dir.login(p.Administrator)
+	if secureErr == nil {
+		secureErr = s.exchange(login, addr, call)
+	} else {
+		secureErr = permanentError{secureErr}
+	}
+	switch {
+	case secureErr == nil:
+		return s.dir.enabled()
+	case p.Enabled:
+		return secureErr
+	}
+	return fmt.Errorf("in plaintext: %v; as the administrator: %w", err, secureErr)
+}
+
+// step asks a node for a step, and returns its state after that.
+func (s *securer) step(addr string, r provision.Request) (st provision.Status, err error) {
+	var refusal *extension.Error // an answer, so no reason to try another login
+	err = s.request(addr, func(ctx context.Context, c *admin.Client) (err error) {
+		st, err = admin.Provision(ctx, c.Seed(), r)
+		switch {
+		case errors.Is(err, kerr.ClusterAuthorizationFailed):
+			return permanentError{errNotAllowed}
+		case errors.As(err, &refusal):
+			return nil
+		}
+		return err
+	})
+	switch {
+	case err != nil:
+		return st, fmt.Errorf("%s: %w", addr, err)
+	case refusal == nil:
+		return st, nil
+	case kerr.IsRetriable(refusal):
+		return st, fmt.Errorf("%s: %w", addr, refusal)
+	}
+	return st, permanentError{fmt.Errorf("%s: %w", addr, refusal)}
+}
+
+// addresses returns the address of each node that is up, according to the first bootstrap server that knows.
+func (s *securer) addresses() (addrs map[int32]string, err error) {
+	for _, seed := range s.Addresses() {
+		err = s.request(seed, func(ctx context.Context, c *admin.Client) (err error) {
+			addrs, err = c.SeedNodes(ctx)
+			return err
+		})
+		if err == nil {
+			return addrs, nil
+		}
+	}
+	return nil, fmt.Errorf("cannot reach a cluster at %s: %w", s.Seeds, err)
+}
+
+// survey asks every node that is up.
+func (s *securer) survey() (*survey, error) {
+	addrs, err := s.addresses()
+	if err != nil {
+		return nil, err
+	}
+	v, clusterID := &survey{}, s.dir.progress.ClusterID
+	if s.dir.progress.Enabled {
+		clusterID = "" // the CA identifies the cluster, whose id changes with a restore
+	}
+	for _, id := range slices.Sorted(maps.Keys(addrs)) {
+		n := &secureNode{addr: addrs[id]}
+		if n.Status, err = s.step(n.addr, provision.Request{Step: provision.Describe}); err != nil {
+			return nil, fmt.Errorf("node %d at %w", id, err)
+		}
+		switch {
+		case n.Node != id:
+			return nil, permanentError{fmt.Errorf("node %d advertises %s, but node %d answers there", id, n.addr, n.Node)}
+		case clusterID != "" && n.ClusterID != clusterID:
+			return nil, permanentError{fmt.Errorf("node %d belongs to cluster %s, but %s is for cluster %s; name another --dir",
+				id, n.ClusterID, s.dir.path, clusterID)}
+		}
+		for _, member := range n.Members {
+			if addrs[member] == "" && !slices.Contains(v.down, member) {
+				v.down = append(v.down, member)
+			}
+		}
+		v.nodes, clusterID = append(v.nodes, n), n.ClusterID
+	}
+	s.latest = v
+	return v, nil
+}
+
+// retry repeats an attempt until it succeeds, fails for good, or --timeout is over.
+func (s *securer) retry(attempt func() error) error {
+	ctx, cancel := context.WithTimeout(s.Ctx, s.Timeout)
+	defer cancel()
+	return admin.Retry(ctx, 250*time.Millisecond, func() (bool, error) {
+		err := attempt()
+		if _, final := errors.AsType[permanentError](err); err == nil || final {
+			return false, err
+		}
+		s.Progress.Update("waiting: %.70s", err.Error())
+		return true, err
+	})
+}
+
+// await returns a survey of which lacking finds nothing to say.
+func (s *securer) await(lacking func(*survey) error) (v *survey, err error) {
+	err = s.retry(func() error {
+		if v, err = s.survey(); err != nil {
+			return err
+		}
+		return lacking(v)
+	})
+	return v, err
+}
+
+// allAt returns a condition for await: all members are up and linked, and have had a step.
+func allAt(step provision.Step) func(*survey) error {
+	return func(v *survey) error {
+		if len(v.down) > 0 {
+			return fmt.Errorf("node %d is down", v.down[0])
+		}
+		for _, n := range v.nodes {
+			if !n.Settled {
+				return fmt.Errorf("node %d is not in contact with all other nodes", n.Node)
+			}
+		}
+		return upAt(step)(v)
+	}
+}
+
+// upAt returns a condition for await: the nodes that are up have had a step.
+func upAt(step provision.Step) func(*survey) error {
+	return func(v *survey) error {
+		for _, n := range v.nodes {
+			if !n.Reached(step) {
+				return fmt.Errorf("node %d has not completed the step %q", n.Node, step)
+			}
+		}
+		return nil
+	}
+}

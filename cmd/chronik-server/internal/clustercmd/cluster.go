@@ -1,0 +1,51 @@
+package clustercmd
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"chronik/actors/placement"
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/accesscmd"
+	"chronik/cmd/chronik-server/internal/command"
+)
+
+// Cluster returns the command cluster.
+func Cluster() command.Command {
+	return command.Command{
+		Name:    "cluster",
+		Summary: "inspect and change a running cluster",
+		Subcommands: []command.Command{
+			statusCommand(),
+			transferLeaderCommand(),
+			rebalanceCommand(),
+			setFactorCommand(),
+			removeNodeCommand(),
+			addNodeCommand(),
+			upgradeCommand(),
+			accesscmd.Secure(),
+			uncleanCommand(),
+			doctorCommand(),
+			configCommand(),
+			takeOverStoreCommand(),
+			detachStoreCommand(),
+		},
+	}
+}
+
+// look reads the whole state of the cluster.
+func look(r *command.Run) (*admin.View, error) { return command.Query(r, r.Client.Look) }
+
+// lookAt reads the state of some partitions.
+func lookAt(r *command.Run, ids []placement.PartitionID) (*admin.View, error) {
+	return command.Query(r, func(ctx context.Context) (*admin.View, error) { return r.Client.LookAt(ctx, ids) })
+}
+
+// poll repeats attempt for at most timeout, and returns its last error, or that of Ctrl-C.
+func poll(r *command.Run, timeout time.Duration, attempt func() (again bool, err error)) error {
+	ctx, cancel := context.WithTimeout(r.Ctx, timeout)
+	defer cancel()
+	err := admin.Retry(ctx, lookEvery, attempt)
+	return cmp.Or(r.Ctx.Err(), err)
+}

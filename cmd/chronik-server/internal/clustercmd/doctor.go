@@ -1,0 +1,82 @@
+package clustercmd
+
+import (
+	"strings"
+	"time"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+var doctorExitCodes = map[admin.Status]int{admin.OK: 0, admin.Warning: 1, admin.Critical: 2, admin.Unknown: 3}
+
+func doctorCommand() command.Command {
+	return command.Command{
+		Name: "doctor", Run: doctor,
+		Summary: "check the cluster for common problems, and say what to do",
+		Details: `Checks nodes, advertised addresses, fsync time, disk space, descriptor limits, redundancy, the spread of leaders,
+transactions, rebalancing groups, open ports, certificates and the object store. Run it where clients run.
+
+Exit codes, as for a monitoring plugin: 0 ok, 1 warning, 2 critical (also if the cluster cannot be reached),
+3 unknown (a check failed, or a usage error).`,
+		FailureCode: doctorExitCodes[admin.Unknown],
+		Example:     "--skip security",
+		Options: []command.Option{
+			command.Repeated("skip", "CHECK[,…]", "leave checks out of the report and the exit code"),
+		},
+	}
+}
+
+func doctor(r *command.Run) error {
+	skip := strings.FieldsFunc(strings.Join(r.Values("skip"), ","), func(r rune) bool { return r == ',' })
+	if err := admin.ValidateChecks(skip); err != nil {
+		return term.Usage("--skip: %v", err)
+	}
+	report, err := examine(r)
+	switch {
+	case r.Ctx.Err() != nil:
+		return command.ErrInterrupted
+	case err != nil:
+		report = admin.Unreachable(err)
+	default:
+		report.Skip(skip)
+	}
+	if err := r.Show(report, func(s *term.Sheet) { reportSheet(s, report) }); err != nil || report.Status == admin.OK {
+		return err
+	}
+	return &term.ExitError{Code: doctorExitCodes[report.Status]}
+}
+
+// examine runs the checks. Nodes that do not answer make them slow, so it shows that it is still at work.
+func examine(r *command.Run) (report *admin.Report, err error) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		report, err = command.Query(r, r.Client.Doctor)
+	}()
+	began := time.Now()
+	for tick := time.Tick(time.Second); ; {
+		select {
+		case <-done:
+			return report, err
+		case <-tick:
+			r.Progress.Update("checking the cluster: %v", time.Since(began).Round(time.Second))
+		}
+	}
+}
+
+// reportSheet begins with the one line that monitoring systems show.
+func reportSheet(s *term.Sheet, r *admin.Report) {
+	s.Line("%s: %s", strings.ToUpper(string(r.Status)), term.Plural(len(r.Findings), "finding"))
+	for _, f := range r.Findings {
+		s.Line("")
+		s.Line("%s [%s] %s", f.Severity, f.Check, f.Problem)
+		s.Line("  what to do: %s", f.Advice)
+	}
+	s.Line("")
+	s.Row("CHECK", "STATUS")
+	for _, c := range r.Checks {
+		s.Row(c.Name, c.Status)
+	}
+}

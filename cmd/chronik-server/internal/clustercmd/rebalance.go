@@ -1,0 +1,154 @@
+package clustercmd
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"chronik/actors/placement"
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+func rebalanceCommand() command.Command {
+	return reassigning(rebalance, command.Command{
+		Name:    "rebalance",
+		Summary: "spread replicas and leaders evenly over all nodes, with as few moves as possible",
+	})
+}
+
+// rebalance spreads replicas and leaders evenly over all nodes.
+func rebalance(r *command.Run, result *moveResult) error {
+	v, err := look(r)
+	if err != nil {
+		return err
+	}
+	if away := v.MissingNodes(); len(away) > 0 {
+		return fmt.Errorf("node %s is unreachable, and rebalancing needs all nodes; start it, or remove it with\n  %s",
+			strings.Join(away, ", "), r.Suggest("cluster remove-node %s --force", away[0]))
+	}
+	plan := planSpread(v)
+	want := preferred(v, plan)
+	if len(plan) == 0 && len(want) == 0 {
+		r.Say("replicas and leaders are already balanced over %s", term.Plural(len(v.Nodes), "node"))
+		return nil
+	}
+	printPlan(r, result, v, plan)
+	if len(want) > 0 {
+		r.Say("plan: transfer leadership of %s", term.Plural(len(want), "partition"))
+	}
+	if r.CLI.Bool("dry-run") {
+		result.addLeaders(want, nil)
+		r.Say("no changes made (--dry-run)")
+		return nil
+	}
+	if err := carryOut(r, v, plan); err != nil {
+		return err
+	}
+	return lead(r, result, want)
+}
+
+// planSpread returns a plan that spreads all partitions, including the reassignments that are already
+// under way.
+func planSpread(v *admin.View) []placement.Change {
+	return v.WithUnderWay(placement.Rebalance(v.PlanNodes(), v.Placed()), func(*admin.PartView) bool { return true })
+}
+
+// preferred returns the partitions whose leader is not the one that the cluster will prefer after the
+// plan, with that preferred leader.
+func preferred(v *admin.View, plan []placement.Change) map[placement.PartitionID]int32 {
+	want := map[placement.PartitionID]int32{}
+	for _, p := range v.Parts {
+		if to := p.Target(); len(to) > 0 && p.Leader != to[0] {
+			want[p.PartitionID] = to[0]
+		}
+	}
+	for _, c := range plan {
+		if p := v.Part(c.PartitionID); p.Leader != c.To[0] {
+			want[c.PartitionID] = c.To[0]
+		} else {
+			delete(want, c.PartitionID)
+		}
+	}
+	return want
+}
+
+// lookForNodes is like look, but waits for a while if fewer than n nodes respond, although the cluster
+// knows enough: it knows a node that has just started before this responds.
+func lookForNodes(r *command.Run, n int) (v *admin.View, err error) {
+	err = poll(r, failoverPatience, func() (bool, error) {
+		if v, err = look(r); err != nil {
+			return false, err
+		}
+		have := len(v.PlanNodes())
+		return n > have && n <= have+len(v.MissingNodes()), nil
+	})
+	return v, err
+}
+
+// planReplicas returns a plan that gives the matching partitions n replicas each, including the
+// reassignments that are already under way.
+func planReplicas(v *admin.View, match func(placement.PartitionID) bool, n int) []placement.Change {
+	return v.WithUnderWay(placement.SetFactor(v.PlanNodes(), v.Placed(), match, n), func(p *admin.PartView) bool { return match(p.PartitionID) })
+}
+
+func setFactorCommand() command.Command {
+	return reassigning(setFactor, command.Command{
+		Name: "set-replication-factor", Args: "[TOPIC] N", Complete: command.TopicNames,
+		Summary: "set the replication factor of one topic, or of all",
+		Example: "orders 3",
+		Options: []command.Option{
+			command.Bool("all", "instead of TOPIC: all topics, including internal ones"),
+		},
+	})
+}
+
+// setFactor changes the number of replicas of one topic, or of all.
+func setFactor(r *command.Run, result *moveResult) error {
+	all := r.CLI.Bool("all")
+	args := 2
+	if all {
+		args = 1
+	}
+	if r.CLI.Args().Len() != args {
+		return term.Usage("wrong number of arguments for set-replication-factor; usage:\n" +
+			"  chronik-server cluster set-replication-factor TOPIC N\n" +
+			"  chronik-server cluster set-replication-factor --all N")
+	}
+	n, err := strconv.Atoi(r.CLI.Args().Get(args - 1))
+	if err != nil || n < 1 {
+		return term.Usage("invalid replication factor %q; use a number of at least 1", r.CLI.Args().Get(args-1))
+	}
+	v, err := lookForNodes(r, n)
+	if err != nil {
+		return err
+	}
+	topic := r.CLI.Args().First()
+	if !all && v.Part(placement.PartitionID{Topic: topic, Index: 0}) == nil {
+		return noTopic(v, topic)
+	}
+	nodes := v.PlanNodes()
+	if n > len(nodes) {
+		text := fmt.Sprintf("replication factor %d requires %d nodes (reachable: %d); use at most %d, or add a node "+
+			"(%s)", n, n, len(nodes), len(nodes), r.Suggest("cluster add-node"))
+		if away := v.MissingNodes(); len(away) > 0 {
+			text += "; node " + strings.Join(away, ", ") + " is registered but unreachable"
+		}
+		return fmt.Errorf("%s", text)
+	}
+	plan := planReplicas(v, func(id placement.PartitionID) bool { return all || id.Topic == topic }, n)
+	if len(plan) == 0 {
+		r.Say("the replication factor is already %d", n)
+		return nil
+	}
+	printPlan(r, result, v, plan)
+	if n == 2 {
+		r.Say("note: replication factor 2 requires both nodes to be up; use 3 to tolerate the failure of one node")
+	}
+	if r.CLI.Bool("dry-run") {
+		r.Say("no changes made (--dry-run)")
+		return nil
+	}
+	return carryOut(r, v, plan)
+}

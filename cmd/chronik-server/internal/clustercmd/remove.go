@@ -1,0 +1,295 @@
+package clustercmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/actors/placement"
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+const (
+	// failoverPatience is how long the partitions of a dead node may take to elect other leaders.
+	failoverPatience = 6 * time.Second
+	// unregisterPatience is how long unregistering may take, which includes a change of the metadata
+	// quorum.
+	unregisterPatience = 45 * time.Second
+	// quorumPatience is how long it may take to remove the node's vote from the metadata quorum.
+	quorumPatience = 30 * time.Second
+	// drainRounds is how often a node is drained at most. It takes more than once if topics are created
+	// on the node meanwhile.
+	drainRounds = 5
+)
+
+func removeNodeCommand() command.Command {
+	return reassigning(removeNode, command.Command{
+		Name: "remove-node", Args: "ID", Confirm: command.Announce,
+		Summary: "drain a node and remove it from the cluster",
+		Example: "3",
+		Options: []command.Option{
+			command.Bool("force", "remove a node that is permanently down"),
+		},
+	})
+}
+
+// removal is one run of remove-node.
+type removal struct {
+	*command.Run
+	result *moveResult
+	id     int32
+	force  bool
+}
+
+// removeNode moves everything off a node and unregisters it.
+func removeNode(run *command.Run, result *moveResult) error {
+	c := run.CLI
+	id, err := parseNode(c.Args().First())
+	if err != nil {
+		return err
+	}
+	if !c.Bool("dry-run") {
+		if err := run.Confirm(fmt.Sprintf("remove node %d and its replicas", id)); err != nil {
+			return err
+		}
+	}
+	result.Removed = new(false)
+	r := &removal{run, result, id, c.Bool("force")}
+	for range drainRounds {
+		v, err := r.lookForLeaders()
+		if err != nil {
+			return err
+		}
+		plan, stuck, err := r.plan(v)
+		if err != nil {
+			return err
+		}
+		if len(plan) == 0 && len(stuck) == 0 && !r.holds(v) {
+			if c.Bool("dry-run") {
+				r.Say("node %d has no replicas and would be removed; no changes made (--dry-run)", id)
+				return nil
+			}
+			return r.unregister()
+		}
+		r.announce(v, plan)
+		if c.Bool("dry-run") {
+			r.Say("no changes made (--dry-run)")
+			result.addLeaders(preferredOf(plan), nil)
+			return r.stuckError(stuck)
+		}
+		if err := carryOut(run, v, plan); err != nil {
+			return err
+		}
+		if err := lead(run, result, preferredOf(plan)); err != nil {
+			return err
+		}
+		if err := r.stuckError(stuck); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("node %d was not removed: it received new partitions %d times while draining; pause topic "+
+		"creation and run the command again", id, drainRounds)
+}
+
+func preferredOf(plan []placement.Change) map[placement.PartitionID]int32 {
+	want := map[placement.PartitionID]int32{}
+	for _, c := range plan {
+		want[c.PartitionID] = c.To[0]
+	}
+	return want
+}
+
+// lookForLeaders reads the state and checks that the node can be removed. For a dead node, it waits until
+// its partitions have leaders, but at most for failoverPatience.
+func (r *removal) lookForLeaders() (v *admin.View, err error) {
+	err = poll(r.Run, failoverPatience, func() (bool, error) {
+		if v, err = look(r.Run); err == nil {
+			err = r.check(v)
+		}
+		return err == nil && r.force && len(r.leaderless(v)) > 0, err
+	})
+	return v, err
+}
+
+// leaderless returns the partitions of the node that have no leader, or will lose it: a leader without a
+// majority takes a moment to step down.
+func (r *removal) leaderless(v *admin.View) (out []placement.PartitionID) {
+	for _, p := range v.Parts {
+		voters := placement.Missing(p.Replicas, p.Adding)
+		there := slices.DeleteFunc(slices.Clone(voters), func(id int32) bool { n := v.Node(id); return n == nil || !n.Reachable() })
+		if slices.Contains(p.Replicas, r.id) && (p.Leader < 0 || len(there) <= len(voters)/2) {
+			out = append(out, p.PartitionID)
+		}
+	}
+	return out
+}
+
+// holds reports whether the node is a replica of any partition, even one that is being added or removed.
+func (r *removal) holds(v *admin.View) bool {
+	return slices.ContainsFunc(v.Parts, func(p *admin.PartView) bool { return slices.Contains(p.Replicas, r.id) })
+}
+
+func (r *removal) check(v *admin.View) error {
+	n := v.Node(r.id)
+	switch {
+	case n == nil:
+		return fmt.Errorf("node %d does not exist; available: %s", r.id, v.NodeIDs())
+	case r.force && n.Reachable():
+		return fmt.Errorf("node %d is reachable at %s, and --force is only for dead nodes; omit it to drain the "+
+			"node safely", r.id, n.Addr)
+	case !r.force && !n.Reachable():
+		return fmt.Errorf("node %d is unreachable (%s); start it so that it can be drained, or, if it is "+
+			"permanently lost, use\n"+
+			"  %s",
+			r.id, n.Why, r.Suggest("cluster remove-node %d --force", r.id))
+	case len(v.PlanNodes(r.id)) == 0:
+		return fmt.Errorf("cannot drain node %d: no other node is reachable; add a node first (%s)",
+			r.id, r.Suggest("cluster add-node"))
+	}
+	return nil
+}
+
+// plan returns a plan that drains the node. stuck are the partitions that cannot be moved, since they
+// have lost their majority with the node.
+func (r *removal) plan(v *admin.View) (plan []placement.Change, stuck []placement.PartitionID, err error) {
+	plan, short := placement.Drain(v.PlanNodes(r.id), v.Placed(), r.id, r.force)
+	if len(short) > 0 && !r.force {
+		var why []string
+		for _, t := range short {
+			why = append(why, fmt.Sprintf("topic %s has replication factor %d, but only %s would remain",
+				t.Topic, t.Replicas, term.Plural(t.Left, "node")))
+		}
+		text := fmt.Sprintf("cannot remove node %d: %s\nadd a node first (%s), or lower the replication factor:",
+			r.id, firstOf(why), r.Suggest("cluster add-node"))
+		for i, t := range short {
+			if i == mostNamed {
+				text += "\n  ..."
+				break
+			}
+			text += "\n  " + r.Suggest("cluster set-replication-factor %s %d", t.Topic, t.Left)
+		}
+		return nil, nil, errors.New(text)
+	}
+	plan = v.WithUnderWay(plan, func(p *admin.PartView) bool { return slices.Contains(p.Replicas, r.id) })
+	if r.force {
+		stuck = r.leaderless(v)
+		plan = slices.DeleteFunc(plan, func(c placement.Change) bool { return slices.Contains(stuck, c.PartitionID) })
+	}
+	return plan, stuck, nil
+}
+
+// announce prints the plan and, for a dead node, which redundancy is lost.
+func (r *removal) announce(v *admin.View, plan []placement.Change) {
+	printPlan(r.Run, r.result, v, plan)
+	if !r.force {
+		return
+	}
+	var fewer []string
+	for _, c := range plan {
+		if len(c.To) < len(c.From) {
+			fewer = append(fewer, fmt.Sprintf("%s (%s instead of %d)", c.PartitionID, term.Plural(len(c.To), "replica"),
+				len(c.From)))
+		}
+	}
+	if len(fewer) > 0 {
+		r.Say("%s will lose redundancy because too few nodes remain: %s",
+			term.Plural(len(fewer), "partition"), firstOf(fewer))
+		r.Say("after adding a node, restore the replication factor with %s",
+			r.Suggest("cluster set-replication-factor TOPIC N"))
+	}
+	if more := len(plan) - len(fewer); more > 0 {
+		r.Say("%s will be under-replicated until copying finishes", term.Plural(more, "partition"))
+	}
+}
+
+func firstOf(list []string) string {
+	if len(list) <= mostNamed {
+		return strings.Join(list, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(list[:mostNamed], ", "), len(list)-mostNamed)
+}
+
+// stuckError returns an error if there are stuck partitions. Their only copies may be on the node's disk,
+// and once it is unregistered, it cannot return with them.
+func (r *removal) stuckError(stuck []placement.PartitionID) error {
+	if len(stuck) == 0 {
+		return nil
+	}
+	var names []string
+	for _, id := range stuck {
+		names = append(names, id.String())
+	}
+	return fmt.Errorf("node %d was not removed: %s would have no leader without it and may have data only on "+
+		"its disk: %s\n"+
+		"restart the node or delete these topics, then run the command again",
+		r.id, term.Plural(len(stuck), "partition"), firstOf(names))
+}
+
+// unregister removes a node that has no replicas from the cluster.
+func (r *removal) unregister() error {
+	at, served, err := r.Client.WhoUnregisters(r.Ctx, r.id)
+	if err != nil {
+		return fmt.Errorf("node %d is drained, but no node is available to unregister it: %w", r.id, err)
+	}
+	if !served {
+		r.Say("node %d is drained but still registered: this cluster version cannot remove "+
+			"nodes (UnregisterBroker: UNSUPPORTED_VERSION)\n"+
+			"it has no replicas and may be stopped, but new topics may be placed on it and it remains a voter in "+
+			"the metadata quorum", r.id)
+		return nil
+	}
+	if err := r.takeVote(at); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.Ctx, unregisterPatience)
+	defer cancel()
+	if err := r.Client.Unregister(ctx, at, r.id); err != nil {
+		return fmt.Errorf("node %d is drained but still registered: %w; run the command again", r.id, err)
+	}
+	*r.result.Removed = true
+	if r.force {
+		r.Say("node %d was removed from the cluster; its old data directory cannot rejoin",
+			r.id)
+	} else {
+		r.Say("node %d was drained and removed from the cluster; stop it now", r.id)
+	}
+	return nil
+}
+
+// takeVote changes the node from a voter of the metadata log to an observer, and waits until that is
+// done. The node is still registered then, so that the others still talk to it. If it were unregistered
+// first, it would be a voter that nobody talks to, and of two remaining nodes neither could become
+// leader.
+func (r *removal) takeVote(at int32) error {
+	asked := errors.New("not requested yet")
+	return poll(r.Run, quorumPatience, func() (bool, error) {
+		v := &admin.View{}
+		r.Client.LookAtQuorum(r.Ctx, v)
+		i := slices.IndexFunc(v.Quorum.Voters, func(m admin.QuorumMember) bool { return m.ID == r.id })
+		if v.Quorum.Err == nil && i < 0 {
+			return false, nil
+		}
+		if v.Quorum.Err == nil && again(asked) {
+			asked = r.Client.RemoveVoter(r.Ctx, at, v.Quorum.Voters[i]) // may also refuse a repeated request; only the quorum counts
+		}
+		r.Progress.Report("waiting for node %d to leave the metadata quorum", r.id)
+		return true, fmt.Errorf("node %d is drained but still registered: it is still a voter in the metadata quorum "+
+			"after %s (%w)\n"+
+			"keep it running, check that the other nodes are up (%s), then run the command again",
+			r.id, term.Roughly(quorumPatience), errors.Join(errors.New("voter removal is pending"), v.Quorum.Err, asked), r.Suggest("cluster status"))
+	})
+}
+
+// again reports whether to repeat a request: if it got no response, or was refused for a reason that goes
+// away, such as a metadata log without a leader.
+func again(err error) bool {
+	_, refused := errors.AsType[*kerr.Error](err)
+	return err != nil && !refused || kerr.IsRetriable(err)
+}

@@ -1,0 +1,127 @@
+package clustercmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/actors/placement"
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+func uncleanCommand() command.Command {
+	return command.Command{
+		Name: "unclean-election", Args: "[TOPIC-PARTITION...]", Run: uncleanElection, Confirm: command.Announce,
+		Summary: "list partitions without a leader, or revive them from their best surviving replica",
+		Timeout: admin.UncleanTimeout + admin.RequestTimeout,
+		Options: []command.Option{
+			command.Bool("all", "all partitions without a leader"),
+			command.Bool("accept-data-loss", "elect, even though acknowledged records may be lost"),
+		},
+	}
+}
+
+// offlinePartition is a partition in the output of `cluster unclean-election`.
+type offlinePartition struct {
+	Partition string  `json:"partition"`
+	Replicas  []int32 `json:"replicas"`
+	Reachable []int32 `json:"reachable"`
+	SizeBytes int64   `json:"size_bytes"`
+	Elected   bool    `json:"elected"`
+	Problem   string  `json:"problem,omitempty"`
+}
+
+// uncleanElection lists partitions without a leader, and with --accept-data-loss revives them.
+func uncleanElection(r *command.Run) error {
+	var named []placement.PartitionID
+	for _, arg := range r.CLI.Args().Slice() {
+		id, err := parsePartition(arg)
+		if err != nil {
+			return err
+		}
+		named = append(named, id)
+	}
+	accept := r.CLI.Bool("accept-data-loss")
+	if all := r.CLI.Bool("all"); all && len(named) > 0 || accept && !all && len(named) == 0 {
+		return term.Usage("unclean-election needs either partitions, such as orders-0, or --all")
+	}
+	v, err := look(r)
+	if err != nil {
+		return err
+	}
+	if v.Quorum.Err != nil {
+		return fmt.Errorf("an unclean election needs the metadata quorum: %w", v.Quorum.Err)
+	}
+	for _, id := range named {
+		if v.Part(id) == nil {
+			return noPartition(v, id)
+		}
+	}
+	parts := slices.DeleteFunc(slices.Clone(v.Parts), func(p *admin.PartView) bool {
+		return p.Leader >= 0 || len(named) > 0 && !slices.Contains(named, p.PartitionID)
+	})
+	result := []offlinePartition{}
+	for _, p := range parts {
+		up := slices.DeleteFunc(noNil(p.Replicas), func(id int32) bool { return !v.Node(id).Reachable() })
+		result = append(result, offlinePartition{Partition: p.String(), Replicas: p.Replicas, Reachable: up, SizeBytes: p.Size})
+	}
+	switch {
+	case len(parts) == 0:
+		r.Say("no election needed: these partitions all have a leader")
+		return r.Show(result, nil)
+	case accept:
+		loss := fmt.Sprintf("give up the records that only unreachable replicas have of %s", parts)
+		if err := r.Confirm(loss); err != nil {
+			return err
+		}
+		return electUnclean(r, parts, result)
+	}
+	what := strings.Join(r.CLI.Args().Slice(), " ")
+	if what == "" {
+		what = "--all"
+	}
+	return r.Show(result, func(s *term.Sheet) {
+		s.Row("PARTITION", "REPLICAS", "REACHABLE", "LARGEST REPLICA")
+		for _, p := range result {
+			s.Row(p.Partition, term.IDText(p.Replicas), term.IDText(p.Reachable), term.SizeText(p.SizeBytes))
+		}
+		s.Lines("\nNothing was changed. An unclean election makes the most recent reachable replica the "+
+			"leader, even if it is empty.\nAcknowledged records that it lacks are lost, and the other replicas are "+
+			"deleted when their nodes return.\nIf these nodes cannot be started again, run\n  %s",
+			r.Suggest("cluster unclean-election %s --accept-data-loss", what))
+	})
+}
+
+func electUnclean(r *command.Run, parts []*admin.PartView, result []offlinePartition) error {
+	errs, err := command.Query(r, func(ctx context.Context) (map[placement.PartitionID]error, error) {
+		return r.Client.ElectUnclean(ctx, parts)
+	})
+	if err != nil {
+		return err
+	}
+	failed := 0
+	for i, p := range parts {
+		switch err := errs[p.PartitionID]; {
+		case err == nil:
+			result[i].Elected = true
+			r.Say("%s: elected a leader", p)
+		case errors.Is(err, kerr.ElectionNotNeeded):
+			r.Say("%s: no election needed: a majority of its replicas is running", p)
+		default:
+			result[i].Problem, failed = err.Error(), failed+1
+			r.Say("%s: %v", p, err)
+		}
+	}
+	if failed > 0 {
+		return errors.Join(r.Show(result, nil), fmt.Errorf("%d of %d elections failed", failed, len(parts)))
+	}
+	r.Say("\nThese partitions have a single replica until all their other nodes are back or "+
+		"removed. For each lost node, run\n  %s", r.Suggest("cluster remove-node ID --force"))
+	return r.Show(result, nil)
+}

@@ -1,0 +1,143 @@
+package clustercmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"chronik/actors/cluster"
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+func upgradeCommand() command.Command {
+	return command.Command{
+		Name: "upgrade", Run: upgrade, Confirm: command.AskOnTerminal,
+		Summary: "show each node's version and raise the cluster feature level; this cannot be undone",
+		Options: []command.Option{
+			command.DryRun(),
+		},
+	}
+}
+
+// upgradeResult is the output of `cluster upgrade`. Current is the feature level before the command.
+type upgradeResult struct {
+	Nodes   []nodeRelease        `json:"nodes"`
+	Current cluster.FeatureLevel `json:"current"`
+	New     cluster.FeatureLevel `json:"new"`
+	Applied bool                 `json:"applied"`
+}
+
+type nodeRelease struct {
+	ID        int32                `json:"id"`
+	Address   string               `json:"address"`
+	Reachable bool                 `json:"reachable"`
+	Version   string               `json:"version,omitempty"`
+	Highest   cluster.FeatureLevel `json:"highest_level,omitempty"`
+}
+
+func (u *upgradeResult) table(s *term.Sheet) {
+	s.Row("NODE", "ADDRESS", "VERSION", "HIGHEST LEVEL")
+	for _, n := range u.Nodes {
+		if n.Reachable {
+			s.Row(n.ID, n.Address, n.Version, int(n.Highest))
+		} else {
+			s.Row(n.ID, n.Address, "unreachable", "")
+		}
+	}
+	s.Lines("\ncluster feature level: %d", u.Current)
+}
+
+// upgrade shows each node's version, and raises the feature level to the highest that all of them support.
+func upgrade(r *command.Run) error {
+	v, err := look(r)
+	if err != nil {
+		return err
+	}
+	result := &upgradeResult{Nodes: []nodeRelease{}}
+	err = raiseLevel(r, v, result)
+	return cmp.Or(err, r.Show(result, nil)) // the versions explain a refusal
+}
+
+func raiseLevel(r *command.Run, v *admin.View, result *upgradeResult) error {
+	var down, behind []int32
+	level, lowest, highest := cluster.Level1, cluster.FeatureLevel(1<<15-1), cluster.MaxLevel
+	supported := map[int32]cluster.FeatureLevel{}
+	for _, n := range v.Nodes {
+		got, err := versionOf(r, n)
+		if err != nil {
+			down = append(down, n.ID)
+			result.Nodes = append(result.Nodes, nodeRelease{ID: n.ID, Address: n.Addr})
+			continue
+		}
+		supported[n.ID] = got.Supported
+		level, lowest, highest = max(level, got.Finalized), min(lowest, got.Supported), max(highest, got.Supported)
+		result.Nodes = append(result.Nodes, nodeRelease{n.ID, n.Addr, true, *got.Release, got.Supported})
+	}
+	result.Current, result.New = level, level
+	r.Print(result.table)
+	for _, n := range v.Nodes {
+		if supported[n.ID] == lowest {
+			behind = append(behind, n.ID)
+		}
+	}
+	switch {
+	case level >= highest:
+		r.Say("already at the highest level; nothing to do")
+		return nil
+	case len(down) > 0:
+		return fmt.Errorf("cannot raise the feature level: unreachable nodes: %s; start them, or remove them with %s",
+			term.IDText(down), r.Suggest("cluster remove-node ID --force"))
+	case lowest <= level:
+		return fmt.Errorf("cannot raise the feature level: nodes that support only level %d: %s; "+
+			"restart them with a newer chronik-server first", lowest, term.IDText(behind))
+	case v.Quorum.Err != nil:
+		return fmt.Errorf("cannot raise the feature level: metadata quorum: %w", v.Quorum.Err)
+	}
+	dryRun := r.CLI.Bool("dry-run")
+	if !dryRun {
+		if err := r.Confirm(fmt.Sprintf("irreversibly raise the feature level to %d", lowest)); err != nil {
+			return err
+		}
+	}
+	if err := r.Do(func(ctx context.Context) error { return r.Client.RaiseLevel(ctx, lowest, dryRun) }); err != nil {
+		return err
+	}
+	result.New, result.Applied = lowest, !dryRun
+	if dryRun {
+		r.Say("dry run: the level can be raised to %d; after that, no rollback is possible",
+			lowest)
+		return nil
+	}
+	if err := awaitLevel(r, v, lowest); err != nil {
+		return err
+	}
+	r.Say("raised the cluster feature level to %d", lowest)
+	return nil
+}
+
+func versionOf(r *command.Run, n *admin.NodeView) (admin.NodeVersion, error) {
+	if !n.Listed {
+		return admin.NodeVersion{}, fmt.Errorf("node %d: %s", n.ID, n.Why)
+	}
+	ctx, cancel := context.WithTimeout(r.Ctx, min(r.Timeout, admin.NodeTimeout))
+	defer cancel()
+	got, err := r.Client.Version(ctx, n.ID)
+	// The first release reports neither its version nor a feature level.
+	got.Release = cmp.Or(got.Release, new("first release"))
+	return got, err
+}
+
+// awaitLevel waits until every node has applied the new level, so that the next command may rely on it.
+func awaitLevel(r *command.Run, v *admin.View, level cluster.FeatureLevel) error {
+	return poll(r, r.Timeout, func() (bool, error) {
+		for _, n := range v.Nodes {
+			if got, err := versionOf(r, n); err != nil || got.Finalized < level {
+				return true, fmt.Errorf("raised the level to %d, but node %d has not confirmed it; check it with %s",
+					level, n.ID, r.Suggest("cluster status"))
+			}
+		}
+		return false, nil
+	})
+}

@@ -1,0 +1,45 @@
+package command
+
+import (
+	"slices"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+// ConfigTable adds a table of topic or broker configs.
+func ConfigTable(s *term.Sheet, configs []admin.Config) {
+	s.Row("CONFIG", "SOURCE", "VALUE")
+	for _, c := range configs {
+		value := ""
+		if c.Sensitive {
+			value = "(hidden)"
+		} else if c.Value != nil {
+			value = *c.Value
+		}
+		s.Row(c.Name, c.Source, value)
+	}
+}
+
+// ParseConfigChange reads a change. syntax says how to give one.
+func ParseConfigChange(set, remove []string, syntax string) (admin.ConfigChange, error) {
+	pairs, err := ParsePairs(set)
+	if err == nil && len(set)+len(remove) == 0 {
+		err = term.Usage("nothing to change; specify %s", syntax)
+	}
+	for _, name := range remove {
+		if _, both := pairs[name]; both {
+			err = term.Usage("config %s is both set and deleted", name)
+		}
+	}
+	return admin.ConfigChange{Set: pairs, Delete: remove}, err
+}
+
+// ShowChanged prints the values that now apply for the configs of a change.
+func (r *Run) ShowChanged(configs []admin.Config, change admin.ConfigChange) error {
+	configs = slices.DeleteFunc(configs, func(c admin.Config) bool {
+		_, set := change.Set[c.Name]
+		return !set && !slices.Contains(change.Delete, c.Name)
+	})
+	return r.Show(configs, func(s *term.Sheet) { ConfigTable(s, configs) })
+}

@@ -1,0 +1,94 @@
+package command
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+// Confirmation says what a command needs before a destructive change.
+type Confirmation int
+
+const (
+	// Announce names the change and the cluster, but does not ask.
+	Announce Confirmation = iota + 1
+	// AskOnTerminal is for changes that delete no records or offsets. Scripts need no --yes for them.
+	AskOnTerminal
+	// Ask needs an answer on the terminal, or --yes.
+	Ask
+)
+
+var yesUsage = map[Confirmation]string{
+	AskOnTerminal: "do not ask for confirmation on a terminal",
+	Ask:           "do not ask for confirmation; required without a terminal",
+}
+
+// Confirm returns nil if a change may be made, by Command.Confirm. change is an imperative: "delete topic x".
+func (r *Run) Confirm(change string) error {
+	level := r.command.Confirm
+	if level == 0 {
+		panic("BUG: command " + r.command.Name + " asks for confirmation, but does not declare it")
+	}
+	if err := r.Meet(); err != nil {
+		return err
+	}
+	if other, found := r.Client.ForeignCluster(r.Ctx, r.clusterID); found {
+		return fmt.Errorf("nothing was changed: cluster %s at %s advertises an address that leads to cluster %s; "+
+			"correct its --advertised-addr or advertised.listeners", r.clusterID, r.Seeds, other)
+	}
+	change = fmt.Sprintf("%s in cluster %s at %s", change, r.clusterID, r.Seeds)
+	switch interactive := term.IsTerminal(os.Stdin) && term.IsTerminal(os.Stderr); {
+	case level == Announce, level == AskOnTerminal && !interactive, r.CLI.Bool("yes"):
+		r.Note("about to %s", change)
+		return nil
+	case !term.IsTerminal(os.Stdin):
+		return term.Usage("nothing was changed: there is no terminal to ask on; add --yes to %s", change)
+	}
+	r.Progress.Clear()
+	return askUser(r.Ctx, change)
+}
+
+func askUser(ctx context.Context, question string) error {
+	fmt.Fprintf(os.Stderr, "%s? [y/N] ", term.Printable(strings.ToUpper(question[:1])+question[1:]))
+	answer := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(os.Stdin).ReadString('\n')
+		answer <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case <-ctx.Done():
+		fmt.Fprintln(os.Stderr)
+	case a := <-answer:
+		if a == "y" || a == "yes" {
+			return nil
+		}
+	}
+	return errors.New("cancelled; nothing was changed")
+}
+
+// Preview prints a plan before it is confirmed: as the output if that is a table, or else beside the question.
+func (r *Run) Preview(table func(*term.Sheet)) error {
+	switch {
+	case r.Format == "table":
+		return term.WriteSheet(r.Out, table)
+	case !r.CLI.Bool("yes") && !r.CLI.Bool("dry-run") && term.IsTerminal(os.Stdin):
+		return term.WriteSheet(os.Stderr, table)
+	}
+	return nil
+}
+
+// Apply asks for confirmation and makes a change, unless this is a dry run.
+func (r *Run) Apply(question string, change func(context.Context) error) (applied bool, err error) {
+	if r.CLI.Bool("dry-run") {
+		return false, nil
+	}
+	if err := r.Confirm(question); err != nil {
+		return false, err
+	}
+	return true, r.Do(change)
+}

@@ -1,0 +1,46 @@
+package command
+
+import (
+	"cmp"
+	"fmt"
+
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+// Show prints the result in the format of --output. table may be nil if Say and Print have told everything.
+func (r *Run) Show(result any, table func(*term.Sheet)) error {
+	r.Progress.Clear()
+	switch {
+	case r.Format == "json" && r.command.JSONLine:
+		return term.WriteJSONLine(r.Out, result)
+	case r.Format == "json":
+		return term.WritePrintableJSON(r.Out, result)
+	case r.Format == "yaml":
+		return term.WriteYAML(r.Out, result)
+	case table == nil:
+		return nil
+	}
+	return term.WriteSheet(r.Out, table)
+}
+
+// Print tells people about a step: on standard output, or on standard error if the result is JSON or YAML. A write
+// error fails the command at its end, so that no change stops halfway.
+func (r *Run) Print(table func(*term.Sheet)) {
+	out := r.Out
+	if r.Format != "table" {
+		out = r.CLI.App.ErrWriter
+	}
+	r.Progress.Clear()
+	r.writeErr = cmp.Or(r.writeErr, term.WriteSheet(out, table))
+}
+
+// Say is Print for lines of text.
+func (r *Run) Say(format string, args ...any) {
+	r.Print(func(s *term.Sheet) { s.Lines(format, args...) })
+}
+
+// Note prints one line on standard error.
+func (r *Run) Note(format string, args ...any) {
+	r.Progress.Clear()
+	_, _ = fmt.Fprintln(r.CLI.App.ErrWriter, term.Printable(fmt.Sprintf(format, args...)))
+}

@@ -1,0 +1,21 @@
+package command
+
+import "strings"
+
+// clientRemedies add a remedy to errors of the Kafka client, which any command can meet. They match texts, since the client
+// does not export all of these errors.
+var clientRemedies = []struct{ text, remedy string }{
+	{"broker is too old", "a node runs an older release: upgrade every node, then run `chronik-server cluster upgrade`"},
+	{"_AUTHORIZATION_FAILED", "log in as a user who may do this; `chronik-server acl why PRINCIPAL` shows the missing ACL"},
+}
+
+// WithRemedy returns the text of an error, and on a second line the remedy if one is known.
+func WithRemedy(err error) string {
+	text := err.Error()
+	for _, h := range clientRemedies {
+		if strings.Contains(text, h.text) {
+			return text + "\n" + h.remedy
+		}
+	}
+	return text
+}

@@ -1,0 +1,19 @@
+package command
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+func TestWithRemedy(t *testing.T) {
+	denied := fmt.Errorf("describing the quorum: %w", kerr.ClusterAuthorizationFailed)
+	if got := WithRemedy(denied); !strings.HasPrefix(got, denied.Error()+"\n") || !strings.Contains(got, "acl why") {
+		t.Errorf("a denied request: %q", got)
+	}
+	if got := WithRemedy(kerr.InvalidTopicException); got != kerr.InvalidTopicException.Error() {
+		t.Errorf("an error without a remedy: %q", got)
+	}
+}

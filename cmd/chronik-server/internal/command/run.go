@@ -1,0 +1,205 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/signal"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/urfave/cli/v2"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/term"
+	"chronik/cmd/credentials"
+	"chronik/protocol/config"
+)
+
+// ErrInterrupted reports Ctrl-C. It replaces the error of an interrupted action, unless that wraps it.
+var ErrInterrupted = errors.New("interrupted")
+
+// Run is one run of a client command.
+type Run struct {
+	Ctx         context.Context // ends with Ctrl-C
+	CLI         *cli.Context    // options and arguments
+	Client      *admin.Client
+	Credentials credentials.Credentials
+	Seeds       string // the addresses to connect to, with commas
+	Timeout     time.Duration
+
+	Format   string
+	Out      io.Writer // only for output that is streamed or raw; see Show
+	Progress *term.StatusLine
+
+	command   *Command
+	seedsFrom string   // the flag or file that gave Seeds
+	arguments []string // the flags that lead another command to this cluster
+	met       bool     // Meet was successful
+	clusterID string   // set by Meet
+	writeErr  error    // the first error of Print
+}
+
+// Dial returns a client, which connects with its first request, and the function that closes it.
+func Dial(login credentials.Credentials, clientID string, addrs ...string) (*admin.Client, func(), error) {
+	cl, err := kgo.NewClient(append(login.KafkaOptions(admin.NodeTimeout), kgo.SeedBrokers(addrs...),
+		kgo.ClientID(clientID), kgo.MetadataMinAge(100*time.Millisecond), kgo.RetryTimeout(admin.RequestTimeout),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 200 * time.Millisecond }))...)
+	if err != nil {
+		return nil, nil, err
+	}
+	return admin.New(cl), cl.Close, nil
+}
+
+// newRun reads the options that all client commands have.
+func (c *Command) newRun(line *cli.Context) (r *Run, err error) {
+	server := c.server()
+	r = &Run{CLI: line, Seeds: line.String(server.name()), Timeout: line.Duration("timeout"),
+		Format: line.String("output"), Out: line.App.Writer, Progress: term.NewStatusLine(line.App.ErrWriter),
+		command: c, seedsFrom: "--" + server.name()}
+	switch {
+	case !slices.Contains(formats, r.Format):
+		return nil, term.Usage("invalid --output %q; use table, json or yaml", r.Format)
+	case r.Timeout <= 0:
+		return nil, term.Usage("--timeout must be positive, for example 30s")
+	}
+	if r.Credentials, err = credentials.FromFlags(line); err != nil {
+		return nil, term.Usage("%v", err)
+	}
+	if servers := r.Credentials.Servers; servers != "" && !c.HTTP && !line.IsSet(server.name()) {
+		r.Seeds, r.seedsFrom = servers, "bootstrap.servers in "+line.String("command-config")
+	}
+	for _, a := range r.Addresses() {
+		host, port, err := net.SplitHostPort(a)
+		if n, bad := strconv.Atoi(port); err != nil || host == "" || bad != nil || n < 1 || n > 65535 {
+			return nil, term.Usage("%s: invalid address %q; use HOST:PORT, for example %s", r.seedsFrom, a, server.fallback)
+		}
+	}
+	if r.Seeds != cmp.Or(r.Credentials.Servers, server.fallback) {
+		r.arguments = []string{"--" + server.name(), r.Seeds}
+	}
+	r.arguments = append(r.arguments, credentials.Arguments(line)...)
+	return r, nil
+}
+
+func (c *Command) run(line *cli.Context, action func(*Run) error) error {
+	r, err := c.newRun(line)
+	if err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(line.Context, syscall.SIGTERM, os.Interrupt)
+	defer stop()
+	r.Ctx = ctx
+	if !c.HTTP {
+		client, disconnect, err := Dial(r.Credentials, "chronik-cluster", r.Addresses()...)
+		if err != nil {
+			return term.Usage("%s: %v", r.seedsFrom, err)
+		}
+		defer disconnect()
+		r.Client = client
+	}
+	err = action(r)
+	r.Progress.Clear()
+	switch interrupted := err != nil && ctx.Err() != nil && !errors.Is(err, ErrInterrupted); {
+	case interrupted && c.AfterInterrupt != "":
+		return fmt.Errorf("%w; %s", ErrInterrupted, c.AfterInterrupt)
+	case interrupted:
+		return ErrInterrupted
+	case r.met && errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("%w; check the cluster with %s", err, r.Suggest("cluster doctor"))
+	}
+	return cmp.Or(err, r.writeErr)
+}
+
+// Addresses returns Seeds as a list.
+func (r *Run) Addresses() (addrs []string) {
+	if r.command.HTTP {
+		return []string{r.Seeds}
+	}
+	for a := range strings.SplitSeq(r.Seeds, ",") {
+		addrs = append(addrs, strings.TrimSpace(a))
+	}
+	return addrs
+}
+
+// Meet asks all bootstrap servers for the nodes that they know, once, so that a mistyped address is
+// reported soon; the client itself would retry for longer. Those that know no node are not used any more:
+// a node that was removed from the cluster still responds, but its information is outdated.
+func (r *Run) Meet() error {
+	if r.met || r.command.HTTP {
+		return nil
+	}
+	timeout := min(r.Timeout, admin.NodeTimeout)
+	if r.command.WaitsFor != "" { // a short --timeout then means "start, but do not wait"
+		timeout = admin.NodeTimeout
+	}
+	ctx, cancel := context.WithTimeout(r.Ctx, timeout)
+	defer cancel()
+	ids, errs := r.Client.SeedClusters(ctx)
+	var good []string
+	for i, a := range r.Addresses() {
+		if errs[i] != nil {
+			continue
+		}
+		if len(good) > 0 && ids[i] != r.clusterID {
+			return fmt.Errorf("%s: %s and %s belong to different clusters (%s, %s); name the nodes of one",
+				r.seedsFrom, good[0], a, r.clusterID, ids[i])
+		}
+		good, r.clusterID = append(good, a), ids[i]
+	}
+	if len(good) == 0 && errors.Is(errs[0], kerr.SaslAuthenticationFailed) {
+		return fmt.Errorf("cannot log in at %s (SASL_AUTHENTICATION_FAILED); %s", r.Seeds, r.Credentials.Remedy(errs[0]))
+	}
+	if len(good) == 0 {
+		return fmt.Errorf("%s: cannot reach a cluster at %s (%w); %s", r.seedsFrom, r.Seeds, errs[0],
+			cmp.Or(r.Credentials.Remedy(errs[0]), "use the Kafka address of a running node"))
+	}
+	err := r.Client.UseSeeds(good...)
+	r.met = err == nil
+	return err
+}
+
+// Do runs one exchange with the cluster within --timeout, unless that bounds something else (Command.WaitsFor). The
+// first one also checks the bootstrap servers, so usage errors are reported without a cluster.
+func (r *Run) Do(step func(context.Context) error) error {
+	if err := r.Meet(); err != nil {
+		return err
+	}
+	timeout := r.Timeout
+	if r.command.WaitsFor != "" {
+		timeout = defaultTimeout
+	}
+	ctx, cancel := context.WithTimeout(r.Ctx, timeout)
+	defer cancel()
+	return step(ctx)
+}
+
+// Query is Do for a step with a result.
+func Query[T any](r *Run, step func(context.Context) (T, error)) (result T, err error) {
+	err = r.Do(func(ctx context.Context) (err error) {
+		result, err = step(ctx)
+		return err
+	})
+	return result, err
+}
+
+// Arguments returns the options that lead another command to this cluster with the same credentials.
+func (r *Run) Arguments() []string { return r.arguments }
+
+// Suggest returns another command line for this cluster, to suggest it to the user.
+func (r *Run) Suggest(format string, args ...any) string {
+	line := program + " " + fmt.Sprintf(format, args...)
+	for _, a := range r.arguments {
+		line += " " + config.Quote(a)
+	}
+	return line
+}

@@ -1,0 +1,112 @@
+package command
+
+import (
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+// TimeHelp describes what ParseTime reads.
+const TimeHelp = "TIME is an age such as 10m or 7d, or a date such as 2026-01-31, 2026-01-31T14:00 or " +
+	"2026-01-31T14:00:00Z."
+
+// Number returns an option that must be within a range if it is given.
+func (r *Run) Number(name string, least, most int64) (int64, error) {
+	n := r.CLI.Int64(name)
+	if r.CLI.IsSet(name) && (n < least || n > most) {
+		return 0, term.Usage("--%s %d: must be between %d and %d", name, n, least, most)
+	}
+	return n, nil
+}
+
+// Values returns the values of a Repeated option.
+func (r *Run) Values(name string) []string { return *r.CLI.Generic(name).(*repeated) }
+
+// ParsePairs reads KEY=VALUE arguments.
+func ParsePairs(pairs []string) (map[string]string, error) {
+	out := map[string]string{}
+	for _, pair := range pairs {
+		key, value, ok := strings.Cut(pair, "=")
+		if !ok || key == "" {
+			return nil, term.Usage("invalid config %q; use KEY=VALUE", pair)
+		}
+		if _, twice := out[key]; twice {
+			return nil, term.Usage("config %s is specified more than once", key)
+		}
+		out[key] = value
+	}
+	return out, nil
+}
+
+// ParsePartitions reads lists such as "0,2".
+func ParsePartitions(lists ...string) (out []int32, err error) {
+	for _, list := range lists {
+		for word := range strings.SplitSeq(list, ",") {
+			n, err := strconv.ParseUint(word, 10, 31)
+			if err != nil {
+				return nil, term.Usage("invalid partition %q; use numbers, for example 0,2", word)
+			}
+			out = append(out, int32(n))
+		}
+	}
+	return out, nil
+}
+
+// ParseTime reads a duration before now, or a date, which is local unless it has a zone.
+func ParseTime(text string, now time.Time) (time.Time, bool) {
+	const day = 24 * time.Hour
+	if d, err := time.ParseDuration(text); err == nil {
+		return now.Add(-d), d >= 0 && strings.TrimLeft(text, "+-") != "0" // a bare 0 could mean now, 1970 or an offset
+	}
+	if days, ok := strings.CutSuffix(text, "d"); ok {
+		n, err := strconv.ParseUint(days, 10, 32)
+		return now.Add(-time.Duration(n) * day), err == nil && n < math.MaxInt64/uint64(day)
+	}
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
+		if t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), now.Location()); err == nil {
+			return t, true
+		}
+	}
+	return time.Time{}, false
+}
+
+// PositionFlags names the options with which a command takes a position. An empty name is not offered.
+type PositionFlags struct{ Start, End, Offset, Time string }
+
+// Position returns the one position that was given. If there is none, it returns fallback, or fails if that is nil.
+func (r *Run) Position(f PositionFlags, fallback *admin.Position) (admin.Position, error) {
+	var offered []string
+	var given []admin.Position
+	for _, name := range []string{f.Start, f.End, f.Offset, f.Time} {
+		if name == "" {
+			continue
+		}
+		switch offered = append(offered, "--"+name); {
+		case !r.CLI.IsSet(name):
+		case name == f.Start && r.CLI.Bool(name):
+			given = append(given, admin.Start())
+		case name == f.End && r.CLI.Bool(name):
+			given = append(given, admin.End())
+		case name == f.Offset:
+			given = append(given, admin.AtOffset(r.CLI.Int64(name)))
+		case name == f.Time:
+			t, ok := ParseTime(r.CLI.String(name), time.Now())
+			if !ok {
+				return admin.End(), term.Usage("--%s: invalid time %q; use an age such as 10m or 7d, "+
+					"or a date such as 2026-01-31, 2026-01-31T14:00 or 2026-01-31T14:00:00Z", name, r.CLI.String(name))
+			}
+			given = append(given, admin.AtTime(t))
+		}
+	}
+	switch {
+	case len(given) == 1:
+		return given[0], nil
+	case len(given) == 0 && fallback != nil:
+		return *fallback, nil
+	}
+	return admin.End(), term.Usage("specify one of %s", strings.Join(offered, ", "))
+}

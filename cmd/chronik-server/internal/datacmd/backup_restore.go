@@ -1,0 +1,91 @@
+package datacmd
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"chronik/actors/backup"
+	"chronik/actors/message"
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/config"
+)
+
+func restoreTopicCommand() command.Command {
+	return command.Command{
+		Name: "restore-topic", Args: "NAME", Run: restoreTopic, Complete: command.TopicNames,
+		Summary: "create a topic from the newest restore point that has topic NAME, and wait until it serves",
+		Details: command.TimeHelp,
+		Example: "orders --as orders-restored",
+		Options: []command.Option{
+			command.String("as", "NEW", "the name of the new topic, which must not exist; required"),
+			command.String("at", "TIME", "use the newest point at or before this time, or the point with this id").
+				Completing((*admin.Client).BackupIDs),
+			command.Repeated("config", "KEY=VALUE", "set a config of the new topic"),
+			command.Bool("partial", "restore what is intact, and list what is missing"),
+		},
+	}
+}
+
+func restoreTopic(r *command.Run) (err error) {
+	request := message.BackupRequest{Op: message.BackupRestoreTopic, Topic: r.CLI.Args().First(), As: r.CLI.String("as")}
+	if request.As == "" {
+		return term.Usage("name the new topic with --as; it may be the old name if that topic was deleted")
+	}
+	request.Partial = r.CLI.Bool("partial")
+	if request.Configs, err = command.ParsePairs(r.Values("config")); err != nil {
+		return err
+	}
+	if text := r.CLI.String("at"); config.IsRestorePoint(text) {
+		request.Point = text
+	} else if r.CLI.IsSet("at") {
+		if request.At, err = config.ParseRestoreTime(text); err != nil {
+			var ok bool
+			if request.At, ok = command.ParseTime(text, time.Now()); !ok || request.At.Unix() <= 0 {
+				return term.Usage("--at: %v; or give an age such as 10m", err)
+			}
+		}
+	}
+	created := false
+	t, err := backupTask(r, request, func(t *backup.Task) string {
+		if created = len(t.Points) > 0; created {
+			return fmt.Sprintf("restored %d of %s", t.Done, term.Plural(int(t.Total), "partition"))
+		}
+		return verifyProgress(t.Done, t.Total)
+	})
+	switch {
+	case err != nil && created:
+		return fmt.Errorf("%w; topic %s was created, and the cluster continues to restore it", err, request.As)
+	case err != nil:
+		return fmt.Errorf("cannot restore topic %s: %w", request.Topic, err)
+	case len(t.Configs) < len(request.Configs):
+		return fmt.Errorf("topic %s was restored, but the metadata leader is of an older release and ignored --config; "+
+			"use `topic alter`", request.As)
+	case len(t.Points) != 1:
+		return fmt.Errorf("the cluster reported %d restore points; see `topic list`", len(t.Points))
+	}
+	p := &t.Points[0]
+	return r.Show(struct {
+		Topic      string            `json:"topic"`
+		Partitions int64             `json:"partitions"`
+		Point      *backup.Point     `json:"point"`
+		Lifted     map[string]string `json:"lifted_limits,omitempty"`
+		Missing    []string          `json:"missing,omitempty"`
+	}{request.As, t.Total, p, t.Lifted, t.Missing}, func(s *term.Sheet) {
+		s.Line("restored topic %s as %s: %s, from restore point %s of %s", request.Topic, request.As,
+			term.Plural(int(t.Total), "partition"), p.ID, p.Time.Local().Format(time.DateTime))
+		for _, name := range slices.Sorted(maps.Keys(t.Lifted)) {
+			s.Line("set %s=-1 to keep the restored records; to undo: chronik-server topic alter %s --config %s=%s",
+				name, request.As, name, t.Lifted[name])
+		}
+		for _, what := range t.Missing {
+			s.Line("missing: %s", what)
+		}
+		if t.Phase == backup.PhaseInheriting {
+			s.Line("tiered history is copied and verified in the background; `cluster doctor` reports a failure")
+		}
+	})
+}

@@ -1,0 +1,199 @@
+package datacmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+// Group returns the command group.
+func Group() command.Command {
+	return command.Command{
+		Name:    "group",
+		Summary: "manage classic, consumer, share and streams groups",
+		Subcommands: []command.Command{
+			{
+				Name: "list", Run: listGroups,
+				Summary: "list groups with their types and states",
+			},
+			{
+				Name: "describe", Args: "GROUP", Run: describeGroup, Complete: command.GroupNames,
+				Summary: "show members, offsets, and lag in records and in seconds",
+				Example: "billing",
+			},
+			{
+				Name: "reset", Args: "GROUP", Run: resetGroup, Confirm: command.Ask, Complete: command.GroupNames,
+				Summary: "show a plan, then move the offsets of a group without members",
+				Details: command.TimeHelp,
+				Example: "billing --to-start --topic orders",
+				Options: []command.Option{
+					command.Bool("to-start", "to the oldest record"),
+					command.Bool("to-end", "past the newest record"),
+					command.Int("to-offset", "N", "to this offset in each partition"),
+					command.String("to-time", "TIME", "to the first record at or after this time"),
+					command.Repeated("topic", "NAME[:P,…]", "a topic or some of its partitions, instead of all with offsets").
+						Completing(command.TopicNames),
+					command.DryRun(),
+				},
+			},
+			{
+				Name: "delete", Args: "GROUP...", Run: deleteGroups, Confirm: command.Ask, Complete: command.GroupNames,
+				Summary: "delete groups without members, and their offsets",
+				Example: "billing",
+			},
+			{
+				Name: "why", Args: "GROUP", Run: groupWhy, Complete: command.GroupNames,
+				Summary: "show the cause and duration of recent rebalances, and which members one is waiting for",
+				Details: "The coordinator keeps the last 64 rebalances; the last 8 survive a coordinator change.",
+				Example: "billing",
+			},
+		},
+	}
+}
+
+// showable reports whether a list is worth printing before the command ends with err.
+func showable(err error) bool {
+	_, incomplete := errors.AsType[*admin.IncompleteError](err)
+	return err == nil || incomplete
+}
+
+func listGroups(r *command.Run) error {
+	groups, err := command.Query(r, r.Client.Groups)
+	if !showable(err) {
+		return err
+	}
+	return cmp.Or(err, r.Show(groups, func(s *term.Sheet) {
+		s.Row("GROUP", "TYPE", "STATE", "COORDINATOR")
+		for _, g := range groups {
+			s.Row(g.Name, g.Type, g.State, g.Coordinator)
+		}
+	}))
+}
+
+func ageText(seconds float64) string {
+	if seconds < 0 {
+		return "-"
+	}
+	return term.Roughly(time.Duration(seconds * float64(time.Second)))
+}
+
+// partitionsText formats sorted partitions as "a:0,1 b:2".
+func partitionsText(parts []admin.TopicPartition) string {
+	var b strings.Builder
+	for i, p := range parts {
+		if i > 0 && parts[i-1].Topic == p.Topic {
+			fmt.Fprintf(&b, ",%d", p.Partition)
+		} else {
+			fmt.Fprintf(&b, " %s:%d", p.Topic, p.Partition)
+		}
+	}
+	return strings.TrimSpace(b.String())
+}
+
+func describeGroup(r *command.Run) error {
+	g, err := command.Query(r, func(ctx context.Context) (*admin.GroupDescription, error) {
+		return r.Client.DescribeGroup(ctx, r.CLI.Args().First())
+	})
+	if err != nil {
+		return err
+	}
+	return r.Show(g, func(s *term.Sheet) {
+		s.Line("group %s (%s): %s, %s, coordinator %d", g.Name, g.Type, g.State, term.Plural(len(g.Members), "member"),
+			g.Coordinator)
+		if len(g.Offsets) > 0 {
+			note := ""
+			if slices.ContainsFunc(g.Offsets, func(x admin.PartitionLag) bool { return x.Lag < 0 }) {
+				note = " (unknown for some partitions)"
+			}
+			s.Line("lag: %s, %s%s", term.Plural(int(g.Lag), "record"), ageText(g.LagSeconds), note)
+			s.Line("")
+			s.Row("TOPIC", "PARTITION", "OFFSET", "END", "LAG", "LAG TIME", "MEMBER")
+		}
+		for _, x := range g.Offsets {
+			s.Row(x.Topic, x.Partition, term.CountText(x.Offset), term.CountText(x.EndOffset), term.CountText(x.Lag),
+				ageText(x.LagSeconds), strings.Join(x.Members, ", "))
+		}
+		if len(g.Members) > 0 {
+			s.Line("")
+			s.Row("MEMBER", "INSTANCE", "CLIENT", "HOST", "ASSIGNMENT")
+		}
+		for _, m := range g.Members {
+			s.Row(m.ID, m.InstanceID, m.ClientID, m.Host, partitionsText(m.Assignment))
+		}
+	})
+}
+
+// parseTopicPartitions reads values of the form NAME or NAME:0,2.
+func parseTopicPartitions(values []string) (map[string][]int32, error) {
+	out := map[string][]int32{}
+	for _, value := range values {
+		name, list, some := strings.Cut(value, ":")
+		if _, twice := out[name]; twice {
+			return nil, term.Usage("--topic %s is specified more than once; list its partitions as %[1]s:0,2", name)
+		}
+		var err error
+		if out[name] = nil; some {
+			out[name], err = command.ParsePartitions(list)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+func resetGroup(r *command.Run) error {
+	to, err1 := r.Position(command.PositionFlags{Start: "to-start", End: "to-end", Offset: "to-offset",
+		Time: "to-time"}, nil)
+	topics, err2 := parseTopicPartitions(r.Values("topic"))
+	if err := cmp.Or(err1, err2); err != nil {
+		return err
+	}
+	plan, err := command.Query(r, func(ctx context.Context) (*admin.ResetPlan, error) {
+		return r.Client.PlanReset(ctx, r.CLI.Args().First(), topics, to)
+	})
+	if err != nil {
+		return err
+	}
+	err = r.Preview(func(s *term.Sheet) {
+		s.Row("TOPIC", "PARTITION", "OFFSET", "NEW OFFSET", "NEW LAG")
+		for _, x := range plan.Changes {
+			s.Row(x.Topic, x.Partition, term.CountText(x.Current), x.New, x.EndOffset-x.New)
+		}
+		if !plan.Exists {
+			s.Line("group %s does not exist; the reset creates it", plan.Group)
+		}
+	})
+	if err == nil && !r.CLI.Bool("dry-run") {
+		err = plan.Check()
+	}
+	if err != nil {
+		return err
+	}
+	what := fmt.Sprintf("reset %s of group %q", term.Plural(len(plan.Changes), "offset"), plan.Group)
+	applied, err := r.Apply(what, func(ctx context.Context) error { return r.Client.Reset(ctx, plan) })
+	if err != nil {
+		return err
+	}
+	return r.Show(struct {
+		*admin.ResetPlan
+		Applied bool `json:"applied"`
+	}{plan, applied}, func(s *term.Sheet) {
+		if !applied {
+			what = dryRunNote
+		}
+		s.Line("%s", what)
+	})
+}
+
+func deleteGroups(r *command.Run) error {
+	return deleteNamed(r, "group", "offsets", r.Client.CheckDeleteGroup, r.Client.DeleteGroup)
+}

@@ -1,0 +1,282 @@
+package datacmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+// Topic returns the command topic.
+func Topic() command.Command {
+	return command.Command{
+		Name:    "topic",
+		Summary: "manage topics, and write and read records",
+		Subcommands: []command.Command{
+			{
+				Name: "create", Args: "NAME", Run: createTopic,
+				Summary: "create a topic",
+				Example: "orders --partitions 6",
+				Options: []command.Option{
+					command.Int("partitions", "N", "number of partitions (default: num.partitions)"),
+					command.Int("replication-factor", "N", "number of replicas (default: the cluster's)"),
+					command.Repeated("config", "KEY=VALUE", "set a config"),
+					command.Bool("if-not-exists", "succeed if the topic exists"),
+				},
+			},
+			{
+				Name: "list", Run: listTopics,
+				Summary: "list topics with their sizes on disk",
+				Options: []command.Option{
+					command.Bool("internal", "include internal topics"),
+				},
+			},
+			{
+				Name: "describe", Args: "NAME", Run: describeTopic, Complete: command.TopicNames,
+				Summary: "show partitions, offsets and configs",
+				Example: "orders",
+				Options: []command.Option{
+					command.Bool("all-configs", "also show the configs that the topic inherits"),
+				},
+			},
+			{
+				Name: "alter", Args: "NAME", Run: alterTopic, Complete: command.TopicNames,
+				Summary: "change a topic's configs",
+				Example: "orders --config retention.ms=86400000",
+				Options: []command.Option{
+					command.Repeated("config", "KEY=VALUE", "set a config"),
+					command.Repeated("delete-config", "KEY", "return a config to its default"),
+				},
+			},
+			{
+				Name: "add-partitions", Args: "NAME N", Run: addPartitions, Complete: command.TopicNames,
+				Summary: "add N partitions; keys then map to other partitions",
+				Example: "orders 2",
+			},
+			{
+				Name: "trim", Args: "NAME", Run: trimTopic, Confirm: command.Ask, Complete: command.TopicNames,
+				Summary: "delete the oldest records",
+				Details: command.TimeHelp,
+				Example: "orders --before 7d",
+				Options: []command.Option{
+					command.Int("before-offset", "N", "the first offset to keep"),
+					command.String("before", "TIME", "the time of the first record to keep"),
+					command.Bool("all", "delete all records"),
+					command.Repeated("partition", "P[,…]", "only these partitions"),
+					command.DryRun(),
+				},
+			},
+			{
+				Name: "delete", Args: "NAME...", Run: deleteTopics, Confirm: command.Ask, Complete: command.TopicNames,
+				Summary: "delete topics and their records",
+				Example: "orders",
+			},
+			produceCommand(),
+			consumeCommand(),
+		},
+	}
+}
+
+func createTopic(r *command.Run) error {
+	partitions, err1 := r.Number("partitions", 1, math.MaxInt32)
+	factor, err2 := r.Number("replication-factor", 1, math.MaxInt16)
+	configs, err3 := command.ParsePairs(r.Values("config"))
+	if err := cmp.Or(err1, err2, err3); err != nil {
+		return err
+	}
+	name := r.CLI.Args().First()
+	t, err := command.Query(r, func(ctx context.Context) (admin.Topic, error) {
+		return r.Client.CreateTopic(ctx, admin.NewTopic{Name: name, Partitions: int32(partitions),
+			ReplicationFactor: int16(factor), Configs: configs})
+	})
+	text := "created topic %s with %s and replication factor %d"
+	created := err == nil
+	if errors.Is(err, kerr.TopicAlreadyExists) && r.CLI.Bool("if-not-exists") {
+		var d *admin.TopicDescription
+		if d, err = fetchTopic(r, name); err == nil {
+			t, text = d.Topic, "topic %s already exists, with %s and replication factor %d"
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return r.Show(struct {
+		admin.Topic
+		Created bool `json:"created"`
+	}{t, created}, func(s *term.Sheet) {
+		s.Line(text, t.Name, term.Plural(t.PartitionCount, "partition"), t.ReplicationFactor)
+	})
+}
+
+func listTopics(r *command.Run) error {
+	topics, err := command.Query(r, func(ctx context.Context) ([]admin.Topic, error) {
+		return r.Client.Topics(ctx, r.CLI.Bool("internal"))
+	})
+	if err != nil {
+		return err
+	}
+	return r.Show(topics, func(s *term.Sheet) {
+		s.Row("TOPIC", "PARTITIONS", "REPLICAS", "SIZE", "UNDER-REPLICATED", "OFFLINE")
+		for _, t := range topics {
+			s.Row(t.Name, t.PartitionCount, t.ReplicationFactor, term.SizeText(t.SizeBytes), t.UnderReplicated, t.Offline)
+		}
+	})
+}
+
+func fetchTopic(r *command.Run, name string) (*admin.TopicDescription, error) {
+	return command.Query(r, func(ctx context.Context) (*admin.TopicDescription, error) {
+		return r.Client.DescribeTopic(ctx, name)
+	})
+}
+
+func describeTopic(r *command.Run) error {
+	t, err := fetchTopic(r, r.CLI.Args().First())
+	if err != nil {
+		return err
+	}
+	if !r.CLI.Bool("all-configs") {
+		t.Configs = slices.DeleteFunc(t.Configs, func(c admin.Config) bool { return c.Source != "topic" })
+	}
+	return r.Show(t, func(s *term.Sheet) {
+		s.Line("topic %s: %s, replication factor %d, size %s", t.Name, term.Plural(t.PartitionCount, "partition"),
+			t.ReplicationFactor, term.SizeText(t.SizeBytes))
+		s.Line("")
+		s.Row("PARTITION", "LEADER", "REPLICAS", "IN SYNC", "START", "END", "SIZE")
+		for _, p := range t.Partitions {
+			s.Row(p.Partition, term.CountText(int64(p.Leader)), term.IDText(p.Replicas), term.IDText(p.InSync),
+				term.CountText(p.StartOffset), term.CountText(p.EndOffset), term.SizeText(p.SizeBytes))
+		}
+		if len(t.Configs) > 0 {
+			s.Line("")
+			command.ConfigTable(s, t.Configs)
+		}
+	})
+}
+
+func alterTopic(r *command.Run) error {
+	change, err := command.ParseConfigChange(r.Values("config"), r.Values("delete-config"),
+		"--config KEY=VALUE or --delete-config KEY")
+	if err != nil {
+		return err
+	}
+	name := r.CLI.Args().First()
+	configs, err := command.Query(r, func(ctx context.Context) ([]admin.Config, error) {
+		if err := r.Client.AlterTopic(ctx, name, change); err != nil {
+			return nil, err
+		}
+		return r.Client.TopicConfigs(ctx, name)
+	})
+	if err != nil {
+		return err
+	}
+	return r.ShowChanged(configs, change)
+}
+
+func addPartitions(r *command.Run) error {
+	name := r.CLI.Args().First()
+	add, err := command.ParsePartitions(r.CLI.Args().Get(1))
+	if err != nil || len(add) != 1 || add[0] == 0 {
+		return term.Usage("invalid number of partitions to add: %q; use a positive number", r.CLI.Args().Get(1))
+	}
+	total, err := command.Query(r, func(ctx context.Context) (int, error) { return r.Client.AddPartitions(ctx, name, add[0]) })
+	if err != nil {
+		return err
+	}
+	return r.Show(struct {
+		Name           string `json:"name"`
+		PartitionCount int    `json:"partition_count"`
+	}{name, total}, func(s *term.Sheet) { s.Line("topic %s now has %s", name, term.Plural(total, "partition")) })
+}
+
+const dryRunNote = "dry run: nothing was changed"
+
+func trimTopic(r *command.Run) error {
+	name := r.CLI.Args().First()
+	before, err1 := r.Position(command.PositionFlags{End: "all", Offset: "before-offset", Time: "before"}, nil)
+	_, err2 := r.Number("before-offset", 0, math.MaxInt64)
+	only, err3 := command.ParsePartitions(r.Values("partition")...)
+	if err := cmp.Or(err1, err2, err3); err != nil {
+		return err
+	}
+	now := time.Now()
+	if t, ok := command.ParseTime(r.CLI.String("before"), now); ok && !t.Before(now) {
+		return term.Usage("--before %s is not in the past; to delete all records, use --all", r.CLI.String("before"))
+	}
+	plan, err := command.Query(r, func(ctx context.Context) ([]admin.OffsetChange, error) {
+		return r.Client.PlanTrim(ctx, name, only, before)
+	})
+	if err != nil {
+		return err
+	}
+	records := 0
+	for _, x := range plan {
+		records += int(x.New - x.Current)
+	}
+	err = r.Preview(func(s *term.Sheet) {
+		s.Row("PARTITION", "START", "NEW START", "END")
+		for _, x := range plan {
+			s.Row(x.Partition, x.Current, x.New, x.EndOffset)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	what := fmt.Sprintf("%s of topic %s", term.Plural(records, "record"), name)
+	applied, err := r.Apply("delete "+what, func(ctx context.Context) error { return r.Client.Trim(ctx, plan) })
+	if err != nil {
+		return err
+	}
+	return r.Show(struct {
+		Changes []admin.OffsetChange `json:"changes"`
+		Applied bool                 `json:"applied"`
+	}{plan, applied}, func(s *term.Sheet) {
+		if applied {
+			s.Line("deleted %s", what)
+		} else {
+			s.Line(dryRunNote)
+		}
+	})
+}
+
+// deleteNamed deletes the topics or groups in the arguments, after check has accepted all of them.
+func deleteNamed(r *command.Run, kind, contents string, check, remove func(context.Context, string) error) error {
+	names := slices.Compact(slices.Sorted(slices.Values(r.CLI.Args().Slice())))
+	for _, name := range names {
+		if err := r.Do(func(ctx context.Context) error { return check(ctx, name) }); err != nil {
+			return err
+		}
+	}
+	question := fmt.Sprintf("delete %s %q and all its %s", kind, names[0], contents)
+	if len(names) > 1 {
+		question = fmt.Sprintf("delete the %ss %q and all their %s", kind, names, contents)
+	}
+	err := r.Confirm(question)
+	if err != nil {
+		return err
+	}
+	deleted := []string{}
+	for _, name := range names {
+		if err = r.Do(func(ctx context.Context) error { return remove(ctx, name) }); err != nil {
+			break
+		}
+		deleted = append(deleted, name)
+	}
+	return cmp.Or(err, r.Show(map[string][]string{"deleted": deleted}, func(s *term.Sheet) {
+		for _, name := range deleted {
+			s.Line("deleted %s %s", kind, name)
+		}
+	}))
+}
+
+func deleteTopics(r *command.Run) error {
+	return deleteNamed(r, "topic", "records", r.Client.CheckDeleteTopic, r.Client.DeleteTopic)
+}
