@@ -19,6 +19,7 @@ import (
 	"chronik/actors/netio"
 	"chronik/actors/objectstore/backend"
 	"chronik/protocol/config"
+	"chronik/protocol/version"
 )
 
 // Options are the settings of a cluster.
@@ -142,7 +143,8 @@ func (c *Cluster) launch(i int) error {
 	if e.Objects, err = backend.NewClient(&settings); err != nil {
 		return err
 	}
-	h, err := broker.Start(broker.Options{Settings: &settings, Env: e, Runtime: n.runtime, Metrics: m})
+	h, err := broker.Start(broker.Options{Settings: &settings, Env: e, Runtime: n.runtime, Metrics: m,
+		Release: version.Number})
 	if err != nil {
 		return fmt.Errorf("node %d: %w", i+1, err)
 	}
