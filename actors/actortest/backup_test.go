@@ -20,6 +20,7 @@ import (
 	"chronik/actors/transaction"
 	"chronik/protocol"
 	"chronik/protocol/batch"
+	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/vfs"
@@ -94,9 +95,9 @@ func (b *backedUp) call(r message.BackupRequest) (task backup.Task) {
 	b.t.Helper()
 	body, _ := json.Marshal(r)
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	req.UnknownTags.Set(message.BackupTag, body)
+	req.UnknownTags.Set(extension.BackupAlter.Tag, body)
 	resp := b.request(b.leader(wal.MetaGroup), req).(*kmsg.AlterPartitionAssignmentsResponse)
-	if answer, _ := protocol.Tag(&resp.UnknownTags, message.BackupTag); json.Unmarshal(answer, &task) != nil {
+	if answer, _ := protocol.Tag(&resp.UnknownTags, extension.BackupAlter.Tag); json.Unmarshal(answer, &task) != nil {
 		b.t.Fatalf("%s: error %d", r.Op, resp.ErrorCode)
 	}
 	return task

@@ -15,6 +15,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/protocol"
+	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 	"chronik/wal"
 	"chronik/wal/tier"
@@ -172,11 +173,11 @@ func (s *site) servesUncommitted(topic string, offset int64) bool {
 // reports asks the nodes for their health, as `cluster doctor` does.
 func (s *site) reports() (all []health.Report) {
 	req := &kmsg.DescribeLogDirsRequest{Version: 4}
-	req.UnknownTags.Set(health.Tag, nil)
+	req.UnknownTags.Set(extension.Health.Tag, nil)
 	for _, n := range s.c.Nodes {
 		if resp, ok := s.once(KafkaAddr(n.ID), req).(*kmsg.DescribeLogDirsResponse); ok {
 			var r health.Report
-			if body, _ := protocol.Tag(&resp.UnknownTags, health.Tag); json.Unmarshal(body, &r) == nil {
+			if body, _ := protocol.Tag(&resp.UnknownTags, extension.Health.Tag); json.Unmarshal(body, &r) == nil {
 				all = append(all, r)
 			}
 		}

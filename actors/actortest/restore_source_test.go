@@ -21,6 +21,7 @@ import (
 	"chronik/protocol"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
+	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -100,9 +101,9 @@ func (w *lossClients) runBackupTask(r message.BackupRequest) (task backup.Task) 
 	for ; !task.Finished; r = (message.BackupRequest{Op: message.BackupStatus, Task: task.ID}) {
 		body, _ := json.Marshal(r)
 		req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-		req.UnknownTags.Set(message.BackupTag, body)
+		req.UnknownTags.Set(extension.BackupAlter.Tag, body)
 		w.ask(leader, req, func(resp kmsg.Response) bool {
-			answer, _ := protocol.Tag(&resp.(*kmsg.AlterPartitionAssignmentsResponse).UnknownTags, message.BackupTag)
+			answer, _ := protocol.Tag(&resp.(*kmsg.AlterPartitionAssignmentsResponse).UnknownTags, extension.BackupAlter.Tag)
 			return json.Unmarshal(answer, &task) == nil
 		})
 	}

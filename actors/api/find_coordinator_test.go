@@ -27,6 +27,7 @@ func restless(t *testing.T) *desk {
 	})
 	v.Publish(&im)
 	d.Node.View = v
+	d.client = NewClient(d.Node, d.client.Shared, "one:1", "there:1")
 	return d
 }
 

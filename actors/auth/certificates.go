@@ -13,15 +13,14 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/env"
+	"chronik/actors/health"
 	"chronik/protocol/config"
 	"chronik/protocol/keystore"
 )
 
 const (
 	reloadEvery = 2 * time.Second
-	// A certificate's expiry is logged once a day in the last third of its life, but not before warnWithin.
-	warnWithin = 30 * 24 * time.Hour
-	warnEvery  = 24 * time.Hour
+	warnEvery   = 24 * time.Hour
 )
 
 // Certificates is the TLS configuration of a port, which follows its files. Config and Expiry are safe from any
@@ -205,7 +204,7 @@ func (c *Certificates) warnOfExpiry() {
 	}
 	if err := cmp.Or(valid(first, now), valid(c.leaf(), now)); err != nil {
 		c.env.Log.Error("clients will refuse the TLS certificate; replace it", "listener", c.name, "error", err)
-	} else if first.NotAfter.Sub(now) < min(warnWithin, first.NotAfter.Sub(first.NotBefore)/3) {
+	} else if soon, _ := health.CertificateOf(c.name, first).Expiring(now); soon {
 		c.env.Log.Warn("TLS certificate expires soon; replace it", "listener", c.name, "expires", first.NotAfter,
 			"subject", first.Subject.String())
 	} else {

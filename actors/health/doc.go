@@ -1,5 +1,5 @@
-// Package health is what a node tells `cluster doctor` beyond Kafka's APIs. A client asks with the empty tagged field
-// Tag in DescribeLogDirs, which needs Describe on the cluster, and gets a Report as JSON in the same field.
+// Package health is what a node tells `cluster doctor` beyond Kafka's APIs. A client asks with
+// the admin call health, which needs Describe on the cluster, and gets a Report.
 //
 // A Report holds measurements, which the doctor judges, and Conditions, which are faults that the node has found
 // itself. To report a new fault, add a row to kind.go. Fields of a Report are only ever added.

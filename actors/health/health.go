@@ -6,9 +6,6 @@ import (
 	"time"
 )
 
-// Tag is the number of Chronik's own tagged field in DescribeLogDirs.
-const Tag = 0x43484b // above all tags that Kafka uses
-
 // Report describes one node. A zero value is unknown.
 type Report struct {
 	NodeID    int32  `json:"node_id"`
@@ -48,6 +45,14 @@ type Certificate struct {
 // CertificateOf describes a certificate.
 func CertificateOf(name string, c *x509.Certificate) Certificate {
 	return Certificate{name, c.NotBefore, c.NotAfter}
+}
+
+// Expiring reports whether the certificate should be renewed, and whether urgently. The thresholds scale down for
+// short-lived certificates, which are renewed late.
+func (c Certificate) Expiring(now time.Time) (soon, urgent bool) {
+	const day = 24 * time.Hour
+	left, life := c.NotAfter.Sub(now), c.NotAfter.Sub(c.NotBefore)
+	return left < min(30*day, life/4), left < min(7*day, life/10)
 }
 
 // Process holds the facts that only the program around a node knows.

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/message"
+	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 )
 
@@ -17,7 +17,7 @@ func TestRestoreTopicNeedsCreate(t *testing.T) {
 	restore := func(as string, want kerror.Code) {
 		t.Helper()
 		req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-		req.UnknownTags.Set(message.BackupTag, []byte(`{"Op":"restore-topic","Topic":"t-mine","As":"`+as+`"}`))
+		req.UnknownTags.Set(extension.BackupAlter.Tag, []byte(`{"Op":"restore-topic","Topic":"t-mine","As":"`+as+`"}`))
 		resp := askSeed[*kmsg.AlterPartitionAssignmentsResponse](t, a.user, req)
 		if got := kerror.Code(resp.ErrorCode); got != want {
 			t.Errorf("as %s: got %v, expected %v", as, got, want)

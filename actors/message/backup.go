@@ -11,10 +11,6 @@ import (
 	"chronik/wal/segment"
 )
 
-// BackupTag is the tagged field that carries a BackupRequest and its answer: in ListPartitionReassignments if the
-// operation needs Describe on the cluster, in AlterPartitionReassignments if it needs Alter.
-const BackupTag = 0x43424b
-
 // BackupOp is what a BackupRequest asks for.
 type BackupOp string
 
@@ -28,9 +24,6 @@ const (
 
 	BackupRestoreTopic BackupOp = "restore-topic"
 )
-
-// Privileged reports whether the operation needs Alter on the cluster.
-func (op BackupOp) Privileged() bool { return op != BackupList && op != BackupStatus }
 
 // BackupRequest is an operator's request to the metadata leader.
 type BackupRequest struct {

@@ -2,9 +2,6 @@ package message
 
 import "time"
 
-// InspectTag is the tagged field of DescribeLogDirs that carries an Inspect query, and its answer.
-const InspectTag = 0x6373
-
 // Inspect asks a node's inspector for what Kafka's API cannot tell. The console defines query and answer.
 type Inspect struct {
 	ReplyTo

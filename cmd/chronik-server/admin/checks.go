@@ -16,14 +16,13 @@ import (
 
 // Thresholds of the checks. docs/cli.md lists them.
 const (
-	slowSync, verySlowSync     = 50 * time.Millisecond, 500 * time.Millisecond
-	lowDisk, veryLowDisk       = 0.10, 0.03
-	soonFull                   = time.Hour
-	enoughDescriptors          = 4096
-	longTransaction            = 15 * time.Minute
-	rebalanceWindow            = 10 * time.Minute
-	manyRebalances             = 10
-	expiresSoon, expiresSooner = 30 * 24 * time.Hour, 7 * 24 * time.Hour
+	slowSync, verySlowSync = 50 * time.Millisecond, 500 * time.Millisecond
+	lowDisk, veryLowDisk   = 0.10, 0.03
+	soonFull               = time.Hour
+	enoughDescriptors      = 4096
+	longTransaction        = 15 * time.Minute
+	rebalanceWindow        = 10 * time.Minute
+	manyRebalances         = 10
 	// maxFindings bounds what one check reports, and maxNamed the names in one finding.
 	maxFindings, maxNamed = 20, 5
 )
@@ -240,7 +239,7 @@ func checkRedundancy(e *examination) {
 		for _, p := range t.Partitions.Sorted() {
 			if name := (TopicPartition{t.Topic, p.Partition}).String(); p.Leader < 0 {
 				offline = append(offline, name)
-			} else if len(inSync(p)) < len(p.Replicas) {
+			} else if len(InSync(p)) < len(p.Replicas) {
 				behind = append(behind, name)
 			}
 			few = few || len(p.Replicas) < needed
@@ -360,16 +359,15 @@ func checkSecurity(e *examination) {
 	}
 }
 
-// checkCertificates scales its thresholds down for short-lived certificates, which are renewed late.
 func checkCertificates(e *examination) {
 	e.eachReport(func(id int32, r *health.Report) {
 		for _, c := range r.Certificates {
-			left, life, verb := c.NotAfter.Sub(e.now), c.NotAfter.Sub(c.NotBefore), "expires"
-			if left < 0 {
+			verb := "expires"
+			if c.NotAfter.Before(e.now) {
 				verb = "expired"
 			}
-			if left < min(expiresSoon, life/4) {
-				e.find(severity(left < min(expiresSooner, life/10)), "renew it; see `chronik-server help security`",
+			if soon, urgent := c.Expiring(e.now); soon {
+				e.find(severity(urgent), "renew it; see `chronik-server help security`",
 					"the certificate of %s on node %d %s at %s", c.Name, id, verb,
 					c.NotAfter.UTC().Format(time.RFC3339))
 			}

@@ -102,8 +102,8 @@ func list[T any](items []T) []T { return append([]T{}, items...) }
 
 func sortedKeys[V any](m map[string]V) []string { return list(slices.Sorted(maps.Keys(m))) }
 
-// metadata returns the nodes and the given topics, or all topics.
-func (c *Client) metadata(ctx context.Context, topics ...string) (kadm.Metadata, error) {
+// Metadata returns the nodes and the given topics, or all topics.
+func (c *Client) Metadata(ctx context.Context, topics ...string) (kadm.Metadata, error) {
 	m, err := c.adm.Metadata(kadm.WithAuthorizedOps(ctx), topics...) // this also bypasses the client's cache
 	if err != nil {
 		return m, fmt.Errorf("cannot fetch metadata: %w", err)
@@ -116,7 +116,7 @@ func (c *Client) topic(ctx context.Context, name string) (kadm.TopicDetail, erro
 	if name == "" {
 		return kadm.TopicDetail{}, fail(ErrInvalid, "the topic name is empty")
 	}
-	m, err := c.metadata(ctx, name)
+	m, err := c.Metadata(ctx, name)
 	t, ok := m.Topics[name]
 	switch {
 	case err != nil:

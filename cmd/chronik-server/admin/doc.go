@@ -17,6 +17,13 @@
 //	reassign.go     reassignments and elections
 //	membership.go   removing a node
 //	features.go     raising the feature level
+//	partition.go    reassignments; single reads from a leader
+//	rebalances.go   a group's rebalance history
+//	user.go         users, passwords and logouts
+//	acl.go          ACLs, denials and observations
+//	quota.go        client quotas
+//	node.go         nodes, their versions, and the steps that secure them
+//	backup.go       restore points; store.go has the ownership of the object store
 //	doctor.go       gathers facts about the cluster
 //	checks.go       judges them, without I/O
 //

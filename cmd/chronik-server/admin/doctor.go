@@ -91,7 +91,7 @@ func (f *facts) chronik() bool {
 
 // Doctor checks the cluster, as this client sees it. It fails only if it cannot get the cluster's metadata.
 func (c *Client) Doctor(ctx context.Context) (*Report, error) {
-	m, err := c.metadata(ctx)
+	m, err := c.Metadata(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,6 +23,16 @@ type PartitionLag struct {
 	LagSeconds float64 `json:"lag_seconds"`
 	// Members are the ids of the members that the partition is assigned to.
 	Members []string `json:"members"`
+}
+
+func lag(offset, start, end int64) int64 { return max(end-max(offset, start), 0) }
+
+// LagSeconds returns PartitionLag.LagSeconds for the timestamp of the first unconsumed record.
+func LagSeconds(first, now time.Time) float64 {
+	if first.UnixMilli() < 0 { // the record has no timestamp
+		return -1
+	}
+	return float64(max(now.UnixMilli()-first.UnixMilli(), 0)) / 1000
 }
 
 // committed is a group's offset in a partition. The broker knows the lag only for share groups.
@@ -67,14 +79,14 @@ func (c *Client) measureLag(ctx context.Context, d *GroupDescription, readRecord
 	if d.Offsets = []PartitionLag{}; len(set) == 0 {
 		return nil
 	}
-	m, _ := c.metadata(ctx, set.Topics()...) // without it, the lag is unknown
+	m, _ := c.Metadata(ctx, set.Topics()...) // without it, the lag is unknown
 	parts := partitionsOf(set)
 	bounds := c.bounds(ctx, m.Topics, parts)
 	for _, p := range parts {
 		x := PartitionLag{p, -1, bounds[p].end, -1, -1, list(owners[p])}
 		if o, ok := offsets[p]; ok && o.offset >= 0 {
 			if x.Offset, x.Lag = o.offset, o.lag; o.lag < 0 && x.EndOffset >= 0 {
-				x.Lag = max(x.EndOffset-max(o.offset, bounds[p].start), 0)
+				x.Lag = lag(o.offset, bounds[p].start, x.EndOffset)
 			}
 		}
 		d.Offsets = append(d.Offsets, x)
@@ -93,12 +105,80 @@ func (c *Client) measureLag(ctx context.Context, d *GroupDescription, readRecord
 		switch first, err := c.peek(ctx, m.Topics[x.Topic], x.Partition, from, x.EndOffset, readUncommitted); {
 		case err == nil && first == nil:
 			x.LagSeconds = 0
-		case err == nil && first.Timestamp.UnixMilli() >= 0:
-			x.LagSeconds = float64(max(time.Since(first.Timestamp).Milliseconds(), 0)) / 1000
+		case err == nil:
+			x.LagSeconds = LagSeconds(first.Timestamp, time.Now())
 		}
 	})
 	for _, x := range d.Offsets {
 		d.Lag, d.LagSeconds = d.Lag+max(x.Lag, 0), max(d.LagSeconds, x.LagSeconds)
 	}
 	return nil
+}
+
+// Lags returns the total lag of those groups for which it is known, with or without an error. It takes a few requests
+// for all of them, where describing each group would take several for each.
+func (c *Client) Lags(ctx context.Context, groups []Group) (map[string]int64, error) {
+	var shares, others []string
+	for _, g := range groups {
+		if g.Type == "share" {
+			shares = append(shares, g.Name)
+		} else {
+			others = append(others, g.Name)
+		}
+	}
+	lags, shareLags := map[string]int64{}, map[string]int64{}
+	var err, shareErr error
+	var all sync.WaitGroup
+	if len(others) > 0 {
+		all.Go(func() { err = c.addLags(ctx, others, lags) })
+	}
+	if len(shares) > 0 {
+		all.Go(func() { shareErr = c.addShareLags(ctx, shares, shareLags) })
+	}
+	all.Wait()
+	maps.Copy(lags, shareLags)
+	return lags, cmp.Or(err, shareErr)
+}
+
+func (c *Client) addLags(ctx context.Context, names []string, lags map[string]int64) error {
+	committed := c.adm.FetchManyOffsets(ctx, names...)
+	topics := committed.CommittedPartitions().Topics()
+	if len(topics) == 0 {
+		return committed.Error()
+	}
+	starts, startErr := c.adm.ListStartOffsets(ctx, topics...)
+	ends, endErr := c.adm.ListEndOffsets(ctx, topics...)
+	for name, offsets := range committed {
+		sum, known := int64(0), offsets.Err == nil && len(offsets.Fetched) > 0
+		offsets.Fetched.Each(func(o kadm.OffsetResponse) {
+			start, hasStart := starts.Lookup(o.Topic, o.Partition)
+			end, hasEnd := ends.Lookup(o.Topic, o.Partition)
+			known = known && hasStart && hasEnd && cmp.Or(o.Err, start.Err, end.Err) == nil
+			if o.At >= 0 {
+				sum += lag(o.At, start.Offset, end.Offset)
+			}
+		})
+		if known {
+			lags[name] = sum
+		}
+	}
+	return cmp.Or(committed.Error(), startErr, endErr)
+}
+
+// addShareLags is addLags for share groups, whose lag the brokers know.
+func (c *Client) addShareLags(ctx context.Context, names []string, lags map[string]int64) error {
+	groups, err := c.adm.DescribeShareGroupOffsets(ctx, names...)
+	for _, name := range names {
+		g := groups[name]
+		if failed := cmp.Or(g.Err, g.Offsets.Error()); failed != nil {
+			err = cmp.Or(err, failed)
+			continue
+		}
+		g.Offsets.Each(func(o kadm.ShareOffset) {
+			if o.Lag >= 0 {
+				lags[name] += o.Lag
+			}
+		})
+	}
+	return err
 }

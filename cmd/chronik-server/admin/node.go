@@ -1,11 +1,14 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -39,6 +42,30 @@ func (c *Client) NodeIDs(ctx context.Context) (ids []int32, err error) {
 	}
 	slices.Sort(ids)
 	return ids, nil
+}
+
+// Node is a member of the cluster.
+type Node struct {
+	ID      int32  `json:"id"`
+	Address string `json:"address"`
+	Rack    string `json:"rack"`
+	Online  bool   `json:"online"`
+}
+
+// Nodes returns the nodes by id, those that are down too, as the first bootstrap server sees them.
+func (c *Client) Nodes(ctx context.Context) ([]Node, error) {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeFencedBrokers = true
+	resp, err := req.RequestWith(ctx, c.kafka.SeedBrokers()[0])
+	if err != nil {
+		return nil, err
+	}
+	nodes := []Node{}
+	for _, b := range resp.Brokers {
+		nodes = append(nodes, Node{b.NodeID, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))), deref(b.Rack), !b.IsFenced})
+	}
+	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
+	return nodes, kerr.ErrorForCode(resp.ErrorCode)
 }
 
 // controller returns the id of the metadata leader.

@@ -151,3 +151,26 @@ func (p *Producer) Close() {
 	p.kafka.Close()
 	p.stalled.Stop()
 }
+
+// ProduceOne writes one record of at most maxBytes, and sets its partition and offset. partition may be nil. If ctx
+// ends first, the record may or may not be written, and must not be used any more.
+func (c *Client) ProduceOne(ctx context.Context, r *kgo.Record, partition *int32, maxBytes int32) error {
+	opts := []kgo.Opt{kgo.ProducerBatchMaxBytes(maxBytes), kgo.ProducerLinger(0)}
+	if partition != nil {
+		r.Partition, opts = *partition, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	}
+	// A client of its own knows the topic as it is now, and takes an unsent record with it when it closes.
+	cl, err := c.clone(opts...)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	result := make(chan error, 1)
+	cl.Produce(ctx, r, func(_ *kgo.Record, err error) { result <- err })
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

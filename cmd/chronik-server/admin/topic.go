@@ -45,19 +45,20 @@ type Partition struct {
 	SizeBytes   int64   `json:"size_bytes"`
 }
 
-// inSync leaves out unreachable replicas, which stay in the ISR for a while.
-func inSync(p kadm.PartitionDetail) []int32 {
+// InSync leaves out unreachable replicas, which stay in the ISR for a while.
+func InSync(p kadm.PartitionDetail) []int32 {
 	return slices.DeleteFunc(list(p.ISR), func(id int32) bool { return slices.Contains(p.OfflineReplicas, id) })
 }
 
-func summarize(t kadm.TopicDetail, sizes map[TopicPartition]int64) Topic {
+// Summarize sums up a topic's metadata. Without sizes, its size is unknown.
+func Summarize(t kadm.TopicDetail, sizes map[TopicPartition]int64) Topic {
 	out := Topic{Name: t.Topic, Internal: t.IsInternal, PartitionCount: len(t.Partitions), SizeBytes: -1}
 	for _, p := range t.Partitions {
 		out.ReplicationFactor = max(out.ReplicationFactor, len(p.Replicas))
 		if p.Leader < 0 {
 			out.Offline++
 		}
-		if len(inSync(p)) < len(p.Replicas) {
+		if len(InSync(p)) < len(p.Replicas) {
 			out.UnderReplicated++
 		}
 		if size, ok := sizes[TopicPartition{t.Topic, p.Partition}]; ok {
@@ -74,30 +75,42 @@ func (c *Client) sizes(ctx context.Context, only kadm.TopicsSet) map[TopicPartit
 	nodes, _ := c.adm.DescribeAllLogDirs(ctx, only)
 	out := map[TopicPartition]int64{}
 	for _, dirs := range nodes {
-		dirs.EachPartition(func(p kadm.DescribedLogDirPartition) {
-			key := TopicPartition{p.Topic, p.Partition}
-			out[key] = max(out[key], p.Size)
-		})
+		addSizes(out, dirs)
 	}
 	return out
 }
 
+// SizesAt returns the sizes of one node's replicas of the given partitions.
+func (c *Client) SizesAt(ctx context.Context, node int32, only kadm.TopicsSet) (map[TopicPartition]int64, error) {
+	dirs, err := c.adm.DescribeBrokerLogDirs(ctx, node, only)
+	out := map[TopicPartition]int64{}
+	addSizes(out, dirs)
+	return out, err
+}
+
+func addSizes(largest map[TopicPartition]int64, dirs kadm.DescribedLogDirs) {
+	dirs.EachPartition(func(p kadm.DescribedLogDirPartition) {
+		key := TopicPartition{p.Topic, p.Partition}
+		largest[key] = max(largest[key], p.Size)
+	})
+}
+
 // TopicNames returns the sorted names of all topics. It takes one request.
 func (c *Client) TopicNames(ctx context.Context) ([]string, error) {
-	m, err := c.metadata(ctx)
+	m, err := c.Metadata(ctx)
 	return sortedKeys(m.Topics), err
 }
 
 // Topics returns the topics, sorted by name.
 func (c *Client) Topics(ctx context.Context, internal bool) ([]Topic, error) {
-	m, err := c.metadata(ctx)
+	m, err := c.Metadata(ctx)
 	if err != nil {
 		return nil, err
 	}
 	sizes, out := c.sizes(ctx, nil), []Topic{}
 	for _, t := range m.Topics.Sorted() {
 		if internal || !t.IsInternal {
-			out = append(out, summarize(t, sizes))
+			out = append(out, Summarize(t, sizes))
 		}
 	}
 	return out, nil
@@ -115,7 +128,7 @@ func (c *Client) DescribeTopic(ctx context.Context, name string) (*TopicDescript
 	}
 	topics := kadm.TopicDetails{name: t}
 	sizes, bounds := c.sizes(ctx, topics.TopicsSet()), c.bounds(ctx, topics, partitionsOf(topics.TopicsSet()))
-	out := &TopicDescription{Topic: summarize(t, sizes), Partitions: []Partition{}, Configs: list(configs)}
+	out := &TopicDescription{Topic: Summarize(t, sizes), Partitions: []Partition{}, Configs: list(configs)}
 	for _, p := range t.Partitions.Sorted() {
 		key := TopicPartition{name, p.Partition}
 		size, ok := sizes[key]
@@ -123,7 +136,7 @@ func (c *Client) DescribeTopic(ctx context.Context, name string) (*TopicDescript
 			size = -1
 		}
 		out.Partitions = append(out.Partitions,
-			Partition{p.Partition, p.Leader, list(p.Replicas), inSync(p), bounds[key].start, bounds[key].end, size})
+			Partition{p.Partition, p.Leader, list(p.Replicas), InSync(p), bounds[key].start, bounds[key].end, size})
 	}
 	return out, nil
 }
@@ -149,7 +162,7 @@ func (c *Client) CreateTopic(ctx context.Context, t NewTopic) (Topic, error) {
 	c.awaitPartitions(ctx, t.Name, func(n int) bool { return n > 0 })
 	if r.NumPartitions < 0 { // withheld from a user who may not read configs
 		if d, err := c.topic(ctx, t.Name); err == nil {
-			return summarize(d, nil), nil
+			return Summarize(d, nil), nil
 		}
 	}
 	return Topic{Name: t.Name, PartitionCount: int(r.NumPartitions), ReplicationFactor: int(r.ReplicationFactor)}, nil

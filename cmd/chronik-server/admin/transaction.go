@@ -163,7 +163,7 @@ func untracked(open []HangingTransaction, known []Transaction) []HangingTransact
 // HangingTransactions searches the partitions that have a leader, in the given topics or in all. The user must be
 // allowed to describe all transactional ids, or the transactions of the others look as if they hang.
 func (c *Client) HangingTransactions(ctx context.Context, topics ...string) ([]HangingTransaction, error) {
-	m, err := c.metadata(ctx, topics...)
+	m, err := c.Metadata(ctx, topics...)
 	if err != nil {
 		return nil, err
 	}
@@ -203,7 +203,7 @@ func (c *Client) HangingTransactions(ctx context.Context, topics ...string) ([]H
 
 // checkCoordinators fails if some transactions have no coordinator now, and would be missing from a listing.
 func (c *Client) checkCoordinators(ctx context.Context) error {
-	m, err := c.metadata(ctx)
+	m, err := c.Metadata(ctx)
 	for _, p := range m.Topics["__transaction_state"].Partitions {
 		if p.Leader < 0 {
 			return fail(ErrConflict, "__transaction_state-%d has no leader; start the stopped nodes", p.Partition)

@@ -11,9 +11,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/config"
 )
@@ -32,8 +29,6 @@ type call struct {
 	r       *http.Request
 
 	session *session
-	cl      *kgo.Client
-	adm     *kadm.Client
 	admin   *admin.Client
 	cleanup []func()
 	// shares is what the call holds of the memory for reading records. alone is set once it has asked for all.

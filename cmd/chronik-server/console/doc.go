@@ -1,8 +1,8 @@
 // Package console is the web console and its JSON API under /api/v1.
 //
-// A handler has no access to the broker. It acts through a Kafka client that has logged in with the user's own
+// A handler has no access to the broker. It acts through an admin.Client that has logged in with the user's own
 // credentials (session.go, dial.go), so its requests pass the authorization gate, quotas and the audit log. What
-// Kafka's API cannot tell comes from each node's inspector (inspector.go), through a tagged DescribeLogDirs request.
+// Kafka's API cannot tell comes from each node's inspector (inspector.go), through the admin call inspect.
 //
 // Invariants:
 //

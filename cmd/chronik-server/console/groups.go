@@ -1,16 +1,12 @@
 package console
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"strconv"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/group"
 	"chronik/cmd/chronik-server/admin"
@@ -39,49 +35,25 @@ func (c *call) listGroups() (out list[groupRow], err error) {
 	if out, err = listOf(c, all, func(g groupRow) string { return g.Name }); err != nil {
 		return out, err
 	}
-	c.optional(map[string]func(context.Context) error{
-		"lag":                 func(ctx context.Context) error { return c.addLag(ctx, out.Items) },
-		"lag of share groups": func(ctx context.Context) error { return c.addShareLag(ctx, out.Items) }})
+	c.lacks("lag", c.addLag(out.Items))
 	out.partial = c.partial()
 	return out, nil
 }
 
-// addLag takes a few requests for the whole page, where describing each group would take several for each.
-func (c *call) addLag(ctx context.Context, rows []groupRow) error {
-	var names []string
-	for i := range rows { // not by value: addShareLag writes to the others meanwhile
-		if rows[i].Type != "share" {
-			names = append(names, rows[i].Name)
-		}
+func (c *call) addLag(rows []groupRow) error {
+	ctx, cancel := c.brief()
+	defer cancel()
+	var groups []admin.Group
+	for _, row := range rows {
+		groups = append(groups, row.Group)
 	}
-	if len(names) == 0 {
-		return nil
-	}
-	committed := c.adm.FetchManyOffsets(ctx, names...)
-	topics := committed.CommittedPartitions().Topics()
-	if len(topics) == 0 {
-		return committed.Error()
-	}
-	starts, startErr := c.adm.ListStartOffsets(ctx, topics...)
-	ends, endErr := c.adm.ListEndOffsets(ctx, topics...)
+	lags, err := c.admin.Lags(ctx, groups)
 	for i := range rows {
-		if rows[i].Type == "share" {
-			continue
-		}
-		offsets := committed[rows[i].Name]
-		sum, known := int64(0), offsets.Err == nil && len(offsets.Fetched) > 0
-		offsets.Fetched.Each(func(o kadm.OffsetResponse) {
-			start, hasStart := starts.Lookup(o.Topic, o.Partition)
-			end, hasEnd := ends.Lookup(o.Topic, o.Partition)
-			if known = known && hasStart && hasEnd && cmp.Or(o.Err, start.Err, end.Err) == nil; o.At >= 0 {
-				sum += max(0, end.Offset-max(o.At, start.Offset))
-			}
-		})
-		if known {
-			rows[i].Lag = sum
+		if lag, known := lags[rows[i].Name]; known {
+			rows[i].Lag = lag
 		}
 	}
-	return cmp.Or(committed.Error(), startErr, endErr)
+	return err
 }
 
 // groupView has one page of the members and of the offsets.
@@ -113,28 +85,15 @@ func (c *call) describeGroup() (out groupView, err error) {
 }
 
 // history returns nil if the coordinator keeps none for the group.
-func (c *call) history(ctx context.Context, g admin.Group) (f *group.Flight, err error) {
-	req := kmsg.NewPtrConsumerGroupDescribeRequest()
-	req.Groups = []string{g.Name}
-	req.UnknownTags.Set(group.WhyTag, []byte{})
-	resp, err := req.RequestWith(ctx, c.cl.Broker(int(g.Coordinator)))
-	if err != nil {
+func (c *call) history(ctx context.Context, g admin.Group) (*group.Flight, error) {
+	switch r, err := c.admin.Rebalances(ctx, g.Name); {
+	case errors.Is(err, admin.ErrNotFound), errors.Is(err, kerr.UnsupportedVersion):
+		return nil, nil
+	case err != nil:
 		return nil, err
+	default:
+		return &r.Flight, nil
 	}
-	for _, x := range resp.Groups {
-		if x.ErrorCode != kerr.GroupIDNotFound.Code {
-			err = kerr.ErrorForCode(x.ErrorCode)
-		}
-		x.UnknownTags.Each(func(tag uint32, b []byte) {
-			if tag == group.WhyTag {
-				err = json.Unmarshal(b, &f)
-			}
-		})
-	}
-	if f != nil {
-		f.Episodes = present(f.Episodes)
-	}
-	return f, err
 }
 
 func (c *call) deleteGroup() (done, error) { return done{}, c.admin.DeleteGroup(c.ctx, c.query("id")) }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors"
 	"chronik/actors/message"
@@ -300,18 +299,9 @@ func (c *call) inspect(what string, nodes []int32, q inspection) map[int32]findi
 }
 
 func (c *call) inspectNode(ctx context.Context, node int32, query []byte) (f findings, err error) {
-	req := kmsg.NewPtrDescribeLogDirsRequest()
-	req.Topics = []kmsg.DescribeLogDirsRequestTopic{}
-	req.UnknownTags.Set(message.InspectTag, query)
-	resp, err := req.RequestWith(ctx, c.cl.Broker(int(node)))
-	if err != nil {
-		return f, err
+	answer, err := c.admin.Inspect(ctx, node, query)
+	if err == nil {
+		err = json.Unmarshal(answer, &f)
 	}
-	err = cmp.Or(kerr.ErrorForCode(resp.ErrorCode), errors.New("its console is off, or it runs an older version"))
-	resp.UnknownTags.Each(func(tag uint32, b []byte) {
-		if tag == message.InspectTag {
-			err = json.Unmarshal(b, &f)
-		}
-	})
 	return f, err
 }

@@ -1,14 +1,12 @@
 package console
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"chronik/actors/message"
 	"chronik/cmd/chronik-server/admin"
@@ -52,36 +50,6 @@ func (c *call) groupLag() (lagView, error) {
 	return lagView{present(found[g.Coordinator].Lag), c.partial()}, nil
 }
 
-// addShareLag is addLag for share groups, whose lag the brokers know.
-func (c *call) addShareLag(ctx context.Context, rows []groupRow) error {
-	var names []string
-	for i := range rows {
-		if rows[i].Type == "share" {
-			names = append(names, rows[i].Name)
-		}
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	groups, err := c.adm.DescribeShareGroupOffsets(ctx, names...)
-	for i := range rows {
-		if rows[i].Type != "share" {
-			continue
-		}
-		g := groups[rows[i].Name]
-		if failed := cmp.Or(g.Err, g.Offsets.Error()); failed != nil {
-			err = cmp.Or(err, failed)
-			continue
-		}
-		g.Offsets.Each(func(o kadm.ShareOffset) {
-			if o.Lag >= 0 {
-				rows[i].Lag = max(rows[i].Lag, 0) + o.Lag
-			}
-		})
-	}
-	return err
-}
-
 // addLagSeconds reads the first unconsumed record of each partition, within the memory for reading records. What it
 // cannot read soon, or may not, stays unknown.
 func (c *call) addLagSeconds(d *admin.GroupDescription) {
@@ -99,10 +67,10 @@ func (c *call) addLagSeconds(d *admin.GroupDescription) {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, partTimeout/2)
 	defer cancel()
-	quiet := &call{ctx: ctx, console: c.console, cl: c.cl, adm: c.adm}
+	quiet := &call{ctx: ctx, console: c.console, admin: c.admin}
 	defer quiet.finish()
 	topics := slices.Sorted(maps.Keys(behind))
-	m, err := quiet.metadata(topics...)
+	m, err := c.admin.Metadata(ctx, topics...)
 	if err != nil || quiet.reserve() != nil {
 		return
 	}
@@ -115,10 +83,9 @@ func (c *call) addLagSeconds(d *admin.GroupDescription) {
 		}
 		for more := true; more && ctx.Err() == nil && quiet.shares > 0; s.bytes = 0 {
 			more = s.fetch(s.behind(), func(r *record) bool {
-				if o := behind[topic][r.partition]; r.Timestamp >= 0 {
-					o.LagSeconds = float64(max(time.Now().UnixMilli()-int64(r.Timestamp), 0)) / 1000
-					d.LagSeconds = max(d.LagSeconds, o.LagSeconds)
-				}
+				o := behind[topic][r.partition]
+				o.LagSeconds = admin.LagSeconds(time.UnixMilli(int64(r.Timestamp)), time.Now())
+				d.LagSeconds = max(d.LagSeconds, o.LagSeconds)
 				s.parts[r.partition].end = -1 // done
 				return false
 			})

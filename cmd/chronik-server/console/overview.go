@@ -1,29 +1,21 @@
 package console
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/cmd/chronik-server/admin"
 )
 
 type nodeView struct {
-	ID       int32      `json:"id"`
-	Address  string     `json:"address"`
-	Rack     string     `json:"rack"`
-	Online   bool       `json:"online"`
+	admin.Node
 	Leaders  int        `json:"leaders"`
 	Replicas int        `json:"replicas"`
 	Stats    *nodeStats `json:"stats"`
@@ -43,33 +35,11 @@ type overview struct {
 	partial
 }
 
-// metadata returns the given topics or all, never from the client's cache.
-func (c *call) metadata(topics ...string) (kadm.Metadata, error) {
-	return c.adm.Metadata(kadm.WithAuthorizedOps(c.ctx), topics...)
-}
-
-// nodes returns the nodes by id, those that are down too.
-func (c *call) nodes() ([]nodeView, error) {
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.IncludeFencedBrokers = true
-	resp, err := req.RequestWith(c.ctx, c.cl.SeedBrokers()[0])
-	if err != nil {
-		return nil, err
-	}
-	nodes := []nodeView{}
-	for _, b := range resp.Brokers {
-		nodes = append(nodes, nodeView{ID: b.NodeID, Address: net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))),
-			Rack: *cmp.Or(b.Rack, new("")), Online: !b.IsFenced})
-	}
-	slices.SortFunc(nodes, func(a, b nodeView) int { return cmp.Compare(a.ID, b.ID) })
-	return nodes, kerr.ErrorForCode(resp.ErrorCode)
-}
-
 var errDown = errors.New("the node is down")
 
 // online returns the ids of the nodes that are up, and notes that the others are missing.
 func (c *call) online() (ids []int32) {
-	nodes, err := c.nodes()
+	nodes, err := c.admin.Nodes(c.ctx)
 	c.lacks("nodes", err)
 	for _, n := range nodes {
 		if n.Online {
@@ -82,17 +52,22 @@ func (c *call) online() (ids []int32) {
 }
 
 func (c *call) overview() (out overview, err error) {
-	m, err := c.metadata()
+	m, err := c.admin.Metadata(c.ctx)
 	if err != nil {
 		return out, err
 	}
-	if out.Nodes, err = c.nodes(); err != nil {
+	nodes, err := c.admin.Nodes(c.ctx)
+	if err != nil {
 		return out, err
+	}
+	out.Nodes = make([]nodeView, len(nodes))
+	for i, n := range nodes {
+		out.Nodes[i].Node = n
 	}
 	out.ClusterID, out.Controller = m.Cluster, m.Controller
 	leaders, replicas := map[int32]int{}, map[int32]int{}
 	for _, t := range m.Topics {
-		s := summarize(t)
+		s := admin.Summarize(t, nil)
 		if !t.IsInternal {
 			out.Topics++
 		}
@@ -169,30 +144,20 @@ func (c *call) doctor() (admin.Report, error) {
 }
 
 type reassignment struct {
-	admin.TopicPartition
-	Replicas []int32 `json:"replicas"`
-	Adding   []int32 `json:"adding"`
-	Removing []int32 `json:"removing"`
+	admin.Reassignment
 	// CopiedBytes is the size of the smallest new replica, and SizeBytes that of the largest replica.
 	CopiedBytes int64 `json:"copied_bytes"`
 	SizeBytes   int64 `json:"size_bytes"`
 }
 
 func (c *call) reassignments() (out list[reassignment], err error) {
-	req := kmsg.NewPtrListPartitionReassignmentsRequest()
-	resp, err := req.RequestWith(c.ctx, c.cl)
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
+	moving, err := c.admin.Reassignments(c.ctx)
 	if err != nil {
 		return out, err
 	}
 	var all []reassignment
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			all = append(all, reassignment{TopicPartition: admin.TopicPartition{Topic: t.Topic, Partition: p.Partition},
-				Replicas: present(p.Replicas), Adding: present(p.AddingReplicas), Removing: present(p.RemovingReplicas)})
-		}
+	for _, r := range moving {
+		all = append(all, reassignment{Reassignment: r})
 	}
 	if out, err = listOf(c, all, nil); err != nil {
 		return out, err
@@ -224,16 +189,15 @@ func (c *call) sizes(set kadm.TopicsSet) map[admin.TopicPartition]map[int32]int6
 	parts := map[string]func(context.Context) error{}
 	for _, node := range c.online() {
 		parts[fmt.Sprintf("sizes of node %d", node)] = func(ctx context.Context) error {
-			dirs, err := c.adm.DescribeBrokerLogDirs(ctx, node, set)
+			sizes, err := c.admin.SizesAt(ctx, node, set)
 			mu.Lock()
 			defer mu.Unlock()
-			dirs.EachPartition(func(p kadm.DescribedLogDirPartition) {
-				key := admin.TopicPartition{Topic: p.Topic, Partition: p.Partition}
+			for key, size := range sizes {
 				if out[key] == nil {
 					out[key] = map[int32]int64{}
 				}
-				out[key][node] = p.Size
-			})
+				out[key][node] = size
+			}
 			return err
 		}
 	}

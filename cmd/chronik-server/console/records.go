@@ -303,27 +303,18 @@ func (c *call) produce(in newRecord) (out produced, err error) {
 		}
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: value})
 	}
-	// A client of its own knows the topic as it is now, and takes an unsent record with it when it closes.
-	opts := []kgo.Opt{kgo.ProducerBatchMaxBytes(2 * maxBody), kgo.ProducerLinger(0)}
 	if in.Partition != nil {
 		if err := hasPartition(t, *in.Partition); err != nil {
 			return out, err
 		}
-		r.Partition, opts = *in.Partition, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	}
-	cl, err := c.console.newClient(c.session.credential, opts...)
-	if err != nil {
-		return out, err
+	switch err = c.admin.ProduceOne(c.ctx, r, in.Partition, 2*maxBody); {
+	case err == nil:
+		out = produced{r.Partition, r.Offset}
+	case c.ctx.Err() != nil:
+		err = refuse(http.StatusServiceUnavailable, "timed out; the record may or may not have been written")
 	}
-	defer cl.Close()
-	result := make(chan error, 1)
-	cl.Produce(c.ctx, r, func(_ *kgo.Record, err error) { result <- err })
-	select {
-	case err := <-result:
-		return produced{r.Partition, r.Offset}, err
-	case <-c.ctx.Done():
-		return out, refuse(http.StatusServiceUnavailable, "timed out; the record may or may not have been written")
-	}
+	return out, err
 }
 
 func hasPartition(t kadm.TopicDetail, index int32) error {

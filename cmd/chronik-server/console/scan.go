@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/budget"
+	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/batch"
 )
 
@@ -108,26 +109,17 @@ func (s *scan) offsets(timestamp int64) map[int32]int64 {
 	var all sync.WaitGroup
 	out := map[int32]int64{}
 	for leader, indexes := range s.byLeader(slices.Collect(maps.Keys(s.parts))) {
-		req := kmsg.NewPtrListOffsetsRequest()
-		req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: s.topic.Topic}}
-		for _, index := range indexes {
-			p := kmsg.NewListOffsetsRequestTopicPartition()
-			p.Partition, p.Timestamp = index, timestamp
-			req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
-		}
 		all.Go(func() {
-			resp, err := req.RequestWith(ctx, s.c.cl.Broker(int(leader)))
+			found, err := s.c.admin.OffsetsAt(ctx, leader, s.topic.Topic, indexes, timestamp)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
 				s.failAll(indexes, leader, err)
 				return
 			}
-			for _, t := range resp.Topics {
-				for _, p := range t.Partitions {
-					if out[p.Partition] = p.Offset; p.ErrorCode != 0 {
-						s.fail(p.Partition, kerr.ErrorForCode(p.ErrorCode))
-					}
+			for _, p := range found {
+				if out[p.Partition] = p.Offset; p.ErrorCode != 0 {
+					s.fail(p.Partition, kerr.ErrorForCode(p.ErrorCode))
 				}
 			}
 		})
@@ -199,37 +191,26 @@ func (s *scan) fetchRound(indexes []int32, visit visitor) (progressed bool) {
 }
 
 func (s *scan) fetchFrom(ctx context.Context, leader int32, indexes []int32, committed bool, visit visitor) bool {
-	req := kmsg.NewPtrFetchRequest()
-	if req.MaxBytes, req.SessionEpoch = responseBytes, -1; committed {
-		req.IsolationLevel = 1
-	}
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: s.topic.Topic, TopicID: s.topic.ID}}
+	f := admin.Fetch{Topic: s.topic, Partitions: indexes, Offsets: map[int32]int64{}, Committed: committed,
+		MaxBytes: responseBytes, PartitionBytes: cmp.Or(s.partitionBytes, fetchBytes)}
 	for _, index := range indexes {
-		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset = index, s.parts[index].next
-		p.PartitionMaxBytes = cmp.Or(s.partitionBytes, fetchBytes)
-		req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
+		f.Offsets[index] = s.parts[index].next
 	}
-	resp, err := req.RequestWith(ctx, s.c.cl.Broker(int(leader)))
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
+	all, err := s.c.admin.FetchAt(ctx, leader, f)
 	if err != nil {
 		s.failAll(indexes, leader, err)
 		return false
 	}
 	progressed := false
-	for _, t := range resp.Topics {
-		for _, fetched := range t.Partitions {
-			p := s.parts[fetched.Partition]
-			before := *p
-			if err := s.read(p, fetched, committed, visit); err == errLarge {
-				s.large = true
-			} else if err != nil {
-				s.fail(fetched.Partition, err)
-			}
-			progressed = progressed || *p != before
+	for _, fetched := range all {
+		p := s.parts[fetched.Partition]
+		before := *p
+		if err := s.read(p, fetched, committed, visit); err == errLarge {
+			s.large = true
+		} else if err != nil {
+			s.fail(fetched.Partition, err)
 		}
+		progressed = progressed || *p != before
 	}
 	return progressed
 }

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/cmd/chronik-server/admin"
@@ -154,7 +153,7 @@ func (c *call) connect() error {
 	shared := s.client
 	shared.users++
 	shared.idle.Reset(clientIdle)
-	c.cl, c.adm, c.admin = shared.Client, kadm.NewClient(shared.Client), admin.New(shared.Client)
+	c.admin = admin.New(shared.Client)
 	c.cleanup = append(c.cleanup, func() {
 		all.mu.Lock()
 		defer all.mu.Unlock()

@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,27 +15,8 @@ type topicRow struct {
 	Received []counter `json:"received"`
 }
 
-func inSync(p kadm.PartitionDetail) []int32 {
-	return slices.DeleteFunc(present(p.ISR), func(id int32) bool { return slices.Contains(p.OfflineReplicas, id) })
-}
-
-// summarize leaves the size unknown, which a list reads only for its page.
-func summarize(t kadm.TopicDetail) admin.Topic {
-	out := admin.Topic{Name: t.Topic, Internal: t.IsInternal, PartitionCount: len(t.Partitions), SizeBytes: -1}
-	for _, p := range t.Partitions {
-		out.ReplicationFactor = max(out.ReplicationFactor, len(p.Replicas))
-		if p.Leader < 0 {
-			out.Offline++
-		}
-		if len(inSync(p)) < len(p.Replicas) {
-			out.UnderReplicated++
-		}
-	}
-	return out
-}
-
 func (c *call) listTopics() (out list[topicRow], err error) {
-	m, err := c.metadata()
+	m, err := c.admin.Metadata(c.ctx)
 	if err != nil {
 		return out, err
 	}
@@ -44,7 +24,7 @@ func (c *call) listTopics() (out list[topicRow], err error) {
 	internal := c.query("internal") == "true"
 	for _, t := range m.Topics.Sorted() {
 		if internal || !t.IsInternal {
-			all = append(all, topicRow{summarize(t), []counter{}})
+			all = append(all, topicRow{admin.Summarize(t, nil), []counter{}})
 		}
 	}
 	if out, err = listOf(c, all, func(t topicRow) string { return t.Name }); err != nil || len(out.Items) == 0 {
@@ -81,7 +61,7 @@ func (c *call) listTopics() (out list[topicRow], err error) {
 // topic returns the topic that the path names.
 func (c *call) topic() (kadm.TopicDetail, error) {
 	name := c.r.PathValue("topic")
-	m, err := c.metadata(name)
+	m, err := c.admin.Metadata(c.ctx, name)
 	t, ok := m.Topics[name]
 	switch {
 	case err != nil:
@@ -108,7 +88,7 @@ func (c *call) listPartitions() (out list[partitionRow], err error) {
 	var all []partitionRow
 	for _, p := range t.Partitions.Sorted() {
 		all = append(all, partitionRow{admin.Partition{Partition: p.Partition, Leader: p.Leader,
-			Replicas: present(p.Replicas), InSync: inSync(p), StartOffset: -1, EndOffset: -1, SizeBytes: -1},
+			Replicas: present(p.Replicas), InSync: admin.InSync(p), StartOffset: -1, EndOffset: -1, SizeBytes: -1},
 			[]*replicaState{}})
 	}
 	if out, err = listOf(c, all, nil); err != nil {

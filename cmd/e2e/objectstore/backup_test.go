@@ -14,11 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/suite"
-	"chronik/actors/message"
 	"chronik/actors/objectstore/backend"
 	"chronik/actors/restorepoint"
 	"chronik/cmd/e2e"
 	"chronik/protocol/config"
+	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 )
 
@@ -136,7 +136,7 @@ func noPlainCredentials(t *testing.T, dir, secret string, ids ...string) {
 // deleteWithDescribe sends a deletion in the request that needs only Describe.
 func deleteWithDescribe(t *testing.T, n *e2e.Node, id string) {
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
-	req.UnknownTags.Set(message.BackupTag, fmt.Appendf(nil, `{"Op":"delete","Point":%q}`, id))
+	req.UnknownTags.Set(extension.BackupAlter.Tag, fmt.Appendf(nil, `{"Op":"delete","Point":%q}`, id))
 	resp, err := req.RequestWith(e2e.Within(t), e2e.Client(t, []string{n.Addr}))
 	if err != nil || kerror.Code(resp.ErrorCode) != kerror.ClusterAuthorizationFailed {
 		t.Errorf("a deletion with Describe: %+v, %v", resp, err)

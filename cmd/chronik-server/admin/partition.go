@@ -1,0 +1,86 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Reassignment is a partition whose replicas are being moved.
+type Reassignment struct {
+	TopicPartition
+	Replicas []int32 `json:"replicas"`
+	Adding   []int32 `json:"adding"`
+	Removing []int32 `json:"removing"`
+}
+
+// Reassignments returns all that are under way.
+func (c *Client) Reassignments(ctx context.Context) ([]Reassignment, error) {
+	resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, c.kafka)
+	if err != nil {
+		return nil, err
+	}
+	all := []Reassignment{}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			all = append(all, Reassignment{TopicPartition{t.Topic, p.Partition},
+				list(p.Replicas), list(p.AddingReplicas), list(p.RemovingReplicas)})
+		}
+	}
+	return all, kerr.ErrorForCode(resp.ErrorCode)
+}
+
+// OffsetsAt asks one leader, once, for the first offsets at or after a timestamp. Each result has its own error code.
+func (c *Client) OffsetsAt(ctx context.Context, leader int32, topic string, indexes []int32, timestamp int64,
+) (out []kmsg.ListOffsetsResponseTopicPartition, err error) {
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic}}
+	for _, index := range indexes {
+		p := kmsg.NewListOffsetsRequestTopicPartition()
+		p.Partition, p.Timestamp = index, timestamp
+		req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
+	}
+	resp, err := req.RequestWith(ctx, c.kafka.Broker(int(leader)))
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range resp.Topics {
+		out = append(out, t.Partitions...)
+	}
+	return out, nil
+}
+
+// Fetch is a read of some partitions of a topic.
+type Fetch struct {
+	Topic kadm.TopicDetail
+	// Partitions are served in order, each from its entry in Offsets.
+	Partitions               []int32
+	Offsets                  map[int32]int64
+	MaxBytes, PartitionBytes int32
+	Committed                bool
+}
+
+// FetchAt reads once from one leader. It decodes no batch, so that the caller can bound the memory for that.
+func (c *Client) FetchAt(ctx context.Context, leader int32, f Fetch) (out []kmsg.FetchResponseTopicPartition, err error) {
+	req := kmsg.NewPtrFetchRequest()
+	req.MaxBytes, req.SessionEpoch = f.MaxBytes, -1
+	if f.Committed {
+		req.IsolationLevel = readCommitted
+	}
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: f.Topic.Topic, TopicID: f.Topic.ID}}
+	for _, index := range f.Partitions {
+		p := kmsg.NewFetchRequestTopicPartition()
+		p.Partition, p.FetchOffset, p.PartitionMaxBytes = index, f.Offsets[index], f.PartitionBytes
+		req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
+	}
+	resp, err := req.RequestWith(ctx, c.kafka.Broker(int(leader)))
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range resp.Topics {
+		out = append(out, t.Partitions...)
+	}
+	return out, kerr.ErrorForCode(resp.ErrorCode)
+}
