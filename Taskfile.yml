@@ -92,12 +92,12 @@ tasks:
     cmds: [CHRONIK_SUITE=all go test -count=1 -run TestCheckerOnKafka -v ./cmd/e2e/durability]
 
   bench:
-    desc: throughput, latency, CPU and bytes written, beside Apache Kafka and the bare disk; writes the tables in performance.md, which lists its variables (25 minutes)
+    desc: throughput, latency, CPU and bytes written, beside Apache Kafka and the bare disk; writes the tables in performance.md; contributing.md lists its variables (25 minutes)
     cmds:
       - CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-all} CHRONIK_SUITE=benchmark go test -count=1 -timeout 2h -run '^TestBench$' -v ./cmd/e2e/bench
 
   bench:object-store:
-    desc: uploads beside producers, readers of tiered data, restore points and restores, against a local S3 server; writes the tables in tiered-storage.md and disaster-recovery.md (seven minutes)
+    desc: uploads beside producers, readers of tiered data, restore points and restores, against a local S3 server; writes the tables in performance.md (seven minutes)
     cmds:
       - . .ci/env && CHRONIK_SUITE=benchmark go test -count=1 -timeout 30m -run '^TestBench(ObjectStore|Backup|Restore)$' -v ./cmd/e2e/bench
 

@@ -3,7 +3,6 @@ package bench
 import (
 	"context"
 	"fmt"
-	"os"
 	"sync"
 	"testing"
 	"time"
@@ -23,7 +22,7 @@ const (
 )
 
 // TestBenchBackup measures restore points of many idle partitions. At the full size, it replaces its lines in
-// disaster-recovery.md.
+// performance.md.
 func TestBenchBackup(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
 	partitions := benchNumber(t, "CHRONIK_BENCH_PARTITIONS", backupPartitions)
@@ -81,33 +80,20 @@ func TestBenchBackup(t *testing.T) {
 		take("next")
 	}
 	line := func(what, turn, figure string, most float64) benchLine {
-		return benchLine{row: "4", what: what, ours: ownFigure(turn, figure), max: most}
+		return benchLine{what: what, ours: ownFigure(turn, figure), max: most}
 	}
-	table := resultLines(experiment{lines: []benchLine{
+	const method = "3 nodes on one machine; 10,000 partitions with 3 replicas and 1 KB each, of which 10 change " +
+		"between points; one client commits transactions all the time."
+	e := experiment{name: "backup", method: method, lines: []benchLine{
 		line("First point: KB of records uploaded", "first", "uploaded", 0),
 		line("First point: requests", "first", "requests", 100),
 		line("Later points: KB of records uploaded", "next", "uploaded", 0),
 		line("Later points: requests", "next", "requests", 100),
 		line("Later points: seconds", "next", "seconds", 0),
-		line("Later points: decisions held back, ms", "next", "pause", 1000),
+		line("Later points: commits and aborts delayed, ms", "next", "pause", 1000),
 		line("Later points: longest transaction of a client, ms", "next", "transaction", 1000),
-	}}.results(all))
-	if fmt.Print("\n", resultsHeader, table, "\n"); partitions != backupPartitions || t.Failed() {
-		return
-	}
-	file := e2e.ManualPage("disaster-recovery.md")
-	page, err := replaceRows(e2e.ReadText(t, file), "results", resultsHeader, table)
-	if err == nil {
-		page, err = replaceRows(page, "methods", methodsHeader, tableLine("4", "3 nodes on one machine; 10,000 "+
-			"partitions with 3 replicas and 1 KB each, of which 10 change between points; one client commits "+
-			"transactions all the time", machine(t)))
-	}
-	if err == nil {
-		err = os.WriteFile(file, []byte(page), 0o644)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	}}
+	e.report(t, all, partitions == backupPartitions && !t.Failed())
 }
 
 // commitUntil commits transactions of one record until work returns, and returns the time of the longest.

@@ -3,7 +3,6 @@ package bench
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -22,7 +21,7 @@ import (
 const tieredMB = 1000
 
 // TestBenchObjectStore measures uploads and reads with a local S3 server. With the full method, each row replaces its
-// lines in tiered-storage.md.
+// lines in performance.md.
 func TestBenchObjectStore(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
 	mb, tool := benchNumber(t, "CHRONIK_BENCH_MB", tieredMB), e2e.BenchBinary(t)
@@ -31,21 +30,7 @@ func TestBenchObjectStore(t *testing.T) {
 		t.Run(fmt.Sprint(i+1), func(t *testing.T) {
 			b := &benchRun{benchOptions: readBenchOptions(t), t: t, tool: tool, dir: t.TempDir()}
 			e := row(b, mb)
-			table := resultLines(e.results(b.measure(e)))
-			if fmt.Print("\n", resultsHeader, table, "\n"); !b.fullMethod(e) || mb != tieredMB {
-				return
-			}
-			file := e2e.ManualPage("tiered-storage.md")
-			page, err := replaceRows(e2e.ReadText(t, file), "results", resultsHeader, table)
-			if err == nil {
-				page, err = replaceRows(page, "methods", methodsHeader, tableLine(e.rows[0], e.method, machine(t)))
-			}
-			if err == nil {
-				err = os.WriteFile(file, []byte(page), 0o644)
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			e.report(t, b.measure(e), b.fullMethod(e) && mb == tieredMB)
 		})
 	}
 }
@@ -68,13 +53,13 @@ func uploadRow(*benchRun, int) experiment {
 			r.record("uploaded", float64(e2e.Metric(r.t, n, "chronik_tier_copy_bytes_total"))/1e6)
 		}}
 	}
-	return experiment{rows: []string{"1"}, turns: []benchTurn{turn("tiered"), turn("local")},
-		method: "50 MB/s in batches of 50 KB to 4 partitions with segments of 16 MiB, for 8 s",
+	return experiment{name: "uploads", turns: []benchTurn{turn("tiered"), turn("local")},
+		method: "50 MB/s in batches of 50 KB to 4 partitions with segments of 16 MiB, for 8 s.",
 		lines: []benchLine{
-			{row: "1", what: "Uploaded beside 50 MB/s of produce, MB", ours: ownFigure("tiered", "uploaded")},
-			{row: "1", what: "Sealed and not uploaded at the end, MB (the goal is a segment for each partition)",
+			{what: "Uploaded beside 50 MB/s of produce, MB", ours: ownFigure("tiered", "uploaded")},
+			{what: "Closed segments not yet uploaded at the end, MB",
 				ours: ownFigure("tiered", "lag"), max: partitions*segmentBytes/1_000_000 + 1},
-			{row: "1", what: "Producers' p99, ms", ours: ownFigure("tiered", "p99"),
+			{what: "Producers' p99, ms", ours: ownFigure("tiered", "p99"),
 				baseline: ownFigure("local", "p99"), baselineName: "not tiered", max: 1.25},
 		}}
 }
@@ -144,8 +129,8 @@ func oneReaderRow(b *benchRun, mb int) experiment {
 	direct := e2e.StartS3(b.t)
 	n, slow := fillBucket(b, direct, 1, mb), direct.Proxy(b.t)
 	slow.Latency.Store(int64(50 * time.Millisecond))
-	e := experiment{rows: []string{"2"}, method: fmt.Sprintf("%d MB in one partition, fetched 1 MiB at a time with an "+
-		"empty cache; the store alone is read in 16 parallel ranges of 4 MiB", mb)}
+	e := experiment{name: "tiered-reader", method: fmt.Sprintf("%d MB in one partition, fetched 1 MiB at a time with an "+
+		"empty cache; the store alone is read in 16 parallel ranges of 4 MiB.", mb)}
 	for i, s3 := range []*e2e.S3{direct, &slow.S3} {
 		name := []string{"One consumer", "One consumer, 50 ms added to each request"}[i]
 		e.turns = append(e.turns, benchTurn{name, sideChronik, func(r *turnRun) {
@@ -157,7 +142,7 @@ func oneReaderRow(b *benchRun, mb int) experiment {
 			r.record("store", storeRate(r.t, s3))
 			r.profile("", 2, func() { r.record("consumer", r.load("consume", "history", "--once").MBPerSec) })
 		}})
-		e.lines = append(e.lines, benchLine{row: "2", what: name + ", MB/s", ours: ownFigure(name, "consumer"),
+		e.lines = append(e.lines, benchLine{what: name + ", MB/s", ours: ownFigure(name, "consumer"),
 			baseline: ownFigure(name, "store"), baselineName: "the store alone", min: 0.8})
 	}
 	return e
@@ -202,17 +187,17 @@ func manyReadersRow(b *benchRun, mb int) experiment {
 		}}
 	}
 	tail := func(what, turn string) benchLine {
-		return benchLine{row: "3", what: what, ours: ownFigure(turn, "p99"), baseline: ownFigure("alone", "p99"),
+		return benchLine{what: what, ours: ownFigure(turn, "p99"), baseline: ownFigure("alone", "p99"),
 			baselineName: "alone", max: 1.5}
 	}
-	return experiment{rows: []string{"3"},
+	return experiment{name: "tiered-readers",
 		turns: []benchTurn{turn("alone", 0), turn("unlimited", 1<<50), turn("limited", 50e6)},
 		method: fmt.Sprintf("%d MB in 100 partitions, each read over and over by its own consumer for 5 s; "+
-			"the tail is 1,000 records a second, from send to receipt", mb),
+			"the tail is 1,000 records a second, from send to receipt.", mb),
 		lines: []benchLine{
-			{row: "3", what: "100 consumers together, MB/s", ours: ownFigure("unlimited", "read")},
-			{row: "3", what: "Largest size of the cache, MiB", ours: ownFigure("unlimited", "cache"), max: 256},
-			{row: "3", what: "Peak memory of the node, MiB", ours: ownFigure("unlimited", "memory")},
+			{what: "100 consumers together, MB/s", ours: ownFigure("unlimited", "read")},
+			{what: "Largest size of the cache, MiB", ours: ownFigure("unlimited", "cache"), max: 256},
+			{what: "Peak memory of the node, MiB", ours: ownFigure("unlimited", "memory")},
 			tail("Tail reader's p99, ms", "unlimited"),
 			tail("Tail reader's p99 with the consumers limited to 50 MB/s, ms", "limited"),
 		}}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"chronik/actors/actortest/suite"
 	"chronik/cmd/e2e"
@@ -16,7 +17,7 @@ import (
 
 // experiment is a set of turns that alternate, and the lines that the manual shows of them.
 type experiment struct {
-	rows   []string
+	name   string // in CHRONIK_BENCH_ROWS and in the markers of performance.md
 	method string
 	nodes  int // 0 is 1
 	turns  []benchTurn
@@ -35,7 +36,7 @@ type (
 
 // benchLine is a line of the results. With a baseline, the goal is about the ratio of the medians.
 type benchLine struct {
-	row, what      string
+	what           string
 	ours, baseline sampleKey
 	baselineName   string
 	min, max       float64 // the goal; 0: none
@@ -88,29 +89,49 @@ func (r benchResult) value() (v float64, ok bool) {
 	return e2e.Median(r.ours) / e2e.Median(r.baseline), true
 }
 
-const (
-	resultsHeader = "| Row | Figure | Chronik | Baseline | Ratio | Goal | Result |\n|---|---|---|---|---|---|---|\n"
-	methodsHeader = "| Row | Method | Measured on |\n|---|---|---|\n"
-)
-
-func resultLines(results []benchResult) (text string) {
-	for _, r := range results {
-		var baseline, ratio, goal string
-		if r.baseline != nil {
-			baseline = r.baselineName + ": " + withSpread(r.baseline)
-			if v, ok := r.value(); ok {
-				ratio = fmt.Sprintf("%.2f", v)
-			}
+// cells returns the figure's name, its value, its baseline and their ratio.
+func (r benchResult) cells() []string {
+	var baseline, ratio string
+	if r.baseline != nil {
+		baseline = r.baselineName + ": " + withSpread(r.baseline)
+		if v, ok := r.value(); ok {
+			ratio = fmt.Sprintf("%.2f", v)
 		}
+	}
+	return []string{r.what, withSpread(r.ours), baseline, ratio}
+}
+
+const verdictsHeader = "| Figure | Chronik | Baseline | Ratio | Goal | Result |\n|---|---|---|---|---|---|\n"
+
+// verdictLines renders results for whoever runs the benchmark. The manual has no goals.
+func verdictLines(results []benchResult) (text string) {
+	for _, r := range results {
+		var goal string
 		if r.min > 0 {
 			goal = fmt.Sprint("at least ", r.min)
 		} else if r.max > 0 {
 			goal = fmt.Sprint("at most ", r.max)
 		}
-		text += tableLine(r.row, r.what, withSpread(r.ours), baseline, ratio, goal, r.verdict)
+		text += tableLine(append(r.cells(), goal, r.verdict)...)
 	}
 	return text
 }
+
+// section renders results for the manual. setup names the version and the machine.
+func (e experiment) section(results []benchResult, setup string) string {
+	header := []string{"Figure", "Chronik"}
+	if slices.ContainsFunc(results, func(r benchResult) bool { return r.baseline != nil }) {
+		header = append(header, "Baseline", "Ratio")
+	}
+	text := tableLine(header...) + strings.Repeat("|---", len(header)) + "|\n"
+	for _, r := range results {
+		text += tableLine(r.cells()[:len(header)]...)
+	}
+	return text + "\n" + pageLine.ReplaceAllString("Method: "+e.method+" Measured with "+setup+".", "$1\n")
+}
+
+// pageLine matches as many words as fit into a line of the manual.
+var pageLine = regexp.MustCompile(`(.{1,120})(?: |$)`)
 
 func tableLine(cells ...string) string { return "| " + strings.Join(cells, " | ") + " |\n" }
 
@@ -130,42 +151,47 @@ func significant(v float64) string {
 	return strconv.FormatFloat(v, 'f', 2-int(math.Log10(min(max(v, 1), 100))), 64)
 }
 
-// writeBenchPage replaces the lines of an experiment in the manual's tables.
-func writeBenchPage(t *testing.T, e experiment, results string) {
-	file := e2e.ManualPage("performance.md")
-	page, err := replaceRows(e2e.ReadText(t, file), "results", resultsHeader, results)
-	if err == nil {
-		method := tableLine(strings.Join(e.rows, ", "), e.method, machine(t))
-		page, err = replaceRows(page, "methods", methodsHeader, method)
+// report prints the results with their verdicts, and returns those lines. With publish, it also replaces the
+// experiment's section in the manual.
+func (e experiment) report(t *testing.T, all samples, publish bool) string {
+	results := e.results(all)
+	lines := verdictLines(results)
+	fmt.Print("\n", verdictsHeader, lines, "\n")
+	fmt.Printf("load average after the run: %.1f\n", machineLoad(t))
+	for _, r := range results {
+		if r.verdict == verdictMissed && os.Getenv("CHRONIK_BENCH_GOALS") != "" {
+			t.Errorf("%s, %s: the goal is missed", e.name, r.what)
+		}
 	}
-	if err == nil {
-		err = os.WriteFile(file, []byte(page), 0o644)
+	if publish {
+		file := e2e.ManualPage("performance.md")
+		before, _, after := cutSection(t, e2e.ReadText(t, file), e.name)
+		if err := os.WriteFile(file, []byte(before+e.section(results, measuredSetup(t))+after), 0o644); err != nil {
+			t.Fatal(err)
+		}
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	return lines
 }
 
-// replaceRows puts lines into a marked table of a page, in place of those with the same first cell.
-func replaceRows(page, table, header, lines string) (string, error) {
-	begin := fmt.Sprintf("<!-- the %s: written by task bench -->\n", table)
-	end := fmt.Sprintf("<!-- end of the %s -->\n", table)
+// measuredSetup names the server's version and the machine. It asks the binary, which CHRONIK_BINARY may replace.
+func measuredSetup(t *testing.T) string {
+	out, err := e2e.Run(t, time.Minute, "", e2e.Binary(t), "version")
+	words := strings.Fields(out)
+	if err != nil || len(words) < 2 {
+		t.Fatalf("chronik-server version: %q, %v", out, err)
+	}
+	return "Chronik " + words[1] + " on " + machine(t)
+}
+
+// cutSection splits a page around the text between an experiment's markers.
+func cutSection(t *testing.T, page, name string) (before, section, after string) {
+	begin, end := "<!-- written by the benchmark "+name+" -->\n", "<!-- end of "+name+" -->\n"
 	before, rest, _ := strings.Cut(page, begin)
-	old, after, ok := strings.Cut(rest, end)
+	section, after, ok := strings.Cut(rest, end)
 	if !ok {
-		return "", fmt.Errorf("performance.md lacks the markers %q and %q", begin, end)
+		t.Fatalf("performance.md lacks the markers %q and %q", begin, end)
 	}
-	rowOf := func(line string) string {
-		row, _, _ := strings.Cut(strings.TrimPrefix(line, "| "), " |")
-		return row
-	}
-	fresh := slices.Collect(strings.Lines(lines))
-	all := slices.DeleteFunc(slices.Collect(strings.Lines(strings.TrimPrefix(old, header))), func(line string) bool {
-		return slices.ContainsFunc(fresh, func(f string) bool { return rowOf(f) == rowOf(line) })
-	})
-	all = append(all, fresh...)
-	slices.SortStableFunc(all, func(a, b string) int { return strings.Compare(rowOf(a), rowOf(b)) })
-	return before + begin + header + strings.Join(all, "") + end + after, nil
+	return before + begin, section, end + after
 }
 
 func TestBenchResults(t *testing.T) {
@@ -173,17 +199,28 @@ func TestBenchResults(t *testing.T) {
 	t.Parallel()
 	ours, kafka, absent := sampleKey{side: sideChronik}, sampleKey{side: sideKafka}, sampleKey{side: sideDisk}
 	all := samples{ours: {300, 100, 200}, kafka: {80, 9.5, 1000}}
-	e := experiment{lines: []benchLine{
-		{row: "1", what: "a", ours: ours, max: 200},
-		{row: "1", what: "b", ours: ours, baseline: kafka, baselineName: "Kafka", min: 2.6},
-		{row: "1", what: "c", ours: ours, baseline: absent, baselineName: "disk", min: 1},
-		{row: "1", what: "d", ours: absent, max: 1},
+	e := experiment{method: "3 s.", lines: []benchLine{
+		{what: "a", ours: ours, max: 200},
+		{what: "b", ours: ours, baseline: kafka, baselineName: "Kafka", min: 2.6},
+		{what: "c", ours: ours, baseline: absent, baselineName: "disk", min: 1},
+		{what: "d", ours: absent, max: 1},
 	}}
-	want := `| 1 | a | 200 (100-300) |  |  | at most 200 | met |
-| 1 | b | 200 (100-300) | Kafka: 80.0 (9.50-1000) | 2.50 | at least 2.6 | missed |
-| 1 | c | 200 (100-300) |  |  | at least 1 |  |
+	want := `| a | 200 (100-300) |  |  | at most 200 | met |
+| b | 200 (100-300) | Kafka: 80.0 (9.50-1000) | 2.50 | at least 2.6 | missed |
+| c | 200 (100-300) |  |  | at least 1 |  |
 `
-	if got := resultLines(e.results(all)); got != want {
+	if got := verdictLines(e.results(all)); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+	want = `| Figure | Chronik | Baseline | Ratio |
+|---|---|---|---|
+| a | 200 (100-300) |  |  |
+| b | 200 (100-300) | Kafka: 80.0 (9.50-1000) | 2.50 |
+| c | 200 (100-300) |  |  |
+
+Method: 3 s. Measured with X.
+`
+	if got := e.section(e.results(all), "X"); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 	e.either = true
@@ -192,21 +229,30 @@ func TestBenchResults(t *testing.T) {
 	}
 }
 
-// TestBenchPage checks that the manual has both tables, and that a run replaces only its own rows.
+// TestBenchPage checks that the manual has a section for each experiment, and that a run of `task bench` would change
+// only its numbers, version and machine.
 func TestBenchPage(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	t.Parallel()
-	for table, header := range map[string]string{"results": resultsHeader, "methods": methodsHeader} {
-		page := e2e.ReadText(t, e2e.ManualPage("performance.md"))
-		for _, lines := range []string{"| y | old |\n| y | older |\n| z | kept |\n", "| y | new |\n| x | first |\n"} {
-			var err error
-			if page, err = replaceRows(page, table, header, lines); err != nil {
-				t.Fatal(err)
+	page := e2e.ReadText(t, e2e.ManualPage("performance.md"))
+	for _, name := range []string{"uploads", "tiered-reader", "tiered-readers", "backup", "restore", "security"} {
+		if before, section, after := cutSection(t, page, name); section == "" || before+section+after != page {
+			t.Errorf("%s: the section is empty, or its parts are not the page", name)
+		}
+	}
+	measured := regexp.MustCompile(`[\d.]+( \([\d.-]+\))? \||Measured\swith(?s:.*)`)
+	for _, e := range benchRows() {
+		all := samples{}
+		for _, l := range e.lines {
+			all[l.ours] = []float64{1}
+			if l.baselineName != "" {
+				all[l.baseline] = []float64{1}
 			}
 		}
-		want := "| x | first |\n| y | new |\n| z | kept |\n<!-- end of the " + table
-		if !strings.Contains(page, want) || strings.Count(page, header) != 1 {
-			t.Errorf("%s: no %q in\n%s", table, want, page)
+		_, got, _ := cutSection(t, page, e.name)
+		want := e.section(e.results(all), "")
+		if measured.ReplaceAllString(got, "") != measured.ReplaceAllString(want, "") {
+			t.Errorf("%s: the manual has\n%s\nbut a run writes\n%s", e.name, got, want)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"fmt"
-	"os"
 	"testing"
 	"time"
 
@@ -13,7 +12,7 @@ import (
 )
 
 // TestBenchRestore measures how long a restored cluster takes until it serves, with a tiered history and with a tenth
-// of it. At the full size, it replaces its lines in disaster-recovery.md.
+// of it. At the full size, it replaces its lines in performance.md.
 func TestBenchRestore(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
 	const partitions, rounds = 16, 5
@@ -34,25 +33,13 @@ func TestBenchRestore(t *testing.T) {
 			all[figure] = append(all[figure], float64(took.Milliseconds()))
 		}
 	}
-	table := resultLines(experiment{lines: []benchLine{{row: "5", max: 1.25,
+	const method = "Five rounds, from the start of 3 empty nodes until each of 16 partitions has acknowledged a " +
+		"record; the history is copied meanwhile."
+	e := experiment{name: "restore", method: method, lines: []benchLine{{max: 1.25,
 		what: fmt.Sprintf("Restore with %d MB of tiered history until it serves, ms", mb),
 		ours: ownFigure("large", "serves"), baseline: ownFigure("small", "serves"),
-		baselineName: fmt.Sprintf("with %d MB", mb/10)}}}.results(all))
-	if fmt.Print("\n", resultsHeader, table, "\n"); mb != tieredMB || t.Failed() {
-		return
-	}
-	file := e2e.ManualPage("disaster-recovery.md")
-	page, err := replaceRows(e2e.ReadText(t, file), "results", resultsHeader, table)
-	if err == nil {
-		page, err = replaceRows(page, "methods", methodsHeader, tableLine("5", "from the start of 3 empty nodes until "+
-			"each of 16 partitions has acknowledged a record; the history is copied meanwhile", machine(t)))
-	}
-	if err == nil {
-		err = os.WriteFile(file, []byte(page), 0o644)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+		baselineName: fmt.Sprintf("with %d MB", mb/10)}}}
+	e.report(t, all, mb == tieredMB && !t.Failed())
 }
 
 // timeRestore restores the cluster of fillBucket, and returns the time until all partitions take records.

@@ -35,8 +35,8 @@ func benchRows() []experiment {
 }
 
 // line returns a line with one figure of a turn of Chronik.
-func (turn benchTurn) line(row, figure string) benchLine {
-	return benchLine{row: row, what: turn.name + ", " + figure, ours: sampleKey{turn.name, sideChronik, figure}}
+func (turn benchTurn) line(figure string) benchLine {
+	return benchLine{what: turn.name + ", " + figure, ours: sampleKey{turn.name, sideChronik, figure}}
 }
 
 // on returns the same turn for another side.
@@ -98,7 +98,7 @@ func diskTurn(nodes int) benchTurn {
 }
 
 func writeAmplificationRow() experiment {
-	e := experiment{rows: []string{"1"}, method: fmt.Sprintf("%d GB at full speed. The kernel's count of the bytes "+
+	e := experiment{name: "writes", method: fmt.Sprintf("%d GB at full speed. The kernel's count of the bytes "+
 		"that the process wrote, from the start of the load until it has been idle for a second and has "+
 		"stopped cleanly.", benchGB)}
 	for _, kb := range []int{16, 64} {
@@ -119,7 +119,7 @@ func writeAmplificationRow() experiment {
 				r.record(figureWritten, float64(written)/float64(f.TotalBytes))
 				r.record(figureRate, f.MBPerSec)
 			}}
-			e.turns, e.lines = append(e.turns, turn), append(e.lines, turn.line("1", figureWritten).atMost(1.15))
+			e.turns, e.lines = append(e.turns, turn), append(e.lines, turn.line(figureWritten).atMost(1.15))
 		}
 	}
 	return e
@@ -129,46 +129,46 @@ func diskThroughputRow() experiment {
 	disk := diskTurn(1)
 	small := producerTurn("64 KB batches", (*turnRun).start, 16, 64<<10, 30)
 	large := producerTurn("256 KB batches", (*turnRun).start, 16, 256<<10, 30)
-	return experiment{rows: []string{"2"}, method: "30 s at full speed.", turns: []benchTurn{small, disk, large},
+	return experiment{name: "large-batches", method: "30 s at full speed.", turns: []benchTurn{small, disk, large},
 		lines: []benchLine{
-			small.line("2", figureRate).against("disk", disk).atLeast(0.85),
-			large.line("2", figureRate).against("disk", disk).atLeast(0.85)}}
+			small.line(figureRate).against("disk", disk).atLeast(0.85),
+			large.line(figureRate).against("disk", disk).atLeast(0.85)}}
 }
 
 func manyPartitionsRow() experiment {
 	few := producerTurn("4 KB batches, 16 partitions", (*turnRun).start, 16, 4<<10, 20)
 	many := producerTurn("4 KB batches, 10,000 partitions", (*turnRun).start, 10_000, 4<<10, 60)
-	return experiment{rows: []string{"3"}, turns: []benchTurn{few, many},
+	return experiment{name: "partitions", turns: []benchTurn{few, many},
 		method: "60 s at full speed, to all partitions in turn; the baseline runs for 20 s. " +
 			"Memory is the peak since the node started.",
 		lines: []benchLine{
-			many.line("3", figureRate).against("16 partitions", few).atLeast(0.7),
-			many.line("3", figureMemory).atMost(500)}}
+			many.line(figureRate).against("16 partitions", few).atLeast(0.7),
+			many.line(figureMemory).atMost(500)}}
 }
 
 func openLoopRow() experiment {
 	turn := producerTurn("5,000 batches of 16 KB a second", (*turnRun).startWarm, 16, 16<<10, 10, "--rate", "5000")
-	return experiment{rows: []string{"4"}, method: "10 s in open loop: a latency counts from when the batch was due.",
+	return experiment{name: "loaded-latency", method: "10 s in open loop: a latency counts from when the batch was due.",
 		turns: []benchTurn{turn, turn.on(sideKafka)},
-		lines: []benchLine{turn.line("4", figureP99).againstKafka().atMost(1.25)}}
+		lines: []benchLine{turn.line(figureP99).againstKafka().atMost(1.25)}}
 }
 
 func smallBatchRows() experiment {
 	small := producerTurn("1 KB batches", (*turnRun).startWarm, 16, 1<<10, 6)
 	medium := producerTurn("16 KB batches", (*turnRun).startWarm, 16, 16<<10, 6)
-	return experiment{rows: []string{"5", "6"},
+	return experiment{name: "small-batches",
 		method: "6 s at full speed. CPU is the user and system time of the broker's process.",
 		turns:  []benchTurn{small, small.on(sideKafka), medium, medium.on(sideKafka)},
 		lines: []benchLine{
-			small.line("5", figureRate).againstKafka().atLeast(2),
-			medium.line("5", figureRate).againstKafka().atLeast(1.3),
-			small.line("6", figureCPU).againstKafka().atMost(0.4),
-			medium.line("6", figureCPU).againstKafka().atMost(0.4)}}
+			small.line(figureRate).againstKafka().atLeast(2),
+			medium.line(figureRate).againstKafka().atLeast(1.3),
+			small.line(figureCPU).againstKafka().atMost(0.4),
+			medium.line(figureCPU).againstKafka().atMost(0.4)}}
 }
 
 func consumeRow() experiment {
 	turn := benchTurn{"consume", sideChronik, measureConsumers}
-	e := experiment{rows: []string{"7"}, turns: []benchTurn{turn, turn.on(sideKafka)},
+	e := experiment{name: "consume", turns: []benchTurn{turn, turn.on(sideKafka)},
 		method: fmt.Sprintf("%d GB in 64 KB batches, followed by 0.5 GB in another topic. "+
 			"One connection per partition fetches 1 MiB at a time. "+
 			"Uncached: one pass after the broker's files were dropped from the page cache; for one partition, "+
@@ -176,8 +176,8 @@ func consumeRow() experiment {
 	for _, scope := range []string{"one partition", "all partitions"} {
 		for _, cache := range []string{"uncached", "cached"} {
 			part := scope + ", " + cache + ", "
-			e.lines = append(e.lines, turn.line("7", part+figureRate).againstKafka().atLeast(1),
-				turn.line("7", part+figureCPU).againstKafka().atMost(1))
+			e.lines = append(e.lines, turn.line(part+figureRate).againstKafka().atLeast(1),
+				turn.line(part+figureCPU).againstKafka().atMost(1))
 		}
 	}
 	return e
@@ -253,34 +253,34 @@ func fairnessRow() experiment {
 	alone := beside("light producer alone")
 	busy := beside("light producer beside a busy partition", "--batch", "16384")
 	huge := beside("light producer beside 16 MB batches", "--batch", fmt.Sprint(16<<20), "--rate", "1")
-	return experiment{rows: []string{"8"}, turns: []benchTurn{alone, busy, huge},
+	return experiment{name: "neighbours", turns: []benchTurn{alone, busy, huge},
 		method: "6 s of 300 batches of 1 KB a second in open loop, over 4 connections and 4 partitions. " +
 			"The neighbour has one connection and one partition, and sends 16 KB batches at full speed, " +
 			"or one 16 MB batch a second.",
 		lines: []benchLine{
-			busy.line("8", figureP99).against("alone", alone).atMost(3),
-			huge.line("8", figureP99).against("alone", alone).atMost(3)}}
+			busy.line(figureP99).against("alone", alone).atMost(3),
+			huge.line(figureP99).against("alone", alone).atMost(3)}}
 }
 
 func clusterRow() experiment {
 	disk := diskTurn(3)
 	turn := producerTurn("3 nodes, 64 KB batches", (*turnRun).startWarm, 16, 64<<10, 8)
-	return experiment{rows: []string{"9"}, nodes: 3, either: true, turns: []benchTurn{turn, disk, turn.on(sideKafka)},
-		method: "8 s at full speed, replication factor 3. The nodes share the disk and the CPUs. Either goal is enough.",
+	return experiment{name: "cluster", nodes: 3, either: true, turns: []benchTurn{turn, disk, turn.on(sideKafka)},
+		method: "8 s at full speed, replication factor 3. The nodes share the disk and the CPUs.",
 		lines: []benchLine{
-			turn.line("9", figureRate).againstKafka().atLeast(1.3),
-			turn.line("9", figureRate).against("a third of the disk", disk).atLeast(0.8)}}
+			turn.line(figureRate).againstKafka().atLeast(1.3),
+			turn.line(figureRate).against("a third of the disk", disk).atLeast(0.8)}}
 }
 
 func smallBatchLatencyRow() experiment {
 	turn := producerTurn("2,000 batches of 1 KB a second", (*turnRun).startWarm, 16, 1<<10, 5, "--rate", "2000")
 	release := turn.on(sideRelease)
-	return experiment{rows: []string{"latency"}, turns: []benchTurn{turn, release},
-		method: "5 s in open loop, beside the first release, which is built from the git history. The goal is to be " +
-			"no slower; its margin is for the spread between rounds.",
+	return experiment{name: "latency", turns: []benchTurn{turn, release},
+		method: "5 s in open loop, beside Chronik 0.1.0, which is built from the git history.",
+		// The goal is to be no slower; its margin is for the spread between rounds.
 		lines: []benchLine{
-			turn.line("latency", figureP50).against("first release", release).atMost(1.1),
-			turn.line("latency", figureP99).against("first release", release).atMost(1.25)}}
+			turn.line(figureP50).against("Chronik 0.1.0", release).atMost(1.1),
+			turn.line(figureP99).against("Chronik 0.1.0", release).atMost(1.25)}}
 }
 
 func startUpRow() experiment {
@@ -307,12 +307,12 @@ func startUpRow() experiment {
 	large := restart("start-up, large directory", 16, func(r *turnRun) {
 		r.fill(benchTopic, 256<<10, int64(r.run.gb)*dataPerGB)
 	})
-	return experiment{rows: []string{"start"}, turns: []benchTurn{many, used, large},
+	return experiment{name: "start", turns: []benchTurn{many, used, large},
 		method: fmt.Sprintf("From the start of the process to the first acknowledgement, after kill -9 of an "+
 			"idle node. In the first line, 1,000 of the partitions have a record. "+
 			"The large directory has %.0f GB in 16 partitions.", benchGB*dataPerGB/1e9),
-		lines: []benchLine{many.line("start", figureStart).atMost(1.5), used.line("start", figureStart).atMost(1.5),
-			large.line("start", figureStart).atMost(1)}}
+		lines: []benchLine{many.line(figureStart).atMost(1.5), used.line(figureStart).atMost(1.5),
+			large.line(figureStart).atMost(1)}}
 }
 
 // awaitFirstAck returns as soon as a node that is starting has acknowledged a record.

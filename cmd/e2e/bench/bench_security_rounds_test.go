@@ -2,69 +2,22 @@ package bench
 
 import (
 	"fmt"
-	"os"
-	"slices"
-	"strings"
 	"testing"
 
 	"chronik/cmd/e2e"
 )
 
-// row is one figure of the security benchmark: every round of both brokers, and what is aimed at.
-type row struct {
-	Work   string
-	Figure string
-	Ours   []float64
-	Kafka  []float64
-	Goal   float64 // for the ratio to Kafka, or for our own figure where Kafka has none; 0: none
-	Low    bool    // less is better
-}
+// securitySeconds is the length of a round with the full method.
+const securitySeconds = 3
 
-// value is what the goal is about.
-func (r row) value() float64 {
-	if len(r.Kafka) == 0 {
-		return e2e.Median(r.Ours)
-	}
-	return e2e.Median(r.Ours) / e2e.Median(r.Kafka)
-}
-
-func (r row) verdict() string {
-	switch v := r.value(); {
-	case r.Goal == 0:
-		return ""
-	case r.Low && v <= r.Goal || !r.Low && v >= r.Goal:
-		return "met"
-	default:
-		return fmt.Sprintf("missed: %.1f times off", max(v/r.Goal, r.Goal/v))
-	}
-}
-
-func (r row) String() string {
-	sign := ">="
-	if r.Low {
-		sign = "<="
-	}
-	s := fmt.Sprintf("| %s | %s | %.2f (%.2f-%.2f) |", r.Work, r.Figure, e2e.Median(r.Ours),
-		slices.Min(r.Ours), slices.Max(r.Ours))
-	if len(r.Kafka) > 0 {
-		s += fmt.Sprintf(" %.2f (%.2f-%.2f) | %.2f |", e2e.Median(r.Kafka),
-			slices.Min(r.Kafka), slices.Max(r.Kafka), r.value())
-	} else {
-		s += " | |"
-	}
-	if r.Goal == 0 {
-		return s + " | |"
-	}
-	return s + fmt.Sprintf(" %s %.2f | %s |", sign, r.Goal, r.verdict())
-}
-
-// contest runs the rounds of the security benchmark, and collects its rows.
+// contest runs the rounds of the security benchmark, and collects its results.
 type contest struct {
 	t       *testing.T
 	rounds  int
 	seconds int
 	bench   string
-	rows    []row
+	lines   []benchLine
+	samples samples
 }
 
 func newContest(t *testing.T) *contest {
@@ -72,17 +25,16 @@ func newContest(t *testing.T) *contest {
 	e2e.Classpath(t)
 	e2e.Binary(t)
 	t.Logf("load average before the run: %.1f", machineLoad(t))
-	return &contest{t: t, bench: e2e.BenchBinary(t),
-		rounds: benchNumber(t, "CHRONIK_BENCH_ROUNDS", 3), seconds: benchNumber(t, "CHRONIK_BENCH_SECONDS", 3)}
+	return &contest{t: t, bench: e2e.BenchBinary(t), samples: samples{},
+		rounds:  benchNumber(t, "CHRONIK_BENCH_ROUNDS", benchRounds),
+		seconds: benchNumber(t, "CHRONIK_BENCH_SECONDS", securitySeconds)}
 }
 
-func (c *contest) add(r row) {
-	c.t.Helper()
-	c.rows = append(c.rows, r)
-	c.t.Log(r)
-	if os.Getenv("CHRONIK_BENCH_GOALS") != "" && strings.HasPrefix(r.verdict(), "missed") {
-		c.t.Errorf("%s, %s: the goal is missed", r.Work, r.Figure)
-	}
+// add records a line with its values. baseline may be nil.
+func (c *contest) add(l benchLine, ours, baseline []float64) {
+	l.ours, l.baseline = ownFigure(l.what, "ours"), ownFigure(l.what, "baseline")
+	c.samples[l.ours], c.samples[l.baseline] = ours, baseline
+	c.lines = append(c.lines, l)
 }
 
 // run runs chronik-bench.
@@ -115,15 +67,11 @@ func (c *contest) alternate(both []competitor, name string, partitions int32,
 	return ours, kafka
 }
 
-// both makes a row of a figure.
-func (c *contest) both(work, figure string, ours, kafka []e2e.Figures,
-	of func(e2e.Figures) float64, goal float64, low bool) {
-	c.t.Helper()
-	r := row{Work: work, Figure: figure, Goal: goal, Low: low}
+// both records the throughput of both brokers.
+func (c *contest) both(work string, ours, kafka []e2e.Figures) {
+	var a, b []float64
 	for i := range ours {
-		r.Ours, r.Kafka = append(r.Ours, of(ours[i])), append(r.Kafka, of(kafka[i]))
+		a, b = append(a, ours[i].MBPerSec), append(b, kafka[i].MBPerSec)
 	}
-	c.add(r)
+	c.add(benchLine{what: work + ", MB/s", baselineName: "Kafka", min: 1}, a, b)
 }
-
-func throughput(f e2e.Figures) float64 { return f.MBPerSec }

@@ -38,7 +38,7 @@ const (
 
 // TestBenchSecurity compares throughput with Apache Kafka's over SASL_SSL, for a user whom two of 10,000 ACLs allow
 // to produce and consume. It also measures the CPU time of ACL checks, and plaintext allocations against the first
-// release's. It prints the table of performance.md. With -artifacts, the CPU profiles are kept.
+// release's. It writes its table in performance.md. With -artifacts, the CPU profiles are kept.
 func TestBenchSecurity(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
 	if _, err := os.Stat(filepath.Join(e2e.Root(), gateFiles+".go")); err != nil {
@@ -61,40 +61,37 @@ func TestBenchSecurity(t *testing.T) {
 
 	// Profiling slows the node down, so it has runs of its own. They also warm the node up.
 	ours.create(t, "bench-profile", 16, nil)
-	producing := s.aclShare("produce, batches of 1 KB", func(seconds int) {
+	s.aclShare("produce, batches of 1 KB", func(seconds int) {
 		s.produce(ours, "bench-profile", 1, seconds)
 	})
 	ours.remove(t, "bench-profile")
 	s.consume(ours, 1) // segments are written past the page cache
-	consuming := s.aclShare("consume", func(seconds int) { s.consume(ours, seconds) })
+	s.aclShare("consume", func(seconds int) { s.consume(ours, seconds) })
 
 	for _, kb := range []int{1, 16} {
 		a, b := s.alternate(s.sides, fmt.Sprint("bench-", kb), 16, func(b competitor, topic string) e2e.Figures {
 			return s.produce(b, topic, kb, s.seconds)
 		})
-		s.both(fmt.Sprintf("SASL_SSL: produce, batches of %d KB", kb), "MB/s", a, b, throughput, 1, false)
+		s.both(fmt.Sprintf("produce, batches of %d KB", kb), a, b)
 	}
 	var a, b []e2e.Figures
 	for range s.rounds {
 		a, b = append(a, s.consume(ours, s.seconds)), append(b, s.consume(kafka, s.seconds))
 	}
-	s.both("SASL_SSL: consume", "MB/s", a, b, throughput, 1, false)
-	s.add(producing)
-	s.add(consuming)
+	s.both("consume", a, b)
 
 	old := e2e.StandaloneIn(t, filepath.Join(t.TempDir(), "data"))
 	old.Program = e2e.FirstRelease.Binary(t)
 	old.Restart(t)
 	before, now := allocationsPerBatch(t, old), allocationsPerBatch(t, e2e.StartStandalone(t))
 	// Timers allocate too, so the counts are not whole numbers. Less than half an allocation more is none.
-	s.add(row{Work: "plaintext: produce", Ours: []float64{now - before}, Goal: 0.5, Low: true,
-		Figure: fmt.Sprintf("allocations per batch (%.1f) minus the first release's (%.1f)", now, before)})
+	s.add(benchLine{what: "allocations per plaintext batch", baselineName: "Chronik 0.1.0", max: 1 + 0.5/before},
+		[]float64{now}, []float64{before})
 
-	fmt.Print("\n| Workload | Figure | Chronik | Kafka | Ratio | Goal | Verdict |\n|---|---|---|---|---|---|---|\n")
-	for _, r := range s.rows {
-		fmt.Println(r)
-	}
-	fmt.Println()
+	e := experiment{name: "security", lines: s.lines, method: "Both brokers use SASL_SSL with SCRAM-SHA-512 and " +
+		"AES-128-GCM, 10,000 ACLs, and a user who is not a super user. Consumers read from the page cache. " +
+		"The share of ACL checks comes from CPU profiles of separate runs."}
+	e.report(t, s.samples, s.rounds == benchRounds && s.seconds == securitySeconds && !t.Failed())
 }
 
 // securityBench has a node and Apache Kafka with the same security settings. The competitors' own addresses are
@@ -232,7 +229,7 @@ func (s *securityBench) load(mode string, b competitor, seconds int, args ...str
 }
 
 // aclShare profiles the node under a load, and returns the share of its CPU time that ACL checks took.
-func (s *securityBench) aclShare(work string, load func(seconds int)) row {
+func (s *securityBench) aclShare(work string, load func(seconds int)) {
 	seconds := s.seconds + 1
 	var raw []byte
 	var err error
@@ -258,9 +255,8 @@ func (s *securityBench) aclShare(work string, load func(seconds int)) row {
 		serve := strings.HasSuffix(f.Name, ".(*Row).Serve") // calls the handlers, too
 		return strings.Contains(f.Filename, gateFiles) && !serve || strings.HasPrefix(f.Name, "chronik/protocol/acl.")
 	})
-	return row{Work: "SASL_SSL: " + work,
-		Figure: fmt.Sprintf("%% of CPU in ACL checks (%d of %d samples)", checks, all),
-		Ours:   []float64{100 * float64(checks) / float64(all)}, Goal: 3, Low: true}
+	s.add(benchLine{what: fmt.Sprintf("%s, %% of CPU in ACL checks (%d of %d samples)", work, checks, all), max: 3},
+		[]float64{100 * float64(checks) / float64(all)}, nil)
 }
 
 // countSamples counts the samples of a CPU profile that have a matching function on their stack, inlined or not.

@@ -26,17 +26,16 @@ const (
 	sideChronik = "chronik"
 	sideKafka   = "kafka"
 	sideDisk    = "disk"
-	sideRelease = "first-release"
+	sideRelease = "0.1.0"
 )
 
-// benchOptions are the CHRONIK_BENCH_ variables, which performance.md describes.
+// benchOptions are the CHRONIK_BENCH_ variables, which contributing.md describes.
 type benchOptions struct {
 	rows, sides []string
 	only        *regexp.Regexp // of the names of turns
 	rounds, gb  int
 	seconds     int    // 0: each row's own
 	profiles    string // a directory
-	judge       bool
 }
 
 // TestBench measures the rows of benchRows that CHRONIK_BENCH_ROWS selects. Each row that is measured with the full
@@ -51,29 +50,17 @@ func TestBench(t *testing.T) {
 	fmt.Printf("load average before the run: %.1f\n", machineLoad(t))
 	began, summary := time.Now(), ""
 	for _, e := range benchRows() {
-		if !slices.ContainsFunc(e.rows, func(row string) bool { return slices.Contains(b.rows, row) }) {
-			continue
-		}
-		results := e.results(b.measure(e))
-		table := resultLines(results)
-		fmt.Print("\n", resultsHeader, table, "\n")
-		summary += table
-		if b.fullMethod(e) {
-			writeBenchPage(t, e, table)
-		}
-		for _, r := range results {
-			if b.judge && r.verdict == verdictMissed {
-				t.Errorf("row %s, %s: the goal is missed", r.row, r.what)
-			}
+		if slices.Contains(b.rows, e.name) {
+			summary += e.report(t, b.measure(e), b.fullMethod(e))
 		}
 	}
-	fmt.Printf("All rows, measured in %v:\n\n%s%s\n", time.Since(began).Round(time.Second), resultsHeader, summary)
+	fmt.Printf("All results, measured in %v:\n\n%s%s\n", time.Since(began).Round(time.Second), verdictsHeader, summary)
 }
 
 func readBenchOptions(t *testing.T) benchOptions {
 	var rows []string
 	for _, e := range benchRows() {
-		rows = append(rows, e.rows...)
+		rows = append(rows, e.name)
 	}
 	only, err := regexp.Compile(os.Getenv("CHRONIK_BENCH_ONLY"))
 	if err != nil {
@@ -87,7 +74,6 @@ func readBenchOptions(t *testing.T) benchOptions {
 		gb:       benchNumber(t, "CHRONIK_BENCH_GB", benchGB),
 		seconds:  benchNumber(t, "CHRONIK_BENCH_SECONDS", 0),
 		profiles: os.Getenv("CHRONIK_BENCH_PROFILES"),
-		judge:    os.Getenv("CHRONIK_BENCH_GOALS") != "",
 	}
 }
 
@@ -156,7 +142,7 @@ func (b *benchRun) measure(e experiment) samples {
 	all := samples{}
 	for round := 1; round <= b.rounds; round++ {
 		for _, turn := range turns {
-			name := fmt.Sprintf("row %s, %s, %s, round %d", e.rows[0], turn.name, turn.side, round)
+			name := fmt.Sprintf("%s, %s, %s, round %d", e.name, turn.name, turn.side, round)
 			settleDisk(b.t, b.dir)
 			// A subtest ends its processes and deletes its directories.
 			if !b.t.Run(name, func(t *testing.T) {

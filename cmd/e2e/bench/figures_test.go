@@ -42,7 +42,7 @@ func percentiles(p50, p99 float64) func(v ...[]float64) (string, bool) {
 	return func(v ...[]float64) (string, bool) {
 		s := e2e.Sorted(v[0])
 		half, nearly := s[len(s)/2], s[(len(s)*99+99)/100-1]
-		return fmt.Sprintf("p50 %.2f s, p99 %.2f s, of %d", half, nearly, len(s)), half <= p50 && nearly <= p99
+		return fmt.Sprintf("p50 %.2f s, p99 %.2f s (%d trials)", half, nearly, len(s)), half <= p50 && nearly <= p99
 	}
 }
 
@@ -58,42 +58,42 @@ func atLeast(format string, limit float64) func(v ...[]float64) (string, bool) {
 }
 
 var figureRows = []figureRow{
-	{"records acknowledged, and looked for", "", []string{"acked"}, total("%.0f")},
-	{"of these lost", "0", []string{"lost"}, none},
-	{"duplicated, by idempotent producers", "0", []string{"duplicated"}, none},
-	{"reordered", "0", []string{"reordered"}, none},
-	{"acknowledged in a second, while nodes are killed again and again", "500", []string{"rate while killing"}, atLeast("%.0f", 500)},
-	{"kill -9 of a leader to the next acknowledgement", "p50 0.5 s, p99 1.5 s", []string{"killed"}, percentiles(0.5, 1.5)},
-	{"the same, as Kafka's verifiable producer sees it", "p50 0.5 s, p99 1.5 s", []string{"failover"}, percentiles(0.5, 1.5)},
-	{"SIGSTOP of a leader to the next acknowledgement", "election timeout, 1 to 2 s, + 1 s", []string{"stopped"}, percentiles(3, 3)},
-	{"isolation of a leader from its peers to the next acknowledgement", "election timeout, 1 to 2 s, + 1 s", []string{"isolated"}, percentiles(3, 3)},
-	{"every partition acknowledges again after a fault of the network ended", "", []string{"healed"}, percentiles(10, 10)},
-	{"highest term of 3 nodes that idle for a while", "3", []string{"idle term", "idle minutes"}, func(v ...[]float64) (string, bool) {
+	{"Acknowledged records checked after kills and network faults", "", []string{"acked"}, total("%.0f")},
+	{"Records lost", "0", []string{"lost"}, none},
+	{"Records duplicated, with idempotent producers", "0", []string{"duplicated"}, none},
+	{"Records reordered", "0", []string{"reordered"}, none},
+	{"Acknowledgements per second while nodes are killed repeatedly", "500", []string{"rate while killing"}, atLeast("%.0f", 500)},
+	{"Write outage after kill -9 of a leader", "p50 0.5 s, p99 1.5 s", []string{"killed"}, percentiles(0.5, 1.5)},
+	{"The same, for Kafka's verifiable producer", "p50 0.5 s, p99 1.5 s", []string{"failover"}, percentiles(0.5, 1.5)},
+	{"Write outage after SIGSTOP of a leader", "election timeout, 1 to 2 s, + 1 s", []string{"stopped"}, percentiles(3, 3)},
+	{"Write outage after a leader is isolated from its peers", "election timeout, 1 to 2 s, + 1 s", []string{"isolated"}, percentiles(3, 3)},
+	{"Time until all partitions accept writes after a network fault ends", "10 s", []string{"healed"}, percentiles(10, 10)},
+	{"Highest Raft term in an idle cluster of 3 nodes", "3", []string{"idle term", "idle minutes"}, func(v ...[]float64) (string, bool) {
 		return fmt.Sprintf("%.0f after %.1f minutes", most(v[0]), most(v[1])), most(v[0]) <= 3
 	}},
-	{"300 groups have leaders after the start of all 3 nodes", "5 s", []string{"settled"}, atMost("%.1f s", 5)},
-	{"a coordinator is there again after a million commits and kill -9", "2 s", []string{"coordinator load"}, atMost("%.1f s", 2)},
-	{"a lost disk is fetched again under load", "p99 of acks at most 3 times its own (and 5 ms)", []string{"catch-up GB", "catch-up MB/s", "p99 without", "p99 with"}, func(v ...[]float64) (string, bool) {
+	{"Time until 300 partitions have leaders after all 3 nodes restart", "5 s", []string{"settled"}, atMost("%.1f s", 5)},
+	{"Recovery of a group coordinator after a million commits and kill -9", "2 s", []string{"coordinator load"}, atMost("%.1f s", 2)},
+	{"Replacing a disk under load: data copied, and produce latency", "p99 of acks at most 3 times its own (and 5 ms)", []string{"catch-up GB", "catch-up MB/s", "p99 without", "p99 with"}, func(v ...[]float64) (string, bool) {
 		return fmt.Sprintf("%.1f GB at %.0f MB/s; p99 %.1f ms, without the copy %.1f ms", most(v[0]), e2e.Median(v[1]), e2e.Median(v[3]), e2e.Median(v[2])), e2e.Median(v[3]) <= 3*e2e.Median(v[2])+5
 	}},
-	{"… most memory of a node meanwhile", "1,500 MB", []string{"catch-up memory"}, atMost("%.0f MB", 1573)},
-	{"10,000 partitions are created", "60 s", []string{"created"}, atMost("%.1f s", 60)},
-	{"a node with them is there again after kill -9", "5 s", []string{"restarted"}, atMost("%.1f s", 5)},
-	{"… takes of a core, while nobody uses them", "1 %", []string{"idle CPU"}, atMost("%.2f %%", 1)},
-	{"… and resident memory", "100 MB", []string{"idle memory"}, atMost("%.0f MB", 100)},
-	{"3 nodes with 10,000 replicas each: an idle one takes of a core", "1 %", []string{"crowded CPU"}, atMost("%.2f %%", 1)},
-	{"… and resident memory", "100 MB", []string{"crowded memory"}, atMost("%.0f MB", 100)},
-	{"… all partitions have leaders after kill -9 of all nodes", "", []string{"crowded restart"}, total("%.1f s")},
-	{"… after kill -9 of one node", "", []string{"crowded failover"}, total("%.1f s")},
-	{"… a node that has lost its disk has all replicas again", "", []string{"crowded wipe"}, total("%.0f s")},
-	{"… elections meanwhile", "", []string{"crowded elections"}, total("%.0f")},
+	{"Replacing a disk under load: peak memory of a node", "1,500 MB", []string{"catch-up memory"}, atMost("%.0f MB", 1573)},
+	{"1 node, 10,000 partitions: time to create them", "60 s", []string{"created"}, atMost("%.1f s", 60)},
+	{"1 node, 10,000 partitions: restart after kill -9", "5 s", []string{"restarted"}, atMost("%.1f s", 5)},
+	{"1 node, 10,000 partitions: idle CPU, as a share of one core", "1 %", []string{"idle CPU"}, atMost("%.2f %%", 1)},
+	{"1 node, 10,000 partitions: idle resident memory", "100 MB", []string{"idle memory"}, atMost("%.0f MB", 100)},
+	{"3 nodes, 10,000 replicas each: idle CPU per node, as a share of one core", "1 %", []string{"crowded CPU"}, atMost("%.2f %%", 1)},
+	{"3 nodes, 10,000 replicas each: idle resident memory per node", "100 MB", []string{"crowded memory"}, atMost("%.0f MB", 100)},
+	{"3 nodes, 10,000 replicas each: time to elect all leaders after kill -9 of all nodes", "", []string{"crowded restart"}, total("%.1f s")},
+	{"3 nodes, 10,000 replicas each: time to elect all leaders after kill -9 of one node", "", []string{"crowded failover"}, total("%.1f s")},
+	{"3 nodes, 10,000 replicas each: time to replace a lost disk", "", []string{"crowded wipe"}, total("%.0f s")},
+	{"3 nodes, 10,000 replicas each: elections during that replacement", "", []string{"crowded elections"}, total("%.0f")},
 }
 
-// figureTable renders what was noted. Rows without measurements are left out; a goal that was missed is said to be, and its row is
-// among those returned.
+// figureTable renders what was noted. Rows without measurements are left out; those that miss their goal are
+// also returned.
 func figureTable(all map[string][]float64) (table string, missed []string) {
 	var b strings.Builder
-	b.WriteString("| | goal | measured |\n|---|---|---|\n")
+	b.WriteString("| Figure | Chronik |\n|---|---|\n")
 rows:
 	for _, r := range figureRows {
 		var v [][]float64
@@ -105,10 +105,9 @@ rows:
 		}
 		text, ok := r.show(v...)
 		if !ok {
-			text += " (missed)"
-			missed = append(missed, r.what+": "+text)
+			missed = append(missed, fmt.Sprintf("%s: %s (goal: %s)", r.what, text, r.goal))
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s |\n", r.what, r.goal, text)
+		fmt.Fprintf(&b, "| %s | %s |\n", r.what, text)
 	}
 	return b.String(), missed
 }
@@ -138,7 +137,7 @@ func notedFigures(t *testing.T) (text string, missed []string) {
 		all[n.Name] = append(all[n.Name], n.Value)
 	}
 	rows, missed := figureTable(all)
-	text = fmt.Sprintf("Measured by the tests of `task figures` on %s.\n\n%s", machine(t), rows)
+	text = fmt.Sprintf("Measured by `task figures` with %s.\n\n%s", measuredSetup(t), rows)
 	t.Log("\n" + text)
 	return text, missed
 }
@@ -172,21 +171,21 @@ func TestFigures(t *testing.T) {
 	}
 }
 
-// TestFigureTable checks that a missed goal is marked, and that figures that were not measured are left out.
+// TestFigureTable checks that a missed goal is returned, and that figures that were not measured are left out.
 func TestFigureTable(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	got, missed := figureTable(map[string][]float64{"lost": {0, 0, 1}, "duplicated": {0, 0}, "killed": {0.1, 0.2, 1.6}, "failover": {0.1, 0.2, 1.4}})
-	want := `| | goal | measured |
-|---|---|---|
-| of these lost | 0 | 1 (missed) |
-| duplicated, by idempotent producers | 0 | 0 |
-| kill -9 of a leader to the next acknowledgement | p50 0.5 s, p99 1.5 s | p50 0.20 s, p99 1.60 s, of 3 (missed) |
-| the same, as Kafka's verifiable producer sees it | p50 0.5 s, p99 1.5 s | p50 0.20 s, p99 1.40 s, of 3 |
+	want := `| Figure | Chronik |
+|---|---|
+| Records lost | 1 |
+| Records duplicated, with idempotent producers | 0 |
+| Write outage after kill -9 of a leader | p50 0.20 s, p99 1.60 s (3 trials) |
+| The same, for Kafka's verifiable producer | p50 0.20 s, p99 1.40 s (3 trials) |
 `
 	if got != want {
 		t.Errorf("%s", got)
 	}
-	if len(missed) != 2 || !strings.HasPrefix(missed[0], "of these lost: 1") || !strings.HasPrefix(missed[1], "kill -9 of a leader") {
+	if len(missed) != 2 || !strings.HasPrefix(missed[0], "Records lost: 1") || !strings.HasPrefix(missed[1], "Write outage after kill -9") {
 		t.Errorf("missed: %q", missed)
 	}
 }
@@ -223,5 +222,5 @@ func machine(t testing.TB) string {
 	if m := regexp.MustCompile(`(?m)^model name\s*: (.*)$`).FindSubmatch(raw); m != nil {
 		model = string(m[1])
 	}
-	return fmt.Sprintf("%d CPUs (%s), %s, load %.1f at its end", runtime.NumCPU(), model, runtime.GOOS, machineLoad(t))
+	return fmt.Sprintf("%d CPUs (%s), %s", runtime.NumCPU(), model, runtime.GOOS)
 }
