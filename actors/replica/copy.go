@@ -189,8 +189,14 @@ func (r *Replica) askEntries(ctx actor.Context) {
 
 // chunk takes entries from the leader and hands them to the segment writer.
 func (r *Replica) chunk(ctx actor.Context, m *message.SegmentChunk) {
-	if r.repairChunk(ctx, m) {
-		return
+	if r.repairs != nil {
+		taken, start := r.repairs.Chunk(ctx, r.repairView(), m)
+		if start {
+			r.startRepair(ctx)
+		}
+		if taken {
+			return
+		}
 	}
 	c := r.copy
 	if c == nil || m.Token != c.token || c.failed {
@@ -428,7 +434,7 @@ func (r *Replica) segmentRequest(ctx actor.Context, m *message.SegmentRequest) {
 		r.giveForRepair(ctx, m, link)
 		return
 	}
-	why := r.withheld()
+	why := r.repairs.Withheld(r.log.segments)
 	if !r.g.Leading() {
 		why = "this node is not the partition leader"
 	}

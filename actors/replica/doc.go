@@ -53,7 +53,7 @@
 //     then. Compacted segments cannot be compared with those of peers, since each replica compacts on its
 //     own: when batches of one are damaged, all segments are copied anew from another replica (renew.go).
 //     Damaged indexes need no peer: the segment writer rebuilds .txn files always, and .idx files if no peer
-//     has the same segment (indexes.go).
+//     has the same segment (package corruption).
 //
 //  11. A copy of a leader's segments that loses its leader continues with the next leader where it stopped,
 //     or is given up after a while (copy.go). The manifest covers only finished copies; a separate file
@@ -77,7 +77,6 @@
 //	producers*.go    idempotent producers: their state, memory and encoding
 //	verify.go        first batches of transactions
 //	transactions.go  markers and the last stable offset
-//	indexes.go       damaged indexes
 //	fetch.go         reads
 //	offsets.go       ListOffsets and leader epochs
 //	remote.go        reads and searches of what only the object store has
@@ -88,7 +87,7 @@
 //	capture.go       positions for restore points
 //	clean.go         compaction
 //	copy.go          catching up from a leader's segments
-//	repair.go        damaged segments
+//	damage.go        damaged segments and indexes; package corruption repairs them
 //	renew.go         damaged compacted segments
 //	seed.go          the first state of a restored partition
 //	revive.go        unclean elections

@@ -99,7 +99,7 @@ func (r *Replica) plan(m *message.Fetch) (reply *message.FetchReply, wait bool) 
 		return r.nothingYet(m, reply)
 	}
 	if from < r.log.memoryStart() || from < r.remoteEnd() { // memory has only placeholders for adopted records
-		if from < r.remoteEnd() || r.outOfService(r.log.segment(from)) {
+		if from < r.remoteEnd() || r.repairs.OutOfService(r.log.segment(from)) {
 			r.planRemote(m, reply, from, limit)
 			return reply, false
 		}

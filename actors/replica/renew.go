@@ -24,8 +24,8 @@ const (
 // removed a tombstone whose deleted record is still in an older segment here. The present segments stay
 // in force until the copy is complete. A leader first hands leadership to a replica that can serve what
 // is damaged here.
-func (r *Replica) renew(ctx actor.Context, d *damaged, now time.Time) {
-	if r.flush.busy || now.Before(d.renewAt) {
+func (r *Replica) renew(ctx actor.Context) {
+	if r.flush.busy {
 		return
 	}
 	if r.g.Leading() {
@@ -45,7 +45,7 @@ func (r *Replica) renew(ctx actor.Context, d *damaged, now time.Time) {
 	}
 	r.o.Node.Env.Log.Warn("corrupt compacted segment; copying all segments from the leader",
 		"partition", r.o.Name, "leader", uint64(leader.Registration()))
-	r.repairs.renewNotBefore(now.Add(renewRest))
+	r.tracker().RenewNotBefore(r.o.Node.Env.Clock.Now().Add(renewRest))
 	// The leader has nothing before its first entry, so it answers with that one, and the copy begins there.
 	r.copy = &copying{from: leader, pos: pos, last: last, raw: raw, piece: copyBytes, renews: true, done: func(bool) {}}
 	r.askEntries(ctx)
@@ -54,13 +54,7 @@ func (r *Replica) renew(ctx actor.Context, d *damaged, now time.Time) {
 // tickRenewal gives the copy up if clients write too much during it.
 func (r *Replica) tickRenewal(ctx actor.Context) {
 	if c := r.copy; c != nil && c.renews && c.token != 0 && r.flush.waiting.bytes > renewMost {
-		r.repairs.renewNotBefore(r.now.Add(writtenRest))
+		r.tracker().RenewNotBefore(r.now.Add(writtenRest))
 		r.abortCopy(ctx, "too many writes during the copy")
-	}
-}
-
-func (x *repairs) renewNotBefore(t time.Time) {
-	for _, d := range x.damaged {
-		d.renewAt = t
 	}
 }

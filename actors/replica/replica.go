@@ -12,6 +12,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/message"
 	"chronik/actors/raftgroup"
+	"chronik/actors/replica/corruption"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/raftnode"
@@ -79,9 +80,9 @@ type Replica struct {
 	target      *target  // nil until it leads towards one
 	flush       flushing
 	cleaning    cleaning
-	repairs     repairs
-	copy        *copying          // from the leader's segments; nil: not needed
-	lookups     map[uint64]lookup // requests that wait for the segment reader
+	repairs     *corruption.Tracker // nil: nothing to track
+	copy        *copying            // from the leader's segments; nil: not needed
+	lookups     map[uint64]lookup   // requests that wait for the segment reader
 	nextLookup  uint64
 	barriers    barriers
 	stable      stable
@@ -212,7 +213,7 @@ func (r *Replica) Receive(ctx actor.Context) {
 	}
 	r.countBacklog()
 	r.countProducers()
-	if len(r.repairs.damaged)+len(r.repairs.indexes) > 0 {
+	if r.repairs != nil {
 		r.forgetRemovedDamage()
 	}
 }
@@ -261,11 +262,18 @@ func (r *Replica) receive(ctx actor.Context) {
 	case *message.SegmentDamaged:
 		r.segmentDamaged(ctx, m)
 	case *message.SegmentScrubbed:
-		r.scrubbed(ctx, m)
+		r.tracker().Sound(m.Segment.Base, m.Segment.Generation)
+		if !r.cfg.Compact {
+			r.repairs.Compare(ctx, r.repairView(), m)
+		}
 	case *message.SegmentMended:
-		r.segmentMended(ctx, m)
+		if r.tracker().Mended(ctx, m) {
+			r.startRepair(ctx)
+		}
 	case *message.IndexRestored:
-		r.indexRestored(m)
+		if r.tracker().IndexRestored(m) {
+			r.log.inSegments(&m.Result)
+		}
 	case *message.SegmentsCleaned:
 		r.cleaned(m)
 	case *message.ReleaseLog:
@@ -318,7 +326,9 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.tickRenewal(ctx)
 	r.tickCopy(ctx)
 	r.tickRevival(ctx)
-	r.tickRepair(ctx)
+	if r.repairs.Tick(r.now) {
+		r.startRepair(ctx)
+	}
 	r.sweepInSync(ctx)
 	r.driveMembers(ctx)
 	if r.g.Leading() && r.now.Sub(r.lastSweep) >= r.sweepEvery() {

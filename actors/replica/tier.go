@@ -269,7 +269,7 @@ func (t *tierLeader) nextSegment(ctx actor.Context, task *message.TierTask) bool
 	r, s := t.r, t.state()
 	need := max(s.End, int64(r.log.end.LogStart))
 	seg := r.log.segment(kafka.Offset(need))
-	if seg == nil || !seg.Sealed || seg.Base > need || r.outOfService(seg) || seg.NextOffset > int64(r.lastStable()) {
+	if seg == nil || !seg.Sealed || seg.Base > need || r.repairs.OutOfService(seg) || seg.NextOffset > int64(r.lastStable()) {
 		return false
 	}
 	open := openOf(r.log.flushed)
