@@ -87,6 +87,7 @@
 //	capture.go       positions for restore points
 //	clean.go         compaction
 //	copy.go          catching up from a leader's segments
+//	snapshot.go      Raft's snapshots, and taking the steps of a copy
 //	damage.go        damaged segments and indexes; package corruption repairs them
 //	renew.go         damaged compacted segments
 //	seed.go          the first state of a restored partition

@@ -47,14 +47,14 @@ func (r *Replica) renew(ctx actor.Context) {
 		"partition", r.o.Name, "leader", uint64(leader.Registration()))
 	r.tracker().RenewNotBefore(r.o.Node.Env.Clock.Now().Add(renewRest))
 	// The leader has nothing before its first entry, so it answers with that one, and the copy begins there.
-	r.copy = &copying{from: leader, pos: pos, last: last, raw: raw, piece: copyBytes, renews: true, done: func(bool) {}}
-	r.askEntries(ctx)
+	r.copy = &copying{o: &r.o, from: leader, pos: pos, last: last, raw: raw, piece: copyBytes, renews: true, done: func(bool) {}}
+	r.stepCopy(ctx, copyStep{ask: true})
 }
 
 // tickRenewal gives the copy up if clients write too much during it.
 func (r *Replica) tickRenewal(ctx actor.Context) {
 	if c := r.copy; c != nil && c.renews && c.token != 0 && r.flush.waiting.bytes > renewMost {
 		r.tracker().RenewNotBefore(r.now.Add(writtenRest))
-		r.abortCopy(ctx, "too many writes during the copy")
+		r.stepCopy(ctx, c.abort("too many writes during the copy"))
 	}
 }

@@ -174,7 +174,7 @@ func (r *Replica) restore() (raftnode.Start, error) {
 		r.durable.Term = start.Entries[n-1].Term
 	}
 	if s := r.born.Segments; s != nil && s.Copy != nil {
-		r.takeUpCopy(s.Copy)
+		r.copy = takeUpCopy(&r.o, s.Copy, r.log.last())
 	}
 	return start, nil
 }
@@ -225,7 +225,9 @@ func (r *Replica) receive(ctx actor.Context) {
 		return
 	}
 	if (r.diskFull || !r.o.Node.Backlog.Follows()) && carriesBatches(ctx.Message()) || r.g.Receive(ctx) {
-		r.leaderLost(ctx)
+		if m, ok := ctx.Message().(*message.PeerChanged); ok && r.copy != nil {
+			r.stepCopy(ctx, r.copy.peerChanged(m))
+		}
 		return
 	}
 	switch m := ctx.Message().(type) {
@@ -324,7 +326,9 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.expireDeletes(ctx)
 	r.expireVerifications(ctx)
 	r.tickRenewal(ctx)
-	r.tickCopy(ctx)
+	if r.copy != nil {
+		r.stepCopy(ctx, r.copy.tick(r.now, r.pos.Index, r.g.Role().Leader, r.g.Leading()))
+	}
 	r.tickRevival(ctx)
 	if r.repairs.Tick(r.now) {
 		r.startRepair(ctx)

@@ -13,7 +13,7 @@ func (r *Replica) tickRevival(ctx actor.Context) {
 	switch {
 	case !r.g.Reviving():
 	case r.copy != nil && r.copy.paused:
-		r.giveUpCopy(ctx, "unclean election")
+		r.stepCopy(ctx, r.copy.giveUp("unclean election"))
 	case r.copy == nil && r.g.Revive():
 		r.o.Node.Env.Log.Warn("unclean election: taking over; records that only other replicas had are lost",
 			"partition", r.o.Name, "end_offset", int64(r.log.high))

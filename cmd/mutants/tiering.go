@@ -19,7 +19,7 @@ var tieringMutants = []mutant{
 	{"TIER", "uploads do not make room on a full disk", "actors/replica/flush.go",
 		"if !r.trimTier(s) && s.LogStart", "if s.LogStart", tierTests},
 	{"TIER", "a copy begins after the objects of its snapshot", "actors/replica/copy.go",
-		"if r.leavesGap(c.last.State, m.Copied.FirstOffset) {", "if r.leavesGap(c.last.State, 0) {", tierTests},
+		"leavesGap(c.last.State, m.Copied.FirstOffset,", "leavesGap(c.last.State, 0,", tierTests},
 	{"TIER", "a change of the tiered state takes effect twice", "wal/tier/state.go",
 		"if c.Seq != n.Seq+1 {", "if c.Seq > n.Seq+1 {", []string{"-count=1 ./wal/tier"}},
 	{"TIER", "the sweep takes a used group number for proof of a deletion", "actors/tiering/sweep.go",
