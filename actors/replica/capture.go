@@ -53,7 +53,7 @@ func (r *Replica) captureRequested(ctx actor.Context, m *message.Capture) {
 	case m.Stage == message.CaptureTake && r.copy == nil:
 		r.capture = &capture{id: m.ID, index: r.pos.Index, end: r.log.nextAfter(r.pos.Index), kept: c != nil && c.kept}
 		if r.tiering != nil && len(m.Lost) > 0 {
-			r.tiering.lost, r.tiering.due = m.Lost, 0
+			r.tiering.Recheck(m.Lost)
 		}
 		m.Send(ctx, &message.CaptureReply{Answered: message.Answered{Token: m.Token}, Captured: r.captured()})
 	case !c.pins() || c.id != m.ID:

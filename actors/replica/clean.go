@@ -6,6 +6,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
+	"chronik/actors/replica/age"
 	"chronik/protocol/kafka"
 	"chronik/wal/segment"
 )
@@ -22,7 +23,7 @@ type cleaning struct {
 	blocked bool          // reportUnfreed has raised its condition
 	looked  time.Duration // by the monotonic clock
 	served  time.Time     // when a peer last copied from here
-	ages    *ages
+	ages    age.Tracker
 	trim    *trimming
 }
 
@@ -64,7 +65,7 @@ func (r *Replica) cleanable() (upTo kafka.Offset, ok bool) {
 	now := r.now.UnixMilli()
 	clean, dirty, due := int64(0), int64(0), false
 	newest := int64(0) // newest timestamp of the previous segment, about where the next one begins
-	r.cleaning.ages.pass(r, r.cfg.MinCompactionLagMs)
+	r.cleaning.ages.Pass(r.now, r.log.high, r.cfg.MinCompactionLagMs)
 	for i := range r.log.segments {
 		s := &r.log.segments[i]
 		if !s.Sealed || r.cfg.MinCompactionLagMs > 0 && r.lately(s, now-r.cfg.MinCompactionLagMs) {
@@ -87,7 +88,7 @@ func (r *Replica) cleanable() (upTo kafka.Offset, ok bool) {
 // lately reports whether a segment has records newer than a time.
 func (r *Replica) lately(s *segment.SegmentInfo, after int64) bool {
 	if s.MaxTimestamp < 0 && s.Bytes > 0 && s.NextOffset > int64(r.log.cleanedTo) {
-		return !r.timeless(&r.cleaning.ages, kafka.Offset(s.NextOffset))
+		return !r.cleaning.ages.Old(r.now, r.log.high, kafka.Offset(s.NextOffset))
 	}
 	return s.MaxTimestamp > after
 }

@@ -82,7 +82,8 @@
 //	remote.go        reads and searches of what only the object store has
 //	barrier.go       linearizable reads
 //	retention.go     rolling segments, retention
-//	tier*.go         uploads, local retention, and the objects in the state
+//	tier_drive.go    uploads, local retention and adoption; package tierleader decides on them
+//	tier_state.go    the objects in the state
 //	flush.go         moving committed entries to segments
 //	capture.go       positions for restore points
 //	clean.go         compaction

@@ -90,6 +90,15 @@ func (ps *producers) cut(offset kafka.Offset) {
 	}
 }
 
+// marker returns a marker in a producer's present epoch.
+func (ps producers) marker(id kafka.ProducerID, commit bool, now kafka.Timestamp) []byte {
+	who := batch.Producer{ID: id}
+	if p := ps[id]; p != nil {
+		who.Epoch = p.Epoch
+	}
+	return batch.BuildMarker(who, batch.Marker{Commit: commit}, now)
+}
+
 func encodeProducersCommand(ps producers) []byte {
 	b, err := json.Marshal(ps)
 	if err != nil {

@@ -57,7 +57,7 @@ func (r *Replica) keepTime(ctx actor.Context) {
 		r.rests, r.now = false, r.o.Node.Env.Clock.Now()
 		ctx.Send(r.o.Node.Broker(), &message.ReplicaWakes{Group: r.o.Group})
 	case tick && resting:
-		rest := r.tiering.rest(maxRest)
+		rest := r.tiering.Rest(maxRest)
 		if r.g.Leading() {
 			rest = min(rest, r.lastSweep.Add(r.sweepEvery()).Sub(r.now))
 		}

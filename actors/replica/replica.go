@@ -12,7 +12,9 @@ import (
 	"chronik/actors"
 	"chronik/actors/message"
 	"chronik/actors/raftgroup"
+	"chronik/actors/replica/age"
 	"chronik/actors/replica/corruption"
+	"chronik/actors/replica/tierleader"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/raftnode"
@@ -96,8 +98,8 @@ type Replica struct {
 	rests       bool // the broker was told that no ticks are needed
 	lastSweep   time.Time
 	lastExpiry  time.Time // of silent producers
-	ages        *ages
-	tiering     *tierLeader
+	ages        age.Tracker
+	tiering     *tierleader.Leader
 	capture     *capture // nil unless a restore point is being taken
 }
 

@@ -42,33 +42,11 @@ func (r *Replica) jitter() int64 {
 	return int64(h.Sum64() % uint64(most))
 }
 
-// ages gives an age to records without a timestamp: records below the offset old were already there at the
-// time since. It exists only from the first such record on, since few partitions ever have one.
-type ages struct {
-	since    time.Time
-	end, old kafka.Offset // end is where the log ended then
-}
-
-// pass starts the next period once ms milliseconds have passed.
-func (a *ages) pass(r *Replica, ms int64) {
-	if a != nil && r.now.Sub(a.since).Milliseconds() > ms {
-		a.since, a.end, a.old = r.now, r.log.high, a.end
-	}
-}
-
-// timeless reports whether records without a timestamp, up to an offset, are old.
-func (r *Replica) timeless(a **ages, next kafka.Offset) bool {
-	if *a == nil {
-		*a = &ages{since: r.now, end: r.log.high}
-	}
-	return next <= (*a).old
-}
-
 // expired reports whether all records up to an offset are older than retention.ms. newest is their largest
 // timestamp, negative if they have none.
 func (r *Replica) expired(newest kafka.Timestamp, next kafka.Offset) bool {
 	if newest < 0 {
-		return r.timeless(&r.ages, next)
+		return r.ages.Old(r.now, r.log.high, next)
 	}
 	now, _ := r.o.Node.ExpiryTime()
 	return now.UnixMilli()-int64(newest) > r.cfg.RetentionMs
@@ -130,7 +108,7 @@ func (r *Replica) sweepRetention(ctx actor.Context) {
 	deletes := r.cfg.Delete && !r.o.Node.RetentionPaused()
 	byTime := r.cfg.RetentionMs >= 0 && deletes
 	if byTime {
-		r.ages.pass(r, r.cfg.RetentionMs)
+		r.ages.Pass(r.now, r.log.high, r.cfg.RetentionMs)
 		for i := range segments {
 			s := &segments[i]
 			if !s.Sealed || s.Bytes > 0 && !r.expired(kafka.Timestamp(s.MaxTimestamp), kafka.Offset(s.NextOffset)) {

@@ -1,5 +1,5 @@
 // Package tiering has the actors that write and delete tiered data. They exist only on a node with an object store.
-// What to upload, and what to delete locally, is decided by each partition's leader (replica/tier.go).
+// What to upload, and what to delete locally, is decided by each partition's leader (replica/tierleader).
 //
 //   - Uploader: does the leaders' tasks in the order of their arrival, at a pace that all of them share.
 //   - Sweeper: lists the store and deletes what nothing needs. No other actor deletes tiered objects.

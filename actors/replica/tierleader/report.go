@@ -1,4 +1,4 @@
-package replica
+package tierleader
 
 import (
 	"errors"
@@ -12,9 +12,16 @@ import (
 // reportedFailures is after how many failed tasks in a row an outage of the store counts as lasting.
 const reportedFailures = 3
 
+// reporter owns the health conditions of a tiered partition.
+type reporter struct {
+	conditions *health.Conditions
+	name       string
+	failures   int // of tasks, in a row
+}
+
 // report raises the condition of a task that has failed.
-func (t *tierLeader) report(task *message.TierTask, err error) {
-	name, kind := t.r.o.Name, health.UploadFailing
+func (t *reporter) report(task *message.TierTask, err error) {
+	name, kind := t.name, health.UploadFailing
 	problem, advice := objectstore.SplitAdvice(err, "check the object store and this node's log; the leader keeps trying")
 	t.failures++
 	switch {
@@ -30,25 +37,25 @@ func (t *tierLeader) report(task *message.TierTask, err error) {
 		advice = fmt.Sprintf("put the object back from an older version or a copy of the bucket, or give up the "+
 			"records before offset %d with `topic trim`", task.Verify.Next)
 	}
-	t.r.o.Node.Health.Conditions.Raise(kind,
+	t.conditions.Raise(kind,
 		health.Condition{Subject: name, Problem: name + " keeps its segments on disk: " + problem, Advice: advice})
 }
 
 // reportHeld raises the condition of an adoption that cannot go on.
-func (t *tierLeader) reportHeld(problem, advice string) {
-	name := t.r.o.Name
+func (t *reporter) reportHeld(problem, advice string) {
+	name := t.name
 	t.failures = max(t.failures, 1)
-	t.r.o.Node.Health.Conditions.Raise(health.ObjectUnreadable, health.Condition{Subject: name,
+	t.conditions.Raise(health.ObjectUnreadable, health.Condition{Subject: name,
 		Problem: name + " refuses writes until it has adopted its records from the object store: " + problem,
 		Advice: advice + "; to go on without them, set remote.log.copy.disable=true on the topic and remove its " +
 			"local retention"})
 }
 
 // clear ends the partition's conditions.
-func (t *tierLeader) clear() {
+func (t *reporter) clear() {
 	if t.failures > 0 {
 		t.failures = 0
-		t.r.o.Node.Health.Conditions.Clear(health.UploadFailing, t.r.o.Name)
-		t.r.o.Node.Health.Conditions.Clear(health.ObjectUnreadable, t.r.o.Name)
+		t.conditions.Clear(health.UploadFailing, t.name)
+		t.conditions.Clear(health.ObjectUnreadable, t.name)
 	}
 }

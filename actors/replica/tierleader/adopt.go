@@ -1,0 +1,175 @@
+package tierleader
+
+import (
+	"cmp"
+	"maps"
+	"math"
+
+	"chronik/actors"
+	"chronik/actors/message"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+	"chronik/wal/segment"
+	"chronik/wal/tier"
+)
+
+// History is the log at the beginning of an adoption.
+type History struct {
+	Tiered, End int64
+	// EpochAt returns the leader epoch of a record. Any goroutine may call it.
+	EpochAt func(offset int64) kafka.LeaderEpoch
+}
+
+// adoption returns records to a log that an unclean election, `recover` or a repair has left without them, and that
+// the object store still has. The leader names their objects, raises the local start to their end, and moves the log
+// end there with batches that have no records. It refuses appends meanwhile, since they would take those offsets.
+type adoption struct {
+	node      *actors.Node
+	health    *reporter
+	history   History
+	ended     bool
+	producers *message.TierProducers // of the last objects, once they are read
+	// searched says that no object begins at the tiered offset. resumes is where a later one does, or 0.
+	searched   bool
+	resumes    int64
+	resumesEra uint64
+	unended    []segment.AbortedTxn // of the last object
+	// needsUpgrade says that a search has found records past the log end, below the feature level of placeholders.
+	needsUpgrade bool
+}
+
+// next fills in the next task, and reports whether there is one. It does without the store only if the topic does
+// not upload.
+func (a *adoption) next(p *Plan, task *message.TierTask, uploads bool) bool {
+	s := p.Tier.Value()
+	from, end := max(s.End, p.Start), p.End
+	replaces := s.End > end || p.Repaired > 0
+	task.Adopting = true
+	switch {
+	case !p.maySkip() && (s.End > end || a.needsUpgrade && uploads):
+		a.health.reportHeld("that needs feature level 4", "run `chronik-server cluster upgrade`")
+		return false
+	case !uploads:
+	case a.node.Uploader == nil:
+		a.health.reportHeld("this node has no object store", "restart it with --object-store")
+		return false
+	case !a.searched:
+		return a.search(p, task, from, end)
+	case a.resumes > from:
+		task.Era = a.resumesEra // a later era would supersede the objects that follow
+		return a.bridge(p, task, from, end)
+	case replaces && p.nextRelease(task, min(s.End, end)):
+		return true
+	case replaces && a.replay(p, task):
+		return true
+	}
+	if replaces && p.maySkip() {
+		a.adoptProducers(p)
+	}
+	if s.End > end {
+		a.node.Env.Log.Info("records adopted from the object store", "partition", p.Name,
+			"start_offset", end, "end_offset", s.End)
+		p.propose(tier.Change{LocalStart: s.End})
+		p.skipTo(s.End)
+		// All transactions in an object have ended, and it lists the aborted ones. These markers hide no record.
+		p.add(EndTransactions{Before: s.End, Commit: true})
+		for _, txn := range a.unended {
+			p.add(Abort{kafka.ProducerID(txn.Producer)})
+		}
+	}
+	a.ended = true
+	a.health.clear()
+	return false
+}
+
+// search asks for the objects that continue the log. They are compared with its segments.
+func (a *adoption) search(p *Plan, task *message.TierTask, from, end int64) bool {
+	tiered := p.Tier.Value().End
+	if p.Flushed < a.history.End {
+		p.add(Flush{})
+		return false
+	}
+	task.Search = &message.TierSearch{From: from, Tiered: tiered, LogEnd: end, First: tiered == 0,
+		Era: p.LossEra, HasEra: p.Image.Fence().HasEra, Survived: a.history.End,
+		Repaired: p.Repaired == p.LossTerm,
+		EpochAt:  a.history.EpochAt}
+	return true
+}
+
+// replayBytes is after how much of the newest objects no further one is read for its producers. Writes wait for it.
+const replayBytes = 256 << 20
+
+// replay asks for the producers of the newest objects. Those that end in an earlier era may be from before a rollback:
+// their producer ids are used again, and a new batch must not pass for a retry.
+func (a *adoption) replay(p *Plan, task *message.TierTask) bool {
+	rows := p.Tier.Value().Objects
+	i := len(rows)
+	if a.producers != nil || i == 0 || !p.maySkip() || task.Dir.EraOf(&rows[i-1]) < p.LossEra {
+		return false
+	}
+	for size := int64(0); i > 0 && size < replayBytes; i-- {
+		o := &rows[i-1]
+		if o.IsPage() || o.Store != "" || o.Next <= min(a.history.Tiered, a.history.End) {
+			break
+		}
+		task.Replay, size = rows[i-1:], size+o.Size
+	}
+	return task.Replay != nil
+}
+
+// adoptProducers precedes the placeholders, so that the next leader repeats it if they are not committed.
+func (a *adoption) adoptProducers(p *Plan) {
+	found := cmp.Or(a.producers, &message.TierProducers{From: math.MaxInt64})
+	replaced := min(found.From, kafka.Offset(a.history.Tiered))
+	if p.Repaired == p.LossTerm || p.Tier.Value().End <= p.End {
+		replaced = math.MaxInt64
+	}
+	unissued := p.Image.NextProducer
+	maps.DeleteFunc(found.Batches, func(id kafka.ProducerID, _ []batch.Header) bool { return id >= unissued })
+	p.add(AdoptProducers{replaced, found.Batches})
+}
+
+// bridge deals with the offsets before the next object: it uploads those that the log has, and skips the others.
+func (a *adoption) bridge(p *Plan, task *message.TierTask, from, end int64) bool {
+	to := a.resumes
+	if local := p.LocalStart; len(p.Segments) > 0 && from < max(local, p.Segments[0].Base) {
+		to = min(to, max(local, p.Segments[0].Base))
+	} else if from < end {
+		p.add(EndTransactions{Before: math.MaxInt64}) // their outcome is lost, and they would hold up the upload
+		p.add(Roll{})
+		return p.nextSegment(task)
+	}
+	a.node.Env.Log.Warn("skipping offsets that neither the log nor the object store has", "partition", p.Name,
+		"start_offset", from, "end_offset", to)
+	if from > p.Start {
+		task.From, task.To, task.Empty = from, to, true
+		return true
+	}
+	p.skipTo(to)
+	p.advanceStart(to)
+	a.searched = false
+	return a.next(p, task, true)
+}
+
+// found logs the result of a search.
+func (a *adoption) found(p *Plan, f *message.TierFound) {
+	end := p.End
+	n := len(f.Objects)
+	a.needsUpgrade = !p.maySkip() && (f.Resumes > end || n > 0 && f.Objects[n-1].Next > end)
+	if a.needsUpgrade {
+		return
+	}
+	for p.Tier.Value().End == 0 && p.Tier.Value().Generation < f.Generation {
+		p.change(tier.Change{Disable: true})
+	}
+	if p.maySkip() {
+		for _, span := range f.Unadopted {
+			p.propose(tier.Change{Keep: &span})
+		}
+	}
+	for _, o := range f.Objects {
+		p.propose(tier.Change{Append: &o.Object, MetaIndex: uint64(p.Image.Index)})
+		a.unended = o.Unended
+	}
+	a.searched, a.resumes, a.resumesEra = len(f.Objects) == 0, f.Resumes, f.ResumesEra
+}
