@@ -192,7 +192,9 @@ func TestLostSharedFileIsNamed(t *testing.T) {
 func TestSteadyRetentionDoesNotStarveAPurge(t *testing.T) {
 	t.Parallel()
 	n, disk := withPersonal(t)
-	disktest.Must(t, n.delete(3))
+	f := n.feeds[3]
+	n.start[3] = n.acked[3]
+	disktest.Must(t, errors.Join(n.write(3, f.other(true), f.batch(40)), n.flush(3)))
 	for range 200 {
 		n.now += time.Minute
 		disktest.Must(t, n.segs.noteExpired(n.segs.groups[2]))
