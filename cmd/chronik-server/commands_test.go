@@ -2,9 +2,11 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"flag"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -129,6 +131,21 @@ func TestEveryClientCommandHasTheCommonOptions(t *testing.T) {
 			t.Errorf("completion of -o: %q", &offered)
 		}
 	})
+}
+
+func TestTimeoutBoundsEachStep(t *testing.T) {
+	tree := withAction("acl list", func(r *command.Run) error {
+		earliest := time.Now().Add(time.Hour)
+		return r.Do(func(ctx context.Context) error {
+			if end, _ := ctx.Deadline(); end.Before(earliest) || time.Until(end) > time.Hour {
+				return fmt.Errorf("the deadline is %v", end)
+			}
+			return nil
+		})
+	})
+	if _, err := runLine(tree, "acl list --timeout 1h --bootstrap-server", startNode(t)); err != nil {
+		t.Error(err)
+	}
 }
 
 func TestConfirmationWithoutTerminal(t *testing.T) {

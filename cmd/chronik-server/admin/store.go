@@ -2,7 +2,7 @@ package admin
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -52,17 +52,12 @@ func (c *Client) TakeOverStore(ctx context.Context) error {
 	if err := c.alterFence(ctx, admincall.TakeOverStore); err != nil {
 		return err
 	}
-	for {
+	return Retry(ctx, storePoll, func() (bool, error) {
 		if store, err := c.Store(ctx); err == nil && store.Writable {
-			return nil
+			return false, nil
 		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("the takeover is recorded, but the cluster cannot write yet (%w); see `cluster doctor`",
-				ctx.Err())
-		case <-time.After(storePoll):
-		}
-	}
+		return true, errors.New("the takeover is recorded, but the cluster cannot write yet; see `cluster doctor`")
+	})
 }
 
 // alterFence asks the metadata leader, which knows the epoch of a rival.

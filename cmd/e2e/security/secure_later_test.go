@@ -43,7 +43,7 @@ func TestLifeAfterSecure(t *testing.T) {
 	ca := pki.File(t, []byte(s.Succeeds(lost.Read("ca.crt"), "--export-ca")))
 	s.Fails("cannot log in", "--recover", "--ca", ca, "--password-file", lost.File("admin.password"))
 	s.Succeeds("The cluster is secured", "--recover", "--ca", ca, "--password-file", password, "--client", "app")
-	e2e.CommandFails(t, "needs Alter", "user", "logout", "admin", "--command-config", s.File("app.java.properties"))
+	e2e.CommandFails(t, "needs ALTER", "user", "logout", "admin", "--command-config", s.File("app.java.properties"))
 	e2e.MustRun(t, "", e2e.Binary(t), "user", "logout", "admin", "--command-config", s.File("admin.librdkafka.properties"))
 	_ = session.SetDeadline(time.Now().Add(time.Minute))
 	if _, err := io.ReadAll(session); errors.Is(err, os.ErrDeadlineExceeded) {

@@ -126,7 +126,7 @@ func callFaults(r *command.Run, method, path string, body []byte) (*faults.List,
 		return nil, fmt.Errorf("--metrics-server: cannot reach %s (%w); use the metrics address of a running node",
 			r.Seeds, cmp.Or(errors.Unwrap(err), err))
 	}
-	defer resp.Body.Close()
+	defer func() { _ = resp.Body.Close() }()
 	b, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
 	if err != nil {
 		return nil, err

@@ -75,7 +75,7 @@ func (v *verification) run() (err error) {
 		return err
 	}
 	for _, p := range r.Problems {
-		fmt.Fprintf(v.err, "corrupt: %s\n", p)
+		_, _ = fmt.Fprintf(v.err, "corrupt: %s\n", p)
 	}
 	if err == nil && r.Damaged() {
 		err = fmt.Errorf("%s is corrupt (problems found: %d); `chronik-server repair DIR` shows what is lost", v.dir, len(r.Problems))
