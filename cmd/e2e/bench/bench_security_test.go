@@ -228,7 +228,7 @@ func (s *securityBench) load(mode string, b competitor, seconds int, args ...str
 		[]string{"--warm-up", "500ms", "--duration", fmt.Sprintf("%ds", seconds)})...)
 }
 
-// aclShare profiles the node under a load, and returns the share of its CPU time that ACL checks took.
+// aclShare profiles the node under a load, and records the share of its CPU time that ACL checks took.
 func (s *securityBench) aclShare(work string, load func(seconds int)) {
 	seconds := s.seconds + 1
 	var raw []byte

@@ -11,6 +11,7 @@ import (
 
 	"chronik/actors/actortest/suite"
 	"chronik/cmd/e2e"
+	"chronik/protocol/version"
 )
 
 // manualPages returns the paths of the README and of all pages.
@@ -167,6 +168,13 @@ func TestManualLinks(t *testing.T) {
 				t.Errorf("%s: %s has no heading #%s", name, filepath.Base(target), m[2])
 			}
 		}
+	}
+}
+
+func TestChangelogHasThisVersion(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	if !strings.Contains(e2e.ReadText(t, e2e.ManualPage("changelog.md")), "\n## "+version.Number+"\n") {
+		t.Errorf("changelog.md has no section for %s", version.Number)
 	}
 }
 

@@ -1,4 +1,4 @@
-# Scrapes the three nodes of the README's cluster. Replace the targets with the metrics addresses of yours.
+# Scrapes the three nodes of compose-cluster.yaml. Replace the targets with the metrics addresses of yours.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
