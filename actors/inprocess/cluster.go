@@ -11,10 +11,11 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
-	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/auth"
 	"chronik/actors/broker"
+	"chronik/actors/httpserver"
 	"chronik/actors/message"
 	"chronik/actors/netio"
 	"chronik/actors/objectstore/backend"
@@ -39,6 +40,8 @@ type Options struct {
 	Fatal func(node int, why string)
 	// ObjectStore is the URL for tiered storage and backups, such as "file://" + t.TempDir(); "": none.
 	ObjectStore string
+	// HTTP gives each node an HTTP port on 127.0.0.1, for metrics and probes; see Cluster.URLs.
+	HTTP bool
 }
 
 // patience bounds how long a node may take to serve, and to stop.
@@ -53,7 +56,8 @@ type Cluster struct {
 type node struct {
 	settings config.Settings
 	runtime  *actors.Runtime
-	handle   *broker.Handle // nil: stopped
+	handle   *broker.Handle     // nil: stopped
+	http     *httpserver.Server // nil: stopped, or without Options.HTTP
 }
 
 // Start starts a cluster, and returns once every node serves clients.
@@ -65,7 +69,11 @@ func Start(o Options) (*Cluster, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	ports, err := freePorts(2 * o.Nodes)
+	perNode := 2
+	if o.HTTP {
+		perNode++
+	}
+	ports, err := freePorts(perNode * o.Nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -73,6 +81,9 @@ func Start(o Options) (*Cluster, error) {
 	for i := range o.Nodes {
 		s := config.Settings{Mode: config.Standalone, KafkaPort: ports[i], BindAddr: "127.0.0.1", NodeID: int32(i + 1), DataDir: filepath.Join(o.Dir, "node-"+strconv.Itoa(i+1)), Kafka: o.Configs}
 		s.ObjectStore = o.ObjectStore
+		if o.HTTP {
+			s.MetricsPort = ports[2*o.Nodes+i]
+		}
 		if o.NodeConfigs != nil {
 			s.Kafka = map[string]string{}
 			maps.Copy(s.Kafka, o.Configs)
@@ -127,6 +138,18 @@ func (c *Cluster) Addrs() (addrs []string) {
 	return addrs
 }
 
+// URLs returns the base URLs of all nodes' HTTP ports, such as "http://127.0.0.1:40123", or nil without Options.HTTP.
+// A node keeps its URL when it restarts.
+func (c *Cluster) URLs() (urls []string) {
+	if !c.o.HTTP {
+		return nil
+	}
+	for _, n := range c.nodes {
+		urls = append(urls, "http://"+address(n.settings.MetricsPort))
+	}
+	return urls
+}
+
 func (c *Cluster) launch(i int) error {
 	n := c.nodes[i]
 	fatal := func(why string) {
@@ -143,12 +166,36 @@ func (c *Cluster) launch(i int) error {
 	if e.Objects, err = backend.NewClient(&settings); err != nil {
 		return err
 	}
-	h, err := broker.Start(broker.Options{Settings: &settings, Env: e, Runtime: n.runtime, Metrics: m,
-		Release: version.Number})
-	if err != nil {
+	o := broker.Options{Settings: &settings, Env: e, Runtime: n.runtime, Metrics: m, Release: version.Number}
+	if err := n.start(o); err != nil {
 		return fmt.Errorf("node %d: %w", i+1, err)
 	}
-	n.handle = h
+	return nil
+}
+
+// start opens the HTTP port, if there is one, and starts the broker. After an error, neither runs.
+func (n *node) start(o broker.Options) (err error) {
+	if o.Auth, err = auth.Open(o.Env, o.Settings); err != nil {
+		return err
+	}
+	var server *httpserver.Server
+	if port := o.Settings.MetricsPort; port != 0 {
+		server, err = httpserver.Start(address(port), httpserver.Options{Settings: o.Settings, Log: o.Env.Log,
+			Metrics: o.Metrics, Auth: o.Auth, Services: httpserver.Services()})
+		if err != nil {
+			return fmt.Errorf("HTTP port: %w", err)
+		}
+	}
+	h, err := broker.Start(o)
+	if err != nil {
+		server.Close()
+		return err
+	}
+	if server != nil {
+		httpserver.RegisterClusterMetrics(h.Node)
+		server.Attach(h)
+	}
+	n.handle, n.http = h, server
 	return nil
 }
 
@@ -172,10 +219,7 @@ func (c *Cluster) await(i int) error {
 }
 
 func (c *Cluster) ask(i int, build func(message.ReplyTo) any) (any, error) {
-	n := c.nodes[i]
-	future := actor.NewFuture(n.runtime.System, patience)
-	n.runtime.System.Root.Send(n.handle.Broker, build(message.ReplyTo{PID: future.PID()}))
-	return future.Result()
+	return c.nodes[i].handle.Ask(build, patience)
 }
 
 // StopNode stops a node in an orderly way: it first hands over its leaderships. Then its actors stop, and
@@ -187,11 +231,12 @@ func (c *Cluster) StopNode(id int) error {
 		return nil
 	}
 	_, err := c.ask(id-1, func(to message.ReplyTo) any { return &message.Shutdown{ReplyTo: to} })
+	n.http.Close()
 	err = errors.Join(err, n.runtime.System.Root.StopFuture(n.handle.Broker).Wait())
 	if objects := n.handle.Node.Env.Objects; objects != nil {
 		objects.Close()
 	}
-	n.handle = nil
+	n.handle, n.http = nil, nil
 	return err
 }
 

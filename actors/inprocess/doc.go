@@ -6,5 +6,6 @@
 // does nothing more; without that function the program panics.
 //
 // The package wires a node like cmd/chronik-server does, without the command line. To change what a node
-// consists of, see package broker; for its network and clock, package netio.
+// consists of, see package broker; for its network and clock, package netio; for what Options.HTTP serves,
+// package httpserver.
 package inprocess

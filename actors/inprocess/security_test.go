@@ -69,11 +69,12 @@ func startSecured(t *testing.T, nodes int, configs map[string]string) *secured {
 		all[key] = value
 	}
 	log := slog.New(slog.NewTextHandler(&s.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	s.Cluster = startWith(t, Options{Nodes: nodes, Configs: all, Log: log, NodeConfigs: func(node int) map[string]string {
-		s.ssl, s.saslPlain, s.saslS = address(ports[3*node-3]), address(ports[3*node-2]), address(ports[3*node-1])
-		return map[string]string{
-			"listeners": fmt.Sprintf("PLAINTEXT://:1,SSL://%s,SASL_PLAINTEXT://%s,SASL_SSL://%s", s.ssl, s.saslPlain, s.saslS)}
-	}})
+	s.Cluster = startWith(t, Options{Nodes: nodes, Configs: all, Log: log, HTTP: true,
+		NodeConfigs: func(node int) map[string]string {
+			s.ssl, s.saslPlain, s.saslS = address(ports[3*node-3]), address(ports[3*node-2]), address(ports[3*node-1])
+			return map[string]string{
+				"listeners": fmt.Sprintf("PLAINTEXT://:1,SSL://%s,SASL_PLAINTEXT://%s,SASL_SSL://%s", s.ssl, s.saslPlain, s.saslS)}
+		}})
 	return s
 }
 

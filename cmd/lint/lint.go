@@ -21,7 +21,8 @@ const (
 
 // free are the directories in which goroutines, locks and channels are allowed. actors/doc.go has the same
 // list.
-var free = []string{"actors/netio", "actors/objectstore", "wal/vfs", "cmd", "actors/actortest", "actors/inprocess"}
+var free = []string{"actors/netio", "actors/objectstore", "wal/vfs", "cmd", "actors/actortest", "actors/inprocess",
+	"actors/httpserver"}
 
 // freeFiles are single files in which they are allowed, too.
 var freeFiles = []string{"actors/mailbox.go", "actors/system.go", "actors/cluster/view.go", "actors/broker/peers.go",
@@ -44,6 +45,8 @@ var apart = map[string][]string{
 	"raftnode":           {"chronik/actors", "chronik/protocol", "chronik/cmd"},
 	"wal":                {"chronik/actors", "chronik/raftnode", "chronik/protocol/config", "chronik/cmd"},
 	"protocol":           {"chronik/actors", "chronik/raftnode", "chronik/wal", "chronik/cmd"},
+	"actors/httpserver":  {"chronik/cmd"},
+	"actors/inprocess":   {"chronik/cmd"},
 	"actors/api":         {"chronik/raftnode", "chronik/actors/replica", "chronik/actors/raftgroup"},
 	"actors/coordinator": {"chronik/raftnode", "chronik/actors/replica", "chronik/actors/raftgroup", "chronik/actors/group", "chronik/actors/share", "chronik/actors/transaction"},
 	"actors/group":       {"chronik/raftnode", "chronik/actors/replica", "chronik/actors/raftgroup"},

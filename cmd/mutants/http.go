@@ -1,6 +1,6 @@
 package main
 
-const httpGuard = "cmd/chronik-server/internal/node/http_guard.go"
+const httpGuard = "actors/httpserver/http_guard.go"
 
 var (
 	httpLoginTests = []string{"-count=1 -run TestHTTPPortSecurity ./cmd/e2e/security"}
@@ -12,12 +12,12 @@ var httpMutants = []mutant{
 	{"HTTP", "a wrong password logs in", "actors/auth/http.go",
 		`return "", o.Err`, "return o.User, nil", httpLoginTests},
 	{"HTTP", "--metrics-auth has no effect", httpGuard,
-		"metrics && !n.settings.MetricsAuth", "metrics", httpLoginTests},
+		"metrics && !n.Settings.MetricsAuth", "metrics", httpLoginTests},
 	{"HTTP", "a user who may read metrics may inject faults", httpGuard,
 		"operation := acl.Alter", "operation := acl.Describe", httpLoginTests},
-	{"HTTP", "connections have no limit", httpGuard,
+	{"HTTP", "connections have no limit", "actors/httpserver/connections.go",
 		"len(h.open) >= h.limit", "len(h.open) >= 1000*h.limit",
-		[]string{"-count=1 -run TestObserversAreLimited ./cmd/chronik-server/internal/node"}},
+		[]string{"-count=1 -run TestObserversAreLimited ./actors/httpserver"}},
 	{"HTTP", "the console serves requests of other origins", "cmd/chronik-server/console/hosts.go",
 		`r.Header.Get("Origin")`, `""`, otherSiteTests},
 	{"HTTP", "the console answers to any host name", "cmd/chronik-server/console/hosts.go",

@@ -51,7 +51,7 @@ type Options struct {
 	Authenticates func() bool
 }
 
-// Console is the HTTP handler of the paths that Owns reports.
+// Console is the HTTP handler of Paths.
 type Console struct {
 	Options
 	mux                       *http.ServeMux
@@ -60,10 +60,8 @@ type Console struct {
 	readers                   readers
 }
 
-// Owns reports whether a path belongs to the console, which does its own authentication.
-func Owns(path string) bool {
-	return path == "/" || strings.HasPrefix(path, "/assets/") || strings.HasPrefix(path, apiPrefix+"/")
-}
+// Paths returns the http.ServeMux patterns of the console, which does its own authentication.
+func Paths() []string { return []string{"/{$}", "/assets/", apiPrefix + "/"} }
 
 // New returns the console of a started node, and gives the node its inspector.
 func New(o Options) *Console {

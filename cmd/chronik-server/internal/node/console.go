@@ -5,22 +5,24 @@ import (
 	"io"
 	"net/http"
 
+	"chronik/actors/httpserver"
 	"chronik/cmd/chronik-server/console"
 	"chronik/protocol/config"
 )
 
-// routes adds the paths of the HTTP port that need the broker.
-func (n *server) routes(mux *http.ServeMux) {
-	n.routeFaults(mux)
-	for _, pattern := range []string{"/{$}", "/assets/", "/api/v1/"} {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+// consoleRoutes serves the console once the broker has started.
+func (n *server) consoleRoutes(*httpserver.Server) httpserver.Routes {
+	routes := httpserver.Routes{}
+	for _, pattern := range console.Paths() {
+		routes[pattern] = func(w http.ResponseWriter, r *http.Request) {
 			if n.started.Load() == nil {
-				refuseHTTP(w, http.StatusServiceUnavailable, "the node is starting; try again")
+				httpserver.Refuse(w, http.StatusServiceUnavailable, "the node is starting; try again")
 				return
 			}
 			n.console.ServeHTTP(w, r)
-		})
+		}
 	}
+	return routes
 }
 
 func (n *server) startConsole() {

@@ -3,7 +3,7 @@
 //	run.go       Serve: start, banner and shutdown
 //	settings.go  the sources of settings, which package config defines
 //	refusals.go  translates the broker's errors into the flag at fault and the remedy
-//	http.go      the HTTP port
+//	services.go  what the process adds to the services of package httpserver
 //
 // A start may be interrupted anywhere, and a shutdown may time out: to the node, both are a crash.
 package node

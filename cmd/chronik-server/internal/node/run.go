@@ -24,6 +24,7 @@ import (
 	"chronik/actors/auth"
 	"chronik/actors/broker"
 	"chronik/actors/faults"
+	"chronik/actors/httpserver"
 	"chronik/actors/message"
 	"chronik/actors/netio"
 	"chronik/actors/objectstore/backend"
@@ -106,7 +107,7 @@ type server struct {
 	metrics  *metrics.Set
 	runtime  *actors.Runtime
 	handle   *broker.Handle
-	observer *observer
+	observer *httpserver.Server
 	console  http.Handler // set before started
 	auth     *auth.Service
 	started  atomic.Pointer[broker.Handle] // handle, for other goroutines
@@ -158,10 +159,11 @@ func (n *server) start() error {
 		n.observer.Close()
 		return err
 	}
-	registerClusterMetrics(n.handle.Node)
+	httpserver.RegisterClusterMetrics(n.handle.Node)
 	n.startConsole()
 	publishHealth(n.handle.Node, n.settings)
 	n.started.Store(n.handle)
+	n.observer.Attach(n.handle)
 	return nil
 }
 
@@ -189,25 +191,13 @@ func (n *server) observe() (err error) {
 		return nil
 	}
 	addr := net.JoinHostPort(s.BindAddr, strconv.Itoa(s.MetricsPort))
-	n.observer, err = startObserver(addr, n.metrics, n.log, n.ready, n.routes, n.auth.HTTPConfig(), n.authorizeHTTP)
+	metrics.ExposeMetadata(true) // so that the library tells the types of its process metrics
+	n.observer, err = httpserver.Start(addr, httpserver.Options{Settings: s, Log: n.log, Metrics: n.metrics,
+		Auth: n.auth, Services: n.services()})
 	if err != nil {
 		return &broker.ListenError{Flag: "--metrics-port", Addr: addr, Err: err}
 	}
 	return nil
-}
-
-// ready asks the broker whether it can serve clients, for /readyz.
-func (n *server) ready() (bool, string) {
-	h := n.started.Load()
-	if h == nil {
-		return false, "starting"
-	}
-	reply, err := n.ask(h, func(to message.ReplyTo) any { return &message.NodeReady{ReplyTo: to} }, 2*time.Second)
-	if err != nil {
-		return false, "the broker is not responding: " + err.Error()
-	}
-	r := reply.(*message.NodeReadyReply)
-	return r.Ready, r.Why
 }
 
 // banner prints what is running, and commands to try.
@@ -262,9 +252,9 @@ func (n *server) stop() error {
 	began := time.Now()
 	if n.settings.FaultInjection {
 		// Faults would delay the shutdown.
-		_, _ = n.ask(n.handle, func(to message.ReplyTo) any { return &message.RemoveFaults{ReplyTo: to} }, time.Second)
+		_, _ = n.handle.Ask(func(to message.ReplyTo) any { return &message.RemoveFaults{ReplyTo: to} }, time.Second)
 	}
-	_, err := n.ask(n.handle, func(to message.ReplyTo) any { return &message.Shutdown{ReplyTo: to} }, shutdownPatience-500*time.Millisecond)
+	_, err := n.handle.Ask(func(to message.ReplyTo) any { return &message.Shutdown{ReplyTo: to} }, shutdownPatience-500*time.Millisecond)
 	n.observer.Close()
 	if err != nil {
 		// Everything that was acknowledged is on disk already.

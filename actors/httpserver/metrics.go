@@ -1,4 +1,4 @@
-package node
+package httpserver
 
 import (
 	"io"
@@ -12,22 +12,21 @@ import (
 	"chronik/protocol/version"
 )
 
-// metricsHandler serves a node's metrics and those of the process.
-func metricsHandler(set *metrics.Set) http.Handler {
-	metrics.ExposeMetadata(true) // so that the library tells the types of its process metrics
+// metricsRoutes serves a node's metrics and those of the process.
+func metricsRoutes(n *Server) Routes {
 	id := version.CommitID()
-	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	return Routes{"GET /metrics": func(w http.ResponseWriter, _ *http.Request) {
 		var page metric.Page
 		metric.Sample(&page, 1, "chronik_build_info", "version", version.Name(), "commit", id, "goversion", runtime.Version())
-		set.WritePrometheus(&page)
+		n.Metrics.WritePrometheus(&page)
 		metrics.WriteProcessMetrics(&page)
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 		_, _ = page.WriteTo(w)
-	})
+	}}
 }
 
-// registerClusterMetrics adds the series that are computed when a started node is scraped.
-func registerClusterMetrics(node *actors.Node) {
+// RegisterClusterMetrics adds the series that are computed when a started node is scraped.
+func RegisterClusterMetrics(node *actors.Node) {
 	// An alert on the increase of a counter misses the first event unless the counter starts at 0.
 	node.Metrics.GetOrCreateCounter("chronik_segments_damaged_total")
 	node.Metrics.GetOrCreateCounter("chronik_segments_repaired_total")

@@ -1,32 +1,20 @@
-package node
+package httpserver
 
 import (
 	"bufio"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"testing"
 	"time"
-
-	"github.com/VictoriaMetrics/metrics"
 )
 
 // TestObserversAreLimited checks that many connections to the metrics port take no file descriptors that the
 // log needs, and keep no health check out.
 func TestObserversAreLimited(t *testing.T) {
 	running, release := make(chan bool), make(chan bool)
-	slow := func(mux *http.ServeMux) {
-		for _, path := range []string{"/slow", "/api/v1/session"} {
-			mux.HandleFunc(path, func(http.ResponseWriter, *http.Request) { running <- true; <-release })
-		}
-	}
-	o, err := startObserver("127.0.0.1:0", metrics.NewSet(), slog.New(slog.DiscardHandler), nil, slow, nil,
-		func(http.ResponseWriter, *http.Request) bool { return true })
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer o.Close()
+	slow := func(http.ResponseWriter, *http.Request) { running <- true; <-release }
+	o := serve(t, unprotected, false, oneRoute("/slow", Operator, slow), oneRoute("/api/v1/session", Public, slow))
 	send := func(text string) net.Conn {
 		c, err := net.Dial("tcp", o.Addr)
 		if err != nil {

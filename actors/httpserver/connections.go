@@ -1,0 +1,64 @@
+package httpserver
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+)
+
+// One in busyShare connections may run a request to a service that is not Public.
+const busyShare = 4
+
+// httpConnections bounds the connections of the HTTP port. At the limit, the one that has been quiet for longest
+// gives way, so that a health check always gets in. Connections that an authorized request is running on stay.
+type httpConnections struct {
+	limit int
+	mu    sync.Mutex
+	open  []net.Conn // least recently used first
+	busy  map[net.Conn]bool
+}
+
+type connectionKey struct{}
+
+// accepted implements http.Server.ConnContext.
+func (h *httpConnections) accepted(ctx context.Context, c net.Conn) context.Context {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if len(h.open) >= h.limit {
+		at := slices.IndexFunc(h.open, func(c net.Conn) bool { return !h.busy[c] }) // there is one: see busyShare
+		oldest := h.open[at]
+		if secure, ok := oldest.(*tls.Conn); ok {
+			oldest = secure.NetConn() // closing TLS would wait for the peer
+		}
+		_ = oldest.Close()
+		h.open = slices.Delete(h.open, at, at+1)
+	}
+	h.open = append(h.open, c)
+	return context.WithValue(ctx, connectionKey{}, c)
+}
+
+// changed implements http.Server.ConnState.
+func (h *httpConnections) changed(c net.Conn, state http.ConnState) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if at := slices.Index(h.open, c); at >= 0 {
+		if h.open = slices.Delete(h.open, at, at+1); state != http.StateClosed && state != http.StateHijacked {
+			h.open = append(h.open, c)
+		}
+	}
+}
+
+// setBusy reports false if too many connections are busy already.
+func (h *httpConnections) setBusy(c net.Conn, busy bool) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !busy {
+		delete(h.busy, c)
+	} else if len(h.busy) < h.limit/busyShare {
+		h.busy[c] = true
+	}
+	return h.busy[c] == busy
+}

@@ -1,0 +1,17 @@
+// Package httpserver is a node's HTTP port, for chronik-server and for package inprocess. It listens before the broker
+// starts, so that probes are answered during recovery. Handlers run on the goroutines of net/http and reach actors
+// only by messages.
+//
+//	services.go     the table of services; a new service is a file and a row
+//	http_guard.go   logs a request in, and enforces the Access of its service
+//	caller.go       lets a handler authorize and audit an operation on a named resource
+//	connections.go  limits connections and concurrent requests
+//
+// Invariants:
+//
+//  1. A handler runs only for requests that meet the Access of its row. A path that no row has needs Operator.
+//  2. Package gate makes every ACL decision. While the node cannot tell whether its cluster needs a login, or what the
+//     ACLs say, it refuses the requests that depend on that.
+//  3. Connections are bounded, and a probe always gets one.
+//  4. The package changes no global state, since applications import it through inprocess.
+package httpserver

@@ -1,0 +1,96 @@
+package httpserver
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+
+	"chronik/actors/auth"
+	"chronik/actors/gate"
+	"chronik/protocol/acl"
+)
+
+// guard passes a request on if it meets the Access of its service and there is room. If public requests counted as
+// busy, strangers could keep /metrics out.
+func (n *Server) guard(next http.Handler, h *httpConnections) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if s := serviceOf(n.Services, r.URL.Path); s.Access != Public {
+			caller := n.newCaller(r, s)
+			if !n.authorizeHTTP(w, r, s.Access, caller) {
+				return
+			}
+			c := r.Context().Value(connectionKey{}).(net.Conn)
+			if !h.setBusy(c, true) {
+				Refuse(w, http.StatusServiceUnavailable, "too many requests at a time; try again")
+				return
+			}
+			defer h.setBusy(c, false)
+			r = r.WithContext(context.WithValue(r.Context(), callerKey{}, caller))
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// newCaller returns a caller that has not logged in.
+func (n *Server) newCaller(r *http.Request, s Service) *Caller {
+	host, _, _ := net.SplitHostPort(r.RemoteAddr)
+	c := &Caller{Subject: gate.Subject{Principal: acl.Anonymous, Host: host, Action: "HTTP"}, needs: s.Needs}
+	if h := n.started.Load(); h != nil {
+		c.gate = gate.Of(h.Node)
+	}
+	return c
+}
+
+// authorizeHTTP decides a request, and answers it if it is refused.
+func (n *Server) authorizeHTTP(w http.ResponseWriter, r *http.Request, access Access, c *Caller) bool {
+	metrics := access == Monitor
+	switch open := n.Auth.Unprotected(); {
+	case access == PerResource && c.gate == nil:
+		Refuse(w, http.StatusServiceUnavailable, errStarting.Error())
+		return false
+	case metrics && !n.Settings.MetricsAuth, open && !metrics:
+		return true
+	case open:
+		Refuse(w, http.StatusForbidden, auth.NoMetricsUsers)
+		return false
+	case !n.Auth.Authenticates():
+		Refuse(w, http.StatusServiceUnavailable, "the node has not joined its cluster, which may need a login; try again")
+		return false
+	}
+	if !n.login(w, r, c) {
+		return false
+	}
+	if access == PerResource {
+		return true
+	}
+	operation := acl.Alter
+	if metrics {
+		operation = acl.Describe
+	}
+	if c.gate.Authorize(c.Subject, gate.On(acl.Cluster, operation), acl.ClusterName) != nil {
+		Refuse(w, http.StatusForbidden, "the user needs the ACL operation "+operation.String()+" on the cluster")
+		return false
+	}
+	return true
+}
+
+// login sets the caller's principal, or answers the request.
+func (n *Server) login(w http.ResponseWriter, r *http.Request, c *Caller) bool {
+	user, err := n.Auth.AuthenticateHTTP(r)
+	switch {
+	case c.gate == nil || auth.Temporary(err):
+		Refuse(w, http.StatusServiceUnavailable, "cannot verify credentials now; try again")
+	case err != nil:
+		why := "invalid credentials; the node's log has the cause"
+		if errors.Is(err, auth.ErrNoCredentials) {
+			why = "authentication required: send a user's password, a bearer token or a client certificate"
+		}
+		w.Header().Set("WWW-Authenticate", `Basic realm="chronik", charset="UTF-8"`)
+		Refuse(w, http.StatusUnauthorized, why)
+	default:
+		c.Subject.Principal = "User:" + user
+		return true
+	}
+	return false
+}

@@ -1,0 +1,15 @@
+package node
+
+import (
+	"chronik/actors/httpserver"
+	"chronik/actors/httpserver/profiling"
+	"chronik/cmd/chronik-server/console"
+)
+
+// services adds the HTTP services that package inprocess does not have.
+func (n *server) services() []httpserver.Service {
+	return httpserver.Services([]httpserver.Service{
+		{Paths: []string{"/debug/pprof/"}, Access: httpserver.Operator, Routes: profiling.Routes},
+		{Paths: console.Paths(), Access: httpserver.Public, Routes: n.consoleRoutes}, // has its own login and limits
+	}...)
+}
