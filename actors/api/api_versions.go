@@ -12,10 +12,6 @@ import (
 // softwareName matches what KIP-511 allows as a client's software name or version.
 var softwareName = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
 
-// ReleaseTag is Chronik's own tagged field in ApiVersions. An empty one in the request asks for the version of
-// the node's program, which the response has under the same tag.
-const ReleaseTag = 0x43484b // above all tags that Kafka uses
-
 // apiVersions answers ApiVersions with the rows of the registry and the cluster's features.
 func apiVersions(c *Call) {
 	req := c.Request.(*kmsg.ApiVersionsRequest)

@@ -10,10 +10,6 @@ import (
 	"chronik/protocol/acl"
 )
 
-// Tag is the tagged field in which CreateAcls carries a Control, and its response an Answer, as JSON. So both
-// need Alter on the cluster. Apache Kafka ignores it.
-const Tag = 0x43484c
-
 // Control is what `acl why` and `acl learn` ask of a node.
 type Control struct {
 	Principal string `json:"principal"`

@@ -13,16 +13,13 @@ import (
 	"chronik/actors/group/share"
 	"chronik/actors/group/streams"
 	"chronik/protocol/batch"
+	"chronik/protocol/extension"
 )
 
 // The flight recorder keeps the reasons for a group's last rebalances, for groups of any protocol. It is
 // held in memory and bounded. Clients ask for it with a tagged field in ConsumerGroupDescribe, which
 // official clients neither send nor read. Each record of a group's metadata also has the last episodes in a
 // header, for the next coordinator; nothing else reads this header.
-
-// WhyTag is the number of Chronik's own tagged field in ConsumerGroupDescribe. An empty field in a request
-// asks for the group's flight record; the response has it with the group, as a Flight in JSON.
-const WhyTag = 0x43484b // above all tags that Kafka uses
 
 const (
 	maxEpisodes = 64
@@ -257,9 +254,7 @@ func (m *member) String() string {
 
 // attachFlight adds the flight record to a response if the request asks for it.
 func (g *machine) attachFlight(req *kmsg.ConsumerGroupDescribeRequest, x *kmsg.ConsumerGroupDescribeResponseGroup) {
-	asked := false
-	req.UnknownTags.Each(func(tag uint32, _ []byte) { asked = asked || tag == WhyTag })
-	if !asked || g.state == dead || g.absent() {
+	if !extension.GroupWhy.In(req) || g.state == dead || g.absent() {
 		return
 	}
 	f := Flight{Group: g.id, Type: g.groupType(), State: g.stateName(), Epoch: g.generation, Since: g.flight.since.UTC(),
@@ -274,5 +269,5 @@ func (g *machine) attachFlight(req *kmsg.ConsumerGroupDescribeRequest, x *kmsg.C
 	if err != nil {
 		panic("BUG: a flight does not encode: " + err.Error())
 	}
-	x.UnknownTags.Set(WhyTag, b)
+	x.UnknownTags.Set(extension.GroupWhy.Tag, b)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/group/share"
+	"chronik/protocol/extension"
 )
 
 func (r *rig) flightOf() (f Flight) {
@@ -20,10 +21,10 @@ func (r *rig) flightOf() (f Flight) {
 	}
 	req = kmsg.NewPtrConsumerGroupDescribeRequest()
 	req.Version, req.Groups = 1, []string{"g"}
-	req.UnknownTags.Set(WhyTag, []byte{})
+	req.UnknownTags.Set(extension.GroupWhy.Tag, []byte{})
 	a := at[*kmsg.ConsumerGroupDescribeResponse](r, r.ask("admin", req))
 	told := false
-	a.Groups[0].UnknownTags.Each(func(tag uint32, b []byte) { told = tag == WhyTag && json.Unmarshal(b, &f) == nil })
+	a.Groups[0].UnknownTags.Each(func(tag uint32, b []byte) { told = tag == extension.GroupWhy.Tag && json.Unmarshal(b, &f) == nil })
 	if !told {
 		r.t.Fatalf("%+v", a)
 	}

@@ -56,6 +56,12 @@ func (c *Carrier) Wrap(name string, body []byte) (kmsg.Request, error) {
 	return req, nil
 }
 
+// In reports whether a request of the carrier's API has its field.
+func (c *Carrier) In(req kmsg.Request) bool {
+	_, ok := protocol.Tag(tagsOf(reflect.ValueOf(req)), c.Tag)
+	return ok
+}
+
 // Envelope is a call that has arrived, and is not decoded yet.
 type Envelope struct {
 	Via     *Carrier

@@ -12,11 +12,6 @@ import (
 )
 
 const (
-	// Tag is the tagged field of an empty AlterUserScramCredentials request that has a Request as JSON, and that
-	// of the response with the Status.
-	Tag = 0x43534543
-	// MaxRequest bounds a Request, in bytes.
-	MaxRequest = 64 << 10
 	// MinSecret is the shortest cluster secret that a node accepts. Status shows a hash of it.
 	MinSecret = 32
 	// ClientID is the client id of the command, whose connections are not listed as plaintext clients.

@@ -151,28 +151,13 @@ func (c *Client) lookAtTopics(ctx context.Context, v *View, topics ...string) er
 
 // lookAtMoves adds the reassignments under way, of the given partitions or of all.
 func (c *Client) lookAtMoves(ctx context.Context, v *View, only map[string][]int32) error {
-	req := kmsg.NewPtrListPartitionReassignmentsRequest()
-	req.TimeoutMillis = int32(RequestTimeout / time.Millisecond)
-	for t, ps := range only {
-		rt := kmsg.NewListPartitionReassignmentsRequestTopic()
-		rt.Topic, rt.Partitions = t, ps
-		req.Topics = append(req.Topics, rt)
-	}
-	r, err := req.RequestWith(ctx, c.kafka)
-	if err == nil {
-		err = responseError(r.ErrorCode, r.ErrorMessage)
-	}
-	if err != nil {
-		return fmt.Errorf("cannot list reassignments: %w", err)
-	}
-	for _, t := range r.Topics {
-		for _, p := range t.Partitions {
-			if x := v.Part(placement.PartitionID{Topic: t.Topic, Index: p.Partition}); x != nil {
-				x.Replicas, x.Adding, x.Removes = p.Replicas, p.AddingReplicas, p.RemovingReplicas
-			}
+	moving, err := c.Reassignments(ctx, only)
+	for _, r := range moving {
+		if x := v.Part(placement.PartitionID{Topic: r.Topic, Index: r.Partition}); x != nil {
+			x.Replicas, x.Adding, x.Removes = r.Replicas, r.Adding, r.Removing
 		}
 	}
-	return nil
+	return err
 }
 
 // LookAtQuorum adds the state of the metadata quorum. It returns the ids of all its members.

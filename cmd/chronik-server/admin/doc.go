@@ -17,7 +17,7 @@
 //	reassign.go     reassignments and elections
 //	membership.go   removing a node
 //	features.go     raising the feature level
-//	partition.go    reassignments; single reads from a leader
+//	partition.go    single reads from a leader
 //	rebalances.go   a group's rebalance history
 //	user.go         users, passwords and logouts
 //	acl.go          ACLs, denials and observations

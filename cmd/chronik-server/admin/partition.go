@@ -8,30 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Reassignment is a partition whose replicas are being moved.
-type Reassignment struct {
-	TopicPartition
-	Replicas []int32 `json:"replicas"`
-	Adding   []int32 `json:"adding"`
-	Removing []int32 `json:"removing"`
-}
-
-// Reassignments returns all that are under way.
-func (c *Client) Reassignments(ctx context.Context) ([]Reassignment, error) {
-	resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, c.kafka)
-	if err != nil {
-		return nil, err
-	}
-	all := []Reassignment{}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			all = append(all, Reassignment{TopicPartition{t.Topic, p.Partition},
-				list(p.Replicas), list(p.AddingReplicas), list(p.RemovingReplicas)})
-		}
-	}
-	return all, kerr.ErrorForCode(resp.ErrorCode)
-}
-
 // OffsetsAt asks one leader, once, for the first offsets at or after a timestamp. Each result has its own error code.
 func (c *Client) OffsetsAt(ctx context.Context, leader int32, topic string, indexes []int32, timestamp int64,
 ) (out []kmsg.ListOffsetsResponseTopicPartition, err error) {

@@ -20,6 +20,40 @@ type FinalError struct{ Err error }
 
 func (e FinalError) Error() string { return e.Err.Error() }
 
+// Reassignment is a partition whose replicas are being moved.
+type Reassignment struct {
+	TopicPartition
+	Replicas []int32 `json:"replicas"`
+	Adding   []int32 `json:"adding"`
+	Removing []int32 `json:"removing"`
+}
+
+// Reassignments returns those under way, of the given partitions or of all.
+func (c *Client) Reassignments(ctx context.Context, only map[string][]int32) ([]Reassignment, error) {
+	req := kmsg.NewPtrListPartitionReassignmentsRequest()
+	req.TimeoutMillis = int32(RequestTimeout / time.Millisecond)
+	for t, ps := range only {
+		rt := kmsg.NewListPartitionReassignmentsRequestTopic()
+		rt.Topic, rt.Partitions = t, ps
+		req.Topics = append(req.Topics, rt)
+	}
+	r, err := req.RequestWith(ctx, c.kafka)
+	if err == nil {
+		err = responseError(r.ErrorCode, r.ErrorMessage)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot list reassignments: %w", err)
+	}
+	all := []Reassignment{}
+	for _, t := range r.Topics {
+		for _, p := range t.Partitions {
+			all = append(all, Reassignment{TopicPartition{t.Topic, p.Partition},
+				list(p.Replicas), list(p.AddingReplicas), list(p.RemovingReplicas)})
+		}
+	}
+	return all, nil
+}
+
 // Reassign requests changes and returns those that the cluster has accepted.
 func (c *Client) Reassign(ctx context.Context, changes []placement.Change) (took []placement.PartitionID, err error) {
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()

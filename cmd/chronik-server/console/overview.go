@@ -151,7 +151,7 @@ type reassignment struct {
 }
 
 func (c *call) reassignments() (out list[reassignment], err error) {
-	moving, err := c.admin.Reassignments(c.ctx)
+	moving, err := c.admin.Reassignments(c.ctx, nil)
 	if err != nil {
 		return out, err
 	}
