@@ -22,7 +22,7 @@ func TestBenchRestore(t *testing.T) {
 	for name, size := range sizes {
 		stores[name] = e2e.StartS3(t)
 		n := fillBucket(b, stores[name], partitions, size)
-		e2e.CommandLine{t, []string{n.Addr}}.Run("backup create")
+		e2e.CommandLine{T: t, Addrs: []string{n.Addr}}.Run("backup create")
 		n.Damaged = true // verifying the directory is not what is measured
 		n.Kill()
 	}

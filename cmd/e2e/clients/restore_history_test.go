@@ -167,7 +167,7 @@ func (l *ledger) takePoint() (p takenPoint) {
 	l.t.Helper()
 	e2e.Eventually(l.t, 2*time.Minute, "a restore point", func() error {
 		p.began = l.rec.Now()
-		r := e2e.CommandLine{l.t, l.addrs}.Try("", "backup create -o json --timeout 2s")
+		r := e2e.CommandLine{T: l.t, Addrs: l.addrs}.Try("", "backup create -o json --timeout 2s")
 		if p.ended = l.rec.Now(); r.Code != 0 {
 			return fmt.Errorf("%+v", r)
 		}
@@ -186,7 +186,7 @@ func (l *ledger) finishCopy(from, to string) {
 	running.Go(func() { l.copy(ctx, 500, from, to) })
 	defer running.Wait()
 	defer stop()
-	admin := kadm.NewClient(e2e.CommandLine{l.t, l.addrs}.Client())
+	admin := kadm.NewClient(e2e.CommandLine{T: l.t, Addrs: l.addrs}.Client())
 	e2e.Eventually(l.t, 2*time.Minute, "the end of the copy", func() error {
 		offsets, err := admin.FetchOffsets(ctx, "copy-"+from)
 		for p := range int32(2) {

@@ -36,7 +36,7 @@ func TestBackupCommands(t *testing.T) {
 	common := "audit.log.file=" + audit + "\nauthorizer.class.name=" + config.StandardAuthorizer +
 		"\nallow.everyone.if.no.acl.found=true\n"
 	n := e2e.StartStandalone(t, "--object-store", "file://"+store, "--config", write(settings, common))
-	c := e2e.CommandLine{t, []string{n.Addr}}
+	c := e2e.CommandLine{T: t, Addrs: []string{n.Addr}}
 	c.Run("topic create t")
 	c.Pipe("hello\n", "topic produce t")
 	c.Fails(1, "no restore point", "backup verify")

@@ -23,7 +23,7 @@ func TestStoreCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := e2e.StartStandalone(t, "--object-store", "file://"+store, "--config", settings)
-	c := e2e.CommandLine{t, []string{n.Addr}}
+	c := e2e.CommandLine{T: t, Addrs: []string{n.Addr}}
 	c.Run("topic create t")
 	c.CreateBackup()
 	c.Fails(2, "add --yes to give up file://"+store, "cluster detach-store")

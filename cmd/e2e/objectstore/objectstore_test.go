@@ -118,7 +118,7 @@ func s3Node(t *testing.T, proxy *e2e.S3Proxy) {
 		node := e2e.Start(t, name, t.TempDir(), append(proxy.Env(), env...), e2e.Binary(t), "--bind-addr", "127.0.0.1",
 			"--kafka-port", port, "--metrics-port", "0", "--object-store", proxy.URL("node"))
 		node.WaitLine(t, e2e.ReadyLine, time.Minute)
-		return node, e2e.CommandLine{t, []string{"127.0.0.1:" + port}}
+		return node, e2e.CommandLine{T: t, Addrs: []string{"127.0.0.1:" + port}}
 	}
 	await := func(c e2e.CommandLine, code int, texts ...string) {
 		e2e.Eventually(t, time.Minute, "the doctor's report", func() error {

@@ -19,7 +19,7 @@ func TestRestoreWithLostKey(t *testing.T) {
 	key, source := filepath.Join(dir, "key"), "file://"+filepath.Join(dir, "lost")
 	config := e2e.ConfigFile(t, "backup.encryption.key.file="+key)
 	lost := e2e.StartStandalone(t, "--config", config, "--object-store", source)
-	c := e2e.CommandLine{t, []string{lost.Addr}}
+	c := e2e.CommandLine{T: t, Addrs: []string{lost.Addr}}
 	c.Must(os.WriteFile(key, []byte(strings.Repeat("k", 32)), 0o600))
 	c.Run("topic create t")
 	c.Pipe("hello\n", "topic produce t")
@@ -40,5 +40,5 @@ func TestRestoreWithLostKey(t *testing.T) {
 	refused.WaitExit(t, time.Minute)
 	restored := e2e.StartStandalone(t, append(flags, "--restore-unsecured", "--restore-partial")...)
 	restored.WaitLine(t, "has no credentials", time.Minute)
-	e2e.CommandLine{t, []string{restored.Addr}}.Prints("hello\n", "topic consume t --to-end")
+	e2e.CommandLine{T: t, Addrs: []string{restored.Addr}}.Prints("hello\n", "topic consume t --to-end")
 }

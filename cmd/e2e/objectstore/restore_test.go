@@ -32,7 +32,7 @@ func TestRestore(t *testing.T) {
 	keyless := e2e.ConfigFile(t, settings...)
 	config := e2e.ConfigFile(t, append(settings, "backup.encryption.key.file="+keyFile)...)
 	lost := e2e.StandaloneIn(t, filepath.Join(dir, "data"), "--config", config, "--object-store", source)
-	c := e2e.CommandLine{t, []string{lost.Addr}}
+	c := e2e.CommandLine{T: t, Addrs: []string{lost.Addr}}
 	c.Must(os.WriteFile(keyFile, []byte(strings.Repeat("k", 32)), 0o600))
 	lost.Restart(t)
 	survivor := fillCluster(c)
@@ -43,7 +43,9 @@ func TestRestore(t *testing.T) {
 	point := e2e.Decoded[backup.Point](c, "backup create")
 	c.Pipe("later\n", "topic produce orders")
 	c.Run("backup create")
-	t.Run("Topic", func(t *testing.T) { restoreOneTopic(e2e.CommandLine{t, c.Addrs}, point, filepath.Join(dir, "lost")) })
+	t.Run("Topic", func(t *testing.T) {
+		restoreOneTopic(e2e.CommandLine{T: t, Addrs: c.Addrs}, point, filepath.Join(dir, "lost"))
+	})
 	lost.Kill()
 	c.Must(os.RemoveAll(lost.Dir))
 

@@ -204,7 +204,7 @@ func (l *tieredLog) missingObject(t *testing.T) {
 }
 
 func (l *tieredLog) commandLine(t *testing.T) {
-	out := e2e.CommandLine{t, []string{l.node.Addr}}.Run("topic consume tiered --to-end -o json")
+	out := e2e.CommandLine{T: t, Addrs: []string{l.node.Addr}}.Run("topic consume tiered --to-end -o json")
 	l.expect(t, tieredKey.FindAllString(out, -1), 0, true)
 }
 

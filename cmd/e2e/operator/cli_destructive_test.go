@@ -16,7 +16,7 @@ import (
 func TestDestructiveCommandsNameTheirCluster(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	t.Parallel()
-	a, b := e2e.CommandLine{t, []string{e2e.StartStandalone(t).Addr}}, e2e.CommandLine{t, []string{e2e.StartStandalone(t).Addr}}
+	a, b := e2e.CommandLine{T: t, Addrs: []string{e2e.StartStandalone(t).Addr}}, e2e.CommandLine{T: t, Addrs: []string{e2e.StartStandalone(t).Addr}}
 	for _, c := range []e2e.CommandLine{a, b} {
 		c.Run("topic create orders")
 		c.Pipe("kept\n", "topic produce orders")
@@ -25,8 +25,8 @@ func TestDestructiveCommandsNameTheirCluster(t *testing.T) {
 	for _, when := range []string{"0s", "0d", "2999-01-01"} {
 		a.Fails(2, "use --all", "topic trim orders --yes --before", when)
 	}
-	e2e.CommandLine{t, []string{a.Addrs[0], b.Addrs[0]}}.Fails(1, "different clusters", "topic delete orders --yes")
-	forwarded := e2e.CommandLine{t, []string{e2e.StartStandalone(t, "--advertised-addr", a.Addrs[0]).Addr}}
+	e2e.CommandLine{T: t, Addrs: []string{a.Addrs[0], b.Addrs[0]}}.Fails(1, "different clusters", "topic delete orders --yes")
+	forwarded := e2e.CommandLine{T: t, Addrs: []string{e2e.StartStandalone(t, "--advertised-addr", a.Addrs[0]).Addr}}
 	forwarded.Fails(1, "leads to cluster", "cluster remove-node 1")
 	forwarded.Fails(1, "", "topic delete orders --yes")
 
@@ -51,7 +51,7 @@ func TestDestructiveCommandsNameTheirCluster(t *testing.T) {
 func TestDeletionProtection(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	t.Parallel()
-	c := e2e.CommandLine{t, []string{e2e.StartStandalone(t).Addr}}
+	c := e2e.CommandLine{T: t, Addrs: []string{e2e.StartStandalone(t).Addr}}
 	c.Run("topic create other")
 	c.Run("topic create t --config deletion.protection=TRUE")
 	c.Pipe("kept\n", "topic produce t")

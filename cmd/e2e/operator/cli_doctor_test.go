@@ -62,7 +62,7 @@ func TestDoctorOnNode(t *testing.T) {
 		"ssl.keystore.location="+keystore,
 		"--override", fmt.Sprintf("listeners=PLAINTEXT://0.0.0.0:%d,SSL://127.0.0.1:%d", ports[0], ports[1]))
 	node.WaitLine(t, e2e.ReadyLine, time.Minute)
-	c := e2e.CommandLine{t, []string{fmt.Sprint("localhost:", ports[0])}}
+	c := e2e.CommandLine{T: t, Addrs: []string{fmt.Sprint("localhost:", ports[0])}}
 	inject := func(fault string) {
 		args := strings.Fields(fmt.Sprintf("fault add %s --for 10m --metrics-server localhost:%d", fault, ports[2]))
 		if r := c.Exec("", e2e.Binary(t), args...); r.Code != 0 {
@@ -88,7 +88,7 @@ func TestDoctorOnNode(t *testing.T) {
 func TestCLIOnSecuredNode(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	c, dir := e2e.CommandLine{t, []string{e2e.StartStandalone(t).Addr}}, filepath.Join(t.TempDir(), "security")
+	c, dir := e2e.CommandLine{T: t, Addrs: []string{e2e.StartStandalone(t).Addr}}, filepath.Join(t.TempDir(), "security")
 	const skip = " --skip " + e2e.MachineChecks
 	for _, options := range []string{"--client app", "--finish --force"} {
 		c.Must(c.Diagnosis(1, skip, "without authentication"))
@@ -131,7 +131,7 @@ func TestDoctorFindsWrongAdvertisedAddress(t *testing.T) {
 			_ = conn.Close()
 		}
 	}()
-	c := e2e.CommandLine{t, []string{e2e.StartStandalone(t, "--advertised-addr", l.Addr().String()).Addr}}
+	c := e2e.CommandLine{T: t, Addrs: []string{e2e.StartStandalone(t, "--advertised-addr", l.Addr().String()).Addr}}
 	c.Must(c.Diagnosis(2, "", "advertises "+l.Addr().String()+", which cannot be reached from here"))
 }
 

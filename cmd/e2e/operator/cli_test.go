@@ -51,7 +51,7 @@ func portableCommands(t *testing.T, addrs []string) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			scenario(e2e.CommandLine{t, addrs})
+			scenario(e2e.CommandLine{T: t, Addrs: addrs})
 		})
 	}
 }
@@ -62,7 +62,7 @@ func TestCLI(t *testing.T) {
 	cluster := e2e.StartCluster(t, 3, "--bind-addr", "127.0.0.1", "--override", "group.initial.rebalance.delay.ms=0",
 		"--override", "offsets.topic.num.partitions=6", "--override", "transaction.state.log.num.partitions=6")
 	t.Run("portable", func(t *testing.T) { portableCommands(t, cluster.Addrs()) })
-	c := e2e.CommandLine{t, cluster.Addrs()}
+	c := e2e.CommandLine{T: t, Addrs: cluster.Addrs()}
 	for _, format := range []string{"table", "json", "yaml"} {
 		isText(c, "group why", c.Run("group why -o "+format, escapeText))
 	}
@@ -76,7 +76,7 @@ func TestCLIAgainstKafka(t *testing.T) {
 		"transaction.state.log.num.partitions=2", "share.coordinator.state.topic.num.partitions=2",
 		"transaction.partition.verification.enable=false")
 	t.Run("portable", func(t *testing.T) { portableCommands(t, []string{k.Addr}) })
-	cliHangingTransaction(e2e.CommandLine{t, []string{k.Addr}})
+	cliHangingTransaction(e2e.CommandLine{T: t, Addrs: []string{k.Addr}})
 }
 
 func cliTopics(c e2e.CommandLine) {
@@ -278,7 +278,7 @@ func cliTerminal(c e2e.CommandLine) {
 func TestCLIUsage(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	c := e2e.CommandLine{t, []string{fmt.Sprint("localhost:", e2e.FreePorts(t, 1)[0])}}
+	c := e2e.CommandLine{T: t, Addrs: []string{fmt.Sprint("localhost:", e2e.FreePorts(t, 1)[0])}}
 	for line, want := range map[string]string{
 		"topic frobnicate":                              "available: create, list",
 		"topic create":                                  "chronik-server topic create NAME",

@@ -37,7 +37,7 @@ func (s *securedNode) start(data, bucket string, flags ...string) {
 }
 
 func (s *securedNode) try(user, line string) e2e.CommandResult {
-	c := e2e.CommandLine{s.t, []string{s.Addr}}
+	c := e2e.CommandLine{T: s.t, Addrs: []string{s.Addr}}
 	return c.Exec("", s.program, c.Args(line, "--sasl-user", user, "--tls-ca", s.path("security/ca.crt"),
 		"--sasl-password-file", s.path("security/"+user+".password"))...)
 }
@@ -113,7 +113,7 @@ func recordSecuredNode(t *testing.T, archive, facts string) {
 	must := e2e.CommandLine{T: t}.Must
 	must(os.WriteFile(s.path("backup.key"), []byte(strings.Repeat("k", 32)), 0o600))
 	s.start("data", "bucket")
-	secure := &e2e.Securing{t, s.path("security"), s.Addr}
+	secure := &e2e.Securing{T: t, Dir: s.path("security"), Servers: s.Addr}
 	e2e.MustRun(t, "", s.program, secure.Args("--client", "app")...)
 	e2e.MustRun(t, "", s.program, secure.Args("--finish", "--force")...)
 	s.run("acl add --principal User:app --operation read --topic kept")

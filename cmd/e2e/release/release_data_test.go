@@ -23,11 +23,11 @@ import (
 )
 
 var fixtures = []e2e.Fixture{
-	{e2e.FirstRelease, "one-node", 1, 1},
-	{e2e.FirstRelease, "three-nodes", 3, 1},
-	{e2e.SecondRelease, "level-2", 1, 2},
-	{e2e.SecondRelease, "one-node", 1, 3},
-	{e2e.SecondRelease, "three-nodes", 3, 3},
+	{By: e2e.FirstRelease, Name: "one-node", Nodes: 1, Level: 1},
+	{By: e2e.FirstRelease, Name: "three-nodes", Nodes: 3, Level: 1},
+	{By: e2e.SecondRelease, Name: "level-2", Nodes: 1, Level: 2},
+	{By: e2e.SecondRelease, Name: "one-node", Nodes: 1, Level: 3},
+	{By: e2e.SecondRelease, Name: "three-nodes", Nodes: 3, Level: 3},
 }
 
 // raisedToHighest is what `cluster upgrade` prints.

@@ -63,7 +63,7 @@ func awaitNotReady(t *testing.T, n *e2e.Node, text string) {
 func TestRecover(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	c := e2e.OpenReleaseData(t, e2e.Fixture{e2e.FirstRelease, "three-nodes", 3, 1}, e2e.Binary(t))
+	c := e2e.OpenReleaseData(t, e2e.Fixture{By: e2e.FirstRelease, Name: "three-nodes", Nodes: 3, Level: 1}, e2e.Binary(t))
 	e2e.CreateTopic(t, c.Addrs(), "kept", 1, 3, map[string]*string{"min.insync.replicas": new("2")})
 	before := produceValues(t, c.Addrs(), "kept", "a", "b")
 	survivor, lost := c.Nodes[2], c.Nodes[:2]

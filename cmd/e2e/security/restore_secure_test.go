@@ -22,7 +22,7 @@ func TestRestoreSecuredCluster(t *testing.T) {
 	}
 	config := e2e.ConfigFile(t, "backup.encryption.key.file="+key)
 	lost := e2e.StartStandalone(t, "--config", config, "--object-store", source, "--advertised-addr", "localhost")
-	c := e2e.CommandLine{t, []string{lost.Addr}}
+	c := e2e.CommandLine{T: t, Addrs: []string{lost.Addr}}
 	c.Run("topic create t")
 	c.Pipe("hello\n", "topic produce t")
 	s := newSecuring(t, lost.Addr)
@@ -84,7 +84,7 @@ func TestRestoreNeedsTheLostAuthorizer(t *testing.T) {
 	source := "file://" + filepath.Join(t.TempDir(), "lost")
 	lost := e2e.StartStandalone(t, "--object-store", source, "--config", e2e.ConfigFile(t, "super.users=User:ANONYMOUS",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
-	e2e.CommandLine{t, []string{lost.Addr}}.CreateBackup()
+	e2e.CommandLine{T: t, Addrs: []string{lost.Addr}}.CreateBackup()
 	lost.Kill()
 
 	refused := e2e.StandaloneIn(t, t.TempDir(), "--restore-from", source, "--object-store", source+"-2")

@@ -25,7 +25,7 @@ import (
 )
 
 func newSecuring(t *testing.T, servers string) *e2e.Securing {
-	return &e2e.Securing{t, filepath.Join(t.TempDir(), "security"), servers}
+	return &e2e.Securing{T: t, Dir: filepath.Join(t.TempDir(), "security"), Servers: servers}
 }
 
 // startLoad is StartLoad for a user.
