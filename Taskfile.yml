@@ -52,7 +52,7 @@ tasks:
       - . .ci/env && CHRONIK_SUITE=all go test -count=1 -timeout 30m -run 'TestKcat|TestJava|TestKafkaPython|TestAiokafka|TestConfluent|TestKafkaJS|TestFranz|TestSarama|TestTransactions|TestConsumerProtocol|TestOnlineUpgrade' -v -p 1 ./cmd/e2e/clients ./cmd/e2e/security
 
   goldens:
-    desc: the same bytes as Apache Kafka 4.3.1, for every API and version
+    desc: compares responses with those of Apache Kafka 4.3.1, for every API and version; some fields are masked
     cmds: [CHRONIK_SUITE=all go test -count=1 -run TestGoldens -v ./cmd/e2e/wire]
 
   goldens:capture:
@@ -65,7 +65,7 @@ tasks:
     cmds: [.ci/run lint, go test ./cmd/lint]
 
   mutants:
-    desc: plants a bug against each promise and expects the tests to find it
+    desc: plants the bugs of cmd/mutants and expects the tests to find each
     cmds: [go run ./cmd/mutants]
 
   gate:

@@ -80,6 +80,9 @@ func startSecured(t *testing.T, nodes int, configs map[string]string) *secured {
 
 func (s *secured) logs(text string) {
 	s.t.Helper()
+	if s.t.Failed() { // the line will not come
+		s.t.FailNow()
+	}
 	waitUntil(s.t, "the log has "+text, func() bool { return s.log.contains(text) })
 }
 

@@ -37,7 +37,8 @@ func main() {
 	draw := flag.Int("draw", 0, "how many to draw; 0: all")
 	by := flag.String("by", "", "the text that decides the draw")
 	alone := flag.Bool("gate", false, "the bugs that the simulation must find by itself")
-	jobs := flag.Int("jobs", runtime.GOMAXPROCS(0), "how many bugs to try at the same time")
+	// One more than there are CPUs, since many tests fail by waiting for a deadline.
+	jobs := flag.Int("jobs", runtime.GOMAXPROCS(0)+1, "how many bugs to try at the same time")
 	flag.Parse()
 	from := mutants
 	if *alone {
