@@ -136,8 +136,8 @@ func (t *Tracker) mark(s *segment.SegmentInfo, from []wal.ReplicaID, damage *wal
 	t.damaged = append(t.damaged, &damaged{base: s.Base, generation: s.Generation, from: from, lost: lost, compacted: s.Compacted})
 	t.o.Node.Health.Conditions.Raise(health.DataCorrupt, health.Condition{Subject: t.damageSubject(s.Base, s.Generation),
 		Problem: fmt.Sprintf("partition %s, offsets %d to %d: %v", t.o.Name, s.Base, s.NextOffset-1, damage),
-		Advice: "start the partition's other replicas, which repair it; if there are none, stop the node and run " +
-			"`chronik-server repair DIR`"})
+		Advice: "start the partition's other replicas, which repair it; if there are none, " +
+			health.RepairAdvice(t.o.Node.DataDir)})
 	t.retry = 0
 	return true
 }
