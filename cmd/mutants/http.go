@@ -4,6 +4,8 @@ const httpGuard = "actors/httpserver/http_guard.go"
 
 var (
 	httpLoginTests = []string{"-count=1 -run TestHTTPPortSecurity ./cmd/e2e/security"}
+	httpTableTests = []string{"-count=1 ./actors/httpserver"}
+	httpACLTests   = []string{"-count=1 -run TestHTTPAuthorizesResources ./actors/inprocess"}
 	otherSiteTests = []string{"-count=1 -run TestOtherSitesAreRefused ./cmd/chronik-server/console"}
 )
 
@@ -15,6 +17,12 @@ var httpMutants = []mutant{
 		"metrics && !n.Settings.MetricsAuth", "metrics", httpLoginTests},
 	{"HTTP", "a user who may read metrics may inject faults", httpGuard,
 		"operation := acl.Alter", "operation := acl.Describe", httpLoginTests},
+	{"HTTP", "a path without a service is public", "actors/httpserver/services.go",
+		"Service{Access: Operator}", "Service{Access: Public}", httpTableTests},
+	{"HTTP", "resources are served before the broker has started", httpGuard,
+		"access == PerResource && c.gate == nil", "false", httpTableTests},
+	{"HTTP", "a user may use every resource", "actors/httpserver/caller.go",
+		"return c.gate.Authorize(c.Subject, p, name)", "return nil", httpACLTests},
 	{"HTTP", "connections have no limit", "actors/httpserver/connections.go",
 		"len(h.open) >= h.limit", "len(h.open) >= 1000*h.limit",
 		[]string{"-count=1 -run TestObserversAreLimited ./actors/httpserver"}},
