@@ -121,7 +121,7 @@ tasks:
   verify:
     desc: what CI leaves out, some hours on two cores; runs every part and ends with their verdicts (after .ci/run install)
     cmds:
-      - .ci/verify verify:e2e verify:extended mutants gate verify:seeds verify:fuzz race verify:race verify:bench
+      - .ci/verify verify:fuzz verify:extended verify:seeds gate verify:e2e mutants race verify:race verify:bench
 
   verify:e2e:
     desc: real processes - the extended suite, and the integration suite at full size with new seeds and its time limits judged
