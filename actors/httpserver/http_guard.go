@@ -5,10 +5,12 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"time"
 
 	"chronik/actors/auth"
 	"chronik/actors/gate"
 	"chronik/protocol/acl"
+	"chronik/protocol/config"
 )
 
 // guard passes a request on if it meets the Access of its service and there is room. If public requests counted as
@@ -45,6 +47,9 @@ func (n *Server) newCaller(r *http.Request, s Service) *Caller {
 // authorizeHTTP decides a request, and answers it if it is refused.
 func (n *Server) authorizeHTTP(w http.ResponseWriter, r *http.Request, access Access, c *Caller) bool {
 	metrics := access == Monitor
+	if !metrics && c.gate != nil && n.Settings.Mode == config.Standalone {
+		n.awaitBootstrap(r.Context())
+	}
 	switch open := n.Auth.Unprotected(); {
 	case access == PerResource && c.gate == nil:
 		Refuse(w, http.StatusServiceUnavailable, errStarting.Error())
@@ -73,6 +78,17 @@ func (n *Server) authorizeHTTP(w http.ResponseWriter, r *http.Request, access Ac
 		return false
 	}
 	return true
+}
+
+const bootstrapTimeout = 5 * time.Second
+
+// awaitBootstrap waits until the node knows whether it needs a login. A new standalone node learns that a moment after
+// it has printed its banner, and scripts do not expect a refusal in between.
+func (n *Server) awaitBootstrap(ctx context.Context) {
+	deadline := time.Now().Add(bootstrapTimeout)
+	for !n.Auth.Unprotected() && !n.Auth.Authenticates() && ctx.Err() == nil && time.Now().Before(deadline) {
+		time.Sleep(10 * time.Millisecond)
+	}
 }
 
 // login sets the caller's principal, or answers the request.

@@ -1,10 +1,12 @@
 package httpserver
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -112,4 +114,31 @@ func TestCallerFailsClosed(t *testing.T) {
 	}
 	expectBug(t, "does not declare", func() { _ = c.Authorize(gate.On(acl.Topic, acl.Write), "t") })
 	expectBug(t, "has no caller", func() { CallerOf(&http.Request{}) })
+}
+
+// bootstrapping turns out to be unprotected when it is asked again.
+type bootstrapping struct {
+	security
+	asked int
+}
+
+func (b *bootstrapping) Unprotected() bool {
+	b.asked++
+	return b.asked > 1
+}
+
+func TestStandaloneNodeAwaitsItsBootstrap(t *testing.T) {
+	admits := func(ctx context.Context, a Authenticator) bool {
+		n := &Server{Options: Options{Settings: &config.Settings{Mode: config.Standalone}, Auth: a}}
+		r := httptest.NewRequestWithContext(ctx, "GET", "/faults", nil)
+		return n.authorizeHTTP(httptest.NewRecorder(), r, Operator, &Caller{gate: &gate.Gate{}})
+	}
+	if !admits(t.Context(), &bootstrapping{security: unknown}) {
+		t.Error("a request during the bootstrap was refused")
+	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if admits(ended, unknown) {
+		t.Error("a request was admitted because its wait ended")
+	}
 }
