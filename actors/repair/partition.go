@@ -73,9 +73,7 @@ func (p *Plan) planPartitions() error {
 			Tiered:  strings.EqualFold(strings.TrimSpace(t.Configs["remote.storage.enable"]), "true"),
 			End:     r.End(), OpenEnded: !p.found.Log.EndKnown(g), term: max(r.Log.HardState.Term, r.Segments.Last.Term),
 			birth: wal.Birth{Group: g, Name: name, Topic: t.ID, Partition: int32(x.Index), Voters: x.BirthVoters(), Self: self}}
-		if x.Revival != nil {
-			row.term = max(row.term, x.Revival.Term)
-		}
+		row.term = max(row.term, x.TermFloor())
 		row.Corrupt = row.Corrupt || row.Tiered && row.OpenEnded && !p.Rejoin // only a new checkpoint can ask for a search
 		if row.OpenEnded && !p.Rejoin && !row.Corrupt {
 			row.Corrupt = replica.EndsInTransaction(r.Segments.Checkpoint, r.Tail) // it may need a marker
