@@ -41,7 +41,9 @@ func tooLarge(size, limit int) *Error {
 	return Errorf(kerror.InvalidRequest, "the request has %d bytes; the limit is %d", size, limit)
 }
 
-func malformed(err error) *Error { return Errorf(kerror.InvalidRequest, "malformed request: %.200s", err) }
+func malformed(err error) *Error {
+	return Errorf(kerror.InvalidRequest, "malformed request: %.200s", err)
+}
 
 func (e *Error) Error() string {
 	if e.inferred {
