@@ -132,4 +132,6 @@ type (
 		Incarnation uint64 // of the replica, unique within the node's process
 		Entries     []wal.Entry
 	}
+	// Diverged reports that a replica has committed entries which its leader lacks.
+	Diverged struct{ Group wal.GroupID }
 )

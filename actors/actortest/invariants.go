@@ -120,6 +120,8 @@ func (inv *Invariants) event(n *Node, event any) {
 		}
 		inv.votes[k] = e.For
 		inv.promised(promised{e.Group, e.Replica, false}, e.Term)
+	case *actors.Diverged:
+		inv.c.Fail("group %d: node %d takes its leader for diverged", e.Group, n.ID)
 	case *actors.Compacted:
 		inv.Compactions++
 	case *actors.Reconfigured:

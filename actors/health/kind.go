@@ -17,6 +17,7 @@ const (
 	DataCorrupt Kind = iota
 	DataLost
 	DataSetAside
+	ReplicaDiverged
 	DiskFull
 	ReserveMissing
 	ReclaimBlocked
@@ -47,15 +48,16 @@ type KindInfo struct {
 }
 
 var kinds = [kindCount]KindInfo{
-	DataCorrupt:    {"data_corrupt", "storage", Critical, "A local file is corrupt or missing, and is not repaired yet."},
-	DataLost:       {"data_lost", "storage", Warning, "A repair has given up records."},
-	DataSetAside:   {"data_set_aside", "storage", Warning, "Local data that the node cannot use or explain is kept."},
-	DiskFull:       {"disk_full", "disk", Critical, "The node rejects writes because its disk is full."},
-	ReserveMissing: {"reserve_missing", "disk", Warning, "The space reserved for a full disk is not allocated."},
-	ReclaimBlocked: {"reclaim_blocked", "disk", Warning, "The space of deleted records cannot be reclaimed."},
-	ErasureOverdue: {"erasure_overdue", "disk", Warning, "Deleted records are still on disk after their deadline."},
-	OptionIgnored:  {"option_ignored", "settings", Warning, "An option or setting of the node has no effect."},
-	ClockJumped:    {"clock_jumped", "nodes", Warning, "The node's clock has jumped, and expiry does not follow it yet."},
+	DataCorrupt:     {"data_corrupt", "storage", Critical, "A local file is corrupt or missing, and is not repaired yet."},
+	DataLost:        {"data_lost", "storage", Warning, "A repair has given up records."},
+	DataSetAside:    {"data_set_aside", "storage", Warning, "Local data that the node cannot use or explain is kept."},
+	ReplicaDiverged: {"replica_diverged", "storage", Critical, "A replica has committed entries that its leader lacks."},
+	DiskFull:        {"disk_full", "disk", Critical, "The node rejects writes because its disk is full."},
+	ReserveMissing:  {"reserve_missing", "disk", Warning, "The space reserved for a full disk is not allocated."},
+	ReclaimBlocked:  {"reclaim_blocked", "disk", Warning, "The space of deleted records cannot be reclaimed."},
+	ErasureOverdue:  {"erasure_overdue", "disk", Warning, "Deleted records are still on disk after their deadline."},
+	OptionIgnored:   {"option_ignored", "settings", Warning, "An option or setting of the node has no effect."},
+	ClockJumped:     {"clock_jumped", "nodes", Warning, "The node's clock has jumped, and expiry does not follow it yet."},
 
 	PrefixFenced:      {"prefix_fenced", "object-store", Critical, "Another copy of the cluster owns the prefix."},
 	ObjectUnreadable:  {"object_unreadable", "object-store", Critical, "A tiered object is corrupt or missing."},

@@ -113,6 +113,8 @@ type Group struct {
 	members    membership
 	rest       quiescence
 	revival    *cluster.Revival
+	diverged   *divergence
+	noted      wal.Index // the commit index that noteIdle last stored
 }
 
 // New returns a group that continues from what was recovered. The owner calls Begin when it gets its Started
@@ -272,7 +274,7 @@ func (g *Group) kick() {
 }
 
 func (g *Group) step(m *message.RaftMessage) {
-	if m.Msg == nil || g.revival.Excludes(wal.ReplicaID(m.Msg.GetFrom())) {
+	if m.Msg == nil || g.revival.Excludes(wal.ReplicaID(m.Msg.GetFrom())) || g.fromDivergedLeader(m.Msg) {
 		return
 	}
 	if lastHeartbeat(m.Msg) {
@@ -351,6 +353,9 @@ func (g *Group) ready() {
 		g.apply(rd.Committed)
 	}
 	g.rn.Applied(&rd)
+	if g.diverged != nil && g.applied > g.diverged.commit {
+		g.EndDivergence()
+	}
 	for _, r := range rd.Reads {
 		if len(r.RequestCtx) == 8 {
 			token := binary.LittleEndian.Uint64(r.RequestCtx)
@@ -471,8 +476,8 @@ func (g *Group) roleChanged() {
 	g.m.RoleChanged(now)
 }
 
-// Note writes the newest commit index to the WAL when the node stops. Normally it is written with the next
-// entries.
+// Note writes the newest commit index to the WAL when the node stops or the group falls idle. Normally it is
+// written with the next entries.
 func (g *Group) Note(ctx actor.Context) {
 	hs := g.rn.HardState()
 	ctx.Send(g.c.Node.WAL, &message.WriteLog{Write: wal.Write{Group: g.c.Group, HardState: &hs}})

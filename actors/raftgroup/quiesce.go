@@ -68,6 +68,7 @@ func (g *Group) quiesce(n int) bool {
 		g.send(&pb.Message{Type: pb.MsgHeartbeat.Enum(), From: &from, To: &to, Term: &term, Index: &last, Commit: &last, Context: quiesceContext})
 	}
 	g.rest.quiet, g.rest.quiesced = 0, true
+	g.noteIdle()
 	g.shed()
 	return true
 }
@@ -103,6 +104,7 @@ func (g *Group) agree() {
 	g.rest.asked = nil
 	if g.role.Leader == wal.ReplicaID(m.GetFrom()) && uint64(g.role.Term) == m.GetTerm() && uint64(g.rn.Last()) == m.GetIndex() && g.settled() {
 		g.rest.quiesced = true
+		g.noteIdle()
 		g.shed()
 	}
 }

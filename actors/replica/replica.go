@@ -212,6 +212,8 @@ func (r *Replica) Receive(ctx actor.Context) {
 	if r.driveTier(ctx); !r.gone {
 		r.letIn(ctx)
 		r.keepTime(ctx)
+	} else {
+		r.g.EndDivergence()
 	}
 	r.countBacklog()
 	r.countProducers()

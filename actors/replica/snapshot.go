@@ -25,6 +25,11 @@ func (r *Replica) Prepare(from wal.ReplicaID, data []byte, pos wal.Position, don
 	ctx := r.context()
 	retry := func(bool) { r.Prepare(from, data, pos, done) }
 	c, err := decodeCheckpoint(data)
+	if err == nil && pos.Index >= r.g.Applied() && !c.State.continues(r.log.end, r.log.high) {
+		r.g.Diverge()
+		done(false)
+		return
+	}
 	if k := r.copy; k != nil && k.paused && err == nil && c.Last == pos && !r.closing {
 		r.stepCopy(ctx, k.resume(from, c, data, done, retry))
 		return

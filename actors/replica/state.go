@@ -142,6 +142,14 @@ func (s *state) epochAt(o kafka.Offset) kafka.LeaderEpoch {
 	return s.Epochs[i-1].Epoch
 }
 
+// continues reports whether a later state may include the records that an earlier one has below an offset.
+func (s *state) continues(earlier *state, below kafka.Offset) bool {
+	if below <= max(s.LogStart, earlier.LogStart) {
+		return true
+	}
+	return s.NextOffset >= below && s.epochAt(below-1) == earlier.epochAt(below-1)
+}
+
 // The first byte of an encoded checkpoint is its version. Nodes that only know version 1 would lose
 // transactions, so a checkpoint with transactions has version 2. Nodes that only know version 2 look for
 // aborted transactions in the checkpoint, and would serve the records of those that are only in .txn files.

@@ -1,5 +1,7 @@
 package main
 
+var divergenceTests = []string{"-count=1 -run TestDivergedReplica ./actors/actortest"}
+
 var sharingTests = []string{"-count=1 -failfast -run Shar|Drain|Space|Purge|Deleted|FullDisk|Records|Locat|Claimed ./wal ./wal/segment"}
 
 var completenessTests = []string{"-count=1 -run ompleteLogIs ./wal"}
@@ -43,6 +45,12 @@ var storageMutants = []mutant{
 		"w.end = to", "w.end = maxPlace(from, place{Gen: to.Gen})", completenessTests},
 	{"LOG", "a round that was synced behind a torn one counts as acknowledged", "wal/witness.go",
 		"if w.end == from {", "if !from.less(w.end) {", completenessTests},
+	{"LOG", "an idle replica forgets in a crash what was committed", "actors/raftgroup/diverged.go",
+		"g.Note(g.ctx)", "", divergenceTests},
+	{"LOG", "a replica follows a leader that lacks its committed entries", "actors/raftgroup/diverged.go",
+		"if g.rn.Contradicts(m) {", "if false {", divergenceTests},
+	{"LOG", "a snapshot replaces other committed records", "actors/replica/state.go",
+		" && s.epochAt(below-1) == earlier.epochAt(below-1)", "", divergenceTests},
 	{"LOG", "a retired file counts as lost", "wal/witness.go",
 		"head.Oldest = l.files[1].Gen", "head.Oldest = l.files[0].Gen", completenessTests},
 	{"LOG", "a repaired member keeps its vote", "actors/repair/apply.go",

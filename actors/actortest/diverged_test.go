@@ -1,0 +1,77 @@
+package actortest
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"chronik/actors/health"
+	"chronik/actors/message"
+	"chronik/wal/verify"
+	"chronik/wal/vfs"
+)
+
+// Nodes 1 and 2 acknowledge while 3 is down. 2 is rolled back, and goes on with 3. Node 1 then has the last copy.
+func TestDivergedReplicaKeepsItsRecords(t *testing.T) {
+	for _, x := range []struct{ lost, later int }{{1, 0}, {1, 5}, {1, 200}, {200, 0}, {60, 30}, {60, 200}} {
+		t.Run(fmt.Sprint(x), func(t *testing.T) {
+			c := NewCluster(1, 3)
+			c.Knobs.FlushBytes, c.Knobs.KeepBytes = 2<<10, 2<<10
+			r := &lossClients{t: t, c: c, client: c.NewClient("admin")}
+			write := func(records int) {
+				want := len(r.acks) + records
+				r.paused = records == 0
+				if !c.RunUntil(time.Minute, func() bool { return len(r.acks) >= want }) {
+					t.Fatal("no acknowledgement: ", c.Violation)
+				}
+				r.paused = true
+				c.RunFor(2 * time.Second)
+			}
+			one, two, three := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+			r.restartAll()
+			r.client.CreateTopic("t", 1, 3, func() { r.produce(c.NewClient("producer"), 0) })
+			write(3)
+			three.Crash()
+			c.RunFor(5 * time.Second)
+			older := two.Disk.Kill()
+			write(x.lost)
+			acked := r.acks
+			one.Crash()
+			two.Crash()
+			c.OnEvent = nil // the invariants do not allow two histories
+			two.RollBack(older)
+			two.Start()
+			three.Start()
+			c.RunFor(10 * time.Second)
+			write(x.later)
+			diverged := func() bool {
+				return strings.Contains(fmt.Sprint(one.Handle.Node.Health.Conditions.Of(health.ReplicaDiverged)), "t-0")
+			}
+			for range 2 {
+				one.Crash()
+				one.Start()
+				r.await("the condition", diverged)
+				write(3)
+			}
+			var out strings.Builder
+			if _, err := verify.Export(one.Disk.Kill(), "data", "t-0", nil, nil, &out); err != nil {
+				t.Fatal(err)
+			}
+			for _, a := range acked {
+				if !strings.Contains(out.String(), a.value) {
+					t.Fatalf("node 1 has lost offset %d", a.offset)
+				}
+			}
+			if x.later == 0 {
+				two.ask(t, message.CmdDeleteTopics, message.DeleteTopics{Topics: []message.TopicName{{Name: "t"}}})
+				r.await("the end of the condition", func() bool { return !diverged() })
+				return
+			}
+			one.Crash()
+			one.Disk = vfs.NewMem()
+			one.Start()
+			r.await("full redundancy", func() bool { return (&Wiper{w: &Workload{c: c}}).Redundant() == "" })
+		})
+	}
+}
