@@ -78,6 +78,9 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, *Recovery, error) {
 			l.sharing.Released[id] = st.Base.Index
 		}
 	}
+	if out.Proven && l.o.Owner.Started && !rec.witnessed && !l.o.NoSync {
+		l.o.Logf("%s is missing or corrupt, so a loss of the log's last writes cannot be detected", dir+WitnessSuffix)
+	}
 	if rec.torn > 0 {
 		l.o.Logf("truncating a torn write left by a crash: %d unacknowledged bytes in %s at offset %d",
 			rec.torn, rec.tornFile, rec.tornAt)

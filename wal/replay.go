@@ -10,12 +10,13 @@ import (
 
 // recovery collects the content of the frames, in the order in which they were written.
 type recovery struct {
-	groups   map[GroupID]*groupLog
-	dropped  map[GroupID]bool
-	end      place // of the last valid frame
-	torn     int64
-	tornFile string
-	tornAt   int64
+	witnessed bool
+	groups    map[GroupID]*groupLog
+	dropped   map[GroupID]bool
+	end       place // of the last valid frame
+	torn      int64
+	tornFile  string
+	tornAt    int64
 	// frameRead, if set, is called for every valid frame.
 	frameRead func(f *file, bytes int64)
 }

@@ -106,6 +106,7 @@ func (l *Log) checkComplete(rec *recovery) error {
 	if err != nil {
 		return err
 	}
+	rec.witnessed = w.end.Gen > 0
 	checked := l.o.Owner.Directory != DirectoryID{} && w.end.Gen > 0
 	ours := checked && w.directory == l.o.Owner.Directory
 	found := l.sharing.Found

@@ -156,3 +156,15 @@ func TestIncompleteLogIsRefusedRightAfterARound(t *testing.T) {
 		t.Errorf("after a power failure the witness has %v, expected %v: %v", w.end, l.synced, err)
 	}
 }
+
+func TestLostWitnessIsLogged(t *testing.T) {
+	disk, _ := threeFiles(t)
+	disktest.Must(t, disk.Remove("wal.witness"))
+	o, lines := witnessed(), 0
+	o.Owner.Started, o.Logf = true, func(string, ...any) { lines++ }
+	mustOpen(t, disk, o)
+	mustOpen(t, disk.Kill(), o)
+	if lines != 1 {
+		t.Errorf("two starts have logged %d lines", lines)
+	}
+}

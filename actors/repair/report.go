@@ -72,7 +72,8 @@ func (p *Plan) Report() string {
 		printf("%s", x.warnings())
 	}
 	for _, g := range p.orphans {
-		printf("Group %d %q belongs to no known partition, and is set aside.\n", g, p.found.Replicas[g].Name)
+		printf("Group %d %q belongs to no known partition, and is set aside. Its records, below offset %d, are not served; "+
+			"`chronik-server verify-log --dump` exports them from there.\n", g, p.found.Replicas[g].Name, p.found.Replicas[g].End())
 	}
 	switch {
 	case p.Rejoin:

@@ -21,8 +21,12 @@ func (p *Plan) checkSecurity() error {
 	if _, err := wal.ReadFile(p.o.FS, path.Join(p.o.Dir, auth.EnrollmentName)); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+	command := "`cluster secure` with a new --dir"
+	if p.image.Security != nil {
+		command = "`cluster secure --finish` with the same --dir as before"
+	}
 	advice := "so the repaired node would be open to everyone; add --accept-unsecured, start the node where no " +
-		"client can reach it, and run `cluster secure` with a new --dir"
+		"client can reach it, and run " + command
 	if p.Rejoin { // consent is still needed: nothing forces the node to rejoin
 		advice = "but this node gets them back when it rejoins its cluster; add --accept-unsecured and start it as " +
 			"usual. Do not start it standalone or run `recover` on it before then: it would be open to everyone"

@@ -135,7 +135,7 @@ func (t *Tracker) mark(s *segment.SegmentInfo, from []wal.ReplicaID, damage *wal
 	t.o.Node.Metrics.GetOrCreateCounter("chronik_segments_damaged_total").Inc()
 	t.damaged = append(t.damaged, &damaged{base: s.Base, generation: s.Generation, from: from, lost: lost, compacted: s.Compacted})
 	t.o.Node.Health.Conditions.Raise(health.DataCorrupt, health.Condition{Subject: t.damageSubject(s.Base, s.Generation),
-		Problem: fmt.Sprintf("partition %s, offsets %d to %d: %v", t.o.Name, s.Base, s.NextOffset-1, damage),
+		Problem: fmt.Sprintf("partition %s, within offsets %d to %d: %v", t.o.Name, s.Base, s.NextOffset-1, damage),
 		Advice: "start the partition's other replicas, which repair it; if there are none, " +
 			health.RepairAdvice(t.o.Node.DataDir)})
 	t.retry = 0
