@@ -124,7 +124,14 @@ func (r *Replica) endVerification(ctx actor.Context, id kafka.ProducerID, code k
 	if code != kerror.None {
 		r.notLetIn(&v.waiting[0].Header, r.o.Node.Env.Clock.Now())
 	}
+	again := false
 	for _, m := range v.waiting {
+		// A batch that adds its partition is not refused because an earlier one found it missing.
+		again = again || code == kerror.TransactionAbortable && m.Transaction.Add && !v.waiting[0].Transaction.Add
+		if again {
+			r.appendNow(ctx, m)
+			continue
+		}
 		if code == kerror.None {
 			if c, text := r.mayAppend(m); c != kerror.None {
 				r.refuseForNow(ctx, m, c, text)
