@@ -177,7 +177,7 @@ func TestDamageMatrix(t *testing.T) {
 // pinnedCells are in every sample, because each is the only test of a check.
 var pinnedCells = regexp.MustCompile(`/single/(format|snapshot|wal)/\d+/flipped-head|/single/ref/\d+/removed|` +
 	`/(repair-moves|repair-stage)/\d+/cut|/(security|rejoining)/\d+/(removed|flipped)/123|` +
-	`/two-busy/wal/\d+/older/132`)
+	`/two-busy/wal/\d+/older/132|/repair-stage/\d+/removed`)
 
 func (f *matrixFixture) runRow(t *testing.T, kind string) {
 	cells := map[string]matrixCell{}

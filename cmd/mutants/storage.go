@@ -51,6 +51,8 @@ var storageMutants = []mutant{
 		"if g.rn.Contradicts(m) {", "if false {", divergenceTests},
 	{"LOG", "a snapshot replaces other committed records", "actors/replica/state.go",
 		" && s.epochAt(below-1) == earlier.epochAt(below-1)", "", divergenceTests},
+	{"LOG", "retention deletes tiered records that a repaired partition is about to adopt", "actors/replica/retention.go",
+		" && !r.adopting()", "", []string{"-count=1 -failfast -run TestDamageMatrix/repairing ./actors/actortest"}},
 	{"LOG", "a retired file counts as lost", "wal/witness.go",
 		"head.Oldest = l.files[1].Gen", "head.Oldest = l.files[0].Gen", completenessTests},
 	{"LOG", "a repaired member keeps its vote", "actors/repair/apply.go",
