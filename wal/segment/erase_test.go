@@ -245,3 +245,13 @@ func TestErasureWithoutRoomIsLeftToADrain(t *testing.T) {
 		t.Errorf("the record is in %v", names)
 	}
 }
+
+func TestRestartKeepsTheKindsOfPurgeApart(t *testing.T) {
+	t.Parallel()
+	before, after := purge{ripe: ranges{{3, 90}}, urgent: ranges{{70, 80}}, waiting: ranges{{95, 96}}}, purge{}
+	after.restore(before.writes()[1].Entries)
+	if !slices.Equal(after.waiting, ranges{{70, 80}, {95, 96}}) || !slices.Equal(after.expired, ranges{{3, 69}, {81, 90}}) ||
+		after.expiredFor < longestDelay {
+		t.Errorf("%+v", after)
+	}
+}

@@ -22,6 +22,8 @@ const maxPurged = 64
 // by PurgeAfter for every filesPerDelay files, which makes 4 MiB/s, and by maxDelays of them at most, which is a day.
 const filesPerDelay, maxDelays = 4, 24 * 60
 
+const longestDelay = maxDelays * time.Minute
+
 // purgeTrailer is the size of what follows the ranges of a complete record. Earlier releases read it as an empty range.
 const purgeTrailer = 6
 
@@ -59,31 +61,43 @@ func (rs ranges) contain(gen uint64) bool {
 	return slices.ContainsFunc(rs, func(g generations) bool { return g.first <= gen && gen <= g.last })
 }
 
-func (rs ranges) without(gen uint64) (out ranges) {
+func (rs ranges) without(x generations) (out ranges) {
 	for _, g := range rs {
-		if g.first < gen {
-			out = append(out, generations{g.first, min(g.last, gen-1)})
+		if g.first < x.first {
+			out = append(out, generations{g.first, min(g.last, x.first-1)})
 		}
-		if g.last > gen {
-			out = append(out, generations{max(g.first, gen+1), g.last})
+		if g.last > x.last {
+			out = append(out, generations{max(g.first, x.last+1), g.last})
 		}
 	}
 	return out
 }
 
+func (rs ranges) except(others ranges) ranges {
+	for _, x := range others {
+		rs = rs.without(x)
+	}
+	return rs
+}
+
 // erased records that a file has no deleted records left.
 func (p *purge) erased(gen uint64) {
 	p.urgentTurn = !p.urgent.contain(gen)
-	p.ripe, p.urgent = p.ripe.without(gen), p.urgent.without(gen)
+	file := generations{gen, gen}
+	p.ripe, p.urgent = p.ripe.without(file), p.urgent.without(file)
 }
 
 // writes returns what replaces the journal's record.
 func (p *purge) writes() []wal.Write {
 	record := []byte{journalVersion}
-	for _, g := range slices.Concat(p.ripe, p.waiting, p.expired) {
+	slow, waited := p.expired, p.expiredFor
+	if rest := p.ripe.except(p.urgent); len(rest) > 0 { // a restart continues their pass at once
+		slow, waited = slices.Concat(rest, slow), max(waited, longestDelay)
+	}
+	for _, g := range slices.Concat(p.urgent, p.waiting, slow) {
 		record = le.AppendUint64(le.AppendUint64(record, g.first), g.last)
 	}
-	record = le.AppendUint32(le.AppendUint16(record, uint16(len(p.expired))), uint32(p.expiredFor/time.Second))
+	record = le.AppendUint32(le.AppendUint16(record, uint16(len(slow))), uint32(waited/time.Second))
 	return []wal.Write{{Group: purgeGroup, Drop: true}, recordWrite(purgeGroup, 1, record)}
 }
 
