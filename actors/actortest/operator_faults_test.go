@@ -94,8 +94,14 @@ func (o *operator) recoverSurvivor() bool {
 		return !slices.Contains(p.Replicas, kafka.NodeID(survivor.ID))
 	})
 	o.recoverFrom(survivor)
-	if losesCoordinator { // doctor finds these itself, by comparing partitions with coordinators
-		s.c.RunFor(5 * time.Second)
+	if losesCoordinator { // doctor calls a transaction hanging if it is open in a partition, but at no coordinator
+		s.await("coordinators without an open transaction", func() bool {
+			list := &kmsg.ListTransactionsRequest{StateFilters: []string{"Ongoing", "PrepareCommit", "PrepareAbort"}}
+			return !slices.ContainsFunc(s.c.Nodes, func(n *Node) bool {
+				a, ok := s.once(KafkaAddr(n.ID), list).(*kmsg.ListTransactionsResponse)
+				return !ok || a.ErrorCode != 0 || len(a.TransactionStates) > 0
+			})
+		})
 		for _, name := range s.names() {
 			abortHanging(name, func(topic string, req kmsg.Request) kmsg.Response { return s.once(s.leaderAddr(topic)(), req) })
 		}
