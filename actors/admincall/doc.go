@@ -1,5 +1,5 @@
-// Package admincall is the table of Chronik's admin calls: what Kafka's API cannot ask. Clients and nodes share it.
-// It has no behaviour: package extension encodes a call, and package api enforces its row and runs its handler.
+// Package admincall declares Chronik's admin calls: what Kafka's API cannot ask. Clients and nodes share it.
+// It has no behaviour: package extension encodes a call, and package api lists, authorizes and serves it.
 //
 // # Invariants
 //

@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"encoding/json"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -13,7 +14,8 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// respond ends an admin call, exactly once. With an error, the response may be nil.
+// respond ends an admin call, exactly once. With an error, the response may be nil. The error's message goes to
+// the audit log, so it must not quote a secret.
 type respond[Resp any] func(*Resp, *extension.Error)
 
 // adminHandler gets a request that is decoded and authorized. It audits nothing, and so changes the metadata with
@@ -42,8 +44,21 @@ func serveAdmin(c *Call, carrier *Row) bool {
 			return true
 		}
 	}
-	c.Reply(e.Reply(nil, cmp.Or(err, extension.Unsupported(e.Name))))
+	refuseUnknown(c, e, cmp.Or(err, extension.Unsupported(e.Name)))
 	return true
+}
+
+// refuseUnknown answers a request that names no call. The calls of a released carrier share their first permission,
+// and a client without it is denied whatever it sends.
+func refuseUnknown(c *Call, e extension.Envelope, err *extension.Error) {
+	if e.Via != extension.Shared && c.Client.gate.Enforced() {
+		row := adminRows[slices.IndexFunc(adminRows, func(r *adminRow) bool { return r.via == e.Via })]
+		if !c.beginGrant(c.subject(), row.needs) {
+			return
+		}
+		err = cmp.Or(require(&c.grant, "this request", row.needs[0], acl.ClusterName), err)
+	}
+	c.Reply(e.Reply(nil, err))
 }
 
 // bind returns the row that enforces a call's permissions, size limit and audit event around its handler.
@@ -61,6 +76,7 @@ func bind[Req, Resp any](call *extension.Call[Req, Resp], handle adminHandler[Re
 	declared := append([]gate.Permission{createInCluster}, row.needs...) // for Grant.MayCreateTopic
 	row.serve = func(c *Call, e extension.Envelope, carrier *Row) {
 		s := c.subject()
+		s.Detail = "call=" + call.Name
 		if call.Via == extension.Shared {
 			s.Action = call.Name
 		}
@@ -126,14 +142,17 @@ func auditAdmin[Req, Resp any](c *Call, call *extension.Call[Req, Resp], req *Re
 	if call.Target != nil {
 		t = call.Target(req)
 	}
-	record := func(outcome string) { c.recorder().Change(call.Event, t.Resource, t.Name, t.Detail, outcome) }
-	c.Client.unaudited = func() { record(unknownOutcome) }
+	c.Client.unaudited = func(outcome, reason string) {
+		if t.Detail != "" && reason != "" {
+			reason = "; " + reason
+		}
+		c.recorder().Change(call.Event, t.Resource, t.Name, t.Detail+reason, outcome)
+	}
 	return func(err *extension.Error) {
-		c.Client.unaudited = nil
 		if err != nil {
-			record(gate.Outcome(err.Code))
+			c.Client.finishAudit(gate.Outcome(err.Code), err.Message)
 		} else {
-			record(audit.OK)
+			c.Client.finishAudit(audit.OK, "")
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"net"
 
 	"chronik/actors/admincall"
+	"chronik/actors/audit"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
@@ -58,6 +59,7 @@ func provisionCommand(c *Call, kind message.CommandKind, body any, reply respond
 			reply(nil, extension.ErrorFor(code, text))
 			return
 		}
+		c.Client.finishAudit(audit.OK, "") // the change is committed, even if describing it fails
 		provisionStep(c, &provision.Request{Step: provision.Describe}, reply)
 	})
 }

@@ -22,6 +22,7 @@ import (
 	"chronik/protocol/acl"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
+	"chronik/protocol/provision"
 )
 
 type eventLog struct{ events []audit.Event }
@@ -135,6 +136,8 @@ func TestAdminCallsNeedEachPermission(t *testing.T) {
 			if e := log.events; !strings.HasSuffix(err.Code.String(), "AUTHORIZATION_FAILED") || len(e) != 1 ||
 				e[0].Kind != audit.Denial || gate.On(e[0].Resource, e[0].Operation) != missing {
 				t.Errorf("without %v: %v, events %+v", missing, err, e)
+			} else if row.via != extension.GroupWhy && e[0].Detail != "call="+row.name {
+				t.Errorf("the event does not name the call: %+v", e)
 			}
 		}
 	})
@@ -201,6 +204,42 @@ func TestAdminCallsKeepToTheirCarrier(t *testing.T) {
 		req, _ := c.via.Wrap(c.name, []byte(c.body))
 		if err := d.refusal(c.via, req); !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s %s: %v", c.name, c.body, err)
+		}
+	}
+}
+
+func TestUnknownCallsOnReleasedCarriersAreDenied(t *testing.T) {
+	t.Parallel()
+	for _, via := range []*extension.Carrier{extension.BackupRead, extension.BackupAlter, extension.Provision, extension.ACLControl} {
+		for _, body := range []string{`{`, `{"Op":"new"}`} {
+			d, log := newAdminDesk(t)
+			req, _ := via.Wrap("", []byte(body))
+			if err := d.refusal(via, req); err.Code != kerror.ClusterAuthorizationFailed || len(log.of(audit.Denial)) != 1 {
+				t.Errorf("API %d, %s: %v, events %+v", via.Key, body, err, log.events)
+			}
+		}
+	}
+}
+
+func TestProvisioningIsAuditedByItsProposal(t *testing.T) {
+	t.Parallel()
+	for code, reason := range map[kerror.Code]string{kerror.None: "", kerror.InvalidRequest: "not secured"} {
+		d, log := newAdminDesk(t, alterCluster)
+		d.Node.SetBroker(d.Node.Backups)
+		d.Node.SetMetadata(d.Node.Backups)
+		req, _ := admincall.ReplaceCA.Request(admincall.ReplaceCARequest{})
+		d.send(req)
+		answer(d, func(*message.Provision, message.Answered) any {
+			return &message.ProvisionReply{NewCA: &provision.Setup{}}
+		})
+		answer(d, func(*message.MetaCommand, message.Answered) any {
+			return &message.MetaCommandReply{Reason: code, Message: reason, Body: []byte("{}")}
+		})
+		if code == kerror.None {
+			answer(d, func(*message.Provision, message.Answered) any { return nil })
+		}
+		if e := log.events; len(e) != 1 || e[0].Outcome != gate.Outcome(code) || e[0].Detail != reason {
+			t.Errorf("%v: events %+v", code, e)
 		}
 	}
 }

@@ -23,6 +23,14 @@ func recordAutoCreation(r gate.Recorder, topic string) {
 	}
 }
 
+// finishAudit writes the event of the command or admin call under way, unless it is written already.
+func (c *Client) finishAudit(outcome, reason string) {
+	if record := c.unaudited; record != nil {
+		c.unaudited = nil
+		record(outcome, reason)
+	}
+}
+
 // audited wraps the continuation of a metadata command, so that the command is in the audit log even if the
 // client disconnects.
 func (c *Call) audited(kind message.CommandKind, body, result any, then func(kerror.Code, string),
@@ -30,10 +38,9 @@ func (c *Call) audited(kind message.CommandKind, body, result any, then func(ker
 	if !c.Client.gate.Log.Writes() || kind == message.CmdDescribeQuorum || kind == message.CmdBarrier {
 		return then
 	}
-	c.Client.unaudited = func() { c.recorder().Command(kind, body, result, unknownOutcome) }
+	c.Client.unaudited = func(outcome, _ string) { c.recorder().Command(kind, body, result, outcome) }
 	return func(code kerror.Code, text string) {
-		c.Client.unaudited = nil
-		c.recorder().Command(kind, body, result, gate.Outcome(code))
+		c.Client.finishAudit(gate.Outcome(code), "")
 		then(code, text)
 	}
 }

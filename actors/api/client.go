@@ -60,8 +60,8 @@ type Client struct {
 
 	gate      *gate.Gate
 	verdicts  gate.Cache
-	unaudited func()          // writes the command or admin call under way to the audit log; may be nil
-	pending   *pendingChanges // of the request under way; may be nil
+	unaudited func(outcome, reason string) // writes the command or admin call under way to the audit log; may be nil
+	pending   *pendingChanges              // of the request under way; may be nil
 	commits   commitSeries
 
 	unconfirmed map[wal.GroupID]struct{} // partitions that got batches with acks=0
@@ -90,9 +90,7 @@ func (c *Client) Address() string { return strings.TrimPrefix(c.Host, "/") }
 // Close releases what the connection holds on the node. It passes tell the messages that release the
 // records which share sessions have acquired.
 func (c *Client) Close(tell func(*actor.PID, any)) {
-	if c.unaudited != nil {
-		c.unaudited()
-	}
+	c.finishAudit(unknownOutcome, "")
 	c.recordPending(nil)
 	c.Throttle.Leave()
 	c.sessions.clear(c.Shared)

@@ -41,7 +41,7 @@
 //	gate*.go       what each API needs, and its refusal; package gate decides
 //	throttle.go    what each API is charged; package throttle has the quotas
 //	audit.go       when changes are audited; effects.go lists those outside the metadata
-//	admin*.go      admin calls: admin.go enforces the rows of package admincall, admin_registry.go names the handlers
+//	admin*.go      admin calls: admin.go enforces the calls of package admincall, admin_registry.go names the handlers
 //	registry.go    which APIs and versions are served
 //	address.go     the addresses of nodes that clients are told
 //	fetch_wait.go  how a fetch waits for data, and why a response may be empty

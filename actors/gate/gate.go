@@ -32,6 +32,8 @@ func (p Permission) String() string { return fmt.Sprint(p.Operation, " on ", p.R
 // Subject is who makes a request. Host is an IP address, and Action names the request in the audit log.
 type Subject struct {
 	Principal, Host, Listener, ClientID, Action string
+	// Detail is added to the events of its decisions.
+	Detail string
 }
 
 // Log is the part of audit.Log that a Gate uses.
@@ -70,6 +72,18 @@ func (g *Gate) Authorize(s Subject, p Permission, name string) error {
 		return fmt.Errorf("%w: this needs %v %q", ErrDenied, p, name)
 	}
 	return nil
+}
+
+// Permits is Authorize by the ACLs alone: an observation allows nothing.
+func (g *Gate) Permits(s Subject, p Permission, name string) bool {
+	if !g.Enforced() {
+		return true
+	}
+	if g.Stale(s.Principal) {
+		return false
+	}
+	allowed, _ := g.judge(g.View.Image(), s, p, name, 0)
+	return allowed
 }
 
 // Visible is Authorize for filtering a listing, and records nothing. The only error is ErrStale.

@@ -16,7 +16,7 @@ import (
 // Event returns an audit event of the subject.
 func (s Subject) Event(kind audit.Kind) audit.Event {
 	return audit.Event{Kind: kind, Principal: s.Principal, Host: s.Host, Listener: s.Listener, ClientID: s.ClientID,
-		Action: s.Action}
+		Action: s.Action, Detail: s.Detail}
 }
 
 // Recorder writes the changes of one subject to the audit log. It is immutable.

@@ -73,7 +73,7 @@ func (n *Server) authorizeHTTP(w http.ResponseWriter, r *http.Request, access Ac
 	if metrics {
 		operation = acl.Describe
 	}
-	if c.gate.Authorize(c.Subject, gate.On(acl.Cluster, operation), acl.ClusterName) != nil {
+	if !c.gate.Permits(c.Subject, gate.On(acl.Cluster, operation), acl.ClusterName) {
 		Refuse(w, http.StatusForbidden, "the user needs the ACL operation "+operation.String()+" on the cluster")
 		return false
 	}

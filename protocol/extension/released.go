@@ -21,7 +21,7 @@ var (
 	Provision   = &Carrier{kmsg.AlterUserSCRAMCredentials, 0x43534543, false, openProvision, writeProvision,
 		readInBand("the node refuses the request: it enforces ACLs already, or runs an older release")}
 	ACLControl = &Carrier{kmsg.CreateACLs, 0x43484c, false, openControl, writeControl,
-		readInBand("refused; this needs Alter on the cluster, and authorizer.class.name on the node")}
+		readInBand(`this needs ALTER on CLUSTER "kafka-cluster", and authorizer.class.name on the node`)}
 	Inspect  = &Carrier{kmsg.DescribeLogDirs, 0x6373, false, only("inspect"), writeInspect, readCoded}
 	Health   = &Carrier{kmsg.DescribeLogDirs, 0x43484b, true, only("health"), writeCoded, readCoded}
 	GroupWhy = &Carrier{kmsg.ConsumerGroupDescribe, 0x43484b, true, only("group-why"), writeGroups, readGroups}

@@ -1,0 +1,8 @@
+package admincall
+
+import (
+	"chronik/protocol/extension"
+)
+
+// The size limits of requests.
+const small, large = 4 << 10, extension.MaxRequest
