@@ -165,7 +165,7 @@ func TestConfirmationWithoutTerminal(t *testing.T) {
 		if (err != nil) != slices.Contains(needYes, path) {
 			t.Errorf("without --yes: %v", err)
 		}
-		if _, err = runLine(withAction(path, confirm), line, "--yes"); err != nil && c.Confirm != command.Announce {
+		if _, err = runLine(withAction(path, confirm), line, "--yes"); err != nil {
 			t.Errorf("with --yes: %v", err)
 		}
 	})

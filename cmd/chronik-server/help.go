@@ -42,12 +42,12 @@ override KAFKA_* variables, and these override the file.
 	}
 	b.WriteString(`
 A cluster of three on one machine
-  chronik-server --kafka-port 9092 --advertised-addr localhost --node-id 1 \
-    raft-cluster --raft-addr 0.0.0.0:9192 --peers "2@localhost:9292,3@localhost:9392" --bootstrap
-  chronik-server --kafka-port 9093 --advertised-addr localhost --node-id 2 \
-    raft-cluster --raft-addr 0.0.0.0:9292 --peers "1@localhost:9192,3@localhost:9392"
-  chronik-server --kafka-port 9094 --advertised-addr localhost --node-id 3 \
-    raft-cluster --raft-addr 0.0.0.0:9392 --peers "1@localhost:9192,2@localhost:9292"
+  chronik-server --kafka-port 9092 --bind-addr 127.0.0.1 --advertised-addr localhost --node-id 1 \
+    raft-cluster --raft-addr 127.0.0.1:9192 --peers "2@localhost:9292,3@localhost:9392" --bootstrap
+  chronik-server --kafka-port 9094 --bind-addr 127.0.0.1 --advertised-addr localhost --node-id 2 \
+    raft-cluster --raft-addr 127.0.0.1:9292 --peers "1@localhost:9192,3@localhost:9392"
+  chronik-server --kafka-port 9096 --bind-addr 127.0.0.1 --advertised-addr localhost --node-id 3 \
+    raft-cluster --raft-addr 127.0.0.1:9392 --peers "1@localhost:9192,2@localhost:9292"
 `)
 	return b.String() + manualIndex()
 }

@@ -58,7 +58,8 @@ func (c *Client) ACLs(ctx context.Context, filters ...acl.Filter) ([]acl.ACL, er
 }
 
 // AddACLs adds any number of ACLs. Denies go first, so that no Allow is in force without them if a request fails.
-func (c *Client) AddACLs(ctx context.Context, acls []acl.ACL) error {
+// Each request must succeed within timeout.
+func (c *Client) AddACLs(ctx context.Context, acls []acl.ACL, timeout time.Duration) error {
 	acls = slices.SortedStableFunc(slices.Values(acls), func(a, b acl.ACL) int { return int(a.Permission - b.Permission) })
 	for chunk := range slices.Chunk(acls, 1000) {
 		req := kmsg.NewPtrCreateACLsRequest()
@@ -68,7 +69,9 @@ func (c *Client) AddACLs(ctx context.Context, acls []acl.ACL) error {
 				ResourceName: a.Name, Principal: a.Principal, Host: a.Host, Operation: kmsg.ACLOperation(a.Operation),
 				PermissionType: kmsg.ACLPermissionType(a.Permission)})
 		}
+		ctx, cancel := context.WithTimeout(ctx, timeout)
 		resp, err := req.RequestWith(ctx, c.kafka)
+		cancel()
 		if err != nil {
 			return fmt.Errorf("cannot add ACLs: %w", err)
 		}

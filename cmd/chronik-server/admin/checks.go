@@ -40,6 +40,14 @@ var checks = []namedCheck{
 	{"storage", checkReported}, {"settings", checkReported},
 }
 
+// CheckNames returns the names of the doctor's checks.
+func CheckNames() (names []string) {
+	for _, c := range checks {
+		names = append(names, c.name)
+	}
+	return names
+}
+
 // examination is one run of a check.
 type examination struct {
 	*facts
@@ -122,10 +130,7 @@ func (r *Report) Skip(names []string) {
 
 // ValidateChecks returns an error unless all names are those of checks.
 func ValidateChecks(names []string) error {
-	var known []string
-	for _, c := range checks {
-		known = append(known, c.name)
-	}
+	known := CheckNames()
 	for _, name := range names {
 		if !slices.Contains(known, name) {
 			return fail(ErrInvalid, "unknown check %q; available: %s", name, strings.Join(known, ", "))

@@ -59,12 +59,12 @@ func (p *PartView) Target() []int32 { return placement.Missing(p.Replicas, p.Rem
 
 // QuorumView is the metadata quorum, or why it is unknown.
 type QuorumView struct {
-	Err      error
-	Leader   int32
-	Epoch    int32
-	End      int64
-	Voters   []QuorumMember
-	Watchers []QuorumMember
+	Err       error
+	Leader    int32
+	Epoch     int32
+	End       int64
+	Voters    []QuorumMember
+	Observers []QuorumMember
 }
 
 // QuorumMember is a voter or an observer.
@@ -74,17 +74,26 @@ type QuorumMember struct {
 	Dir [16]byte
 }
 
-// Look reads the whole state. It fails only if the cluster's metadata cannot be read; nodes that do not
+// DescribeCluster reads the whole state. It fails only if the cluster's metadata cannot be read; nodes that do not
 // respond are marked as such.
-func (c *Client) Look(ctx context.Context) (*View, error) {
+func (c *Client) DescribeCluster(ctx context.Context) (*View, error) {
 	v := &View{}
 	if err := c.lookAtTopics(ctx, v); err != nil {
 		return nil, err
 	}
-	if err := c.lookAtMoves(ctx, v, nil); err != nil {
+	probe, cancel := context.WithTimeout(ctx, probeTimeout(ctx, RequestTimeout))
+	defer cancel()
+	err := lookAtMoves(probe, c.toCluster(), v, nil)
+	if err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		return nil, err
 	}
 	c.lookAtDisks(ctx, v) // before the quorum: that request blocks later ones to the same node while the metadata log has no leader
+	if i := slices.IndexFunc(v.Nodes, (*NodeView).Reachable); err != nil && i >= 0 {
+		err = lookAtMoves(ctx, c.toNode(v.Nodes[i].ID), v, nil) // the controller hangs
+	}
+	if err != nil {
+		return nil, err
+	}
 	known := c.LookAtQuorum(ctx, v)
 	for _, p := range v.Parts {
 		known = append(known, p.Replicas...)
@@ -96,6 +105,14 @@ func (c *Client) Look(ctx context.Context) (*View, error) {
 	}
 	slices.SortFunc(v.Nodes, func(a, b *NodeView) int { return cmp.Compare(a.ID, b.ID) })
 	return v, ctx.Err() // after the deadline, every node seems unreachable
+}
+
+// probeTimeout caps a request that may hang at half of the time left, so that the rest can still be reported.
+func probeTimeout(ctx context.Context, limit time.Duration) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return min(limit, (time.Until(deadline) / 2).Round(time.Millisecond))
+	}
+	return limit
 }
 
 func (v *View) Node(id int32) *NodeView {
@@ -123,7 +140,7 @@ func (c *Client) lookAtTopics(ctx context.Context, v *View, topics ...string) er
 		rt.Topic = &t
 		req.Topics = append(req.Topics, rt)
 	}
-	r, err := req.RequestWith(ctx, c.kafka)
+	r, err := req.RequestWith(ctx, c.toCluster())
 	if err != nil {
 		return fmt.Errorf("cannot fetch cluster metadata: %w", err)
 	}
@@ -150,8 +167,8 @@ func (c *Client) lookAtTopics(ctx context.Context, v *View, topics ...string) er
 }
 
 // lookAtMoves adds the reassignments under way, of the given partitions or of all.
-func (c *Client) lookAtMoves(ctx context.Context, v *View, only map[string][]int32) error {
-	moving, err := c.Reassignments(ctx, only)
+func lookAtMoves(ctx context.Context, to kmsg.Requestor, v *View, only map[string][]int32) error {
+	moving, err := reassignmentsAt(ctx, to, only)
 	for _, r := range moving {
 		if x := v.Part(placement.PartitionID{Topic: r.Topic, Index: r.Partition}); x != nil {
 			x.Replicas, x.Adding, x.Removes = r.Replicas, r.Adding, r.Removing
@@ -162,14 +179,17 @@ func (c *Client) lookAtMoves(ctx context.Context, v *View, only map[string][]int
 
 // LookAtQuorum adds the state of the metadata quorum. It returns the ids of all its members.
 func (c *Client) LookAtQuorum(ctx context.Context, v *View) (known []int32) {
-	ctx, cancel := context.WithTimeout(ctx, leadPatience)
+	timeout := probeTimeout(ctx, leadPatience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	topic := kmsg.NewDescribeQuorumRequestTopic()
 	topic.Topic, topic.Partitions = MetaTopic, []kmsg.DescribeQuorumRequestTopicPartition{{}}
 	req.Topics = append(req.Topics, topic)
-	r, err := req.RequestWith(ctx, c.kafka)
+	r, err := req.RequestWith(ctx, c.toCluster())
 	switch {
+	case errors.Is(err, context.DeadlineExceeded) && timeout < leadPatience: // too short to rule out an election
+		err = fmt.Errorf("no leader answered within %v", timeout)
 	case errors.Is(err, context.DeadlineExceeded):
 		err = errors.New("no leader; start the stopped nodes, because a majority of the voters is required; " +
 			"if a majority of the disks is lost for good, stop a node that has its data and run " +
@@ -195,7 +215,7 @@ func (c *Client) LookAtQuorum(ctx context.Context, v *View) (known []int32) {
 		slices.SortFunc(out, func(a, b QuorumMember) int { return cmp.Compare(a.ID, b.ID) })
 		return out
 	}
-	v.Quorum = QuorumView{Leader: p.LeaderID, Epoch: p.LeaderEpoch, End: p.HighWatermark, Voters: members(p.CurrentVoters), Watchers: members(p.Observers)}
+	v.Quorum = QuorumView{Leader: p.LeaderID, Epoch: p.LeaderEpoch, End: p.HighWatermark, Voters: members(p.CurrentVoters), Observers: members(p.Observers)}
 	return known
 }
 
@@ -203,17 +223,18 @@ func (c *Client) LookAtQuorum(ctx context.Context, v *View) (known []int32) {
 // disks and replicas, and shows which nodes respond.
 func (c *Client) lookAtDisks(ctx context.Context, v *View) {
 	var asked sync.WaitGroup
+	timeout := probeTimeout(ctx, NodeTimeout)
 	answers := make([]*kmsg.DescribeLogDirsResponse, len(v.Nodes))
 	for i, n := range v.Nodes {
 		if !n.Listed {
 			continue
 		}
 		asked.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, NodeTimeout)
+			ctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()
 			r, err := c.kafka.Broker(int(n.ID)).RetriableRequest(ctx, kmsg.NewPtrDescribeLogDirsRequest())
 			if errors.Is(err, context.DeadlineExceeded) {
-				err = fmt.Errorf("timed out after %v", NodeTimeout)
+				err = fmt.Errorf("timed out after %v", timeout)
 			}
 			if err != nil {
 				n.Why = "unreachable: " + err.Error()
@@ -294,5 +315,5 @@ func (c *Client) LookAt(ctx context.Context, ids []placement.PartitionID) (*View
 	if err := c.lookAtTopics(ctx, v, slices.Sorted(maps.Keys(only))...); err != nil {
 		return nil, err
 	}
-	return v, c.lookAtMoves(ctx, v, only)
+	return v, lookAtMoves(ctx, c.kafka, v, only)
 }

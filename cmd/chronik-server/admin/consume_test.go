@@ -31,7 +31,7 @@ func TestConsumeToEndFailsWithoutCluster(t *testing.T) {
 	c := New(kafka)
 	_, err = c.CreateTopic(ctx, NewTopic{Name: "t", Partitions: 1})
 	check(err)
-	p, err := c.NewProducer(ctx, "t")
+	p, err := c.NewProducer(ctx, "t", DeliveryTimeout)
 	check(err)
 	defer p.Close()
 	for range 5 { // a batch, and so a fetch, for each

@@ -9,10 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// WhoUnregisters returns a node other than the one to remove, and whether it supports UnregisterBroker.
-func (c *Client) WhoUnregisters(ctx context.Context, id int32) (at int32, served bool, err error) {
+// FindUnregisterNode returns a node other than the one to remove, and whether it supports UnregisterBroker.
+func (c *Client) FindUnregisterNode(ctx context.Context, id int32) (at int32, served bool, err error) {
 	v := &View{}
-	if err := c.lookAtTopics(ctx, v); err != nil {
+	lookup, cancel := context.WithTimeout(ctx, RequestTimeout)
+	defer cancel()
+	if err := c.lookAtTopics(lookup, v); err != nil {
 		return 0, false, err
 	}
 	// the controller first, as Kafka's own tools do

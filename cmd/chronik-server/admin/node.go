@@ -19,16 +19,36 @@ import (
 	"chronik/protocol/provision"
 )
 
-// RequestFunc is a function that implements kmsg.Requestor.
-type RequestFunc func(context.Context, kmsg.Request) (kmsg.Response, error)
+// requestFunc is a function that implements kmsg.Requestor.
+type requestFunc func(context.Context, kmsg.Request) (kmsg.Response, error)
 
 // Request calls f.
-func (f RequestFunc) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+func (f requestFunc) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	return f(ctx, req)
 }
 
 // toNode sends to one node, again if the connection breaks.
-func (c *Client) toNode(id int32) RequestFunc { return c.kafka.Broker(int(id)).RetriableRequest }
+func (c *Client) toNode(id int32) requestFunc { return c.kafka.Broker(int(id)).RetriableRequest }
+
+// toCluster lets the client choose the node, and returns when ctx ends. The client itself ignores ctx during the
+// handshake with a node that hangs.
+func (c *Client) toCluster() requestFunc {
+	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		var resp kmsg.Response
+		done := make(chan error, 1)
+		go func() {
+			var err error
+			resp, err = c.kafka.Request(ctx, req)
+			done <- err
+		}()
+		select {
+		case err := <-done:
+			return resp, err
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
 
 // NodeIDs returns the sorted ids of the nodes that are up.
 func (c *Client) NodeIDs(ctx context.Context) (ids []int32, err error) {

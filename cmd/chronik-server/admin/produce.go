@@ -16,7 +16,7 @@ import (
 const (
 	// MaxRecordBytes is the largest record that a Producer writes, whatever the topic allows.
 	MaxRecordBytes = 64 << 20
-	// DeliveryTimeout is how long a Producer waits without any acknowledgement before it gives up.
+	// DeliveryTimeout is the usual timeout of a Producer.
 	DeliveryTimeout = time.Minute
 )
 
@@ -25,6 +25,7 @@ type Producer struct {
 	kafka      *kgo.Client
 	topic      string
 	partitions int32
+	timeout    time.Duration
 	failed     context.Context // ends with the first failure as its cause
 	fail       context.CancelCauseFunc
 
@@ -57,8 +58,9 @@ func (p partitioner) Partition(r *kgo.Record, n int) int {
 
 func (p partitioner) OnNewBatch() { p.TopicPartitioner.(kgo.TopicPartitionerOnNewBatch).OnNewBatch() }
 
-// NewProducer returns a producer for an existing topic. ctx applies only to this call.
-func (c *Client) NewProducer(ctx context.Context, topic string) (*Producer, error) {
+// NewProducer returns a producer for an existing topic. ctx applies only to this call. The producer gives up when
+// no record is acknowledged for timeout.
+func (c *Client) NewProducer(ctx context.Context, topic string, timeout time.Duration) (*Producer, error) {
 	t, err := c.topic(ctx, topic)
 	if err != nil {
 		return nil, err
@@ -71,13 +73,13 @@ func (c *Client) NewProducer(ctx context.Context, topic string) (*Producer, erro
 			opts = append(opts, kgo.ProducerBatchMaxBytes(int32(max(512, min(n, MaxRecordBytes)))))
 		}
 	}
-	p := &Producer{topic: topic, partitions: int32(len(t.Partitions))}
+	p := &Producer{topic: topic, timeout: timeout, partitions: int32(len(t.Partitions))}
 	if p.kafka, err = c.clone(opts...); err != nil {
 		return nil, err
 	}
 	p.failed, p.fail = context.WithCancelCause(context.Background())
-	p.stalled = time.AfterFunc(DeliveryTimeout, func() {
-		p.fail(fmt.Errorf("no record was acknowledged for %v; check that topic %q has leaders", DeliveryTimeout, topic))
+	p.stalled = time.AfterFunc(timeout, func() {
+		p.fail(fmt.Errorf("no record was acknowledged for %v; check that topic %q has leaders", timeout, topic))
 	})
 	p.stalled.Stop()
 	return p, nil
@@ -101,7 +103,7 @@ func (p *Producer) Write(r Record) error {
 	}
 	p.mu.Lock()
 	if p.sent == p.acknowledged {
-		p.stalled.Reset(DeliveryTimeout)
+		p.stalled.Reset(p.timeout)
 	}
 	p.sent++
 	number := p.sent
@@ -123,7 +125,7 @@ func (p *Producer) finished(number int64, err error) {
 	if p.acknowledged++; p.acknowledged == p.sent {
 		p.stalled.Stop()
 	} else {
-		p.stalled.Reset(DeliveryTimeout)
+		p.stalled.Reset(p.timeout)
 	}
 }
 

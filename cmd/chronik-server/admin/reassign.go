@@ -30,6 +30,10 @@ type Reassignment struct {
 
 // Reassignments returns those under way, of the given partitions or of all.
 func (c *Client) Reassignments(ctx context.Context, only map[string][]int32) ([]Reassignment, error) {
+	return reassignmentsAt(ctx, c.kafka, only)
+}
+
+func reassignmentsAt(ctx context.Context, to kmsg.Requestor, only map[string][]int32) ([]Reassignment, error) {
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
 	req.TimeoutMillis = int32(RequestTimeout / time.Millisecond)
 	for t, ps := range only {
@@ -37,7 +41,7 @@ func (c *Client) Reassignments(ctx context.Context, only map[string][]int32) ([]
 		rt.Topic, rt.Partitions = t, ps
 		req.Topics = append(req.Topics, rt)
 	}
-	r, err := req.RequestWith(ctx, c.kafka)
+	r, err := req.RequestWith(ctx, to)
 	if err == nil {
 		err = responseError(r.ErrorCode, r.ErrorMessage)
 	}

@@ -21,16 +21,25 @@ func identify(ctx context.Context, to kmsg.Requestor) (*kmsg.MetadataResponse, e
 	return m, err
 }
 
-// SeedClusters returns the cluster id of each bootstrap server, or why it has none. It does not retry.
+// SeedClusters returns the cluster id of each bootstrap server, or why it has none. It retries only timeouts. If
+// one server answers, the others get no more than NodeTimeout.
 func (c *Client) SeedClusters(ctx context.Context) (ids []string, errs []error) {
 	seeds := c.kafka.SeedBrokers()
 	ids, errs = make([]string, len(seeds)), make([]error, len(seeds))
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	grace, endGrace := context.WithTimeout(ctx, NodeTimeout)
+	defer endGrace()
 	parallel(len(seeds), len(seeds), func(i int) {
-		m, err := identify(ctx, seeds[i])
-		errs[i] = err
-		if err == nil {
-			ids[i] = deref(m.ClusterID)
-		}
+		errs[i] = Retry(ctx, retryInterval, func() (bool, error) {
+			m, err := identify(ctx, seeds[i])
+			if err == nil {
+				ids[i] = deref(m.ClusterID)
+				context.AfterFunc(grace, cancel)
+			}
+			failure, ok := errors.AsType[net.Error](err)
+			return ok && failure.Timeout(), err
+		})
 	})
 	return ids, errs
 }

@@ -28,6 +28,9 @@ func (c *Client) Store(ctx context.Context) (store health.ObjectStore, err error
 			switch n := c.examineNode(ctx, b); {
 			case n.unreachable != nil:
 				return n.unreachable
+			case errors.Is(n.refused, kerr.ClusterAuthorizationFailed):
+				return explain(n.refused, `reading the state of the object store needs DESCRIBE, and changing its owner `+
+					`needs ALTER on CLUSTER "kafka-cluster"`)
 			case n.refused != nil:
 				return n.refused
 			case n.health == nil || n.health.ObjectStore.URL == "":
@@ -62,13 +65,12 @@ func (c *Client) TakeOverStore(ctx context.Context) error {
 
 // alterFence asks the metadata leader, which knows the epoch of a rival.
 func (c *Client) alterFence(ctx context.Context, call *extension.Call[extension.None, extension.None]) error {
-	var node int32
-	err := retry(ctx, func() (err error) {
-		node, err = c.controller(ctx)
-		return err
-	})
-	if err == nil {
+	return Retry(ctx, retryInterval, func() (bool, error) {
+		node, err := c.controller(ctx)
+		if err != nil {
+			return kerr.IsRetriable(err), err
+		}
 		_, err = extension.Do(ctx, c.toNode(node), call, extension.None{})
-	}
-	return err
+		return errors.Is(err, kerr.NotController), err
+	})
 }

@@ -82,8 +82,15 @@ func (c *Client) transactions(ctx context.Context, producers []int64, states []s
 
 // DescribeTransaction returns the state of one transactional id.
 func (c *Client) DescribeTransaction(ctx context.Context, id string) (Transaction, error) {
-	described, err := c.adm.DescribeTransactions(ctx, id)
-	switch err = cmp.Or(err, described[id].Err); {
+	var described kadm.DescribedTransactions
+	err := retry(ctx, func() (err error) { // a new cluster has no coordinator yet
+		described, err = c.adm.DescribeTransactions(ctx, id)
+		if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok {
+			return shards.Errs[0].Err
+		}
+		return cmp.Or(err, described[id].Err)
+	})
+	switch {
 	case errors.Is(err, kerr.TransactionalIDNotFound):
 		return Transaction{}, fail(ErrNotFound, "transactional id %q does not exist", id)
 	case err != nil:

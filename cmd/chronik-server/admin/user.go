@@ -155,6 +155,9 @@ func (c *Client) LogOut(ctx context.Context, user string) (closed int, missed []
 	parallel(len(up), len(up), func(i int) {
 		results[i], errs[i] = extension.Do(ctx, c.toNode(up[i]), admincall.LogOut, admincall.LogOutRequest{User: user})
 	})
+	if len(up) > 0 && !slices.Contains(errs, nil) {
+		return 0, nil, fmt.Errorf("no node has confirmed the logout; node %d: %w", up[0], errs[0])
+	}
 	members := slices.Clone(up)
 	for i, r := range results {
 		closed, members = closed+r.Connections, append(members, r.Members...)

@@ -66,16 +66,16 @@ func (s *Console) endpoint(wanted []string) (endpoint, error) {
 }
 
 // newClient returns a client that has not connected yet.
-func (s *Console) newClient(c credential, more ...kgo.Opt) (*kgo.Client, error) {
+func (s *Console) newClient(c credential) (*kgo.Client, error) {
 	e, err := s.endpoint(c.mechanisms())
 	if err != nil {
 		return nil, err
 	}
 	d := &dialer{console: s, endpoint: e}
 	opts := c.kafka().KafkaOptions(partTimeout)
-	return kgo.NewClient(slices.Concat(opts, []kgo.Opt{kgo.SeedBrokers(d.own()), kgo.Dialer(d.dial),
+	return kgo.NewClient(append(opts, kgo.SeedBrokers(d.own()), kgo.Dialer(d.dial),
 		kgo.ClientID(clientID), kgo.DisableClientMetrics(), kgo.RetryTimeout(partTimeout),
-		kgo.MetadataMinAge(100 * time.Millisecond), kgo.BrokerMaxReadBytes(1 << 30)}, more)...)
+		kgo.MetadataMinAge(100*time.Millisecond), kgo.BrokerMaxReadBytes(1<<30))...)
 }
 
 // dialer connects to the nodes. It reaches this node at the address that it has bound, since the advertised one may

@@ -119,7 +119,10 @@ func fetch[T any](r *rig, request, content string) (out T) {
 }
 
 func (r *rig) client(c credential, opts ...kgo.Opt) *kgo.Client {
-	cl, err := r.console.newClient(c, append(opts, kgo.RetryTimeout(time.Minute))...)
+	base, err := r.console.newClient(c)
+	check(r.t, err)
+	defer base.Close()
+	cl, err := kgo.NewClient(append(append(base.Opts(), kgo.RetryTimeout(time.Minute)), opts...)...)
 	check(r.t, err)
 	r.t.Cleanup(cl.Close)
 	return cl

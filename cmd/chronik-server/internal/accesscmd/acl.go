@@ -234,7 +234,10 @@ func addACLs(r *command.Run) error {
 	if err != nil {
 		return err
 	}
-	if err := r.Do(func(ctx context.Context) error { return r.Client.AddACLs(ctx, acls) }); err != nil {
+	if err := r.CheckSeeds(); err != nil {
+		return err
+	}
+	if err := r.Client.AddACLs(r.Ctx, acls, r.Timeout); err != nil {
 		return err
 	}
 	return printACLs(r, acls)

@@ -18,8 +18,6 @@ import (
 	"chronik/protocol/provision"
 )
 
-var errNotAllowed = errors.New("the node refuses the request: it enforces ACLs already, or runs an older release")
-
 // permanentError is an error that waiting does not cure.
 type permanentError struct{ error }
 
@@ -107,7 +105,7 @@ func (s *securer) step(addr string, r provision.Request) (st provision.Status, e
 		st, err = admin.Provision(ctx, c.Seed(), r)
 		switch {
 		case errors.Is(err, kerr.ClusterAuthorizationFailed):
-			return permanentError{errNotAllowed}
+			return permanentError{err}
 		case errors.As(err, &refusal):
 			return nil
 		}

@@ -35,7 +35,7 @@ func Cluster() command.Command {
 }
 
 // look reads the whole state of the cluster.
-func look(r *command.Run) (*admin.View, error) { return command.Query(r, r.Client.Look) }
+func look(r *command.Run) (*admin.View, error) { return command.Query(r, r.Client.DescribeCluster) }
 
 // lookAt reads the state of some partitions.
 func lookAt(r *command.Run, ids []placement.PartitionID) (*admin.View, error) {

@@ -15,9 +15,7 @@ func doctorCommand() command.Command {
 	return command.Command{
 		Name: "doctor", Run: doctor,
 		Summary: "check the cluster for common problems, and say what to do",
-		Details: `Checks nodes, advertised addresses, fsync time, disk space, descriptor limits, redundancy, the spread of leaders,
-transactions, rebalancing groups, open ports, certificates and the object store. Run it where clients run.
-
+		Details: "Run it where clients run.\n\n" + command.HelpEntry("checks", strings.Join(admin.CheckNames(), ", ")) + `
 Exit codes, as for a monitoring plugin: 0 ok, 1 warning, 2 critical (also if the cluster cannot be reached),
 3 unknown (a check failed, or a usage error).`,
 		FailureCode: doctorExitCodes[admin.Unknown],

@@ -51,6 +51,9 @@ func reassigning(action func(*command.Run, *moveResult) error, c command.Command
 		if n := r.CLI.Int("parallel"); n < 1 {
 			return term.Usage("--parallel %d: must be at least 1", n)
 		}
+		if r.Format == "table" { // scripts read this progress on standard output
+			r.Progress = term.NewStatusLine(r.Out)
+		}
 		result := &moveResult{Reassignments: []plannedMove{}, Leaders: []leaderChange{}, Applied: !r.CLI.Bool("dry-run")}
 		if err := action(r, result); err != nil {
 			return err

@@ -234,7 +234,7 @@ func (r *removal) stuckError(stuck []placement.PartitionID) error {
 
 // unregister removes a node that has no replicas from the cluster.
 func (r *removal) unregister() error {
-	at, served, err := r.Client.WhoUnregisters(r.Ctx, r.id)
+	at, served, err := r.Client.FindUnregisterNode(r.Ctx, r.id)
 	if err != nil {
 		return fmt.Errorf("node %d is drained, but no node is available to unregister it: %w", r.id, err)
 	}

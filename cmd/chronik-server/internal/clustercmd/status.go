@@ -113,7 +113,7 @@ func statusOf(v *admin.View) *clusterStatus {
 			DiskTotal: n.Total, DiskUsable: n.Usable, Leaders: leads[n.ID], Replicas: holds[n.ID]})
 	}
 	q := &v.Quorum
-	s.Quorum = quorumStatus{Leader: q.Leader, Epoch: q.Epoch, HighWatermark: q.End, Voters: quorumReplicas(q.Voters), Observers: quorumReplicas(q.Watchers)}
+	s.Quorum = quorumStatus{Leader: q.Leader, Epoch: q.Epoch, HighWatermark: q.End, Voters: quorumReplicas(q.Voters), Observers: quorumReplicas(q.Observers)}
 	if q.Err != nil {
 		s.Quorum.Problem = q.Err.Error()
 	}

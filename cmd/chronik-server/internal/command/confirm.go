@@ -24,6 +24,7 @@ const (
 )
 
 var yesUsage = map[Confirmation]string{
+	Announce:      "has no effect: this command does not ask",
 	AskOnTerminal: "do not ask for confirmation on a terminal",
 	Ask:           "do not ask for confirmation; required without a terminal",
 }
@@ -34,14 +35,11 @@ func (r *Run) Confirm(change string) error {
 	if level == 0 {
 		panic("BUG: command " + r.command.Name + " asks for confirmation, but does not declare it")
 	}
-	if err := r.Meet(); err != nil {
+	target, err := r.checkTarget()
+	if err != nil {
 		return err
 	}
-	if other, found := r.Client.ForeignCluster(r.Ctx, r.clusterID); found {
-		return fmt.Errorf("nothing was changed: cluster %s at %s advertises an address that leads to cluster %s; "+
-			"correct its --advertised-addr or advertised.listeners", r.clusterID, r.Seeds, other)
-	}
-	change = fmt.Sprintf("%s in cluster %s at %s", change, r.clusterID, r.Seeds)
+	change += " " + target
 	switch interactive := term.IsTerminal(os.Stdin) && term.IsTerminal(os.Stderr); {
 	case level == Announce, level == AskOnTerminal && !interactive, r.CLI.Bool("yes"):
 		r.Note("about to %s", change)
@@ -51,6 +49,21 @@ func (r *Run) Confirm(change string) error {
 	}
 	r.Progress.Clear()
 	return askUser(r.Ctx, change)
+}
+
+// checkTarget checks that requests reach what the user has named, and says where that is.
+func (r *Run) checkTarget() (string, error) {
+	if r.command.HTTP {
+		return "on the node at " + r.Seeds, nil
+	}
+	if err := r.CheckSeeds(); err != nil {
+		return "", err
+	}
+	if other, found := r.Client.ForeignCluster(r.Ctx, r.clusterID); found {
+		return "", fmt.Errorf("nothing was changed: cluster %s at %s advertises an address that leads to cluster %s; "+
+			"correct its --advertised-addr or advertised.listeners", r.clusterID, r.Seeds, other)
+	}
+	return fmt.Sprintf("in cluster %s at %s", r.clusterID, r.Seeds), nil
 }
 
 func askUser(ctx context.Context, question string) error {

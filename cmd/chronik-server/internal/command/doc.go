@@ -16,7 +16,7 @@
 //
 // Invariants:
 //  1. Nothing connects before the first Run.Do, so a usage error needs no cluster.
-//  2. With -o json or -o yaml, standard output has only the result. Progress always goes to standard error.
+//  2. With -o json or -o yaml, standard output has only the result. Progress then goes to standard error.
 //  3. A destructive change calls Run.Confirm first, which names the cluster and checks that requests reach it.
 //  4. Commands send Kafka requests only through package admin.
 package command

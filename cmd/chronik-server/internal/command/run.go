@@ -44,8 +44,8 @@ type Run struct {
 	command   *Command
 	seedsFrom string   // the flag or file that gave Seeds
 	arguments []string // the flags that lead another command to this cluster
-	met       bool     // Meet was successful
-	clusterID string   // set by Meet
+	met       bool     // CheckSeeds was successful
+	clusterID string   // set by CheckSeeds
 	writeErr  error    // the first error of Print
 }
 
@@ -131,16 +131,16 @@ func (r *Run) Addresses() (addrs []string) {
 	return addrs
 }
 
-// Meet asks all bootstrap servers for the nodes that they know, once, so that a mistyped address is
+// CheckSeeds asks all bootstrap servers for the nodes that they know, once, so that a mistyped address is
 // reported soon; the client itself would retry for longer. Those that know no node are not used any more:
 // a node that was removed from the cluster still responds, but its information is outdated.
-func (r *Run) Meet() error {
+func (r *Run) CheckSeeds() error {
 	if r.met || r.command.HTTP {
 		return nil
 	}
-	timeout := min(r.Timeout, admin.NodeTimeout)
+	timeout := r.TimeoutOr(admin.NodeTimeout)
 	if r.command.WaitsFor != "" { // a short --timeout then means "start, but do not wait"
-		timeout = admin.NodeTimeout
+		timeout = min(max(timeout, admin.NodeTimeout), defaultTimeout)
 	}
 	ctx, cancel := context.WithTimeout(r.Ctx, timeout)
 	defer cancel()
@@ -168,10 +168,18 @@ func (r *Run) Meet() error {
 	return err
 }
 
+// TimeoutOr returns --timeout if it was given, for a wait that has a default of its own.
+func (r *Run) TimeoutOr(fallback time.Duration) time.Duration {
+	if r.CLI.IsSet("timeout") {
+		return r.Timeout
+	}
+	return fallback
+}
+
 // Do runs one exchange with the cluster within --timeout, unless that bounds something else (Command.WaitsFor). The
 // first one also checks the bootstrap servers, so usage errors are reported without a cluster.
 func (r *Run) Do(step func(context.Context) error) error {
-	if err := r.Meet(); err != nil {
+	if err := r.CheckSeeds(); err != nil {
 		return err
 	}
 	timeout := r.Timeout

@@ -99,7 +99,14 @@ func directStores(r *command.Run) (func(url string) (objectstore.Store, error), 
 		return nil, term.Usage("--from: %v", err)
 	}
 	client.SetOwned(true) // Open gives only read access
-	return restorepoint.Retrying(client), nil
+	open := restorepoint.Retrying(client)
+	if !r.CLI.IsSet("timeout") {
+		return open, nil
+	}
+	return func(url string) (objectstore.Store, error) {
+		s, err := open(url)
+		return timedStore{s, r.Timeout}, err
+	}, nil
 }
 
 func checkPointIDs(ids ...string) error {

@@ -165,7 +165,9 @@ func produce(r *command.Run) error {
 	if err != nil {
 		return err
 	}
-	p, err := command.Query(r, func(ctx context.Context) (*admin.Producer, error) { return r.Client.NewProducer(ctx, name) })
+	p, err := command.Query(r, func(ctx context.Context) (*admin.Producer, error) {
+		return r.Client.NewProducer(ctx, name, r.TimeoutOr(admin.DeliveryTimeout))
+	})
 	if err != nil {
 		return err
 	}
@@ -226,7 +228,7 @@ func consume(r *command.Run) error {
 	case q.Group != "" && len(q.Partitions) > 0:
 		return term.Usage("--partition cannot be combined with --group, which assigns the partitions itself")
 	}
-	if err := r.Meet(); err != nil {
+	if err := r.CheckSeeds(); err != nil {
 		return err
 	}
 	// A pipe may lead to the same terminal, so progress needs the records to go to a file, or to be filtered here.

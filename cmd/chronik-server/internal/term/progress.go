@@ -21,7 +21,7 @@ type StatusLine struct {
 	last            time.Time
 }
 
-// NewStatusLine returns a status line on out, which should be standard error.
+// NewStatusLine returns a status line on out.
 func NewStatusLine(out io.Writer) *StatusLine {
 	return &StatusLine{out: out, terminal: IsTerminal(out), now: time.Now, last: time.Now()}
 }

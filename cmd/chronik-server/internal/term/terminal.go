@@ -31,7 +31,7 @@ func Printable(text string) string {
 	return b.String()
 }
 
-// PrintableLines is like printable, but keeps line breaks.
+// PrintableLines is like Printable, but keeps line breaks.
 func PrintableLines(text string) string {
 	lines := strings.Split(text, "\n")
 	for i := range lines {

@@ -1,0 +1,99 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/inprocess"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/config"
+)
+
+func TestDestructiveCommandsChangeNothingWithoutYes(t *testing.T) {
+	if term.IsTerminal(os.Stdin) {
+		t.Skip("standard input is a terminal")
+	}
+	addr := startNode(t)
+	run := func(lines ...string) (all string) {
+		for _, line := range lines {
+			out, err := runLine(commands(), line, "-o", "json", "--bootstrap-server", addr)
+			if err != nil {
+				t.Fatalf("%s: %v", line, err)
+			}
+			all += out
+		}
+		return all
+	}
+	run("topic create orders", "group reset billing --to-start --topic orders --yes")
+	var point struct{ ID string }
+	if err := json.Unmarshal([]byte(run("backup create")), &point); err != nil {
+		t.Fatal(err)
+	}
+	producer, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.TransactionalID("payments"), kgo.TransactionTimeout(10*time.Minute))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer producer.Close()
+	write := func() error {
+		return errors.Join(producer.BeginTransaction(), producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+	}
+	if err := errors.Join(write(), producer.EndTransaction(t.Context(), kgo.TryCommit), write()); err != nil {
+		t.Fatal(err)
+	}
+	state := []string{"topic trim orders --all --dry-run", "group reset billing --to-end --topic orders --dry-run",
+		"transaction describe payments", "backup list"}
+	before := run(state...)
+	args := map[string]string{"topic trim": "orders --all", "group reset": "billing --to-end --topic orders", "backup delete": point.ID}
+	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
+		if c.Confirm != command.Ask {
+			return
+		}
+		_, err := runLine(commands(), path+" "+cmp.Or(args[path], c.Example), serverOption(c, addr))
+		if _, usage := errors.AsType[*term.UsageError](err); !usage || !strings.Contains(err.Error(), "add --yes") {
+			t.Errorf("got %v, want a usage error", err)
+		}
+	})
+	if after := run(state...); after != before {
+		t.Errorf("before: %s\nafter: %s", before, after)
+	}
+	run("backup create") // the cluster still owns its prefix
+}
+
+func TestHTTPCommandsCanConfirm(t *testing.T) {
+	tree := &command.Command{Subcommands: []command.Command{{Name: "wipe", Summary: "wipe", HTTP: true, Confirm: command.Ask,
+		Run: func(r *command.Run) error { return r.Confirm("wipe") }}}}
+	if _, err := runLine(tree, "wipe --yes --metrics-server never-dialed:1"); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestRefusalsNameThePermission(t *testing.T) {
+	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), ObjectStore: "file://" + t.TempDir(),
+		Configs: map[string]string{"authorizer.class.name": config.StandardAuthorizer, "super.users": "User:root"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Stop()
+	for _, line := range []string{"backup create", "cluster take-over-store --yes", "cluster detach-store --yes",
+		"acl why User:a", "acl learn User:a", "user logout a"} {
+		out, err := runLine(commands(), line, "--bootstrap-server", c.Addrs()[0])
+		if out != "" || err == nil || !strings.Contains(err.Error(), "needs ALTER on CLUSTER") {
+			t.Errorf("%s: %q, %v", line, out, err)
+		}
+	}
+}
+
+func TestUnknownTransactionOnNewNode(t *testing.T) {
+	_, err := runLine(commands(), "transaction describe x --bootstrap-server", startNode(t))
+	if err == nil || err.Error() != `transactional id "x" does not exist` {
+		t.Error(err)
+	}
+}
