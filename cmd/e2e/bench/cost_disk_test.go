@@ -33,7 +33,7 @@ func TestDiskCost(t *testing.T) {
 			got := countDiskCost(t, bench, c.batchKB<<10, c.partitions)
 			// How many batches share a round depends on the machine's load, so rounds are not judged here.
 			// TestCostPerBatch and TestGroupCommit do that.
-			other := got.writes + got.syncs - 2*got.rounds
+			other := got.writes + got.syncs - 3*got.rounds // a write, a sync, and a receipt in the page cache
 			t.Logf("per MB: %.3f MB written, %.2f writes, %.2f syncs; %.2f rounds of the log, %.2f other requests",
 				got.mb, got.writes, got.syncs, got.rounds, other)
 			if got.mb < 1 || got.rounds == 0 || got.writes < got.rounds || got.syncs < got.rounds {
