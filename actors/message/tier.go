@@ -14,7 +14,8 @@ type TierTask struct {
 	ReplyTo
 	Name string // of the partition
 	Dir  tier.Dir
-	Era  uint64 // of the segments that it uploads
+	// Era and Branch are those of the segments that it uploads.
+	Era, Branch uint64
 	// MetaIndex is the index of the metadata by which the leader has decided on the task.
 	MetaIndex uint64
 
@@ -83,6 +84,8 @@ type TierFound struct {
 	Objects    []remote.Found
 	Resumes    int64
 	ResumesEra uint64
+	// Replaced is the end of the last object whose records differ from the log's, or 0.
+	Replaced int64
 	// Unadopted has the objects that were passed over, and may have records that the log lacks.
 	Unadopted []tier.Span
 }

@@ -13,13 +13,13 @@ func checkProtectionLevel(im *cluster.Image, configs map[string]string) error {
 	return im.Require(cluster.Level4, config.DeletionProtection)
 }
 
-// validateTiering checks a change of a topic's configs. If the cluster has an object store, turning tiering off needs
-// the same consent on a node that was started without it: it would end an adoption, too.
+// validateTiering checks a change of a topic's configs. If the cluster has an object store, a node that was started
+// without it applies the same rules. Only turning tiering on is exempt, which that node would always refuse.
 func (d *decider) validateTiering(old, next map[string]string) error {
 	broker := *d.broker
 	was, _ := config.EffectiveTopic(old, d.broker)
 	now, _ := config.EffectiveTopic(next, d.broker)
-	if d.im.ObjectStore != nil && was.Uploads() && !now.Uploads() {
+	if d.im.ObjectStore != nil && (was.Tier.Enabled || !now.Tier.Enabled) {
 		broker.Tiering.Store = true
 	}
 	return config.ValidateTiering(old, next, &broker)

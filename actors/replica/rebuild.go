@@ -61,7 +61,8 @@ func (r *Rebuilt) SearchStore(term wal.Term) { r.state.Repaired = term }
 // WasTiered reports whether a checkpoint is that of a partition with records in the object store.
 func WasTiered(checkpoint []byte) bool {
 	c, err := decodeCheckpoint(checkpoint)
-	return err == nil && (c.State.Tier.Value().End > 0 || c.State.Tier == nil && c.State.Repaired > 0)
+	return err == nil && (c.State.Tier.Value().End > 0 || c.State.Tier.Branch() > 0 ||
+		c.State.Tier == nil && c.State.Repaired > 0)
 }
 
 // Ended reports whether the old checkpoint covers the marker of a producer's record. It must precede Add.

@@ -77,7 +77,7 @@ func (r *Replica) chunk(ctx actor.Context, m *message.SegmentChunk) {
 		}
 	}
 	if r.copy != nil {
-		r.stepCopy(ctx, r.copy.chunk(m, r.cfg.Uploads()))
+		r.stepCopy(ctx, r.copy.chunk(m, r.cfg.Tiered()))
 	}
 }
 

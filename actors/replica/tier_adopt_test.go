@@ -182,3 +182,66 @@ func TestTierAdoptsUncontradictedHistory(t *testing.T) {
 	r.survive(m, 9)
 	equal(t, "the offset of a new producer's batch", r.put(r.sequenced(1, 0)).BaseOffset, 5)
 }
+
+// stopUploads returns a stopped node that has 2 of 6 records, and the objects, which have 5.
+func (r *tierRig) stopUploads() (*rig.Machine, tier.State) {
+	r.fill(2)
+	m := r.follower()
+	m.Crash(1)
+	r.fill(4)
+	r.Configure(tierConfigs("remote.log.copy.disable", "true"))
+	s, _ := r.state(r.leader())
+	return m, s
+}
+
+// expectKept checks which objects of a state would outlast retention on a node.
+func (r *tierRig) expectKept(m *rig.Machine, of tier.State, from int64) {
+	r.t.Helper()
+	s, _ := r.state(m)
+	for _, o := range of.Objects {
+		k, _ := tier.ParseKey(o.Key)
+		equal(r.t, "whether retention deletes "+o.Key, s.Expired(k, 100), o.Base < from)
+	}
+}
+
+func TestTierAdoptsWithCopyDisabled(t *testing.T) {
+	for _, outages := range [][]bool{{false}, {true, false}} {
+		r := newTierRig(t, 3, tierConfigs())
+		m, before := r.stopUploads()
+		for _, r.Objects.Down = range outages {
+			r.survive(m)
+			r.RunFor(time.Minute)
+		}
+		equal(t, "the next offset", int64(r.put(r.values("next")).BaseOffset), before.End)
+		r.expectKept(m, before, before.End)
+	}
+}
+
+func TestTierKeepsUnsearchedObjectsButNotItsOwn(t *testing.T) {
+	r := newTierRig(t, 3, tierConfigs())
+	m, before := r.stopUploads()
+	r.Objects.Down = true
+	r.survive(m)
+	r.RunFor(time.Minute)
+	r.fill(5)
+	r.Objects.Down = false
+	r.Configure(tierConfigs())
+	r.RunFor(5 * time.Second)
+	after, _ := r.state(m)
+	equal(t, "the tiered offset", after.End, 6)
+	r.expectKept(m, before, 1)
+	r.expectKept(m, after, after.End)
+}
+
+// TestTierAdoptsInPlaceOfTheTail: the objects end where the survivor's uncommitted batch does.
+func TestTierAdoptsInPlaceOfTheTail(t *testing.T) {
+	r := newTierRig(t, 3, tierConfigs())
+	r.fill(2)
+	replaced := r.sequenced(3, 0)
+	m := r.strand(replaced)
+	r.fill(2)
+	r.survive(m)
+	s, _ := r.state(m)
+	equal(t, "the tiered offset and local start", [2]int64{s.End, s.LocalStart}, [2]int64{3, 3})
+	equal(t, "the offset of the replaced batch", r.put(replaced).BaseOffset, 3)
+}

@@ -180,7 +180,7 @@ func (r *Replica) searchesStore() bool {
 	node, end := r.o.Node, r.log.end
 	// A repair may have lost the metadata's record of the store.
 	used := node.View.Image().ObjectStore != nil || end.Repaired > 0 && (node.Uploader != nil || end.Tier != nil)
-	if !used || !r.cfg.Uploads() {
+	if !used || !r.cfg.Tiered() {
 		return false
 	}
 	term := r.lossTerm()

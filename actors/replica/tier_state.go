@@ -102,6 +102,6 @@ func (r *Replica) trimTier(s *state) bool {
 
 // leavesGap reports whether a copy that begins at an offset would lack records that its snapshot has no objects for.
 // The leader has then uploaded and deleted them since it made the snapshot.
-func leavesGap(s *state, first int64, uploads bool) bool {
-	return (s.Tier != nil || uploads) && first > max(s.Tier.Value().End, int64(s.LogStart))
+func leavesGap(s *state, first int64, tiered bool) bool {
+	return (s.Tier != nil || tiered) && first > max(s.Tier.Value().End, int64(s.LogStart))
 }

@@ -22,6 +22,7 @@ type lineage struct {
 	// continues maps an era to the earlier one at the end of whose object it begins.
 	continues map[uint64]uint64
 	end       int64
+	branch    uint64 // the highest
 }
 
 func newLineage(generation uint32) *lineage {
@@ -39,7 +40,7 @@ func (l *lineage) add(k tier.Key) {
 			}
 		}
 	}
-	l.last[k.Era], l.end = k, max(l.end, k.Next)
+	l.last[k.Era], l.end, l.branch = k, max(l.end, k.Next), max(l.branch, k.Branch)
 }
 
 // confirmed reports whether the objects of an era that are not superseded are known to be the log's own: no takeover

@@ -19,6 +19,8 @@ const (
 	maxFound = 1000
 	// maxGenerations is how many generations a search skips at most. Each costs a command.
 	maxGenerations = 1000
+	// maxExact is how many unadopted objects a search names one by one. Each stays in the partition's checkpoint.
+	maxExact = 32
 )
 
 // eachSegment visits the segment objects under a prefix, in the order of their offsets within each generation.
@@ -61,6 +63,18 @@ func survey(ctx context.Context, s objectstore.Store, dir tier.Dir, q *message.T
 	}), err
 }
 
+// withSpan adds a span to a list. In a long list it joins adjacent ones, which may then cover adopted objects too.
+func withSpan(list []tier.Span, s tier.Span) []tier.Span {
+	for i := len(list) - 1; i >= maxExact; i-- {
+		if o := list[i]; o.Era == s.Era && o.Next >= s.Base {
+			list[i] = tier.Span{Era: s.Era, Base: min(o.Base, s.Base), Next: max(o.Next, s.Next),
+				Branch: max(o.Branch, s.Branch)}
+			return list
+		}
+	}
+	return append(list, s)
+}
+
 // search finds the intact objects that continue a log. It only reads, so it works on a fenced prefix.
 func search(ctx context.Context, s objectstore.Store, local *segment.SegmentReader, dir tier.Dir,
 	q *message.TierSearch) (*message.TierFound, error) {
@@ -70,23 +84,19 @@ func search(ctx context.Context, s objectstore.Store, local *segment.SegmentRead
 		return out, err
 	}
 	dir.Generation = out.Generation
-	next, era, abandoned := q.From, uint64(0), map[uint64]bool{}
-	pass := func(k tier.Key, to int64) error {
-		if n := len(out.Unadopted); n > 0 && out.Unadopted[n-1].Era == k.Era && out.Unadopted[n-1].Next >= k.Base {
-			out.Unadopted[n-1].Next = max(out.Unadopted[n-1].Next, to)
-		} else {
-			out.Unadopted = append(out.Unadopted, tier.Span{Era: k.Era, Base: k.Base, Next: to})
-		}
+	next, last, abandoned := q.From, tier.Key{}, map[uint64]bool{}
+	pass := func(span tier.Span) error {
+		out.Unadopted = withSpan(out.Unadopted, span)
 		return nil
 	}
 	return out, eachSegment(ctx, s, dir.String(), func(k tier.Key, size int64) error {
 		n := len(out.Objects)
 		rival := n > 0 && k.Base == out.Objects[n-1].Base
 		switch {
-		case foreign(q, k), line.superseded(k), abandoned[k.Era]:
+		case foreign(q, k), line.superseded(k), abandoned[k.Era], k.Next <= q.From:
 			return nil
-		case k.Next <= q.From, !rival && k.Base < next && (n > 0 || k.Base < q.Tiered):
-			return nil
+		case !rival && k.Base < next && (n > 0 || k.Base < q.Tiered):
+			return pass(k.Span())
 		case !rival && n > 0 && (k.Base > next || n == maxFound):
 			return errFound
 		}
@@ -99,26 +109,29 @@ func search(ctx context.Context, s objectstore.Store, local *segment.SegmentRead
 		known := q.EpochAt(min(k.Next, q.LogEnd) - 1)
 		switch {
 		case abandoned[k.Era]:
-			return pass(k, line.last[k.Era].Next)
+			return pass(tier.Span{Era: k.Era, Base: k.Base, Next: line.end, Branch: line.branch + 1})
 		case damaged(err) && k.Next <= q.Survived && !q.Repaired: // it is uploaded again
 			return nil
 		case damaged(err):
-			return pass(k, k.Next)
+			return pass(k.Span())
 		case err != nil:
 			return err
 		case f.Batches == 0:
 			return nil
-		case f.Epoch < known, n > 0 && k.Era == era && f.Epoch < out.Objects[n-1].Epoch:
-			return pass(k, k.Next) // an earlier election has given these records up
+		case f.Epoch < known, n > 0 && k.Era == last.Era && f.Epoch < out.Objects[n-1].Epoch:
+			return pass(k.Span()) // an earlier election has given these records up
 		case f.Epoch > known && known >= 0 && line.end < q.LogEnd:
-			return pass(k, k.Next) // the log has other records there, and goes further
+			return pass(k.Span()) // the log has other records there, and goes further
 		case rival:
-			out.Objects = out.Objects[:n-1]
+			out.Objects, out.Unadopted = out.Objects[:n-1], withSpan(out.Unadopted, last.Span())
 		case k.Base > next:
 			out.Resumes, out.ResumesEra = k.Base, k.Era
 			return errFound
 		}
-		out.Objects, next, era = append(out.Objects, f), k.Next, k.Era
+		if f.Epoch > known && known >= 0 && k.Base < q.Survived && !q.Repaired {
+			out.Replaced = k.Next
+		}
+		out.Objects, next, last = append(out.Objects, f), k.Next, k
 		return nil
 	})
 }

@@ -126,11 +126,14 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 		case !e.exists(k.Dir):
 			keep(k.Dir, o, unknownPartition, e.leadsMeta)
 		case !held:
+		case k.Generation > p.state.Value().Generation,
+			p.state == nil && e.image.ByID[k.Topic].Partition(k.Partition).Revival != nil:
+			keep(k.Dir, o, unadopted, p.leads) // a survivor may have missed that tiering was turned on
 		case p.state.Expired(k, p.logStart):
 			add(o, p.leads)
 		case p.state.Keeps(k) && (k.Next <= p.logStart || k.Next > p.state.End || s.displaced(ctx, p.state, o.Key)):
 			keep(k.Dir, o, unadopted, p.leads)
-		case k.Generation > p.state.Value().Generation || k.Next > p.logEnd:
+		case k.Next > p.logEnd:
 			keep(k.Dir, o, otherHistory, p.leads)
 		case k.Level == 0:
 			if k.Dir != run.dir || k.Base >= run.next {

@@ -236,7 +236,7 @@ func TestSweepRemembersDeletedTopics(t *testing.T) {
 func TestSweepKeepsAndReportsUnadoptedObjects(t *testing.T) {
 	for _, base := range []int64{0, 20, 30} { // below the log start, beside a named object, and not uploaded yet
 		f := newFixture(t)
-		f.evidence.partitions[5].state.Unadopted = []tier.Span{{Next: 40}}
+		f.evidence.partitions[5].state.Unadopted = []tier.Span{{Next: 40, Branch: 1}}
 		key := f.put(f.dir, base, base+10, "bb")
 		if err := errors.Join(f.run(0), f.run(0)); err != nil {
 			t.Fatal(err)
@@ -245,5 +245,19 @@ func TestSweepKeepsAndReportsUnadoptedObjects(t *testing.T) {
 		if r := f.reported; len(r) != 1 || r[0].Advice != unadopted.advice || !strings.HasSuffix(r[0].Problem, key) {
 			t.Errorf("%s is reported as %v", key, r)
 		}
+	}
+}
+
+func TestSweepKeepsObjectsOfTieringThatASurvivorMissed(t *testing.T) {
+	for generation, state := range []*tier.State{nil, {End: 5}} {
+		f := newFixture(t)
+		f.dir.Generation = uint32(generation)
+		f.evidence.partitions[5] = partition{state, 10, true, 40}
+		f.evidence.image.ByID[f.dir.Topic].Partitions[0].Revival = &cluster.Revival{}
+		key := f.put(f.dir, 0, 10, "bb")
+		if err := errors.Join(f.run(0), f.run(0)); err != nil || !strings.Contains(fmt.Sprint(f.reported), key) {
+			t.Errorf("%s is reported as %v (%v)", key, f.reported, err)
+		}
+		f.expect("below the log start", key, true)
 	}
 }

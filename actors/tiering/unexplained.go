@@ -26,7 +26,7 @@ var (
 	otherHistory = reason{"are not part of their partition's log",
 		"they hold records that a rollback or unclean election gave up, or are a second upload; copy them if you " +
 			"need them, then delete the named object, or let retention pass its offsets"}
-	unadopted = reason{"were not adopted, since they contradict the surviving log or are corrupt",
+	unadopted = reason{"were not adopted, since they contradict the surviving log, are corrupt or were not searched",
 		"they may be the only copy of acknowledged records, so retention keeps them; copy them if you need them, " +
 			"then delete the named object"}
 )

@@ -167,7 +167,7 @@ func (u *Uploader) uploadRange(ctx context.Context, task *message.TierTask, from
 	}
 	o, body := upload.Object, upload.Open()
 	defer func() { _ = body.Close() }() // it was only read
-	o.Key = task.Dir.KeyOf(&o, 0, task.Era)
+	o.Key = tier.Key{Dir: task.Dir, Base: o.Base, Next: o.Next, Hash: o.Hash, Era: task.Era, Branch: task.Branch}.String()
 	if err := u.node.Env.Objects.Put(ctx, o.Key, o.Size, u.pace.reader(ctx, body)); err != nil {
 		return remote.Object{}, err
 	}

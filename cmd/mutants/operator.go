@@ -32,7 +32,7 @@ var operatorMutants = []mutant{
 	{"OPERATOR", "doctor is silent about an unreadable object", "actors/remoteio/reader.go",
 		"r.broken.add(ctx, m.entry)", "_ = m.entry", operatorSeeds},
 	{"OPERATOR", "uploads do not name their era", "actors/tiering/uploader.go",
-		"KeyOf(&o, 0, task.Era)", "KeyOf(&o, 0, 0)", operatorScripts},
+		"Era: task.Era,", "Era: 0,", operatorScripts},
 	{"OPERATOR", "an abandoned history replaces a survivor's records", "actors/tiering/lineage.go",
 		"return differs, err", "return false, err", operatorScripts},
 	{"OPERATOR", "doctor advises deleting what a restore point needs", "actors/tiering/unexplained.go",

@@ -33,8 +33,11 @@ type TopicTier struct {
 	LocalMs, LocalBytes                    int64 // as set; see Topic.LocalRetention
 }
 
+// Tiered reports whether the topic may have records in the object store.
+func (t *Topic) Tiered() bool { return t.Tier.Enabled && !t.Compact }
+
 // Uploads reports whether the topic's segments go to the object store.
-func (t *Topic) Uploads() bool { return t.Tier.Enabled && !t.Tier.CopyDisabled && !t.Compact }
+func (t *Topic) Uploads() bool { return t.Tiered() && !t.Tier.CopyDisabled }
 
 // LocalRetention returns how long and how much of the uploaded data stays on the disks; -1 means no limit.
 func (t *Topic) LocalRetention() (ms, bytes int64) {

@@ -20,6 +20,9 @@ const pageSuffix = ".index"
 // eraSuffix and the era follow the hash, unless the era is 0.
 const eraSuffix = ".era"
 
+// branchSuffix and the branch follow the era, unless the branch is 0.
+const branchSuffix = ".branch"
+
 // Dir is the directory of one generation of a partition: segments/TOPIC_ID/PARTITION-GROUP/GENERATION/. Only the
 // topic id is unique: a cluster that was rolled back uses group numbers again.
 type Dir struct {
@@ -44,11 +47,13 @@ type Key struct {
 	Level      int // 0 for batches, 1 for a page of those, 2 for a page of such pages, and so on
 	// Era is the cluster's era (cluster.Fence) at the first upload of these offsets. It never decreases along a log.
 	Era uint64
+	// Branch is State.Branch at the upload. It tells a log's objects from unadopted ones with the same offsets.
+	Branch uint64
 }
 
 // KeyOf returns the key of an object.
 func (d Dir) KeyOf(o *remote.Object, level int, era uint64) string {
-	return Key{d, o.Base, o.Next, o.Hash, level, era}.String()
+	return Key{d, o.Base, o.Next, o.Hash, level, era, 0}.String()
 }
 
 // EraOf returns the era of a row, or 0 if it is inherited.
@@ -64,6 +69,9 @@ func (k Key) String() string {
 	if k.Era > 0 {
 		name += eraSuffix + strconv.FormatUint(k.Era, 10)
 	}
+	if k.Branch > 0 {
+		name += branchSuffix + strconv.FormatUint(k.Branch, 10)
+	}
 	if k.Level > 0 {
 		return name + pageSuffix + strconv.Itoa(k.Level)
 	}
@@ -73,6 +81,7 @@ func (k Key) String() string {
 // ParseKey accepts exactly what Key.String returns.
 func ParseKey(text string) (k Key, ok bool) {
 	name, level, _ := strings.Cut(text, pageSuffix)
+	name, branch, _ := strings.Cut(name, branchSuffix)
 	name, era, _ := strings.Cut(name, eraSuffix)
 	parts := strings.Split(name, "/")
 	if len(parts) != 5 {
@@ -90,7 +99,7 @@ func ParseKey(text string) (k Key, ok bool) {
 	}
 	k = Key{Base: number(file[0]), Next: number(file[1]), Hash: file[2], Level: int(number(level))}
 	k.Partition, k.Group = int32(number(partition)), wal.GroupID(number(group))
-	k.Generation, k.Era = uint32(number(parts[3])), uint64(number(era))
+	k.Generation, k.Era, k.Branch = uint32(number(parts[3])), uint64(number(era)), uint64(number(branch))
 	copy(k.Topic[:], id)
 	return k, k.String() == text
 }

@@ -28,23 +28,18 @@ type State struct {
 	// Unadopted has the objects of this generation that an adoption has passed over. Their offsets go to other records,
 	// so the log start offset says nothing about them. It needs feature level 4.
 	Unadopted []Span `json:"Unadopted,omitempty"`
+	// Replaced is the end of the last adopted object whose records differ from the local ones. It needs feature level 4.
+	Replaced int64 `json:"Replaced,omitempty"`
 }
 
-// Span stands for the segment objects of an era within the offsets [Base, Next).
-type Span struct {
-	Era  uint64 `json:"Era,omitempty"`
-	Base int64  `json:"Base,omitempty"`
-	Next int64  `json:"Next,omitempty"`
-}
-
-func (s Span) within(o Span) bool { return s.Era == o.Era && o.Base <= s.Base && s.Next <= o.Next }
-
-// Change is a command of the leader. Besides Seq and MetaIndex, one field is set.
+// Change is a command of the leader. Besides Seq, MetaIndex and Differs, one field is set.
 type Change struct {
 	Seq       uint64 `json:"Seq,omitempty"` // of the resulting State
 	MetaIndex uint64 `json:"MetaIndex,omitempty"`
 	// Append adds an object at the end.
 	Append *remote.Object `json:"Append,omitempty"`
+	// Differs says that the log has other records at the offsets of Append.
+	Differs bool `json:"Differs,omitempty"`
 	// Replace takes the place of the rows that stand for the same offsets.
 	Replace []remote.Object `json:"Replace,omitempty"`
 	// LocalStart raises State.LocalStart.
@@ -96,11 +91,15 @@ func (s *State) Apply(c *Change, logStart int64) *State {
 	switch {
 	case c.Append != nil:
 		n.Objects, n.End = append(slices.Clip(n.Objects), *c.Append), c.Append.Next
+		n.Unadopted = narrowed(n.Unadopted, c.Append)
+		if c.Differs {
+			n.Replaced = n.End
+		}
 	case len(c.Replace) > 0:
 		from, to := n.span(c.Replace)
 		n.Objects = slices.Concat(n.Objects[:from], c.Replace, n.Objects[to:])
 	case c.Disable:
-		n.Generation, n.End, n.LocalStart, n.Objects, n.Unadopted = n.Generation+1, 0, 0, nil, nil
+		n = State{Seq: n.Seq, MetaIndex: n.MetaIndex, Generation: n.Generation + 1}
 	case c.Keep != nil:
 		n.Unadopted = append(slices.Clip(n.Unadopted), *c.Keep)
 	default:
@@ -161,15 +160,10 @@ func (s *State) Inherit(url string) *State {
 }
 
 // Expired reports whether an object of the partition can never be named again, because it is below the committed log
-// start offset or of an earlier generation.
+// start offset or of an earlier generation. A later generation may be that of a lost log, with other records.
 func (s *State) Expired(k Key, logStart int64) bool {
-	return k.Generation < s.Value().Generation || k.Next <= logStart && !s.Keeps(k)
-}
-
-// Keeps reports whether an adoption may have passed over an object, which then never expires.
-func (s *State) Keeps(k Key) bool {
-	return s != nil && k.Generation == s.Generation && k.Level == 0 &&
-		slices.ContainsFunc(s.Unadopted, Span{k.Era, k.Base, k.Next}.within)
+	own := s.Value().Generation
+	return k.Generation < own || k.Generation == own && k.Next <= logStart && !s.Keeps(k)
 }
 
 // Loader returns the content of a page.

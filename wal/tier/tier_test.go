@@ -119,7 +119,7 @@ func TestAllows(t *testing.T) {
 }
 
 func FuzzParseKey(f *testing.F) {
-	want := Key{testDir, 5, 9, "0f", 2, 1000007}
+	want := Key{testDir, 5, 9, "0f", 2, 1000007, 3}
 	if got, ok := ParseKey(want.String()); !ok || !reflect.DeepEqual(got, want) {
 		f.Fatalf("%s is parsed as %+v", want, got)
 	}

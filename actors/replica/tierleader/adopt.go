@@ -8,6 +8,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal/segment"
 	"chronik/wal/tier"
@@ -34,22 +35,36 @@ type adoption struct {
 	resumes    int64
 	resumesEra uint64
 	unended    []segment.AbortedTxn // of the last object
-	// needsUpgrade says that a search has found records past the log end, below the feature level of placeholders.
+	// needsUpgrade says that a search has found records that the log lacks, below the feature level for adopting them.
 	needsUpgrade bool
+	failures     int // of tasks, in a row
 }
 
-// next fills in the next task, and reports whether there is one. It does without the store only if the topic does
-// not upload.
-func (a *adoption) next(p *Plan, task *message.TierTask, uploads bool) bool {
+// count notes the outcome of a task.
+func (a *adoption) count(err error) {
+	a.failures++
+	if err == nil {
+		a.failures = 0
+	}
+}
+
+// next fills in the next task, and reports whether there is one. With remote.log.copy.disable it does without a store
+// that is missing or keeps failing. That setting may be older than the loss, so it gives up no object.
+func (a *adoption) next(p *Plan, task *message.TierTask, cfg *config.Topic) bool {
 	s := p.Tier.Value()
 	from, end := max(s.End, p.Start), p.End
-	replaces := s.End > end || p.Repaired > 0
+	replacesEnd := s.End > end || s.Replaced == end && end > 0
+	replaces := replacesEnd || p.Repaired > 0 || a.differs(p)
 	task.Adopting = true
 	switch {
-	case !p.maySkip() && (s.End > end || a.needsUpgrade && uploads):
+	case !p.maySkip() && (s.End > end || a.needsUpgrade && cfg.Tiered()):
 		a.health.reportHeld("that needs feature level 4", "run `chronik-server cluster upgrade`")
 		return false
-	case !uploads:
+	case !cfg.Tiered():
+	case cfg.Tier.CopyDisabled && p.maySkip() && (a.node.Uploader == nil || a.failures >= reportedFailures):
+		a.node.Env.Log.Warn("ending adoption without the object store; keeping unadopted objects", "partition", p.Name,
+			"start_offset", from)
+		p.propose(tier.Change{Keep: &tier.Span{Unsearched: true, Base: from, Branch: uint64(p.LossTerm)}})
 	case a.node.Uploader == nil:
 		a.health.reportHeld("this node has no object store", "restart it with --object-store")
 		return false
@@ -57,7 +72,7 @@ func (a *adoption) next(p *Plan, task *message.TierTask, uploads bool) bool {
 		return a.search(p, task, from, end)
 	case a.resumes > from:
 		task.Era = a.resumesEra // a later era would supersede the objects that follow
-		return a.bridge(p, task, from, end)
+		return a.bridge(p, task, cfg, from, end)
 	case replaces && p.nextRelease(task, min(s.End, end)):
 		return true
 	case replaces && a.replay(p, task):
@@ -66,10 +81,13 @@ func (a *adoption) next(p *Plan, task *message.TierTask, uploads bool) bool {
 	if replaces && p.maySkip() {
 		a.adoptProducers(p)
 	}
-	if s.End > end {
+	if replacesEnd {
 		a.node.Env.Log.Info("records adopted from the object store", "partition", p.Name,
 			"start_offset", end, "end_offset", s.End)
 		p.propose(tier.Change{LocalStart: s.End})
+		if s.End == end {
+			p.add(Roll{}) // new records must not share a segment with replaced ones
+		}
 		p.skipTo(s.End)
 		// All transactions in an object have ended, and it lists the aborted ones. These markers hide no record.
 		p.add(EndTransactions{Before: s.End, Commit: true})
@@ -80,6 +98,12 @@ func (a *adoption) next(p *Plan, task *message.TierTask, uploads bool) bool {
 	a.ended = true
 	a.health.clear()
 	return false
+}
+
+// differs reports whether this adoption, or one that it finishes, has named objects that differ from local records.
+func (a *adoption) differs(p *Plan) bool {
+	s := p.Tier.Value()
+	return s.Replaced > min(a.history.Tiered, max(s.LocalStart, p.Start)) || s.Replaced > 0 && s.Replaced == p.End
 }
 
 // search asks for the objects that continue the log. They are compared with its segments.
@@ -109,7 +133,7 @@ func (a *adoption) replay(p *Plan, task *message.TierTask) bool {
 	}
 	for size := int64(0); i > 0 && size < replayBytes; i-- {
 		o := &rows[i-1]
-		if o.IsPage() || o.Store != "" || o.Next <= min(a.history.Tiered, a.history.End) {
+		if o.IsPage() || o.Store != "" || o.Next <= min(a.history.Tiered, a.history.End) && !a.differs(p) {
 			break
 		}
 		task.Replay, size = rows[i-1:], size+o.Size
@@ -121,7 +145,7 @@ func (a *adoption) replay(p *Plan, task *message.TierTask) bool {
 func (a *adoption) adoptProducers(p *Plan) {
 	found := cmp.Or(a.producers, &message.TierProducers{From: math.MaxInt64})
 	replaced := min(found.From, kafka.Offset(a.history.Tiered))
-	if p.Repaired == p.LossTerm || p.Tier.Value().End <= p.End {
+	if p.Repaired == p.LossTerm || p.Tier.Value().End <= p.End && !a.differs(p) {
 		replaced = math.MaxInt64
 	}
 	unissued := p.Image.NextProducer
@@ -130,7 +154,7 @@ func (a *adoption) adoptProducers(p *Plan) {
 }
 
 // bridge deals with the offsets before the next object: it uploads those that the log has, and skips the others.
-func (a *adoption) bridge(p *Plan, task *message.TierTask, from, end int64) bool {
+func (a *adoption) bridge(p *Plan, task *message.TierTask, cfg *config.Topic, from, end int64) bool {
 	to := a.resumes
 	if local := p.LocalStart; len(p.Segments) > 0 && from < max(local, p.Segments[0].Base) {
 		to = min(to, max(local, p.Segments[0].Base))
@@ -148,14 +172,14 @@ func (a *adoption) bridge(p *Plan, task *message.TierTask, from, end int64) bool
 	p.skipTo(to)
 	p.advanceStart(to)
 	a.searched = false
-	return a.next(p, task, true)
+	return a.next(p, task, cfg)
 }
 
 // found logs the result of a search.
 func (a *adoption) found(p *Plan, f *message.TierFound) {
 	end := p.End
 	n := len(f.Objects)
-	a.needsUpgrade = !p.maySkip() && (f.Resumes > end || n > 0 && f.Objects[n-1].Next > end)
+	a.needsUpgrade = !p.maySkip() && (f.Resumes > end || f.Replaced > 0 || n > 0 && f.Objects[n-1].Next > end)
 	if a.needsUpgrade {
 		return
 	}
@@ -168,7 +192,7 @@ func (a *adoption) found(p *Plan, f *message.TierFound) {
 		}
 	}
 	for _, o := range f.Objects {
-		p.propose(tier.Change{Append: &o.Object, MetaIndex: uint64(p.Image.Index)})
+		p.propose(tier.Change{Append: &o.Object, Differs: o.Next <= f.Replaced, MetaIndex: uint64(p.Image.Index)})
 		a.unended = o.Unended
 	}
 	a.searched, a.resumes, a.resumesEra = len(f.Objects) == 0, f.Resumes, f.ResumesEra

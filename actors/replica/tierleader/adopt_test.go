@@ -53,7 +53,7 @@ func TestAdoptionMovesTheLogEndLast(t *testing.T) {
 
 func TestAdoptionKeepsObjectsBeforeItSkipsThem(t *testing.T) {
 	f := newSurvivor(t)
-	f.answer(message.TierTaskDone{Found: &message.TierFound{Resumes: 10, Unadopted: []tier.Span{{Next: 10}}}})
+	f.answer(message.TierTaskDone{Found: &message.TierFound{Resumes: 10, Unadopted: []tier.Span{{Next: 10, Branch: 1}}}})
 	f.step("Change Skip AdvanceStart Submit")
 	if f.task.Search.From != 10 || f.Tier.Expired(tier.Key{Next: 10}, f.Start) {
 		t.Errorf("searching from %d with %+v", f.task.Search.From, f.Tier)
@@ -65,11 +65,24 @@ func TestAdoptionBelowLevel4WaitsForConsent(t *testing.T) {
 	f.Image.Levels[cluster.ChronikVersion] = 3
 	f.find(1)
 	for _, held := range []bool{true, false} {
-		f.cfg.Tier.CopyDisabled = !held
+		f.cfg.Tier.CopyDisabled, f.cfg.Tier.Enabled = true, held
 		f.step("")
 		f.expectCondition(health.ObjectUnreadable, held)
 		if f.Adopting() != held {
 			t.Errorf("adopting: %v", !held)
 		}
+	}
+}
+
+func TestAdoptionWithoutAStoreEndsOnlyIfItCanKeepObjects(t *testing.T) {
+	f := newFixture(t)
+	f.LossTerm, f.node.Uploader, f.cfg.Tier.CopyDisabled = 100, nil, true
+	f.Adopt(History{End: f.End})
+	f.Image.Levels[cluster.ChronikVersion] = 3
+	f.step("")
+	f.Image.Levels[cluster.ChronikVersion] = 4
+	f.step("Change")
+	if f.Adopting() || f.Tier.Expired(tier.Key{Era: 7, Base: 30, Next: 40}, 50) {
+		t.Errorf("adopting: %v, with %+v", f.Adopting(), f.Tier)
 	}
 }

@@ -200,7 +200,7 @@ func (t *Leader) nextTask(p *Plan, cfg *config.Topic, task *message.TierTask) bo
 	s := p.Tier.Value()
 	switch {
 	case t.adoption != nil:
-		started := t.adoption.next(p, task, cfg.Uploads())
+		started := t.adoption.next(p, task, cfg)
 		if t.adoption.ended {
 			t.adoption = nil
 		}
@@ -239,6 +239,11 @@ func (t *Leader) start(p *Plan, cfg *config.Topic, dir tier.Dir, seen wal.Index)
 	} else if len(rows) > 0 { // the previous leader may have had newer metadata
 		task.Era = max(task.Era, dir.EraOf(&rows[len(rows)-1]))
 	}
+	task.Branch = p.Tier.Branch()
+	if task.Verify != nil && !task.Verify.IsPage() {
+		k, _ := tier.ParseKey(task.Verify.Key)
+		task.Branch = k.Branch
+	}
 	task.MetaIndex = uint64(seen)
 	t.task = task
 	p.add(Submit{task})
@@ -273,6 +278,9 @@ func (t *Leader) Done(p *Plan, m *message.TierTaskDone) {
 		return
 	}
 	t.task = nil
+	if task.Adopting {
+		t.adoption.count(m.Err)
+	}
 	var damage *wal.CorruptionError
 	switch {
 	case task.Dir.Generation != p.Tier.Value().Generation:

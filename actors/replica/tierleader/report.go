@@ -48,7 +48,7 @@ func (t *reporter) reportHeld(problem, advice string) {
 	t.conditions.Raise(health.ObjectUnreadable, health.Condition{Subject: name,
 		Problem: name + " refuses writes until it has adopted its records from the object store: " + problem,
 		Advice: advice + "; to go on without them, set remote.log.copy.disable=true on the topic and remove its " +
-			"local retention"})
+			"local retention (needs feature level 4)"})
 }
 
 // clear ends the partition's conditions.
