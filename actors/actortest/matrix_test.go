@@ -59,7 +59,7 @@ var storedKinds = []storedKind{
 	kindRow("claim", `owner/[^/]+/claim-.*`, "single three"),
 	kindRow("notice", `owner/[^/]+/copy-.*`, "fenced"),
 	kindRow("marker", `owner/[^/]+/[0-9a-f]+`, "single three"),
-	kindRow("tiered", `segments/.*/\d+-\d+-[0-9a-f]+(\.era\d+)?`, "single three"),
+	kindRow("tiered", `segments/.*/\d+-\d+-[0-9a-f]+(\.era\d+)?(\.branch\d+)?`, "single three"),
 	kindRow("page", `segments/.*\.index\d`, "single three"),
 	kindRow("topic-tombstone", `segments/[^/]+/-deleted`, "deleting"),
 	kindRow("point-tombstone", `backups/deleted/.*`, "deleting"),
