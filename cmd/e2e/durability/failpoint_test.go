@@ -79,6 +79,10 @@ func TestFailpoints(t *testing.T) {
 	}
 	t.Logf("%d points, each %d times on a leader and on a follower, in %v", len(failpoint.All), rounds, time.Since(began).Round(time.Second))
 	load.Verify(t)
+	last := &kgo.Record{Topic: "bulk", Value: []byte("last")} // stir has trimmed all others
+	if err := e2e.Client(t, c.Addrs()).ProduceSync(t.Context(), last).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
 	c.AwaitInSync(t, "points")
 	for _, n := range c.Nodes { // in sync is also who was it a moment ago; only who has all can lead
 		c.Command(t, []string{"transfer-leader", "bulk-0", fmt.Sprint(n.ID)}, fmt.Sprintf("node %d is ", n.ID), " leader of bulk-0")
