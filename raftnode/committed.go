@@ -37,3 +37,6 @@ func (n *Node) committedOther(index, term uint64) bool {
 	own, ok := n.TermAt(wal.Index(index))
 	return ok && own != wal.Term(term)
 }
+
+// Committed returns the commit index as of the last Ready.
+func (n *Node) Committed() wal.Index { return n.st.hard.Commit }

@@ -14,7 +14,11 @@ import (
 
 // Nodes 1 and 2 acknowledge while 3 is down. 2 is rolled back, and goes on with 3. Node 1 then has the last copy.
 func TestDivergedReplicaKeepsItsRecords(t *testing.T) {
-	for _, x := range []struct{ lost, later int }{{1, 0}, {1, 5}, {1, 200}, {200, 0}, {60, 30}, {60, 200}} {
+	for _, x := range []struct {
+		lost, later int
+		sameTerm    bool // node 2 is stopped for the copy, so that both histories begin with an election
+	}{{1, 0, false}, {1, 5, false}, {1, 200, false}, {200, 0, false}, {60, 30, false}, {60, 200, false},
+		{1, 1, true}, {1, 5, true}, {1, 200, true}, {60, 3, true}, {60, 200, true}} {
 		t.Run(fmt.Sprint(x), func(t *testing.T) {
 			c := NewCluster(1, 3)
 			c.Knobs.FlushBytes, c.Knobs.KeepBytes = 2<<10, 2<<10
@@ -35,6 +39,11 @@ func TestDivergedReplicaKeepsItsRecords(t *testing.T) {
 			three.Crash()
 			c.RunFor(5 * time.Second)
 			older := two.Disk.Kill()
+			if x.sameTerm {
+				two.Crash()
+				c.RunFor(5 * time.Second)
+				two.Start()
+			}
 			write(x.lost)
 			acked := r.acks
 			one.Crash()
@@ -73,5 +82,45 @@ func TestDivergedReplicaKeepsItsRecords(t *testing.T) {
 			one.Start()
 			r.await("full redundancy", func() bool { return (&Wiper{w: &Workload{c: c}}).Redundant() == "" })
 		})
+	}
+}
+
+// The same, with a topic that only node 1 still knows.
+func TestDivergedReplicaKeepsItsTopics(t *testing.T) {
+	c := NewCluster(1, 3)
+	c.Knobs.SnapshotEvery = 2
+	r := &lossClients{t: t, c: c, client: c.NewClient("admin")}
+	create := func(name string) {
+		done := false
+		r.client.CreateTopic(name, 1, 2, func() { done = true })
+		r.await(name, func() bool { return done })
+	}
+	one, two, three := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	r.restartAll()
+	create("common")
+	c.RunFor(2 * time.Second)
+	three.Crash()
+	c.RunFor(5 * time.Second)
+	older := two.Disk.Kill()
+	create("t")
+	c.RunFor(time.Second)
+	one.Crash()
+	two.Crash()
+	c.OnEvent = nil
+	two.RollBack(older)
+	two.Start()
+	three.Start()
+	for i := range 20 {
+		create(fmt.Sprint("later", i))
+	}
+	for _, n := range []*Node{two, three} { // their logs then begin at a snapshot
+		n.Crash()
+		n.Start()
+	}
+	c.RunFor(5 * time.Second)
+	one.Start()
+	c.RunFor(30 * time.Second)
+	if found := one.Handle.Node.Health.Conditions.Of(health.ReplicaDiverged); len(found) == 0 || one.View().Image().Topics["t"] == nil {
+		t.Errorf("node 1 has given up its topic; conditions: %v; %v", found, c.Violation)
 	}
 }

@@ -161,6 +161,9 @@ func (m *Metadata) Calm() bool { return false }
 // Woken implements raftgroup.Machine.
 func (m *Metadata) Woken() {}
 
+// Fingerprint implements raftgroup.Machine. The image keeps no history of terms.
+func (m *Metadata) Fingerprint(wal.Term, bool) uint32 { return 0 }
+
 // Dropped implements raftgroup.Machine.
 func (m *Metadata) Dropped(n int) {
 	ctx := m.g.Context()
@@ -186,8 +189,14 @@ func (m *Metadata) Snapshot() ([]byte, wal.Position, *pb.ConfState, bool) {
 
 // Prepare implements raftgroup.Machine. It stores the snapshot before Raft relies on it.
 func (m *Metadata) Prepare(_ wal.ReplicaID, data []byte, _ wal.Position, done func(bool)) {
-	if _, err := decodeSnapshot(data); err != nil {
+	s, err := decodeSnapshot(data)
+	if err != nil {
 		m.o.Node.Env.Log.Error("cannot decode metadata snapshot from peer", "error", err)
+		done(false)
+		return
+	}
+	if !continues(s.image(), m.image) { // it would delete topics that nobody has deleted
+		m.g.Diverge()
 		done(false)
 		return
 	}

@@ -58,3 +58,13 @@ func Deleted(im *cluster.Image, b *wal.Birth) bool {
 	_, used := im.ByGroup[b.Group]
 	return b.Group < im.NextGroup && im.ByID[b.Topic] == nil && !used
 }
+
+// continues reports whether an image can be a later state of another: one history never uses a group twice.
+func continues(later, earlier *cluster.Image) bool {
+	for g, was := range earlier.ByGroup {
+		if now, used := later.ByGroup[g]; g >= later.NextGroup || used && now.Topic.ID != was.Topic.ID {
+			return false
+		}
+	}
+	return true
+}

@@ -1,6 +1,8 @@
 package raftgroup
 
 import (
+	"bytes"
+	"encoding/binary"
 	"fmt"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -21,14 +23,55 @@ type divergence struct {
 // Diverge is for an owner whose committed state contradicts the leader's snapshot.
 func (g *Group) Diverge() { g.diverge(g.role.Term) }
 
-// fromDivergedLeader reports whether a message must be ignored.
-func (g *Group) fromDivergedLeader(m *pb.Message) bool {
-	if g.rn.Contradicts(m) {
+// fromOtherHistory reports whether a message must be ignored.
+func (g *Group) fromOtherHistory(m *pb.Message) bool {
+	t := m.GetType()
+	if t == pb.MsgAppResp && !m.GetReject() && wal.Index(m.GetIndex()) > g.rn.Last() {
+		return true // its sender has committed more than this leader has, and must not count for a majority
+	}
+	if g.rn.Contradicts(m) || t == pb.MsgApp && g.otherFingerprints(m) {
 		g.diverge(wal.Term(m.GetTerm()))
 	}
-	t := m.GetType()
 	return g.diverged != nil && g.diverged.term == wal.Term(m.GetTerm()) &&
 		(t == pb.MsgApp || t == pb.MsgHeartbeat || t == pb.MsgSnap)
+}
+
+// A rolled-back voter may also elect a second leader in the same term, whose entries Raft cannot tell from the first
+// one's. So the context of an append has the fingerprints of the terms before and at its first entry. Raft and
+// earlier releases ignore it.
+func fingerprintedTerms(m *pb.Message) [2]wal.Term {
+	terms := [2]wal.Term{wal.Term(m.GetLogTerm())}
+	if len(m.Entries) > 0 {
+		terms[1] = wal.Term(m.Entries[0].GetTerm())
+	}
+	if terms[1] == terms[0] {
+		terms[1] = 0
+	}
+	return terms
+}
+
+func (g *Group) addFingerprints(m *pb.Message) {
+	var b [8]byte
+	for i, term := range fingerprintedTerms(m) {
+		binary.LittleEndian.PutUint32(b[4*i:], g.m.Fingerprint(term, false))
+	}
+	if !bytes.Equal(g.prints, b[:]) {
+		g.prints = append([]byte(nil), b[:]...)
+	}
+	m.Context = g.prints
+}
+
+func (g *Group) otherFingerprints(m *pb.Message) bool {
+	if len(m.Context) != 8 || m.GetTo() != uint64(g.c.Self) {
+		return false
+	}
+	for i, term := range fingerprintedTerms(m) {
+		own, other := g.m.Fingerprint(term, true), binary.LittleEndian.Uint32(m.Context[4*i:])
+		if own != 0 && other != 0 && own != other {
+			return true
+		}
+	}
+	return false
 }
 
 func (g *Group) diverge(term wal.Term) {
@@ -37,8 +80,9 @@ func (g *Group) diverge(term wal.Term) {
 	c := health.Condition{Subject: g.c.Name,
 		Problem: fmt.Sprintf("%s has committed entries that its leader lacks, because another node was rolled back; "+
 			"this replica keeps them and does not follow", g.c.Name),
-		Advice: fmt.Sprintf("stop this node, move %s aside, and start the node with an empty directory; then export the "+
-			"missing records from the old one (`chronik-server help recovery`)", n.DataDir)}
+		Advice: fmt.Sprintf("before retention or a reassignment deletes them, stop this node, move %s aside, and start "+
+			"the node with an empty directory; then export the missing records from the old one "+
+			"(`chronik-server help recovery`)", n.DataDir)}
 	if n.Health.Conditions.Raise(health.ReplicaDiverged, c) {
 		n.Env.Log.Error("replica has diverged from its leader", "partition", g.c.Name, "advice", c.Advice)
 	}

@@ -47,6 +47,6 @@
 //  12. Only the survivor of an unclean election commits without a majority (revive.go). It does so in a term above
 //     all earlier ones, and no message of a replica from before that election reaches Raft afterwards.
 //
-//  13. A replica never gives up entries that it knows to be committed. It ignores a leader that lacks them, and
-//     reports that (diverged.go).
+//  13. A replica that finds that its leader lacks committed entries ignores that leader, and reports
+//     it (diverged.go).
 package raftgroup

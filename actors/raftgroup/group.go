@@ -42,6 +42,8 @@ type Machine interface {
 	// Woken reports that the group is no longer quiesced. Until now nothing has happened, and all replicas
 	// that could be reached were up to date.
 	Woken()
+	// Fingerprint returns a checksum of the first data that the log has of a term, or 0 if it is unknown.
+	Fingerprint(term wal.Term, committed bool) uint32
 	// Snapshot returns the snapshot for a follower that needs entries from before the log. ok is false if
 	// there is none now.
 	Snapshot() (data []byte, pos wal.Position, conf *pb.ConfState, ok bool)
@@ -115,6 +117,8 @@ type Group struct {
 	revival    *cluster.Revival
 	diverged   *divergence
 	noted      wal.Index // the commit index that noteIdle last stored
+	unapplied  int       // ticks since an entry was applied
+	prints     []byte    // the context of the last append; never modified
 }
 
 // New returns a group that continues from what was recovered. The owner calls Begin when it gets its Started
@@ -198,6 +202,10 @@ func (g *Group) Tick(ctx actor.Context, n int) {
 			}
 		}
 	}
+	g.unapplied += n
+	if g.unapplied >= quietTicks {
+		g.noteIdle()
+	}
 	g.watchSnapshots(n)
 	g.members.pass(n, g.rn.Last())
 	if g.rn.HasReady() {
@@ -274,7 +282,7 @@ func (g *Group) kick() {
 }
 
 func (g *Group) step(m *message.RaftMessage) {
-	if m.Msg == nil || g.revival.Excludes(wal.ReplicaID(m.Msg.GetFrom())) || g.fromDivergedLeader(m.Msg) {
+	if m.Msg == nil || g.revival.Excludes(wal.ReplicaID(m.Msg.GetFrom())) || g.fromOtherHistory(m.Msg) {
 		return
 	}
 	if lastHeartbeat(m.Msg) {
@@ -381,7 +389,7 @@ func (g *Group) apply(entries []wal.Entry) {
 		g.noteConf(g.members.applied)
 		g.readAlone()
 	}
-	g.applied = entries[len(entries)-1].Index
+	g.applied, g.unapplied = entries[len(entries)-1].Index, 0
 	if p := g.c.Node.Probe; p != nil {
 		p(&actors.Applied{Group: g.c.Group, Incarnation: g.c.Incarnation, Entries: entries})
 	}

@@ -369,7 +369,7 @@ func TestSnapshotIsHeldBack(t *testing.T) {
 	}
 	c.owner.events = slices.DeleteFunc(c.owner.events, func(e string) bool { return !strings.HasPrefix(e, "prepare") })
 	c.owner.saw(t, `prepare "state" of 1 at 1/3`)
-	if len(c.log) != 0 || c.owner.g.Applied() != 1 {
+	if slices.ContainsFunc(c.log, func(m *message.WriteLog) bool { return m.Write.Reset != nil }) || c.owner.g.Applied() != 1 {
 		t.Fatal("the snapshot was taken over before it was prepared")
 	}
 	c.owner.prepare(false) // it did not work out

@@ -262,6 +262,7 @@ func (o *owner) RoleChanged(r raftnode.Role) {
 }
 func (o *owner) Progress()                            {}
 func (o *owner) Calm() bool                           { return o.calm }
+func (o *owner) Fingerprint(wal.Term, bool) uint32    { return 0 }
 func (o *owner) Woken()                               { o.note("woken") }
 func (o *owner) Dropped(n int)                        { o.note("dropped %d", n) }
 func (o *owner) ReadReady(token uint64, at wal.Index) { o.note("read %d at %d", token, at) }

@@ -35,6 +35,9 @@ func (g *Group) send(m *pb.Message) {
 	if m.GetType() == pb.MsgSnap {
 		g.watch(to, onTheWay{index: wal.Index(m.Snapshot.GetMetadata().GetIndex())})
 	}
+	if m.GetType() == pb.MsgApp {
+		g.addFingerprints(m)
+	}
 	g.ctx.Send(link, &message.RaftMessage{Group: g.c.Group, Msg: m})
 }
 

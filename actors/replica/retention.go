@@ -105,8 +105,8 @@ func (r *Replica) sweepRetention(ctx actor.Context) {
 	now := kafka.Timestamp(at.UnixMilli())
 	start := r.log.start
 	segments, size := r.retained()
-	// Before an adoption has ended, an empty segment may stand for records that only the store has.
-	deletes := r.cfg.Delete && !r.o.Node.RetentionPaused() && !r.adopting()
+	// Until a repair's adoption ends, an empty segment may stand for records that only the store has.
+	deletes := r.cfg.Delete && !r.o.Node.RetentionPaused() && (r.log.end.Repaired == 0 || !r.adopting())
 	byTime := r.cfg.RetentionMs >= 0 && deletes
 	if byTime {
 		r.ages.Pass(r.now, r.log.high, r.cfg.RetentionMs)

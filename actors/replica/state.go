@@ -17,6 +17,8 @@ import (
 type epochStart struct {
 	Epoch kafka.LeaderEpoch `json:"Epoch"`
 	Start kafka.Offset      `json:"Start"`
+	// CRC is that of the epoch's first batch; 0 if an earlier release, which ignores it, wrote the row.
+	CRC uint32 `json:"CRC,omitempty"`
 }
 
 // state follows from a prefix of the log alone. Only a stored log start may be ahead of it (see
@@ -69,7 +71,8 @@ func (s *state) applyBatch(h *batch.Header, raw []byte) {
 	}
 	// A batch without records stands for adopted ones, which are of earlier epochs.
 	if n := len(s.Epochs); (n == 0 || s.Epochs[n-1].Epoch < h.LeaderEpoch) && h.RecordCount > 0 {
-		s.Epochs = append(s.Epochs, epochStart{h.LeaderEpoch, h.BaseOffset})
+		stored, _ := batch.ParseHeader(raw) // all replicas must see the same CRC
+		s.Epochs = append(s.Epochs, epochStart{h.LeaderEpoch, h.BaseOffset, stored.CRC})
 	}
 	s.NextOffset = h.NextOffset()
 	if s.Producers.apply(h, raw) {
@@ -140,14 +143,6 @@ func (s *state) epochAt(o kafka.Offset) kafka.LeaderEpoch {
 		return kafka.NoLeaderEpoch
 	}
 	return s.Epochs[i-1].Epoch
-}
-
-// continues reports whether a later state may include the records that an earlier one has below an offset.
-func (s *state) continues(earlier *state, below kafka.Offset) bool {
-	if below <= max(s.LogStart, earlier.LogStart) {
-		return true
-	}
-	return s.NextOffset >= below && s.epochAt(below-1) == earlier.epochAt(below-1)
 }
 
 // The first byte of an encoded checkpoint is its version. Nodes that only know version 1 would lose

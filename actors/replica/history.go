@@ -1,0 +1,37 @@
+package replica
+
+import (
+	"cmp"
+	"slices"
+
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+// Fingerprint implements raftgroup.Machine.
+func (r *Replica) Fingerprint(term wal.Term, committed bool) uint32 {
+	last := r.log.last() // a proposal may still be dropped
+	if committed {
+		last = r.g.Node().Committed()
+	}
+	return r.log.end.firstCRC(kafka.LeaderEpoch(term), r.log.nextAfter(last))
+}
+
+// firstCRC returns the CRC of an epoch's first batch if that is below an offset, or else 0.
+func (s *state) firstCRC(epoch kafka.LeaderEpoch, below kafka.Offset) uint32 {
+	i, ok := slices.BinarySearchFunc(s.Epochs, epoch, func(e epochStart, x kafka.LeaderEpoch) int { return cmp.Compare(e.Epoch, x) })
+	if !ok || s.Epochs[i].Start >= below {
+		return 0
+	}
+	return s.Epochs[i].CRC
+}
+
+// continues reports whether a later state may include the records that an earlier one has below an offset.
+func (s *state) continues(earlier *state, below kafka.Offset) bool {
+	if below <= max(s.LogStart, earlier.LogStart) {
+		return true
+	}
+	epoch := earlier.epochAt(below - 1)
+	own, other := earlier.firstCRC(epoch, below), s.firstCRC(epoch, below)
+	return s.NextOffset >= below && s.epochAt(below-1) == epoch && (own == other || own == 0 || other == 0)
+}
