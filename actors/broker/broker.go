@@ -79,7 +79,9 @@ func (b *Broker) assemble() {
 	b.rollback = &rollback{env: o.Env, dir: node.DataDir, restartNode: o.Restart}
 	b.peers = newPeers(node, settings, life, b.identity.hello.Load)
 	b.peers.faults = o.Faults
-	b.strangers = &strangers{node: node, settings: settings, log: log, life: life, peers: b.peers}
+	b.strangers = &strangers{node: node, settings: settings, log: log, life: life, peers: b.peers,
+		invalidLog: actors.LogLimiter{Every: sayEvery * tickEvery},
+		removedLog: actors.LogLimiter{Every: 6 * sayEvery * tickEvery}}
 	b.restoring = &restoring{node: node, settings: settings, log: log}
 	b.formation = &formation{node: node, settings: settings, log: log, life: life, identity: b.identity,
 		peers: b.peers, restoring: b.restoring}

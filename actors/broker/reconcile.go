@@ -244,7 +244,7 @@ func (rs *replicas) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster
 	rs.order = slices.Insert(rs.order, at, p.Group)
 	rs.node.Replicas.Store(int64(len(rs.order)))
 	rs.awake.add(p.Group)
-	rs.running[p.Group] = &child{pid: pid, self: self, target: p.TargetVoters, topic: t.ID, name: name, configs: configs}
+	rs.running[p.Group] = &child{pid: pid, self: self, target: p.TargetVoters, name: name, configs: configs}
 	rs.running[p.Group].revived(ctx, p.Revival) // before peers can reach it
 	rs.node.View.SetReplica(p.Group, pid)
 	if rs.disk.Full {

@@ -19,7 +19,6 @@ type child struct {
 	pid     *actor.PID
 	self    wal.ReplicaID
 	target  []wal.ReplicaID
-	topic   kafka.TopicID
 	name    string
 	configs map[string]string
 	until   uint64 // the tick that ends its rest; 0: it gets ticks

@@ -29,9 +29,8 @@ type strangers struct {
 	life     *lifecycle
 	peers    *peers
 
-	waiting    []stranger // oldest first
-	warnAt     uint64     // the tick from which a stranger may be logged again
-	quietUntil uint64     // tick before which removed nodes are not logged again
+	waiting                []stranger // oldest first
+	invalidLog, removedLog actors.LogLimiter
 }
 
 // stranger is a connection that has not sent its hello yet.
@@ -99,9 +98,9 @@ func (ss *strangers) readHello(f *peerlink.Frame) *peerlink.Hello {
 
 // warnOfStranger logs at most one line in sayEvery ticks: anyone can cause them.
 func (ss *strangers) warnOfStranger(c *peerlink.Conn, err error) {
-	if ss.life.ticks >= ss.warnAt {
-		ss.warnAt = ss.life.ticks + sayEvery
-		ss.log.Warn("invalid handshake on --raft-addr; closing connection", "remote", c.Socket.RemoteAddr(), "error", err)
+	if suppressed, ok := ss.invalidLog.Allow(ss.node.Env.Clock.Monotonic()); ok {
+		ss.log.Warn("invalid handshake on --raft-addr; closing connection", "remote", c.Socket.RemoteAddr(), "error", err,
+			"suppressed", suppressed)
 	}
 }
 
@@ -170,8 +169,7 @@ func (ss *strangers) whyStranger(h *peerlink.Hello) string {
 func (ss *strangers) logStranger(h *peerlink.Hello, why, remote string) {
 	if !ss.peers.isOut(h) || ss.node.View.Image().Nodes[h.Node] != nil {
 		ss.log.Warn("rejected peer", "error", why, "remote", remote)
-	} else if ss.life.ticks >= ss.quietUntil {
-		ss.quietUntil = ss.life.ticks + 6*sayEvery
+	} else if _, ok := ss.removedLog.Allow(ss.node.Env.Clock.Monotonic()); ok {
 		ss.log.Info("rejected peer", "peer", int32(h.Node), "error", why, "remote", remote)
 	}
 }

@@ -14,7 +14,7 @@ func checkProtectionLevel(im *cluster.Image, configs map[string]string) error {
 }
 
 // validateTiering checks a change of a topic's configs. If the cluster has an object store, a node that was started
-// without it applies the same rules. Only turning tiering on is exempt, which that node would always refuse.
+// without it applies the same rules. Turning tiering on is not checked there, as on any node without a store.
 func (d *decider) validateTiering(old, next map[string]string) error {
 	broker := *d.broker
 	was, _ := config.EffectiveTopic(old, d.broker)
