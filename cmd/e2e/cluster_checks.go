@@ -74,7 +74,7 @@ func (n *Node) Stopped(t testing.TB) {
 	}
 }
 
-// Agreed is leaders, when all nodes say the same: each learns of a leader at its own time.
+// Agreed is Leaders, when all nodes say the same: each learns of a leader at its own time.
 func (c *Cluster) Agreed(t testing.TB, topic string) (leaders, epochs, preferred map[int32]int32, err error) {
 	t.Helper()
 	for _, n := range c.Nodes {

@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
-	"chronik/actors/actortest/suite"
+	"chronik/actors/actortest/pace"
 )
 
 // TestAppendMuch checks that appending to a list takes little time, and that no value becomes longer than
@@ -17,13 +16,13 @@ func TestAppendMuch(t *testing.T) {
 		fmt.Fprintf(&b, "%d:1,", i)
 	}
 	const name = "follower.replication.throttled.replicas"
-	began, node := time.Now(), Default()
-	configs, err := AlterTopic(map[string]string{name: "7:1"}, name, OpAppend, b.String()+"7:1", node)
+	node, configs := Default(), map[string]string{name: "7:1"}
+	var err error
+	pace.Check(t, "appending to a list", 20_000_000, func() {
+		configs, err = AlterTopic(configs, name, OpAppend, b.String()+"7:1", node)
+	})
 	if err != nil || strings.Count(configs[name]+",", ",7:1,")+strings.Count(configs[name][:4], "7:1,") != 1 {
 		t.Errorf("%v: %.100s", err, configs[name])
-	}
-	if took := time.Since(began); took > time.Minute && suite.Timed(t) { // in quadratic time: minutes
-		t.Errorf("it took %v", took)
 	}
 	if err := ValidateTopic(configs, node); err == nil || !strings.Contains(err.Error(), "maximum value size of 32767 bytes") {
 		t.Errorf("a value of %d bytes: %v", len(configs[name]), err)

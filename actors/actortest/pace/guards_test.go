@@ -26,7 +26,7 @@ func TestGuards(t *testing.T) {
 		}
 		return path
 	}
-	sources := actorSources(t)
+	sources := moduleSources(t)
 	var tests, packages []string
 	for path, source := range sources {
 		for function := range strings.SplitSeq(source, "\nfunc ") {
@@ -64,10 +64,10 @@ func TestGuards(t *testing.T) {
 	t.Logf("\n%s", strings.Join(regexp.MustCompile(`.* steps\n`).FindAllString(string(out), -1), ""))
 }
 
-// actorSources returns the Go files below actors, by absolute path, without those of actortest.
-func actorSources(t *testing.T) map[string]string {
+// moduleSources returns the Go files of the module, by absolute path, without those of actortest.
+func moduleSources(t *testing.T) map[string]string {
 	t.Helper()
-	root, err := filepath.Abs("../..")
+	root, err := filepath.Abs("../../..")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func actorSources(t *testing.T) map[string]string {
 		switch {
 		case err != nil:
 			return err
-		case d.Name() == "actortest" || d.Name() == "testdata":
+		case d.Name() == "actortest" || d.Name() == "testdata" || d.IsDir() && path != root && d.Name()[0] == '.':
 			return filepath.SkipDir
 		case filepath.Ext(path) != ".go":
 			return nil

@@ -36,7 +36,7 @@ func TestDiskCost(t *testing.T) {
 			other := got.writes + got.syncs - 3*got.rounds // a write, a sync, and a receipt in the page cache
 			t.Logf("per MB: %.3f MB written, %.2f writes, %.2f syncs; %.2f rounds of the log, %.2f other requests",
 				got.mb, got.writes, got.syncs, got.rounds, other)
-			if got.mb < 1 || got.rounds == 0 || got.writes < got.rounds || got.syncs < got.rounds {
+			if got.mb < 1 || got.rounds == 0 || got.writes < 2*got.rounds || got.syncs < got.rounds {
 				t.Fatal("the counts are too low to be complete; TMPDIR must be on a disk")
 			}
 			if got.mb > 1.15 {
