@@ -151,8 +151,8 @@ func (c *copying) request(ctx actor.Context, tokens *uint64) copyStep {
 	return copyStep{}
 }
 
-// chunk takes entries from the leader and hands them to the segment writer. uploads says that the topic is tiered.
-func (c *copying) chunk(m *message.SegmentChunk, uploads bool) copyStep {
+// chunk takes entries from the leader and hands them to the segment writer. tiered says that the topic is tiered.
+func (c *copying) chunk(m *message.SegmentChunk, tiered bool) copyStep {
 	if m.Token != c.token || c.failed {
 		return copyStep{}
 	}
@@ -169,7 +169,7 @@ func (c *copying) chunk(m *message.SegmentChunk, uploads bool) copyStep {
 		if m.Copied.First <= c.next && !forgotten || m.Copied.First > c.pos.Index {
 			return c.abort(fmt.Sprintf("the leader's entries start at %d, expected %d", m.Copied.First, c.next))
 		}
-		if leavesGap(c.last.State, m.Copied.FirstOffset, uploads) {
+		if leavesGap(c.last.State, m.Copied.FirstOffset, tiered) {
 			return c.abort("the leader has deleted segments since its snapshot")
 		}
 		c.next, c.offset = m.Copied.First, m.Copied.FirstOffset

@@ -11,6 +11,9 @@ import (
 	"chronik/wal"
 )
 
+// producersCommandVersion is the form of a cmdSetProducers: its header, and the producers in JSON.
+const producersCommandVersion = 2
+
 // producersPerCommand keeps a cmdSetProducers at about half a megabyte.
 const producersPerCommand = 1000
 
@@ -104,11 +107,11 @@ func encodeProducersCommand(ps producers) []byte {
 	if err != nil {
 		panic("BUG: producers do not encode: " + err.Error())
 	}
-	return append([]byte{commandByte, tierCommandVersion, byte(cmdSetProducers)}, b...)
+	return append([]byte{commandByte, producersCommandVersion, byte(cmdSetProducers)}, b...)
 }
 
 func isProducersCommand(d []byte) bool {
-	return len(d) > 3 && d[1] == tierCommandVersion && commandKind(d[2]) == cmdSetProducers
+	return len(d) > 3 && d[1] == producersCommandVersion && commandKind(d[2]) == cmdSetProducers
 }
 
 func decodeProducersCommand(e *wal.Entry) command {
