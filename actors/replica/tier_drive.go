@@ -35,9 +35,9 @@ func (r *Replica) driveTier(ctx actor.Context) {
 	}
 	if r.tiering == nil {
 		r.tiering = tierleader.New(r.o.Node, r.o.Name)
-		if r.searchesStore() || tiered > int64(end.NextOffset) {
+		if searches := r.searchesStore() || tiered > int64(end.NextOffset); searches || end.Tier.Value().MarkersDue {
 			history := &state{Epochs: slices.Clone(end.Epochs)}
-			r.tiering.Adopt(tierleader.History{Tiered: tiered, End: int64(end.NextOffset),
+			r.tiering.Adopt(tierleader.History{Tiered: tiered, End: int64(end.NextOffset), MarkersOnly: !searches,
 				EpochAt: func(o int64) kafka.LeaderEpoch { return history.epochAt(kafka.Offset(o)) }})
 		}
 	}
@@ -189,7 +189,7 @@ func (r *Replica) searchesStore() bool {
 
 // adopting reports whether the leader does not know yet where its log ends.
 func (r *Replica) adopting() bool {
-	if t := r.log.end.Tier; t != nil && t.End > int64(r.log.high) && r.lossTerm() > 0 {
+	if t := r.log.end.Tier; t != nil && (t.MarkersDue || t.End > int64(r.log.high) && r.lossTerm() > 0) {
 		return true
 	}
 	if r.tiering != nil {

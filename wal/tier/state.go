@@ -30,9 +30,14 @@ type State struct {
 	Unadopted []Span `json:"Unadopted,omitempty"`
 	// Replaced is the end of the last adopted object whose records differ from the local ones. It needs feature level 4.
 	Replaced int64 `json:"Replaced,omitempty"`
+	// Unended has the producers whose aborted transactions have their markers after the last object, if that was adopted.
+	// It needs feature level 4.
+	Unended []int64 `json:"Unended,omitempty"`
+	// MarkersDue says that an adoption has yet to append transaction markers after End. It needs feature level 4.
+	MarkersDue bool `json:"MarkersDue,omitempty"`
 }
 
-// Change is a command of the leader. Besides Seq, MetaIndex and Differs, one field is set.
+// Change is a command of the leader. Besides Seq, MetaIndex, Differs and Unended, one field is set.
 type Change struct {
 	Seq       uint64 `json:"Seq,omitempty"` // of the resulting State
 	MetaIndex uint64 `json:"MetaIndex,omitempty"`
@@ -40,6 +45,8 @@ type Change struct {
 	Append *remote.Object `json:"Append,omitempty"`
 	// Differs says that the log has other records at the offsets of Append.
 	Differs bool `json:"Differs,omitempty"`
+	// Unended is State.Unended after Append.
+	Unended []int64 `json:"Unended,omitempty"`
 	// Replace takes the place of the rows that stand for the same offsets.
 	Replace []remote.Object `json:"Replace,omitempty"`
 	// LocalStart raises State.LocalStart.
@@ -48,6 +55,8 @@ type Change struct {
 	Disable bool `json:"Disable,omitempty"`
 	// Keep is added to State.Unadopted.
 	Keep *Span `json:"Keep,omitempty"`
+	// MarkersDue sets State.MarkersDue.
+	MarkersDue *bool `json:"MarkersDue,omitempty"`
 }
 
 // Value returns the state, or the zero one for nil.
@@ -72,6 +81,8 @@ func (s *State) Allows(c *Change, logStart int64) bool {
 		return v.End > 0 && logStart >= v.LocalStart
 	case c.Keep != nil:
 		return !slices.ContainsFunc(v.Unadopted, c.Keep.within)
+	case c.MarkersDue != nil:
+		return *c.MarkersDue != v.MarkersDue
 	}
 	return v.LocalStart < c.LocalStart && c.LocalStart <= v.End
 }
@@ -91,7 +102,7 @@ func (s *State) Apply(c *Change, logStart int64) *State {
 	switch {
 	case c.Append != nil:
 		n.Objects, n.End = append(slices.Clip(n.Objects), *c.Append), c.Append.Next
-		n.Unadopted = narrowed(n.Unadopted, c.Append)
+		n.Unadopted, n.Unended = narrowed(n.Unadopted, c.Append), c.Unended
 		if c.Differs {
 			n.Replaced = n.End
 		}
@@ -102,6 +113,8 @@ func (s *State) Apply(c *Change, logStart int64) *State {
 		n = State{Seq: n.Seq, MetaIndex: n.MetaIndex, Generation: n.Generation + 1}
 	case c.Keep != nil:
 		n.Unadopted = append(slices.Clip(n.Unadopted), *c.Keep)
+	case c.MarkersDue != nil:
+		n.MarkersDue = *c.MarkersDue
 	default:
 		n.LocalStart = c.LocalStart
 	}

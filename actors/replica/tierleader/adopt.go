@@ -10,13 +10,14 @@ import (
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
-	"chronik/wal/segment"
 	"chronik/wal/tier"
 )
 
 // History is the log at the beginning of an adoption.
 type History struct {
 	Tiered, End int64
+	// MarkersOnly says that an earlier leader has done all that needs the object store.
+	MarkersOnly bool
 	// EpochAt returns the leader epoch of a record. Any goroutine may call it.
 	EpochAt func(offset int64) kafka.LeaderEpoch
 }
@@ -34,7 +35,6 @@ type adoption struct {
 	searched   bool
 	resumes    int64
 	resumesEra uint64
-	unended    []segment.AbortedTxn // of the last object
 	// needsUpgrade says that a search has found records that the log lacks, below the feature level for adopting them.
 	needsUpgrade bool
 	failures     int // of tasks, in a row
@@ -54,19 +54,19 @@ func (a *adoption) next(p *Plan, task *message.TierTask, cfg *config.Topic) bool
 	s := p.Tier.Value()
 	from, end := max(s.End, p.Start), p.End
 	replacesEnd := s.End > end || s.Replaced == end && end > 0
-	replaces := replacesEnd || p.Repaired > 0 || a.differs(p)
+	replaces := !a.history.MarkersOnly && (replacesEnd || p.Repaired > 0 || a.differs(p))
 	task.Adopting = true
 	switch {
 	case !p.maySkip() && (s.End > end || a.needsUpgrade && cfg.Tiered()):
-		a.health.reportHeld("that needs feature level 4", "run `chronik-server cluster upgrade`")
+		a.health.reportHeld(p, "that needs feature level 4", "run `chronik-server cluster upgrade`")
 		return false
-	case !cfg.Tiered():
+	case !cfg.Tiered(), a.history.MarkersOnly:
 	case cfg.Tier.CopyDisabled && p.maySkip() && (a.node.Uploader == nil || a.failures >= reportedFailures):
 		a.node.Env.Log.Warn("ending adoption without the object store; keeping unadopted objects", "partition", p.Name,
 			"start_offset", from)
 		p.propose(tier.Change{Keep: &tier.Span{Unsearched: true, Base: from, Branch: uint64(p.LossTerm)}})
 	case a.node.Uploader == nil:
-		a.health.reportHeld("this node has no object store", "restart it with --object-store")
+		a.health.reportHeld(p, "this node has no object store", "restart it with --object-store")
 		return false
 	case !a.searched:
 		return a.search(p, task, from, end)
@@ -84,20 +84,31 @@ func (a *adoption) next(p *Plan, task *message.TierTask, cfg *config.Topic) bool
 	if replacesEnd {
 		a.node.Env.Log.Info("records adopted from the object store", "partition", p.Name,
 			"start_offset", end, "end_offset", s.End)
+		p.propose(tier.Change{MarkersDue: new(true)})
 		p.propose(tier.Change{LocalStart: s.End})
-		if s.End == end {
-			p.add(Roll{}) // new records must not share a segment with replaced ones
-		}
-		p.skipTo(s.End)
-		// All transactions in an object have ended, and it lists the aborted ones. These markers hide no record.
-		p.add(EndTransactions{Before: s.End, Commit: true})
-		for _, txn := range a.unended {
-			p.add(Abort{kafka.ProducerID(txn.Producer)})
-		}
+	}
+	if p.Tier.Value().MarkersDue {
+		p.finishAdoption()
 	}
 	a.ended = true
 	a.health.clear()
 	return false
+}
+
+// finishAdoption moves the log end past the objects, and ends their transactions. The next leader may repeat it: no
+// producer can append while markers are due, and a second abort marker changes nothing.
+func (p *Plan) finishAdoption() {
+	s := p.Tier.Value()
+	if s.End == p.End {
+		p.add(Roll{}) // new records must not share a segment with replaced ones, or with a placeholder
+	}
+	p.skipTo(s.End)
+	// All transactions in an object have ended, and it lists the aborted ones. These markers hide no record.
+	p.add(EndTransactions{Before: s.End, Commit: true})
+	for _, id := range s.Unended {
+		p.add(Abort{kafka.ProducerID(id)})
+	}
+	p.propose(tier.Change{MarkersDue: new(false)})
 }
 
 // differs reports whether this adoption, or one that it finishes, has named objects that differ from local records.
@@ -192,8 +203,13 @@ func (a *adoption) found(p *Plan, f *message.TierFound) {
 		}
 	}
 	for _, o := range f.Objects {
-		p.propose(tier.Change{Append: &o.Object, Differs: o.Next <= f.Replaced, MetaIndex: uint64(p.Image.Index)})
-		a.unended = o.Unended
+		c := tier.Change{Append: &o.Object, Differs: o.Next <= f.Replaced, MetaIndex: uint64(p.Image.Index)}
+		if p.maySkip() {
+			for _, txn := range o.Unended {
+				c.Unended = append(c.Unended, txn.Producer)
+			}
+		}
+		p.propose(c)
 	}
 	a.searched, a.resumes, a.resumesEra = len(f.Objects) == 0, f.Resumes, f.ResumesEra
 }

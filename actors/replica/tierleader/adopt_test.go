@@ -1,6 +1,7 @@
 package tierleader
 
 import (
+	"strings"
 	"testing"
 
 	"chronik/actors/cluster"
@@ -42,7 +43,7 @@ func TestAdoptionMovesTheLogEndLast(t *testing.T) {
 	}
 	f.answer(message.TierTaskDone{
 		Producers: &message.TierProducers{From: 10, Batches: map[kafka.ProducerID][]batch.Header{1: {{}}, 2: {{}}}}})
-	found := f.step("AdoptProducers Change Skip EndTransactions")[0].(AdoptProducers).Found
+	found := f.step("AdoptProducers Change Change Skip EndTransactions Change")[0].(AdoptProducers).Found
 	if len(found) != 1 || found[1] == nil {
 		t.Errorf("adopted %v, but id 2 is still to be given out", found)
 	}
@@ -68,6 +69,11 @@ func TestAdoptionBelowLevel4WaitsForConsent(t *testing.T) {
 		f.cfg.Tier.CopyDisabled, f.cfg.Tier.Enabled = true, held
 		f.step("")
 		f.expectCondition(health.ObjectUnreadable, held)
+		for _, c := range f.node.Health.Conditions.Of(health.ObjectUnreadable) {
+			if !strings.Contains(c.Advice, "remote.storage.enable=false") {
+				t.Errorf("advice: %s", c.Advice)
+			}
+		}
 		if f.Adopting() != held {
 			t.Errorf("adopting: %v", !held)
 		}

@@ -11,4 +11,5 @@
 //  2. A segment is uploaded only when all its transactions have ended, and their markers are in segments.
 //  3. The local start passes a local segment only after its object was read back, or if adoption replaces it.
 //  4. An adoption logs objects and producers before it moves the log end, so that the next leader can finish it.
+//     From then until its last transaction marker, the log says that markers are due.
 package tierleader

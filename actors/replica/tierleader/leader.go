@@ -319,7 +319,7 @@ func (t *Leader) Done(p *Plan, m *message.TierTaskDone) {
 			t.failed = true
 		}
 		if task.To == 0 || task.From >= p.Start || objectstore.Retriable(m.Err) {
-			t.health.report(task, m.Err) // otherwise retention has removed the segment
+			t.health.report(p, task, m.Err) // otherwise retention has removed the segment
 		}
 		if errors.As(m.Err, &damage) && task.To > p.Start {
 			p.add(Repair{damage})

@@ -20,7 +20,7 @@ type reporter struct {
 }
 
 // report raises the condition of a task that has failed.
-func (t *reporter) report(task *message.TierTask, err error) {
+func (t *reporter) report(p *Plan, task *message.TierTask, err error) {
 	name, kind := t.name, health.UploadFailing
 	problem, advice := objectstore.SplitAdvice(err, "check the object store and this node's log; the leader keeps trying")
 	t.failures++
@@ -28,7 +28,7 @@ func (t *reporter) report(task *message.TierTask, err error) {
 	case errors.Is(err, objectstore.ErrUnavailable) && t.failures < reportedFailures:
 		return
 	case task.Adopting:
-		t.reportHeld(problem, advice)
+		t.reportHeld(p, problem, advice)
 		return
 	case task.Inherit != nil, errors.Is(err, objectstore.ErrFenced): // they have findings of their own
 		return
@@ -42,13 +42,17 @@ func (t *reporter) report(task *message.TierTask, err error) {
 }
 
 // reportHeld raises the condition of an adoption that cannot go on.
-func (t *reporter) reportHeld(problem, advice string) {
+func (t *reporter) reportHeld(p *Plan, problem, advice string) {
 	name := t.name
+	remedy := "set remote.log.copy.disable=true on the topic and remove its local retention"
+	if !p.maySkip() {
+		remedy = "set remote.storage.enable=false and remote.log.delete.on.disable=true on the topic, which deletes " +
+			"the records that only the object store has, in all its partitions"
+	}
 	t.failures = max(t.failures, 1)
 	t.conditions.Raise(health.ObjectUnreadable, health.Condition{Subject: name,
 		Problem: name + " refuses writes until it has adopted its records from the object store: " + problem,
-		Advice: advice + "; to go on without them, set remote.log.copy.disable=true on the topic and remove its " +
-			"local retention (needs feature level 4)"})
+		Advice:  advice + "; to go on without them, " + remedy})
 }
 
 // clear ends the partition's conditions.
