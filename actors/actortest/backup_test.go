@@ -420,7 +420,7 @@ func TestBackupNodeLostDuringCut(t *testing.T) {
 	ended := w.ledger.Commits + w.ledger.Aborts
 	b.far.Leave()
 	task, _ = b.follow(task)
-	if !strings.Contains(task.Error, "lacks far-0 (no leader)") || w.ledger.Commits+w.ledger.Aborts < ended+20 {
+	if !strings.Contains(task.Error, "lacks far-0 (no leader)") || w.ledger.Commits+w.ledger.Aborts < ended+2*len(w.ledger.ids) { // a hold lets none end twice
 		t.Errorf("error %q; %d transactions have ended", task.Error, w.ledger.Commits+w.ledger.Aborts-ended)
 	}
 	if left := b.keys(restorepoint.PendingDir); len(left) > 0 {
@@ -432,9 +432,11 @@ func TestBackupNodeLostDuringCut(t *testing.T) {
 func TestBackupWaitsForDecisions(t *testing.T) {
 	b := newBackedUp(t, 1, map[string]string{"backup.interval.ms": "0"})
 	w, _ := b.workload()
+	doing := ""
 	b.waitFor(t, "a request to end a transaction", func() bool {
-		s := w.ledger.ids[1].last
-		return s.doing == "*kmsg.EndTxnRequest" && !s.fenced
+		s, did := w.ledger.ids[1].last, doing
+		doing = s.doing // after a silence the transaction has timed out, and nothing is left to decide
+		return did == "*kmsg.ProduceRequest" && doing == "*kmsg.EndTxnRequest" && !s.fenced
 	})
 	for _, n := range b.Nodes {
 		n.Hold(true, 600*time.Millisecond)

@@ -219,13 +219,21 @@ func TestDownloadNeverShortensTheLog(t *testing.T) {
 	}
 }
 
-// TestCopyEndsTransactions: under a new topic id, open transactions get their markers, and no producer is left.
+// TestCopyEndsTransactions: under a new topic id, or without their coordinator, open transactions get their markers,
+// and no producer is left.
 func TestCopyEndsTransactions(t *testing.T) {
 	t.Parallel()
+	checkEndsTransactions(t, func(d *download) { d.birth.Topic = kafka.TopicID{1} })
+	checkEndsTransactions(t, func(d *download) { d.seed.EndsTransactions = true })
+}
+
+func checkEndsTransactions(t *testing.T, prepare func(*download)) {
+	t.Helper()
 	f := newFixture(t, 1)
 	f.start, f.next = 10, 10
 	d := f.download(1000)
-	d.birth.Topic, f.log.committing = kafka.TopicID{1}, map[kafka.ProducerID]bool{6: true, 7: true}
+	prepare(d)
+	f.log.committing = map[kafka.ProducerID]bool{6: true, 7: true}
 	f.log.checkpoint = append([]byte{2}, `{"State":{"NextOffset":10,"LogStart":10,"Producers":{
 		"5":{"Open":true,"TxnFirst":3},"6":{"Open":true,"TxnFirst":4},"7":{}}}}`...)
 	p, err := d.next(context.Background(), position{})

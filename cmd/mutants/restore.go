@@ -35,5 +35,5 @@ var restoreMutants = []mutant{
 	{"RESTORE", "a gap turns aborted records into committed ones", "actors/restore/salvage.go",
 		"h.Transactional() && !open", "h.Transactional() && open", downloadTests},
 	{"RESTORE", "transactions without a coordinator stay open", "actors/restore/download.go",
-		" || d.seed.EndsTransactions", "", restoreSimulation},
+		" || d.seed.EndsTransactions", "", []string{"-count=1 -run EndsTransactions ./actors/restore"}},
 }
