@@ -44,7 +44,7 @@ func fingerprintedTerms(m *pb.Message) [2]wal.Term {
 	if len(m.Entries) > 0 {
 		terms[1] = wal.Term(m.Entries[0].GetTerm())
 	}
-	if terms[1] == terms[0] {
+	if terms[1] == terms[0] { // appends with and without entries then share one context
 		terms[1] = 0
 	}
 	return terms
@@ -80,9 +80,9 @@ func (g *Group) diverge(term wal.Term) {
 	c := health.Condition{Subject: g.c.Name,
 		Problem: fmt.Sprintf("%s has committed entries that its leader lacks, because another node was rolled back; "+
 			"this replica keeps them and does not follow", g.c.Name),
-		Advice: fmt.Sprintf("before retention or a reassignment deletes them, stop this node, move %s aside, and start "+
-			"the node with an empty directory; then export the missing records from the old one "+
-			"(`chronik-server help recovery`)", n.DataDir)}
+		Advice: fmt.Sprintf("stop this node, move %s aside, and start the node with an empty directory; then export "+
+			"the missing records from the old one (`chronik-server help recovery`). Do this before retention or a "+
+			"reassignment deletes those records", n.DataDir)}
 	if n.Health.Conditions.Raise(health.ReplicaDiverged, c) {
 		n.Env.Log.Error("replica has diverged from its leader", "partition", g.c.Name, "advice", c.Advice)
 	}

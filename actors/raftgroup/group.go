@@ -117,7 +117,7 @@ type Group struct {
 	revival    *cluster.Revival
 	diverged   *divergence
 	noted      wal.Index // the commit index that noteIdle last stored
-	unapplied  int       // ticks since an entry was applied
+	idleTicks  int       // ticks since an entry was applied
 	prints     []byte    // the context of the last append; never modified
 }
 
@@ -202,8 +202,8 @@ func (g *Group) Tick(ctx actor.Context, n int) {
 			}
 		}
 	}
-	g.unapplied += n
-	if g.unapplied >= quietTicks {
+	g.idleTicks += n
+	if g.idleTicks >= quietTicks {
 		g.noteIdle()
 	}
 	g.watchSnapshots(n)
@@ -389,7 +389,7 @@ func (g *Group) apply(entries []wal.Entry) {
 		g.noteConf(g.members.applied)
 		g.readAlone()
 	}
-	g.applied, g.unapplied = entries[len(entries)-1].Index, 0
+	g.applied, g.idleTicks = entries[len(entries)-1].Index, 0
 	if p := g.c.Node.Probe; p != nil {
 		p(&actors.Applied{Group: g.c.Group, Incarnation: g.c.Incarnation, Entries: entries})
 	}
