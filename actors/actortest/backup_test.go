@@ -416,7 +416,19 @@ func TestBackupMarker(t *testing.T) {
 }
 
 func TestBackupNodeLostDuringCut(t *testing.T) {
-	b, w, _, task := stalledCut(t, 1, "60000")
+	const seeds = 3 // producers fall silent at random
+	total := 0
+	for seed := range uint64(seeds) {
+		total += loseNodeDuringCut(t, seed+1)
+	}
+	if total < 20*seeds {
+		t.Errorf("%d transactions have ended in %d runs", total, seeds)
+	}
+}
+
+// loseNodeDuringCut returns how many transactions end until the point is stored.
+func loseNodeDuringCut(t *testing.T, seed uint64) int {
+	b, w, _, task := stalledCut(t, seed, "60000")
 	ended := w.ledger.Commits + w.ledger.Aborts
 	b.far.Leave()
 	task, _ = b.follow(task)
@@ -426,6 +438,7 @@ func TestBackupNodeLostDuringCut(t *testing.T) {
 	if left := b.keys(restorepoint.PendingDir); len(left) > 0 {
 		t.Errorf("the partial point has left %q", left)
 	}
+	return w.ledger.Commits + w.ledger.Aborts - ended
 }
 
 // TestBackupWaitsForDecisions: the disks stall while a transaction is being decided.

@@ -147,17 +147,14 @@ func (d *Damager) log() {
 		c.Fail("the directory of node %d: %v", n.ID, err)
 		return
 	}
-	newest, before := uint64(0), len(report.Problems)
+	before := len(report.Problems)
+	var used []string // the newest too: the witness says how much of it was synced
 	for _, f := range report.Files {
-		newest = max(newest, f.Generation)
-	}
-	var past []string // files that others follow, so that all of their content was synced
-	for _, f := range report.Files {
-		if f.Generation > 0 && f.Generation < newest {
-			past = append(past, f.Name)
+		if f.Generation > 0 {
+			used = append(used, f.Name)
 		}
 	}
-	f := d.one(past)
+	f := d.one(used)
 	if f != nil {
 		report, err = verify.Verify(n.Disk.Stable(), "data", nil)
 	}

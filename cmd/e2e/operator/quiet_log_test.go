@@ -34,6 +34,9 @@ func TestHealthyClusterLogsNoWarnings(t *testing.T) {
 	c.Nodes[0].WaitLine(t, `serving clients with possibly stale metadata`, time.Minute)
 	c.Nodes[1].Restart(t)
 	c.Nodes[2].Restart(t)
+	for _, n := range c.Nodes { // a client that has to wait long for the first election is worth a warning
+		n.WaitLine(t, `leader=[1-3] for __meta-0`, time.Minute)
+	}
 	e2e.CreateTopic(t, c.Addrs(), "events", 4, 3, nil)
 	c.AwaitInSyncEverywhere(t, "events")
 

@@ -33,8 +33,8 @@ func TestAdminCallsAcrossReleases(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
 	released, current := e2e.SecondRelease.Binary(t), e2e.Binary(t)
-	t.Run("released command", func(t *testing.T) { useAdminCalls(t, released, current) })
-	t.Run("released node", func(t *testing.T) { useAdminCalls(t, current, released) })
+	t.Run("released command", func(t *testing.T) { useAdminCalls(t, released, current, "needs Alter") })
+	t.Run("released node", func(t *testing.T) { useAdminCalls(t, current, released, "needs ALTER on CLUSTER") })
 	t.Run("consoles", func(t *testing.T) { inspectEachOther(t, released, current) })
 	t.Run("new calls", func(t *testing.T) {
 		n := e2e.StandaloneIn(t, t.TempDir())
@@ -58,7 +58,7 @@ func expectUnsupported(c e2e.CommandLine) {
 	}
 }
 
-func useAdminCalls(t *testing.T, command, node string) {
+func useAdminCalls(t *testing.T, command, node, refusal string) {
 	n := e2e.StandaloneIn(t, t.TempDir(), "--object-store", "file://"+t.TempDir(), "--config",
 		e2e.ConfigFile(t, "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1"))
 	n.Program = node
@@ -97,7 +97,7 @@ func useAdminCalls(t *testing.T, command, node string) {
 	e2e.WantNoPlaintext(t, n)
 
 	expectOutput(c, command, 1, "CLUSTER_AUTHORIZATION_FAILED", "backup list", as("app"))
-	expectOutput(c, command, 1, "needs Alter", "acl why User:app", as("app"))
+	expectOutput(c, command, 1, refusal, "acl why User:app", as("app"))
 	expectOutput(c, command, 0, "--operation alter --cluster", "acl why User:app", as("admin"))
 	expectOutput(c, command, 0, "no request needed", "acl learn User:app --duration 10ms", as("admin"))
 	expectOutput(c, command, 1, "at most 24h", "acl learn User:app --duration 25h", as("admin"))
