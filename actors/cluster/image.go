@@ -71,7 +71,16 @@ type Node struct {
 	Memory int64 `json:"Memory,omitempty"`
 	// Listeners has the addresses of all listeners; Host and Port are those of the default one.
 	Listeners Endpoints `json:"Listeners,omitempty"`
+
+	// These need feature level 4. An operator sets the first two, and they outlast restarts; the node registers the others.
+	Maintenance    bool `json:"Maintenance,omitempty"`    // it keeps its replicas, and leads only what no other node can
+	Removing       bool `json:"Removing,omitempty"`       // it is drained, and then unregistered
+	Cordoned       bool `json:"Cordoned,omitempty"`       // cordoned.log.dirs: it gets no new replicas
+	ControllerOnly bool `json:"ControllerOnly,omitempty"` // process.roles=controller: it holds no partitions
 }
+
+// TakesReplicas reports whether new replicas may be placed on the node.
+func (n *Node) TakesReplicas() bool { return !n.Removing && !n.Cordoned && !n.ControllerOnly }
 
 // Vote is what an operator asked for about a node's vote in the metadata log (KIP-853).
 type Vote int8
