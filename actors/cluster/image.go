@@ -125,6 +125,11 @@ type Partition struct {
 	Seed *Seed `json:"Seed,omitempty"`
 	// RestoredTerm is the seed's term, kept when the restore has finished. It needs feature level 4.
 	RestoredTerm wal.Term `json:"RestoredTerm,omitempty"`
+	// Pinned means that an operator chose the nodes. The autopilot then only replaces replicas on nodes that are dead or
+	// being removed. It needs feature level 4.
+	Pinned bool `json:"Pinned,omitempty"`
+	// MoveReason is set while Target is the autopilot's. It needs feature level 4.
+	MoveReason string `json:"MoveReason,omitempty"`
 }
 
 // Partition returns the partition with an index, or nil. The topic may be nil.

@@ -71,6 +71,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		}
 	case message.CmdRegister, message.CmdUnregister, message.CmdSetVoter:
 		out, err = d.decideNodes(kind, body)
+	case message.CmdSetNodeState:
+		out, err = d.setNodeState(body)
 	case message.CmdReassign:
 		var c message.Reassign
 		if err = json.Unmarshal(body, &c); err == nil {
@@ -371,7 +373,7 @@ func (d *decider) updateNode(n *cluster.Node) decision {
 		return refuse(kerror.UnsupportedVersion, why)
 	}
 	row := *n.At(d.im)
-	row.Vote = have.Vote
+	keepOperatorState(&row, have)
 	if *have != row {
 		d.add(record{Node: &row})
 	}

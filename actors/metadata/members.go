@@ -51,7 +51,7 @@ func (d *decider) register(c *message.Register) decision {
 	row := *n.At(d.im)
 	row.Replica = d.im.NextReplica
 	if have != nil {
-		row.Vote = have.Vote
+		keepOperatorState(&row, have)
 	}
 	d.add(record{Node: &row})
 	if have != nil {

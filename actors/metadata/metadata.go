@@ -396,7 +396,7 @@ func (m *Metadata) register(ctx actor.Context) {
 	}
 	want = want.At(m.image)
 	row := *want
-	row.Vote = have.Vote // a node does not decide on its own vote
+	keepOperatorState(&row, have)
 	if m.image.AtLeast(cluster.Level2) {
 		row.Memory = m.o.Node.Budget.Memory()
 	}
