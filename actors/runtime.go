@@ -97,6 +97,7 @@ type Node struct {
 	expiry atomic.Pointer[expiryClock]
 
 	retentionPauses atomic.Int32
+	divergences     atomic.Pointer[Divergences]
 }
 
 // The events of Probe.

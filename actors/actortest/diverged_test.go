@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/wal/verify"
@@ -63,6 +65,27 @@ func TestDivergedReplicaKeepsItsRecords(t *testing.T) {
 				r.await("the condition", diverged)
 				write(3)
 			}
+			// Neither the leader's log start nor a reassignment takes the records away, with or without a restart.
+			restart := func() {
+				one.Crash()
+				one.Start()
+				c.RunFor(10 * time.Second)
+			}
+			r.deleteAllRecords()
+			write(3)
+			for _, n := range []*Node{two, three} { // their logs then begin at a snapshot
+				n.Crash()
+				n.Start()
+			}
+			restart()
+			two.ask(t, message.CmdReassign, message.Reassign{Topics: []message.ReassignTopic{{Name: "t",
+				Partitions: []message.ReassignPartition{{Replicas: []int32{2, 3}}}}}})
+			r.await("the move", func() bool { return len(two.View().Image().Topics["t"].Partitions[0].Replicas) == 2 })
+			c.RunFor(10 * time.Second)
+			restart()
+			if !diverged() {
+				t.Fatal("the condition has ended")
+			}
 			var out strings.Builder
 			if _, err := verify.Export(one.Disk.Kill(), "data", "t-0", nil, nil, &out); err != nil {
 				t.Fatal(err)
@@ -83,6 +106,19 @@ func TestDivergedReplicaKeepsItsRecords(t *testing.T) {
 			r.await("full redundancy", func() bool { return (&Wiper{w: &Workload{c: c}}).Redundant() == "" })
 		})
 	}
+}
+
+// deleteAllRecords moves the log start of t-0 to its high watermark.
+func (r *lossClients) deleteAllRecords() {
+	req := &kmsg.DeleteRecordsRequest{TimeoutMillis: 1000, Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: "t",
+		Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: -1}}}}}
+	done := false
+	for _, n := range r.c.Nodes {
+		r.c.NewClient(fmt.Sprint("delete", n.ID)).Ask(KafkaAddr(n.ID), req, func(resp kmsg.Response, err error) {
+			done = done || err == nil && resp.(*kmsg.DeleteRecordsResponse).Topics[0].Partitions[0].ErrorCode == 0
+		})
+	}
+	r.await("DeleteRecords", func() bool { return done })
 }
 
 // The same, with a topic that only node 1 still knows.

@@ -126,6 +126,9 @@ func Start(o Options) (*Handle, error) {
 	}
 	b, err := newBroker(o, st)
 	if err == nil {
+		err = b.node.Divergences().Load(st.recovery.Groups)
+	}
+	if err == nil {
 		err = b.openPorts()
 	}
 	if err != nil {

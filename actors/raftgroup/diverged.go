@@ -3,12 +3,10 @@ package raftgroup
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"chronik/actors"
-	"chronik/actors/health"
 	"chronik/wal"
 )
 
@@ -18,6 +16,14 @@ import (
 type divergence struct {
 	term   wal.Term // of the leader
 	commit wal.Index
+}
+
+// storedDivergence returns the state from before a restart, or nil.
+func storedDivergence(c *Config) *divergence {
+	if commit, ok := c.Node.Divergences().Commit(c.Group); ok {
+		return &divergence{commit: commit}
+	}
+	return nil
 }
 
 // Diverge is for an owner whose committed state contradicts the leader's snapshot.
@@ -67,7 +73,7 @@ func (g *Group) otherFingerprints(m *pb.Message) bool {
 	}
 	for i, term := range fingerprintedTerms(m) {
 		own, other := g.m.Fingerprint(term, true), binary.LittleEndian.Uint32(m.Context[4*i:])
-		if own != 0 && other != 0 && own != other {
+		if own != 0 && own != other && (other != 0 || g.diverged != nil) {
 			return true
 		}
 	}
@@ -77,15 +83,7 @@ func (g *Group) otherFingerprints(m *pb.Message) bool {
 func (g *Group) diverge(term wal.Term) {
 	n := g.c.Node
 	g.diverged = &divergence{term, g.rn.HardState().Commit}
-	c := health.Condition{Subject: g.c.Name,
-		Problem: fmt.Sprintf("%s has committed entries that its leader lacks, because another node was rolled back; "+
-			"this replica keeps them and does not follow", g.c.Name),
-		Advice: fmt.Sprintf("stop this node, move %s aside, and start the node with an empty directory; then export "+
-			"the missing records from the old one (`chronik-server help recovery`). Do this before retention or a "+
-			"reassignment deletes those records", n.DataDir)}
-	if n.Health.Conditions.Raise(health.ReplicaDiverged, c) {
-		n.Env.Log.Error("replica has diverged from its leader", "partition", g.c.Name, "advice", c.Advice)
-	}
+	n.Divergences().Add(g.c.Group, g.c.Name, g.diverged.commit)
 	if n.Probe != nil {
 		n.Probe(&actors.Diverged{Group: g.c.Group})
 	}
@@ -95,7 +93,7 @@ func (g *Group) diverge(term wal.Term) {
 func (g *Group) EndDivergence() {
 	if g.diverged != nil {
 		g.diverged = nil
-		g.c.Node.Health.Conditions.Clear(health.ReplicaDiverged, g.c.Name)
+		g.c.Node.Divergences().Remove(g.c.Group)
 	}
 }
 

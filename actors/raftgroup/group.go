@@ -130,7 +130,7 @@ func New(c Config, m Machine) (*Group, error) {
 		return nil, err
 	}
 	g.rn = rn
-	g.role = rn.Role()
+	g.role, g.diverged = rn.Role(), storedDivergence(&c)
 	return g, nil
 }
 

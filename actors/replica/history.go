@@ -27,9 +27,10 @@ func (s *state) firstCRC(epoch kafka.LeaderEpoch, below kafka.Offset) uint32 {
 }
 
 // continues reports whether a later state may include the records that an earlier one has below an offset.
-func (s *state) continues(earlier *state, below kafka.Offset) bool {
+// If the later one has deleted those offsets, that is assumed unless the earlier one is known to have diverged.
+func (s *state) continues(earlier *state, below kafka.Offset, diverged bool) bool {
 	if below <= max(s.LogStart, earlier.LogStart) {
-		return true
+		return !diverged || below <= earlier.LogStart
 	}
 	epoch := earlier.epochAt(below - 1)
 	own, other := earlier.firstCRC(epoch, below), s.firstCRC(epoch, below)
