@@ -82,6 +82,9 @@ type Node struct {
 // TakesReplicas reports whether new replicas may be placed on the node.
 func (n *Node) TakesReplicas() bool { return !n.Removing && !n.Cordoned && !n.ControllerOnly }
 
+// AvoidsLeading reports whether the node should lead only what no other node can. n may be nil.
+func (n *Node) AvoidsLeading() bool { return n != nil && (n.Maintenance || n.Removing) }
+
 // Vote is what an operator asked for about a node's vote in the metadata log (KIP-853).
 type Vote int8
 
