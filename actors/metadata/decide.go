@@ -7,6 +7,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/placement"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -32,6 +33,8 @@ type decider struct {
 	flat   map[string]string // topic names by flat(name); filled on first use, since a command may create thousands
 
 	capacity capacity
+	disk     func(kafka.NodeID) placement.Disk // nil: unknown
+	placer   *placer                           // see placing
 }
 
 func (d *decider) add(r record) {
@@ -169,7 +172,7 @@ func (d *decider) createTopic(t *message.CreateTopic) message.TopicResult {
 	if err := config.ValidateTopic(t.Configs, d.broker); err != nil {
 		return fail(kerror.InvalidConfig, "%s", err)
 	}
-	if err := checkProtectionLevel(d.im, t.Configs); err != nil {
+	if err := checkConfigLevel(d.im, t.Configs); err != nil {
 		return fail(kerror.UnsupportedVersion, "%s", err)
 	}
 	if err := config.ValidateTiering(nil, t.Configs, d.broker); err != nil {
@@ -201,7 +204,10 @@ func (d *decider) createTopic(t *message.CreateTopic) message.TopicResult {
 	if int(rf) > len(d.im.Nodes) {
 		return fail(kerror.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): The target replication factor of %d cannot be reached because only %d broker(s) are registered.", rf, rf, len(d.im.Nodes))
 	}
-	return d.newTopic(t, place(d.im, d.online, 0, int(count), int(rf)))
+	if why := tooFewNodes(d.im, int(rf)); why != "" && !t.Internal { // groups and transactions cannot wait
+		return fail(kerror.InvalidReplicationFactor, "%s", why)
+	}
+	return d.newTopic(t, d.placing().place(nil, t.Configs, int(count), int(rf)))
 }
 
 // maxPartitions is the limit for one topic, and for the partitions that one command creates, so that a
@@ -216,7 +222,7 @@ func (d *decider) defaultReplication(configured int16) int16 {
 	if configured > 0 {
 		return configured
 	}
-	return int16(min(3, len(d.im.Nodes)))
+	return int16(min(3, max(1, countNodes(d.im, staysBroker))))
 }
 
 func (d *decider) newTopic(t *message.CreateTopic, ps []*cluster.Partition) message.TopicResult {
@@ -346,7 +352,10 @@ func (d *decider) grow(g *message.GrowTopic) (kerror.Code, string) {
 		}
 	} else {
 		rf := min(len(t.Partitions[0].Replicas), len(d.im.Nodes))
-		ps = place(d.im, d.online, int(have), int(g.Count-have), rf)
+		if why := tooFewNodes(d.im, rf); why != "" {
+			return kerror.InvalidReplicationFactor, why
+		}
+		ps = d.placing().place(t.Partitions, t.Configs, int(g.Count-have), rf)
 	}
 	if err := d.capacity.admitPartitions(d.im, ps, false); err != nil {
 		return kerror.PolicyViolation, err.Error()

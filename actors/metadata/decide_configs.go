@@ -81,7 +81,7 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 	var err error
 	switch r.Type {
 	case resourceTopic:
-		if err := checkProtectionLevel(d.im, next); err != nil {
+		if err := checkConfigLevel(d.im, next); err != nil {
 			return kerror.UnsupportedVersion, err.Error()
 		}
 		err = cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(old, next))

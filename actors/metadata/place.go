@@ -1,38 +1,120 @@
 package metadata
 
 import (
-	"slices"
+	"fmt"
 	"sort"
 
 	"chronik/actors/cluster"
+	"chronik/actors/placement"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
 
-// place assigns rf replicas to each of count new partitions, whose indexes begin at first. The nodes take
-// turns, with racks alternating. The turn continues from the number of groups that were ever created, so
-// that leaders and replicas are spread evenly across topics, too.
-func place(im *cluster.Image, online func(kafka.NodeID) bool, first, count int, rf int) []*cluster.Partition {
-	d := newDealer(im, online, rf)
-	turn := int(im.NextGroup)
-	// If racks differ in size, each choice depends on earlier ones. These are repeated here, so that many
-	// topics of one partition are spread like one topic of many partitions.
-	for t := turn - turn%(dealRounds*len(d.ring)); t < turn; t++ {
-		d.next(t)
+// placer asks the planner where new partitions go. It serves one command, and counts each partition of the image once,
+// however many topics the command creates.
+type placer struct {
+	im      *cluster.Image
+	planner *placement.Placer
+	counted wal.GroupID // the groups below are counted
+	ids     []int32
+}
+
+func newPlacer(im *cluster.Image, nodes []placement.Node) *placer {
+	p := &placer{im: im, planner: placement.NewPlacer(nodes), counted: im.NextGroup}
+	for _, t := range im.Topics {
+		for _, part := range t.Partitions {
+			p.count(part)
+		}
+	}
+	return p
+}
+
+func (p *placer) count(part *cluster.Partition) {
+	p.ids = appendAim(p.ids[:0], part)
+	p.planner.Count(p.ids)
+}
+
+// appendAim appends the nodes that a partition is on, or is moving to.
+func appendAim(ids []int32, p *cluster.Partition) []int32 {
+	nodes, _ := p.Aim()
+	for _, id := range nodes {
+		ids = append(ids, int32(id))
+	}
+	return ids
+}
+
+// place returns count more partitions with rf replicas for a topic that has these partitions and configs.
+func (p *placer) place(have []*cluster.Partition, configs map[string]string, count, rf int) []*cluster.Partition {
+	for ; p.counted < p.im.NextGroup; p.counted++ {
+		if ref, ok := p.im.ByGroup[p.counted]; ok {
+			p.count(ref.Partition)
+		}
+	}
+	r := placement.Request{Count: count, Factor: rf, LeaderRacks: config.LeaderRacks(configs), Turn: int(p.im.NextGroup)}
+	for _, part := range have {
+		r.Existing = append(r.Existing, appendAim(nil, part))
 	}
 	ps := make([]*cluster.Partition, count)
-	for i := range count {
-		ps[i] = partition(im, kafka.PartitionIndex(first+i), im.NextGroup+wal.GroupID(i), d.next(turn+i))
+	for i, ids := range p.planner.Place(r) {
+		replicas := make([]kafka.NodeID, len(ids))
+		for k, id := range ids {
+			replicas[k] = kafka.NodeID(id)
+		}
+		ps[i] = partition(p.im, kafka.PartitionIndex(len(have)+i), p.im.NextGroup+wal.GroupID(i), replicas)
 	}
 	return ps
 }
 
-// dealRounds is after how many rounds the choices no longer depend on earlier ones. The unevenness that so
-// many rounds leave hardly matters.
-const dealRounds = 16
+// placing returns the command's placer.
+func (d *decider) placing() *placer {
+	if d.placer != nil {
+		return d.placer
+	}
+	nodes := plannerNodes(d.im)
+	for i := range nodes {
+		n, id := &nodes[i], kafka.NodeID(nodes[i].ID)
+		n.MaxReplicas = d.capacity.budgetOf(d.im.Nodes[id]).MaxReplicas()
+		if !d.online(id) {
+			n.State = placement.Down
+		}
+		if d.disk != nil {
+			n.Disk = d.disk(id)
+		}
+	}
+	d.placer = newPlacer(d.im, nodes)
+	return d.placer
+}
 
-// awayLoad is added to the load of nodes that are offline. It is more than any node can have.
-const awayLoad = 1 << 30
+func plannerNodes(im *cluster.Image) (nodes []placement.Node) {
+	for _, n := range sortedNodes(im) {
+		nodes = append(nodes, placement.NodeOf(n))
+	}
+	return nodes
+}
+
+func countNodes(im *cluster.Image, match func(*cluster.Node) bool) (count int) {
+	for _, n := range im.Nodes {
+		if match(n) {
+			count++
+		}
+	}
+	return count
+}
+
+// staysBroker reports whether a node counts for the default replication factor. A cordoned one does, so that cordoning
+// never lowers the redundancy of new topics.
+func staysBroker(n *cluster.Node) bool { return !n.Removing && !n.ControllerOnly }
+
+// tooFewNodes returns why new partitions cannot have rf replicas, or "".
+func tooFewNodes(im *cluster.Image, rf int) string {
+	open := countNodes(im, (*cluster.Node).TakesReplicas)
+	if rf <= open {
+		return ""
+	}
+	return fmt.Sprintf("Unable to replicate the partition %d time(s): only %d broker(s) accept new replicas; the others "+
+		"are cordoned, being removed or controllers only.", rf, open)
+}
 
 func partition(im *cluster.Image, index kafka.PartitionIndex, g wal.GroupID, replicas []kafka.NodeID) *cluster.Partition {
 	p := &cluster.Partition{Index: index, Group: g, Replicas: replicas}
@@ -40,116 +122,6 @@ func partition(im *cluster.Image, index kafka.PartitionIndex, g wal.GroupID, rep
 		p.Voters = append(p.Voters, im.Nodes[id].Replica)
 	}
 	return p
-}
-
-// dealer spreads replicas over nodes. The preferred leaders go round the ring, the second replicas as well
-// but one node further on, and so on.
-type dealer struct {
-	ring  ring
-	away  []bool  // by node: whether it is offline
-	dealt [][]int // by position in the list of replicas, and node: number of replicas
-}
-
-func newDealer(im *cluster.Image, online func(kafka.NodeID) bool, rf int) *dealer {
-	d := &dealer{ring: alternating(im), dealt: make([][]int, rf)}
-	for _, n := range d.ring {
-		d.away = append(d.away, !online(n.ID))
-	}
-	for k := range d.dealt {
-		d.dealt[k] = make([]int, len(d.ring))
-	}
-	return d
-}
-
-// next chooses the replicas of one partition. As in Apache Kafka, the preferred leader is always online,
-// and an offline node is chosen only if its rack has no other, as long as there are enough nodes. An
-// offline node is preferred to a second replica in the same rack only while a majority of the replicas is
-// online: otherwise the partition would not accept writes.
-func (d *dealer) next(turn int) []kafka.NodeID {
-	has := make([]int, 0, len(d.dealt))
-	away := 0
-	for k, dealt := range d.dealt {
-		load := func(n int) int {
-			if d.away[n] {
-				return awayLoad + dealt[n]
-			}
-			return dealt[n]
-		}
-		n := -1
-		if k == 0 || away == (len(d.dealt)-1)/2 {
-			n = d.ring.another(has, turn+k, func(n int) bool { return !d.away[n] }, load)
-		}
-		if n < 0 {
-			n = d.ring.another(has, turn+k, anywhere, load)
-		}
-		if d.away[n] {
-			away++
-		}
-		dealt[n]++
-		has = append(has, n)
-	}
-	return d.ring.ids(has)
-}
-
-// ring is the cluster's nodes, one of each rack in turn. Methods identify a node by its position.
-type ring []*cluster.Node
-
-func alternating(im *cluster.Image) ring {
-	racks := map[string][]*cluster.Node{}
-	var names []string
-	for _, n := range sortedNodes(im) {
-		if racks[n.Rack] == nil {
-			names = append(names, n.Rack)
-		}
-		racks[n.Rack] = append(racks[n.Rack], n)
-	}
-	var out ring
-	for i := 0; len(out) < len(im.Nodes); i++ {
-		for _, r := range names {
-			if i < len(racks[r]) {
-				out = append(out, racks[r][i])
-			}
-		}
-	}
-	return out
-}
-
-func (r ring) ids(nodes []int) []kafka.NodeID {
-	out := make([]kafka.NodeID, len(nodes))
-	for i, n := range nodes {
-		out[i] = r[n].ID
-	}
-	return out
-}
-
-func anywhere(int) bool { return true }
-
-// another returns the node for one more replica of a partition, or -1 if there is none that may get it.
-// It prefers racks with the fewest replicas of the partition, then nodes with the least load, then the
-// first one from start on.
-func (r ring) another(has []int, start int, may func(int) bool, load func(int) int) int {
-	best, least := -1, [2]int{}
-	for i := range r {
-		n := (start + i) % len(r)
-		if slices.Contains(has, n) || !may(n) {
-			continue
-		}
-		if rank := [2]int{r.twins(has, n), load(n)}; best < 0 || slices.Compare(rank[:], least[:]) < 0 {
-			best, least = n, rank
-		}
-	}
-	return best
-}
-
-// twins counts the replicas of a partition that are in the same rack as node n. Nodes without a rack share
-// none.
-func (r ring) twins(has []int, n int) (twins int) {
-	for _, h := range has {
-		if r[n].Rack != "" && r[h].Rack == r[n].Rack {
-			twins++
-		}
-	}
-	return twins
 }
 
 func sortedNodes(im *cluster.Image) []*cluster.Node {

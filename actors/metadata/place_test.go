@@ -70,8 +70,7 @@ func TestPlaceTwoRacks(t *testing.T) {
 }
 
 // TestPlaceProperties: whatever the racks, none gets a second replica of a partition while another one has a
-// node without any. Leaders are spread evenly, and so are the replicas within a rack. With racks of equal
-// size, the nodes simply take turns.
+// node without any. Leaders are spread evenly, and so are the replicas within a rack.
 func TestPlaceProperties(t *testing.T) {
 	for seed := range uint64(500) {
 		r := rand.New(rand.NewPCG(seed, 1))
@@ -110,18 +109,6 @@ func TestPlaceProperties(t *testing.T) {
 				}
 				if d := holds[x] - holds[y]; racks[a] == racks[b] && (d < -2*rf || d > 2*rf) {
 					t.Fatalf("seed %d, racks %v, %d replicas: replicas %v", seed, racks, rf, holds)
-				}
-			}
-		}
-		alike := true
-		for a := range size {
-			alike = alike && size[a]*len(size) == len(racks)
-		}
-		order := alternating(l.image)
-		for _, p := range ps {
-			for k, n := range p.Replicas {
-				if want := order[(int(p.Group)+k)%len(order)].ID; alike && n != want {
-					t.Fatalf("seed %d, racks %v: replica %d of group %d is on node %d, not %d", seed, racks, k, p.Group, n, want)
 				}
 			}
 		}

@@ -5,12 +5,14 @@ import (
 	"chronik/protocol/config"
 )
 
-// checkProtectionLevel refuses deletion.protection while a node may run a release that ignores it.
-func checkProtectionLevel(im *cluster.Image, configs map[string]string) error {
-	if _, set := configs[config.DeletionProtection]; !set {
-		return nil
+// checkConfigLevel refuses topic configs while a node may run a release that ignores them.
+func checkConfigLevel(im *cluster.Image, configs map[string]string) error {
+	for _, name := range []string{config.DeletionProtection, config.PreferredLeaderRacks} {
+		if _, set := configs[name]; set {
+			return im.Require(cluster.Level4, name)
+		}
 	}
-	return im.Require(cluster.Level4, config.DeletionProtection)
+	return nil
 }
 
 // validateTiering checks a change of a topic's configs. If the cluster has an object store, a node that was started

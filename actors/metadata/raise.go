@@ -8,7 +8,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
-	"chronik/protocol/kafka"
+	"chronik/actors/placement"
 	"chronik/wal"
 )
 
@@ -86,67 +86,34 @@ func reassigning(im *cluster.Image) bool {
 
 // raises returns the next partitions that should have more replicas, with their new replicas.
 func raises(im *cluster.Image, factor func(topic string) int16) (out []message.ReassignTopic) {
-	var names []string
-	left, holds, leads := raiseAtOnce, map[kafka.NodeID]int{}, map[kafka.NodeID]int{}
+	c, wants := placement.Cluster{Nodes: plannerNodes(im)}, map[placement.PartitionID]int{}
+	open := countNodes(im, (*cluster.Node).TakesReplicas)
 	for _, t := range im.Topics {
 		if !t.Internal {
 			continue
 		}
-		names = append(names, t.Name)
-		for _, p := range t.Partitions {
-			for _, n := range p.Replicas {
-				holds[n]++
-			}
-			if p.Generation > 0 {
-				leads[p.Replicas[0]]++
-			}
-		}
-	}
-	slices.Sort(names)
-	for _, name := range names {
-		t := im.Topics[name]
-		want := int(factor(name))
+		want := int(factor(t.Name))
 		if want <= 0 {
 			want = fullFactor
 		}
-		row := message.ReassignTopic{Name: name}
 		for _, p := range t.Partitions {
-			if len(p.Replicas) < want && want <= len(im.Nodes) && p.Generation == 0 && p.Target == nil && left > 0 {
-				left--
-				row.Partitions = append(row.Partitions, message.ReassignPartition{Index: int32(p.Index), Replicas: more(im, p, want, holds, leads)})
+			id := placement.PartitionID{Topic: t.Name, Index: int32(p.Index)}
+			c.Partitions = append(c.Partitions, placement.Placed{PartitionID: id, Leader: -1, Replicas: appendAim(nil, p)})
+			if len(p.Replicas) < want && want <= open && p.Generation == 0 && p.Target == nil {
+				wants[id] = want
 			}
 		}
-		if len(row.Partitions) > 0 {
-			out = append(out, row)
+	}
+	if len(wants) == 0 {
+		return nil
+	}
+	changes := placement.SetFactor(c, func(id placement.PartitionID) int { return wants[id] }, true).Changes
+	for _, x := range changes[:min(raiseAtOnce, len(changes))] {
+		if len(out) == 0 || out[len(out)-1].Name != x.Topic {
+			out = append(out, message.ReassignTopic{Name: x.Topic})
 		}
+		row := &out[len(out)-1]
+		row.Partitions = append(row.Partitions, message.ReassignPartition{Index: x.Index, Replicas: x.To})
 	}
 	return out
-}
-
-// more returns the nodes for a partition that is to have want replicas: its present ones, and others chosen
-// as for a new partition, by how many replicas they hold. The preferred leader is the one that leads the
-// fewest partitions whose replicas were raised.
-func more(im *cluster.Image, p *cluster.Partition, want int, holds, leads map[kafka.NodeID]int) []int32 {
-	r := alternating(im)
-	var has []int
-	for i, n := range r {
-		if slices.Contains(p.Replicas, n.ID) {
-			has = append(has, i)
-		}
-	}
-	for len(has) < want {
-		n := r.another(has, 0, anywhere, func(n int) int { return holds[r[n].ID] })
-		holds[r[n].ID]++
-		has = append(has, n)
-	}
-	slices.Sort(has)
-	first := 0
-	var to []int32
-	for i, id := range r.ids(has) {
-		if to = append(to, int32(id)); leads[id] < leads[kafka.NodeID(to[first])] {
-			first = i
-		}
-	}
-	leads[kafka.NodeID(to[first])]++
-	return append(slices.Clone(to[first:]), to[:first]...)
 }

@@ -61,9 +61,10 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 	im.NextProducer = from.NextProducer + recoveryProducers
 	origin.Producers, im.Origin = im.NextProducer, &origin
 	notes = restoreBrokerConfigs(im, from)
+	placing := newPlacer(im, plannerNodes(im))
 	for _, name := range slices.Sorted(maps.Keys(from.Topics)) {
 		t := from.Topics[name]
-		if note := restoreTopic(im, t, seeds[t.ID]); note != "" {
+		if note := restoreTopic(im, placing, t, seeds[t.ID]); note != "" {
 			notes = append(notes, note)
 		}
 	}
@@ -82,14 +83,14 @@ func restoreBrokerConfigs(im, from *cluster.Image) (notes []string) {
 }
 
 // restoreTopic places a topic on the image's nodes.
-func restoreTopic(im *cluster.Image, from *cluster.Topic, seed *cluster.Seed) (note string) {
+func restoreTopic(im *cluster.Image, placing *placer, from *cluster.Topic, seed *cluster.Seed) (note string) {
 	t, factor := *from, Factor(from)
 	if factor > len(im.Nodes) {
 		note = fmt.Sprintf("lowered the replication factor of %s from %d to %d", t.Name, factor, len(im.Nodes))
 		factor = len(im.Nodes)
 	}
 	t.Configs = FitConfigs(t.Configs, len(im.Nodes))
-	t.Partitions = place(im, func(kafka.NodeID) bool { return true }, 0, len(from.Partitions), factor)
+	t.Partitions = placing.place(nil, t.Configs, len(from.Partitions), factor)
 	for _, p := range t.Partitions {
 		p.Seed = seed.Of(p.Index)
 	}

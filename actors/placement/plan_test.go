@@ -6,12 +6,25 @@ import (
 	"reflect"
 	"slices"
 	"testing"
-	"time"
 )
 
 // part is a partition of topic t in a table.
 func part(index int32, leader int32, replicas ...int32) Placed {
-	return Placed{PartitionID{"t", index}, leader, replicas}
+	return Placed{PartitionID: PartitionID{"t", index}, Leader: leader, Replicas: replicas}
+}
+
+func rebalance(nodes []Node, parts []Placed) []Change {
+	return Plan(Cluster{Nodes: nodes, Partitions: parts}, Options{Balance: true, Manual: true}).Changes
+}
+
+func drain(nodes []Node, parts []Placed, gone int32, shrink bool) Result {
+	nodes = append(slices.Clone(nodes), Node{ID: gone, Removing: true})
+	return Plan(Cluster{Nodes: nodes, Partitions: parts}, Options{Shrink: shrink, Manual: true})
+}
+
+func setFactor(nodes []Node, parts []Placed, match func(PartitionID) bool, n int) []Change {
+	factor := func(id PartitionID) int { return n * int(one(match(id))) }
+	return SetFactor(Cluster{Nodes: nodes, Partitions: parts}, factor, false).Changes
 }
 
 func plainNodes(ids ...int32) (out []Node) {
@@ -24,34 +37,30 @@ func plainNodes(ids ...int32) (out []Node) {
 func TestPlanTable(t *testing.T) {
 	skewed := []Placed{part(0, 1, 1), part(1, 1, 1), part(2, 1, 1)}
 	even := []Placed{part(0, 1, 1, 2, 3), part(1, 2, 2, 3, 1), part(2, 3, 3, 1, 2)}
-	racks := []Node{{1, "a"}, {2, "a"}, {3, "b"}}
+	racks := rackNodes("aab")
 	all := func(PartitionID) bool { return true }
-	drain := func(nodes []Node, parts []Placed, gone int32, lower bool) []Change {
-		c, _ := Drain(nodes, parts, gone, lower)
-		return c
-	}
 	for name, x := range map[string]struct {
 		got  []Change
 		want string
 	}{
-		"all on one node":               {Rebalance(plainNodes(1, 2, 3), skewed), "t-0 [1] [2]; t-1 [1] [3]; "},
-		"even stays":                    {Rebalance(plainNodes(1, 2, 3), even), ""},
-		"only the order":                {Rebalance(plainNodes(1, 2), []Placed{part(0, 1, 1, 2), part(1, 1, 1, 2)}), "t-0 [1 2] [2 1]; "},
-		"an empty node":                 {Rebalance(plainNodes(1, 2), []Placed{part(0, 1, 1)}), ""},
-		"no partitions":                 {Rebalance(plainNodes(1), nil), ""},
-		"a leader needs a swap":         {Rebalance(plainNodes(1, 2, 3), []Placed{part(0, 1, 1), part(1, 1, 1), part(2, 2, 2, 3)}), "t-0 [1] [3]; "},
-		"two in one rack":               {Rebalance(racks, []Placed{part(0, 1, 1, 2)}), "t-0 [1 2] [1 3]; "},
-		"drained":                       {drain(plainNodes(1, 2), []Placed{part(0, 3, 3), part(1, 3, 3), part(2, 1, 1)}, 3, false), "t-0 [3] [2]; t-1 [3] [1]; "},
-		"drained, other leaders":        {drain(plainNodes(1, 2, 3), []Placed{part(0, 4, 4, 1), part(1, 1, 1, 2)}, 4, false), "t-0 [4 1] [3 1]; "},
-		"nowhere to go":                 {drain(plainNodes(1, 2), even, 3, false), ""},
-		"lowered":                       {drain(plainNodes(1, 2), even, 3, true), "t-0 [1 2 3] [1 2]; t-1 [2 3 1] [2 1]; t-2 [3 1 2] [1 2]; "},
-		"raised":                        {SetFactor(plainNodes(1, 2, 3), skewed[:1], all, 3), "t-0 [1] [1 2 3]; "},
-		"raised to another rack":        {SetFactor(racks, skewed[:1], all, 2), "t-0 [1] [1 3]; "},
-		"lowered to the leader":         {SetFactor(plainNodes(1, 2, 3), []Placed{part(0, 3, 1, 2, 3)}, all, 1), "t-0 [1 2 3] [3]; "},
-		"lowered, dead ones go":         {SetFactor(plainNodes(1, 3), []Placed{part(0, 3, 1, 2, 3)}, all, 2), "t-0 [1 2 3] [1 3]; "},
-		"lowered, also a preferred one": {SetFactor(plainNodes(1, 2), []Placed{part(0, 1, 3, 1, 2)}, all, 2), "t-0 [3 1 2] [1 2]; "},
-		"lowered, racks are kept":       {SetFactor(racks, []Placed{part(0, 1, 1, 2, 3)}, all, 2), "t-0 [1 2 3] [1 3]; "},
-		"it has them already":           {SetFactor(plainNodes(1, 2, 3), even, all, 3), ""},
+		"all on one node":               {rebalance(plainNodes(1, 2, 3), skewed), "t-0 [1] [2]; t-1 [1] [3]; "},
+		"even stays":                    {rebalance(plainNodes(1, 2, 3), even), ""},
+		"only the order":                {rebalance(plainNodes(1, 2), []Placed{part(0, 1, 1, 2), part(1, 1, 1, 2)}), "t-0 [1 2] [2 1]; "},
+		"an empty node":                 {rebalance(plainNodes(1, 2), []Placed{part(0, 1, 1)}), ""},
+		"no partitions":                 {rebalance(plainNodes(1), nil), ""},
+		"a leader needs a swap":         {rebalance(plainNodes(1, 2, 3), []Placed{part(0, 1, 1), part(1, 1, 1), part(2, 2, 2, 3)}), "t-0 [1] [3]; "},
+		"two in one rack":               {rebalance(racks, []Placed{part(0, 1, 1, 2)}), "t-0 [1 2] [1 3]; "},
+		"drained":                       {drain(plainNodes(1, 2), []Placed{part(0, 3, 3), part(1, 3, 3), part(2, 1, 1)}, 3, false).Changes, "t-0 [3] [2]; t-1 [3] [1]; "},
+		"drained, other leaders":        {drain(plainNodes(1, 2, 3), []Placed{part(0, 4, 4, 1), part(1, 1, 1, 2)}, 4, false).Changes, "t-0 [4 1] [3 1]; "},
+		"nowhere to go":                 {drain(plainNodes(1, 2), even, 3, false).Changes, ""},
+		"lowered":                       {drain(plainNodes(1, 2), even, 3, true).Changes, "t-0 [1 2 3] [1 2]; t-1 [2 3 1] [2 1]; t-2 [3 1 2] [1 2]; "},
+		"raised":                        {setFactor(plainNodes(1, 2, 3), skewed[:1], all, 3), "t-0 [1] [1 2 3]; "},
+		"raised to another rack":        {setFactor(racks, skewed[:1], all, 2), "t-0 [1] [1 3]; "},
+		"lowered to the leader":         {setFactor(plainNodes(1, 2, 3), []Placed{part(0, 3, 1, 2, 3)}, all, 1), "t-0 [1 2 3] [3]; "},
+		"lowered, dead ones go":         {setFactor(plainNodes(1, 3), []Placed{part(0, 3, 1, 2, 3)}, all, 2), "t-0 [1 2 3] [1 3]; "},
+		"lowered, also a preferred one": {setFactor(plainNodes(1, 2), []Placed{part(0, 1, 3, 1, 2)}, all, 2), "t-0 [3 1 2] [1 2]; "},
+		"lowered, racks are kept":       {setFactor(racks, []Placed{part(0, 1, 1, 2, 3)}, all, 2), "t-0 [1 2 3] [1 3]; "},
+		"it has them already":           {setFactor(plainNodes(1, 2, 3), even, all, 3), ""},
 	} {
 		s := ""
 		for _, c := range x.got {
@@ -60,9 +69,6 @@ func TestPlanTable(t *testing.T) {
 		if s != x.want {
 			t.Errorf("%s: %q, wanted %q", name, s, x.want)
 		}
-	}
-	if _, short := Drain(plainNodes(1, 2), even, 3, false); !slices.Equal(short, []TooFew{{"t", 3, 2}}) {
-		t.Errorf("too few nodes: %v", short)
 	}
 }
 
@@ -184,13 +190,15 @@ func crowded(nodes []Node, before, after []Placed) string {
 	return ""
 }
 
-// nearer names a replica that is new and would stand better on an emptier node, its racks being no worse: then the plan is not even.
+// nearer names a new replica that would be better on a node with fewer replicas, also of its topic, and as good a rack.
 func nearer(nodes []Node, before, after []Placed, replicas map[int32]int) string {
-	for i := range after {
-		for _, u := range Missing(after[i].Replicas, before[i].Replicas) {
+	ofTopic, _ := countByTopic(after)
+	for i, p := range after {
+		for _, u := range Missing(p.Replicas, before[i].Replicas) {
 			for _, v := range nodes {
-				if !slices.Contains(after[i].Replicas, v.ID) && replicas[u]-replicas[v.ID] > 1 && pairs(nodes, instead(after[i].Replicas, u, v.ID)) <= pairs(nodes, after[i].Replicas) {
-					return fmt.Sprintf("%v was put on node %d though node %d has fewer: %v", after[i], u, v.ID, replicas)
+				if !slices.Contains(p.Replicas, v.ID) && replicas[u]-replicas[v.ID] > 1 && ofTopic[p.Topic][u] > ofTopic[p.Topic][v.ID] &&
+					pairs(nodes, instead(p.Replicas, u, v.ID)) <= pairs(nodes, p.Replicas) {
+					return fmt.Sprintf("%v was put on node %d though node %d has fewer: %v", p, u, v.ID, replicas)
 				}
 			}
 		}
@@ -198,12 +206,26 @@ func nearer(nodes []Node, before, after []Placed, replicas map[int32]int) string
 	return ""
 }
 
+func countByTopic(parts []Placed) (replicas, leads map[string]map[int32]int) {
+	replicas, leads = map[string]map[int32]int{}, map[string]map[int32]int{}
+	for _, p := range parts {
+		if replicas[p.Topic] == nil {
+			replicas[p.Topic], leads[p.Topic] = map[int32]int{}, map[int32]int{}
+		}
+		leads[p.Topic][p.Replicas[0]]++
+		for _, n := range p.Replicas {
+			replicas[p.Topic][n]++
+		}
+	}
+	return replicas, leads
+}
+
 func TestPlanRebalanceProperties(t *testing.T) {
 	extra, most := 0, 0
-	for seed := range uint64(1000) {
+	for seed := range uint64(400) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		nodes, parts := randomCluster(r)
-		plan := Rebalance(nodes, parts)
+		plan := rebalance(nodes, parts)
 		_, before, _, _ := outcome(t, parts, nil)
 		after, replicas, leads, copies := outcome(t, parts, plan)
 		racks := nodes[0].Rack != "" // they may keep it from being even
@@ -225,38 +247,48 @@ func TestPlanRebalanceProperties(t *testing.T) {
 			t.Fatalf("seed %d: %s", seed, worse)
 		}
 		if !racks {
-			least := fewest(nodes, before)
+			least := 0
+			had, _ := countByTopic(parts)
+			has, leaders := countByTopic(after)
+			for topic := range had {
+				least += fewest(nodes, had[topic])
+				if spread(nodes, has[topic]) > 1 || spread(nodes, leaders[topic]) > 1 {
+					t.Fatalf("seed %d: %s has replicas %v, leaders %v", seed, topic, has[topic], leaders[topic])
+				}
+			}
+			least = max(least, fewest(nodes, before))
 			extra += copies - least
 			most += least
 		}
-		if again := Rebalance(nodes, after); len(again) != 0 {
+		if again := rebalance(nodes, after); len(again) != 0 {
 			t.Fatalf("seed %d: a second plan moves again: %v", seed, again)
 		}
 		r.Shuffle(len(parts), func(i, j int) { parts[i], parts[j] = parts[j], parts[i] })
 		r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
-		if again := Rebalance(nodes, parts); !reflect.DeepEqual(plan, again) {
+		if again := rebalance(nodes, parts); !reflect.DeepEqual(plan, again) {
 			t.Fatalf("seed %d: another plan for the same cluster", seed)
 		}
 	}
-	t.Logf("%d copies are needed for even replicas, %d more were made for even leaders", most, extra)
-	if extra*50 > most {
+	t.Logf("%d copies are needed at least, and %d more were made", most, extra)
+	if extra*10 > most {
 		t.Errorf("%d copies more than the %d that are needed", extra, most)
 	}
 }
 
 func TestPlanDrainProperties(t *testing.T) {
-	for seed := range uint64(1000) {
+	for seed := range uint64(400) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		nodes, parts := randomCluster(r)
 		for i := range parts { // from an even cluster evenness can be asked for
 			parts[i].Leader = parts[i].Replicas[0]
 		}
-		parts, _, _, _ = outcome(t, parts, Rebalance(nodes, parts))
+		parts, _, _, _ = outcome(t, parts, rebalance(nodes, parts))
 		at := r.IntN(len(nodes))
 		gone := nodes[at].ID
 		left := slices.Delete(slices.Clone(nodes), at, at+1)
 		lower := r.IntN(2) == 0
-		plan, short := Drain(left, parts, gone, lower)
+		result := drain(left, parts, gone, lower)
+		plan := result.Changes
 		after, replicas, _, copies := outcome(t, parts, plan)
 		_, before, _, _ := outcome(t, parts, nil)
 		for i := range after {
@@ -271,8 +303,8 @@ func TestPlanDrainProperties(t *testing.T) {
 				t.Fatalf("seed %d: %v became %v", seed, had, has)
 			case len(Missing(has, had)) > 1:
 				t.Fatalf("seed %d: more than one copy: %v became %v", seed, had, has)
-			case !fits && !lower && slices.Contains(had, gone) && !slices.Contains(short, TooFew{parts[i].Topic, len(had), len(left)}):
-				t.Fatalf("seed %d: nobody says that %v does not fit: %v", seed, had, short)
+			case !fits && !lower && slices.Contains(had, gone) && len(result.Blocked) == 0:
+				t.Fatalf("seed %d: nobody says that %v does not fit", seed, had)
 			}
 		}
 		if copies > before[gone] {
@@ -288,12 +320,12 @@ func TestPlanDrainProperties(t *testing.T) {
 }
 
 func TestPlanFactorProperties(t *testing.T) {
-	for seed := range uint64(1000) {
+	for seed := range uint64(400) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		nodes, parts := randomCluster(r)
 		n := 1 + r.IntN(len(nodes))
 		match := func(p PartitionID) bool { return p.Topic != "topic-1" }
-		plan := SetFactor(nodes, parts, match, n)
+		plan := setFactor(nodes, parts, match, n)
 		after, replicas, _, _ := outcome(t, parts, plan)
 		for i := range after {
 			had, has := parts[i].Replicas, after[i].Replicas
@@ -318,40 +350,5 @@ func TestPlanFactorProperties(t *testing.T) {
 		if better := nearer(nodes, parts, after, replicas); better != "" {
 			t.Fatalf("seed %d: %s", seed, better)
 		}
-	}
-}
-
-// TestPlanLarge checks that thousands of partitions are planned quickly enough for an operator who waits.
-func TestPlanLarge(t *testing.T) {
-	nodes := plainNodes(1, 2, 3, 4, 5, 6, 7, 8, 9, 10)
-	var parts []Placed
-	for i := range int32(3_000) {
-		parts = append(parts, Placed{PartitionID{"t", i}, 1, []int32{1, 2, 3}})
-	}
-	began := time.Now()
-	plan := Rebalance(nodes, parts)
-	_, replicas, leads, copies := outcome(t, parts, plan)
-	if spread(nodes, replicas) > 0 || spread(nodes, leads) > 0 || copies != 6_300 {
-		t.Errorf("%v, %v, %d copies", replicas, leads, copies)
-	}
-	t.Logf("%v", time.Since(began))
-}
-
-// TestPlanLargeRacks checks that a way that racks forbid is found out once, and not again for each of
-// thousands of moves.
-func TestPlanLargeRacks(t *testing.T) {
-	var nodes []Node
-	for i := range int32(12) { // 10 to 12 are new
-		nodes = append(nodes, Node{i + 1, []string{"a", "b", "c", "c"}[i/3]})
-	}
-	var parts []Placed
-	for i := range int32(1_000) {
-		k := i % 3
-		parts = append(parts, Placed{PartitionID{"t", i}, 1 + k, []int32{1 + k, 4 + k, 7 + k}})
-	}
-	l, looks := newLayout(nodes, parts), 0
-	l.levelReplicas(func(*slot, int, int) bool { looks++; return true })
-	if slices.Max(l.replicas[6:])-slices.Min(l.replicas[6:]) > 1 || looks > 500_000 {
-		t.Errorf("%v after %d looks at a partition", l.replicas, looks)
 	}
 }

@@ -116,6 +116,9 @@ var ownTopicRows = []row{
 	{name: DeletionProtection, typ: TypeBoolean, def: "false",
 		topic: func(t *Topic, v value) { t.Protected = v.num != 0 },
 		doc:   "Makes DeleteTopics and DeleteRecords fail with POLICY_VIOLATION. Retention and compaction still apply."},
+	{name: PreferredLeaderRacks, typ: TypeList,
+		topic: func(t *Topic, v value) { t.leaderRacks = strings.Join(v.list, ",") },
+		doc:   "Racks in which the topic's preferred leaders are placed; empty: any. Other racks lead if these fail."},
 }
 
 func gzipLevel(name string, v value) error {

@@ -28,6 +28,8 @@ type Topic struct {
 	LeaderThrottled        string // replicas to which the leader sends at a limited rate, see Throttles
 	FollowerThrottled      string
 	Tier                   TopicTier
+
+	leaderRacks string // separated by commas, so that Topic stays comparable
 }
 
 // CompressionLevel returns the level for the codec in CompressionType, 0 if it has no levels.

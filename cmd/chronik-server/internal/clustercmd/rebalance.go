@@ -2,6 +2,7 @@ package clustercmd
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -52,7 +53,40 @@ func rebalance(r *command.Run, result *moveResult) error {
 // planSpread returns a plan that spreads all partitions, including the reassignments that are already
 // under way.
 func planSpread(v *admin.View) []placement.Change {
-	return v.WithUnderWay(placement.Rebalance(v.PlanNodes(), v.Placed()), func(*admin.PartView) bool { return true })
+	return v.WithUnderWay(placement.Plan(v.Snapshot(), placement.Options{Balance: true, Manual: true}).Changes, func(*admin.PartView) bool { return true })
+}
+
+// tooFew is a topic whose partitions have more replicas than there would be nodes.
+type tooFew struct {
+	Topic          string
+	Replicas, Left int
+}
+
+// planDrain returns the changes that empty some nodes, or the topics that prevent it. With force, these lose replicas
+// instead. It fails if the other nodes lack room.
+func planDrain(v *admin.View, ids []int32, force bool) (plan []placement.Change, short []tooFew, err error) {
+	c, left := v.Snapshot(), v.PlanNodes(ids...)
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		n.Cordoned, n.Removing = n.Cordoned || n.Removing, slices.Contains(ids, n.ID)
+	}
+	result := placement.Plan(c, placement.Options{Shrink: force, Manual: true})
+	plan = slices.DeleteFunc(result.Changes, func(c placement.Change) bool { return c.Kind != placement.Drain })
+	at := slices.IndexFunc(result.Blocked, func(b placement.Blocked) bool { return b.Kind == placement.Drain })
+	if at < 0 {
+		return plan, nil, nil
+	}
+	for _, p := range v.Parts {
+		to := p.Target()
+		t := tooFew{p.Topic, len(to), len(left)}
+		if !force && t.Replicas > t.Left && len(placement.Missing(to, ids)) < len(to) && !slices.Contains(short, t) {
+			short = append(short, t)
+		}
+	}
+	if b := result.Blocked[at]; len(short) == 0 {
+		err = fmt.Errorf("cannot move %s off node %d: %s", term.Plural(b.Count, "partition"), b.Node, b.Reason)
+	}
+	return plan, short, err
 }
 
 // preferred returns the partitions whose leader is not the one that the cluster will prefer after the
@@ -90,7 +124,13 @@ func lookForNodes(r *command.Run, n int) (v *admin.View, err error) {
 // planReplicas returns a plan that gives the matching partitions n replicas each, including the
 // reassignments that are already under way.
 func planReplicas(v *admin.View, match func(placement.PartitionID) bool, n int) []placement.Change {
-	return v.WithUnderWay(placement.SetFactor(v.PlanNodes(), v.Placed(), match, n), func(p *admin.PartView) bool { return match(p.PartitionID) })
+	plan := placement.SetFactor(v.Snapshot(), func(id placement.PartitionID) int {
+		if match(id) {
+			return n
+		}
+		return 0
+	}, false)
+	return v.WithUnderWay(plan.Changes, func(p *admin.PartView) bool { return match(p.PartitionID) })
 }
 
 func setFactorCommand() command.Command {

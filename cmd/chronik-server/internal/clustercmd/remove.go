@@ -159,7 +159,10 @@ func (r *removal) check(v *admin.View) error {
 // plan returns a plan that drains the node. stuck are the partitions that cannot be moved, since they
 // have lost their majority with the node.
 func (r *removal) plan(v *admin.View) (plan []placement.Change, stuck []placement.PartitionID, err error) {
-	plan, short := placement.Drain(v.PlanNodes(r.id), v.Placed(), r.id, r.force)
+	plan, short, err := planDrain(v, []int32{r.id}, r.force)
+	if err != nil {
+		return nil, nil, err
+	}
 	if len(short) > 0 && !r.force {
 		var why []string
 		for _, t := range short {
