@@ -47,6 +47,7 @@ type Node struct {
 	failIn      int // syncs until one fails; 0: not planned
 	failed      bool
 	hold        hold
+	syncDelay   time.Duration
 	jobs        *executor
 	rotten      bool // its segments may be damaged
 	logRotten   bool // its log may be damaged
@@ -69,6 +70,8 @@ type Cluster struct {
 	Objects *ObjectStores
 	// OnEvent is called with the probe events of all nodes.
 	OnEvent func(node *Node, event any)
+	// OnWarning is called with what a node logs as a warning or an error.
+	OnWarning func(node *Node, text string)
 	// OnTopic is called when a node has applied the creation of a topic.
 	OnTopic func(node *Node, topic string)
 }

@@ -2,6 +2,7 @@ package actortest
 
 import (
 	"fmt"
+	"math"
 	"path"
 	"strconv"
 	"strings"
@@ -66,7 +67,7 @@ func (d *Damager) plan() {
 		if d.off {
 			return
 		}
-		if c.Rand.IntN(5) == 0 {
+		if d.Refused == 0 && d.mayLoseLog() || c.Rand.IntN(5) == 0 { // the first chance may be the only one
 			d.log()
 		} else {
 			d.segments()
@@ -75,8 +76,8 @@ func (d *Damager) plan() {
 	})
 }
 
-// one flips a bit of a random file and returns the change, or nil if there is nothing to flip.
-func (d *Damager) one(names []string) *flip {
+// one flips a bit within the first bytes of a random file and returns the change, or nil if there is nothing to flip.
+func (d *Damager) one(names []string, within int64) *flip {
 	if len(names) == 0 {
 		return nil
 	}
@@ -86,7 +87,7 @@ func (d *Damager) one(names []string) *flip {
 	if err != nil || size == 0 {
 		return nil
 	}
-	f := &flip{name: name, off: r.Int64N(size), bits: 1 << r.IntN(8)}
+	f := &flip{name: name, off: r.Int64N(min(size, within)), bits: 1 << r.IntN(8)}
 	f.now, _ = d.n.Disk.Flip(f.name, f.off, f.bits)
 	return f
 }
@@ -110,7 +111,7 @@ func (d *Damager) segments() {
 			names = append(names, f)
 		}
 	}
-	f := d.one(names)
+	f := d.one(names, math.MaxInt64)
 	if f == nil {
 		return
 	}
@@ -134,11 +135,16 @@ func (d *Damager) restore() {
 	d.back = nil
 }
 
+// mayLoseLog reports whether the node's log can be corrupted without losing acknowledged records.
+func (d *Damager) mayLoseLog() bool {
+	return d.n.alive && (d.alone && len(d.back) == 0 || !d.alone && (&Wiper{w: d.w}).Redundant() == "")
+}
+
 // log crashes the node, flips a bit in the synced part of its log, and starts it, which the node must
 // refuse.
 func (d *Damager) log() {
 	c, n := d.w.c, d.n
-	if !n.alive || d.alone && len(d.back) > 0 || !d.alone && (&Wiper{w: d.w}).Redundant() != "" {
+	if !d.mayLoseLog() {
 		return
 	}
 	n.CrashKeeping(1)
@@ -154,7 +160,11 @@ func (d *Damager) log() {
 			used = append(used, f.Name)
 		}
 	}
-	f := d.one(used)
+	within := int64(math.MaxInt64)
+	if d.Refused == 0 {
+		within = 8 << 10 // the rest of a file is often unwritten
+	}
+	f := d.one(used, within)
 	if f != nil {
 		report, err = verify.Verify(n.Disk.Stable(), "data", nil)
 	}
@@ -208,4 +218,16 @@ func (d *Damager) Verify() {
 		d.w.c.RunFor(time.Second)
 	}
 	d.w.c.Fail("node %d has not repaired its disk within a minute: %s", d.n.ID, what)
+}
+
+// EnsureRefusal corrupts the log of a node without peers until it has refused to start once, so that every such seed
+// covers that. Other faults must have ended.
+func (d *Damager) EnsureRefusal() {
+	for tries := 0; d.alone && d.Refused == 0 && d.w.c.Violation == nil; tries++ {
+		if tries == 100 {
+			d.w.c.Fail("no flipped bit has corrupted the log of node %d", d.n.ID)
+		}
+		d.w.c.RunFor(pause)
+		d.log()
+	}
 }

@@ -37,6 +37,8 @@
 //   - Processes and disks (faults.go): processes that stop for seconds; disks that do not respond or are
 //     full for a while; syncs that fail.
 //
+//   - Slow disks and slow links (slow.go). In half of the seeds, such faults and cuts then last (liveness.go).
+//
 //   - Clocks (clock.go): wall clocks jump by up to an hour, while monotonic time goes on.
 //
 //   - The object store (objectstore.go): requests that are slow, fail, stop halfway or take effect after they
@@ -110,6 +112,8 @@
 //	actors do not keep each other busy without a pause          world.go, at each step
 //	a node starts with what a crash left, also a crash during   cluster.go: a failed start or a panic
 //	  recovery                                                    fails the run
+//	while cuts and slow nodes last, clients make progress on    liveness.go
+//	  each partition that has a connected majority
 //	everything works again soon after all faults have ended     simulate.go (Settled)
 //	… also without a node that never returns, while there is a  minority_test.go
 //	  majority

@@ -12,6 +12,8 @@ type Faults struct {
 	// Resets counts the connections that were reset, Jumps the jumps of wall clocks, Full the disks that
 	// were full for a while.
 	Resets, Jumps, Full int
+	// Slow counts the nodes that were slowed down, Outlasted the lasting faults under which clients made progress.
+	Slow, Outlasted int
 
 	c   *Cluster
 	off bool
@@ -44,7 +46,7 @@ func (f *Faults) inject() {
 	f.Count++
 	f.storeOutage()
 	c, n := f.c, f.node()
-	switch f.c.Rand.IntN(21) {
+	switch f.c.Rand.IntN(22) {
 	case 0, 1:
 		n.Crash()
 		f.restart(n)
@@ -88,7 +90,7 @@ func (f *Faults) inject() {
 					f.isolate(n)
 				}
 			})
-			c.After(time.Duration(i)*300*time.Millisecond+150*time.Millisecond, c.Net.Heal)
+			c.After(time.Duration(i)*300*time.Millisecond+150*time.Millisecond, f.unlessStopped(c.Net.Heal))
 		}
 	case 13: // stopped, as by SIGSTOP
 		n.Hold(false, f.between(time.Second, 10*time.Second))
@@ -105,6 +107,9 @@ func (f *Faults) inject() {
 		}
 	case 18:
 		f.fill(n)
+	case 19:
+		f.slowDown(n)
+		c.After(f.between(time.Second, 5*time.Second), f.unlessStopped(n.fullSpeed))
 	default:
 		n.Transfer(wal.GroupID(2 + c.Rand.IntN(6)))
 	}
@@ -145,7 +150,18 @@ func (f *Faults) restart(n *Node) {
 	})
 }
 
-func (f *Faults) heal() { f.c.After(f.between(100*time.Millisecond, 4*time.Second), f.c.Net.Heal) }
+func (f *Faults) heal() {
+	f.c.After(f.between(100*time.Millisecond, 4*time.Second), f.unlessStopped(f.c.Net.Heal))
+}
+
+// unlessStopped keeps a planned repair from ending the faults that follow Stop.
+func (f *Faults) unlessStopped(repair func()) func() {
+	return func() {
+		if !f.off {
+			repair()
+		}
+	}
+}
 
 // Stop ends the faults and repairs everything.
 func (f *Faults) Stop() {
@@ -154,6 +170,7 @@ func (f *Faults) Stop() {
 	for _, n := range f.c.Nodes {
 		n.crashIn, n.failIn, n.Disk.Capacity = 0, 0, 0
 		n.release()
+		n.fullSpeed()
 		if !n.Alive() {
 			n.Start()
 		}

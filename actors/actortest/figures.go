@@ -25,6 +25,8 @@ type Figures struct {
 	Resets       int `is:"connections reset"`
 	Jumps        int `is:"jumps of wall clocks"`
 	Full         int `is:"full disks"`
+	Slow         int `is:"slow nodes"`
+	Outlasted    int `is:"lasting faults with progress"`
 	Flips        int `is:"bits that rotted"`
 	Refused      int `is:"damaged logs refused"`
 	Checked      int `is:"acknowledgements looked for on disks"`

@@ -19,6 +19,9 @@ func (h *logHandler) Handle(_ context.Context, r slog.Record) error {
 	if topic, ok := strings.CutPrefix(r.Message, "Topic creation callback fired for '"); ok && h.node.cluster.OnTopic != nil {
 		h.node.cluster.OnTopic(h.node, strings.TrimSuffix(topic, "'"))
 	}
+	if warn := h.node.cluster.OnWarning; warn != nil && r.Level >= slog.LevelWarn {
+		warn(h.node, r.Message)
+	}
 	if h.node.world.story == nil {
 		return nil
 	}

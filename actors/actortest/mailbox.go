@@ -20,6 +20,7 @@ type mailbox struct {
 	system    []any
 	queued    bool
 	suspended bool
+	delayed   bool // the next message has waited for a slow disk
 	invoker   actor.MessageInvoker
 	kind      actors.Kind
 	life      uint64 // the life of the node to which the actor belongs
@@ -52,6 +53,9 @@ func (m *mailbox) step() {
 	if m.held() {
 		m.queued = true
 		m.node.hold.back = append(m.node.hold.back, func() { m.queued = false; m.wake() })
+		return
+	}
+	if m.waitsForDisk() {
 		return
 	}
 	if len(m.user) > maxMail {

@@ -28,6 +28,10 @@ type Network struct {
 	// cut has the links on which packets are not delivered, as pairs of sender and receiver. Node 0 is the
 	// clients' machine.
 	cut map[[2]int]bool
+	// slow has the extra delay of links, by the same pairs.
+	slow map[[2]int]time.Duration
+	// OnFrame, if set, is called with each frame that is sent.
+	OnFrame func(from, to int, frame []byte)
 	// MinDelay and MaxDelay bound the time that a frame travels.
 	MinDelay, MaxDelay time.Duration
 	// Names maps addresses that are dialed to those that nodes listen on, as DNS does.
@@ -35,11 +39,15 @@ type Network struct {
 }
 
 func newNetwork(w *World) *Network {
-	return &Network{world: w, listeners: map[string]*listener{}, cut: map[[2]int]bool{}, MinDelay: 50 * time.Microsecond, MaxDelay: 2 * time.Millisecond}
+	return &Network{world: w, listeners: map[string]*listener{}, cut: map[[2]int]bool{}, slow: map[[2]int]time.Duration{},
+		MinDelay: 50 * time.Microsecond, MaxDelay: 2 * time.Millisecond}
 }
 
 // Cut stops packets from one node to another. To cut both directions, call it twice.
 func (n *Network) Cut(from, to int) { n.cut[[2]int{from, to}] = true }
+
+// Delay makes frames from one node to another take d longer, until it is called with 0.
+func (n *Network) Delay(from, to int, d time.Duration) { n.slow[[2]int{from, to}] = d }
 
 // Heal removes every cut and delivers the frames that were held back.
 func (n *Network) Heal() {
@@ -240,7 +248,11 @@ func (s *socket) Send(parts [][]byte, done func()) {
 		s.remoteClosed()
 	}
 	if !s.closed && !s.broken && s.alive() && !s.peer.closed {
-		s.peer.arrive(packet{payload: slices.Concat(parts...), ready: s.net.world.Now + s.net.delay()})
+		frame := slices.Concat(parts...)
+		if s.net.OnFrame != nil {
+			s.net.OnFrame(s.id, s.peer.id, frame)
+		}
+		s.peer.arrive(packet{payload: frame, ready: s.net.world.Now + s.net.delay() + s.net.slow[[2]int{s.id, s.peer.id}]})
 	}
 	if done != nil {
 		done()

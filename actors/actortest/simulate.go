@@ -72,7 +72,13 @@ func run(t *testing.T, c *Cluster) Figures {
 		d.Stop()
 	}
 	f.Stop()
+	if d != nil {
+		d.EnsureRefusal()
+	}
 	if w != nil {
+		if c.Violation == nil && len(c.Nodes) > 1 && c.Seed%4 < 2 {
+			f.CheckLiveness(w, !rots)
+		}
 		w.Stop()
 		if c.Violation == nil && !settles(c, w) {
 			for _, l := range append(c.Describe(2, 3, 4, 5), w.Stuck()...) {
@@ -92,6 +98,7 @@ func run(t *testing.T, c *Cluster) Figures {
 		w.PowerCut()
 	}
 	x := Figures{Messages: c.Messages, Faults: f.Count, Resets: f.Resets, Jumps: f.Jumps, Full: f.Full, Lost: c.Lost, Elections: inv.Elections, Compactions: inv.Compactions, Checked: c.Disks.Checked, Disks: c.Disks.Read}
+	x.Slow, x.Outlasted = f.Slow, f.Outlasted
 	x.Tiered, x.Points = c.Disks.Tiered, backups.Verify()
 	if d != nil {
 		x.Flips, x.Refused = d.Flips, d.Refused

@@ -121,6 +121,7 @@ func TestMoved(t *testing.T) {
 				c.leadMetadata(t, 1)
 				c.Net.Cut(1, 3)
 				c.Net.Cut(3, 1)
+				c.Net.Cut(3, 2) // or node 2 would relay, and the id would count as taken
 				c.RunUntil(3*time.Second, func() bool { return false })
 			} else {
 				old.Leave()

@@ -50,6 +50,7 @@ type Broker struct {
 
 	identity     *identity
 	peers        *peers
+	impairment   *impairment
 	strangers    *strangers
 	formation    *formation
 	admissions   *admissions
@@ -79,6 +80,7 @@ func (b *Broker) assemble() {
 	b.rollback = &rollback{env: o.Env, dir: node.DataDir, restartNode: o.Restart}
 	b.peers = newPeers(node, settings, life, b.identity.hello.Load)
 	b.peers.faults = o.Faults
+	b.impairment = &impairment{node: node, mesh: &b.peers.mesh, links: map[kafka.NodeID]*linkHealth{}}
 	b.strangers = &strangers{node: node, settings: settings, log: log, life: life, peers: b.peers,
 		invalidLog: actors.LogLimiter{Every: sayEvery * tickEvery},
 		removedLog: actors.LogLimiter{Every: 6 * sayEvery * tickEvery}}
@@ -206,6 +208,7 @@ func (b *Broker) started(ctx actor.Context) {
 		b.startMetadata(ctx)
 	}
 	b.gauges()
+	b.impairment.register()
 	b.usage.register(n, b.replicas.overfull.gauge.Load)
 	n.Env.Clock.After(tickEvery, b.sendTick)
 }
@@ -254,7 +257,7 @@ func (b *Broker) tick(ctx actor.Context) {
 		b.clients.sayTurnedAway()
 		b.node.ExpiryTime() // a jump of the clock is timed from when it is first seen
 	}
-	b.tickPeers(ctx, t)
+	b.tickPeers(ctx)
 	b.clients.tickOpen(ctx, b.peers.outcast(), b.peers.whyNotCurrent)
 	b.moving.tickLeaders(ctx)
 	b.renewals.tickRenewals(ctx, b.life.ticks)

@@ -73,6 +73,8 @@
 //	              level.go        nodes that are too old for the feature level
 //	              seen.go         members whose address has changed
 //	              guess.go        where else to look for them
+//	impairment    impairment.go   slow disks, slow and cut links
+//	              outlier.go      what counts as slow
 //	strangers     strangers.go    connections to the peer port before their hello
 //	formation     form.go         forming or joining a cluster
 //	admissions    admit.go        nodes that join, or come back without their disk

@@ -88,7 +88,7 @@ func (m *moving) tickLeaders(ctx actor.Context) {
 		return
 	}
 	cfg := m.node.Config()
-	if unfit := m.node.View.DiskFull() || m.life.ticks < m.well; unfit != m.unfit {
+	if unfit := m.node.View.DiskFull() || m.node.View.Impaired() || m.life.ticks < m.well; unfit != m.unfit {
 		m.unfit, m.check, m.queue = unfit, m.life.ticks, nil
 		m.node.View.SetFit(m.node.View.NodeID, !unfit)
 		m.peers.planToTell(ctx)

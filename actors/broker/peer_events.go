@@ -69,12 +69,14 @@ func (b *Broker) peerRefused(m *message.PeerRefused) {
 	}
 }
 
-func (b *Broker) tickPeers(ctx actor.Context, t *message.Tick) {
+func (b *Broker) tickPeers(ctx actor.Context) {
 	b.advanceFormation(ctx)
 	for _, p := range b.peers.sorted() {
-		ctx.Send(p.pid, t)
 		b.peers.warnIfUnreachable(p)
 		b.admissions.retry(ctx, p)
+	}
+	if b.life.ticks%10 == 0 && b.life.formed && !b.life.stopping && !b.peers.none() {
+		b.impairment.check()
 	}
 	b.strangers.expire()
 	b.peers.logWaiting()

@@ -37,6 +37,7 @@ type peers struct {
 	raftListener env.Listener // nil if the node is standalone
 	secret       string
 	security     *peerlink.Security
+	mesh         peerlink.Mesh
 	byID         map[kafka.NodeID]*peer
 	linkPIDs     sync.Map            // wal.ReplicaID -> *actor.PID; for Node.Link
 	rows         []message.GossipRow // to be sent
@@ -124,6 +125,7 @@ func (ps *peers) startPeers(ctx actor.Context, snapshot []byte) {
 	if ps.raftListener == nil {
 		return
 	}
+	ps.mesh.Began = ps.node.Env.Clock.Monotonic()
 	if snapshot == nil {
 		for _, p := range ps.settings.Peers {
 			ps.ensureLink(ctx, kafka.NodeID(p.ID), p.Addr)
@@ -170,7 +172,7 @@ func (ps *peers) ensureLink(ctx actor.Context, id kafka.NodeID, addr string) {
 		p.registered = registered
 		ps.node.View.SetOnline(id, false)
 	}
-	o := peerlink.Options{Node: ps.node, Peer: id, Secret: ps.secret, Security: ps.security,
+	o := peerlink.Options{Node: ps.node, Peer: id, Secret: ps.secret, Security: ps.security, Mesh: &ps.mesh,
 		Addr: p.next, Self: func() peerlink.Hello { return *ps.hello() },
 		Check: func(h *peerlink.Hello, expected kafka.NodeID) string {
 			return checkPeer(ps.hello(), h, expected, ps.node.View.Image())

@@ -38,6 +38,7 @@ type View struct {
 	unfit     sync.Map // kafka.NodeID -> struct{}: nodes that should not lead
 
 	diskFull atomic.Bool
+	impaired atomic.Bool
 }
 
 // NewView returns a view with an empty image. meanwhile is Meanwhile of the environment, and may be nil.
@@ -106,7 +107,7 @@ func (v *View) Replica(g wal.GroupID) *actor.PID {
 // SetReplica sets this node's replica actor of the group; nil deletes it. Only the broker actor calls it.
 func (v *View) SetReplica(g wal.GroupID, p *actor.PID) { v.replicas.store(g, p) }
 
-// Online reports whether a node's link is up. The local node is always online.
+// Online reports whether a node is reachable, directly or through another one. The local node is always online.
 func (v *View) Online(n kafka.NodeID) bool {
 	_, down := v.offline.Load(n)
 	return !down || n == v.NodeID
@@ -133,6 +134,12 @@ func (v *View) DiskFull() bool { return v.diskFull.Load() }
 
 // SetDiskFull records whether this node's disk is full; only the broker actor calls it.
 func (v *View) SetDiskFull(full bool) { v.diskFull.Store(full) }
+
+// Impaired reports whether this node is much slower than its peers, or is about to refuse clients.
+func (v *View) Impaired() bool { return v.impaired.Load() }
+
+// SetImpaired records whether this node is impaired; only the broker actor calls it.
+func (v *View) SetImpaired(impaired bool) { v.impaired.Store(impaired) }
 
 // SetOnline records whether a node's link is up; only the broker actor calls it.
 func (v *View) SetOnline(n kafka.NodeID, up bool) { mark(&v.offline, n, !up) }

@@ -78,6 +78,7 @@ type Gauges struct {
 	untilFull atomic.Int64
 	lookedAt  atomic.Int64 // when untilFull was estimated, on the monotonic clock
 	sync      atomic.Int64
+	fastest   atomic.Int64 // its reader resets it; a sample may be lost in a race
 
 	// Syncs has the rounds of the write-ahead log, and Produces the Produce requests. Any goroutine may add to them.
 	Syncs, Produces Histogram
@@ -92,12 +93,18 @@ const syncWindow, minSyncs = 64, 16
 // ObserveSync adds a round of the write-ahead log.
 func (g *Gauges) ObserveSync(took time.Duration) {
 	g.Syncs.Observe(took)
+	if least := g.fastest.Load(); least == 0 || int64(took) < least {
+		g.fastest.Store(max(int64(took), 1))
+	}
 	g.syncs++
 	g.average += (took - g.average) / time.Duration(min(g.syncs, syncWindow))
 	if g.syncs >= minSyncs {
 		g.sync.Store(int64(g.average))
 	}
 }
+
+// TakeFastestSync returns the shortest round since the last call, or 0 if there was none.
+func (g *Gauges) TakeFastestSync() time.Duration { return time.Duration(g.fastest.Swap(0)) }
 
 // trendTime is how long the free space must have been watched for an estimate, and how long that stays valid. An idle
 // node makes no new one.

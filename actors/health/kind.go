@@ -24,6 +24,11 @@ const (
 	ErasureOverdue
 	OptionIgnored
 	ClockJumped
+	DiskSlow
+	NetworkSlow
+	LinkSlow
+	LinkCut
+	MetadataUnreachable
 	PrefixFenced
 	ObjectUnreadable
 	ObjectUnexplained
@@ -58,6 +63,13 @@ var kinds = [kindCount]KindInfo{
 	ErasureOverdue:  {"erasure_overdue", "disk", Warning, "Deleted records are still on disk after their deadline."},
 	OptionIgnored:   {"option_ignored", "settings", Warning, "An option or setting of the node has no effect."},
 	ClockJumped:     {"clock_jumped", "nodes", Warning, "The node's clock has jumped, and expiry does not follow it yet."},
+
+	DiskSlow:    {"disk_slow", "disk", Warning, "The node syncs much more slowly than its peers, and gives up leadership."},
+	NetworkSlow: {"network_slow", "nodes", Warning, "Most of the node's links are slow, and it gives up leadership."},
+	LinkSlow:    {"link_slow", "nodes", Warning, "The link between two nodes is much slower than the others."},
+	LinkCut:     {"link_cut", "nodes", Warning, "Two nodes reach each other only through a third."},
+
+	MetadataUnreachable: {"metadata_unreachable", "nodes", Warning, "The node cannot refresh its ACLs."},
 
 	PrefixFenced:      {"prefix_fenced", "object-store", Critical, "Another copy of the cluster owns the prefix."},
 	ObjectUnreadable:  {"object_unreadable", "object-store", Critical, "A tiered object is corrupt or missing."},

@@ -11,6 +11,9 @@ import (
 // barrierEvery is the time between two barriers that a starting node sends to the metadata leader.
 const barrierEvery = time.Second
 
+// barrierTimeout allows for slow and relayed links. A late answer confirms only the time at which it was asked for.
+const barrierTimeout = 5 * time.Second
+
 // catchUp sends a barrier to the metadata leader until one is answered. The answer arrives when this
 // replica has applied everything that the leader had committed: from then on this node knows what the
 // cluster knew when it started. A node that enforces ACLs keeps sending barriers, to know how old its ACLs
@@ -24,7 +27,7 @@ func (m *Metadata) catchUp(ctx actor.Context) {
 	}
 	m.barrier = m.now
 	sent := message.ReplyTo{PID: ctx.Self(), Token: uint64(m.o.Node.Env.Clock.Monotonic())}
-	m.command(ctx, &message.MetaCommand{ReplyTo: sent, Kind: message.CmdBarrier, Deadline: m.now.Add(barrierEvery)})
+	m.command(ctx, &message.MetaCommand{ReplyTo: sent, Kind: message.CmdBarrier, Deadline: m.now.Add(barrierTimeout)})
 }
 
 func (m *Metadata) barrierAnswered(ctx actor.Context, r *message.MetaCommandReply) {

@@ -99,7 +99,9 @@ var catalog = []section{
 		{"chronik_leaderships_handed_over_total", Counter, "why", "Leadership transfers that this node started."},
 		{"chronik_copies_resumed_total", Counter, "", "Interrupted segment copies that were resumed."},
 		{"chronik_nodes", Gauge, "", "Members of the cluster."},
-		{"chronik_nodes_unreachable", Gauge, "", "Members that this node has no connection to."},
+		{"chronik_nodes_unreachable", Gauge, "", "Members that this node reaches neither directly nor through another."},
+		{"chronik_peer_round_trip_seconds", Gauge, "", "Median round trip of the direct links to other nodes."},
+		{"chronik_peer_relayed_bytes_total", Counter, "", "Bytes passed on between nodes whose link is cut."},
 		{"chronik_metadata_has_leader", Gauge, "", "1 if this node can reach a metadata leader, otherwise 0."},
 	}},
 	{"Storage", []family{

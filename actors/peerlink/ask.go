@@ -50,7 +50,7 @@ func (l *Link) ask(ctx actor.Context, m *message.DescribeAway) {
 	if len(l.asked) == maxAsked {
 		l.forget(ctx)
 	}
-	if l.state != up || !l.theirs.Describes {
+	if !l.connected() || !l.peer().Describes {
 		m.Send(ctx, nobody.reply(m.ReplyTo))
 		return
 	}
@@ -73,14 +73,14 @@ func (l *Link) forget(ctx actor.Context) {
 
 // answer sends the peer what a replica answers. The connection may be another one by now, and not ready.
 func (l *Link) answer(m *message.DescribeReplicaReply) {
-	if l.state == up {
+	if l.connected() {
 		l.send([][]byte{encodeJSON(kindDescribed, described{m.Token, m.Reason, m.HighWatermark, m.LogStart, nil})})
 	}
 }
 
 // answerLog is answer for a question about a replica's log.
 func (l *Link) answerLog(m *message.DescribeLogReply) {
-	if l.state == up {
+	if l.connected() {
 		l.send([][]byte{encodeJSON(kindDescribed, described{Token: m.Token, Log: m.Log})})
 	}
 }
@@ -93,9 +93,9 @@ func (l *Link) describe(ctx actor.Context, kind byte, body []byte) error {
 			return errMalformed
 		}
 		switch to, back := l.local(q.Group), (message.ReplyTo{PID: ctx.Self(), Token: q.Token}); {
-		case q.Log && l.theirs.Replica != 0:
+		case q.Log && l.peer().Replica != 0:
 			ctx.Send(l.o.Node.Broker(), &message.DescribeLog{ReplyTo: back, Group: q.Group})
-		case to != nil && q.Group != wal.MetaGroup && l.theirs.Replica != 0:
+		case to != nil && q.Group != wal.MetaGroup && l.peer().Replica != 0:
 			ctx.Send(to, &message.DescribeReplica{ReplyTo: back})
 		default:
 			l.answer(&message.DescribeReplicaReply{Answered: message.Answered{Token: q.Token}, Reason: kerror.NotLeaderOrFollower})

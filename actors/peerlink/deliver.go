@@ -35,7 +35,7 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 		if json.Unmarshal(body, m) != nil {
 			return errMalformed
 		}
-		m.From = l.theirs.Replica
+		m.From = l.peer().Replica
 		if n.Metadata() != nil && m.From != 0 {
 			ctx.Send(n.Metadata(), m)
 		}
@@ -59,7 +59,7 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 		if json.Unmarshal(body, m) != nil {
 			return errMalformed
 		}
-		m.From = l.theirs.Replica
+		m.From = l.peer().Replica
 		if to := l.local(m.Group); to != nil && m.From != 0 && m.Group != wal.MetaGroup {
 			ctx.Send(to, m)
 		}
@@ -68,7 +68,7 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 		if json.Unmarshal(body, m) != nil {
 			return errMalformed
 		}
-		if to := l.local(m.Group); to != nil && l.theirs.Replica != 0 {
+		if to := l.local(m.Group); to != nil && l.peer().Replica != 0 {
 			ctx.Send(to, &message.TransferLeadership{To: m.To})
 		}
 	case kindDescribe, kindDescribed:
@@ -76,8 +76,8 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 	case kindTransaction, kindShare:
 		return l.coordination(ctx, kind, body)
 	case kindBackup:
-		if n.Backups != nil && l.theirs.Replica != 0 {
-			ctx.Send(n.Backups, &message.PeerBackup{From: l.theirs.Replica, Body: bytes.Clone(body)})
+		if n.Backups != nil && l.peer().Replica != 0 {
+			ctx.Send(n.Backups, &message.PeerBackup{From: l.peer().Replica, Body: bytes.Clone(body)})
 		}
 	case kindSegmentChunk:
 		m, err := decodeChunk(body)
@@ -101,7 +101,7 @@ func (l *Link) coordination(ctx actor.Context, kind byte, body []byte) error {
 		if json.Unmarshal(body, m) != nil {
 			return errMalformed
 		}
-		m.From = l.theirs.Replica
+		m.From = l.peer().Replica
 		if to := n.Shares; to != nil && m.From != 0 {
 			ctx.Send(to, m)
 		}
@@ -111,7 +111,7 @@ func (l *Link) coordination(ctx actor.Context, kind byte, body []byte) error {
 	if json.Unmarshal(body, m) != nil {
 		return errMalformed
 	}
-	m.From = l.theirs.Replica
+	m.From = l.peer().Replica
 	if to := n.Transactions; to != nil && m.From != 0 {
 		ctx.Send(to, m)
 	}
@@ -127,7 +127,7 @@ func (l *Link) raft(ctx actor.Context, body []byte) error {
 	}
 	self := l.o.Node.Self()
 	for _, m := range ms {
-		if wal.ReplicaID(m.Msg.GetFrom()).Registration() != l.theirs.Replica || wal.ReplicaID(m.Msg.GetTo()).Registration() != self || self == 0 || l.theirs.Replica == 0 {
+		if wal.ReplicaID(m.Msg.GetFrom()).Registration() != l.peer().Replica || wal.ReplicaID(m.Msg.GetTo()).Registration() != self || self == 0 || l.peer().Replica == 0 {
 			return errMalformed
 		}
 		if to := l.local(m.Group); to != nil {

@@ -69,5 +69,5 @@ func (l *Link) dialed(ctx actor.Context, m *dialed) {
 		l.mine.For = new(l.o.Peer)
 	}
 	l.enter(greeting)
-	l.send([][]byte{encodeJSON(kindHello, l.mine)})
+	l.greet(encodeJSON(kindHello, l.mine))
 }

@@ -29,6 +29,8 @@ const (
 	kindDescribe
 	kindDescribed
 	kindBackup
+	kindStatus
+	kindRelay
 )
 
 // maxFrame is the largest frame that a peer may send, in bytes. Batches of Raft messages are much smaller.

@@ -3,7 +3,6 @@ package peerlink
 import (
 	"encoding/json"
 	"math/rand/v2"
-	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -34,6 +33,8 @@ type Options struct {
 	Addr   func() string // where the peer listens; "" if unknown
 	Self   func() Hello  // this node's present hello
 	Secret string
+	// Mesh is shared by the links of a node. Without it, the link is alone.
+	Mesh *Mesh
 	// Security encrypts the link. It is nil without a secret.
 	Security *Security
 	// Guesses returns where else the peer may be. It may be nil.
@@ -58,6 +59,7 @@ const (
 	greeting              // dialer: hello sent, waits for the answer
 	proving               // acceptor: answered, waits for the proof
 	up
+	closed
 )
 
 // Link is the actor of one link.
@@ -83,19 +85,29 @@ type Link struct {
 
 	out    []*message.RaftMessage
 	queued bool
-	flight *atomic.Int64 // bytes handed to the socket, but not written yet
+	outbox *outbox
 	random *rand.Rand
 
 	self *actor.PID
 	late late // frames delayed by injected faults
+
+	probe      probe
+	relay      relaySession
+	relayAt    time.Duration // no session is opened before
+	relayTries int
+	transit    map[kafka.NodeID]uint64 // the peer's sessions through this node, by their other end
 
 	asking // about replicas on the peer
 }
 
 // New returns the producer of the link to one peer.
 func New(o Options) func() actor.Actor {
+	if o.Mesh == nil {
+		o.Mesh = &Mesh{}
+	}
 	return func() actor.Actor {
-		return &Link{o: o, backoff: backoffFrom, flight: &atomic.Int64{}, random: o.Node.Env.NewRand()}
+		return &Link{o: o, backoff: backoffFrom, outbox: &outbox{}, transit: map[kafka.NodeID]uint64{},
+			random: o.Node.Env.NewRand()}
 	}
 }
 
@@ -127,7 +139,21 @@ func (l *Link) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		l.self, l.missed = ctx.Self(), l.now()-findWithin+firstFind
-		l.lost = l.now()
+		l.lost, l.relayAt = l.now(), l.now()+returnWithin
+		l.publish()
+		l.planTick()
+	case *ticked:
+		l.allowFor(l.now() - m.due)
+		l.tick(ctx)
+		l.planTick()
+	case *writable:
+		l.drain()
+	case *outbound:
+		l.carry(ctx, m)
+	case *inbound:
+		l.relayed(ctx, m)
+	case *hopLost:
+		l.hopLost(ctx, m.node)
 	case *message.RaftMessage:
 		l.queue(ctx, m)
 	case *flush:
@@ -151,7 +177,7 @@ func (l *Link) Receive(ctx actor.Context) {
 	case *message.SegmentRequest:
 		l.send([][]byte{encodeJSON(kindSegmentRequest, m)})
 	case *message.SegmentChunk:
-		l.send(encodeChunk(m))
+		l.sendAs(bulk, encodeChunk(m))
 	case *message.DescribeLogReply:
 		l.answerLog(m)
 	case *message.DescribeAway:
@@ -173,10 +199,12 @@ func (l *Link) Receive(ctx actor.Context) {
 			l.gone(ctx, m.Err)
 		}
 	case *message.Refuse:
+		l.endRelay(ctx)
 		l.refuse(ctx, m.Why)
 	case *Rekey:
 		l.rekey(ctx, m)
 	case *Restart:
+		l.endRelay(ctx)
 		l.down(ctx)
 		l.retryAt = l.now()
 	case *Close:
@@ -188,35 +216,8 @@ func (l *Link) now() time.Duration { return l.o.Node.Env.Clock.Monotonic() }
 
 func (l *Link) enter(s state) { l.state, l.since = s, l.now() }
 
-func (l *Link) tick(ctx actor.Context) {
-	now := l.now()
-	switch l.state {
-	case idle:
-		l.dialIfDue(ctx)
-	case greeting, proving:
-		if now-l.since > greetWithin {
-			l.down(ctx)
-		}
-	case up:
-		if l.mustEncrypt() {
-			l.down(ctx)
-			return
-		}
-		// A large frame may take long on a slow line: its first bytes show that the peer is alive.
-		if n := l.conn.Socket.Received(); n != l.bytes && !l.shapesIn() {
-			l.bytes, l.heard = n, now
-		}
-		if now-l.heard > deadAfter {
-			l.o.Node.Env.Log.Warn("peer timed out; closing connection",
-				"peer", int32(l.o.Peer), "duration", (now - l.heard).String())
-			l.down(ctx)
-			return
-		}
-		if now-l.sent >= pingEvery {
-			l.send([][]byte{{frameVersion, kindPing}})
-		}
-	}
-}
+// post sends a message from any goroutine.
+func (l *Link) post(to *actor.PID, m any) { l.o.Node.Runtime.System.Root.Send(to, m) }
 
 func (l *Link) hello() Hello {
 	h := l.o.Self()
@@ -249,14 +250,15 @@ func (l *Link) incoming(ctx actor.Context, m *Incoming) {
 	}
 	// The peer is alive, so its connection stays. Another directory would replace it for good, and waits longer.
 	silent := l.now() - l.heard
-	if l.state == up && (silent <= 2*pingEvery || silent < deadAfter && m.Hello.Directory != l.theirs.Directory) {
-		if m.Hello.Directory == l.theirs.Directory {
+	other := m.Hello.Directory != l.peer().Directory
+	if l.state == up && (silent <= 2*pingEvery || silent < deadAfter && other) || l.relay.up && other {
+		if !other {
 			m.Conn.Socket.Close()
 			return
 		}
 		why := l.o.Check(m.Hello, l.o.Peer)
 		if why == "" {
-			why = Taken(m.Hello, l.theirs.Directory)
+			why = Taken(m.Hello, l.peer().Directory)
 		}
 		ctx.Send(l.o.Node.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: why, ByUs: true})
 		l.turnAway(m.Conn, why, m.Hello)
@@ -273,7 +275,7 @@ func (l *Link) incoming(ctx actor.Context, m *Incoming) {
 		return
 	}
 	l.enter(proving)
-	l.send([][]byte{encodeJSON(kindAnswer, answer{l.mine, prove(l.secret(), roleAcceptor, &l.theirs, &l.mine)})})
+	l.greet(encodeJSON(kindAnswer, answer{l.mine, prove(l.secret(), roleAcceptor, &l.theirs, &l.mine)}))
 }
 
 func (l *Link) frame(ctx actor.Context, f *Frame) {
@@ -316,6 +318,12 @@ func (l *Link) received(ctx actor.Context, kind byte, body []byte) error {
 		return l.answered(ctx, body)
 	case l.state == proving && kind == kindProof:
 		return l.proved(ctx, body)
+	case l.state == up && kind == kindStatus && l.theirs.Replica != 0:
+		err := l.probe.receive(l.now(), body)
+		l.publish()
+		return err
+	case l.state == up && kind == kindRelay && l.theirs.Replica != 0:
+		return l.route(ctx, body)
 	case l.state == up:
 		return l.deliver(ctx, kind, body)
 	}
@@ -341,7 +349,7 @@ func (l *Link) answered(ctx actor.Context, body []byte) error {
 		l.o.Peer = expected
 		return nil
 	}
-	l.send([][]byte{encodeJSON(kindProof, proof{prove(l.secret(), roleDialer, &l.mine, &l.theirs)})})
+	l.greet(encodeJSON(kindProof, proof{prove(l.secret(), roleDialer, &l.mine, &l.theirs)}))
 	l.established(ctx)
 	return nil
 }
@@ -360,7 +368,9 @@ func (l *Link) proved(ctx actor.Context, body []byte) error {
 }
 
 func (l *Link) established(ctx actor.Context) {
+	l.endRelay(ctx)
 	l.enter(up)
+	l.publish()
 	l.quietUntil = 0
 	l.search, l.broken = search{}, 0
 	l.conn.unrestrict()
@@ -389,16 +399,29 @@ func (l *Link) down(ctx actor.Context) {
 		l.conn.Socket.Close()
 	}
 	l.late.forget()
-	l.forget(ctx)
-	l.conn, l.out, l.flight = nil, nil, &atomic.Int64{}
+	l.conn, l.probe = nil, probe{}
 	l.later()
 	if was == up {
-		l.missed, l.lost = l.now(), l.now()
-		ctx.Send(l.o.Node.Broker(), &message.PeerDown{Node: l.o.Peer, Replica: l.theirs.Replica})
+		l.missed, l.lost, l.relayTries = l.now(), l.now(), 0
+		l.disconnected(ctx, &l.theirs)
+		l.announceLoss(ctx)
 	}
 }
 
+// disconnected reports the end of a direct connection or a relayed session.
+func (l *Link) disconnected(ctx actor.Context, peer *Hello) {
+	l.forget(ctx)
+	l.out, l.outbox, l.relayAt = nil, &outbox{}, l.now()+redialWithin
+	l.publish()
+	ctx.Send(l.o.Node.Broker(), &message.PeerDown{Node: l.o.Peer, Replica: peer.Replica})
+}
+
 func (l *Link) close(ctx actor.Context) {
+	l.o.Mesh.remove(l.self)
+	for frame := l.outbox.take(maxQueued); frame != nil; frame = l.outbox.take(maxQueued) {
+		l.transmit(frame) // a leadership transfer may be among them
+	}
+	l.state, l.relay = closed, relaySession{}
 	if l.conn != nil {
 		l.conn.Socket.Close()
 		l.conn = nil
@@ -407,27 +430,9 @@ func (l *Link) close(ctx actor.Context) {
 	ctx.Stop(ctx.Self())
 }
 
-func (l *Link) send(parts [][]byte) {
-	if l.conn == nil {
-		return
-	}
-	n := int64(0)
-	for _, p := range parts {
-		n += int64(len(p))
-	}
-	flight := l.flight
-	flight.Add(n)
-	l.sent = l.now()
-	done := func() { flight.Add(-n) }
-	if l.o.Shape != nil && l.shapeOut(parts, done) {
-		return
-	}
-	l.conn.Socket.Send(parts, done)
-}
-
 // queue collects Raft messages until the mailbox was emptied once, so that many groups share a frame.
 func (l *Link) queue(ctx actor.Context, m *message.RaftMessage) {
-	if l.state != up || l.theirs.Replica == 0 {
+	if !l.connected() || l.peer().Replica == 0 {
 		l.dropped(ctx, m)
 		return
 	}
@@ -440,13 +445,23 @@ func (l *Link) queue(ctx actor.Context, m *message.RaftMessage) {
 
 func (l *Link) flush(ctx actor.Context) {
 	l.queued = false
-	if l.state != up {
+	if !l.connected() {
 		l.out = nil
 		return
 	}
 	e := newRaftEncoder()
+	var ahead *raftEncoder
+	congested := false // once it is, urgent messages share a frame, and so keep their order
 	for _, m := range l.out {
-		if len(m.Msg.Entries) > 0 && l.flight.Load()+int64(e.len()) > maxQueued {
+		congested = congested || l.outbox.congested(l.window())
+		if congested && isUrgent(m.Msg) {
+			if ahead == nil {
+				ahead = newRaftEncoder()
+			}
+			ahead.message(m.Group, m.Msg)
+			continue
+		}
+		if len(m.Msg.Entries) > 0 && l.outbox.unsent()+int64(e.len()) > maxQueued {
 			l.dropped(ctx, m)
 			continue
 		}
@@ -458,6 +473,9 @@ func (l *Link) flush(ctx actor.Context) {
 	}
 	clear(l.out)
 	l.out = l.out[:0]
+	if ahead != nil {
+		l.sendAs(urgent, ahead.finish())
+	}
 	if e.len() > 2 {
 		l.send(e.finish())
 	}

@@ -1,0 +1,75 @@
+package peerlink
+
+import (
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors/cluster"
+)
+
+const tickEvery = 100 * time.Millisecond
+
+// ticked is the link's own timer. Ticks from the broker would stop, and the pings with them, whenever that is busy.
+type ticked struct{ due time.Duration }
+
+func (l *Link) planTick() {
+	now := l.now()
+	wait := tickEvery - (now-l.o.Mesh.Began)%tickEvery
+	l.o.Node.Env.Clock.After(wait, func() { l.post(l.self, &ticked{now + wait}) })
+}
+
+// allowFor extends the timeouts by a time in which this node did not run, and so could not hear the peer.
+func (l *Link) allowFor(delay time.Duration) {
+	now := l.now()
+	for _, t := range [...]*time.Duration{&l.heard, &l.since, &l.relay.heard} {
+		*t = min(*t+max(delay, 0), now)
+	}
+}
+
+func (l *Link) tick(ctx actor.Context) {
+	now := l.now()
+	switch l.state {
+	case idle:
+		l.dialIfDue(ctx)
+	case greeting, proving:
+		if now-l.since > greetWithin {
+			l.down(ctx)
+		}
+	case up:
+		l.checkAlive(ctx, now)
+	}
+	l.tickRelay(ctx, now)
+	if own := l.o.Mesh.Own.Load(); own != nil && now >= l.probe.next && l.meshed() {
+		l.sendAs(urgent, [][]byte{l.probe.encode(now, own)})
+	}
+	if l.connected() && now-l.sent >= pingEvery {
+		l.ping()
+	}
+}
+
+func (l *Link) ping() { l.sendAs(urgent, [][]byte{{frameVersion, kindPing}}) }
+
+func (l *Link) checkAlive(ctx actor.Context, now time.Duration) {
+	if l.mustEncrypt() {
+		l.down(ctx)
+		return
+	}
+	// A large frame may take long on a slow line: its first bytes show that the peer is alive.
+	if n := l.conn.Socket.Received(); n != l.bytes && !l.shapesIn() {
+		l.bytes, l.heard = n, now
+	}
+	if now-l.heard > deadAfter {
+		l.o.Node.Env.Log.Warn("peer timed out; closing connection",
+			"peer", int32(l.o.Peer), "duration", (now - l.heard).String())
+		l.down(ctx)
+		l.relayAt = now
+	}
+}
+
+// meshed reports whether the direct link is up, to a member that understands statuses and relayed frames. A peer that
+// has sent a status knows the feature level, even if this node's metadata is behind.
+func (l *Link) meshed() bool {
+	return l.state == up && l.theirs.Replica != 0 && l.mine.Replica != 0 && (l.probe.theirs != nil ||
+		l.o.Node.View.Image().AtLeast(cluster.Level4) && l.theirs.Row.Supports.MaxLevel() >= cluster.Level4)
+}

@@ -1,0 +1,142 @@
+package peerlink
+
+import (
+	"sync/atomic"
+
+	"go.etcd.io/raft/v3/raftpb"
+)
+
+// socketWindow is how many unwritten bytes a socket gets. The rest waits in the outbox, where it can be overtaken.
+const socketWindow = 4 << 20
+
+// priority orders the frames of a congested link.
+type priority int
+
+const (
+	urgent priority = iota // never waits in the outbox
+	ordinary
+	bulk // segment chunks
+)
+
+// isUrgent reports whether a Raft message keeps or elects a leader. A heartbeat with an index quiesces its group, and
+// must stay the last message.
+func isUrgent(m *raftpb.Message) bool {
+	switch m.GetType() {
+	case raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp:
+		return m.GetIndex() == 0
+	case raftpb.MsgPreVote, raftpb.MsgPreVoteResp, raftpb.MsgVote, raftpb.MsgVoteResp:
+		return true
+	}
+	return false
+}
+
+// outbox holds the frames of one connection that do not fit into its window.
+type outbox struct {
+	ordinary, bulk [][][]byte
+	waiting        int64 // bytes in both queues
+	sinceBulk      int64 // ordinary bytes taken since the last bulk frame
+
+	// The socket's writer uses these, too.
+	flight  atomic.Int64 // bytes handed over, but not written yet
+	blocked atomic.Bool  // the link wants to know when flight decreases
+}
+
+// writable tells a link that its window has room again.
+type writable struct{}
+
+func sizeOf(parts [][]byte) (n int64) {
+	for _, p := range parts {
+		n += int64(len(p))
+	}
+	return n
+}
+
+// unsent returns the bytes that wait here or in the socket.
+func (o *outbox) unsent() int64 { return o.waiting + o.flight.Load() }
+
+// congested reports whether a new frame has to wait.
+func (o *outbox) congested(window int64) bool { return o.waiting > 0 || o.flight.Load() >= window }
+
+func (o *outbox) add(p priority, frame [][]byte) {
+	o.waiting += sizeOf(frame)
+	if p == bulk {
+		o.bulk = append(o.bulk, frame)
+	} else {
+		o.ordinary = append(o.ordinary, frame)
+	}
+}
+
+// take returns the next frame if the window has room, or else nil. Bulk frames get a turn after each maxBatch of
+// others, so that a copy ends on a busy link, too.
+func (o *outbox) take(window int64) [][]byte {
+	o.blocked.Store(o.waiting > 0) // before flight is read, or a wake-up could be lost
+	if o.waiting == 0 || o.flight.Load() >= window {
+		return nil
+	}
+	queue := &o.ordinary
+	if len(o.ordinary) == 0 || len(o.bulk) > 0 && o.sinceBulk >= maxBatch {
+		queue, o.sinceBulk = &o.bulk, 0
+	} else {
+		o.sinceBulk += sizeOf(o.ordinary[0])
+	}
+	frame := (*queue)[0]
+	(*queue)[0] = nil
+	*queue = (*queue)[1:]
+	o.waiting -= sizeOf(frame)
+	return frame
+}
+
+func (l *Link) window() int64 {
+	switch {
+	case l.relay.up:
+		return relayWindow
+	case len(l.late.out) > 0: // an injected delay stands for a long line, not for a full socket
+		return maxQueued
+	}
+	return socketWindow
+}
+
+func (l *Link) send(frame [][]byte) { l.sendAs(ordinary, frame) }
+
+// sendAs sends a frame to the peer, directly or through the relay. Without either, it is dropped.
+func (l *Link) sendAs(p priority, frame [][]byte) {
+	switch {
+	case !l.connected():
+	case p == urgent || !l.outbox.congested(l.window()):
+		l.transmit(frame)
+	default:
+		l.outbox.add(p, frame)
+		l.drain()
+	}
+}
+
+func (l *Link) drain() {
+	for frame := l.outbox.take(l.window()); frame != nil; frame = l.outbox.take(l.window()) {
+		l.transmit(frame)
+	}
+}
+
+func (l *Link) transmit(frame [][]byte) {
+	o, n := l.outbox, sizeOf(frame)
+	o.flight.Add(n)
+	l.sent = l.now()
+	if l.relay.up {
+		l.sendRelayed(opData, frame)
+		return
+	}
+	l.write(frame, func() {
+		o.flight.Add(-n)
+		if o.blocked.CompareAndSwap(true, false) {
+			l.post(l.self, &writable{})
+		}
+	})
+}
+
+// greet sends a frame of the handshake.
+func (l *Link) greet(frame []byte) { l.write([][]byte{frame}, func() {}) }
+
+func (l *Link) write(frame [][]byte, done func()) {
+	if l.o.Shape == nil || !l.shapeOut(frame, done) {
+		l.conn.Socket.Send(frame, done)
+	}
+}

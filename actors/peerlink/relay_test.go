@@ -1,0 +1,79 @@
+package peerlink
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+
+	"chronik/actors/actortest/stage"
+	"chronik/actors/message"
+)
+
+func TestReleasedPeerGetsOnlyPings(t *testing.T) {
+	st, l, s := linkToTwo(t)
+	l.o.Mesh.Own.Store(&Status{})
+	st.Hand(l, &message.Tick{})
+	st.Hand(l, &outbound{packet: packet{from: 3, to: 2, session: 1, op: opOpen}})
+	if len(s.frames) != 1 || s.frames[0][1] != kindPing {
+		t.Errorf("sent %v", s.frames)
+	}
+}
+
+func TestRelayKeepsEncryption(t *testing.T) {
+	st, l, s := linkToTwo(t)
+	l.probe.theirs = &Status{}
+	for _, encrypted := range []bool{false, true} {
+		l.conn.proven.Store(encrypted)
+		st.Hand(l, &outbound{packet{from: 3, to: 2, session: 1, op: opData}, true})
+		if sent := len(s.frames) > 0; sent != encrypted {
+			t.Errorf("next hop encrypted: %v, packet sent: %v", encrypted, sent)
+		}
+	}
+}
+
+func TestSessionChecksPackets(t *testing.T) {
+	st, l, _ := linkToTwo(t)
+	hand := func(op byte, offset uint64, frame []byte) {
+		st.Hand(l, &inbound{packet{from: 2, to: 1, session: 7, op: op, offset: offset, payload: [][]byte{frame}}, 3})
+	}
+	opens := func(cluster string) bool {
+		hand(opOpen, 0, encodeJSON(kindHello, Hello{ClusterID: cluster, Node: 2, Replica: 2}))
+		return stage.Sent[message.PeerUp](st) != nil
+	}
+	if opens("c") {
+		t.Fatal("a session replaces a working connection")
+	}
+	st.Passed += deadAfter
+	if opens("other") || !opens("c") {
+		t.Fatal("a session must open for members, and only for them")
+	}
+	gossip := encodeGossip(&message.Gossip{})
+	hand(opData, 0, gossip)
+	if stage.Sent[message.Gossip](st) == nil {
+		t.Error("a frame is not delivered")
+	}
+	hand(opData, 2*uint64(len(gossip)), gossip)
+	if len(st.Mail) != 1 || stage.Sent[message.PeerDown](st) == nil {
+		t.Error("the session goes on after a gap")
+	}
+}
+
+func FuzzStatusAndPacket(f *testing.F) {
+	f.Add(new(probe).encode(1, &Status{Sync: 2})[2:])
+	f.Add((&packet{from: 1, to: 2, session: 3, op: opData}).encode()[0][2:])
+	f.Fuzz(func(t *testing.T, body []byte) {
+		var first, second probe
+		if first.receive(0, body) == nil {
+			err := second.receive(0, new(probe).encode(0, first.theirs)[2:])
+			if err != nil || !reflect.DeepEqual(first.theirs, second.theirs) {
+				t.Errorf("%+v became %+v: %v", first.theirs, second.theirs, err)
+			}
+		}
+		if p, err := decodePacket(body); err == nil {
+			again, err := decodePacket(slices.Concat(p.encode()...)[2:])
+			if err != nil || !reflect.DeepEqual(p, again) {
+				t.Errorf("%+v became %+v: %v", p, again, err)
+			}
+		}
+	})
+}
