@@ -61,7 +61,7 @@ func TestClusterSizeCost(t *testing.T) {
 			if frames > 6*nodes {
 				t.Errorf("an idle node sends %d frames a second", frames)
 			}
-			if got := acls.frames[0] / seconds; got > 40*(nodes-1) {
+			if got := acls.frames[0] / seconds; got > 24*(nodes-1) {
 				t.Errorf("with ACLs, the metadata leader sends %d frames a second", got)
 			}
 		})

@@ -27,7 +27,8 @@ func (m *Metadata) catchUp(ctx actor.Context) {
 	}
 	m.barrier = m.now
 	sent := message.ReplyTo{PID: ctx.Self(), Token: uint64(m.o.Node.Env.Clock.Monotonic())}
-	m.command(ctx, &message.MetaCommand{ReplyTo: sent, Kind: message.CmdBarrier, Deadline: m.now.Add(barrierTimeout)})
+	m.command(ctx, &message.MetaCommand{ReplyTo: sent, Kind: message.CmdBarrier, ValidateOnly: m.current,
+		Deadline: m.now.Add(barrierTimeout)})
 }
 
 func (m *Metadata) barrierAnswered(ctx actor.Context, r *message.MetaCommandReply) {
@@ -39,4 +40,21 @@ func (m *Metadata) barrierAnswered(ctx actor.Context, r *message.MetaCommandRepl
 	}
 	m.current = true
 	ctx.Send(m.o.Node.Broker(), &message.MetadataCurrent{})
+}
+
+// confirmRefreshes has a majority confirm the leader once for all periodic barriers that peers have sent since the last
+// tick; ValidateOnly marks them. Each confirmation is a heartbeat to every node, so one for each would be quadratic.
+func (m *Metadata) confirmRefreshes(ctx actor.Context) {
+	batch := m.refreshes
+	m.refreshes = nil
+	switch {
+	case len(batch) == 0 || !m.ready(): // the peers ask again
+	case len(m.proposed) > 0:
+		for _, p := range batch {
+			m.unchanged(ctx, p)
+		}
+	default:
+		batch[0].after = batch[1:]
+		m.unchanged(ctx, batch[0])
+	}
 }

@@ -83,6 +83,7 @@ type Metadata struct {
 	mark      levelMark
 	reached   []message.Reached // reports of this node's replicas since the last tick
 	current   bool              // the image is at least as new as the cluster's was when this node started
+	refreshes []*pending        // see confirmRefreshes
 	barrier   time.Time         // when this node last sent a barrier to find that out
 }
 
@@ -216,6 +217,10 @@ func (m *Metadata) forwardedHere(ctx actor.Context, f *message.ForwardMeta) {
 		m.answer(ctx, p, kerror.NotController, "this node is not the metadata leader", nil)
 		return
 	}
+	if f.Kind == message.CmdBarrier && f.ValidateOnly {
+		m.refreshes = append(m.refreshes, p)
+		return
+	}
 	m.decide(ctx, f.Kind, f.Body, f.ValidateOnly, p)
 }
 
@@ -289,8 +294,10 @@ func (m *Metadata) unchanged(ctx actor.Context, p *pending) {
 func (m *Metadata) ReadReady(token uint64, _ wal.Index) {
 	if p := m.unsure[token]; p != nil {
 		delete(m.unsure, token)
-		p.index = m.pos.Index
-		m.answer(m.g.Context(), p, p.code, p.text, p.body)
+		for _, p := range append(p.after, p) {
+			p.index = m.pos.Index
+			m.answer(m.g.Context(), p, p.code, p.text, p.body)
+		}
 	}
 }
 
@@ -357,6 +364,7 @@ func (m *Metadata) tick(ctx actor.Context, t *message.Tick) {
 	m.forward(ctx)
 	m.expire(ctx)
 	m.catchUp(ctx)
+	m.confirmRefreshes(ctx)
 	m.register(ctx)
 	m.tellReached(ctx)
 	m.driveMembers(ctx)
