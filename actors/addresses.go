@@ -19,6 +19,7 @@ type Addresses struct {
 	Shares       *actor.PID // share groups: coordinators and share-partitions
 	ProducerIDs  *actor.PID // hands out producer ids
 	Telemetry    *actor.PID // metrics of clients
+	Autopilot    *actor.PID // reports loads; heals and balances
 
 	// These are nil if the node has no object store.
 	RemoteReader *actor.PID // reads tiered data

@@ -34,6 +34,7 @@ const (
 	KindAudit
 	KindInspector
 	KindFaultKeeper
+	KindAutopilot // planning takes time
 	kindCount
 )
 
@@ -79,6 +80,7 @@ var kindTable = [kindCount]struct {
 	KindAudit:         {"audit", dedicated},
 	KindInspector:     {"inspector", dedicated},
 	KindFaultKeeper:   {"fault-keeper", poolHub},
+	KindAutopilot:     {"autopilot", dedicated},
 }
 
 func (k Kind) String() string { return kindTable[k].name }

@@ -85,6 +85,8 @@ type Node struct {
 	Health health.Gauges
 	// Backlog is what the replicas have waiting for segments.
 	Backlog Backlog
+	// Loads is what the autopilot is told about replicas. It is nil on a standalone node.
+	Loads *Loads
 	// Tiered is what the leaders of tiered partitions share.
 	Tiered Tiered
 	// Rounds is twice the number of rounds of the log that have ended, plus one while any is under way. If

@@ -42,6 +42,7 @@ type Node struct {
 	net         *Network
 	alive       bool
 	away        bool
+	dead        bool // away for good
 	incarnation uint64
 	crashIn     int // disk operations until it crashes; 0: not planned
 	failIn      int // syncs until one fails; 0: not planned
@@ -84,6 +85,7 @@ func NewCluster(seed uint64, n int) *Cluster {
 	for i := 1; i <= n; i++ {
 		s := config.Settings{Mode: config.RaftCluster, KafkaPort: 9092, BindAddr: fmt.Sprintf("node-%d", i), AdvertisedHost: fmt.Sprintf("node-%d", i), AdvertisedPort: 9092,
 			NodeID: int32(i), DataDir: "data", Kafka: map[string]string{"offsets.topic.num.partitions": "2", "group.initial.rebalance.delay.ms": "300", "log.cleaner.backoff.ms": "400", "transaction.state.log.num.partitions": "2", "share.coordinator.state.topic.num.partitions": "2", "transaction.abort.timed.out.transaction.cleanup.interval.ms": "500"}, RaftAddr: fmt.Sprintf("node-%d:5001", i), Bootstrap: i == 1}
+		s.Kafka["autopilot.mode"] = "off" // see UseAutopilot
 		for j := 1; j <= n; j++ {
 			if j != i {
 				s.Peers = append(s.Peers, config.Peer{ID: int32(j), Addr: fmt.Sprintf("node-%d:5001", j)})

@@ -39,7 +39,8 @@ func (m *Mover) plan() {
 		if !m.All {
 			few = 1 + m.w.c.Rand.IntN(few)
 		}
-		for _, i := range m.w.c.Rand.Perm(len(m.w.c.Nodes))[:few] {
+		living := slices.DeleteFunc(m.w.c.Rand.Perm(len(m.w.c.Nodes)), func(i int) bool { return m.w.c.Nodes[i].dead })
+		for _, i := range living[:few] {
 			replicas = append(replicas, int32(i+1))
 		}
 		m.busy = true

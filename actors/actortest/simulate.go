@@ -26,6 +26,9 @@ func Simulate(t *testing.T, seed uint64, brief bool, tell func(string)) (Figures
 	c.Brief = brief
 	c.Tell(tell)
 	c.Turn()
+	if seed%4 != 0 {
+		c.UseAutopilot(3 * time.Second)
+	}
 	if seed%7 == 2 || seed%7 == 5 {
 		c.Tier()
 	}

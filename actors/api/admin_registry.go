@@ -10,6 +10,8 @@ import (
 var adminRows = []*adminRow{
 	bind(admincall.ACLFindings, aclFindings),
 	bind(admincall.ACLObserve, aclObserve),
+	bind(admincall.AutopilotPartitions, autopilotPartitions),
+	bind(admincall.AutopilotStatus, autopilotStatus),
 	bind(admincall.Backup[message.BackupCreate], backupTask),
 	bind(admincall.Backup[message.BackupDelete], backupTask),
 	bind(admincall.Backup[message.BackupList], backupTask),
@@ -21,7 +23,9 @@ var adminRows = []*adminRow{
 	bind(admincall.Health, reportHealth),
 	bind(admincall.Inspect, inspect),
 	bind(admincall.LogOut, logOut),
+	bind(admincall.Pin, pinPartitions),
 	bind(admincall.Release, releaseName),
+	bind(admincall.RemoveNodes, removeNodes),
 	bind(admincall.ReplaceCA, replaceCA),
 	bind(admincall.Secure[provision.Close], closePlaintext),
 	bind(admincall.Secure[provision.Describe], provisionStep),

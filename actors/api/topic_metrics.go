@@ -104,6 +104,7 @@ func (c *Call) countSent(im *cluster.Image, part *cluster.Partition, records, by
 	if part == nil {
 		return
 	}
+	c.Client.Node.Loads.AddTraffic(part.Group, bytes)
 	if topic := im.ByGroup[part.Group].Topic; topic != nil {
 		s.topics.of(c.View(), topic).sent.add(records, bytes)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/autopilot"
 	"chronik/actors/cluster"
 	"chronik/actors/connection"
 	"chronik/actors/group"
@@ -203,6 +204,7 @@ func (b *Broker) started(ctx actor.Context) {
 	b.o.Auth.Start(ctx, n)
 	storeowner.Start(ctx, n)
 	b.startBackups(ctx)
+	n.Autopilot = ctx.Spawn(p(actors.KindAutopilot, autopilot.New(n)))
 	b.peers.startPeers(ctx, b.identity.snapshot)
 	if b.identity.snapshot != nil {
 		b.startMetadata(ctx)

@@ -266,6 +266,9 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 	b := &Broker{o: o, st: st, node: node, log: o.Env.Log}
 	node.Backlog.Limit = backlogFlushes * cmp.Or(o.FlushBytes, replica.UsualFlushBytes)
 	node.Release = o.Release
+	if o.Settings.Mode == config.RaftCluster {
+		node.Loads = &actors.Loads{}
+	}
 	b.assemble()
 	var err error
 	if st.snapshot == nil && o.Settings.InitialUsersFile != "" {

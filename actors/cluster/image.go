@@ -40,6 +40,7 @@ type Image struct {
 	Retired []wal.DirectoryID
 	// RecoveredBelow is the first registration number after the latest `chronik-server recover`; 0 if there was none.
 	RecoveredBelow wal.ReplicaID
+	Formation      Formation
 	// Origin is nil unless the cluster was formed from a restore point.
 	Origin *Origin
 	// ObjectStore is nil until a node with --object-store has claimed a prefix.
@@ -77,6 +78,11 @@ type Node struct {
 	Removing       bool `json:"Removing,omitempty"`       // it is drained, and then unregistered
 	Cordoned       bool `json:"Cordoned,omitempty"`       // cordoned.log.dirs: it gets no new replicas
 	ControllerOnly bool `json:"ControllerOnly,omitempty"` // process.roles=controller: it holds no partitions
+
+	// These need feature level 4 too. Removal is zero unless Removing is set. The autopilot sets Dead after
+	// autopilot.dead.node.timeout.ms, and clears it soon after the node returns.
+	Removal Removal `json:"Removal,omitzero"`
+	Dead    bool    `json:"Dead,omitempty"`
 }
 
 // TakesReplicas reports whether new replicas may be placed on the node.

@@ -29,6 +29,10 @@ const (
 	LinkSlow
 	LinkCut
 	MetadataUnreachable
+	NodeDead
+	VotersMisplaced
+	AutopilotPaused
+	AutopilotBlocked
 	PrefixFenced
 	ObjectUnreadable
 	ObjectUnexplained
@@ -70,6 +74,11 @@ var kinds = [kindCount]KindInfo{
 	LinkCut:     {"link_cut", "nodes", Warning, "Two nodes reach each other only through a third."},
 
 	MetadataUnreachable: {"metadata_unreachable", "nodes", Warning, "The node cannot refresh its ACLs."},
+
+	NodeDead:         {"node_dead", "nodes", Warning, "A node is down for longer than autopilot.dead.node.timeout.ms."},
+	VotersMisplaced:  {"voters_misplaced", "redundancy", Warning, "Metadata voters share a rack, are dead, or are too few."},
+	AutopilotPaused:  {"autopilot_paused", "redundancy", Warning, "Nothing is healed, because many nodes are down."},
+	AutopilotBlocked: {"autopilot_blocked", "redundancy", Warning, "Replicas cannot leave a dead or departing node."},
 
 	PrefixFenced:      {"prefix_fenced", "object-store", Critical, "Another copy of the cluster owns the prefix."},
 	ObjectUnreadable:  {"object_unreadable", "object-store", Critical, "A tiered object is corrupt or missing."},

@@ -169,6 +169,8 @@ type (
 	Reassign struct {
 		Topics      []ReassignTopic `json:"Topics"`
 		KeepFactors bool            `json:"KeepFactors"` // refuse changes of the replication factor
+		// Automatic leaves the partitions unpinned.
+		Automatic bool `json:"Automatic,omitempty"`
 	}
 	// ReassignTopic is the part of one topic.
 	ReassignTopic struct {

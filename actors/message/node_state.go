@@ -10,4 +10,7 @@ type SetNodeState struct {
 	Nodes       []kafka.NodeID `json:"Nodes"`
 	Maintenance *bool          `json:"Maintenance,omitempty"`
 	Removing    *bool          `json:"Removing,omitempty"`
+	// Force and Parallel are those of cluster.Removal.
+	Force    bool `json:"Force,omitempty"`
+	Parallel int  `json:"Parallel,omitempty"`
 }

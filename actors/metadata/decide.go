@@ -11,6 +11,7 @@ import (
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
+	"chronik/wal"
 )
 
 // decision is the outcome of a command: the records to propose (none if nothing changes) and the reply.
@@ -35,6 +36,7 @@ type decider struct {
 	capacity capacity
 	disk     func(kafka.NodeID) placement.Disk // nil: unknown
 	placer   *placer                           // see placing
+	term     wal.Term
 }
 
 func (d *decider) add(r record) {
@@ -76,6 +78,10 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out, err = d.decideNodes(kind, body)
 	case message.CmdSetNodeState:
 		out, err = d.setNodeState(body)
+	case message.CmdAutopilot:
+		out, err = d.autopilotStep(body)
+	case message.CmdPin:
+		out, err = d.pin(body)
 	case message.CmdReassign:
 		var c message.Reassign
 		if err = json.Unmarshal(body, &c); err == nil {
@@ -252,7 +258,7 @@ func (d *decider) assigned(a map[int32][]int32, first int32, rf int) ([]*cluster
 		if !ok {
 			return nil, kerror.InvalidReplicaAssignment, "partitions should be a consecutive 0-based integer sequence"
 		}
-		replicas, why := d.registered(ids)
+		replicas, why := d.registered(ids, nil)
 		if why != "" {
 			return nil, kerror.InvalidReplicaAssignment, why
 		}
@@ -261,13 +267,14 @@ func (d *decider) assigned(a map[int32][]int32, first int32, rf int) ([]*cluster
 		}
 		rf = len(ids)
 		ps = append(ps, partition(d.im, kafka.PartitionIndex(first+i), d.im.NextGroup+groupID(i), replicas))
+		ps[i].Pinned = d.im.AtLeast(cluster.Level4)
 	}
 	return ps, kerror.None, ""
 }
 
 // registered converts and checks a list of replicas. If why is not "", it is the error, in Apache Kafka's
 // words.
-func (d *decider) registered(ids []int32) (nodes []kafka.NodeID, why string) {
+func (d *decider) registered(ids []int32, have []kafka.NodeID) (nodes []kafka.NodeID, why string) {
 	if len(ids) == 0 {
 		return nil, "The manual partition assignment includes an empty replica list."
 	}
@@ -281,7 +288,7 @@ func (d *decider) registered(ids []int32) (nodes []kafka.NodeID, why string) {
 		}
 		nodes = append(nodes, n)
 	}
-	return nodes, ""
+	return nodes, d.closedTo(nodes, have)
 }
 
 func (d *decider) deleteTopics(c *message.DeleteTopics) decision {

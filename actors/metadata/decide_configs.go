@@ -90,7 +90,7 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 	case resourceClientMetrics:
 		err = config.ValidateClientMetrics(next)
 	default:
-		err = config.ValidateBroker(next, r.Name == "", d.broker)
+		err = cmp.Or(config.ValidateBroker(next, r.Name == "", d.broker), checkAutopilotConfigs(d.im, r.Name, next))
 	}
 	wrong := (*config.RequestError)(nil)
 	// For broker configs, Apache Kafka always has this code (KAFKA-13609).

@@ -48,6 +48,8 @@
 //	decide*.go               what a command does
 //	reassign.go, raise.go    moving replicas, and adding them to internal topics
 //	members.go, features.go  nodes and voters; features
+//	node_state.go, voters.go maintenance and removal; voters over racks
+//	autopilot.go             checks of the autopilot's steps; pins
 //	access.go, tokens.go     ACLs and quotas; delegation tokens
 //	users.go                 SCRAM credentials
 //	security.go              the CA and the administrator of `cluster secure`

@@ -201,8 +201,11 @@ const metaVoters = 3
 
 // driveMembers leads __meta towards a configuration whose members are exactly the registered directories.
 func (m *Metadata) driveMembers(ctx actor.Context) {
-	if m.ready() {
-		m.g.Lead(ctx, m.members())
+	if !m.ready() {
+		return
+	}
+	if to := m.members(); len(to.Voters) > 0 { // otherwise all voters are leaving, and no other node is online
+		m.g.Lead(ctx, m.improved(to))
 	}
 }
 
@@ -222,6 +225,8 @@ func (m *Metadata) members() raftgroup.Members {
 			if to.Learners = append(to.Learners, n.Replica); votes {
 				places--
 			}
+		case n.Removal.Drained:
+			to.Learners = append(to.Learners, n.Replica)
 		// Lead waits for all future voters, so an offline one would block the change.
 		case votes || n.Vote == cluster.VoteAlways && m.o.Node.View.Online(n.ID):
 			to.Voters = append(to.Voters, n.Replica)
@@ -230,7 +235,13 @@ func (m *Metadata) members() raftgroup.Members {
 		}
 	}
 	awaited := false
-	for _, r := range rest {
+	for len(rest) > 0 {
+		next := 0
+		if len(to.Voters) < max(metaVoters, places) {
+			next = bestCandidate(m.image, to.Voters, rest)
+		}
+		r := rest[next]
+		rest = slices.Delete(rest, next, next+1)
 		there := m.o.Node.View.Online(m.image.NodeByReplica(r).ID)
 		if there && len(to.Voters) < max(metaVoters, places) {
 			to.Voters = append(to.Voters, r)

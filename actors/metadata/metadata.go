@@ -12,6 +12,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/placement"
 	"chronik/actors/raftgroup"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -257,7 +258,8 @@ func (m *Metadata) decide(ctx actor.Context, kind message.CommandKind, body json
 		base = m.image
 	}
 	d := &decider{im: draft(base), newID: m.randomID, online: m.o.Node.View.Online, broker: m.o.Node.Config()}
-	d.capacity.own = m.o.Node.Budget
+	d.capacity.own, d.term = m.o.Node.Budget, m.g.Role().Term
+	d.disk = func(id kafka.NodeID) placement.Disk { return placement.Disk(m.o.Node.Loads.Disk(id)) }
 	// No record changes the voters. While commands keep coming, the tip would still have an old list.
 	d.im.MetaVoters = m.image.MetaVoters
 	out := d.decide(kind, body)

@@ -3,9 +3,12 @@ package metadata
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
 
@@ -18,6 +21,7 @@ func (d *decider) setNodeState(body json.RawMessage) (decision, error) {
 	if err := json.Unmarshal(body, &c); err != nil {
 		return decision{}, err
 	}
+	removes := c.Removing != nil && *c.Removing
 	for _, id := range c.Nodes {
 		have := d.im.Nodes[id]
 		if have == nil {
@@ -28,16 +32,65 @@ func (d *decider) setNodeState(body json.RawMessage) (decision, error) {
 			row.Maintenance = *c.Maintenance
 		}
 		if c.Removing != nil {
-			row.Removing = *c.Removing
+			row.Removing, row.Removal = *c.Removing, cluster.Removal{}
+		}
+		if removes {
+			row.Removal = cluster.Removal{Force: c.Force, Parallel: min(max(c.Parallel, 0), maxParallel),
+				Drained: have.Removal.Drained}
 		}
 		if row != *have {
 			d.add(record{Node: &row})
 		}
 	}
+	if removes {
+		return d.checkRemaining(c.Force), nil
+	}
 	return decision{body: struct{}{}}, nil
+}
+
+// maxParallel bounds the concurrent moves of a removal.
+const maxParallel = 1000
+
+// checkRemaining refuses a removal that, with those under way, would leave too few nodes.
+func (d *decider) checkRemaining(force bool) decision {
+	left, votes := 0, false
+	for _, n := range d.im.Nodes {
+		if !n.Removing && !n.ControllerOnly {
+			left++
+		}
+		votes = votes || !n.Removing && n.Vote != cluster.VoteNever
+	}
+	if left == 0 || !votes {
+		return refuse(kerror.InvalidRequest, "no node would remain to hold replicas or to vote; add a node first")
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.im.Topics)) {
+		if factor := Factor(d.im.Topics[name]); factor > left && !force {
+			return refuse(kerror.InvalidReplicationFactor, fmt.Sprintf("topic %s has replication factor %d, but the "+
+				"number of nodes would be %d; add a node, or lower the replication factor", name, factor, left))
+		}
+	}
+	return decision{body: struct{}{}}
 }
 
 // keepOperatorState copies what a node does not decide about itself into its new registration.
 func keepOperatorState(row, have *cluster.Node) {
 	row.Vote, row.Maintenance, row.Removing = have.Vote, have.Maintenance, have.Removing
+	row.Removal, row.Dead = have.Removal, have.Dead
+}
+
+// closedTo returns why an explicit assignment cannot add one of its nodes to those that a partition has, or "".
+func (d *decider) closedTo(nodes, have []kafka.NodeID) string {
+	for _, id := range nodes {
+		n, state := d.im.Nodes[id], "all its log directories are cordoned"
+		switch {
+		case n.TakesReplicas() || slices.Contains(have, id):
+			continue
+		case n.Removing:
+			state = "it is being removed"
+		case n.ControllerOnly:
+			state = "it is only a controller"
+		}
+		return fmt.Sprintf("The manual partition assignment includes broker %d, but %s.", id, state)
+	}
+	return ""
 }

@@ -21,6 +21,9 @@ func (d *decider) reassign(c *message.Reassign) decision {
 		for k := range t.Partitions {
 			p, code, text := d.retarget(t.Name, &t.Partitions[k], c.KeepFactors)
 			res.Partitions = append(res.Partitions, message.ReassignResult{Code: code, Message: text})
+			if x := &t.Partitions[k]; code == kerror.None && x.Lost == 0 && !c.Automatic {
+				p = d.pinned(d.im.Topics[t.Name].Partition(x.Index), p)
+			}
 			if p != nil {
 				changed = append(changed, p)
 			}
@@ -56,7 +59,7 @@ func (d *decider) retarget(topic string, c *message.ReassignPartition, keepFacto
 		}
 		c = &message.ReassignPartition{Index: c.Index, Replicas: back}
 	}
-	nodes, why := d.registered(c.Replicas)
+	nodes, why := d.registered(c.Replicas, have.All())
 	switch {
 	case why != "":
 		return nil, kerror.InvalidReplicaAssignment, why
@@ -133,6 +136,7 @@ func (d *decider) reached(all *message.Reached) decision {
 		p, id := *ref.Partition, ref.Topic.ID
 		p.Replicas, p.Voters = p.Target, p.TargetVoters
 		p.Target, p.TargetVoters, p.Former = nil, nil, nil
+		p.MoveReason = ""
 		if done[id] == nil {
 			topics = append(topics, id)
 		}

@@ -71,7 +71,7 @@ func Recover(self wal.ReplicaID, snapshot []byte, log *wal.GroupState,
 	}
 	row := *node
 	row.Vote, row.Supports = cluster.VoteAsNeeded, cluster.OwnSupport()
-	row.Maintenance, row.Removing = false, false
+	row.Maintenance, row.Removing, row.Removal, row.Dead = false, false, cluster.Removal{}, false
 	apply(im, &record{Node: &row})
 	if !im.AtLeast(cluster.Level2) {
 		apply(im, &record{Feature: &featureRecord{Name: cluster.ChronikVersion, Level: int16(cluster.Level2)}})

@@ -92,6 +92,7 @@ func survivedBy(have *cluster.Partition, node kafka.NodeID, survivor wal.Replica
 	p.Birth, p.Generation = have.BirthVoters(), generation
 	p.Replicas, p.Voters = []kafka.NodeID{node}, []wal.ReplicaID{survivor}
 	p.Target, p.TargetVoters, p.Former = nil, nil, nil
+	p.MoveReason = ""
 	p.Revival = &cluster.Revival{Survivor: survivor, Generation: generation, Term: known + skip, Era: era}
 	return &p, nil
 }

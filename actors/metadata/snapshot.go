@@ -48,6 +48,8 @@ type snapshot struct {
 
 	RecoveredBelow wal.ReplicaID `json:"RecoveredBelow,omitempty"`
 
+	Formation cluster.Formation `json:"Formation,omitzero"`
+
 	Origin *cluster.Origin `json:"Origin,omitempty"`
 
 	ObjectStore   *cluster.ObjectStore `json:"ObjectStore,omitempty"`
@@ -69,7 +71,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 		BrokerConfigs: im.BrokerConfigs, GroupConfigs: im.GroupConfigs, ClientMetrics: im.ClientMetrics, Levels: im.Levels, LevelsEpoch: im.LevelsEpoch, Retired: im.Retired, NextGroup: im.NextGroup, NextReplica: im.NextReplica, NextProducer: im.NextProducer}
 	s.Access, s.Users = accessOf(im), im.Users.All()
 	s.RecoveredBelow, s.Origin = im.RecoveredBelow, im.Origin
-	s.Security = im.Security
+	s.Security, s.Formation = im.Security, im.Formation
 	s.ObjectStore, s.DeletedTopics = im.ObjectStore, storedDeletedTopics(im)
 	for _, n := range im.Nodes {
 		s.Nodes = append(s.Nodes, n)
@@ -134,7 +136,7 @@ func (s *snapshot) image() *cluster.Image {
 	applyAccess(im, s.Access)
 	applyUsers(im, s.Users)
 	im.ObjectStore, im.DeletedTopics = s.ObjectStore, s.DeletedTopics
-	im.Security, im.Origin = s.Security, s.Origin
+	im.Security, im.Origin, im.Formation = s.Security, s.Origin, s.Formation
 	im.NextGroup, im.NextReplica, im.NextProducer = s.NextGroup, s.NextReplica, s.NextProducer
 	im.MetaVoters, im.Retired = votersOf(s.conf()), s.Retired
 	return im
@@ -160,6 +162,9 @@ var birthPosition = wal.Position{Index: 1, Term: 1}
 func InitialSnapshot(clusterID string, nodes []*cluster.Node) []byte {
 	im := emptyImage()
 	im.ClusterID, im.Levels = clusterID, firstLevels(nodes)
+	if im.AtLeast(cluster.Level4) {
+		im.Formation = cluster.Formation{Level: im.FeatureLevel(), Voters: len(nodes)}
+	}
 	var voters []uint64
 	for _, n := range nodes {
 		im.Nodes[n.ID] = n.At(im)

@@ -169,6 +169,12 @@ var catalog = []section{
 		{"chronik_backup_failures_total", Counter, "", "Restore points abandoned."},
 		{"chronik_backup_uploaded_bytes_total", Counter, "", "Bytes of records that this node uploaded for them."},
 	}},
+	{"Autopilot", []family{
+		{"chronik_autopilot_moves_running", Gauge, "", "Moves under way; 0 on all nodes but the metadata leader."},
+		{"chronik_autopilot_moves_planned", Gauge, "", "Moves that wait or are only advised; likewise."},
+		{"chronik_autopilot_actions_total", Counter, "kind", "Moves started or cancelled, and changes of nodes and voters."},
+		{"chronik_autopilot_plans_total", Counter, "", "Plans computed."},
+	}},
 	{"Authentication", []family{
 		{"chronik_authentications_total", Counter, "listener, result",
 			"Logins by SASL or client certificate. Failures include failed TLS handshakes."},

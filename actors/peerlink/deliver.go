@@ -79,6 +79,10 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 		if n.Backups != nil && l.peer().Replica != 0 {
 			ctx.Send(n.Backups, &message.PeerBackup{From: l.peer().Replica, Body: bytes.Clone(body)})
 		}
+	case kindAutopilot:
+		if n.Autopilot != nil && l.theirs.Replica != 0 {
+			ctx.Send(n.Autopilot, &message.PeerAutopilot{From: l.theirs.Replica, Body: bytes.Clone(body)})
+		}
 	case kindSegmentChunk:
 		m, err := decodeChunk(body)
 		if err != nil {

@@ -31,6 +31,7 @@ const (
 	kindBackup
 	kindStatus
 	kindRelay
+	kindAutopilot
 )
 
 // maxFrame is the largest frame that a peer may send, in bytes. Batches of Raft messages are much smaller.

@@ -172,6 +172,8 @@ func (l *Link) Receive(ctx actor.Context) {
 		l.send([][]byte{encodeJSON(kindShare, m)})
 	case *message.PeerBackup:
 		l.send([][]byte{{frameVersion, kindBackup}, m.Body})
+	case *message.PeerAutopilot:
+		l.send([][]byte{{frameVersion, kindAutopilot}, m.Body})
 	case *message.MoveLeadership:
 		l.send([][]byte{encodeJSON(kindMove, m)})
 	case *message.SegmentRequest:

@@ -15,7 +15,7 @@ func (r *Replica) context() actor.Context { return r.g.Context() }
 
 // Apply implements raftgroup.Machine. The high watermark is the end of the applied entries.
 func (r *Replica) Apply(entries []wal.Entry) {
-	ctx := r.context()
+	ctx, written := r.context(), 0
 	for i := range entries {
 		e := &entries[i]
 		if e.Index > r.log.flushedTo.Index { // otherwise a copy has put it into segments already
@@ -24,6 +24,7 @@ func (r *Replica) Apply(entries []wal.Entry) {
 		r.stable.apply(e)
 		if isBatch(e) {
 			r.ahead -= int64(len(e.Data))
+			written += len(e.Data)
 		}
 		if isCommand(e) {
 			c := decodeCommand(e)
@@ -35,6 +36,9 @@ func (r *Replica) Apply(entries []wal.Entry) {
 		if e.Term == r.g.Role().Term && r.g.Leading() {
 			r.confirmed = true
 		}
+	}
+	if r.g.Leading() { // a follower may be catching up
+		r.o.Node.Loads.AddTraffic(r.o.Group, written)
 	}
 	last := entries[len(entries)-1]
 	r.pos = wal.Position{Index: last.Index, Term: last.Term}

@@ -217,6 +217,7 @@ func (r *Replica) Receive(ctx actor.Context) {
 	}
 	r.countBacklog()
 	r.countProducers()
+	r.reportSize(ctx.Message())
 	if r.repairs != nil {
 		r.forgetRemovedDamage()
 	}

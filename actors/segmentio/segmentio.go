@@ -46,6 +46,7 @@ type Writer struct {
 	closed   bool
 	// pace and throttle delay the acknowledgement of copies from peers until more may be copied.
 	pace, throttle pace
+	autopilot      pace // in addition to pace, for its moves
 	yield          yielding
 	restores       []*message.RestoreIndex // carried out one after the other
 	restoring      func() (n int, done bool, why string, err error)
@@ -63,7 +64,8 @@ var flushMessage = &flush{}
 // NewWriter returns the producer of the segment writer, which owns the segments from then on.
 func NewWriter(node *actors.Node, s *segment.Segments) func() actor.Actor {
 	return func() actor.Actor {
-		return &Writer{node: node, segments: s, pace: newPace(node.Env.Clock, catchUpRate), throttle: newPace(node.Env.Clock, catchUpRate), yield: newYielding(catchUpRate)}
+		return &Writer{node: node, segments: s, pace: newPace(node.Env.Clock, catchUpRate), throttle: newPace(node.Env.Clock, catchUpRate), yield: newYielding(catchUpRate),
+			autopilot: newPace(node.Env.Clock, catchUpRate)}
 	}
 }
 
@@ -220,7 +222,10 @@ func (w *Writer) rest(m *message.WriteSegment) (rest time.Duration, piece int) {
 	}
 	now := w.node.Env.Clock.Monotonic()
 	rate, piece := w.yield.allowed(now, committing(w.node))
-	return max(m.Rest, w.yield.passed(now), w.pace.passed(size(m.Append.Entries), rate)), piece
+	if p := w.node.View.Image().ByGroup[m.Append.Group].Partition; p != nil && p.MoveReason != "" {
+		rest = w.autopilot.passed(size(m.Append.Entries), w.node.Config().Autopilot.MoveRate)
+	}
+	return max(rest, m.Rest, w.yield.passed(now), w.pace.passed(size(m.Append.Entries), rate)), piece
 }
 
 // owing is a delayed reply to a replica whose copy an operator throttles. It waits for the throttle, and

@@ -294,6 +294,8 @@ type Node struct {
 	Before  []string
 	// Damaged is set if the directory is expected to stay damaged, so that it is not verified.
 	Damaged bool
+	// Autopilot keeps the default of autopilot.mode. Otherwise a cluster only advises, so that nothing moves by itself.
+	Autopilot bool
 
 	crashed bool // whether it was killed at least once
 }
@@ -341,7 +343,11 @@ func (n *Node) Launch(t testing.TB) {
 		program = Binary(t)
 	}
 	line := append(append(slices.Clone(n.Before), program), n.Args...)
-	p := Start(t, fmt.Sprintf("chronik-%d", n.ID), t.TempDir(), n.Env, line[0], line[1:]...)
+	env := n.Env
+	if n.Program == "" && !n.Autopilot && slices.Contains(n.Args, "raft-cluster") {
+		env = append([]string{"KAFKA_AUTOPILOT_MODE=advise"}, env...)
+	}
+	p := Start(t, fmt.Sprintf("chronik-%d", n.ID), t.TempDir(), env, line[0], line[1:]...)
 	n.Process = p
 	t.Cleanup(func() { // runs before Start's cleanup, which kills the process if it still runs
 		n.crashed = n.crashed || p.killed()

@@ -101,6 +101,7 @@ type Broker struct {
 	Access                    Access
 	Tiering                   Tiering
 	Backup                    Backup
+	Autopilot                 Autopilot
 	TopicDefaults             Topic
 
 	from     layers

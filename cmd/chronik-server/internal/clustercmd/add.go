@@ -65,7 +65,7 @@ func addNode(r *command.Run) error {
 			joinPlaceholder, r.Suggest("cluster add-node HOST:PORT"))
 	}
 	r.Say("If the cluster has a secret, also set CHRONIK_CLUSTER_SECRET. Once the node has "+
-		"joined (%s), move replicas to it:\n"+
+		"joined (%s), the autopilot fills it. Unless autopilot.mode is balance, move replicas to it:\n"+
 		"  %s", r.Suggest("cluster status"), r.Suggest("cluster rebalance"))
 	return r.Show(struct {
 		Node    int32  `json:"node"`

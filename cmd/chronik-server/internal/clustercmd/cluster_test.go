@@ -43,7 +43,7 @@ func TestAgainWhileUnderWay(t *testing.T) {
 		t.Errorf("rebalance: %v", plan)
 	}
 	v.Parts = []*admin.PartView{leaves}
-	plan, stuck, err := (&removal{&command.Run{}, nil, 3, false}).plan(v)
+	plan, stuck, err := (&removal{&command.Run{}, nil, []int32{3}, false}).plan(v)
 	if len(plan) != 1 || !slices.Equal(plan[0].From, []int32{1, 3}) || !slices.Equal(plan[0].To, []int32{1, 2}) || len(stuck) > 0 || err != nil {
 		t.Errorf("remove-node 3: %v, %v, %v", plan, stuck, err)
 	}
@@ -55,7 +55,7 @@ func TestRemoveDeadHalf(t *testing.T) {
 	v := &admin.View{Nodes: []*admin.NodeView{{ID: 1, Listed: true}, {ID: 2, Listed: true}, {ID: 3}}}
 	two, three := placement.PartitionID{Topic: "two", Index: 0}, placement.PartitionID{Topic: "three", Index: 0}
 	v.Parts = []*admin.PartView{{PartitionID: three, Leader: 1, Replicas: []int32{1, 2, 3}}, {PartitionID: two, Leader: 1, Replicas: []int32{1, 3}}}
-	plan, stuck, err := (&removal{&command.Run{}, nil, 3, true}).plan(v)
+	plan, stuck, err := (&removal{&command.Run{}, nil, []int32{3}, true}).plan(v)
 	if len(plan) != 1 || plan[0].PartitionID != three || !slices.Equal(stuck, []placement.PartitionID{two}) || err != nil {
 		t.Errorf("%v, %v, %v", plan, stuck, err)
 	}

@@ -36,6 +36,7 @@ type mover struct {
 	waiting  []placement.Change
 	moving   map[placement.PartitionID]*moving
 	progress *progress
+	pins     *pinKeeper
 	trouble  time.Time // since when there were only errors; zero if there is none
 }
 
@@ -64,6 +65,9 @@ func carryOut(r *command.Run, v *admin.View, plan []placement.Change) error {
 	sizes := func(id placement.PartitionID) int64 { return v.Part(id).Size }
 	m := &mover{cmd: r, parallel: r.CLI.Int("parallel"), timeout: r.Timeout, sizes: sizes, waiting: slices.Clone(plan), moving: map[placement.PartitionID]*moving{}}
 	m.progress = newProgress(plan, sizes, time.Now())
+	if m.pins, err = newPinKeeper(r); err != nil {
+		return err
+	}
 	err = m.run()
 	r.Say("%s", m.progress.summary(time.Now()))
 	if err == nil && len(stuck) > 0 {
@@ -116,7 +120,7 @@ func (m *mover) run() error {
 
 // step requests the next moves and removes those that are done.
 func (m *mover) step() (*admin.View, error) {
-	if err := m.submit(); err != nil {
+	if err := cmp.Or(m.submit(), m.pins.release(m.cmd)); err != nil {
 		return nil, err
 	}
 	fresh, err := lookAt(m.cmd, slices.Collect(maps.Keys(m.moving)))
@@ -157,6 +161,7 @@ func (m *mover) submit() error {
 		at := slices.IndexFunc(m.waiting, func(c placement.Change) bool { return c.PartitionID == id })
 		m.moving[id] = &moving{Change: m.waiting[at], since: time.Now()}
 		m.waiting = slices.Delete(m.waiting, at, at+1)
+		m.pins.reassigned(id)
 	}
 	return err
 }

@@ -30,38 +30,54 @@ const (
 )
 
 func removeNodeCommand() command.Command {
-	return reassigning(removeNode, command.Command{
-		Name: "remove-node", Args: "ID", Confirm: command.Announce,
-		Summary: "drain a node and remove it from the cluster",
+	c := reassigning(removeNode, command.Command{
+		Name: "remove-node", Args: "ID...", Confirm: command.Announce,
+		Summary: "drain nodes and remove them from the cluster",
 		Example: "3",
 		Options: []command.Option{
 			command.Bool("force", "remove a node that is permanently down"),
+			command.Bool("cancel", "stop a removal that is under way"),
 		},
 	})
+	c.Details = "The cluster continues after Ctrl-C or a timeout; run the command again to watch. " +
+		"Below feature level 4, only started reassignments continue."
+	c.AfterInterrupt += "; from feature level 4 on, so does the removal, unless you use --cancel"
+	return c
 }
 
 // removal is one run of remove-node.
 type removal struct {
 	*command.Run
 	result *moveResult
-	id     int32
+	ids    []int32
 	force  bool
 }
 
-// removeNode moves everything off a node and unregisters it.
+func (r *removal) leaves(id int32) bool { return slices.Contains(r.ids, id) }
+
+// removeNode moves everything off some nodes and unregisters them.
 func removeNode(run *command.Run, result *moveResult) error {
 	c := run.CLI
-	id, err := parseNode(c.Args().First())
-	if err != nil {
-		return err
-	}
-	if !c.Bool("dry-run") {
-		if err := run.Confirm(fmt.Sprintf("remove node %d and its replicas", id)); err != nil {
+	r := &removal{run, result, nil, c.Bool("force")}
+	for _, arg := range c.Args().Slice() {
+		id, err := parseNode(arg)
+		if err != nil {
 			return err
+		}
+		if !r.leaves(id) {
+			r.ids = append(r.ids, id)
 		}
 	}
 	result.Removed = new(false)
-	r := &removal{run, result, id, c.Bool("force")}
+	if c.Bool("cancel") {
+		return r.cancel()
+	}
+	id := term.IDText(r.ids)
+	if !c.Bool("dry-run") {
+		if err := run.Confirm(fmt.Sprintf("remove node %s and its replicas", id)); err != nil {
+			return err
+		}
+	}
 	for range drainRounds {
 		v, err := r.lookForLeaders()
 		if err != nil {
@@ -71,14 +87,23 @@ func removeNode(run *command.Run, result *moveResult) error {
 		if err != nil {
 			return err
 		}
+		r.announce(v, plan)
+		// The moves are driven from here below feature level 4, and if the nodes cannot be removed anyway.
+		if !c.Bool("dry-run") && len(stuck) == 0 {
+			switch err := r.request(false); {
+			case err == nil:
+				return r.watch(v, plan)
+			case !errors.Is(err, kerr.UnsupportedVersion):
+				return err
+			}
+		}
 		if len(plan) == 0 && len(stuck) == 0 && !r.holds(v) {
 			if c.Bool("dry-run") {
-				r.Say("node %d has no replicas and would be removed; no changes made (--dry-run)", id)
+				r.Say("node %s has no replicas and would be removed; no changes made (--dry-run)", id)
 				return nil
 			}
-			return r.unregister()
+			return r.each(r.unregister)
 		}
-		r.announce(v, plan)
 		if c.Bool("dry-run") {
 			r.Say("no changes made (--dry-run)")
 			result.addLeaders(preferredOf(plan), nil)
@@ -94,8 +119,17 @@ func removeNode(run *command.Run, result *moveResult) error {
 			return err
 		}
 	}
-	return fmt.Errorf("node %d was not removed: it received new partitions %d times while draining; pause topic "+
+	return fmt.Errorf("node %s was not removed: it received new partitions %d times while draining; pause topic "+
 		"creation and run the command again", id, drainRounds)
+}
+
+func (r *removal) each(step func(id int32) error) error {
+	for _, id := range r.ids {
+		if err := step(id); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func preferredOf(plan []placement.Change) map[placement.PartitionID]int32 {
@@ -111,7 +145,7 @@ func preferredOf(plan []placement.Change) map[placement.PartitionID]int32 {
 func (r *removal) lookForLeaders() (v *admin.View, err error) {
 	err = poll(r.Run, failoverPatience, func() (bool, error) {
 		if v, err = look(r.Run); err == nil {
-			err = r.check(v)
+			err = r.each(func(id int32) error { return r.check(v, id) })
 		}
 		return err == nil && r.force && len(r.leaderless(v)) > 0, err
 	})
@@ -124,7 +158,7 @@ func (r *removal) leaderless(v *admin.View) (out []placement.PartitionID) {
 	for _, p := range v.Parts {
 		voters := placement.Missing(p.Replicas, p.Adding)
 		there := slices.DeleteFunc(slices.Clone(voters), func(id int32) bool { n := v.Node(id); return n == nil || !n.Reachable() })
-		if slices.Contains(p.Replicas, r.id) && (p.Leader < 0 || len(there) <= len(voters)/2) {
+		if slices.ContainsFunc(p.Replicas, r.leaves) && (p.Leader < 0 || len(there) <= len(voters)/2) {
 			out = append(out, p.PartitionID)
 		}
 	}
@@ -133,25 +167,25 @@ func (r *removal) leaderless(v *admin.View) (out []placement.PartitionID) {
 
 // holds reports whether the node is a replica of any partition, even one that is being added or removed.
 func (r *removal) holds(v *admin.View) bool {
-	return slices.ContainsFunc(v.Parts, func(p *admin.PartView) bool { return slices.Contains(p.Replicas, r.id) })
+	return slices.ContainsFunc(v.Parts, func(p *admin.PartView) bool { return slices.ContainsFunc(p.Replicas, r.leaves) })
 }
 
-func (r *removal) check(v *admin.View) error {
-	n := v.Node(r.id)
+func (r *removal) check(v *admin.View, id int32) error {
+	n := v.Node(id)
 	switch {
 	case n == nil:
-		return fmt.Errorf("node %d does not exist; available: %s", r.id, v.NodeIDs())
+		return fmt.Errorf("node %d does not exist; available: %s", id, v.NodeIDs())
 	case r.force && n.Reachable():
 		return fmt.Errorf("node %d is reachable at %s, and --force is only for dead nodes; omit it to drain the "+
-			"node safely", r.id, n.Addr)
+			"node safely", id, n.Addr)
 	case !r.force && !n.Reachable():
 		return fmt.Errorf("node %d is unreachable (%s); start it so that it can be drained, or, if it is "+
 			"permanently lost, use\n"+
 			"  %s",
-			r.id, n.Why, r.Suggest("cluster remove-node %d --force", r.id))
-	case len(v.PlanNodes(r.id)) == 0:
+			id, n.Why, r.Suggest("cluster remove-node %d --force", id))
+	case len(v.PlanNodes(r.ids...)) == 0:
 		return fmt.Errorf("cannot drain node %d: no other node is reachable; add a node first (%s)",
-			r.id, r.Suggest("cluster add-node"))
+			id, r.Suggest("cluster add-node"))
 	}
 	return nil
 }
@@ -159,7 +193,7 @@ func (r *removal) check(v *admin.View) error {
 // plan returns a plan that drains the node. stuck are the partitions that cannot be moved, since they
 // have lost their majority with the node.
 func (r *removal) plan(v *admin.View) (plan []placement.Change, stuck []placement.PartitionID, err error) {
-	plan, short, err := planDrain(v, []int32{r.id}, r.force)
+	plan, short, err := planDrain(v, r.ids, r.force)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -169,8 +203,8 @@ func (r *removal) plan(v *admin.View) (plan []placement.Change, stuck []placemen
 			why = append(why, fmt.Sprintf("topic %s has replication factor %d, but only %s would remain",
 				t.Topic, t.Replicas, term.Plural(t.Left, "node")))
 		}
-		text := fmt.Sprintf("cannot remove node %d: %s\nadd a node first (%s), or lower the replication factor:",
-			r.id, firstOf(why), r.Suggest("cluster add-node"))
+		text := fmt.Sprintf("cannot remove node %s: %s\nadd a node first (%s), or lower the replication factor:",
+			term.IDText(r.ids), firstOf(why), r.Suggest("cluster add-node"))
 		for i, t := range short {
 			if i == mostNamed {
 				text += "\n  ..."
@@ -180,7 +214,7 @@ func (r *removal) plan(v *admin.View) (plan []placement.Change, stuck []placemen
 		}
 		return nil, nil, errors.New(text)
 	}
-	plan = v.WithUnderWay(plan, func(p *admin.PartView) bool { return slices.Contains(p.Replicas, r.id) })
+	plan = v.WithUnderWay(plan, func(p *admin.PartView) bool { return slices.ContainsFunc(p.Replicas, r.leaves) })
 	if r.force {
 		stuck = r.leaderless(v)
 		plan = slices.DeleteFunc(plan, func(c placement.Change) bool { return slices.Contains(stuck, c.PartitionID) })
@@ -229,64 +263,68 @@ func (r *removal) stuckError(stuck []placement.PartitionID) error {
 	for _, id := range stuck {
 		names = append(names, id.String())
 	}
-	return fmt.Errorf("node %d was not removed: %s would have no leader without it and may have data only on "+
+	return fmt.Errorf("node %s was not removed: %s would have no leader without it and may have data only on "+
 		"its disk: %s\n"+
 		"restart the node or delete these topics, then run the command again",
-		r.id, term.Plural(len(stuck), "partition"), firstOf(names))
+		term.IDText(r.ids), term.Plural(len(stuck), "partition"), firstOf(names))
 }
 
 // unregister removes a node that has no replicas from the cluster.
-func (r *removal) unregister() error {
-	at, served, err := r.Client.FindUnregisterNode(r.Ctx, r.id)
+func (r *removal) unregister(id int32) error {
+	at, served, err := r.Client.FindUnregisterNode(r.Ctx, id)
 	if err != nil {
-		return fmt.Errorf("node %d is drained, but no node is available to unregister it: %w", r.id, err)
+		return fmt.Errorf("node %d is drained, but no node is available to unregister it: %w", id, err)
 	}
 	if !served {
 		r.Say("node %d is drained but still registered: this cluster version cannot remove "+
 			"nodes (UnregisterBroker: UNSUPPORTED_VERSION)\n"+
 			"it has no replicas and may be stopped, but new topics may be placed on it and it remains a voter in "+
-			"the metadata quorum", r.id)
+			"the metadata quorum", id)
 		return nil
 	}
-	if err := r.takeVote(at); err != nil {
+	if err := r.takeVote(at, id); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(r.Ctx, unregisterPatience)
 	defer cancel()
-	if err := r.Client.Unregister(ctx, at, r.id); err != nil {
-		return fmt.Errorf("node %d is drained but still registered: %w; run the command again", r.id, err)
+	if err := r.Client.Unregister(ctx, at, id); err != nil {
+		return fmt.Errorf("node %d is drained but still registered: %w; run the command again", id, err)
 	}
+	r.removed(id)
+	return nil
+}
+
+func (r *removal) removed(id int32) {
 	*r.result.Removed = true
 	if r.force {
 		r.Say("node %d was removed from the cluster; its old data directory cannot rejoin",
-			r.id)
+			id)
 	} else {
-		r.Say("node %d was drained and removed from the cluster; stop it now", r.id)
+		r.Say("node %d was drained and removed from the cluster; stop it now", id)
 	}
-	return nil
 }
 
 // takeVote changes the node from a voter of the metadata log to an observer, and waits until that is
 // done. The node is still registered then, so that the others still talk to it. If it were unregistered
 // first, it would be a voter that nobody talks to, and of two remaining nodes neither could become
 // leader.
-func (r *removal) takeVote(at int32) error {
+func (r *removal) takeVote(at, id int32) error {
 	asked := errors.New("not requested yet")
 	return poll(r.Run, quorumPatience, func() (bool, error) {
 		v := &admin.View{}
 		r.Client.LookAtQuorum(r.Ctx, v)
-		i := slices.IndexFunc(v.Quorum.Voters, func(m admin.QuorumMember) bool { return m.ID == r.id })
+		i := slices.IndexFunc(v.Quorum.Voters, func(m admin.QuorumMember) bool { return m.ID == id })
 		if v.Quorum.Err == nil && i < 0 {
 			return false, nil
 		}
 		if v.Quorum.Err == nil && again(asked) {
 			asked = r.Client.RemoveVoter(r.Ctx, at, v.Quorum.Voters[i]) // may also refuse a repeated request; only the quorum counts
 		}
-		r.Progress.Report("waiting for node %d to leave the metadata quorum", r.id)
+		r.Progress.Report("waiting for node %d to leave the metadata quorum", id)
 		return true, fmt.Errorf("node %d is drained but still registered: it is still a voter in the metadata quorum "+
 			"after %s (%w)\n"+
 			"keep it running, check that the other nodes are up (%s), then run the command again",
-			r.id, term.Roughly(quorumPatience), errors.Join(errors.New("voter removal is pending"), v.Quorum.Err, asked), r.Suggest("cluster status"))
+			id, term.Roughly(quorumPatience), errors.Join(errors.New("voter removal is pending"), v.Quorum.Err, asked), r.Suggest("cluster status"))
 	})
 }
 

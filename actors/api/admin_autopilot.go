@@ -1,0 +1,57 @@
+package api
+
+import (
+	"chronik/actors/admincall"
+	"chronik/actors/autopilot"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+func autopilotStatus(c *Call, _ *extension.None, reply respond[autopilot.Status]) {
+	askAutopilot(c, nil, reply, func(d *autopilot.Described) *autopilot.Status { return d.Status })
+}
+
+func autopilotPartitions(c *Call, r *autopilot.PageRequest, reply respond[autopilot.Page]) {
+	askAutopilot(c, r, reply, func(d *autopilot.Described) *autopilot.Page { return d.Page })
+}
+
+func askAutopilot[T any](c *Call, page *autopilot.PageRequest, reply respond[T], part func(*autopilot.Described) *T) {
+	ask := func(to message.ReplyTo) any { return &autopilot.Describe{ReplyTo: to, Page: page} }
+	c.Ask(c.Client.Node.Autopilot, ask, func(answer any) {
+		switch got, ok := answer.(*autopilot.Described); {
+		case !ok:
+			reply(nil, extension.Errorf(kerror.RequestTimedOut, "the autopilot is busy; try again"))
+		case part(got) == nil:
+			reply(nil, extension.Errorf(kerror.NotController, "this node is not the metadata leader"))
+		default:
+			reply(part(got), nil)
+		}
+	})
+}
+
+func pinPartitions(c *Call, r *message.Pin, reply respond[message.PinResult]) {
+	if err := c.Image().Require(cluster.Level4, "pinning partitions"); err != nil {
+		reply(nil, extension.ErrorFor(kerror.UnsupportedVersion, err.Error()))
+		return
+	}
+	var result message.PinResult
+	c.propose(message.CmdPin, r, false, commandPatience, &result, func(code kerror.Code, text string) {
+		reply(&result, extension.ErrorFor(code, text))
+	})
+}
+
+func removeNodes(c *Call, r *admincall.RemoveNodesRequest, reply respond[extension.None]) {
+	done := func(code kerror.Code, text string) { reply(&extension.None{}, extension.ErrorFor(code, text)) }
+	if err := c.Image().Require(cluster.Level4, "removal as cluster state"); err != nil {
+		done(kerror.UnsupportedVersion, err.Error())
+		return
+	}
+	change := message.SetNodeState{Removing: new(!r.Cancel), Force: r.Force, Parallel: r.Parallel}
+	for _, id := range r.Nodes {
+		change.Nodes = append(change.Nodes, kafka.NodeID(id))
+	}
+	c.propose(message.CmdSetNodeState, change, false, commandPatience, &struct{}{}, done)
+}

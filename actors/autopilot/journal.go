@@ -1,0 +1,114 @@
+package autopilot
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"chronik/actors"
+	"chronik/actors/audit"
+	"chronik/actors/health"
+	"chronik/actors/metadata"
+	"chronik/actors/metric"
+	"chronik/actors/placement"
+	"chronik/protocol/kafka"
+)
+
+// journal tells operators what the autopilot does and finds.
+type journal struct {
+	node            *actors.Node
+	recent          []Action
+	voters          []kafka.NodeID
+	plans           *metrics.Counter
+	moving, planned atomic.Int64
+}
+
+func newJournal(node *actors.Node) *journal {
+	j := &journal{node: node, plans: node.Metrics.NewCounter("chronik_autopilot_plans_total")}
+	node.Metrics.NewGauge("chronik_autopilot_moves_running", func() float64 { return float64(j.moving.Load()) })
+	node.Metrics.NewGauge("chronik_autopilot_moves_planned", func() float64 { return float64(j.planned.Load()) })
+	return j
+}
+
+func (j *journal) record(kind, subject, detail string) {
+	n := j.node
+	j.recent = append(j.recent[max(0, len(j.recent)+1-MaxListed):], Action{n.Env.Clock.Now(), kind, subject, detail})
+	n.Env.Log.Info("autopilot action", "kind", kind, "subject", subject, "detail", detail)
+	n.Metrics.GetOrCreateCounter(metric.Name("chronik_autopilot_actions_total", "kind", kind)).Inc()
+	n.Audit.Record(audit.Event{Kind: audit.Change, Action: "autopilot-" + kind, Name: subject, Detail: detail,
+		Outcome: audit.OK})
+}
+
+func (j *journal) recordNodes(kind string, ids []kafka.NodeID, detail string) {
+	for _, id := range ids {
+		j.record(kind, fmt.Sprint("node ", id), detail)
+	}
+}
+
+// followVoters records changes of the metadata quorum. Followers keep track too, since a change often moves the leader.
+func (j *journal) followVoters(leads bool) {
+	var voters []kafka.NodeID
+	im := j.node.View.Image()
+	for _, v := range im.MetaVoters {
+		if n := im.NodeByReplica(v); n != nil {
+			voters = append(voters, n.ID)
+		}
+	}
+	slices.Sort(voters)
+	if leads && j.voters != nil && !slices.Equal(voters, j.voters) {
+		j.record("voters", "metadata quorum", fmt.Sprintf("%v to %v", j.voters, voters))
+	}
+	j.voters = voters
+}
+
+// findings is the outcome of a round for metrics and `cluster doctor`.
+type findings struct {
+	moving, planned               int
+	dead, paused, blocked, voters []health.Condition
+}
+
+func (j *journal) publish(f *findings) {
+	j.moving.Store(int64(f.moving))
+	j.planned.Store(int64(f.planned))
+	all := &j.node.Health.Conditions
+	all.Replace(health.NodeDead, f.dead...)
+	all.Replace(health.AutopilotPaused, f.paused...)
+	all.Replace(health.AutopilotBlocked, f.blocked...)
+	all.Replace(health.VotersMisplaced, f.voters...)
+}
+
+func examine(s *state, p *plan) *findings {
+	const details = "see `chronik-server cluster autopilot`"
+	f := &findings{moving: len(s.moving), planned: len(p.tasks)}
+	for _, n := range s.nodes {
+		if n.dead() {
+			f.dead = append(f.dead, health.Condition{Subject: fmt.Sprint(n.ID),
+				Problem: fmt.Sprintf("node %d is dead (replicas not yet rebuilt: %d)", n.ID, s.held[n.Replica]),
+				Advice:  fmt.Sprintf("start it, or run `chronik-server cluster remove-node %d --force`", n.ID)})
+		}
+	}
+	if s.paused != "" && s.cfg.Mode.Heals() {
+		f.paused = []health.Condition{{Problem: "the autopilot is paused: " + s.paused,
+			Advice: "start the nodes; if they are lost, run `chronik-server cluster remove-node ID... --force`"}}
+	}
+	for _, b := range p.blocked {
+		// A disk or memory limit has its own alerts, and small clusters often have nowhere to move to.
+		if b.Kind == placement.Heal || b.Kind == placement.Drain {
+			f.blocked = append(f.blocked, health.Condition{Subject: fmt.Sprint(b.Kind, " ", b.Node, " ", b.Reason),
+				Problem: fmt.Sprintf("the autopilot cannot %s: %s (partitions: %d)", b.Kind, b.Reason, b.Count),
+				Advice:  details})
+		}
+	}
+	// Vacancies are filled at once in every mode.
+	vacancy := len(s.im.MetaVoters) < 3 || slices.ContainsFunc(s.nodes, func(n nodeState) bool { return n.Removal.Drained })
+	if ids, why := metadata.PlanVoters(s.im, s.view, s.cfg); why != "" && (!vacancy || s.settled) {
+		c := health.Condition{Problem: fmt.Sprintf("the metadata voters should be nodes %v: %s", ids, why), Advice: details}
+		if !s.cfg.Mode.Heals() {
+			c.Advice = "set autopilot.mode to heal or balance, or change the voters with kafka-metadata-quorum"
+		}
+		f.voters = []health.Condition{c}
+	}
+	return f
+}

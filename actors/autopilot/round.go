@@ -1,0 +1,225 @@
+package autopilot
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/metadata"
+	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+	"chronik/wal"
+)
+
+const (
+	// idleEvery is the time between rounds while nothing happens. Otherwise each tick has one.
+	idleEvery   = 5 * time.Second
+	pollTimeout = 2 * time.Second
+	stepTimeout = 10 * time.Second
+	// electRounds is how often a moved partition is offered to its preferred leader.
+	electRounds = 10
+)
+
+// leader runs the rounds of one term of the metadata log.
+type leader struct {
+	node    *actors.Node
+	term    wal.Term
+	outages outages
+	journal *journal
+	loads   *collector
+	plan    plan
+	survey  *survey
+
+	began     time.Duration
+	index     wal.Index      // of the newest round's image
+	polling   *cluster.Image // that image, while the round waits for reports
+	proposing bool           // it waits for the metadata leader
+	proposed  []task
+	busy      bool
+
+	nodes   []nodeState
+	changed time.Duration                 // when nodes did
+	cooling map[wal.GroupID]time.Duration // when a partition was last seen moving
+	elect   map[wal.GroupID]int           // rounds left
+}
+
+func newLeader(node *actors.Node, term wal.Term, o outages, j *journal) *leader {
+	return &leader{node: node, term: term, outages: o, journal: j, loads: newCollector(term),
+		cooling: map[wal.GroupID]time.Duration{}, elect: map[wal.GroupID]int{}}
+}
+
+func (l *leader) now() time.Duration { return l.node.Env.Clock.Monotonic() }
+
+func (l *leader) tick(ctx actor.Context) {
+	im := l.node.View.Image()
+	if nodes := nodeStates(im, l.node.View); !slices.Equal(nodes, l.nodes) {
+		l.nodes, l.changed, l.busy = nodes, l.now(), true
+	}
+	switch waited := l.now() - l.began; {
+	case l.proposing:
+	case l.polling != nil:
+		if waited >= pollTimeout {
+			l.decide(ctx)
+		}
+	case l.busy || im.Index != l.index || waited >= idleEvery:
+		l.begin(ctx, im)
+	}
+}
+
+func (l *leader) begin(ctx actor.Context, im *cluster.Image) {
+	l.began, l.index, l.polling = l.now(), im.Index, im
+	l.loads.round++
+	maps.DeleteFunc(l.loads.nodes, func(id kafka.NodeID, _ *nodeLoad) bool { return im.Nodes[id] == nil })
+	for _, n := range l.nodes {
+		if n.online && im.AtLeast(cluster.Level4) {
+			l.poll(ctx, &n.Node)
+		} else {
+			l.loads.disconnected(n.ID)
+		}
+	}
+	if !l.loads.pending() {
+		l.decide(ctx)
+	}
+}
+
+func (l *leader) poll(ctx actor.Context, n *cluster.Node) {
+	if p := l.loads.poll(n.ID); p != nil && !send(ctx, l.node, n.Replica, frame{Poll: p}) {
+		l.loads.disconnected(n.ID)
+	}
+}
+
+func (l *leader) reported(ctx actor.Context, from wal.ReplicaID, r *report) {
+	n := l.node.View.Image().NodeByReplica(from)
+	switch {
+	case n == nil || !l.loads.add(n.ID, r):
+	case r.More:
+		l.poll(ctx, n)
+	case l.polling != nil && !l.loads.pending():
+		l.decide(ctx)
+	}
+}
+
+func (l *leader) state(im *cluster.Image) *state {
+	l.survey = resurvey(l.survey, im)
+	s := &state{survey: l.survey, im: im, view: l.node.View, loads: l.loads, outages: l.outages,
+		cfg: l.node.Config().Autopilot, nodes: nodeStates(im, l.node.View), cooling: l.cooling}
+	s.cfg.Mode = metadata.AutopilotMode(im, s.cfg)
+	s.settled = l.now()-l.changed >= s.cfg.Settle && slices.Equal(s.nodes, l.nodes)
+	if s.cfg.Mode != config.AutopilotOff {
+		s.paused = massOutage(s.nodes, s.cfg.MaxDownPercent)
+	}
+	return s
+}
+
+// decide ends the wait for reports, and proposes the round's step.
+func (l *leader) decide(ctx actor.Context) {
+	s := l.state(l.polling)
+	l.polling = nil
+	l.node.Loads.SetDisks(l.loads.disks())
+	if l.plan.refresh(s, l.now()) {
+		l.journal.plans.Inc()
+		s = l.state(s.im) // planning takes time, in which the mode may have changed
+	}
+	l.followMoves(ctx, s)
+	l.proposed = dispatch(s, &l.plan)
+	l.journal.publish(examine(s, &l.plan))
+
+	step := nodeStep(s)
+	step.Term = l.term
+	for _, t := range l.proposed {
+		p := t.ref.Partition
+		step.Moves = append(step.Moves, message.AutopilotMove{Group: p.Group, Generation: p.Generation, Pinned: p.Pinned,
+			To: t.To, Reason: moveReason(&t.Change)})
+	}
+	l.proposing = s.im.AtLeast(cluster.Level4) && len(step.Dead)+len(step.Alive)+len(step.Retire)+len(step.Moves) > 0
+	l.busy = l.proposing || len(l.elect) > 0
+	if l.proposing {
+		ctx.Send(l.node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(l.term)},
+			Kind: message.CmdAutopilot, Body: mustMarshal(step), Deadline: l.node.Env.Clock.Now().Add(stepTimeout)})
+	}
+}
+
+// nodeStep returns a step with the changes of the nodes' states.
+func nodeStep(s *state) (step message.AutopilotStep) {
+	for _, n := range s.nodes {
+		switch {
+		case n.Removing && s.held[n.Replica] == 0:
+			step.Retire = append(step.Retire, n.ID)
+		case n.Dead && !n.dead():
+			step.Alive = append(step.Alive, n.ID)
+		case n.Dead || s.paused != "" || s.cfg.Mode == config.AutopilotOff:
+		case s.outages[n.ID] >= s.cfg.DeadTimeout:
+			step.Dead = append(step.Dead, n.ID)
+		}
+	}
+	return step
+}
+
+func (l *leader) answered(m *message.MetaCommandReply) {
+	if m.Token != uint64(l.term) {
+		return
+	}
+	l.proposing = false
+	var res message.AutopilotResult
+	if m.Reason != kerror.None || json.Unmarshal(m.Body, &res) != nil {
+		l.plan.survey = nil // the plan lacks these moves now
+		return
+	}
+	l.journal.recordNodes("node-dead", res.Dead, "down for longer than autopilot.dead.node.timeout.ms")
+	l.journal.recordNodes("node-back", res.Alive, "no longer counts as dead")
+	l.journal.recordNodes("node-removed", res.Removed, "drained and unregistered")
+	for i, t := range l.proposed {
+		if why := res.Refused[i]; why != "" {
+			l.plan.block(&t.Change, why)
+			continue
+		}
+		l.moved(t.ref.Partition)
+		l.journal.record(string(t.Kind), nameOf(t.ref), fmt.Sprintf("%v to %v: %s", t.From, t.To, t.Reason))
+	}
+}
+
+func (l *leader) moved(p *cluster.Partition) {
+	l.cooling[p.Group], l.elect[p.Group] = l.now(), electRounds
+}
+
+// followMoves hands moved partitions to their preferred leaders, which would otherwise wait for the periodic check.
+func (l *leader) followMoves(ctx actor.Context, s *state) {
+	for _, ref := range s.moving {
+		l.moved(ref.Partition)
+	}
+	maps.DeleteFunc(l.cooling, func(_ wal.GroupID, at time.Duration) bool { return l.now()-at >= s.cfg.Settle })
+	for _, g := range slices.Sorted(maps.Keys(l.elect)) {
+		p := s.im.ByGroup[g].Partition
+		l.elect[g]--
+		switch {
+		case p == nil || l.elect[g] < 0:
+			delete(l.elect, g)
+		case p.Target != nil:
+		case s.leaderOf(p) == p.Replicas[0] || !l.node.Config().AutoLeaderRebalance:
+			delete(l.elect, g)
+		default:
+			l.electPreferred(ctx, s, p)
+		}
+	}
+}
+
+func (l *leader) electPreferred(ctx actor.Context, s *state, p *cluster.Partition) {
+	from, to := s.im.Nodes[s.leaderOf(p)], s.im.Nodes[p.Replicas[0]]
+	if from == nil || to == nil || to.Maintenance || to.Removing || !s.view.Fit(to.ID) ||
+		!slices.Contains(s.view.InSync(s.view.Leader(p.Group)), to.ID) {
+		return
+	}
+	if own := s.view.Replica(p.Group); from.ID == s.view.NodeID && own != nil {
+		ctx.Send(own, &message.TransferLeadership{To: p.ReplicaOf(to.Replica)})
+	} else if link := l.node.Link(from.Replica); link != nil {
+		ctx.Send(link, &message.MoveLeadership{Group: p.Group, To: p.ReplicaOf(to.Replica)})
+	}
+}

@@ -1,0 +1,69 @@
+package admin
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/actors/admincall"
+	"chronik/actors/autopilot"
+	"chronik/actors/message"
+	"chronik/actors/placement"
+	"chronik/protocol/extension"
+)
+
+// askController sends an idempotent call to the metadata leader.
+func askController[Req, Resp any](ctx context.Context, c *Client, call *extension.Call[Req, Resp], req Req,
+) (resp Resp, err error) {
+	err = Retry(ctx, retryInterval, func() (bool, error) {
+		node, err := c.controller(ctx)
+		if err != nil {
+			return kerr.IsRetriable(err), err
+		}
+		resp, err = extension.Do(ctx, c.toNode(node), call, req)
+		_, answered := errors.AsType[*extension.Error](err)
+		return err != nil && !answered || errors.Is(err, kerr.NotController) || errors.Is(err, kerr.RequestTimedOut), err
+	})
+	return resp, err
+}
+
+// Autopilot returns what the autopilot does and plans.
+func (c *Client) Autopilot(ctx context.Context) (*autopilot.Status, error) {
+	s, err := askController(ctx, c, admincall.AutopilotStatus, extension.None{})
+	if err != nil {
+		return nil, err
+	}
+	return &s, nil
+}
+
+// AutopilotPartitions returns the partitions that are pinned or have traffic.
+func (c *Client) AutopilotPartitions(ctx context.Context) (map[placement.PartitionID]autopilot.PartitionStatus, error) {
+	all := map[placement.PartitionID]autopilot.PartitionStatus{}
+	var req autopilot.PageRequest
+	for {
+		page, err := askController(ctx, c, admincall.AutopilotPartitions, req)
+		if err != nil {
+			return nil, err
+		}
+		for _, p := range page.Partitions {
+			all[placement.PartitionID{Topic: p.Topic, Index: p.Index}] = p
+		}
+		if page.Next <= req.From {
+			return all, nil
+		}
+		req.From = page.Next
+	}
+}
+
+// Pin pins or releases some partitions of a topic, or all, and returns how many changed.
+func (c *Client) Pin(ctx context.Context, topic string, partitions []int32, pinned bool) (int, error) {
+	res, err := askController(ctx, c, admincall.Pin, message.Pin{Topic: topic, Partitions: partitions, Pinned: pinned})
+	return res.Changed, err
+}
+
+// RemoveNodes starts or cancels the removal of nodes. Below feature level 4, the error is kerr.UnsupportedVersion.
+func (c *Client) RemoveNodes(ctx context.Context, r admincall.RemoveNodesRequest) error {
+	_, err := askController(ctx, c, admincall.RemoveNodes, r)
+	return err
+}

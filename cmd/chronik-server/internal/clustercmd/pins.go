@@ -1,0 +1,49 @@
+package clustercmd
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/actors/autopilot"
+	"chronik/actors/placement"
+	"chronik/cmd/chronik-server/internal/command"
+)
+
+// pinsPerCall keeps a call within its size limit.
+const pinsPerCall = 5000
+
+// pinKeeper undoes the pins that a reassignment sets, for commands in which the planner chooses the nodes.
+type pinKeeper struct {
+	before  map[placement.PartitionID]autopilot.PartitionStatus
+	pending map[string][]int32
+}
+
+func newPinKeeper(r *command.Run) (*pinKeeper, error) {
+	before, err := command.Query(r, r.Client.AutopilotPartitions)
+	if err != nil && !errors.Is(err, kerr.UnsupportedVersion) {
+		return nil, err
+	}
+	return &pinKeeper{before, map[string][]int32{}}, nil
+}
+
+func (k *pinKeeper) reassigned(id placement.PartitionID) {
+	if k.before != nil && !k.before[id].Pinned {
+		k.pending[id.Topic] = append(k.pending[id.Topic], id.Index)
+	}
+}
+
+func (k *pinKeeper) release(r *command.Run) error {
+	for topic, all := range k.pending {
+		for some := range slices.Chunk(all, pinsPerCall) {
+			_, err := command.Query(r, func(ctx context.Context) (int, error) { return r.Client.Pin(ctx, topic, some, false) })
+			if err != nil && !errors.Is(err, kerr.UnsupportedVersion) && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+				return err
+			}
+		}
+		delete(k.pending, topic)
+	}
+	return nil
+}

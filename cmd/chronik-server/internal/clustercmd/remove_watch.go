@@ -1,0 +1,114 @@
+package clustercmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"chronik/actors/admincall"
+	"chronik/actors/autopilot"
+	"chronik/actors/placement"
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+// request starts or cancels the removal in the cluster.
+func (r *removal) request(cancel bool) error {
+	return r.Do(func(ctx context.Context) error {
+		return r.Client.RemoveNodes(ctx,
+			admincall.RemoveNodesRequest{Nodes: r.ids, Cancel: cancel, Force: r.force, Parallel: r.CLI.Int("parallel")})
+	})
+}
+
+func (r *removal) cancel() error {
+	if r.force || r.CLI.Bool("dry-run") {
+		return term.Usage("--cancel cannot be combined with --force or --dry-run")
+	}
+	if err := r.request(true); err != nil {
+		return err
+	}
+	r.Say("node %s stays in the cluster; moves that have started will finish", term.IDText(r.ids))
+	return nil
+}
+
+// watch waits until the cluster has removed the nodes. plan is only a forecast: the cluster makes its own.
+func (r *removal) watch(v *admin.View, plan []placement.Change) error {
+	began, replicas := time.Now(), 0
+	err := poll(r.Run, r.Timeout, func() (bool, error) {
+		a, err := command.Query(r.Run, r.Client.Autopilot)
+		if err != nil {
+			return again(err), fmt.Errorf("cannot follow the removal, which continues: %w", err)
+		}
+		nodes := slices.DeleteFunc(a.Nodes, func(n autopilot.NodeStatus) bool { return !r.leaves(n.ID) })
+		if len(nodes) == 0 {
+			return false, nil
+		}
+		left := 0
+		for _, n := range nodes {
+			left += n.Replicas
+			// A new metadata leader may not have applied the request yet.
+			if !n.Removing && time.Since(began) > failoverPatience {
+				return false, fmt.Errorf("node %d was not removed: its removal was cancelled", n.ID)
+			}
+		}
+		replicas = max(replicas, left)
+		text := drainText(a, left)
+		r.Progress.Bar(replicas-left, max(replicas, 1), text)
+		return true, fmt.Errorf("node %s was not removed after %v: %s; the removal continues (%s)",
+			term.IDText(r.ids), r.Timeout, text, r.Suggest("cluster autopilot"))
+	})
+	if err != nil {
+		return err
+	}
+	if len(plan) > 0 {
+		r.Say("%s", (&progress{total: len(plan), done: len(plan), began: began}).summary(time.Now()))
+		if err := r.reportOutcome(v, plan); err != nil {
+			r.Note("cannot read the new assignments: %v", err)
+		}
+	}
+	for _, id := range r.ids {
+		r.removed(id)
+	}
+	return nil
+}
+
+func drainText(a *autopilot.Status, left int) string {
+	if left == 0 {
+		return "waiting for the metadata quorum to change"
+	}
+	text := term.Plural(left, "replica") + " left"
+	for _, b := range a.Blocked {
+		if b.Kind == string(placement.Drain) {
+			return text + "; " + blockedText(b)
+		}
+	}
+	for _, m := range a.Moving {
+		if m.Waiting != "" {
+			return fmt.Sprintf("%s; %s is waiting: %s", text, m.Partition, m.Waiting)
+		}
+	}
+	return text
+}
+
+// reportOutcome replaces the forecast in the result with where the partitions went, and elects their leaders.
+func (r *removal) reportOutcome(before *admin.View, plan []placement.Change) error {
+	var v *admin.View
+	err := poll(r.Run, failoverPatience, func() (_ bool, err error) { // a removed node may still be asked
+		v, err = look(r.Run)
+		return err != nil || r.holds(v), err
+	})
+	if err != nil {
+		return err
+	}
+	moves := r.result.Reassignments[len(r.result.Reassignments)-len(plan):]
+	for i := range plan {
+		c, m := &plan[i], &moves[i]
+		if p := v.Part(c.PartitionID); p != nil {
+			c.To = p.Target()
+			m.New, m.CopyBytes = c.To, int64(len(c.Adding()))*before.Part(c.PartitionID).Size
+		}
+	}
+	return lead(r.Run, r.result, preferredOf(plan))
+}
