@@ -7,24 +7,19 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jcmturner/gofork/encoding/asn1"
-	"github.com/jcmturner/gokrb5/v8/asn1tools"
-	"github.com/jcmturner/gokrb5/v8/crypto"
-	"github.com/jcmturner/gokrb5/v8/gssapi"
-	"github.com/jcmturner/gokrb5/v8/iana"
-	"github.com/jcmturner/gokrb5/v8/iana/asnAppTag"
-	"github.com/jcmturner/gokrb5/v8/iana/chksumtype"
-	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
-	"github.com/jcmturner/gokrb5/v8/iana/flags"
-	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
-	"github.com/jcmturner/gokrb5/v8/iana/msgtype"
-	"github.com/jcmturner/gokrb5/v8/keytab"
-	"github.com/jcmturner/gokrb5/v8/messages"
-	"github.com/jcmturner/gokrb5/v8/spnego"
-	"github.com/jcmturner/gokrb5/v8/types"
+	"github.com/oiweiwei/gokrb5.fork/v9/asn1tools"
+	"github.com/oiweiwei/gokrb5.fork/v9/gssapi"
+	"github.com/oiweiwei/gokrb5.fork/v9/iana/chksumtype"
+	"github.com/oiweiwei/gokrb5.fork/v9/iana/etypeID"
+	"github.com/oiweiwei/gokrb5.fork/v9/iana/flags"
+	"github.com/oiweiwei/gokrb5.fork/v9/iana/keyusage"
+	"github.com/oiweiwei/gokrb5.fork/v9/keytab"
+	"github.com/oiweiwei/gokrb5.fork/v9/messages"
+	"github.com/oiweiwei/gokrb5.fork/v9/spnego"
+	"github.com/oiweiwei/gokrb5.fork/v9/types"
 
 	"chronik/protocol/principal"
 	"chronik/protocol/sasl"
@@ -87,13 +82,32 @@ func (a *acceptor) readKeytab() error {
 		return fmt.Errorf("%s is not a keytab", a.file)
 	}
 	for _, e := range keys.Entries {
-		if slices.Equal(e.Principal.Components, a.name.NameString) && slices.Contains(aesTypes, e.Key.KeyType) &&
-			e.Principal.Realm == cmp.Or(a.realm, e.Principal.Realm) {
+		if a.owns(e) && slices.Contains(aesTypes, e.Key.KeyType) {
 			a.keys, a.realm = keys, e.Principal.Realm
 			return nil
 		}
 	}
 	return fmt.Errorf("%s has no AES key of principal %s", a.file, a.name.PrincipalNameString())
+}
+
+// keyVersion returns the version that a ticket names if the keytab has it, or else, like Java, the highest one.
+// Keytabs that were made from a password often have the right key under another number.
+func (a *acceptor) keyVersion(ticket types.EncryptedData) (version int) {
+	for _, e := range a.keys.Entries {
+		if !a.owns(e) || e.Key.KeyType != ticket.EType {
+			continue
+		}
+		if int(e.KVNO) == ticket.KVNO {
+			return ticket.KVNO
+		}
+		version = max(version, int(e.KVNO))
+	}
+	return version
+}
+
+// owns reports whether a key is of the node's principal.
+func (a *acceptor) owns(e keytab.Entry) bool {
+	return slices.Equal(e.Principal.Components, a.name.NameString) && (a.realm == "" || e.Principal.Realm == a.realm)
 }
 
 // verify checks a client's ticket and authenticator.
@@ -110,6 +124,7 @@ func (a *acceptor) verify(message []byte, remote string) (*messages.APReq, error
 	if req.Ticket.Realm != a.realm || !slices.Contains(aesTypes, req.Ticket.EncPart.EType) {
 		return nil, fmt.Errorf("the ticket is not an AES ticket of realm %s", a.realm)
 	}
+	req.Ticket.EncPart.KVNO = a.keyVersion(req.Ticket.EncPart)
 	address, _ := types.GetHostAddress(remote) // without it, only tickets that are bound to addresses fail
 	if ok, err := req.Verify(a.keys, kerberosSkew, address, &a.name); !ok {
 		return nil, errors.Join(fmt.Errorf("invalid ticket for %s: %w", req.Ticket.SName.PrincipalNameString(), err), stale)
@@ -193,19 +208,16 @@ func (k *kerberosLogin) accept(message []byte) ([]byte, error) {
 	return k.offer()
 }
 
-// reply returns the AP-REP by which the node proves that it has read the ticket. The library only decodes these.
+// reply returns the AP-REP by which the node proves that it has read the ticket.
 func (k *kerberosLogin) reply(req *messages.APReq) ([]byte, error) {
-	part, err := asn1.Marshal(messages.EncAPRepPart{CTime: req.Authenticator.CTime, Cusec: req.Authenticator.Cusec,
-		SequenceNumber: int64(k.sequence)})
+	rep, err := messages.NewAPRep(req.Ticket.DecryptedEncPart.Key, messages.EncAPRepPart{
+		CTime: req.Authenticator.CTime, Cusec: req.Authenticator.Cusec, SequenceNumber: int64(k.sequence)})
 	if err != nil {
 		return nil, err
 	}
-	sealed, err := crypto.GetEncryptedData(asn1tools.AddASNAppTag(part, asnAppTag.EncAPRepPart),
-		req.Ticket.DecryptedEncPart.Key, keyusage.AP_REP_ENCPART, 0)
-	reply, err2 := asn1.Marshal(messages.APRep{PVNO: iana.PVNO, MsgType: msgtype.KRB_AP_REP, EncPart: sealed})
-	oid, err3 := asn1.Marshal(gssapi.OIDKRB5.OID())
-	token := slices.Concat(oid, []byte{2, 0}, asn1tools.AddASNAppTag(reply, asnAppTag.APREP))
-	return asn1tools.AddASNAppTag(token, 0), errors.Join(err, err2, err3)
+	reply, err := rep.Marshal()
+	oid, err2 := asn1.Marshal(gssapi.OIDKRB5.OID())
+	return asn1tools.AddASNAppTag(slices.Concat(oid, []byte{2, 0}, reply), 0), errors.Join(err, err2)
 }
 
 func (k *kerberosLogin) offer() ([]byte, error) {
@@ -220,7 +232,8 @@ func (k *kerberosLogin) offer() ([]byte, error) {
 	return token.Marshal()
 }
 
-// checkChoice checks the client's last message: a security layer, a buffer size and an authorization id.
+// checkChoice checks the client's last message: a security layer, a buffer size and an authorization id. As in
+// Kafka, the id is ignored and the ticket names the user: Python clients send the service's name there.
 func (k *kerberosLogin) checkChoice(message []byte) error {
 	if len(message) <= gssapi.HdrLen {
 		return sasl.ErrMalformed
@@ -234,11 +247,8 @@ func (k *kerberosLogin) checkChoice(message []byte) error {
 	if ok, _ := token.Verify(k.key, keyusage.GSSAPI_INITIATOR_SEAL); !ok { // its error has the right checksum
 		return errors.New("the client's last message has a wrong checksum")
 	}
-	switch id := strings.TrimSuffix(string(token.Payload[4:]), "\x00"); {
-	case token.Payload[0]&noSecurityLayer == 0:
+	if token.Payload[0]&noSecurityLayer == 0 {
 		return errors.New("the client wants a security layer; use SASL_SSL for encryption")
-	case id != "" && id != k.name && id != k.user:
-		return sasl.ErrAuthorizationID
 	}
 	return nil
 }

@@ -6,14 +6,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jcmturner/gokrb5/v8/client"
-	krbconfig "github.com/jcmturner/gokrb5/v8/config"
-	"github.com/jcmturner/gokrb5/v8/gssapi"
-	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
-	"github.com/jcmturner/gokrb5/v8/keytab"
-	"github.com/jcmturner/gokrb5/v8/messages"
-	"github.com/jcmturner/gokrb5/v8/spnego"
-	"github.com/jcmturner/gokrb5/v8/types"
+	"github.com/oiweiwei/gokrb5.fork/v9/client"
+	krbconfig "github.com/oiweiwei/gokrb5.fork/v9/config"
+	"github.com/oiweiwei/gokrb5.fork/v9/gssapi"
+	"github.com/oiweiwei/gokrb5.fork/v9/iana/etypeID"
+	"github.com/oiweiwei/gokrb5.fork/v9/keytab"
+	"github.com/oiweiwei/gokrb5.fork/v9/messages"
+	"github.com/oiweiwei/gokrb5.fork/v9/spnego"
+	"github.com/oiweiwei/gokrb5.fork/v9/types"
 
 	"chronik/protocol/config"
 )
@@ -56,7 +56,7 @@ func TestKerberosLogin(t *testing.T) {
 	m := kerberosMechanism(t, keys)
 	var used []byte
 	for choice, want := range map[string]bool{"\x01\x00\x00\x00": true, "\x01\x00\x00\x00ann@OWN": true,
-		"\x01\x00\x00\x00admin": false, "\x04\x00\x00\x00": false, "\x01": false, "\x01\x00\x00\x00ann": false} {
+		"\x01\x00\x00\x00admin": true, "\x04\x00\x00\x00": false, "\x01": false, "\x01\x00\x00\x00ann": false} {
 		step := m.begin("127.0.0.1:1")
 		first, key := firstToken(keys, "kafka/node", "OWN", time.Hour)
 		if o := step(first); o.Err != nil || o.Done {
@@ -76,13 +76,29 @@ func TestKerberosLogin(t *testing.T) {
 		message []byte
 	}{
 		{"replay", used},
+		{`matches "ann@own"`, first(firstToken(keys, "kafka/node", "own", time.Hour))},
 		{"expired", first(firstToken(keys, "kafka/node", "OWN", -time.Hour))},
 		{"invalid ticket", first(firstToken(keys, "http/node", "OWN", time.Hour))},
 		{"invalid ticket", first(firstToken(keytabOf("other"), "kafka/node", "OWN", time.Hour))},
-		{`matches "ann@OTHER"`, first(firstToken(keys, "kafka/node", "OTHER", time.Hour))},
+		{"CRealm in Authenticator", first(firstToken(keys, "kafka/node", "OTHER", time.Hour))},
 	} {
 		if o := m.begin("127.0.0.1:1")(c.message); o.Err == nil || !strings.Contains(o.Err.Error(), c.want) {
 			t.Errorf("want %q, got %+v", c.want, o)
+		}
+	}
+}
+
+// TestKeyVersions: the ticket has version 1, and the keytab has the right key and a wrong one.
+func TestKeyVersions(t *testing.T) {
+	for versions, want := range map[[2]uint8]bool{{1, 2}: true, {5, 4}: true, {4, 5}: false, {2, 1}: false} {
+		keys := keytab.New()
+		must(0, keys.AddEntry("http/node", "OWN", "secret", time.Now(), 9, aes))
+		for i, password := range []string{"secret", "wrong"} {
+			must(0, keys.AddEntry("kafka/node", "OWN", password, time.Now(), versions[i], aes))
+		}
+		first, _ := firstToken(keytabOf("secret"), "kafka/node", "OWN", time.Hour)
+		if o := kerberosMechanism(t, keys).begin("127.0.0.1:1")(first); (o.Err == nil) != want {
+			t.Errorf("%v: %v", versions, o.Err)
 		}
 	}
 }

@@ -11,16 +11,17 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 
-	"github.com/jcmturner/gokrb5/v8/client"
-	krbconfig "github.com/jcmturner/gokrb5/v8/config"
-	ccache "github.com/jcmturner/gokrb5/v8/credentials"
-	"github.com/jcmturner/gokrb5/v8/gssapi"
-	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
-	"github.com/jcmturner/gokrb5/v8/keytab"
-	"github.com/jcmturner/gokrb5/v8/spnego"
-	"github.com/jcmturner/gokrb5/v8/types"
+	"github.com/oiweiwei/gokrb5.fork/v9/client"
+	krbconfig "github.com/oiweiwei/gokrb5.fork/v9/config"
+	ccache "github.com/oiweiwei/gokrb5.fork/v9/credentials"
+	"github.com/oiweiwei/gokrb5.fork/v9/gssapi"
+	"github.com/oiweiwei/gokrb5.fork/v9/iana/keyusage"
+	"github.com/oiweiwei/gokrb5.fork/v9/keytab"
+	"github.com/oiweiwei/gokrb5.fork/v9/spnego"
+	"github.com/oiweiwei/gokrb5.fork/v9/types"
 	ksasl "github.com/twmb/franz-go/pkg/sasl"
 
 	"chronik/protocol/sasl"
@@ -91,6 +92,7 @@ func newKerberos(p map[string]string) (*kerberos, error) {
 		name, realm, _ := strings.Cut(cmp.Or(p[jaasPrefix+"principal"], p["sasl.kerberos.principal"]), "@")
 		k.client = client.NewWithKeytab(name, cmp.Or(realm, settings.LibDefaults.DefaultRealm), keys, settings,
 			client.DisablePAFXFAST(true))
+		k.client.Credentials.WithEncryptionKey(newestKeys(keys, name+"@"+k.client.Credentials.Domain())...)
 		return k, k.client.Login()
 	}
 	file := strings.TrimPrefix(cmp.Or(os.Getenv("KRB5CCNAME"), fmt.Sprint("/tmp/krb5cc_", os.Getuid())), "FILE:")
@@ -100,6 +102,18 @@ func newKerberos(p map[string]string) (*kerberos, error) {
 	}
 	k.client, err = client.NewFromCCache(cache, settings, client.DisablePAFXFAST(true))
 	return k, err
+}
+
+// newestKeys returns a principal's keys, the highest version first. Like Java, a login does not insist on the version
+// that the KDC names.
+func newestKeys(file *keytab.Keytab, principal string) (keys []types.EncryptionKey) {
+	slices.SortStableFunc(file.Entries, func(a, b keytab.Entry) int { return cmp.Compare(b.KVNO, a.KVNO) })
+	for _, e := range file.Entries {
+		if e.Principal.String() == principal {
+			keys = append(keys, e.Key)
+		}
+	}
+	return keys
 }
 
 func (*kerberos) Name() string { return sasl.GSSAPI }
