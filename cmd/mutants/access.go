@@ -15,7 +15,7 @@ var accessMutants = []mutant{
 	{"ACL", "a refused topic is charged", "actors/throttle/mutations.go",
 		"charge.Refund()", "_ = charge", []string{"-count=1 -run TestRefusedTopicsAre ./actors/actortest"}},
 	{"ACL", "a PKCS12 trust store trusts the chain of its key", "protocol/keystore/pkcs12.go",
-		"marks[i] || c == own.Leaf", "marks[i] || own.Leaf != nil", []string{"-count=1 ./protocol/keystore"}},
+		`bag.attribute(oidTrusted) != ""`, "der != nil", []string{"-count=1 ./protocol/keystore"}},
 	{"ACL", "only the node's own certificate is checked for expiry", "actors/auth/certificates.go",
 		"slices.MinFunc(needed, byExpiry)", "needed[0]", []string{"-count=1 ./actors/auth"}},
 	{"ACL", "a listing of share offsets names hidden topics", "actors/group/share_offsets.go",

@@ -2,83 +2,116 @@ package keystore
 
 import (
 	"bytes"
-	"crypto"
 	"crypto/sha1"
-	"crypto/x509"
-	"encoding/binary"
-	"errors"
-	"unicode/utf16"
+	"crypto/subtle"
+	"slices"
 
-	jks "github.com/pavlo-v-chernykh/keystore-go/v4"
+	"golang.org/x/crypto/cryptobyte"
 )
 
-// openJKS loads a store. The library allocates the lengths that it reads before it verifies the store, so a
-// corrupt file could make it allocate gigabytes: the digest at the file's end is checked first.
-func openJKS(data []byte, password string) (jks.KeyStore, error) {
-	store := jks.New(jks.WithOrderedAliases())
-	if password == "" {
-		return store, errors.New("a JKS store needs its password")
-	}
-	var salted []byte
-	for _, c := range utf16.Encode([]rune(password)) {
-		salted = binary.BigEndian.AppendUint16(salted, c)
-	}
+// The kinds of entries of JKS and JCEKS, which have the same layout.
+const (
+	jksPrivateKey = 1 + iota
+	jksTrusted
+	jksSecretKey
+)
+
+// readJKS reads a JKS or JCEKS store. As in Java, its digest is checked only if there is a password.
+func readJKS(data []byte, password string) (*store, error) {
 	end := max(0, len(data)-sha1.Size)
-	digest := sha1.Sum(append(append(salted, "Mighty Aphrodite"...), data[:end]...))
-	if !bytes.Equal(digest[:], data[end:]) {
-		return store, errStorePassword
+	digest := sha1.Sum(slices.Concat(utf16BE(password), []byte("Mighty Aphrodite"), data[:end]))
+	if password != "" && !bytes.Equal(digest[:], data[end:]) {
+		return nil, errStorePassword
 	}
-	return store, store.Load(bytes.NewReader(data), []byte(password))
+	r := &jksReader{String: data[:end]}
+	var count uint32
+	ok := r.Skip(4) && r.ReadUint32(&r.version) && r.ReadUint32(&count)
+	for ; ok && count > 0; count-- {
+		ok = r.entry()
+	}
+	if !ok || !r.Empty() {
+		return nil, errCorrupt
+	}
+	return &r.store, nil
 }
 
-// jksKeyPair returns the first key entry by alias.
-func jksKeyPair(data []byte, storePassword, keyPassword string) (crypto.PrivateKey, []*x509.Certificate, error) {
-	store, err := openJKS(data, storePassword)
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, alias := range store.Aliases() {
-		if !store.IsPrivateKeyEntry(alias) {
-			continue
-		}
-		entry, err := store.GetPrivateKeyEntry(alias, []byte(keyPassword))
-		if err != nil {
-			return nil, nil, errKeyPassword
-		}
-		key, err := x509.ParsePKCS8PrivateKey(entry.PrivateKey)
-		if err != nil {
-			return nil, nil, err
-		}
-		chain, err := parseJKSCertificates(entry.CertificateChain)
-		return key, chain, err
-	}
-	return nil, nil, errNoKey
+// jksReader's methods report whether the data was complete.
+type jksReader struct {
+	cryptobyte.String
+	version uint32
+	store   store
 }
 
-// jksCertificates returns the trusted certificates and, like Java, the first one of each key entry.
-func jksCertificates(data []byte, password string) ([]*x509.Certificate, error) {
-	store, err := openJKS(data, password)
-	if err != nil {
-		return nil, err
+func (r *jksReader) entry() bool {
+	const timestampSize = 8
+	var kind, length uint32
+	var alias cryptobyte.String
+	if !r.ReadUint32(&kind) || !r.ReadUint16LengthPrefixed(&alias) || !r.Skip(timestampSize) {
+		return false
 	}
-	var all []jks.Certificate
-	for _, alias := range store.Aliases() {
-		if entry, err := store.GetTrustedCertificateEntry(alias); err == nil {
-			all = append(all, entry.Certificate)
-		} else if chain, err := store.GetPrivateKeyEntryCertificateChain(alias); err == nil && len(chain) > 0 {
-			all = append(all, chain[0])
+	switch kind {
+	case jksPrivateKey:
+		key := keyEntry{alias: string(alias), encrypted: true}
+		ok := r.array(&key.der) && r.ReadUint32(&length)
+		for ; ok && length > 0; length-- {
+			ok = r.certificate(&key.chain)
 		}
+		r.store.keys = append(r.store.keys, key)
+		return ok
+	case jksTrusted:
+		return r.certificate(&r.store.trusted)
+	case jksSecretKey:
+		return r.skipSealedObject()
 	}
-	return parseJKSCertificates(all)
+	return false
 }
 
-func parseJKSCertificates(in []jks.Certificate) (out []*x509.Certificate, err error) {
-	for _, raw := range in {
-		c, err := x509.ParseCertificate(raw.Content)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, c)
+func (r *jksReader) array(out *[]byte) bool {
+	var n uint32
+	return r.ReadUint32(&n) && r.ReadBytes(out, int(n))
+}
+
+func (r *jksReader) skipText() bool { return r.ReadUint16LengthPrefixed(new(cryptobyte.String)) }
+
+func (r *jksReader) certificate(list *[][]byte) bool {
+	var der []byte
+	ok := (r.version == 1 || r.skipText()) && r.array(&der)
+	*list = append(*list, der)
+	return ok
+}
+
+// skipSealedObject skips a serialized javax.crypto.SealedObject: class descriptions, two byte arrays and two strings.
+func (r *jksReader) skipSealedObject() bool {
+	const (
+		arrayClass      = "ur\x00\x02[B"
+		restOfClass     = 13
+		referenceTag    = 0x71
+		handleSize      = 4
+		secondArrayHead = 2 + handleSize
+	)
+	_, rest, ok := bytes.Cut(r.String, []byte(arrayClass))
+	r.String = rest
+	ok = ok && r.Skip(restOfClass) && r.array(new([]byte)) && r.Skip(secondArrayHead) && r.array(new([]byte))
+	for range 2 {
+		var tag uint8
+		ok = ok && r.ReadUint8(&tag) && (tag == referenceTag && r.Skip(handleSize) || r.skipText())
 	}
-	return out, nil
+	return ok
+}
+
+// decryptJKSKey decrypts a salt, the key under a stream of SHA-1 digests, and a checksum.
+func decryptJKSKey(data []byte, password string) ([]byte, error) {
+	if len(data) < 2*sha1.Size {
+		return nil, errCorrupt
+	}
+	secret, end := utf16BE(password), len(data)-sha1.Size
+	stream, key := [sha1.Size]byte(data), slices.Clone(data[sha1.Size:end])
+	for chunk := range slices.Chunk(key, sha1.Size) {
+		stream = sha1.Sum(slices.Concat(secret, stream[:]))
+		subtle.XORBytes(chunk, chunk, stream[:])
+	}
+	if sha1.Sum(slices.Concat(secret, key)) != [sha1.Size]byte(data[end:]) {
+		return nil, errKeyPassword
+	}
+	return key, nil
 }

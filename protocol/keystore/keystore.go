@@ -1,5 +1,3 @@
-// Package keystore reads the key stores and trust stores that Kafka's ssl.* settings name: PEM, PKCS12 and JKS.
-// The format is recognized by the content. Errors never contain a key or a password.
 package keystore
 
 import (
@@ -13,14 +11,11 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
-
-	"github.com/youmark/pkcs8"
-	"software.sslmate.com/src/go-pkcs12"
 )
 
 var (
-	errFormat        = errors.New("not a PEM, PKCS12 or JKS file")
+	errFormat        = errors.New("not a PEM, PKCS12, JKS or JCEKS file")
+	errCorrupt       = errors.New("incomplete or corrupt store")
 	errNoKey         = errors.New("no private key found")
 	errNoCertificate = errors.New("no certificate found")
 	errStorePassword = errors.New("wrong store password, or corrupt store")
@@ -29,36 +24,50 @@ var (
 	ErrMismatch = errors.New("the private key does not match the certificate")
 )
 
-func isJKS(data []byte) bool { return bytes.HasPrefix(data, []byte{0xfe, 0xed, 0xfe, 0xed}) }
-func isPEM(data []byte) bool { return bytes.Contains(data, []byte("-----BEGIN ")) }
+func isJKS(data []byte) bool {
+	return bytes.HasPrefix(data, []byte("\xfe\xed\xfe\xed")) || bytes.HasPrefix(data, []byte("\xce\xce\xce\xce"))
+}
+
+func isPEM(data []byte) bool {
+	return !isJKS(data) && !isPKCS12(data) && bytes.Contains(data, []byte("-----BEGIN "))
+}
 
 // isPKCS12 reports whether data begins like an ASN.1 sequence of more than 127 bytes.
 func isPKCS12(data []byte) bool { return len(data) > 1 && data[0] == 0x30 && data[1] >= 0x80 }
 
-// KeyPair returns the private key of a key store with its certificate chain. An empty keyPassword means
-// storePassword.
-func KeyPair(data []byte, storePassword, keyPassword string) (*tls.Certificate, error) {
-	var key crypto.PrivateKey
-	var chain []*x509.Certificate
-	var err error
-	switch keyPassword = cmp.Or(keyPassword, storePassword); {
-	case isJKS(data):
-		key, chain, err = jksKeyPair(data, storePassword, keyPassword)
-	case isPKCS12(data):
-		var first *x509.Certificate
-		key, first, chain, err = pkcs12.DecodeChain(data, storePassword)
-		chain, err = slices.Insert(chain, 0, first), pkcs12Error(err)
-	case isPEM(data):
-		if chain, err = pemCertificates(data); err == nil {
-			key, err = pemKey(data, keyPassword)
+// KeyPairs returns the private keys of a key store with their certificate chains; there is at least one. An empty
+// keyPassword means storePassword.
+func KeyPairs(data []byte, storePassword, keyPassword string) ([]tls.Certificate, error) {
+	keyPassword = cmp.Or(keyPassword, storePassword)
+	if !isPEM(data) {
+		s, err := readStore(data, storePassword)
+		if err != nil {
+			return nil, err
 		}
-	default:
-		err = errFormat
+		return s.pairs(storePassword, keyPassword)
 	}
+	chain, err := pemCertificates(data)
 	if err != nil {
 		return nil, err
 	}
-	return pair(key, chain)
+	key, err := pemKey(data, keyPassword)
+	if err != nil {
+		return nil, err
+	}
+	p, err := pair(key, chain)
+	if err != nil {
+		return nil, err
+	}
+	return []tls.Certificate{*p}, nil
+}
+
+// KeyPair returns the first of KeyPairs.
+func KeyPair(data []byte, storePassword, keyPassword string) (*tls.Certificate, error) {
+	pairs, err := KeyPairs(data, storePassword, keyPassword)
+	if err != nil {
+		return nil, err
+	}
+	return &pairs[0], nil
 }
 
 // pair puts the key's own certificate first. Stores may have the certificate of their CA anywhere.
@@ -82,21 +91,19 @@ func pair(key crypto.PrivateKey, chain []*x509.Certificate) (*tls.Certificate, e
 }
 
 // Certificates returns the certificates of a trust store; there is at least one.
-func Certificates(data []byte, password string) (certs []*x509.Certificate, err error) {
-	switch {
-	case isJKS(data):
-		certs, err = jksCertificates(data, password)
-	case isPKCS12(data):
-		certs, err = pkcs12Certificates(data, password)
-	case isPEM(data):
-		certs, err = pemCertificates(data)
-	default:
-		err = errFormat
+func Certificates(data []byte, password string) ([]*x509.Certificate, error) {
+	if isPEM(data) {
+		return pemCertificates(data)
 	}
-	if err == nil && len(certs) == 0 {
-		err = errNoCertificate
+	s, err := readStore(data, password)
+	if err != nil {
+		return nil, err
 	}
-	return certs, err
+	anchors := s.anchors()
+	if len(anchors) == 0 && len(s.loose) > 0 {
+		return nil, errors.New("no certificate is marked as trusted; add the CA with keytool -importcert, or use PEM")
+	}
+	return parseCertificates(anchors)
 }
 
 // Pool returns the certificates of a trust store as a pool.
@@ -110,13 +117,6 @@ func Pool(data []byte, password string) (*x509.CertPool, error) {
 		pool.AddCert(c)
 	}
 	return pool, nil
-}
-
-func pkcs12Error(err error) error {
-	if errors.Is(err, pkcs12.ErrIncorrectPassword) {
-		return errStorePassword
-	}
-	return err
 }
 
 // pemBlock matches a PEM block whose line breaks may be lost, as in the value of a property.
@@ -139,24 +139,18 @@ func pemBlocks(data []byte) (out []*pem.Block, err error) {
 	return out, nil
 }
 
-func pemCertificates(data []byte) (certs []*x509.Certificate, err error) {
+func pemCertificates(data []byte) ([]*x509.Certificate, error) {
 	blocks, err := pemBlocks(data)
 	if err != nil {
 		return nil, err
 	}
+	var all [][]byte
 	for _, b := range blocks {
 		if b.Type == "CERTIFICATE" {
-			c, err := x509.ParseCertificate(b.Bytes)
-			if err != nil {
-				return nil, err
-			}
-			certs = append(certs, c)
+			all = append(all, b.Bytes)
 		}
 	}
-	if len(certs) == 0 {
-		return nil, errNoCertificate
-	}
-	return certs, nil
+	return parseCertificates(all)
 }
 
 func pemKey(data []byte, password string) (crypto.PrivateKey, error) {
@@ -170,23 +164,8 @@ func pemKey(data []byte, password string) (crypto.PrivateKey, error) {
 		case "EC PRIVATE KEY":
 			return x509.ParseECPrivateKey(b.Bytes)
 		case "ENCRYPTED PRIVATE KEY":
-			return decryptKey(b.Bytes, password)
+			return keyEntry{der: b.Bytes, encrypted: true}.key(password)
 		}
 	}
 	return nil, cmp.Or(err, errNoKey)
-}
-
-func decryptKey(der []byte, password string) (key crypto.PrivateKey, err error) {
-	defer func() {
-		if recover() != nil { // the library passes unchecked lengths to the cipher
-			key, err = nil, errKeyPassword
-		}
-	}()
-	if password == "" {
-		return nil, errKeyPassword
-	}
-	if key, _, err = pkcs8.ParsePrivateKey(der, []byte(password)); err != nil {
-		return nil, fmt.Errorf("%w (%s)", errKeyPassword, strings.TrimPrefix(err.Error(), "pkcs8: "))
-	}
-	return key, nil
 }

@@ -1,142 +1,122 @@
 package keystore
 
 import (
-	"crypto/aes"
-	"crypto/cipher"
-	"crypto/pbkdf2"
-	"crypto/sha256"
-	"crypto/x509"
+	"crypto/hmac"
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"errors"
 	"slices"
-	"strings"
-
-	"software.sslmate.com/src/go-pkcs12"
 )
 
 const (
-	oidData       = "1.2.840.113549.1.7.1"
-	oidCertBag    = "1.2.840.113549.1.12.10.1.3"
-	oidPBES2      = "1.2.840.113549.1.5.13"
-	oidHMACSHA256 = "1.2.840.113549.2.9"
-	oidAES256     = "2.16.840.1.101.3.4.1.42"
+	oidData            = "1.2.840.113549.1.7.1"
+	oidKeyBag          = "1.2.840.113549.1.12.10.1.1"
+	oidEncryptedKeyBag = "1.2.840.113549.1.12.10.1.2"
+	oidCertBag         = "1.2.840.113549.1.12.10.1.3"
+	oidAlias           = "1.2.840.113549.1.9.20"
+	oidKeyID           = "1.2.840.113549.1.9.21"
+	oidPBMAC1          = "1.2.840.113549.1.5.14"
 	// oidTrusted is the attribute with which Java marks a trusted certificate entry.
 	oidTrusted = "2.16.840.1.113894.746875.1.1"
 )
 
-var errOtherCipher = errors.New("the certificates are not encrypted with AES-256 and HMAC-SHA-256")
-
-// pkcs12Certificates returns what Java trusts: the trusted certificate entries, and the certificate of a key entry
-// without the rest of its chain.
-func pkcs12Certificates(data []byte, password string) ([]*x509.Certificate, error) {
-	certs, err := pkcs12.DecodeTrustStore(data, password)
-	if err == nil {
-		return certs, nil
-	}
-	key, first, others, keyErr := pkcs12.DecodeChain(data, password) // also verifies the store's MAC
-	if keyErr != nil {
-		return nil, pkcs12Error(err)
-	}
-	all := slices.Insert(others, 0, first)
-	own, err := pair(key, all)
-	if err != nil {
-		return nil, err
-	}
-	marks, err := trustMarks(data, password)
-	if errors.Is(err, errOtherCipher) {
-		marks, err = inferTrustMarks(data, password, all, slices.Index(all, own.Leaf)), nil
-	}
-	if err != nil || len(marks) != len(all) {
-		return nil, errors.New("cannot tell which certificates are trusted; use a trust store without a private key")
-	}
-	for i, c := range all {
-		if marks[i] || c == own.Leaf {
-			certs = append(certs, c)
-		}
-	}
-	return certs, nil
-}
-
-// inferTrustMarks is trustMarks for legacy ciphers. Java writes the key's chain in one piece, which begins at leaf.
-// An entry that may as well be part of the chain is not trusted.
-func inferTrustMarks(data []byte, password string, all []*x509.Certificate, leaf int) []bool {
-	marks := make([]bool, len(all))
-	_, err := pkcs12.ToPEM(data, password) //nolint:staticcheck // only its error reveals the attribute
-	if err == nil || !strings.HasSuffix(err.Error(), oidTrusted) {
-		return marks
-	}
-	end := leaf + 1
-	for end < len(all) && all[end].Subject.String() == all[end-1].Issuer.String() && !all[end].Equal(all[end-1]) {
-		end++
-	}
-	if end-leaf == len(all) { // but one is marked
-		end--
-	}
-	for i := range all {
-		marks[i] = i < leaf || i >= end
-	}
-	return marks
-}
-
-// contentInfo and safeBag are from RFC 7292.
+// These are from RFC 7292.
 type (
 	contentInfo struct {
 		Type    asn1.ObjectIdentifier
 		Content asn1.RawValue `asn1:"tag:0,explicit"`
 	}
+	macData struct {
+		MAC        protected
+		Salt       []byte
+		Iterations int `asn1:"optional,default:1"`
+	}
 	safeBag struct {
 		Type       asn1.ObjectIdentifier
-		Value      asn1.RawValue  `asn1:"tag:0,explicit"`
-		Attributes []bagAttribute `asn1:"set,optional"`
+		Value      asn1.RawValue `asn1:"tag:0,explicit"`
+		Attributes []struct {
+			Type   asn1.ObjectIdentifier
+			Values []asn1.RawValue `asn1:"set"`
+		} `asn1:"set,optional"`
 	}
-	bagAttribute struct{ Type asn1.ObjectIdentifier }
 )
 
-// trustMarks reports for each certificate of a store whether it is a trusted entry. The library drops that attribute
-// if the store has a key.
-func trustMarks(data []byte, password string) (marks []bool, err error) {
+// attribute returns the encoded value of an attribute, or "".
+func (b *safeBag) attribute(oid string) string {
+	for _, a := range b.Attributes {
+		if a.Type.String() == oid && len(a.Values) > 0 {
+			return string(a.Values[0].Bytes)
+		}
+	}
+	return ""
+}
+
+// decode reports whether der begins with a value of out's type.
+func decode[T any](der []byte, out *T) bool {
+	_, err := asn1.Unmarshal(der, out)
+	return err == nil
+}
+
+// readPKCS12 reads a store. As in Java, its MAC is checked only if there is a password.
+func readPKCS12(data []byte, text string) (*store, error) {
 	var pfx struct {
 		Version int
 		Safes   contentInfo
+		MAC     macData `asn1:"optional"`
 	}
-	if _, err := asn1.Unmarshal(data, &pfx); err != nil {
-		return nil, err
+	var content []byte
+	var safes []contentInfo
+	if !decode(data, &pfx) || !decode(pfx.Safes.Content.Bytes, &content) || !decode(content, &safes) {
+		return nil, errors.New("corrupt store, or not PKCS12 in DER; rewrite it with keytool -importkeystore")
 	}
-	safes, err := contents[contentInfo](pfx.Safes, password)
-	if err != nil {
-		return nil, err
+	if text != "" && pfx.MAC.MAC.Algorithm.Algorithm != nil {
+		if err := pfx.MAC.verify(content, spellings(text)[0]); err != nil {
+			return nil, err
+		}
 	}
+	var bags []safeBag
 	for _, safe := range safes {
-		bags, err := contents[safeBag](safe, password)
+		more, err := safe.bags(text)
 		if err != nil {
 			return nil, err
 		}
-		for _, bag := range bags {
-			if bag.Type.String() == oidCertBag {
-				marks = append(marks,
-					slices.ContainsFunc(bag.Attributes, func(a bagAttribute) bool { return a.Type.String() == oidTrusted }))
-			}
+		bags = append(bags, more...)
+	}
+	return storeOfBags(bags)
+}
+
+func (m *macData) verify(content []byte, p password) (err error) {
+	algorithm := m.MAC.Algorithm
+	var key []byte
+	if algorithm.Algorithm.String() == oidPBMAC1 {
+		var params pbes2Params
+		if !decode(algorithm.Parameters.FullBytes, &params) {
+			return errCorrupt
 		}
+		if key, err = deriveKey(params.KDF, p, 0); err != nil {
+			return err
+		}
+		algorithm = params.Scheme
 	}
-	return marks, nil
+	h := hashes[algorithm.Algorithm.String()]
+	switch {
+	case h == nil:
+		return unsupported(algorithm)
+	case m.Iterations > maxIterations:
+		return errCorrupt
+	case key == nil:
+		key = pbeParams{m.Salt, m.Iterations}.pkcs12Key(h, p, purposeMAC, h().Size())
+	}
+	mac := hmac.New(h, key)
+	mac.Write(content)
+	if !hmac.Equal(mac.Sum(nil), m.MAC.Data) {
+		return errStorePassword
+	}
+	return nil
 }
 
-func contents[T contentInfo | safeBag](c contentInfo, password string) (list []T, err error) {
+func (c *contentInfo) bags(text string) (bags []safeBag, err error) {
 	var der []byte
-	if c.Type.String() == oidData {
-		_, err = asn1.Unmarshal(c.Content.Bytes, &der)
-	} else {
-		der, err = decryptSafe(c.Content.Bytes, password)
-	}
-	if err == nil {
-		_, err = asn1.Unmarshal(der, &list) // the rest is padding
-	}
-	return list, err
-}
-
-// decryptSafe decrypts what keytool and OpenSSL write by default.
-func decryptSafe(der []byte, password string) ([]byte, error) {
 	var safe struct {
 		Version int
 		Info    struct {
@@ -145,42 +125,61 @@ func decryptSafe(der []byte, password string) ([]byte, error) {
 			Content   []byte `asn1:"tag:0"`
 		}
 	}
-	var pbes2 struct {
-		KDF struct {
-			Type   asn1.ObjectIdentifier
-			Params struct {
-				Salt       []byte
-				Iterations int
-				KeyLength  int                      `asn1:"optional"`
-				PRF        pkix.AlgorithmIdentifier `asn1:"optional"`
-			}
-		}
-		Cipher struct {
-			Type asn1.ObjectIdentifier
-			IV   []byte
-		}
+	if c.Type.String() == oidData && decode(c.Content.Bytes, &der) && decode(der, &bags) {
+		return bags, nil
 	}
-	if _, err := asn1.Unmarshal(der, &safe); err != nil {
-		return nil, err
+	if !decode(c.Content.Bytes, &safe) {
+		return nil, errCorrupt
 	}
-	_, err := asn1.Unmarshal(safe.Info.Algorithm.Parameters.FullBytes, &pbes2)
-	kdf, text := &pbes2.KDF.Params, safe.Info.Content
-	if err != nil || safe.Info.Algorithm.Algorithm.String() != oidPBES2 ||
-		kdf.PRF.Algorithm.String() != oidHMACSHA256 || pbes2.Cipher.Type.String() != oidAES256 {
-		return nil, errOtherCipher
-	}
-	if len(pbes2.Cipher.IV) != aes.BlockSize || len(text)%aes.BlockSize != 0 {
+	der, err = protected{safe.Info.Algorithm, safe.Info.Content}.open(text)
+	if errors.Is(err, errKeyPassword) || err == nil && !decode(der, &bags) {
 		return nil, errStorePassword
 	}
-	key, err := pbkdf2.Key(sha256.New, password, kdf.Salt, kdf.Iterations, 32)
-	if err != nil {
-		return nil, err
+	return bags, err
+}
+
+// storeOfBags matches keys with their certificates. Any other certificate is trusted only if it is marked so.
+func storeOfBags(bags []safeBag) (*store, error) {
+	s := &store{}
+	var keys, certificates []safeBag
+	for _, bag := range bags {
+		switch bag.Type.String() {
+		case oidKeyBag, oidEncryptedKeyBag:
+			keys = append(keys, bag)
+		case oidCertBag:
+			var c contentInfo
+			var der []byte
+			if !decode(bag.Value.Bytes, &c) || !decode(c.Content.Bytes, &der) {
+				return nil, errCorrupt
+			}
+			certificates, s.loose = append(certificates, bag), append(s.loose, der)
+			if bag.attribute(oidTrusted) != "" {
+				s.trusted = append(s.trusted, der)
+			}
+		}
 	}
-	block, err := aes.NewCipher(key)
-	if err != nil {
-		return nil, err
+	for _, bag := range keys {
+		key := keyEntry{alias: bag.attribute(oidAlias), der: bag.Value.Bytes, encrypted: bag.Type.String() != oidKeyBag}
+		if at := certificateOf(bag, certificates, len(keys) == 1); at >= 0 {
+			key.chain = [][]byte{s.loose[at]}
+		}
+		s.keys = append(s.keys, key)
 	}
-	plain := make([]byte, len(text))
-	cipher.NewCBCDecrypter(block, pbes2.Cipher.IV).CryptBlocks(plain, text)
-	return plain, nil
+	return s, nil
+}
+
+// certificateOf returns the index of a key's certificate, or -1. Key ids are not always unique, or present.
+func certificateOf(key safeBag, certificates []safeBag, onlyKey bool) int {
+	for _, attributes := range [][]string{{oidKeyID, oidAlias}, {oidKeyID}, {oidAlias}} {
+		for at, c := range certificates {
+			differs := func(oid string) bool { return key.attribute(oid) == "" || key.attribute(oid) != c.attribute(oid) }
+			if !slices.ContainsFunc(attributes, differs) {
+				return at
+			}
+		}
+	}
+	if onlyKey && len(certificates) > 0 && key.attribute(oidKeyID)+certificates[0].attribute(oidKeyID) == "" {
+		return 0
+	}
+	return -1
 }

@@ -33,9 +33,6 @@ func TestTrustsWhatJavaTrusts(t *testing.T) {
 	}
 	for _, name := range names {
 		want := strings.Split(strings.TrimSuffix(name, ".p12"), "-")[2:]
-		if filepath.Base(name) == "legacy.keyfirst-1-ca-node-other.p12" { // looks like legacy.keyfirst-2-node-other.p12
-			want = want[1:]
-		}
 		var got []string
 		for _, c := range must(Certificates(must(os.ReadFile(name)), "secret")) {
 			got = append(got, c.Subject.CommonName)
@@ -45,14 +42,4 @@ func TestTrustsWhatJavaTrusts(t *testing.T) {
 			t.Errorf("%s: trusts %v", name, got)
 		}
 	}
-}
-
-func FuzzTrustMarks(f *testing.F) {
-	id := pki.NewCA(f)
-	f.Add(must(pkcs12.Passwordless.Encode(id.Key, id.Certificate, nil, "")))
-	f.Fuzz(func(t *testing.T, data []byte) {
-		if marks, err := trustMarks(data, ""); err != nil && marks != nil {
-			t.Error("a corrupt store has certificates")
-		}
-	})
 }
