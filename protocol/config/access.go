@@ -1,7 +1,6 @@
 package config
 
 import (
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -31,6 +30,7 @@ type Access struct {
 	ConnectionRate         int // new connections per second and node
 	ConnectionsPerIP       int
 	ConnectionsByIP        map[string]int // overrides ConnectionsPerIP
+	byListener             map[string]ListenerLimits
 }
 
 // NeedsFreshness reports whether the node must know how old its metadata is.
@@ -56,7 +56,7 @@ var accessRows = []row{
 	{name: "authorizer.class.name", typ: TypeString, check: checkAuthorizer,
 		broker: func(b *Broker, v value) { b.Access.Authorize = v.text != "" },
 		doc:    "Set it to " + StandardAuthorizer + " on every node to enforce ACLs."},
-	{name: "super.users", typ: TypeString, own: true, check: checkSuperUsers,
+	{name: "super.users", typ: TypeString, own: true, check: checkSuperUsers, warn: commaInSuperUsers,
 		broker: func(b *Broker, v value) { b.Access.Policy.SuperUsers = superUsers(v.text) },
 		doc:    "Principals that may do everything whatever the ACLs say, separated by semicolons."},
 	{name: "allow.everyone.if.no.acl.found", typ: TypeBoolean, def: "false", own: true,
@@ -127,15 +127,18 @@ func superUsers(text string) (out []string) {
 
 func checkSuperUsers(name string, v value) error {
 	for _, user := range superUsers(v.text) {
-		err := acl.ValidatePrincipal(user)
-		if strings.Contains(strings.ReplaceAll(user, " ", ""), ",User:") {
-			err = errors.New("separate principals with semicolons, since the names in certificates contain commas")
-		}
-		if err != nil {
+		if err := acl.ValidatePrincipal(user); err != nil {
 			return refuse(name, "Invalid value %s for configuration %s: %v", v.text, name, err)
 		}
 	}
 	return nil
+}
+
+func commaInSuperUsers(v value) string {
+	if !strings.Contains(strings.ReplaceAll(v.text, " ", ""), ",User:") {
+		return ""
+	}
+	return "A comma is part of the principal's name, as in Kafka; separate principals with semicolons."
 }
 
 func checkStaleness(name string, v value) error {

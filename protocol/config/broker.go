@@ -31,7 +31,7 @@ func clampDuration(n int64, unit time.Duration) time.Duration {
 }
 
 // brokerRows are the broker configs of Kafka 4.3 that are accepted, by name. The others are in refused.go.
-var brokerRows = byName(generalRows, listenerRows, controllerRows, securityRows, accessRows, tokenRows,
+var brokerRows = byName(generalRows, listenerRows, controllerRows, securityRows, accessRows, tokenRows, providerRows,
 	brokerGroupRows, brokerShareRows, brokerStreamsRows, tieringRows, remoteFetchRows, backupRows, retiredRows,
 	autopilotRows, noEffectRows(noEffect), noEffectRows(securityNoEffect))
 
@@ -219,6 +219,9 @@ func findBroker(name string) *row {
 	if r := listenerRow(name); r != nil {
 		return r
 	}
+	if r := providerRow(name); r != nil {
+		return r
+	}
 	if why, ok := refusedBroker[name]; ok {
 		return &row{name: name, typ: TypeString, why: why}
 	}
@@ -311,7 +314,7 @@ func ValidateBroker(configs map[string]string, clusterDefault bool, b *Broker) e
 		case err != nil:
 			return err
 		case r.update == readOnly:
-			return refuse(name, "Cannot update these configs dynamically: [%s]", name)
+			return refuse(name, "Cannot update these configs dynamically: [%s]%s", name, reloadHint(name))
 		case r.update == perBroker && clusterDefault:
 			return refuse(name, "Cannot update these configs at default cluster level: [%s]", name)
 		}
@@ -322,6 +325,9 @@ func ValidateBroker(configs map[string]string, clusterDefault bool, b *Broker) e
 	}
 	next, _ := EffectiveBroker(&Settings{Kafka: b.from.static}, cluster, own)
 	if err := next.Access.contradiction(); err != nil {
+		return err
+	}
+	if err := next.Access.checkListenerOpen(b.from.static); err != nil {
 		return err
 	}
 	return next.TopicDefaults.contradiction()
@@ -340,6 +346,7 @@ func EffectiveBroker(static *Settings, clusterDefault, own map[string]string) (*
 			b.useStore()
 		}
 	}
+	b.Access.setListenerLimits(b.from.static, clusterDefault, own)
 	var problem error
 	for i := range brokerRows {
 		r := &brokerRows[i]

@@ -104,9 +104,10 @@ func describeTopic(overrides map[string]string, b *Broker, choose func([]Synonym
 
 // DescribeBroker returns the configs of a broker, sorted by name.
 func DescribeBroker(b *Broker) []Described {
-	out := make([]Described, 0, len(brokerRows))
-	for i := range brokerRows {
-		r := &brokerRows[i]
+	rows := byName(brokerRows, b.from.listenerConfigRows())
+	out := make([]Described, 0, len(rows))
+	for i := range rows {
+		r := &rows[i]
 		d := Described{Name: r.name, Source: SourceDefault, Type: r.typ, Doc: r.description(), ReadOnly: r.update == readOnly || isIdentity(r),
 			Sensitive: r.typ == TypePassword}
 		chain := []string{r.name}
@@ -119,6 +120,7 @@ func DescribeBroker(b *Broker) []Described {
 			d.Source = d.Synonyms[0].Source
 		}
 		d.Value, _ = b.from.resolve(r.name)
+		b.hideProvided(&d)
 		if d.Sensitive {
 			d.Value = nil
 			for i := range d.Synonyms {
@@ -135,7 +137,7 @@ func DescribeBroker(b *Broker) []Described {
 func DescribeClusterDefault(configs map[string]string) []Described {
 	var out []Described
 	for _, name := range sortedKeys(configs) {
-		r := find(brokerRows, name)
+		r := findBroker(name)
 		if r == nil {
 			continue
 		}

@@ -10,6 +10,7 @@
 //  3. Settings that describe a cluster never start a single node.
 //  4. Load reads only what Given hands it.
 //  5. A name, flag or variable has one row, and no table changes after its declaration.
+//  6. References to config providers are resolved only in static settings, never in a value from a request.
 //
 // # Where to change what
 //
@@ -24,6 +25,8 @@
 //	sources.go      precedence of flags, overrides, variables and the file
 //	properties.go   the file's syntax
 //	environment.go  CHRONIK_*, KAFKA_* and KAFKA_CFG_* variables
+//	providers.go    references to config providers
+//	jaas.go         the JAAS file
 //	unknown.go      unknown keys
 //	controller.go   a KRaft node's controller listener and voters
 //	zookeeper.go    files of Kafka before 4.0

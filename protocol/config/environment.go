@@ -166,7 +166,7 @@ func (l *loader) readKafkaVariables() (shared map[string]setting) {
 		case secures(key) && !brokerOnly.MatchString(key):
 			shared[key] = p
 			continue
-		case slices.Contains(clientKeys, key):
+		case slices.Contains(clientKeys, key) && !providerReference.MatchString(p.value):
 			if _, _, err := acceptBroker(key, p.value); err != nil {
 				l.notice(slog.LevelWarn, "ignoring variable that is not valid for a broker",
 					slog.String("setting", v.name), slog.String("error", err.Error()))

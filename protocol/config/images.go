@@ -78,11 +78,8 @@ func (l *loader) warnOfImageUsers() {
 		return
 	}
 	warn := func(variable string) {
-		l.notice(slog.LevelWarn, "ignoring users from a JAAS file or an image's variable; define them with "+
+		l.notice(slog.LevelWarn, "ignoring users from an image's variable; define them with "+
 			"--initial-users-file or sasl.jaas.config", slog.String("setting", variable))
-	}
-	if strings.Contains(l.given.Env("KAFKA_OPTS"), "java.security.auth.login.config") {
-		warn("KAFKA_OPTS")
 	}
 	if l.given.Env("KAFKA_CLIENT_USERS") != "" {
 		warn("KAFKA_CLIENT_USERS")

@@ -26,6 +26,11 @@ type Given struct {
 // about it.
 func Load(g Given) (*Settings, error) {
 	l := &loader{given: g, options: map[string]setting{}, properties: map[string]setting{}, s: &Settings{Mode: g.Mode}}
+	l.resolved = map[string]setting{}
+	return l.providers.redacted(l.load())
+}
+
+func (l *loader) load() (*Settings, error) {
 	if err := l.readSources(); err != nil {
 		return nil, err
 	}
@@ -80,6 +85,8 @@ type loader struct {
 	controller string
 	s          *Settings
 	problems   []error
+	providers  providers
+	resolved   map[string]setting // the properties whose references were replaced
 }
 
 func (l *loader) fail(format string, args ...any) {

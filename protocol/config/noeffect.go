@@ -154,9 +154,6 @@ var noEffect = []noEffectGroup{
 	{"Two-phase commit is not implemented.", []row{
 		{name: "transaction.two.phase.commit.enable", typ: TypeBoolean, def: "false"},
 	}},
-	{"Config providers are not supported; a value that refers to one is refused.", []row{
-		{name: "config.providers", typ: TypeList, update: clusterWide},
-	}},
 }
 
 func noEffectRows(groups []noEffectGroup) (out []row) {

@@ -8,7 +8,7 @@ var refused = []struct{ why, names string }{
 	{"Java plugins cannot be loaded; remove the setting, and enforce the policy with ACLs and quotas", `
 		alter.config.policy.class.name client.quota.callback.class create.topic.policy.class.name`},
 	{"this TLS setting is not implemented; remove it if the default is acceptable", `
-		security.providers ssl.engine.factory.class ssl.provider ssl.secure.random.implementation`},
+		security.providers ssl.engine.factory.class ssl.provider`},
 }
 
 // refusedBroker has the reasons of refused by config name.

@@ -18,12 +18,12 @@ var securityRows = []row{
 	{name: "ssl.keystore.location", typ: TypeString, none: true, atStart: true, own: true,
 		doc: "File with a TLS listener's key and certificate chain: PEM, PKCS12 or JKS. It is reloaded when it changes."},
 	{name: "ssl.keystore.type", typ: TypeString, def: "JKS", atStart: true, own: true,
-		check: anyCaseOf("JKS", "PKCS12", "PEM"),
-		doc:   "JKS, PKCS12 or PEM. The format is recognized by the content in any case."},
+		check: anyCaseOf("JKS", "JCEKS", "PKCS12", "PEM"),
+		doc:   "JKS, JCEKS, PKCS12 or PEM. The format is recognized by the content in any case."},
 	{name: "ssl.keystore.password", typ: TypePassword, none: true, atStart: true, own: true,
 		doc: "Password of a PKCS12 or JKS key store."},
 	{name: "ssl.key.password", typ: TypePassword, none: true, atStart: true, own: true,
-		doc: "Password of the private key in a JKS or PEM key store."},
+		doc: "Password of the private key, if it is not the store's."},
 	{name: "ssl.key.location", typ: TypeString, none: true, atStart: true, own: true,
 		doc: "PEM file with the private key, if ssl.keystore.location has only the certificates."},
 	{name: "ssl.keystore.key", typ: TypePassword, none: true, atStart: true, own: true,
@@ -33,8 +33,8 @@ var securityRows = []row{
 	{name: "ssl.truststore.location", typ: TypeString, none: true, atStart: true, own: true,
 		doc: "File with the CAs of client certificates: PEM, PKCS12 or JKS. It is reloaded when it changes."},
 	{name: "ssl.truststore.type", typ: TypeString, def: "JKS", atStart: true, own: true,
-		check: anyCaseOf("JKS", "PKCS12", "PEM"),
-		doc:   "JKS, PKCS12 or PEM. The format is recognized by the content in any case."},
+		check: anyCaseOf("JKS", "JCEKS", "PKCS12", "PEM"),
+		doc:   "JKS, JCEKS, PKCS12 or PEM. The format is recognized by the content in any case."},
 	{name: "ssl.truststore.password", typ: TypePassword, none: true, atStart: true, own: true,
 		doc: "Password of a PKCS12 or JKS trust store."},
 	{name: "ssl.truststore.certificates", typ: TypePassword, none: true, atStart: true, own: true,
@@ -74,6 +74,10 @@ var securityRows = []row{
 		doc: "The iss claim that tokens must have. Required for OAUTHBEARER."},
 	{name: "sasl.oauthbearer.expected.audience", typ: TypeList, atStart: true, own: true,
 		doc: "Tokens must have one of these in their aud claim. Required for OAUTHBEARER."},
+	{name: "sasl.oauthbearer.allow.unverified.audience", typ: TypeBoolean, def: "false", atStart: true, own: true,
+		doc: "Accept tokens with any aud claim, or none, if no audience is expected."},
+	{name: "sasl.oauthbearer.allow.unverified.issuer", typ: TypeBoolean, def: "false", atStart: true, own: true,
+		doc: "Accept tokens with any iss claim, or none, if no issuer is expected."},
 	{name: "sasl.oauthbearer.sub.claim.name", typ: TypeString, def: "sub", atStart: true, own: true,
 		doc: "The claim that has the user name."},
 	{name: "sasl.oauthbearer.clock.skew.seconds", typ: TypeInt, def: "30", atStart: true, own: true,
@@ -94,6 +98,7 @@ var securityRows = []row{
 func (l *loader) security() {
 	l.s.InitialUsersFile = l.text("initial-users-file")
 	l.checkListenerSettings()
+	l.jaas()
 	l.peerSecurity()
 	l.s.MetricsTLS, l.s.MetricsAuth = l.boolean("metrics-tls"), l.boolean("metrics-auth")
 }
@@ -131,14 +136,14 @@ func splitListenerKey(name string) (listener, mechanism, key string) {
 	return listener, "", key
 }
 
-// listenerRow returns the row of a security setting for one listener, or nil.
+// listenerRow returns the row of a setting for one listener, or nil.
 func listenerRow(name string) *row {
 	_, mechanism, key := splitListenerKey(name)
 	r := find(brokerRows, key)
 	ofSASL := strings.HasPrefix(key, "sasl.") && key != "sasl.enabled.mechanisms" || key == "connections.max.reauth.ms"
-	if r == nil || !ofSASL && (mechanism != "" || !slices.ContainsFunc(securityRows, func(s row) bool {
-		return s.name == key || strings.HasPrefix(key, "ssl.")
-	})) {
+	ofListener := strings.HasPrefix(key, "ssl.") || key == "principal.builder.class" || slices.Contains(listenerTuning, key) ||
+		slices.ContainsFunc(securityRows, func(s row) bool { return s.name == key })
+	if r == nil || !ofSASL && (mechanism != "" || !ofListener) {
 		return nil
 	}
 	own := *r
@@ -153,10 +158,14 @@ func (l *loader) checkListenerSettings() {
 		return
 	}
 	for _, name := range sortedKeys(l.s.Kafka) {
-		listener, _, _ := splitListenerKey(name)
+		listener, _, key := splitListenerKey(name)
 		known := strings.EqualFold(listener, l.controller) || strings.EqualFold(listener, metricsListener) ||
 			slices.ContainsFunc(all, func(x Listener) bool { return strings.EqualFold(x.Name, listener) })
-		if listenerRow(name) != nil && !known {
+		switch {
+		case known || listenerRow(name) == nil:
+		case slices.Contains(listenerTuning, key):
+			l.warnUnused("ignoring setting of an unknown listener", l.properties[name].origin, "")
+		default:
 			l.fail("%s: there is no listener %q; add it to listeners, or remove the setting",
 				l.properties[name].origin, strings.ToUpper(listener))
 		}

@@ -71,6 +71,8 @@ type Settings struct {
 
 	// Kafka has the static broker configs. All of them are valid.
 	Kafka map[string]string
+	// Provided names the settings with a value from a config provider, which may be a secret.
+	Provided []string
 
 	Sources []string // where settings came from, the highest precedence first
 	Notices []Notice

@@ -59,11 +59,14 @@ func (l *loader) readSources() error {
 	if err := l.readFile(); err != nil {
 		return err
 	}
+	if err := l.resolveReferences(); err != nil {
+		return err
+	}
 	l.deriveListeners()
 	l.readSecretVariables(shared)
 	l.putSharedVariables(shared)
 	l.warnOfImageUsers()
-	return nil
+	return l.resolveReferences() // in the variables that were added since
 }
 
 // put sets a property, unless a source with a higher precedence has set it. Within a source the last one wins.
@@ -143,7 +146,6 @@ func (l *loader) classify() {
 			l.notice(slog.LevelWarn, "value has no effect", slog.String("setting", p.origin),
 				slog.String("detail", r.warning(v)))
 		}
-		l.checkReferences(p)
 	}
 	if len(ineffective) > 0 {
 		slices.Sort(ineffective)
@@ -165,20 +167,8 @@ func (l *loader) keepProperties() {
 	}
 }
 
-// checkReferences refuses a value that Kafka would resolve through a config provider: taken literally, it could
-// become a password.
-func (l *loader) checkReferences(p setting) {
-	for _, provider := range elements(l.properties["config.providers"].value) {
-		if strings.Contains(p.value, "${"+provider+":") {
-			l.fail("%s: config providers are not supported; set the value itself, for example as a KAFKA_* variable",
-				p.origin)
-		}
-	}
-}
-
 func (l *loader) optionProperty(o *Option, key string, p setting) {
 	_, hasDirs := l.properties["log.dirs"]
-	l.checkReferences(p)
 	switch {
 	case o.Name == "config":
 		l.fail("%s: name the config file with --config or CHRONIK_CONFIG", p.origin)

@@ -72,7 +72,7 @@ func TestEveryKafkaConfigIsKnown(t *testing.T) {
 			t.Errorf("%s: default %q, Kafka's is %q", k.name, r.def, k.def)
 		}
 		mode := map[update]string{readOnly: "read-only", perBroker: "per-broker", clusterWide: "cluster-wide"}[r.update]
-		if k.resource == "broker" && mode != k.update && !r.own {
+		if k.resource == "broker" && mode != k.update && (!r.own || r.noEffect) {
 			t.Errorf("%s is %s, not %s", k.name, k.update, mode)
 		}
 	}

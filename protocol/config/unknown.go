@@ -19,6 +19,10 @@ var securityWords = strings.Fields(`acl acls auth authentication authorization a
 	credentials encrypt encryption everyone jaas kerberos keystore ldap mtls oauth oauthbearer password principal
 	rbac sasl scram secret secure security ssl super superusers tls token truststore`)
 
+// clientSecurityKeys are often copied from a client's file to a broker's, where Kafka ignores them.
+var clientSecurityKeys = strings.Fields(`sasl.mechanism sasl.mechanisms sasl.oauthbearer.header.urlencode sasl.password
+	sasl.username security.protocol`)
+
 func looksLikeSecurity(key string) bool {
 	words := strings.FieldsFunc(strings.ToLower(key), func(r rune) bool { return !unicode.IsLetter(r) })
 	return slices.ContainsFunc(words, func(w string) bool { return slices.Contains(securityWords, w) })
@@ -27,6 +31,15 @@ func looksLikeSecurity(key string) bool {
 // unknownKey warns about a key, as Kafka starts with unknown ones. It refuses the key if it, or the setting that
 // it probably means, concerns security.
 func (l *loader) unknownKey(key string, p setting) {
+	if _, _, rest := splitListenerKey(key); find(brokerRows, rest) != nil && !looksLikeSecurity(rest) {
+		l.warnUnused("ignoring setting that applies only to the whole node", p.origin, rest)
+		return
+	}
+	if slices.Contains(clientSecurityKeys, key) {
+		l.warnUnused("ignoring client setting; listener.security.protocol.map and sasl.enabled.mechanisms "+
+			"secure a listener", p.origin, "")
+		return
+	}
 	near := nearestKey(key)
 	if !looksLikeSecurity(key) && !looksLikeSecurity(near) {
 		l.warnUnused("ignoring unknown setting", p.origin, near)

@@ -11,38 +11,60 @@ import (
 type LoginModule struct {
 	// Class is the name of the Java class without its package, such as PlainLoginModule.
 	Class   string
+	Package string // with its last dot
 	Options map[string]string
 }
 
 // ParseJAAS parses one login module: CLASS FLAG KEY="VALUE" ... ;
 // Its errors give positions, since the text contains passwords.
 func ParseJAAS(text string) (*LoginModule, error) {
-	tokens, err := tokenize(text)
+	source := jaasSource{text: text}
+	tokens, err := source.tokenize()
 	if err != nil {
 		return nil, err
 	}
+	m, rest, err := source.module(tokens)
+	if len(rest) > 0 {
+		return nil, fmt.Errorf("unexpected text at %s; give one login module", source.position(rest[0].at))
+	}
+	return m, err
+}
+
+// jaasSource is the text of a setting or of a file.
+type jaasSource struct {
+	text string
+	file bool
+}
+
+func (s jaasSource) position(at int) string {
+	if s.file {
+		return fmt.Sprint("line ", 1+strings.Count(s.text[:at], "\n"))
+	}
+	return fmt.Sprint("character ", at+1)
+}
+
+// module parses the first login module, and returns the tokens after it.
+func (s jaasSource) module(tokens []token) (*LoginModule, []token, error) {
 	flags := []string{"required", "requisite", "sufficient", "optional"}
 	if len(tokens) < 2 || !tokens[0].isValue() || !slices.Contains(flags, strings.ToLower(tokens[1].text)) {
-		return nil, errors.New(`expected a login module and its flag, as in PlainLoginModule required KEY="VALUE";`)
+		return nil, nil, errors.New(`expected a login module and its flag, as in PlainLoginModule required KEY="VALUE";`)
 	}
 	class := tokens[0].text
-	m := &LoginModule{Class: class[strings.LastIndexByte(class, '.')+1:], Options: map[string]string{}}
+	dot := strings.LastIndexByte(class, '.') + 1
+	m := &LoginModule{Class: class[dot:], Package: class[:dot], Options: map[string]string{}}
 	for tokens = tokens[2:]; len(tokens) > 0 && tokens[0].symbol != ';'; tokens = tokens[3:] {
 		if len(tokens) < 3 || !tokens[0].isValue() || tokens[1].symbol != '=' || !tokens[2].isValue() {
-			return nil, fmt.Errorf(`expected KEY="VALUE" at character %d`, tokens[0].at+1)
+			return nil, nil, fmt.Errorf(`expected KEY="VALUE" at %s`, s.position(tokens[0].at))
 		}
 		m.Options[tokens[0].text] = tokens[2].text
 	}
-	switch {
-	case len(tokens) == 0:
-		return nil, errors.New("the login module does not end with a semicolon")
-	case len(tokens) > 1:
-		return nil, fmt.Errorf("unexpected text at character %d; give one login module", tokens[1].at+1)
+	if len(tokens) == 0 {
+		return nil, nil, errors.New("the login module does not end with a semicolon")
 	}
-	return m, nil
+	return m, tokens[1:], nil
 }
 
-// token is a word, a quoted string, or one of the symbols = and ;.
+// token is a word, a quoted string, or a symbol.
 type token struct {
 	text   string
 	symbol byte
@@ -51,29 +73,33 @@ type token struct {
 
 func (t token) isValue() bool { return t.symbol == 0 }
 
-func tokenize(text string) (out []token, err error) {
+func (s jaasSource) tokenize() (out []token, err error) {
+	text, symbols := s.text, "=;"
+	if s.file {
+		symbols += "{}/#" // as in Java, a single / starts a comment, and # is an error
+	}
 	for at := 0; at < len(text); {
 		rest, size := text[at:], 1
 		switch c := rest[0]; {
 		case c <= ' ':
-		case strings.HasPrefix(rest, "//"):
+		case strings.HasPrefix(rest, "//"), s.file && c == '/' && !strings.HasPrefix(rest, "/*"):
 			size = indexOrEnd(rest, "\r\n")
 		case strings.HasPrefix(rest, "/*"):
 			end := strings.Index(rest[2:], "*/")
 			if end < 0 {
-				return nil, fmt.Errorf("the comment at character %d does not end", at+1)
+				return nil, fmt.Errorf("the comment at %s does not end", s.position(at))
 			}
 			size = end + 4
-		case c == '=' || c == ';':
+		case strings.IndexByte(symbols, c) >= 0:
 			out = append(out, token{symbol: c, at: at})
 		case c == '"' || c == '\'':
 			var value string
-			if value, size = unquote(rest); size == 0 {
-				return nil, fmt.Errorf("the quote at character %d is not closed", at+1)
+			if value, size = unquote(rest); size == 0 || s.file && strings.Contains(rest[:size], "\n") {
+				return nil, fmt.Errorf("the quote at %s is not closed", s.position(at))
 			}
 			out = append(out, token{text: value, at: at})
 		default:
-			size = indexOrEnd(rest, " \t\r\n=;\"'")
+			size = indexOrEnd(rest, " \t\r\n\"'"+symbols)
 			out = append(out, token{text: rest[:size], at: at})
 		}
 		at += size

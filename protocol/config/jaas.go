@@ -1,0 +1,148 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"chronik/protocol/sasl"
+)
+
+const (
+	jaasProperty = "java.security.auth.login.config"
+	keyJAAS      = "sasl.jaas.config"
+	keyMechanism = "sasl.enabled.mechanisms"
+)
+
+// loginModules has the mechanism of each login module that is built in. SCRAM's has no options for a broker.
+var loginModules = map[string]string{
+	"org.apache.kafka.common.security.plain.PlainLoginModule":             sasl.Plain,
+	"org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule": sasl.OAuthBearer,
+	"org.apache.kafka.common.security.scram.ScramLoginModule":             "SCRAM",
+	"com.sun.security.auth.module.Krb5LoginModule":                        sasl.GSSAPI,
+}
+
+// javaProperties returns the system properties that Kafka's start scripts would give Java.
+func (g Given) javaProperties() map[string]string {
+	all := map[string]string{"/": "/", "file.separator": "/", "user.home": g.Env("HOME")}
+	for _, name := range []string{"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "KAFKA_OPTS", "EXTRA_ARGS"} {
+		for word := range strings.FieldsSeq(g.Env(name)) {
+			if definition, ok := strings.CutPrefix(word, "-D"); ok {
+				key, value, _ := strings.Cut(definition, "=")
+				all[key] = value
+			}
+		}
+	}
+	return all
+}
+
+// jaasFile returns the path of the JAAS file, or "".
+func (g Given) jaasFile() string {
+	return strings.TrimPrefix(strings.TrimPrefix(g.javaProperties()[jaasProperty], "="), "file:")
+}
+
+func (g Given) readText(name string) (string, error) {
+	data, err := g.ReadFile(name)
+	if err != nil {
+		return "", err
+	}
+	return decodeText(data)
+}
+
+var javaPropertyReference = regexp.MustCompile(`\$\{[^{}]+\}`)
+
+// LoginModules returns the first of some sections that the JAAS file has, or nil if Java's options name no file.
+func (g Given) LoginModules(sections ...string) ([]*sasl.LoginModule, error) {
+	if g.jaasFile() == "" {
+		return nil, nil
+	}
+	var all map[string][]*sasl.LoginModule
+	text, err := g.readText(g.jaasFile())
+	if err == nil {
+		all, err = sasl.ParseJAASFile(text)
+	}
+	var modules []*sasl.LoginModule
+	if at := slices.IndexFunc(sections, func(name string) bool { return len(all[name]) > 0 }); at >= 0 {
+		modules = all[sections[at]]
+	}
+	properties := g.javaProperties()
+	for _, m := range modules {
+		for key, text := range m.Options {
+			m.Options[key] = javaPropertyReference.ReplaceAllStringFunc(text, func(reference string) string {
+				value := properties[reference[2:len(reference)-1]]
+				if value == "" {
+					err = fmt.Errorf("option %q refers to an undefined property; add -DNAME=VALUE to KAFKA_OPTS", key)
+				}
+				return value
+			})
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("JAAS file %s: %w", g.jaasFile(), err)
+	}
+	return modules, nil
+}
+
+// jaas turns the JAAS file into sasl.jaas.config for each mechanism of a listener that has none of its own.
+func (l *loader) jaas() {
+	listeners, _ := l.s.Listeners() // checkListeners reports an error
+	for _, x := range listeners {
+		if !x.Protocol.SASL() || l.given.jaasFile() == "" {
+			continue
+		}
+		if err := l.listenerJAAS(x); err != nil {
+			l.fail("%w", err)
+			return
+		}
+	}
+}
+
+func (l *loader) listenerJAAS(x Listener) error {
+	name, enabled := strings.ToLower(x.Name), x.Setting(keyMechanism).List()
+	byDefault := len(enabled) == 0
+	if byDefault {
+		enabled = []string{sasl.GSSAPI} // Kafka's default
+	}
+	wanted := slices.DeleteFunc(enabled, func(m string) bool {
+		return strings.HasPrefix(m, "SCRAM") || x.MechanismSetting(m, keyJAAS) != x.Setting(keyJAAS)
+	})
+	if len(wanted) == 0 {
+		return nil
+	}
+	modules, err := l.given.LoginModules(name+".KafkaServer", "KafkaServer")
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if len(modules) == 0 { // the variable may be meant for a client
+		l.notice(slog.LevelWarn, "the JAAS file of KAFKA_OPTS is missing or has no KafkaServer section; correct it, "+
+			"or use sasl.jaas.config or --initial-users-file",
+			slog.String("file", l.given.jaasFile()), slog.String("listener", x.Name))
+	}
+	merged := map[string]*sasl.LoginModule{}
+	for _, m := range slices.Backward(modules) { // the first module with an option decides
+		mechanism := loginModules[m.Package+m.Class]
+		switch {
+		case mechanism == "":
+			return fmt.Errorf("JAAS file %s: Java login modules cannot be loaded; use only %s for listener %s",
+				l.given.jaasFile(), strings.Join(sortedKeys(loginModules), ", "), x.Name)
+		case merged[mechanism] == nil:
+			merged[mechanism] = m
+		default:
+			maps.Copy(merged[mechanism].Options, m.Options)
+		}
+	}
+	for _, mechanism := range wanted {
+		if m := merged[mechanism]; m != nil {
+			l.keep(listenerPrefix+name+"."+strings.ToLower(mechanism)+"."+keyJAAS, m.Config())
+		}
+	}
+	if byDefault && merged[sasl.GSSAPI] != nil {
+		l.keep(listenerPrefix+name+"."+keyMechanism, sasl.GSSAPI)
+	}
+	return nil
+}

@@ -1,0 +1,41 @@
+package config
+
+import (
+	"crypto/subtle"
+	"strings"
+)
+
+// isStoreKey reports whether a key describes a key store or a trust store.
+func isStoreKey(key string) bool {
+	return strings.HasPrefix(key, "ssl.keystore.") || strings.HasPrefix(key, "ssl.truststore.") ||
+		strings.HasPrefix(key, "ssl.key.")
+}
+
+// ReloadedListener returns the TLS listener for which a config only repeats a setting of its stores, or "". That is
+// how Kafka is asked to reload them.
+func (b *Broker) ReloadedListener(name, text string) string {
+	listener, _, key := splitListenerKey(name)
+	if b.settings == nil || !isStoreKey(key) {
+		return ""
+	}
+	_, v, err := acceptBroker(name, text)
+	all, _ := b.settings.Listeners()
+	for _, l := range all {
+		if err != nil || !l.Protocol.TLS() || !strings.EqualFold(l.Name, listener) {
+			continue
+		}
+		// Any type will do, since the content decides.
+		if strings.HasSuffix(key, ".type") || subtle.ConstantTimeCompare([]byte(l.Setting(key).Value), []byte(v.text)) == 1 {
+			return l.Name
+		}
+	}
+	return ""
+}
+
+// reloadHint returns what to do instead of altering the setting of a store, or "".
+func reloadHint(name string) string {
+	if _, _, key := splitListenerKey(name); !isStoreKey(key) && !isStoreKey(name) {
+		return ""
+	}
+	return "; a store's path and passwords are fixed at start: replace the file, and the node reloads it"
+}
