@@ -88,7 +88,7 @@ func (c *Call) alter(want []message.AlterResource, validateOnly bool, then func(
 		return
 	}
 	var got message.AlterResults
-	c.command(message.CmdAlterConfigs, pass, validateOnly, commandPatience, &got, func(code kerror.Code, text string) {
+	reloadAndAlter(c, pass, validateOnly, &got, func(code kerror.Code, text string) {
 		for i, at := range place {
 			if code != kerror.None {
 				out[at].Code, out[at].Message = code, text

@@ -117,8 +117,8 @@ func checkUpsertion(x *kmsg.AlterUserSCRAMCredentialsRequestUpsertion) message.U
 		return unacceptable("Too many iterations")
 	case len(x.Salt) == 0 || len(x.Salt) > sasl.MaxSalt:
 		return unacceptable(fmt.Sprintf("the salt must have 1 to %d bytes", sasl.MaxSalt))
-	case len(x.SaltedPassword) != h.Size():
-		return unacceptable(fmt.Sprintf("a salted password for %s must have %d bytes", h, h.Size()))
+	case len(x.SaltedPassword) == 0:
+		return unacceptable("the salted password is empty")
 	}
 	return result
 }

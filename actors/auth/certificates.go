@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -124,21 +126,11 @@ func (c *Certificates) load() (changed bool, err error) {
 	if c.key.set() {
 		store = slices.Concat(data[1], []byte("\n"), store)
 	}
-	pair, err := keystore.KeyPair(store, c.storePassword, c.keyPassword)
-	if err != nil {
-		return false, c.chain.fail(err)
-	}
-	served, err := x509.ParseCertificates(slices.Concat(pair.Certificate...))
-	if err != nil {
-		return false, c.chain.fail(err)
-	}
-	if old != nil {
-		if err := validChain(keystore.Chain(pair.Leaf, served), &old.Certificates[0], c.env.Clock.Now()); err != nil {
-			return false, c.chain.fail(err)
-		}
-	}
 	next := c.base.Clone()
-	next.Certificates = []tls.Certificate{*pair}
+	var chains [][]*x509.Certificate
+	if next.Certificates, chains, err = c.keyPairs(store, old); err != nil {
+		return false, c.chain.fail(err)
+	}
 	var trusted, needed []*x509.Certificate
 	if c.trusted.set() {
 		if trusted, err = keystore.Certificates(data[2], c.trustPassword); err != nil {
@@ -150,19 +142,50 @@ func (c *Certificates) load() (changed bool, err error) {
 		}
 		needed = append(needed, slices.MaxFunc(trusted, byExpiry)) // bundles often keep CAs that are no longer used
 	}
-	needed = append(keystore.Chain(pair.Leaf, slices.Concat(served, trusted)), needed...)
+	for _, served := range chains {
+		needed = append(keystore.Chain(served[0], slices.Concat(served, trusted)), needed...)
+	}
 	c.expiring.Store(slices.MinFunc(needed, byExpiry))
 	c.loaded = data
 	c.current.Store(next)
 	return true, nil
 }
 
+// keyPairs returns the keys to serve, and their parsed chains. Expired ones are left out if there are others.
+func (c *Certificates) keyPairs(store []byte, old *tls.Config) ([]tls.Certificate, [][]*x509.Certificate, error) {
+	pairs, err := keystore.KeyPairs(store, c.storePassword, c.keyPassword)
+	if err != nil {
+		return nil, nil, err
+	}
+	now := c.env.Clock.Now()
+	outdated := func(p tls.Certificate) bool { return valid(p.Leaf, now) != nil }
+	if current := slices.DeleteFunc(slices.Clone(pairs), outdated); len(current) > 0 {
+		pairs = current
+	}
+	var chains [][]*x509.Certificate
+	for _, pair := range pairs {
+		served, err := x509.ParseCertificates(slices.Concat(pair.Certificate...))
+		if err == nil && old != nil {
+			err = validChain(keystore.Chain(pair.Leaf, served), old.Certificates, now)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		chains = append(chains, served)
+	}
+	return pairs, chains, nil
+}
+
 func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
 
 // validChain checks the certificates that a new chain adds. Refusing one that is served already would block a renewal.
-func validChain(chain []*x509.Certificate, old *tls.Certificate, now time.Time) error {
+func validChain(chain []*x509.Certificate, old []tls.Certificate, now time.Time) error {
+	var served [][]byte
+	for _, pair := range old {
+		served = append(served, pair.Certificate...)
+	}
 	for _, c := range chain {
-		known := slices.ContainsFunc(old.Certificate, func(raw []byte) bool { return bytes.Equal(raw, c.Raw) })
+		known := slices.ContainsFunc(served, func(raw []byte) bool { return bytes.Equal(raw, c.Raw) })
 		if err := valid(c, now); err != nil && !known {
 			return err
 		}
@@ -223,14 +246,33 @@ type reloader struct {
 type reload struct{}
 
 func (r *reloader) Receive(ctx actor.Context) {
-	switch ctx.Message().(type) {
+	switch m := ctx.Message().(type) {
 	case *actor.Started, *reload:
 		for _, c := range r.all {
 			c.reload()
 		}
 		root, self := ctx.ActorSystem().Root, ctx.Self()
 		r.cancel = r.clock.After(reloadEvery, func() { root.Send(self, &reload{}) })
+	case *Job:
+		m.reply(ctx, m.run())
 	case *actor.Stopped:
 		r.cancel()
 	}
+}
+
+// ReloadStores returns a job that reloads the stores of some listeners at once, and the actor that runs it.
+func (x *Session) ReloadStores(listeners []string) (*actor.PID, *Job) {
+	s := x.service
+	return s.reloader, &Job{run: func() (o Outcome) {
+		for _, c := range s.certificates {
+			if !slices.Contains(listeners, strings.ToUpper(c.name)) {
+				continue
+			}
+			c.reload()
+			if c.problem != "" {
+				o.Err = errors.New(c.problem)
+			}
+		}
+		return o
+	}}
 }

@@ -30,6 +30,7 @@
 //	session.go       the states of a connection
 //	password.go      PLAIN and SCRAM
 //	oauth.go         OAUTHBEARER
+//	jwks.go          its signing keys
 //	kerberos.go      GSSAPI
 //	http.go          the HTTP port
 //	secured.go       plaintext listeners that `cluster secure` has turned into SASL_SSL

@@ -26,6 +26,14 @@ func invalid(s config.Setting, format string, args ...any) error {
 	return &SettingError{s.Name, fmt.Errorf(format, args...)}
 }
 
+// redacted hides what config providers have supplied, such as a key where its path belongs.
+func redacted(settings *config.Settings, err error) error {
+	if e, ok := errors.AsType[*SettingError](err); ok && len(settings.Provided) > 0 {
+		return &SettingError{e.Name, errors.New(settings.Redact(e.Err.Error()))}
+	}
+	return err
+}
+
 // Listener is a listener with what it needs to authenticate clients. It does not change after Open.
 type Listener struct {
 	config.Listener

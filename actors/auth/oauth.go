@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
@@ -44,11 +45,19 @@ type tokenVerifier struct {
 func (s *Service) oauth(l *Listener) (*mechanism, error) {
 	setting := func(key string) config.Setting { return l.MechanismSetting(sasl.OAuthBearer, "sasl.oauthbearer."+key) }
 	source, issuer, audience := setting("jwks.endpoint.url"), setting("expected.issuer"), setting("expected.audience")
-	for _, required := range []config.Setting{source, issuer, audience} {
-		if len(required.List()) == 0 {
-			return nil, invalid(required, "required for OAUTHBEARER on listener %s; without it, tokens that were "+
-				"issued for something else would be accepted", l.Name)
+	if source.Value == "" {
+		return nil, invalid(source, "required for OAUTHBEARER on listener %s", l.Name)
+	}
+	for _, claim := range []string{"issuer", "audience"} {
+		expected, optOut := setting("expected."+claim), setting("allow.unverified."+claim)
+		if len(expected.List()) > 0 {
+			continue
 		}
+		if !strings.EqualFold(optOut.Value, "true") {
+			return nil, invalid(expected, "required for OAUTHBEARER on listener %s; to accept tokens that were "+
+				"issued for something else, set %s=true", l.Name, optOut.Name)
+		}
+		s.env.Log.Warn("a claim of OAuth tokens is not verified", "listener", l.Name, "setting", optOut.Name)
 	}
 	v := &tokenVerifier{env: s.env, issuer: issuer.Value, audience: audience.List(),
 		claim: setting("sub.claim.name").Value}
@@ -114,26 +123,6 @@ func (v *tokenVerifier) fetch() error {
 	}
 	v.keys, v.fetched = keys, v.tried
 	return nil
-}
-
-// parseKeySet returns the public signing keys of a JWKS. Keys of unknown types are skipped.
-func parseKeySet(data []byte) (keys []jose.JSONWebKey, err error) {
-	var set struct {
-		Keys []json.RawMessage `json:"keys"`
-	}
-	if json.Unmarshal(data, &set) != nil {
-		return nil, errors.New("not a JSON Web Key Set")
-	}
-	for _, raw := range set.Keys {
-		var k jose.JSONWebKey
-		if k.UnmarshalJSON(raw) == nil && k.Valid() && k.IsPublic() && k.Use != "enc" && len(keys) < maxSigningKeys {
-			keys = append(keys, k)
-		}
-	}
-	if len(keys) == 0 {
-		return nil, errors.New("the key set has no public signing key")
-	}
-	return keys, nil
 }
 
 // candidates returns the keys that may have signed a token. An unknown id may be that of a new key, so the keys are

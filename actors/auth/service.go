@@ -52,8 +52,9 @@ type Service struct {
 	logLimit     actors.LogLimiter
 
 	// Set by Start.
-	node    *actors.Node
-	workers map[string]*actor.PID // by mechanism
+	node     *actors.Node
+	workers  map[string]*actor.PID // by mechanism
+	reloader *actor.PID            // nil without TLS
 
 	// These belong to the broker actor.
 	pendingLimit int
@@ -80,12 +81,12 @@ func Open(e *env.Env, settings *config.Settings) (*Service, error) {
 	for _, c := range listeners {
 		l, err := s.openListener(c)
 		if err != nil {
-			return nil, err
+			return nil, redacted(settings, err)
 		}
 		s.Listeners = append(s.Listeners, l)
 	}
 	if err := s.openHTTP(settings); err != nil {
-		return nil, err
+		return nil, redacted(settings, err)
 	}
 	s.metricsAuth = settings.MetricsAuth
 	return s, nil
@@ -129,7 +130,7 @@ func (s *Service) Start(ctx actor.Context, node *actors.Node) {
 			func() float64 { return float64(c.Expiry().Unix()) })
 	}
 	if len(s.certificates) > 0 {
-		spawn(&reloader{clock: s.env.Clock, all: s.certificates})
+		s.reloader = spawn(&reloader{clock: s.env.Clock, all: s.certificates})
 	}
 }
 

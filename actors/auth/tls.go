@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"chronik/protocol/config"
+	"chronik/protocol/keystore"
 )
 
 // tlsSettings returns a listener's configuration, without its certificates.
@@ -75,7 +76,7 @@ func (l *Listener) VerifiableHost(serverName, localAddress string) string {
 		candidates = append(candidates, "localhost")
 	}
 	for _, host := range append(candidates, leaf.DNSNames...) {
-		if !strings.Contains(host, "*") && leaf.VerifyHostname(host) == nil {
+		if !strings.Contains(host, "*") && keystore.MatchHost(leaf, host) == nil {
 			return host
 		}
 	}

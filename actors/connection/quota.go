@@ -75,9 +75,12 @@ func (c *Connection) admitUser() bool {
 	return true
 }
 
-// admitAddress closes a new connection that exceeds a limit of its address, or the node's connection rate.
+// admitAddress closes a new connection that exceeds a limit of its address or listener, or the node's connection rate.
 func (c *Connection) admitAddress() bool {
 	err := c.client.Throttle.Admit(c.client.Address())
+	if err == nil {
+		err = c.client.Throttle.AdmitListener(c.client.Listener)
+	}
 	if err == nil {
 		return true
 	}

@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"os"
 	"time"
+
+	"chronik/protocol/keystore"
 )
 
 // maxFile bounds a file that a setting names. A store with all public CAs has some 200 KiB.
@@ -35,7 +37,7 @@ func Fetch(u *url.URL, roots *x509.CertPool) ([]byte, error) {
 	client := &http.Client{Timeout: fetchTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,
-			TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}}}
+			TLSClientConfig: keystore.ForHost(&tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}, u.Hostname())}}
 	resp, err := client.Get(u.String())
 	if err != nil {
 		return nil, err

@@ -36,6 +36,20 @@ func (c *Client) Admit(addr string) error {
 	return nil
 }
 
+// AdmitListener is Admit for the limits of the connection's listener.
+func (c *Client) AdmitListener(name string) error {
+	limits := c.config().Access.Listener(name)
+	c.listener = &name
+	if c.shared.byListener.add(name, 1) > limits.Connections {
+		return errors.New("max.connections of listener " + name + " is reached")
+	}
+	if limits.ConnectionRate < math.MaxInt32 &&
+		!c.admitAtRate(quota.NewLimit(quota.Connection+" "+name, quota.Entity{}, float64(limits.ConnectionRate))) {
+		return errors.New("max.connection.creation.rate of listener " + name + " is exceeded")
+	}
+	return nil
+}
+
 // admitAtRate charges only connections that are admitted, so that those which are refused do not keep the
 // others out.
 func (c *Client) admitAtRate(l quota.Limit) bool {
@@ -48,8 +62,12 @@ func (c *Client) admitAtRate(l quota.Limit) bool {
 	return true
 }
 
-// Leave undoes Admit.
+// Leave undoes Admit and AdmitListener.
 func (c *Client) Leave() {
+	if c.listener != nil {
+		c.shared.byListener.add(*c.listener, -1)
+		c.listener = nil
+	}
 	if c.admitted {
 		c.admitted = false
 		c.shared.byAddress.add(c.address, -1)

@@ -13,9 +13,10 @@ import (
 
 // Shared has the meters of all connections of a node.
 type Shared struct {
-	meters    quota.Meters
-	byAddress addressCounts
-	throttled *metrics.Counter
+	meters     quota.Meters
+	byAddress  addressCounts
+	byListener addressCounts
+	throttled  *metrics.Counter
 }
 
 // NewShared registers its metric with set.
@@ -33,7 +34,8 @@ type Client struct {
 	quotas     *Quotas       // of the last request; nil if the cluster has none
 	mutedUntil time.Duration // monotonic
 	address    string
-	admitted   bool // address is counted in Shared.byAddress
+	admitted   bool    // address is counted in Shared.byAddress
+	listener   *string // counted in Shared.byListener; may be nil
 }
 
 // NewClient returns the state of a new connection.

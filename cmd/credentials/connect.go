@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"chronik/protocol/keystore"
 	"chronik/protocol/sasl"
 )
 
@@ -61,8 +62,9 @@ func (c Credentials) connect(ctx context.Context, addr string, timeout time.Dura
 	if err != nil || c.TLS == nil {
 		return conn, err
 	}
-	settings := c.TLS.Clone()
-	settings.ServerName, _, _ = net.SplitHostPort(addr)
+	host, _, _ := net.SplitHostPort(addr)
+	settings := keystore.ForHost(c.TLS, host)
+	settings.ServerName = host
 	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
 	secure := tls.Client(conn, settings)
@@ -134,7 +136,8 @@ func roundTrip(conn net.Conn, req kmsg.Request, resp kmsg.Response) error {
 // Do sends a request to a node's HTTP port, with https if there is a TLS configuration.
 func (c Credentials) Do(req *http.Request) (*http.Response, error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	if transport.TLSClientConfig, transport.DisableKeepAlives = c.TLS, true; c.TLS != nil {
+	transport.TLSClientConfig, transport.DisableKeepAlives = keystore.ForHost(c.TLS, req.URL.Hostname()), true
+	if c.TLS != nil {
 		req.URL.Scheme = "https"
 	}
 	if c.User != "" {

@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
@@ -27,6 +26,8 @@ const (
 	passwordVariable = "CHRONIK_CLIENT_PASSWORD"
 	// Among the properties, these are the name of --sasl-token-file and the prefix of the login module's options.
 	tokenFileKey, jaasPrefix = "token-file", "jaas."
+	// jaasErrorKey says why the JAAS file could not be read.
+	jaasErrorKey = "jaas-error"
 )
 
 // options are the flags. Each sets a property of the file.
@@ -155,6 +156,9 @@ func parseClientFile(text []byte) (map[string]string, error) {
 
 // normalize gives each property one name, whether the file is for Java or for librdkafka.
 func normalize(p map[string]string) error {
+	if err := resolveAsJava(p); err != nil {
+		return err
+	}
 	protocols := []string{"", "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
 	if v := p["security.protocol"]; !slices.Contains(protocols, strings.ToUpper(v)) {
 		return fmt.Errorf("invalid security.protocol %q; use one of %s", v, strings.Join(protocols[1:], ", "))
@@ -194,7 +198,7 @@ func (c *Credentials) setLogin(p map[string]string) (err error) {
 		return fmt.Errorf("unsupported SASL mechanism %q; use SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER or GSSAPI",
 			c.Mechanism)
 	case c.User == "":
-		return errors.New("missing user name; use --sasl-user")
+		return errors.New("missing user name; use --sasl-user" + p[jaasErrorKey])
 	case c.Password == "":
 		return errors.New("missing password; use --sasl-password-file or " + passwordVariable)
 	}
@@ -221,9 +225,12 @@ func tlsConfig(p map[string]string) (*tls.Config, error) {
 	chain, err := store(p, "ssl.keystore.location", "ssl.keystore.certificate.chain")
 	key, keyErr := store(p, "ssl.key.location", "ssl.keystore.key")
 	if err = cmp.Or(err, keyErr); err == nil && len(chain)+len(key)+len(p["ssl.keystore.location"]) > 0 {
-		var pair *tls.Certificate
-		pair, err = keystore.KeyPair(slices.Concat(chain, key), p["ssl.keystore.password"], p["ssl.key.password"])
-		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return pair, nil }
+		var pairs []tls.Certificate
+		pairs, err = keystore.KeyPairs(slices.Concat(chain, key), p["ssl.keystore.password"], p["ssl.key.password"])
+		c.GetClientCertificate = func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			at := slices.IndexFunc(pairs, func(p tls.Certificate) bool { return r.SupportsCertificate(&p) == nil })
+			return &pairs[max(at, 0)], nil
+		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("key store (--tls-cert): %w", err)
@@ -238,11 +245,7 @@ func tlsConfig(p map[string]string) (*tls.Config, error) {
 func skipHostName(c *tls.Config) {
 	c.InsecureSkipVerify = true
 	c.VerifyConnection = func(s tls.ConnectionState) error {
-		o := x509.VerifyOptions{Roots: c.RootCAs, Intermediates: x509.NewCertPool()}
-		for _, intermediate := range s.PeerCertificates[1:] {
-			o.Intermediates.AddCert(intermediate)
-		}
-		_, err := s.PeerCertificates[0].Verify(o)
+		_, err := keystore.VerifyChain(s.PeerCertificates, c.RootCAs)
 		return err
 	}
 }

@@ -109,7 +109,8 @@ func (d *dialer) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 		return nil
 	}}
 	if addr != d.own() {
-		settings = &tls.Config{RootCAs: d.trusted()}
+		host, _, _ := net.SplitHostPort(addr)
+		settings = keystore.ForHost(&tls.Config{RootCAs: d.trusted()}, host)
 	}
 	return (&tls.Dialer{NetDialer: plain, Config: settings}).DialContext(ctx, "tcp", addr)
 }

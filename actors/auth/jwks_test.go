@@ -1,0 +1,48 @@
+package auth
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/go-jose/go-jose/v4/jwt"
+
+	"chronik/protocol/config"
+)
+
+func TestKeySetsAsInKafka(t *testing.T) {
+	lines := strings.Split(strings.TrimSpace(string(must(os.ReadFile("testdata/keys.golden")))), "\n")
+	for i, line := range lines[1:] {
+		want, set, _ := strings.Cut(line, " ")
+		s, _, err := open(config.SASLPlaintext, oauthSettings, files{"/keys": []byte(set)})
+		if got := err == nil && s.Listeners[0].tokens.verify(lines[0]).Done; got != (want == "true") {
+			t.Errorf("line %d: accepted: %v, %v", i+2, got, err)
+		}
+	}
+}
+
+func TestUnverifiedClaims(t *testing.T) {
+	key := signingKey(t, "1")
+	without := map[string]string{"audience": tokenOf(key, func(c *jwt.Claims) { c.Audience = nil }),
+		"issuer": tokenOf(key, func(c *jwt.Claims) { c.Issuer = "" })}
+	for claim := range without {
+		for _, unset := range []string{"", "|sasl.oauthbearer.expected." + claim + "="} {
+			s, _, err := open(config.SASLPlaintext, oauthSettings+"sasl.oauthbearer.allow.unverified."+claim+"=true"+unset,
+				files{"/keys": keySet(key)})
+			for missing, token := range without {
+				if o := must(s, err).Listeners[0].tokens.verify(token); o.Done != (missing == claim && unset != "") {
+					t.Errorf("unverified %s%s, no %s: %+v", claim, unset, missing, o)
+				}
+			}
+		}
+	}
+}
+
+func FuzzKeySet(f *testing.F) {
+	f.Add(keySet(signingKey(f, "1")))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if keys, err := parseKeySet(data); err == nil && !keys[0].IsPublic() {
+			t.Error("not a public key")
+		}
+	})
+}
