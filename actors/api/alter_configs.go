@@ -1,6 +1,8 @@
 package api
 
 import (
+	"strconv"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/message"
@@ -71,11 +73,13 @@ func (c *Call) alter(want []message.AlterResource, validateOnly bool, then func(
 	for i := range want {
 		r := &want[i]
 		out[i] = message.AlterResult{Type: r.Type, Name: r.Name}
-		switch {
+		switch err := checkCordon(c, r); {
 		case seen[resourceKey{r.Type, r.Name}] > 1:
 			out[i].Code, out[i].Message = kerror.InvalidRequest, "Each resource must appear at most once."
 		case duplicateKey(r.Ops) != "":
 			out[i].Code, out[i].Message = kerror.InvalidRequest, "Error due to duplicate config keys: "+duplicateKey(r.Ops)
+		case err != nil:
+			out[i].Code, out[i].Message = kerror.InvalidRequest, err.Error()
 		case r.Type == resourceBrokerLogger:
 			out[i].Code, out[i].Message = c.alterLogger(r, validateOnly)
 		default:
@@ -109,4 +113,17 @@ func duplicateKey(ops []message.AlterConfig) string {
 		seen[op.Key] = true
 	}
 	return ""
+}
+
+// checkCordon checks this node's cordoned.log.dirs. The metadata leader does not know its directory.
+func checkCordon(c *Call, r *message.AlterResource) error {
+	if r.Type != int8(kmsg.ConfigResourceTypeBroker) || r.Name != strconv.Itoa(int(c.View().NodeID)) {
+		return nil
+	}
+	for _, op := range r.Ops {
+		if op.Key == config.CordonedLogDirs && op.Value != nil && (op.Op == config.OpSet || op.Op == config.OpAppend) {
+			return config.CheckCordonedDirs(*op.Value, c.Client.Node.DataDir)
+		}
+	}
+	return nil
 }

@@ -30,6 +30,8 @@ func alterReplicaLogDirs(c *Call) {
 				switch t := im.Topics[rt.Topic]; {
 				case req.Dirs[i].Dir != c.Client.Node.DataDir:
 					code = kerror.LogDirNotFound
+				case c.Client.Node.Config().Cordoned:
+					code = kerror.InvalidReplicaAssignment
 				case t == nil || t.Partition(p) == nil:
 					code = kerror.UnknownTopicOrPartition
 				case c.View().Replica(t.Partition(p).Group) == nil:

@@ -14,6 +14,7 @@ func describeLogDirs(c *Call) {
 	resp := kmsg.NewPtrDescribeLogDirsResponse()
 	dir := kmsg.NewDescribeLogDirsResponseDir()
 	dir.Dir = c.Client.Node.DataDir
+	dir.IsCordoned = c.Client.Node.Config().Cordoned
 	dir.TotalBytes, dir.UsableBytes = -1, -1
 	if total, err := c.Env().FS.Total(c.Client.Node.DataDir); err == nil {
 		dir.TotalBytes = total

@@ -124,7 +124,7 @@ func (c *Call) elect(im *cluster.Image, name string, index int32, kind int8) (ke
 			return kerror.UnsupportedVersion, err.Error(), nil
 		}
 		return kerror.None, "", &election{partition: p}
-	case l.Leader == kafka.NoNode || !slices.Contains(l.InSync, preferred):
+	case l.Leader == kafka.NoNode || !slices.Contains(l.InSync, preferred) || im.Nodes[preferred].AvoidsLeading():
 		return kerror.PreferredLeaderNotAvailable, kerror.PreferredLeaderNotAvailable.Text(), nil
 	}
 	if l.Leader == c.View().NodeID {

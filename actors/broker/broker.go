@@ -62,6 +62,7 @@ type Broker struct {
 	renewals     *renewals
 	leaders      *leaders
 	moving       *moving
+	catchUp      *catchUp
 	topics       *topicCreator
 	clients      *clients
 	usage        usage
@@ -99,6 +100,7 @@ func (b *Broker) assemble() {
 		running: map[wal.GroupID]*child{}, leaving: map[wal.GroupID]bool{},
 		seen: map[kafka.TopicID]*cluster.Topic{}, again: map[kafka.TopicID]bool{}}
 	b.moving = &moving{node: node, log: log, life: life, peers: b.peers, leaders: b.leaders, replica: b.replicas.pid}
+	b.catchUp = &catchUp{node: node, life: life}
 	b.topics = &topicCreator{node: node, log: log, commands: commands, creating: map[string]bool{}}
 	b.clients = &clients{node: node, log: log, life: life, auth: o.Auth}
 }
@@ -128,6 +130,8 @@ func (b *Broker) Receive(ctx actor.Context) {
 		b.published(ctx, m)
 	case *message.MetadataCurrent:
 		b.life.current = true
+		b.catchUp.begin()
+		b.moving.followMaintenance()
 		b.reconfigure(ctx)
 		b.o.Auth.SetCurrent(b.node.View.Image())
 		b.logPendingUpgrade()
@@ -262,6 +266,7 @@ func (b *Broker) tick(ctx actor.Context) {
 	b.tickPeers(ctx)
 	b.clients.tickOpen(ctx, b.peers.outcast(), b.peers.whyNotCurrent)
 	b.moving.tickLeaders(ctx)
+	b.catchUp.tick()
 	b.renewals.tickRenewals(ctx, b.life.ticks)
 	b.replicas.tickLeaderless()
 	b.replicas.tickOverfull(ctx)
@@ -286,6 +291,7 @@ func (b *Broker) diskChanged(ctx actor.Context, m *message.DiskState) {
 // readiness answers a request to /readyz.
 func (b *Broker) readiness(ctx actor.Context, m *message.NodeReady) {
 	out := &message.NodeReadyReply{Answered: message.Answered{Token: m.Token}, Node: b.node.View.NodeID}
+	out.Removed = b.peers.outcast() || b.life.current && b.node.View.Image().Nodes[out.Node] == nil
 	switch waits := b.peers.whyNotCurrent(); {
 	case b.life.stopping:
 		out.Why = "shutting down"
@@ -298,7 +304,8 @@ func (b *Broker) readiness(ctx actor.Context, m *message.NodeReady) {
 	case b.moving.stalled():
 		out.Why = "disk stalled"
 	default:
-		out.Ready = true
+		out.Why = b.catchUp.why()
+		out.Ready = out.Why == ""
 	}
 	m.Send(ctx, out)
 }
@@ -324,7 +331,8 @@ func (b *Broker) gauges() {
 	}))
 	b.node.Metrics.NewGauge("chronik_replicas_awake", func() float64 { return float64(b.replicas.awake.count.Load()) })
 	b.node.Metrics.NewGauge("chronik_segments_backlog_bytes", func() float64 { return float64(b.node.Backlog.Bytes.Load()) })
-	b.moving.handedOver(false)
-	b.moving.handedOver(true)
+	for _, why := range []string{"preferred", "unfit", "maintenance"} {
+		b.moving.handedOver(why)
+	}
 	b.node.Metrics.NewGauge("chronik_partitions_led", count(func(l *cluster.Leadership, _ int) bool { return l.Leader == v.NodeID }))
 }

@@ -88,6 +88,7 @@
 //	              lost_quorum.go  those whose majority is gone
 //	renewals      renewal.go      replicas that cannot start with what is on disk
 //	leaders       leaders.go      the leadership table
+//	catchUp       catchup.go      readiness after a restart
 //	moving        moving.go       handing leadership over
 //	clients       open.go         when clients are served
 //	              listeners.go    their ports

@@ -23,6 +23,7 @@ func (b *Broker) published(ctx actor.Context, m *message.ImagePublished) {
 	b.logMissingObjectStore()
 	b.reconfigure(ctx)
 	b.checkBackupSettings()
+	b.moving.followMaintenance()
 	b.peers.meetNodes(ctx)
 	b.replicas.reconcile(ctx)
 }

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"fmt"
 	"log/slog"
 	"slices"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/cluster"
+	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/actors/metric"
 	"chronik/protocol/kafka"
@@ -25,13 +27,14 @@ const (
 	// movesPerTick limits how many leaderships are handed over per tick. Each is an election, during which
 	// the partition accepts no writes for some milliseconds. What an unfit node leads accepts none at all, so
 	// unfitMovesPerTick only keeps the elections from delaying each other.
-	movesPerTick      = 5
-	unfitMovesPerTick = 200
+	movesPerTick            = 5
+	maintenanceMovesPerTick = 50
+	unfitMovesPerTick       = 200
 )
 
 // moving is the state of handing leaderships over: one by one to the preferred replicas (Kafka's
-// auto.leader.rebalance.enable), and all that others can take while this node is unfit to lead. Each
-// leader's node decides this by itself.
+// auto.leader.rebalance.enable), and all that others can take while this node is unfit to lead or in
+// maintenance. Each leader's node decides this by itself.
 type moving struct {
 	node    *actors.Node
 	log     *slog.Logger
@@ -46,6 +49,37 @@ type moving struct {
 	well  uint64 // the tick from which on the disk counts as answering
 	check uint64 // the tick of the next check
 	queue []wal.GroupID
+
+	avoided []kafka.NodeID // the nodes that are in maintenance or being removed
+	eager   uint64         // until this tick, checks are a second apart
+}
+
+// draining reports whether this node hands over all that others can take.
+func (m *moving) draining() bool { return m.unfit || slices.Contains(m.avoided, m.node.View.NodeID) }
+
+// followMaintenance takes the nodes that should not lead from the image.
+func (m *moving) followMaintenance() {
+	im, self := m.node.View.Image(), m.node.View.NodeID
+	var avoided []kafka.NodeID
+	for id, n := range im.Nodes {
+		if n.AvoidsLeading() {
+			avoided = append(avoided, id)
+		}
+	}
+	slices.Sort(avoided)
+	if !slices.Equal(avoided, m.avoided) {
+		// A node whose maintenance has ended may have just restarted, and still has to settle.
+		m.avoided, m.check, m.eager = avoided, m.life.ticks, m.life.ticks+2*m.quiet()
+	}
+	conditions := &m.node.Health.Conditions
+	if n := im.Nodes[self]; n == nil || !n.Maintenance {
+		if conditions.Clear(health.Maintenance, "") {
+			m.log.Info("maintenance ended")
+		}
+	} else if conditions.Raise(health.Maintenance, health.Condition{Problem: "it is in maintenance",
+		Advice: fmt.Sprintf("when the work is done, run `chronik-server cluster maintenance off %d`", self)}) {
+		m.log.Info("in maintenance; transferring leadership")
+	}
 }
 
 func (m *moving) stalled() bool { return m.stall >= stalledTicks }
@@ -95,17 +129,19 @@ func (m *moving) tickLeaders(ctx actor.Context) {
 	}
 	if m.life.ticks >= m.check && len(m.queue) == 0 {
 		every := uint64(cfg.LeaderImbalanceCheck / tickEvery)
-		if m.unfit {
+		if m.draining() || m.life.ticks < m.eager {
 			every = uint64(time.Second / tickEvery)
 		}
 		m.check = m.life.ticks + every
-		if m.unfit || cfg.AutoLeaderRebalance {
+		if m.draining() || cfg.AutoLeaderRebalance {
 			m.queue = m.leaders.led()
 		}
 	}
 	most := movesPerTick
 	if m.unfit {
 		most = unfitMovesPerTick
+	} else if m.draining() {
+		most = maintenanceMovesPerTick
 	}
 	for moved := 0; moved < most && len(m.queue) > 0; m.queue = m.queue[1:] {
 		if g := m.queue[0]; m.handOver(ctx, g) {
@@ -130,66 +166,87 @@ func (m *moving) handOver(ctx actor.Context, g wal.GroupID) bool {
 	}
 	ref, ok := m.node.View.Image().ByGroup[g]
 	// A reassignment moves the leader itself, but may take too long for an unfit node.
-	if !ok || m.replica(g) == nil || len(ref.Partition.TargetVoters) > 0 && !m.unfit {
+	if !ok || m.replica(g) == nil || len(ref.Partition.TargetVoters) > 0 && !m.draining() {
 		return false
 	}
 	to := m.betterLeader(ref.Partition, l)
 	if to != 0 {
-		m.handedOver(m.unfit).Inc()
+		m.handedOver(m.reason()).Inc()
 		ctx.Send(m.replica(g), &message.TransferLeadership{To: to})
 	}
 	return to != 0
 }
 
-// handedOver returns the counter of leaderships that this node handed over because it was unfit, or else to
-// their preferred replicas.
-func (m *moving) handedOver(unfit bool) *metrics.Counter {
-	why := "preferred"
-	if unfit {
-		why = "unfit"
+// reason returns why this node hands leaderships over now.
+func (m *moving) reason() string {
+	switch {
+	case m.unfit:
+		return "unfit"
+	case m.draining():
+		return "maintenance"
 	}
+	return "preferred"
+}
+
+// handedOver returns the counter of leaderships that this node handed over for a reason.
+func (m *moving) handedOver(why string) *metrics.Counter {
 	return m.node.Metrics.GetOrCreateCounter(metric.Name("chronik_leaderships_handed_over_total", "why", why))
 }
 
 // betterLeader returns the voter that should lead instead of this node, or 0. Replicas are sorted by
 // preference.
 func (m *moving) betterLeader(p *cluster.Partition, l *cluster.Leadership) wal.ReplicaID {
-	for _, n := range p.Replicas {
-		switch {
-		case n == m.node.View.NodeID && !m.unfit:
-			return 0
-		case n != m.node.View.NodeID && slices.Contains(l.InSync, n) && m.settled(n):
-			return m.node.View.Image().ReplicaOn(p, n)
-		case !m.unfit:
-			return 0 // only the preferred leader is better than a fit node
-		}
+	nodes := p.Replicas[:1] // only the preferred leader is better than a node that may lead
+	if m.draining() {
+		nodes = p.All()
 	}
-	return 0
+	inSync := slices.DeleteFunc(slices.Clone(nodes), func(n kafka.NodeID) bool { return !slices.Contains(l.InSync, n) })
+	return m.node.View.Image().ReplicaOn(p, m.successor(inSync))
 }
 
-// otherVoter returns the voter that should lead __meta instead of this node, or 0. Only an unfit node hands
+// otherVoter returns the voter that should lead __meta instead of this node, or 0. Only a draining node hands
 // it over.
 func (m *moving) otherVoter() wal.ReplicaID {
-	if !m.unfit {
+	if !m.draining() {
 		return 0
 	}
 	im := m.node.View.Image()
+	var voters []kafka.NodeID
 	for _, v := range im.MetaVoters {
-		if n := im.NodeByReplica(v); n != nil && n.ID != m.node.View.NodeID && m.settled(n.ID) {
-			return v
+		if n := im.NodeByReplica(v); n != nil {
+			voters = append(voters, n.ID)
 		}
+	}
+	if n := im.Nodes[m.successor(voters)]; n != nil {
+		return n.Replica
 	}
 	return 0
 }
 
-// settled reports whether a peer is fit to lead and has been connected for a while. An unfit node
+// successor returns the first of nodes that may take over, or NoNode. A node in maintenance is the last resort of
+// an unfit leader.
+func (m *moving) successor(nodes []kafka.NodeID) kafka.NodeID {
+	lastResort := kafka.NoNode
+	for _, n := range nodes {
+		switch {
+		case n == m.node.View.NodeID || !m.settled(n):
+		case !slices.Contains(m.avoided, n):
+			return n
+		case m.unfit:
+			lastResort = n
+		}
+	}
+	return lastResort
+}
+
+// settled reports whether a peer is fit to lead and has been connected for a while. A draining node
 // does not wait that long.
 func (m *moving) settled(n kafka.NodeID) bool {
 	p := m.peers.connected(n)
 	if p == nil || !m.node.View.Fit(n) {
 		return false
 	}
-	return m.unfit || m.life.ticks-p.since >= m.quiet()
+	return m.draining() || m.life.ticks-p.since >= m.quiet()
 }
 
 // quiet returns how many ticks a node must be healthy before leaderships move there: wellTicks, or the

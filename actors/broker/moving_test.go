@@ -54,3 +54,31 @@ func TestFitReplicaOfReplacedDisk(t *testing.T) {
 		t.Errorf("handed over to %d, not to %d", to, now)
 	}
 }
+
+func TestLeadersAvoidMaintenance(t *testing.T) {
+	f := newFixture(t)
+	im := &cluster.Image{Nodes: map[kafka.NodeID]*cluster.Node{}}
+	p := &cluster.Partition{Replicas: []kafka.NodeID{2, 1, 3}, Voters: []wal.ReplicaID{2, 1, 3}}
+	for _, id := range p.Replicas {
+		im.Nodes[id] = &cluster.Node{ID: id, Replica: wal.ReplicaID(id)}
+		f.peers.byID[id] = &peer{id: id, up: &message.PeerUp{}}
+	}
+	f.Node.View.Publish(im)
+	for _, c := range []struct {
+		avoided []kafka.NodeID
+		unfit   bool
+		want    wal.ReplicaID
+	}{
+		{nil, false, 2},
+		{[]kafka.NodeID{2}, false, 0},
+		{[]kafka.NodeID{2}, true, 3},
+		{[]kafka.NodeID{1, 2}, false, 3},
+		{[]kafka.NodeID{1, 2, 3}, false, 0},
+		{[]kafka.NodeID{2, 3}, true, 3},
+	} {
+		m := &moving{node: f.Node, life: &f.life, peers: f.peers, avoided: c.avoided, unfit: c.unfit}
+		if to := m.betterLeader(p, &cluster.Leadership{Leader: 1, InSync: p.Replicas}); to != c.want {
+			t.Errorf("%+v: handed over to %d", c, to)
+		}
+	}
+}

@@ -33,6 +33,7 @@ const (
 	VotersMisplaced
 	AutopilotPaused
 	AutopilotBlocked
+	Maintenance
 	PrefixFenced
 	ObjectUnreadable
 	ObjectUnexplained
@@ -67,6 +68,7 @@ var kinds = [kindCount]KindInfo{
 	ErasureOverdue:  {"erasure_overdue", "disk", Warning, "Deleted records are still on disk after their deadline."},
 	OptionIgnored:   {"option_ignored", "settings", Warning, "An option or setting of the node has no effect."},
 	ClockJumped:     {"clock_jumped", "nodes", Warning, "The node's clock has jumped, and expiry does not follow it yet."},
+	Maintenance:     {"maintenance", "nodes", Warning, "The node is in maintenance, and avoids leadership."},
 
 	DiskSlow:    {"disk_slow", "disk", Warning, "The node syncs much more slowly than its peers, and gives up leadership."},
 	NetworkSlow: {"network_slow", "nodes", Warning, "Most of the node's links are slow, and it gives up leadership."},

@@ -13,10 +13,9 @@ func probeRoutes(n *Server) Routes {
 	return Routes{
 		"GET /healthz": func(w http.ResponseWriter, _ *http.Request) { _, _ = fmt.Fprintln(w, "ok") },
 		"GET /readyz": func(w http.ResponseWriter, _ *http.Request) {
-			ok, why := n.ready()
-			if !ok {
+			if r := n.ready(); !r.Ready {
 				w.WriteHeader(http.StatusServiceUnavailable)
-				_, _ = fmt.Fprintln(w, why)
+				_, _ = fmt.Fprintln(w, r.Why)
 				return
 			}
 			_, _ = fmt.Fprintln(w, "ready")
@@ -25,15 +24,14 @@ func probeRoutes(n *Server) Routes {
 }
 
 // ready asks the broker whether it can serve clients, for /readyz.
-func (n *Server) ready() (bool, string) {
+func (n *Server) ready() *message.NodeReadyReply {
 	h := n.started.Load()
 	if h == nil {
-		return false, "starting"
+		return &message.NodeReadyReply{Why: "starting"}
 	}
 	reply, err := h.Ask(func(to message.ReplyTo) any { return &message.NodeReady{ReplyTo: to} }, 2*time.Second)
 	if err != nil {
-		return false, "the broker is not responding: " + err.Error()
+		return &message.NodeReadyReply{Why: "the broker is not responding: " + err.Error()}
 	}
-	r := reply.(*message.NodeReadyReply)
-	return r.Ready, r.Why
+	return reply.(*message.NodeReadyReply)
 }

@@ -12,6 +12,7 @@ import (
 func Services(more ...Service) []Service {
 	return append([]Service{
 		{Paths: []string{"/healthz", "/readyz"}, Access: Public, Routes: probeRoutes},
+		{Paths: []string{"/can-stop"}, Access: Public, Routes: stopRoutes},
 		{Paths: []string{"/metrics"}, Access: Monitor, Routes: metricsRoutes},
 		{Paths: []string{"/faults", "/faults/"}, Access: Operator, Routes: faultRoutes},
 	}, more...)

@@ -115,4 +115,6 @@ type NodeReadyReply struct {
 	Ready bool
 	Why   string
 	Node  kafka.NodeID
+	// Removed is set if the node is no longer a cluster member.
+	Removed bool
 }

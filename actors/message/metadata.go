@@ -211,6 +211,9 @@ type (
 		Epoch         kafka.LeaderEpoch `json:"Epoch"`
 		HighWatermark int64             `json:"HighWatermark"`
 		Voters        []VoterState      `json:"Voters"`
+		// The two sets of voters in a joint configuration; otherwise empty.
+		Incoming []wal.ReplicaID `json:"Incoming,omitempty"`
+		Outgoing []wal.ReplicaID `json:"Outgoing,omitempty"`
 	}
 	// AllocateProducers asks for a block of producer ids.
 	AllocateProducers struct {

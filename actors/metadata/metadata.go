@@ -410,6 +410,10 @@ func (m *Metadata) register(ctx actor.Context) {
 	if m.image.AtLeast(cluster.Level2) {
 		row.Memory = m.o.Node.Budget.Memory()
 	}
+	row.Cordoned = have.Cordoned
+	if m.current && m.image.AtLeast(cluster.Level4) { // until then, the dynamic config may be missing
+		row.Cordoned = m.o.Node.Config().Cordoned
+	}
 	if *have == row {
 		return
 	}
@@ -436,6 +440,10 @@ func (m *Metadata) own(ctx actor.Context, kind message.CommandKind, what any, wi
 // quorum returns what this leader knows of the replicas of the metadata log.
 func (m *Metadata) quorum() message.QuorumState {
 	out := message.QuorumState{Leader: m.o.Node.View.NodeID, Epoch: kafka.LeaderEpoch(m.g.Role().Term), HighWatermark: int64(m.pos.Index) + 1}
+	if old := m.conf.GetVotersOutgoing(); len(old) > 0 {
+		out.Incoming = votersOf(&pb.ConfState{Voters: m.conf.GetVoters()})
+		out.Outgoing = votersOf(&pb.ConfState{Voters: old})
+	}
 	now := kafka.Timestamp(m.now.UnixMilli())
 	for _, p := range m.g.Node().Peers() {
 		v := message.VoterState{Replica: p.ID, LogEnd: int64(p.Match) + 1, LastFetch: kafka.NoTimestamp, LastCaughtUp: kafka.NoTimestamp, Learner: p.Learner}

@@ -14,6 +14,9 @@ import (
 
 // inSync is the leader's view of the in-sync replicas: voters that have been caught up with the leader's log
 // end within replica.lag.time.max.ms, counting what they have on disk. Learners are never in sync.
+//
+// All members count for min.insync.replicas, so writes wait for a returning follower instead of failing. But a member
+// is reported only once it has caught up: see seen.joined.
 type inSync struct {
 	members   []wal.ReplicaID
 	others    []seen
@@ -30,6 +33,31 @@ type seen struct {
 	caughtUp time.Time
 	heard    time.Time // when it was last known to be active; Raft forgets that at every election timeout
 	mark     mark
+	// joined: it has caught up since the election, and since it last missed entries while it was away.
+	joined bool
+	steady uint8 // marks that it reached no faster than the one before
+	lagMs  int32 // the time that it took for the last mark
+}
+
+// Under steady load, the slowest follower may never have all committed entries. It has caught up when its lag is at
+// most maxSteadyLag and has failed to shrink steadyMarks times. The first two marks may predate its backlog.
+const (
+	maxSteadyLag = 5 * time.Second
+	steadyMarks  = 3
+)
+
+// reached records that the replica has reached a mark after lag.
+func (o *seen) reached(lag time.Duration) {
+	if lag > maxSteadyLag {
+		o.steady, o.lagMs = 0, 0
+		return
+	}
+	ms := int32(lag.Milliseconds())
+	if ms >= o.lagMs && !o.joined {
+		o.steady++
+		o.joined = o.steady >= steadyMarks
+	}
+	o.lagMs = ms
 }
 
 // mark is where the log ended at some time. A replica that reaches it was caught up at that time, and then
@@ -69,12 +97,18 @@ func (s *inSync) of(id wal.ReplicaID) *seen {
 
 func (s *inSync) has(id wal.ReplicaID) bool { return slices.Contains(s.members, id) }
 
+// joining reports whether a member is not reported yet.
+func (s *inSync) joining(id wal.ReplicaID) bool {
+	return slices.ContainsFunc(s.others, func(o seen) bool { return o.id == id && !o.joined })
+}
+
 // stayed is called when the group wakes from quiescence. Nothing has happened since, so the in-sync replicas
 // still are in sync.
 func (s *inSync) stayed(r *Replica) {
 	for _, id := range s.members {
 		if id != r.self() {
-			*s.of(id) = seen{id, r.now, r.now, mark{r.log.last(), r.now}}
+			o := s.of(id)
+			o.caughtUp, o.heard, o.mark = r.now, r.now, mark{r.log.last(), r.now}
 		}
 	}
 }
@@ -91,6 +125,7 @@ func (r *Replica) sweepInSync(ctx actor.Context) {
 	s := &r.isr
 	limit := r.o.Node.Config().ReplicaLagMax
 	var members []wal.ReplicaID
+	changed := false
 	for _, p := range r.g.Node().Peers() {
 		if p.Learner {
 			continue
@@ -100,6 +135,7 @@ func (r *Replica) sweepInSync(ctx actor.Context) {
 			continue
 		}
 		o := s.of(p.ID)
+		joined := o.joined
 		if p.Active {
 			o.heard = r.now
 		}
@@ -109,13 +145,22 @@ func (r *Replica) sweepInSync(ctx actor.Context) {
 		case p.Match >= r.log.last():
 			o.caughtUp, o.mark = r.now, mark{r.log.last(), r.now}
 		case p.Match >= o.mark.end:
+			o.reached(r.now.Sub(o.mark.at))
 			o.caughtUp, o.mark = o.mark.at, mark{r.log.last(), r.now}
 		}
-		if r.now.Sub(o.caughtUp) <= limit {
+		member := r.now.Sub(o.caughtUp) <= limit
+		if member {
 			members = append(members, p.ID)
 		}
+		switch {
+		case member && (p.Match >= r.log.last() || r.confirmed && p.Match >= r.g.Applied()):
+			o.joined = true
+		case !member || r.now.Sub(o.heard) > silent || r.o.Node.Link(p.ID) == nil:
+			o.joined, o.steady, o.lagMs = false, 0, 0
+		}
+		changed = changed || o.joined != joined
 	}
-	if !slices.Equal(members, s.members) {
+	if changed || !slices.Equal(members, s.members) {
 		s.members = members
 		r.announce(ctx)
 	}
@@ -145,6 +190,9 @@ func (r *Replica) announce(ctx actor.Context) {
 	if r.g.Leading() {
 		l.Leader = r.o.Node.View.NodeID
 		for _, m := range r.isr.members {
+			if m != r.self() && r.isr.joining(m) {
+				continue
+			}
 			if n := im.NodeByReplica(m); n != nil {
 				inSync = append(inSync, n.ID)
 			} else if m == r.self() {

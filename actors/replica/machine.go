@@ -73,7 +73,7 @@ func (r *Replica) RoleChanged(role raftnode.Role) {
 
 // Progress implements raftgroup.Machine.
 func (r *Replica) Progress() {
-	if r.g.Leading() && len(r.isr.members) < len(r.conf.GetVoters()) {
+	if r.g.Leading() && len(r.isr.announced.InSync) < len(r.conf.GetVoters()) {
 		r.sweepInSync(r.context())
 	}
 	if r.minInSync() > 1 && len(r.waiters) > 0 {

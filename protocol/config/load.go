@@ -175,6 +175,7 @@ func (l *loader) node() {
 		l.fail("raft-cluster needs --node-id, unique for each node; for example\n  %s", CommandLine("raft-cluster", flags))
 	}
 	l.dataDir()
+	l.checkCordon()
 	l.checkZooKeeperBroker()
 	s.FileMetadata = l.boolean("file-metadata")
 	s.FaultInjection = l.boolean("enable-fault-injection")

@@ -104,7 +104,6 @@ var noEffect = []noEffectGroup{
 		{name: "transaction.remove.expired.transaction.cleanup.interval.ms", typ: TypeInt, def: "3600000"},
 	}},
 	{"A node has one data directory.", []row{
-		{name: "cordoned.log.dirs", typ: TypeList, update: perBroker},
 		{name: "log.dir.failure.timeout.ms", typ: TypeLong, def: "30000"},
 		{name: "replica.alter.log.dirs.io.max.bytes.per.second", typ: TypeLong, def: neverText, update: clusterWide},
 	}},

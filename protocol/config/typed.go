@@ -68,6 +68,7 @@ type Broker struct {
 	OffsetMetadataMaxBytes    int
 	AutoCreateTopics          bool
 	DeleteTopics              bool
+	Cordoned                  bool          // the data directory is in cordoned.log.dirs
 	AutoLeaderRebalance       bool          // leadership returns to preferred replicas
 	LeaderImbalanceCheck      time.Duration // how often a node looks for leaderships to hand over
 	QueuedRequestBytes        int64         // queued.max.request.bytes; 0: derived from the node's memory

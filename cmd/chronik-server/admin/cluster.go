@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/admincall"
 	"chronik/actors/placement"
 )
 
@@ -32,6 +33,7 @@ type View struct {
 	Nodes      []*NodeView // by id, including known nodes that are missing
 	Parts      []*PartView // sorted by topic and partition
 	Quorum     QuorumView
+	States     map[int32]admincall.NodeState // empty if no node reports them
 }
 
 // NodeView is a node in a View.
@@ -95,6 +97,7 @@ func (c *Client) DescribeCluster(ctx context.Context) (*View, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.lookAtStates(ctx, v)
 	known := c.LookAtQuorum(ctx, v)
 	for _, p := range v.Parts {
 		known = append(known, p.Replicas...)

@@ -15,7 +15,7 @@ x-node: &node
     dockerfile: cmd/chronik-server/Dockerfile
   command: [raft-cluster]
   healthcheck: # the image has no shell or HTTP client
-    test: [CMD, /chronik-server, cluster, status, --bootstrap-server, "localhost:29092"]
+    test: [CMD, /chronik-server, cluster, health, --bootstrap-server, "localhost:29092"]
     interval: 10s
     start_period: 1m
   restart: unless-stopped

@@ -167,6 +167,7 @@ func TestWipedNode(t *testing.T) {
 	}
 	c.Nodes[2].Launch(t)
 	c.Nodes[2].WaitLine(t, `a replaced data directory cannot rejoin`, 20*time.Second)
+	awaitProbe(t, c.Nodes[2], "/can-stop", "yes")
 	e2e.Eventually(t, 10*time.Second, "/readyz says so", func() error {
 		if s := readyz(t, c.Nodes[2]); !strings.Contains(s, "replaced") {
 			return fmt.Errorf("%s", s)

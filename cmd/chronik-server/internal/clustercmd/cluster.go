@@ -18,6 +18,9 @@ func Cluster() command.Command {
 		Summary: "inspect and change a running cluster",
 		Subcommands: []command.Command{
 			statusCommand(),
+			healthCommand(),
+			canStopCommand(),
+			maintenanceCommand(),
 			transferLeaderCommand(),
 			rebalanceCommand(),
 			setFactorCommand(),

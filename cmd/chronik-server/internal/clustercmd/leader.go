@@ -53,6 +53,8 @@ func transferLeader(r *command.Run) error {
 		return fmt.Errorf("node %d has no replica of %s; its replicas are on nodes %s", node, id, term.IDText(p.Replicas))
 	case !v.Node(node).Reachable():
 		return fmt.Errorf("node %d is unreachable (%s); start it first", node, v.Node(node).Why)
+	case v.States[node].Maintenance || v.States[node].Removing:
+		return fmt.Errorf("node %d takes no leadership (%s); choose another node", node, stateText(v.States[node]))
 	case p.Leader < 0:
 		return fmt.Errorf("%s has no leader; start more of its replicas (nodes %s)", id, term.IDText(p.Replicas))
 	case !slices.Contains(p.InSync, node):

@@ -31,6 +31,7 @@ type nodeStatus struct {
 	Rack       string `json:"rack" yaml:"rack"`
 	Reachable  bool   `json:"reachable" yaml:"reachable"`
 	Problem    string `json:"problem,omitempty" yaml:"problem,omitempty"`
+	State      string `json:"state,omitempty" yaml:"state,omitempty"`
 	DiskTotal  int64  `json:"disk_total_bytes" yaml:"disk_total_bytes"`
 	DiskUsable int64  `json:"disk_usable_bytes" yaml:"disk_usable_bytes"`
 	Leaders    int    `json:"leaders" yaml:"leaders"`
@@ -110,7 +111,8 @@ func statusOf(v *admin.View) *clusterStatus {
 	}
 	for _, n := range v.Nodes {
 		s.Nodes = append(s.Nodes, nodeStatus{ID: n.ID, Address: n.Addr, Rack: n.Rack, Reachable: n.Reachable(), Problem: n.Why,
-			DiskTotal: n.Total, DiskUsable: n.Usable, Leaders: leads[n.ID], Replicas: holds[n.ID]})
+			DiskTotal: n.Total, DiskUsable: n.Usable, Leaders: leads[n.ID], Replicas: holds[n.ID],
+			State: stateText(v.States[n.ID])})
 	}
 	q := &v.Quorum
 	s.Quorum = quorumStatus{Leader: q.Leader, Epoch: q.Epoch, HighWatermark: q.End, Voters: quorumReplicas(q.Voters), Observers: quorumReplicas(q.Observers)}
@@ -143,6 +145,9 @@ func (s *clusterStatus) table(out *term.Sheet) {
 		out.Row(n.ID, term.Dash(n.Address), term.Dash(n.Rack), reachable, term.SizeText(n.DiskTotal), term.SizeText(n.DiskUsable), n.Leaders, n.Replicas)
 	}
 	for _, n := range s.Nodes {
+		if n.State != "" {
+			out.Line("node %d: %s", n.ID, n.State)
+		}
 		if n.Problem != "" {
 			out.Line("node %d: %s", n.ID, n.Problem)
 		}

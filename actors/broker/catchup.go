@@ -1,0 +1,100 @@
+package broker
+
+import (
+	"fmt"
+	"slices"
+
+	"chronik/actors"
+	"chronik/actors/availability"
+	"chronik/actors/cluster"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+const (
+	// electionTicks is how long partitions without a leader delay readiness after the last sign of progress.
+	electionTicks = 50
+	// catchUpScanTicks is the time between scans while nobody probes.
+	catchUpScanTicks = 10
+)
+
+// catchUp tracks the replicas that the node had at its start, until the leader of each has reported it in sync once.
+// So later load or reassignments cannot make the node unready.
+type catchUp struct {
+	node *actors.Node
+	life *lifecycle
+
+	pending []wal.GroupID
+	total   int
+	// Ticks of begin, of the last scan, and of the last scan that found a pending replica with a leader.
+	began, scanned, active uint64
+}
+
+// begin is called once the metadata is current.
+func (c *catchUp) begin() {
+	for g, ref := range c.node.View.Image().ByGroup {
+		if c.follows(ref.Partition) {
+			c.pending = append(c.pending, g)
+		}
+	}
+	slices.Sort(c.pending)
+	c.total, c.began, c.active = len(c.pending), c.life.ticks, c.life.ticks
+	c.scan()
+}
+
+// follows reports whether the node has one of several replicas. One that is being moved in does not count; one
+// that replaces a lost disk does.
+func (c *catchUp) follows(p *cluster.Partition) bool {
+	return p != nil && len(p.Replicas) > 1 && slices.Contains(p.Replicas, c.node.View.NodeID)
+}
+
+func (c *catchUp) tick() {
+	if c.life.ticks-c.scanned >= catchUpScanTicks {
+		c.scan()
+	}
+}
+
+func (c *catchUp) scan() {
+	c.scanned = c.life.ticks
+	if len(c.pending) == 0 {
+		c.pending = nil
+		return
+	}
+	v := c.node.View
+	im := v.Image()
+	c.pending = slices.DeleteFunc(c.pending, func(g wal.GroupID) bool {
+		if !c.follows(im.ByGroup[g].Partition) {
+			return true
+		}
+		l := v.Leader(g)
+		if !availability.HasLeader(v, l) {
+			return false
+		}
+		done := slices.Contains(l.InSync, v.NodeID) && c.trusts(im, l.Leader)
+		if !done || c.waiting() { // good news must not make a ready node wait again
+			c.active = c.life.ticks
+		}
+		return done
+	})
+}
+
+// trusts reports whether a leader's ISR proves anything yet. Releases before feature level 4 list a restarted
+// replica for replica.lag.time.max.ms, whatever it lacks.
+func (c *catchUp) trusts(im *cluster.Image, leader kafka.NodeID) bool {
+	n := im.Nodes[leader]
+	return im.AtLeast(cluster.Level4) || n != nil && n.Supports.MaxLevel() >= cluster.Level4 ||
+		c.life.ticks-c.began > uint64(c.node.Config().ReplicaLagMax/tickEvery)
+}
+
+func (c *catchUp) waiting() bool { return c.life.ticks-c.active < electionTicks }
+
+// why returns what keeps the node unready, or "". It names no topic, since /readyz is public.
+func (c *catchUp) why() string {
+	if c.scanned != c.life.ticks {
+		c.scan()
+	}
+	if len(c.pending) == 0 || !c.waiting() {
+		return ""
+	}
+	return fmt.Sprintf("catching up: %d of %d replicas in sync", c.total-len(c.pending), c.total)
+}

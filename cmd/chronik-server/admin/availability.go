@@ -1,0 +1,107 @@
+package admin
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/admincall"
+	"chronik/actors/availability"
+	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
+)
+
+// onAnyNode tries the nodes until one serves a call. During an upgrade, only some know it.
+func onAnyNode[Req, Resp any](ctx context.Context, c *Client, call *extension.Call[Req, Resp], req Req) (Resp, error) {
+	var resp Resp
+	ids, err := c.NodeIDs(ctx)
+	if err != nil {
+		return resp, err
+	}
+	err = kerr.BrokerNotAvailable
+	for _, id := range ids {
+		resp, err = extension.Do(ctx, c.toNodeBriefly(id), call, req)
+		if _, answered := errors.AsType[*extension.Error](err); err == nil ||
+			answered && !errors.Is(err, kerr.UnsupportedVersion) {
+			break
+		}
+	}
+	return resp, err
+}
+
+// toNodeBriefly leaves time to ask another node if this one hangs.
+func (c *Client) toNodeBriefly(id int32) requestFunc {
+	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		ctx, cancel := context.WithTimeout(ctx, probeTimeout(ctx, RequestTimeout))
+		defer cancel()
+		return c.kafka.Broker(int(id)).Request(ctx, req)
+	}
+}
+
+// CanStop asks whether every group stays writable without some nodes.
+func (c *Client) CanStop(ctx context.Context, nodes []int32) (availability.Verdict, error) {
+	var req admincall.CanStopRequest
+	for _, id := range nodes {
+		req.Nodes = append(req.Nodes, kafka.NodeID(id))
+	}
+	return onAnyNode(ctx, c, admincall.CanStop, req)
+}
+
+// SetMaintenance begins or ends a node's maintenance.
+func (c *Client) SetMaintenance(ctx context.Context, node int32, on bool) error {
+	return retry(ctx, func() error {
+		_, err := onAnyNode(ctx, c, admincall.Maintenance, admincall.MaintenanceRequest{Node: kafka.NodeID(node), On: on})
+		return err
+	})
+}
+
+// NodeStates returns the flags of the nodes, and what they lead.
+func (c *Client) NodeStates(ctx context.Context) (admincall.NodeStatesResponse, error) {
+	return onAnyNode(ctx, c, admincall.NodeStates, extension.None{})
+}
+
+// lookAtStates adds the flags of the nodes, if a node reports them.
+func (c *Client) lookAtStates(ctx context.Context, v *View) {
+	for _, from := range v.Nodes {
+		if !from.Reachable() {
+			continue
+		}
+		if states, err := extension.Do(ctx, c.toNodeBriefly(from.ID), admincall.NodeStates, extension.None{}); err == nil {
+			v.States = states.Nodes
+			return
+		}
+	}
+}
+
+// Health is the result of `cluster health`.
+type Health struct {
+	Healthy       bool   `json:"healthy"`
+	QuorumProblem string `json:"quorum_problem,omitempty"`
+	Offline       int    `json:"offline_partitions"`
+}
+
+// Health checks that the metadata log and all partitions have a leader.
+func (c *Client) Health(ctx context.Context) (*Health, error) {
+	v := &View{}
+	states, err := c.NodeStates(ctx)
+	if errors.Is(err, kerr.UnsupportedVersion) {
+		err = c.lookAtTopics(ctx, v)
+	}
+	if err != nil {
+		return nil, err
+	}
+	h := &Health{Offline: states.Offline}
+	for _, p := range v.Parts {
+		if p.Leader < 0 {
+			h.Offline++
+		}
+	}
+	c.LookAtQuorum(ctx, v)
+	if v.Quorum.Err != nil {
+		h.QuorumProblem = v.Quorum.Err.Error()
+	}
+	h.Healthy = h.Offline == 0 && v.Quorum.Err == nil
+	return h, nil
+}
