@@ -281,7 +281,7 @@ func TestAutopilotAvoidsFullDisk(t *testing.T) {
 	}
 }
 
-// TestSimulationDeaths runs CHRONIK_SIM_DEATHS seeds (2) from CHRONIK_SIM_FIRST (1) on, the first one twice.
+// TestSimulationDeaths runs CHRONIK_SIM_DEATHS seeds from CHRONIK_SIM_FIRST (1) on, the first one twice.
 func TestSimulationDeaths(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	first, _ := strconv.ParseUint(cmp.Or(os.Getenv("CHRONIK_SIM_FIRST"), "1"), 10, 64)
@@ -290,7 +290,7 @@ func TestSimulationDeaths(t *testing.T) {
 	if os.Getenv("CHRONIK_SIM_TELL") != "" {
 		tell = func(line string) { t.Log(line) }
 	}
-	for i := range cmp.Or(seeds, 2) {
+	for i := range cmp.Or(seeds, suite.Size[uint64](t, 1, 100)) {
 		t.Run(strconv.FormatUint(first+i, 10), func(t *testing.T) {
 			hash, err := SimulateDeaths(t, first+i, tell)
 			if err != nil {

@@ -114,8 +114,8 @@ func (d *decider) autopilotMove(m *message.AutopilotMove) (*cluster.Partition, s
 	}
 	for _, id := range m.To {
 		n := d.im.Nodes[kafka.NodeID(id)]
-		if n == nil || !slices.Contains(have.All(), n.ID) && !d.online(n.ID) {
-			return nil, fmt.Sprintf("node %d is down", id)
+		if n == nil || !slices.Contains(have.All(), n.ID) && (!n.TakesReplicas() || !d.online(n.ID)) {
+			return nil, fmt.Sprintf("node %d is down or takes no replicas", id)
 		}
 	}
 	aim, _ := have.Aim()

@@ -125,7 +125,9 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 	if err != nil {
 		return refuse(kerror.InvalidRequest, fmt.Sprintf("metadata command %s: %v", kind, err))
 	}
-	out.records = d.out
+	if out.code == kerror.None {
+		out.records = d.out
+	}
 	return out
 }
 

@@ -79,18 +79,17 @@ func keepOperatorState(row, have *cluster.Node) {
 }
 
 // closedTo returns why an explicit assignment cannot add one of its nodes to those that a partition has, or "".
+// A cordon only affects automatic placement.
 func (d *decider) closedTo(nodes, have []kafka.NodeID) string {
+	const refusal = "The manual partition assignment includes broker %d, but %s."
 	for _, id := range nodes {
-		n, state := d.im.Nodes[id], "all its log directories are cordoned"
-		switch {
-		case n.TakesReplicas() || slices.Contains(have, id):
-			continue
+		switch n := d.im.Nodes[id]; {
+		case slices.Contains(have, id):
 		case n.Removing:
-			state = "it is being removed"
+			return fmt.Sprintf(refusal, id, "it is being removed")
 		case n.ControllerOnly:
-			state = "it is only a controller"
+			return fmt.Sprintf(refusal, id, "it is only a controller")
 		}
-		return fmt.Sprintf("The manual partition assignment includes broker %d, but %s.", id, state)
 	}
 	return ""
 }
