@@ -391,8 +391,8 @@ func TestUserAPIs(t *testing.T) {
 	var got []string
 	for _, r := range askSeed[*kmsg.AlterUserSCRAMCredentialsResponse](t, cl, &kmsg.AlterUserSCRAMCredentialsRequest{
 		Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "missing", Mechanism: 1}},
-		Upsertions: []upsertion{set("ok", 2, 8192, 64), set("", 1, 4096, 32), set("few", 1, 4095, 32),
-			set("many", 1, 16385, 32), set("hash", 3, 4096, 32), set("short", 2, 4096, 32), set("\x1b", 1, 4096, 32),
+		Upsertions: []upsertion{set("ok", 2, 8192, 20), set("", 1, 4096, 32), set("few", 1, 4095, 32),
+			set("many", 1, 16385, 32), set("hash", 3, 4096, 32), set("empty", 2, 4096, 0), set("\x1b", 1, 4096, 32),
 			set("twice", 1, 4096, 32), set("twice", 2, 4096, 64)},
 	}).Results {
 		got = append(got, fmt.Sprint(r.User, ":", r.ErrorCode))
@@ -408,7 +408,7 @@ func TestUserAPIs(t *testing.T) {
 			}
 		}
 	}
-	want := "missing:91 ok:0 :93 few:93 many:93 hash:33 short:93 \x1b:93 twice:92 ok:0 2/8192 ok:92 x:91"
+	want := "missing:91 ok:0 :93 few:93 many:93 hash:33 empty:93 \x1b:93 twice:92 ok:0 2/8192 ok:92 x:91"
 	if strings.Join(got, " ") != want {
 		t.Errorf("got  %q\nwant %q", strings.Join(got, " "), want)
 	}

@@ -112,3 +112,17 @@ func TestConnectionsPerAddress(t *testing.T) {
 		t.Error("after both left, there should be room for exactly one")
 	}
 }
+
+func TestConnectionRateOfOneListener(t *testing.T) {
+	t.Parallel()
+	r := newRig(nil)
+	r.settings, _ = config.EffectiveBroker(nil, nil, map[string]string{
+		"listener.name.a.max.connection.creation.rate": "1", "listener.name.b.max.connection.creation.rate": "1"})
+	var err error
+	for range 20 {
+		err = r.connect().AdmitListener("A")
+	}
+	if err == nil || r.connect().AdmitListener("B") != nil {
+		t.Error("only the flooded listener should refuse connections")
+	}
+}

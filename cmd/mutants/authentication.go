@@ -27,4 +27,12 @@ var authenticationMutants = []mutant{
 		"token.Claims(k.Key, &claims, &all)", "token.UnsafeClaimsWithoutVerification(&claims, &all)", oauthTests},
 	{"AUTH", "an OAuth token for another audience is accepted", "actors/auth/oauth.go",
 		"AnyAudience: v.audience, ", "", oauthTests},
+	{"AUTH", "a server's name is not checked", "protocol/keystore/hostname.go",
+		"named.VerifyHostname(host)", "nil", []string{"-count=1 -run TestHostInCommonName ./protocol/keystore"}},
+	{"AUTH", "a signing key need not match its certificate", "actors/auth/jwks.go",
+		"certifies(in.X5c, k.Key)", "true", []string{"-count=1 -run TestKeySets ./actors/auth"}},
+	{"AUTH", "DescribeConfigs shows a provided value", "protocol/config/describe.go",
+		"b.hideProvided(&d)", "", []string{"-count=1 -run TestProvidedValues ./protocol/config"}},
+	{"AUTH", "an error shows a provided value", "protocol/config/load.go",
+		"l.providers.redacted(l.load())", "l.load()", []string{"-count=1 -run TestProvidedValues ./protocol/config"}},
 }

@@ -90,6 +90,8 @@ func (s jaasSource) tokenize() (out []token, err error) {
 				return nil, fmt.Errorf("the comment at %s does not end", s.position(at))
 			}
 			size = end + 4
+		case s.file && c == '#':
+			return nil, fmt.Errorf("unexpected # at %s; comments begin with //", s.position(at))
 		case strings.IndexByte(symbols, c) >= 0:
 			out = append(out, token{symbol: c, at: at})
 		case c == '"' || c == '\'':
