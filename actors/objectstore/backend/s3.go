@@ -37,6 +37,10 @@ type s3Store struct {
 	unordered      atomic.Bool // the server was seen to list keys out of order
 }
 
+// addressingStyles has the values of AWS_S3_ADDRESSING_STYLE.
+var addressingStyles = map[string]minio.BucketLookupType{"": minio.BucketLookupAuto, "auto": minio.BucketLookupAuto,
+	"path": minio.BucketLookupPath, "virtual": minio.BucketLookupDNS}
+
 func openS3(location config.Location, o Options) (*s3Store, error) {
 	region := cmp.Or(o.Getenv("AWS_REGION"), o.Getenv("AWS_DEFAULT_REGION"))
 	if !regionName.MatchString(region) {
@@ -48,6 +52,13 @@ func openS3(location config.Location, o Options) (*s3Store, error) {
 	}
 	if region == "" && !s3utils.IsAmazonEndpoint(*endpoint) {
 		region = "us-east-1" // AWS is asked for the bucket's region; other servers mostly ignore it
+	}
+	lookup, ok := addressingStyles[o.Getenv("AWS_S3_ADDRESSING_STYLE")]
+	if !ok {
+		return nil, errors.New("invalid AWS_S3_ADDRESSING_STYLE; use auto, path or virtual")
+	}
+	if lookup == minio.BucketLookupDNS && s3utils.IsValidIP(endpoint.Hostname()) {
+		return nil, errors.New("AWS_S3_ADDRESSING_STYLE=virtual needs a host name in AWS_ENDPOINT_URL, not an IP address")
 	}
 	transport, err := newTransport(o)
 	if err != nil {
@@ -62,7 +73,7 @@ func openS3(location config.Location, o Options) (*s3Store, error) {
 	}
 	// The library does not retry, since it would neither repeat a broken download nor limit each attempt.
 	s.core, err = minio.NewCore(endpoint.Host, &minio.Options{Creds: credentials.New(s.keys), Region: region,
-		Secure: endpoint.Scheme == "https", Transport: strictTransport{transport}, MaxRetries: 1})
+		Secure: endpoint.Scheme == "https", Transport: strictTransport{transport}, MaxRetries: 1, BucketLookup: lookup})
 	if err != nil {
 		return nil, fmt.Errorf("invalid AWS_ENDPOINT_URL: %w", err)
 	}

@@ -1,9 +1,11 @@
 package backend
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -155,6 +157,31 @@ func TestPageOfAProxyIsNoAnswer(t *testing.T) {
 			if !objectstore.Retriable(err) {
 				t.Errorf("%s with status %d: %v", name, status, err)
 			}
+		}
+	}
+}
+
+func TestAddressingStyle(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		object(w, 200, len(r.Host+r.URL.Path), r.Host+r.URL.Path)
+	}))
+	defer server.Close()
+	o := Options{Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return storetest.DialLoopback(ctx, network, server.Listener.Addr().String())
+	}}
+	env := func(style, host string) []string {
+		return append([]string{"AWS_S3_ADDRESSING_STYLE=" + style, "AWS_ENDPOINT_URL=http://" + host}, staticKeys...)
+	}
+	for style, want := range map[string]string{"": "s3.test/bucket/p/k", "path": "s3.test/bucket/p/k", "virtual": "bucket.s3.test/p/k"} {
+		if got, err := openWith(t, o, env(style, "s3.test")...).Get(t.Context(), "k", 100); string(got) != want {
+			t.Errorf("style %q: requested %q, want %q: %v", style, got, want, err)
+		}
+	}
+	for _, bad := range [][]string{env("dns", "s3.test"), env("virtual", "127.0.0.1")} {
+		o.Getenv = storetest.Getenv(bad...)
+		if _, err := o.Open("s3://bucket"); err == nil || !strings.Contains(err.Error(), "AWS_S3_ADDRESSING_STYLE") {
+			t.Errorf("%v: %v", bad[:2], err)
 		}
 	}
 }
