@@ -1,11 +1,11 @@
 # Build the image from cmd/chronik-server/Dockerfile, and push it to your registry.
 image:
   repository: chronik-server
-  tag: latest
+  tag: latest # quote a tag such as "1.10", which YAML reads as a number
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# The number of nodes. Pod N is node N. Run `chronik-server cluster remove-node N` before you lower it.
+# The number of nodes. Pod N is node N. If you lower it, Helm first drains and removes the surplus nodes.
 replicas: 3
 # The first pods create the cluster, and any others join it. Do not change this after the installation.
 founders: 3
@@ -16,7 +16,64 @@ clusterSecret:
   existingSecret: ""
 
 # Broker settings, for example log.retention.hours: 24. Changing them restarts the pods one at a time.
+# Passwords, keys and JAAS configs among them are stored in a Secret.
 config: {}
+# Broker settings from your own Secrets: [{setting: delegation.token.secret.key, secret: tokens, key: master}]
+secretConfig: []
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. It encrypts the Kafka and HTTP ports.
+  existingSecret: ""
+  clientAuth: false # require client certificates from that CA, instead of SASL
+
+sasl:
+  # A Secret whose keys are user names, and whose values are their passwords. It turns SCRAM-SHA-512 on.
+  usersSecret: ""
+  adminUser: admin # a super user, which the chart's hooks log in as
+  acls: true
+
+objectStore:
+  url: "" # s3://BUCKET/PREFIX
+  region: ""
+  endpoint: ""
+  addressingStyle: "" # path or virtual
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. A service account's web identity needs none.
+  existingSecret: ""
+  instanceRole: false
+
+# Without create or name, pods use the namespace's default account.
+serviceAccount:
+  create: false
+  name: ""
+  annotations: {}
+
+# A listener on port 9094, and a Service for each pod, for clients outside Kubernetes.
+external:
+  enabled: false
+  type: LoadBalancer # or NodePort, or ClusterIP behind your own proxy
+  addresses: [] # the HOST:PORT that each pod advertises; or else:
+  domain: "" # pods advertise POD.DOMAIN:9094, which ExternalDNS can publish
+  firstNodePort: 31090 # with NodePort, pod N has this port plus N, and advertises its host's address
+  sourceRanges: []
+  annotations: {}
+  allowAnonymous: false
+
+# Make the zone of a pod's host its rack. This needs a service account, which gets the right to read Kubernetes nodes.
+racks:
+  enabled: false
+  label: topology.kubernetes.io/zone
+
+# Only the release's own pods reach the peer port. The lists have NetworkPolicy peers.
+networkPolicy:
+  enabled: false
+  clients: [{podSelector: {}}] # the release's namespace
+  monitoring: [] # who reaches the metrics and the console
+
+# Objects for the Prometheus operator. The alerts cover every cluster, so enable them in one release.
+monitoring:
+  serviceMonitor: false
+  alerts: false
+  labels: {}
 
 storage:
   size: 20Gi
@@ -26,8 +83,10 @@ resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 1Gi}
 
-# In a rolling update, how long a restarted pod has to catch up before the next one stops.
+# In a rolling update, how long a pod must have been ready, and so caught up, before the next one stops.
 minReadySeconds: 30
+# How long a pod that is deleted waits until the cluster can do without it. 0 turns the check off.
+stopWaitSeconds: 300
 clusterDomain: cluster.local
 
 env: []

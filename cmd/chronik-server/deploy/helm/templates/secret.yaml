@@ -1,11 +1,14 @@
 {{- /* A generated value would change whenever the chart is rendered without access to the cluster. */}}
+{{- $data := (include "chronik.config" . | fromJson).secret }}
 {{- if not .Values.clusterSecret.existingSecret }}
+{{- $_ := set $data "cluster-secret" (required "set clusterSecret.value or clusterSecret.existingSecret" .Values.clusterSecret.value | toString) }}
+{{- end }}
+{{- if $data }}
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ include "chronik.name" . }}
+  name: {{ include "chronik.secret" . }}
   labels:
     {{- include "chronik.labels" . | nindent 4 }}
-stringData:
-  cluster-secret: {{ required "set clusterSecret.value or clusterSecret.existingSecret" .Values.clusterSecret.value | quote }}
+stringData: {{ toJson $data }}
 {{- end }}

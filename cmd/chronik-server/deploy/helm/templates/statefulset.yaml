@@ -1,5 +1,16 @@
 {{- $name := include "chronik.name" . }}
-{{- $pods := printf "%s-nodes.%s" $name (include "chronik.domain" .) }}
+{{- $pods := include "chronik.pods" . }}
+{{- $config := include "chronik.config" . | fromJson }}
+{{- $scheme := include "chronik.scheme" . }}
+{{- $racks := (.Values.racks).enabled }}
+{{- $zoneLabel := (.Values.racks).label | default "topology.kubernetes.io/zone" }}
+{{- $wrapped := or $racks (.Values.external).enabled (.Values.sasl).usersSecret }}
+{{- /* Of fewer than three nodes, none can ever be spared. */}}
+{{- $stopWait := ternary (int .Values.stopWaitSeconds) 0 (ge (int .Values.replicas) 3) }}
+{{- $annotations := deepCopy (.Values.podAnnotations | default dict) }}
+{{- if $config.secret }}
+{{- $_ := set $annotations "checksum/secret" (include (print .Template.BasePath "/secret.yaml") . | sha256sum) }}
+{{- end }}
 {{- $founders := int .Values.founders }}
 {{- if or (lt $founders 1) (and (lt (int .Values.replicas) $founders) (or .Release.IsInstall (gt (int .Values.replicas) 0))) }}
 {{- fail "founders must be between 1 and replicas; for a single node, install with replicas=1 and founders=1" }}
@@ -26,14 +37,11 @@ spec:
     metadata:
       labels:
         {{- include "chronik.labels" . | nindent 8 }}
-      annotations: {{ toJson .Values.podAnnotations }}
+      annotations: {{ include "chronik.strings" $annotations }}
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
-      imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
-      nodeSelector: {{ toJson .Values.nodeSelector }}
-      tolerations: {{ toJson .Values.tolerations }}
+      {{- include "chronik.pod" . | nindent 6 }}
+      serviceAccountName: {{ include "chronik.serviceAccount" . | quote }}
+      terminationGracePeriodSeconds: {{ add 60 $stopWait }}
       {{- if .Values.affinity }}
       affinity: {{ toJson .Values.affinity }}
       {{- else }}
@@ -47,29 +55,53 @@ spec:
                   matchLabels:
                     {{- include "chronik.selector" . | nindent 20 }}
       {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+      {{- if $racks }}
+      topologySpreadConstraints:
+        - topologyKey: {{ quote $zoneLabel }}
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway # a volume ties its pod to a zone
+          labelSelector:
+            matchLabels:
+              {{- include "chronik.selector" . | nindent 14 }}
+      initContainers:
+        - name: zone
+          {{- include "chronik.container" . | nindent 10 }}
+          command: [bash, -c, {{ include "chronik.literal" (.Files.Get "files/zone.sh") }}]
+          env:
+            - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            - {name: ZONE_LABEL, value: {{ quote $zoneLabel }}}
+          resources: {{ toJson .Values.resources }}
+          volumeMounts:
+            - {name: chronik-run, mountPath: /run/chronik}
+            - {name: chronik-api, mountPath: /etc/chronik/api, readOnly: true}
+      {{- end }}
       containers:
         - name: chronik
-          image: {{ printf "%s:%v" .Values.image.repository .Values.image.tag | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "chronik.container" . | nindent 10 }}
+          {{- if $wrapped }}
+          command: [bash, -c, {{ include "chronik.literal" (.Files.Get "files/start.sh") }}, start]
+          {{- end }}
           args:
             - --node-id=ordinal
             - --data-dir=/data
             - --metrics-port=9093
             - --advertised-addr=$(POD_NAME).{{ $pods }}
-            {{- range $key, $value := .Values.config }}
-            - {{ printf "--override=%s=%s" $key (include "chronik.value" $value) | replace "$" "$$" | quote }}
+            {{- if eq $scheme "https" }}
+            - --metrics-tls
+            {{- end }}
+            {{- with (.Values.objectStore).url }}
+            - {{ include "chronik.literal" (print "--object-store=" .) }}
+            {{- end }}
+            {{- if (.Values.objectStore).instanceRole }}
+            - --object-store-instance-role
+            {{- end }}
+            {{- range $key, $value := $config.public }}
+            - {{ include "chronik.literal" (printf "--override=%s=%s" $key $value) }}
             {{- end }}
             - raft-cluster
             - --peers={{ join "," $peers }}
             - --bootstrap
-            - --join={{ $name }}.{{ include "chronik.domain" . }}:5001
+            - --join={{ include "chronik.service" . }}:5001
           env:
             - name: POD_NAME
               valueFrom:
@@ -79,33 +111,84 @@ spec:
                 secretKeyRef:
                   name: {{ .Values.clusterSecret.existingSecret | default $name | quote }}
                   key: cluster-secret
-            {{- range .Values.env }}
-            - {{ toJson . }}
+            {{- range $key, $_ := $config.secret }}
+            - name: {{ include "chronik.variable" $key | quote }}
+              valueFrom: {secretKeyRef: {name: {{ include "chronik.secret" $ }}, key: {{ quote $key }}}}
             {{- end }}
+            {{- range .Values.secretConfig }}
+            - name: {{ include "chronik.variable" .setting | quote }}
+              valueFrom: {secretKeyRef: {name: {{ quote .secret }}, key: {{ quote .key }}}}
+            {{- end }}
+            {{- $store := .Values.objectStore | default dict }}
+            {{- range $variable, $value := dict "AWS_REGION" $store.region "AWS_ENDPOINT_URL_S3" $store.endpoint "AWS_S3_ADDRESSING_STYLE" $store.addressingStyle }}
+            {{- if $value }}
+            - {name: {{ $variable }}, value: {{ include "chronik.literal" $value }}}
+            {{- end }}
+            {{- end }}
+            {{- if $store.existingSecret }}
+            {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" }}
+            - {name: {{ . }}, valueFrom: {secretKeyRef: {name: {{ quote $store.existingSecret }}, key: {{ . }}}}}
+            {{- end }}
+            {{- end }}
+            {{- if (.Values.external).enabled }}
+            - {name: INTERNAL_LISTENER, value: "{{ include "chronik.protocol" . }}://$(POD_NAME).{{ $pods }}:9092"}
+            {{- if .Values.external.addresses }}
+            - {name: EXTERNAL_ADDRESSES, value: {{ join " " .Values.external.addresses | quote }}}
+            {{- else if eq (toString .Values.external.type) "NodePort" }}
+            - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
+            - {name: FIRST_NODE_PORT, value: {{ int .Values.external.firstNodePort | quote }}}
+            {{- else }}
+            - {name: EXTERNAL_DOMAIN, value: {{ required "set external.domain or external.addresses" .Values.external.domain | quote }}}
+            {{- end }}
+            {{- end }}
+            {{- include "chronik.env" . | indent 12 }}
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: metrics, containerPort: 9093}
             - {name: peers, containerPort: 5001}
+            {{- if (.Values.external).enabled }}
+            - {name: external, containerPort: 9094}
+            {{- end }}
+          {{- if $stopWait }}
+          lifecycle:
+            preStop:
+              exec:
+                command: [bash, -c, {{ .Files.Get "files/pre-stop.sh" | toJson }}, pre-stop, "{{ $scheme }}://localhost:9093/can-stop", {{ quote $stopWait }}]
+          {{- end }}
           # /healthz answers during recovery and without a quorum, when a restart would not help.
           livenessProbe:
-            httpGet: {path: /healthz, port: metrics}
+            httpGet: {path: /healthz, port: metrics, scheme: {{ upper $scheme }}}
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: metrics}
+            httpGet: {path: /readyz, port: metrics, scheme: {{ upper $scheme }}}
             timeoutSeconds: 5
             periodSeconds: 5
           resources: {{ toJson .Values.resources }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
+            {{- if $wrapped }}
+            - {name: chronik-run, mountPath: /run/chronik}
+            {{- end }}
+            {{- include "chronik.mounts" . | indent 12 }}
             {{- range .Values.volumeMounts }}
             - {{ toJson . }}
             {{- end }}
-      volumes: {{ toJson .Values.volumes }}
+      volumes:
+        {{- if $wrapped }}
+        - {name: chronik-run, emptyDir: {medium: Memory, sizeLimit: 4Mi}}
+        {{- end }}
+        {{- if $racks }}
+        - name: chronik-api
+          projected:
+            sources:
+              - serviceAccountToken: {path: token, expirationSeconds: 600}
+              - configMap: {name: kube-root-ca.crt}
+        {{- end }}
+        {{- include "chronik.volumes" . | indent 8 }}
+        {{- range .Values.volumes }}
+        - {{ toJson . }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,0 +1,107 @@
+# Alert rules for Prometheus. They assume one job per cluster, with "chronik" in its name.
+groups:
+  - name: chronik
+    rules:
+      - alert: ChronikNodeDown
+        expr: up{job=~".*chronik.*"} == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot be scraped"
+          description: Check that the process is running and that its metrics port is reachable.
+      - alert: ChronikNodeUnreachable
+        expr: max by (job) (chronik_nodes_unreachable) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Nodes of {{ $labels.job }} cannot reach each other"
+          description: Run chronik-server cluster status to see which node is unreachable.
+      - alert: ChronikNoMetadataLeader
+        expr: chronik_metadata_has_leader == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot reach a metadata leader"
+          description: Topics and configs cannot change until a majority of the metadata voters is up.
+      - alert: ChronikPartitionsOffline
+        expr: max by (job) (chronik_partitions_offline) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} partitions have no reachable leader"
+          description: They cannot be read or written until a majority of their replicas is up.
+      - alert: ChronikPartitionsUnderReplicated
+        expr: sum by (job) (chronik_partitions_under_replicated) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} partitions have a replica out of sync"
+          description: Run chronik-server cluster status to see which partitions are affected.
+      - alert: ChronikDiskAlmostFull
+        expr: chronik_disk_free_bytes / chronik_disk_total_bytes < 0.1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is more than 90% full"
+          description: Add space, shorten retention, or move partitions to other nodes.
+      - alert: ChronikDiskFillingUp
+        expr: chronik_disk_seconds_to_full < 4 * 3600
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}"
+          description: A node with a full disk rejects produce requests and offset commits.
+      - alert: ChronikSlowDisk
+        expr: histogram_quantile(0.99, rate(chronik_wal_commit_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Syncs on {{ $labels.instance }} take {{ $value | humanizeDuration }} at the 99th percentile"
+          description: Every acknowledgement waits for a sync. Check the disk and what else uses it.
+      - alert: ChronikCorruptData
+        expr: increase(chronik_segments_damaged_total[1h]) > 0 or increase(chronik_scrub_damaged_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.instance }} found corrupt data"
+          description: Its log names the file and says whether another replica repaired it. Check the disk.
+      - alert: ChronikMemoryLimitNear
+        expr: chronik_memory_used_bytes / chronik_memory_limit_bytes > 0.9
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.instance }} is near its memory limit for {{ $labels.kind }}"
+          description: At the limit it rejects requests that need more. Raise node.memory.bytes or add nodes.
+      - alert: ChronikConsumerLag
+        expr: chronik_group_topic_lag_seconds > 600 and chronik_group_topic_lag_records > 100
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}"
+          description: Check that its consumers are running. chronik-server group why shows recent rebalances.
+      - alert: ChronikCriticalCondition
+        expr: chronik_conditions{severity="critical"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Node {{ $labels.instance }} reports {{ $labels.kind }}"
+          description: Records are unreadable or at risk. Run chronik-server cluster doctor for the cause and the remedy.
+      - alert: ChronikWarningCondition
+        expr: chronik_conditions{severity="warning"} > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.instance }} reports {{ $labels.kind }}"
+          description: Run chronik-server cluster doctor for the cause and the remedy.
