@@ -66,6 +66,9 @@ type Placed struct {
 	InSync   []int32 // nil: unknown
 	Target   []int32 // of the reassignment in flight, or nil
 	Pinned   bool    // an operator chose the replicas
+	// Resting is set for a while after a move. Balancing leaves the partition alone, so a caller that has done half of a
+	// swap is told to finish it, not to undo it.
+	Resting bool
 
 	Measured bool  // whether Bytes and Traffic are known
 	Bytes    int64 // on the disk of one replica

@@ -35,6 +35,7 @@ type node struct {
 // slot is one partition, with its replicas before and after the plan.
 type slot struct {
 	from, to []int
+	inline   [3]int // backs to, which saves the search a cache miss
 	topic    *topic
 	// Without these, the search may revise only what the plan itself has chosen.
 	movable, reorderable bool
@@ -97,7 +98,7 @@ func newLayout(c Cluster, manual bool) *layout {
 		if len(p.Target) > 0 {
 			s.from = l.positions(p.Target)
 		}
-		s.to = slices.Clone(s.from)
+		s.to = append(s.inline[:0], s.from...)
 		l.slots = append(l.slots, s)
 	}
 	for range l.nodes {

@@ -37,7 +37,7 @@ func Plan(c Cluster, o Options) Result {
 	if balance {
 		for _, s := range l.slots {
 			// An urgent change must not wait for optional copies.
-			s.movable = l.healthy(s) && !s.fixed() && (o.Manual || s.kind == "" && s.Measured)
+			s.movable = l.healthy(s) && !s.fixed() && !s.Resting && (o.Manual || s.kind == "" && s.Measured)
 			s.reorderable = s.movable
 			l.preferRacks(s)
 		}
@@ -92,13 +92,16 @@ func (l *layout) settled() bool {
 }
 
 func (l *layout) reportUneven() {
+	if slices.ContainsFunc(l.slots, func(s *slot) bool { return s.inFlight() || s.Resting || s.unmeasured() }) {
+		return
+	}
 	for i := range l.nodes {
 		n := &l.nodes[i]
 		switch off := n.load[evenBytes] - n.share[evenBytes]; {
 		case n.accepts() && n.lacks(0, l.reserve) && (!n.pooled || off < -3*n.band[evenBytes]):
 			l.block(nil, Balance, n.ID, fmt.Sprintf("node %d cannot take its share: its disk would be over %d%% full",
 				n.ID, 100-l.reserve))
-		case n.pooled && off > 3*n.band[evenBytes] && !slices.ContainsFunc(l.slots, (*slot).inFlight):
+		case n.pooled && off > 3*n.band[evenBytes]:
 			l.block(nil, Balance, n.ID, fmt.Sprintf("node %d keeps more than its share of bytes: its partitions are "+
 				"too large to even out, explicitly assigned or out of sync, or other nodes lack room", n.ID))
 		}

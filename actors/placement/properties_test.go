@@ -81,15 +81,26 @@ func violation(c Cluster, changes []Change) string {
 // settle carries out the first changes of each plan, like the autopilot, until there is none.
 func settle(t *testing.T, seed uint64, c *Cluster, atOnce int) (copies int) {
 	t.Helper()
+	moved := map[PartitionID]bool{}
 	for range 20 + 10*len(c.Partitions)/atOnce {
+		for i := range c.Partitions {
+			c.Partitions[i].Resting = moved[c.Partitions[i].PartitionID]
+		}
 		changes := Plan(*c, balancing).Changes
-		if len(changes) == 0 {
+		if len(changes) == 0 && len(moved) == 0 {
 			return copies
 		}
 		if why := violation(*c, changes); why != "" {
 			t.Fatalf("seed %d: %s", seed, why)
 		}
-		copies += c.apply(changes[:min(atOnce, len(changes))])
+		if len(changes) == 0 {
+			clear(moved)
+		}
+		changes = changes[:min(atOnce, len(changes))]
+		for _, x := range changes {
+			moved[x.PartitionID] = true
+		}
+		copies += c.apply(changes)
 	}
 	t.Errorf("seed %d, %d at once: no end: %s", seed, atOnce, describe(Plan(*c, balancing)))
 	return copies

@@ -9,6 +9,8 @@ import (
 const (
 	// window is the number of suitable partitions that are compared for one step.
 	window = 12
+	// longList is the number of partitions on a node above which one choice matters less, and fewer are compared.
+	longList = 500
 	// maxLooks bounds the candidates examined for one goal. The next plan continues where a plan ends early.
 	maxLooks = 4_000_000
 )
@@ -232,7 +234,7 @@ func (x *search) scan(u, v int, ideal int64, take func(*slot) bool) {
 		if x.allowed(s, u, v) && take(s) {
 			taken++
 		}
-		if taken == window {
+		if taken == window || taken == window/3 && len(list) > longList && !x.goal.weighted() {
 			break
 		}
 	}
