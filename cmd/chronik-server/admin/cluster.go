@@ -34,6 +34,7 @@ type View struct {
 	Parts      []*PartView // sorted by topic and partition
 	Quorum     QuorumView
 	States     map[int32]admincall.NodeState // empty if no node reports them
+	Planning   Planning                      // see LookAtPlanning
 }
 
 // NodeView is a node in a View.
@@ -54,7 +55,7 @@ type PartView struct {
 	Leader                                     int32
 	Replicas, InSync, Offline, Adding, Removes []int32
 	Size                                       int64
-	measured                                   bool // whether a replica reported its size
+	Measured                                   bool // whether a replica reported its size
 }
 
 // Target returns the replicas that the partition has, or will have after its reassignment.
@@ -263,7 +264,7 @@ func (v *View) noteDisk(n *NodeView, r *kmsg.DescribeLogDirsResponse) {
 		for _, t := range d.Topics {
 			for _, p := range t.Partitions {
 				if x := v.Part(placement.PartitionID{Topic: t.Topic, Index: p.Partition}); x != nil {
-					x.Size, x.measured = max(x.Size, p.Size), true
+					x.Size, x.Measured = max(x.Size, p.Size), true
 				}
 			}
 		}
@@ -278,26 +279,6 @@ func (v *View) PlanNodes(but ...int32) (out []placement.Node) {
 		}
 	}
 	return out
-}
-
-// Snapshot returns the planner's input as far as Kafka's API shows it.
-func (v *View) Snapshot() (c placement.Cluster) {
-	for _, n := range v.Nodes {
-		node := placement.Node{ID: n.ID, Rack: n.Rack, Disk: placement.Disk{Total: n.Total, Free: n.Usable}}
-		if !n.Reachable() {
-			node.State = placement.Down
-		}
-		c.Nodes = append(c.Nodes, node)
-	}
-	for _, p := range v.Parts {
-		part := placement.Placed{PartitionID: p.PartitionID, Leader: p.Leader, InSync: p.InSync,
-			Replicas: placement.Missing(p.Replicas, p.Adding), Measured: p.measured, Bytes: p.Size}
-		if len(p.Adding)+len(p.Removes) > 0 {
-			part.Target = p.Target()
-		}
-		c.Partitions = append(c.Partitions, part)
-	}
-	return c
 }
 
 // MissingNodes returns the ids of the known nodes that do not respond.

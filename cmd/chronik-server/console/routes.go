@@ -28,6 +28,7 @@ var routes = []route{
 	on("GET /doctor", (*call).doctor, "Run the checks of `cluster doctor`"),
 	on("GET /latency", (*call).latency, "Get sampled produce latency by stage, and sample for 15 more seconds"),
 	on("GET /reassignments?page", (*call).reassignments, "List running reassignments"),
+	on("GET /autopilot", (*call).autopilot, "Get what the autopilot does and plans, and what is blocked"),
 
 	on("GET /topics?q&internal&page", (*call).listTopics, "List topics"),
 	with("POST /topics", (*call).createTopic, "Create a topic"),

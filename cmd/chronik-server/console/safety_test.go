@@ -120,7 +120,8 @@ func TestUsersHaveOnlyTheirOwnRights(t *testing.T) {
 		"POST /topics/open/records": `{"value":null}`, "POST /topics": `{"name":"new"}`, "DELETE /topics/open": "",
 		"GET /topics/open/configs": "", "PATCH /topics/open/configs": `{"set":{"retention.ms":"1"}}`,
 		"POST /topics/open/partitions": `{"add":1}`, "GET /group?id=g": "", "DELETE /group?id=g": "",
-		"GET /users": "", "GET /acls": "", "GET /quotas": "", "GET /denials": "", "GET /reassignments": ""} {
+		"GET /users": "", "GET /acls": "", "GET /quotas": "", "GET /denials": "", "GET /reassignments": "",
+		"GET /autopilot": ""} {
 		r.expect(403, request, content)
 	}
 

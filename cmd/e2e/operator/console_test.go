@@ -248,4 +248,7 @@ func (b *browser) watchReassignment(cl *kgo.Client) {
 	b.sees("moving", "3 · joining", "1 · leaving", "0 B of 500 kB",
 		"Not shown: data from node 3: the node is down.")
 	b.fits("reassignments")
+	b.click("Autopilot")
+	b.sees("moving-0", "1 → 3", "node 3 is down")
+	b.fits("autopilot")
 }

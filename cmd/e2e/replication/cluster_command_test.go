@@ -178,6 +178,8 @@ func TestClusterDeadNode(t *testing.T) {
 	load.AwaitMore(t, 100, 20*time.Second)
 	c.AwaitInSync(t, "safe")
 	c.AwaitMetaVoters(t, 3)
+	c.Command(t, []string{"what-if", "--lose", "3"}, "metadata quorum: available", "would stop: 1 of 6", "all replicas lost",
+		"3 replicas of node 3: too few nodes")
 	c.Nodes[2].Kill()
 	c.RefusedCommand(t, []string{"remove-node", "3"}, "node 3 is unreachable", "remove-node 3 --force")
 	c.RefusedCommand(t, []string{"rebalance"}, "node 3 is unreachable", "remove-node 3 --force")

@@ -2,6 +2,7 @@
 
 import {api, session, setToken, withQuery} from './api.js';
 import {accessPage, clientsPage} from './access.js';
+import {autopilotPage} from './autopilot.js';
 import {groupPage, groupsPage} from './groups.js';
 import {insidePage} from './inside.js';
 import {overviewPage} from './overview.js';
@@ -10,7 +11,7 @@ import {badge, button, empty, failure, field, fill, form, h, heading, input, lin
   from './ui.js';
 
 const sections = {Overview: '/', Topics: '/topics', Groups: '/groups', Clients: '/clients', Access: '/access',
-  Inside: '/inside'};
+  Autopilot: '/autopilot', Inside: '/inside'};
 const pages = new Map([
   ['/', ['Overview', overviewPage]],
   ['/topics', ['Topics', topicsPage]],
@@ -19,6 +20,7 @@ const pages = new Map([
   ['/group', ['Groups', groupPage]],
   ['/clients', ['Clients', clientsPage]],
   ['/access', ['Access', accessPage]],
+  ['/autopilot', ['Autopilot', autopilotPage]],
   ['/inside', ['Inside', insidePage]],
 ]);
 const notFound = () => [heading('Not found'), empty('There is no such page. ', link('/', {}, 'Go to the overview'))];

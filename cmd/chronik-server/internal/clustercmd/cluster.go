@@ -23,6 +23,7 @@ func Cluster() command.Command {
 			maintenanceCommand(),
 			transferLeaderCommand(),
 			rebalanceCommand(),
+			whatIfCommand(),
 			setFactorCommand(),
 			removeNodeCommand(),
 			addNodeCommand(),

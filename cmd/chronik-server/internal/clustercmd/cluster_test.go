@@ -34,12 +34,12 @@ func TestAgainWhileUnderWay(t *testing.T) {
 	grows := &admin.PartView{PartitionID: placement.PartitionID{Topic: "t", Index: 0}, Leader: 1, Replicas: []int32{1, 2, 3}, Adding: []int32{2, 3}}
 	leaves := &admin.PartView{PartitionID: placement.PartitionID{Topic: "u", Index: 0}, Leader: 1, Replicas: []int32{1, 2, 3}, Adding: []int32{2}, Removes: []int32{3}}
 	v.Parts = []*admin.PartView{grows, leaves}
-	plan := planReplicas(v, func(id placement.PartitionID) bool { return id.Topic == "t" }, 3)
+	plan, _ := planReplicas(v, func(id placement.PartitionID) bool { return id.Topic == "t" }, 3)
 	if len(plan) != 1 || !slices.Equal(plan[0].From, []int32{1}) || !slices.Equal(plan[0].To, []int32{1, 2, 3}) {
 		t.Errorf("set-replication-factor t 3: %v", plan)
 	}
 	v.Parts = []*admin.PartView{grows, {PartitionID: leaves.PartitionID, Leader: 2, Replicas: []int32{2, 1, 3}, Adding: []int32{2}, Removes: []int32{3}}}
-	if plan = planSpread(v); len(plan) != 2 || !slices.Equal(plan[0].To, []int32{1, 2, 3}) || !slices.Equal(plan[1].To, []int32{2, 1}) {
+	if plan, _ = planSpread(v); len(plan) != 2 || !slices.Equal(plan[0].To, []int32{1, 2, 3}) || !slices.Equal(plan[1].To, []int32{2, 1}) {
 		t.Errorf("rebalance: %v", plan)
 	}
 	v.Parts = []*admin.PartView{leaves}

@@ -25,6 +25,7 @@ type plannedMove struct {
 	Current   []int32 `json:"current"`
 	New       []int32 `json:"new"`
 	CopyBytes int64   `json:"copy_bytes"`
+	Reason    string  `json:"reason,omitempty"`
 }
 
 type leaderChange struct {
@@ -74,7 +75,7 @@ func printPlan(r *command.Run, result *moveResult, v *admin.View, plan []placeme
 		n := len(c.Adding())
 		size := int64(n) * v.Part(c.PartitionID).Size
 		copies, bytes = copies+n, bytes+size
-		moves = append(moves, plannedMove{c.String(), noNil(c.From), noNil(c.To), size})
+		moves = append(moves, plannedMove{c.String(), noNil(c.From), noNil(c.To), size, c.Reason})
 	}
 	result.Reassignments = append(result.Reassignments, moves...)
 	r.Print(func(s *term.Sheet) {

@@ -1,7 +1,9 @@
 package clustercmd
 
 import (
+	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,7 +17,7 @@ import (
 func rebalanceCommand() command.Command {
 	return reassigning(rebalance, command.Command{
 		Name:    "rebalance",
-		Summary: "spread replicas and leaders evenly over all nodes, with as few moves as possible",
+		Summary: "even out bytes, traffic, replicas and leaders over all nodes, with few moves",
 	})
 }
 
@@ -29,8 +31,18 @@ func rebalance(r *command.Run, result *moveResult) error {
 		return fmt.Errorf("node %s is unreachable, and rebalancing needs all nodes; start it, or remove it with\n  %s",
 			strings.Join(away, ", "), r.Suggest("cluster remove-node %s --force", away[0]))
 	}
-	plan := planSpread(v)
+	if err := lookAtPlanning(r, v); err != nil {
+		return err
+	}
+	plan, blocked := planSpread(v)
+	for _, b := range blocked {
+		r.Say("note: %s", b.Reason)
+	}
 	want := preferred(v, plan)
+	if len(plan) == 0 && len(want) == 0 && len(blocked) > 0 {
+		r.Say("replicas and leaders are already balanced as far as possible")
+		return nil
+	}
 	if len(plan) == 0 && len(want) == 0 {
 		r.Say("replicas and leaders are already balanced over %s", term.Plural(len(v.Nodes), "node"))
 		return nil
@@ -52,8 +64,13 @@ func rebalance(r *command.Run, result *moveResult) error {
 
 // planSpread returns a plan that spreads all partitions, including the reassignments that are already
 // under way.
-func planSpread(v *admin.View) []placement.Change {
-	return v.WithUnderWay(placement.Plan(v.Snapshot(), placement.Options{Balance: true, Manual: true}).Changes, func(*admin.PartView) bool { return true })
+func planSpread(v *admin.View) ([]placement.Change, []placement.Blocked) {
+	plan := placement.Plan(v.Snapshot(), placement.Options{Balance: true, Manual: true})
+	return v.WithUnderWay(plan.Changes, func(*admin.PartView) bool { return true }), plan.Blocked
+}
+
+func lookAtPlanning(r *command.Run, v *admin.View) error {
+	return r.Do(func(ctx context.Context) error { return r.Client.LookAtPlanning(ctx, v) })
 }
 
 // tooFew is a topic whose partitions have more replicas than there would be nodes.
@@ -105,6 +122,11 @@ func preferred(v *admin.View, plan []placement.Change) map[placement.PartitionID
 			delete(want, c.PartitionID)
 		}
 	}
+	for _, n := range v.Nodes {
+		if node := v.PlanNode(n); node.Maintenance || node.Removing {
+			maps.DeleteFunc(want, func(_ placement.PartitionID, leader int32) bool { return leader == n.ID })
+		}
+	}
 	return want
 }
 
@@ -123,14 +145,19 @@ func lookForNodes(r *command.Run, n int) (v *admin.View, err error) {
 
 // planReplicas returns a plan that gives the matching partitions n replicas each, including the
 // reassignments that are already under way.
-func planReplicas(v *admin.View, match func(placement.PartitionID) bool, n int) []placement.Change {
+func planReplicas(v *admin.View, match func(placement.PartitionID) bool, n int) ([]placement.Change, error) {
 	plan := placement.SetFactor(v.Snapshot(), func(id placement.PartitionID) int {
 		if match(id) {
 			return n
 		}
 		return 0
 	}, false)
-	return v.WithUnderWay(plan.Changes, func(p *admin.PartView) bool { return match(p.PartitionID) })
+	if len(plan.Blocked) > 0 {
+		b := plan.Blocked[0]
+		return nil, fmt.Errorf("cannot add replicas to %s, such as %s: %s", term.Plural(b.Count, "partition"),
+			b.Partitions[0], b.Reason)
+	}
+	return v.WithUnderWay(plan.Changes, func(p *admin.PartView) bool { return match(p.PartitionID) }), nil
 }
 
 func setFactorCommand() command.Command {
@@ -177,7 +204,13 @@ func setFactor(r *command.Run, result *moveResult) error {
 		}
 		return fmt.Errorf("%s", text)
 	}
-	plan := planReplicas(v, func(id placement.PartitionID) bool { return all || id.Topic == topic }, n)
+	if err := lookAtPlanning(r, v); err != nil {
+		return err
+	}
+	plan, err := planReplicas(v, func(id placement.PartitionID) bool { return all || id.Topic == topic }, n)
+	if err != nil {
+		return err
+	}
 	if len(plan) == 0 {
 		r.Say("the replication factor is already %d", n)
 		return nil
