@@ -31,12 +31,13 @@ type plan struct {
 	tasks   []task
 	blocked []placement.Blocked
 
-	next    time.Duration // of the next check of the last three inputs
+	next    time.Duration // of the next check of the last four inputs
 	cfg     config.Autopilot
 	nodes   []nodeState
 	survey  *survey
 	loads   uint64
 	leaders uint64
+	cooling int
 }
 
 // refresh plans again if that is due, and reports whether it did.
@@ -46,10 +47,11 @@ func (p *plan) refresh(s *state, now time.Duration) bool {
 		return false
 	}
 	p.next = now + time.Duration(len(s.im.ByGroup))*replanPerPartition
-	if same && p.survey == s.survey && p.loads == s.loads.version && p.leaders == leaderships(s) {
+	if same && p.survey == s.survey && p.loads == s.loads.version && p.leaders == leaderships(s) &&
+		p.cooling == len(s.cooling) {
 		return false
 	}
-	*p = plan{next: p.next, cfg: s.cfg, nodes: s.nodes}
+	*p = plan{next: p.next, cfg: s.cfg, nodes: s.nodes, cooling: len(s.cooling)}
 	if s.cfg.Mode == config.AutopilotOff && !slices.ContainsFunc(s.nodes, func(n nodeState) bool { return n.Removing }) {
 		return false
 	}
@@ -115,6 +117,7 @@ func snapshot(s *state) placement.Cluster {
 			c.LeaderRacks[name] = racks
 		}
 		for _, p := range t.Partitions {
+			_, resting := s.cooling[p.Group]
 			l, measured := s.loads.partition(p)
 			// Only a partition that was never reassigned has its replication factor raised.
 			unraised := t.Internal && p.Generation == 0 && len(p.Replicas) < internalFactor
@@ -122,8 +125,8 @@ func snapshot(s *state) placement.Cluster {
 				PartitionID: placement.PartitionID{Topic: name, Index: int32(p.Index)},
 				Leader:      int32(s.leaderOf(p)), InSync: int32s(s.view.InSync(s.view.Leader(p.Group))),
 				Replicas: int32s(p.Replicas), Target: int32s(p.Target),
-				Pinned:   p.Pinned || unraised || s.frozen(cluster.PartitionRef{Topic: t, Partition: p}) != "",
-				Measured: measured, Bytes: l.bytes, Traffic: l.traffic})
+				Pinned:  p.Pinned || unraised || s.frozen(cluster.PartitionRef{Topic: t, Partition: p}) != "",
+				Resting: resting, Measured: measured, Bytes: l.bytes, Traffic: l.traffic})
 		}
 	}
 	return c

@@ -75,7 +75,7 @@ func (d *decider) placing() *placer {
 	for i := range nodes {
 		n, id := &nodes[i], kafka.NodeID(nodes[i].ID)
 		n.MaxReplicas = d.capacity.budgetOf(d.im.Nodes[id]).MaxReplicas()
-		if !d.online(id) {
+		if n.State == placement.Up && !d.online(id) {
 			n.State = placement.Down
 		}
 		if d.disk != nil {
@@ -88,7 +88,11 @@ func (d *decider) placing() *placer {
 
 func plannerNodes(im *cluster.Image) (nodes []placement.Node) {
 	for _, n := range sortedNodes(im) {
-		nodes = append(nodes, placement.NodeOf(n))
+		node := placement.NodeOf(n)
+		if n.Dead {
+			node.State = placement.Dead
+		}
+		nodes = append(nodes, node)
 	}
 	return nodes
 }

@@ -52,7 +52,8 @@ func (m *Metadata) raise(ctx actor.Context) {
 	if !slices.Equal(there, r.nodes) {
 		r.nodes, r.since = there, m.now
 	}
-	if len(there) < len(m.image.Nodes) || m.now.Sub(r.since) < min(raiseQuiet, m.o.Node.Config().LeaderImbalanceCheck) {
+	expected := countNodes(m.image, func(n *cluster.Node) bool { return !n.Dead })
+	if len(there) < expected || m.now.Sub(r.since) < min(raiseQuiet, m.o.Node.Config().LeaderImbalanceCheck) {
 		return
 	}
 	im := m.image
@@ -87,7 +88,7 @@ func reassigning(im *cluster.Image) bool {
 // raises returns the next partitions that should have more replicas, with their new replicas.
 func raises(im *cluster.Image, factor func(topic string) int16) (out []message.ReassignTopic) {
 	c, wants := placement.Cluster{Nodes: plannerNodes(im)}, map[placement.PartitionID]int{}
-	open := countNodes(im, (*cluster.Node).TakesReplicas)
+	open := countNodes(im, func(n *cluster.Node) bool { return n.TakesReplicas() && !n.Dead })
 	for _, t := range im.Topics {
 		if !t.Internal {
 			continue

@@ -118,12 +118,14 @@ func (p *Placer) follower(s *slot, factor int) int {
 	for _, v := range s.to {
 		spare -= one(broken(v))
 	}
-	v := p.l.choose(s, -1, func(v int) bool { return open(v) && (spare > 0 || !broken(v)) })
-	if v < 0 {
-		v = p.l.choose(s, -1, open)
+	for _, may := range []func(int) bool{
+		func(v int) bool { return open(v) && (spare > 0 || !broken(v)) },
+		open,
+		func(v int) bool { return !nodes[v].Cordoned },
+	} {
+		if v := p.l.choose(s, -1, may); v >= 0 {
+			return v
+		}
 	}
-	if v < 0 {
-		v = p.l.choose(s, -1, func(int) bool { return true })
-	}
-	return v
+	return p.l.choose(s, -1, func(int) bool { return true })
 }

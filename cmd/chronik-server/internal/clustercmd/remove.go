@@ -83,6 +83,9 @@ func removeNode(run *command.Run, result *moveResult) error {
 		if err != nil {
 			return err
 		}
+		if err := lookAtPlanning(r.Run, v); err != nil {
+			return err
+		}
 		plan, stuck, err := r.plan(v)
 		if err != nil {
 			return err
