@@ -22,6 +22,9 @@ func (f *Faults) CheckLiveness(w *Workload, mayIsolate bool) {
 	c := f.c
 	order := c.Rand.Perm(len(c.Nodes))
 	hub, victim := c.Nodes[order[0]], c.Nodes[order[1]]
+	if hub.Handle == nil || hub.Handle.Node.Self() == 0 { // a node that has lost its disk is no member, and relays nothing
+		hub, victim = victim, hub
+	}
 	for _, from := range c.Nodes {
 		for _, to := range c.Nodes {
 			if from != to && from != hub && to != hub && c.Rand.IntN(2) == 0 {
