@@ -66,6 +66,7 @@
 //   - actors/mailbox.go and actors/system.go: the mailbox lock, the workers of the dispatcher
 //   - actors/health/condition.go: the lock of the faults that actors report, which no decision reads
 //   - actors/budget/pool.go: the lock of the counters by user
+//   - actors/divergence.go: the set of diverged replicas, and the lock of its files
 //   - actors/peerlink/mesh.go: the lock of the table in which each link publishes its own row
 //   - actors/netio: a reader per socket, and a writer while data is queued; accept loops, dials, timers
 //   - actors/cluster/view.go and actors/broker/peers.go: maps with one writer and many readers (leaders,
