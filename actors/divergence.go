@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"sync"
 	"time"
 
@@ -71,6 +72,15 @@ func (d *Divergences) Commit(g wal.GroupID) (_ wal.Index, diverged bool) {
 func (d *Divergences) Has(g wal.GroupID) bool {
 	_, ok := d.marks.Load(g)
 	return ok
+}
+
+// Names returns the sorted names of the diverged replicas' partitions.
+func (d *Divergences) Names() (names []string) {
+	for _, m := range d.marks.Range {
+		names = append(names, m.(divergenceMark).name)
+	}
+	slices.Sort(names)
+	return names
 }
 
 // Add marks and reports a replica.

@@ -7,7 +7,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/wal"
 )
@@ -99,9 +98,7 @@ func (s *service) answer(ctx actor.Context, to wal.ReplicaID, p *poll) {
 	if n.View.DiskFull() {
 		r.Disk.Free = 0
 	}
-	for _, c := range n.Health.Conditions.Of(health.ReplicaDiverged) {
-		r.Diverged = append(r.Diverged, c.Subject)
-	}
+	r.Diverged = n.Divergences().Names()
 	send(ctx, n, to, frame{Report: r})
 }
 

@@ -74,10 +74,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		if err = json.Unmarshal(body, &c); err == nil {
 			out = d.allocateProducers(&c)
 		}
-	case message.CmdRegister, message.CmdUnregister, message.CmdSetVoter:
+	case message.CmdRegister, message.CmdUnregister, message.CmdSetVoter, message.CmdUpdateNode, message.CmdSetNodeState:
 		out, err = d.decideNodes(kind, body)
-	case message.CmdSetNodeState:
-		out, err = d.setNodeState(body)
 	case message.CmdAutopilot:
 		out, err = d.autopilotStep(body)
 	case message.CmdPin:
@@ -114,11 +112,6 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		if err = json.Unmarshal(body, &c); err == nil {
 			out = d.revive(&c)
 		}
-	case message.CmdUpdateNode:
-		var n cluster.Node
-		if err = json.Unmarshal(body, &n); err == nil {
-			out = d.updateNode(&n)
-		}
 	default:
 		return refuse(kerror.InvalidRequest, fmt.Sprintf("unknown metadata command %q", kind))
 	}
@@ -144,6 +137,13 @@ func (d *decider) decideNodes(kind message.CommandKind, body json.RawMessage) (o
 		if err = json.Unmarshal(body, &c); err == nil {
 			out = d.unregister(&c)
 		}
+	case message.CmdUpdateNode:
+		var n cluster.Node
+		if err = json.Unmarshal(body, &n); err == nil {
+			out = d.updateNode(&n)
+		}
+	case message.CmdSetNodeState:
+		out, err = d.setNodeState(body)
 	case message.CmdSetVoter:
 		var c message.SetVoter
 		if err = json.Unmarshal(body, &c); err == nil {

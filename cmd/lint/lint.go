@@ -25,7 +25,8 @@ var free = []string{"actors/netio", "actors/objectstore", "wal/vfs", "cmd", "act
 	"actors/httpserver"}
 
 // freeFiles are single files in which they are allowed, too.
-var freeFiles = []string{"actors/mailbox.go", "actors/system.go", "actors/cluster/view.go", "actors/broker/peers.go",
+var freeFiles = []string{"actors/loads.go",
+	"actors/mailbox.go", "actors/system.go", "actors/cluster/view.go", "actors/broker/peers.go",
 	"actors/divergence.go",
 	"wal/segment/catalog.go", "actors/health/condition.go", "actors/budget/pool.go", "actors/peerlink/mesh.go"}
 

@@ -23,7 +23,6 @@ func TestAutopilotCommands(t *testing.T) {
 			if err != nil || strings.Contains(out, text) != shown {
 				return fmt.Errorf("%v\n%s", err, out)
 			}
-			t.Log(out)
 			return nil
 		})
 	}

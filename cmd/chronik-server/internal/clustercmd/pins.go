@@ -16,6 +16,7 @@ import (
 const pinsPerCall = 5000
 
 // pinKeeper undoes the pins that a reassignment sets, for commands in which the planner chooses the nodes.
+// A nil one leaves them.
 type pinKeeper struct {
 	before  map[placement.PartitionID]autopilot.PartitionStatus
 	pending map[string][]int32
@@ -23,19 +24,22 @@ type pinKeeper struct {
 
 func newPinKeeper(r *command.Run) (*pinKeeper, error) {
 	before, err := command.Query(r, r.Client.AutopilotPartitions)
-	if err != nil && !errors.Is(err, kerr.UnsupportedVersion) {
-		return nil, err
+	if errors.Is(err, kerr.UnsupportedVersion) {
+		return nil, nil
 	}
-	return &pinKeeper{before, map[string][]int32{}}, nil
+	return &pinKeeper{before, map[string][]int32{}}, err
 }
 
 func (k *pinKeeper) reassigned(id placement.PartitionID) {
-	if k.before != nil && !k.before[id].Pinned {
+	if k != nil && !k.before[id].Pinned {
 		k.pending[id.Topic] = append(k.pending[id.Topic], id.Index)
 	}
 }
 
 func (k *pinKeeper) release(r *command.Run) error {
+	if k == nil {
+		return nil
+	}
 	for topic, all := range k.pending {
 		for some := range slices.Chunk(all, pinsPerCall) {
 			_, err := command.Query(r, func(ctx context.Context) (int, error) { return r.Client.Pin(ctx, topic, some, false) })
