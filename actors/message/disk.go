@@ -125,6 +125,7 @@ type ReadEntries struct {
 	Request   *SegmentRequest
 	To        *actor.PID
 	Throttled bool // an operator's throttle applies
+	Unpaced   bool // no other limit applies
 	// Rate and Rest are set by the reader for its children: how many bytes per second all copies may take
 	// together, and how long the peer must wait at least.
 	Rate int64

@@ -74,6 +74,9 @@ type SegmentChunk struct {
 	Digest *segment.Digest // answers a request for one
 }
 
+// NoRest as the Rest of a SegmentChunk exempts it from the receiver's pacing too. Earlier releases treat it as 0.
+const NoRest time.Duration = -1
+
 // DescribeAway asks the link to a partition's leader for its high watermark and log start offset, since this node has
 // no replica. The link answers with DescribeReplicaReply in any case.
 type DescribeAway struct {

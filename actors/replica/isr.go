@@ -34,9 +34,10 @@ type seen struct {
 	heard    time.Time // when it was last known to be active; Raft forgets that at every election timeout
 	mark     mark
 	// joined: it has caught up since the election, and since it last missed entries while it was away.
-	joined bool
-	steady uint8 // marks that it reached no faster than the one before
-	lagMs  int32 // the time that it took for the last mark
+	joined  bool
+	steady  uint8 // marks that it reached no faster than the one before
+	lagMs   int32 // the time that it took for the last mark
+	covered int64 // while it copies segments: the log size up to which unpaced has made up for growth
 }
 
 // Under steady load, the slowest follower may never have all committed entries. It has caught up when its lag is at
@@ -102,6 +103,25 @@ func (s *inSync) joining(id wal.ReplicaID) bool {
 	return slices.ContainsFunc(s.others, func(o seen) bool { return o.id == id && !o.joined })
 }
 
+// unpaced reports whether a piece of a voter's copy is exempt from pacing. As many bytes are exempt as producers add
+// meanwhile: otherwise it would never catch up with producers that are faster than the pace.
+func (s *inSync) unpaced(r *Replica, m *message.SegmentRequest) bool {
+	voters := r.conf.GetVoters()
+	i := slices.IndexFunc(voters, func(v uint64) bool { return wal.ReplicaID(v).Registration() == m.From.Registration() })
+	if i < 0 {
+		return false
+	}
+	o, size := s.of(wal.ReplicaID(voters[i])), r.log.size()
+	if o.covered == 0 || o.covered > size {
+		o.covered = size
+	}
+	if size-o.covered < int64(m.MaxBytes) {
+		return false
+	}
+	o.covered += int64(m.MaxBytes)
+	return true
+}
+
 // stayed is called when the group wakes from quiescence. Nothing has happened since, so the in-sync replicas
 // still are in sync.
 func (s *inSync) stayed(r *Replica) {
@@ -157,6 +177,9 @@ func (r *Replica) sweepInSync(ctx actor.Context) {
 			o.joined = true
 		case !member || r.now.Sub(o.heard) > silent || r.o.Node.Link(p.ID) == nil:
 			o.joined, o.steady, o.lagMs = false, 0, 0
+		}
+		if o.joined || r.o.Node.Link(p.ID) == nil {
+			o.covered = 0
 		}
 		changed = changed || o.joined != joined
 	}

@@ -37,3 +37,25 @@ func TestInSyncAfterShortRestart(t *testing.T) {
 	b.RunFor(3 * time.Second)
 	same(t, "in sync", b.inSync(l), []kafka.NodeID{1, 2, 3})
 }
+
+// Slow commits keep the pace of copies at 4 MiB/s, while producers write 6 MB/s.
+func TestInSyncWithProducersFasterThanCopies(t *testing.T) {
+	b := newBench(t, rig.Options{Nodes: 3, FlushBytes: 1 << 20, KeepBytes: 2 << 20})
+	l, f := b.leader(), b.follower()
+	f.Crash(0)
+	for range 100 {
+		b.put(b.filler(500_000))
+	}
+	b.RunFor(3 * time.Second)
+	requests := b.questions(f)
+	f.Start()
+	for end := b.Now + 15*time.Second; len(b.inSync(l)) < 3; b.RunFor(10 * time.Millisecond) {
+		if b.Now > end {
+			t.Fatal("the follower does not catch up")
+		}
+		if len(*requests) > 1 { // earlier, this would count as the usual latency
+			f.Actors.Runtime.System.Root.Send(f.Actors.SegmentWriter, &message.LogLatency{Over: time.Hour, Slowest: time.Second})
+		}
+		b.append(l, b.filler(60_000))
+	}
+}

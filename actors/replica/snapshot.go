@@ -171,7 +171,8 @@ func (r *Replica) segmentRequest(ctx actor.Context, m *message.SegmentRequest) {
 	}
 	r.g.SnapshotMoves(m.From)
 	r.cleaning.served = r.now
-	ctx.Send(r.o.Node.SegmentReader, &message.ReadEntries{Request: m, To: link, Throttled: r.throttled(r.cfg.LeaderThrottled)})
+	ctx.Send(r.o.Node.SegmentReader, &message.ReadEntries{Request: m, To: link, Unpaced: r.isr.unpaced(r, m),
+		Throttled: r.throttled(r.cfg.LeaderThrottled)})
 }
 
 // Restore implements raftgroup.Machine. The log begins after the copied segments.

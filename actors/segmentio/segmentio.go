@@ -220,6 +220,9 @@ func (w *Writer) rest(m *message.WriteSegment) (rest time.Duration, piece int) {
 	if !m.Append.Hold || m.Unpaced {
 		return 0, 0
 	}
+	if m.Rest == message.NoRest {
+		return 0, mostPiece
+	}
 	now := w.node.Env.Clock.Monotonic()
 	rate, piece := w.yield.allowed(now, committing(w.node))
 	if p := w.node.View.Image().ByGroup[m.Append.Group].Partition; p != nil && p.MoveReason != "" {
@@ -325,7 +328,7 @@ func (r *Reader) Receive(ctx actor.Context) {
 func (r *Reader) allow(m *message.ReadEntries) {
 	now := r.node.Env.Clock.Monotonic()
 	m.Rate, _ = r.yield.allowed(now, committing(r.node))
-	if !m.Request.Digest {
+	if !m.Request.Digest && !m.Unpaced {
 		m.Rest = r.yield.passed(now)
 	}
 }
@@ -379,6 +382,8 @@ func (r *Reader) entries(ctx actor.Context, m *message.ReadEntries) {
 		out.Copied = *c
 		if m.Throttled {
 			out.Rest = min(r.throttle.passed(size(c.Entries), r.node.Config().LeaderThrottle), longestRest)
+		} else if m.Unpaced {
+			out.Rest = message.NoRest
 		} else {
 			out.Rest = max(m.Rest, r.pace.passed(size(c.Entries), m.Rate))
 		}

@@ -48,7 +48,7 @@ func awaitLeading(t *testing.T, n *e2e.Node, leads bool) {
 func TestMaintenance(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	c := e2e.StartCluster(t, 3, "--override", "leader.imbalance.check.interval.seconds=1", "--override", "autopilot.mode=off")
+	c := e2e.StartCluster(t, 3, "--override", "leader.imbalance.check.interval.seconds=1")
 	cli := e2e.CommandLine{T: t, Addrs: c.Addrs()}
 	e2e.CreateTopic(t, c.Addrs(), "orders", 6, 3, nil)
 	n := c.MetaLeader(t)

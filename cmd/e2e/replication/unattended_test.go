@@ -72,6 +72,7 @@ func TestUnattendedCluster(t *testing.T) {
 func rackedNodes(t *testing.T, count int) []*e2e.Node {
 	c := e2e.NewCluster(t, count, "--config", e2e.ConfigFile(t, "autopilot.dead.node.timeout.ms=15000", "autopilot.settle.ms=3000"))
 	for i, n := range c.Nodes {
+		n.Autopilot = true
 		n.MoveData(filepath.Join(e2e.SmallDisk(t, "3g"), "data"))
 		role := []string{"--join", fmt.Sprint("localhost:", c.Peer[0])}
 		if i < 3 {
