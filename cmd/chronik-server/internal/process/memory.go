@@ -17,7 +17,7 @@ import (
 func MemoryBudget(s *config.Settings, log *slog.Logger) budget.Budget {
 	cfg, _ := config.EffectiveBroker(s, nil, nil) // the settings have been checked
 	limits := budget.Limits{
-		Setting: cfg.Memory, Cgroup: limitFrom(memlimit.FromCgroup), Machine: limitFrom(memlimit.FromSystem),
+		Setting: cfg.Memory, Cgroup: cgroupLimit(), Machine: limitFrom(memlimit.FromSystem),
 	}
 	soft, explicit := debug.SetMemoryLimit(-1), os.Getenv("GOMEMLIMIT") != ""
 	if explicit {

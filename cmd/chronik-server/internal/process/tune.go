@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/KimMachineGun/automemlimit/memlimit"
-
 	"chronik/actors"
 	"chronik/actors/replica"
 )
@@ -32,8 +30,8 @@ func TuneRuntime(replicas func() int64) {
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + actors.DiskThreads)
 	}
 	if os.Getenv("GOMEMLIMIT") == "" {
-		if limit, err := memlimit.FromCgroup(); err == nil {
-			debug.SetMemoryLimit(int64(limit / 5 * 4))
+		if limit := cgroupLimit(); limit > 0 {
+			debug.SetMemoryLimit(limit / 5 * 4)
 		}
 	}
 	if !strings.Contains(os.Getenv("GODEBUG"), "memprofilerate") {
