@@ -7,6 +7,7 @@
 //	accesscmd   user, acl, quota and cluster secure
 //	datacmd     topic, group, transaction and backup
 //	offline     verify-log, repair and recover
+//	kafkatools  kafka-topics and four more of Kafka's tools, chosen by the program's name
 //	command     the builder of all commands
 //	node        runs a broker
 //	process     tunes its process
@@ -16,17 +17,28 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
+	"syscall"
 
 	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/kafkatools"
 	"chronik/cmd/chronik-server/internal/term"
 )
 
 func main() { os.Exit(run(os.Args)) }
 
 func run(args []string) int {
+	if tool := kafkatools.Find(args[0]); tool != nil {
+		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
+		defer stop()
+		context.AfterFunc(ctx, stop)   // a second Ctrl-C ends the process at once
+		signal.Ignore(syscall.SIGPIPE) // a consumer leaves its group after `| head`
+		return tool.Run(ctx, args[1:], os.Stdin, os.Stdout, os.Stderr)
+	}
 	err := execute(args)
 	if err == nil {
 		return 0

@@ -95,11 +95,8 @@ type Credentials struct {
 func FromFlags(c *cli.Context) (Credentials, error) {
 	p := map[string]string{}
 	if name := c.String("command-config"); name != "" {
-		text, err := os.ReadFile(name)
-		if err == nil {
-			p, err = parseClientFile(text)
-		}
-		if err == nil {
+		var err error
+		if p, err = ReadProperties(name); err == nil {
 			err = normalize(p)
 		}
 		if err != nil {
@@ -115,13 +112,35 @@ func FromFlags(c *cli.Context) (Credentials, error) {
 		}
 	}
 	p["sasl.password"] = cmp.Or(os.Getenv(passwordVariable), p["sasl.password"])
-	out := Credentials{Servers: servers(p)}
 	var err error
 	if name := c.String("sasl-password-file"); name != "" {
 		if p["sasl.password"], err = ReadPassword(name); err != nil {
-			return out, fmt.Errorf("--sasl-password-file: %w", err)
+			return Credentials{}, fmt.Errorf("--sasl-password-file: %w", err)
 		}
 	}
+	return build(p, useTLS, useSASL)
+}
+
+// ReadProperties returns the entries of a Java or librdkafka client's file.
+func ReadProperties(name string) (map[string]string, error) {
+	text, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	return parseClientFile(text)
+}
+
+// FromProperties returns the credentials in a client's properties, which it normalizes in place.
+func FromProperties(p map[string]string) (Credentials, error) {
+	if err := normalize(p); err != nil {
+		return Credentials{}, err
+	}
+	protocol := config.SecurityProtocol(strings.ToUpper(p["security.protocol"]))
+	return build(p, protocol.TLS(), protocol.SASL())
+}
+
+func build(p map[string]string, useTLS, useSASL bool) (out Credentials, err error) {
+	out.Servers = servers(p)
 	if useTLS {
 		out.TLS, err = tlsConfig(p)
 	}

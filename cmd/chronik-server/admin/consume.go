@@ -171,11 +171,10 @@ func (r *reader) process(ctx context.Context, fetches kgo.Fetches, deliver func(
 		return err
 	}
 	for _, e := range fetches.Errors() {
-		_, session := errors.AsType[*kgo.ErrGroupSession](e.Err)
 		code, _ := errors.AsType[*kerr.Error](e.Err)
 		switch {
 		case errors.Is(e.Err, context.DeadlineExceeded):
-		case session && (code == nil || code.Retriable || rebalanced(code)): // the client joins again
+		case Rejoins(e.Err):
 		case code == kerr.UnknownTopicID || code == kerr.UnknownTopicOrPartition:
 			return fail(ErrNotFound, "topic %q was deleted", r.Topic)
 		default:
@@ -205,6 +204,13 @@ func (r *reader) process(ctx context.Context, fetches kgo.Fetches, deliver func(
 		return fmt.Errorf("cannot commit the offsets of group %q: %w", r.Group, err)
 	}
 	return nil
+}
+
+// Rejoins reports whether a consumer recovers from an error by joining its group again.
+func Rejoins(err error) bool {
+	_, session := errors.AsType[*kgo.ErrGroupSession](err)
+	code, _ := errors.AsType[*kerr.Error](err)
+	return session && (code == nil || code.Retriable || rebalanced(code))
 }
 
 func rebalanced(err error) bool {

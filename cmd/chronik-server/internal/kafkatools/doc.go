@@ -1,0 +1,17 @@
+// Package kafkatools stands in for five of Apache Kafka's command-line tools, when the program runs under their names.
+//
+//	tool.go      the table of tools, and one run with its connection
+//	options.go   command lines and properties
+//	topics.go    kafka-topics
+//	producer.go  kafka-console-producer
+//	consumer.go  kafka-console-consumer; formatter.go prints its records
+//	groups.go    kafka-consumer-groups; reset.go has --reset-offsets
+//	versions.go  kafka-broker-api-versions
+//
+// Invariants:
+//  1. Standard output and exit codes are those of Kafka's tools, as recorded by `go test -run TestGolden -record`.
+//     Lists are sorted, and deprecation notices are left out.
+//  2. An option that a tool's row does not list is refused by name. Options are checked before anything is sent.
+//  3. A failure to connect, log in, read or write exits with 1, also where Kafka's tool exits with 0.
+//  4. Records are printed as they are. Names that clients chose are escaped.
+package kafkatools

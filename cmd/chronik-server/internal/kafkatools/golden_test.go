@@ -1,0 +1,105 @@
+package kafkatools
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/inprocess"
+	"chronik/cmd/e2e"
+)
+
+var record = flag.Bool("record", false, "record testdata/tools.golden with Apache Kafka's tools")
+
+type result struct {
+	out, err string
+	code     int
+}
+
+func runTool(t *testing.T, in string, line ...string) result {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var out, errs strings.Builder
+	code := Find(line[0]).Run(ctx, line[1:], strings.NewReader(in), &out, &errs)
+	return result{out.String(), errs.String(), code}
+}
+
+func runJava(t *testing.T, in string, line ...string) result {
+	var out, errs strings.Builder
+	cmd := exec.CommandContext(t.Context(), "java", e2e.JavaArgs(t, line[0], line[1:])...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(in), &out, &errs
+	err := cmd.Run()
+	t.Logf("%v: %v\n%.500s", line, err, errs.String())
+	return result{out.String(), errs.String(), cmd.ProcessState.ExitCode()}
+}
+
+func startNode(t *testing.T) *inprocess.Cluster {
+	t.Helper()
+	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(),
+		Configs: map[string]string{"group.initial.rebalance.delay.ms": "0"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Stop)
+	return c
+}
+
+// variable matches what differs between runs, and the versions of all APIs but one.
+var variable = regexp.MustCompile(`(TopicId: )\S{22}|(CreateTime:)\d+|(127\.0\.0\.1:)\d+|(kgo-)[-0-9a-f]{36}|` +
+	`(\((?:\d|[2-9]\d|1[0-689])\): )(?:UNSUPPORTED|\d+(?: to \d+)? \[usable: \d+\])`)
+
+// canonical removes deprecation notices, and sorts what Kafka prints in hash order.
+func canonical(line, out string) string {
+	sorted := func(list, separator string) string {
+		return strings.Join(slices.Sorted(strings.SplitSeq(list, separator)), separator)
+	}
+	if strings.HasPrefix(line, "kafka-consumer-groups --list") {
+		return sorted(out, "\n")
+	}
+	out = regexp.MustCompile(`.* is deprecated .*\n`).ReplaceAllString(out, "")
+	return regexp.MustCompile(`\S+=\S+`).ReplaceAllStringFunc(out, func(configs string) string { return sorted(configs, ",") })
+}
+
+// TestGolden compares standard output and exit codes with those that Kafka's tools had with the same broker.
+func TestGolden(t *testing.T) {
+	const file = "testdata/tools.golden"
+	addrs, run := startNode(t).Addrs(), runTool
+	if *record {
+		run = runJava
+	}
+	e2e.CreateTopic(t, addrs, "busy", 1, 1, nil)
+	joined := make(chan struct{})
+	signal := sync.OnceFunc(func() { close(joined) })
+	e2e.Client(t, addrs, kgo.ClientID("kgo"), kgo.ConsumerGroup("active"), kgo.ConsumeTopics("busy"),
+		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { signal() }))
+	<-joined
+
+	var all strings.Builder
+	for _, entry := range regexp.MustCompile(`(?m)^\$ `).Split(e2e.ReadText(t, file), -1)[1:] {
+		line, want, _ := strings.Cut(entry, "\n")
+		command, quoted, _ := strings.Cut(line, " < ")
+		in, _ := strconv.Unquote(quoted)
+		r := run(t, in, append(strings.Fields(command), "--bootstrap-server", addrs[0])...)
+		got := fmt.Sprintf("%s[exit %d]\n", variable.ReplaceAllString(r.out, "$1$2$3$4$5*"), r.code)
+		if canonical(line, got) != canonical(line, want) && !*record {
+			t.Errorf("%s\ngot  %q\nwant %q\n%s", line, got, want, r.err)
+		}
+		fmt.Fprintf(&all, "$ %s\n%s", line, got)
+	}
+	if *record {
+		if err := os.WriteFile(file, []byte(all.String()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -1,0 +1,195 @@
+package kafkatools
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/term"
+	"chronik/cmd/credentials"
+	"chronik/protocol/version"
+)
+
+// Tool is one of Kafka's tools.
+type Tool struct {
+	name    string
+	options []option
+	action  func(*run) error
+	// failure begins the line on standard output that reports an error. Without it, errors go to standard error.
+	failure string
+}
+
+var tools = []*Tool{
+	{"kafka-topics", topicsOptions, topics, "Error while executing topic command : "},
+	{"kafka-console-producer", producerOptions, produce, ""},
+	{"kafka-console-consumer", consumerOptions, consume, ""},
+	{"kafka-consumer-groups", groupsOptions, groups, groupsFailure},
+	{"kafka-broker-api-versions", []option{serverOption, configOption}, apiVersions, ""},
+}
+
+// Find returns the tool that a program's path names, or nil.
+func Find(program string) *Tool {
+	for _, t := range tools {
+		if t.name == strings.TrimSuffix(filepath.Base(program), ".sh") {
+			return t
+		}
+	}
+	return nil
+}
+
+const (
+	defaultTimeout  = time.Minute // that of Kafka's clients
+	retryInterval   = 200 * time.Millisecond
+	exitInterrupted = 130
+)
+
+// run is one run of a tool.
+type run struct {
+	*arguments
+	ctx    context.Context
+	in     io.Reader
+	out    *bufio.Writer
+	errOut io.Writer
+
+	client  properties // from --command-config and --command-property
+	timeout time.Duration
+	kafka   *kgo.Client // set by connect
+	admin   *admin.Client
+}
+
+// Run runs the tool until it is done or ctx ends, and returns its exit code.
+func (t *Tool) Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer) int {
+	r := &run{ctx: ctx, in: in, out: bufio.NewWriter(out), errOut: errOut}
+	err := cmp.Or(r.execute(t, args), r.out.Flush())
+	if r.kafka != nil {
+		r.kafka.Close()
+	}
+	_, usage := errors.AsType[*term.UsageError](err)
+	switch {
+	case err == nil:
+		return 0
+	case ctx.Err() != nil && errors.Is(err, context.Canceled):
+		return exitInterrupted
+	case usage || t.failure == "":
+		r.warnf("%s: %s\n", t.name, term.PrintableLines(err.Error()))
+	default:
+		_, _ = fmt.Fprintln(out, t.failure+term.PrintableLines(err.Error()))
+	}
+	return term.ExitRefused
+}
+
+func (r *run) execute(t *Tool, args []string) error {
+	options := append(slices.Clip(t.options), option{"help", none, "print this text"}, option{"version", none, "print the version"})
+	r.arguments = parse(options, args)
+	switch {
+	case r.invalid != nil:
+		return r.invalid
+	case r.has("help"):
+		r.printf("%s, as provided by Chronik. Options that are not listed are refused.\n\n%s", t.name, help(options))
+		return nil
+	case r.has("version"):
+		r.printf("%s\n", version.Text())
+		return nil
+	case r.strays > 0:
+		r.warnf("%s: ignoring arguments that belong to no option\n", t.name)
+	}
+	r.client = r.properties("command-config", "command-property")
+	for _, key := range []string{"transactional.id", "partitioner.class", "interceptor.classes"} {
+		if r.client[key] != "" {
+			r.reject("client property %s is not supported; remove it", key)
+		}
+	}
+	r.timeout = r.millis("default.api.timeout.ms", r.client["default.api.timeout.ms"], defaultTimeout)
+	return t.action(r)
+}
+
+// printf writes to standard output. Flush reports a failure.
+func (r *run) printf(format string, args ...any) { _, _ = fmt.Fprintf(r.out, format, args...) }
+
+func (r *run) warnf(format string, args ...any) {
+	_ = r.out.Flush()
+	_, _ = fmt.Fprintf(r.errOut, format, args...)
+}
+
+// connect returns the first mistake in the options, if there is one. Otherwise it waits up to wait for a broker, as
+// init containers expect.
+func (r *run) connect(clientID string, wait time.Duration, opts ...kgo.Opt) error {
+	var servers []string
+	for _, server := range commaList(cmp.Or(r.text("bootstrap-server"), r.client["bootstrap.servers"])) {
+		if _, address, ok := strings.Cut(server, "://"); ok {
+			server = address
+		}
+		host, port, err := net.SplitHostPort(server)
+		if err != nil {
+			r.reject("--bootstrap-server: invalid address %q; use HOST:PORT", server)
+		}
+		servers = append(servers, net.JoinHostPort(cmp.Or(host, "localhost"), port))
+	}
+	if len(servers) == 0 {
+		r.reject("--bootstrap-server is required; see --help")
+	}
+	if r.invalid != nil {
+		return r.invalid
+	}
+	login, err := credentials.FromProperties(r.client)
+	if err != nil {
+		return term.Usage("client properties: %v", err)
+	}
+	opts = append(opts, kgo.SeedBrokers(servers...), kgo.ClientID(cmp.Or(r.client["client.id"], clientID)),
+		kgo.MetadataMinAge(retryInterval), kgo.RetryTimeout(r.timeout))
+	if r.kafka, err = kgo.NewClient(append(login.KafkaOptions(admin.NodeTimeout), opts...)...); err != nil {
+		return term.Usage("%v", err)
+	}
+	r.admin = admin.New(r.kafka)
+	if err := r.awaitBroker(wait); err != nil {
+		return cmp.Or(r.ctx.Err(), fmt.Errorf("cannot connect to %s: %w; check the address, and the security "+
+			"settings in --command-config", strings.Join(servers, ","), err))
+	}
+	return nil
+}
+
+func (r *run) awaitBroker(wait time.Duration) error {
+	ctx, cancel := context.WithTimeout(r.ctx, max(wait, admin.NodeTimeout))
+	defer cancel()
+	deadline := time.Now().Add(wait)
+	return admin.Retry(ctx, retryInterval, func() (bool, error) {
+		_, errs := r.admin.SeedClusters(ctx)
+		if slices.Contains(errs, nil) {
+			return false, nil
+		}
+		err := errors.Join(errs...)
+		_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+		code, refused := errors.AsType[*kerr.Error](err)
+		return !untrusted && (!refused || code.Retriable) && time.Until(deadline) > retryInterval, err
+	})
+}
+
+// step runs one exchange with the cluster within the timeout.
+func (r *run) step(do func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(r.ctx, r.timeout)
+	defer cancel()
+	return do(ctx)
+}
+
+// each runs a step for each item, up to the first error.
+func each[T any](r *run, items []T, do func(context.Context, T) error) error {
+	for _, item := range items {
+		if err := r.step(func(ctx context.Context) error { return do(ctx, item) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
