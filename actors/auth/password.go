@@ -148,6 +148,11 @@ func (s *Service) InitialUsers(file string) (*cluster.Users, error) {
 	if err != nil {
 		return nil, &SettingError{option, err}
 	}
+	return s.ParseUsers(option, file, text)
+}
+
+// ParseUsers returns the users in NAME=PASSWORD lines. option and file name their source in errors.
+func (s *Service) ParseUsers(option, file string, text []byte) (_ *cluster.Users, err error) {
 	users, random := &cluster.Users{ByName: map[string][]cluster.Credential{}}, s.env.NewRand()
 	for i, line := range strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {

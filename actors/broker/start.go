@@ -275,6 +275,10 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 		if b.formation.initialUsers, err = b.o.Auth.InitialUsers(o.Settings.InitialUsersFile); err != nil {
 			return nil, err
 		}
+	} else if lines := o.Settings.InitialUsers; st.snapshot == nil && lines != "" {
+		if b.formation.initialUsers, err = b.o.Auth.ParseUsers("KAFKA_CLIENT_USERS", "user list", []byte(lines)); err != nil {
+			return nil, err
+		}
 	}
 	if err := b.provisioning.securePeers(); err != nil {
 		return nil, err

@@ -34,14 +34,21 @@ func (l *loader) dataDir() {
 	switch {
 	case !s.DataDirGiven && s.Mode == RaftCluster:
 		s.DataDir = "./data/node-" + strconv.Itoa(int(s.NodeID))
+	case given.rank == 0 && s.InImage && packaged != "":
+		s.DataDir = l.findVolume(packaged)
 	case given.rank == 0:
 		s.DataDir = cmp.Or(packaged, "./data")
 	case len(dirs) == 0:
 		l.fail(emptyText, given.origin)
+	case s.InImage && given.rank < rankEnv && l.lacksVolume(packaged, given, dirs):
+		s.DataDir = packaged
 	case packaged != "" && given.rank < rankEnv && l.staysInPackagedDir(packaged, given, dirs):
 		s.DataDir = packaged
 	default:
 		s.DataDir = l.chooseDirectory(given, dirs)
+	}
+	if s.InImage {
+		l.warnWithoutVolume()
 	}
 	// Overriding a file on the command line is deliberate. Other conflicts may come from an image or a chart.
 	deliberate := kafkaStyle.rank == rankFile && given.rank > rankEnv

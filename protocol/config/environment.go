@@ -55,7 +55,7 @@ func (l *loader) readChronikVariables() {
 	for _, v := range l.given.variables("CHRONIK_") {
 		at := slices.IndexFunc(Options, func(o Option) bool { return o.Env == v.name })
 		switch {
-		case v.value == "" || v.name == packagedDirVariable:
+		case v.value == "" || v.name == packagedDirVariable || v.name == imageVariable:
 		case v.serviceLink():
 			links = append(links, v.name)
 		case at >= 0:

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"log/slog"
 	"path"
 	"slices"
 	"strings"
@@ -27,7 +26,8 @@ var secretVariables = []secretVariable{
 }
 
 func isSecretVariable(name string) bool {
-	return slices.ContainsFunc(secretVariables, func(v secretVariable) bool { return v.name == name })
+	return bitnamiVariable.MatchString(name) ||
+		slices.ContainsFunc(secretVariables, func(v secretVariable) bool { return v.name == name })
 }
 
 // deriveListeners gives each entry of KAFKA_ADVERTISED_LISTENERS a listener on its port, unless a setting says
@@ -69,19 +69,5 @@ func (l *loader) readSecretVariables(shared map[string]setting) {
 			value = strings.TrimSpace(string(text))
 		}
 		shared[v.key] = setting{value, v.name, rankKafkaEnv}
-	}
-}
-
-// warnOfImageUsers warns of users that are defined where only Kafka or its images look for them.
-func (l *loader) warnOfImageUsers() {
-	if !l.hasSecuredListener() {
-		return
-	}
-	warn := func(variable string) {
-		l.notice(slog.LevelWarn, "ignoring users from an image's variable; define them with "+
-			"--initial-users-file or sasl.jaas.config", slog.String("setting", variable))
-	}
-	if l.given.Env("KAFKA_CLIENT_USERS") != "" {
-		warn("KAFKA_CLIENT_USERS")
 	}
 }

@@ -56,6 +56,11 @@ type Settings struct {
 	// MetricsTLS encrypts the HTTP port. With MetricsAuth, /metrics needs a user.
 	MetricsTLS, MetricsAuth bool
 
+	// InImage is set in the container image.
+	InImage bool
+	// InitialUsers has the lines of an InitialUsersFile, from variables. A file has precedence.
+	InitialUsers string
+
 	// Console is "" for ConsoleOn. ConsoleHosts are further names of the HTTP port.
 	Console      ConsoleMode
 	ConsoleHosts []string

@@ -54,7 +54,9 @@ func (l *loader) readSources() error {
 		}
 		l.put(key, setting{strings.TrimSpace(v), "--override " + shownKey(key), rankOverride})
 	}
+	l.s.InImage = l.given.Env(imageVariable) == "true"
 	l.readChronikVariables()
+	l.findConfigFile()
 	shared := l.readKafkaVariables()
 	if err := l.readFile(); err != nil {
 		return err
@@ -65,7 +67,7 @@ func (l *loader) readSources() error {
 	l.deriveListeners()
 	l.readSecretVariables(shared)
 	l.putSharedVariables(shared)
-	l.warnOfImageUsers()
+	l.readBitnami()
 	return l.resolveReferences() // in the variables that were added since
 }
 

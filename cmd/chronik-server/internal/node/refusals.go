@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 
 	"chronik/actors/auth"
@@ -29,6 +30,11 @@ func refusal(err error, s *config.Settings) error {
 	switch {
 	case errors.As(err, &taken):
 		return err
+	case s.InImage && deniedIn(s.DataDir, err):
+		return fmt.Errorf("user %d cannot write to the data directory %s: %w; %s", os.Getuid(), s.DataDir, err,
+			config.VolumeRemedy)
+	case s.InImage && errors.Is(err, syscall.EROFS):
+		return fmt.Errorf("%w; mount a writable volume there", err)
 	case errors.As(err, &setting):
 		return term.Usage("%v", err)
 	case errors.As(err, &foreign):
@@ -54,6 +60,13 @@ func refusal(err error, s *config.Settings) error {
 			"--data-dir", s.DataDir)
 	}
 	return fmt.Errorf("--data-dir %s: %w%s", s.DataDir, err, repair.Advice(err, s.Mode))
+}
+
+// deniedIn reports whether err is a lack of permission in a directory, or on the way to it.
+func deniedIn(dir string, err error) bool {
+	failed, ok := errors.AsType[*os.PathError](err)
+	return ok && errors.Is(failed, os.ErrPermission) &&
+		(strings.HasPrefix(failed.Path+"/", dir+"/") || strings.HasPrefix(dir, failed.Path+"/"))
 }
 
 // alone says how to run the directory of a cluster's node, and how to turn the cluster into a standalone

@@ -228,6 +228,10 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 	}
 	fmt.Fprintf(w, "  Data:          %s\n", s.DataDir)
 	fmt.Fprintf(w, "  Settings:      %s\n", settingsSources(s))
+	if s.InImage { // Testcontainers and scripts wait for one of these lines of Kafka's log
+		_, _ = fmt.Fprintf(w, "  Ready:         [KafkaServer id=%d] started; Kafka Server started; "+
+			"Transitioning from RECOVERY to RUNNING\n", n.handle.NodeID)
+	}
 	for _, text := range notices(withEnrollment(s, n.auth.Enrollment())) {
 		fmt.Fprintf(w, "  Caution:       %s\n", text)
 	}

@@ -1,0 +1,177 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// This file turns the users and certificates of Bitnami's image into settings. Explicit settings have precedence, and
+// that image's default passwords are never used.
+
+var (
+	bitnamiVariable = regexp.MustCompile(`^KAFKA_(CLIENT_(USERS|PASSWORDS)|` +
+		`CERTIFICATE_PASSWORD|MOUNTED_CONF_DIR|TLS_(TYPE|TRUSTSTORE|(\w+_)?CLIENT_AUTH))(_FILE)?$`)
+	bitnamiUserName = regexp.MustCompile(`^[\w.@-]+$`)
+)
+
+// bitnamiPaths returns where a config file may be mounted.
+func (l *loader) bitnamiPaths(name string) []string {
+	return []string{path.Join(cmp.Or(l.given.Env("KAFKA_MOUNTED_CONF_DIR"), "/bitnami/kafka/config"), name),
+		path.Join("/opt/bitnami/kafka/config", name)}
+}
+
+// bitnamiValue returns the content of the file that NAME_FILE names, or else the variable.
+func (l *loader) bitnamiValue(name string) string {
+	file := l.given.Env(name + "_FILE")
+	if file == "" {
+		return l.given.Env(name)
+	}
+	text, err := l.given.ReadFile(file)
+	if err != nil {
+		l.fail("%s_FILE: %w", name, err)
+	}
+	return strings.TrimRight(string(text), "\r\n")
+}
+
+// putDefault sets a property that no source has set.
+func (l *loader) putDefault(key, value, origin string) {
+	if _, set := l.properties[key]; !set && value != "" {
+		l.properties[key] = setting{value, origin, rankFile}
+	}
+}
+
+func (l *loader) readBitnami() {
+	var withTLS, withSASL []string
+	controllers := elements(strings.ToUpper(l.properties["controller.listener.names"].value))
+	for _, entry := range elements(l.properties[keyListeners].value) {
+		name := listenerName(entry)
+		if slices.Contains(controllers, name) {
+			continue
+		}
+		protocol := SecurityProtocol(l.protocolOf(name))
+		if protocol.TLS() {
+			withTLS = append(withTLS, name)
+		}
+		if protocol.SASL() {
+			withSASL = append(withSASL, name)
+		}
+	}
+	if len(withTLS) > 0 {
+		l.bitnamiCertificates(withTLS)
+	}
+	if len(withSASL) > 0 {
+		l.bitnamiJAASFile()
+		l.bitnamiUsers(withSASL)
+	}
+}
+
+func (l *loader) bitnamiCertificates(listeners []string) {
+	find := func(name string) string { return l.mountedFile(l.bitnamiPaths("certs/kafka." + name)...) }
+	kind := strings.ToLower(cmp.Or(l.bitnamiValue("KAFKA_TLS_TYPE"), "JKS"))
+	store := find("keystore." + kind)
+	if store == "" {
+		return
+	}
+	const passwordVariable = "KAFKA_CERTIFICATE_PASSWORD"
+	password := l.bitnamiValue(passwordVariable)
+	l.putDefault("ssl.key.password", password, passwordVariable)
+	if kind != "pem" {
+		l.putDefault("ssl.keystore.password", password, passwordVariable)
+		l.putDefault("ssl.truststore.password", password, passwordVariable)
+	}
+	if l.properties["ssl.keystore.location"].value+l.properties["ssl.keystore.key"].value == "" {
+		l.putDefault("ssl.keystore.location", store, store)
+		if kind == "pem" {
+			l.putDefault("ssl.key.location", find("keystore.key"), store)
+		}
+	}
+	if l.properties["ssl.truststore.certificates"].value == "" {
+		trusted := cmp.Or(l.given.Env("KAFKA_TLS_TRUSTSTORE_FILE"), find("truststore."+kind))
+		l.putDefault("ssl.truststore.location", trusted, trusted)
+	}
+	l.putDefault("ssl.client.auth", l.bitnamiValue("KAFKA_TLS_CLIENT_AUTH"), "KAFKA_TLS_CLIENT_AUTH")
+	if l.properties["ssl.keystore.location"].origin == store {
+		l.putDefault("ssl.client.auth", "required", store)
+	} else if l.properties["ssl.client.auth"].value == "" { // earlier releases ran such settings without it
+		l.notice(slog.LevelWarn, "client certificates are not required by default, unlike in Bitnami's image",
+			slog.String("setting", "ssl.client.auth"), slog.String(AdviceKey, "set it to required or none"))
+	}
+	for _, name := range listeners {
+		variable := "KAFKA_TLS_" + name + "_CLIENT_AUTH"
+		l.putDefault(listenerPrefix+strings.ToLower(name)+".ssl.client.auth", l.given.Env(variable), variable)
+	}
+}
+
+// bitnamiJAASFile adds a mounted JAAS file to KAFKA_OPTS, unless that names one.
+func (l *loader) bitnamiJAASFile() {
+	opts := l.given.Env("KAFKA_OPTS")
+	if l.given.jaasFile() != "" {
+		return
+	}
+	if file := l.mountedFile(l.bitnamiPaths("kafka_jaas.conf")...); file != "" {
+		l.given.Environ = append(slices.Clip(l.given.Environ), "KAFKA_OPTS="+opts+" -D"+jaasProperty+"="+file)
+		l.putDefault(keyMechanism, bitnamiMechanisms, file)
+	}
+}
+
+const bitnamiMechanisms = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"
+
+// bitnamiLogins returns the passwords by user.
+func (l *loader) bitnamiLogins() map[string]string {
+	const usersVariable, passwordsVariable = "KAFKA_CLIENT_USERS", "KAFKA_CLIENT_PASSWORDS"
+	list := func(name string) []string {
+		return strings.FieldsFunc(l.bitnamiValue(name), func(r rune) bool { return r == ',' || r == ';' || r <= ' ' })
+	}
+	users, passwords, logins := list(usersVariable), list(passwordsVariable), map[string]string{}
+	if len(users) == 0 && len(passwords) == 1 {
+		users = []string{"user"}
+	}
+	switch {
+	case len(users) > 0 && len(passwords) == 0:
+		l.notice(slog.LevelWarn, "ignoring users without a password", slog.String("setting", usersVariable),
+			slog.String(AdviceKey, "set "+passwordsVariable+", or use --initial-users-file"))
+	case len(users) != len(passwords):
+		l.fail("%s and %s differ in length; give each user one password without commas, semicolons or spaces",
+			usersVariable, passwordsVariable)
+	default:
+		for i, name := range users {
+			if !bitnamiUserName.MatchString(name) {
+				l.fail("%s: invalid user name %q; use letters, digits and _.@-", usersVariable, name)
+			}
+			logins[name] = passwords[i]
+		}
+	}
+	return logins
+}
+
+// bitnamiUsers defines the users for PLAIN at every start, and for SCRAM in a new cluster.
+func (l *loader) bitnamiUsers(listeners []string) {
+	const origin = "KAFKA_CLIENT_USERS"
+	logins := l.bitnamiLogins()
+	if len(logins) == 0 {
+		return
+	}
+	l.addSource([]string{origin})
+	l.putDefault(keyMechanism, bitnamiMechanisms, origin)
+	module := "org.apache.kafka.common.security.plain.PlainLoginModule required"
+	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+	for _, name := range sortedKeys(logins) {
+		module += fmt.Sprintf(` user_%s="%s"`, name, escape.Replace(logins[name]))
+		if strings.Contains(l.properties[keyMechanism].value, "SCRAM") {
+			l.s.InitialUsers += name + "=" + logins[name] + "\n"
+		}
+	}
+	if l.given.jaasFile() != "" || l.properties[keyJAAS].value != "" {
+		return
+	}
+	for _, name := range listeners {
+		if prefix := listenerPrefix + strings.ToLower(name); l.properties[prefix+".sasl.jaas.config"].value == "" {
+			l.putDefault(prefix+".plain.sasl.jaas.config", module+";", origin)
+		}
+	}
+}

@@ -1,0 +1,154 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"path"
+	"slices"
+	"strings"
+)
+
+// This file finds the volumes and files that a setup for one of Kafka's images mounts into the container.
+
+// imageVariable is set by the container image. Elsewhere the paths below may belong to an installation of Kafka.
+const imageVariable = "CHRONIK_IN_IMAGE"
+
+// kafkaVolumes are the default data directories of Kafka's images, each with the outermost mount point that is meant
+// for it.
+var kafkaVolumes = []struct{ dir, top string }{
+	{"/var/lib/kafka/data", "/var/lib/kafka"},
+	{"/bitnami/kafka/data", "/bitnami"},
+	{"/tmp/kraft-combined-logs", "/tmp/kraft-combined-logs"},
+	{"/tmp/kafka-logs", "/tmp/kafka-logs"},
+}
+
+// VolumeRemedy says how to give the process access to a volume.
+const VolumeRemedy = "give the volume to the container's user (`chown -R 65532:65532` " +
+	"on the host, or securityContext.fsGroup in Kubernetes), or run the container as its owner (--user)"
+
+// mountedFile returns the first of some files that exists in the image, or "".
+func (l *loader) mountedFile(names ...string) string {
+	if !l.s.InImage {
+		return ""
+	}
+	for _, name := range names {
+		_, err := l.given.ReadFile(name)
+		if err == nil {
+			return name
+		}
+		if !errors.Is(err, fs.ErrNotExist) {
+			l.fail("cannot read mounted settings: %w; %s", err, VolumeRemedy)
+			break
+		}
+	}
+	return ""
+}
+
+// findConfigFile takes a mounted config file, unless one is named.
+func (l *loader) findConfigFile() {
+	if l.rank("config") > 0 {
+		return
+	}
+	names := append(l.bitnamiPaths("server.properties"), "/mnt/shared/config/server.properties",
+		"/opt/kafka/config/server.properties", "/etc/kafka/kafka.properties")
+	if name := l.mountedFile(names...); name != "" {
+		l.options["config"] = setting{name, "mounted config file", rankFile}
+	}
+}
+
+// mountPoints are those of the container, apart from its root.
+type mountPoints []string
+
+func (l *loader) mountPoints() (points mountPoints, err error) {
+	text, err := l.given.ReadFile("/proc/self/mountinfo")
+	for line := range strings.Lines(string(text)) {
+		if f := strings.Fields(line); len(f) > 4 && f[4] != "/" {
+			points = append(points, strings.ReplaceAll(f[4], `\040`, " "))
+		}
+	}
+	return points, err
+}
+
+// cover reports whether dir is on a mount at or below top. An empty top is the root.
+func (m mountPoints) cover(dir, top string) bool {
+	return slices.ContainsFunc(m, func(point string) bool {
+		return strings.HasPrefix(dir+"/", point+"/") && strings.HasPrefix(point+"/", top+"/")
+	})
+}
+
+// findVolume returns the data directory of a container whose settings name none: the one with a node's data; or else
+// one with other data, which the start then refuses; or else the mounted one; or else the packaged one.
+func (l *loader) findVolume(packaged string) string {
+	points, unknown := l.mountPoints()
+	dirs := []string{packaged}
+	var own, occupied, mounted []string
+	for _, v := range kafkaVolumes {
+		if !containsDir(dirs, v.dir) {
+			dirs = append(dirs, v.dir)
+		}
+		if points.cover(v.dir, v.top) {
+			mounted = append(mounted, v.dir)
+		}
+	}
+	for _, dir := range dirs {
+		used, err := l.holdsData(dir)
+		if used {
+			own = append(own, dir)
+		} else if err != nil {
+			unknown = fmt.Errorf("%w; %s", err, VolumeRemedy)
+		}
+		if l.occupied(dir) {
+			occupied = append(occupied, dir)
+		}
+	}
+	switch {
+	case len(own) > 1:
+		l.fail("both %s and %s hold a node's data; choose one with CHRONIK_DATA_DIR", own[0], own[1])
+	case len(own) == 1:
+		if len(mounted) > 0 && !containsDir(mounted, own[0]) {
+			l.notice(slog.LevelWarn, "ignoring the volume at "+mounted[0]+": the node's data is elsewhere",
+				slog.String("dir", own[0]), slog.String(AdviceKey, "keep "+own[0]+" on a named volume, and unmount the other"))
+		}
+		return own[0]
+	case unknown != nil:
+		l.fail("cannot tell which volume holds this node's data: %w", unknown)
+	case len(occupied) > 0:
+		return occupied[0]
+	case len(mounted) > 1:
+		l.fail("volumes are mounted for both %s and %s; choose one with KAFKA_LOG_DIRS", mounted[0], mounted[1])
+	}
+	return cmp.Or(append(mounted, packaged)...)
+}
+
+// occupied reports whether a directory may hold the data of a node or of Kafka.
+func (l *loader) occupied(dir string) bool {
+	return slices.ContainsFunc([]string{"format.json", "meta.properties"}, func(name string) bool {
+		_, err := l.given.ReadFile(path.Join(dir, name))
+		return !errors.Is(err, fs.ErrNotExist)
+	})
+}
+
+// lacksVolume reports whether log.dirs is unused and on no volume, while the packaged directory is on one. Setups
+// for earlier images, which ignored log.dirs, mount only that.
+func (l *loader) lacksVolume(packaged string, given setting, dirs []string) bool {
+	points, err := l.mountPoints()
+	if err != nil || !points.cover(packaged, "") || slices.ContainsFunc(dirs, func(dir string) bool {
+		return !path.IsAbs(dir) || points.cover(path.Clean(dir), "") || l.occupied(dir)
+	}) {
+		return false
+	}
+	l.notice(slog.LevelWarn, "ignoring setting: its directory is not on a volume", slog.String("setting", given.origin),
+		slog.String("dir", packaged), slog.String(AdviceKey, "remove the setting, and keep "+packaged+" on a named volume"))
+	return true
+}
+
+// warnWithoutVolume warns if the data would be removed with the container.
+func (l *loader) warnWithoutVolume() {
+	if points, err := l.mountPoints(); err == nil && path.IsAbs(l.s.DataDir) && !points.cover(path.Clean(l.s.DataDir), "") {
+		l.notice(slog.LevelWarn, "data directory is not on a volume and will be removed with the container",
+			slog.String("dir", l.s.DataDir), slog.String(AdviceKey, "mount a volume there"))
+	}
+}

@@ -1,0 +1,113 @@
+package config
+
+import (
+	"io/fs"
+	"log/slog"
+	"path"
+	"strings"
+	"testing"
+)
+
+// inImage describes a container. files has NAME or NAME=CONTENT; a directory with the content ! is unreadable.
+func inImage(env, mounts, files string) Given {
+	g := given(Standalone, "", "CHRONIK_IN_IMAGE=true CHRONIK_DEFAULT_DATA_DIR=/data "+env, "")
+	content := map[string]string{}
+	for _, point := range strings.Fields("/ /data " + mounts) {
+		content["/proc/self/mountinfo"] += "2 1 8:1 /x " + point + " rw - ext4 /dev/sda1 rw\n"
+	}
+	for _, file := range strings.Fields(files) {
+		name, text, _ := strings.Cut(file, "=")
+		content[name] = text
+	}
+	g.ReadFile = func(name string) ([]byte, error) {
+		if content[path.Dir(name)] == "!" {
+			return nil, fs.ErrPermission
+		}
+		if text, ok := content[name]; ok {
+			return []byte(text), nil
+		}
+		return nil, fs.ErrNotExist
+	}
+	return g
+}
+
+func TestMountedVolumes(t *testing.T) {
+	const (
+		apache, bitnami = "/var/lib/kafka/data", "/bitnami/kafka/data"
+		released, file  = " /data/format.json", "/mnt/shared/config/server.properties=log.dirs=/a"
+	)
+	for _, c := range []struct {
+		env, mounts, files string
+		dir, words         string // dir "": refused; words are in the error, or else in the warnings
+	}{
+		{"", "/tmp /var /bitnami/kafka/config /var/lib/kafka-ui", "", "/data", ""},
+		{"", apache, "", apache, ""},
+		{"", "/var/lib/kafka", "", apache, ""},
+		{"", "/bitnami", "", bitnami, ""},
+		{"", "/bitnami " + apache, "", "", "both|KAFKA_LOG_DIRS"},
+		{"", "/bitnami " + apache, bitnami + "/format.json", bitnami, ""},
+		{"", apache, apache + "/meta.properties" + released, "/data", "ignoring the volume"},
+		{"", apache, apache + "=!" + released, "/data", "ignoring the volume"},
+		{"", apache, apache + "/format.json" + released, "", "both /data and"},
+		{"", apache, apache + "=!", "", "cannot tell|chown"},
+		{"", apache, "/data=!", "", "cannot tell|chown"},
+		{"", apache, "/proc/self=!", "", "cannot tell"},
+		{"", apache, "/data/meta.properties", "/data", ""},
+		{"", "/tmp " + apache, "/tmp/kafka-logs/meta.properties", "/tmp/kafka-logs", ""},
+		{"KAFKA_LOG_DIRS=/a", "", "", "/data", "ignoring setting|not on a volume"},
+		{"KAFKA_LOG_DIRS=/a", "", "/a/format.json", "/a", "removed with the container"},
+		{"KAFKA_LOG_DIRS=/a", "", "/a=!", "/a", "removed with the container"},
+		{"CHRONIK_DATA_DIR=/a", "", "", "/a", "removed with the container"},
+		{"", "/a", file, "/a", ""},
+		{"CHRONIK_CONFIG=/own", "/a", file + " /own=num.partitions=2", "/data", ""},
+		{"", "", "/mnt/shared/config=!", "", "cannot read mounted settings"},
+		{"CHRONIK_IN_IMAGE=", apache, file, "/data", ""},
+	} {
+		s, err := Load(inImage(c.env, c.mounts, c.files))
+		var dir, text string
+		if err != nil {
+			text = err.Error()
+		} else {
+			dir, text = s.DataDir, noticesAt(s, slog.LevelWarn)
+		}
+		if dir != c.dir || c.words == "" && text != "" {
+			t.Errorf("%+v: directory %q: %s", c, dir, text)
+		}
+		wantWords(t, c.mounts+" "+c.files, text, c.words)
+	}
+}
+
+func TestBitnamiSecrets(t *testing.T) {
+	const (
+		listener, certs = "KAFKA_CFG_LISTENERS=SASL_SSL://:9092 ", "/opt/bitnami/kafka/config/certs/kafka."
+		files           = certs + "keystore.jks " + certs + `truststore.jks /secret=x"y,z`
+		users, jaas     = "KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS_FILE=/secret ", "listener.name.sasl_ssl.plain.sasl.jaas.config"
+	)
+	s, _ := mustLoad(t, inImage(listener+users+"KAFKA_CERTIFICATE_PASSWORD=p KAFKA_CFG_SSL_KEY_PASSWORD=own", "", files))
+	for key, want := range map[string]string{
+		"ssl.keystore.location": certs + "keystore.jks", "ssl.truststore.location": certs + "truststore.jks",
+		"ssl.keystore.password": "p", "ssl.key.password": "own", "ssl.client.auth": "required",
+		jaas: `org.apache.kafka.common.security.plain.PlainLoginModule required user_a="x\"y" user_b="z";`,
+	} {
+		if s.Kafka[key] != want {
+			t.Errorf("%s is %q, want %q", key, s.Kafka[key], want)
+		}
+	}
+	if s.InitialUsers != "a=x\"y\nb=z\n" {
+		t.Errorf("initial users: %q", s.InitialUsers)
+	}
+	s, _ = mustLoad(t, inImage(listener+users+"KAFKA_CFG_SASL_ENABLED_MECHANISMS=PLAIN", "", files))
+	if s.InitialUsers != "" {
+		t.Error("PLAIN users are stored, and would outlive their variable")
+	}
+	s, _ = mustLoad(t, inImage(listener+"KAFKA_CLIENT_USERS=user", "", files))
+	if s.InitialUsers+s.Kafka[jaas] != "" {
+		t.Error("a user without a password was defined")
+	}
+	for _, env := range []string{"KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS=hunter2",
+		"KAFKA_CLIENT_USERS=a=b KAFKA_CLIENT_PASSWORDS=hunter2", "KAFKA_CLIENT_PASSWORDS_FILE=/missing"} {
+		if _, err := Load(inImage(listener+env, "", files)); err == nil || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s: %v", env, err)
+		}
+	}
+}
