@@ -4,14 +4,17 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /chronik-server ./cmd/chronik-server && mkdir /data
+RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /chronik-server ./cmd/chronik-server
 
-FROM scratch
+FROM debian:trixie-slim
+COPY cmd/chronik-server/deploy/image /usr/lib/chronik
+RUN bash /usr/lib/chronik/setup
 COPY --from=build /chronik-server /chronik-server
-COPY --from=build --chown=65532:65532 /data /data
 USER 65532:65532
+# Kafka's data directories are not declared: a mount there tells the node that the user keeps the data in it.
 VOLUME /data
 EXPOSE 9092 9093
 ENV CHRONIK_DEFAULT_DATA_DIR=/data
+ENV CHRONIK_IN_IMAGE=true
 LABEL org.opencontainers.image.version="0.3.0"
-ENTRYPOINT ["/chronik-server"]
+ENTRYPOINT ["/usr/lib/chronik/entrypoint"]

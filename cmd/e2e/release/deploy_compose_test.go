@@ -31,7 +31,7 @@ func (s *containerScript) node(t *testing.T, n int, mountPath string, env, args 
 	t.Helper()
 	words := []string{"env"}
 	image := e2e.ReadText(t, filepath.Join(e2e.Root(), "cmd", "chronik-server", "Dockerfile"))
-	for _, m := range regexp.MustCompile(`(?m)^ENV (\S+)$`).FindAllStringSubmatch(image, -1) {
+	for _, m := range regexp.MustCompile(`(?m)^ENV (\S+=/data)$`).FindAllStringSubmatch(image, -1) {
 		words = append(words, m[1])
 	}
 	words = slices.Concat(words, env, []string{"chronik-server"}, args)

@@ -1,0 +1,73 @@
+package release
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"chronik/actors/actortest/suite"
+	"chronik/cmd/e2e"
+)
+
+// TestImage assembles the container image without a container engine, and runs the setups of testdata/image in it.
+func TestImage(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	e2e.Needs(t, "debootstrap", "apt-get", "unshare", "chroot", "ip", "pgrep", "openssl", "rclone")
+	if os.Geteuid() != 0 {
+		e2e.Unavailable(t, "debootstrap and chroot need root")
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	scripts := filepath.Join(e2e.Root(), "testdata", "image")
+	bash := []string{"--mount", "--propagation", "private", "--pid", "--mount-proc", "--kill-child", "env",
+		"IMAGE=" + t.TempDir(), "CACHE=" + filepath.Join(cache, "chronik", "debian"), "SERVER=" + e2e.Binary(t),
+		"RELEASED=" + e2e.SecondRelease.Binary(t), "bash"}
+	build := slices.Concat([]string{"--wd", e2e.Root()}, bash, []string{filepath.Join(scripts, "build.sh")})
+	if out, err := e2e.Run(t, 20*time.Minute, "", "unshare", build...); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	setups, err := os.ReadDir(filepath.Join(scripts, "setups"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, setup := range setups {
+		t.Run(strings.TrimSuffix(setup.Name(), ".sh"), func(t *testing.T) {
+			line := slices.Concat([]string{"--net", "--uts", "--wd", t.TempDir()}, bash,
+				[]string{filepath.Join(scripts, "engine.sh"), filepath.Join(scripts, "setups", setup.Name())})
+			if out, err := e2e.Run(t, 3*time.Minute, "", "unshare", line...); err != nil {
+				t.Fatalf("%v\n%s", err, out)
+			}
+		})
+	}
+}
+
+// TestUnitRestartsAfterCrash checks that, with the unit's variables, a crash of the Go runtime ends with a signal and
+// not with the status that prevents a restart.
+func TestUnitRestartsAfterCrash(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	unit := e2e.ReadText(t, filepath.Join(e2e.Root(), "cmd", "chronik-server", "deploy", "deb", "chronik.service"))
+	var limit syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_CORE, &limit); err != nil {
+		t.Fatal(err)
+	}
+	if err := syscall.Setrlimit(syscall.RLIMIT_CORE, &syscall.Rlimit{Max: limit.Max}); err != nil {
+		t.Fatal(err)
+	}
+	n := e2e.StandaloneIn(t, t.TempDir())
+	for _, m := range regexp.MustCompile(`(?m)^Environment=(.*)$`).FindAllStringSubmatch(unit, -1) {
+		n.Env = append(n.Env, m[1])
+	}
+	n.Restart(t)
+	n.Signal(syscall.SIGQUIT)
+	n.WaitExit(t, time.Minute)
+	if status := n.Cmd.ProcessState.Sys().(syscall.WaitStatus); status.Signal() != syscall.SIGABRT {
+		t.Errorf("the node ended with %v, want SIGABRT", n.Cmd.ProcessState)
+	}
+}
