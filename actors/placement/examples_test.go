@@ -161,6 +161,16 @@ func TestFillingDiskIsRelieved(t *testing.T) {
 	}
 }
 
+func TestOnlyAFullDiskIsRelievedOntoTightOnes(t *testing.T) {
+	for free, want := range map[int64]int{12 * gb: 0, 0: 4} {
+		c := Cluster{Nodes: []Node{{ID: 1, Disk: Disk{100 * gb, free}}, {ID: 2, Disk: Disk{100 * gb, 19 * gb}}}}
+		c.put("t", gb, slices.Repeat([][]int32{{1}}, 30)...)
+		if r := Plan(c, Options{}); len(r.Changes) != want || len(r.Blocked) != 1 {
+			t.Errorf("%d bytes free: %s", free, describe(r))
+		}
+	}
+}
+
 func TestPreferredLeaderRacks(t *testing.T) {
 	c := Cluster{Nodes: rackNodes("abcdabcd")}
 	c.create("old", 16, 3, mb)

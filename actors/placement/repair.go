@@ -75,7 +75,7 @@ func (l *layout) chooseNeeded(s *slot, u int) int {
 // welcomes reports whether v may be the destination of an optional move.
 func (l *layout) welcomes(s *slot, v int, r reserve) bool {
 	n := &l.nodes[v]
-	return n.pooled && n.fits(s, r) && (l.manual || n.Disk.known())
+	return n.accepts() && !n.Maintenance && n.fits(s, r) && (l.manual || n.Disk.known())
 }
 
 // evacuate replaces the replicas on nodes that are dead or being removed. The partitions with the fewest good copies
@@ -175,7 +175,11 @@ func (l *layout) shed(u int, reason string, order func(a, b *slot) int, enough f
 		if s.Pinned || !l.manual && (s.Leader < 0 || !s.Measured) {
 			continue
 		}
-		if v := l.choose(s, u, func(v int) bool { return l.welcomes(s, v, comfortable) && l.crowding(s, u, v) <= 0 }); v >= 0 {
+		keep := comfortable
+		if n := &l.nodes[u]; n.Disk.known() && n.Disk.spare(minimal)+n.outgoing < 0 {
+			keep = filling // the node is about to reject writes
+		}
+		if v := l.choose(s, u, func(v int) bool { return l.welcomes(s, v, keep) && l.crowding(s, u, v) <= 0 }); v >= 0 {
 			l.exchange(s, u, v)
 			l.explain(s, Relieve, reason)
 		}

@@ -249,6 +249,6 @@ func (b *browser) watchReassignment(cl *kgo.Client) {
 		"Not shown: data from node 3: the node is down.")
 	b.fits("reassignments")
 	b.click("Autopilot")
-	b.sees("moving-0", "1 → 3", "node 3 is down")
+	b.sees("Pinned partitions", "voter", "balancing waits because node 3 is down")
 	b.fits("autopilot")
 }

@@ -55,7 +55,7 @@ export function autopilotPage(view) {
       'Pinned partitions': count(s.pinned_count)}),
     s.blocked.length > 0 && card('Blocked', table(blockedColumns, s.blocked)),
     card('Nodes', table(nodeColumns, s.nodes)),
-    movesCard('Moving', s.moving, s.moving_count, 'No partition is moving.'),
+    movesCard('Moving', s.moving, s.moving_count, 'The autopilot is not moving any partition.'),
     movesCard('Planned', s.planned, s.planned_count, 'No moves are planned.'),
     card('Recent actions', table(actionColumns, s.recent.toReversed(), 'None under this metadata leader.')),
   ])];
