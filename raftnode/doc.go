@@ -15,4 +15,6 @@
 //     answered.
 //  4. Step refuses messages from the network that only the local storage may send.
 //  5. A recovered commit index is never above the last entry: the WAL refuses such a log.
+//  6. Release keeps the term, the vote, the log, the configuration and the role. A leadership is resumed only from
+//     memory, never after a restart (release.go).
 package raftnode

@@ -29,7 +29,7 @@ func (n *Node) Force(term wal.Term, changes []*pb.ConfChangeV2) {
 		}
 		entries[i].Type, entries[i].Data = wal.EntryConfChangeV2, data
 	}
-	_ = n.rn.Step(&pb.Message{Type: pb.MsgApp.Enum(), From: ptr(uint64(phantom)), To: ptr(uint64(n.id)),
+	_ = n.raw().Step(&pb.Message{Type: pb.MsgApp.Enum(), From: ptr(uint64(phantom)), To: ptr(uint64(n.id)),
 		Term: ptr(uint64(term)), Index: ptr(uint64(last)), LogTerm: ptr(uint64(lastTerm)), Entries: toRaft(entries),
 		Commit: ptr(uint64(last) + uint64(len(entries)))})
 	n.ForgetLeader()

@@ -3,6 +3,7 @@ package raftnode
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -37,8 +38,13 @@ type Start struct {
 // Node is one replica of a group. It has one owner, and is not safe for concurrent use.
 type Node struct {
 	id wal.ReplicaID
-	rn *raft.RawNode
+	rn *raft.RawNode // nil after Release
 	st *storage
+
+	silent   []uint64 // peers that have sent nothing since ReportLost
+	config   Config
+	readTerm wal.Term      // of the last ReadIndex
+	leader   wal.ReplicaID // as of Release
 }
 
 // Role says who leads the group, and which state this replica is in.
@@ -88,18 +94,27 @@ func New(c Config, s Start, snapshot func() ([]byte, wal.Position, *pb.ConfState
 	if st.hard.Term < st.base.Term {
 		st.hard.Term, st.hard.Vote = st.base.Term, 0 // its vote was in an older term
 	}
-	n := &Node{id: c.ID, st: st}
+	n := &Node{id: c.ID, st: st, config: c}
+	if err := n.start(s.Applied); err != nil {
+		return nil, err
+	}
+	return n, nil
+}
+
+// start builds the Raft instance from the storage.
+func (n *Node) start(applied wal.Index) error {
+	c, st := &n.config, n.st
 	rn, err := raft.NewRawNode(&raft.Config{
-		ID: uint64(c.ID), ElectionTick: c.ElectionTicks, HeartbeatTick: c.HeartbeatTicks, Storage: st, Applied: uint64(s.Applied),
+		ID: uint64(c.ID), ElectionTick: c.ElectionTicks, HeartbeatTick: c.HeartbeatTicks, Storage: st, Applied: uint64(applied),
 		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 128, MaxInflightBytes: 16 << 20, MaxCommittedSizePerReady: 16 << 20,
 		MaxUncommittedEntriesSize: MaxUncommitted, PreVote: true, CheckQuorum: true, AsyncStorageWrites: true,
 		DisableProposalForwarding: true, StepDownOnRemoval: true, Logger: logger{c.Name},
 	})
 	if err != nil {
-		return nil, fmt.Errorf("starting %s: %w", c.Name, err)
+		return fmt.Errorf("starting %s: %w", c.Name, err)
 	}
 	n.rn = rn
-	return n, nil
+	return nil
 }
 
 // ErrForged refuses messages that only the local storage may send, or that are not for this replica.
@@ -114,7 +129,13 @@ func (n *Node) Step(m *pb.Message) error {
 	if c := len(m.Context); m.GetType() == pb.MsgHeartbeatResp && c != 0 && c != 8 { // raft takes the context for the number of a read
 		return ErrForged
 	}
-	return n.rn.Step(m)
+	if i := slices.Index(n.silent, from); i >= 0 {
+		n.silent = slices.Delete(n.silent, i, i+1)
+	}
+	if n.rn == nil && m.GetType() == pb.MsgHeartbeatResp && wal.Term(m.GetTerm()) <= n.st.hard.Term {
+		return nil // to the last heartbeat before Release
+	}
+	return n.raw().Step(m)
 }
 
 // Propose appends entries in one step, all or none. After an error none of them will ever be in the log.
@@ -128,7 +149,7 @@ func (n *Node) Propose(data [][]byte) error {
 		made[i].Data, es[i] = d, &made[i]
 	}
 	p.Type, p.From, p.Entries = &p.kind, &p.from, es
-	return n.rn.Step(&p.Message)
+	return n.raw().Step(&p.Message)
 }
 
 // proposal is a message with the values that its fields point to, and room for one entry. That is the usual number
@@ -142,26 +163,42 @@ type proposal struct {
 }
 
 // Tick advances Raft's clock by one tick.
-func (n *Node) Tick() { n.rn.Tick() }
+func (n *Node) Tick() { n.raw().Tick() }
 
 // Campaign starts an election (a pre-vote) now.
-func (n *Node) Campaign() { _ = n.rn.Campaign() }
+func (n *Node) Campaign() { _ = n.raw().Campaign() }
 
 // ForgetLeader lets a follower vote at once, because the link to its leader is dead.
-func (n *Node) ForgetLeader() { _ = n.rn.ForgetLeader() }
+func (n *Node) ForgetLeader() { _ = n.raw().ForgetLeader() }
 
 // TransferLeader asks Raft to hand leadership over. Raft silently ignores this if it is not possible.
-func (n *Node) TransferLeader(to wal.ReplicaID) { n.rn.TransferLeader(uint64(to)) }
+func (n *Node) TransferLeader(to wal.ReplicaID) { n.raw().TransferLeader(uint64(to)) }
 
 // Transferring reports whether leadership is being handed over. No proposal is taken until that has
 // succeeded, or an election timeout has passed.
-func (n *Node) Transferring() bool { return n.rn.BasicStatus().LeadTransferee != raft.None }
+func (n *Node) Transferring() bool {
+	return n.rn != nil && n.rn.BasicStatus().LeadTransferee != raft.None
+}
 
 // ReadIndex asks for a linearizable read point. It comes in Ready.Reads, or never.
-func (n *Node) ReadIndex(ctx []byte) { n.rn.ReadIndex(ctx) }
+func (n *Node) ReadIndex(ctx []byte) {
+	n.readTerm = n.Role().Term
+	n.raw().ReadIndex(ctx)
+}
 
 // ReportUnreachable makes Raft probe the peer instead of streaming to it.
-func (n *Node) ReportUnreachable(id wal.ReplicaID) { n.rn.ReportUnreachable(uint64(id)) }
+func (n *Node) ReportUnreachable(id wal.ReplicaID) {
+	if n.rn != nil {
+		n.rn.ReportUnreachable(uint64(id))
+	}
+}
+
+// ReportLost makes a peer inactive until its next message. Raft would need ticks for that, and an idle group gets none.
+func (n *Node) ReportLost(id wal.ReplicaID) {
+	if !slices.Contains(n.silent, uint64(id)) {
+		n.silent = append(n.silent, uint64(id))
+	}
+}
 
 // ReportSnapshot tells Raft whether a snapshot has reached the peer.
 func (n *Node) ReportSnapshot(id wal.ReplicaID, ok bool) {
@@ -169,28 +206,34 @@ func (n *Node) ReportSnapshot(id wal.ReplicaID, ok bool) {
 	if ok {
 		status = raft.SnapshotFinish
 	}
-	n.rn.ReportSnapshot(uint64(id), status)
+	n.raw().ReportSnapshot(uint64(id), status)
 }
 
 // HardState returns the current term and vote, and the commit index as of the last Ready. Raft may already
 // know a higher one, for entries that have just replaced the end of the log and are not on disk yet.
 func (n *Node) HardState() wal.HardState {
+	if n.rn == nil {
+		return n.st.hard
+	}
 	hs := n.rn.BasicStatus().HardState
 	return wal.HardState{Term: wal.Term(hs.GetTerm()), Vote: wal.ReplicaID(hs.GetVote()), Commit: min(n.st.hard.Commit, n.st.last())}
 }
 
 // HasReady reports whether there is anything to do.
-func (n *Node) HasReady() bool { return n.rn.HasReady() }
+func (n *Node) HasReady() bool { return n.rn != nil && n.rn.HasReady() }
 
 // Role returns the role as of the last Ready.
 func (n *Node) Role() Role {
+	if n.rn == nil {
+		return n.releasedRole()
+	}
 	st := n.rn.BasicStatus()
 	return Role{Leader: wal.ReplicaID(st.Lead), Term: wal.Term(st.HardState.GetTerm()), State: st.RaftState}
 }
 
 // Ready returns what is to be done. Call it only if HasReady.
 func (n *Node) Ready() Ready {
-	rd := n.rn.Ready()
+	rd := n.raw().Ready()
 	newTerm := rd.HardState != nil && wal.Term(rd.HardState.GetTerm()) != n.st.hard.Term
 	out := Ready{Reads: rd.ReadStates, RoleSeen: rd.SoftState != nil || newTerm}
 	if sn := rd.Snapshot; sn != nil && sn.GetMetadata().GetIndex() > 0 {
@@ -244,7 +287,7 @@ func (n *Node) append(m *pb.Message, entries []wal.Entry) Append {
 func (n *Node) AppendDone(responses []*pb.Message) (send []*pb.Message) {
 	for _, m := range responses {
 		if m.GetTo() == uint64(n.id) {
-			_ = n.rn.Step(m)
+			_ = n.raw().Step(m)
 		} else {
 			send = append(send, m)
 		}
@@ -255,7 +298,7 @@ func (n *Node) AppendDone(responses []*pb.Message) (send []*pb.Message) {
 // Applied tells Raft that Ready.Committed was applied.
 func (n *Node) Applied(rd *Ready) {
 	for _, m := range rd.applied {
-		_ = n.rn.Step(m)
+		_ = n.raw().Step(m)
 	}
 }
 
@@ -271,12 +314,12 @@ func (n *Node) ApplyConfChange(e wal.Entry) *pb.ConfState {
 	} else if err := proto.Unmarshal(e.Data, &cc); err != nil {
 		panic("BUG: a committed membership change does not decode: " + err.Error())
 	}
-	n.st.conf = n.rn.ApplyConfChange(&cc)
+	n.st.conf = n.raw().ApplyConfChange(&cc)
 	return n.st.conf
 }
 
 // ProposeConfChange proposes a membership change.
-func (n *Node) ProposeConfChange(cc *pb.ConfChangeV2) error { return n.rn.ProposeConfChange(cc) }
+func (n *Node) ProposeConfChange(cc *pb.ConfChangeV2) error { return n.raw().ProposeConfChange(cc) }
 
 // Conf returns the applied configuration.
 func (n *Node) Conf() *pb.ConfState { return n.st.conf }
@@ -339,9 +382,12 @@ type Peer struct {
 
 // Peers lists the replicas by id, including this one. The values are valid only on the leader.
 func (n *Node) Peers() []Peer {
+	if n.rn == nil {
+		return n.members()
+	}
 	var ps []Peer
 	n.rn.WithProgress(func(id uint64, t raft.ProgressType, pr tracker.Progress) {
-		ps = append(ps, Peer{wal.ReplicaID(id), wal.Index(pr.Match), pr.RecentActive || id == uint64(n.id), t == raft.ProgressTypeLearner, pr.State == tracker.StateSnapshot})
+		ps = append(ps, Peer{wal.ReplicaID(id), wal.Index(pr.Match), pr.RecentActive && !slices.Contains(n.silent, id) || id == uint64(n.id), t == raft.ProgressTypeLearner, pr.State == tracker.StateSnapshot})
 	})
 	return ps
 }
