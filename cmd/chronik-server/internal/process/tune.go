@@ -72,6 +72,9 @@ const (
 	// Beyond manyReplicas, collecting that often would be half of a start's CPU time.
 	manyReplicas = 20_000
 	manyPercent  = 60
+	// Unless GOGC is off, Go collects every two minutes, which with that many replicas is most of an idle node's CPU
+	// time. Such a node collects when its heap has grown by one part in idleGrowth, or reaches the memory limit.
+	idleGrowth = 8
 	// The heap counts as growing for growsFor seconds after one in which growsFrom replicas were added: their
 	// elections leave objects behind, too. Its size does not tell, since that goes up and down with the part
 	// of the log that is in memory.
@@ -86,8 +89,9 @@ const (
 type collections struct {
 	allocated   uint64
 	replicas    int64
-	calm, grows int  // seconds since the broker was busy, and until the heap has ceased to grow
-	roomy       bool // GOGC is that of busyPercent
+	calm, grows int    // seconds since the broker was busy, and until the heap has ceased to grow
+	resumeAt    uint64 // collections are off until so much is allocated; 0: they are on
+	roomy       bool   // GOGC is that of busyPercent
 }
 
 // look returns the GOGC to set, 0 for no change, and whether to return memory to the system. It does the
@@ -99,7 +103,7 @@ func (c *collections) look(allocated, live uint64, replicas int64) (percent int,
 	}
 	c.allocated, c.replicas = allocated, replicas
 	if c.calm++; busy || c.grows == growsFor {
-		c.calm = 0
+		c.calm, c.resumeAt = 0, 0
 	}
 	switch {
 	case c.grows > 0:
@@ -114,6 +118,12 @@ func (c *collections) look(allocated, live uint64, replicas int64) (percent int,
 	case c.calm == calmAfter || c.calm == calmAfter+1:
 		c.roomy = false
 		return calmPercent, true
+	case c.resumeAt > 0 && allocated >= c.resumeAt:
+		c.resumeAt = allocated + live/idleGrowth
+		return 0, true
+	case c.calm == calmAfter+2 && replicas > manyReplicas:
+		c.resumeAt = allocated + live/idleGrowth
+		return -1, false
 	}
 	return 0, false
 }
@@ -150,7 +160,7 @@ func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
 			collapseHeap()
 		}
 		percent, giveBack := c.look(samples[0].Value.Uint64(), samples[1].Value.Uint64(), replicas())
-		if percent > 0 {
+		if percent != 0 {
 			debug.SetGCPercent(percent)
 		}
 		if giveBack {

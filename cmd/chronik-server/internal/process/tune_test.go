@@ -95,3 +95,17 @@ func TestFlushBytes(t *testing.T) {
 		}
 	}
 }
+
+func TestIdleCrowdedNodeCollectsByGrowth(t *testing.T) {
+	const live, replicas = 32 << 20, 2 * manyReplicas
+	c := collections{replicas: replicas, calm: calmAfter + 1}
+	for _, step := range []struct {
+		allocated uint64
+		percent   int
+		collects  bool
+	}{{0, -1, false}, {3 << 20, 0, false}, {4 << 20, 0, true}, {5 << 20, 0, false}, {50 << 20, 200, false}} {
+		if percent, collects := c.look(step.allocated, live, replicas); percent != step.percent || collects != step.collects {
+			t.Errorf("%+v: got %d, %v", step, percent, collects)
+		}
+	}
+}
