@@ -3,8 +3,8 @@
 // broker, so a simulation behaves the same on every machine.
 //
 // The shares add up to 37/64 of the memory. A quarter is for committed records that wait for segments
-// (actors.Backlog), a sixteenth for those kept for followers, and up to a thirty-second for the web console. The
-// rest is headroom for the garbage collector and the runtime.
+// (actors.Backlog), a sixteenth for those kept for followers, and up to a thirty-second for the web console. Copies of
+// segments read up to a sixty-fourth ahead. The rest is headroom for the garbage collector and the runtime.
 //
 // # Invariants
 //

@@ -5,6 +5,8 @@ import "sync/atomic"
 // Usage is the estimated memory of what clients have created on a node.
 type Usage struct {
 	Groups, Producers, TransactionalIDs, TransactionPartitions Meter
+	// Copies is what replicas that copy segments have requested ahead.
+	Copies Meter
 }
 
 // Meter is the sum of several actors' estimates of their memory. It is safe for concurrent use. Actors check it

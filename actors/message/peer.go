@@ -61,6 +61,8 @@ type SegmentRequest struct {
 	Repair bool  `json:"Repair"`
 	Digest bool  `json:"Digest"`
 	Base   int64 `json:"Base"`
+	// After replaces Index and Offset: the piece begins where that of the request with this token ends. Feature level 4.
+	After uint64 `json:"After,omitempty"`
 }
 
 // SegmentChunk answers SegmentRequest. Why is set if nothing can be sent. Copied.Entries is empty if the

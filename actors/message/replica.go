@@ -249,6 +249,8 @@ type LinkDropped struct {
 type PeerChanged struct {
 	Replica wal.ReplicaID
 	Up      bool
+	// Restored says that the link that went down is up again, which a later message reports.
+	Restored bool
 }
 
 // ConfigChanged gives a replica its effective topic configs after a metadata change.

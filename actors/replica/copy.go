@@ -16,7 +16,7 @@ import (
 
 const (
 	// copyBytes is how much a follower requests at a time, until the segment writer suggests a size that
-	// suits its disk. Only one request is under way.
+	// suits its disk.
 	copyBytes = 256 << 10
 	// copyPatience is how long it waits for a response. After that the copy pauses, and Raft offers a
 	// snapshot again.
@@ -54,7 +54,8 @@ type copying struct {
 	renews bool      // it replaces damaged segments (renew.go)
 	had    wal.Index // once a later entry is applied, a paused copy is not needed any more
 	fresh  int64     // bytes copied since the progress was stored
-	token  uint64
+	token  uint64    // of the piece that it waits for; 0 while it writes
+	window copyWindow
 	since  time.Time
 	done   func(bool)
 	// open has the transactions that are open at offset. The rows of copied abort markers are derived from
@@ -144,19 +145,37 @@ func (c *copying) request(ctx actor.Context, tokens *uint64) copyStep {
 	if link == nil {
 		return c.pause("disconnected from the leader")
 	}
-	*tokens++
-	c.token, c.since = *tokens, c.o.Node.Env.Clock.Now()
-	ctx.Send(link, &message.SegmentRequest{Group: c.o.Group, Index: c.next, UpTo: c.pos.Index, MaxBytes: c.piece, Token: c.token,
-		Holes: true, GoneTo: c.gone, Offset: c.offset})
+	for {
+		after, ok := c.window.extend(c.o.Node, *tokens+1, c.piece)
+		if !ok {
+			break
+		}
+		*tokens++
+		ctx.Send(link, &message.SegmentRequest{Group: c.o.Group, Index: c.next, UpTo: c.pos.Index, MaxBytes: c.piece, Token: *tokens,
+			Holes: true, GoneTo: c.gone, Offset: c.offset, After: after})
+	}
+	c.token, c.since = c.window.pieces[0].token, c.o.Node.Env.Clock.Now()
 	return copyStep{}
+}
+
+// stopAsking gives up the requests under way.
+func (c *copying) stopAsking() {
+	c.token = 0
+	c.window.discard(c.o.Node)
 }
 
 // chunk takes entries from the leader and hands them to the segment writer. tiered says that the topic is tiered.
 func (c *copying) chunk(m *message.SegmentChunk, tiered bool) copyStep {
-	if m.Token != c.token || c.failed {
+	c.window.store(c.o.Node, m, m.Token == c.token)
+	if c.token == 0 || m.Token != c.token || c.failed {
 		return copyStep{}
 	}
 	c.token = 0
+	ahead, rest := c.window.take(c.o.Node)
+	if ahead && (m.Why != "" || m.Copied.First != c.next) { // the leader could not continue: name the position
+		c.stopAsking()
+		return copyStep{ask: true}
+	}
 	if m.Why != "" {
 		return c.pause(m.Why)
 	}
@@ -176,6 +195,7 @@ func (c *copying) chunk(m *message.SegmentChunk, tiered bool) copyStep {
 		if forgotten {
 			c.gone = h.GoneTo
 		}
+		c.stopAsking()
 		a.Restart, a.NextOffset, h = true, c.offset, nil
 		c.open, c.legacy = segment.OpenTxns{}, nil
 	}
@@ -199,12 +219,13 @@ func (c *copying) chunk(m *message.SegmentChunk, tiered bool) copyStep {
 			return c.abort(fmt.Sprintf("the copied records end at offset %d, the checkpoint at %d", c.offset, kafkaEnd))
 		}
 		c.ended = true
+		c.stopAsking()
 		a.Hold, a.Checkpoint = false, c.checkpoint()
 	} else if len(a.Entries) > 0 && c.fresh >= c.o.FlushBytes {
 		a.Checkpoint, c.fresh = c.note(), 0
 	}
 	c.began = true
-	return c.write(a, m.Rest)
+	return c.write(a, rest)
 }
 
 // accept checks that an entry is the next one, and undamaged. It returns what is wrong, or "".
@@ -268,7 +289,7 @@ func (c *copying) written(m *message.SegmentWritten) copyStep {
 // abort ends a copy that has failed, after the copied data was removed.
 func (c *copying) abort(why string) copyStep {
 	c.o.Node.Env.Log.Warn("segment copy failed; will retry", "partition", c.o.Name, "error", why)
-	c.token = 0
+	c.stopAsking()
 	if !c.began {
 		return copyStep{fail: true}
 	}
@@ -295,7 +316,8 @@ func (c *copying) pause(why string) copyStep {
 
 // suspend begins a pause, at the replica's time and applied index.
 func (c *copying) suspend(now time.Time, applied wal.Index) {
-	c.token, c.paused, c.since, c.had = 0, true, now, applied
+	c.stopAsking()
+	c.paused, c.since, c.had = true, now, applied
 	done := c.done
 	c.done = nil
 	done(false)
@@ -303,9 +325,13 @@ func (c *copying) suspend(now time.Time, applied wal.Index) {
 
 // peerChanged pauses a copy as soon as the link to its leader is down.
 func (c *copying) peerChanged(m *message.PeerChanged) copyStep {
-	if !m.Up && m.Replica == c.from.Registration() && c.token != 0 {
+	if m.Up || m.Replica != c.from.Registration() {
+		return copyStep{}
+	}
+	if c.token != 0 {
 		return c.pause("disconnected from the leader")
 	}
+	c.stopAsking()
 	return copyStep{}
 }
 

@@ -86,6 +86,10 @@ func (r *Replica) stepCopy(ctx actor.Context, step copyStep) {
 	switch c, m := r.copy, step.write; {
 	case step.ask:
 		r.stepCopy(ctx, c.request(ctx, &r.nextLookup))
+		r.tickRenewal(ctx) // a copy that reads ahead may be writing at every tick
+		if next := c.window.ready(); next != nil {
+			r.stepCopy(ctx, c.chunk(next, r.cfg.Tiered()))
+		}
 	case step.pause:
 		c.suspend(r.now, r.pos.Index)
 	case step.fail:
@@ -170,7 +174,7 @@ func (r *Replica) segmentRequest(ctx actor.Context, m *message.SegmentRequest) {
 		r.maybeFlush(ctx)
 	}
 	r.g.SnapshotMoves(m.From)
-	r.cleaning.served = r.now
+	r.cleaning.served = r.o.Node.Env.Clock.Now()
 	ctx.Send(r.o.Node.SegmentReader, &message.ReadEntries{Request: m, To: link, Unpaced: r.isr.unpaced(r, m),
 		Throttled: r.throttled(r.cfg.LeaderThrottled)})
 }

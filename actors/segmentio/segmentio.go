@@ -276,6 +276,7 @@ type Reader struct {
 	reader   *segment.SegmentReader
 	workers  []*actor.PID
 	next     int
+	cursors  cursors
 	pace     *pace // for copies by peers, as is throttle; the children share both
 	throttle *pace
 	yield    yielding // only used by the reader that has children
@@ -290,7 +291,7 @@ func NewReader(node *actors.Node, r *segment.SegmentReader, n int) func() actor.
 
 func newReader(node *actors.Node, r *segment.SegmentReader, n int, own, throttle *pace) func() actor.Actor {
 	return func() actor.Actor {
-		x := &Reader{node: node, reader: r, pace: own, throttle: throttle, yield: newYielding(catchUpRate)}
+		x := &Reader{node: node, reader: r, cursors: cursors{}, pace: own, throttle: throttle, yield: newYielding(catchUpRate)}
 		x.workers = make([]*actor.PID, n)
 		return x
 	}
@@ -311,7 +312,9 @@ func (r *Reader) Receive(ctx actor.Context) {
 		if m.Rate == 0 {
 			r.allow(m)
 		}
-		if !r.passOn(ctx, m) {
+		if n := uint64(len(r.workers)); n > 0 { // one child reads all pieces of a copy, in order
+			ctx.Send(r.workers[uint64(m.Request.Group)%n], m)
+		} else {
 			r.entries(ctx, m)
 		}
 	case *message.FindTimestamp:
@@ -369,7 +372,13 @@ func (r *Reader) entries(ctx actor.Context, m *message.ReadEntries) {
 		return
 	}
 	out := &message.SegmentChunk{Group: q.Group, Token: q.Token}
-	c, err := r.reader.Entries(segment.CopyRange{Group: q.Group, From: q.Index, UpTo: q.UpTo, GoneTo: q.GoneTo, Offset: q.Offset, MaxBytes: min(max(q.MaxBytes, 1), maxCopy)})
+	piece, ok := r.cursors.resolve(q)
+	if !ok {
+		out.Why = "no piece follows the previous one"
+		ctx.Send(m.To, out)
+		return
+	}
+	c, err := r.reader.Entries(piece)
 	if err == nil && c.Holes != nil && !q.Holes {
 		err = errors.New("the segments are compacted, which the requesting node's version does not support")
 	}
@@ -380,6 +389,7 @@ func (r *Reader) entries(ctx actor.Context, m *message.ReadEntries) {
 		out.Why = err.Error()
 	} else {
 		out.Copied = *c
+		r.cursors.advance(q, piece, c)
 		if m.Throttled {
 			out.Rest = min(r.throttle.passed(size(c.Entries), r.node.Config().LeaderThrottle), longestRest)
 		} else if m.Unpaced {
