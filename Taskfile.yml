@@ -111,7 +111,7 @@ tasks:
     cmds:
       - mkdir -p .cache && rm -f .cache/figures.jsonl
       - CHRONIK_FIGURES_OUT=$PWD/.cache/figures.jsonl CHRONIK_KILLS=${CHRONIK_KILLS:-60} CHRONIK_FAILOVERS=${CHRONIK_FAILOVERS:-10} CHRONIK_RESUMES=${CHRONIK_RESUMES:-20} CHRONIK_IDLE_MINUTES=${CHRONIK_IDLE_MINUTES:-5} CHRONIK_CATCHUP_GB=${CHRONIK_CATCHUP_GB:-5} CHRONIK_CROWD=10000
-        CHRONIK_SUITE=all go test -count=1 -timeout 2h -run 'TestKillNine|TestFailover|TestResume|TestNemesis|TestIdleReplicas|TestIdleCluster|TestCrowdedCluster|TestFullRestart|TestCoordinatorLoad|TestBulkCatchUp' -v -p 1 ./cmd/e2e/clients ./cmd/e2e/durability ./cmd/e2e/replication
+        CHRONIK_SUITE=all go test -count=1 -timeout 2h -run 'TestKillNine|TestFailover|TestResume|TestNemesis|TestIdleReplicas|TestIdleCluster|TestCrowdedCluster|TestRestartOnOneCore|TestFullRestart|TestCoordinatorLoad|TestBulkCatchUp' -v -p 1 ./cmd/e2e/clients ./cmd/e2e/durability ./cmd/e2e/replication
       - CHRONIK_FIGURES_OUT=$PWD/.cache/figures.jsonl CHRONIK_FIGURES=write CHRONIK_SUITE=all go test -count=1 -run TestFigures -v ./cmd/e2e/bench
 
   ci:

@@ -95,7 +95,7 @@ func (b *Broker) assemble() {
 	b.leaders = newLeaders(node, b.peers)
 	b.renewals = &renewals{node: node, log: log, commands: commands}
 	b.replicas = &replicas{node: node, log: log, life: life, st: &b.st.onDisk, ignored: &b.ignored,
-		leaders: b.leaders, restoring: b.restoring, renewals: b.renewals,
+		leaders: b.leaders, restoring: b.restoring, renewals: b.renewals, scheduler: scheduler{node: node},
 		flushBytes: o.FlushBytes, keepBytes: o.KeepBytes, spawner: node.Runtime.Spawner(actors.KindReplica),
 		running: map[wal.GroupID]*child{}, leaving: map[wal.GroupID]bool{},
 		seen: map[kafka.TopicID]*cluster.Topic{}, again: map[kafka.TopicID]bool{}}
@@ -142,6 +142,7 @@ func (b *Broker) Receive(ctx actor.Context) {
 		b.replicas.reconcile(ctx)
 	case *message.LeadershipChanged:
 		if m.Group == wal.MetaGroup || b.replicas.running[m.Group] != nil { // otherwise the replica was removed
+			b.replicas.scheduler.leaderReported(ctx, m)
 			b.leaders.leadershipChanged(ctx, m)
 		}
 	case *message.EnsureTopic:
@@ -163,9 +164,9 @@ func (b *Broker) Receive(ctx actor.Context) {
 	case *restore.Downloaded:
 		b.replicas.downloaded(ctx, m)
 	case *message.ReplicaRests:
-		b.replicas.replicaRests(m)
+		b.replicas.scheduler.rest(ctx, b.replicas.running[m.Group], m.For)
 	case *message.ReplicaWakes:
-		b.replicas.replicaWakes(m.Group)
+		b.replicas.scheduler.wake(ctx, b.replicas.running[m.Group])
 	case *message.Provision:
 		b.provisioning.provision(ctx, m, b.reconfigure)
 	case *message.NodeReady:
@@ -329,7 +330,7 @@ func (b *Broker) gauges() {
 	b.node.Metrics.NewGauge("chronik_partitions_under_replicated", count(func(l *cluster.Leadership, n int) bool {
 		return l.Leader == v.NodeID && len(v.InSync(l)) < n
 	}))
-	b.node.Metrics.NewGauge("chronik_replicas_awake", func() float64 { return float64(b.replicas.awake.count.Load()) })
+	b.node.Metrics.NewGauge("chronik_replicas_awake", func() float64 { return float64(b.replicas.scheduler.awake.count.Load()) })
 	b.node.Metrics.NewGauge("chronik_segments_backlog_bytes", func() float64 { return float64(b.node.Backlog.Bytes.Load()) })
 	for _, why := range []string{"preferred", "unfit", "maintenance"} {
 		b.moving.handedOver(why)

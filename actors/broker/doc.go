@@ -84,8 +84,10 @@
 //	replicas      replicas.go     the running replicas
 //	              reconcile.go    starting and stopping them
 //	              overfull.go     those that wait for memory
-//	              rest.go         which are ticked, and how often
 //	              lost_quorum.go  those whose majority is gone
+//	scheduler     scheduler.go    when replicas get ticks and news of links
+//	              rest.go         the turns of those that are awake
+//	              wakeups.go      the deadlines of those that rest, and the pace at which they wake
 //	renewals      renewal.go      replicas that cannot start with what is on disk
 //	leaders       leaders.go      the leadership table
 //	catchUp       catchup.go      readiness after a restart

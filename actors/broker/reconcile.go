@@ -224,8 +224,9 @@ func (rs *replicas) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster
 		return
 	}
 	configs, damage := configsOf(t), rs.damaged(p.Group)
+	deferred := rs.scheduler.wakeups.full() && len(p.Voters) > 1
 	produce, err := replica.New(replica.Options{Node: rs.node, Birth: birth, Restored: restored, Segments: rs.st.inSegments[p.Group], Damaged: damage, Configs: configs,
-		First: birth.Voters[0] == self, Target: p.TargetVoters, Incarnation: rs.nextIncarnation(), FlushBytes: rs.flushBytes, KeepBytes: rs.keepBytes})
+		First: rs.firstCandidate(birth.Voters) == self, Deferred: deferred, Target: p.TargetVoters, Incarnation: rs.nextIncarnation(), FlushBytes: rs.flushBytes, KeepBytes: rs.keepBytes})
 	if err != nil {
 		rs.log.Error("cannot start replica from its data on disk",
 			"partition", name, "error", err, "corruption", fmt.Sprint(damage))
@@ -245,8 +246,8 @@ func (rs *replicas) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster
 	at, _ := slices.BinarySearch(rs.order, p.Group)
 	rs.order = slices.Insert(rs.order, at, p.Group)
 	rs.node.Replicas.Store(int64(len(rs.order)))
-	rs.awake.add(p.Group)
 	rs.running[p.Group] = &child{pid: pid, self: self, target: p.TargetVoters, name: name, configs: configs}
+	rs.scheduler.add(p.Group, rs.running[p.Group], deferred)
 	rs.running[p.Group].revived(ctx, p.Revival) // before peers can reach it
 	rs.node.View.SetReplica(p.Group, pid)
 	if rs.disk.Full {
@@ -316,7 +317,7 @@ func (rs *replicas) remove(ctx actor.Context, t *cluster.Topic, p *cluster.Parti
 	delete(rs.running, g)
 	if at, ok := slices.BinarySearch(rs.order, g); ok {
 		rs.order = slices.Delete(rs.order, at, at+1)
-		rs.awake.remove(g)
+		rs.scheduler.remove(c)
 	}
 	rs.node.Replicas.Store(int64(len(rs.order)))
 	rs.leaving[g] = true

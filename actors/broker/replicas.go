@@ -16,12 +16,12 @@ import (
 
 // child is a replica actor of this node.
 type child struct {
+	scheduled
 	pid     *actor.PID
 	self    wal.ReplicaID
 	target  []wal.ReplicaID
 	name    string
 	configs map[string]string
-	until   uint64 // the tick that ends its rest; 0: it gets ticks
 	revival uint32 // generation of the latest unclean election that it was told of
 }
 
@@ -40,9 +40,9 @@ type replicas struct {
 
 	st          *onDisk
 	running     map[wal.GroupID]*child
-	order       []wal.GroupID                    // of running, sorted; they get messages in this order
-	leaving     map[wal.GroupID]bool             // replicas that are being stopped and deleted
-	awake       awake                            // the replicas that get ticks
+	order       []wal.GroupID        // of running, sorted; they get messages in this order
+	leaving     map[wal.GroupID]bool // replicas that are being stopped and deleted
+	scheduler   scheduler
 	overfull    overfull                         // the replicas that wait for memory
 	leaderless  map[wal.GroupID]bool             // replicas that knew no leader at the last look
 	seen        map[kafka.TopicID]*cluster.Topic // topics as of the last reconciliation
@@ -67,12 +67,38 @@ func (rs *replicas) broadcast(ctx actor.Context, m any) {
 	}
 }
 
-// tellReplicas is broadcast, including the metadata replica.
+// tellReplicas reports a change of a link to all replicas, including that of the metadata.
 func (rs *replicas) tellReplicas(ctx actor.Context, m *message.PeerChanged) {
 	if pid := rs.node.Metadata(); pid != nil {
 		ctx.Send(pid, m)
 	}
-	rs.broadcast(ctx, m)
+	rs.scheduler.links.add(m)
+	for _, g := range rs.order {
+		rs.scheduler.notify(ctx, rs.running[g])
+	}
+	rs.scheduler.admit(ctx)
+}
+
+// handOver has all partitions that this node leads transfer their leadership.
+func (rs *replicas) handOver(ctx actor.Context) {
+	for _, g := range rs.leaders.led() {
+		if c := rs.running[g]; c != nil {
+			c.handOver = true
+			rs.scheduler.notify(ctx, c)
+		}
+	}
+	rs.scheduler.admit(ctx)
+}
+
+// firstCandidate returns the voter that campaigns when it starts: the first whose node may lead.
+func (rs *replicas) firstCandidate(voters []wal.ReplicaID) wal.ReplicaID {
+	im := rs.node.View.Image()
+	for _, v := range voters {
+		if !im.NodeByReplica(v).AvoidsLeading() {
+			return v
+		}
+	}
+	return voters[0]
 }
 
 // setDisk tells running replicas, and those that start later, whether the disk is full.

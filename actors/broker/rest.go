@@ -11,8 +11,7 @@ import (
 	"chronik/wal"
 )
 
-// awake lists the replicas that get ticks, sorted. Those that rest cost almost nothing: their time is
-// checked now and then.
+// awake lists the replicas that get ticks, sorted.
 type awake struct {
 	groups  []wal.GroupID
 	changes map[wal.GroupID]bool // since the last turn; true: added
@@ -72,32 +71,8 @@ func (a *awake) turn(tick func(wal.GroupID)) {
 	}
 }
 
-// restRounds is the number of ticks in which all resting replicas are checked once. A replica may be
-// woken that much too late.
-const restRounds = 10
-
-// tickReplicas passes the tick on to replicas that are awake. It also checks a part of the others, and
-// wakes those whose rest is over.
+// tickReplicas passes the tick on to replicas that are awake, and wakes those that are due.
 func (rs *replicas) tickReplicas(ctx actor.Context, t *message.Tick) {
-	n, part := len(rs.order), int(rs.life.ticks%restRounds)
-	for _, g := range rs.order[n*part/restRounds : n*(part+1)/restRounds] {
-		if c := rs.running[g]; c.until > 0 && rs.life.ticks >= c.until {
-			rs.replicaWakes(g)
-		}
-	}
-	rs.awake.turn(func(g wal.GroupID) { ctx.Send(rs.running[g].pid, t) })
-}
-
-func (rs *replicas) replicaRests(m *message.ReplicaRests) {
-	if c := rs.running[m.Group]; c != nil {
-		c.until = rs.life.ticks + uint64(max(m.For, 0)/tickEvery)
-		rs.awake.remove(m.Group)
-	}
-}
-
-func (rs *replicas) replicaWakes(g wal.GroupID) {
-	if c := rs.running[g]; c != nil && c.until > 0 {
-		c.until = 0
-		rs.awake.add(g)
-	}
+	rs.scheduler.awake.turn(func(g wal.GroupID) { ctx.Send(rs.running[g].pid, t) })
+	rs.scheduler.tick(ctx)
 }

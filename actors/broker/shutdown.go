@@ -6,14 +6,18 @@ import (
 	"chronik/actors/message"
 )
 
-// handOverTicks is how long other nodes have to take over leaderships before this node stops anyway.
+// handOverTicks is how long the node waits for the next leadership to be taken over before it stops anyway.
 const handOverTicks = 15
+
+// handOverTimeout adds up to ten seconds for a node with many replicas, whose peers may be busy with elections.
+func handOverTimeout(replicas int) int { return handOverTicks + min(replicas/100, 100) }
 
 // closing is the progress of the shutdown.
 type closing struct {
 	waiting        []message.ReplyTo // to be answered after the shutdown
 	phase          int
 	ticks          int // left for handing leaderships over
+	leads          int // the fewest leaderships so far
 	replicasToStop int
 }
 
@@ -26,16 +30,12 @@ func (b *Broker) shutdown(ctx actor.Context, m *message.Shutdown) {
 	b.life.stopping = true
 	b.clients.kafkaListener.Close()
 	b.clients.turnAway()
-	for _, g := range b.replicas.order {
-		if _, leads := b.leaders.leading[g]; leads {
-			ctx.Send(b.replicas.running[g].pid, &message.TransferLeadership{})
-		}
-	}
 	if b.node.Metadata() != nil {
 		ctx.Send(b.node.Metadata(), &message.TransferLeadership{})
 	}
 	if !b.alone() {
-		b.closing.ticks = handOverTicks
+		b.replicas.handOver(ctx)
+		b.closing.ticks, b.closing.leads = handOverTimeout(len(b.replicas.order)), len(b.leaders.leading)
 	}
 	b.tickShutdown(ctx)
 }
@@ -48,8 +48,14 @@ func (b *Broker) tickShutdown(ctx actor.Context) {
 	if !b.life.stopping || b.closing.phase > 0 {
 		return
 	}
+	if leads := len(b.leaders.leading); leads < b.closing.leads {
+		b.closing.ticks, b.closing.leads = handOverTimeout(len(b.replicas.order)), leads
+	}
 	if b.closing.ticks > 0 && len(b.leaders.leading) > 0 {
 		b.closing.ticks--
+		if b.closing.ticks%12 == 3 { // Raft gives up a transfer after an election timeout
+			b.replicas.handOver(ctx)
+		}
 		return
 	}
 	b.closing.phase = 1

@@ -49,4 +49,7 @@
 //
 //  13. A replica that finds that its leader lacks committed entries ignores that leader, and reports
 //     it (diverged.go).
+//
+//  14. Election timeouts grow while this node's CPU or disk delays the group, or elections keep failing
+//     (clock.go). They stay finite, and a lost link does not wait for them.
 package raftgroup

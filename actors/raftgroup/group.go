@@ -65,6 +65,8 @@ type Config struct {
 	Incarnation uint64
 	// First says that this replica should lead the group: it campaigns as soon as it starts.
 	First bool
+	// Deferred says that it does so only at its first tick, and needs none until then.
+	Deferred bool
 }
 
 // identity is what a group keeps of its Config once it runs.
@@ -114,6 +116,8 @@ type Group struct {
 	snapshots  map[wal.ReplicaID]onTheWay
 	members    membership
 	rest       quiescence
+	clock      electionClock
+	first      bool // its first campaign is deferred
 	revival    *cluster.Revival
 	diverged   *divergence
 	noted      wal.Index // the commit index that noteIdle last stored
@@ -132,25 +136,6 @@ func New(c Config, m Machine) (*Group, error) {
 	g.rn = rn
 	g.role, g.diverged = rn.Role(), storedDivergence(&c)
 	return g, nil
-}
-
-// Begin makes a replica campaign at once if it is the only voter, or should lead. So after a restart of all
-// nodes nobody waits for an election timeout, and leaders are spread as they were placed. If the group has a
-// leader, the others ignore the pre-vote.
-func (g *Group) Begin(ctx actor.Context) {
-	g.ctx = ctx
-	g.settle()
-	first := g.born.First
-	g.born = nil
-	conf := g.rn.Conf()
-	alone := conf != nil && len(conf.GetVoters()) == 1 && conf.GetVoters()[0] == uint64(g.c.Self)
-	if alone || first {
-		g.rn.Campaign()
-	}
-	if !alone && first {
-		g.campaignIn, g.tries, g.pause = retryTicks, firstTries, retryTicks
-	}
-	g.kick()
 }
 
 // Receive handles the messages that are for the group. It returns false if the message is for the owner.
@@ -190,10 +175,17 @@ func (g *Group) Applied() wal.Index { return g.applied }
 // Tick advances the group's clock by n ticks.
 func (g *Group) Tick(ctx actor.Context, n int) {
 	g.ctx = ctx
+	g.rest.deferred = false
+	if g.first && !g.stranded() {
+		g.campaignFirst()
+	}
 	if g.rest.quiesced || g.quiesce(n) {
 		return
 	}
 	for range n {
+		if !g.tickCounts() {
+			continue
+		}
 		g.rn.Tick()
 		if g.campaignIn >= 0 {
 			g.campaignIn--
@@ -216,7 +208,7 @@ func (g *Group) Tick(ctx actor.Context, n int) {
 // Propose queues data for the next flush. Machine.Appended or Machine.Dropped reports the outcome.
 func (g *Group) Propose(ctx actor.Context, data []byte) {
 	g.ctx = ctx
-	g.Wake()
+	g.use()
 	g.proposed = append(g.proposed, data)
 	g.kick()
 }
@@ -225,7 +217,7 @@ func (g *Group) Propose(ctx actor.Context, data []byte) {
 // may never come.
 func (g *Group) ReadIndex(ctx actor.Context) uint64 {
 	g.ctx = ctx
-	g.Wake()
+	g.use()
 	g.reads++
 	g.rn.ReadIndex(binary.LittleEndian.AppendUint64(nil, g.reads))
 	g.kick()
@@ -263,17 +255,6 @@ func (g *Group) Transfer(ctx actor.Context, to wal.ReplicaID) bool {
 	return true
 }
 
-// furthest returns the active voter with the longest log, other than this one, or 0.
-func (g *Group) furthest() (to wal.ReplicaID) {
-	best := wal.Index(0)
-	for _, p := range g.rn.Peers() {
-		if p.ID != g.c.Self && p.Active && !p.Learner && (to == 0 || p.Match > best) {
-			best, to = p.Match, p.ID
-		}
-	}
-	return to
-}
-
 func (g *Group) kick() {
 	if !g.queued {
 		g.queued = true
@@ -286,7 +267,7 @@ func (g *Group) step(m *message.RaftMessage) {
 		return
 	}
 	if lastHeartbeat(m.Msg) {
-		g.rest.asked = m.Msg
+		g.rest.asked, g.rest.deferred = m.Msg, false
 		m = &message.RaftMessage{Group: m.Group, Msg: withoutContext(m.Msg)}
 	} else if m.Msg.GetType() != pb.MsgHeartbeatResp { // heartbeat responses may come late, and are no sign of activity
 		g.Wake()
@@ -298,6 +279,7 @@ func (g *Group) step(m *message.RaftMessage) {
 	if g.aboutCommitted(m.Msg) || g.hasForgotten(m.Msg) {
 		return
 	}
+	g.checkLeader(m.Msg)
 	_ = g.rn.Step(m.Msg) // errors are ignored: the message is from an unknown peer, forged or stale
 	if m.Msg.GetType() == pb.MsgAppResp {
 		g.arrived(m.Msg)
@@ -375,6 +357,7 @@ func (g *Group) ready() {
 
 func (g *Group) apply(entries []wal.Entry) {
 	for _, e := range entries {
+		g.rest.warm = g.rest.warm || len(e.Data) > 0
 		if e.Type != wal.EntryNormal {
 			g.members.proposed = 0
 			g.m.Conf(e.Index, g.rn.ApplyConfChange(e))
@@ -471,12 +454,7 @@ func (g *Group) roleChanged() {
 	g.read = g.reads // the owner drops its reads when the role changes
 	clear(g.snapshots)
 	g.sinceWatch = 0
-	switch {
-	case now.Leader != 0:
-		g.campaignIn = -1
-	case now.Term > was.Term && g.campaignIn >= 0:
-		g.campaignIn += voteTicks
-	}
+	g.followElection(was, now)
 	if p := g.c.Node.Probe; p != nil && g.Leading() {
 		p(&actors.Elected{Group: g.c.Group, Term: now.Term, Replica: g.c.Self})
 	}

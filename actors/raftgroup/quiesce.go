@@ -15,7 +15,8 @@ import (
 // that does not agree continues to tick, and wakes the leader with its pre-vote.
 //
 // The time is short because thousands of groups wake together when a node starts or dies, and each of their
-// ticks costs four messages. With two seconds, heartbeats were most of what such a cluster did.
+// ticks costs four messages. With two seconds, heartbeats were most of what such a cluster did. A group that
+// no client has used since it woke does not wait at all.
 const quietTicks = 4
 
 // quiesceContext marks the last heartbeat. It is removed before Raft sees the message, since Raft would take
@@ -25,6 +26,9 @@ var quiesceContext = []byte("quiesce")
 // quiescence is a replica's part in this.
 type quiescence struct {
 	quiesced bool
+	warm     bool        // data was applied since the last Release
+	deferred bool        // nothing has happened since a deferred start
+	used     bool        // there was a proposal or a read since it last quiesced
 	quiet    int         // ticks without anything to do, of a leader
 	asked    *pb.Message // the leader's last heartbeat, to be agreed to when what came before it is done
 }
@@ -32,9 +36,33 @@ type quiescence struct {
 // Quiesced reports whether the group is quiesced: Raft's clock stands still.
 func (g *Group) Quiesced() bool { return g.rest.quiesced }
 
+// Dormant reports whether the group needs no ticks until a message comes, or a link changes.
+func (g *Group) Dormant() bool { return g.rest.quiesced || g.rest.deferred || g.stranded() }
+
+// Release frees what a dormant group can rebuild. If the group has applied data since the last call, more is likely to
+// come: then it returns false, and should be called again later.
+func (g *Group) Release() bool {
+	if g.rest.warm {
+		g.rest.warm = false
+		return false
+	}
+	if g.settled() {
+		g.rn.Release()
+	}
+	return true
+}
+
+// Unused reports whether nothing was proposed or read since the group last quiesced.
+func (g *Group) Unused() bool { return !g.rest.used }
+
+func (g *Group) use() {
+	g.Wake()
+	g.rest.used = true
+}
+
 // Wake ends the quiescence, or restarts the count of quiet ticks.
 func (g *Group) Wake() {
-	g.rest.quiet, g.rest.asked = 0, nil
+	g.rest.quiet, g.rest.asked, g.rest.deferred = 0, nil, false
 	if g.rest.quiesced {
 		g.rest.quiesced = false
 		g.m.Woken()
@@ -56,7 +84,7 @@ func (g *Group) quiesce(n int) bool {
 		g.rest.quiet = 0
 		return false
 	}
-	if g.rest.quiet += n; g.rest.quiet < quietTicks || g.rn.Transferring() {
+	if g.rest.quiet += n; n == 0 || g.rest.used && g.rest.quiet < quietTicks || g.rn.Transferring() {
 		return false
 	}
 	last, term := uint64(g.rn.Last()), uint64(g.role.Term)
@@ -67,7 +95,7 @@ func (g *Group) quiesce(n int) bool {
 		from, to := uint64(g.c.Self), uint64(p.ID)
 		g.send(&pb.Message{Type: pb.MsgHeartbeat.Enum(), From: &from, To: &to, Term: &term, Index: &last, Commit: &last, Context: quiesceContext})
 	}
-	g.rest.quiet, g.rest.quiesced = 0, true
+	g.rest.quiet, g.rest.quiesced, g.rest.used = 0, true, false
 	g.noteIdle()
 	g.shed()
 	return true
@@ -103,6 +131,9 @@ func (g *Group) agree() {
 	m := g.rest.asked
 	g.rest.asked = nil
 	if g.role.Leader == wal.ReplicaID(m.GetFrom()) && uint64(g.role.Term) == m.GetTerm() && uint64(g.rn.Last()) == m.GetIndex() && g.settled() {
+		if g.rest.quiesced && !g.rest.warm { // no tick follows that would release it again
+			g.rn.Release()
+		}
 		g.rest.quiesced = true
 		g.noteIdle()
 		g.shed()

@@ -88,6 +88,8 @@
 //	capture.go       positions for restore points
 //	clean.go         compaction
 //	copy.go          catching up from a leader's segments
+//	copy_window.go   how far a copy reads ahead
+//	due.go           when a resting replica needs its next tick; whatever tick does needs a deadline there
 //	snapshot.go      Raft's snapshots, and taking the steps of a copy
 //	damage.go        damaged segments and indexes; package corruption repairs them
 //	renew.go         damaged compacted segments

@@ -156,6 +156,10 @@ func (r *Replica) sweepInSync(ctx actor.Context) {
 		}
 		o := s.of(p.ID)
 		joined := o.joined
+		if r.dropsAtOnce(p.ID) {
+			*o = seen{id: p.ID, mark: mark{r.log.last(), r.now}}
+			continue
+		}
 		if p.Active {
 			o.heard = r.now
 		}

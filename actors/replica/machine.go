@@ -40,6 +40,7 @@ func (r *Replica) Apply(entries []wal.Entry) {
 	if r.g.Leading() { // a follower may be catching up
 		r.o.Node.Loads.AddTraffic(r.o.Group, written)
 	}
+	r.swept = false
 	last := entries[len(entries)-1]
 	r.pos = wal.Position{Index: last.Index, Term: last.Term}
 	if next := r.log.nextAfter(last.Index); next > r.log.high {

@@ -3,6 +3,7 @@ package replica
 import (
 	"time"
 
+	"chronik/actors"
 	"chronik/actors/budget"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
@@ -48,9 +49,19 @@ func (r *Replica) admitsProducer(m *message.AppendBatch) bool {
 func (r *Replica) producerExpiration() time.Duration {
 	n, node := len(r.log.end.Producers), r.o.Node
 	keep := keepProducers(node.Config().ProducerIDExpiration, n)
-	used, limit := node.Usage.Producers.Used(), node.Budget.Producers()
-	if n >= fewProducers && used > limit/4*3 || used > limit/2*3 {
+	if p := producerPressure(node); p > 1 || p > 0 && n >= fewProducers {
 		return min(keep, longRetry)
 	}
 	return keep
+}
+
+// producerPressure returns 1 if the node's memory for producers runs short, 2 if it is far exceeded, and otherwise 0.
+func producerPressure(node *actors.Node) int {
+	switch used, limit := node.Usage.Producers.Used(), node.Budget.Producers(); {
+	case used > limit/2*3:
+		return 2
+	case used > limit/4*3:
+		return 1
+	}
+	return 0
 }

@@ -7,10 +7,11 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
+	"chronik/wal"
 )
 
-// maxRest is the longest time that a replica does without a tick.
-const maxRest = time.Minute
+// lateTick is how long a tick may wait for the replica before the node counts as overloaded.
+const lateTick = 100 * time.Millisecond
 
 // Calm implements raftgroup.Machine. It is true if no reassignment is under way, and exactly the reachable
 // replicas are in sync, so that the in-sync set does not change while nothing happens.
@@ -29,6 +30,15 @@ func (r *Replica) Calm() bool {
 	return true
 }
 
+// fewReplicas is how many replicas a node can afford to keep awake.
+const fewReplicas = 500
+
+// dropsAtOnce reports whether a disconnected follower of an idle group leaves the in-sync set now. Thousands of groups
+// would otherwise stay awake for replica.lag.time.max.ms.
+func (r *Replica) dropsAtOnce(id wal.ReplicaID) bool {
+	return r.g.Unused() && r.o.Node.Replicas.Load() > fewReplicas && r.o.Node.Link(id) == nil
+}
+
 // Woken implements raftgroup.Machine.
 func (r *Replica) Woken() {
 	r.now = r.o.Node.Env.Clock.Now()
@@ -37,34 +47,52 @@ func (r *Replica) Woken() {
 	}
 }
 
-// resting reports whether the replica needs no ticks for now: its group is quiesced, and no request waits for
+// resting reports whether the replica needs no ticks for now: its group is dormant, and no request waits for
 // time to pass. Waiting fetches of consumers do not count: a consumer of thousands of idle partitions would
 // have all of them ticked.
 func (r *Replica) resting() bool {
-	return r.g.Quiesced() && !slices.ContainsFunc(r.parked, func(f *parkedFetch) bool { return !f.m.Withdrawn }) && len(r.waiters)+len(r.deletes)+len(r.lookups)+len(r.barriers.asked)+len(r.verifying) == 0 && r.copy == nil && (!r.repairs.Any() || !r.repairs.Repairing(r.repairView())) && !r.flush.busy && !r.closing
+	return r.g.Dormant() && !slices.ContainsFunc(r.parked, func(f *parkedFetch) bool { return !f.m.Withdrawn }) && len(r.waiters)+len(r.deletes)+len(r.lookups)+len(r.barriers.asked)+len(r.verifying) == 0 && r.copy == nil && (!r.repairs.Any() || !r.repairs.Repairing(r.repairView())) && !r.flush.busy && !r.closing
 }
 
-// keepTime tells the broker whether this replica needs ticks, or none until the next sweep.
+// keepTime tells the broker whether this replica needs ticks, or none until something is due.
 func (r *Replica) keepTime(ctx actor.Context) {
 	// The message may have brought work that needs ticks, such as a reassignment.
 	if r.g.Quiesced() && r.g.Leading() && !r.Calm() {
 		r.g.Wake()
 	}
-	_, tick := ctx.Message().(*message.Tick)
-	_, disk := ctx.Message().(*message.DiskState) // it changes when the next sweep is due
-	switch resting := r.resting(); {
-	case r.rests && (!resting || disk):
-		r.rests, r.now = false, r.o.Node.Env.Clock.Now()
-		ctx.Send(r.o.Node.Broker(), &message.ReplicaWakes{Group: r.o.Group})
-	case tick && resting:
-		rest := r.tiering.Rest(maxRest)
-		if r.g.Leading() {
-			rest = min(rest, r.lastSweep.Add(r.sweepEvery()).Sub(r.now))
+	tick, changed := false, false
+	switch ctx.Message().(type) {
+	case *message.Tick:
+		tick = true
+	case *message.DiskState, *message.ConfigChanged, *message.SegmentWritten, *message.SegmentsCleaned,
+		*message.IndexRestored, *message.TierTaskDone:
+		changed, r.swept = true, false
+	}
+	switch {
+	case !r.rests && !tick:
+	case !r.resting():
+		if r.rests {
+			r.rests, r.now = false, r.o.Node.Env.Clock.Now()
+			ctx.Send(r.o.Node.Broker(), &message.ReplicaWakes{Group: r.o.Group})
 		}
+	case tick:
 		if r.log.first <= r.log.flushedTo.Index { // or 10,000 idle replicas would keep gigabytes for nobody
 			r.compact()
 		}
-		r.rests = true
-		ctx.Send(r.o.Node.Broker(), &message.ReplicaRests{Group: r.o.Group, For: rest})
+		due := r.nextDue()
+		if !r.g.Release() {
+			due = min(due, retryRest)
+		}
+		r.rest(ctx, due)
+	case changed: // a tick finds what is due now
+		r.rest(ctx, 0)
+	case r.restsLong && r.polls():
+		r.now = r.o.Node.Env.Clock.Now()
+		r.rest(ctx, r.nextDue())
 	}
+}
+
+func (r *Replica) rest(ctx actor.Context, d time.Duration) {
+	r.rests, r.restsLong = true, d > retryRest
+	ctx.Send(r.o.Node.Broker(), &message.ReplicaRests{Group: r.o.Group, For: d})
 }

@@ -30,6 +30,7 @@ type Options struct {
 	Segments    *segment.SegmentState // nil: none yet
 	Configs     map[string]string     // the topic's own configs
 	First       bool                  // it is the first of the partition's replicas: it should lead
+	Deferred    bool                  // it starts at rest, until its first tick or message
 	Incarnation uint64
 	// Target has the voters that a reassignment under way leads to; nil if there is none.
 	Target []wal.ReplicaID
@@ -96,6 +97,8 @@ type Replica struct {
 	closing     bool
 	gone        bool // its data is being deleted
 	rests       bool // the broker was told that no ticks are needed
+	restsLong   bool // for more than retryRest
+	swept       bool // retention has seen the present log and configs
 	lastSweep   time.Time
 	lastExpiry  time.Time // of silent producers
 	ages        age.Tracker
@@ -109,7 +112,7 @@ var ErrIncomplete = errors.New("entries are missing on disk")
 // New returns the producer of a replica actor. After an error, which is about the recovered data, the replica
 // must not be started.
 func New(o Options) (func() actor.Actor, error) {
-	r := &Replica{born: &o, o: kept{Node: o.Node, Group: o.Birth.Group, Name: o.Birth.Name, Partition: o.Birth.Partition, Self: cmp.Or(o.Birth.Self, o.Node.Self()),
+	r := &Replica{born: &o, rests: o.Deferred, o: kept{Node: o.Node, Group: o.Birth.Group, Name: o.Birth.Name, Partition: o.Birth.Partition, Self: cmp.Or(o.Birth.Self, o.Node.Self()),
 		Incarnation: o.Incarnation, Target: o.Target, FlushBytes: cmp.Or(o.FlushBytes, UsualFlushBytes), KeepBytes: cmp.Or(o.KeepBytes, 16<<20)}}
 	start, err := r.restore()
 	if err != nil {
@@ -117,7 +120,7 @@ func New(o Options) (func() actor.Actor, error) {
 	}
 	r.configure(o.Configs)
 	r.g, err = raftgroup.New(raftgroup.Config{Node: o.Node, Group: o.Birth.Group, Name: o.Birth.Name, Self: r.self(), Start: start,
-		Restored: o.Restored, Incarnation: o.Incarnation, First: o.First}, r)
+		Restored: o.Restored, Incarnation: o.Incarnation, First: o.First, Deferred: o.Deferred}, r)
 	if err != nil {
 		return nil, err
 	}
@@ -305,6 +308,9 @@ func (r *Replica) receive(ctx actor.Context) {
 		r.g.Transfer(ctx, m.To)
 	case *message.StopReplica:
 		r.close(ctx, m)
+		if r.copy != nil {
+			r.copy.stopAsking()
+		}
 		r.reportUnfreed()
 	}
 }
@@ -325,6 +331,9 @@ func (r *Replica) started(ctx actor.Context) {
 
 func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.now = m.Now
+	if r.o.Node.Env.Clock.Now().Sub(m.Now) > lateTick {
+		r.g.Late()
+	}
 	r.g.Tick(ctx, m.N)
 	r.expireWaiters(ctx)
 	r.expireFetches(ctx)
@@ -342,6 +351,7 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.driveMembers(ctx)
 	if r.g.Leading() && r.now.Sub(r.lastSweep) >= r.sweepEvery() {
 		r.lastSweep, r.quickSweeps = r.now, max(r.quickSweeps, 1)-1
+		r.swept = r.confirmed && !r.o.Node.RetentionPaused()
 		r.sweepRetention(ctx)
 	}
 	r.flush.noRoom = false

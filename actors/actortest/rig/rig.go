@@ -92,6 +92,7 @@ type Machine struct {
 	Full    bool
 	// Published counts the metadata images that were published in this life.
 	Published int
+	premises  replica.Premises
 
 	rig   *Rig
 	asker *asker
@@ -285,6 +286,9 @@ func (m *Machine) tick() {
 		t := &message.Tick{Now: node.Env.Clock.Now(), N: 1}
 		for _, pid := range []*actor.PID{node.WAL, node.Metadata()} {
 			m.Send(pid, t)
+		}
+		if m.premises.Update(node) {
+			clear(m.rests)
 		}
 		for i, pid := range m.pids {
 			if g := m.rig.o.Groups[i]; node.Env.Clock.Monotonic() >= m.rests[g] {

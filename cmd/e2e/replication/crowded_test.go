@@ -34,7 +34,7 @@ func TestCrowdedCluster(t *testing.T) {
 	e2e.Resting(t, c.Nodes...)
 	if partitions == 10_000 {
 		calm(t, c.Nodes...)
-		percent, resident := e2e.Idle(t, time.Minute, 5, c.Nodes...) // each replica is looked after once a minute
+		percent, resident := e2e.Idle(t, time.Minute, 5, c.Nodes...)
 		note("CPU", percent)
 		note("memory", float64(resident)/1e6)
 	}

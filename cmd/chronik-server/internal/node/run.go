@@ -38,6 +38,9 @@ import (
 // crash.
 const shutdownPatience = 5 * time.Second
 
+// shutdownPerReplica is added for each replica, which may have a leadership to transfer.
+const shutdownPerReplica = 5 * time.Millisecond
+
 // noSyncEnv turns off all syncs, for tests that must detect this. No help text mentions it.
 const noSyncEnv = "CHRONIK_TEST_UNSAFE_NO_FSYNC"
 
@@ -258,7 +261,8 @@ func (n *server) stop() error {
 		// Faults would delay the shutdown.
 		_, _ = n.handle.Ask(func(to message.ReplyTo) any { return &message.RemoveFaults{ReplyTo: to} }, time.Second)
 	}
-	_, err := n.handle.Ask(func(to message.ReplyTo) any { return &message.Shutdown{ReplyTo: to} }, shutdownPatience-500*time.Millisecond)
+	timeout := shutdownPatience + time.Duration(n.handle.Node.Replicas.Load())*shutdownPerReplica
+	_, err := n.handle.Ask(func(to message.ReplyTo) any { return &message.Shutdown{ReplyTo: to} }, timeout-500*time.Millisecond)
 	n.observer.Close()
 	if err != nil {
 		// Everything that was acknowledged is on disk already.

@@ -1,0 +1,55 @@
+package actortest
+
+import (
+	"testing"
+	"testing/cryptotest"
+	"time"
+
+	"chronik/actors"
+	"chronik/actors/actortest/suite"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+)
+
+// TestRestartOfCrowdedNode has more partitions than may wake at once. A graceful restart costs one election for each
+// that the node led, and a few messages for each of the others.
+func TestRestartOfCrowdedNode(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	const each = 600
+	cryptotest.SetGlobalRandom(t, 1)
+	c := NewCluster(1, 3)
+	c.Knobs.WAL.FileSize, c.Knobs.WAL.FirstFile = 2<<20, 2<<20 // the usual log cannot hold that many groups
+	for _, n := range c.Nodes {
+		n.Start()
+	}
+	c.NewClient("admin").CreateTopic("t", 3*each, 3, func() {})
+	c.RunFor(5 * time.Second)
+	c.ledEvenly(t, each)
+	n, elections, before := c.Nodes[2], 0, c.Messages
+	c.OnEvent = func(_ *Node, event any) {
+		if e, ok := event.(*actors.Elected); ok && e.Group != 0 {
+			elections++
+		}
+	}
+	n.Handle.Node.Runtime.System.Root.Send(n.Handle.Broker, &message.Shutdown{})
+	c.RunUntil(time.Minute, func() bool { return !c.Nodes[0].View().Online(3) })
+	if a, b := c.ledBy(c.Nodes[0]), c.ledBy(c.Nodes[1]); a+b != 3*each || max(a, b) > each*16/10 {
+		t.Errorf("when the node leaves, the others lead %d and %d", a, b)
+	}
+	c.RunFor(10 * time.Second)
+	n.Crash()
+	n.Start()
+	c.RunFor(5 * time.Second)
+	whole := c.count(func(_ *cluster.Partition, l *cluster.Leadership) bool { return len(l.InSync) == 3 })
+	if messages := (c.Messages - before) / (3 * each); whole != 3*each || elections != each || messages > 200 {
+		t.Errorf("%d partitions are whole after %d elections and %d messages each: %v", whole, elections, messages, c.Violation)
+	}
+	for _, n := range c.Nodes {
+		n.Crash()
+	}
+	for _, n := range c.Nodes {
+		n.Start()
+	}
+	c.RunFor(5 * time.Second)
+	c.ledEvenly(t, each)
+}

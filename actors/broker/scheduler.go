@@ -1,0 +1,143 @@
+package broker
+
+import (
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/message"
+	"chronik/actors/replica"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+// scheduled is a replica's state in the scheduler.
+type scheduled struct {
+	group    wal.GroupID
+	until    uint64 // the tick that ends its rest
+	place    int32  // in deadlines, from 1; 0: none
+	links    uint32 // the version of linkHistory that it knows
+	queued   urgency
+	listed   [election + 1]bool // the queues that have an entry for it, which may be obsolete
+	resting  bool
+	handOver bool // it is yet to be told to transfer its leadership
+}
+
+// scheduler decides when replicas get ticks and news. Those that are awake get both at once. Those that rest cost
+// nothing until they are due, and then wake in turn, unless a client or a peer wakes them first.
+type scheduler struct {
+	node *actors.Node
+	now  uint64 // in ticks
+
+	awake     awake
+	wakeups   wakeups
+	deadlines deadlines
+	links     linkHistory
+	premises  replica.Premises
+}
+
+// add takes a new replica. A deferred one waits for its turn.
+func (s *scheduler) add(g wal.GroupID, c *child, deferred bool) {
+	c.scheduled = scheduled{group: g, links: s.links.version, resting: deferred}
+	if deferred {
+		s.wakeups.add(c, election)
+		return
+	}
+	s.awake.add(g)
+	if !s.wakeups.full() {
+		s.wakeups.begin(g, s.now)
+	}
+}
+
+func (s *scheduler) remove(c *child) {
+	c.queued = notQueued
+	s.awake.remove(c.group)
+	s.deadlines.remove(c)
+	s.wakeups.done(c.group)
+}
+
+// tick wakes the replicas that are due. All are if what they have computed their deadlines from has changed.
+func (s *scheduler) tick(ctx actor.Context) {
+	s.now++
+	now := s.now
+	if now%10 == 1 {
+		s.wakeups.expire(now)
+		if s.premises.Update(s.node) {
+			for _, c := range s.deadlines {
+				s.wakeups.add(c, routine)
+			}
+		}
+	}
+	for c := s.deadlines.due(now); c != nil; c = s.deadlines.due(now) {
+		s.wakeups.add(c, routine)
+	}
+	s.admit(ctx)
+}
+
+// admit wakes as many waiting replicas as may wake now. An empty tick lets those with nothing to do say so at once.
+func (s *scheduler) admit(ctx actor.Context) {
+	for c := s.wakeups.next(s.now); c != nil; c = s.wakeups.next(s.now) {
+		s.wake(ctx, c)
+		ctx.Send(c.pid, &message.Tick{Now: s.node.Env.Clock.Now()})
+	}
+}
+
+// wake has a replica ticked, and tells it what it has missed. c is nil if the replica was removed.
+func (s *scheduler) wake(ctx actor.Context, c *child) {
+	if c == nil {
+		return
+	}
+	if c.resting {
+		c.resting, c.queued = false, notQueued
+		s.deadlines.remove(c)
+		s.awake.add(c.group)
+	}
+	for _, e := range s.links.since(c.links) {
+		ctx.Send(c.pid, e.change)
+	}
+	c.links = s.links.version
+	if c.handOver {
+		c.handOver = false
+		ctx.Send(c.pid, &message.TransferLeadership{})
+	}
+}
+
+// rest ends a replica's ticks for a while. c is nil if the replica was removed.
+func (s *scheduler) rest(ctx actor.Context, c *child, d time.Duration) {
+	if c == nil {
+		return
+	}
+	c.resting = true
+	s.awake.remove(c.group)
+	s.deadlines.set(c, s.now+1+uint64(max(d, 0)/tickEvery))
+	s.settled(ctx, c.group)
+}
+
+// leaderReported notices the end of an election. It is called before the View has the report.
+func (s *scheduler) leaderReported(ctx actor.Context, m *message.LeadershipChanged) {
+	self := s.node.View.NodeID
+	if m.Leader != 0 && (m.Leadership.Leader != self || s.node.View.Leader(m.Group).Leader != self) {
+		s.settled(ctx, m.Group)
+	}
+}
+
+// settled lets another replica wake in the place of one that has found a leader or rests.
+func (s *scheduler) settled(ctx actor.Context, g wal.GroupID) {
+	s.wakeups.done(g)
+	s.admit(ctx)
+}
+
+// notify tells a replica its news, or queues it for admit if it rests.
+func (s *scheduler) notify(ctx actor.Context, c *child) {
+	if !c.resting {
+		s.wake(ctx, c)
+		return
+	}
+	v := s.node.View
+	if l := v.Leader(c.group).Leader; c.handOver || l == kafka.NoNode || !v.Online(l) {
+		s.wakeups.add(c, election)
+	} else {
+		s.wakeups.add(c, routine)
+	}
+}
