@@ -52,7 +52,7 @@ tasks:
       - . .ci/env && CHRONIK_SUITE=all go test -count=1 -timeout 30m -run 'TestKcat|TestJava|TestKafkaPython|TestAiokafka|TestConfluent|TestKafkaJS|TestFranz|TestSarama|TestTransactions|TestConsumerProtocol|TestOnlineUpgrade' -v -p 1 ./cmd/e2e/clients ./cmd/e2e/security
 
   goldens:
-    desc: compares responses with those of Apache Kafka 4.3.1, for every API and version; some fields are masked
+    desc: compares responses with those of Apache Kafka 4.4.0, for every API and version; some fields are masked
     cmds: [CHRONIK_SUITE=all go test -count=1 -run TestGoldens -v ./cmd/e2e/wire]
 
   goldens:capture:

@@ -12,7 +12,7 @@
 //	        ├─ partition replicas    one per partition that this node holds
 //	        ├─ group manager ── shards ── groups; and a lag monitor
 //	        ├─ transaction manager ── coordinators
-//	        ├─ share manager ── share coordinators and share-partitions
+//	        ├─ share manager ── share coordinators, share-partitions and the writer of dead letters
 //	        ├─ producer ids
 //	        ├─ telemetry             a goroutine; metrics pushed by clients
 //	        ├─ auth workers          with TLS or SASL; a goroutine each; verify logins, reload certificates

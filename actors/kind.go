@@ -20,6 +20,7 @@ const (
 	KindAuth        // hashes passwords, reloads certificates
 	KindTransaction // the manager and its coordinators
 	KindShare       // the manager, its coordinators and share-partitions
+	KindDeadLetters // decompresses the records that it copies
 	KindProducerIDs
 	KindLagMonitor
 	KindBackup
@@ -66,6 +67,7 @@ var kindTable = [kindCount]struct {
 	KindAuth:          {"auth", dedicated},
 	KindTransaction:   {"transaction", pooled},
 	KindShare:         {"share", pooled},
+	KindDeadLetters:   {"dead-letters", dedicated},
 	KindProducerIDs:   {"producer-ids", pooled},
 	KindLagMonitor:    {"lag-monitor", pooled},
 	KindBackup:        {"backup", pooled},

@@ -373,7 +373,7 @@ func TestNullsAndMarkers(t *testing.T) {
 var fetch12 = append(append(make([]byte, 0, 64), 0xff, 0xff, 0xff, 0xff), append(make([]byte, 21), 1, 1, 1)...)
 
 func TestUnsupported(t *testing.T) {
-	for _, c := range []struct{ key, version int16 }{{0, 2}, {0, 14}, {18, 5}, {18, -1}, {4, 0}, {999, 0}, {-1, 0}, {math.MaxInt16, 0}, {1, math.MaxInt16}} {
+	for _, c := range []struct{ key, version int16 }{{0, 2}, {0, 14}, {18, 6}, {18, -1}, {4, 0}, {999, 0}, {-1, 0}, {math.MaxInt16, 0}, {1, math.MaxInt16}} {
 		payload := binary.BigEndian.AppendUint16(nil, uint16(c.key))
 		payload = binary.BigEndian.AppendUint16(payload, uint16(c.version))
 		payload = append(payload, 0, 0, 0, 42)
@@ -399,7 +399,7 @@ func TestUnsupported(t *testing.T) {
 	}
 }
 
-// The ranges that Apache Kafka 4.3.1 advertises must be readable (Produce 0-2 are advertised and refused).
+// The ranges that Apache Kafka 4.4.0 advertises must be readable (Produce 0-2 are advertised and refused).
 func TestVersions(t *testing.T) {
 	for _, c := range [][3]int16{{0, 3, 13}, {1, 4, 18}, {2, 1, 11}, {3, 0, 13}, {8, 2, 10}, {9, 1, 10}, {10, 0, 6}, {11, 0, 9},
 		{12, 0, 4}, {13, 0, 5}, {14, 0, 5}, {15, 0, 6}, {16, 0, 5}, {17, 0, 1}, {18, 0, 4}, {19, 2, 7}, {20, 1, 6}, {21, 0, 2},

@@ -1,6 +1,6 @@
 package protocol
 
-//go:generate go run ./gen -jar ../testdata/java/target/dependency/kafka-clients-4.3.1.jar -out check_table.go
+//go:generate go run ./gen -jar ../testdata/java/target/dependency/kafka-clients-4.4.0.jar -out check_table.go
 
 // versionRange is the range of API versions from <= v < end. The zero value is empty.
 type versionRange struct{ from, end int16 }

@@ -97,6 +97,7 @@
 //	  is never delivered again
 //	no record is locked by two members under one leader; who    sharing.go, at each delivery and response
 //	  has the lock may acknowledge
+//	a record that nobody accepts is in the dead-letter topic    sharing.go, at the end
 //	delivery counts rise, and stop at the limit                 sharing.go, at each delivery
 //	each record is dealt with, or was delivered as often as     sharing.go, at the end
 //	  allowed

@@ -20,6 +20,7 @@ type Knobs struct {
 	FetchWait             time.Duration // how long it waits for them
 	SegmentMillis         string
 	Shares                bool              // a share group reads the topic as well
+	DeadLetters           bool              // it has a dead-letter topic
 	ShareLock             time.Duration     // how long its records are locked
 	Deliveries            int               // maximum number of deliveries of a record
 	FaultPause            time.Duration     // maximum time between two faults
@@ -68,6 +69,7 @@ func (c *Cluster) Turn() {
 func (c *Cluster) setShares() {
 	k := &c.Knobs
 	k.Shares = c.Seed%2 == 0
+	k.DeadLetters = c.Seed%4 == 0
 	for _, n := range c.Nodes {
 		for name, value := range map[string]string{
 			"group.share.delivery.count.limit":    strconv.Itoa(k.Deliveries),

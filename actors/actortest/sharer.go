@@ -225,8 +225,11 @@ func (m *sharer) decide() *said {
 		}
 		a.types = append(a.types, how)
 	}
-	for _, d := range m.hand {
+	for i, d := range m.hand {
 		d.open = false
+		if a.types[i] == accepts {
+			m.g.record(m.part, d.offset).accepted = true
+		}
 	}
 	m.hand = nil
 	return a

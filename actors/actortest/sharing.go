@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/protocol/config"
 	"chronik/protocol/kerror"
 	"chronik/wal"
 )
@@ -26,6 +27,7 @@ type Sharing struct {
 	w       *Workload
 	admin   *Client
 	members []*sharer
+	letters *letterReader             // nil: the group has no dead-letter topic
 	common  bool                      // a member was assigned partition 0
 	records []map[int64]*sharedRecord // by partition and offset
 	groups  []wal.GroupID             // of the partitions
@@ -44,6 +46,8 @@ type sharedRecord struct {
 	told  time.Duration
 	over  string // how the record was completed, once that was confirmed
 	mayBe bool   // it may be completed, but the response was lost
+
+	accepted bool // a member has tried to accept it
 }
 
 // delivery is a record that was delivered to a member.
@@ -72,7 +76,15 @@ func NewSharing(w *Workload) *Sharing {
 	for range w.partitions {
 		g.records = append(g.records, map[int64]*sharedRecord{})
 	}
-	g.configure()
+	if !w.c.Knobs.DeadLetters {
+		g.configure()
+		return g
+	}
+	g.letters = &letterReader{client: w.c.NewClient("dead-letters"), check: g.checkLetter}
+	g.admin.CreateTopicWith(letterTopic, 1, -1, map[string]string{config.DeadLetterEnable: "true"}, func() {
+		g.letters.read()
+		g.configure()
+	})
 	return g
 }
 
@@ -84,6 +96,10 @@ func (g *Sharing) configure() {
 	x, earliest := kmsg.NewIncrementalAlterConfigsRequestResourceConfig(), "earliest"
 	x.Name, x.Op, x.Value = "share.auto.offset.reset", kmsg.IncrementalAlterConfigOpSet, &earliest
 	r.Configs = append(r.Configs, x)
+	if g.letters != nil {
+		r.Configs = append(r.Configs, []kmsg.IncrementalAlterConfigsRequestResourceConfig{
+			{Name: config.DeadLetterTopic, Value: new(letterTopic)}, {Name: config.DeadLetterCopy, Value: new("true")}}...)
+	}
 	req.Resources = append(req.Resources, r)
 	g.admin.Ask(g.admin.anyBroker(), req, func(r kmsg.Response, err error) {
 		if err != nil || r.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode != 0 {
@@ -183,9 +199,13 @@ func refusesAck(code kerror.Code) bool {
 }
 
 // settled reports whether nothing more can be expected of a record: it was completed, or may have reached
-// the maximum number of deliveries, counting those whose responses were lost.
+// the maximum number of deliveries, counting those whose responses were lost. With a dead-letter topic, a
+// record that nobody has accepted must be there.
 func (g *Sharing) settled(p int32, offset int64) bool {
 	r := g.records[p][offset]
+	if g.letters != nil && (r == nil || !r.accepted) {
+		return g.letters.seen[letterKey{p, offset}] != nil
+	}
 	if r == nil {
 		return g.lost[p] >= g.w.c.Knobs.Deliveries
 	}

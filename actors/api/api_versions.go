@@ -25,6 +25,11 @@ func apiVersions(c *Call) {
 		}
 		c.Client.Software = req.ClientSoftwareName + " " + req.ClientSoftwareVersion
 	}
+	if code := checkDestination(req, c.Image().ClusterID, int32(c.Client.Node.View.NodeID)); code != kerror.None {
+		resp.ErrorCode = int16(code)
+		c.Reply(resp)
+		return
+	}
 	for _, key := range Keys() {
 		r := registry[key]
 		resp.ApiKeys = append(resp.ApiKeys, apiKey(r))
@@ -47,6 +52,19 @@ func apiVersions(c *Call) {
 		}
 	}
 	c.Reply(resp)
+}
+
+// checkDestination tells a client that it has reached another node than it meant to (KIP-1242). A node that has not
+// joined yet does not know its cluster.
+func checkDestination(req *kmsg.ApiVersionsRequest, clusterID string, node int32) kerror.Code {
+	switch {
+	case req.Version < 5, req.ClusterID == nil && req.NodeID == -1:
+	case req.ClusterID == nil, req.NodeID == -1:
+		return kerror.InvalidRequest
+	case req.NodeID != node, clusterID != "" && *req.ClusterID != clusterID:
+		return kerror.RebootstrapRequired
+	}
+	return kerror.None
 }
 
 func apiKey(r *Row) kmsg.ApiVersionsResponseApiKey {

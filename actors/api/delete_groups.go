@@ -2,7 +2,7 @@ package api
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// deleteGroups answers DeleteGroups 0-2. Each group's coordinator is asked.
+// deleteGroups answers DeleteGroups 0-3. Each group's coordinator is asked.
 func deleteGroups(c *Call) {
 	req := c.Request.(*kmsg.DeleteGroupsRequest)
 	resp := kmsg.NewPtrDeleteGroupsResponse()

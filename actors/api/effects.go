@@ -92,6 +92,11 @@ var elections = newEffect("elect-leader", acl.Topic,
 		return out
 	})
 
+var topologyUpdates = newEffect("set-topology-description", acl.Group,
+	func(_ *Call, req *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) []change {
+		return []change{{req.Group, fmt.Sprint("epoch=", req.TopologyEpoch), wholeRequest}}
+	})
+
 var logDirMoves = newEffect("alter-log-dir", acl.Topic,
 	func(_ *Call, req *kmsg.AlterReplicaLogDirsRequest) (out []change) {
 		for _, dir := range req.Dirs {

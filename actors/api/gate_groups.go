@@ -30,6 +30,7 @@ var (
 	syncRule      = memberRule(func(r *kmsg.SyncGroupRequest) string { return r.Group })
 	heartbeatRule = memberRule(func(r *kmsg.HeartbeatRequest) string { return r.Group })
 	leaveRule     = memberRule(func(r *kmsg.LeaveGroupRequest) string { return r.Group })
+	topologyRule  = memberRule(func(r *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) string { return r.Group })
 )
 
 var coordinatorRule = newRule(guardCoordinator, "by the type of the key; ClusterAction for share-partitions",
@@ -61,19 +62,26 @@ func guardCoordinator(c *Call, req *kmsg.FindCoordinatorRequest) bool {
 	return strip(c, &req.CoordinatorKeys, explained(code), allowed)
 }
 
-// The coordinator gets topics by the ids that were authorized here, so an id that this node does not know yet
-// must not reach the handler.
 var commitRule = newRule(func(c *Call, req *kmsg.OffsetCommitRequest) bool {
-	im, byID := c.Image(), req.Version >= 10
-	known := func(t *kmsg.OffsetCommitRequestTopic) bool { return !byID || im.ByID[t.TopicID] != nil }
-	return c.mayUseGroup(readGroup, req.Group) && strip(c, &req.Topics, bare(kerror.UnknownTopicID), known) &&
-		strip(c, &req.Topics, bare(kerror.TopicAuthorizationFailed), func(t *kmsg.OffsetCommitRequestTopic) bool {
-			if byID {
-				return c.grant.Need(readTopic, im.ByID[t.TopicID].Name)
-			}
-			return c.grant.Need(readTopic, t.Topic)
-		})
+	return c.mayUseGroup(readGroup, req.Group) && stripCommits(c, &req.Topics, req.Version >= 10,
+		func(t *kmsg.OffsetCommitRequestTopic) (string, [16]byte) { return t.Topic, t.TopicID })
 }, "", readGroup, readTopic)
+
+// stripCommits is strip for the topics of a commit. The coordinator gets topics by the ids that were authorized here,
+// so an id that this node does not know yet must not reach the handler.
+func stripCommits[T any](c *Call, topics *[]T, byID bool, key func(*T) (string, [16]byte)) bool {
+	im := c.Image()
+	return strip(c, topics, bare(kerror.UnknownTopicID), func(t *T) bool {
+		_, id := key(t)
+		return !byID || im.ByID[id] != nil
+	}) && strip(c, topics, bare(kerror.TopicAuthorizationFailed), func(t *T) bool {
+		name, id := key(t)
+		if byID {
+			name = im.ByID[id].Name
+		}
+		return c.grant.Need(readTopic, name)
+	})
+}
 
 var offsetDeleteRule = newRule(func(c *Call, req *kmsg.OffsetDeleteRequest) bool {
 	return c.mayUseGroup(deleteGroup, req.Group) && strip(c, &req.Topics, bare(kerror.TopicAuthorizationFailed),

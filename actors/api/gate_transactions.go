@@ -65,8 +65,8 @@ var txnCommitRule = newRule(func(c *Call, req *kmsg.TxnOffsetCommitRequest) bool
 	if !c.grant.Need(writeTransaction, req.TransactionalID) {
 		return c.deny(bare(kerror.TransactionalIDAuthorizationFailed).each(req))
 	}
-	return c.mayUseGroup(readGroup, req.Group) && strip(c, &req.Topics, bare(kerror.TopicAuthorizationFailed),
-		func(t *kmsg.TxnOffsetCommitRequestTopic) bool { return c.grant.Need(readTopic, t.Topic) })
+	return c.mayUseGroup(readGroup, req.Group) && stripCommits(c, &req.Topics, req.Version >= 6,
+		func(t *kmsg.TxnOffsetCommitRequestTopic) (string, [16]byte) { return t.Topic, t.TopicID })
 }, "", writeTransaction, readGroup, readTopic)
 
 var markersRule = newRule(func(c *Call, req kmsg.Request) bool {

@@ -175,7 +175,8 @@ func rules(cfg *config.Topic, topic *cluster.Topic, part *cluster.Partition, ver
 	}
 	return batch.Options{Partition: kafka.TopicPartition{Topic: topic.Name, Partition: part.Index}, Version: version, Now: kafka.Timestamp(now.UnixMilli()),
 		LogAppendTime: cfg.TimestampType == "LogAppendTime", TimestampBeforeMaxMs: cfg.TimestampBeforeMaxMs, TimestampAfterMaxMs: cfg.TimestampAfterMaxMs,
-		MaxBytes: cfg.MaxMessageBytes, SegmentBytes: cfg.SegmentBytes, Compression: codec, Level: cfg.CompressionLevel(), KeysRequired: cfg.Compact}
+		MaxBytes: cfg.MaxMessageBytes, SegmentBytes: cfg.SegmentBytes, Compression: codec, Level: cfg.CompressionLevel(), KeysRequired: cfg.Compact,
+		MaxRecordBytes: cfg.MaxRecordBytes}
 }
 
 func (p *produceCall) appended(out *kmsg.ProduceResponseTopicPartition, part *cluster.Partition, reply any) {

@@ -6,7 +6,7 @@ import (
 	"chronik/actors/cluster"
 )
 
-// streamsGroupDescribe answers StreamsGroupDescribe 0 (KIP-1071). Each group's coordinator is asked.
+// streamsGroupDescribe answers StreamsGroupDescribe 0-1 (KIP-1071). Each group's coordinator is asked.
 func streamsGroupDescribe(c *Call) {
 	req := c.Request.(*kmsg.StreamsGroupDescribeRequest)
 	resp := kmsg.NewPtrStreamsGroupDescribeResponse()

@@ -13,7 +13,7 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// streamsGroupHeartbeat answers StreamsGroupHeartbeat 0 (KIP-1071).
+// streamsGroupHeartbeat answers StreamsGroupHeartbeat 0-1 (KIP-1071).
 func streamsGroupHeartbeat(c *Call) {
 	req := c.Request.(*kmsg.StreamsGroupHeartbeatRequest)
 	if c.lacks(cluster.StreamsVersion) {
@@ -41,6 +41,8 @@ func streamsGroupHeartbeat(c *Call) {
 		refused(kerror.StreamsInvalidTopology, fmt.Sprintf("Topic names %s are not valid topic names.", strings.Join(bad, ",")))
 	case req.Group == "":
 		refused(kerror.InvalidRequest, "GroupId can't be empty.")
+	case req.InstanceID != nil && !c.Image().AtLeast(cluster.Level4):
+		refused(kerror.InvalidRequest, c.Image().Require(cluster.Level4, "a static member of a streams group").Error())
 	default:
 		c.pass(req.Group, Patience)
 	}

@@ -10,8 +10,8 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// txnOffsetCommit answers TxnOffsetCommit 0-5. Unknown partitions are refused here; the coordinator
-// handles the others. The request has topic names only. The coordinator gets the ids, too, since another
+// txnOffsetCommit answers TxnOffsetCommit 0-6. Unknown partitions are refused here; the coordinator
+// handles the others. Version 6 has topic ids instead of names. The coordinator gets both, since another
 // topic may have the name later.
 func txnOffsetCommit(c *Call) {
 	req := c.Request.(*kmsg.TxnOffsetCommitRequest)
@@ -30,21 +30,25 @@ func txnOffsetCommit(c *Call) {
 	for _, t := range req.Topics {
 		var good []kmsg.TxnOffsetCommitRequestTopicPartition
 		x := kmsg.NewTxnOffsetCommitResponseTopic()
-		x.Topic = t.Topic
+		topic, code := topicOf(im, t.Topic, t.TopicID, req.Version >= 6)
+		if topic != nil {
+			t.Topic, t.TopicID, code = topic.Name, topic.ID, kerror.UnknownTopicOrPartition
+		}
+		x.Topic, x.TopicID = t.Topic, t.TopicID
 		for _, p := range t.Partitions {
-			if !unknownPartition(im, t.Topic, p.Partition) {
+			if topic.Partition(p.Partition) != nil {
 				good = append(good, p)
 				continue
 			}
 			y := kmsg.NewTxnOffsetCommitResponseTopicPartition()
-			y.Partition, y.ErrorCode = p.Partition, int16(kerror.UnknownTopicOrPartition)
+			y.Partition, y.ErrorCode = p.Partition, int16(code)
 			x.Partitions = append(x.Partitions, y)
 		}
 		if len(x.Partitions) > 0 {
 			refused = append(refused, x)
 		}
 		if len(good) > 0 {
-			t.TopicID, t.Partitions = im.Topics[t.Topic].ID, good
+			t.Partitions = good
 			known.Topics = append(known.Topics, t)
 		}
 	}

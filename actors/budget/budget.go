@@ -98,6 +98,9 @@ func (b Budget) TransactionPartitions() int64 { return b.Memory() / 128 }
 // Configs returns the bytes for the configs of topics, groups and client metrics.
 func (b Budget) Configs() int64 { return b.Memory() / 64 }
 
+// DeadLetters returns the bytes for the dead letters that the node sends, and again for those that it receives.
+func (b Budget) DeadLetters() int64 { return max(b.Memory()/128, 9<<20) }
+
 // Console returns the bytes for records that the web console reads.
 func (b Budget) Console() int64 { return min(b.Memory()/32, 32<<20) }
 

@@ -6,6 +6,8 @@
 // (actors.Backlog), a sixteenth for those kept for followers, and up to a thirty-second for the web console. Copies of
 // segments read up to a sixty-fourth ahead. The rest is headroom for the garbage collector and the runtime.
 //
+// Dead letters take up to a sixty-fourth from the headroom while they are under way.
+//
 // # Invariants
 //
 //  1. A budget decides only whether something new is admitted. Stored data always loads, and applying a

@@ -17,19 +17,22 @@ type Feature struct {
 	Before int16
 	// Fixed features cannot be lowered.
 	Fixed bool
+	// Level3Max, unless 0, is the highest level below Level4. A feature that is there rises to Max with Level4.
+	Level3Max int16
 }
 
 // Features lists the features that work, by name. Some are always on. Raft provides two: leaders are
 // elected among replicas that have all acknowledged records (eligible.leader.replicas.version), and voters
-// can change at runtime (kraft.version). Metadata hold what Apache Kafka's metadata.version 4.3-IV0 does, in
+// can change at runtime (kraft.version). Metadata hold what Apache Kafka's metadata.version 4.4-IV2 does, in
 // formats of our own that ChronikVersion versions.
 var Features = []Feature{
 	{Name: ChronikVersion, Min: int16(Level1), Max: int16(MaxLevel), Before: int16(Level1), Fixed: true},
 	{Name: "eligible.leader.replicas.version", Min: 1, Max: 1, Before: 1, Fixed: true},
 	{Name: "group.version", Min: 0, Max: 1, Before: 1}, // KIP-848
 	{Name: "kraft.version", Min: 1, Max: 1, Before: 1, Fixed: true},
-	{Name: MetadataVersion, Min: 30, Max: 30, Before: 30, Fixed: true},
-	{Name: ShareVersion, Min: 0, Max: 1},   // KIP-932; older nodes cannot answer others about share groups
+	{Name: MetadataVersion, Min: 30, Max: 33, Before: 30, Fixed: true, Level3Max: 30},
+	// KIP-932; older nodes cannot answer others about share groups. Level 2 adds dead-letter queues (KIP-1191).
+	{Name: ShareVersion, Min: 0, Max: 2, Level3Max: 1},
 	{Name: StreamsVersion, Min: 0, Max: 1}, // KIP-1071; older nodes lose the records of streams groups
 	// KIP-890. Requests of all versions are always served. The level tells clients which version to
 	// use, and decides how the broker itself aborts a transaction: after a timeout, or when another
@@ -53,6 +56,11 @@ func FeatureOf(name string) *Feature {
 		return nil
 	}
 	return &Features[at]
+}
+
+// HeldBack reports whether only the cluster's feature level keeps a feature below Max.
+func (f *Feature) HeldBack(im *Image) bool {
+	return f.Level3Max > 0 && im.Level(f.Name) == f.Level3Max && !im.AtLeast(Level4)
 }
 
 // Level returns the finalized level of a feature, or 0.

@@ -193,6 +193,8 @@ func refusal(req kmsg.Request, err error) kmsg.Response {
 		x.ErrorMessage = &why.Text
 	case *kmsg.StreamsGroupHeartbeatResponse:
 		x.ErrorMessage = &why.Text
+	case *kmsg.StreamsGroupTopologyDescriptionUpdateResponse:
+		x.ErrorMessage = &why.Text
 	case *kmsg.ShareGroupHeartbeatResponse:
 		x.ErrorMessage = &why.Text
 	case *kmsg.AlterShareGroupOffsetsResponse:

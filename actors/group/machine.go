@@ -198,6 +198,8 @@ func (g *machine) dispatch(c *call) {
 		g.read(c)
 	case *kmsg.StreamsGroupHeartbeatRequest:
 		g.streamsHeartbeat(c, req)
+	case *kmsg.StreamsGroupTopologyDescriptionUpdateRequest:
+		g.reply(c, g.describeTopology(req))
 	case *kmsg.ShareGroupHeartbeatRequest:
 		g.shareHeartbeat(c, req)
 	case *kmsg.AlterShareGroupOffsetsRequest:

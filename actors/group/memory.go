@@ -10,6 +10,7 @@ import (
 	"chronik/actors/budget"
 	"chronik/actors/group/consumer"
 	"chronik/actors/group/share"
+	"chronik/actors/group/streams"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
@@ -100,7 +101,7 @@ func (g *machine) bytes() int64 {
 		}
 	}
 	own := int64(groupBytes + len(g.id) + episodeBytes*len(g.flight.episodes))
-	return own + m.offsets + m.records + m.members + m.reserved + g.pendingBytes()
+	return own + m.offsets + m.records + m.members + m.reserved + g.pendingBytes() + g.streaming.reports.Bytes()
 }
 
 func (g *machine) pendingBytes() (n int64) {
@@ -151,7 +152,10 @@ func (g *machine) demandOf(c *call) demand {
 	case *kmsg.ShareGroupHeartbeatRequest:
 		return heartbeatDemand(c, req.MemberEpoch, g.shared != nil && g.shared.Members[req.MemberID] != nil)
 	case *kmsg.StreamsGroupHeartbeatRequest:
-		return heartbeatDemand(c, req.MemberEpoch, g.streams != nil && g.streams.Members[req.MemberID] != nil)
+		known := g.streams != nil && (g.streams.Members[req.MemberID] != nil || g.streams.Static(req.InstanceID) != nil)
+		return heartbeatDemand(c, req.MemberEpoch, known)
+	case *kmsg.StreamsGroupTopologyDescriptionUpdateRequest:
+		return demand{added: streams.DescriptionBytes(&req.TopologyDescription)}
 	case *kmsg.AlterShareGroupOffsetsRequest:
 		return memberDemand(c, g.shared == nil)
 	}
@@ -225,6 +229,8 @@ func (g *machine) admit(c *call, meter *budget.Meter, limit int64) bool {
 	switch c.Request.(type) {
 	case *kmsg.OffsetCommitRequest, *kmsg.TxnOffsetCommitRequest:
 		code = kerror.InvalidCommitOffsetSize
+	case *kmsg.StreamsGroupTopologyDescriptionUpdateRequest:
+		what, code = "topology descriptions", kerror.StreamsTopologyDescriptionUpdateFailed
 	}
 	g.reply(c, refusal(c.Request, consumer.Refuse(code,
 		"The coordinator has no memory for %s: its groups use %s, and the limit is %s, of which no user gets all. "+

@@ -146,13 +146,13 @@ func absentReply(request kmsg.Request) (r kmsg.Response, create bool) {
 		if req.Generation < 0 {
 			return nil, true
 		}
-		return refuse(req, kerror.IllegalGeneration), false
+		return refuse(req, txnCommitCode(kerror.GroupIDNotFound, req.Version)), false
 	case *kmsg.LeaveGroupRequest:
 		return absentLeave(req), false
 	case *kmsg.SyncGroupRequest, *kmsg.HeartbeatRequest:
 		return refuse(req, kerror.UnknownMemberID), false
 	case *kmsg.ConsumerGroupHeartbeatRequest, *kmsg.ShareGroupHeartbeatRequest, *kmsg.AlterShareGroupOffsetsRequest, *kmsg.DeleteShareGroupOffsetsRequest,
-		*kmsg.StreamsGroupHeartbeatRequest:
+		*kmsg.StreamsGroupHeartbeatRequest, *kmsg.StreamsGroupTopologyDescriptionUpdateRequest:
 		return nil, true
 	case *kmsg.OffsetFetchRequest, *kmsg.DescribeGroupsRequest, *kmsg.ConsumerGroupDescribeRequest, *kmsg.ShareGroupDescribeRequest,
 		*kmsg.DescribeShareGroupOffsetsRequest, *kmsg.StreamsGroupDescribeRequest:

@@ -11,6 +11,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/budget"
+	"chronik/actors/cluster"
 	"chronik/actors/coordinator"
 	"chronik/actors/group/consumer"
 	"chronik/actors/group/share"
@@ -140,7 +141,8 @@ func (s *shard) limits(id string) limits {
 		share: share.Limits{MaxSize: c.Groups.Share.MaxSize, AssignmentInterval: own.Share.AssignmentInterval, Heartbeat: own.Share.HeartbeatInterval,
 			Session: own.Share.SessionTimeout, InitializeRetry: initializeRetry},
 		streams: streams.Limits{MaxSize: c.Groups.Streams.MaxSize, AssignmentInterval: own.Streams.AssignmentInterval, InitialDelay: own.Streams.InitialDelay,
-			Heartbeat: own.Streams.HeartbeatInterval, Session: own.Streams.SessionTimeout, Standbys: own.Streams.Standbys},
+			Heartbeat: own.Streams.HeartbeatInterval, Session: own.Streams.SessionTimeout, Standbys: own.Streams.Standbys,
+			RackTags: own.Streams.RackTags, Descriptions: c.Groups.Streams.Descriptions, TaskOffsets: im.AtLeast(cluster.Level4)},
 		logOf: func(t kafka.TopicID, p int32) (wal.GroupID, bool) {
 			if x := im.ByID[t].Partition(p); x != nil {
 				return x.Group, true

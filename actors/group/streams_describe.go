@@ -4,10 +4,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/group/streams"
+	"chronik/protocol/config"
 	"chronik/protocol/kerror"
 )
 
-// streamsDescription answers StreamsGroupDescribe 0 for this group.
+// streamsDescription answers StreamsGroupDescribe 0-1 for this group.
 func (g *machine) streamsDescription(req *kmsg.StreamsGroupDescribeRequest) *kmsg.StreamsGroupDescribeResponse {
 	r := refuse(req, kerror.None).(*kmsg.StreamsGroupDescribeResponse)
 	x := &r.Groups[0]
@@ -17,6 +18,10 @@ func (g *machine) streamsDescription(req *kmsg.StreamsGroupDescribeRequest) *kms
 		return r
 	}
 	x.State, x.Epoch, x.AssignmentEpoch = g.streams.StateName(), g.streams.Epoch, g.streams.TargetEpoch
+	x.AssignorName = new(config.StreamsAssignor)
+	if req.IncludeTopologyDescription {
+		g.streaming.reports.Describe(x)
+	}
 	x.Topology = g.streams.Described(&g.streaming.memory)
 	for _, id := range g.streams.IDs() {
 		x.Members = append(x.Members, g.describedStreamer(g.streams.Members[id]))
@@ -24,10 +29,22 @@ func (g *machine) streamsDescription(req *kmsg.StreamsGroupDescribeRequest) *kms
 	return r
 }
 
+// describeTopology answers StreamsGroupTopologyDescriptionUpdate 0.
+func (g *machine) describeTopology(req *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) kmsg.Response {
+	if g.streams == nil || g.state == dead {
+		return refusal(req, g.noStreamsGroup("Group "))
+	}
+	if err := g.streaming.reports.SetDescription(g.streams, req); err != nil {
+		return refusal(req, err)
+	}
+	return refuse(req, kerror.None)
+}
+
 func (g *machine) describedStreamer(m *streams.Member) kmsg.StreamsGroupDescribeResponseGroupMember {
 	y := kmsg.NewStreamsGroupDescribeResponseGroupMember()
 	y.MemberID, y.MemberEpoch, y.InstanceID, y.RackID, y.ClientID, y.ClientHost = m.ID, m.Epoch, m.Instance, m.Rack, m.ClientID, m.ClientHost
 	y.TopologyEpoch, y.ProcessID = m.TopologyEpoch, m.Process
+	y.TaskOffsets, y.TaskEndOffsets = g.streaming.reports.Offsets(m.ID)
 	if m.Endpoint != nil {
 		e := kmsg.NewStreamsGroupDescribeResponseGroupMemberUserEndpoint()
 		e.Host, e.Port = m.Endpoint.Host, m.Endpoint.Port
@@ -104,6 +121,8 @@ func refuseStreams(request kmsg.Request, code kerror.Code) kmsg.Response {
 		r := kmsg.NewPtrStreamsGroupHeartbeatResponse()
 		r.Version, r.ErrorCode, r.Status = req.Version, int16(code), []kmsg.StreamsGroupHeartbeatResponseStatus{}
 		return r
+	case *kmsg.StreamsGroupTopologyDescriptionUpdateRequest:
+		return &kmsg.StreamsGroupTopologyDescriptionUpdateResponse{Version: req.Version, ErrorCode: int16(code)}
 	case *kmsg.StreamsGroupDescribeRequest:
 		r := kmsg.NewPtrStreamsGroupDescribeResponse()
 		r.Version = req.Version

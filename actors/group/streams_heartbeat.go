@@ -21,7 +21,7 @@ func (g *machine) applyStreams(f fact) {
 	}
 	g.streams.Apply(f.Streams)
 	if g.streams.Blank() {
-		g.streams, g.streaming.memory = nil, streams.Memory{}
+		g.streams, g.streaming.memory, g.streaming.reports = nil, streams.Memory{}, streams.Reports{}
 	}
 }
 
@@ -58,7 +58,7 @@ func (d *streamsDecision) records(g *machine) (out []record) {
 	return append(out, encoded(g.id, d.draft.Facts)...)
 }
 
-// streamsHeartbeat handles StreamsGroupHeartbeat 0.
+// streamsHeartbeat handles StreamsGroupHeartbeat 0-1.
 func (g *machine) streamsHeartbeat(c *call, req *kmsg.StreamsGroupHeartbeatRequest) {
 	if err := streams.Check(req); err != nil {
 		g.reply(c, refusal(req, err))
@@ -68,6 +68,11 @@ func (g *machine) streamsHeartbeat(c *call, req *kmsg.StreamsGroupHeartbeatReque
 		g.streamerHeard(req.MemberID) // now, as in consumerHeartbeat
 	}
 	var d streamsDecision
+	respond := func() {
+		g.settleStreams(d.draft)
+		g.streaming.reports.Heartbeat(d.draft, req, d.reply)
+		g.reply(c, d.reply)
+	}
 	g.submit(&op{call: c, decide: func() []record {
 		var err error
 		if d, err = g.decideStreams(c, req); err != nil {
@@ -76,8 +81,7 @@ func (g *machine) streamsHeartbeat(c *call, req *kmsg.StreamsGroupHeartbeatReque
 		}
 		records := d.records(g)
 		if len(records) == 0 {
-			g.settleStreams(d.draft)
-			g.reply(c, d.reply)
+			respond()
 		}
 		g.converting, g.flight.deciding = d.fresh, d.draft.Why
 		return records
@@ -90,8 +94,7 @@ func (g *machine) streamsHeartbeat(c *call, req *kmsg.StreamsGroupHeartbeatReque
 		if d.fresh {
 			g.forgetClassic()
 		}
-		g.settleStreams(d.draft)
-		g.reply(c, d.reply)
+		respond()
 	}})
 }
 
@@ -103,7 +106,7 @@ func (g *machine) decideStreams(c *call, req *kmsg.StreamsGroupHeartbeatRequest)
 	case g.streams != nil:
 	case req.MemberEpoch != 0, g.modern != nil, g.shared != nil, g.state != empty, len(g.pending) > 0:
 		what := "Streams group "
-		if req.MemberEpoch == streams.Leaving {
+		if req.MemberEpoch <= streams.Leaving {
 			what = "Group "
 		}
 		return d, g.noStreamsGroup(what)
@@ -111,7 +114,7 @@ func (g *machine) decideStreams(c *call, req *kmsg.StreamsGroupHeartbeatRequest)
 		d.fresh = true
 	}
 	d.draft = g.streamsDraft()
-	if req.MemberEpoch == streams.Leaving {
+	if req.MemberEpoch <= streams.Leaving {
 		d.reply, err = d.draft.Leave(req)
 		return d, err
 	}

@@ -13,6 +13,7 @@ import (
 // anew.
 type streaming struct {
 	memory  streams.Memory
+	reports streams.Reports
 	session map[string]time.Time // a member without a heartbeat until then is removed
 	revoke  map[string]revokeBy  // for members that have to give tasks back
 	missing map[string]bool      // members whose removal is queued
@@ -79,6 +80,7 @@ func (g *machine) watchStreamers() {
 	for id := range s.session {
 		if g.streams.Members[id] == nil {
 			delete(s.session, id)
+			s.reports.Forget(id)
 			delete(s.revoke, id)
 			delete(s.missing, id)
 		}

@@ -129,7 +129,7 @@ func (g *machine) transactionEnded(now time.Time, e endedTxn) {
 	g.settle()
 }
 
-// commitTransaction handles TxnOffsetCommit 0-5. The caller has put each topic's id into the request. From
+// commitTransaction handles TxnOffsetCommit 0-6. The caller has put each topic's id into the request. From
 // version 3 on, the request names the member (KIP-447). From 5 on, it also adds the group's partition to
 // the transaction (KIP-890).
 func (g *machine) commitTransaction(c *call, req *kmsg.TxnOffsetCommitRequest) {
@@ -139,7 +139,7 @@ func (g *machine) commitTransaction(c *call, req *kmsg.TxnOffsetCommitRequest) {
 		producer: batch.Producer{ID: kafka.ProducerID(req.ProducerID), Epoch: kafka.ProducerEpoch(req.ProducerEpoch), Sequence: -1}}
 	g.enqueue(&op{call: c, txn: txn, decide: func() []record {
 		if code := g.mayCommitTransaction(plain); code != kerror.None {
-			answer(code)
+			answer(txnCommitCode(code, req.Version))
 			return nil
 		}
 		records := g.commitRecords(plain)
@@ -162,11 +162,17 @@ func (g *machine) mayCommitTransaction(req *kmsg.OffsetCommitRequest) kerror.Cod
 	switch code := g.mayCommit(req); {
 	case code == kerror.RebalanceInProgress && g.modern == nil:
 		return kerror.None // a member that knows the generation may finish its transaction
-	case code == kerror.GroupIDNotFound, code == kerror.StaleMemberEpoch: // this API has no newer codes for it
-		return kerror.IllegalGeneration
 	default:
 		return code
 	}
+}
+
+// txnCommitCode replaces the codes that TxnOffsetCommit has only from version 6 on (KIP-1319).
+func txnCommitCode(code kerror.Code, version int16) kerror.Code {
+	if version < 6 && (code == kerror.GroupIDNotFound || code == kerror.StaleMemberEpoch) {
+		return kerror.IllegalGeneration
+	}
+	return code
 }
 
 // plainCommit returns the same commit as an OffsetCommit, without the transaction.
@@ -191,7 +197,7 @@ func txnResponse(req *kmsg.TxnOffsetCommitRequest, plain *kmsg.OffsetCommitRespo
 	r.Version = req.Version
 	for _, t := range plain.Topics {
 		x := kmsg.NewTxnOffsetCommitResponseTopic()
-		x.Topic = t.Topic
+		x.Topic, x.TopicID = t.Topic, t.TopicID
 		for _, p := range t.Partitions {
 			y := kmsg.NewTxnOffsetCommitResponseTopicPartition()
 			y.Partition, y.ErrorCode = p.Partition, p.ErrorCode

@@ -34,6 +34,7 @@ const (
 	AutopilotPaused
 	AutopilotBlocked
 	Maintenance
+	DeadLettersBlocked
 	PrefixFenced
 	ObjectUnreadable
 	ObjectUnexplained
@@ -81,6 +82,8 @@ var kinds = [kindCount]KindInfo{
 	VotersMisplaced:  {"voters_misplaced", "redundancy", Warning, "Metadata voters share a rack, are dead, or are too few."},
 	AutopilotPaused:  {"autopilot_paused", "redundancy", Warning, "Nothing is healed, because many nodes are down."},
 	AutopilotBlocked: {"autopilot_blocked", "redundancy", Warning, "Replicas cannot leave a dead or departing node."},
+
+	DeadLettersBlocked: {"dead_letters_blocked", "settings", Warning, "A share group cannot write its dead letters."},
 
 	PrefixFenced:      {"prefix_fenced", "object-store", Critical, "Another copy of the cluster owns the prefix."},
 	ObjectUnreadable:  {"object_unreadable", "object-store", Critical, "A tiered object is corrupt or missing."},

@@ -59,6 +59,10 @@ type PeerShare struct {
 	End     wal.GroupID   `json:"End,omitempty"`  // the partition of a ShareEnd
 	Offset  int64         `json:"Offset,omitempty"`
 	Reason  kerror.Code   `json:"Reason,omitempty"`
+
+	// These need feature level 4.
+	DeadLetters wal.GroupID `json:"DeadLetters,omitempty"` // Body is a batch for this partition, or Reason the answer
+	Resume      *ShareKey   `json:"Resume,omitempty"`      // this share-partition has dead letters to write; no answer
 }
 
 // SharePart identifies a share-partition to the node that leads the partition.

@@ -105,7 +105,8 @@ func (d *decider) decideAccess(kind message.CommandKind, body json.RawMessage) (
 		if err != nil {
 			return refuse(kerror.InvalidRequest, err.Error()), nil
 		}
-		results = append(createACLs(d.im.Rules().ACLs, c.Create, &r), deleted...)
+		noRanges := d.im.Require(cluster.Level4, "an ACL for a range of addresses")
+		results = append(createACLs(d.im.Rules().ACLs, c.Create, noRanges, &r), deleted...)
 	}
 	if !r.empty() {
 		d.add(record{Access: &r})
@@ -117,7 +118,7 @@ func invalidAccess(err error) message.AccessResult {
 	return message.AccessResult{Code: kerror.InvalidRequest, Message: err.Error()}
 }
 
-func createACLs(have *acl.Set, create []acl.ACL, r *accessRecord) []message.AccessResult {
+func createACLs(have *acl.Set, create []acl.ACL, noRanges error, r *accessRecord) []message.AccessResult {
 	results := make([]message.AccessResult, len(create))
 	added, bytes := map[acl.ACL]bool{}, have.Bytes()
 	for i, a := range create {
@@ -126,6 +127,8 @@ func createACLs(have *acl.Set, create []acl.ACL, r *accessRecord) []message.Acce
 		case err != nil:
 			results[i] = invalidAccess(err)
 		case have.Has(a) || added[a]:
+		case a.HasRange() && noRanges != nil:
+			results[i] = message.AccessResult{Code: kerror.UnsupportedVersion, Message: noRanges.Error()}
 		case len(have.All())+len(added) >= maxACLs || bytes+size > maxACLBytes:
 			results[i] = message.AccessResult{Code: kerror.PolicyViolation, Message: fmt.Sprintf("a cluster holds "+
 				"at most %d ACLs with %d MiB of names; delete some, or use prefixed ACLs", maxACLs, maxACLBytes>>20)}

@@ -72,7 +72,7 @@ func TestACLLimits(t *testing.T) {
 	}
 	have := (*acl.Set)(nil).With(many...)
 	var r accessRecord
-	results := createACLs(have, []acl.ACL{topicACL("last", acl.Allow), topicACL("more", acl.Allow), many[0]}, &r)
+	results := createACLs(have, []acl.ACL{topicACL("last", acl.Allow), topicACL("more", acl.Allow), many[0]}, nil, &r)
 	codes := []kerror.Code{results[0].Code, results[1].Code, results[2].Code}
 	if !slices.Equal(codes, []kerror.Code{kerror.None, kerror.PolicyViolation, kerror.None}) || len(r.Add) != 1 {
 		t.Errorf("%v, added %v", codes, r.Add)

@@ -78,12 +78,12 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 			return kerror.InvalidConfig, err.Error()
 		}
 	}
+	if err := checkConfigLevel(d.im, next); err != nil {
+		return kerror.UnsupportedVersion, err.Error()
+	}
 	var err error
 	switch r.Type {
 	case resourceTopic:
-		if err := checkConfigLevel(d.im, next); err != nil {
-			return kerror.UnsupportedVersion, err.Error()
-		}
 		err = cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(old, next))
 	case resourceGroup:
 		err = config.ValidateGroup(next, d.broker)

@@ -65,9 +65,16 @@ func (d *decider) updateFeatures(c *message.UpdateFeatures) decision {
 	for _, f := range c.Features {
 		wanted[f.Name] = f
 	}
+	level4 := d.im.AtLeast(cluster.Level4) || wanted[cluster.ChronikVersion].Level >= int16(cluster.Level4)
+	for _, f := range cluster.Features {
+		_, named := wanted[f.Name]
+		if !named && level4 && f.HeldBack(d.im) && all(sortedNodes(d.im), f.Name, f.Max) {
+			wanted[f.Name] = message.UpdateFeature{Name: f.Name, Level: f.Max, Type: 1}
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		f := wanted[name]
-		if why := d.featureRefused(&f); why != "" {
+		if why := d.featureRefused(&f, level4); why != "" {
 			return refuse(kerror.InvalidUpdateVersion, fmt.Sprintf("The update failed for all features since the following feature had an error: Invalid update version %d for feature %s. %s", f.Level, f.Name, why))
 		}
 		if f.Level != d.im.Level(name) {
@@ -77,7 +84,7 @@ func (d *decider) updateFeatures(c *message.UpdateFeatures) decision {
 	return decision{body: struct{}{}}
 }
 
-func (d *decider) featureRefused(f *message.UpdateFeature) string {
+func (d *decider) featureRefused(f *message.UpdateFeature, level4 bool) string {
 	own, level := cluster.FeatureOf(f.Name), d.im.Level(f.Name)
 	switch {
 	case f.Type < 1 || f.Type > 3:
@@ -98,6 +105,8 @@ func (d *decider) featureRefused(f *message.UpdateFeature) string {
 		return "Can't downgrade to a newer version."
 	case f.Level == level:
 		return ""
+	case own.Level3Max > 0 && f.Level > own.Level3Max && !level4:
+		return d.im.Require(cluster.Level4, "It").Error()
 	}
 	for _, n := range sortedNodes(d.im) {
 		switch least, most, ok := n.Supports.Range(f.Name); {

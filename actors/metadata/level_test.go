@@ -67,3 +67,25 @@ func TestLevelIsMarkedBeforeItIsLogged(t *testing.T) {
 		t.Fatalf("the level was lowered: %+v", r)
 	}
 }
+
+// TestKafkaFeaturesRiseWithLevel4: until then, a rollback must stay possible.
+func TestKafkaFeaturesRiseWithLevel4(t *testing.T) {
+	b := newBench(t, rig.Options{Nodes: 1, OldNodes: true})
+	b.create(b.Machines[0], "t")
+	l := b.leader()
+	row := *l.Actors.View.Image().Nodes[l.Actors.View.NodeID]
+	row.Supports = cluster.OwnSupport()
+	b.ask(l, message.CmdUpdateNode, row).Wait()
+	for _, step := range []struct {
+		name                   string
+		level, share, metadata int16
+	}{{cluster.ShareVersion, 1, 1, 30}, {cluster.ChronikVersion, 3, 1, 30}, {cluster.ShareVersion, 2, 1, 30},
+		{cluster.MetadataVersion, 31, 1, 30}, {cluster.ChronikVersion, 4, 2, 33}} {
+		b.ask(l, message.CmdUpdateFeatures,
+			message.UpdateFeatures{Features: []message.UpdateFeature{{Name: step.name, Level: step.level, Type: 1}}}).Wait()
+		im := l.Actors.View.Image()
+		if im.Level(cluster.ShareVersion) != step.share || im.Level(cluster.MetadataVersion) != step.metadata {
+			t.Fatalf("%+v: %v", step, im.Levels)
+		}
+	}
+}

@@ -5,9 +5,15 @@ import (
 	"chronik/protocol/config"
 )
 
-// checkConfigLevel refuses topic configs while a node may run a release that ignores them.
+// level4Configs are the dynamic configs of topics, groups and brokers that releases below Level4 do not know.
+var level4Configs = []string{config.DeletionProtection, config.PreferredLeaderRacks, "max.decompressed.message.bytes",
+	"remote.copy.lag.ms", "remote.copy.lag.bytes", "log.remote.copy.lag.ms", "log.remote.copy.lag.bytes",
+	config.DeadLetterEnable, config.DeadLetterTopic, config.DeadLetterCopy, config.DeadLetterPrefix,
+	config.DeadLetterCreate, "streams.assignor.name", "streams.rack.aware.assignment.tags"}
+
+// checkConfigLevel refuses a config while a node may run a release that ignores it.
 func checkConfigLevel(im *cluster.Image, configs map[string]string) error {
-	for _, name := range []string{config.DeletionProtection, config.PreferredLeaderRacks} {
+	for _, name := range level4Configs {
 		if _, set := configs[name]; set {
 			return im.Require(cluster.Level4, name)
 		}

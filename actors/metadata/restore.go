@@ -51,7 +51,7 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 		return nil, nil, fmt.Errorf("producer id %d is too close to its limit", from.NextProducer)
 	}
 	for _, f := range cluster.Features {
-		if level := from.Level(f.Name); f.Name != cluster.ChronikVersion && !f.Fixed && level < im.Level(f.Name) {
+		if level := from.Level(f.Name); !f.Fixed && !f.HeldBack(from) && level < im.Level(f.Name) {
 			im.Levels[f.Name] = level // an operator has kept it low
 		}
 	}

@@ -68,6 +68,12 @@ var catalog = []section{
 			"Memory held by responses that are being built or sent."},
 		{"chronik_session_memory_bytes", Gauge, "", "Memory held by fetch sessions and share sessions."},
 	}},
+	{"Dead-letter queues", []family{
+		{"chronik_dead_letters_total", Counter, "", "Dead letters written for the partitions that this node leads."},
+		{"chronik_dead_letters_uncopied_total", Counter, "",
+			"Dead letters without the requested copy, because the record was deleted or too large."},
+		{"chronik_dead_letter_errors_total", Counter, "", "Writes of dead letters that failed and will be retried."},
+	}},
 	{"Records and topics", []family{
 		{"chronik_records_received_total", Counter, "", "Records in produced batches that passed validation."},
 		{"chronik_records_sent_total", Counter, "", "Records sent in fetch responses."},

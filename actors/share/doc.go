@@ -7,6 +7,7 @@
 //	Manager        one per node; routes calls to coordinators and share-partitions, also to and from other nodes
 //	├─ shard       the share coordinator: one per partition of __share_group_state that this node leads, for
 //	│              one leader epoch; owns the states (its log: package coordinator)
+//	├─ writer      of dead letters (package deadletter)
 //	└─ partition   the share-partition: one per group and partition that is read and that this node leads,
 //	               for one leader epoch
 //
@@ -34,6 +35,9 @@
 //     before it is answered.
 //
 //  4. Acquired records are known only in memory: the next leader hands them out again.
+//
+//  5. With a dead-letter topic, a record that has failed is stored as archiving, written to that topic, and then
+//     stored as archived. The next leader continues this, even without members (resume.go).
 //
 // # Invariants
 //

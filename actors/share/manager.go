@@ -11,6 +11,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/coordinator"
 	"chronik/actors/message"
+	"chronik/actors/share/deadletter"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -28,6 +29,7 @@ type manager struct {
 	pending map[uint64]*pending
 	token   uint64
 	sweeps  bool
+	letters *actor.PID // the writer of dead letters; nil until it is needed
 }
 
 // partRef is the actor of a share-partition, and the leader epoch for which it was spawned.
@@ -96,6 +98,10 @@ func (m *manager) Receive(ctx actor.Context) {
 		if !m.existing(ctx, msg.ShareKey, msg) {
 			msg.Send(ctx, &message.ShareAcknowledgeReply{Answered: message.Answered{Token: msg.Token}})
 		}
+	case *deadletter.Job:
+		ctx.Send(m.writer(ctx), msg)
+	case *resume:
+		m.resume(ctx, msg.key, true)
 	case *partGone:
 		m.gone(ctx, msg)
 	case *message.PeerChanged:
@@ -125,6 +131,13 @@ func (m *manager) part(ctx actor.Context, p message.SharePart, msg any, refuse f
 		m.parts[p.ShareKey] = ref
 	}
 	ctx.Send(ref.pid, msg)
+}
+
+func (m *manager) writer(ctx actor.Context) *actor.PID {
+	if m.letters == nil {
+		m.letters = ctx.Spawn(m.node.Runtime.Props(actors.KindDeadLetters, func() actor.Actor { return deadletter.NewWriter(m.node) }))
+	}
+	return m.letters
 }
 
 func (m *manager) existing(ctx actor.Context, k message.ShareKey, msg any) bool {
@@ -286,6 +299,10 @@ func (m *manager) endHere(ctx actor.Context, g wal.GroupID, p *pending) {
 // decoded are ignored, as if they had been lost.
 func (m *manager) peer(ctx actor.Context, q *message.PeerShare) {
 	switch {
+	case q.DeadLetters != 0:
+		ctx.Send(m.writer(ctx), q)
+	case q.Resume != nil:
+		m.resume(ctx, *q.Resume, false)
 	case q.Answer && q.Body != nil:
 		r := kmsg.ResponseForKey(q.API)
 		if p := m.pending[q.Token]; p == nil || p.peer != 0 || p.call == nil || p.call.Request.Key() != q.API || r == nil {

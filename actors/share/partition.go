@@ -8,6 +8,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/message"
+	"chronik/actors/share/deadletter"
 	"chronik/actors/share/window"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -58,6 +59,7 @@ type partition struct {
 	armed   time.Time      // when the timer fires
 	cancel  func()
 	retryAt time.Time // when to repeat a write that failed
+	letters forwarding
 }
 
 // reading is an acquisition that waits for records from the log.
@@ -118,6 +120,10 @@ func (p *partition) Receive(ctx actor.Context) {
 		p.coldRead(ctx, m)
 	case *message.RemoteReady:
 		p.downloaded(ctx, m)
+	case *deadletter.Result:
+		p.forwarded(ctx, m)
+	case *retryLetters:
+		p.retryForward(ctx)
 	case *retryPart:
 		p.retry(ctx, m)
 	case *wakePart:
@@ -252,6 +258,7 @@ func (p *partition) offsetFound(ctx actor.Context, m *message.ListOffsetsReply) 
 // begin takes the window into use, and handles the requests that have waited for it.
 func (p *partition) begin(ctx actor.Context, w *window.Window) {
 	p.w = w
+	p.forward(ctx)
 	waiting := p.early
 	p.early = nil
 	for _, e := range waiting {
@@ -311,6 +318,7 @@ func (p *partition) end(ctx actor.Context, code kerror.Code) {
 		return
 	}
 	p.gone, p.loading, p.w = code, 0, nil
+	p.letters.reset(p.node)
 	for _, e := range p.early {
 		p.fail(ctx, e.m, code)
 	}
@@ -374,6 +382,9 @@ func (p *partition) release(ctx actor.Context, m *message.ShareRelease) {
 		m.Send(ctx, &message.ShareAcknowledgeReply{Answered: message.Answered{Token: m.Token}})
 		return
 	}
+	if !p.w.Idle() {
+		p.configure(p.config())
+	}
 	p.unsaved = append(p.unsaved, p.w.Release(m.Member)...)
 	p.acks = append(p.acks, pendingAck{to: m.ReplyTo})
 	p.save(ctx)
@@ -391,7 +402,7 @@ func (p *partition) woken(ctx actor.Context, m *wakePart) {
 		clear(p.members)
 	}
 	if p.w != nil {
-		p.w.SetLimit(int16(p.config().Deliveries))
+		p.configure(p.config())
 		if changed := p.w.Expire(now); len(changed) > 0 {
 			p.unsaved = append(p.unsaved, changed...)
 		}

@@ -154,7 +154,7 @@ func (p *partition) give(ctx actor.Context, parts [][]byte) {
 		p.unsaved = append(p.unsaved, p.w.Skip(r.from, base-1)...)
 	}
 	c := p.config()
-	p.w.SetLimit(int16(c.Deliveries))
+	p.configure(c)
 	got := p.w.Acquire(r.from, ends, window.Take{Member: r.ask.Member, Until: p.now().Add(c.LockDuration), Records: r.ask.MaxRecords, Strict: r.ask.Strict, Locks: c.Locks})
 	if c.ReadCommitted {
 		got = p.dropAborted(got, headers, raws)

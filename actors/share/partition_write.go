@@ -40,7 +40,7 @@ func (p *partition) acknowledge(ctx actor.Context, m *message.ShareAcknowledge) 
 		acks = append(acks, window.Ack{First: b.First, Last: b.Last, Types: b.Types})
 	}
 	c := p.config()
-	p.w.SetLimit(int16(c.Deliveries))
+	p.configure(c)
 	late := slices.ContainsFunc(acks, func(a window.Ack) bool { return a.First < p.w.Start() })
 	_, changed, err := p.w.Acknowledge(m.Member, acks, c.Renew, p.now().Add(c.LockDuration))
 	var why *window.Problem
@@ -118,6 +118,8 @@ func (p *partition) written(ctx actor.Context, code kerror.Code) {
 	case kerror.None:
 		p.writing = nil
 		p.w.Commit(w.op)
+		p.w.Saved(w.batches)
+		p.forward(ctx)
 	case kerror.FencedLeaderEpoch, kerror.FencedStateEpoch, kerror.InvalidRequest, kerror.GroupIDNotFound:
 		// Another leader has taken over, or an administrator had the state created again or deleted.
 		p.end(ctx, kerror.NotLeaderOrFollower)

@@ -30,6 +30,7 @@ type shard struct {
 	loader coordinator.Loader
 
 	resigned bool
+	resuming bool // a resumeTick is due
 	states   map[message.ShareKey]*facts
 	queue    []*message.ShareCall
 	inflight []decided
@@ -77,6 +78,9 @@ func (s *shard) Receive(ctx actor.Context) {
 		s.appended(ctx, m)
 	case *message.ReadBarrierReply:
 		s.confirmed(ctx, m)
+	case *resumeTick:
+		s.resuming = false
+		s.resumeAll(ctx)
 	case *sweepKeys:
 		s.sweep(ctx)
 	case *message.MetaCommandReply:
@@ -187,6 +191,9 @@ func (s *shard) settle(ctx actor.Context, code kerror.Code) {
 	s.inflight = nil
 	for _, d := range done {
 		if code == kerror.None && d.did {
+			if d.next.archiving() {
+				s.resumeLater(ctx)
+			}
 			if s.states[d.key] = d.next; d.next == nil {
 				delete(s.states, d.key)
 			}

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Kafka is an Apache Kafka 4.3.1 broker (KRaft, combined roles), for comparison.
+// Kafka is an Apache Kafka 4.4.0 broker (KRaft, combined roles), for comparison.
 type Kafka struct {
 	*Process
 	Addr string
@@ -97,5 +97,5 @@ func (k *Kafka) Launch(t testing.TB) {
 
 func (k *Kafka) Await(t testing.TB) {
 	t.Helper()
-	k.WaitLine(t, `Kafka Server started|started \(kafka`, 90*time.Second)
+	k.WaitLine(t, `Kafka Server started|started \(kafka`, 5*time.Minute)
 }

@@ -57,7 +57,20 @@ func (a ACL) Validate() error {
 	case !utf8.ValidString(a.Name) || !utf8.ValidString(a.Host):
 		return errors.New("name and host must be UTF-8")
 	}
-	return ValidatePrincipal(a.Principal)
+	return cmp.Or(ValidatePrincipal(a.Principal), a.validateHost())
+}
+
+// HasRange reports whether the ACL's host is a range of addresses in CIDR notation.
+func (a ACL) HasRange() bool { return strings.Contains(a.Host, "/") }
+
+func (a ACL) validateHost() error {
+	if a.Host == "" {
+		return errors.New("the host is empty; use * for all hosts")
+	}
+	if p, err := netip.ParsePrefix(a.Host); a.HasRange() && (err != nil || p.Addr().Is4In6()) {
+		return fmt.Errorf("invalid address range %q; write it like 10.0.0.0/8 or 2001:db8::/32", a.Host)
+	}
+	return nil
 }
 
 // ValidatePrincipal checks that a principal has the form TYPE:NAME.
@@ -105,7 +118,13 @@ func (a *ACL) applies(r *Request) bool {
 	case a.Permission == Deny && a.Operation != r.Operation && a.Operation != All:
 		return false
 	}
-	return a.Host == Wildcard || sameHost(a.Host, r.Host)
+	return a.Host == Wildcard || sameHost(a.Host, r.Host) || a.HasRange() && inRange(a.Host, r.Host)
+}
+
+func inRange(cidr, host string) bool {
+	p, errP := netip.ParsePrefix(cidr)
+	x, errX := netip.ParseAddr(host)
+	return errP == nil && errX == nil && p.Contains(x.WithZone("").Unmap())
 }
 
 // sameHost compares addresses, not their spelling: Java writes ::1 as 0:0:0:0:0:0:0:1, and a Deny that was

@@ -27,6 +27,7 @@ type cursor struct {
 	limit  int64 // number of bytes that src may still yield
 	// largest, unless it is 0, bounds the memory of a decoded record.
 	largest int
+	unread  int // bytes that remain of a record for which decode has failed with ErrLargeRecord
 	stream  *stream
 	err     error
 }
@@ -178,6 +179,9 @@ func (c *cursor) record() (r rawRecord, ok bool) {
 	end := c.consumed() + int64(size)
 	if size < 0 {
 		return r, c.fail(errStructure)
+	}
+	if c.largest > 0 && int(size) > c.largest {
+		return r, c.fail(ErrLargeRecord)
 	}
 	if !c.skip(1) { // attributes, unused
 		return r, false

@@ -50,7 +50,12 @@ const headerBytes = 40
 
 // RecordsUpTo is like Records, but fails before it decodes a record that takes more than largest bytes of memory.
 // 0 is no limit.
-func RecordsUpTo(b []byte, largest int) iter.Seq2[Record, error] {
+func RecordsUpTo(b []byte, largest int) iter.Seq2[Record, error] { return decodeAll(b, largest, false) }
+
+// SmallRecords is like RecordsUpTo, but leaves the larger records out.
+func SmallRecords(b []byte, largest int) iter.Seq2[Record, error] { return decodeAll(b, largest, true) }
+
+func decodeAll(b []byte, largest int, skipLarge bool) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		h, ok := ParseHeader(b)
 		if !ok {
@@ -66,6 +71,12 @@ func RecordsUpTo(b []byte, largest int) iter.Seq2[Record, error] {
 		c.largest = largest
 		for i := int32(0); i < h.RecordCount; i++ {
 			r, ok := c.decode(&h)
+			if !ok && skipLarge && errors.Is(c.err, ErrLargeRecord) {
+				c.err = nil
+				if c.skip(int64(c.unread)) {
+					continue
+				}
+			}
 			if !ok {
 				yield(Record{}, c.err)
 				return
@@ -90,8 +101,10 @@ func (c *cursor) decode(h *Header) (r Record, ok bool) {
 		return r, c.fail(errStructure)
 	}
 	if c.largest > 0 && int(size) > c.largest {
+		c.unread = int(size)
 		return r, c.fail(ErrLargeRecord)
 	}
+	c.unread = 0
 	body, ok := c.take(int(size))
 	if !ok {
 		return r, false

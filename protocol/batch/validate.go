@@ -23,6 +23,9 @@ type Options struct {
 	// MaxBytes is max.message.bytes, the limit for the whole batch, both as sent and as stored. 0 means
 	// no limit.
 	MaxBytes int32
+	// MaxRecordBytes is max.decompressed.message.bytes, the limit for each record of a compressed batch. 0 means
+	// no limit.
+	MaxRecordBytes int32
 	// SegmentBytes is segment.bytes: a batch must fit into one segment. 0 means no limit.
 	SegmentBytes int64
 	// Compression is compression.type, KeepCodec for "producer".
@@ -35,7 +38,7 @@ type Options struct {
 	Limits       Limits
 }
 
-// Validate checks the record set of one partition of a Produce request like Apache Kafka 4.3: it must be
+// Validate checks the record set of one partition of a Produce request like Apache Kafka 4.4: it must be
 // exactly one batch of magic 2 with valid sizes, CRC-32C, offsets and sequence, and with valid records,
 // which must decompress within Options.Limits. err is nil on success.
 //
@@ -203,6 +206,9 @@ func records(raw []byte, h *Header, o *Options) (kafka.Timestamp, *Error) {
 			return 0, damaged(err, o)
 		}
 	}
+	if h.Codec() != Uncompressed {
+		c.largest = int(o.MaxRecordBytes)
+	}
 	check := recordCheck{o: *o, appendTime: h.LogAppendTime()}
 	newest := kafka.NoTimestamp
 	for i := int32(0); i < h.RecordCount; i++ {
@@ -238,6 +244,9 @@ func damaged(err error, o *Options) *Error {
 		return e
 	}
 	switch l := o.Limits.orDefaults(); {
+	case errors.Is(err, ErrLargeRecord):
+		return refuse(kerror.InvalidRecord, "A record exceeds max.decompressed.message.bytes (%d) in topic partition %s",
+			o.MaxRecordBytes, o.Partition)
 	case errors.Is(err, errTooMuch):
 		return beyond(DecompressedLimit, "exceeds the limit of %d bytes when decompressed", l.Decompressed)
 	case errors.Is(err, errMemory):

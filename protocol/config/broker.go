@@ -30,10 +30,10 @@ func clampDuration(n int64, unit time.Duration) time.Duration {
 	return time.Duration(n) * unit
 }
 
-// brokerRows are the broker configs of Kafka 4.3 that are accepted, by name. The others are in refused.go.
+// brokerRows are the broker configs of Kafka 4.4 that are accepted, by name. The others are in refused.go.
 var brokerRows = byName(generalRows, listenerRows, controllerRows, securityRows, accessRows, tokenRows, providerRows,
 	brokerGroupRows, brokerShareRows, brokerStreamsRows, tieringRows, remoteFetchRows, backupRows, retiredRows,
-	autopilotRows, cordonRows, noEffectRows(noEffect), noEffectRows(securityNoEffect))
+	autopilotRows, cordonRows, deadLetterRows, noEffectRows(noEffect), noEffectRows(securityNoEffect))
 
 // generalRows are the broker configs that have no table of their subject.
 var generalRows = []row{
@@ -119,6 +119,8 @@ var generalRows = []row{
 		doc: "Maximum number of client connections; further ones are closed."},
 	{name: "max.incremental.fetch.session.cache.slots", typ: TypeInt, def: "1000", check: atLeast(0), broker: func(b *Broker, v value) { b.MaxFetchSessions = int(v.num) },
 		doc: "Maximum number of fetch sessions; 0 disables them."},
+	{name: "max.decompressed.message.bytes", typ: TypeInt, def: "2147483639", check: between(1, 2147483639),
+		means: "max.decompressed.message.bytes", update: clusterWide},
 	{name: "message.max.bytes", typ: TypeInt, def: "1048588", check: atLeast(0), means: "max.message.bytes", update: clusterWide},
 	{name: "metrics.kafka.exporter.enable", own: true, typ: TypeBoolean, def: "false",
 		broker: func(b *Broker, v value) { b.ExporterMetrics = v.num == 1 },

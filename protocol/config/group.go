@@ -140,7 +140,7 @@ var groupRows = slices.Concat([]groupRow{
 		means: "group.consumer.session.timeout.ms", set: groupSpan(func(g *Group) *time.Duration { return &g.SessionTimeout }),
 		min: millis(func(g *Groups) time.Duration { return g.minSession }), max: millis(func(g *Groups) time.Duration { return g.maxSession }),
 		bounds: [2]string{"group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms"}},
-}, shareGroupRows, streamsGroupRows)
+}, deadLetterGroupRows, shareGroupRows, streamsGroupRows)
 
 func findGroup(name string) *groupRow {
 	at := slices.IndexFunc(groupRows, func(r groupRow) bool { return r.name == name })
@@ -156,6 +156,9 @@ func GroupOf(own map[string]string, b *Broker) Group {
 	g := b.Groups.Defaults
 	for i := range groupRows {
 		r := &groupRows[i]
+		if r.set == nil {
+			continue
+		}
 		if v, err := r.parse(r.def); r.means == "" && err == nil {
 			r.set(&g, v)
 		}
@@ -236,6 +239,7 @@ func DescribeGroup(own map[string]string, b *Broker) []Described {
 		r := &groupRows[i]
 		d := Described{Name: r.name, Source: SourceDefault, Type: r.typ, Doc: r.doc}
 		text := &r.def
+		d.Synonyms = []Synonym{{r.name, text, SourceDefault}}
 		if r.means != "" {
 			d.Synonyms = b.from.values([]string{r.means})
 			text, _ = b.from.resolve(r.means)

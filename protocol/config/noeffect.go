@@ -12,7 +12,7 @@ type noEffectGroup struct {
 	rows []row
 }
 
-// noEffect lists the broker configs of Kafka 4.3 that are harmless to ignore, with the reason. They are accepted,
+// noEffect lists the broker configs of Kafka 4.4 that are harmless to ignore, with the reason. They are accepted,
 // stored and described with Kafka's type, default and update mode.
 var noEffect = []noEffectGroup{
 	{"Chronik sizes its own thread pools.", []row{

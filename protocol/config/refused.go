@@ -2,7 +2,7 @@ package config
 
 import "strings"
 
-// refused lists the broker configs of Kafka 4.3 that would weaken security if they were ignored. Each group has the
+// refused lists the broker configs of Kafka 4.4 that would weaken security if they were ignored. Each group has the
 // reason and the remedy.
 var refused = []struct{ why, names string }{
 	{"Java plugins cannot be loaded; remove the setting, and enforce the policy with ACLs and quotas", `

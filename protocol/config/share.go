@@ -15,6 +15,9 @@ type ShareGroups struct {
 	ReplicationFactor int16 // -1: min(3, voters)
 	SegmentBytes      int64
 
+	DeadLetterPrefix       string
+	CreateDeadLetterTopics bool
+
 	minAssignment, maxAssignment time.Duration
 	minHeartbeat, maxHeartbeat   time.Duration
 	minSession, maxSession       time.Duration
@@ -34,6 +37,8 @@ type ShareGroup struct {
 	Reset              string
 	ReadCommitted      bool
 	Renew              bool // whether acquisition locks may be renewed
+	DeadLetterTopic    string
+	CopyDeadLetters    bool
 }
 
 // EarliestReset and LatestReset are values of ShareGroup.Reset, where a share group begins to read. All

@@ -1,10 +1,14 @@
 package config
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // StreamsGroups has the broker's settings and bounds for streams groups (KIP-1071).
 type StreamsGroups struct {
-	MaxSize int
+	MaxSize      int
+	Descriptions bool // members are asked to describe their topologies (KIP-1331)
 
 	minAssignment, maxAssignment time.Duration
 	minHeartbeat, maxHeartbeat   time.Duration
@@ -18,7 +22,21 @@ type StreamsGroup struct {
 	HeartbeatInterval  time.Duration
 	InitialDelay       time.Duration // how long a group that was empty waits for more members
 	SessionTimeout     time.Duration
-	Standbys           int // number of standby tasks for each stateful task
+	Standbys           int      // number of standby tasks for each stateful task
+	RackTags           []string // client tags that members should have
+}
+
+// StreamsAssignor is the name of the task assignor.
+const StreamsAssignor = "sticky"
+
+const rackTagsDoc = "Client tags whose absence is reported to a member of a streams group. " +
+	"As in Kafka, the sticky assignor ignores them."
+
+func tagKeys(name string, v value) error {
+	if slices.Contains(v.list, "") || len(slices.Compact(slices.Sorted(slices.Values(v.list)))) < len(v.list) {
+		return refuse(name, "%s must not contain empty or duplicate tag keys.", name)
+	}
+	return nil
 }
 
 func streamsSpan(set func(*StreamsGroups) *time.Duration) func(*Broker, value) {
@@ -31,6 +49,17 @@ func streamsOwn(set func(*StreamsGroup) *time.Duration) func(*Broker, value) {
 
 // brokerStreamsRows are the broker configs of streams groups.
 var brokerStreamsRows = []row{
+	{name: "group.streams.assignors", typ: TypeList, def: StreamsAssignor,
+		only: []string{StreamsAssignor, "org.apache.kafka.coordinator.group.streams.assignor.StickyTaskAssignor"},
+		why:  "Java plugins cannot be loaded", doc: "Task assignors of streams groups."},
+	{name: "group.streams.rack.aware.assignment.tags", typ: TypeList, check: tagKeys,
+		broker: func(b *Broker, v value) { b.Groups.Defaults.Streams.RackTags = v.list },
+		doc:    rackTagsDoc},
+	{name: "group.streams.topology.description.plugin.class", typ: TypeClass, none: true,
+		check:  oneOf("org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"),
+		broker: func(b *Broker, v value) { b.Groups.Streams.Descriptions = v.text != "" },
+		doc: "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin makes coordinators collect " +
+			"the topology descriptions of streams groups."},
 	{name: "group.streams.assignment.interval.ms", typ: TypeInt, def: "1000", check: atLeast(0), update: clusterWide,
 		broker: streamsOwn(func(g *StreamsGroup) *time.Duration { return &g.AssignmentInterval }),
 		doc:    "Minimum time between two target assignments of a streams group."},
@@ -87,6 +116,9 @@ var streamsGroupRows = []groupRow{
 		means: "group.streams.assignment.interval.ms", set: streamsOwnSpan(func(g *StreamsGroup) *time.Duration { return &g.AssignmentInterval }),
 		min: streamsBound(func(g *StreamsGroups) time.Duration { return g.minAssignment }), max: streamsBound(func(g *StreamsGroups) time.Duration { return g.maxAssignment }),
 		bounds: [2]string{"group.streams.min.assignment.interval.ms", "group.streams.max.assignment.interval.ms"}},
+	{row: row{name: "streams.assignor.name", typ: TypeString, def: StreamsAssignor, check: oneOf(StreamsAssignor),
+		doc: "Task assignor of the group; there is only sticky."},
+		means: "group.streams.assignors"},
 	{row: row{name: "streams.heartbeat.interval.ms", typ: TypeInt, def: "5000", check: atLeast(1),
 		doc: "Heartbeat interval of members."},
 		means: "group.streams.heartbeat.interval.ms", set: streamsOwnSpan(func(g *StreamsGroup) *time.Duration { return &g.HeartbeatInterval }),
@@ -100,6 +132,8 @@ var streamsGroupRows = []groupRow{
 		means: "group.streams.num.standby.replicas", set: func(g *Group, v value) { g.Streams.Standbys = int(v.num) },
 		min: func(*Groups) int64 { return 0 }, max: func(g *Groups) int64 { return g.Streams.maxStandbys },
 		bounds: [2]string{"0", "group.streams.max.standby.replicas"}},
+	{row: row{name: "streams.rack.aware.assignment.tags", typ: TypeList, check: tagKeys, doc: rackTagsDoc},
+		means: "group.streams.rack.aware.assignment.tags", set: func(g *Group, v value) { g.Streams.RackTags = v.list }},
 	{row: row{name: "streams.session.timeout.ms", typ: TypeInt, def: "45000", check: atLeast(1),
 		doc: "Time without a heartbeat after which a member is removed."},
 		means: "group.streams.session.timeout.ms", set: streamsOwnSpan(func(g *StreamsGroup) *time.Duration { return &g.SessionTimeout }),

@@ -8,12 +8,12 @@ import (
 	"testing"
 )
 
-// kafkaConfig is one line of testdata/kafka-4.3.1-configs.tsv.
+// kafkaConfig is one line of testdata/kafka-4.4.0-configs.tsv.
 type kafkaConfig struct{ resource, name, typ, def, update string }
 
 func kafkaConfigs(t *testing.T) []kafkaConfig {
 	t.Helper()
-	f, err := os.Open("testdata/kafka-4.3.1-configs.tsv")
+	f, err := os.Open("testdata/kafka-4.4.0-configs.tsv")
 	if err != nil {
 		t.Fatal(err)
 	}

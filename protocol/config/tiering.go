@@ -31,6 +31,7 @@ func (t *Tiering) On() bool { return t.Store && t.Enabled }
 type TopicTier struct {
 	Enabled, CopyDisabled, DeleteOnDisable bool
 	LocalMs, LocalBytes                    int64 // as set; see Topic.LocalRetention
+	LagMs, LagBytes                        int64 // as set; see Topic.CopyLag
 }
 
 // Tiered reports whether the topic may have records in the object store.
@@ -50,8 +51,24 @@ func (t *Topic) LocalRetention() (ms, bytes int64) {
 	return ms, bytes
 }
 
+// CopyLag returns the age, and the size of newer data, either of which makes a segment due for upload; -1 means never.
+func (t *Topic) CopyLag() (ms, bytes int64) {
+	ms, bytes = t.LocalRetention()
+	if t.Tier.LagMs >= 0 {
+		ms = t.Tier.LagMs
+	}
+	if t.Tier.LagBytes >= 0 {
+		bytes = t.Tier.LagBytes
+	}
+	return ms, bytes
+}
+
 // tieringRows are the configs of uploading and deleting tiered data.
 var tieringRows = []row{
+	{name: "log.remote.copy.lag.bytes", typ: TypeLong, def: "-1", check: atLeast(-1), update: clusterWide,
+		means: "remote.copy.lag.bytes"},
+	{name: "log.remote.copy.lag.ms", typ: TypeLong, def: "0", check: atLeast(-1), update: clusterWide,
+		means: "remote.copy.lag.ms"},
 	{name: tieringSwitch, typ: TypeBoolean, def: "false",
 		broker: func(b *Broker, v value) { b.Tiering.Enabled = v.num != 0 },
 		doc:    "Allows tiered topics. --object-store turns it on, unless it is set to false."},
@@ -153,6 +170,10 @@ var tieringRules = []func(*Topic, *Broker) error{
 	func(t *Topic, _ *Broker) error { return localWithin("bytes", t.Tier.LocalBytes, t.RetentionBytes) },
 	func(t *Topic, _ *Broker) error { return localWithin("ms", t.Tier.LocalMs, t.RetentionMs) },
 	func(t *Topic, _ *Broker) error {
+		ms, bytes := t.LocalRetention()
+		return cmp.Or(lagWithin("bytes", t.Tier.LagBytes, bytes), lagWithin("ms", t.Tier.LagMs, ms))
+	},
+	func(t *Topic, _ *Broker) error {
 		if !t.Tier.CopyDisabled {
 			return nil
 		}
@@ -173,6 +194,15 @@ func localWithin(unit string, local, total int64) error {
 			local, name, unit, total)
 	}
 	return nil
+}
+
+func lagWithin(unit string, lag, local int64) error {
+	if local < 0 || lag <= local {
+		return nil
+	}
+	name := "remote.copy.lag." + unit
+	return refuse(name, "Invalid value %d for configuration %s: Value must not exceed local.retention.%s "+
+		"(effective value: %d)", lag, name, unit, local)
 }
 
 func localEquals(unit string, local, total int64) error {

@@ -15,7 +15,7 @@ const (
 
 var neverText = strconv.FormatInt(never, 10)
 
-// topicRows are all topic configs of Kafka 4.3, by name. See row.
+// topicRows are all topic configs of Kafka 4.4, by name. See row.
 var topicRows = []row{
 	{name: "cleanup.policy", typ: TypeList, def: "delete", check: listOf("compact", "delete"),
 		topic: func(t *Topic, v value) {
@@ -37,6 +37,9 @@ var topicRows = []row{
 	{name: "delete.retention.ms", typ: TypeLong, def: "86400000", check: atLeast(0),
 		topic: func(t *Topic, v value) { t.DeleteRetentionMs = v.num },
 		doc:   "How long tombstones are kept after their first compaction."},
+	{name: DeadLetterEnable, typ: TypeBoolean, def: "false",
+		topic: func(t *Topic, v value) { t.DeadLetters = v.num != 0 },
+		doc:   "Allows share groups to use the topic as their dead-letter queue."},
 	{name: "file.delete.delay.ms", typ: TypeLong, def: "60000", check: atLeast(0), noEffect: true,
 		doc: "Deleted files are unlinked at once and their space is freed at 200 MB/s, or at once if the disk is nearly full."},
 	{name: "flush.messages", typ: TypeLong, def: neverText, check: atLeast(1), noEffect: true,
@@ -58,6 +61,9 @@ var topicRows = []row{
 	{name: "max.compaction.lag.ms", typ: TypeLong, def: neverText, check: atLeast(1),
 		topic: func(t *Topic, v value) { t.MaxCompactionLagMs = v.num },
 		doc:   "Maximum time a record stays uncompacted; the active segment is rolled if needed."},
+	{name: "max.decompressed.message.bytes", typ: TypeInt, def: "2147483639", check: between(1, 2147483639),
+		topic: func(t *Topic, v value) { t.MaxRecordBytes = int32(v.num) },
+		doc:   "Maximum size of one record of a compressed batch when it is produced; a larger one gets INVALID_RECORD."},
 	{name: "max.message.bytes", typ: TypeInt, def: "1048588", check: atLeast(0),
 		topic: func(t *Topic, v value) { t.MaxMessageBytes = int32(v.num) },
 		doc:   "Maximum size of a record batch as sent; a larger one gets MESSAGE_TOO_LARGE."},
@@ -81,6 +87,12 @@ var topicRows = []row{
 		doc:   "How many replicas must have synced a batch to disk before acks=all is answered; a majority is required besides."},
 	{name: "preallocate", typ: TypeBoolean, def: "false", noEffect: true,
 		doc: "The write-ahead log is always preallocated, and segments never are."},
+	{name: "remote.copy.lag.bytes", typ: TypeLong, def: "-1", check: atLeast(-1),
+		topic: func(t *Topic, v value) { t.Tier.LagBytes = v.num },
+		doc:   "A segment is uploaded before remote.copy.lag.ms once this much data follows it; -1: the local retention size."},
+	{name: "remote.copy.lag.ms", typ: TypeLong, def: "0", check: atLeast(-1),
+		topic: func(t *Topic, v value) { t.Tier.LagMs = v.num },
+		doc:   "A closed segment is uploaded when its newest record is this old; -1: the local retention time."},
 	{name: "remote.log.copy.disable", typ: TypeBoolean, def: "false",
 		topic: func(t *Topic, v value) { t.Tier.CopyDisabled = v.num != 0 },
 		doc:   "Stops the uploads of a tiered topic. What was uploaded stays readable until retention deletes it."},

@@ -12,6 +12,8 @@ type Topic struct {
 	SegmentMs              int64
 	SegmentJitterMs        int64
 	MaxMessageBytes        int32
+	MaxRecordBytes         int32 // max.decompressed.message.bytes
+	DeadLetters            bool  // share groups may write their dead letters here
 	MinInsyncReplicas      int
 	CompressionType        string // "producer", "uncompressed" or a codec's name
 	GzipLevel              int

@@ -35,7 +35,7 @@ func (c Code) Text() string {
 	return UnknownServerError.Text()
 }
 
-// Retriable reports whether clients of Kafka 4.3 may send the same request again.
+// Retriable reports whether clients of Kafka 4.4 may send the same request again.
 func (c Code) Retriable() bool {
 	switch c {
 	case BrokerNotAvailable:

@@ -12,8 +12,8 @@ import (
 )
 
 func TestEveryKafkaError(t *testing.T) {
-	if len(kafkaErrors) != 135 {
-		t.Fatalf("Kafka 4.3.1 has 135 error codes, the table %d", len(kafkaErrors))
+	if len(kafkaErrors) != 138 {
+		t.Fatalf("Kafka 4.4.0 has 138 error codes, the table %d", len(kafkaErrors))
 	}
 	for _, want := range kafkaErrors {
 		c := Code(want.code)

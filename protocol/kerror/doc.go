@@ -6,7 +6,7 @@
 //
 // # Invariants
 //
-//  1. Every code of Apache Kafka 4.3 has a constant, with Kafka's name and retriability (kafka_test.go has
+//  1. Every code of Apache Kafka 4.4 has a constant, with Kafka's name and retriability (kafka_test.go has
 //     Kafka's table).
 //  2. No number makes a function panic.
 //

@@ -1,6 +1,6 @@
 package kerror
 
-// kafkaErrors is the table of Kafka 4.3.1: code, name, whether its exception is a RetriableException.
+// kafkaErrors is the table of Kafka 4.4.0: code, name, whether its exception is a RetriableException.
 var kafkaErrors = []struct {
 	code      int16
 	name      string
@@ -141,4 +141,7 @@ var kafkaErrors = []struct {
 	{131, "STREAMS_INVALID_TOPOLOGY_EPOCH", false},
 	{132, "STREAMS_TOPOLOGY_FENCED", false},
 	{133, "SHARE_SESSION_LIMIT_REACHED", true},
+	{134, "GROUP_DELETION_FAILED", false},
+	{135, "STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED", false},
+	{136, "CONTROLLER_ID_NOT_REGISTERED", false},
 }

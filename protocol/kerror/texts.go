@@ -1,6 +1,6 @@
 package kerror
 
-// texts has Kafka 4.3's default messages where kerr has other ones. Clients show them to people.
+// texts has Kafka 4.4's default messages where kerr has other ones. Clients show them to people.
 var texts = map[Code]string{
 	NotLeaderOrFollower:                "For requests intended only for the leader, this error indicates that the broker is not the current leader. For requests intended for any replica, this error indicates that the broker is not a replica of the topic partition.",
 	ReplicaNotAvailable:                "The replica is not available for the requested topic-partition. Produce/Fetch requests and other requests intended only for the leader or follower return NOT_LEADER_OR_FOLLOWER if the broker is not a replica of the topic-partition.",
@@ -23,5 +23,5 @@ var texts = map[Code]string{
 	InvalidRecord:                      "This record has failed the validation on broker and hence will be rejected.",
 	InconsistentVoterSet:               "Indicates that the either the sender or recipient of a voter-only request is not one of the expected voters.",
 	UnknownControllerID:                "This controller ID is not known.",
-	FencedStateEpoch:                   "The share coordinator rejected the request because the share-group state epoch did not match.",
+	FencedStateEpoch:                   "The coordinator rejected the request because the state epoch did not match.",
 }

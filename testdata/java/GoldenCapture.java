@@ -115,7 +115,11 @@ public class GoldenCapture {
         byte[] answer;
         // What a broker shows of a change trails the controller's answer to it: such a step is repeated until its text is there.
         String until = step.path("until").asText();
+        long deadline = System.nanoTime() + 60_000_000_000L;
+        int attempts = 0;
         do {
+        if (attempts++ > 0) Thread.sleep(50);
+        if (System.nanoTime() > deadline) throw new IllegalStateException("the expected response did not come");
         socket.getOutputStream().write(ByteBuffer.allocate(4).putInt(frame.length).array());
         socket.getOutputStream().write(frame);
         socket.getOutputStream().flush();

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -110,11 +111,7 @@ func (d *Draft) retarget() {
 	if d.g.Epoch <= d.g.TargetEpoch || !MayRetarget(d.g.TargetAt, d.now, d.limits.AssignmentInterval) {
 		return
 	}
-	assignor := d.g.Assignor()
-	if assignor == "" {
-		assignor = d.limits.Assignor
-	}
-	next := d.g.target(assignor, d.topics)
+	next := d.g.target(d.assignor(), d.topics)
 	for _, id := range d.g.IDs() {
 		if old, ok := d.g.Target[id]; !ok || !old.equal(next[id]) {
 			d.put(&Fact{Kind: KindTargetMember, Key: id, Target: next[id]})
@@ -122,6 +119,8 @@ func (d *Draft) retarget() {
 	}
 	d.put(&Fact{Kind: KindTarget, Epoch: d.g.Epoch, At: d.now.UnixMilli()})
 }
+
+func (d *Draft) assignor() string { return cmp.Or(d.g.Assignor(), d.limits.Assignor) }
 
 // remove removes a member. The caller must raise the epoch.
 func (d *Draft) remove(id string) {
@@ -150,6 +149,9 @@ func (d *Draft) Expel(why string, ids ...string) {
 		return
 	}
 	d.bump("%s", why)
+	if len(d.g.Members) == 0 { // the next member need not wait for the assignment interval
+		d.put(&Fact{Kind: KindTarget, Epoch: d.g.Epoch})
+	}
 }
 
 // Tombstones deletes everything that is stored of the group.

@@ -140,6 +140,10 @@ func (d *Draft) update(m *Member, p Profile) (changed bool, err error) {
 		d.resolved = p.Pattern
 	}
 	isNew := d.g.Members[m.ID] == nil
+	votes, assignor := !same(old.Assignor, p.Assignor), ""
+	if votes {
+		assignor = d.assignor()
+	}
 	d.put(&Fact{Kind: KindMember, Key: m.ID, Profile: &p})
 	if isNew && m.Epoch != 0 {
 		c := m.Current
@@ -148,7 +152,7 @@ func (d *Draft) update(m *Member, p Profile) (changed bool, err error) {
 	if old.Pattern != p.Pattern {
 		d.dropPattern(old.Pattern)
 	}
-	return !slices.Equal(old.Topics, p.Topics) || old.Pattern != p.Pattern, nil
+	return !slices.Equal(old.Topics, p.Topics) || old.Pattern != p.Pattern || votes && assignor != d.assignor(), nil
 }
 
 // look raises the group's epoch if the members' subscriptions have changed, or the topics to which they

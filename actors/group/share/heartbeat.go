@@ -281,4 +281,7 @@ func (d *Draft) Expel(why, id string) {
 	d.put(&Fact{Kind: KindTargetMember, Key: id, Gone: true})
 	d.put(&Fact{Kind: KindMember, Key: id, Gone: true})
 	d.bump(why)
+	if len(d.g.Members) == 0 { // the next member need not wait for the assignment interval
+		d.put(&Fact{Kind: KindTarget, Epoch: d.g.Epoch})
+	}
 }

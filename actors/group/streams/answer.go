@@ -3,6 +3,7 @@ package streams
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -16,16 +17,16 @@ func answerOf(req *kmsg.StreamsGroupHeartbeatRequest) *kmsg.StreamsGroupHeartbea
 // answer returns the response to a heartbeat. before is the member's state before it. The response contains
 // the member's tasks if they have changed, if the member has joined, or if it reports other ones: the
 // response that assigned them may have been lost.
-func (d *Draft) answer(req *kmsg.StreamsGroupHeartbeatRequest, before *Current, owns *Target, c *Configured) *kmsg.StreamsGroupHeartbeatResponse {
+func (d *Draft) answer(req *kmsg.StreamsGroupHeartbeatRequest, before *Member, owns *Target, c *Configured) *kmsg.StreamsGroupHeartbeatResponse {
 	m := d.g.Members[req.MemberID]
 	r := answerOf(req)
 	r.MemberID, r.MemberEpoch, r.HeartbeatIntervalMillis = m.ID, m.Epoch, int32(d.limits.Heartbeat.Milliseconds())
 	has := &Target{m.Assigned.Active.Tasks(), m.Assigned.Standby, m.Assigned.Warmup}
 	if req.MemberEpoch == 0 || !before.Assigned.equal(&m.Assigned) || owns != nil && !owns.equal(has) {
 		r.ActiveTasks, r.StandbyTasks, r.WarmupTasks = TaskIDs(has.Active), TaskIDs(has.Standby), TaskIDs(has.Warmup)
-		if m.Endpoint != nil {
-			d.next.endpoints++
-		}
+	}
+	if !same(before.Endpoint, m.Endpoint) || m.Endpoint != nil && !before.Assigned.equal(&m.Assigned) {
+		d.next.endpoints++
 	}
 	if req.EndpointInformationEpoch != d.next.endpoints {
 		r.PartitionsByUserEndpoint = d.endpoints(m)
@@ -40,6 +41,9 @@ func (d *Draft) answer(req *kmsg.StreamsGroupHeartbeatRequest, before *Current, 
 	if d.next.shutdown != "" {
 		d.statuses = append(d.statuses, Status{ShutdownApplication, fmt.Sprintf(
 			"Streams group member %s encountered a fatal error and requested a shutdown for the entire application.", d.next.shutdown)})
+	}
+	if req.Version >= 1 {
+		d.statuses = append(d.statuses, d.missingTags(m)...)
 	}
 	for _, s := range d.statuses {
 		x := kmsg.NewStreamsGroupHeartbeatResponseStatus()
@@ -66,6 +70,19 @@ func (d *Draft) stale(m *Member) []Status {
 		return nil
 	}
 	return []Status{{StaleTopology, fmt.Sprintf("The member's topology epoch %d is behind the group's topology epoch %d.", m.TopologyEpoch, d.g.Topology.Epoch)}}
+}
+
+// missingTags returns a status if the member lacks client tags that the group asks for.
+func (d *Draft) missingTags(m *Member) []Status {
+	missing := slices.DeleteFunc(slices.Clone(d.limits.RackTags), func(key string) bool {
+		_, has := slices.BinarySearchFunc(m.Tags, key, func(t Pair, k string) int { return strings.Compare(t.Key, k) })
+		return has
+	})
+	if len(missing) == 0 {
+		return nil
+	}
+	return []Status{{MissingClientTags, "Missing required client tags for rack-aware standby assignment: [" +
+		strings.Join(missing, ", ") + "]. Configure them via 'client.tag.<tagKey>' in your Streams config."}}
 }
 
 // Missing returns the internal topics that must be created before the group can run, as of the last

@@ -27,8 +27,9 @@
 // # Invariants
 //
 //  1. At most one member holds an active task, that is, has it assigned or has not given it back yet. A
-//     process never has two roles of the same task at once.
+//     task is with at most one member of a process.
 //  2. The epochs of the group, the target and every member only rise; target ≤ group, member ≤ target.
+//     A static member that is away has epoch -2 instead.
 //  3. A target has tasks only while the topology is configured. Then every task is active exactly once,
 //     with as many standbys as configured, each in another process, as far as there are processes.
 //  4. Applying the facts of a log in order gives the same group, even if facts that were replaced later are
@@ -38,6 +39,8 @@
 // # Where to change what
 //
 //	assign.go      who gets what
+//	static.go      members that keep their tasks over a restart
+//	reports.go     task offsets and topology descriptions
 //	reconcile.go   when a member may have it
 //	partitions.go  how many partitions internal topics have
 package streams

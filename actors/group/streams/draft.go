@@ -22,6 +22,9 @@ type Limits struct {
 	Heartbeat          time.Duration // streams.heartbeat.interval.ms
 	Session            time.Duration // streams.session.timeout.ms
 	Standbys           int           // streams.num.standby.replicas
+	RackTags           []string      // streams.rack.aware.assignment.tags
+	Descriptions       bool          // members are asked to describe the topology
+	TaskOffsets        bool          // members are asked for the offsets of their tasks
 }
 
 // Memory is what a coordinator remembers of a group between decisions without storing it.
@@ -165,10 +168,17 @@ func (d *Draft) Begin() {
 // Expel removes members that have left or missed a deadline.
 func (d *Draft) Expel(why string, ids ...string) {
 	for _, id := range ids {
-		d.put(&Fact{Kind: KindCurrent, Key: id, Gone: true})
-		d.put(&Fact{Kind: KindTargetMember, Key: id, Gone: true})
-		d.put(&Fact{Kind: KindMember, Key: id, Gone: true})
+		d.remove(id)
 	}
 	d.because("%s", why)
 	d.put(&Fact{Kind: KindGroup, Epoch: d.g.Epoch + 1, Hash: d.g.Hash, Validated: d.g.Validated, Configs: d.g.Configs})
+	if len(d.g.Members) == 0 { // the next member need not wait for the assignment interval
+		d.put(&Fact{Kind: KindTarget, Epoch: d.g.Epoch})
+	}
+}
+
+func (d *Draft) remove(id string) {
+	d.put(&Fact{Kind: KindCurrent, Key: id, Gone: true})
+	d.put(&Fact{Kind: KindTargetMember, Key: id, Gone: true})
+	d.put(&Fact{Kind: KindMember, Key: id, Gone: true})
 }

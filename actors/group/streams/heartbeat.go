@@ -17,14 +17,6 @@ const Leaving = -1
 func Check(req *kmsg.StreamsGroupHeartbeatRequest) error {
 	no := func(text string) error { return consumer.Refuse(kerror.InvalidRequest, "%s", text) }
 	switch {
-	case req.InstanceID != nil:
-		return no("Static membership is not yet supported.")
-	case req.TaskOffsets != nil:
-		return no("TaskOffsets are not supported yet.")
-	case req.TaskEndOffsets != nil:
-		return no("TaskEndOffsets are not supported yet.")
-	case len(req.WarmupTasks) > 0:
-		return no("WarmupTasks are not supported yet.")
 	case req.Topology != nil && slices.ContainsFunc(req.Topology.Subtopologies, func(s kmsg.StreamsGroupHeartbeatRequestTopologySubtopology) bool {
 		return len(s.SourceTopicRegex) > 0
 	}):
@@ -33,6 +25,8 @@ func Check(req *kmsg.StreamsGroupHeartbeatRequest) error {
 		return no("MemberId can't be empty.")
 	case req.Group == "":
 		return no("GroupId can't be empty.")
+	case req.InstanceID != nil && *req.InstanceID == "":
+		return no("InstanceId can't be empty.")
 	case req.RackID != nil && *req.RackID == "":
 		return no("RackId can't be empty.")
 	}
@@ -53,7 +47,7 @@ func Check(req *kmsg.StreamsGroupHeartbeatRequest) error {
 func checkEpoch(req *kmsg.StreamsGroupHeartbeatRequest) error {
 	no := func(text string) error { return consumer.Refuse(kerror.InvalidRequest, "%s", text) }
 	switch {
-	case req.MemberEpoch == -2:
+	case req.MemberEpoch == away && req.InstanceID == nil:
 		return no("InstanceId can't be null.")
 	case req.MemberEpoch < -2:
 		return consumer.Refuse(kerror.InvalidRequest, "MemberEpoch is %d, but must be greater than or equal to -2.", req.MemberEpoch)
@@ -65,6 +59,8 @@ func checkEpoch(req *kmsg.StreamsGroupHeartbeatRequest) error {
 		return no("ActiveTasks must be empty when (re-)joining.")
 	case len(req.StandbyTasks) > 0:
 		return no("StandbyTasks must be empty when (re-)joining.")
+	case len(req.WarmupTasks) > 0:
+		return no("WarmupTasks must be empty when (re-)joining.")
 	case req.Topology == nil:
 		return no("Topology must be non-null when (re-)joining.")
 	}
@@ -90,7 +86,7 @@ func (d *Draft) Heartbeat(req *kmsg.StreamsGroupHeartbeatRequest, who Client) (*
 	if err != nil {
 		return nil, err
 	}
-	before, alone := m.Current, len(d.g.Members) == 0
+	before, alone := *m, len(d.g.Members) == 0
 	changed := d.update(m, profileOf(m.Profile, req, who))
 	if err := d.adopt(req); err != nil {
 		return nil, err
@@ -130,6 +126,12 @@ func (d *Draft) Heartbeat(req *kmsg.StreamsGroupHeartbeatRequest, who Client) (*
 // which is not stored yet.
 func (d *Draft) admit(req *kmsg.StreamsGroupHeartbeatRequest) (*Member, error) {
 	m := d.g.Members[req.MemberID]
+	if old := d.g.Static(req.InstanceID); old != nil && req.MemberEpoch == 0 {
+		return d.replace(old, req.MemberID)
+	}
+	if err := d.g.fence(req); err != nil {
+		return nil, err
+	}
 	switch {
 	case m == nil && req.MemberEpoch != 0:
 		return nil, consumer.Refuse(kerror.UnknownMemberID, "Member %s is not a member of group %s.", req.MemberID, req.Group)
@@ -207,6 +209,12 @@ func (c *Configured) check(owns *Target) error {
 // profileOf returns a member's profile after a heartbeat. What the heartbeat omits stays as it was.
 func profileOf(p Profile, req *kmsg.StreamsGroupHeartbeatRequest, who Client) Profile {
 	p.ClientID, p.ClientHost = who.ID, who.Host
+	if req.InstanceID != nil {
+		p.Instance = req.InstanceID
+	}
+	if req.MemberEpoch == 0 {
+		p.Endpoint = nil
+	}
 	if req.RackID != nil {
 		p.Rack = req.RackID
 	}
@@ -232,11 +240,14 @@ func profileOf(p Profile, req *kmsg.StreamsGroupHeartbeatRequest, who Client) Pr
 	return p
 }
 
-// update stores a member's profile and reports whether it has changed, which must raise the group's epoch.
+// update stores a member's profile and reports whether a change must raise the group's epoch.
 func (d *Draft) update(m *Member, p Profile) bool {
 	if d.g.Members[m.ID] == nil {
 		d.because("member %s (%s) joined", m.ID, p.ClientID)
 	} else if m.Profile.equal(&p) {
+		return false
+	} else if m.Instance != nil && m.assignedAlike(&p) {
+		d.put(&Fact{Kind: KindMember, Key: m.ID, Profile: &p})
 		return false
 	}
 	d.because("member %s (%s) changed its metadata", m.ID, p.ClientID)
@@ -265,6 +276,9 @@ func (d *Draft) adopt(req *kmsg.StreamsGroupHeartbeatRequest) error {
 
 // Leave decides the last heartbeat of a member.
 func (d *Draft) Leave(req *kmsg.StreamsGroupHeartbeatRequest) (*kmsg.StreamsGroupHeartbeatResponse, error) {
+	if err := d.g.fence(req); err != nil {
+		return nil, err
+	}
 	m := d.g.Members[req.MemberID]
 	if m == nil {
 		return nil, consumer.Refuse(kerror.UnknownMemberID, "Member %s is not a member of group %s.", req.MemberID, req.Group)
@@ -272,7 +286,11 @@ func (d *Draft) Leave(req *kmsg.StreamsGroupHeartbeatRequest) (*kmsg.StreamsGrou
 	if req.ShutdownApplication {
 		d.next.shutdown = m.ID
 	}
-	d.Expel("member "+m.ID+" ("+m.ClientID+") left", m.ID)
+	if req.MemberEpoch == away {
+		d.suspend(m)
+	} else {
+		d.Expel("member "+m.ID+" ("+m.ClientID+") left", m.ID)
+	}
 	r := answerOf(req)
 	r.MemberID, r.MemberEpoch = m.ID, req.MemberEpoch
 	return r, nil

@@ -17,6 +17,7 @@ const (
 	MissingInternalTopics        = 3
 	ShutdownApplication          = 4
 	AssignmentDelayed            = 5
+	MissingClientTags            = 6
 	maxNamed                     = 3 // topics that a status lists by name
 	undecided              int32 = 0
 )

@@ -81,6 +81,18 @@ func (w *world) beat(id string) {
 		req.RebalanceTimeoutMillis, req.Topology, req.ProcessID = 1000, wireTopology(), &c.process
 	}
 	req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = TaskIDs(c.owns.Active), TaskIDs(c.owns.Standby), TaskIDs(c.owns.Warmup)
+	if id < "m3" { // static members, which restart now and then
+		req.InstanceID = &id
+		if m := w.g.Members[id]; m != nil && m.Epoch != away && (c.epoch == 0 || !w.calm && w.r.IntN(8) == 0) {
+			req.MemberEpoch, c.epoch = away, 0
+			d := w.draft()
+			if _, err := d.Leave(req); err != nil {
+				w.t.Fatal(err)
+			}
+			w.store(d)
+			return
+		}
+	}
 	d := w.draft()
 	a, err := d.Heartbeat(req, Client{ID: "c", Host: "/h"})
 	if err != nil {
@@ -119,7 +131,7 @@ func (w *world) check() {
 				if process[x] == nil {
 					process[x] = map[string]string{}
 				}
-				if other, ok := process[x][m.Process]; ok {
+				if other, ok := process[x][m.Process]; ok && (other != id || h == &m.Assigned) {
 					w.t.Fatalf("%s and %s of process %s both have something of %v", other, id, m.Process, x)
 				}
 				process[x][m.Process] = id

@@ -66,31 +66,40 @@ func split(has, target Tasks) (keep, drop Tasks) {
 // advance returns the state of a member after its next step. epoch is its epoch if it must first give tasks
 // back.
 func (d *Draft) advance(m *Member, target *Target, owns *Target, epoch int32) Current {
-	keep, drop := newHolding(), newHolding()
+	keep, drop, held := newHolding(), newHolding(), d.g.held()
 	for _, x := range m.Assigned.Active.Tasks().all() {
 		since := m.Assigned.Active[x.Subtopology][x.Partition]
 		if target.Active.has(x) {
 			keep.Active.add(x, since)
 		} else {
 			drop.Active.add(x, since)
+			if target.Standby.has(x) && !held.spare[x][m.Process] { // demoted in place, so that it keeps its state
+				keep.Standby.add(x)
+			}
 		}
 	}
-	keep.Standby, drop.Standby = split(m.Assigned.Standby, target.Standby)
+	for _, x := range m.Assigned.Standby.all() {
+		if target.Standby.has(x) || target.Active.has(x) { // a standby runs until it is promoted
+			keep.Standby.add(x)
+		} else {
+			drop.Standby.add(x)
+		}
+	}
 	keep.Warmup, drop.Warmup = split(m.Assigned.Warmup, target.Warmup)
 	if !drop.empty() && (owns == nil || owns.any(&drop)) {
 		return Current{Epoch: epoch, Previous: m.Epoch, State: Unrevoked, Assigned: keep, Revoking: drop}
 	}
 	next := Current{Epoch: d.g.TargetEpoch, Previous: m.Epoch, State: Stable, Assigned: keep, Revoking: newHolding()}
-	held := d.g.held()
 	for _, x := range target.Active.all() {
 		switch {
 		case keep.Active.has(x):
-		case held.active[x] != nil, held.spare[x][m.Process]:
+		case held.active[x] != nil, held.spare[x][m.Process] && !keep.Standby.has(x):
 			next.State = Unreleased
 		default:
 			next.Assigned.Active.add(x, d.g.TargetEpoch)
 		}
 	}
+	_, next.Assigned.Standby = split(keep.Standby, next.Assigned.Active.Tasks())
 	fill := func(want, have Tasks) {
 		for _, x := range want.all() {
 			switch p := held.active[x]; {

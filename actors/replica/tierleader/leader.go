@@ -213,7 +213,8 @@ func (t *Leader) nextTask(p *Plan, cfg *config.Topic, task *message.TierTask) bo
 		if !t.stuck { // a repair unfolds pages
 			task.Fold = s.Foldable(task.Dir)
 		}
-		if task.Fold == nil && (!t.uploads(cfg) || !p.nextSegment(task)) {
+		if task.Fold == nil && (!t.uploads(cfg) || len(p.dueSegments(max(s.End, p.Start), cfg)) == 0 ||
+			!p.nextSegment(task)) {
 			task.Inherit = s.Inherited(task.Dir)
 			return task.Inherit != nil
 		}
@@ -330,7 +331,7 @@ func (t *Leader) Done(p *Plan, m *message.TierTaskDone) {
 func (t *Leader) figures(p *Plan, cfg *config.Topic) tierFigures {
 	s := p.Tier.Value()
 	f := tierFigures{bytes: s.Bytes()}
-	for _, seg := range p.segmentsFrom(max(s.End, p.CommittedStart)) {
+	for _, seg := range p.dueSegments(max(s.End, p.CommittedStart), cfg) {
 		if seg.Sealed && t.uploads(cfg) {
 			f.lagBytes, f.lagSegments = f.lagBytes+seg.Bytes, f.lagSegments+1
 		}

@@ -120,6 +120,7 @@ func (w *Window) acknowledge(member string, a Ack, renew bool, until time.Time) 
 				r.until = until
 			default:
 				r.op, r.next = w.ops, w.after(r, a.Types[i])
+				r.rejected = r.next == Archiving && a.Types[i] == TypeReject
 				changed = append(changed, Batch{r.First, r.Last, r.next, r.Deliveries})
 			}
 		})
@@ -142,6 +143,8 @@ func (w *Window) after(r *run, typ int8) State {
 		return Acknowledged
 	case TypeRelease:
 		return w.free(r.Deliveries)
+	case TypeReject:
+		return w.failed()
 	}
 	return Archived
 }
@@ -160,7 +163,7 @@ func (w *Window) Commit(op uint64) {
 func (w *Window) Rollback(op uint64) {
 	for i := range w.runs {
 		if r := &w.runs[i]; r.op != 0 && r.op <= op {
-			r.op, r.next = 0, 0
+			r.op, r.next, r.rejected = 0, 0, false
 		}
 	}
 	w.tidy()

@@ -11,6 +11,8 @@
 //	acquired → acknowledged   Acknowledge with accept
 //	acquired → available      Acknowledge with release, Release, Expire; after the last allowed delivery: archived
 //	acquired → archived       Acknowledge with reject or gap, Archive
+//	acquired → archiving      with a dead-letter queue, instead of archived: on reject, and after the last delivery
+//	archiving → archived      Forwarded
 //
 // # Invariants
 //
@@ -21,4 +23,5 @@
 //  4. A member acknowledges only what it has acquired itself. A request is accepted as a whole, or not at
 //     all.
 //  5. The number of deliveries never decreases.
+//  6. Only Forwarded ends the state archiving. DeadLetters has a record only once that state is stored.
 package window

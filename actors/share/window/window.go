@@ -13,6 +13,7 @@ const (
 	Available    State = 0
 	Acquired     State = 1
 	Acknowledged State = 2
+	Archiving    State = 3 // on its way to the dead-letter queue
 	Archived     State = 4
 )
 
@@ -32,10 +33,14 @@ type run struct {
 	until  time.Time
 	op     uint64 // number of the acknowledgement under way; 0: none
 	next   State  // the state after op
+
+	rejected bool // it is, or will be, archiving because a member has rejected it
+	unsaved  bool // it is archiving, and that is not stored yet
 }
 
 func (r *run) alike(o *run) bool {
-	return r.State == o.State && r.Deliveries == o.Deliveries && r.member == o.member && r.until.Equal(o.until) && r.op == o.op && r.next == o.next
+	return r.State == o.State && r.Deliveries == o.Deliveries && r.member == o.member && r.until.Equal(o.until) && r.op == o.op && r.next == o.next &&
+		r.rejected == o.rejected && r.unsaved == o.unsaved
 }
 
 // Window is the state of a share-partition.
@@ -44,6 +49,8 @@ type Window struct {
 	runs  []run
 	limit int16 // maximum number of deliveries of a record
 	ops   uint64
+
+	deadLetters bool
 }
 
 // New returns a window as it was stored. limit is share.delivery.count.limit. Records between the stored
@@ -62,7 +69,8 @@ func New(start int64, stored []Batch, limit int16) *Window {
 		if b.State == Acquired {
 			b.State = Available
 		}
-		w.runs = append(w.runs, run{Batch: b})
+		// The cause is not stored. Kafka infers it like this, too.
+		w.runs = append(w.runs, run{Batch: b, rejected: b.State == Archiving && b.Deliveries < limit})
 		at = b.Last + 1
 	}
 	w.tidy()
@@ -103,9 +111,9 @@ func (w *Window) Complete() (n int32) {
 	return n
 }
 
-// Idle reports whether no records are acquired.
+// Idle reports whether no records are acquired or archiving.
 func (w *Window) Idle() bool {
-	return !slices.ContainsFunc(w.runs, func(r run) bool { return r.State == Acquired })
+	return !slices.ContainsFunc(w.runs, func(r run) bool { return r.State == Acquired || r.State == Archiving })
 }
 
 // tidy moves the start past completed records, and joins neighbours that are alike.
@@ -238,7 +246,7 @@ func (w *Window) lock(first, last int64, t Take) (got []Batch) {
 // free returns the state of a record after a delivery that was not acknowledged.
 func (w *Window) free(deliveries int16) State {
 	if deliveries >= w.limit {
-		return Archived
+		return w.failed()
 	}
 	return Available
 }
@@ -251,6 +259,7 @@ func (w *Window) release(meant func(*run) bool) (changed []Batch) {
 			continue
 		}
 		r.State, r.member, r.until = w.free(r.Deliveries), "", time.Time{}
+		r.unsaved = r.State == Archiving
 		changed = append(changed, r.Batch)
 	}
 	w.tidy()
@@ -314,15 +323,21 @@ func (w *Window) Skip(first, last int64) (changed []Batch) {
 	return changed
 }
 
-// Advance drops everything before an offset, because the log begins there. It reports whether the start has
-// moved.
+// Advance drops everything before an offset, because the log begins there. Records that may need a dead
+// letter stay. It reports whether the offset was after the start.
 func (w *Window) Advance(to int64) (moved bool) {
 	if to <= w.start {
 		return false
 	}
-	w.each(w.start, to-1, func(r *run) { r.Last = r.First - 1 })
-	w.runs = slices.DeleteFunc(w.runs, func(r run) bool { return r.Last < r.First })
-	w.start = to
+	if end := w.End(); to > end {
+		w.runs = append(w.runs, run{Batch: Batch{First: end, Last: to - 1}})
+	}
+	w.each(w.start, to-1, func(r *run) {
+		stays := r.State == Archiving || r.State == Acquired && w.deadLetters
+		if !stays {
+			*r = run{Batch: Batch{r.First, r.Last, Archived, r.Deliveries}}
+		}
+	})
 	w.tidy()
 	return true
 }

@@ -12,7 +12,8 @@ import (
 
 // quickStreams are settings with which members of streams groups are missed soon.
 var quickStreams = []string{"group.streams.min.session.timeout.ms=5000", "group.streams.session.timeout.ms=5000", "group.streams.min.heartbeat.interval.ms=500",
-	"group.streams.heartbeat.interval.ms=500", "group.streams.initial.rebalance.delay.ms=500", "group.streams.num.standby.replicas=1"}
+	"group.streams.heartbeat.interval.ms=500", "group.streams.initial.rebalance.delay.ms=500", "group.streams.num.standby.replicas=1",
+	"group.streams.topology.description.plugin.class=org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"}
 
 // TestStreamsGroup: Kafka Streams with the streams protocol (KIP-1071) counts words exactly once on a
 // cluster, while the application and the brokers are killed. Kafka's tools can list and delete its group.
@@ -48,6 +49,13 @@ func TestStreamsGroup(t *testing.T) {
 		})
 		contains(run("kafka-streams-groups", "--describe", "--group", "word-count"), "lines", "word-count-words-repartition")
 		contains(run("kafka-streams-groups", "--describe", "--group", "word-count", "--members"), "ACTIVE:", "STANDBY:")
+		e2e.Eventually(t, time.Minute, "the topology is described", func() error {
+			out, err := e2e.Java(t, time.Minute, "", "kafka-streams-groups", "--bootstrap-server", c.Bootstrap(), "--describe", "--group", "word-count", "--topology")
+			if !strings.Contains(out, "KSTREAM-SOURCE") {
+				return fmt.Errorf("%v: %s", err, out)
+			}
+			return nil
+		})
 	}, "group.protocol=streams")
 	e2e.Eventually(t, 30*time.Second, "the group is empty", func() error {
 		if out := run("kafka-streams-groups", "--describe", "--group", "word-count", "--state"); !strings.Contains(out, "Empty") {

@@ -42,7 +42,7 @@ func TestClientTelemetry(t *testing.T) {
 	e2e.StartJava(t, "kafka-producer-perf-test", "--topic", "measured", "--num-records", "100000", "--record-size", "10", "--throughput", "50",
 		"--producer-props", "bootstrap.servers="+n.Addr, "client.id=seen-java")
 	t.Run("java", func(t *testing.T) {
-		e2e.AwaitSeries(t, n, `kafka_client_producer_record_send_total\{client_id="seen-java",client_instance_id="[\w-]{22}",client_software_name="apache-kafka-java",client_software_version="4.3.1"\} [1-9]`)
+		e2e.AwaitSeries(t, n, `kafka_client_producer_record_send_total\{client_id="seen-java",client_instance_id="[\w-]{22}",client_software_name="apache-kafka-java",client_software_version="4.4.0"\} [1-9]`)
 	})
 	t.Run("franz-go", func(t *testing.T) {
 		cl := e2e.Client(t, []string{n.Addr}, kgo.ClientID("seen-franz"), kgo.DefaultProduceTopic("measured"))

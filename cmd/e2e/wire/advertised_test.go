@@ -38,6 +38,9 @@ func TestAdvertisedRanges(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if want.(*kmsg.ApiVersionsResponse).ErrorCode != 0 {
+			continue
+		}
 		if asked[x.Version] = x; kafka[x.Version] == nil {
 			kafka[x.Version] = map[int16]kmsg.ApiVersionsResponseApiKey{}
 		}
@@ -48,7 +51,7 @@ func TestAdvertisedRanges(t *testing.T) {
 			levels[f.Name] = f
 		}
 	}
-	if len(asked) != 5 {
+	if len(asked) != 6 {
 		t.Fatalf("ApiVersions was recorded in %d versions", len(asked))
 	}
 	for version, x := range asked {
@@ -62,7 +65,7 @@ func TestAdvertisedRanges(t *testing.T) {
 			t.Fatal(err)
 		}
 		ours := got.(*kmsg.ApiVersionsResponse)
-		if len(ours.ApiKeys) != len(api.Keys()) {
+		if len(ours.ApiKeys) != len(api.Keys()) || len(ours.ApiKeys) != len(kafka[version]) {
 			t.Errorf("%d APIs", len(ours.ApiKeys))
 		}
 		for _, f := range ours.FinalizedFeatures {

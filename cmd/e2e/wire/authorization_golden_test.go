@@ -267,10 +267,10 @@ func (p *accessPlay) prepare() {
 	grant(allowedHost, "cluster", "literal", "kafka-cluster", "all", "allow")
 	for _, resource := range []string{"topic", "group", "transactional_id"} {
 		grant(allowedHost, resource, "literal", "*", "all", "allow")
-		grant(partlyHost, resource, "prefixed", "ok", "all", "allow")
+		grant(partlyHost+"/32", resource, "prefixed", "ok", "all", "allow")
 		grant(partlyHost, resource, "prefixed", "see", "describe", "allow")
 		grant(partlyHost, resource, "prefixed", "no-", "all", "allow")
-		grant(partlyHost, resource, "prefixed", "n", "all", "deny")
+		grant(deniedHost+"/31", resource, "prefixed", "n", "all", "deny")
 	}
 	grant(partlyHost, "topic", "literal", "make-t", "create", "allow")
 	p.until(allowedHost, accessRequest{kmsg.CreateACLs, `{"Creations":[` + strings.Join(acls, ",") + `]}`},

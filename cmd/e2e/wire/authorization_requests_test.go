@@ -1,6 +1,8 @@
 package wire
 
 import (
+	"strings"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -37,6 +39,15 @@ const (
 	topology = `"Topology":{"Subtopologies":[{"SubtopologyID":"0","SourceTopics":["ok-t","no-t"]}]}`
 )
 
+// aclsFrom returns a request that creates an ACL for each host.
+func aclsFrom(hosts ...string) string {
+	var acls []string
+	for _, host := range hosts {
+		acls = append(acls, "{"+strings.Replace(someACL, "*", host, 1)+"}")
+	}
+	return `{"Creations":[` + strings.Join(acls, ",") + `]}`
+}
+
 var accessRequests = []accessRequest{
 	{kmsg.Produce, `{` + produceTopics + `}`},
 	{kmsg.Fetch, `{` + fetchTopics + `}`},
@@ -65,7 +76,8 @@ var accessRequests = []accessRequest{
 		`"Transactions":[{` + staleProducer + `,` + eachIndex + `}]}`},
 	{kmsg.AddOffsetsToTxn, `{` + staleProducer + `,"Group":"$g"}`},
 	{kmsg.TxnOffsetCommit, `{` + staleProducer + `,"Group":"$g","Generation":-1,` +
-		`"Topics":[{"Topic":"see-missing","Partitions":[{}]},{"Topic":"ok-missing","Partitions":[{}]}]}`},
+		`"Topics":[{"Topic":"see-missing","TopicID":$id(see-missing),"Partitions":[{}]},` +
+		`{"Topic":"ok-missing","TopicID":$id(ok-missing),"Partitions":[{}]}]}`},
 	{kmsg.EndTxn, `{` + staleProducer + `}`},
 	{kmsg.WriteTxnMarkers, `{"Markers":[{"ProducerID":7,"Topics":[{"Topic":"ok-missing","Partitions":[0]}]}]}`},
 	{kmsg.DescribeTransactions, `{"TransactionalIDs":["ok-open","see-none","no-open"]}`},
@@ -77,6 +89,8 @@ var accessRequests = []accessRequest{
 	{kmsg.CreateACLs, `{"Creations":[{` + someACL + `},` +
 		`{"ResourceType":"cluster","ResourceName":"mine","ResourcePatternType":"literal",` + someACLEntry + `},` +
 		`{"ResourceType":"topic","ResourceName":"","ResourcePatternType":"literal",` + someACLEntry + `}]}`},
+	{kmsg.CreateACLs, aclsFrom("192.0.2.0/24", "192.0.2.7/24", "2001:db8::/32", "192.0.2.0/33", "name/8", "192.0.2.0/",
+		"::ffff:192.0.2.0/120", "")},
 	{kmsg.DeleteACLs, `{"Filters":[{` + someACL + `}]}`},
 	{kmsg.DescribeConfigs, `{"Resources":[<{"ResourceType":"topic","ResourceName":"$t","ConfigNames":["none"]}>,` +
 		`{"ResourceType":"group_config","ResourceName":"$g","ConfigNames":["none"]},` +
@@ -100,6 +114,8 @@ var accessRequests = []accessRequest{
 	{kmsg.DescribeCluster, `{"IncludeClusterAuthorizedOperations":true}`},
 	{kmsg.UpdateFeatures,
 		`{"ValidateOnly":true,"FeatureUpdates":[{"Feature":"none","MaxVersionLevel":1,"UpgradeType":1}]}`},
+	{kmsg.UnregisterController, `{"ControllerID":99}`},
+	{kmsg.StreamsGroupTopologyDescriptionUpdate, `{` + unknownMember + `}`},
 	{kmsg.UnregisterBroker, `{"BrokerID":99}`},
 	{kmsg.AddRaftVoter, `{"ClusterID":"another","VoterID":99}`},
 	{kmsg.RemoveRaftVoter, `{"ClusterID":"another","VoterID":99}`},
@@ -145,6 +161,8 @@ var restrictedRequests = []struct {
 	{0, accessRequest{kmsg.Produce, `{"TransactionID":"no-x","Acks":-1,"TimeoutMillis":9000,` +
 		`"Topics":[{"Topic":"ok-t","TopicID":$id(ok-t),"Partitions":[{"Records":"$txnbatch"}]}]}`}},
 	{0, accessRequest{kmsg.Fetch, `{"ReplicaID":7,` + fetchTopics + `}`}},
+	{6, accessRequest{kmsg.TxnOffsetCommit, `{` + staleProducer + `,"Group":"$g","Generation":-1,` +
+		`"Topics":[<{"TopicID":$id,"Partitions":[{"Partition":9}]}>]}`}},
 	{15, accessRequest{kmsg.Fetch, `{"ReplicaState":{"ID":7},` + fetchTopics + `}`}},
 	{2, accessRequest{kmsg.OffsetFetch, `{"Group":"$g","Groups":[{"Group":"$g","MemberEpoch":-1}]}`}},
 	{1, accessRequest{kmsg.FindCoordinator,

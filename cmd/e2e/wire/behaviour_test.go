@@ -88,7 +88,7 @@ func TestVoters(t *testing.T) {
 	}
 	_, directory, _ := strings.Cut(string(meta), "directory.id=")
 	remove := []string{"--bootstrap-server", c.Bootstrap(), "remove-controller", "--controller-id", fmt.Sprint(leader.ID), "--controller-directory-id", strings.TrimSpace(directory)}
-	if out, err := e2e.Java(t, time.Minute, "", "kafka-metadata-quorum", remove...); err != nil || !strings.Contains(out, "Removed") {
+	if out, err := e2e.Java(t, time.Minute, "", "kafka-metadata-quorum", append(remove, "--unregister")...); err != nil || !strings.Contains(out, "Removed") {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	out, err := e2e.Java(t, time.Minute, "", "kafka-metadata-quorum", "--bootstrap-server", c.Bootstrap(), "describe", "--replication")

@@ -35,10 +35,10 @@ var goldenShown = func() int {
 }()
 
 // golden is the suffix of the files with Apache Kafka's answers. An area is a scenario, testdata/wire/AREA.json, its recorded
-// exchanges, AREA.kafka-4.3.1.jsonl, and, where it needs more than goldenConfigs, AREA.properties; AREA.kafka.properties is for
+// exchanges, AREA.kafka-4.4.0.jsonl, and, where it needs more than goldenConfigs, AREA.properties; AREA.kafka.properties is for
 // Apache Kafka alone. Each area is played against a
 // broker of its own.
-const golden = ".kafka-4.3.1.jsonl"
+const golden = ".kafka-4.4.0.jsonl"
 
 // goldenConfigs are those of both brokers.
 var goldenConfigs = []string{"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=5", "auto.create.topics.enable=false"}
@@ -346,6 +346,10 @@ func mask(api string, resp kmsg.Response) {
 		if text, ok := v.Interface().(*string); ok && text != nil && name == "ErrorMessage" {
 			s := whose.ReplaceAllString(*text, "$1=x")
 			v.Set(reflect.ValueOf(&s))
+		}
+		// Which of two members gets which partition depends on the hash of the random topic id in Kafka.
+		if parts, ok := v.Interface().([]int32); ok && len(parts) == 1 && strings.HasPrefix(api, "ShareGroup") {
+			parts[0] = 0
 		}
 		if !names[name] || !v.CanSet() {
 			return

@@ -53,6 +53,12 @@ func toCoordinator(t *testing.T, cl *kgo.Client, req kmsg.Request) (kmsg.Respons
 
 func streamsProofs() map[string]proof {
 	return map[string]proof{
+		"group.streams.rack.aware.assignment.tags": {run: func(t *testing.T) {
+			r := beat1071(t, standalone(t, "group.streams.rack.aware.assignment.tags=zone"), "a", 0)
+			if n := len(r.Status); n == 0 || r.Status[n-1].StatusCode != 6 { // MISSING_CLIENT_TAGS
+				t.Errorf("%+v", r.Status)
+			}
+		}},
 		"group.streams.assignment.interval.ms": {run: func(t *testing.T) {
 			for interval, epoch := range map[int]int32{0: 3, 60_000: 2} {
 				cl := standalone(t, fmt.Sprint("group.streams.assignment.interval.ms=", interval), "group.streams.initial.rebalance.delay.ms=0")

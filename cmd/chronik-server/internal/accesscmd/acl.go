@@ -89,7 +89,7 @@ func aclOptions(more ...command.Option) []command.Option {
 		command.Once("user", "User:NAME", "a user, as the owner of tokens"),
 		command.Bool("cluster", "the cluster"),
 		command.Bool("prefixed", "the names are prefixes"),
-		command.Once("host", "IP", "only from this address (default for add: any)"),
+		command.Once("host", "IP", "only from this address or CIDR range (default for add: any)"),
 		command.Bool("allow", "the permission is Allow (default for add)"),
 		command.Bool("deny", "the permission is Deny"),
 	}, more...)
@@ -183,10 +183,10 @@ func aclsToAdd(c *cli.Context) (acls []acl.ACL, err error) {
 			a.Permission = acl.Deny
 		}
 		if f.Host != nil && *f.Host != acl.Wildcard {
-			if _, err := netip.ParseAddr(*f.Host); err != nil {
-				return nil, term.Usage("--host: %q is not an IP address; names and ranges never match a client", *f.Host)
-			}
 			a.Host = *f.Host
+			if _, err := netip.ParseAddr(a.Host); err != nil && !a.HasRange() {
+				return nil, term.Usage("--host: %q is not an IP address or range; names never match a client", *f.Host)
+			}
 		}
 		if a.Name != acl.Wildcard && strings.HasSuffix(a.Name, "*") && a.Resource == acl.Topic {
 			return nil, term.Usage("--topic: * is a wildcard only on its own; use --prefixed for names that begin alike")

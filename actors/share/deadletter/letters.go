@@ -1,0 +1,165 @@
+package deadletter
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"chronik/actors/cluster"
+	"chronik/actors/share/window"
+	"chronik/protocol/batch"
+	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+)
+
+// batchBytes is the size beyond which a batch gets no further letter, and how much of the source is read at a time.
+const batchBytes = 1 << 20
+
+var errNoTopic = errors.New("the topic does not exist")
+
+// destination returns a topic and its configuration, if it may take dead letters.
+func destination(im *cluster.Image, b *config.Broker, name string) (*cluster.Topic, *config.Topic, error) {
+	t := im.Topics[name]
+	switch prefix := b.Groups.Share.DeadLetterPrefix; {
+	case strings.HasPrefix(name, "__"):
+		return nil, nil, errors.New("names that start with __ are reserved")
+	case !strings.HasPrefix(name, prefix):
+		return nil, nil, fmt.Errorf("the name must start with %q (%s)", prefix, config.DeadLetterPrefix)
+	case t == nil || len(t.Partitions) == 0:
+		return nil, nil, errNoTopic
+	}
+	cfg, _ := config.EffectiveTopic(t.Configs, b) // valid despite an error
+	if !cfg.DeadLetters {
+		return nil, nil, fmt.Errorf("the topic lacks %s=true", config.DeadLetterEnable)
+	}
+	return t, cfg, nil
+}
+
+// composer makes one batch of the first letters of a job.
+type composer struct {
+	source kafka.TopicPartition
+	group  string
+	rules  batch.Options // of the destination
+	limit  int           // of the batch's size before compression
+
+	due    []window.DeadLetters
+	last   int64 // offset of the last letter in the batch
+	copied int   // letters with their records' keys and values
+	full   bool
+	batch  *batch.Builder
+}
+
+func newComposer(j *Job, source string, to kafka.TopicPartition, cfg *config.Topic, now int64, limit int64) *composer {
+	c := &composer{source: kafka.TopicPartition{Topic: source, Partition: kafka.PartitionIndex(j.Index)}, group: j.Group,
+		due: j.Letters, last: -1, batch: batch.NewBuilder(batch.Params{}),
+		limit: int(min(limit, int64(cfg.MaxMessageBytes), cmp.Or(cfg.SegmentBytes, limit))),
+		rules: batch.Options{Partition: to, Version: math.MaxInt16, Now: kafka.Timestamp(now),
+			MaxBytes: cfg.MaxMessageBytes, Compression: batch.KeepCodec, KeysRequired: cfg.Compact}}
+	if codec, ok := batch.ParseCodec(cfg.CompressionType); ok && codec != batch.KeepCodec && codec != batch.Uncompressed {
+		c.rules.Compression, c.rules.Level = codec, cfg.CompressionLevel()
+		c.limit -= c.limit/64 + 64 // a codec makes random data grow
+	}
+	return c
+}
+
+// next returns the offset of the next letter, or math.MaxInt64 if the batch takes no more.
+func (c *composer) next() int64 {
+	if c.full || len(c.due) == 0 {
+		return math.MaxInt64
+	}
+	return max(c.last+1, c.due[0].First)
+}
+
+// add adds the next letter if there is room. It has only headers if original is nil or fits in no batch.
+func (c *composer) add(original *batch.Record) {
+	offset, cause := c.next(), "Offset delivery count exceeded the threshold."
+	if c.due[0].Rejected {
+		cause = "Offset rejected by client."
+	}
+	headers := []batch.RecordHeader{
+		{Key: "__dlq.errors.topic", Value: []byte(c.source.Topic)},
+		{Key: "__dlq.errors.partition", Value: strconv.AppendInt(nil, int64(c.source.Partition), 10)},
+		{Key: "__dlq.errors.offset", Value: strconv.AppendInt(nil, offset, 10)},
+		{Key: "__dlq.errors.group", Value: []byte(c.group)},
+		{Key: "__dlq.errors.delivery.count", Value: strconv.AppendInt(nil, int64(c.due[0].Deliveries), 10)},
+		{Key: "__dlq.errors.message", Value: []byte(cause)},
+	}
+	size := 24 // at least the record's lengths and deltas
+	for _, h := range headers {
+		size += 4 + len(h.Key) + len(h.Value)
+	}
+	var key, value []byte
+	copies := original != nil && batch.HeaderSize+size+len(original.Key)+len(original.Value) <= c.limit
+	if copies {
+		key, value = original.Key, original.Value
+	}
+	if c.batch.Count() > 0 && c.batch.Size()+size+len(key)+len(value) > min(c.limit, batchBytes) {
+		c.full = true
+		return
+	}
+	c.batch.Add(c.rules.Now, key, value, headers...)
+	c.last = offset
+	if copies {
+		c.copied++
+	}
+	if offset == c.due[0].Last {
+		c.due = c.due[1:]
+	}
+}
+
+// headersOnly adds the letters below an offset without their records.
+func (c *composer) headersOnly(below int64) {
+	for c.next() < below {
+		c.add(nil)
+	}
+}
+
+// copyFrom adds the letters up to the end of some batches, which were read from the first letter's offset on.
+func (c *composer) copyFrom(parts [][]byte) error {
+	for _, part := range parts {
+		for h, raw := range batch.Split(part) {
+			end := int64(h.LastOffset()) + 1
+			if c.next() < end && !h.Control() {
+				if err := c.copyBatch(raw, end); err != nil {
+					return fmt.Errorf("cannot read the batch at offset %d: %w", h.BaseOffset, err)
+				}
+			}
+			c.headersOnly(end)
+		}
+	}
+	return nil
+}
+
+func (c *composer) copyBatch(raw []byte, end int64) error {
+	for r, err := range batch.SmallRecords(raw, max(c.limit, batchBytes)) {
+		if err != nil {
+			return err
+		}
+		c.headersOnly(int64(r.Offset))
+		if c.next() == int64(r.Offset) {
+			c.add(&r)
+		}
+		if c.next() >= end {
+			break
+		}
+	}
+	return nil
+}
+
+// finish returns the batch, checked and compressed like one of a producer.
+func (c *composer) finish() ([]byte, error) {
+	if c.batch.Count() == 0 {
+		return nil, fmt.Errorf("offset %d is not readable yet", c.next())
+	}
+	raw, _, fault := batch.Validate(c.batch.Build(), &c.rules)
+	switch {
+	case fault == nil:
+		return raw, nil
+	case len(fault.Records) > 0:
+		return nil, errors.New(fault.Records[0].Text)
+	}
+	return nil, fault
+}

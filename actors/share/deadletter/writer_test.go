@@ -1,0 +1,68 @@
+package deadletter
+
+import (
+	"testing"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"chronik/actors/actortest/stage"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/batch"
+	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+	"chronik/wal"
+)
+
+// staged returns a writer on a node with one topic, whose groups have no dead-letter topic.
+func staged(t *testing.T, topic *cluster.Topic) (*stage.Stage, *writer) {
+	s := stage.New(t, 2)
+	s.Peers()
+	s.Node.Metrics = metrics.NewSet()
+	topic.Partitions = []*cluster.Partition{{Group: 2}}
+	s.Node.View.Publish(&cluster.Image{Topics: map[string]*cluster.Topic{topic.Name: topic},
+		ByID: map[kafka.TopicID]*cluster.Topic{{}: topic}, ByGroup: map[wal.GroupID]cluster.PartitionRef{2: {Topic: topic}}})
+	return s, NewWriter(s.Node).(*writer)
+}
+
+func submit(s *stage.Stage, w *writer, group string) {
+	j := jobFor(group, 0)
+	j.PID, j.Log = s.Self(), 2
+	s.Hand(w, j)
+}
+
+func TestOneGroupGetsHalfOfTheJobs(t *testing.T) {
+	s, w := staged(t, &cluster.Topic{})
+	for i, group := range []string{"a", "b", "c"} {
+		for range 20 {
+			submit(s, w, group)
+		}
+		if want := min((i+1)*maxActive/2, maxActive); len(w.active) != want {
+			t.Fatalf("%d jobs of %d groups are active", len(w.active), i+1)
+		}
+	}
+}
+
+func TestStaleMetadataDiscardsNothing(t *testing.T) {
+	s, w := staged(t, &cluster.Topic{})
+	submit(s, w, "g")
+	barrier := stage.Sent[message.MetaCommand](s)
+	s.Hand(w, &message.MetaCommandReply{Answered: message.Answered{Token: barrier.Token}, Reason: kerror.RequestTimedOut})
+	if r := stage.Sent[Result](s); r == nil || r.Err == nil {
+		t.Fatalf("%+v", r)
+	}
+}
+
+func TestLeaderChecksTheTopic(t *testing.T) {
+	for _, c := range []struct {
+		name, enabled string
+		appends       bool
+	}{{"dlq.a", "true", true}, {"dlq.a", "false", false}, {"__consumer_offsets", "true", false}} {
+		s, w := staged(t, &cluster.Topic{Name: c.name, Configs: map[string]string{config.DeadLetterEnable: c.enabled}})
+		s.Hand(w, &message.PeerShare{DeadLetters: 2, Body: batch.Build(batch.Params{}, []batch.Record{{}})})
+		if got := stage.Sent[message.AppendBatch](s); (got != nil) != c.appends || c.appends && got.Acks != -1 {
+			t.Errorf("%+v: %+v", c, got)
+		}
+	}
+}
