@@ -73,3 +73,7 @@ func (l *Link) meshed() bool {
 	return l.state == up && l.theirs.Replica != 0 && l.mine.Replica != 0 && (l.probe.theirs != nil ||
 		l.o.Node.View.Image().AtLeast(cluster.Level4) && l.theirs.Row.Supports.MaxLevel() >= cluster.Level4)
 }
+
+func (l *Link) now() time.Duration { return l.o.Node.Env.Clock.Monotonic() }
+
+func (l *Link) enter(s state) { l.state, l.since = s, l.now() }

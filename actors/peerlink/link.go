@@ -214,10 +214,6 @@ func (l *Link) Receive(ctx actor.Context) {
 	}
 }
 
-func (l *Link) now() time.Duration { return l.o.Node.Env.Clock.Monotonic() }
-
-func (l *Link) enter(s state) { l.state, l.since = s, l.now() }
-
 // post sends a message from any goroutine.
 func (l *Link) post(to *actor.PID, m any) { l.o.Node.Runtime.System.Root.Send(to, m) }
 
