@@ -15,7 +15,7 @@ func resolveAsJava(p map[string]string) error {
 		return err
 	}
 	protocol := config.SecurityProtocol(strings.ToUpper(p["security.protocol"]))
-	if !protocol.SASL() || p["sasl.jaas.config"]+p["sasl.username"] != "" {
+	if !protocol.SASL() || p["sasl.jaas.config"]+p["sasl.username"]+p["sasl.password"]+p["sasl.kerberos.keytab"] != "" {
 		return nil
 	}
 	modules, err := g.LoginModules("KafkaClient")

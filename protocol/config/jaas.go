@@ -1,9 +1,7 @@
 package config
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"regexp"
@@ -102,47 +100,81 @@ func (l *loader) jaas() {
 	}
 }
 
+// listenerJAAS fails only for GSSAPI, which needs a keytab. The other mechanisms work without the file, as they did in
+// the releases that ignored it.
 func (l *loader) listenerJAAS(x Listener) error {
 	name, enabled := strings.ToLower(x.Name), x.Setting(keyMechanism).List()
 	byDefault := len(enabled) == 0
 	if byDefault {
 		enabled = []string{sasl.GSSAPI} // Kafka's default
 	}
-	wanted := slices.DeleteFunc(enabled, func(m string) bool {
-		return strings.HasPrefix(m, "SCRAM") || x.MechanismSetting(m, keyJAAS) != x.Setting(keyJAAS)
-	})
+	var wanted []string
+	for _, mechanism := range enabled {
+		switch shared := x.Setting(keyJAAS); {
+		case strings.HasPrefix(mechanism, "SCRAM"), x.MechanismSetting(mechanism, keyJAAS) != shared:
+		case configuresServer(shared.Value, mechanism):
+			l.notice(slog.LevelWarn, "setting overrides the JAAS file, unlike in Kafka; remove one of them",
+				slog.String("setting", shared.Name), slog.String("listener", x.Name))
+		default:
+			wanted = append(wanted, mechanism)
+		}
+	}
 	if len(wanted) == 0 {
 		return nil
 	}
-	modules, err := l.given.LoginModules(name+".KafkaServer", "KafkaServer")
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if len(modules) == 0 { // the variable may be meant for a client
-		l.notice(slog.LevelWarn, "the JAAS file of KAFKA_OPTS is missing or has no KafkaServer section; correct it, "+
+	modules, err := l.given.serverModules(name)
+	if err != nil {
+		if !byDefault && slices.Contains(wanted, sasl.GSSAPI) { // package auth refuses a listener without mechanisms
+			return fmt.Errorf("listener %s: %w", x.Name, err)
+		}
+		l.notice(slog.LevelWarn, "ignoring the JAAS file of KAFKA_OPTS, so its users cannot log in; correct it, "+
 			"or use sasl.jaas.config or --initial-users-file",
-			slog.String("file", l.given.jaasFile()), slog.String("listener", x.Name))
+			slog.String("listener", x.Name), slog.String("error", err.Error()))
+	}
+	for _, mechanism := range wanted {
+		if m := modules[mechanism]; m != nil {
+			l.keep(listenerPrefix+name+"."+strings.ToLower(mechanism)+"."+keyJAAS, m.Config())
+		}
+	}
+	if byDefault && modules[sasl.GSSAPI] != nil {
+		l.keep(listenerPrefix+name+"."+keyMechanism, sasl.GSSAPI)
+	}
+	return nil
+}
+
+// serverOptions has the prefix of the options that a node reads from each mechanism's login module.
+var serverOptions = map[string]string{sasl.Plain: "user_", sasl.GSSAPI: "keyTab", sasl.OAuthBearer: "ssl.truststore."}
+
+// configuresServer reports whether a value of sasl.jaas.config is more than a client's login.
+func configuresServer(text, mechanism string) bool {
+	m, err := sasl.ParseJAAS(text)
+	prefix, known := serverOptions[mechanism]
+	return err == nil && known &&
+		slices.ContainsFunc(sortedKeys(m.Options), func(key string) bool { return strings.HasPrefix(key, prefix) })
+}
+
+// serverModules returns a listener's login modules by mechanism. A custom module could restrict the others, so it
+// invalidates its whole section.
+func (g Given) serverModules(listener string) (map[string]*sasl.LoginModule, error) {
+	modules, err := g.LoginModules(listener+".KafkaServer", "KafkaServer")
+	if err != nil {
+		return nil, err
+	}
+	if len(modules) == 0 {
+		return nil, fmt.Errorf("JAAS file %s has no KafkaServer section", g.jaasFile())
 	}
 	merged := map[string]*sasl.LoginModule{}
 	for _, m := range slices.Backward(modules) { // the first module with an option decides
 		mechanism := loginModules[m.Package+m.Class]
 		switch {
 		case mechanism == "":
-			return fmt.Errorf("JAAS file %s: Java login modules cannot be loaded; use only %s for listener %s",
-				l.given.jaasFile(), strings.Join(sortedKeys(loginModules), ", "), x.Name)
+			return nil, fmt.Errorf("JAAS file %s: Java login modules cannot be loaded; use only %s",
+				g.jaasFile(), strings.Join(sortedKeys(loginModules), ", "))
 		case merged[mechanism] == nil:
 			merged[mechanism] = m
 		default:
 			maps.Copy(merged[mechanism].Options, m.Options)
 		}
 	}
-	for _, mechanism := range wanted {
-		if m := merged[mechanism]; m != nil {
-			l.keep(listenerPrefix+name+"."+strings.ToLower(mechanism)+"."+keyJAAS, m.Config())
-		}
-	}
-	if byDefault && merged[sasl.GSSAPI] != nil {
-		l.keep(listenerPrefix+name+"."+keyMechanism, sasl.GSSAPI)
-	}
-	return nil
+	return merged, nil
 }

@@ -64,11 +64,36 @@ func TestSecretsAsInKafka(t *testing.T) {
 }
 
 func TestJAASPrecedence(t *testing.T) {
-	for prefix, want := range map[string]string{"": "file", "listener.name.sasl_ssl.": "file",
-		"listener.name.sasl_ssl.plain.": "setting"} {
-		s, _ := mustLoad(t, withSecrets("KafkaServer { PLAIN user_a=file; };", prefix+keyJAAS+"=X required user_a=setting;"))
-		if got := loginOption(s, sasl.Plain, "user_a"); got != want {
-			t.Errorf("%q: the password is from the %s", prefix, got)
+	for _, c := range []struct{ prefix, option, want string }{
+		{"", "username", "file"},
+		{"", "user_a", "setting"},
+		{"listener.name.sasl_ssl.", "user_a", "setting"},
+		{"listener.name.sasl_ssl.plain.", "user_a", "setting"},
+		{"listener.name.sasl_ssl.plain.", "username", ""},
+	} {
+		s, _ := mustLoad(t, withSecrets("KafkaServer { PLAIN user_a=file; };",
+			c.prefix+keyJAAS+"=PlainLoginModule required "+c.option+"=setting;"))
+		if got := loginOption(s, sasl.Plain, "user_a"); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
+func TestUnusableJAASFileStopsOnlyKerberos(t *testing.T) {
+	const kerberos = keyMechanism + "=GSSAPI\n"
+	for _, file := range []string{"KafkaServer { PLAIN user_a=hush", `KafkaServer { PLAIN user_a="${hush}"; };`,
+		"KafkaServer { x.Custom required; PLAIN user_a=hush; };"} {
+		s, _ := mustLoad(t, withSecrets(file, ""))
+		warnings := noticesAt(s, slog.LevelWarn)
+		wantWords(t, file, warnings, "ignoring the JAAS file")
+		if loginOption(s, sasl.Plain, "user_a") != "" || strings.Contains(warnings, "hush") {
+			t.Errorf("%s: the password is used or shown: %s", file, warnings)
+		}
+		for lines, starts := range map[string]bool{"listeners=PLAINTEXT://:9092": true, kerberos: false,
+			keyMechanism + "=OAUTHBEARER,SCRAM-SHA-512": true, kerberos + keyJAAS + "=Krb5LoginModule required keyTab=k;": true} {
+			if _, err := Load(withSecrets(file, lines)); (err == nil) != starts {
+				t.Errorf("%s with %s: %v", file, lines, err)
+			}
 		}
 	}
 }
