@@ -77,10 +77,7 @@ func (c *Connection) admitUser() bool {
 
 // admitAddress closes a new connection that exceeds a limit of its address or listener, or the node's connection rate.
 func (c *Connection) admitAddress() bool {
-	err := c.client.Throttle.Admit(c.client.Address())
-	if err == nil {
-		err = c.client.Throttle.AdmitListener(c.client.Listener)
-	}
+	err := c.client.Throttle.Admit(c.client.Address(), c.client.Listener)
 	if err == nil {
 		return true
 	}

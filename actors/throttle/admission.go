@@ -14,9 +14,10 @@ import (
 // maxAdmissionWait is how long a new connection may be delayed for a rate before it is refused instead.
 const maxAdmissionWait = time.Second
 
-// Admit counts a new connection against the limits of its address and the node's connection rate. It may mute the
-// connection for a moment. An error means that the connection must be closed.
-func (c *Client) Admit(addr string) error {
+// Admit counts a new connection against the limits of its address, its listener and the node, in that order, so that a
+// flood which one of them refuses does not use up the next one's rate. It may mute the connection for a moment.
+// An error means that the connection must be closed.
+func (c *Client) Admit(addr, listener string) error {
 	a := &c.config().Access
 	limit, ok := a.ConnectionsByIP[addr]
 	if !ok {
@@ -29,6 +30,9 @@ func (c *Client) Admit(addr string) error {
 	if !c.admitAtRate(c.view.Image().Rules().Quotas.FindIP(addr)) {
 		return errors.New("the connection_creation_rate quota of this address is exceeded")
 	}
+	if err := c.admitListener(listener); err != nil {
+		return err
+	}
 	if a.ConnectionRate < math.MaxInt32 &&
 		!c.admitAtRate(quota.NewLimit(quota.Connection, quota.Entity{}, float64(a.ConnectionRate))) {
 		return errors.New("max.connection.creation.rate is exceeded")
@@ -36,8 +40,7 @@ func (c *Client) Admit(addr string) error {
 	return nil
 }
 
-// AdmitListener is Admit for the limits of the connection's listener.
-func (c *Client) AdmitListener(name string) error {
+func (c *Client) admitListener(name string) error {
 	limits := c.config().Access.Listener(name)
 	c.listener = &name
 	if c.shared.byListener.add(name, 1) > limits.Connections {
@@ -62,7 +65,7 @@ func (c *Client) admitAtRate(l quota.Limit) bool {
 	return true
 }
 
-// Leave undoes Admit and AdmitListener.
+// Leave undoes Admit.
 func (c *Client) Leave() {
 	if c.listener != nil {
 		c.shared.byListener.add(*c.listener, -1)

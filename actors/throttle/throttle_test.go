@@ -102,13 +102,13 @@ func TestConnectionsPerAddress(t *testing.T) {
 	r := newRig(nil)
 	r.settings.Access.ConnectionsPerIP = 1
 	first, second := r.connect(), r.connect()
-	if first.Admit("192.0.2.1") != nil || second.Admit("192.0.2.1") == nil || r.connect().Admit("192.0.2.2") != nil {
+	if first.Admit("192.0.2.1", "A") != nil || second.Admit("192.0.2.1", "A") == nil || r.connect().Admit("192.0.2.2", "A") != nil {
 		t.Fatal("only the second connection of an address should be refused")
 	}
 	for _, c := range []*Client{first, second, second} {
 		c.Leave()
 	}
-	if r.connect().Admit("192.0.2.1") != nil || r.connect().Admit("192.0.2.1") == nil {
+	if r.connect().Admit("192.0.2.1", "A") != nil || r.connect().Admit("192.0.2.1", "A") == nil {
 		t.Error("after both left, there should be room for exactly one")
 	}
 }
@@ -116,13 +116,13 @@ func TestConnectionsPerAddress(t *testing.T) {
 func TestConnectionRateOfOneListener(t *testing.T) {
 	t.Parallel()
 	r := newRig(nil)
-	r.settings, _ = config.EffectiveBroker(nil, nil, map[string]string{
+	r.settings, _ = config.EffectiveBroker(nil, nil, map[string]string{"max.connection.creation.rate": "30",
 		"listener.name.a.max.connection.creation.rate": "1", "listener.name.b.max.connection.creation.rate": "1"})
 	var err error
-	for range 20 {
-		err = r.connect().AdmitListener("A")
+	for range 1000 {
+		err = r.connect().Admit("192.0.2.1", "A")
 	}
-	if err == nil || r.connect().AdmitListener("B") != nil {
+	if err == nil || r.connect().Admit("192.0.2.1", "B") != nil {
 		t.Error("only the flooded listener should refuse connections")
 	}
 }
