@@ -18,6 +18,9 @@ func checkConfigLevel(im *cluster.Image, configs map[string]string) error {
 			return im.Require(cluster.Level4, name)
 		}
 	}
+	if name := config.DynamicListenerConfig(configs); name != "" { // an older leader would refuse every later change
+		return im.Require(cluster.Level4, name)
+	}
 	return nil
 }
 

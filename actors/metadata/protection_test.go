@@ -33,3 +33,18 @@ func TestTieredDataIsProtectedOnANodeWithoutAStore(t *testing.T) {
 		}
 	}
 }
+
+func TestListenerConfigsNeedLevel4(t *testing.T) {
+	for name, need := range map[string]cluster.FeatureLevel{"max.connections": cluster.Level3,
+		"num.io.threads": cluster.Level3, "listener.name.a.max.connections": cluster.Level4, "ssl.protocol": cluster.Level4} {
+		for _, level := range []cluster.FeatureLevel{cluster.Level3, cluster.Level4} {
+			d := &decider{im: draft(newLeader(t, 1).image), broker: config.Default()}
+			d.im.Levels[cluster.ChronikVersion] = int16(level)
+			code, text := d.alter(&message.AlterResource{Type: resourceBroker, Name: "1",
+				Ops: []message.AlterConfig{{Key: name, Value: new("7")}}})
+			if (code == kerror.None) != (level >= need) {
+				t.Errorf("%s at level %d: %v %s", name, level, code, text)
+			}
+		}
+	}
+}
