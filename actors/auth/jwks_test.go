@@ -1,10 +1,13 @@
 package auth
 
 import (
+	"crypto/rand"
+	"crypto/rsa"
 	"os"
 	"strings"
 	"testing"
 
+	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"chronik/protocol/config"
@@ -35,6 +38,15 @@ func TestUnverifiedClaims(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestWeakSigningKeyIsReported(t *testing.T) {
+	key := jose.JSONWebKey{Key: must(rsa.GenerateKey(rand.Reader, 1024)), Algorithm: string(jose.RS256)}
+	s, log, err := open(config.SASLPlaintext, oauthSettings, files{"/keys": keySet(key)})
+	o := must(s, err).Listeners[0].tokens.verify(tokenOf(key, nil))
+	if !o.Done || !strings.Contains(log.String(), "weak RSA") {
+		t.Errorf("%+v; log: %s", o, log)
 	}
 }
 

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"crypto/rsa"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
@@ -22,6 +23,9 @@ import (
 
 // maxSigningKeys bounds the signatures that are tried for a token without a key id.
 const maxSigningKeys = 64
+
+// minRSABits is what Kafka requires. Shorter keys get only a warning, since an upgrade must not lock clients out.
+const minRSABits = 2048
 
 // signatures are the algorithms of public keys. A token that is unsigned, or signed with a shared secret, is refused.
 var signatures = []jose.SignatureAlgorithm{jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512,
@@ -120,6 +124,12 @@ func (v *tokenVerifier) fetch() error {
 	if err != nil {
 		v.env.Log.Warn("cannot fetch signing keys; keeping the old ones", "url", v.url.Redacted(), "error", err)
 		return err
+	}
+	for _, k := range keys {
+		if public, ok := k.Key.(*rsa.PublicKey); ok && public.N.BitLen() < minRSABits {
+			v.env.Log.Warn("weak RSA signing key; replace it at the provider", "url", v.url.Redacted(), "kid", k.KeyID,
+				"bits", public.N.BitLen())
+		}
 	}
 	v.keys, v.fetched = keys, v.tried
 	return nil

@@ -2,6 +2,9 @@ package keystore
 
 import (
 	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -65,6 +68,18 @@ func TestTruncatedStoreWithoutPassword(t *testing.T) {
 				t.Fatalf("%d bytes of %s are accepted", n, name)
 			}
 		}
+	}
+}
+
+func TestIterationsAreBounded(t *testing.T) {
+	pkcs5 := func(id int) pkix.AlgorithmIdentifier {
+		return pkix.AlgorithmIdentifier{Algorithm: asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 5, id},
+			Parameters: asn1.RawValue{FullBytes: must(asn1.Marshal(pbeParams{[]byte("salt"), maxIterations + 1}))}}
+	}
+	_, pbes1 := protected{Algorithm: pkcs5(3)}.open("x")
+	_, pbes2 := deriveKey(pkcs5(12), password{}, 16)
+	if !errors.Is(pbes1, errCost) || !errors.Is(pbes2, errCost) {
+		t.Error(pbes1, pbes2)
 	}
 }
 

@@ -7,18 +7,18 @@ import (
 	"slices"
 )
 
-// HostNames returns a certificate's DNS names or, if it has none, its common name.
-func HostNames(c *x509.Certificate) []string {
+// hostNames returns a certificate's DNS names or, if it has none, its common name.
+func hostNames(c *x509.Certificate) []string {
 	if len(c.DNSNames) == 0 && c.Subject.CommonName != "" {
 		return []string{c.Subject.CommonName}
 	}
 	return c.DNSNames
 }
 
-// MatchHost is VerifyHostname with HostNames. As in Java, an IP address never matches the common name.
+// MatchHost is VerifyHostname with hostNames. As in Java, an IP address never matches the common name.
 func MatchHost(c *x509.Certificate, host string) error {
 	named := *c
-	named.DNSNames = HostNames(c)
+	named.DNSNames = hostNames(c)
 	return named.VerifyHostname(host)
 }
 

@@ -78,8 +78,11 @@ func deriveKey(kdf pkix.AlgorithmIdentifier, p password, size int) ([]byte, erro
 			Size       int                      `asn1:"optional"`
 			PRF        pkix.AlgorithmIdentifier `asn1:"optional"`
 		}
-		if !decode(kdf.Parameters.FullBytes, &x) || x.Iterations > maxIterations || x.Size > maxKeySize {
+		if !decode(kdf.Parameters.FullBytes, &x) || x.Size > maxKeySize {
 			return nil, errCorrupt
+		}
+		if x.Iterations > maxIterations {
+			return nil, errCost
 		}
 		h := hashes[cmp.Or(x.PRF.Algorithm.String(), oidHMACSHA1)]
 		if h == nil {
@@ -91,8 +94,11 @@ func deriveKey(kdf pkix.AlgorithmIdentifier, p password, size int) ([]byte, erro
 			Salt    []byte
 			N, R, P int
 		}
-		if !decode(kdf.Parameters.FullBytes, &x) || min(x.R, x.P, size) < 1 || x.N > maxScryptCost/x.R/x.P {
+		if !decode(kdf.Parameters.FullBytes, &x) || min(x.R, x.P, size) < 1 {
 			return nil, errCorrupt
+		}
+		if x.N > maxScryptCost/x.R/x.P {
+			return nil, errCost
 		}
 		return scrypt.Key([]byte(p.text), x.Salt, x.N, x.R, x.P, size)
 	}

@@ -16,6 +16,7 @@ import (
 var (
 	errFormat        = errors.New("not a PEM, PKCS12, JKS or JCEKS file")
 	errCorrupt       = errors.New("incomplete or corrupt store")
+	errCost          = errors.New("the key derivation is too expensive; export the key or store again with default settings")
 	errNoKey         = errors.New("no private key found")
 	errNoCertificate = errors.New("no certificate found")
 	errStorePassword = errors.New("wrong store password, or corrupt store")

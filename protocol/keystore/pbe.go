@@ -106,8 +106,10 @@ func (e protected) decrypt(p password) ([]byte, error) {
 		return plain, s.decrypt(key, v2.Scheme.Parameters.Bytes, plain)
 	case s.derive == nil:
 		return nil, unsupported(e.Algorithm)
-	case !decode(params, &v1) || v1.Iterations > maxIterations:
+	case !decode(params, &v1):
 		return nil, errCorrupt
+	case v1.Iterations > maxIterations:
+		return nil, errCost
 	}
 	secret := s.derive(v1, p, s.keySize)
 	return plain, s.decrypt(secret[:s.keySize], secret[s.keySize:], plain)

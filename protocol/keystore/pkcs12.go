@@ -103,7 +103,7 @@ func (m *macData) verify(content []byte, p password) (err error) {
 	case h == nil:
 		return unsupported(algorithm)
 	case m.Iterations > maxIterations:
-		return errCorrupt
+		return errCost
 	case key == nil:
 		key = pbeParams{m.Salt, m.Iterations}.pkcs12Key(h, p, purposeMAC, h().Size())
 	}

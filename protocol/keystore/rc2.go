@@ -9,7 +9,7 @@ import (
 // rc2 is an expanded key of RC2 (RFC 2268), with which Java 8 and OpenSSL 1 encrypt the certificates of a store.
 type rc2 [64]uint16
 
-// piTable is the RFC's PITABLE.
+// piTable is PITABLE from section 2 of RFC 2268, by R. Rivest.
 const piTable = "" +
 	"\xd9\x78\xf9\xc4\x19\xdd\xb5\xed\x28\xe9\xfd\x79\x4a\xa0\xd8\x9d" +
 	"\xc6\x7e\x37\x83\x2b\x76\x53\x8e\x62\x4c\x64\x88\x44\x8b\xfb\xa2" +
