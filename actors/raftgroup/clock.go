@@ -39,7 +39,8 @@ func (g *Group) tickCounts() bool {
 	case g.role.State == raft.StateLeader:
 		return true
 	case g.role.Leader == 0:
-		return g.clock.counts(len(g.writing) > 0) // the election waits for this node's disk
+		// The election waits for this node's disk, or its votes queue behind those of other groups.
+		return g.clock.counts(len(g.writing) > 0 || g.clock.terms > 0 && node.Replicas.Load() > crowded)
 	default:
 		return g.clock.counts(node.Replicas.Load() > crowded && node.Link(g.role.Leader) != nil)
 	}
