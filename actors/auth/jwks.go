@@ -55,10 +55,18 @@ var coordinateSizes = map[string]int{"P-256": 32, "P-384": 48, "P-521": 66, "Ed2
 // parseKey rewrites a public key to the strict form that the library needs.
 func parseKey(raw []byte) (k jose.JSONWebKey, ok bool) {
 	var in struct {
-		Kty, Kid, Use, Alg, Crv string
-		N, E, X, Y, D           looseBase64
-		X5c                     []looseBase64
-		Ops                     []string `json:"key_ops"`
+		Kty string        `json:"kty"`
+		Kid string        `json:"kid"`
+		Use string        `json:"use"`
+		Alg string        `json:"alg"`
+		Crv string        `json:"crv"`
+		N   looseBase64   `json:"n"`
+		E   looseBase64   `json:"e"`
+		X   looseBase64   `json:"x"`
+		Y   looseBase64   `json:"y"`
+		D   looseBase64   `json:"d"`
+		X5c []looseBase64 `json:"x5c"`
+		Ops []string      `json:"key_ops"`
 	}
 	if json.Unmarshal(raw, &in) != nil || len(in.D) > 0 { // anyone can sign with a published private key
 		return k, false
