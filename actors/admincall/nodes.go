@@ -49,6 +49,8 @@ type NodeState struct {
 	Maintenance bool `json:"maintenance"`
 	Removing    bool `json:"removing"`
 	Cordoned    bool `json:"cordoned"`
+	Controller  bool `json:"controller,omitempty"` // a dedicated one
+	Down        bool `json:"down,omitempty"`
 	Leaders     int  `json:"leaders"`
 	// Unreplicated is how many of Leaders have no other voter.
 	Unreplicated int `json:"unreplicated"`

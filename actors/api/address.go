@@ -76,7 +76,7 @@ func (c *Call) broker(n *cluster.Node) (broker, bool) {
 // the others. If it were told of this node only, it would never try them.
 func (c *Call) brokersOrAll(im *cluster.Image) []broker {
 	out := c.brokers(im)
-	if l := c.View().Leader(wal.MetaGroup).Leader; l != kafka.NoNode && c.View().Online(l) || 2*len(out) > len(im.Nodes) {
+	if l := c.View().Leader(wal.MetaGroup).Leader; l != kafka.NoNode && c.View().Online(l) || 2*len(out) > im.Brokers() {
 		return out
 	}
 	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {

@@ -19,6 +19,10 @@ func autopilotPartitions(c *Call, r *autopilot.PageRequest, reply respond[autopi
 }
 
 func askAutopilot[T any](c *Call, page *autopilot.PageRequest, reply respond[T], part func(*autopilot.Described) *T) {
+	if n := leadingController(c); n != nil {
+		callController(c, n, message.ControllerAutopilot, Patience, page, reply)
+		return
+	}
 	ask := func(to message.ReplyTo) any { return &autopilot.Describe{ReplyTo: to, Page: page} }
 	c.Ask(c.Client.Node.Autopilot, ask, func(answer any) {
 		switch got, ok := answer.(*autopilot.Described); {

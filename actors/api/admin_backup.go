@@ -12,12 +12,14 @@ import (
 
 // backupTask passes a command to the backup actor.
 func backupTask(c *Call, r *message.BackupRequest, reply respond[backup.Task]) {
-	switch {
+	switch controller := leadingController(c); {
 	case r.Op == message.BackupRestoreTopic && internalName(r.As):
 		reply(nil, extension.Errorf(kerror.InvalidTopicException, "the new topic cannot have the name of an internal topic"))
 	case c.Client.Node.Backups == nil:
 		reply(nil, extension.Errorf(kerror.InvalidRequest,
 			"restore points need an object store; start every node with --object-store"))
+	case controller != nil:
+		callController(c, controller, message.ControllerBackup, Patience, r, reply)
 	default:
 		ask := func(to message.ReplyTo) any { return &message.BackupCall{ReplyTo: to, Request: *r} }
 		c.Ask(c.Client.Node.Backups, ask, func(answer any) {

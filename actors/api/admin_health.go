@@ -25,5 +25,5 @@ func reportHealth(c *Call, _ *extension.None, reply respond[health.Report]) {
 			r.Certificates = append(r.Certificates, health.CertificateOf("the cluster's CA", ca))
 		}
 	}
-	reply(&r, nil)
+	replyWithControllers(c, &r, reply)
 }

@@ -60,7 +60,8 @@ func setMaintenance(c *Call, r *admincall.MaintenanceRequest, reply respond[exte
 func nodeStates(c *Call, _ *extension.None, reply respond[admincall.NodeStatesResponse]) {
 	im, out := c.Image(), &admincall.NodeStatesResponse{Nodes: map[int32]admincall.NodeState{}}
 	for id, n := range im.Nodes {
-		out.Nodes[int32(id)] = admincall.NodeState{Maintenance: n.Maintenance, Removing: n.Removing, Cordoned: n.Cordoned}
+		out.Nodes[int32(id)] = admincall.NodeState{Maintenance: n.Maintenance, Removing: n.Removing, Cordoned: n.Cordoned,
+			Controller: n.ControllerOnly, Down: !c.View().Online(id)}
 	}
 	count := func(g wal.GroupID, voters int) {
 		switch l := c.View().Leader(g); {

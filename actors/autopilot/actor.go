@@ -8,6 +8,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/message"
+	"chronik/protocol/kerror"
 	"chronik/wal"
 )
 
@@ -56,6 +57,8 @@ func (s *service) Receive(ctx actor.Context) {
 		if s.leader != nil {
 			s.leader.answered(m)
 		}
+	case *message.ControllerCall:
+		m.Send(ctx, s.forwarded(m))
 	case *Describe:
 		out := &Described{Answered: message.Answered{Token: m.Token}}
 		switch {
@@ -67,6 +70,20 @@ func (s *service) Receive(ctx actor.Context) {
 		}
 		m.Send(ctx, out)
 	}
+}
+
+// forwarded answers a Describe that a broker has passed to this controller.
+func (s *service) forwarded(m *message.ControllerCall) *message.ControllerReply {
+	var r *PageRequest
+	switch err := json.Unmarshal(m.Body, &r); {
+	case err != nil:
+		return m.Refusal(kerror.InvalidRequest, err.Error())
+	case !s.leads():
+		return m.Refusal(kerror.NotController, "the metadata leader has changed")
+	case r != nil:
+		return m.Reply(page(s.node.View.Image(), s.leader.loads, r.From))
+	}
+	return m.Reply(s.leader.status())
 }
 
 func (s *service) scheduleTick(self *actor.PID) {

@@ -36,7 +36,7 @@ func (o outages) tick(view *cluster.View) {
 func massOutage(nodes []nodeState, maxPercent int) string {
 	down, all := 0, 0
 	for _, n := range nodes {
-		if !n.online && (n.Dead || n.Removing) {
+		if n.ControllerOnly || !n.online && (n.Dead || n.Removing) {
 			continue
 		}
 		all++

@@ -101,6 +101,9 @@ func leaderships(s *state) (sum uint64) {
 func snapshot(s *state) placement.Cluster {
 	c := placement.Cluster{LeaderRacks: map[string][]string{}, Partitions: make([]placement.Placed, 0, len(s.im.ByGroup))}
 	for _, n := range s.nodes {
+		if n.ControllerOnly {
+			continue
+		}
 		x := placement.NodeOf(&n.Node)
 		x.Disk = placement.Disk(s.loads.of(n.ID).disk)
 		switch {

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/restorepoint"
 	"chronik/actors/transaction"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -39,6 +41,7 @@ type cut struct {
 	committing []kafka.ProducerID
 	uploads    map[wal.ReplicaID]*answer
 	omitted    omissions
+	config     *config.Recorded // a broker's, if there are dedicated controllers
 }
 
 func offsetsTopic(t *cluster.Topic) bool      { return t.Internal && !transactionsTopic(t) }
@@ -233,6 +236,7 @@ func (c *cut) answered(from wal.ReplicaID, f *frame) {
 		c.end(fmt.Errorf("node %d: %s", c.nodes[from], a.Error))
 		return
 	}
+	c.config = cmp.Or(c.config, a.Config)
 	c.pause, c.committing = max(c.pause, a.Held), append(c.committing, a.Committing...)
 	if c.pending[from] = c.now(); a.Running {
 		return

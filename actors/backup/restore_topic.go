@@ -82,7 +82,7 @@ func (x *topicRestore) plan() {
 		c.after(restorePoll, x.plan)
 		return
 	}
-	x.request.Nodes, x.request.Broker = len(c.node.View.Image().Nodes), c.node.Config()
+	x.request.Nodes, x.request.Broker = c.node.View.Image().Brokers(), c.node.Config()
 	x.request.Now, x.request.Known = c.node.Env.Clock.Now(), c.history
 	var plan *restore.TopicPlan
 	stop := c.job(objectstore.Backup, func(ctx context.Context) (err error) {

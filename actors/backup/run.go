@@ -120,7 +120,7 @@ func (r *run) attempted(err error) {
 	m.Deleted = restorepoint.Abridge(c.omitted.deleted, restorepoint.MaxListed)
 	// A cluster that has returned to a copy from before its upgrade must continue the sequence.
 	if c.image.AtLeast(cluster.Level4) || r.sequence > 0 {
-		m.Sequence, m.Follows, catalog.Config = r.sequence+1, r.follows, r.node.Config().Record()
+		m.Sequence, m.Follows, catalog.Config = r.sequence+1, r.follows, cmp.Or(c.config, r.node.Config().Record())
 	}
 	r.check(m, c.image, catalog)
 }

@@ -12,6 +12,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/actors/restorepoint"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/segment"
@@ -56,6 +57,8 @@ type frame struct {
 
 type answer struct {
 	Error string `json:"Error,omitempty"`
+	// Of stepBegin, from a broker to a dedicated controller.
+	Config *config.Recorded `json:"Config,omitempty"`
 	// Of stepRelease.
 	Held       time.Duration      `json:"Held,omitempty"`
 	Committing []kafka.ProducerID `json:"Committing,omitempty"`
@@ -105,7 +108,9 @@ func (s *service) Receive(ctx actor.Context) {
 	case *resumed:
 		m.then()
 	case *message.BackupCall:
-		s.coordinator.call(m)
+		m.Send(ctx, s.coordinator.call(m))
+	case *message.ControllerCall:
+		m.Send(ctx, s.coordinator.forwarded(m))
 	case *message.PeerBackup:
 		var f frame
 		switch r := s.coordinator.run; {

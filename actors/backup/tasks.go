@@ -180,13 +180,12 @@ func (ts *tasks) add(id uint64, job bool) *task {
 	return ts.all[len(ts.all)-1]
 }
 
-func (c *coordinatorState) call(m *message.BackupCall) {
+func (c *coordinatorState) call(m *message.BackupCall) *message.BackupReply {
 	reply := &message.BackupReply{Answered: message.Answered{Token: m.Token}}
 	t, code, err := c.taskFor(&m.Request)
 	if err != nil {
 		reply.Reason, reply.Message = code, err.Error()
-		m.Send(c.ctx, reply)
-		return
+		return reply
 	}
 	t.asked = c.now()
 	state := t.Task
@@ -196,7 +195,20 @@ func (c *coordinatorState) call(m *message.BackupCall) {
 	if reply.Answer, err = json.Marshal(&state); err != nil {
 		reply.Reason, reply.Message = kerror.UnknownServerError, err.Error()
 	}
-	m.Send(c.ctx, reply)
+	return reply
+}
+
+// forwarded answers a BackupCall that a broker has passed to this controller.
+func (c *coordinatorState) forwarded(m *message.ControllerCall) *message.ControllerReply {
+	var call message.BackupCall
+	if err := json.Unmarshal(m.Body, &call.Request); err != nil {
+		return m.Refusal(kerror.InvalidRequest, err.Error())
+	}
+	r := c.call(&call)
+	if r.Reason != kerror.None {
+		return m.Refusal(r.Reason, r.Message)
+	}
+	return m.Reply(json.RawMessage(r.Answer))
 }
 
 // taskFor finds or starts the task of a request.

@@ -204,13 +204,15 @@ func (w *worker) begin(s *share) {
 			return err
 		})
 	}, func(err error) {
-		switch {
+		switch im := w.node.View.Image(); {
 		case w.share != s:
 		case errors.Is(err, objectstore.ErrNotFound):
 			w.fail(s, fmt.Errorf("%s is not the store of the metadata leader; all nodes must share one",
 				w.objects.URL()))
 		case err != nil:
 			w.fail(s, err)
+		case im.Brokers() < len(im.Nodes) && !im.IsController(w.node.View.NodeID):
+			w.answer(s, &answer{Config: w.node.Config().Record()})
 		default:
 			w.answer(s, &answer{})
 		}

@@ -18,6 +18,10 @@ func checkPeer(me, h *peerlink.Hello, expected kafka.NodeID, im *cluster.Image) 
 		return fmt.Sprintf("the address configured for node %d belongs to node %d", expected, h.Node)
 	case me.ClusterID != "" && h.ClusterID != "" && me.ClusterID != h.ClusterID:
 		return fmt.Sprintf("node %d belongs to cluster %s, node %d to cluster %s", h.Node, h.ClusterID, me.Node, me.ClusterID)
+	case me.Row.ControllerOnly && h.Row.Supports.MaxLevel() < cluster.Level4:
+		return fmt.Sprintf("node %d runs a release without dedicated controllers; upgrade it", h.Node)
+	case h.Row.ControllerOnly && h.ClusterID == "" && len(im.Nodes) > 0 && !im.AtLeast(cluster.Level4):
+		return im.Require(cluster.Level4, "a dedicated controller").Error()
 	case me.ClusterID != "":
 		if why := outdated(im, h.Node, h.Row.Supports); why != "" {
 			return why

@@ -98,7 +98,8 @@ func (fm *formation) tryForm(ctx actor.Context) (formed bool) {
 		if peer.up.AddrOfUs != "" {
 			me.PeerAddr = peer.up.AddrOfUs
 		}
-		nodes = append(nodes, &cluster.Node{ID: kafka.NodeID(p.ID), Directory: peer.up.Directory, PeerAddr: p.Addr, Supports: peer.up.Row.Supports})
+		nodes = append(nodes, &cluster.Node{ID: kafka.NodeID(p.ID), Directory: peer.up.Directory, PeerAddr: p.Addr, Supports: peer.up.Row.Supports,
+			ControllerOnly: peer.up.Row.ControllerOnly, Vote: peer.up.Row.Vote})
 	}
 	if !fm.restoring.readyToForm(ctx) {
 		return false

@@ -40,6 +40,12 @@ func (me *identity) registration() *cluster.Node {
 	s, f := me.settings, me.dir.Format
 	n := &cluster.Node{ID: kafka.NodeID(f.NodeID), Replica: f.Replica, Directory: f.Directory, Host: s.AdvertisedHost, Port: int32(s.AdvertisedPort), Rack: s.Rack, PeerAddr: me.peerAddr(), Supports: cluster.OwnSupport()}
 	n.Listeners = me.listeners
+	switch s.Role { // only the first registration sets Vote
+	case config.ControllerOnly:
+		n.ControllerOnly, n.Vote = true, cluster.VoteAlways
+	case config.BrokerOnly:
+		n.Vote = cluster.VoteNever
+	}
 	if n.Host != "" && n.Port == 0 {
 		n.Port = int32(s.KafkaPort)
 	}
@@ -82,7 +88,7 @@ func (me *identity) peerAddr() string {
 func (me *identity) introduce() {
 	s, f := me.settings, me.dir.Format
 	h := &peerlink.Hello{ClusterID: f.ClusterID, Node: kafka.NodeID(f.NodeID), Replica: f.Replica, Directory: f.Directory, Bootstrap: s.Bootstrap,
-		Row: *me.registration(), Joining: f.ClusterID == "" && s.Join != "", Lost: s.LostDirectory}
+		Row: *me.registration(), Joining: f.ClusterID == "" && s.Joins(), Lost: s.LostDirectory}
 	h.Row.PeerAddr = s.RaftAddr // not the registered address: the node may have moved
 	for _, p := range s.Peers {
 		h.Peers = append(h.Peers, peerlink.PeerAddr{ID: kafka.NodeID(p.ID), Addr: p.Addr})

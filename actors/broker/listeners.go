@@ -11,7 +11,12 @@ import (
 type ports []env.Listener
 
 // Addr implements env.Listener.
-func (p ports) Addr() string { return p[0].Addr() }
+func (p ports) Addr() string {
+	if len(p) == 0 { // a dedicated controller
+		return ""
+	}
+	return p[0].Addr()
+}
 
 // Close implements env.Listener.
 func (p ports) Close() {

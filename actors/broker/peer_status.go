@@ -196,7 +196,7 @@ func differences(flags []config.Peer, self kafka.NodeID, im *cluster.Image) (out
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
-		if len(flags) > 0 && !named[id] {
+		if len(flags) > 0 && !named[id] && im.Nodes[id].Vote != cluster.VoteNever {
 			out = append(out, fmt.Sprintf(
 				"--peers does not list node %d, which is a cluster member; using the stored membership", id))
 		}

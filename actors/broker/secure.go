@@ -224,6 +224,9 @@ func (p *provisioning) obstacle() string {
 	if err := p.node.View.Image().Require(cluster.Level2, "securing the cluster"); err != nil {
 		return err.Error()
 	}
+	if im := p.node.View.Image(); im.Brokers() < len(im.Nodes) {
+		return "the cluster has dedicated controllers, which this command cannot reach; secure it with its settings"
+	}
 	for _, l := range p.auth.Listeners {
 		if l.Protocol != config.Plaintext {
 			return fmt.Sprintf("listener %s uses %s%s", l.Name, l.Protocol, byHand)
@@ -251,6 +254,9 @@ func (p *provisioning) provisionStatus() provision.Status {
 		OwnSecret: p.settings.ClusterSecret != "", Plaintext: p.auth.PlaintextClients(),
 		Settled: v.Fresh(p.node.Env.Clock.Monotonic(), p.node.Config().Access.MaxStaleness)}
 	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
+		if im.IsController(id) { // it has no clients
+			continue
+		}
 		st.Members = append(st.Members, int32(id))
 		if id != v.NodeID && p.peers.connected(id) == nil {
 			st.Settled = false

@@ -175,6 +175,9 @@ func open(o Options) (*opened, error) {
 	if err == nil && last != nil && last.Security != nil {
 		err = o.Auth.CheckEnrolled(s)
 	}
+	if err == nil && last != nil {
+		err = metadata.CheckRole(last.NodeByReplica(st.dir.Format.Replica), s.Role == config.ControllerOnly)
+	}
 	if err == nil {
 		err = checkMode(s, st)
 	}

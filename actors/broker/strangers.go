@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/actors/peerlink"
 	"chronik/protocol/config"
@@ -124,11 +125,11 @@ func (ss *strangers) stranger(ctx actor.Context, f *peerlink.Frame) {
 		ss.peers.ensureLink(ctx, h.Node, "")
 		p = ss.peers.byID[h.Node]
 	}
-	if p == nil && h.Joining && ss.life.foundsAlone(ss.settings) {
+	if p == nil && h.Joining && (ss.life.foundsAlone(ss.settings) || !ss.life.formed && h.Row.Vote == cluster.VoteNever) {
 		f.Conn.Socket.Close() // once the cluster exists, the node is admitted at its next attempt
 		return
 	}
-	if p == nil && !ss.life.formed && ss.settings.Join != "" && h.ClusterID != "" {
+	if p == nil && !ss.life.formed && ss.settings.Joins() && h.ClusterID != "" {
 		f.Conn.Socket.Close() // members learn of this node before it learns of them, and dial again
 		return
 	}

@@ -41,6 +41,15 @@ func (tc *topicCreator) ensureTopic(ctx actor.Context, m *message.EnsureTopic) {
 		return
 	}
 	t := message.CreateTopic{Name: m.Name, Partitions: -1, ReplicationFactor: -1}
+	if v, cfg := tc.node.View, tc.node.Config(); v.Image().Brokers() < len(v.Image().Nodes) {
+		// As in Kafka, what is set on the broker overrides a dedicated controller's defaults.
+		if cfg.IsSet("num.partitions") {
+			t.Partitions = cfg.NumPartitions
+		}
+		if cfg.DefaultReplicationFactor > 0 {
+			t.ReplicationFactor = cfg.DefaultReplicationFactor
+		}
+	}
 	if m.Internal {
 		t = internalTopic(m.Name, tc.node.Config())
 	}

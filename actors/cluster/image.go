@@ -88,6 +88,21 @@ type Node struct {
 // TakesReplicas reports whether new replicas may be placed on the node.
 func (n *Node) TakesReplicas() bool { return !n.Removing && !n.Cordoned && !n.ControllerOnly }
 
+// Brokers returns the number of nodes that are not dedicated controllers.
+func (im *Image) Brokers() (count int) {
+	for _, n := range im.Nodes {
+		if !n.ControllerOnly {
+			count++
+		}
+	}
+	return count
+}
+
+// IsController reports whether a node is a dedicated controller.
+func (im *Image) IsController(id kafka.NodeID) bool {
+	return im.Nodes[id] != nil && im.Nodes[id].ControllerOnly
+}
+
 // AvoidsLeading reports whether the node should lead only what no other node can. n may be nil.
 func (n *Node) AvoidsLeading() bool { return n != nil && (n.Maintenance || n.Removing) }
 

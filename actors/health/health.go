@@ -24,6 +24,9 @@ type Report struct {
 	Inherit   *InheritFailure `json:"inherit,omitempty"`
 
 	Conditions []ActiveKind `json:"conditions,omitempty"`
+
+	// Controllers has the reports of the dedicated controllers; nil for one that this node cannot reach.
+	Controllers map[int32]*Report `json:"controllers,omitempty"`
 }
 
 // Port is a listener for clients, or the port for peers.

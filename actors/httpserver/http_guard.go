@@ -54,6 +54,10 @@ func (n *Server) authorizeHTTP(w http.ResponseWriter, r *http.Request, access Ac
 	case access == PerResource && c.gate == nil:
 		Refuse(w, http.StatusServiceUnavailable, errStarting.Error())
 		return false
+	case n.Settings.Role == config.ControllerOnly && !n.Auth.Authenticates() && (!metrics || n.Settings.MetricsAuth):
+		// It cannot tell whether the brokers require a login.
+		Refuse(w, http.StatusForbidden, "a dedicated controller has no logins; use --metrics-tls with client certificates")
+		return false
 	case metrics && !n.Settings.MetricsAuth, open && !metrics:
 		return true
 	case open:

@@ -185,7 +185,7 @@ func writeExporterMetrics(w io.Writer, v *cluster.View, im *cluster.Image, stats
 func writeExporterBrokers(w io.Writer, v *cluster.View, im *cluster.Image) {
 	online := 0
 	for id, n := range im.Nodes {
-		if v.Online(id) {
+		if v.Online(id) && !n.ControllerOnly {
 			online++
 			address := net.JoinHostPort(cmp.Or(n.Host, "localhost"), strconv.Itoa(int(n.Port)))
 			metric.Sample(w, 1, "kafka_broker_info", "id", strconv.Itoa(int(id)), "address", address)

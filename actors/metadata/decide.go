@@ -209,8 +209,8 @@ func (d *decider) createTopic(t *message.CreateTopic) message.TopicResult {
 	if rf <= 0 {
 		return fail(kerror.InvalidReplicationFactor, "Replication factor must be larger than 0, or -1 to use the default value.")
 	}
-	if int(rf) > len(d.im.Nodes) {
-		return fail(kerror.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): The target replication factor of %d cannot be reached because only %d broker(s) are registered.", rf, rf, len(d.im.Nodes))
+	if int(rf) > d.im.Brokers() {
+		return fail(kerror.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): The target replication factor of %d cannot be reached because only %d broker(s) are registered.", rf, rf, d.im.Brokers())
 	}
 	if why := tooFewNodes(d.im, int(rf)); why != "" && !t.Internal { // groups and transactions cannot wait
 		return fail(kerror.InvalidReplicationFactor, "%s", why)
@@ -360,7 +360,7 @@ func (d *decider) grow(g *message.GrowTopic) (kerror.Code, string) {
 			return code, why
 		}
 	} else {
-		rf := min(len(t.Partitions[0].Replicas), len(d.im.Nodes))
+		rf := min(len(t.Partitions[0].Replicas), d.im.Brokers())
 		if why := tooFewNodes(d.im, rf); why != "" {
 			return kerror.InvalidReplicationFactor, why
 		}
@@ -386,6 +386,9 @@ func (d *decider) updateNode(n *cluster.Node) decision {
 	have := d.im.Nodes[n.ID]
 	if have == nil || have.Replica != n.Replica || have.Directory != n.Directory {
 		return refuse(kerror.InvalidRegistration, fmt.Sprintf("node %d is not registered with directory %x", n.ID, n.Directory))
+	}
+	if err := CheckRole(have, n.ControllerOnly); err != nil {
+		return refuse(kerror.InvalidRegistration, err.Error())
 	}
 	if why := unsupported(d.im, n); why != "" {
 		return refuse(kerror.UnsupportedVersion, why)

@@ -36,6 +36,9 @@ func (d *decider) register(c *message.Register) decision {
 	case have != nil && d.online(n.ID):
 		return refuse(kerror.DuplicateBrokerRegistration, fmt.Sprintf("node %d is running with directory %s", n.ID, have.Directory))
 	}
+	if err := CheckRole(have, n.ControllerOnly); err != nil {
+		return refuse(kerror.InvalidRegistration, err.Error())
+	}
 	if why := unsupported(d.im, n); why != "" {
 		return refuse(kerror.UnsupportedVersion, why)
 	}

@@ -93,3 +93,14 @@ func (d *decider) closedTo(nodes, have []kafka.NodeID) string {
 	}
 	return ""
 }
+
+// CheckRole refuses to turn a registered broker into a dedicated controller. Even an empty one may be getting a
+// replica at that moment. have may be nil.
+func CheckRole(have *cluster.Node, controllerOnly bool) error {
+	if have == nil || have.ControllerOnly || !controllerOnly {
+		return nil
+	}
+	return fmt.Errorf("node %d is registered as a broker, and cannot serve its replicas with process.roles=controller; "+
+		"start it with its former role, run `chronik-server cluster remove-node %d`, then add it as a controller with "+
+		"an empty data directory", have.ID, have.ID)
+}

@@ -88,6 +88,9 @@ func (d *decider) placing() *placer {
 
 func plannerNodes(im *cluster.Image) (nodes []placement.Node) {
 	for _, n := range sortedNodes(im) {
+		if n.ControllerOnly { // as a cordoned node, it would still be a last resort
+			continue
+		}
 		node := placement.NodeOf(n)
 		if n.Dead {
 			node.State = placement.Dead

@@ -58,6 +58,9 @@ func Recover(self wal.ReplicaID, snapshot []byte, log *wal.GroupState,
 	if node == nil {
 		return nil, errors.New("this directory was removed from its cluster; recover another node's")
 	}
+	if node.ControllerOnly {
+		return nil, errors.New("this directory is a dedicated controller's and holds no partitions; recover a broker's")
+	}
 	if last.Term > maxRevivalTerm-recoveryTerms || before.NextReplica > math.MaxInt32 {
 		return nil, errors.New("this cluster was recovered too often; export its partitions with verify-log --dump")
 	}

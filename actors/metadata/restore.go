@@ -77,7 +77,7 @@ func restoreBrokerConfigs(im, from *cluster.Image) (notes []string) {
 			notes = append(notes, fmt.Sprintf("dropped the configs of node %d, which no longer exists", id))
 			continue
 		}
-		im.BrokerConfigs[name] = FitConfigs(from.BrokerConfigs[name], len(im.Nodes))
+		im.BrokerConfigs[name] = FitConfigs(from.BrokerConfigs[name], im.Brokers())
 	}
 	return notes
 }
@@ -85,11 +85,11 @@ func restoreBrokerConfigs(im, from *cluster.Image) (notes []string) {
 // restoreTopic places a topic on the image's nodes.
 func restoreTopic(im *cluster.Image, placing *placer, from *cluster.Topic, seed *cluster.Seed) (note string) {
 	t, factor := *from, Factor(from)
-	if factor > len(im.Nodes) {
-		note = fmt.Sprintf("lowered the replication factor of %s from %d to %d", t.Name, factor, len(im.Nodes))
-		factor = len(im.Nodes)
+	if factor > im.Brokers() {
+		note = fmt.Sprintf("lowered the replication factor of %s from %d to %d", t.Name, factor, im.Brokers())
+		factor = im.Brokers()
 	}
-	t.Configs = FitConfigs(t.Configs, len(im.Nodes))
+	t.Configs = FitConfigs(t.Configs, im.Brokers())
 	t.Partitions = placing.place(nil, t.Configs, len(from.Partitions), factor)
 	for _, p := range t.Partitions {
 		p.Seed = seed.Of(p.Index)

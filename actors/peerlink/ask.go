@@ -28,6 +28,8 @@ type describe struct {
 	Token uint64      `json:"Token"`
 	Group wal.GroupID `json:"Group"`
 	Log   bool        `json:"Log,omitempty"`
+
+	Call *message.ControllerRequest `json:"Call,omitempty"`
 }
 
 type described struct {
@@ -36,7 +38,8 @@ type described struct {
 	HighWatermark kafka.Offset `json:"HighWatermark"`
 	LogStart      kafka.Offset `json:"LogStart"`
 
-	Log *message.ReplicaLog `json:"Log,omitempty"`
+	Log    *message.ReplicaLog       `json:"Log,omitempty"`
+	Result *message.ControllerResult `json:"Result,omitempty"`
 }
 
 func (d *described) reply(to message.ReplyTo) *message.DescribeReplicaReply {
@@ -45,21 +48,54 @@ func (d *described) reply(to message.ReplyTo) *message.DescribeReplicaReply {
 
 var nobody = described{Reason: kerror.LeaderNotAvailable}
 
+// query sends the peer a question or an answer of a local actor.
+func (l *Link) query(ctx actor.Context) {
+	switch m := ctx.Message().(type) {
+	case *message.DescribeAway:
+		l.ask(ctx, m.ReplyTo, describe{Group: m.Group, Log: m.Log})
+	case *message.ControllerCall:
+		l.ask(ctx, m.ReplyTo, describe{Call: &m.ControllerRequest})
+	case *message.DescribeLogReply:
+		l.answerLog(m)
+	case *message.DescribeReplicaReply:
+		l.answer(m)
+	case *message.ControllerReply:
+		l.send([][]byte{encodeJSON(kindDescribed, described{Token: m.Token, Result: &m.ControllerResult})})
+	}
+}
+
+// serve passes a broker's call to the service that it names.
+func (l *Link) serve(ctx actor.Context, m *message.ControllerCall) {
+	switch n := l.o.Node; {
+	case m.Service == message.ControllerHealth:
+		m.Send(ctx, m.Reply(n.Health.Report(l.now())))
+	case m.Service == message.ControllerAutopilot && n.Autopilot != nil:
+		ctx.Send(n.Autopilot, m)
+	case m.Service == message.ControllerBackup && n.Backups != nil:
+		ctx.Send(n.Backups, m)
+	case m.Service == message.ControllerBackup:
+		m.Send(ctx, m.Refusal(kerror.InvalidRequest,
+			"the controller has no object store; start every node with --object-store"))
+	default:
+		m.Send(ctx, m.Refusal(kerror.UnsupportedVersion, "the controller does not serve this call; upgrade it"))
+	}
+}
+
 // ask sends a question to the peer. An older one does not understand it.
-func (l *Link) ask(ctx actor.Context, m *message.DescribeAway) {
+func (l *Link) ask(ctx actor.Context, to message.ReplyTo, q describe) {
 	if len(l.asked) == maxAsked {
 		l.forget(ctx)
 	}
 	if !l.connected() || !l.peer().Describes {
-		m.Send(ctx, nobody.reply(m.ReplyTo))
+		to.Send(ctx, nobody.reply(to))
 		return
 	}
 	if l.asked == nil {
 		l.asked = map[uint64]message.ReplyTo{}
 	}
 	l.token++
-	l.asked[l.token] = m.ReplyTo
-	l.send([][]byte{encodeJSON(kindDescribe, describe{l.token, m.Group, m.Log})})
+	l.asked[l.token], q.Token = to, l.token
+	l.send([][]byte{encodeJSON(kindDescribe, q)})
 }
 
 // forget answers what the peer will not answer any more, since the connection ended.
@@ -74,7 +110,7 @@ func (l *Link) forget(ctx actor.Context) {
 // answer sends the peer what a replica answers. The connection may be another one by now, and not ready.
 func (l *Link) answer(m *message.DescribeReplicaReply) {
 	if l.connected() {
-		l.send([][]byte{encodeJSON(kindDescribed, described{m.Token, m.Reason, m.HighWatermark, m.LogStart, nil})})
+		l.send([][]byte{encodeJSON(kindDescribed, described{m.Token, m.Reason, m.HighWatermark, m.LogStart, nil, nil})})
 	}
 }
 
@@ -93,6 +129,8 @@ func (l *Link) describe(ctx actor.Context, kind byte, body []byte) error {
 			return errMalformed
 		}
 		switch to, back := l.local(q.Group), (message.ReplyTo{PID: ctx.Self(), Token: q.Token}); {
+		case q.Call != nil && l.peer().Replica != 0:
+			l.serve(ctx, &message.ControllerCall{ReplyTo: back, ControllerRequest: *q.Call})
 		case q.Log && l.peer().Replica != 0:
 			ctx.Send(l.o.Node.Broker(), &message.DescribeLog{ReplyTo: back, Group: q.Group})
 		case to != nil && q.Group != wal.MetaGroup && l.peer().Replica != 0:
@@ -108,7 +146,9 @@ func (l *Link) describe(ctx actor.Context, kind byte, body []byte) error {
 	}
 	if to, ok := l.asked[a.Token]; ok {
 		delete(l.asked, a.Token)
-		if a.Log != nil {
+		if a.Result != nil {
+			to.Send(ctx, &message.ControllerReply{Answered: message.Answered{Token: to.Token}, ControllerResult: *a.Result})
+		} else if a.Log != nil {
 			to.Send(ctx, &message.DescribeLogReply{Answered: message.Answered{Token: to.Token}, Log: a.Log})
 		} else {
 			to.Send(ctx, a.reply(to))

@@ -62,7 +62,7 @@
 //	mesh.go       what the links of a node share
 //	relay.go      the ends of a session
 //	forward.go    the node between them
-//	ask.go        questions about replicas on the peer
+//	ask.go        questions about replicas on the peer; calls to a dedicated controller
 //	shape.go      injected faults
 //
 // A new message between nodes needs a kind in frame.go, a case in Receive (link.go), which sends it, and one

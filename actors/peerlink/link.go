@@ -180,12 +180,8 @@ func (l *Link) Receive(ctx actor.Context) {
 		l.send([][]byte{encodeJSON(kindSegmentRequest, m)})
 	case *message.SegmentChunk:
 		l.sendAs(bulk, encodeChunk(m))
-	case *message.DescribeLogReply:
-		l.answerLog(m)
-	case *message.DescribeAway:
-		l.ask(ctx, m)
-	case *message.DescribeReplicaReply:
-		l.answer(m)
+	case *message.DescribeAway, *message.ControllerCall, message.Reply:
+		l.query(ctx)
 	case *message.Tick:
 		l.tick(ctx)
 	case *dialed:

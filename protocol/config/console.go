@@ -13,6 +13,10 @@ const (
 )
 
 func (l *loader) console() {
+	if l.s.Role == ControllerOnly { // the console is a Kafka client of its node
+		l.s.Console = ConsoleOff
+		return
+	}
 	switch mode := ConsoleMode(l.text("console")); mode {
 	case "", ConsoleOn:
 	case ConsoleReadOnly, ConsoleOff:

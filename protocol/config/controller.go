@@ -14,11 +14,11 @@ var controllerRows = []row{
 	{name: "controller.listener.names", typ: TypeList, none: true, atStart: true, own: true,
 		doc: "The listener whose address becomes --raft-addr in a cluster. A single node does not open it."},
 	{name: "controller.quorum.bootstrap.servers", typ: TypeList, atStart: true,
-		doc: "May name only this node. A cluster needs controller.quorum.voters, which has the node ids."},
+		doc: "A broker joins through the first. A controller may name only itself; several need controller.quorum.voters."},
 	{name: "controller.quorum.voters", typ: TypeList, atStart: true,
 		doc: "The founding nodes, as ID@HOST:PORT. Several mean raft-cluster with these --peers and --bootstrap."},
 	{name: "process.roles", typ: TypeList, def: "broker,controller", check: listOf("broker", "controller"),
-		atStart: true, doc: "Every node is both broker and controller. A dedicated controller's file is refused."},
+		atStart: true, doc: "A controller holds no partitions. A broker that is not among the voters joins without a vote."},
 }
 
 func listenerName(entry string) string {
@@ -47,9 +47,7 @@ func (l *loader) kraft() {
 	l.takeListeners("advertised.listeners", names)
 	roles := l.properties["process.roles"]
 	if roles.value == "controller" {
-		l.fail("%s: Chronik has no dedicated controllers; start only the brokers, each with a controller listener "+
-			"and with all brokers in controller.quorum.voters", roles.origin)
-		return
+		l.takeRole(ControllerOnly)
 	}
 	quorum := l.properties["controller.quorum.voters"].value + l.properties["controller.quorum.bootstrap.servers"].value
 	listeners, listens := l.properties["listeners"]
@@ -64,7 +62,18 @@ func (l *loader) kraft() {
 	case l.rank("peers") > 0 || l.rank("join") > 0: // Chronik's own options describe the cluster
 	case voters.value != "":
 		l.voters(voters)
-	case servers.value != "" && !namesOnly(servers.value, own, bound.value):
+	case servers.value == "" && l.s.Role == ControllerOnly:
+		l.fail("%s: a controller needs controller.quorum.voters=ID@HOST:PORT,...", roles.origin)
+	case servers.value == "":
+	case namesOnly(servers.value, own, bound.value):
+		if l.s.Role == ControllerOnly && l.rank("bootstrap") == 0 {
+			l.imply("bootstrap", "true", servers)
+		}
+	case roles.value == "broker":
+		first, _, _ := strings.Cut(servers.value, ",")
+		l.takeRole(BrokerOnly)
+		l.imply("join", strings.TrimSpace(first), servers)
+	default:
 		l.fail("%s names other nodes without their ids; set controller.quorum.voters=ID@HOST:PORT,... on every "+
 			"node, or remove this setting to run a single node", servers.origin)
 	}
@@ -145,11 +154,15 @@ func (l *loader) voters(p setting) {
 		return // nobody connects to its address, which is often 0.0.0.0
 	}
 	peers, err := ParsePeers(strings.Trim(p.value, ", "))
+	listed := slices.ContainsFunc(peers, func(x Peer) bool { return x.ID == self })
 	switch {
 	case err != nil:
 		l.fail("%s: %w", p.origin, err)
-	case !slices.ContainsFunc(peers, func(x Peer) bool { return x.ID == self }):
-		l.fail("%s does not list this node (%d), and Chronik has no dedicated controllers; list all brokers there, "+
+	case !listed && l.properties["process.roles"].value == "broker":
+		l.takeRole(BrokerOnly)
+		l.imply("peers", strings.Trim(p.value, ", "), p)
+	case !listed:
+		l.fail("%s does not list this node (%d); list it there, set process.roles=broker, "+
 			"or add this node to a running cluster with raft-cluster --join HOST:PORT", p.origin, self)
 	case l.s.Mode == Standalone && l.given.ExplicitMode:
 		l.fail("%s describes a cluster of %d nodes; remove the command standalone", p.origin, len(peers))

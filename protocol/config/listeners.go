@@ -132,8 +132,11 @@ type Listener struct {
 // Addr returns the address to listen on.
 func (l *Listener) Addr() string { return hostPort(l.Host, l.Port) }
 
-// Listeners returns the node's listeners for Kafka clients. The first is the default one.
+// Listeners returns the node's listeners for Kafka clients. The first is the default one. A controller has none.
 func (s *Settings) Listeners() ([]Listener, error) {
+	if s.Role == ControllerOnly {
+		return nil, nil
+	}
 	first, told, err := DefaultListener(s.Kafka)
 	if err != nil {
 		return nil, err

@@ -48,8 +48,12 @@ func (l *loader) load() (*Settings, error) {
 	}
 	l.keepProperties()
 	l.node()
-	l.clients()
-	l.keepAdvertisedPort()
+	if l.s.Role == ControllerOnly {
+		l.dedicatedController()
+	} else {
+		l.clients()
+		l.keepAdvertisedPort()
+	}
 	l.observe()
 	if l.s.Mode == RaftCluster {
 		l.cluster()
@@ -189,6 +193,9 @@ func (l *loader) observe() {
 	if s.Mode == Standalone && s.KafkaPort == 9092 && !l.listensOn(9093) {
 		def = 9093
 	}
+	if s.Role == ControllerOnly {
+		def = 0
+	}
 	s.MetricsPort = l.port("metrics-port", 0, def)
 	if s.MetricsPort > 65535 {
 		l.fail("--metrics-port: the default, --kafka-port + 4000 = %d, is out of range; set a port, or 0 to disable HTTP", s.MetricsPort)
@@ -201,6 +208,7 @@ func (l *loader) cluster() {
 	s := l.s
 	s.Bootstrap = l.boolean("bootstrap")
 	l.templateDefaults()
+	l.brokerDefaults()
 	addr, origin := l.value("raft-addr")
 	if origin == "" {
 		addr, origin = "0.0.0.0:5001", "--raft-addr"
@@ -263,7 +271,7 @@ func (l *loader) ports() {
 	if s.FaultInjection && s.MetricsPort == 0 {
 		l.fail("--enable-fault-injection needs the HTTP port, which --metrics-port 0 disables; set a port")
 	}
-	if s.MetricsPort == s.KafkaPort {
+	if s.MetricsPort != 0 && s.MetricsPort == s.KafkaPort {
 		l.fail("--metrics-port and --kafka-port are both %d; change one", s.KafkaPort)
 	}
 	if s.Mode != RaftCluster {

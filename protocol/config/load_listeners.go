@@ -63,6 +63,9 @@ func (l *loader) keep(key, value string) {
 
 // checkListeners checks all listeners, and makes their settings describe what options have overridden.
 func (l *loader) checkListeners() {
+	if l.s.Role == ControllerOnly {
+		return
+	}
 	all, err := l.s.Listeners()
 	if err != nil {
 		l.fail("%w", err)

@@ -154,7 +154,7 @@ func listenerRow(name string) *row {
 // checkListenerSettings refuses a security setting that no listener would see, such as one with a mistyped name.
 func (l *loader) checkListenerSettings() {
 	all, err := l.s.Listeners()
-	if err != nil {
+	if err != nil || l.s.Role == ControllerOnly { // its file may share the brokers' settings
 		return
 	}
 	for _, name := range sortedKeys(l.s.Kafka) {

@@ -70,6 +70,7 @@ type Settings struct {
 	Peers     []Peer
 	Join      string // Raft address of any member; "" if the node does not join
 	Bootstrap bool
+	Role      Role
 	// LostDirectory is the id of this node's former data directory, which the operator has confirmed to
 	// be lost.
 	LostDirectory string

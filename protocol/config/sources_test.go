@@ -192,7 +192,6 @@ func TestKafkaSettingsThatAreRefused(t *testing.T) {
 		{"", sampleFile(t, "cluster") + "controller.listener.names=QORUM", `must name one of the listeners|"QORUM"`},
 		{"", voters + "node.id=3", "does not list this node (3)|--join"},
 		{"", "controller.quorum.voters=1@a:9093\nnode.id=2", "does not list this node (2)"},
-		{"", voters + "node.id=1\nprocess.roles=controller", "no dedicated controllers"},
 		{"", controller + "controller.quorum.bootstrap.servers=a:9093", "controller.quorum.voters"},
 		{"", controller + "controller.quorum.bootstrap.servers=localhost:9093,b:9093", "controller.quorum.voters"},
 		{"", voters + controller + "node.id=1\nlistener.security.protocol.map=C:SSL", "SSL"},

@@ -44,7 +44,7 @@ var otherDefaults = map[string]string{
 	"log.dir":                                          "from the command line",
 	"node.id":                                          "from the command line",
 	"broker.id":                                        "from the command line",
-	"process.roles":                                    "always both",
+	"process.roles":                                    "both by default",
 	"sasl.enabled.mechanisms":                          "no authentication",
 	"inter.broker.listener.name":                       "own protocol",
 }

@@ -12,7 +12,7 @@ const missedBackups = 3
 
 func checkBackups(e *examination) {
 	e.skipped = !judgeRestores(e)
-	for _, n := range e.nodes {
+	for _, n := range e.members() {
 		if n.health != nil && n.health.Backup != nil {
 			e.skipped = e.skipped && !judgeBackups(e, n.health.Backup)
 		}

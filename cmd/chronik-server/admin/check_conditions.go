@@ -14,7 +14,7 @@ func checkReported(e *examination) { e.eachReport(func(int32, *health.Report) {}
 
 // addConditions adds the conditions that the nodes report for a check.
 func (e *examination) addConditions(name string) {
-	for _, n := range e.nodes {
+	for _, n := range e.members() {
 		if n.health == nil {
 			continue
 		}

@@ -9,7 +9,7 @@ import (
 // checkObjectStore reports nodes that cannot use their store, have none, or have another than the rest.
 func checkObjectStore(e *examination) {
 	var used string // by the cluster, or else by any node
-	for _, n := range e.nodes {
+	for _, n := range e.members() {
 		if n.health != nil {
 			used = cmp.Or(n.health.ObjectStore.ClusterURL, used, n.health.ObjectStore.URL)
 		}

@@ -7,7 +7,7 @@ const repairRestore = "put the object back, or delete the topic and restore an e
 
 // judgeRestores reports whether anything is being restored.
 func judgeRestores(e *examination) (restoring bool) {
-	for _, n := range e.nodes {
+	for _, n := range e.members() {
 		if n.health == nil {
 			continue
 		}

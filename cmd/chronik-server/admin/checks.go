@@ -71,7 +71,7 @@ func (e *examination) failed(err error) {
 // eachReport calls check for the nodes that have sent a health report.
 func (e *examination) eachReport(check func(id int32, r *health.Report)) {
 	var err error
-	for _, n := range e.nodes {
+	for _, n := range e.members() {
 		if err = cmp.Or(err, n.refused); n.health != nil {
 			check(n.id, n.health)
 		}
@@ -160,7 +160,7 @@ func severity(critical bool) Status {
 }
 
 func checkNodes(e *examination) {
-	for _, id := range e.down {
+	for _, id := range append(e.downControllers(), e.down...) {
 		const advice = "start it; if it is lost for good, run `chronik-server cluster remove-node %d --force`"
 		e.find(Warning, fmt.Sprintf(advice, id), "node %d is down, or the other nodes cannot reach it", id)
 	}
@@ -204,7 +204,7 @@ func checkDisks(e *examination) {
 	const advice = "enlarge the disk, lower retention.ms or retention.bytes of the largest topics " +
 		"(`chronik-server topic list`), or add a node"
 	var err error
-	for _, n := range e.nodes {
+	for _, n := range e.members() {
 		err = cmp.Or(err, n.refused)
 		for _, d := range n.disks {
 			switch free := float64(d.UsableBytes) / float64(d.TotalBytes); {

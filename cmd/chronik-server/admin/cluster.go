@@ -28,13 +28,14 @@ const (
 
 // View is the state of the cluster at one moment.
 type View struct {
-	ClusterID  string
-	Controller int32
-	Nodes      []*NodeView // by id, including known nodes that are missing
-	Parts      []*PartView // sorted by topic and partition
-	Quorum     QuorumView
-	States     map[int32]admincall.NodeState // empty if no node reports them
-	Planning   Planning                      // see LookAtPlanning
+	ClusterID   string
+	Controller  int32
+	Nodes       []*NodeView // by id, including known nodes that are missing
+	Controllers []*NodeView // the dedicated ones, which Nodes omits
+	Parts       []*PartView // sorted by topic and partition
+	Quorum      QuorumView
+	States      map[int32]admincall.NodeState // empty if no node reports them
+	Planning    Planning                      // see LookAtPlanning
 }
 
 // NodeView is a node in a View.
@@ -100,6 +101,7 @@ func (c *Client) DescribeCluster(ctx context.Context) (*View, error) {
 	}
 	c.lookAtStates(ctx, v)
 	known := c.LookAtQuorum(ctx, v)
+	v.addControllers()
 	for _, p := range v.Parts {
 		known = append(known, p.Replicas...)
 	}
@@ -121,9 +123,11 @@ func probeTimeout(ctx context.Context, limit time.Duration) time.Duration {
 }
 
 func (v *View) Node(id int32) *NodeView {
-	for _, n := range v.Nodes {
-		if n.ID == id {
-			return n
+	for _, nodes := range [][]*NodeView{v.Nodes, v.Controllers} {
+		for _, n := range nodes {
+			if n.ID == id {
+				return n
+			}
 		}
 	}
 	return nil
@@ -293,7 +297,7 @@ func (v *View) MissingNodes() (out []string) {
 
 func (v *View) NodeIDs() string {
 	var out []string
-	for _, n := range v.Nodes {
+	for _, n := range v.Members() {
 		out = append(out, fmt.Sprint(n.ID))
 	}
 	return strings.Join(out, ", ")

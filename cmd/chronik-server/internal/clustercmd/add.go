@@ -40,7 +40,7 @@ func addNode(r *command.Run) error {
 		return err
 	}
 	next := int32(1)
-	for _, n := range v.Nodes {
+	for _, n := range v.Members() {
 		next = max(next, n.ID+1)
 		if n.Addr == join && join != "" {
 			return fmt.Errorf("%s is the Kafka address of node %d; use its Raft address, which node %d prints at "+

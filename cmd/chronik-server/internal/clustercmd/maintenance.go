@@ -84,6 +84,9 @@ func maintenanceOff(r *command.Run) error {
 // stateText lists a node's flags for `cluster status`.
 func stateText(s admincall.NodeState) string {
 	var flags []string
+	if s.Controller {
+		flags = append(flags, "dedicated controller")
+	}
 	if s.Maintenance {
 		flags = append(flags, "maintenance")
 	}

@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -180,7 +181,7 @@ func (r *removal) check(v *admin.View, id int32) error {
 		return fmt.Errorf("node %d does not exist; available: %s", id, v.NodeIDs())
 	case r.force && n.Reachable():
 		return fmt.Errorf("node %d is reachable at %s, and --force is only for dead nodes; omit it to drain the "+
-			"node safely", id, n.Addr)
+			"node safely", id, cmp.Or(n.Addr, "its peer port"))
 	case !r.force && !n.Reachable():
 		return fmt.Errorf("node %d is unreachable (%s); start it so that it can be drained, or, if it is "+
 			"permanently lost, use\n"+

@@ -109,7 +109,7 @@ func statusOf(v *admin.View) *clusterStatus {
 			s.Reassignments = append(s.Reassignments, reassignmentItem{p.String(), p.Replicas, noNil(p.Adding), noNil(p.Removes)})
 		}
 	}
-	for _, n := range v.Nodes {
+	for _, n := range v.Members() {
 		s.Nodes = append(s.Nodes, nodeStatus{ID: n.ID, Address: n.Addr, Rack: n.Rack, Reachable: n.Reachable(), Problem: n.Why,
 			DiskTotal: n.Total, DiskUsable: n.Usable, Leaders: leads[n.ID], Replicas: holds[n.ID],
 			State: stateText(v.States[n.ID])})

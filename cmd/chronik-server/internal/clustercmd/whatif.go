@@ -86,7 +86,7 @@ func lostNodes(v *admin.View, specs []string) (lost []int32, err error) {
 			continue
 		}
 		var racks []string
-		for _, n := range v.Nodes {
+		for _, n := range v.Members() {
 			if name := v.PlanNode(n).Rack; name != "" {
 				racks = append(racks, name)
 				if name == rack {
@@ -113,8 +113,8 @@ func predict(v *admin.View, specs []string) (*forecast, error) {
 	f := &forecast{Lost: lost, Partitions: len(c.Partitions), Stopped: []stoppedPart{}, Obstacles: []string{},
 		Nodes: []nodeAfter{}}
 	var down, voters []int32
-	for _, n := range c.Nodes {
-		if n.State != placement.Up {
+	for _, n := range v.Members() {
+		if !n.Reachable() {
 			down = append(down, n.ID)
 		}
 	}

@@ -101,7 +101,7 @@ const formatName = "format.json"
 // to another one.
 func forgotten(s *config.Settings) string {
 	const alone = "./data"
-	if s.DataDirGiven || s.Join != "" {
+	if s.DataDirGiven || s.Joins() {
 		return ""
 	}
 	if _, err := os.Stat(filepath.Join(s.DataDir, formatName)); err == nil {

@@ -219,7 +219,11 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 	}
 	address := net.JoinHostPort(host, strconv.Itoa(port))
 	fmt.Fprintf(w, "%s, started in %d ms\n", version.Text(), took.Milliseconds())
-	fmt.Fprintf(w, "  Kafka clients: %s (advertised: %s)\n", reachable(n.handle.KafkaAddr, "localhost"), address)
+	if s.Role == config.ControllerOnly {
+		fmt.Fprintln(w, "  Kafka clients: none (dedicated controller)")
+	} else {
+		fmt.Fprintf(w, "  Kafka clients: %s (advertised: %s)\n", reachable(n.handle.KafkaAddr, "localhost"), address)
+	}
 	printListeners(w, s)
 	if n.handle.RaftAddr != "" {
 		fmt.Fprintf(w, "  Peers:         %s\n", reachable(n.handle.RaftAddr, host))
@@ -237,6 +241,9 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 	}
 	for _, text := range notices(withEnrollment(s, n.auth.Enrollment())) {
 		fmt.Fprintf(w, "  Caution:       %s\n", text)
+	}
+	if s.Role == config.ControllerOnly {
+		return
 	}
 	if all, _ := s.Listeners(); len(all) > 0 && all[0].Protocol != config.Plaintext {
 		_, _ = fmt.Fprintf(w, "Clients need security.protocol=%s; see `chronik-server help security`.\n"+

@@ -1,0 +1,61 @@
+package replication
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
+	"chronik/cmd/e2e"
+)
+
+// TestDedicatedControllers runs three controllers and two brokers from Kafka's files, the brokers first.
+func TestDedicatedControllers(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	ports, store := e2e.FreePorts(t, 8), t.TempDir()
+	cli, nodes := e2e.CommandLine{T: t}, map[int]*e2e.Node{}
+	for id := 5; id >= 1; id-- {
+		n := &e2e.Node{ID: id, Dir: t.TempDir(), Addr: fmt.Sprintf("localhost:%d", ports[id]),
+			Env: []string{"CHRONIK_OBJECT_STORE=file://" + store}}
+		role := "process.roles=controller\nlisteners=CONTROLLER://" + n.Addr
+		if id > 3 {
+			role = "process.roles=broker\nnum.partitions=2\nlog.retention.ms=123456789\nlisteners=PLAINTEXT://" + n.Addr
+			cli.Addrs = append(cli.Addrs, n.Addr)
+			// The default ports may belong to another test.
+			n.Env = append(n.Env, "CHRONIK_METRICS_PORT=0", fmt.Sprintf("CHRONIK_RAFT_ADDR=localhost:%d", ports[id+2]))
+		}
+		n.Args = []string{"--config", e2e.ConfigFile(t, role, fmt.Sprint("node.id=", id), "log.dirs="+n.Dir,
+			"controller.listener.names=CONTROLLER", "inter.broker.listener.name=PLAINTEXT",
+			fmt.Sprintf("controller.quorum.voters=1@localhost:%d,2@localhost:%d,3@localhost:%d", ports[1], ports[2], ports[3]))}
+		n.Restart(t)
+		nodes[id] = n
+	}
+	cl := cli.Client(kgo.AllowAutoTopicCreation())
+	e2e.Eventually(t, time.Minute, "both brokers, and no controller", func() error {
+		m, err := kadm.NewClient(cl).BrokerMetadata(e2e.Within(t))
+		if err == nil && (!slices.Equal(m.Brokers.NodeIDs(), []int32{4, 5}) || m.Controller < 4) {
+			return fmt.Errorf("%+v", m)
+		}
+		return err
+	})
+	cli.Must(e2e.Put(t, cl, "t", 100))
+	awaitOutput(cli, "cluster status", 0, "node 3: dedicated controller\n\n2 partitions")
+	awaitOutput(cli, "cluster autopilot", 0, "NODE")
+	awaitOutput(cli, "cluster can-stop 1", 0, "yes")
+	cli.Fails(1, "dedicated controllers", "cluster secure --dir", t.TempDir()+"/security")
+
+	cli.CreateBackup()
+	awaitOutput(cli, "backup restore-topic t --as copy", 0, "copy")
+	awaitOutput(cli, "topic describe copy", 0, "123456789") // the point has the brokers' defaults
+
+	leader := e2e.Decoded[struct{ Controller int }](cli, "cluster status").Controller
+	nodes[leader].Kill()
+	awaitOutput(cli, "cluster doctor --skip "+e2e.MachineChecks, 1, fmt.Sprintf("node %d is down", leader))
+	awaitOutput(cli, fmt.Sprintf("cluster remove-node %d --force", leader), 0, "was removed")
+	cli.Must(e2e.Put(t, cl, "u", 100))
+}

@@ -1,0 +1,82 @@
+package config
+
+import (
+	"cmp"
+	"log/slog"
+	"slices"
+	"strings"
+)
+
+// Role is a node's part in its cluster.
+type Role int
+
+// The roles.
+const (
+	Combined       Role = iota // it holds partitions, and votes on metadata as needed
+	ControllerOnly             // it votes, and has neither partitions nor clients
+	BrokerOnly                 // it joins through Peers or Join, without a vote
+)
+
+// brokerPeerOffset is the distance from a broker's inter-broker port to its default peer port. It is no multiple of
+// 1000, so that brokers on one host do not take each other's client or HTTP ports.
+const brokerPeerOffset = 4500
+
+// Joins reports whether a blank node asks a running cluster to admit it.
+func (s *Settings) Joins() bool { return s.Join != "" || s.Role == BrokerOnly }
+
+func (l *loader) takeRole(r Role) {
+	if p := l.properties["process.roles"]; l.s.Mode == Standalone && l.given.ExplicitMode {
+		l.fail("%s: a %s is part of a cluster; remove the command standalone", p.origin, p.value)
+	}
+	l.s.Role, l.s.Mode = r, RaftCluster
+}
+
+// dedicatedController takes the place of the settings for clients.
+func (l *loader) dedicatedController() {
+	if p := l.properties[keyListeners]; p.value != "" {
+		l.fail("%s: a controller serves no clients; remove %s, or set process.roles=broker,controller", p.origin, p.value)
+	}
+	if o := l.option("restore-from"); o.rank > 0 {
+		l.fail("%s: a restore places partitions on the founding nodes, and a controller holds none; "+
+			"restore to nodes with process.roles=broker,controller", o.origin)
+	}
+	host, _, _ := splitAddress(cmp.Or(l.option("bind-addr").value, l.option("raft-addr").value))
+	l.s.BindAddr = cmp.Or(host, "0.0.0.0") // of the HTTP port
+}
+
+// brokerDefaults gives a broker the peer port that Kafka's file lacks, beside its inter-broker listener.
+func (l *loader) brokerDefaults() {
+	s, roles := l.s, l.properties["process.roles"]
+	if s.Role != BrokerOnly {
+		return
+	}
+	if s.Bootstrap {
+		l.fail("%s: only controllers bootstrap this cluster; remove it", l.option("bootstrap").origin)
+	}
+	if users := l.option("initial-users-file"); users.rank > 0 || s.InitialUsers != "" {
+		l.notice(slog.LevelWarn, "setting creates no SCRAM users on a broker that joins",
+			slog.String("setting", cmp.Or(users.origin, "KAFKA_CLIENT_USERS")),
+			slog.String(AdviceKey, "give --initial-users-file to the controllers at their first start"))
+	}
+	all, err := s.Listeners()
+	if err != nil || l.rank("raft-addr") > 0 {
+		return // checkListeners reports an error
+	}
+	name := cmp.Or(s.Kafka["inter.broker.listener.name"], s.Kafka["security.inter.broker.protocol"])
+	at := slices.IndexFunc(all, func(x Listener) bool { return strings.EqualFold(x.Name, strings.TrimSpace(name)) })
+	inter := all[max(at, 0)]
+	port := inter.Port + brokerPeerOffset
+	secured := s.Kafka["authorizer.class.name"] != "" ||
+		slices.ContainsFunc(all, func(x Listener) bool { return x.Protocol != Plaintext })
+	switch {
+	case port > 65535:
+		l.fail("%s: the default peer port, %d + %d, is out of range; set CHRONIK_RAFT_ADDR=ADDR:PORT",
+			roles.origin, inter.Port, brokerPeerOffset)
+	case secured && s.ClusterSecret == "":
+		l.fail("%s: this broker uses TLS, SASL or ACLs, but would open port %d for other nodes without authentication; "+
+			"set CHRONIK_CLUSTER_SECRET on every node, or CHRONIK_RAFT_ADDR to an address in a trusted network",
+			roles.origin, port)
+	default:
+		l.imply("raft-addr", hostPort(inter.Host, port), roles)
+	}
+}
