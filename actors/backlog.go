@@ -28,6 +28,9 @@ type Backlog struct {
 // Long reports whether more than Limit waits.
 func (b *Backlog) Long() bool { return b.beyond(b.Limit) && b.Writing.Load() }
 
+// NearlyFull reports whether the backlog is more than halfway from long to full.
+func (b *Backlog) NearlyFull() bool { return b.beyond(b.Limit/2*3) && b.Writing.Load() }
+
 // Full reports whether more than twice Limit waits.
 func (b *Backlog) Full() bool { return b.beyond(2*b.Limit) && b.Writing.Load() }
 

@@ -187,6 +187,32 @@ func TestClosingDoesNotEndTheQuota(t *testing.T) {
 	}
 }
 
+// TestReconnectingGainsOneProduce: as in Apache Kafka, a new connection is muted by its first request.
+func TestReconnectingGainsOneProduce(t *testing.T) {
+	for _, acks := range []int16{0, -1} {
+		r := quotaNode(t, quota.User, quota.Produce, 100, nil)
+		req := produceValue("t", make([]byte, 1900))
+		req.Acks = acks
+		frame := kmsg.NewRequestFormatter().AppendRequest(nil, req, 1)[4:]
+		const connections = 5
+		for range connections {
+			r.cluster.probe(func(p *probe) {
+				p.served = func(*probe) {}
+				for range 8 {
+					p.socket.Send([][]byte{frame}, nil)
+				}
+				p.socket.Close()
+			})
+			r.cluster.RunFor(time.Second)
+		}
+		stored := r.roundTrip(fetchFrom("t", 0, 0))[0].(*kmsg.FetchResponse).Topics[0].Partitions[0].HighWatermark
+		pause := r.roundTrip(produceValue("t", nil))[0].(*kmsg.ProduceResponse).ThrottleMillis
+		if stored != connections || pause < connections*18_000 {
+			t.Errorf("acks=%d: %d records are stored, and the user owes %d ms", acks, stored, pause)
+		}
+	}
+}
+
 // probe is a connection that sends one request.
 type probe struct {
 	socket env.Socket

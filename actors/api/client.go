@@ -96,7 +96,7 @@ func (c *Client) Close(tell func(*actor.PID, any)) {
 	c.sessions.clear(c.Shared)
 	c.Shared.coldBytes.Add(c.user, -c.cold)
 	c.cold = 0
-	c.Shared.recompressed.Add(-max(c.recompressed.Swap(0), 0))
+	c.Shared.recompressed.Add(c.user, -max(c.recompressed.Swap(0), 0))
 	for _, k := range slices.SortedFunc(maps.Keys(c.shares), func(a, b shareKey) int { return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.member, b.member)) }) {
 		for _, m := range c.forgetShare(c.shares[k]) {
 			tell(c.Node.Shares, m)

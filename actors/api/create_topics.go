@@ -39,6 +39,7 @@ func createTopics(c *Call) {
 		if code != kerror.None {
 			refuseTopic(&x, code, text)
 		} else {
+			cmd.Creator = c.Client.user
 			want.Topics = append(want.Topics, cmd)
 			configs[cmd.Name] = cmd.Configs
 		}

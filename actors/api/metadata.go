@@ -145,7 +145,7 @@ func internalName(name string) bool {
 
 func (c *Call) ensureTopic(name string) {
 	recordAutoCreation(c.recorder(), name)
-	m := &message.EnsureTopic{Name: name, Internal: internalName(name)}
+	m := &message.EnsureTopic{Name: name, Internal: internalName(name), Creator: c.Client.user}
 	if !m.Internal { // those serve all clients
 		m.Mutations = c.quotas.Mutations()
 	}

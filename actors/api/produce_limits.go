@@ -72,11 +72,11 @@ func (p *produceCall) hold(raw, valid []byte) (free func(), ok bool) {
 	}
 	p.recompressed += size
 	client.recompressed.Add(size)
-	shared.recompressed.Add(size)
+	shared.recompressed.Add(client.user, size)
 	release := p.Retain()
 	return func() {
 		if client.recompressed.Add(-size) >= 0 { // else Close has released it
-			shared.recompressed.Add(-size)
+			shared.recompressed.Add(client.user, -size)
 		}
 		release()
 	}, true

@@ -36,19 +36,23 @@ func TestDecompressionLimits(t *testing.T) {
 // TestRecompressedBatchesAreCounted: a small request must not become any number of large batches.
 func TestRecompressedBatchesAreCounted(t *testing.T) {
 	d := newDesk(t)
+	d.client.SetUser("a")
 	shared := d.client.Shared
 	shared.Budget = budget.Budget{Bytes: 32 << 20} // 2 MiB for them
 	d.Node.View.Image().Topics["t"].Configs = map[string]string{"compression.type": "uncompressed"}
 	raw := batch.Build(batch.Params{Codec: batch.Zstd}, []batch.Record{{Value: make([]byte, 900_000)}})
 	partitions := slices.Repeat([]kmsg.ProduceRequestTopicPartition{{Records: raw}}, 10)
 	d.request(7, &kmsg.ProduceRequest{Acks: 1, Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: partitions}}})
-	if len(d.asked) != 3 || shared.Recompressed()/900_000 != 3 {
-		t.Fatalf("%d batches are appended, and %d bytes counted", len(d.asked), shared.Recompressed())
+	if len(d.asked) != 3 || shared.recompressed.Load()/900_000 != 3 {
+		t.Fatalf("%d batches are appended, and %d bytes counted", len(d.asked), shared.recompressed.Load())
+	}
+	if !shared.ProduceMustWait("a") || shared.ProduceMustWait("b") {
+		t.Error("only the user who holds them should wait")
 	}
 	d.asked[0].m.(*message.AppendBatch).Free()
 	d.client.Close(d.Send)
 	d.asked[1].m.(*message.AppendBatch).Free() // the third is lost with its replica
-	if n := shared.Recompressed(); n != 0 {
+	if n := shared.recompressed.Load(); n != 0 {
 		t.Errorf("%d bytes stay counted", n)
 	}
 }

@@ -48,8 +48,10 @@ func (s *Shared) ResponseMustWait(user string, key int16) bool {
 	}
 }
 
-// Recompressed returns the bytes of batches that were compressed anew, and that replicas have not taken yet.
-func (s *Shared) Recompressed() int64 { return s.recompressed.Load() }
+// ProduceMustWait reports whether a user has no memory left for batches that are compressed anew.
+func (s *Shared) ProduceMustWait(user string) bool {
+	return s.recompressed.Load() > 0 && s.recompressed.Room(user, s.Budget.Requests()/2) <= 0
+}
 
 // charge counts n more bytes, or fewer, for a response that is being built. Closing the client releases them.
 func (c *Client) charge(n int64) {

@@ -16,7 +16,7 @@ type Shared struct {
 	Budget budget.Budget
 
 	sessionBytes  budget.Pool // of fetch sessions and share sessions
-	recompressed  atomic.Int64
+	recompressed  budget.Pool // batches that were compressed anew, and that replicas have not taken yet
 	sessionCount  budget.Pool // fetch sessions
 	shareSessions budget.Pool
 	shareNumbers  atomic.Uint64 // number of the newest share session

@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/budget"
 	"chronik/actors/message"
 )
 
@@ -38,12 +39,15 @@ type keeper struct {
 	merged   map[Event]*line
 	order    []*line
 	bytes    int64
+	byUser   map[string]int64 // of bytes
 	warnings int
 	reported uint64 // dropped events that the file tells of
 	failing  bool
 }
 
-func newKeeper(l *Log) *keeper { return &keeper{log: l, merged: map[Event]*line{}} }
+func newKeeper(l *Log) *keeper {
+	return &keeper{log: l, merged: map[Event]*line{}, byUser: map[string]int64{}}
+}
 
 // Receive dispatches messages to their methods.
 func (k *keeper) Receive(ctx actor.Context) {
@@ -87,11 +91,12 @@ func (k *keeper) record(e Event, at time.Time) {
 		first.Repeats++
 		return
 	}
-	if k.bytes+e.size() > maxWindowBytes {
+	if !budget.Fits(e.Principal, e.size(), k.byUser[e.Principal], k.bytes, maxWindowBytes) {
 		k.log.dropped.Inc()
 		return
 	}
 	k.merged[e], k.order, k.bytes = l, append(k.order, l), k.bytes+e.size()
+	k.byUser[e.Principal] += e.size()
 	k.write(l)
 	if e.Kind == Denial && k.warnings < maxWarnings {
 		k.warnings++
@@ -107,6 +112,7 @@ func (k *keeper) endWindow() {
 		}
 	}
 	k.merged, k.order, k.bytes, k.warnings = map[Event]*line{}, nil, 0, 0
+	clear(k.byUser)
 	if n := k.log.dropped.Get(); n > k.reported {
 		if k.write(&line{Time: k.log.env.Clock.Now(), Event: Event{Kind: "dropped"}, Dropped: n - k.reported}) {
 			k.reported = n

@@ -96,6 +96,20 @@ func TestFloodIsBounded(t *testing.T) {
 	}
 }
 
+func TestOneUserHidesNoDenialOfAnother(t *testing.T) {
+	t.Parallel()
+	k, long := newTestKeeper(t, vfs.NewMem(), 1<<30), strings.Repeat("x", 4000)
+	for i := range 1200 {
+		k.record(denial(fmt.Sprint(i, long)), start)
+	}
+	dropped, other := k.log.dropped.Get(), denial("other"+long)
+	other.Principal = "User:b"
+	k.record(other, start)
+	if now := k.log.dropped.Get(); dropped == 0 || now != dropped {
+		t.Errorf("%d events of one user are dropped, and %d of the other", dropped, now-dropped)
+	}
+}
+
 func TestRotationAndRestart(t *testing.T) {
 	t.Parallel()
 	fs := vfs.NewMem()

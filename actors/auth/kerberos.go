@@ -21,6 +21,7 @@ import (
 	"github.com/oiweiwei/gokrb5.fork/v9/spnego"
 	"github.com/oiweiwei/gokrb5.fork/v9/types"
 
+	"chronik/actors/budget"
 	"chronik/protocol/principal"
 	"chronik/protocol/sasl"
 )
@@ -129,7 +130,9 @@ func (a *acceptor) verify(message []byte, remote string) (*messages.APReq, error
 	if ok, err := req.Verify(a.keys, kerberosSkew, address, &a.name); !ok {
 		return nil, errors.Join(fmt.Errorf("invalid ticket for %s: %w", req.Ticket.SName.PrincipalNameString(), err), stale)
 	}
-	return req, a.service.replays.add(req.EncryptedAuthenticator.Cipher, now)
+	ticket := &req.Ticket.DecryptedEncPart
+	client := ticket.CName.PrincipalNameString() + "@" + ticket.CRealm
+	return req, a.service.replays.add(client, req.EncryptedAuthenticator.Cipher, now)
 }
 
 // replayCache remembers authenticators for as long as they are valid. Without it, a recorded login could be
@@ -137,11 +140,13 @@ func (a *acceptor) verify(message []byte, remote string) (*messages.APReq, error
 type replayCache struct {
 	current, previous map[[16]byte]struct{}
 	since             time.Duration
+	byClient          map[string]int64 // entries of current
 }
 
-func (c *replayCache) add(authenticator []byte, now time.Duration) error {
+func (c *replayCache) add(client string, authenticator []byte, now time.Duration) error {
 	if c.current == nil || now-c.since > 2*kerberosSkew {
 		c.current, c.previous, c.since = map[[16]byte]struct{}{}, c.current, now
+		c.byClient = map[string]int64{}
 	}
 	digest := sha256.Sum256(authenticator)
 	key := [16]byte(digest[:])
@@ -149,10 +154,11 @@ func (c *replayCache) add(authenticator []byte, now time.Duration) error {
 	if _, earlier := c.previous[key]; seen || earlier {
 		return errors.New("the authenticator is a replay")
 	}
-	if len(c.current) >= maxAuthenticators {
+	if !budget.Fits(client, 1, c.byClient[client], int64(len(c.current)), maxAuthenticators) {
 		return errOverloaded
 	}
 	c.current[key] = struct{}{}
+	c.byClient[client]++
 	return nil
 }
 

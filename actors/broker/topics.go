@@ -56,6 +56,7 @@ func (tc *topicCreator) ensureTopic(ctx actor.Context, m *message.EnsureTopic) {
 	if m.As != nil {
 		t = *m.As
 	}
+	t.Creator = m.Creator
 	now, partitions := tc.node.Env.Clock.Monotonic(), t.Partitions
 	if m.Mutations.Debt(now) > 0 {
 		if m.PID != nil { // other clients see an unknown topic, and ask again

@@ -13,5 +13,5 @@
 //  1. A budget decides only whether something new is admitted. Stored data always loads, and applying a
 //     committed record never consults a budget: nodes with different budgets keep identical replicas.
 //  2. A budget does not change while the node runs.
-//  3. No user can take all of a Pool.
+//  3. No user can take all of a Pool, or of a Reserve.
 package budget

@@ -7,6 +7,8 @@ type Usage struct {
 	Groups, Producers, TransactionalIDs, TransactionPartitions Meter
 	// Copies is what replicas that copy segments have requested ahead.
 	Copies Meter
+	// ProducerReserve is the part of Producers that this node has admitted beyond the limit.
+	ProducerReserve Pool
 }
 
 // Meter is the sum of several actors' estimates of their memory. It is safe for concurrent use. Actors check it

@@ -13,6 +13,15 @@ func Share(free, held int64) int64 {
 	return min(free, (shareRatio*free-held+shareRatio)/(shareRatio+1))
 }
 
+// Reserve returns what must be added to a limit so that the share of a single user is the whole limit.
+func Reserve(limit int64) int64 { return limit / shareRatio }
+
+// Fits reports whether a user that holds a part of what is used may add n. Beyond the limit, that takes a share of the
+// limit and its Reserve, which the user "" does not have.
+func Fits(user string, n, held, used, limit int64) bool {
+	return used+n <= limit || user != "" && n <= Share(limit+Reserve(limit)-used, held)
+}
+
 // Pool counts a resource in all and by user, so that no user can exhaust it for the others. The user "" has no share
 // and may take everything: it stands for the node itself, and for all clients of a node that authenticates none.
 //
@@ -26,6 +35,13 @@ type Pool struct {
 
 // Load returns what all users hold.
 func (p *Pool) Load() int64 { return p.total.Load() }
+
+// Users returns how many users hold something.
+func (p *Pool) Users() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.byUser)
+}
 
 // Add changes what a user holds, and returns the new total.
 func (p *Pool) Add(user string, n int64) int64 {

@@ -123,6 +123,8 @@ type Topic struct {
 	Internal   bool              `json:"Internal"`
 	Partitions []*Partition      `json:"Partitions"` // by index, dense
 	Configs    map[string]string `json:"Configs"`
+	// Creator is the user against whose share its partitions and configs count, or "". It needs feature level 4.
+	Creator string `json:"Creator,omitempty"`
 }
 
 // Partition describes a partition: where its replicas should be, where its leader last reported them, and

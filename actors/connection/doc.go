@@ -39,6 +39,7 @@
 //
 //	limits.go  limits
 //	memory.go  the node's memory budget
+//	backlog.go a user's share of the backlog
 //	frame.go   what is done with a frame
 //	order.go   when a request may start
 //	security.go  TLS and the login (package auth)

@@ -91,7 +91,7 @@ func (c *Connection) take(f env.Frame) bool {
 	case err != nil || !served:
 		c.unsupported(f, h)
 		return true
-	case h.Key == keyProduce && !c.demand.measured && !c.mayProduce(len(body)):
+	case h.Key == keyProduce && !c.demand.measured && !c.admitProduce(len(body), withoutAcks(h, body)):
 		c.pause()
 		return false
 	}

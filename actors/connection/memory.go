@@ -70,7 +70,7 @@ func (c *Connection) memoryAllows(h protocol.Header, body []byte) (cost int64, o
 	}
 	switch {
 	case d.working && c.shared.working.Room(c.user, b.Requests()/2) <= 0:
-	case h.Key == keyProduce && c.shared.Recompressed() >= b.Requests()/2:
+	case h.Key == keyProduce && c.shared.ProduceMustWait(c.user):
 	case withoutAcks(h, body) && c.node.Backlog.Unlogged.Load() >= b.Requests():
 		// With acks, the frame's credit stands for the copy in the log until the response.
 	case c.shared.ResponseMustWait(c.user, h.Key):

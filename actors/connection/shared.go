@@ -13,6 +13,7 @@ import (
 	"chronik/actors/env"
 	"chronik/actors/metric"
 	"chronik/protocol"
+	"chronik/protocol/quota"
 )
 
 // Shared is what all connections of a node share. It is safe for concurrent use.
@@ -28,6 +29,7 @@ type Shared struct {
 	decoding budget.Pool     // memory for decoding that large requests under way may need, in bytes
 	working  budget.Pool     // memory for decompression that handlers are using, in bytes
 	frames   env.FrameMemory // nil if the network cannot limit it
+	trickles quota.Meters    // see userTrickle
 	complain actors.LogLimiter
 
 	incompatible incompatible

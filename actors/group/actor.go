@@ -187,7 +187,7 @@ func (a *groupActor) carryOut(ctx actor.Context) {
 	for i := range out.topics {
 		t := &out.topics[i]
 		ctx.Send(a.node.Broker(), &message.EnsureTopic{Name: t.Name, As: t, Mutations: a.m.streaming.mutations,
-			ReplyTo: message.ReplyTo{PID: ctx.Self()}})
+			Creator: a.m.streaming.user, ReplyTo: message.ReplyTo{PID: ctx.Self()}})
 	}
 	a.report(ctx, out.offsets)
 	a.node.Usage.Groups.Hold(&a.held, a.m.footprint.user, a.m.bytes())

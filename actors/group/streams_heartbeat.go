@@ -123,6 +123,7 @@ func (g *machine) decideStreams(c *call, req *kmsg.StreamsGroupHeartbeatRequest)
 	}
 	g.streamerHeard(req.MemberID)
 	g.streaming.heard, g.streaming.mayUseTopic, g.streaming.mutations = true, c.MayUseTopic, c.Mutations
+	g.streaming.user = c.User
 	g.tellRefused(d.reply)
 	return d, nil
 }

@@ -23,6 +23,7 @@ type streaming struct {
 	heard       bool                             // a heartbeat has come since the group was loaded
 	mayUseTopic func(acl.Operation, string) bool // of the last one
 	mutations   quota.Account                    // likewise
+	user        string                           // likewise
 }
 
 func (s *streaming) soonest() (at time.Time) {

@@ -91,6 +91,7 @@ type EnsureTopic struct {
 	Internal  bool
 	As        *CreateTopic  // the topic to create; nil: with the configured defaults
 	Mutations quota.Account // is charged for the partitions
+	Creator   string        // see CreateTopic
 }
 
 // TopicRefused tells the sender of EnsureTopic why the topic could not be created.

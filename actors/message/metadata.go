@@ -76,6 +76,8 @@ type (
 		Internal          bool              `json:"Internal"`
 		// Seed makes it a copy of a topic in a restore point. It needs feature level 3.
 		Seed *cluster.Seed `json:"Seed,omitempty"`
+		// Creator becomes cluster.Topic.Creator. It is ignored below feature level 4.
+		Creator string `json:"Creator,omitempty"`
 	}
 	// TopicResult is the outcome for one topic.
 	TopicResult struct {

@@ -36,6 +36,8 @@ type AppendBatch struct {
 	// Barrier means that there is no batch, and Acks is 0. The reply comes when the sender's earlier batches
 	// would have been acknowledged with acks=1.
 	Barrier bool
+	// User is whose share of the node's memory a new producer uses; see budget.Pool.
+	User string
 	// Trace is nil unless the batch is sampled.
 	Trace *ProduceTrace
 }

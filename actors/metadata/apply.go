@@ -43,6 +43,7 @@ func apply(d *cluster.Image, r *record) {
 		}
 	case r.Topic != nil:
 		t := &cluster.Topic{Name: r.Topic.Name, ID: r.Topic.ID, Internal: r.Topic.Internal, Partitions: r.Topic.Partitions, Configs: r.Topic.Configs}
+		t.Creator = r.Topic.Creator
 		putTopic(d, t)
 		delete(d.DeletedNames, t.Name)
 	case r.Deleted != nil:

@@ -14,9 +14,31 @@ import (
 // logged, so the budgets of nodes have no effect on how records are applied.
 type capacity struct {
 	// own is the leader's budget. It stands in for nodes that have not registered their memory.
-	own      budget.Budget
-	replicas map[kafka.NodeID]int // nil: not counted yet
-	configs  *int64
+	own        budget.Budget
+	replicas   map[kafka.NodeID]*tally // nil: not counted yet
+	partitions tally                   // counted with replicas
+	configs    *tally                  // nil: not counted yet
+}
+
+// tally counts a resource in all, and by the creators of the topics that use it.
+type tally struct {
+	total     int64
+	byCreator map[string]int64
+}
+
+func (t *tally) add(creator string, n int64) {
+	t.total += n
+	if creator == "" {
+		return
+	}
+	if t.byCreator == nil {
+		t.byCreator = map[string]int64{}
+	}
+	t.byCreator[creator] += n
+}
+
+func (t *tally) fits(creator string, n, limit int64) bool {
+	return budget.Fits(creator, n, t.byCreator[creator], t.total, limit)
 }
 
 const moreMemory = "give the nodes more memory (cgroup limit, GOMEMLIMIT or " + budget.Setting + ")"
@@ -40,19 +62,25 @@ func (c *capacity) smallest(im *cluster.Image) (least budget.Budget) {
 
 // admitPartitions returns why new partitions cannot be created, or nil. Those of internal topics always can:
 // groups and transactions need them, and their number is fixed.
-func (c *capacity) admitPartitions(im *cluster.Image, ps []*cluster.Partition, internal bool) error {
+func (c *capacity) admitPartitions(im *cluster.Image, creator string, ps []*cluster.Partition, internal bool) error {
 	added := map[kafka.NodeID]int{}
 	for _, p := range ps {
 		for _, id := range p.Replicas {
 			added[id]++
 		}
 	}
-	if total, least := len(im.ByGroup)+len(ps), c.smallest(im); !internal && total > least.MaxClusterPartitions() {
+	c.countPartitions(im)
+	n, least := int64(len(ps)), c.smallest(im)
+	if !internal && !c.partitions.fits(creator, n, int64(least.MaxClusterPartitions())) {
 		return fmt.Errorf("the cluster would have %d partitions, above the limit of %d for its smallest node with %s "+
 			"of memory; delete topics, or %s",
-			total, least.MaxClusterPartitions(), budget.Size(least.Memory()), moreMemory)
+			c.partitions.total+n, least.MaxClusterPartitions(), budget.Size(least.Memory()), moreMemory)
 	}
-	return c.admitReplicas(im, added, internal)
+	if err := c.admitReplicas(im, creator, added, internal); err != nil {
+		return err
+	}
+	c.partitions.add(creator, n)
+	return nil
 }
 
 // admitMove returns why a partition cannot get a new target, or nil. A replica counts on its old node until the
@@ -64,55 +92,71 @@ func (c *capacity) admitMove(im *cluster.Image, have *cluster.Partition, to []ka
 			added[id]++
 		}
 	}
-	return c.admitReplicas(im, added, internal)
+	return c.admitReplicas(im, "", added, internal)
 }
 
-func (c *capacity) admitReplicas(im *cluster.Image, added map[kafka.NodeID]int, internal bool) error {
-	if c.replicas == nil {
-		c.replicas = map[kafka.NodeID]int{}
-		for _, t := range im.Topics {
-			for _, p := range t.Partitions {
-				for _, id := range p.All() {
-					c.replicas[id]++
-				}
+func (c *capacity) countPartitions(im *cluster.Image) {
+	if c.replicas != nil {
+		return
+	}
+	c.replicas = map[kafka.NodeID]*tally{}
+	for _, t := range im.Topics {
+		c.partitions.add(t.Creator, int64(len(t.Partitions)))
+		for _, p := range t.Partitions {
+			for _, id := range p.All() {
+				c.replicasOn(id).add(t.Creator, 1)
 			}
 		}
 	}
+}
+
+func (c *capacity) replicasOn(id kafka.NodeID) *tally {
+	t := c.replicas[id]
+	if t == nil {
+		t = &tally{}
+		c.replicas[id] = t
+	}
+	return t
+}
+
+func (c *capacity) admitReplicas(im *cluster.Image, creator string, added map[kafka.NodeID]int, internal bool) error {
+	c.countPartitions(im)
 	for _, n := range sortedNodes(im) {
-		b, total := c.budgetOf(n), c.replicas[n.ID]+added[n.ID]
-		if !internal && added[n.ID] > 0 && total > b.MaxReplicas() {
+		b, have, more := c.budgetOf(n), c.replicasOn(n.ID), int64(added[n.ID])
+		if !internal && more > 0 && !have.fits(creator, more, int64(b.MaxReplicas())) {
 			return fmt.Errorf("node %d would hold %d partition replicas, above its limit of %d for %s of memory; "+
-				"delete topics, add nodes, or %s", n.ID, total, b.MaxReplicas(), budget.Size(b.Memory()), moreMemory)
+				"delete topics, add nodes, or %s",
+				n.ID, have.total+more, b.MaxReplicas(), budget.Size(b.Memory()), moreMemory)
 		}
 	}
 	for id, n := range added {
-		c.replicas[id] += n
+		c.replicasOn(id).add(creator, int64(n))
 	}
 	return nil
 }
 
 // admitConfigs returns why a resource's configs cannot be replaced, or nil. They can always shrink.
-func (c *capacity) admitConfigs(im *cluster.Image, name string, old, next map[string]string) error {
+func (c *capacity) admitConfigs(im *cluster.Image, creator, name string, old, next map[string]string) error {
 	growth := configBytes(name, next) - configBytes(name, old)
 	if growth <= 0 {
 		return nil
 	}
 	if c.configs == nil {
-		c.configs = new(int64)
+		c.configs = &tally{}
 		for _, t := range im.Topics {
-			*c.configs += configBytes(t.Name, t.Configs)
+			c.configs.add(t.Creator, configBytes(t.Name, t.Configs))
 		}
 		for _, all := range []map[string]map[string]string{im.GroupConfigs, im.ClientMetrics} {
 			for name, configs := range all {
-				*c.configs += configBytes(name, configs)
+				c.configs.add("", configBytes(name, configs))
 			}
 		}
 	}
-	if least := c.smallest(im); *c.configs+growth > least.Configs() {
+	if least := c.smallest(im); !c.configs.fits(creator, growth, least.Configs()) {
 		return fmt.Errorf("the configs of topics, groups and client metrics would exceed their limit of %s for %s of "+
 			"memory; delete some, or %s", budget.Size(least.Configs()), budget.Size(least.Memory()), moreMemory)
 	}
-	*c.configs += growth
+	c.configs.add(creator, growth)
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"chronik/actors/budget"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -87,7 +88,7 @@ func TestPartitionsOfTheClusterAreLimited(t *testing.T) {
 
 func TestLeadersBudgetStandsInForUnregisteredMemory(t *testing.T) {
 	c, added := capacity{own: smallNode}, map[kafka.NodeID]int{1: smallNode.MaxReplicas() + 1}
-	if c.admitReplicas(newLeader(t, 1).image, added, false) == nil {
+	if c.admitReplicas(newLeader(t, 1).image, "", added, false) == nil {
 		t.Error("admitted")
 	}
 }
@@ -108,5 +109,39 @@ func TestConfigsAreLimited(t *testing.T) {
 	}
 	if set(0, "x") != kerror.None || set(n, large) != kerror.None {
 		t.Error("shrinking one does not make room for another")
+	}
+}
+
+func TestOneCreatorLeavesCapacity(t *testing.T) {
+	large := map[string]string{"leader.replication.throttled.replicas": strings.Repeat("0:1,", 7500) + "0:1"}
+	for kind, x := range map[string]struct {
+		topic message.CreateTopic
+		fit   int // how many are within the limit
+	}{
+		"replicas":   {message.CreateTopic{Partitions: 64, ReplicationFactor: 3}, 16},
+		"partitions": {placedOn("", 1, 1024), 16},
+		"configs":    {message.CreateTopic{Partitions: 1, ReplicationFactor: 1, Configs: large}, 25},
+	} {
+		l := leaderWithSmallNode(t)
+		l.image.Levels[cluster.ChronikVersion] = int16(cluster.Level4)
+		create := func(user string, n int) bool {
+			x.topic.Name, x.topic.Creator = fmt.Sprint("t", user, n), user
+			return createAll(l, x.topic)[0].Code == kerror.None
+		}
+		n := 0
+		for n < 40 && create("greedy", n) {
+			n++
+		}
+		if nobody, other := create("", 0), create("modest", 0); n != x.fit || nobody || !other {
+			t.Errorf("%s: one user has %d topics; admitted without a user: %v, of another: %v", kind, n, nobody, other)
+		}
+	}
+}
+
+func TestCreatorNeedsLevel4(t *testing.T) {
+	l := newLeader(t, 1)
+	createAll(l, message.CreateTopic{Name: "t", Partitions: 1, ReplicationFactor: 1, Creator: "a"})
+	if got := l.image.Topics["t"].Creator; got != "" {
+		t.Errorf("stored creator %q", got)
 	}
 }

@@ -234,9 +234,12 @@ func (d *decider) defaultReplication(configured int16) int16 {
 }
 
 func (d *decider) newTopic(t *message.CreateTopic, ps []*cluster.Partition) message.TopicResult {
-	err := d.capacity.admitPartitions(d.im, ps, t.Internal)
+	if t.Internal || !d.im.AtLeast(cluster.Level4) {
+		t.Creator = ""
+	}
+	err := d.capacity.admitPartitions(d.im, t.Creator, ps, t.Internal)
 	if err == nil && !t.Internal {
-		err = d.capacity.admitConfigs(d.im, t.Name, nil, t.Configs)
+		err = d.capacity.admitConfigs(d.im, t.Creator, t.Name, nil, t.Configs)
 	}
 	if err != nil {
 		return message.TopicResult{Name: t.Name, Code: kerror.PolicyViolation, Message: err.Error(),
@@ -245,7 +248,8 @@ func (d *decider) newTopic(t *message.CreateTopic, ps []*cluster.Partition) mess
 	for _, p := range ps {
 		p.Seed = t.Seed
 	}
-	r := topicRecord{Name: t.Name, ID: d.newID(), Internal: t.Internal, Partitions: ps, Configs: t.Configs}
+	r := topicRecord{Name: t.Name, ID: d.newID(), Internal: t.Internal, Partitions: ps, Configs: t.Configs,
+		Creator: t.Creator}
 	d.add(record{Topic: &r})
 	d.flatten(t.Name)
 	return message.TopicResult{Name: t.Name, ID: r.ID, Partitions: int32(len(ps)), ReplicationFactor: int16(len(ps[0].Replicas))}
@@ -366,7 +370,7 @@ func (d *decider) grow(g *message.GrowTopic) (kerror.Code, string) {
 		}
 		ps = d.placing().place(t.Partitions, t.Configs, int(g.Count-have), rf)
 	}
-	if err := d.capacity.admitPartitions(d.im, ps, false); err != nil {
+	if err := d.capacity.admitPartitions(d.im, t.Creator, ps, false); err != nil {
 		return kerror.PolicyViolation, err.Error()
 	}
 	d.add(record{Partitions: &partitionsRecord{Topic: t.ID, Partitions: ps}})

@@ -104,7 +104,11 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 		return kerror.UnknownTopicOrPartition, fmt.Sprintf("The topic '%s' does not exist.", r.Name)
 	}
 	if r.Type != resourceBroker {
-		if err := d.capacity.admitConfigs(d.im, r.Name, old, next); err != nil {
+		creator := ""
+		if r.Type == resourceTopic {
+			creator = d.im.Topics[r.Name].Creator
+		}
+		if err := d.capacity.admitConfigs(d.im, creator, r.Name, old, next); err != nil {
 			return kerror.PolicyViolation, err.Error()
 		}
 	}

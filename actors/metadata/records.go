@@ -43,6 +43,7 @@ type topicRecord struct {
 	Internal   bool                 `json:"Internal"`
 	Partitions []*cluster.Partition `json:"Partitions"`
 	Configs    map[string]string    `json:"Configs"`
+	Creator    string               `json:"Creator,omitempty"`
 }
 
 type partitionsRecord struct {

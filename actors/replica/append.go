@@ -173,6 +173,7 @@ func (r *Replica) appendVerified(ctx actor.Context, m *message.AppendBatch) {
 	if r.rollBefore(&h) {
 		r.command(ctx, command{Kind: cmdRoll})
 	}
+	r.chargeProducer(m)
 	r.log.end.applyBatch(&h, m.Raw)
 	r.ahead += int64(h.Size)
 	r.queue = append(r.queue, p)

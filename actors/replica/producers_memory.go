@@ -19,29 +19,78 @@ const fewProducers = 100
 const tooManyProducers = "the broker has no memory for more producer ids until idle ones expire; reuse producers, " +
 	"or " + budget.Remedy
 
+// reservedProducers has the user of each producer that this replica admitted from the node's reserve. Only the reserve
+// has shares: the log does not name users, so followers cannot tell who has filled their memory.
+type reservedProducers map[kafka.ProducerID]string
+
+func (rp *reservedProducers) add(pool *budget.Pool, id kafka.ProducerID, user string) {
+	if *rp == nil {
+		*rp = reservedProducers{}
+	}
+	if _, again := (*rp)[id]; !again {
+		(*rp)[id] = user
+		pool.Add(user, producerBytes)
+	}
+}
+
+// release returns the memory of the producers that are no longer known.
+func (rp *reservedProducers) release(pool *budget.Pool, known producers) {
+	for id, user := range *rp {
+		if known[id] == nil {
+			delete(*rp, id)
+			pool.Add(user, -producerBytes)
+		}
+	}
+	if len(*rp) == 0 {
+		*rp = nil
+	}
+}
+
 // countProducers brings this replica's part of the node's usage up to date.
 func (r *Replica) countProducers() {
-	held, n := int64(r.flush.producers)*producerBytes, len(r.log.end.Producers)
+	held, known := int64(r.flush.producers)*producerBytes, r.log.end.Producers
 	if r.closing {
-		n = 0
+		known = nil
+	}
+	n := len(known)
+	if n < max(int(r.flush.producers), len(r.reserved)) {
+		r.reserved.release(&r.o.Node.Usage.ProducerReserve, known)
 	}
 	r.o.Node.Usage.Producers.Update(&held, int64(n)*producerBytes)
 	r.flush.producers = int32(n)
 }
 
-// admitsProducer reports whether there is memory for a batch's producer. Only a leader asks, before it proposes:
-// followers store whatever is in the log. Markers and coordinators' records end or continue what was admitted.
-// Partitions with few producers go on to twice the limit, so that a flood of ids in one does not stop the others.
-func (r *Replica) admitsProducer(m *message.AppendBatch) bool {
-	known, h := r.log.end.Producers, &m.Header
-	if h.ProducerID == kafka.NoProducer || h.Control() || m.Coordinator || known[h.ProducerID] != nil {
-		return true
-	}
-	limit := r.o.Node.Budget.Producers()
+// addsProducer reports whether a batch needs memory for its producer. Markers and coordinators' records end or continue
+// what was admitted.
+func addsProducer(known producers, m *message.AppendBatch) bool {
+	h := &m.Header
+	return h.ProducerID != kafka.NoProducer && !h.Control() && !m.Coordinator && known[h.ProducerID] == nil
+}
+
+// producerLimit returns the node's usage up to which a partition admits producers without the reserve. Those with few
+// go on to twice the limit, so that a flood of ids in one does not stop the others.
+func producerLimit(known producers, b budget.Budget) int64 {
 	if len(known) < fewProducers {
-		limit *= 2
+		return 2 * b.Producers()
 	}
-	return r.o.Node.Usage.Producers.Admit(producerBytes, limit)
+	return b.Producers()
+}
+
+// admitsProducer reports whether there is memory for a batch's producer. Only a leader asks, before it proposes:
+// followers store whatever is in the log.
+func (r *Replica) admitsProducer(m *message.AppendBatch) bool {
+	known, usage, b := r.log.end.Producers, &r.o.Node.Usage, r.o.Node.Budget
+	return !addsProducer(known, m) ||
+		m.User != "" && usage.ProducerReserve.Room(m.User, budget.Reserve(b.Producers())) >= producerBytes ||
+		usage.Producers.Admit(producerBytes, producerLimit(known, b))
+}
+
+// chargeProducer is called before a batch is appended. A new producer beyond the limit counts against its user.
+func (r *Replica) chargeProducer(m *message.AppendBatch) {
+	known, usage, b := r.log.end.Producers, &r.o.Node.Usage, r.o.Node.Budget
+	if m.User != "" && addsProducer(known, m) && usage.Producers.Used()+producerBytes > producerLimit(known, b) {
+		r.reserved.add(&usage.ProducerReserve, m.Header.ProducerID, m.User)
+	}
 }
 
 // producerExpiration returns how long silent producers are remembered. When the node's memory for them runs

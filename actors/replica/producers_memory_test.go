@@ -6,6 +6,7 @@ import (
 
 	"chronik/actors/actortest/rig"
 	"chronik/actors/budget"
+	"chronik/actors/message"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -36,4 +37,26 @@ func TestProducerIDsAreLimited(t *testing.T) {
 	b.RunFor(7 * time.Minute)
 	equal(t, "memory after that", leader.Actors.Usage.Producers.Used(), 0)
 	equal(t, "memory of the follower", follower.Actors.Usage.Producers.Used(), 0)
+}
+
+func TestOneUserLeavesProducerIDs(t *testing.T) {
+	b := newBench(t, rig.Options{Nodes: 1, Broker: func(c *config.Broker) { c.RetentionCheck = time.Minute }})
+	leader := b.leader()
+	const room = 7 * 32
+	leader.Actors.Budget = budget.Budget{Bytes: 16 * room * 600}
+	var id kafka.ProducerID
+	flood := func(user string) (admitted int) {
+		as := func(m *message.AppendBatch) { m.User = user }
+		for ; admitted < 2*room; admitted++ {
+			id++
+			if b.append(leader, b.at(b.stamp(), producer(id, 0, 0), "a"), as).Wait().Reason != kerror.None {
+				break
+			}
+		}
+		return admitted
+	}
+	equal(t, "producers of the first user", flood("greedy"), room+28)
+	equal(t, "producers of another", flood("modest"), 3)
+	b.RunFor(21 * time.Minute)
+	equal(t, "the reserve after they have expired", leader.Actors.Usage.ProducerReserve.Load(), 0)
 }

@@ -91,6 +91,7 @@ type Replica struct {
 	stable      stable
 	verifying   map[kafka.ProducerID]*verification
 	unseen      map[kafka.ProducerID]unseen
+	reserved    reservedProducers
 	confirmed   bool // the first entry of this leader's own term is applied
 	diskFull    bool
 	quickSweeps uint8 // how many are left since the disk was full

@@ -1,0 +1,33 @@
+package connection
+
+import (
+	"time"
+
+	"chronik/protocol/quota"
+)
+
+// admitProduce reports whether the node's backlog allows a produce request now, for both its user and its connection.
+func (c *Connection) admitProduce(size int, withoutAcks bool) bool {
+	account, limited := c.userTrickle(withoutAcks)
+	if !limited {
+		return c.mayProduce(size)
+	}
+	now := c.monotonic()
+	if account.Debt(now) > 0 || !c.mayProduce(size) {
+		return false
+	}
+	account.Reserve(float64(size), now)
+	return true
+}
+
+// userTrickle returns the rate that all connections of the user share while the node is close to stopping all
+// producers. Otherwise one user with many connections, or with new ones, would keep it there.
+func (c *Connection) userTrickle(withoutAcks bool) (account quota.Account, limited bool) {
+	backlog := &c.node.Backlog
+	scarce := backlog.NearlyFull() || withoutAcks && backlog.Unlogged.Load() >= c.node.Budget.Requests()/4*3
+	if !scarce || c.shared.byUser.Users() < 2 {
+		return account, false
+	}
+	limit := quota.NewLimit(quota.Produce, quota.Entity{User: quota.PartOf(&c.user)}, trickle)
+	return quota.Account{Meters: &c.shared.trickles, Limit: limit, Burst: time.Second}, true
+}
