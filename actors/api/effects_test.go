@@ -85,6 +85,8 @@ func auditExamples() map[kmsg.Key]auditExample {
 			"write-share-state GROUP g topic=t partition=1 offset=5"},
 		kmsg.DeleteShareGroupState: {`{"GroupID":"g",` + byID + `}`, "",
 			"delete-share-state GROUP g topic=t partition=1"},
+		kmsg.StreamsGroupTopologyDescriptionUpdate: {`{"Group":"g","TopologyEpoch":2,"ErrorCode":44}`, "",
+			"set-topology-description GROUP g epoch=2"},
 		kmsg.CreateTopics: {`{"Topics":[{"Topic":"n"}]}`, "", "create-topic TOPIC n"},
 		kmsg.DeleteTopics: {`{"Topics":[{"Topic":"t"}]}`, "", "delete-topic TOPIC t"},
 		kmsg.CreatePartitions: {`{"Topics":[{"Topic":"t","Count":3}]}`, "",
