@@ -216,6 +216,22 @@ func TestRepairsAndObstacles(t *testing.T) {
 	}
 }
 
+func TestShrinkIsTheLastResort(t *testing.T) {
+	for want, change := range map[string]func(n []Node){
+		"drain t-0 [1 2]": func([]Node) {},
+		"no drain: the other nodes are down or cordoned":                      func(n []Node) { n[3].State = Down },
+		"drain t-0 [1 2]; no drain: too few nodes for the replication factor": func(n []Node) { n[1].Removing = true },
+	} {
+		c := Cluster{Nodes: rackNodes("----")}
+		c.put("t", gb, []int32{1, 2, 3})
+		c.Nodes[2].State, c.Nodes[2].Removing, c.Nodes[3].State = Down, true, Dead
+		change(c.Nodes)
+		if got := describe(Plan(c, Options{Shrink: true})); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 func TestDrainSeveralNodes(t *testing.T) {
 	c := Cluster{Nodes: rackNodes("abcabcabc")}
 	c.create("t", 36, 3, gb)

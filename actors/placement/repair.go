@@ -112,7 +112,7 @@ func (l *layout) replace(s *slot, u int, kind Kind, shrink bool) {
 	switch v := l.chooseNeeded(s, u); {
 	case v >= 0:
 		l.exchange(s, u, v)
-	case shrink && l.nodes[u].Removing && len(s.to) > 1 && !l.hasOther(s, (*Node).accepts):
+	case shrink && l.mayDrop(s, u):
 		l.drop(s, u)
 	default:
 		l.block(s, kind, id, l.whyNowhere(s))
@@ -123,6 +123,15 @@ func (l *layout) replace(s *slot, u int, kind Kind, shrink bool) {
 	} else {
 		l.explain(s, kind, fmt.Sprintf("node %d is being removed", id))
 	}
+}
+
+// mayDrop reports whether a partition may lose its replica on u for lack of nodes. Nothing restores that replica, so
+// without an operator a node that is only restarting is awaited.
+func (l *layout) mayDrop(s *slot, u int) bool {
+	if !l.nodes[u].Removing || len(s.to) == 1 || l.hasOther(s, (*Node).accepts) {
+		return false
+	}
+	return l.manual || l.nodes[u].State != Up && !l.hasOther(s, func(n *Node) bool { return !n.leaving() && !n.Cordoned })
 }
 
 // hasOther reports whether a node without a replica of the partition matches.
