@@ -79,14 +79,14 @@ func Start(o Options) (*Cluster, error) {
 	}
 	c := &Cluster{o: o}
 	for i := range o.Nodes {
-		s := config.Settings{Mode: config.Standalone, KafkaPort: ports[i], BindAddr: "127.0.0.1", NodeID: int32(i + 1), DataDir: filepath.Join(o.Dir, "node-"+strconv.Itoa(i+1)), Kafka: o.Configs}
+		s := config.Settings{Mode: config.Standalone, KafkaPort: ports[i], BindAddr: "127.0.0.1", NodeID: int32(i + 1), DataDir: filepath.Join(o.Dir, "node-"+strconv.Itoa(i+1))}
 		s.ObjectStore = o.ObjectStore
 		if o.HTTP {
 			s.MetricsPort = ports[2*o.Nodes+i]
 		}
+		s.Kafka = map[string]string{"autopilot.mode": string(config.AutopilotAdvise)} // tests rely on their placement
+		maps.Copy(s.Kafka, o.Configs)
 		if o.NodeConfigs != nil {
-			s.Kafka = map[string]string{}
-			maps.Copy(s.Kafka, o.Configs)
 			maps.Copy(s.Kafka, o.NodeConfigs(i+1))
 		}
 		if o.Nodes > 1 {

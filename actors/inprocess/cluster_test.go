@@ -40,3 +40,16 @@ func TestStoppedNodeHangsUp(t *testing.T) {
 		t.Error("the node is stopped, and its client's connection is open")
 	}
 }
+
+func TestAutopilotAdvisesUnlessConfigured(t *testing.T) {
+	for want, configs := range map[string]map[string]string{"advise": nil, "heal": {"autopilot.mode": "heal"}} {
+		c, err := Start(Options{Dir: t.TempDir(), Configs: configs})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := c.nodes[0].handle.Node.Config().Autopilot.Mode; string(got) != want {
+			t.Errorf("autopilot.mode=%s, want %s", got, want)
+		}
+		c.Stop()
+	}
+}
