@@ -205,6 +205,9 @@ type sessionView struct {
 }
 
 func (c *call) getSession() (sessionView, error) {
+	if c.console.loginRequired() && len(c.console.Node.View.Image().Nodes) == 0 {
+		return sessionView{}, refuse(http.StatusServiceUnavailable, "this node has not joined its cluster yet; try again")
+	}
 	v := sessionView{LoginRequired: c.console.loginRequired(), Methods: c.console.loginMethods(),
 		ReadOnly: c.console.Settings.Console == config.ConsoleReadOnly}
 	if s := c.console.sessions.find(c.token()); s != nil {

@@ -1,0 +1,16 @@
+package console
+
+import (
+	"strings"
+	"testing"
+
+	"chronik/actors"
+	"chronik/actors/cluster"
+)
+
+func TestSessionBeforeJoining(t *testing.T) {
+	s := &Console{Options: Options{Node: &actors.Node{View: cluster.NewView(1, nil)}, Authenticates: func() bool { return true }}}
+	if _, err := (&call{console: s}).getSession(); err == nil || !strings.Contains(err.Error(), "has not joined") {
+		t.Errorf("error %v, want one that says that the node has not joined", err)
+	}
+}
