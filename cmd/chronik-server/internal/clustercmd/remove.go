@@ -70,6 +70,7 @@ func removeNode(run *command.Run, result *moveResult) error {
 		}
 	}
 	result.Removed = new(false)
+	r.skipRemoved()
 	if c.Bool("cancel") {
 		return r.cancel()
 	}
@@ -178,7 +179,7 @@ func (r *removal) check(v *admin.View, id int32) error {
 	n := v.Node(id)
 	switch {
 	case n == nil:
-		return fmt.Errorf("node %d does not exist; available: %s", id, v.NodeIDs())
+		return fmt.Errorf("node %d does not exist; available: %s\nif it was being removed, that has finished", id, v.NodeIDs())
 	case r.force && n.Reachable():
 		return fmt.Errorf("node %d is reachable at %s, and --force is only for dead nodes; omit it to drain the "+
 			"node safely", id, cmp.Or(n.Addr, "its peer port"))

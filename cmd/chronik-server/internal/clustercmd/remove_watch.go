@@ -22,6 +22,36 @@ func (r *removal) request(cancel bool) error {
 	})
 }
 
+// skipRemoved lets a repeated command watch or cancel a removal that has finished for some of its nodes.
+func (r *removal) skipRemoved() {
+	if len(r.ids) < 2 {
+		return
+	}
+	a, err := command.Query(r.Run, r.Client.Autopilot)
+	if err != nil {
+		return // the nodes are checked again later
+	}
+	if left := stillRemoving(a, r.ids); len(left) > 0 && len(left) < len(r.ids) {
+		r.Note("skipping node %s: not a cluster member", term.IDText(placement.Missing(r.ids, left)))
+		r.ids = left
+	}
+}
+
+// stillRemoving returns the members among ids, or nil unless all of them are being removed: a command with a mistyped
+// id must start nothing.
+func stillRemoving(a *autopilot.Status, ids []int32) (left []int32) {
+	for _, n := range a.Nodes {
+		switch {
+		case !slices.Contains(ids, n.ID):
+		case !n.Removing:
+			return nil
+		default:
+			left = append(left, n.ID)
+		}
+	}
+	return left
+}
+
 func (r *removal) cancel() error {
 	if r.force || r.CLI.Bool("dry-run") {
 		return term.Usage("--cancel cannot be combined with --force or --dry-run")
@@ -54,7 +84,7 @@ func (r *removal) watch(v *admin.View, plan []placement.Change) error {
 			}
 		}
 		replicas = max(replicas, left)
-		text := drainText(a, left)
+		text := drainText(a, r.ids, left)
 		r.Progress.Bar(replicas-left, max(replicas, 1), text)
 		return true, fmt.Errorf("node %s was not removed after %v: %s; the removal continues (%s)",
 			term.IDText(r.ids), r.Timeout, text, r.Suggest("cluster autopilot"))
@@ -74,13 +104,14 @@ func (r *removal) watch(v *admin.View, plan []placement.Change) error {
 	return nil
 }
 
-func drainText(a *autopilot.Status, left int) string {
+func drainText(a *autopilot.Status, ids []int32, left int) string {
 	if left == 0 {
 		return "waiting for the metadata quorum to change"
 	}
 	text := term.Plural(left, "replica") + " left"
 	for _, b := range a.Blocked {
-		if b.Kind == string(placement.Drain) {
+		// The replicas of a dead node are healed, not drained.
+		if b.Kind == string(placement.Drain) || b.Kind == string(placement.Heal) && slices.Contains(ids, b.Node) {
 			return text + "; " + blockedText(b)
 		}
 	}
