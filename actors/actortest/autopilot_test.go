@@ -39,6 +39,7 @@ func newPiloted(t *testing.T, racks string, running int, mode string) *piloted {
 		if i >= 3 {
 			n.Settings.Peers, n.Settings.Join = nil, p.Nodes[0].Settings.RaftAddr
 		}
+		n.Settings.Kafka["audit.log.file"] = "audit.log"
 		if mode != "" {
 			n.Settings.Kafka["autopilot.mode"] = mode
 		}
@@ -200,6 +201,38 @@ func TestAutopilotPausesAndRespectsMaintenance(t *testing.T) {
 	p.setState(message.SetNodeState{Nodes: []kafka.NodeID{3, 6}, Maintenance: new(false)})
 	p.nothingMovesFor(deadTimeout / 2)
 	p.await("redundancy returns", p.healed)
+}
+
+func TestAutopilotAwaitsTheRestOfARack(t *testing.T) {
+	p := newPiloted(t, "abcabc", 6, "heal")
+	p.set("autopilot.settle.ms", "10000")
+	p.Nodes[2].Leave()
+	p.Nodes[5].Leave()
+	p.RunFor(2 * deadTimeout)
+	p.Nodes[2].Return()
+	p.nothingMovesFor(9 * time.Second)
+	p.await("redundancy returns", p.healed)
+	p.await("the actions are audited", func() bool {
+		log, _ := wal.ReadFile(p.leader().Disk, "data/audit.log")
+		return strings.Contains(string(log), `"action":"autopilot-node-dead","name":"node 6"`) &&
+			strings.Contains(string(log), `"action":"autopilot-heal","name":"t-`)
+	})
+}
+
+func TestAutopilotPollsThroughRelay(t *testing.T) {
+	p := newPiloted(t, "-----", 4, "heal")
+	p.grow(5)
+	leader := p.leader()
+	p.Net.Cut(leader.ID, 5)
+	p.Net.Cut(5, leader.ID)
+	p.Nodes[4].Crash() // it forgets the last direct handshake
+	p.Nodes[4].Start()
+	p.RunFor(5 * time.Second)
+	p.Nodes[3].Leave()
+	p.await("node 5 gets replicas", func() bool { return p.holds(5) > 0 && p.Unhealed() == "" })
+	if p.leader() != leader {
+		t.Fatal("the metadata leader changed, so no relay was needed")
+	}
 }
 
 func TestAutopilotLeavesPinsUntilRedundancyIsLost(t *testing.T) {

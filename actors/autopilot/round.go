@@ -47,6 +47,7 @@ type leader struct {
 
 	nodes   []nodeState
 	changed time.Duration                 // when nodes did
+	resumes time.Duration                 // the end of the grace period after a mass outage
 	cooling map[wal.GroupID]time.Duration // when a partition was last seen moving
 	elect   map[wal.GroupID]int           // rounds left
 }
@@ -132,7 +133,11 @@ func (l *leader) decide(ctx actor.Context) {
 	l.proposed = dispatch(s, &l.plan)
 	l.journal.publish(examine(s, &l.plan))
 
-	step := nodeStep(s)
+	// The nodes of a rack do not return in the same second, and the first one ends the pause.
+	if s.paused != "" {
+		l.resumes = l.now() + idleEvery + s.cfg.Settle
+	}
+	step := nodeStep(s, l.now() < l.resumes)
 	step.Term = l.term
 	for _, t := range l.proposed {
 		p := t.ref.Partition
@@ -147,15 +152,15 @@ func (l *leader) decide(ctx actor.Context) {
 	}
 }
 
-// nodeStep returns a step with the changes of the nodes' states.
-func nodeStep(s *state) (step message.AutopilotStep) {
+// nodeStep returns a step with the changes of the nodes' states. During grace, no node is declared dead.
+func nodeStep(s *state, grace bool) (step message.AutopilotStep) {
 	for _, n := range s.nodes {
 		switch {
 		case n.Removing && s.held[n.Replica] == 0:
 			step.Retire = append(step.Retire, n.ID)
 		case n.Dead && !n.dead():
 			step.Alive = append(step.Alive, n.ID)
-		case n.Dead || s.paused != "" || s.cfg.Mode == config.AutopilotOff:
+		case n.Dead || grace || s.cfg.Mode == config.AutopilotOff:
 		case s.outages[n.ID] >= s.cfg.DeadTimeout:
 			step.Dead = append(step.Dead, n.ID)
 		}

@@ -141,3 +141,14 @@ func TestQuorumShrinksAndRegrows(t *testing.T) {
 		t.Errorf("after its return: %v", ids)
 	}
 }
+
+func TestRaiseAvoidsDeadNodes(t *testing.T) {
+	l := upgraded(t)
+	l.create(message.CreateTopic{Name: "__old", Assignments: map[int32][]int32{0: {1}}, Internal: true})
+	l.image.Nodes[2].Dead, l.image.Nodes[5].Dead = true, true
+	l.step(byDefault)
+	got := slices.Sorted(slices.Values(l.image.Topics["__old"].Partitions[0].Replicas))
+	if !slices.Equal(got, []kafka.NodeID{1, 3, 4}) {
+		t.Errorf("replicas %v", got)
+	}
+}

@@ -80,8 +80,8 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 			ctx.Send(n.Backups, &message.PeerBackup{From: l.peer().Replica, Body: bytes.Clone(body)})
 		}
 	case kindAutopilot:
-		if n.Autopilot != nil && l.theirs.Replica != 0 {
-			ctx.Send(n.Autopilot, &message.PeerAutopilot{From: l.theirs.Replica, Body: bytes.Clone(body)})
+		if n.Autopilot != nil && l.peer().Replica != 0 {
+			ctx.Send(n.Autopilot, &message.PeerAutopilot{From: l.peer().Replica, Body: bytes.Clone(body)})
 		}
 	case kindSegmentChunk:
 		m, err := decodeChunk(body)
