@@ -23,16 +23,25 @@ func unregisterController(c *Call) {
 		}
 		c.Reply(failure{code, nullable(text)}.whole(req))
 	}
-	im := c.Image()
-	switch n := im.Nodes[want.Node]; {
-	case n == nil:
-		reply(kerror.BrokerIDNotRegistered, "")
-	case n.ControllerOnly:
-		c.command(message.CmdUnregister, want, false, commandPatience, &struct{}{}, reply)
-	case slices.Contains(im.MetaVoters, n.Replica):
-		reply(kerror.InvalidRequest, fmt.Sprintf("node %d is a voter in the metadata quorum; "+
-			"remove it first with kafka-metadata-quorum remove-controller", n.ID))
-	default:
-		reply(kerror.None, "")
+	// The tool removes the voter just before, possibly through another node.
+	barrier := func(to message.ReplyTo) any {
+		return &message.MetaCommand{ReplyTo: to, Kind: message.CmdBarrier, Deadline: c.Now().Add(commandPatience)}
 	}
+	c.AskWithin(commandPatience, c.Client.Node.Metadata(), barrier, func(answer any) {
+		passed, ok := answer.(*message.MetaCommandReply)
+		im := c.Image()
+		switch n := im.Nodes[want.Node]; {
+		case !ok || !passed.Caught():
+			reply(kerror.RequestTimedOut, "the metadata quorum is unavailable")
+		case n == nil:
+			reply(kerror.BrokerIDNotRegistered, "")
+		case n.ControllerOnly:
+			c.command(message.CmdUnregister, want, false, commandPatience, &struct{}{}, reply)
+		case slices.Contains(im.MetaVoters, n.Replica):
+			reply(kerror.InvalidRequest, fmt.Sprintf("node %d is a voter in the metadata quorum; "+
+				"remove it first with kafka-metadata-quorum remove-controller", n.ID))
+		default:
+			reply(kerror.None, "")
+		}
+	})
 }
