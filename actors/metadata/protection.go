@@ -9,7 +9,7 @@ import (
 var level4Configs = []string{config.DeletionProtection, config.PreferredLeaderRacks, "max.decompressed.message.bytes",
 	"remote.copy.lag.ms", "remote.copy.lag.bytes", "log.remote.copy.lag.ms", "log.remote.copy.lag.bytes",
 	config.DeadLetterEnable, config.DeadLetterTopic, config.DeadLetterCopy, config.DeadLetterPrefix,
-	config.DeadLetterCreate, "streams.assignor.name", "streams.rack.aware.assignment.tags"}
+	config.DeadLetterCreate, "streams.assignor.name", "streams.rack.aware.assignment.tags", "backup.verify.interval.ms"}
 
 // checkConfigLevel refuses a config while a node may run a release that ignores it.
 func checkConfigLevel(im *cluster.Image, configs map[string]string) error {
