@@ -103,14 +103,8 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 	if r.Type == resourceTopic && d.im.Topics[r.Name] == nil { // Apache Kafka checks the configs first
 		return kerror.UnknownTopicOrPartition, fmt.Sprintf("The topic '%s' does not exist.", r.Name)
 	}
-	if r.Type != resourceBroker {
-		creator := ""
-		if r.Type == resourceTopic {
-			creator = d.im.Topics[r.Name].Creator
-		}
-		if err := d.capacity.admitConfigs(d.im, creator, r.Name, old, next); err != nil {
-			return kerror.PolicyViolation, err.Error()
-		}
+	if err := d.admitConfigs(r, old, next); err != nil {
+		return kerror.PolicyViolation, err.Error()
 	}
 	if !maps.Equal(old, next) {
 		d.add(record{Configs: &configsRecord{Type: r.Type, Name: r.Name, Configs: next}})
@@ -149,4 +143,16 @@ func checkOperation(resource int8, op *message.AlterConfig) (kerror.Code, string
 		return kerror.InvalidRequest, fmt.Sprintf("Unknown operations type %d", op.Op)
 	}
 	return kerror.UnknownServerError, ""
+}
+
+// admitConfigs returns why the nodes have no memory for the new configs of a resource that exists, or nil.
+func (d *decider) admitConfigs(r *message.AlterResource, old, next map[string]string) error {
+	creator := ""
+	switch r.Type {
+	case resourceBroker:
+		return nil
+	case resourceTopic:
+		creator = d.im.Topics[r.Name].Creator
+	}
+	return d.capacity.admitConfigs(d.im, creator, r.Name, old, next)
 }
