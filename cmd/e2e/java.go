@@ -87,6 +87,13 @@ func JavaArgs(t testing.TB, tool string, args []string) []string {
 	if !ok {
 		t.Fatalf("unknown tool %s", tool)
 	}
+	if tool == "connect-distributed" || tool == "connect-mirror-maker" {
+		dir := filepath.Join(filepath.Dir(Classes), "connect", "dependency")
+		if _, err := os.Stat(dir); err != nil {
+			Unavailable(t, "Kafka Connect is not there: mvn -f testdata/java/connect.xml dependency:copy-dependencies")
+		}
+		return slices.Concat(small, []string{"-cp", dir + "/*", main}, args)
+	}
 	return append(append(jvm(t), main), args...)
 }
 
