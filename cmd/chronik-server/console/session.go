@@ -205,7 +205,7 @@ type sessionView struct {
 }
 
 func (c *call) getSession() (sessionView, error) {
-	if c.console.loginRequired() && len(c.console.Node.View.Image().Nodes) == 0 {
+	if c.console.Settings.Mode == config.RaftCluster && len(c.console.Node.View.Image().Nodes) == 0 {
 		return sessionView{}, refuse(http.StatusServiceUnavailable, "this node has not joined its cluster yet; try again")
 	}
 	v := sessionView{LoginRequired: c.console.loginRequired(), Methods: c.console.loginMethods(),
