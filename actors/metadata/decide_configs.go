@@ -81,17 +81,7 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 	if err := checkConfigLevel(d.im, next); err != nil {
 		return kerror.UnsupportedVersion, err.Error()
 	}
-	var err error
-	switch r.Type {
-	case resourceTopic:
-		err = cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(old, next))
-	case resourceGroup:
-		err = config.ValidateGroup(next, d.broker)
-	case resourceClientMetrics:
-		err = config.ValidateClientMetrics(next)
-	default:
-		err = cmp.Or(config.ValidateBroker(next, r.Name == "", d.broker), checkAutopilotConfigs(d.im, r.Name, next))
-	}
+	err := d.validateConfigs(r, old, next)
 	wrong := (*config.RequestError)(nil)
 	// For broker configs, Apache Kafka always has this code (KAFKA-13609).
 	if errors.As(err, &wrong) || err != nil && r.Type == resourceBroker {
@@ -110,6 +100,19 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 		d.add(record{Configs: &configsRecord{Type: r.Type, Name: r.Name, Configs: next}})
 	}
 	return kerror.None, ""
+}
+
+func (d *decider) validateConfigs(r *message.AlterResource, old, next map[string]string) error {
+	switch r.Type {
+	case resourceTopic:
+		return cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(old, next))
+	case resourceGroup:
+		return config.ValidateGroup(next, d.broker)
+	case resourceClientMetrics:
+		return config.ValidateClientMetrics(next)
+	default:
+		return cmp.Or(config.ValidateBroker(next, r.Name == "", d.broker), checkAutopilotConfigs(d.im, r.Name, next))
+	}
 }
 
 // change applies one operation that checkOperation has accepted, and returns the new configs.
