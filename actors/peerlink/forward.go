@@ -32,7 +32,7 @@ type (
 	// outbound asks a link to send a packet on its direct connection.
 	outbound struct {
 		packet
-		encrypted bool // it has come over TLS, and must not go on without
+		encrypted bool // it has come over TLS
 	}
 	// inbound hands a packet for this node to the link of its sender.
 	inbound struct {
@@ -93,17 +93,23 @@ func (l *Link) route(ctx actor.Context, body []byte) error {
 	return nil
 }
 
-// carry sends a packet on the direct connection, or ends its session. Packets are urgent, since their sender has
-// ordered them by priority, and keeps to relayWindow.
+// carry sends a packet on the direct connection, or ends its session. Packets bypass the outbox and its window: their
+// sender has ordered them by priority, and keeps to relayWindow.
 func (l *Link) carry(ctx actor.Context, m *outbound) {
 	ours := m.from == l.o.Node.View.NodeID
+	// Both hops are encrypted or neither, since each end takes its own hop as proof of the secret.
+	forwarded, o := !ours && m.op != opClose, l.outbox
 	switch {
-	case l.meshed() && (!m.encrypted || l.conn.proven.Load()) && l.outbox.flight.Load() < maxQueued:
+	case l.meshed() && (!forwarded || m.encrypted == l.conn.proven.Load()) && o.carried.Load() < maxQueued:
 		if !ours {
 			l.noteTransit(m.from, &m.packet)
 			l.o.Mesh.Forwarded.Add(uint64(sizeOf(m.payload)))
 		}
-		l.sendAs(urgent, m.encode())
+		frame := m.encode()
+		n := sizeOf(frame)
+		o.carried.Add(n)
+		l.sent = l.now()
+		l.write(frame, func() { o.carried.Add(-n) })
 	case m.op == opClose:
 	case ours:
 		if link := l.o.Mesh.link(m.to); link != nil {

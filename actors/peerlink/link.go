@@ -405,16 +405,16 @@ func (l *Link) down(ctx actor.Context) {
 // disconnected reports the end of a direct connection or a relayed session.
 func (l *Link) disconnected(ctx actor.Context, peer *Hello) {
 	l.forget(ctx)
-	l.out, l.outbox, l.relayAt = nil, &outbox{}, l.now()+redialWithin
+	l.discard()
+	l.relayAt = l.now() + redialWithin
 	l.publish()
 	ctx.Send(l.o.Node.Broker(), &message.PeerDown{Node: l.o.Peer, Replica: peer.Replica})
 }
 
 func (l *Link) close(ctx actor.Context) {
 	l.o.Mesh.remove(l.self)
-	for frame := l.outbox.take(maxQueued); frame != nil; frame = l.outbox.take(maxQueued) {
-		l.transmit(frame) // a leadership transfer may be among them
-	}
+	l.drainTo(maxQueued) // a leadership transfer may be waiting
+	l.discard()
 	l.state, l.relay = closed, relaySession{}
 	if l.conn != nil {
 		l.conn.Socket.Close()
@@ -455,7 +455,7 @@ func (l *Link) flush(ctx actor.Context) {
 			ahead.message(m.Group, m.Msg)
 			continue
 		}
-		if len(m.Msg.Entries) > 0 && l.outbox.unsent()+int64(e.len()) > maxQueued {
+		if len(m.Msg.Entries) > 0 && l.full(e.len()) {
 			l.dropped(ctx, m)
 			continue
 		}

@@ -22,6 +22,8 @@ type Mesh struct {
 	// Forwarded counts the bytes that this node has relayed for others.
 	Forwarded atomic.Uint64
 
+	waiting atomic.Int64 // bytes in the outboxes of all links
+
 	mu   sync.RWMutex
 	rows []PeerState // by node
 }

@@ -9,6 +9,10 @@ import (
 // socketWindow is how many unwritten bytes a socket gets. The rest waits in the outbox, where it can be overtaken.
 const socketWindow = 4 << 20
 
+// maxWaiting is how many bytes may wait in all outboxes of a node. Beyond it, each still takes socketWindow, so that
+// stuck links cannot stop the others.
+const maxWaiting = 128 << 20
+
 // priority orders the frames of a congested link.
 type priority int
 
@@ -38,6 +42,7 @@ type outbox struct {
 
 	// The socket's writer uses these, too.
 	flight  atomic.Int64 // bytes handed over, but not written yet
+	carried atomic.Int64 // likewise, of relayed packets
 	blocked atomic.Bool  // the link wants to know when flight decreases
 }
 
@@ -106,14 +111,31 @@ func (l *Link) sendAs(p priority, frame [][]byte) {
 		l.transmit(frame)
 	default:
 		l.outbox.add(p, frame)
+		l.o.Mesh.waiting.Add(sizeOf(frame))
 		l.drain()
 	}
 }
 
-func (l *Link) drain() {
-	for frame := l.outbox.take(l.window()); frame != nil; frame = l.outbox.take(l.window()) {
+// full reports whether the link must drop entries, given the bytes of an unfinished frame.
+func (l *Link) full(unfinished int) bool {
+	o := l.outbox
+	return o.unsent()+int64(unfinished) > maxQueued ||
+		len(o.ordinary) > 0 && o.waiting >= socketWindow && l.o.Mesh.waiting.Load() >= maxWaiting
+}
+
+func (l *Link) drain() { l.drainTo(l.window()) }
+
+func (l *Link) drainTo(window int64) {
+	for frame := l.outbox.take(window); frame != nil; frame = l.outbox.take(window) {
+		l.o.Mesh.waiting.Add(-sizeOf(frame))
 		l.transmit(frame)
 	}
+}
+
+// discard drops what waits to be sent.
+func (l *Link) discard() {
+	l.o.Mesh.waiting.Add(-l.outbox.waiting)
+	l.out, l.outbox = nil, &outbox{}
 }
 
 func (l *Link) transmit(frame [][]byte) {

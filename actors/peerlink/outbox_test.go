@@ -67,3 +67,33 @@ func TestHeartbeatsAndVotesGoFirst(t *testing.T) {
 		t.Errorf("sent %s, want %s; %d bytes are left", got, want, l.outbox.unsent())
 	}
 }
+
+func TestOutboxesHaveNodeTotal(t *testing.T) {
+	const links = 8
+	mesh, entries := &Mesh{}, []*raftpb.Entry{{Data: make([]byte, maxBatch)}}
+	var ends []func()
+	var total int64
+	for range links {
+		st, l, s := linkToTwo(t)
+		l.o.Mesh = mesh
+		for range maxQueued / maxBatch {
+			st.Hand(l, &message.RaftMessage{Group: 99, Msg: &raftpb.Message{Type: raftpb.MsgApp.Enum(), Entries: entries}})
+			st.Hand(l, flushMessage)
+		}
+		if l.outbox.waiting < socketWindow {
+			t.Errorf("other links leave this one only %d bytes", l.outbox.waiting)
+		}
+		total += l.outbox.waiting
+		ends = append(ends, func() {
+			s.done[0]()
+			st.Hand(l, &writable{})
+			st.Hand(l, &Restart{})
+		})
+	}
+	for _, end := range ends {
+		end()
+	}
+	if left := mesh.waiting.Load(); total > maxWaiting+links*socketWindow || left != 0 {
+		t.Errorf("%d bytes waited, and %d still count after the links ended", total, left)
+	}
+}

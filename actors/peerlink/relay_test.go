@@ -7,6 +7,7 @@ import (
 
 	"chronik/actors/actortest/stage"
 	"chronik/actors/message"
+	"chronik/protocol/kafka"
 )
 
 func TestReleasedPeerGetsOnlyPings(t *testing.T) {
@@ -20,13 +21,47 @@ func TestReleasedPeerGetsOnlyPings(t *testing.T) {
 }
 
 func TestRelayKeepsEncryption(t *testing.T) {
+	for _, hops := range [][2]bool{{false, false}, {false, true}, {true, false}, {true, true}} {
+		st, l, s := linkToTwo(t)
+		l.probe.theirs = &Status{}
+		l.conn.proven.Store(hops[1])
+		st.Hand(l, &outbound{packet{from: 3, to: 2, session: 1, op: opData}, hops[0]})
+		if sent := len(s.frames) > 0; sent != (hops[0] == hops[1]) {
+			t.Errorf("hops encrypted: %v, packet sent: %v", hops, sent)
+		}
+	}
+}
+
+func TestRelayingLeavesRoomForOwnTraffic(t *testing.T) {
 	st, l, s := linkToTwo(t)
 	l.probe.theirs = &Status{}
-	for _, encrypted := range []bool{false, true} {
-		l.conn.proven.Store(encrypted)
-		st.Hand(l, &outbound{packet{from: 3, to: 2, session: 1, op: opData}, true})
-		if sent := len(s.frames) > 0; sent != encrypted {
-			t.Errorf("next hop encrypted: %v, packet sent: %v", encrypted, sent)
+	for from := range kafka.NodeID(3) {
+		st.Hand(l, &outbound{packet: packet{from: 3 + from, to: 2, session: 1, op: opData,
+			payload: [][]byte{make([]byte, relayWindow)}}})
+	}
+	st.Hand(l, &message.Gossip{})
+	if len(s.frames) != 4 {
+		t.Errorf("%d of 4 frames are sent", len(s.frames))
+	}
+}
+
+// Node 2 has a new registration since its last direct connection.
+func TestSessionChecksAndNamesItsPeer(t *testing.T) {
+	for _, refusal := range []string{"", "removed"} {
+		st, l, _ := linkToTwo(t)
+		st.Node.Autopilot, l.state, l.conn = st.Self(), idle, nil
+		l.o.Check = func(*Hello, kafka.NodeID) string { return refusal }
+		hand := func(op byte, frame []byte) {
+			st.Hand(l, &inbound{packet{from: 2, to: 1, session: 7, op: op, payload: [][]byte{frame}}, 3})
+		}
+		hand(opOpen, encodeJSON(kindHello, Hello{ClusterID: "c", Node: 2, Replica: 9}))
+		hand(opData, []byte{frameVersion, kindAutopilot})
+		if m := stage.Sent[message.PeerAutopilot](st); (m != nil) != (refusal == "") || m != nil && m.From != 9 {
+			t.Errorf("refusal %q: delivered %+v", refusal, m)
+		}
+		st.Hand(l, &message.Refuse{Why: "removed"})
+		if l.connected() {
+			t.Error("the session outlives its member")
 		}
 	}
 }
