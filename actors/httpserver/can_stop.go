@@ -20,16 +20,19 @@ import (
 )
 
 const (
-	// Anyone may probe, so checks run one at a time, with a pause between them.
-	stopCheckPause = 250 * time.Millisecond
-	stopQueueTime  = 5 * time.Second
-	maxStopWait    = time.Hour
+	// Anyone may probe, so checks run one at a time, with a pause between them. In a large cluster, the pause
+	// is stopPauseFactor times the scan of the partitions.
+	stopPauseFactor = 10
+	stopCheckPause  = 250 * time.Millisecond
+	stopQueueTime   = 5 * time.Second
+	maxStopWait     = time.Hour
 )
 
 // stopProbe serves /can-stop.
 type stopProbe struct {
 	server *Server
 	busy   chan struct{}
+	scan   time.Duration // of the last check; guarded by busy
 }
 
 func stopRoutes(n *Server) Routes {
@@ -94,11 +97,17 @@ func (p *stopProbe) inTurn(ctx context.Context, nodes []kafka.NodeID) (*availabi
 	defer cancel()
 	select {
 	case p.busy <- struct{}{}:
-		defer time.AfterFunc(stopCheckPause, func() { <-p.busy })
+		defer p.release()
 		return p.check(nodes)
 	case <-ctx.Done():
 		return &availability.Verdict{Summary: "unknown: too many checks at a time; try again"}, nil
 	}
+}
+
+func (p *stopProbe) release() {
+	pause := max(stopCheckPause, stopPauseFactor*p.scan)
+	p.scan = 0
+	time.AfterFunc(pause, func() { <-p.busy })
 }
 
 func (p *stopProbe) check(nodes []kafka.NodeID) (*availability.Verdict, error) {
@@ -120,7 +129,10 @@ func (p *stopProbe) check(nodes []kafka.NodeID) (*availability.Verdict, error) {
 		return availability.Unknown(), nil
 	}
 	check.Config = h.Node.Config()
-	return check.CanStop(nodes)
+	began := time.Now()
+	verdict, err := check.CanStop(nodes)
+	p.scan = time.Since(began)
+	return verdict, err
 }
 
 // askMetadata returns nil after a timeout.

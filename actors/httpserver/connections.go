@@ -19,6 +19,12 @@ type httpConnections struct {
 	mu    sync.Mutex
 	open  []net.Conn // least recently used first
 	busy  map[net.Conn]bool
+	// cancel ends a connection's request. net/http does not notice a close while a body is unread.
+	cancel map[net.Conn]context.CancelFunc
+}
+
+func newHTTPConnections(limit int) *httpConnections {
+	return &httpConnections{limit: limit, busy: map[net.Conn]bool{}, cancel: map[net.Conn]context.CancelFunc{}}
 }
 
 type connectionKey struct{}
@@ -30,6 +36,7 @@ func (h *httpConnections) accepted(ctx context.Context, c net.Conn) context.Cont
 	if len(h.open) >= h.limit {
 		at := slices.IndexFunc(h.open, func(c net.Conn) bool { return !h.busy[c] }) // there is one: see busyShare
 		oldest := h.open[at]
+		h.cancel[oldest]()
 		if secure, ok := oldest.(*tls.Conn); ok {
 			oldest = secure.NetConn() // closing TLS would wait for the peer
 		}
@@ -37,6 +44,7 @@ func (h *httpConnections) accepted(ctx context.Context, c net.Conn) context.Cont
 		h.open = slices.Delete(h.open, at, at+1)
 	}
 	h.open = append(h.open, c)
+	ctx, h.cancel[c] = context.WithCancel(ctx)
 	return context.WithValue(ctx, connectionKey{}, c)
 }
 
@@ -44,6 +52,9 @@ func (h *httpConnections) accepted(ctx context.Context, c net.Conn) context.Cont
 func (h *httpConnections) changed(c net.Conn, state http.ConnState) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if state == http.StateClosed || state == http.StateHijacked {
+		delete(h.cancel, c)
+	}
 	if at := slices.Index(h.open, c); at >= 0 {
 		if h.open = slices.Delete(h.open, at, at+1); state != http.StateClosed && state != http.StateHijacked {
 			h.open = append(h.open, c)

@@ -61,7 +61,7 @@ func Start(addr string, o Options) (*Server, error) {
 		return nil, err
 	}
 	log, secure := o.Log, o.Auth.HTTPConfig()
-	connections := &httpConnections{limit: observerLimit(), busy: map[net.Conn]bool{}}
+	connections := newHTTPConnections(observerLimit())
 	n := &Server{Options: o, Addr: l.Addr().String(), Scheme: "http", listener: l}
 	n.server = &http.Server{
 		Handler: n.guard(n.mount(), connections), ConnContext: connections.accepted, ConnState: connections.changed,
