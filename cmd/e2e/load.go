@@ -27,10 +27,13 @@ type Load struct {
 	Addrs   []string
 	Login   []kgo.Opt // of the consumers
 
+	untuned bool // its clients keep their default timing
+
 	Cancel  context.CancelFunc
 	running sync.WaitGroup
 	acked   atomic.Int64
 	failed  atomic.Int64
+	pollErr atomic.Pointer[error] // the first that the consumer saw
 	clients atomic.Int64
 	values  atomic.Int64
 	each    [64]atomic.Int64 // acknowledged records, by partition
@@ -103,6 +106,32 @@ func StartLoad(t testing.TB, addrs []string, topic string, producers, perSecond 
 	l.Follow(t, ctx)
 	t.Cleanup(func() { l.Stop() })
 	return l
+}
+
+// StartDefaultLoad is like StartLoad, but its clients have the library's default back-off, timeouts and metadata age.
+func StartDefaultLoad(t testing.TB, addrs []string, topic string, producers, perSecond int) *Load {
+	t.Helper()
+	ctx, cancel := context.WithCancel(context.Background())
+	l := &Load{Topic: topic, History: history.NewRecorder(), Addrs: addrs, Cancel: cancel, untuned: true}
+	for range producers {
+		cl := l.client(t, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.DefaultProduceTopic(topic))
+		l.Background(func(process int) { l.Produce(ctx, cl, process, time.Second/time.Duration(perSecond)) })
+	}
+	l.follow(ctx, l.client(t, kgo.ConsumeTopics(topic)))
+	t.Cleanup(l.Stop)
+	return l
+}
+
+func (l *Load) client(t testing.TB, opts ...kgo.Opt) *kgo.Client {
+	t.Helper()
+	if !l.untuned {
+		return Client(t, l.Addrs, opts...)
+	}
+	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(l.Addrs...))...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return cl
 }
 
 // Background runs a client in a goroutine, with its process number in the history.
@@ -199,11 +228,19 @@ func (l *Load) read(fs kgo.Fetches) []history.Mop {
 func (l *Load) Follow(t testing.TB, ctx context.Context) {
 	cl := Client(t, l.Addrs, append([]kgo.Opt{kgo.ConsumeTopics(l.Topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(500 * time.Millisecond)}, l.Login...)...)
+	l.follow(ctx, cl)
+}
+
+func (l *Load) follow(ctx context.Context, cl *kgo.Client) {
 	l.Background(func(process int) {
 		defer cl.Close()
 		for ctx.Err() == nil {
 			began := l.History.Now()
-			if fs := cl.PollFetches(ctx); fs.NumRecords() > 0 {
+			fs := cl.PollFetches(ctx)
+			if err := fs.Err(); err != nil && ctx.Err() == nil {
+				l.pollErr.CompareAndSwap(nil, &err)
+			}
+			if fs.NumRecords() > 0 {
 				l.History.Add(history.Op{Began: began, Process: process, Type: history.OK, F: history.Poll, Ops: l.read(fs)})
 			}
 		}
@@ -290,12 +327,17 @@ func (l *Load) Fill(t testing.TB, n, size int, partitions int32) {
 // FillUntil is like Fill, but stops when ctx ends or a record is finally refused. It returns the number of
 // acknowledged records.
 func (l *Load) FillUntil(t testing.TB, ctx context.Context, n, size int, partitions int32) (done int) {
-	cl := Client(t, l.Addrs, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic(l.Topic))
+	return l.FillEach(t, ctx, n, size, func(i int) int32 { return int32(i) % partitions })
+}
+
+// FillEach is like FillUntil, with a function that gives the partition of each record.
+func (l *Load) FillEach(t testing.TB, ctx context.Context, n, size int, partition func(int) int32) (done int) {
+	cl := l.client(t, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic(l.Topic))
 	defer cl.Close()
 	process := int(l.clients.Add(1))
 	for ; done < n && ctx.Err() == nil; done++ {
 		value, began := l.values.Add(1), l.History.Now()
-		r := &kgo.Record{Partition: int32(done) % partitions, Value: Payload(value, size)}
+		r := &kgo.Record{Partition: partition(done), Value: Payload(value, size)}
 		err := cl.ProduceSync(ctx, r).FirstErr()
 		l.sent(process, began, value, r, err)
 		if err != nil {
@@ -310,6 +352,14 @@ func (l *Load) Count() int64 { return l.acked.Load() }
 
 // Failed returns the number of records that the producers have given up.
 func (l *Load) Failed() int64 { return l.failed.Load() }
+
+// PollError returns the first error that the consumer saw, or nil.
+func (l *Load) PollError() error {
+	if err := l.pollErr.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
 
 // AwaitMore waits for n more acknowledged records and returns how long they took.
 func (l *Load) AwaitMore(t testing.TB, n int64, timeout time.Duration) time.Duration {

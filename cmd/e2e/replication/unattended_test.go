@@ -25,6 +25,7 @@ type unattended struct {
 	alive e2e.Cluster
 	adm   *kadm.Client
 	load  *e2e.Load
+	large []int32 // the partitions that have had a backlog
 }
 
 // TestUnattendedCluster grows, damages and restarts a cluster under checked load, without an admin command.
@@ -36,7 +37,7 @@ func TestUnattendedCluster(t *testing.T) {
 	addrs := (&e2e.Cluster{Nodes: nodes}).Addrs()
 	e2e.CreateTopic(t, addrs[:3], "orders", unattendedPartitions, 3, map[string]*string{"min.insync.replicas": new("2")})
 	u.adm = kadm.NewClient(e2e.CommandLine{T: t, Addrs: addrs}.Client())
-	u.load = e2e.StartLoad(t, addrs, "orders", 2, 25)
+	u.load = e2e.StartDefaultLoad(t, addrs, "orders", 2, 25)
 	u.load.Fill(t, 4*unattendedPartitions, 900_000, unattendedPartitions)
 
 	u.phase("grow to nine nodes", func() {
@@ -53,17 +54,15 @@ func TestUnattendedCluster(t *testing.T) {
 	}
 	u.phase("fill a disk", func() { u.fillDisk(nodes[8]) })
 	for _, n := range u.alive.Nodes {
-		u.phase(fmt.Sprint("restart node ", n.ID), func() {
-			n.Stopped(t)
-			u.load.Fill(t, 2*unattendedPartitions, 900_000, unattendedPartitions)
-			n.Launch(t)
-			awaitProbe(t, n, "/readyz", "ready")
-		})
+		u.phase(fmt.Sprint("restart node ", n.ID), func() { u.restart(n) })
 	}
 	u.phase("settle", func() { u.await("balance", u.even) })
 	u.load.Verify(t)
 	if n := u.load.Failed(); n > 0 {
 		t.Errorf("producers saw %d errors", n)
+	}
+	if err := u.load.PollError(); err != nil {
+		t.Errorf("the consumer saw an error: %v", err)
 	}
 	t.Logf("longest write: %v (goal: under 2s)", u.longestWrite(0))
 }
@@ -138,7 +137,37 @@ func (u *unattended) fillDisk(n *e2e.Node) {
 		u.t.Fatal(err)
 	}
 	awaitProbe(u.t, n, "/readyz", "ready")
-	u.await("redundancy", u.redundant)
+	u.await("balance", u.even)
+}
+
+// restart gives a stopped node a backlog in two partitions. Each gets more than the 32 MiB that a leader keeps in
+// memory at most, so the node has to copy segments.
+func (u *unattended) restart(n *e2e.Node) {
+	const records, size = 2 * 40, 900_000
+	var own []int32
+	u.await("two small partitions", func(ctx context.Context) error {
+		m, err := u.adm.Metadata(ctx, "orders")
+		own = nil
+		for _, p := range m.Topics["orders"].Partitions.Sorted() {
+			if len(p.Replicas) == 3 && slices.Contains(p.Replicas, int32(n.ID)) && !slices.Contains(u.large, p.Partition) {
+				own = append(own, p.Partition)
+			}
+		}
+		if err == nil && len(own) < 2 {
+			return fmt.Errorf("node %d has only %v", n.ID, own)
+		}
+		return err
+	})
+	u.large = append(u.large, own[:2]...)
+	n.Stopped(u.t)
+	ctx, cancel := context.WithTimeout(u.t.Context(), 2*time.Minute)
+	defer cancel()
+	if done := u.load.FillEach(u.t, ctx, records, size, func(i int) int32 { return own[i%2] }); done < records {
+		u.t.Fatalf("%d of %d records were written", done, records)
+	}
+	n.Launch(u.t)
+	awaitProbe(u.t, n, "/readyz", "ready")
+	n.WaitLine(u.t, fmt.Sprintf(`segments copied.*partition=orders-(%d|%d)\b`, own[0], own[1]), time.Second)
 }
 
 // redundant checks that every partition has one in-sync replica in each rack, on a node that is alive.
