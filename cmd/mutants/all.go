@@ -8,6 +8,7 @@ var mutants = slices.Concat(
 	deadLetterMutants,
 	accessMutants,
 	authenticationMutants,
+	availabilityMutants,
 	memoryMutants,
 	httpMutants,
 	backupMutants,
