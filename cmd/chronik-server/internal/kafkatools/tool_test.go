@@ -54,6 +54,16 @@ func TestMistakesChangeNothing(t *testing.T) {
 	expect("", "consumer-groups --describe --group g", 0, `g +t +0 +1 +2 +1 `)
 }
 
+func TestSpaceDoesNotWidenDeletion(t *testing.T) {
+	addr := startNode(t).Addrs()[0]
+	expect := at(t, addr)
+	for _, name := range []string{"old1", "other", "kept"} {
+		expect("", "topics --create --topic "+name, 0, "Created")
+	}
+	runTool(t, "", "kafka-topics", "--bootstrap-server", addr, "--delete", "--topic", "old .*, other")
+	expect("", "topics --list --exclude-internal", 0, "^kept\n$")
+}
+
 func TestConsumerCommitsWhatItPrinted(t *testing.T) {
 	addr := startNode(t).Addrs()[0]
 	expect := at(t, addr)

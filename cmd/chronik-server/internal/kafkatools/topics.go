@@ -92,7 +92,8 @@ func topics(r *run) error {
 }
 
 func matchingTopics(r *run) (kadm.TopicDetails, error) {
-	pattern := r.pattern("--topic", strings.Trim(strings.Join(commaList(r.text("topic")), "|"), `"'`))
+	// As in Kafka, a space separates nothing: "old .*" must not match every topic.
+	pattern := r.pattern("--topic", strings.Trim(strings.NewReplacer(",", "|", " ", "").Replace(r.text("topic")), `"'`))
 	if err := r.connect(adminClientID, r.timeout); err != nil {
 		return nil, err
 	}
