@@ -62,7 +62,8 @@ func (l *loader) readBitnami() {
 		}
 	}
 	if len(withTLS) > 0 {
-		l.bitnamiCertificates(withTLS)
+		l.bitnamiClientAuth(withTLS)
+		l.bitnamiCertificates()
 	}
 	if len(withSASL) > 0 {
 		l.bitnamiJAASFile()
@@ -70,10 +71,18 @@ func (l *loader) readBitnami() {
 	}
 }
 
-func (l *loader) bitnamiCertificates(listeners []string) {
-	find := func(name string) string { return l.mountedFile(l.bitnamiPaths("certs/kafka." + name)...) }
-	kind := strings.ToLower(cmp.Or(l.bitnamiValue("KAFKA_TLS_TYPE"), "JKS"))
-	store := find("keystore." + kind)
+// bitnamiKeyStore returns the mounted key store, or "", and the extension of the stores.
+func (l *loader) bitnamiKeyStore() (store, kind string) {
+	kind = strings.ToLower(cmp.Or(l.bitnamiValue("KAFKA_TLS_TYPE"), "JKS"))
+	return l.bitnamiCertificate("keystore." + kind), kind
+}
+
+func (l *loader) bitnamiCertificate(name string) string {
+	return l.mountedFile(l.bitnamiPaths("certs/kafka." + name)...)
+}
+
+func (l *loader) bitnamiCertificates() {
+	store, kind := l.bitnamiKeyStore()
 	if store == "" {
 		return
 	}
@@ -86,25 +95,60 @@ func (l *loader) bitnamiCertificates(listeners []string) {
 	}
 	if l.properties["ssl.keystore.location"].value+l.properties["ssl.keystore.key"].value == "" {
 		l.putDefault("ssl.keystore.location", store, store)
+		l.putDefault(keyClientAuth, "required", store)
 		if kind == "pem" {
-			l.putDefault("ssl.key.location", find("keystore.key"), store)
+			l.putDefault("ssl.key.location", l.bitnamiCertificate("keystore.key"), store)
 		}
 	}
 	if l.properties["ssl.truststore.certificates"].value == "" {
-		trusted := cmp.Or(l.given.Env("KAFKA_TLS_TRUSTSTORE_FILE"), find("truststore."+kind))
+		trusted := cmp.Or(l.given.Env("KAFKA_TLS_TRUSTSTORE_FILE"), l.bitnamiCertificate("truststore."+kind))
 		l.putDefault("ssl.truststore.location", trusted, trusted)
 	}
-	l.putDefault("ssl.client.auth", l.bitnamiValue("KAFKA_TLS_CLIENT_AUTH"), "KAFKA_TLS_CLIENT_AUTH")
-	if l.properties["ssl.keystore.location"].origin == store {
-		l.putDefault("ssl.client.auth", "required", store)
-	} else if l.properties["ssl.client.auth"].value == "" { // earlier releases ran such settings without it
-		l.notice(slog.LevelWarn, "client certificates are not required by default, unlike in Bitnami's image",
-			slog.String("setting", "ssl.client.auth"), slog.String(AdviceKey, "set it to required or none"))
+}
+
+const keyClientAuth = "ssl.client.auth"
+
+// bitnamiClientAuth applies the variables for client certificates, wherever the key store is.
+func (l *loader) bitnamiClientAuth(listeners []string) {
+	put := func(key, variable string) {
+		if l.s.InImage {
+			l.putDefault(key, l.bitnamiValue(variable), variable)
+		} else if l.given.Env(variable) != "" {
+			l.notice(slog.LevelWarn, "ignoring variable outside the container image", slog.String("setting", variable),
+				slog.String(AdviceKey, "set "+key))
+		}
 	}
+	put(keyClientAuth, "KAFKA_TLS_CLIENT_AUTH")
 	for _, name := range listeners {
-		variable := "KAFKA_TLS_" + name + "_CLIENT_AUTH"
-		l.putDefault(listenerPrefix+strings.ToLower(name)+".ssl.client.auth", l.given.Env(variable), variable)
+		put(listenerPrefix+strings.ToLower(name)+"."+keyClientAuth, "KAFKA_TLS_"+name+"_CLIENT_AUTH")
 	}
+}
+
+// checkBitnamiClientAuth handles settings that name a key store beside Bitnami's, and leave ssl.client.auth open. That
+// image then requires certificates, and earlier releases did not. A later start could not tell which of them a node
+// followed, so a new node must be told.
+func (l *loader) checkBitnamiClientAuth() {
+	if l.s.ConfigFile == l.bitnamiPaths("server.properties")[0] { // that image adds nothing to this file
+		return
+	}
+	listeners, _ := l.s.Listeners() // checkListeners reports an error
+	if l.properties[keyClientAuth].value != "" || !slices.ContainsFunc(listeners, func(x Listener) bool {
+		return x.Protocol == SSL && !x.Setting(keyClientAuth).Scoped()
+	}) {
+		return
+	}
+	store, _ := l.bitnamiKeyStore()
+	if store == "" {
+		return
+	}
+	const advice = "set KAFKA_TLS_CLIENT_AUTH to required or none"
+	if used, _ := l.holdsData(l.s.DataDir); !used {
+		l.fail("%s is not set; with %s, Bitnami's image requires client certificates and Kafka's default does not; %s",
+			keyClientAuth, store, advice)
+		return
+	}
+	l.notice(slog.LevelWarn, "client certificates are not required by default, unlike in Bitnami's image",
+		slog.String("setting", keyClientAuth), slog.String(AdviceKey, advice))
 }
 
 // bitnamiJAASFile adds a mounted JAAS file to KAFKA_OPTS, unless that names one.

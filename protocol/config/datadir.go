@@ -40,8 +40,8 @@ func (l *loader) dataDir() {
 		s.DataDir = cmp.Or(packaged, "./data")
 	case len(dirs) == 0:
 		l.fail(emptyText, given.origin)
-	case s.InImage && given.rank < rankEnv && l.lacksVolume(packaged, given, dirs):
-		s.DataDir = packaged
+	case s.InImage && packaged != "" && l.ignoresLogDirs(packaged, given, dirs):
+		s.DataDir = l.findVolume(packaged)
 	case packaged != "" && given.rank < rankEnv && l.staysInPackagedDir(packaged, given, dirs):
 		s.DataDir = packaged
 	default:

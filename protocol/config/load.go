@@ -20,6 +20,7 @@ type Given struct {
 	Environ      []string          // NAME=VALUE
 	Hostname     string
 	ReadFile     func(name string) ([]byte, error)
+	EvalSymlinks func(name string) (string, error) // nil: there are none
 }
 
 // Load reads and checks all settings. An error names the flag, variable or line, and says what to do
@@ -63,6 +64,7 @@ func (l *loader) load() (*Settings, error) {
 	l.objectStore()
 	l.restore()
 	l.security()
+	l.checkBitnamiClientAuth()
 	l.tiering()
 	if len(l.problems) == 0 {
 		l.ports()

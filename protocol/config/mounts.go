@@ -131,23 +131,50 @@ func (l *loader) occupied(dir string) bool {
 	})
 }
 
-// lacksVolume reports whether log.dirs is unused and on no volume, while the packaged directory is on one. Setups
-// for earlier images, which ignored log.dirs, mount only that.
-func (l *loader) lacksVolume(packaged string, given setting, dirs []string) bool {
-	points, err := l.mountPoints()
-	if err != nil || !points.cover(packaged, "") || slices.ContainsFunc(dirs, func(dir string) bool {
-		return !path.IsAbs(dir) || points.cover(path.Clean(dir), "") || l.occupied(dir)
-	}) {
+// ignoresLogDirs reports whether an unused log.dirs gives way to findVolume. It does if the node's data is on one of
+// Kafka's volumes, or if it is on no volume while the packaged directory is: setups for earlier images, which ignored
+// log.dirs, mount only that.
+func (l *loader) ignoresLogDirs(packaged string, given setting, dirs []string) bool {
+	if given.rank >= rankEnv || slices.ContainsFunc(dirs, l.occupied) {
+		return false
+	}
+	for _, v := range kafkaVolumes {
+		if used, _ := l.holdsData(v.dir); used {
+			l.notice(slog.LevelWarn, "ignoring setting: the node's data is elsewhere", slog.String("setting", given.origin),
+				slog.String("dir", v.dir), slog.String(AdviceKey, "remove the setting, or stop the node and move its data"))
+			return true
+		}
+	}
+	if !l.lacksVolume(dirs...) || l.lacksVolume(packaged) {
 		return false
 	}
 	l.notice(slog.LevelWarn, "ignoring setting: its directory is not on a volume", slog.String("setting", given.origin),
-		slog.String("dir", packaged), slog.String(AdviceKey, "remove the setting, and keep "+packaged+" on a named volume"))
+		slog.String(AdviceKey, "remove the setting, and keep the data directory on a named volume"))
 	return true
+}
+
+// lacksVolume reports whether all of some directories are known to be on the container's own file system.
+func (l *loader) lacksVolume(dirs ...string) bool {
+	points, err := l.mountPoints()
+	return err == nil && !slices.ContainsFunc(dirs, func(dir string) bool {
+		return !path.IsAbs(dir) || points.cover(l.realPath(path.Clean(dir)), "")
+	})
+}
+
+// realPath resolves the symbolic links, such as /var/run, in the part of an absolute path that exists.
+func (l *loader) realPath(name string) string {
+	if l.given.EvalSymlinks == nil || name == "/" {
+		return name
+	}
+	if resolved, err := l.given.EvalSymlinks(name); err == nil {
+		return resolved
+	}
+	return path.Join(l.realPath(path.Dir(name)), path.Base(name))
 }
 
 // warnWithoutVolume warns if the data would be removed with the container.
 func (l *loader) warnWithoutVolume() {
-	if points, err := l.mountPoints(); err == nil && path.IsAbs(l.s.DataDir) && !points.cover(path.Clean(l.s.DataDir), "") {
+	if l.lacksVolume(l.s.DataDir) {
 		l.notice(slog.LevelWarn, "data directory is not on a volume and will be removed with the container",
 			slog.String("dir", l.s.DataDir), slog.String(AdviceKey, "mount a volume there"))
 	}

@@ -28,6 +28,12 @@ func inImage(env, mounts, files string) Given {
 		}
 		return nil, fs.ErrNotExist
 	}
+	g.EvalSymlinks = func(name string) (string, error) {
+		if name == "/var/run" {
+			return "/run", nil
+		}
+		return "", fs.ErrNotExist
+	}
 	return g
 }
 
@@ -57,6 +63,13 @@ func TestMountedVolumes(t *testing.T) {
 		{"KAFKA_LOG_DIRS=/a", "", "", "/data", "ignoring setting|not on a volume"},
 		{"KAFKA_LOG_DIRS=/a", "", "/a/format.json", "/a", "removed with the container"},
 		{"KAFKA_LOG_DIRS=/a", "", "/a=!", "/a", "removed with the container"},
+		{"KAFKA_LOG_DIRS=/a", apache, "", apache, "not on a volume"},
+		{"KAFKA_LOG_DIRS=/a", apache, released, "/data", "not on a volume"},
+		{"KAFKA_LOG_DIRS=/a", apache, apache + "/format.json", apache, "data is elsewhere"},
+		{"KAFKA_LOG_DIRS=/a", "/a " + apache, apache + "/format.json", apache, "data is elsewhere"},
+		{"KAFKA_LOG_DIRS=/a", "/a " + apache, apache + "/meta.properties", "/a", ""},
+		{"KAFKA_LOG_DIRS=/a", "/a", "/a/format.json" + released, "", "both /a and /data"},
+		{"KAFKA_LOG_DIRS=/var/run/kafka/logs", "/run/kafka", "", "/var/run/kafka/logs", ""},
 		{"CHRONIK_DATA_DIR=/a", "", "", "/a", "removed with the container"},
 		{"", "/a", file, "/a", ""},
 		{"CHRONIK_CONFIG=/own", "/a", file + " /own=num.partitions=2", "/data", ""},
@@ -74,6 +87,40 @@ func TestMountedVolumes(t *testing.T) {
 			t.Errorf("%+v: directory %q: %s", c, dir, text)
 		}
 		wantWords(t, c.mounts+" "+c.files, text, c.words)
+	}
+}
+
+func TestBitnamiClientAuth(t *testing.T) {
+	const (
+		store = "/opt/bitnami/kafka/config/certs/kafka.keystore.jks"
+		named = "KAFKA_CFG_SSL_KEYSTORE_LOCATION=" + store + " "
+		other = "KAFKA_CFG_SSL_KEYSTORE_LOCATION=/key "
+	)
+	for _, c := range []struct{ env, files, want, words string }{ // want "": refused
+		{"", store, "required", ""},
+		{"KAFKA_TLS_CLIENT_AUTH=none", store, "none", ""},
+		{named, store, "", "set KAFKA_TLS_CLIENT_AUTH"},
+		{named, store + " /data/format.json", "none", "not required by default"},
+		{named, store + " /bitnami/kafka/config/server.properties=num.partitions=2", "none", ""},
+		{named + "KAFKA_TLS_CLIENT_AUTH=none", store, "none", ""},
+		{named + "KAFKA_TLS_SSL_CLIENT_AUTH=required", store, "required", ""},
+		{named + "KAFKA_CFG_LISTENERS=SASL_SSL://:9092 KAFKA_CLIENT_PASSWORDS=p", store, "none", ""},
+		{other, "", "none", ""},
+		{other + "KAFKA_TLS_CLIENT_AUTH=required", "", "required", ""},
+		{other + "KAFKA_TLS_CLIENT_AUTH=required CHRONIK_IN_IMAGE=", "", "none", "outside the container image"},
+	} {
+		s, err := Load(inImage("KAFKA_CFG_LISTENERS=SSL://:9092 KAFKA_CFG_SSL_TRUSTSTORE_LOCATION=/ca "+c.env, "", c.files))
+		var got, text string
+		if err != nil {
+			text = err.Error()
+		} else {
+			listeners, _ := s.Listeners()
+			got, text = listeners[0].Setting(keyClientAuth).Value, noticesAt(s, slog.LevelWarn)
+		}
+		if got != c.want {
+			t.Errorf("%+v: got %q: %s", c, got, text)
+		}
+		wantWords(t, c.env, text, c.words)
 	}
 }
 

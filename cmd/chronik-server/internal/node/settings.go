@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -22,7 +23,7 @@ func settings(c *cli.Context, mode config.Mode) (*config.Settings, error) {
 	hostname, _ := os.Hostname() // settings that need it report an empty one
 	g := config.Given{Mode: mode, ExplicitMode: c.Command.Name == "standalone" || mode == config.RaftCluster,
 		Flags: given(c), Environ: os.Environ(), Hostname: cmp.Or(os.Getenv("HOSTNAME"), hostname),
-		ReadFile: readSmallFile}
+		ReadFile: readSmallFile, EvalSymlinks: filepath.EvalSymlinks}
 	if o, ok := c.Generic(OverrideFlag).(*Overrides); ok {
 		g.Overrides = *o
 	}
