@@ -7,8 +7,8 @@ new_certificate -subj /CN=127.0.0.1 -CA secrets/tls/ca.crt -CAkey ca.key -keyout
 	-addext "subjectAltName=DNS:chronik.$domain,DNS:*.chronik-nodes.$domain,DNS:*.example.test,IP:127.0.0.1,IP:10.0.0.254"
 printf %s 'a$b=c\d #e' >secrets/users/admin
 echo app-password >secrets/users/app
-printf id >secrets/s3/AWS_ACCESS_KEY_ID
-printf key >secrets/s3/AWS_SECRET_ACCESS_KEY
+printf test-key-id >secrets/s3/AWS_ACCESS_KEY_ID
+printf test-secret-key >secrets/s3/AWS_SECRET_ACCESS_KEY
 echo token >secrets/api/token
 cp secrets/tls/ca.crt secrets/api
 
@@ -17,6 +17,6 @@ for n in 0 1 2; do
 done
 openssl s_server -quiet -WWW -accept 10.0.0.254:6443 -cert secrets/tls/tls.crt -key secrets/tls/tls.key &
 echo 10.0.0.254 bucket.s3.test >>"$hosts"
-rclone serve s3 buckets --addr 10.0.0.254:9000 --auth-key id,key --force-path-style=false --config '' &
+rclone serve s3 buckets --addr 10.0.0.254:9000 --auth-key test-key-id,test-secret-key --force-path-style=false --config '' &
 
 fails() { ! "$@"; }

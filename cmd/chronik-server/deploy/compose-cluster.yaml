@@ -14,12 +14,12 @@ x-node: &node
     context: ../../..
     dockerfile: cmd/chronik-server/Dockerfile
   command: [raft-cluster]
-  healthcheck: # the image has no shell or HTTP client
+  healthcheck:
     test: [CMD, /chronik-server, cluster, health, --bootstrap-server, "localhost:29092"]
     interval: 10s
     start_period: 1m
   restart: unless-stopped
-  stop_grace_period: 1m
+  stop_grace_period: 10m
 
 services:
   chronik-1:

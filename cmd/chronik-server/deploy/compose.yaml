@@ -17,12 +17,12 @@ services:
       - 127.0.0.1:9093:9093
     volumes:
       - data:/data
-    healthcheck: # the image has no shell or HTTP client
+    healthcheck:
       test: [CMD, /chronik-server, cluster, health, --bootstrap-server, "localhost:29092"]
       interval: 10s
       start_period: 1m
     restart: unless-stopped
-    stop_grace_period: 1m
+    stop_grace_period: 10m
 
 volumes:
   data:

@@ -105,7 +105,10 @@ func TestHelmChart(t *testing.T) {
 	r.roundTrip(kcat)
 	r.add("%s", r.hook(r.objects, "scale-down"))
 	r.add("eventually prints 2 ' 4 brokers:|with 2 partitions' %s -t greetings -L", kcat)
-	r.add("%s", r.hook(renderChart(t, r.values, "--set=replicas=3"), "scale-down"))
+	scaleDown := r.hook(renderChart(t, r.values, "--set=replicas=3"), "scale-down")
+	// The hook cannot find the nodes of pods that advertise other names.
+	r.add("fails %s", strings.Replace(scaleDown, "PODS=chronik-nodes.apps.svc.cluster.local", "PODS=example.test", 1))
+	r.add("%s", scaleDown)
 	r.add(`eventually prints 3 '"address"' %s`, r.cli("cluster status -o json"))
 	preStop := func(n int) string {
 		return r.command(n, r.pod, r.pod.Containers[0], r.pod.Containers[0].Lifecycle.PreStop.Exec.Command...)
@@ -170,14 +173,14 @@ func TestHelmChartKeepsValues(t *testing.T) {
 	t.Parallel()
 	objects := renderChart(t, `{clusterSecret: {existingSecret: chronik}, image: {tag: 20261227}, config: {log.retention.hours: 1,
 max: 9223372036854775807, week: 604800001, list: [10000000, b], ratio: 0.25, flag: false, empty: "", text: "$(POD_NAME)",
-ssl.key.password: hunter2, listener.name.a_b.scram-sha-512.sasl.jaas.config: hunter2}}`,
+ssl.key.password: 'hunter2\n', listener.name.a_b.scram-sha-512.sasl.jaas.config: hunter2}}`,
 		"--set=config.log.retention.hours=24,config.big=9223372036854775806")
 	pod := objects["StatefulSet/chronik"].Spec.Template.Spec
 	c := pod.Containers[0]
 	k := kubelet{t, t.TempDir(), objects}
 	command := k.command(0, pod, c)
 	for _, want := range []string{"log.retention.hours=24", "max=9223372036854775807", "big=9223372036854775806", "week=604800001",
-		"list=10000000,b", "ratio=0.25", "flag=false", "empty=", "text=$(POD_NAME)", "KAFKA_SSL_KEY_PASSWORD=hunter2",
+		"list=10000000,b", "ratio=0.25", "flag=false", "empty=", "text=$(POD_NAME)", `KAFKA_SSL_KEY_PASSWORD=hunter2\\n`,
 		"KAFKA_LISTENER_NAME_A__B_SCRAM___SHA___512_SASL_JAAS_CONFIG=hunter2"} {
 		if !strings.Contains(command, want+"'") {
 			t.Errorf("no %s in %s", want, command)

@@ -19,6 +19,7 @@ clusterSecret:
 # Passwords, keys and JAAS configs among them are stored in a Secret.
 config: {}
 # Broker settings from your own Secrets: [{setting: delegation.token.secret.key, secret: tokens, key: master}]
+# Their values are read as in a properties file, so write a backslash twice.
 secretConfig: []
 
 tls:

@@ -1,8 +1,10 @@
 # Drains and removes the nodes whose pods the release is about to delete. A failure leaves the release unchanged.
 set -euo pipefail
-if ! status=$(/chronik-server cluster status --bootstrap-server "$BOOTSTRAP" -o json); then
+if ! status=$(/chronik-server cluster status --bootstrap-server "$BOOTSTRAP" -o json) ||
+  [[ $status != *".$PODS:"* ]]; then
   if [ "$PRESENT_REPLICAS" -gt "$REPLICAS" ] || getent hosts "$NAME-$REPLICAS.$PODS"; then
-    echo "cannot lower replicas without the cluster's status; repair the cluster, or change one thing at a time" >&2
+    echo "cannot lower replicas without a cluster status that names the pods; repair the cluster," \
+      "or run 'cluster remove-node' and upgrade with --no-hooks" >&2
     exit 1
   fi
   exit 0 # no pod goes away, and the upgrade may be the repair

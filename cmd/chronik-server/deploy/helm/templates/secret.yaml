@@ -1,5 +1,9 @@
 {{- /* A generated value would change whenever the chart is rendered without access to the cluster. */}}
 {{- $data := (include "chronik.config" . | fromJson).secret }}
+{{- /* The node reads a KAFKA_* variable as a line of a properties file. */}}
+{{- range $key, $value := $data }}
+{{- if hasPrefix "KAFKA_" (include "chronik.variable" $key) }}{{ $_ := set $data $key (replace `\` `\\` $value) }}{{ end }}
+{{- end }}
 {{- if not .Values.clusterSecret.existingSecret }}
 {{- $_ := set $data "cluster-secret" (required "set clusterSecret.value or clusterSecret.existingSecret" .Values.clusterSecret.value | toString) }}
 {{- end }}

@@ -41,7 +41,7 @@ spec:
     spec:
       {{- include "chronik.pod" . | nindent 6 }}
       serviceAccountName: {{ include "chronik.serviceAccount" . | quote }}
-      terminationGracePeriodSeconds: {{ add 60 $stopWait }}
+      terminationGracePeriodSeconds: {{ add 600 $stopWait }} # the node limits its own shutdown
       {{- if .Values.affinity }}
       affinity: {{ toJson .Values.affinity }}
       {{- else }}
@@ -160,6 +160,7 @@ spec:
             httpGet: {path: /healthz, port: metrics, scheme: {{ upper $scheme }}}
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30 # a hung node answers neither the hook nor the signal
           readinessProbe:
             httpGet: {path: /readyz, port: metrics, scheme: {{ upper $scheme }}}
             timeoutSeconds: 5
