@@ -43,7 +43,7 @@ type Node struct {
 
 	silent   []uint64 // peers that have sent nothing since ReportLost
 	config   Config
-	readTerm wal.Term      // of the last ReadIndex
+	readTerm wal.Term      // of the last read
 	leader   wal.ReplicaID // as of Release
 }
 
@@ -132,6 +132,9 @@ func (n *Node) Step(m *pb.Message) error {
 	if i := slices.Index(n.silent, from); i >= 0 {
 		n.silent = slices.Delete(n.silent, i, i+1)
 	}
+	if m.GetType() == pb.MsgReadIndex { // Raft numbers a follower's read like one of the leader
+		n.readTerm = n.Role().Term
+	}
 	if n.rn == nil && m.GetType() == pb.MsgHeartbeatResp && wal.Term(m.GetTerm()) <= n.st.hard.Term {
 		return nil // to the last heartbeat before Release
 	}
@@ -164,6 +167,11 @@ type proposal struct {
 
 // Tick advances Raft's clock by one tick.
 func (n *Node) Tick() { n.raw().Tick() }
+
+// Heartbeat has a leader send heartbeats without advancing its clock. Raft takes that only from a local sender.
+func (n *Node) Heartbeat() {
+	_ = n.raw().Step(&pb.Message{Type: pb.MsgBeat.Enum(), From: ptr(raft.LocalApplyThread)})
+}
 
 // Campaign starts an election (a pre-vote) now.
 func (n *Node) Campaign() { _ = n.raw().Campaign() }

@@ -83,3 +83,16 @@ func TestResumedLeaderNeedsItsMajority(t *testing.T) {
 	}
 	l.check(t)
 }
+
+func TestReleaseAfterForwardedRead(t *testing.T) {
+	l := newLab(3)
+	leader := l.peer(1).n
+	leader.Campaign()
+	l.stabilize()
+	l.peer(2).n.ReadIndex([]byte("read"))
+	l.stabilize()
+	leader.Release()
+	if leader.rn == nil {
+		t.Error("released, so a late response to that read could confirm the next one")
+	}
+}
