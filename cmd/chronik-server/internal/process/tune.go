@@ -74,7 +74,9 @@ const (
 	manyPercent  = 60
 	// Unless GOGC is off, Go collects every two minutes, which with that many replicas is most of an idle node's CPU
 	// time. Such a node collects when its heap has grown by one part in idleGrowth, or reaches the memory limit.
+	// One that grows so much within idlePeriod seconds is not idle, and calmPercent costs it less.
 	idleGrowth = 8
+	idlePeriod = 60
 	// The heap counts as growing for growsFor seconds after one in which growsFrom replicas were added: their
 	// elections leave objects behind, too. Its size does not tell, since that goes up and down with the part
 	// of the log that is in memory.
@@ -90,7 +92,8 @@ type collections struct {
 	allocated   uint64
 	replicas    int64
 	calm, grows int    // seconds since the broker was busy, and until the heap has ceased to grow
-	resumeAt    uint64 // collections are off until so much is allocated; 0: they are on
+	grownAt     uint64 // the allocated bytes that end the present step of growth; 0: not calm, or few replicas
+	stepFrom    int    // calm when that step began
 	roomy       bool   // GOGC is that of busyPercent
 }
 
@@ -103,7 +106,7 @@ func (c *collections) look(allocated, live uint64, replicas int64) (percent int,
 	}
 	c.allocated, c.replicas = allocated, replicas
 	if c.calm++; busy || c.grows == growsFor {
-		c.calm, c.resumeAt = 0, 0
+		c.calm, c.grownAt = 0, 0
 	}
 	switch {
 	case c.grows > 0:
@@ -118,11 +121,17 @@ func (c *collections) look(allocated, live uint64, replicas int64) (percent int,
 	case c.calm == calmAfter || c.calm == calmAfter+1:
 		c.roomy = false
 		return calmPercent, true
-	case c.resumeAt > 0 && allocated >= c.resumeAt:
-		c.resumeAt = allocated + live/idleGrowth
+	case c.grownAt > 0 && allocated >= c.grownAt:
+		idle := c.calm-c.stepFrom > idlePeriod
+		c.grownAt, c.stepFrom = allocated+live/idleGrowth, c.calm
+		if !idle {
+			return calmPercent, false
+		}
 		return 0, true
+	case c.grownAt > 0 && c.calm-c.stepFrom == idlePeriod:
+		return -1, false
 	case c.calm == calmAfter+2 && replicas > manyReplicas:
-		c.resumeAt = allocated + live/idleGrowth
+		c.grownAt, c.stepFrom = allocated+live/idleGrowth, c.calm
 		return -1, false
 	}
 	return 0, false

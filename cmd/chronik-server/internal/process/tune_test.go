@@ -99,13 +99,23 @@ func TestFlushBytes(t *testing.T) {
 func TestIdleCrowdedNodeCollectsByGrowth(t *testing.T) {
 	const live, replicas = 32 << 20, 2 * manyReplicas
 	c := collections{replicas: replicas, calm: calmAfter + 1}
-	for _, step := range []struct {
-		allocated uint64
-		percent   int
-		collects  bool
-	}{{0, -1, false}, {3 << 20, 0, false}, {4 << 20, 0, true}, {5 << 20, 0, false}, {50 << 20, 200, false}} {
-		if percent, collects := c.look(step.allocated, live, replicas); percent != step.percent || collects != step.collects {
-			t.Errorf("%+v: got %d, %v", step, percent, collects)
+	gogc := calmPercent
+	for _, load := range []struct {
+		perSecond    uint64
+		gogc, forced int
+	}{{16 << 10, -1, 2}, {2 << 20, calmPercent, 1}, {0, -1, 0}, {busyFrom, 200, 0}} {
+		forced := 0
+		for range 600 {
+			percent, collects := c.look(c.allocated+load.perSecond, live, replicas)
+			if percent != 0 {
+				gogc = percent
+			}
+			if collects {
+				forced++
+			}
+		}
+		if gogc != load.gogc || forced != load.forced {
+			t.Errorf("%+v: GOGC %d after %d forced collections", load, gogc, forced)
 		}
 	}
 }
