@@ -77,7 +77,7 @@ func (b Budget) Backlog() int64 { return b.Memory() / 8 }
 // Kept returns the bytes of records that stay in memory for followers after they were written to segments.
 func (b Budget) Kept() int64 { return b.Memory() / 16 }
 
-// Copies returns the bytes that replicas which copy segments may read ahead.
+// Copies returns the bytes that replicas which copy segments may read ahead. As much may wait to be sent to peers.
 func (b Budget) Copies() int64 { return min(b.Memory()/64, 32<<20) }
 
 // Partitions returns the bytes for the fixed cost of partition replicas.

@@ -4,7 +4,8 @@
 //
 // The shares add up to 37/64 of the memory. A quarter is for committed records that wait for segments
 // (actors.Backlog), a sixteenth for those kept for followers, and up to a thirty-second for the web console. Copies of
-// segments read up to a sixty-fourth ahead. The rest is headroom for the garbage collector and the runtime.
+// segments read up to a sixty-fourth ahead in each direction. The rest is headroom for the garbage collector and
+// the runtime.
 //
 // Dead letters take up to a sixty-fourth from the headroom while they are under way.
 //

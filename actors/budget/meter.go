@@ -9,6 +9,8 @@ type Usage struct {
 	Copies Meter
 	// ProducerReserve is the part of Producers that this node has admitted beyond the limit.
 	ProducerReserve Pool
+	// CopiesUnsent is what was read for the copies of peers, and waits for their links.
+	CopiesUnsent Meter
 }
 
 // Meter is the sum of several actors' estimates of their memory. It is safe for concurrent use. Actors check it

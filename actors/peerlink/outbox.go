@@ -39,6 +39,8 @@ type outbox struct {
 	ordinary, bulk [][][]byte
 	waiting        int64 // bytes in both queues
 	sinceBulk      int64 // ordinary bytes taken since the last bulk frame
+	bulkBytes      int64
+	charged        int64 // to Usage.CopiesUnsent
 
 	// The socket's writer uses these, too.
 	flight  atomic.Int64 // bytes handed over, but not written yet
@@ -66,6 +68,7 @@ func (o *outbox) add(p priority, frame [][]byte) {
 	o.waiting += sizeOf(frame)
 	if p == bulk {
 		o.bulk = append(o.bulk, frame)
+		o.bulkBytes += sizeOf(frame)
 	} else {
 		o.ordinary = append(o.ordinary, frame)
 	}
@@ -81,6 +84,7 @@ func (o *outbox) take(window int64) [][]byte {
 	queue := &o.ordinary
 	if len(o.ordinary) == 0 || len(o.bulk) > 0 && o.sinceBulk >= maxBatch {
 		queue, o.sinceBulk = &o.bulk, 0
+		o.bulkBytes -= sizeOf(o.bulk[0])
 	} else {
 		o.sinceBulk += sizeOf(o.ordinary[0])
 	}
@@ -130,10 +134,12 @@ func (l *Link) drainTo(window int64) {
 		l.o.Mesh.waiting.Add(-sizeOf(frame))
 		l.transmit(frame)
 	}
+	l.o.Node.Usage.CopiesUnsent.Update(&l.outbox.charged, l.outbox.bulkBytes)
 }
 
 // discard drops what waits to be sent.
 func (l *Link) discard() {
+	l.o.Node.Usage.CopiesUnsent.Update(&l.outbox.charged, 0)
 	l.o.Mesh.waiting.Add(-l.outbox.waiting)
 	l.out, l.outbox = nil, &outbox{}
 }

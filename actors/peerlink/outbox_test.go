@@ -97,3 +97,22 @@ func TestOutboxesHaveNodeTotal(t *testing.T) {
 		t.Errorf("%d bytes waited, and %d still count after the links ended", total, left)
 	}
 }
+
+func TestWaitingChunksCountForTheNode(t *testing.T) {
+	st, l, s := linkToTwo(t)
+	expect := func(chunks int64) {
+		t.Helper()
+		if used := st.Node.Usage.CopiesUnsent.Used(); used/socketWindow != chunks {
+			t.Errorf("%d bytes are counted, want %d chunks", used, chunks)
+		}
+	}
+	for range 3 {
+		l.sendAs(bulk, [][]byte{make([]byte, socketWindow)})
+	}
+	expect(2)
+	s.done[0]()
+	st.Hand(l, &writable{})
+	expect(1)
+	l.disconnected(st, &l.theirs)
+	expect(0)
+}

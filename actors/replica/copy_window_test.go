@@ -12,7 +12,8 @@ import (
 )
 
 // timeCopy returns the virtual time in which a follower copies some megabytes, and how many pieces it asks for ahead.
-func timeCopy(t *testing.T, o rig.Options, level cluster.FeatureLevel, mb int, roundTrip time.Duration) (took time.Duration, ahead int) {
+func timeCopy(t *testing.T, o rig.Options, level cluster.FeatureLevel, mb int, roundTrip time.Duration,
+	prepare ...func(leader *rig.Machine)) (took time.Duration, ahead int) {
 	o.Nodes = 3
 	b := newBench(t, o)
 	l, f := b.leader(), b.follower()
@@ -28,6 +29,9 @@ func timeCopy(t *testing.T, o rig.Options, level cluster.FeatureLevel, mb int, r
 	im.Levels = map[string]int16{cluster.ChronikVersion: int16(level)}
 	f.Actors.View.Publish(&im)
 	f.Actors.Budget.Bytes = 512 << 20
+	for _, p := range prepare {
+		p(l)
+	}
 	var began time.Duration
 	b.Drop = func(_, _ int, m any) bool {
 		if q, ok := m.(*message.SegmentRequest); ok && q.After != 0 {
@@ -75,4 +79,14 @@ func TestCopyReadsAheadWithinThrottles(t *testing.T) {
 func TestCopyAsksReleasedLeadersForOnePiece(t *testing.T) {
 	_, ahead := timeCopy(t, rig.Options{}, cluster.Level3, 3, 40*time.Millisecond)
 	equal(t, "pieces ahead", ahead, 0)
+}
+
+func TestCopyReadsAheadWithinTheLeadersMemory(t *testing.T) {
+	free, _ := timeCopy(t, rig.Options{}, cluster.Level4, 6, 100*time.Millisecond)
+	full, _ := timeCopy(t, rig.Options{}, cluster.Level4, 6, 100*time.Millisecond, func(l *rig.Machine) {
+		l.Actors.Usage.CopiesUnsent.Update(new(int64), l.Actors.Budget.Copies())
+	})
+	if full < free*3/2 {
+		t.Errorf("%v with memory, and only %v without", free, full)
+	}
 }

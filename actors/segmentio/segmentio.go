@@ -375,6 +375,10 @@ func (r *Reader) entries(ctx actor.Context, m *message.ReadEntries) {
 	piece, ok := r.cursors.resolve(q)
 	if !ok {
 		out.Why = "no piece follows the previous one"
+	} else if q.After != 0 && r.node.Usage.CopiesUnsent.Used() >= r.node.Budget.Copies() {
+		out.Why = "no memory to read ahead" // the peer starts over with one piece
+	}
+	if out.Why != "" {
 		ctx.Send(m.To, out)
 		return
 	}

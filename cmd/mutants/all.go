@@ -11,6 +11,7 @@ var mutants = slices.Concat(
 	availabilityMutants,
 	memoryMutants,
 	httpMutants,
+	idleMutants,
 	backupMutants,
 	storeMutants,
 	operatorMutants,

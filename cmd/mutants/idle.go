@@ -1,0 +1,24 @@
+package main
+
+var (
+	releaseTests   = []string{"-count=1 -run Release|Resumed ./raftnode"}
+	readAheadTests = []string{"-count=1 -run TestCopyReadsAhead|TestCopyAsks ./actors/replica"}
+)
+
+// idleMutants lose state with an idle replica's Raft instance, or let a copy read too far ahead.
+var idleMutants = []mutant{
+	{"LOG", "a released replica commits its whole log", "raftnode/release.go",
+		"wal.Index(s.Applied) == n.st.last()", "wal.Index(s.Applied) <= n.st.last()", releaseTests},
+	{"LOG", "a released leader forgets that a follower is behind", "raftnode/release.go",
+		"p.Match != n.st.last()", "p.Match > n.st.last()", releaseTests},
+	{"LOG", "a released leader reuses the numbers of its reads", "raftnode/release.go",
+		"n.readTerm != n.st.hard.Term && ", "", releaseTests},
+	{"LOG", "a released leader reuses the number of a follower's read", "raftnode/node.go",
+		"m.GetType() == pb.MsgReadIndex", "false", releaseTests},
+	{"LOG", "a released follower forgets its leader", "raftnode/release.go",
+		"if n.leader != 0 {", "if false {", releaseTests},
+	{"LOG", "a copy reads ahead below feature level 4", "actors/replica/copy_window.go",
+		"cluster.Level4", "cluster.Level3", readAheadTests},
+	{"MEM", "a leader reads ahead for any number of copies", "actors/segmentio/segmentio.go",
+		"CopiesUnsent.Used() >= r.node.Budget.Copies()", "CopiesUnsent.Used() < 0", readAheadTests},
+}
