@@ -16,15 +16,7 @@ import (
 func TestRestartOfCrowdedNode(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	const each = 600
-	cryptotest.SetGlobalRandom(t, 1)
-	c := NewCluster(1, 3)
-	c.Knobs.WAL.FileSize, c.Knobs.WAL.FirstFile = 2<<20, 2<<20 // the usual log cannot hold that many groups
-	for _, n := range c.Nodes {
-		n.Start()
-	}
-	c.NewClient("admin").CreateTopic("t", 3*each, 3, func() {})
-	c.RunFor(5 * time.Second)
-	c.ledEvenly(t, each)
+	c := crowdedCluster(t, each)
 	n, elections, before := c.Nodes[2], 0, c.Messages
 	c.OnEvent = func(_ *Node, event any) {
 		if e, ok := event.(*actors.Elected); ok && e.Group != 0 {
@@ -52,4 +44,40 @@ func TestRestartOfCrowdedNode(t *testing.T) {
 	}
 	c.RunFor(5 * time.Second)
 	c.ledEvenly(t, each)
+}
+
+func TestKillDuringHandOver(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	const each = 1000
+	c := crowdedCluster(t, each)
+	n, elections := c.Nodes[2], 0
+	c.OnEvent = func(_ *Node, event any) {
+		if e, ok := event.(*actors.Elected); ok && e.Group != 0 {
+			elections++
+		}
+	}
+	n.Handle.Node.Runtime.System.Root.Send(n.Handle.Broker, &message.Shutdown{})
+	c.RunUntil(time.Minute, func() bool { return elections > 0 })
+	if c.ledBy(n) == 0 {
+		t.Fatal("the hand-over has ended before the kill")
+	}
+	n.Crash()
+	c.RunFor(3 * time.Second)
+	if led := c.ledBy(c.Nodes[0]) + c.ledBy(c.Nodes[1]); led != 3*each || c.Violation != nil {
+		t.Errorf("%d partitions have a leader after %d elections: %v", led, elections, c.Violation)
+	}
+}
+
+// crowdedCluster returns three nodes that each lead a number of idle partitions.
+func crowdedCluster(t *testing.T, each int) *Cluster {
+	cryptotest.SetGlobalRandom(t, 1)
+	c := NewCluster(1, 3)
+	c.Knobs.WAL.FileSize, c.Knobs.WAL.FirstFile = 2<<20, 2<<20 // the usual log cannot hold that many groups
+	for _, n := range c.Nodes {
+		n.Start()
+	}
+	c.NewClient("admin").CreateTopic("t", int32(3*each), 3, func() {})
+	c.RunFor(5 * time.Second)
+	c.ledEvenly(t, each)
+	return c
 }

@@ -164,7 +164,7 @@ func (b *Broker) Receive(ctx actor.Context) {
 	case *restore.Downloaded:
 		b.replicas.downloaded(ctx, m)
 	case *message.ReplicaRests:
-		b.replicas.scheduler.rest(ctx, b.replicas.running[m.Group], m.For)
+		b.replicas.scheduler.rest(ctx, b.replicas.running[m.Group], m)
 	case *message.ReplicaWakes:
 		b.replicas.scheduler.wake(ctx, b.replicas.running[m.Group])
 	case *message.Provision:

@@ -1,8 +1,6 @@
 package broker
 
 import (
-	"time"
-
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
@@ -16,10 +14,11 @@ import (
 type scheduled struct {
 	group    wal.GroupID
 	until    uint64 // the tick that ends its rest
+	usedTill uint64 // the tick until which it counts as in use
 	place    int32  // in deadlines, from 1; 0: none
 	links    uint32 // the version of linkHistory that it knows
 	queued   urgency
-	listed   [election + 1]bool // the queues that have an entry for it, which may be obsolete
+	listed   [outage + 1]bool // the queues that have an entry for it, which may be obsolete
 	resting  bool
 	handOver bool // it is yet to be told to transfer its leadership
 }
@@ -104,13 +103,16 @@ func (s *scheduler) wake(ctx actor.Context, c *child) {
 }
 
 // rest ends a replica's ticks for a while. c is nil if the replica was removed.
-func (s *scheduler) rest(ctx actor.Context, c *child, d time.Duration) {
+func (s *scheduler) rest(ctx actor.Context, c *child, m *message.ReplicaRests) {
 	if c == nil {
 		return
 	}
+	if m.InUse {
+		c.usedTill = s.now + inUseTicks
+	}
 	c.resting = true
 	s.awake.remove(c.group)
-	s.deadlines.set(c, s.now+1+uint64(max(d, 0)/tickEvery))
+	s.deadlines.set(c, s.now+1+uint64(max(m.For, 0)/tickEvery))
 	s.settled(ctx, c.group)
 }
 
@@ -135,9 +137,12 @@ func (s *scheduler) notify(ctx actor.Context, c *child) {
 		return
 	}
 	v := s.node.View
-	if l := v.Leader(c.group).Leader; c.handOver || l == kafka.NoNode || !v.Online(l) {
-		s.wakeups.add(c, election)
-	} else {
+	switch l := v.Leader(c.group).Leader; {
+	case !c.handOver && l != kafka.NoNode && v.Online(l):
 		s.wakeups.add(c, routine)
+	case s.now < c.usedTill:
+		s.wakeups.add(c, outage)
+	default:
+		s.wakeups.add(c, election)
 	}
 }

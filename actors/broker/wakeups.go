@@ -15,6 +15,8 @@ const (
 	maxWaking = 512
 	// wakingTicks is how long one of them counts, so that groups that cannot settle do not block the others.
 	wakingTicks = 30
+	// inUseTicks is how long a replica counts as in use. It rests between writes that are only half a second apart.
+	inUseTicks = 1200
 )
 
 // urgency is the queue in which a replica waits.
@@ -24,12 +26,13 @@ const (
 	notQueued urgency = iota
 	routine
 	election // its partition needs another leader
+	outage   // and is in use
 )
 
 // wakeups paces what concerns many resting replicas at once. The next one wakes when another is done, so the rate
 // follows what the cluster can do. A replica is in each queue at most once.
 type wakeups struct {
-	queues [election + 1][]*child
+	queues [outage + 1][]*child
 	waking map[wal.GroupID]uint64 // the tick at which each ceases to count
 }
 
@@ -45,7 +48,7 @@ func (w *wakeups) full() bool { return len(w.waking) >= maxWaking }
 
 // next returns a replica that may wake now, or nil.
 func (w *wakeups) next(now uint64) *child {
-	for u := election; u > notQueued && !w.full(); u-- {
+	for u := outage; u > notQueued && !w.full(); u-- {
 		for len(w.queues[u]) > 0 {
 			c := w.queues[u][0]
 			w.queues[u], c.listed[u] = w.queues[u][1:], false

@@ -3,7 +3,9 @@ package broker
 import (
 	"math/rand/v2"
 	"testing"
+	"time"
 
+	"chronik/actors/actortest/stage"
 	"chronik/actors/message"
 	"chronik/wal"
 )
@@ -80,5 +82,24 @@ func TestLinkHistoryKeepsTheLastFlap(t *testing.T) {
 	h.add(&message.PeerChanged{Replica: 2})
 	if e := h.since(0); len(e) != 1 || *e[0].change != (message.PeerChanged{Replica: 2}) {
 		t.Errorf("after a loss: %+v", e)
+	}
+}
+
+func TestPartitionsInUseElectFirst(t *testing.T) {
+	st, all := stage.New(t, 1), children(3)
+	s := scheduler{node: st.Node}
+	s.rest(st, all[1], &message.ReplicaRests{InUse: true})
+	s.now += inUseTicks
+	s.rest(st, all[2], &message.ReplicaRests{InUse: true})
+	for _, c := range all {
+		s.rest(st, c, &message.ReplicaRests{For: time.Hour})
+	}
+	for _, c := range all {
+		s.notify(st, c)
+	}
+	for _, want := range []wal.GroupID{2, 0, 1} {
+		if got := s.wakeups.next(s.now).group; got != want {
+			t.Errorf("group %d wakes, want %d", got, want)
+		}
 	}
 }

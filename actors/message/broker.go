@@ -30,6 +30,7 @@ type (
 	ReplicaRests struct {
 		Group wal.GroupID
 		For   time.Duration
+		InUse bool // it has just been written, or a consumer waits
 	}
 	ReplicaWakes struct{ Group wal.GroupID }
 )

@@ -1,6 +1,10 @@
 package raftgroup
 
-import "go.etcd.io/raft/v3"
+import (
+	"go.etcd.io/raft/v3"
+
+	"chronik/wal"
+)
 
 const (
 	// slowdown is how many times longer election timeouts are while silence is more likely a delay than a failure.
@@ -11,7 +15,7 @@ const (
 	crowded = 2000
 )
 
-// electionClock turns the node's ticks into those of a replica that does not lead. It may slow down, but never stops.
+// electionClock turns the node's ticks into those of Raft. It may slow down, but never stops.
 type electionClock struct {
 	skipped uint8
 	terms   uint8 // since there was a leader, up to failedTerms
@@ -30,18 +34,31 @@ func (c *electionClock) counts(delayed bool) bool {
 	return true
 }
 
-// Late reports that the next tick has waited for the CPU. The leader's heartbeats may be waiting, too.
-func (g *Group) Late() { g.clock.late = !g.Leading() }
+// Late reports that the next tick has waited for the CPU. Heartbeats or their responses may be waiting, too.
+func (g *Group) Late() { g.clock.late = true }
 
-// tickCounts reports whether a tick advances Raft's clock. A leader's always does, since it sends the heartbeats.
+// tickCounts reports whether a tick advances Raft's clock.
 func (g *Group) tickCounts() bool {
 	switch node := g.c.Node; {
 	case g.role.State == raft.StateLeader:
-		return true
+		// Its clock makes it step down for late responses, but also ends a failed transfer, which blocks writes.
+		slow := g.clock.late || node.Replicas.Load() > crowded
+		g.clock.late = false
+		return g.clock.counts(slow && !g.rn.Transferring() && g.majorityConnected())
 	case g.role.Leader == 0:
 		// The election waits for this node's disk, or its votes queue behind those of other groups.
 		return g.clock.counts(len(g.writing) > 0 || g.clock.terms > 0 && node.Replicas.Load() > crowded)
 	default:
 		return g.clock.counts(node.Replicas.Load() > crowded && node.Link(g.role.Leader) != nil)
 	}
+}
+
+func (g *Group) majorityConnected() bool {
+	voters, connected := g.rn.Conf().GetVoters(), 0
+	for _, v := range voters {
+		if id := wal.ReplicaID(v); id == g.c.Self || g.c.Node.Link(id) != nil {
+			connected++
+		}
+	}
+	return connected > len(voters)/2
 }

@@ -184,6 +184,9 @@ func (g *Group) Tick(ctx actor.Context, n int) {
 	}
 	for range n {
 		if !g.tickCounts() {
+			if g.Leading() {
+				g.rn.Heartbeat()
+			}
 			continue
 		}
 		g.rn.Tick()

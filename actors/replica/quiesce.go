@@ -80,19 +80,20 @@ func (r *Replica) keepTime(ctx actor.Context) {
 			r.compact()
 		}
 		due := r.nextDue()
-		if !r.g.Release() {
+		written := !r.g.Release()
+		if written {
 			due = min(due, retryRest)
 		}
-		r.rest(ctx, due)
+		r.rest(ctx, due, written)
 	case changed: // a tick finds what is due now
-		r.rest(ctx, 0)
+		r.rest(ctx, 0, false)
 	case r.restsLong && r.polls():
 		r.now = r.o.Node.Env.Clock.Now()
-		r.rest(ctx, r.nextDue())
+		r.rest(ctx, r.nextDue(), false)
 	}
 }
 
-func (r *Replica) rest(ctx actor.Context, d time.Duration) {
+func (r *Replica) rest(ctx actor.Context, d time.Duration, written bool) {
 	r.rests, r.restsLong = true, d > retryRest
-	ctx.Send(r.o.Node.Broker(), &message.ReplicaRests{Group: r.o.Group, For: d})
+	ctx.Send(r.o.Node.Broker(), &message.ReplicaRests{Group: r.o.Group, For: d, InUse: written || len(r.parked) > 0})
 }

@@ -1,0 +1,19 @@
+package raftgroup_test
+
+import "testing"
+
+func TestCrowdedLeaderWaitsForConnectedFollowers(t *testing.T) {
+	for _, connected := range []bool{true, false} {
+		a := newWorld(t, 3, first).lead()
+		a.node.Replicas.Store(50_000)
+		a.alone[2], a.alone[3] = !connected, true
+		a.tick(35)
+		if leads, beats := a.owner.g.Leading(), len(a.take(2)); leads != connected || connected && beats != 35 {
+			t.Errorf("connected %v: leads %v after %d unanswered heartbeats", connected, leads, beats)
+		}
+		a.tick(45)
+		if a.owner.g.Leading() {
+			t.Error("it never steps down")
+		}
+	}
+}
