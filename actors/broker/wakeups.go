@@ -15,6 +15,8 @@ const (
 	maxWaking = 512
 	// wakingTicks is how long one of them counts, so that groups that cannot settle do not block the others.
 	wakingTicks = 30
+	// routineTicks is how long it holds back routine wake-ups. While a peer is slow, those would pile up.
+	routineTicks = 300
 	// inUseTicks is how long a replica counts as in use. It rests between writes that are only half a second apart.
 	inUseTicks = 1200
 )
@@ -32,8 +34,9 @@ const (
 // wakeups paces what concerns many resting replicas at once. The next one wakes when another is done, so the rate
 // follows what the cluster can do. A replica is in each queue at most once.
 type wakeups struct {
-	queues [outage + 1][]*child
-	waking map[wal.GroupID]uint64 // the tick at which each ceases to count
+	queues    [outage + 1][]*child
+	waking    map[wal.GroupID]uint64 // the tick at which each ceases to count
+	unsettled map[wal.GroupID]uint64 // the same, for routine wake-ups
 }
 
 func (w *wakeups) add(c *child, u urgency) {
@@ -49,6 +52,9 @@ func (w *wakeups) full() bool { return len(w.waking) >= maxWaking }
 // next returns a replica that may wake now, or nil.
 func (w *wakeups) next(now uint64) *child {
 	for u := outage; u > notQueued && !w.full(); u-- {
+		if u == routine && len(w.unsettled) >= maxWaking {
+			break
+		}
 		for len(w.queues[u]) > 0 {
 			c := w.queues[u][0]
 			w.queues[u], c.listed[u] = w.queues[u][1:], false
@@ -65,15 +71,20 @@ func (w *wakeups) next(now uint64) *child {
 
 func (w *wakeups) begin(g wal.GroupID, now uint64) {
 	if w.waking == nil {
-		w.waking = map[wal.GroupID]uint64{}
+		w.waking, w.unsettled = map[wal.GroupID]uint64{}, map[wal.GroupID]uint64{}
 	}
-	w.waking[g] = now + wakingTicks
+	w.waking[g], w.unsettled[g] = now+wakingTicks, now+routineTicks
 }
 
-func (w *wakeups) done(g wal.GroupID) { delete(w.waking, g) }
+func (w *wakeups) done(g wal.GroupID) {
+	delete(w.waking, g)
+	delete(w.unsettled, g)
+}
 
 func (w *wakeups) expire(now uint64) {
-	maps.DeleteFunc(w.waking, func(_ wal.GroupID, until uint64) bool { return until <= now })
+	over := func(_ wal.GroupID, until uint64) bool { return until <= now }
+	maps.DeleteFunc(w.waking, over)
+	maps.DeleteFunc(w.unsettled, over)
 }
 
 // deadlines is a heap of resting replicas, by the end of their rest.

@@ -43,6 +43,9 @@ func TestWakeupsArePaced(t *testing.T) {
 	w.expire(wakingTicks - 1)
 	wakes(1)
 	w.expire(wakingTicks)
+	w.add(urgent, election)
+	wakes(1)
+	w.expire(routineTicks)
 	wakes(maxWaking - 1)
 }
 

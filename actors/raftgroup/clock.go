@@ -9,6 +9,9 @@ import (
 const (
 	// slowdown is how many times longer election timeouts are while silence is more likely a delay than a failure.
 	slowdown = 4
+	// idleSlowdown replaces it for an idle group with a connected leader on a crowded node. Nobody waits for that
+	// group, and its election would add to the overload.
+	idleSlowdown = 30
 	// failedTerms is the number of terms without a leader after which elections get more time.
 	failedTerms = 4
 	// crowded is the number of replicas from which a node and its peers may tick theirs only in turn.
@@ -26,7 +29,14 @@ type electionClock struct {
 func (c *electionClock) counts(delayed bool) bool {
 	slow := delayed || c.late || c.terms >= failedTerms
 	c.late = false
-	if slow && c.skipped < slowdown-1 {
+	if slow {
+		return c.oneIn(slowdown)
+	}
+	return c.oneIn(1)
+}
+
+func (c *electionClock) oneIn(n uint8) bool {
+	if c.skipped < n-1 {
 		c.skipped++
 		return false
 	}
@@ -40,6 +50,8 @@ func (g *Group) Late() { g.clock.late = true }
 // tickCounts reports whether a tick advances Raft's clock.
 func (g *Group) tickCounts() bool {
 	switch node := g.c.Node; {
+	case node.Replicas.Load() > crowded && g.idleWithLeader():
+		return g.clock.oneIn(idleSlowdown)
 	case g.role.State == raft.StateLeader:
 		// Its clock makes it step down for late responses, but also ends a failed transfer, which blocks writes.
 		slow := g.clock.late || node.Replicas.Load() > crowded
@@ -51,6 +63,17 @@ func (g *Group) tickCounts() bool {
 	default:
 		return g.clock.counts(node.Replicas.Load() > crowded && node.Link(g.role.Leader) != nil)
 	}
+}
+
+// idleWithLeader reports whether a partition is unused, and has the links that its leadership needs.
+func (g *Group) idleWithLeader() bool {
+	if g.rest.used || g.rest.warm || g.role.Leader == 0 || g.c.Group == wal.MetaGroup {
+		return false
+	}
+	if g.Leading() {
+		return !g.rn.Transferring() && g.majorityConnected()
+	}
+	return g.c.Node.Link(g.role.Leader) != nil
 }
 
 func (g *Group) majorityConnected() bool {

@@ -3,7 +3,10 @@ package replication
 import (
 	"fmt"
 	"os"
+	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -48,6 +51,11 @@ func TestRestartOnOneCore(t *testing.T) {
 	t.Logf("in sync after %v", time.Since(from))
 	if elections := epochs(t, c) - before; elections > led {
 		t.Errorf("%d elections for %d leaderships", elections, led)
+		cause := regexp.MustCompile(`level=(WARN|ERROR)|peer (dis)?connected`)
+		for i, n := range c.Nodes {
+			lines := slices.DeleteFunc(n.Lines(), func(l string) bool { return !cause.MatchString(l) })
+			t.Logf("node %d:\n%s", i+1, strings.Join(lines[max(0, len(lines)-30):], "\n"))
+		}
 	}
 	calm(t, c.Nodes...)
 	e2e.Idle(t, 20*time.Second, 100, c.Nodes...) // includes the collections that follow the work
