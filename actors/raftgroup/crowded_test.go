@@ -1,6 +1,10 @@
 package raftgroup_test
 
-import "testing"
+import (
+	"testing"
+
+	"chronik/actors/message"
+)
 
 func TestCrowdedLeaderWaitsForConnectedFollowers(t *testing.T) {
 	for _, connected := range []bool{true, false} {
@@ -30,6 +34,21 @@ func TestIdleCrowdedGroupOutlastsDelays(t *testing.T) {
 			if known := s.owner.g.Role().Leader != 0; known != want {
 				t.Errorf("replica %d has a leader: %v", s.id, known)
 			}
+		}
+	}
+}
+
+func TestPreVoteWakesOnlyFollowersWithoutLeader(t *testing.T) {
+	for _, connected := range []bool{true, false} {
+		w, _ := rest(t)
+		b, c := w.sites[1], w.sites[2]
+		b.node.Replicas.Store(50_000)
+		b.alone[1] = !connected
+		c.send(&message.PeerChanged{Replica: 1})
+		c.tick(5)
+		c.deliver(2)
+		if b.owner.g.Quiesced() != connected {
+			t.Errorf("connected %v, but quiesced %v", connected, !connected)
 		}
 	}
 }

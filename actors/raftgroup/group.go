@@ -269,6 +269,9 @@ func (g *Group) step(m *message.RaftMessage) {
 	if m.Msg == nil || g.revival.Excludes(wal.ReplicaID(m.Msg.GetFrom())) || g.fromOtherHistory(m.Msg) {
 		return
 	}
+	if g.leavesToLeader(m.Msg) {
+		return
+	}
 	if lastHeartbeat(m.Msg) {
 		g.rest.asked, g.rest.deferred = m.Msg, false
 		m = &message.RaftMessage{Group: m.Group, Msg: withoutContext(m.Msg)}

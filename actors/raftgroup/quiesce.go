@@ -69,6 +69,14 @@ func (g *Group) Wake() {
 	}
 }
 
+// leavesToLeader reports whether a message is a pre-vote that a quiesced follower would not grant. If the leader had
+// answered it and quiesced first, waking would keep this replica awake for a whole idle election timeout.
+func (g *Group) leavesToLeader(m *pb.Message) bool {
+	leader, node := g.role.Leader, g.c.Node
+	return m.GetType() == pb.MsgPreVote && (g.rest.quiesced || g.rest.asked != nil) && !g.Leading() &&
+		node.Replicas.Load() > crowded && leader != 0 && leader != wal.ReplicaID(m.GetFrom()) && node.Link(leader) != nil
+}
+
 func lastHeartbeat(m *pb.Message) bool {
 	return m.GetType() == pb.MsgHeartbeat && bytes.Equal(m.Context, quiesceContext)
 }

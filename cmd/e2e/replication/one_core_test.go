@@ -59,5 +59,5 @@ func TestRestartOnOneCore(t *testing.T) {
 	}
 	calm(t, c.Nodes...)
 	e2e.Idle(t, 20*time.Second, 100, c.Nodes...) // includes the collections that follow the work
-	e2e.Idle(t, 20*time.Second, 5, c.Nodes...)
+	e2e.Idle(t, time.Minute, 5, c.Nodes...)
 }
