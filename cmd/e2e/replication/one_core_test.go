@@ -57,6 +57,7 @@ func TestRestartOnOneCore(t *testing.T) {
 			t.Logf("node %d:\n%s", i+1, strings.Join(lines[max(0, len(lines)-30):], "\n"))
 		}
 	}
+	calm(t, c.Nodes...)
 	e2e.Idle(t, 20*time.Second, 100, c.Nodes...) // includes the collections that follow the work
 	e2e.Idle(t, time.Minute, 5, c.Nodes...)
 }
