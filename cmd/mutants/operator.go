@@ -14,7 +14,7 @@ var operatorMutants = []mutant{
 	{"OPERATOR", "each broker of a ZooKeeper cluster founds its own", "protocol/config/zookeeper.go",
 		"l.s.NodeID <= 1 && ", "", dataDirTests},
 	{"OPERATOR", "a command follows an advertised address into another cluster", "cmd/chronik-server/admin/seeds.go",
-		"*m.ClusterID == id {", `*m.ClusterID != "" {`, destructiveTests},
+		"return x == id", `return x != ""`, destructiveTests},
 	{"OPERATOR", "a repair opens a secured node", "actors/repair/security.go",
 		"if p.o.AcceptUnsecured ||", "if !p.o.AcceptUnsecured ||", []string{"-count=1 -run TestRepairDoesNotOpen ./cmd/e2e/security"}},
 	{"OPERATOR", "a restore drops the authorizer", "protocol/config/recorded.go",

@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net"
+	"slices"
 	"strconv"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -63,24 +66,21 @@ func (c *Client) SeedNodes(ctx context.Context) (map[int32]string, error) {
 // UseSeeds replaces the bootstrap servers.
 func (c *Client) UseSeeds(addrs ...string) error { return c.kafka.UpdateSeedBrokers(addrs...) }
 
-// ForeignCluster reports whether requests would go to another cluster than the given one. This happens when a node
+// ForeignCluster returns another cluster than the given one that requests would go to, or "". This happens when a node
 // behind a forwarded port advertises localhost:9092.
-func (c *Client) ForeignCluster(ctx context.Context, id string) (other string, found bool) {
+func (c *Client) ForeignCluster(ctx context.Context, id string) (other string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, NodeTimeout)
 	defer cancel()
-	check := func(to kmsg.Requestor) *string {
-		m, err := identify(ctx, to)
-		if err != nil || m.ClusterID == nil || *m.ClusterID == id {
-			return nil // a node that does not answer changes nothing either
-		}
-		return m.ClusterID
+	nodes, err := c.SeedNodes(ctx)
+	if err != nil {
+		return "", err
 	}
-	foreign := check(c.kafka) // this also discovers the nodes
-	if foreign == nil {
-		nodes := c.kafka.DiscoveredBrokers()
-		ids := make([]*string, len(nodes))
-		parallel(len(nodes), len(nodes), func(i int) { ids[i] = check(nodes[i]) })
-		foreign = cmp.Or(ids...)
+	// Only as a seed does a node of another cluster name that cluster, instead of refusing the connection (KIP-1242).
+	probe, err := c.clone(kgo.SeedBrokers(slices.Sorted(maps.Values(nodes))...))
+	if err != nil {
+		return "", err
 	}
-	return deref(foreign), foreign != nil
+	defer probe.Close()
+	ids, _ := New(probe).SeedClusters(ctx) // a node that does not answer changes nothing either
+	return cmp.Or(slices.DeleteFunc(ids, func(x string) bool { return x == id })...), nil
 }

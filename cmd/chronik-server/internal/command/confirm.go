@@ -59,7 +59,11 @@ func (r *Run) checkTarget() (string, error) {
 	if err := r.CheckSeeds(); err != nil {
 		return "", err
 	}
-	if other, found := r.Client.ForeignCluster(r.Ctx, r.clusterID); found {
+	other, err := r.Client.ForeignCluster(r.Ctx, r.clusterID)
+	if err != nil {
+		return "", fmt.Errorf("nothing was changed: cannot list the nodes at %s (%w); try again", r.Seeds, err)
+	}
+	if other != "" {
 		return "", fmt.Errorf("nothing was changed: cluster %s at %s advertises an address that leads to cluster %s; "+
 			"correct its --advertised-addr or advertised.listeners", r.clusterID, r.Seeds, other)
 	}
