@@ -90,11 +90,16 @@ func (c *Client) Nodes(ctx context.Context) ([]Node, error) {
 
 // controller returns the id of the metadata leader.
 func (c *Client) controller(ctx context.Context) (int32, error) {
-	m, err := c.adm.BrokerMetadata(ctx)
-	if err == nil && m.Controller < 0 {
+	req := kmsg.NewPtrMetadataRequest() // not kadm's cache, which may name a former leader indefinitely
+	req.Topics = []kmsg.MetadataRequestTopic{}
+	m, err := req.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return -1, err
+	}
+	if m.ControllerID < 0 {
 		err = kerr.NotController
 	}
-	return m.Controller, err
+	return m.ControllerID, err
 }
 
 // NodeVersion is what a node runs.
