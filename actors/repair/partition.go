@@ -165,6 +165,9 @@ func (p *Plan) rebuild(x *Partition, dir string) (wal.Position, error) {
 		if x.Tiered && x.hasGaps() {
 			x.state.SearchStore(x.log(last, nil).HardState.Term + 1)
 		}
+		for _, lost := range x.lostIn(x.state.Needed(), end) {
+			x.state.Forget(lost.From, lost.To)
+		}
 		return x.state.Checkpoint(last, end, x.voters)
 	})
 }

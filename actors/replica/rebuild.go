@@ -47,6 +47,21 @@ func (r *Rebuilt) Add(h *batch.Header, data []byte) {
 	}
 }
 
+// Forget drops the producers' batches in a range of lost offsets. A batch with the same sequence would otherwise be
+// acknowledged as their duplicate, and not be stored.
+func (r *Rebuilt) Forget(from, to int64) {
+	lost := func(b producerBatch) bool { return from <= int64(b.Base) && int64(b.Base) < to }
+	changed := producers{}
+	for id, p := range r.state.Producers {
+		if slices.ContainsFunc(p.Batches, lost) {
+			rest := *p
+			rest.Batches = slices.DeleteFunc(slices.Clone(p.Batches), lost)
+			changed[id] = &rest
+		}
+	}
+	r.state.Producers.set(changed)
+}
+
 // Checkpoint returns the checkpoint of sealed segments that end at an entry and an offset.
 func (r *Rebuilt) Checkpoint(last wal.Position, end int64, voters []wal.ReplicaID) []byte {
 	r.state.NextOffset = kafka.Offset(end)
