@@ -66,7 +66,7 @@ func free(f env.Frame) {
 func (c *Connection) take(f env.Frame) bool {
 	if c.shared.Outcast.Load() {
 		free(f)
-		c.Close("this node was removed from the cluster")
+		c.hangUp() // expected after a removal, and the broker has logged why
 		return true
 	}
 	if !c.admitUser() {
