@@ -211,7 +211,7 @@ func (w *worker) begin(s *share) {
 				w.objects.URL()))
 		case err != nil:
 			w.fail(s, err)
-		case im.Brokers() < len(im.Nodes) && !im.IsController(w.node.View.NodeID):
+		case im.HasControllers() && !im.IsController(w.node.View.NodeID):
 			w.answer(s, &answer{Config: w.node.Config().Record()})
 		default:
 			w.answer(s, &answer{})

@@ -224,7 +224,7 @@ func (p *provisioning) obstacle() string {
 	if err := p.node.View.Image().Require(cluster.Level2, "securing the cluster"); err != nil {
 		return err.Error()
 	}
-	if im := p.node.View.Image(); im.Brokers() < len(im.Nodes) {
+	if p.node.View.Image().HasControllers() {
 		return "the cluster has dedicated controllers, which this command cannot reach; secure it with its settings"
 	}
 	for _, l := range p.auth.Listeners {

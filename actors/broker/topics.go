@@ -41,7 +41,7 @@ func (tc *topicCreator) ensureTopic(ctx actor.Context, m *message.EnsureTopic) {
 		return
 	}
 	t := message.CreateTopic{Name: m.Name, Partitions: -1, ReplicationFactor: -1}
-	if v, cfg := tc.node.View, tc.node.Config(); v.Image().Brokers() < len(v.Image().Nodes) {
+	if cfg := tc.node.Config(); tc.node.View.Image().HasControllers() {
 		// As in Kafka, what is set on the broker overrides a dedicated controller's defaults.
 		if cfg.IsSet("num.partitions") {
 			t.Partitions = cfg.NumPartitions

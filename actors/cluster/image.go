@@ -98,6 +98,9 @@ func (im *Image) Brokers() (count int) {
 	return count
 }
 
+// HasControllers reports whether the cluster has dedicated controllers.
+func (im *Image) HasControllers() bool { return im.Brokers() < len(im.Nodes) }
+
 // IsController reports whether a node is a dedicated controller.
 func (im *Image) IsController(id kafka.NodeID) bool {
 	return im.Nodes[id] != nil && im.Nodes[id].ControllerOnly
