@@ -41,7 +41,7 @@ func clusterHealth(r *command.Run) error {
 func canStopCommand() command.Command {
 	return command.Command{
 		Name: "can-stop", Args: "NODE...", Run: canStop, Example: "1",
-		Summary: "check that every group keeps its majority and minimum ISR without these nodes",
+		Summary: "check that partitions and metadata keep their majority and minimum ISR without these nodes",
 		Details: "Exits with 0 for yes, and with 1 for no or unknown.",
 		Options: []command.Option{command.Duration("wait", 0, "how long to wait for a yes")},
 	}
