@@ -443,7 +443,14 @@ func loseNodeDuringCut(t *testing.T, seed uint64) int {
 
 // TestBackupWaitsForDecisions: the disks stall while a transaction is being decided.
 func TestBackupWaitsForDecisions(t *testing.T) {
-	b := newBackedUp(t, 1, map[string]string{"backup.interval.ms": "0"})
+	if !slices.ContainsFunc([]uint64{1, 2, 3, 4}, func(seed uint64) bool { return cutDuringStall(t, seed) }) {
+		t.Error("no cut began during the stall")
+	}
+}
+
+// cutDuringStall returns false if the stall also delayed the beginning of the cut, which then has nothing to wait for.
+func cutDuringStall(t *testing.T, seed uint64) bool {
+	b := newBackedUp(t, seed, map[string]string{"backup.interval.ms": "0"})
 	w, _ := b.workload()
 	doing := ""
 	b.waitFor(t, "a request to end a transaction", func() bool {
@@ -454,8 +461,14 @@ func TestBackupWaitsForDecisions(t *testing.T) {
 	for _, n := range b.Nodes {
 		n.Hold(true, 600*time.Millisecond)
 	}
+	resumes := Epoch.Add(b.Now + 600*time.Millisecond)
 	b.RunFor(50 * time.Millisecond)
-	if task, _ := b.follow(b.call(createPoint)); task.Error != "" || task.Points[0].PauseMillis < 400 {
+	task, _ := b.follow(b.call(createPoint))
+	if task.Error == "" && task.Points[0].Time.After(resumes) {
+		return false
+	}
+	if task.Error != "" || task.Points[0].PauseMillis < 400 {
 		t.Errorf("the cut did not wait: %+v", task)
 	}
+	return true
 }
