@@ -154,6 +154,9 @@ func (x auditExample) serve(t *testing.T, row Row, waits bool) (trail auditTrail
 	}
 	c := NewCall(d.client, d, protocol.Header{Key: req.Key(), Version: row.Max}, req, NewBuffer(nil), d.Now())
 	row.Serve(c)
+	if row.Key == kmsg.UnregisterController { // it begins with a barrier
+		answer(d, func(_ *message.MetaCommand, to message.Answered) any { return &message.MetaCommandReply{Answered: to} })
+	}
 	switch {
 	case !waits:
 	case row.effect == commands:

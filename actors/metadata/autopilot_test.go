@@ -31,14 +31,14 @@ func TestStaleMovesAreRefused(t *testing.T) {
 	for name, change := range map[string]func(*leader, *step){
 		"":           func(*leader, *step) {},
 		"other term": func(_ *leader, s *step) { s.Term++ },
-		"reassigned": func(l *leader, _ *step) { l.moved(1, 2, 5) },
+		"reassigned": func(l *leader, _ *step) { _, _ = l.moved(1, 2, 5) },
 		"pinned":     func(_ *leader, s *step) { s.Moves[0].Pinned = false },
 		"deleted":    func(_ *leader, s *step) { s.Moves[0].Group++ },
-		"removing":   func(l *leader, _ *step) { l.remove(false, 4) },
+		"removing":   func(l *leader, _ *step) { _ = l.remove(false, 4) },
 		"cordoned":   func(l *leader, _ *step) { l.image.Nodes[4].Cordoned = true },
 		"down":       func(l *leader, _ *step) { l.away = []kafka.NodeID{4} },
 		"restoring":  func(l *leader, _ *step) { l.image.Topics["t"].Partitions[0].Seed = &cluster.Seed{} },
-		"returned":   func(l *leader, s *step) { l.remove(true, 3); s.Moves[0].To = []int32{1, 2} },
+		"returned":   func(l *leader, s *step) { _ = l.remove(true, 3); s.Moves[0].To = []int32{1, 2} },
 		"level":      func(l *leader, _ *step) { l.image.Levels[cluster.ChronikVersion]-- },
 	} {
 		l := upgraded(t)

@@ -57,7 +57,7 @@ var tools = map[string]string{
 	"kafka-consumer-groups":           "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
 	"kafka-acls":                      "org.apache.kafka.tools.AclCommand",
 	"kafka-delegation-tokens":         "org.apache.kafka.tools.DelegationTokenCommand",
-	"kafka-configs":                   "kafka.admin.ConfigCommand",
+	"kafka-configs":                   "org.apache.kafka.tools.ConfigCommand",
 	"kafka-get-offsets":               "org.apache.kafka.tools.GetOffsetShell",
 	"kafka-delete-records":            "org.apache.kafka.tools.DeleteRecordsCommand",
 	"kafka-log-dirs":                  "org.apache.kafka.tools.LogDirsCommand",

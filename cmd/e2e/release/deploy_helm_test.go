@@ -193,6 +193,7 @@ ssl.key.password: 'hunter2\n', listener.name.a_b.scram-sha-512.sasl.jaas.config:
 
 // Helm reads no file outside the chart.
 func TestHelmChartHasTheAlerts(t *testing.T) {
+	suite.Require(t, suite.Quick)
 	if e2e.ReadText(t, deployFile("helm/files/alerts.yml")) != e2e.ReadText(t, deployFile("monitoring/alerts.yml")) {
 		t.Error("copy deploy/monitoring/alerts.yml to deploy/helm/files")
 	}

@@ -44,6 +44,7 @@ var otherTests = map[string]proof{
 	"connections.max.idle.ms":                            {elsewhere: "cmd/e2e/wire.TestConnectionLimits"},
 	"controller.quota.window.num":                        {elsewhere: "actors/actortest.TestMutationQuota"},
 	"controller.quota.window.size.seconds":               {elsewhere: "actors/actortest.TestMutationQuota"},
+	"cordoned.log.dirs":                                  {elsewhere: "cmd/e2e/replication.TestCordonedLogDirs"},
 	"delegation.token.expiry.check.interval.ms":          {elsewhere: "actors/metadata.TestExpiredTokensMakeRoom"},
 	"delegation.token.expiry.time.ms":                    {elsewhere: "cmd/e2e/security.TestDelegationTokens"},
 	"delegation.token.max.lifetime.ms":                   {elsewhere: "cmd/e2e/security.TestDelegationTokens"},
