@@ -130,7 +130,7 @@ func TestClusterCommand(t *testing.T) {
 	even(t, c, []int{9, 0, 0})
 	c.Command(t, []string{"rebalance", "--parallel", "2"}, "reassign 6 partitions, copy 6 replicas", "6 of 6 partitions done")
 	even(t, c, []int{3, 3, 3})
-	c.Command(t, []string{"rebalance"}, "already balanced over 3 nodes")
+	c.Command(t, []string{"rebalance"}, "replicas and leaders are already balanced") // the rest depends on the host's free space
 	load.AwaitMore(t, 50, 20*time.Second)
 
 	c.Command(t, []string{"add-node", "node-1:5001"}, "chronik-server --node-id 4 --advertised-addr NEW-HOST raft-cluster --raft-addr 0.0.0.0:5001 --join node-1:5001")
