@@ -88,11 +88,16 @@ func (c *Client) Nodes(ctx context.Context) ([]Node, error) {
 	return nodes, kerr.ErrorForCode(resp.ErrorCode)
 }
 
+// brokerMetadata bypasses kadm's cache, which may name a former metadata leader indefinitely.
+func (c *Client) brokerMetadata(ctx context.Context) (*kmsg.MetadataResponse, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{}
+	return req.RequestWith(ctx, c.kafka)
+}
+
 // controller returns the id of the metadata leader.
 func (c *Client) controller(ctx context.Context) (int32, error) {
-	req := kmsg.NewPtrMetadataRequest() // not kadm's cache, which may name a former leader indefinitely
-	req.Topics = []kmsg.MetadataRequestTopic{}
-	m, err := req.RequestWith(ctx, c.kafka)
+	m, err := c.brokerMetadata(ctx)
 	if err != nil {
 		return -1, err
 	}

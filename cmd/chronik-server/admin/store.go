@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors/admincall"
 	"chronik/actors/health"
@@ -17,15 +18,15 @@ const storePoll = 100 * time.Millisecond
 // Store returns the state of the object store on the metadata leader.
 func (c *Client) Store(ctx context.Context) (store health.ObjectStore, err error) {
 	err = retry(ctx, func() error {
-		m, err := c.adm.BrokerMetadata(ctx)
+		m, err := c.brokerMetadata(ctx)
 		if err != nil {
 			return err
 		}
 		for _, b := range m.Brokers {
-			if b.NodeID != m.Controller {
+			if b.NodeID != m.ControllerID {
 				continue
 			}
-			switch n := c.examineNode(ctx, b); {
+			switch n := c.examineNode(ctx, kgo.BrokerMetadata{NodeID: b.NodeID, Host: b.Host, Port: b.Port}); {
 			case n.unreachable != nil:
 				return n.unreachable
 			case errors.Is(n.refused, kerr.ClusterAuthorizationFailed):
