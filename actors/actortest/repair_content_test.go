@@ -63,14 +63,14 @@ func (r *repairRun) transactions(commits ...bool) {
 	var p *kmsg.InitProducerIDResponse
 	r.ask(r.addr, &kmsg.InitProducerIDRequest{TransactionalID: new("x"), TransactionTimeoutMillis: 60_000},
 		func(a kmsg.Response) bool { p = a.(*kmsg.InitProducerIDResponse); return p.ErrorCode == 0 })
-	who := &batch.Producer{ID: kafka.ProducerID(p.ProducerID)}
+	who := &batch.Producer{ID: kafka.ProducerID(p.ProducerID), Epoch: kafka.ProducerEpoch(p.ProducerEpoch)}
 	for i, commit := range commits {
-		r.ask(r.addr, &kmsg.AddPartitionsToTxnRequest{TransactionalID: "x", ProducerID: p.ProducerID,
+		r.ask(r.addr, &kmsg.AddPartitionsToTxnRequest{TransactionalID: "x", ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch,
 			Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}}}, func(a kmsg.Response) bool {
 			return a.(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0].ErrorCode == 0
 		})
 		r.send("k", fmt.Sprint(i), who)
-		r.ask(r.addr, &kmsg.EndTxnRequest{TransactionalID: "x", ProducerID: p.ProducerID, Commit: commit},
+		r.ask(r.addr, &kmsg.EndTxnRequest{TransactionalID: "x", ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: commit},
 			func(a kmsg.Response) bool { return a.(*kmsg.EndTxnResponse).ErrorCode == 0 })
 		r.c.RunFor(50 * time.Millisecond)
 	}
@@ -158,6 +158,20 @@ func TestRepairRestoresOutcomes(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The coordinator forgets the second producer, whose batch is intact. The third must not pass for its retry.
+func TestRepairIssuesNoProducerEpochTwice(t *testing.T) {
+	r := newRepairScript(t, false, nil)
+	r.transactions(true)
+	r.transactions(true)
+	r.nextFile()
+	r.n.CrashKeeping(1)
+	const recordsPerProducer = 4 // Empty, Ongoing, PrepareCommit, CompleteCommit
+	r.corruptBatches("data/", func(h *batch.Header) bool { return !h.Transactional() && h.BaseOffset >= recordsPerProducer })
+	plan := r.repairAndStart()
+	r.transactions(true, true)
+	r.wantValues("t", "0001", plan)
 }
 
 func TestRepairPausesRetention(t *testing.T) {

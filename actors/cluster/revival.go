@@ -2,6 +2,10 @@ package cluster
 
 import "chronik/wal"
 
+// LossTerms is how many terms a group skips at least when its log may have lost committed entries. No leader epoch is
+// then used twice, and the transaction coordinator recognizes the loss by the gap.
+const LossTerms = 100_000
+
 // Revival is a partition's latest unclean election. One replica, the survivor, continues the log without a
 // majority, and all other replicas that existed then are excluded for good.
 type Revival struct {

@@ -15,7 +15,7 @@ import (
 const (
 	// revivalTerms is how many terms an unclean election skips. The lost replicas may have held elections of which
 	// no surviving node has heard.
-	revivalTerms = 100_000
+	revivalTerms = cluster.LossTerms
 	// maxRevivalTerm leaves room for ordinary elections below the largest leader epoch.
 	maxRevivalTerm = math.MaxInt32 - 100_000_000
 )

@@ -7,15 +7,13 @@ import (
 	"slices"
 	"strings"
 
+	"chronik/actors/cluster"
 	"chronik/actors/replica"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/verify"
 )
-
-// skippedTerms keeps the leader epochs of lost records from being used again.
-const skippedTerms = 100_000
 
 // Guess is intact records of a transaction whose outcome is unknown.
 type Guess struct {
@@ -118,7 +116,7 @@ func (x *Partition) assess(maybeTiered bool) (err error) {
 // log returns the replica's new log, which continues segments that end at base.
 func (x *Partition) log(base wal.Position, tail []wal.Entry) *wal.GroupState {
 	g := &wal.GroupState{Birth: &x.birth, Base: base, Entries: tail}
-	g.HardState = wal.HardState{Term: max(x.term, g.Last().Term) + skippedTerms,
+	g.HardState = wal.HardState{Term: max(x.term, g.Last().Term) + cluster.LossTerms,
 		Commit: max(base.Index, min(x.found.Log.HardState.Commit, g.LastIndex()))}
 	return g
 }

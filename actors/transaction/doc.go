@@ -41,7 +41,7 @@
 //     its coordinator epoch. When the outcome of an append is unknown, the shard loads again.
 //
 //  4. The epoch of a transactional id never decreases. Its producer id changes only when the epochs are
-//     used up.
+//     used up. They count as used up once the log may have lost records of the id.
 //
 //  5. The end of a transaction raises the epoch at most once: with transaction.version 2 always (KIP-890),
 //     before that only to fence a producer. The version is that of the request, or the finalized
@@ -60,6 +60,7 @@
 //	hold.go      decisions that wait while a restore point is cut
 //	memory.go    what ids and transactions cost, and when they are refused
 //	restored.go  producers of the cluster from which this one was restored
+//	stale.go     producers whose later records may be lost
 //	records.go   record formats
 //	manager.go   which node is asked for what
 package transaction

@@ -62,6 +62,7 @@ type machine struct {
 	then    func(kerror.Code) // called with the outcome of the write
 	missing map[part]bool     // partitions whose marker is not confirmed yet
 	rests   bool              // the end could not be written; the next tick tries again
+	stale   bool              // later records of the id may be lost
 	// began is when the open transaction began, changed is when cur was written. Unlike the times in cur,
 	// they have a monotonic clock reading, so that jumps of the wall clock do not matter.
 	began   time.Time
@@ -127,7 +128,7 @@ func (m *machine) appended(now time.Time, code kerror.Code) {
 }
 
 // apply is the only function that changes cur.
-func (m *machine) apply(f *facts) { m.cur, m.changed = f, m.now }
+func (m *machine) apply(f *facts) { m.cur, m.changed, m.stale = f, m.now, false }
 
 // resign answers everything that is under way with an error: the log must be loaded again, or belongs to
 // another node now.
@@ -146,6 +147,7 @@ func (m *machine) resign(code kerror.Code) {
 // restore continues where the loaded log ends.
 func (m *machine) restore(now time.Time) {
 	m.now = now
+	m.fenceStale()
 	if m.cur != nil {
 		m.began = now.Add(-max(now.Sub(time.UnixMilli(m.cur.started)), 0))
 		m.changed = now.Add(-max(now.Sub(time.UnixMilli(m.cur.updated)), 0))
@@ -278,6 +280,9 @@ func (m *machine) complete() {
 	}
 	if f.next >= 0 {
 		f.producer, f.next, f.epoch = f.next, -1, 0
+	}
+	if m.stale {
+		f.exhaust()
 	}
 	f.parts = map[part]bool{}
 	m.write(f, func(code kerror.Code) {

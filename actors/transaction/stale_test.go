@@ -1,0 +1,54 @@
+package transaction
+
+import (
+	"testing"
+
+	"chronik/protocol/kerror"
+)
+
+// TestLossRetiresProducerID also changes the coordinator after each write, which must not end the fencing.
+func TestLossRetiresProducerID(t *testing.T) {
+	t.Parallel()
+	for version, endVersion := range map[int16]int16{0: 4, 2: 5} {
+		for _, stored := range []state{empty, ongoing, prepareCommit, completeCommit} {
+			b := newBench(t)
+			b.version = version
+			old, _, _ := b.init()
+			if stored >= ongoing {
+				_ = b.add(0, 0)
+			}
+			if stored >= prepareCommit {
+				_, _ = b.end(endVersion, 0, true)
+			}
+			if stored == completeCommit {
+				b.marked()
+			}
+			epoch := b.m.cur.epoch
+			b.m.stale = true
+			b.m.restore(b.now)
+			if stored == prepareCommit {
+				is(t, "epoch of the markers", b.m.cur.epoch, epoch)
+				b.marked()
+				b.reload()
+				b.is(completeCommit)
+			}
+			for _, e := range []int16{int16(epoch), int16(epoch) + 1, maxEpoch - 1} {
+				is(t, "AddPartitionsToTxn", b.add(e, 1), kerror.ProducerFenced)
+				code, _ := b.end(endVersion, e, true)
+				is(t, "EndTxn", code, kerror.ProducerFenced)
+				_, _, code = b.initOf(old, e)
+				is(t, "InitProducerId of the old producer", code, kerror.ProducerFenced)
+			}
+			if stored == ongoing {
+				_, _, _ = b.init()
+				b.reload()
+				b.marked()
+				b.reload()
+				b.is(completeAbort)
+			}
+			id, _, code := b.init()
+			is(t, "InitProducerId", code, kerror.None)
+			is(t, "producer id", id, old+1)
+		}
+	}
+}
