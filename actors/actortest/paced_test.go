@@ -5,6 +5,8 @@ import (
 	"testing/cryptotest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"chronik/actors"
 	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
@@ -24,7 +26,13 @@ func TestRestartOfCrowdedNode(t *testing.T) {
 		}
 	}
 	n.Handle.Node.Runtime.System.Root.Send(n.Handle.Broker, &message.Shutdown{})
+	c.RunUntil(time.Minute, func() bool { return elections > 0 })
+	served := false
+	c.NewClient("late").Ask(KafkaAddr(3), &kmsg.ApiVersionsRequest{}, func(_ kmsg.Response, err error) { served = err == nil })
 	c.RunUntil(time.Minute, func() bool { return !c.Nodes[0].View().Online(3) })
+	if !served {
+		t.Error("the node refuses a new client while it still leads")
+	}
 	if a, b := c.ledBy(c.Nodes[0]), c.ledBy(c.Nodes[1]); a+b != 3*each || max(a, b) > each*16/10 {
 		t.Errorf("when the node leaves, the others lead %d and %d", a, b)
 	}

@@ -30,8 +30,9 @@ type clients struct {
 
 	kafkaListener env.Listener
 	connections   *connection.Shared
-	open          bool         // whether clients are served
-	early         []*accepted  // connections accepted before that
+	open          bool        // whether clients are served
+	early         []*accepted // connections accepted before that
+	closed        bool
 	turned        atomic.Int64 // connections refused for lack of descriptors, not logged yet
 }
 
@@ -40,7 +41,7 @@ type clients struct {
 // requests wait in its socket.
 func (c *clients) accept(ctx actor.Context, s *accepted) {
 	switch {
-	case c.life.stopping, c.connections.Outcast.Load(), !c.open && len(c.early) >= maxEarly:
+	case c.closed, c.connections.Outcast.Load(), !c.open && (c.life.stopping || len(c.early) >= maxEarly):
 		s.socket.Close()
 	case c.open:
 		c.serve(ctx, s)
@@ -88,6 +89,12 @@ func (c *clients) sayTurnedAway() {
 		c.log.Warn("rejecting connections: too few file descriptors left; raise the open file limit (ulimit -n "+
 			"65536) or look for clients that leak connections", "connections", n)
 	}
+}
+
+// close refuses new connections. A stopping node accepts them while it still leads partitions.
+func (c *clients) close() {
+	c.closed = true
+	c.kafkaListener.Close()
 }
 
 // turnAway closes the connections that wait.

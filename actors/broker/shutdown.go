@@ -28,7 +28,6 @@ func (b *Broker) shutdown(ctx actor.Context, m *message.Shutdown) {
 		return
 	}
 	b.life.stopping = true
-	b.clients.kafkaListener.Close()
 	b.clients.turnAway()
 	if b.node.Metadata() != nil {
 		ctx.Send(b.node.Metadata(), &message.TransferLeadership{})
@@ -59,6 +58,7 @@ func (b *Broker) tickShutdown(ctx actor.Context) {
 		return
 	}
 	b.closing.phase = 1
+	b.clients.close()
 	b.peers.closePeers(ctx)
 	b.replicas.broadcast(ctx, &message.StopReplica{ReplyTo: message.ReplyTo{PID: ctx.Self()}})
 	b.closing.replicasToStop = len(b.replicas.order)
