@@ -174,6 +174,28 @@ func TestRepairIssuesNoProducerEpochTwice(t *testing.T) {
 	r.wantValues("t", "0001", plan)
 }
 
+// The second repair has lost the record of the ids that the first one skipped.
+func TestRepairIssuesNoProducerIDTwice(t *testing.T) {
+	r := newRepairScript(t, true, nil)
+	r.c.RunFor(time.Second)
+	r.nextFile() // takes a snapshot
+	r.send("k", "a", nil)
+	var ids [2]int64
+	for i, lost := range [][]string{{"data/wal"}, {"data/wal", "data/metadata.snapshot"}} {
+		r.n.CrashKeeping(1)
+		r.remove(lost...)
+		r.repairAndStart()
+		r.ask(r.addr, &kmsg.InitProducerIDRequest{}, func(a kmsg.Response) bool {
+			p := a.(*kmsg.InitProducerIDResponse)
+			ids[i] = p.ProducerID
+			return p.ErrorCode == 0
+		})
+	}
+	if ids[0] == ids[1] {
+		t.Errorf("producer id %d was issued twice", ids[0])
+	}
+}
+
 func TestRepairPausesRetention(t *testing.T) {
 	r := newRepairScript(t, false, map[string]string{"retention.ms": "5000"})
 	r.send("k", "a", nil)

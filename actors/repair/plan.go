@@ -157,6 +157,10 @@ func (p *Plan) identify() error {
 	return errors.New("the metadata do not list this directory as a member; move it aside and start with an empty one")
 }
 
+// producerIDSpread bounds a random skip of producer ids. Lost metadata may have recorded an earlier repair, recovery or
+// restore, so the fixed skip alone would lead to the same ids again.
+const producerIDSpread = 1 << 48
+
 func (p *Plan) planMetadata() error {
 	m, err := p.readMetadata()
 	if err != nil {
@@ -182,6 +186,9 @@ func (p *Plan) planMetadata() error {
 	snapshotLost, hadPeerPort := p.MetadataLost, p.image.NodeByReplica(p.Format.Replica).PeerAddr != ""
 	p.AssumesAlone = !p.Rejoin && entriesLost && (snapshotLost || hadPeerPort)
 	p.MetadataLost = snapshotLost || entriesLost
+	if p.MetadataLost {
+		p.image.NextProducer += kafka.ProducerID(p.o.Rand.Int64N(producerIDSpread))
+	}
 	p.snapshot, known = m.Snapshot(known)
 	p.meta = &wal.GroupState{Base: known, HardState: wal.HardState{Term: known.Term, Commit: known.Index},
 		Birth: cmp.Or(log.Birth, &wal.Birth{Group: wal.MetaGroup, Name: "__meta-0", Voters: p.image.MetaVoters})}
