@@ -162,6 +162,7 @@ func (r *Reader) read(m *message.ReadRemote) *message.ColdRead {
 	c, size := &m.Range, 0
 	r.group = c.Group
 	var at *entry
+	lastAbort := int64(-1) // the offset of the last marker of out.Aborted
 	for from, more := c.From, true; more; {
 		e, err := r.chunkAt(c.Objects, from, c.To)
 		if e == nil || !e.loaded() {
@@ -172,13 +173,22 @@ func (r *Reader) read(m *message.ReadRemote) *message.ColdRead {
 		}
 		begin := from
 		for h, b := range e.chunk.Batches(from) {
-			if more = int64(h.BaseOffset) < c.To && (size+len(b) <= m.MaxBytes || size == 0 && m.MinOne); !more {
+			// A gap may have held an abort marker. Without it, clients drop that producer's records up to the end of
+			// the response, so the response ends here.
+			mayLackMarker := from <= lastAbort && from < int64(h.BaseOffset)
+			fits := size+len(b) <= m.MaxBytes || size == 0 && m.MinOne
+			more = int64(h.BaseOffset) < c.To && fits && !mayLackMarker
+			if !more {
 				break
 			}
 			out.Batches, size, from = append(out.Batches, b), size+len(b), int64(h.NextOffset())
 		}
 		if c.ReadCommitted && from > begin {
-			out.Aborted = appendAborted(out.Aborted, e.chunk, begin, from)
+			for _, a := range e.chunk.Aborted(begin, from) {
+				out.Aborted = append(out.Aborted, message.AbortedTransaction{ProducerID: kafka.ProducerID(a.Producer),
+					FirstOffset: kafka.Offset(a.First)})
+				lastAbort = max(lastAbort, a.Last)
+			}
 		}
 		if at = e; more {
 			r.cache.move(e, spent, r.now)
@@ -191,14 +201,6 @@ func (r *Reader) read(m *message.ReadRemote) *message.ColdRead {
 		r.detach(out, size)
 	}
 	return out
-}
-
-func appendAborted(to []message.AbortedTransaction, c *remote.Chunk, from, end int64) []message.AbortedTransaction {
-	for _, a := range c.Aborted(from, end) {
-		to = append(to, message.AbortedTransaction{ProducerID: kafka.ProducerID(a.Producer),
-			FirstOffset: kafka.Offset(a.First)})
-	}
-	return to
 }
 
 // detach copies the batches of a reply out of the cache, so that a slow client pins no chunk.
