@@ -138,7 +138,8 @@ func (c *clientConn) fail(err error) {
 
 // anyBroker returns the address of a random broker.
 func (c *Client) anyBroker() string {
-	return KafkaAddr(c.cluster.Nodes[c.cluster.Rand.IntN(len(c.cluster.Nodes))].ID)
+	brokers := c.cluster.brokers()
+	return KafkaAddr(brokers[c.cluster.Rand.IntN(len(brokers))].ID)
 }
 
 // coordinator calls then with the address of a group's coordinator, or "" if that is not known now.

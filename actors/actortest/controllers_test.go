@@ -8,6 +8,7 @@ import (
 	"testing/cryptotest"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -21,17 +22,8 @@ func newDedicated(t *testing.T, seed uint64, voters, others int) (p *piloted, co
 	p.Brief = true
 	Watch(p.Cluster)
 	p.UseAutopilot(deadTimeout)
-	nodes := slices.Clone(p.Nodes)
-	p.Rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
-	controllers, brokers = nodes[:voters], nodes[voters:]
-	for i, n := range nodes {
-		s := &n.Settings
-		s.Role, s.Bootstrap = config.BrokerOnly, i < voters
-		if i < voters {
-			s.Role, s.AdvertisedHost, s.AdvertisedPort = config.ControllerOnly, "", 0
-		}
-		s.Peers = slices.DeleteFunc(s.Peers, func(x config.Peer) bool { return slices.Contains(brokers, p.Nodes[x.ID-1]) })
-	}
+	controllers, brokers = p.Dedicate(voters)
+	nodes := slices.Concat(controllers, brokers)
 	for _, i := range p.Rand.Perm(len(nodes)) {
 		nodes[i].Start()
 		p.RunFor(time.Second)
@@ -95,5 +87,23 @@ func TestBrokerCannotBecomeController(t *testing.T) {
 	n.Start()
 	if !strings.Contains(fmt.Sprint(p.Violation), refusal) {
 		t.Fatalf("start with the broker's disk: %v", p.Violation)
+	}
+}
+
+// TestSimulationWithControllers runs the random workload and faults on three brokers with one or three controllers.
+func TestSimulationWithControllers(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	for seed := range suite.Size[uint64](t, 2, 24) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			voters := []int{3, 1, 3, 3, 3}[seed%5]
+			c := NewCluster(seed, voters+3)
+			c.Brief = true
+			c.Dedicate(voters)
+			c.vary()
+			run(t, c)
+			if c.Violation != nil {
+				t.Fatal(c.Violation)
+			}
+		})
 	}
 }

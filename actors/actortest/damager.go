@@ -53,7 +53,8 @@ func (c *Cluster) Rots() bool {
 // NewDamager starts a Damager. Unless there is only one node, the workload's partitions keep three replicas
 // from then on, if there are as many nodes.
 func NewDamager(w *Workload) *Damager {
-	d := &Damager{w: w, n: w.c.Nodes[w.c.Rand.IntN(len(w.c.Nodes))], alone: len(w.c.Nodes) == 1}
+	brokers := w.c.brokers()
+	d := &Damager{w: w, n: brokers[w.c.Rand.IntN(len(brokers))], alone: len(w.c.Nodes) == 1}
 	if !d.alone {
 		w.KeepThree()
 	}

@@ -1,11 +1,11 @@
-// Package actortest simulates a whole cluster: 1 to 5 nodes made of the production packages run inside one
+// Package actortest simulates a whole cluster: 1 to 6 nodes made of the production packages run inside one
 // goroutine, on a simulated clock, disk and network. A seeded random source chooses each step, so the same
 // seed gives the same run, bit for bit.
 //
 // The package has no logic of its own for replicas, metadata, groups, connections or the WAL. It owns:
 //
 //   - the world: scheduler (world.go), mailboxes and dispatcher (mailbox.go), clock (clock.go), network
-//     (network.go), nodes and their crashes (cluster.go)
+//     (network.go), nodes and their crashes (cluster.go), dedicated controllers (controllers.go)
 //
 //   - what goes wrong: faults (faults.go), disks that are lost (wiper.go) or rot (damager.go), partitions
 //     that move (mover.go)

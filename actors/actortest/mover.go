@@ -35,13 +35,14 @@ func (m *Mover) plan() {
 			return
 		}
 		var replicas []int32
-		few := min(3, len(m.w.c.Nodes))
+		brokers := m.w.c.brokers()
+		few := min(3, len(brokers))
 		if !m.All {
 			few = 1 + m.w.c.Rand.IntN(few)
 		}
-		living := slices.DeleteFunc(m.w.c.Rand.Perm(len(m.w.c.Nodes)), func(i int) bool { return m.w.c.Nodes[i].dead })
+		living := slices.DeleteFunc(m.w.c.Rand.Perm(len(brokers)), func(i int) bool { return brokers[i].dead })
 		for _, i := range living[:few] {
-			replicas = append(replicas, int32(i+1))
+			replicas = append(replicas, int32(brokers[i].ID))
 		}
 		m.busy = true
 		m.send(int32(m.w.c.Rand.IntN(m.w.partitions)), replicas)

@@ -25,18 +25,23 @@ func Simulate(t *testing.T, seed uint64, brief bool, tell func(string)) (Figures
 	c := NewCluster(seed, size(seed))
 	c.Brief = brief
 	c.Tell(tell)
-	c.Turn()
-	if seed%4 != 0 {
-		c.UseAutopilot(3 * time.Second)
-	}
-	if seed%7 == 2 || seed%7 == 5 {
-		c.Tier()
-	}
-	if seed%7 == 2 || seed%7 == 3 {
-		c.TakeBackups()
-	}
+	c.vary()
 	x := run(t, c)
 	return x, c.Hash(), c.Violation
+}
+
+// vary lets the seed choose the knobs and the features.
+func (c *Cluster) vary() {
+	c.Turn()
+	if c.Seed%4 != 0 {
+		c.UseAutopilot(3 * time.Second)
+	}
+	if c.Seed%7 == 2 || c.Seed%7 == 5 {
+		c.Tier()
+	}
+	if c.Seed%7 == 2 || c.Seed%7 == 3 {
+		c.TakeBackups()
+	}
 }
 
 // size returns the number of nodes in a seed's cluster.
@@ -50,6 +55,7 @@ func run(t *testing.T, c *Cluster) Figures {
 	for _, n := range c.Nodes {
 		c.After(time.Duration(c.Rand.Int64N(int64(500*time.Millisecond))), n.Start)
 	}
+	c.awaitBrokers()
 	var w *Workload
 	var d *Damager
 	var backups *Backups
