@@ -24,8 +24,8 @@ func (r *Replica) driveTier(ctx actor.Context) {
 		return
 	}
 	end := r.log.end
-	tiered := end.Tier.Value().End
-	used := tiered > 0 || r.cfg.Tier.Enabled && (r.o.Node.Uploader != nil || r.searchesStore())
+	tiered, resumes := end.Tier.Value().End, end.Tier.Value().SearchDue
+	used := tiered > 0 || resumes || r.cfg.Tier.Enabled && (r.o.Node.Uploader != nil || r.searchesStore())
 	if !used || !r.g.Leading() || !r.confirmed || r.closing {
 		if r.tiering != nil {
 			r.tiering.Stop()
@@ -35,10 +35,13 @@ func (r *Replica) driveTier(ctx actor.Context) {
 	}
 	if r.tiering == nil {
 		r.tiering = tierleader.New(r.o.Node, r.o.Name)
-		if searches := r.searchesStore() || tiered > int64(end.NextOffset); searches || end.Tier.Value().MarkersDue {
-			history := &state{Epochs: slices.Clone(end.Epochs)}
-			r.tiering.Adopt(tierleader.History{Tiered: tiered, End: int64(end.NextOffset), MarkersOnly: !searches,
-				EpochAt: func(o int64) kafka.LeaderEpoch { return history.epochAt(kafka.Offset(o)) }})
+		if searches := resumes || r.searchesStore() || tiered > int64(end.NextOffset); searches || end.Tier.Value().MarkersDue {
+			history, survived := &state{Epochs: slices.Clone(end.Epochs)}, int64(end.NextOffset)
+			if resumes {
+				survived = end.Tier.Survived
+			}
+			r.tiering.Adopt(tierleader.History{Tiered: tiered, End: survived, MarkersOnly: !searches,
+				EpochAt: func(o int64) kafka.LeaderEpoch { return history.epochAt(kafka.Offset(min(o, survived-1))) }})
 		}
 	}
 	t, node := r.tiering, r.o.Node
@@ -189,7 +192,7 @@ func (r *Replica) searchesStore() bool {
 
 // adopting reports whether the leader does not know yet where its log ends.
 func (r *Replica) adopting() bool {
-	if t := r.log.end.Tier; t != nil && (t.MarkersDue || t.End > int64(r.log.high) && r.lossTerm() > 0) {
+	if t := r.log.end.Tier; t != nil && (t.MarkersDue || t.SearchDue || t.End > int64(r.log.high) && r.lossTerm() > 0) {
 		return true
 	}
 	if r.tiering != nil {

@@ -9,17 +9,19 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"chronik/actors/actortest"
 	"chronik/actors/actortest/rig"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/tier"
 )
 
 // loseTransactions restarts all nodes with logs in which producers 6 and 7 have open transactions. The objects have their
-// commits, and records of 8 and 9 without their abort markers. It returns the tiered offset and the last lost term.
-func (r *tierRig) loseTransactions() (kafka.Offset, wal.Term) {
+// commits, and records of 8 and 9 without their abort markers. It returns the tiering state and the last lost term.
+func (r *tierRig) loseTransactions() (tier.State, wal.Term) {
 	a := newAccount(r.bench)
 	a.data(6, "committed", 1)
 	a.data(7, "committed", 1)
@@ -50,7 +52,7 @@ func (r *tierRig) loseTransactions() (kafka.Offset, wal.Term) {
 		im := m.Actors.View.Image()
 		im.NextProducer, im.ByGroup[rig.Group].Partition.Revival = 100, &cluster.Revival{Term: term + 1}
 	}
-	return kafka.Offset(s.End), term
+	return s, term
 }
 
 // crashLeaderAfter lets the leader after a term replicate only n entries, and reports whether it had more.
@@ -96,7 +98,7 @@ func TestTierAdoptsAcrossLeaderChange(t *testing.T) {
 			r.RunFor(10 * time.Second)
 			end := r.put(r.values("next")).BaseOffset
 			var aborted []kafka.ProducerID
-			for o := tiered; o < end; o++ {
+			for o := kafka.Offset(tiered.End); o < end; o++ {
 				_, batches := r.batches(r.leader(), fetchOf(o))
 				h, _ := batch.ParseHeader(batches[0])
 				if m, ok := batch.ParseMarker(batches[0]); ok && !m.Commit {
@@ -106,6 +108,25 @@ func TestTierAdoptsAcrossLeaderChange(t *testing.T) {
 			slices.Sort(aborted)
 			same(t, "the producers with abort markers", slices.Compact(aborted), []kafka.ProducerID{8, 9})
 			equal(t, "the last stable offset", r.fetch(r.leader(), fetchOf(end)).Wait().LastStable, end+1)
+		})
+	}
+}
+
+// Bridging a gap appends markers, which the next leader must not take for the end of the adoption.
+func TestTierBridgesAcrossLeaderChange(t *testing.T) {
+	for n, more := uint64(1), true; more; n++ {
+		more = false
+		t.Run(fmt.Sprint(n, " entries"), func(t *testing.T) {
+			r := newTierRig(t, 3, tierConfigs())
+			s, term := r.loseTransactions()
+			if err := r.Objects.At(actortest.ObjectStoreURL).Delete(t.Context(), s.Objects[0].Key); err != nil {
+				t.Fatal(err)
+			}
+			more = r.crashLeaderAfter(term, n)
+			r.RunFor(10 * time.Second)
+			if next := r.put(r.values("next")).BaseOffset; int64(next) < s.End {
+				t.Errorf("offset %d is used again; the objects end at %d", next, s.End)
+			}
 		})
 	}
 }

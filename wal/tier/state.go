@@ -35,6 +35,10 @@ type State struct {
 	Unended []int64 `json:"Unended,omitempty"`
 	// MarkersDue says that an adoption has yet to append transaction markers after End. It needs feature level 4.
 	MarkersDue bool `json:"MarkersDue,omitempty"`
+	// SearchDue says that an adoption has objects left, although it may have appended batches from offset Survived on.
+	// Both need feature level 4.
+	SearchDue bool  `json:"SearchDue,omitempty"`
+	Survived  int64 `json:"Survived,omitempty"`
 }
 
 // Change is a command of the leader. Besides Seq, MetaIndex, Differs and Unended, one field is set.
@@ -57,6 +61,9 @@ type Change struct {
 	Keep *Span `json:"Keep,omitempty"`
 	// MarkersDue sets State.MarkersDue.
 	MarkersDue *bool `json:"MarkersDue,omitempty"`
+	// SearchDue sets State.SearchDue and State.Survived.
+	SearchDue *bool `json:"SearchDue,omitempty"`
+	Survived  int64 `json:"Survived,omitempty"`
 }
 
 // Value returns the state, or the zero one for nil.
@@ -83,6 +90,8 @@ func (s *State) Allows(c *Change, logStart int64) bool {
 		return !slices.ContainsFunc(v.Unadopted, c.Keep.within)
 	case c.MarkersDue != nil:
 		return *c.MarkersDue != v.MarkersDue
+	case c.SearchDue != nil:
+		return *c.SearchDue != v.SearchDue
 	}
 	return v.LocalStart < c.LocalStart && c.LocalStart <= v.End
 }
@@ -110,11 +119,13 @@ func (s *State) Apply(c *Change, logStart int64) *State {
 		from, to := n.span(c.Replace)
 		n.Objects = slices.Concat(n.Objects[:from], c.Replace, n.Objects[to:])
 	case c.Disable:
-		n = State{Seq: n.Seq, MetaIndex: n.MetaIndex, Generation: n.Generation + 1}
+		n = State{Seq: n.Seq, MetaIndex: n.MetaIndex, Generation: n.Generation + 1, SearchDue: n.SearchDue, Survived: n.Survived}
 	case c.Keep != nil:
 		n.Unadopted = append(slices.Clip(n.Unadopted), *c.Keep)
 	case c.MarkersDue != nil:
 		n.MarkersDue = *c.MarkersDue
+	case c.SearchDue != nil:
+		n.SearchDue, n.Survived = *c.SearchDue, c.Survived
 	default:
 		n.LocalStart = c.LocalStart
 	}

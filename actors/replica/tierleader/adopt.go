@@ -87,6 +87,7 @@ func (a *adoption) next(p *Plan, task *message.TierTask, cfg *config.Topic) bool
 		p.propose(tier.Change{MarkersDue: new(true)})
 		p.propose(tier.Change{LocalStart: s.End})
 	}
+	p.propose(tier.Change{SearchDue: new(false)})
 	if p.Tier.Value().MarkersDue {
 		p.finishAdoption()
 	}
@@ -166,6 +167,9 @@ func (a *adoption) adoptProducers(p *Plan) {
 
 // bridge deals with the offsets before the next object: it uploads those that the log has, and skips the others.
 func (a *adoption) bridge(p *Plan, task *message.TierTask, cfg *config.Topic, from, end int64) bool {
+	if p.maySkip() {
+		p.propose(tier.Change{SearchDue: new(true), Survived: a.history.End})
+	}
 	to := a.resumes
 	if local := p.LocalStart; len(p.Segments) > 0 && from < max(local, p.Segments[0].Base) {
 		to = min(to, max(local, p.Segments[0].Base))
