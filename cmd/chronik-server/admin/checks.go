@@ -160,7 +160,12 @@ func severity(critical bool) Status {
 }
 
 func checkNodes(e *examination) {
-	for _, id := range append(e.downControllers(), e.down...) {
+	for _, id := range e.downControllers() {
+		const advice = "start it with its data directory; if it runs, check its log, as controllers that have all lost " +
+			"their data form another cluster; if it is lost for good, run `chronik-server cluster remove-node %d --force`"
+		e.find(Warning, fmt.Sprintf(advice, id), "node %d is down, or the brokers cannot reach this controller", id)
+	}
+	for _, id := range e.down {
 		const advice = "start it; if it is lost for good, run `chronik-server cluster remove-node %d --force`"
 		e.find(Warning, fmt.Sprintf(advice, id), "node %d is down, or the other nodes cannot reach it", id)
 	}
