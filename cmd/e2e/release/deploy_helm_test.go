@@ -120,6 +120,23 @@ func TestHelmChart(t *testing.T) {
 	r.run(t)
 }
 
+// A stopped cluster cannot be drained, so it must start with all its nodes.
+func TestHelmChartScalesFromZero(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	render := func(replicas string) map[string]kubeObject {
+		return renderChart(t, "clusterSecret: {existingSecret: mine}", "--is-upgrade", "--set=replicas="+replicas)
+	}
+	five := render("5")
+	k := kubelet{t, t.TempDir(), maps.Clone(five)}
+	maps.Copy(k.objects, render("0"))
+	var s containerScript
+	s.add(`echo 127.0.0.1 %s >>"$hosts"`, chartService)
+	s.add("fails %s", k.hook(render("3"), "scale-down"))
+	s.add("%s", k.hook(five, "scale-down"))
+	s.run(t)
+}
+
 func TestHelmChartForProduction(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()

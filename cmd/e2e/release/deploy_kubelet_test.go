@@ -21,6 +21,7 @@ import (
 type kubeObject struct {
 	Kind       string
 	Metadata   struct{ Name string }
+	Data       map[string]string
 	StringData map[string]string `yaml:"stringData"`
 	Spec       struct {
 		Replicas       int
@@ -69,7 +70,8 @@ type kubeContainer struct {
 			Field *struct {
 				Path string `yaml:"fieldPath"`
 			} `yaml:"fieldRef"`
-			Secret *struct{ Name, Key string } `yaml:"secretKeyRef"`
+			Secret    *struct{ Name, Key string } `yaml:"secretKeyRef"`
+			ConfigMap *struct{ Name, Key string } `yaml:"configMapKeyRef"`
 		} `yaml:"valueFrom"`
 	}
 	Ports []struct {
@@ -141,6 +143,8 @@ func (k *kubelet) command(n int, pod kubePod, c kubeContainer, exec ...string) s
 		value := expand(v.Value)
 		if v.From.Field != nil {
 			value = fields[v.From.Field.Path]
+		} else if ref := v.From.ConfigMap; ref != nil {
+			value = k.objects["ConfigMap/"+ref.Name].Data[ref.Key]
 		} else if ref := v.From.Secret; ref != nil {
 			secret, rendered := k.objects["Secret/"+ref.Name]
 			if !rendered {

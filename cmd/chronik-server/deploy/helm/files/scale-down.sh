@@ -2,9 +2,10 @@
 set -euo pipefail
 if ! status=$(/chronik-server cluster status --bootstrap-server "$BOOTSTRAP" -o json) ||
   [[ $status != *".$PODS:"* ]]; then
-  if [ "$PRESENT_REPLICAS" -gt "$REPLICAS" ] || getent hosts "$NAME-$REPLICAS.$PODS"; then
-    echo "cannot lower replicas without a cluster status that names the pods; repair the cluster," \
-      "or run 'cluster remove-node' and upgrade with --no-hooks" >&2
+  nodes=${RECORDED_REPLICAS:-$PRESENT_REPLICAS}
+  if [ "$nodes" -gt "$REPLICAS" ] || getent hosts "$NAME-$REPLICAS.$PODS"; then
+    echo "cannot lower replicas without a cluster status that names the pods; first start or repair the cluster" \
+      "with all its nodes (last known: replicas=$nodes), or run 'cluster remove-node' and upgrade with --no-hooks" >&2
     exit 1
   fi
   exit 0 # no pod goes away, and the upgrade may be the repair

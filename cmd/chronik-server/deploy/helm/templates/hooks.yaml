@@ -4,6 +4,19 @@
 {{- if gt (int .Values.replicas) 0 }}
 {{- $_ := set $hooks "scale-down" "pre-upgrade,pre-rollback" }}
 {{- if (.Values.sasl).usersSecret }}{{ $_ := set $hooks "users" "post-upgrade" }}{{ end }}
+# The number of nodes, for the next scale-down hook. As a hook, it outlasts replicas=0 and changes only after a drain.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-size
+  labels:
+    {{- include "chronik.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade,pre-rollback
+    helm.sh/hook-weight: "1"
+    helm.sh/hook-delete-policy: before-hook-creation
+data:
+  replicas: {{ int .Values.replicas | quote }}
 {{- end }}
 {{- /* Of the user's volumes, hooks get those that may hold credentials. Others may not be mountable twice. */}}
 {{- $volumes := dict }}
@@ -37,6 +50,8 @@ spec:
             - {name: NAME, value: {{ $name }}}
             - {name: PODS, value: {{ include "chronik.pods" $ }}}
             - {name: REPLICAS, value: {{ int $.Values.replicas | quote }}}
+            - name: RECORDED_REPLICAS
+              valueFrom: {configMapKeyRef: {name: {{ $name }}-size, key: replicas, optional: true}}
             - name: PRESENT_REPLICAS
               value: {{ lookup "apps/v1" "StatefulSet" $.Release.Namespace $name | dig "spec" "replicas" 0 | quote }}
             {{- include "chronik.env" $ | indent 12 }}
