@@ -63,26 +63,23 @@ func (l *loader) readBitnami() {
 	}
 	if len(withTLS) > 0 {
 		l.bitnamiClientAuth(withTLS)
-		l.bitnamiCertificates()
+		l.bitnamiCertificates(withTLS)
 	}
 	if len(withSASL) > 0 {
 		l.bitnamiJAASFile()
 		l.bitnamiUsers(withSASL)
+	} else if strings.EqualFold(l.properties["process.roles"].value, "controller") {
+		l.bitnamiUsers(nil) // controllers form the cluster, and so store its SCRAM users
 	}
-}
-
-// bitnamiKeyStore returns the mounted key store, or "", and the extension of the stores.
-func (l *loader) bitnamiKeyStore() (store, kind string) {
-	kind = strings.ToLower(cmp.Or(l.bitnamiValue("KAFKA_TLS_TYPE"), "JKS"))
-	return l.bitnamiCertificate("keystore." + kind), kind
 }
 
 func (l *loader) bitnamiCertificate(name string) string {
 	return l.mountedFile(l.bitnamiPaths("certs/kafka." + name)...)
 }
 
-func (l *loader) bitnamiCertificates() {
-	store, kind := l.bitnamiKeyStore()
+func (l *loader) bitnamiCertificates(listeners []string) {
+	kind := strings.ToLower(cmp.Or(l.bitnamiValue("KAFKA_TLS_TYPE"), "JKS"))
+	store := l.bitnamiCertificate("keystore." + kind)
 	if store == "" {
 		return
 	}
@@ -96,24 +93,39 @@ func (l *loader) bitnamiCertificates() {
 	if l.properties["ssl.keystore.location"].value+l.properties["ssl.keystore.key"].value == "" {
 		l.putDefault("ssl.keystore.location", store, store)
 		l.putDefault(keyClientAuth, "required", store)
-		if kind == "pem" {
-			l.putDefault("ssl.key.location", l.bitnamiCertificate("keystore.key"), store)
-		}
+	}
+	if slices.Contains(l.bitnamiPaths("certs/kafka.keystore.pem"), l.properties["ssl.keystore.location"].value) {
+		l.putDefault("ssl.key.location", l.bitnamiCertificate("keystore.key"), store)
 	}
 	if l.properties["ssl.truststore.certificates"].value == "" {
 		trusted := cmp.Or(l.given.Env("KAFKA_TLS_TRUSTSTORE_FILE"), l.bitnamiCertificate("truststore."+kind))
 		l.putDefault("ssl.truststore.location", trusted, trusted)
 	}
+	// That image also requires certificates if a setting names the key store. It adds nothing to its mounted config
+	// file, and does not start without a trust store.
+	trusts := l.properties["ssl.truststore.location"].value+l.properties["ssl.truststore.certificates"].value != ""
+	if trusts && l.s.ConfigFile != l.bitnamiPaths("server.properties")[0] &&
+		slices.ContainsFunc(listeners, func(name string) bool { return SecurityProtocol(l.protocolOf(name)) == SSL }) {
+		l.putDefault(keyClientAuth, "required", store)
+	}
+	if l.properties[keyClientAuth].origin == store {
+		l.notice(slog.LevelInfo, "SSL listeners require client certificates by default, as in Bitnami's image",
+			slog.String(AdviceKey, "to admit clients without one, set KAFKA_TLS_CLIENT_AUTH=none"))
+	}
 }
 
 const keyClientAuth = "ssl.client.auth"
 
-// bitnamiClientAuth applies the variables for client certificates, wherever the key store is.
+// bitnamiClientAuth applies the variables for client certificates, wherever the key store is. Only
+// "required" overrides a config file or counts outside the image, so that a stray variable lets nobody in.
 func (l *loader) bitnamiClientAuth(listeners []string) {
 	put := func(key, variable string) {
-		if l.s.InImage {
-			l.putDefault(key, l.bitnamiValue(variable), variable)
-		} else if l.given.Env(variable) != "" {
+		switch value := strings.TrimSpace(l.bitnamiValue(variable)); {
+		case strings.EqualFold(value, "required") && l.properties[key].rank <= rankFile:
+			l.put(key, setting{value, variable, rankKafkaEnv})
+		case l.s.InImage:
+			l.putDefault(key, value, variable)
+		case value != "":
 			l.notice(slog.LevelWarn, "ignoring variable outside the container image", slog.String("setting", variable),
 				slog.String(AdviceKey, "set "+key))
 		}
@@ -122,33 +134,6 @@ func (l *loader) bitnamiClientAuth(listeners []string) {
 	for _, name := range listeners {
 		put(listenerPrefix+strings.ToLower(name)+"."+keyClientAuth, "KAFKA_TLS_"+name+"_CLIENT_AUTH")
 	}
-}
-
-// checkBitnamiClientAuth handles settings that name a key store beside Bitnami's, and leave ssl.client.auth open. That
-// image then requires certificates, and earlier releases did not. A later start could not tell which of them a node
-// followed, so a new node must be told.
-func (l *loader) checkBitnamiClientAuth() {
-	if l.s.ConfigFile == l.bitnamiPaths("server.properties")[0] { // that image adds nothing to this file
-		return
-	}
-	listeners, _ := l.s.Listeners() // checkListeners reports an error
-	if l.properties[keyClientAuth].value != "" || !slices.ContainsFunc(listeners, func(x Listener) bool {
-		return x.Protocol == SSL && !x.Setting(keyClientAuth).Scoped()
-	}) {
-		return
-	}
-	store, _ := l.bitnamiKeyStore()
-	if store == "" {
-		return
-	}
-	const advice = "set KAFKA_TLS_CLIENT_AUTH to required or none"
-	if used, _ := l.holdsData(l.s.DataDir); !used {
-		l.fail("%s is not set; with %s, Bitnami's image requires client certificates and Kafka's default does not; %s",
-			keyClientAuth, store, advice)
-		return
-	}
-	l.notice(slog.LevelWarn, "client certificates are not required by default, unlike in Bitnami's image",
-		slog.String("setting", keyClientAuth), slog.String(AdviceKey, advice))
 }
 
 // bitnamiJAASFile adds a mounted JAAS file to KAFKA_OPTS, unless that names one.
@@ -201,12 +186,15 @@ func (l *loader) bitnamiUsers(listeners []string) {
 		return
 	}
 	l.addSource([]string{origin})
-	l.putDefault(keyMechanism, bitnamiMechanisms, origin)
+	mechanisms := cmp.Or(l.properties[keyMechanism].value, bitnamiMechanisms)
+	if len(listeners) > 0 {
+		l.putDefault(keyMechanism, mechanisms, origin)
+	}
 	module := "org.apache.kafka.common.security.plain.PlainLoginModule required"
 	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 	for _, name := range sortedKeys(logins) {
 		module += fmt.Sprintf(` user_%s="%s"`, name, escape.Replace(logins[name]))
-		if strings.Contains(l.properties[keyMechanism].value, "SCRAM") {
+		if strings.Contains(mechanisms, "SCRAM") {
 			l.s.InitialUsers += name + "=" + logins[name] + "\n"
 		}
 	}

@@ -48,7 +48,7 @@ func (l *loader) dataDir() {
 		s.DataDir = l.chooseDirectory(given, dirs)
 	}
 	if s.InImage {
-		l.warnWithoutVolume()
+		l.checkVolume(packaged)
 	}
 	// Overriding a file on the command line is deliberate. Other conflicts may come from an image or a chart.
 	deliberate := kafkaStyle.rank == rankFile && given.rank > rankEnv

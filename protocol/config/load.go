@@ -64,7 +64,6 @@ func (l *loader) load() (*Settings, error) {
 	l.objectStore()
 	l.restore()
 	l.security()
-	l.checkBitnamiClientAuth()
 	l.tiering()
 	if len(l.problems) == 0 {
 		l.ports()

@@ -53,7 +53,7 @@ func (l *loader) findConfigFile() {
 		return
 	}
 	names := append(l.bitnamiPaths("server.properties"), "/mnt/shared/config/server.properties",
-		"/opt/kafka/config/server.properties", "/etc/kafka/kafka.properties")
+		"/opt/kafka/config/server.properties", "/etc/kafka/docker/server.properties", "/etc/kafka/kafka.properties")
 	if name := l.mountedFile(names...); name != "" {
 		l.options["config"] = setting{name, "mounted config file", rankFile}
 	}
@@ -120,7 +120,25 @@ func (l *loader) findVolume(packaged string) string {
 	case len(mounted) > 1:
 		l.fail("volumes are mounted for both %s and %s; choose one with KAFKA_LOG_DIRS", mounted[0], mounted[1])
 	}
-	return cmp.Or(append(mounted, packaged)...)
+	dir := cmp.Or(append(mounted, packaged)...)
+	l.checkVolumePointer(packaged, dir)
+	return dir
+}
+
+// volumePointerName is a file in the packaged directory that names the data directory, if that is on another volume.
+// Compose hands the packaged directory's anonymous volume on to a container's replacement.
+const volumePointerName = "chronik-data-dir"
+
+// checkVolumePointer refuses to fall back to an empty directory if the node has had its data in another.
+func (l *loader) checkVolumePointer(packaged, empty string) {
+	text, err := l.given.ReadFile(path.Join(packaged, volumePointerName))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		l.fail("cannot tell which volume holds this node's data: %w", err)
+	}
+	if last := strings.TrimSpace(string(text)); last != "" && last != empty {
+		l.fail("this node's data was in %s, but it would start empty in %s; mount that volume and name it in "+
+			"log.dirs, or set CHRONIK_DATA_DIR=%[2]s to start empty", last, empty)
+	}
 }
 
 // occupied reports whether a directory may hold the data of a node or of Kafka.
@@ -149,7 +167,8 @@ func (l *loader) ignoresLogDirs(packaged string, given setting, dirs []string) b
 		return false
 	}
 	l.notice(slog.LevelWarn, "ignoring setting: its directory is not on a volume", slog.String("setting", given.origin),
-		slog.String(AdviceKey, "remove the setting, and keep the data directory on a named volume"))
+		slog.String(AdviceKey, "if the node has had a volume there, mount it; otherwise remove the setting, and keep "+
+			"the data directory on a named volume"))
 	return true
 }
 
@@ -172,10 +191,13 @@ func (l *loader) realPath(name string) string {
 	return path.Join(l.realPath(path.Dir(name)), path.Base(name))
 }
 
-// warnWithoutVolume warns if the data would be removed with the container.
-func (l *loader) warnWithoutVolume() {
+// checkVolume warns if the data would be removed with the container, and asks for a pointer to any other volume than
+// the packaged one.
+func (l *loader) checkVolume(packaged string) {
 	if l.lacksVolume(l.s.DataDir) {
 		l.notice(slog.LevelWarn, "data directory is not on a volume and will be removed with the container",
 			slog.String("dir", l.s.DataDir), slog.String(AdviceKey, "mount a volume there"))
+	} else if packaged != "" && !l.lacksVolume(packaged) && path.Clean(l.s.DataDir) != path.Clean(packaged) {
+		l.s.VolumePointer = path.Join(packaged, volumePointerName)
 	}
 }

@@ -41,6 +41,7 @@ func TestMountedVolumes(t *testing.T) {
 	const (
 		apache, bitnami = "/var/lib/kafka/data", "/bitnami/kafka/data"
 		released, file  = " /data/format.json", "/mnt/shared/config/server.properties=log.dirs=/a"
+		pointer         = "/data/chronik-data-dir=/a"
 	)
 	for _, c := range []struct {
 		env, mounts, files string
@@ -70,8 +71,17 @@ func TestMountedVolumes(t *testing.T) {
 		{"KAFKA_LOG_DIRS=/a", "/a " + apache, apache + "/meta.properties", "/a", ""},
 		{"KAFKA_LOG_DIRS=/a", "/a", "/a/format.json" + released, "", "both /a and /data"},
 		{"KAFKA_LOG_DIRS=/var/run/kafka/logs", "/run/kafka", "", "/var/run/kafka/logs", ""},
+		{"KAFKA_LOG_DIRS=/a", "", pointer, "", "data was in /a|mount|CHRONIK_DATA_DIR=/data"},
+		{"", "", pointer, "", "data was in /a"},
+		{"KAFKA_LOG_DIRS=/a", apache, pointer, "", "data was in /a"},
+		{"KAFKA_LOG_DIRS=/a", "/a", pointer, "/a", ""},
+		{"KAFKA_LOG_DIRS=/b", "/b", pointer, "/b", ""},
+		{"", apache, "/data/chronik-data-dir=" + apache, apache, ""},
+		{"", apache, pointer + " " + apache + "/format.json", apache, ""},
+		{"CHRONIK_DATA_DIR=/data", "", pointer, "/data", ""},
 		{"CHRONIK_DATA_DIR=/a", "", "", "/a", "removed with the container"},
 		{"", "/a", file, "/a", ""},
+		{"", "/a", "/etc/kafka/docker/server.properties=log.dirs=/a", "/a", ""},
 		{"CHRONIK_CONFIG=/own", "/a", file + " /own=num.partitions=2", "/data", ""},
 		{"", "", "/mnt/shared/config=!", "", "cannot read mounted settings"},
 		{"CHRONIK_IN_IMAGE=", apache, file, "/data", ""},
@@ -95,19 +105,25 @@ func TestBitnamiClientAuth(t *testing.T) {
 		store = "/opt/bitnami/kafka/config/certs/kafka.keystore.jks"
 		named = "KAFKA_CFG_SSL_KEYSTORE_LOCATION=" + store + " "
 		other = "KAFKA_CFG_SSL_KEYSTORE_LOCATION=/key "
+		file  = "/opt/bitnami/kafka/config/server.properties=ssl.client.auth="
 	)
 	for _, c := range []struct{ env, files, want, words string }{ // want "": refused
 		{"", store, "required", ""},
 		{"KAFKA_TLS_CLIENT_AUTH=none", store, "none", ""},
-		{named, store, "", "set KAFKA_TLS_CLIENT_AUTH"},
-		{named, store + " /data/format.json", "none", "not required by default"},
+		{named, store, "required", ""},
+		{named, store + " /data/format.json", "required", ""},
+		{named + "KAFKA_CFG_SSL_TRUSTSTORE_LOCATION=", store, "none", ""},
+		{named + "KAFKA_CFG_SSL_CLIENT_AUTH=none", store, "none", ""},
+		{other + "KAFKA_TLS_CLIENT_AUTH=required", file + "none", "required", ""},
+		{other + "KAFKA_TLS_CLIENT_AUTH=none", file + "required", "required", ""},
 		{named, store + " /bitnami/kafka/config/server.properties=num.partitions=2", "none", ""},
 		{named + "KAFKA_TLS_CLIENT_AUTH=none", store, "none", ""},
 		{named + "KAFKA_TLS_SSL_CLIENT_AUTH=required", store, "required", ""},
 		{named + "KAFKA_CFG_LISTENERS=SASL_SSL://:9092 KAFKA_CLIENT_PASSWORDS=p", store, "none", ""},
 		{other, "", "none", ""},
 		{other + "KAFKA_TLS_CLIENT_AUTH=required", "", "required", ""},
-		{other + "KAFKA_TLS_CLIENT_AUTH=required CHRONIK_IN_IMAGE=", "", "none", "outside the container image"},
+		{other + "KAFKA_TLS_CLIENT_AUTH=required CHRONIK_IN_IMAGE=", "", "required", ""},
+		{other + "KAFKA_TLS_CLIENT_AUTH=true CHRONIK_IN_IMAGE=", "", "none", "outside the container image"},
 	} {
 		s, err := Load(inImage("KAFKA_CFG_LISTENERS=SSL://:9092 KAFKA_CFG_SSL_TRUSTSTORE_LOCATION=/ca "+c.env, "", c.files))
 		var got, text string
@@ -150,6 +166,11 @@ func TestBitnamiSecrets(t *testing.T) {
 	s, _ = mustLoad(t, inImage(listener+"KAFKA_CLIENT_USERS=user", "", files))
 	if s.InitialUsers+s.Kafka[jaas] != "" {
 		t.Error("a user without a password was defined")
+	}
+	s, _ = mustLoad(t, inImage(users+"KAFKA_NODE_ID=1 KAFKA_PROCESS_ROLES=controller KAFKA_LISTENERS=C://:9093 "+
+		"KAFKA_CONTROLLER_LISTENER_NAMES=C KAFKA_CONTROLLER_QUORUM_VOTERS=1@c:9093", "", files))
+	if s.InitialUsers != "a=x\"y\nb=z\n" {
+		t.Errorf("initial users of a controller: %q", s.InitialUsers)
 	}
 	for _, env := range []string{"KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS=hunter2",
 		"KAFKA_CLIENT_USERS=a=b KAFKA_CLIENT_PASSWORDS=hunter2", "KAFKA_CLIENT_PASSWORDS_FILE=/missing"} {

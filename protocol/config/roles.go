@@ -53,10 +53,12 @@ func (l *loader) brokerDefaults() {
 	if s.Bootstrap {
 		l.fail("%s: only controllers bootstrap this cluster; remove it", l.option("bootstrap").origin)
 	}
-	if users := l.option("initial-users-file"); users.rank > 0 || s.InitialUsers != "" {
+	if users := l.option("initial-users-file"); users.rank > 0 {
 		l.notice(slog.LevelWarn, "setting creates no SCRAM users on a broker that joins",
-			slog.String("setting", cmp.Or(users.origin, "KAFKA_CLIENT_USERS")),
+			slog.String("setting", users.origin),
 			slog.String(AdviceKey, "give --initial-users-file to the controllers at their first start"))
+	} else if s.InitialUsers != "" { // the broker needs the variable for PLAIN
+		l.notice(slog.LevelInfo, "SCRAM users come from KAFKA_CLIENT_USERS of the controllers, at their first start")
 	}
 	all, err := s.Listeners()
 	if err != nil || l.rank("raft-addr") > 0 {

@@ -58,6 +58,8 @@ type Settings struct {
 
 	// InImage is set in the container image.
 	InImage bool
+	// VolumePointer is a file in which a node that has started records DataDir, or "".
+	VolumePointer string
 	// InitialUsers has the lines of an InitialUsersFile, from variables. A file has precedence.
 	InitialUsers string
 

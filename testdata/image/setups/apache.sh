@@ -20,7 +20,7 @@ is "$(inside first 'id -u')" 65532
 produce first
 crash first
 
-run second "${service[@]}" -- /etc/kafka/docker/run
+run second "${service[@]}" --entrypoint /__cacert_entrypoint.sh -- /etc/kafka/docker/run
 healthy second "$check"
 consume second
 stop second

@@ -83,6 +83,7 @@ func Serve(c *cli.Context, mode config.Mode) error {
 	} else if err != nil {
 		return refusal(err, s)
 	}
+	writeVolumePointer(s, log)
 	n.banner(c.App.Writer, time.Since(began))
 	<-signals.Done()
 	stop() // a second Ctrl-C ends the process at once
