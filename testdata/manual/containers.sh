@@ -45,4 +45,6 @@ eventually() {
 # prints N PATTERN COMMAND... succeeds if exactly N lines of a command's output match an extended regular expression.
 prints() { [ "$("${@:3}" | grep -cE "$2")" = "$1" ]; }
 
+fails() { ! "$@"; }
+
 container 100 client

@@ -18,5 +18,3 @@ done
 openssl s_server -quiet -WWW -accept 10.0.0.254:6443 -cert secrets/tls/tls.crt -key secrets/tls/tls.key &
 echo 10.0.0.254 bucket.s3.test >>"$hosts"
 rclone serve s3 buckets --addr 10.0.0.254:9000 --auth-key test-key-id,test-secret-key --force-path-style=false --config '' &
-
-fails() { ! "$@"; }
