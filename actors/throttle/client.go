@@ -33,6 +33,7 @@ type Client struct {
 
 	quotas     *Quotas       // of the last request; nil if the cluster has none
 	mutedUntil time.Duration // monotonic
+	served     bool          // a request has started or been answered in this turn
 	address    string
 	admitted   bool    // address is counted in Shared.byAddress
 	listener   *string // counted in Shared.byListener; may be nil
@@ -85,6 +86,7 @@ func (c *Client) burst() time.Duration { return c.config().Access.Window.Burst()
 // BeginTurn and EndTurn enclose the handling of a message by the connection actor, which is the time that
 // request_percentage limits.
 func (c *Client) BeginTurn() {
+	c.served = false
 	if c.quotas != nil && c.quotas.request.Rate != 0 {
 		c.quotas.since = c.clock.Monotonic()
 	}
@@ -103,6 +105,9 @@ func (c *Client) EndTurn() {
 	if excess := debt - time.Duration(w.Count)*w.Size; excess > 0 {
 		meters.Charge(l, -excess.Seconds()*l.Rate, now, w.Burst())
 	}
-	c.mute(now, min(debt, w.Size))
+	// Other turns, such as that of the timer which ends a pause, would extend the pause without end.
+	if c.served {
+		c.mute(now, min(debt, w.Size))
+	}
 	c.quotas.since = now
 }

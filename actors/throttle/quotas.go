@@ -30,6 +30,7 @@ func (c *Client) Find(principal, clientID string) *Quotas {
 		c.quotas = &Quotas{c, im.Index, principal, clientID, find(quota.Produce), find(quota.Consume),
 			find(quota.Request), find(quota.Mutation), c.clock.Monotonic()}
 	}
+	c.served = true
 	return c.quotas
 }
 
@@ -66,6 +67,7 @@ func (q *Quotas) ThrottleMillis() int32 {
 	if q == nil {
 		return 0
 	}
+	q.client.served = true
 	q.client.EndTurn()
 	return int32((q.client.Muted() + time.Millisecond - 1) / time.Millisecond)
 }

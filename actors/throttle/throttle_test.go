@@ -126,3 +126,22 @@ func TestConnectionRateOfOneListener(t *testing.T) {
 		t.Error("only the flooded listener should refuse connections")
 	}
 }
+
+func TestWaitingDoesNotExtendARequestPause(t *testing.T) {
+	t.Parallel()
+	r := newRig(perUser(quota.Request, 0.001))
+	c := r.connect()
+	q := c.Find("User:a", "")
+	r.now += time.Second
+	if got := q.ThrottleMillis(); got != 1000 {
+		t.Fatalf("throttled for %d ms", got)
+	}
+	for range 2 {
+		r.now += time.Second / 2
+		c.BeginTurn()
+		c.EndTurn()
+	}
+	if left := c.Muted(); left > 0 {
+		t.Errorf("still muted for %v", left)
+	}
+}
