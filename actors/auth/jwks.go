@@ -15,6 +15,8 @@ import (
 	"chronik/protocol/keystore"
 )
 
+const usableKeys = "a key is skipped if it is malformed, its use is not sig, or its key_ops lack verify"
+
 // parseKeySet returns the public signing keys of a JWKS. Keys of unknown types are skipped.
 func parseKeySet(data []byte) (keys []jose.JSONWebKey, err error) {
 	var set struct {
@@ -29,7 +31,7 @@ func parseKeySet(data []byte) (keys []jose.JSONWebKey, err error) {
 		}
 	}
 	if len(keys) == 0 {
-		return nil, errors.New("the key set has no public signing key")
+		return nil, errors.New("the key set has no public signing key; " + usableKeys)
 	}
 	return keys, nil
 }
@@ -73,6 +75,9 @@ func parseKey(raw []byte) (k jose.JSONWebKey, ok bool) {
 	}
 	if in.Use != "" && in.Use != "sig" || in.Ops != nil && !slices.Contains(in.Ops, "verify") {
 		return k, false
+	}
+	if in.Kty == "RSA" {
+		in.Crv = ""
 	}
 	size := coordinateSizes[in.Crv]
 	if size > 0 && len(in.X) == 0 || size == 0 && (len(in.N) == 0 || len(in.E) == 0) {

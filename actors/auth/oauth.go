@@ -1,7 +1,7 @@
 package auth
 
 import (
-	"crypto/rsa"
+	"cmp"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
@@ -24,7 +24,7 @@ import (
 // maxSigningKeys bounds the signatures that are tried for a token without a key id.
 const maxSigningKeys = 64
 
-// minRSABits is what Kafka requires. Shorter keys get only a warning, since an upgrade must not lock clients out.
+// minRSABits is what Kafka requires. Shorter keys stay in the key set, so that a refusal can name the cause.
 const minRSABits = 2048
 
 // signatures are the algorithms of public keys. A token that is unsigned, or signed with a shared secret, is refused.
@@ -37,6 +37,7 @@ type tokenVerifier struct {
 	issuer   string
 	audience []string
 	claim    string // with the user name
+	scope    string // the name of the claim
 	skew     time.Duration
 
 	url            *url.URL
@@ -64,7 +65,7 @@ func (s *Service) oauth(l *Listener) (*mechanism, error) {
 		s.env.Log.Warn("a claim of OAuth tokens is not verified", "listener", l.Name, "setting", optOut.Name)
 	}
 	v := &tokenVerifier{env: s.env, issuer: issuer.Value, audience: audience.List(),
-		claim: setting("sub.claim.name").Value}
+		claim: setting("sub.claim.name").Value, scope: setting("scope.claim.name").Value}
 	skew, err := setting("clock.skew.seconds").Int()
 	refresh, err2 := milliseconds(setting("jwks.endpoint.refresh.ms"))
 	pause, err3 := milliseconds(setting("jwks.endpoint.retry.backoff.max.ms"))
@@ -126,9 +127,8 @@ func (v *tokenVerifier) fetch() error {
 		return err
 	}
 	for _, k := range keys {
-		if public, ok := k.Key.(*rsa.PublicKey); ok && public.N.BitLen() < minRSABits {
-			v.env.Log.Warn("weak RSA signing key; replace it at the provider", "url", v.url.Redacted(), "kid", k.KeyID,
-				"bits", public.N.BitLen())
+		if err := checkKeySize(k); err != nil {
+			v.env.Log.Warn("weak RSA signing key; its tokens are refused", "url", v.url.Redacted(), "error", err)
 		}
 	}
 	v.keys, v.fetched = keys, v.tried
@@ -151,7 +151,7 @@ func (v *tokenVerifier) candidates(h jose.Header) ([]jose.JSONWebKey, error) {
 	case len(keys) > 0:
 		return keys, nil
 	case fresh:
-		return nil, fmt.Errorf("the provider has no signing key %.64q", h.KeyID)
+		return nil, fmt.Errorf("the provider has no signing key %.64q; %s", h.KeyID, usableKeys)
 	}
 	return nil, fmt.Errorf("%w: signing key %.64q is not known yet", errUnavailable, h.KeyID)
 }
@@ -183,15 +183,21 @@ func (v *tokenVerifier) verify(text string) Outcome {
 	}
 	var claims jwt.Claims
 	var all map[string]json.RawMessage
-	if !slices.ContainsFunc(keys, func(k jose.JSONWebKey) bool {
-		return (k.Algorithm == "" || k.Algorithm == header.Algorithm) && token.Claims(k.Key, &claims, &all) == nil
-	}) {
+	signer := slices.IndexFunc(keys, func(k jose.JSONWebKey) bool {
+		// As in Kafka, a key's algorithm only serves to choose among several keys.
+		fits := len(keys) == 1 || k.Algorithm == "" || k.Algorithm == header.Algorithm
+		return fits && token.Claims(k.Key, &claims, &all) == nil
+	})
+	if signer < 0 {
 		return Outcome{Err: errors.New("the token has a wrong signature, or malformed claims")}
 	}
+	malformed := cmp.Or(checkKeySize(keys[signer]), checkContentType(header), checkLifetime(&claims),
+		checkScopes(v.scope, all[v.scope]))
+	claims.IssuedAt = nil // Kafka does not compare it with the clock
 	var o Outcome
 	now := v.env.Clock.Now()
 	switch err := claims.ValidateWithLeeway(jwt.Expected{Issuer: v.issuer, AnyAudience: v.audience, Time: now}, v.skew); {
-	case json.Unmarshal(all[v.claim], &o.User) != nil || sasl.CheckUserName(o.User) != nil:
+	case json.Unmarshal(all[v.claim], &o.User) != nil || sasl.CheckUserName(o.User) != nil || trim(o.User) == "":
 		o.Err = fmt.Errorf("the token's claim %q is not a user name", v.claim)
 	case errors.Is(err, jwt.ErrInvalidIssuer):
 		o.Err = fmt.Errorf("the token's issuer is %q, but %q is expected", claims.Issuer, v.issuer)
@@ -199,8 +205,8 @@ func (v *tokenVerifier) verify(text string) Outcome {
 		o.Err = fmt.Errorf("the token's audience is %q, but one of %q is expected", []string(claims.Audience), v.audience)
 	case err != nil:
 		o.Err = err
-	case claims.Expiry == nil:
-		o.Err = errors.New("the token has no expiry")
+	case malformed != nil:
+		o.Err = malformed
 	default:
 		if o.Done, o.Expiry = true, claims.Expiry.Time(); !o.Expiry.After(now) {
 			o.Expiry = o.Expiry.Add(v.skew)

@@ -37,7 +37,8 @@ func keySet(k jose.JSONWebKey) []byte {
 // tokenOf returns a valid token, after change has changed its claims.
 func tokenOf(k jose.JSONWebKey, change func(*jwt.Claims)) string {
 	claims := jwt.Claims{Issuer: "idp", Subject: "ann", Audience: []string{"x", "chronik"},
-		Expiry: jwt.NewNumericDate(time.Now().Add(time.Hour))}
+		IssuedAt: jwt.NewNumericDate(time.Now()),
+		Expiry:   jwt.NewNumericDate(time.Now().Add(time.Hour))}
 	if change != nil {
 		change(&claims)
 	}

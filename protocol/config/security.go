@@ -80,6 +80,8 @@ var securityRows = []row{
 		doc: "Accept tokens with any iss claim, or none, if no issuer is expected."},
 	{name: "sasl.oauthbearer.sub.claim.name", typ: TypeString, def: "sub", atStart: true, own: true,
 		doc: "The claim that has the user name."},
+	{name: "sasl.oauthbearer.scope.claim.name", typ: TypeString, def: "scope", atStart: true, own: true,
+		doc: "The claim whose scopes must be distinct and not empty. Scopes grant nothing; ACLs do."},
 	{name: "sasl.oauthbearer.clock.skew.seconds", typ: TypeInt, def: "30", atStart: true, own: true,
 		check: atLeast(0),
 		doc:   "By how much the provider's clock may differ."},

@@ -17,9 +17,6 @@ var securityNoEffect = []noEffectGroup{
 	{"Random numbers come from the operating system.", []row{
 		{name: "ssl.secure.random.implementation", typ: TypeString, none: true, update: perBroker},
 	}},
-	{"Scopes grant nothing; ACLs do.", []row{
-		{name: "sasl.oauthbearer.scope.claim.name", typ: TypeString, def: "scope"},
-	}},
 	{"Fetches are spaced by sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms alone.", []row{
 		{name: "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", typ: TypeLong, def: "100"},
 	}},

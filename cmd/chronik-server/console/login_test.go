@@ -28,7 +28,8 @@ func TestLoginWithOAuthToken(t *testing.T) {
 		signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: key}, nil)
 		check(t, err)
 		token, err := jwt.Signed(signer).Claims(jwt.Claims{Issuer: "idp", Subject: user, Audience: []string{"kafka"},
-			Expiry: jwt.NewNumericDate(time.Now().Add(valid))}).Serialize()
+			IssuedAt: jwt.NewNumericDate(time.Now()),
+			Expiry:   jwt.NewNumericDate(time.Now().Add(valid))}).Serialize()
 		check(t, err)
 		return token
 	}

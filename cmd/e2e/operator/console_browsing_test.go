@@ -72,7 +72,8 @@ func (b *browser) logInWithToken() {
 		b.t.Fatal(err)
 	}
 	token, err := jwt.Signed(signer).Claims(jwt.Claims{Issuer: "idp", Subject: "ann", Audience: []string{"kafka"},
-		Expiry: jwt.NewNumericDate(time.Now().Add(time.Hour))}).Serialize()
+		IssuedAt: jwt.NewNumericDate(time.Now()),
+		Expiry:   jwt.NewNumericDate(time.Now().Add(time.Hour))}).Serialize()
 	if err != nil {
 		b.t.Fatal(err)
 	}
