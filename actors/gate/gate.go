@@ -128,7 +128,15 @@ func (g *Gate) sees(s Subject, p Permission, name string) bool {
 
 func (g *Gate) decide(im *cluster.Image, s Subject, p Permission, name string) acl.Decision {
 	r := acl.Request{Principal: s.Principal, Host: s.Host, Operation: p.Operation, Resource: p.Resource, Name: name}
-	return g.Config().Access.Policy.Decide(im.Rules().ACLs, r)
+	policy := g.policy(im)
+	return policy.Decide(im.Rules().ACLs, r)
+}
+
+// policy ignores ranges below level 4. Older releases store them without matching them, and all nodes must agree.
+func (g *Gate) policy(im *cluster.Image) acl.Policy {
+	p := g.Config().Access.Policy
+	p.IgnoreRanges = !im.AtLeast(cluster.Level4)
+	return p
 }
 
 // judge decides, and records a denial or, during an observation, the need.

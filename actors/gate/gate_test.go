@@ -156,3 +156,18 @@ func TestUnlistedCommandIsRecordedWithoutItsBody(t *testing.T) {
 		t.Errorf("%+v", r.events)
 	}
 }
+
+func TestRangesMatchFromLevel4(t *testing.T) {
+	t.Parallel()
+	for host, matches := range map[string]bool{"192.0.2.0/24": true, "192.0.2.128/25": false, "::/0": false} {
+		for _, level := range []cluster.FeatureLevel{cluster.Level3, cluster.Level4} {
+			a := allow(read, "t")
+			a.Host = host
+			r := newRig(cluster.Access{ACLs: (*acl.Set)(nil).With(a)})
+			r.gate.View.Image().Levels = map[string]int16{cluster.ChronikVersion: int16(level)}
+			if err := r.gate.Authorize(alice, read, "t"); (err == nil) != (matches && level == cluster.Level4) {
+				t.Errorf("%s at level %d: %v", host, level, err)
+			}
+		}
+	}
+}

@@ -75,7 +75,9 @@ func (g *Grant) Has(p Permission, name string) bool {
 // HasAny reports whether the ACLs grant a permission on at least one resource.
 func (g *Grant) HasAny(p Permission) bool {
 	r := acl.Request{Principal: g.subject.Principal, Host: g.subject.Host, Operation: p.Operation, Resource: p.Resource}
-	return g.gate.Config().Access.Policy.AllowsAny(g.gate.View.Image().Rules().ACLs, r)
+	im := g.gate.View.Image()
+	policy := g.gate.policy(im)
+	return policy.AllowsAny(im.Rules().ACLs, r)
 }
 
 // AuthorizedOperations narrows an authorized-operations field (KIP-430) to what the ACLs allow.

@@ -109,8 +109,10 @@ func (a ACL) Covers(name string) bool {
 }
 
 // applies reports whether the ACL is about the request's principal, host and operation.
-func (a *ACL) applies(r *Request) bool {
+func (a *ACL) applies(r *Request, p *Policy) bool {
 	switch {
+	case p.IgnoreRanges && a.HasRange():
+		return false
 	case a.Principal != r.Principal && a.Principal != Everyone:
 		return false
 	case a.Permission == Allow && !a.Operation.Implies(r.Operation):
@@ -118,7 +120,12 @@ func (a *ACL) applies(r *Request) bool {
 	case a.Permission == Deny && a.Operation != r.Operation && a.Operation != All:
 		return false
 	}
-	return a.Host == Wildcard || sameHost(a.Host, r.Host) || a.HasRange() && inRange(a.Host, r.Host)
+	return a.MatchesHost(r.Host)
+}
+
+// MatchesHost reports whether the ACL's host includes an address.
+func (a *ACL) MatchesHost(host string) bool {
+	return a.Host == Wildcard || sameHost(a.Host, host) || a.HasRange() && inRange(a.Host, host)
 }
 
 func inRange(cidr, host string) bool {

@@ -13,6 +13,8 @@ type Policy struct {
 	// Migrating is a principal that may do everything but gain lasting rights, or "". It stands for the clients that
 	// have yet to move to TLS while a cluster is being secured.
 	Migrating string
+	// IgnoreRanges makes ACLs for a range of addresses match no client.
+	IgnoreRanges bool
 }
 
 // Anonymous is the principal of clients that have not authenticated.
@@ -59,7 +61,7 @@ func (p *Policy) Decide(s *Set, r Request) Decision {
 			at := sort.Search(len(acls), func(i int) bool { return acls[i].Principal >= principal })
 			for ; at < len(acls) && acls[at].Principal == principal; at++ {
 				switch a := &acls[at]; {
-				case !a.applies(&r):
+				case !a.applies(&r, p):
 				case a.Permission == Deny:
 					return Decision{Reason: ByACL, Rule: a}
 				case allow == nil:
@@ -92,7 +94,7 @@ func (p *Policy) AllowsAny(s *Set, r Request) bool {
 	all := s.All()
 	for i := range all {
 		a := &all[i]
-		if a.Resource != r.Resource || a.Permission != Allow || !a.applies(&r) {
+		if a.Resource != r.Resource || a.Permission != Allow || !a.applies(&r, p) {
 			continue
 		}
 		if a.Pattern == Literal && allowed(a.Name) || a.Pattern == Prefixed && allowed(a.Name+fresh) {

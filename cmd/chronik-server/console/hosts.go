@@ -64,16 +64,17 @@ func gainedRight(rules []acl.ACL, principal string, browser netip.Addr, local fu
 		if a.Host == acl.Wildcard || a.Principal != principal && a.Principal != acl.Everyone {
 			continue
 		}
-		host, err := netip.ParseAddr(a.Host)
+		first, _, _ := strings.Cut(a.Host, "/")
+		host, err := netip.ParseAddr(first)
 		if err != nil {
 			continue // matches no client
 		}
 		if own == nil {
 			own = local()
 		}
-		host = bare(host)
-		isBrowser := host == bare(browser)
-		isNode := own == nil || host.IsLoopback() || slices.Contains(own, host)
+		matches := func(x netip.Addr) bool { return a.MatchesHost(x.String()) }
+		isBrowser := matches(browser)
+		isNode := own == nil || host.IsLoopback() || slices.ContainsFunc(own, matches)
 		if a.Permission == acl.Deny && isBrowser || a.Permission == acl.Allow && isNode && !isBrowser {
 			return &rules[i]
 		}

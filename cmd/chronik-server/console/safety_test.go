@@ -155,6 +155,9 @@ func TestGainedRight(t *testing.T) {
 		{acl.Allow, "User:a", "192.0.2.9", "192.0.2.7", false},
 		{acl.Allow, "User:a", "127.0.0.1", "::ffff:127.0.0.1", false},
 		{acl.Deny, "User:a", "0:0:0:0:0:0:0:1", "::1", true},
+		{acl.Deny, "User:a", "192.0.2.4/30", "192.0.2.7", true},
+		{acl.Allow, "User:a", "192.0.2.0/30", "192.0.2.7", true},
+		{acl.Allow, "User:a", "192.0.2.0/24", "192.0.2.7", false},
 		{acl.Deny, "User:a", "192.0.2.9", "192.0.2.7", false},
 	} {
 		rules := []acl.ACL{{Permission: c.permission, Principal: c.principal, Host: c.host}}

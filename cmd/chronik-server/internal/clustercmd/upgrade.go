@@ -3,12 +3,16 @@ package clustercmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/actors/cluster"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/acl"
 )
 
 func upgradeCommand() command.Command {
@@ -95,6 +99,9 @@ func raiseLevel(r *command.Run, v *admin.View, result *upgradeResult) error {
 	case v.Quorum.Err != nil:
 		return fmt.Errorf("cannot raise the feature level: metadata quorum: %w", v.Quorum.Err)
 	}
+	if level >= cluster.Level2 && level < cluster.Level4 && lowest >= cluster.Level4 {
+		warnOfRanges(r)
+	}
 	dryRun := r.CLI.Bool("dry-run")
 	if !dryRun {
 		if err := r.Confirm(fmt.Sprintf("irreversibly raise the feature level to %d", lowest)); err != nil {
@@ -115,6 +122,22 @@ func raiseLevel(r *command.Run, v *admin.View, result *upgradeResult) error {
 	}
 	r.Say("raised the cluster feature level to %d", lowest)
 	return nil
+}
+
+// warnOfRanges lists the ACLs that an older release stored without effect.
+func warnOfRanges(r *command.Run) {
+	acls, err := command.Query(r, func(ctx context.Context) ([]acl.ACL, error) {
+		return r.Client.ACLs(ctx, acl.Filter{Resource: acl.AnyResource, Pattern: acl.AnyPattern,
+			Operation: acl.AnyOperation, Permission: acl.AnyPermission})
+	})
+	if err != nil && !errors.Is(err, kerr.SecurityDisabled) {
+		r.Note("warning: any ACLs for address ranges take effect at level 4: %v", err)
+	}
+	for _, a := range acls {
+		if a.HasRange() && a.Validate() == nil {
+			r.Note("warning: this ACL takes effect at level 4; delete it if it is unwanted: %v", a)
+		}
+	}
 }
 
 func versionOf(r *command.Run, n *admin.NodeView) (admin.NodeVersion, error) {
