@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -114,18 +116,25 @@ func (x ConfigChange) operations() (out []kadm.AlterConfig) {
 
 // visible reports whether configs show the change, which was made at the given source.
 func (x ConfigChange) visible(configs []Config, source string) bool {
-	missing := len(x.Set)
+	missing := maps.Clone(x.Set)
+	maps.DeleteFunc(missing, func(name, _ string) bool { return reloadsStore(name) })
 	for _, c := range configs {
 		if c.Source != source {
 			continue
 		}
 		if value, ok := x.Set[c.Name]; ok && (c.Sensitive || deref(c.Value) == value) {
-			missing--
+			delete(missing, c.Name)
 		} else if slices.Contains(x.Delete, c.Name) {
 			return false
 		}
 	}
-	return missing == 0
+	return len(missing) == 0
+}
+
+// reloadsStore reports whether setting a config only reloads a listener's store, so that it never becomes visible.
+func reloadsStore(name string) bool {
+	return strings.HasPrefix(name, "listener.name.") &&
+		(strings.Contains(name, ".ssl.key") || strings.Contains(name, ".ssl.truststore."))
 }
 
 func alterError(results kadm.AlterConfigsResponses, err error) error {
