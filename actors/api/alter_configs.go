@@ -83,6 +83,7 @@ func (c *Call) alter(want []message.AlterResource, validateOnly bool, then func(
 		case r.Type == resourceBrokerLogger:
 			out[i].Code, out[i].Message = c.alterLogger(r, validateOnly)
 		default:
+			r.User = c.Client.user
 			pass.Resources = append(pass.Resources, *r)
 			place = append(place, i)
 		}

@@ -42,6 +42,7 @@ func getTelemetrySubscriptions(c *Call) {
 // software of a client that did not report it is "unknown".
 func (c *Call) telemetryClient() message.TelemetryClient {
 	out := message.TelemetryClient{ID: c.Header.ClientID, SoftwareName: "unknown", SoftwareVersion: "unknown", Address: strings.TrimPrefix(c.Client.Host, "/"), Port: c.Client.Port}
+	out.User = c.Client.user
 	if name, version, ok := strings.Cut(c.Client.Software, " "); ok {
 		out.SoftwareName, out.SoftwareVersion = name, version
 	}

@@ -20,6 +20,9 @@ type Image struct {
 	DeletedNames map[string]wal.Index
 	// BrokerConfigs holds dynamic broker configs: key "" is the cluster-wide default, else the node id in decimal.
 	BrokerConfigs map[string]map[string]string
+	// ConfigCreators holds the users against whose shares the configs of groups and client metrics count, by
+	// "TYPE/NAME" with Kafka's number for the resource type. It needs feature level 4.
+	ConfigCreators map[string]string
 	// GroupConfigs holds the configs of consumer groups, by group id.
 	GroupConfigs map[string]map[string]string
 	// ClientMetrics holds the subscriptions to clients' metrics, by name.

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+
+	"chronik/actors/budget"
 )
 
 // One in busyShare connections may run a request to a service that is not Public.
@@ -15,10 +17,11 @@ const busyShare = 4
 // httpConnections bounds the connections of the HTTP port. At the limit, the one that has been quiet for longest
 // gives way, so that a health check always gets in. Connections that an authorized request is running on stay.
 type httpConnections struct {
-	limit int
-	mu    sync.Mutex
-	open  []net.Conn // least recently used first
-	busy  map[net.Conn]bool
+	limit    int
+	mu       sync.Mutex
+	open     []net.Conn // least recently used first
+	busy     map[net.Conn]bool
+	requests budget.Pool // on the busy connections
 	// cancel ends a connection's request. net/http does not notice a close while a body is unread.
 	cancel map[net.Conn]context.CancelFunc
 }
@@ -62,14 +65,20 @@ func (h *httpConnections) changed(c net.Conn, state http.ConnState) {
 	}
 }
 
-// setBusy reports false if too many connections are busy already.
-func (h *httpConnections) setBusy(c net.Conn, busy bool) bool {
+// begin marks a connection as busy, unless too many are, in all or of this user.
+func (h *httpConnections) begin(c net.Conn, user string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !busy {
-		delete(h.busy, c)
-	} else if len(h.busy) < h.limit/busyShare {
-		h.busy[c] = true
+	if !h.requests.Take(user, 1, int64(h.limit/busyShare)) {
+		return false
 	}
-	return h.busy[c] == busy
+	h.busy[c] = true
+	return true
+}
+
+func (h *httpConnections) end(c net.Conn, user string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.requests.Add(user, -1)
+	delete(h.busy, c)
 }

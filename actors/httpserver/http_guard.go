@@ -23,11 +23,15 @@ func (n *Server) guard(next http.Handler, h *httpConnections) http.Handler {
 				return
 			}
 			c := r.Context().Value(connectionKey{}).(net.Conn)
-			if !h.setBusy(c, true) {
+			user := ""
+			if n.Auth.Authenticates() {
+				user = caller.Subject.Principal
+			}
+			if !h.begin(c, user) {
 				Refuse(w, http.StatusServiceUnavailable, "too many requests at a time; try again")
 				return
 			}
-			defer h.setBusy(c, false)
+			defer h.end(c, user)
 			r = r.WithContext(context.WithValue(r.Context(), callerKey{}, caller))
 		}
 		next.ServeHTTP(w, r)

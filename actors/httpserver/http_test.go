@@ -62,3 +62,13 @@ func TestObserversAreLimited(t *testing.T) {
 		}
 	}
 }
+
+func TestOneUserLeavesRequests(t *testing.T) {
+	h, n := newHTTPConnections(64), 0
+	for n < 64 && h.begin(&net.TCPConn{}, "greedy") {
+		n++
+	}
+	if n != 14 || !h.begin(&net.TCPConn{}, "modest") {
+		t.Errorf("no room for another user after %d requests", n)
+	}
+}

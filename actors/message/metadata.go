@@ -122,6 +122,8 @@ type (
 		Name    string        `json:"Name"`
 		Replace bool          `json:"Replace"`
 		Ops     []AlterConfig `json:"Ops"`
+		// User goes to cluster.Image.ConfigCreators. It is ignored below feature level 4.
+		User string `json:"User,omitempty"`
 	}
 	// AlterConfig is one change: Op 0 set, 1 delete, 2 append, 3 subtract (Kafka's numbers).
 	AlterConfig struct {

@@ -15,6 +15,7 @@ type TelemetryClient struct {
 	SoftwareName, SoftwareVersion string
 	Address                       string
 	Port                          int32
+	User                          string // as in budget.Pool
 }
 
 // GetTelemetrySubscriptions asks which metrics a client should push. An instance that is zero gets an id.

@@ -20,6 +20,7 @@ func draft(im *cluster.Image) *cluster.Image {
 	d.DeletedNames = maps.Clone(im.DeletedNames)
 	d.ByGroup = maps.Clone(im.ByGroup)
 	d.BrokerConfigs, d.GroupConfigs, d.ClientMetrics = maps.Clone(im.BrokerConfigs), maps.Clone(im.GroupConfigs), maps.Clone(im.ClientMetrics)
+	d.ConfigCreators = maps.Clone(im.ConfigCreators)
 	d.Levels = map[string]int16{}
 	maps.Copy(d.Levels, im.Levels)
 	return &d
@@ -117,6 +118,7 @@ func applyConfigs(d *cluster.Image, c *configsRecord) {
 		}
 		return
 	}
+	applyConfigCreator(d, c)
 	all := d.BrokerConfigs
 	switch c.Type {
 	case resourceGroup:

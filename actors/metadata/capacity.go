@@ -146,9 +146,10 @@ func (c *capacity) admitConfigs(im *cluster.Image, creator, name string, old, ne
 		for _, t := range im.Topics {
 			c.configs.add(t.Creator, configBytes(t.Name, t.Configs))
 		}
-		for _, all := range []map[string]map[string]string{im.GroupConfigs, im.ClientMetrics} {
+		for resource, all := range map[int8]map[string]map[string]string{
+			resourceGroup: im.GroupConfigs, resourceClientMetrics: im.ClientMetrics} {
 			for name, configs := range all {
-				c.configs.add("", configBytes(name, configs))
+				c.configs.add(im.ConfigCreators[creatorKey(resource, name)], configBytes(name, configs))
 			}
 		}
 	}

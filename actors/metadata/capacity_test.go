@@ -145,3 +145,31 @@ func TestCreatorNeedsLevel4(t *testing.T) {
 		t.Errorf("stored creator %q", got)
 	}
 }
+
+func TestOneUserLeavesRoomForConfigs(t *testing.T) {
+	for resource, key := range map[int8]string{
+		resourceGroup: "consumer.session.timeout.ms", resourceClientMetrics: "interval.ms"} {
+		l := leaderWithSmallNode(t)
+		alter := func(user string, n int, ops ...message.AlterConfig) bool {
+			c := message.AlterConfigs{Resources: []message.AlterResource{{Type: resource, User: user, Replace: true,
+				Name: fmt.Sprint(user, n, strings.Repeat("x", 30_000)), Ops: ops}}}
+			return l.run(message.CmdAlterConfigs, c).body.(message.AlterResults).Resources[0].Code == kerror.None
+		}
+		set := message.AlterConfig{Key: key, Value: new("50000")}
+		if !alter("early", 0, set) || l.image.ConfigCreators != nil {
+			t.Fatal("refused, or stored a creator below level 4")
+		}
+		l.image.Levels[cluster.ChronikVersion] = int16(cluster.Level4)
+		n := 0
+		for n < 40 && alter("greedy", n, set) {
+			n++
+		}
+		if n == 40 || !alter("modest", 0, set) || !alter("modest", 0) {
+			t.Errorf("%s: no room for another user after %d", key, n)
+		}
+		s, err := decodeSnapshot(makeSnapshot(l.image, birthPosition, nil).encode())
+		if err != nil || len(s.image().ConfigCreators) != n {
+			t.Errorf("%s: the snapshot does not have %d creators: %v", key, n, err)
+		}
+	}
+}

@@ -97,7 +97,8 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 		return kerror.PolicyViolation, err.Error()
 	}
 	if !maps.Equal(old, next) {
-		d.add(record{Configs: &configsRecord{Type: r.Type, Name: r.Name, Configs: next}})
+		d.add(record{Configs: &configsRecord{Type: r.Type, Name: r.Name, Configs: next,
+			Creator: configCreator(d.im, r, old)}})
 	}
 	return kerror.None, ""
 }
@@ -150,12 +151,8 @@ func checkOperation(resource int8, op *message.AlterConfig) (kerror.Code, string
 
 // admitConfigs returns why the nodes have no memory for the new configs of a resource that exists, or nil.
 func (d *decider) admitConfigs(r *message.AlterResource, old, next map[string]string) error {
-	creator := ""
-	switch r.Type {
-	case resourceBroker:
+	if r.Type == resourceBroker {
 		return nil
-	case resourceTopic:
-		creator = d.im.Topics[r.Name].Creator
 	}
-	return d.capacity.admitConfigs(d.im, creator, r.Name, old, next)
+	return d.capacity.admitConfigs(d.im, configCreator(d.im, r, old), r.Name, old, next)
 }

@@ -57,6 +57,7 @@ type configsRecord struct {
 	Type    int8              `json:"Type"`
 	Name    string            `json:"Name"`
 	Configs map[string]string `json:"Configs"`
+	Creator string            `json:"Creator,omitempty"`
 }
 
 type producersRecord struct {

@@ -34,6 +34,7 @@ type snapshot struct {
 	BrokerConfigs  map[string]map[string]string `json:"BrokerConfigs,omitempty"`
 	GroupConfigs   map[string]map[string]string `json:"GroupConfigs,omitempty"`
 	ClientMetrics  map[string]map[string]string `json:"ClientMetrics,omitempty"`
+	ConfigCreators map[string]string            `json:"ConfigCreators,omitempty"`
 	Levels         map[string]int16             `json:"Levels,omitempty"`
 	LevelsEpoch    wal.Index                    `json:"LevelsEpoch,omitempty"`
 	Retired        []wal.DirectoryID            `json:"Retired,omitempty"`
@@ -69,6 +70,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 	s := &snapshot{FormatVersion: snapshotVersion, Index: pos.Index, Term: pos.Term, ClusterID: im.ClusterID,
 		Voters: conf.GetVoters(), Learners: conf.GetLearners(), VotersOutgoing: conf.GetVotersOutgoing(), LearnersNext: conf.GetLearnersNext(), AutoLeave: conf.GetAutoLeave(),
 		BrokerConfigs: im.BrokerConfigs, GroupConfigs: im.GroupConfigs, ClientMetrics: im.ClientMetrics, Levels: im.Levels, LevelsEpoch: im.LevelsEpoch, Retired: im.Retired, NextGroup: im.NextGroup, NextReplica: im.NextReplica, NextProducer: im.NextProducer}
+	s.ConfigCreators = im.ConfigCreators
 	s.Access, s.Users = accessOf(im), im.Users.All()
 	s.RecoveredBelow, s.Origin = im.RecoveredBelow, im.Origin
 	s.Security, s.Formation = im.Security, im.Formation
@@ -129,6 +131,7 @@ func (s *snapshot) image() *cluster.Image {
 	for k, v := range s.GroupConfigs {
 		im.GroupConfigs[k] = v
 	}
+	im.ConfigCreators = s.ConfigCreators
 	im.DeletedNames = s.DeletedNames
 	maps.Copy(im.ClientMetrics, s.ClientMetrics)
 	maps.Copy(im.Levels, s.Levels)

@@ -58,8 +58,9 @@ type receiver struct {
 	subs      []*config.ClientMetrics
 	version   int // raised whenever subs change
 	instances map[message.ClientInstance]*instance
-	order     *list.List // instances, the one heard of most recently first
-	sweeping  bool       // a sweep is scheduled; while there are no instances, none is
+	perUser   map[string]int // the number of instances
+	order     *list.List     // instances, the one heard of most recently first
+	sweeping  bool           // a sweep is scheduled; while there are no instances, none is
 	board     board
 
 	known            *metrics.Gauge
@@ -80,6 +81,7 @@ func newReceiver(node *actors.Node) *receiver {
 		set = metrics.NewSet()
 	}
 	t := &receiver{node: node, rand: node.Env.NewRand(), instances: map[message.ClientInstance]*instance{}, order: list.New()}
+	t.perUser = map[string]int{}
 	t.known = set.GetOrCreateGauge("chronik_telemetry_clients", nil)
 	t.pushes = set.GetOrCreateCounter("chronik_telemetry_pushes_total")
 	t.refusals = set.GetOrCreateCounter("chronik_telemetry_refused_total")
@@ -191,9 +193,10 @@ func (t *receiver) find(id message.ClientInstance, client *message.TelemetryClie
 		in = &instance{id: id, client: *client, asked: never, pushed: never}
 		in.place = t.order.PushFront(in)
 		t.instances[id] = in
+		t.perUser[client.User]++
 		t.match(in)
 		if len(t.instances) > maxInstances {
-			t.forget(t.order.Back().Value.(*instance))
+			t.forget(t.evictable(client.User))
 		}
 		t.known.Set(float64(len(t.instances)))
 	case in.version != t.version:
@@ -265,7 +268,21 @@ func (in *instance) text(name string) string {
 	return ""
 }
 
+// evictable returns the instance that was silent longest, sparing the users that have fewer than this one.
+func (t *receiver) evictable(user string) *instance {
+	own := t.perUser[user]
+	for e := t.order.Back(); ; e = e.Prev() {
+		if in := e.Value.(*instance); t.perUser[in.client.User] >= own {
+			return in
+		}
+	}
+}
+
 func (t *receiver) forget(in *instance) {
+	t.perUser[in.client.User]--
+	if t.perUser[in.client.User] == 0 {
+		delete(t.perUser, in.client.User)
+	}
 	t.order.Remove(in.place)
 	delete(t.instances, in.id)
 	if in.shown != nil {

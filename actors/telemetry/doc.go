@@ -15,7 +15,7 @@
 //
 //  1. The memory that clients can use is bounded: maxInstances clients (the one that was silent longest is
 //     dropped), maxSeries series in all and maxOwn per client, limited lengths of names and labels, and
-//     maxUnpacked bytes per push.
+//     maxUnpacked bytes per push. No user can take all clients or series from the others.
 //
 //  2. Metrics of a client are hidden once it was silent for three intervals, and for at least a minute.
 //

@@ -12,6 +12,7 @@ import (
 	otlp "go.opentelemetry.io/proto/otlp/metrics/v1"
 	"google.golang.org/protobuf/proto"
 
+	"chronik/actors/budget"
 	"chronik/actors/message"
 	"chronik/actors/metric"
 	"chronik/protocol/batch"
@@ -35,6 +36,7 @@ const prefix = "kafka_client_"
 
 // shown is what /metrics shows of one client.
 type shown struct {
+	user   string
 	lines  atomic.Pointer[[]string]
 	values map[string]float64 // by series; only the actor uses them
 }
@@ -42,7 +44,7 @@ type shown struct {
 // board is everything that /metrics shows. The actor writes it, while others may read it.
 type board struct {
 	all    atomic.Pointer[[]*shown]
-	series atomic.Int64
+	series budget.Pool
 }
 
 func (b *board) list() []*shown {
@@ -52,6 +54,9 @@ func (b *board) list() []*shown {
 	return nil
 }
 
+// room returns how many series a user may add.
+func (b *board) room(user string) int { return int(max(0, b.series.Room(user, maxSeries))) }
+
 func (b *board) add(s *shown) {
 	next := append(slices.Clone(b.list()), s)
 	b.all.Store(&next)
@@ -60,7 +65,7 @@ func (b *board) add(s *shown) {
 func (b *board) remove(s *shown) {
 	next := slices.DeleteFunc(slices.Clone(b.list()), func(x *shown) bool { return x == s })
 	b.all.Store(&next)
-	b.series.Add(-int64(len(s.values)))
+	b.series.Add(s.user, -int64(len(s.values)))
 }
 
 // write writes the series of all clients, sorted, so that those with the same name are together.
@@ -87,12 +92,12 @@ func (t *receiver) show(in *instance, m *message.PushTelemetry) kerror.Code {
 		return kerror.InvalidRecord
 	}
 	if in.shown == nil {
-		in.shown = &shown{}
+		in.shown = &shown{user: in.client.User}
 		in.shown.lines.Store(&[]string{})
 		t.board.add(in.shown)
 	}
 	old := in.shown.values
-	r := reading{old: old, values: map[string]float64{}, room: min(maxOwn, maxSeries-int(t.board.series.Load())+len(old))}
+	r := reading{old: old, values: map[string]float64{}, room: min(maxOwn, t.board.room(in.client.User)+len(old))}
 	r.read(&data, &in.client, in.id)
 	lines := make([]string, 0, len(r.values))
 	for name, v := range r.values {
@@ -100,7 +105,7 @@ func (t *receiver) show(in *instance, m *message.PushTelemetry) kerror.Code {
 	}
 	in.shown.values = r.values
 	in.shown.lines.Store(&lines)
-	t.board.series.Add(int64(len(r.values) - len(old)))
+	t.board.series.Add(in.client.User, int64(len(r.values)-len(old)))
 	t.dropped.Add(r.dropped)
 	return kerror.None
 }

@@ -207,3 +207,26 @@ func TestSubscriptions(t *testing.T) {
 	r.clock.pass(time.Second)
 	r.expect("after the last one", r.pushes(n, "c", 0, nil), kerror.InvalidRequest)
 }
+
+func TestOneUserLeavesRoom(t *testing.T) {
+	r := newRig(t)
+	r.subscribe(everything)
+	join := func(user string) *message.GetTelemetrySubscriptionsReply {
+		return r.get(&message.GetTelemetrySubscriptions{Client: message.TelemetryClient{User: user}})
+	}
+	var many []*otlp.Metric
+	for i := range maxOwn {
+		many = append(many, gauge(fmt.Sprint("m", i), 1))
+	}
+	modest, raw := join("modest"), encode(t, many...)
+	for range maxSeries / maxOwn {
+		r.expect("greedy", r.pushes(join("greedy"), "", 0, raw), kerror.None)
+	}
+	r.expect("modest", r.pushes(modest, "", 0, raw), kerror.None)
+	for range maxInstances {
+		join("greedy")
+	}
+	if in := r.instances[modest.Instance]; in == nil || len(in.shown.values) != maxOwn {
+		t.Error("the other user lost its client or series")
+	}
+}

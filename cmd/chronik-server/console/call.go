@@ -68,7 +68,7 @@ func (c *call) admit() error {
 func (c *call) take(s slots) error {
 	ctx, cancel := c.brief()
 	defer cancel()
-	if !s.acquire(ctx) {
+	if !c.awaitTurn(ctx, s) || !s.acquire(ctx) {
 		return refuse(http.StatusServiceUnavailable, "too many requests at a time; try again")
 	}
 	c.cleanup = append(c.cleanup, func() { <-s })

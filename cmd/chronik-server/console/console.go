@@ -58,6 +58,7 @@ type Console struct {
 	sessions                  sessions
 	requests, logins, doctors slots
 	readers                   readers
+	userSlots                 userSlots
 }
 
 // Paths returns the http.ServeMux patterns of the console, which does its own authentication.

@@ -67,7 +67,7 @@ func (c *call) addLagSeconds(d *admin.GroupDescription) {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, partTimeout/2)
 	defer cancel()
-	quiet := &call{ctx: ctx, console: c.console, admin: c.admin}
+	quiet := &call{ctx: ctx, console: c.console, session: c.session, admin: c.admin}
 	defer quiet.finish()
 	topics := slices.Sorted(maps.Keys(behind))
 	m, err := c.admin.Metadata(ctx, topics...)

@@ -33,6 +33,11 @@ func newReaders(b budget.Budget) readers {
 
 // reserve takes the memory of an ordinary read until the call ends.
 func (c *call) reserve() error {
+	ctx, cancel := c.brief()
+	defer cancel()
+	if !c.awaitTurn(ctx, c.console.readers.shares) {
+		return refuse(http.StatusServiceUnavailable, "another request of this user is reading records; try again")
+	}
 	c.cleanup = append(c.cleanup, c.release)
 	return c.takeShares(1)
 }
