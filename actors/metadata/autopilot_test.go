@@ -152,3 +152,25 @@ func TestRaiseAvoidsDeadNodes(t *testing.T) {
 		t.Errorf("replicas %v", got)
 	}
 }
+
+func TestQuorumSurvivesAnyRack(t *testing.T) {
+	for _, c := range []struct {
+		founders string
+		setting  int
+		want     string
+	}{{"aaabc", 0, "abc"}, {"aaabc", 5, "aaabc"}, {"aabc", 5, "abc"}, {"aaabbc", 0, "aabbc"}, {"aabbcc", 0, "aabbcc"},
+		{"aaabb", 0, "aaabb"}, {"abcd", 0, "abcd"}} {
+		im := newLeader(t, len(c.founders), strings.Split(c.founders, "")...).image
+		im.Formation.Voters = len(c.founders)
+		view, cfg, got := cluster.NewView(1, nil), config.Autopilot{Voters: c.setting}, ""
+		ids, _ := PlanVoters(im, view, cfg)
+		im.MetaVoters = nil
+		for _, id := range ids {
+			n := im.Nodes[kafka.NodeID(id)]
+			got, im.MetaVoters = got+n.Rack, append(im.MetaVoters, n.Replica)
+		}
+		if _, again := PlanVoters(im, view, cfg); got != c.want || again != "" {
+			t.Errorf("%+v: voters in racks %s, then %q", c, got, again)
+		}
+	}
+}

@@ -14,7 +14,7 @@ import (
 func PlanVoters(im *cluster.Image, view *cluster.View, cfg config.Autopilot) (ids []int32, reason string) {
 	var nodes []placement.Voter
 	formed, present, living := im.Formation.Voters, 0, 0
-	racks, chosen := map[string]bool{}, false
+	candidates, chosen := map[string]int{}, false // by rack
 	for _, n := range sortedNodes(im) {
 		v := placement.Voter{Node: placement.NodeOf(n), Votes: slices.Contains(im.MetaVoters, n.Replica),
 			Always: n.Vote == cluster.VoteAlways, Never: n.Vote == cluster.VoteNever}
@@ -35,7 +35,10 @@ func PlanVoters(im *cluster.Image, view *cluster.View, cfg config.Autopilot) (id
 		}
 		if v.State != placement.Dead && !v.Removing {
 			living++
-			racks[n.Rack], chosen = true, chosen || v.Always
+			chosen = chosen || v.Always
+			if v.Votes || v.State == placement.Up {
+				candidates[n.Rack]++
+			}
 		}
 	}
 	want := cfg.Voters
@@ -44,10 +47,33 @@ func PlanVoters(im *cluster.Image, view *cluster.View, cfg config.Autopilot) (id
 	}
 	// A dead voter that nobody can replace only raises the majority.
 	want = max(metaVoters, min(want, living))
-	if want == 4 && len(racks) == 3 && !chosen { // one rack would have half of the votes
-		want = 3
+	size := want
+	if !chosen && want != cfg.Voters {
+		size = rackTolerantSize(candidates, want)
 	}
-	return placement.Voters(nodes, want)
+	ids, reason = placement.Voters(nodes, size)
+	if size < min(want, present) && reason != "" {
+		reason += "; a larger quorum would not survive the loss of a rack"
+	}
+	return ids, reason
+}
+
+// rackTolerantSize returns the largest quorum of up to want voters in which no rack has half of the votes, or want if
+// there is none.
+func rackTolerantSize(candidates map[string]int, want int) int {
+	for size := want; size >= metaVoters; size-- {
+		usable := 0
+		for rack, n := range candidates {
+			if rack != "" {
+				n = min(n, (size-1)/2)
+			}
+			usable += n
+		}
+		if usable >= size {
+			return size
+		}
+	}
+	return want
 }
 
 // improved applies PlanVoters to a configuration that has no other change of voters pending.
