@@ -230,6 +230,9 @@ func (r *removal) plan(v *admin.View) (plan []placement.Change, stuck []placemen
 // announce prints the plan and, for a dead node, which redundancy is lost.
 func (r *removal) announce(v *admin.View, plan []placement.Change) {
 	printPlan(r.Run, r.result, v, plan)
+	if n := losingRacks(v, plan); n > 0 {
+		r.Say("note: %s will be in fewer racks, and may not survive the loss of one", term.Plural(n, "partition"))
+	}
 	if !r.force {
 		return
 	}
@@ -251,6 +254,29 @@ func (r *removal) announce(v *admin.View, plan []placement.Change) {
 	}
 }
 
+// losingRacks counts the changes that leave a partition's replicas in fewer racks.
+func losingRacks(v *admin.View, plan []placement.Change) (count int) {
+	rackOf := map[int32]string{}
+	for _, n := range v.Nodes {
+		rackOf[n.ID] = v.PlanNode(n).Rack
+	}
+	racks := func(ids []int32) int {
+		set := map[string]bool{}
+		for _, id := range ids {
+			if rackOf[id] != "" {
+				set[rackOf[id]] = true
+			}
+		}
+		return len(set)
+	}
+	for _, c := range plan {
+		if racks(c.To) < racks(c.From) {
+			count++
+		}
+	}
+	return count
+}
+
 func firstOf(list []string) string {
 	if len(list) <= mostNamed {
 		return strings.Join(list, ", ")
@@ -270,8 +296,9 @@ func (r *removal) stuckError(stuck []placement.PartitionID) error {
 	}
 	return fmt.Errorf("node %s was not removed: %s would have no leader without it and may have data only on "+
 		"its disk: %s\n"+
-		"restart the node or delete these topics, then run the command again",
-		term.IDText(r.ids), term.Plural(len(stuck), "partition"), firstOf(names))
+		"restart the node, delete these topics, or continue from their other replicas (%s); then run the command again",
+		term.IDText(r.ids), term.Plural(len(stuck), "partition"), firstOf(names),
+		r.Suggest("cluster unclean-election"))
 }
 
 // unregister removes a node that has no replicas from the cluster.
