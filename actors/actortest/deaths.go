@@ -107,13 +107,18 @@ func SimulateDeaths(t *testing.T, seed uint64, tell func(string)) (uint64, error
 	}
 	for _, i := range c.Rand.Perm(len(c.Nodes))[4:] {
 		f := NewFaults(c)
+		f.toggleMaintenance()
 		c.RunFor(f.between(time.Second, 3*time.Second))
 		c.Nodes[i].dead = true
 		c.Nodes[i].Leave()
 		c.RunFor(f.between(time.Second, 10*time.Second))
 		f.Stop()
 		acked := w.Acked
-		if !c.pollUntil(2*time.Minute, func() bool { return c.Unhealed() == "" && w.Acked > acked }) {
+		healed := func() bool {
+			f.releaseDead()
+			return c.Unhealed() == "" && w.Acked > acked
+		}
+		if !c.pollUntil(2*time.Minute, healed) {
 			c.Fail("two minutes after node %d died, no write succeeds or redundancy has not returned: %s", i+1, c.Unhealed())
 			return 0, c.Violation
 		}
