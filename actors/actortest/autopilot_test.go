@@ -205,10 +205,11 @@ func TestAutopilotPausesAndRespectsMaintenance(t *testing.T) {
 
 func TestAutopilotAwaitsTheRestOfARack(t *testing.T) {
 	p := newPiloted(t, "abcabc", 6, "heal")
-	p.set("autopilot.settle.ms", "10000")
+	p.set("autopilot.settle.ms", "9223372036854775807") // must not overflow
 	p.Nodes[2].Leave()
 	p.Nodes[5].Leave()
-	p.RunFor(2 * deadTimeout)
+	p.nothingMovesFor(2 * deadTimeout)
+	p.set("autopilot.settle.ms", "10000")
 	p.Nodes[2].Return()
 	p.nothingMovesFor(9 * time.Second)
 	p.await("redundancy returns", p.healed)

@@ -48,11 +48,11 @@ func (l *leader) status() *Status {
 func nodeStatus(s *state, n *nodeState) NodeStatus {
 	l := s.loads.of(n.ID)
 	out := NodeStatus{ID: int32(n.ID), Rack: n.Rack, State: "up", Voter: slices.Contains(s.im.MetaVoters, n.Replica),
-		Maintenance: n.Maintenance, Removing: n.Removing, Cordoned: n.Cordoned || n.ControllerOnly,
-		Replicas: s.held[n.Replica], MaxReplicas: placement.NodeOf(&n.Node).MaxReplicas,
-		DiskTotal: l.disk.Total, DiskFree: l.disk.Free}
+		Maintenance: n.Maintenance, Removing: n.Removing, Cordoned: n.Cordoned, ControllerOnly: n.ControllerOnly,
+		Replicas: s.held[n.Replica], MaxReplicas: placement.NodeOf(&n.Node).MaxReplicas}
 	if n.online {
 		out.Bytes, out.Traffic = l.sum.bytes, l.sum.traffic
+		out.DiskTotal, out.DiskFree = l.disk.Total, l.disk.Free
 		return out
 	}
 	out.State, out.DownMs = "down", s.outages[n.ID].Milliseconds()

@@ -9,6 +9,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/audit"
+	"chronik/actors/cluster"
 	"chronik/actors/health"
 	"chronik/actors/metadata"
 	"chronik/actors/metric"
@@ -84,9 +85,13 @@ func examine(s *state, p *plan) *findings {
 	f := &findings{moving: len(s.moving), planned: len(p.tasks)}
 	for _, n := range s.nodes {
 		if n.dead() {
+			advice := fmt.Sprintf("start it, or run `chronik-server cluster remove-node %d --force`", n.ID)
+			if !s.cfg.Mode.Heals() && s.held[n.Replica] > 0 {
+				advice += "; autopilot.mode=heal would rebuild its replicas"
+			}
 			f.dead = append(f.dead, health.Condition{Subject: fmt.Sprint(n.ID),
 				Problem: fmt.Sprintf("node %d is dead (replicas not yet rebuilt: %d)", n.ID, s.held[n.Replica]),
-				Advice:  fmt.Sprintf("start it, or run `chronik-server cluster remove-node %d --force`", n.ID)})
+				Advice:  advice})
 		}
 	}
 	if s.paused != "" && s.cfg.Mode.Heals() {
@@ -109,6 +114,33 @@ func examine(s *state, p *plan) *findings {
 			c.Advice = "set autopilot.mode to heal or balance, or change the voters with kafka-metadata-quorum"
 		}
 		f.voters = []health.Condition{c}
+	} else if rack := criticalRack(s); rack != "" && s.settled {
+		f.voters = []health.Condition{{Problem: fmt.Sprintf("the metadata quorum would not survive the loss of rack %q", rack),
+			Advice: "add nodes to the other racks, set autopilot.voters=3, or change the voters with kafka-metadata-quorum"}}
 	}
 	return f
+}
+
+// criticalRack returns a rack with at least half of the metadata voters, or "". That cannot be avoided with fewer than
+// three racks; with more, it follows from an operator's choices.
+func criticalRack(s *state) (critical string) {
+	racks, votes := map[string]bool{}, map[string]int{}
+	for _, n := range s.nodes {
+		if n.Rack == "" {
+			continue
+		}
+		if n.online && !n.Removing && n.Vote != cluster.VoteNever {
+			racks[n.Rack] = true
+		}
+		if slices.Contains(s.im.MetaVoters, n.Replica) {
+			votes[n.Rack]++
+			if 2*votes[n.Rack] >= len(s.im.MetaVoters) {
+				critical = n.Rack
+			}
+		}
+	}
+	if len(racks) < 3 {
+		return ""
+	}
+	return critical
 }

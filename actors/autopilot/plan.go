@@ -56,10 +56,11 @@ func (p *plan) refresh(s *state, now time.Duration) bool {
 		return false
 	}
 	p.survey, p.loads, p.leaders = s.survey, s.loads.version, leaderships(s)
+	balance := s.cfg.Mode == config.AutopilotBalance || s.cfg.Mode == config.AutopilotAdvise
 	result := placement.Plan(snapshot(s), placement.Options{
-		Balance: s.cfg.Mode == config.AutopilotBalance || s.cfg.Mode == config.AutopilotAdvise,
+		Balance: balance && s.im.AtLeast(cluster.Level4), // below it, no node reports its load
 		Shrink:  slices.ContainsFunc(s.nodes, func(n nodeState) bool { return s.givenUp(n.ID) })})
-	p.blocked = result.Blocked
+	p.blocked, p.tasks = result.Blocked, make([]task, 0, len(result.Changes))
 	for _, c := range result.Changes {
 		t := s.im.Topics[c.Topic]
 		ref := cluster.PartitionRef{Topic: t, Partition: t.Partition(c.Index)}

@@ -47,7 +47,7 @@ type leader struct {
 
 	nodes   []nodeState
 	changed time.Duration                 // when nodes did
-	resumes time.Duration                 // the end of the grace period after a mass outage
+	outage  time.Duration                 // until when the last mass outage may have lasted; 0: there was none
 	cooling map[wal.GroupID]time.Duration // when a partition was last seen moving
 	elect   map[wal.GroupID]int           // rounds left
 }
@@ -135,9 +135,9 @@ func (l *leader) decide(ctx actor.Context) {
 
 	// The nodes of a rack do not return in the same second, and the first one ends the pause.
 	if s.paused != "" {
-		l.resumes = l.now() + idleEvery + s.cfg.Settle
+		l.outage = l.now() + idleEvery
 	}
-	step := nodeStep(s, l.now() < l.resumes)
+	step := nodeStep(s, l.outage != 0 && l.now()-l.outage < s.cfg.Settle)
 	step.Term = l.term
 	for _, t := range l.proposed {
 		p := t.ref.Partition

@@ -50,6 +50,8 @@ type NodeStatus struct {
 	Traffic     int64  `json:"bytes_per_second"`
 	DiskTotal   int64  `json:"disk_total_bytes"`
 	DiskFree    int64  `json:"disk_free_bytes"`
+
+	ControllerOnly bool `json:"controller_only"`
 }
 
 // VoterChange is a change of the metadata quorum.

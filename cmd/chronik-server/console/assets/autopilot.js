@@ -12,7 +12,7 @@ const minutes = ms => ms < 60000 ? `${Math.floor(ms / 1000)} s` : `${count(Math.
 
 const nodeColumns = [
   ['Node', n => [n.id, n.rack !== '' && muted(` rack ${n.rack}`)]],
-  ['State', n => [toned(n.state), n.voter && badge('voter'),
+  ['State', n => [toned(n.state), n.controller_only && badge('controller only'), n.voter && badge('voter'),
     ['maintenance', 'removing', 'cordoned'].map(flag => n[flag] && badge(flag, 'warning')),
     n.down_ms > 0 && muted(` down for ${minutes(n.down_ms)}`)], 'wrap'],
   ['Replicas', n => count(n.replicas), 'number'],

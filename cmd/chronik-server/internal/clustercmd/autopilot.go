@@ -62,6 +62,7 @@ func autopilotNodes(s *term.Sheet, nodes []autopilot.NodeStatus) {
 				state += ", " + word
 			}
 		}
+		add(n.ControllerOnly, "controller only")
 		add(n.Voter, "voter")
 		add(n.Maintenance, "maintenance")
 		add(n.Removing, "removing")
