@@ -49,7 +49,7 @@
 //     --enable-fault-injection there are none.
 //
 //  6. At most one connection or session is up, and nothing of an earlier one is delivered after it has begun. A
-//     session ends with either of its hops.
+//     session ends with either of its hops, and only the process at its other end can replace it.
 //
 // # Where to change what
 //

@@ -29,6 +29,8 @@ type Hello struct {
 	Nonce     [16]byte        `json:"Nonce"`
 	// For is set if the address was a guess: any other node closes the connection without complaint.
 	For *kafka.NodeID `json:"For,omitempty"`
+	// Incarnation differs between processes, even on copies of one directory.
+	Incarnation int64 `json:"Incarnation,omitempty"`
 }
 
 // PeerAddr is an entry of --peers.
@@ -77,8 +79,8 @@ type refusal struct {
 }
 
 // prove returns an HMAC over both hellos and the role of the prover, so that a proof can be neither
-// replayed nor reflected. Without a secret it returns nil. Row.Supports, Row.Listeners, Describes and For are
-// left out, since older programs lose them when they decode a hello.
+// replayed nor reflected. Without a secret it returns nil. Row.Supports, Row.Listeners, Describes, For and
+// Incarnation are left out, since older programs lose them when they decode a hello.
 func prove(secret, role string, dialer, acceptor *Hello) []byte {
 	if secret == "" {
 		return nil
@@ -87,7 +89,7 @@ func prove(secret, role string, dialer, acceptor *Hello) []byte {
 	plain := func(h *Hello) *Hello {
 		x := *h
 		x.Row.Supports, x.Row.Listeners, x.Describes = "", "", false
-		x.For = nil
+		x.For, x.Incarnation = nil, 0
 		return &x
 	}
 	for _, v := range []any{role, plain(dialer), plain(acceptor)} {

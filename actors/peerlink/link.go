@@ -215,7 +215,7 @@ func (l *Link) post(to *actor.PID, m any) { l.o.Node.Runtime.System.Root.Send(to
 
 func (l *Link) hello() Hello {
 	h := l.o.Self()
-	h.Secured, h.Describes = l.secret() != "", true
+	h.Secured, h.Describes, h.Incarnation = l.secret() != "", true, l.o.Mesh.Incarnation
 	for i := range h.Nonce {
 		h.Nonce[i] = byte(l.random.Uint32())
 	}
@@ -245,7 +245,7 @@ func (l *Link) incoming(ctx actor.Context, m *Incoming) {
 	// The peer is alive, so its connection stays. Another directory would replace it for good, and waits longer.
 	silent := l.now() - l.heard
 	other := m.Hello.Directory != l.peer().Directory
-	if l.state == up && (silent <= 2*pingEvery || silent < deadAfter && other) || l.relay.up && other {
+	if l.state == up && (silent <= 2*pingEvery || silent < deadAfter && other) || l.relay.excludes(m.Hello) {
 		if !other {
 			m.Conn.Socket.Close()
 			return
@@ -362,6 +362,10 @@ func (l *Link) proved(ctx actor.Context, body []byte) error {
 }
 
 func (l *Link) established(ctx actor.Context) {
+	if l.relay.excludes(&l.theirs) {
+		l.down(ctx)
+		return
+	}
 	l.endRelay(ctx)
 	l.enter(up)
 	l.publish()

@@ -17,6 +17,8 @@ import (
 type Mesh struct {
 	// Began is the monotonic time from which all links count their ticks, so that an idle node wakes once for them.
 	Began time.Duration
+	// Incarnation goes into each hello: the start time of the process, in Unix nanoseconds.
+	Incarnation int64
 	// Own is what the links report to their peers. The broker writes it.
 	Own atomic.Pointer[Status]
 	// Forwarded counts the bytes that this node has relayed for others.

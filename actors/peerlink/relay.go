@@ -34,6 +34,12 @@ type relaySession struct {
 	received, reported uint64
 }
 
+// excludes reports whether the session is up with another process than the sender of h. After a restart, the session
+// ends with the old process's hop, so only a second process with the same node id is kept out for long.
+func (s *relaySession) excludes(h *Hello) bool {
+	return s.up && (h.Directory != s.theirs.Directory || h.Incarnation != s.theirs.Incarnation)
+}
+
 // connected reports whether frames reach the peer, directly or through a relay.
 func (l *Link) connected() bool { return l.state == up || l.relay.up }
 
@@ -118,7 +124,7 @@ func (l *Link) member(m *inbound) *Hello {
 
 func (l *Link) acceptRelay(ctx actor.Context, m *inbound) {
 	h := l.member(m)
-	if h == nil || l.state == up && l.now()-l.heard <= 2*pingEvery { // a direct link that works stays
+	if h == nil || l.relay.excludes(h) || l.state == up && l.now()-l.heard <= 2*pingEvery { // a direct link that works stays
 		l.sendVia(m.via, m.rejection())
 		return
 	}

@@ -93,6 +93,30 @@ func TestSessionChecksPackets(t *testing.T) {
 	}
 }
 
+func TestCloneDoesNotReplaceSession(t *testing.T) {
+	for _, path := range []string{"relayed", "accepted", "dialed"} {
+		for incarnation, replaces := range map[int64]bool{1: true, 2: false} {
+			st, l, s := linkToTwo(t)
+			h := Hello{ClusterID: "c", Node: 2, Replica: 2, Joining: true, Incarnation: 1}
+			l.state, l.conn, l.relay = idle, nil, relaySession{id: 7, via: 3, up: true, theirs: h}
+			h.Incarnation = incarnation
+			switch path {
+			case "relayed":
+				st.Hand(l, &inbound{packet{from: 2, to: 1, session: 9, op: opOpen,
+					payload: [][]byte{encodeJSON(kindHello, h)}}, 4})
+			case "accepted":
+				st.Hand(l, &Incoming{Conn: &Conn{Socket: s}, Hello: &h})
+			case "dialed":
+				l.state, l.conn, l.theirs = greeting, &Conn{Socket: s}, h
+				l.established(st)
+			}
+			if got := l.relay.id != 7 || l.state == proving; got != replaces {
+				t.Errorf("%s, incarnation %d: admitted: %t", path, incarnation, got)
+			}
+		}
+	}
+}
+
 func FuzzStatusAndPacket(f *testing.F) {
 	f.Add(new(probe).encode(1, &Status{Sync: 2})[2:])
 	f.Add((&packet{from: 1, to: 2, session: 3, op: opData}).encode()[0][2:])
