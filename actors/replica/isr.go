@@ -33,7 +33,8 @@ type seen struct {
 	caughtUp time.Time
 	heard    time.Time // when it was last known to be active; Raft forgets that at every election timeout
 	mark     mark
-	// joined: it has caught up since the election, and since it last missed entries while it was away.
+	// joined: it has caught up since the election, and since it last missed entries while it was away or lagged by
+	// more than maxSteadyLag.
 	joined  bool
 	steady  uint8 // marks that it reached no faster than the one before
 	lagMs   int32 // the time that it took for the last mark
@@ -179,7 +180,7 @@ func (r *Replica) sweepInSync(ctx actor.Context) {
 		switch {
 		case member && (p.Match >= r.log.last() || r.confirmed && p.Match >= r.g.Applied()):
 			o.joined = true
-		case !member || r.now.Sub(o.heard) > silent || r.o.Node.Link(p.ID) == nil:
+		case !member || r.now.Sub(o.heard) > silent || r.now.Sub(o.mark.at) > maxSteadyLag || r.o.Node.Link(p.ID) == nil:
 			o.joined, o.steady, o.lagMs = false, 0, 0
 		}
 		if o.joined || r.o.Node.Link(p.ID) == nil {

@@ -59,3 +59,22 @@ func TestInSyncWithProducersFasterThanCopies(t *testing.T) {
 		b.append(l, b.filler(60_000))
 	}
 }
+
+// Stopping another replica would stall writes for as long as this one lags.
+func TestInSyncOmitsLaggingFollower(t *testing.T) {
+	b := newBench(t, rig.Options{Nodes: 3, Broker: lag(time.Minute)})
+	l, f := b.leader(), b.follower()
+	b.RunFor(time.Second)
+	b.Drop = func(_, to int, m any) bool {
+		r, ok := m.(*message.RaftMessage)
+		return ok && to == f.ID && len(r.Msg.Entries) > 0
+	}
+	b.put(b.values("missed"))
+	b.RunFor(4 * time.Second)
+	same(t, "in sync after a short lag", b.inSync(l), []kafka.NodeID{1, 2, 3})
+	b.RunFor(2 * time.Second)
+	same(t, "in sync after a long lag", b.inSync(l), without(f.ID))
+	b.Drop = nil
+	b.RunFor(3 * time.Second)
+	same(t, "in sync", b.inSync(l), []kafka.NodeID{1, 2, 3})
+}

@@ -155,7 +155,7 @@ var generalRows = []row{
 		doc: "Memory for requests that are being read or handled; beyond it, connections are not read. " +
 			"-1: an eighth of node.memory.bytes."},
 	{name: "replica.lag.time.max.ms", typ: TypeLong, def: "30000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.ReplicaLagMax }, ms),
-		doc: "A replica that has not caught up with the leader for this long leaves the ISR."},
+		doc: "A replica that has not caught up with the leader for this long no longer counts as in sync. Metadata omits it after 5 seconds of lag."},
 	{name: "replica.selector.class", typ: TypeString, none: true, warn: otherSelector,
 		broker: func(b *Broker, v value) { b.RackAwareReads = v.text == rackAware },
 		doc:    "With Kafka's RackAwareReplicaSelector, consumers that set client.rack fetch from an in-sync replica in their rack."},
