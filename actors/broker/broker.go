@@ -99,7 +99,8 @@ func (b *Broker) assemble() {
 		flushBytes: o.FlushBytes, keepBytes: o.KeepBytes, spawner: node.Runtime.Spawner(actors.KindReplica),
 		running: map[wal.GroupID]*child{}, leaving: map[wal.GroupID]bool{},
 		seen: map[kafka.TopicID]*cluster.Topic{}, again: map[kafka.TopicID]bool{}}
-	b.moving = &moving{node: node, log: log, life: life, peers: b.peers, leaders: b.leaders, replica: b.replicas.pid}
+	b.moving = &moving{node: node, log: log, life: life, peers: b.peers, leaders: b.leaders, replica: b.replicas.pid,
+		inUse: b.replicas.inUse}
 	b.catchUp = &catchUp{node: node, life: life}
 	b.topics = &topicCreator{node: node, log: log, commands: commands, creating: map[string]bool{}}
 	b.clients = &clients{node: node, log: log, life: life, auth: o.Auth}

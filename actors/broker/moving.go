@@ -14,6 +14,7 @@ import (
 	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/actors/metric"
+	"chronik/actors/raftgroup"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -42,6 +43,7 @@ type moving struct {
 	peers   *peers
 	leaders *leaders
 	replica func(wal.GroupID) *actor.PID // nil for a group that does not run here
+	inUse   func(wal.GroupID) bool
 
 	unfit bool // this node's disk is full, or did not answer or keep up recently
 	round uint64
@@ -49,6 +51,8 @@ type moving struct {
 	well  uint64 // the tick from which on the disk counts as answering
 	check uint64 // the tick of the next check
 	queue []wal.GroupID
+
+	transfers transfers
 
 	avoided []kafka.NodeID // the nodes that are in maintenance or being removed
 	eager   uint64         // until this tick, checks are a second apart
@@ -134,7 +138,7 @@ func (m *moving) tickLeaders(ctx actor.Context) {
 		}
 		m.check = m.life.ticks + every
 		if m.draining() || cfg.AutoLeaderRebalance {
-			m.queue = m.leaders.led()
+			m.queue = usedFirst(m.leaders.led(), m.inUse)
 		}
 	}
 	most := movesPerTick
@@ -143,8 +147,10 @@ func (m *moving) tickLeaders(ctx actor.Context) {
 	} else if m.draining() {
 		most = maintenanceMovesPerTick
 	}
+	most = min(most, m.transfers.room(m.node.View, m.life.ticks))
 	for moved := 0; moved < most && len(m.queue) > 0; m.queue = m.queue[1:] {
 		if g := m.queue[0]; m.handOver(ctx, g) {
+			m.transfers.begin(g, m.life.ticks)
 			moved++
 		}
 	}
@@ -193,12 +199,13 @@ func (m *moving) handedOver(why string) *metrics.Counter {
 	return m.node.Metrics.GetOrCreateCounter(metric.Name("chronik_leaderships_handed_over_total", "why", why))
 }
 
-// betterLeader returns the voter that should lead instead of this node, or 0. Replicas are sorted by
-// preference.
+// betterLeader returns the voter that should lead instead of this node, or 0. The preferred leader comes first;
+// a draining node spreads the rest over all other replicas.
 func (m *moving) betterLeader(p *cluster.Partition, l *cluster.Leadership) wal.ReplicaID {
 	nodes := p.Replicas[:1] // only the preferred leader is better than a node that may lead
 	if m.draining() {
-		nodes = p.All()
+		others := slices.DeleteFunc(slices.Sorted(slices.Values(p.All())), func(n kafka.NodeID) bool { return n == m.node.View.NodeID })
+		nodes = slices.Concat(nodes, raftgroup.Rotate(p.Group, others))
 	}
 	inSync := slices.DeleteFunc(slices.Clone(nodes), func(n kafka.NodeID) bool { return !slices.Contains(l.InSync, n) })
 	return m.node.View.Image().ReplicaOn(p, m.successor(inSync))

@@ -60,6 +60,12 @@ func (rs *replicas) pid(g wal.GroupID) *actor.PID {
 	return nil
 }
 
+// inUse reports whether a replica is awake, or has had clients recently.
+func (rs *replicas) inUse(g wal.GroupID) bool {
+	c := rs.running[g]
+	return c != nil && (!c.resting || rs.scheduler.now < c.usedTill)
+}
+
 // broadcast sends a message to all running partition replicas.
 func (rs *replicas) broadcast(ctx actor.Context, m any) {
 	for _, g := range rs.order {

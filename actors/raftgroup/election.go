@@ -192,8 +192,13 @@ func successors(group wal.GroupID, voters []uint64, dead wal.ReplicaID) (order [
 		return nil
 	}
 	slices.Sort(order) // the voters are in the same order on all nodes only after a change of membership
+	return Rotate(group, order)
+}
+
+// Rotate returns a copy of order that begins at a place that depends on the group.
+func Rotate[T ~int32 | ~uint64](group wal.GroupID, order []T) []T {
 	// The groups that a node led are evenly spaced (metadata/place.go). Multiplying by the golden ratio
 	// spreads such a series evenly over any number of voters.
 	first, _ := bits.Mul64(uint64(group)*0x9e3779b97f4a7c15, uint64(len(order)))
-	return append(order[first:], order[:first]...)
+	return slices.Concat(order[first:], order[:first])
 }
