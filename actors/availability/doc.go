@@ -6,4 +6,5 @@
 //  1. A group whose voters or in-sync replicas are unknown blocks the stop.
 //  2. A group without a replica on the nodes does not.
 //  3. Verdict.Summary names no topic, so anyone may read it.
+//  4. The last relay of a cut link cannot stop.
 package availability

@@ -71,6 +71,7 @@ func (c *Check) CanStop(nodes []kafka.NodeID) (*Verdict, error) {
 	for _, n := range im.Nodes {
 		a.nodeOf[n.Replica] = n.ID
 	}
+	a.relays(im)
 	a.metadata()
 	for _, name := range slices.Sorted(maps.Keys(im.Topics)) {
 		a.topic(im.Topics[name])
@@ -108,6 +109,28 @@ func (a *assessment) healthy(nodes []kafka.NodeID) []kafka.NodeID {
 
 func (a *assessment) affects(nodes []kafka.NodeID) bool {
 	return slices.ContainsFunc(nodes, func(n kafka.NodeID) bool { return slices.Contains(a.lost, n) })
+}
+
+// relays objects if two remaining nodes reach each other only through nodes that stop.
+func (a *assessment) relays(im *cluster.Image) {
+	cut := a.View.CutLinks()
+	for _, link := range slices.SortedFunc(maps.Keys(cut), func(x, y cluster.Link) int { return slices.Compare(x[:], y[:]) }) {
+		if a.affects(link[:]) || im.Nodes[link[0]] == nil || im.Nodes[link[1]] == nil {
+			continue
+		}
+		var stops, stays bool
+		for n := range im.Nodes {
+			if a.View.Online(n) && !cut[cluster.LinkBetween(n, link[0])] && !cut[cluster.LinkBetween(n, link[1])] {
+				lost := slices.Contains(a.lost, n)
+				stops, stays = stops || lost, stays || !lost
+			}
+		}
+		if stops && !stays {
+			a.reasons = append(a.reasons, fmt.Sprintf("the link between nodes %d and %d is cut, and no other node "+
+				"can relay it; repair the link first", link[0], link[1]))
+			return
+		}
+	}
 }
 
 func (a *assessment) metadata() {
@@ -150,6 +173,8 @@ func (a *assessment) topic(t *cluster.Topic) {
 			problem = "no leader"
 		case len(p.Former) > 0:
 			problem = "voters unknown until a changed reassignment ends"
+		case outcome == quorum.Available && a.needsUnconfirmed(g, l.Leader):
+			problem = "ISR unconfirmed for replica.lag.time.max.ms after a restart (the leader runs an older release)"
 		case outcome == quorum.Available:
 			continue
 		case p.Target != nil:
@@ -164,9 +189,24 @@ func (a *assessment) topic(t *cluster.Topic) {
 	}
 }
 
+// needsUnconfirmed reports whether a group depends on a follower that may have just restarted, under a leader without
+// StrictISR.
+func (a *assessment) needsUnconfirmed(g quorum.Group[kafka.NodeID], leader kafka.NodeID) bool {
+	if StrictISR(a.View.Image(), leader) {
+		return false
+	}
+	g.InSync = slices.DeleteFunc(slices.Clone(g.InSync), func(n kafka.NodeID) bool {
+		if n == a.View.NodeID {
+			return a.View.RecentlyConnected(leader)
+		}
+		return n != leader && a.View.RecentlyConnected(n)
+	})
+	return g.Without(a.lost) != quorum.Available
+}
+
 func (a *assessment) conclude(im *cluster.Image) *Verdict {
 	v := &a.verdict
-	if v.Blocking == 0 {
+	if v.Blocking == 0 && len(a.reasons) == 0 {
 		v.CanStop, v.Summary = true, "yes: every affected group keeps its majority and minimum ISR"
 		return v
 	}
@@ -193,4 +233,11 @@ func (a *assessment) conclude(im *cluster.Image) *Verdict {
 // HasLeader reports whether a group has a leader whose node is up.
 func HasLeader(v *cluster.View, l *cluster.Leadership) bool {
 	return l.Leader != kafka.NoNode && v.Online(l.Leader)
+}
+
+// StrictISR reports whether a leader lists only replicas that have caught up. Releases before feature level 4 list a
+// restarted replica for replica.lag.time.max.ms, whatever it lacks.
+func StrictISR(im *cluster.Image, leader kafka.NodeID) bool {
+	n := im.Nodes[leader]
+	return im.AtLeast(cluster.Level4) || n != nil && n.Supports.MaxLevel() >= cluster.Level4
 }

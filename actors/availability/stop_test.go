@@ -38,6 +38,15 @@ func newScene() *scene {
 	return s
 }
 
+// cutOff cuts the links between node 6 and others.
+func cutOff(others ...kafka.NodeID) func(*scene) {
+	cut := map[cluster.Link]bool{}
+	for _, n := range others {
+		cut[cluster.LinkBetween(6, n)] = true
+	}
+	return func(s *scene) { s.View.SetCutLinks(cut) }
+}
+
 func TestCanStop(t *testing.T) {
 	for i, c := range []struct {
 		stop   ids
@@ -59,6 +68,14 @@ func TestCanStop(t *testing.T) {
 		{ids{1}, "yes", func(s *scene) { s.l.Leader = kafka.NoNode }},
 		{ids{4}, "min.insync", func(s *scene) { s.im.Topics["secret"].Configs["min.insync.replicas"] = "3" }},
 		{ids{4}, "during a reassignment", func(s *scene) { s.p.Target, s.p.TargetVoters = ids{4, 5, 1}, replicas{4, 5, 1} }},
+		{ids{4}, "older release", func(s *scene) { s.View.SetRecentlyConnected(6, true) }},
+		{ids{6}, "yes", func(s *scene) { s.View.SetRecentlyConnected(6, true) }},
+		{ids{4}, "yes", func(s *scene) { s.View.SetRecentlyConnected(5, true) }},
+		{ids{4}, "older release", func(s *scene) { s.View.NodeID = 6; s.View.SetRecentlyConnected(5, true) }},
+		{ids{4}, "nodes 1 and 6 is cut", cutOff(1, 2, 3, 5)},
+		{ids{6}, "yes", cutOff(1, 2, 3, 5)},
+		{ids{4}, "yes", cutOff(1, 2, 5)},
+		{ids{3, 4}, "is cut", cutOff(1, 2, 5)},
 		{ids{2}, "voters unknown", func(s *scene) { s.p.Former = replicas{2} }},
 	} {
 		s := newScene()

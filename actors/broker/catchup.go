@@ -78,12 +78,9 @@ func (c *catchUp) scan() {
 	})
 }
 
-// trusts reports whether a leader's ISR proves anything yet. Releases before feature level 4 list a restarted
-// replica for replica.lag.time.max.ms, whatever it lacks.
+// trusts reports whether a leader's ISR proves anything yet.
 func (c *catchUp) trusts(im *cluster.Image, leader kafka.NodeID) bool {
-	n := im.Nodes[leader]
-	return im.AtLeast(cluster.Level4) || n != nil && n.Supports.MaxLevel() >= cluster.Level4 ||
-		c.life.ticks-c.began > uint64(c.node.Config().ReplicaLagMax/tickEvery)
+	return availability.StrictISR(im, leader) || c.life.ticks-c.began > uint64(c.node.Config().ReplicaLagMax/tickEvery)
 }
 
 func (c *catchUp) waiting() bool { return c.life.ticks-c.active < electionTicks }

@@ -32,6 +32,7 @@ type impairment struct {
 	metadataSeen  time.Duration
 	disk, network outlier
 	links         map[kafka.NodeID]*linkHealth
+	cut           cutLinks
 }
 
 type linkHealth struct {
@@ -70,6 +71,7 @@ func (x *impairment) check() {
 	own.Sync = x.sync
 	own.RoundTrip, _ = medians(trips)
 	x.mesh.Own.Store(own)
+	x.cut.update(x.node.View, own, peers)
 	_, usualTrip := medians(theirTrips)
 	_, usualSync := medians(theirSyncs)
 	if now-x.checked > busyAfter {

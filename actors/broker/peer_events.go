@@ -73,6 +73,7 @@ func (b *Broker) tickPeers(ctx actor.Context) {
 	b.advanceFormation(ctx)
 	for _, p := range b.peers.sorted() {
 		b.peers.warnIfUnreachable(p)
+		b.peers.ageLink(p)
 		b.admissions.retry(ctx, p)
 	}
 	if b.life.ticks%10 == 0 && b.life.formed && !b.life.stopping && !b.peers.none() {

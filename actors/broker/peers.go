@@ -125,6 +125,7 @@ func (ps *peers) startPeers(ctx actor.Context, snapshot []byte) {
 	if ps.raftListener == nil {
 		return
 	}
+	ps.mesh.Incarnation = ps.node.Env.Clock.Now().UnixNano()
 	ps.mesh.Began = ps.node.Env.Clock.Monotonic()
 	if snapshot == nil {
 		for _, p := range ps.settings.Peers {
@@ -209,7 +210,15 @@ func (ps *peers) linkUp(m *message.PeerUp) *peer {
 // setOnline lets other actors use the link to a member.
 func (ps *peers) setOnline(m *message.PeerUp) {
 	ps.linkPIDs.Store(m.Replica, m.Link)
+	ps.node.View.SetRecentlyConnected(m.Node, true)
 	ps.node.View.SetOnline(m.Node, true)
+}
+
+// ageLink ends the time in which a peer counts as recently connected.
+func (ps *peers) ageLink(p *peer) {
+	if v := ps.node.View; v.RecentlyConnected(p.id) && ps.life.ticks-p.since > uint64(ps.node.Config().ReplicaLagMax/tickEvery) {
+		v.SetRecentlyConnected(p.id, false)
+	}
 }
 
 // linkDown records the end of a link, and reports whether other actors must be told.

@@ -36,9 +36,11 @@ type View struct {
 	replicas  byGroup[actor.PID]
 	offline   sync.Map // kafka.NodeID -> struct{}: peers whose link is down
 	unfit     sync.Map // kafka.NodeID -> struct{}: nodes that should not lead
+	recent    sync.Map // kafka.NodeID -> struct{}: see RecentlyConnected
 
 	diskFull atomic.Bool
 	impaired atomic.Bool
+	cut      atomic.Pointer[map[Link]bool]
 }
 
 // NewView returns a view with an empty image. meanwhile is Meanwhile of the environment, and may be nil.
@@ -128,6 +130,15 @@ func (v *View) Fit(n kafka.NodeID) bool {
 
 // SetFit records whether a node is fit to lead; only the broker actor calls it.
 func (v *View) SetFit(n kafka.NodeID, fit bool) { mark(&v.unfit, n, !fit) }
+
+// RecentlyConnected reports whether the link to a peer came up within replica.lag.time.max.ms.
+func (v *View) RecentlyConnected(n kafka.NodeID) bool {
+	_, recent := v.recent.Load(n)
+	return recent
+}
+
+// SetRecentlyConnected records that; only the broker actor calls it.
+func (v *View) SetRecentlyConnected(n kafka.NodeID, recent bool) { mark(&v.recent, n, recent) }
 
 // DiskFull reports whether this node's disk is full.
 func (v *View) DiskFull() bool { return v.diskFull.Load() }
