@@ -174,3 +174,13 @@ func TestQuorumSurvivesAnyRack(t *testing.T) {
 		}
 	}
 }
+
+func TestMaintenanceNodeReplacesDeadVoter(t *testing.T) {
+	im, view := upgraded(t).image, cluster.NewView(2, nil)
+	im.MetaVoters, im.Formation.Voters = im.MetaVoters[:3], 3
+	im.Nodes[1].Dead, im.Nodes[4].Maintenance, im.Nodes[5].Maintenance = true, true, true
+	view.SetOnline(1, false)
+	if ids, _ := PlanVoters(im, view, config.Autopilot{}); !slices.Equal(ids, []int32{2, 3, 4}) {
+		t.Errorf("voters %v", ids)
+	}
+}

@@ -7,11 +7,22 @@ import (
 	"chronik/actors/placement"
 	"chronik/actors/raftgroup"
 	"chronik/protocol/config"
+	"chronik/protocol/kafka"
 	"chronik/wal"
 )
 
 // PlanVoters returns the nodes that should vote in the metadata log, and why they differ from the present ones, or "".
 func PlanVoters(im *cluster.Image, view *cluster.View, cfg config.Autopilot) (ids []int32, reason string) {
+	ids, reason = planVoters(im, view, cfg, false)
+	dead := func(id int32) bool { return im.Nodes[kafka.NodeID(id)].Dead && !view.Online(kafka.NodeID(id)) }
+	if slices.ContainsFunc(ids, dead) { // a running node in maintenance is the better voter
+		return planVoters(im, view, cfg, true)
+	}
+	return ids, reason
+}
+
+func planVoters(im *cluster.Image, view *cluster.View, cfg config.Autopilot, useMaintenance bool,
+) (ids []int32, reason string) {
 	var nodes []placement.Voter
 	formed, present, living := im.Formation.Voters, 0, 0
 	candidates, chosen := map[string]int{}, false // by rack
@@ -22,6 +33,7 @@ func PlanVoters(im *cluster.Image, view *cluster.View, cfg config.Autopilot) (id
 		switch online := view.Online(n.ID); {
 		case !online && n.Dead:
 			v.State = placement.Dead
+		case online && n.Maintenance && useMaintenance:
 		case !online || !v.Votes && (n.Maintenance || !view.Fit(n.ID)):
 			v.State = placement.Down
 		}
