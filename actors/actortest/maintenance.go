@@ -27,7 +27,9 @@ func (n *Node) setMaintenance(of *Node, on bool) {
 func (f *Faults) toggleMaintenance() {
 	f.c.After(f.between(100*time.Millisecond, 2*time.Second), func() {
 		if !f.off {
-			f.node().setMaintenance(f.node(), f.c.Rand.IntN(3) > 0)
+			via, of, on := f.node(), f.node(), f.c.Rand.IntN(3) > 0
+			// Maintenance would restart a dead node's timeout, and the next death would count as a mass outage.
+			via.setMaintenance(of, on && !of.dead)
 			f.toggleMaintenance()
 		}
 	})
