@@ -140,6 +140,13 @@ func TestQuorumShrinksAndRegrows(t *testing.T) {
 	if ids, _ := PlanVoters(im, view, config.Autopilot{}); len(ids) != 5 {
 		t.Errorf("after its return: %v", ids)
 	}
+	for _, n := range im.Nodes {
+		n.ControllerOnly = true
+	}
+	im.Nodes[6] = &cluster.Node{ID: 6, Replica: 6, Vote: cluster.VoteNever}
+	if ids, _ := PlanVoters(im, view, config.Autopilot{}); len(ids) != 5 {
+		t.Errorf("as controllers of a broker: %v", ids)
+	}
 }
 
 func TestRaiseAvoidsDeadNodes(t *testing.T) {

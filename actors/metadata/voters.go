@@ -39,7 +39,9 @@ func planVoters(im *cluster.Image, view *cluster.View, cfg config.Autopilot, use
 		}
 		nodes = append(nodes, v)
 		if v.Never {
-			formed--
+			if n.ControllerOnly || !im.HasControllers() { // their brokers are not founders
+				formed--
+			}
 			continue
 		}
 		if v.Votes {
