@@ -168,6 +168,7 @@ func TestErrorsNameTheFlag(t *testing.T) {
 	for flag, line := range map[string]string{
 		"--codec": "produce --codec foo", "--rate": "produce --rate -3", "--bootstrap": "consume --bootstrap-server nowhere", "--compare": "produce --compare a:1",
 		"--from": "consume --from here", "--acks": "produce --acks 0", "--groups": "group --groups 0", "--duration": "produce --duration 0s",
+		"--producers": "client --producers 0", "--consumers": "client --consumers -1", "--linger": "client --linger -1s",
 		"process 1073741824 does not exist": "produce --pid 1073741824 --duration 0s", "unexpected argument": "produce bench", "--pid": "produce --compare a:1,b:1 --pid 1",
 	} {
 		err := app().Run(append([]string{"chronik-bench"}, strings.Fields(line)...))

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 )
 
 // consume fetches over several connections, each of which reads a share of the partitions of one leader.
@@ -51,10 +50,11 @@ func consume(o options, m *meter) (result, error) {
 	var wg sync.WaitGroup
 	for _, mine := range byNode {
 		for i := range min(o.connections, len(mine)) {
-			f := fetcher{o: o, lane: m.lane(), leader: map[int32]int32{}, next: map[int32]int64{}, start: map[int32]int64{}}
+			f := fetcher{o: o, lane: m.lane(), leader: map[int32]string{}, conns: map[string]*fetchConn{},
+				next: map[int32]int64{}, start: map[int32]int64{}}
 			for k := i; k < len(mine); k += o.connections {
 				p := mine[k].partition
-				f.leader[p] = mine[k].node
+				f.leader[p] = mine[k].addr
 				f.start[p] = starts[o.topic][p].Offset
 				f.next[p] = f.start[p]
 				if o.from == "end" {
@@ -85,29 +85,31 @@ func consume(o options, m *meter) (result, error) {
 type fetcher struct {
 	o           options
 	lane        *lane
-	leader      map[int32]int32
+	leader      map[int32]string // addresses
+	conns       map[string]*fetchConn
 	next, start map[int32]int64
 }
 
 func (f *fetcher) run(ctx context.Context) error {
-	// This version makes Fetch requests name topics, not their ids.
-	cl, err := dial(f.o, kgo.MaxVersions(kversion.V3_0_0()), kgo.BrokerMaxReadBytes(200<<20))
+	cl, err := dial(f.o)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
+	// The client must know all brokers before the bootstrap broker may end. If this fails, look tries again.
+	_, _ = kadm.NewClient(cl).BrokerMetadata(ctx)
 	for ctx.Err() == nil && len(f.leader) > 0 {
-		byNode := map[int32][]int32{}
+		byNode := map[string][]int32{}
 		for p, node := range f.leader {
 			byNode[node] = append(byNode[node], p)
 		}
 		moved := ""
 		for node, parts := range byNode {
 			sent := time.Now()
-			answer, err := cl.Broker(int(node)).Request(ctx, f.ask(parts))
+			answer, err := f.fetch(ctx, node, parts)
 			if err != nil { // the leader is gone and will have a successor, or the run is over
 				moved = errClosed.Error()
-			} else if err := f.take(sent, answer.(*kmsg.FetchResponse)); kerr.IsRetriable(err) {
+			} else if err := f.take(sent, answer); kerr.IsRetriable(err) {
 				moved = err.(*kerr.Error).Message
 			} else if err != nil {
 				return err
@@ -119,6 +121,27 @@ func (f *fetcher) run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// fetch sends one request to a leader. The connection stays open until it fails or ctx ends.
+func (f *fetcher) fetch(ctx context.Context, addr string, partitions []int32) (*kmsg.FetchResponse, error) {
+	c := f.conns[addr]
+	if c == nil {
+		conn, err := f.o.credentials.Dial(addr, overtime)
+		if err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, func() { conn.Close() })
+		c = &fetchConn{Conn: conn}
+		f.conns[addr] = c
+	}
+	_ = c.SetDeadline(time.Now().Add(overtime)) // in case the leader is frozen
+	resp, err := c.roundTrip(f.ask(partitions))
+	if err != nil {
+		c.Close()
+		delete(f.conns, addr)
+	}
+	return resp, err
 }
 
 func (f *fetcher) ask(partitions []int32) *kmsg.FetchRequest {
@@ -146,7 +169,7 @@ func (f *fetcher) look(ctx context.Context, cl *kgo.Client) {
 	ts, _ := leadersNow(ctx, kadm.NewClient(cl), f.o.topic)
 	for _, t := range ts {
 		if _, mine := f.leader[t.partition]; mine && t.node >= 0 {
-			f.leader[t.partition] = t.node
+			f.leader[t.partition] = t.addr
 		}
 	}
 }

@@ -7,7 +7,7 @@
 //
 // It prints one JSON object: batches/s, MB/s, latency percentiles in milliseconds and, with --pid, the CPU
 // seconds per GB and the peak memory of the broker's processes. Other modes consume, measure end to end,
-// and drive consumer groups; `chronik-bench MODE --help` has examples.
+// drive consumer groups, and use a real client; `chronik-bench MODE --help` has examples.
 //
 // # Invariants
 //
@@ -25,7 +25,9 @@
 //	topic.go                             finding leaders, creating and deleting topics
 //	load.go, link.go, frame.go           the raw producer
 //	verify.go                            reading back what was acknowledged
-//	consume.go, endtoend.go, group.go    the other modes, with franz-go
+//	consume.go, fetchconn.go             the raw consumer
+//	client.go, endtoend.go               records with franz-go
+//	group.go, commit.go                  consumer groups with franz-go
 //	compare.go                           two brokers, alternating
 //	html.go                              the report
 package main

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -19,24 +18,13 @@ func endToEnd(o options, m *meter) (result, error) {
 	if _, err := leaders(o); err != nil {
 		return result{}, err
 	}
-	_, codec := codecOf(o.codec)
-	acks := []kgo.Opt{kgo.RequiredAcks(kgo.AllISRAcks())}
-	if o.acks == 1 {
-		acks = []kgo.Opt{kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite()}
-	}
-	in, err := dial(o, append(acks, kgo.DefaultProduceTopic(o.topic), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(codec))...)
+	in, err := dial(o, producerOptions(o)...)
 	if err != nil {
 		return result{}, err
 	}
 	defer in.Close()
-	// The consumer is told where to begin: if it looked for the end itself, the first records could be there already.
-	var ends kadm.ListedOffsets
-	if err := admin(o, func(ctx context.Context, a *kadm.Client) error {
-		if ends, err = a.ListEndOffsets(ctx, o.topic); err == nil {
-			err = ends.Error()
-		}
-		return err
-	}); err != nil {
+	ends, err := endOffsets(o)
+	if err != nil {
 		return result{}, err
 	}
 	out, err := dial(o, kgo.ConsumePartitions(ends.KOffsets()), kgo.FetchMaxWait(500*time.Millisecond))

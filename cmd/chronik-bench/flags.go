@@ -24,6 +24,9 @@ type options struct {
 	acks                  int16
 	rate                  int
 	groups, members       int
+	producers, consumers  int
+	sync                  bool
+	linger                time.Duration
 	from                  string
 	verify, once          bool
 	bytes                 int64
@@ -69,6 +72,12 @@ var (
 	groupFlags    = []cli.Flag{&cli.IntFlag{Name: "groups", Value: 1, Usage: "`N` groups, each reading the whole " +
 		"topic"}, &cli.IntFlag{Name: "members", Value: 1, Usage: "`M` members per group"},
 		batchFlag, recordFlag, keysFlag, codecFlag, &cli.IntFlag{Name: "connections", Value: 4, Usage: "of the producer"}, inFlightFlag, acksFlag, rateFlag}
+	clientFlags = []cli.Flag{recordFlag, keysFlag, codecFlag, acksFlag, rateFlag,
+		&cli.IntFlag{Name: "producers", Value: 1, Usage: "`N` producers, each with its own client"},
+		&cli.IntFlag{Name: "consumers", Usage: "`N` consumers without a group, each reading all new records"},
+		&cli.BoolFlag{Name: "sync", Usage: "wait for each record's acknowledgement before sending the next"},
+		&cli.DurationFlag{Name: "linger", Value: 10 * time.Millisecond, Usage: "how long a batch waits for more records; 0 with --sync"}}
+	commitFlags = []cli.Flag{&cli.IntFlag{Name: "groups", Value: 1, Usage: "`N` groups of one member"}}
 )
 
 // parse parses and checks the flags. An error names the flag.
@@ -80,6 +89,7 @@ func parse(c *cli.Context) (options, error) {
 	o := options{bootstrap: c.String("bootstrap"), topic: c.String("topic"), rounds: c.Int("rounds"), partitions: c.Int("partitions"), rf: c.Int("replication-factor"),
 		batch: c.Int("batch"), record: c.Int("record"), keys: c.Int("keys"), codec: c.String("codec"), connections: c.Int("connections"), inFlight: c.Int("in-flight"),
 		acks: int16(c.Int("acks")), rate: c.Int("rate"), groups: c.Int("groups"), members: c.Int("members"), from: c.String("from"), verify: c.Bool("verify"),
+		producers: c.Int("producers"), consumers: c.Int("consumers"), sync: c.Bool("sync"), linger: c.Duration("linger"),
 		warmUp: c.Duration("warm-up"), duration: c.Duration("duration"), pids: c.IntSlice("pid"), html: c.String("html")}
 	has := func(name string) bool {
 		return slices.ContainsFunc(c.Command.Flags, func(f cli.Flag) bool { return f.Names()[0] == name })
@@ -89,7 +99,8 @@ func parse(c *cli.Context) (options, error) {
 		v, from int
 		upTo    int
 	}{{"rounds", o.rounds, 1, 1000}, {"partitions", o.partitions, 0, 100_000}, {"batch", o.batch, 64, 100 << 20}, {"record", o.record, 16, 100 << 20}, {"keys", o.keys, 0, 1 << 30},
-		{"connections", o.connections, 1, 100_000}, {"in-flight", o.inFlight, 1, 4096}, {"rate", o.rate, 0, 10_000_000}, {"groups", o.groups, 1, 10_000}, {"members", o.members, 1, 10_000}} {
+		{"connections", o.connections, 1, 100_000}, {"in-flight", o.inFlight, 1, 4096}, {"rate", o.rate, 0, 10_000_000}, {"groups", o.groups, 1, 10_000}, {"members", o.members, 1, 10_000},
+		{"producers", o.producers, 1, 10_000}, {"consumers", o.consumers, 0, 10_000}} {
 		if has(n.name) && (n.v < n.from || n.v > n.upTo) {
 			return o, fmt.Errorf("--%s %d: must be between %d and %d", n.name, n.v, n.from, n.upTo)
 		}
@@ -105,6 +116,12 @@ func parse(c *cli.Context) (options, error) {
 	}
 	if c.Command.Name == "end-to-end" && o.rate == 0 {
 		return o, fmt.Errorf("--rate 0: end-to-end runs in open loop and requires a rate of at least 1")
+	}
+	if o.linger < 0 || o.linger > time.Minute {
+		return o, fmt.Errorf("--linger %v: must be between 0s and 1m", o.linger)
+	}
+	if o.sync {
+		o.linger = 0
 	}
 	if err := o.parseAmount(c); err != nil {
 		return o, err

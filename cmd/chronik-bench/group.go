@@ -22,26 +22,11 @@ func groups(o options, m *meter) (result, error) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel()
-	began := time.Now()
-	var members []*kgo.Client
-	busy := &busyMembers{want: int64(o.groups * min(o.members, len(ts))), all: make(chan struct{})}
-	for g := range o.groups {
-		for range o.members {
-			cl, err := dial(o, kgo.ConsumerGroup(fmt.Sprintf("bench-%d-%d", began.UnixNano(), g)), kgo.ConsumeTopics(o.topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()),
-				kgo.OnPartitionsAssigned(busy.assigned))
-			if err != nil {
-				return result{}, err
-			}
-			defer cl.Close()
-			members = append(members, cl)
-		}
+	members, join, err := joinGroups(o, len(ts))
+	defer closeAll(members)
+	if err != nil {
+		return result{}, err
 	}
-	select {
-	case <-busy.all:
-	case <-time.After(time.Minute):
-		return result{}, fmt.Errorf("--groups %d --members %d: only %d members had partitions after a minute", o.groups, o.members, busy.have.Load())
-	}
-	join := time.Since(began)
 	produced := newMeter(o)
 	produced.begin()
 	m.begin()
@@ -58,6 +43,35 @@ func groups(o options, m *meter) (result, error) {
 	r.P50, r.P99, r.P999, r.Max, r.Late, r.curve, r.JoinSeconds = p.P50, p.P99, p.P999, p.Max, p.Late, p.curve, join.Seconds()
 	r.ProducedMB, r.Refused = p.MBPerSec, p.Refused
 	return r, nil
+}
+
+// joinGroups returns the members of new groups once they have partitions, and how long that took. The caller closes
+// them, also after an error.
+func joinGroups(o options, partitions int, opts ...kgo.Opt) (members []*kgo.Client, took time.Duration, err error) {
+	began := time.Now()
+	busy := &busyMembers{want: int64(o.groups * min(o.members, partitions)), all: make(chan struct{})}
+	for g := range o.groups {
+		for range o.members {
+			cl, err := dial(o, append(opts, kgo.ConsumerGroup(fmt.Sprintf("bench-%d-%d", began.UnixNano(), g)), kgo.ConsumeTopics(o.topic),
+				kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), kgo.OnPartitionsAssigned(busy.assigned))...)
+			if err != nil {
+				return members, 0, err
+			}
+			members = append(members, cl)
+		}
+	}
+	select {
+	case <-busy.all:
+	case <-time.After(time.Minute):
+		return members, 0, fmt.Errorf("--groups %d --members %d: only %d members had partitions after a minute", o.groups, o.members, busy.have.Load())
+	}
+	return members, time.Since(began), nil
+}
+
+func closeAll(clients []*kgo.Client) {
+	for _, cl := range clients {
+		cl.Close()
+	}
 }
 
 // busyMembers counts the members that have been assigned partitions at least once.

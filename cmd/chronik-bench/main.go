@@ -41,6 +41,13 @@ chronik-bench end-to-end --rate 5000 --codec zstd --keys 1000 --verify`, endToEn
 	{"group", "produce batches to a topic while consumer groups read it",
 		`chronik-bench group --groups 10 --members 1 --rate 1000 --batch 65536
 chronik-bench group --groups 1 --members 8 --partitions 64`, groupFlags, groups},
+	{"client", "produce and consume records with franz-go, as an application does",
+		`chronik-bench client --partitions 100 --rate 20000 --keys 100000 --record 200
+chronik-bench client --rate 2000 --consumers 20
+chronik-bench client --producers 200 --sync
+chronik-bench client --record 120 --codec zstd`, clientFlags, clients},
+	{"commit", "commit offsets of all partitions in a loop; a commit counts as one record",
+		`chronik-bench commit --partitions 4 --groups 32`, commitFlags, commits},
 }
 
 func app() *cli.App {

@@ -30,6 +30,9 @@ type result struct {
 	JoinSeconds   float64 `json:"join_s,omitempty"` // until all members had partitions
 	ProducedMB    float64 `json:"produced_mb_per_s,omitempty"`
 
+	CPUPerRecord   float64 `json:"cpu_us_per_record,omitempty"`
+	ConsumedPerSec float64 `json:"consumed_records_per_s,omitempty"` // by all consumers of the client mode
+
 	// Refused has the number of batches that had to be sent again in the measured time because a leader moved
 	// or ended, by the first reason; when consuming, the number of failed fetches.
 	Refused map[string]int64 `json:"refused,omitempty"`
@@ -184,8 +187,12 @@ func (m *meter) result() result {
 	for _, q := range []float64{0, 25, 50, 75, 90, 95, 99, 99.5, 99.9, 99.95, 99.99, 100} {
 		r.curve = append(r.curve, point{q, ms(q)})
 	}
-	if len(m.o.pids) > 0 && gone == 0 && bytes > 0 { // the CPU time of a process that has ended is not known
-		r.CPUPerGB = (used - float64(m.cpu0.Load())/1000) / (float64(bytes) / 1e9)
+	if len(m.o.pids) > 0 && gone == 0 && records > 0 { // the CPU time of a process that has ended is not known
+		used -= float64(m.cpu0.Load()) / 1000
+		r.CPUPerRecord = used * 1e6 / float64(records)
+		if bytes > 0 {
+			r.CPUPerGB = used / (float64(bytes) / 1e9)
+		}
 	}
 	return r
 }
