@@ -17,6 +17,8 @@ type Figures struct {
 	P50           float64 `json:"p50_ms"`
 	P99           float64 `json:"p99_ms"`
 	CPUPerGB      float64 `json:"cpu_s_per_gb"`
+	RecordsPerSec float64 `json:"records_per_s"`
+	CPUPerRecord  float64 `json:"cpu_us_per_record"`
 	PeakRSS       int64   `json:"peak_rss_bytes"`
 }
 

@@ -99,18 +99,22 @@ func dropCaches(t testing.TB, dirs []string) {
 	t.Helper()
 	syscall.Sync() // dirty pages would stay
 	for _, dir := range dirs {
-		if err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-			if err == nil && d.Type().IsRegular() {
-				err = dropCache(path)
-			}
-			if errors.Is(err, os.ErrNotExist) { // the broker is running
-				return nil
-			}
-			return err
-		}); err != nil {
+		if err := dropCleanPages(dir); err != nil {
 			t.Fatal(err)
 		}
 	}
+}
+
+func dropCleanPages(dir string) error {
+	return filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.Type().IsRegular() {
+			err = dropCache(path)
+		}
+		if errors.Is(err, os.ErrNotExist) { // the broker is running
+			return nil
+		}
+		return err
+	})
 }
 
 func TestWatchSpace(t *testing.T) {

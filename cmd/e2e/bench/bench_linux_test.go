@@ -62,6 +62,33 @@ func diskRate(dir string, size int64, duration time.Duration) (rate float64, err
 	return float64(min(claimed.Load(), chunks)*chunk) / 1e6 / time.Since(began).Seconds(), err
 }
 
+// syncLatencies returns how many milliseconds it takes to overwrite each block of a file with O_DIRECT and sync it.
+func syncLatencies(dir string, blocks int) (ms []float64, err error) {
+	const block = 4096
+	pages, err := unix.Mmap(-1, 0, blocks*block, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, unix.Munmap(pages)) }()
+	_, _ = rand.Read(pages) // never fails
+	f, err := os.OpenFile(filepath.Join(dir, "sync-latency"), os.O_WRONLY|os.O_CREATE|os.O_EXCL|unix.O_DIRECT, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, f.Close(), os.Remove(f.Name())) }()
+	write := func(b []byte, at int) error {
+		_, err := f.WriteAt(b, int64(at))
+		return errors.Join(err, unix.Fdatasync(int(f.Fd())))
+	}
+	err = write(pages, 0)
+	for i := 0; i < blocks && err == nil; i++ {
+		began := time.Now()
+		err = write(pages[:block], i*block)
+		ms = append(ms, time.Since(began).Seconds()*1000)
+	}
+	return ms, err
+}
+
 // diskBusyTime returns for how long the device of a directory has had requests in flight, if it is a block device.
 func diskBusyTime(dir string) (busy time.Duration, known bool) {
 	var s unix.Stat_t

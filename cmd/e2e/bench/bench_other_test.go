@@ -4,6 +4,7 @@ package bench
 
 import (
 	"errors"
+	"testing"
 	"time"
 )
 
@@ -12,5 +13,12 @@ import (
 func diskRate(string, int64, time.Duration) (float64, error) { return 0, errors.ErrUnsupported }
 
 func diskBusyTime(string) (time.Duration, bool) { return 0, false }
+
+func syncLatencies(string, int) ([]float64, error) { return nil, errors.ErrUnsupported }
+
+func newDiskThrottle(t *testing.T, _ string, _, _ int) func(int) {
+	t.Skip("cgroups need Linux")
+	return nil
+}
 
 func dropCache(string) error { return errors.ErrUnsupported }

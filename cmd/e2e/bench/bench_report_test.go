@@ -24,6 +24,10 @@ type experiment struct {
 	lines  []benchLine
 	// either is set if one goal that is met is enough.
 	either bool
+	// setup, if set, runs once. The nodes that it starts serve all of Chronik's turns.
+	setup func(*turnRun)
+	// optional is set if the row runs only when it is named.
+	optional bool
 }
 
 func (e experiment) nodeCount() int { return max(1, e.nodes) }
@@ -38,14 +42,20 @@ type (
 type benchLine struct {
 	what           string
 	ours, baseline sampleKey
+	plus           sampleKey // if set, it is added to the baseline, round by round
 	baselineName   string
 	min, max       float64 // the goal; 0: none
 }
 
 const (
-	verdictMet    = "met"
-	verdictMissed = "missed"
+	verdictMet      = "met"
+	verdictMissed   = "missed"
+	verdictUnsteady = "unknown: unsteady baseline"
 )
+
+// steadySpread is how far the rounds of a p99's baseline may differ, as a factor. A disturbed baseline would make any
+// tail look good.
+const steadySpread = 2
 
 type benchResult struct {
 	benchLine
@@ -56,7 +66,7 @@ type benchResult struct {
 // results returns the lines of which something was measured. Those that lack a side have no verdict.
 func (e experiment) results(all samples) (results []benchResult) {
 	for _, l := range e.lines {
-		r := benchResult{benchLine: l, ours: all[l.ours], baseline: all[l.baseline]}
+		r := benchResult{benchLine: l, ours: all[l.ours], baseline: l.baselineIn(all)}
 		if r.ours == nil && r.baseline == nil {
 			continue
 		}
@@ -64,6 +74,9 @@ func (e experiment) results(all samples) (results []benchResult) {
 			r.verdict = verdictMissed
 			if v >= l.min && (l.max == 0 || v <= l.max) {
 				r.verdict = verdictMet
+				if r.unsteady() {
+					r.verdict = verdictUnsteady
+				}
 			}
 		}
 		results = append(results, r)
@@ -76,6 +89,21 @@ func (e experiment) results(all samples) (results []benchResult) {
 		}
 	}
 	return results
+}
+
+func (l benchLine) baselineIn(all samples) (sums []float64) {
+	if l.plus == (sampleKey{}) {
+		return all[l.baseline]
+	}
+	for i := range min(len(all[l.baseline]), len(all[l.plus])) {
+		sums = append(sums, all[l.baseline][i]+all[l.plus][i])
+	}
+	return sums
+}
+
+func (r benchResult) unsteady() bool {
+	return r.benchLine.ours.figure == figureP99 && r.baseline != nil &&
+		slices.Max(r.baseline) > steadySpread*slices.Min(r.baseline)
 }
 
 // value returns what the goal is about.
@@ -159,8 +187,8 @@ func (e experiment) report(t *testing.T, all samples, publish bool) string {
 	fmt.Print("\n", verdictsHeader, lines, "\n")
 	fmt.Printf("load average after the run: %.1f\n", machineLoad(t))
 	for _, r := range results {
-		if r.verdict == verdictMissed && os.Getenv("CHRONIK_BENCH_GOALS") != "" {
-			t.Errorf("%s, %s: the goal is missed", e.name, r.what)
+		if (r.verdict == verdictMissed || r.verdict == verdictUnsteady) && os.Getenv("CHRONIK_BENCH_GOALS") != "" {
+			t.Errorf("%s, %s: %s", e.name, r.what, r.verdict)
 		}
 	}
 	if publish {
@@ -229,13 +257,39 @@ Method: 3 s. Measured with X.
 	}
 }
 
+func TestBenchBaselines(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
+	ours, baseline, disk := ownFigure("beside", figureP99), ownFigure("alone", figureP99), sampleKey{side: sideDisk}
+	for _, c := range []struct {
+		baseline []float64
+		plus     sampleKey
+		want     string
+	}{
+		{baseline: []float64{3, 4, 6}, want: verdictMet},
+		{baseline: []float64{3, 4, 7}, want: verdictUnsteady},
+		{baseline: []float64{3, 3, 7}, want: verdictMissed},
+		{baseline: []float64{3, 3, 3}, plus: disk, want: verdictMet},
+		{baseline: []float64{4, 4, 4}, plus: sampleKey{side: "not run"}},
+	} {
+		e := experiment{lines: []benchLine{{ours: ours, baseline: baseline, plus: c.plus, baselineName: "alone", max: 3}}}
+		all := samples{ours: {12, 12, 12}, baseline: c.baseline, disk: {1, 1, 1}}
+		if got := e.results(all)[0].verdict; got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
+// notMeasured stands in the manual from the change of a row's method until its next run.
+const notMeasured = "Not measured with the current method.\n"
+
 // TestBenchPage checks that the manual has a section for each experiment, and that a run of `task bench` would change
 // only its numbers, version and machine.
 func TestBenchPage(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	t.Parallel()
 	page := e2e.ReadText(t, e2e.ManualPage("performance.md"))
-	for _, name := range []string{"uploads", "tiered-reader", "tiered-readers", "backup", "restore", "security"} {
+	for _, name := range []string{"backup", "restore", "security"} {
 		if before, section, after := cutSection(t, page, name); section == "" || before+section+after != page {
 			t.Errorf("%s: the section is empty, or its parts are not the page", name)
 		}
@@ -248,10 +302,13 @@ func TestBenchPage(t *testing.T) {
 			if l.baselineName != "" {
 				all[l.baseline] = []float64{1}
 			}
+			if l.plus != (sampleKey{}) {
+				all[l.plus] = []float64{1}
+			}
 		}
 		_, got, _ := cutSection(t, page, e.name)
 		want := e.section(e.results(all), "")
-		if measured.ReplaceAllString(got, "") != measured.ReplaceAllString(want, "") {
+		if got != notMeasured && measured.ReplaceAllString(got, "") != measured.ReplaceAllString(want, "") {
 			t.Errorf("%s: the manual has\n%s\nbut a run writes\n%s", e.name, got, want)
 		}
 	}
@@ -265,13 +322,13 @@ func TestBenchFullMethod(t *testing.T) {
 		"nothing":  func(*benchOptions) {},
 		"rounds":   func(o *benchOptions) { o.rounds = 1 },
 		"seconds":  func(o *benchOptions) { o.seconds = 5 },
-		"data":     func(o *benchOptions) { o.gb = 1 },
+		"data":     func(o *benchOptions) { o.mb = 1 },
 		"sides":    func(o *benchOptions) { o.sides = o.sides[:1] },
 		"turns":    func(o *benchOptions) { o.only = regexp.MustCompile("16") },
 		"profiles": func(o *benchOptions) { o.profiles = "profiles" },
 	} {
 		o := benchOptions{sides: []string{sideChronik, sideKafka}, only: regexp.MustCompile(""),
-			rounds: benchRounds, gb: benchGB}
+			rounds: benchRounds, mb: benchMB}
 		if change(&o); o.fullMethod(e) != (name == "nothing") {
 			t.Errorf("with %s changed, fullMethod is %v", name, o.fullMethod(e))
 		}

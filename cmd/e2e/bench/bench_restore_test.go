@@ -16,12 +16,12 @@ import (
 func TestBenchRestore(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
 	const partitions, rounds = 16, 5
-	mb := benchNumber(t, "CHRONIK_BENCH_MB", tieredMB)
 	b := &benchRun{benchOptions: readBenchOptions(t), t: t, tool: e2e.BenchBinary(t), dir: t.TempDir()}
+	mb := b.mb
 	sizes, stores, all := map[string]int{"small": mb / 10, "large": mb}, map[string]*e2e.S3{}, samples{}
 	for name, size := range sizes {
 		stores[name] = e2e.StartS3(t)
-		n := fillBucket(b, stores[name], partitions, size)
+		n := fillBucket(&turnRun{run: b, t: t}, stores[name], partitions, size)
 		e2e.CommandLine{T: t, Addrs: []string{n.Addr}}.Run("backup create")
 		n.Damaged = true // verifying the directory is not what is measured
 		n.Kill()
@@ -39,7 +39,7 @@ func TestBenchRestore(t *testing.T) {
 		what: fmt.Sprintf("Restore with %d MB of tiered history until it serves, ms", mb),
 		ours: ownFigure("large", "serves"), baseline: ownFigure("small", "serves"),
 		baselineName: fmt.Sprintf("with %d MB", mb/10)}}}
-	e.report(t, all, mb == tieredMB && !t.Failed())
+	e.report(t, all, mb == benchMB && !t.Failed())
 }
 
 // timeRestore restores the cluster of fillBucket, and returns the time until all partitions take records.

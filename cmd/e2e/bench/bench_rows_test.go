@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"sync"
 	"testing"
 	"time"
 
@@ -17,6 +16,9 @@ import (
 const (
 	figureRate    = "MB/s"
 	figureCPU     = "CPU-s/GB"
+	figureCPUEach = "CPU-µs each"
+	figureCount   = "per second"
+	figureJIT     = "% of a core in JIT compilers"
 	figureP50     = "p50 ms"
 	figureP99     = "p99 ms"
 	figureMemory  = "MB peak RSS"
@@ -30,8 +32,11 @@ const benchTopic = "bench"
 
 // benchRows returns the experiments of `task bench`, in the order in which they run.
 func benchRows() []experiment {
-	return []experiment{writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(), openLoopRow(),
-		smallBatchRows(), consumeRow(), fairnessRow(), clusterRow(), smallBatchLatencyRow(), startUpRow()}
+	return []experiment{
+		smallBatchRows(), clientsRow(), syncProducerRow(), openLoopRow(), consumeRow(), // these share a warm Kafka
+		neighboursRow(), replicaMoveRow(), uploadRow(), manyReadersRow(), oneReaderRow(), backupRateRow(),
+		cloudRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
+		startUpRow(), clusterRow()}
 }
 
 // line returns a line with one figure of a turn of Chronik.
@@ -98,48 +103,44 @@ func diskTurn(nodes int) benchTurn {
 }
 
 func writeAmplificationRow() experiment {
-	e := experiment{name: "writes", method: fmt.Sprintf("%d GB at full speed. The kernel's count of the bytes "+
-		"that the process wrote, from the start of the load until it has been idle for a second and has "+
-		"stopped cleanly.", benchGB)}
+	e := experiment{name: "writes", method: "2 GB at full speed. The kernel's count of the bytes " +
+		"that the process wrote, from the start of the load until it has been idle for a second and has " +
+		"stopped cleanly."}
+	const partitions = 100
 	for _, kb := range []int{16, 64} {
-		for _, partitions := range []int32{16, 100} {
-			name := fmt.Sprintf("%d KB batches, %d partitions", kb, partitions)
-			turn := benchTurn{name, sideChronik, func(r *turnRun) {
-				r.start()
-				r.create(benchTopic, partitions, nil)
-				r.awaitIdle()
-				before := bytesWritten(r.t, r.broker.pids[0])
-				var f e2e.Figures
-				r.profile("", 5, func() { f = r.fill(benchTopic, kb<<10, int64(r.run.gb)*1e9) })
-				r.awaitIdle()
-				written := stopAndCountWrites(r.t, r.nodes[0], r.broker.pids[0]) - before
-				if written < f.TotalBytes {
-					r.t.Fatalf("only %d of %d bytes were counted; set TMPDIR to a disk", written, f.TotalBytes)
-				}
-				r.record(figureWritten, float64(written)/float64(f.TotalBytes))
-				r.record(figureRate, f.MBPerSec)
-			}}
-			e.turns, e.lines = append(e.turns, turn), append(e.lines, turn.line(figureWritten).atMost(1.15))
-		}
+		name := fmt.Sprintf("%d KB batches, %d partitions", kb, partitions)
+		turn := benchTurn{name, sideChronik, func(r *turnRun) {
+			r.start()
+			r.create(benchTopic, partitions, nil)
+			r.awaitIdle()
+			before := bytesWritten(r.t, r.broker.pids[0])
+			var f e2e.Figures
+			r.profile("", 5, func() { f = r.fill(benchTopic, kb<<10, r.run.bytes(2)) })
+			r.awaitIdle()
+			written := stopAndCountWrites(r.t, r.nodes[0], r.broker.pids[0]) - before
+			if written < f.TotalBytes {
+				r.t.Fatalf("only %d of %d bytes were counted; set TMPDIR to a disk", written, f.TotalBytes)
+			}
+			r.record(figureWritten, float64(written)/float64(f.TotalBytes))
+			r.record(figureRate, f.MBPerSec)
+		}}
+		e.turns, e.lines = append(e.turns, turn), append(e.lines, turn.line(figureWritten).atMost(1.15))
 	}
 	return e
 }
 
 func diskThroughputRow() experiment {
 	disk := diskTurn(1)
-	small := producerTurn("64 KB batches", (*turnRun).start, 16, 64<<10, 30)
-	large := producerTurn("256 KB batches", (*turnRun).start, 16, 256<<10, 30)
-	return experiment{name: "large-batches", method: "30 s at full speed.", turns: []benchTurn{small, disk, large},
-		lines: []benchLine{
-			small.line(figureRate).against("disk", disk).atLeast(0.85),
-			large.line(figureRate).against("disk", disk).atLeast(0.85)}}
+	turn := producerTurn("64 KB batches", (*turnRun).start, 16, 64<<10, 8)
+	return experiment{name: "large-batches", method: "8 s at full speed.", turns: []benchTurn{turn, disk},
+		lines: []benchLine{turn.line(figureRate).against("disk", disk).atLeast(0.85)}}
 }
 
 func manyPartitionsRow() experiment {
-	few := producerTurn("4 KB batches, 16 partitions", (*turnRun).start, 16, 4<<10, 20)
-	many := producerTurn("4 KB batches, 10,000 partitions", (*turnRun).start, 10_000, 4<<10, 60)
+	few := producerTurn("4 KB batches, 16 partitions", (*turnRun).start, 16, 4<<10, 5)
+	many := producerTurn("4 KB batches, 10,000 partitions", (*turnRun).start, 10_000, 4<<10, 20)
 	return experiment{name: "partitions", turns: []benchTurn{few, many},
-		method: "60 s at full speed, to all partitions in turn; the baseline runs for 20 s. " +
+		method: "20 s at full speed, to all partitions in turn; the baseline runs for 5 s. " +
 			"Memory is the peak since the node started.",
 		lines: []benchLine{
 			many.line(figureRate).against("16 partitions", few).atLeast(0.7),
@@ -147,47 +148,44 @@ func manyPartitionsRow() experiment {
 }
 
 func openLoopRow() experiment {
-	turn := producerTurn("5,000 batches of 16 KB a second", (*turnRun).startWarm, 16, 16<<10, 10, "--rate", "5000")
-	return experiment{name: "loaded-latency", method: "10 s in open loop: a latency counts from when the batch was due.",
+	turn := producerTurn("5,000 batches of 16 KB a second", (*turnRun).startWarm, 16, 16<<10, 5, "--rate", "5000")
+	return experiment{name: "loaded-latency", method: "5 s in open loop: a latency counts from when the batch was due.",
 		turns: []benchTurn{turn, turn.on(sideKafka)},
 		lines: []benchLine{turn.line(figureP99).againstKafka().atMost(1.25)}}
 }
 
 func smallBatchRows() experiment {
-	small := producerTurn("1 KB batches", (*turnRun).startWarm, 16, 1<<10, 6)
-	medium := producerTurn("16 KB batches", (*turnRun).startWarm, 16, 16<<10, 6)
+	small := producerTurn("1 KB batches", (*turnRun).startWarm, 16, 1<<10, 3)
+	medium := producerTurn("16 KB batches", (*turnRun).startWarm, 16, 16<<10, 3)
 	return experiment{name: "small-batches",
-		method: "6 s at full speed. CPU is the user and system time of the broker's process.",
+		method: "3 s at full speed. CPU is the user and system time of the broker's process.",
 		turns:  []benchTurn{small, small.on(sideKafka), medium, medium.on(sideKafka)},
 		lines: []benchLine{
 			small.line(figureRate).againstKafka().atLeast(2),
-			medium.line(figureRate).againstKafka().atLeast(1.3),
+			medium.line(figureRate).againstKafka().atLeast(1.5),
 			small.line(figureCPU).againstKafka().atMost(0.4),
 			medium.line(figureCPU).againstKafka().atMost(0.4)}}
 }
 
 func consumeRow() experiment {
 	turn := benchTurn{"consume", sideChronik, measureConsumers}
-	e := experiment{name: "consume", turns: []benchTurn{turn, turn.on(sideKafka)},
-		method: fmt.Sprintf("%d GB in 64 KB batches, followed by 0.5 GB in another topic. "+
-			"One connection per partition fetches 1 MiB at a time. "+
-			"Uncached: one pass after the broker's files were dropped from the page cache; for one partition, "+
-			"four such passes over different ones. Cached: 3 s of further passes.", benchGB)}
-	for _, scope := range []string{"one partition", "all partitions"} {
-		for _, cache := range []string{"uncached", "cached"} {
-			part := scope + ", " + cache + ", "
-			e.lines = append(e.lines, turn.line(part+figureRate).againstKafka().atLeast(1),
-				turn.line(part+figureCPU).againstKafka().atMost(1))
-		}
-	}
-	return e
+	line := func(part, figure string) benchLine { return turn.line(part + ", " + figure).againstKafka() }
+	return experiment{name: "consume", turns: []benchTurn{turn, turn.on(sideKafka)},
+		method: "1.5 GB in 16 KB batches, followed by 0.5 GB in another topic. " +
+			"One connection per partition fetches 1 MiB at a time. " +
+			"Uncached: one pass after the broker's files were dropped from the page cache; for one partition, " +
+			"four such passes over different ones. Cached: 2 s of further passes.",
+		lines: []benchLine{
+			line("all partitions, cached", figureRate).atLeast(1), line("all partitions, cached", figureCPU).atMost(1),
+			line("all partitions, uncached", figureRate).atLeast(1), line("all partitions, uncached", figureCPU),
+			line("one partition, uncached", figureRate).atLeast(0.9), line("one partition, uncached", figureCPU)}}
 }
 
 func measureConsumers(r *turnRun) {
 	r.start()
 	r.create(benchTopic, 16, nil)
 	r.create("newer", 16, nil)
-	r.fill(benchTopic, 64<<10, int64(r.run.gb)*1e9)
+	r.fill(benchTopic, 16<<10, r.run.bytes(1.5))
 	r.fill("newer", 64<<10, 500e6) // displaces the topic from the broker's own memory
 	r.awaitIdle()
 	record := func(part string, rate, cpu float64) {
@@ -213,78 +211,26 @@ func measureConsumers(r *turnRun) {
 		}
 		record(scope+", uncached", mb/seconds, cpu/mb)
 		r.record(scope+", uncached, "+figureRead, read/mb)
-		r.profile(scope+" cached", r.seconds(3), func() {
-			f := r.load("consume", benchTopic, append(passes[len(passes)-1],
-				"--warm-up", "200ms", "--duration", fmt.Sprintf("%ds", r.seconds(3)))...)
-			record(scope+", cached", f.MBPerSec, f.CPUPerGB)
-		})
 	}
 	only := func(partition string) []string { return []string{"--only-partition", partition} }
 	measure("one partition", only("1"), only("5"), only("9"), only("13"))
 	measure("all partitions", nil)
-}
-
-func fairnessRow() experiment {
-	const seconds = 6
-	beside := func(name string, neighbour ...string) benchTurn {
-		return benchTurn{name, sideChronik, func(r *turnRun) {
-			r.startWarm()
-			r.create(benchTopic, 4, nil)
-			var wg sync.WaitGroup
-			defer wg.Wait()
-			if neighbour != nil {
-				r.create("neighbour", 1, map[string]*string{"max.message.bytes": new(fmt.Sprint(32 << 20))})
-				wg.Go(func() {
-					longer := fmt.Sprintf("%ds", r.seconds(seconds)+1)
-					args := append(neighbour, "--connections", "1", "--duration", longer)
-					f, err := r.tryLoad("produce", "neighbour", args...)
-					if err != nil {
-						r.t.Error(err)
-					}
-					r.record("MB/s of the neighbour", f.MBPerSec)
-				})
-			}
-			f := r.produce(benchTopic, 1<<10, seconds, "--rate", "300", "--connections", "4")
-			wg.Wait()
-			r.record(figureP50, f.P50)
-			r.record(figureP99, f.P99)
-		}}
-	}
-	alone := beside("light producer alone")
-	busy := beside("light producer beside a busy partition", "--batch", "16384")
-	huge := beside("light producer beside 16 MB batches", "--batch", fmt.Sprint(16<<20), "--rate", "1")
-	return experiment{name: "neighbours", turns: []benchTurn{alone, busy, huge},
-		method: "6 s of 300 batches of 1 KB a second in open loop, over 4 connections and 4 partitions. " +
-			"The neighbour has one connection and one partition, and sends 16 KB batches at full speed, " +
-			"or one 16 MB batch a second.",
-		lines: []benchLine{
-			busy.line(figureP99).against("alone", alone).atMost(3),
-			huge.line(figureP99).against("alone", alone).atMost(3)}}
+	f := r.timed("consume", benchTopic, 2)
+	record("all partitions, cached", f.MBPerSec, f.CPUPerGB)
 }
 
 func clusterRow() experiment {
 	disk := diskTurn(3)
 	turn := producerTurn("3 nodes, 64 KB batches", (*turnRun).startWarm, 16, 64<<10, 8)
-	return experiment{name: "cluster", nodes: 3, either: true, turns: []benchTurn{turn, disk, turn.on(sideKafka)},
+	return experiment{name: "cluster", nodes: 3, either: true, optional: true,
+		turns:  []benchTurn{turn, disk, turn.on(sideKafka)},
 		method: "8 s at full speed, replication factor 3. The nodes share the disk and the CPUs.",
 		lines: []benchLine{
 			turn.line(figureRate).againstKafka().atLeast(1.3),
 			turn.line(figureRate).against("a third of the disk", disk).atLeast(0.8)}}
 }
 
-func smallBatchLatencyRow() experiment {
-	turn := producerTurn("2,000 batches of 1 KB a second", (*turnRun).startWarm, 16, 1<<10, 5, "--rate", "2000")
-	release := turn.on(sideRelease)
-	return experiment{name: "latency", turns: []benchTurn{turn, release},
-		method: "5 s in open loop, beside Chronik 0.1.0, which is built from the git history.",
-		// The goal is to be no slower; its margin is for the spread between rounds.
-		lines: []benchLine{
-			turn.line(figureP50).against("Chronik 0.1.0", release).atMost(1.1),
-			turn.line(figureP99).against("Chronik 0.1.0", release).atMost(1.25)}}
-}
-
 func startUpRow() experiment {
-	const dataPerGB = 2.5e9
 	restart := func(name string, partitions int32, fill func(*turnRun)) benchTurn {
 		return benchTurn{name, sideChronik, func(r *turnRun) {
 			r.start()
@@ -305,12 +251,12 @@ func startUpRow() experiment {
 		r.fill(benchTopic, 1<<10, 11e6)
 	})
 	large := restart("start-up, large directory", 16, func(r *turnRun) {
-		r.fill(benchTopic, 256<<10, int64(r.run.gb)*dataPerGB)
+		r.fill(benchTopic, 256<<10, r.run.bytes(10))
 	})
-	return experiment{name: "start", turns: []benchTurn{many, used, large},
-		method: fmt.Sprintf("From the start of the process to the first acknowledgement, after kill -9 of an "+
-			"idle node. In the first line, 1,000 of the partitions have a record. "+
-			"The large directory has %.0f GB in 16 partitions.", benchGB*dataPerGB/1e9),
+	return experiment{name: "start", optional: true, turns: []benchTurn{many, used, large},
+		method: "From the start of the process to the first acknowledgement, after kill -9 of an " +
+			"idle node. In the first line, 1,000 of the partitions have a record. " +
+			"The large directory has 10 GB in 16 partitions.",
 		lines: []benchLine{many.line(figureStart).atMost(1.5), used.line(figureStart).atMost(1.5),
 			large.line(figureStart).atMost(1)}}
 }

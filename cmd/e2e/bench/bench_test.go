@@ -18,7 +18,7 @@ import (
 // The full method, which alone writes the manual.
 const (
 	benchRounds = 3
-	benchGB     = 4 // the data of the rows that produce a fixed amount
+	benchMB     = 1000 // the unit of all fixed amounts of data
 )
 
 // The sides that a turn can measure.
@@ -26,14 +26,13 @@ const (
 	sideChronik = "chronik"
 	sideKafka   = "kafka"
 	sideDisk    = "disk"
-	sideRelease = "0.1.0"
 )
 
 // benchOptions are the CHRONIK_BENCH_ variables, which contributing.md describes.
 type benchOptions struct {
 	rows, sides []string
 	only        *regexp.Regexp // of the names of turns
-	rounds, gb  int
+	rounds, mb  int
 	seconds     int    // 0: each row's own
 	profiles    string // a directory
 }
@@ -50,8 +49,8 @@ func TestBench(t *testing.T) {
 	fmt.Printf("load average before the run: %.1f\n", machineLoad(t))
 	began, summary := time.Now(), ""
 	for _, e := range benchRows() {
-		if slices.Contains(b.rows, e.name) {
-			summary += e.report(t, b.measure(e), b.fullMethod(e))
+		if slices.Contains(b.rows, e.name) && (!e.optional || os.Getenv("CHRONIK_BENCH_ROWS") != "all") {
+			summary += b.runRow(e)
 		}
 	}
 	fmt.Printf("All results, measured in %v:\n\n%s%s\n", time.Since(began).Round(time.Second), verdictsHeader, summary)
@@ -68,10 +67,10 @@ func readBenchOptions(t *testing.T) benchOptions {
 	}
 	return benchOptions{
 		rows:     benchList(t, "CHRONIK_BENCH_ROWS", rows),
-		sides:    benchList(t, "CHRONIK_BENCH_SIDES", []string{sideChronik, sideKafka, sideDisk, sideRelease}),
+		sides:    benchList(t, "CHRONIK_BENCH_SIDES", []string{sideChronik, sideKafka, sideDisk}),
 		only:     only,
 		rounds:   benchNumber(t, "CHRONIK_BENCH_ROUNDS", benchRounds),
-		gb:       benchNumber(t, "CHRONIK_BENCH_GB", benchGB),
+		mb:       benchNumber(t, "CHRONIK_BENCH_MB", benchMB),
 		seconds:  benchNumber(t, "CHRONIK_BENCH_SECONDS", 0),
 		profiles: os.Getenv("CHRONIK_BENCH_PROFILES"),
 	}
@@ -104,60 +103,84 @@ func benchNumber(t *testing.T, variable string, standard int) int {
 	return n
 }
 
+// bytes returns the size of what has some gigabytes with the full method.
+func (o benchOptions) bytes(gb float64) int64 { return int64(gb * float64(o.mb) * 1e6) }
+
 func (o benchOptions) selects(turn benchTurn) bool {
 	return slices.Contains(o.sides, turn.side) && (turn.side == sideDisk || o.only.MatchString(turn.name))
 }
 
 // fullMethod reports whether the options leave an experiment as the manual describes it.
 func (o benchOptions) fullMethod(e experiment) bool {
-	return o.rounds == benchRounds && o.gb == benchGB && o.seconds == 0 && o.profiles == "" &&
+	return o.rounds == benchRounds && o.mb == benchMB && o.seconds == 0 && o.profiles == "" &&
 		!slices.ContainsFunc(e.turns, func(turn benchTurn) bool { return !o.selects(turn) })
 }
 
 // benchRun is what the experiments of one run share.
 type benchRun struct {
 	benchOptions
-	t       *testing.T
-	tool    string       // chronik-bench
-	dir     string       // an empty directory on the disk that is measured
-	kafka   []*e2e.Kafka // kept between experiments, since warming them up takes long
-	release string       // the first release's server, once it is built
+	t     *testing.T
+	tool  string       // chronik-bench
+	dir   string       // an empty directory on the disk that is measured
+	kafka []*e2e.Kafka // kept between experiments, since warming them up takes long
 }
 
-// measure runs the selected turns of an experiment one after the other, round by round.
-func (b *benchRun) measure(e experiment) samples {
+// runRow measures and reports an experiment, and returns its verdicts. One that fails does not stop the others.
+func (b *benchRun) runRow(e experiment) (verdicts string) {
 	turns := slices.DeleteFunc(slices.Clone(e.turns), func(turn benchTurn) bool { return !b.selects(turn) })
-	uses := func(side string) bool {
-		return slices.ContainsFunc(turns, func(turn benchTurn) bool { return turn.side == side })
-	}
-	if !uses(sideKafka) || len(b.kafka) != e.nodeCount() {
+	usesKafka := slices.ContainsFunc(turns, func(turn benchTurn) bool { return turn.side == sideKafka })
+	if !usesKafka || len(b.kafka) != e.nodeCount() {
 		b.stopKafka()
 	}
-	if uses(sideKafka) && b.kafka == nil {
+	if usesKafka && b.kafka == nil {
 		b.startKafka(e.nodeCount())
 	}
-	if uses(sideRelease) && b.release == "" {
-		b.release = e2e.FirstRelease.Binary(b.t)
+	measured := false
+	b.t.Run(e.name, func(t *testing.T) {
+		verdicts, measured = e.report(t, b.measure(t, e, turns), b.fullMethod(e)), true
+	})
+	if !measured {
+		b.stopKafka() // it may still have the row's topics
+		return tableLine(e.name, "", "", "", "", "not measured")
+	}
+	return verdicts
+}
+
+// measure runs turns one after the other, round by round.
+func (b *benchRun) measure(t *testing.T, e experiment, turns []benchTurn) samples {
+	shared := &turnRun{run: b, t: t, side: sideChronik, nodeCount: e.nodeCount()}
+	if e.setup != nil && len(turns) > 0 {
+		e.setup(shared)
 	}
 	all := samples{}
 	for round := 1; round <= b.rounds; round++ {
 		for _, turn := range turns {
-			name := fmt.Sprintf("%s, %s, %s, round %d", e.name, turn.name, turn.side, round)
-			settleDisk(b.t, b.dir)
-			// A subtest ends its processes and deletes its directories.
-			if !b.t.Run(name, func(t *testing.T) {
-				r := &turnRun{run: b, t: t, name: name, side: turn.side, nodeCount: e.nodeCount()}
-				turn.measure(r)
-				var shown []string
-				for _, v := range r.values {
-					key := sampleKey{turn.name, turn.side, v.figure}
-					all[key] = append(all[key], v.value)
-					shown = append(shown, significant(v.value)+" "+v.figure)
-				}
-				fmt.Printf("%s: %s\n", name, strings.Join(shown, "; "))
-			}) {
-				b.t.FailNow()
+			name := fmt.Sprintf("%s, %s, round %d", turn.name, turn.side, round)
+			r := &turnRun{run: b, name: e.name + ", " + name, side: turn.side, nodeCount: e.nodeCount()}
+			if turn.side == sideChronik {
+				r.nodes, r.broker = shared.nodes, shared.broker
 			}
+			settleDisk(t, b.dir)
+			// A subtest ends its processes and deletes its directories.
+			if !t.Run(name, func(t *testing.T) {
+				r.t = t
+				percent := b.compilerLoad(func() { turn.measure(r) })
+				if turn.side == sideKafka {
+					r.record(figureJIT, percent)
+				}
+			}) {
+				t.FailNow()
+			}
+			if r.values == nil {
+				t.Skip("a turn was skipped")
+			}
+			var shown []string
+			for _, v := range r.values {
+				key := sampleKey{turn.name, turn.side, v.figure}
+				all[key] = append(all[key], v.value)
+				shown = append(shown, significant(v.value)+" "+v.figure)
+			}
+			fmt.Printf("%s: %s\n", r.name, strings.Join(shown, "; "))
 		}
 	}
 	return all
@@ -168,28 +191,11 @@ func (b *benchRun) measure(e experiment) samples {
 func (b *benchRun) startKafka(nodes int) {
 	fmt.Printf("starting and warming up Apache Kafka (nodes: %d)\n", nodes)
 	if nodes == 1 {
-		b.kafka = []*e2e.Kafka{e2e.StartKafka(b.t, "1g", deletesSoon)}
+		b.kafka = []*e2e.Kafka{e2e.StartKafka(b.t, "1g", deletesSoon, "group.initial.rebalance.delay.ms=0")}
 	} else {
 		b.kafka = e2e.StartKafkas(b.t, nodes, "1g", deletesSoon)
 	}
-	seconds := 30
-	if b.seconds > 0 {
-		seconds = min(seconds, 6*b.seconds)
-	}
-	if !b.t.Run("warm-up", func(t *testing.T) {
-		r := &turnRun{run: b, t: t, side: sideKafka}
-		r.start()
-		r.create("warm-up", 16, nil)
-		load := func(mode string, seconds int, args ...string) {
-			r.load(mode, "warm-up", append(args, "--warm-up", "0s", "--duration", fmt.Sprintf("%ds", seconds))...)
-		}
-		// Small requests come first: what gets compiled depends on the number of calls.
-		load("consume", seconds/3)
-		load("produce", seconds*nodes, "--batch", "1024")
-		load("produce", seconds/6, "--batch", "16384")
-		load("produce", 2, "--batch", "65536")
-		load("consume", 2)
-	}) {
+	if !b.t.Run("warm-up", func(t *testing.T) { warmUpKafka(&turnRun{run: b, t: t, side: sideKafka}) }) {
 		b.t.FailNow()
 	}
 }

@@ -1,15 +1,20 @@
 package bench
 
 import (
+	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/google/pprof/profile"
 
 	"chronik/cmd/e2e"
 )
@@ -45,31 +50,33 @@ func (r *turnRun) start() {
 	switch {
 	case r.side == sideKafka:
 		r.broker = kafkaSide(r.side, r.run.kafka...)
+		r.guardSpace()
 	case r.nodeCount > 1:
-		r.nodes = e2e.StartCluster(r.t, r.nodeCount).Nodes
+		r.use(e2e.StartCluster(r.t, r.nodeCount).Nodes...)
 	default:
-		n := e2e.StandaloneIn(r.t, filepath.Join(r.t.TempDir(), "data"))
-		if r.side == sideRelease {
-			n.Program = r.run.release
-		}
-		n.Restart(r.t)
-		r.nodes = []*e2e.Node{n}
+		r.use(e2e.StartStandalone(r.t))
 	}
-	if r.nodes != nil {
-		r.broker = ourSide(r.nodes...)
-	}
+}
+
+// use makes running nodes the turn's broker.
+func (r *turnRun) use(nodes ...*e2e.Node) {
+	r.nodes, r.broker = nodes, ourSide(nodes...)
 	r.guardSpace()
 }
 
-// startWarm is start for short measurements, which must not include how a new node prepares its first log files.
-// The data stays: deleting it would leave files to recycle.
+// startWarm is start for short measurements.
 func (r *turnRun) startWarm() {
 	r.start()
 	if r.nodes != nil {
-		r.create("warm-up", 16, nil)
-		r.fill("warm-up", 64<<10, 300e6)
-		r.awaitIdle()
+		r.warmUp()
 	}
+}
+
+// warmUp lets new nodes prepare their first log files. The data stays: deleting it would leave files to recycle.
+func (r *turnRun) warmUp() {
+	r.create("warm-up", 16, nil)
+	r.fill("warm-up", 64<<10, r.run.bytes(0.3))
+	r.awaitIdle()
 }
 
 // guardSpace kills the broker, and so ends the turn, before the disk is full.
@@ -122,14 +129,26 @@ func (r *turnRun) load(mode, topic string, args ...string) e2e.Figures {
 // seconds returns how long to measure, given the full method's time.
 func (r *turnRun) seconds(standard int) int { return cmp.Or(r.run.seconds, standard) }
 
-// produce measures producers for some seconds, after one more that does not count.
-func (r *turnRun) produce(topic string, batch, seconds int, args ...string) (f e2e.Figures) {
+// timed measures a load for some seconds, after half a second that does not count.
+func (r *turnRun) timed(mode, topic string, seconds int, args ...string) (f e2e.Figures) {
 	seconds = r.seconds(seconds)
 	r.profile("", seconds+1, func() {
-		f = r.load("produce", topic,
-			append(args, "--batch", fmt.Sprint(batch), "--duration", fmt.Sprintf("%ds", seconds))...)
+		f = r.load(mode, topic, append(args, "--warm-up", "500ms", "--duration", fmt.Sprintf("%ds", seconds))...)
 	})
 	return f
+}
+
+func (r *turnRun) produce(topic string, batch, seconds int, args ...string) e2e.Figures {
+	return r.timed("produce", topic, seconds, append(args, "--batch", fmt.Sprint(batch))...)
+}
+
+// command runs a command of chronik-server against the turn's broker.
+func (r *turnRun) command(args ...string) error {
+	args = append(args, "--bootstrap-server", r.broker.addr, "--timeout", "5m")
+	if out, err := e2e.Run(r.t, 5*time.Minute, "", e2e.Binary(r.t), args...); err != nil {
+		return fmt.Errorf("%v: %w\n%s", args, err, out)
+	}
+	return nil
 }
 
 // fill produces a fixed amount at full speed.
@@ -139,36 +158,59 @@ func (r *turnRun) fill(topic string, batch int, bytes int64) e2e.Figures {
 
 func (r *turnRun) awaitIdle() {
 	for _, pid := range r.broker.pids {
-		awaitNoWrites(r.t, pid, time.Second)
+		awaitNoWrites(r.t, pid, time.Second/time.Duration(len(r.broker.pids)))
 	}
 }
 
 var notInFileNames = regexp.MustCompile(`\W+`)
 
-// profile runs work. If profiles are wanted, it saves the first node's CPU profile of the first seconds.
+// profile runs work. If profiles are wanted, it saves the nodes' CPU profile of the first seconds.
 func (r *turnRun) profile(part string, seconds int, work func()) {
 	if r.run.profiles == "" || r.side != sideChronik {
 		work()
 		return
 	}
-	name := r.name
-	if part != "" {
-		name += " " + part
+	r.saveProfile(part, r.profileNodes(seconds, work))
+}
+
+func (r *turnRun) saveProfile(part string, p *profile.Profile) {
+	if r.run.profiles == "" {
+		return
 	}
-	file := filepath.Join(r.run.profiles, notInFileNames.ReplaceAllString(name, "-")+".pprof")
+	name := strings.Trim(notInFileNames.ReplaceAllString(r.name+" "+part, "-"), "-")
+	var raw bytes.Buffer
+	if err := errors.Join(p.Write(&raw), os.MkdirAll(r.run.profiles, 0o755)); err != nil {
+		r.t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(r.run.profiles, name+".pprof"), raw.Bytes(), 0o644); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// profileNodes runs work, and returns the merged CPU profiles of all nodes for its first seconds.
+func (r *turnRun) profileNodes(seconds int, work func()) *profile.Profile {
+	profiles := make([]*profile.Profile, len(r.nodes))
 	var wg sync.WaitGroup
-	defer wg.Wait()
-	wg.Go(func() {
-		raw, err := cpuProfile(r.nodes[0], seconds)
-		if err == nil {
-			err = os.MkdirAll(r.run.profiles, 0o755)
-		}
-		if err == nil {
-			err = os.WriteFile(file, raw, 0o644)
-		}
-		if err != nil {
-			r.t.Error(err)
-		}
-	})
+	defer wg.Wait() // also if work fails the test
+	for i, n := range r.nodes {
+		wg.Go(func() {
+			raw, err := cpuProfile(n, seconds)
+			if err == nil {
+				profiles[i], err = profile.ParseData(raw)
+			}
+			if err != nil {
+				r.t.Error(err)
+			}
+		})
+	}
 	work()
+	wg.Wait()
+	if r.t.Failed() {
+		r.t.FailNow()
+	}
+	merged, err := profile.Merge(profiles)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return merged
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"chronik/actors/actortest/suite"
 	"chronik/cmd/e2e"
 )
@@ -45,6 +47,7 @@ func TestLoadTool(t *testing.T) {
 			t.Errorf("%s: %s", line, out)
 		}
 	}
+	checkClientModes(t, bench, n)
 	if html, err := os.ReadFile(report); err != nil || strings.Count(string(html), "<svg") != 3 || strings.Contains(string(html), "src=") {
 		t.Errorf("the report: %v, %d plots", err, strings.Count(string(html), "<svg"))
 	}
@@ -57,5 +60,35 @@ func TestLoadTool(t *testing.T) {
 	}
 	if out, err := e2e.Run(t, time.Minute, "", bench, "produce", "--bootstrap", n.Addr, "--topic", "absent"); err == nil || !strings.Contains(out, "--topic absent") {
 		t.Errorf("a topic that is not there: %v\n%s", err, out)
+	}
+}
+
+// checkClientModes compares what the franz-go modes report with what the node has.
+func checkClientModes(t *testing.T, bench string, n *e2e.Node) {
+	run := func(mode, flags string) e2e.Figures {
+		f, err := e2e.RunBench(t, bench, mode, n.Addr, nil,
+			strings.Fields(flags+" --topic clients --partitions 1 --duration 500ms --warm-up 0s")...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return f
+	}
+	sent := run("client", "--record 100 --rate 200 --keys 5 --consumers 2 --codec zstd").TotalBytes +
+		run("client", "--record 100 --sync --producers 3").TotalBytes
+	cl := e2e.Client(t, []string{n.Addr})
+	defer cl.Close()
+	admin := kadm.NewClient(cl)
+	ends, err := admin.ListEndOffsets(e2e.Within(t), "clients")
+	if end := ends["clients"][0].Offset; err != nil || end == 0 || end*100 != sent {
+		t.Errorf("%d bytes were reported, and the topic has %d records: %v", sent, end, err)
+	}
+	reported, committed := run("commit", "--groups 2").RecordsPerSec/2, int64(0)
+	groups, err := admin.ListGroups(e2e.Within(t))
+	for _, g := range admin.FetchManyOffsets(e2e.Within(t), groups.Groups()...) {
+		committed += g.Fetched["clients"][0].At
+	}
+	// Each group's last commit may end after the measured time.
+	if late := committed - int64(reported); err != nil || committed == 0 || late < 0 || late > 2 {
+		t.Errorf("%v commits were reported, and the groups have made %d: %v", reported, committed, err)
 	}
 }
