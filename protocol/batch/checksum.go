@@ -1,9 +1,6 @@
 package batch
 
-import (
-	"hash/crc32"
-	"math/bits"
-)
+import "hash/crc32"
 
 // Whole returns the CRC-32C of b. If b is one batch of at least worthIt bytes, it does not read the
 // records, but combines the CRC in the batch's header, which the leader verified on arrival, with that of
@@ -32,28 +29,30 @@ const worthIt = 4 << 10
 // times multiplies two polynomials modulo that of CRC-32C.
 func times(a, b uint32) (p uint32) {
 	for ; a != 0; a <<= 1 {
-		if a>>31 == 1 {
-			p ^= b
-		}
+		p ^= b & -(a >> 31) // a branch would be mispredicted half of the time
 		b = b>>1 ^ crc32.Castagnoli&-(b&1)
 	}
 	return p
 }
 
-// squares[k] is x^(8*2^k).
-var squares = func() (t [32]uint32) {
-	t[0] = 1 << (31 - 8)
-	for k := range t[1:] {
-		t[k+1] = times(t[k], t[k])
+// powers[k][v] is x^(8*v*256^k).
+var powers = func() (t [4][256]uint32) {
+	step := uint32(1) << (31 - 8)
+	for k := range t {
+		p := uint32(1) << 31
+		for v := range t[k] {
+			t[k][v], p = p, times(step, p)
+		}
+		step = p
 	}
 	return t
 }()
 
 // power returns x^(8*n), for 0 <= n < 2^32.
 func power(n int) uint32 {
-	p := uint32(1) << 31
-	for v := uint32(n); v != 0; v &= v - 1 {
-		p = times(squares[bits.TrailingZeros32(v)], p)
+	p := powers[0][byte(n)]
+	for k := 1; k < len(powers); k++ {
+		p = times(powers[k][byte(n>>(8*k))], p)
 	}
 	return p
 }

@@ -43,3 +43,13 @@ func BenchmarkWhole(b *testing.B) {
 		Whole(big)
 	}
 }
+
+// TestPower covers lengths that are too large for TestWhole.
+func TestPower(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for range 1000 {
+		if a, b := r.IntN(1<<30), r.IntN(1<<30); power(a+b) != times(power(a), power(b)) {
+			t.Fatalf("power(%d + %d) is not the product of the powers", a, b)
+		}
+	}
+}
