@@ -296,7 +296,7 @@ func (s *socket) deliver() {
 		s.finish(fmt.Errorf("a frame of %d bytes is larger than %d", len(p.payload), s.limits.MaxFrame))
 	default:
 		s.inflight++
-		s.handler.Frame(env.Frame{Payload: p.payload})
+		s.handler.Frame(env.Frame{Payload: p.payload, Free: func() { clear(p.payload) }}) // exposes a later use
 	}
 	s.pump()
 }

@@ -229,6 +229,7 @@ type ProducerInfo struct {
 type RaftMessage struct {
 	Group wal.GroupID
 	Msg   *raftpb.Message
+	lease *FrameLease // set while the entries point into a received frame
 }
 
 // Tick tells an actor that time has passed: Now, and the number of Raft ticks since the last Tick.

@@ -140,13 +140,16 @@ func (r *reader) byte() byte {
 }
 
 // bytes returns a copy, since the frame's buffer goes back to its pool.
-func (r *reader) bytes() []byte {
+func (r *reader) bytes() []byte { return bytes.Clone(r.view()) }
+
+// view is bytes without the copy.
+func (r *reader) view() []byte {
 	n := r.uint()
 	if r.bad || n > uint64(len(r.b)) {
 		r.b, r.bad = nil, true
 		return nil
 	}
-	v := bytes.Clone(r.b[:n]) // unlike make, this does not fill the memory with zeros first
+	v := r.b[:n:n]
 	r.b = r.b[n:]
 	return v
 }
@@ -161,6 +164,13 @@ type decoded struct {
 	msg     raftpb.Message
 	kind    raftpb.MessageType
 	numbers [8]uint64
+}
+
+// decodedEntry is the same for an entry.
+type decodedEntry struct {
+	entry       raftpb.Entry
+	kind        raftpb.EntryType
+	term, index uint64
 }
 
 func (r *reader) message() *message.RaftMessage {
@@ -197,9 +207,9 @@ func (r *reader) message() *message.RaftMessage {
 		}
 		m.Entries = make([]*raftpb.Entry, 0, n)
 		for range n {
-			e := &raftpb.Entry{Type: raftpb.EntryType(r.byte()).Enum()}
-			e.Term, e.Index = new(r.uint()), new(r.uint())
-			e.Data = r.bytes()
+			x := &decodedEntry{kind: raftpb.EntryType(r.byte()), term: r.uint(), index: r.uint()}
+			e := &x.entry
+			e.Type, e.Term, e.Index, e.Data = &x.kind, &x.term, &x.index, r.view()
 			if len(e.Data) == 0 {
 				e.Data = nil
 			}
@@ -213,7 +223,7 @@ func (r *reader) message() *message.RaftMessage {
 	return out
 }
 
-// decodeRaft decodes a batch of Raft messages. If one is malformed, it returns none.
+// decodeRaft decodes a batch of Raft messages. If one is malformed, it returns none. Entries point into b.
 func decodeRaft(b []byte) ([]*message.RaftMessage, error) {
 	r := &reader{b: b}
 	var out []*message.RaftMessage

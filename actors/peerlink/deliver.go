@@ -22,7 +22,7 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 	case kindPing:
 		return nil
 	case kindRaft:
-		return l.raft(ctx, body)
+		return l.raft(ctx, body, nil)
 	case kindGossip:
 		m, err := decodeGossip(body)
 		if err != nil {
@@ -124,7 +124,7 @@ func (l *Link) coordination(ctx actor.Context, kind byte, body []byte) error {
 
 // raft passes messages to their groups. Those for groups that are not on this node are dropped: Raft repeats
 // them.
-func (l *Link) raft(ctx actor.Context, body []byte) error {
+func (l *Link) raft(ctx actor.Context, body []byte, lease *message.FrameLease) error {
 	ms, err := decodeRaft(body)
 	if err != nil {
 		return err
@@ -135,10 +135,22 @@ func (l *Link) raft(ctx actor.Context, body []byte) error {
 			return errMalformed
 		}
 		if to := l.local(m.Group); to != nil {
+			lease.Lend(m)
 			ctx.Send(to, m)
 		}
 	}
 	return nil
+}
+
+// leaseFrom is the size in bytes from which a frame's entries are copied by their groups, not by the link.
+const leaseFrom = 4 << 10
+
+// lendRaft delivers a frame of Raft messages, and takes over its buffer.
+func (l *Link) lendRaft(ctx actor.Context, f *Frame, body []byte) error {
+	lease := &message.FrameLease{Free: f.Free}
+	f.Free = nil
+	defer lease.Release()
+	return l.raft(ctx, body, lease)
 }
 
 // encodeChunk encodes entries of a segment without copying large batches.

@@ -286,7 +286,9 @@ func (l *Link) arrived(ctx actor.Context, f *Frame) {
 	}
 	l.heard = l.now()
 	kind, body, err := open(f.Payload)
-	if err == nil {
+	if err == nil && l.state == up && kind == kindRaft && len(body) >= leaseFrom {
+		err = l.lendRaft(ctx, f, body)
+	} else if err == nil {
 		err = l.received(ctx, kind, body)
 	}
 	if err != nil {

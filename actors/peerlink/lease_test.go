@@ -1,0 +1,52 @@
+package peerlink
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"chronik/actors/message"
+)
+
+// TestEntriesOutliveTheirFrame ends the holds on a frame in any order, and overwrites it when it is freed.
+func TestEntriesOutliveTheirFrame(t *testing.T) {
+	for seed := range uint64(20) {
+		rng := rand.New(rand.NewPCG(seed, 1))
+		want := encodeAll(messages(rng))
+		frame, freed := bytes.Clone(want), 0
+		lease := &message.FrameLease{Free: func() {
+			clear(frame)
+			freed++
+		}}
+		steps := []func(){lease.Release}
+		if seed%4 == 0 {
+			lease = nil // a relayed frame
+		}
+		got, err := decodeRaft(frame[2:])
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range got {
+			lease.Lend(m)
+			steps = append(steps, m.Detach, m.Detach)
+		}
+		for _, i := range rng.Perm(len(steps)) {
+			steps[i]()
+		}
+		if intact := bytes.Equal(encodeAll(got), want); !intact || freed != 1 {
+			t.Errorf("seed %d: intact: %v; freed %d times", seed, intact, freed)
+		}
+	}
+}
+
+func TestDecodeAllocations(t *testing.T) {
+	const entries = 10
+	frame := encodeAll([]*message.RaftMessage{{Msg: &raftpb.Message{Type: raftpb.MsgApp.Enum(),
+		Entries: slices.Repeat([]*raftpb.Entry{{Data: make([]byte, 16<<10)}}, entries)}}})
+	if n := testing.AllocsPerRun(10, func() { _, _ = decodeRaft(frame[2:]) }); n > entries+4 {
+		t.Errorf("%v allocations for %d entries; want one each, and no copy", n, entries)
+	}
+}
