@@ -92,14 +92,14 @@ tasks:
     cmds: [CHRONIK_SUITE=all go test -count=1 -run TestCheckerOnKafka -v ./cmd/e2e/durability]
 
   bench:
-    desc: throughput, latency, CPU and bytes written, beside Apache Kafka and the bare disk; writes the tables in performance.md; contributing.md lists its variables (25 minutes)
+    desc: throughput, latency, CPU and bytes written, beside Apache Kafka and the bare disk; writes the tables in performance.md; contributing.md lists its variables (20 minutes)
     cmds:
-      - CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-all} CHRONIK_SUITE=benchmark go test -count=1 -timeout 2h -run '^TestBench$' -v ./cmd/e2e/bench
+      - . .ci/env && CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-all} CHRONIK_SUITE=benchmark go test -count=1 -timeout 2h -run '^TestBench$' -v ./cmd/e2e/bench
 
-  bench:object-store:
-    desc: uploads beside producers, readers of tiered data, restore points and restores, against a local S3 server; writes the tables in performance.md (seven minutes)
+  bench:backup:
+    desc: restore points of many partitions and restores of a cluster, against a local S3 server; writes the tables in performance.md (three minutes)
     cmds:
-      - . .ci/env && CHRONIK_SUITE=benchmark go test -count=1 -timeout 30m -run '^TestBench(ObjectStore|Backup|Restore)$' -v ./cmd/e2e/bench
+      - . .ci/env && CHRONIK_SUITE=benchmark go test -count=1 -timeout 30m -run '^TestBench(Backup|Restore)$' -v ./cmd/e2e/bench
 
   bench:console:
     desc: the console with 5,000 topics and groups - the time of each page, and its idle cost against --console off (three minutes)
@@ -150,9 +150,9 @@ tasks:
         -run 'TestKillNine|TestFranzGo|TestRolling|TestTopicConfigs|TestHostile|TestDeletedTopic|TestReassign$|TestWiped|TestJoin' -p 1 ./cmd/e2e/...
 
   verify:bench:
-    desc: one short round of every row of the benchmark, which shows that it works and writes nothing
+    desc: one short round of every default row of the benchmark, which shows that it works and writes nothing
     cmds:
-      - CHRONIK_BENCH_ROWS=all CHRONIK_BENCH_ROUNDS=1 CHRONIK_BENCH_SECONDS=2 CHRONIK_BENCH_GB=1 CHRONIK_SUITE=benchmark
+      - . .ci/env && CHRONIK_BENCH_ROWS=all CHRONIK_BENCH_ROUNDS=1 CHRONIK_BENCH_SECONDS=1 CHRONIK_BENCH_MB=200 CHRONIK_SUITE=benchmark
         go test -count=1 -timeout 20m -run '^TestBench$' -v ./cmd/e2e/bench
 
   verify:long:
