@@ -11,18 +11,30 @@ const cloudMB, cloudRequests = 125, 3000
 
 func cloudRow() experiment {
 	limit := benchTurn{"limit", sideDisk, func(r *turnRun) { r.record(figureRate, cloudMB) }}
-	turn := func(kb int) benchTurn {
-		return producerTurn(fmt.Sprintf("%d KB batches", kb), (*turnRun).startInCloud, 16, kb<<10, 5)
+	turn := func(name string, batch int) benchTurn {
+		return benchTurn{name, sideChronik, func(r *turnRun) {
+			before := bytesWritten(r.t, r.broker.pids[0])
+			f := r.produce(benchTopic, batch, 4)
+			r.recordLoad(f)
+			r.record(figureWritten, float64(bytesWritten(r.t, r.broker.pids[0])-before)/float64(f.TotalBytes))
+		}}
 	}
-	medium, small := turn(16), turn(1)
-	return experiment{name: "cloud", nodes: 3, turns: []benchTurn{medium, small, limit},
-		method: "5 s at full speed, replication factor 3. A cgroup limits each of 3 nodes to 125 MB and 3,000 requests " +
+	medium, small := turn("16 KB batches", 16<<10), turn("1 KB batches", 1<<10)
+	single := benchTurn{"16 KB batches, 1 node", sideChronik, func(r *turnRun) {
+		r.nodeCount = 1
+		r.startInCloud()
+		medium.measure(r)
+	}}
+	return experiment{name: "cloud", nodes: 3, setup: (*turnRun).startInCloud,
+		turns: []benchTurn{medium, small, single, limit},
+		method: "4 s at full speed, replication factor 3. A cgroup limits each of 3 nodes to 125 MB and 3,000 requests " +
 			"of writing a second. Injected faults add 1 ms to each sync and to each round trip between nodes. " +
-			"The nodes share the CPUs, and their CPU time is summed.",
+			"The 3 nodes keep running between turns, and their CPU time is summed.",
 		lines: []benchLine{
 			medium.line(figureRate).against("the disk's limit", limit).atLeast(0.85), medium.line(figureP50),
 			medium.line(figureCPU),
-			small.line(figureRate).against("the disk's limit", limit), small.line(figureP50), small.line(figureCPU)}}
+			small.line(figureRate).against("the disk's limit", limit), small.line(figureP50), small.line(figureCPU),
+			single.line(figureRate).against("the disk's limit", limit)}}
 }
 
 // startInCloud starts a warm cluster, and then slows down its disks and links.
@@ -33,6 +45,7 @@ func (r *turnRun) startInCloud() {
 	}
 	r.use(e2e.StartCluster(r.t, r.nodeCount, "--enable-fault-injection").Nodes...)
 	r.warmUp()
+	r.create(benchTopic, 16, nil)
 	for i, n := range r.nodes {
 		throttles[i](n.Cmd.Process.Pid)
 		delay := func(kind string, args ...string) {
@@ -41,6 +54,8 @@ func (r *turnRun) startInCloud() {
 		}
 		delay("slow-fsync")
 		// One direction has the whole delay, since an idle Go process rounds shorter ones up to a millisecond.
-		delay("delay-link", "--direction", "to", "--node", fmt.Sprint(n.ID%len(r.nodes)+1))
+		if len(r.nodes) > 1 {
+			delay("delay-link", "--direction", "to", "--node", fmt.Sprint(n.ID%len(r.nodes)+1))
+		}
 	}
 }

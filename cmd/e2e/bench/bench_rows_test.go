@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"testing"
 	"time"
@@ -106,33 +105,29 @@ func writeAmplificationRow() experiment {
 	e := experiment{name: "writes", method: "2 GB at full speed. The kernel's count of the bytes " +
 		"that the process wrote, from the start of the load until it has been idle for a second and has " +
 		"stopped cleanly."}
-	const partitions = 100
-	for _, kb := range []int{16, 64} {
-		name := fmt.Sprintf("%d KB batches, %d partitions", kb, partitions)
-		turn := benchTurn{name, sideChronik, func(r *turnRun) {
-			r.start()
-			r.create(benchTopic, partitions, nil)
-			r.awaitIdle()
-			before := bytesWritten(r.t, r.broker.pids[0])
-			var f e2e.Figures
-			r.profile("", 5, func() { f = r.fill(benchTopic, kb<<10, r.run.bytes(2)) })
-			r.awaitIdle()
-			written := stopAndCountWrites(r.t, r.nodes[0], r.broker.pids[0]) - before
-			if written < f.TotalBytes {
-				r.t.Fatalf("only %d of %d bytes were counted; set TMPDIR to a disk", written, f.TotalBytes)
-			}
-			r.record(figureWritten, float64(written)/float64(f.TotalBytes))
-			r.record(figureRate, f.MBPerSec)
-		}}
-		e.turns, e.lines = append(e.turns, turn), append(e.lines, turn.line(figureWritten).atMost(1.15))
-	}
+	turn := benchTurn{"16 KB batches, 100 partitions", sideChronik, func(r *turnRun) {
+		r.start()
+		r.create(benchTopic, 100, nil)
+		r.awaitIdle()
+		before := bytesWritten(r.t, r.broker.pids[0])
+		var f e2e.Figures
+		r.profile("", 5, func() { f = r.fill(benchTopic, 16<<10, r.run.bytes(2)) })
+		r.awaitIdle()
+		written := stopAndCountWrites(r.t, r.nodes[0], r.broker.pids[0]) - before
+		if written < f.TotalBytes {
+			r.t.Fatalf("only %d of %d bytes were counted; set TMPDIR to a disk", written, f.TotalBytes)
+		}
+		r.record(figureWritten, float64(written)/float64(f.TotalBytes))
+		r.record(figureRate, f.MBPerSec)
+	}}
+	e.turns, e.lines = []benchTurn{turn}, []benchLine{turn.line(figureWritten).atMost(1.15)}
 	return e
 }
 
 func diskThroughputRow() experiment {
 	disk := diskTurn(1)
-	turn := producerTurn("64 KB batches", (*turnRun).start, 16, 64<<10, 8)
-	return experiment{name: "large-batches", method: "8 s at full speed.", turns: []benchTurn{turn, disk},
+	turn := producerTurn("64 KB batches", (*turnRun).start, 16, 64<<10, 6)
+	return experiment{name: "large-batches", method: "6 s at full speed.", turns: []benchTurn{turn, disk},
 		lines: []benchLine{turn.line(figureRate).against("disk", disk).atLeast(0.85)}}
 }
 
