@@ -1,4 +1,4 @@
-// Package process tunes the process that runs a node: the garbage collector, huge pages, timer slack, the memory
+// Package process tunes the process that runs a node: the garbage collector, timer slack, the memory
 // budget and the limit of open files.
 //
 // Everything here affects the whole process, so a node embedded in another program does not use it. A setting that the

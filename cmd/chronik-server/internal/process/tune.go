@@ -82,9 +82,6 @@ const (
 	// of the log that is in memory.
 	growsFrom = 200
 	growsFor  = 5
-	// hugeFrom is how many bytes a broker must allocate in a second for its heap to be moved to huge pages. Moving
-	// stalls its threads, and is worth that only near the CPUs' limit.
-	hugeFrom = 128 << 20
 )
 
 // collections is the state from which GOGC is decided.
@@ -140,6 +137,20 @@ func (c *collections) look(allocated, live uint64, replicas int64) (percent int,
 // busyPercent returns the GOGC that gives a live heap of some bytes its headroom.
 func busyPercent(live uint64) int { return int(max(50, 100*headroom/max(live, leastLive))) }
 
+// gcPercent is the GOGC in force.
+type gcPercent int
+
+// set ignores changes of less than an eighth, since each one stops the world. It reports whether it made one.
+func (p *gcPercent) set(percent int) bool {
+	old := int(*p)
+	if max(percent-old, old-percent) <= old/8 {
+		return false
+	}
+	*p = gcPercent(percent)
+	debug.SetGCPercent(percent)
+	return true
+}
+
 // nextCollection returns a channel that is closed after the next garbage collection.
 func nextCollection() <-chan struct{} {
 	done := make(chan struct{})
@@ -148,29 +159,25 @@ func nextCollection() <-chan struct{} {
 }
 
 // spaceCollections adjusts GOGC at each tick and, while the broker is busy, after each collection: within a second
-// the live heap may grow many times, and its headroom would grow with it. A very busy broker's heap is also moved
-// to huge pages.
+// the live heap may grow many times, and its headroom would grow with it.
 func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
 	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
 	var c collections
-	huge := hugePagesAllowed()
+	gogc := gcPercent(calmPercent)
 	for collected := nextCollection(); ; {
 		select {
 		case <-collected:
 			if collected = nextCollection(); c.roomy {
 				metrics.Read(samples)
-				debug.SetGCPercent(busyPercent(samples[1].Value.Uint64()))
+				gogc.set(busyPercent(samples[1].Value.Uint64()))
 			}
 			continue
 		case <-ticks:
 		}
 		metrics.Read(samples)
-		if huge && samples[0].Value.Uint64()-c.allocated >= hugeFrom {
-			collapseHeap()
-		}
 		percent, giveBack := c.look(samples[0].Value.Uint64(), samples[1].Value.Uint64(), replicas())
 		if percent != 0 {
-			debug.SetGCPercent(percent)
+			gogc.set(percent)
 		}
 		if giveBack {
 			debug.FreeOSMemory()

@@ -2,10 +2,5 @@
 
 package process
 
-// Timer slack and huge pages are optimizations that only Linux has.
-
+// RelaxTimers does nothing: only Linux has timer slack.
 func RelaxTimers() {}
-
-func hugePagesAllowed() bool { return false }
-
-func collapseHeap() {}

@@ -119,3 +119,16 @@ func TestIdleCrowdedNodeCollectsByGrowth(t *testing.T) {
 		}
 	}
 }
+
+func TestSteadyLoadDoesNotStopTheWorld(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(calmPercent))
+	gogc, changes := gcPercent(calmPercent), 0
+	for _, mib := range []uint64{55, 56, 55, 61, 52, 55} {
+		if gogc.set(busyPercent(mib << 20)) {
+			changes++
+		}
+	}
+	if changes != 1 || !gogc.set(-1) || gogc.set(-1) || !gogc.set(calmPercent) {
+		t.Errorf("%d changes under a steady load; GOGC is %d", changes, gogc)
+	}
+}
