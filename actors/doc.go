@@ -67,6 +67,7 @@
 //   - actors/loads.go: the locks of the replicas' sizes and traffic, until the autopilot takes them
 //   - actors/health/condition.go: the lock of the faults that actors report, which no decision reads
 //   - actors/budget/pool.go: the lock of the counters by user
+//   - actors/background/scheduler.go: the locks of the rates of background work
 //   - actors/divergence.go: the set of diverged replicas, and the lock of its files
 //   - actors/peerlink/mesh.go: the lock of the table in which each link publishes its own row
 //   - actors/netio: a reader per socket, and a writer while data is queued; accept loops, dials, timers

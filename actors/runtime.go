@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"chronik/actors/audit"
+	"chronik/actors/background"
 	"chronik/actors/budget"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
@@ -85,6 +86,8 @@ type Node struct {
 	Health health.Gauges
 	// Backlog is what the replicas have waiting for segments.
 	Backlog Backlog
+	// Background paces the work that no producer waits for; see Pace.
+	Background background.Scheduler
 	// Loads is what the autopilot is told about replicas. It is nil on a standalone node.
 	Loads *Loads
 	// Tiered is what the leaders of tiered partitions share.

@@ -289,7 +289,7 @@ func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
 		Progress: func(done, total int64) { t.done.Store(done); t.total.Store(total) }}
 	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) (err error) {
 		if v.Key, err = restorepoint.ReadKey(c.node.Env.ReadFile, keyFile); err == nil {
-			report, err = Verify(ctx, v, r.Point)
+			report, err = Verify(c.node.PacedTransfers(ctx), v, r.Point)
 		}
 		if err == nil {
 			c.verifier.store(ctx, report, !r.Quick)

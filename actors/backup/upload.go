@@ -23,6 +23,9 @@ const (
 	packPieces = 50_000
 )
 
+// Up to parallelPacks are written at a time. Each needs packMemory for a store's buffer, and pieceMemory per piece.
+const parallelPacks, packMemory, pieceMemory = 4, 9 << 20, 512
+
 var errCompacted = errors.New("a compaction ended during the upload")
 
 // upload writes a node's partitions. Apart from the atomic fields, it belongs to the job that runs.
@@ -33,12 +36,14 @@ type upload struct {
 	parts    []*partition
 	partial  bool
 	lastPart restorepoint.Blob // the worker's
+	pacer    objectstore.Pacer
 
 	done, uploaded atomic.Int64
 
 	packs   map[string]pack
 	members []member // of the next pack
 	size    int64
+	writing objectstore.Group
 }
 
 // member is a piece of the next pack.
@@ -58,15 +63,16 @@ func (u *upload) records(ctx context.Context, base []restorepoint.Blob) error {
 	if err != nil {
 		return err
 	}
+	u.writing.Width = parallelPacks
 	for _, p := range u.parts {
 		if p.err == nil {
 			if err := u.partition(ctx, p, earlier[p.PartitionID]); err != nil {
-				return err
+				return u.writing.Wait(ctx, err)
 			}
 		}
 		u.done.Add(1)
 	}
-	return u.flush(ctx)
+	return u.writing.Wait(ctx, u.flush(ctx))
 }
 
 // readBase returns the earlier rows of this node's partitions, and finds out which packs are still there.
@@ -217,43 +223,73 @@ func (u *upload) piece(p *partition, segments []segment.SegmentInfo, from, to in
 	return piece, err
 }
 
-// flush writes the next pack. If a segment cannot be read, it does without that partition.
-func (u *upload) flush(ctx context.Context) error {
-	for {
-		u.members, u.size = slices.DeleteFunc(u.members, func(m member) bool { return m.of.err != nil }), 0
-		if len(u.members) == 0 {
-			return nil
-		}
-		hash, size := sha256.New(), int64(0)
-		for _, m := range u.members {
-			_, _ = io.WriteString(hash, m.Object.Hash)
-			size += m.Object.Size
-		}
-		key := fmt.Sprintf("%s%s/pack-%x", restorepoint.DataDir, u.point, hash.Sum(nil)[:16])
-		var body packReader
-		err := persist(ctx, u.objects, func() error {
-			body = packReader{members: u.members}
-			defer body.close()
-			if err := u.objects.Put(ctx, key, size, &body); body.err == nil {
-				return err
-			}
-			return nil
-		})
-		if body.err != nil {
-			body.members[0].of.err = body.err
-			continue
-		} else if err != nil {
-			return err
-		}
-		at := int64(0)
-		for _, m := range u.members {
-			o := &m.of.row.Pieces[m.index]
-			o.Key, o.At, at = key, at, at+o.Size
-		}
-		u.members, u.packs[key] = nil, pack{size: size, used: size}
-		u.uploaded.Add(size)
+// packWrite is an attempt to write a pack.
+type packWrite struct {
+	members []member
+	key     string
+	size    int64
+	body    packReader
+	err     error // of the store
+}
+
+// newPack returns a pack of the members whose partitions have not failed, or nil.
+func (u *upload) newPack(members []member) *packWrite {
+	w := &packWrite{members: slices.DeleteFunc(members, func(m member) bool { return m.of.err != nil })}
+	if len(w.members) == 0 {
 		return nil
 	}
+	hash := sha256.New()
+	for _, m := range w.members {
+		_, _ = io.WriteString(hash, m.Object.Hash)
+		w.size += m.Object.Size
+	}
+	w.key = fmt.Sprintf("%s%s/pack-%x", restorepoint.DataDir, u.point, hash.Sum(nil)[:16])
+	return w
+}
+
+// flush begins to write the next pack.
+func (u *upload) flush(ctx context.Context) error {
+	w := u.newPack(u.members)
+	u.members, u.size = nil, 0
+	if w == nil {
+		return nil
+	}
+	return u.writing.Go(ctx, packMemory+pieceMemory*int64(len(w.members)),
+		func(ctx context.Context) { u.write(ctx, w) }, func() error { return u.written(ctx, w) })
+}
+
+// write may run beside the job, so it changes only w.
+func (u *upload) write(ctx context.Context, w *packWrite) {
+	w.err = persist(ctx, u.objects, func() error {
+		w.body = packReader{members: w.members}
+		defer w.body.close()
+		if err := u.objects.Put(ctx, w.key, w.size, u.pacer.Reader(ctx, &w.body)); w.body.err == nil {
+			return err
+		}
+		return nil
+	})
+}
+
+// written enters a pack in the rows. If a segment could not be read, it first writes the pack without that partition.
+func (u *upload) written(ctx context.Context, w *packWrite) error {
+	for w.body.err != nil {
+		w.body.members[0].of.err = w.body.err
+		if w = u.newPack(w.members); w == nil {
+			return nil
+		}
+		u.write(ctx, w)
+	}
+	if w.err != nil {
+		return w.err
+	}
+	at := int64(0)
+	for _, m := range w.members {
+		o := &m.of.row.Pieces[m.index]
+		o.Key, o.At, at = w.key, at, at+o.Size
+	}
+	u.packs[w.key] = pack{size: w.size, used: w.size}
+	u.uploaded.Add(w.size)
+	return nil
 }
 
 // packReader yields its members one after the other. After an error, the first of them is the cause.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"chronik/actors/background"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/actors/restorepoint"
@@ -303,7 +304,7 @@ func (w *worker) stage(s *share, stage message.CaptureStage, then func()) {
 // upload has the captured positions flushed, uploads them, releases them, and writes the part.
 func (w *worker) upload(s *share, f *frame) {
 	u := &upload{objects: w.objects, segments: w.segments, point: s.point, parts: slices.Clone(s.pinned),
-		partial: f.Partial, lastPart: w.lastPart}
+		partial: f.Partial, lastPart: w.lastPart, pacer: w.node.Pacer(background.Backup)}
 	s.progress = u
 	run := func(work func(context.Context) error, then func()) {
 		s.cancel = w.job(objectstore.Backup, work, func(err error) {
@@ -315,7 +316,7 @@ func (w *worker) upload(s *share, f *frame) {
 		})
 	}
 	w.stage(s, message.CaptureFlush, func() {
-		run(func(ctx context.Context) error { return u.records(ctx, f.Base) }, func() {
+		run(func(ctx context.Context) error { return u.records(w.node.PacedTransfers(ctx), f.Base) }, func() {
 			w.node.Metrics.GetOrCreateCounter("chronik_backup_uploaded_bytes_total").AddInt64(u.uploaded.Load())
 			w.stage(s, message.CaptureRelease, func() {
 				s.pinned = nil

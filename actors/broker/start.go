@@ -297,6 +297,9 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 		return nil, err
 	}
 	node.Backlog.Limit = min(node.Backlog.Limit, node.Budget.Backlog())
+	if o.Env.Objects != nil {
+		o.Env.Objects.SetForkMemory(node.Budget.Transfers())
+	}
 	b.config.Store(b.provisioning.withSecurity(cfg, node.View.Image()))
 	node.Config = b.config.Load
 	if err := openAudit(node); err != nil {

@@ -107,6 +107,9 @@ func (b Budget) Console() int64 { return min(b.Memory()/32, 32<<20) }
 // RemoteCache returns the most that the cache of tiered data may have.
 func (b Budget) RemoteCache() int64 { return b.Memory() / 16 }
 
+// Transfers returns the bytes for the parallel requests of uploads, backups and restores.
+func (b Budget) Transfers() int64 { return min(b.Memory()/32, 128<<20) }
+
 // ReplicaBytes is the memory of an idle partition replica, including its metadata.
 const ReplicaBytes = 6 << 10
 

@@ -7,7 +7,8 @@
 // segments read up to a sixty-fourth ahead in each direction. The rest is headroom for the garbage collector and
 // the runtime.
 //
-// Dead letters take up to a sixty-fourth from the headroom while they are under way.
+// Dead letters take up to a sixty-fourth from the headroom while they are under way, and parallel requests to the
+// object store up to a thirty-second.
 //
 // # Invariants
 //

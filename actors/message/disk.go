@@ -34,12 +34,6 @@ type DiskState struct {
 	Why  string
 }
 
-// LogLatency tells the actors that copy or compact segments how long the log's slowest commit of a period
-// took, so that they give way to the log. Over is the length of the period.
-type LogLatency struct {
-	Slowest, Over time.Duration
-}
-
 // ReleaseLog asks a replica to move committed entries into segments, because they keep the log's oldest file
 // in use. UpTo is the last index of the group in the files to be freed.
 type ReleaseLog struct {
@@ -126,10 +120,6 @@ type ReadEntries struct {
 	To        *actor.PID
 	Throttled bool // an operator's throttle applies
 	Unpaced   bool // no other limit applies
-	// Rate and Rest are set by the reader for its children: how many bytes per second all copies may take
-	// together, and how long the peer must wait at least.
-	Rate int64
-	Rest time.Duration
 }
 
 // FindTimestamp asks the segment reader for the first record at or after a timestamp in a cold range.

@@ -61,7 +61,7 @@ func NewClient(url string, open Opener, executor Executor) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{Jobs: newJobs(executor), url: url, own: own, open: open, others: map[string]Store{}}
+	c := &Client{Jobs: newJobs(context.Background(), executor), url: url, own: own, open: open, others: map[string]Store{}}
 	c.Store = &guarded{store: own, client: c, own: true, allow: c.Admit}
 	return c, nil
 }
@@ -150,6 +150,11 @@ func (g *guarded) Get(ctx context.Context, key string, limit int64) (data []byte
 }
 
 func (g *guarded) ReadAt(ctx context.Context, key string, p []byte, offset int64) error {
+	if g.client != nil { // otherwise the store is guarded again
+		if err := PacerOf(ctx).pause(ctx, len(p)); err != nil {
+			return err
+		}
+	}
 	return g.do(ctx, OpGet, key, func() (int64, error) { return int64(len(p)), g.store.ReadAt(ctx, key, p, offset) })
 }
 

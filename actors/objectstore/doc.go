@@ -14,6 +14,8 @@
 // Client.Sleep, while time passes, leaders change and nodes crash (actortest.ObjectStores). A job may make many
 // requests and read local files. It shares no mutable state with its actor.
 //
+// A job keeps several requests in flight with a Group or a ReadAhead, which Fork it.
+//
 // # Keys
 //
 //	owner/      marks the prefix as one cluster's
@@ -29,4 +31,5 @@
 //     write that its Fence refuses.
 //  4. A job runs exactly once, unless its node ends. A Lane bounds the jobs that run and those that wait.
 //  5. No error contains a secret.
+//  6. Forks stay within one limit of memory for the node. Without it, a job makes one request at a time.
 package objectstore

@@ -67,11 +67,14 @@ type Jobs struct {
 	idle    sync.Cond // signaled when a job ends
 	running [lanes]int
 	waiting [lanes][]func()
+
+	forks                int // that run
+	forkBytes, forkLimit int64
 }
 
-func newJobs(executor Executor) *Jobs {
-	j := &Jobs{executor: executor}
-	j.ctx, j.stop = context.WithCancelCause(context.Background())
+func newJobs(ctx context.Context, executor Executor) *Jobs {
+	j := &Jobs{executor: executor, forkLimit: defaultForkMemory}
+	j.ctx, j.stop = context.WithCancelCause(context.WithValue(ctx, jobsKey{}, j))
 	j.idle.L = &j.mu
 	return j
 }
@@ -127,7 +130,7 @@ func (j *Jobs) Close() {
 	j.stop(errClosed)
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for j.running != [lanes]int{} {
+	for j.running != [lanes]int{} || j.forks > 0 {
 		j.idle.Wait()
 	}
 }

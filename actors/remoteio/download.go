@@ -9,6 +9,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/background"
 	"chronik/actors/env"
 	"chronik/actors/metric"
 	"chronik/actors/objectstore"
@@ -81,11 +82,14 @@ func (r *Reader) startDownloads(ctx actor.Context) {
 		if n >= objectstore.Download.Width() || n > 0 && c.bytes[loading]+e.size > limit/2 {
 			break
 		}
+		_, bytes, _ := e.span()
+		pause := r.node.Pace(background.RemoteRead, int(bytes))
 		r.evictions.Add(c.shrink(limit - e.size))
 		c.move(e, loading, r.now)
 		r.downloads.Inc()
 		environment, root, self, copied := r.node.Env, r.node.Runtime.System.Root, ctx.Self(), *e
 		environment.Objects.Go(objectstore.Download, func(ctx context.Context) {
+			_ = environment.Objects.Sleep(ctx, pause) // the download reports a cancellation
 			root.Send(self, &downloaded{e, copied.download(ctx, environment)})
 		})
 	}

@@ -54,7 +54,7 @@ func TestInSyncWithProducersFasterThanCopies(t *testing.T) {
 			t.Fatal("the follower does not catch up")
 		}
 		if len(*requests) > 1 { // earlier, this would count as the usual latency
-			f.Actors.Runtime.System.Root.Send(f.Actors.SegmentWriter, &message.LogLatency{Over: time.Hour, Slowest: time.Second})
+			f.Actors.Background.Committed(f.Actors.Env.Clock.Monotonic(), time.Second, 0)
 		}
 		b.append(l, b.filler(60_000))
 	}

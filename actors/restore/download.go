@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -52,6 +53,8 @@ type download struct {
 	index *remote.Index // of the piece with the number indexed, which takes several parts
 	// indexed is the number of that piece.
 	indexed int
+	ahead   *objectstore.ReadAhead // nil until the first part, and after stop
+	readers int                    // how many downloads run on the node
 }
 
 type opener func(url string) (objectstore.Store, error)
@@ -76,7 +79,10 @@ func (d *download) next(ctx context.Context, from position) (*part, error) {
 		p.Restart, p.Offset, p.Last = true, first, wal.Position{Index: firstIndex - 1, Term: 1}
 		p.addEmpty(false)
 	}
-	p.NextOffset = p.Offset
+	if d.ahead == nil {
+		d.plan(p.Piece)
+	}
+	d.ahead.Readers, p.NextOffset = d.readers, p.Offset
 	pieces := d.log.pieces
 	p.holes = p.Piece < len(pieces) && d.hasHoles(&pieces[p.Piece])
 	for p.Piece < min(len(pieces), from.Piece+partPieces) && d.hasHoles(&pieces[p.Piece]) == p.holes {
@@ -84,6 +90,7 @@ func (d *download) next(ctx context.Context, from position) (*part, error) {
 			break
 		}
 		if err := d.readChunk(ctx, p); err != nil {
+			d.stop()
 			return nil, err
 		}
 	}
@@ -95,6 +102,27 @@ func (d *download) next(ctx context.Context, from position) (*part, error) {
 	}
 	p.Checkpoint = p.encode()
 	return p, nil
+}
+
+// plan announces the reads from a piece on.
+func (d *download) plan(from int) {
+	d.ahead = &objectstore.ReadAhead{}
+	for _, o := range d.log.pieces[min(from, len(d.log.pieces)):] {
+		url := cmp.Or(o.Store, d.seed.Source)
+		if store, err := d.open(url); err == nil && !d.lost(o.Base, o.Next) { // the read reports the error
+			for at, n := range o.ScanRanges() {
+				d.ahead.Plan(store, url, o.Key, at, n)
+			}
+		}
+	}
+}
+
+// stop gives up what was read ahead.
+func (d *download) stop() {
+	if d.ahead != nil {
+		d.ahead.Close()
+		d.ahead = nil
+	}
 }
 
 func (d *download) hasHoles(o *remote.Object) bool {
@@ -152,7 +180,7 @@ func (d *download) readChunk(ctx context.Context, p *part) error {
 	if o.Store == "" {
 		o.Store = d.seed.Source
 	}
-	get := getter(ctx, d.open, &o)
+	get := getter(ctx, d.open, d.ahead, &o)
 	var err error
 	switch {
 	case d.lost(o.Base, o.Next):
@@ -217,14 +245,14 @@ func scanChunk(o *remote.Object, get remote.Get, index *remote.Index, i int,
 	return nil
 }
 
-func getter(ctx context.Context, open opener, o *remote.Object) remote.Get {
+func getter(ctx context.Context, open opener, ahead *objectstore.ReadAhead, o *remote.Object) remote.Get {
 	return func(at, n int64) ([]byte, error) {
 		store, err := open(o.Store)
 		if err != nil {
 			return nil, err
 		}
 		b := make([]byte, n)
-		return b, store.ReadAt(ctx, o.Key, b, at)
+		return b, ahead.ReadAt(ctx, store, o.Store, o.Key, b, at)
 	}
 }
 

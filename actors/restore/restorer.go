@@ -156,7 +156,7 @@ func (r *restorer) partition(t *task) *cluster.Partition {
 	return ref.Partition
 }
 
-// width returns how many downloads may be active. Each holds a chunk in memory.
+// width returns how many downloads may be active. Each holds two chunks in memory, besides what it reads ahead.
 func (r *restorer) width() int {
 	return min(objectstore.Download.Width(), max(2, int(r.node.Budget.Backlog()/(2*remote.ChunkSize))))
 }
@@ -228,8 +228,12 @@ func (r *restorer) loaded(m *loaded) {
 
 func (r *restorer) start(ctx actor.Context, t *task) {
 	r.active++
+	t.readers = min(r.active+len(r.ready), r.width())
 	root, self, from := ctx.ActorSystem().Root, ctx.Self(), t.at
 	r.node.Env.Objects.Go(lane(t), func(job context.Context) {
+		if t.seed.Source == "" { // a topic in a running cluster
+			job = r.node.PacedTransfers(job)
+		}
 		p, err := t.next(job, from)
 		root.Send(self, &downloaded{t, p, err})
 	})
@@ -268,6 +272,7 @@ func (r *restorer) written(ctx actor.Context, m *message.SegmentWritten) {
 }
 
 func (r *restorer) fail(t *task, err error) {
+	t.stop()
 	t.err, t.retry = err, min(max(2*t.retry, firstRetry), lastRetry)
 	t.due = r.node.Env.Clock.Monotonic() + t.retry
 	r.failed = append(r.failed, t)
@@ -275,6 +280,7 @@ func (r *restorer) fail(t *task, err error) {
 }
 
 func (r *restorer) end(ctx actor.Context, t *task, state *segment.SegmentState) {
+	t.stop()
 	delete(r.tasks, t.birth.Group)
 	if len(r.tasks) == 0 {
 		clear(r.points)

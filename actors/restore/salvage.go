@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"chronik/actors/cluster"
+	"chronik/actors/objectstore"
 	"chronik/actors/restorepoint"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -40,7 +41,7 @@ func (s *salvage) topic(ctx context.Context, t *restorepoint.Topic, rows storedR
 			continue
 		}
 		for _, o := range row.Pieces {
-			if err := s.piece(&o, getter(ctx, s.open, &o)); err != nil {
+			if err := s.piece(&o, getter(ctx, s.open, &objectstore.ReadAhead{}, &o)); err != nil {
 				return err
 			}
 		}

@@ -27,7 +27,7 @@ func (n *Inventory) Check(ctx context.Context, open func(string) (objectstore.St
 	n.earlier, n.pages, n.sizes = n.pages, map[string][]remote.Object{}, map[directory]map[string]int64{}
 	defer func() { n.earlier, n.sizes = nil, nil }()
 	x := Verifier{Open: open, Quick: true}.begin(m.ID)
-	x.stat, x.page = n.stat, n.page
+	x.listed, x.page = n.stat, n.page
 	if err := x.readRows(ctx, s, m); err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package restorepoint
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"chronik/actors/objectstore"
@@ -34,7 +35,8 @@ func FirstRequest(ctx context.Context, c *objectstore.Client, request func() err
 	return Retry(ctx, c, ShortOutage, request)
 }
 
-// Retrying is like c.Open, but each read outlasts an outage. The result belongs to one job.
+// Retrying is like c.Open, but each read outlasts an outage. The result belongs to one job, whose forks may share
+// the stores.
 func Retrying(c *objectstore.Client) func(url string) (objectstore.Store, error) {
 	stores := map[string]objectstore.Store{}
 	return func(url string) (objectstore.Store, error) {
@@ -52,15 +54,15 @@ func Retrying(c *objectstore.Client) func(url string) (objectstore.Store, error)
 type retrying struct {
 	objectstore.Store
 	client   *objectstore.Client
-	answered bool
+	answered atomic.Bool
 }
 
 func (r *retrying) do(ctx context.Context, request func() error) error {
-	if r.answered {
+	if r.answered.Load() {
 		return Retry(ctx, r.client, LongOutage, request)
 	}
 	err := FirstRequest(ctx, r.client, request)
-	r.answered = !objectstore.Retriable(err)
+	r.answered.CompareAndSwap(false, !objectstore.Retriable(err))
 	return err
 }
 

@@ -13,8 +13,8 @@ import (
 	"chronik/wal/segment"
 )
 
-// readAhead is how much of a pack is downloaded at a time, so that small pieces do not cost a request each.
-const readAhead = 4 << 20
+// parallelStats is how many objects are looked up at a time.
+const parallelStats = 16
 
 // Problem is a missing or corrupt object.
 type Problem struct {
@@ -64,16 +64,14 @@ type verification struct {
 	found  map[string]int         // positions in report.Problems
 	uses   []use
 
-	stat func(context.Context, objectstore.Store, remote.Object) (objectstore.Object, error)
-	page func(context.Context, objectstore.Store, remote.Object) ([]remote.Object, error)
+	// listed, if set, saves the request for each object.
+	listed func(context.Context, objectstore.Store, remote.Object) (objectstore.Object, error)
+	page   func(context.Context, objectstore.Store, remote.Object) ([]remote.Object, error)
 }
 
 func (v Verifier) begin(id string) *verification {
 	return &verification{Verifier: v, report: Report{ID: id, Objects: 1, Problems: []Problem{}},
-		names: map[PartitionID]string{}, found: map[string]int{}, page: ReadPage,
-		stat: func(ctx context.Context, s objectstore.Store, o remote.Object) (objectstore.Object, error) {
-			return s.Stat(ctx, o.Key)
-		}}
+		names: map[PartitionID]string{}, found: map[string]int{}, page: ReadPage}
 }
 
 // use is a range of an object that a partition needs.
@@ -206,31 +204,32 @@ func (x *verification) readRecords(ctx context.Context) error {
 	slices.SortStableFunc(x.uses, func(a, b use) int {
 		return cmp.Or(cmp.Compare(a.Store, b.Store), cmp.Compare(a.Key, b.Key), cmp.Compare(a.At, b.At))
 	})
-	var done, total int64
-	for i := range x.uses {
-		total += x.uses[i].Size
+	objects, err := x.statObjects(ctx)
+	if err != nil {
+		return err
 	}
-	var w *window
+	x.report.Objects += len(objects)
+	var done, total int64
+	var ahead objectstore.ReadAhead
+	defer ahead.Close()
 	for _, u := range x.uses {
-		if w == nil || w.name != u.Name() {
-			s, err := x.Open(u.Store)
-			if err != nil {
-				return err
+		total += u.Size
+		if o := objects[u.Name()]; x.scans(u) && o.check(u) == nil {
+			for at, n := range u.ScanRanges() {
+				ahead.Plan(o.store, u.Store, u.Key, at, n)
 			}
-			x.report.Objects++
-			w = &window{store: s, name: u.Name()}
-			w.object, w.err = x.stat(ctx, s, u.Object)
 		}
-		err := w.err
-		switch {
-		case err != nil:
-		case u.At+u.Size > w.object.Size:
-			err = corrupt(w.name, "it has %d bytes, expected at least %d", w.object.Size, u.At+u.Size)
-		case x.QuickTiered && strings.HasPrefix(u.Key, objectstore.SegmentsDir):
-		case !x.Quick:
+	}
+	var buffer []byte
+	for _, u := range x.uses {
+		o := objects[u.Name()]
+		err := o.check(u)
+		if err == nil && x.scans(u) {
 			x.report.Bytes += u.Bytes
-			err = remote.Scan(u.Object, func(at, n int64) ([]byte, error) { return w.get(ctx, u.Key, at, n) },
-				func([]byte, *segment.AbortedTxn) error { return nil })
+			err = remote.Scan(u.Object, func(at, n int64) ([]byte, error) {
+				buffer = slices.Grow(buffer[:0], int(n))[:n]
+				return buffer, ahead.ReadAt(ctx, o.store, u.Store, u.Key, buffer, at)
+			}, func([]byte, *segment.AbortedTxn) error { return nil })
 		}
 		if err := x.noteUse(u, err); err != nil {
 			return err
@@ -242,23 +241,50 @@ func (x *verification) readRecords(ctx context.Context) error {
 	return nil
 }
 
-// window is the part of an object that was downloaded last.
-type window struct {
-	store  objectstore.Store
-	name   string
-	object objectstore.Object
-	err    error // of Stat
-	at     int64
-	data   []byte
+// scans reports whether the records of a use are read.
+func (x *verification) scans(u use) bool {
+	return !x.Quick && (!x.QuickTiered || !strings.HasPrefix(u.Key, objectstore.SegmentsDir))
 }
 
-func (w *window) get(ctx context.Context, key string, at, n int64) ([]byte, error) {
-	if at < w.at || at+n > w.at+int64(len(w.data)) {
-		data := make([]byte, max(n, min(readAhead, w.object.Size-at)))
-		if err := w.store.ReadAt(ctx, key, data, at); err != nil {
-			return nil, err
-		}
-		w.at, w.data = at, data
+// storedObject is what a store says of an object.
+type storedObject struct {
+	objectstore.Object
+	store objectstore.Store
+	err   error
+}
+
+func (o *storedObject) check(u use) error {
+	if o.err == nil && u.At+u.Size > o.Size {
+		return corrupt(u.Name(), "it has %d bytes, expected at least %d", o.Size, u.At+u.Size)
 	}
-	return w.data[at-w.at:][:n], nil
+	return o.err
+}
+
+// failure returns an error that says nothing about the object.
+func (o *storedObject) failure() error {
+	if Damaged(o.err) {
+		return nil
+	}
+	return o.err
+}
+
+// statObjects looks up the objects of all uses, by name.
+func (x *verification) statObjects(ctx context.Context) (_ map[string]*storedObject, err error) {
+	objects, group := map[string]*storedObject{}, objectstore.Group{Width: parallelStats}
+	for _, u := range x.uses {
+		if err != nil || objects[u.Name()] != nil {
+			continue
+		}
+		o := &storedObject{}
+		objects[u.Name()] = o
+		switch o.store, err = x.Open(u.Store); {
+		case err != nil:
+		case x.listed != nil:
+			o.Object, o.err = x.listed(ctx, o.store, u.Object)
+			err = o.failure()
+		default:
+			err = group.Go(ctx, 0, func(ctx context.Context) { o.Object, o.err = o.store.Stat(ctx, u.Key) }, o.failure)
+		}
+	}
+	return objects, group.Wait(ctx, err)
 }

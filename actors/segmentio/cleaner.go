@@ -3,23 +3,17 @@ package segmentio
 import (
 	"errors"
 	"io/fs"
-	"math"
 	"syscall"
-	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/background"
 	"chronik/actors/message"
-	"chronik/protocol/config"
 	"chronik/wal"
 	"chronik/wal/segment"
 )
-
-// cleanRate is how many bytes per second a node's compactions read and write at most, unless
-// log.cleaner.io.max.bytes.per.second is set.
-const cleanRate = 32 << 20
 
 // Cleaner is the actor that compacts logs, one after the other and in small pieces. It reads sealed
 // segments and writes new ones beside them, which only the segment writer can put into force. It gives way
@@ -30,11 +24,9 @@ type Cleaner struct {
 	queue   []*message.CleanSegments
 	running *segment.Cleaning
 	done    *segment.Cleaned // finished, and kept until the segment writer has answered
-	yield   yielding
 	closed  bool
 	step    uint64
-	rested  time.Duration // when the next piece may begin, of any log
-	free    int64         // free space on the disk when the running compaction began
+	free    int64 // free space on the disk when the running compaction began
 	short   map[wal.GroupID]shortage
 
 	compactions, bytes, removed *metrics.Counter
@@ -46,7 +38,7 @@ type cleanOn struct{ Step uint64 }
 // NewCleaner returns the producer of the cleaner.
 func NewCleaner(node *actors.Node, r *segment.SegmentReader) func() actor.Actor {
 	return func() actor.Actor {
-		return &Cleaner{node: node, reader: r, yield: newYielding(cleanRate), short: map[wal.GroupID]shortage{},
+		return &Cleaner{node: node, reader: r, short: map[wal.GroupID]shortage{},
 			compactions: node.Metrics.GetOrCreateCounter("chronik_compactions_total"),
 			bytes:       node.Metrics.GetOrCreateCounter("chronik_compaction_bytes_total"),
 			removed:     node.Metrics.GetOrCreateCounter("chronik_compaction_records_removed_total")}
@@ -67,8 +59,6 @@ func (c *Cleaner) Receive(ctx actor.Context) {
 		}
 	case *message.SegmentsReplaced:
 		c.replaced(ctx, m)
-	case *message.LogLatency:
-		c.yield.heard(c.node.Env.Clock.Monotonic(), m)
 	case *message.Shutdown:
 		c.closed = true
 		if c.running != nil && c.done == nil { // otherwise its files may be in force already
@@ -81,7 +71,7 @@ func (c *Cleaner) Receive(ctx actor.Context) {
 // next continues after the pause, but no later than after lookAgain, since the rate may have been changed.
 func (c *Cleaner) next(ctx actor.Context) {
 	c.step++
-	answerLater(ctx, c.node, min(c.rested-c.node.Env.Clock.Monotonic(), lookAgain), ctx.Self(), &cleanOn{c.step})
+	answerLater(ctx, c.node, min(c.node.Pace(background.Compaction, 0), lookAgain), ctx.Self(), &cleanOn{c.step})
 }
 
 // work does one piece.
@@ -89,7 +79,7 @@ func (c *Cleaner) work(ctx actor.Context) {
 	if len(c.queue) == 0 || c.done != nil {
 		return
 	}
-	if c.node.Env.Clock.Monotonic() < c.rested && allowed(c.node.Config()) == c.yield.most {
+	if c.node.Pace(background.Compaction, 0) > 0 {
 		c.next(ctx)
 		return
 	}
@@ -105,15 +95,11 @@ func (c *Cleaner) work(ctx actor.Context) {
 			return
 		}
 	}
-	began := c.node.Env.Clock.Monotonic()
-	c.yield.most = allowed(c.node.Config())
-	rate, piece := c.yield.allowed(began, committing(c.node))
 	var n int64
 	if err == nil {
-		n, c.done, err = c.running.Step(piece)
+		n, c.done, err = c.running.Step(c.node.Background.Piece(background.Compaction))
 		c.bytes.Add(int(n))
-		now := c.node.Env.Clock.Monotonic() // a commit beside a long piece does not count as undisturbed
-		c.rested = now + max(c.yield.passed(now), due(n, rate)-(now-began))
+		c.node.Pace(background.Compaction, int(n)) // next keeps the pause
 	}
 	switch {
 	case err != nil:
@@ -125,20 +111,6 @@ func (c *Cleaner) work(ctx actor.Context) {
 	default:
 		ctx.Send(c.node.SegmentWriter, &message.ReplaceSegments{ReplyTo: message.ReplyTo{PID: ctx.Self()}, For: m, Cleaned: c.done})
 	}
-}
-
-// allowed returns the configured limit in bytes per second, or cleanRate.
-func allowed(b *config.Broker) int64 {
-	if b.CleanerRate >= math.MaxInt64 || b.CleanerRate < 1 {
-		return cleanRate
-	}
-	return int64(b.CleanerRate)
-}
-
-// due returns how long n bytes take at a rate. The cleaner pauses after each piece, without a burst:
-// otherwise a lot of work could pass without any pause.
-func due(n, perSecond int64) time.Duration {
-	return time.Duration(float64(n) / float64(perSecond) * float64(time.Second))
 }
 
 // failed gives up a compaction because the disk is full, because of damage, which is reported and repaired,

@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/actortest/stage"
+	"chronik/actors/background"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -73,13 +74,17 @@ func newPlay(t *testing.T) (*play, *segment.Segments) {
 // compact runs a compaction beside a log whose commits take a given time. It returns how long the compaction
 // took, and the size of its last piece.
 func (p *play) compact(t *testing.T, commits time.Duration) (took time.Duration, piece uint64) {
+	for range 30 { // the baseline
+		p.wait(pulse)
+		p.Node.Background.Committed(p.now, time.Millisecond, 0)
+	}
 	c := NewCleaner(p.Node, stoppedReader(t, p.Node.Env.FS))().(*Cleaner)
 	p.tell(c, &message.CleanSegments{Job: segment.CleanJob{Group: 2, UpTo: 256, SegmentBytes: 4 << 20, KeyBuffer: 1 << 20}})
 	began, heard := p.now, p.now
 	for c.done == nil {
 		for ; heard+pulse <= p.now+p.rest(); heard += pulse {
 			p.wait(heard + pulse - p.now)
-			p.Hand(c, &message.LogLatency{Slowest: commits, Over: pulse})
+			p.Node.Background.Committed(p.now, commits, 0)
 		}
 		before := c.bytes.Get()
 		p.tell(c, &cleanOn{c.step})
@@ -90,8 +95,8 @@ func (p *play) compact(t *testing.T, commits time.Duration) (took time.Duration,
 	return p.now - began, piece
 }
 
-// pulse is how often the log reports.
-const pulse = 100 * time.Millisecond
+// pulse is how often the log commits.
+const pulse = 50 * time.Millisecond
 
 // TestCleanerYields: a compaction runs at its full rate while the log is not affected. If commits take long,
 // it takes smaller pieces more slowly, but finishes.
@@ -106,33 +111,24 @@ func TestCleanerYields(t *testing.T) {
 	if long < 3*quick || long > 12*time.Second {
 		t.Errorf("beside a log that minds it took %v, and %v beside one that does not", long, quick)
 	}
-	if piece > 3*leastPiece {
+	if piece > 3*background.MinPiece {
 		t.Errorf("%d bytes at a time", piece)
 	}
 }
 
-// TestCleanerRests: the pause after the last piece of a log applies to the next log as well. Commits beside
-// a long piece do not count as undisturbed.
+// TestCleanerRests: the pause after the last piece of a log applies to the next log as well.
 func TestCleanerRests(t *testing.T) {
 	p, _ := newPlay(t)
-	slow := vfs.NewFaults(p.Node.Env.FS)
-	slow.Sleep = func(d time.Duration) { p.now += d }
-	slow.Add(vfs.Fault{Op: vfs.OpRead, Name: "*.log", Delay: 300 * time.Millisecond})
-	p.Node.Env.FS = slow
 	c := NewCleaner(p.Node, stoppedReader(t, p.Node.Env.FS))().(*Cleaner)
 	job := &message.CleanSegments{Job: segment.CleanJob{Group: 2, UpTo: 64, SegmentBytes: 4 << 20, KeyBuffer: 1 << 20}}
 	p.tell(c, job)
 	p.tell(c, &cleanOn{c.step})
-	p.Hand(c, &message.LogLatency{Slowest: time.Second, Over: pulse})
-	if len(c.yield.quiet) > 0 {
-		t.Error("it listened beside its own work")
-	}
 	for c.done == nil {
 		p.tell(c, &cleanOn{c.step})
 	}
-	c.rested = p.now + time.Second
+	pause := p.Node.Pace(background.Compaction, 32<<20)
 	p.Hand(c, &message.SegmentsReplaced{OK: true})
-	if p.Hand(c, job); p.rest() != time.Second {
+	if p.Hand(c, job); p.rest() != pause || pause == 0 {
 		t.Errorf("the next log begins after %v", p.rest())
 	}
 }

@@ -14,12 +14,14 @@ import (
 const (
 	// collectEvery is how often the writer looks for background work when it has none.
 	collectEvery = time.Second
-	// collectPause is how many times as long as a step took the writer pauses after it, unless the work is urgent.
-	collectPause = 3
+	// levelEvery is how often it checks a feature level that is too low.
+	levelEvery = 250 * time.Millisecond
 )
 
 // collectOn makes the writer continue with its background work.
 type collectOn struct{}
+
+type levelDue struct{}
 
 // usage has the metrics of the log's kept files.
 type usage struct {
@@ -38,6 +40,14 @@ func (w *Writer) checkLevel() {
 	if w.node.View.Image().AtLeast(cluster.Level3) {
 		w.segments.Share()
 	}
+}
+
+// awaitLevel checks the level until it is reached, so that the log need not wait for the writer's first round.
+func (w *Writer) awaitLevel(ctx actor.Context) {
+	if !w.node.View.Image().AtLeast(cluster.Level3) {
+		answerLater(ctx, w.node, levelEvery, ctx.Self(), &levelDue{})
+	}
+	w.checkLevel()
 }
 
 // collectSoon starts the background work, unless it is running.
@@ -71,11 +81,8 @@ func (w *Writer) collect(ctx actor.Context) {
 		w.collecting = false
 		w.collectSoon(ctx)
 	case segment.SomeWork:
-		pause := max(collectPause*(w.node.Env.Clock.Monotonic()-began), time.Millisecond)
-		if w.node.Env.Clock.Monotonic()-w.yield.heardAt > deaf { // no client is writing
-			pause = time.Millisecond
-		}
-		answerLater(ctx, w.node, pause, ctx.Self(), &collectOn{})
+		now := w.node.Env.Clock.Monotonic()
+		answerLater(ctx, w.node, w.node.Background.Rest(now, now-began), ctx.Self(), &collectOn{})
 	case segment.UrgentWork:
 		ctx.Send(ctx.Self(), &collectOn{})
 	}

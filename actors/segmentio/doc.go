@@ -30,16 +30,14 @@
 //  2. A reader's result does not depend on earlier messages; only its pace does.
 //
 //  3. Data copied from a peer (Hold) is confirmed only when the node's pace, or the operator's throttle
-//     (KIP-73), allows more. A copy has one request under way, so delaying the reply sets the pace
-//     (pace.go). The leader's throttle travels with the data, as a pause that the copying side keeps: it
+//     (KIP-73), allows more. A copy has one request under way, so delaying the reply sets the pace.
+//     The leader's throttle travels with the data, as a pause that the copying side keeps: it
 //     counts what was really sent, and nothing waits at the leader.
 //
-//  4. Copies give way to the logs of both nodes (yield.go). Their pace and piece size follow the commit
-//     times that the WAL writer reports (LogLatency), between 4 and 64 MiB/s. An operator's throttle is
-//     kept to as it is.
+//  4. Copies give way to the logs of both nodes: package background sets their pace and piece size. An
+//     operator's throttle is kept to as it is.
 //
-//  5. Compactions give way likewise, between 4 and 32 MiB/s. If an operator sets the upper limit, the lower
-//     one is a sixteenth of it, but at least 4 MiB/s. They leave most of the disk's last GiB to the log.
+//  5. Compactions and scrubbing give way likewise. Compactions leave most of the disk's last GiB to the log.
 //
 //  6. Only the freer deletes removed segments, and slowly (free.go): it waits for 5 s, then frees 200 MB/s.
 //     While less than 2 GiB are free, it deletes whole files without a pause. It does not pause either while it is

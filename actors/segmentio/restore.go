@@ -5,6 +5,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/background"
 	"chronik/actors/message"
 	"chronik/wal"
 )
@@ -56,5 +57,5 @@ func (w *Writer) restoreOn(ctx actor.Context) {
 			return
 		}
 	}
-	answerLater(ctx, w.node, w.pace.passed(n, catchUpRate), ctx.Self(), &restoreOn{})
+	answerLater(ctx, w.node, w.node.Pace(background.Repair, n), ctx.Self(), &restoreOn{})
 }

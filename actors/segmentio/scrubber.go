@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/background"
 	"chronik/actors/message"
 	"chronik/wal"
 	"chronik/wal/segment"
@@ -29,7 +30,6 @@ const (
 type Scrubber struct {
 	node    *actors.Node
 	reader  *segment.SegmentReader
-	pace    pace
 	groups  []wal.GroupID // still to come in this pass
 	group   wal.GroupID
 	left    []segment.SegmentInfo // still to come of the group
@@ -47,7 +47,7 @@ type scrubOn struct{}
 // NewScrubber returns the producer of the scrubber.
 func NewScrubber(node *actors.Node, r *segment.SegmentReader) func() actor.Actor {
 	return func() actor.Actor {
-		return &Scrubber{node: node, reader: r, pace: newPace(node.Env.Clock, node.Config().ScrubRate),
+		return &Scrubber{node: node, reader: r,
 			passes:  node.Metrics.GetOrCreateCounter("chronik_scrub_passes_total"),
 			bytes:   node.Metrics.GetOrCreateCounter("chronik_scrub_bytes_total"),
 			damaged: node.Metrics.GetOrCreateCounter("chronik_scrub_damaged_total")}
@@ -61,7 +61,7 @@ func (s *Scrubber) Receive(ctx actor.Context) {
 		s.began = s.node.Env.Clock.Monotonic()
 		answerLater(ctx, s.node, time.Millisecond, ctx.Self(), &scrubOn{})
 	case *scrubOn:
-		rest := s.pace.passed(0, s.node.Config().ScrubRate) // what is left of the pause at the present rate
+		rest := s.node.Pace(background.Scrub, 0) // what is left of the pause at the present rate
 		if rest < time.Millisecond {
 			rest = s.step(ctx)
 		}
@@ -71,7 +71,6 @@ func (s *Scrubber) Receive(ctx actor.Context) {
 
 // step reads one piece, and returns how long to pause.
 func (s *Scrubber) step(ctx actor.Context) time.Duration {
-	rate := s.node.Config().ScrubRate
 	if s.running == nil {
 		if rest, more := s.next(ctx); !more {
 			return rest
@@ -89,12 +88,11 @@ func (s *Scrubber) step(ctx actor.Context) time.Duration {
 		}
 		s.end()
 	}
-	return max(time.Millisecond, s.pace.passed(n, rate))
+	return max(time.Millisecond, s.node.Pace(background.Scrub, n))
 }
 
 // next opens the next segment. If there is none, or it cannot be opened, more is false.
 func (s *Scrubber) next(ctx actor.Context) (rest time.Duration, more bool) {
-	cfg := s.node.Config()
 	if len(s.left) == 0 {
 		if len(s.groups) == 0 {
 			return s.pass()
@@ -105,7 +103,7 @@ func (s *Scrubber) next(ctx actor.Context) (rest time.Duration, more bool) {
 			s.found(ctx, err)
 		}
 		if len(s.left) == 0 {
-			return max(time.Millisecond, s.pace.passed(rowCost, cfg.ScrubRate)), false
+			return max(time.Millisecond, s.node.Pace(background.Scrub, rowCost)), false
 		}
 	}
 	var err error
@@ -113,7 +111,7 @@ func (s *Scrubber) next(ctx actor.Context) (rest time.Duration, more bool) {
 		s.found(ctx, err)
 		s.end()
 	}
-	return max(time.Millisecond, s.pace.passed(segmentCost, cfg.ScrubRate)), s.running != nil
+	return max(time.Millisecond, s.node.Pace(background.Scrub, segmentCost)), s.running != nil
 }
 
 // rowCost is what a group without segments counts against the rate, in bytes.
@@ -139,7 +137,7 @@ func (s *Scrubber) pass() (time.Duration, bool) {
 		s.node.Env.Log.Error("cannot list segments", "error", err)
 	}
 	s.groups = groups
-	return max(time.Millisecond, s.pace.passed(segmentCost, cfg.ScrubRate)), false
+	return max(time.Millisecond, s.node.Pace(background.Scrub, segmentCost)), false
 }
 
 func (s *Scrubber) end() {
@@ -194,7 +192,7 @@ func (w *Writer) mend(ctx actor.Context, m *message.MendSegment) {
 		w.node.Env.Fatal("FATAL: cannot write segments: " + err.Error())
 		return
 	}
-	answerLater(ctx, w.node, w.pace.passed(size(m.Mend.Entries), catchUpRate), m.Owner, &message.SegmentMended{Incarnation: m.Incarnation, Token: m.Token, Why: why})
+	answerLater(ctx, w.node, w.node.Pace(background.Repair, size(m.Mend.Entries)), m.Owner, &message.SegmentMended{Incarnation: m.Incarnation, Token: m.Token, Why: why})
 }
 
 // digest answers a peer that compares its segments with those of this node.

@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/background"
 	"chronik/actors/env"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
@@ -44,17 +45,16 @@ type Writer struct {
 	queue    []*queued
 	queued   bool
 	closed   bool
-	// pace and throttle delay the acknowledgement of copies from peers until more may be copied.
-	pace, throttle pace
-	autopilot      pace // in addition to pace, for its moves
-	yield          yielding
-	restores       []*message.RestoreIndex // carried out one after the other
-	restoring      func() (n int, done bool, why string, err error)
-	freer          *actor.PID
-	gatherUntil    time.Duration // when the next round may begin
-	collecting     bool          // a collectOn is due
-	usage          usage
-	conditions     conditions
+	// throttle and autopilot delay the acknowledgement of copies from peers until more may be copied.
+	throttle    background.Throttle
+	autopilot   background.Throttle     // in addition to the scheduler, for its moves
+	restores    []*message.RestoreIndex // carried out one after the other
+	restoring   func() (n int, done bool, why string, err error)
+	freer       *actor.PID
+	gatherUntil time.Duration // when the next round may begin
+	collecting  bool          // a collectOn is due
+	usage       usage
+	conditions  conditions
 }
 
 type flush struct{}
@@ -64,8 +64,7 @@ var flushMessage = &flush{}
 // NewWriter returns the producer of the segment writer, which owns the segments from then on.
 func NewWriter(node *actors.Node, s *segment.Segments) func() actor.Actor {
 	return func() actor.Actor {
-		return &Writer{node: node, segments: s, pace: newPace(node.Env.Clock, catchUpRate), throttle: newPace(node.Env.Clock, catchUpRate), yield: newYielding(catchUpRate),
-			autopilot: newPace(node.Env.Clock, catchUpRate)}
+		return &Writer{node: node, segments: s}
 	}
 }
 
@@ -78,8 +77,10 @@ func (w *Writer) Receive(ctx actor.Context) {
 	case *actor.Started:
 		w.freer = ctx.Spawn(w.node.Runtime.Props(actors.KindFreer, newFreer(w.node, w.segments.Leaving())))
 		w.usage.register(w.node.Metrics)
-		w.checkLevel()
+		w.awaitLevel(ctx)
 		w.collectSoon(ctx)
+	case *levelDue:
+		w.awaitLevel(ctx)
 	case *message.WriteSegment:
 		w.queue = append(w.queue, &queued{WriteSegment: m, append: m.Append})
 		w.node.Backlog.Writing.Store(true)
@@ -106,9 +107,6 @@ func (w *Writer) Receive(ctx actor.Context) {
 		ctx.Send(w.freer, m)
 	case *owing:
 		w.settle(ctx, m)
-	case *message.LogLatency:
-		w.checkLevel()
-		w.yield.heard(w.node.Env.Clock.Monotonic(), m)
 	case *message.Shutdown:
 		for len(w.queue) > 0 {
 			w.round(ctx)
@@ -203,9 +201,9 @@ func (w *Writer) answer(ctx actor.Context, q *queued, res segment.SegmentResult,
 		return
 	}
 	out := &message.SegmentWritten{Incarnation: m.Incarnation, Token: m.Token, Result: res, Err: err}
-	if m.Append.Hold && m.Throttled { // the operator's throttle replaces pace and yield
-		w.throttle.passed(size(m.Append.Entries), w.node.Config().FollowerThrottle)
-		out.Piece = mostPiece
+	if m.Append.Hold && m.Throttled { // the operator's throttle replaces the scheduler
+		w.throttle.Charge(w.node.Env.Clock.Monotonic(), size(m.Append.Entries), w.node.Config().FollowerThrottle)
+		out.Piece = background.MaxPiece
 		w.settle(ctx, &owing{to: m.Owner, out: out, until: w.node.Env.Clock.Monotonic() + m.Rest})
 		return
 	}
@@ -221,14 +219,16 @@ func (w *Writer) rest(m *message.WriteSegment) (rest time.Duration, piece int) {
 		return 0, 0
 	}
 	if m.Rest == message.NoRest {
-		return 0, mostPiece
+		return 0, background.MaxPiece
 	}
-	now := w.node.Env.Clock.Monotonic()
-	rate, piece := w.yield.allowed(now, committing(w.node))
+	class := background.CopyIn
 	if p := w.node.View.Image().ByGroup[m.Append.Group].Partition; p != nil && p.MoveReason != "" {
-		rest = w.autopilot.passed(size(m.Append.Entries), w.node.Config().Autopilot.MoveRate)
+		rest = w.autopilot.Charge(w.node.Env.Clock.Monotonic(), size(m.Append.Entries), w.node.Config().Autopilot.MoveRate)
+	} else if p != nil && p.Seed != nil {
+		class = background.Backup
 	}
-	return max(rest, m.Rest, w.yield.passed(now), w.pace.passed(size(m.Append.Entries), rate)), piece
+	rest = max(rest, m.Rest, w.node.Pace(class, size(m.Append.Entries)))
+	return rest, w.node.Background.Piece(class)
 }
 
 // owing is a delayed reply to a replica whose copy an operator throttles. It waits for the throttle, and
@@ -245,7 +245,7 @@ const settleEvery = time.Second
 
 // settle sends the reply when the throttle allows it.
 func (w *Writer) settle(ctx actor.Context, o *owing) {
-	rest := max(o.until-w.node.Env.Clock.Monotonic(), w.throttle.passed(0, w.node.Config().FollowerThrottle))
+	rest := max(o.until-w.node.Env.Clock.Monotonic(), w.throttle.Charge(w.node.Env.Clock.Monotonic(), 0, w.node.Config().FollowerThrottle))
 	if rest > settleEvery {
 		answerLater(ctx, w.node, settleEvery, ctx.Self(), o)
 		return
@@ -277,21 +277,18 @@ type Reader struct {
 	workers  []*actor.PID
 	next     int
 	cursors  cursors
-	pace     *pace // for copies by peers, as is throttle; the children share both
-	throttle *pace
-	yield    yielding // only used by the reader that has children
+	throttle *background.Throttle // for copies by peers; the children share it
 }
 
 // NewReader returns the producer of a reader that distributes its work to n children. With n = 0 it
 // does the work itself.
 func NewReader(node *actors.Node, r *segment.SegmentReader, n int) func() actor.Actor {
-	own, throttle := newPace(node.Env.Clock, catchUpRate), newPace(node.Env.Clock, catchUpRate)
-	return newReader(node, r, n, &own, &throttle)
+	return newReader(node, r, n, &background.Throttle{})
 }
 
-func newReader(node *actors.Node, r *segment.SegmentReader, n int, own, throttle *pace) func() actor.Actor {
+func newReader(node *actors.Node, r *segment.SegmentReader, n int, throttle *background.Throttle) func() actor.Actor {
 	return func() actor.Actor {
-		x := &Reader{node: node, reader: r, cursors: cursors{}, pace: own, throttle: throttle, yield: newYielding(catchUpRate)}
+		x := &Reader{node: node, reader: r, cursors: cursors{}, throttle: throttle}
 		x.workers = make([]*actor.PID, n)
 		return x
 	}
@@ -302,16 +299,13 @@ func (r *Reader) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		for i := range r.workers {
-			r.workers[i] = ctx.Spawn(r.node.Runtime.Props(actors.KindSegmentReader, newReader(r.node, r.reader, 0, r.pace, r.throttle)))
+			r.workers[i] = ctx.Spawn(r.node.Runtime.Props(actors.KindSegmentReader, newReader(r.node, r.reader, 0, r.throttle)))
 		}
 	case *message.ReadCold:
 		if !r.passOn(ctx, m) {
 			r.read(ctx, m)
 		}
 	case *message.ReadEntries:
-		if m.Rate == 0 {
-			r.allow(m)
-		}
 		if n := uint64(len(r.workers)); n > 0 { // one child reads all pieces of a copy, in order
 			ctx.Send(r.workers[uint64(m.Request.Group)%n], m)
 		} else {
@@ -321,18 +315,6 @@ func (r *Reader) Receive(ctx actor.Context) {
 		if !r.passOn(ctx, m) {
 			r.find(ctx, m)
 		}
-	case *message.LogLatency:
-		r.yield.heard(r.node.Env.Clock.Monotonic(), m)
-	}
-}
-
-// allow sets the rate and the pause for a peer's copy. Only the parent can do this, since the log reports to
-// it.
-func (r *Reader) allow(m *message.ReadEntries) {
-	now := r.node.Env.Clock.Monotonic()
-	m.Rate, _ = r.yield.allowed(now, committing(r.node))
-	if !m.Request.Digest && !m.Unpaced {
-		m.Rest = r.yield.passed(now)
 	}
 }
 
@@ -395,11 +377,11 @@ func (r *Reader) entries(ctx actor.Context, m *message.ReadEntries) {
 		out.Copied = *c
 		r.cursors.advance(q, piece, c)
 		if m.Throttled {
-			out.Rest = min(r.throttle.passed(size(c.Entries), r.node.Config().LeaderThrottle), longestRest)
+			out.Rest = min(r.throttle.Charge(r.node.Env.Clock.Monotonic(), size(c.Entries), r.node.Config().LeaderThrottle), longestRest)
 		} else if m.Unpaced {
 			out.Rest = message.NoRest
 		} else {
-			out.Rest = max(m.Rest, r.pace.passed(size(c.Entries), m.Rate))
+			out.Rest = r.node.Pace(background.CopyOut, size(c.Entries))
 		}
 	}
 	ctx.Send(m.To, out)

@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/actortest/stage"
+	"chronik/actors/background"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -26,7 +27,7 @@ func TestThrottleIsRaised(t *testing.T) {
 		p.Node.Config = func() *config.Broker { return &cfg }
 		w := NewWriter(p.Node, segments)().(*Writer)
 		for i := range int64(2) { // the first burst passes without a pause
-			b := batch.Build(batch.Params{}, []batch.Record{{Value: make([]byte, paceBurst)}})
+			b := batch.Build(batch.Params{}, []batch.Record{{Value: make([]byte, background.Burst-1000)}})
 			batch.Stamp(b, kafka.Offset(i), 1)
 			p.Hand(w, &message.WriteSegment{Owner: actor.NewPID("here", "replica"), Throttled: true, Append: segment.SegmentAppend{Group: 3, Name: "t-1", Hold: true, NextOffset: i,
 				Entries: []segment.SegmentEntry{{Entry: wal.Entry{Index: wal.Index(i + 1), Term: 1, Data: b}, BaseOffset: i, LastOffset: i}}}})

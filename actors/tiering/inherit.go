@@ -1,6 +1,7 @@
 package tiering
 
 import (
+	"slices"
 	"context"
 	"fmt"
 	"io"
@@ -29,7 +30,7 @@ func (u *Uploader) inherit(ctx context.Context, task *message.TierTask) (tier.Ch
 	store, err := objects.Open(from.Store)
 	if err == nil {
 		body := &verifiedObject{ctx: ctx, store: store, object: from}
-		err = objects.Put(ctx, to.Key, to.Size, u.pace.reader(ctx, body))
+		err = objects.Put(ctx, to.Key, to.Size, u.paced(ctx, body))
 	}
 	if err != nil {
 		return tier.Change{}, fmt.Errorf("copying inherited object %s: %w", from.Name(), err)
@@ -58,6 +59,7 @@ type verifiedObject struct {
 	index   *remote.Index
 	encoded []byte // the index, which comes last
 	next    int    // chunk
+	buffer  []byte // of the last chunk
 	rest    []byte
 }
 
@@ -84,12 +86,14 @@ func (v *verifiedObject) fill() error {
 		}
 		return err
 	case v.next < v.index.Chunks():
-		b, err := v.download(v.index.ChunkRange(v.next))
+		at, n := v.index.ChunkRange(v.next)
+		b := slices.Grow(v.buffer[:0], int(n))[:n]
+		err := v.store.ReadAt(v.ctx, v.object.Key, b, at)
 		if err == nil {
 			_, err = v.index.ParseChunk(v.next, b)
 		}
 		if err == nil {
-			v.rest, v.next = b, v.next+1
+			v.buffer, v.rest, v.next = b, b, v.next+1
 		}
 		return err
 	case v.encoded != nil:

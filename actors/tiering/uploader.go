@@ -26,7 +26,6 @@ var errNotLeader = errors.New("this node no longer leads the partition")
 type Uploader struct {
 	node    *actors.Node
 	reader  *segment.SegmentReader
-	pace    *pace
 	queue   []*message.TierTask
 	running int
 	quiet   time.Duration // no failure is logged before
@@ -49,7 +48,7 @@ func NewUploader(node *actors.Node, reader *segment.SegmentReader) func() actor.
 	m.GetOrCreateGauge("chronik_tier_copy_lag_bytes", func() float64 { return float64(t.LagBytes.Load()) })
 	m.GetOrCreateGauge("chronik_tier_copy_lag_segments", func() float64 { return float64(t.LagSegments.Load()) })
 	m.GetOrCreateGauge("chronik_tier_size_bytes", func() float64 { return float64(t.Bytes.Load()) })
-	u := &Uploader{node: node, reader: reader, pace: newPace(node),
+	u := &Uploader{node: node, reader: reader,
 		bytes:    m.GetOrCreateCounter("chronik_tier_copy_bytes_total"),
 		segments: m.GetOrCreateCounter("chronik_tier_copy_segments_total"),
 		failures: m.GetOrCreateCounter("chronik_tier_copy_errors_total")}
@@ -125,7 +124,7 @@ func (u *Uploader) work(ctx context.Context, task *message.TierTask) *taskEnded 
 	case task.Replay != nil:
 		m.producers, m.err = replay(ctx, objects, task.Replay)
 	default:
-		m.change, m.err = u.run(ctx, task)
+		m.change, m.err = u.run(u.node.PacedTransfers(ctx), task)
 	}
 	return m
 }
@@ -168,7 +167,7 @@ func (u *Uploader) uploadRange(ctx context.Context, task *message.TierTask, from
 	o, body := upload.Object, upload.Open()
 	defer func() { _ = body.Close() }() // it was only read
 	o.Key = tier.Key{Dir: task.Dir, Base: o.Base, Next: o.Next, Hash: o.Hash, Era: task.Era, Branch: task.Branch}.String()
-	if err := u.node.Env.Objects.Put(ctx, o.Key, o.Size, u.pace.reader(ctx, body)); err != nil {
+	if err := u.node.Env.Objects.Put(ctx, o.Key, o.Size, u.paced(ctx, body)); err != nil {
 		return remote.Object{}, err
 	}
 	return o, nil

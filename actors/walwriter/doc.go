@@ -20,8 +20,7 @@
 //
 //   - DiskState tells the broker when the disk is full.
 //
-//   - Every 100 ms with rounds, the segment writer, the segment reader and the cleaner are told how long
-//     the slowest round took (LogLatency).
+//   - The scheduler of background work is told how long each round took.
 //
 // # Invariants
 //

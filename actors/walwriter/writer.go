@@ -70,7 +70,6 @@ type Writer struct {
 	rounds, bytes, writesDone *metrics.Counter
 	latency                   *metric.Latency
 	room                      *room
-	pulse                     pulse
 }
 
 // New returns the producer of the WAL writer, which owns the log from then on.
@@ -289,11 +288,7 @@ func (w *Writer) answer(ctx actor.Context, f *flight, bytes int64) {
 	if cap(f.writes) <= keptWrites {
 		w.spare = append(w.spare, f)
 	}
-	if m := w.pulse.beat(now, took); m != nil {
-		ctx.Send(w.node.SegmentWriter, m)
-		ctx.Send(w.node.SegmentReader, m)
-		ctx.Send(w.node.Cleaner, m)
-	}
+	w.node.Background.Committed(now, took, bytes)
 }
 
 // back takes the log back after a loan.

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"fmt"
+	"iter"
 
 	"chronik/protocol/batch"
 	"chronik/wal/segment"
@@ -50,6 +51,19 @@ func Scan(o Object, get Get, visit func(b []byte, abort *segment.AbortedTxn) err
 		}
 	}
 	return nil
+}
+
+// ScanRanges returns the positions and lengths of what Scan reads, in its order.
+func (o *Object) ScanRanges() iter.Seq2[int64, int64] {
+	return func(yield func(at, n int64) bool) {
+		switch at, n, err := o.IndexRange(); {
+		case err != nil:
+		case o.Size <= ChunkSize:
+			yield(o.At, o.Size)
+		case yield(at, n):
+			yield(o.At, at-o.At)
+		}
+	}
 }
 
 func (o *Object) download(get Get, at, n int64) ([]byte, error) {

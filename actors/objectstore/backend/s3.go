@@ -1,11 +1,8 @@
 package backend
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/md5"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -19,12 +16,6 @@ import (
 
 	"chronik/actors/objectstore"
 	"chronik/protocol/config"
-)
-
-const (
-	// partSize is the size of the parts of a larger object, unless it would need more than maxParts.
-	partSize = 8 << 20
-	maxParts = 10_000
 )
 
 // s3Store is a prefix in a bucket.
@@ -79,98 +70,6 @@ func openS3(location config.Location, o Options) (*s3Store, error) {
 	}
 	s.core.SetS3EnableDualstack(false) // private endpoints and firewalls know the plain name
 	return s, nil
-}
-
-// contentMD5 lets the server verify an upload. Many compatible stores reject S3's newer checksums.
-func contentMD5(data []byte) string {
-	sum := md5.Sum(data)
-	return base64.StdEncoding.EncodeToString(sum[:])
-}
-
-// partReader cuts a body into parts, each of which is valid until the next is read.
-type partReader struct {
-	body   io.Reader
-	size   int
-	buffer bytes.Buffer // a part, and the first byte of the next
-}
-
-func (r *partReader) next() (part []byte, last bool, err error) {
-	if _, err := r.buffer.ReadFrom(io.LimitReader(r.body, int64(r.size+1-r.buffer.Len()))); err != nil {
-		return nil, false, err
-	}
-	last = r.buffer.Len() <= r.size
-	return r.buffer.Next(r.size), last, nil
-}
-
-func (s *s3Store) Put(ctx context.Context, key string, size int64, body io.Reader) error {
-	if err := objectstore.CheckKey(key); err != nil {
-		return err
-	}
-	parts := &partReader{body: source{ctx, objectstore.Exactly(body, size)}, size: int(max(partSize, size/maxParts+1))}
-	parts.buffer.Grow(int(min(max(size, 0), int64(parts.size))) + 1 + bytes.MinRead)
-	part, last, err := parts.next()
-	if err != nil {
-		return fmt.Errorf("put %s: %w", key, err)
-	}
-	if !last {
-		return s.putParts(ctx, key, part, parts)
-	}
-	sum := contentMD5(part)
-	return s.request(ctx, objectstore.OpPut, key, int64(len(part)), func(ctx context.Context) error {
-		_, err := s.core.PutObject(ctx, s.bucket, s.prefix+key, bytes.NewReader(part), int64(len(part)), sum, "",
-			minio.PutObjectOptions{DisableContentSha256: true})
-		return err
-	})
-}
-
-// putParts makes a multipart upload of the first part and the rest.
-func (s *s3Store) putParts(ctx context.Context, key string, part []byte, rest *partReader) (err error) {
-	var id string
-	name := s.prefix + key
-	err = s.request(ctx, objectstore.OpPut, key, 0, func(ctx context.Context) (err error) {
-		id, err = s.core.NewMultipartUpload(ctx, s.bucket, name, minio.PutObjectOptions{})
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil { // if this fails too, the bucket's lifecycle rule removes the parts
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
-			defer cancel()
-			_ = s.request(ctx, objectstore.OpDelete, key, 0, func(ctx context.Context) error {
-				return s.core.AbortMultipartUpload(ctx, s.bucket, name, id)
-			})
-		}
-	}()
-	var done []minio.CompletePart
-	for last := false; ; {
-		number := len(done) + 1
-		options := minio.PutObjectPartOptions{Md5Base64: contentMD5(part), DisableContentSha256: true}
-		if number > maxParts {
-			return fmt.Errorf("put %s: %w: more than %d parts", key, objectstore.ErrInvalid, maxParts)
-		}
-		err = s.request(ctx, objectstore.OpPut, key, int64(len(part)), func(ctx context.Context) error {
-			body := bytes.NewReader(part)
-			p, err := s.core.PutObjectPart(ctx, s.bucket, name, id, number, body, body.Size(), options)
-			done = append(done[:number-1], minio.CompletePart{PartNumber: number, ETag: p.ETag})
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		if last {
-			break
-		}
-		if part, last, err = rest.next(); err != nil {
-			return fmt.Errorf("put %s: %w", key, err)
-		}
-	}
-	// Some servers copy the parts now, which takes time.
-	return s.request(ctx, objectstore.OpPut, key, int64(len(done))*partSize/32, func(ctx context.Context) error {
-		_, err := s.core.CompleteMultipartUpload(ctx, s.bucket, name, id, done, minio.PutObjectOptions{})
-		return err
-	})
 }
 
 func (s *s3Store) Get(ctx context.Context, key string, limit int64) (data []byte, err error) {

@@ -247,7 +247,7 @@ func verification(r *command.Run) (*restorepoint.Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	return backup.Verify(r.Ctx, restorepoint.Verifier{Open: open, Quick: quick, Key: key,
+	return backup.Verify(objectstore.AsJob(r.Ctx), restorepoint.Verifier{Open: open, Quick: quick, Key: key,
 		Progress: func(done, total int64) { r.Progress.Update("%s", verifyProgress(done, total)) }}, id)
 }
 

@@ -1,0 +1,30 @@
+package background
+
+import "time"
+
+// bucket is a token bucket that is charged after the work, so a piece may exceed the burst. It starts full.
+type bucket struct {
+	debt float64 // bytes; negative after a rest
+	rate float64
+	at   time.Duration
+	used bool
+}
+
+// charge adds n bytes, and returns how long the debt takes at a rate, which applies from now on.
+func (b *bucket) charge(now time.Duration, n int, rate int64, burst int) time.Duration {
+	if !b.used {
+		b.debt, b.used = -float64(burst), true
+	}
+	now = max(now, b.at)
+	b.debt = max(b.debt-float64(b.rate*(now-b.at).Seconds()), -float64(burst)) + float64(n)
+	b.at, b.rate = now, float64(rate)
+	return b.pause()
+}
+
+// pause returns how long the debt takes from the last charge on.
+func (b *bucket) pause() time.Duration {
+	if b.debt <= 0 {
+		return 0
+	}
+	return time.Duration(min(b.debt/max(b.rate, 0)*float64(time.Second), float64(24*time.Hour)))
+}

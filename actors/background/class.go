@@ -1,0 +1,88 @@
+package background
+
+import (
+	"math"
+
+	"chronik/protocol/config"
+)
+
+// Class is a kind of background work.
+type Class int
+
+// The classes.
+const (
+	CopyIn     Class = iota // segments from peers
+	CopyOut                 // segments for peers
+	Repair                  // of corrupt segments and indexes
+	Compaction              // bytes read and written
+	Scrub
+	Upload     // reading segments for tiered storage
+	Backup     // reading segments for a restore point, or writing those of a restored topic
+	Transfer   // to and from the object store, except for consumers
+	ColdRead   // old data for consumers, from the disk or the cache of tiered data
+	RemoteRead // downloads for consumers of tiered data
+	classes
+)
+
+// Rates are in bytes per second.
+const (
+	unlimited = math.MaxInt64
+	// minRate lets work finish on slow disks.
+	minRate = 4 << 20
+	// bulkRate is the floor of work that somebody waits for.
+	bulkRate = 32 << 20
+	// copyRate moves a terabyte in five hours.
+	copyRate = 64 << 20
+	// cleanRate applies unless log.cleaner.io.max.bytes.per.second is set.
+	cleanRate = 32 << 20
+	// Uploads run at up to uploadRate, or as fast as it takes to finish what waits within uploadSeconds.
+	uploadRate, uploadSeconds = 64 << 20, 30
+)
+
+// Burst is how many bytes may be copied without a pause after a rest, so that many small logs are done quickly.
+const Burst = 8 << 20
+
+// Conditions are what the scheduler needs to know of its node.
+type Conditions struct {
+	Config *config.Broker
+	// UploadLag is the size of the closed segments that wait for their upload.
+	UploadLag int64
+	// Rounds is actors.Node.Rounds.
+	Rounds uint64
+}
+
+type policy struct {
+	floor, ceiling int64 // the ceiling has precedence
+	burst          int   // while nobody commits
+	vital          bool
+	fetch          bool // a request waits during the pause
+}
+
+// policy returns the bounds of a class. Work that has to keep up with producers has a floor above logRate.
+func (c Class) policy(in Conditions, logRate int64) policy {
+	switch c {
+	case CopyIn, CopyOut:
+		return policy{floor: minRate, ceiling: copyRate, burst: Burst, vital: true}
+	case Repair:
+		return policy{floor: copyRate, ceiling: copyRate, burst: Burst}
+	case Compaction:
+		ceiling := int64(cleanRate)
+		if set := in.Config.CleanerRate; set >= 1 && set < unlimited {
+			ceiling = int64(set)
+		}
+		return policy{floor: max(minRate, ceiling/16), ceiling: ceiling, vital: true}
+	case Scrub:
+		return policy{floor: max(minRate, in.Config.ScrubRate/16), ceiling: in.Config.ScrubRate, burst: Burst}
+	case Upload:
+		catchUp := in.UploadLag / uploadSeconds
+		return policy{floor: max(minRate+logRate*5/4, catchUp),
+			ceiling: min(max(uploadRate, catchUp), in.Config.Tiering.CopyRate), burst: 1 << 20, vital: true}
+	case Backup:
+		return policy{floor: bulkRate + 2*logRate, ceiling: unlimited}
+	case Transfer: // a record may be uploaded, read back, backed up and verified
+		return policy{floor: bulkRate + 4*logRate + 2*in.UploadLag/uploadSeconds, ceiling: unlimited}
+	case ColdRead, RemoteRead:
+		return policy{floor: bulkRate + 4*logRate, ceiling: unlimited, fetch: true}
+	}
+	panic("BUG: unknown class of background work")
+}

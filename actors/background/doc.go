@@ -1,0 +1,21 @@
+// Package background is a node's one scheduler for the disk and CPU work that no producer waits for. Work is done in
+// small pieces; after each, its owner calls actors.Node.Pace and pauses for as long as that says.
+//
+// The WAL writer reports each commit. A commit passes through several threads and the disk, so it is slow when either
+// is overloaded. While clients commit, all classes of work share one rate. It halves when the slowest commit of a
+// period took much longer than it does without background work, and grows otherwise.
+//
+// # Invariants
+//
+//  1. No class exceeds its ceiling, apart from a burst. While nobody commits, nothing else slows it.
+//  2. No class falls below its floor, apart from a short pause every few seconds that measures the baseline.
+//  3. A vital class, which restores redundancy or frees space, has at least the floor of every other active class.
+//  4. The scheduler has no clock, timer or goroutine: its answers depend only on the calls so far.
+//
+// # Where to change what
+//
+//	class.go      the classes, with their floors and ceilings
+//	feedback.go   the shared rate
+//	scheduler.go  pauses and sizes of pieces
+//	bucket.go     the token bucket, which also serves operators' throttles
+package background

@@ -1,0 +1,97 @@
+package background
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// period is how long commits are gathered for one decision. If they are more than sparse apart, they are ignored:
+	// an occasional offset commit must not slow a replay.
+	period, sparse = 100 * time.Millisecond, 500 * time.Millisecond
+	// idleAfter is how long the last period counts, and the last piece of a class.
+	idleAfter = time.Second
+	// A period is slow if a commit took more than slowTimes the baseline, plus slowBy.
+	slowTimes, slowBy = 2, time.Millisecond
+	// unknownBaseline is assumed until there were commits without background work.
+	unknownBaseline = 5 * time.Millisecond
+	// settle is how long after a piece a commit may still be delayed by it.
+	settle = 100 * time.Millisecond
+	// All work pauses for probeFor to measure the baseline: every probeEvery while commits are slow, and otherwise
+	// every probeAtLeast.
+	probeFor, probeEvery, probeAtLeast = 400 * time.Millisecond, 5 * time.Second, time.Minute
+	// startRate is the shared rate after a rest.
+	startRate = 64 << 20
+)
+
+// commits are those of one period.
+type commits struct {
+	from, to, slowest time.Duration
+	bytes             int64
+}
+
+// feedback derives the shared rate from the latency of commits. Times are monotonic.
+type feedback struct {
+	rate    int64
+	logRate int64 // a moving average over about a second
+	open    commits
+	quiet   []time.Duration // the slowest commits of the last periods without background work
+
+	busyUntil   time.Duration // clients count as committing
+	workedUntil time.Duration // background work may delay commits
+	decided     time.Duration
+	halved      time.Duration
+	probed      time.Duration // when the baseline was last measured
+	binding     bool          // the rate has delayed work in this period
+}
+
+func (f *feedback) baseline() time.Duration {
+	if len(f.quiet) == 0 {
+		return unknownBaseline
+	}
+	return slices.Sorted(slices.Values(f.quiet))[len(f.quiet)/2]
+}
+
+// committed records a commit, and reports whether it is time to measure the baseline.
+func (f *feedback) committed(now, took time.Duration, bytes int64) (probe bool) {
+	p := &f.open
+	if p.slowest == 0 || now-took-p.to > sparse {
+		*p = commits{from: now - took}
+	}
+	p.to, p.slowest, p.bytes = now, max(p.slowest, took, 1), p.bytes+bytes
+	if now-p.from < period {
+		return false
+	}
+	probe = f.decide(*p)
+	f.open, f.binding, f.busyUntil = commits{}, false, now+idleAfter
+	return probe
+}
+
+func (f *feedback) decide(p commits) (probe bool) {
+	now, length := p.to, p.to-f.decided
+	f.decided = now
+	f.logRate = int64(float64(f.logRate+p.bytes) / (1 + length.Seconds()))
+	if f.rate == 0 || p.from >= f.busyUntil || now-f.workedUntil > probeEvery {
+		f.rate = startRate
+	}
+	every := probeAtLeast
+	switch {
+	case p.from >= f.workedUntil:
+		if len(f.quiet) == 9 {
+			f.quiet = slices.Delete(f.quiet, 0, 1)
+		}
+		f.quiet, f.probed = append(f.quiet, p.slowest), now
+	case p.slowest > slowTimes*f.baseline()+slowBy:
+		every = probeEvery
+		if now-f.halved > 2*settle { // earlier commits tell nothing about the last change
+			f.rate, f.halved = max(f.rate/2, minRate), now
+		}
+	case f.binding || f.rate < startRate:
+		f.rate += int64(float64(f.rate/8) * float64(min(length, sparse)) / float64(period))
+	}
+	if now-f.probed < every {
+		return false
+	}
+	f.probed = now
+	return true
+}

@@ -1,0 +1,130 @@
+package background
+
+import (
+	"sync"
+	"time"
+)
+
+const (
+	// MinPiece and MaxPiece bound the bytes of a piece, since a commit waits behind them in the device's queue.
+	MinPiece, MaxPiece = 64 << 10, 512 << 10
+	// maxFetchPause keeps fetches from timing out, however many share the rate.
+	maxFetchPause = 2 * time.Second
+	// restFactor is how many times as long as a step took Rest pauses.
+	restFactor = 3
+)
+
+// Scheduler paces the background work of a node. The zero value is ready. It is safe for concurrent use. All times
+// are monotonic.
+type Scheduler struct {
+	mu        sync.Mutex
+	feedback  feedback
+	accounts  [classes]account
+	probeFrom time.Duration // when the last pause for the baseline begins
+	rounds    uint64
+	roundsAt  time.Duration // when that value was first seen
+}
+
+type account struct {
+	bucket
+	floor       int64
+	activeUntil time.Duration
+	probed      time.Duration // the last probeFrom that it has paused for
+}
+
+// Committed records a commit of the log that has ended now.
+func (s *Scheduler) Committed(now, took time.Duration, bytes int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.feedback.committed(now, took, bytes) {
+		return
+	}
+	var granted time.Duration // work that is pausing still does one more piece
+	for i := range s.accounts {
+		if a := &s.accounts[i]; now < a.activeUntil {
+			granted = max(granted, a.at+a.pause()-now)
+		}
+	}
+	s.probeFrom = now + min(granted, maxFetchPause)
+}
+
+// Contended reports whether clients are committing.
+func (s *Scheduler) Contended(now time.Duration) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return now < s.feedback.busyUntil
+}
+
+// Charge records n bytes of work, and returns how long the class must pause. With 0 it returns what is left of the
+// pause at the present rate.
+func (s *Scheduler) Charge(now time.Duration, c Class, n int, in Conditions) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f, a := &s.feedback, &s.accounts[c]
+	p := c.policy(in, f.logRate)
+	rate := s.rate(now, p, in.Rounds)
+	if n > 0 {
+		a.floor, a.activeUntil, f.workedUntil = min(p.floor, p.ceiling), now+idleAfter, now+settle
+	}
+	if now < f.busyUntil || p.burst == 0 {
+		// Enough that neither the time of the work nor a late timer lowers the rate.
+		p.burst = max(min(n, Burst), int(min(rate/256, Burst)))
+	}
+	pause := a.charge(now, n, rate, p.burst)
+	f.binding = f.binding || pause > 0 && rate < p.ceiling
+	if p.fetch {
+		a.debt, pause = min(a.debt, a.rate*maxFetchPause.Seconds()), min(pause, maxFetchPause)
+	}
+	if a.probed != s.probeFrom && now+pause >= s.probeFrom {
+		a.probed = s.probeFrom
+		a.at = max(a.at, min(now, s.probeFrom)+probeFor) // the debt stays until then
+	}
+	return a.at - now + pause
+}
+
+func (s *Scheduler) rate(now time.Duration, p policy, rounds uint64) int64 {
+	if rounds != s.rounds {
+		s.rounds, s.roundsAt = rounds, now
+	}
+	rate := max(s.feedback.rate, p.floor)
+	if stalled := rounds%2 == 1 && now-s.roundsAt >= sparse; stalled {
+		rate = p.floor
+	} else if now >= s.feedback.busyUntil {
+		return p.ceiling
+	}
+	for i := range s.accounts {
+		if a := &s.accounts[i]; p.vital && now < a.activeUntil {
+			rate = max(rate, a.floor)
+		}
+	}
+	return min(rate, p.ceiling)
+}
+
+// Piece returns how many bytes a class should handle at once, at the rate of its last Charge.
+func (s *Scheduler) Piece(c Class) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return int(min(max(s.accounts[c].rate/128, MinPiece), MaxPiece))
+}
+
+// Rest returns the pause after a step of reclaiming space, whose cost is known only as the time that it took.
+func (s *Scheduler) Rest(now, took time.Duration) time.Duration {
+	if s.Contended(now) {
+		return max(restFactor*took, time.Millisecond)
+	}
+	return time.Millisecond
+}
+
+// Throttle keeps to a rate that an operator has set for some copies, whatever the load. The zero value is ready. It
+// is safe for concurrent use.
+type Throttle struct {
+	mu     sync.Mutex
+	bucket bucket
+}
+
+// Charge is like that of a Scheduler.
+func (t *Throttle) Charge(now time.Duration, n int, bytesPerSecond int64) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.bucket.charge(now, n, bytesPerSecond, Burst)
+}

@@ -1,0 +1,133 @@
+package background
+
+import (
+	"testing"
+	"time"
+
+	"chronik/protocol/config"
+)
+
+const ms = time.Millisecond
+
+// machine commits every 10 ms, and takes longer the more background work it has lately done.
+type machine struct {
+	Scheduler
+	t             *testing.T
+	in            Conditions
+	now           time.Duration
+	alone, perMiB time.Duration // a commit, and its delay for each MiB/s of background work
+	every         time.Duration
+	logged        int64 // bytes per commit
+	recent        [50]int
+}
+
+func newMachine(t *testing.T, perMiB time.Duration) *machine {
+	cfg := *config.Default()
+	m := &machine{t: t, in: Conditions{Config: &cfg}, alone: 4 * ms, perMiB: perMiB, every: 10 * ms}
+	m.run()
+	return m
+}
+
+// run returns the MiB/s of each class over a minute. None can do more than 500.
+func (m *machine) run(work ...Class) (rates [classes]float64) {
+	var due [classes]time.Duration
+	for end := m.now + time.Minute; m.now < end; m.now += ms {
+		slot := &m.recent[int(m.now/ms)%len(m.recent)]
+		*slot = 0
+		for _, c := range work {
+			if n := m.Piece(c); m.now >= due[c] {
+				due[c] = m.now + m.Charge(m.now, c, n, m.in)
+				rates[c] += float64(n) / (60 << 20)
+				*slot += n
+			}
+		}
+		if m.now%m.every == 0 {
+			load := 0
+			for _, n := range m.recent {
+				load += 20 * n
+			}
+			m.Committed(m.now, m.alone+min(time.Duration(load>>20)*m.perMiB, 50*ms), m.logged)
+		}
+	}
+	return rates
+}
+
+func (m *machine) expect(what string, low, high float64, work ...Class) {
+	m.t.Helper()
+	if got := m.run(work...)[work[0]]; got < low || got > high {
+		m.t.Errorf("%s: %.1f MiB/s, want %v to %v", what, got, low, high)
+	}
+}
+
+func TestRateFollowsCommits(t *testing.T) {
+	m := newMachine(t, 250*time.Microsecond)
+	m.expect("20 MiB/s are bearable", 8, 21, CopyIn)
+	m.expect("two classes share them", 4, 11, CopyIn, Compaction)
+	m.perMiB = 0
+	m.expect("a faster disk", 58, 65, CopyIn)
+	m.expect("no ceiling", 450, 501, ColdRead)
+	m.alone = 40 * ms
+	m.run(CopyIn)
+	m.expect("commits are slow for another reason", 58, 65, CopyIn)
+}
+
+func TestNothingStarves(t *testing.T) {
+	m := newMachine(t, time.Second)
+	m.expect("a copy", 3.5, 5, CopyIn)
+	m.expect("scrubbing", 3.5, 5, Scrub)
+	m.expect("a replay", 28, 33, ColdRead)
+	m.expect("a copy beside a replay", 28, 33, CopyIn, ColdRead)
+	m.in.Config.CleanerRate = 160 << 20
+	m.expect("compaction with a high limit", 8.5, 11, Compaction)
+	m.logged = 40 << 20 / 100
+	for _, c := range []Class{Upload, Backup, Transfer, ColdRead, RemoteRead} {
+		m.expect("keeping up with producers", 40, 450, c)
+	}
+	m.in.UploadLag = 6000 << 20
+	m.expect("uploads that lag", 170, 201, Upload)
+}
+
+func TestSettingsAreCeilings(t *testing.T) {
+	for _, every := range []time.Duration{10 * ms, time.Hour} {
+		m := newMachine(t, 0)
+		m.every, m.in.UploadLag = every, 1<<40
+		m.expect("compaction by default", 30, 32.1, Compaction)
+		cfg := m.in.Config
+		cfg.CleanerRate, cfg.ScrubRate, cfg.Tiering.CopyRate = 1<<20, 1<<20, 1<<20
+		for _, c := range []Class{Compaction, Scrub, Upload} {
+			m.expect("a limit below the floor", 0.9, 1.2, c, ColdRead)
+		}
+	}
+}
+
+func TestSparseAndStalledCommits(t *testing.T) {
+	m := newMachine(t, time.Second)
+	m.every = time.Second
+	m.expect("beside occasional commits", 480, 501, ColdRead)
+	m.every, m.in.Rounds = time.Hour, 1
+	m.expect("beside a commit that does not end", 3.5, 5, CopyIn)
+}
+
+func TestFetchPauseIsBounded(t *testing.T) {
+	m := newMachine(t, 0)
+	if got := m.Charge(m.now, ColdRead, 1<<30, m.in); got != maxFetchPause {
+		t.Errorf("the pause is %v", got)
+	}
+}
+
+func TestThrottle(t *testing.T) {
+	var throttle Throttle
+	for _, step := range []struct {
+		now  time.Duration
+		n    int
+		rate int64
+		want time.Duration
+	}{
+		{0, Burst, 1000, 0}, {0, 2000, 1000, 2 * time.Second}, {time.Second, 0, 100, 10 * time.Second},
+		{time.Second, 0, 0, 24 * time.Hour}, {time.Second, 0, unlimited, 0}, {time.Hour, Burst + 10, 10, time.Second},
+	} {
+		if got := throttle.Charge(step.now, step.n, step.rate); got != step.want {
+			t.Errorf("%+v: the pause is %v", step, got)
+		}
+	}
+}

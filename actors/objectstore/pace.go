@@ -1,0 +1,53 @@
+package objectstore
+
+import (
+	"context"
+	"io"
+	"time"
+)
+
+// pacedPiece is the most that is read between two pauses, in bytes.
+const pacedPiece = 256 << 10
+
+// Pacer records bytes of work, and returns how long to pause.
+type Pacer func(bytes int) time.Duration
+
+type pacerKey struct{}
+
+// WithPacer makes a job's transfers background work: its ReadAt, and the bodies that a store sends for its Put.
+func WithPacer(ctx context.Context, p Pacer) context.Context {
+	return context.WithValue(ctx, pacerKey{}, p)
+}
+
+// PacerOf returns what WithPacer has set, or nil.
+func PacerOf(ctx context.Context) Pacer {
+	p, _ := ctx.Value(pacerKey{}).(Pacer)
+	return p
+}
+
+// pause suspends the job to which ctx belongs.
+func (p Pacer) pause(ctx context.Context, bytes int) error {
+	if p == nil {
+		return nil
+	}
+	return jobsOf(ctx).Sleep(ctx, p(bytes))
+}
+
+// Reader returns body, which suspends the job to which ctx belongs after each piece. A nil Pacer never pauses.
+func (p Pacer) Reader(ctx context.Context, body io.Reader) io.Reader {
+	return &pacedReader{ctx, p, body}
+}
+
+type pacedReader struct {
+	ctx   context.Context
+	pacer Pacer
+	body  io.Reader
+}
+
+func (r *pacedReader) Read(p []byte) (int, error) {
+	n, err := r.body.Read(p[:min(len(p), pacedPiece)])
+	if err == nil {
+		err = r.pacer.pause(r.ctx, n)
+	}
+	return n, err
+}
