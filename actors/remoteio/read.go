@@ -10,8 +10,7 @@ import (
 
 const (
 	// A reader has up to maxAhead bytes downloaded ahead of it: enough for 1 GB/s if a request takes 50 ms. The window
-	// quadruples each time the reader has to wait, so that a slow reader, or a look at a few records, costs
-	// little.
+	// doubles each time the reader has to wait, so that a slow reader, or a look at a few records, costs little.
 	maxAhead = 64 << 20
 	// aheadDownloads is how many downloads may be under way for another one to start ahead of need. The rest of the
 	// lane is for readers that wait.
@@ -135,7 +134,7 @@ func (r *Reader) readAhead(c *message.RemoteRange, at *entry) {
 	}
 	window, e, stalls := min(int64(remote.ChunkSize)<<at.stalls, maxAhead), at, at.stalls
 	if at.awaited && window < maxAhead {
-		stalls += 2
+		stalls++
 	}
 	for range min(2<<at.stalls, aheadEntries) {
 		if e, _ = r.walk(c.Objects, e.next(), c.To, r.prefetch); e == nil || e.object.IsPage() {
