@@ -63,6 +63,9 @@ func TestGroupBesideStuckTransactions(t *testing.T) {
 	}
 	c.waitFor(t, "the end of all transactions", func() bool { return ended == len(stuck) })
 	member := c.NewClient("member")
+	for found, deadline := "", c.Now+5*time.Second; found == "" && c.Now < deadline; c.RunFor(pause) {
+		member.coordinator(copyGroup, func(addr string) { found = addr }) // the offsets topic may need an election
+	}
 	for range 10 {
 		done := false
 		var commit func()
