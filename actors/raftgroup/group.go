@@ -417,13 +417,18 @@ func (g *Group) writeDone(m *message.WriteDone) {
 		panic(fmt.Sprintf("BUG: %s: a write was answered that nobody waits for", g.c.Name))
 	}
 	p := g.writing[0]
-	if g.writing[0] = (pendingAppend{}); len(g.writing) == 1 {
-		g.writing = nil
+	g.writing[0] = pendingAppend{}
+	if len(g.writing) == 1 {
+		g.writing = g.writing[:0]
 	} else {
 		g.writing = g.writing[1:]
 	}
 	g.rn.Locate(p.entries, m.At)
 	g.answer(p)
+	if g.rn.Solo() && !g.queued { // no peer's message could share the flush
+		g.flush()
+		return
+	}
 	g.kick()
 }
 

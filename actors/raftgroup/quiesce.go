@@ -149,7 +149,12 @@ func (g *Group) agree() {
 }
 
 // shed frees the memory that only a busy group needs: of ten thousand groups on a node, few are busy.
-func (g *Group) shed() { g.proposed, g.snapshots = nil, nil }
+func (g *Group) shed() {
+	g.proposed, g.snapshots = nil, nil
+	if len(g.writing) == 0 {
+		g.writing = nil
+	}
+}
 
 // concerns reports whether a peer is a member of the group.
 func (g *Group) concerns(peer wal.ReplicaID) bool {

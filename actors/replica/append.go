@@ -2,6 +2,7 @@ package replica
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -28,6 +29,9 @@ type pendingAppend struct {
 	duplicate  bool
 	command    bool
 }
+
+// spareAppends has those that were acknowledged. By then, only Replica.waiters referred to them.
+var spareAppends = sync.Pool{New: func() any { return new(pendingAppend) }}
 
 // maxAhead limits what is appended and not committed yet, in bytes. It is below Raft's own limit, at which
 // Raft silently drops a proposal with everything proposed together with it. The difference leaves room for
@@ -158,7 +162,8 @@ func (r *Replica) appendVerified(ctx actor.Context, m *message.AppendBatch) {
 		r.answerDuplicate(ctx, m, dup)
 		return
 	}
-	p := &pendingAppend{to: m.ReplyTo, acks: m.Acks, deadline: m.Deadline, base: r.log.end.NextOffset, appendTime: kafka.NoTimestamp, free: m.Free}
+	p := spareAppends.Get().(*pendingAppend)
+	*p = pendingAppend{to: m.ReplyTo, acks: m.Acks, deadline: m.Deadline, base: r.log.end.NextOffset, appendTime: kafka.NoTimestamp, free: m.Free}
 	p.trace = m.Trace
 	if m.Acks == 0 {
 		p.to = message.ReplyTo{}
@@ -383,6 +388,8 @@ func (r *Replica) acknowledgeReady(ctx actor.Context) {
 		// With one replica, the client's next request must find the record below the high watermark.
 		if ok && (p.at.Index <= r.g.Applied() || !r.soleVoter()) {
 			r.acknowledge(ctx, p)
+			*p = pendingAppend{}
+			spareAppends.Put(p)
 		} else {
 			keep = append(keep, p)
 		}

@@ -51,7 +51,9 @@ func (r *Replica) Apply(entries []wal.Entry) {
 	r.passBarriers(ctx)
 	r.answerDeletes(ctx)
 	r.wakeFetches(ctx)
-	r.announce(ctx)
+	if !r.isr.leading || !r.g.Node().Solo() { // else nothing can have changed
+		r.announce(ctx)
+	}
 	r.maybeFlush(ctx)
 }
 
