@@ -2,6 +2,7 @@ package batch
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"chronik/protocol/kafka"
 )
@@ -40,6 +41,9 @@ func (b *Builder) Count() int { return int(b.count) }
 
 // Size returns the size that the batch would have without compression, in bytes.
 func (b *Builder) Size() int { return HeaderSize + len(b.records) }
+
+// Grow makes room for n more bytes of encoded records.
+func (b *Builder) Grow(n int) { b.records = slices.Grow(b.records, n) }
 
 // Add appends a record. A nil key or value is written as null. Add keeps no reference to its arguments.
 func (b *Builder) Add(timestamp kafka.Timestamp, key, value []byte, headers ...RecordHeader) {

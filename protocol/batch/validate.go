@@ -210,8 +210,16 @@ func records(raw []byte, h *Header, o *Options) (kafka.Timestamp, *Error) {
 		c.largest = int(o.MaxRecordBytes)
 	}
 	check := recordCheck{o: *o, appendTime: h.LogAppendTime()}
+	fast := check.skimmer(h.BaseTimestamp, c.largest)
 	newest := kafka.NoTimestamp
 	for i := int32(0); i < h.RecordCount; i++ {
+		if !check.appendTime {
+			size, next := fast.skim(c.window[c.pos:], i, h.RecordCount)
+			c.pos, i = c.pos+size, next
+			if i == h.RecordCount {
+				break
+			}
+		}
 		r, ok := c.record()
 		if !ok {
 			return 0, damaged(c.err, o)
@@ -233,7 +241,7 @@ func records(raw []byte, h *Header, o *Options) (kafka.Timestamp, *Error) {
 	if check.total > 0 {
 		return 0, rejected(check.found, check.total, check.timestamps)
 	}
-	return newest, nil
+	return max(newest, fast.newest), nil
 }
 
 // damaged translates an error of reading records for the client.

@@ -1,0 +1,114 @@
+package batch
+
+import (
+	"encoding/binary"
+	"math"
+
+	"chronik/protocol/kafka"
+)
+
+// skimmer is the fast path of records. It accepts only records that cursor.record and recordCheck would accept, and
+// leaves all others to them: those at fault, and those that are not completely in the window.
+type skimmer struct {
+	base, newest kafka.Timestamp
+	low, high    int64 // allowed timestamps
+	shortestKey  int64
+	largest      int64 // size of a record
+}
+
+// skimmer returns the fast path for a batch with the producer's timestamps. largest is as in cursor.
+func (c *recordCheck) skimmer(base kafka.Timestamp, largest int) skimmer {
+	s := skimmer{base: base, newest: kafka.NoTimestamp, low: math.MinInt64, high: math.MaxInt64, shortestKey: -1,
+		largest: math.MaxInt32}
+	if !c.o.LogAppendTime {
+		s.low, s.high = c.bounds()
+	}
+	if c.o.KeysRequired {
+		s.shortestKey = 0
+	}
+	if largest > 0 {
+		s.largest = int64(largest)
+	}
+	return s
+}
+
+// skim accepts records from the start of b, whose offset deltas count from next to before count. It returns their
+// size and the delta that follows.
+func (s *skimmer) skim(b []byte, next, count int32) (size int, _ int32) {
+	for ; next < count; next++ {
+		length, at := shortVarint(b, size)
+		if at < 0 {
+			length, at = longVarint(b, size)
+		}
+		if at < 0 || length <= 0 || length > min(s.largest, int64(len(b)-at)) || !s.record(b[at:at+int(length)], next) {
+			break
+		}
+		size = at + int(length)
+	}
+	return size, next
+}
+
+// record reports whether b is exactly one valid record, without its length.
+func (s *skimmer) record(b []byte, delta int32) bool {
+	elapsed, at := shortVarint(b, 1) // after the attributes
+	if at < 0 {
+		elapsed, at = longVarint(b, 1)
+	}
+	offset, keyAt := shortVarint(b, at)
+	if keyAt < 0 {
+		offset, keyAt = longVarint(b, at)
+	}
+	at = skipField(b, skipField(b, keyAt, s.shortestKey), -1)
+	if at < 0 || at >= len(b) || b[at]&0x81 != 0 { // 0 to 63 headers
+		return false
+	}
+	headers := b[at] >> 1
+	for at++; headers > 0; headers-- {
+		at = skipField(b, skipField(b, at, 0), -1)
+	}
+	t := s.base + kafka.Timestamp(elapsed)
+	if at != len(b) || offset != int64(delta) || int64(t) < s.low || int64(t) > s.high {
+		return false
+	}
+	s.newest = max(s.newest, t)
+	return true
+}
+
+// The following functions return the position after what they read at a position, or -1, which they also accept.
+
+// skipField skips a length of at least shortest, and as many bytes.
+func skipField(b []byte, at int, shortest int64) int {
+	n, next := shortVarint(b, at)
+	if next < 0 {
+		n, next = longVarint(b, at)
+	}
+	if next < 0 || n < shortest || n > int64(len(b)-next) {
+		return -1
+	}
+	return next + int(max(n, 0))
+}
+
+// shortVarint reads a varint of one or two bytes that does not begin with the last byte. It is inlined.
+func shortVarint(b []byte, at int) (int64, int) {
+	if at < 0 || at+1 >= len(b) {
+		return 0, -1
+	}
+	v := int64(b[at])
+	if v >= 0x80 {
+		at++
+		v += int64(b[at])<<7 - 0x80
+		if v >= 1<<14 {
+			return 0, -1
+		}
+	}
+	return v>>1 ^ -(v & 1), at + 1
+}
+
+func longVarint(b []byte, at int) (int64, int) {
+	if at >= 0 {
+		if v, n := binary.Varint(b[at:]); n > 0 {
+			return v, at + n
+		}
+	}
+	return 0, -1
+}
