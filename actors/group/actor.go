@@ -209,6 +209,11 @@ func (a *groupActor) append(ctx actor.Context, records []record, txn *txnAppend)
 		params.Producer, params.Transactional, of = &txn.producer, true, &txn.Transaction
 	}
 	b := batch.NewBuilder(params)
+	size := 0
+	for _, r := range records {
+		size += r.size()
+	}
+	b.Grow(size)
 	now := kafka.Timestamp(a.now().UnixMilli())
 	for _, r := range records {
 		var headers []batch.RecordHeader
@@ -251,7 +256,7 @@ func (a *groupActor) announce(ctx actor.Context) {
 	c := groupChanged{ID: a.m.id, PID: ctx.Self(), State: a.m.stateName(), Type: a.m.groupType(), ProtocolType: a.m.kind()}
 	if c.State != a.announced.State || c.Type != a.announced.Type || c.ProtocolType != a.announced.ProtocolType {
 		a.announced = c
-		ctx.Send(a.shard, &c)
+		ctx.Send(a.shard, new(c))
 	}
 }
 

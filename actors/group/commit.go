@@ -15,6 +15,7 @@ import (
 // members. From 9 on, the error for a group that does not exist is GROUP_ID_NOT_FOUND instead of
 // ILLEGAL_GENERATION. 10 identifies topics by id (KIP-848).
 func (g *machine) commitOffsets(c *call, req *kmsg.OffsetCommitRequest) {
+	complete := false // every partition got a record
 	g.enqueue(&op{call: c, shared: true, decide: func() []record {
 		if code := g.mayCommit(req); code != kerror.None {
 			g.reply(c, refuse(req, code))
@@ -24,13 +25,26 @@ func (g *machine) commitOffsets(c *call, req *kmsg.OffsetCommitRequest) {
 			g.alive(m)
 		}
 		records := g.commitRecords(req)
+		complete = len(records) == partitionCount(req)
 		if len(records) == 0 {
 			g.reply(c, g.commitResponse(req, kerror.None))
 		}
 		return records
 	}, done: func(code kerror.Code) {
-		g.reply(c, g.commitResponse(req, commitWriteError(code, req.MemberID == "")))
+		code = commitWriteError(code, req.MemberID == "")
+		if complete {
+			g.reply(c, refuse(req, code))
+		} else {
+			g.reply(c, g.commitResponse(req, code))
+		}
 	}})
+}
+
+func partitionCount(req *kmsg.OffsetCommitRequest) (n int) {
+	for i := range req.Topics {
+		n += len(req.Topics[i].Partitions)
+	}
+	return n
 }
 
 // mayCommit returns the error with which a commit is fenced, or None. A member needs the current identity
@@ -82,7 +96,7 @@ func (g *machine) commitRecords(req *kmsg.OffsetCommitRequest) []record {
 	if req.Version <= 4 && req.RetentionTimeMillis != -1 {
 		expireAt = now + min(req.RetentionTimeMillis, math.MaxInt64-now) // the largest value means never
 	}
-	var records []record
+	records := make([]record, 0, partitionCount(req))
 	tooLarge := g.metadataTooLarge()
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {

@@ -61,7 +61,7 @@ type fact struct {
 
 func offsetKey(group, topic string, partition int32) []byte {
 	k := kmsg.OffsetCommitKey{Version: offsetKeyVersion, Group: group, Topic: topic, Partition: partition}
-	return k.AppendTo(nil)
+	return k.AppendTo(make([]byte, 0, 10+len(group)+len(topic)))
 }
 
 func offsetRecord(group, topic string, partition int32, c committed) record {
@@ -72,7 +72,7 @@ func offsetRecord(group, topic string, partition int32, c committed) record {
 	}
 	v.Offset, v.LeaderEpoch, v.Metadata = c.Offset, c.LeaderEpoch, c.Metadata
 	v.CommitTimestamp, v.ExpireTimestamp, v.TopicID = c.CommittedAt, c.ExpireAt, c.TopicID
-	return record{key: offsetKey(group, topic, partition), value: v.AppendTo(nil)}
+	return record{key: offsetKey(group, topic, partition), value: v.AppendTo(make([]byte, 0, 44+len(c.Metadata)))}
 }
 
 func offsetTombstone(group, topic string, partition int32) record {

@@ -1,6 +1,8 @@
 package group
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/protocol/kerror"
@@ -102,6 +104,7 @@ func refuseCommit(req *kmsg.OffsetCommitRequest, code int16) *kmsg.OffsetCommitR
 	for _, t := range req.Topics {
 		x := kmsg.NewOffsetCommitResponseTopic()
 		x.Topic, x.TopicID = t.Topic, t.TopicID
+		x.Partitions = slices.Grow(x.Partitions, len(t.Partitions))
 		for _, p := range t.Partitions {
 			y := kmsg.NewOffsetCommitResponseTopicPartition()
 			y.Partition, y.ErrorCode = p.Partition, code

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"slices"
 	"time"
 
 	"chronik/protocol/kafka"
@@ -80,7 +81,11 @@ func (g *machine) decide() {
 		for _, r := range rs {
 			size += r.size()
 		}
-		records = append(records, rs...)
+		if records == nil {
+			records = slices.Clip(rs)
+		} else {
+			records = append(records, rs...)
+		}
 		g.inflight = append(g.inflight, o)
 	}
 	if len(records) > 0 {
@@ -95,6 +100,7 @@ func (g *machine) appended(now time.Time, code kerror.Code, at kafka.Offset) {
 	ops, records, ended := g.inflight, g.writing, g.endedSince
 	g.inflight, g.writing, g.endedSince = nil, nil, nil
 	if code == kerror.None {
+		g.out.offsets = slices.Grow(g.out.offsets, len(records))
 		for i, r := range records {
 			f, err := decode(r.key, r.value)
 			if err != nil {
@@ -113,6 +119,10 @@ func (g *machine) appended(now time.Time, code kerror.Code, at kafka.Offset) {
 	}
 	for _, o := range ops {
 		o.done(code)
+	}
+	// Until their deadlines, answered calls would keep their requests in memory.
+	for len(g.parked) > 0 && g.parked[0].answered {
+		g.parked[0], g.parked = nil, g.parked[1:]
 	}
 	g.settle()
 }

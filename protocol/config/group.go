@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -153,14 +154,14 @@ func findGroup(name string) *groupRow {
 // GroupOf returns the effective configuration of a group with these configs of its own. Stored values
 // that have become out of bounds are replaced by the nearest valid ones.
 func GroupOf(own map[string]string, b *Broker) Group {
-	g := b.Groups.Defaults
+	g, defaults := b.Groups.Defaults, groupDefaults()
 	for i := range groupRows {
 		r := &groupRows[i]
 		if r.set == nil {
 			continue
 		}
-		if v, err := r.parse(r.def); r.means == "" && err == nil {
-			r.set(&g, v)
+		if v := defaults[i]; v != nil {
+			r.set(&g, *v)
 		}
 		text := own[r.name]
 		if text == "" {
@@ -172,6 +173,18 @@ func GroupOf(own map[string]string, b *Broker) Group {
 	}
 	return g
 }
+
+// groupDefaults has the parsed default of each of groupRows, or nil if the broker's config decides.
+var groupDefaults = sync.OnceValue(func() []*value {
+	all := make([]*value, len(groupRows))
+	for i := range groupRows {
+		r := &groupRows[i]
+		if v, err := r.parse(r.def); r.means == "" && err == nil {
+			all[i] = &v
+		}
+	}
+	return all
+})
 
 // AlterGroup returns a copy of a group's own configs with one incremental operation applied. The result
 // still has to pass ValidateGroup.
