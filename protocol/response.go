@@ -18,7 +18,20 @@ func EncodeResponse(correlation int32, resp kmsg.Response) [][]byte {
 	if fetch, ok := resp.(*kmsg.FetchResponse); ok {
 		return EncodeFetch(correlation, fetch, nil)
 	}
-	return [][]byte{resp.AppendTo(appendHeader(make([]byte, 0, 256), correlation, resp))}
+	return [][]byte{resp.AppendTo(appendHeader(make([]byte, 0, sizeHint(resp)), correlation, resp))}
+}
+
+// sizeHint estimates the encoded size of a response.
+func sizeHint(resp kmsg.Response) int {
+	produce, ok := resp.(*kmsg.ProduceResponse)
+	if !ok {
+		return 256
+	}
+	n := 16
+	for i := range produce.Topics {
+		n += 20 + len(produce.Topics[i].Topic) + 36*len(produce.Topics[i].Partitions)
+	}
+	return n
 }
 
 // appendHeader appends a response header: v0 is the correlation id, v1 adds an empty tag section

@@ -48,6 +48,7 @@ type Call struct {
 
 	host     Host
 	buffer   *Buffer
+	release  func() // of buffer; a method value would be allocated for each batch
 	answered bool
 
 	grant  gate.Grant
@@ -141,7 +142,10 @@ func (c *Call) Close(why string) {
 // be called exactly once, on any goroutine.
 func (c *Call) Retain() (release func()) {
 	c.buffer.Retain()
-	return c.buffer.Release
+	if c.release == nil {
+		c.release = c.buffer.Release
+	}
+	return c.release
 }
 
 // View returns the node's view of the cluster.

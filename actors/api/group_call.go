@@ -82,6 +82,9 @@ func (c *Call) describeEach(feature string, ids []string, ask func(id string) km
 // joinTopics adds the topics that a coordinator answered for to those that were refused here, and has add join
 // the partitions of a topic that is in both lists. It takes linear time: a request may name 100,000 topics.
 func joinTopics[T any, K comparable](refused, answered []T, key func(*T) K, add func(to, from *T)) []T {
+	if len(refused) == 0 && len(answered) == 1 {
+		return answered
+	}
 	out, place := refused, map[K]int{}
 	for i := range slices.Backward(out) { // the first of several with the same key counts
 		place[key(&out[i])] = i

@@ -18,7 +18,7 @@ func offsetCommit(c *Call) {
 	for i := range req.Topics {
 		t := req.Topics[i]
 		topic, code := topicOf(im, t.Topic, t.TopicID, byID)
-		var good []kmsg.OffsetCommitRequestTopicPartition
+		good := make([]kmsg.OffsetCommitRequestTopicPartition, 0, len(t.Partitions))
 		var bad []kmsg.OffsetCommitResponseTopicPartition
 		for _, p := range t.Partitions {
 			if topic != nil && topic.Partition(p.Partition) != nil {

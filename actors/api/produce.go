@@ -98,7 +98,7 @@ func (p *produceCall) partition(i, j int) {
 }
 
 func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *cluster.Topic, part *cluster.Partition, pid *actor.PID, raw []byte) {
-	now := p.Now()
+	now := p.Began
 	cfg := p.Client.topicConfig(p.im, topic)
 	options := rules(cfg, topic, part, p.req.Version, now)
 	options.Limits = decompressionLimits(p.im, cfg, p.Client.Node.Budget)
@@ -149,10 +149,9 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 	}
 	p.left++
 	m.Trace = p.startTrace()
-	p.AskWithin(max(timeout, Patience)+grace, pid, func(r message.ReplyTo) any { m.ReplyTo = r; return m }, func(reply any) {
-		p.appended(out, part, reply)
-		p.arrived()
-	})
+	w := newAppendWaiter()
+	w.call, w.out, w.part, w.batch = p, out, part, m
+	p.AskWithin(max(timeout, Patience)+grace, pid, w.build, w.then)
 }
 
 // logStart adds the log start offset to the response for a batch that was refused before it reached the

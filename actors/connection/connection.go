@@ -2,6 +2,7 @@ package connection
 
 import (
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -27,8 +28,7 @@ type Connection struct {
 	user    string // whose share of the node's pools it uses; see admitUser
 	hasUser bool
 
-	queue    []*slot // requests in order of arrival
-	slots    map[*api.Call]*slot
+	queue    []*slot     // requests in order of arrival
 	deferred []env.Frame // frames that wait for their turn, or for memory
 	order    order
 	demand   demand
@@ -37,8 +37,8 @@ type Connection struct {
 	paused   bool // a timer will try the first deferred frame again
 	unsent   *unsent
 
-	questions map[uint64]question
-	token     uint64
+	questions questions
+	expiry    *timer // of the questions
 	timers    timers
 	sequence  uint64
 	armed     time.Duration // monotonic
@@ -56,8 +56,7 @@ type Connection struct {
 // it is spawned, and stops when the socket closes. Beyond max.connections it closes the socket at once.
 func New(node *actors.Node, socket env.Socket, session *auth.Session, shared *Shared) func() actor.Actor {
 	return func() actor.Actor {
-		return &Connection{node: node, socket: socket, session: session, shared: shared,
-			slots: map[*api.Call]*slot{}, questions: map[uint64]question{}, unsent: &unsent{}}
+		return &Connection{node: node, socket: socket, session: session, shared: shared, unsent: &unsent{}}
 	}
 }
 
@@ -67,6 +66,9 @@ type (
 	ended   struct{ err error }
 )
 
+// arrivals has unused messages. The actor returns each one that it has handled.
+var arrivals = sync.Pool{New: func() any { return new(arrived) }}
+
 // poster turns the socket's events into messages.
 type poster struct {
 	system *actor.ActorSystem
@@ -74,7 +76,11 @@ type poster struct {
 }
 
 // Frame implements env.Handler.
-func (p poster) Frame(f env.Frame) { p.system.Root.Send(p.to, &arrived{f}) }
+func (p poster) Frame(f env.Frame) {
+	m := arrivals.Get().(*arrived)
+	m.frame = f
+	p.system.Root.Send(p.to, m)
+}
 
 // Closed implements env.Handler.
 func (p poster) Closed(err error) { p.system.Root.Send(p.to, &ended{err}) }
@@ -90,6 +96,8 @@ func (c *Connection) Receive(ctx actor.Context) {
 		c.started()
 	case *arrived:
 		c.frame(m.frame)
+		m.frame = env.Frame{}
+		arrivals.Put(m)
 	case *established:
 		c.established(&m.state)
 	case *wake:
@@ -193,7 +201,6 @@ func (c *Connection) dropFrom(i int) {
 	rest := c.queue[i:]
 	c.queue = c.queue[:i]
 	for _, s := range rest {
-		delete(c.slots, s.call)
 		if s.answered && s.sent != nil {
 			s.sent()
 		}
@@ -258,7 +265,7 @@ func (c *Connection) stopped() {
 	for _, f := range c.deferred {
 		free(f)
 	}
-	c.deferred, c.questions, c.timers = nil, nil, nil
+	c.deferred, c.questions, c.expiry, c.timers = nil, questions{}, nil, nil
 	if c.disarm != nil {
 		c.disarm()
 	}

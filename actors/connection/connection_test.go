@@ -30,7 +30,7 @@ func TestNotIdleBehindAnAnswer(t *testing.T) {
 	call := &api.Call{}
 	c := &Connection{node: s.Node, socket: socket, shared: &Shared{}, unsent: &unsent{}, self: s.Self(), active: s.Monotonic()}
 	one := &slot{call: call, socket: socket}
-	c.queue, c.slots = []*slot{one}, map[*api.Call]*slot{call: one}
+	c.queue = []*slot{one}
 	s.Passed = time.Minute
 	c.checkIdle()
 	s.Passed = 2*time.Minute - time.Second

@@ -44,6 +44,7 @@
 //	order.go   when a request may start
 //	security.go  TLS and the login (package auth)
 //	queue.go   sending responses in order
-//	timers.go  questions and deadlines
+//	timers.go  deadlines
+//	questions.go  replies that are awaited
 //	shared.go  what the connections of a node share
 package connection

@@ -160,7 +160,6 @@ func (c *Connection) dispatch(f env.Frame, h protocol.Header, body []byte, row *
 	call := api.NewCall(c.client, c, h, req, buffer, c.now())
 	s.call, call.Size = call, len(f.Payload)
 	c.queue = append(c.queue, s)
-	c.slots[call] = s
 	row.Serve(call)
 	return true
 }

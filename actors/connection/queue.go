@@ -1,6 +1,7 @@
 package connection
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -46,14 +47,14 @@ type drained struct{}
 
 // Answer implements api.Host.
 func (c *Connection) Answer(call *api.Call, parts [][]byte, sent func()) {
-	s := c.slots[call]
-	if s == nil { // the connection was closed meanwhile
+	i := slices.IndexFunc(c.queue, func(s *slot) bool { return s.call == call })
+	if i < 0 { // the connection was closed meanwhile
 		if sent != nil {
 			sent()
 		}
 		return
 	}
-	delete(c.slots, call)
+	s := c.queue[i]
 	c.active = c.monotonic()
 	s.answered, s.parts, s.sent = true, parts, sent
 	for _, p := range parts {
@@ -81,15 +82,11 @@ func (c *Connection) flush() {
 			}
 		}
 		s := c.queue[0]
-		c.queue[0] = nil
-		c.queue = c.queue[1:]
+		c.queue = slices.Delete(c.queue, 0, 1) // it has at most maxInflight
 		c.send(s)
 	}
-	if len(c.queue) == 0 {
-		c.queue = nil
-		if c.closing {
-			c.socket.Close()
-		}
+	if len(c.queue) == 0 && c.closing {
+		c.socket.Close()
 	}
 }
 
@@ -132,6 +129,5 @@ func (c *Connection) abandon() {
 		}
 		s.release()
 	}
-	clear(c.slots)
 	c.queue = nil
 }

@@ -56,7 +56,7 @@ func (c *Connection) awaitUnmute(left time.Duration) {
 // admitUser assigns the connection to its user once that is known, and no request of the login holds memory. It
 // closes the connection and returns false if the user has its share of max.connections.
 func (c *Connection) admitUser() bool {
-	if c.hasUser || c.session.Pending() || len(c.slots) > 0 {
+	if c.hasUser || c.session.Pending() || slices.ContainsFunc(c.queue, func(s *slot) bool { return !s.answered }) {
 		return true
 	}
 	if c.session.HasUsers() {

@@ -48,12 +48,6 @@ func (h *timers) Pop() any {
 // wake is sent to the actor when the clock's timer fires.
 type wake struct{}
 
-// question is a request to another actor whose reply is awaited.
-type question struct {
-	timer *timer
-	then  func(any)
-}
-
 // After implements api.Host.
 func (c *Connection) After(d time.Duration, f func()) (cancel func()) {
 	t := c.schedule(d, f)
@@ -61,8 +55,12 @@ func (c *Connection) After(d time.Duration, f func()) (cancel func()) {
 }
 
 func (c *Connection) schedule(d time.Duration, f func()) *timer {
+	return c.scheduleAt(c.monotonic()+max(d, 0), f)
+}
+
+func (c *Connection) scheduleAt(at time.Duration, f func()) *timer {
 	c.sequence++
-	t := &timer{at: c.monotonic() + max(d, 0), seq: c.sequence, fire: f}
+	t := &timer{at: at, seq: c.sequence, fire: f}
 	heap.Push(&c.timers, t)
 	c.arm()
 	return t
@@ -106,30 +104,46 @@ func (c *Connection) Send(to *actor.PID, m any) { c.ctx.Send(to, m) }
 
 // Ask implements api.Host.
 func (c *Connection) Ask(to *actor.PID, patience time.Duration, build func(message.ReplyTo) any, then func(any)) uint64 {
-	c.token++
-	token := c.token
-	c.questions[token] = question{timer: c.schedule(patience, func() {
-		delete(c.questions, token)
-		then(nil)
-	}), then: then}
+	deadline := c.monotonic() + max(patience, 0)
+	token := c.questions.add(deadline, then)
+	c.expireAt(deadline)
 	c.ctx.Send(to, build(message.ReplyTo{PID: c.self, Token: token}))
 	return token
 }
 
-// Forget implements api.Host.
-func (c *Connection) Forget(token uint64) {
-	if q, ok := c.questions[token]; ok {
-		delete(c.questions, token)
-		c.unschedule(q.timer)
+// expireAt has expire called no later than at a deadline.
+func (c *Connection) expireAt(deadline time.Duration) {
+	if c.expiry != nil {
+		if c.expiry.at <= deadline {
+			return
+		}
+		c.unschedule(c.expiry)
+	}
+	c.expiry = c.scheduleAt(deadline, c.expire)
+}
+
+// expire ends the questions that got no reply in time.
+func (c *Connection) expire() {
+	c.expiry = nil
+	tokens, next := c.questions.overdue(c.monotonic())
+	if next > 0 {
+		c.expireAt(next)
+	}
+	for _, token := range tokens {
+		if then := c.questions.take(token); then != nil {
+			then(nil)
+		}
 	}
 }
+
+// Forget implements api.Host.
+func (c *Connection) Forget(token uint64) { c.questions.take(token) }
 
 // replied passes a reply to the function that waits for it. Replies that nobody waits for any more are
 // dropped.
 func (c *Connection) replied(m message.Reply) {
-	if q, ok := c.questions[m.ReplyToken()]; ok {
-		c.Forget(m.ReplyToken())
-		q.then(m)
+	if then := c.questions.take(m.ReplyToken()); then != nil {
+		then(m)
 		return
 	}
 	if m, ok := m.(*message.AppendBatchReply); ok {

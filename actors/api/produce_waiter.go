@@ -1,0 +1,47 @@
+package api
+
+import (
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+)
+
+// appendWaiter waits for the reply to one batch of a Produce. It belongs to the connection's question until then is
+// called, which happens at most once, and to appendWaiters after that. The replica never sees it.
+type appendWaiter struct {
+	call  *produceCall
+	out   *kmsg.ProduceResponseTopicPartition
+	part  *cluster.Partition
+	batch *message.AppendBatch
+
+	// Method values, which would be allocated each time.
+	build func(message.ReplyTo) any
+	then  func(reply any)
+}
+
+var appendWaiters sync.Pool
+
+func newAppendWaiter() *appendWaiter {
+	w, ok := appendWaiters.Get().(*appendWaiter)
+	if !ok {
+		w = &appendWaiter{}
+		w.build, w.then = w.request, w.replied
+	}
+	return w
+}
+
+func (w *appendWaiter) request(to message.ReplyTo) any {
+	m := w.batch
+	m.ReplyTo, w.batch = to, nil
+	return m
+}
+
+func (w *appendWaiter) replied(reply any) {
+	w.call.appended(w.out, w.part, reply)
+	w.call.arrived()
+	w.call, w.out, w.part = nil, nil, nil
+	appendWaiters.Put(w)
+}
