@@ -46,6 +46,7 @@ const (
 	pooled    dispatch = iota // on shared workers, a few messages per turn; must never block in Receive
 	poolHub                   // likewise, but each turn empties the mailbox
 	dedicated                 // on a goroutine each; may block
+	frequent                  // likewise, but goroutines are reused
 )
 
 var kindTable = [kindCount]struct {
@@ -58,8 +59,8 @@ var kindTable = [kindCount]struct {
 	KindGroup:         {"group", pooled},
 	KindConnection:    {"connection", pooled},
 	KindPeerLink:      {"link", poolHub},
-	KindWAL:           {"wal", dedicated},
-	KindLogDisk:       {"log-disk", dedicated},
+	KindWAL:           {"wal", frequent},
+	KindLogDisk:       {"log-disk", frequent},
 	KindSegmentWriter: {"segment-writer", dedicated},
 	KindSegmentReader: {"segment-reader", dedicated},
 	KindCleaner:       {"cleaner", dedicated},

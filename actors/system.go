@@ -164,7 +164,8 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 	system.ProcessRegistry.Address = fmt.Sprintf("node-%d", systems.Add(1))
 	threads := runtime.GOMAXPROCS(0)
 	shared := newPool(2*threads, threads)
-	dispatchers := [...]actor.Dispatcher{pooled: shared, poolHub: hub{shared}, dedicated: own{}}
+	dispatchers := [...]actor.Dispatcher{pooled: shared, poolHub: hub{shared}, dedicated: own{},
+		frequent: &standby{work: make(chan func())}}
 	var kinds [kindCount]kindOf
 	var options [kindCount][]actor.PropsOption
 	stop := actor.NewOneForOneStrategy(0, 0, func(any) actor.Directive { return actor.StopDirective })

@@ -101,7 +101,7 @@ func (w *Writer) Receive(ctx actor.Context) {
 		size := wal.BytesOf(m.Write.Entries)
 		w.queuedBytes += size
 		w.node.Backlog.Unlogged.Add(int64(size))
-		if !w.queued {
+		if !w.queued && w.worthRound() { // else the end of a round calls next
 			w.queued = true
 			ctx.Send(ctx.Self(), flushMessage)
 		}
@@ -190,9 +190,11 @@ func (w *Writer) begin(ctx actor.Context) {
 
 // newFlight returns a flight with the writes of the waiting messages, up to a full round or half of them.
 func (w *Writer) newFlight() *flight {
-	f := &flight{}
+	var f *flight
 	if n := len(w.spare); n > 0 {
 		f, w.spare = w.spare[n-1], w.spare[:n-1]
+	} else {
+		f = &flight{}
 	}
 	f.writes, f.landed, f.round, f.began = f.writes[:0], false, nil, w.node.Env.Clock.Monotonic()
 	size, limit := 0, min(max(w.queuedBytes/2, fullRound), largestRound)
@@ -275,11 +277,12 @@ func (w *Writer) answer(ctx actor.Context, f *flight, bytes int64) {
 	w.rounds.Inc()
 	w.writesDone.Add(len(f.asked))
 	w.bytes.Add(int(bytes))
+	done := make([]message.WriteDone, len(f.asked))
 	for i, m := range f.asked {
 		w.node.Backlog.Unlogged.Add(-int64(wal.BytesOf(m.Write.Entries)))
 		if m.Owner != nil {
-			ctx.Send(m.Owner, &message.WriteDone{Incarnation: m.Incarnation, Token: m.Token, At: f.writes[i].At,
-				Written: f.written})
+			done[i] = message.WriteDone{Incarnation: m.Incarnation, Token: m.Token, At: f.writes[i].At, Written: f.written}
+			ctx.Send(m.Owner, &done[i])
 		}
 		f.asked[i] = nil
 	}

@@ -1,0 +1,23 @@
+package actors
+
+import (
+	"sync"
+	"testing"
+)
+
+// TestStandbyNeverQueues would hang if an activation waited for a blocked one.
+func TestStandbyNeverQueues(t *testing.T) {
+	s := &standby{work: make(chan func())}
+	for range 10 {
+		var started sync.WaitGroup
+		started.Add(3 * keptGoroutines)
+		for range 3 * keptGoroutines {
+			s.Schedule(func() {
+				started.Done()
+				started.Wait()
+			})
+		}
+		started.Wait()
+	}
+	s.work <- func() {} // or if no goroutine were kept
+}
