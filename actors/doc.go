@@ -63,7 +63,7 @@
 //
 // # Where goroutines, locks and channels are allowed
 //
-//   - actors/mailbox.go, system.go and standby.go: the mailbox lock, the workers of the dispatchers
+//   - actors/mailbox.go, actors/system.go and actors/standby.go: the mailbox lock, the dispatchers
 //   - actors/loads.go: the locks of the replicas' sizes and traffic, until the autopilot takes them
 //   - actors/health/condition.go: the lock of the faults that actors report, which no decision reads
 //   - actors/budget/pool.go: the lock of the counters by user
