@@ -38,7 +38,7 @@ func (w clientWorkload) run(r *turnRun, topic string, seconds int) e2e.Figures {
 
 func clientsRow() experiment {
 	e := experiment{name: "clients", setup: (*turnRun).startWarm,
-		method: "3 s with franz-go: idempotent producers, which linger for 10 ms unless they are synchronous. " +
+		method: "2 s with franz-go: idempotent producers, which linger for 10 ms unless they are synchronous. " +
 			"Records are JSON of 200 bytes; the 20 consumers each read 2,000 keyed records of 1 KB a second. " +
 			"A commit has 4 offsets. CPU time is the broker's, per produced record or commit. One node serves all turns."}
 	for _, w := range clientWorkloads {
@@ -46,7 +46,7 @@ func clientsRow() experiment {
 			if r.side == sideKafka {
 				r.start()
 			}
-			f := w.run(r, w.newTopic(r), 3)
+			f := w.run(r, w.newTopic(r), 2)
 			r.record(figureCPUEach, f.CPUPerRecord)
 			r.record(figureCount, f.RecordsPerSec)
 		}}
