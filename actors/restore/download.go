@@ -108,11 +108,18 @@ func (d *download) next(ctx context.Context, from position) (*part, error) {
 func (d *download) plan(from int) {
 	d.ahead = &objectstore.ReadAhead{}
 	for _, o := range d.log.pieces[min(from, len(d.log.pieces)):] {
-		url := cmp.Or(o.Store, d.seed.Source)
-		if store, err := d.open(url); err == nil && !d.lost(o.Base, o.Next) { // the read reports the error
-			for at, n := range o.ScanRanges() {
-				d.ahead.Plan(store, url, o.Key, at, n)
-			}
+		o.Store = cmp.Or(o.Store, d.seed.Source)
+		if !d.lost(o.Base, o.Next) {
+			announce(d.ahead, d.open, &o)
+		}
+	}
+}
+
+// announce plans the reads of a piece.
+func announce(ahead *objectstore.ReadAhead, open opener, o *remote.Object) {
+	if store, err := open(o.Store); err == nil { // the read reports the error
+		for at, n := range o.ScanRanges() {
+			ahead.Plan(store, o.Store, o.Key, at, n)
 		}
 	}
 }

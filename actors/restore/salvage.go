@@ -32,6 +32,15 @@ type salvage struct {
 }
 
 func (s *salvage) topic(ctx context.Context, t *restorepoint.Topic, rows storedRows) error {
+	var ahead objectstore.ReadAhead
+	defer ahead.Close()
+	for i := range kafka.PartitionIndex(t.Partitions) {
+		if row := rows[restorepoint.PartitionID{Topic: t.ID, Index: i}]; row != nil {
+			for _, o := range row.Pieces {
+				announce(&ahead, s.open, &o)
+			}
+		}
+	}
 	for i := range kafka.PartitionIndex(t.Partitions) {
 		s.index, s.name, s.begun = i, fmt.Sprintf("%s-%d", t.Name, i), map[kafka.ProducerID]int64{}
 		row := rows[restorepoint.PartitionID{Topic: t.ID, Index: i}]
@@ -41,7 +50,7 @@ func (s *salvage) topic(ctx context.Context, t *restorepoint.Topic, rows storedR
 			continue
 		}
 		for _, o := range row.Pieces {
-			if err := s.piece(&o, getter(ctx, s.open, &objectstore.ReadAhead{}, &o)); err != nil {
+			if err := s.piece(&o, getter(ctx, s.open, &ahead, &o)); err != nil {
 				return err
 			}
 		}

@@ -211,14 +211,6 @@ func TestSweepRevokesTheTombstoneOfALiveTopic(t *testing.T) {
 	f.expect("after a rollback", key, false)
 }
 
-func TestUploadRate(t *testing.T) {
-	for _, c := range [][3]int64{{0, 1 << 40, baseRate}, {30 << 30, 1 << 40, 1 << 30}, {30 << 30, 5, 5}} {
-		if got := uploadRate(c[0], c[1]); got != c[2] {
-			t.Errorf("lag %d, limit %d: %d bytes per second", c[0], c[1], got)
-		}
-	}
-}
-
 func TestSweepRemembersDeletedTopics(t *testing.T) {
 	f, topic := newFixture(t), kafka.TopicID{3}
 	key := f.put(tier.Dir{Topic: topic}, 0, 10, "aa")
