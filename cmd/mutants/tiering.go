@@ -9,7 +9,7 @@ var (
 // tieringMutants lose records on their way to the object store, or in it.
 var tieringMutants = []mutant{
 	{"TIER", "a failed upload counts as stored", "actors/tiering/uploader.go",
-		"u.pace.reader(ctx, body)); err != nil {", "u.pace.reader(ctx, body)); err != nil && o.Size < 0 {", tierTests},
+		"u.paced(ctx, body)); err != nil {", "u.paced(ctx, body)); err != nil && o.Size < 0 {", tierTests},
 	{"TIER", "a segment is uploaded before its abort markers are in segments", "actors/replica/tierleader/leader.go",
 		"first >= 0 && first < seg.NextOffset {", "first >= 0 && first < 0 {", tierTests},
 	{"TIER", "a leader with stale metadata turns tiering off", "actors/replica/tierleader/leader.go",
