@@ -17,6 +17,4 @@
 //  5. A recovered commit index is never above the last entry: the WAL refuses such a log.
 //  6. Release keeps the term, the vote, the log, the configuration and the role. A leadership is resumed only from
 //     memory, never after a restart (release.go).
-//  7. The only member of a group appends and commits without the Raft library, and its owner cannot tell: the library
-//     takes over with any input other than a proposal, a read or a tick (solo.go).
 package raftnode

@@ -41,9 +41,6 @@ type Node struct {
 	rn *raft.RawNode // nil after Release
 	st *storage
 
-	solo      *solo           // nil if there is rn
-	inherited [][]*pb.Message // Raft's responses to the appends in flight that a solo began
-
 	silent   []uint64 // peers that have sent nothing since ReportLost
 	config   Config
 	readTerm wal.Term      // of the last read
@@ -146,9 +143,6 @@ func (n *Node) Step(m *pb.Message) error {
 
 // Propose appends entries in one step, all or none. After an error none of them will ever be in the log.
 func (n *Node) Propose(data [][]byte) error {
-	if n.beginSolo() {
-		return n.solo.propose(n.st, data)
-	}
 	p := &proposal{kind: pb.MsgProp, from: uint64(n.id)}
 	es, made := p.only[:], p.entry[:]
 	if len(data) != 1 {
@@ -172,17 +166,10 @@ type proposal struct {
 }
 
 // Tick advances Raft's clock by one tick.
-func (n *Node) Tick() {
-	if n.solo == nil {
-		n.raw().Tick()
-	}
-}
+func (n *Node) Tick() { n.raw().Tick() }
 
 // Heartbeat has a leader send heartbeats without advancing its clock. Raft takes that only from a local sender.
 func (n *Node) Heartbeat() {
-	if n.solo != nil {
-		return
-	}
 	_ = n.raw().Step(&pb.Message{Type: pb.MsgBeat.Enum(), From: ptr(raft.LocalApplyThread)})
 }
 
@@ -203,13 +190,7 @@ func (n *Node) Transferring() bool {
 
 // ReadIndex asks for a linearizable read point. It comes in Ready.Reads, or never.
 func (n *Node) ReadIndex(ctx []byte) {
-	if s := n.solo; s != nil {
-		s.reads = append(s.reads, raft.ReadState{Index: uint64(s.committed(n.st)), RequestCtx: ctx})
-		return
-	}
-	if !n.onlyMember() { // else Raft answers without numbering the read
-		n.readTerm = n.Role().Term
-	}
+	n.readTerm = n.Role().Term
 	n.raw().ReadIndex(ctx)
 }
 
@@ -247,9 +228,7 @@ func (n *Node) HardState() wal.HardState {
 }
 
 // HasReady reports whether there is anything to do.
-func (n *Node) HasReady() bool {
-	return n.solo != nil && n.solo.hasReady() || n.rn != nil && n.rn.HasReady()
-}
+func (n *Node) HasReady() bool { return n.rn != nil && n.rn.HasReady() }
 
 // Role returns the role as of the last Ready.
 func (n *Node) Role() Role {
@@ -262,9 +241,6 @@ func (n *Node) Role() Role {
 
 // Ready returns what is to be done. Call it only if HasReady.
 func (n *Node) Ready() Ready {
-	if n.solo != nil {
-		return n.solo.ready(n.st)
-	}
 	rd := n.raw().Ready()
 	newTerm := rd.HardState != nil && wal.Term(rd.HardState.GetTerm()) != n.st.hard.Term
 	out := Ready{Reads: rd.ReadStates, RoleSeen: rd.SoftState != nil || newTerm}
@@ -318,12 +294,9 @@ func (n *Node) append(m *pb.Message, entries []wal.Entry) Append {
 // for peers.
 func (n *Node) AppendDone(responses []*pb.Message) (send []*pb.Message) {
 	for _, m := range responses {
-		switch {
-		case m == soloDone[0]:
-			n.soloWritten()
-		case m.GetTo() == uint64(n.id):
+		if m.GetTo() == uint64(n.id) {
 			_ = n.raw().Step(m)
-		default:
+		} else {
 			send = append(send, m)
 		}
 	}
@@ -417,9 +390,6 @@ type Peer struct {
 
 // Peers lists the replicas by id, including this one. The values are valid only on the leader.
 func (n *Node) Peers() []Peer {
-	if n.solo != nil {
-		return []Peer{{ID: n.id, Match: n.solo.committed(n.st), Active: true}}
-	}
 	if n.rn == nil {
 		return n.members()
 	}

@@ -13,9 +13,6 @@ import (
 // Release frees the Raft instance if the storage says all about it: the whole log is applied and, on a leader, all
 // replicas have it. No append may be in flight. The next input builds a new instance in the same role and term.
 func (n *Node) Release() {
-	if s := n.solo; s != nil && !s.hasReady() && len(s.writing) == 0 {
-		n.solo = nil
-	}
 	if n.rn == nil || n.rn.HasReady() {
 		return
 	}
@@ -40,8 +37,6 @@ func (n *Node) resumable() bool {
 func (n *Node) raw() *raft.RawNode {
 	switch {
 	case n.rn != nil:
-	case n.solo != nil:
-		n.endSolo()
 	case n.leader == n.id:
 		n.resume()
 	default:

@@ -223,7 +223,7 @@ func (l *lab) status(which []wal.ReplicaID) {
 		}
 		r := p.n.Role()
 		l.tell("%d %s of term %d, leader %d, last %d, commit %d, applied %d, writes waiting %d; %s", p.id, strings.TrimPrefix(r.State.String(), "State"), r.Term, r.Leader, p.n.Last(),
-			p.n.raw().BasicStatus().HardState.GetCommit(), p.upTo, len(p.queue), disk)
+			p.n.rn.BasicStatus().HardState.GetCommit(), p.upTo, len(p.queue), disk)
 	}
 }
 

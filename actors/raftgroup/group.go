@@ -425,10 +425,6 @@ func (g *Group) writeDone(m *message.WriteDone) {
 	}
 	g.rn.Locate(p.entries, m.At)
 	g.answer(p)
-	if g.rn.Solo() && !g.queued { // no peer's message could share the flush
-		g.flush()
-		return
-	}
 	g.kick()
 }
 

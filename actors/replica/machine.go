@@ -51,9 +51,7 @@ func (r *Replica) Apply(entries []wal.Entry) {
 	r.passBarriers(ctx)
 	r.answerDeletes(ctx)
 	r.wakeFetches(ctx)
-	if !r.isr.leading || !r.g.Node().Solo() { // else nothing can have changed
-		r.announce(ctx)
-	}
+	r.announce(ctx)
 	r.maybeFlush(ctx)
 }
 
