@@ -21,6 +21,6 @@ func (n *Node) Pacer(class background.Class) objectstore.Pacer {
 }
 
 // PacedTransfers makes what a job sends to the object store, and reads from it, background work.
-func (n *Node) PacedTransfers(job context.Context) context.Context {
-	return objectstore.WithPacer(job, n.Pacer(background.Transfer))
+func (n *Node) PacedTransfers(job context.Context, reads background.Class) context.Context {
+	return objectstore.WithPacers(job, objectstore.Pacers{Read: n.Pacer(reads), Send: n.Pacer(background.Send)})
 }

@@ -6,7 +6,8 @@ import (
 	"chronik/protocol/config"
 )
 
-// Class is a kind of background work.
+// Class is a kind of background work. Each piece waits for all earlier ones of its class, so work in small pieces
+// must not share a class with work in large ones.
 type Class int
 
 // The classes.
@@ -17,8 +18,11 @@ const (
 	Compaction              // bytes read and written
 	Scrub
 	Upload     // reading segments for tiered storage
-	Backup     // reading segments for a restore point, or writing those of a restored topic
-	Transfer   // to and from the object store, except for consumers
+	Backup     // reading segments for a restore point
+	Restore    // writing the segments of a restored topic
+	Send       // request bodies for the object store
+	ReadBack   // downloads that verify or copy tiered objects
+	Download   // of restore points
 	ColdRead   // old data for consumers, from the disk or the cache of tiered data
 	RemoteRead // downloads for consumers of tiered data
 	classes
@@ -77,10 +81,12 @@ func (c Class) policy(in Conditions, logRate int64) policy {
 		catchUp := in.UploadLag / uploadSeconds
 		return policy{floor: max(minRate+logRate*5/4, catchUp),
 			ceiling: min(max(uploadRate, catchUp), in.Config.Tiering.CopyRate), burst: 1 << 20, vital: true}
-	case Backup:
+	case Backup, Restore, Download:
 		return policy{floor: bulkRate + 2*logRate, ceiling: unlimited}
-	case Transfer: // a record may be uploaded, read back, backed up and verified
+	case Send: // a record may be both uploaded and backed up
 		return policy{floor: bulkRate + 4*logRate + 2*in.UploadLag/uploadSeconds, ceiling: unlimited}
+	case ReadBack:
+		return policy{floor: bulkRate + 2*logRate + in.UploadLag/uploadSeconds, ceiling: unlimited}
 	case ColdRead, RemoteRead:
 		return policy{floor: bulkRate + 4*logRate, ceiling: unlimited, fetch: true}
 	}

@@ -2,7 +2,7 @@
 // small pieces; after each, its owner calls actors.Node.Pace and pauses for as long as that says.
 //
 // The WAL writer reports each commit. A commit passes through several threads and the disk, so it is slow when either
-// is overloaded. While clients commit, all classes of work share one rate. It halves when the slowest commit of a
+// is overloaded. While clients commit, one rate applies to each class. It halves when the slowest commit of a
 // period took much longer than it does without background work, and grows otherwise.
 //
 // # Invariants

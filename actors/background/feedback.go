@@ -22,6 +22,8 @@ const (
 	probeFor, probeEvery, probeAtLeast = 400 * time.Millisecond, 5 * time.Second, time.Minute
 	// startRate is the shared rate after a rest.
 	startRate = 64 << 20
+	// maxRate keeps the way back short: pieces beyond the burst are delayed at any rate, and would raise it without end.
+	maxRate = 8 << 30
 )
 
 // commits are those of one period.
@@ -88,6 +90,7 @@ func (f *feedback) decide(p commits) (probe bool) {
 		}
 	case f.binding || f.rate < startRate:
 		f.rate += int64(float64(f.rate/8) * float64(min(length, sparse)) / float64(period))
+		f.rate = min(f.rate, maxRate)
 	}
 	if now-f.probed < every {
 		return false

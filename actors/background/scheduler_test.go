@@ -80,7 +80,7 @@ func TestNothingStarves(t *testing.T) {
 	m.in.Config.CleanerRate = 160 << 20
 	m.expect("compaction with a high limit", 8.5, 11, Compaction)
 	m.logged = 40 << 20 / 100
-	for _, c := range []Class{Upload, Backup, Transfer, ColdRead, RemoteRead} {
+	for _, c := range []Class{Upload, Backup, Restore, Send, ReadBack, Download, ColdRead, RemoteRead} {
 		m.expect("keeping up with producers", 40, 450, c)
 	}
 	m.in.UploadLag = 6000 << 20
@@ -112,6 +112,21 @@ func TestFetchPauseIsBounded(t *testing.T) {
 	m := newMachine(t, 0)
 	if got := m.Charge(m.now, ColdRead, 1<<30, m.in); got != maxFetchPause {
 		t.Errorf("the pause is %v", got)
+	}
+}
+
+func TestRateFallsSoonAfterLargePieces(t *testing.T) {
+	m := newMachine(t, 0)
+	run := func(length, commit time.Duration) {
+		for end := m.now + length; m.now < end; m.now += m.every {
+			m.Charge(m.now, RemoteRead, 2*Burst, m.in)
+			m.Committed(m.now, commit, 0)
+		}
+	}
+	run(time.Minute, m.alone)
+	run(3*time.Second, 10*m.alone)
+	if m.feedback.rate > bulkRate {
+		t.Errorf("the rate is still %d MiB/s", m.feedback.rate>>20)
 	}
 }
 

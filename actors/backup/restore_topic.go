@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"chronik/actors/background"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
@@ -86,7 +87,7 @@ func (x *topicRestore) plan() {
 	x.request.Now, x.request.Known = c.node.Env.Clock.Now(), c.history
 	var plan *restore.TopicPlan
 	stop := c.job(objectstore.Backup, func(ctx context.Context) (err error) {
-		plan, err = restore.PlanTopic(c.node.PacedTransfers(ctx), c.objects, &x.request)
+		plan, err = restore.PlanTopic(c.node.PacedTransfers(ctx, background.Download), c.objects, &x.request)
 		return err
 	}, func(err error) {
 		if err == nil && !c.lead() { // the next leader may delete the point

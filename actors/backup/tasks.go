@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"chronik/actors/background"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
@@ -289,7 +290,7 @@ func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
 		Progress: func(done, total int64) { t.done.Store(done); t.total.Store(total) }}
 	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) (err error) {
 		if v.Key, err = restorepoint.ReadKey(c.node.Env.ReadFile, keyFile); err == nil {
-			report, err = Verify(c.node.PacedTransfers(ctx), v, r.Point)
+			report, err = Verify(c.node.PacedTransfers(ctx, background.Download), v, r.Point)
 		}
 		if err == nil {
 			c.verifier.store(ctx, report, !r.Quick)

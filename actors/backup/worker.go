@@ -316,7 +316,9 @@ func (w *worker) upload(s *share, f *frame) {
 		})
 	}
 	w.stage(s, message.CaptureFlush, func() {
-		run(func(ctx context.Context) error { return u.records(w.node.PacedTransfers(ctx), f.Base) }, func() {
+		run(func(ctx context.Context) error {
+			return u.records(w.node.PacedTransfers(ctx, background.Download), f.Base)
+		}, func() {
 			w.node.Metrics.GetOrCreateCounter("chronik_backup_uploaded_bytes_total").AddInt64(u.uploaded.Load())
 			w.stage(s, message.CaptureRelease, func() {
 				s.pinned = nil

@@ -151,7 +151,7 @@ func (g *guarded) Get(ctx context.Context, key string, limit int64) (data []byte
 
 func (g *guarded) ReadAt(ctx context.Context, key string, p []byte, offset int64) error {
 	if g.client != nil { // otherwise the store is guarded again
-		if err := PacerOf(ctx).pause(ctx, len(p)); err != nil {
+		if err := PacersOf(ctx).Read.pause(ctx, len(p)); err != nil {
 			return err
 		}
 	}

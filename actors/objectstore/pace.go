@@ -12,16 +12,20 @@ const pacedPiece = 256 << 10
 // Pacer records bytes of work, and returns how long to pause.
 type Pacer func(bytes int) time.Duration
 
+// Pacers pace a job's ReadAt, and the bodies that a store sends for its Put. A body pauses after each write to the
+// socket, so its request would time out behind the much larger reads if both had one Pacer.
+type Pacers struct{ Read, Send Pacer }
+
 type pacerKey struct{}
 
-// WithPacer makes a job's transfers background work: its ReadAt, and the bodies that a store sends for its Put.
-func WithPacer(ctx context.Context, p Pacer) context.Context {
+// WithPacers makes a job's transfers background work.
+func WithPacers(ctx context.Context, p Pacers) context.Context {
 	return context.WithValue(ctx, pacerKey{}, p)
 }
 
-// PacerOf returns what WithPacer has set, or nil.
-func PacerOf(ctx context.Context) Pacer {
-	p, _ := ctx.Value(pacerKey{}).(Pacer)
+// PacersOf returns what WithPacers has set, or the zero value.
+func PacersOf(ctx context.Context) Pacers {
+	p, _ := ctx.Value(pacerKey{}).(Pacers)
 	return p
 }
 

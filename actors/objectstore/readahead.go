@@ -94,7 +94,7 @@ func (r *ReadAhead) load(ctx context.Context) *span {
 		r.split(i)
 	}
 	if j := jobsOf(ctx); j != nil {
-		lasting := WithPacer(j.ctx, PacerOf(ctx)) // the requests may outlive this job
+		lasting := WithPacers(j.ctx, PacersOf(ctx)) // the requests may outlive this job
 		for _, s := range r.spans[:min(len(r.spans), width)] {
 			if s.fork == nil && s.data == nil && !r.fork(lasting, s) {
 				break

@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/background"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
@@ -232,7 +233,7 @@ func (r *restorer) start(ctx actor.Context, t *task) {
 	root, self, from := ctx.ActorSystem().Root, ctx.Self(), t.at
 	r.node.Env.Objects.Go(lane(t), func(job context.Context) {
 		if t.seed.Source == "" { // a topic in a running cluster
-			job = r.node.PacedTransfers(job)
+			job = r.node.PacedTransfers(job, background.Download)
 		}
 		p, err := t.next(job, from)
 		root.Send(self, &downloaded{t, p, err})

@@ -225,7 +225,7 @@ func (w *Writer) rest(m *message.WriteSegment) (rest time.Duration, piece int) {
 	if p := w.node.View.Image().ByGroup[m.Append.Group].Partition; p != nil && p.MoveReason != "" {
 		rest = w.autopilot.Charge(w.node.Env.Clock.Monotonic(), size(m.Append.Entries), w.node.Config().Autopilot.MoveRate)
 	} else if p != nil && p.Seed != nil {
-		class = background.Backup
+		class = background.Restore
 	}
 	rest = max(rest, m.Rest, w.node.Pace(class, size(m.Append.Entries)))
 	return rest, w.node.Background.Piece(class)

@@ -1,10 +1,10 @@
 package tiering
 
 import (
-	"slices"
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"chronik/actors/health"
 	"chronik/actors/message"

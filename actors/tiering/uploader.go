@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/background"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/wal/remote"
@@ -124,7 +125,7 @@ func (u *Uploader) work(ctx context.Context, task *message.TierTask) *taskEnded 
 	case task.Replay != nil:
 		m.producers, m.err = replay(ctx, objects, task.Replay)
 	default:
-		m.change, m.err = u.run(u.node.PacedTransfers(ctx), task)
+		m.change, m.err = u.run(u.node.PacedTransfers(ctx, background.ReadBack), task)
 	}
 	return m
 }
