@@ -8,6 +8,8 @@
 //   - A round begins beside another only if it has at least as many writes. Otherwise its writes wait for more,
 //     or for the other's end; there is no timer. A full round (fullRound) always begins, up to three at a time.
 //
+//   - A round of large writes is ordered by group (locality.go). A group's writes keep their order.
+//
 //   - Some operations cannot run beside rounds: beginning a new file, freeing old ones, closing. They wait
 //     until no round is under way, and the log is then lent to a disk actor. A busy log does the first two in
 //     one loan.

@@ -168,6 +168,7 @@ func (w *Writer) begin(ctx actor.Context) {
 	n := w.log.Fit(f.writes)
 	clear(f.writes[n:])
 	f.writes = f.writes[:n]
+	f.orderByGroup(w.queue, w.log.Sharing().Options.LargeEntry)
 	round, fits := w.log.Begin(f.writes)
 	if !fits {
 		if w.spare = append(w.spare, f); len(w.flights) == 0 && !w.log.Making() {
