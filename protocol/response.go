@@ -55,6 +55,7 @@ func appendHeader(dst []byte, correlation int32, resp kmsg.Response) []byte {
 func EncodeFetch(correlation int32, resp *kmsg.FetchResponse, records func(topic, partition int) [][]byte) [][]byte {
 	e := fetchEncoder{version: resp.Version, flexible: resp.IsFlexible()}
 	e.buf = appendHeader(make([]byte, 0, fetchSizeHint(resp)), correlation, resp)
+	e.parts = make([][]byte, 0, fetchParts(resp, records))
 	e.int32(resp.ThrottleMillis)
 	if e.version >= 7 {
 		e.int16(resp.ErrorCode)
@@ -83,6 +84,19 @@ func EncodeFetch(correlation int32, resp *kmsg.FetchResponse, records func(topic
 	}
 	e.endpoints(resp.Brokers)
 	return append(e.parts, e.buf)
+}
+
+// fetchParts returns how many parts a frame with these records has.
+func fetchParts(resp *kmsg.FetchResponse, records func(topic, partition int) [][]byte) int {
+	n := 1
+	for i := 0; records != nil && i < len(resp.Topics); i++ {
+		for j := range resp.Topics[i].Partitions {
+			if batches := len(records(i, j)); batches > 0 {
+				n += 1 + batches
+			}
+		}
+	}
+	return n
 }
 
 func fetchSizeHint(resp *kmsg.FetchResponse) int {

@@ -152,6 +152,25 @@ func TestFetchSessionMissesNothing(t *testing.T) {
 	}
 }
 
+// TestFetchSessionRepeatsRecords: a client that does not advance its offset gets the same records again.
+func TestFetchSessionRepeatsRecords(t *testing.T) {
+	producer := startedNode(t)
+	producer.roundTrip(createTopicRequest("kept", 2))
+	producer.roundTrip(produceTo(0))
+	s := newSessionConsumer(t, producer.cluster, 2)
+	for i := range 4 {
+		s.startFetch(100)
+		s.finishFetch()
+		if s.views[0].offset != 1 {
+			t.Fatalf("fetch %d has no record", i)
+		}
+		s.views[0] = partitionView{}
+		if i%2 == 0 {
+			clear(s.changed)
+		}
+	}
+}
+
 // TestShareFetchKeepsItsByteLimit: only the first batch of a response may exceed the limit.
 func TestShareFetchKeepsItsByteLimit(t *testing.T) {
 	r, source := preparedNode(t, 1)

@@ -25,11 +25,13 @@ type wanted struct {
 
 // fetchPart is one partition of a fetch. A fetch session keeps it for the next fetch.
 type fetchPart struct {
-	key   partKey
-	want  wanted
-	told  *told  // what the client of a session was last told, nil if nothing
-	rank  uint64 // the lowest in a session is served first
-	watch watch
+	key     partKey
+	want    wanted
+	told    *message.Watermarks // what the client of a session was last told, nil if nothing; immutable
+	rank    uint64              // the lowest in a session is served first
+	named   uint64              // the session's last fetch that named it
+	watch   watch
+	changed func(reply any) // ends a watch
 	found
 }
 
@@ -54,9 +56,6 @@ type found struct {
 	remote    remoteState
 }
 
-// told is what an incremental response omits as long as it stays the same.
-type told struct{ high, stable, start kafka.Offset }
-
 // fetchCall is a Fetch request that is being handled.
 type fetchCall struct {
 	*Call
@@ -69,6 +68,7 @@ type fetchCall struct {
 	deadline  time.Duration // monotonic
 	waiting   int           // replicas that have not replied yet
 	parked    bool
+	ending    uint64 // token of the message with which finishSoon ends the wait
 	done      bool
 	downloads bool     // the deadline is that of remote.fetch.max.wait.ms
 	cold      int64    // bytes charged to Shared.coldBytes
@@ -257,8 +257,12 @@ func (f *fetchCall) answered(p *fetchPart, reply any) {
 		}
 		// Several replies may report the same aborted transaction.
 		p.aborted = message.MergeAborted(p.aborted, r.Aborted, math.MaxInt64)
+		if len(p.batches) == 0 {
+			p.batches = r.Batches
+		} else {
+			p.batches = append(p.batches, r.Batches...)
+		}
 		for _, b := range r.Batches {
-			p.batches = append(p.batches, b)
 			p.size += len(b)
 		}
 		end := r.HighWatermark

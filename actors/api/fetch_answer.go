@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/message"
 	"chronik/protocol"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -28,7 +29,7 @@ func (f *fetchCall) answer() {
 			continue
 		}
 		if f.session != nil {
-			p.told = &told{kafka.Offset(x.HighWatermark), kafka.Offset(x.LastStableOffset), kafka.Offset(x.LogStartOffset)}
+			p.told = new(watermarksOf(&x))
 			if p.code != kerror.None {
 				p.told = nil // so that the client also learns when the error is gone
 			}
@@ -40,8 +41,13 @@ func (f *fetchCall) answer() {
 			topics[k] = at
 			t := kmsg.NewFetchResponseTopic()
 			t.Topic, t.TopicID = k.topic, k.id
+			room := 0
+			if at == 0 { // most fetches have one topic
+				room = min(len(f.parts), manyPartitions)
+			}
+			t.Partitions = make([]kmsg.FetchResponseTopicPartition, 0, room)
 			resp.Topics = append(resp.Topics, t)
-			batches = append(batches, nil)
+			batches = append(batches, make([][][]byte, 0, room))
 		}
 		resp.Topics[at].Partitions = append(resp.Topics[at].Partitions, x)
 		batches[at] = append(batches[at], p.batches)
@@ -65,7 +71,12 @@ func (f *fetchCall) answer() {
 // news reports whether an incremental response must include the partition.
 func (p *fetchPart) news(x kmsg.FetchResponseTopicPartition) bool {
 	return p.told == nil || x.ErrorCode != 0 || len(p.batches) > 0 || x.DivergingEpoch.Epoch >= 0 || x.PreferredReadReplica >= 0 ||
-		*p.told != told{kafka.Offset(x.HighWatermark), kafka.Offset(x.LastStableOffset), kafka.Offset(x.LogStartOffset)}
+		*p.told != watermarksOf(&x)
+}
+
+func watermarksOf(x *kmsg.FetchResponseTopicPartition) message.Watermarks {
+	return message.Watermarks{High: kafka.Offset(x.HighWatermark), Stable: kafka.Offset(x.LastStableOffset),
+		Start: kafka.Offset(x.LogStartOffset)}
 }
 
 func (f *fetchCall) partition(p *fetchPart, leaders map[kafka.NodeID]bool) kmsg.FetchResponseTopicPartition {

@@ -51,8 +51,11 @@ func (f *fetchCall) enough() bool {
 // woken handles the reply to a parked fetch. It ends the wait if there is enough, or asks the replica
 // again.
 func (f *fetchCall) woken(p *fetchPart) {
+	if f.ending != 0 {
+		return
+	}
 	if f.enough() || f.size() >= f.limit || p.reply == nil || p.reply.Crowded || f.deadline <= f.Monotonic() {
-		f.finishWait()
+		f.finishSoon()
 		return
 	}
 	if p.full || p.remote != notRemote || p.size >= p.want.maxBytes {
@@ -69,6 +72,18 @@ func (f *fetchCall) size() (n int) {
 	return n
 }
 
+// finishSoon ends the wait after the replies that are already in the mailbox. A round of the log commits records of
+// many partitions at once, and those that miss this response would cost another fetch.
+func (f *fetchCall) finishSoon() {
+	if f.idleParts() == 0 {
+		f.finishWait()
+		return
+	}
+	f.ending = f.AskWithin(Patience, f.host.Self(), func(r message.ReplyTo) any {
+		return &message.Answered{Token: r.Token}
+	}, func(any) { f.finishWait() })
+}
+
 // finishWait cancels the fetches that are still parked, and continues with the data that is there.
 func (f *fetchCall) finishWait() {
 	if f.done {
@@ -80,6 +95,8 @@ func (f *fetchCall) finishWait() {
 }
 
 func (f *fetchCall) withdraw() {
+	f.Forget(f.ending)
+	f.ending = 0
 	if f.cancel != nil {
 		f.cancel()
 		f.cancel = nil

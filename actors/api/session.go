@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -34,6 +35,7 @@ type session struct {
 	byTopicID bool
 	busy      bool         // a fetch is under way; clients send one at a time
 	parts     []*fetchPart // those that the next fetch asks about; see session_watch.go
+	served    []*fetchPart // those that had records in the last response
 	index     map[partKey]*fetchPart
 	idle      int
 	ranks     uint64 // the highest
@@ -43,6 +45,10 @@ type session struct {
 	call  *fetchCall // the one under way
 	terms fetchTerms // of the last fetch
 	image wal.Index  // of the last fetch
+
+	fetches uint64                    // incremental ones so far
+	asking  *message.Fetch            // the last watch
+	address func(message.ReplyTo) any // completes asking; kept to save an allocation for each watch
 }
 
 // partKey identifies a partition as the client does: by topic name up to version 12, by topic id from
@@ -129,20 +135,48 @@ func (s *sessions) next(req *kmsg.FetchRequest, shared *Shared) (*session, kerro
 		x.epoch = 1
 	}
 	size := x.bytes - x.forget(req.ForgottenTopics)
-	for _, p := range requested(req) {
-		if have := x.index[p.key]; have == nil {
-			x.index[p.key], x.parts, size = p, append(x.parts, p), size+p.key.sessionBytes()
-			x.moveLast(p)
-		} else if have.want != p.want {
-			have.want = p.want
-			x.activate(have)
-		}
-	}
+	size += x.update(req.Topics)
 	if !shared.resize(s.user, &x.bytes, size) {
 		s.remove(x.id, shared)
 		return nil, kerror.FetchSessionIDNotFound
 	}
 	return x, kerror.None
+}
+
+// update adds and changes partitions, and returns the bytes to count for the new ones. If one is named repeatedly, the
+// first mention counts.
+func (s *session) update(topics []kmsg.FetchRequestTopic) (added int64) {
+	s.fetches++
+	for i := range topics {
+		t := &topics[i]
+		for j := range t.Partitions {
+			k := partKey{t.Topic, t.TopicID, t.Partitions[j].Partition}
+			p := s.index[k]
+			if p == nil {
+				p = &fetchPart{key: k}
+				s.index[k], s.parts, added = p, append(s.parts, p), added+k.sessionBytes()
+				s.moveLast(p)
+			}
+			if p.named != s.fetches {
+				p.named, p.want = s.fetches, wantedOf(&t.Partitions[j])
+				s.checkWatch(p)
+			}
+		}
+	}
+	for _, p := range s.served { // a client that does not name one wants the same records again
+		s.checkWatch(p)
+	}
+	clear(s.served)
+	s.served = s.served[:0]
+	if cap(s.served) > manyPartitions {
+		s.served = nil
+	}
+	return added
+}
+
+func wantedOf(p *kmsg.FetchRequestTopicPartition) wanted {
+	return wanted{offset: kafka.Offset(p.FetchOffset), epoch: kafka.LeaderEpoch(p.CurrentLeaderEpoch),
+		lastEpoch: kafka.LeaderEpoch(p.LastFetchedEpoch), maxBytes: max(int(p.PartitionMaxBytes), 0)}
 }
 
 // forget removes partitions, and returns the bytes that they were counted with.
@@ -180,8 +214,7 @@ func requested(req *kmsg.FetchRequest) []*fetchPart {
 				continue
 			}
 			seen[k] = true
-			out = append(out, &fetchPart{key: k, want: wanted{offset: kafka.Offset(p.FetchOffset), epoch: kafka.LeaderEpoch(p.CurrentLeaderEpoch),
-				lastEpoch: kafka.LeaderEpoch(p.LastFetchedEpoch), maxBytes: max(int(p.PartitionMaxBytes), 0)}})
+			out = append(out, &fetchPart{key: k, want: wantedOf(&p)})
 		}
 	}
 	return out

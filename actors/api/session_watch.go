@@ -16,6 +16,9 @@ import (
 // A partition of a fetch session that has nothing to report becomes idle: its replica is asked to tell when that
 // changes, and fetches skip it until then. So a fetch costs what its busy partitions cost.
 //
+// A partition whose last records were just sent becomes idle, too, at the offset that the client is expected to ask for
+// next. The reply to a watch has the new records, so a consumer that keeps up costs two messages for each change.
+//
 // Each partition of a session is in exactly one place: idle, in session.parts, or in the parts of the fetch under
 // way.
 
@@ -27,6 +30,7 @@ type watch struct {
 	token   uint64 // 0: the partition is not idle
 	replica *actor.PID
 	group   wal.GroupID
+	want    wanted // a fetch skips the partition only if the client asks for this
 }
 
 // fetchTerms are the fields of a request on which the answer for every partition depends.
@@ -77,6 +81,13 @@ func (s *session) activate(p *fetchPart) {
 	}
 }
 
+// checkWatch activates a partition that is not watched as the client asks for it.
+func (s *session) checkWatch(p *fetchPart) {
+	if p.want != p.watch.want {
+		s.activate(p)
+	}
+}
+
 func (s *session) unwatch(p *fetchPart) {
 	if w := p.watch; w.token != 0 {
 		s.host.Forget(w.token)
@@ -93,87 +104,106 @@ func (f *fetchCall) endSession() {
 	s.busy, s.call, s.host = false, nil, f.host
 	active := f.parts[:0]
 	for _, p := range f.parts {
-		if len(p.batches) > 0 {
+		next := p.want
+		if n := len(p.batches); n > 0 {
 			s.moveLast(p)
+			next.offset, s.served = nextOffset(p.batches[n-1]), append(s.served, p)
 		}
-		if f.quiet(p) {
-			s.startWatch(p, f.req.Version, f.req.IsolationLevel == 1)
+		if f.quiet(p, next.offset) {
+			s.startWatch(p, next)
 		} else {
 			active = append(active, p)
 		}
 		p.found = found{}
 	}
-	if len(active) < cap(active)/4 {
+	if len(active) < cap(active)/4 && cap(active) > manyPartitions {
 		active = slices.Clone(active)
 	}
 	s.parts, f.parts = append(active, s.parts...), nil
 }
 
-// quiet reports whether the client knows all that there is to know about a partition.
-func (f *fetchCall) quiet(p *fetchPart) bool {
+// quiet reports whether a client at an offset knows all that there is to know about a partition.
+func (f *fetchCall) quiet(p *fetchPart, offset kafka.Offset) bool {
 	r := p.reply
 	if p.code != kerror.None || r == nil || p.told == nil || p.nearby != kafka.NoNode || r.Crowded ||
 		r.DivergingEpoch != kafka.NoLeaderEpoch {
 		return false
 	}
 	if f.req.IsolationLevel == 1 {
-		return p.want.offset >= r.LastStable
+		return offset >= r.LastStable
 	}
-	return p.want.offset >= r.HighWatermark
+	return offset >= r.HighWatermark
 }
 
-func (s *session) startWatch(p *fetchPart, version int16, readCommitted bool) {
+func (s *session) startWatch(p *fetchPart, want wanted) {
 	m := &message.Fetch{
-		Offset: p.want.offset, Wait: watchTimeout, Withdrawn: true, LeaderEpoch: p.want.epoch,
-		LastFetchedEpoch: kafka.NoLeaderEpoch, ReadCommitted: readCommitted, Follower: version >= 11,
-		Watch: &message.Watermarks{High: p.told.high, Stable: p.told.stable, Start: p.told.start},
+		Offset: want.offset, MaxBytes: want.maxBytes, MinOne: true, Wait: watchTimeout, Withdrawn: true,
+		LeaderEpoch: want.epoch, LastFetchedEpoch: kafka.NoLeaderEpoch, ReadCommitted: s.terms.isolation == 1,
+		Follower: s.terms.version >= 11, Watch: p.told,
 	}
-	if version >= 12 {
-		m.LastFetchedEpoch = p.want.lastEpoch
+	if s.terms.version >= 12 {
+		m.LastFetchedEpoch = want.lastEpoch
+	}
+	if p.changed == nil {
+		p.changed = func(reply any) { s.watchEnded(p, reply) }
+	}
+	if s.address == nil {
+		s.address = func(r message.ReplyTo) any {
+			s.asking.ReplyTo = r
+			return s.asking
+		}
 	}
 	s.idle++
-	p.watch = watch{replica: p.pid, group: p.part.Group}
-	p.watch.token = s.host.Ask(p.pid, watchTimeout+Patience, func(r message.ReplyTo) any {
-		m.ReplyTo = r
-		return m
-	}, func(any) {
-		p.watch = watch{}
-		s.idle--
+	s.asking, p.watch = m, watch{replica: p.pid, group: p.part.Group, want: want}
+	p.watch.token = s.host.Ask(p.pid, watchTimeout+Patience, s.address, p.changed)
+}
+
+// watchEnded hands a changed partition to the fetch that still collects or waits. Without one, the reply is dropped:
+// nothing would count the memory of its records.
+func (s *session) watchEnded(p *fetchPart, reply any) {
+	p.watch = watch{}
+	s.idle--
+	f := s.call
+	if f == nil || f.done {
 		s.parts = append(s.parts, p)
-		if f := s.call; f != nil && !f.done {
-			f.joinChanged()
-		}
-	})
-}
-
-// adopt moves the partitions that have changed since the fetch began to its own, and returns them.
-func (f *fetchCall) adopt() (changed []*fetchPart) {
-	if f.session == nil {
-		return nil
+		return
 	}
-	changed, f.session.parts = f.session.parts, nil
-	for _, p := range changed {
-		f.resolve(p)
-		// This stands if the fetch ends before the replica has replied.
-		p.reply = &message.FetchReply{
-			HighWatermark: p.told.high, LastStable: p.told.stable, LogStart: p.told.start,
-			DivergingEpoch: kafka.NoLeaderEpoch, DivergingEnd: kafka.NoOffset,
-		}
-	}
-	f.parts = append(f.parts, changed...)
-	return changed
-}
-
-// joinChanged adds a partition whose watch has ended to a fetch that still collects or waits.
-func (f *fetchCall) joinChanged() {
-	for _, p := range f.adopt() {
-		if p.code == kerror.None {
-			f.waiting++
-			f.askReplica(p, 0)
-		} else if f.parked {
+	f.resolve(p)
+	f.parts = append(f.parts, p)
+	r, _ := reply.(*message.FetchReply)
+	switch {
+	case p.code != kerror.None:
+		if f.parked {
 			f.finishWait()
 		}
+	case r != nil && len(r.Batches) > 0 && p.nearby == kafka.NoNode:
+		f.waiting++
+		f.answered(p, r)
+	default:
+		p.assumeUnchanged()
+		f.waiting++
+		f.askReplica(p, 0)
 	}
+}
+
+// assumeUnchanged sets the reply that stands if the fetch ends before the replica has sent one.
+func (p *fetchPart) assumeUnchanged() {
+	p.reply = &message.FetchReply{
+		HighWatermark: p.told.High, LastStable: p.told.Stable, LogStart: p.told.Start,
+		DivergingEpoch: kafka.NoLeaderEpoch, DivergingEnd: kafka.NoOffset,
+	}
+}
+
+// adopt moves the partitions that have changed while segments were read to the fetch.
+func (f *fetchCall) adopt() {
+	if f.session == nil {
+		return
+	}
+	for _, p := range f.session.parts {
+		f.resolve(p)
+		p.assumeUnchanged()
+	}
+	f.parts, f.session.parts = append(f.parts, f.session.parts...), nil
 }
 
 // idleParts returns the number of partitions of the session that the fetch skips.

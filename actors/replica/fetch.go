@@ -31,7 +31,7 @@ func (r *Replica) fetch(ctx actor.Context, m *message.Fetch) {
 		}
 		reply.Crowded = true
 	}
-	m.Send(ctx, reply)
+	m.Send(ctx, new(reply))
 }
 
 // checkEpoch compares the leader epoch that a client knows with the current one (KIP-320).
@@ -47,13 +47,13 @@ func (r *Replica) checkEpoch(current kafka.LeaderEpoch) kerror.Code {
 }
 
 // plan answers a fetch with what is there now. wait is true if there is nothing yet, and waiting makes sense.
-func (r *Replica) plan(m *message.Fetch) (reply *message.FetchReply, wait bool) {
+func (r *Replica) plan(m *message.Fetch) (reply message.FetchReply, wait bool) {
 	stable := r.lastStable()
 	limit := r.log.high
 	if m.ReadCommitted {
 		limit = stable
 	}
-	reply = &message.FetchReply{Answered: message.Answered{Token: m.Token}, HighWatermark: r.log.high, LastStable: stable, LogStart: r.log.start,
+	reply = message.FetchReply{Answered: message.Answered{Token: m.Token}, HighWatermark: r.log.high, LastStable: stable, LogStart: r.log.start,
 		LeaderEpoch: r.epoch(), DivergingEpoch: kafka.NoLeaderEpoch, DivergingEnd: kafka.NoOffset}
 	if !r.g.Leading() && !m.Follower {
 		reply.Reason = kerror.NotLeaderOrFollower
@@ -100,21 +100,21 @@ func (r *Replica) plan(m *message.Fetch) (reply *message.FetchReply, wait bool) 
 	}
 	if from < r.log.memoryStart() || from < r.remoteEnd() { // memory has only placeholders for adopted records
 		if from < r.remoteEnd() || r.repairs.OutOfService(r.log.segment(from)) {
-			r.planRemote(m, reply, from, limit)
+			r.planRemote(m, &reply, from, limit)
 			return reply, false
 		}
 		reply.Cold = r.cold(m, from, limit)
-		r.addAborted(m, reply, kafka.Offset(reply.Cold.To))
+		r.addAborted(m, &reply, kafka.Offset(reply.Cold.To))
 		return reply, false
 	}
-	r.addAborted(m, reply, r.fromMemory(m, reply, limit))
+	r.addAborted(m, &reply, r.fromMemory(m, &reply, limit))
 	return reply, false
 }
 
 // nothingYet makes a fetch wait for new records, unless no leader is known: other replicas may have one,
 // and a consumer that is not told to look for it stays here until its next regular metadata request,
 // after minutes.
-func (r *Replica) nothingYet(m *message.Fetch, reply *message.FetchReply) (*message.FetchReply, bool) {
+func (r *Replica) nothingYet(m *message.Fetch, reply message.FetchReply) (message.FetchReply, bool) {
 	if r.g.Role().Leader == 0 {
 		reply.Reason = kerror.NotLeaderOrFollower
 		return reply, false
@@ -195,7 +195,7 @@ func (r *Replica) wakeParked(ctx actor.Context, onlyWatches bool) {
 		} else if reply, wait := r.plan(f.m); wait {
 			keep = append(keep, f)
 		} else {
-			f.m.Send(ctx, reply)
+			f.m.Send(ctx, new(reply))
 		}
 	}
 	clear(r.parked[len(keep):])
@@ -210,7 +210,7 @@ func (r *Replica) expireFetches(ctx actor.Context) {
 			continue
 		}
 		reply, _ := r.plan(f.m)
-		f.m.Send(ctx, reply)
+		f.m.Send(ctx, new(reply))
 	}
 	clear(r.parked[len(keep):])
 	r.parked = keep
