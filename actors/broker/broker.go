@@ -191,7 +191,7 @@ func (b *Broker) started(ctx actor.Context) {
 	n.SetBroker(ctx.Self())
 	n.WAL = ctx.Spawn(p(actors.KindWAL, walwriter.New(n, b.st.log)))
 	n.SegmentWriter = ctx.Spawn(p(actors.KindSegmentWriter, segmentio.NewWriter(n, b.st.segments)))
-	n.SegmentReader = ctx.Spawn(p(actors.KindSegmentReader, segmentio.NewReader(n, b.st.segments.Reader(), 2)))
+	n.SegmentReader = ctx.Spawn(p(actors.KindSegmentReader, segmentio.NewReader(n, b.st.segments.Reader(), 4)))
 	if n.Env.Objects != nil {
 		n.RemoteReader = ctx.Spawn(p(actors.KindRemoteReader, remoteio.NewReader(n)))
 	}

@@ -274,6 +274,8 @@ func answerLater(ctx actor.Context, node *actors.Node, after time.Duration, to *
 type Reader struct {
 	node     *actors.Node
 	reader   *segment.SegmentReader
+	ahead    segment.Lookahead
+	prefetch prefetcher
 	workers  []*actor.PID
 	next     int
 	cursors  cursors
@@ -332,9 +334,10 @@ func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 	reader := r.reader.Into(func(n int) []byte {
 		buffer = r.node.Env.Buffer(n)
 		return buffer.Payload
-	})
-	defer reader.ReadAhead()
+	}, &r.ahead)
+	r.ahead.Now, r.ahead.Window = r.node.Env.Clock.Monotonic(), min(r.node.Budget.Memory()/16, maxWindow)
 	batches, rows, err := reader.ReadCommitted(m.Range)
+	r.prefetch.start(ctx, r.node, r.ahead.Next)
 	if err != nil {
 		r.node.Env.Log.Error("cannot read segment", "raft_group", m.Range.Group, "segment", m.Range.Base, "error", err)
 		report(ctx, r.node, m.Range.Group, err)

@@ -15,6 +15,8 @@ import (
 type catalog struct {
 	states sync.Map                          // wal.GroupID to *SegmentState
 	shared atomic.Pointer[[]*wal.SharedFile] // by generation
+
+	fileSize int64 // of shared files; set before there are readers
 }
 
 func (c *catalog) state(g wal.GroupID) *SegmentState {

@@ -78,6 +78,7 @@
 //	manifest.go                   manifest and copy
 //	reader.go, scan.go            reading
 //	window.go, prefetch.go        reading rows and batches ahead
+//	streams.go                    what readers remember of sequential reads
 //	copy.go, held.go              copies for and from peers
 //	txn.go                        the rows of .txn files
 //	rebuild.go, aside.go          writing a repaired group; moving an unexplained one away

@@ -141,7 +141,7 @@ func TestReadOfRecordsThatAreErasedMeanwhile(t *testing.T) {
 		n.expire(t)
 		n.wait(t, 60)
 		return make([]byte, size)
-	})
+	}, &Lookahead{})
 	if batches, err := r.Read(ColdRange{Group: 3, To: 2, MaxBytes: 1 << 20}); len(batches) > 0 || err != nil {
 		t.Errorf("%d batches, %v", len(batches), err)
 	}

@@ -1,18 +1,61 @@
 package segment
 
 import (
+	"slices"
+	"time"
+
 	"chronik/wal"
 	"chronik/wal/vfs"
 )
 
 // The system reads ahead in a file that is read in sequence, but a partition's batches are scattered over shared
-// files. So a read asks for its own batches all at once, and ReadAhead for those of the reads that will follow.
+// files. So a read asks for its own batches all at once, and leaves a Prefetch for those of the reads that will follow.
+// While most of a file is in demand, it is read in whole chunks, once for all partitions.
 const (
-	// readsAhead is for how many further reads of the same size batches are requested.
+	// readsAhead is for how many further reads of the same size batches are requested, up to maxAhead bytes.
 	readsAhead = 4
+	maxAhead   = 16 << 20
+	// warmReads is after how many reads in a row from the page cache a stream stops looking ahead.
+	warmReads = 16
 	// prefetchGap is how many bytes between two batches are requested, too, to make one request of them.
 	prefetchGap = 32 << 10
 )
+
+// Lookahead is the state of a reader from Into. Its owner sets the first two fields before a read, and finds the
+// next two set after it.
+type Lookahead struct {
+	Now time.Duration // monotonic
+	// Window is how many bytes of shared files the page cache is trusted to keep until all partitions have read them.
+	// 0 spares the disk: only the partition's own batches are requested, and for one further read.
+	Window int64
+
+	Missed bool      // the read or Next needs the disk
+	Next   *Prefetch // nil if there is nothing to read ahead
+
+	// These are only kept for their memory.
+	index, refs []byte
+	rows        []row
+	extents     []extent
+	ranges      []vfs.Range
+	positions   []int64
+}
+
+// maxKeptRows bounds the memory that a Lookahead keeps between reads, to about a megabyte.
+const maxKeptRows = 4096
+
+// exchange lends the buffers to a segment that was just opened, or takes them back.
+func (l *Lookahead) exchange(s *openSegment) {
+	l.index, s.near.rows = s.near.rows[:0], l.index
+	if b, ok := s.log.(*placedBatches); ok {
+		clear(b.ranges[:cap(b.ranges)]) // they point into a response
+		l.refs, b.refs.near.rows = b.refs.near.rows[:0], l.refs
+		l.ranges, b.ranges = b.ranges[:0], l.ranges
+		l.positions, b.positions = b.positions[:0], l.positions
+	}
+	if max(cap(l.rows), cap(l.extents)) > maxKeptRows {
+		l.rows, l.extents = nil, nil
+	}
+}
 
 // extent is a part of a shared file.
 type extent struct {
@@ -20,27 +63,70 @@ type extent struct {
 	from, to int64
 }
 
-// prefetch requests the batches of a read, unless the page cache has the first. It returns where those of the next
-// reads are.
-func prefetch(b Batches, pos, size int64) (ahead []extent) {
-	placed, ok := b.(*placedBatches)
-	if !ok || placed.refs.rows == 0 {
-		return nil
+// inLog returns about where a batch is in the sequence of all shared files.
+func (c *catalog) inLog(r *ref) int64 { return int64(r.file)*c.fileSize + int64(r.offset) }
+
+// prefetch requests the batches of a read unless the page cache has them, and sets Missed and Next. It moves the
+// bookmark's references on.
+func (r *SegmentReader) prefetch(g wal.GroupID, batches Batches, pos, size int64, l *Lookahead, mark *bookmark) {
+	b, ok := batches.(*placedBatches)
+	if !ok {
+		f, ok := batches.(vfs.File)
+		l.Missed = ok && !vfs.Resident(f, pos, size)
+		return
 	}
-	i := placed.refs.search(func(r *ref) bool { return r.end() > pos })
-	placed.next, placed.nextPos = i, pos
-	own, i := placed.extents(i, pos+size)
-	// The read needs the first file anyway, and reports its errors.
-	if len(own) > 1 && placed.turnTo(own[0].file.Gen) == nil && placed.shared != nil &&
-		!vfs.Cached(placed.shared, own[0].to-1) {
-		request(placed.fs, own)
+	reads := int64(readsAhead)
+	if mark.hits >= warmReads {
+		reads = 0
+	} else if l.Window == 0 {
+		reads = 1
 	}
-	ahead, _ = placed.extents(i, pos+(1+readsAhead)*size)
-	return ahead
+	first := b.seek(pos, mark, reads)
+	own, next := b.extents(l.extents[:0], b.next, pos+size)
+	ahead, end := b.extents(own[len(own):], max(next, mark.ahead), pos+size+min(reads*size, maxAhead))
+	l.extents, mark.ref, mark.ahead = slices.Grow(own, len(ahead)), next, end
+	if len(own) == 0 {
+		l.Missed = b.own != nil && !vfs.Resident(b.own, pos, size)
+		return
+	}
+	d := demand{at: r.catalog.inLog(&first), seen: l.Now}
+	_, last := b.refs.from(end - 1)
+	if span := r.catalog.inLog(&last) - d.at; span > 0 && span <= l.Window {
+		d.share = (last.pos - first.pos) * wholeLog / span
+		r.streams.announce(g, d)
+	}
+	hasAhead, hasOwn := b.resident(ahead), b.resident(own) // the file of the first batch stays open
+	if hasAhead && hasOwn {
+		mark.hits++
+		return
+	}
+	l.Missed, mark.hits = true, 0
+	chunks := d.share > 0 && r.streams.dense(d, l.Window)
+	if !hasOwn {
+		(&Prefetch{r.fs, own, chunks}).Run()
+	}
+	if !hasAhead {
+		l.Next = &Prefetch{r.fs, slices.Clone(ahead), chunks}
+	}
 }
 
-// extents returns where the batches from a reference up to a position are, and the reference after them.
-func (b *placedBatches) extents(i, end int64) (all []extent, next int64) {
+// seek prepares a read at a position and the look at further reads, and returns its first reference.
+func (b *placedBatches) seek(pos int64, mark *bookmark, ahead int64) (first ref) {
+	t := b.refs
+	b.nextPos = pos
+	if mark.rows > 0 {
+		t.near.preload(t.file, refSize, t.filed, mark.ref, (2+ahead)*mark.rows)
+		if b.next, first = t.from(mark.ref); b.next < t.rows && first.pos == pos {
+			return first
+		}
+	}
+	mark.ahead = 0
+	b.next, first = t.from(t.search(func(r *ref) bool { return r.end() > pos }))
+	return first
+}
+
+// extents appends where the batches from a reference up to a position are, and returns the reference after them.
+func (b *placedBatches) extents(all []extent, i, end int64) (_ []extent, next int64) {
 	for ; ; i++ {
 		var r ref
 		if i, r = b.refs.from(i); i == b.refs.rows || r.pos >= end {
@@ -55,34 +141,48 @@ func (b *placedBatches) extents(i, end int64) (all []extent, next int64) {
 	}
 }
 
-// ReadAhead requests the batches that follow those of the last Read of a reader from Into, unless the page cache has
-// most of them. That takes a third of a read's time, so call it after the batches were handed on.
-func (r *SegmentReader) ReadAhead() {
-	if r.ahead == nil || len(*r.ahead) == 0 {
-		return
+// resident reports whether the page cache has the last and the first of some extents. Errors are left to the reads.
+func (b *placedBatches) resident(all []extent) bool {
+	has := func(x extent) bool {
+		return b.turnTo(x.file.Gen) != nil || b.shared == nil || vfs.Resident(b.shared, x.from, x.to-x.from)
 	}
-	ahead := *r.ahead
-	probe := ahead[len(ahead)*(readsAhead-1)/readsAhead]
-	if f, err := probe.file.Open(r.fs); err == nil {
-		cached := vfs.Cached(f, probe.to-1)
-		if _ = f.Close(); !cached { // it was only read
-			request(r.fs, ahead)
+	return len(all) == 0 || has(all[len(all)-1]) && has(all[0])
+}
+
+// Prefetch is a list of batches to bring into the page cache. It holds no files, and may be dropped.
+type Prefetch struct {
+	fs      vfs.FS
+	extents []extent
+	chunks  bool // the batches around them are wanted, too
+}
+
+// Run may wait for the disk, on any goroutine. Errors are left to the reads.
+func (p *Prefetch) Run() {
+	for rest := p.extents; len(rest) > 0; {
+		shared := rest[0].file
+		n := slices.IndexFunc(rest, func(x extent) bool { return x.file != shared })
+		if n < 0 {
+			n = len(rest)
 		}
+		if f, err := shared.Open(p.fs); err == nil {
+			request(f, rest[:n], p.chunks && shared.Kept()) // a chunk of a live file may overlap a direct write
+			_ = f.Close()                                   // it was only read
+		}
+		rest = rest[n:]
 	}
 }
 
-// request has the system read extents, and does not wait for them. Errors are left to the reads.
-func request(fsys vfs.FS, all []extent) {
-	for len(all) > 0 {
-		shared := all[0].file
-		f, err := shared.Open(fsys)
-		for ; len(all) > 0 && all[0].file == shared; all = all[1:] {
-			if err == nil {
-				vfs.Prefetch(f, all[0].from, all[0].to-all[0].from)
-			}
+func request(f vfs.File, all []extent, chunks bool) {
+	var at int64
+	for _, x := range all {
+		if !chunks {
+			vfs.Prefetch(f, x.from, x.to-x.from)
+			continue
 		}
-		if err == nil {
-			_ = f.Close() // it was only read
+		for at = max(at, x.from/vfs.ChunkSize*vfs.ChunkSize); at < x.to; at += vfs.ChunkSize {
+			if from := max(at, x.from); !vfs.Resident(f, from, min(x.to, at+vfs.ChunkSize)-from) {
+				vfs.LoadChunk(f, at)
+			}
 		}
 	}
 }

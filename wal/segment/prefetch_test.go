@@ -2,44 +2,142 @@ package segment
 
 import (
 	"bytes"
+	"math/rand/v2"
+	"strings"
 	"testing"
 
+	"chronik/protocol/batch"
+	"chronik/wal"
 	"chronik/wal/internal/disktest"
+	"chronik/wal/vfs"
 )
 
-// TestReadAheadCoversNextReads: what a read leaves for ReadAhead has the batches of the following reads, and not its
-// own.
-func TestReadAheadCoversNextReads(t *testing.T) {
-	t.Parallel()
-	n, disk := mustStart(t, 2)
-	n.fill(t, 20)
-	r := n.segs.Reader().Into(func(n int) []byte { return make([]byte, n) })
-	st, err := r.State(2)
-	disktest.Must(t, err)
-	seg := &st.Segments[0]
-	read := func(r *SegmentReader, bytes int) [][]byte {
-		batches, err := r.Read(ColdRange{Group: 2, Base: seg.Base, Rows: seg.Rows, To: seg.NextOffset, MaxBytes: bytes,
-			MinOne: true})
-		disktest.Must(t, err)
-		return batches
+// cachedDisk models a page cache, byte by byte, and counts requests.
+type cachedDisk struct {
+	vfs.FS
+	resident                                    map[string][]byte
+	ranges, chunks, liveChunks, misses, lookups int
+}
+
+type cachedFile struct {
+	vfs.File
+	disk *cachedDisk
+	name string
+}
+
+func (d *cachedDisk) Open(name string) (vfs.File, error) {
+	f, err := d.FS.Open(name)
+	if err != nil {
+		return nil, err
 	}
-	own := read(r, 1)[0]
-	var ahead []byte
-	for _, x := range *r.ahead {
-		f, err := x.file.Open(disk)
-		disktest.Must(t, err)
-		b := make([]byte, x.to-x.from)
-		_, err = f.ReadAt(b, x.from)
-		disktest.Must(t, err)
-		ahead = append(ahead, b...)
+	if d.resident[name] == nil {
+		d.resident[name] = make([]byte, testFileSize)
 	}
-	batches := read(n.segs.Reader(), (1+readsAhead)*len(own))
-	if len(batches) < 2 {
-		t.Fatalf("the segment has only %d batches", len(batches))
+	return &cachedFile{f, d, name}, nil
+}
+
+func (f *cachedFile) part(off, n int64) []byte {
+	return f.disk.resident[f.name][min(off, testFileSize):min(off+n, testFileSize)]
+}
+
+func (f *cachedFile) load(off, n int64)          { copy(f.part(off, n), bytes.Repeat([]byte{1}, testFileSize)) }
+func (f *cachedFile) Evict(off, n int64)         { clear(f.part(off, n)) }
+func (f *cachedFile) Resident(off, n int64) bool { return bytes.IndexByte(f.part(off, n), 0) < 0 }
+
+func (f *cachedFile) Prefetch(off, n int64) {
+	f.disk.ranges++
+	f.load(off, n)
+}
+
+func (f *cachedFile) LoadChunk(off int64) {
+	f.disk.chunks++
+	if !wal.IsKept(f.name) {
+		f.disk.liveChunks++
 	}
-	for i, b := range batches {
-		if bytes.Contains(ahead, b) != (i > 0) {
-			t.Errorf("batch %d is requested: %v", i, i == 0)
+	f.load(off, vfs.ChunkSize)
+}
+
+func (f *cachedFile) ReadAt(p []byte, off int64) (int, error) {
+	if !strings.HasPrefix(f.name, "data/wal") {
+		f.disk.lookups++
+	} else if !f.Resident(off, int64(len(p))) {
+		f.disk.misses++
+	}
+	return f.File.ReadAt(p, off)
+}
+
+// catchUp reads the first segments of some groups in turn, and checks the batches. before is called for each read.
+func catchUp(t *testing.T, n *node, window int64, groups []wal.GroupID,
+	before func(*SegmentReader, streamKey)) (d *cachedDisk, reads int) {
+	t.Helper()
+	d = &cachedDisk{FS: n.fs, resident: map[string][]byte{}}
+	r, l, at := n.segs.Reader(), &Lookahead{Window: window}, map[wal.GroupID]int64{}
+	r.fs = d
+	for ; ; reads++ {
+		g := groups[reads%len(groups)]
+		if at[g] == n.acked[g] {
+			return d, reads
 		}
+		before(r, streamKey{g, at[g]})
+		batches, err := r.Into(r.buffer, l).Read(ColdRange{Group: g, From: at[g], To: n.acked[g], MaxBytes: 5000})
+		if err != nil || len(batches) == 0 {
+			t.Fatalf("group %d, offset %d: %v", g, at[g], err)
+		}
+		for _, b := range batches {
+			if !bytes.Equal(b, n.feeds[g].batches[at[g]]) {
+				t.Fatalf("group %d: wrong batch at offset %d", g, at[g])
+			}
+			h, _ := batch.ParseHeader(b)
+			at[g] = int64(h.NextOffset())
+		}
+		if l.Next != nil {
+			l.Next.Run()
+		}
+	}
+}
+
+// withBacklog returns a node with four groups, each of which has a sealed segment in shared files.
+func withBacklog(t *testing.T, files uint64) *node {
+	t.Helper()
+	n, _ := mustStart(t, 4)
+	n.fill(t, files)
+	for _, id := range n.ids() {
+		disktest.Must(t, n.write(id, n.feeds[id].other(true)))
+	}
+	disktest.Must(t, n.flush(n.ids()...))
+	return n
+}
+
+func TestCostOfCatchingUp(t *testing.T) {
+	t.Parallel()
+	const files = 200
+	n := withBacklog(t, files)
+	for _, c := range []struct {
+		name   string
+		groups int
+		window int64
+		chunks bool
+	}{{"all", 4, 1 << 20, true}, {"one", 1, 1 << 20, false}, {"all, beside producers", 4, 0, false}} {
+		d, reads := catchUp(t, n, c.window, n.ids()[:c.groups], func(*SegmentReader, streamKey) {})
+		most := reads + reads/10
+		if c.chunks {
+			most = files + files/5
+		}
+		if d.ranges+d.chunks > most || (d.chunks > 0) != c.chunks || d.liveChunks > 0 || d.misses > 0 ||
+			d.lookups > 2*reads+reads/5 {
+			d.resident = nil
+			t.Errorf("%s: %d reads cost %+v", c.name, reads, d)
+		}
+	}
+}
+
+func TestWrongBookmarksAreIgnored(t *testing.T) {
+	t.Parallel()
+	n, random := withBacklog(t, 8), rand.New(rand.NewPCG(1, 1))
+	for range 50 {
+		catchUp(t, n, 1<<20, n.ids(), func(r *SegmentReader, k streamKey) {
+			x := func() int64 { return random.Int64N(20) }
+			r.streams.put(k, bookmark{x(), x(), x(), x(), x()})
+		})
 	}
 }

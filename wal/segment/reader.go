@@ -15,7 +15,7 @@ import (
 	"chronik/wal/vfs"
 )
 
-// SegmentReader reads segments. It keeps no state between calls, and several may work beside the writer,
+// SegmentReader reads segments. No result depends on earlier calls, and several may work beside the writer,
 // because they read only what is durable. Every batch is verified against its row in the index before
 // it is returned.
 type SegmentReader struct {
@@ -23,16 +23,19 @@ type SegmentReader struct {
 	dir     string
 	catalog *catalog
 	buffer  func(n int) []byte
-	ahead   *[]extent // for ReadAhead; nil unless the reader is from Into
+	streams *streams
+	ahead   *Lookahead // nil unless the reader is from Into
 }
 
 func newReader(fsys vfs.FS, dir string, c *catalog) *SegmentReader {
-	return &SegmentReader{fs: fsys, dir: dir, catalog: c, buffer: func(n int) []byte { return make([]byte, n) }}
+	return &SegmentReader{fs: fsys, dir: dir, catalog: c, streams: &streams{},
+		buffer: func(n int) []byte { return make([]byte, n) }}
 }
 
 // Into returns a reader whose Read puts batches into the n bytes that buffer returns. It is for one goroutine.
-func (r *SegmentReader) Into(buffer func(n int) []byte) *SegmentReader {
-	return &SegmentReader{fs: r.fs, dir: r.dir, catalog: r.catalog, buffer: buffer, ahead: new([]extent)}
+func (r *SegmentReader) Into(buffer func(n int) []byte, ahead *Lookahead) *SegmentReader {
+	ahead.Missed, ahead.Next = false, nil
+	return &SegmentReader{fs: r.fs, dir: r.dir, catalog: r.catalog, streams: r.streams, buffer: buffer, ahead: ahead}
 }
 
 // State returns what a group has in segments. The error is fs.ErrNotExist if it has nothing. The result must not be
@@ -169,6 +172,18 @@ func (s *openSegment) find(offset int64) (int64, row, error) {
 	return s.dataRow(int64(i))
 }
 
+// resume is find for a read that may continue another one. It clears a bookmark that does not fit.
+func (s *openSegment) resume(offset int64, mark *bookmark) (int64, row, error) {
+	if mark.rows > 0 {
+		s.near.preload(s.idx, rowSize, s.filed, mark.row, mark.rows+mark.rows/4+2)
+		if i, r, err := s.dataRow(mark.row); err == nil && r.base == offset {
+			return i, r, nil
+		}
+	}
+	*mark = bookmark{}
+	return s.find(offset)
+}
+
 // none returns nil for io.EOF, and other errors as they are.
 func none(err error) error {
 	if errors.Is(err, io.EOF) {
@@ -206,15 +221,21 @@ func (r *SegmentReader) Read(c ColdRange) (batches [][]byte, err error) {
 }
 
 func (r *SegmentReader) read(s *openSegment, c *ColdRange) ([][]byte, error) {
-	i, first, err := s.find(c.From)
+	l := r.ahead
+	if l == nil {
+		l = &Lookahead{}
+	}
+	l.exchange(s)
+	defer l.exchange(s)
+	mark := r.streams.take(streamKey{c.Group, c.From})
+	i, first, err := s.resume(c.From, &mark)
 	if err != nil {
 		if errors.Is(err, io.EOF) {
 			err = nil
 		}
 		return nil, err
 	}
-	var rows []row
-	size := 0
+	rows, size, start := l.rows[:0], 0, i
 	for row := first; ; {
 		if row.base >= c.To || size+int(row.length) > c.MaxBytes && (len(rows) > 0 || !c.MinOne) {
 			break
@@ -230,9 +251,9 @@ func (r *SegmentReader) read(s *openSegment, c *ColdRange) ([][]byte, error) {
 	if len(rows) == 0 {
 		return nil, nil
 	}
-	if ahead := prefetch(s.log, rows[0].pos, int64(size)); r.ahead != nil {
-		*r.ahead = ahead
-	}
+	r.prefetch(c.Group, s.log, rows[0].pos, int64(size), l, &mark)
+	l.rows, mark.row, mark.rows = rows, i, i-start
+	r.streams.put(streamKey{c.Group, rows[len(rows)-1].last + 1}, mark)
 	return s.batchesOf(rows, r.buffer(size))
 }
 

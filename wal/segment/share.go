@@ -103,5 +103,6 @@ func (s *Segments) adopt() {
 			files = append(files, f)
 		}
 	}
+	s.catalog.fileSize = s.log.Options.FileSize
 	s.catalog.setFiles(files)
 }

@@ -47,3 +47,13 @@ func (w *window) read(f vfs.File, size, first, rows int64) error {
 	w.rows, w.first = w.rows[:got], first
 	return err
 }
+
+// maxPreload is the most bytes that preload reads.
+const maxPreload = 128 << 10
+
+// preload fetches the n rows from i on that are expected to be needed. Errors are left to row.
+func (w *window) preload(f vfs.File, size, count, i, n int64) {
+	if f != nil && i < count {
+		_ = w.read(f, size, i, min(n, count-i, maxPreload/size))
+	}
+}

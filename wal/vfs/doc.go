@@ -5,7 +5,7 @@
 //
 //  1. When Datasync has returned, the file's data is on disk; its name is there only after SyncDir of its
 //     directory. In a crash Mem loses the rest, each sector of 512 bytes independently.
-//  2. Errors of writes and syncs are returned as they are, and nothing is retried here except after EINTR.
+//  2. Errors of writes and syncs are returned as they are, and not retried here except after EINTR.
 //  3. A wrapper (Direct, ReadOnly, Faults) keeps the meaning of what it wraps.
 //  4. Datasync of the real disk fails if any write-back failed before it, whoever else syncs the file.
 //
@@ -18,6 +18,7 @@
 //	direct.go    bypassing the page cache
 //	parallel.go  syncs that run in parallel
 //	ranges.go    scattered reads, and space that is reserved without zeros
+//	pagecache.go reading ahead
 //	mem*.go      the simulated disk and its crashes
 //	faults.go    errors, full and slow disks
 //	readonly.go  read-only access

@@ -3,6 +3,7 @@ package vfs
 import (
 	"errors"
 	"fmt"
+	"sync"
 
 	"golang.org/x/sys/unix"
 )
@@ -16,12 +17,15 @@ type Range struct {
 // maxGap is how many bytes between two ranges are read and thrown away, to save a system call.
 const maxGap = 4 << 10
 
+var gaps = sync.Pool{New: func() any { return new([maxGap]byte) }}
+
 // ReadRanges reads parts of a file, which are in ascending order. It returns how many of them it has read
 // completely, and the error of the next one.
 func ReadRanges(f File, ranges []Range) (int, error) {
 	o := underlying(f)
-	var parts [][]byte
-	var gap []byte
+	parts := make([][]byte, 0, 32)
+	gap := gaps.Get().(*[maxGap]byte)
+	defer gaps.Put(gap)
 	for i := 0; i < len(ranges); {
 		first := ranges[i]
 		n, end := 1, first.Offset+int64(len(first.Into))
@@ -30,9 +34,6 @@ func ReadRanges(f File, ranges []Range) (int, error) {
 			if next.Offset < end || next.Offset > end+maxGap {
 				break
 			}
-			if gap == nil {
-				gap = make([]byte, maxGap)
-			}
 			parts, end = append(parts, gap[:next.Offset-end], next.Into), next.Offset+int64(len(next.Into))
 		}
 		if n > 1 && readParts(o.f, parts, first.Offset) == end-first.Offset {
@@ -40,25 +41,12 @@ func ReadRanges(f File, ranges []Range) (int, error) {
 			continue
 		}
 		for ; n > 0; n, i = n-1, i+1 {
-			if got, err := f.ReadAt(ranges[i].Into, ranges[i].Offset); got < len(ranges[i].Into) {
+			if got, err := readRange(f, ranges[i]); got < len(ranges[i].Into) {
 				return i, err
 			}
 		}
 	}
 	return len(ranges), nil
-}
-
-// Cached reports whether a byte of a file can be read without waiting for the disk. If that is not known, it can.
-func Cached(f File, offset int64) bool {
-	o := underlying(f)
-	return o == nil || cached(o.f, offset)
-}
-
-// Prefetch begins to read a part of a file into the page cache, and does not wait for it.
-func Prefetch(f File, offset, length int64) {
-	if o := underlying(f); o != nil {
-		willNeed(o.f, offset, length)
-	}
 }
 
 // Reserve is Allocate without writing zeros, where the file system can reserve space in another way. Writes below

@@ -60,13 +60,34 @@ func readParts(f *os.File, parts [][]byte, off int64) int64 {
 	return int64(n)
 }
 
-func cached(f *os.File, off int64) bool {
+// resident asks with cachestat (Linux 6.5). Without it, it tries to read one byte, which also requests that page.
+func resident(f *os.File, off, n int64) bool {
+	var st unix.Cachestat_t
+	if unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{Off: uint64(off), Len: uint64(n)}, &st, 0) == nil {
+		page := int64(os.Getpagesize())
+		return int64(st.Cache) > (off+n-1)/page-off/page
+	}
 	var b [1]byte
-	_, err := unix.Preadv2(int(f.Fd()), [][]byte{b[:]}, off, unix.RWF_NOWAIT)
+	_, err := unix.Preadv2(int(f.Fd()), [][]byte{b[:]}, off+n/2, unix.RWF_NOWAIT)
 	return !errors.Is(err, unix.EAGAIN)
 }
 
+// loadChunk faults a mapping in, since willNeed fills the cache with single pages, at several times the CPU cost. The
+// mapping is never accessed, so an error cannot raise SIGBUS.
+func loadChunk(f *os.File, off int64) {
+	if m, err := unix.Mmap(int(f.Fd()), off, ChunkSize, unix.PROT_READ, unix.MAP_SHARED); err == nil {
+		loaded := unix.Madvise(m, unix.MADV_HUGEPAGE) == nil && unix.Madvise(m, unix.MADV_POPULATE_READ) == nil
+		_ = unix.Munmap(m)
+		if loaded {
+			return
+		}
+	}
+	willNeed(f, off, ChunkSize)
+}
+
 func willNeed(f *os.File, off, n int64) { _ = unix.Fadvise(int(f.Fd()), off, n, unix.FADV_WILLNEED) }
+
+func dontNeed(f *os.File, off, n int64) { _ = unix.Fadvise(int(f.Fd()), off, n, unix.FADV_DONTNEED) }
 
 func punchHole(f *os.File, off, n int64) error {
 	return unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, off, n)

@@ -39,8 +39,12 @@ func extentAt(*os.File, int64) extent { return extent{} }
 // readParts reads nothing, so that the parts are read one by one.
 func readParts(*os.File, [][]byte, int64) int64 { return 0 }
 
-func cached(*os.File, int64) bool { return true }
+func resident(*os.File, int64, int64) bool { return true }
+
+func loadChunk(*os.File, int64) {}
 
 func willNeed(*os.File, int64, int64) {}
+
+func dontNeed(*os.File, int64, int64) {}
 
 func punchHole(*os.File, int64, int64) error { return errors.ErrUnsupported }

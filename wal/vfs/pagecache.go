@@ -1,0 +1,64 @@
+package vfs
+
+import (
+	"errors"
+	"syscall"
+)
+
+// ChunkSize is the size of a huge page, which is the cheapest unit for the page cache to fill and to copy from.
+const ChunkSize = 2 << 20
+
+// PageCache is implemented by files that have one. Nothing of other files is resident, so that a simulation takes
+// the paths of uncached reads. The functions of the same names describe the methods.
+type PageCache interface {
+	Resident(offset, length int64) bool
+	Prefetch(offset, length int64)
+	LoadChunk(offset int64)
+	// Evict drops the clean pages of a part.
+	Evict(offset, length int64)
+}
+
+func pageCacheOf(f File) (PageCache, bool) {
+	if x, ok := f.(*faultyFile); ok {
+		f = x.File
+	}
+	c, ok := f.(PageCache)
+	return c, ok
+}
+
+// Resident reports whether a part of a file is in the page cache or on its way there. If the system cannot tell, it is.
+func Resident(f File, offset, length int64) bool {
+	c, ok := pageCacheOf(f)
+	return ok && c.Resident(offset, length)
+}
+
+// Prefetch begins to read a part of a file into the page cache, and does not wait for it.
+func Prefetch(f File, offset, length int64) {
+	if c, ok := pageCacheOf(f); ok {
+		c.Prefetch(offset, length)
+	}
+}
+
+// LoadChunk reads the chunk at a multiple of ChunkSize into the page cache, and may wait for it. The file must get no
+// more direct writes: one that cannot invalidate the cached pages fails the next sync.
+func LoadChunk(f File, offset int64) {
+	if c, ok := pageCacheOf(f); ok {
+		c.LoadChunk(offset)
+	}
+}
+
+// readRange tries again without the cache after an I/O error: one bad sector makes all of a cached chunk unreadable.
+func readRange(f File, r Range) (int, error) {
+	n, err := f.ReadAt(r.Into, r.Offset)
+	if c, ok := f.(PageCache); ok && errors.Is(err, syscall.EIO) {
+		from, to := r.Offset&-ChunkSize, (r.Offset+int64(len(r.Into))+ChunkSize-1)&-ChunkSize
+		c.Evict(from, to-from)
+		return f.ReadAt(r.Into, r.Offset)
+	}
+	return n, err
+}
+
+func (o *osFile) Evict(offset, length int64)         { dontNeed(o.f, offset, length) }
+func (o *osFile) Resident(offset, length int64) bool { return resident(o.f, offset, length) }
+func (o *osFile) Prefetch(offset, length int64)      { willNeed(o.f, offset, length) }
+func (o *osFile) LoadChunk(offset int64)             { loadChunk(o.f, offset) }
