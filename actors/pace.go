@@ -4,7 +4,10 @@ import (
 	"context"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
+
 	"chronik/actors/background"
+	"chronik/actors/message"
 	"chronik/actors/objectstore"
 )
 
@@ -23,4 +26,23 @@ func (n *Node) Pacer(class background.Class) objectstore.Pacer {
 // PacedTransfers makes what a job sends to the object store, and reads from it, background work.
 func (n *Node) PacedTransfers(job context.Context, reads background.Class) context.Context {
 	return objectstore.WithPacers(job, objectstore.Pacers{Read: n.Pacer(reads), Send: n.Pacer(background.Send)})
+}
+
+// SendPaced sends old batches at the scheduler's pace, unless that would tie up the memory that other fetches need.
+// reserved is what the fetch has set aside for them. It is safe for concurrent use.
+func (n *Node) SendPaced(ctx actor.Context, to message.ReplyTo, out *message.ColdRead, reserved int) {
+	size, held := 0, int64(max(out.Held, reserved))
+	for _, b := range out.Batches {
+		size += len(b)
+	}
+	pause := n.Pace(background.ColdRead, size)
+	if pause <= 0 || size == 0 || n.delayedReads.Load()+held > n.Budget.Responses()/8 {
+		to.Send(ctx, out)
+		return
+	}
+	n.delayedReads.Add(held)
+	n.Env.Clock.After(pause, func() {
+		n.delayedReads.Add(-held)
+		n.Runtime.System.Root.Send(to.PID, out)
+	})
 }

@@ -101,6 +101,7 @@ type Node struct {
 
 	expiry atomic.Pointer[expiryClock]
 
+	delayedReads    atomic.Int64 // the memory of replies that wait in SendPaced
 	retentionPauses atomic.Int32
 	divergences     atomic.Pointer[Divergences]
 }

@@ -74,7 +74,7 @@ func (p *fetchPart) read(to message.ReplyTo) any {
 	}
 	r := *p.reply.Cold
 	r.MaxBytes, r.MinOne = p.readBytes, p.first
-	return &message.ReadCold{ReplyTo: to, Range: r}
+	return &message.ReadCold{ReplyTo: to, Range: r, Paced: true}
 }
 
 // hasRecords reports whether the replica has sent batches, or named a range that can be read at once.

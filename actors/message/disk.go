@@ -101,6 +101,7 @@ type SegmentsCleaned struct {
 type ReadCold struct {
 	ReplyTo
 	Range segment.ColdRange
+	Paced bool // it is background work if it needs the disk
 }
 
 // ColdRead answers ReadCold. Err is a *wal.CorruptionError when the bytes do not verify: they are not served.

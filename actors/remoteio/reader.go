@@ -9,7 +9,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/background"
 	"chronik/actors/message"
 	"chronik/wal"
 )
@@ -34,7 +33,6 @@ type Reader struct {
 	stopTick func() // nil if no tick is due
 	logs     actors.LogLimiter
 	broken   unreadable
-	delayed  atomic.Int64 // the memory of replies that wait for the scheduler
 
 	memory                                                               atomic.Int64
 	served, throttled, downloads, downloadBytes, hits, misses, evictions *metrics.Counter
@@ -77,7 +75,7 @@ func (r *Reader) Receive(ctx actor.Context) {
 	case *message.AwaitRemote:
 		r.await(ctx, m)
 	case *message.ReadRemote:
-		r.reply(ctx, m, r.read(m))
+		r.node.SendPaced(ctx, m.ReplyTo, r.read(m), m.MaxBytes)
 	case *message.FindRemoteTimestamp:
 		r.findTimestamp(ctx, m)
 	case *downloaded:
@@ -105,24 +103,6 @@ func (r *Reader) Receive(ctx actor.Context) {
 		root, self := r.node.Runtime.System.Root, ctx.Self()
 		r.stopTick = r.node.Env.Clock.After(tickEvery, func() { root.Send(self, &tick{}) })
 	}
-}
-
-// reply sends batches at the scheduler's pace, unless that would tie up the memory that other fetches need.
-func (r *Reader) reply(ctx actor.Context, m *message.ReadRemote, out *message.ColdRead) {
-	size, held := 0, int64(max(out.Held, m.MaxBytes))
-	for _, b := range out.Batches {
-		size += len(b)
-	}
-	pause := r.node.Pace(background.ColdRead, size)
-	if pause <= 0 || size == 0 || r.delayed.Load()+held > r.node.Budget.Responses()/8 {
-		m.Send(ctx, out)
-		return
-	}
-	r.delayed.Add(held)
-	r.node.Env.Clock.After(pause, func() {
-		r.delayed.Add(-held)
-		r.node.Runtime.System.Root.Send(m.PID, out)
-	})
 }
 
 // wait tries a request, and keeps it for at most d if it cannot be answered.

@@ -336,6 +336,9 @@ func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 		return buffer.Payload
 	}, &r.ahead)
 	r.ahead.Now, r.ahead.Window = r.node.Env.Clock.Monotonic(), min(r.node.Budget.Memory()/16, maxWindow)
+	if m.Paced && r.node.Background.Contended(r.ahead.Now) {
+		r.ahead.Window = 0
+	}
 	batches, rows, err := reader.ReadCommitted(m.Range)
 	r.prefetch.start(ctx, r.node, r.ahead.Next)
 	if err != nil {
@@ -345,6 +348,10 @@ func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 	out := &message.ColdRead{Answered: message.Answered{Token: m.Token}, Batches: batches, Held: cap(buffer.Payload), Free: buffer.Free, Err: err}
 	for _, a := range rows {
 		out.Aborted = append(out.Aborted, message.AbortedTransaction{ProducerID: kafka.ProducerID(a.Producer), FirstOffset: kafka.Offset(a.First)})
+	}
+	if m.Paced && r.ahead.Missed {
+		r.node.SendPaced(ctx, m.ReplyTo, out, m.Range.MaxBytes)
+		return
 	}
 	m.Send(ctx, out)
 }
