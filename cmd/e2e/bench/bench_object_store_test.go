@@ -168,7 +168,7 @@ func backupRateRow() experiment {
 		s3 := slowStore(r.t, e2e.StartS3(r.t))
 		r.use(e2e.StartTiered(r.t, s3))
 		r.create(benchTopic, 16, nil)
-		size := r.fill(benchTopic, 64<<10, r.run.bytes(1)).TotalBytes
+		size := r.fill(benchTopic, 64<<10, r.run.bytes(0.5)).TotalBytes
 		r.nodes[0].WaitLine(r.t, "object store available", time.Minute)
 		r.awaitIdle()
 		measure := func(figure string, args ...string) {
@@ -190,7 +190,7 @@ func backupRateRow() experiment {
 	}}
 	return experiment{name: "backup-rate", turns: []benchTurn{turn},
 		method: "50 ms are added to each request. The whole of `backup create`, `verify` and `restore-topic` is timed, " +
-			"for 1 GB in 16 partitions of an idle node. The store alone gets 16 parallel uploads of 8 MiB or reads of 4 MiB.",
+			"for 0.5 GB in 16 partitions of an idle node. The store alone gets 16 parallel uploads of 8 MiB or reads of 4 MiB.",
 		lines: []benchLine{turn.againstStore("Backup", "upload"), turn.againstStore("Verify", "download"),
 			turn.againstStore("Restore", "download")}}
 }
