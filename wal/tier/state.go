@@ -177,6 +177,7 @@ func (s *State) Inherit(url string) *State {
 	}
 	n := *s
 	n.LocalStart, n.MetaIndex, n.Objects, n.Unadopted = n.End, 0, slices.Clone(n.Objects), nil
+	n.SearchDue, n.Survived = false, 0 // the restored partition has another prefix
 	for i := range n.Objects {
 		n.Objects[i].Store = cmp.Or(n.Objects[i].Store, url)
 	}
