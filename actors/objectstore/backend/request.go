@@ -44,9 +44,7 @@ func (s *s3Store) request(ctx context.Context, op objectstore.Operation, key str
 		if err := objectstore.Interrupted(ctx); err != nil {
 			return err
 		}
-		limited, cancel := context.WithTimeout(ctx, s.retries.timeout+time.Duration(size/minRate)*time.Second)
-		err := attempt(limited)
-		cancel()
+		err := s.link.run(ctx, s.retries.timeout+time.Duration(size/minRate)*time.Second, size, attempt)
 		if err == nil || errors.Is(err, objectstore.ErrRange) {
 			return err
 		}

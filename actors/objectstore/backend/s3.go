@@ -25,6 +25,7 @@ type s3Store struct {
 	endpoint       string
 	keys           *provider
 	retries        retryPolicy
+	link           link
 	unordered      atomic.Bool // the server was seen to list keys out of order
 }
 
@@ -85,7 +86,7 @@ func (s *s3Store) Get(ctx context.Context, key string, limit int64) (data []byte
 		if info.Size > limit {
 			return objectstore.TooLarge(key, limit)
 		}
-		whole, err := io.ReadAll(io.LimitReader(body, max(limit, limit+1)))
+		whole, err := io.ReadAll(io.LimitReader(withProgress(ctx, body), max(limit, limit+1)))
 		if int64(len(whole)) > limit {
 			return objectstore.TooLarge(key, limit)
 		} else if err == nil {
@@ -120,7 +121,7 @@ func (s *s3Store) ReadAt(ctx context.Context, key string, p []byte, offset int64
 		if info.Size >= 0 && info.Size < int64(len(p)) {
 			return objectstore.TooShort(key, end)
 		}
-		_, err = io.ReadFull(body, p)
+		_, err = io.ReadFull(withProgress(ctx, body), p)
 		return err
 	})
 }

@@ -89,7 +89,7 @@ func (p *part) ReadAt(b []byte, at int64) (int, error) {
 }
 
 func (p *part) open(ctx context.Context) io.Reader {
-	return objectstore.PacersOf(ctx).Send.Reader(ctx, io.NewSectionReader(p, 0, p.size))
+	return objectstore.PacersOf(ctx).Send.Reader(ctx, withProgress(ctx, io.NewSectionReader(p, 0, p.size)))
 }
 
 func (p *part) free() {
