@@ -55,7 +55,7 @@ func TestAdoptionMovesTheLogEndLast(t *testing.T) {
 func TestAdoptionKeepsObjectsBeforeItSkipsThem(t *testing.T) {
 	f := newSurvivor(t)
 	f.answer(message.TierTaskDone{Found: &message.TierFound{Resumes: 10, Unadopted: []tier.Span{{Next: 10, Branch: 1}}}})
-	f.step("Change Skip AdvanceStart Submit")
+	f.step("Change Change Skip AdvanceStart Submit")
 	if f.task.Search.From != 10 || f.Tier.Expired(tier.Key{Next: 10}, f.Start) {
 		t.Errorf("searching from %d with %+v", f.task.Search.From, f.Tier)
 	}
