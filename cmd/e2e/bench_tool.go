@@ -20,6 +20,8 @@ type Figures struct {
 	RecordsPerSec float64 `json:"records_per_s"`
 	CPUPerRecord  float64 `json:"cpu_us_per_record"`
 	PeakRSS       int64   `json:"peak_rss_bytes"`
+
+	ConsumedPerSec float64 `json:"consumed_records_per_s"` // by all consumers
 }
 
 func BenchBinary(t testing.TB) string {

@@ -36,6 +36,23 @@ func (w clientWorkload) run(r *turnRun, topic string, seconds int) e2e.Figures {
 	return r.timed(words[0], topic, seconds, words[1:]...)
 }
 
+// checkConsumers fails if they fell behind, which would lower the CPU time per produced record. The margin is for
+// records in flight at the end.
+func (w clientWorkload) checkConsumers(f e2e.Figures) error {
+	_, count, ok := strings.Cut(w.command, "--consumers ")
+	if !ok {
+		return nil
+	}
+	var consumers float64
+	if _, err := fmt.Sscan(count, &consumers); err != nil {
+		return err
+	}
+	if want := consumers * f.RecordsPerSec; f.ConsumedPerSec < 0.95*want {
+		return fmt.Errorf("the consumers did not keep up: they read %.0f of %.0f records a second", f.ConsumedPerSec, want)
+	}
+	return nil
+}
+
 func clientsRow() experiment {
 	e := experiment{name: "clients", setup: (*turnRun).startWarm,
 		method: "2 s with franz-go: idempotent producers, which linger for 10 ms unless they are synchronous. " +
@@ -47,6 +64,9 @@ func clientsRow() experiment {
 				r.start()
 			}
 			f := w.run(r, w.newTopic(r), 2)
+			if err := w.checkConsumers(f); err != nil {
+				r.t.Fatal(err)
+			}
 			r.record(figureCPUEach, f.CPUPerRecord)
 			r.record(figureCount, f.RecordsPerSec)
 		}}
