@@ -57,6 +57,7 @@ type Client struct {
 	recompressed atomic.Int64
 	// sentAway has the offset with which the client was last sent to a replica in its rack, by partition.
 	sentAway map[wal.GroupID]kafka.Offset
+	lag      lagTrend
 
 	gate      *gate.Gate
 	verdicts  gate.Cache

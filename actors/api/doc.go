@@ -45,7 +45,7 @@
 //	registry.go    which APIs and versions are served
 //	address.go     the addresses of nodes that clients are told
 //	fetch_wait.go  how a fetch waits for data, and why a response may be empty
-//	fetch_cold.go  what a fetch reads from segments
+//	fetch_cold.go  what a fetch reads from segments; fetch_lag.go decides whether that is paced
 //	session.go     fetch sessions; session_watch.go has their idle partitions
 //
 // A new version of an API needs a higher Max in registry.go; Fetch also what protocol/response.go encodes. A

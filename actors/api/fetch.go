@@ -42,6 +42,7 @@ type found struct {
 	reserved  int64 // bytes charged for a read from segments or the object store
 	readBytes int   // the limit of that read
 	first     bool  // it returns the first batch of the response, whatever its size
+	paced     bool  // it is background work
 	pid       *actor.PID
 	code      kerror.Code
 	reply     *message.FetchReply // the latest

@@ -46,7 +46,9 @@ func (f *fetchCall) readCold() {
 		then = f.coldDone
 	}
 	arrived := gather(len(cold), then)
+	paced := len(cold) > 0 && f.Client.lag.gaining(f.Monotonic(), cold)
 	for _, p := range cold {
+		p.paced = paced
 		reader := f.Client.Node.SegmentReader
 		if p.remote == remoteReady {
 			reader = f.Client.Node.RemoteReader
@@ -74,7 +76,7 @@ func (p *fetchPart) read(to message.ReplyTo) any {
 	}
 	r := *p.reply.Cold
 	r.MaxBytes, r.MinOne = p.readBytes, p.first
-	return &message.ReadCold{ReplyTo: to, Range: r, Paced: true}
+	return &message.ReadCold{ReplyTo: to, Range: r, Paced: p.paced}
 }
 
 // hasRecords reports whether the replica has sent batches, or named a range that can be read at once.

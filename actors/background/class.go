@@ -39,7 +39,7 @@ const (
 	copyRate = 64 << 20
 	// cleanRate applies unless log.cleaner.io.max.bytes.per.second is set.
 	cleanRate = 32 << 20
-	// Uploads run at up to uploadRate, or as fast as it takes to finish what waits within uploadSeconds.
+	// Uploads run at up to uploadRate, or fast enough to gain on producers and to finish what waits in uploadSeconds.
 	uploadRate, uploadSeconds = 64 << 20, 30
 )
 
@@ -65,7 +65,7 @@ type policy struct {
 // policy returns the bounds of a class. Work that has to keep up with producers has a floor above logRate.
 func (c Class) policy(in Conditions, logRate int64) policy {
 	switch c {
-	case CopyIn, CopyOut:
+	case CopyIn, CopyOut: // leaders exempt what producers add during a copy
 		return policy{floor: minRate, ceiling: copyRate, burst: Burst, vital: true}
 	case Repair:
 		return policy{floor: copyRate, ceiling: copyRate, burst: Burst}
@@ -78,9 +78,9 @@ func (c Class) policy(in Conditions, logRate int64) policy {
 	case Scrub:
 		return policy{floor: max(minRate, in.Config.ScrubRate/16), ceiling: in.Config.ScrubRate, burst: Burst}
 	case Upload:
-		catchUp := in.UploadLag / uploadSeconds
-		return policy{floor: max(minRate+logRate*5/4, catchUp),
-			ceiling: min(max(uploadRate, catchUp), in.Config.Tiering.CopyRate), burst: 1 << 20, vital: true}
+		floor := max(minRate+logRate*5/4, in.UploadLag/uploadSeconds)
+		return policy{floor: floor,
+			ceiling: min(max(uploadRate, floor), in.Config.Tiering.CopyRate), burst: 1 << 20, vital: true}
 	case Backup, Restore, Download:
 		return policy{floor: bulkRate + 2*logRate, ceiling: unlimited}
 	case Send: // a record may be both uploaded and backed up

@@ -85,6 +85,8 @@ func TestNothingStarves(t *testing.T) {
 	}
 	m.in.UploadLag = 6000 << 20
 	m.expect("uploads that lag", 170, 201, Upload)
+	m.in.UploadLag, m.logged = 0, 200<<20/100
+	m.expect("uploads beside producers above uploadRate", 210, 260, Upload)
 }
 
 func TestSettingsAreCeilings(t *testing.T) {

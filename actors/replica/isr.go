@@ -104,15 +104,15 @@ func (s *inSync) joining(id wal.ReplicaID) bool {
 	return slices.ContainsFunc(s.others, func(o seen) bool { return o.id == id && !o.joined })
 }
 
-// unpaced reports whether a piece of a voter's copy is exempt from pacing. As many bytes are exempt as producers add
+// unpaced reports whether a piece of a copy is exempt from pacing. As many bytes are exempt as producers add
 // meanwhile: otherwise it would never catch up with producers that are faster than the pace.
 func (s *inSync) unpaced(r *Replica, m *message.SegmentRequest) bool {
-	voters := r.conf.GetVoters()
-	i := slices.IndexFunc(voters, func(v uint64) bool { return wal.ReplicaID(v).Registration() == m.From.Registration() })
+	ids := slices.Concat(r.conf.GetVoters(), r.conf.GetLearners())
+	i := slices.IndexFunc(ids, func(v uint64) bool { return wal.ReplicaID(v).Registration() == m.From.Registration() })
 	if i < 0 {
 		return false
 	}
-	o, size := s.of(wal.ReplicaID(voters[i])), r.log.size()
+	o, size := s.of(wal.ReplicaID(ids[i])), r.log.size()
 	if o.covered == 0 || o.covered > size {
 		o.covered = size
 	}
@@ -149,6 +149,9 @@ func (r *Replica) sweepInSync(ctx actor.Context) {
 	changed := false
 	for _, p := range r.g.Node().Peers() {
 		if p.Learner {
+			if p.Match >= r.log.flushedTo.Index || r.o.Node.Link(p.ID) == nil {
+				s.of(p.ID).covered = 0
+			}
 			continue
 		}
 		if p.ID == r.self() {

@@ -42,7 +42,7 @@ var autopilotRows = []row{
 		doc: "Maximum number of partitions that the autopilot copies at once; balancing uses at most half."},
 	{name: "autopilot.move.bytes.per.second", typ: TypeLong, def: "67108864", check: between(1<<20, 64<<20),
 		update: clusterWide, own: true, broker: func(b *Broker, v value) { b.Autopilot.MoveRate = v.num },
-		doc: "Maximum rate at which one node receives segments for the autopilot's moves."},
+		doc: "Maximum rate at which one node receives the backlog of the autopilot's moves."},
 	{name: "autopilot.max.down.percent", typ: TypeInt, def: "30", check: between(0, 100), update: clusterWide,
 		own: true, broker: func(b *Broker, v value) { b.Autopilot.MaxDownPercent = int(v.num) },
 		doc: "The autopilot pauses while several nodes, and more than this share of all, are down at once."},
