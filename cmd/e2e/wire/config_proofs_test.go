@@ -65,7 +65,7 @@ var otherTests = map[string]proof{
 	"log.cleaner.backoff.ms":                             {elsewhere: "actors/replica.TestCompactionRules"},
 	"log.cleaner.dedupe.buffer.size":                     {elsewhere: "wal/segment.TestCompactionOfManyKeys"},
 	"log.cleaner.enable":                                 {elsewhere: "actors/replica.TestCompactionRules"},
-	"log.cleaner.io.max.bytes.per.second":                {elsewhere: "actors/segmentio.TestCleanerPace"},
+	"log.cleaner.io.max.bytes.per.second":                {elsewhere: "actors/background.TestSettingsAreCeilings"},
 	"log.retention.check.interval.ms":                    {elsewhere: "cmd/e2e/wire.TestTopicConfigs"}, // it asks for 200 ms and waits 20 s, the default is 5 minutes
 	"log.scrub.interval.ms":                              {elsewhere: "cmd/e2e/durability.TestDamagedSegments"},
 	"log.scrub.max.bytes.per.second":                     {elsewhere: "actors/replica.TestScrubbing"},
