@@ -131,7 +131,7 @@ func warnOfRanges(r *command.Run) {
 			Operation: acl.AnyOperation, Permission: acl.AnyPermission})
 	})
 	if err != nil && !errors.Is(err, kerr.SecurityDisabled) {
-		r.Note("warning: any ACLs for address ranges take effect at level 4: %v", err)
+		r.Note("warning: cannot list ACLs (%v); check `acl list` for CIDR ranges, which take effect at level 4", err)
 	}
 	for _, a := range acls {
 		if a.HasRange() && a.Validate() == nil {
