@@ -3,7 +3,8 @@ package cluster
 import "chronik/wal"
 
 // LossTerms is how many terms a group skips at least when its log may have lost committed entries. No leader epoch is
-// then used twice, and the transaction coordinator recognizes the loss by the gap.
+// then used twice, even if lost replicas held elections that no survivor has heard of. The transaction coordinator
+// recognizes the loss by the gap.
 const LossTerms = 100_000
 
 // Revival is a partition's latest unclean election. One replica, the survivor, continues the log without a

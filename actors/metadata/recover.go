@@ -15,7 +15,7 @@ import (
 // The lost majority may have gone on without the survivor. A recovery skips more of each kind of number than they
 // can have used meanwhile.
 const (
-	recoveryTerms         = 100 * revivalTerms
+	recoveryTerms         = 100 * cluster.LossTerms
 	recoveryGenerations   = 1_000_000
 	recoveryRegistrations = 1_000_000
 	recoveryProducers     = 1_000_000_000_000

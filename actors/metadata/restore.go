@@ -26,10 +26,10 @@ func Import(snapshot []byte) (*cluster.Image, error) {
 // SeedTerm returns the term at which a restored log continues. The lost cluster may have held elections after the
 // point, and clients ignore leader epochs below those that they have seen.
 func SeedTerm(stored wal.Term) (wal.Term, error) {
-	if stored > maxRevivalTerm-revivalTerms {
+	if stored > maxRevivalTerm-cluster.LossTerms {
 		return 0, fmt.Errorf("leader epoch %d is too close to its limit", stored)
 	}
-	return stored + revivalTerms, nil
+	return stored + cluster.LossTerms, nil
 }
 
 // Restore returns the first snapshot of a new cluster with the topics, configs, users, ACLs and quotas of a restore

@@ -13,9 +13,6 @@ import (
 )
 
 const (
-	// revivalTerms is how many terms an unclean election skips. The lost replicas may have held elections of which
-	// no surviving node has heard.
-	revivalTerms = cluster.LossTerms
 	// maxRevivalTerm leaves room for ordinary elections below the largest leader epoch.
 	maxRevivalTerm = math.MaxInt32 - 100_000_000
 )
@@ -60,7 +57,7 @@ func (d *decider) revived(c *message.RevivePartition) (*cluster.Partition, messa
 		return nil, message.ReassignResult{Code: kerror.EligibleLeadersNotAvailable,
 			Message: "the partition's replicas changed during the election; try again"}
 	}
-	p, err := survivedBy(have, node.ID, c.Survivor, have.Generation+1, c.Term, revivalTerms, d.im.Fence().Era())
+	p, err := survivedBy(have, node.ID, c.Survivor, have.Generation+1, c.Term, cluster.LossTerms, d.im.Fence().Era())
 	if err != nil {
 		return nil, message.ReassignResult{Code: kerror.EligibleLeadersNotAvailable, Message: err.Error()}
 	}

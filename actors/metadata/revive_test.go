@@ -33,7 +33,7 @@ func TestRevive(t *testing.T) {
 	l.image.Levels[cluster.ChronikVersion] = 2
 	for range 2 { // a repeated command changes nothing
 		code, p := revive(first), partition()
-		if code != kerror.None || p.Generation != 1 || p.Revival.Term != 7+revivalTerms ||
+		if code != kerror.None || p.Generation != 1 || p.Revival.Term != 7+cluster.LossTerms ||
 			!slices.Equal(p.Voters, old.Voters[1:2]) || !slices.Equal(p.Target, old.Replicas) ||
 			slices.ContainsFunc(p.TargetVoters, p.Revival.Excludes) || !p.Revival.Excludes(old.Voters[0]) {
 			t.Fatalf("%v: %+v", code, p)
@@ -50,7 +50,7 @@ func TestRevive(t *testing.T) {
 		}
 	}
 	code := revive(message.RevivePartition{Group: old.Group, Generation: 1, Survivor: next})
-	if r := replayAll(t, l.image).Topics["t"].Partitions[0].Revival; code != kerror.None || r.Term != 7+2*revivalTerms {
+	if r := replayAll(t, l.image).Topics["t"].Partitions[0].Revival; code != kerror.None || r.Term != 7+2*cluster.LossTerms {
 		t.Errorf("an empty replica must continue above the previous election: %v, %+v", code, r)
 	}
 }

@@ -151,7 +151,7 @@ func (s *Salvaged) Adopt(births []wal.Birth, node *cluster.Node, findID func(wal
 // Snapshot returns a snapshot that supersedes a log up to known, and its position. It skips the producer ids that
 // lost entries may have handed out.
 func (s *Salvaged) Snapshot(known wal.Position) ([]byte, wal.Position) {
-	at := wal.Position{Index: max(s.Last.Index, known.Index) + revivalTerms, Term: max(s.Last.Term, known.Term) + revivalTerms}
+	at := wal.Position{Index: max(s.Last.Index, known.Index) + cluster.LossTerms, Term: max(s.Last.Term, known.Term) + cluster.LossTerms}
 	im, conf := draft(s.Image), &pb.ConfState{}
 	im.NextProducer += recoveryProducers
 	for _, n := range sortedNodes(im) {

@@ -17,7 +17,7 @@ var restoreMutants = []mutant{
 	{"RESTORE", "a seed is removed while tiered objects of the source are needed", "actors/restore/report.go",
 		"m.Leader && !m.Inherits {", "m.Leader {", restoreSimulation},
 	{"RESTORE", "leader epochs continue at those of the restore point", "actors/metadata/restore.go",
-		"return stored + revivalTerms, nil", "return stored, nil", restoreSimulation},
+		"return stored + cluster.LossTerms, nil", "return stored, nil", restoreSimulation},
 	{"RESTORE", "the restored cluster gives out the producer ids of the lost one", "actors/metadata/restore.go",
 		"from.NextProducer + recoveryProducers", "from.NextProducer", restoreSimulation},
 	{"RESTORE", "a producer of the lost cluster may go on", "actors/transaction/restored.go",
