@@ -5,7 +5,7 @@
 //	offsets.go      positions in partitions
 //	topic.go        list, describe, create, grow, trim and delete topics
 //	config.go       topic and broker configs
-//	record.go       a record and its JSON form
+//	record.go       a record and its JSON form; record_parser.go and strictjson.go read it
 //	produce.go      writing records
 //	consume.go      reading records, alone or in a group
 //	group.go        list, describe and delete groups of all types

@@ -176,3 +176,16 @@ func (c *Client) ProduceOne(ctx context.Context, r *kgo.Record, partition *int32
 		return ctx.Err()
 	}
 }
+
+// ProduceRecord is ProduceOne for a parsed record. It returns where the record was stored.
+func (c *Client) ProduceRecord(ctx context.Context, topic string, r Record) (partition int32, offset int64, err error) {
+	record, err := r.kafka()
+	if err != nil {
+		return 0, 0, err
+	}
+	record.Topic = topic
+	if err := c.ProduceOne(ctx, record, r.Partition, MaxRecordBytes); err != nil {
+		return 0, 0, err
+	}
+	return record.Partition, record.Offset, nil
+}

@@ -3,9 +3,6 @@ package admin
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
 	"math"
 	"time"
 	"unicode/utf8"
@@ -32,32 +29,11 @@ func (b Bytes) MarshalJSON() ([]byte, error) {
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (b *Bytes) UnmarshalJSON(text []byte) error {
-	var s *string
-	if json.Unmarshal(text, &s) == nil {
-		if *b = nil; s != nil {
-			*b = append(Bytes{}, *s...)
-		}
-		return nil
+func (b *Bytes) UnmarshalJSON(text []byte) (err error) {
+	if err = checkSyntax(text); err == nil {
+		*b, err = parseData(bytes.TrimSpace(text))
 	}
-	var x binary
-	if err := decodeStrictly(text, &x); err != nil || x.Base64 == nil {
-		return errors.New(`a key or value must be a string, null or {"base64": "..."} with valid base64`)
-	}
-	*b = append(Bytes{}, *x.Base64...)
-	return nil
-}
-
-func decodeStrictly[T any](text []byte, into *T) error {
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.DisallowUnknownFields()
-	if err := d.Decode(into); err != nil {
-		return err
-	}
-	if _, err := d.Token(); err != io.EOF {
-		return errors.New("unexpected text after the object")
-	}
-	return nil
+	return err
 }
 
 // Header is a header of a record. Keys may repeat.
@@ -76,38 +52,6 @@ type Record struct {
 	Key       Bytes    `json:"key"`
 	Value     Bytes    `json:"value"`
 	Headers   []Header `json:"headers"`
-}
-
-// ParseRecord reads the JSON form of a record. The value is required, so that a mistake cannot write a tombstone.
-func ParseRecord(text []byte) (Record, error) {
-	var x struct {
-		Record
-		Value json.RawMessage `json:"value"`
-		// These are in the lines of `verify-log --json`.
-		Transaction string `json:"transaction"`
-		Unconfirmed bool   `json:"above_high_watermark"`
-	}
-	if !utf8.Valid(text) { // package json would replace the bytes
-		return Record{}, fail(ErrInvalid, `invalid UTF-8; write binary data as {"base64": "..."}`)
-	}
-	err := decodeStrictly(text, &x)
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		err = fmt.Errorf("unexpected %s at byte %d", wrong.Value, wrong.Offset)
-	}
-	if err == nil && x.Value == nil {
-		err = errors.New(`"value" is missing; use null for a tombstone`)
-	}
-	if err == nil && x.Transaction != "" && x.Transaction != "committed" {
-		err = fmt.Errorf(`its transaction is %q; remove the line, or its "transaction" to write it anyway`,
-			x.Transaction)
-	}
-	if err == nil {
-		err = x.Record.Value.UnmarshalJSON(x.Value)
-	}
-	if err != nil {
-		return Record{}, fail(ErrInvalid, "invalid record: %v", err)
-	}
-	return x.Record, nil
 }
 
 // Contains reports whether text occurs in the key, the value or a header.

@@ -104,3 +104,35 @@ func (c *Client) Reset(ctx context.Context, plan *ResetPlan) error {
 	}
 	return nil
 }
+
+// ApplyReset commits exactly the new offsets of a plan that was shown earlier, and returns it with the present end
+// offsets. It fails with ErrConflict, and changes nothing, if the group has committed since or an offset is gone.
+func (c *Client) ApplyReset(ctx context.Context, group string, shown []OffsetChange) (*ResetPlan, error) {
+	topics, wanted := map[string][]int32{}, map[TopicPartition]OffsetChange{}
+	for _, x := range shown {
+		topics[x.Topic], wanted[x.TopicPartition] = append(topics[x.Topic], x.Partition), x
+	}
+	if len(shown) == 0 || len(wanted) != len(shown) {
+		return nil, fail(ErrInvalid, "the plan is empty or repeats a partition; pass its changes as they were shown")
+	}
+	plan, err := c.PlanReset(ctx, group, topics, Start())
+	if err != nil {
+		return nil, err
+	}
+	if err := plan.Check(); err != nil {
+		return nil, err
+	}
+	for i, now := range plan.Changes {
+		x, start := wanted[now.TopicPartition], now.New
+		switch {
+		case now.Current != x.Current && now.Current != x.New: // the latter is a retry
+			return nil, fail(ErrConflict, "nothing was changed: the offset of group %q in %s has moved from %d to %d "+
+				"since the plan was made; plan the reset again", group, x.TopicPartition, x.Current, now.Current)
+		case x.New < start || x.New > now.EndOffset:
+			return nil, fail(ErrConflict, "nothing was changed: offset %d is outside %s, which now has %d to %d; "+
+				"plan the reset again", x.New, x.TopicPartition, start, now.EndOffset)
+		}
+		plan.Changes[i].New = x.New
+	}
+	return plan, c.Reset(ctx, plan)
+}

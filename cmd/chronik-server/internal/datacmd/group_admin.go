@@ -179,7 +179,10 @@ func resetGroup(r *command.Run) error {
 		return err
 	}
 	what := fmt.Sprintf("reset %s of group %q", term.Plural(len(plan.Changes), "offset"), plan.Group)
-	applied, err := r.Apply(what, func(ctx context.Context) error { return r.Client.Reset(ctx, plan) })
+	applied, err := r.Apply(what, func(ctx context.Context) error {
+		_, err := r.Client.ApplyReset(ctx, plan.Group, plan.Changes)
+		return err
+	})
 	if err != nil {
 		return err
 	}
