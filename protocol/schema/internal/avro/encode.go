@@ -1,0 +1,278 @@
+package avro
+
+import (
+	"encoding/binary"
+	"math"
+	"math/big"
+	"strconv"
+	"time"
+
+	"chronik/protocol/schema/internal/jsontree"
+	"chronik/protocol/schema/internal/limit"
+	"chronik/protocol/schema/internal/verdict"
+)
+
+var jsonKinds = [...]jsontree.Kind{
+	kindNull: jsontree.Null, kindBoolean: jsontree.Bool,
+	kindInt: jsontree.Number, kindLong: jsontree.Number, kindFloat: jsontree.Number, kindDouble: jsontree.Number,
+	kindBytes: jsontree.String, kindString: jsontree.String, kindEnum: jsontree.String, kindFixed: jsontree.String,
+	kindArray: jsontree.Array, kindMap: jsontree.Object, kindRecord: jsontree.Object,
+}
+
+// timeUnits has the logical types that may be given as text.
+var timeUnits = map[string]time.Duration{"date": 24 * time.Hour,
+	"timestamp-millis": time.Millisecond, "timestamp-micros": time.Microsecond, "timestamp-nanos": time.Nanosecond}
+
+// Encode converts JSON to a payload. It accepts what Decode returns, and unions with or without their branch's name.
+func (s *Schema) Encode(_ []int, text []byte) ([]byte, error) {
+	v, err := jsontree.ParseExact(text)
+	if err != nil {
+		return nil, verdict.Errorf("%v", err)
+	}
+	e := encoder{out: []byte{}, Work: limit.Work{Steps: limit.Size + 16*len(text)}}
+	failure := e.value(s.root, v)
+	if e.Exhausted() {
+		return nil, verdict.Errorf("too complex to encode; name the branches of unions, and give values instead of defaults")
+	}
+	if failure != nil {
+		return nil, failure
+	}
+	if err := s.Validate(nil, e.out); err != nil { // the bounds on depth and values
+		return nil, err
+	}
+	return e.out, nil
+}
+
+type encoder struct {
+	limit.Work
+	out       []byte
+	inDefault bool // defaults have decimals as bytes, and never name a union's branch
+}
+
+func nonFinite(v *jsontree.Value) bool {
+	s := v.Str()
+	return s == "NaN" || s == "Infinity" || s == "-Infinity"
+}
+
+// accepts reports whether v has a JSON type that n, which is not a union, can take.
+func (e *encoder) accepts(n *node, v *jsontree.Value) bool {
+	switch {
+	case n.precision > 0 && !e.inDefault:
+		return v.Kind == jsontree.Number
+	case v.Kind == jsonKinds[n.kind]:
+		return true
+	case n.kind == kindInt || n.kind == kindLong:
+		return v.Kind == jsontree.String && timeUnits[n.logical] != 0
+	}
+	return (n.kind == kindFloat || n.kind == kindDouble) && nonFinite(v)
+}
+
+func (e *encoder) count(n int) { e.out = binary.AppendVarint(e.out, int64(n)) }
+
+func (e *encoder) string(s string) {
+	e.count(len(s))
+	e.out = append(e.out, s...)
+}
+
+func (e *encoder) value(n *node, v *jsontree.Value) *verdict.PayloadError {
+	if !e.Enter(2 + len(v.Name) + len(v.Text) + len(v.Items) + len(n.branches)/4 + n.precision/8) {
+		return verdict.Errorf("too complex")
+	}
+	defer e.Leave()
+	if n.kind == kindUnion {
+		return e.union(n, v)
+	}
+	if !e.accepts(n, v) {
+		if n.precision > 0 {
+			return verdict.Errorf("expected a number for %s, got %s", logicalType(n), v.Kind)
+		}
+		return verdict.Errorf("expected %s, got %s", n, v.Kind)
+	}
+	switch n.kind {
+	case kindBoolean:
+		b := byte(0)
+		if v.Text == "true" {
+			b = 1
+		}
+		e.out = append(e.out, b)
+	case kindInt, kindLong:
+		return e.integer(n, v)
+	case kindFloat, kindDouble:
+		return e.float(n, v)
+	case kindString:
+		e.string(v.Text)
+	case kindBytes, kindFixed:
+		return e.bytes(n, v)
+	case kindEnum:
+		i, ok := n.index[v.Text]
+		if !ok {
+			return verdict.Errorf("%.60q is not a symbol of %s", v.Text, n)
+		}
+		e.count(i)
+	case kindRecord:
+		return e.record(n, v)
+	case kindArray, kindMap:
+		return e.items(n, v)
+	}
+	return nil
+}
+
+func (e *encoder) items(n *node, v *jsontree.Value) *verdict.PayloadError {
+	if len(v.Items) > 0 {
+		e.count(len(v.Items))
+	}
+	for i, item := range v.Items {
+		if n.kind == kindMap {
+			e.string(item.Name)
+		}
+		if err := e.value(n.elem, item); err != nil {
+			if n.kind == kindMap {
+				return err.In(item.Name)
+			}
+			return err.At(i)
+		}
+	}
+	e.count(0)
+	return nil
+}
+
+func (e *encoder) integer(n *node, v *jsontree.Value) *verdict.PayloadError {
+	var x *big.Int
+	if v.Kind == jsontree.Number {
+		x = jsontree.ParseDecimal(v.Text).Int(19)
+	} else {
+		layout, example := time.RFC3339, "2030-01-31T12:00:00Z"
+		if n.logical == "date" {
+			layout, example = time.DateOnly, "2030-01-31"
+		}
+		t, err := time.Parse(layout, v.Text)
+		if err != nil {
+			return verdict.Errorf("invalid %s %.60q; use a number, or text like %s", n.logical, v.Text, example)
+		}
+		x = big.NewInt(t.Unix())
+		x.Mul(x, big.NewInt(1e9)).Add(x, big.NewInt(int64(t.Nanosecond())))
+		_, rest := x.QuoRem(x, big.NewInt(int64(timeUnits[n.logical])), new(big.Int))
+		if rest.Sign() != 0 {
+			return verdict.Errorf("%.60q is more precise than %s", v.Text, n.logical)
+		}
+	}
+	if x == nil || !x.IsInt64() || n.kind == kindInt && x.Int64() != int64(int32(x.Int64())) {
+		return verdict.Errorf("%.60s is not an integer in the range of %s", v.Text, n)
+	}
+	e.out = binary.AppendVarint(e.out, x.Int64())
+	return nil
+}
+
+func (e *encoder) float(n *node, v *jsontree.Value) *verdict.PayloadError {
+	var f float64
+	var err error
+	if n.kind == kindFloat {
+		f, err = strconv.ParseFloat(v.Text, 32)
+		e.out = binary.LittleEndian.AppendUint32(e.out, math.Float32bits(float32(f)))
+	} else {
+		f, err = strconv.ParseFloat(v.Text, 64)
+		e.out = binary.LittleEndian.AppendUint64(e.out, math.Float64bits(f))
+	}
+	if err != nil {
+		return verdict.Errorf("%.60s is out of the range of %s", v.Text, n)
+	}
+	return nil
+}
+
+func (e *encoder) bytes(n *node, v *jsontree.Value) *verdict.PayloadError {
+	var b []byte
+	if v.Kind == jsontree.Number {
+		d := jsontree.ParseDecimal(v.Text)
+		d.Exp += n.scale
+		x := d.Int(n.precision)
+		if x == nil {
+			return verdict.Errorf("%.60s does not fit %s", v.Text, logicalType(n))
+		}
+		b = twosComplement(x, n.size)
+	}
+	for _, r := range v.Str() {
+		if r > 0xff {
+			return verdict.Errorf(`%q is not a byte; write bytes as the characters \u0000 to \u00ff`, r)
+		}
+		b = append(b, byte(r))
+	}
+	if n.kind == kindBytes {
+		e.count(len(b))
+	} else if len(b) != n.size {
+		return verdict.Errorf("%s has size %d, got %d", n, n.size, len(b))
+	}
+	e.Spend(n.size)
+	e.out = append(e.out, b...)
+	return nil
+}
+
+// twosComplement returns x in at least size bytes. It changes x.
+func twosComplement(x *big.Int, size int) []byte {
+	negative := x.Sign() < 0
+	if negative {
+		x.Not(x)
+	}
+	b := x.FillBytes(make([]byte, max(size, x.BitLen()/8+1)))
+	if negative {
+		for i := range b {
+			b[i] = ^b[i]
+		}
+	}
+	return b
+}
+
+func (e *encoder) record(n *node, v *jsontree.Value) *verdict.PayloadError {
+	outer := e.inDefault
+	for _, m := range v.Items {
+		if _, ok := n.index[m.Name]; !ok && !outer {
+			return verdict.Errorf("%s has no such field", n).In(m.Name)
+		}
+	}
+	for _, f := range n.fields {
+		m := v.Get(f.name)
+		if m == nil && f.def == nil {
+			return verdict.Errorf("missing, and has no default").In(f.name)
+		}
+		if m == nil {
+			m, e.inDefault = f.def, true
+		}
+		err := e.value(f.typ, m)
+		e.inDefault = outer
+		if err != nil {
+			return err.In(f.name)
+		}
+	}
+	return nil
+}
+
+// union tries the form that Decode writes first, since {"name": ...} could be a branch's name or a field.
+func (e *encoder) union(n *node, v *jsontree.Value) (err *verdict.PayloadError) {
+	start := len(e.out)
+	fits := func(branch int, v *jsontree.Value) bool {
+		e.out = e.out[:start]
+		e.count(branch)
+		err = e.value(n.branches[branch], v)
+		return err == nil || e.Exhausted()
+	}
+	named, wrapped := 0, false
+	if v.Kind == jsontree.Object && len(v.Items) == 1 && !e.inDefault {
+		named, wrapped = n.index[v.Items[0].Name]
+	}
+	if wrapped && !n.optional() {
+		fits(named, v.Items[0])
+		return err
+	}
+	_, hasDouble := n.index["double"]
+	for i, b := range n.branches {
+		lossy := b.kind == kindFloat && hasDouble && !e.inDefault
+		if !lossy && e.accepts(b, v) && fits(i, v) {
+			return err
+		}
+	}
+	if wrapped {
+		fits(named, v.Items[0])
+	} else if err == nil {
+		err = verdict.Errorf("expected one of %s, got %s", n, v.Kind)
+	}
+	return err
+}
