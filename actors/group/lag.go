@@ -23,8 +23,8 @@ const maxProbed = 512
 
 // lagMonitor measures the consumer lag of all groups that this node coordinates. Groups report their offsets as
 // these change, so a measurement wakes no group, and it asks each partition once, however many groups read it.
-// It asks the replicas on this node, which are at most a heartbeat behind the leader, or else the leader's node.
-// Partitions without a leader are left out.
+// It asks in-sync replicas on this node, which are at most a heartbeat behind the leader, or else the leader's node.
+// The lag in a partition without a leader is unknown.
 type lagMonitor struct {
 	node *actors.Node
 	// groups is keyed by the group's actor: for a moment, an old and a new actor of one group may both exist.
@@ -58,6 +58,7 @@ type lagPartition struct {
 	groups     int
 	log        wal.GroupID
 	known      bool // start and end are valid
+	deleted    bool
 	start, end kafka.Offset
 	history    lagHistory
 }
@@ -153,6 +154,12 @@ func (l *lagMonitor) release(p *lagPartition) {
 // measure begins a measurement. If the last one still waits for replies, it ends with what is known.
 func (l *lagMonitor) measure(ctx actor.Context) {
 	if len(l.asked) > 0 {
+		for _, p := range l.asked {
+			p.known = false
+		}
+		for _, p := range l.unasked {
+			p.known = false
+		}
 		clear(l.asked)
 		l.publish()
 	}
@@ -163,9 +170,9 @@ func (l *lagMonitor) measure(ctx actor.Context) {
 			if p.log != x.Group { // the topic is new, or was created again
 				p.log, p.history = x.Group, nil
 			}
-			l.unasked = append(l.unasked, p)
+			l.unasked, p.deleted = append(l.unasked, p), false
 		} else {
-			p.known = false
+			p.known, p.deleted = false, true
 		}
 	}
 	slices.SortFunc(l.unasked, func(a, b *lagPartition) int { return cmp.Compare(a.log, b.log) })
@@ -179,7 +186,7 @@ func (l *lagMonitor) askMore(ctx actor.Context) {
 		l.unasked = l.unasked[1:]
 		l.token++
 		to := message.ReplyTo{PID: ctx.Self(), Token: l.token}
-		if replica := l.node.View.Replica(p.log); replica != nil {
+		if replica := l.node.View.Replica(p.log); replica != nil && l.inSync(p.log) {
 			ctx.Send(replica, &message.DescribeReplica{ReplyTo: to})
 		} else if link := l.leaderLink(p.log); link != nil {
 			ctx.Send(link, &message.DescribeAway{ReplyTo: to, Group: p.log})
@@ -195,10 +202,18 @@ func (l *lagMonitor) askMore(ctx actor.Context) {
 	}
 }
 
+// inSync reports whether this node's replica knows a partition's high watermark.
+func (l *lagMonitor) inSync(g wal.GroupID) bool {
+	view := l.node.View
+	led := view.Leader(g)
+	return led.Leader == view.NodeID ||
+		led.Leader != kafka.NoNode && view.Online(led.Leader) && slices.Contains(led.InSync, view.NodeID)
+}
+
 // leaderLink returns the link to the node that leads a partition, or nil.
 func (l *lagMonitor) leaderLink(g wal.GroupID) *actor.PID {
 	n := l.node.View.Image().Nodes[l.node.View.Leader(g).Leader]
-	if n == nil {
+	if n == nil || !l.node.View.Online(n.ID) {
 		return nil
 	}
 	return l.node.Link(n.Replica)

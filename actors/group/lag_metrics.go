@@ -9,6 +9,7 @@ import (
 
 	"chronik/actors/metric"
 	"chronik/protocol/kafka"
+	"chronik/protocol/lag"
 )
 
 // lagReport is the immutable result of a measurement.
@@ -21,15 +22,15 @@ type lagReport struct {
 type groupLag struct {
 	group   *lagGroup // only id and gone may be read
 	members int
-	known   bool // whether any partition has answered
+	known   bool // whether records is
 	records int64
 	topics  []topicLag
 }
 
 type topicLag struct {
-	topic   string
-	records int64
-	age     time.Duration // of the oldest unconsumed record
+	topic string
+	total lag.Total
+	age   time.Duration // of the oldest unconsumed record
 
 	// kafka_exporter's figures, which include records that retention has deleted.
 	offsetSum, lagSum int64
@@ -46,17 +47,24 @@ func (p *lagPartition) position(committed int64) kafka.Offset {
 	return max(kafka.Offset(committed), p.start)
 }
 
+// addTo counts a group's lag in the partition.
+func (p *lagPartition) addTo(total *lag.Total, committed int64) {
+	if p.known {
+		total.Add(committed, lag.Of(committed, int64(p.start), int64(p.end)))
+	} else if !p.deleted {
+		total.Add(committed, lag.Unknown)
+	}
+}
+
 // publish ends a measurement. If there are too many series, the groups with the largest lag keep theirs.
 func (l *lagMonitor) publish() {
 	groups := make([]groupLag, 0, len(l.groups))
 	for _, g := range l.groups {
-		m := groupLag{group: g, members: g.members}
+		var total lag.Total
 		for p, offset := range g.offsets {
-			if p.known {
-				m.records, m.known = m.records+int64(max(p.end-p.position(offset), 0)), true
-			}
+			p.addTo(&total, offset)
 		}
-		groups = append(groups, m)
+		groups = append(groups, groupLag{group: g, members: g.members, known: total.Records() >= 0, records: total.Records()})
 	}
 	l.remember(groups)
 	slices.SortFunc(groups, func(a, b groupLag) int { return cmp.Compare(a.group.id, b.group.id) })
@@ -93,7 +101,7 @@ func (g *lagGroup) byTopic(now time.Duration, withPartitions bool) []topicLag {
 	var topics []topicLag
 	index := map[string]int{}
 	for p, offset := range g.offsets {
-		if !p.known {
+		if p.deleted {
 			continue
 		}
 		i, ok := index[p.topic]
@@ -102,8 +110,11 @@ func (g *lagGroup) byTopic(now time.Duration, withPartitions bool) []topicLag {
 			topics = append(topics, topicLag{topic: p.topic})
 		}
 		t := &topics[i]
-		if next := p.position(offset); next < p.end {
-			t.records += int64(p.end - next)
+		p.addTo(&t.total, offset)
+		if !p.known {
+			continue
+		}
+		if next := p.position(offset); offset >= 0 && next < p.end {
 			t.age = max(t.age, p.history.age(next, now))
 		}
 		if withPartitions {
@@ -134,7 +145,10 @@ func (l *lagMonitor) writeMetrics(w io.Writer) {
 			metric.Sample(w, g.records, "chronik_group_lag_records", "group", id)
 		}
 		for _, t := range g.topics {
-			metric.Sample(w, t.records, "chronik_group_topic_lag_records", "group", id, "topic", t.topic)
+			if t.total.Records() == lag.Unknown {
+				continue
+			}
+			metric.Sample(w, t.total.Records(), "chronik_group_topic_lag_records", "group", id, "topic", t.topic)
 			metric.Sample(w, int64(t.age.Round(time.Second)/time.Second), "chronik_group_topic_lag_seconds",
 				"group", id, "topic", t.topic)
 		}
@@ -151,8 +165,10 @@ func (g *groupLag) writeExporterMetrics(w io.Writer) {
 	metric.Sample(w, g.members, "kafka_consumergroup_members", "consumergroup", g.group.id)
 	for _, t := range g.topics {
 		labels := []string{"consumergroup", g.group.id, "topic", t.topic, "partition", ""}
-		metric.Sample(w, t.offsetSum, "kafka_consumergroup_current_offset_sum", labels[:4]...)
-		metric.Sample(w, t.lagSum, "kafka_consumergroup_lag_sum", labels[:4]...)
+		if t.total.Records() != lag.Unknown {
+			metric.Sample(w, t.offsetSum, "kafka_consumergroup_current_offset_sum", labels[:4]...)
+			metric.Sample(w, t.lagSum, "kafka_consumergroup_lag_sum", labels[:4]...)
+		}
 		for _, p := range t.partitions {
 			labels[5] = strconv.Itoa(int(p.partition))
 			metric.Sample(w, p.offset, "kafka_consumergroup_current_offset", labels...)

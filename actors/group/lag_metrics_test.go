@@ -95,3 +95,18 @@ func (l lagTest) enableExporter() {
 	c.ExporterMetrics = true
 	l.Node.Config = func() *config.Broker { return &c }
 }
+
+func TestNoTotalsWhileAPartitionIsOffline(t *testing.T) {
+	l := newLagTest(t, 2)
+	l.enableExporter()
+	l.commit("a", "g", 3, 3) // the third partition does not exist
+	l.measure()
+	l.expect(14)
+	l.Node.View.Image().Topics["t"].Partitions[1].Group = 6
+	l.Node.View.SetReplica(6, l.Node.View.Replica(5))
+	l.measure()
+	l.expectLines(`kafka_consumergroup_lag{consumergroup="g",topic="t",partition="0"} 7`)
+	if text := l.metrics(); strings.Contains(text, "_lag_") {
+		t.Errorf("a partial sum is served:\n%s", text)
+	}
+}

@@ -28,6 +28,7 @@ func newLagTest(t *testing.T, partitions int) lagTest {
 	}
 	im.Topics = map[string]*cluster.Topic{"t": topic}
 	s.Node.View.Publish(&im)
+	s.Node.View.ReplaceLeader(5, &cluster.Leadership{Leader: s.Node.View.NodeID})
 	return lagTest{s, t, newLagMonitor(s.Node)}
 }
 
@@ -136,9 +137,11 @@ func TestLagWhileAGroupIsReloaded(t *testing.T) {
 func TestLagDoesNotWaitForASilentReplica(t *testing.T) {
 	l := newLagTest(t, 2)
 	l.commit("a", "g", 2, 3)
+	l.measure()
+	l.expect(14)
 	l.Hand(l.monitor, &measureLag{})
 	token := stage.Sent[message.DescribeReplica](l.Stage).Token
 	l.Hand(l.monitor, &message.DescribeReplicaReply{Answered: message.Answered{Token: token}, HighWatermark: 10})
 	l.Hand(l.monitor, &measureLag{})
-	l.expect(7)
+	l.expect(-1)
 }

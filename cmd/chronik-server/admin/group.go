@@ -38,7 +38,7 @@ type GroupDescription struct {
 	Group
 	Members []Member       `json:"members"`
 	Offsets []PartitionLag `json:"offsets"`
-	// Lag is the sum, and LagSeconds the maximum, over the partitions for which it is known.
+	// Lag is the sum, and LagSeconds the maximum, over the partitions with an offset; -1 if any is unknown.
 	Lag        int64   `json:"lag"`
 	LagSeconds float64 `json:"lag_seconds"`
 }

@@ -3,12 +3,15 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"maps"
-	"sync"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/protocol/lag"
 )
 
 // PartitionLag is a group's progress in one partition.
@@ -23,9 +26,9 @@ type PartitionLag struct {
 	LagSeconds float64 `json:"lag_seconds"`
 	// Members are the ids of the members that the partition is assigned to.
 	Members []string `json:"members"`
-}
 
-func lag(offset, start, end int64) int64 { return max(end-max(offset, start), 0) }
+	deleted bool // the topic no longer exists
+}
 
 // LagSeconds returns PartitionLag.LagSeconds for the timestamp of the first unconsumed record.
 func LagSeconds(first, now time.Time) float64 {
@@ -76,18 +79,12 @@ func (c *Client) measureLag(ctx context.Context, d *GroupDescription, readRecord
 			owners[p] = append(owners[p], m.ID)
 		}
 	}
-	if d.Offsets = []PartitionLag{}; len(set) == 0 {
-		return nil
-	}
-	m, _ := c.Metadata(ctx, set.Topics()...) // without it, the lag is unknown
-	parts := partitionsOf(set)
-	bounds := c.bounds(ctx, m.Topics, parts)
+	d.Offsets = []PartitionLag{}
+	parts, logs := partitionsOf(set), c.logRanges(ctx, set)
 	for _, p := range parts {
-		x := PartitionLag{p, -1, bounds[p].end, -1, -1, list(owners[p])}
+		x := PartitionLag{p, -1, logs.bounds[p].end, lag.Unknown, lag.Unknown, list(owners[p]), logs.deleted(p)}
 		if o, ok := offsets[p]; ok && o.offset >= 0 {
-			if x.Offset, x.Lag = o.offset, o.lag; o.lag < 0 && x.EndOffset >= 0 {
-				x.Lag = lag(o.offset, bounds[p].start, x.EndOffset)
-			}
+			x.Offset, x.Lag = o.offset, o.lagIn(logs.bounds[p])
 		}
 		d.Offsets = append(d.Offsets, x)
 	}
@@ -101,84 +98,55 @@ func (c *Client) measureLag(ctx context.Context, d *GroupDescription, readRecord
 		if x.Lag <= 0 || x.EndOffset < 0 || !readRecords {
 			return
 		}
-		from := max(x.Offset, bounds[x.TopicPartition].start)
-		switch first, err := c.peek(ctx, m.Topics[x.Topic], x.Partition, from, x.EndOffset, readUncommitted); {
+		from := max(x.Offset, logs.bounds[x.TopicPartition].start)
+		switch first, err := c.peek(ctx, logs.topics[x.Topic], x.Partition, from, x.EndOffset, readUncommitted); {
 		case err == nil && first == nil:
 			x.LagSeconds = 0
 		case err == nil:
 			x.LagSeconds = LagSeconds(first.Timestamp, time.Now())
 		}
 	})
-	for _, x := range d.Offsets {
-		d.Lag, d.LagSeconds = d.Lag+max(x.Lag, 0), max(d.LagSeconds, x.LagSeconds)
-	}
+	d.SumLag()
 	return nil
 }
 
-// Lags returns the total lag of those groups for which it is known, with or without an error. It takes a few requests
-// for all of them, where describing each group would take several for each.
-func (c *Client) Lags(ctx context.Context, groups []Group) (map[string]int64, error) {
-	var shares, others []string
-	for _, g := range groups {
-		if g.Type == "share" {
-			shares = append(shares, g.Name)
-		} else {
-			others = append(others, g.Name)
+// SumLag sets the group's lag from that of its partitions.
+func (d *GroupDescription) SumLag() {
+	var total lag.Total
+	var ages []float64
+	for _, x := range d.Offsets {
+		if x.Offset >= 0 && !x.deleted {
+			total.Add(x.Offset, x.Lag)
+			ages = append(ages, x.LagSeconds)
 		}
 	}
-	lags, shareLags := map[string]int64{}, map[string]int64{}
-	var err, shareErr error
-	var all sync.WaitGroup
-	if len(others) > 0 {
-		all.Go(func() { err = c.addLags(ctx, others, lags) })
+	d.Lag, d.LagSeconds = total.Records(), lag.Unknown
+	if len(ages) > 0 && slices.Min(ages) >= 0 {
+		d.LagSeconds = slices.Max(ages)
 	}
-	if len(shares) > 0 {
-		all.Go(func() { shareErr = c.addShareLags(ctx, shares, shareLags) })
-	}
-	all.Wait()
-	maps.Copy(lags, shareLags)
-	return lags, cmp.Or(err, shareErr)
 }
 
-func (c *Client) addLags(ctx context.Context, names []string, lags map[string]int64) error {
-	committed := c.adm.FetchManyOffsets(ctx, names...)
-	topics := committed.CommittedPartitions().Topics()
-	if len(topics) == 0 {
-		return committed.Error()
+func (o committed) lagIn(log span) int64 {
+	if o.lag >= 0 {
+		return o.lag
 	}
-	starts, startErr := c.adm.ListStartOffsets(ctx, topics...)
-	ends, endErr := c.adm.ListEndOffsets(ctx, topics...)
-	for name, offsets := range committed {
-		sum, known := int64(0), offsets.Err == nil && len(offsets.Fetched) > 0
-		offsets.Fetched.Each(func(o kadm.OffsetResponse) {
-			start, hasStart := starts.Lookup(o.Topic, o.Partition)
-			end, hasEnd := ends.Lookup(o.Topic, o.Partition)
-			known = known && hasStart && hasEnd && cmp.Or(o.Err, start.Err, end.Err) == nil
-			if o.At >= 0 {
-				sum += lag(o.At, start.Offset, end.Offset)
-			}
-		})
-		if known {
-			lags[name] = sum
-		}
-	}
-	return cmp.Or(committed.Error(), startErr, endErr)
+	return lag.Of(o.offset, log.start, log.end)
 }
 
-// addShareLags is addLags for share groups, whose lag the brokers know.
-func (c *Client) addShareLags(ctx context.Context, names []string, lags map[string]int64) error {
-	groups, err := c.adm.DescribeShareGroupOffsets(ctx, names...)
-	for _, name := range names {
-		g := groups[name]
-		if failed := cmp.Or(g.Err, g.Offsets.Error()); failed != nil {
-			err = cmp.Or(err, failed)
-			continue
-		}
-		g.Offsets.Each(func(o kadm.ShareOffset) {
-			if o.Lag >= 0 {
-				lags[name] += o.Lag
-			}
-		})
+// logRanges is where some partitions start and end.
+type logRanges struct {
+	topics kadm.TopicDetails
+	bounds map[TopicPartition]span
+}
+
+func (c *Client) logRanges(ctx context.Context, set kadm.TopicsSet) logRanges {
+	if len(set) == 0 {
+		return logRanges{}
 	}
-	return err
+	m, _ := c.Metadata(ctx, set.Topics()...) // without it, the lag is unknown
+	return logRanges{m.Topics, c.bounds(ctx, m.Topics, partitionsOf(set))}
+}
+
+func (l logRanges) deleted(p TopicPartition) bool {
+	return errors.Is(l.topics[p.Topic].Err, kerr.UnknownTopicOrPartition)
 }

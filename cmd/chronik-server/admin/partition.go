@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -51,12 +52,20 @@ func (c *Client) FetchAt(ctx context.Context, leader int32, f Fetch) (out []kmsg
 		p.Partition, p.FetchOffset, p.PartitionMaxBytes = index, f.Offsets[index], f.PartitionBytes
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
 	}
-	resp, err := req.RequestWith(ctx, c.kafka.Broker(int(leader)))
-	if err != nil {
-		return nil, err
+	for {
+		resp, err := req.RequestWith(ctx, c.kafka.Broker(int(leader)))
+		if err != nil {
+			return nil, err
+		}
+		out = nil
+		for _, t := range resp.Topics {
+			out = append(out, t.Partitions...)
+		}
+		// A response that a quota has emptied says nothing about the log. The client waits before it asks again.
+		if resp.ThrottleMillis == 0 || resp.ErrorCode != 0 || slices.ContainsFunc(out, hasBatches) {
+			return out, kerr.ErrorForCode(resp.ErrorCode)
+		}
 	}
-	for _, t := range resp.Topics {
-		out = append(out, t.Partitions...)
-	}
-	return out, kerr.ErrorForCode(resp.ErrorCode)
 }
+
+func hasBatches(p kmsg.FetchResponseTopicPartition) bool { return len(p.RecordBatches) > 0 }

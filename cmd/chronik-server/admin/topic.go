@@ -50,9 +50,10 @@ func InSync(p kadm.PartitionDetail) []int32 {
 	return slices.DeleteFunc(list(p.ISR), func(id int32) bool { return slices.Contains(p.OfflineReplicas, id) })
 }
 
-// Summarize sums up a topic's metadata. Without sizes, its size is unknown.
+// Summarize sums up a topic's metadata. Its size is unknown unless sizes has every partition.
 func Summarize(t kadm.TopicDetail, sizes map[TopicPartition]int64) Topic {
 	out := Topic{Name: t.Topic, Internal: t.IsInternal, PartitionCount: len(t.Partitions), SizeBytes: -1}
+	total, sized := int64(0), 0
 	for _, p := range t.Partitions {
 		out.ReplicationFactor = max(out.ReplicationFactor, len(p.Replicas))
 		if p.Leader < 0 {
@@ -62,8 +63,11 @@ func Summarize(t kadm.TopicDetail, sizes map[TopicPartition]int64) Topic {
 			out.UnderReplicated++
 		}
 		if size, ok := sizes[TopicPartition{t.Topic, p.Partition}]; ok {
-			out.SizeBytes = max(out.SizeBytes, 0) + size
+			total, sized = total+size, sized+1
 		}
+	}
+	if sized > 0 && sized == len(t.Partitions) {
+		out.SizeBytes = total
 	}
 	return out
 }

@@ -78,6 +78,17 @@ func listGroups(r *command.Run) error {
 	}))
 }
 
+func lagText(g *admin.GroupDescription) string {
+	switch {
+	case g.Lag < 0:
+		return "unknown"
+	case slices.ContainsFunc(g.Offsets, func(x admin.PartitionLag) bool { return x.Offset < 0 }):
+		return fmt.Sprintf("%s, %s (in the partitions with an offset)", term.Plural(int(g.Lag), "record"),
+			ageText(g.LagSeconds))
+	}
+	return term.Plural(int(g.Lag), "record") + ", " + ageText(g.LagSeconds)
+}
+
 func ageText(seconds float64) string {
 	if seconds < 0 {
 		return "-"
@@ -109,11 +120,7 @@ func describeGroup(r *command.Run) error {
 		s.Line("group %s (%s): %s, %s, coordinator %d", g.Name, g.Type, g.State, term.Plural(len(g.Members), "member"),
 			g.Coordinator)
 		if len(g.Offsets) > 0 {
-			note := ""
-			if slices.ContainsFunc(g.Offsets, func(x admin.PartitionLag) bool { return x.Lag < 0 }) {
-				note = " (unknown for some partitions)"
-			}
-			s.Line("lag: %s, %s%s", term.Plural(int(g.Lag), "record"), ageText(g.LagSeconds), note)
+			s.Line("lag: %s", lagText(g))
 			s.Line("")
 			s.Row("TOPIC", "PARTITION", "OFFSET", "END", "LAG", "LAG TIME", "MEMBER")
 		}

@@ -1,0 +1,131 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"chronik/protocol/lag"
+)
+
+// groupOffsets has the offsets of groups, by name.
+type groupOffsets map[string]map[TopicPartition]committed
+
+// committedByGroup returns the groups whose offsets it could read, and the first error.
+func (c *Client) committedByGroup(ctx context.Context, groups []Group) (groupOffsets, error) {
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	var shares, others []string
+	for _, g := range groups {
+		if g.Type == "share" {
+			shares = append(shares, g.Name)
+		} else {
+			others = append(others, g.Name)
+		}
+	}
+	out := groupOffsets{}
+	var first error
+	if len(others) > 0 {
+		for name, g := range c.adm.FetchManyOffsets(ctx, others...) {
+			if err := cmp.Or(g.Err, g.Fetched.Error()); err != nil {
+				first = cmp.Or(first, err)
+				continue
+			}
+			out[name] = map[TopicPartition]committed{}
+			g.Fetched.Each(func(o kadm.OffsetResponse) {
+				out[name][TopicPartition{o.Topic, o.Partition}] = committed{o.At, lag.Unknown}
+			})
+		}
+	}
+	if len(shares) > 0 {
+		described, err := c.adm.DescribeShareGroupOffsets(ctx, shares...)
+		first = cmp.Or(first, err)
+		for name, g := range described {
+			if err := cmp.Or(g.Err, g.Offsets.Error()); err != nil {
+				first = cmp.Or(first, err)
+				continue
+			}
+			out[name] = map[TopicPartition]committed{}
+			g.Offsets.Each(func(o kadm.ShareOffset) {
+				out[name][TopicPartition{o.Topic, o.Partition}] = committed{o.StartOffset, o.Lag}
+			})
+		}
+	}
+	return out, first
+}
+
+// totals returns each group's lag. The error names a partition that makes one unknown.
+func (c *Client) totals(ctx context.Context, groups []Group, offsets groupOffsets) (lags map[string]int64, err error) {
+	var set kadm.TopicsSet
+	for _, own := range offsets {
+		for p := range own {
+			set.Add(p.Topic, p.Partition)
+		}
+	}
+	logs := c.logRanges(ctx, set)
+	lags = map[string]int64{}
+	for _, g := range groups {
+		var total lag.Total
+		for p, o := range offsets[g.Name] {
+			if logs.deleted(p) {
+				continue
+			}
+			total.Add(o.offset, o.lagIn(logs.bounds[p]))
+			if err == nil && logs.bounds[p].end < 0 {
+				err = fmt.Errorf("partition %s is unavailable", p)
+			}
+		}
+		lags[g.Name] = total.Records()
+	}
+	return lags, err
+}
+
+// Lags returns the total lag of each group, or -1, with or without an error. It takes a few requests for all of them,
+// where describing each group would take several for each.
+func (c *Client) Lags(ctx context.Context, groups []Group) (map[string]int64, error) {
+	offsets, err := c.committedByGroup(ctx, groups)
+	lags, unavailable := c.totals(ctx, groups, offsets)
+	return lags, cmp.Or(err, unavailable)
+}
+
+// TopicConsumer is a group's use of one topic. What is unknown is -1.
+type TopicConsumer struct {
+	Group
+	// MemberCount counts the members to which partitions of the topic are assigned.
+	MemberCount int   `json:"member_count"`
+	Lag         int64 `json:"lag"`
+}
+
+// TopicConsumers returns those of the groups that have offsets or assignments in a topic. With an error, it returns
+// those that it found.
+func (c *Client) TopicConsumers(ctx context.Context, topic string, groups []Group) ([]TopicConsumer, error) {
+	offsets, err := c.committedByGroup(ctx, groups)
+	for _, own := range offsets {
+		maps.DeleteFunc(own, func(p TopicPartition, _ committed) bool { return p.Topic != topic })
+	}
+	lags, unavailable := c.totals(ctx, groups, offsets)
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	all, errs := make([]TopicConsumer, len(groups)), make([]error, len(groups))
+	parallel(len(groups), concurrency, func(i int) {
+		all[i] = TopicConsumer{Group: groups[i], Lag: lags[groups[i].Name]}
+		if groups[i].State == "Empty" {
+			return
+		}
+		members, err := c.members(ctx, groups[i])
+		if err != nil {
+			all[i].MemberCount, errs[i] = -1, err
+		}
+		for _, m := range members {
+			if slices.ContainsFunc(m.Assignment, func(p TopicPartition) bool { return p.Topic == topic }) {
+				all[i].MemberCount++
+			}
+		}
+	})
+	all = slices.DeleteFunc(all, func(g TopicConsumer) bool { return g.MemberCount <= 0 && len(offsets[g.Name]) == 0 })
+	return all, cmp.Or(err, unavailable, cmp.Or(errs...))
+}
