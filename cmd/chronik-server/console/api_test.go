@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"math"
 	"net/url"
@@ -197,6 +198,15 @@ func TestGroups(t *testing.T) {
 	r.expect(400, "POST /group/reset"+id, `{"to":"","apply":true}`)
 	r.expect(200, "POST /group/reset"+id, `{"to":"start","apply":true}`)
 	equal(t, "lag after a reset", fetch[groupView](r, "GET /group"+id, "").Lag, 3)
+	shown, err := json.Marshal(resetRequest{Apply: true,
+		Changes: fetch[admin.ResetPlan](r, "POST /group/reset"+id, `{"to":"end"}`).Changes})
+	check(t, err)
+	r.expect(200, "POST /topics/t/records", `{"value":"after the plan"}`)
+	for _, bad := range []string{`{"key":"k"}`, "{\"value\":\"a\"}\n{\"value\":\"b\"}", "{\"value\":{\"text\":\"\xe9\"}}"} {
+		r.expect(400, "POST /topics/t/records", bad)
+	}
+	r.expect(200, "POST /group/reset"+id, string(shown))
+	equal(t, "lag after the plan that was shown", fetch[groupView](r, "GET /group"+id, "").Lag, 1)
 	r.expect(400, "DELETE /topics/__consumer_offsets", "")
 	r.expect(200, "DELETE /group"+id, "")
 	r.expect(404, "GET /group"+id, "")

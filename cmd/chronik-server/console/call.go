@@ -2,8 +2,9 @@ package console
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"mime"
 	"net/http"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"chronik/actors/budget"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/config"
 )
@@ -141,17 +143,19 @@ func number(name, text string, bits int) (int64, error) {
 	return n, nil
 }
 
-func (c *call) decode(into any) error {
+func (c *call) body() ([]byte, error) {
 	// A form of another site cannot send this type.
 	if t, _, _ := mime.ParseMediaType(c.r.Header.Get("Content-Type")); t != "application/json" {
-		return refuse(http.StatusUnsupportedMediaType, "send the body with Content-Type: application/json")
+		return nil, refuse(http.StatusUnsupportedMediaType, "send the body with Content-Type: application/json")
 	}
-	d := json.NewDecoder(c.r.Body)
-	d.DisallowUnknownFields()
-	if err := d.Decode(into); err != nil {
-		return invalid("invalid body: %v", err)
+	data, err := io.ReadAll(c.r.Body)
+	if large, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return nil, invalid("the body exceeds this endpoint's limit of %s; use a chronik-server command or a Kafka client",
+			budget.Size(large.Limit))
+	} else if err != nil {
+		return nil, invalid("invalid body: %v", err)
 	}
-	return nil
+	return data, nil
 }
 
 // paging says which part of a list a response has. Pages count from 0.

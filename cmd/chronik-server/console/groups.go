@@ -41,17 +41,13 @@ func (c *call) listGroups() (out list[groupRow], err error) {
 }
 
 func (c *call) addLag(rows []groupRow) error {
-	ctx, cancel := c.brief()
-	defer cancel()
 	var groups []admin.Group
 	for _, row := range rows {
 		groups = append(groups, row.Group)
 	}
-	lags, err := c.admin.Lags(ctx, groups)
+	lags, err := c.admin.Lags(c.ctx, groups)
 	for i := range rows {
-		if lag, known := lags[rows[i].Name]; known {
-			rows[i].Lag = lag
-		}
+		rows[i].Lag = lags[rows[i].Name]
 	}
 	return err
 }
@@ -71,6 +67,7 @@ func (c *call) describeGroup() (out groupView, err error) {
 		return out, err
 	}
 	c.addLagSeconds(d)
+	d.SumLag()
 	out.GroupDescription, out.MemberCount = *d, len(d.Members)
 	if _, out.paging, err = pageOf(c, make([]struct{}, max(len(d.Members), len(d.Offsets))), nil); err != nil {
 		return out, err
@@ -100,12 +97,28 @@ func (c *call) deleteGroup() (done, error) { return done{}, c.admin.DeleteGroup(
 
 type resetRequest struct {
 	// To is start, end, an offset or a time.
-	To    string `json:"to"`
+	To    string `json:"to,omitempty"`
 	Topic string `json:"topic,omitempty"`
 	Apply bool   `json:"apply,omitempty"`
+	// Changes are those of an earlier plan. With Apply, exactly these are made.
+	Changes []admin.OffsetChange `json:"changes,omitempty"`
+}
+
+func (c *call) applyShownPlan(in resetRequest) (admin.ResetPlan, error) {
+	if !in.Apply || in.To != "" || in.Topic != "" {
+		return admin.ResetPlan{}, invalid("changes needs apply, and excludes to and topic")
+	}
+	plan, err := c.admin.ApplyReset(c.ctx, c.query("id"), in.Changes)
+	if err != nil {
+		return admin.ResetPlan{}, err
+	}
+	return *plan, nil
 }
 
 func (c *call) resetGroup(in resetRequest) (admin.ResetPlan, error) {
+	if in.Changes != nil {
+		return c.applyShownPlan(in)
+	}
 	var to admin.Position
 	offset, notOffset := strconv.ParseInt(in.To, 10, 64)
 	at, notTime := time.Parse(time.RFC3339, in.To)

@@ -234,6 +234,9 @@ func parseMetrics(page string) parsedMetrics {
 			traffic[label("topic")] = int64(value)
 		}
 	}
+	if s.DiskTotal <= 0 {
+		s.DiskFree, s.DiskTotal = -1, -1
+	}
 	return parsedMetrics{s, traffic, mailboxes}
 }
 

@@ -85,7 +85,6 @@ func (c *call) addLagSeconds(d *admin.GroupDescription) {
 			more = s.fetch(s.behind(), func(r *record) bool {
 				o := behind[topic][r.partition]
 				o.LagSeconds = admin.LagSeconds(time.UnixMilli(int64(r.Timestamp)), time.Now())
-				d.LagSeconds = max(d.LagSeconds, o.LagSeconds)
 				s.parts[r.partition].end = -1 // done
 				return false
 			})

@@ -23,6 +23,8 @@ var notes = map[string]string{
 	"internal":      "true for internal topics.",
 	"from":          "newest (default), start, end, an offset, or a time in RFC 3339.",
 	"cursor":        "Continues after the response that returned it, and overrides from.",
+	"before":        "Continues toward the start from the response that returned it, and overrides from.",
+	"earlier":       "Offsets between the start and this page.",
 	"field":         "key or value.",
 	"missing":       "What could not be read, and why.",
 	"remaining":     "Offsets between the cursor and the end.",

@@ -145,7 +145,7 @@ func (c *call) doctor() (admin.Report, error) {
 
 type reassignment struct {
 	admin.Reassignment
-	// CopiedBytes is the size of the smallest new replica, and SizeBytes that of the largest replica.
+	// CopiedBytes is the size of the smallest new replica, and SizeBytes that of the largest; -1 if unknown.
 	CopiedBytes int64 `json:"copied_bytes"`
 	SizeBytes   int64 `json:"size_bytes"`
 }
@@ -172,7 +172,11 @@ func (c *call) reassignments() (out list[reassignment], err error) {
 		r.SizeBytes = largest(sizes[r.TopicPartition])
 		r.CopiedBytes = r.SizeBytes
 		for _, id := range r.Adding {
-			r.CopiedBytes = min(r.CopiedBytes, sizes[r.TopicPartition][id])
+			size, known := sizes[r.TopicPartition][id]
+			if !known {
+				size = -1
+			}
+			r.CopiedBytes = min(r.CopiedBytes, size)
 		}
 	}
 	out.partial = c.partial()
@@ -206,7 +210,7 @@ func (c *call) sizes(set kadm.TopicsSet) map[admin.TopicPartition]map[int32]int6
 }
 
 func largest(sizes map[int32]int64) int64 {
-	return slices.Max(append(slices.Collect(maps.Values(sizes)), 0))
+	return slices.Max(append(slices.Collect(maps.Values(sizes)), -1))
 }
 
 // present returns a copy that is not null in JSON.

@@ -14,7 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/cmd/chronik-server/admin"
 )
 
 const (
@@ -24,9 +25,10 @@ const (
 	maxHeaders = 32
 	// maxBrowsed is how many partitions one cursor can hold.
 	maxBrowsed = 256
-	// One request stops reading after scanBytes or scanTime.
-	scanBytes = 32 << 20
-	scanTime  = time.Second
+	// A search stops reading after scanBytes or scanTime. Without one, a page may take browseFactor times as much.
+	browseFactor = 4
+	scanBytes    = 32 << 20
+	scanTime     = time.Second
 )
 
 // blob is bytes of a record: Text if they are printable UTF-8, otherwise Base64. Size is that of the whole.
@@ -57,22 +59,6 @@ func blobOf(b []byte, limit int) *blob {
 	return out
 }
 
-func (b *blob) bytes() ([]byte, error) {
-	switch {
-	case b == nil:
-		return nil, nil
-	case b.Truncated || (b.Text == nil) == (b.Base64 == nil):
-		return nil, invalid("give a whole key or value as either text or base64, or null")
-	case b.Text != nil:
-		return append([]byte{}, *b.Text...), nil
-	}
-	data, err := base64.StdEncoding.DecodeString(*b.Base64)
-	if err != nil {
-		return nil, invalid("invalid base64: %v", err)
-	}
-	return data, nil
-}
-
 type header struct {
 	Key   string `json:"key"`
 	Value *blob  `json:"value"`
@@ -100,67 +86,86 @@ func viewOf(r *record) recordView {
 	return v
 }
 
+// size estimates the memory of a view.
+func (v *recordView) size() int {
+	n := v.Key.shown() + v.Value.shown()
+	for _, h := range v.Headers {
+		n += len(h.Key) + h.Value.shown()
+	}
+	return n
+}
+
+func (b *blob) shown() int {
+	const overhead = 64
+	if b == nil {
+		return overhead
+	}
+	return overhead + len(*cmp.Or(b.Text, b.Base64))
+}
+
 type recordPage struct {
 	Records []recordView `json:"records"`
 	// Cursor continues after this page. Remaining is how many offsets are left from there.
 	Cursor    string `json:"cursor"`
 	Remaining int64  `json:"remaining"`
-	Scanned   int64  `json:"scanned"`
+	// Before and Earlier are the same toward the start.
+	Before  string `json:"before"`
+	Earlier int64  `json:"earlier"`
+	Scanned int64  `json:"scanned"`
 	partial
 }
 
 func (c *call) listRecords() (out recordPage, err error) {
+	from, cursor, before := cmp.Or(c.query("from"), "newest"), c.query("cursor"), c.query("before")
+	if cursor != "" && before != "" {
+		return out, invalid("cursor excludes before; pass one of them")
+	}
 	s, err := c.newScan(c.query("partition"))
 	if err == nil {
-		err = s.seek(c.query("from"), c.query("cursor"))
+		err = s.seek(from, cmp.Or(cursor, before))
 	}
 	if err != nil {
 		return out, err
 	}
-	out.Records = []recordView{}
-	needle, began, shown := []byte(c.query("q")), time.Now(), 0
-	full := func() bool { return len(out.Records) == pageSize || shown >= pageBytes }
-	for !full() && s.bytes < scanBytes && (s.bytes == 0 || time.Since(began) < scanTime) {
-		behind := s.behind()
-		if len(behind) == 0 {
-			break
-		}
-		// Each partition gets a share of the page, so that none is starved by the others.
-		share, taken := (pageSize-len(out.Records)+len(behind)-1)/len(behind), map[int32]int{}
-		if !s.fetch(behind, func(r *record) bool {
-			if taken[r.partition] == share || full() {
-				return false
-			}
-			if out.Scanned++; r.contains(needle) {
-				taken[r.partition]++
-				shown += min(r.size(), maxValue+maxKey+2*maxKey*min(len(r.Headers), maxHeaders))
-				out.Records = append(out.Records, viewOf(r))
-			}
-			return true
-		}) {
-			break
-		}
+	needle, effort := []byte(c.query("q")), 1
+	if len(needle) == 0 {
+		effort = browseFactor
 	}
-	if s.denied != nil {
-		return out, s.denied
-	}
-	slices.SortStableFunc(out.Records, func(a, b recordView) int {
-		if len(s.parts) == 1 {
-			return 0
-		}
-		return cmp.Compare(a.TimestampMs, b.TimestampMs)
-	})
-	var cursor []string
+	p := &pager{backward: before != "" || cursor == "" && from == "newest",
+		source: &scanSource{s, effort * scanBytes, time.Now().Add(time.Duration(effort) * scanTime)},
+		show: func(r *record) *recordView {
+			if !r.contains(needle) {
+				return nil
+			}
+			return new(viewOf(r))
+		}}
+	logs := map[int32]position{}
 	for _, index := range slices.Sorted(maps.Keys(s.parts)) {
-		if p := s.parts[index]; p.next >= 0 {
-			cursor = append(cursor, fmt.Sprintf("%d:%d", index, p.next))
-			if !p.failed {
-				out.Remaining += max(0, p.end-p.next)
-			}
+		logs[index] = *s.parts[index]
+		p.add(index, logs[index])
+	}
+	out.Records, out.Scanned = p.page()
+	out.setCursors(p, logs)
+	out.partial = c.partial()
+	return out, s.denied
+}
+
+// setCursors counts no offsets of failed partitions, so that a client's loop ends. Missing names these.
+func (out *recordPage) setCursors(p *pager, logs map[int32]position) {
+	var before, after []string
+	for _, l := range p.lanes {
+		if l.origin < 0 {
+			continue
+		}
+		low, high := min(l.origin, p.cursor(l)), max(l.origin, p.cursor(l))
+		before = append(before, fmt.Sprintf("%d:%d", l.partition, low))
+		after = append(after, fmt.Sprintf("%d:%d", l.partition, high))
+		if !l.failed || len(l.ahead) > 0 {
+			out.Earlier += low - logs[l.partition].start
+			out.Remaining += logs[l.partition].end - high
 		}
 	}
-	out.Cursor, out.partial = strings.Join(cursor, ","), c.partial()
-	return out, nil
+	out.Before, out.Cursor = strings.Join(before, ","), strings.Join(after, ",")
 }
 
 // seek sets where each partition is read from. A partition that a cursor lacks is read from its end.
@@ -188,13 +193,9 @@ func (s *scan) seek(from, cursor string) error {
 			return known(p, p.end)
 		})
 		return err
-	case from == "" || from == "newest":
-		place(func(_ int32, p *position) int64 { return p.start })
-		share := int64(max(1, pageSize/max(1, len(s.behind()))))
-		place(func(_ int32, p *position) int64 { return known(p, p.end-share) })
 	case from == "start":
-		place(func(_ int32, p *position) int64 { return known(p, p.start) })
-	case from == "end":
+		place(func(int32, *position) int64 { return 0 })
+	case from == "end" || from == "newest":
 		place(func(_ int32, p *position) int64 { return known(p, p.end) })
 	case strings.Contains(from, "T"):
 		at, err := time.Parse(time.RFC3339, from)
@@ -271,6 +272,7 @@ func (c *call) downloadRecord() (out download, err error) {
 	return out, refuse(http.StatusNotFound, "no record at offset %d", offset)
 }
 
+// newRecord describes the usual input of admin.ParseAPIRecord for the OpenAPI file.
 type newRecord struct {
 	// Partition is chosen by the key if it is nil.
 	Partition *int32   `json:"partition,omitempty"`
@@ -284,34 +286,26 @@ type produced struct {
 	Offset    int64 `json:"offset"`
 }
 
-func (c *call) produce(in newRecord) (out produced, err error) {
-	t, err := c.topic()
+func (c *call) produce() (out produced, err error) {
+	data, err := c.body()
 	if err != nil {
 		return out, err
 	}
-	r := &kgo.Record{Topic: t.Topic}
-	if r.Key, err = in.Key.bytes(); err != nil {
+	in, err := admin.ParseAPIRecord(data)
+	if err != nil {
 		return out, err
 	}
-	if r.Value, err = in.Value.bytes(); err != nil {
+	t, err := c.topic()
+	if err != nil {
 		return out, err
-	}
-	for _, h := range in.Headers {
-		value, err := h.Value.bytes()
-		if err != nil {
-			return out, err
-		}
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: value})
 	}
 	if in.Partition != nil {
 		if err := hasPartition(t, *in.Partition); err != nil {
 			return out, err
 		}
 	}
-	switch err = c.admin.ProduceOne(c.ctx, r, in.Partition, 2*maxBody); {
-	case err == nil:
-		out = produced{r.Partition, r.Offset}
-	case c.ctx.Err() != nil:
+	out.Partition, out.Offset, err = c.admin.ProduceRecord(c.ctx, t.Topic, in)
+	if err != nil && c.ctx.Err() != nil {
 		err = refuse(http.StatusServiceUnavailable, "timed out; the record may or may not have been written")
 	}
 	return out, err

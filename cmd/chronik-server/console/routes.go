@@ -3,6 +3,8 @@ package console
 import (
 	"reflect"
 	"strings"
+
+	"chronik/cmd/chronik-server/admin"
 )
 
 // route is an endpoint. in and out are the types of its bodies, for the OpenAPI file.
@@ -37,8 +39,9 @@ var routes = []route{
 	with("PATCH /topics/{topic}/configs", (*call).alterTopic, "Set and remove configs of a topic"),
 	on("GET /topics/{topic}/partitions?page", (*call).listPartitions, "List partitions with their Raft state"),
 	with("POST /topics/{topic}/partitions", (*call).addPartitions, "Add partitions"),
-	on("GET /topics/{topic}/records?partition&from&cursor&q", (*call).listRecords, "Read or search a page of records"),
-	with("POST /topics/{topic}/records", (*call).produce, "Produce a record"),
+	on("GET /topics/{topic}/records?partition&from&cursor&before&q", (*call).listRecords,
+		"Read or search a page of records"),
+	withBody[newRecord](on("POST /topics/{topic}/records", (*call).produce, "Produce a record")),
 	on("GET /topics/{topic}/partitions/{partition}/records/{offset}/{field}", (*call).downloadRecord,
 		"Download a record's whole key or value"),
 
@@ -67,13 +70,21 @@ func on[Out any](pattern string, handle func(*call) (Out, error), summary string
 
 // with returns a route that takes a JSON body.
 func with[In, Out any](pattern string, handle func(*call, In) (Out, error), summary string) route {
-	r := on(pattern, func(c *call) (out Out, err error) {
+	return withBody[In](on(pattern, func(c *call) (out Out, err error) {
 		var in In
-		if err := c.decode(&in); err != nil {
+		data, err := c.body()
+		if err == nil {
+			err = admin.DecodeJSON(data, &in)
+		}
+		if err != nil {
 			return out, err
 		}
 		return handle(c, in)
-	}, summary)
+	}, summary))
+}
+
+// withBody declares the body of a route whose handler reads it.
+func withBody[In any](r route) route {
 	r.in = reflect.TypeFor[In]()
 	return r
 }

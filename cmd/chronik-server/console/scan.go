@@ -219,6 +219,9 @@ func (s *scan) read(p *position, fetched kmsg.FetchResponseTopicPartition, commi
 	if err := kerr.ErrorForCode(fetched.ErrorCode); err != nil {
 		return err
 	}
+	if len(fetched.RecordBatches) == 0 && fetched.HighWatermark < p.end {
+		return kerr.OffsetNotAvailable
+	}
 	if committed {
 		p.stable = fetched.LastStableOffset
 	}
@@ -230,6 +233,9 @@ func (s *scan) read(p *position, fetched kmsg.FetchResponseTopicPartition, commi
 		}
 		r := record{partition: fetched.Partition}
 		switch {
+		case int64(h.BaseOffset) >= p.end:
+			p.next = max(p.next, p.end)
+			return nil
 		case s.bytes >= scanBytes:
 			return nil
 		case !batch.Intact(b):

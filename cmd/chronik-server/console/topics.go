@@ -39,14 +39,12 @@ func (c *call) listTopics() (out list[topicRow], err error) {
 	if out.partial = c.partial(); len(found) == 0 {
 		return out, nil
 	}
-	totals := map[string]int64{}
-	for p, sizes := range c.sizes(set) {
-		totals[p.Topic] += largest(sizes)
-	}
+	sizes := c.partitionSizes(set)
 	for i := range out.Items {
 		t := &out.Items[i]
-		if size, ok := totals[t.Name]; ok {
-			t.SizeBytes = size
+		t.Topic = admin.Summarize(m.Topics[t.Name], sizes)
+		if !leadersCounted(m.Topics[t.Name], found) {
+			continue
 		}
 		for _, f := range found {
 			if n, ok := f.Traffic[t.Name]; ok {
@@ -56,6 +54,24 @@ func (c *call) listTopics() (out list[topicRow], err error) {
 	}
 	out.partial = c.partial()
 	return out, nil
+}
+
+// leadersCounted reports whether every node that takes a topic's records has said how many.
+func leadersCounted(t kadm.TopicDetail, found map[int32]findings) bool {
+	for _, p := range t.Partitions {
+		if _, ok := found[p.Leader].Traffic[t.Topic]; !ok && p.Leader >= 0 {
+			return false
+		}
+	}
+	return true
+}
+
+func (c *call) partitionSizes(set kadm.TopicsSet) map[admin.TopicPartition]int64 {
+	out := map[admin.TopicPartition]int64{}
+	for p, sizes := range c.sizes(set) {
+		out[p] = largest(sizes)
+	}
+	return out
 }
 
 // topic returns the topic that the path names.

@@ -146,9 +146,9 @@ func (b *browser) browse(c e2e.CommandLine, n *e2e.Node) {
 	b.open("/topic?name=events&from=start")
 	b.sees("50 records shown")
 	b.lacks("tombstone")
-	b.click("Load more")
+	b.click("Load newer")
 	b.sees("62 records shown")
-	b.lacks("Load more")
+	b.lacks("Load newer")
 	e2e.Eventually(b.t, time.Minute, "the abort marker", func() error {
 		text, err := n.Get("/api/v1/topics/events/records?from=62")
 		if err == nil && !strings.Contains(text, `"aborted"`) {

@@ -245,7 +245,7 @@ func (b *browser) watchReassignment(cl *kgo.Client) {
 		return cmp.Or(err, results.Error())
 	})
 	b.open("/inside?tab=reassignments")
-	b.sees("moving", "3 · joining", "1 · leaving", "0 B of 500 kB",
+	b.sees("moving", "3 · joining", "1 · leaving", "– of 500 kB",
 		"Not shown: data from node 3: the node is down.")
 	b.fits("reassignments")
 	b.click("Autopilot")

@@ -36,7 +36,7 @@ function resetOffsets(view, id) {
       ], shown)),
       shown.length < plan.changes.length && muted(`and ${plural(plan.changes.length - shown.length, 'more partition')}`),
     ], async () => {
-      await send({...body, apply: true});
+      await send({changes: plan.changes, apply: true});
       toast('Offsets reset');
       view.update({});
     }, 'danger');
@@ -73,7 +73,7 @@ function lagChart(view, id) {
   let earlier = [], own = [];
   const update = () => view.signal.aborted || element.update(
     [...earlier.filter(p => !(p.time_ms >= own[0]?.time_ms)), ...own]
-      .filter(p => p.time_ms > Date.now() - 3600e3), 150);
+      .filter(p => p.time_ms > Date.now() - 3600e3), 90);
   api('GET', '/group/lag', {query: {id}, signal: view.signal}).then(({points}) => {
     earlier = points;
     update();
@@ -96,6 +96,8 @@ export function groupPage(view) {
       lag.add(g.lag);
       return [
         g.history?.waiting && notice('warning', `The rebalance is waiting for ${g.history.waiting.join('; ')}.`),
+        g.lag < 0 && g.offsets.some(o => o.offset >= 0) &&
+          notice('warning', 'The lag is unknown, because a partition is unavailable.'),
         tiles({State: g.state, Type: g.type, Members: count(g.member_count), 'Lag in records': count(g.lag),
           'Lag in time': duration(g.lag_seconds)}),
         lag,

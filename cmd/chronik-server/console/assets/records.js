@@ -113,7 +113,6 @@ function controls(view, ...buttons) {
   const element = h('form.bar.fields', {onsubmit: event => {
     event.preventDefault();
     const values = Object.fromEntries(new FormData(element));
-    if (values.q && values.from === 'newest') values.from = start.value = 'start'; // a search covers the whole topic
     view.update({partition: values.partition, q: values.q,
       from: values.from === 'time' ? instant(values.time) : values.offset ?? values.from});
   }}, field('From', start), extra,
@@ -135,61 +134,89 @@ export function recordsTab(view, topic) {
     ['Key', r => preview(r.key)],
     ['Value', r => [marks(r), r.value && preview(r.value)]],
   ];
-  let running, rows, cursor, scanned, remaining;
+  // pages are adjacent responses, oldest first. older is the direction of the last read.
+  let running, pages, scanned, older, incomplete;
+  const rows = () => pages.flatMap(page => page.records);
+  const left = back => (back ? pages[0]?.earlier : pages.at(-1)?.remaining) ?? 0;
+
+  const whenEmpty = (busy, cancelled) => {
+    const {from, q} = view.query, tail = from === 'end';
+    if (busy) return tail ? 'Waiting for new records…' : 'Reading…';
+    if (cancelled) return tail ? 'Paused.' : 'Cancelled before a record was found.';
+    if (incomplete) return 'No records in the partitions that could be read.';
+    if (left(true) + left(false) > 0) return q ? 'No record from here on contains this text.' : 'No records from here on.';
+    return q ? 'No record contains this text.' : 'No records here yet.';
+  };
 
   const draw = (busy, cancelled) => {
-    const {from = 'newest', q} = view.query, tail = from === 'end';
-    let none = q ? 'No record contains this text.' : 'No records here yet.';
-    if (cancelled) none = tail ? 'Paused.' : 'Cancelled before a record was found.';
-    if (busy) none = tail ? 'Waiting for new records…' : 'Reading…';
-    redraw(list, table(columns, tail || from === 'newest' ? rows.toReversed() : rows, none),
-      !busy && !tail && (cancelled || remaining > 0) &&
-        h('div.pager', button(cancelled ? 'Continue' : 'Load more', read)));
+    const {from = 'newest', q} = view.query, tail = from === 'end', newestFirst = tail || from === 'newest';
+    const all = rows(), resume = () => read(older);
+    const more = back => !busy && !tail && (cancelled && back === older ? button('Continue', resume) :
+      (left(back) > 0 || !back && newestFirst) && button(back ? 'Load older' : 'Load newer', () => read(back)));
+    const below = more(newestFirst);
+    redraw(list, table(columns, newestFirst ? all.toReversed() : all, whenEmpty(busy, cancelled)),
+      below && h('div.pager', below));
     const stop = () => {
       running.abort();
       draw(false, true);
     };
-    redraw(status, busy && button(tail ? 'Pause' : 'Cancel', stop),
-      !busy && tail && button('Resume', read),
-      busy && (tail ? badge('live', 'ok') : h('progress', {max: scanned + remaining || 1, value: scanned})),
-      muted(`${plural(rows.length, 'record')} shown${q ? `, ${count(scanned)} searched` : ''}` +
-        `${remaining > 0 ? `, ${count(remaining)} to go` : ''}`));
+    redraw(status, busy && button(tail ? 'Pause' : 'Cancel', stop), more(!newestFirst),
+      !busy && tail && button('Resume', resume),
+      busy && (tail ? badge('live', 'ok') : h('progress', {max: scanned + left(older) || 1, value: scanned})),
+      muted(`${plural(all.length, 'record')} shown${q ? `, ${count(scanned)} searched` : ''}` +
+        `${left(older) > 0 ? `, ${plural(left(older), 'offset')} to go` : ''}`));
   };
 
-  async function read() {
+  /** Adds a page at one end, and drops whole pages at the other, so that both cursors stay exact. */
+  const attach = page => {
+    const {before, earlier, cursor, remaining} = page;
+    if (pages.length > 0 && page.records.length === 0) {
+      Object.assign(pages.at(older ? 0 : -1), older ? {before, earlier} : {cursor, remaining});
+    } else {
+      pages = older ? [page, ...pages] : [...pages, page];
+    }
+    while (rows().length > maxRows) {
+      const [dropped] = pages.splice(older ? -1 : 0, 1);
+      if (older) pages.at(-1).remaining ||= dropped.records.length;
+    }
+  };
+
+  async function read(back) {
     running?.abort();
     running = new AbortController();
+    older = back;
     const signal = AbortSignal.any([view.signal, running.signal]);
-    const {from, partition, q} = view.query, tail = from === 'end';
+    const {from, partition, q} = view.query, tail = from === 'end', side = back ? 'before' : 'cursor';
     draw(true);
     for (let found = 0; ;) {
+      const at = pages.at(back ? 0 : -1)?.[side];
       let page;
       try {
-        page = await api('GET', `${topicPath(topic)}/records`, {query: {partition, q, from, cursor}, signal});
+        page = await api('GET', `${topicPath(topic)}/records`, {query: {partition, q, from, [side]: at}, signal});
       } catch (error) {
         if (signal.aborted) return;
         fill(problem, failure(error));
         draw(false);
-        if (rows.length === 0) fill(list, h('div.padded', button('Try again', read)));
+        if (rows().length === 0) fill(list, h('div.padded', button('Try again', () => read(back))));
         return;
       }
       if (signal.aborted) return;
-      const stuck = page.cursor === cursor;
-      ({cursor, remaining} = page);
+      if (!at) pages = [];
+      attach(page);
       scanned += page.scanned;
       found += page.records.length;
-      rows = [...rows, ...page.records].slice(-maxRows);
+      incomplete = page.missing.length > 0;
       fill(problem, missing(page.missing));
-      const more = tail || !stuck && remaining > 0 && found < pageSize;
+      const stuck = page[side] === at, behind = !stuck && left(back) > 0, more = tail || behind && found < pageSize;
       if (!tail || !stuck) draw(more);
       if (!more) return;
-      await pause(tail ? (remaining > 0 && !stuck ? 100 : 1000) : 0, signal);
+      await pause(tail ? (behind ? 100 : 1000) : 0, signal);
     }
   }
 
   const restart = () => {
-    [rows, cursor, scanned, remaining] = [[], '', 0, 0];
-    read();
+    [pages, scanned] = [[], 0];
+    read((view.query.from ?? 'newest') === 'newest');
   };
   view.onUpdate.push(restart);
   restart();

@@ -23,7 +23,8 @@ function rateOf(now, before = []) {
   let total = null;
   for (const n of now) {
     const b = before.find(x => x.node === n.node && x.time_ms < n.time_ms && x.bytes <= n.bytes);
-    if (b) total += (n.bytes - b.bytes) * 1000 / (n.time_ms - b.time_ms);
+    if (!b) return null;
+    total += (n.bytes - b.bytes) * 1000 / (n.time_ms - b.time_ms);
   }
   return total;
 }
