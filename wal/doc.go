@@ -50,7 +50,7 @@
 // # Where to change what
 //
 //	share.go                      what segments may know of the files, and keep
-//	unwritten.go                  which files are filled with zeros
+//	unwritten.go, zerofill.go     which files are filled with zeros, and how
 //	purge.go                      removing files that hold deleted records
 //	erase.go                      zeroing deleted records in kept files
 //	reserve.go                    room for starts and commands on a full disk

@@ -82,6 +82,7 @@ type SpareFile struct {
 	full error // ENOSPC
 
 	unwritten bool  // it is not filled with zeros
+	unfilled  int64 // bytes at its end that are left to Fill
 	leave     int64 // bytes that must stay free
 }
 
@@ -119,7 +120,7 @@ func (s *SpareFile) create(name string, size int64) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.unwritten {
+	if s.unwritten || s.unfilled > 0 {
 		err = vfs.Reserve(f, size)
 	} else {
 		err = f.Allocate(size)

@@ -25,6 +25,7 @@ const (
 	Download   // of restore points
 	ColdRead   // old data for consumers, from the disk or the cache of tiered data
 	RemoteRead // downloads for consumers of tiered data
+	ZeroFill   // of the log's next file
 	classes
 )
 
@@ -87,6 +88,8 @@ func (c Class) policy(in Conditions, logRate int64) policy {
 		return policy{floor: bulkRate + 4*logRate + 2*in.UploadLag/uploadSeconds, ceiling: unlimited}
 	case ReadBack:
 		return policy{floor: bulkRate + 2*logRate + in.UploadLag/uploadSeconds, ceiling: unlimited}
+	case ZeroFill:
+		return policy{floor: minRate + 2*logRate, ceiling: unlimited}
 	case ColdRead, RemoteRead:
 		return policy{floor: bulkRate + 4*logRate, ceiling: unlimited, fetch: true}
 	}

@@ -36,6 +36,8 @@ func (d *disk) Receive(ctx actor.Context) {
 		err = m.use()
 	case *wal.SpareFile:
 		err = m.Make()
+	case *fillPiece:
+		err = m.file.Fill(m.bytes)
 	default:
 		return
 	}

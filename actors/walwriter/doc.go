@@ -15,7 +15,7 @@
 //     one loan.
 //
 //   - The next file is created beside the rounds, by a disk actor of its own. Creating one may mean
-//     writing all of it.
+//     writing all of it; while clients commit, that is background work (zerofill.go).
 //
 //   - When the ring of files is nearly used up, the writer asks the groups that hold the oldest file to
 //     move on (ReleaseLog, through the View).
@@ -29,6 +29,7 @@
 //  1. WriteDone is sent only after the round of its write has ended. Rounds end in the order in which they
 //     began.
 //  2. A disk error ends the process; nothing is answered after it.
-//  3. At most one spare file is being created, and a round that needs it waits for it.
+//  3. At most one spare file is being created, and a round that needs it waits for it, but not for a pause in its
+//     filling. No zeros are written to a file once the log has it.
 //  4. The writer does not touch the log while it is lent.
 package walwriter

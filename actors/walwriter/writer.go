@@ -55,6 +55,7 @@ type Writer struct {
 	disks       []*actor.PID   // idle ones
 	maker       *actor.PID     // creates spare files
 	made        *wal.SpareFile // finished while the log was lent
+	fill        zeroFill
 	lent        bool
 	due         bool // free files and check the disk before the next round
 	looked      time.Duration
@@ -119,9 +120,11 @@ func (w *Writer) Receive(ctx actor.Context) {
 		w.back(ctx, m)
 		w.next(ctx)
 	case *wal.SpareFile:
-		w.made = m
-		w.keep(ctx)
-		w.next(ctx)
+		w.spareBack(ctx, m)
+	case *fillPiece:
+		w.spareBack(ctx, m.file)
+	case *fillDue:
+		w.fill.resume(ctx, m, w.maker)
 	case *message.Tick:
 		w.tick(ctx)
 	case *message.FillDisk:
@@ -146,7 +149,7 @@ func (w *Writer) next(ctx actor.Context) {
 		}
 	case w.worthRound():
 		w.begin(ctx)
-	case w.closing != nil && len(w.flights) == 0 && !w.log.Making():
+	case w.closing != nil && len(w.flights) == 0 && w.finishSpare(ctx):
 		w.lend(ctx, &loan{end: true})
 	}
 }
@@ -171,7 +174,7 @@ func (w *Writer) begin(ctx actor.Context) {
 	f.orderByGroup(w.queue, w.log.Sharing().Options.LargeEntry)
 	round, fits := w.log.Begin(f.writes)
 	if !fits {
-		if w.spare = append(w.spare, f); len(w.flights) == 0 && !w.log.Making() {
+		if w.spare = append(w.spare, f); len(w.flights) == 0 && w.finishSpare(ctx) {
 			w.lend(ctx, &loan{next: &w.queue[0].Write})
 		}
 		return
@@ -254,8 +257,32 @@ func (w *Writer) land(ctx actor.Context) {
 // ahead has a spare file created if the log needs one.
 func (w *Writer) ahead(ctx actor.Context) {
 	if s := w.log.MakeSpare(); s != nil {
+		if !w.log.Full() && w.node.Background.Contended(w.node.Env.Clock.Monotonic()) {
+			s.FillLater()
+		}
 		ctx.Send(w.maker, s)
 	}
+}
+
+// spareBack takes a spare file back from the disk actor.
+func (w *Writer) spareBack(ctx actor.Context, s *wal.SpareFile) {
+	if s.Unfilled() {
+		w.fill.pause(ctx, w.node, s)
+	} else {
+		w.made = s
+		w.keep(ctx)
+	}
+	w.next(ctx)
+}
+
+// finishSpare gives the log a spare file that is not filled yet, since the log must not wait for background work.
+// It returns false while a disk actor has the file.
+func (w *Writer) finishSpare(ctx actor.Context) bool {
+	if s := w.fill.take(); s != nil {
+		w.made = s
+		w.keep(ctx)
+	}
+	return !w.log.Making()
 }
 
 // keep gives a finished spare file to the log, or waits until the log is back.

@@ -20,6 +20,9 @@ func writeSome(f *os.File, parts [][]byte, off int64) (int, error) {
 	return unix.Pwritev(int(f.Fd()), parts, off)
 }
 
+// CanReserve says whether Reserve may avoid writing zeros on this system.
+const CanReserve = true
+
 func preallocate(f *os.File, size int64) error { return unix.Fallocate(int(f.Fd()), 0, 0, size) }
 
 func adviseHugePages(b []byte) { _ = unix.Madvise(b, unix.MADV_HUGEPAGE) }

@@ -26,6 +26,9 @@ func writeSome(f *os.File, parts [][]byte, off int64) (int, error) {
 }
 
 // preallocate is not supported: the zeros that Allocate writes take the space.
+// CanReserve says whether Reserve may avoid writing zeros on this system.
+const CanReserve = false
+
 func preallocate(*os.File, int64) error { return syscall.EOPNOTSUPP }
 
 func adviseHugePages([]byte) {}

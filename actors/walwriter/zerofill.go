@@ -1,0 +1,45 @@
+package walwriter
+
+import (
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/background"
+	"chronik/wal"
+)
+
+// fillPiece asks a disk actor to write more zeros to a spare file.
+type fillPiece struct {
+	file  *wal.SpareFile
+	bytes int
+}
+
+// fillDue ends the pause before a piece.
+type fillDue struct{ file *wal.SpareFile }
+
+// zeroFill paces the filling of a spare file as background work.
+type zeroFill struct {
+	paused *wal.SpareFile // nil while a disk actor has the file, and if there is none
+	bytes  int            // of the next piece
+}
+
+// pause holds a file until its next piece is due.
+func (z *zeroFill) pause(ctx actor.Context, node *actors.Node, file *wal.SpareFile) {
+	z.paused, z.bytes = file, node.Background.Piece(background.ZeroFill)
+	root, self := ctx.ActorSystem().Root, ctx.Self()
+	node.Env.Clock.After(node.Pace(background.ZeroFill, z.bytes), func() { root.Send(self, &fillDue{file}) })
+}
+
+// resume has the next piece written, unless the file was taken meanwhile.
+func (z *zeroFill) resume(ctx actor.Context, m *fillDue, disk *actor.PID) {
+	if z.paused == m.file {
+		ctx.Send(disk, &fillPiece{z.take(), z.bytes})
+	}
+}
+
+// take returns the paused file, or nil.
+func (z *zeroFill) take() *wal.SpareFile {
+	file := z.paused
+	z.paused = nil
+	return file
+}

@@ -1,0 +1,49 @@
+package wal
+
+import (
+	"errors"
+	"syscall"
+
+	"chronik/wal/vfs"
+)
+
+// Writing a whole file of zeros at once delays the syncs of rounds beside it. A spare file can instead be reserved by
+// Make, and filled in pieces. It reads as zeros at every step, so it may be used, or found after a crash, half filled.
+
+// fillUnit keeps pieces aligned for direct writes.
+const fillUnit = 16 << 10
+
+var fillZeros [fillUnit]byte
+
+// FillLater makes Make leave the zeros to Fill, if the system can reserve space without them.
+func (s *SpareFile) FillLater() {
+	if vfs.CanReserve && !s.unwritten {
+		s.unfilled = s.size
+	}
+}
+
+// Unfilled reports whether Make has created the file, and Fill has more to write.
+func (s *SpareFile) Unfilled() bool { return s.file != nil && s.unfilled > 0 }
+
+// Fill writes about so many more bytes of zeros. Like Make, it may run beside the log's owner, but only before
+// KeepSpare. Every error is a FatalError.
+func (s *SpareFile) Fill(bytes int) error {
+	at := s.size - s.unfilled
+	var parts [][]byte
+	for ; bytes > 0 && s.unfilled > 0; bytes -= fillUnit {
+		n := min(fillUnit, s.unfilled)
+		parts, s.unfilled = append(parts, fillZeros[:n]), s.unfilled-n
+	}
+	err := s.file.f.WriteV(parts, at)
+	if err == nil && s.unfilled == 0 {
+		err = s.file.f.Sync()
+	}
+	if errors.Is(err, syscall.ENOSPC) { // a copy-on-write file system does not keep reservations
+		_ = s.file.f.Close()
+		_ = s.fs.Remove(s.name) // as after a failed Make
+		s.file, s.full = nil, err
+	} else if err != nil {
+		return &FatalError{err}
+	}
+	return nil
+}
