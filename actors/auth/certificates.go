@@ -18,6 +18,7 @@ import (
 	"chronik/actors/health"
 	"chronik/protocol/config"
 	"chronik/protocol/keystore"
+	"chronik/protocol/textfile"
 )
 
 const (
@@ -124,7 +125,7 @@ func (c *Certificates) load() (changed bool, err error) {
 	}
 	store := data[0]
 	if c.key.set() {
-		store = slices.Concat(data[1], []byte("\n"), store)
+		store = slices.Concat(textfile.Decode(data[1]), []byte("\n"), textfile.Decode(store))
 	}
 	next := c.base.Clone()
 	var chains [][]*x509.Certificate

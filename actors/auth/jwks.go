@@ -13,6 +13,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 
 	"chronik/protocol/keystore"
+	"chronik/protocol/textfile"
 )
 
 const usableKeys = "a key is skipped if it is malformed, its use is not sig, or its key_ops lack verify"
@@ -22,7 +23,7 @@ func parseKeySet(data []byte) (keys []jose.JSONWebKey, err error) {
 	var set struct {
 		Keys []json.RawMessage `json:"keys"`
 	}
-	if json.Unmarshal(bytes.TrimPrefix(data, []byte("\ufeff")), &set) != nil {
+	if json.Unmarshal(textfile.Decode(data), &set) != nil {
 		return nil, errors.New("not a JSON Web Key Set")
 	}
 	for _, raw := range set.Keys {

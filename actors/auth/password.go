@@ -11,6 +11,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/protocol/sasl"
+	"chronik/protocol/textfile"
 )
 
 var (
@@ -148,13 +149,18 @@ func (s *Service) InitialUsers(file string) (*cluster.Users, error) {
 	if err != nil {
 		return nil, &SettingError{option, err}
 	}
+	for i, line := range textfile.Lines(text) {
+		if err := checkUserLine(line); err != nil {
+			return nil, &SettingError{option, fmt.Errorf("%s line %d: %w", file, i+1, err)}
+		}
+	}
 	return s.ParseUsers(option, file, text)
 }
 
 // ParseUsers returns the users in NAME=PASSWORD lines. option and file name their source in errors.
 func (s *Service) ParseUsers(option, file string, text []byte) (_ *cluster.Users, err error) {
 	users, random := &cluster.Users{ByName: map[string][]cluster.Credential{}}, s.env.NewRand()
-	for i, line := range strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n") {
+	for i, line := range textfile.Lines(text) {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}

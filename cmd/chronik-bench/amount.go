@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
+
+	"chronik/cmd/numflag"
 )
 
 // fixedAmountLimit ends a run of a fixed amount if --duration is not given.
@@ -15,7 +17,7 @@ const fixedAmountLimit = time.Hour
 
 // parseAmount parses the flags that say how much a run produces or consumes.
 func (o *options) parseAmount(c *cli.Context) error {
-	o.bytes, o.once, o.only = c.Int64("bytes"), c.Bool("once"), c.IntSlice("only-partition")
+	o.bytes, o.once, o.only = c.Int64("bytes"), c.Bool("once"), numflag.Ints(c, "only-partition")
 	switch {
 	case c.IsSet("bytes") && o.bytes <= 0:
 		return fmt.Errorf("--bytes %d: must be positive", o.bytes)

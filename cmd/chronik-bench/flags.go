@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/cmd/credentials"
+	"chronik/cmd/numflag"
 )
 
 // options are the options of a run.
@@ -90,7 +91,7 @@ func parse(c *cli.Context) (options, error) {
 		batch: c.Int("batch"), record: c.Int("record"), keys: c.Int("keys"), codec: c.String("codec"), connections: c.Int("connections"), inFlight: c.Int("in-flight"),
 		acks: int16(c.Int("acks")), rate: c.Int("rate"), groups: c.Int("groups"), members: c.Int("members"), from: c.String("from"), verify: c.Bool("verify"),
 		producers: c.Int("producers"), consumers: c.Int("consumers"), sync: c.Bool("sync"), linger: c.Duration("linger"),
-		warmUp: c.Duration("warm-up"), duration: c.Duration("duration"), pids: c.IntSlice("pid"), html: c.String("html")}
+		warmUp: c.Duration("warm-up"), duration: c.Duration("duration"), pids: numflag.Ints(c, "pid"), html: c.String("html")}
 	has := func(name string) bool {
 		return slices.ContainsFunc(c.Command.Flags, func(f cli.Flag) bool { return f.Names()[0] == name })
 	}

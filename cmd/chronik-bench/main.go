@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/cmd/credentials"
+	"chronik/cmd/numflag"
 )
 
 func main() {
@@ -55,7 +56,7 @@ func app() *cli.App {
 		Description: "Prints one JSON object. On a terminal a line on stderr says how it goes.\nWith --rate the load is open loop: latencies count from the moment a send was due, whether or not the broker let it go\n(corrected for coordinated omission). Without it the next send waits for a free place in flight.\nWhat a leader refuses because it moved or ended is sent to the next one, and counted."}
 	for _, m := range modes {
 		a.Commands = append(a.Commands, &cli.Command{Name: m.name, Usage: m.usage, Description: "Examples:\n" + m.examples,
-			Flags: slices.Concat(commonFlags, m.flags, credentials.Flags()),
+			Flags: numflag.Wrap(slices.Concat(commonFlags, m.flags, credentials.Flags())),
 			Action: func(c *cli.Context) error {
 				o, err := parse(c)
 				if err != nil {

@@ -26,6 +26,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/actors/actortest"
+	"chronik/cmd/numflag"
 )
 
 func main() {
@@ -42,7 +43,7 @@ func main() {
 func newApp() *cli.App {
 	return &cli.App{
 		Name: "chronik-sim", Usage: "run the deterministic simulation", HideHelpCommand: true, Action: act,
-		Flags: []cli.Flag{
+		Flags: numflag.Wrap([]cli.Flag{
 			&cli.Uint64Flag{Name: "seed", Usage: "print the trace of one `SEED`"},
 			&cli.BoolFlag{Name: "messages", Usage: "include every message in the trace"},
 			&cli.Uint64Flag{Name: "first", Value: 1, Usage: "first `SEED` of the range"},
@@ -51,7 +52,7 @@ func newApp() *cli.App {
 			&cli.DurationFlag{Name: "for", Usage: "stop after `DURATION`"},
 			&cli.Uint64Flag{Name: "least", Value: 1, Usage: "with --for: fail if fewer than `N` seeds ran"},
 			&cli.Uint64Flag{Name: "jobs", Aliases: []string{"j"}, Value: uint64(runtime.NumCPU()), Usage: "number of parallel processes"},
-		},
+		}),
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -160,7 +161,7 @@ func (c Credentials) Remedy(err error) string {
 	op, _ := errors.AsType[*net.OpError](err)
 	switch {
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return "check the user name and the credentials; the node's log has the cause"
+		return "check the user name and the credentials; the node's log has the cause" + passwordHint(c.Password)
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
 		return "choose a mechanism of the listener with --sasl-mechanism"
 	case errors.Is(err, kerr.IllegalSaslState):
@@ -171,6 +172,14 @@ func (c Credentials) Remedy(err error) string {
 		return "the listener may need a client certificate (--tls-cert); the node's log has the cause"
 	case closedAtOnce || errors.Is(err, io.EOF):
 		return "if the listener uses TLS or SASL, give credentials (see --help); the node's log has the cause"
+	}
+	return ""
+}
+
+// passwordHint names what a file may have added to a password.
+func passwordHint(password string) string {
+	if password != strings.Trim(password, " \t\"'") || strings.Contains(password, " #") {
+		return "; spaces, quotes and a comment on its line count as part of the password"
 	}
 	return ""
 }

@@ -20,6 +20,7 @@ import (
 	"chronik/protocol/config"
 	"chronik/protocol/keystore"
 	"chronik/protocol/sasl"
+	"chronik/protocol/textfile"
 )
 
 const (
@@ -51,6 +52,16 @@ func Flags() []cli.Flag {
 		flags = append(flags, &cli.StringFlag{Name: o.flag, Usage: o.usage, EnvVars: []string{o.variable}})
 	}
 	return flags
+}
+
+// Placeholder returns what stands for a flag's value in the help, such as FILE.
+func Placeholder(flag string) string {
+	for _, o := range options {
+		if o.flag == flag {
+			return o.value
+		}
+	}
+	return ""
 }
 
 // Help describes the flags, for commands that have their own help text.
@@ -153,24 +164,31 @@ func build(p map[string]string, useTLS, useSASL bool) (out Credentials, err erro
 // ReadPassword returns the one line of a file.
 func ReadPassword(name string) (string, error) {
 	b, err := os.ReadFile(name)
-	password := strings.TrimRight(string(b), "\r\n")
+	lines := slices.DeleteFunc(textfile.Lines(b), func(line string) bool { return strings.TrimSpace(line) == "" })
+	password := strings.Join(lines, "\n")
 	if err == nil && (password == "" || strings.Contains(password, "\n")) {
 		err = fmt.Errorf("%s must have exactly one line", name)
+	}
+	if strings.Contains(password, "\x00") {
+		err = fmt.Errorf("%s is not text; save it as UTF-8", name)
 	}
 	return password, err
 }
 
 var (
-	librdkafkaKey = regexp.MustCompile(`(?m)^\s*(sasl\.password|ssl\.ca\.location)\s*=`)
-	javaKey       = regexp.MustCompile(`(?m)^\s*(sasl\.jaas\.config|ssl\.truststore\.)`)
+	librdkafkaKey = regexp.MustCompile(`(?m)^\s*(sasl\.(password|username|mechanisms|kerberos\.(keytab|principal)|` +
+		`oauthbearer\.(method|client\.secret))|ssl\.(ca|key|certificate)\.location|metadata\.broker\.list)\s*=.*`)
+	javaKey = regexp.MustCompile(`(?m)^\s*(sasl\.jaas\.config|ssl\.truststore\.)`)
 )
 
 // parseClientFile reads a file as its client does: in one for librdkafka, a backslash is no escape.
 func parseClientFile(text []byte) (map[string]string, error) {
+	literal := func(text []byte) []byte { return bytes.ReplaceAll(text, []byte(`\`), []byte(`\\`)) }
+	text = []byte(strings.Join(textfile.Lines(text), "\n"))
 	if librdkafkaKey.Match(text) && !javaKey.Match(text) {
-		text = bytes.ReplaceAll(text, []byte(`\`), []byte(`\\`))
+		return config.ParseProperties(literal(text))
 	}
-	return config.ParseProperties(text)
+	return config.ParseProperties(librdkafkaKey.ReplaceAllFunc(text, literal))
 }
 
 // normalize gives each property one name, whether the file is for Java or for librdkafka.
@@ -229,7 +247,8 @@ func store(p map[string]string, fileKey, textKey string) ([]byte, error) {
 	if p[fileKey] == "" {
 		return []byte(p[textKey]), nil
 	}
-	return os.ReadFile(p[fileKey])
+	data, err := os.ReadFile(p[fileKey])
+	return textfile.Decode(data), err
 }
 
 func tlsConfig(p map[string]string) (*tls.Config, error) {

@@ -7,11 +7,14 @@ import (
 	"unicode"
 )
 
-// servers returns the bootstrap servers of a client's properties as HOST:PORT,... Java and librdkafka allow a
-// protocol before each, and librdkafka has a default port.
 func servers(p map[string]string) string {
-	list := strings.FieldsFunc(cmp.Or(p["bootstrap.servers"], p["metadata.broker.list"]),
-		func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+	return ParseServers(cmp.Or(p["bootstrap.servers"], p["metadata.broker.list"]))
+}
+
+// ParseServers returns a client's list of bootstrap servers as HOST:PORT,... Java and librdkafka allow a protocol
+// before each, and librdkafka has a default port.
+func ParseServers(text string) string {
+	list := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 	for i, server := range list {
 		if strings.HasPrefix(server, "#") { // a trailing comment must not become host names
 			return strings.Join(list[:i], ",")

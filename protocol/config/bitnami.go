@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"chronik/protocol/textfile"
 )
 
 // This file turns the users and certificates of Bitnami's image into settings. Explicit settings have precedence, and
@@ -35,7 +37,7 @@ func (l *loader) bitnamiValue(name string) string {
 	if err != nil {
 		l.fail("%s_FILE: %w", name, err)
 	}
-	return strings.TrimRight(string(text), "\r\n")
+	return strings.TrimRight(string(textfile.Decode(text)), "\r\n")
 }
 
 // putDefault sets a property that no source has set.

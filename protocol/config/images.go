@@ -4,6 +4,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"chronik/protocol/textfile"
 )
 
 // This file has what the start scripts of Kafka's container images do besides renaming variables.
@@ -66,7 +68,7 @@ func (l *loader) readSecretVariables(shared map[string]setting) {
 				l.fail("%s must name a readable file in %s that holds the password; or set %s",
 					v.name, imageSecrets, v.key)
 			}
-			value = strings.TrimSpace(string(text))
+			value = strings.TrimSpace(string(textfile.Decode(text)))
 		}
 		shared[v.key] = setting{value, v.name, rankKafkaEnv}
 	}

@@ -1,14 +1,14 @@
 package config
 
 import (
-	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"chronik/protocol/textfile"
 )
 
 // MaxFileSize is the largest config file, in bytes.
@@ -67,18 +67,14 @@ const literalKey = "cluster-secret"
 
 // decodeText decodes UTF-8, UTF-16 with a byte order mark, or else ISO 8859-1, which is what Kafka assumes.
 func decodeText(data []byte) (text string, err error) {
-	switch {
+	switch decoded := textfile.Decode(data); {
 	case len(data) > MaxFileSize:
 		return "", fmt.Errorf("larger than %d bytes; expected key=value lines", MaxFileSize)
-	case bytes.HasPrefix(data, []byte{0xff, 0xfe}):
-		text = decodeUTF16(data, binary.LittleEndian)
-	case bytes.HasPrefix(data, []byte{0xfe, 0xff}):
-		text = decodeUTF16(data, binary.BigEndian)
-	case utf8.Valid(data):
-		text = string(data)
+	case utf8.Valid(decoded):
+		text = string(decoded)
 	default:
 		var b strings.Builder
-		for _, c := range bytes.TrimPrefix(data, []byte("\ufeff")) {
+		for _, c := range decoded {
 			b.WriteRune(rune(c))
 		}
 		text = b.String()
@@ -88,14 +84,6 @@ func decodeText(data []byte) (text string, err error) {
 	}
 	// Concatenated files have a byte order mark at the start of a later line, too.
 	return strings.ReplaceAll(strings.TrimLeft(text, "\ufeff"), "\n\ufeff", "\n"), nil
-}
-
-func decodeUTF16(data []byte, order binary.ByteOrder) string {
-	units := make([]uint16, len(data)/2)
-	for i := range units {
-		units[i] = order.Uint16(data[2*i:])
-	}
-	return string(utf16.Decode(units))
 }
 
 // continues reports whether a line ends in a backslash that is not itself escaped.

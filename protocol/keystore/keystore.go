@@ -11,6 +11,8 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+
+	"chronik/protocol/textfile"
 )
 
 var (
@@ -40,6 +42,7 @@ func isPKCS12(data []byte) bool { return len(data) > 1 && data[0] == 0x30 && dat
 // keyPassword means storePassword.
 func KeyPairs(data []byte, storePassword, keyPassword string) ([]tls.Certificate, error) {
 	keyPassword = cmp.Or(keyPassword, storePassword)
+	data = textfile.Decode(data)
 	if !isPEM(data) {
 		s, err := readStore(data, storePassword)
 		if err != nil {
@@ -93,6 +96,7 @@ func pair(key crypto.PrivateKey, chain []*x509.Certificate) (*tls.Certificate, e
 
 // Certificates returns the certificates of a trust store; there is at least one.
 func Certificates(data []byte, password string) ([]*x509.Certificate, error) {
+	data = textfile.Decode(data)
 	if isPEM(data) {
 		return pemCertificates(data)
 	}

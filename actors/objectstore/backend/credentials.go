@@ -18,6 +18,7 @@ import (
 	"gopkg.in/ini.v1"
 
 	"chronik/actors/objectstore"
+	"chronik/protocol/textfile"
 )
 
 const (
@@ -109,7 +110,7 @@ func (p *provider) useWebIdentity(endpoint *url.URL, file, role string, transpor
 	source := &credentials.STSWebIdentity{Client: credentialsClient(transport), STSEndpoint: endpoint.String(),
 		RoleARN: role, GetWebIDTokenExpiry: func() (*credentials.WebIdentityToken, error) {
 			text, err := os.ReadFile(file)
-			token := strings.TrimSpace(string(text))
+			token := strings.TrimSpace(string(textfile.Decode(text)))
 			p.remember(token)
 			return &credentials.WebIdentityToken{Token: token}, err
 		}}
@@ -129,7 +130,7 @@ func (p *provider) useFile(name, profile string) {
 		} else if err != nil {
 			return credentials.Value{}, err
 		}
-		file, err := ini.LoadSources(ini.LoadOptions{SpaceBeforeInlineComment: true}, text)
+		file, err := ini.LoadSources(ini.LoadOptions{SpaceBeforeInlineComment: true}, []byte(strings.Join(textfile.Lines(text), "\n")))
 		if err != nil { // it quotes the line
 			return credentials.Value{}, errors.New("the file is not in INI format")
 		}

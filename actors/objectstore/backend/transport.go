@@ -15,6 +15,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"chronik/protocol/textfile"
 )
 
 var regionName = regexp.MustCompile(`^[\w-]{0,64}$`)
@@ -54,7 +56,7 @@ func newTransport(o Options) (*http.Transport, error) {
 			return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
 		}
 		t.TLSClientConfig.RootCAs = x509.NewCertPool()
-		if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
+		if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(textfile.Decode(pem)) {
 			return nil, errors.New("AWS_CA_BUNDLE: the file has no certificate; use the PEM format")
 		}
 	}
