@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -18,7 +20,8 @@ const (
 	idleInterval = 500 * time.Millisecond
 	// requestTimeout bounds each step of Consume other than waiting for records.
 	requestTimeout = 30 * time.Second
-	fetchBytes     = 4 << 20 // per node; a larger batch is still delivered
+	// deliveredRecords is how many records are delivered at a time.
+	deliveredRecords = 1024
 )
 
 // Query selects records.
@@ -37,18 +40,23 @@ type Query struct {
 	Timeout time.Duration
 	// Progress, if set, is told how many offsets were scanned, and how many lay before the end at the start.
 	Progress func(scanned, total int64)
+	// Notice, if set, is told why records are missing or late: open transactions, outages and new partitions.
+	Notice func(text string)
 }
 
 // reader is one run of Consume.
 type reader struct {
 	*Client
 	Query
-	consumer           *kgo.Client
+	consumer           *Consumer
 	isolation          int8
 	spans              map[TopicPartition]span
 	matched            int64
 	scanned, remaining int64
 	failingSince       time.Time // zero while the partitions answer
+	withheld           string    // what open transactions hide from a query with ToEnd
+	partitionCount     int
+	outage             outage
 
 	mu sync.Mutex // the group's callbacks run concurrently
 	// next is the position in each assigned partition. It is nil while the group rebalances.
@@ -65,8 +73,19 @@ func (c *Client) Consume(ctx context.Context, q Query, deliver func([]Record) er
 	if err := r.open(ctx); err != nil {
 		return err
 	}
-	defer r.consumer.CloseAllowingRebalance()
+	defer r.consumer.Close()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var states <-chan topicState
+	if !q.ToEnd {
+		states = c.watchTopic(ctx, q.Topic, min(watchInterval, cmp.Or(q.Timeout, watchInterval)))
+	}
 	for !r.done() {
+		select {
+		case state := <-states:
+			r.follow(state)
+		default:
+		}
 		wait, cancel := context.WithTimeout(ctx, idleInterval)
 		fetches := r.consumer.PollFetches(wait)
 		cancel()
@@ -76,7 +95,51 @@ func (c *Client) Consume(ctx context.Context, q Query, deliver func([]Record) er
 			return err
 		}
 	}
+	if !r.full() {
+		r.notify(r.withheld)
+	}
 	return nil
+}
+
+func (r *reader) notify(text string) {
+	if text != "" && r.Notice != nil {
+		r.Notice(text)
+	}
+}
+
+// follow reports outages, and reads new partitions from their start.
+func (r *reader) follow(state topicState) {
+	r.notify(r.outage.notice(state.problem(r.Partitions)))
+	if len(r.Partitions) > 0 || len(state.partitions) <= r.partitionCount {
+		return
+	}
+	added := map[int32]kgo.Offset{}
+	for ; r.partitionCount < len(state.partitions); r.partitionCount++ {
+		added[int32(r.partitionCount)] = kgo.NewOffset().AtStart()
+	}
+	if r.Group == "" {
+		r.consumer.AddConsumePartitions(map[string]map[int32]kgo.Offset{r.Topic: added})
+	}
+	r.consumer.ForceMetadataRefresh() // a group's leader then rebalances
+	r.notify(fmt.Sprintf("topic %q now has %d partitions", r.Topic, r.partitionCount))
+}
+
+// describeWithheld compares the last stable offsets with high watermarks that were read before them.
+func describeWithheld(parts []TopicPartition, stable map[TopicPartition]span, high map[TopicPartition]int64) string {
+	var places []string
+	for _, p := range parts {
+		if end := stable[p].end; end < high[p] {
+			places = append(places, fmt.Sprintf("partition %d at offset %d of %d", p.Partition, end, high[p]))
+		}
+	}
+	if len(places) == 0 {
+		return ""
+	}
+	if most := 5; len(places) > most {
+		places = append(places[:most], fmt.Sprintf("and %d more", len(places)-most))
+	}
+	return "stopped at an open transaction: " + strings.Join(places, ", ") +
+		"; read again when it has ended (see `transaction list`), or add --uncommitted"
 }
 
 func (r *reader) open(ctx context.Context) error {
@@ -94,13 +157,24 @@ func (r *reader) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var high map[TopicPartition]int64
+	if r.ToEnd && !r.Uncommitted {
+		err := retry(ctx, func() (err error) {
+			high, err = r.listOffsets(ctx, parts, latest, readUncommitted)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
 	if r.spans, err = r.locate(ctx, parts, r.From, r.isolation); err != nil {
 		return err
 	}
-	opts := []kgo.Opt{kgo.FetchIsolationLevel(level), kgo.KeepControlRecords(), kgo.FetchMaxBytes(fetchBytes),
+	r.partitionCount, r.withheld = len(t.Partitions), describeWithheld(parts, r.spans, high)
+	opts := []kgo.Opt{kgo.FetchIsolationLevel(level), kgo.KeepControlRecords(),
 		kgo.FetchMaxWait(idleInterval), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
 	if r.Group != "" {
-		r.consumer, err = r.clone(append(opts, r.groupOptions()...)...)
+		r.consumer, err = r.NewConsumer(append(opts, r.groupOptions()...)...)
 		return err
 	}
 	r.next = map[int32]int64{}
@@ -109,7 +183,7 @@ func (r *reader) open(ctx context.Context) error {
 		r.next[p.Partition], from[p.Partition] = s.at, kgo.NewOffset().At(s.at)
 		r.remaining += s.end - s.at
 	}
-	r.consumer, err = r.clone(append(opts, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{r.Topic: from}))...)
+	r.consumer, err = r.NewConsumer(append(opts, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{r.Topic: from}))...)
 	return err
 }
 
@@ -185,13 +259,14 @@ func (r *reader) process(ctx context.Context, fetches kgo.Fetches, deliver func(
 		return r.idle(ctx)
 	}
 	r.failingSince = time.Time{}
-	records, last, scanned, total := r.take(fetches)
-	if len(records) > 0 {
-		if err := deliver(records); err != nil {
-			return err
-		}
+	last, err := r.deliverAll(fetches, deliver)
+	if err != nil {
+		return err
 	}
 	if r.Progress != nil {
+		r.mu.Lock()
+		scanned, total := r.scanned, r.remaining
+		r.mu.Unlock()
 		r.Progress(scanned, total)
 	}
 	if r.Group == "" || len(last) == 0 {
@@ -218,34 +293,50 @@ func rebalanced(err error) bool {
 		errors.Is(err, kerr.UnknownMemberID)
 }
 
-// take advances the positions. It returns the matching records, and the last record scanned of each partition.
-func (r *reader) take(fetches kgo.Fetches) (records []Record, last []*kgo.Record, scanned, total int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	filter := []byte(r.Filter)
+// deliverAll returns the records to commit.
+func (r *reader) deliverAll(fetches kgo.Fetches, deliver func([]Record) error) (last []*kgo.Record, err error) {
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		var newest *kgo.Record
-		for _, x := range p.Records {
-			if r.full() || r.next == nil {
-				break
+		for chunk := range slices.Chunk(p.Records, deliveredRecords) {
+			if err != nil {
+				return
 			}
-			if end := r.span(p.Partition).end; r.ToEnd && x.Offset >= end {
-				r.next[p.Partition] = max(r.next[p.Partition], end)
-				r.consumer.PauseFetchPartitions(map[string][]int32{r.Topic: {p.Partition}})
-				break
+			records, newest := r.take(chunk)
+			if newest == nil {
+				return
 			}
-			r.scanned += max(x.Offset+1-r.next[p.Partition], 0)
-			r.next[p.Partition], newest = x.Offset+1, x
-			if record := recordOf(x); !x.Attrs.IsControl() && record.Contains(filter) {
-				records = append(records, record)
-				r.matched++
-			}
-		}
-		if newest != nil {
 			last = append(last, newest)
+			if len(records) > 0 {
+				err = deliver(records)
+			}
 		}
 	})
-	return records, last, r.scanned, r.remaining
+	return last, err
+}
+
+// take advances the position in one partition. It returns the matching records, and the last one scanned.
+func (r *reader) take(fetched []*kgo.Record) (records []Record, newest *kgo.Record) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	p := fetched[0].Partition
+	filter, end := []byte(r.Filter), r.span(p).end
+	records = make([]Record, 0, len(fetched))
+	for _, x := range fetched {
+		if r.full() || r.next == nil {
+			break
+		}
+		if r.ToEnd && x.Offset >= end {
+			r.next[p] = max(r.next[p], end)
+			r.consumer.PauseFetchPartitions(map[string][]int32{r.Topic: {p}})
+			break
+		}
+		r.scanned += max(x.Offset+1-r.next[p], 0)
+		r.next[p], newest = x.Offset+1, x
+		if record := recordOf(x); !x.Attrs.IsControl() && record.Contains(filter) {
+			records = append(records, record)
+			r.matched++
+		}
+	}
+	return records, newest
 }
 
 // idle gives up on a query with an end that cannot be reached. A query without an end waits for the cluster.

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,15 +15,25 @@ import (
 )
 
 const (
-	// MaxRecordBytes is the largest record that a Producer writes, whatever the topic allows.
-	MaxRecordBytes = 64 << 20
+	// MaxRecordBytes is the most that a broker decompresses, whatever the topic allows.
+	MaxRecordBytes = 1 << 30
+	// batchBytes is the size of a batch of several records, unless the topic allows less.
+	batchBytes    = 1_000_012
+	minBatchBytes = 512 // the lowest limit that franz-go takes
+	// The most that a batch of one record, and each header, add to the data.
+	batchOverhead, headerOverhead = 128, 10
 	// DeliveryTimeout is the usual timeout of a Producer.
 	DeliveryTimeout = time.Minute
 )
 
 // Producer writes records to one topic, idempotently and with acks=all. Only Acknowledged may be called concurrently.
 type Producer struct {
-	kafka      *kgo.Client
+	admin *Client
+	kafka *kgo.Client
+	// single sends each record that exceeds a batch on its own. The topic's limit applies after compression, so only
+	// the broker can judge it.
+	single     *kgo.Client
+	limit      int // max.message.bytes, or 0 if the user may not read it
 	topic      string
 	partitions int32
 	timeout    time.Duration
@@ -65,32 +76,107 @@ func (c *Client) NewProducer(ctx context.Context, topic string, timeout time.Dur
 	if err != nil {
 		return nil, err
 	}
-	opts := []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(partitioner{}),
-		kgo.MaxBufferedBytes(2 * MaxRecordBytes), kgo.ProducerLinger(5 * time.Millisecond)}
-	configs, _ := c.TopicConfigs(ctx, topic) // without them, the client's default limit applies
+	p := &Producer{admin: c, topic: topic, timeout: timeout, partitions: int32(len(t.Partitions))}
+	configs, _ := c.TopicConfigs(ctx, topic)
 	if i := slices.IndexFunc(configs, func(x Config) bool { return x.Name == "max.message.bytes" }); i >= 0 {
-		if n, err := strconv.Atoi(deref(configs[i].Value)); err == nil {
-			opts = append(opts, kgo.ProducerBatchMaxBytes(int32(max(512, min(n, MaxRecordBytes)))))
-		}
+		p.limit, _ = strconv.Atoi(deref(configs[i].Value))
 	}
-	p := &Producer{topic: topic, timeout: timeout, partitions: int32(len(t.Partitions))}
-	if p.kafka, err = c.clone(opts...); err != nil {
+	opts := []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(partitioner{}), kgo.BrokerMaxWriteBytes(MaxRecordBytes)}
+	p.kafka, err = c.clone(append(opts, kgo.MaxBufferedBytes(64*batchBytes), kgo.ProducerLinger(5*time.Millisecond),
+		kgo.ProducerBatchMaxBytes(int32(max(p.batchBytes(), minBatchBytes))))...)
+	if err != nil {
+		return nil, err
+	}
+	if p.single, err = c.clone(append(opts, kgo.ProducerLinger(0), kgo.ProducerBatchMaxBytes(MaxRecordBytes))...); err != nil {
+		p.kafka.Close()
 		return nil, err
 	}
 	p.failed, p.fail = context.WithCancelCause(context.Background())
 	p.stalled = time.AfterFunc(timeout, func() {
-		p.fail(fmt.Errorf("no record was acknowledged for %v; check that topic %q has leaders", timeout, topic))
+		p.fail(fmt.Errorf("no record was acknowledged for %v; check that topic %q has leaders, "+
+			"and that no record exceeds socket.request.max.bytes", timeout, topic))
 	})
 	p.stalled.Stop()
 	return p, nil
 }
 
+func (p *Producer) batchBytes() int { return min(cmp.Or(p.limit, batchBytes), batchBytes) }
+
+// MaxRecordBytes returns the size beyond which the broker refuses a record, however well it compresses.
+func (p *Producer) MaxRecordBytes() int {
+	return min(max(16*cmp.Or(p.limit, MaxRecordBytes), 128<<20), MaxRecordBytes)
+}
+
+func (p *Producer) fitsBatch(r Record) bool {
+	size := batchOverhead + len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += headerOverhead + len(h.Key) + len(h.Value)
+	}
+	return max(size, minBatchBytes) <= p.batchBytes()
+}
+
+// checkPartition allows for partitions that were added after the start.
+func (p *Producer) checkPartition(partition int32) error {
+	if partition >= 0 && partition < p.partitions {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(p.failed, p.timeout)
+	defer cancel()
+	t, err := p.admin.topic(ctx, p.topic)
+	if err != nil {
+		return err
+	}
+	if _, ok := t.Partitions[partition]; !ok {
+		return fail(ErrInvalid, "topic %q has no partition %d; its partitions are 0 to %d",
+			p.topic, partition, len(t.Partitions)-1)
+	}
+	if err := p.Flush(p.failed); err != nil {
+		return err
+	}
+	// New clients know the new partitions.
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, cl := range []**kgo.Client{&p.kafka, &p.single} {
+		if err := context.Cause(p.failed); err != nil {
+			return err
+		}
+		fresh, err := kgo.NewClient((*cl).Opts()...)
+		if err != nil {
+			return err
+		}
+		(*cl).Close()
+		*cl = fresh
+	}
+	p.partitions = int32(len(t.Partitions))
+	return nil
+}
+
+func (p *Producer) clients() []*kgo.Client {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return []*kgo.Client{p.kafka, p.single}
+}
+
 // Write queues a record, and blocks while the queue is full. It fails once any earlier record has failed.
 func (p *Producer) Write(r Record) error {
-	if r.Partition != nil && (*r.Partition < 0 || *r.Partition >= p.partitions) {
-		return fail(ErrInvalid, "topic %q has no partition %d; its partitions are 0 to %d",
-			p.topic, *r.Partition, p.partitions-1)
+	if r.Partition != nil {
+		if err := p.checkPartition(*r.Partition); err != nil {
+			return err
+		}
 	}
+	if p.fitsBatch(r) {
+		return p.send(p.kafka, r)
+	}
+	if err := p.Flush(p.failed); err != nil { // the two clients must not overtake each other
+		return err
+	}
+	if err := p.send(p.single, r); err != nil {
+		return err
+	}
+	return p.Flush(p.failed)
+}
+
+func (p *Producer) send(cl *kgo.Client, r Record) error {
 	record, err := r.kafka()
 	if err != nil {
 		return err
@@ -108,7 +194,7 @@ func (p *Producer) Write(r Record) error {
 	p.sent++
 	number := p.sent
 	p.mu.Unlock()
-	p.kafka.Produce(p.failed, record, func(_ *kgo.Record, err error) { p.finished(number, err) })
+	cl.Produce(p.failed, record, func(_ *kgo.Record, err error) { p.finished(number, err) })
 	return nil
 }
 
@@ -143,21 +229,25 @@ func (p *Producer) Acknowledged() int64 {
 func (p *Producer) Flush(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() { p.fail(context.Cause(ctx)) })
 	defer stop()
-	_ = p.kafka.Flush(p.failed) // it fails only with its context
+	for _, cl := range p.clients() {
+		_ = cl.Flush(p.failed) // it fails only with its context
+	}
 	return context.Cause(p.failed)
 }
 
 // Close abandons the records that are not flushed.
 func (p *Producer) Close() {
 	p.fail(kgo.ErrClientClosed)
-	p.kafka.Close()
+	for _, cl := range p.clients() {
+		cl.Close()
+	}
 	p.stalled.Stop()
 }
 
 // ProduceOne writes one record of at most maxBytes, and sets its partition and offset. partition may be nil. If ctx
 // ends first, the record may or may not be written, and must not be used any more.
 func (c *Client) ProduceOne(ctx context.Context, r *kgo.Record, partition *int32, maxBytes int32) error {
-	opts := []kgo.Opt{kgo.ProducerBatchMaxBytes(maxBytes), kgo.ProducerLinger(0)}
+	opts := []kgo.Opt{kgo.ProducerBatchMaxBytes(maxBytes), kgo.BrokerMaxWriteBytes(MaxRecordBytes), kgo.ProducerLinger(0)}
 	if partition != nil {
 		r.Partition, opts = *partition, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	}

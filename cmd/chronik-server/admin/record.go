@@ -81,7 +81,7 @@ func (r *Record) kafka() (*kgo.Record, error) {
 		out.Partition = *r.Partition
 	}
 	if r.Timestamp != nil {
-		if *r.Timestamp < -1 || *r.Timestamp > maxTimestamp {
+		if *r.Timestamp < -maxTimestamp || *r.Timestamp > maxTimestamp {
 			return nil, fail(ErrInvalid, "timestamp %d is out of range; use milliseconds since 1970", *r.Timestamp)
 		}
 		out.Timestamp = time.UnixMilli(*r.Timestamp)

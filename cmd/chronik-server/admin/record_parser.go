@@ -40,6 +40,8 @@ func (p *recordParser) parse(text []byte) (Record, error) {
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		err = errors.New("the JSON is incomplete; write each record on one line, as `jq -c` does")
+	case err != nil && bytes.Contains(text, []byte("}\r{")):
+		err = errors.New("the lines end with a bare carriage return; convert the line ends to LF")
 	case err != nil:
 	case !p.kcat && !utf8.Valid(text):
 		err = errEncoding
@@ -73,7 +75,9 @@ func (p *recordParser) field(name string, value []byte) (err error) {
 		if r.Timestamp != nil {
 			return errors.New(`give either "timestamp" or "ts"`)
 		}
-		err = json.Unmarshal(value, &r.Timestamp)
+		if json.Unmarshal(value, &r.Timestamp) != nil {
+			err = errors.New("expected whole milliseconds since 1970")
+		}
 	case "tstype", "broker":
 		p.kcat = true
 	case "above_high_watermark": // this and the next are in the lines of `verify-log --json`

@@ -51,6 +51,7 @@ func TestInvalidRecords(t *testing.T) {
 		`{"value":"\udce9\u0041"}`:      "unpaired surrogate",
 		`{"value":"a","headers":["b"]}`: "expected an object",
 		`{"value":{"base64":null}}`:     "whole key or value",
+		"{}\r{}":                        "carriage return",
 		`{`:                             "one line",
 		``:                              "empty",
 		`{"value":{"base64":"!"}}`:      "valid base64",

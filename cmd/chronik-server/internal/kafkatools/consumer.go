@@ -44,7 +44,7 @@ var consumerOptions = []option{
 // consumer differs from admin.Client.Consume in that it follows patterns and topics that do not exist yet.
 type consumer struct {
 	*run
-	reader                  *kgo.Client
+	reader                  *admin.Consumer
 	formatter               formatter
 	earliest, readCommitted bool
 	commits                 bool
@@ -65,10 +65,10 @@ func consume(r *run) (err error) {
 	if err := r.connect("console-consumer", min(r.timeout, idle)); err != nil {
 		return err
 	}
-	if c.reader, err = kgo.NewClient(slices.Concat(r.kafka.Opts(), opts)...); err != nil {
+	if c.reader, err = r.admin.NewConsumer(opts...); err != nil {
 		return err
 	}
-	defer c.reader.CloseAllowingRebalance()
+	defer c.reader.Close()
 	for timedOut := false; c.printed != c.limit && !timedOut && err == nil; {
 		ctx, cancel := context.WithTimeout(r.ctx, idle)
 		fetches := c.reader.PollFetches(ctx)

@@ -133,7 +133,7 @@ func autoCreate(ctx context.Context, kafka *kgo.Client, topic string) error {
 
 func writeLines(r *run, p *admin.Producer, format lineFormat) error {
 	input, lines, done := bufio.NewScanner(r.in), make(chan string), make(chan struct{})
-	input.Buffer(nil, admin.MaxRecordBytes)
+	input.Buffer(nil, p.MaxRecordBytes())
 	defer close(done)
 	go func() { // a read cannot be interrupted
 		defer close(lines)

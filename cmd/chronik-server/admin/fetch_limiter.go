@@ -1,0 +1,158 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+	"unsafe"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// A round, from one poll to the next, admits responses until it has roundBytes of them, and decompresses batches
+	// until its records take roundMemory.
+	roundBytes, roundMemory = 128 << 10, 8 << 20
+	// roundTime ends a round whose responses have nothing to return, such as those with only aborted records.
+	roundTime = 100 * time.Millisecond
+	// The range of the size of a fetch. A larger batch is still delivered.
+	minFetchBytes, maxFetchBytes = 8 << 10, 1 << 20
+
+	recordOverhead = int(unsafe.Sizeof(kgo.Record{}) + unsafe.Sizeof(&kgo.Record{}))
+)
+
+// errDeferred makes the client fetch a batch again.
+var errDeferred = errors.New("the batch is deferred to the next poll")
+
+// Consumer is a client whose memory depends neither on compression nor on the number of nodes. franz-go bounds only
+// the bytes on the wire, which may decode to a thousand times as much.
+type Consumer struct {
+	*kgo.Client
+	limiter        *fetchLimiter
+	partitionBytes int32
+}
+
+// NewConsumer opens a client with further options. The caller closes it.
+func (c *Client) NewConsumer(opts ...kgo.Opt) (*Consumer, error) {
+	l := &fetchLimiter{codecs: kgo.DefaultDecompressor()}
+	l.changed = sync.NewCond(&l.mu)
+	cl, err := c.clone(slices.Concat(opts,
+		[]kgo.Opt{kgo.WithHooks(l), kgo.WithDecompressor(l), kgo.FetchMaxBytes(maxFetchBytes)})...)
+	if err != nil {
+		return nil, err
+	}
+	return &Consumer{cl, l, cl.OptValue(kgo.FetchMaxPartitionBytes).(int32)}, nil
+}
+
+// PollFetches is that of the client. The caller should no longer hold the previous records.
+func (c *Consumer) PollFetches(ctx context.Context) kgo.Fetches {
+	for {
+		size := c.limiter.nextRound()
+		if size > 0 {
+			c.UpdateFetchMaxBytes(size, min(size, c.partitionBytes))
+		}
+		round, cancel := context.WithTimeout(ctx, roundTime)
+		fetches := c.Client.PollFetches(round)
+		cancel()
+		if ctx.Err() != nil || !errors.Is(fetches.Err0(), context.DeadlineExceeded) || fetches.NumRecords() > 0 {
+			clearDeferred(fetches)
+			return fetches
+		}
+		c.AllowRebalance()
+	}
+}
+
+func clearDeferred(fetches kgo.Fetches) {
+	for _, f := range fetches {
+		for _, t := range f.Topics {
+			for i, p := range t.Partitions {
+				if errors.Is(p.Err, errDeferred) {
+					t.Partitions[i].Err = nil
+				}
+			}
+		}
+	}
+}
+
+// Close leaves the group, if there is one, and closes the client.
+func (c *Consumer) Close() {
+	c.limiter.close()
+	c.CloseAllowingRebalance()
+}
+
+// fetchLimiter holds back responses and batches that do not fit in the present round.
+type fetchLimiter struct {
+	codecs kgo.Decompressor
+
+	mu               sync.Mutex
+	changed          *sync.Cond
+	closed           bool
+	arrived, served  int // responses; they are admitted in order, so that no node starves
+	admitted         int // bytes of responses in this round
+	encoded, decoded int // bytes of this round's batches on the wire, and in memory
+	sinceResponse    int // like decoded, but since the last response: its decoding may span rounds
+}
+
+// nextRound returns the size of a fetch that would have filled half of the last round, or 0 if that was empty.
+func (l *fetchLimiter) nextRound() (size int32) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.decoded > 0 {
+		size = int32(min(max(roundMemory/2*int64(l.encoded)/int64(l.decoded), minFetchBytes), maxFetchBytes))
+	}
+	l.admitted, l.encoded, l.decoded = 0, 0, 0
+	l.changed.Broadcast()
+	return size
+}
+
+func (l *fetchLimiter) close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.closed = true
+	l.changed.Broadcast()
+}
+
+// OnBrokerRead implements kgo.HookBrokerRead. Fetches have their own connection, so it delays nothing else. Unlike
+// kgo.MaxConcurrentFetches, it does not let an idle node hold up a busy one.
+func (l *fetchLimiter) OnBrokerRead(_ kgo.BrokerMetadata, key int16, size int, _, _ time.Duration, err error) {
+	if key != kmsg.Fetch.Int16() || err != nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	turn := l.arrived
+	l.arrived++
+	for !l.closed && (turn != l.served || l.admitted >= roundBytes || l.decoded >= roundMemory/4) {
+		l.changed.Wait()
+	}
+	l.served++
+	l.sinceResponse = 0
+	l.admitted += size
+	l.changed.Broadcast()
+}
+
+// OnFetchBatchRead implements kgo.HookFetchBatchRead.
+func (l *fetchLimiter) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, m kgo.FetchBatchMetrics) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if m.NumRecords > 0 {
+		l.encoded += m.CompressedBytes
+		size := m.UncompressedBytes + m.NumRecords*recordOverhead
+		l.decoded += size
+		l.sinceResponse += size
+	}
+}
+
+// Decompress implements kgo.Decompressor.
+func (l *fetchLimiter) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	l.mu.Lock()
+	full := max(l.decoded, l.sinceResponse) >= roundMemory
+	l.mu.Unlock()
+	if full {
+		return nil, errDeferred
+	}
+	return l.codecs.Decompress(src, codec)
+}

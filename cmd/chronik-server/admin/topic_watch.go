@@ -1,0 +1,75 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// watchInterval is how often a consumer without an end looks at its topic, and how long it waits for the answer.
+const watchInterval = 2 * time.Second
+
+// topicState is one look at a topic.
+type topicState struct {
+	partitions kadm.PartitionDetails
+	err        error
+}
+
+// watchTopic reports a topic's state until ctx ends. A consumer itself retries in silence.
+func (c *Client) watchTopic(ctx context.Context, name string, interval time.Duration) <-chan topicState {
+	states := make(chan topicState)
+	go func() {
+		_ = Retry(ctx, interval, func() (bool, error) {
+			look, cancel := context.WithTimeout(ctx, interval)
+			defer cancel()
+			t, err := c.topic(look, name)
+			select {
+			case states <- topicState{t.Partitions, err}:
+			case <-ctx.Done():
+			}
+			return true, nil
+		})
+	}()
+	return states
+}
+
+// problem says why some of the given partitions, or of all, cannot be read.
+func (s topicState) problem(only []int32) string {
+	switch {
+	case errors.Is(s.err, ErrNotFound):
+		return s.err.Error()
+	case s.err != nil:
+		return "cannot reach the cluster"
+	case len(only) == 0:
+		only = s.partitions.Numbers()
+	}
+	offline := 0
+	for _, p := range only {
+		if s.partitions[p].Leader < 0 {
+			offline++
+		}
+	}
+	if offline > 0 {
+		return fmt.Sprintf("no leader for %d of %d partitions", offline, len(only))
+	}
+	return ""
+}
+
+// outage reports each problem once, if two looks in a row find it: an election is not worth a notice.
+type outage struct{ last, reported string }
+
+func (o *outage) notice(problem string) string {
+	confirmed := problem == o.last || problem == ""
+	o.last = problem
+	if !confirmed || problem == o.reported {
+		return ""
+	}
+	o.reported = problem
+	if problem == "" {
+		return "the topic is available again"
+	}
+	return problem + "; retrying"
+}
