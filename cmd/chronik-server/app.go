@@ -30,6 +30,7 @@ func commands() *command.Command {
 		accesscmd.ACL(),
 		accesscmd.Quota(),
 		clustercmd.Fault(),
+		command.Profile(),
 		{Name: "version", Summary: "print the version", Local: printVersion},
 		completionCommand(),
 		offline.VerifyLog(),

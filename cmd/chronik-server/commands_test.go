@@ -47,7 +47,10 @@ func runLine(tree *command.Command, line string, more ...string) (string, error)
 	var out strings.Builder
 	app := newApp()
 	app.Commands, app.Writer, app.ErrWriter = tree.Build(), &out, io.Discard
-	err := app.Run(tree.FlagsFirst(append(strings.Fields("chronik-server "+line), more...)))
+	args, err := tree.Respell(append(strings.Fields("chronik-server "+line), more...))
+	if err == nil {
+		err = app.Run(tree.FlagsFirst(args))
+	}
 	return out.String(), err
 }
 

@@ -9,6 +9,7 @@
 //	offline     verify-log, repair and recover
 //	kafkatools  kafka-topics and four more of Kafka's tools, chosen by the program's name
 //	command     the builder of all commands
+//	profile     stores named connection options
 //	node        runs a broker
 //	process     tunes its process
 //	term        tables, JSON, YAML, progress and exit codes
@@ -63,6 +64,10 @@ func execute(args []string) error {
 	}
 	if asksForPage(args) {
 		return printPage(os.Stdout, args[2])
+	}
+	args, err := commands().Respell(args)
+	if err != nil {
+		return err
 	}
 	args = commands().FlagsFirst(kafkaStyle(args))
 	if err := checkPlacement(args[1:]); err != nil {

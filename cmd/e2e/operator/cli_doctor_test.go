@@ -158,7 +158,7 @@ func cliHangingTransaction(c e2e.CommandLine) {
 		return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 	})
 	c.Pipe("behind\n", "topic produce stuck")
-	c.Prints("", "topic consume stuck --to-end")
+	stopsAtTransaction(c, "stuck", "")
 	const remedy = "transaction abort --topic stuck --partition 0 --start-offset 0"
 	c.Must(c.Diagnosis(2, "--skip "+e2e.MachineChecks, remedy))
 	c.Run(remedy + " --yes")

@@ -179,10 +179,17 @@ func cliTransactions(c e2e.CommandLine) {
 		c.Error("the aborted transaction was committed")
 	}
 	// The last offset before the open transaction is an aborted record, and its marker lies beyond.
-	c.Prints("plain\n", "topic consume ledger --to-end")
+	stopsAtTransaction(c, "ledger", "plain\n")
 	c.Prints("plain\nfirst\nsecond\n", "topic consume ledger --to-end --uncommitted")
 	c.Must(second.EndTransaction(e2e.Within(c.T), kgo.TryCommit))
 	c.Prints("plain\nsecond\n", "topic consume ledger --from-beginning --max 2")
 	c.Fails(1, "no ongoing transaction", "transaction abort first --yes")
 	c.Fails(1, "does not exist", "transaction describe third")
+}
+
+func stopsAtTransaction(c e2e.CommandLine, topic, want string) {
+	c.Helper()
+	if r := c.Try("", "topic consume --to-end", topic); r.Code != 0 || r.Stdout != want || !strings.Contains(r.Stderr, "open transaction") {
+		c.Errorf("got %+v, want %q and a notice", r, want)
+	}
 }

@@ -191,9 +191,9 @@ func cliRecords(c e2e.CommandLine) {
 	c.Pipe(large, "topic produce copy --partition 1")
 	c.Prints(large, "topic consume copy --partition 1 --offset -1 --to-end")
 	for in, want := range map[string]string{
-		`{"value":"a"}` + "\n{\n":           "line 2: invalid record: unexpected EOF; 1 record acknowledged",
-		`{"value":"a","partition":7}`:       "line 1: topic \"source\" has no partition 7",
-		`{"value":"` + large[:2<<20] + `"}`: "exceeds max.message.bytes",
+		`{"value":"a"}` + "\n{\n":                         "line 2: invalid record: the JSON is incomplete; write each record on one line, as `jq -c` does; 1 record acknowledged",
+		`{"value":"a","partition":7}`:                     "line 1: topic \"source\" has no partition 7",
+		`{"value":"` + strings.Repeat("x", 24<<20) + `"}`: "exceeds max.message.bytes",
 	} {
 		if r := c.Try(in, "topic produce source --json"); r.Code != 1 || !strings.Contains(r.Stderr, want) {
 			c.Errorf("got %+v, want %q", r, want)

@@ -2,7 +2,6 @@ package accesscmd
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/acl"
@@ -36,6 +36,7 @@ func ACL() command.Command {
 		Subcommands: []command.Command{
 			{
 				Name: "add", Run: addACLs,
+				Aliases: []string{"create"},
 				Summary: "add an ACL for each operation and resource, or those of --file",
 				Example: "--principal User:alice --operation read --topic orders --group billing",
 				Options: aclOptions(
@@ -216,9 +217,11 @@ func readACLs(name string) (acls []acl.ACL, err error) {
 		return nil, fmt.Errorf("--file: %w", err)
 	}
 	defer func() { _ = f.Close() }()
-	d := json.NewDecoder(io.LimitReader(f, 256<<20))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&acls); err != nil {
+	text, err := io.ReadAll(io.LimitReader(f, 256<<20))
+	if err == nil {
+		err = admin.DecodeJSON(text, &acls)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("--file %s: %w; it must be what acl list -o json prints", name, err)
 	}
 	for i, a := range acls {

@@ -11,6 +11,7 @@ import (
 
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/cmd/credentials"
+	"chronik/cmd/numflag"
 )
 
 const (
@@ -24,6 +25,9 @@ var formats = []string{"table", "json", "yaml"}
 // Command describes a command. It has exactly one of Subcommands, Run and Local.
 type Command struct {
 	Name string
+	// Aliases are further names, and Spellings those of options and arguments.
+	Aliases   []string
+	Spellings []Spelling
 	// Args names the arguments, and so determines their number: REQUIRED [OPTIONAL] REPEATED...
 	Args string
 	// Summary is one line. Details are further paragraphs of the help.
@@ -62,6 +66,9 @@ type Command struct {
 // Find returns a subcommand, or nil.
 func (c *Command) Find(name string) *Command {
 	if i := slices.Index(c.Names(), name); i >= 0 {
+		return &c.Subcommands[i]
+	}
+	if i := slices.IndexFunc(c.Subcommands, func(sub Command) bool { return slices.Contains(sub.aliases(), name) }); i >= 0 {
 		return &c.Subcommands[i]
 	}
 	return nil
@@ -110,9 +117,14 @@ func (c *Command) options() []Option {
 	if usage, asks := yesUsage[c.Confirm]; asks {
 		all = append(all, Option{Flag: &cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: usage}})
 	}
-	output := &cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: formats[0], Usage: "output format"}
-	return append(all, c.server(), Option{Flag: output, value: strings.Join(formats, "|"), fallback: output.Value},
+	return append(all, c.server(), String("profile", "NAME", "saved connection options; or set "+profileVariable).
+		Completing(profileNames), outputOption(),
 		Duration("timeout", cmp.Or(c.Timeout, defaultTimeout), "how long to wait for "+cmp.Or(c.WaitsFor, "each step")))
+}
+
+func outputOption() Option {
+	output := &cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: formats[0], Usage: "output format"}
+	return Option{Flag: output, value: strings.Join(formats, "|"), fallback: output.Value}
 }
 
 // server returns the option that says where to connect.
@@ -120,7 +132,8 @@ func (c *Command) server() Option {
 	if c.HTTP {
 		return StringOr("metrics-server", "HOST:PORT", "localhost:9093", "metrics address of the node")
 	}
-	return StringOr("bootstrap-server", "HOST:PORT[,…]", defaultSeeds, "Kafka addresses of one or more running nodes")
+	return StringOr("bootstrap-server", "HOST:PORT[,…]", defaultSeeds,
+		"Kafka addresses of one or more running nodes; or set "+serverVariable)
 }
 
 func (c *Command) takesCredentials() bool { return c.Run != nil && !c.OwnLogin }
@@ -132,7 +145,7 @@ func (c *Command) flags() (flags []cli.Flag) {
 	if c.takesCredentials() {
 		flags = append(flags, credentials.Flags()...)
 	}
-	return flags
+	return numflag.Wrap(flags)
 }
 
 func (c *Command) execute(line *cli.Context) error {

@@ -65,8 +65,14 @@ func (c *Command) CompleteNames(out io.Writer, words []string) bool {
 	forOption := strings.HasPrefix(last, "-") && !strings.Contains(last, "=")
 	if forOption {
 		source, words = nil, words[:len(words)-1]
-		if i := slices.IndexFunc(command.Options, func(o Option) bool { return "--"+o.name() == last }); i >= 0 {
-			source = command.Options[i].complete
+		if s := command.spelling(strings.TrimLeft(last, "-")); s != nil {
+			last = s.means
+		}
+		options := command.options()
+		if i := slices.IndexFunc(options, func(o Option) bool { return "--"+o.name() == last }); i >= 0 {
+			source = options[i].complete
+		} else if last != "" && strings.TrimSuffix(command.Args, "...") == last {
+			source = command.Complete
 		}
 	}
 	if source == nil {
@@ -79,7 +85,7 @@ func (c *Command) CompleteNames(out io.Writer, words []string) bool {
 		if !forOption && line.Args().Present() && !strings.Contains(command.Args, "...") {
 			return nil
 		}
-		return command.run(line, func(r *Run) error {
+		offer := func(r *Run) error {
 			ctx, cancel := context.WithTimeout(r.Ctx, completionTimeout)
 			defer cancel()
 			names, err := source(r.Client, ctx)
@@ -89,9 +95,15 @@ func (c *Command) CompleteNames(out io.Writer, words []string) bool {
 				}
 			}
 			return err
-		})
+		}
+		if command.Run == nil || last == "--profile" {
+			return offer(&Run{Ctx: line.Context})
+		}
+		return command.run(line, offer)
 	}
-	_ = app.Run(c.FlagsFirst(words)[depth:])
+	if words, err := c.Respell(words); err == nil {
+		_ = app.Run(c.FlagsFirst(words)[depth:])
+	}
 	return true
 }
 

@@ -9,6 +9,9 @@
 //	help.go        --help and the reference
 //	complete.go    completion of names
 //	args.go        options in any position
+//	spelling.go    the spellings of other tools
+//	connection.go  addresses and credentials from flags, variables and profiles
+//	profiles.go    the commands that manage profiles
 //	values.go      numbers, times and positions
 //
 // To add a command, write a function that returns its Command, list it in the Subcommands of its parent, and run

@@ -80,6 +80,14 @@ func (c *Command) describe(path string, common []Option) string {
 		}
 	}
 	text += section("Commands", c.List()) + section("Options", options)
+	spellings := spellingsHelp(c.Spellings)
+	if common == nil {
+		spellings += spellingsHelp(c.sharedSpellings())
+	}
+	if aliases := c.aliases(); len(aliases) > 0 {
+		spellings = HelpEntry(strings.Join(aliases, ", "), c.Name) + spellings
+	}
+	text += section("Other spellings", spellings)
 	if c.Example != "" {
 		text += section("Example", "  "+path+" "+c.Example+"\n")
 	}
@@ -115,7 +123,8 @@ func (c *Command) Reference() string {
 	for _, o := range common {
 		b.WriteString(o.help())
 	}
-	b.WriteString("\n" + credentials.Help() + "```\n")
+	b.WriteString("\n" + credentials.Help() +
+		section("Other spellings, where a command has the option", spellingsHelp(commonSpellings)) + "```\n")
 	c.Walk(func(path string, c *Command) {
 		fmt.Fprintf(&b, "\n##%s %s\n\n```text\n%s```\n", strings.Repeat("#", strings.Count(path, " ")), path,
 			c.describe(program+" "+path, common))

@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/signal"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -60,34 +58,29 @@ func Dial(login credentials.Credentials, clientID string, addrs ...string) (*adm
 	return admin.New(cl), cl.Close, nil
 }
 
-// newRun reads the options that all client commands have.
-func (c *Command) newRun(line *cli.Context) (r *Run, err error) {
-	server := c.server()
-	r = &Run{CLI: line, Seeds: line.String(server.name()), Timeout: line.Duration("timeout"),
-		Format: line.String("output"), Out: line.App.Writer, Progress: term.NewStatusLine(line.App.ErrWriter),
-		command: c, seedsFrom: "--" + server.name()}
-	switch {
-	case !slices.Contains(formats, r.Format):
+// newOutput returns a Run that can only print.
+func (c *Command) newOutput(line *cli.Context) (*Run, error) {
+	r := &Run{CLI: line, Format: line.String("output"), Out: line.App.Writer,
+		Progress: term.NewStatusLine(line.App.ErrWriter), command: c}
+	if !slices.Contains(formats, r.Format) {
 		return nil, term.Usage("invalid --output %q; use table, json or yaml", r.Format)
-	case r.Timeout <= 0:
+	}
+	return r, nil
+}
+
+// newRun reads the options that all client commands have.
+func (c *Command) newRun(line *cli.Context) (*Run, error) {
+	r, err := c.newOutput(line)
+	if err != nil {
+		return nil, err
+	}
+	r.Timeout = line.Duration("timeout")
+	if r.Timeout <= 0 {
 		return nil, term.Usage("--timeout must be positive, for example 30s")
 	}
-	if r.Credentials, err = credentials.FromFlags(line); err != nil {
+	if err := r.resolveConnection(); err != nil {
 		return nil, term.Usage("%v", err)
 	}
-	if servers := r.Credentials.Servers; servers != "" && !c.HTTP && !line.IsSet(server.name()) {
-		r.Seeds, r.seedsFrom = servers, "bootstrap.servers in "+line.String("command-config")
-	}
-	for _, a := range r.Addresses() {
-		host, port, err := net.SplitHostPort(a)
-		if n, bad := strconv.Atoi(port); err != nil || host == "" || bad != nil || n < 1 || n > 65535 {
-			return nil, term.Usage("%s: invalid address %q; use HOST:PORT, for example %s", r.seedsFrom, a, server.fallback)
-		}
-	}
-	if r.Seeds != cmp.Or(r.Credentials.Servers, server.fallback) {
-		r.arguments = []string{"--" + server.name(), r.Seeds}
-	}
-	r.arguments = append(r.arguments, credentials.Arguments(line)...)
 	return r, nil
 }
 

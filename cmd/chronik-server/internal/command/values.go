@@ -46,7 +46,7 @@ func ParsePairs(pairs []string) (map[string]string, error) {
 func ParsePartitions(lists ...string) (out []int32, err error) {
 	for _, list := range lists {
 		for word := range strings.SplitSeq(list, ",") {
-			n, err := strconv.ParseUint(word, 10, 31)
+			n, err := strconv.ParseUint(strings.TrimSpace(word), 10, 31)
 			if err != nil {
 				return nil, term.Usage("invalid partition %q; use numbers, for example 0,2", word)
 			}

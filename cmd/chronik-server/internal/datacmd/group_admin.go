@@ -18,6 +18,7 @@ import (
 func Group() command.Command {
 	return command.Command{
 		Name:    "group",
+		Aliases: []string{"groups", "consumer-groups"},
 		Summary: "manage classic, consumer, share and streams groups",
 		Subcommands: []command.Command{
 			{
@@ -26,11 +27,13 @@ func Group() command.Command {
 			},
 			{
 				Name: "describe", Args: "GROUP", Run: describeGroup, Complete: command.GroupNames,
-				Summary: "show members, offsets, and lag in records and in seconds",
-				Example: "billing",
+				Spellings: groupSpellings,
+				Summary:   "show members, offsets, and lag in records and in seconds",
+				Example:   "billing",
 			},
 			{
 				Name: "reset", Args: "GROUP", Run: resetGroup, Confirm: command.Ask, Complete: command.GroupNames,
+				Aliases: []string{"seek", "reset-offsets"}, Spellings: resetSpellings,
 				Summary: "show a plan, then move the offsets of a group without members",
 				Details: command.TimeHelp,
 				Example: "billing --to-start --topic orders",
@@ -46,14 +49,16 @@ func Group() command.Command {
 			},
 			{
 				Name: "delete", Args: "GROUP...", Run: deleteGroups, Confirm: command.Ask, Complete: command.GroupNames,
-				Summary: "delete groups without members, and their offsets",
-				Example: "billing",
+				Spellings: groupSpellings,
+				Summary:   "delete groups without members, and their offsets",
+				Example:   "billing",
 			},
 			{
 				Name: "why", Args: "GROUP", Run: groupWhy, Complete: command.GroupNames,
-				Summary: "show the cause and duration of recent rebalances, and which members one is waiting for",
-				Details: "The coordinator keeps the last 64 rebalances; the last 8 survive a coordinator change.",
-				Example: "billing",
+				Spellings: groupSpellings,
+				Summary:   "show the cause and duration of recent rebalances, and which members one is waiting for",
+				Details:   "The coordinator keeps the last 64 rebalances; the last 8 survive a coordinator change.",
+				Example:   "billing",
 			},
 		},
 	}
@@ -138,10 +143,18 @@ func describeGroup(r *command.Run) error {
 	})
 }
 
-// parseTopicPartitions reads values of the form NAME or NAME:0,2.
+// parseTopicPartitions reads values of the form NAME[,NAME...] or NAME:0,2.
 func parseTopicPartitions(values []string) (map[string][]int32, error) {
 	out := map[string][]int32{}
+	var single []string
 	for _, value := range values {
+		if strings.Contains(value, ":") {
+			single = append(single, value)
+		} else {
+			single = append(single, strings.Split(value, ",")...)
+		}
+	}
+	for _, value := range single {
 		name, list, some := strings.Cut(value, ":")
 		if _, twice := out[name]; twice {
 			return nil, term.Usage("--topic %s is specified more than once; list its partitions as %[1]s:0,2", name)

@@ -20,12 +20,14 @@ import (
 func Topic() command.Command {
 	return command.Command{
 		Name:    "topic",
+		Aliases: []string{"topics"},
 		Summary: "manage topics, and write and read records",
 		Subcommands: []command.Command{
 			{
 				Name: "create", Args: "NAME", Run: createTopic,
-				Summary: "create a topic",
-				Example: "orders --partitions 6",
+				Spellings: createSpellings,
+				Summary:   "create a topic",
+				Example:   "orders --partitions 6",
 				Options: []command.Option{
 					command.Int("partitions", "N", "number of partitions (default: num.partitions)"),
 					command.Int("replication-factor", "N", "number of replicas (default: the cluster's)"),
@@ -35,21 +37,24 @@ func Topic() command.Command {
 			},
 			{
 				Name: "list", Run: listTopics,
-				Summary: "list topics with their sizes on disk",
+				Spellings: listSpellings,
+				Summary:   "list topics with their sizes on disk",
 				Options: []command.Option{
 					command.Bool("internal", "include internal topics"),
 				},
 			},
 			{
 				Name: "describe", Args: "NAME", Run: describeTopic, Complete: command.TopicNames,
-				Summary: "show partitions, offsets and configs",
-				Example: "orders",
+				Spellings: describeSpellings,
+				Summary:   "show partitions, offsets and configs",
+				Example:   "orders",
 				Options: []command.Option{
 					command.Bool("all-configs", "also show the configs that the topic inherits"),
 				},
 			},
 			{
 				Name: "alter", Args: "NAME", Run: alterTopic, Complete: command.TopicNames,
+				Aliases: []string{"alter-config"}, Spellings: alterSpellings,
 				Summary: "change a topic's configs",
 				Example: "orders --config retention.ms=86400000",
 				Options: []command.Option{
@@ -59,11 +64,13 @@ func Topic() command.Command {
 			},
 			{
 				Name: "add-partitions", Args: "NAME N", Run: addPartitions, Complete: command.TopicNames,
-				Summary: "add N partitions; keys then map to other partitions",
-				Example: "orders 2",
+				Spellings: addPartitionsSpellings,
+				Summary:   "add N partitions; keys then map to other partitions",
+				Example:   "orders 2",
 			},
 			{
 				Name: "trim", Args: "NAME", Run: trimTopic, Confirm: command.Ask, Complete: command.TopicNames,
+				Aliases: []string{"trim-prefix"}, Spellings: trimSpellings,
 				Summary: "delete the oldest records",
 				Details: command.TimeHelp,
 				Example: "orders --before 7d",
@@ -77,8 +84,9 @@ func Topic() command.Command {
 			},
 			{
 				Name: "delete", Args: "NAME...", Run: deleteTopics, Confirm: command.Ask, Complete: command.TopicNames,
-				Summary: "delete topics and their records",
-				Example: "orders",
+				Spellings: deleteSpellings,
+				Summary:   "delete topics and their records",
+				Example:   "orders",
 			},
 			produceCommand(),
 			consumeCommand(),

@@ -2,6 +2,7 @@ package term
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -24,6 +25,8 @@ func WrongUsage(c *cli.Context, err error, _ bool) error {
 	return Usage("%s; see %s --help", misread(err), c.Command.HelpName)
 }
 
+var longFlag = regexp.MustCompile(` for flag -([a-z-]{2,}): `)
+
 // misread rewords an error of package flag in the style of the other usage errors.
 func misread(err error) string {
 	what, name, _ := strings.Cut(err.Error(), ": -")
@@ -36,7 +39,7 @@ func misread(err error) string {
 	case "flag needs an argument":
 		return "-" + name + " requires a value"
 	}
-	return err.Error()
+	return longFlag.ReplaceAllString(err.Error(), " for --$1: ")
 }
 
 // ExitError ends the program with its own exit code. Without a cause, nothing is printed.

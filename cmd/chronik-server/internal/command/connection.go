@@ -1,0 +1,171 @@
+package command
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"chronik/cmd/chronik-server/internal/profile"
+	"chronik/cmd/chronik-server/internal/term"
+	"chronik/cmd/credentials"
+)
+
+const (
+	serverVariable  = "CHRONIK_CLIENT_BOOTSTRAP_SERVER"
+	profileVariable = "CHRONIK_CLIENT_PROFILE"
+)
+
+// connectionOptions returns what a profile can hold. A command gets those of a profile's options that it has itself.
+// A value with the placeholder FILE is stored as an absolute path.
+func connectionOptions() []Option {
+	all := []Option{
+		String("bootstrap-server", "HOST:PORT[,…]", "Kafka addresses of one or more nodes"),
+		String("metrics-server", "HOST:PORT", "metrics address of a node, for the fault commands"),
+	}
+	for _, f := range credentials.Flags() {
+		all = append(all, Option{Flag: f.(cli.DocGenerationFlag), value: credentials.Placeholder(f.Names()[0])})
+	}
+	return all
+}
+
+// typedFlags returns the flags on the command line, without those that variables have set.
+func typedFlags(line *cli.Context) []string {
+	bare := *line
+	bare.Command = nil
+	return bare.LocalFlagNames()
+}
+
+// selectProfile returns the profile that applies, or "". The current one does not if anything else says where to
+// connect, so that its credentials never go to another cluster.
+func (c *Command) selectProfile(line *cli.Context) (name string, err error) {
+	typed, server := typedFlags(line), c.server().name()
+	switch {
+	case line.IsSet("profile") && line.String("profile") == "":
+		return "", term.Usage("--profile must not be empty")
+	case line.IsSet("profile"), slices.Contains(typed, server), slices.Contains(typed, "command-config"):
+		return line.String("profile"), nil
+	case os.Getenv(profileVariable) != "" && os.Getenv(serverVariable) != "":
+		return "", term.Usage("both %s and %s are set; unset one", profileVariable, serverVariable)
+	case os.Getenv(profileVariable)+os.Getenv(serverVariable)+line.String("command-config") != "", !profile.InUse():
+		return os.Getenv(profileVariable), nil
+	}
+	store, err := profile.Open()
+	if err != nil {
+		return "", err
+	}
+	return store.Current()
+}
+
+// checkProfile refuses options that no command would use, and a profile that would lead to the default address.
+func checkProfile(options profile.Options) error {
+	var known []string
+	for _, o := range connectionOptions() {
+		known = append(known, o.name())
+	}
+	for name := range options {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("unknown option %q; available: %s", name, strings.Join(known, ", "))
+		}
+	}
+	if options["bootstrap-server"]+options["command-config"] == "" {
+		return term.Usage("a profile needs --bootstrap-server, or a --command-config that has bootstrap.servers")
+	}
+	return nil
+}
+
+// applyProfile sets the options that the command line has not. With --profile, their variables do not count: they
+// may be meant for another cluster.
+func (r *Run) applyProfile(name string) error {
+	store, err := profile.Open()
+	if err != nil {
+		return err
+	}
+	options, err := store.Load(name)
+	if err != nil {
+		return err
+	}
+	if err := checkProfile(options); err != nil {
+		return fmt.Errorf("%s: %w", store.File(name), err)
+	}
+	line, typed := r.CLI, typedFlags(r.CLI)
+	given := func(flag string) bool {
+		return slices.Contains(typed, flag) || !line.IsSet("profile") && line.IsSet(flag) && line.String(flag) != ""
+	}
+	if user := options["sasl-user"]; user != "" && given("sasl-user") && line.String("sasl-user") != user {
+		delete(options, "sasl-password-file")
+	}
+	r.arguments = []string{"--profile", name}
+	for _, o := range connectionOptions() {
+		flag, value := o.name(), options[o.name()]
+		if !o.Flag.TakesValue() {
+			value = cmp.Or(value, "false")
+		}
+		switch {
+		case r.command.flag(flag) == nil:
+		case given(flag):
+			r.arguments = append(r.arguments, "--"+flag+"="+line.String(flag))
+		case value != "" || line.IsSet(flag):
+			if err := line.Set(flag, value); err != nil {
+				return fmt.Errorf("%s: invalid value %q for %s", store.File(name), value, flag)
+			}
+		}
+	}
+	return nil
+}
+
+// resolveConnection sets the addresses and the credentials from flags, variables, the profile and the client's file.
+func (r *Run) resolveConnection() error {
+	line, typed, server := r.CLI, typedFlags(r.CLI), r.command.server()
+	name, err := r.command.selectProfile(line)
+	if err == nil && name != "" {
+		err = r.applyProfile(name)
+	}
+	if err != nil {
+		return err
+	}
+	r.Credentials, err = credentials.FromFlags(line)
+	if err != nil && name != "" {
+		return fmt.Errorf("profile %s: %w", name, err)
+	} else if err != nil {
+		return err
+	}
+	inFile, variable := r.Credentials.Servers, os.Getenv(serverVariable)
+	if r.command.HTTP {
+		inFile, variable = "", ""
+	}
+	r.Seeds, r.seedsFrom = line.String(server.name()), "--"+server.name()
+	switch {
+	case slices.Contains(typed, server.name()):
+	case line.IsSet(server.name()):
+		r.seedsFrom = "profile " + name
+	case inFile != "" && (variable == "" || name != "" || slices.Contains(typed, "command-config")):
+		r.Seeds, r.seedsFrom = inFile, "bootstrap.servers in "+line.String("command-config")
+	case name != "":
+		return fmt.Errorf("profile %s has no address for this command; add --%s", name, server.name())
+	case variable != "":
+		r.Seeds, r.seedsFrom = variable, serverVariable
+	}
+	if name == "" {
+		if r.Seeds != cmp.Or(inFile, server.fallback) || variable+os.Getenv(profileVariable) != "" || profile.InUse() {
+			r.arguments = []string{"--" + server.name(), r.Seeds}
+		}
+		r.arguments = append(r.arguments, credentials.Arguments(line)...)
+	}
+	return checkAddresses(r.seedsFrom, server.fallback, r.Addresses())
+}
+
+func checkAddresses(source, example string, addrs []string) error {
+	for _, a := range addrs {
+		host, port, err := net.SplitHostPort(strings.TrimSpace(a))
+		if n, bad := strconv.Atoi(port); err != nil || host == "" || bad != nil || n < 1 || n > 65535 {
+			return term.Usage("%s: invalid address %q; use HOST:PORT, for example %s", source, a, example)
+		}
+	}
+	return nil
+}
