@@ -5,7 +5,9 @@ import (
 	"strings"
 
 	"chronik/protocol/schema/internal/avro"
+	"chronik/protocol/schema/internal/jsonschema"
 	"chronik/protocol/schema/internal/limit"
+	"chronik/protocol/schema/internal/protobuf"
 	"chronik/protocol/schema/internal/verdict"
 )
 
@@ -81,6 +83,10 @@ func compare(reader, writer *Schema, c *verdict.Comparison) {
 	switch r := reader.format.(type) {
 	case *avro.Schema:
 		r.Compare(writer.format.(*avro.Schema), c)
+	case *protobuf.Schema:
+		r.Compare(writer.format.(*protobuf.Schema), c)
+	case *jsonschema.Schema:
+		r.Compare(writer.format.(*jsonschema.Schema), c)
 	}
 	if c.Exhausted() {
 		c.Report = before

@@ -7,8 +7,10 @@ import (
 	"strings"
 
 	"chronik/protocol/schema/internal/avro"
+	"chronik/protocol/schema/internal/jsonschema"
 	"chronik/protocol/schema/internal/jsontree"
 	"chronik/protocol/schema/internal/limit"
+	"chronik/protocol/schema/internal/protobuf"
 	"chronik/protocol/schema/internal/verdict"
 )
 
@@ -81,8 +83,10 @@ func parse(d Definition, r Resolver, strict bool) (_ *Schema, err error) {
 	switch d.Type {
 	case Avro:
 		s.format, err = avro.Parse(d.Text, refs.distinct(), strict)
-	default:
-		err = fmt.Errorf("unsupported type %s", d.Type)
+	case Protobuf:
+		s.format, err = protobuf.Parse(d.Text, refs.texts, strict)
+	case JSON:
+		s.format, err = jsonschema.Parse(d.Text, refs.texts, strict)
 	}
 	if err != nil {
 		return nil, err
@@ -113,6 +117,9 @@ func (s *Schema) Normalized() Definition {
 
 // Serialized returns a base64 FileDescriptorProto for Protobuf, and otherwise the canonical text.
 func (s *Schema) Serialized() string {
+	if p, ok := s.format.(*protobuf.Schema); ok {
+		return p.Serialized()
+	}
 	return s.canonical.Text
 }
 
@@ -138,6 +145,9 @@ func (s *Schema) RecordName(indexes []int) string { return s.format.RecordName(i
 // MessageIndexes returns the path of a Protobuf message, named with or without its package. The empty name means
 // the first message. Other formats have no indexes.
 func (s *Schema) MessageIndexes(name string) ([]int, error) {
+	if p, ok := s.format.(*protobuf.Schema); ok {
+		return p.MessageIndexes(name)
+	}
 	return nil, nil
 }
 
@@ -164,6 +174,8 @@ func (s *Schema) CanRead(writer *Schema, indexes []int, payload []byte) error {
 	switch r := s.format.(type) {
 	case *avro.Schema:
 		return r.CanRead(writer.format.(*avro.Schema), payload)
+	case *protobuf.Schema:
+		return r.CanRead(writer.format.(*protobuf.Schema), indexes, payload)
 	}
 	return s.Validate(indexes, payload)
 }

@@ -3,6 +3,7 @@ package avro
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"chronik/protocol/schema/internal/verdict"
@@ -143,6 +144,9 @@ func (c *comparer) record(r, w *node, parent string) bool {
 		}
 		path := verdict.Join(parent, f.name)
 		switch from := f.sources(w); {
+		case len(from) == 1 && w.fields[from[0]].name == f.name && slices.Contains(f.aliases, f.name):
+			ok = c.refuse("AMBIGUOUS_ALIAS", path, "the field has its own name as an alias, which Apache Avro's checker refuses",
+				c.Pick("remove the alias", "remove the alias in a version that you register under the level BACKWARD"))
 		case len(from) == 1:
 			ok = c.reads(f.typ, w.fields[from[0]].typ, path) && ok
 		case len(from) > 1:

@@ -262,11 +262,15 @@ func (e *encoder) union(n *node, v *jsontree.Value) (err *verdict.PayloadError) 
 		fits(named, v.Items[0])
 		return err
 	}
-	_, hasDouble := n.index["double"]
-	for i, b := range n.branches {
-		lossy := b.kind == kindFloat && hasDouble && !e.inDefault
-		if !lossy && e.accepts(b, v) && fits(i, v) {
-			return err
+	for _, rounding := range []kind{kindNull, kindDouble, kindFloat} { // exact types first
+		for i, b := range n.branches {
+			turn := kindNull
+			if (b.kind == kindFloat || b.kind == kindDouble) && !e.inDefault {
+				turn = b.kind
+			}
+			if turn == rounding && e.accepts(b, v) && fits(i, v) {
+				return err
+			}
 		}
 	}
 	if wrapped {

@@ -95,6 +95,9 @@ func parse(text []byte, exact bool) (*Value, error) {
 	if !json.Valid(text) {
 		err := json.Unmarshal(text, new(struct{}))
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+			if strings.HasSuffix(syntax.Error(), "exceeded max depth") { // it has no type of its own
+				return nil, tooDeep()
+			}
 			return nil, fmt.Errorf("invalid JSON at byte %d: %w", syntax.Offset, err)
 		}
 		return nil, fmt.Errorf("invalid JSON: %w", err)
@@ -102,6 +105,8 @@ func parse(text []byte, exact bool) (*Value, error) {
 	p := parser{text: string(text), exact: exact}
 	return p.value(0)
 }
+
+func tooDeep() error { return limit.Exceeded("JSON nested more than %d levels deep", limit.JSONDepth) }
 
 // parser splits text that is known to be valid.
 type parser struct {
@@ -149,7 +154,7 @@ func (p *parser) value(depth int) (*Value, error) {
 
 func (p *parser) container(kind Kind, end byte, depth int) (*Value, error) {
 	if depth > limit.JSONDepth {
-		return nil, limit.Exceeded("JSON nested more than %d levels deep", limit.JSONDepth)
+		return nil, tooDeep()
 	}
 	v := &Value{Kind: kind}
 	p.pos++

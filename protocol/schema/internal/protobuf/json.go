@@ -1,0 +1,242 @@
+package protobuf
+
+import (
+	"cmp"
+	"encoding/base64"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/bufbuild/protocompile/linker"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/dynamicpb"
+
+	"chronik/protocol/schema/internal/jsontree"
+	"chronik/protocol/schema/internal/limit"
+	"chronik/protocol/schema/internal/verdict"
+)
+
+const (
+	maxMessages = 100_000 // in a payload to decode; each takes a few hundred bytes of memory
+	maxAnyDepth = 8       // each level copies its content
+)
+
+// Encode converts Protobuf's JSON form to a payload.
+func (s *Schema) Encode(indexes []int, text []byte) ([]byte, error) {
+	m, failure := s.message(indexes)
+	if failure != nil {
+		return nil, failure
+	}
+	if _, err := jsontree.ParseExact(text); err != nil {
+		return nil, verdict.Errorf("%v", err)
+	}
+	value := dynamicpb.NewMessage(m.desc)
+	options := protojson.UnmarshalOptions{Resolver: linker.ResolverFromFile(s.file), RecursionLimit: limit.JSONDepth, AllowPartial: true}
+	if err := options.Unmarshal(text, value); err != nil {
+		return nil, libraryError(err)
+	}
+	payload, err := proto.MarshalOptions{Deterministic: true, AllowPartial: true}.MarshalAppend([]byte{}, value)
+	if err != nil {
+		return nil, libraryError(err)
+	}
+	if err := s.Validate(indexes, payload); err != nil {
+		return nil, err
+	}
+	return payload, nil
+}
+
+// libraryError drops the prefix, whose spacing the library varies on purpose.
+func libraryError(err error) *verdict.PayloadError {
+	return verdict.Errorf("%s", strings.TrimSpace(strings.TrimPrefix(err.Error(), "proto:")))
+}
+
+// Decode converts a payload to JSON of at most size bytes. Unlike protojson, it writes 64-bit integers as numbers,
+// shows unknown fields, and stops at the limit.
+func (s *Schema) Decode(indexes []int, payload []byte, size int) ([]byte, error) {
+	m, failure := s.message(indexes)
+	if failure != nil {
+		return nil, failure
+	}
+	d := decoder{schema: s, resolver: linker.ResolverFromFile(s.file), size: size}
+	value, err := d.unmarshal(m, payload)
+	if err != nil {
+		return nil, err
+	}
+	failure = d.message(value)
+	if len(d.out) > size {
+		return nil, verdict.OutputTooLarge(size)
+	}
+	if failure != nil {
+		return nil, failure
+	}
+	return d.out, nil
+}
+
+type decoder struct {
+	schema   *Schema
+	resolver linker.Resolver
+	out      []byte
+	size     int
+	messages int
+	anyDepth int
+}
+
+func (d *decoder) unmarshal(m *message, payload []byte) (protoreflect.Message, error) {
+	var v validator
+	if _, err := v.message(m, nil, payload, 0); err != nil {
+		return nil, err
+	}
+	d.messages += v.messages
+	if d.messages > maxMessages {
+		return nil, limit.Exceeded("the value has more than %d messages", maxMessages)
+	}
+	if len(payload)/16 > d.size {
+		return nil, verdict.OutputTooLarge(d.size)
+	}
+	value := dynamicpb.NewMessage(m.desc)
+	options := proto.UnmarshalOptions{Resolver: d.resolver, AllowPartial: true, RecursionLimit: 2 * limit.Depth}
+	if err := options.Unmarshal(payload, value); err != nil {
+		return nil, libraryError(err)
+	}
+	return value, nil
+}
+
+// hasOwnForm reports whether a well-known type is something else than an object of its fields in JSON.
+func hasOwnForm(m protoreflect.MessageDescriptor) bool {
+	switch m.ParentFile().Path() {
+	case "google/protobuf/any.proto", "google/protobuf/wrappers.proto", "google/protobuf/timestamp.proto",
+		"google/protobuf/duration.proto", "google/protobuf/struct.proto", "google/protobuf/field_mask.proto":
+		return true
+	}
+	return false
+}
+
+// message writes m. A well-known type that has no valid form of its own is written by its fields.
+func (d *decoder) message(m protoreflect.Message) *verdict.PayloadError {
+	switch desc := m.Descriptor(); {
+	case !hasOwnForm(desc) || len(m.GetUnknown()) > 0:
+	case desc.ParentFile().Path() == "google/protobuf/wrappers.proto":
+		return d.value(desc.Fields().Get(0), m.Get(desc.Fields().Get(0)))
+	case desc.Name() == "Any":
+		url := m.Get(desc.Fields().Get(0)).String()
+		if t := d.schema.messages[protoreflect.FullName(url[strings.LastIndexByte(url, '/')+1:])]; t != nil && d.anyDepth < maxAnyDepth {
+			if content, err := d.unmarshal(t, m.Get(desc.Fields().Get(1)).Bytes()); err == nil {
+				return d.packed(url, content)
+			}
+		}
+	default:
+		text, _ := protojson.Marshal(m.Interface()) // empty after an error
+		if v, err := jsontree.Parse(text); err == nil {
+			d.out = jsontree.Style{}.Append(d.out, v)
+			return nil
+		}
+		if desc.ParentFile().Path() == "google/protobuf/struct.proto" {
+			return verdict.Errorf("the %s is not valid JSON", desc.FullName())
+		}
+	}
+	d.out = append(d.out, '{')
+	return d.members(m)
+}
+
+// packed writes the content of an Any.
+func (d *decoder) packed(url string, m protoreflect.Message) *verdict.PayloadError {
+	d.anyDepth++
+	defer func() { d.anyDepth-- }()
+	d.out = jsontree.AppendString(append(d.out, `{"@type":`...), url)
+	if !hasOwnForm(m.Descriptor()) {
+		return d.members(m)
+	}
+	d.out = jsontree.AppendKey(d.out, "value")
+	err := d.message(m)
+	d.out = append(d.out, '}')
+	return err
+}
+
+// members writes the fields of m, and closes the object.
+func (d *decoder) members(m protoreflect.Message) *verdict.PayloadError {
+	fields := setFields(m)
+	for _, f := range cmp.Or(d.schema.messages[m.Descriptor().FullName()], unknownMessage).implicit {
+		if !m.Has(f) {
+			fields = append(fields, f)
+		}
+	}
+	for _, f := range order(true, fields, protoreflect.FieldDescriptor.Number) {
+		d.out = jsontree.AppendKey(d.out, f.TextName())
+		if err := d.field(f, m.Get(f)); err != nil {
+			return err.In(f.TextName())
+		}
+	}
+	if unknown := m.GetUnknown(); len(unknown) > 0 {
+		d.out = appendBase64(jsontree.AppendKey(d.out, "@unknown"), unknown)
+	}
+	d.out = append(d.out, '}')
+	return nil
+}
+
+func appendBase64(dst, b []byte) []byte {
+	return append(base64.StdEncoding.AppendEncode(append(dst, '"'), b), '"')
+}
+
+func (d *decoder) field(f protoreflect.FieldDescriptor, v protoreflect.Value) *verdict.PayloadError {
+	switch {
+	case f.IsMap():
+		var keys []protoreflect.MapKey
+		for key := range v.Map().Range {
+			keys = append(keys, key)
+		}
+		d.out = append(d.out, '{')
+		for _, key := range order(true, keys, protoreflect.MapKey.String) {
+			if !utf8.ValidString(key.String()) {
+				return verdict.Errorf("a map key is not UTF-8")
+			}
+			d.out = jsontree.AppendKey(d.out, key.String())
+			if err := d.value(f.MapValue(), v.Map().Get(key)); err != nil {
+				return err.In(key.String())
+			}
+		}
+		d.out = append(d.out, '}')
+	case f.IsList():
+		d.out = append(d.out, '[')
+		for i := range v.List().Len() {
+			d.out = jsontree.AppendComma(d.out)
+			if err := d.value(f, v.List().Get(i)); err != nil {
+				return err.At(i)
+			}
+		}
+		d.out = append(d.out, ']')
+	default:
+		return d.value(f, v)
+	}
+	return nil
+}
+
+func (d *decoder) value(f protoreflect.FieldDescriptor, v protoreflect.Value) *verdict.PayloadError {
+	if len(d.out) > d.size {
+		return verdict.Errorf("too large")
+	}
+	switch f.Kind() {
+	case protoreflect.MessageKind, protoreflect.GroupKind:
+		return d.message(v.Message())
+	case protoreflect.StringKind:
+		if !utf8.ValidString(v.String()) {
+			return verdict.Errorf("the string is not UTF-8")
+		}
+		d.out = jsontree.AppendString(d.out, v.String())
+	case protoreflect.BytesKind:
+		d.out = appendBase64(d.out, v.Bytes())
+	case protoreflect.FloatKind:
+		d.out = jsontree.AppendFloat(d.out, v.Float(), 32)
+	case protoreflect.DoubleKind:
+		d.out = jsontree.AppendFloat(d.out, v.Float(), 64)
+	case protoreflect.EnumKind:
+		if value := f.Enum().Values().ByNumber(v.Enum()); value != nil {
+			d.out = jsontree.AppendString(d.out, string(value.Name()))
+			break
+		}
+		fallthrough
+	default:
+		d.out = append(d.out, v.String()...)
+	}
+	return nil
+}

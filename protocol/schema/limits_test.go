@@ -1,0 +1,137 @@
+package schema
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+)
+
+func nest(n int, before, inner, after string) string {
+	return strings.Repeat(before, n) + inner + strings.Repeat(after, n)
+}
+
+func TestSchemaLimits(t *testing.T) {
+	// Each subject references one with a longer name.
+	endless := func(r Reference) (Definition, error) {
+		if r.Subject[0] == 'L' {
+			return define(JSON, "{}"+strings.Repeat(" ", MaxSize/2), r.Subject+"x"), nil
+		}
+		return define(JSON, "{}", r.Subject+"x"), nil
+	}
+	for _, c := range []struct {
+		d    Definition
+		want string
+	}{
+		{define(Avro, `"int"`+strings.Repeat(" ", MaxSize)), "the limit is"},
+		{Definition{Text: `"int"`, Metadata: &Metadata{Sensitive: []string{strings.Repeat("x", MaxSize)}}}, "the limit is"},
+		{define(JSON, "{}", "s"), "more than 256"},
+		{define(JSON, "{}", "L"), "its references exceed"},
+		{define(Avro, nest(500, `{"type":"array","items":`, `"int"`, "}")), "levels deep"},
+		{define(JSON, nest(20_000, `{"not":`, `{}`, "}")), "levels deep"},
+		{define(Avro, `{"type":"fixed","size":1,"name":"`+strings.Repeat("a.", 300)+`b"}`), "exceeds 512"},
+		{define(Avro, record(`{"name":"a","type":"R","default":{}}`)), "too complex"},
+		{define(Protobuf, nest(5000, "message M {", "", "}")), "levels deep"},
+		{define(Protobuf, strings.Repeat(";", 300_000)), "tokens"},
+		{define(Protobuf, chain(1001, "option a@ = 1;", "")), "options"},
+		{define(JSON, `{"pattern":"`+strings.Repeat("a{1000}", 200)+`"}`), "instructions"},
+		{define(JSON, `{"pattern":"a{999999999999}"}`), "when expanded"},
+	} {
+		_, err := Parse(c.d, endless)
+		wantError(t, c.d.Text, err, c.want)
+		if !errors.Is(err, ErrTooLarge) || errors.Is(err, ErrInvalid) {
+			t.Errorf("%.60s: %v is of the wrong kind", c.d.Text, err)
+		}
+	}
+}
+
+// TestNoExponentialCost would not end if any of its 2^60 paths were walked.
+func TestNoExponentialCost(t *testing.T) {
+	doubling := `{"type":"record","name":"T0","fields":[{"name":"x","type":"null","default":null}]}`
+	for i := range 60 {
+		doubling = fmt.Sprintf(`{"type":"record","name":"T%d","fields":[{"name":"a","type":%s,"default":{}},{"name":"b","type":"T%d","default":{}}]}`, i+1, doubling, i)
+	}
+	for _, c := range []struct {
+		typ            Type
+		text, from, to string
+	}{
+		{Avro, doubling, `"null"`, `"int"`},
+		{JSON, `{"$ref":"#/$defs/1","$defs":{` + chain(60, `"@":{"anyOf":[{"$ref":"#/$defs/^"},{"$ref":"#/$defs/^"}]}`, ",") + `,"61":{"type":"null"}}}`, "null", "string"},
+		{Protobuf, chain(60, "message M@ { required M^ a = 1; required M^ b = 2; }", "") + "message M61 { optional bool x = 1; }", "bool", "float"},
+	} {
+		a, errA := ParseLax(define(c.typ, c.text), nil)
+		b, errB := ParseLax(define(c.typ, strings.Replace(c.text, c.from, c.to, 1)), nil)
+		if err := errors.Join(errA, errB); err != nil {
+			t.Fatal(err)
+		}
+		if r := Check(a, b, Full, Strict); r.Compatible() || r.Problems[0].Code == "TOO_COMPLEX" || !Check(a, a, Full, Strict).Compatible() {
+			t.Errorf("%s: got %v", c.typ, r)
+		}
+		if _, err := a.Encode(nil, []byte("{}")); err == nil || a.Validate(nil, []byte("1")) == nil {
+			t.Errorf("%s: an invalid value passed", c.typ)
+		}
+	}
+	diamonds := func(r Reference) (Definition, error) {
+		a, b := "ax"+r.Name[1:], "bx"+r.Name[1:]
+		if len(a) > 60 {
+			return define(Protobuf, "package p;"), nil
+		}
+		return define(Protobuf, fmt.Sprintf("import public %q; import public %q;", a, b), a, b), nil
+	}
+	_, err := Parse(define(Protobuf, `import "a"; message M { optional X x = 1; }`, "a"), diamonds)
+	wantError(t, "diamonds", err, "public imports")
+}
+
+func TestExhaustedWorkNeverPasses(t *testing.T) {
+	for _, text := range []string{`{"not":{"$ref":"#/not"}}`, `{"not":{"pattern":"^(a*)*\\1b"}}`} {
+		wantError(t, text, mustParse(t, JSON, text).Validate(nil, []byte(`"`+strings.Repeat("a", 60)+`"`)), "too many steps")
+	}
+	deep := `{"$ref":"#/$defs/1","$defs":{` + chain(2100, `"@":{"items":{"$ref":"#/$defs/^"}}`, ",") + `,"2101":%v}}`
+	r := Check(mustParse(t, JSON, fmt.Sprintf(deep, false)), mustParse(t, JSON, fmt.Sprintf(deep, true)), Backward, Strict)
+	if len(r.Problems) != 1 || r.Problems[0].Code != "TOO_COMPLEX" {
+		t.Errorf("got %v", r)
+	}
+}
+
+func TestLargeSchemasFit(t *testing.T) {
+	for _, d := range []Definition{
+		define(Avro, record(chain(5000, `{"name":"f@","type":["null","string"]}`, ","))),
+		define(Avro, "["+chain(1000, `{"name":"E@","type":"record","fields":[]}`, ",")+"]"),
+		define(Protobuf, proto3(chain(2000, "map<string, M> f@ = @;", ""))),
+		define(JSON, `{"properties":{`+chain(5000, `"f@":{"oneOf":[{"type":"null"},{"type":"string"}]}`, ",")+`}}`),
+		define(JSON, `{"oneOf":[`+chain(1000, `{"const":"c@"}`, ",")+`]}`),
+		define(JSON, `{"oneOf":[`+chain(200, `{"type":"object","properties":{"kind":{"const":"c@"},"f@":{"type":"string"}}}`, ",")+`]}`),
+	} {
+		s := mustParse(t, d.Type, d.Text)
+		for _, policy := range []Policy{Strict, Lenient} {
+			if r := Check(s, s, Backward, policy); !r.Compatible() {
+				t.Errorf("%.80s: %v", d.Text, r)
+			}
+		}
+	}
+}
+
+func TestMemoryEstimate(t *testing.T) {
+	heap := func() int {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.GC() // empties pools
+		runtime.ReadMemStats(&stats)
+		return int(stats.HeapAlloc)
+	}
+	for _, s := range append(orderSchemas(t), mustParse(t, Protobuf, proto3(chain(100, "int32 f@ = @;", ""))),
+		mustParse(t, Protobuf, proto3("")), mustParse(t, JSON, `{"pattern":"^\\p{L}{1,300}$"}`)) {
+		var kept [30]*Schema
+		before := heap()
+		for i := range kept {
+			kept[i] = mustParse(t, s.Type(), s.Canonical().Text)
+		}
+		actual := (heap() - before) / len(kept)
+		t.Logf("%s: %d bytes, estimated %d", s.Type(), actual, s.Memory())
+		if s.Memory() < actual*3/4 || s.Memory() > 4*actual {
+			t.Error("the estimate is far off")
+		}
+		runtime.KeepAlive(&kept)
+	}
+}
