@@ -17,6 +17,7 @@ type Addresses struct {
 	Groups       *actor.PID // group coordinator manager
 	Transactions *actor.PID // transaction coordinator manager
 	Shares       *actor.PID // share groups: coordinators and share-partitions
+	Registry     *actor.PID // schema registry manager
 	ProducerIDs  *actor.PID // hands out producer ids
 	Telemetry    *actor.PID // metrics of clients
 	Autopilot    *actor.PID // reports loads; heals and balances

@@ -13,6 +13,7 @@
 //	        ├─ group manager ── shards ── groups; and a lag monitor
 //	        ├─ transaction manager ── coordinators
 //	        ├─ share manager ── share coordinators, share-partitions and the writer of dead letters
+//	        ├─ registry manager ── shard, parser   a goroutine each; the schema registry
 //	        ├─ producer ids
 //	        ├─ telemetry             a goroutine; metrics pushed by clients
 //	        ├─ auth workers          with TLS or SASL; a goroutine each; verify logins, reload certificates
@@ -70,6 +71,7 @@
 //   - actors/background/scheduler.go: the locks of the rates of background work
 //   - actors/divergence.go: the set of diverged replicas, and the lock of its files
 //   - actors/peerlink/mesh.go: the lock of the table in which each link publishes its own row
+//   - actors/registry/cache.go: the lock of the schemas that connections and HTTP requests read
 //   - actors/netio: a reader per socket, and a writer while data is queued; accept loops, dials, timers
 //   - actors/cluster/view.go and actors/broker/peers.go: maps with one writer and many readers (leaders,
 //     links); likewise wal/segment/catalog.go (what each group has in segments)

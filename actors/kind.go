@@ -36,6 +36,7 @@ const (
 	KindInspector
 	KindFaultKeeper
 	KindAutopilot // planning takes time
+	KindRegistry  // the manager, its shard and its parser; parsing takes time
 	kindCount
 )
 
@@ -84,6 +85,7 @@ var kindTable = [kindCount]struct {
 	KindInspector:     {"inspector", dedicated},
 	KindFaultKeeper:   {"fault-keeper", poolHub},
 	KindAutopilot:     {"autopilot", dedicated},
+	KindRegistry:      {"registry", dedicated},
 }
 
 func (k Kind) String() string { return kindTable[k].name }

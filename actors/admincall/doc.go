@@ -5,4 +5,5 @@
 //
 //  1. A released call keeps its name, carrier and JSON fields.
 //  2. Every call needs a permission, except Release. One that needs Alter and changes anything has an audit event.
+//     SchemaRegistry leaves both to the routes of package registry.
 package admincall

@@ -7,6 +7,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/budget"
+	schemas "chronik/actors/registry"
 	"chronik/actors/throttle"
 )
 
@@ -14,6 +15,8 @@ import (
 type Shared struct {
 	// Budget is the node's memory. It is set before the first connection.
 	Budget budget.Budget
+	// Schemas is the schema registry. It is set before the first connection.
+	Schemas *schemas.Service
 
 	sessionBytes  budget.Pool // of fetch sessions and share sessions
 	recompressed  budget.Pool // batches that were compressed anew, and that replicas have not taken yet

@@ -78,6 +78,10 @@ func (s *Service) AuthenticateHTTP(r *http.Request) (user string, err error) {
 	if started == nil || !started.secured && !s.authenticatesBySettings() {
 		return "", errUnavailable
 	}
+	attempt := s.httpAttempt(r, started)
+	if user, ok := attempt.cached(); ok {
+		return user, nil
+	}
 	var o Outcome
 	login := Login{Remote: r.RemoteAddr}
 	name, password, basic := r.BasicAuth()
@@ -100,6 +104,7 @@ func (s *Service) AuthenticateHTTP(r *http.Request) (user string, err error) {
 	if s.report(s.http, login); o.Err != nil {
 		return "", o.Err
 	}
+	attempt.remember(o)
 	return o.User, nil
 }
 

@@ -45,7 +45,8 @@ type Service struct {
 	certificates []*Certificates
 	http         *Listener
 	started      atomic.Pointer[running]
-	replays      replayCache // belongs to the worker of GSSAPI
+	logins       atomic.Pointer[loginCache] // nil until an HTTP request has credentials
+	replays      replayCache                // belongs to the worker of GSSAPI
 	dataDir      string
 	enrollment   atomic.Pointer[Enrollment]
 	ca           atomic.Pointer[provision.CA] // of `cluster secure`

@@ -44,7 +44,9 @@ type cut struct {
 	config     *config.Recorded // a broker's, if there are dedicated controllers
 }
 
-func offsetsTopic(t *cluster.Topic) bool      { return t.Internal && !transactionsTopic(t) }
+func offsetsTopic(t *cluster.Topic) bool {
+	return !t.HoldsSchemas() && t.Internal && !transactionsTopic(t)
+}
 func dataTopic(t *cluster.Topic) bool         { return !t.Internal && !transactionsTopic(t) }
 func transactionsTopic(t *cluster.Topic) bool { return t.Name == transaction.TopicName }
 
@@ -86,7 +88,11 @@ func (c *cut) start() {
 		},
 		func() { c.askLeaders(frame{Step: stepCapture, Hold: hold}, first, transactionsTopic) },
 		func() { c.ask(frame{Step: stepRelease}, nil) },
-		func() { c.holding = false; c.catchUp() },
+		func() {
+			c.holding = false
+			c.askLeaders(frame{Step: stepCapture}, first, (*cluster.Topic).HoldsSchemas)
+		},
+		c.catchUp,
 		func() {
 			last := c.node.View.Image()
 			if !sameInternal(first, c.image) || !sameInternal(first, last) {

@@ -13,6 +13,7 @@
 //  3. The metadata are read behind a barrier. These are the point's topics.
 //  4. The leaders of all other topics capture their positions; then those of __transaction_state.
 //  5. The hold ends. It counts only if it lasted, in the leader epoch of the captured position.
+//  6. The leader of the schema registry captures its position: every schema that a record of step 4 uses is before it.
 //
 // Then each node uploads what the store lacks, and the coordinator writes the manifest. An attempt that fails is
 // repeated a few times, and builds on what the earlier ones have uploaded. The last attempts do without the partitions
@@ -30,7 +31,7 @@
 //     A restore aborts it.
 //
 // Offsets and transactions name topics by name. So an attempt fails if a name may have passed to another topic
-// between steps 1 and 3, or if an internal topic was created or grew before step 5.
+// between steps 1 and 3, or if an internal topic was created or grew before the end of step 6.
 //
 // # Invariants
 //

@@ -16,6 +16,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/metadata"
 	"chronik/actors/producerid"
+	"chronik/actors/registry"
 	"chronik/actors/remoteio"
 	"chronik/actors/restore"
 	"chronik/actors/segmentio"
@@ -65,6 +66,7 @@ type Broker struct {
 	catchUp      *catchUp
 	topics       *topicCreator
 	clients      *clients
+	registry     *registry.Service
 	usage        usage
 	ignored      ignoredLog
 
@@ -110,8 +112,9 @@ type ticked struct{}
 
 func (b *Broker) spawn() *Handle {
 	v := b.node.View
+	b.registry = registry.NewService(b.node)
 	b.node.SetBroker(b.node.Runtime.System.Root.Spawn(b.node.Runtime.Props(actors.KindBroker, func() actor.Actor { return b })))
-	h := &Handle{Node: b.node, Broker: b.node.Broker(), KafkaAddr: b.clients.kafkaListener.Addr(), Directory: b.st.dir.Format.Directory, NodeID: v.NodeID}
+	h := &Handle{Node: b.node, Registry: b.registry, Broker: b.node.Broker(), KafkaAddr: b.clients.kafkaListener.Addr(), Directory: b.st.dir.Format.Directory, NodeID: v.NodeID}
 	if b.peers.raftListener != nil {
 		h.RaftAddr = b.peers.raftListener.Addr()
 	}
@@ -201,9 +204,11 @@ func (b *Broker) started(ctx actor.Context) {
 	n.Groups = ctx.Spawn(p(actors.KindGroup, group.NewManager(n)))
 	n.Transactions = ctx.Spawn(p(actors.KindTransaction, transaction.NewManager(n)))
 	n.Shares = ctx.Spawn(p(actors.KindShare, share.NewManager(n)))
+	n.Registry = b.registry.Start(ctx)
 	n.ProducerIDs = ctx.Spawn(p(actors.KindProducerIDs, producerid.New(n)))
 	n.Telemetry = ctx.Spawn(p(actors.KindTelemetry, telemetry.New(n)))
 	b.clients.connections = connection.NewShared(n)
+	b.clients.connections.Schemas = b.registry
 	if b.o.Faults != nil {
 		b.faults = ctx.Spawn(p(actors.KindFaultKeeper, b.o.Faults.Keeper(n)))
 	}

@@ -87,6 +87,10 @@ func (ls *leaders) elected(ctx actor.Context, t *cluster.Topic, p *cluster.Parti
 		ctx.Send(n.Transactions, m)
 	case share.TopicName:
 		ctx.Send(n.Shares, m)
+	case cluster.SchemasTopic:
+		if t.HoldsSchemas() {
+			ctx.Send(n.Registry, m)
+		}
 	}
 }
 

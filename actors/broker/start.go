@@ -20,6 +20,7 @@ import (
 	"chronik/actors/env"
 	"chronik/actors/faults"
 	"chronik/actors/metadata"
+	"chronik/actors/registry"
 	"chronik/actors/replica"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -60,6 +61,7 @@ type Options struct {
 type Handle struct {
 	Node      *actors.Node
 	Broker    *actor.PID
+	Registry  *registry.Service
 	KafkaAddr string // host:port as bound
 	RaftAddr  string // "" in standalone
 	Directory wal.DirectoryID

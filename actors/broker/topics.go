@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/share"
 	"chronik/actors/transaction"
@@ -86,6 +87,9 @@ func internalTopic(name string, cfg *config.Broker) message.CreateTopic {
 	case share.TopicName:
 		t.Partitions, t.ReplicationFactor = cfg.Groups.Share.Partitions, cfg.Groups.Share.ReplicationFactor
 		t.Configs = config.ShareTopicConfigs(cfg)
+	case cluster.SchemasTopic:
+		t.Partitions, t.ReplicationFactor = 1, -1
+		t.Configs = map[string]string{"cleanup.policy": "compact", "segment.bytes": "16777216"}
 	default:
 		t.Partitions, t.ReplicationFactor = cfg.OffsetsPartitions, cfg.OffsetsReplicationFactor
 		t.Configs = config.OffsetsTopicConfigs(cfg)

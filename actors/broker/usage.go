@@ -31,6 +31,8 @@ func (u *usage) register(n *actors.Node, waiting func() int64) {
 			remedy: "reuse transactional ids, lower transactional.id.expiration.ms"},
 		{kind: "transaction_partitions", meter: &n.Usage.TransactionPartitions, limit: n.Budget.TransactionPartitions(),
 			remedy: "end transactions sooner"},
+		{kind: "schemas", meter: &n.Usage.Schemas, limit: n.Budget.Schemas(),
+			remedy: "delete unused subjects permanently"},
 	}
 	gauge := func(name, kind string, value func() int64) {
 		if kind != "" {

@@ -101,6 +101,15 @@ func (b Budget) Configs() int64 { return b.Memory() / 64 }
 // DeadLetters returns the bytes for the dead letters that the node sends, and again for those that it receives.
 func (b Budget) DeadLetters() int64 { return max(b.Memory()/128, 9<<20) }
 
+// Schemas returns the bytes for the contents of the schema registry, on the node that leads it.
+func (b Budget) Schemas() int64 { return b.Memory() / 16 }
+
+// SchemaCache returns the bytes for the schemas that a node caches.
+func (b Budget) SchemaCache() int64 { return min(b.Memory()/64, 64<<20) }
+
+// SchemaRequests returns the bytes for requests to the schema registry that are under way.
+func (b Budget) SchemaRequests() int64 { return min(max(b.Memory()/128, 8<<20), 64<<20) }
+
 // Console returns the bytes for records that the web console reads.
 func (b Budget) Console() int64 { return min(b.Memory()/32, 32<<20) }
 

@@ -8,7 +8,7 @@
 // the runtime.
 //
 // Dead letters take up to a sixty-fourth from the headroom while they are under way, and parallel requests to the
-// object store up to a thirty-second.
+// object store up to a thirty-second. A schema registry that is in use takes up to three thirty-seconds.
 //
 // # Invariants
 //

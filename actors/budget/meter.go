@@ -4,7 +4,7 @@ import "sync/atomic"
 
 // Usage is the estimated memory of what clients have created on a node.
 type Usage struct {
-	Groups, Producers, TransactionalIDs, TransactionPartitions Meter
+	Groups, Producers, TransactionalIDs, TransactionPartitions, Schemas Meter
 	// Copies is what replicas that copy segments have requested ahead.
 	Copies Meter
 	// ProducerReserve is the part of Producers that this node has admitted beyond the limit.

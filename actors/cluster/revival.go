@@ -7,6 +7,12 @@ import "chronik/wal"
 // recognizes the loss by the gap.
 const LossTerms = 100_000
 
+// LossProducers is how many producer ids a cluster skips when its metadata log may have lost committed entries.
+const LossProducers = 1_000_000_000_000
+
+// Losses returns how often the metadata were restored, recovered or repaired.
+func (im *Image) Losses() int64 { return int64(im.NextProducer / LossProducers) }
+
 // Revival is a partition's latest unclean election. One replica, the survivor, continues the log without a
 // majority, and all other replicas that existed then are excluded for good.
 type Revival struct {

@@ -35,6 +35,9 @@ const (
 	AutopilotBlocked
 	Maintenance
 	DeadLettersBlocked
+	RegistryUnavailable
+	RegistryFull
+	RegistryIncomplete
 	PrefixFenced
 	ObjectUnreadable
 	ObjectUnexplained
@@ -84,6 +87,10 @@ var kinds = [kindCount]KindInfo{
 	AutopilotBlocked: {"autopilot_blocked", "redundancy", Warning, "Replicas cannot leave a dead or departing node."},
 
 	DeadLettersBlocked: {"dead_letters_blocked", "settings", Warning, "A share group cannot write its dead letters."},
+
+	RegistryUnavailable: {"registry_unavailable", "nodes", Critical, "The schema registry cannot load, write or answer."},
+	RegistryFull:        {"registry_full", "settings", Warning, "The schema registry has no memory or no ids left."},
+	RegistryIncomplete:  {"registry_incomplete", "storage", Critical, "Registered versions have lost their schemas."},
 
 	PrefixFenced:      {"prefix_fenced", "object-store", Critical, "Another copy of the cluster owns the prefix."},
 	ObjectUnreadable:  {"object_unreadable", "object-store", Critical, "A tiered object is corrupt or missing."},

@@ -7,27 +7,39 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"time"
 
 	"chronik/actors/budget"
 )
 
-// One in busyShare connections may run a request to a service that is not Public.
-const busyShare = 4
+// One in busyShare connections may run a request to a service that is not Public, and one in queuedShare
+// to one that is Queued.
+const busyShare, queuedShare = 4, 2
+
+const queueTimeout = 5 * time.Second
+
+// slots limit the requests that run at a time.
+type slots struct {
+	budget.Pool
+	limit int
+	wait  time.Duration
+}
 
 // httpConnections bounds the connections of the HTTP port. At the limit, the one that has been quiet for longest
 // gives way, so that a health check always gets in. Connections that an authorized request is running on stay.
 type httpConnections struct {
-	limit    int
-	mu       sync.Mutex
-	open     []net.Conn // least recently used first
-	busy     map[net.Conn]bool
-	requests budget.Pool // on the busy connections
+	limit            int
+	mu               sync.Mutex
+	open             []net.Conn // least recently used first
+	busy             map[net.Conn]bool
+	requests, queued slots // on the busy connections
 	// cancel ends a connection's request. net/http does not notice a close while a body is unread.
 	cancel map[net.Conn]context.CancelFunc
 }
 
 func newHTTPConnections(limit int) *httpConnections {
-	return &httpConnections{limit: limit, busy: map[net.Conn]bool{}, cancel: map[net.Conn]context.CancelFunc{}}
+	return &httpConnections{limit: limit, busy: map[net.Conn]bool{}, cancel: map[net.Conn]context.CancelFunc{},
+		requests: slots{limit: limit / busyShare}, queued: slots{limit: limit / queuedShare, wait: queueTimeout}}
 }
 
 type connectionKey struct{}
@@ -66,19 +78,19 @@ func (h *httpConnections) changed(c net.Conn, state http.ConnState) {
 }
 
 // begin marks a connection as busy, unless too many are, in all or of this user.
-func (h *httpConnections) begin(c net.Conn, user string) bool {
+func (h *httpConnections) begin(c net.Conn, user string, of *slots) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.requests.Take(user, 1, int64(h.limit/busyShare)) {
+	if !of.Take(user, 1, int64(of.limit)) {
 		return false
 	}
 	h.busy[c] = true
 	return true
 }
 
-func (h *httpConnections) end(c net.Conn, user string) {
+func (h *httpConnections) end(c net.Conn, user string, of *slots) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.requests.Add(user, -1)
+	of.Add(user, -1)
 	delete(h.busy, c)
 }

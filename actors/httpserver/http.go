@@ -55,13 +55,15 @@ type Server struct {
 }
 
 // Start listens on addr and serves until Close.
-func Start(addr string, o Options) (*Server, error) {
+func Start(addr string, o Options) (*Server, error) { return listen(addr, o, observerLimit()) }
+
+func listen(addr string, o Options, maxConnections int) (*Server, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, err
 	}
 	log, secure := o.Log, o.Auth.HTTPConfig()
-	connections := newHTTPConnections(observerLimit())
+	connections := newHTTPConnections(maxConnections)
 	n := &Server{Options: o, Addr: l.Addr().String(), Scheme: "http", listener: l}
 	n.server = &http.Server{
 		Handler: n.guard(n.mount(), connections), ConnContext: connections.accepted, ConnState: connections.changed,

@@ -19,7 +19,7 @@ func (n *Server) guard(next http.Handler, h *httpConnections) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s := serviceOf(n.Services, r.URL.Path); s.Access != Public {
 			caller := n.newCaller(r, s)
-			if !n.authorizeHTTP(w, r, s.Access, caller) {
+			if !n.authorizeHTTP(w, r, s, caller) {
 				return
 			}
 			c := r.Context().Value(connectionKey{}).(net.Conn)
@@ -27,11 +27,15 @@ func (n *Server) guard(next http.Handler, h *httpConnections) http.Handler {
 			if n.Auth.Authenticates() {
 				user = caller.Subject.Principal
 			}
-			if !h.begin(c, user) {
-				Refuse(w, http.StatusServiceUnavailable, "too many requests at a time; try again")
+			slots := &h.requests
+			if s.Queued {
+				slots = &h.queued
+			}
+			if !poll(r.Context(), slots.wait, func() bool { return h.begin(c, user, slots) }) {
+				s.refuse(w, http.StatusServiceUnavailable, "too many requests at a time; try again")
 				return
 			}
-			defer h.end(c, user)
+			defer h.end(c, user, slots)
 			r = r.WithContext(context.WithValue(r.Context(), callerKey{}, caller))
 		}
 		next.ServeHTTP(w, r)
@@ -49,29 +53,30 @@ func (n *Server) newCaller(r *http.Request, s Service) *Caller {
 }
 
 // authorizeHTTP decides a request, and answers it if it is refused.
-func (n *Server) authorizeHTTP(w http.ResponseWriter, r *http.Request, access Access, c *Caller) bool {
+func (n *Server) authorizeHTTP(w http.ResponseWriter, r *http.Request, s Service, c *Caller) bool {
+	access := s.Access
 	metrics := access == Monitor
 	if !metrics && c.gate != nil && n.Settings.Mode == config.Standalone {
 		n.awaitBootstrap(r.Context())
 	}
 	switch open := n.Auth.Unprotected(); {
 	case access == PerResource && c.gate == nil:
-		Refuse(w, http.StatusServiceUnavailable, errStarting.Error())
+		s.refuse(w, http.StatusServiceUnavailable, errStarting.Error())
 		return false
 	case n.Settings.Role == config.ControllerOnly && !n.Auth.Authenticates() && (!metrics || n.Settings.MetricsAuth):
 		// It cannot tell whether the brokers require a login.
-		Refuse(w, http.StatusForbidden, "a dedicated controller has no logins; use --metrics-tls with client certificates")
+		s.refuse(w, http.StatusForbidden, "a dedicated controller has no logins; use --metrics-tls with client certificates")
 		return false
 	case metrics && !n.Settings.MetricsAuth, open && !metrics:
 		return true
 	case open:
-		Refuse(w, http.StatusForbidden, auth.NoMetricsUsers)
+		s.refuse(w, http.StatusForbidden, auth.NoMetricsUsers)
 		return false
 	case !n.Auth.Authenticates():
-		Refuse(w, http.StatusServiceUnavailable, "the node has not joined its cluster, which may need a login; try again")
+		s.refuse(w, http.StatusServiceUnavailable, "the node has not joined its cluster, which may need a login; try again")
 		return false
 	}
-	if !n.login(w, r, c) {
+	if !n.login(w, r, s, c) {
 		return false
 	}
 	if access == PerResource {
@@ -82,7 +87,7 @@ func (n *Server) authorizeHTTP(w http.ResponseWriter, r *http.Request, access Ac
 		operation = acl.Describe
 	}
 	if !c.gate.Permits(c.Subject, gate.On(acl.Cluster, operation), acl.ClusterName) {
-		Refuse(w, http.StatusForbidden, "the user needs the ACL operation "+operation.String()+" on the cluster")
+		s.refuse(w, http.StatusForbidden, "the user needs the ACL operation "+operation.String()+" on the cluster")
 		return false
 	}
 	return true
@@ -93,25 +98,34 @@ const bootstrapTimeout = 5 * time.Second
 // awaitBootstrap waits until the node knows whether it needs a login. A new standalone node learns that a moment after
 // it has printed its banner, and scripts do not expect a refusal in between.
 func (n *Server) awaitBootstrap(ctx context.Context) {
-	deadline := time.Now().Add(bootstrapTimeout)
-	for !n.Auth.Unprotected() && !n.Auth.Authenticates() && ctx.Err() == nil && time.Now().Before(deadline) {
-		time.Sleep(10 * time.Millisecond)
+	poll(ctx, bootstrapTimeout, func() bool { return n.Auth.Unprotected() || n.Auth.Authenticates() })
+}
+
+// poll calls try until it succeeds, at least once, and reports whether it did in time.
+func poll(ctx context.Context, timeout time.Duration, try func() bool) bool {
+	const pause = 10 * time.Millisecond
+	for ; !try(); timeout -= pause {
+		if timeout <= 0 || ctx.Err() != nil {
+			return false
+		}
+		time.Sleep(pause)
 	}
+	return true
 }
 
 // login sets the caller's principal, or answers the request.
-func (n *Server) login(w http.ResponseWriter, r *http.Request, c *Caller) bool {
+func (n *Server) login(w http.ResponseWriter, r *http.Request, s Service, c *Caller) bool {
 	user, err := n.Auth.AuthenticateHTTP(r)
 	switch {
 	case c.gate == nil || auth.Temporary(err):
-		Refuse(w, http.StatusServiceUnavailable, "cannot verify credentials now; try again")
+		s.refuse(w, http.StatusServiceUnavailable, "cannot verify credentials now; try again")
 	case err != nil:
 		why := "invalid credentials; the node's log has the cause"
 		if errors.Is(err, auth.ErrNoCredentials) {
 			why = "authentication required: send a user's password, a bearer token or a client certificate"
 		}
 		w.Header().Set("WWW-Authenticate", `Basic realm="chronik", charset="UTF-8"`)
-		Refuse(w, http.StatusUnauthorized, why)
+		s.refuse(w, http.StatusUnauthorized, why)
 	default:
 		c.Subject.Principal = "User:" + user
 		return true

@@ -15,6 +15,7 @@ func Services(more ...Service) []Service {
 		{Paths: []string{"/can-stop"}, Access: Public, Routes: stopRoutes},
 		{Paths: []string{"/metrics"}, Access: Monitor, Routes: metricsRoutes},
 		{Paths: []string{"/faults", "/faults/"}, Access: Operator, Routes: faultRoutes},
+		registryService(RegistryPath),
 	}, more...)
 }
 
@@ -28,6 +29,10 @@ type Service struct {
 	Needs []gate.Permission
 	// Routes is called once, before the broker has started.
 	Routes func(*Server) Routes
+	// Refusal, if set, takes the place of Refuse for requests that reach no handler.
+	Refusal func(w http.ResponseWriter, status int, why string)
+	// Queued is for a service of applications. Its requests have their own limit, and wait for their turn.
+	Queued bool
 }
 
 // Routes are handlers by their http.ServeMux pattern.
@@ -48,6 +53,14 @@ const (
 	// service with its own login and limits.
 	Public
 )
+
+func (s Service) refuse(w http.ResponseWriter, status int, why string) {
+	if s.Refusal != nil {
+		s.Refusal(w, status, why)
+	} else {
+		Refuse(w, status, why)
+	}
+}
 
 func (s Service) owns(path string) bool {
 	return slices.ContainsFunc(s.Paths, func(p string) bool {

@@ -40,7 +40,7 @@ type Options struct {
 	Fatal func(node int, why string)
 	// ObjectStore is the URL for tiered storage and backups, such as "file://" + t.TempDir(); "": none.
 	ObjectStore string
-	// HTTP gives each node an HTTP port on 127.0.0.1, for metrics and probes; see Cluster.URLs.
+	// HTTP gives each node an HTTP port on 127.0.0.1, for metrics, probes and the schema registry; see Cluster.URLs.
 	HTTP bool
 }
 
@@ -146,6 +146,15 @@ func (c *Cluster) URLs() (urls []string) {
 	}
 	for _, n := range c.nodes {
 		urls = append(urls, "http://"+address(n.settings.MetricsPort))
+	}
+	return urls
+}
+
+// RegistryURLs returns the URLs of the schema registry on all nodes, or nil without Options.HTTP.
+func (c *Cluster) RegistryURLs() []string {
+	urls := c.URLs()
+	for i := range urls {
+		urls[i] += httpserver.RegistryPath
 	}
 	return urls
 }

@@ -177,6 +177,9 @@ func (d *decider) createTopic(t *message.CreateTopic) message.TopicResult {
 	if other := d.collides(t.Name); other != "" {
 		return fail(kerror.InvalidTopicException, "Topic '%s' collides with existing topic: %s", t.Name, other)
 	}
+	if t.Name == cluster.SchemasTopic && !t.Internal {
+		return fail(kerror.InvalidTopicException, "the name %s is reserved for the schema registry", t.Name)
+	}
 	if err := config.ValidateTopic(t.Configs, d.broker); err != nil {
 		return fail(kerror.InvalidConfig, "%s", err)
 	}
@@ -308,7 +311,7 @@ func (d *decider) deleteTopics(c *message.DeleteTopics) decision {
 		}
 		if t == nil {
 			r.Code, r.Message = missing, missing.Text()
-		} else if err := config.CheckDeletable(t.Name, t.Configs); err != nil {
+		} else if err := checkDeletable(t); err != nil {
 			r.Name, r.ID, r.Code, r.Message = t.Name, t.ID, kerror.PolicyViolation, err.Error()
 		} else {
 			r.Name, r.ID = t.Name, t.ID

@@ -106,7 +106,8 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 func (d *decider) validateConfigs(r *message.AlterResource, old, next map[string]string) error {
 	switch r.Type {
 	case resourceTopic:
-		return cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(old, next))
+		return cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(old, next),
+			checkSchemasKept(d.im.Topics[r.Name], next))
 	case resourceGroup:
 		return config.ValidateGroup(next, d.broker)
 	case resourceClientMetrics:

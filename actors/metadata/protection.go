@@ -1,6 +1,8 @@
 package metadata
 
 import (
+	"errors"
+
 	"chronik/actors/cluster"
 	"chronik/protocol/config"
 )
@@ -34,4 +36,20 @@ func (d *decider) validateTiering(old, next map[string]string) error {
 		broker.Tiering.Store = true
 	}
 	return config.ValidateTiering(old, next, &broker)
+}
+
+func checkDeletable(t *cluster.Topic) error {
+	if t.HoldsSchemas() {
+		return errors.New("the schema registry's topic cannot be deleted, since its ids would be used again; " +
+			"delete subjects instead")
+	}
+	return config.CheckDeletable(t.Name, t.Configs)
+}
+
+// checkSchemasKept refuses configs that would let schemas expire.
+func checkSchemasKept(t *cluster.Topic, configs map[string]string) error {
+	if policy, set := configs["cleanup.policy"]; t.HoldsSchemas() && set && policy != "compact" {
+		return errors.New("the schema registry's topic needs cleanup.policy=compact")
+	}
+	return nil
 }

@@ -18,7 +18,6 @@ const (
 	recoveryTerms         = 100 * cluster.LossTerms
 	recoveryGenerations   = 1_000_000
 	recoveryRegistrations = 1_000_000
-	recoveryProducers     = 1_000_000_000_000
 )
 
 // ErrAlone means that there is nothing to recover: the directory is a cluster of one already.
@@ -81,7 +80,7 @@ func Recover(self wal.ReplicaID, snapshot []byte, log *wal.GroupState,
 	}
 	im.NextReplica += recoveryRegistrations
 	im.RecoveredBelow = im.NextReplica
-	im.NextProducer += recoveryProducers
+	im.NextProducer += cluster.LossProducers
 	for _, t := range before.Topics {
 		ps, err := recoveredPartitions(t, node.ID, self, stored, im.Fence().Era())
 		if err != nil {

@@ -59,7 +59,7 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 	im.ConfigCreators = from.ConfigCreators
 	im.Access, im.Security = from.Access, from.Security
 	applyUsers(im, from.Users.All()) // they replace initial users of the same names
-	im.NextProducer = from.NextProducer + recoveryProducers
+	im.NextProducer = from.NextProducer + cluster.LossProducers
 	origin.Producers, im.Origin = im.NextProducer, &origin
 	notes = restoreBrokerConfigs(im, from)
 	placing := newPlacer(im, plannerNodes(im))

@@ -121,14 +121,15 @@ func (s *Salvaged) Adopt(births []wal.Birth, node *cluster.Node, findID func(wal
 		}
 		if p := t.Partition(b.Partition); t == nil || p != nil && p.Group < filler || !guessed && t.ID != b.Topic {
 			r := &topicRecord{Name: name, ID: b.Topic, Configs: map[string]string{"retention.ms": "-1", "retention.bytes": "-1"},
-				Internal: slices.Contains([]string{"__consumer_offsets", "__transaction_state", "__share_group_state"}, name)}
+				Internal: slices.Contains([]string{"__consumer_offsets", "__transaction_state", "__share_group_state",
+					cluster.SchemasTopic}, name)}
 			if guessed {
 				r.ID = findID(b)
 			}
 			if r.Internal && name != "__share_group_state" {
 				r.Configs["cleanup.policy"] = "compact"
 			}
-			if r.Internal && guessed {
+			if r.Internal && guessed && name != cluster.SchemasTopic {
 				count = max(count, usualInternalPartitions)
 			}
 			s.apply(&record{Topic: r})
@@ -153,7 +154,7 @@ func (s *Salvaged) Adopt(births []wal.Birth, node *cluster.Node, findID func(wal
 func (s *Salvaged) Snapshot(known wal.Position) ([]byte, wal.Position) {
 	at := wal.Position{Index: max(s.Last.Index, known.Index) + cluster.LossTerms, Term: max(s.Last.Term, known.Term) + cluster.LossTerms}
 	im, conf := draft(s.Image), &pb.ConfState{}
-	im.NextProducer += recoveryProducers
+	im.NextProducer += cluster.LossProducers
 	for _, n := range sortedNodes(im) {
 		conf.Voters = append(conf.Voters, uint64(n.Replica))
 	}

@@ -74,6 +74,13 @@ var catalog = []section{
 			"Dead letters without the requested copy, because the record was deleted or too large."},
 		{"chronik_dead_letter_errors_total", Counter, "", "Writes of dead letters that failed and will be retried."},
 	}},
+	{"Schema registry", []family{
+		{"chronik_registry_requests_total", Counter, "status", "Requests that this node has not answered from its cache."},
+		{"chronik_registry_cache_hits_total", Counter, "", "Requests answered from the cache."},
+		{"chronik_registry_cache_bytes", Gauge, "", "Estimated memory of the cache."},
+		{"chronik_registry_schemas", Gauge, "", "Schemas in use; 0 unless this node leads the registry."},
+		{"chronik_registry_subjects", Gauge, "", "Subjects, including soft-deleted ones; 0 unless this node leads the registry."},
+	}},
 	{"Records and topics", []family{
 		{"chronik_records_received_total", Counter, "", "Records in produced batches that passed validation."},
 		{"chronik_records_sent_total", Counter, "", "Records sent in fetch responses."},

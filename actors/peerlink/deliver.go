@@ -83,6 +83,10 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 		if n.Autopilot != nil && l.peer().Replica != 0 {
 			ctx.Send(n.Autopilot, &message.PeerAutopilot{From: l.peer().Replica, Body: bytes.Clone(body)})
 		}
+	case kindRegistry:
+		if n.Registry != nil && l.peer().Replica != 0 {
+			ctx.Send(n.Registry, &message.PeerRegistry{From: l.peer().Replica, Body: bytes.Clone(body)})
+		}
 	case kindSegmentChunk:
 		m, err := decodeChunk(body)
 		if err != nil {
@@ -95,6 +99,22 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 		return errMalformed
 	}
 	return nil
+}
+
+// sendCoordination sends an actor's message to its counterpart on the peer.
+func (l *Link) sendCoordination(ctx actor.Context) {
+	switch m := ctx.Message().(type) {
+	case *message.PeerTransaction:
+		l.send([][]byte{encodeJSON(kindTransaction, m)})
+	case *message.PeerShare:
+		l.send([][]byte{encodeJSON(kindShare, m)})
+	case *message.PeerBackup:
+		l.send([][]byte{{frameVersion, kindBackup}, m.Body})
+	case *message.PeerAutopilot:
+		l.send([][]byte{{frameVersion, kindAutopilot}, m.Body})
+	case *message.PeerRegistry:
+		l.send([][]byte{{frameVersion, kindRegistry}, m.Body})
+	}
 }
 
 // coordination passes on messages between the coordinators of two nodes.

@@ -32,6 +32,7 @@ const (
 	kindStatus
 	kindRelay
 	kindAutopilot
+	kindRegistry
 )
 
 // maxFrame is the largest frame that a peer may send, in bytes. Batches of Raft messages are much smaller.

@@ -166,14 +166,8 @@ func (l *Link) Receive(ctx actor.Context) {
 		l.send([][]byte{encodeJSON(kindForwardReply, m)})
 	case *message.Adopt:
 		l.send([][]byte{encodeJSON(kindAdopt, m)})
-	case *message.PeerTransaction:
-		l.send([][]byte{encodeJSON(kindTransaction, m)})
-	case *message.PeerShare:
-		l.send([][]byte{encodeJSON(kindShare, m)})
-	case *message.PeerBackup:
-		l.send([][]byte{{frameVersion, kindBackup}, m.Body})
-	case *message.PeerAutopilot:
-		l.send([][]byte{{frameVersion, kindAutopilot}, m.Body})
+	case *message.PeerTransaction, *message.PeerShare, *message.PeerBackup, *message.PeerAutopilot, *message.PeerRegistry:
+		l.sendCoordination(ctx)
 	case *message.MoveLeadership:
 		l.send([][]byte{encodeJSON(kindMove, m)})
 	case *message.SegmentRequest:

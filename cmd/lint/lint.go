@@ -25,7 +25,7 @@ var free = []string{"actors/netio", "actors/objectstore", "wal/vfs", "cmd", "act
 	"actors/httpserver"}
 
 // freeFiles are single files in which they are allowed, too.
-var freeFiles = []string{"actors/loads.go",
+var freeFiles = []string{"actors/loads.go", "actors/registry/cache.go",
 	"actors/mailbox.go", "actors/system.go", "actors/cluster/view.go", "actors/broker/peers.go",
 	"actors/divergence.go", "actors/standby.go", "actors/background/scheduler.go", "wal/segment/streams.go",
 	"wal/segment/catalog.go", "actors/health/condition.go", "actors/budget/pool.go", "actors/peerlink/mesh.go"}

@@ -19,7 +19,7 @@ var restoreMutants = []mutant{
 	{"RESTORE", "leader epochs continue at those of the restore point", "actors/metadata/restore.go",
 		"return stored + cluster.LossTerms, nil", "return stored, nil", restoreSimulation},
 	{"RESTORE", "the restored cluster gives out the producer ids of the lost one", "actors/metadata/restore.go",
-		"from.NextProducer + recoveryProducers", "from.NextProducer", restoreSimulation},
+		"from.NextProducer + cluster.LossProducers", "from.NextProducer", restoreSimulation},
 	{"RESTORE", "a producer of the lost cluster may go on", "actors/transaction/restored.go",
 		"m.cur.producer < m.limits().firstProducer", "m.cur.producer < 0",
 		[]string{"-count=1 -run TestRestoreFencesOldProducers ./actors/transaction"}},

@@ -58,6 +58,8 @@ var Options = []Option{
 		Doc: "require an authenticated user for /metrics, too"},
 	{Name: "metrics-port", Env: "CHRONIK_METRICS_PORT", Type: TypeInt, Default: "9093 for a standalone node on port 9092, otherwise the Kafka port + 4000", Value: "PORT", Group: groupObserve,
 		Doc: "HTTP port for /metrics, /healthz, /readyz and the web console, which can change the cluster (see --console); 0 disables it"},
+	{Name: "schema-registry-port", Env: "CHRONIK_SCHEMA_REGISTRY_PORT", Type: TypeInt, Value: "PORT", Group: groupObserve,
+		Doc: "also serve the schema registry, which is at /registry of the metrics port, at the root of this port (usually 8081)"},
 	{Name: "log-level", Env: "CHRONIK_LOG_LEVEL", Type: TypeString, Default: "info", Value: "LEVEL", Group: groupObserve,
 		Doc: "debug, info, warn or error"},
 	{Name: "log-format", Env: "CHRONIK_LOG_FORMAT", Type: TypeString, Default: "text", Value: "FORMAT", Group: groupObserve,

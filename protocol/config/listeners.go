@@ -231,6 +231,8 @@ func (s *Settings) checkListenerPorts(all []Listener) error {
 		switch l.Port {
 		case s.MetricsPort:
 			other = "--metrics-port"
+		case s.RegistryPort:
+			other = "--schema-registry-port"
 		case raftPort:
 			other = "--raft-addr"
 		}

@@ -201,6 +201,7 @@ func (l *loader) observe() {
 	if s.MetricsPort > 65535 {
 		l.fail("--metrics-port: the default, --kafka-port + 4000 = %d, is out of range; set a port, or 0 to disable HTTP", s.MetricsPort)
 	}
+	s.RegistryPort = l.port("schema-registry-port", 0, 0)
 	s.LogLevel = l.oneOf("log-level", "info", "debug", "info", "warn", "error")
 	s.LogFormat = l.oneOf("log-format", "text", "text", "json")
 }
@@ -275,10 +276,14 @@ func (l *loader) ports() {
 	if s.MetricsPort != 0 && s.MetricsPort == s.KafkaPort {
 		l.fail("--metrics-port and --kafka-port are both %d; change one", s.KafkaPort)
 	}
+	_, raft, _ := splitAddress(s.RaftAddr)
+	taken := map[int]string{s.KafkaPort: "--kafka-port", s.MetricsPort: "--metrics-port", raft: "--raft-addr"}
+	if other := taken[s.RegistryPort]; other != "" && s.RegistryPort != 0 {
+		l.fail("--schema-registry-port and %s both use port %d; change one", other, s.RegistryPort)
+	}
 	if s.Mode != RaftCluster {
 		return
 	}
-	_, raft, _ := splitAddress(s.RaftAddr)
 	if raft == s.KafkaPort {
 		l.fail("--raft-addr and --kafka-port both use port %d; change one", raft)
 	}

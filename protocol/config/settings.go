@@ -45,6 +45,7 @@ type Settings struct {
 	// InitialUsersFile has the users that a new cluster starts with; "": none.
 	InitialUsersFile string
 	ClusterSecret    string
+	RegistryPort     int // 0: none
 	MetricsPort      int // 0: none
 	LogLevel         string
 	LogFormat        string

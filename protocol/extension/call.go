@@ -11,7 +11,7 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// MaxRequest is the highest size limit that a call may have, in bytes.
+// MaxRequest is the highest size limit of a call that carries no schema, in bytes.
 const MaxRequest = 64 << 10
 
 // None is the request or response of a call that has none.

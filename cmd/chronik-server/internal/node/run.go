@@ -112,7 +112,8 @@ type server struct {
 	runtime  *actors.Runtime
 	handle   *broker.Handle
 	observer *httpserver.Server
-	console  http.Handler // set before started
+	registry *httpserver.Server // nil without --schema-registry-port
+	console  http.Handler       // set before started
 	auth     *auth.Service
 	started  atomic.Pointer[broker.Handle] // handle, for other goroutines
 }
@@ -161,6 +162,7 @@ func (n *server) start() error {
 		FlushBytes: process.FlushBytes(debug.SetMemoryLimit(-1))})
 	if err != nil {
 		n.observer.Close()
+		n.registry.Close()
 		return err
 	}
 	httpserver.RegisterClusterMetrics(n.handle.Node)
@@ -168,6 +170,7 @@ func (n *server) start() error {
 	publishHealth(n.handle.Node, n.settings)
 	n.started.Store(n.handle)
 	n.observer.Attach(n.handle)
+	n.registry.Attach(n.handle)
 	return nil
 }
 
@@ -188,9 +191,12 @@ func warnings(s *config.Settings) (out []string) {
 // every log level, so that WARN in the log always means that something has changed or gone wrong.
 func notices(s *config.Settings) []string { return peerWarnings(s) }
 
-// observe starts the HTTP server, unless its port is 0.
+// observe starts the HTTP servers whose ports are not 0.
 func (n *server) observe() (err error) {
 	s := n.settings
+	if err := n.serveRegistry(); err != nil {
+		return err
+	}
 	if s.MetricsPort == 0 {
 		return nil
 	}
@@ -199,6 +205,7 @@ func (n *server) observe() (err error) {
 	n.observer, err = httpserver.Start(addr, httpserver.Options{Settings: s, Log: n.log, Metrics: n.metrics,
 		Auth: n.auth, Services: n.services()})
 	if err != nil {
+		n.registry.Close()
 		return &broker.ListenError{Flag: "--metrics-port", Addr: addr, Err: err}
 	}
 	return nil
@@ -229,6 +236,7 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 	if n.handle.RaftAddr != "" {
 		fmt.Fprintf(w, "  Peers:         %s\n", reachable(n.handle.RaftAddr, host))
 	}
+	n.registryBanner(w)
 	if n.observer != nil {
 		fmt.Fprintf(w, "  Metrics:       %s://%s/metrics (also /healthz, /readyz)\n", n.observer.Scheme,
 			reachable(n.observer.Addr, "localhost"))
@@ -272,6 +280,7 @@ func (n *server) stop() error {
 	timeout := shutdownPatience + time.Duration(n.handle.Node.Replicas.Load())*shutdownPerReplica
 	_, err := n.handle.Ask(func(to message.ReplyTo) any { return &message.Shutdown{ReplyTo: to} }, timeout-500*time.Millisecond)
 	n.observer.Close()
+	n.registry.Close()
 	if err != nil {
 		// Everything that was acknowledged is on disk already.
 		n.log.Warn("graceful shutdown timed out; exiting", "error", err)

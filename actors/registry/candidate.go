@@ -1,0 +1,132 @@
+package registry
+
+import (
+	"cmp"
+	"slices"
+
+	"chronik/protocol/schema"
+	"chronik/protocol/schemaapi"
+)
+
+// candidate is the schema in a request's body, for the request's subject.
+type candidate struct {
+	schemaapi.Schema // as sent
+	config           schemaapi.Config
+	// next is what a new version would store: the canonical form, with inherited metadata and rules. find sets it
+	// unless it finds a version.
+	next schema.Definition
+}
+
+// readCandidate decodes the body. deleted allows references to soft-deleted versions.
+func (x *execution) readCandidate(deleted bool) (c *candidate, err error) {
+	c = &candidate{config: x.state.config(x.subject)}
+	if err := x.decode(&c.Schema); err != nil {
+		return nil, err
+	}
+	if c.Text == "" {
+		last := x.latestDefinition()
+		if last.Text == "" || c.Metadata == nil && c.RuleSet == nil {
+			return nil, schemaapi.Errorf(schemaapi.InvalidSchema, `empty schema; send its text as a string in the field "schema"`)
+		}
+		c.Type, c.Text, c.References = last.Type, last.Text, last.References // only metadata or rules change
+	}
+	if c.Type, err = schema.ParseType(string(c.Type)); err != nil {
+		return nil, err
+	}
+	return c, x.pinReferences(c.References, deleted)
+}
+
+func (x *execution) latestDefinition() (d schema.Definition) {
+	if v := latest(x.state.versions[x.subject], false); v != nil && x.state.schema(v.schemaKey()) != nil {
+		d = x.state.schema(v.schemaKey()).definition()
+	}
+	return d
+}
+
+// find returns the subject's latest version that has the candidate, or nil. Clients repeat their schemas whenever
+// they start, so it parses only if the text is not stored as it is.
+func (x *execution) find(c *candidate, deleted bool) (*row, error) {
+	normalize := x.flag("normalize") || c.config.Normalize != nil && *c.config.Normalize
+	if !normalize {
+		if v := x.versionWith(c.Definition, deleted); v != nil {
+			return v, nil
+		}
+	}
+	parsed, err := x.parse(schema.ParseLax, x.context, c.Definition)
+	if err != nil {
+		return nil, err
+	}
+	d := parsed.Canonical()
+	if normalize {
+		d = parsed.Normalized()
+	}
+	d.Type = c.Type
+	if v := x.versionWith(d, deleted); v != nil {
+		return v, nil
+	}
+	c.next = c.inheriting(d, x.latestDefinition())
+	if v := x.versionWith(c.next, deleted); v != nil {
+		return v, nil
+	}
+	// An older version may have inherited other metadata. Its producers must not add a version when they restart.
+	for _, v := range slices.Backward(selected(x.state.versions[x.subject], deleted)) {
+		s := x.state.schema(v.schemaKey())
+		if s != nil && s.text == d.Text && c.inheriting(d, s.definition()).Equal(s.definition()) {
+			return v, nil
+		}
+	}
+	return nil, nil
+}
+
+// inheriting adds the metadata and rules of the config, and those of a previous version if d has none.
+func (c *candidate) inheriting(d, previous schema.Definition) schema.Definition {
+	d.Metadata = schema.MergeMetadata(c.config.DefaultMetadata, cmp.Or(c.Metadata, previous.Metadata))
+	d.Metadata = schema.MergeMetadata(d.Metadata, c.config.OverrideMetadata)
+	d.RuleSet = schema.MergeRuleSets(c.config.DefaultRuleSet, cmp.Or(c.RuleSet, previous.RuleSet))
+	d.RuleSet = schema.MergeRuleSets(d.RuleSet, c.config.OverrideRuleSet)
+	return d
+}
+
+func (x *execution) versionWith(d schema.Definition, deleted bool) *row {
+	ids := x.idsOf(d)
+	for _, v := range slices.Backward(x.state.versions[x.subject]) {
+		if (deleted || !v.deleted) && slices.Contains(ids, v.id) {
+			return v
+		}
+	}
+	return nil
+}
+
+// idsOf returns a schema's ids in the request's context. Only imports can give it several.
+func (x *execution) idsOf(d schema.Definition) (ids []int32) {
+	for _, s := range x.state.byGUID[d.GUID()] {
+		if s.name == x.context && x.holds(s, d) {
+			ids = append(ids, s.number)
+		}
+	}
+	return ids
+}
+
+// holds reports whether a stored schema is d, or is an import whose canonical form is d.
+func (x *execution) holds(s *row, d schema.Definition) bool {
+	if s.definition().Equal(d) {
+		return true
+	}
+	parsed, err := x.parseStored(s)
+	return err == nil && parsed.Canonical().Equal(d)
+}
+
+func lookUp(x *execution) (*schemaapi.Schema, error) {
+	if latest(x.state.versions[x.subject], x.flag("deleted")) == nil {
+		return nil, x.subjectNotFound()
+	}
+	c, err := x.readCandidate(true)
+	if err != nil {
+		return nil, err
+	}
+	v, err := x.find(c, x.flag("deleted"))
+	if v == nil {
+		return nil, cmp.Or[error](err, errSchemaNotFound)
+	}
+	return x.renderVersion(v)
+}

@@ -1,0 +1,135 @@
+package registry
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+
+	"chronik/actors/budget"
+	"chronik/actors/health"
+	"chronik/protocol/schema"
+	"chronik/protocol/schemaapi"
+)
+
+// execution runs one query against the state. It changes the state at once, and leaves it unchanged if it fails.
+type execution struct {
+	*request
+	access
+	state  *state
+	losses int64 // see lossCount
+	memory int64 // the limit of the state
+
+	changes []change
+	grown   int64    // bytes that they add
+	parsed  int      // bytes of schemas
+	detail  string   // for the audit log
+	readers []string // see result
+	full    *health.Condition
+}
+
+// handler returns the body of a response.
+type handler func(*execution) ([]byte, error)
+
+func (x *execution) run(q *query) *result {
+	body, err := x.respond(q)
+	switch err = cmp.Or(x.stale, err); {
+	case err != nil:
+	case len(body) > schemaapi.MaxResponse:
+		err = errResponseTooLarge
+	case x.grown > 0 && x.method != http.MethodDelete && !x.state.meter.AdmitFor(userOf(x.caller), 0, x.memory):
+		err = x.refuseFull("the schema registry has used its "+budget.Size(x.memory)+" of memory, or a user's share of it",
+			"delete unused subjects permanently, or "+budget.Remedy)
+	}
+	if err != nil {
+		x.state.undo(x.changes)
+		x.changes = nil
+		return failure(err)
+	}
+	return &result{Status: http.StatusOK, body: body, Changed: len(x.changes) > 0, Detail: x.detail, Readers: x.readers}
+}
+
+func (x *execution) respond(q *query) (_ []byte, err error) {
+	if q.Key != nil {
+		return x.bundle(*q.Key)
+	}
+	if x.request, err = parseRequest(q.request()); err != nil {
+		return nil, err
+	}
+	if err := x.authorize(x.request); err != nil {
+		return nil, err
+	}
+	return x.serve(x)
+}
+
+var errResponseTooLarge = schemaapi.Errorf(schemaapi.TooLarge,
+	"the response would exceed %d MiB; read it in pages, with offset and limit", schemaapi.MaxResponse>>20)
+
+func (x *execution) refuseFull(problem, advice string) error {
+	x.full = &health.Condition{Problem: problem, Advice: advice}
+	return schemaapi.Errorf(schemaapi.NotPermitted, "%s; %s", problem, advice)
+}
+
+// put stores a row on the caller's account.
+func (x *execution) put(r *row) {
+	r.owner = userOf(x.caller)
+	x.set(r.key, r)
+}
+
+func (x *execution) set(k key, r *row) {
+	if x.event == "" {
+		panic("BUG: the route " + x.pattern + " changes the registry, but has no audit event")
+	}
+	old := x.state.set(k, r)
+	if old != nil {
+		x.grown -= old.size()
+	}
+	if r != nil {
+		x.grown += r.size()
+	}
+	if old != r {
+		x.changes = append(x.changes, change{k, old, r})
+	}
+}
+
+// apiError gives the errors of package schema their codes.
+func apiError(err error) *schemaapi.Error {
+	var known *schemaapi.Error
+	switch {
+	case errors.As(err, &known):
+		return known
+	case errors.Is(err, schema.ErrTooLarge):
+		return schemaapi.Errorf(schemaapi.TooLarge, "%.4000s", err)
+	}
+	return schemaapi.Errorf(schemaapi.InvalidSchema, "%.4000s", err)
+}
+
+func constant(body string) handler {
+	return func(*execution) ([]byte, error) { return []byte(body), nil }
+}
+
+func asJSON[T any](serve func(*execution) (T, error)) handler {
+	return func(x *execution) ([]byte, error) {
+		v, err := serve(x)
+		if err != nil {
+			return nil, err
+		}
+		return encodeJSON(v), nil
+	}
+}
+
+func asList[T any](serve func(*execution) ([]T, error)) handler {
+	return asJSON(func(x *execution) ([]T, error) {
+		all, err := serve(x)
+		return page(x.request, all), err
+	})
+}
+
+func asText(serve func(*execution) (*schemaapi.Schema, error)) handler {
+	return func(x *execution) ([]byte, error) {
+		s, err := serve(x)
+		if err != nil {
+			return nil, err
+		}
+		return []byte(s.Text), nil
+	}
+}

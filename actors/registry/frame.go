@@ -1,0 +1,133 @@
+package registry
+
+import (
+	"bytes"
+	"encoding/json"
+
+	"chronik/actors/gate"
+	"chronik/protocol/kafka"
+	"chronik/protocol/schemaapi"
+	"chronik/wal"
+)
+
+// frame is a message between a manager and the shard. With neither a query nor a result, it announces the revision.
+// Between nodes it is a line of JSON, followed by the body.
+type frame struct {
+	Token uint64 `json:"token,omitempty"`
+	// Revision is the shard's. In a query, it has only the epoch in which the query may run.
+	Revision revision `json:"revision"`
+	Query    *query   `json:"query,omitempty"`
+	Result   *result  `json:"result,omitempty"`
+
+	from wal.ReplicaID // 0: this node
+}
+
+// revision grows whenever cached answers may have become wrong: with each leader, and each deletion.
+type revision struct {
+	Epoch  kafka.LeaderEpoch `json:"epoch"`
+	Offset kafka.Offset      `json:"offset,omitempty"`
+}
+
+func (r revision) after(o revision) bool {
+	return r.Epoch > o.Epoch || r.Epoch == o.Epoch && r.Offset > o.Offset
+}
+
+// query is a Call, or with Key a Resolve.
+type query struct {
+	Method   string `json:"method,omitempty"`
+	Path     string `json:"path,omitempty"`
+	Caller   caller `json:"caller,omitzero"`
+	Internal bool   `json:"internal,omitempty"`
+	Key      *Key   `json:"key,omitempty"`
+
+	body []byte
+}
+
+// caller is a transmitted gate.Subject.
+type caller struct {
+	Principal string `json:"principal,omitempty"`
+	Host      string `json:"host,omitempty"`
+	Listener  string `json:"listener,omitempty"`
+	ClientID  string `json:"clientId,omitempty"`
+	Action    string `json:"action,omitempty"`
+	Detail    string `json:"detail,omitempty"`
+}
+
+func (q *query) request() schemaapi.Request {
+	return schemaapi.Request{Method: q.Method, Path: q.Path, Body: q.body}
+}
+
+func (q *query) access(g *gate.Gate) access {
+	if q.Internal {
+		g = nil
+	}
+	return access{gate: g, caller: gate.Subject(q.Caller)}
+}
+
+func (q *query) user() string { return userOf(gate.Subject(q.Caller)) }
+
+// size estimates the memory of a query that waits.
+func (q *query) size() int64 {
+	return int64(2<<10 + 2*len(q.Path) + len(q.Caller.ClientID) + len(q.body))
+}
+
+// result answers a query.
+type result struct {
+	Status int `json:"status"`
+	// Retry says that the query has had no effect, and may succeed soon. InDoubt says that it may have had one.
+	Retry   bool `json:"retry,omitempty"`
+	InDoubt bool `json:"inDoubt,omitempty"`
+	// Changed and Detail are for the audit log.
+	Changed bool   `json:"changed,omitempty"`
+	Detail  string `json:"detail,omitempty"`
+	// Outdated forbids caching: a deletion of the same round may have followed the query.
+	Outdated bool `json:"outdated,omitempty"`
+	// Readers, if set, allow caching the response for callers who may describe one of these subjects.
+	Readers []string `json:"readers,omitempty"`
+
+	body []byte
+}
+
+func (r *result) response() schemaapi.Response {
+	return schemaapi.Response{Status: r.Status, Body: r.body}
+}
+
+func failure(err error) *result {
+	r := apiError(err).Response()
+	return &result{Status: r.Status, body: r.Body}
+}
+
+func retry(err error) *result {
+	r := failure(err)
+	r.Retry = true
+	return r
+}
+
+func inDoubt() *result {
+	r := failure(schemaapi.Errorf(schemaapi.ForwardingFailed,
+		"the schema registry's leader changed during the request, which may have taken effect"))
+	r.InDoubt = true
+	return r
+}
+
+func (f *frame) encode() []byte {
+	b := append(encodeJSON(f), '\n')
+	if f.Query != nil {
+		return append(b, f.Query.body...)
+	} else if f.Result != nil {
+		return append(b, f.Result.body...)
+	}
+	return b
+}
+
+func decodeFrame(b []byte, from wal.ReplicaID) (*frame, error) {
+	head, body, _ := bytes.Cut(b, []byte("\n"))
+	f := &frame{from: from}
+	err := json.Unmarshal(head, f)
+	if f.Query != nil {
+		f.Query.body = body
+	} else if f.Result != nil {
+		f.Result.body = body
+	}
+	return f, err
+}

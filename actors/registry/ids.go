@@ -1,0 +1,71 @@
+package registry
+
+import (
+	"math"
+
+	"chronik/actors/cluster"
+	"chronik/protocol/kafka"
+	"chronik/protocol/schemaapi"
+)
+
+const (
+	// lossIDs is how many ids are skipped for each loss: more than the lost records can have used.
+	lossIDs = 1_000_000
+	// metadataLoss is how many losses one of the metadata counts as, since it can hide unclean elections.
+	metadataLoss = 10
+)
+
+// lossCount grows whenever committed records of the registry may have been lost. The epoch shows a loss in the log.
+// The image shows one that may have taken the topic with it.
+func lossCount(im *cluster.Image, epoch kafka.LeaderEpoch) int64 {
+	return int64(epoch)/cluster.LossTerms + metadataLoss*im.Losses()
+}
+
+// nextID returns a context's next id, which may be out of range. The skip is proportional to the losses, so it also
+// passes the ids after an earlier skip whose record is lost. A context without a counter may have lost it.
+func (x *execution) nextID(context string) int64 {
+	var counter row
+	if r := x.state.rows[key{kind: kindCounter, name: context}]; r != nil {
+		counter = *r
+	}
+	id := int64(counter.id) + 1 + max(x.losses-counter.losses, 0)*lossIDs
+	for ; id <= math.MaxInt32; id++ { // rows can outlive their counter in a partial restore
+		if k := (key{kindSchema, int32(id), context}); x.state.rows[k] == nil && x.state.uses[k] == nil {
+			break
+		}
+	}
+	return id
+}
+
+// useID makes sure that no id up to this one is given out from now on.
+func (x *execution) useID(context string, id int32) {
+	if int64(id) >= x.nextID(context) {
+		x.put(&row{key: key{kind: kindCounter, name: context}, id: id, losses: x.losses})
+	}
+}
+
+func (x *execution) newID(context string) (int32, error) {
+	id := x.nextID(context)
+	if id > math.MaxInt32 {
+		return 0, x.refuseFull("context "+contextName(context)+" has used its highest schema id",
+			"register new schemas in another context")
+	}
+	x.useID(context, int32(id))
+	return int32(id), nil
+}
+
+func getNextID(x *execution) (schemaapi.NextID, error) {
+	return schemaapi.NextID{ID: x.nextID(x.context)}, nil
+}
+
+func raiseNextID(x *execution) (next schemaapi.NextID, err error) {
+	if err := x.decode(&next); err != nil {
+		return next, err
+	}
+	if next.ID < 1 || next.ID > math.MaxInt32 {
+		return next, schemaapi.Errorf(schemaapi.BadRequest, "invalid id %d; use 1 to %d", next.ID, math.MaxInt32)
+	}
+	x.useID(x.context, int32(next.ID-1))
+	x.detail = string(encodeJSON(next))
+	return getNextID(x)
+}

@@ -1,0 +1,345 @@
+package registry
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/audit"
+	"chronik/actors/budget"
+	"chronik/actors/cluster"
+	"chronik/actors/coordinator"
+	"chronik/actors/gate"
+	"chronik/actors/health"
+	"chronik/actors/message"
+	"chronik/actors/metric"
+	"chronik/protocol/acl"
+	"chronik/protocol/kafka"
+	"chronik/protocol/schemaapi"
+)
+
+const (
+	retryEvery = 50 * time.Millisecond
+	// maxActive bounds a node's attempts, of which one may be a scan, so that their responses fit into a link's queue.
+	maxActive = 32
+)
+
+var errNoLeader = schemaapi.Errorf(schemaapi.NoLeader, "the schema registry has no leader; try again, or run `chronik-server cluster doctor`")
+
+// manager takes a node's requests to the shard, wherever it is, and repeats them when the leader changes.
+type manager struct {
+	*Service
+	shards *coordinator.Shards
+	parser *actor.PID // nil until it is needed
+
+	ready   []*pending          // wait for room among the active ones
+	paused  []*pending          // wait for the next tick
+	active  map[uint64]*pending // by the token of the attempt
+	scan    *pending            // the active one whose route scans
+	scans   []*pending          // wait for that one
+	memory  budget.Pool
+	token   uint64
+	ticking bool
+	refusal string // why the topic could not be created
+}
+
+// pending is a Call or a Resolve without a reply.
+type pending struct {
+	to       message.ReplyTo
+	query    *query
+	request  *request // nil for a Resolve
+	deadline time.Duration
+	last     *result // of the last attempt
+	doubted  bool    // an attempt may have changed the registry
+	creates  bool    // it needs the topic
+
+	leader *cluster.Leadership // whose answer it waits for, or nil
+}
+
+func (p *pending) scans() bool { return p.request != nil && p.request.scans() }
+
+type tick struct{}
+
+func newManager(s *Service) *manager {
+	produce := func(_ *actors.Node, e *message.CoordinatorElected) func() actor.Actor {
+		return func() actor.Actor { return newShard(s, e) }
+	}
+	return &manager{Service: s, shards: coordinator.NewShards(s.node, actors.KindRegistry, produce),
+		active: map[uint64]*pending{}, token: coordinator.FirstToken(s.node)}
+}
+
+// Receive implements actor.Actor.
+func (m *manager) Receive(ctx actor.Context) {
+	switch msg := ctx.Message().(type) {
+	case *Call:
+		m.call(ctx, msg)
+	case *Resolve:
+		m.admit(ctx, &pending{to: msg.ReplyTo, query: &query{Key: &msg.Key, Internal: true}})
+	case *message.CoordinatorElected:
+		m.shards.Elected(ctx, msg)
+	case *message.PeerRegistry:
+		if f, err := decodeFrame(msg.Body, msg.From); err == nil { // otherwise it counts as lost
+			m.deliver(ctx, f)
+		}
+	case *frame:
+		m.deliver(ctx, msg)
+	case *message.MetaCommandReply:
+		m.caughtUp(ctx, msg)
+	case *message.TopicRefused:
+		m.refusal = msg.Text
+	case *emptyJob:
+		m.ranEmpty(ctx, msg)
+	case *parseJob:
+		if msg.err != nil {
+			m.settle(ctx, msg.answer.Token, failure(msg.err))
+		} else if p := m.take(msg.answer.Token); p != nil {
+			m.finish(ctx, p, msg.answer.Result, msg.entry)
+		}
+	case *tick:
+		m.tick(ctx)
+	default:
+		return
+	}
+	m.dispatch(ctx)
+}
+
+func (m *manager) call(ctx actor.Context, c *Call) {
+	p := &pending{to: c.ReplyTo,
+		query: &query{Method: c.Method, Path: c.Path, body: c.Body, Caller: caller(c.Caller), Internal: c.Internal}}
+	a := p.query.access(m.gate)
+	if response, ok := m.cachedResponse(a, c.Request); ok {
+		c.Send(ctx, &CallReply{message.Answered{Token: c.Token}, response})
+		return
+	}
+	var err error
+	if p.request, err = parseRequest(c.Request); err == nil {
+		err = a.authorize(p.request)
+	}
+	if err != nil {
+		m.reply(ctx, p, failure(err), nil)
+		return
+	}
+	m.admit(ctx, p)
+}
+
+func (m *manager) admit(ctx actor.Context, p *pending) {
+	if !m.memory.Take(p.query.user(), p.query.size(), m.node.Budget.SchemaRequests()) {
+		m.reply(ctx, p, failure(ErrBusy), nil)
+		return
+	}
+	p.deadline = m.node.Env.Clock.Monotonic() + requestTimeout
+	m.ready = append(m.ready, p)
+}
+
+// dispatch starts attempts while there is room, and keeps the timer running while requests remain.
+func (m *manager) dispatch(ctx actor.Context) {
+	for len(m.ready) > 0 && len(m.active) < maxActive {
+		p := m.ready[0]
+		m.ready[0] = nil
+		m.ready = m.ready[1:]
+		if p.scans() && m.scan != nil {
+			m.scans = append(m.scans, p)
+		} else {
+			m.attempt(ctx, p)
+		}
+	}
+	if !m.ticking && len(m.active)+len(m.paused) > 0 {
+		m.ticking = true
+		root, self := ctx.ActorSystem().Root, ctx.Self()
+		m.node.Env.Clock.After(retryEvery, func() { root.Send(self, &tick{}) })
+	}
+}
+
+// leader returns the leadership of the registry's log, and its node if that can be reached. Both are nil without a topic.
+func (m *manager) leader() (*cluster.Leadership, *cluster.Node) {
+	im := m.node.View.Image()
+	t := im.Topics[cluster.SchemasTopic]
+	if !t.HoldsSchemas() {
+		return nil, nil
+	}
+	l := m.node.View.Leader(t.Partitions[0].Group)
+	if l.Leader == kafka.NoNode || !m.node.View.Online(l.Leader) {
+		return l, nil
+	}
+	return l, im.Nodes[l.Leader]
+}
+
+func (m *manager) attempt(ctx actor.Context, p *pending) {
+	m.token++
+	m.active[m.token], p.leader = p, nil
+	if p.scans() {
+		m.scan = p
+	}
+	switch l, node := m.leader(); {
+	case node != nil:
+		p.leader = l
+		m.send(ctx, node.Replica, &frame{Token: m.token, Revision: revision{Epoch: l.Epoch()}, Query: p.query})
+	case l != nil || m.node.Metadata() == nil:
+		m.settle(ctx, m.token, retry(errNoLeader))
+	case p.creates:
+		m.settle(ctx, m.token, m.createTopic(ctx))
+	default: // another node may just have created the topic
+		ctx.Send(m.node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: m.token},
+			Kind: message.CmdBarrier, Deadline: m.node.Env.Clock.Now().Add(requestTimeout / 3)})
+	}
+}
+
+func (m *manager) caughtUp(ctx actor.Context, r *message.MetaCommandReply) {
+	if l, _ := m.leader(); l != nil || !r.Caught() {
+		m.settle(ctx, r.Token, retry(errNoLeader))
+	} else if p := m.active[r.Token]; p != nil {
+		ctx.Send(m.startParser(ctx), &emptyJob{token: r.Token, query: p.query})
+	}
+}
+
+func (m *manager) ranEmpty(ctx actor.Context, job *emptyJob) {
+	if p := m.active[job.token]; p != nil && job.result.Changed {
+		p.creates = true
+		job.result = m.createTopic(ctx)
+	}
+	m.settle(ctx, job.token, job.result)
+}
+
+// createTopic returns the result of the attempt that needs the topic.
+func (m *manager) createTopic(ctx actor.Context) *result {
+	im := m.node.View.Image()
+	if err := im.Require(cluster.Level4, "the schema registry"); err != nil {
+		return failure(schemaapi.Errorf(schemaapi.NotPermitted, "%v", err))
+	}
+	if t := im.Topics[cluster.SchemasTopic]; t != nil && !t.HoldsSchemas() {
+		return failure(schemaapi.Errorf(schemaapi.NotPermitted,
+			"the schema registry needs the topic name %s; move that topic's records and delete it", t.Name))
+	}
+	if why := m.refusal; why != "" {
+		m.refusal = ""
+		return failure(schemaapi.Errorf(schemaapi.StoreFailed, "cannot create %s: %s", cluster.SchemasTopic, why))
+	}
+	ctx.Send(m.node.Broker(),
+		&message.EnsureTopic{ReplyTo: message.ReplyTo{PID: ctx.Self()}, Name: cluster.SchemasTopic, Internal: true})
+	return retry(errNoLeader)
+}
+
+func (m *manager) startParser(ctx actor.Context) *actor.PID {
+	if m.parser == nil {
+		m.parser = ctx.Spawn(m.node.Runtime.Props(actors.KindRegistry, func() actor.Actor { return parser{m.Service} }))
+	}
+	return m.parser
+}
+
+// deliver passes a query to this node's shard, or handles what a shard has sent.
+func (m *manager) deliver(ctx actor.Context, f *frame) {
+	if f.Query != nil {
+		if shard := m.shards.Of(0); shard != nil {
+			ctx.Send(shard, f)
+		} else {
+			m.send(ctx, f.from, &frame{Token: f.Token, Result: retry(errNoLeader)})
+		}
+		return
+	}
+	m.cache.advance(f.Revision)
+	p, r := m.active[f.Token], f.Result
+	switch {
+	case r == nil:
+		m.node.Health.Conditions.Clear(health.RegistryUnavailable, "")
+	case p == nil:
+	case p.query.Key != nil && r.Status == http.StatusOK:
+		p.leader = nil
+		ctx.Send(m.startParser(ctx), &parseJob{key: *p.query.Key, answer: f})
+	default:
+		if len(r.Readers) > 0 {
+			m.cache.put(cacheKey{path: p.query.Path}, &cached{body: r.body, readers: r.Readers}, f)
+		}
+		m.settle(ctx, f.Token, r)
+	}
+}
+
+// take ends an attempt. It returns nil if that has ended before.
+func (m *manager) take(token uint64) *pending {
+	p := m.active[token]
+	delete(m.active, token)
+	if p == m.scan {
+		m.scan, m.scans, m.ready = nil, nil, append(m.ready, m.scans...)
+	}
+	return p
+}
+
+// settle ends an attempt with a result. A deletion in doubt is not repeated: "latest" could name another version.
+func (m *manager) settle(ctx actor.Context, token uint64, r *result) {
+	switch p := m.take(token); {
+	case p == nil:
+	case r.Retry || r.InDoubt && p.query.Method != http.MethodDelete:
+		p.last, p.doubted = r, p.doubted || r.InDoubt
+		m.paused = append(m.paused, p)
+	default:
+		m.finish(ctx, p, r, nil)
+	}
+}
+
+func (m *manager) tick(ctx actor.Context) {
+	m.ticking = false
+	now := m.node.Env.Clock.Monotonic()
+	l, node := m.leader()
+	for _, token := range slices.Sorted(maps.Keys(m.active)) {
+		switch p := m.active[token]; {
+		case now >= p.deadline:
+			m.expire(ctx, m.take(token), failure(ErrTimeout))
+		case p.leader != nil && (node == nil || l.Term != p.leader.Term):
+			m.settle(ctx, token, inDoubt())
+		}
+	}
+	waiting := slices.Concat(m.paused, m.scans, m.ready)
+	m.paused, m.scans, m.ready = nil, nil, nil
+	for _, p := range waiting {
+		if now < p.deadline {
+			m.ready = append(m.ready, p)
+		} else {
+			m.expire(ctx, p, cmp.Or(p.last, failure(ErrBusy)))
+		}
+	}
+}
+
+// expire raises a condition, which the shard's next announcement clears.
+func (m *manager) expire(ctx actor.Context, p *pending, r *result) {
+	if l, _ := m.leader(); l != nil {
+		c := health.Condition{Problem: "requests to the schema registry time out",
+			Advice: "check the leader and the replicas of " + cluster.SchemasTopic}
+		if m.node.Health.Conditions.Raise(health.RegistryUnavailable, c) {
+			m.node.Env.Log.Warn(c.Problem, "error", r.response().Err())
+		}
+	}
+	m.finish(ctx, p, r, nil)
+}
+
+// finish answers a request that was admitted. A write that changed nothing, such as of a known schema, is not audited.
+func (m *manager) finish(ctx actor.Context, p *pending, r *result, e *Entry) {
+	m.memory.Add(p.query.user(), -p.query.size())
+	if p.request != nil && p.request.event != "" && (r.Changed || p.doubted || r.Status != http.StatusOK) {
+		resource, name, outcome := acl.Cluster, acl.ClusterName, audit.OK
+		if p.request.namesSubject() {
+			resource, name = acl.Topic, schemaapi.TopicOf(p.request.subject)
+		}
+		if err := r.response().Err(); err != nil {
+			outcome = fmt.Sprint("error ", err.Code)
+		}
+		detail := strings.TrimSpace(p.query.Method + " " + p.query.Path + " " + r.Detail)
+		m.gate.Recorder(gate.Subject(p.query.Caller)).Change(p.request.event, resource, name, detail, outcome)
+	}
+	m.reply(ctx, p, r, e)
+}
+
+func (m *manager) reply(ctx actor.Context, p *pending, r *result, e *Entry) {
+	m.node.Metrics.GetOrCreateCounter(metric.Name("chronik_registry_requests_total", "status", strconv.Itoa(r.Status))).Inc()
+	if answered := (message.Answered{Token: p.to.Token}); p.query.Key != nil {
+		p.to.Send(ctx, &ResolveReply{answered, e, r.response().Err()})
+	} else {
+		p.to.Send(ctx, &CallReply{answered, r.response()})
+	}
+}

@@ -1,0 +1,169 @@
+package registry
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"chronik/protocol/schema"
+	"chronik/protocol/schemaapi"
+)
+
+// errSchemaNotFound also answers those who may not read the schema.
+var errSchemaNotFound = schemaapi.Errorf(schemaapi.SchemaNotFound, "Schema not found")
+
+// render returns a schema in the format that the request asks for.
+func (x *execution) render(s *row) (*schemaapi.Schema, error) {
+	out := &schemaapi.Schema{GUID: s.guid.String(), Definition: s.definition()}
+	if s.format == schema.Protobuf && strings.EqualFold(x.query.Get("format"), "serialized") {
+		parsed, err := x.parseStored(s)
+		if err != nil {
+			return nil, err
+		}
+		out.Text = parsed.Serialized()
+	}
+	return out, nil
+}
+
+func (x *execution) renderVersion(v *row) (*schemaapi.Schema, error) {
+	s, err := x.state.schemaOf(v)
+	if err != nil {
+		return nil, err
+	}
+	out, err := x.render(s)
+	if err == nil {
+		out.Subject, out.Version, out.ID, out.Deleted = v.name, v.number, v.id, v.deleted
+	}
+	return out, err
+}
+
+// schemaByID returns the schema {arg} in the context of the path or of the parameter subject, with its subjects.
+func (x *execution) schemaByID() (*row, []string, error) {
+	id, err := strconv.ParseInt(x.arg, 10, 32)
+	if err != nil {
+		return nil, nil, errSchemaNotFound
+	}
+	k := key{kindSchema, int32(id), contextOf(schemaapi.Qualify(x.context, x.query.Get("subject")))}
+	s, subjects := x.state.schema(k), subjectsOf(x.state.uses[k])
+	if s == nil || !x.mayRead(subjects) {
+		return nil, nil, errSchemaNotFound
+	}
+	return s, subjects, nil
+}
+
+func getByID(x *execution) (*schemaapi.Schema, error) {
+	s, subjects, err := x.schemaByID()
+	if err != nil {
+		return nil, err
+	}
+	x.allowCaching(subjects)
+	return x.render(s)
+}
+
+// allowCaching lets nodes repeat the response for those who may see one of some subjects.
+func (x *execution) allowCaching(subjects []string) {
+	const most = 32
+	x.readers = slices.Clone(subjects[:min(len(subjects), most)])
+	if at := slices.IndexFunc(subjects, x.visible); at >= most {
+		x.readers[0] = subjects[at]
+	}
+}
+
+func (x *execution) versionsOfID() ([]*row, error) {
+	s, _, err := x.schemaByID()
+	if err != nil {
+		return nil, err
+	}
+	return x.filter(selected(x.state.uses[s.key], x.flag("deleted"))), nil
+}
+
+func listSubjectsOfID(x *execution) ([]string, error) {
+	versions, err := x.versionsOfID()
+	return subjectsOf(versions), err
+}
+
+func listVersionsOfID(x *execution) (out []schemaapi.SubjectVersion, err error) {
+	versions, err := x.versionsOfID()
+	for _, v := range versions {
+		out = append(out, schemaapi.SubjectVersion{Subject: v.name, Version: v.number})
+	}
+	return out, err
+}
+
+// withGUID returns the schemas of a GUID in all contexts. A GUID leaves out the type: the first schema decides.
+func (s *state) withGUID(guid schema.GUID) (found []*row) {
+	for _, r := range s.byGUID[guid] {
+		if r.guid == guid && (found == nil || r.format == found[0].format) {
+			found = append(found, r)
+		}
+	}
+	return found
+}
+
+func (s *state) usesOf(schemas []*row) (versions []*row) {
+	for _, r := range schemas {
+		versions = append(versions, s.uses[r.key]...)
+	}
+	return versions
+}
+
+func (x *execution) schemasByGUID() ([]*row, []string, error) {
+	guid, err := schema.ParseGUID(x.arg)
+	found := x.state.withGUID(guid)
+	subjects := subjectsOf(x.state.usesOf(found))
+	if err != nil || len(found) == 0 || !x.mayRead(subjects) {
+		return nil, nil, errSchemaNotFound
+	}
+	return found, subjects, nil
+}
+
+func getByGUID(x *execution) (*schemaapi.Schema, error) {
+	found, subjects, err := x.schemasByGUID()
+	if err != nil {
+		return nil, err
+	}
+	x.allowCaching(subjects)
+	return x.render(found[0])
+}
+
+func listIDsOfGUID(x *execution) (out []schemaapi.ContextID, err error) {
+	found, _, err := x.schemasByGUID()
+	for _, s := range found {
+		if len(x.filter(x.state.uses[s.key])) > 0 {
+			out = append(out, schemaapi.ContextID{Context: contextName(s.name), ID: s.number})
+		}
+	}
+	return out, err
+}
+
+// contextName returns ".name" for ":.name:", and "." for the default context.
+func contextName(context string) string { return cmp.Or(strings.Trim(context, ":"), ".") }
+
+// listSchemas encodes one schema at a time, so that it stops at the limit of a response.
+func listSchemas(x *execution) ([]byte, error) {
+	var versions []*row
+	deleted, latestOnly := x.flag("deleted"), x.flag("latestOnly")
+	for _, subject := range x.subjectsWith(x.query.Get("subjectPrefix")) {
+		of := selected(x.state.versions[subject], deleted)
+		if latestOnly {
+			of = of[max(len(of)-1, 0):]
+		}
+		versions = append(versions, of...)
+	}
+	body := []byte{'['}
+	for i, v := range page(x.request, versions) {
+		s, err := x.renderVersion(v)
+		if err != nil {
+			return nil, err
+		}
+		if i > 0 {
+			body = append(body, ',')
+		}
+		body = append(body, encodeJSON(s)...)
+		if len(body) > schemaapi.MaxResponse {
+			return nil, errResponseTooLarge
+		}
+	}
+	return append(body, ']'), nil
+}

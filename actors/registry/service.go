@@ -1,0 +1,169 @@
+package registry
+
+import (
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/budget"
+	"chronik/actors/gate"
+	"chronik/actors/message"
+	"chronik/protocol/schema"
+	"chronik/protocol/schemaapi"
+	"chronik/wal"
+)
+
+const (
+	// requestTimeout is how long a node tries to get an answer from the shard.
+	requestTimeout = 10 * time.Second
+	// ReplyTimeout is how long to wait for the reply to a Call or a Resolve.
+	ReplyTimeout = requestTimeout + 2*time.Second
+)
+
+// The errors that transports share with the registry.
+var (
+	ErrBusy            = schemaapi.Errorf(schemaapi.Unavailable, "the schema registry has too many requests; try again")
+	ErrTimeout         = schemaapi.Errorf(schemaapi.Timeout, "the schema registry did not answer in time; a change may still take effect")
+	ErrRequestTooLarge = schemaapi.Errorf(schemaapi.TooLarge, "the request body exceeds %d MiB", schemaapi.MaxRequest>>20)
+)
+
+// Call asks the manager, Node.Registry, for a request of the REST API.
+type Call struct {
+	message.ReplyTo
+	schemaapi.Request
+	Caller gate.Subject
+	// Internal marks a request of the broker itself, which ACLs do not apply to. Caller is still audited.
+	Internal bool
+}
+
+// CallReply answers Call. The body must not be changed.
+type CallReply struct {
+	message.Answered
+	schemaapi.Response
+}
+
+// Key names a schema by its GUID or, if that is zero, by its id in a context: "" or ":.name:".
+type Key struct {
+	Context string      `json:"context,omitempty"`
+	ID      int32       `json:"id,omitempty"`
+	GUID    schema.GUID `json:"guid,omitzero"`
+}
+
+// Entry is a parsed schema. It is immutable.
+type Entry struct {
+	Context string
+	ID      int32
+	Schema  *schema.Schema
+	// Subjects are those in which it has a version that is not deleted, qualified and sorted.
+	Subjects []string
+}
+
+// LiveIn reports whether Subjects has a subject.
+func (e *Entry) LiveIn(subject string) bool {
+	_, found := slices.BinarySearch(e.Subjects, subject)
+	return found
+}
+
+// Resolve asks the manager for a schema's current Entry, behind a read barrier and without ACLs.
+type Resolve struct {
+	message.ReplyTo
+	Key Key
+}
+
+// ResolveReply answers Resolve with one of its fields. An unknown schema is schemaapi.SchemaNotFound.
+type ResolveReply struct {
+	message.Answered
+	Entry *Entry
+	Err   *schemaapi.Error
+}
+
+// Service is what a node's registry actors, connections and HTTP requests share. It is safe for concurrent use.
+type Service struct {
+	node    *actors.Node
+	gate    *gate.Gate
+	cache   cache
+	manager atomic.Pointer[actor.PID]
+	buffers budget.Pool
+
+	hits              *metrics.Counter
+	schemas, subjects atomic.Int64
+}
+
+// NewService returns the registry of a node that has its config, budget and audit log.
+func NewService(node *actors.Node) *Service {
+	s := &Service{node: node, gate: gate.Of(node), cache: cache{limit: node.Budget.SchemaCache()},
+		hits: node.Metrics.NewCounter("chronik_registry_cache_hits_total")}
+	node.Metrics.NewGauge("chronik_registry_cache_bytes", func() float64 { return float64(s.cache.bytes.Load()) })
+	node.Metrics.NewGauge("chronik_registry_schemas", func() float64 { return float64(s.schemas.Load()) })
+	node.Metrics.NewGauge("chronik_registry_subjects", func() float64 { return float64(s.subjects.Load()) })
+	return s
+}
+
+// Start spawns the manager.
+func (s *Service) Start(ctx actor.Context) *actor.PID {
+	s.manager.Store(ctx.Spawn(s.node.Runtime.Props(actors.KindRegistry, func() actor.Actor { return newManager(s) })))
+	return s.manager.Load()
+}
+
+// Cached returns the result of an earlier Resolve, or nil, without allocating. Subjects may have been added since.
+func (s *Service) Cached(k Key) *Entry {
+	if item := s.cache.get(cacheKey{Key: k}); item != nil {
+		return item.entry
+	}
+	return nil
+}
+
+func (s *Service) cachedResponse(a access, r schemaapi.Request) (_ schemaapi.Response, ok bool) {
+	item := s.cache.get(cacheKey{path: r.Path})
+	if r.Method != http.MethodGet || item == nil || !slices.ContainsFunc(item.readers, a.visible) || !a.mayRead(item.readers) {
+		return schemaapi.Response{}, false
+	}
+	s.hits.Inc()
+	return schemaapi.Response{Status: http.StatusOK, Body: item.body}, true
+}
+
+// Do makes a Call from outside the actor system. It blocks.
+func (s *Service) Do(caller gate.Subject, r schemaapi.Request) schemaapi.Response {
+	if response, ok := s.cachedResponse(access{gate: s.gate, caller: caller}, r); ok {
+		return response
+	}
+	manager, system := s.manager.Load(), s.node.Runtime.System
+	if manager == nil {
+		return errNoLeader.Response()
+	}
+	future := actor.NewFuture(system, ReplyTimeout)
+	system.Root.Send(manager, &Call{ReplyTo: message.ReplyTo{PID: future.PID()}, Request: r, Caller: caller})
+	reply, err := future.Result()
+	if err != nil {
+		return ErrTimeout.Response()
+	}
+	return reply.(*CallReply).Response
+}
+
+// HoldBuffer reserves memory for a body that is read from a client or written to it, and reports whether there was any.
+func (s *Service) HoldBuffer(caller gate.Subject, bytes int64) bool {
+	return s.buffers.Overdraw(userOf(caller), bytes, s.node.Budget.SchemaRequests())
+}
+
+// ReleaseBuffer undoes HoldBuffer.
+func (s *Service) ReleaseBuffer(caller gate.Subject, bytes int64) {
+	s.buffers.Add(userOf(caller), -bytes)
+}
+
+// send sends a frame to the manager of a node; 0 is this one. Frames to other nodes may be lost.
+func (s *Service) send(ctx actor.Context, to wal.ReplicaID, f *frame) {
+	if to == 0 || to == s.node.Self() {
+		ctx.Send(s.manager.Load(), f)
+	} else if link := s.node.Link(to); link != nil {
+		ctx.Send(link, &message.PeerRegistry{Body: f.encode()})
+	}
+}
+
+func (s *Service) newExecution(st *state, q *query, losses int64) *execution {
+	return &execution{access: q.access(s.gate), state: st, losses: losses, memory: s.node.Budget.Schemas()}
+}

@@ -1,0 +1,275 @@
+package registry
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors/cluster"
+	"chronik/actors/coordinator"
+	"chronik/actors/health"
+	"chronik/actors/message"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+	"chronik/protocol/schemaapi"
+)
+
+const (
+	// roundBytes ends a round: the sum of its records, its responses and the schemas that it has parsed.
+	roundBytes = 512 << 10
+	// announceEvery bounds how long a node that has missed a deletion serves the schema, once it is connected again.
+	announceEvery = 5 * time.Second
+	// slowLoad is how long loading may take before it is reported.
+	slowLoad = 30 * time.Second
+	// refusalShown is how long a refused write stays a condition.
+	refusalShown = 10 * time.Minute
+)
+
+var errLoading = schemaapi.Errorf(schemaapi.NoLeader, "the schema registry is loading; try again")
+
+// shard owns the state for one leader epoch. It works in rounds: it runs the waiting queries in order, and answers
+// them when their records are committed or, if they have none, after a read barrier.
+type shard struct {
+	*Service
+	log      *coordinator.Log
+	loader   coordinator.Loader
+	state    *state
+	revision revision
+	resigned bool
+
+	queue  []*frame
+	queued int64 // bytes
+	round  round
+
+	loading time.Duration // how long it has not been loaded
+	report  report
+}
+
+type round struct {
+	token   uint64 // of its append or barrier
+	queries []*frame
+	results []*result
+	changes []change
+}
+
+func newShard(service *Service, e *message.CoordinatorElected) *shard {
+	s := &shard{Service: service, log: coordinator.NewLog(service.node, cluster.SchemasTopic, e),
+		state: newState(&service.node.Usage.Schemas), revision: revision{Epoch: e.Epoch},
+		report: report{Service: service, subject: fmt.Sprint("epoch ", e.Epoch)}}
+	s.loader = coordinator.NewLoader(s.log, "schemas", s)
+	return s
+}
+
+// Receive implements actor.Actor.
+func (s *shard) Receive(ctx actor.Context) {
+	if s.loader.Receive(ctx) {
+		return
+	}
+	switch m := ctx.Message().(type) {
+	case *actor.Started:
+		s.loader.Load(ctx)
+		s.log.After(ctx, announceEvery, &tick{})
+	case *frame:
+		s.enqueue(ctx, m)
+	case *message.AppendBatchReply:
+		if m.Token == s.round.token {
+			s.appended(ctx, m)
+		}
+	case *message.ReadBarrierReply:
+		if m.Token == s.round.token && m.Reason == kerror.None {
+			s.answer(ctx)
+		} else if m.Token == s.round.token {
+			s.abandon(ctx)
+			s.loader.Load(ctx)
+		}
+	case *tick:
+		s.tick(ctx)
+	case *coordinator.Resign:
+		s.resigned = true
+		s.abandon(ctx)
+		s.loader.Stop()
+		s.Reset()
+		s.report.clear()
+		ctx.Poison(ctx.Self())
+	default:
+		return
+	}
+	s.startRound(ctx)
+}
+
+// Reset implements coordinator.Shard.
+func (s *shard) Reset() {
+	s.state.release()
+	s.state = newState(s.state.meter)
+	s.report.count(s.state)
+}
+
+// Replay implements coordinator.Shard.
+func (s *shard) Replay(h *batch.Header, _ []byte, records iter.Seq2[batch.Record, error]) error {
+	s.revision.Offset = max(s.revision.Offset, h.NextOffset())
+	if h.Control() {
+		return nil
+	}
+	for record, err := range records {
+		if err != nil {
+			return err
+		}
+		k, r, err := decodeRow(record.Key, record.Value)
+		if err != nil {
+			return err
+		}
+		s.state.set(k, r)
+	}
+	return nil
+}
+
+// Loaded implements coordinator.Shard.
+func (s *shard) Loaded(ctx actor.Context, took time.Duration) {
+	s.log.Loaded(len(s.state.rows), "schemas loaded", "schemas", len(s.state.uses), "duration", took)
+	s.loading = 0
+	s.report.loaded(s.state)
+	s.announce(ctx)
+}
+
+func (s *shard) tick(ctx actor.Context) {
+	if s.resigned {
+		return
+	}
+	s.log.After(ctx, announceEvery, &tick{})
+	if s.loader.Loaded() {
+		s.announce(ctx)
+		s.report.refresh(s.state)
+		return
+	}
+	s.loading += announceEvery
+	if s.loading >= slowLoad {
+		s.report.raise(health.RegistryUnavailable, health.Condition{Problem: "the schema registry cannot load " +
+			cluster.SchemasTopic, Advice: "see the node's log, and check the topic's replicas"})
+	}
+}
+
+func (s *shard) announce(ctx actor.Context) {
+	nodes := s.node.View.Image().Nodes
+	for _, id := range slices.Sorted(maps.Keys(nodes)) {
+		s.send(ctx, nodes[id].Replica, &frame{Revision: s.revision})
+	}
+}
+
+func (s *shard) reply(ctx actor.Context, to *frame, r *result) {
+	f := &frame{Token: to.Token, Result: r}
+	if s.loader.Loaded() { // until then, the caches are all that can answer
+		f.Revision = s.revision
+	}
+	s.send(ctx, to.from, f)
+}
+
+func (s *shard) enqueue(ctx actor.Context, f *frame) {
+	switch {
+	case s.resigned || f.Revision.Epoch != s.log.Epoch:
+		s.reply(ctx, f, retry(errNoLeader))
+	case !s.loader.Loaded():
+		s.reply(ctx, f, retry(errLoading))
+	case s.queued >= s.node.Budget.SchemaRequests():
+		s.reply(ctx, f, retry(ErrBusy))
+	default:
+		s.queue = append(s.queue, f)
+		s.queued += f.Query.size()
+	}
+}
+
+func (s *shard) startRound(ctx actor.Context) {
+	if s.round.token != 0 || len(s.queue) == 0 {
+		return
+	}
+	r, records := &s.round, batch.NewBuilder(batch.Params{})
+	now, losses := kafka.Timestamp(s.log.Now().UnixMilli()), lossCount(s.node.View.Image(), s.log.Epoch)
+	work := 0
+	for _, f := range s.queue {
+		x := s.newExecution(s.state, f.Query, losses)
+		result := x.run(f.Query)
+		if x.full != nil {
+			s.report.raise(health.RegistryFull, *x.full)
+		}
+		for _, c := range x.changes {
+			records.Add(now, c.key.encode(), c.next.encode())
+		}
+		r.queries, r.results, r.changes = append(r.queries, f), append(r.results, result), append(r.changes, x.changes...)
+		s.queued -= f.Query.size()
+		work += x.parsed + len(result.body)
+		if work+records.Size() >= roundBytes {
+			break
+		}
+	}
+	s.queue = slices.Delete(s.queue, 0, len(r.queries))
+	if len(r.changes) > 0 {
+		r.token = s.log.Append(ctx, records)
+	} else {
+		r.token, _ = s.log.Barrier(ctx) // without a replica, the shard is about to resign
+	}
+}
+
+func (s *shard) appended(ctx actor.Context, m *message.AppendBatchReply) {
+	switch m.Reason {
+	case kerror.None:
+		removes := slices.ContainsFunc(s.round.changes, change.removes)
+		if removes {
+			s.revision.Offset = m.BaseOffset + 1
+			s.announce(ctx)
+			for _, r := range s.round.results {
+				r.Outdated = true
+			}
+		}
+		s.report.committed(s.state, removes)
+		s.answer(ctx)
+	case kerror.NotEnoughReplicas, kerror.KafkaStorageError, kerror.MessageTooLarge: // nothing was appended
+		s.refuse(ctx, "cannot write to "+cluster.SchemasTopic+": "+cmp.Or(m.Message, m.Reason.Text()))
+	default:
+		s.log.Logger.Warn("append outcome unknown; reloading the coordinator partition", "error", m.Reason.String())
+		s.abandon(ctx)
+		s.loader.Load(ctx)
+	}
+}
+
+func (s *shard) answer(ctx actor.Context) {
+	for i, f := range s.round.queries {
+		s.reply(ctx, f, s.round.results[i])
+	}
+	s.round = round{}
+}
+
+// refuse fails the writes of a round. The other queries run again, since they may have seen those.
+func (s *shard) refuse(ctx actor.Context, why string) {
+	s.report.raise(health.RegistryUnavailable, health.Condition{Problem: "the schema registry " + why,
+		Advice: "check the disks and the replicas of the topic"})
+	r := s.round
+	s.round = round{}
+	s.state.undo(r.changes)
+	for i, f := range r.queries {
+		if r.results[i].Changed {
+			s.reply(ctx, f, failure(schemaapi.Errorf(schemaapi.StoreFailed, "%s", why)))
+		} else {
+			s.enqueue(ctx, f)
+		}
+	}
+}
+
+// abandon gives all queries back to their nodes.
+func (s *shard) abandon(ctx actor.Context) {
+	for i, r := range s.round.results {
+		s.round.results[i] = retry(errNoLeader)
+		if r.Changed {
+			s.round.results[i] = inDoubt()
+		}
+	}
+	s.answer(ctx)
+	for _, f := range s.queue {
+		s.reply(ctx, f, retry(errNoLeader))
+	}
+	s.queue, s.queued = nil, 0
+}
