@@ -154,7 +154,7 @@ func (b *Backups) examine(ctx context.Context, id string) error {
 			return fmt.Errorf("group %s is at offset %d of %v, which ends at %d", at.group, offset, at.partition, log.end)
 		}
 	}
-	return errors.Join(b.examineRecords(p, b.acked[id]), b.examineTable(p), p.examineTransactions(),
+	return errors.Join(b.examineRecords(p, b.acked[id]), b.examineTable(p), p.examineTransactions(), p.examineSchemas(),
 		b.examineLedger(p, offsets[groupPartition{copyGroup, topicPartition{ledgerTopic, original}}]))
 }
 

@@ -23,6 +23,7 @@ type Knobs struct {
 	DeadLetters           bool              // it has a dead-letter topic
 	ShareLock             time.Duration     // how long its records are locked
 	Deliveries            int               // maximum number of deliveries of a record
+	Schemas               bool              // clients use the schema registry
 	FaultPause            time.Duration     // maximum time between two faults
 	Tier                  map[string]string // the configs that make topics tiered; see Cluster.Tier
 }

@@ -33,6 +33,7 @@ func Simulate(t *testing.T, seed uint64, brief bool, tell func(string)) (Figures
 // vary lets the seed choose the knobs and the features.
 func (c *Cluster) vary() {
 	c.Turn()
+	c.Knobs.Schemas = c.Seed%2 == 1
 	if c.Seed%4 != 0 {
 		c.UseAutopilot(3 * time.Second)
 	}

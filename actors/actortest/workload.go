@@ -39,6 +39,7 @@ type Workload struct {
 	again      *Rereader
 	ledger     *Ledger
 	sharing    *Sharing           // nil: this seed has no share group
+	registrar  *Registrar         // nil: this seed registers no schemas
 	seen       []map[int64]string // per partition: everything that was ever read at an offset
 	acked      []map[int64]string // per partition: everything that was acknowledged at an offset
 	stopped    bool
@@ -141,6 +142,9 @@ func NewWorkload(c *Cluster, topic string, partitions, producers int) *Workload 
 	w.ledger = NewLedger(w)
 	if c.Knobs.Shares {
 		w.sharing = NewSharing(w)
+	}
+	if c.Knobs.Schemas {
+		w.registrar = NewRegistrar(w, pause)
 	}
 	NewEnds(w)
 	return w
@@ -336,6 +340,9 @@ func (w *Workload) sharingStuck() string {
 // no value may occur twice, and each producer's values must be in order.
 func (w *Workload) Verify() {
 	w.ledger.verify()
+	if w.registrar != nil {
+		w.registrar.verify()
+	}
 	for i, c := range w.consumers {
 		where := map[string]int64{}
 		last := map[int]int{} // by producer

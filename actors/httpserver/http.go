@@ -55,13 +55,15 @@ type Server struct {
 }
 
 // Start listens on addr and serves until Close.
-func Start(addr string, o Options) (*Server, error) { return listen(addr, o, observerLimit()) }
-
-func listen(addr string, o Options, maxConnections int) (*Server, error) {
+func Start(addr string, o Options) (*Server, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, err
 	}
+	return serveOn(l, o, observerLimit()), nil
+}
+
+func serveOn(l net.Listener, o Options, maxConnections int) *Server {
 	log, secure := o.Log, o.Auth.HTTPConfig()
 	connections := newHTTPConnections(maxConnections)
 	n := &Server{Options: o, Addr: l.Addr().String(), Scheme: "http", listener: l}
@@ -77,7 +79,7 @@ func listen(addr string, o Options, maxConnections int) (*Server, error) {
 			log.Error("metrics server failed", "error", err)
 		}
 	}()
-	return n, nil
+	return n
 }
 
 // Attach gives the services their broker, once it has started. It does nothing for a nil Server.

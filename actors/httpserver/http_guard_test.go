@@ -30,7 +30,7 @@ func TestObservationDoesNotOpenMetrics(t *testing.T) {
 		Log: (*audit.Log)(nil)}}
 	n := &Server{Options: Options{Settings: &config.Settings{MetricsAuth: true}, Auth: secured}}
 	w := httptest.NewRecorder()
-	if n.authorizeHTTP(w, httptest.NewRequest("GET", "/metrics", nil), Monitor, c) || w.Code != http.StatusForbidden {
+	if n.authorizeHTTP(w, httptest.NewRequest("GET", "/metrics", nil), Service{Access: Monitor}, c) || w.Code != http.StatusForbidden {
 		t.Errorf("status %d", w.Code)
 	}
 	if err := c.gate.Authorize(c.Subject, gate.On(acl.Cluster, acl.Describe), acl.ClusterName); err != nil {

@@ -65,10 +65,10 @@ func TestObserversAreLimited(t *testing.T) {
 
 func TestOneUserLeavesRequests(t *testing.T) {
 	h, n := newHTTPConnections(64), 0
-	for n < 64 && h.begin(&net.TCPConn{}, "greedy") {
+	for n < 64 && h.begin(&net.TCPConn{}, "greedy", &h.requests) {
 		n++
 	}
-	if n != 14 || !h.begin(&net.TCPConn{}, "modest") {
+	if n != 14 || !h.begin(&net.TCPConn{}, "modest", &h.requests) {
 		t.Errorf("no room for another user after %d requests", n)
 	}
 }

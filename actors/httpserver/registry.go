@@ -4,10 +4,12 @@ import (
 	"errors"
 	"io"
 	"mime"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
 
+	"chronik/actors/netio"
 	"chronik/actors/registry"
 	"chronik/protocol/schemaapi"
 	"chronik/wal/vfs"
@@ -20,9 +22,26 @@ const maxRegistryConnections = 1024
 
 // StartRegistry is Start for a port that has only the schema registry, at its root.
 func StartRegistry(addr string, o Options) (*Server, error) {
-	_, spare := vfs.DescriptorLimit()
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	descriptors, _ := vfs.DescriptorLimit()
 	o.Services = []Service{registryService("")}
-	return listen(addr, o, min(maxRegistryConnections, max(spare/4, 4)))
+	return serveOn(clientListener{l}, o, min(maxRegistryConnections, max(descriptors/8, busyShare))), nil
+}
+
+// clientListener refuses connections when file descriptors are scarce, as the Kafka ports do.
+type clientListener struct{ net.Listener }
+
+func (l clientListener) Accept() (net.Conn, error) {
+	for {
+		c, err := l.Listener.Accept()
+		if err != nil || !netio.Scarce(c) {
+			return c, err
+		}
+		_ = c.Close()
+	}
 }
 
 // registryService declares no Needs: the registry authorizes each request by its own table of routes.

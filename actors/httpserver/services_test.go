@@ -135,7 +135,7 @@ func TestStandaloneNodeAwaitsItsBootstrap(t *testing.T) {
 	admits := func(ctx context.Context, a Authenticator) bool {
 		n := &Server{Options: Options{Settings: &config.Settings{Mode: config.Standalone}, Auth: a}}
 		r := httptest.NewRequestWithContext(ctx, "GET", "/faults", nil)
-		return n.authorizeHTTP(httptest.NewRecorder(), r, Operator, &Caller{gate: &gate.Gate{}})
+		return n.authorizeHTTP(httptest.NewRecorder(), r, Service{Access: Operator}, &Caller{gate: &gate.Gate{}})
 	}
 	if !admits(t.Context(), &bootstrapping{security: unknown}) {
 		t.Error("a request during the bootstrap was refused")

@@ -139,10 +139,13 @@ func newSocket(c net.Conn) *socket {
 func (s *socket) LocalAddr() string  { return s.c.LocalAddr().String() }
 func (s *socket) RemoteAddr() string { return s.c.RemoteAddr().String() }
 
-// Scarce implements env.Socket. The system assigns the lowest free descriptor, so a high one
-// means that few are left.
-func (s *socket) Scarce() (scarce bool) {
-	c, ok := s.c.(syscall.Conn)
+// Scarce implements env.Socket.
+func (s *socket) Scarce() bool { return Scarce(s.c) }
+
+// Scarce reports whether a connection has one of the descriptors that files and peers need. The system assigns the
+// lowest free descriptor, so a high one means that few are left.
+func Scarce(conn net.Conn) (scarce bool) {
+	c, ok := conn.(syscall.Conn)
 	if !ok {
 		return false
 	}

@@ -13,7 +13,7 @@ COPY --from=build /chronik-server /chronik-server
 USER 65532:65532
 # Kafka's data directories are not declared: a mount there tells the node that the user keeps the data in it.
 VOLUME /data
-EXPOSE 9092 9093
+EXPOSE 9092 9093 8081
 ENV CHRONIK_DEFAULT_DATA_DIR=/data
 ENV CHRONIK_IN_IMAGE=true
 LABEL org.opencontainers.image.version="0.3.0"

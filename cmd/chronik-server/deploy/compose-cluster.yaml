@@ -6,6 +6,7 @@ x-environment: &environment
   CHRONIK_RAFT_BOOTSTRAP: "true"
   CHRONIK_CLUSTER_SECRET: ${CHRONIK_CLUSTER_SECRET:?set it to a secret that the nodes share}
   CHRONIK_METRICS_PORT: "9093"
+  CHRONIK_SCHEMA_REGISTRY_PORT: "8081"
   KAFKA_LISTENERS: INTERNAL://:29092,EXTERNAL://:9092
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
 
@@ -31,6 +32,7 @@ services:
     ports:
       - 127.0.0.1:9092:9092
       - 127.0.0.1:13092:9093
+      - 127.0.0.1:8081:8081
     volumes:
       - data-1:/data
 
@@ -43,6 +45,7 @@ services:
     ports:
       - 127.0.0.1:9093:9092
       - 127.0.0.1:13093:9093
+      - 127.0.0.1:8082:8081
     volumes:
       - data-2:/data
 
@@ -55,6 +58,7 @@ services:
     ports:
       - 127.0.0.1:9094:9092
       - 127.0.0.1:13094:9093
+      - 127.0.0.1:8083:8081
     volumes:
       - data-3:/data
 

@@ -15,7 +15,7 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "chronik.selector" . | nindent 14 }}
-    - ports: [{port: 9092}]
+    - ports: [{port: 9092}, {port: 8081}]
       from:
         - podSelector:
             matchLabels:

@@ -11,6 +11,7 @@ spec:
   ports:
     - {name: kafka, port: 9092, targetPort: kafka}
     - {name: peers, port: 5001, targetPort: peers}
+    - {name: registry, port: 8081, targetPort: registry}
 ---
 # This one gives each pod its name. Nodes must find each other before they are ready.
 apiVersion: v1

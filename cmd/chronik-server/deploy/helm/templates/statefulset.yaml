@@ -85,6 +85,7 @@ spec:
             - --node-id=ordinal
             - --data-dir=/data
             - --metrics-port=9093
+            - --schema-registry-port=8081
             - --advertised-addr=$(POD_NAME).{{ $pods }}
             {{- if eq $scheme "https" }}
             - --metrics-tls
@@ -146,6 +147,7 @@ spec:
             - {name: kafka, containerPort: 9092}
             - {name: metrics, containerPort: 9093}
             - {name: peers, containerPort: 5001}
+            - {name: registry, containerPort: 8081}
             {{- if (.Values.external).enabled }}
             - {name: external, containerPort: 9094}
             {{- end }}

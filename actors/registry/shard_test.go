@@ -1,0 +1,109 @@
+package registry
+
+import (
+	"net/http"
+	"testing"
+
+	"chronik/actors/actortest/stage"
+	"chronik/actors/health"
+	"chronik/actors/message"
+	"chronik/protocol/kerror"
+	"chronik/protocol/schemaapi"
+)
+
+type shardFixture struct {
+	*fixture
+	shard *shard
+}
+
+func loadShard(t *testing.T) shardFixture {
+	f := newFixture(t)
+	s := newShard(f.Service, &message.CoordinatorElected{Group: 7, Epoch: 3, Leading: true})
+	f.stage.Load(s, 3)
+	return shardFixture{f, s}
+}
+
+// hand returns the last frame that a message makes the shard send.
+func (f shardFixture) hand(m any) *frame {
+	f.stage.Hand(f.shard, m)
+	return stage.Sent[frame](f.stage)
+}
+
+func (f shardFixture) ask(line string) *frame {
+	return f.hand(&frame{Revision: revision{Epoch: 3}, Query: parseLine("root", line)})
+}
+
+func (f shardFixture) appended(code kerror.Code) *frame {
+	return f.hand(&message.AppendBatchReply{Answered: message.Answered{Token: f.shard.round.token}, Reason: code})
+}
+
+func (f shardFixture) barrier(code kerror.Code) *frame {
+	return f.hand(&message.ReadBarrierReply{Answered: message.Answered{Token: f.shard.round.token}, Reason: code})
+}
+
+func TestDeposedShardDoesNotAnswer(t *testing.T) {
+	f := loadShard(t)
+	if f.ask("GET /schemas/ids/1") != nil || !f.barrier(kerror.NotLeaderOrFollower).Result.Retry {
+		t.Error("a read was answered without a barrier")
+	}
+	f = loadShard(t)
+	if f.ask("POST /subjects/s/versions {<a>}") != nil || !f.appended(kerror.NotLeaderOrFollower).Result.InDoubt {
+		t.Error("a write was answered without a commit")
+	}
+	if used := f.node.Usage.Schemas.Used(); used != 0 {
+		t.Errorf("%d bytes are left", used)
+	}
+}
+
+func TestRefusedWriteIsNeverSeen(t *testing.T) {
+	f := loadShard(t)
+	f.ask("GET /subjects")
+	f.ask("POST /subjects/s/versions {<a>}")
+	f.ask("GET /schemas/ids/1") // in the round of the write
+	f.barrier(kerror.None)
+	expectCode(t, f.appended(kerror.KafkaStorageError).Result.response(), schemaapi.StoreFailed)
+	expectCode(t, f.barrier(kerror.None).Result.response(), schemaapi.SchemaNotFound)
+	raised := f.node.Health.Conditions.Of(health.RegistryUnavailable)
+	f.ask("POST /subjects/s/versions {<a>}")
+	expectCode(t, f.appended(kerror.None).Result.response(), http.StatusOK)
+	if left := f.node.Health.Conditions.Of(health.RegistryUnavailable); len(raised) != 1 || len(left) != 0 {
+		t.Errorf("conditions: %v, and then %v", raised, left)
+	}
+}
+
+func TestCache(t *testing.T) {
+	c, answer := &cache{limit: 4000}, &frame{Result: &result{}}
+	at := func(id int32) cacheKey { return cacheKey{Key: Key{ID: id}} }
+	for id := range int32(100) {
+		c.put(at(id), &cached{}, answer)
+		c.put(at(id), &cached{body: make([]byte, 100)}, answer)
+		if c.get(at(0)) == nil || c.bytes.Load() != int64(500*len(c.items)) || len(c.clock) > 8 {
+			t.Fatalf("after %d: %d bytes in %d items, or the busiest is gone", id, c.bytes.Load(), len(c.items))
+		}
+	}
+	c.advance(revision{Offset: 1})
+	c.put(at(1), &cached{}, answer)
+	c.put(at(2), &cached{}, &frame{Revision: c.revision, Result: &result{Outdated: true}})
+	if len(c.items) != 0 {
+		t.Errorf("%d answers have outlived a deletion", len(c.items))
+	}
+}
+
+func TestResolveFollowsReferencesAcrossContexts(t *testing.T) {
+	f := newFixture(t)
+	f.do(`POST /subjects/f/versions {"schema":%q}`, `{"type":"fixed","name":"F","size":1}`)
+	f.do(`POST /subjects/r/versions {<a:F>,"references":[{"name":"F","subject":"f","version":1}]}`)
+	for _, subject := range []string{"live", "gone"} {
+		expectCode(t, f.do(`POST /subjects/:.c:%s/versions {"schema":%q,"references":[{"name":"R","subject":":.:r","version":1}]}`,
+			subject, `["null","R"]`), http.StatusOK)
+	}
+	f.do("DELETE /subjects/:.c:gone")
+	k := Key{Context: ":.c:", ID: 1}
+	e, err := parser{f.Service}.parse(k, &frame{Result: f.run(&query{Key: &k, Internal: true})})
+	if err != nil || !e.LiveIn(":.c:live") || e.LiveIn(":.c:gone") || f.Cached(k) != e {
+		t.Fatalf("%+v, %v", e, err)
+	}
+	if n := testing.AllocsPerRun(10, func() { f.Cached(k) }); n != 0 {
+		t.Errorf("a hit has %v allocations", n)
+	}
+}
