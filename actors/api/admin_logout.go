@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"chronik/actors/admincall"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
@@ -11,7 +12,7 @@ import (
 )
 
 // logOut first catches up with the cluster, so that clients cannot come back with a password that was just replaced.
-// If that fails, it closes their connections all the same.
+// It then ends the user's console sessions. If either fails, it closes their connections all the same.
 func logOut(c *Call, r *admincall.LogOutRequest, reply respond[admincall.LogOutResponse]) {
 	const timeout = 3 * time.Second
 	barrier := func(to message.ReplyTo) any {
@@ -19,13 +20,24 @@ func logOut(c *Call, r *admincall.LogOutRequest, reply respond[admincall.LogOutR
 	}
 	c.AskWithin(timeout, c.Client.Node.Metadata(), barrier, func(answer any) {
 		caughtUp, _ := answer.(*message.MetaCommandReply)
-		askProvision(c, provision.Request{Step: provision.LogOut, User: r.User}, func(got *message.ProvisionReply) {
-			if got == nil || got.Status.LoggedOut == nil {
-				reply(nil, extension.Errorf(kerror.RequestTimedOut, "timed out"))
-				return
-			}
-			reply(&admincall.LogOutResponse{Connections: *got.Status.LoggedOut, Members: got.Status.Members,
-				Stale: caughtUp == nil || !caughtUp.Caught()}, nil)
+		stale := caughtUp == nil || !caughtUp.Caught()
+		if stale || !c.Client.Node.View.Image().Sessions.HasUser(r.User) {
+			closeConnectionsOf(c, r.User, stale, reply)
+			return
+		}
+		end := cluster.SessionChange{Now: c.Now().UnixMilli(), EndUser: r.User}
+		c.propose(message.CmdAlterSessions, end, false, timeout, &struct{}{}, func(code kerror.Code, _ string) {
+			closeConnectionsOf(c, r.User, code != kerror.None, reply)
 		})
+	})
+}
+
+func closeConnectionsOf(c *Call, user string, stale bool, reply respond[admincall.LogOutResponse]) {
+	askProvision(c, provision.Request{Step: provision.LogOut, User: user}, func(got *message.ProvisionReply) {
+		if got == nil || got.Status.LoggedOut == nil {
+			reply(nil, extension.Errorf(kerror.RequestTimedOut, "timed out"))
+			return
+		}
+		reply(&admincall.LogOutResponse{Connections: *got.Status.LoggedOut, Members: got.Status.Members, Stale: stale}, nil)
 	})
 }

@@ -3,6 +3,7 @@ package auth
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"maps"
 	"net/http"
@@ -158,4 +159,17 @@ func checkAnyToken(started *running, token string) (o Outcome) {
 		}
 	}
 	return o
+}
+
+// ProviderCAs returns the CAs of the identity provider of a listener; nil stands for the system's. It is safe from any
+// goroutine.
+func (s *Service) ProviderCAs(listener string) *x509.CertPool {
+	if started := s.started.Load(); started != nil {
+		for _, l := range started.listeners {
+			if l.Name == listener && l.tokens != nil {
+				return l.tokens.roots
+			}
+		}
+	}
+	return nil
 }

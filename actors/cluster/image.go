@@ -51,6 +51,8 @@ type Image struct {
 	// DeletedTopics holds the ids of the topics that were most recently deleted since then, oldest first: the proof that
 	// their objects may go. Below feature level 4, snapshots omit them.
 	DeletedTopics []string
+	// Sessions needs feature level 4. Restore points omit it.
+	Sessions Sessions
 }
 
 // PartitionRef is a partition and its topic.

@@ -28,6 +28,7 @@ const (
 	CmdReassign         CommandKind = "reassign"
 	CmdReached          CommandKind = "reached"
 	CmdUpdateFeatures   CommandKind = "update-features"
+	CmdAlterSessions    CommandKind = "alter-sessions"  // its body is a cluster.SessionChange
 	CmdDescribeQuorum   CommandKind = "describe-quorum" // changes nothing: the leader describes the replicas
 	CmdBarrier          CommandKind = "barrier"         // changes nothing: see MetaCommandReply.Caught
 )

@@ -84,6 +84,8 @@ func apply(d *cluster.Image, r *record) {
 		d.ObjectStore = r.ObjectStore
 	case r.Users != nil:
 		applyUsers(d, r.Users)
+	case r.Sessions != nil:
+		d.Sessions = d.Sessions.With(r.Sessions)
 	case r.Producers != nil:
 		d.NextProducer = max(d.NextProducer, r.Producers.Next)
 	case r.Feature != nil:

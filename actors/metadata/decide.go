@@ -105,6 +105,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out, err = d.changeFence(body)
 	case message.CmdAlterUsers:
 		out, err = d.decideUsers(body)
+	case message.CmdAlterSessions:
+		out, err = d.alterSessions(body)
 	case message.CmdRestored:
 		out, err = d.restored(body)
 	case message.CmdRevive:

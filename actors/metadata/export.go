@@ -17,6 +17,7 @@ const ClusterCA = "the CA of `cluster secure`"
 // Export encodes an image for a restore point: as a whole, and without its credentials. It also describes these.
 func Export(im *cluster.Image) (whole, public []byte, credentials []string) {
 	s := makeSnapshot(im, wal.Position{Index: im.Index}, &pb.ConfState{})
+	s.Sessions = nil // a restore must not undo a logout
 	whole = s.encode()
 	count := func(n int, what string) {
 		if n > 0 {

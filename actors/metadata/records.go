@@ -33,6 +33,7 @@ type record struct {
 	Access     *accessRecord     `json:"Access,omitempty"`
 
 	ObjectStore *cluster.ObjectStore `json:"ObjectStore,omitempty"`
+	Sessions    cluster.Sessions     `json:"Sessions,omitempty"`
 }
 
 type nodeRecord = cluster.Node

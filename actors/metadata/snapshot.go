@@ -55,6 +55,7 @@ type snapshot struct {
 
 	ObjectStore   *cluster.ObjectStore `json:"ObjectStore,omitempty"`
 	DeletedTopics []string             `json:"DeletedTopics,omitempty"`
+	Sessions      cluster.Sessions     `json:"Sessions,omitempty"`
 }
 
 // conf returns the configuration of __meta at the snapshot.
@@ -70,7 +71,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 	s := &snapshot{FormatVersion: snapshotVersion, Index: pos.Index, Term: pos.Term, ClusterID: im.ClusterID,
 		Voters: conf.GetVoters(), Learners: conf.GetLearners(), VotersOutgoing: conf.GetVotersOutgoing(), LearnersNext: conf.GetLearnersNext(), AutoLeave: conf.GetAutoLeave(),
 		BrokerConfigs: im.BrokerConfigs, GroupConfigs: im.GroupConfigs, ClientMetrics: im.ClientMetrics, Levels: im.Levels, LevelsEpoch: im.LevelsEpoch, Retired: im.Retired, NextGroup: im.NextGroup, NextReplica: im.NextReplica, NextProducer: im.NextProducer}
-	s.ConfigCreators = im.ConfigCreators
+	s.ConfigCreators, s.Sessions = im.ConfigCreators, im.Sessions
 	s.Access, s.Users = accessOf(im), im.Users.All()
 	s.RecoveredBelow, s.Origin = im.RecoveredBelow, im.Origin
 	s.Security, s.Formation = im.Security, im.Formation
@@ -131,7 +132,7 @@ func (s *snapshot) image() *cluster.Image {
 	for k, v := range s.GroupConfigs {
 		im.GroupConfigs[k] = v
 	}
-	im.ConfigCreators = s.ConfigCreators
+	im.ConfigCreators, im.Sessions = s.ConfigCreators, s.Sessions
 	im.DeletedNames = s.DeletedNames
 	maps.Copy(im.ClientMetrics, s.ClientMetrics)
 	maps.Copy(im.Levels, s.Levels)

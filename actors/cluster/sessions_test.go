@@ -1,0 +1,37 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+)
+
+func TestSessions(t *testing.T) {
+	var all Sessions
+	change := func(c SessionChange, want int) {
+		t.Helper()
+		entries, err := all.Decide(c)
+		all = all.With(entries)
+		if err != nil || len(all) != want {
+			t.Fatalf("%+v: %d sessions, want %d; error %v", c, len(all), want, err)
+		}
+	}
+	for i := range MaxUserSessions + 1 {
+		change(SessionChange{ID: fmt.Sprint("b", i), Begin: &Session{User: "busy", Expiry: int64(10 + i)}},
+			min(i+1, MaxUserSessions))
+	}
+	if _, kept := all["b0"]; kept {
+		t.Fatal("the idlest session has stayed")
+	}
+	for i := MaxUserSessions; i < MaxSessions; i++ {
+		change(SessionChange{ID: fmt.Sprint(i), Begin: &Session{User: fmt.Sprint(i), Expiry: 100}}, i+1)
+	}
+	if _, err := all.Decide(SessionChange{ID: "x", Begin: &Session{User: "x"}}); !errors.Is(err, ErrTooManySessions) {
+		t.Fatalf("a full table: %v", err)
+	}
+	change(SessionChange{ID: "b1", End: true}, MaxSessions-1)
+	change(SessionChange{ID: "b1", Extend: 200}, MaxSessions-1)
+	change(SessionChange{EndUser: "busy"}, MaxSessions-MaxUserSessions)
+	change(SessionChange{ID: "50", Extend: 200}, MaxSessions-MaxUserSessions)
+	change(SessionChange{Now: 100, ID: "51", Extend: 200}, 1)
+}
