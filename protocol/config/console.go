@@ -1,6 +1,11 @@
 package config
 
-import "strings"
+import (
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+)
 
 // ConsoleMode says what the web console and its API may do.
 type ConsoleMode string
@@ -32,4 +37,59 @@ func (l *loader) console() {
 			l.s.ConsoleHosts = append(l.s.ConsoleHosts, host)
 		}
 	}
+	l.s.ClusterName = l.text("cluster-name")
+	l.consoleURL()
+	l.consoleOIDC()
+}
+
+// reservedPaths begin the paths of the HTTP port's services.
+var reservedPaths = []string{"api", "assets", "can-stop", "debug", "faults", "healthz", "metrics", "readyz", "registry"}
+
+func (l *loader) consoleURL() {
+	text := l.text("console-url")
+	if text == "" {
+		return
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil ||
+		strings.ContainsAny(text, "?#") || u.EscapedPath() != u.Path {
+		l.fail("%s: invalid URL; write it like https://ops.example.com/kafka/", l.option("console-url").origin)
+		return
+	}
+	prefix := path.Clean("/" + u.Path)
+	if first, _, _ := strings.Cut(prefix[1:], "/"); slices.Contains(reservedPaths, first) {
+		l.fail("%s: the node itself serves /%s; choose another path", l.option("console-url").origin, first)
+	}
+	host := strings.TrimSuffix(strings.ToLower(u.Host), map[string]string{"http": ":80", "https": ":443"}[u.Scheme])
+	l.s.ConsoleURL = u.Scheme + "://" + host + strings.TrimSuffix(prefix, "/") + "/"
+}
+
+// ConsoleOIDC is the console's client at the identity provider. It is zero if there is none.
+type ConsoleOIDC struct {
+	ClientID, ClientSecret string
+	Scopes                 []string
+}
+
+func (l *loader) consoleOIDC() {
+	id, secret, scopes := l.text("console-oidc-client-id"), l.text("console-oidc-secret"), l.text("console-oidc-scopes")
+	if id == "" {
+		if secret != "" || scopes != "" {
+			l.fail("--console-oidc-secret and --console-oidc-scopes need --console-oidc-client-id")
+		}
+		return
+	}
+	origin := l.option("console-oidc-client-id").origin
+	if l.text("console-url") == "" {
+		l.fail("%s needs --console-url, which is the client's redirect URI", origin)
+	}
+	listeners, err := l.s.Listeners() // checkListeners reports the error
+	if err == nil && !slices.ContainsFunc(listeners, func(x Listener) bool {
+		return x.Protocol.SASL() && slices.Contains(x.Setting("sasl.enabled.mechanisms").List(), "OAUTHBEARER") &&
+			strings.HasPrefix(x.MechanismSetting("OAUTHBEARER", "sasl.oauthbearer.expected.issuer").Value, "http")
+	}) {
+		l.fail("%s needs a listener with OAUTHBEARER whose sasl.oauthbearer.expected.issuer is the provider's URL", origin)
+	}
+	all := strings.Fields("openid " + strings.ReplaceAll(scopes, ",", " "))
+	slices.Sort(all)
+	l.s.ConsoleOIDC = ConsoleOIDC{id, secret, slices.Compact(all)}
 }

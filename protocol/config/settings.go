@@ -67,6 +67,10 @@ type Settings struct {
 	// Console is "" for ConsoleOn. ConsoleHosts are further names of the HTTP port.
 	Console      ConsoleMode
 	ConsoleHosts []string
+	// ConsoleURL is "", or where browsers open the console, as they write it and with a final slash.
+	ConsoleURL  string
+	ConsoleOIDC ConsoleOIDC
+	ClusterName string
 
 	// In a raft-cluster only.
 	RaftAddr  string

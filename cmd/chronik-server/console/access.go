@@ -57,6 +57,7 @@ func (c *call) listACLs() (out aclList, err error) {
 
 type quotaRow struct {
 	Entity string             `json:"entity"`
+	Parts  map[string]*string `json:"parts"`
 	Values map[string]float64 `json:"values"`
 }
 
@@ -68,12 +69,14 @@ func (c *call) listQuotas() (out list[quotaRow], err error) {
 	var all []quotaRow
 	for entity, values := range quotas {
 		var parts []string
+		names := map[string]*string{}
 		for _, typ := range quota.Types {
 			if p := entity.Part(typ); p.Set {
+				names[typ] = p.Nullable()
 				parts = append(parts, typ+"="+*cmp.Or(p.Nullable(), new("<default>")))
 			}
 		}
-		all = append(all, quotaRow{strings.Join(parts, ", "), values})
+		all = append(all, quotaRow{strings.Join(parts, ", "), names, values})
 	}
 	slices.SortFunc(all, func(a, b quotaRow) int { return cmp.Compare(a.Entity, b.Entity) })
 	return listOf(c, all, func(q quotaRow) string { return q.Entity })

@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"crypto/x509"
 	"embed"
 	"encoding/json"
 	"errors"
@@ -49,26 +50,40 @@ type Options struct {
 	Node     *actors.Node
 	// Authenticates reports whether the node authenticates clients, which may change while it runs.
 	Authenticates func() bool
+	// ProviderCAs returns the CAs of a listener's identity provider, or nil for the system's.
+	ProviderCAs func(listener string) *x509.CertPool
 }
 
 // Console is the HTTP handler of Paths.
 type Console struct {
 	Options
 	mux                       *http.ServeMux
-	sessions                  sessions
+	public                    publicAddress
+	now                       func() time.Time
+	sessions                  sessionStore
+	clients                   clientPool
+	discovery                 discovery
+	providerCalls             slots
 	requests, logins, doctors slots
 	readers                   readers
 	userSlots                 userSlots
 }
 
 // Paths returns the http.ServeMux patterns of the console, which does its own authentication.
-func Paths() []string { return []string{"/{$}", "/assets/", apiPrefix + "/"} }
+func Paths(settings *config.Settings) []string {
+	paths := []string{"/{$}", "/assets/", apiPrefix + "/"}
+	if prefix := publicAddressOf(settings).prefix; prefix != "" {
+		paths = append(paths, prefix, prefix+"/")
+	}
+	return paths
+}
 
 // New returns the console of a started node, and gives the node its inspector.
 func New(o Options) *Console {
 	s := &Console{Options: o, mux: http.NewServeMux(),
 		requests: make(slots, maxRequests), logins: make(slots, maxLogins), readers: newReaders(o.Node.Budget),
-		doctors: make(slots, maxDoctors)}
+		doctors: make(slots, maxDoctors), providerCalls: make(slots, maxLogins), public: publicAddressOf(o.Settings),
+		now: time.Now, sessions: sessionStore{node: o.Node}, clients: clientPool{open: map[credential]*sharedClient{}}}
 	if o.Settings.Console == config.ConsoleOff {
 		return s
 	}
@@ -95,15 +110,27 @@ func (s *Console) loginRequired() bool {
 	return s.Authenticates() || s.Node.View.Image().Security != nil
 }
 
-// Close ends all sessions, and the sampling.
+// Close closes the Kafka clients, and ends the sampling.
 func (s *Console) Close() {
-	s.sessions.closeAll()
+	s.clients.closeAll()
 	if pid := s.Node.Inspector.Load(); pid != nil {
 		s.Node.Runtime.System.Root.Send(pid, &stopSampling{})
 	}
 }
 
+// ServeHTTP takes paths with and without the prefix of --console-url, since a proxy may or may not remove it.
 func (s *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	switch prefix := s.public.prefix; {
+	case prefix != "" && r.URL.Path == prefix:
+		http.Redirect(w, r, prefix+"/", http.StatusFound)
+	case strings.HasPrefix(r.URL.Path, prefix+"/"):
+		http.StripPrefix(prefix, http.HandlerFunc(s.serve)).ServeHTTP(w, r)
+	default:
+		s.serve(w, r)
+	}
+}
+
+func (s *Console) serve(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Content-Security-Policy", securityPolicy)
 	h.Set("X-Content-Type-Options", "nosniff")

@@ -8,13 +8,17 @@
 //
 //  1. No request has more rights than its user has from the browser's address (hosts.go).
 //  2. Only a route whose method is GET runs in read-only mode, besides logging in and out. No GET changes stored
-//     state.
+//     state, other than the expiry of its session.
 //  3. No request outlives its connection or requestTimeout. A search or tail is a series of bounded requests with a
 //     cursor, so the node keeps no state for it.
 //  4. Without requests, only the inspector's sample of a few counters runs (history.go), which asks no actor. A
 //     session's client is closed when it has been idle for clientIdle.
 //  5. Pages build elements and set their text. The content security policy forbids turning a string into markup.
 //  6. Records are only read while the call holds memory for that (memory.go).
+//  7. Following cursors in either direction yields each record once (pager.go). An unknown figure is -1, and so is a
+//     total that includes one.
+//  8. No password or OAuth token is stored. The browser has it encrypted (ticket.go), and the cluster has the key
+//     (session_store.go). A node that reaches the metadata leader accepts no session that has ended.
 //
 // An endpoint is a row in routes.go; `go test -run OpenAPI -update` then rewrites assets/openapi.json. The pages are
 // plain script modules in assets.

@@ -18,21 +18,47 @@ type groupRow struct {
 	Lag int64 `json:"lag"`
 }
 
-func (c *call) listGroups() (out list[groupRow], err error) {
+// groups returns the groups of the nodes that answer.
+func (c *call) groups() ([]admin.Group, error) {
 	c.online()
 	ctx, cancel := c.brief()
 	defer cancel()
 	groups, err := c.admin.Groups(ctx)
 	if _, some := errors.AsType[*admin.IncompleteError](err); some {
 		c.lacks("groups", err)
-	} else if err != nil {
+		return groups, nil
+	}
+	return groups, err
+}
+
+func (c *call) listConsumers() (out list[admin.TopicConsumer], err error) {
+	t, err := c.topic()
+	if err != nil {
+		return out, err
+	}
+	groups, err := c.groups()
+	if err != nil {
+		return out, err
+	}
+	all, err := c.admin.TopicConsumers(c.ctx, t.Topic, groups)
+	c.lacks("some consumers or their lag", err)
+	return listOf(c, all, func(g admin.TopicConsumer) string { return g.Name })
+}
+
+func (c *call) listGroups() (out list[groupRow], err error) {
+	groups, err := c.groups()
+	if err != nil {
 		return out, err
 	}
 	var all []groupRow
 	for _, g := range groups {
 		all = append(all, groupRow{g, -1})
 	}
-	if out, err = listOf(c, all, func(g groupRow) string { return g.Name }); err != nil {
+	byLag := c.sortField() == "lag"
+	if byLag {
+		c.lacks("lag", c.addLag(all))
+	}
+	if out, err = listOf(c, all, func(g groupRow) string { return g.Name }); err != nil || byLag {
 		return out, err
 	}
 	c.lacks("lag", c.addLag(out.Items))
@@ -68,6 +94,9 @@ func (c *call) describeGroup() (out groupView, err error) {
 	}
 	c.addLagSeconds(d)
 	d.SumLag()
+	if err := sortRows(c, d.Offsets); err != nil {
+		return out, err
+	}
 	out.GroupDescription, out.MemberCount = *d, len(d.Members)
 	if _, out.paging, err = pageOf(c, make([]struct{}, max(len(d.Members), len(d.Offsets))), nil); err != nil {
 		return out, err

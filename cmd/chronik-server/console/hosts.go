@@ -10,21 +10,44 @@ import (
 	"strings"
 
 	"chronik/protocol/acl"
+	"chronik/protocol/config"
 )
+
+// publicAddress is the parts of --console-url. It is zero without that.
+type publicAddress struct{ origin, host, prefix string }
+
+func publicAddressOf(settings *config.Settings) publicAddress {
+	u, err := url.Parse(settings.ConsoleURL)
+	if err != nil || u.Host == "" {
+		return publicAddress{}
+	}
+	return publicAddress{u.Scheme + "://" + u.Host, u.Hostname(), strings.TrimSuffix(u.Path, "/")}
+}
+
+// namesUpstream reports whether a Host header is what nginx sends by default: the name of an upstream block. No public
+// website has a name without a dot, and a browser that talks to the node itself sends the port.
+func (s *Console) namesUpstream(host string) bool {
+	return host != "" && !strings.ContainsAny(host, ".:") && s.Settings.MetricsPort != 80
+}
 
 // checkOrigin keeps other websites out. One that points its own name at this node (DNS rebinding) fails on Host.
 func (s *Console) checkOrigin(r *http.Request) error {
 	host := strings.TrimSuffix((&url.URL{Host: r.Host}).Hostname(), ".")
-	if !s.answersTo(host) {
+	if !s.answersTo(host) && !s.namesUpstream(r.Host) {
 		return refuse(http.StatusForbidden, "unknown host name %q; if it is this node's, add it to --console-hosts", host)
 	}
 	if !strings.HasPrefix(r.URL.Path, apiPrefix) {
 		return nil // links from other sites may open a page
 	}
 	site, origin := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Origin")
-	if site != "" && site != "same-origin" && site != "none" ||
-		origin != "" && origin != "https://"+r.Host && (origin != "http://"+r.Host || r.TLS != nil) {
+	switch {
+	case site == "same-origin": // only the browser sets this, and it knows the address in front of any proxy
+	case site != "" && site != "none":
 		return refuse(http.StatusForbidden, "requests from other sites are refused")
+	case origin != "" && origin != s.public.origin && origin != "https://"+r.Host &&
+		(origin != "http://"+r.Host || r.TLS != nil):
+		return refuse(http.StatusForbidden, "requests from other sites are refused; if %.200q is a proxy for this "+
+			"console, give its address as --console-url", origin)
 	}
 	return nil
 }
@@ -34,7 +57,7 @@ func (s *Console) answersTo(host string) bool {
 		return true
 	}
 	machine, _ := os.Hostname()
-	names := append([]string{"localhost", machine}, s.Settings.ConsoleHosts...)
+	names := append([]string{"localhost", machine, s.public.host}, s.Settings.ConsoleHosts...)
 	listeners, _ := s.Settings.Listeners()
 	for _, l := range listeners {
 		names = append(names, l.Host, l.AdvertisedHost)

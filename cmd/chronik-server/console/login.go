@@ -20,7 +20,7 @@ import (
 // is the token.
 type credential struct {
 	user, secret, mechanism string
-	expires                 time.Time // of a token
+	expires                 time.Time // of a token or a session
 }
 
 func (c credential) kafka() credentials.Credentials {
@@ -48,6 +48,9 @@ func (s *Console) loginMethods() []string {
 	}
 	if _, err := s.endpoint(tokenMechanisms); err == nil {
 		methods = append(methods, "token")
+		if s.Settings.ConsoleOIDC.ClientID != "" {
+			methods = append(methods, "oidc")
+		}
 	}
 	return methods
 }

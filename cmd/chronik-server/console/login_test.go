@@ -49,9 +49,11 @@ func TestLoginWithOAuthToken(t *testing.T) {
 	r.header.Set("Authorization", "Bearer "+token)
 	equal(t, "user", fetch[sessionView](r, "GET /session", "").User, "admin")
 	r.expect(200, "POST /topics", `{"name":"t"}`)
-	s := r.console.sessions.find(token)
-	equal(t, "the session ends with the token", time.Until(s.expires).Round(time.Hour), time.Hour)
-	s.expires = time.Now()
+	for range 2 {
+		r.pass(25 * time.Minute)
+		r.expect(200, "GET /topics", "")
+	}
+	r.pass(11 * time.Minute)
 	r.expect(401, "GET /topics", "")
 }
 

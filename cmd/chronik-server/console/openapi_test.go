@@ -25,6 +25,9 @@ var notes = map[string]string{
 	"cursor":        "Continues after the response that returned it, and overrides from.",
 	"before":        "Continues toward the start from the response that returned it, and overrides from.",
 	"earlier":       "Offsets between the start and this page.",
+	"sort":          "A field of the items, with - in front to descend. Unknown figures come last.",
+	"parts":         "Names by user, client-id or ip. Null is the default entity.",
+	"expires_in":    "Seconds.",
 	"field":         "key or value.",
 	"missing":       "What could not be read, and why.",
 	"remaining":     "Offsets between the cursor and the end.",
@@ -32,7 +35,7 @@ var notes = map[string]string{
 	"to":            "start, end, an offset, or a time in RFC 3339.",
 	"health":        "ok, warning or critical.",
 	"size_bytes":    "-1 if unknown.",
-	"login_methods": "password and token, if a listener takes them.",
+	"login_methods": "password and token, if a listener takes them; oidc, if that is set up.",
 	"oauth_token":   "A JWT for OAUTHBEARER, instead of user and password.",
 	"lag":           "-1 if unknown.",
 }
@@ -136,7 +139,7 @@ func fieldsOf(t reflect.Type) (all []reflect.StructField) {
 
 func generate() *document {
 	d := &document{OpenAPI: "3.1.0", Info: []byte(`{"title":"Chronik console API","version":"1"}`),
-		Servers: []byte(`[{"url":"` + apiPrefix + `"}]`), Security: []byte(`[{"basic":[]},{"token":[]},{}]`),
+		Servers: []byte(`[{"url":"."}]`), Security: []byte(`[{"basic":[]},{"token":[]},{}]`),
 		Paths: map[string]map[string]operation{}}
 	d.Components.SecuritySchemes = []byte(
 		`{"basic":{"type":"http","scheme":"basic"},"token":{"type":"http","scheme":"bearer"}}`)

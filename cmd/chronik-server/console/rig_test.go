@@ -60,7 +60,8 @@ func startWith(t testing.TB, settings config.Settings, memory budget.Budget) *ri
 		Budget: memory})
 	check(t, err)
 	r := &rig{t: t, header: http.Header{}, remote: "127.0.0.1:1", host: "localhost:9093",
-		console: New(Options{Settings: &settings, Node: h.Node, Authenticates: service.Authenticates})}
+		console: New(Options{Settings: &settings, Node: h.Node, Authenticates: service.Authenticates,
+			ProviderCAs: service.ProviderCAs})}
 	t.Cleanup(func() {
 		r.console.Close()
 		stopped := actor.NewFuture(runtime.System, time.Minute)

@@ -22,7 +22,9 @@ type done struct{}
 var routes = []route{
 	public(on("GET /session", (*call).getSession, "Tell whether a login is needed, and who is logged in")),
 	public(with("POST /session", (*call).logIn, "Log in; send the token as a bearer token")),
-	public(on("DELETE /session", (*call).logOut, "Log out")),
+	public(on("DELETE /session", (*call).logOut, "Log out on all nodes")),
+	public(on("GET /session/oidc", (*call).beginOIDC, "Begin a login at the identity provider")),
+	public(with("POST /session/renew", (*call).renewSession, "Get the next token of a login at the identity provider")),
 
 	on("GET /overview", (*call).overview, "Get the cluster's health, its nodes and their counters"),
 	on("GET /history", (*call).lastHour, "Get the last hour of throughput, latency in seconds and free space"),
@@ -32,13 +34,14 @@ var routes = []route{
 	on("GET /reassignments?page", (*call).reassignments, "List running reassignments"),
 	on("GET /autopilot", (*call).autopilot, "Get what the autopilot does and plans, and what is blocked"),
 
-	on("GET /topics?q&internal&page", (*call).listTopics, "List topics"),
+	on("GET /topics?q&internal&sort&page", (*call).listTopics, "List topics"),
 	with("POST /topics", (*call).createTopic, "Create a topic"),
 	on("DELETE /topics/{topic}", (*call).deleteTopic, "Delete a topic with its records"),
 	on("GET /topics/{topic}/configs", (*call).topicConfigs, "List a topic's configs"),
 	with("PATCH /topics/{topic}/configs", (*call).alterTopic, "Set and remove configs of a topic"),
-	on("GET /topics/{topic}/partitions?page", (*call).listPartitions, "List partitions with their Raft state"),
+	on("GET /topics/{topic}/partitions?sort&page", (*call).listPartitions, "List partitions with their Raft state"),
 	with("POST /topics/{topic}/partitions", (*call).addPartitions, "Add partitions"),
+	on("GET /topics/{topic}/consumers?q&sort&page", (*call).listConsumers, "List the groups that read a topic"),
 	on("GET /topics/{topic}/records?partition&from&cursor&before&q", (*call).listRecords,
 		"Read or search a page of records"),
 	withBody[newRecord](on("POST /topics/{topic}/records", (*call).produce, "Produce a record")),
@@ -46,17 +49,23 @@ var routes = []route{
 		"Download a record's whole key or value"),
 
 	// A group id is any text, such as "..", so it cannot be part of a path.
-	on("GET /groups?q&page", (*call).listGroups, "List groups with their lag"),
-	on("GET /group?id&page", (*call).describeGroup, "Get a group's members, offsets and rebalances"),
+	on("GET /groups?q&sort&page", (*call).listGroups, "List groups with their lag"),
+	on("GET /group?id&sort&page", (*call).describeGroup, "Get a group's members, offsets and rebalances"),
 	on("GET /group/lag?id", (*call).groupLag, "Get a group's lag in each minute of the last hour"),
 	on("DELETE /group?id", (*call).deleteGroup, "Delete a group without members"),
 	with("POST /group/reset?id", (*call).resetGroup, "Plan a reset of a group's offsets, or apply it"),
 
-	on("GET /users?q&page", (*call).listUsers, "List SCRAM users"),
-	on("GET /acls?q&page", (*call).listACLs, "List ACLs"),
-	on("GET /quotas?q&page", (*call).listQuotas, "List client quotas"),
-	on("GET /denials?q&page", (*call).listDenials, "List recently denied requests"),
-	on("GET /clients?q&page", (*call).listClients, "List connected clients"),
+	on("GET /users?q&sort&page", (*call).listUsers, "List SCRAM users"),
+	with("POST /users", (*call).createUser, "Create a user; without a password, one is generated"),
+	with("PATCH /users", (*call).setPassword, "Set a user's password; without one, it is generated"),
+	on("DELETE /users?name", (*call).deleteUser, "Delete a user"),
+	on("GET /acls?q&sort&page", (*call).listACLs, "List ACLs"),
+	with("POST /acls", (*call).addACL, "Add an ACL"),
+	with("POST /acls/delete", (*call).deleteACL, "Delete one ACL"),
+	on("GET /quotas?q&sort&page", (*call).listQuotas, "List client quotas"),
+	with("PATCH /quotas", (*call).alterQuotas, "Set and remove quotas of one entity"),
+	on("GET /denials?q&sort&page", (*call).listDenials, "List recently denied requests"),
+	on("GET /clients?q&sort&page", (*call).listClients, "List connected clients"),
 }
 
 // on returns a route without a request body. pattern is "METHOD PATH?PARAMETER&PARAMETER".
@@ -102,6 +111,9 @@ type list[T any] struct {
 }
 
 func listOf[T any](c *call, all []T, text func(T) string) (list[T], error) {
+	if err := sortRows(c, all); err != nil {
+		return list[T]{}, err
+	}
 	items, p, err := pageOf(c, all, text)
 	return list[T]{items, p, c.partial()}, err
 }

@@ -27,7 +27,8 @@ func TestOtherSitesAreRefused(t *testing.T) {
 	t.Parallel()
 	r := start(t, config.Settings{ConsoleHosts: []string{"kafka.example"}})
 	for host, status := range map[string]int{"localhost": 200, "[::1]:9093": 200, "192.0.2.1:80": 200,
-		"Kafka.example.:9093": 200, "other.example:9093": 403, "localhost.other.example": 403, "": 403} {
+		"Kafka.example.:9093": 200, "other.example:9093": 403, "localhost.other.example": 403, "": 403,
+		"upstream": 200, "other:9093": 403, "other.": 403} {
 		r.host = host
 		r.expect(status, "GET /session", "")
 		r.expect(status, "GET //", "")
@@ -48,7 +49,7 @@ func TestOtherSitesAreRefused(t *testing.T) {
 	for _, request := range []string{"GET //", "GET //assets/app.js", "GET /openapi.json", "GET /absent"} {
 		equal(t, request, r.send(request, "").Header().Get("Content-Security-Policy"), securityPolicy)
 	}
-	if r.console.sessions.anonymous.client.users != 1 {
+	if r.console.clients.open[credential{}].users != 1 {
 		t.Fatal("a finished request still holds the client")
 	}
 }
@@ -58,7 +59,7 @@ func TestModes(t *testing.T) {
 	readOnly, off := start(t, config.Settings{Console: config.ConsoleReadOnly}),
 		start(t, config.Settings{Console: config.ConsoleOff})
 	for _, rt := range routes {
-		if off.expect(404, rt.example(), "{}"); rt.method != http.MethodGet && rt.path != "/session" {
+		if off.expect(404, rt.example(), "{}"); rt.method != http.MethodGet && !strings.HasPrefix(rt.path, "/session") {
 			readOnly.expect(403, rt.example(), "{}")
 		}
 	}
@@ -85,7 +86,7 @@ func TestUsersHaveOnlyTheirOwnRights(t *testing.T) {
 	for _, token := range []string{"", "Bearer guess"} {
 		r.header.Set("Authorization", token)
 		for _, rt := range routes {
-			if rt.path != "/session" {
+			if !strings.HasPrefix(rt.path, "/session") {
 				r.expect(401, rt.example(), "{}")
 			}
 		}
@@ -163,27 +164,6 @@ func TestGainedRight(t *testing.T) {
 		rules := []acl.ACL{{Permission: c.permission, Principal: c.principal, Host: c.host}}
 		equal(t, fmt.Sprint(c), gainedRight(rules, "User:a", netip.MustParseAddr(c.browser), local) != nil, c.gained)
 	}
-}
-
-func TestSessionsAreBounded(t *testing.T) {
-	t.Parallel()
-	var all sessions
-	defer all.closeAll()
-	other, err := all.add(credential{user: "other"})
-	check(t, err)
-	for range 2 * maxSessions {
-		_, err := all.add(credential{user: "busy"})
-		check(t, err)
-	}
-	equal(t, "sessions", len(all.byToken), maxUserSessions+1)
-	for i := range maxSessions {
-		_, err = all.add(credential{user: fmt.Sprint(i)})
-	}
-	if err == nil || len(all.byToken) != maxSessions || all.find(other) == nil {
-		t.Fatalf("%d sessions, error %v", len(all.byToken), err)
-	}
-	all.find(other).began = all.find(other).began.Add(-sessionAge - 1)
-	equal(t, "an old session", all.find(other), nil)
 }
 
 func TestScriptsBuildNoMarkup(t *testing.T) {

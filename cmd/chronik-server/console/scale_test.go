@@ -35,7 +35,7 @@ func TestUnusedConsoleIsIdle(t *testing.T) {
 	equal(t, "connections before use", connections(), 0)
 	r.expect(200, "GET /overview", "")
 	equal(t, "connected", connections() > 0, true)
-	equal(t, "idle timer was set", r.console.sessions.anonymous.client.idle.Reset(0), true)
+	equal(t, "idle timer was set", r.console.clients.open[credential{}].idle.Reset(0), true)
 	poll(t, "the idle client to disconnect", func() bool { return connections() == 0 })
 }
 

@@ -1,250 +1,203 @@
 package console
 
 import (
+	"bytes"
 	"cmp"
-	"crypto/rand"
-	"crypto/sha256"
+	"errors"
 	"net/http"
 	"strings"
-	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"chronik/cmd/chronik-server/admin"
+	"chronik/actors/cluster"
 	"chronik/protocol/config"
 )
 
 const (
-	// clientIdle is how long a Kafka client stays open after its last request.
-	clientIdle = 30 * time.Second
-	// clientAge bounds how long a password keeps working after it was changed.
-	clientAge = time.Minute
-	// A session ends after sessionIdle without a request, and after sessionAge.
+	// A session ends after sessionIdle without a request, and after sessionAge. Its use is stored only every
+	// extendEvery, so it may be idle for that much longer.
 	sessionIdle = 30 * time.Minute
 	sessionAge  = 12 * time.Hour
+	extendEvery = 2 * time.Minute
 
-	maxSessions     = 256
-	maxUserSessions = 16
-	maxCredential   = 1024
+	maxCredential = 1024
 )
 
-// session is a credential and, while it is in use, its Kafka client. All else belongs to sessions.mu.
+var errLoggedOut = refuse(http.StatusUnauthorized,
+	"log in, or send a user's password with Basic authentication, or an OAuth token")
+
+// session is whom a call acts as. It has no id if the request itself has the credential, or needs none.
 type session struct {
 	credential
-	began, used time.Time
-	client      *sharedClient
-	expiry      *time.Timer
-}
-
-type sharedClient struct {
-	*kgo.Client
-	began time.Time
-	users int // calls, and the session while this is its client
-	idle  *time.Timer
+	id    string
+	key   []byte
+	local bool
 }
 
 func (s *session) principal() string { return "User:" + cmp.Or(s.user, "ANONYMOUS") }
-
-// tokenHash is the key of a session, so that the time of a lookup tells nothing about tokens.
-type tokenHash [sha256.Size]byte
-
-type sessions struct {
-	mu        sync.Mutex
-	byToken   map[tokenHash]*session
-	anonymous session
-}
-
-// add returns the token of a new session. A user at the limit loses the session that has been idle for longest.
-func (all *sessions) add(c credential) (string, error) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	var oldest tokenHash
-	own := 0
-	for key, s := range all.byToken {
-		if s.user == c.user {
-			if own++; own == 1 || s.used.Before(all.byToken[oldest].used) {
-				oldest = key
-			}
-		}
-	}
-	if own >= maxUserSessions || own > 0 && len(all.byToken) >= maxSessions {
-		all.remove(oldest)
-	} else if len(all.byToken) >= maxSessions {
-		return "", refuse(http.StatusServiceUnavailable, "too many sessions; try again later, or on another node")
-	}
-	if all.byToken == nil {
-		all.byToken = map[tokenHash]*session{}
-	}
-	token := rand.Text()
-	all.byToken[sha256.Sum256([]byte(token))] = &session{credential: c, began: time.Now(), used: time.Now(),
-		expiry: time.AfterFunc(sessionIdle, func() { all.end(token) })}
-	return token, nil
-}
-
-func (all *sessions) find(token string) *session {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	s := all.byToken[sha256.Sum256([]byte(token))]
-	if s == nil || time.Since(s.began) > sessionAge || !s.expires.IsZero() && time.Now().After(s.expires) {
-		return nil
-	}
-	s.used = time.Now()
-	s.expiry.Reset(sessionIdle)
-	return s
-}
-
-func (all *sessions) end(token string) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	all.remove(sha256.Sum256([]byte(token)))
-}
-
-func (all *sessions) closeAll() {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	for key := range all.byToken {
-		all.remove(key)
-	}
-	all.anonymous.detach()
-}
-
-func (all *sessions) remove(key tokenHash) {
-	if s := all.byToken[key]; s != nil {
-		s.expiry.Stop()
-		s.detach()
-		delete(all.byToken, key)
-	}
-}
-
-func (s *session) detach() {
-	if s.client != nil {
-		s.client.idle.Stop()
-		s.client.release()
-		s.client = nil
-	}
-}
-
-func (c *sharedClient) release() {
-	if c.users--; c.users == 0 {
-		go c.Close()
-	}
-}
-
-// connect gives the call its session's client.
-func (c *call) connect() error {
-	all, s := &c.console.sessions, c.session
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	if s.client != nil && time.Since(s.client.began) > clientAge {
-		s.detach()
-	}
-	if s.client == nil {
-		cl, err := c.console.newClient(s.credential)
-		if err != nil {
-			return err
-		}
-		s.client = &sharedClient{Client: cl, began: time.Now(), users: 1, idle: time.AfterFunc(clientIdle, func() {
-			all.mu.Lock()
-			defer all.mu.Unlock()
-			s.detach()
-		})}
-	}
-	shared := s.client
-	shared.users++
-	shared.idle.Reset(clientIdle)
-	c.admin = admin.New(shared.Client)
-	c.cleanup = append(c.cleanup, func() {
-		all.mu.Lock()
-		defer all.mu.Unlock()
-		shared.release()
-	})
-	return nil
-}
 
 func (c *call) token() string {
 	token, _ := strings.CutPrefix(c.r.Header.Get("Authorization"), "Bearer ")
 	return token
 }
 
-// authenticate finds the call's session. A password or an OAuth token in the request makes one that ends with the call.
-func (c *call) authenticate() error {
-	all := &c.console.sessions
-	if !c.console.loginRequired() {
-		c.session = &all.anonymous
-		return nil
+func idleExpiry(now time.Time) int64 { return now.Add(sessionIdle + extendEvery).UnixMilli() }
+
+// findSession returns the session that a token was issued for, even if the token has expired.
+func (s *Console) findSession(token, purpose string) (*session, error) {
+	id, _, wellFormed := strings.Cut(token, "_")
+	if !wellFormed {
+		return nil, errLoggedOut
 	}
-	if user, password, basic := c.r.BasicAuth(); basic || isJWT(c.token()) {
-		in := loginRequest{User: user, Password: password}
-		if !basic {
-			in.OAuthToken = c.token()
-		}
-		verified, err := c.verify(in)
-		c.session = &session{credential: verified}
-		c.cleanup = append(c.cleanup, func() {
-			all.mu.Lock()
-			defer all.mu.Unlock()
-			c.session.detach()
-		})
+	known, _ := s.sessions.get(id)
+	current := (known.Key == nil || !s.sessions.cutOff()) && s.sessions.catchUp()
+	stored, local := s.sessions.get(id)
+	if stored.Key == nil && !current {
+		return nil, errNoQuorum
+	}
+	t, ok := openTicket(token, stored.Key, purpose)
+	if !ok || stored.Expiry <= s.now().UnixMilli() ||
+		t.Stamp != nil && !bytes.Equal(t.Stamp, passwordStamp(s.Node.View.Image(), stored.User)) {
+		return nil, errLoggedOut
+	}
+	return &session{credential{stored.User, t.Secret, t.Mechanism, t.Expires.UTC()}, id, stored.Key, local}, nil
+}
+
+// useSession returns the session of a valid token, and keeps it from going idle.
+func (s *Console) useSession(token, purpose string) (*session, error) {
+	found, err := s.findSession(token, purpose)
+	if err != nil {
+		return nil, err
+	}
+	now := s.now()
+	if !now.Before(found.expires) {
+		return nil, errLoggedOut
+	}
+	stored, _ := s.sessions.get(found.id)
+	if stored.Expiry < now.Add(sessionIdle).UnixMilli() && (found.local || !s.sessions.cutOff()) {
+		// If this fails, the next request tries again.
+		_ = s.sessions.change(cluster.SessionChange{Now: now.UnixMilli(), ID: found.id, Extend: idleExpiry(now)}, found.local)
+	}
+	return found, nil
+}
+
+// authenticate finds the call's session.
+func (c *call) authenticate() (err error) {
+	var verified credential
+	switch user, password, basic := c.r.BasicAuth(); {
+	case !c.console.loginRequired():
+	case basic:
+		verified, err = c.verifyPassword(user, password)
+	case isJWT(c.token()):
+		verified, err = c.verifyToken(strings.TrimSpace(c.token()))
+	default:
+		c.session, err = c.console.useSession(c.token(), forRequests)
 		return err
 	}
-	if c.session = all.find(c.token()); c.session == nil {
-		return refuse(http.StatusUnauthorized,
-			"log in, or send a user's password with Basic authentication, or an OAuth token")
-	}
-	return nil
+	c.session = &session{credential: verified}
+	return err
 }
 
 type sessionView struct {
 	LoginRequired bool `json:"login_required"`
-	// Methods has "password" and "token", if a listener takes them.
+	// Methods has "password" and "token", if a listener takes them, and "oidc" if that is set up.
 	Methods []string `json:"login_methods"`
 	// User is empty unless the request has a valid token.
-	User     string `json:"user"`
-	ReadOnly bool   `json:"read_only"`
+	User        string `json:"user"`
+	ReadOnly    bool   `json:"read_only"`
+	ClusterName string `json:"cluster_name"`
+	// Local is set if only this node knows the session.
+	Local bool `json:"local"`
+}
+
+func (s *Console) checkJoined() error {
+	if s.Settings.Mode == config.RaftCluster && len(s.Node.View.Image().Nodes) == 0 {
+		return refuse(http.StatusServiceUnavailable, "this node has not joined its cluster yet; try again")
+	}
+	return nil
 }
 
 func (c *call) getSession() (sessionView, error) {
-	if c.console.Settings.Mode == config.RaftCluster && len(c.console.Node.View.Image().Nodes) == 0 {
-		return sessionView{}, refuse(http.StatusServiceUnavailable, "this node has not joined its cluster yet; try again")
+	if err := c.console.checkJoined(); err != nil {
+		return sessionView{}, err
 	}
 	v := sessionView{LoginRequired: c.console.loginRequired(), Methods: c.console.loginMethods(),
-		ReadOnly: c.console.Settings.Console == config.ConsoleReadOnly}
-	if s := c.console.sessions.find(c.token()); s != nil {
-		v.User = s.user
+		ReadOnly: c.console.Settings.Console == config.ConsoleReadOnly, ClusterName: c.console.Settings.ClusterName}
+	if s, err := c.console.useSession(c.token(), forRequests); err == nil {
+		v.User, v.Local = s.user, s.local
+	}
+	if v.User != "" || !v.LoginRequired { // the id is part of what hides which users exist
+		v.ClusterName = cmp.Or(v.ClusterName, c.console.Node.View.Image().ClusterID)
 	}
 	return v, nil
 }
 
 type loginRequest struct {
-	User       string `json:"user,omitempty"`
-	Password   string `json:"password,omitempty"`
-	OAuthToken string `json:"oauth_token,omitempty"`
-}
-
-func (c *call) verify(in loginRequest) (credential, error) {
-	if in.OAuthToken != "" {
-		return c.verifyToken(strings.TrimSpace(in.OAuthToken))
-	}
-	return c.verifyPassword(in.User, in.Password)
+	User       string    `json:"user,omitempty"`
+	Password   string    `json:"password,omitempty"`
+	OAuthToken string    `json:"oauth_token,omitempty"`
+	OIDC       *oidcCode `json:"oidc,omitempty"`
 }
 
 type loginResult struct {
 	Token string `json:"token"`
+	// ExpiresIn is in seconds. Before then, Renewal gets the next token, if the provider allows that.
+	ExpiresIn int64  `json:"expires_in"`
+	Renewal   string `json:"renewal,omitempty"`
 }
 
 func (c *call) logIn(in loginRequest) (out loginResult, err error) {
 	if !c.console.loginRequired() {
 		return out, invalid("this node does not authenticate clients; no login is needed")
 	}
-	verified, err := c.verify(in)
-	if err == nil {
-		out.Token, err = c.console.sessions.add(verified)
+	if err := c.console.checkJoined(); err != nil {
+		return out, err
+	}
+	c.console.sessions.catchUp()
+	s := &session{key: newSessionKey()}
+	var stamp []byte
+	var refreshToken string
+	switch {
+	case in.OIDC != nil:
+		s.credential, refreshToken, err = c.redeemCode(*in.OIDC)
+	case in.OAuthToken != "":
+		s.credential, err = c.verifyToken(strings.TrimSpace(in.OAuthToken))
+	default:
+		stamp = passwordStamp(c.console.Node.View.Image(), in.User) // first, so that a change meanwhile counts
+		s.credential, err = c.verifyPassword(in.User, in.Password)
+	}
+	if err != nil {
+		return out, err
+	}
+	now := c.console.now()
+	s.id, s.local, err = c.console.sessions.begin(cluster.Session{User: s.user, Key: s.key, Expiry: idleExpiry(now)}, now)
+	if err != nil {
+		return out, err
+	}
+	return s.issue(stamp, refreshToken, now, now.Add(sessionAge))
+}
+
+// issue returns tokens that last until end at most.
+func (s *session) issue(stamp []byte, refreshToken string, now, end time.Time) (out loginResult, err error) {
+	t := ticket{Mechanism: s.mechanism, Secret: s.secret, Stamp: stamp, Expires: end}
+	if !s.expires.IsZero() && s.expires.Before(end) {
+		t.Expires = s.expires
+	}
+	out.ExpiresIn = int64(t.Expires.Sub(now).Seconds())
+	out.Token, err = t.seal(s.id, s.key, forRequests)
+	if err == nil && refreshToken != "" && t.Expires.Before(end) {
+		out.Renewal, err = ticket{Secret: refreshToken, Expires: end}.seal(s.id, s.key, forRenewal)
 	}
 	return out, err
 }
 
 func (c *call) logOut() (done, error) {
-	c.console.sessions.end(c.token())
-	return done{}, nil
+	s, err := c.console.findSession(c.token(), forRequests)
+	if errors.Is(err, errLoggedOut) {
+		return done{}, nil
+	} else if err != nil {
+		return done{}, err
+	}
+	c.console.clients.close(s.credential)
+	end := cluster.SessionChange{Now: c.console.now().UnixMilli(), ID: s.id, End: true}
+	return done{}, c.console.sessions.change(end, s.local)
 }

@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -20,11 +21,15 @@ func (c *call) listTopics() (out list[topicRow], err error) {
 	if err != nil {
 		return out, err
 	}
+	var sizes map[admin.TopicPartition]int64
+	if c.sortField() == "size_bytes" {
+		sizes = c.partitionSizes(m.Topics.TopicsSet())
+	}
 	var all []topicRow
 	internal := c.query("internal") == "true"
 	for _, t := range m.Topics.Sorted() {
 		if internal || !t.IsInternal {
-			all = append(all, topicRow{admin.Summarize(t, nil), []counter{}})
+			all = append(all, topicRow{admin.Summarize(t, sizes), []counter{}})
 		}
 	}
 	if out, err = listOf(c, all, func(t topicRow) string { return t.Name }); err != nil || len(out.Items) == 0 {
@@ -39,7 +44,9 @@ func (c *call) listTopics() (out list[topicRow], err error) {
 	if out.partial = c.partial(); len(found) == 0 {
 		return out, nil
 	}
-	sizes := c.partitionSizes(set)
+	if sizes == nil {
+		sizes = c.partitionSizes(set)
+	}
 	for i := range out.Items {
 		t := &out.Items[i]
 		t.Topic = admin.Summarize(m.Topics[t.Name], sizes)
@@ -107,20 +114,25 @@ func (c *call) listPartitions() (out list[partitionRow], err error) {
 			Replicas: present(p.Replicas), InSync: admin.InSync(p), StartOffset: -1, EndOffset: -1, SizeBytes: -1},
 			[]*replicaState{}})
 	}
+	byOffset := strings.HasSuffix(c.sortField(), "_offset")
+	if byOffset {
+		c.addOffsets(t, all)
+	} else if c.sortField() == "size_bytes" {
+		sizes := c.sizes(kadm.TopicDetails{t.Topic: t}.TopicsSet())
+		for i, index := range indexesOf(all) {
+			all[i].SizeBytes = largest(sizes[admin.TopicPartition{Topic: t.Topic, Partition: index}])
+		}
+	}
 	if out, err = listOf(c, all, nil); err != nil {
 		return out, err
 	}
-	var indexes []int32
-	for _, p := range out.Items {
-		indexes = append(indexes, p.Partition.Partition)
+	if !byOffset {
+		c.addOffsets(t, out.Items)
 	}
-	bounds := c.bounds(t, indexes).parts
+	indexes := indexesOf(out.Items)
 	found := c.inspect("replica states", c.online(), inspection{Topic: t.Topic, Partitions: indexes})
 	for i, index := range indexes {
 		p := &out.Items[i]
-		if b := bounds[index]; !b.failed {
-			p.StartOffset, p.EndOffset = b.start, b.end
-		}
 		for _, node := range p.Replicas {
 			if state := found[node].Replicas[index]; state != nil {
 				p.States, p.SizeBytes = append(p.States, state), max(p.SizeBytes, state.SizeBytes)
@@ -129,6 +141,22 @@ func (c *call) listPartitions() (out list[partitionRow], err error) {
 	}
 	out.partial = c.partial()
 	return out, nil
+}
+
+func indexesOf(rows []partitionRow) (indexes []int32) {
+	for _, p := range rows {
+		indexes = append(indexes, p.Partition.Partition)
+	}
+	return indexes
+}
+
+func (c *call) addOffsets(t kadm.TopicDetail, rows []partitionRow) {
+	bounds := c.bounds(t, indexesOf(rows)).parts
+	for i, p := range rows {
+		if b := bounds[p.Partition.Partition]; !b.failed {
+			rows[i].StartOffset, rows[i].EndOffset = b.start, b.end
+		}
+	}
 }
 
 type newTopic struct {

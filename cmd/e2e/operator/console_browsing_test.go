@@ -50,7 +50,7 @@ func TestConsoleBrowsing(t *testing.T) {
 		"/topic?name=events&tab=configs": "cleanup.policy", "/group?id=share": "Lag in records"} {
 		b.open(page)
 		b.sees(shown)
-		b.until(`![...top.querySelectorAll('button')]
+		b.until(`![...top.querySelectorAll('button:not(th *)')]
 			.some(e => /Create|Add|Delete|Produce|Edit|Reset/.test(e.innerText))`)
 	}
 
@@ -156,6 +156,11 @@ func (b *browser) browse(c e2e.CommandLine, n *e2e.Node) {
 		}
 		return err
 	})
+	b.open("/topic?name=events")
+	b.sees("50 records shown", "rolled back")
+	b.fits("newest")
+	b.click("Load older")
+	b.sees("62 records shown", "typed")
 	b.open("/topic?name=events&from=59")
 	b.until(`[...top.querySelectorAll('tbody td:last-child')].map(e => e.textContent).join() === %s`,
 		"event 58,tombstone,abortedrolled back")

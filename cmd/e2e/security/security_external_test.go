@@ -18,14 +18,7 @@ import (
 func TestOAuthProvider(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	e2e.Needs(t, "node")
-	dir := filepath.Join(e2e.Root(), "testdata", "oidc")
-	if _, err := os.Stat(filepath.Join(dir, "node_modules")); err != nil {
-		e2e.Unavailable(t, "the OpenID provider is not installed: cd testdata/oidc && npm ci")
-	}
-	port := fmt.Sprint(e2e.FreePorts(t, 1)[0])
-	issuer := "http://127.0.0.1:" + port
-	e2e.Start(t, "provider", dir, nil, "node", "provider.mjs", port).WaitLine(t, "^listening", time.Minute)
+	issuer := e2e.StartOpenIDProvider(t)
 	n := e2e.StartStandalone(t, "--log-level", "debug", "--config", propertiesFile(t, "listeners=SASL_PLAINTEXT://localhost:1",
 		"sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url="+issuer+"/jwks",
 		"sasl.oauthbearer.expected.issuer="+issuer, "sasl.oauthbearer.expected.audience=kafka"))

@@ -1,51 +1,61 @@
-import {badge, count, h, heading, listing, muted, searchBox, tabs, time} from './ui.js';
+import {addACL, deleteACL, deleteQuota, deleteUser, editQuota, editUser} from './access_edit.js';
+import {action, badge, count, h, heading, listing, muted, searchBox, tabs, time} from './ui.js';
 
 export function clientsPage(view) {
   return [heading('Clients', searchBox(view, 'Search clients')), listing(view, '/clients', [
-    ['Client id', c => c.client_id || muted('none')],
-    ['Software', c => c.software || muted('unknown')],
-    ['Principal', c => c.principal, 'optional'],
-    ['Address', c => c.address],
-    ['Listener', c => c.listener, 'optional'],
-    ['Node', c => c.node, 'number'],
-    ['Connections', c => count(c.connections), 'number'],
+    ['Client id', c => c.client_id || muted('none'), '', 'client_id'],
+    ['Software', c => c.software || muted('unknown'), '', 'software'],
+    ['Principal', c => c.principal, 'optional', 'principal'],
+    ['Address', c => c.address, '', 'address'],
+    ['Listener', c => c.listener, 'optional', 'listener'],
+    ['Node', c => c.node, 'number', 'node'],
+    ['Connections', c => count(c.connections), 'number', 'connections'],
   ], () => 'No clients to show.')];
 }
 
-const lists = new Map(Object.entries({
+const rowActions = of => ['', row => h('div.bar.end.actions',
+  Object.entries(of).map(([text, run]) => action(text, () => run(row), 'link')))];
+
+const lists = view => new Map(Object.entries({
   users: [[
-    ['Name', u => u.name],
+    ['Name', u => u.name, '', 'name'],
     ['Credentials', u => u.mechanisms.map(m => badge(m))],
-  ], () => 'No users. Create one with: chronik-server user create NAME'],
+    rowActions({'Set password': u => editUser(view, u.name), Delete: u => deleteUser(view, u.name)}),
+  ], () => 'No users.'],
   acls: [[
-    ['Principal', a => a.principal],
-    ['Permission', a => badge(a.permission, a.permission.toLowerCase() === 'allow' ? 'ok' : 'critical')],
-    ['Operation', a => a.operation],
-    ['Resource', a => [muted(`${a.resourceType} `), a.name], 'wrap'],
-    ['Pattern', a => a.patternType],
-    ['Host', a => a.host],
-  ], data => data.enforced ? 'No ACLs. Add one with: chronik-server acl add' :
+    ['Principal', a => a.principal, '', 'principal'],
+    ['Permission', a => badge(a.permission, a.permission.toLowerCase() === 'allow' ? 'ok' : 'critical'), '', 'permission'],
+    ['Operation', a => a.operation, '', 'operation'],
+    ['Resource', a => [muted(`${a.resourceType} `), a.name], 'wrap', 'name'],
+    ['Pattern', a => a.patternType, '', 'patternType'],
+    ['Host', a => a.host, '', 'host'],
+    rowActions({Delete: a => deleteACL(view, a)}),
+  ], data => data.enforced ? 'No ACLs.' :
     'ACLs are not enforced, so every client may do everything. Set authorizer.class.name to turn them on.'],
   quotas: [[
-    ['Applies to', q => q.entity],
+    ['Applies to', q => q.entity, '', 'entity'],
     ['Limits', q => Object.entries(q.values).map(([name, value]) => badge(`${name} ${count(value)}`)), 'wrap'],
-  ], () => 'No quotas. Set one with: chronik-server quota set'],
+    rowActions({Edit: q => editQuota(view, q), Delete: q => deleteQuota(view, q)}),
+  ], () => 'No quotas.'],
   denials: [[
-    ['Last', d => time(d.last), 'optional'],
-    ['Principal', d => d.principal],
-    ['Operation', d => [d.operation, h('div.muted.optional', `${d.api} on node ${d.node}`)]],
-    ['Resource', d => [muted(`${d.resourceType} `), d.name], 'wrap'],
-    ['Client', d => [d.clientId, h('div.muted', d.host)]],
+    ['Last', d => time(d.last), 'optional', 'last'],
+    ['Principal', d => d.principal, '', 'principal'],
+    ['Operation', d => [d.operation, h('div.muted.optional', `${d.api} on node ${d.node}`)], '', 'operation'],
+    ['Resource', d => [muted(`${d.resourceType} `), d.name], 'wrap', 'name'],
+    ['Client', d => [d.clientId, h('div.muted', d.host)], '', 'clientId'],
     ['Reason', d => d.reason, 'wrap'],
-    ['Count', d => count(d.count), 'number'],
+    ['Count', d => count(d.count), 'number', 'count'],
   ], () => 'No request was denied recently.'],
 }));
 
+const additions = {users: ['Create user', editUser], acls: ['Add ACL', addACL], quotas: ['Set quota', editQuota]};
+
 export function accessPage(view) {
-  const tab = lists.has(view.query.tab) ? view.query.tab : 'users';
+  const all = lists(view), tab = all.has(view.query.tab) ? view.query.tab : 'users';
+  const [label, add] = additions[tab] ?? [];
   return [
-    heading('Access', searchBox(view, 'Search')),
+    heading('Access', searchBox(view, 'Search'), add && action(label, () => add(view), 'primary')),
     tabs('/access', {}, ['Users', 'ACLs', 'Quotas', 'Denials'], tab),
-    listing(view, `/${tab}`, ...lists.get(tab)),
+    listing(view, `/${tab}`, ...all.get(tab)),
   ];
 }

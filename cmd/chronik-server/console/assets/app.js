@@ -1,10 +1,11 @@
 // Routing and login. All state of a page is in the fragment of its address, so links can be shared.
 
-import {api, session, setToken, withQuery} from './api.js';
+import {api, session, setLogin, withQuery} from './api.js';
 import {accessPage, clientsPage} from './access.js';
 import {autopilotPage} from './autopilot.js';
 import {groupPage, groupsPage} from './groups.js';
 import {insidePage} from './inside.js';
+import {beginOIDC, finishOIDC} from './oidc.js';
 import {overviewPage} from './overview.js';
 import {topicPage, topicsPage} from './topics.js';
 import {badge, button, empty, failure, field, fill, form, h, heading, input, link, muted, notice, redraw, toast}
@@ -26,10 +27,11 @@ const pages = new Map([
 const notFound = () => [heading('Not found'), empty('There is no such page. ', link('/', {}, 'Go to the overview'))];
 
 const main = document.querySelector('main');
+const loginProblem = h('div.stack'), showLoginProblem = error => fill(loginProblem, failure(error));
 let open;
 
 function loginPage() {
-  const [password, token] = ['password', 'token'].map(method => session.login_methods.includes(method));
+  const [password, token, oidc] = ['password', 'token', 'oidc'].map(method => session.login_methods.includes(method));
   if (!password && !token) {
     return h('div.card.login.stack', heading('No way to log in'),
       h('p', 'The console acts as a Kafka client with your password or OAuth token, and no listener of this node ' +
@@ -40,21 +42,23 @@ function loginPage() {
   const exposed = !isSecureContext &&
     notice('warning', 'This connection is not encrypted, so the network can read what you enter. See --metrics-tls.');
   return h('div.card.login', form([
-    heading('Log in'), exposed,
-    password && [muted('Use the name and password of a Kafka user.'),
+    heading('Log in'), exposed, loginProblem,
+    oidc && button('Log in with single sign-on', () => beginOIDC().catch(showLoginProblem), 'primary'),
+    password && [muted(`${oidc ? 'Or use' : 'Use'} the name and password of a Kafka user.`),
       field('User', input('user', {required: !token, autocomplete: 'username'})),
       field('Password', input('password', {required: !token, type: 'password', autocomplete: 'current-password'}))],
-    token && [muted(`${password ? 'Or paste' : 'Paste'} an access token from your identity provider.`),
+    token && [muted(`${password || oidc ? 'Or paste' : 'Paste'} an access token from your identity provider.`),
       field('OAuth token', input('oauth_token', {required: !password, type: 'password'}))],
-  ], h('button.primary', {type: 'submit'}, 'Log in'), async body => {
-    setToken((await api('POST', '/session', {body})).token);
+  ], h(oidc ? 'button' : 'button.primary', {type: 'submit'}, 'Log in'), async body => {
+    setLogin(await api('POST', '/session', {body}));
     await start();
   }));
 }
 
 async function logOut() {
-  await api('DELETE', '/session').catch(failure);
-  setToken(null);
+  await api('DELETE', '/session').catch(error => fill(loginProblem, notice('warning',
+    `This browser is logged out, but the session stays valid until it has been idle for half an hour: ${error.message}`)));
+  setLogin(null);
   toast('');
   await start();
 }
@@ -68,7 +72,10 @@ function show() {
   const locked = session.login_required && !session.user;
   redraw(document.querySelector('header nav'), !locked && Object.entries(sections).map(([name, to]) =>
     h('a', {href: `#${to}`, 'aria-current': name === section && 'page'}, name)));
+  if (!locked) fill(loginProblem);
+  fill(document.getElementById('cluster'), session.cluster_name || null).title = session.cluster_name;
   fill(document.getElementById('account'), session.read_only && badge('Read-only'),
+    !locked && session.local && badge('Session on this node only', 'warning'),
     session.user !== '' && [muted(session.user), button('Log out', logOut, 'link')]);
   const view = {
     signal: open.signal, query: Object.fromEntries(new URLSearchParams(search)), onUpdate: [], reload: show,
@@ -99,7 +106,7 @@ addEventListener('hashchange', () => {
 });
 addEventListener('logged-out', () => {
   Object.assign(session, {login_required: true, user: ''});
-  setToken(null);
+  setLogin(null);
   show();
 });
-start();
+finishOIDC().catch(showLoginProblem).then(start);

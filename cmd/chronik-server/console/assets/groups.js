@@ -1,17 +1,29 @@
-import {Failure, api} from './api.js';
+import {Failure, api, topicPath} from './api.js';
 import {chart} from './chart.js';
 import {action, ask, badge, card, count, duration, empty, field, fill, go, h, heading, input, instant, link, listing,
-  live, muted, notice, pager, plural, searchBox, select, table, tiles, time, toast, topicLink} from './ui.js';
+  listQuery, live, muted, notice, pager, plural, searchBox, select, table, tiles, time, toast, topicLink} from './ui.js';
 
 const state = g => badge(g.state, {Stable: 'ok', Empty: '', Dead: ''}[g.state] ?? 'warning');
 
+const groupColumns = [
+  ['Name', g => link('/group', {id: g.name}, g.name || '(empty id)'), '', 'name'],
+  ['State', state, '', 'state'],
+  ['Type', g => g.type, '', 'type'],
+];
+
+export function consumersTab(view, topic) {
+  return listing(view, `${topicPath(topic)}/consumers`, [
+    ...groupColumns,
+    ['Members reading', g => count(g.member_count), 'number.optional', 'member_count'],
+    ['Lag in this topic', g => count(g.lag), 'number', 'lag'],
+  ], () => 'No group that you may see reads this topic. Consumers without a group are not listed.');
+}
+
 export function groupsPage(view) {
   return [heading('Groups', searchBox(view, 'Search groups')), listing(view, '/groups', [
-    ['Name', g => link('/group', {id: g.name}, g.name || '(empty id)')],
-    ['State', state],
-    ['Type', g => g.type],
-    ['Coordinator', g => `node ${g.coordinator}`],
-    ['Lag', g => count(g.lag), 'number'],
+    ...groupColumns,
+    ['Coordinator', g => `node ${g.coordinator}`, '', 'coordinator'],
+    ['Lag', g => count(g.lag), 'number', 'lag'],
   ], () => 'No groups yet. One appears when a consumer joins it or commits an offset.')];
 }
 
@@ -92,7 +104,7 @@ export function groupPage(view) {
   return [
     heading(id || '(empty id)', action('Reset offsets', () => resetOffsets(view, id)),
       action('Delete group', () => deleteGroup(id), 'danger')),
-    live(view, '/group', () => ({id, page: view.query.page}), g => {
+    live(view, '/group', () => ({id, ...listQuery(view)}), g => {
       lag.add(g.lag);
       return [
         g.history?.waiting && notice('warning', `The rebalance is waiting for ${g.history.waiting.join('; ')}.`),
@@ -106,14 +118,14 @@ export function groupPage(view) {
           ['Member', m => m.instance_id || m.id, 'optional'], ['Assignment', assignment, 'wrap'],
         ], g.members, g.member_count ? 'The members are on earlier pages.' : 'No consumer is connected.')),
         card('Offsets', table([
-          ['Topic', o => topicLink(o.topic)],
-          ['Partition', o => o.partition, 'number'],
+          ['Topic', o => topicLink(o.topic), '', 'topic'],
+          ['Partition', o => o.partition, 'number', 'partition'],
           ['Offset', o => o.offset < 0 ? count(o.offset) :
             link('/topic', {name: o.topic, partition: o.partition, from: o.offset}, count(o.offset)), 'number'],
-          ['End offset', o => count(o.end_offset), 'number.optional'],
-          ['Lag', o => count(o.lag), 'number'],
-          ['Lag in time', o => duration(o.lag_seconds), 'number'],
-        ], g.offsets, 'No committed offsets.'), pager(view, g)),
+          ['End offset', o => count(o.end_offset), 'number.optional', 'end_offset'],
+          ['Lag', o => count(o.lag), 'number', 'lag'],
+          ['Lag in time', o => duration(o.lag_seconds), 'number', 'lag_seconds'],
+        ], g.offsets, 'No committed offsets.', view), pager(view, g)),
         g.history && card('Rebalances', timeline(g.history)),
       ];
     }),

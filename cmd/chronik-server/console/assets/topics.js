@@ -1,7 +1,8 @@
 import {Failure, api, topicPath} from './api.js';
+import {consumersTab} from './groups.js';
 import {recordsTab} from './records.js';
-import {action, ask, badge, bytes, card, count, empty, field, go, h, heading, input, link, live, muted, pager, pairs,
-  plural, rate, searchBox, table, tabs, toast, topicLink} from './ui.js';
+import {action, ask, badge, bytes, card, count, empty, field, go, h, heading, input, link, listQuery, live, muted,
+  pager, pairs, plural, rate, searchBox, table, tabs, toast, topicLink} from './ui.js';
 
 function createTopic() {
   const number = name => input(name, {type: 'number', min: 1, placeholder: 'The cluster\'s default'});
@@ -38,18 +39,19 @@ export function topicsPage(view) {
   let previous = new Map();
   const internal = h('label', input('internal', {type: 'checkbox', checked: view.query.internal === 'true',
     onchange: event => view.update({internal: event.target.checked ? 'true' : '', page: ''})}), ' Internal topics');
-  const query = () => ({q: view.query.q, internal: view.query.internal, page: view.query.page});
+  const query = () => ({q: view.query.q, internal: view.query.internal, ...listQuery(view)});
   return [
     heading('Topics', internal, searchBox(view, 'Search topics'), action('Create topic', createTopic, 'primary')),
     live(view, '/topics', query, data => {
       const list = table([
-        ['Name', t => [topicLink(t.name), ' ', t.internal && badge('internal')]],
+        ['Name', t => [topicLink(t.name), ' ', t.internal && badge('internal')], '', 'name'],
         ['State', topicState],
-        ['Partitions', t => count(t.partition_count), 'number.optional'],
-        ['Replicas', t => t.replication_factor, 'number.optional'],
-        ['Size', t => bytes(t.size_bytes), 'number'],
+        ['Partitions', t => count(t.partition_count), 'number.optional', 'partition_count'],
+        ['Replicas', t => t.replication_factor, 'number.optional', 'replication_factor'],
+        ['Size', t => bytes(t.size_bytes), 'number', 'size_bytes'],
         ['Produced', t => rate(rateOf(t.received, previous.get(t.name))), 'number'],
-      ], data.items, view.query.q ? 'No topic matches the search.' : 'No topics yet. Create one, or start a producer.');
+      ], data.items, view.query.q ? 'No topic matches the search.' : 'No topics yet. Create one, or start a producer.',
+      view);
       previous = new Map(data.items.map(t => [t.name, t.received]));
       return card(null, list, pager(view, data));
     }),
@@ -65,15 +67,15 @@ function replicaBadges(p) {
 }
 
 function partitionsTab(view, name) {
-  return live(view, `${topicPath(name)}/partitions`, () => ({page: view.query.page}), data => card(null, table([
-    ['Partition', p => link('/topic', {name, partition: p.partition}, p.partition)],
-    ['Leader', p => p.leader < 0 ? badge('none', 'critical') : `node ${p.leader}`],
+  return live(view, `${topicPath(name)}/partitions`, () => listQuery(view), data => card(null, table([
+    ['Partition', p => link('/topic', {name, partition: p.partition}, p.partition), '', 'partition'],
+    ['Leader', p => p.leader < 0 ? badge('none', 'critical') : `node ${p.leader}`, '', 'leader'],
     ['Replicas', replicaBadges],
-    ['Start offset', p => count(p.start_offset), 'number.optional'],
-    ['End offset', p => count(p.end_offset), 'number'],
-    ['Size', p => bytes(p.size_bytes), 'number.optional'],
+    ['Start offset', p => count(p.start_offset), 'number.optional', 'start_offset'],
+    ['End offset', p => count(p.end_offset), 'number', 'end_offset'],
+    ['Size', p => bytes(p.size_bytes), 'number.optional', 'size_bytes'],
     ['Raft', p => link('/inside', {topic: name, partition: p.partition}, 'Inspect')],
-  ], data.items), pager(view, data)));
+  ], data.items, '', view), pager(view, data)));
 }
 
 function configsTab(view, name) {
@@ -122,11 +124,12 @@ function deleteTopic(name) {
 export function topicPage(view) {
   const {name, tab = 'records'} = view.query;
   if (!/^(?!\.\.?$)[\w.-]+$/.test(name ?? '')) return [heading('Topic'), empty('This is not a valid topic name.')];
-  const content = new Map([['partitions', partitionsTab], ['configs', configsTab]]).get(tab) ?? recordsTab;
+  const content = new Map([['partitions', partitionsTab], ['consumers', consumersTab], ['configs', configsTab]])
+    .get(tab) ?? recordsTab;
   return [
     heading(name, action('Add partitions', () => addPartitions(view, name)),
       action('Delete topic', () => deleteTopic(name), 'danger')),
-    tabs('/topic', {name}, ['Records', 'Partitions', 'Configs'], tab),
+    tabs('/topic', {name}, ['Records', 'Partitions', 'Consumers', 'Configs'], tab),
     content(view, name),
   ];
 }

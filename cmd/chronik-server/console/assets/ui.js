@@ -76,7 +76,7 @@ export const tabs = (path, query, names, current) => h('nav', {'aria-label': 'Vi
 }));
 
 export function heading(title, ...controls) {
-  document.title = `${visible(title)} · Chronik`;
+  document.title = visible([title, session.cluster_name, 'Chronik'].filter(Boolean).join(' · '));
   return h('div.bar', h('h1', title), controls);
 }
 
@@ -92,11 +92,18 @@ export function failure(error) {
   return error.status === 403 ? notice('warning', `Not allowed. ${error.message}`) : notice('critical', error.message);
 }
 
-/** columns are [title, cell(row), class]. */
-export function table(columns, rows, whenEmpty) {
+function columnHead(view, [title, , style = '', key]) {
+  if (!view || !key) return h(`th.${style}`, {scope: 'col'}, title);
+  const {sort} = view.query, [first, second] = style.includes('number') ? [`-${key}`, key] : [key, `-${key}`];
+  return h(`th.${style}`, {scope: 'col', 'aria-sort': sort === key ? 'ascending' : sort === `-${key}` && 'descending'},
+    button(title, () => view.update({sort: sort === first ? second : first, page: ''}), 'link'));
+}
+
+/** columns are [title, cell(row), class, field to sort by]. Sorting needs a view whose request passes sort on. */
+export function table(columns, rows, whenEmpty, view) {
   if (rows.length === 0) return empty(whenEmpty);
   return h('div.scroll', h('table.table',
-    h('thead', h('tr', columns.map(([title, , style = '']) => h(`th.${style}`, {scope: 'col'}, title)))),
+    h('thead', h('tr', columns.map(column => columnHead(view, column)))),
     h('tbody', rows.map(row => h('tr', columns.map(([, cell, style = '']) => h(`td.${style}`, cell(row))))))));
 }
 
@@ -158,10 +165,14 @@ export function live(view, path, query, draw, every = usual) {
   return h('div.stack', problem, content);
 }
 
-/** A searchable, paged table. */
+export const listQuery = ({query: {sort, page}}) => ({sort, page});
+
+/** A searchable, sortable, paged table. */
 export function listing(view, path, columns, whenEmpty) {
-  return live(view, path, () => ({q: view.query.q, page: view.query.page}), data => card(null,
-    table(columns, data.items, view.query.q ? 'Nothing matches the search.' : whenEmpty(data)), pager(view, data)));
+  const none = data => data.missing.length > 0 ? 'Nothing in the part that could be read.' :
+    view.query.q ? 'Nothing matches the search.' : whenEmpty(data);
+  return live(view, path, () => ({q: view.query.q, ...listQuery(view)}),
+    data => card(null, table(columns, data.items, none(data), view), pager(view, data)));
 }
 
 export function modal(style, ...content) {

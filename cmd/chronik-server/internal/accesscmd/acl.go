@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/netip"
 	"os"
 	"slices"
 	"strings"
@@ -185,27 +184,18 @@ func aclsToAdd(c *cli.Context) (acls []acl.ACL, err error) {
 		}
 		if f.Host != nil && *f.Host != acl.Wildcard {
 			a.Host = *f.Host
-			if _, err := netip.ParseAddr(a.Host); err != nil && !a.HasRange() {
-				return nil, term.Usage("--host: %q is not an IP address or range; names never match a client", *f.Host)
-			}
 		}
-		if a.Name != acl.Wildcard && strings.HasSuffix(a.Name, "*") && a.Resource == acl.Topic {
-			return nil, term.Usage("--topic: * is a wildcard only on its own; use --prefixed for names that begin alike")
-		}
-		if err := a.Validate(); err != nil {
+		if err := admin.CheckNewACL(a); err != nil {
 			return nil, term.Usage("%v", err)
 		}
-		// Delete on the cluster allows deleting every topic.
-		if a.Operation == acl.All || slices.Contains(a.Resource.Operations(), a.Operation) ||
-			a.Resource == acl.Cluster && a.Operation == acl.Delete {
+		if admin.CheckOperation(a.Operation, a.Resource) == nil {
 			acls = append(acls, a)
 		}
 	}
 	for _, f := range filters {
 		if !slices.ContainsFunc(acls, func(a acl.ACL) bool { return a.Operation == f.Operation }) ||
 			!slices.ContainsFunc(acls, func(a acl.ACL) bool { return a.Resource == f.Resource }) {
-			return nil, term.Usage("%v does not apply to a %v; its operations are %v", f.Operation, f.Resource,
-				f.Resource.Operations())
+			return nil, term.Usage("%v", admin.CheckOperation(f.Operation, f.Resource))
 		}
 	}
 	return acls, nil

@@ -68,13 +68,10 @@ func quotaEntity(c *cli.Context) (e quota.Entity, err error) {
 			*e.Part(typ) = quota.Default
 		}
 	}
-	if strings.HasPrefix(e.User.Name, "User:") {
-		return e, term.Usage("--user takes the name without User:")
-	}
 	if e == (quota.Entity{}) && c.Command.Name == "list" {
 		return e, nil
 	}
-	if err := e.Validate(); err != nil {
+	if err := admin.CheckQuotaEntity(&e); err != nil {
 		return e, term.Usage("%v", err)
 	}
 	return e, nil

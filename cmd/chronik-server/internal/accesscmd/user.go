@@ -126,8 +126,8 @@ func showUser(r *command.Run, verb string, u userView) error {
 
 func deleteUser(r *command.Run) error {
 	name := r.CLI.Args().First()
-	if r.Credentials.User == name {
-		return fmt.Errorf("user %q is the one that this command logs in as; log in as another user to delete it", name)
+	if err := admin.CheckDeleteUser(name, r.Credentials.User); err != nil {
+		return err
 	}
 	found, err := users(r, name)
 	if err != nil {

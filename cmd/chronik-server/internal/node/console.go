@@ -13,7 +13,7 @@ import (
 // consoleRoutes serves the console once the broker has started.
 func (n *server) consoleRoutes(*httpserver.Server) httpserver.Routes {
 	routes := httpserver.Routes{}
-	for _, pattern := range console.Paths() {
+	for _, pattern := range console.Paths(n.settings) {
 		routes[pattern] = func(w http.ResponseWriter, r *http.Request) {
 			if n.started.Load() == nil {
 				httpserver.Refuse(w, http.StatusServiceUnavailable, "the node is starting; try again")
@@ -26,7 +26,7 @@ func (n *server) consoleRoutes(*httpserver.Server) httpserver.Routes {
 }
 
 func (n *server) startConsole() {
-	n.console = console.New(console.Options{Settings: n.settings, Node: n.handle.Node,
+	n.console = console.New(console.Options{Settings: n.settings, Node: n.handle.Node, ProviderCAs: n.auth.ProviderCAs,
 		Authenticates: func() bool { return !n.auth.Unprotected() }})
 }
 

@@ -10,6 +10,6 @@ import (
 func (n *server) services() []httpserver.Service {
 	return httpserver.Services([]httpserver.Service{
 		{Paths: []string{"/debug/pprof/"}, Access: httpserver.Operator, Routes: profiling.Routes},
-		{Paths: console.Paths(), Access: httpserver.Public, Routes: n.consoleRoutes}, // has its own login and limits
+		{Paths: console.Paths(n.settings), Access: httpserver.Public, Routes: n.consoleRoutes}, // has its own login and limits
 	}...)
 }

@@ -1,0 +1,90 @@
+package console
+
+import (
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/cmd/chronik-server/admin"
+)
+
+const (
+	// clientIdle is how long a Kafka client stays open after its last request.
+	clientIdle = 30 * time.Second
+	// clientAge bounds how long a client keeps the listener and the certificates that it began with.
+	clientAge = time.Minute
+	// Beyond maxClients, a client is closed with its request.
+	maxClients = 256
+)
+
+// clientPool has the Kafka clients of the credentials that are in use.
+type clientPool struct {
+	mu   sync.Mutex
+	open map[credential]*sharedClient
+}
+
+type sharedClient struct {
+	*kgo.Client
+	began time.Time
+	users int // calls, and the pool while it has this client
+	idle  *time.Timer
+}
+
+func (c *sharedClient) release() {
+	c.users--
+	if c.users == 0 {
+		go c.Close()
+	}
+}
+
+func (p *clientPool) remove(key credential) {
+	if cl := p.open[key]; cl != nil {
+		cl.idle.Stop()
+		cl.release()
+		delete(p.open, key)
+	}
+}
+
+func (p *clientPool) close(key credential) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.remove(key)
+}
+
+func (p *clientPool) closeAll() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for key := range p.open {
+		p.remove(key)
+	}
+}
+
+// connect gives the call the client of its credential.
+func (c *call) connect() error {
+	p, key := &c.console.clients, c.session.credential
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	shared := p.open[key]
+	if shared != nil && time.Since(shared.began) <= clientAge {
+		shared.idle.Reset(clientIdle)
+	} else {
+		p.remove(key)
+		cl, err := c.console.newClient(key)
+		if err != nil {
+			return err
+		}
+		shared = &sharedClient{Client: cl, began: time.Now()}
+		if len(p.open) < maxClients {
+			p.open[key], shared.users, shared.idle = shared, 1, time.AfterFunc(clientIdle, func() { p.close(key) })
+		}
+	}
+	shared.users++
+	c.admin = admin.New(shared.Client)
+	c.cleanup = append(c.cleanup, func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		shared.release()
+	})
+	return nil
+}

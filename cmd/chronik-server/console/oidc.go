@@ -1,0 +1,178 @@
+package console
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/oauth2"
+
+	"chronik/protocol/sasl"
+)
+
+const (
+	discoveryAge = 10 * time.Minute
+	// maxProviderBody bounds a response of the provider.
+	maxProviderBody = 1 << 20
+)
+
+// relyingParty is the console as a client of the provider whose tokens the OAUTHBEARER listener takes. The browser
+// keeps the state of a login, so each step may reach another node.
+type relyingParty struct {
+	oauth2.Config
+	idTokens   *oidc.IDTokenVerifier
+	client     *http.Client
+	discovered time.Time
+}
+
+// discovery caches the provider's configuration.
+type discovery struct {
+	mu    sync.Mutex
+	party *relyingParty
+}
+
+type boundedTransport struct{ http.RoundTripper }
+
+func (t boundedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := t.RoundTripper.RoundTrip(r)
+	if err == nil {
+		resp.Body = http.MaxBytesReader(nil, resp.Body, maxProviderBody)
+	}
+	return resp, err
+}
+
+// relyingParty also returns the context for requests to the provider. These have slots of their own, so that a slow
+// provider does not keep out those who have a password.
+func (c *call) relyingParty() (*relyingParty, context.Context, error) {
+	s := c.console
+	if s.Settings.ConsoleOIDC.ClientID == "" {
+		return nil, nil, invalid("login by OIDC is not set up; see --console-oidc-client-id")
+	}
+	if err := c.take(s.providerCalls); err != nil {
+		return nil, nil, err
+	}
+	s.discovery.mu.Lock()
+	defer s.discovery.mu.Unlock()
+	if p := s.discovery.party; p == nil || time.Since(p.discovered) > discoveryAge {
+		fresh, err := s.discover(c.ctx)
+		if err != nil {
+			return nil, nil, err
+		}
+		s.discovery.party = fresh
+	}
+	return s.discovery.party, oidc.ClientContext(c.ctx, s.discovery.party.client), nil
+}
+
+func (s *Console) discover(ctx context.Context) (*relyingParty, error) {
+	e, err := s.endpoint(tokenMechanisms)
+	if err != nil {
+		return nil, err
+	}
+	client := &http.Client{Timeout: partTimeout, Transport: boundedTransport{&http.Transport{
+		Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,
+		TLSClientConfig: &tls.Config{RootCAs: s.ProviderCAs(e.Name)}}}}
+	issuer := e.MechanismSetting(sasl.OAuthBearer, "sasl.oauthbearer.expected.issuer").Value
+	provider, err := oidc.NewProvider(oidc.ClientContext(ctx, client), issuer)
+	if err != nil {
+		return nil, providerError(err)
+	}
+	o := s.Settings.ConsoleOIDC
+	p := &relyingParty{client: client, discovered: time.Now(), idTokens: provider.Verifier(&oidc.Config{ClientID: o.ClientID}),
+		Config: oauth2.Config{ClientID: o.ClientID, ClientSecret: o.ClientSecret, Endpoint: provider.Endpoint(),
+			RedirectURL: s.Settings.ConsoleURL, Scopes: o.Scopes}}
+	if o.ClientSecret == "" {
+		p.Endpoint.AuthStyle = oauth2.AuthStyleInParams
+	}
+	return p, nil
+}
+
+func providerError(err error) error {
+	if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok && e.ErrorCode != "" && e.Response.StatusCode < 500 {
+		return refuse(http.StatusUnauthorized, "the identity provider refused the login: %.100s %.300s", e.ErrorCode,
+			e.ErrorDescription)
+	}
+	return refuse(http.StatusServiceUnavailable,
+		"cannot use the identity provider of sasl.oauthbearer.expected.issuer: %.300s", err.Error())
+}
+
+// oidcStart sends a browser to URL. It must come back with State, and then present Verifier.
+type oidcStart struct {
+	URL      string `json:"url"`
+	State    string `json:"state"`
+	Verifier string `json:"verifier"`
+}
+
+type oidcCode struct {
+	Code     string `json:"code"`
+	Verifier string `json:"verifier"`
+}
+
+// nonceOf ties the ID token to the browser that began the login, even if the provider ignores PKCE.
+func nonceOf(verifier string) string { return oauth2.S256ChallengeFromVerifier("nonce " + verifier) }
+
+func (c *call) beginOIDC() (oidcStart, error) {
+	p, _, err := c.relyingParty()
+	if err != nil {
+		return oidcStart{}, err
+	}
+	state, verifier := rand.Text(), oauth2.GenerateVerifier()
+	url := p.AuthCodeURL(state, oauth2.S256ChallengeOption(verifier), oidc.Nonce(nonceOf(verifier)))
+	return oidcStart{url, state, verifier}, nil
+}
+
+// redeemCode leaves it to the listener to accept the access token and to name its user.
+func (c *call) redeemCode(in oidcCode) (_ credential, refreshToken string, err error) {
+	p, ctx, err := c.relyingParty()
+	if err != nil {
+		return credential{}, "", err
+	}
+	tokens, err := p.Exchange(ctx, in.Code, oauth2.VerifierOption(in.Verifier))
+	if err != nil {
+		return credential{}, "", providerError(err)
+	}
+	raw, _ := tokens.Extra("id_token").(string)
+	switch id, err := p.idTokens.Verify(ctx, raw); {
+	case err != nil:
+		return credential{}, "", refuse(http.StatusUnauthorized, "invalid ID token: %.300s", err.Error())
+	case id.Nonce != nonceOf(in.Verifier):
+		return credential{}, "", refuse(http.StatusUnauthorized, "the ID token belongs to another login; log in again")
+	case !isJWT(tokens.AccessToken):
+		return credential{}, "", refuse(http.StatusUnauthorized, "the provider's access token is not a JWT; set up "+
+			"its client, or --console-oidc-scopes, for tokens with the audience sasl.oauthbearer.expected.audience")
+	}
+	verified, err := c.verifyToken(tokens.AccessToken)
+	return verified, tokens.RefreshToken, err
+}
+
+type renewRequest struct {
+	Renewal string `json:"renewal"`
+}
+
+// renewSession trades a refresh token for the next access token. The session, and so its end, stay the same.
+func (c *call) renewSession(in renewRequest) (out loginResult, err error) {
+	s, err := c.console.useSession(in.Renewal, forRenewal)
+	if err != nil {
+		return out, err
+	}
+	p, ctx, err := c.relyingParty()
+	if err != nil {
+		return out, err
+	}
+	old := s.credential
+	tokens, err := p.TokenSource(ctx, &oauth2.Token{RefreshToken: old.secret}).Token()
+	if err != nil {
+		return out, providerError(err)
+	}
+	if s.credential, err = c.verifyToken(tokens.AccessToken); err != nil {
+		return out, err
+	}
+	if s.user != old.user {
+		return out, errLoggedOut
+	}
+	return s.issue(nil, tokens.RefreshToken, c.console.now(), old.expires)
+}

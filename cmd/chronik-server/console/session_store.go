@@ -1,0 +1,111 @@
+package console
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/kerror"
+)
+
+const (
+	metadataTimeout = 3 * time.Second
+	// probeEvery is how often a node without a metadata leader lets a request wait for one.
+	probeEvery = 10 * time.Second
+)
+
+var errNoQuorum = refuse(http.StatusServiceUnavailable, "this node cannot reach the metadata leader; try again")
+
+// sessionStore keeps sessions in the cluster's metadata. If that cannot take one, because it has no quorum or its
+// feature level is too low, the session is local to this node: the console is needed most when the cluster is unwell.
+type sessionStore struct {
+	node *actors.Node
+
+	mu     sync.Mutex
+	local  cluster.Sessions
+	probed time.Time // zero while the leader answers
+}
+
+func (s *sessionStore) ask(kind message.CommandKind, body []byte) *message.MetaCommandReply {
+	metadata, system := s.node.Metadata(), s.node.Runtime.System
+	if metadata == nil {
+		return &message.MetaCommandReply{Reason: kerror.NotController}
+	}
+	future := actor.NewFuture(system, metadataTimeout)
+	system.Root.Send(metadata, &message.MetaCommand{ReplyTo: message.ReplyTo{PID: future.PID()}, Kind: kind,
+		Body: body, Deadline: s.node.Env.Clock.Now().Add(metadataTimeout)})
+	answer, _ := future.Result()
+	if reply, ok := answer.(*message.MetaCommandReply); ok {
+		return reply
+	}
+	return &message.MetaCommandReply{Reason: kerror.RequestTimedOut}
+}
+
+// catchUp reports whether the node has applied every login, logout and password change that has been confirmed.
+func (s *sessionStore) catchUp() bool {
+	caught := s.ask(message.CmdBarrier, nil).Caught()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.probed = time.Time{}
+	if !caught {
+		s.probed = time.Now()
+	}
+	return caught
+}
+
+// cutOff reports whether catchUp has failed so recently that a request need not wait for it.
+func (s *sessionStore) cutOff() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.probed) < probeEvery
+}
+
+// get returns the zero Session for an unknown id.
+func (s *sessionStore) get(id string) (_ cluster.Session, local bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if found, ok := s.local[id]; ok {
+		return found, true
+	}
+	return s.node.View.Image().Sessions[id], false
+}
+
+func (s *sessionStore) change(c cluster.SessionChange, local bool) error {
+	if local {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		entries, err := s.local.Decide(c)
+		s.local = s.local.With(entries)
+		return err
+	}
+	body, err := json.Marshal(c)
+	if err != nil {
+		return err
+	}
+	switch s.ask(message.CmdAlterSessions, body).Reason {
+	case kerror.None:
+		return nil
+	case kerror.PolicyViolation:
+		return cluster.ErrTooManySessions
+	}
+	return errNoQuorum
+}
+
+// begin stores a session under a new id.
+func (s *sessionStore) begin(x cluster.Session, now time.Time) (id string, local bool, err error) {
+	c := cluster.SessionChange{Now: now.UnixMilli(), ID: newSessionID(), Begin: &x}
+	if s.node.View.Image().AtLeast(cluster.Level4) && !s.cutOff() {
+		if err := s.change(c, false); !errors.Is(err, errNoQuorum) {
+			return c.ID, false, err
+		}
+		c.ID = newSessionID() // the first may still be committed, and would outlive a local logout
+	}
+	return c.ID, true, s.change(c, true)
+}

@@ -1,0 +1,81 @@
+package console
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"strings"
+	"time"
+
+	"chronik/actors/cluster"
+)
+
+// ticket is what a browser holds of its session, encrypted with the session's key.
+type ticket struct {
+	Mechanism string `json:"m,omitempty"`
+	Secret    string `json:"s"`
+	// Stamp is the user's passwordStamp at the login.
+	Stamp []byte `json:"p,omitempty"`
+	// Expires ends the ticket however much it is used.
+	Expires time.Time `json:"e"`
+}
+
+// The purposes of tickets. One does not open as the other.
+const (
+	forRequests = "access"
+	forRenewal  = "renewal"
+)
+
+func newSessionID() string { return rand.Text() }
+
+func newSessionKey() []byte {
+	key := make([]byte, 32)
+	_, _ = rand.Read(key) // never fails
+	return key
+}
+
+func sessionCipher(key []byte) (cipher.AEAD, error) {
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return nil, err
+	}
+	return cipher.NewGCMWithRandomNonce(block)
+}
+
+// seal returns the token "ID_CIPHERTEXT".
+func (t ticket) seal(id string, key []byte, purpose string) (string, error) {
+	aead, err := sessionCipher(key)
+	if err != nil {
+		return "", err
+	}
+	plain, err := json.Marshal(t)
+	return id + "_" + base64.RawURLEncoding.EncodeToString(aead.Seal(nil, nil, plain, []byte(purpose+id))), err
+}
+
+func openTicket(token string, key []byte, purpose string) (t ticket, ok bool) {
+	id, text, _ := strings.Cut(token, "_")
+	aead, err := sessionCipher(key)
+	if err != nil {
+		return t, false
+	}
+	data, err := base64.RawURLEncoding.DecodeString(text)
+	if err == nil {
+		data, err = aead.Open(nil, nil, data, []byte(purpose+id))
+	}
+	if err == nil {
+		err = json.Unmarshal(data, &t)
+	}
+	return t, err == nil
+}
+
+// passwordStamp changes when a user's stored credentials are set or deleted.
+func passwordStamp(im *cluster.Image, user string) []byte {
+	h := sha256.New()
+	for _, c := range im.Users.All()[user] {
+		h.Write(c.StoredKey)
+	}
+	return h.Sum(nil)
+}
