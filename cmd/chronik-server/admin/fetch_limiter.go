@@ -15,7 +15,7 @@ import (
 const (
 	// A round, from one poll to the next, admits responses until it has roundBytes of them, and decompresses batches
 	// until its records take roundMemory.
-	roundBytes, roundMemory = 128 << 10, 8 << 20
+	roundBytes, roundMemory = 16 << 10, 8 << 20
 	// roundTime ends a round whose responses have nothing to return, such as those with only aborted records.
 	roundTime = 100 * time.Millisecond
 	// The range of the size of a fetch. A larger batch is still delivered.
@@ -49,11 +49,10 @@ func (c *Client) NewConsumer(opts ...kgo.Opt) (*Consumer, error) {
 
 // PollFetches is that of the client. The caller should no longer hold the previous records.
 func (c *Consumer) PollFetches(ctx context.Context) kgo.Fetches {
+	if c.BufferedFetchRecords() == 0 { // otherwise, a backlog would never shrink
+		c.nextRound()
+	}
 	for {
-		size := c.limiter.nextRound()
-		if size > 0 {
-			c.UpdateFetchMaxBytes(size, min(size, c.partitionBytes))
-		}
 		round, cancel := context.WithTimeout(ctx, roundTime)
 		fetches := c.Client.PollFetches(round)
 		cancel()
@@ -62,6 +61,14 @@ func (c *Consumer) PollFetches(ctx context.Context) kgo.Fetches {
 			return fetches
 		}
 		c.AllowRebalance()
+		c.nextRound()
+	}
+}
+
+func (c *Consumer) nextRound() {
+	size := c.limiter.nextRound()
+	if size > 0 {
+		c.UpdateFetchMaxBytes(size, min(size, c.partitionBytes))
 	}
 }
 
