@@ -95,6 +95,8 @@ func TestJSONChanges(t *testing.T) {
 		{`{"oneOf":[` + number + `,` + text + `]}`, `{"oneOf":[` + text + `]}`, "SUM_TYPE_NARROWED"},
 		{`{"anyOf":[` + b + `,{` + a + `}]}`, `{"anyOf":[` + b + `,` + otherA + `]}`, "TYPE_CHANGED a"},
 		{`{"allOf":[` + b + `,{` + a + `}]}`, `{"allOf":[` + b + `,` + otherA + `]}`, "TYPE_CHANGED a"},
+		{`{"oneOf":[{"const":1},{"anyOf":[` + text + `]}]}`, `{"oneOf":[{"const":1},{"anyOf":[` + text + `]}]}`, ""},
+		{`{"anyOf":[` + b + `,` + otherA + `]}`, `{"oneOf":[` + b + `,` + otherA + `]}`, "COMBINED_TYPE_CHANGED"},
 		{`{` + a + `}`, `{}`, ""},
 		{`{` + closed + `}`, `{` + a + `,` + closed + `}`, ""},
 		{`{}`, `{` + closed + `}`, "ADDITIONAL_PROPERTIES_REMOVED"},

@@ -6,8 +6,8 @@
 //  1. Every function is deterministic, and none reads a file, a URL or the clock. Other schemas come only from the
 //     caller's Resolver.
 //  2. A Schema is immutable, and safe for concurrent use.
-//  3. Canonical text parses again, to the same canonical text. Ids and GUIDs depend on it, so it must not change
-//     between releases.
+//  3. Canonical text from Parse parses again, to the same canonical text. Ids and GUIDs depend on it, so it must not
+//     change between releases.
 //  4. Size, depth and work are bounded. A check that runs out of work fails; it never passes.
 //
 // Each format is a package below internal.

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -53,7 +54,7 @@ func FuzzProtobufSchema(f *testing.F) {
 	seeds := []string{proto3(`map<string, M> m = 1 [(x) = {a: 1}]; oneof o { int32 a = 2; } message N {}`)}
 	for _, name := range []string{"order", "legacy", "editions"} {
 		descriptor, _ := base64.StdEncoding.DecodeString(readFile(f, name+".python.txt"))
-		seeds = append(seeds, readFile(f, name+".proto"), string(descriptor))
+		seeds = append(seeds, readFile(f, name+".proto"), string(descriptor), strings.Replace(string(descriptor), `\377`, `\37?`, 1))
 	}
 	fuzzSchemas(f, Protobuf, seeds...)
 }

@@ -36,6 +36,8 @@ func TestSchemaLimits(t *testing.T) {
 		{define(Protobuf, strings.Repeat(";", 300_000)), "tokens"},
 		{define(Protobuf, chain(1001, "option a@ = 1;", "")), "options"},
 		{define(JSON, `{"pattern":"`+strings.Repeat("a{1000}", 200)+`"}`), "instructions"},
+		{define(JSON, `{"pattern":"(?i)`+strings.Repeat(`[B-\uffff]`, 200)+`"}`), "instructions"},
+		{define(JSON, `{"pattern":"[`+strings.Repeat(`\\pL`, 4000)+`]"}`), "instructions"},
 		{define(JSON, `{"pattern":"a{999999999999}"}`), "when expanded"},
 	} {
 		_, err := Parse(c.d, endless)
@@ -92,6 +94,14 @@ func TestExhaustedWorkNeverPasses(t *testing.T) {
 	if len(r.Problems) != 1 || r.Problems[0].Code != "TOO_COMPLEX" {
 		t.Errorf("got %v", r)
 	}
+}
+
+func TestProtobufDecodingIsBounded(t *testing.T) {
+	s := mustParse(t, Protobuf, proto3(chain(500, "repeated M f@ = @;", "")))
+	_, err := s.Decode(nil, []byte(strings.Repeat("\x0a\x00", 100_000)), MaxSize)
+	wantError(t, "empty messages", err, "more than 100000 messages")
+	_, err = s.Decode(nil, []byte(strings.Repeat("\xf8\x7f\x00", 300_000)), MaxSize)
+	wantError(t, "unknown fields", err, "too many values")
 }
 
 func TestLargeSchemasFit(t *testing.T) {

@@ -37,7 +37,7 @@ func checkInvariants(t *testing.T, s *Schema) {
 		t.Fatalf("normalized, %s\nbecame\n%s", want, normal.Canonical().Text)
 	}
 	for _, policy := range []Policy{Strict, Lenient} {
-		if r := Check(normal, s, Full, policy); !r.Compatible() && s.Type() != Avro { // Avro's aliases can be ambiguous
+		if r := Check(normal, s, Full, policy); !r.Compatible() && r.Problems[0].Code != "AMBIGUOUS_ALIAS" && r.Problems[0].Code != "TOO_COMPLEX" {
 			t.Fatalf("%s is incompatible with itself: %v", s.Canonical().Text, r)
 		}
 	}

@@ -201,6 +201,14 @@ func (c comparer) prove(g goal, path string) bool {
 	if len(terms) == 0 {
 		terms = []term{{node: anything}}
 	}
+	if g.reader.union != "" && c.hasUnion(g.writer) && c.Spend(len(g.reader.branches())) {
+		// A union that is one branch of the reader's may read the writer's as a whole.
+		for _, b := range g.reader.branches() {
+			if c.hasUnion(b) && c.quietly().readsTypes(b, g.writer, g.types, path) {
+				return c.readsTypes(b, g.writer, g.types, path)
+			}
+		}
+	}
 	implies := func(c comparer, w term) bool {
 		switch {
 		case w.union == "anyOf" && g.reader.union == "oneOf" && c.overlap(g.reader.oneOf):
@@ -218,6 +226,11 @@ func (c comparer) prove(g goal, path string) bool {
 		}
 		return c.similarity(g.reader.node, w.node)
 	})
+}
+
+func (c comparer) hasUnion(n *node) bool {
+	terms := c.flatten(n)
+	return c.Spend(len(terms)) && slices.ContainsFunc(terms, func(t term) bool { return t.union != "" })
 }
 
 // overlap reports whether two branches have a type in common.

@@ -7,5 +7,5 @@
 //
 //  1. A $ref resolves only within the texts that Parse was given.
 //  2. Numbers are exact.
-//  3. What cannot be checked fails validation, also below "not".
+//  3. What cannot be checked fails validation, also below "not". Only a $ref to a draft's meta-schema passes unchecked.
 package jsonschema

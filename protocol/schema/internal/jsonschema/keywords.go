@@ -215,7 +215,7 @@ func (k keywords) pattern(keyword, text string) *pattern {
 	if p := k.p.patterns[text]; p != nil || k.p.err != nil {
 		return p
 	}
-	p, err := compilePattern(text, maxPatternSize-k.p.patternSize)
+	p, err := compilePattern(text, &k.p.patternRoom)
 	if errors.Is(err, limit.ErrExceeded) {
 		k.p.fail(err)
 	}
@@ -225,7 +225,7 @@ func (k keywords) pattern(keyword, text string) *pattern {
 		return nil
 	}
 	k.p.patterns[text] = p
-	k.p.patternSize += p.size
+	k.p.memory += 2048 + 128*p.size
 	return p
 }
 

@@ -45,7 +45,7 @@ type parser struct {
 	resources   map[string]*resource // by URI
 	named       map[string]*resource // by the name of the registry's reference
 	patterns    map[string]*pattern
-	patternSize int
+	patternRoom limit.Work
 	enumSize    int
 	pending     []*reference
 	memory      int
@@ -56,7 +56,7 @@ type parser struct {
 // and leaves an unresolved $ref to fail validation.
 func Parse(text string, references map[string]string, strict bool) (*Schema, error) {
 	p := parser{nodes: map[*jsontree.Value]*node{}, resources: map[string]*resource{}, named: map[string]*resource{},
-		patterns: map[string]*pattern{}}
+		patterns: map[string]*pattern{}, patternRoom: limit.Work{Steps: maxPatternSize}}
 	root, err := p.document(text, &url.URL{Scheme: "schema", Path: "/"}, defaultDraft, strict)
 	if err != nil {
 		return nil, err
@@ -76,7 +76,7 @@ func Parse(text string, references map[string]string, strict bool) (*Schema, err
 		return nil, p.err
 	}
 	return &Schema{root: root, canonical: string(jsontree.Style{}.Append(nil, root.source)), nodes: len(p.nodes),
-		memory: p.memory + 560*len(p.nodes) + 2048*len(p.patterns) + 128*p.patternSize}, nil
+		memory: p.memory + 560*len(p.nodes)}, nil
 }
 
 func (p *parser) document(text string, base *url.URL, draft int, strict bool) (*node, error) {

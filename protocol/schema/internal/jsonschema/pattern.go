@@ -30,13 +30,31 @@ type pattern struct {
 	backtrack *program
 }
 
-func compilePattern(text string, room int) (*pattern, error) {
+func patternsTooLarge() error {
+	return limit.Exceeded("the patterns exceed %d instructions; use fewer Unicode classes, and maxLength instead of large counts", maxPatternSize)
+}
+
+// parsingCost estimates, in instructions, the expansion of Unicode classes and of ranges that ignore case.
+func parsingCost(expr string, flags bool) int {
+	cost := len(expr)/16 + 100*(strings.Count(expr, `\p`)+strings.Count(expr, `\P`))
+	for i := 1; flags && i < len(expr); i++ {
+		if expr[i-1] == '-' && (expr[i] >= utf8.RuneSelf || strings.HasPrefix(expr[i:], `\x`)) {
+			cost += 3000
+		}
+	}
+	return cost
+}
+
+func compilePattern(text string, room *limit.Work) (*pattern, error) {
 	t := translator{rest: text}
 	for t.rest != "" && len(t.out) <= maxPatternText {
 		t.next()
 	}
 	if len(t.out) > maxPatternText {
 		return nil, limit.Exceeded("the pattern %.60q exceeds %d bytes when expanded", text, maxPatternText)
+	}
+	if !room.Spend(parsingCost(string(t.out), t.flags)) {
+		return nil, patternsTooLarge()
 	}
 	tree, err := syntax.Parse(string(t.out), syntax.Perl)
 	if e, ok := errors.AsType[*syntax.Error](err); ok {
@@ -46,8 +64,8 @@ func compilePattern(text string, room int) (*pattern, error) {
 		return nil, err
 	}
 	p := &pattern{text: text, size: 16 + instructions(tree)}
-	if p.size > room {
-		return nil, limit.Exceeded("the patterns exceed %d instructions; use maxLength instead of large repeat counts", maxPatternSize)
+	if !room.Spend(p.size) {
+		return nil, patternsTooLarge()
 	}
 	if t.extended || p.size > maxLinearSize {
 		p.backtrack, err = newProgram(tree)
@@ -97,7 +115,8 @@ type translator struct {
 	groups   int
 	names    map[string]int
 	inClass  bool
-	extended bool
+	extended bool // there are lookarounds or backreferences
+	flags    bool // there are flags, such as (?i)
 }
 
 func (t *translator) take(prefix string) (ok bool) {
@@ -192,6 +211,7 @@ func (t *translator) group() {
 		}
 		t.names[name] = t.groups + 1
 	} else if strings.HasPrefix(t.rest, "?") {
+		t.flags = t.flags || !strings.HasPrefix(t.rest, "?:")
 		t.emit("(")
 		return
 	}

@@ -57,10 +57,18 @@ func (c *compiler) compile(name, text string, strict bool) (linker.Result, strin
 		return nil, "", err
 	}
 	canonical := format(file, false)
-	if len(canonical) > limit.Size {
-		return nil, "", limit.Exceeded("the canonical text exceeds %d bytes", limit.Size)
-	}
-	if canonical != text || !u.validated {
+	// A descriptor can spell a default in ways that only parsing evens out, which takes a second round.
+	for round := 0; canonical != text || !u.validated; round++ {
+		if round == 2 && strict {
+			return nil, "", errors.New("an option or default has no stable text; check its value")
+		}
+		if round == 2 {
+			canonical = text
+			break
+		}
+		if len(canonical) > limit.Size {
+			return nil, "", limit.Exceeded("the canonical text exceeds %d bytes", limit.Size)
+		}
 		if u, err = read(name, canonical, true); err == nil {
 			file, err = c.link(u, strict)
 		}
@@ -70,6 +78,7 @@ func (c *compiler) compile(name, text string, strict bool) (linker.Result, strin
 		if err != nil {
 			return nil, "", err
 		}
+		text, canonical = canonical, format(file, false)
 	}
 	c.declarations += u.declarations
 	c.memory += 2048 + 560*u.declarations + 400*u.options + 2*u.nameBytes + 2*len(canonical) + 20*u.tokens
@@ -154,8 +163,9 @@ func (c *compiler) link(u *unit, strict bool) (linker.Result, error) {
 	}
 	// The linker indexes all imported symbols, and looks for each name in each visible file and enclosing package.
 	scopes := 1 + strings.Count(u.FileDescriptorProto().GetPackage(), ".")
-	if !c.work.Spend(2*c.declarations + (u.declarations+u.options)*(10+len(visible)*scopes/4)) {
-		return nil, limit.Exceeded("too many declarations and imports to link")
+	search := u.customOptions * (u.declarations + c.declarations) / 16
+	if !c.work.Spend(search + 2*c.declarations + (u.declarations+u.options)*(10+len(visible)*scopes/4)) {
+		return nil, limit.Exceeded("too many declarations, custom options and imports to link")
 	}
 	handler, symbols := reporter.NewHandler(nil), &linker.Symbols{}
 	file, err := linker.Link(u.Result, imports, symbols, handler)

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/bufbuild/protocompile/linker"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -19,6 +18,7 @@ import (
 
 const (
 	maxMessages = 100_000 // in a payload to decode; each takes a few hundred bytes of memory
+	maxLookups  = 1 << 27 // the linker's descriptors find fields and enum values by linear search
 	maxAnyDepth = 8       // each level copies its content
 )
 
@@ -28,11 +28,15 @@ func (s *Schema) Encode(indexes []int, text []byte) ([]byte, error) {
 	if failure != nil {
 		return nil, failure
 	}
-	if _, err := jsontree.ParseExact(text); err != nil {
+	tree, err := jsontree.ParseExact(text)
+	if err != nil {
 		return nil, verdict.Errorf("%v", err)
 	}
+	if countValues(tree)*s.widest > maxLookups {
+		return nil, tooManyValues()
+	}
 	value := dynamicpb.NewMessage(m.desc)
-	options := protojson.UnmarshalOptions{Resolver: linker.ResolverFromFile(s.file), RecursionLimit: limit.JSONDepth, AllowPartial: true}
+	options := protojson.UnmarshalOptions{Resolver: s.resolver(), RecursionLimit: limit.JSONDepth, AllowPartial: true}
 	if err := options.Unmarshal(text, value); err != nil {
 		return nil, libraryError(err)
 	}
@@ -44,6 +48,18 @@ func (s *Schema) Encode(indexes []int, text []byte) ([]byte, error) {
 		return nil, err
 	}
 	return payload, nil
+}
+
+func countValues(v *jsontree.Value) int {
+	n := 1
+	for _, item := range v.Items {
+		n += countValues(item)
+	}
+	return n
+}
+
+func tooManyValues() *verdict.PayloadError {
+	return verdict.Errorf("too many values for messages or enums of this size")
 }
 
 // libraryError drops the prefix, whose spacing the library varies on purpose.
@@ -58,7 +74,7 @@ func (s *Schema) Decode(indexes []int, payload []byte, size int) ([]byte, error)
 	if failure != nil {
 		return nil, failure
 	}
-	d := decoder{schema: s, resolver: linker.ResolverFromFile(s.file), size: size}
+	d := decoder{schema: s, size: size}
 	value, err := d.unmarshal(m, payload)
 	if err != nil {
 		return nil, err
@@ -75,10 +91,10 @@ func (s *Schema) Decode(indexes []int, payload []byte, size int) ([]byte, error)
 
 type decoder struct {
 	schema   *Schema
-	resolver linker.Resolver
 	out      []byte
 	size     int
 	messages int
+	lookups  int
 	anyDepth int
 }
 
@@ -91,11 +107,15 @@ func (d *decoder) unmarshal(m *message, payload []byte) (protoreflect.Message, e
 	if d.messages > maxMessages {
 		return nil, limit.Exceeded("the value has more than %d messages", maxMessages)
 	}
+	d.lookups += v.lookups
+	if d.lookups > maxLookups {
+		return nil, tooManyValues()
+	}
 	if len(payload)/16 > d.size {
 		return nil, verdict.OutputTooLarge(d.size)
 	}
 	value := dynamicpb.NewMessage(m.desc)
-	options := proto.UnmarshalOptions{Resolver: d.resolver, AllowPartial: true, RecursionLimit: 2 * limit.Depth}
+	options := proto.UnmarshalOptions{Resolver: d.schema.resolver(), AllowPartial: true, RecursionLimit: 2 * limit.Depth}
 	if err := options.Unmarshal(payload, value); err != nil {
 		return nil, libraryError(err)
 	}
@@ -120,7 +140,7 @@ func (d *decoder) message(m protoreflect.Message) *verdict.PayloadError {
 		return d.value(desc.Fields().Get(0), m.Get(desc.Fields().Get(0)))
 	case desc.Name() == "Any":
 		url := m.Get(desc.Fields().Get(0)).String()
-		if t := d.schema.messages[protoreflect.FullName(url[strings.LastIndexByte(url, '/')+1:])]; t != nil && d.anyDepth < maxAnyDepth {
+		if t := d.schema.messageByURL(url); t != nil && d.anyDepth < maxAnyDepth {
 			if content, err := d.unmarshal(t, m.Get(desc.Fields().Get(1)).Bytes()); err == nil {
 				return d.packed(url, content)
 			}
@@ -230,6 +250,10 @@ func (d *decoder) value(f protoreflect.FieldDescriptor, v protoreflect.Value) *v
 	case protoreflect.DoubleKind:
 		d.out = jsontree.AppendFloat(d.out, v.Float(), 64)
 	case protoreflect.EnumKind:
+		d.lookups += f.Enum().Values().Len()
+		if d.lookups > maxLookups {
+			return tooManyValues()
+		}
 		if value := f.Enum().Values().ByNumber(v.Enum()); value != nil {
 			d.out = jsontree.AppendString(d.out, string(value.Name()))
 			break

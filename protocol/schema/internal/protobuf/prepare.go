@@ -22,7 +22,7 @@ type unit struct {
 	validated bool
 	hidden    []func() // put back what prepare took out
 
-	tokens, declarations, options, nameBytes int
+	tokens, declarations, options, customOptions, nameBytes int
 }
 
 // prepare measures the file, and hides what the linker refuses but other registries accept: explicit map entries
@@ -108,6 +108,9 @@ func (u *unit) hideUnknownOptions(owner protoreflect.Message, extensions suffixe
 		return limit.Exceeded("more than %d options on one declaration", maxOptions)
 	}
 	u.options += list.Len()
+	if len(options.GetUnknown()) > 0 {
+		u.customOptions++
+	}
 	_, isField := owner.Interface().(*pb.FieldDescriptorProto)
 	all := slices.Collect(each(list))
 	list.Truncate(0)
@@ -118,7 +121,9 @@ func (u *unit) hideUnknownOptions(owner protoreflect.Message, extensions suffixe
 		}
 		name := parts[0].GetNamePart()
 		known := extensions[strings.TrimPrefix(name, ".")]
-		if !parts[0].GetIsExtension() {
+		if parts[0].GetIsExtension() {
+			u.customOptions++
+		} else {
 			known = options.Descriptor().Fields().ByName(protoreflect.Name(name)) != nil || isField && (name == "default" || name == "json_name")
 		}
 		if known {

@@ -23,6 +23,7 @@ type Schema struct {
 	serialized []byte
 	messages   map[protoreflect.FullName]*message // of the file and its imports
 	top        []*message
+	widest     int // most fields of a message or values of an enum
 	memory     int
 }
 

@@ -80,6 +80,10 @@ func (s *Schema) addAll(c container) {
 
 func (s *Schema) addField(m *message, fd protoreflect.FieldDescriptor) *field {
 	f := &field{desc: fd, wire: wireType(fd.Kind()), repeated: fd.Cardinality() == protoreflect.Repeated, utf8: needsUTF8(fd)}
+	s.widest = max(s.widest, m.desc.Fields().Len())
+	if fd.Enum() != nil {
+		s.widest = max(s.widest, fd.Enum().Values().Len())
+	}
 	if fd.Message() != nil {
 		f.message = s.table(fd.Message())
 	}

@@ -38,6 +38,7 @@ func (s *Schema) CanRead(writer *Schema, indexes []int, payload []byte) error {
 type validator struct {
 	depth    int
 	messages int // seen so far
+	lookups  int // what finding their fields by linear search would cost
 }
 
 // unknownMessage stands for a type that has no table.
@@ -72,6 +73,7 @@ func (v *validator) message(m, writer *message, b []byte, group protowire.Number
 			break
 		}
 		f := m.field(number)
+		v.lookups += len(m.fields)
 		var written *message
 		if f != nil {
 			present[f.required] = true
