@@ -63,7 +63,9 @@ func (c *Client) askRegistry(addr func() string, method, path, text string, then
 	})
 }
 
-func fixedSchema(name string) string { return `{"type":"fixed","name":"` + name + `","size":1}` }
+func fixedSchema(name string) string {
+	return `{"type":"fixed","name":"F","doc":"` + name + `","size":1}`
+}
 
 func (r *Registrar) register(client *Client) {
 	if r.w.stopped {
@@ -72,6 +74,9 @@ func (r *Registrar) register(client *Client) {
 	r.count++
 	name, keep := fmt.Sprint("s", r.count), r.count%3 != 0
 	text, subject := fixedSchema(name), "/subjects/"+name
+	if keep {
+		subject = fmt.Sprint("/subjects/shared-", r.count/20) // so that checks race
+	}
 	next := func() { r.w.c.After(r.think, func() { r.register(client) }) }
 	client.leader(typedTopic, 0, func(leader string) {
 		client.askRegistry(client.anyBroker, "POST", subject+"/versions", text, func(s schemaapi.Schema, err *schemaapi.Error) {

@@ -278,7 +278,11 @@ func adminTable() string {
 		if row.limit > 0 {
 			limit = fmt.Sprint(row.limit>>10, " KiB")
 		}
-		table += fmt.Sprintf("| %s | %s | %s | %s | %s |\n", row.name, permissionList(row.needs), row.event, limit,
+		needs := permissionList(row.needs)
+		if row.name == admincall.SchemaRegistry.Name {
+			needs = "[those of its route](schemas.md#access)"
+		}
+		table += fmt.Sprintf("| %s | %s | %s | %s | %s |\n", row.name, needs, row.event, limit,
 			protocol.Name(int16(row.via.Key)))
 	}
 	return table

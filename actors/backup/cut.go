@@ -44,10 +44,10 @@ type cut struct {
 	config     *config.Recorded // a broker's, if there are dedicated controllers
 }
 
-func offsetsTopic(t *cluster.Topic) bool {
-	return !t.HoldsSchemas() && t.Internal && !transactionsTopic(t)
-}
-func dataTopic(t *cluster.Topic) bool         { return !t.Internal && !transactionsTopic(t) }
+func schemasTopic(t *cluster.Topic) bool      { return t.HoldsSchemas() }
+func ownStep(t *cluster.Topic) bool           { return transactionsTopic(t) || schemasTopic(t) }
+func offsetsTopic(t *cluster.Topic) bool      { return t.Internal && !ownStep(t) }
+func dataTopic(t *cluster.Topic) bool         { return !t.Internal && !ownStep(t) }
 func transactionsTopic(t *cluster.Topic) bool { return t.Name == transaction.TopicName }
 
 // sequence runs steps in order. Each calls c.next when it is done, or ends the attempt.
@@ -90,7 +90,7 @@ func (c *cut) start() {
 		func() { c.ask(frame{Step: stepRelease}, nil) },
 		func() {
 			c.holding = false
-			c.askLeaders(frame{Step: stepCapture}, first, (*cluster.Topic).HoldsSchemas)
+			c.askLeaders(frame{Step: stepCapture}, first, schemasTopic)
 		},
 		c.catchUp,
 		func() {

@@ -37,8 +37,8 @@ func (x *execution) readCandidate(deleted bool) (c *candidate, err error) {
 }
 
 func (x *execution) latestDefinition() (d schema.Definition) {
-	if v := latest(x.state.versions[x.subject], false); v != nil && x.state.schema(v.schemaKey()) != nil {
-		d = x.state.schema(v.schemaKey()).definition()
+	if v := latest(x.state.versions[x.subject], false); v != nil && x.state.rows.schema(v.schemaKey()) != nil {
+		d = x.state.rows.schema(v.schemaKey()).definition()
 	}
 	return d
 }
@@ -46,21 +46,16 @@ func (x *execution) latestDefinition() (d schema.Definition) {
 // find returns the subject's latest version that has the candidate, or nil. Clients repeat their schemas whenever
 // they start, so it parses only if the text is not stored as it is.
 func (x *execution) find(c *candidate, deleted bool) (*row, error) {
-	normalize := x.flag("normalize") || c.config.Normalize != nil && *c.config.Normalize
-	if !normalize {
-		if v := x.versionWith(c.Definition, deleted); v != nil {
-			return v, nil
-		}
+	as := canonical
+	if x.flag("normalize") || c.config.Normalize != nil && *c.config.Normalize {
+		as = normalized
+	} else if v := x.versionWith(c.Definition, deleted); v != nil {
+		return v, nil
 	}
-	parsed, err := x.parse(schema.ParseLax, x.context, c.Definition)
+	d, err := x.print(x.context, c.Definition, as)
 	if err != nil {
 		return nil, err
 	}
-	d := parsed.Canonical()
-	if normalize {
-		d = parsed.Normalized()
-	}
-	d.Type = c.Type
 	if v := x.versionWith(d, deleted); v != nil {
 		return v, nil
 	}
@@ -69,9 +64,10 @@ func (x *execution) find(c *candidate, deleted bool) (*row, error) {
 		return v, nil
 	}
 	// An older version may have inherited other metadata. Its producers must not add a version when they restart.
+	packed := pack([]byte(d.Text))
 	for _, v := range slices.Backward(selected(x.state.versions[x.subject], deleted)) {
-		s := x.state.schema(v.schemaKey())
-		if s != nil && s.text == d.Text && c.inheriting(d, s.definition()).Equal(s.definition()) {
+		s := x.state.rows.schema(v.schemaKey())
+		if s != nil && s.text == packed && c.inheriting(d, s.definition()).Equal(s.definition()) {
 			return v, nil
 		}
 	}
@@ -112,8 +108,9 @@ func (x *execution) holds(s *row, d schema.Definition) bool {
 	if s.definition().Equal(d) {
 		return true
 	}
-	parsed, err := x.parseStored(s)
-	return err == nil && parsed.Canonical().Equal(d)
+	printed, err := x.print(s.name, s.definition(), canonical)
+	x.undecided = cmp.Or(x.undecided, err)
+	return err == nil && printed.Equal(d)
 }
 
 func lookUp(x *execution) (*schemaapi.Schema, error) {

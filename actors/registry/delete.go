@@ -56,7 +56,7 @@ func (x *execution) remove(versions []*row) error {
 			continue
 		}
 		x.set(v.key, nil)
-		if s := x.state.schema(v.schemaKey()); s != nil && x.state.uses[s.key] == nil {
+		if s := x.state.rows.schema(v.schemaKey()); s != nil && x.state.uses[s.key] == nil {
 			x.set(s.key, &row{key: s.key, owner: s.owner, deleted: true, text: s.fingerprint()})
 		}
 	}

@@ -3,6 +3,7 @@
 //
 //	manager     one per node; authorizes, forwards, retries and audits requests
 //	├─ shard    on the partition's leader; owns the state, and runs every request
+//	│  └─ checker   compares schemas, and parses large ones, while the shard serves other requests
 //	└─ parser   parses schemas for this node's cache; runs requests while there is no topic
 //
 // Each has its own goroutine while it works. Until the topic exists, there is only an idle manager.
@@ -21,8 +22,8 @@
 //
 //  1. An id never names two schemas within a context. It is revealed only once it is committed; the highest id has its
 //     own record; a deleted schema leaves its fingerprint; and ids are skipped after any possible loss (ids.go).
-//  2. The shard answers only after an append or a read barrier that began after the query arrived. A node that knows
-//     no topic answers only after a metadata barrier.
+//  2. The shard answers only after an append or a read barrier that began after the query arrived, except for what a cache
+//     may answer. A node that knows no topic answers only after a metadata barrier.
 //  3. Caches hold only schemas that were found by id or GUID. They are emptied by each deletion and each new leader.
 //     A node that is cut off from the leader goes on serving them.
 //  4. A request changes everything or nothing: its records are in one batch.
@@ -37,6 +38,7 @@
 //	execution.go                       what all handlers share
 //	register.go, candidate.go          new versions, imports, and finding known schemas
 //	compatibility.go, references.go    checks against earlier versions; references
+//	checker.go                         suspending a request for slow work
 //	schemas.go, subjects.go            reads
 //	delete.go, settings.go             deletions; configs and modes
 //	state.go, row.go                   the state and its records

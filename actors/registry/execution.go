@@ -15,24 +15,32 @@ import (
 type execution struct {
 	*request
 	access
+	task   *task
 	state  *state
 	losses int64 // see lossCount
 	memory int64 // the limit of the state
 
-	changes []change
-	grown   int64    // bytes that they add
-	parsed  int      // bytes of schemas
-	detail  string   // for the audit log
-	readers []string // see result
-	full    *health.Condition
+	changes          []change
+	grown            int64 // bytes that they add
+	printed, inlined int   // bytes of schemas: all that were printed; those parsed in this run
+	suspended        *job
+	undecided        error    // why two schemas could not be told apart
+	detail           string   // for the audit log
+	readers          []string // see result
+	full             *health.Condition
 }
 
 // handler returns the body of a response.
 type handler func(*execution) ([]byte, error)
 
-func (x *execution) run(q *query) *result {
-	body, err := x.respond(q)
-	switch err = cmp.Or(x.stale, err); {
+// run returns nil if the query is suspended.
+func (x *execution) run() *result {
+	body, err := x.respond(x.task.Query)
+	if x.suspended != nil {
+		x.state.undo(x.changes)
+		return nil
+	}
+	switch err = cmp.Or(x.stale, x.undecided, err); {
 	case err != nil:
 	case len(body) > schemaapi.MaxResponse:
 		err = errResponseTooLarge

@@ -26,11 +26,14 @@ import (
 	"chronik/protocol/schemaapi"
 )
 
-const (
-	retryEvery = 50 * time.Millisecond
-	// maxActive bounds a node's attempts, of which one may be a scan, so that their responses fit into a link's queue.
-	maxActive = 32
-)
+const retryEvery = 50 * time.Millisecond
+
+// lane bounds the attempts of one class of requests. So their responses fit into a link's queue, and look-ups do not
+// wait for lists or compatibility checks.
+type lane struct {
+	room  int
+	ready []*pending
+}
 
 var errNoLeader = schemaapi.Errorf(schemaapi.NoLeader, "the schema registry has no leader; try again, or run `chronik-server cluster doctor`")
 
@@ -40,15 +43,13 @@ type manager struct {
 	shards *coordinator.Shards
 	parser *actor.PID // nil until it is needed
 
-	ready   []*pending          // wait for room among the active ones
-	paused  []*pending          // wait for the next tick
-	active  map[uint64]*pending // by the token of the attempt
-	scan    *pending            // the active one whose route scans
-	scans   []*pending          // wait for that one
-	memory  budget.Pool
-	token   uint64
-	ticking bool
-	refusal string // why the topic could not be created
+	lookups, changes, scans lane
+	paused                  []*pending          // wait for the next tick
+	active                  map[uint64]*pending // by the token of the attempt
+	memory                  budget.Pool
+	token                   uint64
+	ticking                 bool
+	refusal                 string // why the topic could not be created
 }
 
 // pending is a Call or a Resolve without a reply.
@@ -56,6 +57,7 @@ type pending struct {
 	to       message.ReplyTo
 	query    *query
 	request  *request // nil for a Resolve
+	lane     *lane
 	deadline time.Duration
 	last     *result // of the last attempt
 	doubted  bool    // an attempt may have changed the registry
@@ -64,8 +66,6 @@ type pending struct {
 	leader *cluster.Leadership // whose answer it waits for, or nil
 }
 
-func (p *pending) scans() bool { return p.request != nil && p.request.scans() }
-
 type tick struct{}
 
 func newManager(s *Service) *manager {
@@ -73,6 +73,7 @@ func newManager(s *Service) *manager {
 		return func() actor.Actor { return newShard(s, e) }
 	}
 	return &manager{Service: s, shards: coordinator.NewShards(s.node, actors.KindRegistry, produce),
+		lookups: lane{room: 16}, changes: lane{room: 16}, scans: lane{room: 1},
 		active: map[uint64]*pending{}, token: coordinator.FirstToken(s.node)}
 }
 
@@ -136,18 +137,26 @@ func (m *manager) admit(ctx actor.Context, p *pending) {
 		return
 	}
 	p.deadline = m.node.Env.Clock.Monotonic() + requestTimeout
-	m.ready = append(m.ready, p)
+	switch {
+	case p.request != nil && p.request.scans():
+		p.lane = &m.scans
+	case p.request != nil && p.request.method != http.MethodGet:
+		p.lane = &m.changes
+	default:
+		p.lane = &m.lookups
+	}
+	p.lane.ready = append(p.lane.ready, p)
 }
+
+func (m *manager) lanes() [3]*lane { return [...]*lane{&m.lookups, &m.changes, &m.scans} }
 
 // dispatch starts attempts while there is room, and keeps the timer running while requests remain.
 func (m *manager) dispatch(ctx actor.Context) {
-	for len(m.ready) > 0 && len(m.active) < maxActive {
-		p := m.ready[0]
-		m.ready[0] = nil
-		m.ready = m.ready[1:]
-		if p.scans() && m.scan != nil {
-			m.scans = append(m.scans, p)
-		} else {
+	for _, l := range m.lanes() {
+		for len(l.ready) > 0 && l.room > 0 {
+			p := l.ready[0]
+			l.ready[0] = nil
+			l.ready = l.ready[1:]
 			m.attempt(ctx, p)
 		}
 	}
@@ -175,9 +184,7 @@ func (m *manager) leader() (*cluster.Leadership, *cluster.Node) {
 func (m *manager) attempt(ctx actor.Context, p *pending) {
 	m.token++
 	m.active[m.token], p.leader = p, nil
-	if p.scans() {
-		m.scan = p
-	}
+	p.lane.room--
 	switch l, node := m.leader(); {
 	case node != nil:
 		p.leader = l
@@ -265,8 +272,8 @@ func (m *manager) deliver(ctx actor.Context, f *frame) {
 func (m *manager) take(token uint64) *pending {
 	p := m.active[token]
 	delete(m.active, token)
-	if p == m.scan {
-		m.scan, m.scans, m.ready = nil, nil, append(m.ready, m.scans...)
+	if p != nil {
+		p.lane.room++
 	}
 	return p
 }
@@ -295,11 +302,14 @@ func (m *manager) tick(ctx actor.Context) {
 			m.settle(ctx, token, inDoubt())
 		}
 	}
-	waiting := slices.Concat(m.paused, m.scans, m.ready)
-	m.paused, m.scans, m.ready = nil, nil, nil
+	waiting := m.paused
+	m.paused = nil
+	for _, l := range m.lanes() {
+		waiting, l.ready = append(waiting, l.ready...), nil
+	}
 	for _, p := range waiting {
 		if now < p.deadline {
-			m.ready = append(m.ready, p)
+			p.lane.ready = append(p.lane.ready, p)
 		} else {
 			m.expire(ctx, p, cmp.Or(p.last, failure(ErrBusy)))
 		}

@@ -37,7 +37,7 @@ func (p parser) Receive(ctx actor.Context) {
 		job.entry, job.err = p.parse(job.key, job.answer)
 		ctx.Send(p.manager.Load(), job)
 	case *emptyJob:
-		job.result = p.newExecution(newState(&budget.Meter{}), job.query, lossCount(p.node.View.Image(), 0)).run(job.query)
+		job.result, _ = p.runAlone(newState(&budget.Meter{}), job.query, lossCount(p.node.View.Image(), 0))
 		ctx.Send(p.manager.Load(), job)
 	}
 }

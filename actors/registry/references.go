@@ -10,35 +10,65 @@ import (
 	"chronik/protocol/schemaapi"
 )
 
-// maxParsed bounds the schemas that one request parses, in bytes, since all other requests wait for it.
-const maxParsed = 16 << 20
-
-type parseFunc func(schema.Definition, schema.Resolver) (*schema.Schema, error)
-
-func (x *execution) parse(parse parseFunc, context string, d schema.Definition) (*schema.Schema, error) {
-	x.parsed += len(d.Text)
-	if x.parsed > maxParsed {
-		return nil, schemaapi.Errorf(schemaapi.TooLarge, "the request needs more than %d MiB of schemas; delete old "+
-			"versions, use a level that is not transitive, or ask for fewer", maxParsed>>20)
+// copyReferenced adds the versions and schemas that some references lead to, and returns the size of their texts.
+func (t table) copyReferenced(from table, context string, refs []schema.Reference) (bytes int) {
+	for _, ref := range refs {
+		if v := from[referenceKey(context, ref)]; v != nil {
+			bytes += t.copyVersion(from, v)
+		}
 	}
-	return parse(d, func(ref schema.Reference) (schema.Definition, error) {
-		target, err := x.state.referenced(context, ref)
-		x.parsed += len(target.Text)
-		return target, err
-	})
+	return bytes
 }
 
-func (x *execution) parseStored(s *row) (*schema.Schema, error) {
-	return x.parse(schema.ParseLax, s.name, s.definition())
+func (t table) copyVersion(from table, v *row) (bytes int) {
+	t[v.key] = v
+	s := from.schema(v.schemaKey())
+	if s == nil || t[s.key] != nil {
+		return 0
+	}
+	t[s.key] = s
+	return s.length + t.copyReferenced(from, s.name, s.references)
+}
+
+func (t table) resolver(context string) schema.Resolver {
+	return func(ref schema.Reference) (schema.Definition, error) { return t.referenced(context, ref) }
+}
+
+// form is a way to print a schema.
+type form string
+
+const canonical, normalized, serialized form = "canonical", "normalized", "serialized"
+
+// print parses a schema of a context, and returns it in a form.
+func (x *execution) print(context string, d schema.Definition, as form) (schema.Definition, error) {
+	excerpt := table{}
+	cost := len(d.Text) + excerpt.copyReferenced(x.state.rows, context, d.References)
+	x.printed += cost
+	out, err := x.offload(string(as)+context+fingerprint(d), excerpt, cost, func() (outcome, error) {
+		parsed, err := schema.ParseLax(d, excerpt.resolver(context))
+		printed := d
+		switch {
+		case err != nil:
+		case as == canonical:
+			printed = parsed.Canonical()
+		case as == normalized:
+			printed = parsed.Normalized()
+		default:
+			printed.Text = parsed.Serialized()
+		}
+		printed.Type = d.Type
+		return outcome{printed: printed}, err
+	})
+	return out.printed, err
 }
 
 // referenced returns the target of a reference within a context. Its own references resolve in the same context.
-func (s *state) referenced(context string, ref schema.Reference) (d schema.Definition, err error) {
-	v := s.rows[referenceKey(context, ref)]
+func (t table) referenced(context string, ref schema.Reference) (d schema.Definition, err error) {
+	v := t[referenceKey(context, ref)]
 	if v == nil {
 		return d, missingReference(ref)
 	}
-	target, err := s.schemaOf(v)
+	target, err := t.schemaOf(v)
 	if err != nil {
 		return d, err
 	}
@@ -102,7 +132,7 @@ func (x *execution) bundle(k Key) ([]byte, error) {
 	var found []*row
 	if k.GUID != (schema.GUID{}) {
 		found = x.state.withGUID(k.GUID)
-	} else if s := x.state.schema(key{kindSchema, k.ID, k.Context}); s != nil {
+	} else if s := x.state.rows.schema(key{kindSchema, k.ID, k.Context}); s != nil {
 		found = []*row{s}
 	}
 	if len(found) == 0 {
@@ -118,7 +148,7 @@ func (x *execution) bundle(k Key) ([]byte, error) {
 			continue
 		}
 		seen[at] = true
-		d, err := x.state.referenced(s.name, todo[0])
+		d, err := x.state.rows.referenced(s.name, todo[0])
 		if err != nil {
 			return nil, err
 		}

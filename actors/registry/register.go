@@ -61,7 +61,7 @@ func (x *execution) registerVersion(c *candidate, mode schemaapi.Mode) (*row, er
 		return x.addVersion(x.nextVersion(), ids[0])
 	}
 	if !c.next.Equal(c.Definition) { // printing and inheritance can take it beyond a limit
-		if _, err := x.parse(schema.ParseLax, x.context, c.next); err != nil {
+		if _, err := x.print(x.context, c.next, canonical); err != nil {
 			return nil, err
 		}
 	}
@@ -126,23 +126,25 @@ func (x *execution) importVersion(c *candidate) (*row, error) {
 }
 
 func (x *execution) importSchema(c *candidate) error {
-	parsed, err := x.parse(schema.ParseLax, x.context, c.Definition)
+	printed, err := x.print(x.context, c.Definition, canonical)
 	if err != nil {
 		return err
 	}
-	canonical, guid := parsed.Canonical(), c.Definition.GUID()
-	canonical.Type = c.Type
+	if c.Type == schema.Protobuf && !strings.ContainsAny(c.Text, " ;{") { // base64, which most readers cannot use
+		c.Text = printed.Text
+	}
+	guid := c.Definition.GUID()
 	if c.GUID != "" {
 		if guid, err = schema.ParseGUID(c.GUID); err != nil {
 			return err
 		}
 	}
-	s := schemaRow(key{kindSchema, c.ID, x.context}, c.Definition, guid, canonical.GUID())
+	s := schemaRow(key{kindSchema, c.ID, x.context}, c.Definition, guid, printed.GUID())
 	switch old := x.state.rows[s.key]; {
 	case old == nil:
-	case !old.deleted && x.holds(old, canonical):
+	case !old.deleted && x.holds(old, printed):
 		return nil
-	case old.fingerprint() != s.fingerprint() && old.fingerprint() != schemaRow(s.key, canonical, guid, guid).fingerprint():
+	case old.fingerprint() != s.fingerprint() && old.fingerprint() != fingerprint(printed):
 		return schemaapi.Errorf(schemaapi.NotPermitted,
 			"id %d names another schema, or did before its deletion; import into another context", c.ID)
 	}

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/klauspost/compress/s2"
+
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 )
@@ -36,11 +38,12 @@ type row struct {
 	id       int32  // of a version's schema; of a counter, the highest that was used
 	deleted  bool   // a version is soft-deleted; a schema is retired, and has only its fingerprint
 	losses   int64  // of a counter: see lossCount
-	text     string // a schema's text or fingerprint, a config as JSON, or a mode
+	text     string // a schema's packed text or its fingerprint, a config as JSON, or a mode
 	*details        // of a schema that is not retired
 }
 
 type details struct {
+	length int // of the unpacked text
 	format schema.Type
 	guid   schema.GUID
 	// identity is the GUID of the canonical form. It differs from guid only for imports.
@@ -62,7 +65,8 @@ func (r *row) size() int64 {
 }
 
 func schemaRow(k key, d schema.Definition, guid, identity schema.GUID) *row {
-	r := &row{key: k, text: d.Text, details: &details{format: d.Type, guid: guid, identity: identity, references: d.References}}
+	r := &row{key: k, text: pack([]byte(d.Text)),
+		details: &details{length: len(d.Text), format: d.Type, guid: guid, identity: identity, references: d.References}}
 	if len(d.References) > 0 || d.Metadata != nil || d.RuleSet != nil {
 		d.Type, d.Text = "", ""
 		r.extras = string(encodeJSON(d))
@@ -70,11 +74,28 @@ func schemaRow(k key, d schema.Definition, guid, identity schema.GUID) *row {
 	return r
 }
 
+// pack compresses a text for memory, where it is most of a schema's cost. Equal texts give equal results.
+func pack(text []byte) string {
+	var scratch [4 << 10]byte
+	return string(s2.Encode(scratch[:], text))
+}
+
+func (r *row) unpacked() string {
+	if r.details == nil {
+		return r.text
+	}
+	text, err := s2.Decode(nil, []byte(r.text))
+	if err != nil {
+		panic("BUG: a schema does not unpack: " + err.Error())
+	}
+	return string(text)
+}
+
 func (r *row) definition() (d schema.Definition) {
 	if r.extras != "" {
 		_ = json.Unmarshal([]byte(r.extras), &d) // checked by decodeRow
 	}
-	d.Type, d.Text = r.format, r.text
+	d.Type, d.Text = r.format, r.unpacked()
 	return d
 }
 
@@ -83,8 +104,12 @@ func (r *row) fingerprint() string {
 	if r.deleted {
 		return r.text
 	}
-	sum := sha256.Sum256(appendStrings(nil, string(r.format), r.text, r.extras))
+	sum := sha256.Sum256(appendStrings(nil, string(r.format), r.unpacked(), r.extras))
 	return string(sum[:])
+}
+
+func fingerprint(d schema.Definition) string {
+	return schemaRow(key{}, d, schema.GUID{}, schema.GUID{}).fingerprint()
 }
 
 // schemaKey returns the key of a version's schema.
@@ -120,7 +145,7 @@ func (r *row) encode() []byte {
 		b[1] = 1
 	}
 	b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(b, uint32(r.id)), uint64(r.losses))
-	b = appendStrings(b, r.owner, r.text)
+	b = appendStrings(b, r.owner, r.unpacked())
 	if r.details != nil {
 		b = appendStrings(b, string(r.format), string(r.guid[:]), string(r.identity[:]), r.extras)
 	}
@@ -159,13 +184,17 @@ func decodeRow(rawKey, value []byte) (k key, r *row, err error) {
 		return field
 	}
 	r = &row{key: k, deleted: value[1] == 1, id: int32(binary.BigEndian.Uint32(value[2:])),
-		losses: int64(binary.BigEndian.Uint64(value[6:])), owner: string(next()), text: string(next())}
+		losses: int64(binary.BigEndian.Uint64(value[6:])), owner: string(next())}
+	text := next()
+	if k.kind != kindSchema || r.deleted {
+		r.text = string(text)
+	}
 	switch k.kind {
 	case kindSchema:
 		if r.deleted {
 			break
 		}
-		r.details = &details{format: schema.Type(next())}
+		r.text, r.details = pack(text), &details{length: len(text), format: schema.Type(next())}
 		copy(r.guid[:], next())
 		copy(r.identity[:], next())
 		if extras := next(); len(extras) > 0 {
@@ -174,7 +203,7 @@ func decodeRow(rawKey, value []byte) (k key, r *row, err error) {
 			r.extras, r.references = string(extras), d.References
 		}
 	case kindConfig:
-		err = errors.Join(err, json.Unmarshal([]byte(r.text), &schemaapi.Config{}))
+		err = errors.Join(err, json.Unmarshal(text, &schemaapi.Config{}))
 	case kindVersion, kindCounter, kindMode:
 	default:
 		err = fmt.Errorf("%w: unknown kind %q", errMalformed, k.kind)

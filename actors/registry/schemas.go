@@ -17,17 +17,15 @@ var errSchemaNotFound = schemaapi.Errorf(schemaapi.SchemaNotFound, "Schema not f
 func (x *execution) render(s *row) (*schemaapi.Schema, error) {
 	out := &schemaapi.Schema{GUID: s.guid.String(), Definition: s.definition()}
 	if s.format == schema.Protobuf && strings.EqualFold(x.query.Get("format"), "serialized") {
-		parsed, err := x.parseStored(s)
-		if err != nil {
-			return nil, err
-		}
-		out.Text = parsed.Serialized()
+		var err error
+		out.Definition, err = x.print(s.name, out.Definition, serialized)
+		return out, err
 	}
 	return out, nil
 }
 
 func (x *execution) renderVersion(v *row) (*schemaapi.Schema, error) {
-	s, err := x.state.schemaOf(v)
+	s, err := x.state.rows.schemaOf(v)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +43,7 @@ func (x *execution) schemaByID() (*row, []string, error) {
 		return nil, nil, errSchemaNotFound
 	}
 	k := key{kindSchema, int32(id), contextOf(schemaapi.Qualify(x.context, x.query.Get("subject")))}
-	s, subjects := x.state.schema(k), subjectsOf(x.state.uses[k])
+	s, subjects := x.state.rows.schema(k), subjectsOf(x.state.uses[k])
 	if s == nil || !x.mayRead(subjects) {
 		return nil, nil, errSchemaNotFound
 	}
@@ -140,6 +138,9 @@ func listIDsOfGUID(x *execution) (out []schemaapi.ContextID, err error) {
 // contextName returns ".name" for ":.name:", and "." for the default context.
 func contextName(context string) string { return cmp.Or(strings.Trim(context, ":"), ".") }
 
+// maxSerializedList bounds the bytes that a list parses.
+const maxSerializedList = 512 << 10
+
 // listSchemas encodes one schema at a time, so that it stops at the limit of a response.
 func listSchemas(x *execution) ([]byte, error) {
 	var versions []*row
@@ -153,6 +154,9 @@ func listSchemas(x *execution) ([]byte, error) {
 	}
 	body := []byte{'['}
 	for i, v := range page(x.request, versions) {
+		if x.printed > maxSerializedList {
+			return nil, schemaapi.Errorf(schemaapi.TooLarge, "too many schemas for format=serialized; use limit=%d", i)
+		}
 		s, err := x.renderVersion(v)
 		if err != nil {
 			return nil, err

@@ -65,9 +65,8 @@ func parseLine(user, line string) *query {
 }
 
 func (f *fixture) run(q *query) *result {
-	x := f.newExecution(f.state, q, f.losses)
-	r := x.run(q)
-	f.log = append(f.log, x.changes...)
+	r, changes := f.runAlone(f.state, q, f.losses)
+	f.log = append(f.log, changes...)
 	return r
 }
 

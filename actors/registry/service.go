@@ -164,6 +164,23 @@ func (s *Service) send(ctx actor.Context, to wal.ReplicaID, f *frame) {
 	}
 }
 
-func (s *Service) newExecution(st *state, q *query, losses int64) *execution {
-	return &execution{access: q.access(s.gate), state: st, losses: losses, memory: s.node.Budget.Schemas()}
+func (s *Service) newTask(f *frame) *task {
+	clock := s.node.Env.Clock
+	return &task{frame: f, clock: clock, deadline: clock.Monotonic() + checkTimeout, jobs: map[string]*job{}}
+}
+
+func (s *Service) newExecution(st *state, t *task, losses int64) *execution {
+	return &execution{access: t.Query.access(s.gate), task: t, state: st, losses: losses, memory: s.node.Budget.Schemas()}
+}
+
+// runAlone runs a query and its jobs on the caller's goroutine.
+func (s *Service) runAlone(st *state, q *query, losses int64) (*result, []change) {
+	t := s.newTask(&frame{Query: q})
+	for {
+		x := s.newExecution(st, t, losses)
+		if r := x.run(); r != nil {
+			return r, x.changes
+		}
+		x.suspended.run()
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/coordinator"
 	"chronik/actors/health"
@@ -43,9 +44,11 @@ type shard struct {
 	revision revision
 	resigned bool
 
-	queue  []*frame
-	queued int64 // bytes
-	round  round
+	queue    []*task
+	checking []*task // wait for the checker
+	checker  *actor.PID
+	queued   int64 // bytes of queue and checking
+	round    round
 
 	loading time.Duration // how long it has not been loaded
 	report  report
@@ -53,7 +56,7 @@ type shard struct {
 
 type round struct {
 	token   uint64 // of its append or barrier
-	queries []*frame
+	queries []*task
 	results []*result
 	changes []change
 }
@@ -76,7 +79,11 @@ func (s *shard) Receive(ctx actor.Context) {
 		s.loader.Load(ctx)
 		s.log.After(ctx, announceEvery, &tick{})
 	case *frame:
-		s.enqueue(ctx, m)
+		s.enqueue(ctx, s.newTask(m))
+	case *job:
+		if at := slices.Index(s.checking, m.task); at >= 0 {
+			s.checking, s.queue = slices.Delete(s.checking, at, at+1), append(s.queue, m.task)
+		}
 	case *message.AppendBatchReply:
 		if m.Token == s.round.token {
 			s.appended(ctx, m)
@@ -161,7 +168,7 @@ func (s *shard) announce(ctx actor.Context) {
 	}
 }
 
-func (s *shard) reply(ctx actor.Context, to *frame, r *result) {
+func (s *shard) reply(ctx actor.Context, to *task, r *result) {
 	f := &frame{Token: to.Token, Result: r}
 	if s.loader.Loaded() { // until then, the caches are all that can answer
 		f.Revision = s.revision
@@ -169,7 +176,7 @@ func (s *shard) reply(ctx actor.Context, to *frame, r *result) {
 	s.send(ctx, to.from, f)
 }
 
-func (s *shard) enqueue(ctx actor.Context, f *frame) {
+func (s *shard) enqueue(ctx actor.Context, f *task) {
 	switch {
 	case s.resigned || f.Revision.Epoch != s.log.Epoch:
 		s.reply(ctx, f, retry(errNoLeader))
@@ -189,29 +196,47 @@ func (s *shard) startRound(ctx actor.Context) {
 	}
 	r, records := &s.round, batch.NewBuilder(batch.Params{})
 	now, losses := kafka.Timestamp(s.log.Now().UnixMilli()), lossCount(s.node.View.Image(), s.log.Epoch)
-	work := 0
+	work, taken := 0, 0
 	for _, f := range s.queue {
-		x := s.newExecution(s.state, f.Query, losses)
-		result := x.run(f.Query)
+		taken++
+		x := s.newExecution(s.state, f, losses)
+		result := x.run()
+		if result == nil {
+			s.check(ctx, x.suspended)
+			continue
+		}
 		if x.full != nil {
 			s.report.raise(health.RegistryFull, *x.full)
 		}
 		for _, c := range x.changes {
 			records.Add(now, c.key.encode(), c.next.encode())
 		}
-		r.queries, r.results, r.changes = append(r.queries, f), append(r.results, result), append(r.changes, x.changes...)
+		if len(result.Readers) > 0 && len(r.changes) == 0 { // committed, and as current as any cache
+			s.reply(ctx, f, result)
+		} else {
+			r.queries, r.results, r.changes = append(r.queries, f), append(r.results, result), append(r.changes, x.changes...)
+		}
 		s.queued -= f.Query.size()
-		work += x.parsed + len(result.body)
-		if work+records.Size() >= roundBytes {
+		work += x.inlined + len(result.body)
+		if len(r.queries) > 0 && work+records.Size() >= roundBytes {
 			break
 		}
 	}
-	s.queue = slices.Delete(s.queue, 0, len(r.queries))
+	s.queue = slices.Delete(s.queue, 0, taken)
 	if len(r.changes) > 0 {
 		r.token = s.log.Append(ctx, records)
-	} else {
+	} else if len(r.queries) > 0 {
 		r.token, _ = s.log.Barrier(ctx) // without a replica, the shard is about to resign
 	}
+}
+
+func (s *shard) check(ctx actor.Context, j *job) {
+	if s.checker == nil {
+		c := checker{ctx.Self()}
+		s.checker = ctx.Spawn(s.node.Runtime.Props(actors.KindRegistry, func() actor.Actor { return c }))
+	}
+	s.checking = append(s.checking, j.task)
+	ctx.Send(s.checker, j)
 }
 
 func (s *shard) appended(ctx actor.Context, m *message.AppendBatchReply) {
@@ -268,8 +293,8 @@ func (s *shard) abandon(ctx actor.Context) {
 		}
 	}
 	s.answer(ctx)
-	for _, f := range s.queue {
+	for _, f := range slices.Concat(s.queue, s.checking) {
 		s.reply(ctx, f, retry(errNoLeader))
 	}
-	s.queue, s.queued = nil, 0
+	s.queue, s.checking, s.queued = nil, nil, 0
 }

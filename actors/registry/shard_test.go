@@ -19,6 +19,7 @@ type shardFixture struct {
 func loadShard(t *testing.T) shardFixture {
 	f := newFixture(t)
 	s := newShard(f.Service, &message.CoordinatorElected{Group: 7, Epoch: 3, Leading: true})
+	s.checker = f.stage.Self()
 	f.stage.Load(s, 3)
 	return shardFixture{f, s}
 }
@@ -106,4 +107,29 @@ func TestResolveFollowsReferencesAcrossContexts(t *testing.T) {
 	if n := testing.AllocsPerRun(10, func() { f.Cached(k) }); n != 0 {
 		t.Errorf("a hit has %v allocations", n)
 	}
+}
+
+// The shard serves others during a check, and repeats the check if they have changed what it compared.
+func TestCheckIsRepeatedAfterAChange(t *testing.T) {
+	f := loadShard(t)
+	check := func(m any) *job {
+		f.stage.Hand(f.shard, m)
+		j := stage.Sent[job](f.stage)
+		if j == nil {
+			t.Fatal("the checker got no job")
+		}
+		j.run()
+		return j
+	}
+	write := func(lines ...string) {
+		for _, line := range lines {
+			f.ask(line)
+			expectCode(t, f.appended(kerror.None).Result.response(), http.StatusOK)
+		}
+	}
+	write("POST /subjects/s/versions {<a>}")
+	passed := check(&frame{Revision: revision{Epoch: 3}, Query: parseLine("root", "POST /subjects/s/versions {<a b=0>}")})
+	write("DELETE /subjects/s", "DELETE /subjects/s?permanent=true", "POST /subjects/s/versions {<c>}")
+	f.hand(check(passed))
+	expectCode(t, f.barrier(kerror.None).Result.response(), schemaapi.Incompatible)
 }

@@ -10,9 +10,12 @@ import (
 	"chronik/protocol/schemaapi"
 )
 
+// table is a set of rows.
+type table map[key]*row
+
 // state is the rows of the registry, with indexes. It does not depend on the order in which different keys were set.
 type state struct {
-	rows      map[key]*row
+	rows      table
 	versions  index[string]      // by subject
 	uses      index[key]         // versions, by schema
 	referrers index[key]         // schemas, by the version that they refer to
@@ -24,7 +27,7 @@ type state struct {
 }
 
 func newState(meter *budget.Meter) *state {
-	return &state{rows: map[key]*row{}, versions: index[string]{}, uses: index[key]{}, referrers: index[key]{},
+	return &state{rows: table{}, versions: index[string]{}, uses: index[key]{}, referrers: index[key]{},
 		byGUID: index[schema.GUID]{}, meter: meter}
 }
 
@@ -98,16 +101,16 @@ func (s *state) subjects() []string {
 }
 
 // schema returns a schema that is not retired, or nil.
-func (s *state) schema(k key) *row {
-	if r := s.rows[k]; r != nil && !r.deleted {
+func (t table) schema(k key) *row {
+	if r := t[k]; r != nil && !r.deleted {
 		return r
 	}
 	return nil
 }
 
 // schemaOf returns a version's schema. Only a repair or a partial restore can leave a version without one.
-func (s *state) schemaOf(version *row) (*row, error) {
-	if r := s.schema(version.schemaKey()); r != nil {
+func (t table) schemaOf(version *row) (*row, error) {
+	if r := t.schema(version.schemaKey()); r != nil {
 		return r, nil
 	}
 	return nil, schemaapi.Errorf(schemaapi.StoreFailed, "schema %d of version %d of subject %q was lost; %s",
@@ -119,7 +122,7 @@ const lostAdvice = "import it with its id, or delete the version permanently"
 // incomplete returns the versions that have no schema, in order.
 func (s *state) incomplete() (lost []*row) {
 	for k, versions := range s.uses {
-		if s.schema(k) == nil {
+		if s.rows.schema(k) == nil {
 			lost = append(lost, versions...)
 		}
 	}

@@ -170,3 +170,37 @@ func FuzzRequest(f *testing.F) {
 		}
 	})
 }
+
+func TestProtobufHasOneIDInEveryForm(t *testing.T) {
+	f := newFixture(t)
+	text := `syntax="proto3"; message M { int32 a=1; } //` + strings.Repeat("x", inlineBytes)
+	f.do(`PUT /mode/old {"mode":"IMPORT"}`)
+	f.do(`POST /subjects/old/versions {"schemaType":"PROTOBUF","schema":%q,"id":9}`, text)
+	var descriptor schemaapi.Schema
+	_ = json.Unmarshal(f.do("GET /schemas/ids/9?format=serialized").Body, &descriptor)
+	for _, same := range []string{descriptor.Text, text[:50]} {
+		r := f.do(`POST /subjects/new/versions {"schemaType":"PROTOBUF","schema":%q}`, same)
+		if !strings.HasPrefix(string(r.Body), `{"version":1,"id":9,`) || same == text {
+			t.Errorf("%.60s: %.200s", same, r.Body)
+		}
+	}
+}
+
+func BenchmarkLoad(b *testing.B) {
+	var records [][2][]byte
+	for i := range int32(100_000) {
+		d := schema.Definition{Text: string(parseLine("", fmt.Sprintf("- - <a b c d e f g h i j k l m%d>", i)).body)}
+		for _, r := range []*row{{key: key{kind: kindCounter}, id: i}, schemaRow(key{kindSchema, i, ""}, d, d.GUID(), d.GUID()),
+			{key: key{kindVersion, 1, fmt.Sprint("subject-", i)}, id: i}} {
+			records = append(records, [2][]byte{r.key.encode(), r.encode()})
+		}
+	}
+	b.ReportAllocs()
+	for b.Loop() {
+		s := newState(&budget.Meter{})
+		for _, record := range records {
+			k, r, _ := decodeRow(record[0], record[1])
+			s.set(k, r)
+		}
+	}
+}

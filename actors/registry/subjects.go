@@ -108,7 +108,7 @@ func getByMetadata(x *execution) (*schemaapi.Schema, error) {
 		return nil, err
 	}
 	for _, v := range slices.Backward(all) {
-		s, err := x.state.schemaOf(v)
+		s, err := x.state.rows.schemaOf(v)
 		if err != nil {
 			return nil, err
 		}

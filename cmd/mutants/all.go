@@ -15,6 +15,7 @@ var mutants = slices.Concat(
 	backupMutants,
 	storeMutants,
 	operatorMutants,
+	registryMutants,
 	remoteMutants,
 	restoreMutants,
 	storageMutants,

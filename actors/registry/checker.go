@@ -1,0 +1,91 @@
+package registry
+
+import (
+	"errors"
+	"maps"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors/env"
+	"chronik/protocol/schema"
+	"chronik/protocol/schemaapi"
+)
+
+const (
+	// inlineBytes is how much a run of a query may parse on the shard.
+	inlineBytes = 16 << 10
+	// checkTimeout ends a query's jobs before its node stops waiting.
+	checkTimeout = requestTimeout - 2*time.Second
+)
+
+var (
+	errSuspended    = errors.New("waiting for the checker")
+	errCheckTimeout = schemaapi.Errorf(schemaapi.Timeout,
+		"checking schemas took more than %v; try again, or use a level that is not transitive", checkTimeout)
+)
+
+// task is a query with the slow work that was done for it. When a query needs more, it is undone, the checker runs
+// the job, and the query runs again from its start. So the shard stays free, and each query is still atomic.
+type task struct {
+	*frame
+	clock    env.Clock
+	deadline time.Duration
+	jobs     map[string]*job // by their input
+}
+
+func (t *task) expired() bool { return t.clock.Monotonic() >= t.deadline }
+
+// job parses or compares schemas. Its outcome holds while the state has the same excerpt.
+type job struct {
+	task    *task
+	excerpt table // the rows that it may read
+	work    func() (outcome, error)
+
+	outcome outcome
+	err     error
+}
+
+type outcome struct {
+	printed            schema.Definition
+	problems, warnings []string
+}
+
+func (j *job) run() {
+	j.err = errCheckTimeout
+	if !j.task.expired() {
+		j.outcome, j.err = j.work()
+	}
+	j.work = nil
+}
+
+// offload returns the outcome of work, or suspends the query. input identifies all that work uses besides the excerpt.
+func (x *execution) offload(input string, excerpt table, cost int, work func() (outcome, error)) (outcome, error) {
+	j := x.task.jobs[input]
+	switch {
+	case x.suspended != nil:
+		return outcome{}, errSuspended
+	case j != nil && maps.Equal(j.excerpt, excerpt):
+		return j.outcome, j.err
+	}
+	j = &job{task: x.task, excerpt: excerpt, work: work}
+	x.task.jobs[input] = j
+	if x.inlined+cost > inlineBytes {
+		x.suspended = j
+		return outcome{}, errSuspended
+	}
+	x.inlined += cost
+	j.run()
+	return j.outcome, j.err
+}
+
+// checker runs a shard's jobs, and sends them back.
+type checker struct{ shard *actor.PID }
+
+// Receive implements actor.Actor.
+func (c checker) Receive(ctx actor.Context) {
+	if j, ok := ctx.Message().(*job); ok {
+		j.run()
+		ctx.Send(c.shard, j)
+	}
+}
