@@ -104,6 +104,7 @@ func TestCompose(t *testing.T) {
 				service := project.Services[name]
 				s.add("eventually inside %d chronik-server %s", i+1, shellWords(service.Healthcheck.Test[2:]...))
 				s.add("eventually curl -fsS 127.0.0.1:%s/readyz", service.Ports[1].Published)
+				s.add("eventually curl -fsS 127.0.0.1:%s/subjects", service.Ports[2].Published)
 				// A node can be ready before the others have registered.
 				s.add("eventually prints %d ' at localhost:' kcat -b localhost:%s -L", nodes, service.Ports[0].Published)
 				s.add("eventually prints %d ' at chronik.*:29092' inside 100 kcat -b %s:29092 -L", nodes, name)
