@@ -30,4 +30,12 @@ var httpMutants = []mutant{
 		`r.Header.Get("Origin")`, `""`, otherSiteTests},
 	{"HTTP", "the console answers to any host name", "cmd/chronik-server/console/hosts.go",
 		"url.URL{Host: r.Host}", `url.URL{Host: "localhost"}`, otherSiteTests},
+	{"HTTP", "a console session outlives its password", "cmd/chronik-server/console/ticket.go",
+		"h.Write(c.StoredKey)", "_ = c", consoleSessionTests},
+	{"HTTP", "a console session outlives its logout", "cmd/chronik-server/console/session.go",
+		"End: true", "End: false", consoleSessionTests},
+	{"HTTP", "an idle console session stays valid", "cmd/chronik-server/console/session.go",
+		"stored.Expiry <= s.now().UnixMilli()", "stored.Expiry == 0", consoleSessionTests},
 }
+
+var consoleSessionTests = []string{"-count=1 -run TestWhatEndsASession ./cmd/chronik-server/console"}

@@ -1,6 +1,8 @@
 package console
 
 import (
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -112,10 +114,17 @@ type historyView struct {
 
 func (c *call) lastHour() (historyView, error) {
 	var all []period
-	for _, f := range c.inspect("history", c.online(), inspection{History: true}) {
+	found := c.inspect("history", c.online(), inspection{History: true})
+	for _, f := range found {
 		all = append(all, f.History...)
 	}
-	return historyView{merge(all, time.Now()), c.partial()}, nil
+	points := merge(all, time.Now())
+	for node, f := range found {
+		if len(f.History) > 0 && time.Unix(f.History[0].End, 0).Sub(time.UnixMilli(points[0].TimeMs)) > time.Minute {
+			c.lacks(fmt.Sprintf("the earlier share of node %d in the charts", node), errors.New("it has started since"))
+		}
+	}
+	return historyView{points, c.partial()}, nil
 }
 
 // merge adds up the periods of several nodes.

@@ -83,10 +83,14 @@ func (c *call) largestRecord() int {
 
 // allowsLargeBatches reports whether a fetch from a topic may bring more than responseBytes.
 func (s *Console) allowsLargeBatches(topic string) bool {
+	return s.topicConfig(topic).MaxMessageBytes > responseBytes
+}
+
+func (s *Console) topicConfig(topic string) *config.Topic {
 	t := s.Node.View.Image().Topics[topic]
 	if t == nil {
-		return false
+		return &config.Topic{}
 	}
 	cfg, _ := config.EffectiveTopic(t.Configs, s.Node.Config())
-	return cfg.MaxMessageBytes > responseBytes
+	return cfg
 }

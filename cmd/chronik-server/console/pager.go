@@ -2,14 +2,18 @@ package console
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 )
 
 const (
 	// lookaheadBytes is shared by the partitions of a page. Each may hold one record in any case.
 	lookaheadBytes = 2 << 20
-	// firstWindow is how many offsets the first backward read of a partition covers.
-	firstWindow = 16
+	// How many offsets the first backward window of a partition covers. With more partitions, a search takes fewer.
+	browseWindow = 16
+	searchWindow = 1 << 14
+	// windowReads bounds the reads of one backward window.
+	windowReads = 8
 )
 
 // window is the offsets [next, end) of a partition that are yet to be read.
@@ -29,8 +33,9 @@ type recordSource interface {
 // pager merges partitions by timestamp, each in the order of its offsets. It assumes nothing about how many records a
 // range of offsets holds: markers and compaction leave any number of offsets without one.
 type pager struct {
-	source   recordSource
-	backward bool
+	source      recordSource
+	backward    bool
+	firstWindow int64
 	// show returns nil for a record that does not match the search.
 	show  func(*record) *recordView
 	lanes []*lane // by partition
@@ -47,7 +52,7 @@ type lane struct {
 	skipped, frontier int64
 
 	width    int64 // of the next backward window
-	overshot bool  // whether a window was too wide for one read
+	overshot bool  // whether a window was too wide to be read
 }
 
 type match struct {
@@ -57,7 +62,8 @@ type match struct {
 }
 
 func (p *pager) add(partition int32, at position) {
-	l := &lane{partition: partition, origin: at.next, edge: at.next, limit: at.end, failed: at.failed, width: firstWindow}
+	l := &lane{partition: partition, origin: at.next, edge: at.next, limit: at.end, failed: at.failed,
+		width: p.firstWindow}
 	if p.backward {
 		l.limit = at.start
 	}
@@ -151,7 +157,14 @@ func (p *pager) refill() {
 		}
 		windows[l.partition], chunks[l.partition] = w, &chunk{from: w.next}
 	}
-	p.source.readWindows(windows, func(r *record) bool { return p.collect(chunks[r.partition], r) })
+	unread := maps.Clone(windows)
+	for i := range windowReads {
+		p.source.readWindows(unread, func(r *record) bool { return p.collect(chunks[r.partition], r) })
+		maps.DeleteFunc(unread, func(_ int32, w *window) bool { return w.failed || w.next >= w.end })
+		if !p.backward || len(unread) == 0 || i >= windowReads/2 && p.source.spent() {
+			break
+		}
+	}
 	for _, l := range p.lanes {
 		w := windows[l.partition]
 		if w == nil {
@@ -205,6 +218,9 @@ func (l *lane) extend(c *chunk, edge int64) {
 // are logarithmic in its size.
 func (l *lane) stepBack(c *chunk, w *window) {
 	if w.next < w.end {
+		if !l.overshot {
+			l.width = w.next - c.from // a good guess, unless a gap follows
+		}
 		l.width, l.overshot = max(1, l.width/2), true
 		return
 	}
@@ -218,6 +234,8 @@ func (l *lane) stepBack(c *chunk, w *window) {
 		c.from, c.skipped = c.matches[len(c.matches)-1].view.Offset, 0
 	case l.overshot:
 		l.width += (l.width + 3) / 4
+	case c.seen:
+		l.width = min(l.width, 1<<59) * 2
 	default:
 		l.width = min(l.width, 1<<59) * 8
 	}

@@ -113,7 +113,7 @@ func TestPagesEqualTheModel(t *testing.T) {
 			}
 		}
 		for more := true; more; m.reads = 0 {
-			p := &pager{source: m, backward: backward, show: func(x *record) *recordView {
+			p := &pager{source: m, backward: backward, firstWindow: 1 << (seed % 9), show: func(x *record) *recordView {
 				if x.Offset%every != 0 {
 					return nil
 				}

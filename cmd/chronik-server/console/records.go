@@ -127,11 +127,11 @@ func (c *call) listRecords() (out recordPage, err error) {
 	if err != nil {
 		return out, err
 	}
-	needle, effort := []byte(c.query("q")), 1
+	needle, effort, width := []byte(c.query("q")), 1, int64(searchWindow/min(len(s.parts), 32))
 	if len(needle) == 0 {
-		effort = browseFactor
+		effort, width = browseFactor, browseWindow
 	}
-	p := &pager{backward: before != "" || cursor == "" && from == "newest",
+	p := &pager{backward: before != "" || cursor == "" && from == "newest", firstWindow: width,
 		source: &scanSource{s, effort * scanBytes, time.Now().Add(time.Duration(effort) * scanTime)},
 		show: func(r *record) *recordView {
 			if !r.contains(needle) {

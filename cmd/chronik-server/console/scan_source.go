@@ -1,6 +1,7 @@
 package console
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -21,31 +22,43 @@ func (s *scanSource) readWindows(windows map[int32]*window, visit visitor) {
 	for index, w := range windows {
 		s.parts[index].next, s.parts[index].end = w.next, w.end
 	}
-	s.partitionBytes = int32(min(fetchBytes, responseBytes/len(windows)))
-	for len(waiting) > 0 {
+	s.partitionBytes = max(s.partitionBytes, int32(min(fetchBytes, responseBytes/len(windows))))
+	fetch := func(indexes ...int32) bool {
 		s.bytes = 0
-		progressed := s.fetch(waiting, func(r *record) bool {
+		defer func() { s.bytesLeft -= s.bytes }()
+		return s.denied != nil || s.fetch(indexes, func(r *record) bool {
 			return int64(r.Offset) < windows[r.partition].end && visit(r)
 		})
-		s.bytesLeft -= s.bytes
+	}
+	for len(waiting) > 0 {
+		if !fetch(waiting...) {
+			for _, index := range waiting {
+				if !fetch(index) && !s.parts[index].failed { // alone, it has room
+					s.skipGap(index)
+				}
+			}
+		}
 		waiting = slices.DeleteFunc(waiting, func(index int32) bool {
 			p, w := s.parts[index], windows[index]
 			w.failed = p.failed || s.denied != nil
-			if !progressed && !w.failed {
-				p.skipGap()
-			}
 			served := p.next > w.next || w.failed
 			w.next = min(p.next, w.end)
 			return served
 		})
+		s.partitionBytes = min(2*s.partitionBytes, fetchBytes) // a response has only one batch that is larger
 	}
 }
 
-// skipGap passes the offsets for which the leader has no batch, because compaction has removed the last ones.
-func (p *position) skipGap() {
-	if p.next < p.stable {
+var errNoRecords = errors.New("its leader sent no records, perhaps for lack of memory; try again")
+
+// skipGap passes the offsets for which the leader has no batch. Only compaction removes the last ones.
+func (s *scan) skipGap(index int32) {
+	switch p := s.parts[index]; {
+	case !s.c.console.topicConfig(s.topic.Topic).Compact:
+		s.fail(index, errNoRecords)
+	case p.next < p.stable:
 		p.next = p.stable
-	} else {
+	default:
 		p.next = p.end
 	}
 }
