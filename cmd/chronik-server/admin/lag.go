@@ -26,8 +26,6 @@ type PartitionLag struct {
 	LagSeconds float64 `json:"lag_seconds"`
 	// Members are the ids of the members that the partition is assigned to.
 	Members []string `json:"members"`
-
-	deleted bool // the topic no longer exists
 }
 
 // LagSeconds returns PartitionLag.LagSeconds for the timestamp of the first unconsumed record.
@@ -80,9 +78,10 @@ func (c *Client) measureLag(ctx context.Context, d *GroupDescription, readRecord
 		}
 	}
 	d.Offsets = []PartitionLag{}
-	parts, logs := partitionsOf(set), c.logRanges(ctx, set)
+	logs := c.logRanges(ctx, set)
+	parts := slices.DeleteFunc(partitionsOf(set), logs.deleted)
 	for _, p := range parts {
-		x := PartitionLag{p, -1, logs.bounds[p].end, lag.Unknown, lag.Unknown, list(owners[p]), logs.deleted(p)}
+		x := PartitionLag{p, -1, logs.bounds[p].end, lag.Unknown, lag.Unknown, list(owners[p])}
 		if o, ok := offsets[p]; ok && o.offset >= 0 {
 			x.Offset, x.Lag = o.offset, o.lagIn(logs.bounds[p])
 		}
@@ -115,7 +114,7 @@ func (d *GroupDescription) SumLag() {
 	var total lag.Total
 	var ages []float64
 	for _, x := range d.Offsets {
-		if x.Offset >= 0 && !x.deleted {
+		if x.Offset >= 0 {
 			total.Add(x.Offset, x.Lag)
 			ages = append(ages, x.LagSeconds)
 		}
