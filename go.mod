@@ -46,7 +46,14 @@ require (
 	software.sslmate.com/src/go-pkcs12 v0.7.4
 )
 
-require golang.org/x/sync v0.23.0 // indirect
+require (
+	github.com/aymanbagabas/go-udiff v0.4.2
+	github.com/expr-lang/expr v1.18.2
+	github.com/tidwall/gjson v1.21.3
+	github.com/tidwall/match v1.2.0 // indirect
+	github.com/tidwall/pretty v1.3.1 // indirect
+	golang.org/x/sync v0.23.0 // indirect
+)
 
 require (
 	github.com/Workiva/go-datastructures v1.1.3 // indirect

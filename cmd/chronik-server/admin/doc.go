@@ -24,6 +24,7 @@
 //	quota.go        client quotas
 //	node.go         nodes, their versions, and the steps that secure them
 //	backup.go       restore points; store.go has the ownership of the object store
+//	registry.go     clients of our schema registry and of outside ones
 //	doctor.go       gathers facts about the cluster
 //	checks.go       judges them, without I/O
 //

@@ -1,0 +1,135 @@
+package admin
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/actors/admincall"
+	"chronik/protocol/extension"
+	"chronik/protocol/schemaapi"
+	"chronik/protocol/schemaclient"
+)
+
+// ErrNoRegistry is the answer of Apache Kafka and of older nodes.
+var ErrNoRegistry = errors.New("the cluster has no schema registry; give the URL of an outside one")
+
+// Registry returns a client of the cluster's schema registry, with the rights of this client's user.
+func (c *Client) Registry() *schemaclient.Client {
+	return schemaclient.New(func(ctx context.Context, r schemaapi.Request) (schemaapi.Response, error) {
+		resp, err := extension.Do(ctx, c.toCluster(), admincall.SchemaRegistry, r)
+		if errors.Is(err, kerr.UnsupportedVersion) {
+			err = ErrNoRegistry
+		}
+		return resp, err
+	})
+}
+
+// RegistryAddress says how to reach a schema registry over HTTP.
+type RegistryAddress struct {
+	URL            string // one or more, with commas; each may have USER:PASSWORD@
+	User, Password string
+	Token          string      // a bearer token, instead of a user
+	TLS            *tls.Config // nil: the system's CAs
+}
+
+// httpRegistry stays with one URL until that fails.
+type httpRegistry struct {
+	RegistryAddress
+	urls    []*url.URL
+	current atomic.Int32
+	client  http.Client
+}
+
+// OutsideRegistry returns a client of any registry with Confluent's API. It follows no redirects.
+func OutsideRegistry(a RegistryAddress) (*schemaclient.Client, error) {
+	h := &httpRegistry{RegistryAddress: a}
+	for text := range strings.SplitSeq(a.URL, ",") {
+		u, err := url.Parse(strings.TrimRight(strings.TrimSpace(text), "/"))
+		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" ||
+			strings.ContainsAny(text, "?#") || strings.Contains(u.Path, "@") {
+			// The text may contain a password.
+			return nil, fail(ErrInvalid, "invalid registry URL; use http://HOST:PORT or https://HOST:PORT, with an optional path")
+		}
+		h.urls = append(h.urls, u)
+	}
+	h.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	h.client.Transport = &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: a.TLS,
+		DialContext: (&net.Dialer{Timeout: NodeTimeout}).DialContext, IdleConnTimeout: time.Minute, MaxIdleConnsPerHost: concurrency}
+	return schemaclient.New(h.send), nil
+}
+
+// send repeats a change only if it cannot have been made.
+func (h *httpRegistry) send(ctx context.Context, r schemaapi.Request) (resp schemaapi.Response, err error) {
+	const retries = 3
+	for attempt := 1; ; attempt++ {
+		at := h.current.Load()
+		resp, err = h.sendTo(ctx, *h.urls[at], r)
+		throttled := resp.Status == http.StatusTooManyRequests
+		if err == nil && !throttled && resp.Status < http.StatusInternalServerError {
+			return resp, nil
+		}
+		h.current.CompareAndSwap(at, (at+1)%int32(len(h.urls)))
+		op, _ := errors.AsType[*net.OpError](err)
+		safe, repeats := r.Method == http.MethodGet || throttled || op != nil && op.Op == "dial", attempt-len(h.urls)
+		if !safe || repeats == retries || ctx.Err() != nil {
+			return resp, err
+		}
+		if repeats >= 0 {
+			select {
+			case <-ctx.Done():
+				return resp, err
+			case <-time.After(retryInterval << (2 * repeats)):
+			}
+		}
+	}
+}
+
+func (h *httpRegistry) sendTo(ctx context.Context, base url.URL, r schemaapi.Request) (out schemaapi.Response, err error) {
+	login := base.User
+	base.User = nil
+	req, err := http.NewRequestWithContext(ctx, r.Method, base.String()+r.Path, bytes.NewReader(r.Body))
+	if err != nil {
+		return out, err
+	}
+	req.Header.Set("Accept", schemaapi.ContentType+", application/json")
+	req.Header.Set("Content-Type", schemaapi.ContentType)
+	switch password, _ := login.Password(); {
+	case login != nil:
+		req.SetBasicAuth(login.Username(), password)
+	case h.User != "":
+		req.SetBasicAuth(h.User, h.Password)
+	case h.Token != "":
+		req.Header.Set("Authorization", "Bearer "+h.Token)
+	}
+	resp, err := h.client.Do(req)
+	if err != nil {
+		return out, fmt.Errorf("cannot reach the schema registry at %s: %w", &base, errors.Unwrap(err))
+	}
+	defer func() { _ = resp.Body.Close() }()
+	out.Status = resp.StatusCode
+	out.Body, err = io.ReadAll(io.LimitReader(resp.Body, schemaapi.MaxResponse+1))
+	switch refusal := out.Err(); {
+	case len(out.Body) > schemaapi.MaxResponse:
+		out = schemaapi.Errorf(schemaapi.TooLarge, "the response exceeds %d MiB", schemaapi.MaxResponse>>20).Response()
+	case out.Status/100 == 3:
+		out = schemaapi.Errorf(schemaapi.RouteNotFound, "%s redirects to %.200q; use the registry's own URL",
+			&base, resp.Header.Get("Location")).Response()
+	case out.Status == http.StatusUnauthorized:
+		out = schemaapi.Errorf(refusal.Code, "cannot log in at %s (%v); check the registry's credentials", &base, refusal).Response()
+	case refusal != nil && refusal.Code == schemaapi.RouteNotFound:
+		out = schemaapi.Errorf(refusal.Code, "%s has no route %s; check the registry's URL", &base, r.Path).Response()
+	}
+	return out, err
+}

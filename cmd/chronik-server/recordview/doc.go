@@ -1,0 +1,14 @@
+// Package recordview makes records readable for the command line and the console: it decodes and encodes them by
+// their schemas, and evaluates filters, columns and templates on them.
+//
+//	decoder.go, view.go    schemas by id or GUID, and one record's decoded key and value
+//	encoder.go             JSON to a key or value
+//	expr.go                compiles expressions; evaluation.go, functions.go and number.go have their operations
+//	columns.go             chosen fields
+//
+// Invariants:
+//  1. A record's bytes are never changed. What cannot be decoded stays bytes, with a reason.
+//  2. No number passes through a float.
+//  3. Every operation of an expression is charged to a budget for the record.
+//  4. Errors in the user's input are admin.ErrInvalid. Results are not escaped for terminals or HTML.
+package recordview

@@ -1,0 +1,61 @@
+package recordview
+
+import (
+	"context"
+	"fmt"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/protocol/schema"
+	"chronik/protocol/schemaapi"
+	"chronik/protocol/schemaclient"
+)
+
+// inputError is admin.ErrInvalid with a text of its own.
+type inputError struct{ error }
+
+func (e inputError) Unwrap() []error { return []error{e.error, admin.ErrInvalid} }
+
+func invalid(format string, args ...any) error { return inputError{fmt.Errorf(format, args...)} }
+
+// Encoder converts JSON to keys or values of one schema.
+type Encoder struct {
+	Schema schemaapi.Schema
+
+	parsed  *schema.Schema
+	indexes []int
+}
+
+// NewEncoder fetches a version. message names a Protobuf message; "" means the first.
+func NewEncoder(ctx context.Context, registry *schemaclient.Client, subject string, version int32, message string,
+) (e *Encoder, err error) {
+	e = &Encoder{}
+	if e.Schema, err = registry.Version(ctx, subject, version, false); err != nil {
+		return nil, err
+	}
+	if rules := e.Schema.RuleSet; rules != nil {
+		for _, rule := range append(rules.DomainRules, rules.EncodingRules...) {
+			if !rule.Disabled && rule.Kind != "CONDITION" && rule.Mode != "READ" { // skipping encryption would store plaintext
+				return nil, invalid("rule %q of subject %q transforms records; use a serializer that runs rules", rule.Name, subject)
+			}
+		}
+	}
+	if e.parsed, err = registry.Parse(ctx, e.Schema); err != nil {
+		return nil, err
+	}
+	if message != "" && e.Schema.Type != schema.Protobuf {
+		return nil, invalid("subject %q has a schema of type %s; only Protobuf has messages", subject, e.Schema.Type)
+	}
+	if e.indexes, err = e.parsed.MessageIndexes(message); err != nil {
+		return nil, invalid("subject %q: %w", subject, err)
+	}
+	return e, nil
+}
+
+// Encode returns the schema's id and the payload.
+func (e *Encoder) Encode(json []byte) ([]byte, error) {
+	payload, err := e.parsed.Encode(e.indexes, json)
+	if err != nil {
+		return nil, invalid("does not match version %d of subject %q: %w", e.Schema.Version, e.Schema.Subject, err)
+	}
+	return append(schema.AppendPrefix(nil, e.Schema.Type, e.Schema.ID, e.indexes), payload...), nil
+}

@@ -1,0 +1,266 @@
+package recordview
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/tidwall/gjson"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/protocol/textfile"
+)
+
+// The budget of one expression for one record. Reading a byte costs 1.
+const (
+	budget    = 128 << 20
+	stepCost  = 512 // an operation, or an item of a list or object
+	writeCost = 6   // a byte of a new string
+)
+
+var errTooCostly = errors.New("the expression needs too much work for this record; simplify it")
+
+// operand is nil, a bool, a string, an int, a number, a []operand, an object or a document.
+type operand = any
+
+type object map[string]operand
+
+// document is a JSON object or array. Each level is split only when it is used, so unused fields take no memory.
+type document struct {
+	json  gjson.Result
+	split *operand
+}
+
+func operandOf(r gjson.Result) operand {
+	switch r.Type {
+	case gjson.JSON:
+		return document{r, new(operand)}
+	case gjson.Number:
+		return number(r.Raw)
+	}
+	return r.Value()
+}
+
+// evaluation is one run of an expression. After the first error, results are meaningless.
+type evaluation struct {
+	view  *View
+	spent int
+	err   error
+}
+
+func (e *evaluation) fail(format string, args ...any) operand {
+	if e.err == nil {
+		e.err = fmt.Errorf(format, args...)
+	}
+	return nil
+}
+
+// charge reports whether the evaluation may continue.
+func (e *evaluation) charge(cost int) bool {
+	e.spent += cost
+	if e.spent > budget && e.err == nil {
+		e.err = errTooCostly
+	}
+	return e.err == nil
+}
+
+func (e *evaluation) mismatch(want string, got operand) operand {
+	switch x := e.open(got).(type) {
+	case object:
+		got = "an object"
+	case []operand:
+		got = "a list"
+	case string:
+		got = fmt.Sprintf("the string %.40q", x)
+	case nil:
+		got = "null"
+	}
+	return e.fail("expected %s, but found %.200s", want, fmt.Sprint(got))
+}
+
+func (e *evaluation) variable(name string) operand {
+	switch r := e.view.Record; {
+	case name == "key":
+		return e.part(KeyPart)
+	case name == "value":
+		return e.part(ValuePart)
+	case name == "headers":
+		return e.headers()
+	case name == "topic":
+		return r.Topic
+	case name == "offset":
+		return integer(r.Offset)
+	case name == "partition" && r.Partition != nil:
+		return int(*r.Partition)
+	case name == "timestamp" && r.Timestamp != nil:
+		return integer(*r.Timestamp)
+	}
+	return nil
+}
+
+func (e *evaluation) headers() operand {
+	all := object{}
+	for _, h := range e.view.Record.Headers {
+		if !e.charge(stepCost + writeCost*(len(h.Key)+len(h.Value))) {
+			break
+		}
+		all[string(h.Key)] = nil
+		if h.Value != nil {
+			all[string(h.Key)] = string(h.Value)
+		}
+	}
+	return all
+}
+
+func (e *evaluation) part(p Part) operand {
+	known, data := &e.view.parts[p].operand, p.Of(e.view.Record)
+	switch d := e.view.Decode(p); {
+	case *known != nil || data == nil:
+	case d == nil:
+		*known = plain(data)
+	case d.Cause != nil:
+		return e.fail("%w", e.view.Failure(p))
+	default:
+		*known = operandOf(gjson.ParseBytes(d.JSON))
+	}
+	return *known
+}
+
+// plain takes data without a schema for a string, unless it is a JSON object or array.
+func plain(data []byte) operand {
+	text := bytes.TrimSpace(bytes.TrimPrefix(data, []byte(textfile.Mark)))
+	var compact bytes.Buffer
+	if len(text) > 0 && (text[0] == '{' || text[0] == '[') && utf8.Valid(text) && json.Compact(&compact, text) == nil {
+		return operandOf(gjson.ParseBytes(compact.Bytes()))
+	}
+	return string(data)
+}
+
+// open turns a document into an object or a list.
+func (e *evaluation) open(x operand) operand {
+	d, ok := x.(document)
+	if !ok {
+		return x
+	}
+	if *d.split != nil || !e.charge(len(d.json.Raw)) {
+		return *d.split
+	}
+	fields, items, isList := object{}, []operand{}, d.json.IsArray()
+	d.json.ForEach(func(name, value gjson.Result) bool {
+		if isList {
+			items = append(items, operandOf(value))
+		} else {
+			fields[name.Str] = operandOf(value)
+		}
+		return e.charge(stepCost)
+	})
+	switch {
+	case e.err != nil:
+	case isList:
+		*d.split = items
+	default:
+		*d.split = fields
+	}
+	return *d.split
+}
+
+func (e *evaluation) member(of, name operand) operand {
+	if of == nil || name == nil {
+		return nil
+	}
+	switch x := e.open(of).(type) {
+	case object:
+		return x[e.format(name)]
+	case []operand:
+		i, err := strconv.Atoi(e.format(name))
+		if err != nil {
+			return e.fail("a list has no field %.40q; use an index, or any(LIST, CONDITION)", e.format(name))
+		}
+		if i < -len(x) || i >= len(x) {
+			return nil
+		}
+		return x[(i+len(x))%len(x)]
+	}
+	return e.mismatch(fmt.Sprintf("an object with the field %.40q", e.format(name)), of)
+}
+
+// items charges for a pass over a list. Null has no items.
+func (e *evaluation) items(x operand) []operand {
+	list, ok := e.open(x).([]operand)
+	if !ok && x != nil {
+		e.mismatch("a list", x)
+	}
+	if !e.charge(len(list) * stepCost) {
+		return nil
+	}
+	return list
+}
+
+func (e *evaluation) truth(x operand) bool {
+	b, ok := x.(bool)
+	if !ok && x != nil {
+		e.mismatch("true or false", x)
+	}
+	return b
+}
+
+// text charges a cost for each byte of a string.
+func (e *evaluation) text(x operand, cost int) string {
+	s, ok := x.(string)
+	if !ok {
+		e.mismatch("a string", x)
+	}
+	if !e.charge(len(s) * cost) {
+		return ""
+	}
+	return s
+}
+
+func (e *evaluation) format(x operand) string {
+	if _, ok := x.(string); ok {
+		return e.text(x, 1)
+	}
+	return string(e.appendJSON(nil, x))
+}
+
+func (e *evaluation) appendJSON(out []byte, value operand) []byte {
+	var text string
+	switch x := value.(type) {
+	case nil:
+		text = "null"
+	case document:
+		text = x.json.Raw
+	case number:
+		text = string(x)
+	case string:
+		quoted, _ := append(admin.Bytes{}, e.text(x, 1)...).MarshalJSON() // bytes always encode
+		text = string(quoted)
+	case []operand:
+		out = append(out, '[')
+		for _, item := range e.items(x) {
+			out = append(e.appendJSON(out, item), ',')
+		}
+		return append(bytes.TrimSuffix(out, []byte(",")), ']')
+	case object:
+		if !e.charge(len(x) * stepCost) {
+			return out
+		}
+		out = append(out, '{')
+		for _, name := range slices.Sorted(maps.Keys(x)) {
+			quoted, _ := json.Marshal(e.text(name, writeCost))
+			out = append(e.appendJSON(append(append(out, quoted...), ':'), x[name]), ',')
+		}
+		return append(bytes.TrimSuffix(out, []byte(",")), '}')
+	default:
+		text = fmt.Sprint(x)
+	}
+	if !e.charge(len(text) * writeCost) {
+		return out
+	}
+	return append(out, text...)
+}

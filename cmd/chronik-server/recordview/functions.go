@@ -1,0 +1,167 @@
+package recordview
+
+import (
+	"fmt"
+	"maps"
+	"math/big"
+	"regexp"
+	"regexp/syntax"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// maxPattern bounds the instructions of a regular expression.
+const maxPattern = 2000
+
+type operation func(e *evaluation, args []operand) operand
+
+func identity(_ *evaluation, a []operand) operand { return a[0] }
+
+// functions are not called for null, which stays null.
+var functions = map[string]func(*evaluation, operand) operand{
+	"abs":    func(e *evaluation, x operand) operand { return numberOf(new(big.Rat).Abs(e.rational(x))) },
+	"date":   parseDate,
+	"len":    length,
+	"lower":  func(e *evaluation, x operand) operand { return strings.ToLower(e.text(x, writeCost)) },
+	"string": func(e *evaluation, x operand) operand { return e.format(x) },
+	"sum":    sum,
+	"time":   formatTime,
+	"trim":   func(e *evaluation, x operand) operand { return strings.TrimSpace(e.text(x, 1)) },
+	"upper":  func(e *evaluation, x operand) operand { return strings.ToUpper(e.text(x, writeCost)) },
+}
+
+// operator returns nil for one that is not supported.
+func operator(name string) operation {
+	switch name {
+	case "==", "!=":
+		return func(e *evaluation, a []operand) operand { return e.equal(a[0], a[1]) == (name == "==") }
+	case "<", "<=", ">", ">=":
+		return func(e *evaluation, a []operand) operand {
+			return a[0] != nil && a[1] != nil && strings.IndexByte(name, "<=>"[e.compare(a[0], a[1])+1]) >= 0
+		}
+	case "+", "-", "*", "/", "%":
+		return func(e *evaluation, a []operand) operand { return e.calculate(name, a[0], a[1]) }
+	case "in":
+		return isIn
+	case "contains":
+		return onStrings(strings.Contains)
+	case "startsWith":
+		return onStrings(strings.HasPrefix)
+	case "endsWith":
+		return onStrings(strings.HasSuffix)
+	}
+	return nil
+}
+
+func onStrings(test func(s, part string) bool) operation {
+	return func(e *evaluation, a []operand) operand {
+		return a[0] != nil && a[1] != nil && test(e.text(a[0], 1), e.text(a[1], 1))
+	}
+}
+
+// matcher also returns the number of instructions, each of which may run for each byte.
+func matcher(pattern string) (operation, int, error) {
+	tree, err := syntax.Parse(pattern, syntax.Perl)
+	if err != nil {
+		return nil, 0, err
+	}
+	size := patternSize(tree)
+	if size > maxPattern {
+		return nil, 0, fmt.Errorf("the pattern %.40q is too large", pattern)
+	}
+	re, err := regexp.Compile(pattern)
+	return func(e *evaluation, a []operand) operand {
+		return a[0] != nil && e.charge(4*size) && re.MatchString(e.text(a[0], 4*size))
+	}, size, err
+}
+
+func patternSize(re *syntax.Regexp) int {
+	size := 1
+	if re.Op == syntax.OpLiteral {
+		size = len(re.Rune)
+	}
+	for _, sub := range re.Sub {
+		size += patternSize(sub) * max(re.Min, re.Max, 1)
+	}
+	return min(size, maxPattern+1)
+}
+
+// equal fails for a list or object beside a scalar: that is a mistake, such as a forgotten branch of an Avro union.
+func (e *evaluation) equal(a, b operand) bool {
+	if a == nil || b == nil || !e.charge(stepCost) {
+		return a == nil && b == nil
+	}
+	switch x := e.open(a).(type) {
+	case object:
+		if y, ok := e.open(b).(object); ok {
+			return e.charge(len(x)*stepCost) && maps.EqualFunc(x, y, e.equal)
+		}
+	case []operand:
+		if y, ok := e.open(b).([]operand); ok {
+			return slices.EqualFunc(e.items(x), y, e.equal)
+		}
+	default:
+		switch b.(type) {
+		case bool, string, int, number:
+			return e.equalScalars(a, b)
+		}
+		a, b = b, a
+	}
+	e.mismatch(fmt.Sprintf("something like %.40s", e.format(b)), a)
+	return false
+}
+
+func (e *evaluation) equalScalars(a, b operand) bool {
+	if !bothStrings(a, b) {
+		if x, y := e.decimal(a), e.decimal(b); x != nil && y != nil {
+			return x.Cmp(y) == 0
+		}
+	}
+	return e.format(a) == e.format(b)
+}
+
+func isIn(e *evaluation, a []operand) operand {
+	if fields, ok := e.open(a[1]).(object); ok {
+		_, found := fields[e.format(a[0])]
+		return found && a[0] != nil
+	}
+	return slices.ContainsFunc(e.items(a[1]), func(item operand) bool { return e.equal(a[0], item) })
+}
+
+func length(e *evaluation, x operand) operand {
+	switch x := e.open(x).(type) {
+	case object:
+		return len(x)
+	case []operand:
+		return len(x)
+	}
+	return utf8.RuneCountInString(e.text(x, 1))
+}
+
+func sum(e *evaluation, list operand) (total operand) {
+	total = 0
+	for _, item := range e.items(list) {
+		total = e.calculate("+", total, item)
+	}
+	return total
+}
+
+func parseDate(e *evaluation, x operand) operand {
+	for _, layout := range []string{time.RFC3339, time.DateOnly} {
+		if t, err := time.Parse(layout, e.text(x, writeCost)); err == nil {
+			return integer(t.UnixMilli())
+		}
+	}
+	return e.mismatch("a date such as 2030-01-31 or 2030-01-31T12:00:00Z", x)
+}
+
+func formatTime(e *evaluation, x operand) operand {
+	millis, err := strconv.ParseInt(e.format(x), 10, 64)
+	if err != nil {
+		return e.mismatch("milliseconds since 1970", x)
+	}
+	return time.UnixMilli(millis).UTC().Format("2006-01-02T15:04:05.000Z")
+}

@@ -1,0 +1,7 @@
+// Package schemaclient uses a schema registry's REST API over any transport, and copies one registry into another.
+//
+// Invariants:
+//  1. A Client keeps no state, and is safe for concurrent use. A refusal is a *schemaapi.Error.
+//  2. An import only reads its source, never replaces a version, and deletes nothing permanently.
+//  3. A version is imported only once all that it references are the same in both registries.
+package schemaclient
