@@ -11,6 +11,7 @@ import (
 	"chronik/cmd/chronik-server/internal/datacmd"
 	"chronik/cmd/chronik-server/internal/node"
 	"chronik/cmd/chronik-server/internal/offline"
+	"chronik/cmd/chronik-server/internal/schemacmd"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
 	"chronik/protocol/version"
@@ -25,6 +26,7 @@ func commands() *command.Command {
 		datacmd.Topic(),
 		datacmd.Group(),
 		datacmd.Transaction(),
+		schemacmd.Schema(),
 		datacmd.Backup(),
 		accesscmd.User(),
 		accesscmd.ACL(),

@@ -156,7 +156,7 @@ func TestConfirmationWithoutTerminal(t *testing.T) {
 		t.Skip("standard input is a terminal")
 	}
 	needYes := []string{"topic trim", "topic delete", "group reset", "group delete", "transaction abort", "backup delete",
-		"cluster take-over-store", "cluster detach-store"}
+		"cluster take-over-store", "cluster detach-store", "schema delete"}
 	addr := startNode(t)
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.Confirm == 0 && !slices.Contains(needYes, path) {
@@ -176,14 +176,15 @@ func TestConfirmationWithoutTerminal(t *testing.T) {
 
 // TestExamplesPrintOneDocument runs the example of each client command against a new node.
 func TestExamplesPrintOneDocument(t *testing.T) {
-	t.Chdir(t.TempDir())
-	setup := map[string]string{"group": "group reset billing --to-end --topic orders --yes", "backup": "backup create",
+	enterSchemaFiles(t)
+	setup := map[string]string{"schema": "schema register orders-value order.avsc",
+		"group": "group reset billing --to-end --topic orders --yes", "backup": "backup create",
 		"user": "user create alice", "acl": "acl add --principal User:alice --operation read --topic orders"}
 	instead := map[string]string{"cluster transfer-leader": "orders-0 1", "cluster set-replication-factor": "orders 1",
 		"cluster secure": "--dry-run", "topic create": "other", "user create": "bob", "acl learn": "User:alice --duration 1ms"}
 	// These need more than an idle node. The end-to-end tests read their output.
 	skipped := []string{"cluster remove-node", "topic produce", "topic consume", "transaction describe",
-		"transaction abort", "backup delete"}
+		"transaction abort", "backup delete", "schema import"}
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.HTTP || slices.Contains(skipped, path) {
 			return

@@ -32,7 +32,8 @@ func TestDestructiveCommandsChangeNothingWithoutYes(t *testing.T) {
 		}
 		return all
 	}
-	run("topic create orders", "group reset billing --to-start --topic orders --yes")
+	enterSchemaFiles(t)
+	run("topic create orders", "schema register orders-value order.avsc", "group reset billing --to-start --topic orders --yes")
 	var point struct{ ID string }
 	if err := json.Unmarshal([]byte(run("backup create")), &point); err != nil {
 		t.Fatal(err)
@@ -49,7 +50,7 @@ func TestDestructiveCommandsChangeNothingWithoutYes(t *testing.T) {
 		t.Fatal(err)
 	}
 	state := []string{"topic trim orders --all --dry-run", "group reset billing --to-end --topic orders --dry-run",
-		"transaction describe payments", "backup list"}
+		"transaction describe payments", "backup list", "schema list"}
 	before := run(state...)
 	args := map[string]string{"topic trim": "orders --all", "group reset": "billing --to-end --topic orders", "backup delete": point.ID}
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -18,6 +19,31 @@ import (
 
 // Latest stands for a subject's highest version.
 const Latest int32 = -1
+
+// ParseVersion reads a positive number or "latest".
+func ParseVersion(text string) (int32, error) {
+	if strings.EqualFold(text, "latest") || text == "-1" {
+		return Latest, nil
+	}
+	n, err := strconv.ParseInt(text, 10, 32)
+	if err != nil || n < 1 {
+		return 0, fmt.Errorf("invalid version %q; use a positive number or latest", text)
+	}
+	return int32(n), nil
+}
+
+// ParseSubjectVersion reads SUBJECT[@VERSION]. The default is Latest.
+func ParseSubjectVersion(text string) (subject string, version int32, err error) {
+	subject, version = text, Latest
+	if at := strings.LastIndex(text, "@"); at >= 0 {
+		subject = text[:at]
+		version, err = ParseVersion(text[at+1:])
+	}
+	if subject == "" {
+		err = errors.New("the subject is empty")
+	}
+	return subject, version, err
+}
 
 // Transport makes one request. A refusal is a response, not an error.
 type Transport func(context.Context, schemaapi.Request) (schemaapi.Response, error)

@@ -32,6 +32,10 @@ type Query struct {
 	ToEnd      bool     // stop at the end offsets as they are at the start
 	Max        int64    // stop after this many matching records; 0: no limit
 	Filter     string   // see Record.Contains
+	// Match, if set, is a further filter. Its error ends the query before that record is committed.
+	Match func(Record) (bool, error)
+	// NoTimestamps leaves them nil, which saves the requests of TimestampRepair.
+	NoTimestamps bool
 	// Group is a consumer group to join. Offsets are committed after their records were delivered.
 	Group string
 	// Uncommitted includes the records of open and aborted transactions.
@@ -49,6 +53,7 @@ type reader struct {
 	*Client
 	Query
 	consumer           *Consumer
+	timestamps         *TimestampRepair
 	isolation          int8
 	spans              map[TopicPartition]span
 	matched            int64
@@ -69,7 +74,7 @@ func (c *Client) Consume(ctx context.Context, q Query, deliver func([]Record) er
 	if q.Group != "" && len(q.Partitions) > 0 {
 		return fail(ErrInvalid, "a group assigns the partitions itself; give either a group or partitions")
 	}
-	r := &reader{Client: c, Query: q, isolation: readCommitted}
+	r := &reader{Client: c, Query: q, isolation: readCommitted, timestamps: c.NewTimestampRepair()}
 	if err := r.open(ctx); err != nil {
 		return err
 	}
@@ -259,6 +264,11 @@ func (r *reader) process(ctx context.Context, fetches kgo.Fetches, deliver func(
 		return r.idle(ctx)
 	}
 	r.failingSince = time.Time{}
+	if !r.NoTimestamps {
+		if err := r.timestamps.Apply(ctx, fetches); err != nil {
+			return cmp.Or(ctx.Err(), err)
+		}
+	}
 	last, err := r.deliverAll(fetches, deliver)
 	if err != nil {
 		return err
@@ -300,7 +310,7 @@ func (r *reader) deliverAll(fetches kgo.Fetches, deliver func([]Record) error) (
 			if err != nil {
 				return
 			}
-			records, newest := r.take(chunk)
+			records, newest, failure := r.take(chunk)
 			if newest == nil {
 				return
 			}
@@ -308,13 +318,14 @@ func (r *reader) deliverAll(fetches kgo.Fetches, deliver func([]Record) error) (
 			if len(records) > 0 {
 				err = deliver(records)
 			}
+			err = cmp.Or(err, failure)
 		}
 	})
 	return last, err
 }
 
 // take advances the position in one partition. It returns the matching records, and the last one scanned.
-func (r *reader) take(fetched []*kgo.Record) (records []Record, newest *kgo.Record) {
+func (r *reader) take(fetched []*kgo.Record) (records []Record, newest *kgo.Record, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := fetched[0].Partition
@@ -331,12 +342,22 @@ func (r *reader) take(fetched []*kgo.Record) (records []Record, newest *kgo.Reco
 		}
 		r.scanned += max(x.Offset+1-r.next[p], 0)
 		r.next[p], newest = x.Offset+1, x
-		if record := recordOf(x); !x.Attrs.IsControl() && record.Contains(filter) {
+		record := recordOf(x)
+		if r.NoTimestamps {
+			record.Timestamp = nil
+		}
+		matches := !x.Attrs.IsControl() && record.Contains(filter)
+		if matches && r.Match != nil {
+			if matches, err = r.Match(record); err != nil {
+				break
+			}
+		}
+		if matches {
 			records = append(records, record)
 			r.matched++
 		}
 	}
-	return records, newest
+	return records, newest, err
 }
 
 // idle gives up on a query with an end that cannot be reached. A query without an end waits for the cluster.

@@ -8,6 +8,7 @@
 //	record.go       a record and its JSON form; record_parser.go and strictjson.go read it
 //	produce.go      writing records
 //	consume.go      reading records, alone or in a group; fetch_limiter.go bounds its memory, topic_watch.go finds outages
+//	timestamps.go   records with timestamps after the year 2262
 //	group.go        list, describe and delete groups of all types
 //	lag.go          a group's offsets and lag
 //	reset.go        planning and applying an offset reset

@@ -216,6 +216,7 @@ func (c *Client) peek(ctx context.Context, t kadm.TopicDetail, partition int32, 
 		case fetched.Err != nil:
 			return nil, fetched.Err
 		case len(fetched.Records) > 0 && fetched.Records[0].Offset < end:
+			restoreTimestamps(fetched.Records[:1], raw.RecordBatches)
 			return fetched.Records[0], nil
 		case next <= from && (raw.HighWatermark < end || resp.ThrottleMillis > 0 ||
 			isolation == readCommitted && raw.LastStableOffset < end):

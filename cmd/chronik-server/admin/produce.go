@@ -33,7 +33,8 @@ type Producer struct {
 	// single sends each record that exceeds a batch on its own. The topic's limit applies after compression, so only
 	// the broker can judge it.
 	single     *kgo.Client
-	limit      int // max.message.bytes, or 0 if the user may not read it
+	exact      *batchWriter // for timestamps that the clients would change
+	limit      int          // max.message.bytes, or 0 if the user may not read it
 	topic      string
 	partitions int32
 	timeout    time.Duration
@@ -76,7 +77,7 @@ func (c *Client) NewProducer(ctx context.Context, topic string, timeout time.Dur
 	if err != nil {
 		return nil, err
 	}
-	p := &Producer{admin: c, topic: topic, timeout: timeout, partitions: int32(len(t.Partitions))}
+	p := &Producer{admin: c, exact: c.newBatchWriter(topic), topic: topic, timeout: timeout, partitions: int32(len(t.Partitions))}
 	configs, _ := c.TopicConfigs(ctx, topic)
 	if i := slices.IndexFunc(configs, func(x Config) bool { return x.Name == "max.message.bytes" }); i >= 0 {
 		p.limit, _ = strconv.Atoi(deref(configs[i].Value))
@@ -164,7 +165,7 @@ func (p *Producer) Write(r Record) error {
 			return err
 		}
 	}
-	if p.fitsBatch(r) {
+	if p.fitsBatch(r) && !r.overflows() {
 		return p.send(p.kafka, r)
 	}
 	if err := p.Flush(p.failed); err != nil { // the two clients must not overtake each other
@@ -177,10 +178,7 @@ func (p *Producer) Write(r Record) error {
 }
 
 func (p *Producer) send(cl *kgo.Client, r Record) error {
-	record, err := r.kafka()
-	if err != nil {
-		return err
-	}
+	record := r.kafka()
 	if err := context.Cause(p.failed); err != nil {
 		return err
 	}
@@ -194,6 +192,11 @@ func (p *Producer) send(cl *kgo.Client, r Record) error {
 	p.sent++
 	number := p.sent
 	p.mu.Unlock()
+	if r.overflows() {
+		_, _, err := p.exact.write(p.failed, r)
+		p.finished(number, err)
+		return nil
+	}
 	cl.Produce(p.failed, record, func(_ *kgo.Record, err error) { p.finished(number, err) })
 	return nil
 }
@@ -201,6 +204,9 @@ func (p *Producer) send(cl *kgo.Client, r Record) error {
 func (p *Producer) finished(number int64, err error) {
 	if errors.Is(err, kerr.MessageTooLarge) {
 		err = fail(err, "it exceeds max.message.bytes of topic %q", p.topic)
+	}
+	if errors.Is(err, kerr.InvalidTimestamp) {
+		err = fmt.Errorf("%w; use milliseconds since 1970, within the topic's message.timestamp.{before,after}.max.ms", err)
 	}
 	if err != nil {
 		p.fail(fmt.Errorf("cannot write record %d: %w", number, err))
@@ -269,10 +275,10 @@ func (c *Client) ProduceOne(ctx context.Context, r *kgo.Record, partition *int32
 
 // ProduceRecord is ProduceOne for a parsed record. It returns where the record was stored.
 func (c *Client) ProduceRecord(ctx context.Context, topic string, r Record) (partition int32, offset int64, err error) {
-	record, err := r.kafka()
-	if err != nil {
-		return 0, 0, err
+	if r.overflows() {
+		return c.newBatchWriter(topic).write(ctx, r)
 	}
+	record := r.kafka()
 	record.Topic = topic
 	if err := c.ProduceOne(ctx, record, r.Partition, MaxRecordBytes); err != nil {
 		return 0, 0, err

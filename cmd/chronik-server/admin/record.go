@@ -3,7 +3,6 @@ package admin
 import (
 	"bytes"
 	"encoding/json"
-	"math"
 	"time"
 	"unicode/utf8"
 
@@ -72,22 +71,17 @@ func recordOf(r *kgo.Record) Record {
 	return out
 }
 
-// maxTimestamp is the last millisecond that franz-go can write, in the year 2262.
-const maxTimestamp = math.MaxInt64 / int64(time.Millisecond)
-
-func (r *Record) kafka() (*kgo.Record, error) {
+// kafka converts a record whose timestamp does not overflow.
+func (r *Record) kafka() *kgo.Record {
 	out := &kgo.Record{Key: r.Key, Value: r.Value, Partition: -1}
 	if r.Partition != nil {
 		out.Partition = *r.Partition
 	}
 	if r.Timestamp != nil {
-		if *r.Timestamp < -maxTimestamp || *r.Timestamp > maxTimestamp {
-			return nil, fail(ErrInvalid, "timestamp %d is out of range; use milliseconds since 1970", *r.Timestamp)
-		}
 		out.Timestamp = time.UnixMilli(*r.Timestamp)
 	}
 	for _, h := range r.Headers {
 		out.Headers = append(out.Headers, kgo.RecordHeader{Key: string(h.Key), Value: h.Value})
 	}
-	return out, nil
+	return out
 }

@@ -23,12 +23,26 @@ func ParseAPIRecord(text []byte) (Record, error) {
 	return (&recordParser{data: parseAPIData}).parse(textfile.Decode(text))
 }
 
+// ParseRecordForSchemas is ParseRecord, but leaves the key, the value or both as JSON for a schema to encode.
+func ParseRecordForSchemas(text []byte, key, value bool) (Record, error) {
+	return (&recordParser{data: parseData, jsonKey: key, jsonValue: value}).parse(text)
+}
+
 // recordParser reads one record.
 type recordParser struct {
 	data     func(value []byte) (Bytes, error) // reads a key or a value
 	record   Record
 	hasValue bool
 	kcat     bool // it prints binary data unescaped
+
+	jsonKey, jsonValue bool
+}
+
+func (p *recordParser) part(value []byte, asJSON bool) (Bytes, error) {
+	if asJSON && value[0] != 'n' {
+		return value, nil
+	}
+	return p.data(value)
 }
 
 func (p *recordParser) parse(text []byte) (Record, error) {
@@ -56,13 +70,13 @@ func (p *recordParser) parse(text []byte) (Record, error) {
 func (p *recordParser) field(name string, value []byte) (err error) {
 	switch r := &p.record; name {
 	case "key":
-		r.Key, err = p.data(value)
+		r.Key, err = p.part(value, p.jsonKey)
 	case "value", "payload":
 		if p.hasValue {
 			return errors.New(`give either "value" or "payload"`)
 		}
 		p.hasValue = true
-		r.Value, err = p.data(value)
+		r.Value, err = p.part(value, p.jsonValue)
 	case "headers":
 		err = p.headers(value)
 	case "topic":
@@ -77,6 +91,10 @@ func (p *recordParser) field(name string, value []byte) (err error) {
 		}
 		if json.Unmarshal(value, &r.Timestamp) != nil {
 			err = errors.New("expected whole milliseconds since 1970")
+		}
+	case "decoded": // of `consume --decode`
+		if p.jsonKey || p.jsonValue {
+			return errors.New("it is encoded already; to encode it anew, read it with `consume --columns key,value -o json`")
 		}
 	case "tstype", "broker":
 		p.kcat = true

@@ -65,9 +65,6 @@ func TestInvalidRecords(t *testing.T) {
 			}
 		}
 	}
-	if _, err := (&Record{Timestamp: new(maxTimestamp + 1)}).kafka(); !errors.Is(err, ErrInvalid) {
-		t.Errorf("a timestamp that would overflow: %v", err)
-	}
 }
 
 func FuzzParseRecord(f *testing.F) {

@@ -4,7 +4,7 @@
 //	decoder.go, view.go    schemas by id or GUID, and one record's decoded key and value
 //	encoder.go             JSON to a key or value
 //	expr.go                compiles expressions; evaluation.go, functions.go and number.go have their operations
-//	columns.go             chosen fields
+//	columns.go             chosen fields; template.go has output templates
 //
 // Invariants:
 //  1. A record's bytes are never changed. What cannot be decoded stays bytes, with a reason.

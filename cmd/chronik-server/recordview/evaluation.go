@@ -48,9 +48,10 @@ func operandOf(r gjson.Result) operand {
 
 // evaluation is one run of an expression. After the first error, results are meaningless.
 type evaluation struct {
-	view  *View
-	spent int
-	err   error
+	view      *View
+	keepBytes bool // a part that cannot be decoded is a string, and no error
+	spent     int
+	err       error
 }
 
 func (e *evaluation) fail(format string, args ...any) operand {
@@ -123,6 +124,8 @@ func (e *evaluation) part(p Part) operand {
 	case *known != nil || data == nil:
 	case d == nil:
 		*known = plain(data)
+	case d.Cause != nil && e.keepBytes:
+		return string(data)
 	case d.Cause != nil:
 		return e.fail("%w", e.view.Failure(p))
 	default:

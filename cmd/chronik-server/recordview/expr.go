@@ -30,7 +30,10 @@ var (
 )
 
 // Expr is a compiled expression of expr-lang. It is safe for concurrent use.
-type Expr struct{ program *vm.Program }
+type Expr struct {
+	program *vm.Program
+	bare    bool // only a variable
+}
 
 // Compile parses an expression about a record.
 func Compile(source string) (*Expr, error) {
@@ -46,12 +49,12 @@ func Compile(source string) (*Expr, error) {
 	if err != nil {
 		return nil, invalid("invalid expression %.100q: %v", source, err)
 	}
-	return &Expr{program}, nil
+	return &Expr{program, slices.Contains(variables, strings.TrimSpace(source))}, nil
 }
 
 // evaluate runs the program, and converts its result within the same budget.
 func evaluate[T any](x *Expr, v *View, convert func(*evaluation, operand) T) (out T, err error) {
-	e := &evaluation{view: v}
+	e := &evaluation{view: v, keepBytes: x.bare}
 	result, err := vm.Run(x.program, e)
 	if err == nil {
 		out = convert(e, result)

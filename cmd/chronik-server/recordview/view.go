@@ -68,6 +68,14 @@ func (v *View) Decode(p Part) *Decoded {
 	return v.parts[p].decoded
 }
 
+// Readable returns a part as JSON if it can be decoded, and otherwise its bytes.
+func (v *View) Readable(p Part) []byte {
+	if d := v.Decode(p); d != nil && d.Cause == nil {
+		return d.JSON
+	}
+	return p.Of(v.Record)
+}
+
 // Failure returns why a part was not decoded, if that was tried.
 func (v *View) Failure(p Part) error {
 	if d := v.parts[p].decoded; d != nil && d.Cause != nil {
@@ -105,6 +113,9 @@ type Payload struct {
 
 	key schemaKey
 }
+
+// Name returns "schema" and its id or GUID.
+func (w Payload) Name() string { return w.key.String() }
 
 // Payload finds the schema of a part, or returns schema.ErrNotFramed if it names none.
 func (v *View) Payload(p Part) (w Payload, err error) {

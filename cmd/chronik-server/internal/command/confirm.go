@@ -53,6 +53,9 @@ func (r *Run) Confirm(change string) error {
 
 // checkTarget checks that requests reach what the user has named, and says where that is.
 func (r *Run) checkTarget() (string, error) {
+	if r.registryURL != "" {
+		return "in the registry at " + r.registryURL, nil
+	}
 	if r.command.HTTP {
 		return "on the node at " + r.Seeds, nil
 	}

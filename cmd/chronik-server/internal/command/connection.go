@@ -31,7 +31,7 @@ func connectionOptions() []Option {
 	for _, f := range credentials.Flags() {
 		all = append(all, Option{Flag: f.(cli.DocGenerationFlag), value: credentials.Placeholder(f.Names()[0])})
 	}
-	return all
+	return append(all, RegistryOptions()...)
 }
 
 // typedFlags returns the flags on the command line, without those that variables have set.
@@ -73,6 +73,9 @@ func checkProfile(options profile.Options) error {
 			return fmt.Errorf("unknown option %q; available: %s", name, strings.Join(known, ", "))
 		}
 	}
+	if strings.Contains(options["registry"], "@") {
+		return term.Usage("a profile holds no password; put basic.auth.user.info into a --registry-config")
+	}
 	if options["bootstrap-server"]+options["command-config"] == "" {
 		return term.Usage("a profile needs --bootstrap-server, or a --command-config that has bootstrap.servers")
 	}
@@ -100,6 +103,10 @@ func (r *Run) applyProfile(name string) error {
 	if user := options["sasl-user"]; user != "" && given("sasl-user") && line.String("sasl-user") != user {
 		delete(options, "sasl-password-file")
 	}
+	if given("registry") && line.String("registry") != options["registry"] { // its credentials are for another one
+		delete(options, "registry-config")
+		delete(options, "registry-ca")
+	}
 	r.arguments = []string{"--profile", name}
 	for _, o := range connectionOptions() {
 		flag, value := o.name(), options[o.name()]
@@ -107,7 +114,7 @@ func (r *Run) applyProfile(name string) error {
 			value = cmp.Or(value, "false")
 		}
 		switch {
-		case r.command.flag(flag) == nil:
+		case r.command.flag(flag) == nil, given(flag) && isRegistryOption(flag):
 		case given(flag):
 			r.arguments = append(r.arguments, "--"+flag+"="+line.String(flag))
 		case value != "" || line.IsSet(flag):
@@ -122,6 +129,7 @@ func (r *Run) applyProfile(name string) error {
 // resolveConnection sets the addresses and the credentials from flags, variables, the profile and the client's file.
 func (r *Run) resolveConnection() error {
 	line, typed, server := r.CLI, typedFlags(r.CLI), r.command.server()
+	r.typed = typed
 	name, err := r.command.selectProfile(line)
 	if err == nil && name != "" {
 		err = r.applyProfile(name)

@@ -45,6 +45,9 @@ type Run struct {
 	met       bool     // CheckSeeds was successful
 	clusterID string   // set by CheckSeeds
 	writeErr  error    // the first error of Print
+
+	typed       []string // the flags on the command line
+	registryURL string   // set by Registry, for an outside one
 }
 
 // Dial returns a client, which connects with its first request, and the function that closes it.

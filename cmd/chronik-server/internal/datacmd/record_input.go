@@ -21,6 +21,7 @@ type lineFormat struct {
 	key, separator    []byte
 	headers           []admin.Header
 	partition         *int32
+	schemas           recordSchemas
 	// warning has at most one, about the first line.
 	warning chan string
 }
@@ -52,16 +53,17 @@ func newLineFormat(r *command.Run) (*lineFormat, error) {
 		}
 		f.headers = append(f.headers, admin.Header{Key: []byte(key), Value: append([]byte{}, value...)})
 	}
-	return f, nil
+	f.schemas, err = newRecordSchemas(r)
+	return f, err
 }
 
 func (f *lineFormat) parse(line []byte) (record admin.Record, err error) {
 	switch {
 	case f.json:
-		record, err = admin.ParseRecord(line)
+		record, err = admin.ParseRecordForSchemas(line, f.schemas.key != nil, f.schemas.value != nil)
 	case len(f.separator) > 0:
 		var ok bool
-		if record.Key, record.Value, ok = bytes.Cut(bytes.Clone(line), f.separator); !ok {
+		if record.Key, record.Value, ok = f.schemas.cut(bytes.Clone(line), f.separator); !ok {
 			err = fmt.Errorf("the key separator %q is missing", f.separator)
 		}
 	default:
@@ -74,6 +76,9 @@ func (f *lineFormat) parse(line []byte) (record admin.Record, err error) {
 		record.Partition = f.partition
 	}
 	record.Headers = append(record.Headers, f.headers...)
+	if err == nil {
+		err = f.schemas.encode(&record)
+	}
 	return record, err
 }
 
@@ -95,8 +100,8 @@ func readLine(in *bufio.Reader, line []byte, limit int) ([]byte, error) {
 
 // feed passes the records of in to write, until the first error.
 func (f *lineFormat) feed(in io.Reader, maxRecordBytes int, write func(admin.Record) error) error {
-	limit := maxRecordBytes
-	if f.json {
+	limit, isText := maxRecordBytes, f.json || f.schemas.value != nil
+	if isText {
 		in, limit = textfile.NewReader(in), 2*limit // room for base64
 	}
 	reader := bufio.NewReaderSize(in, 64<<10)
@@ -107,10 +112,10 @@ func (f *lineFormat) feed(in io.Reader, maxRecordBytes int, write func(admin.Rec
 		if line, err = readLine(reader, line[:0], limit); err == io.EOF {
 			return nil
 		}
-		if number == 1 && !f.json {
+		if number == 1 && !isText {
 			f.checkPlain(line)
 		}
-		if err == nil && f.json && len(bytes.TrimSpace(line)) == 0 {
+		if err == nil && isText && len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
 		if err == nil {

@@ -58,7 +58,12 @@ var (
 		command.Refused("-l", "is not supported; redirect standard input: < FILE"),
 	}
 	consumeSpellings = []command.Spelling{
-		topicArgument, noPatterns,
+		topicArgument,
+		command.Refused("--regex --include --whitelist", "is not supported; name the topic in full"),
+		command.Refused("-r", "is ambiguous; for kcat's registry use --registry, and instead of rpk's pattern name the topic in full"),
+		command.Refused("-s", "is not supported; --decode finds each record's format by its schema"),
+		command.Alias("--use-schema-registry", "--decode"),
+		command.Converted("-f --format", "--template, unless the value is a format", templateOrOutput),
 		command.Alias("-n --num -c --max-messages", "--max"),
 		command.Alias("--partitions", "--partition"),
 		command.Alias("-G", "--group"),
@@ -67,7 +72,7 @@ var (
 		command.Converted("-o", "--offset, unless the value is a format", outputOrOffset),
 		command.Converted("--isolation-level", "--uncommitted, for read_uncommitted", isolationLevel),
 		command.Alias("-C -q -u --read-committed", ""),
-		command.Refused("-f -K --property --formatter-property", "is not supported; -o json prints whole records"),
+		command.Refused("-K --property --formatter-property", "is not supported; use --template, or -o json for whole records"),
 		command.Refused("--timeout-ms", "is not supported; use --to-end to stop at the last record"),
 	}
 	resetSpellings = []command.Spelling{
@@ -110,6 +115,16 @@ func outputOrOffset(value string) (string, error) {
 		return "", fmt.Errorf("%s is ambiguous: rpk counts from the oldest record; give an offset without a sign", value)
 	}
 	return startOffset(value, "--output=")
+}
+
+func templateOrOutput(value string) (string, error) {
+	switch value {
+	case "text":
+		return "--output=table", nil
+	case "table", "json", "yaml":
+		return "--output=" + value, nil
+	}
+	return "--template=" + value, nil
 }
 
 func isolationLevel(value string) (string, error) {

@@ -20,14 +20,19 @@ func produceCommand() command.Command {
 		Spellings: produceSpellings,
 		Summary:   "write each line of standard input as a record",
 		Example:   "orders --key-separator :",
-		Options: []command.Option{
+		Options: append([]command.Option{
 			command.Bool("json", "read JSON lines, as consume -o json and kcat -J print them"),
 			command.String("key", "KEY", "the key of all records"),
 			command.String("key-separator", "TEXT", "the text that ends the key in each line"),
 			command.Repeated("header", "KEY=VALUE", "add a header"),
 			command.Int("partition", "P", "write all records to one partition"),
 			command.Bool("repartition", "with --json: ignore the records' partitions"),
-		},
+			command.Bool("schema", "encode JSON values by the latest schema of the subject NAME-value"),
+			command.String("value-schema", "SUBJECT[@N]", "encode JSON values by this subject's latest schema, or its version N"),
+			command.String("key-schema", "SUBJECT[@N]", "the same for keys"),
+			command.String("value-message", "NAME", "the Protobuf message of values; by default the first"),
+			command.String("key-message", "NAME", "the same for keys"),
+		}, command.RegistryOptions()...),
 	}
 }
 
@@ -38,7 +43,7 @@ func consumeCommand() command.Command {
 		Summary:   "print new records' values, one per line; -o json prints whole records",
 		Details:   command.TimeHelp,
 		Example:   "orders --since 10m --to-end",
-		Options: []command.Option{
+		Options: append([]command.Option{
 			command.Bool("from-beginning", "start at the oldest record"),
 			command.Bool("from-end", "start after the newest record; the default"),
 			command.Int("offset", "N", "start at this offset in each partition; a negative one counts back from the end"),
@@ -50,7 +55,13 @@ func consumeCommand() command.Command {
 			command.String("group", "GROUP", "join a group, continue at its offsets, and commit what was printed").
 				Completing(command.GroupNames),
 			command.Bool("uncommitted", "include the records of open and aborted transactions"),
-		},
+			command.Repeated("where", "EXPR", "only records for which a condition holds, such as 'value.amount > 100'"),
+			command.Repeated("columns", "[NAME=]EXPR[,…]", "print these fields, such as offset,key,value.id"),
+			command.String("template", "TEXT", `print each record in a format such as '%o %k %{value.id}\n'`),
+			command.Bool("decode", "print what has a schema as JSON; the default on a terminal"),
+			command.Bool("raw", "use no schemas"),
+			command.String("schema-context", "NAME", "the registry's context in which to look up ids"),
+		}, command.RegistryOptions()...),
 	}
 }
 
@@ -129,13 +140,21 @@ func consume(r *command.Run) error {
 	case q.Group != "" && len(q.Partitions) > 0:
 		return term.Usage("--partition cannot be combined with --group, which assigns the partitions itself")
 	}
+	printer, err := newRecordPrinter(r)
+	if err != nil {
+		return err
+	}
+	defer printer.reader.summarize()
+	if r.CLI.IsSet("where") {
+		q.Match = printer.reader.match
+	}
+	q.NoTimestamps = printer.onlyValues() && q.Match == nil
 	if err := r.CheckSeeds(); err != nil {
 		return err
 	}
 	// A pipe may lead to the same terminal, so progress needs the records to go to a file, or to be filtered here.
 	info, err := os.Stdout.Stat()
-	printer := newRecordPrinter(r)
-	if q.ToEnd && (printer.terminal && q.Filter != "" || err == nil && info.Mode().IsRegular()) {
+	if q.ToEnd && (printer.terminal && (q.Filter != "" || q.Match != nil) || err == nil && info.Mode().IsRegular()) {
 		q.Progress = func(scanned, total int64) { r.Progress.Update("%d of %d records scanned", scanned, total) }
 	}
 	q.Notice = func(text string) { r.Note("%s", text) }

@@ -69,11 +69,17 @@ func consume(r *run) (err error) {
 		return err
 	}
 	defer c.reader.Close()
+	timestamps := r.admin.NewTimestampRepair()
 	for timedOut := false; c.printed != c.limit && !timedOut && err == nil; {
 		ctx, cancel := context.WithTimeout(r.ctx, idle)
 		fetches := c.reader.PollFetches(ctx)
 		timedOut = errors.Is(ctx.Err(), context.DeadlineExceeded) && fetches.NumRecords() == 0
 		cancel()
+		if c.formatter.p.on("print.timestamp") {
+			if err := timestamps.Apply(r.ctx, fetches); err != nil {
+				return cmp.Or(r.ctx.Err(), err)
+			}
+		}
 		err = c.print(fetches)
 		if failed := r.out.Flush(); failed != nil {
 			return failed // what was not printed is not committed

@@ -1,0 +1,84 @@
+package datacmd
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+	"chronik/cmd/chronik-server/recordview"
+	"chronik/protocol/schema"
+	"chronik/protocol/schemaclient"
+)
+
+// recordSchemas encode the input of produce. Either may be nil.
+type recordSchemas struct{ key, value *recordview.Encoder }
+
+func newRecordSchemas(r *command.Run) (s recordSchemas, err error) {
+	line, value := r.CLI, r.CLI.String("value-schema")
+	switch {
+	case line.Bool("schema") && line.IsSet("value-schema"):
+		return s, term.Usage("--schema cannot be combined with --value-schema")
+	case line.IsSet("key-schema") && !line.IsSet("key") && !line.IsSet("key-separator") && !line.Bool("json"):
+		return s, term.Usage("--key-schema requires --key, --key-separator or --json")
+	case line.Bool("schema"):
+		value = line.Args().First() + "-value"
+	case r.NamesRegistry() && value == "" && !line.IsSet("key-schema"):
+		return s, term.Usage("--registry requires --schema, --value-schema or --key-schema")
+	}
+	if s.key, err = newEncoder(r, "key", line.String("key-schema")); err == nil {
+		s.value, err = newEncoder(r, "value", value)
+	}
+	return s, err
+}
+
+func newEncoder(r *command.Run, part, subject string) (*recordview.Encoder, error) {
+	if subject == "" && (r.CLI.IsSet(part+"-schema") || r.CLI.IsSet(part+"-message")) {
+		return nil, term.Usage("specify a subject with --%s-schema", part)
+	} else if subject == "" {
+		return nil, nil
+	}
+	subject, version, err := schemaclient.ParseSubjectVersion(subject)
+	if err != nil {
+		return nil, term.Usage("--%s-schema: %v", part, err)
+	}
+	registry, err := r.Registry()
+	if err != nil {
+		return nil, err
+	}
+	return recordview.NewEncoder(r.Ctx, registry, subject, version, r.CLI.String(part+"-message"))
+}
+
+// cut splits a line. A key in JSON may contain the separator.
+func (s recordSchemas) cut(line, separator []byte) (key, value []byte, found bool) {
+	end := 0
+	if s.key != nil {
+		if d := json.NewDecoder(bytes.NewReader(line)); d.Decode(new(json.RawMessage)) == nil {
+			end = int(d.InputOffset())
+		}
+	}
+	key, value, found = bytes.Cut(line[end:], separator)
+	return line[:end+len(key)], value, found
+}
+
+// encode replaces JSON by its encoding. Null stays null.
+func (s recordSchemas) encode(r *admin.Record) (err error) {
+	for _, h := range r.Headers {
+		if s.key != nil && string(h.Key) == schema.KeyHeader || s.value != nil && string(h.Key) == schema.ValueHeader {
+			return fmt.Errorf("the header %s would override the schema; remove it", h.Key)
+		}
+	}
+	if s.key != nil && r.Key != nil {
+		if r.Key, err = s.key.Encode(r.Key); err != nil {
+			return fmt.Errorf("the key %w", err)
+		}
+	}
+	if s.value != nil && r.Value != nil {
+		if r.Value, err = s.value.Encode(r.Value); err != nil {
+			return fmt.Errorf("the value %w", err)
+		}
+	}
+	return nil
+}

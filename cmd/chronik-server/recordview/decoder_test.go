@@ -1,0 +1,40 @@
+package recordview
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/protocol/schema"
+	"chronik/protocol/schemaapi"
+	"chronik/protocol/schemaclient"
+)
+
+func TestDecoderCache(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		requests, outage := 0, errors.New("down")
+		d := NewDecoder(schemaclient.New(func(context.Context, schemaapi.Request) (schemaapi.Response, error) {
+			requests++
+			return schemaapi.Response{Status: 200, Body: []byte(`{"schema":"\"long\""}`)}, outage
+		}), Options{CacheBytes: 20 * entryOverhead})
+		decode := func(id int32) *Decoded {
+			return d.View(t.Context(), &admin.Record{Value: append(schema.AppendPrefix(nil, schema.Avro, id, nil), 2)}).Value()
+		}
+		if decode(0) != nil || !schemaclient.Unavailable(decode(1).Cause) || decode(2).Error == "" || requests != 1 {
+			t.Fatalf("%d requests during an outage", requests)
+		}
+		outage = nil
+		<-time.After(retryAfter)
+		for i := range int32(200) {
+			if got := decode(1 + i/2); string(got.JSON) != "1" {
+				t.Fatalf("got %+v", got)
+			}
+		}
+		if requests != 101 || len(d.cache) > 20 {
+			t.Errorf("%d requests, %d entries", requests, len(d.cache))
+		}
+	})
+}

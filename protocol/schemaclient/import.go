@@ -1,0 +1,323 @@
+package schemaclient
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"chronik/protocol/schema"
+	"chronik/protocol/schemaapi"
+)
+
+// maxOutages is how many items in a row may find a registry unavailable before an import gives up.
+const maxOutages = 5
+
+// Import copies versions with their ids and GUIDs, soft deletions and configs. It can be repeated, but two must not
+// run at once. Both clients need a timeout, since modes are restored even after the context has ended.
+type Import struct {
+	From, To *Client
+	// Prefix selects subjects. What they reference is copied too, but no config of a context or the registry.
+	Prefix string
+	// Context, such as ":.name:", receives the source's default context.
+	Context           string
+	NoConfigs, DryRun bool
+	// Progress, if set, is told about each subject.
+	Progress func(done, total int)
+}
+
+// Report counts what an import did, or would do.
+type Report struct {
+	Subjects  int       `json:"subjects"`
+	Imported  int       `json:"imported"` // versions, like the next two
+	Unchanged int       `json:"unchanged"`
+	Deleted   int       `json:"soft_deleted"`
+	Configs   int       `json:"configs"`
+	Failures  []Failure `json:"failures"`
+}
+
+// Failure is an item that was not copied. Version is 0 for a whole subject, a config or a mode.
+type Failure struct {
+	schemaapi.SubjectVersion
+	Error string `json:"error"`
+}
+
+// importer is one run. Its subjects are named as in the source.
+type importer struct {
+	Import
+	Report
+	modes    importModes
+	ids      idReservations
+	versions map[schemaapi.SubjectVersion]error // those that were visited; nil if the target has the same
+	order    []schemaapi.SubjectVersion         // of those with nil; references come first
+	deleted  map[schemaapi.SubjectVersion]bool  // in the source
+	listed   map[string][]int32
+	outages  int
+	stop     context.CancelCauseFunc
+}
+
+// Run returns an error only if it had to stop early. The report has the items that failed.
+func (i Import) Run(ctx context.Context) (Report, error) {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	m := &importer{Import: i, Report: Report{Failures: []Failure{}}, stop: stop, listed: map[string][]int32{},
+		modes: importModes{i.To, map[string]schemaapi.Mode{}}, ids: idReservations{i.From, i.To, map[string]int64{}},
+		versions: map[schemaapi.SubjectVersion]error{}, deleted: map[schemaapi.SubjectVersion]bool{}}
+	subjects, err := i.From.Subjects(ctx, i.Prefix, true)
+	if err != nil {
+		return m.Report, fmt.Errorf("cannot list the source's subjects: %w", err)
+	}
+	scopes := map[string]bool{"": true}
+	for _, subject := range subjects {
+		if ctx.Err() != nil {
+			break
+		}
+		scope, _ := schemaapi.SplitSubject(subject)
+		scopes[scope] = true
+		m.copySubject(ctx, subject)
+		m.Subjects++
+		if i.Progress != nil {
+			i.Progress(m.Subjects, len(subjects))
+		}
+	}
+	for _, v := range slices.Backward(m.order) {
+		if m.deleted[v] && ctx.Err() == nil {
+			m.record(ctx, v.Subject, v.Version, m.copyDeletion(ctx, v))
+		}
+	}
+	for _, scope := range slices.Sorted(maps.Keys(scopes)) {
+		if i.Prefix == "" && ctx.Err() == nil {
+			m.record(ctx, scope, 0, m.copyConfig(ctx, scope))
+		}
+	}
+	return m.Report, context.Cause(ctx)
+}
+
+func (m *importer) target(subject string) string { return schemaapi.Qualify(m.Context, subject) }
+
+func (m *importer) record(ctx context.Context, subject string, version int32, err error) {
+	if err != nil && ctx.Err() == nil {
+		m.Failures = append(m.Failures, Failure{schemaapi.SubjectVersion{Subject: subject, Version: version}, err.Error()})
+	}
+	m.outages++
+	if !Unavailable(err) {
+		m.outages = 0
+	}
+	if m.outages == maxOutages { // unless it is only these items that fail
+		m.outages = 0
+		for _, c := range []*Client{m.From, m.To} {
+			if _, err := c.Config(ctx, ""); Unavailable(err) {
+				m.stop(err)
+			}
+		}
+	}
+}
+
+// list returns all versions in the source. Not every registry marks the deleted ones, so it compares two lists.
+func (m *importer) list(ctx context.Context, subject string) ([]int32, error) {
+	if all, ok := m.listed[subject]; ok {
+		return all, nil
+	}
+	all, err := m.From.Versions(ctx, subject, true)
+	if err != nil {
+		return nil, fmt.Errorf("source: %w", err)
+	}
+	live, err := m.From.Versions(ctx, subject, false) // second, so that a new version does not look deleted
+	if err != nil && !Is(err, schemaapi.SubjectNotFound) {
+		return nil, fmt.Errorf("source: %w", err)
+	}
+	for _, n := range all {
+		if _, found := slices.BinarySearch(live, n); !found {
+			m.deleted[schemaapi.SubjectVersion{Subject: subject, Version: n}] = true
+		}
+	}
+	m.listed[subject] = all
+	return all, nil
+}
+
+func (m *importer) copySubject(ctx context.Context, subject string) {
+	all, err := m.list(ctx, subject)
+	copied := false
+	for _, n := range all {
+		copied = m.visit(ctx, schemaapi.SubjectVersion{Subject: subject, Version: n}, 0) == nil || copied
+	}
+	if copied { // otherwise, the target's subject may be unrelated
+		err = m.copyConfig(ctx, subject)
+	}
+	if copied && !m.DryRun {
+		err = cmp.Or(err, m.modes.adopt(ctx, m.target(subject)))
+	}
+	if err != nil {
+		m.record(ctx, subject, 0, err)
+	}
+	m.Failures = append(m.Failures, m.modes.restore(context.WithoutCancel(ctx))...)
+}
+
+var errCycle = errors.New("its references are circular or too deep")
+
+// visit copies a version once.
+func (m *importer) visit(ctx context.Context, v schemaapi.SubjectVersion, depth int) error {
+	if err, seen := m.versions[v]; seen {
+		return err
+	}
+	if depth > schema.MaxReferences || ctx.Err() != nil {
+		return cmp.Or(ctx.Err(), errCycle)
+	}
+	m.versions[v] = errCycle
+	err := m.copyVersion(ctx, v, depth)
+	m.versions[v] = err
+	m.record(ctx, v.Subject, v.Version, err)
+	if err == nil {
+		m.order = append(m.order, v)
+	}
+	return err
+}
+
+func (m *importer) copyVersion(ctx context.Context, v schemaapi.SubjectVersion, depth int) error {
+	if _, err := m.list(ctx, v.Subject); err != nil {
+		return err
+	}
+	s, err := m.From.Version(ctx, v.Subject, v.Version, true)
+	if err != nil {
+		return fmt.Errorf("source: %w", err)
+	}
+	if s.ID <= 0 || s.Version != v.Version {
+		return fmt.Errorf("the source returned version %d with id %d", s.Version, s.ID)
+	}
+	scope, _ := schemaapi.SplitSubject(v.Subject)
+	if !m.DryRun {
+		if err := m.ids.reserve(ctx, scope, m.target(scope), s.ID); err != nil {
+			return err
+		}
+	}
+	for _, ref := range s.References {
+		to := schemaapi.SubjectVersion{Subject: schemaapi.Qualify(scope, ref.Subject), Version: ref.Version}
+		if m.target(to.Subject) != schemaapi.Qualify(m.target(scope), ref.Subject) {
+			return fmt.Errorf("reference %q names the default context, so that cannot be imported into another", ref.Name)
+		}
+		if m.visit(ctx, to, depth+1) != nil {
+			return fmt.Errorf("it references version %d of subject %q, which was not imported", to.Version, to.Subject)
+		}
+	}
+	s.Subject, s.Deleted = m.target(v.Subject), false
+	switch have, err := m.To.Version(ctx, s.Subject, s.Version, true); {
+	case Is(err, schemaapi.SubjectNotFound, schemaapi.VersionNotFound):
+		return m.add(ctx, s)
+	case err != nil:
+		return err
+	case have.ID != s.ID:
+		return fmt.Errorf("this version has id %d in the source, but %d in the target; import into another context", s.ID, have.ID)
+	case have.Deleted && !m.deleted[v]:
+		return errors.New("this version is soft-deleted in the target only; delete it permanently there to import it again")
+	default:
+		if err := m.checkSame(ctx, s, have); err != nil {
+			return err
+		}
+	}
+	m.Unchanged++
+	return nil
+}
+
+// checkSame compares two schemas that have one id.
+func (m *importer) checkSame(ctx context.Context, want, have schemaapi.Schema) error {
+	if !want.Equal(have.Definition) {
+		a, err1 := m.To.Parse(ctx, want)
+		b, err2 := m.To.Parse(ctx, have)
+		if err := cmp.Or(err1, err2); Unavailable(err) {
+			return err
+		} else if err != nil || !a.Canonical().Equal(b.Canonical()) {
+			return fmt.Errorf("id %d names another schema in the target; import into another context", want.ID)
+		}
+	}
+	if want.GUID != "" && have.GUID != "" && !strings.EqualFold(want.GUID, have.GUID) {
+		return fmt.Errorf("id %d has another GUID in the target; import into another context", want.ID)
+	}
+	return nil
+}
+
+func (m *importer) add(ctx context.Context, s schemaapi.Schema) error {
+	scope, _ := schemaapi.SplitSubject(s.Subject)
+	have, err := m.To.ByID(ctx, scope, s.ID)
+	if err == nil {
+		err = m.checkSame(ctx, s, have)
+	}
+	if err != nil && !Is(err, schemaapi.SchemaNotFound) {
+		return err
+	}
+	if !m.DryRun {
+		if err := m.modes.open(ctx, s.Subject); err != nil {
+			return err
+		}
+		if err := m.To.Do(ctx, "POST", versionPath(s.Subject, 0), s, &have); err != nil {
+			return err
+		}
+		if have.ID != s.ID {
+			return fmt.Errorf("the target gave it id %d instead of %d", have.ID, s.ID)
+		}
+	}
+	m.Imported++
+	return nil
+}
+
+func (m *importer) copyDeletion(ctx context.Context, v schemaapi.SubjectVersion) error {
+	have, err := m.To.Version(ctx, m.target(v.Subject), v.Version, true)
+	switch {
+	case m.DryRun && Is(err, schemaapi.SubjectNotFound, schemaapi.VersionNotFound):
+		err = nil
+	case err != nil || have.Deleted:
+		return err
+	case !m.DryRun:
+		_, err = m.To.Delete(ctx, have.Subject, v.Version, false)
+	}
+	if err == nil {
+		m.Deleted++
+	} else if !Is(err, schemaapi.VersionSoftDeleted) {
+		return fmt.Errorf("cannot soft-delete it: %w", err)
+	}
+	return nil
+}
+
+func (m *importer) copyConfig(ctx context.Context, scope string) error {
+	if m.NoConfigs {
+		return nil
+	}
+	want, err := m.From.OwnConfig(ctx, scope)
+	if err != nil {
+		return fmt.Errorf("cannot read the source's config: %w", err)
+	}
+	var unsupported error
+	if want.Alias != "" || want.ValidateFields {
+		unsupported = errors.New("the configs alias and validateFields are not supported, and were left out")
+	}
+	want.Level, want.Compatibility, want.Alias, want.ValidateFields = cmp.Or(want.Level, want.Compatibility), "", "", false
+	if want == (schemaapi.Config{}) {
+		return unsupported
+	}
+	have, err := m.To.OwnConfig(ctx, m.target(scope))
+	if err == nil && includes(have, want) {
+		return unsupported
+	}
+	if err == nil && !m.DryRun {
+		err = m.To.SetConfig(ctx, m.target(scope), want)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot copy the config: %w", err)
+	}
+	m.Configs++
+	return unsupported
+}
+
+// includes reports whether a config has every field that another one sets.
+func includes(have, want schemaapi.Config) bool {
+	a, b := reflect.ValueOf(have), reflect.ValueOf(want)
+	for i := range b.NumField() {
+		if !b.Field(i).IsZero() && !reflect.DeepEqual(a.Field(i).Interface(), b.Field(i).Interface()) {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,96 @@
+package schemaclient
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"chronik/protocol/schemaapi"
+)
+
+// importModes puts single subjects in mode IMPORT, so that all others keep taking new versions.
+type importModes struct {
+	registry *Client
+	previous map[string]schemaapi.Mode // the own modes to restore; "" for none
+}
+
+func (m importModes) open(ctx context.Context, subject string) error {
+	if _, ok := m.previous[subject]; ok {
+		return nil
+	}
+	switch mode, err := m.registry.Mode(ctx, subject); {
+	case err != nil || mode == schemaapi.Import:
+		return err
+	case mode != schemaapi.ReadWrite:
+		return fmt.Errorf("the target's subject is in mode %s; set it to READWRITE or IMPORT", mode)
+	}
+	own, err := m.registry.OwnMode(ctx, subject)
+	if err != nil {
+		return err
+	}
+	// Not interrupted: it could otherwise take effect after restore.
+	err = m.registry.SetMode(context.WithoutCancel(ctx), subject, schemaapi.Import, true)
+	if err == nil || Unavailable(err) {
+		m.previous[subject] = own
+	}
+	return err
+}
+
+// adopt makes restore remove the mode that a killed import has left.
+func (m importModes) adopt(ctx context.Context, subject string) error {
+	if _, ok := m.previous[subject]; ok {
+		return nil
+	}
+	own, err := m.registry.OwnMode(ctx, subject)
+	if own == schemaapi.Import {
+		m.previous[subject] = ""
+	}
+	return err
+}
+
+func (m importModes) restore(ctx context.Context) (failures []Failure) {
+	for _, subject := range slices.Sorted(maps.Keys(m.previous)) {
+		var err error
+		if mode := m.previous[subject]; mode == "" {
+			err = m.registry.DeleteMode(ctx, subject)
+		} else {
+			err = m.registry.SetMode(ctx, subject, mode, false)
+		}
+		if err != nil {
+			failures = append(failures, Failure{schemaapi.SubjectVersion{Subject: subject},
+				fmt.Sprintf("it may still be in mode IMPORT: %v; repeat the import", err)})
+		}
+	}
+	clear(m.previous)
+	return failures
+}
+
+// idReservations keep the target from giving out the source's ids. Records may carry even those whose schemas were
+// deleted, or cannot be imported.
+type idReservations struct {
+	from, to *Client
+	next     map[string]int64 // by the source's context
+}
+
+// reserve covers an id and, the first time, all that the source admits to having used.
+func (r idReservations) reserve(ctx context.Context, source, target string, id int32) error {
+	if int64(id) < r.next[source] {
+		return nil
+	}
+	next := int64(id) + 1
+	if r.next[source] == 0 {
+		// Chronik answers the first request, Confluent's registry the second, and some registries neither.
+		counter, _ := get[schemaapi.NextID](ctx, r.from, "%s/schemas/next-id", inContext(source))
+		used, _ := get[struct{ MaxID int64 }](ctx, r.from, "%s/schemas/ids/%d?fetchMaxId=true", inContext(source), id)
+		next = max(next, cmp.Or(counter.ID, used.MaxID+1))
+	}
+	err := r.to.Do(ctx, "PUT", inContext(target)+"/schemas/next-id", schemaapi.NextID{ID: min(next, math.MaxInt32)}, nil)
+	if err != nil && !Is(err, schemaapi.RouteNotFound, schemaapi.MethodNotAllowed) {
+		return fmt.Errorf("cannot reserve the source's ids: %w", err)
+	}
+	r.next[source] = next
+	return nil
+}
