@@ -5,15 +5,15 @@ import (
 	"crypto/tls"
 	"net"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
 	"chronik/actors/budget"
+	"chronik/actors/netio"
 )
 
-// One in busyShare connections may run a request to a service that is not Public, and one in queuedShare
-// to one that is Queued.
+// One in busyShare reserved connections may run a request to a service that is not Public, and one in queuedShare
+// of all connections to one that is Queued.
 const busyShare, queuedShare = 4, 2
 
 const queueTimeout = 5 * time.Second
@@ -25,72 +25,130 @@ type slots struct {
 	wait  time.Duration
 }
 
-// httpConnections bounds the connections of the HTTP port. At the limit, the one that has been quiet for longest
+// httpConnections bounds the connections of an HTTP port. At the limit, the one that has been quiet for longest
 // gives way, so that a health check always gets in. Connections that an authorized request is running on stay.
+//
+// The reserved connections are available even when file descriptors are scarce. Those for applications are not, and
+// are added by the first authorized request to a Queued service.
 type httpConnections struct {
-	limit            int
-	mu               sync.Mutex
-	open             []net.Conn // least recently used first
-	busy             map[net.Conn]bool
-	requests, queued slots // on the busy connections
-	// cancel ends a connection's request. net/http does not notice a close while a body is unread.
-	cancel map[net.Conn]context.CancelFunc
+	reserved, applications         int
+	isScarce                       func(net.Conn) bool
+	requests, queued, queuedScarce slots
+
+	mu     sync.Mutex
+	limit  int
+	open   map[net.Conn]*httpConnection
+	scarce int    // how many of them are
+	events uint64 // orders their activity
 }
 
-func newHTTPConnections(limit int) *httpConnections {
-	return &httpConnections{limit: limit, busy: map[net.Conn]bool{}, cancel: map[net.Conn]context.CancelFunc{},
-		requests: slots{limit: limit / busyShare}, queued: slots{limit: limit / queuedShare, wait: queueTimeout}}
+type httpConnection struct {
+	// cancel ends its request. net/http does not notice a close while a body is unread.
+	cancel context.CancelFunc
+	scarce bool // see netio.Scarce; immutable
+	busy   bool
+	active uint64
+}
+
+func newHTTPConnections(reserved, applications int) *httpConnections {
+	h := &httpConnections{reserved: reserved, applications: applications, isScarce: netio.Scarce,
+		limit: reserved, open: map[net.Conn]*httpConnection{},
+		requests:     slots{limit: reserved / busyShare},
+		queued:       slots{limit: applications / queuedShare, wait: queueTimeout},
+		queuedScarce: slots{limit: reserved / queuedShare, wait: queueTimeout}}
+	if reserved == 0 {
+		h.limit = applications
+	}
+	return h
 }
 
 type connectionKey struct{}
 
+func socketOf(c net.Conn) net.Conn {
+	if secure, ok := c.(*tls.Conn); ok {
+		return secure.NetConn()
+	}
+	return c
+}
+
 // accepted implements http.Server.ConnContext.
-func (h *httpConnections) accepted(ctx context.Context, c net.Conn) context.Context {
+func (h *httpConnections) accepted(ctx context.Context, conn net.Conn) context.Context {
+	c := &httpConnection{scarce: h.isScarce(socketOf(conn))}
+	ctx, c.cancel = context.WithCancel(ctx)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if len(h.open) >= h.limit {
-		at := slices.IndexFunc(h.open, func(c net.Conn) bool { return !h.busy[c] }) // there is one: see busyShare
-		oldest := h.open[at]
-		h.cancel[oldest]()
-		if secure, ok := oldest.(*tls.Conn); ok {
-			oldest = secure.NetConn() // closing TLS would wait for the peer
-		}
-		_ = oldest.Close()
-		h.open = slices.Delete(h.open, at, at+1)
+	h.events++
+	h.open[conn], c.active = c, h.events
+	if c.scarce {
+		h.scarce++
 	}
-	h.open = append(h.open, c)
-	ctx, h.cancel[c] = context.WithCancel(ctx)
+	if onlyScarce := h.scarce > h.reserved; onlyScarce || len(h.open) > h.limit {
+		h.evict(conn, onlyScarce)
+	}
 	return context.WithValue(ctx, connectionKey{}, c)
 }
 
-// changed implements http.Server.ConnState.
-func (h *httpConnections) changed(c net.Conn, state http.ConnState) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if state == http.StateClosed || state == http.StateHijacked {
-		delete(h.cancel, c)
-	}
-	if at := slices.Index(h.open, c); at >= 0 {
-		if h.open = slices.Delete(h.open, at, at+1); state != http.StateClosed && state != http.StateHijacked {
-			h.open = append(h.open, c)
+// evict closes the quietest connection that is not busy, which may be the newest.
+func (h *httpConnections) evict(newest net.Conn, onlyScarce bool) {
+	victim, active := newest, h.events
+	for conn, c := range h.open {
+		if !c.busy && c.active < active && (c.scarce || !onlyScarce) {
+			victim, active = conn, c.active
 		}
 	}
+	h.open[victim].cancel()
+	_ = socketOf(victim).Close() // closing TLS would wait for the peer
+	h.remove(victim)
+}
+
+func (h *httpConnections) remove(conn net.Conn) {
+	if h.open[conn].scarce {
+		h.scarce--
+	}
+	delete(h.open, conn)
+}
+
+// changed implements http.Server.ConnState.
+func (h *httpConnections) changed(conn net.Conn, state http.ConnState) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch c := h.open[conn]; {
+	case c == nil:
+	case state == http.StateClosed || state == http.StateHijacked:
+		h.remove(conn)
+	default:
+		h.events++
+		c.active = h.events
+	}
+}
+
+func (h *httpConnections) slotsFor(s Service, c *httpConnection) *slots {
+	switch {
+	case !s.Queued:
+		return &h.requests
+	case c.scarce:
+		return &h.queuedScarce
+	}
+	return &h.queued
 }
 
 // begin marks a connection as busy, unless too many are, in all or of this user.
-func (h *httpConnections) begin(c net.Conn, user string, of *slots) bool {
+func (h *httpConnections) begin(c *httpConnection, user string, of *slots) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if of == &h.queued {
+		h.limit = h.reserved + h.applications
+	}
 	if !of.Take(user, 1, int64(of.limit)) {
 		return false
 	}
-	h.busy[c] = true
+	c.busy = true
 	return true
 }
 
-func (h *httpConnections) end(c net.Conn, user string, of *slots) {
+func (h *httpConnections) end(c *httpConnection, user string, of *slots) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	of.Add(user, -1)
-	delete(h.busy, c)
+	c.busy = false
 }

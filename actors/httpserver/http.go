@@ -26,6 +26,12 @@ func observerLimit() int {
 	return min(maxObserving, max(spare/8, 4))
 }
 
+// applicationLimit returns how many more connections a port has for the clients of Queued services.
+func applicationLimit() int {
+	descriptors, _ := vfs.DescriptorLimit()
+	return min(1024, max(descriptors/8, 4))
+}
+
 // Authenticator is the part of auth.Service that a Server uses.
 type Authenticator interface {
 	HTTPConfig() *tls.Config
@@ -55,17 +61,15 @@ type Server struct {
 }
 
 // Start listens on addr and serves until Close.
-func Start(addr string, o Options) (*Server, error) {
+func Start(addr string, o Options) (*Server, error) { return listen(addr, o, observerLimit()) }
+
+func listen(addr string, o Options, reservedConnections int) (*Server, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, err
 	}
-	return serveOn(l, o, observerLimit()), nil
-}
-
-func serveOn(l net.Listener, o Options, maxConnections int) *Server {
 	log, secure := o.Log, o.Auth.HTTPConfig()
-	connections := newHTTPConnections(maxConnections)
+	connections := newHTTPConnections(reservedConnections, applicationLimit())
 	n := &Server{Options: o, Addr: l.Addr().String(), Scheme: "http", listener: l}
 	n.server = &http.Server{
 		Handler: n.guard(n.mount(), connections), ConnContext: connections.accepted, ConnState: connections.changed,
@@ -79,7 +83,7 @@ func serveOn(l net.Listener, o Options, maxConnections int) *Server {
 			log.Error("metrics server failed", "error", err)
 		}
 	}()
-	return n
+	return n, nil
 }
 
 // Attach gives the services their broker, once it has started. It does nothing for a nil Server.

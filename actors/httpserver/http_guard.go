@@ -22,15 +22,12 @@ func (n *Server) guard(next http.Handler, h *httpConnections) http.Handler {
 			if !n.authorizeHTTP(w, r, s, caller) {
 				return
 			}
-			c := r.Context().Value(connectionKey{}).(net.Conn)
+			c := r.Context().Value(connectionKey{}).(*httpConnection)
 			user := ""
 			if n.Auth.Authenticates() {
 				user = caller.Subject.Principal
 			}
-			slots := &h.requests
-			if s.Queued {
-				slots = &h.queued
-			}
+			slots := h.slotsFor(s, c)
 			if !poll(r.Context(), slots.wait, func() bool { return h.begin(c, user, slots) }) {
 				s.refuse(w, http.StatusServiceUnavailable, "too many requests at a time; try again")
 				return

@@ -64,11 +64,11 @@ func TestObserversAreLimited(t *testing.T) {
 }
 
 func TestOneUserLeavesRequests(t *testing.T) {
-	h, n := newHTTPConnections(64), 0
-	for n < 64 && h.begin(&net.TCPConn{}, "greedy", &h.requests) {
+	h, n := newHTTPConnections(64, 0), 0
+	for n < 64 && h.begin(&httpConnection{}, "greedy", &h.requests) {
 		n++
 	}
-	if n != 14 || !h.begin(&net.TCPConn{}, "modest", &h.requests) {
+	if n != 14 || !h.begin(&httpConnection{}, "modest", &h.requests) {
 		t.Errorf("no room for another user after %d requests", n)
 	}
 }

@@ -4,44 +4,21 @@ import (
 	"errors"
 	"io"
 	"mime"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
 
-	"chronik/actors/netio"
 	"chronik/actors/registry"
 	"chronik/protocol/schemaapi"
-	"chronik/wal/vfs"
 )
 
 // RegistryPath is where the HTTP port serves the schema registry.
 const RegistryPath = "/registry"
 
-const maxRegistryConnections = 1024
-
 // StartRegistry is Start for a port that has only the schema registry, at its root.
 func StartRegistry(addr string, o Options) (*Server, error) {
-	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	descriptors, _ := vfs.DescriptorLimit()
 	o.Services = []Service{registryService("")}
-	return serveOn(clientListener{l}, o, min(maxRegistryConnections, max(descriptors/8, busyShare))), nil
-}
-
-// clientListener refuses connections when file descriptors are scarce, as the Kafka ports do.
-type clientListener struct{ net.Listener }
-
-func (l clientListener) Accept() (net.Conn, error) {
-	for {
-		c, err := l.Listener.Accept()
-		if err != nil || !netio.Scarce(c) {
-			return c, err
-		}
-		_ = c.Close()
-	}
+	return listen(addr, o, 0)
 }
 
 // registryService declares no Needs: the registry authorizes each request by its own table of routes.

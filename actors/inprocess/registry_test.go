@@ -46,7 +46,7 @@ func TestRegistry(t *testing.T) {
 		t.Errorf("creating the registry's topic: %v", err)
 	}
 	var clients sync.WaitGroup
-	for i := range 40 { // more than run at a time
+	for i := range 40 { // more than a node forwards at a time
 		clients.Go(func() {
 			expectPost(t, fmt.Sprint(urls[0], "/subjects/a%2F", i, "/versions"), "application/json", intSchema, 200)
 		})

@@ -15,7 +15,7 @@ var availabilityMutants = []mutant{
 	{"STOP", "can-stop ignores min.insync.replicas", "actors/quorum/quorum.go",
 		"left < min(g.MinInSync, len(voters))", "false", []string{"-count=1 ./actors/availability"}},
 	{"STOP", "a waiting probe outlives its connection", "actors/httpserver/connections.go",
-		"h.cancel[oldest]()", "", []string{"-count=1 -run TestEvictionEnds ./actors/httpserver"}},
+		"h.open[victim].cancel()", "", []string{"-count=1 -run TestEvictionEnds ./actors/httpserver"}},
 	{"RELAY", "a removed node connects through a relay", "actors/peerlink/relay.go",
 		"l.o.Check(h, l.o.Peer) != \"\"", "false", []string{"-count=1 ./actors/peerlink"}},
 	{"RELAY", "a relay passes plaintext on as encrypted", "actors/peerlink/forward.go",

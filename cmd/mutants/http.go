@@ -24,7 +24,7 @@ var httpMutants = []mutant{
 	{"HTTP", "a user may use every resource", "actors/httpserver/caller.go",
 		"return c.gate.Authorize(c.Subject, p, name)", "return nil", httpACLTests},
 	{"HTTP", "connections have no limit", "actors/httpserver/connections.go",
-		"len(h.open) >= h.limit", "len(h.open) >= 1000*h.limit",
+		"len(h.open) > h.limit", "len(h.open) > 1000*h.limit",
 		[]string{"-count=1 -run TestObserversAreLimited ./actors/httpserver"}},
 	{"HTTP", "the console serves requests of other origins", "cmd/chronik-server/console/hosts.go",
 		`r.Header.Get("Origin")`, `""`, otherSiteTests},
