@@ -81,6 +81,7 @@ func Recover(self wal.ReplicaID, snapshot []byte, log *wal.GroupState,
 	im.NextReplica += recoveryRegistrations
 	im.RecoveredBelow = im.NextReplica
 	im.NextProducer += cluster.LossProducers
+	im.Sessions = nil // a logout may be lost
 	for _, t := range before.Topics {
 		ps, err := recoveredPartitions(t, node.ID, self, stored, im.Fence().Era())
 		if err != nil {

@@ -155,6 +155,7 @@ func (s *Salvaged) Snapshot(known wal.Position) ([]byte, wal.Position) {
 	at := wal.Position{Index: max(s.Last.Index, known.Index) + cluster.LossTerms, Term: max(s.Last.Term, known.Term) + cluster.LossTerms}
 	im, conf := draft(s.Image), &pb.ConfState{}
 	im.NextProducer += cluster.LossProducers
+	im.Sessions = nil // a logout may be lost
 	for _, n := range sortedNodes(im) {
 		conf.Voters = append(conf.Voters, uint64(n.Replica))
 	}

@@ -25,7 +25,8 @@ func TestSessionsAreOnlyInSnapshots(t *testing.T) {
 		t.Fatalf("snapshot %+v, error %v", s, err)
 	}
 	whole, public, _ := Export(d.im)
-	for _, data := range [][]byte{whole, public, s.readable()} {
+	repaired, _ := (&Salvaged{Image: d.im}).Snapshot(wal.Position{})
+	for _, data := range [][]byte{whole, public, repaired, s.readable()} {
 		if bytes.Contains(data, []byte("Sessions")) {
 			t.Errorf("sessions are in %s", data)
 		}
