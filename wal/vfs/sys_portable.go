@@ -25,10 +25,10 @@ func writeSome(f *os.File, parts [][]byte, off int64) (int, error) {
 	return f.WriteAt(s.buf[:n], off)
 }
 
-// preallocate is not supported: the zeros that Allocate writes take the space.
 // CanReserve says whether Reserve may avoid writing zeros on this system.
 const CanReserve = false
 
+// preallocate is not supported: the zeros that Allocate writes take the space.
 func preallocate(*os.File, int64) error { return syscall.EOPNOTSUPP }
 
 func adviseHugePages([]byte) {}
