@@ -109,7 +109,7 @@ func TestRegistryNeedsLevel4(t *testing.T) {
 // expectSkipped checks a registry that has lost id 2.
 func (w *lossClients) expectSkipped(n *Node, first string) {
 	w.t.Helper()
-	if id := w.registerSchema(n, "new"); id < 1_000_000 {
+	if id := w.registerSchema(n, "new"); id < 100_000 {
 		w.t.Errorf("the first id after the loss is %d", id)
 	}
 	w.expectSchema(n, 1, first)

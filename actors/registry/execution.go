@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
+	"time"
 
 	"chronik/actors/budget"
 	"chronik/actors/health"
@@ -17,6 +18,7 @@ type execution struct {
 	access
 	task   *task
 	state  *state
+	now    time.Time
 	losses int64 // see lossCount
 	memory int64 // the limit of the state
 

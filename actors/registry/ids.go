@@ -2,6 +2,8 @@ package registry
 
 import (
 	"math"
+	"strconv"
+	"time"
 
 	"chronik/actors/cluster"
 	"chronik/protocol/kafka"
@@ -9,11 +11,15 @@ import (
 )
 
 const (
-	// lossIDs is how many ids are skipped for each loss: more than the lost records can have used.
-	lossIDs = 1_000_000
+	// lossIDs is how many ids are skipped for each loss: more than the lost records can have used. A recovery
+	// counts as 110 losses.
+	lossIDs = 100_000
 	// metadataLoss is how many losses one of the metadata counts as, since it can hide unclean elections.
 	metadataLoss = 10
 )
+
+// skipEpoch is when the first skip of a context begins to count seconds.
+var skipEpoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // lossCount grows whenever committed records of the registry may have been lost. The epoch shows a loss in the log.
 // The image shows one that may have taken the topic with it.
@@ -21,31 +27,40 @@ func lossCount(im *cluster.Image, epoch kafka.LeaderEpoch) int64 {
 	return int64(epoch)/cluster.LossTerms + metadataLoss*im.Losses()
 }
 
-// nextID returns a context's next id, which may be out of range. The skip is proportional to the losses, so it also
-// passes the ids after an earlier skip whose record is lost. A context without a counter may have lost it.
-func (x *execution) nextID(context string) int64 {
+// nextID returns a context's next id, which may be out of range, and the second of the latest skip before it.
+//
+// A skip is proportional to the losses, so it also passes the ids after an earlier skip whose record is lost. Two
+// restores of one point count the same losses, and only the time tells them apart: so it adds an id for each second
+// since the previous skip. A context without a counter may have lost it.
+func (x *execution) nextID(context string) (id, skippedAt int64) {
 	var counter row
 	if r := x.state.rows[key{kind: kindCounter, name: context}]; r != nil {
 		counter = *r
+		skippedAt, _ = strconv.ParseInt(r.text, 10, 64) // 0 only lengthens a skip
 	}
-	id := int64(counter.id) + 1 + max(x.losses-counter.losses, 0)*lossIDs
+	id = int64(counter.id) + 1 + max(x.losses-counter.losses, 0)*lossIDs
+	if x.losses != counter.losses {
+		now := x.now.Unix() - skipEpoch.Unix()
+		id += max(min(now-skippedAt, (math.MaxInt32-id)/2), 0) // a wrong clock must not use up the ids
+		skippedAt = max(now, 0)
+	}
 	for ; id <= math.MaxInt32; id++ { // rows can outlive their counter in a partial restore
 		if k := (key{kindSchema, int32(id), context}); x.state.rows[k] == nil && x.state.uses[k] == nil {
 			break
 		}
 	}
-	return id
+	return id, skippedAt
 }
 
 // useID makes sure that no id up to this one is given out from now on.
 func (x *execution) useID(context string, id int32) {
-	if int64(id) >= x.nextID(context) {
-		x.put(&row{key: key{kind: kindCounter, name: context}, id: id, losses: x.losses})
+	if next, skippedAt := x.nextID(context); int64(id) >= next {
+		x.put(&row{key: key{kind: kindCounter, name: context}, id: id, losses: x.losses, text: strconv.FormatInt(skippedAt, 10)})
 	}
 }
 
 func (x *execution) newID(context string) (int32, error) {
-	id := x.nextID(context)
+	id, _ := x.nextID(context)
 	if id > math.MaxInt32 {
 		return 0, x.refuseFull("context "+contextName(context)+" has used its highest schema id",
 			"register new schemas in another context")
@@ -55,7 +70,8 @@ func (x *execution) newID(context string) (int32, error) {
 }
 
 func getNextID(x *execution) (schemaapi.NextID, error) {
-	return schemaapi.NextID{ID: x.nextID(x.context)}, nil
+	id, _ := x.nextID(x.context)
+	return schemaapi.NextID{ID: id}, nil
 }
 
 func raiseNextID(x *execution) (next schemaapi.NextID, err error) {

@@ -36,13 +36,25 @@ func (x *execution) renderVersion(v *row) (*schemaapi.Schema, error) {
 	return out, err
 }
 
-// schemaByID returns the schema {arg} in the context of the path or of the parameter subject, with its subjects.
+// searchesContexts reports whether the parameter subject leaves the context open, and is none of a schema's subjects.
+func (r *request) searchesContexts(subjects []string) bool {
+	subject := r.query.Get("subject")
+	return subject != "" && !r.inContext && !strings.HasPrefix(subject, ":.") && !slices.Contains(subjects, subject)
+}
+
+// schemaByID returns the schema {arg} in the context of the path or of the parameter subject, with its subjects. If
+// neither names one, it prefers a context in which the subject has the id.
 func (x *execution) schemaByID() (*row, []string, error) {
 	id, err := strconv.ParseInt(x.arg, 10, 32)
 	if err != nil {
 		return nil, nil, errSchemaNotFound
 	}
-	k := key{kindSchema, int32(id), contextOf(schemaapi.Qualify(x.context, x.query.Get("subject")))}
+	subject := x.query.Get("subject")
+	k := key{kindSchema, int32(id), contextOf(schemaapi.Qualify(x.context, subject))}
+	others := x.state.qualified[key{number: k.number, name: subject}]
+	if len(others) > 0 && x.searchesContexts(subjectsOf(x.state.uses[k])) && x.visible(subject) {
+		k = others[0].schemaKey()
+	}
 	s, subjects := x.state.rows.schema(k), subjectsOf(x.state.uses[k])
 	if s == nil || !x.mayRead(subjects) {
 		return nil, nil, errSchemaNotFound
@@ -55,7 +67,9 @@ func getByID(x *execution) (*schemaapi.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	x.allowCaching(subjects)
+	if !x.searchesContexts(subjects) { // otherwise a registration can change the answer
+		x.allowCaching(subjects)
+	}
 	return x.render(s)
 }
 

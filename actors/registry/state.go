@@ -18,6 +18,7 @@ type state struct {
 	rows      table
 	versions  index[string]      // by subject
 	uses      index[key]         // versions, by schema
+	qualified index[key]         // versions outside the default context, by id and unqualified subject
 	referrers index[key]         // schemas, by the version that they refer to
 	byGUID    index[schema.GUID] // schemas, by guid and by identity
 	sorted    []string           // the subjects; nil: not computed
@@ -28,7 +29,7 @@ type state struct {
 
 func newState(meter *budget.Meter) *state {
 	return &state{rows: table{}, versions: index[string]{}, uses: index[key]{}, referrers: index[key]{},
-		byGUID: index[schema.GUID]{}, meter: meter}
+		qualified: index[key]{}, byGUID: index[schema.GUID]{}, meter: meter}
 }
 
 // release returns the state's memory to the budget.
@@ -79,6 +80,9 @@ func (s *state) reindex(r *row, add bool) {
 	case r.kind == kindVersion:
 		s.versions.update(r.name, r, add)
 		s.uses.update(r.schemaKey(), r, add)
+		if context, name := schemaapi.SplitSubject(r.name); context != "" {
+			s.qualified.update(key{number: r.id, name: name}, r, add)
+		}
 	case r.details != nil:
 		s.byGUID.update(r.guid, r, add)
 		s.byGUID.update(r.identity, r, add)

@@ -10,6 +10,8 @@ var (
 var registryMutants = []mutant{
 	{"REGISTRY", "a second loss skips to the ids after the first", "actors/registry/ids.go",
 		"max(x.losses-counter.losses, 0)", "min(x.losses-counter.losses, 1)", registryUnits},
+	{"REGISTRY", "two restores of a point give out the same ids", "actors/registry/ids.go",
+		"now-skippedAt", "0", registryUnits},
 	{"REGISTRY", "an import takes the id of a deleted schema", "actors/registry/register.go",
 		"case old == nil:", "case old == nil || old.deleted:", registryUnits},
 	{"REGISTRY", "a list shows every subject", "actors/registry/subjects.go",
