@@ -14,6 +14,7 @@
 //	        ├─ transaction manager ── coordinators
 //	        ├─ share manager ── share coordinators, share-partitions and the writer of dead letters
 //	        ├─ registry manager ── shard, parser   a goroutine each; the schema registry
+//	        ├─ validator ── workers  a goroutine per worker; check produced records against schemas
 //	        ├─ producer ids
 //	        ├─ telemetry             a goroutine; metrics pushed by clients
 //	        ├─ auth workers          with TLS or SASL; a goroutine each; verify logins, reload certificates

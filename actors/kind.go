@@ -37,6 +37,8 @@ const (
 	KindFaultKeeper
 	KindAutopilot // planning takes time
 	KindRegistry  // the manager, its shard and its parser; parsing takes time
+	KindValidator
+	KindValidationWorker // checks payloads
 	kindCount
 )
 
@@ -86,6 +88,9 @@ var kindTable = [kindCount]struct {
 	KindFaultKeeper:   {"fault-keeper", poolHub},
 	KindAutopilot:     {"autopilot", dedicated},
 	KindRegistry:      {"registry", dedicated},
+
+	KindValidator:        {"validator", poolHub},
+	KindValidationWorker: {"validation-worker", dedicated},
 }
 
 func (k Kind) String() string { return kindTable[k].name }

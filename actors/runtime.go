@@ -24,6 +24,8 @@ type Runtime struct {
 	Props  func(k Kind, produce func() actor.Actor) *actor.Props
 	// Watch finds the busiest actors. In a simulation it finds none.
 	Watch Watch
+	// Threads is GOMAXPROCS. It is 0 in a simulation, which must not depend on the machine.
+	Threads int
 }
 
 // Spawner spawns very many actors of one kind with the same Props, which each of them keeps: that saves 250

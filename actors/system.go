@@ -169,7 +169,7 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 	var kinds [kindCount]kindOf
 	var options [kindCount][]actor.PropsOption
 	stop := actor.NewOneForOneStrategy(0, 0, func(any) actor.Directive { return actor.StopDirective })
-	r := &Runtime{System: system, Props: func(k Kind, produce func() actor.Actor) *actor.Props {
+	r := &Runtime{System: system, Threads: threads, Props: func(k Kind, produce func() actor.Actor) *actor.Props {
 		return actor.PropsFromProducer(produce, options[k]...)
 	}}
 	for i := range kinds {

@@ -145,6 +145,7 @@ func NewWorkload(c *Cluster, topic string, partitions, producers int) *Workload 
 	}
 	if c.Knobs.Schemas {
 		w.registrar = NewRegistrar(w, pause)
+		startValidatedProducer(w)
 	}
 	NewEnds(w)
 	return w

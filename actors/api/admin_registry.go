@@ -31,6 +31,7 @@ var adminRows = []*adminRow{
 	bind(admincall.RemoveNodes, removeNodes),
 	bind(admincall.ReplaceCA, replaceCA),
 	bind(admincall.SchemaRegistry, callSchemaRegistry),
+	bind(admincall.SchemaViolations, schemaViolations),
 	bind(admincall.Secure[provision.Close], closePlaintext),
 	bind(admincall.Secure[provision.Describe], provisionStep),
 	bind(admincall.Secure[provision.Enable], provisionStep),

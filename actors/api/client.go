@@ -52,6 +52,7 @@ type Client struct {
 	sessions sessions
 	shares   shareSessions
 	topics   topicConfigs
+	schemas  schemaChecks
 	cold     int64 // bytes charged to Shared.coldBytes for unfinished fetches
 	// recompressed is the client's part of Shared.recompressed. Replicas decrease it.
 	recompressed atomic.Int64
@@ -94,6 +95,7 @@ func (c *Client) Close(tell func(*actor.PID, any)) {
 	c.finishAudit(unknownOutcome, "")
 	c.recordPending(nil)
 	c.Throttle.Leave()
+	c.schemas.drop()
 	c.sessions.clear(c.Shared)
 	c.Shared.coldBytes.Add(c.user, -c.cold)
 	c.cold = 0

@@ -13,7 +13,7 @@
 //     MetaCommand to the metadata actor; EnsureTopic to the broker; GroupCall to the group manager; TxnCall
 //     and WriteMarker to the transaction manager; the requests of message/share.go to the share manager;
 //     AllocateProducerID to the producer id actor; GetTelemetrySubscriptions and PushTelemetry to the
-//     telemetry actor.
+//     telemetry actor; Check and Describe to the validator.
 //
 // # Invariants
 //

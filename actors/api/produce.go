@@ -10,6 +10,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	meta "chronik/actors/metadata"
+	"chronik/actors/validation"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -51,11 +52,20 @@ func produce(c *Call) {
 			p.partition(i, j)
 		}
 	}
+	if c.Client.Validating() {
+		c.Client.schemas.await(p)
+		return
+	}
+	p.finish()
+}
+
+// finish is called when all partitions have been handed out.
+func (p *produceCall) finish() {
 	switch {
 	case p.refused != "":
-		c.Close("rejected a batch with acks=0: " + p.refused)
-	case req.Acks == 0:
-		c.NoReply()
+		p.Close("rejected a batch with acks=0: " + p.refused)
+	case p.req.Acks == 0:
+		p.NoReply()
 	default:
 		p.arrived()
 	}
@@ -102,13 +112,13 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 	cfg := p.Client.topicConfig(p.im, topic)
 	options := rules(cfg, topic, part, p.req.Version, now)
 	options.Limits = decompressionLimits(p.im, cfg, p.Client.Node.Budget)
+	schemaRules := validation.Rules{Topic: topic.Name, Validation: cfg.Validation}
+	if schemaRules.Enabled() {
+		options.Inspection = p.Client.schemas.begin(p.Client.Shared.Validation, schemaRules)
+	}
 	valid, h, fault := batch.Validate(raw, &options)
 	if fault != nil {
-		for _, r := range fault.Records {
-			e := kmsg.NewProduceResponseTopicPartitionErrorRecord()
-			e.RelativeOffset, e.ErrorMessage = r.Index, nullable(r.Text)
-			out.ErrorRecords = append(out.ErrorRecords, e)
-		}
+		addRecordErrors(out, fault.Records)
 		text, _ := fault.ClientText()
 		if fault.Limit == batch.DecompressedLimit || fault.Limit == batch.MemoryLimit {
 			text += decompressionRemedy(p.im, fault.Limit)
@@ -133,7 +143,6 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 		p.refuse(out, kerror.MessageTooLarge, tooMuchRecompressed)
 		return
 	}
-	p.countReceived(topic, int(h.RecordCount), len(valid))
 	timeout := time.Duration(max(p.req.TimeoutMillis, 0)) * time.Millisecond
 	m := &message.AppendBatch{Raw: valid, Header: h, Acks: p.req.Acks, Deadline: now.Add(timeout), LeaderEpoch: kafka.NoLeaderEpoch, Free: free}
 	m.User = p.Client.user
@@ -141,6 +150,17 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 		// From version 12 on, the first batch for a partition adds it to the transaction (KIP-890).
 		m.Transaction = &message.Transaction{ID: *p.req.TransactionID, Add: p.req.Version >= 12, Abortable: p.req.Version >= 11}
 	}
+	if o := (outgoing{m, out, topic, part, pid}); schemaRules.Enabled() {
+		p.Client.schemas.route(p, schemaRules, o)
+	} else {
+		p.send(o)
+	}
+}
+
+// send hands a valid batch to its replica.
+func (p *produceCall) send(o outgoing) {
+	m, out, part, pid := o.AppendBatch, o.out, o.part, o.replica
+	p.countReceived(o.topic, int(m.Header.RecordCount), len(m.Raw))
 	if p.req.Acks == 0 {
 		m.ReplyTo = message.ReplyTo{PID: p.host.Self()}
 		p.Client.sentUnconfirmed(part.Group)
@@ -151,7 +171,20 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 	m.Trace = p.startTrace()
 	w := newAppendWaiter()
 	w.call, w.out, w.part, w.batch = p, out, part, m
-	p.AskWithin(max(timeout, Patience)+grace, pid, w.build, w.then)
+	p.AskWithin(p.appendTimeout(), pid, w.build, w.then)
+}
+
+// appendTimeout is how long to wait for a replica's reply.
+func (p *produceCall) appendTimeout() time.Duration {
+	return max(time.Duration(p.req.TimeoutMillis)*time.Millisecond, Patience) + grace
+}
+
+func addRecordErrors(out *kmsg.ProduceResponseTopicPartition, records []batch.RecordError) {
+	for _, r := range records {
+		e := kmsg.NewProduceResponseTopicPartitionErrorRecord()
+		e.RelativeOffset, e.ErrorMessage = r.Index, nullable(r.Text)
+		out.ErrorRecords = append(out.ErrorRecords, e)
+	}
 }
 
 // logStart adds the log start offset to the response for a batch that was refused before it reached the

@@ -7,16 +7,16 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/budget"
-	schemas "chronik/actors/registry"
 	"chronik/actors/throttle"
+	"chronik/actors/validation"
 )
 
 // Shared has the counters and limits that all connections of a node share. It is safe for concurrent use.
 type Shared struct {
 	// Budget is the node's memory. It is set before the first connection.
 	Budget budget.Budget
-	// Schemas is the schema registry. It is set before the first connection.
-	Schemas *schemas.Service
+	// Validation checks records against schemas. It is set before the first connection.
+	Validation *validation.Service
 
 	sessionBytes  budget.Pool // of fetch sessions and share sessions
 	recompressed  budget.Pool // batches that were compressed anew, and that replicas have not taken yet

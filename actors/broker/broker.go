@@ -24,6 +24,7 @@ import (
 	"chronik/actors/storeowner"
 	"chronik/actors/telemetry"
 	"chronik/actors/transaction"
+	"chronik/actors/validation"
 	"chronik/actors/walwriter"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -208,7 +209,7 @@ func (b *Broker) started(ctx actor.Context) {
 	n.ProducerIDs = ctx.Spawn(p(actors.KindProducerIDs, producerid.New(n)))
 	n.Telemetry = ctx.Spawn(p(actors.KindTelemetry, telemetry.New(n)))
 	b.clients.connections = connection.NewShared(n)
-	b.clients.connections.Schemas = b.registry
+	b.clients.connections.Validation = validation.Start(ctx, n, b.registry)
 	if b.o.Faults != nil {
 		b.faults = ctx.Spawn(p(actors.KindFaultKeeper, b.o.Faults.Keeper(n)))
 	}

@@ -110,6 +110,12 @@ func (b Budget) SchemaCache() int64 { return min(b.Memory()/64, 64<<20) }
 // SchemaRequests returns the bytes for requests to the schema registry that are under way.
 func (b Budget) SchemaRequests() int64 { return min(max(b.Memory()/128, 8<<20), 64<<20) }
 
+// ValidationCopies returns the bytes for batches that are validated in report mode.
+func (b Budget) ValidationCopies() int64 { return min(b.Memory()/64, 64<<20) }
+
+// ValidationWorkers returns how many batches may be validated at a time. The largest JSON record takes about 80 MiB.
+func (b Budget) ValidationWorkers() int { return int(max(b.Memory()/(512<<20), 1)) }
+
 // Console returns the bytes for records that the web console reads.
 func (b Budget) Console() int64 { return min(b.Memory()/32, 32<<20) }
 

@@ -115,7 +115,7 @@ func (c *Connection) Receive(ctx actor.Context) {
 	default:
 		return
 	}
-	if len(c.deferred) > 0 && !c.paused {
+	if (len(c.deferred) > 0 || c.left) && !c.paused {
 		c.retry()
 	}
 	if c.client != nil {

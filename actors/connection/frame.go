@@ -42,7 +42,7 @@ func (c *Connection) retry() {
 		free(f)
 	}
 	c.deferred = nil
-	if c.left && !c.gone {
+	if c.left && !c.gone && !c.client.Validating() {
 		c.stop()
 	}
 }

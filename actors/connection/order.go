@@ -17,6 +17,7 @@ import (
 // The exception keeps that property, since a replica appends such batches in the order in which they arrive. It
 // does not across acks or transactions: a batch with acks=0 may wait for room, and the first batch of a
 // transaction waits for its coordinator.
+// Nor does it apply while batches wait for schema validation, since their replicas have not seen them yet.
 type order struct {
 	pipeline []byte // pipelineOf the request that started last
 	settling bool   // replicas were asked to confirm the batches with acks=0
@@ -25,6 +26,9 @@ type order struct {
 // mayStart reports whether the request with this header and body may start now. If not, it may after a later
 // message of the actor.
 func (c *Connection) mayStart(h protocol.Header, body []byte) bool {
+	if c.client.Validating() {
+		return false
+	}
 	o, pipeline := &c.order, pipelineOf(h, body)
 	if len(pipeline) > 0 && bytes.Equal(pipeline, o.pipeline) {
 		return true

@@ -38,6 +38,8 @@ const (
 	RegistryUnavailable
 	RegistryFull
 	RegistryIncomplete
+	SchemaViolations
+	ValidationUnavailable
 	PrefixFenced
 	ObjectUnreadable
 	ObjectUnexplained
@@ -91,6 +93,9 @@ var kinds = [kindCount]KindInfo{
 	RegistryUnavailable: {"registry_unavailable", "nodes", Critical, "The schema registry cannot load, write or answer."},
 	RegistryFull:        {"registry_full", "settings", Warning, "The schema registry has no memory or no ids left."},
 	RegistryIncomplete:  {"registry_incomplete", "storage", Critical, "Registered versions have lost their schemas."},
+
+	SchemaViolations:      {"schema_violations", "settings", Warning, "Produced records fail a topic's schema validation."},
+	ValidationUnavailable: {"validation_unavailable", "nodes", Warning, "Produced records cannot be checked against schemas."},
 
 	PrefixFenced:      {"prefix_fenced", "object-store", Critical, "Another copy of the cluster owns the prefix."},
 	ObjectUnreadable:  {"object_unreadable", "object-store", Critical, "A tiered object is corrupt or missing."},

@@ -11,7 +11,9 @@ import (
 var level4Configs = []string{config.DeletionProtection, config.PreferredLeaderRacks, "max.decompressed.message.bytes",
 	"remote.copy.lag.ms", "remote.copy.lag.bytes", "log.remote.copy.lag.ms", "log.remote.copy.lag.bytes",
 	config.DeadLetterEnable, config.DeadLetterTopic, config.DeadLetterCopy, config.DeadLetterPrefix,
-	config.DeadLetterCreate, "streams.assignor.name", "streams.rack.aware.assignment.tags", "backup.verify.interval.ms"}
+	config.DeadLetterCreate, "streams.assignor.name", "streams.rack.aware.assignment.tags", "backup.verify.interval.ms",
+	config.ValidateKeys, config.ValidateValues, config.KeyStrategy, config.ValueStrategy, config.ValidationContext,
+	config.ValidationLevel, config.ValidationMode}
 
 // checkConfigLevel refuses a config while a node may run a release that ignores it.
 func checkConfigLevel(im *cluster.Image, configs map[string]string) error {

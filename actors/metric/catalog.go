@@ -80,6 +80,8 @@ var catalog = []section{
 		{"chronik_registry_cache_bytes", Gauge, "", "Estimated memory of the cache."},
 		{"chronik_registry_schemas", Gauge, "", "Schemas in use; 0 unless this node leads the registry."},
 		{"chronik_registry_subjects", Gauge, "", "Subjects, including soft-deleted ones; 0 unless this node leads the registry."},
+		{"chronik_validation_failed_records_total", Counter, "mode, cause", "Produced records that did not pass schema validation."},
+		{"chronik_validation_queued_batches_total", Counter, "", "Batches that needed more than a check of cached ids."},
 	}},
 	{"Records and topics", []family{
 		{"chronik_records_received_total", Counter, "", "Records in produced batches that passed validation."},

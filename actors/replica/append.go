@@ -162,6 +162,10 @@ func (r *Replica) appendVerified(ctx actor.Context, m *message.AppendBatch) {
 		r.answerDuplicate(ctx, m, dup)
 		return
 	}
+	if m.Refusal != kerror.None {
+		r.refuseForNow(ctx, m, m.Refusal, "")
+		return
+	}
 	p := spareAppends.Get().(*pendingAppend)
 	*p = pendingAppend{to: m.ReplyTo, acks: m.Acks, deadline: m.Deadline, base: r.log.end.NextOffset, appendTime: kafka.NoTimestamp, free: m.Free}
 	p.trace = m.Trace

@@ -30,6 +30,8 @@ type cursor struct {
 	unread  int // bytes that remain of a record for which decode has failed with ErrLargeRecord
 	stream  *stream
 	err     error
+
+	inspection *Inspection // gets the fields that record reads; may be nil
 }
 
 // rawRecord has the fields that are checked in every record. The others are skipped.
@@ -62,6 +64,9 @@ func (c *cursor) open(codec Codec, section []byte, limit Limits) error {
 }
 
 func (c *cursor) close() {
+	if c.inspection != nil {
+		c.inspection.fields = Fields{} // of a malformed record
+	}
 	if c.stream != nil {
 		c.stream.close()
 		c.stream, c.src, c.window = nil, nil, nil
@@ -192,10 +197,10 @@ func (c *cursor) record() (r rawRecord, ok bool) {
 	if r.offsetDelta, ok = c.varint32(); !ok {
 		return r, false
 	}
-	if r.keyLength, ok = c.block(); !ok {
+	if r.keyLength, ok = c.field(KeyField); !ok {
 		return r, false
 	}
-	if _, ok = c.block(); !ok { // value
+	if _, ok = c.field(ValueField); !ok {
 		return r, false
 	}
 	headers, ok := c.varint32()
@@ -217,6 +222,9 @@ func (c *cursor) record() (r rawRecord, ok bool) {
 }
 
 func (c *cursor) header() bool {
+	if c.inspection != nil {
+		return c.inspectHeader()
+	}
 	key, ok := c.block()
 	if !ok {
 		return false

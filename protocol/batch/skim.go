@@ -14,12 +14,13 @@ type skimmer struct {
 	low, high    int64 // allowed timestamps
 	shortestKey  int64
 	largest      int64 // size of a record
+	inspection   *Inspection
 }
 
 // skimmer returns the fast path for a batch with the producer's timestamps. largest is as in cursor.
 func (c *recordCheck) skimmer(base kafka.Timestamp, largest int) skimmer {
 	s := skimmer{base: base, newest: kafka.NoTimestamp, low: math.MinInt64, high: math.MaxInt64, shortestKey: -1,
-		largest: math.MaxInt32}
+		largest: math.MaxInt32, inspection: c.o.Inspection}
 	if !c.o.LogAppendTime {
 		s.low, s.high = c.bounds()
 	}
@@ -58,11 +59,12 @@ func (s *skimmer) record(b []byte, delta int32) bool {
 	if keyAt < 0 {
 		offset, keyAt = longVarint(b, at)
 	}
-	at = skipField(b, skipField(b, keyAt, s.shortestKey), -1)
+	valueAt := skipField(b, keyAt, s.shortestKey)
+	at = skipField(b, valueAt, -1)
 	if at < 0 || at >= len(b) || b[at]&0x81 != 0 { // 0 to 63 headers
 		return false
 	}
-	headers := b[at] >> 1
+	headers, headersAt := b[at]>>1, at
 	for at++; headers > 0; headers-- {
 		at = skipField(b, skipField(b, at, 0), -1)
 	}
@@ -71,6 +73,9 @@ func (s *skimmer) record(b []byte, delta int32) bool {
 		return false
 	}
 	s.newest = max(s.newest, t)
+	if s.inspection != nil {
+		s.inspection.skimmed(b, delta, keyAt, valueAt, headersAt)
+	}
 	return true
 }
 

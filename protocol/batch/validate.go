@@ -36,6 +36,8 @@ type Options struct {
 	// KeysRequired is set for compacted topics. Records without a key are refused.
 	KeysRequired bool
 	Limits       Limits
+	// Inspection, unless it is nil, sees the records as they are read.
+	Inspection *Inspection
 }
 
 // Validate checks the record set of one partition of a Produce request like Apache Kafka 4.4: it must be
@@ -201,6 +203,7 @@ func records(raw []byte, h *Header, o *Options) (kafka.Timestamp, *Error) {
 		return 0, damaged(err, o)
 	}
 	defer c.close()
+	c.inspection = o.Inspection
 	if h.Codec() == LZ4 {
 		if err := checkLZ4Frame(raw[HeaderSize:]); err != nil {
 			return 0, damaged(err, o)
@@ -233,6 +236,9 @@ func records(raw []byte, h *Header, o *Options) (kafka.Timestamp, *Error) {
 			claimed = h.MaxTimestamp
 		}
 		check.record(i, &r, claimed)
+		if o.Inspection != nil {
+			o.Inspection.visit(i)
+		}
 		newest = max(newest, own) // the batch is stored with the producer's timestamps, whatever it claims
 	}
 	if !c.atEnd() {

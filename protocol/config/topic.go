@@ -125,12 +125,33 @@ var topicRows = []row{
 
 // ownTopicRows are the topic configs that Kafka lacks. They are described only for topics that set them.
 var ownTopicRows = []row{
+	{name: ValidateKeys, typ: TypeBoolean, def: "false",
+		topic: func(t *Topic, v value) { t.Validation.Checked[0] = v.num != 0 },
+		doc:   "Checks that each produced key names a schema that is registered in its subject."},
+	{name: KeyStrategy, typ: TypeString, def: "TopicNameStrategy", check: knownStrategy,
+		topic: func(t *Topic, v value) { t.Validation.Strategy[0] = strategyOf(v) },
+		doc:   "Subject of keys: TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy, or Confluent's class name."},
+	{name: ValidationContext, typ: TypeString, def: "default", check: contextName,
+		topic: func(t *Topic, v value) { t.Validation.Context = contextOf(v) },
+		doc:   "Context of the schema registry in which validation looks for ids and subjects."},
+	{name: ValidateValues, typ: TypeBoolean, def: "false",
+		topic: func(t *Topic, v value) { t.Validation.Checked[1] = v.num != 0 },
+		doc:   "Checks that each produced value names a schema that is registered in its subject."},
+	{name: ValueStrategy, typ: TypeString, def: "TopicNameStrategy", check: knownStrategy,
+		topic: func(t *Topic, v value) { t.Validation.Strategy[1] = strategyOf(v) },
+		doc:   "Subject of values: TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy, or Confluent's class name."},
 	{name: DeletionProtection, typ: TypeBoolean, def: "false",
 		topic: func(t *Topic, v value) { t.Protected = v.num != 0 },
 		doc:   "Makes DeleteTopics and DeleteRecords fail with POLICY_VIOLATION. Retention and compaction still apply."},
 	{name: PreferredLeaderRacks, typ: TypeList,
 		topic: func(t *Topic, v value) { t.leaderRacks = strings.Join(v.list, ",") },
 		doc:   "Racks in which the topic's preferred leaders are placed; empty: any. Other racks lead if these fail."},
+	{name: ValidationLevel, typ: TypeString, def: "id", check: oneOf("id", "payload"),
+		topic: func(t *Topic, v value) { t.Validation.Payload = v.text == "payload" },
+		doc:   "id checks the schema's id and subject; payload also checks the data against the schema."},
+	{name: ValidationMode, typ: TypeString, def: "enforce", check: oneOf("enforce", "report"),
+		topic: func(t *Topic, v value) { t.Validation.ReportOnly = v.text == "report" },
+		doc:   "enforce refuses a batch that fails schema validation; report stores it, and only counts."},
 }
 
 func gzipLevel(name string, v value) error {
@@ -174,6 +195,9 @@ func ValidateTopic(overrides map[string]string, b *Broker) error {
 	}
 	t, err := EffectiveTopic(overrides, b)
 	if err != nil {
+		return err
+	}
+	if err := checkValidationSwitch(overrides); err != nil {
 		return err
 	}
 	return t.contradiction()

@@ -30,6 +30,7 @@ type Topic struct {
 	LeaderThrottled        string // replicas to which the leader sends at a limited rate, see Throttles
 	FollowerThrottled      string
 	Tier                   TopicTier
+	Validation             Validation
 
 	leaderRacks string // separated by commas, so that Topic stays comparable
 }

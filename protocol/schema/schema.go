@@ -39,6 +39,7 @@ type format interface {
 	Memory() int
 	RecordName(indexes []int) string
 	Validate(indexes []int, payload []byte) error
+	ValidateWithin(indexes []int, payload []byte, steps *int) error
 	Decode(indexes []int, payload []byte, size int) ([]byte, error)
 	Encode(indexes []int, json []byte) ([]byte, error)
 }
@@ -154,6 +155,12 @@ func (s *Schema) MessageIndexes(name string) ([]int, error) {
 // Validate returns a *PayloadError unless the payload is one value of s.
 func (s *Schema) Validate(indexes []int, payload []byte) error {
 	return s.format.Validate(indexes, payload)
+}
+
+// ValidateWithin is Validate with an allowance that many payloads share. It subtracts the work that the payload's size
+// does not show. If steps becomes negative, the result is void.
+func (s *Schema) ValidateWithin(indexes []int, payload []byte, steps *int) error {
+	return s.format.ValidateWithin(indexes, payload, steps)
 }
 
 // Decode converts a payload to compact JSON. It returns ErrTooLarge if that takes more than size bytes.

@@ -88,6 +88,11 @@ func Topic() command.Command {
 				Summary:   "delete topics and their records",
 				Example:   "orders",
 			},
+			{
+				Name: "violations", Args: "NAME", Run: topicViolations, Complete: command.TopicNames,
+				Summary: "show the producers whose records fail schema validation",
+				Example: "orders",
+			},
 			produceCommand(),
 			consumeCommand(),
 		},

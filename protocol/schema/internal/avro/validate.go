@@ -27,8 +27,16 @@ func newCursor(payload []byte) cursor {
 
 // Validate checks that the payload is exactly one value of s. It does not allocate for a valid one.
 func (s *Schema) Validate(_ []int, payload []byte) error {
+	return s.ValidateWithin(nil, payload, new(0))
+}
+
+// ValidateWithin is Validate, and takes a step for four values.
+func (s *Schema) ValidateWithin(_ []int, payload []byte, steps *int) error {
 	c := newCursor(payload)
-	if err := c.check(s.root, 0); err != nil {
+	allowed := c.values
+	err := c.check(s.root, 0)
+	*steps -= (allowed - c.values) / 4
+	if err != nil {
 		return err
 	}
 	if c.pos < len(payload) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"math"
 	"strconv"
 	"unicode/utf8"
 
@@ -24,11 +25,17 @@ const (
 
 // Validate checks a document.
 func (s *Schema) Validate(_ []int, payload []byte) error {
+	return s.ValidateWithin(nil, payload, new(math.MaxInt))
+}
+
+// ValidateWithin is Validate, and stops when the steps are used up.
+func (s *Schema) ValidateWithin(_ []int, payload []byte, steps *int) error {
+	*steps -= len(payload) / 4 // for parsing
 	v, err := jsontree.Parse(payload)
 	if err != nil {
 		return verdict.Errorf("%v", err)
 	}
-	return s.check(v, len(payload))
+	return s.check(v, len(payload), steps)
 }
 
 // Decode compacts a document. It shows one that breaks the schema too, since JSON is readable without it.
@@ -53,15 +60,17 @@ func (s *Schema) Encode(_ []int, text []byte) ([]byte, error) {
 		return nil, verdict.Errorf("%v", err)
 	}
 	payload := jsontree.Style{}.Append(nil, v)
-	if err := s.check(v, len(payload)); err != nil {
+	if err := s.check(v, len(payload), new(math.MaxInt)); err != nil {
 		return nil, err
 	}
 	return payload, nil
 }
 
-func (s *Schema) check(v *jsontree.Value, size int) error {
-	c := validator{Work: limit.Work{Steps: baseSteps + stepsPerNode*s.nodes + stepsPerByte*size + stepsPerHeadByte*min(size, headSize)}}
+func (s *Schema) check(v *jsontree.Value, size int, steps *int) error {
+	allowed := min(*steps, baseSteps+stepsPerNode*s.nodes+stepsPerByte*size+stepsPerHeadByte*min(size, headSize))
+	c := validator{Work: limit.Work{Steps: allowed}}
 	err := c.check(s.root, v, nil)
+	*steps -= allowed - max(c.Steps, -1)
 	if c.Exhausted() {
 		reason := cmp.Or(c.unsupported, "it takes too many steps; simplify the schema's unions, patterns and $ref cycles")
 		return verdict.Errorf("cannot be validated: %s", reason).In(cmp.Or(err, &failure{}).Path)

@@ -13,9 +13,16 @@ import (
 // Validate checks that the payload is a message of s. Unknown fields pass, as Protobuf intends; a known field with
 // another wire type does not, because consumers would lose its value.
 func (s *Schema) Validate(indexes []int, payload []byte) error {
+	return s.ValidateWithin(indexes, payload, new(0))
+}
+
+// ValidateWithin is Validate, and takes a step for each message.
+func (s *Schema) ValidateWithin(indexes []int, payload []byte, steps *int) error {
 	m, err := s.message(indexes)
 	if err == nil {
-		_, err = new(validator).message(m, nil, payload, 0)
+		var v validator
+		_, err = v.message(m, nil, payload, 0)
+		*steps -= v.messages
 	}
 	return err.Err()
 }

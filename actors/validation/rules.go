@@ -1,0 +1,85 @@
+package validation
+
+import (
+	"time"
+
+	"chronik/actors/registry"
+	"chronik/protocol/config"
+	"chronik/protocol/schema"
+)
+
+const (
+	maxSchemas = 128      // of a batch
+	maxSteps   = 32 << 20 // of a batch
+	maxField   = 16 << 20 // bytes of a compressed key or value whose payload is checked
+	maxListed  = 100      // record errors of a request, beyond the first of each batch
+	// maxUnknown is how many unknown ids a request looks up, beyond the first of each batch. Plain data that begins
+	// with byte 0 may seem to have another id in each record.
+	maxUnknown = 8
+
+	lookupTimeout = 4 * time.Second
+	// checkTimeout is how long after its arrival a request may start a look-up or a batch.
+	checkTimeout = 20 * time.Second
+	// timeSlice is how long a worker stays with a job, apart from finishing a batch.
+	timeSlice = 10 * time.Millisecond
+)
+
+var (
+	fieldNames  = [2]string{"key", "value"}
+	headerNames = [2]string{schema.KeyHeader, schema.ValueHeader}
+)
+
+// cache returns a schema that the node has, or nil.
+type cache func(registry.Key) *registry.Entry
+
+// Rules are what a topic demands of its records.
+type Rules struct {
+	Topic string
+	config.Validation
+}
+
+func (r *Rules) key(f *schema.Frame) registry.Key {
+	if f.HasGUID {
+		return registry.Key{GUID: f.GUID, ID: noID(f.GUID)}
+	}
+	return registry.Key{Context: r.Context, ID: f.ID}
+}
+
+// noID keeps a GUID of zeros from meaning id 0.
+func noID(g schema.GUID) int32 {
+	if g == (schema.GUID{}) {
+		return -1
+	}
+	return 0
+}
+
+// needsIndexes reports whether a field's verdict depends on its Protobuf message.
+func (r *Rules) needsIndexes(field int) bool {
+	return r.Payload || r.Strategy[field] != config.TopicNameStrategy
+}
+
+// subject returns where a field's schema must be registered, or "" if that takes a record name and there is none.
+func (r *Rules) subject(field int, s *schema.Schema, indexes []int) string {
+	if r.Strategy[field] == config.TopicNameStrategy {
+		return r.Context + r.Topic + "-" + fieldNames[field]
+	}
+	switch name := s.RecordName(indexes); {
+	case name == "":
+		return ""
+	case r.Strategy[field] == config.RecordNameStrategy:
+		return r.Context + name
+	default:
+		return r.Context + r.Topic + "-" + name
+	}
+}
+
+// Mode returns off, report or enforce.
+func (r *Rules) Mode() string {
+	if !r.Enabled() {
+		return "off"
+	}
+	if r.ReportOnly {
+		return "report"
+	}
+	return "enforce"
+}

@@ -1,0 +1,84 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"chronik/actors/admincall"
+	"chronik/protocol/extension"
+	"chronik/protocol/schemaapi"
+)
+
+// TopicViolations sums up what the nodes have seen of a topic, the most records first. SinceMs is the latest start of
+// a node, from which on the counts are complete.
+type TopicViolations struct {
+	Topic string `json:"topic"`
+	schemaapi.Violations
+	// Unanswered are the nodes whose counts are missing.
+	Unanswered []int32 `json:"unanswered_nodes"`
+}
+
+// SchemaViolations returns the producers whose records have failed schema validation. It fails if no node answers.
+func (c *Client) SchemaViolations(ctx context.Context, topic string) (*TopicViolations, error) {
+	t, err := c.topic(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := c.NodeIDs(ctx) // any of them may have led a partition
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range t.Partitions {
+		nodes = append(nodes, p.Replicas...)
+	}
+	slices.Sort(nodes)
+	nodes = slices.Compact(nodes)
+
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	answers, errs := make([]schemaapi.Violations, len(nodes)), make([]error, len(nodes))
+	var calls sync.WaitGroup
+	for i, id := range nodes {
+		calls.Go(func() {
+			answers[i], errs[i] = extension.Do(ctx, c.toNode(id), admincall.SchemaViolations, admincall.ViolationsRequest{Topic: topic})
+		})
+	}
+	calls.Wait()
+	out := &TopicViolations{Topic: topic, Violations: mergeViolations(answers), Unanswered: []int32{}}
+	for i, err := range errs {
+		if err != nil {
+			out.Unanswered = append(out.Unanswered, nodes[i])
+		}
+	}
+	if len(out.Unanswered) == len(nodes) {
+		return nil, fmt.Errorf("cannot read the schema violations of topic %q: %w", topic, cmp.Or(errs...))
+	}
+	return out, nil
+}
+
+func mergeViolations(answers []schemaapi.Violations) schemaapi.Violations {
+	sum := schemaapi.Violations{Violations: []schemaapi.Violation{}}
+	index := map[schemaapi.ViolationKey]int{}
+	for _, a := range answers {
+		sum.Mode, sum.SinceMs = cmp.Or(sum.Mode, a.Mode), max(sum.SinceMs, a.SinceMs)
+		sum.Unlisted += a.Unlisted
+		for _, v := range a.Violations {
+			i, known := index[v.ViolationKey]
+			if !known {
+				index[v.ViolationKey] = len(sum.Violations)
+				sum.Violations = append(sum.Violations, v)
+				continue
+			}
+			row := &sum.Violations[i]
+			row.Records, row.FirstMs = row.Records+v.Records, min(row.FirstMs, v.FirstMs)
+			if v.LastMs > row.LastMs {
+				row.LastMs, row.Host, row.Reason = v.LastMs, v.Host, v.Reason
+			}
+		}
+	}
+	slices.SortStableFunc(sum.Violations, func(a, b schemaapi.Violation) int { return cmp.Compare(b.Records, a.Records) })
+	return sum
+}
