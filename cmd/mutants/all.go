@@ -15,7 +15,7 @@ var mutants = slices.Concat(
 	backupMutants,
 	storeMutants,
 	operatorMutants,
-	registryMutants,
+	registryMutants, validationMutants,
 	remoteMutants,
 	restoreMutants,
 	storageMutants,
