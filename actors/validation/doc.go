@@ -7,7 +7,7 @@
 //	  - The validator receives Check, Describe and registry.ResolveReply.
 //	  - It sends CheckReply, DescribeReply and registry.Resolve.
 //
-// Package api keeps a connection's batches in order while they wait (produce_schemas.go). It passes a refusal through
+// Package api keeps a connection's batches in order while they wait. It passes a refusal through
 // the replica, which knows whether the batch is a retry of a stored one.
 //
 // # Invariants

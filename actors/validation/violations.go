@@ -67,7 +67,7 @@ func (v *violations) add(b *Batch, p Producer, found tally, now time.Time, monot
 	kind, c := conditionOf(b, found)
 	t.raised[kind] = monotonic
 	if v.conditions.Raise(kind, c) {
-		v.log.Warn(c.Problem, "principal", key.Principal, "client_id", key.ClientID, "cause", key.Cause)
+		v.log.Warn(c.Problem, "principal", key.Principal, "client_id", key.ClientID, "error", key.Cause)
 	}
 }
 
