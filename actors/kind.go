@@ -90,7 +90,7 @@ var kindTable = [kindCount]struct {
 	KindRegistry:      {"registry", dedicated},
 
 	KindValidator:        {"validator", poolHub},
-	KindValidationWorker: {"validation-worker", dedicated},
+	KindValidationWorker: {"validation-worker", frequent},
 }
 
 func (k Kind) String() string { return kindTable[k].name }

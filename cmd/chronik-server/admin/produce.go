@@ -209,7 +209,7 @@ func (p *Producer) finished(number int64, err error) {
 		err = fmt.Errorf("%w; use milliseconds since 1970, within the topic's message.timestamp.{before,after}.max.ms", err)
 	}
 	if err != nil {
-		p.fail(fmt.Errorf("cannot write record %d: %w", number, err))
+		p.fail(fmt.Errorf("cannot write record %d: %w", number, explainInvalidRecord(p.topic, err)))
 		return
 	}
 	p.mu.Lock()
@@ -267,7 +267,7 @@ func (c *Client) ProduceOne(ctx context.Context, r *kgo.Record, partition *int32
 	cl.Produce(ctx, r, func(_ *kgo.Record, err error) { result <- err })
 	select {
 	case err := <-result:
-		return err
+		return explainInvalidRecord(r.Topic, err)
 	case <-ctx.Done():
 		return ctx.Err()
 	}
