@@ -145,3 +145,10 @@ func TestMemoryEstimate(t *testing.T) {
 		runtime.KeepAlive(&kept)
 	}
 }
+
+func TestPaddedNumbersCostSteps(t *testing.T) {
+	padded := "[1." + strings.Repeat("0", 100_000) + "]"
+	s := mustParse(t, JSON, `{"allOf":[`+chain(2000, `{"const":[1]}`, ",")+`]}`)
+	wantError(t, "short", s.Validate(nil, []byte("[1.0]")), "")
+	wantError(t, "padded", s.Validate(nil, []byte(padded)), "too many steps")
+}

@@ -140,8 +140,28 @@ func (s *Schema) Indented() string {
 func (s *Schema) Memory() int { return 256 + s.canonical.Size() + s.format.Memory() }
 
 // RecordName returns the full name of the Avro type or Protobuf message, or the title of a JSON schema.
-// It returns "" if there is none.
+// It returns "" if there is none. For the indexes in a record, use RecordNames or PayloadName.
 func (s *Schema) RecordName(indexes []int) string { return s.format.RecordName(indexes) }
+
+// RecordNames returns each name that a producer may mean by the indexes. There can be several for a Protobuf message
+// that is nested beside a map.
+func (s *Schema) RecordNames(indexes []int) []string {
+	if p, ok := s.format.(*protobuf.Schema); ok {
+		return p.RecordNames(indexes)
+	}
+	if name := s.RecordName(indexes); name != "" {
+		return []string{name}
+	}
+	return nil
+}
+
+// PayloadName returns the one of RecordNames that Decode uses for the payload, or "".
+func (s *Schema) PayloadName(indexes []int, payload []byte) string {
+	if p, ok := s.format.(*protobuf.Schema); ok {
+		return p.PayloadName(indexes, payload)
+	}
+	return s.RecordName(indexes)
+}
 
 // MessageIndexes returns the path of a Protobuf message, named with or without its package. The empty name means
 // the first message. Other formats have no indexes.

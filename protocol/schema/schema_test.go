@@ -236,3 +236,14 @@ func TestFrames(t *testing.T) {
 		}
 	}
 }
+
+func TestAvroCanonicalKeepsShadowedName(t *testing.T) {
+	s := mustParse(t, Avro, `{"type":"record","name":"a.R","fields":[
+		{"name":"x","type":{"type":"enum","name":"E","namespace":"","symbols":["OUTER"]}},
+		{"name":"y","type":{"type":"enum","name":"E","symbols":["INNER"]}},{"name":"z","type":".E"}]}`)
+	out, err := mustParse(t, Avro, s.Canonical().Text).Decode(nil, []byte{0, 0, 0}, MaxSize)
+	if string(out) != `{"x":"OUTER","y":"INNER","z":"OUTER"}` {
+		t.Errorf("got %s, %v", out, err)
+	}
+	checkInvariants(t, s)
+}

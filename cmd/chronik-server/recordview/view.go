@@ -94,7 +94,7 @@ func (v *View) decode(p Part) *Decoded {
 		d.GUID = w.key.guid.String()
 	}
 	if err == nil {
-		d.Type, d.Name = w.Schema.Type(), w.Schema.RecordName(w.Indexes)
+		d.Type, d.Name = w.Schema.Type(), w.Schema.PayloadName(w.Indexes, w.Data)
 		if d.JSON, err = w.Schema.Decode(w.Indexes, w.Data, v.decoder.options.MaxBytes); err != nil {
 			err = fmt.Errorf("%v: %w", w.key, err)
 		}

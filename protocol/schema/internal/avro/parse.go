@@ -48,7 +48,8 @@ func Parse(text string, references []string, strict bool) (*Schema, error) {
 			return nil, err
 		}
 	}
-	s := &Schema{root: root, memory: p.memory + p.names, canonical: format(root, false)}
+	s := &Schema{root: root, types: p.types, memory: p.memory + p.names}
+	s.canonical = s.format(false)
 	if s.canonical != text {
 		// Printing moves each definition to its first use, which can nest it more deeply.
 		if _, err := jsontree.Parse([]byte(s.canonical)); err != nil {

@@ -20,17 +20,18 @@ var (
 func (s *Schema) Canonical() string { return s.canonical }
 
 // Normalized is like Canonical, with sorted properties and aliases.
-func (s *Schema) Normalized() string { return format(s.root, true) }
+func (s *Schema) Normalized() string { return s.format(true) }
 
 type printer struct {
 	out     []byte
 	style   jsontree.Style
 	defined map[*node]bool
+	types   map[string]*node
 }
 
-func format(root *node, sorted bool) string {
-	p := printer{style: jsontree.Style{Sorted: sorted, Number: javaNumber}, defined: map[*node]bool{}}
-	p.node(root, "")
+func (s *Schema) format(sorted bool) string {
+	p := printer{style: jsontree.Style{Sorted: sorted, Number: javaNumber}, defined: map[*node]bool{}, types: s.types}
+	p.node(s.root, "")
 	return string(p.out)
 }
 
@@ -63,7 +64,11 @@ func (p *printer) node(n *node, space string) {
 	custom := func(m *jsontree.Value) bool { return !slices.Contains(typeKeys, m.Name) }
 	switch {
 	case n.imported || p.defined[n]:
-		p.quote(relative(n.name, space))
+		name := relative(n.name, space)
+		if other := p.types[qualify(name, space)]; other != nil && other != n {
+			name = "." + name // without the dot, it would mean the type in this namespace
+		}
+		p.quote(name)
 	case n.named():
 		p.definition(n, space)
 	case n.kind == kindUnion:

@@ -62,6 +62,7 @@ type field struct {
 // Schema is a parsed Avro schema.
 type Schema struct {
 	root      *node
+	types     map[string]*node // by full name
 	canonical string
 	memory    int
 }

@@ -277,7 +277,7 @@ func (c comparer) unchangedBranch(g goal) *node {
 	}
 	text := func(n *node) (id string) {
 		if !c.Exhausted() {
-			id = identity(c.definition(n).source)
+			id = identity(c.definition(n).source, &c.Work)
 			c.Spend(len(id) / 16)
 		}
 		return id

@@ -49,7 +49,7 @@ func (c comparer) keywords(g goal, w *node, path string) bool {
 		if c.quiet || c.Exhausted() {
 			break
 		}
-		a, b := identity(r.source.Get(keyword)), identity(w.source.Get(keyword))
+		a, b := identity(r.source.Get(keyword), &c.Work), identity(w.source.Get(keyword), &c.Work)
 		if c.Spend((len(a)+len(b))/16) && a != "" && a != b {
 			c.Warn("KEYWORD_NOT_COMPARED", path, fmt.Sprintf("%q changed, and is not compared", keyword), "check the schema against stored records")
 		}
@@ -73,7 +73,7 @@ func (c comparer) enum(r, w *node, types typeSet, path string) bool {
 		return c.refuse("ENUM_ADDED", path, "an enum or const was "+c.Pick("added", "removed"), c.Pick("remove it", "keep it"))
 	}
 	return c.Spend(len(w.enum)) && every(c, slices.Sorted(maps.Keys(w.enum)), func(id string) bool {
-		c.Spend(len(id) / 16)
+		c.Spend((len(id) + len(w.enum[id].Text)) / 16)
 		if r.enum[id] != nil || typeOf(w.enum[id])&types == 0 {
 			return true
 		}

@@ -141,15 +141,15 @@ func (k keywords) restrict(values ...*jsontree.Value) {
 	allowed := map[string]*jsontree.Value{}
 	var types typeSet
 	for _, v := range values {
-		id := identity(v)
+		id := identity(v, &k.p.enumRoom)
 		if k.n.enum == nil || k.n.enum[id] != nil {
 			allowed[id] = v
 			types |= typeOf(v)
 		}
 		k.p.memory += 128 + len(id)
-		k.p.enumSize += len(id)
+		k.p.enumRoom.Spend(len(id))
 	}
-	if k.p.enumSize > 4*limit.TotalSize { // a $ref can point into an enum's value, again and again
+	if k.p.enumRoom.Exhausted() { // a $ref can point into an enum's value, again and again
 		k.p.fail(limit.Exceeded("the values of enums exceed %d bytes", 4*limit.TotalSize))
 	}
 	k.n.enum = allowed

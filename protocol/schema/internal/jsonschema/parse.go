@@ -46,7 +46,7 @@ type parser struct {
 	named       map[string]*resource // by the name of the registry's reference
 	patterns    map[string]*pattern
 	patternRoom limit.Work
-	enumSize    int
+	enumRoom    limit.Work
 	pending     []*reference
 	memory      int
 	err         error // the first one
@@ -56,7 +56,7 @@ type parser struct {
 // and leaves an unresolved $ref to fail validation.
 func Parse(text string, references map[string]string, strict bool) (*Schema, error) {
 	p := parser{nodes: map[*jsontree.Value]*node{}, resources: map[string]*resource{}, named: map[string]*resource{},
-		patterns: map[string]*pattern{}, patternRoom: limit.Work{Steps: maxPatternSize}}
+		patterns: map[string]*pattern{}, patternRoom: limit.Work{Steps: maxPatternSize}, enumRoom: limit.Work{Steps: 4 * limit.TotalSize}}
 	root, err := p.document(text, &url.URL{Scheme: "schema", Path: "/"}, defaultDraft, strict)
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"chronik/protocol/schema/internal/jsontree"
+	"chronik/protocol/schema/internal/limit"
 )
 
 // Schema is a parsed JSON schema.
@@ -127,12 +128,14 @@ type dependency struct {
 	schema   *node
 }
 
-// identity returns a text that is equal for equal values.
-func identity(v *jsontree.Value) string {
+// identity returns a text that is equal for equal values. The caller pays for its length; the numbers are charged
+// here, because padding makes them longer than their identity.
+func identity(v *jsontree.Value, work *limit.Work) string {
 	if v == nil {
 		return ""
 	}
 	exact := func(s string) string {
+		work.Spend(len(s) / 16)
 		d := jsontree.ParseDecimal(s)
 		return fmt.Sprintf("%d*%se%d", d.Sign, d.Digits, d.Exp)
 	}

@@ -158,7 +158,7 @@ func (c *validator) item(n *node, v *jsontree.Value, i int, seen evaluated) *fai
 }
 
 func (c *validator) identity(v *jsontree.Value) string {
-	id := identity(v)
+	id := identity(v, &c.Work)
 	c.Spend(len(id) / 4)
 	return id
 }

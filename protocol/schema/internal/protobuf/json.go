@@ -23,7 +23,8 @@ const (
 )
 
 // Encode converts Protobuf's JSON form to a payload.
-func (s *Schema) Encode(indexes []int, text []byte) ([]byte, error) {
+func (s *Schema) Encode(indexes []int, text []byte) (_ []byte, err error) {
+	defer recoverLibrary(&err)
 	m, failure := s.message(indexes)
 	if failure != nil {
 		return nil, failure
@@ -44,10 +45,18 @@ func (s *Schema) Encode(indexes []int, text []byte) ([]byte, error) {
 	if err != nil {
 		return nil, libraryError(err)
 	}
-	if err := s.Validate(indexes, payload); err != nil {
+	if _, err := new(validator).message(m, nil, payload, 0); err != nil {
 		return nil, err
 	}
 	return payload, nil
+}
+
+// recoverLibrary turns a panic into an error. The library trusts descriptors: it assumes, for example, that a message
+// with the name of a well-known type has that type's fields.
+func recoverLibrary(err *error) {
+	if r := recover(); r != nil {
+		*err = verdict.Errorf("cannot convert with this schema; check that it does not redeclare google.protobuf types (%v)", r)
+	}
 }
 
 func countValues(v *jsontree.Value) int {
@@ -69,8 +78,9 @@ func libraryError(err error) *verdict.PayloadError {
 
 // Decode converts a payload to JSON of at most size bytes. Unlike protojson, it writes 64-bit integers as numbers,
 // shows unknown fields, and stops at the limit.
-func (s *Schema) Decode(indexes []int, payload []byte, size int) ([]byte, error) {
-	m, failure := s.message(indexes)
+func (s *Schema) Decode(indexes []int, payload []byte, size int) (_ []byte, err error) {
+	defer recoverLibrary(&err)
+	m, failure := s.writer(indexes, payload)
 	if failure != nil {
 		return nil, failure
 	}
@@ -111,7 +121,7 @@ func (d *decoder) unmarshal(m *message, payload []byte) (protoreflect.Message, e
 	if d.lookups > maxLookups {
 		return nil, tooManyValues()
 	}
-	if len(payload)/16 > d.size {
+	if len(payload)/16 > d.size || 2*v.elements > d.size {
 		return nil, verdict.OutputTooLarge(d.size)
 	}
 	value := dynamicpb.NewMessage(m.desc)

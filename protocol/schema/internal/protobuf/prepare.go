@@ -126,7 +126,8 @@ func (u *unit) hideUnknownOptions(owner protoreflect.Message, extensions suffixe
 		} else {
 			known = options.Descriptor().Fields().ByName(protoreflect.Name(name)) != nil || isField && (name == "default" || name == "json_name")
 		}
-		if known {
+		// A descriptor's options have not been measured, so they are interpreted only from the canonical text.
+		if known && u.AST() != nil {
 			list.Append(v)
 			continue
 		}

@@ -14,11 +14,12 @@ import (
 )
 
 type printer struct {
-	out      strings.Builder
-	depth    int
-	syntax   string
-	sorted   bool
-	resolver linker.Resolver
+	out       strings.Builder
+	depth     int
+	syntax    string
+	sorted    bool
+	resolver  linker.Resolver
+	nameBytes int // see counted
 }
 
 func format(file linker.Result, sorted bool) string {

@@ -96,12 +96,22 @@ func (p *printer) options(options proto.Message) []string {
 				unknown = append(unknown, optionName(o)+" = "+optionValue(o))
 			}
 		default:
-			for _, v := range valueTexts(f, m.Get(f)) {
-				known = append(known, name+" = "+v)
+			for _, v := range p.valueTexts(f, m.Get(f)) {
+				known = append(known, p.counted(name)+" = "+v)
 			}
 		}
 	}
 	return append(known, unknown...)
+}
+
+// counted returns a name within an option, or "" once the text is too large anyway. One byte of a descriptor can
+// stand for a long name.
+func (p *printer) counted(name string) string {
+	if p.nameBytes > limit.Size {
+		return ""
+	}
+	p.nameBytes += len(name)
+	return name
 }
 
 // setFields returns the populated fields and extensions by number.
@@ -113,25 +123,25 @@ func setFields(m protoreflect.Message) []protoreflect.FieldDescriptor {
 	return order(true, fields, protoreflect.FieldDescriptor.Number)
 }
 
-func valueTexts(f protoreflect.FieldDescriptor, v protoreflect.Value) []string {
+func (p *printer) valueTexts(f protoreflect.FieldDescriptor, v protoreflect.Value) []string {
 	var texts []string
 	switch {
 	case f.IsMap():
 		for key, value := range v.Map().Range {
-			texts = append(texts, fmt.Sprintf("{ key: %s, value: %s }", valueText(f.MapKey(), key.Value()), valueText(f.MapValue(), value)))
+			texts = append(texts, fmt.Sprintf("{ key: %s, value: %s }", p.valueText(f.MapKey(), key.Value()), p.valueText(f.MapValue(), value)))
 		}
 		slices.Sort(texts)
 	case f.IsList():
 		for item := range each(v.List()) {
-			texts = append(texts, valueText(f, item))
+			texts = append(texts, p.valueText(f, item))
 		}
 	default:
-		texts = append(texts, valueText(f, v))
+		texts = append(texts, p.valueText(f, v))
 	}
 	return texts
 }
 
-func valueText(f protoreflect.FieldDescriptor, v protoreflect.Value) string {
+func (p *printer) valueText(f protoreflect.FieldDescriptor, v protoreflect.Value) string {
 	switch f.Kind() {
 	case protoreflect.StringKind:
 		return quote(v.String())
@@ -143,16 +153,16 @@ func valueText(f protoreflect.FieldDescriptor, v protoreflect.Value) string {
 		return floatText(v.Float(), 64)
 	case protoreflect.EnumKind:
 		if value := f.Enum().Values().ByNumber(v.Enum()); value != nil {
-			return string(value.Name())
+			return p.counted(string(value.Name()))
 		}
 	case protoreflect.MessageKind, protoreflect.GroupKind:
 		var members []string
 		for _, f := range setFields(v.Message()) {
-			texts := valueTexts(f, v.Message().Get(f))
+			texts := p.valueTexts(f, v.Message().Get(f))
 			if f.Cardinality() == protoreflect.Repeated {
-				members = append(members, f.TextName()+":"+bracket(texts))
+				members = append(members, p.counted(f.TextName())+":"+bracket(texts))
 			} else {
-				members = append(members, f.TextName()+": "+texts[0])
+				members = append(members, p.counted(f.TextName())+": "+texts[0])
 			}
 		}
 		return "{ " + strings.Join(members, ", ") + " }"

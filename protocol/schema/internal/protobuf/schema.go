@@ -88,31 +88,16 @@ func (s *Schema) MessageIndexes(name string) ([]int, error) {
 		if m == nil || m.desc.IsMapEntry() || m.desc.ParentFile().Path() != rootName {
 			continue
 		}
-		var indexes []int
-		for d := protoreflect.Descriptor(m.desc); d.Parent() != nil; d = d.Parent() {
-			indexes = slices.Insert(indexes, 0, d.Index())
-		}
-		return indexes, nil
+		return m.indexes(), nil
 	}
-	var names []string
-	for _, m := range s.top {
-		names = append(names, string(m.desc.FullName()))
-	}
-	return nil, fmt.Errorf("unknown message %.200q; available: %s", name, verdict.Clip(strings.Join(names, ", ")))
+	return nil, fmt.Errorf("unknown message %.200q; available: %s", name, verdict.Clip(strings.Join(names(s.top), ", ")))
 }
 
-func (s *Schema) message(indexes []int) (*message, *verdict.PayloadError) {
-	if len(s.top) == 0 {
-		return nil, verdict.Errorf("the schema declares no message")
+func (m *message) indexes() (path []int) {
+	for d := protoreflect.Descriptor(m.desc); d.Parent() != nil; d = d.Parent() {
+		path = slices.Insert(path, 0, d.Index())
 	}
-	m, list := s.top[0], s.top
-	for _, i := range indexes {
-		if i < 0 || i >= len(list) || list[i] == nil {
-			return nil, verdict.Errorf("the schema has no message at indexes %v", slices.Clone(indexes))
-		}
-		m, list = list[i], list[i].nested
-	}
-	return m, nil
+	return path
 }
 
 // each ranges over one of protoreflect's lists.

@@ -15,7 +15,8 @@ type message struct {
 	sparse   map[protowire.Number]*field
 	required []*field
 	implicit []protoreflect.FieldDescriptor // have a value even when absent
-	nested   []*message                     // by the index that records use; nil for a map entry
+	nested   []*message                     // in order, without map entries
+	maps     int
 }
 
 type field struct {
@@ -49,17 +50,11 @@ func (s *Schema) table(d protoreflect.MessageDescriptor) *message {
 			m.implicit = append(m.implicit, fd)
 		}
 	}
-	m.nested = make([]*message, d.Messages().Len())
-	var declared []*message
 	for nested := range each(d.Messages()) {
-		if !nested.IsMapEntry() {
-			m.nested[nested.Index()] = s.table(nested)
-			declared = append(declared, m.nested[nested.Index()])
-		}
-	}
-	if len(declared) == 1 { // the producer may have it anywhere among the map entries
-		for i := range m.nested {
-			m.nested[i] = declared[0]
+		if nested.IsMapEntry() {
+			m.maps++
+		} else {
+			m.nested = append(m.nested, s.table(nested))
 		}
 	}
 	return m

@@ -18,34 +18,43 @@ func (s *Schema) Validate(indexes []int, payload []byte) error {
 
 // ValidateWithin is Validate, and takes a step for each message.
 func (s *Schema) ValidateWithin(indexes []int, payload []byte, steps *int) error {
-	m, err := s.message(indexes)
-	if err == nil {
+	found, err := s.candidates(indexes)
+	for i, m := range found {
+		if i > 0 {
+			*steps -= len(payload) / 16 // for reading it again
+		}
 		var v validator
 		_, err = v.message(m, nil, payload, 0)
 		*steps -= v.messages
+		if err == nil {
+			break
+		}
 	}
 	return err.Err()
 }
 
 // CanRead checks that s decodes this payload of the writer's schema. Only the fields that it has count.
 func (s *Schema) CanRead(writer *Schema, indexes []int, payload []byte) error {
-	w, err := writer.message(indexes)
-	if err != nil {
-		return err
+	found, err := writer.writers(indexes, payload)
+	for _, w := range found {
+		r := s.messages[w.desc.FullName()]
+		if r == nil {
+			return verdict.Errorf("written as message %s, which the schema does not have", w.desc.FullName())
+		}
+		if _, err := new(validator).message(r, w, payload, 0); err != nil {
+			return err
+		}
 	}
-	r := s.messages[w.desc.FullName()]
-	if r == nil {
-		return verdict.Errorf("written as message %s, which the schema does not have", w.desc.FullName())
-	}
-	_, err = new(validator).message(r, w, payload, 0)
 	return err.Err()
 }
 
 // validator reads each byte of a valid payload once.
 type validator struct {
 	depth    int
-	messages int // seen so far
-	lookups  int // what finding their fields by linear search would cost
+	messages int  // seen so far
+	lookups  int  // what finding their fields by linear search would cost
+	elements int  // of repeated scalar fields
+	unknown  bool // a field is not in the schema
 }
 
 // unknownMessage stands for a type that has no table.
@@ -84,6 +93,11 @@ func (v *validator) message(m, writer *message, b []byte, group protowire.Number
 		var written *message
 		if f != nil {
 			present[f.required] = true
+			if f.repeated && f.message == nil && wire == f.wire {
+				v.elements++
+			}
+		} else {
+			v.unknown = true
 		}
 		if f != nil && writer != nil {
 			if w := writer.field(number); w != nil {
@@ -136,7 +150,7 @@ func (v *validator) value(f *field, writer *message, number protowire.Number, wi
 			_, err = v.message(f.message, writer, b, 0)
 		case f.utf8 && !utf8.Valid(b):
 			err = verdict.Errorf("the string is not UTF-8")
-		case f.wire != wire && !validPacked(f.wire, b):
+		case f.wire != wire && !v.packed(f.wire, b):
 			n = -1
 		}
 	default:
@@ -148,11 +162,14 @@ func (v *validator) value(f *field, writer *message, number protowire.Number, wi
 	return n, err
 }
 
-func validPacked(wire protowire.Type, b []byte) bool {
+// packed checks and counts the elements of a packed field.
+func (v *validator) packed(wire protowire.Type, b []byte) bool {
 	switch wire {
 	case protowire.Fixed32Type:
+		v.elements += len(b) / 4
 		return len(b)%4 == 0
 	case protowire.Fixed64Type:
+		v.elements += len(b) / 8
 		return len(b)%8 == 0
 	}
 	for len(b) > 0 {
@@ -161,6 +178,7 @@ func validPacked(wire protowire.Type, b []byte) bool {
 			return false
 		}
 		b = b[n:]
+		v.elements++
 	}
 	return true
 }
