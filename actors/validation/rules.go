@@ -59,18 +59,22 @@ func (r *Rules) needsIndexes(field int) bool {
 }
 
 // subject returns where a field's schema must be registered, or "" if that takes a record name and there is none.
-func (r *Rules) subject(field int, s *schema.Schema, indexes []int) string {
+// If the indexes can mean several messages, any of their subjects will do.
+func (r *Rules) subject(field int, e *registry.Entry, indexes []int) (subject string) {
 	if r.Strategy[field] == config.TopicNameStrategy {
 		return r.Context + r.Topic + "-" + fieldNames[field]
 	}
-	switch name := s.RecordName(indexes); {
-	case name == "":
-		return ""
-	case r.Strategy[field] == config.RecordNameStrategy:
-		return r.Context + name
-	default:
-		return r.Context + r.Topic + "-" + name
+	prefix := r.Context
+	if r.Strategy[field] != config.RecordNameStrategy {
+		prefix += r.Topic + "-"
 	}
+	for _, name := range e.Schema.RecordNames(indexes) {
+		subject = prefix + name
+		if e.LiveIn(subject) {
+			break
+		}
+	}
+	return subject
 }
 
 // Mode returns off, report or enforce.

@@ -145,7 +145,7 @@ func (s *scan) field(i int, f *batch.Fields) (schemaapi.Cause, error) {
 		}
 	}
 	if entry != last.entry || !slices.Equal(indexes, last.indexes) {
-		subject := s.subject(i, entry.Schema, indexes)
+		subject := s.subject(i, entry, indexes)
 		s.steps -= len(subject) / bytesPerStep
 		switch {
 		case subject == "":

@@ -91,7 +91,7 @@ func (s *Screen) accept(field int, f *batch.Fields) bool {
 		format = entry.Schema.Type()
 	}
 	indexes, payload, err := frame.Payload(format)
-	if err != nil || !entry.LiveIn(s.rules.subject(field, entry.Schema, indexes)) {
+	if err != nil || !entry.LiveIn(s.rules.subject(field, entry, indexes)) {
 		return false
 	}
 	b, inHeader := carrier(field, f)
