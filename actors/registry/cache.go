@@ -1,28 +1,51 @@
 package registry
 
 import (
+	"encoding/binary"
+	"strings"
 	"sync"
 	"sync/atomic"
 )
 
-// cacheKey is the path of a GET request, or the Key of a Resolve.
-type cacheKey struct {
-	path string
-	Key
+// cacheKey appends the key of a parsed schema. That of a response is its path, which is UTF-8, so the two never collide.
+func (k Key) cacheKey(b []byte) []byte {
+	b = binary.BigEndian.AppendUint32(append(b, 0xff), uint32(k.ID))
+	return append(append(b, k.GUID[:]...), k.Context...)
 }
 
 // cached is a response with the subjects of its readers, or a parsed schema. Only used changes.
 type cached struct {
-	body    []byte
+	packed  string // the body, unless there is a source
+	source  *row   // see result
 	readers []string
 	entry   *Entry
 	used    atomic.Bool
 }
 
-func (c *cached) size(k cacheKey) int64 {
-	n, subjects := 400+len(k.path)+len(k.Context)+cap(c.body), c.readers
+func cachedResult(r *result) *cached {
+	if r.source != nil {
+		return &cached{source: r.source, readers: r.Readers}
+	}
+	return &cached{packed: pack(r.body), readers: r.Readers}
+}
+
+func (c *cached) body() []byte {
+	if c.source != nil {
+		return encodeJSON(c.source.asSchema())
+	}
+	return unpack(c.packed)
+}
+
+// cachedBytes estimates an item with its places in the map and the clock, and sourceBytes a row without its strings.
+const cachedBytes, sourceBytes = 160, 176
+
+func (c *cached) size(k string) int64 {
+	n, subjects := cachedBytes+len(k)+len(c.packed), c.readers
+	if c.source != nil { // it may outlive the shard
+		n += sourceBytes + len(c.source.name) + len(c.source.text)
+	}
 	if c.entry != nil {
-		n, subjects = n+c.entry.Schema.Memory(), c.entry.Subjects
+		n, subjects = n+cachedBytes+c.entry.Schema.Memory(), c.entry.Subjects
 	}
 	for _, s := range subjects {
 		n += 24 + len(s)
@@ -37,13 +60,13 @@ type cache struct {
 
 	mu       sync.RWMutex
 	revision revision
-	items    map[cacheKey]*cached
-	clock    []cacheKey // each key of items once
+	items    map[string]*cached
+	clock    []string // each key of items once
 }
 
-func (c *cache) get(k cacheKey) *cached {
+func (c *cache) get(k []byte) *cached {
 	c.mu.RLock()
-	item := c.items[k]
+	item := c.items[string(k)]
 	c.mu.RUnlock()
 	if item != nil && !item.used.Load() {
 		item.used.Store(true)
@@ -62,15 +85,16 @@ func (c *cache) advance(to revision) {
 }
 
 // put ignores an answer of another revision.
-func (c *cache) put(k cacheKey, item *cached, from *frame) {
+func (c *cache) put(k string, item *cached, from *frame) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if from.Revision != c.revision || from.Result.Outdated || item.size(k) > c.limit {
 		return
 	}
 	if c.items == nil {
-		c.items = map[cacheKey]*cached{}
+		c.items = map[string]*cached{}
 	}
+	k = strings.Clone(k) // a path is part of its request
 	if old := c.items[k]; old != nil {
 		c.bytes.Add(-old.size(k))
 	} else {
@@ -80,7 +104,7 @@ func (c *cache) put(k cacheKey, item *cached, from *frame) {
 	c.bytes.Add(item.size(k))
 	for c.bytes.Load() > c.limit {
 		oldest := c.clock[0]
-		c.clock[0] = cacheKey{}
+		c.clock[0] = ""
 		c.clock = c.clock[1:]
 		if victim := c.items[oldest]; victim == item || victim.used.Swap(false) {
 			c.clock = append(c.clock, oldest)

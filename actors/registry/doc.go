@@ -42,6 +42,7 @@
 //	schemas.go, subjects.go            reads
 //	delete.go, settings.go             deletions; configs and modes
 //	state.go, row.go                   the state and its records
+//	cache.go, pack.go                  a node's cache; compression in memory
 //	frame.go                           messages between nodes
 //	report.go                          conditions and gauges
 package registry

@@ -29,6 +29,7 @@ type execution struct {
 	undecided        error    // why two schemas could not be told apart
 	detail           string   // for the audit log
 	readers          []string // see result
+	source           *row     // see result
 	full             *health.Condition
 }
 
@@ -55,7 +56,8 @@ func (x *execution) run() *result {
 		x.changes = nil
 		return failure(err)
 	}
-	return &result{Status: http.StatusOK, body: body, Changed: len(x.changes) > 0, Detail: x.detail, Readers: x.readers}
+	return &result{Status: http.StatusOK, body: body, Changed: len(x.changes) > 0, Detail: x.detail, Readers: x.readers,
+		source: x.source}
 }
 
 func (x *execution) respond(q *query) (_ []byte, err error) {
@@ -140,6 +142,7 @@ func asText(serve func(*execution) (*schemaapi.Schema, error)) handler {
 		if err != nil {
 			return nil, err
 		}
+		x.source = nil
 		return []byte(s.Text), nil
 	}
 }

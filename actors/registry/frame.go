@@ -86,6 +86,8 @@ type result struct {
 	Readers []string `json:"readers,omitempty"`
 
 	body []byte
+	// source, if set, is the schema whose JSON is the body. The leader's cache keeps it instead of a second copy.
+	source *row
 }
 
 func (r *result) response() schemaapi.Response {

@@ -262,7 +262,7 @@ func (m *manager) deliver(ctx actor.Context, f *frame) {
 		ctx.Send(m.startParser(ctx), &parseJob{key: *p.query.Key, answer: f})
 	default:
 		if len(r.Readers) > 0 {
-			m.cache.put(cacheKey{path: p.query.Path}, &cached{body: r.body, readers: r.Readers}, f)
+			m.cache.put(p.query.Path, cachedResult(r), f)
 		}
 		m.settle(ctx, f.Token, r)
 	}

@@ -53,6 +53,6 @@ func (p parser) parse(k Key, answer *frame) (e *Entry, err error) {
 	} else if e.Schema, err = schema.ParseLax(b.Schema.Definition, b.resolve); err != nil {
 		return nil, err
 	}
-	p.cache.put(cacheKey{Key: k}, &cached{entry: e}, answer)
+	p.cache.put(string(k.cacheKey(nil)), &cached{entry: e}, answer)
 	return e, nil
 }

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/klauspost/compress/s2"
-
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 )
@@ -74,21 +72,11 @@ func schemaRow(k key, d schema.Definition, guid, identity schema.GUID) *row {
 	return r
 }
 
-// pack compresses a text for memory, where it is most of a schema's cost. Equal texts give equal results.
-func pack(text []byte) string {
-	var scratch [4 << 10]byte
-	return string(s2.Encode(scratch[:], text))
-}
-
 func (r *row) unpacked() string {
 	if r.details == nil {
 		return r.text
 	}
-	text, err := s2.Decode(nil, []byte(r.text))
-	if err != nil {
-		panic("BUG: a schema does not unpack: " + err.Error())
-	}
-	return string(text)
+	return string(unpack(r.text))
 }
 
 func (r *row) definition() (d schema.Definition) {

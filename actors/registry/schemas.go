@@ -13,10 +13,18 @@ import (
 // errSchemaNotFound also answers those who may not read the schema.
 var errSchemaNotFound = schemaapi.Errorf(schemaapi.SchemaNotFound, "Schema not found")
 
+func (r *row) asSchema() *schemaapi.Schema {
+	return &schemaapi.Schema{GUID: r.guid.String(), Definition: r.definition()}
+}
+
+func (x *execution) serializes(s *row) bool {
+	return s.format == schema.Protobuf && strings.EqualFold(x.query.Get("format"), "serialized")
+}
+
 // render returns a schema in the format that the request asks for.
 func (x *execution) render(s *row) (*schemaapi.Schema, error) {
-	out := &schemaapi.Schema{GUID: s.guid.String(), Definition: s.definition()}
-	if s.format == schema.Protobuf && strings.EqualFold(x.query.Get("format"), "serialized") {
+	out := s.asSchema()
+	if x.serializes(s) {
 		var err error
 		out.Definition, err = x.print(s.name, out.Definition, serialized)
 		return out, err
@@ -68,13 +76,16 @@ func getByID(x *execution) (*schemaapi.Schema, error) {
 		return nil, err
 	}
 	if !x.searchesContexts(subjects) { // otherwise a registration can change the answer
-		x.allowCaching(subjects)
+		x.allowCaching(s, subjects)
 	}
 	return x.render(s)
 }
 
 // allowCaching lets nodes repeat the response for those who may see one of some subjects.
-func (x *execution) allowCaching(subjects []string) {
+func (x *execution) allowCaching(s *row, subjects []string) {
+	if s.extras == "" && !x.serializes(s) { // cheap to render again
+		x.source = s
+	}
 	const most = 32
 	x.readers = slices.Clone(subjects[:min(len(subjects), most)])
 	if at := slices.IndexFunc(subjects, x.visible); at >= most {
@@ -135,7 +146,7 @@ func getByGUID(x *execution) (*schemaapi.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	x.allowCaching(subjects)
+	x.allowCaching(found[0], subjects)
 	return x.render(found[0])
 }
 

@@ -112,19 +112,20 @@ func (s *Service) Start(ctx actor.Context) *actor.PID {
 
 // Cached returns the result of an earlier Resolve, or nil, without allocating. Subjects may have been added since.
 func (s *Service) Cached(k Key) *Entry {
-	if item := s.cache.get(cacheKey{Key: k}); item != nil {
+	var buffer [32 + maxSubject]byte
+	if item := s.cache.get(k.cacheKey(buffer[:0])); item != nil {
 		return item.entry
 	}
 	return nil
 }
 
 func (s *Service) cachedResponse(a access, r schemaapi.Request) (_ schemaapi.Response, ok bool) {
-	item := s.cache.get(cacheKey{path: r.Path})
+	item := s.cache.get([]byte(r.Path))
 	if r.Method != http.MethodGet || item == nil || !slices.ContainsFunc(item.readers, a.visible) || !a.mayRead(item.readers) {
 		return schemaapi.Response{}, false
 	}
 	s.hits.Inc()
-	return schemaapi.Response{Status: http.StatusOK, Body: item.body}, true
+	return schemaapi.Response{Status: http.StatusOK, Body: item.body()}, true
 }
 
 // Do makes a Call from outside the actor system. It blocks.

@@ -74,11 +74,11 @@ func TestRefusedWriteIsNeverSeen(t *testing.T) {
 
 func TestCache(t *testing.T) {
 	c, answer := &cache{limit: 4000}, &frame{Result: &result{}}
-	at := func(id int32) cacheKey { return cacheKey{Key: Key{ID: id}} }
+	at := func(id int32) string { return string(Key{ID: id}.cacheKey(nil)) }
 	for id := range int32(100) {
 		c.put(at(id), &cached{}, answer)
-		c.put(at(id), &cached{body: make([]byte, 100)}, answer)
-		if c.get(at(0)) == nil || c.bytes.Load() != int64(500*len(c.items)) || len(c.clock) > 8 {
+		c.put(at(id), &cached{packed: string(make([]byte, 500-cachedBytes-len(at(id))))}, answer)
+		if c.get([]byte(at(0))) == nil || c.bytes.Load() != int64(500*len(c.items)) || len(c.clock) > 8 {
 			t.Fatalf("after %d: %d bytes in %d items, or the busiest is gone", id, c.bytes.Load(), len(c.items))
 		}
 	}
@@ -87,6 +87,20 @@ func TestCache(t *testing.T) {
 	c.put(at(2), &cached{}, &frame{Revision: c.revision, Result: &result{Outdated: true}})
 	if len(c.items) != 0 {
 		t.Errorf("%d answers have outlived a deletion", len(c.items))
+	}
+}
+
+func TestCacheRepeatsResponses(t *testing.T) {
+	f := newFixture(t)
+	f.do(`POST /subjects/a/versions {<a:int>}`)
+	f.do(`POST /subjects/m/versions {<a:int>,"metadata":{"properties":{"k":"v"}}}`)
+	f.do(`POST /subjects/p/versions {"schemaType":"PROTOBUF","schema":%q}`, `syntax = "proto3"; message M {}`)
+	for path, shared := range map[string]bool{"1": true, "1/schema": false, "2": false, "3": true, "3?format=serialized": false} {
+		r := f.run(&query{Method: http.MethodGet, Path: "/schemas/ids/" + path, Internal: true})
+		c := cachedResult(r)
+		if r.Status != http.StatusOK || string(c.body()) != string(r.body) || (c.source != nil) != shared {
+			t.Errorf("%s: the cache has %s for %s; source: %v", path, c.body(), r.body, c.source)
+		}
 	}
 }
 
