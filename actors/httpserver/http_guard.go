@@ -53,7 +53,7 @@ func (n *Server) newCaller(r *http.Request, s Service) *Caller {
 func (n *Server) authorizeHTTP(w http.ResponseWriter, r *http.Request, s Service, c *Caller) bool {
 	access := s.Access
 	metrics := access == Monitor
-	if !metrics && c.gate != nil && n.Settings.Mode == config.Standalone {
+	if !metrics && c.gate != nil && (s.Queued || n.Settings.Mode == config.Standalone) {
 		n.awaitBootstrap(r.Context())
 	}
 	switch open := n.Auth.Unprotected(); {
@@ -93,7 +93,8 @@ func (n *Server) authorizeHTTP(w http.ResponseWriter, r *http.Request, s Service
 const bootstrapTimeout = 5 * time.Second
 
 // awaitBootstrap waits until the node knows whether it needs a login. A new standalone node learns that a moment after
-// it has printed its banner, and scripts do not expect a refusal in between.
+// it has printed its banner, and scripts do not expect a refusal in between. The registry also waits in a new cluster:
+// its Go clients do not retry a 503, or retry without the body.
 func (n *Server) awaitBootstrap(ctx context.Context) {
 	poll(ctx, bootstrapTimeout, func() bool { return n.Auth.Unprotected() || n.Auth.Authenticates() })
 }
