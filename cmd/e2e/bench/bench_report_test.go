@@ -289,7 +289,7 @@ func TestBenchPage(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	t.Parallel()
 	page := e2e.ReadText(t, e2e.ManualPage("performance.md"))
-	for _, name := range []string{"backup", "restore", "security"} {
+	for _, name := range []string{"backup", "registry", "restore", "security"} {
 		if before, section, after := cutSection(t, page, name); section == "" || before+section+after != page {
 			t.Errorf("%s: the section is empty, or its parts are not the page", name)
 		}
