@@ -192,6 +192,8 @@ func TestOutsideRegistry(t *testing.T) {
 	n.ok("profile create p --registry-ca ca --registry-config login --registry " + server.URL)
 	n.ok("schema register t-value order.avsc --profile p")
 	n.prints("schema list -J", "[]\n")
+	writeFiles(t, map[string]string{"own": "schema.registry.url=" + n.url})
+	n.prints("schema list -J --profile p --registry-config own", "[]\n")
 	n.fails("schema list --profile p --registry-ca ca --registry "+server.URL+"/other", "cannot log in")
 	n.reading(`{"id":1}`).ok("topic produce t --schema --profile p")
 	n.prints("topic consume t -e --profile p", "\x00\x00\x00\x00\x01\x02\n")

@@ -2,6 +2,7 @@ package recordview
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 
 	"chronik/cmd/chronik-server/admin"
@@ -52,8 +53,11 @@ func NewEncoder(ctx context.Context, registry *schemaclient.Client, subject stri
 }
 
 // Encode returns the schema's id and the payload.
-func (e *Encoder) Encode(json []byte) ([]byte, error) {
-	payload, err := e.parsed.Encode(e.indexes, json)
+func (e *Encoder) Encode(text []byte) ([]byte, error) {
+	payload, err := e.parsed.Encode(e.indexes, text)
+	if err != nil && !json.Valid(text) {
+		return nil, invalid("has %w; write a string in double quotes, and a document on one line", err)
+	}
 	if err != nil {
 		return nil, invalid("does not match version %d of subject %q: %w", e.Schema.Version, e.Schema.Subject, err)
 	}

@@ -75,9 +75,10 @@ func TestExpressionErrors(t *testing.T) {
 }
 
 func TestCostIsBounded(t *testing.T) {
-	value := `{"l":[` + strings.Repeat("1,", 600) + `1],"s":"` + strings.Repeat("a", 100_000) + `"}`
+	value := `{"l":[` + strings.Repeat("1,", 600) + `1],"s":"` + strings.Repeat("a", 100_000) +
+		`","o":{"` + strings.Repeat("k", 300_000) + `":1}}`
 	for _, source := range []string{`any(value.l, any(value.l, false))`, `map(value.l, value)`,
-		`len(map(value.l, value.s + value.s))`, `value.s matches "a{900}b"`} {
+		`len(map(value.l, value.s + value.s))`, `value.s matches "a{900}b"`, `all(value.l, value.o == value.o)`} {
 		if _, err := result(source, value); !errors.Is(err, errTooCostly) {
 			t.Errorf("%s: %v", source, err)
 		}

@@ -97,7 +97,10 @@ func (e *evaluation) equal(a, b operand) bool {
 	switch x := e.open(a).(type) {
 	case object:
 		if y, ok := e.open(b).(object); ok {
-			return e.charge(len(x)*stepCost) && maps.EqualFunc(x, y, e.equal)
+			for name := range x {
+				e.charge(stepCost + len(name))
+			}
+			return e.err == nil && maps.EqualFunc(x, y, e.equal)
 		}
 	case []operand:
 		if y, ok := e.open(b).([]operand); ok {

@@ -45,7 +45,10 @@ func (r *Run) OutsideRegistry(name string) (*schemaclient.Client, string, error)
 	if err != nil {
 		return nil, "", term.Usage("the credentials for --%s: %v", name, err)
 	}
-	address.URL = cmp.Or(r.CLI.String(name), address.URL)
+	// A file on the command line overrides a profile's URL, so that its credentials go where they belong.
+	if address.URL == "" || slices.Contains(r.typed, name) || !slices.Contains(r.typed, name+"-config") {
+		address.URL = cmp.Or(r.CLI.String(name), address.URL)
+	}
 	if address.URL == "" {
 		return nil, "", term.Usage("specify --%[1]s URL, or a --%[1]s-config that has schema.registry.url", name)
 	}

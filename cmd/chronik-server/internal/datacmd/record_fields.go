@@ -22,6 +22,7 @@ type fieldReader struct {
 	// required makes an unavailable registry an error. A group would otherwise commit records that nobody has seen.
 	required            bool
 	reasons             map[string]bool
+	seen, matched       int64 // by where
 	skipped, incomplete int64
 }
 
@@ -52,12 +53,14 @@ func (f *fieldReader) view(record *admin.Record) *recordview.View {
 
 // match implements admin.Query.Match.
 func (f *fieldReader) match(record admin.Record) (bool, error) {
+	f.seen++
 	v := f.view(&record)
 	for _, condition := range f.where {
 		if ok, err := condition.Match(v); !ok {
 			return false, f.report(v, &f.skipped, err)
 		}
 	}
+	f.matched++
 	return true, f.run.Ctx.Err()
 }
 
@@ -87,6 +90,9 @@ func (f *fieldReader) report(v *recordview.View, count *int64, problems ...error
 }
 
 func (f *fieldReader) summarize() {
+	if f.matched == 0 && f.seen > f.skipped && term.IsTerminal(f.run.Out) {
+		f.run.Note("--where matched none of %s; a misspelled field counts as null", term.Plural(f.seen, "record"))
+	}
 	if f.skipped > 0 {
 		f.run.Note("skipped %s for which --where could not be evaluated", term.Plural(f.skipped, "record"))
 	}
