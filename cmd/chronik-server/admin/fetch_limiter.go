@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -28,7 +29,8 @@ const (
 var errDeferred = errors.New("the batch is deferred to the next poll")
 
 // Consumer is a client whose memory depends neither on compression nor on the number of nodes. franz-go bounds only
-// the bytes on the wire, which may decode to a thousand times as much.
+// the bytes on the wire, which may decode to a thousand times as much. It forces garbage collections, so it is
+// for commands, not for a node.
 type Consumer struct {
 	*kgo.Client
 	limiter        *fetchLimiter
@@ -61,11 +63,16 @@ func (c *Consumer) PollFetches(ctx context.Context) kgo.Fetches {
 			return fetches
 		}
 		c.AllowRebalance()
-		c.nextRound()
+		if c.BufferedFetchRecords() == 0 {
+			c.nextRound()
+		}
 	}
 }
 
 func (c *Consumer) nextRound() {
+	if c.limiter.collectionDue() {
+		runtime.GC() // on a busy machine, the background collector falls several batches behind
+	}
 	size := c.limiter.nextRound()
 	if size > 0 {
 		c.UpdateFetchMaxBytes(size, min(size, c.partitionBytes))
@@ -101,6 +108,18 @@ type fetchLimiter struct {
 	admitted         int // bytes of responses in this round
 	encoded, decoded int // bytes of this round's batches on the wire, and in memory
 	sinceResponse    int // like decoded, but since the last response: its decoding may span rounds
+	sinceCollection  int // like decoded, but since collectionDue last said so
+}
+
+// collectionDue is true once for each roundMemory of records.
+func (l *fetchLimiter) collectionDue() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	due := l.sinceCollection >= roundMemory
+	if due {
+		l.sinceCollection = 0
+	}
+	return due
 }
 
 // nextRound returns the size of a fetch that would have filled half of the last round, or 0 if that was empty.
@@ -150,6 +169,7 @@ func (l *fetchLimiter) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32,
 		size := m.UncompressedBytes + m.NumRecords*recordOverhead
 		l.decoded += size
 		l.sinceResponse += size
+		l.sinceCollection += size
 	}
 }
 
