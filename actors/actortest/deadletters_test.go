@@ -156,6 +156,13 @@ func TestDeadLetterAfterLockExpiry(t *testing.T) {
 	}
 }
 
+func TestDeadLettersSkipSchemaValidation(t *testing.T) {
+	s := newLetterScene(t, nil, map[string]string{config.DeadLetterEnable: "true", config.ValidateValues: "true"})
+	s.write("t", 0, "no schema")
+	s.consume(0, rejects)
+	s.expect(0, "no schema", "rejected")
+}
+
 // TestDeadLettersWaitForTheirTopic: a topic that may not take letters gets none, and none is lost meanwhile.
 func TestDeadLettersWaitForTheirTopic(t *testing.T) {
 	s := newLetterScene(t, map[string]string{"remote.storage.enable": "true", "local.retention.ms": "1000"}, nil)

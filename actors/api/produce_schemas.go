@@ -86,7 +86,8 @@ func (s *schemaChecks) drop() {
 }
 
 func (p *produceCall) producer() validation.Producer {
-	return validation.Producer{Principal: p.Client.Principal, ClientID: p.Header.ClientID, Host: p.Client.Address()}
+	return validation.Producer{Principal: p.Client.Principal, ClientID: p.Header.ClientID, Host: p.Client.Address(),
+		Charge: p.quotas.ChargeWorker}
 }
 
 // sendRefused leaves the last word to the replica; see message.AppendBatch.Refusal.

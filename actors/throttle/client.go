@@ -98,16 +98,10 @@ func (c *Client) EndTurn() {
 		return
 	}
 	now := c.clock.Monotonic()
-	// As in Apache Kafka, a pause lasts at most one window, and time is forgotten after all windows: it may have been
-	// a stall of the node.
-	l, w, meters := c.quotas.request, c.config().Access.Window, &c.shared.meters
-	debt := meters.Charge(l, 100*(now-c.quotas.since).Seconds(), now, w.Burst())
-	if excess := debt - time.Duration(w.Count)*w.Size; excess > 0 {
-		meters.Charge(l, -excess.Seconds()*l.Rate, now, w.Burst())
-	}
+	pause := c.quotas.chargeTime(now-c.quotas.since, now)
 	// Other turns, such as that of the timer which ends a pause, would extend the pause without end.
 	if c.served {
-		c.mute(now, min(debt, w.Size))
+		c.mute(now, pause)
 	}
 	c.quotas.since = now
 }

@@ -48,6 +48,25 @@ func (q *Quotas) ChargeConsumed(size int) {
 	}
 }
 
+// ChargeWorker charges the time that a worker has spent on a request. Any goroutine may call it; the pause begins
+// with the next request or response.
+func (q *Quotas) ChargeWorker(spent time.Duration) {
+	if q != nil && q.request.Rate != 0 {
+		q.chargeTime(spent, q.client.clock.Monotonic())
+	}
+}
+
+// chargeTime returns the pause that is due. As in Apache Kafka, a pause lasts at most one window, and time is
+// forgotten after all windows: it may have been a stall of the node.
+func (q *Quotas) chargeTime(spent, now time.Duration) time.Duration {
+	l, w, meters := q.request, q.client.config().Access.Window, &q.client.shared.meters
+	debt := meters.Charge(l, 100*spent.Seconds(), now, w.Burst())
+	if excess := debt - time.Duration(w.Count)*w.Size; excess > 0 {
+		meters.Charge(l, -excess.Seconds()*l.Rate, now, w.Burst())
+	}
+	return min(debt, w.Size)
+}
+
 // FetchLimit keeps one response from exceeding what the quota allows in a whole window.
 func (q *Quotas) FetchLimit(asked int32) int32 {
 	if q != nil && q.consume.Rate > 0 {

@@ -145,3 +145,14 @@ func TestWaitingDoesNotExtendARequestPause(t *testing.T) {
 		t.Errorf("still muted for %v", left)
 	}
 }
+
+func TestWorkerTimeThrottlesTheUser(t *testing.T) {
+	t.Parallel()
+	r := newRig(perUser(quota.Request, 1))
+	r.connect().Find("User:a", "").ChargeWorker(time.Second)
+	for user, want := range map[string]int32{"User:a": 1000, "User:b": 0} {
+		if got := r.connect().Find(user, "").ThrottleMillis(); got != want {
+			t.Errorf("%s is throttled for %d ms, want %d", user, got, want)
+		}
+	}
+}

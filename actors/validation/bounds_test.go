@@ -10,7 +10,9 @@ import (
 
 	"chronik/actors/budget"
 	"chronik/actors/cluster"
+	"chronik/actors/env"
 	"chronik/actors/health"
+	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/schemaapi"
 )
@@ -56,5 +58,27 @@ func TestPrincipalsTakeTurns(t *testing.T) {
 	}
 	if got != "arwbaa" {
 		t.Errorf("started %s", got)
+	}
+}
+
+// tickingClock advances by a millisecond whenever it is read.
+type tickingClock struct {
+	env.Clock
+	now time.Duration
+}
+
+func (c *tickingClock) Monotonic() time.Duration {
+	c.now += time.Millisecond
+	return c.now
+}
+
+func TestWorkersChargeTheirTime(t *testing.T) {
+	clock, charged := &tickingClock{}, time.Duration(0)
+	b := Batch{Rules: Rules{"t", payloads}, Raw: batch.Build(batch.Params{}, []batch.Record{byID(1, "\x01")}), Count: 1}
+	check := &Check{Producer: Producer{Charge: func(d time.Duration) { charged += d }}, Batches: []Batch{b}}
+	j := newJob(check, newRegistry(t).get, time.Minute)
+	worker{&env.Env{Clock: clock}}.run(j)
+	if want := clock.now - time.Millisecond; !j.done() || charged != want {
+		t.Errorf("charged %v, want %v; done: %v", charged, want, j.done())
 	}
 }

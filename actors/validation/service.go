@@ -2,6 +2,7 @@ package validation
 
 import (
 	"bytes"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -14,7 +15,11 @@ import (
 )
 
 // Producer is the sender of a request.
-type Producer struct{ Principal, ClientID, Host string }
+type Producer struct {
+	Principal, ClientID, Host string
+	// Charge counts a worker's time against the producer's quota. It runs on that worker.
+	Charge func(time.Duration)
+}
 
 // Batch is a batch that has passed batch.Validate.
 type Batch struct {

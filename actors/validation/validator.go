@@ -184,6 +184,7 @@ func (w worker) run(j *job) {
 		}
 	}()
 	began := w.env.Clock.Monotonic()
+	defer func() { j.Charge(w.env.Clock.Monotonic() - began) }()
 	if began >= j.deadline {
 		j.abandon(tooBusy)
 	}
