@@ -15,6 +15,7 @@ func TestProfiles(t *testing.T) {
 	t.Setenv(profile.DirVariable, dir)
 	t.Chdir(dir)
 	for name, text := range map[string]string{"pw": "secret", "client": "bootstrap.servers=file:1", "empty.yaml": "",
+		"other": "bootstrap.servers=other:1", "login": "security.protocol=SSL", "registry": "url=http://file:2",
 		"typo.yaml": "bootstrap-server: a:1\ntsl: true"} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -43,6 +44,9 @@ func TestProfiles(t *testing.T) {
 		{"BOOTSTRAP_SERVER=env:1", "topic list --command-config client", "file:1 []"},
 		{"BOOTSTRAP_SERVER=env:1 USER=bob TLS=true", "--profile dev topic list", "file:1 [] false"},
 		{"PROFILE=dev", "topic list", "file:1 []"},
+		{"PROFILE=dev CONFIG=other", "topic list", "file:1 []"},
+		{"PROFILE=prod", "topic list --command-config login", "add --profile"},
+		{"", "profile set dev --registry http://dev:2", "http://dev:2"},
 		{"PROFILE=dev BOOTSTRAP_SERVER=env:1", "topic list", "unset one"},
 		{"", "topic list --profile prd", "available: dev, empty, prod, typo"},
 		{"", "topic list --profile=", "must not be empty"},
@@ -63,6 +67,16 @@ func TestProfiles(t *testing.T) {
 				t.Errorf("with %q: got %q, want %q", step.variables, got, step.want)
 			}
 		})
+	}
+	registry := withAction("schema list", func(r *command.Run) error {
+		_, url, err := r.OutsideRegistry("registry")
+		r.Say("%s", url)
+		return err
+	})
+	for file, want := range map[string]string{"registry": "file:2", "login": "dev:2", "registry --registry http://a:2": "a:2"} {
+		if got, err := runLine(registry, "schema list --profile dev --registry-config "+file); !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, %v; want %s", file, got, err, want)
+		}
 	}
 	if _, err := runLine(withAction("fault list", show), "fault list --profile dev"); err == nil {
 		t.Error("a profile without a metrics address led to the default one")

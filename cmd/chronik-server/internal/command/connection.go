@@ -98,7 +98,9 @@ func (r *Run) applyProfile(name string) error {
 	}
 	line, typed := r.CLI, typedFlags(r.CLI)
 	given := func(flag string) bool {
-		return slices.Contains(typed, flag) || !line.IsSet("profile") && line.IsSet(flag) && line.String(flag) != ""
+		// A file that has the profile's address must not give way to that of another cluster.
+		pinned := line.IsSet("profile") || flag == "command-config" && options["bootstrap-server"] == ""
+		return slices.Contains(typed, flag) || !pinned && line.IsSet(flag) && line.String(flag) != ""
 	}
 	if user := options["sasl-user"]; user != "" && given("sasl-user") && line.String("sasl-user") != user {
 		delete(options, "sasl-password-file")
@@ -156,6 +158,9 @@ func (r *Run) resolveConnection() error {
 		r.Seeds, r.seedsFrom = inFile, "bootstrap.servers in "+line.String("command-config")
 	case name != "":
 		return fmt.Errorf("profile %s has no address for this command; add --%s", name, server.name())
+	case os.Getenv(profileVariable) != "": // the default address would be another cluster's
+		return fmt.Errorf("--command-config replaces %s, but has no address for this command; add --profile or --%s",
+			profileVariable, server.name())
 	case variable != "":
 		r.Seeds, r.seedsFrom = variable, serverVariable
 	}
