@@ -157,5 +157,10 @@ func parse(c *cli.Context) (options, error) {
 	if o.credentials.Servers != "" && !c.IsSet("bootstrap") {
 		o.bootstrap = o.credentials.Servers
 	}
+	addrs := o.compare
+	if len(addrs) == 0 {
+		addrs = strings.Split(o.bootstrap, ",")
+	}
+	o.credentials = o.credentials.WithAcceptedPassword(addrs, 5*time.Second)
 	return o, err
 }

@@ -100,14 +100,20 @@ type Credentials struct {
 	Token func(context.Context) (string, error)
 
 	kerberos *kerberos
+	// legacyPassword is what earlier releases read from the same file; see WithAcceptedPassword.
+	legacyPassword string
 }
 
 // FromFlags returns the credentials of a command that has Flags.
 func FromFlags(c *cli.Context) (Credentials, error) {
-	p := map[string]string{}
+	p, legacy := map[string]string{}, ""
 	if name := c.String("command-config"); name != "" {
-		var err error
-		if p, err = ReadProperties(name); err == nil {
+		text, err := os.ReadFile(name)
+		if err == nil {
+			p, err = parseClientFile(text)
+		}
+		if err == nil {
+			legacy = legacyProperty(text)
 			err = normalize(p)
 		}
 		if err != nil {
@@ -123,13 +129,18 @@ func FromFlags(c *cli.Context) (Credentials, error) {
 		}
 	}
 	p["sasl.password"] = cmp.Or(os.Getenv(passwordVariable), p["sasl.password"])
-	var err error
+	legacy = cmp.Or(os.Getenv(passwordVariable), legacy)
 	if name := c.String("sasl-password-file"); name != "" {
-		if p["sasl.password"], err = ReadPassword(name); err != nil {
+		var err error
+		if p["sasl.password"], legacy, err = readPassword(name); err != nil {
 			return Credentials{}, fmt.Errorf("--sasl-password-file: %w", err)
 		}
 	}
-	return build(p, useTLS, useSASL)
+	out, err := build(p, useTLS, useSASL)
+	if out.Password != "" && legacy != out.Password {
+		out.legacyPassword = legacy
+	}
+	return out, err
 }
 
 // ReadProperties returns the entries of a Java or librdkafka client's file.
@@ -163,16 +174,25 @@ func build(p map[string]string, useTLS, useSASL bool) (out Credentials, err erro
 
 // ReadPassword returns the one line of a file.
 func ReadPassword(name string) (string, error) {
+	password, _, err := readPassword(name)
+	return password, err
+}
+
+// readPassword also returns the line as earlier releases read it, with its byte order mark.
+func readPassword(name string) (password, legacy string, err error) {
 	b, err := os.ReadFile(name)
+	if line := strings.TrimRight(string(b), "\r\n"); !strings.Contains(line, "\n") {
+		legacy = line
+	}
 	lines := slices.DeleteFunc(textfile.Lines(b), func(line string) bool { return strings.TrimSpace(line) == "" })
-	password := strings.Join(lines, "\n")
+	password = strings.Join(lines, "\n")
 	if err == nil && (password == "" || strings.Contains(password, "\n")) {
 		err = fmt.Errorf("%s must have exactly one line", name)
 	}
 	if strings.Contains(password, "\x00") {
 		err = fmt.Errorf("%s is not text; save it as UTF-8", name)
 	}
-	return password, err
+	return password, legacy, err
 }
 
 var (

@@ -92,6 +92,9 @@ func (c *Command) run(line *cli.Context, action func(*Run) error) error {
 	if err != nil {
 		return err
 	}
+	if !c.HTTP { // before signals are caught, so that Ctrl-C ends it
+		r.Credentials = r.Credentials.WithAcceptedPassword(r.Addresses(), r.TimeoutOr(admin.NodeTimeout))
+	}
 	ctx, stop := signal.NotifyContext(line.Context, syscall.SIGTERM, os.Interrupt)
 	defer stop()
 	r.Ctx = ctx
