@@ -46,7 +46,7 @@ func TestBenchRegistry(t *testing.T) {
 	r.lookUps("Leader", leader)
 	r.keepHeapProfile(leader)
 	r.lookUps("Follower", others[0])
-	time.Sleep(13 * time.Second) // an idle node returns free memory after 11 s
+	e2e.Idle(t, 13*time.Second, 100, leader) // an idle node returns free memory after 11 s
 	r.memory("Leader's memory at rest, with all ids cached, MB", leader)
 	for round := range registryRounds {
 		r.failover(registrySchemas + round)
@@ -119,7 +119,7 @@ func (r *registryRun) failover(schema int) {
 	r.add(benchLine{what: "From `kill -9` of the leader until a schema is registered, ms", max: 2000},
 		float64(time.Since(began).Milliseconds()))
 	leader.Restart(r.t)
-	time.Sleep(3 * time.Second) // it catches up
+	e2e.Resting(r.t, r.cluster.Nodes...)
 }
 
 // rate makes some requests, and returns how many that were per second.
