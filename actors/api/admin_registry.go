@@ -24,6 +24,7 @@ var adminRows = []*adminRow{
 	bind(admincall.Health, reportHealth),
 	bind(admincall.Inspect, inspect),
 	bind(admincall.LogOut, logOut),
+	bind(admincall.LogTail, logTail),
 	bind(admincall.Maintenance, setMaintenance),
 	bind(admincall.NodeStates, nodeStates),
 	bind(admincall.Pin, pinPartitions),

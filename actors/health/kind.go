@@ -34,6 +34,8 @@ const (
 	AutopilotPaused
 	AutopilotBlocked
 	Maintenance
+	ConsoleOIDCFailing
+	ConsoleRegistryFailing
 	DeadLettersBlocked
 	RegistryUnavailable
 	RegistryFull
@@ -87,6 +89,9 @@ var kinds = [kindCount]KindInfo{
 	VotersMisplaced:  {"voters_misplaced", "redundancy", Warning, "Metadata voters share a rack, are dead, or are too few."},
 	AutopilotPaused:  {"autopilot_paused", "redundancy", Warning, "Nothing is healed, because many nodes are down."},
 	AutopilotBlocked: {"autopilot_blocked", "redundancy", Warning, "Replicas cannot leave a dead or departing node."},
+
+	ConsoleOIDCFailing:     {"console_oidc_failing", "settings", Warning, "The console cannot use its identity provider."},
+	ConsoleRegistryFailing: {"console_registry_failing", "settings", Warning, "The console cannot use its outside schema registry."},
 
 	DeadLettersBlocked: {"dead_letters_blocked", "settings", Warning, "A share group cannot write its dead letters."},
 

@@ -38,6 +38,7 @@ func (l *loader) console() {
 		}
 	}
 	l.s.ClusterName = l.text("cluster-name")
+	l.s.ConsoleRegistry, l.s.ConsoleRegistryConfig = l.text("console-registry"), l.text("console-registry-config")
 	l.consoleURL()
 	l.consoleOIDC()
 }

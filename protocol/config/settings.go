@@ -70,7 +70,9 @@ type Settings struct {
 	// ConsoleURL is "", or where browsers open the console, as they write it and with a final slash.
 	ConsoleURL  string
 	ConsoleOIDC ConsoleOIDC
-	ClusterName string
+	// The URLs of the console's outside schema registry, which may contain a password, and its properties file.
+	ConsoleRegistry, ConsoleRegistryConfig string
+	ClusterName                            string
 
 	// In a raft-cluster only.
 	RaftAddr  string

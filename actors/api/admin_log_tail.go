@@ -1,0 +1,33 @@
+package api
+
+import (
+	"chronik/actors/admincall"
+	"chronik/actors/message"
+	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+// logTail has the replica plan a fetch, which reads nothing and needs no response memory.
+func logTail(c *Call, r *admincall.LogTailRequest, reply respond[admincall.LogTailResponse]) {
+	_, _, replica, code := c.lookup(c.Image(), r.Topic, [16]byte{}, false, r.Partition)
+	if code != kerror.None {
+		reply(nil, extension.ErrorFor(code, ""))
+		return
+	}
+	ask := func(to message.ReplyTo) any {
+		return &message.Fetch{ReplyTo: to, Offset: kafka.Offset(r.Offset), MaxBytes: 1, MinOne: true,
+			LeaderEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch}
+	}
+	c.Ask(replica, ask, func(answer any) {
+		switch plan, ok := answer.(*message.FetchReply); {
+		case !ok:
+			reply(nil, extension.ErrorFor(kerror.RequestTimedOut, ""))
+		case plan.Reason != kerror.None:
+			reply(nil, extension.ErrorFor(plan.Reason, ""))
+		default:
+			reply(&admincall.LogTailResponse{HighWatermark: int64(plan.HighWatermark),
+				Empty: len(plan.Batches) == 0 && plan.Cold == nil && plan.Remote == nil}, nil)
+		}
+	})
+}
