@@ -7,6 +7,7 @@ import (
 	"io"
 	"mime"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,7 +47,11 @@ func (c *call) admit() error {
 	if c.route.method != http.MethodGet && !c.route.public && c.console.Settings.Console == config.ConsoleReadOnly {
 		return refuse(http.StatusForbidden, "the console is read-only (--console read-only)")
 	}
-	for name := range c.r.URL.Query() {
+	query, err := url.ParseQuery(c.r.URL.RawQuery)
+	if err != nil { // a dropped filter would match everything
+		return invalid("invalid query: %v; percent-encode its values", err)
+	}
+	for name := range query {
 		if !slices.Contains(c.route.params, name) {
 			return invalid("unknown parameter %q; this endpoint takes %q", name, c.route.params)
 		}

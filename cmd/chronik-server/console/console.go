@@ -18,8 +18,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/actors"
+	"chronik/actors/health"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/config"
+	"chronik/protocol/schemaapi"
+	"chronik/protocol/schemaclient"
 )
 
 const (
@@ -52,6 +55,8 @@ type Options struct {
 	Authenticates func() bool
 	// ProviderCAs returns the CAs of a listener's identity provider, or nil for the system's.
 	ProviderCAs func(listener string) *x509.CertPool
+	// Registry is the result of OutsideRegistry. If it is nil, the console uses the cluster's.
+	Registry *schemaclient.Client
 }
 
 // Console is the HTTP handler of Paths.
@@ -67,6 +72,8 @@ type Console struct {
 	requests, logins, doctors slots
 	readers                   readers
 	userSlots                 userSlots
+	providerHealth            *dependency
+	registryHealth            *dependency
 }
 
 // Paths returns the http.ServeMux patterns of the console, which does its own authentication.
@@ -87,6 +94,10 @@ func New(o Options) *Console {
 	if o.Settings.Console == config.ConsoleOff {
 		return s
 	}
+	s.providerHealth = &dependency{conditions: &o.Node.Health.Conditions, kind: health.ConsoleOIDCFailing,
+		advice: "check the identity provider and the --console-oidc options, then log in at this node"}
+	s.registryHealth = &dependency{conditions: &o.Node.Health.Conditions, kind: health.ConsoleRegistryFailing,
+		advice: "check the registry and the --console-registry options, then open this node's Schemas page"}
 	startInspector(o.Node)
 	s.mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { serveAsset(w, r, "index.html") })
 	s.mux.HandleFunc("GET /assets/{name...}", func(w http.ResponseWriter, r *http.Request) {
@@ -223,6 +234,9 @@ func statusOf(err error) int {
 	if f, ok := errors.AsType[*failure](err); ok {
 		return f.status
 	}
+	if refusal, ok := errors.AsType[*schemaapi.Error](err); ok {
+		return registryStatus(refusal)
+	}
 	e, ok := errors.AsType[*kerr.Error](err)
 	switch {
 	case errors.Is(err, admin.ErrNotFound):
@@ -247,6 +261,9 @@ func statusOf(err error) int {
 
 func describe(err error) string {
 	if errors.Is(err, context.DeadlineExceeded) {
+		if schemaclient.Unavailable(err) {
+			return "the schema registry did not answer in time"
+		}
 		return "timed out; a node may be down"
 	}
 	return err.Error()

@@ -33,11 +33,17 @@ func (s *Console) namesUpstream(host string) bool {
 // checkOrigin keeps other websites out. One that points its own name at this node (DNS rebinding) fails on Host.
 func (s *Console) checkOrigin(r *http.Request) error {
 	host := strings.TrimSuffix((&url.URL{Host: r.Host}).Hostname(), ".")
-	if !s.answersTo(host) && !s.namesUpstream(r.Host) {
+	known := s.answersTo(host)
+	if !known && !s.namesUpstream(r.Host) {
 		return refuse(http.StatusForbidden, "unknown host name %q; if it is this node's, add it to --console-hosts", host)
 	}
 	if !strings.HasPrefix(r.URL.Path, apiPrefix) {
 		return nil // links from other sites may open a page
+	}
+	if !known && !s.loginRequired() {
+		if err := s.checkReferer(r); err != nil {
+			return err
+		}
 	}
 	site, origin := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Origin")
 	switch {
@@ -48,6 +54,20 @@ func (s *Console) checkOrigin(r *http.Request) error {
 		(origin != "http://"+r.Host || r.TLS != nil):
 		return refuse(http.StatusForbidden, "requests from other sites are refused; if %.200q is a proxy for this "+
 			"console, give its address as --console-url", origin)
+	}
+	return nil
+}
+
+// checkReferer stands in for the Host that a proxy has replaced. A page can omit its Referer, but cannot name another
+// origin in it. With a login this is not needed, since another origin has no token.
+func (s *Console) checkReferer(r *http.Request) error {
+	if s.public.origin == "" {
+		return refuse(http.StatusForbidden, "unknown host name %q; behind a proxy, give its address as --console-url, "+
+			"or have it pass on the Host header and add that name to --console-hosts", r.Host)
+	}
+	if !strings.HasPrefix(r.Referer()+"/", s.public.origin+"/") {
+		return refuse(http.StatusForbidden, "open the console at the address in --console-url; through this proxy, "+
+			"a script must send that address as Referer (curl -e URL)")
 	}
 	return nil
 }

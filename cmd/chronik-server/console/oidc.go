@@ -5,7 +5,9 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,6 +19,7 @@ import (
 
 const (
 	discoveryAge = 10 * time.Minute
+	tokenStep    = "OIDC token request"
 	// maxProviderBody bounds a response of the provider.
 	maxProviderBody = 1 << 20
 )
@@ -60,6 +63,7 @@ func (c *call) relyingParty() (*relyingParty, context.Context, error) {
 	defer s.discovery.mu.Unlock()
 	if p := s.discovery.party; p == nil || time.Since(p.discovered) > discoveryAge {
 		fresh, err := s.discover(c.ctx)
+		c.reportProvider("OIDC discovery", err)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -89,6 +93,19 @@ func (s *Console) discover(ctx context.Context) (*relyingParty, error) {
 		p.Endpoint.AuthStyle = oauth2.AuthStyleInParams
 	}
 	return p, nil
+}
+
+// reportProvider leaves out what a visitor causes: a closed connection, or a code or refresh token that is not valid.
+func (c *call) reportProvider(step string, err error) {
+	if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		if e.Response.StatusCode < 500 && slices.Contains([]string{"invalid_grant", "invalid_request", "access_denied"}, e.ErrorCode) {
+			return
+		}
+		err = fmt.Errorf("status %d %.100s", e.Response.StatusCode, e.ErrorCode) // the body may quote a token
+	}
+	if c.r.Context().Err() == nil {
+		c.console.providerHealth.report(step, err)
+	}
 }
 
 func providerError(err error) error {
@@ -132,20 +149,27 @@ func (c *call) redeemCode(in oidcCode) (_ credential, refreshToken string, err e
 		return credential{}, "", err
 	}
 	tokens, err := p.Exchange(ctx, in.Code, oauth2.VerifierOption(in.Verifier))
+	c.reportProvider(tokenStep, err)
 	if err != nil {
 		return credential{}, "", providerError(err)
 	}
 	raw, _ := tokens.Extra("id_token").(string)
-	switch id, err := p.idTokens.Verify(ctx, raw); {
+	var verified credential
+	id, err := p.idTokens.Verify(ctx, raw)
+	switch {
 	case err != nil:
-		return credential{}, "", refuse(http.StatusUnauthorized, "invalid ID token: %.300s", err.Error())
+		err = refuse(http.StatusUnauthorized, "invalid ID token: %.300s", err.Error())
 	case id.Nonce != nonceOf(in.Verifier):
 		return credential{}, "", refuse(http.StatusUnauthorized, "the ID token belongs to another login; log in again")
 	case !isJWT(tokens.AccessToken):
-		return credential{}, "", refuse(http.StatusUnauthorized, "the provider's access token is not a JWT; set up "+
+		err = refuse(http.StatusUnauthorized, "the provider's access token is not a JWT; set up "+
 			"its client, or --console-oidc-scopes, for tokens with the audience sasl.oauthbearer.expected.audience")
+	default:
+		verified, err = c.verifyToken(tokens.AccessToken)
 	}
-	verified, err := c.verifyToken(tokens.AccessToken)
+	if err == nil || statusOf(err) == http.StatusUnauthorized {
+		c.reportProvider("check of an OIDC token", err)
+	}
 	return verified, tokens.RefreshToken, err
 }
 
@@ -165,6 +189,7 @@ func (c *call) renewSession(in renewRequest) (out loginResult, err error) {
 	}
 	old := s.credential
 	tokens, err := p.TokenSource(ctx, &oauth2.Token{RefreshToken: old.secret}).Token()
+	c.reportProvider(tokenStep, err)
 	if err != nil {
 		return out, providerError(err)
 	}

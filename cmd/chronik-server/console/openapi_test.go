@@ -37,6 +37,13 @@ var notes = map[string]string{
 	"size_bytes":    "-1 if unknown.",
 	"login_methods": "password and token, if a listener takes them; oidc, if that is set up.",
 	"oauth_token":   "A JWT for OAUTHBEARER, instead of user and password.",
+	"decode":        "true decodes keys and values that name a schema. where and columns imply it.",
+	"where":         "A condition such as value.amount > 100.",
+	"columns":       "Expressions such as value.id,total=value.price*value.count. Each record has a cell for each.",
+	"context":       "The registry's context for schema ids; by default that of the topic's validation.",
+	"unevaluated":   "Records that are left out because where failed for them.",
+	"key_schema":    "SUBJECT[@VERSION]. The body's key is then the JSON to encode, not a Blob.",
+	"value_schema":  "SUBJECT[@VERSION]. The body's value is then the JSON to encode, not a Blob.",
 	"lag":           "-1 if unknown.",
 }
 

@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/recordview"
+	"chronik/protocol/schemaclient"
 )
 
 const (
@@ -29,6 +31,8 @@ const (
 	browseFactor = 4
 	scanBytes    = 32 << 20
 	scanTime     = time.Second
+	// decodeTime is how long one read decodes and evaluates records, whose cost their size does not tell.
+	decodeTime = scanTime / 4
 )
 
 // blob is bytes of a record: Text if they are printable UTF-8, otherwise Base64. Size is that of the whole.
@@ -74,6 +78,10 @@ type recordView struct {
 	Headers     []header `json:"headers"`
 	HeaderCount int      `json:"header_count"`
 	Transaction string   `json:"transaction,omitempty"`
+
+	DecodedKey   *decoded `json:"decoded_key,omitempty"`
+	DecodedValue *decoded `json:"decoded_value,omitempty"`
+	Cells        []cell   `json:"cells,omitempty"`
 }
 
 func viewOf(r *record) recordView {
@@ -88,7 +96,10 @@ func viewOf(r *record) recordView {
 
 // size estimates the memory of a view.
 func (v *recordView) size() int {
-	n := v.Key.shown() + v.Value.shown()
+	n := v.Key.shown() + v.Value.shown() + v.DecodedKey.shown() + v.DecodedValue.shown()
+	for _, c := range v.Cells {
+		n += c.Value.shown() + len(c.Error)
+	}
 	for _, h := range v.Headers {
 		n += len(h.Key) + h.Value.shown()
 	}
@@ -112,6 +123,11 @@ type recordPage struct {
 	Before  string `json:"before"`
 	Earlier int64  `json:"earlier"`
 	Scanned int64  `json:"scanned"`
+	// Columns names the cells of each record.
+	Columns []string `json:"columns,omitempty"`
+	// Unevaluated counts the scanned records for which the filter failed. FilterError is an example.
+	Unevaluated int    `json:"unevaluated,omitempty"`
+	FilterError string `json:"filter_error,omitempty"`
 	partial
 }
 
@@ -120,6 +136,10 @@ func (c *call) listRecords() (out recordPage, err error) {
 	if cursor != "" && before != "" {
 		return out, invalid("cursor excludes before; pass one of them")
 	}
+	q, err := c.newRecordQuery()
+	if err != nil {
+		return out, err
+	}
 	s, err := c.newScan(c.query("partition"))
 	if err == nil {
 		err = s.seek(from, cmp.Or(cursor, before))
@@ -127,37 +147,42 @@ func (c *call) listRecords() (out recordPage, err error) {
 	if err != nil {
 		return out, err
 	}
-	needle, effort, width := []byte(c.query("q")), 1, int64(searchWindow/min(len(s.parts), 32))
-	if len(needle) == 0 {
-		effort, width = browseFactor, browseWindow
+	return s.page(q, before != "" || cursor == "" && from == "newest")
+}
+
+func (s *scan) page(q *recordQuery, backward bool) (out recordPage, err error) {
+	effort, width := browseFactor, int64(browseWindow)
+	if q.searches() {
+		effort, width = 1, int64(searchWindow/min(len(s.parts), 32))
 	}
-	p := &pager{backward: before != "" || cursor == "" && from == "newest", firstWindow: width,
-		source: &scanSource{s, effort * scanBytes, time.Now().Add(time.Duration(effort) * scanTime)},
-		show: func(r *record) *recordView {
-			if !r.contains(needle) {
-				return nil
-			}
-			return new(viewOf(r))
-		}}
+	p := &pager{backward: backward, firstWindow: width, show: q.show,
+		source: &scanSource{s, effort * scanBytes, time.Now().Add(time.Duration(effort) * scanTime), q}}
 	logs := map[int32]position{}
 	for _, index := range slices.Sorted(maps.Keys(s.parts)) {
 		logs[index] = *s.parts[index]
 		p.add(index, logs[index])
 	}
 	out.Records, out.Scanned = p.page()
-	out.setCursors(p, logs)
-	out.partial = c.partial()
-	return out, s.denied
+	out.setCursors(p, logs, q.unevaluated)
+	if out.Unevaluated > 0 {
+		out.FilterError = q.example
+	}
+	for _, column := range q.columns {
+		out.Columns = append(out.Columns, column.Name)
+	}
+	out.partial = s.c.partial()
+	return out, cmp.Or(s.denied, q.err)
 }
 
 // setCursors counts no offsets of failed partitions, so that a client's loop ends. Missing names these.
-func (out *recordPage) setCursors(p *pager, logs map[int32]position) {
+func (out *recordPage) setCursors(p *pager, logs map[int32]position, unevaluated offsetSet) {
 	var before, after []string
 	for _, l := range p.lanes {
 		if l.origin < 0 {
 			continue
 		}
 		low, high := min(l.origin, p.cursor(l)), max(l.origin, p.cursor(l))
+		out.Unevaluated += unevaluated.count(l.partition, low, high)
 		before = append(before, fmt.Sprintf("%d:%d", l.partition, low))
 		after = append(after, fmt.Sprintf("%d:%d", l.partition, high))
 		if !l.failed || len(l.ahead) > 0 {
@@ -247,6 +272,14 @@ func (c *call) downloadRecord() (out download, err error) {
 	} else if field != "key" && field != "value" {
 		return out, invalid("invalid field %q; use key or value", field)
 	}
+	decode, err := c.decodes()
+	if err != nil {
+		return out, err
+	}
+	part := recordview.ValuePart
+	if field == "key" {
+		part = recordview.KeyPart
+	}
 	s, err := c.newScan(c.r.PathValue("partition"))
 	if err != nil {
 		return out, err
@@ -256,20 +289,32 @@ func (c *call) downloadRecord() (out download, err error) {
 	}
 	s.fetch(s.behind(), func(r *record) bool {
 		if int64(r.Offset) == offset {
-			out = download{fmt.Sprintf("%s-%d-%d-%s.bin", s.topic.Topic, r.partition, offset, field), r.Value}
-			if field == "key" {
-				out.data = r.Key
-			}
+			out, err = c.fileOf(r.inTopic(s.topic.Topic), part, decode)
 		}
 		return false
 	})
 	switch gaps := c.partial().Missing; {
-	case out.name != "" || s.denied != nil:
-		return out, s.denied
+	case out.name != "" || s.denied != nil || err != nil:
+		return out, cmp.Or(s.denied, err)
 	case len(gaps) > 0:
 		return out, refuse(http.StatusServiceUnavailable, "%s", gaps[0])
 	}
 	return out, refuse(http.StatusNotFound, "no record at offset %d", offset)
+}
+
+func (c *call) fileOf(r *admin.Record, part recordview.Part, decode bool) (download, error) {
+	name := fmt.Sprintf("%s-%d-%d-%v", r.Topic, *r.Partition, r.Offset, part)
+	if !decode {
+		return download{name + ".bin", part.Of(r)}, nil
+	}
+	switch d := c.newDecoder().View(c.ctx, r).Decode(part); {
+	case d == nil:
+		return download{}, invalid("the %v names no schema; download it without decode", part)
+	case d.Cause != nil && !schemaclient.Unavailable(d.Cause):
+		return download{}, invalid("cannot decode the %v: %v", part, d.Cause)
+	default:
+		return download{name + ".json", d.JSON}, d.Cause
+	}
 }
 
 // newRecord describes the usual input of admin.ParseAPIRecord for the OpenAPI file.
@@ -291,7 +336,19 @@ func (c *call) produce() (out produced, err error) {
 	if err != nil {
 		return out, err
 	}
-	in, err := admin.ParseAPIRecord(data)
+	key, err := c.encoder(recordview.KeyPart)
+	if err != nil {
+		return out, err
+	}
+	value, err := c.encoder(recordview.ValuePart)
+	if err != nil {
+		return out, err
+	}
+	in, err := admin.ParseAPIRecordForSchemas(data, key != nil, value != nil)
+	if err == nil {
+		err = recordview.EncodeRecord(&in, key, value)
+	}
+	c.release()
 	if err != nil {
 		return out, err
 	}

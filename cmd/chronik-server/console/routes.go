@@ -42,11 +42,19 @@ var routes = []route{
 	on("GET /topics/{topic}/partitions?sort&page", (*call).listPartitions, "List partitions with their Raft state"),
 	with("POST /topics/{topic}/partitions", (*call).addPartitions, "Add partitions"),
 	on("GET /topics/{topic}/consumers?q&sort&page", (*call).listConsumers, "List the groups that read a topic"),
-	on("GET /topics/{topic}/records?partition&from&cursor&before&q", (*call).listRecords,
+	on("GET /topics/{topic}/records?partition&from&cursor&before&q&decode&where&columns&context", (*call).listRecords,
 		"Read or search a page of records"),
-	withBody[newRecord](on("POST /topics/{topic}/records", (*call).produce, "Produce a record")),
-	on("GET /topics/{topic}/partitions/{partition}/records/{offset}/{field}", (*call).downloadRecord,
+	withBody[newRecord](on("POST /topics/{topic}/records?key_schema&key_message&value_schema&value_message",
+		(*call).produce, "Produce a record")),
+	on("GET /topics/{topic}/partitions/{partition}/records/{offset}/{field}?decode&context", (*call).downloadRecord,
 		"Download a record's whole key or value"),
+	on("GET /topics/{topic}/schemas?partition&context", (*call).sampleSchemas, "List the schemas of the newest records"),
+	on("GET /topics/{topic}/violations?sort&page", (*call).listViolations,
+		"Get the validation mode, and the producers that are or would be refused"),
+
+	on("GET /subjects?q&topic&sort&page", (*call).listSubjects, "List subjects, or those that are named after a topic"),
+	on("GET /subject?name&version", (*call).describeSubject, "Get a subject and one of its versions"),
+	on("GET /subject/diff?name&base&version", (*call).diffSubject, "Compare two versions of a subject"),
 
 	// A group id is any text, such as "..", so it cannot be part of a path.
 	on("GET /groups?q&sort&page", (*call).listGroups, "List groups with their lag"),

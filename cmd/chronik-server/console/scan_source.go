@@ -2,6 +2,7 @@ package console
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -12,12 +13,18 @@ type scanSource struct {
 	*scan
 	bytesLeft int
 	deadline  time.Time
+	query     *recordQuery
 }
 
-func (s *scanSource) spent() bool { return s.bytesLeft <= 0 || time.Now().After(s.deadline) }
+func (s *scanSource) spent() bool {
+	return s.bytesLeft <= 0 || s.query.err != nil || time.Now().After(s.deadline)
+}
 
 // readWindows repeats its fetch for the partitions for which a response had no room.
 func (s *scanSource) readWindows(windows map[int32]*window, visit visitor) {
+	if s.query.decoder != nil {
+		visit = timeSliced(visit, decodeTime/time.Duration(len(windows)))
+	}
 	waiting := slices.Sorted(maps.Keys(windows))
 	for index, w := range windows {
 		s.parts[index].next, s.parts[index].end = w.next, w.end
@@ -51,14 +58,30 @@ func (s *scanSource) readWindows(windows map[int32]*window, visit visitor) {
 
 var errNoRecords = errors.New("its leader sent no records, perhaps for lack of memory; try again")
 
-// skipGap passes the offsets for which the leader has no batch. Only compaction removes the last ones.
+// skipGap passes the offsets for which the leader is proven to have no batch. An empty response proves nothing.
 func (s *scan) skipGap(index int32) {
-	switch p := s.parts[index]; {
-	case !s.c.console.topicConfig(s.topic.Topic).Compact:
+	ctx, cancel := s.c.brief()
+	defer cancel()
+	p := s.parts[index]
+	switch end, err := s.c.admin.GapEnd(ctx, s.topic, index, p.next); {
+	case err != nil:
+		s.fail(index, fmt.Errorf("its leader sent no records, and did not confirm that there are none: %w", err))
+	case end == p.next:
 		s.fail(index, errNoRecords)
-	case p.next < p.stable:
-		p.next = p.stable
 	default:
-		p.next = p.end
+		p.next = min(end, p.end)
+	}
+}
+
+// timeSliced ends a partition's read once its records have taken some time. Each partition gets at least one.
+func timeSliced(visit visitor, each time.Duration) visitor {
+	spent := map[int32]time.Duration{}
+	return func(r *record) bool {
+		if spent[r.partition] > each {
+			return false
+		}
+		began := time.Now()
+		defer func() { spent[r.partition] += time.Since(began) }()
+		return visit(r)
 	}
 }

@@ -50,7 +50,9 @@ async function send(method, path, {query, body, signal, file} = {}) {
   const headers = {...(token && {Authorization: `Bearer ${token}`}), ...(body && {'Content-Type': 'application/json'})};
   let response, text;
   try {
-    response = await fetch(withQuery(`api/v1${path}`, query), {method, headers, signal, body: JSON.stringify(body)});
+    response = await fetch(withQuery(`api/v1${path}`, query), {method, headers, signal,
+      referrerPolicy: 'origin', // behind a proxy, the node has only this to tell its own pages from another site's
+      body: typeof body === 'string' ? body : JSON.stringify(body)});
     if (file && response.ok) return await response.blob();
     text = await response.text();
   } catch {

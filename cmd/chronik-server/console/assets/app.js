@@ -7,16 +7,19 @@ import {groupPage, groupsPage} from './groups.js';
 import {insidePage} from './inside.js';
 import {beginOIDC, finishOIDC} from './oidc.js';
 import {overviewPage} from './overview.js';
+import {subjectPage, subjectsPage} from './schemas.js';
 import {topicPage, topicsPage} from './topics.js';
 import {badge, button, empty, failure, field, fill, form, h, heading, input, link, muted, notice, redraw, toast}
   from './ui.js';
 
-const sections = {Overview: '/', Topics: '/topics', Groups: '/groups', Clients: '/clients', Access: '/access',
-  Autopilot: '/autopilot', Inside: '/inside'};
+const sections = {Overview: '/', Topics: '/topics', Schemas: '/subjects', Groups: '/groups', Clients: '/clients',
+  Access: '/access', Autopilot: '/autopilot', Inside: '/inside'};
 const pages = new Map([
   ['/', ['Overview', overviewPage]],
   ['/topics', ['Topics', topicsPage]],
   ['/topic', ['Topics', topicPage]],
+  ['/subjects', ['Schemas', subjectsPage]],
+  ['/subject', ['Schemas', subjectPage]],
   ['/groups', ['Groups', groupsPage]],
   ['/group', ['Groups', groupPage]],
   ['/clients', ['Clients', clientsPage]],

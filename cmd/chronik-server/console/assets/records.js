@@ -1,8 +1,10 @@
 // Browsing, searching and tailing are one loop of bounded requests, each continuing at the previous one's cursor.
 
 import {api, pause, topicPath} from './api.js';
-import {action, ask, badge, button, bytes, card, count, failure, field, fill, h, input, instant, link, missing, modal,
-  muted, pairs, plural, redraw, select, table, time, toast} from './ui.js';
+import {produce} from './produce.js';
+import {formatName} from './schemas.js';
+import {action, badge, button, bytes, card, count, failure, field, fill, h, input, instant, link, missing, modal, muted,
+  notice, plural, redraw, select, table, time} from './ui.js';
 
 const pageSize = 50;
 const maxRows = 500;
@@ -41,30 +43,39 @@ function pretty(text) {
 function preview(blob) {
   if (!blob) return muted('null');
   if (blob.base64) return [badge('binary'), h('code', hex(atob(blob.base64).slice(0, 40)))];
-  return blob.text ? h('code', blob.text.slice(0, 200)) : muted('empty');
+  return blob.text ? h('code', blob.text.slice(0, 200), blob.text.length > 200 && '…') : muted('empty');
 }
+
+const problemBadge = (text, title) => h('span.badge.warning', {title}, text);
+const readable = (blob, decoded) => [decoded?.error && problemBadge('not decoded', decoded.error), preview(decoded?.json ?? blob)];
 
 const whole = blob => blob.base64 ? h('pre.hex', hexDump(atob(blob.base64))) : h('pre', pretty(blob.text));
 
-function details(topic, r) {
+function details(topic, r, context) {
   const problem = h('div.stack');
-  const save = async part => {
+  const save = async (part, decode) => {
     try {
       const path = `${topicPath(topic)}/partitions/${r.partition}/records/${r.offset}/${part}`;
-      const href = URL.createObjectURL(await api('GET', path, {file: true}));
-      h('a', {href, download: `${topic}-${r.partition}-${r.offset}-${part}.bin`}).click();
+      const href = URL.createObjectURL(await api('GET', path, {query: {decode, context}, file: true}));
+      h('a', {href, download: `${topic}-${r.partition}-${r.offset}-${part}.${decode ? 'json' : 'bin'}`}).click();
       setTimeout(() => URL.revokeObjectURL(href), 10000);
     } catch (error) {
       fill(problem, failure(error));
     }
   };
-  const section = (title, part, blob) => h('div', h('h3', title, blob?.size > 0 && [` · ${bytes(blob.size)} · `,
-    blob.truncated && 'only the beginning is shown · ', button(`Download ${part}`, () => save(part), 'link')]),
-  blob?.size ? whole(blob) : preview(blob));
+  const section = (title, part, blob) => {
+    const decoded = r[`decoded_${part}`], json = decoded?.json;
+    return h('div', h('h3', title, blob?.size > 0 && [` · ${bytes(blob.size)} · `,
+      (json ?? blob).truncated && 'only the beginning is shown · ', button(`Download ${part}`, () => save(part), 'link'),
+      json && [' · ', button('Download as JSON', () => save(part, true), 'link')]]),
+    decoded?.error && notice('warning', `Not decoded: ${decoded.error}`),
+    json ? [whole(json), h('details', h('summary.muted', `Bytes: ${formatName(decoded.type)} ${decoded.name ?? ''}, `,
+      `schema ${decoded.schema_guid ?? decoded.schema_id}`), whole(blob))] : blob?.size ? whole(blob) : preview(blob));
+  };
   const dialog = modal('wide', h('div.stack',
     h('h2', `Partition ${r.partition}, offset ${r.offset}`),
     h('div', muted(`${time(r.timestamp_ms)} `), marks(r),
-      link('/topic', {name: topic, partition: r.partition, from: r.offset}, 'Link to this record')),
+      link('/topic', {name: topic, partition: r.partition, from: r.offset, context}, 'Link to this record')),
     h('div', section('Key', 'key', r.key), section('Value', 'value', r.value), r.header_count > 0 && [
       h('h3', r.headers.length < r.header_count ? `First ${r.headers.length} headers` : 'Headers'),
       table([['Name', x => x.key, 'wrap'],
@@ -81,25 +92,8 @@ const marks = r => [
   r.header_count > 0 && badge(plural(r.header_count, 'header')),
 ];
 
-function produce(topic, done) {
-  ask(`Produce to ${topic}`, 'Produce', [
-    field('Key', input('key', {placeholder: 'None'})),
-    field('Value', h('textarea', {name: 'value', rows: 6})),
-    h('label', input('tombstone', {type: 'checkbox'}), ' Send a tombstone instead of the value'),
-    field('Headers, one NAME=VALUE per line', h('textarea', {name: 'headers', rows: 2})),
-    field('Partition', input('partition', {type: 'number', min: 0, placeholder: 'Chosen by the key'})),
-  ], async ({key, value, tombstone, headers, partition}) => {
-    const at = await api('POST', `${topicPath(topic)}/records`, {body: {
-      key: key ? {text: key} : null, value: tombstone ? null : {text: value},
-      headers: pairs(headers).map(([name, text]) => ({key: name, value: {text}})),
-      partition: partition ? Number(partition) : null}});
-    toast(`Written to partition ${at.partition} at offset ${at.offset}`);
-    done();
-  });
-}
-
 function controls(view, ...buttons) {
-  const {from = 'newest', partition, q} = view.query;
+  const {from = 'newest', partition, q, where, columns, decode} = view.query;
   const kind = /^\d+$/.test(from) ? 'offset' : Date.parse(from) ? 'time' : from;
   const start = select('from', [['newest', 'Newest'], ['start', 'Oldest'], ['offset', 'Offset'], ['time', 'Time'],
     ['end', 'Live tail']], kind);
@@ -113,11 +107,15 @@ function controls(view, ...buttons) {
   const element = h('form.bar.fields', {onsubmit: event => {
     event.preventDefault();
     const values = Object.fromEntries(new FormData(element));
-    view.update({partition: values.partition, q: values.q,
+    view.update({partition: values.partition, q: values.q, where: values.where, columns: values.columns, decode: values.decode,
       from: values.from === 'time' ? instant(values.time) : values.offset ?? values.from});
   }}, field('From', start), extra,
   field('Partition', input('partition', {type: 'number', min: 0, max: 999999, placeholder: 'All', value: partition})),
-  field('Search', text), h('button.primary', {type: 'submit'}, 'Show'), buttons);
+  field('Search', text), field('Show as', select('decode', [['', 'Decoded'], ['false', 'Bytes']], decode)),
+  h('button.primary', {type: 'submit'}, 'Show'), buttons,
+  h('div.pair',
+    field('Filter', input('where', {placeholder: 'value.amount > 100 && key == "a"', spellcheck: 'false', value: where})),
+    field('Columns', input('columns', {placeholder: 'key, value.id, value.amount', spellcheck: 'false', value: columns}))));
   start.addEventListener('change', () => {
     choose();
     if (!extra.firstChild) element.requestSubmit();
@@ -127,34 +125,37 @@ function controls(view, ...buttons) {
 
 export function recordsTab(view, topic) {
   const problem = h('div.stack'), list = h('div'), status = h('div.bar.status');
-  const columns = [
-    ['Offset', r => button(String(r.offset), () => details(topic, r), 'link'), 'number'],
+  const shown = (r, part) => readable(r[part], view.query.decode === 'false' ? null : r[`decoded_${part}`]);
+  const cell = ({value, error}) => error ? problemBadge('error', error) : preview(value);
+  const columns = chosen => [
+    ['Offset', r => button(String(r.offset), () => details(topic, r, view.query.context), 'link'), 'number'],
     ['Partition', r => r.partition, 'number.optional'],
     ['Time', r => time(r.timestamp_ms), 'optional'],
-    ['Key', r => preview(r.key)],
-    ['Value', r => [marks(r), r.value && preview(r.value)]],
+    ...chosen ? [...chosen.map((name, i) => [name, r => cell(r.cells[i])]), ['', marks]] :
+      [['Key', r => shown(r, 'key')], ['Value', r => [marks(r), r.value && shown(r, 'value')]]],
   ];
   // pages are adjacent responses, oldest first. older is the direction of the last read.
-  let running, pages, scanned, older, incomplete;
+  let running, pages, scanned, older, incomplete, unevaluated, filterError;
   const rows = () => pages.flatMap(page => page.records);
   const left = back => (back ? pages[0]?.earlier : pages.at(-1)?.remaining) ?? 0;
 
   const whenEmpty = (busy, cancelled) => {
-    const {from, q} = view.query, tail = from === 'end';
+    const {from, q, where} = view.query, tail = from === 'end';
     if (busy) return tail ? 'Waiting for new records…' : 'Reading…';
     if (cancelled) return tail ? 'Paused.' : 'Cancelled before a record was found.';
     if (incomplete) return 'No records in the partitions that could be read.';
+    if (where) return `No record ${left(true) + left(false) > 0 ? 'from here on ' : ''}matches the filter.`;
     if (left(true) + left(false) > 0) return q ? 'No record from here on contains this text.' : 'No records from here on.';
     return q ? 'No record contains this text.' : 'No records here yet.';
   };
 
   const draw = (busy, cancelled) => {
-    const {from = 'newest', q} = view.query, tail = from === 'end', newestFirst = tail || from === 'newest';
+    const {from = 'newest', q, where} = view.query, tail = from === 'end', newestFirst = tail || from === 'newest';
     const all = rows(), resume = () => read(older);
     const more = back => !busy && !tail && (cancelled && back === older ? button('Continue', resume) :
       (left(back) > 0 || !back && newestFirst) && button(back ? 'Load older' : 'Load newer', () => read(back)));
     const below = more(newestFirst);
-    redraw(list, table(columns, newestFirst ? all.toReversed() : all, whenEmpty(busy, cancelled)),
+    redraw(list, table(columns(pages[0]?.columns), newestFirst ? all.toReversed() : all, whenEmpty(busy, cancelled)),
       below && h('div.pager', below));
     const stop = () => {
       running.abort();
@@ -163,7 +164,7 @@ export function recordsTab(view, topic) {
     redraw(status, busy && button(tail ? 'Pause' : 'Cancel', stop), more(!newestFirst),
       !busy && tail && button('Resume', resume),
       busy && (tail ? badge('live', 'ok') : h('progress', {max: scanned + left(older) || 1, value: scanned})),
-      muted(`${plural(all.length, 'record')} shown${q ? `, ${count(scanned)} searched` : ''}` +
+      muted(`${plural(all.length, 'record')} shown${q || where ? `, ${count(scanned)} searched` : ''}` +
         `${left(older) > 0 ? `, ${plural(left(older), 'offset')} to go` : ''}`));
   };
 
@@ -186,13 +187,15 @@ export function recordsTab(view, topic) {
     running = new AbortController();
     older = back;
     const signal = AbortSignal.any([view.signal, running.signal]);
-    const {from, partition, q} = view.query, tail = from === 'end', side = back ? 'before' : 'cursor';
+    const {from, partition, q, where, context, decode} = view.query;
+    const query = {from, partition, q, where, context, columns: view.query.columns, decode: decode || 'true'};
+    const tail = from === 'end', side = back ? 'before' : 'cursor';
     draw(true);
     for (let found = 0; ;) {
       const at = pages.at(back ? 0 : -1)?.[side];
       let page;
       try {
-        page = await api('GET', `${topicPath(topic)}/records`, {query: {partition, q, from, [side]: at}, signal});
+        page = await api('GET', `${topicPath(topic)}/records`, {query: {...query, [side]: at}, signal});
       } catch (error) {
         if (signal.aborted) return;
         fill(problem, failure(error));
@@ -206,7 +209,10 @@ export function recordsTab(view, topic) {
       scanned += page.scanned;
       found += page.records.length;
       incomplete = page.missing.length > 0;
-      fill(problem, missing(page.missing));
+      unevaluated += page.unevaluated ?? 0;
+      filterError ??= page.filter_error;
+      fill(problem, missing(page.missing), unevaluated > 0 &&
+        notice('warning', `Skipped ${plural(unevaluated, 'record')} for which the filter failed, such as ${filterError}`));
       const stuck = page[side] === at, behind = !stuck && left(back) > 0, more = tail || behind && found < pageSize;
       if (!tail || !stuck) draw(more);
       if (!more) return;
@@ -215,11 +221,11 @@ export function recordsTab(view, topic) {
   }
 
   const restart = () => {
-    [pages, scanned] = [[], 0];
+    [pages, scanned, unevaluated, filterError] = [[], 0, 0, null];
     read((view.query.from ?? 'newest') === 'newest');
   };
   view.onUpdate.push(restart);
   restart();
   const produced = () => view.query.from === 'end' || restart();
-  return [controls(view, action('Produce a record', () => produce(topic, produced))), problem, card(null, status, list)];
+  return [controls(view, action('Produce a record', () => produce(view, topic, produced))), problem, card(null, status, list)];
 }

@@ -1,6 +1,7 @@
 import {Failure, api, topicPath} from './api.js';
 import {consumersTab} from './groups.js';
 import {recordsTab} from './records.js';
+import {schemasTab} from './schemas.js';
 import {action, ask, badge, bytes, card, count, empty, field, go, h, heading, input, link, listQuery, live, muted,
   pager, pairs, plural, rate, searchBox, table, tabs, toast, topicLink} from './ui.js';
 
@@ -124,12 +125,12 @@ function deleteTopic(name) {
 export function topicPage(view) {
   const {name, tab = 'records'} = view.query;
   if (!/^(?!\.\.?$)[\w.-]+$/.test(name ?? '')) return [heading('Topic'), empty('This is not a valid topic name.')];
-  const content = new Map([['partitions', partitionsTab], ['consumers', consumersTab], ['configs', configsTab]])
-    .get(tab) ?? recordsTab;
+  const content = new Map([['partitions', partitionsTab], ['consumers', consumersTab], ['schemas', schemasTab],
+    ['configs', configsTab]]).get(tab) ?? recordsTab;
   return [
     heading(name, action('Add partitions', () => addPartitions(view, name)),
       action('Delete topic', () => deleteTopic(name), 'danger')),
-    tabs('/topic', {name}, ['Records', 'Partitions', 'Consumers', 'Configs'], tab),
+    tabs('/topic', {name}, ['Records', 'Partitions', 'Consumers', 'Schemas', 'Configs'], tab),
     content(view, name),
   ];
 }

@@ -28,6 +28,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/netio"
 	"chronik/actors/objectstore/backend"
+	"chronik/cmd/chronik-server/console"
 	"chronik/cmd/chronik-server/internal/process"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
@@ -147,7 +148,10 @@ func (n *server) start() error {
 		injection = faults.New(e.FS, time.Sleep)
 		e.FS = injection.Disk
 	}
-	var err error
+	outsideRegistry, err := console.OutsideRegistry(n.settings)
+	if err != nil {
+		return err
+	}
 	if e.Objects, err = backend.NewClient(n.settings); err != nil {
 		return err
 	}
@@ -166,7 +170,7 @@ func (n *server) start() error {
 		return err
 	}
 	httpserver.RegisterClusterMetrics(n.handle.Node)
-	n.startConsole()
+	n.startConsole(outsideRegistry)
 	publishHealth(n.handle.Node, n.settings)
 	n.started.Store(n.handle)
 	n.observer.Attach(n.handle)

@@ -1,0 +1,43 @@
+import {Failure, api, topicPath} from './api.js';
+import {ask, field, h, input, notice, pairs, toast} from './ui.js';
+
+/** Returns a key or value as JSON text. Input for a schema is passed as typed, since parsing would round its numbers. */
+function part(name, text, subject) {
+  if (text === null) return 'null';
+  if (!subject) return JSON.stringify({text});
+  try {
+    JSON.parse(text);
+  } catch (error) {
+    throw new Failure(`With a subject, the ${name} must be JSON: ${error.message}`);
+  }
+  if (name === 'value' && text.trim() === 'null') throw new Failure('null is a tombstone. To send one, check its box.');
+  return text;
+}
+
+/** Opens the form for one record, with the subjects that are named after the topic filled in. */
+export async function produce({signal}, topic, done) {
+  const {items = [], message} = await api('GET', '/subjects', {query: {topic}, signal}).catch(error => error);
+  if (signal.aborted || document.querySelector('dialog')) return;
+  const schema = (name, title) => h('div.pair',
+    field(`${title}'s subject, to encode JSON`, input(`${name}_schema`, {list: 'subjects',
+      placeholder: 'None, or SUBJECT[@VERSION]', value: items.find(s => s.name === `${topic}-${name}`)?.name})),
+    field('Protobuf message', input(`${name}_message`, {placeholder: 'The first'})));
+  ask(`Produce to ${topic}`, 'Produce', [
+    message && notice('warning', `The topic's subjects are unknown: ${message}`),
+    field('Key', input('key', {placeholder: 'None'})),
+    field('Value', h('textarea', {name: 'value', rows: 6})),
+    h('label', input('tombstone', {type: 'checkbox'}), ' Send a tombstone instead of the value'),
+    schema('key', 'Key'), schema('value', 'Value'),
+    h('datalist', {id: 'subjects'}, items.map(s => h('option', {value: s.name}))),
+    field('Headers, one NAME=VALUE per line', h('textarea', {name: 'headers', rows: 2})),
+    field('Partition', input('partition', {type: 'number', min: 0, placeholder: 'Chosen by the key'})),
+  ], async ({key, value, tombstone, headers, partition, ...query}) => {
+    const body = `{"key": ${part('key', key || null, query.key_schema)},
+      "value": ${part('value', tombstone ? null : value, query.value_schema)},
+      "headers": ${JSON.stringify(pairs(headers).map(([name, text]) => ({key: name, value: {text}})))},
+      "partition": ${partition ? Number(partition) : null}}`;
+    const at = await api('POST', `${topicPath(topic)}/records`, {query, body});
+    toast(`Written to partition ${at.partition} at offset ${at.offset}`);
+    done();
+  });
+}

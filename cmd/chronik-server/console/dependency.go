@@ -1,0 +1,42 @@
+package console
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"chronik/actors/health"
+)
+
+// failureAge is how long a failure is reported if nobody tries again. It outlasts the delay of the alert.
+const failureAge = 30 * time.Minute
+
+// dependency reports the failures of an outside service as conditions, one for each of a few fixed steps. The console
+// does not probe the service, so it knows only what its users' requests find.
+type dependency struct {
+	conditions *health.Conditions
+	kind       health.Kind
+	advice     string
+
+	mu     sync.Mutex
+	expiry map[string]*time.Timer // by step
+}
+
+// report raises the condition of a step, or clears it if err is nil.
+func (d *dependency) report(step string, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if timer := d.expiry[step]; timer != nil {
+		timer.Stop()
+	}
+	if err == nil {
+		d.conditions.Clear(d.kind, step)
+		return
+	}
+	d.conditions.Raise(d.kind, health.Condition{Subject: step, Advice: d.advice,
+		Problem: fmt.Sprintf("the console's last %s failed: %.400s", step, err)})
+	if d.expiry == nil {
+		d.expiry = map[string]*time.Timer{}
+	}
+	d.expiry[step] = time.AfterFunc(failureAge, func() { d.conditions.Clear(d.kind, step) })
+}
