@@ -47,7 +47,7 @@ func (c *call) registry() *schemaclient.Client {
 	if access, user := &s.Node.Config().Access, c.session.principal(); access.Authorize && !access.Policy.Super(user) {
 		browser, _ := netip.ParseAddrPort(c.r.RemoteAddr)
 		rules := s.Node.View.Image().Rules().ACLs
-		g.stale = access.MaxStaleness > 0 && !s.Node.View.Fresh(s.Node.Env.Clock.Monotonic(), access.MaxStaleness)
+		g.stale = !s.Node.View.Fresh(s.Node.Env.Clock.Monotonic(), access.MaxStaleness)
 		g.hidden = func(subject string) bool {
 			return !access.Policy.Decide(rules, acl.Request{Principal: user, Host: bare(browser.Addr()).String(),
 				Operation: acl.Describe, Resource: acl.Topic, Name: schemaapi.TopicOf(subject)}).Allowed

@@ -28,7 +28,7 @@ func TestOtherSitesAreRefused(t *testing.T) {
 	r := start(t, config.Settings{ConsoleHosts: []string{"kafka.example"}})
 	for host, status := range map[string]int{"localhost": 200, "[::1]:9093": 200, "192.0.2.1:80": 200,
 		"Kafka.example.:9093": 200, "other.example:9093": 403, "localhost.other.example": 403, "": 403,
-		"upstream": 200, "other:9093": 403, "other.": 403} {
+		"other:9093": 403, "other.": 403} {
 		r.host = host
 		r.expect(status, "GET /session", "")
 		r.expect(status, "GET //", "")
@@ -52,6 +52,20 @@ func TestOtherSitesAreRefused(t *testing.T) {
 	if r.console.clients.open[credential{}].users != 1 {
 		t.Fatal("a finished request still holds the client")
 	}
+}
+
+func TestProxyWithoutLoginNeedsTheReferer(t *testing.T) {
+	t.Parallel()
+	r := start(t, config.Settings{ConsoleURL: "http://ops.example/"})
+	r.host = "upstream"
+	r.expect(200, "GET //", "")
+	for referer, status := range map[string]int{"http://ops.example/": 200, "http://ops.example": 200, "": 403,
+		"http://other.example/": 403, "http://ops.example.other.example/": 403, "http://ops.example:81/": 403} {
+		r.header.Set("Referer", referer)
+		r.expect(status, "GET /topics", "")
+	}
+	r.console.public, r.header = publicAddress{}, http.Header{}
+	r.says(403, "GET /topics", "", "--console-url")
 }
 
 func TestModes(t *testing.T) {

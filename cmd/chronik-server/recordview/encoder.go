@@ -63,3 +63,23 @@ func (e *Encoder) Encode(text []byte) ([]byte, error) {
 	}
 	return append(schema.AppendPrefix(nil, e.Schema.Type, e.Schema.ID, e.indexes), payload...), nil
 }
+
+// EncodeRecord replaces JSON by its encoding, for each Encoder that is not nil. Null stays null.
+func EncodeRecord(r *admin.Record, key, value *Encoder) (err error) {
+	for _, h := range r.Headers {
+		if key != nil && string(h.Key) == schema.KeyHeader || value != nil && string(h.Key) == schema.ValueHeader {
+			return invalid("the header %s would override the schema; remove it", h.Key)
+		}
+	}
+	if key != nil && r.Key != nil {
+		if r.Key, err = key.Encode(r.Key); err != nil {
+			return fmt.Errorf("the key %w", err)
+		}
+	}
+	if value != nil && r.Value != nil {
+		if r.Value, err = value.Encode(r.Value); err != nil {
+			return fmt.Errorf("the value %w", err)
+		}
+	}
+	return nil
+}

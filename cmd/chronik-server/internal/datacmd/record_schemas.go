@@ -3,13 +3,11 @@ package datacmd
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/cmd/chronik-server/recordview"
-	"chronik/protocol/schema"
 	"chronik/protocol/schemaclient"
 )
 
@@ -63,22 +61,6 @@ func (s recordSchemas) cut(line, separator []byte) (key, value []byte, found boo
 	return line[:end+len(key)], value, found
 }
 
-// encode replaces JSON by its encoding. Null stays null.
-func (s recordSchemas) encode(r *admin.Record) (err error) {
-	for _, h := range r.Headers {
-		if s.key != nil && string(h.Key) == schema.KeyHeader || s.value != nil && string(h.Key) == schema.ValueHeader {
-			return fmt.Errorf("the header %s would override the schema; remove it", h.Key)
-		}
-	}
-	if s.key != nil && r.Key != nil {
-		if r.Key, err = s.key.Encode(r.Key); err != nil {
-			return fmt.Errorf("the key %w", err)
-		}
-	}
-	if s.value != nil && r.Value != nil {
-		if r.Value, err = s.value.Encode(r.Value); err != nil {
-			return fmt.Errorf("the value %w", err)
-		}
-	}
-	return nil
+func (s recordSchemas) encode(r *admin.Record) error {
+	return recordview.EncodeRecord(r, s.key, s.value)
 }
