@@ -19,10 +19,8 @@ import (
 func ParseRecord(text []byte) (Record, error) { return (&recordParser{data: parseData}).parse(text) }
 
 // ParseAPIRecord is ParseRecord for the HTTP API, in which an object must be {"text": "..."} or {"base64": "..."}.
-func ParseAPIRecord(text []byte) (Record, error) { return ParseAPIRecordForSchemas(text, false, false) }
-
-// ParseAPIRecordForSchemas is ParseRecordForSchemas for the HTTP API.
-func ParseAPIRecordForSchemas(text []byte, key, value bool) (Record, error) {
+// key and value are those of ParseRecordForSchemas.
+func ParseAPIRecord(text []byte, key, value bool) (Record, error) {
 	return (&recordParser{data: parseAPIData, jsonKey: key, jsonValue: value}).parse(textfile.Decode(text))
 }
 

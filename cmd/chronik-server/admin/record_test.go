@@ -59,7 +59,7 @@ func TestInvalidRecords(t *testing.T) {
 		`{"value":"a","partition":"0"}`: "unexpected string",
 		"{\"value\":\"\xff\"}":          "invalid UTF-8",
 	} {
-		for _, parse := range []func([]byte) (Record, error){ParseRecord, ParseAPIRecord} {
+		for _, parse := range []func([]byte) (Record, error){ParseRecord, parsePlainAPIRecord} {
 			if _, err := parse([]byte(text)); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: got %v, want %q", text, err, want)
 			}
@@ -94,7 +94,7 @@ func TestRecordForms(t *testing.T) {
 	}
 	for value, valid := range map[string]bool{`"a"`: true, `{"text":"a","size":1}`: true, `{"base64":"YQ=="}`: true,
 		`{}`: false, `{"txt":"a"}`: false, `{"text":"a","truncated":true}`: false, `{"text":"","base64":""}`: false} {
-		if got, err := ParseAPIRecord([]byte(`{"value":` + value + `}`)); (string(got.Value) == "a") != valid || (err == nil) != valid {
+		if got, err := parsePlainAPIRecord([]byte(`{"value":` + value + `}`)); (string(got.Value) == "a") != valid || (err == nil) != valid {
 			t.Errorf("%s: got %q, %v", value, got.Value, err)
 		}
 	}
@@ -108,3 +108,5 @@ func TestDecodeJSON(t *testing.T) {
 		}
 	}
 }
+
+func parsePlainAPIRecord(text []byte) (Record, error) { return ParseAPIRecord(text, false, false) }

@@ -344,7 +344,7 @@ func (c *call) produce() (out produced, err error) {
 	if err != nil {
 		return out, err
 	}
-	in, err := admin.ParseAPIRecordForSchemas(data, key != nil, value != nil)
+	in, err := admin.ParseAPIRecord(data, key != nil, value != nil)
 	if err == nil {
 		err = recordview.EncodeRecord(&in, key, value)
 	}

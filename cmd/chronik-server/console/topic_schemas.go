@@ -28,7 +28,12 @@ type schemaSample struct {
 
 // sampleSchemas finds the schemas of the newest records, whatever their subjects are named after.
 func (c *call) sampleSchemas() (out schemaSample, err error) {
-	s, err := c.newScan(c.query("partition"))
+	partition := c.query("partition")
+	if t := c.console.Node.View.Image().Topics[c.r.PathValue("topic")]; partition == "" && t != nil && t.Partition(maxBrowsed) != nil {
+		partition = "0"
+		c.lacks("schemas outside partition 0", fmt.Errorf("the topic has more than %d partitions", maxBrowsed))
+	}
+	s, err := c.newScan(partition)
 	if err == nil {
 		err = s.seek("newest", "")
 	}

@@ -23,6 +23,8 @@ func TestConsoleSchemas(t *testing.T) {
 	home := "http://" + addr + "/kafka/"
 	n := e2e.StartStandalone(t, "--console-url", home)
 	startNginx(t, addr, []*e2e.Node{n})
+	direct := consoleUser{t: t}.at(n)
+	direct.await("GET /subjects", "", "items")
 	registryURL := "http://" + n.MetricsAddr() + "/registry"
 	registry, err := admin.OutsideRegistry(admin.RegistryAddress{URL: registryURL})
 	if err != nil {
@@ -34,7 +36,6 @@ func TestConsoleSchemas(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	direct := consoleUser{t: t}.at(n)
 	direct.expect(200, "POST /topics", `{"name":"orders","partitions":1}`)
 	direct.expect(200, "POST /topics/orders/records?value_schema=orders-value@1", `{"key":"a","value":{"id":1,"amount":20}}`)
 	outsider := consoleUser{t: t}.at(e2e.StartStandalone(t, "--console-registry", registryURL))
@@ -93,6 +94,7 @@ func TestConsolePassesACompactedTail(t *testing.T) {
 	t.Parallel()
 	u := consoleUser{t: t}.at(e2e.StartStandalone(t, "--config",
 		pki.File(t, []byte("log.cleaner.backoff.ms=50\nlog.retention.check.interval.ms=50\n"))))
+	u.await("GET /topics", "", "items")
 	u.expect(200, "POST /topics", `{"name":"t","partitions":1,"configs":{"cleanup.policy":"compact","segment.ms":"100",
 		"max.compaction.lag.ms":"100","delete.retention.ms":"0"}}`)
 	u.expect(200, "POST /topics/t/records", `{"key":"kept","value":"v"}`)

@@ -148,13 +148,13 @@ function violations(view, data) {
 export function schemasTab(view, topic) {
   const path = topicPath(topic), {partition, context} = view.query;
   return [
-    live(view, `${path}/configs`, () => ({}), ({configs}) => validation(view, topic, configs), rarely),
+    live(view, `${path}/configs`, () => ({}), ({configs}) => validation(view, topic, configs)),
     live(view, `${path}/violations`, () => listQuery(view), data => violations(view, data)),
     live(view, '/subjects', () => ({topic}), data => card('Subjects named after the topic',
       table(subjectColumns, data.items, `None, such as ${topic}-value.`),
       data.pages > 1 && h('div.pager', link('/subjects', {topic}, `All ${count(data.total)}`))), rarely),
     live(view, `${path}/schemas`, () => ({partition, context}), data =>
-      card(`Schemas in the newest ${plural(data.sampled, 'record')}`, table([
+      card(`Schemas in the newest records (${data.sampled} read)`, table([
         ['Part', s => s.field],
         ['Schema id', s => s.schema_guid ?? s.schema_id],
         ['Format', s => s.type ? formatName(s.type) : badge('unknown', 'warning'), 'optional'],

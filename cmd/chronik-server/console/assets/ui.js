@@ -124,7 +124,7 @@ export function searchBox(view, label) {
 
 /** Replaces content, and keeps the keyboard focus and the scroll positions where they were. */
 export function redraw(element, ...content) {
-  const focusable = () => [...element.querySelectorAll('a, button')];
+  const focusable = () => [...element.querySelectorAll('a, button, select')];
   const focused = focusable().indexOf(document.activeElement);
   const scrolled = [...element.querySelectorAll('.scroll')].map(e => e.scrollLeft);
   fill(element, content);
@@ -157,7 +157,8 @@ export function live(view, path, query, draw, every = usual) {
         if (!loaded || final) fill(content);
         if (final) return;
       }
-      await pause(round === 0 && every === usual ? 1500 : every, signal); // a rate needs a second reading
+      // A rate needs a second reading.
+      await pause(round === 0 && every === usual ? 1500 : loaded ? every : Math.min(every, 30000), signal);
     }
   };
   view.onUpdate.push(start);

@@ -8,7 +8,6 @@ import (
 	"chronik/actors/httpserver"
 	"chronik/cmd/chronik-server/console"
 	"chronik/protocol/config"
-	"chronik/protocol/schemaclient"
 )
 
 // consoleRoutes serves the console once the broker has started.
@@ -26,9 +25,9 @@ func (n *server) consoleRoutes(*httpserver.Server) httpserver.Routes {
 	return routes
 }
 
-func (n *server) startConsole(registry *schemaclient.Client) {
+func (n *server) startConsole() {
 	n.console = console.New(console.Options{Settings: n.settings, Node: n.handle.Node, ProviderCAs: n.auth.ProviderCAs,
-		Registry: registry, Authenticates: func() bool { return !n.auth.Unprotected() }})
+		Registry: n.consoleRegistry, Authenticates: func() bool { return !n.auth.Unprotected() }})
 }
 
 // printConsole prints the console's line of the banner.

@@ -32,6 +32,7 @@ import (
 	"chronik/cmd/chronik-server/internal/process"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
+	"chronik/protocol/schemaclient"
 	"chronik/protocol/version"
 )
 
@@ -71,6 +72,9 @@ func Serve(c *cli.Context, mode config.Mode) error {
 		return term.Usage("--data-dir %s: %v", s.DataDir, err)
 	}
 	n := &server{settings: s, log: log, level: level, metrics: metrics.NewSet()}
+	if n.consoleRegistry, err = console.OutsideRegistry(s); err != nil {
+		return term.Usage("%v", err)
+	}
 	ends := []os.Signal{syscall.SIGTERM, os.Interrupt, syscall.SIGHUP}
 	if signal.Ignored(syscall.SIGHUP) {
 		ends = ends[:2] // nohup
@@ -117,6 +121,8 @@ type server struct {
 	console  http.Handler       // set before started
 	auth     *auth.Service
 	started  atomic.Pointer[broker.Handle] // handle, for other goroutines
+
+	consoleRegistry *schemaclient.Client // nil without an outside registry
 }
 
 // fatal ends the process: after a broken invariant or a failed disk, the node's state cannot be trusted.
@@ -148,10 +154,7 @@ func (n *server) start() error {
 		injection = faults.New(e.FS, time.Sleep)
 		e.FS = injection.Disk
 	}
-	outsideRegistry, err := console.OutsideRegistry(n.settings)
-	if err != nil {
-		return err
-	}
+	var err error
 	if e.Objects, err = backend.NewClient(n.settings); err != nil {
 		return err
 	}
@@ -170,7 +173,7 @@ func (n *server) start() error {
 		return err
 	}
 	httpserver.RegisterClusterMetrics(n.handle.Node)
-	n.startConsole(outsideRegistry)
+	n.startConsole()
 	publishHealth(n.handle.Node, n.settings)
 	n.started.Store(n.handle)
 	n.observer.Attach(n.handle)
