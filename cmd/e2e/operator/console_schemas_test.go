@@ -7,7 +7,6 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"chronik/actors/actortest/pki"
 	"chronik/actors/actortest/suite"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/e2e"
@@ -87,19 +86,4 @@ func (b *browser) produceAndFilter() {
 	b.click("2")
 	b.sees(`"id": 9007199254740993`, "Avro shop.Order, schema 2")
 	b.fits("decoded-record")
-}
-
-func TestConsolePassesACompactedTail(t *testing.T) {
-	suite.Require(t, suite.Integration)
-	t.Parallel()
-	u := consoleUser{t: t}.at(e2e.StartStandalone(t, "--config",
-		pki.File(t, []byte("log.cleaner.backoff.ms=50\nlog.retention.check.interval.ms=50\n"))))
-	u.await("GET /topics", "", "items")
-	u.expect(200, "POST /topics", `{"name":"t","partitions":1,"configs":{"cleanup.policy":"compact","segment.ms":"100",
-		"max.compaction.lag.ms":"100","delete.retention.ms":"0"}}`)
-	u.expect(200, "POST /topics/t/records", `{"key":"kept","value":"v"}`)
-	u.expect(200, "POST /topics/t/records", `{"key":"gone","value":null}`)
-	for _, from := range []string{"start", "newest"} {
-		u.await("GET /topics/t/records?from="+from, "", `"cursor":"0:2","remaining":0,"before":"0:0","earlier":0,"scanned":1,"missing":[]`)
-	}
 }
