@@ -11,7 +11,6 @@ import (
 	"chronik/wal"
 	"chronik/wal/segment"
 	"chronik/wal/verify"
-	"chronik/wal/vfs"
 )
 
 // Damager flips bits on the disk of one node, in segments and in the synced part of its log. If other
@@ -188,10 +187,9 @@ func (d *Damager) log() {
 		return
 	}
 	d.Refused++
-	if d.alone {
-		n.Disk.Flip(f.name, f.off, f.bits)
-	} else {
-		n.Disk = vfs.NewMem()
+	n.Disk.Flip(f.name, f.off, f.bits)
+	if !d.alone {
+		c.Disks.wipe(n)
 		n.rotten = false
 	}
 	n.logRotten = false

@@ -1,6 +1,7 @@
 package actortest
 
 import (
+	"cmp"
 	"maps"
 	"math/rand/v2"
 	"path"
@@ -13,6 +14,7 @@ import (
 	"chronik/protocol/batch"
 	"chronik/wal"
 	"chronik/wal/verify"
+	"chronik/wal/vfs"
 )
 
 // Disks checks what the nodes' disks would hold if all of them lost power now. Only what is there is
@@ -25,6 +27,7 @@ type Disks struct {
 	c     *Cluster
 	rand  *rand.Rand // decides what a power cut would leave
 	confs map[wal.GroupID]members
+	wiped []*vfs.Mem // what was durable on the disks that were removed
 }
 
 // members are the members that a group has since an index.
@@ -139,13 +142,46 @@ func (d *Disks) acknowledged(g wal.GroupID, offset int64, value string) {
 	for _, n := range d.c.Nodes {
 		all = append(all, d.read(n, func(x wal.GroupID) bool { return x == g }))
 	}
-	d.durable(all, g, offset, value)
+	d.durable(all, d.wipedHolders(g, offset, value), g, offset, value)
+}
+
+// wipe replaces the disk of a stopped node by an empty one.
+func (d *Disks) wipe(n *Node) {
+	d.wiped = append(d.wiped, n.Disk.Stable())
+	n.Disk = vfs.NewMem()
+}
+
+// wipedHolders returns the replicas that had synced a record before their disk was removed. A retry of its batch is
+// acknowledged because of that earlier quorum, and a removed disk never votes.
+func (d *Disks) wipedHolders(g wal.GroupID, offset int64, value string) map[wal.ReplicaID]bool {
+	holders := map[wal.ReplicaID]bool{}
+	for _, disk := range d.wiped {
+		var self wal.ReplicaID
+		found := false
+		report, err := verify.Walk(disk, "data", func(x wal.GroupID) bool { return x == g },
+			func(b *wal.Birth) {
+				if b.Group == g {
+					self = b.Self
+				}
+			},
+			func(s *verify.Stored) {
+				if !s.Intact {
+					return
+				}
+				for r, err := range batch.Records(s.Data) {
+					found = found || err == nil && int64(r.Offset) == offset && string(r.Value) == value
+				}
+			})
+		if err == nil && found {
+			holders[cmp.Or(self, report.Format.Replica)] = true
+		}
+	}
+	return holders
 }
 
 // durable checks that no quorum of a group's voters could elect a leader without a record. Of three voters,
-// two must have it.
-func (d *Disks) durable(all []*copies, g wal.GroupID, offset int64, value string) {
-	holders := map[wal.ReplicaID]bool{}
+// two must have it. holders are those known beforehand.
+func (d *Disks) durable(all []*copies, holders map[wal.ReplicaID]bool, g wal.GroupID, offset int64, value string) {
 	var began []wal.ReplicaID
 	for i, x := range all {
 		if r, ok := x.records[g][offset]; ok && r.value == "="+value {
@@ -212,7 +248,7 @@ func (w *Workload) PowerCut() {
 	for p, g := range groups {
 		for _, o := range slices.Sorted(maps.Keys(w.acked[p])) {
 			if w.c.Violation == nil {
-				d.durable(all, g, o, w.acked[p][o])
+				d.durable(all, map[wal.ReplicaID]bool{}, g, o, w.acked[p][o])
 			}
 		}
 	}

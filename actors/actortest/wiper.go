@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"chronik/wal"
-	"chronik/wal/vfs"
 )
 
 // Wiper removes the disks of nodes, one at a time. It waits until the last node is a member of all its
@@ -33,7 +32,7 @@ func (x *Wiper) plan() {
 		if x.Redundant() == "" {
 			n := c.Nodes[c.Rand.IntN(len(c.Nodes))]
 			n.Crash()
-			n.Disk = vfs.NewMem()
+			c.Disks.wipe(n)
 			x.Wipes++
 			c.After(time.Duration(10+c.Rand.IntN(2000))*time.Millisecond, n.Start)
 		}
