@@ -18,7 +18,7 @@ type LogTailResponse struct {
 	HighWatermark int64 `json:"high_watermark"`
 }
 
-// LogTail asks a leader whether compaction has emptied the end of a log. An empty fetch response does not prove that.
+// LogTail asks a leader whether a log ends in a gap, as after a loss. An empty fetch response does not prove that.
 var LogTail = &extension.Call[LogTailRequest, LogTailResponse]{Name: "log-tail",
 	Via: extension.Shared, Limit: small, Needs: []extension.Need[LogTailRequest]{
 		{Operation: acl.Read, Resource: acl.Topic, Name: func(r *LogTailRequest) string { return r.Topic }}}}

@@ -34,6 +34,8 @@ type call struct {
 	session *session
 	admin   *admin.Client
 	cleanup []func()
+	// checkLogin returns an error unless a listener takes the session's credential.
+	checkLogin func() error
 	// shares is what the call holds of the memory for reading records. alone is set once it has asked for all.
 	shares int
 	alone  bool

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/cmd/chronik-server/admin"
 )
@@ -81,6 +82,12 @@ func (c *call) connect() error {
 	}
 	shared.users++
 	c.admin = admin.New(shared.Client)
+	c.checkLogin = sync.OnceValue(func() error {
+		ctx, cancel := c.brief()
+		defer cancel()
+		_, err := shared.SeedBrokers()[0].RetriableRequest(ctx, kmsg.NewPtrApiVersionsRequest())
+		return err
+	})
 	c.cleanup = append(c.cleanup, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()

@@ -57,3 +57,12 @@ func TestRecordBeyondTheMemoryIsNamed(t *testing.T) {
 	equal(t, "records after it", len(fetch[recordPage](r, "GET /topics/t/records?from=3", "").Records), 1)
 	equal(t, "shares in use", len(r.console.readers.shares), 0)
 }
+
+func TestExpressionsStayWithinAShare(t *testing.T) {
+	t.Parallel()
+	r := start(t, config.Settings{})
+	r.expect(200, "POST /topics", `{"name":"t","partitions":1}`)
+	r.expect(200, "POST /topics/t/records", `{"value":"`+strings.Repeat("x", 500_000)+`"}`)
+	r.says(200, "GET /topics/t/records?columns=len(value%2Bvalue)", "", `"text":"1000000"`)
+	r.says(200, "GET /topics/t/records?columns=len(value"+strings.Repeat("%2Bvalue", 6)+")", "", "too much work")
+}

@@ -18,6 +18,8 @@ const (
 	// A request's cache of schemas, and the JSON of one key or value.
 	schemaCacheBytes = 2 << 20
 	decodedBytes     = 2 << 20
+	// expressionBudget keeps the strings and lists that an expression builds within readBytes.
+	expressionBudget = 32 << 20
 	// lookupTimeout is below partTimeout, so that a registry that hangs does not fail the fetches around it.
 	lookupTimeout = 3 * time.Second
 	// maxEvaluation is the time for the expressions of a request that cannot move its cursor any sooner.
@@ -89,7 +91,7 @@ func (c *call) schemaContext() string {
 
 func (c *call) newDecoder() *recordview.Decoder {
 	return recordview.NewDecoder(c.registry(), recordview.Options{Context: c.schemaContext(),
-		CacheBytes: schemaCacheBytes, MaxBytes: decodedBytes, Timeout: lookupTimeout})
+		CacheBytes: schemaCacheBytes, MaxBytes: decodedBytes, Budget: expressionBudget, Timeout: lookupTimeout})
 }
 
 func (c *call) decodes() (bool, error) {

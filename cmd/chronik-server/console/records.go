@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"maps"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -27,6 +28,8 @@ const (
 	maxHeaders = 32
 	// maxBrowsed is how many partitions one cursor can hold.
 	maxBrowsed = 256
+	// unknownEnd stands in a cursor for the end of a partition that was unavailable.
+	unknownEnd = math.MaxInt64
 	// A search stops reading after scanBytes or scanTime. Without one, a page may take browseFactor times as much.
 	browseFactor = 4
 	scanBytes    = 32 << 20
@@ -176,11 +179,11 @@ func (s *scan) page(q *recordQuery, backward bool) (out recordPage, err error) {
 
 // setCursors counts no offsets of failed partitions, so that a client's loop ends. Missing names these.
 func (out *recordPage) setCursors(p *pager, logs map[int32]position, unevaluated offsetSet) {
+	if !slices.ContainsFunc(p.lanes, func(l *lane) bool { return l.origin != unknownEnd }) {
+		return // the next request starts anew
+	}
 	var before, after []string
 	for _, l := range p.lanes {
-		if l.origin < 0 {
-			continue
-		}
 		low, high := min(l.origin, p.cursor(l)), max(l.origin, p.cursor(l))
 		out.Unevaluated += unevaluated.count(l.partition, low, high)
 		before = append(before, fmt.Sprintf("%d:%d", l.partition, low))
@@ -193,7 +196,8 @@ func (out *recordPage) setCursors(p *pager, logs map[int32]position, unevaluated
 	out.Before, out.Cursor = strings.Join(before, ","), strings.Join(after, ",")
 }
 
-// seek sets where each partition is read from. A partition that a cursor lacks is read from its end.
+// seek sets where each partition is read from. A partition that a cursor lacks was added since, so all its
+// records come after the cursor.
 func (s *scan) seek(from, cursor string) error {
 	place := func(at func(index int32, p *position) int64) {
 		for index, p := range s.parts {
@@ -204,19 +208,14 @@ func (s *scan) seek(from, cursor string) error {
 	}
 	known := func(p *position, offset int64) int64 {
 		if p.failed {
-			return -1
+			return unknownEnd
 		}
 		return offset
 	}
 	switch {
 	case cursor != "":
 		given, err := parseCursor(cursor)
-		place(func(index int32, p *position) int64 {
-			if offset, ok := given[index]; ok {
-				return offset
-			}
-			return known(p, p.end)
-		})
+		place(func(index int32, _ *position) int64 { return given[index] })
 		return err
 	case from == "start":
 		place(func(int32, *position) int64 { return 0 })

@@ -43,7 +43,7 @@ func (c *call) registry() *schemaclient.Client {
 	if s.Registry == nil {
 		return c.admin.Registry().WithTimeout(partTimeout)
 	}
-	g := registryGuard{registry: s.Registry, health: s.registryHealth}
+	g := registryGuard{registry: s.Registry, health: s.registryHealth, checkLogin: c.checkLogin}
 	if access, user := &s.Node.Config().Access, c.session.principal(); access.Authorize && !access.Policy.Super(user) {
 		browser, _ := netip.ParseAddrPort(c.r.RemoteAddr)
 		rules := s.Node.View.Image().Rules().ACLs
@@ -59,10 +59,11 @@ func (c *call) registry() *schemaclient.Client {
 // registryGuard applies the access rules of the cluster's registry to an outside one, which sees only the operator's
 // credentials. It only reads.
 type registryGuard struct {
-	registry *schemaclient.Client
-	health   *dependency
-	hidden   func(subject string) bool // nil if the user may see all
-	stale    bool                      // whether the ACLs are too old to go by
+	registry   *schemaclient.Client
+	health     *dependency
+	checkLogin func() error
+	hidden     func(subject string) bool // nil if the user may see all
+	stale      bool                      // whether the ACLs are too old to go by
 }
 
 func (g registryGuard) send(ctx context.Context, r schemaapi.Request) (schemaapi.Response, error) {
@@ -71,6 +72,10 @@ func (g registryGuard) send(ctx context.Context, r schemaapi.Request) (schemaapi
 	}
 	if g.stale {
 		return schemaapi.Response{}, errors.New("this node cannot refresh its ACLs; try another node")
+	}
+	// A session outlasts a restart that removes its user from the listener's configuration.
+	if err := g.checkLogin(); err != nil {
+		return schemaapi.Response{}, err
 	}
 	body, err := g.read(ctx, r.Path)
 	if refusal, ok := errors.AsType[*schemaapi.Error](err); ok {

@@ -10,8 +10,7 @@ const tieredPause = 50 * time.Millisecond
 
 var errDownloading = errors.New("its records are still being read from the object store; try again")
 
-// fetchTiered is fetchRound, repeated while responses are empty because of downloads. Only for other partitions does an
-// empty response mean that there are no more records.
+// fetchTiered is fetchRound, repeated while responses are empty because of downloads.
 func (s *scan) fetchTiered(indexes []int32, visit visitor) (progressed bool) {
 	ctx, cancel := s.c.brief()
 	defer cancel()

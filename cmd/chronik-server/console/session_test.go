@@ -2,6 +2,7 @@ package console
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -79,4 +80,22 @@ func FuzzOpenTicket(f *testing.F) {
 		_, ok := openTicket(token, key, forRequests)
 		equal(t, "a token that was not issued for requests opens", ok, false)
 	})
+}
+
+func TestOutsideRegistryNeedsACurrentPassword(t *testing.T) {
+	t.Parallel()
+	r := startWithUsers(t)
+	operator := r.call(credential{user: "admin", secret: "admin-password", mechanism: sasl.Plain}).admin
+	register(t, operator.Registry(), "s", "AVRO", orderV1)
+	r.serveRegistry(operator)
+	r.expect(200, "GET /subject?name=s", "")
+
+	// The session is from before a change of the password in sasl.jaas.config.
+	s, err := r.console.findSession(strings.TrimPrefix(r.header.Get("Authorization"), "Bearer "), forRequests)
+	check(t, err)
+	s.secret = "former-password"
+	login, err := s.issue(passwordStamp(r.console.Node.View.Image(), s.user), "", r.console.now(), s.expires)
+	check(t, err)
+	r.header.Set("Authorization", "Bearer "+login.Token)
+	r.expect(401, "GET /subject?name=s", "")
 }

@@ -23,6 +23,7 @@ type Options struct {
 	Context    string        // where ids are looked up: "" or ":.name:"
 	CacheBytes int           // 0 means 8 MiB
 	MaxBytes   int           // of the JSON of one key or value; 0 means 16 MiB
+	Budget     int           // of an expression for one record, in bytes read; 0 means 128 MiB
 	Timeout    time.Duration // of a schema's look-up; 0 means 5 seconds
 }
 

@@ -16,7 +16,7 @@ import (
 	"chronik/protocol/textfile"
 )
 
-// The budget of one expression for one record. Reading a byte costs 1.
+// The default budget of one expression for one record. Reading a byte costs 1.
 const (
 	budget    = 128 << 20
 	stepCost  = 512 // an operation, or an item of a list or object
@@ -64,7 +64,7 @@ func (e *evaluation) fail(format string, args ...any) operand {
 // charge reports whether the evaluation may continue.
 func (e *evaluation) charge(cost int) bool {
 	e.spent += cost
-	if e.spent > budget && e.err == nil {
+	if e.spent > e.view.budget() && e.err == nil {
 		e.err = errTooCostly
 	}
 	return e.err == nil

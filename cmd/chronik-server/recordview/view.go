@@ -1,6 +1,7 @@
 package recordview
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -52,6 +53,13 @@ type View struct {
 // View returns the view of a record. ctx bounds its look-ups. A nil Decoder decodes nothing.
 func (d *Decoder) View(ctx context.Context, r *admin.Record) *View {
 	return &View{Record: r, ctx: ctx, decoder: d}
+}
+
+func (v *View) budget() int {
+	if v.decoder == nil {
+		return budget
+	}
+	return cmp.Or(v.decoder.options.Budget, budget)
 }
 
 // Key is Decode for the key.
