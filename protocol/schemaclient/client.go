@@ -202,6 +202,20 @@ func (c *Client) ByID(ctx context.Context, scope string, id int32) (schemaapi.Sc
 	return s, err
 }
 
+// ContextOf returns the context in which a deserializer finds an id when it passes an unqualified subject.
+func (c *Client) ContextOf(ctx context.Context, subject string, id int32) (scope string, err error) {
+	uses, err := get[[]schemaapi.SubjectVersion](ctx, c, "/schemas/ids/%d/versions?deleted=true&subject=%s", id, escape(subject))
+	if Unavailable(err) && !Is(err, schemaapi.RouteNotFound) { // a registry without the route has no contexts
+		return "", err
+	}
+	for _, use := range uses {
+		if scope, name := schemaapi.SplitSubject(use.Subject); name == subject {
+			return scope, nil
+		}
+	}
+	return "", nil
+}
+
 // ByGUID is like ByID, for a schema of any context. Only one with references gets a Subject.
 func (c *Client) ByGUID(ctx context.Context, guid schema.GUID) (schemaapi.Schema, error) {
 	s, err := c.getSchema(ctx, "/schemas/guids/%v", guid)

@@ -191,6 +191,7 @@ func TestGroups(t *testing.T) {
 	row := fetch[list[groupRow]](r, "GET /groups", "").Items[0]
 	equal(t, "group", fmt.Sprint(row.Name, row.Lag), name+"2")
 
+	r.says(400, "POST /group/reset"+id, `{"apply":true,"changes":[{"topic":"t","partition":0,"current":1}]}`, "lacks")
 	equal(t, "plan", fetch[admin.ResetPlan](r, "POST /group/reset"+id, `{"to":"start"}`).Changes[0].New, 0)
 	equal(t, "lag after a plan", fetch[groupView](r, "GET /group"+id, "").Lag, 2)
 	equal(t, "lag in seconds is known", fetch[groupView](r, "GET /group"+id, "").Offsets[0].LagSeconds >= 0, true)
@@ -199,7 +200,7 @@ func TestGroups(t *testing.T) {
 	r.expect(200, "POST /group/reset"+id, `{"to":"start","apply":true}`)
 	equal(t, "lag after a reset", fetch[groupView](r, "GET /group"+id, "").Lag, 3)
 	shown, err := json.Marshal(resetRequest{Apply: true,
-		Changes: fetch[admin.ResetPlan](r, "POST /group/reset"+id, `{"to":"end"}`).Changes})
+		Changes: fetch[struct{ Changes []shownChange }](r, "POST /group/reset"+id, `{"to":"end"}`).Changes})
 	check(t, err)
 	r.expect(200, "POST /topics/t/records", `{"value":"after the plan"}`)
 	for _, bad := range []string{`{"key":"k"}`, "{\"value\":\"a\"}\n{\"value\":\"b\"}", "{\"value\":{\"text\":\"\xe9\"}}"} {

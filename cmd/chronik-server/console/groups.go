@@ -130,14 +130,31 @@ type resetRequest struct {
 	Topic string `json:"topic,omitempty"`
 	Apply bool   `json:"apply,omitempty"`
 	// Changes are those of an earlier plan. With Apply, exactly these are made.
-	Changes []admin.OffsetChange `json:"changes,omitempty"`
+	Changes []shownChange `json:"changes,omitempty"`
+}
+
+// shownChange is an admin.OffsetChange in which a missing number is not 0.
+type shownChange struct {
+	Topic     string `json:"topic"`
+	Partition *int32 `json:"partition"`
+	Current   *int64 `json:"current"`
+	New       *int64 `json:"new"`
+	EndOffset int64  `json:"end_offset,omitempty"`
 }
 
 func (c *call) applyShownPlan(in resetRequest) (admin.ResetPlan, error) {
 	if !in.Apply || in.To != "" || in.Topic != "" {
 		return admin.ResetPlan{}, invalid("changes needs apply, and excludes to and topic")
 	}
-	plan, err := c.admin.ApplyReset(c.ctx, c.query("id"), in.Changes)
+	var changes []admin.OffsetChange
+	for _, x := range in.Changes {
+		if x.Partition == nil || x.Current == nil || x.New == nil {
+			return admin.ResetPlan{}, invalid("a change lacks partition, current or new; pass the plan's changes as they were shown")
+		}
+		changes = append(changes, admin.OffsetChange{TopicPartition: admin.TopicPartition{Topic: x.Topic, Partition: *x.Partition},
+			Current: *x.Current, New: *x.New, EndOffset: x.EndOffset})
+	}
+	plan, err := c.admin.ApplyReset(c.ctx, c.query("id"), changes)
 	if err != nil {
 		return admin.ResetPlan{}, err
 	}

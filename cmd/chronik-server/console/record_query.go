@@ -81,7 +81,7 @@ type recordQuery struct {
 	err         error     // fails the request
 }
 
-// schemaContext returns where the ids in a topic's records are looked up.
+// schemaContext returns the context that the request or the topic's config names, or "".
 func (c *call) schemaContext() string {
 	if name := c.query("context"); name != "" {
 		return schemaclient.Context(name)
@@ -103,6 +103,9 @@ func (c *call) decodes() (bool, error) {
 }
 
 func (c *call) newRecordQuery() (*recordQuery, error) {
+	if query := c.r.URL.Query(); len(query["where"]) > 1 || len(query["columns"]) > 1 {
+		return nil, invalid(`where or columns is repeated; join filters with "and", and columns with commas`)
+	}
 	q := &recordQuery{ctx: c.ctx, topic: c.r.PathValue("topic"), needle: []byte(c.query("q")), unevaluated: offsetSet{}}
 	decode, err := c.decodes()
 	if text := strings.TrimSpace(c.query("where")); text != "" && err == nil {

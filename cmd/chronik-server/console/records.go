@@ -275,10 +275,6 @@ func (c *call) downloadRecord() (out download, err error) {
 	if err != nil {
 		return out, err
 	}
-	part := recordview.ValuePart
-	if field == "key" {
-		part = recordview.KeyPart
-	}
 	s, err := c.newScan(c.r.PathValue("partition"))
 	if err != nil {
 		return out, err
@@ -288,7 +284,7 @@ func (c *call) downloadRecord() (out download, err error) {
 	}
 	s.fetch(s.behind(), func(r *record) bool {
 		if int64(r.Offset) == offset {
-			out, err = c.fileOf(r.inTopic(s.topic.Topic), part, decode)
+			out, err = c.fileOf(r.inTopic(s.topic.Topic), partNamed(field), decode)
 		}
 		return false
 	})
@@ -299,6 +295,13 @@ func (c *call) downloadRecord() (out download, err error) {
 		return out, refuse(http.StatusServiceUnavailable, "%s", gaps[0])
 	}
 	return out, refuse(http.StatusNotFound, "no record at offset %d", offset)
+}
+
+func partNamed(field string) recordview.Part {
+	if field == "key" {
+		return recordview.KeyPart
+	}
+	return recordview.ValuePart
 }
 
 func (c *call) fileOf(r *admin.Record, part recordview.Part, decode bool) (download, error) {

@@ -44,7 +44,7 @@ var routes = []route{
 	on("GET /topics/{topic}/consumers?q&sort&page", (*call).listConsumers, "List the groups that read a topic"),
 	on("GET /topics/{topic}/records?partition&from&cursor&before&q&decode&where&columns&context", (*call).listRecords,
 		"Read or search a page of records"),
-	withBody[newRecord](on("POST /topics/{topic}/records?key_schema&key_message&value_schema&value_message",
+	withBody[newRecord](on("POST /topics/{topic}/records?key_schema&key_message&value_schema&value_message&context",
 		(*call).produce, "Produce a record")),
 	on("GET /topics/{topic}/partitions/{partition}/records/{offset}/{field}?decode&context", (*call).downloadRecord,
 		"Download a record's whole key or value"),

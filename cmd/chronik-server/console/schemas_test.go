@@ -115,7 +115,7 @@ func TestProduceAndDecodeBySchema(t *testing.T) {
 	}
 	equal(t, "decoded by default", strings.Contains(r.expect(200, "GET /topics/t/records", ""), "decoded"), false)
 	r.says(200, "GET /topics/t/schemas", "", `"records":3,"subjects":[{"subject":"t-key","version":1}]`)
-	for _, query := range []string{"where=id>1", "where=offset%2==0", "where=1..99", "columns=,", "decode=yes"} {
+	for _, query := range []string{"where=id>1", "where=offset%2==0", "where=1..99", "columns=,", "decode=yes", "where=true&where=false"} {
 		r.expect(400, "GET /topics/t/records?"+query, "")
 	}
 
@@ -123,6 +123,31 @@ func TestProduceAndDecodeBySchema(t *testing.T) {
 	r.expect(200, "PATCH /topics/t/configs", `{"set":{"confluent.value.schema.validation":"true"}}`)
 	r.says(400, "POST /topics/t/records?value_schema=avro", `{"value":{"id":1}}`, "INVALID_RECORD")
 	r.says(200, "GET /topics/t/violations?sort=-records", "", `"mode":"enforce","cause":"wrong_subject","records":1`)
+}
+
+func TestOneIDInSeveralContexts(t *testing.T) {
+	t.Parallel()
+	r := start(t, config.Settings{})
+	r.expect(200, "POST /topics", `{"name":"t","partitions":1}`)
+	r.expect(200, "POST /topics", `{"name":"u","partitions":1,"configs":{"`+config.ValidationContext+`":".new"}}`)
+	operator := r.call(credential{}).admin
+	for subject, field := range map[string]string{"t-key": "id", ":.old:t-value": "cents", ":.new:item": "stock"} {
+		register(t, operator.Registry(), subject, "AVRO", strings.Replace(orderV1, "id", field, 1))
+	}
+	r.expect(200, "POST /topics/t/records?key_schema=t-key&value_schema=:.old:t-value", `{"key":{"id":1},"value":{"cents":2}}`)
+	r.expect(200, "POST /topics/u/records?value_schema=item", `{"value":{"stock":3}}`)
+	checkContexts := func() {
+		r.says(200, "GET /topics/t/records?columns=key.id,value.cents", "", `{"text":"1","size":1}},{"value":{"text":"2"`)
+		r.says(200, "GET /topics/t/records?decode=true&context=.new", "", `{\"stock\":2}`)
+		r.says(200, "GET /topics/u/records?decode=true", "", `{\"stock\":3}`)
+		r.says(200, "GET /topics/t/schemas", "", `":.old:t-value"`)
+		r.says(400, "POST /topics/t/records?value_schema=:.new:item", `{"value":{"stock":1}}`, ".old")
+		r.says(400, "POST /topics/u/records?value_schema=:.:t-key", `{"value":{"id":1}}`, ".new")
+	}
+	checkContexts()
+	r.serveRegistry(operator)
+	checkContexts()
+	r.expect(200, "POST /topics/t/records?value_schema=item&context=.new", `{"value":{"stock":1}}`)
 }
 
 func TestFilterCountsEachRecordOnce(t *testing.T) {

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"chronik/cmd/chronik-server/recordview"
+	"chronik/protocol/config"
 	"chronik/protocol/schemaapi"
 	"chronik/protocol/schemaclient"
 )
@@ -52,7 +54,7 @@ func (c *call) sampleSchemas() (out schemaSample, err error) {
 	ctx, cancel := c.brief()
 	defer cancel()
 	for i, use := range out.Schemas {
-		subjects, err := c.subjectsOf(ctx, use.schemaName)
+		subjects, err := c.subjectsOf(ctx, use)
 		if !schemaclient.Is(err, schemaapi.SchemaNotFound) {
 			c.lacks("subjects", err)
 		}
@@ -74,13 +76,17 @@ func (s *schemaSample) count(part recordview.Part, d *decoded) {
 	s.Schemas[at].Records++
 }
 
-func (c *call) subjectsOf(ctx context.Context, name schemaName) (all []schemaapi.SubjectVersion, err error) {
+func (c *call) subjectsOf(ctx context.Context, use schemaUse) (all []schemaapi.SubjectVersion, err error) {
 	registry := c.registry()
-	if name.GUID == "" {
-		return registry.Uses(ctx, c.schemaContext(), name.ID)
+	if use.GUID == "" {
+		scope, err := c.newDecoder().ContextOf(ctx, c.r.PathValue("topic"), partNamed(use.Field), use.ID)
+		if err != nil {
+			return nil, err
+		}
+		return registry.Uses(ctx, scope, use.ID)
 	}
 	var ids []schemaapi.ContextID
-	err = registry.Do(ctx, "GET", "/schemas/guids/"+name.GUID+"/ids", nil, &ids)
+	err = registry.Do(ctx, "GET", "/schemas/guids/"+use.GUID+"/ids", nil, &ids)
 	for _, id := range ids {
 		uses, failed := registry.Uses(ctx, schemaclient.Context(id.Context), id.ID)
 		all, err = append(all, uses...), cmp.Or(err, failed)
@@ -122,5 +128,21 @@ func (c *call) encoder(part recordview.Part) (*recordview.Encoder, error) {
 			return nil, err
 		}
 	}
-	return recordview.NewEncoder(c.ctx, c.registry(), subject, version, message)
+	subject = schemaapi.Qualify(c.schemaContext(), subject)
+	e, err := recordview.NewEncoder(c.ctx, c.registry(), subject, version, message)
+	if err != nil {
+		return nil, err
+	}
+	return e, c.checkContext(part, subject, e.Schema.ID)
+}
+
+// checkContext refuses a schema whose id would name another one, or none, when the record is read.
+func (c *call) checkContext(part recordview.Part, subject string, id int32) error {
+	written, _ := schemaapi.SplitSubject(subject)
+	read, err := c.newDecoder().ContextOf(c.ctx, c.r.PathValue("topic"), part, id)
+	if err != nil || read == written {
+		return err
+	}
+	return invalid("subject %q is not in the context %q, where this topic's readers look up id %d; choose a subject there, "+
+		"or set the topic's %s", subject, cmp.Or(strings.Trim(read, ":"), "default"), id, config.ValidationContext)
 }

@@ -20,7 +20,7 @@ const (
 
 // Options configure a Decoder.
 type Options struct {
-	Context    string        // where ids are looked up: "" or ":.name:"
+	Context    string        // where ids are looked up: ":.name:", or "" to go by the topic's subjects
 	CacheBytes int           // 0 means 8 MiB
 	MaxBytes   int           // of the JSON of one key or value; 0 means 16 MiB
 	Budget     int           // of an expression for one record, in bytes read; 0 means 128 MiB
@@ -39,6 +39,9 @@ type Decoder struct {
 type schemaKey struct {
 	id   int32
 	guid schema.GUID
+	// These choose the context of an id.
+	topic string
+	part  Part
 }
 
 func (k schemaKey) String() string {
@@ -87,12 +90,23 @@ func (d *Decoder) lookUp(ctx context.Context, k schemaKey) (*schema.Schema, erro
 	return e.schema, e.err
 }
 
+// ContextOf returns the context of an id in a topic's keys or values. Each context has its own ids.
+func (d *Decoder) ContextOf(ctx context.Context, topic string, p Part, id int32) (string, error) {
+	if d.options.Context != "" {
+		return d.options.Context, nil
+	}
+	return d.registry.ContextOf(ctx, topic+"-"+p.String(), id)
+}
+
 func (d *Decoder) fetch(ctx context.Context, k schemaKey) (_ *schema.Schema, err error) {
 	ctx, cancel := context.WithTimeout(ctx, d.options.Timeout)
 	defer cancel()
 	var s schemaapi.Schema
 	if k.id > 0 {
-		s, err = d.registry.ByID(ctx, d.options.Context, k.id)
+		var scope string
+		if scope, err = d.ContextOf(ctx, k.topic, k.part, k.id); err == nil {
+			s, err = d.registry.ByID(ctx, scope, k.id)
+		}
 	} else {
 		s, err = d.registry.ByGUID(ctx, k.guid)
 	}

@@ -3,6 +3,7 @@ package recordview
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,13 +14,29 @@ import (
 	"chronik/protocol/schemaclient"
 )
 
+func TestDecoderDoesNotGuessTheContext(t *testing.T) {
+	for status, want := range map[int]string{404: "1", 403: "1", 503: ""} {
+		d := NewDecoder(schemaclient.New(func(_ context.Context, r schemaapi.Request) (schemaapi.Response, error) {
+			if strings.Contains(r.Path, "/versions") {
+				return schemaapi.Response{Status: status, Body: []byte("no")}, nil
+			}
+			return schemaapi.Response{Status: 200, Body: []byte(`{"schema":"\"long\""}`)}, nil
+		}), Options{})
+		synctest.Test(t, func(t *testing.T) {
+			if got := d.View(t.Context(), &admin.Record{Value: []byte{0, 0, 0, 0, 1, 2}}).Value(); string(got.JSON) != want {
+				t.Errorf("status %d: got %+v", status, got)
+			}
+		})
+	}
+}
+
 func TestDecoderCache(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		requests, outage := 0, errors.New("down")
 		d := NewDecoder(schemaclient.New(func(context.Context, schemaapi.Request) (schemaapi.Response, error) {
 			requests++
 			return schemaapi.Response{Status: 200, Body: []byte(`{"schema":"\"long\""}`)}, outage
-		}), Options{CacheBytes: 20 * entryOverhead})
+		}), Options{Context: ":.c:", CacheBytes: 20 * entryOverhead})
 		decode := func(id int32) *Decoded {
 			return d.View(t.Context(), &admin.Record{Value: append(schema.AppendPrefix(nil, schema.Avro, id, nil), 2)}).Value()
 		}

@@ -141,7 +141,7 @@ func (v *View) Payload(p Part) (w Payload, err error) {
 	case err != nil || !frame.HasGUID && frame.ID <= 0: // such as a small big-endian number
 		return w, schema.ErrNotFramed
 	}
-	w.key = schemaKey{frame.ID, frame.GUID}
+	w.key = schemaKey{frame.ID, frame.GUID, v.Record.Topic, p}
 	if w.Schema, err = v.decoder.lookUp(v.ctx, w.key); err == nil {
 		w.Indexes, w.Data, err = frame.Payload(w.Schema.Type())
 	}

@@ -188,7 +188,7 @@ func (b *browser) editAccess() {
 	b.click("ACLs")
 	for _, topic := range []string{"orders", "archive"} {
 		b.click("Add ACL")
-		b.enter("principal", "User:ann", "name", topic)
+		b.enter("principal", "User: ann ", "name", topic+" ")
 		b.fits("add-acl")
 		b.click("Add")
 		b.sees(topic)

@@ -1,4 +1,4 @@
-// The dialogs that change users, ACLs and quotas.
+// The dialogs that change users, ACLs and quotas. They trim names: a pasted space is invisible, and would match nothing.
 
 import {Failure, api, session} from './api.js';
 import {ask, button, field, fill, h, input, modal, muted, select, toast} from './ui.js';
@@ -18,7 +18,8 @@ export function editUser(view, existing) {
       field('Name', input('name', {required: true})),
     field('Password', input('password', {...secret, placeholder: !own && 'Leave empty to generate one'})),
     field('Password again', input('again', secret)),
-  ], async ({name = existing, password, again}) => {
+  ], async ({name: typed, password, again}) => {
+    const name = existing ?? typed.trim();
     if (password !== again) throw new Failure('The passwords differ.');
     const result = await change(view, `Saved ${name}`, existing ? 'PATCH' : 'POST', '/users', {body: {name, password}});
     if (!result.password) return;
@@ -48,7 +49,8 @@ export function addACL(view) {
       field('Resource', type)),
     resource, field('From this address or CIDR range', input('host', {placeholder: 'Any'})),
   ], values => change(view, 'ACL added', 'POST', '/acls',
-    {body: {name: 'kafka-cluster', patternType: 'Literal', ...values, host: values.host.trim() || '*'}}));
+    {body: {patternType: 'Literal', ...values, name: values.name?.trim() ?? 'kafka-cluster',
+      principal: values.principal.trim().replace(/\s*:\s*/, ':'), host: values.host.trim() || '*'}}));
 }
 
 export function deleteACL(view, a) {
@@ -82,7 +84,7 @@ export function editQuota(view, row) {
     [!row && field('Applies to', kind), fields, muted('Each node enforces a quota on its own.')], values => {
       const keys = Object.keys(limits());
       return change(view, 'Saved', 'PATCH', '/quotas', {body: {
-        parts: row?.parts ?? Object.fromEntries(types().map(type => [type, values[type] ?? null])),
+        parts: row?.parts ?? Object.fromEntries(types().map(type => [type, values[type]?.trim() ?? null])),
         set: Object.fromEntries(keys.filter(key => values[key]).map(key => [key, Number(values[key])])),
         delete: keys.filter(key => !values[key] && row?.values[key])}});
     });

@@ -1,4 +1,4 @@
-import {Failure, api, topicPath} from './api.js';
+import {Failure, api, session, topicPath} from './api.js';
 import {chart} from './chart.js';
 import {action, ask, badge, card, count, duration, empty, field, fill, go, h, heading, input, instant, link, listing,
   listQuery, live, muted, notice, pager, plural, searchBox, select, table, tiles, time, toast, topicLink} from './ui.js';
@@ -125,7 +125,8 @@ export function groupPage(view) {
           ['End offset', o => count(o.end_offset), 'number.optional', 'end_offset'],
           ['Lag', o => count(o.lag), 'number', 'lag'],
           ['Lag in time', o => duration(o.lag_seconds), 'number', 'lag_seconds'],
-        ], g.offsets, 'No committed offsets.', view), pager(view, g)),
+        ], g.offsets, session.user ? 'No committed offsets in the topics that you may see.' : 'No committed offsets.', view),
+        pager(view, g)),
         g.history && card('Rebalances', timeline(g.history)),
       ];
     }),

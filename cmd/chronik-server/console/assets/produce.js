@@ -14,13 +14,19 @@ function part(name, text, subject) {
   return text;
 }
 
+/** Returns the subject of a name, in any context. If several have it, the server takes the topic's context. */
+function subjectNamed(subjects, name) {
+  const found = subjects.filter(s => s.name.replace(/^:\.[^:]*:/, '') === name);
+  return found.length > 1 ? name : found[0]?.name;
+}
+
 /** Opens the form for one record, with the subjects that are named after the topic filled in. */
-export async function produce({signal}, topic, done) {
+export async function produce({signal, query: {context}}, topic, done) {
   const {items = [], message} = await api('GET', '/subjects', {query: {topic}, signal}).catch(error => error);
   if (signal.aborted || document.querySelector('dialog')) return;
   const schema = (name, title) => h('div.pair',
     field(`${title}'s subject, to encode JSON`, input(`${name}_schema`, {list: 'subjects',
-      placeholder: 'None, or SUBJECT[@VERSION]', value: items.find(s => s.name === `${topic}-${name}`)?.name})),
+      placeholder: 'None, or SUBJECT[@VERSION]', value: subjectNamed(items, `${topic}-${name}`)})),
     field('Protobuf message', input(`${name}_message`, {placeholder: 'The first'})));
   ask(`Produce to ${topic}`, 'Produce', [
     message && notice('warning', `The topic's subjects are unknown: ${message}`),
@@ -36,7 +42,7 @@ export async function produce({signal}, topic, done) {
       "value": ${part('value', tombstone ? null : value, query.value_schema)},
       "headers": ${JSON.stringify(pairs(headers).map(([name, text]) => ({key: name, value: {text}})))},
       "partition": ${partition ? Number(partition) : null}}`;
-    const at = await api('POST', `${topicPath(topic)}/records`, {query, body});
+    const at = await api('POST', `${topicPath(topic)}/records`, {query: {...query, context}, body});
     toast(`Written to partition ${at.partition} at offset ${at.offset}`);
     done();
   });

@@ -42,10 +42,11 @@ function pretty(text) {
 
 function preview(blob) {
   if (!blob) return muted('null');
-  if (blob.base64) return [badge('binary'), h('code', hex(atob(blob.base64).slice(0, 40)))];
+  if (blob.base64) return [badge('binary'), h('code', hex(atob(blob.base64).slice(0, 40)), blob.size > 40 && ' …')];
   return blob.text ? h('code', blob.text.slice(0, 200), blob.text.length > 200 && '…') : muted('empty');
 }
 
+const timestamp = r => r.timestamp_ms === -1 ? 'no timestamp' : time(r.timestamp_ms);
 const problemBadge = (text, title) => h('span.badge.warning', {title}, text);
 const readable = (blob, decoded) => [decoded?.error && problemBadge('not decoded', decoded.error), preview(decoded?.json ?? blob)];
 
@@ -74,7 +75,7 @@ function details(topic, r, context) {
   };
   const dialog = modal('wide', h('div.stack',
     h('h2', `Partition ${r.partition}, offset ${r.offset}`),
-    h('div', muted(`${time(r.timestamp_ms)} `), marks(r),
+    h('div', muted(`${timestamp(r)} `), marks(r),
       link('/topic', {name: topic, partition: r.partition, from: r.offset, context}, 'Link to this record')),
     h('div', section('Key', 'key', r.key), section('Value', 'value', r.value), r.header_count > 0 && [
       h('h3', r.headers.length < r.header_count ? `First ${r.headers.length} headers` : 'Headers'),
@@ -130,7 +131,7 @@ export function recordsTab(view, topic) {
   const columns = chosen => [
     ['Offset', r => button(String(r.offset), () => details(topic, r, view.query.context), 'link'), 'number'],
     ['Partition', r => r.partition, 'number.optional'],
-    ['Time', r => time(r.timestamp_ms), 'optional'],
+    ['Time', timestamp, 'optional'],
     ...chosen ? [...chosen.map((name, i) => [name, r => cell(r.cells[i])]), ['', marks]] :
       [['Key', r => shown(r, 'key')], ['Value', r => [marks(r), r.value && shown(r, 'value')]]],
   ];
