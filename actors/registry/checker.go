@@ -17,10 +17,13 @@ const (
 	inlineBytes = 16 << 10
 	// checkTimeout ends a query's jobs before its node stops waiting.
 	checkTimeout = requestTimeout - 2*time.Second
+	// timeSlice is how long a job runs before other clients get a turn. A step is not interrupted.
+	timeSlice = 50 * time.Millisecond
 )
 
 var (
 	errSuspended    = errors.New("waiting for the checker")
+	errUnfinished   = errors.New("the job has more steps")
 	errCheckTimeout = schemaapi.Errorf(schemaapi.Timeout,
 		"checking schemas took more than %v; try again, or use a level that is not transitive", checkTimeout)
 )
@@ -39,8 +42,8 @@ func (t *task) expired() bool { return t.clock.Monotonic() >= t.deadline }
 // job parses or compares schemas. Its outcome holds while the state has the same excerpt.
 type job struct {
 	task    *task
-	excerpt table // the rows that it may read
-	work    func() (outcome, error)
+	excerpt table                   // the rows that it may read
+	work    func() (outcome, error) // one step; repeated while it returns errUnfinished
 
 	outcome outcome
 	err     error
@@ -51,12 +54,22 @@ type outcome struct {
 	problems, warnings []string
 }
 
-func (j *job) run() {
+func (j *job) done() bool { return j.work == nil }
+
+func (j *job) step() {
 	j.err = errCheckTimeout
 	if !j.task.expired() {
 		j.outcome, j.err = j.work()
 	}
-	j.work = nil
+	if !errors.Is(j.err, errUnfinished) {
+		j.work = nil
+	}
+}
+
+func (j *job) run() {
+	for !j.done() {
+		j.step()
+	}
 }
 
 // offload returns the outcome of work, or suspends the query. input identifies all that work uses besides the excerpt.
@@ -79,13 +92,15 @@ func (x *execution) offload(input string, excerpt table, cost int, work func() (
 	return j.outcome, j.err
 }
 
-// checker runs a shard's jobs, and sends them back.
+// checker runs a shard's job for a time slice, and sends it back.
 type checker struct{ shard *actor.PID }
 
 // Receive implements actor.Actor.
 func (c checker) Receive(ctx actor.Context) {
 	if j, ok := ctx.Message().(*job); ok {
-		j.run()
+		for end := j.task.clock.Monotonic() + timeSlice; !j.done() && j.task.clock.Monotonic() < end; {
+			j.step()
+		}
 		ctx.Send(c.shard, j)
 	}
 }

@@ -3,6 +3,7 @@ package registry
 import (
 	"fmt"
 	"slices"
+	"weak"
 
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
@@ -16,7 +17,7 @@ func (x *execution) compare(c *candidate, versions []*row) (problems, warnings [
 	if err != nil {
 		return nil, nil, err
 	}
-	excerpt, context, task := table{}, x.context, x.task
+	excerpt, context := table{}, x.context
 	cost := len(c.Text) + excerpt.copyReferenced(x.state.rows, context, c.References)
 	input := fmt.Append(nil, c.config.Level, c.config.Policy, fingerprint(c.Definition))
 	for _, v := range versions {
@@ -24,24 +25,30 @@ func (x *execution) compare(c *candidate, versions []*row) (problems, warnings [
 		input = fmt.Append(input, " ", v.number)
 		cost += inlineBytes // even small schemas can take long to compare
 	}
-	out, err := x.offload(string(input), excerpt, cost, func() (out outcome, err error) {
-		next, err := schema.Parse(c.Definition, excerpt.resolver(context))
+	var next weak.Pointer[schema.Schema] // no budget covers it while the job waits for its next turn
+	var found outcome
+	out, err := x.offload(string(input), excerpt, cost, func() (_ outcome, err error) {
+		parsed := next.Value()
+		if parsed == nil {
+			parsed, err = schema.Parse(c.Definition, excerpt.resolver(context))
+			next = weak.Make(parsed)
+		}
+		if err != nil || len(versions) == 0 {
+			return found, err
+		}
+		v := versions[0]
+		versions = versions[1:]
+		previous, err := schema.ParseLax(excerpt[v.schemaKey()].definition(), excerpt.resolver(context))
 		if err != nil {
-			return out, err
+			return found, err
 		}
-		for i := 0; i < len(versions) && len(out.problems) == 0; i++ {
-			if task.expired() {
-				return out, errCheckTimeout
-			}
-			previous, err := schema.ParseLax(excerpt[versions[i].schemaKey()].definition(), excerpt.resolver(context))
-			if err != nil {
-				return out, err
-			}
-			report := schema.Check(next, previous, c.config.Level, c.config.Policy)
-			out.problems = appendMessages(out.problems, "", versions[i], report.Problems)
-			out.warnings = appendMessages(out.warnings, schemaapi.WarningPrefix, versions[i], report.Warnings)
+		report := schema.Check(parsed, previous, c.config.Level, c.config.Policy)
+		found.problems = appendMessages(found.problems, "", v, report.Problems)
+		found.warnings = appendMessages(found.warnings, schemaapi.WarningPrefix, v, report.Warnings)
+		if len(versions) > 0 && len(found.problems) == 0 {
+			return found, errUnfinished
 		}
-		return out, nil
+		return found, nil
 	})
 	return out.problems, out.warnings, err
 }

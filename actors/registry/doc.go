@@ -43,6 +43,7 @@
 //	delete.go, settings.go             deletions; configs and modes
 //	state.go, row.go                   the state and its records
 //	cache.go, pack.go                  a node's cache; compression in memory
+//	lane.go                            which request a node forwards next
 //	frame.go                           messages between nodes
 //	report.go                          conditions and gauges
 package registry

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 
 	"chronik/actors/gate"
@@ -65,6 +66,9 @@ func (q *query) access(g *gate.Gate) access {
 }
 
 func (q *query) user() string { return userOf(gate.Subject(q.Caller)) }
+
+// client is who takes turns with others: a user or, without a login, a host.
+func (q *query) client() string { return cmp.Or(q.user(), q.Caller.Host) }
 
 // size estimates the memory of a query that waits.
 func (q *query) size() int64 {

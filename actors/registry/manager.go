@@ -28,13 +28,6 @@ import (
 
 const retryEvery = 50 * time.Millisecond
 
-// lane bounds the attempts of one class of requests. So their responses fit into a link's queue, and look-ups do not
-// wait for lists or compatibility checks.
-type lane struct {
-	room  int
-	ready []*pending
-}
-
 var errNoLeader = schemaapi.Errorf(schemaapi.NoLeader, "the schema registry has no leader; try again, or run `chronik-server cluster doctor`")
 
 // manager takes a node's requests to the shard, wherever it is, and repeats them when the leader changes.
@@ -73,7 +66,7 @@ func newManager(s *Service) *manager {
 		return func() actor.Actor { return newShard(s, e) }
 	}
 	return &manager{Service: s, shards: coordinator.NewShards(s.node, actors.KindRegistry, produce),
-		lookups: lane{room: 16}, changes: lane{room: 16}, scans: lane{room: 1},
+		lookups: newLane(16, 0), changes: newLane(16, 4), scans: newLane(1, 0),
 		active: map[uint64]*pending{}, token: coordinator.FirstToken(s.node)}
 }
 
@@ -145,7 +138,7 @@ func (m *manager) admit(ctx actor.Context, p *pending) {
 	default:
 		p.lane = &m.lookups
 	}
-	p.lane.ready = append(p.lane.ready, p)
+	p.lane.push(p)
 }
 
 func (m *manager) lanes() [3]*lane { return [...]*lane{&m.lookups, &m.changes, &m.scans} }
@@ -153,10 +146,7 @@ func (m *manager) lanes() [3]*lane { return [...]*lane{&m.lookups, &m.changes, &
 // dispatch starts attempts while there is room, and keeps the timer running while requests remain.
 func (m *manager) dispatch(ctx actor.Context) {
 	for _, l := range m.lanes() {
-		for len(l.ready) > 0 && l.room > 0 {
-			p := l.ready[0]
-			l.ready[0] = nil
-			l.ready = l.ready[1:]
+		for p := l.start(); p != nil; p = l.start() {
 			m.attempt(ctx, p)
 		}
 	}
@@ -184,7 +174,6 @@ func (m *manager) leader() (*cluster.Leadership, *cluster.Node) {
 func (m *manager) attempt(ctx actor.Context, p *pending) {
 	m.token++
 	m.active[m.token], p.leader = p, nil
-	p.lane.room--
 	switch l, node := m.leader(); {
 	case node != nil:
 		p.leader = l
@@ -273,7 +262,7 @@ func (m *manager) take(token uint64) *pending {
 	p := m.active[token]
 	delete(m.active, token)
 	if p != nil {
-		p.lane.room++
+		p.lane.end(p)
 	}
 	return p
 }
@@ -305,11 +294,11 @@ func (m *manager) tick(ctx actor.Context) {
 	waiting := m.paused
 	m.paused = nil
 	for _, l := range m.lanes() {
-		waiting, l.ready = append(waiting, l.ready...), nil
+		waiting = append(waiting, l.ready.Drain()...)
 	}
 	for _, p := range waiting {
 		if now < p.deadline {
-			p.lane.ready = append(p.lane.ready, p)
+			p.lane.push(p)
 		} else {
 			m.expire(ctx, p, cmp.Or(p.last, failure(ErrBusy)))
 		}

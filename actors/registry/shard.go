@@ -11,6 +11,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/budget"
 	"chronik/actors/cluster"
 	"chronik/actors/coordinator"
 	"chronik/actors/health"
@@ -45,8 +46,10 @@ type shard struct {
 	resigned bool
 
 	queue    []*task
-	checking []*task // wait for the checker
+	checking []*task                        // wait for the checker
+	jobs     budget.FairQueue[string, *job] // of checking, by client
 	checker  *actor.PID
+	busy     bool  // the checker has a job
 	queued   int64 // bytes of queue and checking
 	round    round
 
@@ -81,9 +84,7 @@ func (s *shard) Receive(ctx actor.Context) {
 	case *frame:
 		s.enqueue(ctx, s.newTask(m))
 	case *job:
-		if at := slices.Index(s.checking, m.task); at >= 0 {
-			s.checking, s.queue = slices.Delete(s.checking, at, at+1), append(s.queue, m.task)
-		}
+		s.checked(m)
 	case *message.AppendBatchReply:
 		if m.Token == s.round.token {
 			s.appended(ctx, m)
@@ -108,6 +109,7 @@ func (s *shard) Receive(ctx actor.Context) {
 		return
 	}
 	s.startRound(ctx)
+	s.startJob(ctx)
 }
 
 // Reset implements coordinator.Shard.
@@ -202,7 +204,8 @@ func (s *shard) startRound(ctx actor.Context) {
 		x := s.newExecution(s.state, f, losses)
 		result := x.run()
 		if result == nil {
-			s.check(ctx, x.suspended)
+			s.checking = append(s.checking, f)
+			s.jobs.Push(f.Query.client(), x.suspended)
 			continue
 		}
 		if x.full != nil {
@@ -230,12 +233,27 @@ func (s *shard) startRound(ctx actor.Context) {
 	}
 }
 
-func (s *shard) check(ctx actor.Context, j *job) {
+func (s *shard) checked(j *job) {
+	s.busy = false
+	switch at := slices.Index(s.checking, j.task); {
+	case at < 0: // abandoned
+	case j.done():
+		s.checking, s.queue = slices.Delete(s.checking, at, at+1), append(s.queue, j.task)
+	default:
+		s.jobs.PushFront(j.task.Query.client(), j)
+	}
+}
+
+func (s *shard) startJob(ctx actor.Context) {
+	j := s.jobs.Pop(func(string) bool { return !s.busy })
+	if j == nil {
+		return
+	}
 	if s.checker == nil {
 		c := checker{ctx.Self()}
 		s.checker = ctx.Spawn(s.node.Runtime.Props(actors.KindRegistry, func() actor.Actor { return c }))
 	}
-	s.checking = append(s.checking, j.task)
+	s.busy = true
 	ctx.Send(s.checker, j)
 }
 
@@ -297,4 +315,5 @@ func (s *shard) abandon(ctx actor.Context) {
 		s.reply(ctx, f, retry(errNoLeader))
 	}
 	s.queue, s.checking, s.queued = nil, nil, 0
+	s.jobs.Drain()
 }

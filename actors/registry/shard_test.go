@@ -147,3 +147,39 @@ func TestCheckIsRepeatedAfterAChange(t *testing.T) {
 	f.hand(check(passed))
 	expectCode(t, f.barrier(kerror.None).Result.response(), schemaapi.Incompatible)
 }
+
+func TestUsersTakeTurnsAtTheChecker(t *testing.T) {
+	f := loadShard(t)
+	for _, line := range []string{`PUT /config {"compatibility":"NONE"}`, "POST /subjects/s/versions {<a b>}",
+		"POST /subjects/s/versions {<a c>}", "POST /subjects/s/versions {<a d>}", `PUT /config {"compatibility":"BACKWARD_TRANSITIVE"}`} {
+		f.ask(line)
+		f.appended(kerror.None)
+	}
+	for _, user := range []string{"a", "a", "a", "b"} {
+		q := parseLine(user, "POST /compatibility/subjects/s/versions {<a>}")
+		q.Internal = true
+		f.stage.Hand(f.shard, &frame{Revision: revision{Epoch: 3}, Query: q})
+	}
+	order := ""
+	for j := stage.Sent[job](f.stage); j != nil; j = stage.Sent[job](f.stage) {
+		order += j.task.Query.client()[len("User:"):]
+		j.step()
+		f.stage.Hand(f.shard, j)
+	}
+	if order != "aabababaaaaa" {
+		t.Errorf("the steps ran in the order %s", order)
+	}
+}
+
+func TestFullLaneAdmitsOtherUsers(t *testing.T) {
+	l, order := newLane(2, 1), ""
+	for _, user := range []string{"a", "a", "a", "b", "c"} {
+		l.push(&pending{query: parseLine(user, "GET /")})
+		if p := l.start(); p != nil {
+			order += p.query.client()[len("User:"):]
+		}
+	}
+	if order != "aab" {
+		t.Errorf("started %s", order)
+	}
+}

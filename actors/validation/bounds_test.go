@@ -53,7 +53,7 @@ func TestPrincipalsTakeTurns(t *testing.T) {
 		j.Batches[0].ReportOnly = name == 'r'
 		v.queue.push(j)
 	}
-	for j := v.queue.pop(v.mayStart); j != nil; j = v.queue.pop(v.mayStart) {
+	for j := v.queue.Pop(v.mayStart); j != nil; j = v.queue.Pop(v.mayStart) {
 		v.running[j], got = nil, got+j.Principal
 	}
 	if got != "arwbaa" {

@@ -123,7 +123,7 @@ func (v *validator) resolved(ctx actor.Context, r *registry.ResolveReply) {
 
 func (v *validator) dispatch(ctx actor.Context) {
 	for len(v.running) < v.workers {
-		j := v.queue.pop(v.mayStart)
+		j := v.queue.Pop(v.mayStart)
 		if j == nil {
 			return
 		}
