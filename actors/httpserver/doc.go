@@ -4,6 +4,7 @@
 //
 //	services.go     the table of services; a new service is a file and a row
 //	http_guard.go   logs a request in, and enforces the Access of its service
+//	hosts.go        keeps other websites out of a node without logins
 //	caller.go       lets a handler authorize and audit an operation on a named resource
 //	registry.go     carries requests to the schema registry, here and on its own port
 //	connections.go  limits connections and concurrent requests

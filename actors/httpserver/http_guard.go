@@ -54,7 +54,7 @@ func (n *Server) authorizeHTTP(w http.ResponseWriter, r *http.Request, s Service
 	access := s.Access
 	metrics := access == Monitor
 	if !metrics && c.gate != nil && (s.Queued || n.Settings.Mode == config.Standalone) {
-		n.awaitBootstrap(r.Context())
+		n.AwaitBootstrap(r.Context())
 	}
 	switch open := n.Auth.Unprotected(); {
 	case access == PerResource && c.gate == nil:
@@ -64,13 +64,15 @@ func (n *Server) authorizeHTTP(w http.ResponseWriter, r *http.Request, s Service
 		// It cannot tell whether the brokers require a login.
 		s.refuse(w, http.StatusForbidden, "a dedicated controller has no logins; use --metrics-tls with client certificates")
 		return false
-	case metrics && !n.Settings.MetricsAuth, open && !metrics:
+	case metrics && !n.Settings.MetricsAuth:
 		return true
+	case open && !metrics:
+		return n.admitOrigin(w, r, s)
 	case open:
 		s.refuse(w, http.StatusForbidden, auth.NoMetricsUsers)
 		return false
 	case !n.Auth.Authenticates():
-		s.refuse(w, http.StatusServiceUnavailable, "the node has not joined its cluster, which may need a login; try again")
+		s.refuse(w, http.StatusServiceUnavailable, NotJoined)
 		return false
 	}
 	if !n.login(w, r, s, c) {
@@ -90,13 +92,16 @@ func (n *Server) authorizeHTTP(w http.ResponseWriter, r *http.Request, s Service
 	return true
 }
 
+// NotJoined is why a request is refused after AwaitBootstrap has failed.
+const NotJoined = "the node has not joined its cluster, which may need a login; try again"
+
 const bootstrapTimeout = 5 * time.Second
 
-// awaitBootstrap waits until the node knows whether it needs a login. A new standalone node learns that a moment after
+// AwaitBootstrap waits until the node knows whether it needs a login. A new standalone node learns that a moment after
 // it has printed its banner, and scripts do not expect a refusal in between. The registry also waits in a new cluster:
 // its Go clients do not retry a 503, or retry without the body.
-func (n *Server) awaitBootstrap(ctx context.Context) {
-	poll(ctx, bootstrapTimeout, func() bool { return n.Auth.Unprotected() || n.Auth.Authenticates() })
+func (n *Server) AwaitBootstrap(ctx context.Context) (known bool) {
+	return poll(ctx, bootstrapTimeout, func() bool { return n.Auth.Unprotected() || n.Auth.Authenticates() })
 }
 
 // poll calls try until it succeeds, at least once, and reports whether it did in time.

@@ -146,3 +146,17 @@ func TestStandaloneNodeAwaitsItsBootstrap(t *testing.T) {
 		t.Error("a request was admitted because its wait ended")
 	}
 }
+
+func TestOpenNodeRefusesOtherWebsites(t *testing.T) {
+	n := &Server{Options: Options{Settings: &config.Settings{ConsoleHosts: []string{"ui.example"}}, Auth: unprotected}}
+	for origin, want := range map[string]bool{"": true, "http://localhost:8081": true, "http://[::1]:8081": true,
+		"https://UI.example": true, "http://any.example:8081": false, "null": false} {
+		for _, s := range []Service{registryService(""), {Access: Operator}} {
+			r := httptest.NewRequest("DELETE", "http://any.example:8081/subjects/s", nil)
+			r.Header.Set("Origin", origin)
+			if got := n.authorizeHTTP(httptest.NewRecorder(), r, s, &Caller{gate: &gate.Gate{}}); got != want {
+				t.Errorf("origin %q: admitted: %t", origin, got)
+			}
+		}
+	}
+}

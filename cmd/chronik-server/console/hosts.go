@@ -5,23 +5,23 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 
+	"chronik/actors/httpserver"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 )
 
 // publicAddress is the parts of --console-url. It is zero without that.
-type publicAddress struct{ origin, host, prefix string }
+type publicAddress struct{ origin, prefix string }
 
 func publicAddressOf(settings *config.Settings) publicAddress {
 	u, err := url.Parse(settings.ConsoleURL)
 	if err != nil || u.Host == "" {
 		return publicAddress{}
 	}
-	return publicAddress{u.Scheme + "://" + u.Host, u.Hostname(), strings.TrimSuffix(u.Path, "/")}
+	return publicAddress{u.Scheme + "://" + u.Host, strings.TrimSuffix(u.Path, "/")}
 }
 
 // namesUpstream reports whether a Host header is what nginx sends by default: the name of an upstream block. No public
@@ -33,7 +33,7 @@ func (s *Console) namesUpstream(host string) bool {
 // checkOrigin keeps other websites out. One that points its own name at this node (DNS rebinding) fails on Host.
 func (s *Console) checkOrigin(r *http.Request) error {
 	host := strings.TrimSuffix((&url.URL{Host: r.Host}).Hostname(), ".")
-	known := s.answersTo(host)
+	known := httpserver.KnownHost(s.Settings, host)
 	if !known && !s.namesUpstream(r.Host) {
 		return refuse(http.StatusForbidden, "unknown host name %q; if it is this node's, add it to --console-hosts", host)
 	}
@@ -70,19 +70,6 @@ func (s *Console) checkReferer(r *http.Request) error {
 			"a script must send that address as Referer (curl -e URL)")
 	}
 	return nil
-}
-
-func (s *Console) answersTo(host string) bool {
-	if _, err := netip.ParseAddr(host); err == nil {
-		return true
-	}
-	machine, _ := os.Hostname()
-	names := append([]string{"localhost", machine, s.public.host}, s.Settings.ConsoleHosts...)
-	listeners, _ := s.Settings.Listeners()
-	for _, l := range listeners {
-		names = append(names, l.Host, l.AdvertisedHost)
-	}
-	return host != "" && slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, host) })
 }
 
 // checkHostRules refuses a user who would gain a right because brokers see this node's address instead of the

@@ -11,12 +11,16 @@ import (
 )
 
 // consoleRoutes serves the console once the broker has started.
-func (n *server) consoleRoutes(*httpserver.Server) httpserver.Routes {
+func (n *server) consoleRoutes(port *httpserver.Server) httpserver.Routes {
 	routes := httpserver.Routes{}
 	for _, pattern := range console.Paths(n.settings) {
 		routes[pattern] = func(w http.ResponseWriter, r *http.Request) {
 			if n.started.Load() == nil {
 				httpserver.Refuse(w, http.StatusServiceUnavailable, "the node is starting; try again")
+				return
+			}
+			if n.settings.Console != config.ConsoleOff && !port.AwaitBootstrap(r.Context()) {
+				httpserver.Refuse(w, http.StatusServiceUnavailable, httpserver.NotJoined)
 				return
 			}
 			n.console.ServeHTTP(w, r)
