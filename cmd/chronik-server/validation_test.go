@@ -40,3 +40,11 @@ func TestRestoredTopicValidatesOnlyNewRecords(t *testing.T) {
 		t.Errorf("the restored topic has %q", got)
 	}
 }
+
+func TestProduceNamesTheRefusedRecord(t *testing.T) {
+	enterSchemaFiles(t)
+	n := startRegistry(t, "schema register t-value order.avsc",
+		"topic create t -p 1 -c schema.validation.level=payload -c "+config.ValidateValues+"=true")
+	const valid, truncated = "\x00\x00\x00\x00\x01\x02\n", "\x00\x00\x00\x00\x01\x80\n"
+	n.reading(valid+valid+truncated+valid).fails("topic produce t", "record 3: value:", `field "id"`, "INVALID_RECORD")
+}

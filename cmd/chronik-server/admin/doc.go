@@ -6,7 +6,7 @@
 //	topic.go        list, describe, create, grow, trim and delete topics
 //	config.go       topic and broker configs
 //	record.go       a record and its JSON form; record_parser.go and strictjson.go read it
-//	produce.go      writing records
+//	produce.go      writing records; record_errors.go gets the broker's reason for a refusal
 //	consume.go      reading records, alone or in a group; fetch_limiter.go bounds its memory, topic_watch.go finds outages
 //	timestamps.go   records with timestamps after the year 2262
 //	group.go        list, describe and delete groups of all types

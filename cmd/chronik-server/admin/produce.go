@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -40,6 +41,9 @@ type Producer struct {
 	timeout    time.Duration
 	failed     context.Context // ends with the first failure as its cause
 	fail       context.CancelCauseFunc
+	invalid    recordErrors
+	// refused is the error of a batch whose invalid record is still to come. Flush fails even if it never does.
+	refused atomic.Pointer[error]
 
 	mu                 sync.Mutex
 	sent, acknowledged int64
@@ -83,6 +87,7 @@ func (c *Client) NewProducer(ctx context.Context, topic string, timeout time.Dur
 		p.limit, _ = strconv.Atoi(deref(configs[i].Value))
 	}
 	opts := []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(partitioner{}), kgo.BrokerMaxWriteBytes(MaxRecordBytes)}
+	opts = append(opts, p.invalid.options(c.kafka)...)
 	p.kafka, err = c.clone(append(opts, kgo.MaxBufferedBytes(64*batchBytes), kgo.ProducerLinger(5*time.Millisecond),
 		kgo.ProducerBatchMaxBytes(int32(max(p.batchBytes(), minBatchBytes))))...)
 	if err != nil {
@@ -197,7 +202,13 @@ func (p *Producer) send(cl *kgo.Client, r Record) error {
 		p.finished(number, err)
 		return nil
 	}
-	cl.Produce(p.failed, record, func(_ *kgo.Record, err error) { p.finished(number, err) })
+	cl.Produce(p.failed, record, func(r *kgo.Record, err error) {
+		if later, err := p.invalid.explain(r.Partition, err); later {
+			p.refused.Store(new(err))
+		} else {
+			p.finished(number, err)
+		}
+	})
 	return nil
 }
 
@@ -209,7 +220,7 @@ func (p *Producer) finished(number int64, err error) {
 		err = fmt.Errorf("%w; use milliseconds since 1970, within the topic's message.timestamp.{before,after}.max.ms", err)
 	}
 	if err != nil {
-		p.fail(fmt.Errorf("cannot write record %d: %w", number, explainInvalidRecord(p.topic, err)))
+		p.fail(fmt.Errorf("cannot write record %d: %w", number, err))
 		return
 	}
 	p.mu.Lock()
@@ -238,6 +249,9 @@ func (p *Producer) Flush(ctx context.Context) error {
 	for _, cl := range p.clients() {
 		_ = cl.Flush(p.failed) // it fails only with its context
 	}
+	if err := p.refused.Load(); err != nil {
+		p.fail(*err)
+	}
 	return context.Cause(p.failed)
 }
 
@@ -257,6 +271,8 @@ func (c *Client) ProduceOne(ctx context.Context, r *kgo.Record, partition *int32
 	if partition != nil {
 		r.Partition, opts = *partition, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	}
+	var invalid recordErrors
+	opts = append(opts, invalid.options(c.kafka)...)
 	// A client of its own knows the topic as it is now, and takes an unsent record with it when it closes.
 	cl, err := c.clone(opts...)
 	if err != nil {
@@ -267,7 +283,8 @@ func (c *Client) ProduceOne(ctx context.Context, r *kgo.Record, partition *int32
 	cl.Produce(ctx, r, func(_ *kgo.Record, err error) { result <- err })
 	select {
 	case err := <-result:
-		return explainInvalidRecord(r.Topic, err)
+		_, err = invalid.explain(r.Partition, err)
+		return err
 	case <-ctx.Done():
 		return ctx.Err()
 	}

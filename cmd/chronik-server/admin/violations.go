@@ -3,12 +3,9 @@ package admin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/actors/admincall"
 	"chronik/protocol/extension"
@@ -84,13 +81,4 @@ func mergeViolations(answers []schemaapi.Violations) schemaapi.Violations {
 	}
 	slices.SortStableFunc(sum.Violations, func(a, b schemaapi.Violation) int { return cmp.Compare(b.Records, a.Records) })
 	return sum
-}
-
-// explainInvalidRecord says where to find the broker's reason, which franz-go discards.
-func explainInvalidRecord(topic string, err error) error {
-	if !errors.Is(err, kerr.InvalidRecord) {
-		return err
-	}
-	return fail(err, "INVALID_RECORD: the broker refused a record of its batch; a compacted topic needs keys, "+
-		"and `chronik-server topic violations %s` shows failed schema checks", topic)
 }

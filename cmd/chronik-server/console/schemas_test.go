@@ -121,7 +121,7 @@ func TestProduceAndDecodeBySchema(t *testing.T) {
 
 	r.says(200, "GET /topics/t/violations", "", `"mode":"off"`)
 	r.expect(200, "PATCH /topics/t/configs", `{"set":{"confluent.value.schema.validation":"true"}}`)
-	r.says(400, "POST /topics/t/records?value_schema=avro", `{"value":{"id":1}}`, "INVALID_RECORD")
+	r.says(400, "POST /topics/t/records?value_schema=avro", `{"value":{"id":1}}`, "t-value")
 	r.says(200, "GET /topics/t/violations?sort=-records", "", `"mode":"enforce","cause":"wrong_subject","records":1`)
 }
 

@@ -1,0 +1,124 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// recordErrors keeps the details of INVALID_RECORD, which franz-go discards, for the producers of one topic.
+type recordErrors struct {
+	mu    sync.Mutex
+	first map[int32]*recordError // by partition
+}
+
+type recordError struct {
+	before int32 // valid records of the batch that precede it, and have not been explained yet
+	reason string
+}
+
+// options make a clone of a client show its Produce responses to e.
+func (e *recordErrors) options(cl *kgo.Client) []kgo.Opt {
+	dial := cl.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error)) // includes TLS
+	return []kgo.Opt{kgo.DialTLSConfig(nil), kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := dial(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		return &produceConn{Conn: conn, errors: e}, nil
+	})}
+}
+
+func (e *recordErrors) add(p kmsg.ProduceResponseTopicPartition) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if p.ErrorCode != kerr.InvalidRecord.Code || e.first[p.Partition] != nil {
+		return
+	}
+	found := &recordError{reason: deref(p.ErrorMessage)}
+	if len(p.ErrorRecords) > 0 {
+		found = &recordError{p.ErrorRecords[0].RelativeOffset, cmp.Or(deref(p.ErrorRecords[0].ErrorMessage), found.reason)}
+	}
+	if e.first == nil {
+		e.first = map[int32]*recordError{}
+	}
+	e.first[p.Partition] = found
+}
+
+// explain takes the results of a partition's records in order. It reports whether the invalid one is still to come.
+func (e *recordErrors) explain(partition int32, err error) (later bool, _ error) {
+	if !errors.Is(err, kerr.InvalidRecord) {
+		return false, err
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	found := e.first[partition]
+	if found == nil {
+		return false, err
+	}
+	found.before--
+	return found.before >= 0, explain(err, found.reason)
+}
+
+// produceConn decodes the responses that follow its first Produce request. franz-go writes each request in one call,
+// produces on connections of their own, and bounds the size of responses.
+type produceConn struct {
+	net.Conn
+	errors  *recordErrors
+	version atomic.Uint32 // of Produce; 0 before the first
+	pending sync.Map      // the correlation ids of Produce requests
+	partial []byte
+}
+
+func (c *produceConn) Write(b []byte) (int, error) {
+	r := kbin.Reader{Src: b}
+	_, key, version, id := r.Int32(), r.Int16(), r.Int16(), r.Uint32()
+	if r.Ok() && kmsg.Key(key) == kmsg.Produce {
+		c.version.Store(uint32(version))
+		c.pending.Store(id, true)
+	}
+	return c.Conn.Write(b)
+}
+
+func (c *produceConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if c.version.Load() == 0 {
+		return n, err
+	}
+	c.partial = append(c.partial, b[:n]...)
+	for {
+		r := kbin.Reader{Src: c.partial}
+		frame := r.Bytes()
+		if !r.Ok() {
+			return n, err
+		}
+		c.decode(frame)
+		c.partial = r.Src
+	}
+}
+
+func (c *produceConn) decode(frame []byte) {
+	r, resp := kbin.Reader{Src: frame}, kmsg.ProduceResponse{Version: int16(c.version.Load())}
+	if _, ok := c.pending.LoadAndDelete(r.Uint32()); !ok {
+		return // a reauthentication
+	}
+	if resp.IsFlexible() {
+		kmsg.SkipTags(&r)
+	}
+	if resp.ReadFrom(r.Src) != nil {
+		return // the client reports it
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			c.errors.add(p)
+		}
+	}
+}
