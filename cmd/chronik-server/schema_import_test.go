@@ -37,6 +37,18 @@ func TestSchemaImport(t *testing.T) {
 		n.ok("schema register new other.proto", "id 6")
 	})
 
+	t.Run("configs without versions", func(t *testing.T) {
+		for _, subject := range []string{"t-key", "t-value", "other"} {
+			source.ok("schema config " + subject + " --compatibility FORWARD")
+		}
+		n := startRegistry(t, "topic create t", "schema register t-key key.json")
+		n.ok(line+" --prefix t", "1 config ")
+		n.ok(line+" --prefix other", "1 config ")
+		n.ok("schema config t-value", "FORWARD")
+		n.ok("schema config other", "FORWARD")
+		n.ok("schema config t-key", "BACKWARD")
+	})
+
 	t.Run("conflict", func(t *testing.T) {
 		n := startRegistry(t, "schema register money other.proto", "schema config :.c: --mode READONLY")
 		n.fails(line+" --no-configs", "imported 2 versions", "id 1 names another schema", "bill 1 it references", "mode READONLY")

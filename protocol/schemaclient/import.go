@@ -26,6 +26,8 @@ type Import struct {
 	// Context, such as ":.name:", receives the source's default context.
 	Context           string
 	NoConfigs, DryRun bool
+	// Topics are those whose subjects may have a config but no version. No route lists such subjects.
+	Topics []string
 	// Progress, if set, is told about each subject.
 	Progress func(done, total int)
 }
@@ -89,6 +91,7 @@ func (i Import) Run(ctx context.Context) (Report, error) {
 			m.record(ctx, v.Subject, v.Version, m.copyDeletion(ctx, v))
 		}
 	}
+	m.copyUnlistedConfigs(ctx, subjects)
 	for _, scope := range slices.Sorted(maps.Keys(scopes)) {
 		if i.Prefix == "" && ctx.Err() == nil {
 			m.record(ctx, scope, 0, m.copyConfig(ctx, scope))
@@ -279,6 +282,37 @@ func (m *importer) copyDeletion(ctx context.Context, v schemaapi.SubjectVersion)
 		return fmt.Errorf("cannot soft-delete it: %w", err)
 	}
 	return nil
+}
+
+// copyUnlistedConfigs tries the subjects of Topics, and Prefix itself. listed is sorted.
+func (m *importer) copyUnlistedConfigs(ctx context.Context, listed []string) {
+	names := map[string]bool{m.Prefix: true}
+	for _, topic := range m.Topics {
+		names[topic+"-key"], names[topic+"-value"] = true, true
+	}
+	delete(names, "")
+	if m.NoConfigs || len(names) == 0 {
+		return
+	}
+	// A registry may answer with its global config for any subject.
+	unset, _ := m.From.OwnConfig(ctx, "chronik-import-no-such-subject")
+	for _, subject := range slices.Sorted(maps.Keys(names)) {
+		_, name := schemaapi.SplitSubject(subject)
+		if _, found := slices.BinarySearch(listed, subject); found || name == "" || !strings.HasPrefix(subject, m.Prefix) || ctx.Err() != nil {
+			continue
+		}
+		config, err := m.From.OwnConfig(ctx, subject)
+		if !Unavailable(err) && (err != nil || includes(unset, config)) { // the name is a guess, so a refusal is no failure
+			continue
+		}
+		if err == nil {
+			_, err = m.To.Versions(ctx, m.target(subject), true) // if it has any, it is unrelated
+		}
+		if Is(err, schemaapi.SubjectNotFound) {
+			err = m.copyConfig(ctx, subject)
+		}
+		m.record(ctx, subject, 0, err)
+	}
 }
 
 func (m *importer) copyConfig(ctx context.Context, scope string) error {

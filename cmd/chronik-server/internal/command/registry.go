@@ -39,6 +39,9 @@ func SubjectNames(c *admin.Client, ctx context.Context) ([]string, error) {
 // NamesRegistry reports whether the command line itself, and not a profile, names an outside registry.
 func (r *Run) NamesRegistry() bool { return slices.ContainsFunc(r.typed, isRegistryOption) }
 
+// UsesOutsideRegistry reports whether Registry has returned an outside one.
+func (r *Run) UsesOutsideRegistry() bool { return r.registryURL != "" }
+
 // OutsideRegistry reads OutsideRegistryOptions. It also returns the URL without passwords.
 func (r *Run) OutsideRegistry(name string) (*schemaclient.Client, string, error) {
 	address, err := credentials.ForRegistry(r.CLI.String(name+"-config"), r.CLI.String(name+"-ca"))

@@ -31,6 +31,11 @@ func importSchemas(r run) error {
 	job := schemaclient.Import{From: from, To: r.registry, Prefix: r.CLI.String("prefix"), DryRun: r.CLI.Bool("dry-run"),
 		Context: schemaclient.Context(r.CLI.String("schema-context")), NoConfigs: r.CLI.Bool("no-configs"),
 		Progress: func(done, total int) { r.Progress.Update("%d of %d subjects", done, total) }}
+	if !job.NoConfigs && !r.UsesOutsideRegistry() {
+		if job.Topics, err = command.Query(r.Run, r.Client.TopicNames); err != nil {
+			return err
+		}
+	}
 	verb := "would import"
 	if !job.DryRun {
 		verb = "imported"
