@@ -58,6 +58,11 @@ func (s *Service) Unprotected() bool {
 	return im.Security == nil && len(im.Nodes) > 0
 }
 
+// Migrating reports whether `cluster secure` has begun, and clients without a login are known to be still served.
+func (s *Service) Migrating() bool {
+	return s.started.Load() != nil && s.Authenticates() && !s.authenticatesBySettings() && s.servesPlaintext()
+}
+
 func (s *Service) authenticatesBySettings() bool {
 	return slices.ContainsFunc(s.ports(), func(l *Listener) bool {
 		return l.Protocol.SASL() || l.certificates != nil && l.certificates.base.ClientAuth != tls.NoClientCert

@@ -36,6 +36,7 @@ func applicationLimit() int {
 type Authenticator interface {
 	HTTPConfig() *tls.Config
 	Unprotected() bool
+	Migrating() bool
 	Authenticates() bool
 	AuthenticateHTTP(*http.Request) (user string, err error)
 }

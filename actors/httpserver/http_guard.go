@@ -74,6 +74,8 @@ func (n *Server) authorizeHTTP(w http.ResponseWriter, r *http.Request, s Service
 	case !n.Auth.Authenticates():
 		s.refuse(w, http.StatusServiceUnavailable, NotJoined)
 		return false
+	case access == PerResource && r.Header.Get("Authorization") == "" && n.Auth.Migrating():
+		return n.admitOrigin(w, r, s) // with the rights of a plaintext Kafka client
 	}
 	if !n.login(w, r, s, c) {
 		return false

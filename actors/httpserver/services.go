@@ -46,7 +46,8 @@ const (
 	Operator Access = iota
 	// Monitor needs a user with Describe on the cluster, if --metrics-auth is set.
 	Monitor
-	// PerResource needs a started broker, and a user if the node authenticates clients. The handler must authorize
+	// PerResource needs a started broker, and a user if the node authenticates clients and is not Migrating.
+	// The handler must authorize
 	// each resource through CallerOf.
 	PerResource
 	// Public needs nothing, and does not count against the limit of concurrent requests. It is for probes, and for a

@@ -24,11 +24,13 @@ const (
 	unprotected security = "unprotected"
 	secured     security = "secured"
 	unknown     security = "unknown"
+	migrating   security = "migrating"
 )
 
 func (security) HTTPConfig() *tls.Config                        { return nil }
 func (s security) Unprotected() bool                            { return s == unprotected }
-func (s security) Authenticates() bool                          { return s == secured }
+func (s security) Authenticates() bool                          { return s == secured || s == migrating }
+func (s security) Migrating() bool                              { return s == migrating }
 func (security) AuthenticateHTTP(*http.Request) (string, error) { return "a", nil }
 
 // serve starts a server that has no broker.
@@ -157,6 +159,21 @@ func TestOpenNodeRefusesOtherWebsites(t *testing.T) {
 			if got := n.authorizeHTTP(httptest.NewRecorder(), r, s, &Caller{gate: &gate.Gate{}}); got != want {
 				t.Errorf("origin %q: admitted: %t", origin, got)
 			}
+		}
+	}
+}
+
+func TestRegistryNeedsNoLoginWhileMigrating(t *testing.T) {
+	for _, c := range []struct {
+		auth         security
+		header, want string
+	}{{migrating, "", acl.Anonymous}, {migrating, "Bearer a", "User:a"}, {secured, "", "User:a"}} {
+		n := &Server{Options: Options{Settings: &config.Settings{}, Auth: c.auth}}
+		r := httptest.NewRequest("GET", "/subjects", nil)
+		r.Header.Set("Authorization", c.header)
+		caller := &Caller{Subject: gate.Subject{Principal: acl.Anonymous}, gate: &gate.Gate{}}
+		if !n.authorizeHTTP(httptest.NewRecorder(), r, registryService(""), caller) || caller.Subject.Principal != c.want {
+			t.Errorf("%+v: the caller is %s", c, caller.Subject.Principal)
 		}
 	}
 }
