@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"runtime/metrics"
 	"slices"
 	"sync"
 	"time"
@@ -21,6 +22,8 @@ const (
 	roundTime = 100 * time.Millisecond
 	// The range of the size of a fetch. A larger batch is still delivered.
 	minFetchBytes, maxFetchBytes = 8 << 10, 1 << 20
+	// collectAbove is the heap below which a forced collection is not worth its CPU time.
+	collectAbove = 3 * roundMemory
 
 	recordOverhead = int(unsafe.Sizeof(kgo.Record{}) + unsafe.Sizeof(&kgo.Record{}))
 )
@@ -70,13 +73,20 @@ func (c *Consumer) PollFetches(ctx context.Context) kgo.Fetches {
 }
 
 func (c *Consumer) nextRound() {
-	if c.limiter.collectionDue() {
+	if c.limiter.collectionDue() && heapBytes() >= collectAbove {
 		runtime.GC() // on a busy machine, the background collector falls several batches behind
 	}
 	size := c.limiter.nextRound()
 	if size > 0 {
 		c.UpdateFetchMaxBytes(size, min(size, c.partitionBytes))
 	}
+}
+
+// heapBytes includes garbage.
+func heapBytes() uint64 {
+	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
 }
 
 func clearDeferred(fetches kgo.Fetches) {
