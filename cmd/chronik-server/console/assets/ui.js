@@ -195,6 +195,7 @@ export function form(content, buttons, submit) {
       await submit(Object.fromEntries(new FormData(element)));
     } catch (error) {
       fill(problem, failure(error));
+      go.scrollIntoView({block: 'nearest'}); // a tall dialog would hide the failure
     }
     go.disabled = false;
   }}, content, problem, h('div.bar.end', buttons));
