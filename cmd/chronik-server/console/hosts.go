@@ -40,8 +40,9 @@ func (s *Console) checkOrigin(r *http.Request) error {
 	if !strings.HasPrefix(r.URL.Path, apiPrefix) {
 		return nil // links from other sites may open a page
 	}
-	if !known && !s.loginRequired() {
-		if err := s.checkReferer(r); err != nil {
+	// A proxy may also replace Host with a known one, such as the node's address.
+	if (!known || s.public.origin != "") && !s.loginRequired() {
+		if err := s.checkReferer(r, known); err != nil {
 			return err
 		}
 	}
@@ -60,13 +61,15 @@ func (s *Console) checkOrigin(r *http.Request) error {
 
 // checkReferer stands in for the Host that a proxy has replaced. A page can omit its Referer, but cannot name another
 // origin in it. With a login this is not needed, since another origin has no token.
-func (s *Console) checkReferer(r *http.Request) error {
+func (s *Console) checkReferer(r *http.Request, knownHost bool) error {
 	if s.public.origin == "" {
 		return refuse(http.StatusForbidden, "unknown host name %q; behind a proxy, give its address as --console-url, "+
 			"or have it pass on the Host header and add that name to --console-hosts", r.Host)
 	}
-	if !strings.HasPrefix(r.Referer()+"/", s.public.origin+"/") {
-		return refuse(http.StatusForbidden, "open the console at the address in --console-url; through this proxy, "+
+	from := func(origin string) bool { return strings.HasPrefix(r.Referer()+"/", origin+"/") }
+	direct := knownHost && (from("http://"+r.Host) || from("https://"+r.Host))
+	if !direct && !from(s.public.origin) {
+		return refuse(http.StatusForbidden, "open the console at the address in --console-url; without logins, "+
 			"a script must send that address as Referer (curl -e URL)")
 	}
 	return nil

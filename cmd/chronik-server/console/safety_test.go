@@ -62,8 +62,14 @@ func TestProxyWithoutLoginNeedsTheReferer(t *testing.T) {
 	for referer, status := range map[string]int{"http://ops.example/": 200, "http://ops.example": 200, "": 403,
 		"http://other.example/": 403, "http://ops.example.other.example/": 403, "http://ops.example:81/": 403} {
 		r.header.Set("Referer", referer)
-		r.expect(status, "GET /topics", "")
+		for _, r.host = range []string{"127.0.0.1:9093", "ops.example:9093", "upstream"} {
+			r.expect(status, "GET /topics", "")
+		}
 	}
+	r.host, r.header = "127.0.0.1:9093", http.Header{"Referer": {"http://127.0.0.1:9093/"}}
+	r.expect(200, "GET /topics", "")
+	r.host, r.header = "upstream", http.Header{"Referer": {"http://upstream/"}}
+	r.expect(403, "GET /topics", "")
 	r.console.public, r.header = publicAddress{}, http.Header{}
 	r.says(403, "GET /topics", "", "--console-url")
 }

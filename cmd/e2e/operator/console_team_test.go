@@ -34,7 +34,7 @@ func (u consoleUser) try(status int, request, body string, headers ...string) (s
 	if err != nil {
 		return "", err
 	}
-	headers = append(headers, "Content-Type", "application/json", "Authorization", "Bearer "+u.token)
+	headers = append(headers, "Content-Type", "application/json", "Authorization", "Bearer "+u.token, "Referer", u.url)
 	for i := 0; i < len(headers); i += 2 {
 		req.Header.Set(headers[i], headers[i+1])
 	}
