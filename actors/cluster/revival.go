@@ -10,7 +10,8 @@ const LossTerms = 100_000
 // LossProducers is how many producer ids a cluster skips when its metadata log may have lost committed entries.
 const LossProducers = 1_000_000_000_000
 
-// Losses returns how often the metadata were restored, recovered or repaired.
+// Losses grows whenever the metadata are restored, recovered or repaired. The schema registry skips a million ids for
+// each, so any other large skip of NextProducer would use up its ids.
 func (im *Image) Losses() int64 { return int64(im.NextProducer / LossProducers) }
 
 // Revival is a partition's latest unclean election. One replica, the survivor, continues the log without a
