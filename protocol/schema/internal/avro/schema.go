@@ -115,10 +115,10 @@ func (n *node) readsSymbol(symbol string) bool {
 
 // matches reports whether a reader's type n resolves against w, leaving aside what they contain.
 func (n *node) matches(w *node) bool {
-	switch {
-	case n.kind == w.kind:
+	switch n.kind {
+	case w.kind:
 		return !n.named() || simpleName(n.name) == simpleName(w.name) || slices.Contains(n.aliases, w.name)
-	case n.kind == kindBytes || n.kind == kindString:
+	case kindBytes, kindString:
 		return w.kind == kindBytes || w.kind == kindString
 	}
 	return kindInt <= w.kind && w.kind < n.kind && n.kind <= kindDouble

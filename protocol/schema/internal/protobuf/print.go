@@ -24,7 +24,7 @@ type printer struct {
 
 func format(file linker.Result, sorted bool) string {
 	f := file.FileDescriptorProto()
-	p := printer{syntax: cmp.Or(f.GetSyntax(), "proto2"), sorted: sorted, resolver: linker.ResolverFromFile(file)}
+	p := printer{syntax: cmp.Or(f.GetSyntax(), "proto2"), sorted: sorted, resolver: fileResolver(file)}
 	if p.syntax == "editions" {
 		p.line("edition = %s;", quote(strings.TrimPrefix(f.GetEdition().String(), "EDITION_")))
 	} else {
