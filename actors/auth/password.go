@@ -150,6 +150,9 @@ func (s *Service) InitialUsers(file string) (*cluster.Users, error) {
 		return nil, &SettingError{option, err}
 	}
 	for i, line := range textfile.Lines(text) {
+		if strings.TrimSpace(line) == literalPasswords {
+			break
+		}
 		if err := checkUserLine(line); err != nil {
 			return nil, &SettingError{option, fmt.Errorf("%s line %d: %w", file, i+1, err)}
 		}

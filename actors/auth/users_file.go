@@ -7,6 +7,9 @@ import (
 	"unicode/utf8"
 )
 
+// literalPasswords is a line that turns off checkUserLine for the rest of a file. To older releases it is a comment.
+const literalPasswords = "# literal passwords"
+
 var (
 	quotedText      = regexp.MustCompile(`^["'“‘„].*["'”’“][,;]?$`)
 	trailingComment = regexp.MustCompile(`\s(#|//|;\s)`)
@@ -15,7 +18,7 @@ var (
 // checkUserLine refuses a line of a users file that may not mean what it literally says. The file is read only once,
 // so a wrong guess would lock the administrator out.
 func checkUserLine(line string) error {
-	const otherwise = "; if that is the password, set it later with `chronik-server user create --update`"
+	const otherwise = "; if that is the password, begin the file with the line `" + literalPasswords + "`"
 	name, password, _ := strings.Cut(line, "=")
 	name, password = strings.TrimSpace(name), strings.TrimSpace(password)
 	switch {

@@ -20,3 +20,10 @@ func TestUsersFileAsPeopleSaveIt(t *testing.T) {
 		}
 	}
 }
+
+func TestLiteralPasswords(t *testing.T) {
+	s, _, _ := open(config.Plaintext, "", files{"users": []byte("# literal passwords\na='p #1'\n")})
+	if users, err := s.InitialUsers("users"); err != nil || !users.ByName["a"][0].Matches("'p #1'") {
+		t.Errorf("the password was not taken as it is; error: %v", err)
+	}
+}

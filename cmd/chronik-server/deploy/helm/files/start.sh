@@ -19,7 +19,7 @@ if [ -n "${USERS_DIR-}" ]; then
   fi
   for file in "$USERS_DIR"/*; do
     printf '%s=%s\n' "${file##*/}" "$(<"$file")"
-  done | (umask 077 && cat >/run/chronik/users)
+  done | (umask 077 && { echo '# literal passwords' && cat; } >/run/chronik/users)
   set -- --initial-users-file=/run/chronik/users "$@"
 fi
 exec /chronik-server "$@"
