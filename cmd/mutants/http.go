@@ -31,7 +31,7 @@ var httpMutants = []mutant{
 	{"HTTP", "the console answers to any host name", "cmd/chronik-server/console/hosts.go",
 		"url.URL{Host: r.Host}", `url.URL{Host: "localhost"}`, otherSiteTests},
 	{"HTTP", "the console serves a rebound site through a proxy", "cmd/chronik-server/console/hosts.go",
-		"!known && !s.loginRequired()", "false", []string{"-count=1 -run TestProxyWithoutLogin ./cmd/chronik-server/console"}},
+		`(!known || s.public.origin != "") && !s.loginRequired()`, "false", []string{"-count=1 -run TestProxyWithoutLogin ./cmd/chronik-server/console"}},
 	{"HTTP", "the console shows all of an outside registry", "cmd/chronik-server/console/registry.go",
 		"g.hidden == nil", "true", []string{"-count=1 -run TestSchemasHaveTheReadersRights ./cmd/chronik-server/console"}},
 	{"HTTP", "a console session outlives its password", "cmd/chronik-server/console/ticket.go",
