@@ -425,6 +425,7 @@ func (g *Group) writeDone(m *message.WriteDone) {
 	}
 	g.rn.Locate(p.entries, m.At)
 	g.answer(p)
+	g.holdOffered()
 	g.kick()
 }
 
