@@ -11,6 +11,7 @@ import (
 	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/wal"
 )
 
 // TestRestartOfCrowdedNode has more partitions than may wake at once. A graceful restart costs one election for each
@@ -21,7 +22,7 @@ func TestRestartOfCrowdedNode(t *testing.T) {
 	c := crowdedCluster(t, each)
 	n, elections, before := c.Nodes[2], 0, c.Messages
 	c.OnEvent = func(_ *Node, event any) {
-		if e, ok := event.(*actors.Elected); ok && e.Group != 0 {
+		if e, ok := event.(*actors.Elected); ok && e.Group != wal.MetaGroup {
 			elections++
 		}
 	}
@@ -60,7 +61,7 @@ func TestKillDuringHandOver(t *testing.T) {
 	c := crowdedCluster(t, each)
 	n, elections := c.Nodes[2], 0
 	c.OnEvent = func(_ *Node, event any) {
-		if e, ok := event.(*actors.Elected); ok && e.Group != 0 {
+		if e, ok := event.(*actors.Elected); ok && e.Group != wal.MetaGroup {
 			elections++
 		}
 	}
