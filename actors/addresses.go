@@ -21,6 +21,8 @@ type Addresses struct {
 	ProducerIDs  *actor.PID // hands out producer ids
 	Telemetry    *actor.PID // metrics of clients
 	Autopilot    *actor.PID // reports loads; heals and balances
+	Mirrors      *actor.PID // copies the mirrors that this node leads
+	ClusterLinks *actor.PID // runs cluster links
 
 	// These are nil if the node has no object store.
 	RemoteReader *actor.PID // reads tiered data

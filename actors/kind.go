@@ -39,6 +39,8 @@ const (
 	KindRegistry  // the manager, its shard and its parser; parsing takes time
 	KindValidator
 	KindValidationWorker // checks payloads
+	KindMirror           // the manager and its fetchers; verifying batches takes time
+	KindClusterLink
 	kindCount
 )
 
@@ -91,6 +93,8 @@ var kindTable = [kindCount]struct {
 
 	KindValidator:        {"validator", poolHub},
 	KindValidationWorker: {"validation-worker", frequent},
+	KindMirror:           {"mirror", frequent},
+	KindClusterLink:      {"cluster-link", dedicated},
 }
 
 func (k Kind) String() string { return kindTable[k].name }

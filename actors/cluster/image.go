@@ -53,6 +53,8 @@ type Image struct {
 	DeletedTopics []string
 	// Sessions needs feature level 4. Restore points omit it.
 	Sessions Sessions
+	// Links holds the cluster links by name. They need feature level 4.
+	Links map[string]*ClusterLink
 }
 
 // PartitionRef is a partition and its topic.
@@ -133,6 +135,11 @@ type Topic struct {
 	Configs    map[string]string `json:"Configs"`
 	// Creator is the user against whose share its partitions and configs count, or "". It needs feature level 4.
 	Creator string `json:"Creator,omitempty"`
+	// Mirror is set if the topic is or was a mirror.
+	Mirror *Mirror `json:"Mirror,omitempty"`
+	// StorageID replaces ID in the object store (see StoredAs). A mirror has its source's ID, which returns if the mirror
+	// is deleted and copied again. It needs feature level 4.
+	StorageID kafka.TopicID `json:"StorageID,omitzero"`
 }
 
 // Partition describes a partition: where its replicas should be, where its leader last reported them, and

@@ -1,0 +1,120 @@
+package message
+
+import (
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+	"chronik/wal"
+)
+
+// MirrorChanged gives a replica its topic's new mirror state.
+type MirrorChanged struct{ Mirror *cluster.Mirror }
+
+// MirrorPosition is where the log of a partition with a cluster.Mirror stands, as its leader knows it.
+type MirrorPosition struct {
+	// Next is the offset to fetch. It includes what is not committed yet.
+	Next kafka.Offset `json:"next"`
+	// Start, Stable and End are the log start offset, last stable offset and high watermark.
+	Start  kafka.Offset `json:"start"`
+	Stable kafka.Offset `json:"stable"`
+	End    kafka.Offset `json:"end"`
+	// LastEpoch is the leader epoch of the last batch, or NoLeaderEpoch.
+	LastEpoch kafka.LeaderEpoch `json:"lastEpoch"`
+	// Synced is a time at which the source had nothing that the log lacks now, at most some minutes before the latest
+	// such time; NoTimestamp if there is none. It survives restarts.
+	Synced kafka.Timestamp `json:"synced"`
+	// Fenced and Promoted are the generations of the latest committed fence and promotion, or 0.
+	Fenced   uint32 `json:"fenced,omitempty"`
+	Promoted uint32 `json:"promoted,omitempty"`
+	// PromotedAt is the end of the mirrored records at that promotion. Aborted lists the transactions that it ended.
+	PromotedAt kafka.Offset         `json:"promotedAt,omitempty"`
+	Aborted    []AbortedByPromotion `json:"aborted,omitempty"`
+	// Forwarded counts the batches that were passed on to the source, and are not answered yet.
+	Forwarded int `json:"forwarded,omitempty"`
+}
+
+// AbortedByPromotion is a transaction that was open when its partition was promoted.
+type AbortedByPromotion struct {
+	Producer kafka.ProducerID `json:"producer"`
+	First    kafka.Offset     `json:"first"`
+}
+
+// MirrorLeads tells the node's mirror manager that a replica with a cluster.Mirror has begun or ceased to lead. A
+// leader sends it once it has committed an entry of its term, and again when its position changes other than by
+// AppendMirrored. After a promotion, ordinary writes are not reported.
+type MirrorLeads struct {
+	Group    wal.GroupID
+	Epoch    kafka.LeaderEpoch
+	Leading  bool
+	Position MirrorPosition
+}
+
+// AppendMirrored has a leader append what the source returned for a fetch. The reply comes when that is committed.
+// Several may be under way; one whose From is not the log's end is refused with OFFSET_OUT_OF_RANGE.
+type AppendMirrored struct {
+	ReplyTo
+	Epoch      kafka.LeaderEpoch // in which the replica must lead
+	Generation uint32
+	From       kafka.Offset
+	// Batches are whole, verified and in order, and may have gaps. Free, unless nil, is called when they were copied.
+	Batches [][]byte
+	Free    func()
+	// SkipTo, if above the end of Batches, says that the source has no batch before it.
+	SkipTo kafka.Offset
+	// LogStart is the source's log start offset.
+	LogStart kafka.Offset
+	// Synced, if above 0, is stored as MirrorPosition.Synced.
+	Synced kafka.Timestamp
+}
+
+// AppendMirroredReply answers AppendMirrored.
+type AppendMirroredReply struct {
+	Answered
+	Reason   kerror.Code
+	Message  string
+	Position MirrorPosition
+}
+
+// ForwardBatch asks the mirror manager to produce a batch at the source, with acks=all and after the partition's
+// earlier ones. The AppendBatchReply has the source's result, and ends the use of Raw.
+type ForwardBatch struct {
+	ReplyTo
+	Group    wal.GroupID
+	Raw      []byte
+	Header   batch.Header
+	Deadline time.Time
+}
+
+// DescribeMirrors asks the mirror manager about the partitions that its node leads: those of Topics, or else all of
+// Link. No replica is woken.
+type DescribeMirrors struct {
+	ReplyTo
+	Link   string
+	Topics []string
+}
+
+// DescribeMirrorsReply answers DescribeMirrors.
+type DescribeMirrorsReply struct {
+	Answered
+	Partitions []MirrorReport
+}
+
+// MirrorReport is the progress of one partition.
+type MirrorReport struct {
+	Group    wal.GroupID       `json:"group"`
+	Epoch    kafka.LeaderEpoch `json:"epoch"`
+	Position MirrorPosition    `json:"position"`
+	// SourceEnd is the source's high watermark at Contact. They are NoOffset and NoTimestamp until it has answered.
+	SourceEnd kafka.Offset    `json:"sourceEnd"`
+	Contact   kafka.Timestamp `json:"contact"`
+	// LagMs is the age of the oldest record that is missing; -1 if unknown.
+	LagMs int64 `json:"lagMs"`
+	// Bytes were copied by this leader.
+	Bytes int64 `json:"bytes"`
+	// Problem says why nothing is copied. Unless Stopped is set, the node keeps trying.
+	Problem string `json:"problem,omitempty"`
+	Stopped bool   `json:"stopped,omitempty"`
+}
