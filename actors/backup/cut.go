@@ -293,7 +293,7 @@ func (c *cut) uploadError() error {
 func renamed(before, after *cluster.Image) bool {
 	created := 0 // partitions
 	for name, t := range after.Topics {
-		if old := before.Topics[name]; old != nil && old.ID != t.ID {
+		if old := before.Topics[name]; old != nil && old.StoredAs() != t.StoredAs() {
 			return true
 		}
 		for _, p := range t.Partitions {

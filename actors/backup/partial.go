@@ -46,15 +46,17 @@ type omissions struct {
 func (o *omissions) settle(cut, now *cluster.Image) (*cluster.Image, error) {
 	im := *cut
 	im.Topics, im.ByID, im.ByGroup = maps.Clone(im.Topics), maps.Clone(im.ByID), maps.Clone(im.ByGroup)
+	im.ByStorageID = maps.Clone(im.ByStorageID)
 	for _, name := range slices.Sorted(maps.Keys(cut.Topics)) {
 		t := cut.Topics[name]
 		for _, p := range t.Partitions {
 			switch why, failed := o.failed[p.Group]; {
 			case !failed && !o.leaderless[p.Group] || im.Topics[name] == nil:
-			case now.ByID[t.ID] == nil:
+			case now.Stored(t.StoredAs()) == nil:
 				o.deleted = append(o.deleted, name)
 				delete(im.Topics, name)
 				delete(im.ByID, t.ID)
+				delete(im.ByStorageID, t.StorageID)
 			case !failed:
 				o.lacks = append(o.lacks, fmt.Sprintf("%s-%d (no leader)", name, p.Index))
 			case o.tolerance == tolerateFailed:

@@ -146,7 +146,7 @@ func describe(m *restorepoint.Manifest, c *restorepoint.Catalog, im *cluster.Ima
 	for _, name := range slices.Sorted(maps.Keys(im.Topics)) {
 		t := im.Topics[name]
 		replicas, _ := t.Partitions[0].Aim()
-		c.Topics = append(c.Topics, restorepoint.Topic{Name: name, ID: t.ID, Internal: t.Internal, Configs: t.Configs,
+		c.Topics = append(c.Topics, restorepoint.Topic{Name: name, ID: t.StoredAs(), Internal: t.Internal, Configs: t.Configs,
 			Partitions: int32(len(t.Partitions)), ReplicationFactor: int16(len(replicas))})
 	}
 	whole, public, credentials := metadata.Export(im)

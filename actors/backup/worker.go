@@ -192,7 +192,7 @@ func (w *worker) partitions(f *frame) (out []*partition, err error) {
 			continue
 		}
 		out = append(out, &partition{group: g, name: fmt.Sprintf("%s-%d", ref.Topic.Name, ref.Partition.Index),
-			PartitionID: restorepoint.PartitionID{Topic: ref.Topic.ID, Index: ref.Partition.Index}})
+			PartitionID: restorepoint.PartitionID{Topic: ref.Topic.StoredAs(), Index: ref.Partition.Index}})
 	}
 	return out, nil
 }

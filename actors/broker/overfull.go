@@ -50,7 +50,7 @@ func (rs *replicas) tickOverfull(ctx actor.Context) {
 		for _, g := range slices.Sorted(maps.Keys(o.waiting)) {
 			delete(o.waiting, g)
 			if ref, ok := im.ByGroup[g]; ok && !rs.reconcilePartition(ctx, im, ref.Topic, ref.Partition) {
-				rs.again[ref.Topic.ID] = true
+				rs.again[ref.Topic.StoredAs()] = true
 			}
 		}
 	}

@@ -29,7 +29,7 @@ func (rs *replicas) reconcile(ctx actor.Context) {
 	im := rs.node.View.Image()
 	names := make([]string, 0, len(im.Topics))
 	for name, t := range im.Topics {
-		if rs.seen[t.ID] != t || rs.again[t.ID] && rs.upToDate(im) {
+		if rs.seen[t.StoredAs()] != t || rs.again[t.StoredAs()] && rs.upToDate(im) {
 			names = append(names, name)
 		}
 	}
@@ -46,16 +46,16 @@ func (rs *replicas) reconcile(ctx actor.Context) {
 		for _, p := range t.Partitions {
 			done = rs.reconcilePartition(ctx, im, t, p) && done
 		}
-		rs.seen[t.ID] = t
+		rs.seen[t.StoredAs()] = t
 		if !done {
-			rs.again[t.ID] = true
+			rs.again[t.StoredAs()] = true
 		} else {
-			delete(rs.again, t.ID)
+			delete(rs.again, t.StoredAs())
 		}
 	}
 	var gone []kafka.TopicID
 	for id := range rs.seen {
-		if im.ByID[id] == nil {
+		if im.Stored(id) == nil {
 			gone = append(gone, id)
 		}
 	}
@@ -167,7 +167,7 @@ func (rs *replicas) replicaGone(ctx actor.Context, m *message.ReplicaGone) {
 	im := rs.node.View.Image()
 	ref, ok := im.ByGroup[m.Group]
 	if ok && !rs.life.stopping && !rs.reconcilePartition(ctx, im, ref.Topic, ref.Partition) {
-		rs.again[ref.Topic.ID] = true
+		rs.again[ref.Topic.StoredAs()] = true
 	}
 }
 
@@ -211,7 +211,8 @@ func (rs *replicas) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster
 		return
 	}
 	name := fmt.Sprintf("%s-%d", t.Name, p.Index)
-	birth := wal.Birth{Group: p.Group, Name: name, Topic: t.ID, Partition: int32(p.Index), Voters: p.BirthVoters()}
+	birth := wal.Birth{Group: p.Group, Name: name, Topic: t.StoredAs(), Partition: int32(p.Index),
+		Voters: p.BirthVoters()}
 	if self != rs.node.Self() {
 		birth.Self = self
 	}
@@ -219,6 +220,8 @@ func (rs *replicas) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster
 	if restored == nil || restored.Birth == nil {
 		failpoint.Here(failpoint.BeforeReplicaIsBorn)
 		ctx.Send(rs.node.WAL, &message.WriteLog{Write: wal.Write{Group: p.Group, Birth: &birth}})
+	} else {
+		birth.Name = restored.Birth.Name // the topic may have been renamed; its manifest must match the log
 	}
 	if rs.restoring.download(ctx, p, &birth, rs.st) {
 		return

@@ -15,6 +15,8 @@ type Image struct {
 	Topics    map[string]*Topic
 	ByID      map[kafka.TopicID]*Topic
 	ByGroup   map[wal.GroupID]PartitionRef
+	// ByStorageID has only the topics with a StorageID; see Stored.
+	ByStorageID map[kafka.TopicID]*Topic
 	// DeletedNames holds the names of recently deleted topics that were not created again, with the index of the
 	// deletion. Below feature level 2, snapshots omit them.
 	DeletedNames map[string]wal.Index
@@ -137,8 +139,8 @@ type Topic struct {
 	Creator string `json:"Creator,omitempty"`
 	// Mirror is set if the topic is or was a mirror.
 	Mirror *Mirror `json:"Mirror,omitempty"`
-	// StorageID replaces ID in the object store (see StoredAs). A mirror has its source's ID, which returns if the mirror
-	// is deleted and copied again. It needs feature level 4.
+	// StorageID replaces ID on disks and in the object store (see StoredAs). A mirror has its source's ID, which
+	// returns if the mirror is deleted and copied again. It needs feature level 4.
 	StorageID kafka.TopicID `json:"StorageID,omitzero"`
 }
 

@@ -48,10 +48,18 @@ func (m *Mirror) Copying() bool {
 // ReadOnly reports whether the topic belongs to another cluster. m may be nil.
 func (m *Mirror) ReadOnly() bool { return m.Copying() || m != nil && m.State == Fenced }
 
-// StoredAs returns the id under which the object store has the topic's data.
+// StoredAs returns the id of the topic's replicas and objects. It never changes, and is never used again.
 func (t *Topic) StoredAs() kafka.TopicID {
 	if t.StorageID != (kafka.TopicID{}) {
 		return t.StorageID
 	}
 	return t.ID
+}
+
+// Stored returns the topic that is stored under an id, or nil.
+func (im *Image) Stored(id kafka.TopicID) *Topic {
+	if t := im.ByID[id]; t != nil && t.StoredAs() == id {
+		return t
+	}
+	return im.ByStorageID[id]
 }

@@ -17,6 +17,7 @@ func draft(im *cluster.Image) *cluster.Image {
 	d.Nodes = maps.Clone(im.Nodes)
 	d.Topics = maps.Clone(im.Topics)
 	d.ByID = maps.Clone(im.ByID)
+	d.ByStorageID = maps.Clone(im.ByStorageID)
 	d.DeletedNames = maps.Clone(im.DeletedNames)
 	d.ByGroup = maps.Clone(im.ByGroup)
 	d.BrokerConfigs, d.GroupConfigs, d.ClientMetrics = maps.Clone(im.BrokerConfigs), maps.Clone(im.GroupConfigs), maps.Clone(im.ClientMetrics)
@@ -50,13 +51,16 @@ func apply(d *cluster.Image, r *record) {
 	case r.Deleted != nil:
 		if t := d.ByID[*r.Deleted]; t != nil {
 			delete(d.ByID, t.ID)
+			delete(d.ByStorageID, t.StorageID)
 			delete(d.Topics, t.Name)
 			rememberDeleted(d, t.Name)
-			rememberDeletedTopic(d, t.ID)
+			rememberDeletedTopic(d, t.StoredAs())
 			for _, p := range t.Partitions {
 				delete(d.ByGroup, p.Group)
 			}
 		}
+	case r.Renamed != nil:
+		applyRename(d, r.Renamed)
 	case r.Partitions != nil:
 		if t := d.ByID[r.Partitions.Topic]; t != nil {
 			grown := *t
@@ -105,6 +109,12 @@ func retire(d *cluster.Image, dir wal.DirectoryID) {
 
 func putTopic(d *cluster.Image, t *cluster.Topic) {
 	d.Topics[t.Name], d.ByID[t.ID] = t, t
+	if t.StoredAs() != t.ID {
+		if d.ByStorageID == nil {
+			d.ByStorageID = map[kafka.TopicID]*cluster.Topic{}
+		}
+		d.ByStorageID[t.StorageID] = t
+	}
 	for _, p := range t.Partitions {
 		d.ByGroup[p.Group] = cluster.PartitionRef{Topic: t, Partition: p}
 		d.NextGroup = max(d.NextGroup, p.Group+1)

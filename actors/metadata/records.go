@@ -23,6 +23,7 @@ type record struct {
 	NodeGone   *kafka.NodeID     `json:"NodeGone,omitempty"`
 	Topic      *topicRecord      `json:"Topic,omitempty"`
 	Deleted    *kafka.TopicID    `json:"Deleted,omitempty"`
+	Renamed    *renameRecord     `json:"Renamed,omitempty"`
 	Partitions *partitionsRecord `json:"Partitions,omitempty"`
 	Assigned   *partitionsRecord `json:"Assigned,omitempty"` // replaces the partitions of these indexes
 	Configs    *configsRecord    `json:"Configs,omitempty"`

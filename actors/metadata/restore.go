@@ -65,7 +65,7 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 	placing := newPlacer(im, plannerNodes(im))
 	for _, name := range slices.Sorted(maps.Keys(from.Topics)) {
 		t := from.Topics[name]
-		if note := restoreTopic(im, placing, t, seeds[t.ID]); note != "" {
+		if note := restoreTopic(im, placing, t, seeds[t.StoredAs()]); note != "" {
 			notes = append(notes, note)
 		}
 	}

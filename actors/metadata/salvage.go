@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"io/fs"
@@ -82,20 +83,34 @@ func Salvage(snapshot []byte, entries []wal.Entry) (*Salvaged, error) {
 func (s *Salvaged) apply(r *record) {
 	switch {
 	case r.Deleted != nil:
-		s.deleted[*r.Deleted] = true
-		if t := s.Image.ByID[*r.Deleted]; t != nil {
+		if t := s.Image.ByID[*r.Deleted]; t == nil {
+			s.deleted[*r.Deleted] = true
+		} else {
+			s.deleted[t.StoredAs()] = true
 			for _, p := range t.Partitions {
 				s.dropped[p.Group] = true
 			}
 		}
 	case r.Topic != nil && s.Image.Topics[r.Topic.Name] != nil:
-		s.apply(&record{Deleted: &s.Image.Topics[r.Topic.Name].ID})
+		s.displace(s.Image.Topics[r.Topic.Name])
 	case r.Partitions != nil && len(r.Partitions.Partitions) > 0:
 		if t := s.Image.ByID[r.Partitions.Topic]; t == nil || len(t.Partitions) != int(r.Partitions.Partitions[0].Index) {
 			return
 		}
 	}
 	apply(s.Image, r)
+}
+
+// displace frees a topic's name for a later topic. A fenced topic may have been renamed instead of deleted.
+func (s *Salvaged) displace(t *cluster.Topic) {
+	if t.Mirror == nil || t.Mirror.State != cluster.Fenced {
+		s.apply(&record{Deleted: &t.ID})
+		return
+	}
+	stored := t.StoredAs()
+	sum := sha256.Sum256(stored[:])
+	d := decider{im: s.Image, newID: func() kafka.TopicID { return kafka.Undashed(kafka.TopicID(sum[:])) }}
+	d.setAside(t)
 }
 
 // usualInternalPartitions is the default number of partitions of internal topics, by which their keys were placed.
@@ -119,7 +134,7 @@ func (s *Salvaged) Adopt(births []wal.Birth, node *cluster.Node, findID func(wal
 		if t != nil && t.Partitions[0].Group > b.Group && t.Partitions[0].Group < filler {
 			continue // a later topic has its name
 		}
-		if p := t.Partition(b.Partition); t == nil || p != nil && p.Group < filler || !guessed && t.ID != b.Topic {
+		if p := t.Partition(b.Partition); t == nil || p != nil && p.Group < filler || !guessed && t.StoredAs() != b.Topic {
 			r := &topicRecord{Name: name, ID: b.Topic, Configs: map[string]string{"retention.ms": "-1", "retention.bytes": "-1"},
 				Internal: slices.Contains([]string{"__consumer_offsets", "__transaction_state", "__share_group_state",
 					cluster.SchemasTopic}, name)}
@@ -164,6 +179,6 @@ func (s *Salvaged) Snapshot(known wal.Position) ([]byte, wal.Position) {
 
 // Unused reports whether a topic id is valid, and belongs to no existing or deleted topic.
 func (s *Salvaged) Unused(id kafka.TopicID) bool {
-	return id != kafka.TopicID{} && s.Image.ByID[id] == nil && !s.deleted[id] &&
+	return id != kafka.TopicID{} && s.Image.ByID[id] == nil && s.Image.Stored(id) == nil && !s.deleted[id] &&
 		!slices.Contains(s.Image.DeletedTopics, id.String())
 }

@@ -48,7 +48,7 @@ func CheckStored(dir string, f wal.Format, snapshot []byte, logs map[wal.GroupID
 
 // Names reports whether an image has the partition that a replica was created for.
 func Names(im *cluster.Image, b *wal.Birth) bool {
-	p := im.ByID[b.Topic].Partition(b.Partition)
+	p := im.Stored(b.Topic).Partition(b.Partition)
 	return p != nil && p.Group == b.Group
 }
 
@@ -56,13 +56,13 @@ func Names(im *cluster.Image, b *wal.Birth) bool {
 // topic id was committed; the image is past that creation, and has neither the id nor another use of the group.
 func Deleted(im *cluster.Image, b *wal.Birth) bool {
 	_, used := im.ByGroup[b.Group]
-	return b.Group < im.NextGroup && im.ByID[b.Topic] == nil && !used
+	return b.Group < im.NextGroup && im.Stored(b.Topic) == nil && !used
 }
 
 // continues reports whether an image can be a later state of another: one history never uses a group twice.
 func continues(later, earlier *cluster.Image) bool {
 	for g, was := range earlier.ByGroup {
-		if now, used := later.ByGroup[g]; g >= later.NextGroup || used && now.Topic.ID != was.Topic.ID {
+		if now, used := later.ByGroup[g]; g >= later.NextGroup || used && now.Topic.StoredAs() != was.Topic.StoredAs() {
 			return false
 		}
 	}

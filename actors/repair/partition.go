@@ -70,7 +70,11 @@ func (p *Plan) planPartitions() error {
 			Corrupt: r.Corrupt || slices.Contains(p.Recreated, t.Name),
 			Tiered:  strings.EqualFold(strings.TrimSpace(t.Configs["remote.storage.enable"]), "true"),
 			End:     r.End(), OpenEnded: !p.found.Log.EndKnown(g), term: max(r.Log.HardState.Term, r.Segments.Last.Term),
-			birth: wal.Birth{Group: g, Name: name, Topic: t.ID, Partition: int32(x.Index), Voters: x.BirthVoters(), Self: self}}
+			birth: wal.Birth{Group: g, Name: name, Topic: t.StoredAs(), Partition: int32(x.Index),
+				Voters: x.BirthVoters(), Self: self}}
+		if t.StoredAs() != t.ID && r.Name != "" { // the manifest keeps the name from before a rename
+			row.birth.Name = r.Name
+		}
 		row.term = max(row.term, x.TermFloor())
 		row.Corrupt = row.Corrupt || row.Tiered && row.OpenEnded && !p.Rejoin // only a new checkpoint can ask for a search
 		if row.OpenEnded && !p.Rejoin && !row.Corrupt {

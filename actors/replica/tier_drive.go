@@ -77,7 +77,7 @@ func (r *Replica) driveTier(ctx actor.Context) {
 		p = r.tierPlan(im)
 		t.Roll(&p, cfg)
 	}
-	t.Step(&p, cfg, tier.Dir{Topic: ref.Topic.ID, Partition: r.o.Partition, Group: r.o.Group,
+	t.Step(&p, cfg, tier.Dir{Topic: ref.Topic.StoredAs(), Partition: r.o.Partition, Group: r.o.Group,
 		Generation: p.Tier.Value().Generation})
 	r.carryOut(ctx, p.Actions)
 }
@@ -231,7 +231,7 @@ func (r *Replica) retained() ([]segment.SegmentInfo, int64) {
 func (r *Replica) tierDir() tier.Dir {
 	dir := tier.Dir{Partition: r.o.Partition, Group: r.o.Group, Generation: r.log.end.Tier.Value().Generation}
 	if ref, ok := r.o.Node.View.Image().ByGroup[r.o.Group]; ok {
-		dir.Topic = ref.Topic.ID
+		dir.Topic = ref.Topic.StoredAs()
 	}
 	return dir
 }

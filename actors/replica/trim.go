@@ -2,7 +2,6 @@ package replica
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -71,10 +70,14 @@ func (r *Replica) reportUnfreed() {
 	if !blocked {
 		return
 	}
-	first, dash := &r.log.segments[0], strings.LastIndexByte(r.o.Name, '-')
+	// After a rename, the replica's own name belongs to another topic.
+	first, topic := &r.log.segments[0], "TOPIC"
+	if t := r.o.Node.View.Image().ByGroup[r.o.Group].Topic; t != nil {
+		topic = t.Name
+	}
 	all.Raise(health.ReclaimBlocked, health.Condition{Subject: r.o.Name,
 		Problem: fmt.Sprintf("partition %s: a trim or retention.bytes ends inside a segment of %d bytes, which the full "+
 			"disk can only free as a whole", r.o.Name, first.Bytes),
 		Advice: fmt.Sprintf("free other space, or give up that segment's records with `chronik-server topic trim %s "+
-			"--partition %s --before-offset %d`", r.o.Name[:max(dash, 0)], r.o.Name[dash+1:], first.NextOffset)})
+			"--partition %d --before-offset %d`", topic, r.o.Partition, first.NextOffset)})
 }

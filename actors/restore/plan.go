@@ -187,8 +187,8 @@ func (p *Plan) Snapshot(initial []byte, log *slog.Logger) ([]byte, error) {
 	}
 	seeds := map[kafka.TopicID]*cluster.Seed{}
 	overrides, transactions := p.recorded.Overrides(cfg), p.image.Topics[transaction.TopicName]
-	for id, t := range p.image.ByID {
-		configs := t.Configs
+	for _, t := range p.image.ByID {
+		id, configs := t.StoredAs(), t.Configs
 		if t.Internal {
 			configs = config.InternalTopic(configs)
 		} else if len(overrides) > 0 {

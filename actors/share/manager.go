@@ -35,6 +35,7 @@ type manager struct {
 // partRef is the actor of a share-partition, and the leader epoch for which it was spawned.
 type partRef struct {
 	pid   *actor.PID
+	log   wal.GroupID // a mirror that is copied anew has the same key
 	epoch kafka.LeaderEpoch
 }
 
@@ -120,13 +121,13 @@ func (m *manager) part(ctx actor.Context, p message.SharePart, msg any, refuse f
 		return
 	}
 	ref := m.parts[p.ShareKey]
-	if ref != nil && ref.epoch != l.Epoch() {
+	if ref != nil && (ref.epoch != l.Epoch() || ref.log != p.Log) {
 		ctx.Send(ref.pid, &resign{})
 		ref = nil
 	}
 	if ref == nil {
 		self := ctx.Self()
-		ref = &partRef{epoch: l.Epoch()}
+		ref = &partRef{log: p.Log, epoch: l.Epoch()}
 		ref.pid = ctx.Spawn(m.node.Runtime.Props(actors.KindShare, func() actor.Actor { return newPartition(m.node, self, p, ref.epoch) }))
 		m.parts[p.ShareKey] = ref
 	}

@@ -253,3 +253,20 @@ func TestSweepKeepsObjectsOfTieringThatASurvivorMissed(t *testing.T) {
 		f.expect("below the log start", key, true)
 	}
 }
+
+// A mirror that is deleted and copied again has the same id, but other objects.
+func TestSweepGoesByStorageID(t *testing.T) {
+	f := newFixture(t)
+	im, deleted := f.evidence.image, kafka.TopicID{3}
+	topic := im.ByID[f.dir.Topic]
+	topic.ID, topic.StorageID = deleted, f.dir.Topic
+	im.ByID, im.ByStorageID = map[kafka.TopicID]*cluster.Topic{deleted: topic}, im.ByID
+	live, expired := f.put(f.dir, 10, 20, "aa"), f.put(f.dir, 0, 10, "aa")
+	former := f.put(tier.Dir{Topic: deleted, Group: 4}, 0, 10, "aa")
+	if err := f.run(0); err != nil {
+		t.Fatal(err)
+	}
+	f.expect("live", live, true)
+	f.expect("below the log start", expired, false)
+	f.expect("of the deleted topic", former, false)
+}

@@ -70,8 +70,8 @@ func (d deletions) note(key string) {
 // revoke has the tombstones of live topics deleted. A rollback has undone their deletion, which is no consent to
 // lose the records that they get from now on.
 func (d deletions) revoke(im *cluster.Image) {
-	for id := range im.ByID {
-		if x := d[id.String()]; x != nil {
+	for _, t := range im.ByID {
+		if x := d[t.StoredAs().String()]; x != nil {
 			x.objects = false
 		}
 	}

@@ -19,7 +19,7 @@ var backupMutants = []mutant{
 	{"BACKUP", "a new coordinator's position counts as held", "actors/backup/worker.go",
 		"if f.Hold > 0 && (!held ||", "if f.Hold < 0 && (!held ||", []string{backupScenes}},
 	{"BACKUP", "a topic's name may pass to another during the cut", "actors/backup/cut.go",
-		"old != nil && old.ID != t.ID", "old != nil && old.Name != t.Name", []string{backupUnits}},
+		"old != nil && old.StoredAs() != t.StoredAs()", "old != nil && old.Name != t.Name", []string{backupUnits}},
 	{"BACKUP", "retention deletes captured segments", "actors/replica/flush.go",
 		"r.capture.keep(r.keepFrom(s), r.log.segments)", "r.keepFrom(s)", []string{backupScenes}},
 	{"BACKUP", "compaction passes the captured position", "actors/replica/clean.go",

@@ -1,0 +1,66 @@
+package metadata
+
+import (
+	"fmt"
+	"maps"
+
+	"chronik/actors/cluster"
+	"chronik/protocol/acl"
+	"chronik/protocol/kafka"
+)
+
+// renameRecord gives a topic another name and id. Its groups and stored data stay. It needs feature level 4.
+type renameRecord struct {
+	Topic kafka.TopicID `json:"Topic"`
+	Name  string        `json:"Name"`
+	ID    kafka.TopicID `json:"ID"`
+}
+
+func applyRename(d *cluster.Image, r *renameRecord) {
+	old := d.ByID[r.Topic]
+	if old == nil {
+		return
+	}
+	delete(d.ByID, old.ID)
+	delete(d.Topics, old.Name)
+	t := *old
+	t.Name, t.ID, t.StorageID = r.Name, r.ID, old.StoredAs()
+	putTopic(d, &t)
+	delete(d.DeletedNames, t.Name)
+}
+
+// setAside frees the name and id of a diverged topic for a new mirror, and returns the renamed topic. That keeps its
+// ACLs, and no longer expires or is compacted.
+func (d *decider) setAside(t *cluster.Topic) *cluster.Topic {
+	name := d.divergedName(t.Name)
+	d.add(record{Renamed: &renameRecord{Topic: t.ID, Name: name, ID: d.newID()}})
+	d.flat = nil
+
+	configs := map[string]string{}
+	maps.Copy(configs, t.Configs)
+	configs["cleanup.policy"], configs["retention.ms"], configs["retention.bytes"] = "delete", "-1", "-1"
+	d.add(record{Configs: &configsRecord{Type: resourceTopic, Name: name, Configs: configs}})
+
+	var access accessRecord
+	for _, a := range d.im.Rules().ACLs.All() {
+		if a.Resource == acl.Topic && a.Covers(t.Name) && !a.Covers(name) {
+			a.Pattern, a.Name = acl.Literal, name
+			access.Add = append(access.Add, a)
+		}
+	}
+	if !access.empty() {
+		d.add(record{Access: &access})
+	}
+	return d.im.Topics[name]
+}
+
+// divergedName returns an unused name of the form NAME.diverged-N.
+func (d *decider) divergedName(topic string) string {
+	for n := 1; ; n++ {
+		suffix := fmt.Sprint(".diverged-", n)
+		name := topic[:min(len(topic), maxTopicName-len(suffix))] + suffix
+		if d.im.Topics[name] == nil && d.collides(name) == "" {
+			return name
+		}
+	}
+}

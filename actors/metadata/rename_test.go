@@ -1,0 +1,78 @@
+package metadata
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/acl"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+func TestSetAsideKeepsDataAndACLs(t *testing.T) {
+	for _, name := range []string{"orders", strings.Repeat("x", maxTopicName)} {
+		l := newLeader(t, 1)
+		l.create(message.CreateTopic{Name: name, Partitions: 1, ReplicationFactor: 1,
+			Configs: map[string]string{"cleanup.policy": "compact"}},
+			message.CreateTopic{Name: "orders_diverged-1", Partitions: 1, ReplicationFactor: 1})
+		old := l.image.Topics[name]
+		birth := &wal.Birth{Group: old.Partitions[0].Group, Topic: old.ID}
+		deny := acl.ACL{Resource: acl.Topic, Pattern: acl.Literal, Name: name, Principal: "User:guest", Host: "*",
+			Operation: acl.Read, Permission: acl.Deny}
+		d := &decider{im: draft(l.image), newID: func() kafka.TopicID { return kafka.TopicID{50} }}
+		d.im.ObjectStore = &cluster.ObjectStore{}
+		d.add(record{Access: &accessRecord{Add: []acl.ACL{deny}}})
+
+		aside := d.setAside(old)
+		mirror := &cluster.Topic{Name: name, ID: old.ID, StorageID: kafka.TopicID{51},
+			Partitions: []*cluster.Partition{{Group: d.im.NextGroup}}}
+		putTopic(d.im, mirror)
+		if CheckName(aside.Name) != "" || name == "orders" && aside.Name != "orders.diverged-2" {
+			t.Errorf("renamed to %q", aside.Name)
+		}
+		deny.Name = aside.Name
+		if !d.im.Rules().ACLs.Has(deny) || aside.Configs["cleanup.policy"] != "delete" {
+			t.Errorf("ACLs %v, configs %v", d.im.Rules().ACLs.All(), aside.Configs)
+		}
+		reloaded, err := Import(bytesOf(d.im))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !Names(reloaded, birth) || Deleted(reloaded, birth) || !continues(reloaded, l.image) {
+			t.Error("the renamed topic does not own its replicas")
+		}
+
+		// The mirror's id is also the one under which the renamed topic's objects are stored.
+		d.add(record{Deleted: &mirror.ID})
+		if !slices.Equal(d.im.DeletedTopics, []string{mirror.StorageID.String()}) || !Names(d.im, birth) {
+			t.Errorf("deleting the mirror releases %v", d.im.DeletedTopics)
+		}
+		putTopic(d.im, mirror)
+		d.add(record{Deleted: &aside.ID})
+		if !Deleted(d.im, birth) || d.im.Stored(mirror.StorageID) != mirror {
+			t.Error("deleting the renamed topic must release its data, and only that")
+		}
+	}
+}
+
+func TestSalvageKeepsTopicWhoseRenameIsLost(t *testing.T) {
+	l := newLeader(t, 1)
+	l.create(message.CreateTopic{Name: "orders", Partitions: 1, ReplicationFactor: 1})
+	old := l.image.Topics["orders"]
+	old.Mirror = &cluster.Mirror{State: cluster.Fenced, Generation: 1}
+	s, err := Salvage(bytesOf(l.image), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	births := []wal.Birth{{Group: old.Partitions[0].Group, Name: "orders-0", Topic: old.ID},
+		{Group: l.image.NextGroup, Name: "orders-0", Topic: kafka.TopicID{51}}}
+	s.Adopt(births, l.image.Nodes[1], nil)
+	for _, b := range births {
+		if !Names(s.Image, &b) {
+			t.Errorf("group %d has no topic", b.Group)
+		}
+	}
+}
