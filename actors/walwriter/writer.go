@@ -149,8 +149,8 @@ func (w *Writer) next(ctx actor.Context) {
 		}
 	case w.worthRound():
 		w.begin(ctx)
-	case w.closing != nil && len(w.flights) == 0 && w.finishSpare(ctx):
-		w.lend(ctx, &loan{end: true})
+	case w.closing != nil && len(w.flights) == 0:
+		w.lendWithSpare(ctx, &loan{end: true})
 	}
 }
 
@@ -174,8 +174,8 @@ func (w *Writer) begin(ctx actor.Context) {
 	f.orderByGroup(w.queue, w.log.Sharing().Options.LargeEntry)
 	round, fits := w.log.Begin(f.writes)
 	if !fits {
-		if w.spare = append(w.spare, f); len(w.flights) == 0 && w.finishSpare(ctx) {
-			w.lend(ctx, &loan{next: &w.queue[0].Write})
+		if w.spare = append(w.spare, f); len(w.flights) == 0 {
+			w.lendWithSpare(ctx, &loan{next: &w.queue[0].Write})
 		}
 		return
 	}
@@ -275,14 +275,16 @@ func (w *Writer) spareBack(ctx actor.Context, s *wal.SpareFile) {
 	w.next(ctx)
 }
 
-// finishSpare gives the log a spare file that is not filled yet, since the log must not wait for background work.
-// It returns false while a disk actor has the file.
-func (w *Writer) finishSpare(ctx actor.Context) bool {
+// lendWithSpare lends the log with its spare file, filled or not, since the log must not wait for background work.
+// While a disk actor has the file, it does nothing.
+func (w *Writer) lendWithSpare(ctx actor.Context, l *loan) {
 	if s := w.fill.take(); s != nil {
 		w.made = s
 		w.keep(ctx)
 	}
-	return !w.log.Making()
+	if !w.log.Making() {
+		w.lend(ctx, l)
+	}
 }
 
 // keep gives a finished spare file to the log, or waits until the log is back.
