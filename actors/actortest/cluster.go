@@ -78,15 +78,18 @@ type Cluster struct {
 }
 
 // NewCluster prepares n nodes, 1 to 5, without starting them. Kafka clients reach node i at KafkaAddr(i).
-func NewCluster(seed uint64, n int) *Cluster {
-	w := NewWorld(seed)
-	c := &Cluster{World: w, Net: newNetwork(w), Knobs: usual(), committed: map[wal.GroupID]int64{}, committedAt: map[groupTerm]int64{}, leads: map[wal.GroupID]leading{}}
+func NewCluster(seed uint64, n int) *Cluster { return newCluster(newNetwork(NewWorld(seed)), 1, n) }
+
+// newCluster prepares n nodes with the ids from first on.
+func newCluster(net *Network, first, n int) *Cluster {
+	w := net.world
+	c := &Cluster{World: w, Net: net, Knobs: usual(), committed: map[wal.GroupID]int64{}, committedAt: map[groupTerm]int64{}, leads: map[wal.GroupID]leading{}}
 	c.Disks = newDisks(c)
-	for i := 1; i <= n; i++ {
+	for i := first; i < first+n; i++ {
 		s := config.Settings{Mode: config.RaftCluster, KafkaPort: 9092, BindAddr: fmt.Sprintf("node-%d", i), AdvertisedHost: fmt.Sprintf("node-%d", i), AdvertisedPort: 9092,
-			NodeID: int32(i), DataDir: "data", Kafka: map[string]string{"offsets.topic.num.partitions": "2", "group.initial.rebalance.delay.ms": "300", "log.cleaner.backoff.ms": "400", "transaction.state.log.num.partitions": "2", "share.coordinator.state.topic.num.partitions": "2", "transaction.abort.timed.out.transaction.cleanup.interval.ms": "500"}, RaftAddr: fmt.Sprintf("node-%d:5001", i), Bootstrap: i == 1}
+			NodeID: int32(i), DataDir: "data", Kafka: map[string]string{"offsets.topic.num.partitions": "2", "group.initial.rebalance.delay.ms": "300", "log.cleaner.backoff.ms": "400", "transaction.state.log.num.partitions": "2", "share.coordinator.state.topic.num.partitions": "2", "transaction.abort.timed.out.transaction.cleanup.interval.ms": "500"}, RaftAddr: fmt.Sprintf("node-%d:5001", i), Bootstrap: i == first}
 		s.Kafka["autopilot.mode"] = "off" // see UseAutopilot
-		for j := 1; j <= n; j++ {
+		for j := first; j < first+n; j++ {
 			if j != i {
 				s.Peers = append(s.Peers, config.Peer{ID: int32(j), Addr: fmt.Sprintf("node-%d:5001", j)})
 			}

@@ -19,7 +19,9 @@ func (c *Cluster) Dedicate(voters int) (controllers, brokers []*Node) {
 		if i < voters {
 			s.Role, s.AdvertisedHost, s.AdvertisedPort = config.ControllerOnly, "", 0
 		}
-		s.Peers = slices.DeleteFunc(s.Peers, func(x config.Peer) bool { return slices.Contains(brokers, c.Nodes[x.ID-1]) })
+		s.Peers = slices.DeleteFunc(s.Peers, func(x config.Peer) bool {
+			return slices.Contains(brokers, c.Nodes[int(x.ID)-c.Nodes[0].ID])
+		})
 	}
 	return controllers, brokers
 }

@@ -5,7 +5,8 @@
 // The package has no logic of its own for replicas, metadata, groups, connections or the WAL. It owns:
 //
 //   - the world: scheduler (world.go), mailboxes and dispatcher (mailbox.go), clock (clock.go), network
-//     (network.go), nodes and their crashes (cluster.go), dedicated controllers (controllers.go)
+//     (network.go), nodes and their crashes (cluster.go), dedicated controllers (controllers.go), a second
+//     cluster (neighbor.go)
 //
 //   - what goes wrong: faults (faults.go), disks that are lost (wiper.go) or rot (damager.go), partitions
 //     that move (mover.go)

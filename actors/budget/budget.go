@@ -125,6 +125,9 @@ func (b Budget) RemoteCache() int64 { return b.Memory() / 16 }
 // Transfers returns the bytes for the parallel requests of uploads, backups and restores.
 func (b Budget) Transfers() int64 { return min(b.Memory()/32, 128<<20) }
 
+// Mirrors returns the bytes for batches that cluster links have requested and not committed yet.
+func (b Budget) Mirrors() int64 { return min(b.Memory()/16, 256<<20) }
+
 // ReplicaBytes is the memory of an idle partition replica, including its metadata.
 const ReplicaBytes = 6 << 10
 
