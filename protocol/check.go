@@ -64,6 +64,7 @@ type checker struct {
 	budget   int64
 	elements int64
 	flexible bool
+	response bool // null is allowed anywhere, and only the budget limits elements
 	field    string
 	reason   string
 }
@@ -88,7 +89,7 @@ func (c *checker) charge(field string, n int64) bool {
 }
 
 func (c *checker) count(field string, n int64) bool {
-	if c.elements += n; c.elements > maxElements {
+	if c.elements += n; c.elements > maxElements && !c.response {
 		return c.fail(field, fmt.Sprintf("the request has more than %d elements; split it into several requests",
 			maxElements))
 	}
@@ -206,7 +207,7 @@ func (c *checker) length(s *step, wide int) (int64, bool) {
 	if n > math.MaxInt32 {
 		return 0, c.fail(s.name, "length out of range")
 	}
-	if n < 0 && !s.nullable {
+	if n < 0 && !s.nullable && !c.response {
 		return 0, c.fail(s.name, "null is not allowed")
 	}
 	return max(n, -1), true

@@ -838,3 +838,1261 @@ var requestSchemas = []requestSchema{
 		{name: "ControllerId", in: versionRange{0, latest}, kind: kindInt32},
 	}},
 }
+
+// responseFields has the fields of their responses, by API key.
+var responseFields = [...][]schemaField{
+	0: []schemaField{
+		{name: "Responses", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Name", in: versionRange{0, 13}, kind: kindString},
+			{name: "TopicId", in: versionRange{13, latest}, kind: kindUUID},
+			{name: "PartitionResponses", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Index", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "BaseOffset", in: versionRange{0, latest}, kind: kindInt64},
+				{name: "LogAppendTimeMs", in: versionRange{2, latest}, kind: kindInt64},
+				{name: "LogStartOffset", in: versionRange{5, latest}, kind: kindInt64},
+				{name: "RecordErrors", in: versionRange{8, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "BatchIndex", in: versionRange{8, latest}, kind: kindInt32},
+					{name: "BatchIndexErrorMessage", in: versionRange{8, latest}, nullable: versionRange{8, latest}, kind: kindString},
+				}},
+				{name: "ErrorMessage", in: versionRange{8, latest}, nullable: versionRange{8, latest}, kind: kindString},
+				{name: "CurrentLeader", in: versionRange{10, latest}, tagged: versionRange{10, latest}, tag: 0, kind: kindStruct, fields: []schemaField{
+					{name: "LeaderId", in: versionRange{10, latest}, kind: kindInt32},
+					{name: "LeaderEpoch", in: versionRange{10, latest}, kind: kindInt32},
+				}},
+			}},
+		}},
+		{name: "ThrottleTimeMs", in: versionRange{1, latest}, kind: kindInt32},
+		{name: "NodeEndpoints", in: versionRange{10, latest}, tagged: versionRange{10, latest}, tag: 0, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "NodeId", in: versionRange{10, latest}, kind: kindInt32},
+			{name: "Host", in: versionRange{10, latest}, kind: kindString},
+			{name: "Port", in: versionRange{10, latest}, kind: kindInt32},
+			{name: "Rack", in: versionRange{10, latest}, nullable: versionRange{10, latest}, kind: kindString},
+		}},
+	},
+	1: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{1, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{7, latest}, kind: kindInt16},
+		{name: "SessionId", in: versionRange{7, latest}, kind: kindInt32},
+		{name: "Responses", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Topic", in: versionRange{0, 13}, kind: kindString},
+			{name: "TopicId", in: versionRange{13, latest}, kind: kindUUID},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "HighWatermark", in: versionRange{0, latest}, kind: kindInt64},
+				{name: "LastStableOffset", in: versionRange{4, latest}, kind: kindInt64},
+				{name: "LogStartOffset", in: versionRange{5, latest}, kind: kindInt64},
+				{name: "DivergingEpoch", in: versionRange{12, latest}, tagged: versionRange{12, latest}, tag: 0, kind: kindStruct, fields: []schemaField{
+					{name: "Epoch", in: versionRange{12, latest}, kind: kindInt32},
+					{name: "EndOffset", in: versionRange{12, latest}, kind: kindInt64},
+				}},
+				{name: "CurrentLeader", in: versionRange{12, latest}, tagged: versionRange{12, latest}, tag: 1, kind: kindStruct, fields: []schemaField{
+					{name: "LeaderId", in: versionRange{12, latest}, kind: kindInt32},
+					{name: "LeaderEpoch", in: versionRange{12, latest}, kind: kindInt32},
+				}},
+				{name: "SnapshotId", in: versionRange{12, latest}, tagged: versionRange{12, latest}, tag: 2, kind: kindStruct, fields: []schemaField{
+					{name: "EndOffset", in: versionRange{0, latest}, kind: kindInt64},
+					{name: "Epoch", in: versionRange{0, latest}, kind: kindInt32},
+				}},
+				{name: "AbortedTransactions", in: versionRange{4, latest}, nullable: versionRange{4, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "ProducerId", in: versionRange{4, latest}, kind: kindInt64},
+					{name: "FirstOffset", in: versionRange{4, latest}, kind: kindInt64},
+				}},
+				{name: "PreferredReadReplica", in: versionRange{11, latest}, kind: kindInt32},
+				{name: "Records", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindBytes},
+			}},
+		}},
+		{name: "NodeEndpoints", in: versionRange{16, latest}, tagged: versionRange{16, latest}, tag: 0, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "NodeId", in: versionRange{16, latest}, kind: kindInt32},
+			{name: "Host", in: versionRange{16, latest}, kind: kindString},
+			{name: "Port", in: versionRange{16, latest}, kind: kindInt32},
+			{name: "Rack", in: versionRange{16, latest}, nullable: versionRange{16, latest}, kind: kindString},
+		}},
+	},
+	2: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{2, latest}, kind: kindInt32},
+		{name: "Topics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Name", in: versionRange{0, latest}, kind: kindString},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "Timestamp", in: versionRange{1, latest}, kind: kindInt64},
+				{name: "Offset", in: versionRange{1, latest}, kind: kindInt64},
+				{name: "LeaderEpoch", in: versionRange{4, latest}, kind: kindInt32},
+			}},
+		}},
+	},
+	3: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{3, latest}, kind: kindInt32},
+		{name: "Brokers", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "NodeId", in: versionRange{0, latest}, kind: kindInt32},
+			{name: "Host", in: versionRange{0, latest}, kind: kindString},
+			{name: "Port", in: versionRange{0, latest}, kind: kindInt32},
+			{name: "Rack", in: versionRange{1, latest}, nullable: versionRange{1, latest}, kind: kindString},
+		}},
+		{name: "ClusterId", in: versionRange{2, latest}, nullable: versionRange{2, latest}, kind: kindString},
+		{name: "ControllerId", in: versionRange{1, latest}, kind: kindInt32},
+		{name: "Topics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "Name", in: versionRange{0, latest}, nullable: versionRange{12, latest}, kind: kindString},
+			{name: "TopicId", in: versionRange{10, latest}, kind: kindUUID},
+			{name: "IsInternal", in: versionRange{1, latest}, kind: kindInt8},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "LeaderId", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "LeaderEpoch", in: versionRange{7, latest}, kind: kindInt32},
+				{name: "ReplicaNodes", in: versionRange{0, latest}, array: true, kind: kindInt32},
+				{name: "IsrNodes", in: versionRange{0, latest}, array: true, kind: kindInt32},
+				{name: "OfflineReplicas", in: versionRange{5, latest}, array: true, kind: kindInt32},
+			}},
+			{name: "TopicAuthorizedOperations", in: versionRange{8, latest}, kind: kindInt32},
+		}},
+		{name: "ClusterAuthorizedOperations", in: versionRange{8, 11}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{13, latest}, kind: kindInt16},
+	},
+	8: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{3, latest}, kind: kindInt32},
+		{name: "Topics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Name", in: versionRange{0, 10}, kind: kindString},
+			{name: "TopicId", in: versionRange{10, latest}, kind: kindUUID},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			}},
+		}},
+	},
+	9: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{3, latest}, kind: kindInt32},
+		{name: "Topics", in: versionRange{0, 8}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Name", in: versionRange{0, 8}, kind: kindString},
+			{name: "Partitions", in: versionRange{0, 8}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionIndex", in: versionRange{0, 8}, kind: kindInt32},
+				{name: "CommittedOffset", in: versionRange{0, 8}, kind: kindInt64},
+				{name: "CommittedLeaderEpoch", in: versionRange{5, 8}, kind: kindInt32},
+				{name: "Metadata", in: versionRange{0, 8}, nullable: versionRange{0, 8}, kind: kindString},
+				{name: "ErrorCode", in: versionRange{0, 8}, kind: kindInt16},
+			}},
+		}},
+		{name: "ErrorCode", in: versionRange{2, 8}, kind: kindInt16},
+		{name: "Groups", in: versionRange{8, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "GroupId", in: versionRange{8, latest}, kind: kindString},
+			{name: "Topics", in: versionRange{8, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Name", in: versionRange{8, 10}, kind: kindString},
+				{name: "TopicId", in: versionRange{10, latest}, kind: kindUUID},
+				{name: "Partitions", in: versionRange{8, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "PartitionIndex", in: versionRange{8, latest}, kind: kindInt32},
+					{name: "CommittedOffset", in: versionRange{8, latest}, kind: kindInt64},
+					{name: "CommittedLeaderEpoch", in: versionRange{8, latest}, kind: kindInt32},
+					{name: "Metadata", in: versionRange{8, latest}, nullable: versionRange{8, latest}, kind: kindString},
+					{name: "ErrorCode", in: versionRange{8, latest}, kind: kindInt16},
+				}},
+			}},
+			{name: "ErrorCode", in: versionRange{8, latest}, kind: kindInt16},
+		}},
+	},
+	10: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{1, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, 4}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{1, 4}, nullable: versionRange{1, 4}, kind: kindString},
+		{name: "NodeId", in: versionRange{0, 4}, kind: kindInt32},
+		{name: "Host", in: versionRange{0, 4}, kind: kindString},
+		{name: "Port", in: versionRange{0, 4}, kind: kindInt32},
+		{name: "Coordinators", in: versionRange{4, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Key", in: versionRange{4, latest}, kind: kindString},
+			{name: "NodeId", in: versionRange{4, latest}, kind: kindInt32},
+			{name: "Host", in: versionRange{4, latest}, kind: kindString},
+			{name: "Port", in: versionRange{4, latest}, kind: kindInt32},
+			{name: "ErrorCode", in: versionRange{4, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{4, latest}, nullable: versionRange{4, latest}, kind: kindString},
+		}},
+	},
+	11: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{2, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "GenerationId", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ProtocolType", in: versionRange{7, latest}, nullable: versionRange{7, latest}, kind: kindString},
+		{name: "ProtocolName", in: versionRange{0, latest}, nullable: versionRange{7, latest}, kind: kindString},
+		{name: "Leader", in: versionRange{0, latest}, kind: kindString},
+		{name: "SkipAssignment", in: versionRange{9, latest}, kind: kindInt8},
+		{name: "MemberId", in: versionRange{0, latest}, kind: kindString},
+		{name: "Members", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "MemberId", in: versionRange{0, latest}, kind: kindString},
+			{name: "GroupInstanceId", in: versionRange{5, latest}, nullable: versionRange{5, latest}, kind: kindString},
+			{name: "Metadata", in: versionRange{0, latest}, kind: kindBytes},
+		}},
+	},
+	12: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{1, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+	},
+	13: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{1, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "Members", in: versionRange{3, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "MemberId", in: versionRange{3, latest}, kind: kindString},
+			{name: "GroupInstanceId", in: versionRange{3, latest}, nullable: versionRange{3, latest}, kind: kindString},
+			{name: "ErrorCode", in: versionRange{3, latest}, kind: kindInt16},
+		}},
+	},
+	14: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{1, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ProtocolType", in: versionRange{5, latest}, nullable: versionRange{5, latest}, kind: kindString},
+		{name: "ProtocolName", in: versionRange{5, latest}, nullable: versionRange{5, latest}, kind: kindString},
+		{name: "Assignment", in: versionRange{0, latest}, kind: kindBytes},
+	},
+	15: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{1, latest}, kind: kindInt32},
+		{name: "Groups", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{6, latest}, nullable: versionRange{6, latest}, kind: kindString},
+			{name: "GroupId", in: versionRange{0, latest}, kind: kindString},
+			{name: "GroupState", in: versionRange{0, latest}, kind: kindString},
+			{name: "ProtocolType", in: versionRange{0, latest}, kind: kindString},
+			{name: "ProtocolData", in: versionRange{0, latest}, kind: kindString},
+			{name: "Members", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "MemberId", in: versionRange{0, latest}, kind: kindString},
+				{name: "GroupInstanceId", in: versionRange{4, latest}, nullable: versionRange{4, latest}, kind: kindString},
+				{name: "ClientId", in: versionRange{0, latest}, kind: kindString},
+				{name: "ClientHost", in: versionRange{0, latest}, kind: kindString},
+				{name: "MemberMetadata", in: versionRange{0, latest}, kind: kindBytes},
+				{name: "MemberAssignment", in: versionRange{0, latest}, kind: kindBytes},
+			}},
+			{name: "AuthorizedOperations", in: versionRange{3, latest}, kind: kindInt32},
+		}},
+	},
+	16: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{1, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "Groups", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "GroupId", in: versionRange{0, latest}, kind: kindString},
+			{name: "ProtocolType", in: versionRange{0, latest}, kind: kindString},
+			{name: "GroupState", in: versionRange{4, latest}, kind: kindString},
+			{name: "GroupType", in: versionRange{5, latest}, kind: kindString},
+		}},
+	},
+	17: []schemaField{
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "Mechanisms", in: versionRange{0, latest}, array: true, kind: kindString},
+	},
+	18: []schemaField{
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ApiKeys", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ApiKey", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "MinVersion", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "MaxVersion", in: versionRange{0, latest}, kind: kindInt16},
+		}},
+		{name: "ThrottleTimeMs", in: versionRange{1, latest}, kind: kindInt32},
+		{name: "SupportedFeatures", in: versionRange{3, latest}, tagged: versionRange{3, latest}, tag: 0, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Name", in: versionRange{3, latest}, kind: kindString},
+			{name: "MinVersion", in: versionRange{3, latest}, kind: kindInt16},
+			{name: "MaxVersion", in: versionRange{3, latest}, kind: kindInt16},
+		}},
+		{name: "FinalizedFeaturesEpoch", in: versionRange{3, latest}, tagged: versionRange{3, latest}, tag: 1, kind: kindInt64},
+		{name: "FinalizedFeatures", in: versionRange{3, latest}, tagged: versionRange{3, latest}, tag: 2, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Name", in: versionRange{3, latest}, kind: kindString},
+			{name: "MaxVersionLevel", in: versionRange{3, latest}, kind: kindInt16},
+			{name: "MinVersionLevel", in: versionRange{3, latest}, kind: kindInt16},
+		}},
+		{name: "ZkMigrationReady", in: versionRange{3, latest}, tagged: versionRange{3, latest}, tag: 3, kind: kindInt8},
+	},
+	19: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{2, latest}, kind: kindInt32},
+		{name: "Topics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Name", in: versionRange{0, latest}, kind: kindString},
+			{name: "TopicId", in: versionRange{7, latest}, kind: kindUUID},
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{1, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			{name: "TopicConfigErrorCode", in: versionRange{5, latest}, tagged: versionRange{5, latest}, tag: 0, kind: kindInt16},
+			{name: "NumPartitions", in: versionRange{5, latest}, kind: kindInt32},
+			{name: "ReplicationFactor", in: versionRange{5, latest}, kind: kindInt16},
+			{name: "Configs", in: versionRange{5, latest}, nullable: versionRange{5, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Name", in: versionRange{5, latest}, kind: kindString},
+				{name: "Value", in: versionRange{5, latest}, nullable: versionRange{5, latest}, kind: kindString},
+				{name: "ReadOnly", in: versionRange{5, latest}, kind: kindInt8},
+				{name: "ConfigSource", in: versionRange{5, latest}, kind: kindInt8},
+				{name: "IsSensitive", in: versionRange{5, latest}, kind: kindInt8},
+			}},
+		}},
+	},
+	20: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{1, latest}, kind: kindInt32},
+		{name: "Responses", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Name", in: versionRange{0, latest}, nullable: versionRange{6, latest}, kind: kindString},
+			{name: "TopicId", in: versionRange{6, latest}, kind: kindUUID},
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{5, latest}, nullable: versionRange{5, latest}, kind: kindString},
+		}},
+	},
+	21: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Topics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Name", in: versionRange{0, latest}, kind: kindString},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "LowWatermark", in: versionRange{0, latest}, kind: kindInt64},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			}},
+		}},
+	},
+	22: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ProducerId", in: versionRange{0, latest}, kind: kindInt64},
+		{name: "ProducerEpoch", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "OngoingTxnProducerId", in: versionRange{6, latest}, kind: kindInt64},
+		{name: "OngoingTxnProducerEpoch", in: versionRange{6, latest}, kind: kindInt16},
+	},
+	23: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{2, latest}, kind: kindInt32},
+		{name: "Topics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Topic", in: versionRange{0, latest}, kind: kindString},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "Partition", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "LeaderEpoch", in: versionRange{1, latest}, kind: kindInt32},
+				{name: "EndOffset", in: versionRange{0, latest}, kind: kindInt64},
+			}},
+		}},
+	},
+	24: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{4, latest}, kind: kindInt16},
+		{name: "ResultsByTransaction", in: versionRange{4, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "TransactionalId", in: versionRange{4, latest}, kind: kindString},
+			{name: "TopicResults", in: versionRange{4, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Name", in: versionRange{0, latest}, kind: kindString},
+				{name: "ResultsByPartition", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+					{name: "PartitionErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				}},
+			}},
+		}},
+		{name: "ResultsByTopicV3AndBelow", in: versionRange{0, 4}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Name", in: versionRange{0, latest}, kind: kindString},
+			{name: "ResultsByPartition", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "PartitionErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			}},
+		}},
+	},
+	25: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+	},
+	26: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ProducerId", in: versionRange{5, latest}, kind: kindInt64},
+		{name: "ProducerEpoch", in: versionRange{5, latest}, kind: kindInt16},
+	},
+	27: []schemaField{
+		{name: "Markers", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ProducerId", in: versionRange{0, latest}, kind: kindInt64},
+			{name: "Topics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Name", in: versionRange{0, latest}, kind: kindString},
+				{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+					{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				}},
+			}},
+		}},
+	},
+	28: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Topics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Name", in: versionRange{0, 6}, kind: kindString},
+			{name: "TopicId", in: versionRange{6, latest}, kind: kindUUID},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			}},
+		}},
+	},
+	29: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "Resources", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ResourceType", in: versionRange{0, latest}, kind: kindInt8},
+			{name: "ResourceName", in: versionRange{0, latest}, kind: kindString},
+			{name: "PatternType", in: versionRange{1, latest}, kind: kindInt8},
+			{name: "Acls", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Principal", in: versionRange{0, latest}, kind: kindString},
+				{name: "Host", in: versionRange{0, latest}, kind: kindString},
+				{name: "Operation", in: versionRange{0, latest}, kind: kindInt8},
+				{name: "PermissionType", in: versionRange{0, latest}, kind: kindInt8},
+			}},
+		}},
+	},
+	30: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Results", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		}},
+	},
+	31: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "FilterResults", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			{name: "MatchingAcls", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+				{name: "ResourceType", in: versionRange{0, latest}, kind: kindInt8},
+				{name: "ResourceName", in: versionRange{0, latest}, kind: kindString},
+				{name: "PatternType", in: versionRange{1, latest}, kind: kindInt8},
+				{name: "Principal", in: versionRange{0, latest}, kind: kindString},
+				{name: "Host", in: versionRange{0, latest}, kind: kindString},
+				{name: "Operation", in: versionRange{0, latest}, kind: kindInt8},
+				{name: "PermissionType", in: versionRange{0, latest}, kind: kindInt8},
+			}},
+		}},
+	},
+	32: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Results", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			{name: "ResourceType", in: versionRange{0, latest}, kind: kindInt8},
+			{name: "ResourceName", in: versionRange{0, latest}, kind: kindString},
+			{name: "Configs", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Name", in: versionRange{0, latest}, kind: kindString},
+				{name: "Value", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+				{name: "ReadOnly", in: versionRange{0, latest}, kind: kindInt8},
+				{name: "ConfigSource", in: versionRange{1, latest}, kind: kindInt8},
+				{name: "IsSensitive", in: versionRange{0, latest}, kind: kindInt8},
+				{name: "Synonyms", in: versionRange{1, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "Name", in: versionRange{1, latest}, kind: kindString},
+					{name: "Value", in: versionRange{1, latest}, nullable: versionRange{0, latest}, kind: kindString},
+					{name: "Source", in: versionRange{1, latest}, kind: kindInt8},
+				}},
+				{name: "ConfigType", in: versionRange{3, latest}, kind: kindInt8},
+				{name: "Documentation", in: versionRange{3, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			}},
+		}},
+	},
+	33: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Responses", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			{name: "ResourceType", in: versionRange{0, latest}, kind: kindInt8},
+			{name: "ResourceName", in: versionRange{0, latest}, kind: kindString},
+		}},
+	},
+	34: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Results", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "TopicName", in: versionRange{0, latest}, kind: kindString},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			}},
+		}},
+	},
+	35: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{3, latest}, kind: kindInt16},
+		{name: "Results", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "LogDir", in: versionRange{0, latest}, kind: kindString},
+			{name: "Topics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Name", in: versionRange{0, latest}, kind: kindString},
+				{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+					{name: "PartitionSize", in: versionRange{0, latest}, kind: kindInt64},
+					{name: "OffsetLag", in: versionRange{0, latest}, kind: kindInt64},
+					{name: "IsFutureKey", in: versionRange{0, latest}, kind: kindInt8},
+				}},
+			}},
+			{name: "TotalBytes", in: versionRange{4, latest}, kind: kindInt64},
+			{name: "UsableBytes", in: versionRange{4, latest}, kind: kindInt64},
+			{name: "IsCordoned", in: versionRange{5, latest}, kind: kindInt8},
+		}},
+	},
+	36: []schemaField{
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "AuthBytes", in: versionRange{0, latest}, kind: kindBytes},
+		{name: "SessionLifetimeMs", in: versionRange{1, latest}, kind: kindInt64},
+	},
+	37: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Results", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Name", in: versionRange{0, latest}, kind: kindString},
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		}},
+	},
+	38: []schemaField{
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "PrincipalType", in: versionRange{0, latest}, kind: kindString},
+		{name: "PrincipalName", in: versionRange{0, latest}, kind: kindString},
+		{name: "TokenRequesterPrincipalType", in: versionRange{3, latest}, kind: kindString},
+		{name: "TokenRequesterPrincipalName", in: versionRange{3, latest}, kind: kindString},
+		{name: "IssueTimestampMs", in: versionRange{0, latest}, kind: kindInt64},
+		{name: "ExpiryTimestampMs", in: versionRange{0, latest}, kind: kindInt64},
+		{name: "MaxTimestampMs", in: versionRange{0, latest}, kind: kindInt64},
+		{name: "TokenId", in: versionRange{0, latest}, kind: kindString},
+		{name: "Hmac", in: versionRange{0, latest}, kind: kindBytes},
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+	},
+	39: []schemaField{
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ExpiryTimestampMs", in: versionRange{0, latest}, kind: kindInt64},
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+	},
+	40: []schemaField{
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ExpiryTimestampMs", in: versionRange{0, latest}, kind: kindInt64},
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+	},
+	41: []schemaField{
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "Tokens", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "PrincipalType", in: versionRange{0, latest}, kind: kindString},
+			{name: "PrincipalName", in: versionRange{0, latest}, kind: kindString},
+			{name: "TokenRequesterPrincipalType", in: versionRange{3, latest}, kind: kindString},
+			{name: "TokenRequesterPrincipalName", in: versionRange{3, latest}, kind: kindString},
+			{name: "IssueTimestamp", in: versionRange{0, latest}, kind: kindInt64},
+			{name: "ExpiryTimestamp", in: versionRange{0, latest}, kind: kindInt64},
+			{name: "MaxTimestamp", in: versionRange{0, latest}, kind: kindInt64},
+			{name: "TokenId", in: versionRange{0, latest}, kind: kindString},
+			{name: "Hmac", in: versionRange{0, latest}, kind: kindBytes},
+			{name: "Renewers", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PrincipalType", in: versionRange{0, latest}, kind: kindString},
+				{name: "PrincipalName", in: versionRange{0, latest}, kind: kindString},
+			}},
+		}},
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+	},
+	42: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Results", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "GroupId", in: versionRange{0, latest}, kind: kindString},
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{3, latest}, nullable: versionRange{3, latest}, kind: kindString},
+		}},
+	},
+	43: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{1, latest}, kind: kindInt16},
+		{name: "ReplicaElectionResults", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Topic", in: versionRange{0, latest}, kind: kindString},
+			{name: "PartitionResult", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionId", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			}},
+		}},
+	},
+	44: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Responses", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			{name: "ResourceType", in: versionRange{0, latest}, kind: kindInt8},
+			{name: "ResourceName", in: versionRange{0, latest}, kind: kindString},
+		}},
+	},
+	45: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "AllowReplicationFactorChange", in: versionRange{1, latest}, kind: kindInt8},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "Responses", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Name", in: versionRange{0, latest}, kind: kindString},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			}},
+		}},
+	},
+	46: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "Topics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Name", in: versionRange{0, latest}, kind: kindString},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "Replicas", in: versionRange{0, latest}, array: true, kind: kindInt32},
+				{name: "AddingReplicas", in: versionRange{0, latest}, array: true, kind: kindInt32},
+				{name: "RemovingReplicas", in: versionRange{0, latest}, array: true, kind: kindInt32},
+			}},
+		}},
+	},
+	47: []schemaField{
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Topics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Name", in: versionRange{0, latest}, kind: kindString},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			}},
+		}},
+	},
+	48: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "Entries", in: versionRange{0, latest}, nullable: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Entity", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "EntityType", in: versionRange{0, latest}, kind: kindString},
+				{name: "EntityName", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			}},
+			{name: "Values", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Key", in: versionRange{0, latest}, kind: kindString},
+				{name: "Value", in: versionRange{0, latest}, kind: kindInt64},
+			}},
+		}},
+	},
+	49: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Entries", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			{name: "Entity", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "EntityType", in: versionRange{0, latest}, kind: kindString},
+				{name: "EntityName", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			}},
+		}},
+	},
+	50: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "Results", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "User", in: versionRange{0, latest}, kind: kindString},
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			{name: "CredentialInfos", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Mechanism", in: versionRange{0, latest}, kind: kindInt8},
+				{name: "Iterations", in: versionRange{0, latest}, kind: kindInt32},
+			}},
+		}},
+	},
+	51: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Results", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "User", in: versionRange{0, latest}, kind: kindString},
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		}},
+	},
+	55: []schemaField{
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{2, latest}, nullable: versionRange{2, latest}, kind: kindString},
+		{name: "Topics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "TopicName", in: versionRange{0, latest}, kind: kindString},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "ErrorMessage", in: versionRange{2, latest}, nullable: versionRange{2, latest}, kind: kindString},
+				{name: "LeaderId", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "LeaderEpoch", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "HighWatermark", in: versionRange{0, latest}, kind: kindInt64},
+				{name: "CurrentVoters", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "ReplicaId", in: versionRange{0, latest}, kind: kindInt32},
+					{name: "ReplicaDirectoryId", in: versionRange{2, latest}, kind: kindUUID},
+					{name: "LogEndOffset", in: versionRange{0, latest}, kind: kindInt64},
+					{name: "LastFetchTimestamp", in: versionRange{1, latest}, kind: kindInt64},
+					{name: "LastCaughtUpTimestamp", in: versionRange{1, latest}, kind: kindInt64},
+				}},
+				{name: "Observers", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "ReplicaId", in: versionRange{0, latest}, kind: kindInt32},
+					{name: "ReplicaDirectoryId", in: versionRange{2, latest}, kind: kindUUID},
+					{name: "LogEndOffset", in: versionRange{0, latest}, kind: kindInt64},
+					{name: "LastFetchTimestamp", in: versionRange{1, latest}, kind: kindInt64},
+					{name: "LastCaughtUpTimestamp", in: versionRange{1, latest}, kind: kindInt64},
+				}},
+			}},
+		}},
+		{name: "Nodes", in: versionRange{2, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "NodeId", in: versionRange{2, latest}, kind: kindInt32},
+			{name: "Listeners", in: versionRange{2, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Name", in: versionRange{2, latest}, kind: kindString},
+				{name: "Host", in: versionRange{2, latest}, kind: kindString},
+				{name: "Port", in: versionRange{2, latest}, kind: kindInt16},
+			}},
+		}},
+	},
+	57: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "Results", in: versionRange{0, 2}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Feature", in: versionRange{0, latest}, kind: kindString},
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		}},
+	},
+	60: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "EndpointType", in: versionRange{1, latest}, kind: kindInt8},
+		{name: "ClusterId", in: versionRange{0, latest}, kind: kindString},
+		{name: "ControllerId", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Brokers", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "BrokerId", in: versionRange{0, latest}, kind: kindInt32},
+			{name: "Host", in: versionRange{0, latest}, kind: kindString},
+			{name: "Port", in: versionRange{0, latest}, kind: kindInt32},
+			{name: "Rack", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			{name: "IsFenced", in: versionRange{2, latest}, kind: kindInt8},
+		}},
+		{name: "ClusterAuthorizedOperations", in: versionRange{0, latest}, kind: kindInt32},
+	},
+	61: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Topics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "Name", in: versionRange{0, latest}, kind: kindString},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+				{name: "ActiveProducers", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "ProducerId", in: versionRange{0, latest}, kind: kindInt64},
+					{name: "ProducerEpoch", in: versionRange{0, latest}, kind: kindInt32},
+					{name: "LastSequence", in: versionRange{0, latest}, kind: kindInt32},
+					{name: "LastTimestamp", in: versionRange{0, latest}, kind: kindInt64},
+					{name: "CoordinatorEpoch", in: versionRange{0, latest}, kind: kindInt32},
+					{name: "CurrentTxnStartOffset", in: versionRange{0, latest}, kind: kindInt64},
+				}},
+			}},
+		}},
+	},
+	64: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+	},
+	65: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "TransactionStates", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "TransactionalId", in: versionRange{0, latest}, kind: kindString},
+			{name: "TransactionState", in: versionRange{0, latest}, kind: kindString},
+			{name: "TransactionTimeoutMs", in: versionRange{0, latest}, kind: kindInt32},
+			{name: "TransactionStartTimeMs", in: versionRange{0, latest}, kind: kindInt64},
+			{name: "ProducerId", in: versionRange{0, latest}, kind: kindInt64},
+			{name: "ProducerEpoch", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "Topics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Topic", in: versionRange{0, latest}, kind: kindString},
+				{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+			}},
+		}},
+	},
+	66: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "UnknownStateFilters", in: versionRange{0, latest}, array: true, kind: kindString},
+		{name: "TransactionStates", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "TransactionalId", in: versionRange{0, latest}, kind: kindString},
+			{name: "ProducerId", in: versionRange{0, latest}, kind: kindInt64},
+			{name: "TransactionState", in: versionRange{0, latest}, kind: kindString},
+		}},
+	},
+	68: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "MemberId", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "MemberEpoch", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "HeartbeatIntervalMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Assignment", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindStruct, fields: []schemaField{
+			{name: "TopicPartitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "TopicId", in: versionRange{0, latest}, kind: kindUUID},
+				{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+			}},
+		}},
+	},
+	69: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Groups", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			{name: "GroupId", in: versionRange{0, latest}, kind: kindString},
+			{name: "GroupState", in: versionRange{0, latest}, kind: kindString},
+			{name: "GroupEpoch", in: versionRange{0, latest}, kind: kindInt32},
+			{name: "AssignmentEpoch", in: versionRange{0, latest}, kind: kindInt32},
+			{name: "AssignorName", in: versionRange{0, latest}, kind: kindString},
+			{name: "Members", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "MemberId", in: versionRange{0, latest}, kind: kindString},
+				{name: "InstanceId", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+				{name: "RackId", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+				{name: "MemberEpoch", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ClientId", in: versionRange{0, latest}, kind: kindString},
+				{name: "ClientHost", in: versionRange{0, latest}, kind: kindString},
+				{name: "SubscribedTopicNames", in: versionRange{0, latest}, array: true, kind: kindString},
+				{name: "SubscribedTopicRegex", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+				{name: "Assignment", in: versionRange{0, latest}, kind: kindStruct, fields: []schemaField{
+					{name: "TopicPartitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+						{name: "TopicId", in: versionRange{0, latest}, kind: kindUUID},
+						{name: "TopicName", in: versionRange{0, latest}, kind: kindString},
+						{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+					}},
+				}},
+				{name: "TargetAssignment", in: versionRange{0, latest}, kind: kindStruct, fields: []schemaField{
+					{name: "TopicPartitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+						{name: "TopicId", in: versionRange{0, latest}, kind: kindUUID},
+						{name: "TopicName", in: versionRange{0, latest}, kind: kindString},
+						{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+					}},
+				}},
+				{name: "MemberType", in: versionRange{1, latest}, kind: kindInt8},
+			}},
+			{name: "AuthorizedOperations", in: versionRange{0, latest}, kind: kindInt32},
+		}},
+	},
+	71: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ClientInstanceId", in: versionRange{0, latest}, kind: kindUUID},
+		{name: "SubscriptionId", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "AcceptedCompressionTypes", in: versionRange{0, latest}, array: true, kind: kindInt8},
+		{name: "PushIntervalMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "TelemetryMaxBytes", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "DeltaTemporality", in: versionRange{0, latest}, kind: kindInt8},
+		{name: "RequestedMetrics", in: versionRange{0, latest}, array: true, kind: kindString},
+	},
+	72: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+	},
+	74: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ConfigResources", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ResourceName", in: versionRange{0, latest}, kind: kindString},
+			{name: "ResourceType", in: versionRange{1, latest}, kind: kindInt8},
+		}},
+	},
+	75: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Topics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "Name", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			{name: "TopicId", in: versionRange{0, latest}, kind: kindUUID},
+			{name: "IsInternal", in: versionRange{0, latest}, kind: kindInt8},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "LeaderId", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "LeaderEpoch", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ReplicaNodes", in: versionRange{0, latest}, array: true, kind: kindInt32},
+				{name: "IsrNodes", in: versionRange{0, latest}, array: true, kind: kindInt32},
+				{name: "EligibleLeaderReplicas", in: versionRange{0, latest}, nullable: versionRange{0, latest}, array: true, kind: kindInt32},
+				{name: "LastKnownElr", in: versionRange{0, latest}, nullable: versionRange{0, latest}, array: true, kind: kindInt32},
+				{name: "OfflineReplicas", in: versionRange{0, latest}, array: true, kind: kindInt32},
+			}},
+			{name: "TopicAuthorizedOperations", in: versionRange{0, latest}, kind: kindInt32},
+		}},
+		{name: "NextCursor", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindStruct, fields: []schemaField{
+			{name: "TopicName", in: versionRange{0, latest}, kind: kindString},
+			{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+		}},
+	},
+	76: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "MemberId", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "MemberEpoch", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "HeartbeatIntervalMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Assignment", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindStruct, fields: []schemaField{
+			{name: "TopicPartitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "TopicId", in: versionRange{0, latest}, kind: kindUUID},
+				{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+			}},
+		}},
+	},
+	77: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Groups", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			{name: "GroupId", in: versionRange{0, latest}, kind: kindString},
+			{name: "GroupState", in: versionRange{0, latest}, kind: kindString},
+			{name: "GroupEpoch", in: versionRange{0, latest}, kind: kindInt32},
+			{name: "AssignmentEpoch", in: versionRange{0, latest}, kind: kindInt32},
+			{name: "AssignorName", in: versionRange{0, latest}, kind: kindString},
+			{name: "Members", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "MemberId", in: versionRange{0, latest}, kind: kindString},
+				{name: "RackId", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+				{name: "MemberEpoch", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ClientId", in: versionRange{0, latest}, kind: kindString},
+				{name: "ClientHost", in: versionRange{0, latest}, kind: kindString},
+				{name: "SubscribedTopicNames", in: versionRange{0, latest}, array: true, kind: kindString},
+				{name: "Assignment", in: versionRange{0, latest}, kind: kindStruct, fields: []schemaField{
+					{name: "TopicPartitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+						{name: "TopicId", in: versionRange{0, latest}, kind: kindUUID},
+						{name: "TopicName", in: versionRange{0, latest}, kind: kindString},
+						{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+					}},
+				}},
+			}},
+			{name: "AuthorizedOperations", in: versionRange{0, latest}, kind: kindInt32},
+		}},
+	},
+	78: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "AcquisitionLockTimeoutMs", in: versionRange{1, latest}, kind: kindInt32},
+		{name: "Responses", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "TopicId", in: versionRange{0, latest}, kind: kindUUID},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+				{name: "AcknowledgeErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "AcknowledgeErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+				{name: "CurrentLeader", in: versionRange{0, latest}, kind: kindStruct, fields: []schemaField{
+					{name: "LeaderId", in: versionRange{0, latest}, kind: kindInt32},
+					{name: "LeaderEpoch", in: versionRange{0, latest}, kind: kindInt32},
+				}},
+				{name: "Records", in: versionRange{0, latest}, nullable: versionRange{0, 1}, kind: kindBytes},
+				{name: "AcquiredRecords", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "FirstOffset", in: versionRange{0, latest}, kind: kindInt64},
+					{name: "LastOffset", in: versionRange{0, latest}, kind: kindInt64},
+					{name: "DeliveryCount", in: versionRange{0, latest}, kind: kindInt16},
+				}},
+			}},
+		}},
+		{name: "NodeEndpoints", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "NodeId", in: versionRange{0, latest}, kind: kindInt32},
+			{name: "Host", in: versionRange{0, latest}, kind: kindString},
+			{name: "Port", in: versionRange{0, latest}, kind: kindInt32},
+			{name: "Rack", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		}},
+	},
+	79: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "AcquisitionLockTimeoutMs", in: versionRange{2, latest}, kind: kindInt32},
+		{name: "Responses", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "TopicId", in: versionRange{0, latest}, kind: kindUUID},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+				{name: "CurrentLeader", in: versionRange{0, latest}, kind: kindStruct, fields: []schemaField{
+					{name: "LeaderId", in: versionRange{0, latest}, kind: kindInt32},
+					{name: "LeaderEpoch", in: versionRange{0, latest}, kind: kindInt32},
+				}},
+			}},
+		}},
+		{name: "NodeEndpoints", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "NodeId", in: versionRange{0, latest}, kind: kindInt32},
+			{name: "Host", in: versionRange{0, latest}, kind: kindString},
+			{name: "Port", in: versionRange{0, latest}, kind: kindInt32},
+			{name: "Rack", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		}},
+	},
+	80: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+	},
+	81: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+	},
+	83: []schemaField{
+		{name: "Results", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "TopicId", in: versionRange{0, latest}, kind: kindUUID},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Partition", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			}},
+		}},
+	},
+	84: []schemaField{
+		{name: "Results", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "TopicId", in: versionRange{0, latest}, kind: kindUUID},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Partition", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+				{name: "StateEpoch", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "StartOffset", in: versionRange{0, latest}, kind: kindInt64},
+				{name: "StateBatches", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "FirstOffset", in: versionRange{0, latest}, kind: kindInt64},
+					{name: "LastOffset", in: versionRange{0, latest}, kind: kindInt64},
+					{name: "DeliveryState", in: versionRange{0, latest}, kind: kindInt8},
+					{name: "DeliveryCount", in: versionRange{0, latest}, kind: kindInt16},
+				}},
+			}},
+		}},
+	},
+	85: []schemaField{
+		{name: "Results", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "TopicId", in: versionRange{0, latest}, kind: kindUUID},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Partition", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			}},
+		}},
+	},
+	86: []schemaField{
+		{name: "Results", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "TopicId", in: versionRange{0, latest}, kind: kindUUID},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Partition", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			}},
+		}},
+	},
+	87: []schemaField{
+		{name: "Results", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "TopicId", in: versionRange{0, latest}, kind: kindUUID},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Partition", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+				{name: "StateEpoch", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "LeaderEpoch", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "StartOffset", in: versionRange{0, latest}, kind: kindInt64},
+				{name: "DeliveryCompleteCount", in: versionRange{1, latest}, kind: kindInt32},
+			}},
+		}},
+	},
+	88: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "MemberId", in: versionRange{0, latest}, kind: kindString},
+		{name: "MemberEpoch", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "HeartbeatIntervalMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "AcceptableRecoveryLagLegacy", in: versionRange{0, 1}, kind: kindInt32},
+		{name: "TaskOffsetIntervalMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "AcceptableRecoveryLag", in: versionRange{1, latest}, kind: kindInt64},
+		{name: "Status", in: versionRange{0, latest}, nullable: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "StatusCode", in: versionRange{0, latest}, kind: kindInt8},
+			{name: "StatusDetail", in: versionRange{0, latest}, kind: kindString},
+		}},
+		{name: "ActiveTasks", in: versionRange{0, latest}, nullable: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "SubtopologyId", in: versionRange{0, latest}, kind: kindString},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+		}},
+		{name: "StandbyTasks", in: versionRange{0, latest}, nullable: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "SubtopologyId", in: versionRange{0, latest}, kind: kindString},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+		}},
+		{name: "WarmupTasks", in: versionRange{0, latest}, nullable: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "SubtopologyId", in: versionRange{0, latest}, kind: kindString},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+		}},
+		{name: "TopologyDescriptionRequired", in: versionRange{1, latest}, kind: kindInt8},
+		{name: "EndpointInformationEpoch", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "PartitionsByUserEndpoint", in: versionRange{0, latest}, nullable: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "UserEndpoint", in: versionRange{0, latest}, kind: kindStruct, fields: []schemaField{
+				{name: "Host", in: versionRange{0, latest}, kind: kindString},
+				{name: "Port", in: versionRange{0, latest}, kind: kindInt16},
+			}},
+			{name: "ActivePartitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Topic", in: versionRange{0, latest}, kind: kindString},
+				{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+			}},
+			{name: "StandbyPartitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "Topic", in: versionRange{0, latest}, kind: kindString},
+				{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+			}},
+		}},
+	},
+	89: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Groups", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			{name: "GroupId", in: versionRange{0, latest}, kind: kindString},
+			{name: "GroupState", in: versionRange{0, latest}, kind: kindString},
+			{name: "GroupEpoch", in: versionRange{0, latest}, kind: kindInt32},
+			{name: "AssignmentEpoch", in: versionRange{0, latest}, kind: kindInt32},
+			{name: "Topology", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindStruct, fields: []schemaField{
+				{name: "Epoch", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "Subtopologies", in: versionRange{0, latest}, nullable: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "SubtopologyId", in: versionRange{0, latest}, kind: kindString},
+					{name: "SourceTopics", in: versionRange{0, latest}, array: true, kind: kindString},
+					{name: "RepartitionSinkTopics", in: versionRange{0, latest}, array: true, kind: kindString},
+					{name: "StateChangelogTopics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+						{name: "Name", in: versionRange{0, latest}, kind: kindString},
+						{name: "Partitions", in: versionRange{0, latest}, kind: kindInt32},
+						{name: "ReplicationFactor", in: versionRange{0, latest}, kind: kindInt16},
+						{name: "TopicConfigs", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+							{name: "Key", in: versionRange{0, latest}, kind: kindString},
+							{name: "Value", in: versionRange{0, latest}, kind: kindString},
+						}},
+					}},
+					{name: "RepartitionSourceTopics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+						{name: "Name", in: versionRange{0, latest}, kind: kindString},
+						{name: "Partitions", in: versionRange{0, latest}, kind: kindInt32},
+						{name: "ReplicationFactor", in: versionRange{0, latest}, kind: kindInt16},
+						{name: "TopicConfigs", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+							{name: "Key", in: versionRange{0, latest}, kind: kindString},
+							{name: "Value", in: versionRange{0, latest}, kind: kindString},
+						}},
+					}},
+				}},
+			}},
+			{name: "Members", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "MemberId", in: versionRange{0, latest}, kind: kindString},
+				{name: "MemberEpoch", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "InstanceId", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+				{name: "RackId", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+				{name: "ClientId", in: versionRange{0, latest}, kind: kindString},
+				{name: "ClientHost", in: versionRange{0, latest}, kind: kindString},
+				{name: "TopologyEpoch", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ProcessId", in: versionRange{0, latest}, kind: kindString},
+				{name: "UserEndpoint", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindStruct, fields: []schemaField{
+					{name: "Host", in: versionRange{0, latest}, kind: kindString},
+					{name: "Port", in: versionRange{0, latest}, kind: kindInt16},
+				}},
+				{name: "ClientTags", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "Key", in: versionRange{0, latest}, kind: kindString},
+					{name: "Value", in: versionRange{0, latest}, kind: kindString},
+				}},
+				{name: "TaskOffsets", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "SubtopologyId", in: versionRange{0, latest}, kind: kindString},
+					{name: "Partition", in: versionRange{0, latest}, kind: kindInt32},
+					{name: "Offset", in: versionRange{0, latest}, kind: kindInt64},
+				}},
+				{name: "TaskEndOffsets", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "SubtopologyId", in: versionRange{0, latest}, kind: kindString},
+					{name: "Partition", in: versionRange{0, latest}, kind: kindInt32},
+					{name: "Offset", in: versionRange{0, latest}, kind: kindInt64},
+				}},
+				{name: "Assignment", in: versionRange{0, latest}, kind: kindStruct, fields: []schemaField{
+					{name: "ActiveTasks", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+						{name: "SubtopologyId", in: versionRange{0, latest}, kind: kindString},
+						{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+					}},
+					{name: "StandbyTasks", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+						{name: "SubtopologyId", in: versionRange{0, latest}, kind: kindString},
+						{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+					}},
+					{name: "WarmupTasks", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+						{name: "SubtopologyId", in: versionRange{0, latest}, kind: kindString},
+						{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+					}},
+				}},
+				{name: "TargetAssignment", in: versionRange{0, latest}, kind: kindStruct, fields: []schemaField{
+					{name: "ActiveTasks", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+						{name: "SubtopologyId", in: versionRange{0, latest}, kind: kindString},
+						{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+					}},
+					{name: "StandbyTasks", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+						{name: "SubtopologyId", in: versionRange{0, latest}, kind: kindString},
+						{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+					}},
+					{name: "WarmupTasks", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+						{name: "SubtopologyId", in: versionRange{0, latest}, kind: kindString},
+						{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindInt32},
+					}},
+				}},
+				{name: "IsClassic", in: versionRange{0, latest}, kind: kindInt8},
+			}},
+			{name: "AuthorizedOperations", in: versionRange{0, latest}, kind: kindInt32},
+			{name: "TopologyDescription", in: versionRange{1, latest}, nullable: versionRange{1, latest}, kind: kindStruct, fields: []schemaField{
+				{name: "Subtopologies", in: versionRange{1, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "SubtopologyId", in: versionRange{1, latest}, kind: kindString},
+					{name: "Nodes", in: versionRange{1, latest}, array: true, kind: kindStruct, fields: []schemaField{
+						{name: "Name", in: versionRange{1, latest}, kind: kindString},
+						{name: "NodeType", in: versionRange{1, latest}, kind: kindInt8},
+						{name: "SourceTopics", in: versionRange{1, latest}, array: true, kind: kindString},
+						{name: "SinkTopic", in: versionRange{1, latest}, nullable: versionRange{1, latest}, kind: kindString},
+						{name: "Stores", in: versionRange{1, latest}, array: true, kind: kindString},
+						{name: "Successors", in: versionRange{1, latest}, array: true, kind: kindString},
+					}},
+				}},
+				{name: "GlobalStores", in: versionRange{1, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "Source", in: versionRange{1, latest}, kind: kindStruct, fields: []schemaField{
+						{name: "Name", in: versionRange{1, latest}, kind: kindString},
+						{name: "NodeType", in: versionRange{1, latest}, kind: kindInt8},
+						{name: "SourceTopics", in: versionRange{1, latest}, array: true, kind: kindString},
+						{name: "SinkTopic", in: versionRange{1, latest}, nullable: versionRange{1, latest}, kind: kindString},
+						{name: "Stores", in: versionRange{1, latest}, array: true, kind: kindString},
+						{name: "Successors", in: versionRange{1, latest}, array: true, kind: kindString},
+					}},
+					{name: "Processor", in: versionRange{1, latest}, kind: kindStruct, fields: []schemaField{
+						{name: "Name", in: versionRange{1, latest}, kind: kindString},
+						{name: "NodeType", in: versionRange{1, latest}, kind: kindInt8},
+						{name: "SourceTopics", in: versionRange{1, latest}, array: true, kind: kindString},
+						{name: "SinkTopic", in: versionRange{1, latest}, nullable: versionRange{1, latest}, kind: kindString},
+						{name: "Stores", in: versionRange{1, latest}, array: true, kind: kindString},
+						{name: "Successors", in: versionRange{1, latest}, array: true, kind: kindString},
+					}},
+				}},
+			}},
+			{name: "TopologyDescriptionStatus", in: versionRange{1, latest}, kind: kindInt8},
+			{name: "AssignorName", in: versionRange{1, latest}, nullable: versionRange{1, latest}, kind: kindString},
+		}},
+	},
+	90: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "Groups", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "GroupId", in: versionRange{0, latest}, kind: kindString},
+			{name: "Topics", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "TopicName", in: versionRange{0, latest}, kind: kindString},
+				{name: "TopicId", in: versionRange{0, latest}, kind: kindUUID},
+				{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+					{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+					{name: "StartOffset", in: versionRange{0, latest}, kind: kindInt64},
+					{name: "LeaderEpoch", in: versionRange{0, latest}, kind: kindInt32},
+					{name: "Lag", in: versionRange{1, latest}, kind: kindInt64},
+					{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+					{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+				}},
+			}},
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		}},
+	},
+	91: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "Responses", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "TopicName", in: versionRange{0, latest}, kind: kindString},
+			{name: "TopicId", in: versionRange{0, latest}, kind: kindUUID},
+			{name: "Partitions", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+				{name: "PartitionIndex", in: versionRange{0, latest}, kind: kindInt32},
+				{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+				{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+			}},
+		}},
+	},
+	92: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		{name: "Responses", in: versionRange{0, latest}, array: true, kind: kindStruct, fields: []schemaField{
+			{name: "TopicName", in: versionRange{0, latest}, kind: kindString},
+			{name: "TopicId", in: versionRange{0, latest}, kind: kindUUID},
+			{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+			{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+		}},
+	},
+	93: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+	},
+	94: []schemaField{
+		{name: "ThrottleTimeMs", in: versionRange{0, latest}, kind: kindInt32},
+		{name: "ErrorCode", in: versionRange{0, latest}, kind: kindInt16},
+		{name: "ErrorMessage", in: versionRange{0, latest}, nullable: versionRange{0, latest}, kind: kindString},
+	},
+}

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -52,7 +53,7 @@ func main() {
 }
 
 func run(jar, out string) error {
-	schemas, err := load(jar)
+	schemas, err := load(jar, "Request")
 	if err != nil {
 		return err
 	}
@@ -66,6 +67,9 @@ func run(jar, out string) error {
 		}
 	}
 	b.WriteString("}\n")
+	if err := emitResponses(&b, jar, schemas); err != nil {
+		return err
+	}
 	src, err := format.Source(b.Bytes())
 	if err != nil {
 		return err
@@ -73,8 +77,30 @@ func run(jar, out string) error {
 	return os.WriteFile(out, src, 0o644)
 }
 
-// load returns the jar's schemas of all requests that clients may send to brokers, ordered by API key.
-func load(jar string) ([]schema, error) {
+// emitResponses writes the fields of the responses to requests.
+func emitResponses(b *bytes.Buffer, jar string, requests []schema) error {
+	responses, err := load(jar, "Response")
+	if err != nil {
+		return err
+	}
+	b.WriteString("\n// responseFields has the fields of their responses, by API key.\nvar responseFields = [...][]schemaField{\n")
+	for _, s := range responses {
+		if !slices.ContainsFunc(requests, func(r schema) bool { return r.APIKey == s.APIKey }) {
+			continue
+		}
+		fmt.Fprintf(b, "%d: ", s.APIKey)
+		if err := emitFields(b, s.Fields, s.common()); err != nil {
+			return fmt.Errorf("%s: %w", s.Name, err)
+		}
+		b.WriteString(",\n")
+	}
+	b.WriteString("}\n")
+	return nil
+}
+
+// load returns the jar's schemas of one kind, ordered by API key: each Request that clients may send to brokers, or
+// each Response.
+func load(jar, kind string) ([]schema, error) {
 	z, err := zip.OpenReader(jar)
 	if err != nil {
 		return nil, err
@@ -82,7 +108,7 @@ func load(jar string) ([]schema, error) {
 	defer z.Close()
 	var all []schema
 	for _, f := range z.File {
-		if !strings.HasPrefix(f.Name, "common/message/") || !strings.HasSuffix(f.Name, "Request.json") {
+		if !strings.HasPrefix(f.Name, "common/message/") || !strings.HasSuffix(f.Name, kind+".json") {
 			continue
 		}
 		r, err := f.Open()
@@ -98,7 +124,7 @@ func load(jar string) ([]schema, error) {
 		if err := json.Unmarshal(stripComments(raw), &s); err != nil {
 			return nil, fmt.Errorf("%s: %w", f.Name, err)
 		}
-		if s.Type != "request" || s.ValidVersions == "none" || !contains(s.Listeners, "broker") {
+		if s.Type != strings.ToLower(kind) || s.ValidVersions == "none" || kind == "Request" && !contains(s.Listeners, "broker") {
 			continue
 		}
 		all = append(all, s)
@@ -141,11 +167,16 @@ func stripComments(in []byte) []byte {
 	return out
 }
 
-func emitSchema(b *bytes.Buffer, s schema) error {
+func (s schema) common() map[string][]field {
 	common := map[string][]field{}
 	for _, c := range s.CommonStructs {
 		common[c.Name] = c.Fields
 	}
+	return common
+}
+
+func emitSchema(b *bytes.Buffer, s schema) error {
+	common := s.common()
 	valid, err := stableVersions(s)
 	if err != nil || valid == "versionRange{}" {
 		return err

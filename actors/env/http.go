@@ -1,0 +1,20 @@
+package env
+
+import (
+	"crypto/tls"
+	"net/http"
+	"time"
+)
+
+// HTTPNetwork is a Network that makes HTTP requests. That of production does; that of a simulation need not.
+type HTTPNetwork interface {
+	// NewHTTPClient returns a client that follows no redirects. The limits are for each request.
+	NewHTTPClient(c *tls.Config, timeout time.Duration, maxBody int64) HTTPClient
+}
+
+// HTTPClient reuses its connections until Close.
+type HTTPClient interface {
+	// Do calls done once, from another goroutine.
+	Do(r *http.Request, done func(status int, body []byte, err error))
+	Close()
+}

@@ -1,0 +1,49 @@
+package netio
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"chronik/actors/env"
+)
+
+type httpClient struct {
+	client  http.Client
+	maxBody int64
+	open    context.Context
+	cancel  context.CancelFunc
+}
+
+// NewHTTPClient implements env.HTTPNetwork.
+func (Network) NewHTTPClient(c *tls.Config, timeout time.Duration, maxBody int64) env.HTTPClient {
+	open, cancel := context.WithCancel(context.Background())
+	return &httpClient{maxBody: maxBody, open: open, cancel: cancel, client: http.Client{Timeout: timeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: c, IdleConnTimeout: time.Minute}}}
+}
+
+func (c *httpClient) Do(r *http.Request, done func(int, []byte, error)) {
+	go func() { done(c.exchange(r)) }()
+}
+
+func (c *httpClient) exchange(r *http.Request) (int, []byte, error) {
+	resp, err := c.client.Do(r.WithContext(c.open))
+	if err != nil {
+		return 0, nil, err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	body, err := io.ReadAll(io.LimitReader(resp.Body, c.maxBody+1))
+	if int64(len(body)) > c.maxBody {
+		return 0, nil, fmt.Errorf("the response has more than %d bytes", c.maxBody)
+	}
+	return resp.StatusCode, body, err
+}
+
+func (c *httpClient) Close() {
+	c.cancel()
+	c.client.CloseIdleConnections()
+}
