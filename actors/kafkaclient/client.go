@@ -47,6 +47,8 @@ type Request struct {
 type Response struct {
 	Body kmsg.Response
 	Size int
+	// Session identifies the socket that it came on. It is never 0, and grows with each reconnect.
+	Session uint64
 	// Free may be called once, on any goroutine. It is never nil.
 	Free func()
 }
@@ -72,6 +74,7 @@ type Client struct {
 	brokers      map[int32]string // addresses
 	coordinators map[string]int32
 	versions     versions // of the latest connection
+	sessions     uint64
 	refreshing   bool
 	closed       bool
 }

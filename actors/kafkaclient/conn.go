@@ -71,7 +71,8 @@ func (c *conn) connect() {
 }
 
 func (c *conn) dialNext() {
-	c.session = &session{client: c.client, conn: c, addr: c.untried[0]}
+	c.client.sessions++
+	c.session = &session{id: c.client.sessions, client: c.client, conn: c, addr: c.untried[0]}
 	c.untried = c.untried[1:]
 	c.session.dial()
 }

@@ -22,6 +22,7 @@ const (
 
 // session is one socket. Until it is ready, only requests of the handshake are in flight; then only those of callers.
 type session struct {
+	id     uint64
 	client *Client
 	conn   *conn
 	addr   string
@@ -132,7 +133,7 @@ func (s *session) read(f env.Frame) {
 	if f.Free == nil {
 		f.Free = func() {}
 	}
-	r.done(Response{Body: r.response, Size: len(f.Payload), Free: f.Free}, nil)
+	r.done(Response{Body: r.response, Size: len(f.Payload), Session: s.id, Free: f.Free}, nil)
 	s.conn.advance()
 }
 
