@@ -136,7 +136,8 @@ func (c *Call) metadataFor(im *cluster.Image, t *kmsg.MetadataRequestTopic, req 
 
 // mayCreate reports whether a topic is created on first use. Internal topics always are.
 func (c *Call) mayCreate(name string) bool {
-	return (c.Config().AutoCreateTopics || internalName(name)) && c.grant.MayAutoCreate(name)
+	return (c.Config().AutoCreateTopics && !c.Image().AwaitsMirror(name) || internalName(name)) &&
+		c.grant.MayAutoCreate(name)
 }
 
 func internalName(name string) bool {

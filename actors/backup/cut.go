@@ -100,6 +100,7 @@ func (c *cut) start() {
 				return
 			}
 			im := *c.image
+			im.ProducerSkip = last.ProducerSkip
 			im.NextProducer, c.image = last.NextProducer, &im // the partitions may know newer producers
 			c.ask(frame{Step: stepUpload, Base: c.base, Partial: partial}, nil)
 		},

@@ -1,5 +1,23 @@
 package cluster
 
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"chronik/protocol/kafka"
+)
+
+// MaxExcluded bounds ClusterLink.Excluded.
+const MaxExcluded = 1000
+
+const maxLinkPattern = 16 << 10
+
 // ClusterLink copies topics from another cluster, its source. It needs feature level 4.
 type ClusterLink struct {
 	Name   string     `json:"Name"`
@@ -16,6 +34,131 @@ type ClusterLink struct {
 	Paused         bool  `json:"Paused,omitempty"`
 	// Revision grows when an operator changes or resumes the link. Nodes then reconnect, and retry stopped partitions.
 	Revision uint64 `json:"Revision"`
+	// Forward makes new mirrors begin in the state Forwarding.
+	Forward bool `json:"Forward,omitempty"`
+	// Passive is set while this cluster is the primary: the link creates no mirrors, and copies no ACLs, users or schemas.
+	Passive bool `json:"Passive,omitempty"`
+	// Excluded lists the topics that were promoted and then deleted here, oldest first.
+	Excluded []ExcludedTopic `json:"Excluded,omitempty"`
+
+	pattern *regexp.Regexp // see Compiled
+}
+
+// ExcludedTopic names a topic of the source.
+type ExcludedTopic struct {
+	Name string        `json:"Name"`
+	ID   kafka.TopicID `json:"ID"`
+}
+
+// ProducerSkip is the jump of NextProducer at the cluster's first link. Ids below From may also be in use at a source;
+// those from To on are not.
+type ProducerSkip struct {
+	From kafka.ProducerID `json:"From"`
+	To   kafka.ProducerID `json:"To"`
+}
+
+// TopicPattern compiles a regular expression that must match a whole topic name; "" matches all.
+func TopicPattern(pattern string) (*regexp.Regexp, error) {
+	if len(pattern) > maxLinkPattern {
+		return nil, fmt.Errorf("the topic pattern is longer than %d bytes", maxLinkPattern)
+	}
+	re, err := regexp.Compile(pattern) // alone first, or "a)|(b" would escape the anchors
+	if err == nil && pattern != "" {
+		re, err = regexp.Compile("^(?:" + pattern + ")$")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("invalid topic pattern: %w; use a regular expression such as 'orders|billing.*'", err)
+	}
+	return re, nil
+}
+
+// Compiled returns a copy whose Selects is fast. The links of an Image are compiled.
+func (l ClusterLink) Compiled() *ClusterLink {
+	l.pattern, _ = TopicPattern(l.Topics) // an invalid one selects nothing
+	return &l
+}
+
+// Selects reports whether the link mirrors a topic of this name. The brokers' own topics are never selected.
+func (l *ClusterLink) Selects(topic string) bool {
+	switch topic {
+	case "__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata",
+		"__remote_log_metadata", SchemasTopic:
+		return false
+	}
+	if l.pattern == nil {
+		l = l.Compiled()
+	}
+	return l.pattern != nil && l.pattern.MatchString(topic)
+}
+
+// Excludes reports whether Excluded has a topic.
+func (l *ClusterLink) Excludes(topic string, id kafka.TopicID) bool {
+	return slices.Contains(l.Excluded, ExcludedTopic{topic, id})
+}
+
+// Validate checks the operator's settings. Its errors quote no credentials.
+func (l *ClusterLink) Validate() error {
+	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+	switch {
+	case l.Name == "" || len(l.Name) > 64 || strings.Trim(l.Name, allowed) != "":
+		return fmt.Errorf("invalid link name %.70q; use 1 to 64 letters, digits, '.', '_' or '-'", l.Name)
+	case len(l.Source.Servers) == 0:
+		return errors.New("the source has no address; use HOST:PORT")
+	case l.BytesPerSecond < 0:
+		return errors.New("the rate limit is negative; use 0 for none")
+	}
+	for _, s := range l.Source.Servers {
+		if host, port, err := net.SplitHostPort(s); err != nil || host == "" || port == "" {
+			return fmt.Errorf("invalid source address %.255q; use HOST:PORT", s[strings.LastIndex(s, "@")+1:])
+		}
+	}
+	if l.Registry != nil {
+		u, err := url.Parse(l.Registry.URL)
+		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
+			return errors.New("invalid registry URL; use http(s)://HOST:PORT, without credentials")
+		}
+	}
+	_, err := TopicPattern(l.Topics)
+	return err
+}
+
+// WithoutSecrets returns a copy without passwords, tokens and keys.
+func (l ClusterLink) WithoutSecrets() *ClusterLink {
+	l.Source.TLS = l.Source.TLS.withoutKey()
+	if l.Source.SASL != nil {
+		l.Source.SASL = new(*l.Source.SASL)
+		l.Source.SASL.Password = ""
+	}
+	if l.Registry != nil {
+		l.Registry = &LinkRegistry{URL: l.Registry.URL, User: l.Registry.User, TLS: l.Registry.TLS.withoutKey()}
+	}
+	return &l
+}
+
+func (t *LinkTLS) withoutKey() *LinkTLS {
+	if t != nil {
+		t = new(*t)
+		t.Key = ""
+	}
+	return t
+}
+
+// SortedLinks returns the links by name.
+func (im *Image) SortedLinks() (links []*ClusterLink) {
+	for _, name := range slices.Sorted(maps.Keys(im.Links)) {
+		links = append(links, im.Links[name])
+	}
+	return links
+}
+
+// AwaitsMirror reports whether a link would mirror a topic of this name, which must then not be created on first use.
+func (im *Image) AwaitsMirror(topic string) bool {
+	for _, l := range im.Links {
+		if !l.Passive && l.Selects(topic) {
+			return true
+		}
+	}
+	return false
 }
 
 // LinkSource says how to connect to another cluster. It names no files, since every node uses it.

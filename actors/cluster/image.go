@@ -57,6 +57,8 @@ type Image struct {
 	Sessions Sessions
 	// Links holds the cluster links by name. They need feature level 4.
 	Links map[string]*ClusterLink
+	// ProducerSkip is zero until the cluster has had a link.
+	ProducerSkip ProducerSkip
 }
 
 // PartitionRef is a partition and its topic.

@@ -1,6 +1,9 @@
 package cluster
 
 import (
+	"slices"
+	"strings"
+
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -38,6 +41,25 @@ type Mirror struct {
 	Term wal.Term `json:"Term"`
 	// Forced marks a promotion that did not wait for the source.
 	Forced bool `json:"Forced,omitempty"`
+
+	// Revision counts the changes, so that one that rests on an outdated state is refused.
+	Revision uint64 `json:"Revision,omitempty"`
+	// Cluster is the id of the other cluster. FormerLink is the name under which a topic without a Link is listed.
+	Cluster    string `json:"Cluster,omitempty"`
+	FormerLink string `json:"FormerLink,omitempty"`
+	// Attempt identifies the latest attempt at a promotion, on both clusters. It only grows, so that a late request
+	// neither sets nor releases a fence. Topics with the same Attempt are promoted together.
+	Attempt int64 `json:"Attempt,omitempty"`
+	// Promotion is set until a promotion is complete on both clusters. Failure says why the last one fell back.
+	Promotion *Promotion `json:"Promotion,omitempty"`
+	Failure   string     `json:"Failure,omitempty"`
+	// DeniesWrites and AllowsReads select the FenceACLs.
+	DeniesWrites bool `json:"DeniesWrites,omitempty"`
+	AllowsReads  bool `json:"AllowsReads,omitempty"`
+	// Cutover is set from Promoting on, unless that only releases a fence. A diverged topic has the other cluster's.
+	Cutover *Cutover `json:"Cutover,omitempty"`
+	// DivergedFrom is the former name of a fenced topic that has records which the new primary lacks.
+	DivergedFrom string `json:"DivergedFrom,omitempty"`
 }
 
 // Copying reports whether the topic takes batches from the source. m may be nil.
@@ -62,4 +84,44 @@ func (im *Image) Stored(id kafka.TopicID) *Topic {
 		return t
 	}
 	return im.ByStorageID[id]
+}
+
+// Mirrors returns the topics that have a Mirror, by name.
+func (im *Image) Mirrors() (topics []*Topic) {
+	for _, t := range im.Topics {
+		if t.Mirror != nil {
+			topics = append(topics, t)
+		}
+	}
+	slices.SortFunc(topics, func(a, b *Topic) int { return strings.Compare(a.Name, b.Name) })
+	return topics
+}
+
+// FollowsSource reports whether a mirror has its source's value of a config. Those configs decide which records a topic
+// accepts and keeps; where and how it stores them is up to each cluster.
+func FollowsSource(config string) bool {
+	switch config {
+	case "cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms",
+		"max.compaction.lag.ms", "min.cleanable.dirty.ratio", "max.message.bytes", "max.decompressed.message.bytes":
+		return true
+	}
+	return strings.HasPrefix(config, "compression.") || strings.HasPrefix(config, "message.timestamp.") ||
+		strings.HasPrefix(config, "confluent.") || strings.HasPrefix(config, "errors.deadletterqueue.") ||
+		strings.Contains(config, "schema.validation")
+}
+
+// FollowConfigs returns a mirror's configs with the source's values of those that follow it.
+func FollowConfigs(local, source map[string]string) map[string]string {
+	next := map[string]string{}
+	for name, value := range local {
+		if !FollowsSource(name) {
+			next[name] = value
+		}
+	}
+	for name, value := range source {
+		if FollowsSource(name) {
+			next[name] = value
+		}
+	}
+	return next
 }

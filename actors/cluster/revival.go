@@ -12,7 +12,9 @@ const LossProducers = 1_000_000_000_000
 
 // Losses grows whenever the metadata are restored, recovered or repaired. The schema registry skips a million ids for
 // each, so any other large skip of NextProducer would use up its ids.
-func (im *Image) Losses() int64 { return int64(im.NextProducer / LossProducers) }
+func (im *Image) Losses() int64 {
+	return int64((im.NextProducer - (im.ProducerSkip.To - im.ProducerSkip.From)) / LossProducers)
+}
 
 // Revival is a partition's latest unclean election. One replica, the survivor, continues the log without a
 // majority, and all other replicas that existed then are excluded for good.

@@ -54,6 +54,15 @@ const (
 	BackupClockSkew
 	RestoreNeedsSource
 	RestoreIncomplete
+	ClusterLinkFailing
+	ClusterLinkIncomplete
+	MirrorStopped
+	MirrorLagging
+	MirrorUnlinked
+	PromotionStalled
+	SourceWritten
+	SourceUnfenced
+	TopicDiverged
 	kindCount
 )
 
@@ -115,6 +124,16 @@ var kinds = [kindCount]KindInfo{
 	BackupClockSkew:    {"backup_clock_skew", "backup", Warning, "A restore point is dated in the future."},
 	RestoreNeedsSource: {"restore_needs_source", "backup", Warning, "Restored data still depends on its source prefix."},
 	RestoreIncomplete:  {"restore_incomplete", "backup", Critical, "A restore lacks data."},
+
+	ClusterLinkFailing:    {"cluster_link_failing", "links", Warning, "A link cannot read from its source."},
+	ClusterLinkIncomplete: {"cluster_link_incomplete", "links", Warning, "A link omits topics, offsets, ACLs or schemas."},
+	MirrorStopped:         {"mirror_stopped", "links", Critical, "A mirror no longer follows its source."},
+	MirrorLagging:         {"mirror_lagging", "links", Warning, "A link is paused, or over five minutes behind."},
+	MirrorUnlinked:        {"mirror_unlinked", "links", Warning, "Read-only topics have no link."},
+	PromotionStalled:      {"promotion_stalled", "links", Warning, "A promotion has fallen back or cannot finish."},
+	SourceWritten:         {"source_written", "links", Critical, "The source has records that a promoted topic lacks."},
+	SourceUnfenced:        {"source_unfenced", "links", Warning, "An old primary would still accept writes."},
+	TopicDiverged:         {"topic_diverged", "links", Warning, "Records that the new primary lacks are kept."},
 }
 
 // Info returns the kind's row.

@@ -14,6 +14,7 @@ const (
 	ControllerAutopilot ControllerService = "autopilot" // *autopilot.PageRequest; a Page, or for nil a Status
 	ControllerBackup    ControllerService = "backup"    // BackupRequest; backup.Task
 	ControllerHealth    ControllerService = "health"    // none; health.Report
+	ControllerLinks     ControllerService = "links"     // see package link; any node may ask any other
 )
 
 // ControllerCall carries an admin call, which a broker has authorized, to a dedicated controller. It goes to the link,

@@ -79,6 +79,8 @@ type (
 		Seed *cluster.Seed `json:"Seed,omitempty"`
 		// Creator becomes cluster.Topic.Creator. It is ignored below feature level 4.
 		Creator string `json:"Creator,omitempty"`
+		// Mirror is set only within CmdAlterLink.
+		Mirror *cluster.Mirror `json:"-"`
 	}
 	// TopicResult is the outcome for one topic.
 	TopicResult struct {

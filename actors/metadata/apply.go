@@ -45,7 +45,7 @@ func apply(d *cluster.Image, r *record) {
 		}
 	case r.Topic != nil:
 		t := &cluster.Topic{Name: r.Topic.Name, ID: r.Topic.ID, Internal: r.Topic.Internal, Partitions: r.Topic.Partitions, Configs: r.Topic.Configs}
-		t.Creator = r.Topic.Creator
+		t.Creator, t.Mirror, t.StorageID = r.Topic.Creator, r.Topic.Mirror, r.Topic.StorageID
 		putTopic(d, t)
 		delete(d.DeletedNames, t.Name)
 	case r.Deleted != nil:
@@ -90,7 +90,14 @@ func apply(d *cluster.Image, r *record) {
 		applyUsers(d, r.Users)
 	case r.Sessions != nil:
 		d.Sessions = d.Sessions.With(r.Sessions)
+	case r.Link != nil:
+		applyLink(d, r.Link)
+	case r.Mirror != nil:
+		applyMirror(d, r.Mirror)
 	case r.Producers != nil:
+		if r.Producers.Skip {
+			d.ProducerSkip = cluster.ProducerSkip{From: d.NextProducer, To: r.Producers.Next}
+		}
 		d.NextProducer = max(d.NextProducer, r.Producers.Next)
 	case r.Feature != nil:
 		d.Levels[r.Feature.Name], d.LevelsEpoch = r.Feature.Level, d.Index

@@ -107,6 +107,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out, err = d.decideUsers(body)
 	case message.CmdAlterSessions:
 		out, err = d.alterSessions(body)
+	case message.CmdAlterLink:
+		out, err = d.alterLink(body)
 	case message.CmdRestored:
 		out, err = d.restored(body)
 	case message.CmdRevive:
@@ -254,7 +256,10 @@ func (d *decider) newTopic(t *message.CreateTopic, ps []*cluster.Partition) mess
 		p.Seed = t.Seed
 	}
 	r := topicRecord{Name: t.Name, ID: d.newID(), Internal: t.Internal, Partitions: ps, Configs: t.Configs,
-		Creator: t.Creator}
+		Creator: t.Creator, Mirror: t.Mirror}
+	if t.Mirror != nil && t.Mirror.SourceID != (kafka.TopicID{}) {
+		r.ID, r.StorageID = t.Mirror.SourceID, r.ID
+	}
 	d.add(record{Topic: &r})
 	d.flatten(t.Name)
 	return message.TopicResult{Name: t.Name, ID: r.ID, Partitions: int32(len(ps)), ReplicationFactor: int16(len(ps[0].Replicas))}
@@ -318,6 +323,7 @@ func (d *decider) deleteTopics(c *message.DeleteTopics) decision {
 		} else {
 			r.Name, r.ID = t.Name, t.ID
 			id := t.ID
+			d.excludeFromLink(t)
 			d.add(record{Deleted: &id})
 		}
 		res.Topics = append(res.Topics, r)
@@ -329,7 +335,10 @@ func (d *decider) createPartitions(c *message.CreatePartitions) decision {
 	res, first := message.TopicResults{}, d.im.NextGroup
 	for i := range c.Topics {
 		g := &c.Topics[i]
-		code, text := d.grow(g)
+		code, text := kerror.PolicyViolation, "the topic is a mirror; add partitions at its source"
+		if t := d.im.Topics[g.Name]; t == nil || !t.Mirror.ReadOnly() {
+			code, text = d.grow(g)
+		}
 		res.Topics = append(res.Topics, message.TopicResult{Name: g.Name, Code: code, Message: text})
 		if d.im.NextGroup-first > maxPartitions {
 			return refuse(kerror.PolicyViolation, excessive)

@@ -107,7 +107,7 @@ func (d *decider) validateConfigs(r *message.AlterResource, old, next map[string
 	switch r.Type {
 	case resourceTopic:
 		return cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(old, next),
-			checkSchemasKept(d.im.Topics[r.Name], next))
+			checkSchemasKept(d.im.Topics[r.Name], next), checkMirrorConfigs(d.im.Topics[r.Name], next))
 	case resourceGroup:
 		return config.ValidateGroup(next, d.broker)
 	case resourceClientMetrics:

@@ -51,6 +51,7 @@
 //	node_state.go, voters.go maintenance and removal; voters over racks
 //	autopilot.go             checks of the autopilot's steps; pins
 //	access.go, tokens.go     ACLs and quotas; delegation tokens
+//	links.go, mirrors.go     cluster links; their topics
 //	users.go                 SCRAM credentials
 //	security.go              the CA and the administrator of `cluster secure`
 //	records.go, apply.go     what is logged, and what it changes in the image

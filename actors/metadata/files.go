@@ -96,6 +96,7 @@ func (s *snapshot) readable() []byte {
 	s = new(*s)
 	s.Users, s.Security = s.Users.withoutSecrets(), s.Security.WithoutKey()
 	s.Access, s.Sessions = s.Access.withoutSecrets(), nil
+	s.Links = linksWithoutSecrets(s.Links)
 	b, err := json.MarshalIndent(readable{s, crc32.Checksum(s.encode(), castagnoli)}, "", " ")
 	if err != nil {
 		panic("BUG: a metadata snapshot does not encode: " + err.Error())

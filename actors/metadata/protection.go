@@ -45,6 +45,9 @@ func checkDeletable(t *cluster.Topic) error {
 		return errors.New("the schema registry's topic cannot be deleted, since its ids would be used again; " +
 			"delete subjects instead")
 	}
+	if t.Mirror != nil && t.Mirror.State == cluster.Draining { // its fence would stay at the source
+		return errors.New("the topic is being promoted; wait, or run `link promote --cancel`")
+	}
 	return config.CheckDeletable(t.Name, t.Configs)
 }
 

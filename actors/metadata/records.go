@@ -35,6 +35,8 @@ type record struct {
 
 	ObjectStore *cluster.ObjectStore `json:"ObjectStore,omitempty"`
 	Sessions    cluster.Sessions     `json:"Sessions,omitempty"`
+	Link        *linkRecord          `json:"Link,omitempty"`
+	Mirror      *mirrorRecord        `json:"Mirror,omitempty"`
 }
 
 type nodeRecord = cluster.Node
@@ -46,6 +48,8 @@ type topicRecord struct {
 	Partitions []*cluster.Partition `json:"Partitions"`
 	Configs    map[string]string    `json:"Configs"`
 	Creator    string               `json:"Creator,omitempty"`
+	Mirror     *cluster.Mirror      `json:"Mirror,omitempty"`
+	StorageID  kafka.TopicID        `json:"StorageID,omitzero"`
 }
 
 type partitionsRecord struct {
@@ -64,6 +68,7 @@ type configsRecord struct {
 
 type producersRecord struct {
 	Next kafka.ProducerID `json:"Next"`
+	Skip bool             `json:"Skip,omitempty"` // sets Image.ProducerSkip
 }
 
 // featureRecord finalizes a feature at a level. It is written only if all nodes of the cluster know such

@@ -60,6 +60,7 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 	im.Access, im.Security = from.Access, from.Security
 	applyUsers(im, from.Users.All()) // they replace initial users of the same names
 	im.NextProducer = from.NextProducer + cluster.LossProducers
+	im.ProducerSkip = from.ProducerSkip
 	origin.Producers, im.Origin = im.NextProducer, &origin
 	notes = restoreBrokerConfigs(im, from)
 	placing := newPlacer(im, plannerNodes(im))

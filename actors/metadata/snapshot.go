@@ -56,6 +56,9 @@ type snapshot struct {
 	ObjectStore   *cluster.ObjectStore `json:"ObjectStore,omitempty"`
 	DeletedTopics []string             `json:"DeletedTopics,omitempty"`
 	Sessions      cluster.Sessions     `json:"Sessions,omitempty"`
+
+	Links        []*cluster.ClusterLink `json:"Links,omitempty"`
+	ProducerSkip cluster.ProducerSkip   `json:"ProducerSkip,omitzero"`
 }
 
 // conf returns the configuration of __meta at the snapshot.
@@ -72,6 +75,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 		Voters: conf.GetVoters(), Learners: conf.GetLearners(), VotersOutgoing: conf.GetVotersOutgoing(), LearnersNext: conf.GetLearnersNext(), AutoLeave: conf.GetAutoLeave(),
 		BrokerConfigs: im.BrokerConfigs, GroupConfigs: im.GroupConfigs, ClientMetrics: im.ClientMetrics, Levels: im.Levels, LevelsEpoch: im.LevelsEpoch, Retired: im.Retired, NextGroup: im.NextGroup, NextReplica: im.NextReplica, NextProducer: im.NextProducer}
 	s.ConfigCreators, s.Sessions = im.ConfigCreators, im.Sessions
+	s.Links, s.ProducerSkip = im.SortedLinks(), im.ProducerSkip
 	s.Access, s.Users = accessOf(im), im.Users.All()
 	s.RecoveredBelow, s.Origin = im.RecoveredBelow, im.Origin
 	s.Security, s.Formation = im.Security, im.Formation
@@ -114,6 +118,9 @@ func decodeSnapshot(b []byte) (*snapshot, error) {
 			return nil, errors.New("metadata snapshot: topic without partitions")
 		}
 	}
+	if slices.Contains(s.Links, nil) {
+		return nil, errors.New("metadata snapshot: empty link entry")
+	}
 	return s, s.served()
 }
 
@@ -133,7 +140,10 @@ func (s *snapshot) image() *cluster.Image {
 		im.GroupConfigs[k] = v
 	}
 	im.ConfigCreators, im.Sessions = s.ConfigCreators, s.Sessions
-	im.DeletedNames = s.DeletedNames
+	im.DeletedNames, im.ProducerSkip = s.DeletedNames, s.ProducerSkip
+	for _, l := range s.Links {
+		applyLink(im, &linkRecord{Name: l.Name, Link: l})
+	}
 	maps.Copy(im.ClientMetrics, s.ClientMetrics)
 	maps.Copy(im.Levels, s.Levels)
 	im.LevelsEpoch, im.RecoveredBelow = s.LevelsEpoch, s.RecoveredBelow

@@ -233,6 +233,15 @@ var catalog = []section{
 			"Requests that failed after their retries. A missing object is not an error."},
 		{"chronik_object_store_bytes_total", Counter, "operation", "Bytes uploaded (put) and downloaded (get)."},
 	}},
+	{"Cluster links", []family{
+		{"chronik_link_up", Gauge, "link", "0 if the source cannot be used. The metadata leader reports these series."},
+		{"chronik_link_lag_records", Gauge, "link", "Offsets that the mirrors lack; absent while unknown."},
+		{"chronik_link_lag_seconds", Gauge, "link", "Age of the oldest missing record; absent while unknown."},
+		{"chronik_link_bytes_total", Counter, "link", "Bytes copied."},
+		{"chronik_link_partitions", Gauge, "link, state", "Partitions by the state of their topic."},
+		{"chronik_link_stopped_partitions", Gauge, "link", "Partitions that no longer follow the source."},
+		{"chronik_link_stranded_records", Gauge, "link", "Offsets that the source has beyond a promotion."},
+	}},
 	{"Series of kafka_exporter", []family{
 		{"kafka_brokers", Gauge, "", "Nodes that the metadata leader can reach."},
 		{"kafka_broker_info", Gauge, "id, address", "Always 1, for each reachable node."},

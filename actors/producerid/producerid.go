@@ -45,7 +45,7 @@ func (a *allocator) Receive(ctx actor.Context) {
 
 func (a *allocator) allocate(ctx actor.Context, to message.ReplyTo) {
 	switch {
-	case a.next < a.end:
+	case a.next < a.end && a.next >= a.node.View.Image().ProducerSkip.To: // a link's source may use earlier ids
 		a.give(ctx, to)
 	case len(a.waiting) >= maxWaiting, a.node.Metadata() == nil:
 		refuse(ctx, to, kerror.CoordinatorLoadInProgress)

@@ -1,0 +1,197 @@
+package admincall
+
+import (
+	"fmt"
+
+	"chronik/actors/cluster"
+	"chronik/protocol/acl"
+	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
+)
+
+// Any broker serves the calls about cluster links. After NOT_CONTROLLER or REQUEST_TIMED_OUT they can be repeated. An
+// unknown link is RESOURCE_NOT_FOUND.
+
+func linkTarget(name, format string, args ...any) extension.Target {
+	return extension.Target{Resource: acl.Cluster, Name: acl.ClusterName,
+		Detail: fmt.Sprintf("link=%.64q ", name) + fmt.Sprintf(format, args...)}
+}
+
+// LinkCreateRequest has the operator's part of a cluster.ClusterLink.
+type LinkCreateRequest struct {
+	Name           string                `json:"name"` // optional in a dry run
+	Source         cluster.LinkSource    `json:"source"`
+	Topics         string                `json:"topics,omitempty"`
+	Registry       *cluster.LinkRegistry `json:"registry,omitempty"`
+	BytesPerSecond int64                 `json:"bytes_per_second,omitempty"`
+	DryRun         bool                  `json:"dry_run,omitempty"`
+}
+
+// LinkPlan is what a new link finds at its source.
+type LinkPlan struct {
+	SourceID string          `json:"source_id"`
+	Chronik  bool            `json:"chronik"`
+	Topics   []LinkPlanTopic `json:"topics"`
+}
+
+// LinkPlanTopic is a topic that a link selects.
+type LinkPlanTopic struct {
+	Name              string `json:"name"`
+	Partitions        int32  `json:"partitions"`
+	ReplicationFactor int16  `json:"replication_factor"` // here
+	// Existing marks a read-only topic that the link continues.
+	Existing bool `json:"existing,omitempty"`
+	// Problem says why the topic is not mirrored.
+	Problem string `json:"problem,omitempty"`
+	// OmittedConfigs are set at the source, and not copied: "NAME=VALUE".
+	OmittedConfigs []string `json:"omitted_configs,omitempty"`
+}
+
+// LinkCreate connects to the source, and creates a link and its mirrors. Repeating it with equal settings succeeds.
+var LinkCreate = &extension.Call[LinkCreateRequest, LinkPlan]{Name: "link-create", Via: extension.Shared,
+	OnCluster: acl.Alter, Event: "link-create", Limit: large,
+	Target: func(r *LinkCreateRequest) extension.Target {
+		return linkTarget(r.Name, "source=%.255q topics=%.255q dry-run=%v", fmt.Sprint(r.Source.Servers), r.Topics, r.DryRun)
+	}}
+
+// LinkUpdateRequest changes the settings that it has. A new source is tried first.
+type LinkUpdateRequest struct {
+	Name           string                `json:"name"`
+	Source         *cluster.LinkSource   `json:"source,omitempty"`
+	Registry       *cluster.LinkRegistry `json:"registry,omitempty"` // without a URL: none
+	Topics         *string               `json:"topics,omitempty"`   // existing mirrors stay
+	BytesPerSecond *int64                `json:"bytes_per_second,omitempty"`
+	// Paused set to false also retries stopped partitions.
+	Paused *bool `json:"paused,omitempty"`
+}
+
+// LinkUpdate changes, pauses or resumes a link.
+var LinkUpdate = &extension.Call[LinkUpdateRequest, extension.None]{Name: "link-update", Via: extension.Shared,
+	OnCluster: acl.Alter, Event: "link-update", Limit: large,
+	Target: func(r *LinkUpdateRequest) extension.Target {
+		t := linkTarget(r.Name, "new-source=%v new-registry=%v", r.Source != nil, r.Registry != nil)
+		if r.Topics != nil {
+			t.Detail += fmt.Sprintf(" topics=%.255q", *r.Topics)
+		}
+		if r.BytesPerSecond != nil {
+			t.Detail += fmt.Sprint(" rate=", *r.BytesPerSecond)
+		}
+		if r.Paused != nil {
+			t.Detail += fmt.Sprint(" paused=", *r.Paused)
+		}
+		return t
+	}}
+
+// LinkName names a link.
+type LinkName struct {
+	Name string `json:"name"`
+}
+
+// LinkTopics lists the topics that a call applies to.
+type LinkTopics struct {
+	Topics []string `json:"topics"`
+}
+
+// LinkDelete deletes a link, and returns the topics that stay read-only.
+var LinkDelete = &extension.Call[LinkName, LinkTopics]{Name: "link-delete", Via: extension.Shared,
+	OnCluster: acl.Alter, Event: "link-delete", Limit: small,
+	Target: func(r *LinkName) extension.Target { return linkTarget(r.Name, "deleted") }}
+
+// LinkForwardRequest starts or stops forwarding. Without a pattern in Topics, it applies to future mirrors too.
+type LinkForwardRequest struct {
+	Name   string `json:"name"`
+	Topics string `json:"topics,omitempty"`
+	Stop   bool   `json:"stop,omitempty"`
+}
+
+// LinkForward makes mirrors pass writes on to the source.
+var LinkForward = &extension.Call[LinkForwardRequest, LinkTopics]{Name: "link-forward", Via: extension.Shared,
+	OnCluster: acl.Alter, Event: "link-forward", Limit: large,
+	Target: func(r *LinkForwardRequest) extension.Target {
+		return linkTarget(r.Name, "topics=%.255q stop=%v", r.Topics, r.Stop)
+	}}
+
+// LinkPromoteRequest starts the promotion of the topics that match a pattern, or of all. They are promoted together.
+type LinkPromoteRequest struct {
+	Name   string `json:"name"`
+	Topics string `json:"topics,omitempty"`
+	// FenceSource stops writes at the source: on Kafka with an ACL. KeepReadable first lets everyone read the topics
+	// that have no ACL there, as allow.everyone.if.no.acl.found did.
+	FenceSource  bool `json:"fence_source,omitempty"`
+	KeepReadable bool `json:"keep_readable,omitempty"`
+	// QuietMs is how long the source's ends must not move; 0 for the default.
+	QuietMs int64 `json:"quiet_ms,omitempty"`
+	// Force does not wait for the source. A Chronik source is fenced when it returns, unless NoFence is set.
+	Force   bool `json:"force,omitempty"`
+	NoFence bool `json:"no_fence,omitempty"`
+	// Switchover makes the source the standby. Reverse is how it connects to this cluster; it can be left out if the
+	// source has such a link.
+	Switchover bool                `json:"switchover,omitempty"`
+	Reverse    *cluster.LinkSource `json:"reverse,omitempty"`
+	// Cancel ends promotions that can still fall back.
+	Cancel bool `json:"cancel,omitempty"`
+}
+
+// LinkPromote returns the selected topics, including promoted ones. LinkStatus shows the progress.
+var LinkPromote = &extension.Call[LinkPromoteRequest, LinkTopics]{Name: "link-promote", Via: extension.Shared,
+	OnCluster: acl.Alter, Event: "link-promote", Limit: large,
+	Target: func(r *LinkPromoteRequest) extension.Target {
+		return linkTarget(r.Name, "topics=%.255q fence-source=%v keep-readable=%v force=%v switchover=%v cancel=%v",
+			r.Topics, r.FenceSource, r.KeepReadable, r.Force, r.Switchover, r.Cancel)
+	}}
+
+// LinkPeerOp is what one Chronik cluster asks of another.
+type LinkPeerOp string
+
+// The operations. All can be repeated.
+const (
+	LinkPeerCheck   LinkPeerOp = "check"   // changes nothing: tests the caller's rights
+	LinkPeerPrepare LinkPeerOp = "prepare" // store a passive link to the caller
+	LinkPeerFence   LinkPeerOp = "fence"
+	LinkPeerRelease LinkPeerOp = "release" // undo the fence of an abandoned attempt
+)
+
+// LinkPeerRequest comes from the cluster that has the link Name to this one.
+type LinkPeerRequest struct {
+	Op        LinkPeerOp `json:"op"`
+	Name      string     `json:"name"`
+	ClusterID string     `json:"cluster_id"`
+	// Reverse and Pattern describe the link to prepare.
+	Reverse *cluster.LinkSource `json:"reverse,omitempty"`
+	Pattern string              `json:"pattern,omitempty"`
+	// Attempt is cluster.Mirror.Attempt.
+	Attempt int64           `json:"attempt,omitempty"`
+	Topics  []kafka.TopicID `json:"topics,omitempty"`
+}
+
+// LinkPeer changes the source for a promotion or switchover.
+var LinkPeer = &extension.Call[LinkPeerRequest, extension.None]{Name: "link-peer", Via: extension.Shared,
+	OnCluster: acl.Alter, Event: "link-peer", Limit: large,
+	Target: func(r *LinkPeerRequest) extension.Target {
+		return linkTarget(r.Name, "op=%.16q cluster=%.64q topics=%d", r.Op, r.ClusterID, len(r.Topics))
+	}}
+
+// LinkRolesRequest asks for the topics that a cluster shares with the one that asks.
+type LinkRolesRequest struct {
+	ClusterID string `json:"cluster_id"`
+}
+
+// LinkRole is the state of such a topic.
+type LinkRole struct {
+	ID      kafka.TopicID       `json:"id"`
+	State   cluster.MirrorState `json:"state"`
+	Attempt int64               `json:"attempt"`
+	// Ends has the offsets at which it was promoted, or the final ends of a fenced topic. It is empty until every
+	// partition has logged the fence and ended its transactions.
+	Ends []kafka.Offset `json:"ends,omitempty"`
+}
+
+// LinkRolesResponse answers LinkRolesRequest. Active is set if the cluster is still the standby of the one that asks.
+type LinkRolesResponse struct {
+	Topics map[string]LinkRole `json:"topics"`
+	Active bool                `json:"active"`
+}
+
+// LinkRoles tells another Chronik cluster which side of each topic is writable.
+var LinkRoles = &extension.Call[LinkRolesRequest, LinkRolesResponse]{Name: "link-roles", Via: extension.Shared,
+	OnCluster: acl.Describe, Limit: small}

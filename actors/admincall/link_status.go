@@ -1,0 +1,122 @@
+package admincall
+
+import (
+	"chronik/actors/cluster"
+	"chronik/protocol/acl"
+	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
+)
+
+// LinkStatusRequest asks about one link, or all. Topics is a pattern.
+type LinkStatusRequest struct {
+	Name   string `json:"name,omitempty"`
+	Topics string `json:"topics,omitempty"`
+	// Partitions asks for all partitions, not only those with a problem.
+	Partitions bool `json:"partitions,omitempty"`
+}
+
+// LinkStatusResponse lists links by name.
+type LinkStatusResponse struct {
+	Links []LinkInfo `json:"links"`
+}
+
+// LinkStatus describes cluster links. It never returns credentials.
+var LinkStatus = &extension.Call[LinkStatusRequest, LinkStatusResponse]{Name: "link-status", Via: extension.Shared,
+	OnCluster: acl.Describe, Limit: large}
+
+// LinkState summarizes a link.
+type LinkState string
+
+// The states of a link.
+const (
+	LinkActive  LinkState = "active"
+	LinkPaused  LinkState = "paused"
+	LinkFailing LinkState = "failing" // the source cannot be used
+	LinkPassive LinkState = "passive" // this cluster is the primary; nothing is copied
+	LinkDeleted LinkState = "deleted" // only read-only topics are left
+)
+
+// LinkLag is how far mirrors are behind. -1 means unknown.
+type LinkLag struct {
+	Records int64 `json:"records"`
+	Ms      int64 `json:"ms"`
+}
+
+// LinkInfo describes a link.
+type LinkInfo struct {
+	Name      string    `json:"name"`
+	State     LinkState `json:"state"`
+	Problem   string    `json:"problem,omitempty"`
+	Servers   []string  `json:"servers"`
+	SourceID  string    `json:"source_id"`
+	Chronik   bool      `json:"chronik"`
+	Pattern   string    `json:"pattern,omitempty"`
+	Registry  string    `json:"registry,omitempty"`
+	RateLimit int64     `json:"rate_limit,omitempty"`
+	Forward   bool      `json:"forward,omitempty"`
+
+	Lag            LinkLag `json:"lag"`
+	BytesPerSecond int64   `json:"bytes_per_second"`
+	// RemainingMs estimates the time until the mirrors have caught up; -1 if unknown, or if the lag does not shrink.
+	RemainingMs int64 `json:"remaining_ms"`
+
+	Topics []LinkTopicInfo `json:"topics"`
+	// Skipped lists the source's topics that the link selects, but does not mirror.
+	Skipped []LinkSkipped  `json:"skipped,omitempty"`
+	Syncs   []LinkSyncInfo `json:"syncs,omitempty"`
+}
+
+// LinkSkipped is a topic without a mirror.
+type LinkSkipped struct {
+	Topic   string `json:"topic"`
+	Problem string `json:"problem"`
+}
+
+// LinkSyncInfo describes the copying of group offsets, ACLs, schemas, users or quotas.
+type LinkSyncInfo struct {
+	Kind    string          `json:"kind"`
+	Count   int             `json:"count"`
+	Last    kafka.Timestamp `json:"last_ms"` // of the last success, or -1
+	Problem string          `json:"problem,omitempty"`
+	Notes   []string        `json:"notes,omitempty"`
+}
+
+// LinkTopicInfo describes a topic that is or was a mirror.
+type LinkTopicInfo struct {
+	Name           string              `json:"name"`
+	State          cluster.MirrorState `json:"state"`
+	PartitionCount int                 `json:"partition_count"`
+	Lag            LinkLag             `json:"lag"`
+	Stopped        int                 `json:"stopped,omitempty"` // partitions
+	Problem        string              `json:"problem,omitempty"`
+	OmittedConfigs []string            `json:"omitted_configs,omitempty"`
+
+	// Waiting says what a promotion or switchover waits for; it is empty unless one is under way. Failure says why the
+	// last one fell back.
+	Waiting string `json:"waiting,omitempty"`
+	Failure string `json:"failure,omitempty"`
+	Forced  bool   `json:"forced,omitempty"`
+	// FencePending is set after a forced promotion until the old primary is fenced.
+	FencePending bool `json:"fence_pending,omitempty"`
+	// Stranded counts the offsets that the source has beyond the promotion.
+	Stranded int64 `json:"stranded,omitempty"`
+	// DivergedFrom is the former name of a topic that was set aside.
+	DivergedFrom string `json:"diverged_from,omitempty"`
+
+	Partitions []LinkPartitionInfo `json:"partitions,omitempty"`
+}
+
+// LinkPartitionInfo describes a partition; -1 means unknown. For a promoted or diverged topic, the values are those at
+// the promotion.
+type LinkPartitionInfo struct {
+	Partition int32           `json:"partition"`
+	Leader    kafka.NodeID    `json:"leader"`
+	End       kafka.Offset    `json:"end"`
+	SourceEnd kafka.Offset    `json:"source_end"`
+	Contact   kafka.Timestamp `json:"contact_ms"`
+	Lag       LinkLag         `json:"lag"`
+	Problem   string          `json:"problem,omitempty"`
+	Stopped   bool            `json:"stopped,omitempty"`
+
+	Aborted []cluster.AbortedTransaction `json:"aborted,omitempty"`
+}

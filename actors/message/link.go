@@ -1,0 +1,59 @@
+package message
+
+import (
+	"chronik/actors/cluster"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+// CmdAlterLink changes a cluster link and its topics. It needs feature level 4.
+const CmdAlterLink CommandKind = "alter-link"
+
+// AlterLink is the body of CmdAlterLink. Its parts are applied in this order, all or none, except that each of Follow
+// succeeds or fails by itself. TopicResults answers those.
+type AlterLink struct {
+	Name   string               `json:"Name"`
+	Create *cluster.ClusterLink `json:"Create,omitempty"`
+	// SourceID, if set, must be that of the link: its name may have been used again.
+	SourceID string      `json:"SourceID,omitempty"`
+	Update   *LinkUpdate `json:"Update,omitempty"`
+	Forward  *bool       `json:"Forward,omitempty"`
+	Passive  *bool       `json:"Passive,omitempty"`
+	// Mirrors needs no link.
+	Mirrors []MirrorChange `json:"Mirrors,omitempty"`
+	Follow  []SourceTopic  `json:"Follow,omitempty"`
+	Delete  bool           `json:"Delete,omitempty"`
+}
+
+// LinkUpdate changes the settings that it has, and raises the link's revision.
+type LinkUpdate struct {
+	Source         *cluster.LinkSource   `json:"Source,omitempty"`
+	Registry       *cluster.LinkRegistry `json:"Registry,omitempty"` // without a URL: none
+	Topics         *string               `json:"Topics,omitempty"`
+	BytesPerSecond *int64                `json:"BytesPerSecond,omitempty"`
+	Paused         *bool                 `json:"Paused,omitempty"`
+}
+
+// MirrorChange replaces a topic's Mirror with a changed copy. It fails with INVALID_UPDATE_VERSION unless the copy has
+// the current Revision. Setting DivergedFrom renames the topic.
+type MirrorChange struct {
+	Topic string `json:"Topic"`
+	// StoredAs tells the topic from an earlier one of its name.
+	StoredAs kafka.TopicID  `json:"StoredAs"`
+	Mirror   cluster.Mirror `json:"Mirror"`
+}
+
+// SourceTopic creates a mirror, or updates its partitions, configs and term.
+type SourceTopic struct {
+	Name       string        `json:"Name"`
+	ID         kafka.TopicID `json:"ID"` // zero if the source has no topic ids
+	Partitions int32         `json:"Partitions"`
+	// ReplicationFactor is the source's. A mirror has at least this cluster's default.
+	ReplicationFactor int16 `json:"ReplicationFactor,omitempty"`
+	// Configs replaces those for which cluster.FollowsSource holds, unless it is nil. Others apply at creation only.
+	Configs map[string]string `json:"Configs,omitempty"`
+	Term    wal.Term          `json:"Term"`
+}
+
+// LinksChanged tells the node's link actor about a new image that has links or mirrors.
+type LinksChanged struct{}

@@ -1,0 +1,192 @@
+package metadata
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+// maxLinks bounds the connections and timers that links cost each node.
+const maxLinks = 32
+
+// The range of producer ids of a cluster with links begins in [2^60, 2^61): above what any other cluster reaches by
+// counting or by repairs, and below the limit of Restore.
+const linkedProducers = 1 << 60
+
+// linkRecord stores a link, or deletes it if Link is nil.
+type linkRecord struct {
+	Name string               `json:"Name"`
+	Link *cluster.ClusterLink `json:"Link,omitempty"`
+}
+
+func applyLink(d *cluster.Image, r *linkRecord) {
+	links := map[string]*cluster.ClusterLink{}
+	maps.Copy(links, d.Links)
+	if r.Link == nil {
+		delete(links, r.Name)
+	} else {
+		links[r.Name] = r.Link.Compiled()
+	}
+	d.Links = links
+}
+
+func linksWithoutSecrets(links []*cluster.ClusterLink) (out []*cluster.ClusterLink) {
+	for _, l := range links {
+		out = append(out, l.WithoutSecrets())
+	}
+	return out
+}
+
+// alterLink decides CmdAlterLink.
+func (d *decider) alterLink(body json.RawMessage) (decision, error) {
+	if err := d.im.Require(cluster.Level4, "a cluster link"); err != nil {
+		return refuse(kerror.UnsupportedVersion, err.Error()), nil
+	}
+	var c message.AlterLink
+	if err := json.Unmarshal(body, &c); err != nil {
+		return decision{}, err
+	}
+	if c.Create != nil {
+		if out := d.createLink(c.Name, *c.Create); out.code != kerror.None {
+			return out, nil
+		}
+	}
+	updates := c.Update != nil || c.Forward != nil || c.Passive != nil
+	l := d.im.Links[c.Name]
+	if l == nil && (updates || c.Delete || len(c.Follow) > 0) || l != nil && c.SourceID != "" && c.SourceID != l.SourceID {
+		return refuse(kerror.ResourceNotFound, fmt.Sprintf("link %q does not exist", c.Name)), nil
+	}
+	if updates {
+		if out := d.putLink(updatedLink(*l, &c)); out.code != kerror.None {
+			return out, nil
+		}
+	}
+	for i := range c.Mirrors {
+		if out := d.changeMirror(&c.Mirrors[i]); out.code != kerror.None {
+			return out, nil
+		}
+	}
+	res, first := message.TopicResults{}, d.im.NextGroup
+	for i := range c.Follow {
+		s := &c.Follow[i]
+		r := message.TopicResult{Name: s.Name, Code: kerror.ThrottlingQuotaExceeded, Message: "waiting to be created"}
+		if d.im.NextGroup-first < maxPartitions {
+			r = d.follow(d.im.Links[c.Name], s)
+		}
+		res.Topics = append(res.Topics, r)
+	}
+	if c.Delete {
+		d.deleteLink(c.Name)
+	}
+	return decision{body: res}, nil
+}
+
+func (d *decider) createLink(name string, l cluster.ClusterLink) decision {
+	switch {
+	case d.im.Links[name] != nil:
+		return refuse(kerror.DuplicateResource, fmt.Sprintf("link %q already exists", name))
+	case len(d.im.Links) >= maxLinks:
+		return refuse(kerror.PolicyViolation, fmt.Sprintf("a cluster can have at most %d links; delete one", maxLinks))
+	case l.SourceID == "":
+		return refuse(kerror.InvalidRequest, "the source has no cluster id")
+	case l.SourceID == d.im.ClusterID:
+		return refuse(kerror.InvalidRequest, "the source is this cluster, or a copy of its directories; check the address")
+	}
+	// Nodes may skip the image in which an earlier link of this name is gone.
+	l.Name, l.Revision = name, uint64(d.im.Index)+1
+	if out := d.putLink(&l); out.code != kerror.None {
+		return out
+	}
+	reverse := l.Passive
+	for _, t := range d.im.Mirrors() {
+		m := *t.Mirror
+		if m.Cluster != l.SourceID {
+			continue
+		}
+		reverse = reverse || m.State == cluster.Fenced
+		if m.Link == "" && m.DivergedFrom == "" && l.Selects(t.Name) {
+			m.Link, m.FormerLink = name, ""
+			d.putMirror(t, m)
+		}
+	}
+	// The source of a reverse link has already moved away from this cluster's ids.
+	if !reverse && d.im.ProducerSkip.To == 0 && d.im.NextProducer < linkedProducers {
+		random := d.newID()
+		next := linkedProducers + kafka.ProducerID(binary.LittleEndian.Uint64(random[8:])%linkedProducers)
+		d.add(record{Producers: &producersRecord{Next: next, Skip: true}})
+	}
+	return decision{}
+}
+
+func (d *decider) putLink(l *cluster.ClusterLink) decision {
+	if err := l.Validate(); err != nil {
+		return refuse(kerror.InvalidRequest, err.Error())
+	}
+	d.add(record{Link: &linkRecord{Name: l.Name, Link: l}})
+	return decision{}
+}
+
+func updatedLink(l cluster.ClusterLink, c *message.AlterLink) *cluster.ClusterLink {
+	setFrom(&l.Forward, c.Forward)
+	setFrom(&l.Passive, c.Passive)
+	u := c.Update
+	if u == nil {
+		return &l
+	}
+	l.Revision++
+	setFrom(&l.Source, u.Source)
+	setFrom(&l.BytesPerSecond, u.BytesPerSecond)
+	setFrom(&l.Paused, u.Paused)
+	if u.Topics != nil {
+		l.Topics, l.Excluded = *u.Topics, nil
+	}
+	if u.Registry != nil {
+		l.Registry = u.Registry
+		if u.Registry.URL == "" {
+			l.Registry = nil
+		}
+	}
+	return &l
+}
+
+func setFrom[T any](field, value *T) {
+	if value != nil {
+		*field = *value
+	}
+}
+
+// deleteLink leaves the link's mirrors read-only. A promotion that cannot fall back still finishes.
+func (d *decider) deleteLink(name string) {
+	for _, t := range d.im.Mirrors() {
+		m := *t.Mirror
+		if m.Link != name {
+			continue
+		}
+		m.Link, m.FormerLink, m.Promotion = "", name, nil
+		if m.Copying() {
+			m.State = cluster.Mirroring
+		}
+		d.putMirror(t, m)
+	}
+	d.add(record{Link: &linkRecord{Name: name}})
+}
+
+// excludeFromLink keeps a link from mirroring a promoted topic again after its deletion.
+func (d *decider) excludeFromLink(t *cluster.Topic) {
+	if t.Mirror == nil || t.Mirror.ReadOnly() {
+		return
+	}
+	if l := d.im.Links[t.Mirror.Link]; l != nil {
+		changed := *l
+		kept := l.Excluded[max(0, len(l.Excluded)+1-cluster.MaxExcluded):]
+		changed.Excluded = append(slices.Clip(kept), cluster.ExcludedTopic{Name: t.Name, ID: t.Mirror.SourceID})
+		d.add(record{Link: &linkRecord{Name: l.Name, Link: &changed}})
+	}
+}
