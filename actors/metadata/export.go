@@ -3,6 +3,7 @@ package metadata
 import (
 	"fmt"
 	"maps"
+	"reflect"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -41,5 +42,13 @@ func Export(im *cluster.Image) (whole, public []byte, credentials []string) {
 		s.BrokerConfigs[node], sensitive = kept, sensitive+len(configs)-len(kept)
 	}
 	count(sensitive, "sensitive broker configs")
+	links := 0
+	for i, l := range s.Links {
+		s.Links[i] = l.WithoutSecrets()
+		if !reflect.DeepEqual(l, s.Links[i]) {
+			links++
+		}
+	}
+	count(links, "credentials of cluster links")
 	return whole, s.encode(), credentials
 }

@@ -47,6 +47,9 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 	if err := im.Require(cluster.Level4, "--restore-partial"); err != nil && len(origin.Missing) > 0 {
 		return nil, nil, err
 	}
+	if err := im.Require(cluster.Level4, "restoring cluster links"); err != nil && len(from.Links)+len(from.Mirrors()) > 0 {
+		return nil, nil, err
+	}
 	if from.NextProducer > math.MaxInt64/2 {
 		return nil, nil, fmt.Errorf("producer id %d is too close to its limit", from.NextProducer)
 	}
@@ -62,7 +65,7 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 	im.NextProducer = from.NextProducer + cluster.LossProducers
 	im.ProducerSkip = from.ProducerSkip
 	origin.Producers, im.Origin = im.NextProducer, &origin
-	notes = restoreBrokerConfigs(im, from)
+	notes = append(restoreBrokerConfigs(im, from), restoreLinks(im, from)...)
 	placing := newPlacer(im, plannerNodes(im))
 	for _, name := range slices.Sorted(maps.Keys(from.Topics)) {
 		t := from.Topics[name]
@@ -84,6 +87,30 @@ func restoreBrokerConfigs(im, from *cluster.Image) (notes []string) {
 	return notes
 }
 
+// restoreLinks pauses the links. The original cluster may still run, and its copy must not write to their sources.
+func restoreLinks(im, from *cluster.Image) (notes []string) {
+	for _, l := range from.SortedLinks() {
+		paused := *l
+		paused.Paused, paused.Forward = true, false
+		applyLink(im, &linkRecord{Name: l.Name, Link: &paused})
+		notes = append(notes, fmt.Sprintf("paused link %s; continue with `chronik-server link resume %[1]s`", l.Name))
+	}
+	return notes
+}
+
+// restoredMirror ends forwarding, and any promotion that could still fall back or change the source. m may be nil.
+func restoredMirror(m *cluster.Mirror) *cluster.Mirror {
+	if m == nil {
+		return nil
+	}
+	restored := *m
+	restored.Promotion = nil
+	if m.Copying() {
+		restored.State = cluster.Mirroring
+	}
+	return &restored
+}
+
 // restoreTopic places a topic on the image's nodes.
 func restoreTopic(im *cluster.Image, placing *placer, from *cluster.Topic, seed *cluster.Seed) (note string) {
 	t, factor := *from, Factor(from)
@@ -92,6 +119,7 @@ func restoreTopic(im *cluster.Image, placing *placer, from *cluster.Topic, seed 
 		factor = im.Brokers()
 	}
 	t.Configs = FitConfigs(t.Configs, im.Brokers())
+	t.Mirror = restoredMirror(t.Mirror)
 	t.Partitions = placing.place(nil, t.Configs, len(from.Partitions), factor)
 	for _, p := range t.Partitions {
 		p.Seed = seed.Of(p.Index)

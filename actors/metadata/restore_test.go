@@ -62,3 +62,30 @@ func TestRestoreFitsTheNewNodes(t *testing.T) {
 		t.Error("a cluster with a node of an older release was restored")
 	}
 }
+
+func TestRestoredLinksLeaveTheSourceAlone(t *testing.T) {
+	t.Parallel()
+	l := newLeader(t, 1)
+	l.create(message.CreateTopic{Name: "t", Partitions: 1, ReplicationFactor: 1})
+	lost, topic := l.image, l.image.Topics["t"]
+	lost.Links = map[string]*cluster.ClusterLink{"l": {Name: "l", Forward: true}}
+	topic.StorageID = kafka.TopicID{9}
+	topic.Mirror = &cluster.Mirror{Link: "l", State: cluster.Draining, Promotion: &cluster.Promotion{}}
+	nodes := []*cluster.Node{{ID: 1, Replica: 1, Supports: cluster.OwnSupport()}}
+	snapshot, _, err := Restore(InitialSnapshot("new", nodes), lost, cluster.Origin{},
+		map[kafka.TopicID]*cluster.Seed{topic.StorageID: {Point: "p"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	im, err := Import(snapshot)
+	if err != nil {
+		t.Fatal(err)
+	}
+	link, got := im.Links["l"], im.Topics["t"]
+	if !link.Paused || link.Forward || got.Mirror.State != cluster.Mirroring || got.Mirror.Promotion != nil {
+		t.Errorf("link %+v, mirror %+v", link, got.Mirror)
+	}
+	if got.Partitions[0].Seed == nil {
+		t.Error("the mirror's data is not restored")
+	}
+}
