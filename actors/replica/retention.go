@@ -19,7 +19,7 @@ func (r *Replica) rollBefore(h *batch.Header) bool {
 	if s.OpenBytes == 0 {
 		return false
 	}
-	if s.OpenBytes+int64(h.Size) > r.cfg.SegmentBytes {
+	if s.OpenBytes+int64(h.Size) > r.cfg.SegmentBytes || r.backdates(h) {
 		return true
 	}
 	age := r.cfg.SegmentMs - r.jitter()
@@ -27,6 +27,15 @@ func (r *Replica) rollBefore(h *batch.Header) bool {
 		age = min(age, r.cfg.MaxCompactionLagMs)
 	}
 	return age > 0 && int64(h.MaxTimestamp-s.OpenFirst) > age
+}
+
+// backdates reports whether appending a batch would put records without a timestamp into a segment with an old one,
+// by which they would expire early. Its bounds keep producers of both kinds from making a segment of every batch.
+func (r *Replica) backdates(h *batch.Header) bool {
+	const maxSegments = 1000
+	open := r.log.end.OpenMax
+	return (open < 0) != (h.MaxTimestamp < 0) && r.cfg.Delete && r.cfg.RetentionMs >= 0 && len(r.log.segments) < maxSegments &&
+		r.o.Node.Env.Clock.Now().UnixMilli()-int64(max(open, h.MaxTimestamp)) > r.cfg.RetentionMs/100
 }
 
 // jitter returns how much earlier than segment.ms the open segment is sealed (segment.jitter.ms), in

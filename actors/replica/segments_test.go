@@ -174,6 +174,16 @@ func TestRetention(t *testing.T) {
 		b.RunFor(12 * time.Minute)
 		equal(t, "log start", b.describe(b.leader()).LogStart, 1)
 	})
+	t.Run("without timestamps, between old ones", func(t *testing.T) {
+		b := newBench(t, rig.Options{FlushBytes: 1, Broker: sweep, Configs: map[string]string{"retention.ms": "600000"}})
+		for _, at := range []kafka.Timestamp{0, kafka.NoTimestamp, 0} {
+			b.put(b.at(at, nil, "x"))
+		}
+		b.RunFor(9 * time.Minute)
+		equal(t, "log start", b.describe(b.leader()).LogStart, 1)
+		b.RunFor(12 * time.Minute)
+		equal(t, "log start", b.describe(b.leader()).LogStart, 3)
+	})
 	t.Run("changed", func(t *testing.T) {
 		b := newBench(t, rig.Options{FlushBytes: 1, Broker: sweep, Configs: map[string]string{"retention.ms": "-1"}})
 		b.put(b.at(1, nil, "old"))
