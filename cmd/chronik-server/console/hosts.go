@@ -45,6 +45,8 @@ func (s *Console) checkOrigin(r *http.Request) error {
 		if err := s.checkReferer(r, known); err != nil {
 			return err
 		}
+	} else if err := httpserver.CheckRebinding(s.Settings, r); err != nil && !s.loginRequired() {
+		return refuse(http.StatusForbidden, "%v", err)
 	}
 	site, origin := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Origin")
 	switch {

@@ -72,6 +72,12 @@ func TestProxyWithoutLoginNeedsTheReferer(t *testing.T) {
 	r.expect(403, "GET /topics", "")
 	r.console.public, r.header = publicAddress{}, http.Header{}
 	r.says(403, "GET /topics", "", "--console-url")
+	r.host = "127.0.0.1:9093"
+	r.expect(200, "GET /topics", "")
+	r.header = http.Header{"Accept-Language": {"en"}, "Connection": {"close"}}
+	r.says(403, "GET /topics", "", "--console-url")
+	r.header.Set("Referer", "http://127.0.0.1/")
+	r.expect(200, "GET /topics", "")
 }
 
 func TestModes(t *testing.T) {
