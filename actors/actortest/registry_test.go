@@ -9,6 +9,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/health"
+	"chronik/actors/message"
 	"chronik/actors/restorepoint"
 	"chronik/protocol/batch"
 	"chronik/protocol/schemaapi"
@@ -152,6 +153,28 @@ func TestRegistrySkipsLostIDs(t *testing.T) {
 		r.corruptBatches("data/", func(h *batch.Header) bool { return h.BaseOffset > 0 })
 		r.repairAndStart()
 		r.expectSkipped(r.n, "kept")
+	})
+	t.Run("file copy", func(t *testing.T) {
+		original := newTieredCluster(t, 1)
+		original.registerSchema(original.c.Nodes[0], "kept")
+		copies := []*tieredCluster{original.clone(), original.clone()}
+		original.restartAll()
+		runTogether(original)
+		if id := original.registerSchema(original.c.Nodes[0], "lost"); id != 2 {
+			t.Fatalf("a restart skipped to id %d", id)
+		}
+		for i, w := range copies {
+			w.boot()
+			runTogether(w)
+			if i == 1 {
+				w.alterFence(message.FenceTakeOver)
+			}
+			n := w.c.Nodes[0]
+			w.expectSkipped(n, "kept")
+			if a, b := w.registerSchema(n, "a"), w.registerSchema(n, "b"); b != a+1 {
+				t.Errorf("id %d follows %d", b, a)
+			}
+		}
 	})
 	t.Run("restore", func(t *testing.T) {
 		l, firsts := &lostCluster{lossClients: startRegistry(t, 1)}, []string{"", "kept"}

@@ -16,11 +16,12 @@ import (
 type execution struct {
 	*request
 	access
-	task   *task
-	state  *state
-	now    time.Time
-	losses int64 // see lossCount
-	memory int64 // the limit of the state
+	task    *task
+	state   *state
+	now     time.Time
+	losses  int64  // see lossCount
+	lineage string // see lineageOf
+	memory  int64  // the limit of the state
 
 	changes          []change
 	grown            int64 // bytes that they add

@@ -3,6 +3,7 @@ package registry
 import (
 	"math"
 	"strconv"
+	"strings"
 	"time"
 
 	"chronik/actors/cluster"
@@ -27,6 +28,32 @@ func lossCount(im *cluster.Image, epoch kafka.LeaderEpoch) int64 {
 	return int64(epoch)/cluster.LossTerms + metadataLoss*im.Losses()
 }
 
+// lineageOf changes when the object store shows that another copy of the cluster has run, and may have given out ids.
+// Nothing else reveals that the files of all nodes were put back.
+func lineageOf(im *cluster.Image) string {
+	f := im.Fence()
+	if f.Era() == 0 && f.Copy == "" {
+		return ""
+	}
+	return strconv.FormatUint(f.Era(), 10) + "/" + f.Copy
+}
+
+// highestIDs has the highest id of some rows, by context.
+type highestIDs map[string]int32
+
+func (h highestIDs) add(r *row) {
+	if r == nil {
+		return
+	}
+	k := r.key
+	if k.kind == kindVersion {
+		k = r.schemaKey()
+	}
+	if k.kind == kindSchema {
+		h[k.name] = max(h[k.name], k.number)
+	}
+}
+
 // nextID returns a context's next id, which may be out of range, and the second of the latest skip before it.
 //
 // A skip is proportional to the losses, so it also passes the ids after an earlier skip whose record is lost. Two
@@ -36,10 +63,12 @@ func (x *execution) nextID(context string) (id, skippedAt int64) {
 	var counter row
 	if r := x.state.rows[key{kind: kindCounter, name: context}]; r != nil {
 		counter = *r
-		skippedAt, _ = strconv.ParseInt(r.text, 10, 64) // 0 only lengthens a skip
 	}
+	second, lineage, _ := strings.Cut(counter.text, " ")
+	skippedAt, _ = strconv.ParseInt(second, 10, 64) // 0 only lengthens a skip
 	id = int64(counter.id) + 1 + max(x.losses-counter.losses, 0)*lossIDs
-	if x.losses != counter.losses {
+	if x.losses != counter.losses || x.lineage != lineage {
+		id = max(id, int64(max(counter.id, x.state.loaded[context]))+1+lossIDs) // the newest counter may be lost
 		now := x.now.Unix() - skipEpoch.Unix()
 		id += max(min(now-skippedAt, (math.MaxInt32-id)/2), 0) // a wrong clock must not use up the ids
 		skippedAt = max(now, 0)
@@ -55,7 +84,8 @@ func (x *execution) nextID(context string) (id, skippedAt int64) {
 // useID makes sure that no id up to this one is given out from now on.
 func (x *execution) useID(context string, id int32) {
 	if next, skippedAt := x.nextID(context); int64(id) >= next {
-		x.put(&row{key: key{kind: kindCounter, name: context}, id: id, losses: x.losses, text: strconv.FormatInt(skippedAt, 10)})
+		text := strings.TrimSpace(strconv.FormatInt(skippedAt, 10) + " " + x.lineage)
+		x.put(&row{key: key{kind: kindCounter, name: context}, id: id, losses: x.losses, text: text})
 	}
 }
 

@@ -46,6 +46,20 @@ func TestOnePointRestoredTwice(t *testing.T) {
 	}
 }
 
+func TestSkipPassesRowsThatOutliveTheirCounter(t *testing.T) {
+	for _, survivor := range []kind{kindSchema, kindVersion} {
+		f := newFixture(t)
+		expectCode(t, f.do(`PUT /schemas/next-id {"id":900000000}`), http.StatusOK)
+		kept := f.registerAt(t, 10*year)
+		f.log = slices.DeleteFunc(f.log, func(c change) bool { return c.key.kind != survivor })
+		f.state, f.losses = f.reload(t), 1
+		f.log = nil // for a new name
+		if id := f.registerAt(t, 10*year); id <= kept+lossIDs {
+			t.Errorf("id %d follows %d", id, kept)
+		}
+	}
+}
+
 func TestIDsOutlastRecoveries(t *testing.T) {
 	f, im := newFixture(t), &cluster.Image{}
 	for i := range 150 {

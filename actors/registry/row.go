@@ -36,7 +36,7 @@ type row struct {
 	id       int32  // of a version's schema; of a counter, the highest that was used
 	deleted  bool   // a version is soft-deleted; a schema is retired, and has only its fingerprint
 	losses   int64  // of a counter: see lossCount
-	text     string // a schema's packed text or its fingerprint, a config as JSON, a mode, or a counter's skippedAt
+	text     string // a schema's packed text or its fingerprint, a config as JSON, a mode, or a counter's skippedAt and lineage
 	*details        // of a schema that is not retired
 }
 

@@ -172,7 +172,7 @@ func (s *Service) newTask(f *frame) *task {
 
 func (s *Service) newExecution(st *state, t *task, losses int64) *execution {
 	return &execution{access: t.Query.access(s.gate), task: t, state: st, now: t.clock.Now(), losses: losses,
-		memory: s.node.Budget.Schemas()}
+		lineage: lineageOf(s.node.View.Image()), memory: s.node.Budget.Schemas()}
 }
 
 // runAlone runs a query and its jobs on the caller's goroutine.

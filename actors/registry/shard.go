@@ -133,7 +133,7 @@ func (s *shard) Replay(h *batch.Header, _ []byte, records iter.Seq2[batch.Record
 		if err != nil {
 			return err
 		}
-		s.state.set(k, r)
+		s.state.replay(k, r)
 	}
 	return nil
 }

@@ -22,6 +22,7 @@ type state struct {
 	referrers index[key]         // schemas, by the version that they refer to
 	byGUID    index[schema.GUID] // schemas, by guid and by identity
 	sorted    []string           // the subjects; nil: not computed
+	loaded    highestIDs         // of the rows that were replayed
 
 	meter *budget.Meter
 	held  budget.Holdings
@@ -29,7 +30,7 @@ type state struct {
 
 func newState(meter *budget.Meter) *state {
 	return &state{rows: table{}, versions: index[string]{}, uses: index[key]{}, referrers: index[key]{},
-		qualified: index[key]{}, byGUID: index[schema.GUID]{}, meter: meter}
+		qualified: index[key]{}, byGUID: index[schema.GUID]{}, loaded: highestIDs{}, meter: meter}
 }
 
 // release returns the state's memory to the budget.
@@ -73,6 +74,12 @@ func (s *state) set(k key, r *row) (old *row) {
 		s.sorted = nil
 	}
 	return old
+}
+
+// replay is set for a stored record.
+func (s *state) replay(k key, r *row) {
+	s.set(k, r)
+	s.loaded.add(r)
 }
 
 func (s *state) reindex(r *row, add bool) {

@@ -27,7 +27,7 @@ func (f *fixture) reload(t *testing.T) *state {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s.set(k, r)
+			s.replay(k, r)
 		}
 	}
 	return s
