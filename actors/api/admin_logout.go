@@ -25,7 +25,7 @@ func logOut(c *Call, r *admincall.LogOutRequest, reply respond[admincall.LogOutR
 			closeConnectionsOf(c, r.User, stale, reply)
 			return
 		}
-		end := cluster.SessionChange{Now: c.Now().UnixMilli(), EndUser: r.User}
+		end := cluster.SessionChange{EndUser: r.User}
 		c.propose(message.CmdAlterSessions, end, false, timeout, &struct{}{}, func(code kerror.Code, _ string) {
 			closeConnectionsOf(c, r.User, code != kerror.None, reply)
 		})

@@ -3,6 +3,8 @@ package cluster
 import (
 	"errors"
 	"maps"
+
+	"chronik/wal"
 )
 
 // The bounds on Sessions.
@@ -19,17 +21,20 @@ var ErrTooManySessions = errors.New("too many sessions; try again later")
 type Session struct {
 	User string `json:"User"`
 	Key  []byte `json:"Key,omitempty"`
-	// Expiry is in Unix milliseconds.
-	Expiry int64 `json:"Expiry"`
+	// Expiry is in Unix milliseconds, by the clock of Node.
+	Expiry int64         `json:"Expiry"`
+	Node   wal.ReplicaID `json:"Node,omitempty"`
 }
 
 // Sessions is an immutable table of sessions by id.
 type Sessions map[string]Session
 
-// SessionChange changes Sessions. Any change also removes the sessions that have expired by Now.
+// SessionChange changes Sessions. Any change also removes the sessions of Node that have expired by Now.
+// It leaves those of other nodes, since its clock may be ahead of theirs.
 type SessionChange struct {
-	Now int64  `json:"Now"`
-	ID  string `json:"ID,omitempty"`
+	Node wal.ReplicaID `json:"Node,omitempty"`
+	Now  int64         `json:"Now"`
+	ID   string        `json:"ID,omitempty"`
 	// One of these is set. Extend is a later expiry; it never revives a session.
 	Begin   *Session `json:"Begin,omitempty"`
 	Extend  int64    `json:"Extend,omitempty"`
@@ -38,34 +43,46 @@ type SessionChange struct {
 }
 
 // Decide returns the entries that a change replaces. A zero Session is a removal. A user at the limit loses the
-// session that would expire first.
+// session that would expire first. In a full table, one expired session of any node makes room.
 func (s Sessions) Decide(c SessionChange) (Sessions, error) {
-	out, own, idlest := Sessions{}, 0, ""
+	out, own, idlest, expired := Sessions{}, 0, "", ""
 	for id, x := range s {
 		switch {
-		case x.Expiry <= c.Now || x.User == c.EndUser || c.End && id == c.ID:
+		case x.Expiry <= c.Now && x.Node == c.Node || x.User == c.EndUser || c.End && id == c.ID:
 			out[id] = Session{}
-		case id == c.ID && c.Extend > x.Expiry:
-			x.Expiry = c.Extend
+		case id == c.ID && c.Extend > x.Expiry && x.Expiry > c.Now:
+			x.Expiry, x.Node = c.Extend, c.Node
 			out[id] = x
 		case c.Begin != nil && x.User == c.Begin.User && id != c.ID:
 			own++
-			if first := s[idlest].Expiry; own == 1 || x.Expiry < first || x.Expiry == first && id < idlest {
-				idlest = id
-			}
+			idlest = s.earlier(idlest, id)
+		case x.Expiry <= c.Now:
+			expired = s.earlier(expired, id)
 		}
 	}
 	if c.Begin == nil {
 		return out, nil
 	}
 	switch full := len(s)-len(out) >= MaxSessions; {
+	case full && own < MaxUserSessions && expired != "":
+		out[expired] = Session{}
 	case full && own == 0:
 		return nil, ErrTooManySessions
 	case full || own >= MaxUserSessions:
 		out[idlest] = Session{}
 	}
-	out[c.ID] = *c.Begin
+	begun := *c.Begin
+	begun.Node = c.Node
+	out[c.ID] = begun
 	return out, nil
+}
+
+// earlier returns the id of the session that expires first. a may be "".
+func (s Sessions) earlier(a, b string) string {
+	if a == "" || s[b].Expiry < s[a].Expiry || s[b].Expiry == s[a].Expiry && b < a {
+		return b
+	}
+	return a
 }
 
 // With returns the table with the entries of Decide, or nil if that is empty.

@@ -29,6 +29,10 @@ func TestSessions(t *testing.T) {
 	if _, err := all.Decide(SessionChange{ID: "x", Begin: &Session{User: "x"}}); !errors.Is(err, ErrTooManySessions) {
 		t.Fatalf("a full table: %v", err)
 	}
+	change(SessionChange{Node: 2, Now: 1000}, MaxSessions)
+	if got, err := all.Decide(SessionChange{Node: 2, Now: 1000, ID: "x", Begin: &Session{User: "x"}}); err != nil || len(got) != 2 {
+		t.Fatalf("a login at another node must replace one expired session: %v, %v", got, err)
+	}
 	change(SessionChange{ID: "b1", End: true}, MaxSessions-1)
 	change(SessionChange{ID: "b1", Extend: 200}, MaxSessions-1)
 	change(SessionChange{EndUser: "busy"}, MaxSessions-MaxUserSessions)

@@ -85,6 +85,8 @@ func (s *sessionStore) change(c cluster.SessionChange, local bool) error {
 		s.local = s.local.With(entries)
 		return err
 	}
+	trusted, _ := s.node.ExpiryTime() // ignores a recent jump of the clock
+	c.Node, c.Now = s.node.Self(), min(c.Now, trusted.UnixMilli())
 	body, err := json.Marshal(c)
 	if err != nil {
 		return err
