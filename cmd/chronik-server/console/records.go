@@ -71,16 +71,32 @@ type header struct {
 	Value *blob  `json:"value"`
 }
 
+type headerView struct {
+	header
+	// KeyBase64 is set if the name is not UTF-8, so that Key cannot hold it.
+	KeyBase64 *string `json:"key_base64,omitempty"`
+}
+
+func headerOf(name string, value []byte) headerView {
+	v := headerView{header: header{strings.Clone(name[:min(len(name), maxKey)]), blobOf(value, maxKey)}}
+	if utf8.ValidString(name) {
+		v.Key = strings.ToValidUTF8(v.Key, "") // the cut may have split a character
+	} else {
+		v.KeyBase64 = new(base64.StdEncoding.EncodeToString([]byte(v.Key)))
+	}
+	return v
+}
+
 type recordView struct {
 	Partition   int32 `json:"partition"`
 	Offset      int64 `json:"offset"`
 	TimestampMs int64 `json:"timestamp_ms"`
 	Key         *blob `json:"key"`
 	// Value is nil for a tombstone.
-	Value       *blob    `json:"value"`
-	Headers     []header `json:"headers"`
-	HeaderCount int      `json:"header_count"`
-	Transaction string   `json:"transaction,omitempty"`
+	Value       *blob        `json:"value"`
+	Headers     []headerView `json:"headers"`
+	HeaderCount int          `json:"header_count"`
+	Transaction string       `json:"transaction,omitempty"`
 
 	DecodedKey   *decoded `json:"decoded_key,omitempty"`
 	DecodedValue *decoded `json:"decoded_value,omitempty"`
@@ -89,10 +105,10 @@ type recordView struct {
 
 func viewOf(r *record) recordView {
 	v := recordView{Partition: r.partition, Offset: int64(r.Offset), TimestampMs: int64(r.Timestamp),
-		Key: blobOf(r.Key, maxKey), Value: blobOf(r.Value, maxValue), Headers: []header{},
+		Key: blobOf(r.Key, maxKey), Value: blobOf(r.Value, maxValue), Headers: []headerView{},
 		HeaderCount: len(r.Headers), Transaction: r.transaction}
 	for _, h := range r.Headers[:min(len(r.Headers), maxHeaders)] {
-		v.Headers = append(v.Headers, header{strings.Clone(h.Key[:min(len(h.Key), maxKey)]), blobOf(h.Value, maxKey)})
+		v.Headers = append(v.Headers, headerOf(h.Key, h.Value))
 	}
 	return v
 }
@@ -105,6 +121,9 @@ func (v *recordView) size() int {
 	}
 	for _, h := range v.Headers {
 		n += len(h.Key) + h.Value.shown()
+		if h.KeyBase64 != nil {
+			n += len(*h.KeyBase64)
+		}
 	}
 	return n
 }

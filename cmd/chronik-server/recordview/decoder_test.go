@@ -55,3 +55,11 @@ func TestDecoderCache(t *testing.T) {
 		}
 	})
 }
+
+func TestBinaryHeaderNameIsNotReplaced(t *testing.T) {
+	columns, _ := ParseColumns("headers")
+	v := NewDecoder(nil, Options{}).View(t.Context(), &admin.Record{Headers: []admin.Header{{Key: admin.Bytes("\xffa")}}})
+	if text, err := columns[0].Text(v); err == nil || !strings.Contains(err.Error(), `"\xffa"`) {
+		t.Errorf("got %q and %v", text, err)
+	}
+}

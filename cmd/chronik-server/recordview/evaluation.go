@@ -255,6 +255,9 @@ func (e *evaluation) appendJSON(out []byte, value operand) []byte {
 		}
 		out = append(out, '{')
 		for _, name := range slices.Sorted(maps.Keys(x)) {
+			if !utf8.ValidString(name) {
+				e.fail("the name %.60q is not UTF-8, so a JSON object cannot hold it; show the whole record", name)
+			}
 			quoted, _ := json.Marshal(e.text(name, writeCost))
 			out = append(e.appendJSON(append(append(out, quoted...), ':'), x[name]), ',')
 		}

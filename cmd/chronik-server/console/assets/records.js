@@ -79,7 +79,7 @@ function details(topic, r, context) {
       link('/topic', {name: topic, partition: r.partition, from: r.offset, context}, 'Link to this record')),
     h('div', section('Key', 'key', r.key), section('Value', 'value', r.value), r.header_count > 0 && [
       h('h3', r.headers.length < r.header_count ? `First ${r.headers.length} headers` : 'Headers'),
-      table([['Name', x => x.key, 'wrap'],
+      table([['Name', x => x.key_base64 ? preview({base64: x.key_base64, size: atob(x.key_base64).length}) : x.key, 'wrap'],
         ['Value', x => x.value?.text ? h('code', x.value.text, x.value.truncated && '…') : preview(x.value), 'wrap'],
       ], r.headers)]),
     problem, h('div.bar.end', button('Close', () => dialog.close()))));
