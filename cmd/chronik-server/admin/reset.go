@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -64,6 +65,9 @@ func (c *Client) PlanReset(ctx context.Context, name string, topics map[string][
 		return nil, fail(ErrConflict, "group %q has no offsets; name the topics to reset", name)
 	}
 	parts := partitionsOf(set)
+	if err := c.awaitLeaders(ctx, set); err != nil {
+		return nil, err
+	}
 	spans, err := c.locate(ctx, parts, to, readUncommitted)
 	if err != nil {
 		return nil, err
@@ -76,6 +80,27 @@ func (c *Client) PlanReset(ctx context.Context, name string, topics map[string][
 		plan.Changes = append(plan.Changes, change)
 	}
 	return plan, nil
+}
+
+// electionWait is how long a partition may lack a leader before a reset treats it as offline.
+const electionWait = 3 * time.Second
+
+func (c *Client) awaitLeaders(ctx context.Context, set kadm.TopicsSet) error {
+	wait, cancel := context.WithTimeout(ctx, electionWait)
+	defer cancel()
+	return retry(wait, func() error {
+		m, err := c.Metadata(ctx, set.Topics()...)
+		if err != nil {
+			return err
+		}
+		for _, p := range partitionsOf(set) {
+			if d, ok := m.Topics[p.Topic].Partitions[p.Partition]; ok && d.Leader < 0 {
+				return explain(kerr.LeaderNotAvailable,
+					fmt.Sprintf("partition %s is offline; start its nodes, or reset only other partitions", p))
+			}
+		}
+		return nil
+	})
 }
 
 // Check returns an error if the plan cannot be applied as the group was when it was made.

@@ -1,0 +1,40 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/inprocess"
+)
+
+func TestResetNamesAnOfflinePartition(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	must := (&topicRig{t: t}).must
+	cluster, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Nodes: 3,
+		Configs: map[string]string{"offsets.topic.num.partitions": "1"}})
+	must(err)
+	defer cluster.Stop()
+	kafka, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addrs()[0]), kgo.MetadataMinAge(100*time.Millisecond))
+	must(err)
+	defer kafka.Close()
+	c, all := New(kafka), map[string][]int32{"t": nil}
+	_, err = c.CreateTopic(ctx, NewTopic{Name: "t", Partitions: 3, ReplicationFactor: 1})
+	must(err)
+	must(cluster.StopNode(3))
+	must(Retry(ctx, retryInterval, func() (bool, error) {
+		topic, err := c.topic(ctx, "t")
+		return min(topic.Partitions[0].Leader, topic.Partitions[1].Leader, topic.Partitions[2].Leader) >= 0, err
+	}))
+	_, err = c.PlanReset(ctx, "g", all, Start())
+	if !errors.Is(err, kerr.LeaderNotAvailable) || !strings.Contains(err.Error(), "is offline") || ctx.Err() != nil {
+		t.Errorf("got %v; the caller's context: %v", err, ctx.Err())
+	}
+}
