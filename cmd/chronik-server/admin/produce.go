@@ -35,6 +35,7 @@ type Producer struct {
 	// the broker can judge it.
 	single     *kgo.Client
 	exact      *batchWriter // for timestamps that the clients would change
+	untimed    bool         // the latest record had no timestamp
 	limit      int          // max.message.bytes, or 0 if the user may not read it
 	topic      string
 	partitions int32
@@ -167,6 +168,13 @@ func (p *Producer) clients() []*kgo.Client {
 func (p *Producer) Write(r Record) error {
 	if r.Partition != nil {
 		if err := p.checkPartition(*r.Partition); err != nil {
+			return err
+		}
+	}
+	// A batch expires by its largest timestamp, so records without one get batches of their own.
+	if untimed := r.Timestamp != nil && *r.Timestamp < 0; untimed != p.untimed {
+		p.untimed = untimed
+		if err := p.Flush(p.failed); err != nil {
 			return err
 		}
 	}

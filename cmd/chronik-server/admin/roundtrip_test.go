@@ -31,7 +31,8 @@ func newTopicRig(t *testing.T, partitions int32, configs map[string]string) *top
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
 	cluster, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(),
-		Configs: map[string]string{"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"}})
+		Configs: map[string]string{"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
+			"log.retention.check.interval.ms": "200", "log.initial.task.delay.ms": "0"}})
 	r := &topicRig{t: t, ctx: ctx, cluster: cluster}
 	r.must(err)
 	t.Cleanup(cluster.Stop)
@@ -85,6 +86,22 @@ func TestOnlyTheBrokerJudgesSize(t *testing.T) {
 	}
 	if got, _ := r.readAll(); !slices.Equal(got, want) {
 		t.Errorf("got %.5q", got)
+	}
+}
+
+func TestRecordWithoutTimestampOutlivesOldOnes(t *testing.T) {
+	r := newTopicRig(t, 1, nil)
+	for _, at := range []int64{0, -1} {
+		r.must(r.producer.Write(Record{Timestamp: &at, Value: Bytes(fmt.Sprint(at))}))
+	}
+	r.must(r.producer.Flush(r.ctx))
+	parts := []TopicPartition{{"t", 0}}
+	r.must(Retry(r.ctx, retryInterval, func() (bool, error) {
+		start, err := r.listOffsets(r.ctx, parts, earliest, readUncommitted)
+		return start[parts[0]] == 0, err
+	}))
+	if got, _ := r.readAll(); !slices.Equal(got, []string{"-1"}) {
+		t.Errorf("got %q", got)
 	}
 }
 
