@@ -100,15 +100,15 @@ var kinds = [kindCount]KindInfo{
 	AutopilotBlocked: {"autopilot_blocked", "redundancy", Warning, "Replicas cannot leave a dead or departing node."},
 
 	ConsoleOIDCFailing:     {"console_oidc_failing", "settings", Warning, "The console cannot use its identity provider."},
-	ConsoleRegistryFailing: {"console_registry_failing", "settings", Warning, "The console cannot use its outside schema registry."},
+	ConsoleRegistryFailing: {"console_registry_failing", "schemas", Warning, "The console cannot use its outside schema registry."},
 
 	DeadLettersBlocked: {"dead_letters_blocked", "settings", Warning, "A share group cannot write its dead letters."},
 
 	RegistryUnavailable: {"registry_unavailable", "nodes", Critical, "The schema registry cannot load, write or answer."},
-	RegistryFull:        {"registry_full", "settings", Warning, "The schema registry has no memory or no ids left."},
+	RegistryFull:        {"registry_full", "schemas", Warning, "The schema registry has no memory or no ids left."},
 	RegistryIncomplete:  {"registry_incomplete", "storage", Critical, "Registered versions have lost their schemas."},
 
-	SchemaViolations:      {"schema_violations", "settings", Warning, "Produced records fail a topic's schema validation."},
+	SchemaViolations:      {"schema_violations", "schemas", Warning, "Produced records fail a topic's schema validation."},
 	ValidationUnavailable: {"validation_unavailable", "nodes", Warning, "Produced records cannot be checked against schemas."},
 
 	PrefixFenced:      {"prefix_fenced", "object-store", Critical, "Another copy of the cluster owns the prefix."},

@@ -77,6 +77,9 @@ func TestEachProblemIsOneFinding(t *testing.T) {
 		plant func(*facts, *report)
 	}{
 		{"", func(*facts, *report) {}},
+		{"warning schemas", func(_ *facts, r *report) {
+			r.Conditions = reported(health.SchemaViolations.Info().Check, health.Warning)
+		}},
 		{"critical storage", func(_ *facts, r *report) { r.Conditions = reported("storage", health.Critical) }},
 		{"warning nodes", func(_ *facts, r *report) { r.Conditions = reported("of a later release", "new") }},
 		{"warning nodes", func(f *facts, _ *report) { f.down = []int32{7} }},
