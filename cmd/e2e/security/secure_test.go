@@ -81,6 +81,7 @@ func TestSecureClusterUnderLoad(t *testing.T) {
 		t.Fatalf("the client is not listed:\n%s", out)
 	}
 	plain.Stop()
+	s.Fails("Anonymous clients of the schema registry", "--finish", "--quiet-period", "1h")
 	s.Fails("plaintext is still in use", "--finish", "--quiet-period", "1h")
 
 	absent := c.Nodes[2]

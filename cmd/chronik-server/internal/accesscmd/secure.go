@@ -337,7 +337,11 @@ func (s *securer) createClient(user, addr string) error {
 	})
 }
 
+const registryNotice = "Anonymous clients of the schema registry are not listed, and --finish cuts them off too.\n" +
+	"Give each a user and password (basic.auth.user.info)."
+
 func (s *securer) closePlaintext(v *survey) error {
+	s.Say(registryNotice)
 	switch remaining := s.showPlaintext(v, s.quiet); {
 	case s.force:
 	case remaining > 0:
@@ -355,6 +359,7 @@ func (s *securer) showNext(v *survey) {
 		s.Say("Node %d is down.", id)
 	}
 	s.showPlaintext(v, provision.History)
+	s.Say(registryNotice)
 	at := ""
 	if s.Seeds != "localhost:9092" {
 		at = " --bootstrap-server " + s.Seeds
