@@ -165,7 +165,7 @@ func TestRecordsWithSchemas(t *testing.T) {
 	n.prints("topic consume copy -e --decode -J", strings.ReplaceAll(lines, `"topic":"t"`, `"topic":"copy"`))
 
 	const bill = `{"total":{"cents":18446744073709551615}}` + "\n"
-	n.reading(bill).ok("topic produce t --value-schema :.c:bill --value-message Bill")
+	n.reading(bill).ok("topic produce t --value-schema :.c:bill --value-message Bill --schema-context c")
 	n.prints("topic consume t -e -o -1 --decode --schema-context c", bill)
 	var s schemaapi.Schema
 	if err := json.Unmarshal([]byte(n.ok("schema get :.c:bill -J")), &s); err != nil {
@@ -203,4 +203,21 @@ func TestOutsideRegistry(t *testing.T) {
 	n.fails(read+server.URL, "offset 0", "cannot log in")
 	broken := n.proxy(httptest.NewServer, func(*http.Request) int { return http.StatusBadGateway })
 	n.prints(read+broken.URL+","+server.URL+" --registry-config login", "{\"id\":1}\n")
+}
+
+func TestRecordsUseTheTopicsContext(t *testing.T) {
+	enterSchemaFiles(t)
+	writeFiles(t, map[string]string{"stock.avsc": strings.Replace(schemaFiles["order.avsc"], "id", "stock", 1)})
+	n := startRegistry(t, "topic create t -c confluent.schema.validation.context.name=.c", "topic create u",
+		"schema register item order.avsc", "schema register :.c:item stock.avsc", "schema register :.c:u-value stock.avsc")
+	const stock, order = `{"stock":1}` + "\n", `{"id":1}` + "\n"
+	n.reading(stock).ok("topic produce t --value-schema item")
+	n.reading(stock).ok("topic produce u --schema --schema-context c")
+	for _, topic := range []string{"t", "u"} {
+		n.reading(order).fails("topic produce "+topic+" --value-schema :.:item", `not in the context ".c"`)
+		n.prints("topic consume -e --decode "+topic, stock)
+		n.prints("topic consume -e --decode --schema-context . "+topic, order)
+		n.ok("schema check stock.avsc --against-topic "+topic, "0 of 1")
+		n.fails("schema check stock.avsc --schema-context . --against-topic "+topic, "1 of 1")
+	}
 }

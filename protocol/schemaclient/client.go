@@ -83,6 +83,9 @@ func Unavailable(err error) bool {
 	return errors.As(err, new(transportError))
 }
 
+// MarkUnavailable wraps an error that keeps schemas from being looked up, so that Unavailable reports it.
+func MarkUnavailable(err error) error { return transportError{err} }
+
 // Do makes any request. The bodies in and out may be nil.
 func (c *Client) Do(ctx context.Context, method, path string, in, out any) (err error) {
 	// Servers drop such segments, so the request would reach another route.

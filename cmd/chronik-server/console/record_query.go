@@ -81,16 +81,12 @@ type recordQuery struct {
 	err         error     // fails the request
 }
 
-// schemaContext returns the context that the request or the topic's config names, or "".
-func (c *call) schemaContext() string {
-	if name := c.query("context"); name != "" {
-		return schemaclient.Context(name)
-	}
-	return c.console.topicConfig(c.r.PathValue("topic")).Validation.Context
+func (s *Console) topicContext(_ context.Context, topic string) (string, error) {
+	return s.topicConfig(topic).Validation.Context, nil
 }
 
 func (c *call) newDecoder() *recordview.Decoder {
-	return recordview.NewDecoder(c.registry(), recordview.Options{Context: c.schemaContext(),
+	return recordview.NewDecoder(c.registry(), recordview.Options{Context: c.query("context"), TopicContext: c.console.topicContext,
 		CacheBytes: schemaCacheBytes, MaxBytes: decodedBytes, Budget: expressionBudget, Timeout: lookupTimeout})
 }
 

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -15,6 +16,7 @@ import (
 
 	"chronik/actors/health"
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/recordview"
 	"chronik/protocol/config"
 	"chronik/protocol/sasl"
 	"chronik/protocol/schemaapi"
@@ -140,6 +142,7 @@ func TestOneIDInSeveralContexts(t *testing.T) {
 		r.says(200, "GET /topics/t/records?columns=key.id,value.cents", "", `{"text":"1","size":1}},{"value":{"text":"2"`)
 		r.says(200, "GET /topics/t/records?decode=true&context=.new", "", `{\"stock\":2}`)
 		r.says(200, "GET /topics/u/records?decode=true", "", `{\"stock\":3}`)
+		r.says(200, "GET /topics/t/records?decode=true&context=.", "", `{\"id\":2}`)
 		r.says(200, "GET /topics/t/schemas", "", `":.old:t-value"`)
 		r.says(400, "POST /topics/t/records?value_schema=:.new:item", `{"value":{"stock":1}}`, ".old")
 		r.says(400, "POST /topics/u/records?value_schema=:.:t-key", `{"value":{"id":1}}`, ".new")
@@ -214,6 +217,18 @@ func TestSchemasHaveTheReadersRights(t *testing.T) {
 	_, err := kadm.NewClient(r.client(owner)).CreateACLs(t.Context(),
 		kadm.NewACLs().Allow("User:app").Topics("open").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpRead))
 	check(t, err)
+
+	// The CLI cannot read the topic's config as this user, which matters only once there is a second context.
+	app := r.call(credential{user: "app", secret: "app-password", mechanism: sasl.Plain}).admin
+	decoder := recordview.NewDecoder(app.Registry(), recordview.Options{TopicContext: func(ctx context.Context, topic string) (string, error) {
+		return app.SchemaContext(ctx, topic, app.Registry())
+	}})
+	_, err = decoder.ContextOf(t.Context(), "open", recordview.ValuePart, 1)
+	check(t, err)
+	register(t, operator.Registry(), ":.c:open-key", "AVRO", orderV1)
+	if _, err = decoder.ContextOf(t.Context(), "open", recordview.ValuePart, 1); !schemaclient.Unavailable(err) {
+		t.Errorf("an unreadable context: %v", err)
+	}
 
 	r.logIn("app")
 	checkRights := func() {

@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"chronik/cmd/chronik-server/recordview"
-	"chronik/protocol/config"
 	"chronik/protocol/schemaapi"
 	"chronik/protocol/schemaclient"
 )
@@ -128,21 +126,5 @@ func (c *call) encoder(part recordview.Part) (*recordview.Encoder, error) {
 			return nil, err
 		}
 	}
-	subject = schemaapi.Qualify(c.schemaContext(), subject)
-	e, err := recordview.NewEncoder(c.ctx, c.registry(), subject, version, message)
-	if err != nil {
-		return nil, err
-	}
-	return e, c.checkContext(part, subject, e.Schema.ID)
-}
-
-// checkContext refuses a schema whose id would name another one, or none, when the record is read.
-func (c *call) checkContext(part recordview.Part, subject string, id int32) error {
-	written, _ := schemaapi.SplitSubject(subject)
-	read, err := c.newDecoder().ContextOf(c.ctx, c.r.PathValue("topic"), part, id)
-	if err != nil || read == written {
-		return err
-	}
-	return invalid("subject %q is not in the context %q, where this topic's readers look up id %d; choose a subject there, "+
-		"or set the topic's %s", subject, cmp.Or(strings.Trim(read, ":"), "default"), id, config.ValidationContext)
+	return c.newDecoder().EncoderFor(c.ctx, c.r.PathValue("topic"), part, subject, version, message)
 }

@@ -20,7 +20,11 @@ const (
 
 // Options configure a Decoder.
 type Options struct {
-	Context    string        // where ids are looked up: ":.name:", or "" to go by the topic's subjects
+	// Context is the registry's context as the user has named it; "." is the default one. It overrides TopicContext.
+	Context string
+	// TopicContext returns the context in a topic's config, or "". It may be nil.
+	TopicContext func(ctx context.Context, topic string) (string, error)
+
 	CacheBytes int           // 0 means 8 MiB
 	MaxBytes   int           // of the JSON of one key or value; 0 means 16 MiB
 	Budget     int           // of an expression for one record, in bytes read; 0 means 128 MiB
@@ -88,14 +92,6 @@ func (d *Decoder) lookUp(ctx context.Context, k schemaKey) (*schema.Schema, erro
 	}
 	d.store(k, e)
 	return e.schema, e.err
-}
-
-// ContextOf returns the context of an id in a topic's keys or values. Each context has its own ids.
-func (d *Decoder) ContextOf(ctx context.Context, topic string, p Part, id int32) (string, error) {
-	if d.options.Context != "" {
-		return d.options.Context, nil
-	}
-	return d.registry.ContextOf(ctx, topic+"-"+p.String(), id)
 }
 
 func (d *Decoder) fetch(ctx context.Context, k schemaKey) (_ *schema.Schema, err error) {

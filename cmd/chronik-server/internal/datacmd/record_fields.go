@@ -38,11 +38,11 @@ func newFieldReader(r *command.Run, required bool) (*fieldReader, error) {
 	if r.CLI.Bool("raw") {
 		return f, nil
 	}
-	options := recordview.Options{Context: schemaclient.Context(r.CLI.String("schema-context"))}
+	registry, err := r.Registry()
+	options := r.DecoderOptions(registry, "")
 	if f.required {
 		options.Timeout = r.Timeout
 	}
-	registry, err := r.Registry()
 	f.decoder = recordview.NewDecoder(registry, options)
 	return f, err
 }

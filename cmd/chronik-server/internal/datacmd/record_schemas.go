@@ -23,16 +23,19 @@ func newRecordSchemas(r *command.Run) (s recordSchemas, err error) {
 		return s, term.Usage("--key-schema requires --key, --key-separator or --json")
 	case line.Bool("schema"):
 		value = line.Args().First() + "-value"
+	case line.IsSet("schema-context") && value == "" && !line.IsSet("key-schema"):
+		return s, term.Usage("--schema-context requires --schema, --value-schema or --key-schema")
 	case r.NamesRegistry() && value == "" && !line.IsSet("key-schema"):
 		return s, term.Usage("--registry requires --schema, --value-schema or --key-schema")
 	}
-	if s.key, err = newEncoder(r, "key", line.String("key-schema")); err == nil {
-		s.value, err = newEncoder(r, "value", value)
+	if s.key, err = newEncoder(r, recordview.KeyPart, line.String("key-schema")); err == nil {
+		s.value, err = newEncoder(r, recordview.ValuePart, value)
 	}
 	return s, err
 }
 
-func newEncoder(r *command.Run, part, subject string) (*recordview.Encoder, error) {
+func newEncoder(r *command.Run, p recordview.Part, subject string) (*recordview.Encoder, error) {
+	part := p.String()
 	if subject == "" && (r.CLI.IsSet(part+"-schema") || r.CLI.IsSet(part+"-message")) {
 		return nil, term.Usage("specify a subject with --%s-schema", part)
 	} else if subject == "" {
@@ -46,7 +49,8 @@ func newEncoder(r *command.Run, part, subject string) (*recordview.Encoder, erro
 	if err != nil {
 		return nil, err
 	}
-	return recordview.NewEncoder(r.Ctx, registry, subject, version, r.CLI.String(part+"-message"))
+	reader := recordview.NewDecoder(registry, r.DecoderOptions(registry, ""))
+	return reader.EncoderFor(r.Ctx, r.CLI.Args().First(), p, subject, version, r.CLI.String(part+"-message"))
 }
 
 // cut splits a line. A key in JSON may contain the separator.

@@ -32,6 +32,7 @@ func produceCommand() command.Command {
 			command.String("key-schema", "SUBJECT[@N]", "the same for keys"),
 			command.String("value-message", "NAME", "the Protobuf message of values; by default the first"),
 			command.String("key-message", "NAME", "the same for keys"),
+			command.SchemaContextOption(),
 		}, command.RegistryOptions()...),
 	}
 }
@@ -60,7 +61,7 @@ func consumeCommand() command.Command {
 			command.String("template", "TEXT", `print each record in a format such as '%o %k %{value.id}\n'`),
 			command.Bool("decode", "print what has a schema as JSON; the default on a terminal"),
 			command.Bool("raw", "use no schemas"),
-			command.String("schema-context", "NAME", "the registry's context in which to look up ids"),
+			command.SchemaContextOption(),
 		}, command.RegistryOptions()...),
 	}
 }

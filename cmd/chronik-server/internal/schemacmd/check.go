@@ -32,6 +32,7 @@ func checkCommand() command.Command {
 			versionOption("compare with this version, instead of those that the subject's level covers"),
 			command.Once("against-topic", "TOPIC", "report the stored records that the schema cannot decode").Completing(command.TopicNames),
 			command.Bool("keys", "check keys instead of values; the default for a subject that ends with -key"),
+			command.SchemaContextOption(),
 			command.String("since", "TIME", "only records from this time on"),
 			command.Int("max", "N", "stop after N records")),
 	}
@@ -51,6 +52,8 @@ func check(r run) error {
 	switch {
 	case r.subject == "" && (!byTopic || r.version != 0):
 		return term.Usage("specify SUBJECT FILE, or FILE --against-topic TOPIC")
+	case !byTopic && r.CLI.IsSet("schema-context"):
+		return term.Usage("--schema-context requires --against-topic; write a subject as :.CONTEXT:NAME")
 	case !byTopic && (r.CLI.IsSet("keys") || r.CLI.IsSet("since") || r.CLI.IsSet("max")):
 		return term.Usage("--keys, --since and --max require --against-topic")
 	}
@@ -151,7 +154,9 @@ func (r run) checkTopic(d schema.Definition) (*topicCheck, error) {
 			r.Note("%s", where)
 		}}
 	scope, _ := schemaapi.SplitSubject(r.subject)
-	decoder := recordview.NewDecoder(r.registry, recordview.Options{Context: scope, Timeout: r.Timeout})
+	options := r.DecoderOptions(r.registry, scope)
+	options.Timeout = r.Timeout
+	decoder := recordview.NewDecoder(r.registry, options)
 	err := r.Client.Consume(r.Ctx, q, func(records []admin.Record) (err error) {
 		for i := 0; i < len(records) && err == nil; i++ {
 			err = cmp.Or(r.Ctx.Err(), c.check(reader, decoder.View(r.Ctx, &records[i]), part))
