@@ -34,3 +34,12 @@ func (n *Node) Force(term wal.Term, changes []*pb.ConfChangeV2) {
 		Commit: ptr(uint64(last) + uint64(len(entries)))})
 	n.ForgetLeader()
 }
+
+// CampaignAbove starts an election in the term after a higher one than the current. Skipping terms is safe. As in a
+// transfer of leadership, the voters do not wait for their leader to time out.
+func (n *Node) CampaignAbove(term wal.Term) {
+	if term > n.Role().Term {
+		_ = n.raw().Step(&pb.Message{Type: pb.MsgTimeoutNow.Enum(), From: ptr(uint64(phantom)), To: ptr(uint64(n.id)),
+			Term: ptr(uint64(term))})
+	}
+}

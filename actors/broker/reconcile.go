@@ -105,6 +105,10 @@ func (rs *replicas) reconcilePartition(ctx actor.Context, im *cluster.Image, t *
 			c.configs = configs
 			ctx.Send(c.pid, &message.ConfigChanged{Configs: configs})
 		}
+		if t.Mirror != nil && t.Mirror != c.mirror {
+			c.mirror = t.Mirror
+			ctx.Send(c.pid, &message.MirrorChanged{Mirror: t.Mirror})
+		}
 		c.revived(ctx, p.Revival)
 		if !slices.Equal(c.target, p.TargetVoters) {
 			c.target = p.TargetVoters
@@ -228,7 +232,7 @@ func (rs *replicas) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster
 	}
 	configs, damage := configsOf(t), rs.damaged(p.Group)
 	deferred := rs.scheduler.wakeups.full() && len(p.Voters) > 1
-	produce, err := replica.New(replica.Options{Node: rs.node, Birth: birth, Restored: restored, Segments: rs.st.inSegments[p.Group], Damaged: damage, Configs: configs,
+	produce, err := replica.New(replica.Options{Node: rs.node, Birth: birth, Restored: restored, Segments: rs.st.inSegments[p.Group], Damaged: damage, Configs: configs, Mirror: t.Mirror,
 		First: rs.firstCandidate(birth.Voters) == self, Deferred: deferred, Target: p.TargetVoters, Incarnation: rs.nextIncarnation(), FlushBytes: rs.flushBytes, KeepBytes: rs.keepBytes})
 	if err != nil {
 		rs.log.Error("cannot start replica from its data on disk",
@@ -249,7 +253,7 @@ func (rs *replicas) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster
 	at, _ := slices.BinarySearch(rs.order, p.Group)
 	rs.order = slices.Insert(rs.order, at, p.Group)
 	rs.node.Replicas.Store(int64(len(rs.order)))
-	rs.running[p.Group] = &child{pid: pid, self: self, target: p.TargetVoters, name: name, configs: configs}
+	rs.running[p.Group] = &child{pid: pid, self: self, target: p.TargetVoters, name: name, configs: configs, mirror: t.Mirror}
 	rs.scheduler.add(p.Group, rs.running[p.Group], deferred)
 	rs.running[p.Group].revived(ctx, p.Revival) // before peers can reach it
 	rs.node.View.SetReplica(p.Group, pid)

@@ -22,6 +22,7 @@ type child struct {
 	target  []wal.ReplicaID
 	name    string
 	configs map[string]string
+	mirror  *cluster.Mirror
 	revival uint32 // generation of the latest unclean election that it was told of
 }
 

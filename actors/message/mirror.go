@@ -23,9 +23,16 @@ type MirrorPosition struct {
 	End    kafka.Offset `json:"end"`
 	// LastEpoch is the leader epoch of the last batch, or NoLeaderEpoch.
 	LastEpoch kafka.LeaderEpoch `json:"lastEpoch"`
+	// LastEnd and LastCRC are the next offset and checksum of the last batch if that is a mirrored one, or else 0.
+	LastEnd kafka.Offset `json:"lastEnd,omitempty"`
+	LastCRC uint32       `json:"lastCRC,omitempty"`
+	// Stopped is why the log takes no more mirrored batches, or "". Only a promotion clears it.
+	Stopped string `json:"stopped,omitempty"`
 	// Synced is a time at which the source had nothing that the log lacks now, at most some minutes before the latest
 	// such time; NoTimestamp if there is none. It survives restarts.
 	Synced kafka.Timestamp `json:"synced"`
+	// State is the one in which the leader acts. It may not be committed yet.
+	State cluster.MirrorState `json:"state,omitempty"`
 	// Fenced and Promoted are the generations of the latest committed fence and promotion, or 0.
 	Fenced   uint32 `json:"fenced,omitempty"`
 	Promoted uint32 `json:"promoted,omitempty"`
@@ -66,6 +73,10 @@ type AppendMirrored struct {
 	SkipTo kafka.Offset
 	// LogStart is the source's log start offset.
 	LogStart kafka.Offset
+	// SourceEnd is its high watermark. Consumers up to there are not told that the log was truncated.
+	SourceEnd kafka.Offset
+	// Stop, unless empty, is stored as MirrorPosition.Stopped. Offsets and batches are then ignored.
+	Stop string
 	// Synced, if above 0, is stored as MirrorPosition.Synced.
 	Synced kafka.Timestamp
 }

@@ -51,6 +51,13 @@ func (g *Group) campaignFirst() {
 	g.first, g.campaignIn, g.tries, g.pause = false, retryTicks, firstTries, retryTicks
 }
 
+// RaiseTerm has a leader step down, and campaign in a term above the given one. Queued proposals are dropped.
+func (g *Group) RaiseTerm(term wal.Term) {
+	g.Wake()
+	g.rn.CampaignAbove(term)
+	g.kick()
+}
+
 // followElection adapts the planned campaigns to a new role.
 func (g *Group) followElection(was, now raftnode.Role) {
 	g.first = false

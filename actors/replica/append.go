@@ -41,6 +41,11 @@ const maxAhead = raftnode.MaxUncommitted - 1<<20
 // tooMuch is the error message for a batch that is refused until more is committed.
 const tooMuch = "too much data is waiting for quorum acknowledgement"
 
+const (
+	diskFullText = "the broker's disk is full"
+	adoptingText = "the partition is adopting records from the object store"
+)
+
 // heldBack has the batches with acks=0 that wait for room, in order; at least one.
 type heldBack struct {
 	batches []*message.AppendBatch
@@ -91,6 +96,9 @@ func (r *Replica) appendNow(ctx actor.Context, m *message.AppendBatch) {
 		r.appendBarrier(ctx, m)
 		return
 	}
+	if r.mirror.readOnly() && r.g.Leading() && r.mirror.writes.add(ctx, m) {
+		return
+	}
 	refuse := func(c kerror.Code, text string) { r.refuseAppend(ctx, m, c, text) }
 	if code, text := r.mayAppend(m); code != kerror.None {
 		r.refuseForNow(ctx, m, code, text)
@@ -127,9 +135,9 @@ func (r *Replica) mayAppend(m *message.AppendBatch) (kerror.Code, string) {
 	case m.LeaderEpoch != kafka.NoLeaderEpoch && m.LeaderEpoch != r.epoch():
 		return kerror.NotLeaderOrFollower, "the coordinator's leader epoch is stale"
 	case r.diskFull:
-		return kerror.KafkaStorageError, "the broker's disk is full"
+		return kerror.KafkaStorageError, diskFullText
 	case r.adopting():
-		return kerror.KafkaStorageError, "the partition is adopting records from the object store"
+		return kerror.KafkaStorageError, adoptingText
 	case m.Header.Size > int(r.cfg.MaxMessageBytes) && !m.Coordinator:
 		return kerror.MessageTooLarge, ""
 	// What a coordinator stores depends on clients, and links between nodes limit the size of frames.
@@ -341,6 +349,9 @@ func (r *Replica) Dropped(n int) {
 	r.countAhead()
 	r.rebuild(r.log.last() + 1)
 	r.endDeletes(ctx, func(d *pendingDelete) bool { return d.before > r.log.end.LogStart }, kerror.NotLeaderOrFollower)
+	if r.mirror != nil {
+		r.mirror.proposalsDropped(ctx)
+	}
 }
 
 // countAhead counts the bytes of batches that are in the log and not applied.

@@ -16,15 +16,27 @@ func (r *Replica) appendBarrier(ctx actor.Context, m *message.AppendBatch) {
 		to: m.ReplyTo, acks: 1, deadline: m.Deadline, base: kafka.NoOffset, appendTime: kafka.NoTimestamp,
 		duplicate: true,
 	}
-	switch {
-	case !r.g.Leading():
+	if !r.g.Leading() {
 		r.fail(ctx, p, kerror.NotLeaderOrFollower)
-	case len(r.queue) > 0:
+		return
+	}
+	r.afterProposals(p)
+}
+
+// afterProposals gives a duplicate the position of the last proposal, now or when that is in the log.
+func (r *Replica) afterProposals(p *pendingAppend) {
+	if len(r.queue) > 0 {
 		r.queue = append(r.queue, p)
-	default:
-		p.at = wal.Position{Index: r.log.last(), Term: r.g.Role().Term}
+		return
+	}
+	p.at = wal.Position{Index: r.log.last(), Term: r.g.Role().Term}
+	if p.free != nil {
+		p.free()
+		p.free = nil
+	}
+	if p.to.PID != nil {
 		r.wait(p)
-		r.acknowledgeReady(ctx)
+		r.acknowledgeReady(r.context())
 	}
 }
 

@@ -30,6 +30,8 @@ const (
 	cmdExpireProducers commandKind = 3 // Now, Before
 	cmdTier            commandKind = 4 // Tier; needs feature level 3
 	cmdSetProducers    commandKind = 5 // Producers; needs feature level 4
+	cmdSkip            commandKind = 6 // Offset is that of a mirror's next batch; needs feature level 4
+	cmdMirror          commandKind = 7 // Mirror; needs feature level 4
 )
 
 // command is decided by the leader and done by all replicas when it is applied.
@@ -42,6 +44,7 @@ type command struct {
 	Now, Before kafka.Timestamp
 	Tier        *tier.Change
 	Producers   *producers
+	Mirror      *mirrorChange
 }
 
 func (c command) encode() []byte {
@@ -50,6 +53,9 @@ func (c command) encode() []byte {
 	}
 	if c.Kind == cmdSetProducers {
 		return encodeProducersCommand(*c.Producers)
+	}
+	if c.Kind == cmdMirror {
+		return encodeMirrorCommand(c.Mirror)
 	}
 	b := []byte{commandByte, commandVersion, byte(c.Kind)}
 	b = binary.BigEndian.AppendUint64(b, uint64(c.Offset))
@@ -63,6 +69,14 @@ func isCommand(e *wal.Entry) bool {
 
 func isBatch(e *wal.Entry) bool {
 	return e.Type == wal.EntryNormal && len(e.Data) > 0 && e.Data[0] != commandByte
+}
+
+// skipsTo returns the offset of a cmdSkip, and 0 for other entries.
+func skipsTo(e *wal.Entry) kafka.Offset {
+	if len(e.Data) != commandSize || !isCommand(e) || commandKind(e.Data[2]) != cmdSkip {
+		return 0
+	}
+	return decodeCommand(e).Offset
 }
 
 // carriesBatches reports whether a message contains batches that a node with a full disk or backlog must
@@ -100,9 +114,12 @@ func decodeCommand(e *wal.Entry) command {
 	if isProducersCommand(e.Data) {
 		return decodeProducersCommand(e)
 	}
+	if isMirrorCommand(e.Data) {
+		return decodeMirrorCommand(e)
+	}
 	if len(e.Data) != commandSize || e.Data[1] != commandVersion {
 		panic(fmt.Sprintf("BUG: entry %d is a command of an unknown form", e.Index))
 	}
 	return command{commandKind(e.Data[2]), kafka.Offset(binary.BigEndian.Uint64(e.Data[3:])), kafka.Timestamp(binary.BigEndian.Uint64(e.Data[11:])),
-		kafka.Timestamp(binary.BigEndian.Uint64(e.Data[19:])), nil, nil}
+		kafka.Timestamp(binary.BigEndian.Uint64(e.Data[19:])), nil, nil, nil}
 }

@@ -233,6 +233,9 @@ func (c *copying) accept(e *segment.SegmentEntry, holes bool) string {
 	if holes && e.Index > c.next {
 		c.next = e.Index
 	}
+	if e.Index == c.pos.Index && c.last.State.Mirror != nil { // a rebuilt index of mirrored batches may have lower terms
+		e.Term = max(e.Term, c.pos.Term)
+	}
 	if e.Index != c.next || e.Index > c.pos.Index || e.Index == c.pos.Index && e.Term != c.pos.Term {
 		return fmt.Sprintf("received entry %d of term %d, expected %d", e.Index, e.Term, c.next)
 	}

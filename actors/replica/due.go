@@ -82,7 +82,7 @@ func (r *Replica) retentionDue() time.Duration {
 	if end.NextOffset > 0 && !r.swept || end.Tier != nil || r.diskFull || r.flush.waiting.urgent > 0 {
 		return 0
 	}
-	if r.cfg.Delete && r.cfg.RetentionMs >= 0 {
+	if r.cfg.Delete && r.cfg.RetentionMs >= 0 && !r.mirror.readOnly() {
 		for i := range r.log.segments {
 			if s := &r.log.segments[i]; s.Sealed {
 				rest = min(rest, untilAge(r.now, s.MaxTimestamp, r.cfg.RetentionMs))

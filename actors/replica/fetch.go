@@ -67,6 +67,9 @@ func (r *Replica) plan(m *message.Fetch) (reply message.FetchReply, wait bool) {
 		reply.Reason = kerror.KafkaStorageError
 		return reply, false
 	}
+	if m.Offset > r.log.high && r.mirror.copies() { // the consumer comes from the source, and is ahead of the copy
+		return r.nothingYet(m, reply)
+	}
 	if m.LastFetchedEpoch != kafka.NoLeaderEpoch {
 		switch epoch, end := r.epochEnd(m.LastFetchedEpoch); {
 		case epoch == kafka.NoLeaderEpoch || m.Offset < r.log.start:

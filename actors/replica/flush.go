@@ -117,7 +117,7 @@ func (r *Replica) countBacklog() {
 
 // soon reports whether an entry is moved without delay. Commands take effect in segments, and a new member
 // needs a snapshot that knows it.
-func soon(e *wal.Entry) bool { return isCommand(e) || e.Type != wal.EntryNormal }
+func soon(e *wal.Entry) bool { return isCommand(e) && skipsTo(e) == 0 || e.Type != wal.EntryNormal }
 
 // recount counts again after segments have changed other than by a flush.
 func (r *Replica) recount() {
@@ -183,7 +183,7 @@ func isRoll(e *wal.Entry) bool { return isCommand(e) && decodeCommand(e).Kind ==
 func (l *partitionLog) segmentEntry(e *wal.Entry) segment.SegmentEntry {
 	row := l.row(e.Index)
 	return segment.SegmentEntry{Entry: *e, BaseOffset: int64(row.base), LastOffset: int64(row.last),
-		MaxTimestamp: int64(row.max), Roll: isRoll(e)}
+		MaxTimestamp: int64(row.max), Roll: isRoll(e), SkipTo: int64(skipsTo(e))}
 }
 
 // skipDeleted drops all segments if the log start has passed them, without writing the deleted batches that wait in

@@ -69,6 +69,7 @@ func (l *partitionLog) push(e *wal.Entry) {
 		h := stamped(e)
 		r = memRow{base: h.BaseOffset, last: h.LastOffset(), next: h.NextOffset(), max: h.MaxTimestamp, size: len(e.Data)}
 	}
+	r.next = max(r.next, skipsTo(e))
 	l.rows = append(l.rows, r)
 }
 
@@ -140,11 +141,16 @@ func (l *partitionLog) segment(o kafka.Offset) *segment.SegmentInfo {
 }
 
 // skipHole returns the first offset at or after o that may have a record. Compaction leaves gaps after the
-// last batches of segments.
+// last batches of segments, and a mirror has its source's in memory, too.
 func (l *partitionLog) skipHole(o kafka.Offset) kafka.Offset {
 	i := l.segmentAt(o)
 	for ; i < len(l.segments) && o >= kafka.Offset(l.segments[i].End()); i++ {
 		o = kafka.Offset(l.segments[i].NextOffset)
+	}
+	if l.end.Mirror != nil && o >= l.flushed.NextOffset {
+		for i := l.find(o); i < len(l.rows) && l.rows[i].base < 0; i++ {
+			o = l.rows[i].next
+		}
 	}
 	return o
 }

@@ -31,6 +31,9 @@ func (r *Replica) Apply(entries []wal.Entry) {
 			if c.Kind == cmdAdvanceLogStart {
 				r.log.start = max(r.log.start, min(c.Offset, r.log.nextAfter(e.Index)))
 			}
+			if c.Kind == cmdMirror {
+				r.useMirror().applied(c.Mirror)
+			}
 			r.log.applyTier(c)
 		}
 		if e.Term == r.g.Role().Term && r.g.Leading() {
@@ -116,6 +119,8 @@ func (r *Replica) refuse(ctx actor.Context) bool {
 			m.Free()
 		}
 		m.Send(ctx, &message.AppendBatchReply{Answered: message.Answered{Token: m.Token}, Reason: kerror.NotLeaderOrFollower, BaseOffset: kafka.NoOffset, LogAppendTime: kafka.NoTimestamp})
+	case *message.AppendMirrored:
+		r.useMirror().appends.refuse(ctx, m, kerror.NotLeaderOrFollower, "")
 	case *message.Fetch:
 		m.Send(ctx, &message.FetchReply{Answered: message.Answered{Token: m.Token}, Reason: kerror.NotLeaderOrFollower, DivergingEpoch: kafka.NoLeaderEpoch})
 	case *message.ListOffsets:

@@ -208,6 +208,9 @@ func (r *Replica) findEpochEnd(ctx actor.Context, m *message.FindEpochEnd) {
 		out.Reason = kerror.KafkaStorageError
 	default:
 		out.Epoch, out.EndOffset = r.epochEnd(m.Requested)
+		if r.mirror.copies() && out.EndOffset == r.log.end.NextOffset { // lag must not look like truncation
+			out.EndOffset = max(out.EndOffset, r.mirror.appends.sourceEnd)
+		}
 	}
 	m.Send(ctx, out)
 }
@@ -256,6 +259,8 @@ func (r *Replica) deleteRecords(ctx actor.Context, m *message.DeleteRecords) {
 	switch {
 	case !r.g.Leading():
 		reply(kerror.NotLeaderOrFollower)
+	case r.mirror.readOnly():
+		reply(kerror.PolicyViolation)
 	case r.cfg.Compact && !r.cfg.Delete: // records are deleted only by newer ones with the same key
 		reply(kerror.PolicyViolation)
 	case !r.confirmed: // a new leader does not know the high watermark yet; clients retry

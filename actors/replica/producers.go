@@ -36,6 +36,8 @@ type producer struct {
 	// Open is set if the producer has an open transaction here, which began at TxnFirst.
 	Open     bool         `json:"Open,omitempty"`
 	TxnFirst kafka.Offset `json:"TxnFirst,omitempty"`
+	// MaySkip is set from a forced promotion until its next batch, since those in between may be lost.
+	MaySkip bool `json:"MaySkip,omitempty"`
 }
 
 // producers maps producer ids to their state (KIP-98, KIP-360). It is a function of the log.
@@ -56,6 +58,15 @@ func plus(s kafka.Sequence, n int32) kafka.Sequence {
 	}
 	return s + kafka.Sequence(n)
 }
+
+// after reports whether a sequence is later than another.
+func after(s, other kafka.Sequence) bool {
+	by := (s - other) & math.MaxInt32 // they wrap
+	return by > 0 && by < 1<<30
+}
+
+// maySkip reports whether the producer's next batch may have any later sequence. p may be nil.
+func (p *producer) maySkip() bool { return p == nil || p.MaySkip }
 
 func (p *producer) lastSequence() (kafka.Sequence, bool) {
 	if n := len(p.Batches); n > 0 {
@@ -81,7 +92,7 @@ func (ps producers) check(h *batch.Header) (*producerBatch, kerror.Code) {
 		return nil, kerror.None
 	}
 	if h.ProducerEpoch > p.Epoch {
-		if h.BaseSequence != 0 {
+		if h.BaseSequence != 0 && !p.MaySkip {
 			return nil, kerror.OutOfOrderSequenceNumber
 		}
 		return nil, p.admits(h)
@@ -93,7 +104,7 @@ func (ps producers) check(h *batch.Header) (*producerBatch, kerror.Code) {
 		}
 	}
 	// Without batches, as after a marker that raised the epoch, the next sequence is 0.
-	if s, _ := p.lastSequence(); plus(s, 1) != h.BaseSequence {
+	if s, _ := p.lastSequence(); plus(s, 1) != h.BaseSequence && (!p.MaySkip || !after(h.BaseSequence, s)) {
 		return nil, kerror.OutOfOrderSequenceNumber
 	}
 	return nil, p.admits(h)
@@ -124,7 +135,7 @@ func (ps *producers) apply(h *batch.Header, raw []byte) (aborted bool) {
 	if p.Epoch != h.ProducerEpoch {
 		p.Epoch, p.Batches = h.ProducerEpoch, nil
 	}
-	p.LastTimestamp, p.Mark = h.MaxTimestamp, 0
+	p.LastTimestamp, p.Mark, p.MaySkip = h.MaxTimestamp, 0, false
 	if h.Control() {
 		return p.end(raw) && h.Transactional()
 	}

@@ -51,7 +51,7 @@ func (r *Replica) Woken() {
 // time to pass. Waiting fetches of consumers do not count: a consumer of thousands of idle partitions would
 // have all of them ticked.
 func (r *Replica) resting() bool {
-	return r.g.Dormant() && !slices.ContainsFunc(r.parked, func(f *parkedFetch) bool { return !f.m.Withdrawn }) && len(r.waiters)+len(r.deletes)+len(r.lookups)+len(r.barriers.asked)+len(r.verifying) == 0 && r.copy == nil && (!r.repairs.Any() || !r.repairs.Repairing(r.repairView())) && !r.flush.busy && !r.closing
+	return r.g.Dormant() && !r.mirror.busy() && !slices.ContainsFunc(r.parked, func(f *parkedFetch) bool { return !f.m.Withdrawn }) && len(r.waiters)+len(r.deletes)+len(r.lookups)+len(r.barriers.asked)+len(r.verifying) == 0 && r.copy == nil && (!r.repairs.Any() || !r.repairs.Repairing(r.repairView())) && !r.flush.busy && !r.closing
 }
 
 // keepTime tells the broker whether this replica needs ticks, or none until something is due.

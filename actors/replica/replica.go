@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"chronik/actors"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/raftgroup"
 	"chronik/actors/replica/age"
@@ -29,6 +30,7 @@ type Options struct {
 	Restored    *wal.GroupState       // nil: a new replica
 	Segments    *segment.SegmentState // nil: none yet
 	Configs     map[string]string     // the topic's own configs
+	Mirror      *cluster.Mirror       // the topic's; may be nil
 	First       bool                  // it is the first of the partition's replicas: it should lead
 	Deferred    bool                  // it starts at rest, until its first tick or message
 	Incarnation uint64
@@ -105,6 +107,7 @@ type Replica struct {
 	ages        age.Tracker
 	tiering     *tierleader.Leader
 	capture     *capture // nil unless a restore point is being taken
+	mirror      *mirror  // nil unless the metadata or the log have a mirror state
 }
 
 // ErrIncomplete is returned by New if entries that were on disk are gone: a manifest does not verify, for example.
@@ -120,6 +123,12 @@ func New(o Options) (func() actor.Actor, error) {
 		return nil, err
 	}
 	r.configure(o.Configs)
+	if o.Mirror != nil {
+		r.useMirror().want = *o.Mirror
+		if start.HardState.Term == 0 { // this saves a new mirror a second election
+			start.HardState.Term = o.Mirror.Term
+		}
+	}
 	r.g, err = raftgroup.New(raftgroup.Config{Node: o.Node, Group: o.Birth.Group, Name: o.Birth.Name, Self: r.self(), Start: start,
 		Restored: o.Restored, Incarnation: o.Incarnation, First: o.First, Deferred: o.Deferred}, r)
 	if err != nil {
@@ -210,6 +219,9 @@ func (r *Replica) configure(overrides map[string]string) {
 // Receive implements actor.Actor.
 func (r *Replica) Receive(ctx actor.Context) {
 	r.receive(ctx)
+	if r.mirror != nil || r.log.end.Mirror != nil {
+		r.useMirror().drive(ctx)
+	}
 	if r.capture != nil {
 		r.advanceCapture(ctx)
 	}
@@ -244,6 +256,10 @@ func (r *Replica) receive(ctx actor.Context) {
 		r.started(ctx)
 	case *message.AppendBatch:
 		r.append(ctx, m)
+	case *message.AppendMirrored:
+		r.useMirror().appends.add(ctx, m)
+	case *message.MirrorChanged:
+		r.useMirror().want = *m.Mirror
 	case *message.Fetch:
 		r.fetch(ctx, m)
 	case *message.CancelFetch:

@@ -116,6 +116,7 @@ func (r *Replica) sweepRetention(ctx actor.Context) {
 	segments, size := r.retained()
 	// Until a repair's adoption ends, an empty segment may stand for records that only the store has.
 	deletes := r.cfg.Delete && !r.o.Node.RetentionPaused() && (r.log.end.Repaired == 0 || !r.adopting())
+	deletes = deletes && !r.mirror.readOnly() // a mirror follows its source's log start
 	byTime := r.cfg.RetentionMs >= 0 && deletes
 	if byTime {
 		r.ages.Pass(r.now, r.log.high, r.cfg.RetentionMs)

@@ -24,7 +24,11 @@ func (r *Replica) tickRevival(ctx actor.Context) {
 func (r *Replica) describeLog() *message.ReplicaLog {
 	n := r.g.Node()
 	term, _ := n.TermAt(n.Last())
-	return &message.ReplicaLog{Replica: r.self(), Term: r.g.Role().Term,
+	current := r.g.Role().Term
+	if r.mirror != nil { // the lost replicas may have raised theirs
+		current = max(current, r.mirror.want.Term)
+	}
+	return &message.ReplicaLog{Replica: r.self(), Term: current,
 		Last:    wal.Position{Index: n.Last(), Term: term},
 		Leading: r.g.Leading(), Voters: r.conf.GetVoters(), Outgoing: r.conf.GetVotersOutgoing()}
 }

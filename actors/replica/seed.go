@@ -59,6 +59,9 @@ func (s *Seed) EndTransactions(commits func(kafka.ProducerID) bool, epoch kafka.
 		markers = append(markers, m)
 	}
 	s.state.Producers = nil
+	if m := s.state.Mirror; m != nil { // it is an ordinary topic now, but still has batches with the source's epochs
+		*m = mirrorState{}
+	}
 	return markers
 }
 

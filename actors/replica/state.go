@@ -17,7 +17,8 @@ import (
 type epochStart struct {
 	Epoch kafka.LeaderEpoch `json:"Epoch"`
 	Start kafka.Offset      `json:"Start"`
-	// CRC is that of the epoch's first batch; 0 if an earlier release, which ignores it, wrote the row.
+	// CRC is that of the epoch's first batch; 0 if an earlier release, which ignores it, wrote the row, or if the
+	// epoch is that of a mirror's source.
 	CRC uint32 `json:"CRC,omitempty"`
 }
 
@@ -44,6 +45,8 @@ type state struct {
 	// Repaired is the first term after the latest repair of a tiered partition. Until the partition has records of such
 	// a term, its leader looks for lost ones in the object store. Earlier releases ignore it.
 	Repaired wal.Term `json:"Repaired,omitempty"`
+	// Mirror is nil unless the partition is or was a mirror, or was fenced.
+	Mirror *mirrorState `json:"Mirror,omitempty"`
 
 	// encoder passes from one flushed state to the next; nil while there are few producers.
 	encoder *checkpointEncoder
@@ -61,6 +64,9 @@ func (s *state) clone() *state {
 	c.Epochs = append([]epochStart(nil), s.Epochs...)
 	c.Producers = s.Producers.clone()
 	c.Aborted = s.Aborted[:len(s.Aborted):len(s.Aborted)] // it is only ever shortened at the front
+	if s.Mirror != nil {
+		c.Mirror = new(*s.Mirror)
+	}
 	return &c
 }
 
@@ -69,8 +75,12 @@ func (s *state) applyBatch(h *batch.Header, raw []byte) {
 	if h.BaseOffset != s.NextOffset {
 		panic(fmt.Sprintf("BUG: a batch at offset %d follows %d", h.BaseOffset, s.NextOffset))
 	}
-	// A batch without records stands for adopted ones, which are of earlier epochs.
-	if n := len(s.Epochs); (n == 0 || s.Epochs[n-1].Epoch < h.LeaderEpoch) && h.RecordCount > 0 {
+	mirrored := s.Mirror.follow(h)
+	switch n := len(s.Epochs); {
+	case n > 0 && s.Epochs[n-1].Epoch >= h.LeaderEpoch:
+	case mirrored:
+		s.Epochs = append(s.Epochs, epochStart{Epoch: h.LeaderEpoch, Start: h.BaseOffset})
+	case h.RecordCount > 0: // a batch without records stands for adopted ones, which are of earlier epochs
 		stored, _ := batch.ParseHeader(raw) // all replicas must see the same CRC
 		s.Epochs = append(s.Epochs, epochStart{h.LeaderEpoch, h.BaseOffset, stored.CRC})
 	}
@@ -90,6 +100,13 @@ func (s *state) applyCommand(c command) {
 	switch c.Kind {
 	case cmdRoll:
 		s.OpenBytes, s.OpenFirst, s.OpenMax = 0, kafka.NoTimestamp, kafka.NoTimestamp
+		if s.Mirror != nil {
+			s.Mirror.Gaps = false
+		}
+	case cmdSkip:
+		s.NextOffset, s.mirror().Gaps = max(s.NextOffset, c.Offset), true
+	case cmdMirror:
+		s.applyMirror(c.Mirror)
 	case cmdAdvanceLogStart:
 		s.LogStart = max(s.LogStart, min(c.Offset, s.NextOffset))
 		s.dropEpochs()
@@ -149,12 +166,14 @@ func (s *state) epochAt(o kafka.Offset) kafka.LeaderEpoch {
 // transactions, so a checkpoint with transactions has version 2. Nodes that only know version 2 look for
 // aborted transactions in the checkpoint, and would serve the records of those that are only in .txn files.
 // So with such transactions the version is 3. Nodes that only know version 3 would take the records of a tiered
-// partition for deleted, so it has version 4.
+// partition for deleted, so it has version 4. Nodes that only know version 4 would write to a mirror, which has
+// version 5.
 const (
 	checkpointPlain         = 1
 	checkpointTransactional = 2
 	checkpointIndexed       = 3
 	checkpointTiered        = 4
+	checkpointMirror        = 5
 )
 
 // checkpoint is stored with the segments: the state as of their last entry, and the group's Raft
@@ -205,11 +224,14 @@ func (c checkpoint) encodeWith(ps producers, transactional bool) []byte {
 	if c.State.Tier != nil {
 		version = checkpointTiered
 	}
+	if c.State.Mirror != nil {
+		version = checkpointMirror
+	}
 	return append([]byte{version}, b...)
 }
 
 func decodeCheckpoint(b []byte) (*checkpoint, error) {
-	if len(b) == 0 || b[0] < checkpointPlain || b[0] > checkpointTiered {
+	if len(b) == 0 || b[0] < checkpointPlain || b[0] > checkpointMirror {
 		return nil, fmt.Errorf("replica checkpoint: %w", wal.ErrUnknownVersion)
 	}
 	c := &checkpoint{State: newState()}

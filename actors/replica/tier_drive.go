@@ -161,7 +161,12 @@ func (r *Replica) carryOut(ctx actor.Context, actions []tierleader.Action) {
 func (r *Replica) appendOwn(ctx actor.Context, raw []byte) {
 	batch.Stamp(raw, r.log.end.NextOffset, r.epoch())
 	h, _ := batch.ParseHeader(raw)
-	r.log.end.applyBatch(&h, raw)
+	r.proposeBatch(ctx, &h, raw)
+}
+
+// proposeBatch is appendOwn for a batch that has its offset and epoch.
+func (r *Replica) proposeBatch(ctx actor.Context, h *batch.Header, raw []byte) {
+	r.log.end.applyBatch(h, raw)
 	r.ahead += int64(h.Size)
 	r.queue = append(r.queue, &pendingAppend{base: h.BaseOffset})
 	r.g.Propose(ctx, raw)
@@ -187,7 +192,7 @@ func (r *Replica) searchesStore() bool {
 		return false
 	}
 	term := r.lossTerm()
-	return term > 0 && int64(end.epochAt(end.NextOffset)) < int64(term)
+	return term > 0 && int64(end.epochAt(end.NextOffset)) < int64(term) && end.Mirror.value().Term < term
 }
 
 // adopting reports whether the leader does not know yet where its log ends.

@@ -55,7 +55,7 @@ func (r *Replica) sweepTrimmed(ctx actor.Context) {
 // reportUnfreed raises a condition while the disk is full and a trim or retention.bytes ends inside the first segment.
 // Rewriting that takes room, so the condition names the smallest trim that takes none.
 func (r *Replica) reportUnfreed() {
-	blocked := r.diskFull && !r.closing && r.cfg.Delete && len(r.log.segments) > 0 && len(r.log.remote()) == 0
+	blocked := r.diskFull && !r.closing && r.cfg.Delete && !r.mirror.readOnly() && len(r.log.segments) > 0 && len(r.log.remote()) == 0
 	if blocked {
 		first := &r.log.segments[0]
 		trimmed := first.Base < int64(r.log.start) && !first.Compacted

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -41,9 +40,20 @@ const unseenFor = 30 * time.Second
 
 // ranAhead reports whether a batch was sent after one that was refused for now.
 func (r *Replica) ranAhead(h *batch.Header) bool {
-	u, ok := r.unseen[h.ProducerID]
-	by := (h.BaseSequence - u.sequence) & math.MaxInt32 // they wrap
-	return ok && r.log.end.Producers[h.ProducerID] == nil && h.ProducerEpoch == u.epoch && by > 0 && by < 1<<30
+	if !r.unseen[h.ProducerID].precedes(h) {
+		return false
+	}
+	p := r.log.end.Producers[h.ProducerID]
+	if p == nil {
+		return true
+	}
+	last, _ := p.lastSequence()
+	return p.MaySkip && (h.ProducerEpoch > p.Epoch || after(h.BaseSequence, plus(last, 1)))
+}
+
+// precedes reports whether a batch was sent after u, which may be zero.
+func (u unseen) precedes(h *batch.Header) bool {
+	return !u.since.IsZero() && h.ProducerEpoch == u.epoch && after(h.BaseSequence, u.sequence)
 }
 
 // notLetIn records the first of a producer's refused batches.
@@ -61,7 +71,7 @@ func (r *Replica) notLetIn(h *batch.Header, now time.Time) {
 func (r *Replica) refuseForNow(ctx actor.Context, m *message.AppendBatch, c kerror.Code, text string) {
 	h := &m.Header
 	comesAgain := c == kerror.NotEnoughReplicas || c == kerror.KafkaStorageError || c == kerror.ThrottlingQuotaExceeded
-	if comesAgain && h.ProducerID != kafka.NoProducer && h.BaseSequence >= 0 && r.log.end.Producers[h.ProducerID] == nil {
+	if comesAgain && h.ProducerID != kafka.NoProducer && h.BaseSequence >= 0 && r.log.end.Producers[h.ProducerID].maySkip() {
 		r.notLetIn(h, r.o.Node.Env.Clock.Now())
 	}
 	r.refuseAppend(ctx, m, c, text)
@@ -128,7 +138,7 @@ func (r *Replica) endVerification(ctx actor.Context, id kafka.ProducerID, code k
 	for _, m := range v.waiting {
 		// A batch that adds its partition is not refused because an earlier one found it missing.
 		again = again || code == kerror.TransactionAbortable && m.Transaction.Add && !v.waiting[0].Transaction.Add
-		if again {
+		if again || code == kerror.None && r.mirror.readOnly() {
 			r.appendNow(ctx, m)
 			continue
 		}

@@ -393,6 +393,9 @@ func (c *Cleaning) rewrite(r *row, b []byte) error {
 			}
 			return true
 		})
+		if left == nil && r.last == c.end-1 { // a mirror's source has removed that last record
+			left, gone = b, false
+		}
 		if gone {
 			c.forget(r.index)
 		}

@@ -198,7 +198,7 @@ func (s *Segments) fitsJournal(p *partition, a *SegmentAppend) bool {
 		rows > limits.rows || bytes > (limits.pending-s.pending)/16 || len(a.Checkpoint) > limits.checkpoint:
 		return false
 	}
-	return !slices.ContainsFunc(a.Entries, func(e SegmentEntry) bool { return e.Roll })
+	return !slices.ContainsFunc(a.Entries, func(e SegmentEntry) bool { return e.Roll || e.SkipTo > 0 })
 }
 
 // record returns the record of an append and sets the state after it. It returns nil if a batch has to be written.

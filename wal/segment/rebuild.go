@@ -73,7 +73,7 @@ func (b *Rebuilder) Add(h *batch.Header, data []byte) error {
 	if aborted {
 		b.run.Aborted = append(b.run.Aborted, row)
 	}
-	b.last = wal.Position{Index: b.last.Index + 1, Term: wal.Term(h.LeaderEpoch)}
+	b.last = wal.Position{Index: b.last.Index + 1, Term: max(b.last.Term, wal.Term(max(h.LeaderEpoch, 0)))}
 	b.run.Entries = append(b.run.Entries, SegmentEntry{Entry: wal.Entry{Index: b.last.Index, Term: b.last.Term, Data: data},
 		BaseOffset: int64(h.BaseOffset), LastOffset: int64(h.LastOffset()), MaxTimestamp: int64(h.MaxTimestamp)})
 	if b.bytes += len(data); b.bytes < rebuildRun {

@@ -72,6 +72,7 @@ type IndexRestore struct {
 	rows  []byte
 	first wal.Index // of the segment
 	index wal.Index // the lowest that the next row can have
+	term  wal.Term  // likewise; it is above the epoch of a mirrored batch
 	pos   int64     // of the next batch
 	next  int64     // the lowest offset that it can have
 	seen  int64     // number of rows of the damaged index that were checked
@@ -273,7 +274,8 @@ func (x *IndexRestore) read(s *openSegment, seg *SegmentInfo) (n int, err error)
 		if ok && had.crc != crc { // a batch's own CRC does not cover its offset and epoch
 			return n, damaged("a batch does not match its index entry")
 		}
-		x.add(&row{index: max(x.index, had.index), term: wal.Term(h.LeaderEpoch), kind: wal.EntryNormal, length: uint32(size), pos: x.pos, base: int64(h.BaseOffset),
+		term := max(x.term, had.term, wal.Term(max(h.LeaderEpoch, 0)))
+		x.add(&row{index: max(x.index, had.index), term: term, kind: wal.EntryNormal, length: uint32(size), pos: x.pos, base: int64(h.BaseOffset),
 			last: int64(h.LastOffset()), crc: crc, timestamp: int64(h.MaxTimestamp)})
 		x.next, x.pos, n = int64(h.NextOffset()), x.pos+int64(size), n+size
 	}
@@ -309,5 +311,5 @@ func (x *IndexRestore) add(r *row) {
 	var enc [rowSize]byte
 	r.encode(enc[:])
 	x.rows = append(x.rows, enc[:]...)
-	x.index = r.index + 1
+	x.index, x.term = r.index+1, r.term
 }

@@ -267,7 +267,7 @@ func (p *partition) append(fsys vfs.FS, st *SegmentState, run []SegmentEntry, fi
 		return err
 	}
 	seg := &st.Segments[len(st.Segments)-1]
-	if holes && !seg.Compacted {
+	if !seg.Compacted && (holes || slices.ContainsFunc(run, func(e SegmentEntry) bool { return e.SkipTo > 0 })) {
 		next := run[0].Index
 		if seg.Rows > 0 {
 			next = st.Last.Index + 1
@@ -290,6 +290,12 @@ func (p *partition) append(fsys vfs.FS, st *SegmentState, run []SegmentEntry, fi
 			seg.place.refer(&refs[len(refs)-1])
 		}
 		st.add(seg, &rows[i])
+		if seg.Compacted && e.BaseOffset >= 0 {
+			seg.DataEnd = st.NextOffset
+		}
+		if e.SkipTo > st.NextOffset {
+			st.NextOffset, seg.NextOffset = e.SkipTo, e.SkipTo
+		}
 	}
 	if err := p.writeBatches(run, rows); err != nil {
 		return err
@@ -299,9 +305,6 @@ func (p *partition) append(fsys vfs.FS, st *SegmentState, run []SegmentEntry, fi
 	}
 	if seg.Compacted {
 		seg.LastIndex = st.Last.Index
-		if seg.Bytes > before.Bytes {
-			seg.DataEnd = st.NextOffset
-		}
 	}
 	// A segment without records stays open: the next one would have its name.
 	if seg.Sealed = run[len(run)-1].Roll && seg.NextOffset > seg.Base; seg.Sealed {

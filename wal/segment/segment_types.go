@@ -111,6 +111,8 @@ type SegmentEntry struct {
 	// RowCRC is the checksum of an entry whose bytes are not kept (BaseOffset -1), if it was read from
 	// segments.
 	RowCRC uint32
+	// SkipTo, unless it is 0, is the offset at which a mirror continues after this entry. Copies have Holes instead.
+	SkipTo int64 `json:"-"`
 }
 
 // SegmentResult tells the replica which segments it has now.

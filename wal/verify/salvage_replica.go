@@ -75,7 +75,7 @@ func (r *Replica) found(e *wal.Found) {
 	}
 	p.index = e.Index
 	switch {
-	case r.superseded, p.size > 0 && (p.From < r.floor || wal.Term(p.epoch) != e.Term):
+	case r.superseded, p.size > 0 && (p.From < r.floor || e.Unverified && wal.Term(p.epoch) != e.Term):
 		return
 	case e.Unverified:
 		r.unverified = append(r.unverified, p)

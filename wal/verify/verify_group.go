@@ -38,6 +38,8 @@ type chain struct {
 	off   int64 // the offset that must follow
 	r     *GroupReport
 	txns  txnCheck
+	// mirror says that batches may have another cluster's epochs, which are below their terms.
+	mirror bool
 }
 
 // entry checks one entry's place in the log.
@@ -58,11 +60,11 @@ func (c *chain) batch(file string, pos int64, h *batch.Header, t wal.Term) {
 		c.s.problem(file, pos, "offsets are not contiguous: the batch starts at offset %d, the previous one ends at %d",
 			base, c.off-1)
 	}
-	if int32(h.LeaderEpoch) < c.epoch {
+	if int32(h.LeaderEpoch) < c.epoch && !c.mirror {
 		c.s.problem(file, pos, "the batch at offset %d has leader epoch %d, but the previous one has %d",
 			base, h.LeaderEpoch, c.epoch)
 	}
-	if int64(h.LeaderEpoch) != int64(t) {
+	if epoch := int64(h.LeaderEpoch); epoch > int64(t) || epoch < int64(t) && !c.mirror {
 		c.s.problem(file, pos, "the batch at offset %d has leader epoch %d, but its entry has term %d",
 			base, h.LeaderEpoch, t)
 	}
@@ -93,7 +95,7 @@ func (s *stopped) group(id wal.GroupID, visit visitor) error {
 		r.HardState, r.Base = g.HardState, g.Base
 		r.Commit = max(r.Commit, g.HardState.Commit)
 	}
-	c := &chain{s: s, r: r}
+	c := &chain{s: s, r: r, mirror: len(r.Checkpoint) > 0 && r.Checkpoint[0] == mirrorCheckpoint}
 	if st != nil && g != nil {
 		if e, ok := g.Entries[st.Last.Index]; ok && e.Term != st.Last.Term && st.Last.Index > g.HardState.Commit {
 			s.note("group %d (%s): the log entries are superseded by segments copied from the leader", id, st.Name)
@@ -164,7 +166,11 @@ func (s *stopped) checkEntries(id wal.GroupID, g *wal.StoredGroup, st *segment.S
 		c.entry(file, pos, i, e.Term)
 		r.LogEntries++
 		r.LastIndex = max(r.LastIndex, i)
-		if id == wal.MetaGroup || e.Type != wal.EntryNormal || len(e.Data) == 0 || e.Data[0] == commandByte {
+		if id == wal.MetaGroup || e.Type != wal.EntryNormal || len(e.Data) == 0 {
+			continue
+		}
+		if e.Data[0] == commandByte {
+			c.command(e.Data, i <= r.Commit)
 			continue
 		}
 		if err := s.logBatch(c, &e, file, pos, visit); err != nil {

@@ -129,6 +129,9 @@ func (k *segmentCheck) row(i int64, r *segment.Row, visit visitor) error {
 			k.c.off = r.Base
 		}
 	}
+	if k.c.mirror && r.Base >= 0 { // a rebuilt index has only a lower bound for the term of a mirrored batch
+		r.Term = max(r.Term, k.c.term)
+	}
 	k.c.entry(k.idxName, i*segment.RowSize, r.Index, r.Term)
 	if !k.seg.Compacted {
 		k.inLog(r)
@@ -219,7 +222,7 @@ func (k *segmentCheck) inLog(r *segment.Row) {
 		return
 	}
 	e, ok := k.g.Entries[r.Index]
-	if ok && r.Index <= k.g.HardState.Commit && (e.Term != r.Term || crc32.Checksum(e.Data, castagnoli) != r.CRC) {
+	if ok && r.Index <= k.g.HardState.Commit && (e.Term != r.Term && !k.c.mirror || crc32.Checksum(e.Data, castagnoli) != r.CRC) {
 		k.problem(k.logName, max(r.Pos, 0), "entry %d (term %d) differs from the log's entry (term %d)",
 			r.Index, r.Term, e.Term)
 	}

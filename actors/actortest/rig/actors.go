@@ -11,7 +11,7 @@ import (
 	"chronik/wal"
 )
 
-// stand stands in for the broker actor.
+// stand stands in for the broker actor and the mirror manager.
 type stand struct{ m *Machine }
 
 // Receive records what the broker would act upon.
@@ -26,6 +26,10 @@ func (s *stand) Receive(ctx actor.Context) {
 		for _, pid := range s.m.pids {
 			ctx.Send(pid, x)
 		}
+	case *message.MirrorLeads:
+		s.m.MirrorLeads = x
+	case *message.ForwardBatch:
+		s.m.Forwarded = append(s.m.Forwarded, x)
 	case *message.ImagePublished:
 		s.m.Published++
 	case *message.ReplicaRests:

@@ -41,6 +41,8 @@ type Options struct {
 	Groups []wal.GroupID
 	// Configs are the partitions' topic configs.
 	Configs map[string]string
+	// Mirror is the topic's mirror state.
+	Mirror *cluster.Mirror
 	// Broker changes the defaults of the broker's configuration.
 	Broker func(*config.Broker)
 	// FlushBytes and KeepBytes are as in replica.Options; 0 means 1 MiB and 64 KiB.
@@ -90,6 +92,9 @@ type Machine struct {
 	// Leaders has the newest LeadershipChanged of each group in this life, Full the newest DiskState.
 	Leaders map[wal.GroupID]*message.LeadershipChanged
 	Full    bool
+	// MirrorLeads is the newest such message for the mirror manager, and Forwarded has all of its kind.
+	MirrorLeads *message.MirrorLeads
+	Forwarded   []*message.ForwardBatch
 	// Published counts the metadata images that were published in this life.
 	Published int
 	premises  replica.Premises
@@ -195,6 +200,7 @@ func (m *Machine) boot(e *env.Env, rt *actors.Runtime) error {
 	spawn := func(k actors.Kind, p func() actor.Actor) *actor.PID { return rt.System.Root.Spawn(rt.Props(k, p)) }
 	m.asker.pid = spawn(actors.KindConnection, func() actor.Actor { return m.asker })
 	node.SetBroker(spawn(actors.KindBroker, func() actor.Actor { return &stand{m} }))
+	node.Mirrors, m.MirrorLeads, m.Forwarded = node.Broker(), nil, nil
 	node.WAL = spawn(actors.KindWAL, walwriter.New(node, log))
 	node.SegmentWriter = spawn(actors.KindSegmentWriter, segmentio.NewWriter(node, segments))
 	node.SegmentReader = spawn(actors.KindSegmentReader, segmentio.NewReader(node, segments.Reader(), 0))
@@ -268,7 +274,7 @@ func (m *Machine) bootGroups(spawn func(actors.Kind, func() actor.Actor) *actor.
 		}
 		m.incs++
 		p, err := replica.New(replica.Options{Node: node, Birth: birth, Restored: recovery.Groups[g], Segments: segments.Groups()[g], Damaged: segments.Damaged[g], Configs: o.Configs,
-			First: i%o.Nodes == m.ID-1, Incarnation: m.incs, FlushBytes: o.FlushBytes, KeepBytes: o.KeepBytes})
+			Mirror: o.Mirror, First: i%o.Nodes == m.ID-1, Incarnation: m.incs, FlushBytes: o.FlushBytes, KeepBytes: o.KeepBytes})
 		if err != nil {
 			return err
 		}

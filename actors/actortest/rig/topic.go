@@ -34,3 +34,13 @@ func (r *Rig) Configure(configs map[string]string) {
 		}
 	}
 }
+
+// SetMirror changes the topic's mirror state.
+func (r *Rig) SetMirror(mirror cluster.Mirror) {
+	r.o.Mirror = &mirror
+	for _, m := range r.Machines {
+		for _, pid := range m.pids {
+			m.Send(pid, &message.MirrorChanged{Mirror: &mirror})
+		}
+	}
+}

@@ -1,0 +1,163 @@
+package replica
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+
+	"chronik/actors/message"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+// mirrorCommandVersion is the form of a cmdMirror: its header, and a mirrorChange in JSON.
+const mirrorCommandVersion = 2
+
+// mirrorState is what the log says about a partition that is or was a mirror, or was fenced.
+type mirrorState struct {
+	// These are the latest generations (cluster.Mirror) in which the log was fenced, took batches from the source,
+	// ceased to take them, and became writable. Promoted <= Sealed.
+	Fenced   uint32 `json:"Fenced,omitempty"`
+	Copied   uint32 `json:"Copied,omitempty"`
+	Sealed   uint32 `json:"Sealed,omitempty"`
+	Promoted uint32 `json:"Promoted,omitempty"`
+	// Term is the latest in which a leader copied. A new batch is the source's if and only if its epoch is lower.
+	Term wal.Term `json:"Term,omitempty"`
+	// Last is zero unless the last batch is the source's.
+	Last mirroredBatch `json:"Last,omitzero"`
+	// Gaps is set if the open segment has any.
+	Gaps bool `json:"Gaps,omitempty"`
+
+	// See message.MirrorPosition.
+	Synced     kafka.Timestamp              `json:"Synced,omitempty"`
+	Stopped    string                       `json:"Stopped,omitempty"`
+	PromotedAt kafka.Offset                 `json:"PromotedAt,omitempty"`
+	Aborted    []message.AbortedByPromotion `json:"Aborted,omitempty"`
+}
+
+type mirroredBatch struct {
+	End   kafka.Offset      `json:"End"`
+	Epoch kafka.LeaderEpoch `json:"Epoch"`
+	CRC   uint32            `json:"CRC"`
+}
+
+// mirrorChange is a cmdMirror. Zero fields change nothing.
+type mirrorChange struct {
+	Fence uint32 `json:"Fence,omitempty"`
+	// Copy and Term precede the first batch that a leader copies.
+	Copy uint32   `json:"Copy,omitempty"`
+	Term wal.Term `json:"Term,omitempty"`
+	// A promotion is Seal, a marker for each of the source's open transactions, and Promote. Any leader can finish it.
+	Seal    uint32 `json:"Seal,omitempty"`
+	Promote uint32 `json:"Promote,omitempty"`
+	// Forced lets each producer skip the sequences that were lost with the source.
+	Forced bool `json:"Forced,omitempty"`
+	// Producers without an open transaction are forgotten if their id is below ForgetBelow, or their last timestamp
+	// before ForgetBefore.
+	ForgetBelow  kafka.ProducerID `json:"ForgetBelow,omitempty"`
+	ForgetBefore kafka.Timestamp  `json:"ForgetBefore,omitempty"`
+	Synced       kafka.Timestamp  `json:"Synced,omitempty"`
+	Stop         string           `json:"Stop,omitempty"`
+}
+
+// value returns a copy. m may be nil, as for copying, stop and follow.
+func (m *mirrorState) value() mirrorState {
+	if m == nil {
+		return mirrorState{}
+	}
+	return *m
+}
+
+// copying reports whether the end of the log is the source's.
+func (m *mirrorState) copying() bool { return m != nil && m.Copied > m.Promoted }
+
+// stop records that the log is no longer a copy of the source's.
+func (m *mirrorState) stop(reason string) {
+	if m.copying() {
+		m.Stopped = cmp.Or(m.Stopped, reason)
+	}
+}
+
+// follow applies a batch, and reports whether it is the source's.
+func (m *mirrorState) follow(h *batch.Header) (mirrored bool) {
+	if m == nil {
+		return false
+	}
+	if int64(h.LeaderEpoch) < int64(m.Term) {
+		m.Last = mirroredBatch{h.NextOffset(), h.LeaderEpoch, h.CRC}
+		return true
+	}
+	m.Last = mirroredBatch{}
+	if h.Control() && m.Sealed < m.Copied {
+		m.stop(fmt.Sprintf("recovery from data loss wrote a transaction marker at offset %d", h.BaseOffset))
+	}
+	return false
+}
+
+// mirror returns the mirror state, which it creates if there is none.
+func (s *state) mirror() *mirrorState {
+	if s.Mirror == nil {
+		s.Mirror = &mirrorState{}
+	}
+	return s.Mirror
+}
+
+func (s *state) applyMirror(c *mirrorChange) {
+	m := s.mirror()
+	m.Fenced, m.Copied, m.Term = max(m.Fenced, c.Fence), max(m.Copied, c.Copy), max(m.Term, c.Term)
+	m.Synced, m.Stopped = cmp.Or(c.Synced, m.Synced), cmp.Or(m.Stopped, c.Stop)
+	if c.Seal > m.Sealed {
+		m.Sealed, m.PromotedAt, m.Aborted = c.Seal, s.NextOffset, s.inheritedTransactions()
+	}
+	if c.Promote > m.Promoted {
+		m.Promoted, m.Stopped, m.Synced, m.Last = c.Promote, "", 0, mirroredBatch{}
+	}
+	if !c.Forced && c.ForgetBelow == 0 && c.ForgetBefore == 0 {
+		return
+	}
+	for id, p := range s.Producers {
+		switch {
+		case p.Open:
+		case id < c.ForgetBelow, c.ForgetBefore != 0 && p.LastTimestamp < c.ForgetBefore:
+			delete(s.Producers, id)
+		case c.Forced:
+			inherited := *p
+			inherited.MaySkip = true
+			s.Producers[id] = &inherited
+		}
+	}
+}
+
+// inheritedTransactions returns the open transactions that no coordinator of this cluster will end.
+func (s *state) inheritedTransactions() (open []message.AbortedByPromotion) {
+	if !s.Mirror.copying() {
+		return nil
+	}
+	for _, id := range s.Producers.ids() {
+		if p := s.Producers[id]; p.Open {
+			open = append(open, message.AbortedByPromotion{Producer: id, First: p.TxnFirst})
+		}
+	}
+	return open
+}
+
+func encodeMirrorCommand(c *mirrorChange) []byte {
+	b, err := json.Marshal(c)
+	if err != nil {
+		panic("BUG: a change of the mirror state does not encode: " + err.Error())
+	}
+	return append([]byte{commandByte, mirrorCommandVersion, byte(cmdMirror)}, b...)
+}
+
+func isMirrorCommand(d []byte) bool {
+	return len(d) > 3 && d[1] == mirrorCommandVersion && commandKind(d[2]) == cmdMirror
+}
+
+func decodeMirrorCommand(e *wal.Entry) command {
+	c := command{Kind: cmdMirror, Mirror: &mirrorChange{}}
+	if err := json.Unmarshal(e.Data[3:], c.Mirror); err != nil {
+		panic(fmt.Sprintf("BUG: entry %d is an invalid change of the mirror state: %v", e.Index, err))
+	}
+	return c
+}
