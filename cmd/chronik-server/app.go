@@ -9,6 +9,7 @@ import (
 	"chronik/cmd/chronik-server/internal/clustercmd"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/datacmd"
+	"chronik/cmd/chronik-server/internal/linkcmd"
 	"chronik/cmd/chronik-server/internal/node"
 	"chronik/cmd/chronik-server/internal/offline"
 	"chronik/cmd/chronik-server/internal/schemacmd"
@@ -28,6 +29,7 @@ func commands() *command.Command {
 		datacmd.Transaction(),
 		schemacmd.Schema(),
 		datacmd.Backup(),
+		linkcmd.Link(),
 		accesscmd.User(),
 		accesscmd.ACL(),
 		accesscmd.Quota(),

@@ -156,7 +156,8 @@ func TestConfirmationWithoutTerminal(t *testing.T) {
 		t.Skip("standard input is a terminal")
 	}
 	needYes := []string{"topic trim", "topic delete", "group reset", "group delete", "transaction abort", "backup delete",
-		"cluster take-over-store", "cluster detach-store", "schema delete"}
+		"cluster take-over-store", "cluster detach-store", "schema delete", "link promote", "link switchover",
+		"link copy-offsets"}
 	addr := startNode(t)
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.Confirm == 0 && !slices.Contains(needYes, path) {
@@ -186,7 +187,7 @@ func TestExamplesPrintOneDocument(t *testing.T) {
 	skipped := []string{"cluster remove-node", "topic produce", "topic consume", "transaction describe",
 		"transaction abort", "backup delete", "schema import"}
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
-		if c.HTTP || slices.Contains(skipped, path) {
+		if c.HTTP || slices.Contains(skipped, path) || strings.HasPrefix(path, "link ") && path != "link list" {
 			return
 		}
 		line := path + " " + cmp.Or(instead[path], c.Example)

@@ -39,7 +39,7 @@ func (c Credentials) mechanism() ksasl.Mechanism {
 	case sasl.OAuthBearer:
 		return oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
 			token, err := c.Token(ctx)
-			return oauth.Auth{Token: token}, err
+			return oauth.Auth{Token: token, Extensions: c.extensions}, err
 		})
 	case sasl.GSSAPI:
 		return c.kerberos

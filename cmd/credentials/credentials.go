@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
@@ -100,6 +101,8 @@ type Credentials struct {
 	Token func(context.Context) (string, error)
 
 	kerberos *kerberos
+	// extensions accompany the token.
+	extensions map[string]string
 	// legacyPassword is what earlier releases read from the same file; see WithAcceptedPassword.
 	legacyPassword string
 }
@@ -271,29 +274,53 @@ func store(p map[string]string, fileKey, textKey string) ([]byte, error) {
 	return textfile.Decode(data), err
 }
 
+// trustStore returns the CAs in a client's properties, or nil for the system's.
+func trustStore(p map[string]string) ([]*x509.Certificate, error) {
+	trusted, err := store(p, "ssl.truststore.location", "ssl.truststore.certificates")
+	if err != nil || len(trusted)+len(p["ssl.truststore.location"]) == 0 {
+		return nil, err
+	}
+	return keystore.Certificates(trusted, p["ssl.truststore.password"])
+}
+
+// keyStore returns the client's certificates, if it has any.
+func keyStore(p map[string]string) ([]tls.Certificate, error) {
+	chain, err := store(p, "ssl.keystore.location", "ssl.keystore.certificate.chain")
+	key, keyErr := store(p, "ssl.key.location", "ssl.keystore.key")
+	if err = cmp.Or(err, keyErr); err != nil || len(chain)+len(key)+len(p["ssl.keystore.location"]) == 0 {
+		return nil, err
+	}
+	return keystore.KeyPairs(slices.Concat(chain, key), p["ssl.keystore.password"], p["ssl.key.password"])
+}
+
+func acceptsAnyHost(p map[string]string) bool {
+	v, set := p["ssl.endpoint.identification.algorithm"]
+	return set && (v == "" || v == "none")
+}
+
 func tlsConfig(p map[string]string) (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
-	trusted, err := store(p, "ssl.truststore.location", "ssl.truststore.certificates")
-	if err == nil && len(trusted)+len(p["ssl.truststore.location"]) > 0 {
-		c.RootCAs, err = keystore.Pool(trusted, p["ssl.truststore.password"])
-	}
+	trusted, err := trustStore(p)
 	if err != nil {
 		return nil, fmt.Errorf("trust store (--tls-ca): %w", err)
 	}
-	chain, err := store(p, "ssl.keystore.location", "ssl.keystore.certificate.chain")
-	key, keyErr := store(p, "ssl.key.location", "ssl.keystore.key")
-	if err = cmp.Or(err, keyErr); err == nil && len(chain)+len(key)+len(p["ssl.keystore.location"]) > 0 {
-		var pairs []tls.Certificate
-		pairs, err = keystore.KeyPairs(slices.Concat(chain, key), p["ssl.keystore.password"], p["ssl.key.password"])
+	if trusted != nil {
+		c.RootCAs = x509.NewCertPool()
+	}
+	for _, ca := range trusted {
+		c.RootCAs.AddCert(ca)
+	}
+	pairs, err := keyStore(p)
+	if err != nil {
+		return nil, fmt.Errorf("key store (--tls-cert): %w", err)
+	}
+	if pairs != nil {
 		c.GetClientCertificate = func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			at := slices.IndexFunc(pairs, func(p tls.Certificate) bool { return r.SupportsCertificate(&p) == nil })
 			return &pairs[max(at, 0)], nil
 		}
 	}
-	if err != nil {
-		return nil, fmt.Errorf("key store (--tls-cert): %w", err)
-	}
-	if v, set := p["ssl.endpoint.identification.algorithm"]; set && (v == "" || v == "none") {
+	if acceptsAnyHost(p) {
 		skipHostName(c)
 	}
 	return c, nil

@@ -27,30 +27,42 @@ import (
 	"chronik/protocol/sasl"
 )
 
-// tokenSource returns the function that gets an OAuth token for each login: from a file, or from a provider with the
-// client credentials grant.
-func tokenSource(p map[string]string) (func(context.Context) (string, error), error) {
+// tokenGrant says where OAuth tokens come from: a file, or else an endpoint.
+type tokenGrant struct{ file, endpoint, id, secret, scope string }
+
+func grantOf(p map[string]string) tokenGrant {
 	const prefix = "sasl.oauthbearer."
 	endpoint := p[prefix+"token.endpoint.url"]
 	if file, ok := strings.CutPrefix(endpoint, "file:"); ok || p[tokenFileKey] != "" {
-		return func(context.Context) (string, error) { return ReadPassword(cmp.Or(p[tokenFileKey], file)) }, nil
+		return tokenGrant{file: cmp.Or(p[tokenFileKey], file)}
 	}
-	id := cmp.Or(p[prefix+"client.credentials.client.id"], p[prefix+"client.id"], p[jaasPrefix+"clientId"])
-	secret := cmp.Or(p[prefix+"client.credentials.client.secret"], p[prefix+"client.secret"], p[jaasPrefix+"clientSecret"])
-	if endpoint == "" || id == "" {
+	return tokenGrant{endpoint: endpoint, scope: cmp.Or(p[prefix+"scope"], p[jaasPrefix+"scope"]),
+		id: cmp.Or(p[prefix+"client.credentials.client.id"], p[prefix+"client.id"], p[jaasPrefix+"clientId"]),
+		secret: cmp.Or(p[prefix+"client.credentials.client.secret"], p[prefix+"client.secret"],
+			p[jaasPrefix+"clientSecret"])}
+}
+
+// tokenSource returns the function that gets an OAuth token for each login: from a file, or from a provider with the
+// client credentials grant.
+func tokenSource(p map[string]string) (func(context.Context) (string, error), error) {
+	g := grantOf(p)
+	if g.file != "" {
+		return func(context.Context) (string, error) { return ReadPassword(g.file) }, nil
+	}
+	if g.endpoint == "" || g.id == "" {
 		return nil, errors.New("OAUTHBEARER needs --sasl-token-file, or a token endpoint and a client id in --command-config")
 	}
 	form := url.Values{"grant_type": {"client_credentials"}}
-	if scope := cmp.Or(p[prefix+"scope"], p[jaasPrefix+"scope"]); scope != "" {
-		form.Set("scope", scope)
+	if g.scope != "" {
+		form.Set("scope", g.scope)
 	}
 	return func(ctx context.Context) (string, error) {
-		req, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint, strings.NewReader(form.Encode()))
+		req, err := http.NewRequestWithContext(ctx, http.MethodPost, g.endpoint, strings.NewReader(form.Encode()))
 		if err != nil {
 			return "", err
 		}
 		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-		req.SetBasicAuth(url.QueryEscape(id), url.QueryEscape(secret))
+		req.SetBasicAuth(url.QueryEscape(g.id), url.QueryEscape(g.secret))
 		return requestToken(req)
 	}, nil
 }

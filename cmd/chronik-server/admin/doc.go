@@ -26,6 +26,7 @@
 //	node.go         nodes, their versions, and the steps that secure them
 //	backup.go       restore points; store.go has the ownership of the object store
 //	registry.go     clients of our schema registry and of outside ones
+//	link.go         cluster links; link_check.go surveys a source, link_verify.go compares it with the mirrors
 //	doctor.go       gathers facts about the cluster
 //	checks.go       judges them, without I/O
 //

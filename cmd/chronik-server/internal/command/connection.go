@@ -170,10 +170,11 @@ func (r *Run) resolveConnection() error {
 		}
 		r.arguments = append(r.arguments, credentials.Arguments(line)...)
 	}
-	return checkAddresses(r.seedsFrom, server.fallback, r.Addresses())
+	return CheckAddresses(r.seedsFrom, server.fallback, r.Addresses())
 }
 
-func checkAddresses(source, example string, addrs []string) error {
+// CheckAddresses returns a usage error unless each address is HOST:PORT. source names where they come from.
+func CheckAddresses(source, example string, addrs []string) error {
 	for _, a := range addrs {
 		host, port, err := net.SplitHostPort(strings.TrimSpace(a))
 		if n, bad := strconv.Atoi(port); err != nil || host == "" || bad != nil || n < 1 || n > 65535 {

@@ -120,7 +120,7 @@ func saveProfile(r *Run, store profile.Store, name string, options profile.Optio
 		case value == "":
 			err = term.Usage("--%s must not be empty", o.name())
 		case strings.HasPrefix(o.value, "HOST:PORT"):
-			err = checkAddresses("--"+o.name(), defaultSeeds, strings.Split(value, ","))
+			err = CheckAddresses("--"+o.name(), defaultSeeds, strings.Split(value, ","))
 		case o.value == "FILE":
 			if _, err := os.Stat(value); err != nil {
 				return term.Usage("--%s: %v", o.name(), err)

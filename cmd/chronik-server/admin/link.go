@@ -1,0 +1,130 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/actors/admincall"
+	"chronik/actors/cluster"
+	"chronik/protocol/extension"
+)
+
+// ErrNoLinks is the answer of Apache Kafka and of older nodes.
+var ErrNoLinks = errors.New("this cluster does not support cluster links; run the command against the Chronik cluster " +
+	"that holds the mirrors, with all its nodes upgraded")
+
+// Transient reports whether a call about links may succeed if it is repeated.
+func Transient(err error) bool {
+	_, refused := errors.AsType[*extension.Error](err)
+	_, final := errors.AsType[*kindError](err)
+	return errors.Is(err, kerr.NotController) || errors.Is(err, kerr.RequestTimedOut) ||
+		err != nil && !refused && !final && !errors.Is(err, kerr.SaslAuthenticationFailed)
+}
+
+// CallLink makes one of the admin calls about links, again while the metadata leader changes.
+func CallLink[Req, Resp any](ctx context.Context, c *Client, call *extension.Call[Req, Resp], req Req,
+) (resp Resp, err error) {
+	err = Retry(ctx, retryInterval, func() (bool, error) {
+		resp, err = extension.Do(ctx, c.toCluster(), call, req)
+		return Transient(err), err
+	})
+	switch refusal, _ := errors.AsType[*extension.Error](err); {
+	case refusal == nil:
+	case *refusal == *extension.Unsupported(call.Name):
+		err = fail(ErrNoLinks, "%v", ErrNoLinks)
+	case errors.Is(err, kerr.ResourceNotFound):
+		err = fail(ErrNotFound, "%s", refusal.Message)
+	}
+	return resp, err
+}
+
+// Links describes the links that a request selects.
+func (c *Client) Links(ctx context.Context, req admincall.LinkStatusRequest) ([]admincall.LinkInfo, error) {
+	resp, err := CallLink(ctx, c, admincall.LinkStatus, req)
+	for i := range resp.Links {
+		l := &resp.Links[i]
+		l.Servers, l.Topics = list(l.Servers), list(l.Topics)
+	}
+	return list(resp.Links), err
+}
+
+// Link describes the link that a request names.
+func (c *Client) Link(ctx context.Context, req admincall.LinkStatusRequest) (*admincall.LinkInfo, error) {
+	links, err := c.Links(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	if len(links) != 1 || links[0].Name != req.Name {
+		return nil, fail(ErrNotFound, "link %q does not exist", req.Name)
+	}
+	return &links[0], nil
+}
+
+// LinkNames returns the sorted names of all links.
+func (c *Client) LinkNames(ctx context.Context) (names []string, err error) {
+	links, err := c.Links(ctx, admincall.LinkStatusRequest{})
+	for _, l := range links {
+		names = append(names, l.Name)
+	}
+	return names, err
+}
+
+// TopicMirror says that a topic belongs to another cluster.
+type TopicMirror struct {
+	Link  string              `json:"link"`
+	State cluster.MirrorState `json:"state"`
+}
+
+// Mirrors returns the topics that are not yet promoted: the one with a name, or all for "". It tries once, and returns
+// none if the cluster does not tell.
+func (c *Client) Mirrors(ctx context.Context, topic string) map[string]*TopicMirror {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout(ctx, detailTimeout))
+	defer cancel()
+	resp, _ := extension.Do(ctx, c.toCluster(), admincall.LinkStatus, admincall.LinkStatusRequest{Topics: regexp.QuoteMeta(topic)})
+	out := map[string]*TopicMirror{}
+	for _, l := range resp.Links {
+		for _, t := range l.Topics {
+			if t.State != cluster.Promoted {
+				out[t.Name] = &TopicMirror{l.Name, t.State}
+			}
+		}
+	}
+	return out
+}
+
+// LinkProblems says what about a link needs an operator, one line for each cause.
+func LinkProblems(l *admincall.LinkInfo) []string {
+	out := []string{}
+	add := func(applies bool, format string, args ...any) {
+		if applies {
+			out = append(out, fmt.Sprintf(format, args...))
+		}
+	}
+	add(l.Problem != "", "%s", l.Problem)
+	for _, x := range l.Syncs {
+		add(x.Problem != "" && x.Problem != l.Problem, "%s: %s", x.Kind, x.Problem)
+	}
+	for _, t := range l.Topics {
+		add(t.Stranded > 0, "%s: the source has records that this topic lacks (offsets beyond the promotion: %d); "+
+			"stop its producers there, and copy those records", t.Name, t.Stranded)
+		add(t.Failure != "" && t.Waiting == "", "%s: the last promotion fell back: %s", t.Name, t.Failure)
+		add(t.FencePending, "%s: the old primary is not fenced yet; keep clients away from it", t.Name)
+		add(t.DivergedFrom != "", "%s has records of %s that the new primary lacks; read them, then delete this topic",
+			t.Name, t.DivergedFrom)
+		told := map[string]bool{"": true, l.Problem: true}
+		for _, p := range t.Partitions {
+			add(p.Stopped, "%s-%d is stopped: %s", t.Name, p.Partition, p.Problem)
+			add(!p.Stopped && !told[p.Problem], "%s-%d: %s", t.Name, p.Partition, p.Problem)
+			told[p.Problem] = true
+		}
+		add(!told[t.Problem], "%s: %s", t.Name, t.Problem)
+	}
+	for _, x := range l.Skipped {
+		add(true, "%s is not mirrored: %s", x.Topic, x.Problem)
+	}
+	return out
+}

@@ -1,0 +1,336 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/actors/admincall"
+	"chronik/protocol/acl"
+)
+
+// LinkCheck says what a link would copy, and what needs attention. A number is -1 if it is unknown.
+type LinkCheck struct {
+	SourceID string         `json:"source_id"`
+	Chronik  bool           `json:"chronik"`
+	Topics   []CheckedTopic `json:"topics"`
+	Groups   int            `json:"groups"`
+	ACLs     int            `json:"acls"`
+	// NeededBytes counts all new replicas. FreeBytes is the sum over the reachable nodes.
+	NeededBytes int64         `json:"needed_bytes"`
+	FreeBytes   int64         `json:"free_bytes"`
+	Findings    []LinkFinding `json:"findings"`
+}
+
+// CheckedTopic is a topic with its size on the source's disks.
+type CheckedTopic struct {
+	admincall.LinkPlanTopic
+	SizeBytes int64 `json:"size_bytes"`
+}
+
+// LinkFinding is Critical if records would not be copied. Items names what it applies to.
+type LinkFinding struct {
+	Severity Status   `json:"severity"`
+	Problem  string   `json:"problem"`
+	Items    []string `json:"items"`
+	Advice   string   `json:"advice"`
+}
+
+// Add adds items to the finding with a problem.
+func (k *LinkCheck) Add(severity Status, problem, advice string, items ...string) {
+	i := slices.IndexFunc(k.Findings, func(f LinkFinding) bool { return f.Problem == problem })
+	if i >= 0 {
+		k.Findings[i].Items = append(k.Findings[i].Items, items...)
+	} else if len(items) > 0 {
+		k.Findings = append(k.Findings, LinkFinding{severity, problem, items, advice})
+	}
+}
+
+// survey is one run of CheckLink.
+type survey struct {
+	*LinkCheck
+	here, source *Client
+	topics       kadm.TopicDetails // those that would be mirrored
+	largest      int64             // partition
+	principals   []string          // the users that ACLs name
+}
+
+// CheckLink adds to the plan of a dry run what a client of the source can find out. timeout bounds each step. A step
+// that fails becomes a finding.
+func (c *Client) CheckLink(ctx context.Context, source *Client, plan admincall.LinkPlan, timeout time.Duration) *LinkCheck {
+	s := survey{here: c, source: source, LinkCheck: &LinkCheck{SourceID: plan.SourceID, Chronik: plan.Chronik,
+		Topics: []CheckedTopic{}, Groups: -1, ACLs: -1, NeededBytes: -1, FreeBytes: -1, Findings: []LinkFinding{}}}
+	for _, t := range plan.Topics {
+		s.Topics = append(s.Topics, CheckedTopic{t, -1})
+		if t.Problem != "" {
+			s.Add(Critical, "topics that would not be mirrored", "remove the cause, or leave them out with --topics",
+				t.Name+": "+t.Problem)
+		}
+		if len(t.OmittedConfigs) > 0 {
+			s.Add(Warning, "configs that are not copied", "set those that you need with `topic alter`",
+				t.Name+": "+strings.Join(t.OmittedConfigs, ", "))
+		}
+	}
+	run := func(what string, step func(context.Context) error) bool {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		err := step(ctx)
+		if err != nil {
+			s.Add(Warning, "checks that could not be completed", "this command itself must reach the source, with "+
+				"Describe and DescribeConfigs on its cluster; a large source needs a higher --timeout", what+": "+err.Error())
+		}
+		return err == nil
+	}
+	if !run("sizes, formats, transactions and users", s.findTopics) {
+		return s.LinkCheck
+	}
+	if len(s.topics) > 0 { // to kadm, none means all
+		run("disk space", s.checkSpace)
+		run("configs", s.checkConfigs)
+		run("message formats", s.checkFormats)
+		run("transactional producers", s.checkProducers)
+	}
+	run("groups", s.countGroups)
+	run("ACLs", s.checkACLs)
+	if !plan.Chronik {
+		run("users", s.checkUsers)
+		run("quotas", s.checkQuotas)
+	}
+	return s.LinkCheck
+}
+
+func (s *survey) findTopics(ctx context.Context) error {
+	if err := s.source.CheckCluster(ctx, s.SourceID); err != nil {
+		return fmt.Errorf("cannot use the source from this machine: %w", err)
+	}
+	m, err := s.source.Metadata(ctx)
+	s.topics = kadm.TopicDetails{}
+	for _, t := range s.Topics {
+		if d, ok := m.Topics[t.Name]; ok && t.Problem == "" {
+			s.topics[t.Name] = d
+		}
+	}
+	return err
+}
+
+func (s *survey) checkSpace(ctx context.Context) error {
+	sizes, needed, unknown := s.source.sizes(ctx, s.topics.TopicsSet()), int64(0), 0
+	for i, t := range s.Topics {
+		d, mirrored := s.topics[t.Name]
+		size := Summarize(d, sizes).SizeBytes
+		s.Topics[i].SizeBytes = size
+		if !mirrored || t.Existing {
+			continue
+		}
+		if size < 0 {
+			unknown++
+		}
+		for index := range d.Partitions {
+			size := sizes[TopicPartition{t.Name, index}]
+			needed, s.largest = needed+size*int64(t.ReplicationFactor), max(s.largest, size)
+		}
+	}
+	v := &View{}
+	if err := s.here.lookAtTopics(ctx, v); err != nil {
+		return err
+	}
+	s.here.lookAtDisks(ctx, v)
+	s.judgeSpace(needed, v.Nodes)
+	if unknown > 0 {
+		return fmt.Errorf("the source does not report the size of %d of the topics", unknown)
+	}
+	s.NeededBytes = needed
+	if s.FreeBytes < 0 {
+		return errors.New("no node reports its free disk space")
+	}
+	return nil
+}
+
+// judgeSpace assumes that replicas are spread evenly, so the smallest disk decides.
+func (s *survey) judgeSpace(needed int64, nodes []*NodeView) {
+	const advice = "add disk space or nodes, shorten the retention at the source, or move fewer topics with --topics"
+	for _, n := range nodes {
+		if n.Usable < 0 {
+			continue
+		}
+		s.FreeBytes = max(s.FreeBytes, 0) + n.Usable
+		share := max(needed/int64(len(nodes)), s.largest)
+		item := fmt.Sprintf("node %d needs about %d MiB, and has %d MiB free", n.ID, share>>20, n.Usable>>20)
+		if share > n.Usable {
+			s.Add(Critical, "the topics do not fit", advice, item)
+		} else if share > n.Usable/5*4 {
+			s.Add(Warning, "the topics would take over 80 % of the free disk space", advice, item)
+		}
+	}
+}
+
+func (s *survey) addOldFormat(item string) {
+	s.Add(Critical, "message formats from before Kafka 0.11, at which a mirror stops",
+		"raise message.format.version and let these records expire, or copy the topics with MirrorMaker 2", item)
+}
+
+func oldFormatVersion(version string) bool {
+	return strings.HasPrefix(version, "0.") && !strings.HasPrefix(version, "0.11")
+}
+
+func (s *survey) checkConfigs(ctx context.Context) error {
+	topics, err := s.source.adm.DescribeTopicConfigs(ctx, s.topics.Names()...)
+	for _, t := range topics {
+		err = cmp.Or(err, t.Err)
+		for _, x := range t.Configs {
+			switch value := x.MaybeValue(); {
+			case x.Key == "message.format.version" && oldFormatVersion(value):
+				s.addOldFormat(t.Name + ": message.format.version=" + value)
+			case x.Key == "remote.storage.enable" && value == "true":
+				s.Add(Warning, "tiered topics, whose remote data is copied too, but not counted above",
+					"allow for its size, or set remote.storage.enable on the mirrors", t.Name)
+			}
+		}
+	}
+	return err
+}
+
+// checkFormats reads each partition's oldest batch, which also proves the right to read it.
+func (s *survey) checkFormats(ctx context.Context) error {
+	parts := partitionsOf(s.topics.TopicsSet())
+	starts, err := s.source.listOffsets(ctx, parts, earliest, readUncommitted)
+	formats, errs := make([]int8, len(parts)), make([]error, len(parts))
+	parallel(len(parts), concurrency, func(i int) {
+		p := parts[i]
+		formats[i] = currentFormat
+		if start, ok := starts[p]; ok {
+			formats[i], errs[i] = s.source.formatAt(ctx, s.topics[p.Topic], p.Partition, start)
+		}
+	})
+	for i, p := range parts {
+		switch {
+		case errors.Is(errs[i], kerr.TopicAuthorizationFailed):
+			if p.Partition == 0 {
+				s.Add(Critical, "topics that the link's user may not read", "allow Read on them at the source", p.Topic)
+			}
+		case errs[i] != nil:
+			err = cmp.Or(err, fmt.Errorf("%s: %w", p, errs[i]))
+		case formats[i] < currentFormat:
+			s.addOldFormat(fmt.Sprintf("%s: format %d at offset %d", p, formats[i], starts[p]))
+		}
+	}
+	return err
+}
+
+const currentFormat = 2
+
+// formatAt returns the magic byte of the batch at an offset, which all formats have in the same place.
+func (c *Client) formatAt(ctx context.Context, t kadm.TopicDetail, partition int32, offset int64) (int8, error) {
+	const magicAt = 16
+	fetched, err := c.FetchAt(ctx, t.Partitions[partition].Leader, Fetch{Topic: t, Partitions: []int32{partition},
+		Offsets: map[int32]int64{partition: offset}, MaxBytes: 1, PartitionBytes: 1})
+	for _, p := range fetched {
+		if len(p.RecordBatches) > magicAt {
+			return int8(p.RecordBatches[magicAt]), nil
+		}
+		err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
+	}
+	return currentFormat, err
+}
+
+func (s *survey) checkProducers(ctx context.Context) error {
+	topics, err := s.source.adm.DescribeProducers(ctx, s.topics.TopicsSet())
+	listed, _ := s.source.adm.ListTransactions(ctx, nil, nil) // only for the names; Kafka 2.8 lacks it
+	names := map[int64]string{}
+	for _, t := range listed {
+		names[t.ProducerID] = t.TxnID
+	}
+	for _, t := range topics.Sorted() {
+		writers := map[string]bool{}
+		for _, partition := range t.Partitions {
+			err = cmp.Or(err, partition.Err)
+			for id, p := range partition.ActiveProducers {
+				if p.CoordinatorEpoch >= 0 || p.CurrentTxnStartOffset >= 0 || names[id] != "" {
+					writers[cmp.Or(names[id], fmt.Sprint("producer ", id))] = true
+				}
+			}
+		}
+		for _, name := range sortedKeys(writers) {
+			s.Add(Warning, "transactional producers, whose writes cannot be forwarded",
+				"stop each such application, promote its output topics together, and start it here", t.Topic+": "+name)
+		}
+	}
+	return err
+}
+
+func (s *survey) countGroups(ctx context.Context) error {
+	groups, err := s.source.Groups(ctx)
+	if err == nil {
+		s.Groups = len(groups)
+	}
+	return err
+}
+
+func (s *survey) checkACLs(ctx context.Context) error {
+	all := acl.Filter{Resource: acl.AnyResource, Pattern: acl.AnyPattern, Operation: acl.AnyOperation,
+		Permission: acl.AnyPermission}
+	acls, err := s.source.ACLs(ctx, all)
+	open := errors.Is(err, kerr.SecurityDisabled)
+	if err != nil && !open {
+		return err
+	}
+	s.ACLs = len(acls)
+	for _, a := range acls {
+		if name, ok := strings.CutPrefix(a.Principal, "User:"); ok && name != "*" && name != "ANONYMOUS" {
+			s.principals = append(s.principals, name)
+		}
+	}
+	if open && !s.Chronik {
+		s.Add(Warning, "a promotion cannot fence the source", "move or stop every producer before you promote",
+			"the source has no authorizer")
+	}
+	if len(acls) == 0 {
+		return nil
+	}
+	_, err = s.here.ACLs(ctx, all)
+	if errors.Is(err, kerr.SecurityDisabled) {
+		s.Add(Warning, "every client could read the mirrors", "run `cluster secure`, or set authorizer.class.name",
+			"the source has ACLs, but this cluster has no authorizer")
+		return nil
+	}
+	return err
+}
+
+func (s *survey) checkUsers(ctx context.Context) error {
+	ours, err := s.here.Users(ctx)
+	if err != nil {
+		return err
+	}
+	known := map[string]bool{}
+	for _, u := range ours {
+		known[u.Name] = true
+	}
+	theirs, err := s.source.Users(ctx)
+	for _, u := range theirs {
+		if !known[u.Name] {
+			s.Add(Warning, "users whose passwords must be set again, since Kafka does not reveal them",
+				"run `user create NAME --password-file FILE` for each", u.Name)
+		}
+		known[u.Name] = true
+	}
+	others := slices.DeleteFunc(s.principals, func(name string) bool { return known[name] })
+	slices.Sort(others)
+	s.Add(Warning, "other users that the source's ACLs name",
+		"create them, or set up the certificates, OAuth or Kerberos that they use", slices.Compact(others)...)
+	return err
+}
+
+func (s *survey) checkQuotas(ctx context.Context) error {
+	quotas, err := s.source.adm.DescribeClientQuotas(ctx, false, nil)
+	for _, q := range quotas {
+		s.Add(Warning, "quotas, which are not copied from Kafka", "set them with `quota set`", q.Entity.String())
+	}
+	return err
+}

@@ -1,0 +1,111 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"chronik/actors/admincall"
+	"chronik/actors/cluster"
+)
+
+// PlanOffsetCopy plans to give a group the offsets that it has in the link's topics on the other cluster, from. Reset
+// applies the plan. The link must list all partitions.
+func (c *Client) PlanOffsetCopy(ctx context.Context, from *Client, link *admincall.LinkInfo, group string,
+) (*ResetPlan, error) {
+	g, err := from.FindGroup(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	members, err := from.members(ctx, g)
+	if err != nil {
+		return nil, err
+	}
+	if len(members) > 0 {
+		return nil, errActive(group)
+	}
+	offsets, err := from.committed(ctx, g)
+	if err != nil {
+		return nil, err
+	}
+	topics, err := sharedOffsets(link, offsets)
+	if err != nil {
+		return nil, err
+	}
+	if len(topics) == 0 {
+		return nil, fail(ErrConflict, "group %q has no offsets in the topics of link %s", group, link.Name)
+	}
+	plan, err := c.PlanReset(ctx, group, topics, End())
+	if err != nil {
+		return nil, err
+	}
+	if !plan.Exists {
+		plan.Type = g.Type
+	}
+	for i, x := range plan.Changes {
+		offset := offsets[x.TopicPartition].offset
+		if offset > x.EndOffset {
+			return nil, fail(ErrConflict, "group %q is at offset %d of %s, but the copy ends at %d; wait until the link "+
+				"has caught up", group, offset, x.TopicPartition, x.EndOffset)
+		}
+		plan.Changes[i].New = offset
+	}
+	return plan, plan.Check()
+}
+
+// sharedOffsets returns the link's partitions that have an offset. It fails if one means another record on the other side.
+func sharedOffsets(link *admincall.LinkInfo, offsets map[TopicPartition]committed) (map[string][]int32, error) {
+	topics := map[string][]int32{}
+	for _, p := range slices.SortedFunc(maps.Keys(offsets), TopicPartition.compare) {
+		i := slices.IndexFunc(link.Topics, func(t admincall.LinkTopicInfo) bool { return t.Name == p.Topic })
+		if i < 0 || offsets[p].offset < 0 || link.Topics[i].DivergedFrom != "" {
+			continue
+		}
+		t := &link.Topics[i]
+		switch info := partitionInfo(t, p.Partition); {
+		case info.Stopped:
+			return nil, fail(ErrConflict, "the mirror of %s is stopped, so its offsets may differ from the source's: %s",
+				p, info.Problem)
+		case promoted(t) && offsets[p].offset > int64(info.End):
+			return nil, fail(ErrConflict, "offset %d of %s is beyond its promotion, so the other cluster may not have "+
+				"the same records; use --topics to leave the topic out", offsets[p].offset, p)
+		}
+		topics[p.Topic] = append(topics[p.Topic], p.Partition)
+	}
+	return topics, nil
+}
+
+func promoted(t *admincall.LinkTopicInfo) bool {
+	return t.State == cluster.Promoting || t.State == cluster.Promoted
+}
+
+// partitionInfo has an unknown End if the partition is not listed.
+func partitionInfo(t *admincall.LinkTopicInfo, index int32) admincall.LinkPartitionInfo {
+	for _, p := range t.Partitions {
+		if p.Partition == index {
+			return p
+		}
+	}
+	return admincall.LinkPartitionInfo{Partition: index, End: -1}
+}
+
+// CheckCluster fails unless the bootstrap servers and the addresses that they advertise lead to the cluster with an id.
+func (c *Client) CheckCluster(ctx context.Context, id string) error {
+	probe, cancel := context.WithTimeout(ctx, NodeTimeout)
+	defer cancel()
+	ids, errs := c.SeedClusters(probe)
+	if !slices.Contains(errs, nil) {
+		return errors.Join(errs...)
+	}
+	other, err := c.ForeignCluster(ctx, id)
+	for i, found := range ids {
+		if errs[i] == nil && found != id {
+			other = found
+		}
+	}
+	if other != "" {
+		return fail(ErrConflict, "its address leads to cluster %s instead of %s", other, id)
+	}
+	return err
+}

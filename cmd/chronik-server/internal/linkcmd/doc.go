@@ -1,0 +1,16 @@
+// Package linkcmd has the commands for cluster links.
+//
+//	link.go     the commands and their options
+//	source.go   options that describe another cluster
+//	check.go    what a link would copy
+//	change.go   create, update, pause, resume, forward and delete
+//	status.go   list and status; catchup.go ends --wait
+//	verify.go   comparing both sides
+//	promote.go  promotion and switchover
+//	offsets.go  copying a group's offsets by hand
+//
+// Invariants:
+//  1. A command only starts and watches. The cluster does the work, so a command can be interrupted and repeated.
+//  2. Credentials go to the cluster, and never come back. The command's own login is never sent to a source or stored.
+//  3. An empty name or pattern, as from an unset variable, never means all.
+package linkcmd

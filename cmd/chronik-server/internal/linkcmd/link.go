@@ -1,0 +1,134 @@
+package linkcmd
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/extension"
+)
+
+const (
+	patternHelp = "PATTERN is a regular expression that must match a whole topic name, such as 'orders|billing.*'."
+	continues   = "the cluster continues; repeat the command to watch, or stop it with `link promote --cancel`"
+)
+
+var linkNames command.NameSource = (*admin.Client).LinkNames
+
+// Link returns the command link.
+func Link() command.Command {
+	return command.Command{
+		Name:    "link",
+		Summary: "mirror topics from Apache Kafka or another Chronik cluster, and promote them",
+		Details: "Run these against the cluster that holds the mirrors; see chronik-server help cluster-links.\n\n" +
+			patternHelp,
+		Subcommands: slices.Concat(mirrorCommands(), cutoverCommands()),
+	}
+}
+
+func mirrorCommands() []command.Command {
+	return []command.Command{
+		{
+			Name: "check", Run: check, Example: "--source kafka:9092",
+			Summary: "show what a link would copy, whether it fits, and what needs attention",
+			Details: "It changes nothing, and exits with 1 if records would not be copied.",
+			Options: settingOptions(),
+		},
+		{
+			Name: "create", Args: "NAME", Run: create, Example: "kafka --source kafka:9092",
+			Summary: "mirror the source's topics, new ones too, with their group offsets and ACLs",
+			Details: patternHelp,
+			Options: append(settingOptions(), rateOption()),
+		},
+		{Name: "list", Run: list, Summary: "list the links with their lag"},
+		{
+			Name: "status", Aliases: []string{"describe"}, Args: "[NAME]", Run: status, Complete: linkNames, Example: "kafka",
+			Summary: "show the state, lag and problems of each mirror",
+			Options: []command.Option{topicsOption(), command.Bool("partitions", "list every partition"),
+				command.Duration("wait", 0, "first wait this long for the mirrors to catch up, and fail if they do not")},
+		},
+		{
+			Name: "update", Args: "NAME", Run: update, Complete: linkNames, Example: "kafka --rate-limit 50000000",
+			Summary: "change a link's address, credentials, topics, registry or rate limit",
+			Details: "A new address needs --source-config again. Existing mirrors stay, even if a new pattern omits them.",
+			Options: append(settingOptions(), command.Bool("no-source-registry", "stop copying from that registry"),
+				rateOption()),
+		},
+		{
+			Name: "pause", Args: "NAME", Run: setPaused(true), Complete: linkNames, Example: "kafka",
+			Summary: "stop copying for now",
+		},
+		{
+			Name: "resume", Args: "NAME", Run: setPaused(false), Complete: linkNames, Example: "kafka",
+			Summary: "continue copying, and retry stopped partitions",
+		},
+		{
+			Name: "delete", Args: "NAME", Run: remove, Complete: linkNames, Example: "kafka", Confirm: command.AskOnTerminal,
+			Summary: "delete a link and its credentials; its topics stay",
+		},
+	}
+}
+
+func cutoverCommands() []command.Command {
+	return []command.Command{
+		{
+			Name: "forward", Args: "NAME", Run: forward, Complete: linkNames, Example: "kafka",
+			Summary: "accept writes to mirrors, and pass them on to the source",
+			Options: []command.Option{topicsOption(), command.Bool("stop", "refuse writes again")},
+		},
+		{
+			Name: "promote", Args: "NAME", Run: promote, Complete: linkNames, Example: "kafka --topics orders",
+			Confirm: command.Ask, Timeout: time.Hour, WaitsFor: "the promotion", AfterInterrupt: continues,
+			Summary: "wait until nothing is missing, and make mirrors writable",
+			Options: []command.Option{topicsOption(),
+				command.Bool("fence-source", "make the source refuse writes; on Kafka, this adds an ACL"),
+				command.Bool("keep-source-readable", "with --fence-source: let everyone read topics that had no ACL there"),
+				command.Duration("quiet-period", 0, "how long the source must have had no writes"),
+				command.Bool("force", "do not wait for a lost source; records that were not copied will be missing"),
+				command.Bool("no-fence", "with --force: leave a Chronik source writable, as for a drill"),
+				command.Bool("cancel", "stop a promotion or switchover that is still waiting")},
+		},
+		{
+			Name: "switchover", Args: "NAME", Run: switchover, Complete: linkNames, Example: "dr --reverse standby:9092",
+			Confirm: command.Ask, Timeout: time.Hour, WaitsFor: "the switchover", AfterInterrupt: continues,
+			Summary: "make this standby the primary, and its Chronik source the standby",
+			Options: append([]command.Option{topicsOption()},
+				clusterOptions("reverse", "this cluster's addresses, as the source reaches them")...),
+		},
+		{
+			Name: "copy-offsets", Args: "NAME GROUP", Run: copyOffsets, Complete: linkNames, Confirm: command.Ask,
+			Example: "kafka billing --to-source",
+			Summary: "copy a stopped group's offsets, so that its consumers can go back to the source or return",
+			Details: "The command itself connects to the source, so a secured one needs --source-config.",
+			Options: append(clusterOptions("source", "the source's addresses, if not the link's"),
+				command.Bool("to-source", "overwrite the group's offsets at the source"),
+				command.Bool("from-source", "overwrite the group's offsets here"), topicsOption(), command.DryRun()),
+		},
+	}
+}
+
+func topicsOption() command.Option {
+	return command.Once("topics", "PATTERN", "only the topics whose whole name matches this regular expression")
+}
+
+// selection returns the link's name and the pattern of --topics. Each is "" only if it was not given.
+func selection(r *command.Run) (name, pattern string, err error) {
+	name, pattern = r.CLI.Args().First(), r.CLI.String("topics")
+	switch _, err = cluster.TopicPattern(pattern); {
+	case err != nil:
+		err = term.Usage("--topics: %v", err)
+	case name == "" && r.CLI.Args().Present():
+		err = term.Usage("the link's name must not be empty")
+	case pattern == "" && r.CLI.IsSet("topics"):
+		err = term.Usage("--topics must not be empty; use '.*' for all")
+	}
+	return name, pattern, err
+}
+
+func call[Req, Resp any](r *command.Run, c *extension.Call[Req, Resp], req Req) (Resp, error) {
+	return command.Query(r, func(ctx context.Context) (Resp, error) { return admin.CallLink(ctx, r.Client, c, req) })
+}

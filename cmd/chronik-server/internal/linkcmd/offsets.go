@@ -1,0 +1,69 @@
+package linkcmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+func copyOffsets(r *command.Run) error {
+	group, back := r.CLI.Args().Get(1), r.CLI.Bool("to-source")
+	if back == r.CLI.Bool("from-source") {
+		return term.Usage("specify either --to-source or --from-source")
+	}
+	link, err := describeSelected(r, true)
+	if err != nil {
+		return err
+	}
+	address, err := readCluster(r, "source", link.Servers)
+	if err != nil {
+		return err
+	}
+	source, disconnect, err := address.dial()
+	if err != nil {
+		return err
+	}
+	defer disconnect()
+	if err := r.Do(func(ctx context.Context) error { return source.CheckCluster(ctx, link.SourceID) }); err != nil {
+		return fmt.Errorf("cannot use the source at %s: %w; check --source and --source-config",
+			strings.Join(address.Servers, ","), err)
+	}
+	from, to, question := source, r.Client, "take the offsets of group %q from %s, and overwrite those"
+	if back {
+		from, to, question = to, from, "overwrite the offsets of group %q in %s with those"
+	}
+	plan, err := command.Query(r, func(ctx context.Context) (*admin.ResetPlan, error) {
+		return to.PlanOffsetCopy(ctx, from, link, group)
+	})
+	if err != nil {
+		return err
+	}
+	err = r.Preview(func(s *term.Sheet) {
+		s.Row("TOPIC", "PARTITION", "CURRENT", "NEW", "END")
+		for _, x := range plan.Changes {
+			s.Row(x.Topic, x.Partition, term.CountText(x.Current), x.New, x.EndOffset)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	applied, err := r.Apply(fmt.Sprintf(question, group, sourceText(link.Chronik, link.SourceID)),
+		func(ctx context.Context) error { return to.Reset(ctx, plan) })
+	if err != nil {
+		return err
+	}
+	return r.Show(struct {
+		*admin.ResetPlan
+		Applied bool `json:"applied"`
+	}{plan, applied}, func(s *term.Sheet) {
+		if applied {
+			s.Line("copied %s of group %s", term.Plural(len(plan.Changes), "offset"), group)
+		} else {
+			s.Line("no changes made (--dry-run)")
+		}
+	})
+}

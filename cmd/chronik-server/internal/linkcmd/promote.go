@@ -1,0 +1,192 @@
+package linkcmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"chronik/actors/admincall"
+	"chronik/actors/cluster"
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+func readPromotion(r *command.Run) (admincall.LinkPromoteRequest, error) {
+	name, pattern, err := selection(r)
+	line := r.CLI
+	req := admincall.LinkPromoteRequest{Name: name, Topics: pattern, FenceSource: line.Bool("fence-source"),
+		KeepReadable: line.Bool("keep-source-readable"), QuietMs: line.Duration("quiet-period").Milliseconds(),
+		Force: line.Bool("force"), NoFence: line.Bool("no-fence"), Cancel: line.Bool("cancel")}
+	switch {
+	case line.IsSet("quiet-period") && line.Duration("quiet-period") < time.Millisecond:
+		err = term.Usage("--quiet-period must be positive, for example 2s")
+	case req.KeepReadable && !req.FenceSource:
+		err = term.Usage("--keep-source-readable needs --fence-source")
+	case req.NoFence && !req.Force:
+		err = term.Usage("--no-fence needs --force")
+	case req.Force && (req.FenceSource || req.QuietMs > 0):
+		err = term.Usage("--force does not wait for the source, so it takes neither --fence-source nor --quiet-period")
+	case req.Cancel && (req.Force || req.FenceSource || req.QuietMs > 0):
+		err = term.Usage("--cancel takes only --topics")
+	}
+	return req, err
+}
+
+func promote(r *command.Run) error {
+	req, err := readPromotion(r)
+	if err != nil {
+		return err
+	}
+	link, err := describeSelected(r, false)
+	if err != nil {
+		return err
+	}
+	if req.Cancel {
+		return cancelPromotion(r, req)
+	}
+	topics := unpromoted(link)
+	question := "promote " + topicsText(topics)
+	switch {
+	case len(topics) == 0:
+	case req.Force:
+		r.Note("warning: records that were not copied will be missing, and open transactions are aborted; lag: %s",
+			lagText(link))
+		if link.State == admincall.LinkActive && link.Lag.Records >= 0 {
+			r.Note("warning: the source answered recently; without --force, nothing is lost")
+		}
+		question += " by force"
+		if link.Chronik && !req.NoFence {
+			question += ", and fence the source when it answers,"
+		}
+	case req.FenceSource:
+		question += ", and make the source refuse their writes,"
+	default:
+		r.Note("the source stays writable, and what is written there later is not copied; --fence-source prevents that")
+	}
+	return runPromotion(r, link, req, question)
+}
+
+func switchover(r *command.Run) error {
+	link, err := describeSelected(r, false)
+	if err != nil {
+		return err
+	}
+	if !link.Chronik && link.State != admincall.LinkDeleted {
+		return fmt.Errorf("the source of link %s is not a Chronik cluster, and cannot be a standby; use `link promote`", link.Name)
+	}
+	req := admincall.LinkPromoteRequest{Name: link.Name, Topics: r.CLI.String("topics"), Switchover: true}
+	if namesCluster(r, "reverse") {
+		reverse, err := readCluster(r, "reverse", nil)
+		if err != nil {
+			return err
+		}
+		reverse.warnOfExposure(r)
+		req.Reverse = &reverse.LinkSource
+	}
+	return runPromotion(r, link, req, fmt.Sprintf("make %s read-only in cluster %s, and writable",
+		topicsText(unpromoted(link)), link.SourceID))
+}
+
+// promotionResult has the topics of a promotion with their partitions.
+type promotionResult struct {
+	Link   string                    `json:"link"`
+	Topics []admincall.LinkTopicInfo `json:"topics"`
+}
+
+func runPromotion(r *command.Run, before *admincall.LinkInfo, req admincall.LinkPromoteRequest, question string) error {
+	for _, x := range before.Skipped {
+		r.Note("warning: topic %s is not mirrored, and stays at the source: %s", x.Topic, x.Problem)
+	}
+	if err := r.Confirm(question); err != nil {
+		return err
+	}
+	after, err := awaitPromotion(r, req)
+	if err != nil {
+		return err
+	}
+	var done []string
+	var failure error
+	for _, t := range after.Topics {
+		if t.State != cluster.Promoted {
+			failure = cmp.Or(failure, fmt.Errorf("topic %s was not promoted, and is %s: %s", t.Name, t.State,
+				cmp.Or(t.Failure, "the promotion was cancelled")))
+			continue
+		}
+		done = append(done, t.Name)
+		if t.Stranded > 0 && !t.Forced {
+			failure = cmp.Or(failure, fmt.Errorf("topic %s is promoted, but a producer still writes to the source", t.Name))
+		}
+	}
+	return cmp.Or(r.Show(promotionResult{req.Name, after.Topics}, func(s *term.Sheet) {
+		switch {
+		case len(done) == 0 && failure != nil:
+			return
+		case len(unpromoted(before)) == 0:
+			s.Line("already writable here: %s", topicsText(done))
+		case req.Switchover:
+			s.Line("this cluster is now the primary of %s, and cluster %s the standby", topicsText(done), before.SourceID)
+		default:
+			s.Line("promoted %s", topicsText(done))
+		}
+		printLosses(s, after.Topics)
+		printSection(s, "problems:", admin.LinkProblems(&admincall.LinkInfo{Topics: after.Topics}))
+	}), failure)
+}
+
+func printLosses(s *term.Sheet, topics []admincall.LinkTopicInfo) {
+	forced := slices.DeleteFunc(slices.Clone(topics), func(t admincall.LinkTopicInfo) bool { return !t.Forced })
+	if len(forced) > 0 {
+		printPartitions(s, forced, "MISSING")
+		s.Line("")
+		s.Line("what the source accepted after the last contact is missing too; restart the consumers of these topics")
+	}
+}
+
+func cancelPromotion(r *command.Run, req admincall.LinkPromoteRequest) error {
+	after, err := awaitPromotion(r, req)
+	if err != nil {
+		return err
+	}
+	return r.Show(promotionResult{req.Name, after.Topics}, func(s *term.Sheet) {
+		s.Line("no promotion of these topics is under way")
+		s.Row("TOPIC", "STATE")
+		for _, t := range after.Topics {
+			s.Row(t.Name, t.State)
+		}
+	})
+}
+
+// awaitPromotion sends a request, and returns the state of its topics once each is promoted or has fallen back.
+func awaitPromotion(r *command.Run, req admincall.LinkPromoteRequest) (link *admincall.LinkInfo, err error) {
+	started, err := call(r, admincall.LinkPromote, req)
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(started.Topics)
+	err = watch(r, r.Timeout, func() (waiting string, err error) {
+		link, err = describe(r, admincall.LinkStatusRequest{Name: req.Name, Topics: req.Topics, Partitions: true})
+		if err != nil {
+			return "", err
+		}
+		link.Topics = slices.DeleteFunc(link.Topics, func(t admincall.LinkTopicInfo) bool {
+			_, found := slices.BinarySearch(started.Topics, t.Name)
+			return !found
+		})
+		for _, t := range link.Topics {
+			if t.Waiting != "" {
+				return t.Name + ": " + t.Waiting, nil
+			}
+		}
+		return "", nil
+	})
+	switch {
+	case errors.Is(err, errStillWaiting):
+		return nil, fmt.Errorf("%w; %s", err, continues)
+	case err == nil && len(link.Topics) < len(started.Topics):
+		return nil, fmt.Errorf("a topic was deleted during the promotion; see %s", r.Suggest("link status %s", req.Name))
+	}
+	return link, err
+}

@@ -1,0 +1,125 @@
+package linkcmd
+
+import (
+	"math"
+	"slices"
+
+	"chronik/actors/admincall"
+	"chronik/actors/cluster"
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+	"chronik/cmd/credentials"
+)
+
+const registryFlag = "source-registry"
+
+// clusterOptions returns --NAME for a cluster's addresses, and --NAME-config.
+func clusterOptions(name, usage string) []command.Option {
+	return []command.Option{
+		command.Once(name, "HOST:PORT[,…]", usage),
+		command.Once(name+"-config", "FILE", "Java or librdkafka client's properties for TLS and SASL there"),
+	}
+}
+
+func settingOptions() []command.Option {
+	registry := command.OutsideRegistryOptions(registryFlag, "")
+	registry[0] = command.String(registryFlag, "URL", "also copy the schemas of this registry") // a link takes only one
+	return slices.Concat(clusterOptions("source", "Kafka addresses of the cluster to copy from"),
+		[]command.Option{topicsOption()}, registry)
+}
+
+func rateOption() command.Option {
+	return command.Int("rate-limit", "BYTES", "bytes per second that each node may fetch; 0 for no limit")
+}
+
+// remote is another cluster, and how to log in there.
+type remote struct {
+	cluster.LinkSource
+	login credentials.Credentials
+}
+
+func namesCluster(r *command.Run, option string) bool {
+	return r.CLI.IsSet(option) || r.CLI.IsSet(option+"-config")
+}
+
+// readCluster reads clusterOptions. fallback applies if they have no address.
+func readCluster(r *command.Run, option string, fallback []string) (*remote, error) {
+	for _, name := range []string{option, option + "-config"} {
+		if r.CLI.IsSet(name) && r.CLI.String(name) == "" {
+			return nil, term.Usage("--%s must not be empty", name)
+		}
+	}
+	source, login, err := credentials.ForLink(r.CLI.String(option), r.CLI.String(option+"-config"))
+	if err != nil {
+		return nil, term.Usage("the settings for --%s: %v", option, err)
+	}
+	if len(source.Servers) == 0 {
+		source.Servers = fallback
+	}
+	if len(source.Servers) == 0 {
+		return nil, term.Usage("specify --%[1]s HOST:PORT, or a --%[1]s-config that has bootstrap.servers", option)
+	}
+	return &remote{source, login}, command.CheckAddresses("--"+option, "kafka:9092", source.Servers)
+}
+
+func (c *remote) dial() (*admin.Client, func(), error) {
+	return command.Dial(c.login, "chronik-link-command", c.Servers...)
+}
+
+// warnOfExposure is for credentials that are about to be sent to the cluster.
+func (c *remote) warnOfExposure(r *command.Run) {
+	if r.Credentials.TLS == nil && (c.SASL != nil || c.TLS != nil && c.TLS.Key != "") {
+		r.Note("warning: the link's credentials are sent to %s without TLS", r.Seeds)
+	}
+	if c.SASL != nil && c.SASL.User == "" {
+		r.Note("warning: the link cannot renew a token from a file; replace it with `link update` before it expires")
+	}
+}
+
+// readRegistry returns nil if no option names a registry.
+func readRegistry(r *command.Run) (*cluster.LinkRegistry, error) {
+	if !namesCluster(r, registryFlag) && !r.CLI.IsSet(registryFlag+"-ca") {
+		return nil, nil
+	}
+	registry, err := credentials.ForLinkRegistry(r.CLI.String(registryFlag), r.CLI.String(registryFlag+"-config"),
+		r.CLI.String(registryFlag+"-ca"))
+	if err != nil {
+		return nil, term.Usage("--%s: %v", registryFlag, err)
+	}
+	return registry, nil
+}
+
+// readSettings reads what create, check and update have in common, except for the source.
+func readSettings(r *command.Run) (req admincall.LinkCreateRequest, err error) {
+	if req.Name, req.Topics, err = selection(r); err != nil {
+		return req, err
+	}
+	if req.Registry, err = readRegistry(r); err != nil {
+		return req, err
+	}
+	req.BytesPerSecond, err = r.Number("rate-limit", 0, math.MaxInt64)
+	return req, err
+}
+
+// requestLink creates the link that the options describe, or only plans it.
+func requestLink(r *command.Run, dryRun bool) (plan admincall.LinkPlan, source *remote, err error) {
+	req, err := readSettings(r)
+	if err != nil {
+		return plan, nil, err
+	}
+	if source, err = readCluster(r, "source", nil); err != nil {
+		return plan, nil, err
+	}
+	source.warnOfExposure(r)
+	req.Source, req.DryRun = source.LinkSource, dryRun
+	plan, err = call(r, admincall.LinkCreate, req)
+	if err == nil && len(plan.Topics) == 0 {
+		plan.Topics = []admincall.LinkPlanTopic{}
+		r.Note("warning: the source has no matching topic that the link's user may describe")
+		if req.Topics != "" {
+			r.Note(patternHelp)
+		}
+	}
+	return plan, source, err
+}
