@@ -20,6 +20,7 @@ var adminRows = []*adminRow{
 	bind(admincall.Backup[message.BackupVerify], backupTask),
 	bind(admincall.CanStop, canStop),
 	bind(admincall.DetachStore, alterFence(message.FenceDetach)),
+	bind(admincall.ExportUsers, exportUsers),
 	bind(admincall.GroupWhy, groupWhy),
 	bind(admincall.Health, reportHealth),
 	bind(admincall.Inspect, inspect),
@@ -39,4 +40,5 @@ var adminRows = []*adminRow{
 	bind(admincall.Secure[provision.Enroll], provisionStep),
 	bind(admincall.Secure[provision.Require], provisionStep),
 	bind(admincall.TakeOverStore, alterFence(message.FenceTakeOver)),
+	bind(admincall.UsersDigest, usersDigest),
 }

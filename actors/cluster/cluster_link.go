@@ -40,6 +40,8 @@ type ClusterLink struct {
 	Passive bool `json:"Passive,omitempty"`
 	// Excluded lists the topics that were promoted and then deleted here, oldest first.
 	Excluded []ExcludedTopic `json:"Excluded,omitempty"`
+	// Copied has the sorted fingerprints of the ACLs, credentials and quotas that the link may change and remove.
+	Copied []uint64 `json:"Copied,omitempty"`
 
 	pattern *regexp.Regexp // see Compiled
 }

@@ -105,6 +105,7 @@
 //
 //	records.go, */records.go   record formats; package records has what the kinds of groups share
 //	memory.go                  what a group costs, and what is refused when the node's share is used up
+//	offset_copies.go           which offsets of a cluster link a group accepts
 //	rebalance.go               what ends a rebalance
 //	timers.go                  when members expire
 //	writes.go                  what is written, and when

@@ -62,7 +62,7 @@ func (g *machine) expired(topic string, c committed, retention time.Duration) bo
 		}
 	case g.protocolType == "":
 	case g.state == empty:
-		if !g.since.IsZero() {
+		if !g.since.IsZero() && (!c.Copied || g.since.After(base)) {
 			base = g.since
 		}
 	case g.state == stable && g.protocolType == consumerProtocolType && g.subscribed != nil:

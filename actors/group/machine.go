@@ -101,6 +101,7 @@ type machine struct {
 	streaming    streaming
 	flight       recorder
 	footprint    footprint
+	copies       offsetCopies
 
 	queue     []*op
 	inflight  []*op    // operations whose records are being appended
@@ -186,6 +187,10 @@ func (g *machine) dispatch(c *call) {
 	case *kmsg.LeaveGroupRequest:
 		g.byProtocol(c, func() { g.leaveGroup(c, req) }, func() { g.consumerLeave(c, req) })
 	case *kmsg.OffsetCommitRequest:
+		if c.Copy != nil {
+			g.enqueue(g.copies.commit(g, c, req))
+			return
+		}
 		g.commitOffsets(c, req)
 	case *kmsg.TxnOffsetCommitRequest:
 		g.commitTransaction(c, req)

@@ -32,6 +32,7 @@ const noExpiry = -1
 type committed struct {
 	Offset      int64
 	LeaderEpoch int32
+	Copied      bool // by a cluster link
 	Metadata    string
 	CommittedAt int64
 	ExpireAt    int64
@@ -72,6 +73,9 @@ func offsetRecord(group, topic string, partition int32, c committed) record {
 	}
 	v.Offset, v.LeaderEpoch, v.Metadata = c.Offset, c.LeaderEpoch, c.Metadata
 	v.CommitTimestamp, v.ExpireTimestamp, v.TopicID = c.CommittedAt, c.ExpireAt, c.TopicID
+	if c.Copied {
+		v.UnknownTags.Set(copiedTag, nil)
+	}
 	return record{key: offsetKey(group, topic, partition), value: v.AppendTo(make([]byte, 0, 44+len(c.Metadata)))}
 }
 
@@ -166,6 +170,7 @@ func decodeOffset(key, value []byte) (fact, error) {
 		return fact{}, fmt.Errorf("offset value: %w", err)
 	}
 	f.Offset = &committed{Offset: v.Offset, LeaderEpoch: -1, Metadata: v.Metadata, CommittedAt: v.CommitTimestamp, ExpireAt: noExpiry, TopicID: v.TopicID}
+	v.UnknownTags.Each(func(tag uint32, _ []byte) { f.Offset.Copied = f.Offset.Copied || tag == copiedTag })
 	if v.Version >= 3 {
 		f.Offset.LeaderEpoch = v.LeaderEpoch
 	}

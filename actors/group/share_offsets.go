@@ -169,6 +169,10 @@ func (g *machine) alterShareOffsets(c *call, req *kmsg.AlterShareGroupOffsetsReq
 			g.reply(c, refusal(req, err))
 			return nil
 		}
+		if code := g.copies.admitShare(g, c.Copy, req); code != kerror.None {
+			g.reply(c, refuse(req, code))
+			return nil
+		}
 		for i := range req.Topics {
 			t := &req.Topics[i]
 			x := kmsg.NewAlterShareGroupOffsetsResponseTopic()

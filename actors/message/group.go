@@ -24,6 +24,8 @@ type GroupCall struct {
 	User string
 	// Mutations is charged for the topics that the request makes the coordinator create.
 	Mutations quota.Account
+	// Copy marks an OffsetCommit or AlterShareGroupOffsets as a cluster link's.
+	Copy *OffsetCopy
 }
 
 // GroupReply answers GroupCall with the response of the same key and version.

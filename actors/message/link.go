@@ -19,6 +19,9 @@ type AlterLink struct {
 	Update   *LinkUpdate `json:"Update,omitempty"`
 	Forward  *bool       `json:"Forward,omitempty"`
 	Passive  *bool       `json:"Passive,omitempty"`
+	// Claim and Release add to and remove from ClusterLink.Copied.
+	Claim   []uint64 `json:"Claim,omitempty"`
+	Release []uint64 `json:"Release,omitempty"`
 	// Mirrors needs no link.
 	Mirrors []MirrorChange `json:"Mirrors,omitempty"`
 	Follow  []SourceTopic  `json:"Follow,omitempty"`
@@ -53,6 +56,16 @@ type SourceTopic struct {
 	// Configs replaces those for which cluster.FollowsSource holds, unless it is nil. Others apply at creation only.
 	Configs map[string]string `json:"Configs,omitempty"`
 	Term    wal.Term          `json:"Term"`
+}
+
+// OffsetCopy describes offsets that come from a link's source. A group that is in use here refuses them with
+// NON_EMPTY_GROUP, and one that has seen a later pass with STALE_CONTROLLER_EPOCH.
+type OffsetCopy struct {
+	// Term, of the metadata log, and Began, a monotonic time of its leader, order the passes.
+	Term  wal.Term `json:"Term"`
+	Began int64    `json:"Began"`
+	// Reversed is set on a former primary, where every group was once in use.
+	Reversed bool `json:"Reversed,omitempty"`
 }
 
 // LinksChanged tells the node's link actor about a new image that has links or mirrors.

@@ -58,7 +58,7 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 			return out, nil
 		}
 	}
-	updates := c.Update != nil || c.Forward != nil || c.Passive != nil
+	updates := c.Update != nil || c.Forward != nil || c.Passive != nil || len(c.Claim)+len(c.Release) > 0
 	l := d.im.Links[c.Name]
 	if l == nil && (updates || c.Delete || len(c.Follow) > 0) || l != nil && c.SourceID != "" && c.SourceID != l.SourceID {
 		return refuse(kerror.ResourceNotFound, fmt.Sprintf("link %q does not exist", c.Name)), nil
@@ -136,6 +136,13 @@ func (d *decider) putLink(l *cluster.ClusterLink) decision {
 func updatedLink(l cluster.ClusterLink, c *message.AlterLink) *cluster.ClusterLink {
 	setFrom(&l.Forward, c.Forward)
 	setFrom(&l.Passive, c.Passive)
+	released := slices.Sorted(slices.Values(c.Release))
+	l.Copied = slices.DeleteFunc(slices.Concat(l.Copied, c.Claim), func(id uint64) bool {
+		_, found := slices.BinarySearch(released, id)
+		return found
+	})
+	slices.Sort(l.Copied)
+	l.Copied = slices.Compact(l.Copied)
 	u := c.Update
 	if u == nil {
 		return &l

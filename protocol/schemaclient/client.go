@@ -119,6 +119,9 @@ func get[T any](ctx context.Context, c *Client, format string, args ...any) (out
 	return out, err
 }
 
+// SubjectPath returns the path of a route, such as "/mode/", for a subject.
+func SubjectPath(route, subject string) string { return route + escape(subject) }
+
 func escape(segment string) string {
 	if strings.Trim(segment, ".") == "" {
 		return strings.ReplaceAll(segment, ".", "%2E")

@@ -23,6 +23,8 @@ type Import struct {
 	From, To *Client
 	// Prefix selects subjects. What they reference is copied too, but no config of a context or the registry.
 	Prefix string
+	// Skip, if set, leaves out subjects, unless others reference them.
+	Skip func(subject string) bool
 	// Context, such as ":.name:", receives the source's default context.
 	Context           string
 	NoConfigs, DryRun bool
@@ -80,6 +82,9 @@ func (i Import) Run(ctx context.Context) (Report, error) {
 		}
 		scope, _ := schemaapi.SplitSubject(subject)
 		scopes[scope] = true
+		if i.Skip != nil && i.Skip(subject) {
+			continue
+		}
 		m.copySubject(ctx, subject)
 		m.Subjects++
 		if i.Progress != nil {

@@ -167,6 +167,9 @@ func (d *Draft) update(m *Member, req *kmsg.ShareGroupHeartbeatRequest, who cons
 // firstEpoch is the epoch of a new group until a member changes its subscriptions.
 const firstEpoch = 1
 
+// HadMembers reports whether a member has ever joined.
+func (g *Group) HadMembers() bool { return g.Epoch > firstEpoch }
+
 // bump raises the group's epoch, so that a new target is made.
 func (d *Draft) bump(why string) {
 	if d.Why == "" {

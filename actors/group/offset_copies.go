@@ -1,0 +1,114 @@
+package group
+
+import (
+	"cmp"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/message"
+	"chronik/protocol/kerror"
+)
+
+// copiedTag marks the record of an offset that a cluster link wrote. It needs feature level 4.
+const copiedTag = 0x4348
+
+// offsetCopies decides which offsets of a cluster link a group accepts.
+//
+// A group that has had members or commits here accepts none, or a restart would rewind its consumers. That follows from
+// its stored records, so it lasts until the group is deleted. On a former primary, a group without members accepts
+// them, but its own commits only move forward.
+//
+// An offset with nil metadata is a lower bound: the source's is beyond the end of the mirror.
+type offsetCopies struct {
+	latest map[string]message.OffsetCopy // by topic
+}
+
+// current records a pass, unless a later one has overtaken it.
+func (o *offsetCopies) current(topic string, pass *message.OffsetCopy) bool {
+	if last := o.latest[topic]; cmp.Or(cmp.Compare(pass.Term, last.Term), cmp.Compare(pass.Began, last.Began)) < 0 {
+		return false
+	}
+	if o.latest == nil {
+		o.latest = map[string]message.OffsetCopy{}
+	}
+	o.latest[topic] = *pass
+	return true
+}
+
+func usedLocally(g *machine) bool {
+	for _, partitions := range g.offsets {
+		for _, c := range partitions {
+			if !c.Copied {
+				return true
+			}
+		}
+	}
+	return g.stored != nil || g.modern != nil || g.streams != nil
+}
+
+func (o *offsetCopies) admit(g *machine, pass *message.OffsetCopy, req *kmsg.OffsetCommitRequest) kerror.Code {
+	switch {
+	case g.state == dead:
+		return kerror.CoordinatorNotAvailable
+	case g.shared != nil:
+		return kerror.GroupIDNotFound
+	case g.peopled() || len(g.undecided) > 0 || !pass.Reversed && usedLocally(g):
+		return kerror.NonEmptyGroup
+	}
+	for _, t := range req.Topics {
+		if !o.current(t.Topic, pass) {
+			return kerror.StaleControllerEpoch
+		}
+	}
+	return kerror.None
+}
+
+// admitShare takes nil for a client's request.
+func (o *offsetCopies) admitShare(g *machine, pass *message.OffsetCopy, req *kmsg.AlterShareGroupOffsetsRequest) kerror.Code {
+	if pass == nil {
+		return kerror.None
+	}
+	if !pass.Reversed && g.shared != nil && g.shared.HadMembers() {
+		return kerror.NonEmptyGroup
+	}
+	for _, t := range req.Topics {
+		if !o.current(t.Topic, pass) {
+			return kerror.StaleControllerEpoch
+		}
+	}
+	return kerror.None
+}
+
+// commit returns an operation that shares no append, so that it sees every commit before it.
+func (o *offsetCopies) commit(g *machine, c *call, req *kmsg.OffsetCommitRequest) *op {
+	done := func(code kerror.Code) { g.reply(c, refuse(req, commitWriteError(code, true))) }
+	return &op{call: c, done: done, decide: func() []record {
+		if code := o.admit(g, c.Copy, req); code != kerror.None {
+			done(code)
+			return nil
+		}
+		return orAtOnce(copiedRecords(g, req), done)
+	}}
+}
+
+// copiedRecords rewrites an unchanged offset only to keep it from expiring.
+func copiedRecords(g *machine, req *kmsg.OffsetCommitRequest) (records []record) {
+	now, refresh := g.now.UnixMilli(), g.limits().retention.Milliseconds()/8
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			v := committed{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Copied: true, CommittedAt: now, ExpireAt: noExpiry, TopicID: t.TopicID}
+			if p.Metadata != nil {
+				v.Metadata = *p.Metadata
+			}
+			if old, ok := g.offsets.get(t.Topic, p.Partition); ok && !otherTopic(old.TopicID, t.TopicID) {
+				rewinds := v.Offset < old.Offset && (!old.Copied || p.Metadata == nil)
+				same := old.Copied && old.Offset == v.Offset && old.LeaderEpoch == v.LeaderEpoch && old.Metadata == v.Metadata
+				if rewinds || same && now-old.CommittedAt < refresh {
+					continue
+				}
+			}
+			records = append(records, offsetRecord(g.id, t.Topic, p.Partition, v))
+		}
+	}
+	return records
+}

@@ -1,0 +1,192 @@
+package linksync
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/audit"
+	"chronik/actors/cluster"
+	"chronik/actors/kafkaclient"
+	"chronik/actors/message"
+	"chronik/protocol/acl"
+	"chronik/protocol/kerror"
+)
+
+type aclSync struct{ *scope }
+
+func (s aclSync) pass(done func(Result)) {
+	before := s.image()
+	req := kafkaclient.Request{Lane: syncLane, Body: &kmsg.DescribeACLsRequest{ResourceType: kmsg.ACLResourceTypeAny,
+		ResourcePatternType: kmsg.ACLResourcePatternTypeAny, Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny}}
+	kafkaclient.Exchange(s.Client, req, func(resp *kmsg.DescribeACLsResponse, err error) {
+		link := s.current()
+		switch {
+		case err != nil || link == nil || link.Passive:
+			done(Result{Err: err})
+			return
+		case kerror.Code(resp.ErrorCode) == kerror.SecurityDisabled:
+			done(Result{Notes: []string{"the source has no authorizer"}})
+			return
+		case resp.ErrorCode != 0:
+			done(Result{Err: kafkaclient.Refusal(resp.ErrorCode, "Describe", "the cluster")})
+			return
+		}
+		var source []acl.ACL
+		for _, r := range resp.Resources {
+			for _, a := range r.ACLs {
+				source = append(source, acl.ACL{Resource: acl.ResourceType(r.ResourceType), Pattern: acl.PatternType(r.ResourcePatternType),
+					Name: r.ResourceName, Principal: a.Principal, Host: a.Host, Operation: acl.Operation(a.Operation),
+					Permission: acl.Permission(a.PermissionType)})
+			}
+		}
+		access := s.Node.Config().Access
+		p := (&aclPlanner{before: before, image: s.image(), link: link, policy: access.Policy, reversed: s.reversed()}).plan(source)
+		if !access.Authorize && p.Copied > 0 {
+			p.Notes = append(p.Notes, "the ACLs are stored but not enforced, since this cluster has no authorizer")
+		}
+		p.apply(s.scope, done)
+	})
+}
+
+// aclPlanner decides which ACLs to create and delete.
+type aclPlanner struct {
+	before, image *cluster.Image // before and after the source was read
+	link          *cluster.ClusterLink
+	policy        acl.Policy
+	reversed      bool
+
+	source            *acl.Set
+	copying, promoted []string // the link's topics, sorted
+}
+
+func (x *aclPlanner) plan(source []acl.ACL) *plan {
+	x.source = (*acl.Set)(nil).With(source...)
+	for _, t := range x.image.Mirrors() {
+		if t.Mirror.Link == x.link.Name && t.Mirror.ReadOnly() {
+			x.copying = append(x.copying, t.Name)
+		} else if t.Mirror.Link == x.link.Name {
+			x.promoted = append(x.promoted, t.Name)
+		}
+	}
+	p, have := newPlan(aclItem, x.link.Copied), x.image.Rules().ACLs
+	var own, create, remove []acl.ACL
+	var onlyHere, invalid, fences, lockouts []string
+	for _, a := range have.All() {
+		id, there := fingerprint(a), x.source.Has(a)
+		switch {
+		case p.owns(id) && !there && x.follows(a):
+			remove = append(remove, a)
+		case p.owns(id), x.reversed && there && a.Resource != acl.Cluster:
+			p.own(id)
+		default:
+			own = append(own, a)
+			if x.reversed && !there && x.follows(a) {
+				onlyHere = append(onlyHere, a.String())
+			}
+		}
+	}
+	locksOut := x.locksOut(own)
+	for _, a := range x.source.All() {
+		switch {
+		case have.Has(a):
+			p.Copied++
+		case !x.follows(a) || x.ownFence(a):
+		case a.Validate() != nil:
+			invalid = append(invalid, a.String())
+		case x.manualFence(a):
+			fences = append(fences, a.String())
+		case a.Resource == acl.Cluster && locksOut:
+			lockouts = append(lockouts, a.String())
+		default:
+			p.Copied++
+			p.own(fingerprint(a))
+			create = append(create, a)
+		}
+	}
+	p.note("unsupported ACLs", invalid)
+	p.note("ACLs that fence the source are not copied", fences)
+	p.note("cluster ACLs are not copied, since they would lock out administrators here", lockouts)
+	p.note("ACLs that exist only here", onlyHere)
+	addACLCommands(p, create, remove)
+	return p
+}
+
+// follows reports whether an ACL is the source's to decide. Those of local and promoted topics are not.
+func (x *aclPlanner) follows(a acl.ACL) bool {
+	switch {
+	case a.Resource != acl.Topic || a.Pattern == acl.Literal && a.Name == acl.Wildcard || coversAny(a, x.copying):
+		return true
+	case a.Pattern == acl.Prefixed: // it may be for topics to come
+		return !coversAny(a, x.promoted) && (x.link.Selects(a.Name) || x.image.Rules().ACLs.Has(a))
+	}
+	return x.image.Topics[a.Name] == nil && (x.link.Selects(a.Name) || x.image.Rules().ACLs.Has(a))
+}
+
+func coversAny(a acl.ACL, sorted []string) bool {
+	i, found := slices.BinarySearch(sorted, a.Name)
+	return found || a.Pattern == acl.Prefixed && i < len(sorted) && strings.HasPrefix(sorted[i], a.Name)
+}
+
+func (x *aclPlanner) ownFence(a acl.ACL) bool {
+	return slices.ContainsFunc([]*cluster.Topic{x.before.Topics[a.Name], x.image.Topics[a.Name]}, func(t *cluster.Topic) bool {
+		return t != nil && slices.Contains(t.Mirror.FenceACLs(t.Name), a)
+	})
+}
+
+// manualFence recognizes a denial of all writes, and the grants that keep such topics readable for everyone.
+func (x *aclPlanner) manualFence(a acl.ACL) bool {
+	deny := a
+	deny.Permission, deny.Operation = acl.Deny, acl.Write
+	return a.Resource == acl.Topic && a.Principal == acl.Everyone && a.Host == acl.Wildcard && x.source.Has(deny) &&
+		(a == deny || a.Permission == acl.Allow)
+}
+
+// locksOut reports whether the source's cluster ACLs would take Alter from someone who has it by this cluster's own.
+// They are then left out together, since a grant without its denials would allow more than at the source.
+func (x *aclPlanner) locksOut(own []acl.ACL) bool {
+	onCluster := func(acls []acl.ACL) []acl.ACL {
+		return slices.DeleteFunc(slices.Clone(acls), func(a acl.ACL) bool { return a.Resource != acl.Cluster })
+	}
+	alters := func(a acl.ACL) bool { return a.Operation == acl.Alter || a.Operation == acl.All }
+	own = onCluster(own)
+	if len(own) == 0 {
+		return x.policy.AllowIfNoACL
+	}
+	for _, deny := range onCluster(x.source.All()) {
+		if deny.Permission != acl.Deny || !alters(deny) || slices.Contains(own, deny) {
+			continue
+		}
+		if slices.ContainsFunc(own, func(grant acl.ACL) bool {
+			return grant.Permission == acl.Allow && alters(grant) && !x.policy.Super(grant.Principal) &&
+				(deny.Principal == grant.Principal || deny.Principal == acl.Everyone || grant.Principal == acl.Everyone)
+		}) {
+			return true
+		}
+	}
+	return false
+}
+
+// addACLCommands creates denials first, and deletes them last.
+func addACLCommands(p *plan, create, remove []acl.ACL) {
+	denyFirst := func(a, b acl.ACL) int { return int(a.Permission - b.Permission) }
+	slices.SortStableFunc(create, denyFirst)
+	slices.SortStableFunc(remove, denyFirst)
+	slices.Reverse(remove)
+	event := func(action string) func(acl.ACL) audit.Event {
+		return func(a acl.ACL) audit.Event {
+			return audit.Event{Action: action, Resource: a.Resource, Name: a.Name, Rule: a}
+		}
+	}
+	addCommands(p, message.CmdAlterACLs, create, func(acls []acl.ACL) message.AlterACLs {
+		return message.AlterACLs{Create: acls}
+	}, event("create-acl"))
+	addCommands(p, message.CmdAlterACLs, remove, func(acls []acl.ACL) (c message.AlterACLs) {
+		for _, a := range acls {
+			c.Delete = append(c.Delete, acl.Filter{Resource: a.Resource, Pattern: a.Pattern, Name: &a.Name, Principal: &a.Principal,
+				Host: &a.Host, Operation: a.Operation, Permission: a.Permission})
+		}
+		return c
+	}, event("delete-acl"))
+}

@@ -1,0 +1,321 @@
+package linksync
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/group"
+	"chronik/actors/kafkaclient"
+	"chronik/actors/message"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+	"chronik/wal"
+)
+
+const (
+	groupsAtOnce = 100 // for each source broker
+	// resendAfter is when unchanged offsets are sent again: the group may have been deleted here.
+	resendAfter = 30 * time.Second
+	// A failed pass is repeated for retryFor, since coordinators load and transactions end within moments.
+	retryFor   = 1500 * time.Millisecond
+	retryPause = 100 * time.Millisecond
+)
+
+// groupState is what is remembered of a source group that has offsets for mirrors.
+type groupState struct {
+	share  bool
+	digest uint64 // of what was last stored
+	stored time.Duration
+}
+
+// offsetSync runs the passes over the source's groups.
+type offsetSync struct {
+	*scope
+	groups map[string]*groupState
+	finals int           // under way
+	latest time.Duration // when the latest pass began
+	last   Result        // of the latest periodic pass
+}
+
+func (s *offsetSync) periodic(ends Ends, done func(Result)) {
+	s.attempt(ends, false, s.now()+retryFor, func(r Result) {
+		s.last = r
+		done(r)
+	})
+}
+
+func (s *offsetSync) final(ends Ends, done func(Result)) {
+	s.finals++
+	s.attempt(ends, true, s.now()+retryFor, func(r Result) {
+		s.finals--
+		done(r)
+	})
+}
+
+func (s *offsetSync) attempt(ends Ends, final bool, until time.Duration, done func(Result)) {
+	switch {
+	case len(ends) == 0:
+		done(Result{})
+		return
+	case !final && s.finals > 0:
+		done(s.last)
+		return
+	}
+	s.latest = max(s.latest+1, s.now())
+	p := &offsetPass{offsetSync: s, source: groupReader{s.Client}, ends: ends, strict: final, listed: map[string]bool{},
+		copy: message.OffsetCopy{Began: int64(s.latest), Reversed: s.reversed()}}
+	if l := s.Node.View.Leader(wal.MetaGroup); l != nil {
+		p.copy.Term = l.Term
+	}
+	p.run(func(err error) {
+		r := p.result(err)
+		switch {
+		case p.superseded():
+			done(s.last)
+		case r.Err != nil && s.now() < until && !s.closed && (final || p.loading):
+			s.Client.After(retryPause, func() { s.attempt(ends, final, until, done) })
+		default:
+			done(r)
+		}
+	})
+}
+
+// offsetPass copies each group once. One that fails does not stop the others.
+type offsetPass struct {
+	*offsetSync
+	source groupReader
+	ends   Ends
+	strict bool
+	copy   message.OffsetCopy
+
+	listed       map[string]bool
+	copied       int
+	inUse, ahead []string
+	restricted   bool // the link's user may not describe every group
+	loading      bool // a coordinator here was not ready
+	failure      error
+}
+
+func (p *offsetPass) superseded() bool { return !p.strict && p.copy.Began != int64(p.latest) }
+func (p *offsetPass) fail(err error)   { p.failure = cmp.Or(p.failure, err) }
+
+func (p *offsetPass) result(err error) Result {
+	r := Result{Copied: p.copied, Err: cmp.Or(err, p.failure)}
+	r.note("groups that are in use here keep their own offsets", p.inUse)
+	r.note("groups that are ahead of the mirrors", p.ahead)
+	if p.restricted {
+		r.Notes = append(r.Notes, "only the groups that the link's user may describe are copied")
+	}
+	return r
+}
+
+func (p *offsetPass) run(done func(error)) {
+	p.source.coordinators(func(before coordinators, err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		p.fail(before.offline)
+		var denied error
+		all := newJoin(func(err error) {
+			p.fail(err)
+			if len(p.listed) == 0 { // an empty list may only mean that all groups are hidden
+				p.fail(denied)
+			}
+			p.copyUnlisted(func(err error) {
+				if err != nil || !p.strict {
+					done(err)
+					return
+				}
+				p.source.confirm(before, done)
+			})
+		})
+		probed := all.add()
+		p.source.probeAccess(func(err error) {
+			p.restricted = errors.Is(err, kafkaclient.ErrDenied)
+			if p.restricted {
+				denied, err = err, nil
+			}
+			probed(err)
+		})
+		for _, broker := range p.Client.Brokers() {
+			p.copyBroker(kafkaclient.Broker(broker), all.add())
+		}
+		all.wait()
+	})
+}
+
+func (p *offsetPass) copyBroker(broker kafkaclient.Target, done func(error)) {
+	p.source.list(broker, func(groups []groupOffsets, err error) {
+		p.fail(err)
+		for _, g := range groups {
+			p.listed[g.Group] = true
+		}
+		inChunks(groups, groupsAtOnce, func(chunk []groupOffsets, next func(error)) { p.copyGroups(broker, chunk, next) }, done)
+	})
+}
+
+// copyUnlisted asks for the known groups that no broker has listed, as happens while a coordinator moves.
+func (p *offsetPass) copyUnlisted(done func(error)) {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(p.groups)), func(name string) bool { return p.listed[name] })
+	forEach(names, groupsAtOnce, func(name string, next func(error)) {
+		p.Client.ForgetCoordinator(name)
+		known := p.groups[name]
+		p.copyGroups(kafkaclient.Coordinator(name), []groupOffsets{{Group: name, Share: known != nil && known.share}}, next)
+	}, done)
+}
+
+func (p *offsetPass) copyGroups(from kafkaclient.Target, groups []groupOffsets, done func(error)) {
+	var changed []groupOffsets
+	p.source.read(from, groups, func(g groupOffsets, err error) {
+		if err != nil {
+			p.fail(err)
+			return
+		}
+		if len(g.Offsets) == 0 {
+			delete(p.groups, g.Group)
+		}
+		g.Offsets = p.fit(g)
+		if len(g.Offsets) == 0 {
+			return
+		}
+		known := p.groups[g.Group]
+		if known != nil && !p.strict && p.now()-known.stored < resendAfter && known.digest == fingerprint(g) {
+			p.copied++
+			return
+		}
+		p.groups[g.Group] = &groupState{share: g.Share}
+		changed = append(changed, g)
+	}, func(err error) {
+		if err != nil || len(changed) == 0 {
+			done(err)
+			return
+		}
+		p.checkTopics(changed, done)
+	})
+}
+
+// fit returns a group's offsets for the pass's topics, none above the end of its mirror.
+func (p *offsetPass) fit(g groupOffsets) (offsets []offset) {
+	ahead := false
+	for _, o := range g.Offsets {
+		ends, wanted := p.ends[o.Topic]
+		switch {
+		case !wanted || o.code == kerror.None && o.Offset < 0:
+		case o.code == kerror.UnstableOffsetCommit:
+			if p.strict {
+				p.fail(fmt.Errorf("group %q has offsets for topic %q in an open transaction; stop its application", g.Group, o.Topic))
+			}
+		case o.code != kerror.None:
+			p.fail(kafkaclient.Refusal(int16(o.code), "Describe", fmt.Sprintf("topic %q and group %q", o.Topic, g.Group)))
+		case o.Partition < 0 || int(o.Partition) >= len(ends) || ends[o.Partition] < 0:
+			ahead = true
+			if p.strict {
+				p.fail(fmt.Errorf("the end of mirror %s-%d is unknown", o.Topic, o.Partition))
+			}
+		case o.Offset > int64(ends[o.Partition]):
+			ahead = true
+			offsets = append(offsets, offset{Topic: o.Topic, Partition: o.Partition, Offset: int64(ends[o.Partition]), Epoch: -1, Capped: true})
+		default:
+			offsets = append(offsets, o)
+		}
+	}
+	if ahead {
+		p.ahead = append(p.ahead, strconv.Quote(g.Group))
+	}
+	slices.SortFunc(offsets, func(a, b offset) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	return offsets
+}
+
+// checkTopics stores the offsets of those topics that the source has not recreated.
+func (p *offsetPass) checkTopics(groups []groupOffsets, done func(error)) {
+	names := map[string]bool{}
+	for _, g := range groups {
+		for _, o := range g.Offsets {
+			names[o.Topic] = true
+		}
+	}
+	p.Client.Metadata(slices.Sorted(maps.Keys(names)), func(m *kmsg.MetadataResponse, err error) {
+		if err != nil || p.superseded() || p.current() == nil {
+			done(cmp.Or(err, errInactive))
+			return
+		}
+		im, topics := p.image(), map[string]kafka.TopicID{}
+		for _, theirs := range m.Topics {
+			t := im.Topics[text(theirs.Topic)]
+			if t != nil && t.Mirror != nil && (t.Mirror.SourceID == theirs.TopicID || t.Mirror.SourceID == kafka.TopicID{}) {
+				topics[t.Name] = t.StoredAs()
+				delete(names, t.Name)
+			}
+		}
+		if len(names) > 0 {
+			p.fail(fmt.Errorf("topics were deleted or recreated at the source: %s", sample(slices.Collect(maps.Keys(names)))))
+		}
+		for i := range groups {
+			groups[i].Offsets = slices.DeleteFunc(groups[i].Offsets, func(o offset) bool { return names[o.Topic] })
+		}
+		p.store(groups, topics, done)
+	})
+}
+
+func (p *offsetPass) store(groups []groupOffsets, topics map[string]kafka.TopicID, done func(error)) {
+	log := p.image().Topics[group.TopicName]
+	if log == nil {
+		p.loading = true
+		ensure := func(message.ReplyTo) any { return &message.EnsureTopic{Name: group.TopicName, Internal: true} }
+		p.Host.Ask(p.Node.Broker(), retryPause, ensure, func(any) { done(fmt.Errorf("waiting for %s to be created", group.TopicName)) })
+		return
+	}
+	byNode := map[kafka.NodeID][]groupOffsets{}
+	for _, g := range groups {
+		l := p.Node.View.Leader(log.Partitions[group.PartitionFor(g.Group, len(log.Partitions))].Group)
+		if l == nil || l.Leader == kafka.NoNode {
+			p.stored(g, kerror.CoordinatorNotAvailable)
+		} else {
+			byNode[l.Leader] = append(byNode[l.Leader], g)
+		}
+	}
+	forEach(slices.Sorted(maps.Keys(byNode)), len(byNode), func(node kafka.NodeID, next func(error)) {
+		body, err := json.Marshal(storeRequest{Copy: p.copy, Topics: topics, Groups: byNode[node]})
+		if err != nil {
+			next(err)
+			return
+		}
+		p.Host.CallNode(node, body, func(reply json.RawMessage, err error) {
+			var codes []kerror.Code
+			if err != nil || json.Unmarshal(reply, &codes) != nil || len(codes) != len(byNode[node]) {
+				p.fail(fmt.Errorf("node %d: %w", node, cmp.Or(err, errors.New("invalid reply"))))
+				codes = nil
+			}
+			for i, code := range codes {
+				p.stored(byNode[node][i], code)
+			}
+			next(nil)
+		})
+	}, done)
+}
+
+func (p *offsetPass) stored(g groupOffsets, code kerror.Code) {
+	switch code {
+	case kerror.None:
+		p.copied++
+		p.groups[g.Group] = &groupState{share: g.Share, digest: fingerprint(g), stored: p.now()}
+	case kerror.NonEmptyGroup, kerror.GroupIDNotFound: // the latter: it is another kind of group here
+		p.inUse = append(p.inUse, strconv.Quote(g.Group))
+	case kerror.InvalidCommitOffsetSize, kerror.GroupMaxSizeReached:
+		p.fail(fmt.Errorf("the coordinator has no room for group %q (%w); delete unused groups, or add memory", g.Group, code))
+	default:
+		p.loading = p.loading || code.CoordinatorMoves()
+		p.fail(fmt.Errorf("cannot store the offsets of group %q: %w", g.Group, code))
+	}
+}

@@ -1,0 +1,174 @@
+package linksync
+
+import (
+	"cmp"
+	"encoding/json"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors"
+	"chronik/actors/cluster"
+	"chronik/actors/group"
+	"chronik/actors/kafkaclient"
+	"chronik/actors/message"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+const (
+	coordinatorTimeout = 6 * time.Second
+	offsetsPerCommit   = 1000
+)
+
+// storeRequest goes to the node that coordinates its groups. The reply has an error code for each.
+type storeRequest struct {
+	Copy   message.OffsetCopy       `json:"copy"`
+	Topics map[string]kafka.TopicID `json:"topics"` // see Topic.StoredAs
+	Groups []groupOffsets           `json:"groups"`
+}
+
+type groupOffsets struct {
+	Group   string   `json:"group"`
+	Share   bool     `json:"share,omitempty"`
+	Offsets []offset `json:"offsets"`
+}
+
+type offset struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset"`
+	Epoch     int32  `json:"epoch"`
+	Metadata  []byte `json:"metadata,omitempty"`
+	// Capped means that Offset is the mirror's end, and the source's is higher.
+	Capped bool `json:"capped,omitempty"`
+
+	code kerror.Code // the source's
+}
+
+// Serve handles a Host.CallNode.
+func Serve(host Host, node *actors.Node, body json.RawMessage, reply func(json.RawMessage, error)) {
+	var req storeRequest
+	if err := json.Unmarshal(body, &req); err != nil {
+		reply(nil, err)
+		return
+	}
+	codes := make([]kerror.Code, len(req.Groups))
+	all := newJoin(func(error) { reply(json.Marshal(codes)) })
+	for i, g := range req.Groups {
+		w := &groupWriter{host: host, node: node, image: node.View.Image(), request: &req, group: g.Group}
+		finish := all.add()
+		w.write(g.Share, g.Offsets, func(code kerror.Code) {
+			codes[i] = code
+			finish(nil)
+		})
+	}
+	all.wait()
+}
+
+// groupWriter stores one group's offsets with the local coordinator.
+type groupWriter struct {
+	host    Host
+	node    *actors.Node
+	image   *cluster.Image
+	request *storeRequest
+	group   string
+}
+
+func (w *groupWriter) write(share bool, offsets []offset, done func(kerror.Code)) {
+	var wanted []offset
+	for _, o := range offsets {
+		switch t := w.image.Topics[o.Topic]; {
+		case t.Partition(o.Partition) == nil || t.Mirror == nil || t.StoredAs() != w.request.Topics[o.Topic]:
+			done(kerror.UnknownTopicOrPartition)
+			return
+		case t.Mirror.State != cluster.Promoted:
+			wanted = append(wanted, o)
+		}
+	}
+	if share {
+		w.alterShare(wanted, done)
+	} else {
+		w.commit(wanted, done)
+	}
+}
+
+func (w *groupWriter) ask(req kmsg.Request, done func(kmsg.Response)) {
+	w.host.Ask(w.node.Groups, coordinatorTimeout, func(to message.ReplyTo) any {
+		return &message.GroupCall{ReplyTo: to, Group: w.group, Request: req, Copy: &w.request.Copy}
+	}, func(reply any) {
+		if r, ok := reply.(*message.GroupReply); ok {
+			done(r.Response)
+		} else {
+			done(group.Refuse(req, kerror.RequestTimedOut))
+		}
+	})
+}
+
+func (w *groupWriter) commit(offsets []offset, done func(kerror.Code)) {
+	if len(offsets) == 0 {
+		done(kerror.None)
+		return
+	}
+	n := min(len(offsets), offsetsPerCommit)
+	req := &kmsg.OffsetCommitRequest{Version: 9, Group: w.group, Generation: -1}
+	for i, o := range offsets[:n] {
+		t := w.image.Topics[o.Topic]
+		if i == 0 || o.Topic != offsets[i-1].Topic {
+			req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{Topic: t.Name, TopicID: t.ID})
+		}
+		p := kmsg.OffsetCommitRequestTopicPartition{Partition: o.Partition, Offset: o.Offset, LeaderEpoch: -1}
+		if !o.Capped {
+			p.Metadata = new(string(o.Metadata))
+		}
+		// The Java consumer waits for ever for a leader with the epoch of its committed offset.
+		if l := w.node.View.Leader(t.Partition(o.Partition).Group); l != nil && kafka.LeaderEpoch(o.Epoch) < l.Epoch() {
+			p.LeaderEpoch = o.Epoch
+		}
+		last := &req.Topics[len(req.Topics)-1]
+		last.Partitions = append(last.Partitions, p)
+	}
+	w.ask(req, func(resp kmsg.Response) {
+		if code := resp.(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode; code != 0 {
+			done(kerror.Code(code))
+			return
+		}
+		w.commit(offsets[n:], done)
+	})
+}
+
+// alterShare reads first, since altering a start offset rewrites the partition's state even if it is the same.
+func (w *groupWriter) alterShare(offsets []offset, done func(kerror.Code)) {
+	w.ask(describeShare(w.group), func(resp kmsg.Response) {
+		described := resp.(*kmsg.DescribeShareGroupOffsetsResponse).Groups[0]
+		have, code := map[kafkaclient.Partition]int64{}, described.ErrorCode
+		for _, t := range described.Topics {
+			for _, p := range t.Partitions {
+				have[kafkaclient.Partition{Topic: t.Topic, Index: p.Partition}] = p.StartOffset
+				code = cmp.Or(code, p.ErrorCode)
+			}
+		}
+		if code != 0 {
+			done(kerror.Code(code))
+			return
+		}
+		req := &kmsg.AlterShareGroupOffsetsRequest{GroupID: w.group}
+		for _, o := range offsets {
+			old, ok := have[kafkaclient.Partition{Topic: o.Topic, Index: o.Partition}]
+			if !ok || o.Offset > old || o.Offset < old && !o.Capped && !w.request.Copy.Reversed {
+				req.Topics = append(req.Topics, kmsg.AlterShareGroupOffsetsRequestTopic{Topic: o.Topic,
+					Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{Partition: o.Partition, StartOffset: o.Offset}}})
+			}
+		}
+		w.ask(req, func(resp kmsg.Response) {
+			altered := resp.(*kmsg.AlterShareGroupOffsetsResponse)
+			code = altered.ErrorCode
+			for _, t := range altered.Topics {
+				for _, p := range t.Partitions {
+					code = cmp.Or(code, p.ErrorCode)
+				}
+			}
+			done(kerror.Code(code))
+		})
+	})
+}

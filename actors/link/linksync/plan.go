@@ -1,0 +1,129 @@
+package linksync
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"chronik/actors/audit"
+	"chronik/actors/message"
+	"chronik/protocol/kerror"
+)
+
+const changesPerCommand = 1000
+
+// fingerprint hashes a value's JSON. Those of ACLs, credentials and quotas are stored, so it must never change.
+func fingerprint[T any](v T) uint64 {
+	encoded, err := json.Marshal(v)
+	if err != nil {
+		panic("BUG: " + err.Error())
+	}
+	sum := sha256.Sum256(encoded)
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// itemKind is the lowest bit of an entry of ClusterLink.Copied. It says which pass releases the entry.
+type itemKind uint64
+
+const (
+	aclItem itemKind = iota
+	userItem
+)
+
+// plan is what a pass changes in the metadata.
+type plan struct {
+	Result
+	kind     itemKind
+	owned    []uint64 // ClusterLink.Copied
+	kept     map[uint64]bool
+	claims   []uint64
+	commands []command
+}
+
+// command has an audit event for each of its results.
+type command struct {
+	kind   message.CommandKind
+	body   any
+	events []audit.Event
+}
+
+func newPlan(kind itemKind, owned []uint64) *plan {
+	return &plan{kind: kind, owned: owned, kept: map[uint64]bool{}}
+}
+
+func (p *plan) entry(fingerprint uint64) uint64 { return fingerprint&^1 | uint64(p.kind) }
+
+func (p *plan) owns(fingerprint uint64) bool {
+	_, found := slices.BinarySearch(p.owned, p.entry(fingerprint))
+	return found
+}
+
+// own claims or keeps an item. All others of the plan's kind are released.
+func (p *plan) own(fingerprint uint64) {
+	p.kept[p.entry(fingerprint)] = true
+	if !p.owns(fingerprint) {
+		p.claims = append(p.claims, p.entry(fingerprint))
+	}
+}
+
+func (p *plan) releases() []uint64 {
+	return slices.DeleteFunc(slices.Clone(p.owned), func(id uint64) bool { return itemKind(id&1) != p.kind || p.kept[id] })
+}
+
+func addCommands[T, Body any](p *plan, kind message.CommandKind, changes []T, body func([]T) Body, event func(T) audit.Event) {
+	for chunk := range slices.Chunk(changes, changesPerCommand) {
+		c := command{kind: kind, body: body(chunk)}
+		for _, change := range chunk {
+			c.events = append(c.events, event(change))
+		}
+		p.commands = append(p.commands, c)
+	}
+}
+
+// apply claims first and releases last, so that a crash leaves nothing that the link would not remove.
+func (p *plan) apply(s *scope, done func(Result)) {
+	alter := func(claim, release []uint64) []command {
+		if len(claim)+len(release) == 0 {
+			return nil
+		}
+		return []command{{kind: message.CmdAlterLink,
+			body: message.AlterLink{Name: s.Link.Name, SourceID: s.Link.SourceID, Claim: claim, Release: release}}}
+	}
+	commands := slices.Concat(alter(p.claims, nil), p.commands, alter(nil, p.releases()))
+	forEach(commands, 1, func(c command, next func(error)) {
+		if !s.active() {
+			next(errInactive)
+			return
+		}
+		s.Host.Propose(c.kind, c.body, func(reply json.RawMessage, err error) {
+			if err == nil && len(c.events) > 0 {
+				err = p.record(s, c, reply)
+			}
+			next(err)
+		})
+	}, func(err error) {
+		p.Err = cmp.Or(err, p.Err)
+		done(p.Result)
+	})
+}
+
+// record audits a command's changes. One that was refused does not stop the removals after it.
+func (p *plan) record(s *scope, c command, reply json.RawMessage) error {
+	var got message.AccessResults // UserResults has a subset of its fields
+	if json.Unmarshal(reply, &got) != nil || len(got.Results) != len(c.events) {
+		return errors.New("invalid reply from the metadata leader")
+	}
+	for i, e := range c.events {
+		if r := got.Results[i]; r.Code != kerror.None {
+			p.Err = cmp.Or(p.Err, fmt.Errorf("%s %q: %s", e.Action, e.Name, r.Message))
+			continue
+		}
+		e.Kind, e.Principal, e.Outcome = audit.Change, s.principal(), audit.OK
+		s.Node.Audit.Record(e)
+	}
+	return nil
+}

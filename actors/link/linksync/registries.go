@@ -1,0 +1,145 @@
+package linksync
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"net/http"
+	"strings"
+
+	"chronik/actors/admincall"
+	"chronik/actors/gate"
+	"chronik/actors/kafkaclient"
+	"chronik/actors/message"
+	"chronik/actors/registry"
+	"chronik/protocol/schemaapi"
+	"chronik/protocol/schemaclient"
+)
+
+// transport makes a request of a registry's REST API.
+type transport func(schemaapi.Request, func(schemaapi.Response, error))
+
+func get[T any](t transport, path string, done func(T, error)) {
+	t(schemaapi.Request{Method: http.MethodGet, Path: path}, func(resp schemaapi.Response, err error) {
+		var out T
+		switch {
+		case err != nil:
+		case resp.Err() != nil:
+			err = resp.Err()
+		case json.Unmarshal(resp.Body, &out) != nil:
+			err = fmt.Errorf("unexpected response to GET %s; check the registry's URL", path)
+		}
+		done(out, err)
+	})
+}
+
+// registries reaches the local registry and the source's.
+type registries struct {
+	*scope
+	endpoint *kafkaclient.Endpoint
+}
+
+func (r *registries) local(req schemaapi.Request, done func(schemaapi.Response, error)) {
+	r.Host.Ask(r.Node.Registry, registry.ReplyTimeout, func(to message.ReplyTo) any {
+		return &registry.Call{ReplyTo: to, Request: req, Internal: true, Caller: gate.Subject{Principal: r.principal()}}
+	}, func(reply any) {
+		if got, ok := reply.(*registry.CallReply); ok {
+			done(got.Response, nil)
+		} else {
+			done(registry.ErrTimeout.Response(), nil)
+		}
+	})
+}
+
+func (r *registries) source(req schemaapi.Request, done func(schemaapi.Response, error)) {
+	settings := r.Link.Registry
+	if settings == nil {
+		kafkaclient.Call(r.Client, kafkaclient.Any, admincall.SchemaRegistry, req, done)
+		return
+	}
+	if r.endpoint == nil {
+		endpoint, err := r.Client.Endpoint(strings.TrimRight(settings.URL, "/"), settings.TLS, schemaapi.MaxResponse)
+		if err != nil {
+			done(schemaapi.Response{}, err)
+			return
+		}
+		r.endpoint = endpoint
+	}
+	r.endpoint.Do(req.Method, req.Path, req.Body, func(h *http.Request) {
+		h.Header.Set("Accept", "application/vnd.schemaregistry.v1+json, application/json")
+		if settings.User != "" {
+			h.SetBasicAuth(settings.User, string(settings.Password))
+		} else if settings.Password != "" {
+			h.Header.Set("Authorization", "Bearer "+string(settings.Password))
+		}
+	}, func(status int, body []byte, err error) { done(schemaapi.Response{Status: status, Body: body}, err) })
+}
+
+// coroutine runs the blocking code of package schemaclient inside the host: never at the same time, and so
+// deterministically. It yields the function that starts its next request.
+type coroutine struct {
+	next    func() (func(), bool)
+	yield   func(func()) bool
+	done    func()
+	cancel  context.CancelFunc
+	abandon func() // fails the request to the source that is under way
+	outage  error  // the first request that a registry could not serve
+}
+
+func (c *coroutine) start(body func(context.Context), done func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	c.cancel, c.done = cancel, done
+	c.next, _ = iter.Pull(func(yield func(func()) bool) {
+		defer cancel()
+		c.yield = yield
+		body(ctx)
+	})
+	c.resume()
+}
+
+func (c *coroutine) resume() {
+	if request, more := c.next(); more {
+		request()
+	} else {
+		c.done()
+	}
+}
+
+// stop cancels the context. The body goes on to clean up in the local registry. c may be nil.
+func (c *coroutine) stop() {
+	if c == nil {
+		return
+	}
+	c.cancel()
+	if c.abandon != nil {
+		c.abandon()
+	}
+}
+
+func (c *coroutine) client(t transport, remote bool) *schemaclient.Client {
+	return schemaclient.New(func(ctx context.Context, req schemaapi.Request) (resp schemaapi.Response, err error) {
+		if ctx.Err() != nil {
+			return resp, ctx.Err()
+		}
+		answered := false
+		answer := func(r schemaapi.Response, e error) {
+			if !answered {
+				resp, err, answered, c.abandon = r, e, true, nil
+				c.resume()
+			}
+		}
+		if remote {
+			c.abandon = func() { answer(schemaapi.Response{}, context.Canceled) }
+		}
+		c.yield(func() { t(req, answer) })
+		switch {
+		case c.outage != nil:
+		case err != nil:
+			c.outage = err
+		case resp.Status >= http.StatusInternalServerError || resp.Status == http.StatusTooManyRequests:
+			c.outage = resp.Err()
+		}
+		return resp, err
+	})
+}

@@ -1,0 +1,166 @@
+package linksync
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"chronik/actors/admincall"
+	"chronik/actors/audit"
+	"chronik/actors/cluster"
+	"chronik/actors/kafkaclient"
+	"chronik/actors/message"
+	"chronik/protocol/acl"
+	"chronik/protocol/extension"
+	"chronik/protocol/kerror"
+	"chronik/protocol/quota"
+	"chronik/protocol/sasl"
+)
+
+type userSync struct {
+	*scope
+	source admincall.UsersExport
+}
+
+func (s *userSync) pass(done func(Result)) {
+	if !s.Link.Chronik {
+		done(Result{})
+		return
+	}
+	s.read(func(err error) {
+		link := s.current()
+		switch {
+		case unsupported(err):
+			done(Result{Notes: []string{"the source's release cannot export users and quotas; upgrade it"}})
+		case refusedWith(err, kerror.ClusterAuthorizationFailed):
+			done(Result{Err: kafkaclient.Refusal(int16(kerror.ClusterAuthorizationFailed), "Alter", "the cluster")})
+		case err != nil || link == nil || link.Passive:
+			done(Result{Err: err})
+		default:
+			p, im, reversed := newPlan(userItem, link.Copied), s.image(), s.reversed()
+			planUsers(p, im, s.source.Users, s.Node.Config().Access.Policy, reversed)
+			planQuotas(p, im.Rules().Quotas, quota.Set{}.With(s.source.Quotas...), reversed)
+			p.apply(s.scope, done)
+		}
+	})
+}
+
+func refusedWith(err error, code kerror.Code) bool {
+	e, ok := errors.AsType[*extension.Error](err)
+	return ok && e.Code == code
+}
+
+func unsupported(err error) bool { return refusedWith(err, kerror.UnsupportedVersion) }
+
+func (s *userSync) read(done func(error)) {
+	kafkaclient.Call(s.Client, kafkaclient.Any, admincall.UsersDigest, extension.None{}, func(got admincall.UsersExport, err error) {
+		if err != nil || got.Digest != "" && got.Digest == s.source.Digest {
+			done(err)
+			return
+		}
+		kafkaclient.Call(s.Client, kafkaclient.Any, admincall.ExportUsers, extension.None{}, func(got admincall.UsersExport, err error) {
+			if err == nil && got.Digest == "" {
+				err = fmt.Errorf("%w: the export of users has no digest", kafkaclient.ErrProtocol)
+			}
+			if err == nil {
+				s.source = got
+			}
+			done(err)
+		})
+	})
+}
+
+func invalidCredential(c sasl.Credential) bool {
+	return !c.Hash.Valid() || c.Iterations < sasl.MinIterations || c.Iterations > sasl.MaxIterations || len(c.Salt) > sasl.MaxSalt ||
+		len(c.StoredKey) != c.Hash.Size() || len(c.ServerKey) != c.Hash.Size()
+}
+
+// credentialChanges returns what makes a user's credentials equal to the source's.
+func credentialChanges(users *cluster.Users, name string, source []sasl.Credential) (changes []message.UserChange) {
+	for _, c := range source {
+		if have := users.Find(name, c.Hash); have == nil || fingerprint(have.Credential) != fingerprint(c) {
+			changes = append(changes, message.UserChange{User: name, Credential: c})
+		}
+	}
+	for _, have := range users.All()[name] {
+		if !slices.ContainsFunc(source, func(c sasl.Credential) bool { return c.Hash == have.Hash }) {
+			changes = append(changes, message.UserChange{User: name, Delete: true, Credential: sasl.Credential{Hash: have.Hash}})
+		}
+	}
+	return changes
+}
+
+func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, policy acl.Policy, reversed bool) {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(source)), maps.Keys(im.Users.All()))
+	slices.Sort(names)
+	var all []message.UserChange
+	var kept, invalid []string
+	for _, name := range slices.Compact(names) {
+		id, changes := fingerprint(name), credentialChanges(im.Users, name, source[name])
+		here, there := len(im.Users.All()[name]) > 0, len(source[name]) > 0
+		super := policy.Super("User:"+name) || im.Security != nil && im.Security.Administrator == name
+		adopted := reversed && len(changes) == 0
+		switch {
+		case super || here && !p.owns(id) && !adopted:
+			if len(changes) > 0 && (there || reversed) {
+				kept = append(kept, strconv.Quote(name))
+			}
+		case sasl.CheckUserName(name) != nil || slices.ContainsFunc(source[name], invalidCredential):
+			invalid = append(invalid, strconv.Quote(name))
+			if here {
+				p.own(id)
+			}
+		default:
+			all = append(all, changes...)
+			if there {
+				p.own(id)
+				p.Copied++
+			}
+		}
+	}
+	p.note("this cluster's own users and super users differ from the source's, and are left alone", kept)
+	p.note("users with unsupported credentials", invalid)
+	addCommands(p, message.CmdAlterUsers, all, func(changes []message.UserChange) message.AlterUsers {
+		return message.AlterUsers{Changes: changes}
+	}, func(c message.UserChange) audit.Event {
+		e := audit.Event{Action: "set-password", Resource: acl.User, Name: "User:" + c.User, Detail: c.Credential.Hash.String()}
+		if c.Delete {
+			e.Action = "delete-password"
+		}
+		return e
+	})
+}
+
+func planQuotas(p *plan, have, source quota.Set, reversed bool) {
+	var changes []message.QuotaChange
+	var kept, invalid []string
+	for _, e := range have.With(source.Entries()...).Entries() {
+		id, old, want := fingerprint(e.Entity), have[e.Entity], maps.Clone(source[e.Entity])
+		maps.DeleteFunc(want, func(key string, v float64) bool { return e.Entity.Check(key, v) != nil })
+		if len(want) < len(source[e.Entity]) {
+			invalid = append(invalid, e.Entity.String())
+		}
+		equal := maps.Equal(old, want)
+		if old != nil && !p.owns(id) && (!reversed || !equal) {
+			if !equal && (want != nil || reversed) {
+				kept = append(kept, e.Entity.String())
+			}
+			continue
+		}
+		if len(want) > 0 {
+			p.own(id)
+		}
+		if !equal {
+			changes = append(changes, message.QuotaChange{Entity: e.Entity, Set: want, Remove: slices.Sorted(maps.Keys(old))})
+		}
+	}
+	p.note("this cluster's own quotas differ from the source's, and are left alone", kept)
+	p.note("unsupported quotas", invalid)
+	addCommands(p, message.CmdAlterQuotas, changes, func(changes []message.QuotaChange) message.AlterQuotas {
+		return message.AlterQuotas{Changes: changes}
+	}, func(c message.QuotaChange) audit.Event {
+		return audit.Event{Action: "alter-quota", Name: c.Entity.String(), Detail: fmt.Sprint(c.Set)}
+	})
+}
