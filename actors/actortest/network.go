@@ -32,6 +32,8 @@ type Network struct {
 	slow map[[2]int]time.Duration
 	// OnFrame, if set, is called with each frame that is sent.
 	OnFrame func(from, to int, frame []byte)
+	// Replace, if set, returns what arrives in place of a frame.
+	Replace func(frame []byte) []byte
 	// MinDelay and MaxDelay bound the time that a frame travels.
 	MinDelay, MaxDelay time.Duration
 	// Names maps addresses that are dialed to those that nodes listen on, as DNS does.
@@ -252,6 +254,9 @@ func (s *socket) Send(parts [][]byte, done func()) {
 		if s.net.OnFrame != nil {
 			s.net.OnFrame(s.id, s.peer.id, frame)
 		}
+		if s.net.Replace != nil {
+			frame = s.net.Replace(frame)
+		}
 		s.peer.arrive(packet{payload: frame, ready: s.net.world.Now + s.net.delay() + s.net.slow[[2]int{s.id, s.peer.id}]})
 	}
 	if done != nil {
@@ -293,7 +298,7 @@ func (s *socket) deliver() {
 		s.finish(errors.New("connection closed by the other side"))
 	case s.limits.MaxFrame > 0 && len(p.payload) > s.limits.MaxFrame:
 		s.Close()
-		s.finish(fmt.Errorf("a frame of %d bytes is larger than %d", len(p.payload), s.limits.MaxFrame))
+		s.finish(fmt.Errorf("%w: %d bytes, not at most %d", env.ErrFrameTooLarge, len(p.payload), s.limits.MaxFrame))
 	default:
 		s.inflight++
 		s.handler.Frame(env.Frame{Payload: p.payload, Free: func() { clear(p.payload) }}) // exposes a later use

@@ -15,6 +15,7 @@ import (
 	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
+	"chronik/actors/mirror"
 	"chronik/actors/producerid"
 	"chronik/actors/registry"
 	"chronik/actors/remoteio"
@@ -74,6 +75,7 @@ type Broker struct {
 	closing closing
 	faults  *actor.PID // the fault keeper; nil without --enable-fault-injection
 
+	hadLinks           bool // an image since the start had a cluster link
 	loggedMissingStore bool
 }
 
@@ -207,6 +209,7 @@ func (b *Broker) started(ctx actor.Context) {
 	n.Shares = ctx.Spawn(p(actors.KindShare, share.NewManager(n)))
 	n.Registry = b.registry.Start(ctx)
 	n.ProducerIDs = ctx.Spawn(p(actors.KindProducerIDs, producerid.New(n)))
+	n.Mirrors = ctx.Spawn(p(actors.KindMirror, mirror.New(n)))
 	n.Telemetry = ctx.Spawn(p(actors.KindTelemetry, telemetry.New(n)))
 	b.clients.connections = connection.NewShared(n)
 	b.clients.connections.Validation = validation.Start(ctx, n, b.registry)

@@ -19,6 +19,10 @@ func (b *Broker) published(ctx actor.Context, m *message.ImagePublished) {
 	if len(m.Deleted) > 0 {
 		ctx.Send(b.node.Groups, &message.TopicsDeleted{IDs: m.Deleted})
 	}
+	b.hadLinks = b.hadLinks || len(b.node.View.Image().Links) > 0
+	if b.hadLinks {
+		ctx.Send(b.node.Mirrors, m)
+	}
 	b.o.Auth.Revoke(b.node.View.Image())
 	b.logMissingObjectStore()
 	b.reconfigure(ctx)

@@ -1,0 +1,129 @@
+package mirror
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"chronik/actors/budget"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+)
+
+// magicAt is the position of the format version, in all formats.
+const magicAt = 16
+
+// cursor is the end of what was handed to a replica.
+type cursor struct {
+	next  kafka.Offset
+	start kafka.Offset // the source's log start offset; above next only while next is 0
+
+	// These describe the last batch. lastEnd is 0 if only its epoch is known.
+	lastEpoch kafka.LeaderEpoch
+	lastEnd   kafka.Offset
+	lastCRC   uint32
+	// recheck has the last batch fetched again. Epochs do not show a tail that was lost and rewritten within one epoch,
+	// or a recreated topic that has no id.
+	recheck bool
+}
+
+// offset returns the offset to fetch.
+func (c *cursor) offset() kafka.Offset {
+	if c.recheck {
+		return c.lastEnd - 1
+	}
+	return max(c.next, c.start)
+}
+
+// rules are what a response is checked against.
+type rules struct {
+	end       kafka.Offset // the source's high watermark
+	compacted bool
+	// overdue means that the source may have removed tombstones and markers that the mirror needs.
+	overdue bool
+}
+
+// run is a sequence of verified batches.
+type run struct {
+	batches     [][]byte
+	bytes       int64
+	first, last kafka.Timestamp
+}
+
+// advance moves past the whole batches of a response, up to the first that is not acceptable.
+func (c *cursor) advance(data []byte, r rules) (out run, err error) {
+	for len(data) > magicAt {
+		size := int64(int32(binary.BigEndian.Uint32(data[8:]))) + batch.LengthPrefix
+		switch magic := data[magicAt]; {
+		case size > int64(len(data)): // cut off by the size limit
+			return out, nil
+		case magic < 2 && size > magicAt:
+			return out, fmt.Errorf("%w: format %d at offset %d; delete the old records at the source, or copy the topic with a client",
+				errOldFormat, magic, c.offset())
+		case size > maxBatch:
+			return out, tooLarge(c.offset())
+		case size < batch.HeaderSize || !batch.Intact(data[:size]):
+			return out, corrupt(c.offset(), "wrong checksum or length")
+		}
+		raw := data[:size:size]
+		data = data[size:]
+		h, _ := batch.ParseHeader(raw)
+		if c.recheck {
+			if err := c.compare(&h, r); err != nil {
+				return out, err
+			}
+			c.recheck = false
+			if h.NextOffset() == c.lastEnd {
+				continue
+			}
+		}
+		if err := c.admit(&h, r); err != nil {
+			return out, err
+		}
+		if len(out.batches) == 0 {
+			out.first = h.MaxTimestamp
+		}
+		out.batches, out.bytes, out.last = append(out.batches, raw), out.bytes+size, h.MaxTimestamp
+		c.next, c.lastEnd, c.lastEpoch, c.lastCRC = h.NextOffset(), h.NextOffset(), h.LeaderEpoch, h.CRC
+	}
+	return out, nil
+}
+
+// thinned reports whether compaction has removed records from a batch.
+func thinned(h *batch.Header) bool { return h.RecordCount <= h.LastDelta }
+
+// compare checks the batch that the source has in place of the last one.
+func (c *cursor) compare(h *batch.Header, r rules) error {
+	_, marked := h.DeleteHorizon()
+	switch {
+	case h.BaseOffset >= c.lastEnd && r.compacted:
+	case h.NextOffset() == c.lastEnd && (h.CRC == c.lastCRC || thinned(h) || marked || h.Control() && r.compacted):
+	default:
+		return fmt.Errorf("%w: it has other records than the mirror at offset %d", errTruncated, c.lastEnd-1)
+	}
+	return nil
+}
+
+var errBeyondEnd = errors.New("the source sent a batch beyond its high watermark")
+
+// admit checks that a batch continues the log. The checksum does not cover its base offset.
+func (c *cursor) admit(h *batch.Header, r rules) error {
+	want := c.offset()
+	switch {
+	case h.BaseOffset < c.next || h.LastDelta < 0 || h.RecordCount < 0 || h.NextOffset() <= want:
+		return corrupt(want, fmt.Sprintf("it claims offsets %d to %d", h.BaseOffset, h.LastOffset()))
+	case h.BaseOffset > want && h.NextOffset() > r.end: // or Kafka has read the watermark before the batch
+		return fmt.Errorf("%w, at offset %d", errBeyondEnd, want)
+	case r.overdue && (h.BaseOffset > want || thinned(h)):
+		return fmt.Errorf("%w from offset %d on; raise that config at the source", errOverdue, want)
+	}
+	return nil
+}
+
+func corrupt(at kafka.Offset, what string) error {
+	return fmt.Errorf("%w at offset %d (%s); move its leadership to an intact replica", errCorrupt, at, what)
+}
+
+func tooLarge(at kafka.Offset) error {
+	return fmt.Errorf("%w: more than %s at offset %d", errTooLarge, budget.Size(maxBatch), at)
+}

@@ -1,0 +1,74 @@
+package mirror
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+)
+
+func at(base kafka.Offset, b []byte) []byte {
+	batch.Stamp(b, base, 1)
+	return b
+}
+
+// two returns a batch of two records.
+func two(base kafka.Offset, value string) []byte {
+	return at(base, batch.Build(batch.Params{}, []batch.Record{{Value: []byte(value)}, {}}))
+}
+
+func TestCursor(t *testing.T) {
+	old := two(10, "x")
+	old[magicAt] = 1
+	plain, compacted, overdue := rules{end: 20}, rules{end: 20, compacted: true}, rules{end: 20, compacted: true, overdue: true}
+	for _, c := range []struct {
+		name    string
+		recheck bool
+		rules   rules
+		data    []byte
+		next    kafka.Offset
+		err     error
+	}{
+		{"cut off", false, plain, slices.Concat(two(10, "x"), two(12, "x")[:65]), 12, nil},
+		{"gap", false, compacted, two(14, "x"), 16, nil},
+		{"empty batch", false, compacted, at(10, batch.BuildPlaceholder(3)), 13, nil},
+		{"overlap", false, plain, two(9, "x"), 10, errCorrupt},
+		{"wild offset", false, plain, two(1<<40, "x"), 10, errBeyondEnd},
+		{"zeroes", false, plain, make([]byte, 100), 10, errCorrupt},
+		{"old format", false, plain, old, 10, errOldFormat},
+		{"late but whole", false, overdue, two(10, "x"), 12, nil},
+		{"late with a gap", false, overdue, slices.Concat(two(10, "x"), two(14, "x")), 12, errOverdue},
+		{"late and thinned", false, overdue, at(10, batch.BuildPlaceholder(3)), 10, errOverdue},
+		{"same tail", true, plain, slices.Concat(two(8, "last"), two(10, "x")), 12, nil},
+		{"other tail", true, compacted, slices.Concat(two(8, "x"), two(10, "x")), 10, errTruncated},
+		{"other boundary", true, plain, two(9, "last"), 10, errTruncated},
+		{"emptied tail", true, compacted, at(8, batch.BuildPlaceholder(2)), 10, nil},
+		{"removed tail", true, compacted, two(10, "x"), 12, nil},
+	} {
+		cur := cursor{next: 10, lastEnd: 10, lastCRC: batch.Checksum(two(8, "last")), recheck: c.recheck}
+		if _, err := cur.advance(c.data, c.rules); !errors.Is(err, c.err) || cur.next != c.next {
+			t.Errorf("%s: at %d with %v, want %d with %v", c.name, cur.next, err, c.next, c.err)
+		}
+	}
+}
+
+func FuzzCursor(f *testing.F) {
+	f.Add(slices.Concat(two(10, "a"), two(14, "b"), two(2, "c")), false)
+	f.Fuzz(func(t *testing.T, data []byte, recheck bool) {
+		c := cursor{next: 10, lastEnd: 10, recheck: recheck}
+		got, _ := c.advance(data, rules{end: 100, compacted: true})
+		next := kafka.Offset(10)
+		for _, b := range got.batches {
+			h, _ := batch.ParseHeader(b)
+			if !batch.Intact(b) || h.BaseOffset < next || h.NextOffset() <= next {
+				t.Fatalf("accepted %+v at offset %d", h, next)
+			}
+			next = h.NextOffset()
+		}
+		if c.next != next {
+			t.Fatalf("the cursor is at %d, the batches end at %d", c.next, next)
+		}
+	})
+}

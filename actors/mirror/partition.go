@@ -1,0 +1,357 @@
+package mirror
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+	"chronik/wal"
+)
+
+const (
+	maxBackoff     = time.Second
+	stoppedBackoff = 3 * time.Second
+	// stalledAfter is how long the source may withhold a partition's next batch, or a replica its commit, unreported.
+	stalledAfter = time.Minute
+)
+
+// partition is a replica with a cluster.Mirror, for one term of its leadership on this node. While it is copied, it has
+// a source, and is either with a fetcher, or in source.unrouted, or stopped.
+type partition struct {
+	manager  *manager
+	group    wal.GroupID
+	epoch    kafka.LeaderEpoch
+	topic    *cluster.Topic
+	index    int32
+	position message.MirrorPosition // as the replica last reported it
+
+	source      *source
+	fetcher     *fetcher
+	sourceEpoch kafka.LeaderEpoch
+	routed      uint64 // how often it got a fetcher
+	polled      bool   // a response that omits it means that nothing has changed
+	suspect     bool   // see fetcher.suspects
+	served      uint64 // fetcher.responses when it last got batches
+	limit       int64  // bytes to ask for
+
+	cursor      cursor
+	logStart    kafka.Offset // as the replica was last told
+	tokens      []uint64     // of appends under way
+	uncommitted int64
+	copied      int64
+	advanced    time.Time // when it last committed a batch, or had none to copy
+	progress    progress
+	tombstones  tombstoneGuard
+	forwards    *forwardQueue
+
+	failure
+}
+
+// failure is why a partition is not being copied.
+type failure struct {
+	problem  string
+	stopped  bool
+	diverged string // a permanent stop that the log does not have yet
+	backoff  time.Duration
+	retryAt  time.Duration
+	// reason was first seen at since, and nothing was copied after that.
+	reason *stopReason
+	since  time.Duration
+	// refusedAt is the log start offset with which the last fetch was out of range, plus one.
+	refusedAt kafka.Offset
+}
+
+func newPartition(m *manager, x *message.MirrorLeads) *partition {
+	return &partition{manager: m, group: x.Group, epoch: x.Epoch, position: x.Position,
+		progress: progress{sourceEnd: kafka.NoOffset}}
+}
+
+func (p *partition) setTopic(ref cluster.PartitionRef) {
+	if p.topic == ref.Topic {
+		return
+	}
+	if p.topic != nil && p.topic.Mirror.Generation != ref.Topic.Mirror.Generation {
+		p.progress, p.tombstones, p.failure = progress{sourceEnd: kafka.NoOffset}, tombstoneGuard{}, failure{}
+	}
+	p.topic, p.index = ref.Topic, int32(ref.Partition.Index)
+	cfg, _ := config.EffectiveTopic(p.topic.Configs, p.manager.node.Config()) // valid despite an error
+	p.tombstones.compacted, p.tombstones.retentionMs = cfg.Compact, cfg.DeleteRetentionMs
+}
+
+func (p *partition) attach(s *source) {
+	p.source, p.failure, p.advanced = s, failure{diverged: p.diverged}, p.manager.now()
+	s.partitions++
+	if p.position.Stopped == "" {
+		s.unrouted.add(p)
+		s.scheduleLookup()
+	}
+}
+
+func (p *partition) detach() {
+	s := p.source
+	if s == nil {
+		return
+	}
+	p.unroute()
+	p.source = nil
+	if !p.stopped {
+		p.problem = ""
+	}
+	s.partitions--
+	if s.partitions == 0 {
+		s.close()
+	}
+}
+
+func (p *partition) unroute() {
+	delete(p.source.unrouted, p)
+	if p.fetcher != nil {
+		p.fetcher.remove(p)
+	}
+	p.forwards.refuseQueued(p.manager)
+}
+
+// resume continues from the replica's position. No append is under way.
+func (p *partition) resume(sourceEpoch kafka.LeaderEpoch) {
+	at := &p.position
+	p.routed++
+	p.sourceEpoch, p.logStart, p.served, p.limit = sourceEpoch, at.Start, 0, minFetch
+	p.cursor = cursor{next: at.Next, lastEpoch: at.LastEpoch, lastEnd: at.LastEnd, lastCRC: at.LastCRC}
+	p.tombstones.stored = timeOf(at.Synced)
+}
+
+// refresh counts the responses that have omitted the partition.
+func (p *partition) refresh() {
+	if p.polled && p.fetcher.contact.After(p.progress.contact) {
+		p.progress.observe(p.progress.sourceEnd, p.fetcher.contact, p.position.End)
+	}
+}
+
+func (p *partition) leaveSession() {
+	p.refresh()
+	p.polled = false
+}
+
+// full reports whether fetching must wait for commits.
+func (p *partition) full() bool {
+	return len(p.tokens) >= maxAppends || p.uncommitted > min(p.manager.memory.share(), maxFetch)
+}
+
+// fetched handles the partition's part of the response to a fetch.
+func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time, buffer *sharedBuffer) {
+	if err := p.fetchError(x); err != nil {
+		p.fail(err)
+		return
+	}
+	p.refresh()
+	c, end := &p.cursor, kafka.Offset(x.HighWatermark)
+	from := c.next
+	if from == 0 {
+		p.tombstones.begin(sent, end, !p.source.link.Chronik)
+	}
+	overdue := from > p.logStart && p.tombstones.overdue(p.manager.now(), p.progress.complete, end)
+	got, err := c.advance(x.RecordBatches, rules{end: end, compacted: p.tombstones.compacted, overdue: overdue})
+	if err != nil && got.bytes == 0 {
+		p.progress.sourceEnd = end
+		p.fail(err)
+		return
+	}
+	if c.next == 0 && end <= c.start { // an empty log; in another, the start may lie inside the first batch
+		c.next = c.start
+	}
+	if len(p.progress.marks) == 0 {
+		p.advanced = sent
+	}
+	// A new leader's watermark may be behind for a moment. An unchecked mirror must not look complete.
+	p.polled = !c.recheck && (end >= c.next || got.bytes > 0)
+	if p.polled {
+		p.failure = failure{}
+		p.progress.observe(max(end, c.next), sent, p.position.End)
+		p.append(from, got, min(kafka.Offset(x.LogStartOffset), c.next), buffer)
+	}
+	if len(x.RecordBatches) > 0 {
+		p.served = p.fetcher.responses
+	}
+	p.limit = resize(p.limit, got.bytes, c.offset() < end)
+	p.fetcher.update(p)
+}
+
+func (p *partition) fetchError(x *kmsg.FetchResponseTopicPartition) error {
+	switch code := kerror.Code(x.ErrorCode); {
+	case code == kerror.CorruptMessage:
+		return corrupt(p.cursor.offset(), "the source cannot read it")
+	case code == kerror.OffsetOutOfRange && p.refusedAt == p.cursor.start+1 && p.cursor.next > 0:
+		// The start has not moved between two refusals, so the offset lies beyond the end.
+		return fmt.Errorf("%w: it ends before offset %d", errTruncated, p.cursor.next)
+	case code == kerror.OffsetOutOfRange:
+		p.refusedAt = p.cursor.start + 1
+	case code == kerror.None && x.HighWatermark < 0:
+		return errOmitted
+	}
+	return p.refusal(x.ErrorCode)
+}
+
+// append tells the replica what is new, if anything.
+func (p *partition) append(from kafka.Offset, got run, logStart kafka.Offset, buffer *sharedBuffer) {
+	if from == p.cursor.next && logStart <= p.logStart {
+		return
+	}
+	p.logStart = max(p.logStart, logStart)
+	a := &message.AppendMirrored{From: from, Batches: got.batches, SkipTo: p.cursor.next, LogStart: p.logStart,
+		Synced: p.tombstones.toStore(p.progress.complete)}
+	if got.bytes > 0 {
+		a.Free = buffer.retain()
+		if p.uncommitted == 0 {
+			p.progress.stamp = timeOf(got.first)
+		}
+	}
+	p.send(a, got)
+}
+
+// storeSynced keeps the time in the log of an idle partition from growing old.
+func (p *partition) storeSynced() {
+	if !p.polled || len(p.tokens) > 0 || p.cursor.next == p.logStart {
+		return
+	}
+	p.refresh()
+	if at := p.tombstones.toStore(p.progress.complete); at > 0 {
+		p.send(&message.AppendMirrored{From: p.cursor.next, LogStart: p.logStart, Synced: at}, run{})
+	}
+}
+
+func (p *partition) storeStop() {
+	p.send(&message.AppendMirrored{From: p.position.Next, Stop: p.diverged}, run{})
+}
+
+func (p *partition) send(a *message.AppendMirrored, got run) {
+	m := p.manager
+	m.tokens++
+	m.appends[m.tokens] = pendingAppend{partition: p, bytes: got.bytes, newest: timeOf(got.last)}
+	m.memory.used += got.bytes
+	p.tokens, p.uncommitted = append(p.tokens, m.tokens), p.uncommitted+got.bytes
+	a.ReplyTo = message.ReplyTo{PID: m.ctx.Self(), Token: m.tokens}
+	a.Epoch, a.Generation, a.SourceEnd = p.epoch, p.topic.Mirror.Generation, p.progress.sourceEnd
+	if pid := m.node.View.Replica(p.group); pid != nil {
+		m.ctx.Send(pid, a)
+		return
+	}
+	a.Send(m.ctx, &message.AppendMirroredReply{Answered: message.Answered{Token: a.Token},
+		Reason: kerror.NotLeaderOrFollower, Position: p.position})
+}
+
+func (p *partition) appended(a pendingAppend, r *message.AppendMirroredReply) {
+	p.moved(r.Position)
+	if r.Reason != kerror.None {
+		p.refused(r.Reason, cmp.Or(r.Message, r.Reason.Error()))
+		return
+	}
+	if a.bytes > 0 {
+		p.copied, p.advanced, p.progress.stamp = p.copied+a.bytes, p.manager.now(), a.newest
+	}
+	if f := p.fetcher; f != nil && f.blocked.has(p) {
+		f.update(p)
+		f.advance()
+	}
+}
+
+// refused handles the failure of an append. The fetch before it has reset p.failure.
+func (p *partition) refused(code kerror.Code, why string) {
+	now := p.manager.monotonic()
+	switch {
+	case p.fetcher == nil:
+		p.retryAt = max(p.retryAt, now+maxBackoff/2)
+	case code == kerror.CorruptMessage || code == kerror.MessageTooLarge:
+		p.reason, p.since = errUnstorable, now-confirmAfter
+		p.fail(fmt.Errorf("%w: %s", errUnstorable, why))
+	default:
+		p.backoff = maxBackoff / 2
+		p.fail(fmt.Errorf("cannot append to the mirror: %s", why))
+	}
+}
+
+// moved takes the replica's position.
+func (p *partition) moved(at message.MirrorPosition) {
+	p.position = at
+	p.progress.commit(at.End)
+	if at.Stopped != "" && p.source != nil {
+		p.failure = failure{}
+		p.unroute()
+	}
+}
+
+// fail takes the partition from its fetcher, to try again later or to stop.
+func (p *partition) fail(err error) {
+	p.unroute()
+	now := p.manager.monotonic()
+	p.retryAt, p.backoff = now+p.backoff, min(2*p.backoff+lookupEvery, maxBackoff)
+	reason, _ := errors.AsType[*stopReason](err)
+	if reason != nil && reason != p.reason {
+		p.reason, p.since = reason, now
+	}
+	if reason != nil && now-p.since >= confirmAfter {
+		p.problem = err.Error() + reason.remedy()
+		if !p.stopped {
+			p.manager.node.Env.Log.Error("mirror stopped", "link", p.source.link.Name, "topic", p.topic.Name,
+				"partition", p.index, "reason", p.problem)
+		}
+		p.stopped = true
+		switch reason.kind {
+		case resumable:
+			return
+		case permanent:
+			p.diverged, p.retryAt = p.problem, now
+		case watched:
+			p.retryAt = now + stoppedBackoff
+		}
+	} else if !p.stopped {
+		p.problem = err.Error()
+	}
+	p.source.unrouted.add(p)
+	p.source.scheduleLookup()
+}
+
+func (p *partition) report(now time.Time) message.MirrorReport {
+	p.refresh()
+	r := message.MirrorReport{Group: p.group, Epoch: p.epoch, Position: p.position, SourceEnd: p.progress.sourceEnd,
+		Contact: kafka.NoTimestamp, LagMs: p.progress.lagMs(now), Bytes: p.copied}
+	if !p.progress.contact.IsZero() {
+		r.Contact = kafka.Timestamp(now.UnixMilli() - now.Sub(p.progress.contact).Milliseconds())
+	}
+	if len(p.tokens) > 0 {
+		r.Position.Next = max(r.Position.Next, p.cursor.next)
+	}
+	r.Position.Forwarded = max(r.Position.Forwarded, p.forwards.len())
+	if !p.topic.Mirror.Copying() {
+		return r
+	}
+	stop := cmp.Or(p.position.Stopped, p.diverged)
+	r.Problem, r.Stopped = cmp.Or(stop, p.problem, p.stall(now)), stop != "" || p.stopped
+	if r.Problem != "" && r.LagMs == 0 {
+		r.LagMs = -1
+	}
+	if r.Problem == "" && p.topic.Mirror.State == cluster.Forwarding {
+		r.Problem = p.forwards.recentProblem(now)
+	}
+	return r
+}
+
+// stall describes a lack of progress for which there is no error.
+func (p *partition) stall(now time.Time) string {
+	switch {
+	case p.fetcher == nil || p.polled && len(p.progress.marks) == 0 || now.Sub(p.advanced) < stalledAfter:
+		return ""
+	case len(p.tokens) > 0:
+		return "the mirror's replicas do not commit; see `chronik-server cluster doctor`"
+	case p.fetcher.responses > p.served+2*uint64(len(p.fetcher.members))+10: // it has had its turn
+		return fmt.Sprintf("the source returns no whole batch at offset %d; check its log and quotas", p.cursor.offset())
+	}
+	return ""
+}

@@ -1,0 +1,49 @@
+package mirror
+
+import "time"
+
+// stopReason is an error that retries alone do not cure.
+type stopReason struct {
+	text string
+	kind stopKind
+}
+
+func (r *stopReason) Error() string { return r.text }
+
+type stopKind int
+
+const (
+	// watched is still retried: a broker with stale metadata gives the same answer.
+	watched stopKind = iota
+	// resumable is tried again by `link resume`, and by the next leader.
+	resumable
+	// permanent is stored in the log, since the source may later look right again.
+	permanent
+)
+
+// confirmAfter is how long a reason must persist before a partition counts as stopped. Nothing is copied meanwhile.
+const confirmAfter = 2 * time.Second
+
+var (
+	errNoTopic    = &stopReason{"the partition does not exist at the source", watched}
+	errRecreated  = &stopReason{"the topic was recreated at the source", watched}
+	errOldEpoch   = &stopReason{"the source's leader epoch went back, as after a restore or in a recreated topic", watched}
+	errExpired    = &stopReason{"records expired at the source before they were copied", watched}
+	errCorrupt    = &stopReason{"the source sent a corrupt batch", resumable}
+	errOldFormat  = &stopReason{"the source has an unsupported message format", resumable}
+	errTooLarge   = &stopReason{"the source has a batch that is too large", resumable}
+	errUnstorable = &stopReason{"the source has a batch that cannot be stored", resumable}
+	errTruncated  = &stopReason{"the source truncated its log", permanent}
+	errOverdue    = &stopReason{"the mirror fell behind by more than delete.retention.ms, and may lack tombstones", permanent}
+)
+
+func (r *stopReason) remedy() string {
+	if r.kind == resumable {
+		return "; `chronik-server link resume` tries again"
+	}
+	const keep = "; the mirror may have records that the source lacks: keep it with `chronik-server link promote --force`"
+	if r == errNoTopic {
+		return keep
+	}
+	return keep + ", or delete the topic here to copy it anew"
+}
