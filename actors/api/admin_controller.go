@@ -36,7 +36,12 @@ func callController[Req, Resp any](c *Call, n *cluster.Node, service message.Con
 	call := func(to message.ReplyTo) any {
 		return &message.ControllerCall{ReplyTo: to, ControllerRequest: message.ControllerRequest{Service: service, Body: body}}
 	}
-	c.AskWithin(timeout, c.Client.Node.Link(n.Replica), call, func(answer any) {
+	c.AskWithin(timeout, c.Client.Node.Link(n.Replica), call, controllerAnswer(n, reply))
+}
+
+// controllerAnswer returns the function that passes on the reply to a ControllerCall.
+func controllerAnswer[Resp any](n *cluster.Node, reply respond[Resp]) func(any) {
+	return func(answer any) {
 		var resp Resp
 		switch got, ok := answer.(*message.ControllerReply); {
 		case !ok:
@@ -48,7 +53,7 @@ func callController[Req, Resp any](c *Call, n *cluster.Node, service message.Con
 		default:
 			reply(&resp, nil)
 		}
-	})
+	}
 }
 
 // replyWithControllers adds the reports of the dedicated controllers to this broker's.

@@ -13,6 +13,7 @@ import (
 	"chronik/actors/connection"
 	"chronik/actors/group"
 	"chronik/actors/health"
+	"chronik/actors/link"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
 	"chronik/actors/mirror"
@@ -220,6 +221,7 @@ func (b *Broker) started(ctx actor.Context) {
 	storeowner.Start(ctx, n)
 	b.startBackups(ctx)
 	n.Autopilot = ctx.Spawn(p(actors.KindAutopilot, autopilot.New(n)))
+	n.ClusterLinks = ctx.Spawn(p(actors.KindClusterLink, link.New(n)))
 	b.peers.startPeers(ctx, b.identity.snapshot)
 	if b.identity.snapshot != nil {
 		b.startMetadata(ctx)

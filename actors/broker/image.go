@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/link"
 	"chronik/actors/message"
 	"chronik/protocol/config"
 )
@@ -30,6 +31,9 @@ func (b *Broker) published(ctx actor.Context, m *message.ImagePublished) {
 	b.moving.followMaintenance()
 	b.peers.meetNodes(ctx)
 	b.replicas.reconcile(ctx)
+	if link.Needed(b.node.View.Image()) {
+		ctx.Send(b.node.ClusterLinks, &message.LinksChanged{})
+	}
 }
 
 // reconfigure applies dynamic broker configs. Replicas are told only if the defaults of topics changed.

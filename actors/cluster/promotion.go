@@ -10,6 +10,8 @@ type Promotion struct {
 	// Fence stops writes at the source. Switchover also makes the source the standby.
 	Fence      bool `json:"Fence,omitempty"`
 	Switchover bool `json:"Switchover,omitempty"`
+	// KeepReadable permits Mirror.AllowsReads.
+	KeepReadable bool `json:"KeepReadable,omitempty"`
 	// All makes the link passive.
 	All bool `json:"All,omitempty"`
 	// QuietMs is how long the source's ends must not move; 0 for the default.

@@ -1,0 +1,159 @@
+package link
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/cluster"
+	"chronik/actors/kafkaclient"
+	"chronik/actors/message"
+	"chronik/wal"
+)
+
+const (
+	idleTick = 500 * time.Millisecond
+	// busyTick applies while writes are paused.
+	busyTick = 50 * time.Millisecond
+)
+
+type service struct {
+	*host
+	// term is that in which this node leads the metadata log, or 0.
+	term     wal.Term
+	seen     *cluster.Image // that the runners have
+	runners  map[string]*runner
+	attempts attempts
+	monitor  *monitor
+	stopTick func()
+
+	calls  int                   // admin calls under way
+	probes []*kafkaclient.Client // their connections
+}
+
+// New returns the producer of a node's link actor, which is to be spawned as Node.ClusterLinks.
+func New(node *actors.Node) func() actor.Actor {
+	s := &service{host: &host{node: node, box: &mailbox{pending: map[uint64]func(any){}}},
+		runners: map[string]*runner{}, monitor: newMonitor(node), stopTick: func() {}}
+	return func() actor.Actor { return s }
+}
+
+// Needed reports whether the actor has work with an image, and so must get LinksChanged.
+func Needed(im *cluster.Image) bool {
+	if len(im.Links) > 0 {
+		return true
+	}
+	for _, t := range im.Topics {
+		if t.Mirror != nil && t.Mirror.State != cluster.Promoted {
+			return true
+		}
+	}
+	return false
+}
+
+// Receive implements actor.Actor.
+func (s *service) Receive(ctx actor.Context) {
+	s.box.ctx = ctx
+	switch m := ctx.Message().(type) {
+	case *message.LinksChanged:
+		s.tick()
+	case *timerFired:
+		m.run()
+	case *kafkaclient.Event:
+		m.Run()
+	case *message.ControllerCall:
+		s.serve(m)
+	case message.Reply:
+		s.box.deliver(m.ReplyToken(), m)
+	case *actor.Stopping:
+		s.stopTick()
+		s.stopRunners()
+		for _, c := range s.probes {
+			c.Close()
+		}
+	}
+}
+
+func (s *service) tick() {
+	s.stopTick()
+	s.reconcile()
+	next, runners := idleTick, s.sortedRunners()
+	for _, r := range runners {
+		r.tick()
+		if r.busy() {
+			next = busyTick
+		}
+	}
+	s.monitor.update(runners)
+	if Needed(s.image()) {
+		s.stopTick = s.post(next, s.tick)
+	}
+}
+
+// reconcile gives the metadata leader a runner for each link, and for the topics of each deleted one. Each term begins
+// with fresh state.
+func (s *service) reconcile() {
+	var term wal.Term
+	if l := s.node.View.Leader(wal.MetaGroup); l.Leader == s.node.View.NodeID {
+		term = l.Term
+	}
+	if term != s.term {
+		s.stopRunners()
+		s.term, s.seen = term, nil
+	}
+	im := s.image()
+	if term == 0 || im == s.seen {
+		return
+	}
+	s.seen = im
+	groups := map[string]topics{}
+	for name := range im.Links {
+		groups[name] = nil
+	}
+	for _, t := range im.Mirrors() {
+		name := cmp.Or(t.Mirror.Link, t.Mirror.FormerLink)
+		groups[name] = append(groups[name], t)
+		s.attempts.observe(t.Mirror.Attempt)
+	}
+	for _, r := range s.sortedRunners() {
+		if _, exists := groups[r.name]; !exists || !sameSettings(r.link, im.Links[r.name]) {
+			r.close()
+			delete(s.runners, r.name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		if s.runners[name] == nil {
+			s.runners[name] = newRunner(s, name, im.Links[name])
+		}
+		s.runners[name].update(im.Links[name], groups[name])
+	}
+}
+
+func sameSettings(a, b *cluster.ClusterLink) bool {
+	return a == b || a != nil && b != nil && a.Revision == b.Revision && a.SourceID == b.SourceID
+}
+
+func (s *service) sortedRunners() []*runner {
+	return slices.SortedFunc(maps.Values(s.runners), func(a, b *runner) int { return cmp.Compare(a.name, b.name) })
+}
+
+func (s *service) stopRunners() {
+	for _, r := range s.sortedRunners() {
+		r.close()
+	}
+	clear(s.runners)
+}
+
+// attempts hands out values for cluster.Mirror.Attempt. They follow the clock, so that they also grow after a restore.
+type attempts struct{ last int64 }
+
+func (a *attempts) observe(attempt int64) { a.last = max(a.last, attempt) }
+
+func (a *attempts) next(h *host) int64 {
+	a.last = max(a.last+1, int64(h.timestamp()))
+	return a.last
+}

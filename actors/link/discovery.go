@@ -1,0 +1,112 @@
+package link
+
+import (
+	"errors"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+)
+
+// discovery makes the mirrors follow the source's topics, partition counts, configs and leader epochs.
+type discovery struct {
+	r        *runner
+	periodic job
+	rounds   queue
+	// cursor is the last mirror whose configs were read. A periodic round reads one batch.
+	cursor string
+
+	found map[string]*sourceTopic // by the latest successful round; nil before
+	err   error                   // of the latest round
+}
+
+func (d *discovery) tick() {
+	interval := 3 * time.Second
+	if len(d.r.linked.in(cluster.Fenced)) > 0 { // a switchover waits for this
+		interval = idleTick
+	}
+	d.periodic.every(d.r.host, d.r.interval(interval), func(done func()) { d.run(false, func(error) { done() }) })
+}
+
+// run begins a round after those under way.
+func (d *discovery) run(allConfigs bool, done func(error)) {
+	d.rounds.add(func(next func()) {
+		d.round(allConfigs, func(err error) {
+			d.err = err
+			d.r.version++
+			next()
+			done(err)
+		})
+	})
+}
+
+func (d *discovery) round(allConfigs bool, done func(error)) {
+	r := d.r
+	survey(r.host, r.client, r.link, func(found []*sourceTopic, err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		sequence(done,
+			func(next func(error)) {
+				readConfigs(r.client, newConfigMapper(r.node.Config(), r.link), d.due(found, allConfigs), next)
+			},
+			func(next func(error)) { d.follow(found, next) },
+			func(next func(error)) {
+				d.found = byName(found)
+				rejoin(r, found, next)
+			})
+	})
+}
+
+// due returns the topics whose configs this round reads.
+func (d *discovery) due(found []*sourceTopic, all bool) (due []*sourceTopic) {
+	after, room := d.cursor, configBatch
+	for _, s := range found {
+		old := d.found[s.Name]
+		if old != nil {
+			s.omitted = old.omitted
+		}
+		switch {
+		case s.err != nil || s.relation == promoted:
+		case s.relation == missing && d.r.link.Passive:
+			s.err = errors.New("the topic exists only at the source, and a passive link creates no mirrors")
+		case s.relation == shared && d.r.link.Passive && len(d.r.linked) == 0:
+		case s.relation != mirrored || all || old == nil || old.err != nil:
+			due = append(due, s)
+		case s.Name > after && room > 0:
+			due, d.cursor = append(due, s), s.Name
+			room--
+		}
+	}
+	if room > 0 {
+		d.cursor = ""
+	}
+	return due
+}
+
+func (d *discovery) follow(found []*sourceTopic, done func(error)) {
+	c := d.r.named(&message.AlterLink{Follow: changes(d.r.image(), found)})
+	if len(c.Follow) == 0 {
+		done(nil)
+		return
+	}
+	d.r.follow(c, false, func(results []message.TopicResult, err error) {
+		noteResults(found, results)
+		done(err)
+	})
+}
+
+// problem says why a read-only topic does not follow the source, if so.
+func (d *discovery) problem(topic string) error {
+	switch s := d.found[topic]; {
+	case d.found == nil:
+		return nil
+	case s == nil:
+		return errGone
+	default:
+		return s.err
+	}
+}
+
+var errGone = errors.New("the source no longer has the topic, or the link's user lacks Describe on it")

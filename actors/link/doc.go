@@ -1,0 +1,29 @@
+// Package link runs cluster links: it finds the source's topics, promotes mirrors, and reverses the roles of two
+// clusters. Package mirror copies the records, and package linksync everything else.
+//
+// Each node has one actor. The one beside the metadata leader has a runner for each link; the others only answer its
+// polls. A cluster without links and mirrors has no timer here.
+//
+//   - Owns: nothing durable. Links and the steps of promotions are in the metadata.
+//   - Receives: LinksChanged from the broker; ControllerCall with admin calls and the leader's polls.
+//   - Sends: CmdAlterLink; DescribeMirrors to the mirror managers; Kafka requests and admin calls to the source.
+//
+// A promotion takes these steps:
+//
+//	Mirroring, Forwarding  wait for a small lag; copy configs, ACLs and offsets       promotion.go
+//	Draining               fence the source; wait for equal, stable ends              drain.go, fence.go
+//	Promoting              wait until each partition has logged it                    finish.go
+//	Promoted               fence a lost primary; watch the source's ends              finish.go
+//
+// On a Chronik source, peer.go sets and releases the fence, and rejoin.go turns fenced topics into mirrors.
+//
+// # Invariants
+//
+//  1. A change of a topic carries the revision that the topic had before the evidence was gathered. So a deposed
+//     leader, a late reply or a concurrent command cannot promote it.
+//  2. A fence is released only after its attempt is durably abandoned, and an abandoned attempt is never promoted.
+//     Without --force, at most one side of a fenced topic is therefore writable.
+//  3. A fenced topic continues in place only if each of its partitions ends where the other cluster promoted it.
+//  4. Nothing is deleted or overwritten because of what a source has or lacks.
+//  5. What is unknown is reported as unknown, never as 0.
+package link

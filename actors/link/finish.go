@@ -1,0 +1,217 @@
+package link
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"chronik/actors/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/kafkaclient"
+	"chronik/protocol/kafka"
+)
+
+// maxAborted is how many aborted transactions the metadata keep for a partition.
+const maxAborted = 100
+
+// finisher does what follows the decision to promote.
+type finisher struct {
+	r                             *runner
+	recording, settling, watching job
+
+	raised  int64 // the latest forced attempt for which the schema ids were raised
+	err     error // why topics stay in Promoting, unless for their leaders
+	peerErr error // why the old primary is not fenced, or not following
+	// stranded counts the offsets that the source has beyond the promotion, by topic.
+	stranded map[string]int64
+}
+
+func (f *finisher) tick() {
+	r := f.r
+	f.recording.every(r.host, r.interval(0)/100, f.record)
+	if r.link != nil && !r.link.Paused {
+		f.settling.every(r.host, idleTick+r.interval(0)/10, f.settle)
+		f.watching.every(r.host, r.interval(3*time.Second), f.watch)
+	}
+}
+
+// record marks the topics whose partitions have all logged the promotion.
+func (f *finisher) record(done func()) {
+	r, ts := f.r, f.r.all.in(cluster.Promoting)
+	finish := func(err error) {
+		f.err = err
+		done()
+	}
+	sequence(finish, func(next func(error)) { f.raiseSchemaIDs(ts, next) }, func(next func(error)) {
+		poll(r.host, ts, 0, func(got reports) {
+			logged := slices.DeleteFunc(ts, func(t *cluster.Topic) bool {
+				return slices.ContainsFunc(t.Partitions, func(p *cluster.Partition) bool {
+					return got[p.Group] == nil || got[p.Group].Position.Promoted < t.Mirror.Generation
+				})
+			})
+			r.commit(logged.edit(got.markPromoted), "topics are writable", next)
+		})
+	})
+}
+
+// raiseSchemaIDs skips the ids that a lost source may have given out.
+func (f *finisher) raiseSchemaIDs(ts topics, done func(error)) {
+	var newest int64
+	for _, t := range ts.where(hasLink) {
+		if t.Mirror.Forced {
+			newest = max(newest, t.Mirror.Attempt)
+		}
+	}
+	if newest <= f.raised {
+		done(nil)
+		return
+	}
+	f.r.syncs.raiseSchemaIDs(func(err error) {
+		if err == nil {
+			f.raised = newest
+		}
+		done(err)
+	})
+}
+
+func (rs reports) markPromoted(t *cluster.Topic, m *cluster.Mirror) {
+	m.State = cluster.Promoted
+	if p := m.Promotion; p != nil && !p.Switchover && (!m.Forced || !p.Fence) {
+		m.Promotion = nil
+	}
+	if m.Cutover == nil {
+		return
+	}
+	m.Cutover = &cluster.Cutover{Partitions: slices.Clone(m.Cutover.Partitions)}
+	for i := range m.Cutover.Partitions {
+		at, logged := &m.Cutover.Partitions[i], &rs[t.Partitions[i].Group].Position
+		at.End = logged.PromotedAt
+		for _, a := range logged.Aborted[:min(len(logged.Aborted), maxAborted)] {
+			at.Aborted = append(at.Aborted, cluster.AbortedTransaction{Producer: a.Producer, First: a.First})
+		}
+	}
+}
+
+// settle fences the old primary after a forced promotion, and waits for it to follow after a switchover.
+func (f *finisher) settle(done func()) {
+	r := f.r
+	pending := r.linked.where(func(m *cluster.Mirror) bool {
+		return m.Promotion != nil && (m.State == cluster.Promoted || m.State == cluster.Promoting && m.Forced && m.Promotion.Fence)
+	})
+	if len(pending) == 0 {
+		done()
+		return
+	}
+	r.roles(func(roles admincall.LinkRolesResponse, err error) {
+		if err != nil {
+			f.peerErr = err
+			done()
+			return
+		}
+		var settled, unfenced topics
+		for _, t := range pending {
+			role := roles.Topics[t.Name]
+			fenced := role.State == cluster.Fenced && role.Attempt >= t.Mirror.Attempt
+			switch {
+			case role.State == cluster.Mirroring || role.State == cluster.Forwarding, t.Mirror.Forced && fenced && len(role.Ends) > 0:
+				settled = append(settled, t)
+			case !fenced:
+				unfenced = append(unfenced, t)
+			}
+		}
+		f.fence(unfenced, func(gone topics, fenceErr error) {
+			c := slices.Concat(settled, gone).in(cluster.Promoted).edit(func(_ *cluster.Topic, m *cluster.Mirror) { m.Promotion = nil })
+			r.commit(c, "the old primary is read-only", func(err error) {
+				f.peerErr = cmp.Or(fenceErr, err)
+				if fenceErr != nil { // each try is an event in the source's audit log
+					r.After(retryDelay, done)
+					return
+				}
+				done()
+			})
+		})
+	})
+}
+
+// fence fences topics at the source, and returns those that it does not have any more.
+func (f *finisher) fence(ts topics, done func(gone topics, err error)) {
+	var steps []step
+	var gone topics
+	var first error
+	for _, group := range ts.byAttempt() {
+		steps = append(steps, func(next func(error)) {
+			fenceSource(f.r, group, func(fenceErr error) {
+				f.r.roles(func(roles admincall.LinkRolesResponse, err error) {
+					first = cmp.Or(first, fenceErr, err)
+					for _, t := range group {
+						if fenceErr == nil && err == nil && roles.Topics[t.Name].ID != t.ID {
+							gone = append(gone, t)
+						}
+					}
+					next(nil)
+				})
+			})
+		})
+	}
+	sequence(func(error) { done(gone, first) }, steps...)
+}
+
+// watch looks for records that the source has taken since the promotion. What it has found stays while the source is
+// unreachable.
+func (f *finisher) watch(done func()) {
+	r, indexes := f.r, map[string][]int32{}
+	ts := r.linked.where(func(m *cluster.Mirror) bool { return m.State == cluster.Promoted && m.Cutover != nil })
+	for _, t := range ts {
+		if s := r.discovery.found[t.Name]; s != nil && s.relation != recreated {
+			for i := range s.Partitions {
+				indexes[t.Name] = append(indexes[t.Name], i)
+			}
+		}
+	}
+	if len(indexes) == 0 {
+		f.stranded = nil
+		done()
+		return
+	}
+	r.client.ListOffsets(indexes, kafkaclient.Latest, false, func(ends map[kafkaclient.Partition]kafkaclient.Offset) {
+		stranded := map[string]int64{}
+		for _, t := range ts {
+			if count := strandedIn(t, indexes[t.Name], ends, f.stranded[t.Name]); count > 0 {
+				stranded[t.Name] = count
+			}
+		}
+		if !r.link.Chronik || len(stranded) == 0 {
+			f.stranded = stranded
+			done()
+			return
+		}
+		// Asked second, so that a source which has just become the standby is known as such.
+		r.roles(func(roles admincall.LinkRolesResponse, err error) {
+			for name, role := range roles.Topics {
+				if (&cluster.Mirror{State: role.State}).Copying() {
+					delete(stranded, name)
+				}
+			}
+			if err == nil {
+				f.stranded = stranded
+			}
+			done()
+		})
+	})
+}
+
+func strandedIn(t *cluster.Topic, indexes []int32, ends map[kafkaclient.Partition]kafkaclient.Offset, before int64) int64 {
+	var count, least int64
+	for _, i := range indexes {
+		var promotedAt kafka.Offset
+		if at := t.Mirror.Cutover.Partitions; int(i) < len(at) {
+			promotedAt = at[i].End
+		}
+		end := ends[kafkaclient.Partition{Topic: t.Name, Index: i}]
+		if end.Err != nil {
+			least = before
+		}
+		count += max(0, end.Offset-int64(promotedAt))
+	}
+	return max(count, least)
+}

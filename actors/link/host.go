@@ -1,0 +1,221 @@
+package link
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/cluster"
+	"chronik/actors/kafkaclient"
+	"chronik/actors/message"
+	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+const commandTimeout = 8 * time.Second
+
+// timerFired runs a callback in the actor.
+type timerFired struct{ run func() }
+
+// mailbox matches the actor's replies with its requests.
+type mailbox struct {
+	ctx     actor.Context // of the current message
+	token   uint64
+	pending map[uint64]func(reply any)
+}
+
+func (m *mailbox) deliver(token uint64, reply any) {
+	if done := m.pending[token]; done != nil {
+		delete(m.pending, token)
+		done(reply)
+	}
+}
+
+// host is how a part of the actor reaches its cluster. Once it is closed, none of its callbacks runs.
+type host struct {
+	node   *actors.Node
+	box    *mailbox
+	closed bool
+}
+
+func (h *host) image() *cluster.Image { return h.node.View.Image() }
+func (h *host) now() time.Duration    { return h.node.Env.Clock.Monotonic() }
+func (h *host) timestamp() kafka.Timestamp {
+	return kafka.Timestamp(h.node.Env.Clock.Now().UnixMilli())
+}
+
+func (h *host) connect(l *cluster.ClusterLink) *kafkaclient.Client {
+	return kafkaclient.New(h.box.ctx, h.node.Env, kafkaclient.Options{Source: l.Source, ClusterID: l.SourceID})
+}
+
+// After runs f in the actor.
+func (h *host) After(d time.Duration, f func()) {
+	h.post(d, func() {
+		if !h.closed {
+			f()
+		}
+	})
+}
+
+func (h *host) post(d time.Duration, f func()) (cancel func()) {
+	root, self := h.node.Runtime.System.Root, h.box.ctx.Self()
+	return h.node.Env.Clock.After(d, func() { root.Send(self, &timerFired{f}) })
+}
+
+// Ask sends a request to an actor. The reply is nil after the timeout, or if there is no such actor.
+func (h *host) Ask(to *actor.PID, timeout time.Duration, build func(message.ReplyTo) any, done func(reply any)) {
+	if to == nil {
+		h.After(0, func() { done(nil) })
+		return
+	}
+	h.box.token++
+	token := h.box.token
+	cancel := h.post(timeout, func() { h.box.deliver(token, nil) })
+	h.box.pending[token] = func(reply any) {
+		cancel()
+		if !h.closed {
+			done(reply)
+		}
+	}
+	h.box.ctx.Send(to, build(message.ReplyTo{PID: h.box.ctx.Self(), Token: token}))
+}
+
+// CallNode runs linksync.Serve on a node.
+func (h *host) CallNode(node kafka.NodeID, body json.RawMessage, done func(json.RawMessage, error)) {
+	h.call(node, 2*commandTimeout, syncCall, body, done)
+}
+
+func (h *host) call(node kafka.NodeID, timeout time.Duration, name string, body json.RawMessage,
+	done func(json.RawMessage, error)) {
+	build := func(to message.ReplyTo) any { return NewCall(to, name, body) }
+	h.Ask(Address(h.node, node), timeout, build, func(reply any) {
+		switch got, ok := reply.(*message.ControllerReply); {
+		case !ok:
+			done(nil, fmt.Errorf("node %d does not answer", node))
+		case got.Reason != kerror.None:
+			done(nil, extension.ErrorFor(got.Reason, got.Message))
+		default:
+			done(got.Body, nil)
+		}
+	})
+}
+
+// Propose runs a metadata command.
+func (h *host) Propose(kind message.CommandKind, body any, done func(json.RawMessage, error)) {
+	h.command(&message.MetaCommand{Kind: kind, Body: mustMarshal(body)}, done)
+}
+
+func (h *host) command(c *message.MetaCommand, done func(json.RawMessage, error)) {
+	build := func(to message.ReplyTo) any {
+		c.ReplyTo, c.Deadline = to, h.node.Env.Clock.Now().Add(commandTimeout)
+		return c
+	}
+	h.Ask(h.node.Metadata(), commandTimeout, build, func(reply any) {
+		switch got, ok := reply.(*message.MetaCommandReply); {
+		case !ok:
+			done(nil, extension.Errorf(kerror.RequestTimedOut, "the metadata log does not answer"))
+		case got.Reason != kerror.None:
+			done(nil, extension.ErrorFor(got.Reason, got.Message))
+		default:
+			done(got.Body, nil)
+		}
+	})
+}
+
+// barrier waits until the image has all that is committed.
+func (h *host) barrier(done func(error)) {
+	h.command(&message.MetaCommand{Kind: message.CmdBarrier}, func(_ json.RawMessage, err error) { done(err) })
+}
+
+func (h *host) alter(c *message.AlterLink, done func(error)) {
+	h.follow(c, false, func(_ []message.TopicResult, err error) { done(err) })
+}
+
+// follow is alter with the results of c.Follow.
+func (h *host) follow(c *message.AlterLink, dryRun bool, done func([]message.TopicResult, error)) {
+	command := &message.MetaCommand{Kind: message.CmdAlterLink, Body: mustMarshal(c), ValidateOnly: dryRun}
+	h.command(command, func(body json.RawMessage, err error) {
+		var results message.TopicResults
+		if err == nil {
+			err = json.Unmarshal(body, &results)
+		}
+		done(results.Topics, err)
+	})
+}
+
+func mustMarshal[T any](v T) json.RawMessage {
+	body, err := json.Marshal(v)
+	if err != nil {
+		panic(fmt.Sprintf("BUG: %T does not encode: %v", v, err))
+	}
+	return body
+}
+
+// refusedWith reports whether an admin call or a command has failed with a code.
+func refusedWith(err error, code kerror.Code) bool {
+	var refusal *extension.Error
+	return errors.As(err, &refusal) && refusal.Code == code
+}
+
+func textOf(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}
+
+// job is periodic work whose runs do not overlap.
+type job struct {
+	running bool
+	ran     bool
+	ended   time.Duration
+}
+
+// every starts a run if the last one ended at least an interval ago.
+func (j *job) every(h *host, interval time.Duration, run func(done func())) {
+	if j.running || j.ran && h.now()-j.ended < interval {
+		return
+	}
+	j.running = true
+	run(func() { *j = job{ran: true, ended: h.now()} })
+}
+
+// queue runs tasks one after another. Its users are jobs, which bounds it.
+type queue struct{ tasks []func(done func()) }
+
+func (q *queue) add(task func(done func())) {
+	q.tasks = append(q.tasks, task)
+	if len(q.tasks) == 1 {
+		task(q.next)
+	}
+}
+
+func (q *queue) next() {
+	q.tasks = q.tasks[1:]
+	if len(q.tasks) > 0 {
+		q.tasks[0](q.next)
+	}
+}
+
+// step is asynchronous work that may fail.
+type step func(done func(error))
+
+// sequence runs steps until one fails.
+func sequence(done func(error), steps ...step) {
+	if len(steps) == 0 {
+		done(nil)
+		return
+	}
+	steps[0](func(err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		sequence(done, steps[1:]...)
+	})
+}

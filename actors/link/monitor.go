@@ -1,0 +1,207 @@
+package link
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"chronik/actors"
+	"chronik/actors/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/health"
+	"chronik/actors/metric"
+)
+
+const (
+	// maxLag is the lag from which a link counts as lagging.
+	maxLag = 5 * time.Minute
+	// grace is how long a fault that an election can cause must last before it is a condition.
+	grace = 10 * time.Second
+)
+
+// conditionDelays has the kinds of conditions that the monitor owns, and how long each must last to be raised.
+var conditionDelays = map[health.Kind]time.Duration{
+	health.ClusterLinkFailing: grace, health.ClusterLinkIncomplete: grace, health.PromotionStalled: 3 * grace,
+	health.MirrorStopped: 0, health.MirrorLagging: 0, health.MirrorUnlinked: 0, health.SourceWritten: 0,
+	health.SourceUnfenced: 0, health.TopicDiverged: 0,
+}
+
+type findingKey struct {
+	kind    health.Kind
+	subject string
+}
+
+// findings has the first problem of each kind and subject.
+type findings map[findingKey]health.Condition
+
+func (f findings) add(kind health.Kind, subject, advice, format string, args ...any) {
+	if key := (findingKey{kind, subject}); f[key].Problem == "" {
+		f[key] = health.Condition{Subject: subject, Problem: fmt.Sprintf(format, args...), Advice: advice}
+	}
+}
+
+// monitor publishes the state of the links as conditions and metrics.
+type monitor struct {
+	node     *actors.Node
+	versions map[*runner]uint64
+	since    map[findingKey]time.Duration
+	series   atomic.Pointer[[]byte]
+}
+
+func newMonitor(node *actors.Node) *monitor {
+	m := &monitor{node: node}
+	node.Metrics.RegisterMetricsWriter(func(w io.Writer) {
+		if series := m.series.Load(); series != nil {
+			_, _ = w.Write(*series) // the page is a buffer
+		}
+	})
+	return m
+}
+
+func (m *monitor) update(runners []*runner) {
+	versions := map[*runner]uint64{}
+	for _, r := range runners {
+		versions[r] = r.version
+	}
+	if maps.Equal(versions, m.versions) {
+		return
+	}
+	m.versions = versions
+	found, series := findings{}, &bytes.Buffer{}
+	for _, r := range runners {
+		if !r.finished() {
+			info := describe(r, r.all, false)
+			found.ofLink(r, &info)
+			writeSeries(series, &info, r.progress.bytes)
+		}
+	}
+	m.series.Store(new(series.Bytes()))
+	m.raise(found)
+}
+
+func (m *monitor) raise(found findings) {
+	now, conditions := m.node.Env.Clock.Monotonic(), &m.node.Health.Conditions
+	for key := range m.since {
+		if _, lasts := found[key]; !lasts {
+			conditions.Clear(key.kind, key.subject)
+		}
+	}
+	since, logged := map[findingKey]time.Duration{}, map[health.Kind]bool{}
+	order := func(a, b findingKey) int {
+		return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.subject, b.subject))
+	}
+	for _, key := range slices.SortedFunc(maps.Keys(found), order) {
+		since[key] = cmp.Or(m.since[key], now)
+		if now-since[key] < conditionDelays[key.kind] {
+			continue
+		}
+		isNew := conditions.Raise(key.kind, found[key])
+		if isNew && !logged[key.kind] {
+			logged[key.kind] = true
+			m.node.Env.Log.Warn("cluster link needs attention", "problem", found[key].Problem, "advice", found[key].Advice)
+		}
+	}
+	m.since = since
+}
+
+func (f findings) ofLink(r *runner, l *admincall.LinkInfo) {
+	see := fmt.Sprintf("see `chronik-server link status %s`", l.Name)
+	switch {
+	case l.State == admincall.LinkFailing:
+		f.add(health.ClusterLinkFailing, l.Name, "check the source; `link update` changes its address or credentials",
+			"link %s cannot use its source: %s", l.Name, l.Problem)
+	case l.State == admincall.LinkPaused && !r.link.Passive:
+		f.add(health.MirrorLagging, l.Name, "run `link resume` before the source expires unread records",
+			"link %s is paused", l.Name)
+	}
+	if len(l.Skipped) > 0 && (l.State != admincall.LinkPassive || !l.Chronik) { // a standby may have topics of its own
+		f.add(health.ClusterLinkIncomplete, l.Name, see, "link %s does not mirror %s: %s", l.Name, l.Skipped[0].Topic,
+			l.Skipped[0].Problem)
+	}
+	for _, s := range l.Syncs {
+		if s.Problem != "" && l.State == admincall.LinkActive {
+			f.add(health.ClusterLinkIncomplete, l.Name+"/"+s.Kind, see, "link %s cannot copy %s: %s", l.Name, s.Kind, s.Problem)
+		}
+	}
+	for i := range l.Topics {
+		f.ofCopying(l.Name, &l.Topics[i], see)
+		f.ofPromotion(r, &l.Topics[i], r.all[i].Mirror, see)
+	}
+}
+
+func (f findings) ofCopying(link string, t *admincall.LinkTopicInfo, see string) {
+	for _, p := range t.Partitions {
+		if p.Stopped {
+			f.add(health.MirrorStopped, t.Name, "`link resume` tries again; deleting the topic here copies it anew; "+
+				"`link promote --force` keeps it as it is", "mirror %s-%d has stopped: %s", t.Name, p.Partition, p.Problem)
+		} else {
+			f.add(health.ClusterLinkFailing, link, see, "link %s does not copy %s-%d: %s", link, t.Name, p.Partition, p.Problem)
+		}
+	}
+	if t.Problem != "" && t.Stopped == 0 {
+		f.add(health.ClusterLinkIncomplete, link, see, "link %s does not follow %s: %s", link, t.Name, t.Problem)
+	}
+	if t.Lag.Ms > maxLag.Milliseconds() {
+		f.add(health.MirrorLagging, link, "this is normal during the first copy; otherwise check the rate limit and the network",
+			"link %s is %d s behind on %s", link, t.Lag.Ms/1000, t.Name)
+	}
+}
+
+func (f findings) ofPromotion(r *runner, t *admincall.LinkTopicInfo, m *cluster.Mirror, see string) {
+	p := r.promotions[m.Attempt]
+	switch {
+	case t.DivergedFrom != "":
+		f.add(health.TopicDiverged, t.Name, "`link status` has the offsets; recover what you need, then delete the topic",
+			"topic %s has records of %s that the new primary lacks", t.Name, t.DivergedFrom)
+	case m.ReadOnly() && m.Link == "":
+		f.add(health.MirrorUnlinked, r.name, fmt.Sprintf("follow that cluster with `link create`, or make the topics "+
+			"writable with `link promote %s --force`", r.name),
+			"topics such as %s are read-only, and have no link to cluster %s", t.Name, m.Cluster)
+	case m.State == cluster.Fenced:
+		f.add(health.PromotionStalled, r.name, "see `link status` on that cluster; if it is lost, use `link promote --force`",
+			"topic %s is fenced by cluster %s, but does not follow it yet", t.Name, m.Cluster)
+	case t.FencePending:
+		f.add(health.SourceUnfenced, r.name, "keep producers away from it; if it is gone for good, delete the link",
+			"the old primary of link %s is not fenced: %s", r.name, cmp.Or(textOf(r.finisher.peerErr), "no confirmation yet"))
+	case t.Failure != "" && t.Failure != canceled:
+		f.add(health.PromotionStalled, r.name, "run `link promote` again, or dismiss this with --cancel",
+			"the promotion of %s fell back: %s", t.Name, t.Failure)
+	case t.Waiting != "" && (p == nil || !errors.Is(p.waiting, errCatchingUp)):
+		f.add(health.PromotionStalled, r.name, see, "the promotion of %s is waiting: %s", t.Name, t.Waiting)
+	}
+	if t.Stranded > 0 {
+		f.add(health.SourceWritten, t.Name, "move its producers here, and recover the records from the source; "+
+			"then delete the link, or make a Chronik source the standby",
+			"the source has %d offsets of %s beyond its promotion", t.Stranded, t.Name)
+	}
+}
+
+func writeSeries(w io.Writer, l *admincall.LinkInfo, copied int64) {
+	up, stopped, stranded, states := 1, 0, int64(0), map[cluster.MirrorState]int{}
+	for _, t := range l.Topics {
+		stopped, stranded = stopped+t.Stopped, stranded+t.Stranded
+		states[t.State] += t.PartitionCount
+	}
+	if l.Problem != "" || l.State == admincall.LinkDeleted {
+		up = 0
+	}
+	metric.Sample(w, up, "chronik_link_up", "link", l.Name)
+	metric.Sample(w, copied, "chronik_link_bytes_total", "link", l.Name)
+	metric.Sample(w, stopped, "chronik_link_stopped_partitions", "link", l.Name)
+	metric.Sample(w, stranded, "chronik_link_stranded_records", "link", l.Name)
+	if l.Lag.Records >= 0 {
+		metric.Sample(w, l.Lag.Records, "chronik_link_lag_records", "link", l.Name)
+	}
+	if l.Lag.Ms >= 0 {
+		metric.Sample(w, float64(l.Lag.Ms)/1000, "chronik_link_lag_seconds", "link", l.Name)
+	}
+	for _, state := range slices.Sorted(maps.Keys(states)) {
+		metric.Sample(w, states[state], "chronik_link_partitions", "link", l.Name, "state", string(state))
+	}
+}

@@ -1,0 +1,154 @@
+package link
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"chronik/actors/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/kafkaclient"
+	"chronik/actors/message"
+	"chronik/protocol/extension"
+	"chronik/protocol/kerror"
+)
+
+// peer serves the cluster that mirrors this one.
+func (s *service) peer(req *admincall.LinkPeerRequest, reply func(extension.None, error)) {
+	done := func(err error) { reply(extension.None{}, err) }
+	im := s.image()
+	if req.ClusterID == "" || req.ClusterID == im.ClusterID || len(req.ClusterID) > 255 || req.Name == "" || len(req.Name) > 64 {
+		done(errors.New("the request must name a link and another cluster"))
+		return
+	}
+	switch req.Op {
+	case admincall.LinkPeerCheck:
+		done(nil)
+	case admincall.LinkPeerPrepare:
+		s.prepareReverse(req, done)
+	case admincall.LinkPeerFence:
+		c, refused := planFence(im, req)
+		s.alter(c, func(err error) { done(cmp.Or(err, refused)) })
+	case admincall.LinkPeerRelease:
+		s.alter(planRelease(im, req), done)
+	default:
+		done(fmt.Errorf("unknown operation %.20q", req.Op))
+	}
+}
+
+// reverseLink returns this cluster's link to the caller, or nil.
+func reverseLink(im *cluster.Image, req *admincall.LinkPeerRequest) (found *cluster.ClusterLink) {
+	for _, l := range im.SortedLinks() {
+		if l.SourceID == req.ClusterID && (l.Name == req.Name || l.Passive && found == nil) {
+			found = l
+		}
+	}
+	return found
+}
+
+// prepareReverse makes sure that this cluster can become the caller's standby.
+func (s *service) prepareReverse(req *admincall.LinkPeerRequest, done func(error)) {
+	l := &cluster.ClusterLink{Name: req.Name, SourceID: req.ClusterID, Chronik: true, Topics: req.Pattern, Passive: true}
+	c := &message.AlterLink{Name: req.Name, Create: l}
+	if old := reverseLink(s.image(), req); old != nil {
+		l.Source = old.Source
+		c = &message.AlterLink{Name: old.Name, SourceID: old.SourceID,
+			Update: &message.LinkUpdate{Source: req.Reverse, Paused: new(false)}}
+	} else if req.Reverse == nil {
+		done(extension.Errorf(kerror.ReplicaNotAvailable,
+			"it has no link to the standby; give the standby's address with --reverse, and a login with --reverse-config"))
+		return
+	}
+	if req.Reverse != nil {
+		l.Source = *req.Reverse
+	}
+	s.probe(l, func(err error) {
+		if err != nil {
+			done(fmt.Errorf("it cannot use the standby as its source: %w", err))
+			return
+		}
+		s.alter(c, done)
+	}, func(_ *kafkaclient.Client, next func(error)) { next(nil) })
+}
+
+// fencedBy returns the state of a topic that another cluster takes over. reverse may be nil.
+func fencedBy(t *cluster.Topic, other string, reverse *cluster.ClusterLink, name string, attempt int64) cluster.Mirror {
+	m := cluster.Mirror{State: cluster.Fenced, Revision: mirrorOf(t).Revision, SourceID: t.ID, Cluster: other,
+		FormerLink: name, Attempt: attempt}
+	if reverse != nil {
+		m.Link, m.FormerLink = reverse.Name, ""
+	}
+	return m
+}
+
+// planFence fences what it can, and returns why it refuses the first of the rest.
+func planFence(im *cluster.Image, req *admincall.LinkPeerRequest) (c *message.AlterLink, refused error) {
+	var ts topics
+	for _, id := range req.Topics {
+		t := im.ByID[id]
+		if t == nil {
+			continue
+		}
+		switch m := mirrorOf(t); {
+		case m.ReadOnly() && m.Cluster != req.ClusterID:
+			refused = cmp.Or(refused, fmt.Errorf("topic %s belongs to cluster %s", t.Name, m.Cluster))
+		case m.Copying(), m.State == cluster.Fenced && m.Attempt >= req.Attempt:
+		case m.Cluster == req.ClusterID && m.Attempt >= req.Attempt:
+			refused = cmp.Or(refused, fmt.Errorf("topic %s was made writable there after this promotion began", t.Name))
+		default:
+			ts = append(ts, t)
+		}
+	}
+	reverse := reverseLink(im, req)
+	return ts.edit(func(t *cluster.Topic, m *cluster.Mirror) {
+		*m = fencedBy(t, req.ClusterID, reverse, req.Name, req.Attempt)
+	}), refused
+}
+
+// planRelease makes topics writable again, and refuses a fence of this attempt that is still on its way.
+func planRelease(im *cluster.Image, req *admincall.LinkPeerRequest) *message.AlterLink {
+	c, _ := planFence(im, req) // only a topic with a Mirror can remember the attempt
+	fenced := map[string]cluster.Mirror{}
+	for _, change := range c.Mirrors {
+		change.Mirror.Revision++
+		fenced[change.Topic] = change.Mirror
+	}
+	for _, id := range req.Topics {
+		t := im.ByID[id]
+		if t == nil {
+			continue
+		}
+		m, ok := fenced[t.Name]
+		if !ok {
+			m = mirrorOf(t)
+		}
+		if m.State == cluster.Fenced && m.Cluster == req.ClusterID && m.Attempt == req.Attempt {
+			m.State = cluster.Promoting
+			c.Mirrors = append(c.Mirrors, message.MirrorChange{Topic: t.Name, StoredAs: t.StoredAs(), Mirror: m})
+		}
+	}
+	return c
+}
+
+func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.LinkRolesResponse, error)) {
+	im := s.image()
+	ts := topics(im.Mirrors()).where(func(m *cluster.Mirror) bool { return m.Cluster == req.ClusterID && m.DivergedFrom == "" })
+	poll(s.host, ts.in(cluster.Fenced), 0, func(got reports) {
+		resp := admincall.LinkRolesResponse{Topics: map[string]admincall.LinkRole{}}
+		for _, t := range ts {
+			m := t.Mirror
+			role := admincall.LinkRole{ID: t.ID, State: m.State, Attempt: m.Attempt}
+			if m.State == cluster.Fenced {
+				role.Ends = got.fencedEnds(t)
+			}
+			if m.State == cluster.Promoted && m.Cutover != nil {
+				for _, p := range m.Cutover.Partitions {
+					role.Ends = append(role.Ends, p.End)
+				}
+				resp.Active = resp.Active || im.Links[m.Link] != nil && !im.Links[m.Link].Passive
+			}
+			resp.Topics[t.Name] = role
+		}
+		reply(resp, nil)
+	})
+}

@@ -1,0 +1,144 @@
+package link
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"chronik/actors/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/kafkaclient"
+	"chronik/actors/message"
+	"chronik/protocol/extension"
+)
+
+// The longest quiet periods. Forwarded writes wait meanwhile, and must not reach their delivery timeout.
+const (
+	maxQuiet           = time.Hour
+	maxForwardingQuiet = time.Minute
+)
+
+// promote stores an operator's request. The runner does the rest.
+func (s *service) promote(req *admincall.LinkPromoteRequest, reply func(admincall.LinkTopics, error)) {
+	r := s.runners[req.Name]
+	if r == nil {
+		reply(admincall.LinkTopics{}, errNoLink(req.Name))
+		return
+	}
+	ts, err := r.all.where(func(m *cluster.Mirror) bool { return m.DivergedFrom == "" }).matching(req.Topics)
+	if err == nil {
+		err = checkPromotion(req, r.link, ts)
+	}
+	run := func(c *message.AlterLink) { s.alterTopics(r.named(c), ts, reply) }
+	switch {
+	case err != nil:
+		reply(admincall.LinkTopics{}, err)
+	case req.Cancel:
+		ts = cancelable(r.all, ts)
+		run(planCancel(ts))
+	case req.Force:
+		r.refresh(s.host, func() { run(planForce(req, r.link, ts, r.progress.known, s.attempts.next(s.host))) })
+	case req.Switchover && len(ts.where(notDraining)) > 0:
+		s.probe(new(*r.link), func(err error) {
+			if err != nil {
+				reply(admincall.LinkTopics{}, err)
+				return
+			}
+			run(planPromotion(req, r.link, ts, s.attempts.next(s.host)))
+		}, func(c *kafkaclient.Client, next func(error)) {
+			prepare := admincall.LinkPeerRequest{Op: admincall.LinkPeerPrepare, Name: r.name,
+				ClusterID: s.image().ClusterID, Reverse: req.Reverse, Pattern: r.link.Topics}
+			kafkaclient.Call(c, kafkaclient.Any, admincall.LinkPeer, prepare,
+				func(_ extension.None, err error) { next(peerError(err, "Alter")) })
+		})
+	default:
+		run(planPromotion(req, r.link, ts, s.attempts.next(s.host)))
+	}
+}
+
+func notDraining(m *cluster.Mirror) bool { return m.Copying() && m.State != cluster.Draining }
+
+func checkPromotion(req *admincall.LinkPromoteRequest, l *cluster.ClusterLink, ts topics) error {
+	switch {
+	case len(ts) == 0:
+		return errNoMirrors(req.Name, req.Topics)
+	case req.Cancel:
+		return nil
+	case req.QuietMs < 0 || req.QuietMs > maxQuiet.Milliseconds():
+		return fmt.Errorf("the quiet period must be between 0 and %v", maxQuiet)
+	case req.QuietMs > maxForwardingQuiet.Milliseconds() && len(ts.in(cluster.Forwarding)) > 0:
+		return fmt.Errorf("forwarded writes wait during the quiet period; use at most %v", maxForwardingQuiet)
+	case req.Force && (req.Switchover || req.FenceSource):
+		return errors.New("--force does not wait for the source, so it excludes a switchover and --fence-source")
+	case req.Force:
+		return nil
+	case req.Switchover && (l == nil || !l.Chronik):
+		return errors.New("a switchover needs a link to a Chronik cluster; use `link promote`")
+	case req.Switchover && req.Topics != "":
+		return errors.New("a switchover applies to all topics of a link")
+	}
+	for _, t := range ts {
+		switch m := t.Mirror; {
+		case m.State == cluster.Fenced:
+			return fmt.Errorf("topic %s is fenced by cluster %s; link to that cluster first, or use --force if it is lost",
+				t.Name, m.Cluster)
+		case m.Copying() && m.Link == "":
+			return fmt.Errorf("topic %s has no link; create one, or use --force to promote it as it is", t.Name)
+		case m.Copying() && l.Paused:
+			return errPaused
+		case m.State == cluster.Draining && (req.FenceSource && !m.Promotion.Fence || req.Switchover && !m.Promotion.Switchover):
+			return fmt.Errorf("topic %s is being promoted with other options; wait, or use --cancel", t.Name)
+		}
+	}
+	if req.Switchover && !slices.ContainsFunc(ts, func(t *cluster.Topic) bool { return t.Mirror.Copying() || t.Mirror.Cutover != nil }) {
+		return errors.New("this cluster is the primary; run the switchover on the standby")
+	}
+	return nil
+}
+
+// planPromotion leaves a drain that is under way alone.
+func planPromotion(req *admincall.LinkPromoteRequest, l *cluster.ClusterLink, ts topics, attempt int64) *message.AlterLink {
+	c := ts.where(notDraining).edit(func(_ *cluster.Topic, m *cluster.Mirror) {
+		m.Attempt, m.Failure = attempt, ""
+		m.Promotion = &cluster.Promotion{Fence: req.FenceSource || req.Switchover, KeepReadable: req.KeepReadable,
+			Switchover: req.Switchover, All: req.Topics == "", QuietMs: req.QuietMs, Retries: drainRetries}
+	})
+	if l != nil && req.Topics == "" && len(ts.copying()) == 0 { // they were promoted one by one
+		c.Passive = new(true)
+	}
+	return c
+}
+
+// cancelable returns the selected topics whose promotion is under way or has failed, and those promoted with them.
+func cancelable(all, selected topics) topics {
+	started := func(m *cluster.Mirror) bool { return m.Copying() && (m.Promotion != nil || m.Failure != "") }
+	attempts := map[int64]bool{}
+	for _, t := range selected.where(started) {
+		attempts[t.Mirror.Attempt] = true
+	}
+	return all.where(func(m *cluster.Mirror) bool { return started(m) && attempts[m.Attempt] })
+}
+
+// planCancel also acknowledges earlier failures.
+func planCancel(ts topics) *message.AlterLink {
+	return ts.edit(func(_ *cluster.Topic, m *cluster.Mirror) {
+		m.Failure = canceled
+		if m.State == cluster.Draining {
+			m.Promotion.Abandoned, m.Promotion.Retries = canceled, 0
+		} else {
+			m.Promotion = nil
+		}
+	})
+}
+
+func planForce(req *admincall.LinkPromoteRequest, l *cluster.ClusterLink, ts topics, known reports, attempt int64) *message.AlterLink {
+	c := ts.where((*cluster.Mirror).ReadOnly).edit(func(t *cluster.Topic, m *cluster.Mirror) {
+		m.State, m.Forced, m.Attempt, m.Failure, m.Cutover = cluster.Promoting, true, attempt, "", known.cutover(t)
+		m.Promotion = &cluster.Promotion{Fence: m.Link != "" && l.Chronik && !req.NoFence}
+	})
+	if l != nil && req.Topics == "" {
+		c.Passive = new(true)
+	}
+	return c
+}

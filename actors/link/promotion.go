@@ -1,0 +1,249 @@
+package link
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/wal"
+)
+
+const (
+	// smallLag is the lag below which a drain begins.
+	smallLag = 2 * time.Second
+	// drainRetries is how often a drain begins again after a fault that may pass, and retryDelay how long writes flow
+	// in between.
+	drainRetries = 3
+	retryDelay   = 5 * time.Second
+	canceled     = "canceled by an operator"
+)
+
+// fallback is an error that ends an attempt. Any other error is what the attempt waits for.
+type fallback struct {
+	error
+	retry bool
+}
+
+func (f *fallback) Unwrap() error { return f.error }
+
+func failf(format string, args ...any) error { return &fallback{error: fmt.Errorf(format, args...)} }
+
+var (
+	errChanged    = errors.New("the topics have just changed")
+	errCatchingUp = errors.New("catching up")
+)
+
+// promotion takes the topics of one attempt to their next state: from waiting to Draining, which is a new attempt, or
+// from Draining to Promoting or back.
+type promotion struct {
+	r      *runner
+	topics topics
+	began  time.Duration
+	index  wal.Index // of an image that has the attempt
+
+	working, abandoning, releasing job
+
+	checked bool // the source can be fenced
+	drain   drain
+	waiting error
+}
+
+func newPromotion(r *runner) *promotion {
+	p := &promotion{r: r, began: r.now(), index: r.image().Index, waiting: errCatchingUp}
+	p.drain.promotion = p
+	return p
+}
+
+func (p *promotion) request() *cluster.Promotion { return p.topics[0].Mirror.Promotion }
+func (p *promotion) draining() bool              { return p.topics[0].Mirror.State == cluster.Draining }
+
+func (p *promotion) tick() {
+	h, age := p.r.host, p.r.now()-p.began
+	var ended *fallback
+	switch {
+	case p.request().Abandoned != "":
+		p.releasing.every(h, time.Second, p.fallBack)
+	case errors.As(p.waiting, &ended):
+		p.abandon(ended.Error(), ended.retry)
+	case p.r.link.Paused:
+		p.abandon("the link was paused", false)
+	case p.draining() && age > p.drain.timeout():
+		p.abandon(fmt.Sprintf("the drain timed out after %v: %v", age.Round(time.Second), p.waiting), true)
+	case p.draining():
+		p.work(0, p.drain.advance)
+	case p.request().Retries == drainRetries || age > retryDelay:
+		p.work(idleTick+p.r.interval(0)/10, p.prepare)
+	}
+}
+
+func (p *promotion) work(interval time.Duration, advance step) {
+	p.working.every(p.r.host, interval, func(done func()) {
+		advance(func(err error) {
+			if err != nil {
+				p.waiting = err
+			}
+			done()
+		})
+	})
+}
+
+// prepare does all that is possible while writes still flow, and then begins the drain.
+func (p *promotion) prepare(done func(error)) {
+	r, request, attempt := p.r, *p.request(), p.topics[0].Mirror.Attempt
+	ts, plan, got := p.topics, fencePlan{}, reports{}
+	caughtUp := func(next func(error)) {
+		poll(r.host, ts, 0, func(polled reports) {
+			got = polled
+			next(r.explain(got.check(ts, func(report *message.MirrorReport) error { return nearEnd(report, request.Fence) })))
+		})
+	}
+	planFence := func(next func(error)) { plan.read(r, ts, &request, next) }
+	var steps []step
+	if !p.checked { // a missing right is reported now, not after hours of copying
+		steps = append(steps, planFence)
+	}
+	sequence(done, append(steps,
+		func(next func(error)) {
+			p.checked = true
+			caughtUp(next)
+		},
+		func(next func(error)) { r.discovery.run(true, next) },
+		func(next func(error)) {
+			var err error
+			ts, err = p.members(attempt)
+			next(err)
+		},
+		func(next func(error)) { r.syncs.final(got.ends(ts), next) },
+		planFence,
+		caughtUp,
+		func(next func(error)) {
+			drainAttempt := r.attempts.next(r.host)
+			r.commit(ts.edit(func(t *cluster.Topic, m *cluster.Mirror) {
+				m.Promotion = new(request)
+				m.Promotion.Resume, m.State, m.Attempt, m.Failure = m.State, cluster.Draining, drainAttempt, ""
+				m.DeniesWrites, m.AllowsReads = plan[t.Name].deny, plan[t.Name].allow
+			}), "draining mirrors", next)
+		})...)
+}
+
+// members returns the current topics of a waiting attempt. A promotion of all topics includes new ones.
+func (p *promotion) members(attempt int64) (topics, error) {
+	all := p.r.current().copying()
+	ts := all.where(func(m *cluster.Mirror) bool {
+		return m.Promotion != nil && m.Attempt == attempt && m.Promotion.Abandoned == ""
+	})
+	if len(ts) == 0 {
+		return nil, errChanged
+	}
+	if p.request().All {
+		ts = slices.Concat(ts, all.where(func(m *cluster.Mirror) bool { return m.Promotion == nil }))
+	}
+	for _, t := range ts {
+		if err := p.r.discovery.problem(t.Name); err != nil {
+			return nil, fmt.Errorf("%s: %w", t.Name, err)
+		}
+	}
+	return ts, nil
+}
+
+func nearEnd(r *message.MirrorReport, fences bool) error {
+	switch lag := lagOf(r); {
+	case lag.Records < 0:
+		return errors.New("the source has not answered yet")
+	case lag.Records > 0 && (lag.Ms < 0 || lag.Ms > smallLag.Milliseconds()):
+		return fmt.Errorf("%w, %d offsets behind", errCatchingUp, lag.Records)
+	case !fences:
+		return openTransaction(r)
+	}
+	return nil
+}
+
+// check returns the first partition's reason to fall back, or else the first one's to wait.
+func (rs reports) check(ts topics, ready func(*message.MirrorReport) error) (first error) {
+	for _, t := range ts {
+		for _, p := range t.Partitions {
+			var err error
+			switch r := rs[p.Group]; {
+			case r == nil:
+				err = errors.New(noLeader)
+			case r.Stopped:
+				return failf("%s-%d has stopped: %s", t.Name, p.Index, r.Problem)
+			case r.Problem != "":
+				err = errors.New(r.Problem)
+			default:
+				err = ready(r)
+			}
+			if err != nil && first == nil {
+				first = fmt.Errorf("%s-%d: %w", t.Name, p.Index, err)
+			}
+		}
+	}
+	return first
+}
+
+// explain adds the way out to an error that a lost source causes.
+func (r *runner) explain(err error) error {
+	if err != nil && r.discovery.err != nil {
+		return fmt.Errorf("%w; if the source is lost, use --force", err)
+	}
+	return err
+}
+
+func (p *promotion) abandon(why string, retry bool) {
+	p.abandoning.every(p.r.host, idleTick, func(done func()) {
+		p.r.commit(abandon(p.topics, why, retry), "abandoning promotion: "+why, func(error) { done() })
+	})
+}
+
+func abandon(ts topics, why string, retry bool) *message.AlterLink {
+	return ts.edit(func(_ *cluster.Topic, m *cluster.Mirror) {
+		m.Promotion.Abandoned = why
+		if !retry {
+			m.Promotion.Retries = 0
+		}
+	})
+}
+
+// fallBack releases the fence of an abandoned attempt, and only then lets forwarded writes flow again.
+func (p *promotion) fallBack(done func()) {
+	r, ts := p.r, p.topics
+	var steps []step
+	if p.draining() && p.request().Fence {
+		steps = append(steps, r.confirm(ts), func(next func(error)) { releaseSource(r, ts, next) })
+	}
+	steps = append(steps, func(next func(error)) {
+		attempt := r.attempts.next(r.host)
+		r.commit(ts.edit(func(_ *cluster.Topic, m *cluster.Mirror) {
+			if m.State == cluster.Draining {
+				m.State = m.Promotion.Resume
+			}
+			m.Attempt, m.Failure, m.DeniesWrites, m.AllowsReads = attempt, m.Promotion.Abandoned, false, false
+			m.Promotion.Abandoned = ""
+			m.Promotion.Retries--
+			if m.Promotion.Retries < 0 {
+				m.Promotion = nil
+			}
+		}), "promotion fell back", next)
+	})
+	sequence(func(err error) {
+		if err != nil {
+			p.waiting = fmt.Errorf("releasing the source's fence: %w", err)
+		}
+		done()
+	}, steps...)
+}
+
+// confirm keeps a deposed leader from changing the source.
+func (r *runner) confirm(ts topics) step {
+	return func(done func(error)) {
+		r.barrier(func(err error) {
+			if err == nil && !ts.unchanged(r.image()) {
+				err = errChanged
+			}
+			done(err)
+		})
+	}
+}

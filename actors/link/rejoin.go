@@ -1,0 +1,89 @@
+package link
+
+import (
+	"errors"
+	"slices"
+
+	"chronik/actors/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/kafka"
+)
+
+// rejoin turns the topics that the source has taken over from this cluster into mirrors.
+func rejoin(r *runner, found []*sourceTopic, done func(error)) {
+	var ts topics
+	im := r.image()
+	for _, s := range found {
+		t := im.Topics[s.Name]
+		if !r.link.Chronik || t == nil || t.ID != s.ID || s.err != nil || s.relation != shared && s.relation != promoted {
+			continue
+		}
+		// With an active link, the operator has made this cluster the standby.
+		if mirrorOf(t).State == cluster.Fenced || !r.link.Passive && !t.Mirror.ReadOnly() {
+			ts = append(ts, t)
+		}
+	}
+	if len(ts) == 0 {
+		done(nil)
+		return
+	}
+	r.roles(func(roles admincall.LinkRolesResponse, err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		poll(r.host, ts.where((*cluster.Mirror).ReadOnly), 0, func(got reports) {
+			c := planRejoin(r.link, ts, byName(found), roles, got)
+			r.commit(c, "following the new primary", done)
+		})
+	})
+}
+
+func planRejoin(l *cluster.ClusterLink, ts topics, found map[string]*sourceTopic, roles admincall.LinkRolesResponse,
+	got reports) *message.AlterLink {
+	c := &message.AlterLink{}
+	for _, t := range ts {
+		s, role, m := found[t.Name], roles.Topics[t.Name], mirrorOf(t)
+		tookOver := role.ID == t.ID && role.State == cluster.Promoted && len(role.Ends) > 0 && role.Attempt >= m.Attempt
+		if !tookOver {
+			if s.relation == shared && m.State != cluster.Fenced {
+				s.err = errors.New("the topic is writable here, and the source has not taken it over")
+			}
+			continue
+		}
+		next := fencedBy(t, l.SourceID, l, l.Name, role.Attempt)
+		if m.State == cluster.Fenced {
+			switch ends := got.fencedEnds(t); {
+			case ends == nil || s.Configs == nil:
+				continue
+			case slices.Equal(ends, role.Ends):
+				next.State, next.Term = cluster.Mirroring, s.Term
+				for _, p := range t.Partitions {
+					next.Term = max(next.Term, termAbove(got[p.Group].Epoch))
+				}
+			default:
+				next.Link, next.FormerLink, next.DivergedFrom, next.Cutover = "", l.Name, t.Name, divergence(ends, role.Ends)
+			}
+			c.Follow = append(c.Follow, s.SourceTopic)
+		}
+		c.Mirrors = append(c.Mirrors, message.MirrorChange{Topic: t.Name, StoredAs: t.StoredAs(), Mirror: next})
+	}
+	if l.Passive && !roles.Active {
+		c.Passive = new(false)
+	}
+	return c
+}
+
+// divergence describes a topic from the new primary's side: the records in [End, SourceEnd) exist only here.
+func divergence(own, promotedAt []kafka.Offset) *cluster.Cutover {
+	c := &cluster.Cutover{}
+	for i, end := range own {
+		at := cluster.PartitionCutover{SourceEnd: end, Contact: kafka.NoTimestamp}
+		if i < len(promotedAt) {
+			at.End = promotedAt[i]
+		}
+		c.Partitions = append(c.Partitions, at)
+	}
+	return c
+}

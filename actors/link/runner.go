@@ -1,0 +1,131 @@
+package link
+
+import (
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/kafkaclient"
+	"chronik/actors/message"
+)
+
+// runner schedules the work for one revision of a link.
+type runner struct {
+	*host
+	name     string
+	link     *cluster.ClusterLink // nil if it was deleted
+	client   *kafkaclient.Client  // nil without a link
+	attempts *attempts
+	// all has the topics that are listed under the name, and linked those that belong to the link.
+	all, linked topics
+	// changed is when they last changed. version grows when the link's status may have.
+	changed time.Duration
+	version uint64
+
+	progress   progress
+	discovery  discovery
+	syncs      *syncs
+	promotions map[int64]*promotion // by attempt
+	finisher   finisher
+
+	polling job
+}
+
+func newRunner(s *service, name string, l *cluster.ClusterLink) *runner {
+	r := &runner{host: &host{node: s.node, box: s.box}, name: name, link: l, attempts: &s.attempts}
+	r.discovery.r, r.finisher.r = r, r
+	if l != nil {
+		r.client = r.connect(l)
+		r.syncs = newSyncs(r)
+	}
+	return r
+}
+
+func (r *runner) close() {
+	r.closed = true
+	if r.link != nil {
+		r.syncs.close()
+		r.client.Close()
+	}
+}
+
+func (r *runner) update(l *cluster.ClusterLink, all topics) {
+	if l != r.link || len(all) != len(r.all) || !r.all.unchanged(r.image()) {
+		r.changed = r.now()
+		r.version++
+	}
+	r.link, r.all, r.linked = l, all, all.where(hasLink)
+	current := map[int64]*promotion{}
+	for _, group := range r.linked.where(hasPromotion).copying().byAttempt() {
+		attempt := group[0].Mirror.Attempt
+		p := r.promotions[attempt]
+		if p == nil {
+			p = newPromotion(r)
+		}
+		p.topics, current[attempt] = group, p
+	}
+	r.promotions = current
+}
+
+// interval stretches the period of work whose cost grows with the partitions, so that idle mirrors take a bounded
+// share of a core.
+func (r *runner) interval(base time.Duration) time.Duration {
+	return base + time.Duration(r.all.partitions())*3*time.Millisecond
+}
+
+// busy reports whether a promotion is in a step that should be short.
+func (r *runner) busy() bool {
+	return r.now()-r.changed < drainTimeout && len(r.all.in(cluster.Draining))+len(r.all.in(cluster.Promoting)) > 0
+}
+
+func (r *runner) tick() {
+	r.polling.every(r.host, r.interval(2*time.Second), func(done func()) { r.refresh(r.host, done) })
+	r.finisher.tick()
+	if r.link == nil {
+		return
+	}
+	for _, group := range r.linked.where(hasPromotion).copying().byAttempt() {
+		r.promotions[group[0].Mirror.Attempt].tick()
+	}
+	if !r.link.Paused && !r.busy() {
+		r.discovery.tick()
+		r.syncs.tick()
+	}
+}
+
+// refresh polls the progress of all read-only topics.
+func (r *runner) refresh(h *host, done func()) {
+	ts := r.all.where((*cluster.Mirror).ReadOnly)
+	poll(h, ts, 0, func(got reports) {
+		r.progress.observe(h.now(), ts.copying(), got)
+		r.version++
+		done()
+	})
+}
+
+// named addresses a command to the link.
+func (r *runner) named(c *message.AlterLink) *message.AlterLink {
+	c.Name = r.name
+	if r.link != nil {
+		c.SourceID = r.link.SourceID
+	}
+	return c
+}
+
+// commit runs a command, and logs its success.
+func (r *runner) commit(c *message.AlterLink, event string, done func(error)) {
+	if len(c.Mirrors) == 0 {
+		done(nil)
+		return
+	}
+	r.alter(r.named(c), func(err error) {
+		if err == nil {
+			r.node.Env.Log.Info(event, "link", r.name, "topics", len(c.Mirrors), "first", c.Mirrors[0].Topic)
+		}
+		done(err)
+	})
+}
+
+// current returns the link's topics in the newest image, which update may not have seen yet.
+func (r *runner) current() topics {
+	return topics(r.image().Mirrors()).where(func(m *cluster.Mirror) bool { return m.Link == r.name })
+}

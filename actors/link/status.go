@@ -1,0 +1,173 @@
+package link
+
+import (
+	"cmp"
+	"slices"
+
+	"chronik/actors/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/kafka"
+)
+
+const noLeader = "the partition has no leader here, or it does not answer"
+
+// lagOf returns a partition's lag. r may be nil.
+func lagOf(r *message.MirrorReport) admincall.LinkLag {
+	switch {
+	case r == nil:
+		return admincall.LinkLag{Records: -1, Ms: -1}
+	case r.SourceEnd < 0 || r.Problem != "": // the source may have grown since the last contact
+		return admincall.LinkLag{Records: -1, Ms: cmp.Or(r.LagMs, -1)}
+	}
+	return admincall.LinkLag{Records: int64(max(0, r.SourceEnd-r.Position.End)), Ms: r.LagMs}
+}
+
+func addLag(a, b admincall.LinkLag) admincall.LinkLag {
+	sum := admincall.LinkLag{Records: a.Records + b.Records, Ms: max(a.Ms, b.Ms)}
+	if min(a.Records, b.Records) < 0 {
+		sum.Records = -1
+	}
+	if min(a.Ms, b.Ms) < 0 {
+		sum.Ms = -1
+	}
+	return sum
+}
+
+func (s *service) status(req *admincall.LinkStatusRequest, reply func(admincall.LinkStatusResponse, error)) {
+	resp := admincall.LinkStatusResponse{Links: []admincall.LinkInfo{}}
+	if req.Name != "" && s.runners[req.Name] == nil {
+		reply(resp, errNoLink(req.Name))
+		return
+	}
+	var steps []step
+	for _, r := range s.sortedRunners() {
+		if req.Name != r.name && (req.Name != "" || r.finished()) {
+			continue
+		}
+		steps = append(steps, func(next func(error)) {
+			r.refresh(s.host, func() {
+				ts, err := r.all.matching(req.Topics)
+				resp.Links = append(resp.Links, describe(r, ts, req.Partitions))
+				next(err)
+			})
+		})
+	}
+	sequence(func(err error) { reply(resp, err) }, steps...)
+}
+
+// finished reports whether only ordinary topics are left of the link.
+func (r *runner) finished() bool {
+	return r.link == nil && len(r.all.in(cluster.Promoted)) == len(r.all)
+}
+
+func describe(r *runner, ts topics, partitions bool) admincall.LinkInfo {
+	info := admincall.LinkInfo{Name: r.name, State: admincall.LinkDeleted, Servers: []string{},
+		Topics: make([]admincall.LinkTopicInfo, len(ts)), BytesPerSecond: int64(r.progress.byteRate)}
+	for i, t := range ts {
+		info.Topics[i] = describeMirror(r, t, partitions)
+		info.Lag, info.SourceID = addLag(info.Lag, info.Topics[i].Lag), t.Mirror.Cluster
+	}
+	info.RemainingMs = r.progress.remainingMs(info.Lag.Records)
+	l := r.link
+	if l == nil {
+		return info
+	}
+	info.Servers, info.SourceID, info.Chronik, info.Pattern = l.Source.Servers, l.SourceID, l.Chronik, l.Topics
+	info.RateLimit, info.Forward, info.Problem = l.BytesPerSecond, l.Forward, textOf(r.discovery.err)
+	if l.Registry != nil {
+		info.Registry = l.Registry.URL
+	}
+	switch {
+	case l.Paused:
+		info.State = admincall.LinkPaused
+	case l.Passive && len(r.linked.where((*cluster.Mirror).ReadOnly)) == 0:
+		info.State = admincall.LinkPassive
+	case info.Problem != "":
+		info.State = admincall.LinkFailing
+	default:
+		info.State = admincall.LinkActive
+	}
+	info.Syncs = r.syncs.status()
+	im := r.image()
+	for name, s := range r.discovery.found {
+		if t := im.Topics[name]; s.err != nil && (t == nil || !t.Mirror.ReadOnly() || t.Mirror.Link != r.name) {
+			info.Skipped = append(info.Skipped, admincall.LinkSkipped{Topic: name, Problem: s.err.Error()})
+		}
+	}
+	slices.SortFunc(info.Skipped, func(a, b admincall.LinkSkipped) int { return cmp.Compare(a.Topic, b.Topic) })
+	return info
+}
+
+func describeMirror(r *runner, t *cluster.Topic, partitions bool) admincall.LinkTopicInfo {
+	m := t.Mirror
+	info := admincall.LinkTopicInfo{Name: t.Name, State: m.State, PartitionCount: len(t.Partitions), Failure: m.Failure,
+		Forced: m.Forced, DivergedFrom: m.DivergedFrom, Waiting: waitingFor(r, m),
+		FencePending: m.Forced && m.Promotion != nil && m.Promotion.Fence}
+	if s := r.discovery.found[t.Name]; s != nil {
+		info.OmittedConfigs = s.omitted
+	}
+	switch {
+	case m.ReadOnly() && m.Link != "":
+		info.Problem = textOf(r.discovery.problem(t.Name))
+	case m.State == cluster.Promoted && m.Cutover != nil:
+		info.Stranded = r.finisher.stranded[t.Name]
+	}
+	if m.State == cluster.Fenced && m.DivergedFrom == "" {
+		info.Lag = lagOf(nil)
+	}
+	for i := range t.Partitions {
+		p := describePartition(r, t, i)
+		info.Lag = addLag(info.Lag, p.Lag)
+		if p.Stopped {
+			info.Stopped++
+		}
+		if partitions || p.Problem != "" {
+			info.Partitions = append(info.Partitions, p)
+		}
+	}
+	return info
+}
+
+func waitingFor(r *runner, m *cluster.Mirror) string {
+	switch {
+	case m.State == cluster.Promoting:
+		return cmp.Or(textOf(r.finisher.err), "the leaders are logging the promotion")
+	case m.Promotion == nil || m.Link == "":
+		return ""
+	case m.Copying():
+		return r.promotions[m.Attempt].waiting.Error()
+	case m.Promotion.Switchover:
+		return cmp.Or(textOf(r.finisher.peerErr), "the old primary is becoming the standby")
+	}
+	return ""
+}
+
+func describePartition(r *runner, t *cluster.Topic, index int) admincall.LinkPartitionInfo {
+	group, m := t.Partitions[index].Group, t.Mirror
+	info := admincall.LinkPartitionInfo{Partition: int32(index), Leader: r.node.View.Leader(group).Leader,
+		End: kafka.NoOffset, SourceEnd: kafka.NoOffset, Contact: kafka.NoTimestamp}
+	if m.Cutover != nil && index < len(m.Cutover.Partitions) {
+		at := m.Cutover.Partitions[index]
+		info.End, info.SourceEnd, info.Contact, info.Aborted = at.End, at.SourceEnd, at.Contact, at.Aborted
+		return info
+	}
+	report := r.progress.reports[group]
+	if report != nil {
+		info.End = report.Position.End
+	}
+	if !m.Copying() {
+		return info
+	}
+	if known := r.progress.known[group]; known != nil {
+		info.SourceEnd, info.Contact = known.SourceEnd, max(known.Contact, known.Position.Synced)
+	}
+	info.Lag = lagOf(nil)
+	switch {
+	case report == nil:
+		info.Problem = noLeader
+	case report.Stopped || m.Link != "" && !r.link.Paused:
+		info.Lag, info.Problem, info.Stopped = lagOf(report), report.Problem, report.Stopped
+	}
+	return info
+}

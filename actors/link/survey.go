@@ -1,0 +1,183 @@
+package link
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/cluster"
+	"chronik/actors/kafkaclient"
+	"chronik/actors/message"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+// configBatch is the number of topics in one DescribeConfigs request.
+const configBatch = 200
+
+// relation is what a source's topic is to this cluster.
+type relation int
+
+const (
+	unselected relation = iota
+	missing             // it needs a mirror
+	mirrored
+	promoted
+	shared    // this cluster was its primary
+	recreated // the local topic is the mirror of an earlier one
+	conflicting
+)
+
+// sourceTopic is a topic in the source's metadata.
+type sourceTopic struct {
+	message.SourceTopic
+	relation relation
+	omitted  []string
+	err      error
+}
+
+// survey lists the source's topics that concern a link, by name.
+func survey(h *host, c *kafkaclient.Client, l *cluster.ClusterLink, done func([]*sourceTopic, error)) {
+	c.Metadata(nil, func(m *kmsg.MetadataResponse, err error) {
+		if err != nil {
+			done(nil, err)
+			return
+		}
+		var found []*sourceTopic
+		im := h.image()
+		for i := range m.Topics {
+			if t := &m.Topics[i]; t.Topic != nil && !t.IsInternal {
+				if s := describeTopic(im, l, t); s.relation != unselected {
+					found = append(found, s)
+				}
+			}
+		}
+		slices.SortFunc(found, func(a, b *sourceTopic) int { return strings.Compare(a.Name, b.Name) })
+		done(found, nil)
+	})
+}
+
+func describeTopic(im *cluster.Image, l *cluster.ClusterLink, t *kmsg.MetadataResponseTopic) *sourceTopic {
+	s := &sourceTopic{SourceTopic: message.SourceTopic{Name: *t.Topic, ID: t.TopicID, Partitions: int32(len(t.Partitions))}}
+	for i, p := range t.Partitions {
+		s.Term = max(s.Term, termAbove(kafka.LeaderEpoch(p.LeaderEpoch)))
+		if factor := int16(len(p.Replicas)); i == 0 || factor < s.ReplicationFactor { // a reassignment adds replicas
+			s.ReplicationFactor = factor
+		}
+	}
+	s.relation = relate(im.Topics[s.Name], l, s.Name, s.ID)
+	switch {
+	case t.ErrorCode != 0:
+		s.err = kafkaclient.Refusal(t.ErrorCode, "Describe", fmt.Sprintf("topic %q", s.Name))
+	case s.relation == recreated:
+		s.err = errors.New("the topic was created again at the source; delete it here to copy the new one")
+	case s.relation == conflicting:
+		s.err = errors.New("another topic of this name exists here; delete it, or leave it out with --topics")
+	}
+	return s
+}
+
+func relate(local *cluster.Topic, l *cluster.ClusterLink, name string, id kafka.TopicID) relation {
+	var m cluster.Mirror
+	if local != nil {
+		m = mirrorOf(local)
+	}
+	linked := m.Link == l.Name
+	ours := linked || m.Link == "" && m.Cluster == l.SourceID // a new link adopts these
+	switch {
+	case !linked && !l.Selects(name), local == nil && l.Excludes(name, id):
+		return unselected
+	case local == nil:
+		return missing
+	case ours && m.SourceID != id && m.SourceID != kafka.TopicID{} && id != kafka.TopicID{}:
+		return recreated
+	case ours && m.Copying():
+		return mirrored
+	case ours && !m.ReadOnly():
+		return promoted
+	case l.Chronik && local.ID == id && (ours || !m.ReadOnly()):
+		return shared
+	case local.ID == id && (m.Cluster == l.SourceID || m.Generation > 1): // another link has it
+		return unselected
+	}
+	return conflicting
+}
+
+// readConfigs fills in the configs of topics, or their errors.
+func readConfigs(c *kafkaclient.Client, mapper *configMapper, ts []*sourceTopic, done func(error)) {
+	if len(ts) == 0 {
+		done(nil)
+		return
+	}
+	batch := ts[:min(len(ts), configBatch)]
+	req, asked := &kmsg.DescribeConfigsRequest{}, map[string]*sourceTopic{}
+	for _, t := range batch {
+		asked[t.Name], t.err = t, errors.New("the source did not describe the topic's configs")
+		req.Resources = append(req.Resources,
+			kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name})
+	}
+	kafkaclient.Do(c, kafkaclient.Any, req, func(resp *kmsg.DescribeConfigsResponse, err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		for _, r := range resp.Resources {
+			switch t := asked[r.ResourceName]; {
+			case t == nil:
+			case r.ErrorCode != 0:
+				t.err = kafkaclient.Refusal(r.ErrorCode, "DescribeConfigs", fmt.Sprintf("topic %q", t.Name))
+			default:
+				t.Configs, t.omitted, t.err = mapper.translate(r.Configs)
+			}
+		}
+		readConfigs(c, mapper, ts[len(batch):], done)
+	})
+}
+
+// changes returns what the metadata lack of the source's topics.
+func changes(im *cluster.Image, found []*sourceTopic) (out []message.SourceTopic) {
+	for _, s := range found {
+		t, next := im.Topics[s.Name], s.SourceTopic
+		if s.relation == missing && s.Configs != nil {
+			out = append(out, next)
+		}
+		if s.relation != mirrored || t == nil || !t.Mirror.Copying() {
+			continue
+		}
+		next.ID = t.Mirror.SourceID // an upgrade of the source may have assigned one since
+		if next.Term < t.Mirror.Term+cluster.LossTerms/2 {
+			next.Term = 0 // raising it costs an election
+		}
+		if next.Term != 0 || int(next.Partitions) > len(t.Partitions) ||
+			next.Configs != nil && !maps.Equal(t.Configs, cluster.FollowConfigs(t.Configs, next.Configs)) {
+			out = append(out, next)
+		}
+	}
+	return out
+}
+
+func byName(found []*sourceTopic) map[string]*sourceTopic {
+	all := make(map[string]*sourceTopic, len(found))
+	for _, s := range found {
+		all[s.Name] = s
+	}
+	return all
+}
+
+// noteResults gives topics the errors with which the metadata have refused them.
+func noteResults(found []*sourceTopic, results []message.TopicResult) {
+	all := byName(found)
+	for _, r := range results {
+		all[r.Name].ReplicationFactor = max(r.ReplicationFactor, 0)
+		if r.Code != 0 {
+			all[r.Name].err = errors.New(r.Message)
+		}
+	}
+}
+
+// termAbove returns a term that a partition's leader epoch does not reach soon.
+func termAbove(epoch kafka.LeaderEpoch) wal.Term { return wal.Term(max(epoch, 0)) + cluster.LossTerms }

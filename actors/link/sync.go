@@ -1,0 +1,107 @@
+package link
+
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"chronik/actors/admincall"
+	"chronik/actors/link/linksync"
+	"chronik/protocol/kafka"
+)
+
+// syncs schedules the passes of package linksync, and keeps their results.
+type syncs struct {
+	r      *runner
+	syncer *linksync.Syncer
+	// passes begins with that of the group offsets.
+	passes []*pass
+}
+
+type pass struct {
+	job
+	interval time.Duration
+	copy     func(func(linksync.Result))
+	info     admincall.LinkSyncInfo
+}
+
+func newSyncs(r *runner) *syncs {
+	open := &host{node: r.node, box: r.box} // a closed Syncer still needs its replies
+	s := &syncs{r: r, syncer: linksync.New(linksync.Options{Node: r.node, Client: r.client, Link: r.link, Host: open})}
+	add := func(kind string, interval time.Duration, run func(func(linksync.Result))) {
+		s.passes = append(s.passes, &pass{interval: interval, copy: run,
+			info: admincall.LinkSyncInfo{Kind: kind, Last: kafka.NoTimestamp}})
+	}
+	add("group offsets", 2*time.Second, func(done func(linksync.Result)) {
+		s.syncer.Offsets(r.progress.reports.ends(r.linked.copying()), done)
+	})
+	add("ACLs", 10*time.Second, s.syncer.ACLs)
+	if r.link.Chronik || r.link.Registry != nil {
+		add("schemas", 5*time.Second, s.syncer.Schemas)
+	}
+	if r.link.Chronik {
+		add("users and quotas", 10*time.Second, s.syncer.Users)
+	}
+	return s
+}
+
+func (s *syncs) close() { s.syncer.Close() }
+
+// due returns the passes that apply. A passive link may still have mirrors.
+func (s *syncs) due() []*pass {
+	switch {
+	case !s.r.link.Passive:
+		return s.passes
+	case len(s.r.linked.copying()) > 0:
+		return s.passes[:1]
+	}
+	return nil
+}
+
+func (s *syncs) tick() {
+	for _, p := range s.due() {
+		p.every(s.r.host, s.r.interval(p.interval), func(done func()) { s.run(p, func(error) { done() }) })
+	}
+}
+
+func (s *syncs) run(p *pass, done func(error)) {
+	p.copy(func(result linksync.Result) {
+		p.info.Count, p.info.Notes, p.info.Problem = result.Copied, result.Notes, textOf(result.Err)
+		if result.Err == nil {
+			p.info.Last = s.r.timestamp()
+		}
+		s.unlessClosed(done)(result.Err)
+	})
+}
+
+func (s *syncs) unlessClosed(done func(error)) func(error) {
+	return func(err error) {
+		if !s.r.closed {
+			done(err)
+		}
+	}
+}
+
+func (s *syncs) final(ends linksync.Ends, done func(error)) {
+	s.syncer.Final(ends, s.unlessClosed(done))
+}
+
+func (s *syncs) raiseSchemaIDs(done func(error)) {
+	s.syncer.RaiseSchemaIDs(func(result linksync.Result) {
+		if result.Err != nil {
+			result.Err = fmt.Errorf("cannot skip the source's schema ids: %w", result.Err)
+		}
+		s.unlessClosed(done)(result.Err)
+	})
+}
+
+func (s *syncs) status() (all []admincall.LinkSyncInfo) {
+	for _, p := range s.due() {
+		all = append(all, p.info)
+	}
+	return all
+}
+
+func (h *host) serveSync(body json.RawMessage, reply func(json.RawMessage, error)) {
+	linksync.Serve(h, h.node, body, reply)
+}
