@@ -125,9 +125,9 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 	addCommands(p, message.CmdAlterUsers, all, func(changes []message.UserChange) message.AlterUsers {
 		return message.AlterUsers{Changes: changes}
 	}, func(c message.UserChange) audit.Event {
-		e := audit.Event{Action: "set-password", Resource: acl.User, Name: "User:" + c.User, Detail: c.Credential.Hash.String()}
+		e := audit.Event{Action: "set-credential", Resource: acl.User, Name: "User:" + c.User, Detail: c.Credential.Hash.String()}
 		if c.Delete {
-			e.Action = "delete-password"
+			e.Action = "delete-credential"
 		}
 		return e
 	})

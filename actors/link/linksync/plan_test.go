@@ -1,0 +1,110 @@
+package linksync
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/acl"
+	"chronik/protocol/quota"
+	"chronik/protocol/sasl"
+)
+
+func rule(p acl.Permission, user string, op acl.Operation, name string) acl.ACL {
+	a := acl.ACL{Resource: acl.Topic, Pattern: acl.Literal, Name: name, Principal: "User:" + user, Host: "*", Operation: op, Permission: p}
+	if name == acl.ClusterName {
+		a.Resource = acl.Cluster
+	}
+	return a
+}
+
+func TestPlanACLs(t *testing.T) {
+	type acls = []acl.ACL
+	read := func(topic string) acl.ACL { return rule(acl.Allow, "app", acl.Read, topic) }
+	deny, admin := rule(acl.Deny, "eve", acl.Read, "mirror"), rule(acl.Allow, "ops", acl.Alter, acl.ClusterName)
+	theirAdmin := rule(acl.Allow, "them", acl.All, acl.ClusterName)
+	for name, c := range map[string]struct {
+		own, copied, source, create, remove acls
+		open, reversed                      bool
+		adopted                             int
+	}{
+		"denials first":       {source: acls{read("mirror"), deny}, create: acls{deny, read("mirror")}},
+		"denials last":        {copied: acls{read("mirror"), deny}, remove: acls{read("mirror"), deny}},
+		"own ones stay":       {own: acls{read("mirror"), deny}, source: acls{deny}},
+		"other topics":        {source: acls{read("local"), read("unselected"), read("promoted"), read("future")}, create: acls{read("future")}},
+		"promoted are frozen": {copied: acls{read("promoted")}},
+		"half of our fence":   {source: acls{rule(acl.Allow, "*", acl.Read, "mirror")}},
+		"manual fence":        {source: acls{rule(acl.Deny, "*", acl.Write, "*"), rule(acl.Allow, "*", acl.Read, "*")}},
+		"cluster ACLs":        {own: acls{admin}, source: acls{theirAdmin}, create: acls{theirAdmin}},
+		"lockout by denial":   {own: acls{admin}, source: acls{theirAdmin, rule(acl.Deny, "ops", acl.All, acl.ClusterName)}},
+		"lockout by first":    {open: true, source: acls{theirAdmin}},
+		"unknown operation":   {source: acls{rule(acl.Allow, "app", 99, "mirror")}},
+		"former primary":      {reversed: true, own: acls{admin, deny, read("mirror")}, source: acls{admin, deny}, adopted: 1},
+	} {
+		link := &cluster.ClusterLink{Name: "l", Topics: "mirror|local|promoted|future"}
+		for _, a := range c.copied {
+			link.Copied = append(link.Copied, newPlan(aclItem, nil).entry(fingerprint(a)))
+		}
+		slices.Sort(link.Copied)
+		im := &cluster.Image{Access: &cluster.Access{ACLs: (*acl.Set)(nil).With(slices.Concat(c.own, c.copied)...)},
+			Topics: map[string]*cluster.Topic{"local": {Name: "local"},
+				"mirror":   {Name: "mirror", Mirror: &cluster.Mirror{Link: "l", State: cluster.Draining, AllowsReads: true}},
+				"promoted": {Name: "promoted", Mirror: &cluster.Mirror{Link: "l", State: cluster.Promoted}}}}
+		p := (&aclPlanner{before: im, image: im, link: link, policy: acl.Policy{AllowIfNoACL: c.open}, reversed: c.reversed}).plan(c.source)
+		var create, remove acls
+		for _, command := range p.commands {
+			change := command.body.(message.AlterACLs)
+			create = append(create, change.Create...)
+			for _, filter := range change.Delete {
+				selected, _ := im.Rules().ACLs.Select(&filter)
+				remove = append(remove, selected...)
+			}
+		}
+		if !slices.Equal(create, c.create) || !slices.Equal(remove, c.remove) ||
+			len(p.claims) != len(create)+c.adopted || len(p.releases()) != len(remove) {
+			t.Errorf("%s: creates %v, removes %v, claims %d, releases %d", name, create, remove, len(p.claims), len(p.releases()))
+		}
+	}
+}
+
+func TestPlanUsersAndQuotas(t *testing.T) {
+	password := func(text string) sasl.Credential {
+		return sasl.NewCredential(sasl.SHA256, []byte("salt"), []byte(text), 4096)
+	}
+	old, changed := []cluster.Credential{{Credential: password("old")}}, []sasl.Credential{password("new")}
+	user := func(name string) quota.Entity { return quota.Entity{User: quota.Named(name)} }
+	owned := []uint64{2} // an ACL's
+	for _, name := range []string{"copied", "gone", "admin"} {
+		owned = append(owned, fingerprint(name)|1, fingerprint(user(name))|1)
+	}
+	slices.Sort(owned)
+	p := newPlan(userItem, owned)
+	planUsers(p, &cluster.Image{Security: &cluster.Security{Administrator: "admin"},
+		Users: &cluster.Users{ByName: map[string][]cluster.Credential{"copied": old, "gone": old, "admin": old, "own": old, "only-here": old}}},
+		map[string][]sasl.Credential{"copied": changed, "admin": changed, "own": changed, "new": changed, "root": changed, "bad": {{Hash: 1}}},
+		acl.Policy{SuperUsers: []string{"User:root"}}, false)
+	slow, fast := map[string]float64{quota.Produce: 1}, map[string]float64{quota.Produce: 2}
+	planQuotas(p, quota.Set{user("copied"): slow, user("gone"): slow, user("own"): slow, user("only-here"): slow},
+		quota.Set{user("copied"): fast, user("own"): fast}, false)
+	var got []string
+	for _, c := range p.commands {
+		for _, e := range c.events {
+			got = append(got, e.Action+" "+e.Name)
+		}
+	}
+	want := []string{"set-credential User:copied", "delete-credential User:gone", "set-credential User:new",
+		`alter-quota user="copied"`, `alter-quota user="gone"`}
+	if !slices.Equal(got, want) || slices.Contains(p.releases(), 2) || len(p.Notes) != 3 {
+		t.Errorf("changes %q, notes %q", got, p.Notes)
+	}
+}
+
+// Links store fingerprints.
+func TestFingerprintsAreStable(t *testing.T) {
+	got := fmt.Sprintf("%x", []uint64{fingerprint(rule(acl.Allow, "a", acl.Read, "t")), fingerprint("a"), fingerprint(quota.Entity{User: quota.Named("a")})})
+	if got != "PIN" {
+		t.Error(got)
+	}
+}
