@@ -104,7 +104,7 @@ func TestPlanUsersAndQuotas(t *testing.T) {
 // Links store fingerprints.
 func TestFingerprintsAreStable(t *testing.T) {
 	got := fmt.Sprintf("%x", []uint64{fingerprint(rule(acl.Allow, "a", acl.Read, "t")), fingerprint("a"), fingerprint(quota.Entity{User: quota.Named("a")})})
-	if got != "PIN" {
+	if got != "[2e7032db1671f41f ac8d8342bbb2362d 440c5b8e554088a8]" {
 		t.Error(got)
 	}
 }

@@ -8,14 +8,16 @@ import (
 	"math"
 	"net/http"
 	"slices"
+	"time"
 
 	"chronik/protocol/schemaapi"
 	"chronik/protocol/schemaclient"
 )
 
 const (
-	// recheckedSubjects are imported in each pass although they look equal, since no route lists configs.
-	recheckedSubjects = 50
+	// recheckedSubjects are imported every recheckInterval although they look equal, since no route lists configs.
+	recheckedSubjects = 100
+	recheckInterval   = 30 * time.Second
 	// idMargin exceeds the schemas that a source can have registered since the last pass.
 	idMargin = 100_000
 )
@@ -30,6 +32,7 @@ type schemaSync struct {
 	imported     map[string][2]uint64 // the digests at the source and here after which an import found nothing missing
 	failures     map[string]schemaclient.Failure
 	cursor       string // the subject that was last rechecked
+	recheckAt    time.Duration
 	modesChecked bool
 	raised       bool
 }
@@ -123,14 +126,17 @@ func (s *schemaSync) importChanged(ctx context.Context, theirs, ours catalog) er
 			}
 		}
 	}
-	if len(changed) == 0 && s.finals > 0 {
+	rechecks := 0
+	if s.finals == 0 && s.now() >= s.recheckAt {
+		rechecks, s.recheckAt = recheckedSubjects, s.now()+recheckInterval
+	}
+	if len(changed)+rechecks == 0 {
 		return nil
 	}
 	if s.cursor >= subjects[len(subjects)-1] {
 		s.cursor = ""
 	}
 	var visited []string
-	rechecks := recheckedSubjects
 	report, err := schemaclient.Import{From: from, To: to, Skip: func(subject string) bool {
 		if !s.active() {
 			return true
