@@ -20,7 +20,8 @@
 //  4. Machine's methods are called inside Receive, in log order. Apply sees every committed entry exactly
 //     once per incarnation.
 //
-//  5. Raft gets a snapshot only after Machine.Prepare has stored everything that it stands for.
+//  5. Raft gets a snapshot only after Machine.Prepare has stored everything that it stands for. A new
+//     replica prepares none before its first write is durable, and with it its birth record.
 //
 //  6. A new member starts as a learner and votes only once it has caught up (members.go). Voters change by
 //     joint consensus, one change at a time, and only while a majority of the future voters is reachable.

@@ -123,6 +123,10 @@ type Group struct {
 	noted      wal.Index // the commit index that noteIdle last stored
 	idleTicks  int       // ticks since an entry was applied
 	prints     []byte    // the context of the last append; never modified
+
+	// birthPending is set while the log on disk may still show an earlier replica of the partition, or none. After a
+	// crash, segments that were copied meanwhile would pass for those of the earlier one.
+	birthPending bool
 }
 
 // New returns a group that continues from what was recovered. The owner calls Begin when it gets its Started
@@ -134,6 +138,7 @@ func New(c Config, m Machine) (*Group, error) {
 		return nil, err
 	}
 	g.rn = rn
+	g.birthPending = c.Group != wal.MetaGroup && (c.Restored == nil || c.Restored.Birth == nil)
 	g.role, g.diverged = rn.Role(), storedDivergence(&c)
 	return g, nil
 }
@@ -425,6 +430,7 @@ func (g *Group) writeDone(m *message.WriteDone) {
 	}
 	g.rn.Locate(p.entries, m.At)
 	g.answer(p)
+	g.birthPending = false
 	g.holdOffered()
 	g.kick()
 }

@@ -81,7 +81,7 @@ func (g *Group) hold(m *pb.Message) {
 	case g.holding:
 		g.offered = m
 		return
-	case g.birthPending():
+	case g.birthPending:
 		g.offered = m
 		if len(g.writing) == 0 {
 			g.noteConf(0) // any write will do, since the log keeps their order
@@ -100,12 +100,6 @@ func (g *Group) hold(m *pb.Message) {
 			g.hold(next)
 		}
 	})
-}
-
-// birthPending reports whether the log on disk may still show an earlier replica of the partition, or none. After a
-// crash, segments that were copied meanwhile would pass for those of the earlier one.
-func (g *Group) birthPending() bool {
-	return g.c.Group != wal.MetaGroup && g.rn.Last() == 0 && g.token == uint64(len(g.writing))
 }
 
 // holdOffered continues with a snapshot that has waited for the replica's first write.
