@@ -69,6 +69,11 @@ func (r *SegmentReader) Entries(c CopyRange) (*Copied, error) {
 	if failed != nil {
 		return nil, failed
 	}
+	// A segment that was copied with gaps begins at its first batch, so the entries before that are in no segment.
+	seg := &st.Segments[at]
+	if last := max(seg.LastIndex, first+wal.Index(seg.Rows)-1); last < c.From && at+1 < len(st.Segments) {
+		at++
+	}
 	return r.copySegment(&c, &st.Segments[at], st.GoneTo)
 }
 
