@@ -34,6 +34,7 @@ type Partition struct {
 	Guessed   []Guess
 
 	topic   string
+	mirror  *cluster.Mirror
 	markers []marker // to write, in order
 	found   *verify.Replica
 	birth   wal.Birth
@@ -76,8 +77,11 @@ func (p *Plan) planPartitions() error {
 			row.birth.Name = r.Name
 		}
 		row.term = max(row.term, x.TermFloor())
-		row.Corrupt = row.Corrupt || row.Tiered && row.OpenEnded && !p.Rejoin // only a new checkpoint can ask for a search
-		if row.OpenEnded && !p.Rejoin && !row.Corrupt {
+		if t.Mirror != nil {
+			row.mirror, row.term = t.Mirror, max(row.term, t.Mirror.Term)
+		}
+		row.Corrupt = row.Corrupt || row.Tiered && row.OpenEnded && !p.Rejoin  // only a new checkpoint can ask for a search
+		if row.OpenEnded && !p.Rejoin && !row.Corrupt && !t.Mirror.Copying() { // a mirror gets its markers again
 			row.Corrupt = replica.EndsInTransaction(r.Segments.Checkpoint, r.Tail) // it may need a marker
 		}
 		alone := row.Replicas == 1 && len(x.Former) == 0 && slices.Equal(x.Voters, []wal.ReplicaID{self})
@@ -169,6 +173,9 @@ func (p *Plan) rebuild(x *Partition, dir string) (wal.Position, error) {
 		}
 		for _, lost := range x.lostIn(x.state.Needed(), end) {
 			x.state.Forget(lost.From, lost.To)
+		}
+		if x.mirror.Copying() {
+			x.state.Mirror(x.mirror.Generation, len(x.Lost)+len(x.markers) > 0)
 		}
 		return x.state.Checkpoint(last, end, x.voters)
 	})

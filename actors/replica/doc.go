@@ -9,14 +9,15 @@
 //
 //   - Receives: AppendBatch, VerifyTransactionReply, Fetch, ListOffsets, FindEpochEnd, DeleteRecords,
 //     DescribeReplica, ConfigChanged, TargetChanged, MetaCommandReply, DiskState, ReleaseLog, Tick,
-//     StopReplica; Raft's messages through raftgroup.
+//     StopReplica, MirrorChanged, AppendMirrored; Raft's messages through raftgroup.
 //
 //   - Sends: WriteLog, WriteSegment and RestoreIndex to the disk actors, LeadershipChanged to the broker,
-//     and replies.
+//     MirrorLeads and ForwardBatch to the mirror manager, and replies.
 //
 // # Invariants
 //
-//  1. Offsets are counted from the batches in log order; a dropped proposal uses none.
+//  1. Offsets are counted from the batches in log order; a dropped proposal uses none. A mirror's gaps are
+//     skip commands.
 //
 //  2. The state called end (state.go) follows from the whole log, including proposals that wait for the
 //     next flush. After a truncation or a dropped proposal it is rebuilt from flushed and the entries
@@ -71,6 +72,12 @@
 //     that names committed objects for it (tier_state.go). Such a segment was uploaded when all of its
 //     transactions had ended.
 //
+//  15. A mirror's batches keep their source's bytes, and its leader's term is above their epochs. It adds nothing
+//     and applies no retention until its log has a promotion; no mirrored batch of that generation follows.
+//     Of the log and the metadata, the one with the later generation decides (mirror.go).
+//
+//  16. A forwarded batch is acknowledged only when its copy is committed here (mirror_writes.go).
+//
 // # Where to change what
 //
 //	append.go        checks and acknowledgements
@@ -93,6 +100,9 @@
 //	snapshot.go      Raft's snapshots, and taking the steps of a copy
 //	damage.go        damaged segments and indexes; package corruption repairs them
 //	renew.go         damaged compacted segments
+//	mirror.go        fences and promotions; mirror_state.go has what the log keeps of them
+//	mirror_append.go batches from a mirror's source
+//	mirror_writes.go refusing, holding and forwarding writes to a mirror
 //	seed.go          the first state of a restored partition
 //	revive.go        unclean elections
 //	isr.go           the in-sync replicas

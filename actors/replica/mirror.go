@@ -141,7 +141,7 @@ func (m *mirror) logState(ctx actor.Context) {
 
 func (m *mirror) promote(ctx actor.Context) {
 	r, end := m.r, m.r.log.end
-	m.propose(ctx, mirrorChange{Seal: m.want.Generation})
+	m.propose(ctx, mirrorChange{Seal: m.want.Generation, SealAt: end.NextOffset})
 	if end.Mirror.Gaps {
 		r.command(ctx, command{Kind: cmdRoll})
 	}

@@ -49,8 +49,9 @@ type mirrorChange struct {
 	Copy uint32   `json:"Copy,omitempty"`
 	Term wal.Term `json:"Term,omitempty"`
 	// A promotion is Seal, a marker for each of the source's open transactions, and Promote. Any leader can finish it.
-	Seal    uint32 `json:"Seal,omitempty"`
-	Promote uint32 `json:"Promote,omitempty"`
+	Seal    uint32       `json:"Seal,omitempty"`
+	SealAt  kafka.Offset `json:"SealAt,omitempty"`
+	Promote uint32       `json:"Promote,omitempty"`
 	// Forced lets each producer skip the sequences that were lost with the source.
 	Forced bool `json:"Forced,omitempty"`
 	// Producers without an open transaction are forgotten if their id is below ForgetBelow, or their last timestamp
@@ -108,7 +109,7 @@ func (s *state) applyMirror(c *mirrorChange) {
 	m.Fenced, m.Copied, m.Term = max(m.Fenced, c.Fence), max(m.Copied, c.Copy), max(m.Term, c.Term)
 	m.Synced, m.Stopped = cmp.Or(c.Synced, m.Synced), cmp.Or(m.Stopped, c.Stop)
 	if c.Seal > m.Sealed {
-		m.Sealed, m.PromotedAt, m.Aborted = c.Seal, s.NextOffset, s.inheritedTransactions()
+		m.Sealed, m.PromotedAt, m.Aborted = c.Seal, c.SealAt, s.inheritedTransactions()
 	}
 	if c.Promote > m.Promoted {
 		m.Promoted, m.Stopped, m.Synced, m.Last = c.Promote, "", 0, mirroredBatch{}

@@ -28,7 +28,7 @@ func NewRebuilt(checkpoint []byte, commands []wal.Entry, start, end int64) (*Reb
 	for i := range commands {
 		c := decodeCommand(&commands[i])
 		beyond := c.Kind == cmdTier && c.Tier.Append != nil && c.Tier.Append.Next > end
-		if c.Kind == cmdAdvanceLogStart || c.Kind == cmdTier && !beyond {
+		if c.Kind == cmdAdvanceLogStart || c.Kind == cmdMirror || c.Kind == cmdTier && !beyond {
 			s.applyCommand(c)
 		}
 	}
@@ -68,6 +68,14 @@ func (r *Rebuilt) Checkpoint(last wal.Position, end int64, voters []wal.ReplicaI
 	r.state.applyCommand(command{Kind: cmdRoll})
 	r.state.dropEpochs()
 	return newCheckpoint(r.state, last, confOf(voters, nil)).encode()
+}
+
+// Mirror records that the log is a mirror, since its old checkpoint may be lost. One that the repair has altered stops.
+func (r *Rebuilt) Mirror(generation uint32, altered bool) {
+	r.state.applyMirror(&mirrorChange{Copy: generation})
+	if altered {
+		r.state.Mirror.stop("a repair could not recover all records of the mirror")
+	}
 }
 
 // SearchStore makes leaders from a term on look for lost records in the object store.

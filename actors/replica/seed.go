@@ -32,6 +32,21 @@ func (s *Seed) Local() (from, to int64) {
 	return max(int64(s.state.LogStart), s.state.Tier.Value().End), int64(s.state.NextOffset)
 }
 
+// Mirrors reports whether the log is a mirror, whose transactions are its source's.
+func (s *Seed) Mirrors() bool { return s.state.Mirror.copying() }
+
+// StopMirror is for a log that lacks records of the restore point.
+func (s *Seed) StopMirror() {
+	s.state.Mirror.stop("the mirror was restored without some of its records")
+}
+
+// Unlink makes a mirror or a fenced log an ordinary one, which may still have batches with another cluster's epochs.
+func (s *Seed) Unlink() {
+	if s.state.Mirror != nil {
+		s.state.Mirror = &mirrorState{}
+	}
+}
+
 // Marker is a transaction marker, with its row if it aborts.
 type Marker struct {
 	Batch []byte
@@ -59,9 +74,6 @@ func (s *Seed) EndTransactions(commits func(kafka.ProducerID) bool, epoch kafka.
 		markers = append(markers, m)
 	}
 	s.state.Producers = nil
-	if m := s.state.Mirror; m != nil { // it is an ordinary topic now, but still has batches with the source's epochs
-		*m = mirrorState{}
-	}
 	return markers
 }
 

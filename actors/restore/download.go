@@ -281,7 +281,12 @@ func (d *download) finish(p *part) error {
 	if err != nil {
 		return err
 	}
-	if d.birth.Topic != d.seed.Topic || d.seed.EndsTransactions {
+	if d.birth.Topic != d.seed.Topic {
+		state.Unlink()
+	} else if len(d.seed.Gaps) > 0 {
+		state.StopMirror()
+	}
+	if d.birth.Topic != d.seed.Topic || d.seed.EndsTransactions && !state.Mirrors() {
 		commits := func(id kafka.ProducerID) bool { return d.log.committing[id] }
 		for _, m := range state.EndTransactions(commits, kafka.LeaderEpoch(d.seed.Term), d.log.taken) {
 			if err := p.add(m.Batch, m.Abort); err != nil {

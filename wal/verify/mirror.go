@@ -1,6 +1,10 @@
 package verify
 
-import "encoding/binary"
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+)
 
 // What this package knows of the formats of a mirror, which package replica defines.
 const (
@@ -8,6 +12,10 @@ const (
 	mirrorCommand    = 7
 	mirrorCheckpoint = 5
 )
+
+func ofMirror(checkpoint []byte) bool {
+	return len(checkpoint) > 0 && checkpoint[0] == mirrorCheckpoint
+}
 
 // skipsTo returns the offset at which the log continues if an entry's data is a skip command, or else 0.
 func skipsTo(data []byte) int64 {
@@ -26,4 +34,25 @@ func (c *chain) command(data []byte, committed bool) {
 		}
 		c.off, c.begun = to, true
 	}
+}
+
+// collectSkips counts the gaps that a mirror has logged as compacted. Where the entry before a skip is missing, it is
+// unknown where its gap begins.
+func (r *Replica) collectSkips() {
+	index, next, known := r.Segments.Last.Index, r.Segments.NextOffset, true
+	for _, p := range r.framed {
+		if p.index <= r.Segments.Last.Index {
+			continue
+		}
+		index, known = p.index, known && p.index == index+1
+		to := skipsTo(p.data)
+		if known && to > next {
+			r.compacted = append(r.compacted, Range{next, to})
+		}
+		if end := max(to, p.To); end > 0 {
+			next, known = end, true
+		}
+		r.Offsets.To = max(r.Offsets.To, to)
+	}
+	slices.SortStableFunc(r.compacted, func(a, b Range) int { return cmp.Compare(a.From, b.From) })
 }

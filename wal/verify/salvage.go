@@ -109,7 +109,8 @@ func putEntry[T wal.Entry | piece](list []T, e *wal.Found, item T, index func(T)
 func (r *Replica) check() error {
 	s, st, before := r.s, r.Segments, len(r.s.Problems)
 	if st.Last.Index > 0 {
-		if err := s.checkSegments(r.Group, st, &chain{s: s, r: &GroupReport{Group: r.Group, Name: r.Name}}, nil, nil); err != nil {
+		c := &chain{s: s, r: &GroupReport{Group: r.Group, Name: r.Name}, mirror: ofMirror(st.Checkpoint)}
+		if err := s.checkSegments(r.Group, st, c, nil, nil); err != nil {
 			return err
 		}
 	}
@@ -144,6 +145,7 @@ func (r *Replica) check() error {
 			continues = continues && batch.Intact(e.Data) && int64(h.BaseOffset) == r.tailEnd
 			r.tailEnd = int64(h.NextOffset())
 		}
+		r.tailEnd = max(r.tailEnd, skipsTo(r.Tail[i].Data))
 	}
 	if !continues {
 		s.problem(s.reader.Dir(r.Group), -1, "entries of %q after %d are missing from segments and log", r.Name, st.Last.Index)

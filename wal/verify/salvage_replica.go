@@ -131,6 +131,7 @@ func (r *Replica) Collect() error {
 	}
 	slices.Sort(r.Bases)
 	r.collectFrames()
+	r.collectSkips()
 	r.undoCompaction(emptied)
 	next := r.Offsets.From
 	for _, p := range r.all {
@@ -234,7 +235,7 @@ func (r *Replica) fill(more []piece, unverified bool) {
 		for len(rest) > 0 && rest[0].From <= p.From {
 			out, rest = append(out, rest[0]), rest[1:]
 		}
-		before := piece{Range: Range{To: r.Offsets.From}}
+		before := piece{Range: Range{To: r.Offsets.From}, epoch: kafka.NoLeaderEpoch}
 		if len(out) > 0 {
 			before = out[len(out)-1]
 		}

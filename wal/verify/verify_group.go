@@ -95,7 +95,7 @@ func (s *stopped) group(id wal.GroupID, visit visitor) error {
 		r.HardState, r.Base = g.HardState, g.Base
 		r.Commit = max(r.Commit, g.HardState.Commit)
 	}
-	c := &chain{s: s, r: r, mirror: len(r.Checkpoint) > 0 && r.Checkpoint[0] == mirrorCheckpoint}
+	c := &chain{s: s, r: r, mirror: ofMirror(r.Checkpoint)}
 	if st != nil && g != nil {
 		if e, ok := g.Entries[st.Last.Index]; ok && e.Term != st.Last.Term && st.Last.Index > g.HardState.Commit {
 			s.note("group %d (%s): the log entries are superseded by segments copied from the leader", id, st.Name)
