@@ -109,4 +109,14 @@ func (d *discovery) problem(topic string) error {
 	}
 }
 
+// unmirrored returns the first topic whose mirror could not be created, or nil.
+func (d *discovery) unmirrored() (first *sourceTopic) {
+	for _, s := range d.found {
+		if s.relation == missing && s.err != nil && !d.r.link.Passive && (first == nil || s.Name < first.Name) {
+			first = s
+		}
+	}
+	return first
+}
+
 var errGone = errors.New("the source no longer has the topic, or the link's user lacks Describe on it")

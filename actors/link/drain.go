@@ -212,7 +212,7 @@ func drained(r *message.MirrorReport, sourceEnd kafka.Offset) error {
 	switch at := &r.Position; {
 	case at.End != sourceEnd || at.Next != sourceEnd:
 		return fmt.Errorf("the mirror ends at offset %d, and the source at %d", at.End, sourceEnd)
-	case r.SourceEnd != sourceEnd: // a new leader has not checked for truncation yet
+	case r.SourceEnd != sourceEnd || r.LagMs != 0: // a new leader has not checked for truncation yet
 		return errors.New("the leader has not confirmed the source's end")
 	case at.Forwarded > 0:
 		return forwardsAnswered(r)

@@ -116,7 +116,7 @@ func (p *promotion) prepare(done func(error)) {
 			ts, err = p.members(attempt)
 			next(err)
 		},
-		func(next func(error)) { r.syncs.final(got.ends(ts), next) },
+		func(next func(error)) { r.syncs.rehearse(got.ends(ts), request.Switchover, next) },
 		planFence,
 		caughtUp,
 		func(next func(error)) {
@@ -140,6 +140,9 @@ func (p *promotion) members(attempt int64) (topics, error) {
 	}
 	if p.request().All {
 		ts = slices.Concat(ts, all.where(func(m *cluster.Mirror) bool { return m.Promotion == nil }))
+		if s := p.r.discovery.unmirrored(); s != nil {
+			return nil, fmt.Errorf("topic %s has no mirror: %w; fix that, or leave it out with --topics", s.Name, s.err)
+		}
 	}
 	for _, t := range ts {
 		if err := p.r.discovery.problem(t.Name); err != nil {

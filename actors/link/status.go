@@ -17,7 +17,7 @@ func lagOf(r *message.MirrorReport) admincall.LinkLag {
 	switch {
 	case r == nil:
 		return admincall.LinkLag{Records: -1, Ms: -1}
-	case r.SourceEnd < 0 || r.Problem != "": // the source may have grown since the last contact
+	case r.SourceEnd < 0 || r.Contact < 0 || r.Problem != "": // the source may have grown since the last contact
 		return admincall.LinkLag{Records: -1, Ms: cmp.Or(r.LagMs, -1)}
 	}
 	return admincall.LinkLag{Records: int64(max(0, r.SourceEnd-r.Position.End)), Ms: r.LagMs}

@@ -86,6 +86,17 @@ func (s *syncs) final(ends linksync.Ends, done func(error)) {
 	s.syncer.Final(ends, s.unlessClosed(done))
 }
 
+// rehearse finds what would fail the final pass before writes are paused. Offsets in open transactions are expected if
+// the applications keep running.
+func (s *syncs) rehearse(ends linksync.Ends, running bool, done func(error)) {
+	if !running {
+		s.final(ends, done)
+		return
+	}
+	sequence(done, func(next func(error)) { s.run(s.passes[0], next) },
+		func(next func(error)) { s.final(linksync.Ends{}, next) })
+}
+
 func (s *syncs) raiseSchemaIDs(done func(error)) {
 	s.syncer.RaiseSchemaIDs(func(result linksync.Result) {
 		if result.Err != nil {

@@ -78,7 +78,7 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 		s := &c.Follow[i]
 		r := message.TopicResult{Name: s.Name, Code: kerror.ThrottlingQuotaExceeded, Message: "waiting to be created"}
 		if d.im.NextGroup-first < maxPartitions {
-			r = d.follow(d.im.Links[c.Name], s)
+			r = d.follow(d.im.Links[c.Name], s, len(c.Mirrors) > 0)
 		}
 		res.Topics = append(res.Topics, r)
 	}
@@ -143,6 +143,7 @@ func updatedLink(l cluster.ClusterLink, c *message.AlterLink) *cluster.ClusterLi
 	})
 	slices.Sort(l.Copied)
 	l.Copied = slices.Compact(l.Copied)
+	l.Forward = l.Forward && !l.Passive
 	u := c.Update
 	if u == nil {
 		return &l

@@ -68,8 +68,9 @@ func (d *decider) changeMirror(c *message.MirrorChange) decision {
 	return decision{}
 }
 
-// follow creates or updates the mirror of a source's topic.
-func (d *decider) follow(l *cluster.ClusterLink, s *message.SourceTopic) message.TopicResult {
+// follow creates or updates the mirror of a source's topic. A passive link only replaces those that are set aside when
+// this cluster rejoins.
+func (d *decider) follow(l *cluster.ClusterLink, s *message.SourceTopic, rejoins bool) message.TopicResult {
 	fail := func(code kerror.Code, text string) message.TopicResult {
 		return message.TopicResult{Name: s.Name, Code: code, Message: text}
 	}
@@ -77,7 +78,7 @@ func (d *decider) follow(l *cluster.ClusterLink, s *message.SourceTopic) message
 	switch {
 	case s.Term > maxRevivalTerm:
 		return fail(kerror.InvalidRequest, "the source's leader epochs are too close to their limit")
-	case t == nil && (l.Passive || l.Excludes(s.Name, s.ID)):
+	case t == nil && (l.Passive && !rejoins || l.Excludes(s.Name, s.ID)):
 		return fail(kerror.InvalidRequest, "the link does not mirror this topic any more")
 	case t == nil && d.im.ByID[s.ID] != nil:
 		return fail(kerror.TopicAlreadyExists, fmt.Sprintf("topic %s has the same id", d.im.ByID[s.ID].Name))

@@ -1,0 +1,72 @@
+package link
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/config"
+)
+
+func TestDrained(t *testing.T) {
+	ready := message.MirrorReport{SourceEnd: 5, Position: message.MirrorPosition{Next: 5, End: 5, Stable: 5}}
+	if err := drained(&ready, 5); err != nil {
+		t.Fatal(err)
+	}
+	for name, spoil := range map[string]func(*message.MirrorReport){
+		"uncommitted":      func(r *message.MirrorReport) { r.Position.End, r.Position.Stable = 4, 4 },
+		"ahead":            func(r *message.MirrorReport) { r.Position.Next = 6 },
+		"open transaction": func(r *message.MirrorReport) { r.Position.Stable = 4 },
+		"forwarding":       func(r *message.MirrorReport) { r.Position.Forwarded = 1 },
+		"unchecked tail":   func(r *message.MirrorReport) { r.LagMs = -1 },
+	} {
+		r := ready
+		spoil(&r)
+		if drained(&r, 5) == nil {
+			t.Errorf("%s counts as drained", name)
+		}
+	}
+}
+
+func TestFencedEnds(t *testing.T) {
+	topic := &cluster.Topic{Partitions: []*cluster.Partition{{Group: 1}}, Mirror: &cluster.Mirror{Generation: 2}}
+	for i, at := range []message.MirrorPosition{
+		{Fenced: 2, Promoted: 1, Next: 5, End: 5, Stable: 5},
+		{Fenced: 1, Next: 5, End: 5, Stable: 5},
+		{Fenced: 2, Promoted: 2, Next: 5, End: 5, Stable: 5},
+		{Fenced: 2, Next: 6, End: 5, Stable: 5},
+		{Fenced: 2, Next: 5, End: 5, Stable: 4},
+	} {
+		if ends := (reports{1: {Position: at}}).fencedEnds(topic); (ends != nil) != (i == 0) {
+			t.Errorf("%+v: %v", at, ends)
+		}
+	}
+}
+
+func TestConfigsOfAnOldKafka(t *testing.T) {
+	broker, err := config.EffectiveBroker(&config.Settings{}, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var entries []kmsg.DescribeConfigsResponseResourceConfig
+	add := func(source kmsg.ConfigSource, pairs ...string) {
+		for pair := range slices.Chunk(pairs, 2) {
+			entries = append(entries, kmsg.DescribeConfigsResponseResourceConfig{Name: pair[0], Value: &pair[1], Source: source})
+		}
+	}
+	add(kmsg.ConfigSourceDefaultConfig, "retention.ms", "604800000", "cleanup.policy", "delete", "retention.bytes", "-1",
+		"delete.retention.ms", "86400000", timestampDifference, "9223372036854775807", "message.format.version", "2.8-IV1")
+	add(kmsg.ConfigSourceDynamicTopicConfig, "segment.bytes", "100", config.ValidateValues, "true", "segment.ms", "60000")
+	mapper := newConfigMapper(broker, &cluster.ClusterLink{})
+	configs, omitted, err := mapper.translate(entries)
+	if err != nil || len(configs) != 6 || configs["message.timestamp.after.max.ms"] != "9223372036854775807" ||
+		!slices.Equal(omitted, []string{config.ValidateValues + "=true", "segment.bytes=100"}) {
+		t.Errorf("%v, omitted %v, error %v", configs, omitted, err)
+	}
+	if _, _, err := mapper.translate(entries[1:]); err == nil {
+		t.Error("a topic whose retention is unknown gets our default")
+	}
+}
