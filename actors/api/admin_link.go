@@ -27,10 +27,10 @@ func linkStatus(c *Call, req *admincall.LinkStatusRequest, reply respond[adminca
 func callLinks[Req, Resp any](c *Call, name string, req *Req, reply respond[Resp]) {
 	leader := c.Image().Nodes[c.View().Leader(wal.MetaGroup).Leader]
 	switch err := c.Image().Require(cluster.Level4, "a cluster link"); {
-	case err != nil:
-		reply(nil, extension.ErrorFor(kerror.UnsupportedVersion, err.Error()))
 	case leader == nil:
 		reply(nil, extension.Errorf(kerror.NotController, "the cluster has no metadata leader; try again"))
+	case err != nil:
+		reply(nil, extension.ErrorFor(kerror.UnsupportedVersion, err.Error()))
 	default:
 		build := func(to message.ReplyTo) any { return link.NewCall(to, name, req) }
 		c.AskWithin(link.CallTimeout, link.Address(c.Client.Node, leader.ID), build, controllerAnswer(leader, reply))

@@ -58,7 +58,7 @@ func withACLs(c *actortest.Cluster) {
 func (s *site) start() {
 	s.StartNodes()
 	s.client = s.NewClient("test")
-	s.RunFor(3 * time.Second)
+	s.RunFor(10 * time.Second)
 }
 
 func (s *site) crash() {

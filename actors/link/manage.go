@@ -45,23 +45,13 @@ func (s *service) probe(l *cluster.ClusterLink, done func(error), use func(*kafk
 
 // detectChronik reports whether the source knows links. An older Chronik is treated like Kafka.
 func detectChronik(c *kafkaclient.Client, own string, done func(bool, error)) {
-	result := func(err error) {
+	req := admincall.LinkRolesRequest{ClusterID: own}
+	kafkaclient.Call(c, kafkaclient.Any, admincall.LinkRoles, req, func(_ admincall.LinkRolesResponse, err error) {
 		if refusedWith(err, kerror.UnsupportedVersion) || errors.Is(err, kafkaclient.ErrUnsupported) {
 			done(false, nil)
 			return
 		}
 		done(err == nil, peerError(err, "Describe"))
-	}
-	kafkaclient.Call(c, kafkaclient.Any, admincall.Release, extension.None{}, func(release string, err error) {
-		switch {
-		case err != nil:
-			result(err)
-		case release == "":
-			done(false, nil)
-		default:
-			kafkaclient.Call(c, kafkaclient.Any, admincall.LinkRoles, admincall.LinkRolesRequest{ClusterID: own},
-				func(_ admincall.LinkRolesResponse, err error) { result(err) })
-		}
 	})
 }
 
