@@ -37,7 +37,7 @@ var checks = []namedCheck{
 	{"descriptors", checkDescriptors}, {"redundancy", checkRedundancy}, {"leaders", checkLeaders},
 	{"transactions", checkTransactions}, {"groups", checkGroups}, {"security", checkSecurity},
 	{"certificates", checkCertificates}, {"object-store", checkObjectStore}, {"backup", checkBackups},
-	{"storage", checkReported}, {"settings", checkReported}, {"schemas", checkReported},
+	{"storage", checkReported}, {"settings", checkReported}, {"schemas", checkReported}, {"links", checkReported},
 }
 
 // CheckNames returns the names of the doctor's checks.

@@ -80,6 +80,9 @@ func TestEachProblemIsOneFinding(t *testing.T) {
 		{"warning schemas", func(_ *facts, r *report) {
 			r.Conditions = reported(health.SchemaViolations.Info().Check, health.Warning)
 		}},
+		{"critical links", func(_ *facts, r *report) {
+			r.Conditions = reported(health.MirrorStopped.Info().Check, health.Critical)
+		}},
 		{"critical storage", func(_ *facts, r *report) { r.Conditions = reported("storage", health.Critical) }},
 		{"warning nodes", func(_ *facts, r *report) { r.Conditions = reported("of a later release", "new") }},
 		{"warning nodes", func(f *facts, _ *report) { f.down = []int32{7} }},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -79,10 +80,18 @@ type TopicMirror struct {
 	State cluster.MirrorState `json:"state"`
 }
 
+// String is empty for nil.
+func (m *TopicMirror) String() string {
+	if m == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s (link %s)", m.State, m.Link)
+}
+
 // Mirrors returns the topics that are not yet promoted: the one with a name, or all for "". It tries once, and returns
 // none if the cluster does not tell.
 func (c *Client) Mirrors(ctx context.Context, topic string) map[string]*TopicMirror {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout(ctx, detailTimeout))
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout(ctx, 2*time.Second))
 	defer cancel()
 	resp, _ := extension.Do(ctx, c.toCluster(), admincall.LinkStatus, admincall.LinkStatusRequest{Topics: regexp.QuoteMeta(topic)})
 	out := map[string]*TopicMirror{}

@@ -25,6 +25,8 @@ type Topic struct {
 	Offline           int    `json:"offline"`
 	// SizeBytes counts each partition once, with its largest replica.
 	SizeBytes int64 `json:"size_bytes"`
+	// Mirror is set while the topic belongs to another cluster, if the user may see links.
+	Mirror *TopicMirror `json:"mirror,omitempty"`
 }
 
 // TopicDescription is a topic with its partitions and all its configs.

@@ -44,6 +44,8 @@ var notes = map[string]string{
 	"unevaluated":   "Records that are left out because where failed for them.",
 	"key_schema":    "SUBJECT[@VERSION]. The body's key is then the JSON to encode, not a Blob.",
 	"value_schema":  "SUBJECT[@VERSION]. The body's value is then the JSON to encode, not a Blob.",
+	"lag_ms":        "-1 if unknown.",
+	"remaining_ms":  "-1 if unknown, or if the lag does not shrink.",
 	"lag":           "-1 if unknown.",
 }
 

@@ -33,6 +33,8 @@ var routes = []route{
 	on("GET /latency", (*call).latency, "Get sampled produce latency by stage, and sample for 15 more seconds"),
 	on("GET /reassignments?page", (*call).reassignments, "List running reassignments"),
 	on("GET /autopilot", (*call).autopilot, "Get what the autopilot does and plans, and what is blocked"),
+	on("GET /links?q&sort&page", (*call).listLinks, "List cluster links with their lag"),
+	on("GET /link?name&q&sort&page", (*call).describeLink, "Get a cluster link's problems and mirrors"),
 
 	on("GET /topics?q&internal&sort&page", (*call).listTopics, "List topics"),
 	with("POST /topics", (*call).createTopic, "Create a topic"),

@@ -148,7 +148,7 @@ func TestUsersHaveOnlyTheirOwnRights(t *testing.T) {
 		"GET /topics/open/configs": "", "PATCH /topics/open/configs": `{"set":{"retention.ms":"1"}}`,
 		"POST /topics/open/partitions": `{"add":1}`, "GET /group?id=g": "", "DELETE /group?id=g": "",
 		"GET /users": "", "GET /acls": "", "GET /quotas": "", "GET /denials": "", "GET /reassignments": "",
-		"GET /autopilot": ""} {
+		"GET /autopilot": "", "GET /links": "", "GET /link?name=x": ""} {
 		r.expect(403, request, content)
 	}
 

@@ -47,9 +47,11 @@ func (c *call) listTopics() (out list[topicRow], err error) {
 	if sizes == nil {
 		sizes = c.partitionSizes(set)
 	}
+	mirrors := c.admin.Mirrors(c.ctx, "")
 	for i := range out.Items {
 		t := &out.Items[i]
 		t.Topic = admin.Summarize(m.Topics[t.Name], sizes)
+		t.Mirror = mirrors[t.Name]
 		if !leadersCounted(m.Topics[t.Name], found) {
 			continue
 		}

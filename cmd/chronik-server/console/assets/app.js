@@ -5,6 +5,7 @@ import {accessPage, clientsPage} from './access.js';
 import {autopilotPage} from './autopilot.js';
 import {groupPage, groupsPage} from './groups.js';
 import {insidePage} from './inside.js';
+import {linkPage, linksPage} from './links.js';
 import {beginOIDC, finishOIDC} from './oidc.js';
 import {overviewPage} from './overview.js';
 import {subjectPage, subjectsPage} from './schemas.js';
@@ -13,7 +14,7 @@ import {badge, button, empty, failure, field, fill, form, h, heading, input, lin
   from './ui.js';
 
 const sections = {Overview: '/', Topics: '/topics', Schemas: '/subjects', Groups: '/groups', Clients: '/clients',
-  Access: '/access', Autopilot: '/autopilot', Inside: '/inside'};
+  Access: '/access', Links: '/links', Autopilot: '/autopilot', Inside: '/inside'};
 const pages = new Map([
   ['/', ['Overview', overviewPage]],
   ['/topics', ['Topics', topicsPage]],
@@ -24,6 +25,8 @@ const pages = new Map([
   ['/group', ['Groups', groupPage]],
   ['/clients', ['Clients', clientsPage]],
   ['/access', ['Access', accessPage]],
+  ['/links', ['Links', linksPage]],
+  ['/link', ['Links', linkPage]],
   ['/autopilot', ['Autopilot', autopilotPage]],
   ['/inside', ['Inside', insidePage]],
 ]);

@@ -45,7 +45,7 @@ export function topicsPage(view) {
     heading('Topics', internal, searchBox(view, 'Search topics'), action('Create topic', createTopic, 'primary')),
     live(view, '/topics', query, data => {
       const list = table([
-        ['Name', t => [topicLink(t.name), ' ', t.internal && badge('internal')], '', 'name'],
+        ['Name', t => [topicLink(t.name), ' ', t.internal && badge('internal'), t.mirror && badge(t.mirror.state)], '', 'name'],
         ['State', topicState],
         ['Partitions', t => count(t.partition_count), 'number.optional', 'partition_count'],
         ['Replicas', t => t.replication_factor, 'number.optional', 'replication_factor'],

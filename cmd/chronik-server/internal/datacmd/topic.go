@@ -137,10 +137,20 @@ func listTopics(r *command.Run) error {
 	if err != nil {
 		return err
 	}
+	mirrors := r.Client.Mirrors(r.Ctx, "")
+	for i := range topics {
+		topics[i].Mirror = mirrors[topics[i].Name]
+	}
 	return r.Show(topics, func(s *term.Sheet) {
-		s.Row("TOPIC", "PARTITIONS", "REPLICAS", "SIZE", "UNDER-REPLICATED", "OFFLINE")
+		row := func(cells ...any) {
+			if len(mirrors) == 0 {
+				cells = cells[:len(cells)-1]
+			}
+			s.Row(cells...)
+		}
+		row("TOPIC", "PARTITIONS", "REPLICAS", "SIZE", "UNDER-REPLICATED", "OFFLINE", "MIRROR")
 		for _, t := range topics {
-			s.Row(t.Name, t.PartitionCount, t.ReplicationFactor, term.SizeText(t.SizeBytes), t.UnderReplicated, t.Offline)
+			row(t.Name, t.PartitionCount, t.ReplicationFactor, term.SizeText(t.SizeBytes), t.UnderReplicated, t.Offline, t.Mirror)
 		}
 	})
 }
@@ -156,12 +166,16 @@ func describeTopic(r *command.Run) error {
 	if err != nil {
 		return err
 	}
+	t.Mirror = r.Client.Mirrors(r.Ctx, t.Name)[t.Name]
 	if !r.CLI.Bool("all-configs") {
 		t.Configs = slices.DeleteFunc(t.Configs, func(c admin.Config) bool { return c.Source != "topic" })
 	}
 	return r.Show(t, func(s *term.Sheet) {
 		s.Line("topic %s: %s, replication factor %d, size %s", t.Name, term.Plural(t.PartitionCount, "partition"),
 			t.ReplicationFactor, term.SizeText(t.SizeBytes))
+		if t.Mirror != nil {
+			s.Line("mirror: %s", t.Mirror)
+		}
 		s.Line("")
 		s.Row("PARTITION", "LEADER", "REPLICAS", "IN SYNC", "START", "END", "SIZE")
 		for _, p := range t.Partitions {

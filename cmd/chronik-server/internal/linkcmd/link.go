@@ -52,6 +52,12 @@ func mirrorCommands() []command.Command {
 				command.Duration("wait", 0, "first wait this long for the mirrors to catch up, and fail if they do not")},
 		},
 		{
+			Name: "verify", Args: "NAME", Run: verify, Complete: linkNames, Example: "kafka",
+			Summary: "read the mirrors and their source, and compare them by checksum",
+			Details: "It exits with 1 if they differ, or if a partition cannot be read. The link's rate limit does not apply.",
+			Options: []command.Option{topicsOption()},
+		},
+		{
 			Name: "update", Args: "NAME", Run: update, Complete: linkNames, Example: "kafka --rate-limit 50000000",
 			Summary: "change a link's address, credentials, topics, registry or rate limit",
 			Details: "A new address needs --source-config again. Existing mirrors stay, even if a new pattern omits them.",

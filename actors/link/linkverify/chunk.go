@@ -1,0 +1,45 @@
+package linkverify
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/admincall"
+	"chronik/actors/cluster"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+)
+
+// FetchBytes is the size of a read, unless one batch is larger.
+const FetchBytes = 2 << 20
+
+// ChunkOf turns the response to a fetch into a chunk, which shares its memory.
+func ChunkOf(p *kmsg.FetchResponseTopicPartition, offset int64, records bool) (admincall.LogChunk, error) {
+	c := admincall.LogChunk{Start: p.LogStartOffset, Stable: p.LastStableOffset, End: p.HighWatermark, Next: offset}
+	size := 0
+	for h, raw := range batch.Split(p.RecordBatches) {
+		if !batch.Intact(raw) {
+			break
+		}
+		size, c.Next = size+len(raw), max(c.Next, int64(h.NextOffset()))
+		if !records {
+			sum := sha256.Sum256(raw)
+			c.Sums = append(c.Sums, admincall.BatchSum{First: int64(h.BaseOffset), Last: int64(h.LastOffset()),
+				Sum: binary.BigEndian.Uint64(sum[:])})
+		}
+	}
+	if size == 0 && len(p.RecordBatches) > 0 { // only a later batch may be cut off
+		return c, fmt.Errorf("the batch at offset %d is corrupt, or has an old message format", offset)
+	}
+	if records {
+		c.Batches = p.RecordBatches[:size]
+		for _, a := range p.AbortedTransactions {
+			c.Aborted = append(c.Aborted,
+				cluster.AbortedTransaction{Producer: kafka.ProducerID(a.ProducerID), First: kafka.Offset(a.FirstOffset)})
+		}
+	}
+	return c, nil
+}

@@ -1,0 +1,226 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/actors/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/link/linkverify"
+	"chronik/cmd/chronik-server/internal/logdiff"
+	"chronik/protocol/extension"
+)
+
+// VerifiedPartition is the comparison of a partition with its source. Error says why it was not completed.
+type VerifiedPartition struct {
+	TopicPartition
+	logdiff.Result
+	Error string `json:"error,omitempty"`
+}
+
+// VerifyLink compares the topics of a link, which must list all partitions, with the source. timeout bounds each read.
+// progress is called after each, one call at a time.
+func (c *Client) VerifyLink(ctx context.Context, link *admincall.LinkInfo, timeout time.Duration,
+	progress func(done, total int)) []VerifiedPartition {
+	// So many timeouts without a successful read of the source end the run, which would else take hours.
+	const maxTimeouts = 2 * concurrency
+	ctx, abandon := context.WithCancelCause(ctx)
+	defer abandon(nil)
+	var mu sync.Mutex
+	checks, done, timeouts := c.planVerification(ctx, link, timeout), 0, 0
+	update := func(change func()) {
+		mu.Lock()
+		defer mu.Unlock()
+		change()
+		progress(done, len(checks))
+		if timeouts >= maxTimeouts {
+			abandon(errors.New("skipped, since too many reads have timed out"))
+		}
+	}
+	out := make([]VerifiedPartition, len(checks))
+	parallel(len(checks), concurrency, func(i int) {
+		k := checks[i]
+		k.sourceAnswered = func() { update(func() { timeouts = 0 }) }
+		result, err := k.run(ctx)
+		out[i] = VerifiedPartition{TopicPartition: k.TopicPartition, Result: result}
+		if err != nil {
+			out[i].Error = cmp.Or(context.Cause(ctx), err).Error()
+		}
+		update(func() {
+			done++
+			if errors.Is(err, context.DeadlineExceeded) {
+				timeouts++
+			}
+		})
+	})
+	return out
+}
+
+// verifiedTopic is what the checks of a topic's partitions share.
+type verifiedTopic struct {
+	detail    kadm.TopicDetail
+	compacted bool
+}
+
+func (c *Client) planVerification(ctx context.Context, link *admincall.LinkInfo, timeout time.Duration) (all []*mirrorCheck) {
+	for _, t := range link.Topics {
+		if t.DivergedFrom != "" {
+			continue
+		}
+		describe := sync.OnceValues(func() (verifiedTopic, error) {
+			ctx, cancel := context.WithTimeout(ctx, timeout)
+			defer cancel()
+			detail, err := c.topic(ctx, t.Name)
+			configs, configErr := c.TopicConfigs(ctx, t.Name)
+			return verifiedTopic{detail, slices.ContainsFunc(configs, func(x Config) bool {
+				return x.Name == "cleanup.policy" && strings.Contains(deref(x.Value), "compact")
+			})}, cmp.Or(err, configErr)
+		})
+		count := t.PartitionCount
+		if t.State == cluster.Promoted { // later partitions were never mirrored
+			count = len(t.Partitions)
+		}
+		for index := range int32(count) {
+			all = append(all, &mirrorCheck{TopicPartition: TopicPartition{t.Name, index}, client: c, timeout: timeout,
+				status: &t, describe: describe})
+		}
+	}
+	return all
+}
+
+// mirrorCheck reads both sides of a partition.
+type mirrorCheck struct {
+	TopicPartition
+	client         *Client
+	timeout        time.Duration
+	status         *admincall.LinkTopicInfo
+	describe       func() (verifiedTopic, error)
+	sourceAnswered func()
+	topic          kadm.TopicDetail
+}
+
+func (k *mirrorCheck) run(ctx context.Context) (result logdiff.Result, err error) {
+	info := partitionInfo(k.status, k.Partition)
+	if info.Stopped {
+		return logdiff.Result{Difference: "the mirror is stopped: " + info.Problem}, nil
+	}
+	if promoted(k.status) && info.End < 0 {
+		return result, errors.New("the offset of its promotion is not known yet; try again")
+	}
+	t, err := k.describe()
+	if err != nil {
+		return result, err
+	}
+	k.topic = t.detail
+	// A tombstone that expires between two reads, or a new leader's lower high watermark, looks like a difference once.
+	for range 2 {
+		result, err = logdiff.Compare(ctx, k.retrying("source", k.readSource), k.retrying("mirror", k.readMirror),
+			logdiff.Options{Compacted: t.compacted, Promoted: promoted(k.status), PromotedAt: int64(info.End)})
+		if result.Difference == "" {
+			break
+		}
+	}
+	return result, err
+}
+
+// retrying repeats a read after leader changes, and while it returns nothing from within the log.
+func (k *mirrorCheck) retrying(side string, read logdiff.Log) logdiff.Log {
+	return func(ctx context.Context, offset int64, records bool) (chunk admincall.LogChunk, err error) {
+		ctx, cancel := context.WithTimeout(ctx, k.timeout)
+		defer cancel()
+		var cause error
+		err = Retry(ctx, retryInterval, func() (bool, error) {
+			chunk, err = read(ctx, offset, records)
+			if err == nil && stalled(chunk, offset, records) {
+				err = fail(kerr.OffsetNotAvailable, "it returns nothing from offset %d", offset)
+			}
+			if err == nil || ctx.Err() != nil {
+				return false, err
+			}
+			cause = err
+			if t, err := k.client.topic(ctx, k.Topic); err == nil {
+				k.topic = t
+			}
+			_, refused := errors.AsType[*kerr.Error](err)
+			return kerr.IsRetriable(err) || !refused && Transient(err), err
+		})
+		if err == nil {
+			return chunk, nil
+		}
+		text := cmp.Or(cause, err).Error()
+		if refusal, ok := errors.AsType[*extension.Error](cause); ok {
+			text = cmp.Or(refusal.Message, text)
+		}
+		return chunk, fail(cmp.Or(ctx.Err(), err), "cannot read the %s: %s", side, text)
+	}
+}
+
+func stalled(c admincall.LogChunk, offset int64, records bool) bool {
+	return c.Next <= offset && c.Start <= offset && offset < c.End && (!records || offset < c.Stable)
+}
+
+func (k *mirrorCheck) leader() int32 { return k.topic.Partitions[k.Partition].Leader }
+
+func (k *mirrorCheck) readSource(ctx context.Context, offset int64, records bool) (admincall.LogChunk, error) {
+	chunk, err := extension.Do(ctx, k.client.toNode(k.leader()), admincall.LinkRead,
+		admincall.LinkReadRequest{Topic: k.Topic, Partition: k.Partition, Offset: offset, Records: records})
+	if err != nil {
+		return chunk, err
+	}
+	k.sourceAnswered()
+	if k.Partition > 0 {
+		chunk.Partitions = 0 // a different count is reported once
+	}
+	// Kafka cannot say that its log ends in a gap. If this is only a slow read, the mirror's batches make a difference.
+	if deadline, _ := ctx.Deadline(); stalled(chunk, offset, records) && time.Until(deadline) < k.timeout*3/4 {
+		chunk.Next = chunk.End
+	}
+	return chunk, nil
+}
+
+func (k *mirrorCheck) readMirror(ctx context.Context, offset int64, records bool) (chunk admincall.LogChunk, err error) {
+	if k.leader() < 0 {
+		return chunk, kerr.LeaderNotAvailable
+	}
+	fetched, err := k.client.FetchAt(ctx, k.leader(), Fetch{Topic: k.topic, Partitions: []int32{k.Partition},
+		Offsets: map[int32]int64{k.Partition: offset}, MaxBytes: linkverify.FetchBytes,
+		PartitionBytes: linkverify.FetchBytes, Committed: records})
+	switch {
+	case err != nil:
+	case len(fetched) != 1:
+		err = fmt.Errorf("the response has %d partitions", len(fetched))
+	case fetched[0].ErrorCode == kerr.OffsetOutOfRange.Code:
+		chunk, err = k.mirrorBounds(ctx, offset)
+	case fetched[0].ErrorCode != 0:
+		err = kerr.ErrorForCode(fetched[0].ErrorCode)
+	default:
+		if chunk, err = linkverify.ChunkOf(&fetched[0], offset, records); err != nil {
+			return chunk, fail(ErrConflict, "%v", err)
+		}
+		if stalled(chunk, offset, records) {
+			chunk.Next, err = k.client.GapEnd(ctx, k.topic, k.Partition, offset)
+		}
+	}
+	chunk.Partitions = len(k.topic.Partitions)
+	return chunk, err
+}
+
+func (k *mirrorCheck) mirrorBounds(ctx context.Context, offset int64) (chunk admincall.LogChunk, err error) {
+	at := func(timestamp int64, isolation int8) int64 {
+		found, failure := k.client.listOffsets(ctx, []TopicPartition{k.TopicPartition}, timestamp, isolation)
+		err = cmp.Or(err, failure)
+		return found[k.TopicPartition]
+	}
+	chunk = admincall.LogChunk{Next: offset, Start: at(earliest, readUncommitted), End: at(latest, readUncommitted),
+		Stable: at(latest, readCommitted)}
+	return chunk, err
+}

@@ -1,0 +1,178 @@
+package logdiff
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/admincall"
+	"chronik/actors/link/linkverify"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+)
+
+// fakeLog serves one batch for each read.
+type fakeLog struct {
+	start, end int64
+	batches    [][]byte
+	aborted    []kmsg.FetchResponseTopicPartitionAbortedTransaction
+	beforeRead func()
+}
+
+// parseLog reads batches that are separated by spaces, with records that are separated by commas. "a1" is key a with
+// value 1, "a" a tombstone, and "_" a removed record. ">" marks the log start, and "!" an aborted batch.
+func parseLog(text string) *fakeLog {
+	l := &fakeLog{beforeRead: func() {}}
+	for word := range strings.FieldsSeq(text) {
+		word, aborted := strings.CutPrefix(word, "!")
+		var params batch.Params
+		if aborted {
+			params = batch.Params{Transactional: true, Producer: &batch.Producer{ID: kafka.ProducerID(l.end)}}
+			l.aborted = append(l.aborted, kmsg.FetchResponseTopicPartitionAbortedTransaction{ProducerID: l.end, FirstOffset: l.end})
+		}
+		b, base := batch.NewBuilder(params), l.end
+		for record := range strings.SplitSeq(word, ",") {
+			record, starts := strings.CutPrefix(record, ">")
+			if starts {
+				l.start = l.end
+			}
+			b.Add(kafka.Timestamp(l.end), []byte(record[:1]), append([]byte(nil), record[1:]...))
+			l.end++
+		}
+		raw := b.Build()
+		batch.Stamp(raw, kafka.Offset(base), 0)
+		l.batches = append(l.batches, raw)
+	}
+	l.filter(func(r *batch.Record) bool { return r.Key[0] != '_' })
+	return l
+}
+
+func (l *fakeLog) filter(keep func(*batch.Record) bool) {
+	for i, raw := range l.batches {
+		l.batches[i], _ = batch.Filter(raw, 1000, keep)
+	}
+	l.batches = slices.DeleteFunc(l.batches, func(raw []byte) bool { return raw == nil })
+}
+
+// compact removes the records that are replaced below an offset.
+func (l *fakeLog) compact(below int64) {
+	newest := map[string]kafka.Offset{}
+	for _, raw := range l.batches {
+		for r := range batch.Records(raw) {
+			if int64(r.Offset) < below {
+				newest[string(r.Key)] = r.Offset
+			}
+		}
+	}
+	l.filter(func(r *batch.Record) bool { return r.Offset >= newest[string(r.Key)] })
+}
+
+func (l *fakeLog) read(_ context.Context, offset int64, records bool) (admincall.LogChunk, error) {
+	l.beforeRead()
+	p := kmsg.FetchResponseTopicPartition{LogStartOffset: l.start, LastStableOffset: l.end, HighWatermark: l.end,
+		AbortedTransactions: l.aborted}
+	if offset < l.start {
+		return linkverify.ChunkOf(&p, offset, records)
+	}
+	for _, raw := range l.batches {
+		if h, _ := batch.ParseHeader(raw); int64(h.LastOffset()) >= offset {
+			p.RecordBatches = slices.Concat(raw, raw[:20])
+			return linkverify.ChunkOf(&p, offset, records)
+		}
+	}
+	return linkverify.ChunkOf(&p, max(offset, l.end), records)
+}
+
+func TestCompare(t *testing.T) {
+	plain, compacted, promoted := Options{}, Options{Compacted: true, MaxKeys: 1}, Options{Promoted: true, PromotedAt: 2}
+	for _, c := range []struct {
+		Options
+		source, mirror, want string
+	}{
+		{plain, "", "", "0-0+0"},
+		{plain, "a1,b1 _ c1 _", "a1,b1 _ c1 _", "0-5+0"},
+		{plain, "a1 b1 c1", "a1", "0-1+2"},
+		{plain, "_ _ >c1", "a1", "1-1+1"},
+		{plain, "a1,>b1 c1", "_,>b1 c1", "1-3+0"},
+		{plain, "a1,>b1 c1", "_,>b2 c1", "the record at offset 1 differs"},
+		{plain, "a1,>b1 c1", "_,>b1 c2", "the batch at offset 2 differs"},
+		{plain, "a1 a2", "_ a2", "only the source has the batch at offset 0"},
+		{plain, "a1 _", "a1 b1", "only the mirror has the batch at offset 1"},
+		{plain, "a1", "a1 b1", "the source ends at offset 1"},
+		{plain, "a1 b1", "_ >b1", "the mirror starts at offset 1"},
+		{promoted, "a1 b1", "_ >b1 c1", "1-2+0"},
+		{promoted, "a1 b1", "a1 b2 c1", "the batch at offset 1 differs"},
+		{compacted, "_,b1 a2,b2", "a1,_ a2,b2", "0-4+0"},
+		{compacted, "_ b1 a2", "a1 b1", "0-2+1"},
+		{compacted, "_ _ b1", "a1 a b1", "0-3+0"},
+		{compacted, "a1 _ b1", "a1 !a2 b1", "0-3+0"},
+		{compacted, "a1 !a2 b1", "_ !a2 b1", "offset 0 is the newest of its key only in the source"},
+		{compacted, "_ _ b1", "a1 _ b1", "offset 0 is the newest of its key only in the mirror"},
+		{compacted, "a1 a b1", "a1 _ b1", "offset 0 is the newest of its key only in the mirror"},
+		{compacted, "a1 b1,c1,d1,e1 a2", "a1 b1,c1,d1,e1 _", "offset 5 is the newest of its key only in the source"},
+		{compacted, "a1 a2", "a3 a2", "the record at offset 0 differs"},
+	} {
+		r, err := Compare(t.Context(), parseLog(c.source).read, parseLog(c.mirror).read, c.Options)
+		got := r.Difference
+		if got == "" {
+			got = fmt.Sprintf("%d-%d+%d", r.From, r.To, r.Pending)
+		}
+		if err != nil || !strings.Contains(got, c.want) {
+			t.Errorf("%q and %q: got %q, %v; want %q", c.source, c.mirror, got, err, c.want)
+		}
+	}
+}
+
+func TestUnreadableLogIsNotEqual(t *testing.T) {
+	l := parseLog("a1 b1")
+	l.batches[1][batch.HeaderSize] ^= 1
+	if _, err := Compare(t.Context(), l.read, l.read, Options{Compacted: true}); err == nil {
+		t.Error("equally corrupt logs passed")
+	}
+	down := func(context.Context, int64, bool) (admincall.LogChunk, error) {
+		return admincall.LogChunk{}, context.DeadlineExceeded
+	}
+	if _, err := Compare(t.Context(), down, parseLog("").read, Options{}); !errors.Is(err, context.DeadlineExceeded) {
+		t.Error(err)
+	}
+}
+
+// Compaction and retention during a comparison are no difference, and hide none.
+func TestCompareWhileLogsChange(t *testing.T) {
+	for seed := range uint64(300) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		draw := func() (text string) {
+			for range 20 {
+				text += fmt.Sprintf("%c%c%s", " ,"[random.IntN(2)], 'a'+random.IntN(8), "12"[:random.IntN(3)])
+			}
+			return text[1:] + " "
+		}
+		unique := fmt.Sprintf("%c1 ", 'A'+seed%26)
+		text := draw() + unique + draw()
+		theirs, lost := parseLog(text+draw()), seed%3 == 0
+		if lost {
+			text = strings.Replace(text, unique, "_ ", 1)
+		}
+		ours := parseLog(text)
+		for _, l := range []*fakeLog{theirs, ours} {
+			l.beforeRead = func() {
+				switch random.IntN(12) {
+				case 0:
+					l.compact(random.Int64N(l.end))
+				case 1:
+					ours.start, theirs.start = theirs.start, min(theirs.start+random.Int64N(8), 20)
+				}
+			}
+		}
+		r, err := Compare(t.Context(), theirs.read, ours.read, Options{Compacted: true, MaxKeys: 2 + random.IntN(10)})
+		if err != nil || lost != (r.Difference != "") || lost && !strings.Contains(r.Difference, "offset 20 ") {
+			t.Errorf("seed %d, lost %v: %+v, %v", seed, lost, r, err)
+		}
+	}
+}
