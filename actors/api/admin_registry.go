@@ -29,6 +29,7 @@ var adminRows = []*adminRow{
 	bindLink(admincall.LinkForward),
 	bindLink(admincall.LinkPeer),
 	bindLink(admincall.LinkPromote),
+	bind(admincall.LinkRead, readLinkSource),
 	bindLink(admincall.LinkRoles),
 	bind(admincall.LinkStatus, linkStatus),
 	bindLink(admincall.LinkUpdate),

@@ -10,6 +10,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/kafkaclient"
+	"chronik/actors/link/linkverify"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -26,6 +27,8 @@ type manager struct {
 	appends    map[uint64]pendingAppend // by token
 	tokens     uint64
 	forwarding int64 // bytes of ForwardBatch without a reply
+
+	verifier *actor.PID // nil until `link verify` runs
 }
 
 // pendingAppend is an AppendMirrored without a reply.
@@ -65,6 +68,11 @@ func (m *manager) Receive(ctx actor.Context) {
 	case *message.DescribeMirrors:
 		m.followImage()
 		m.describe(x)
+	case *linkverify.Read:
+		if m.verifier == nil {
+			m.verifier = ctx.Spawn(m.node.Runtime.Props(actors.KindMirror, linkverify.New(m.node)))
+		}
+		ctx.Send(m.verifier, x)
 	case *actor.Stopping:
 		for _, name := range slices.Sorted(maps.Keys(m.sources)) {
 			m.sources[name].client.Close()

@@ -55,6 +55,8 @@ var tools = map[string]string{
 	"kafka-console-producer":          "org.apache.kafka.tools.ConsoleProducer",
 	"kafka-console-consumer":          "org.apache.kafka.tools.consumer.ConsoleConsumer",
 	"kafka-consumer-groups":           "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
+	"kafka-storage":                   "kafka.tools.StorageTool",
+	"kafka-server-start":              "kafka.Kafka",
 	"kafka-acls":                      "org.apache.kafka.tools.AclCommand",
 	"kafka-delegation-tokens":         "org.apache.kafka.tools.DelegationTokenCommand",
 	"kafka-configs":                   "org.apache.kafka.tools.ConfigCommand",

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors/admincall"
 	"chronik/actors/cluster"
@@ -26,8 +28,22 @@ func Transient(err error) bool {
 		err != nil && !refused && !final && !errors.Is(err, kerr.SaslAuthenticationFailed)
 }
 
-// CallLink makes one of the admin calls about links, again while the metadata leader changes.
-func CallLink[Req, Resp any](ctx context.Context, c *Client, call *extension.Call[Req, Resp], req Req,
+// ErrNoReverse refuses a switchover because the source does not know how to reach this cluster.
+var ErrNoReverse error = kerr.ReplicaNotAvailable
+
+// ChangeLink makes an admin call that changes a link. It waits longer than other requests, so that the cluster has the
+// time to name a source that does not answer.
+func ChangeLink[Req, Resp any](ctx context.Context, c *Client, call *extension.Call[Req, Resp], req Req) (resp Resp, err error) {
+	slow, err := c.clone(kgo.RequestTimeoutOverhead(2 * RequestTimeout))
+	if err != nil {
+		return resp, err
+	}
+	defer slow.Close()
+	return callLink(ctx, New(slow), call, req)
+}
+
+// callLink repeats a call while the metadata leader changes.
+func callLink[Req, Resp any](ctx context.Context, c *Client, call *extension.Call[Req, Resp], req Req,
 ) (resp Resp, err error) {
 	err = Retry(ctx, retryInterval, func() (bool, error) {
 		resp, err = extension.Do(ctx, c.toCluster(), call, req)
@@ -37,6 +53,8 @@ func CallLink[Req, Resp any](ctx context.Context, c *Client, call *extension.Cal
 	case refusal == nil:
 	case *refusal == *extension.Unsupported(call.Name):
 		err = fail(ErrNoLinks, "%v", ErrNoLinks)
+	case errors.Is(err, kerr.InvalidRequest): // the code of every problem with a source, so it says nothing
+		err = fail(err, "%s", refusal.Message)
 	case errors.Is(err, kerr.ResourceNotFound):
 		err = fail(ErrNotFound, "%s", refusal.Message)
 	}
@@ -45,12 +63,20 @@ func CallLink[Req, Resp any](ctx context.Context, c *Client, call *extension.Cal
 
 // Links describes the links that a request selects.
 func (c *Client) Links(ctx context.Context, req admincall.LinkStatusRequest) ([]admincall.LinkInfo, error) {
-	resp, err := CallLink(ctx, c, admincall.LinkStatus, req)
+	resp, err := callLink(ctx, c, admincall.LinkStatus, req)
+	if err != nil {
+		return nil, err
+	}
+	pattern, err := cluster.TopicPattern(req.Topics)
+	if err != nil {
+		return nil, err
+	}
 	for i := range resp.Links {
 		l := &resp.Links[i]
 		l.Servers, l.Topics = list(l.Servers), list(l.Topics)
+		l.Skipped = slices.DeleteFunc(l.Skipped, func(s admincall.LinkSkipped) bool { return !pattern.MatchString(s.Topic) })
 	}
-	return list(resp.Links), err
+	return list(resp.Links), nil
 }
 
 // Link describes the link that a request names.

@@ -85,11 +85,10 @@ func (c *Client) planVerification(ctx context.Context, link *admincall.LinkInfo,
 				return x.Name == "cleanup.policy" && strings.Contains(deref(x.Value), "compact")
 			})}, cmp.Or(err, configErr)
 		})
-		count := t.PartitionCount
-		if t.State == cluster.Promoted { // later partitions were never mirrored
-			count = len(t.Partitions)
-		}
-		for index := range int32(count) {
+		for index := range int32(t.PartitionCount) {
+			if p := partitionInfo(&t, index); t.State == cluster.Promoted && (p.End < 0 || p.SourceEnd < 0 && !t.Forced) {
+				continue // it was never a mirror
+			}
 			all = append(all, &mirrorCheck{TopicPartition: TopicPartition{t.Name, index}, client: c, timeout: timeout,
 				status: &t, describe: describe})
 		}

@@ -2,6 +2,7 @@ package linkcmd
 
 import (
 	"fmt"
+	"strings"
 
 	"chronik/actors/admincall"
 	"chronik/actors/cluster"
@@ -13,23 +14,40 @@ import (
 // catchUp decides when the mirrors have what the source had at the first observation. A lag of 0 does not tell: it may
 // be stale, and a busy source never shows it.
 type catchUp struct {
-	goals map[admin.TopicPartition]*catchUpGoal
+	goals   map[admin.TopicPartition]*catchUpGoal
+	offsets freshness
 }
 
-// catchUpGoal takes the source's end from the second new contact, since the first may precede the wait.
+// freshness counts the values of a time that the cluster reports. The first is from before the wait, and the second
+// may be that of a request that was under way. No clocks are compared.
+type freshness struct {
+	last kafka.Timestamp
+	seen int
+}
+
+func (f *freshness) observe(t kafka.Timestamp) {
+	if f.seen == 0 || t > f.last {
+		f.last, f.seen = t, f.seen+1
+	}
+}
+
+func (f *freshness) fresh() bool { return f.seen >= 3 }
+
 type catchUpGoal struct {
-	contact  kafka.Timestamp
-	contacts int
-	end      kafka.Offset
+	contact freshness
+	end     kafka.Offset
 }
 
 func (g *catchUpGoal) reached(p admincall.LinkPartitionInfo) bool {
-	const needed = 2
-	if g.contacts < needed && p.Contact > g.contact && p.SourceEnd >= 0 {
-		g.contact, g.contacts, g.end = p.Contact, g.contacts+1, p.SourceEnd
+	if !g.contact.fresh() && p.Lag.Records >= 0 && p.SourceEnd >= 0 {
+		g.contact.observe(p.Contact - p.Contact%contactPrecision)
+		g.end = p.SourceEnd
 	}
-	return g.contacts == needed && p.End >= g.end
+	return g.contact.fresh() && p.End >= g.end
 }
+
+// contactPrecision hides that nodes derive the time from a duration, so that it jitters.
+const contactPrecision = 100
 
 // observe takes a status with all partitions. It fails if waiting cannot help.
 func (c *catchUp) observe(l *admincall.LinkInfo) (waiting string, err error) {
@@ -52,7 +70,7 @@ func (c *catchUp) observe(l *admincall.LinkInfo) (waiting string, err error) {
 		for _, p := range t.Partitions {
 			key := admin.TopicPartition{Topic: t.Name, Partition: p.Partition}
 			if c.goals[key] == nil {
-				c.goals[key] = &catchUpGoal{contact: p.Contact}
+				c.goals[key] = &catchUpGoal{}
 			}
 			if c.goals[key].reached(p) {
 				behind--
@@ -60,7 +78,20 @@ func (c *catchUp) observe(l *admincall.LinkInfo) (waiting string, err error) {
 		}
 	}
 	if behind == 0 {
-		return "", nil
+		return c.awaitOffsets(l), nil
 	}
 	return fmt.Sprintf("waiting for %s; lag: %s", term.Plural(behind, "partition"), lagText(l)), nil
+}
+
+// awaitOffsets comes after the records, since copied offsets are capped at the mirrors' ends.
+func (c *catchUp) awaitOffsets(l *admincall.LinkInfo) (waiting string) {
+	for _, x := range l.Syncs {
+		if x.Kind == "group offsets" && len(unpromoted(l)) > 0 {
+			c.offsets.observe(x.Last)
+			if !c.offsets.fresh() {
+				return strings.TrimSuffix("waiting for group offsets: "+x.Problem, ": ")
+			}
+		}
+	}
+	return ""
 }

@@ -49,7 +49,7 @@ func mirrorCommands() []command.Command {
 			Name: "status", Aliases: []string{"describe"}, Args: "[NAME]", Run: status, Complete: linkNames, Example: "kafka",
 			Summary: "show the state, lag and problems of each mirror",
 			Options: []command.Option{topicsOption(), command.Bool("partitions", "list every partition"),
-				command.Duration("wait", 0, "first wait this long for the mirrors to catch up, and fail if they do not")},
+				command.Duration("wait", 0, "first wait up to this long for the source's present records and group offsets")},
 		},
 		{
 			Name: "verify", Args: "NAME", Run: verify, Complete: linkNames, Example: "kafka",
@@ -102,8 +102,7 @@ func cutoverCommands() []command.Command {
 			Name: "switchover", Args: "NAME", Run: switchover, Complete: linkNames, Example: "dr --reverse standby:9092",
 			Confirm: command.Ask, Timeout: time.Hour, WaitsFor: "the switchover", AfterInterrupt: continues,
 			Summary: "make this standby the primary, and its Chronik source the standby",
-			Options: append([]command.Option{topicsOption()},
-				clusterOptions("reverse", "this cluster's addresses, as the source reaches them")...),
+			Options: clusterOptions("reverse", "this cluster's addresses, as the source reaches them"),
 		},
 		{
 			Name: "copy-offsets", Args: "NAME GROUP", Run: copyOffsets, Complete: linkNames, Confirm: command.Ask,
@@ -136,5 +135,5 @@ func selection(r *command.Run) (name, pattern string, err error) {
 }
 
 func call[Req, Resp any](r *command.Run, c *extension.Call[Req, Resp], req Req) (Resp, error) {
-	return command.Query(r, func(ctx context.Context) (Resp, error) { return admin.CallLink(ctx, r.Client, c, req) })
+	return command.Query(r, func(ctx context.Context) (Resp, error) { return admin.ChangeLink(ctx, r.Client, c, req) })
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"chronik/actors/admincall"
@@ -77,7 +78,7 @@ func switchover(r *command.Run) error {
 	if !link.Chronik && link.State != admincall.LinkDeleted {
 		return fmt.Errorf("the source of link %s is not a Chronik cluster, and cannot be a standby; use `link promote`", link.Name)
 	}
-	req := admincall.LinkPromoteRequest{Name: link.Name, Topics: r.CLI.String("topics"), Switchover: true}
+	req := admincall.LinkPromoteRequest{Name: link.Name, Switchover: true}
 	if namesCluster(r, "reverse") {
 		reverse, err := readCluster(r, "reverse", nil)
 		if err != nil {
@@ -99,6 +100,9 @@ type promotionResult struct {
 func runPromotion(r *command.Run, before *admincall.LinkInfo, req admincall.LinkPromoteRequest, question string) error {
 	for _, x := range before.Skipped {
 		r.Note("warning: topic %s is not mirrored, and stays at the source: %s", x.Topic, x.Problem)
+	}
+	if len(unpromoted(before)) == 0 {
+		question = "complete the promotion of link " + req.Name
 	}
 	if err := r.Confirm(question); err != nil {
 		return err
@@ -159,9 +163,27 @@ func cancelPromotion(r *command.Run, req admincall.LinkPromoteRequest) error {
 	})
 }
 
+// startPromotion supplies the addresses for the first switchover of a cluster that needs no credentials.
+func startPromotion(r *command.Run, req admincall.LinkPromoteRequest) (admincall.LinkTopics, error) {
+	started, err := call(r, admincall.LinkPromote, req)
+	if !errors.Is(err, admin.ErrNoReverse) || req.Reverse != nil || r.Credentials.TLS != nil || r.Credentials.Mechanism != "" {
+		return started, err
+	}
+	nodes, err := command.Query(r, r.Client.Nodes)
+	if err != nil {
+		return started, err
+	}
+	req.Reverse = &cluster.LinkSource{}
+	for _, n := range nodes {
+		req.Reverse.Servers = append(req.Reverse.Servers, n.Address)
+	}
+	r.Note("the source will mirror from %s; --reverse names other addresses", strings.Join(req.Reverse.Servers, ","))
+	return call(r, admincall.LinkPromote, req)
+}
+
 // awaitPromotion sends a request, and returns the state of its topics once each is promoted or has fallen back.
 func awaitPromotion(r *command.Run, req admincall.LinkPromoteRequest) (link *admincall.LinkInfo, err error) {
-	started, err := call(r, admincall.LinkPromote, req)
+	started, err := startPromotion(r, req)
 	if err != nil {
 		return nil, err
 	}
