@@ -72,6 +72,9 @@ type LinkSkipped struct {
 	Problem string `json:"problem"`
 }
 
+// SyncOffsets is the Kind of the LinkSyncInfo for group offsets.
+const SyncOffsets = "group offsets"
+
 // LinkSyncInfo describes the copying of group offsets, ACLs, schemas, users or quotas.
 type LinkSyncInfo struct {
 	Kind    string          `json:"kind"`

@@ -32,7 +32,7 @@ func newSyncs(r *runner) *syncs {
 		s.passes = append(s.passes, &pass{interval: interval, copy: run,
 			info: admincall.LinkSyncInfo{Kind: kind, Last: kafka.NoTimestamp}})
 	}
-	add("group offsets", 2*time.Second, func(done func(linksync.Result)) {
+	add(admincall.SyncOffsets, 2*time.Second, func(done func(linksync.Result)) {
 		s.syncer.Offsets(r.progress.reports.ends(r.linked.copying()), done)
 	})
 	add("ACLs", 10*time.Second, s.syncer.ACLs)

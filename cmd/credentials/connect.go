@@ -33,9 +33,9 @@ func (c Credentials) mechanism() ksasl.Mechanism {
 	case sasl.Plain:
 		return plain.Auth{User: c.User, Pass: c.Password}.AsMechanism()
 	case sasl.ScramSHA256:
-		return scram.Auth{User: c.User, Pass: c.Password}.AsSha256Mechanism()
+		return scram.Auth{User: c.User, Pass: c.Password, IsToken: c.extensions["tokenauth"] != ""}.AsSha256Mechanism()
 	case sasl.ScramSHA512:
-		return scram.Auth{User: c.User, Pass: c.Password}.AsSha512Mechanism()
+		return scram.Auth{User: c.User, Pass: c.Password, IsToken: c.extensions["tokenauth"] != ""}.AsSha512Mechanism()
 	case sasl.OAuthBearer:
 		return oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
 			token, err := c.Token(ctx)

@@ -101,7 +101,7 @@ type Credentials struct {
 	Token func(context.Context) (string, error)
 
 	kerberos *kerberos
-	// extensions accompany the token.
+	// extensions accompany the login.
 	extensions map[string]string
 	// legacyPassword is what earlier releases read from the same file; see WithAcceptedPassword.
 	legacyPassword string

@@ -48,7 +48,9 @@ func ForLink(addresses, file string) (source cluster.LinkSource, direct Credenti
 		return source, direct, err
 	}
 	direct, err = build(p, protocol.TLS(), protocol.SASL())
-	direct.extensions = tokenExtensions(p)
+	if source.SASL != nil {
+		direct.extensions = source.SASL.Extensions
+	}
 	return source, direct, err
 }
 
@@ -131,6 +133,9 @@ func linkSASL(p map[string]string) (*cluster.LinkSASL, error) {
 		if out.User == "" || out.Password == "" {
 			return nil, errors.New("the login is incomplete; set sasl.jaas.config, or sasl.username and sasl.password" +
 				p[jaasErrorKey])
+		}
+		if strings.EqualFold(p[jaasPrefix+"tokenauth"], "true") {
+			out.Extensions = map[string]string{"tokenauth": "true"}
 		}
 		return out, nil
 	case sasl.OAuthBearer:

@@ -90,7 +90,7 @@ func (c *Client) planVerification(ctx context.Context, link *admincall.LinkInfo,
 				continue // it was never a mirror
 			}
 			all = append(all, &mirrorCheck{TopicPartition: TopicPartition{t.Name, index}, client: c, timeout: timeout,
-				status: &t, describe: describe})
+				status: &t, describe: describe, fromKafka: !link.Chronik})
 		}
 	}
 	return all
@@ -104,6 +104,7 @@ type mirrorCheck struct {
 	status         *admincall.LinkTopicInfo
 	describe       func() (verifiedTopic, error)
 	sourceAnswered func()
+	fromKafka      bool // a Chronik source may have become the standby
 	topic          kadm.TopicDetail
 }
 
@@ -123,7 +124,8 @@ func (k *mirrorCheck) run(ctx context.Context) (result logdiff.Result, err error
 	// A tombstone that expires between two reads, or a new leader's lower high watermark, looks like a difference once.
 	for range 2 {
 		result, err = logdiff.Compare(ctx, k.retrying("source", k.readSource), k.retrying("mirror", k.readMirror),
-			logdiff.Options{Compacted: t.compacted, Promoted: promoted(k.status), PromotedAt: int64(info.End)})
+			logdiff.Options{Compacted: t.compacted, Promoted: promoted(k.status), PromotedAt: int64(info.End),
+				SourceFinal: k.fromKafka && promoted(k.status)})
 		if result.Difference == "" {
 			break
 		}

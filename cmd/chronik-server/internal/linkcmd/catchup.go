@@ -86,7 +86,7 @@ func (c *catchUp) observe(l *admincall.LinkInfo) (waiting string, err error) {
 // awaitOffsets comes after the records, since copied offsets are capped at the mirrors' ends.
 func (c *catchUp) awaitOffsets(l *admincall.LinkInfo) (waiting string) {
 	for _, x := range l.Syncs {
-		if x.Kind == "group offsets" && len(unpromoted(l)) > 0 {
+		if x.Kind == admincall.SyncOffsets && len(unpromoted(l)) > 0 {
 			c.offsets.observe(x.Last)
 			if !c.offsets.fresh() {
 				return strings.TrimSuffix("waiting for group offsets: "+x.Problem, ": ")

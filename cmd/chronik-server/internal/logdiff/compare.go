@@ -18,6 +18,8 @@ type Options struct {
 	// A Promoted mirror has its own retention, and its own records from PromotedAt on.
 	Promoted   bool
 	PromotedAt int64
+	// SourceFinal is set if the source must end there too.
+	SourceFinal bool
 	// MaxKeys bounds the keys in memory; 0 for the default.
 	MaxKeys int
 }
@@ -110,6 +112,8 @@ func (c *comparison) compareBounds(theirs, ours admincall.LogChunk) error {
 		return differ("the source ends at offset %d, before the mirrored records end at %d", theirs.End, c.To)
 	case theirs.Partitions > ours.Partitions:
 		return differ("the source has %d partitions, and the mirror %d", theirs.Partitions, ours.Partitions)
+	case c.SourceFinal && theirs.End > c.To:
+		return differ("the source has records beyond the promotion, at offsets %d to %d", c.To, theirs.End-1)
 	case c.Promoted:
 	case theirs.Start < ours.Start:
 		return differ("the mirror starts at offset %d, but the source at %d", ours.Start, theirs.Start)

@@ -108,6 +108,7 @@ func TestCompare(t *testing.T) {
 		{plain, "a1 b1", "_ >b1", "the mirror starts at offset 1"},
 		{promoted, "a1 b1", "_ >b1 c1", "1-2+0"},
 		{promoted, "a1 b1", "a1 b2 c1", "the batch at offset 1 differs"},
+		{Options{Promoted: true, PromotedAt: 1, SourceFinal: true}, "a1 b1", "a1 b1", "beyond the promotion"},
 		{compacted, "_,b1 a2,b2", "a1,_ a2,b2", "0-4+0"},
 		{compacted, "_ b1 a2", "a1 b1", "0-2+1"},
 		{compacted, "_ _ b1", "a1 a b1", "0-3+0"},
