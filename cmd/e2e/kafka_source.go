@@ -101,5 +101,5 @@ func (s KafkaSource) java(t testing.TB, args ...string) []string {
 		path = dir + "/*"
 	}
 	return slices.Concat([]string{"java"}, small,
-		[]string{"-Xmx512m", "-XX:-BytecodeVerificationRemote", "-Dorg.slf4j.simpleLogger.defaultLogLevel=info", "-cp", path}, args)
+		[]string{"-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=info", "-cp", path}, args)
 }
