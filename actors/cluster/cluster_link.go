@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"chronik/protocol/kafka"
+	"chronik/wal"
 )
 
 // MaxExcluded bounds ClusterLink.Excluded.
@@ -42,6 +43,9 @@ type ClusterLink struct {
 	Excluded []ExcludedTopic `json:"Excluded,omitempty"`
 	// Copied has the sorted fingerprints of the ACLs, credentials and quotas that the link may change and remove.
 	Copied []uint64 `json:"Copied,omitempty"`
+	// MinTerm is the lowest Term of a new mirror. One that is deleted and copied again keeps its id, so clients would
+	// ignore it at a lower leader epoch.
+	MinTerm wal.Term `json:"MinTerm,omitempty"`
 
 	pattern *regexp.Regexp // see Compiled
 }

@@ -22,7 +22,7 @@ type discovery struct {
 
 func (d *discovery) tick() {
 	interval := 3 * time.Second
-	if len(d.r.linked.in(cluster.Fenced)) > 0 { // a switchover waits for this
+	if len(d.r.moving.in(cluster.Fenced)) > 0 { // a switchover waits for this
 		interval = idleTick
 	}
 	d.periodic.every(d.r.host, d.r.interval(interval), func(done func()) { d.run(false, func(error) { done() }) })

@@ -37,7 +37,7 @@ func (f *finisher) tick() {
 
 // record marks the topics whose partitions have all logged the promotion.
 func (f *finisher) record(done func()) {
-	r, ts := f.r, f.r.all.in(cluster.Promoting)
+	r, ts := f.r, f.r.moving.in(cluster.Promoting)
 	finish := func(err error) {
 		f.err = err
 		done()
@@ -95,7 +95,7 @@ func (rs reports) markPromoted(t *cluster.Topic, m *cluster.Mirror) {
 // settle fences the old primary after a forced promotion, and waits for it to follow after a switchover.
 func (f *finisher) settle(done func()) {
 	r := f.r
-	pending := r.linked.where(func(m *cluster.Mirror) bool {
+	pending := r.moving.where(hasLink).where(func(m *cluster.Mirror) bool {
 		return m.Promotion != nil && (m.State == cluster.Promoted || m.State == cluster.Promoting && m.Forced && m.Promotion.Fence)
 	})
 	if len(pending) == 0 {

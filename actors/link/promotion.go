@@ -203,7 +203,7 @@ func (p *promotion) abandon(why string, retry bool) {
 
 func abandon(ts topics, why string, retry bool) *message.AlterLink {
 	return ts.edit(func(_ *cluster.Topic, m *cluster.Mirror) {
-		m.Promotion.Abandoned = why
+		m.Promotion.Abandoned = fmt.Sprintf("%.500s", why)
 		if !retry {
 			m.Promotion.Retries = 0
 		}

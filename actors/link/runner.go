@@ -17,6 +17,9 @@ type runner struct {
 	attempts *attempts
 	// all has the topics that are listed under the name, and linked those that belong to the link.
 	all, linked topics
+	// moving has those that are fenced or being promoted. An idle tick looks at no others.
+	moving     topics
+	partitions int
 	// changed is when they last changed. version grows when the link's status may have.
 	changed time.Duration
 	version uint64
@@ -54,8 +57,12 @@ func (r *runner) update(l *cluster.ClusterLink, all topics) {
 		r.version++
 	}
 	r.link, r.all, r.linked = l, all, all.where(hasLink)
+	r.partitions = all.partitions()
+	r.moving = all.where(func(m *cluster.Mirror) bool {
+		return m.Promotion != nil || m.State == cluster.Promoting || m.State == cluster.Fenced && m.Link != ""
+	})
 	current := map[int64]*promotion{}
-	for _, group := range r.linked.where(hasPromotion).copying().byAttempt() {
+	for _, group := range r.moving.copying().byAttempt() {
 		attempt := group[0].Mirror.Attempt
 		p := r.promotions[attempt]
 		if p == nil {
@@ -69,12 +76,12 @@ func (r *runner) update(l *cluster.ClusterLink, all topics) {
 // interval stretches the period of work whose cost grows with the partitions, so that idle mirrors take a bounded
 // share of a core.
 func (r *runner) interval(base time.Duration) time.Duration {
-	return base + time.Duration(r.all.partitions())*3*time.Millisecond
+	return base + time.Duration(r.partitions)*3*time.Millisecond
 }
 
 // busy reports whether a promotion is in a step that should be short.
 func (r *runner) busy() bool {
-	return r.now()-r.changed < drainTimeout && len(r.all.in(cluster.Draining))+len(r.all.in(cluster.Promoting)) > 0
+	return r.now()-r.changed < drainTimeout && len(r.moving.in(cluster.Draining))+len(r.moving.in(cluster.Promoting)) > 0
 }
 
 func (r *runner) tick() {
@@ -83,7 +90,7 @@ func (r *runner) tick() {
 	if r.link == nil {
 		return
 	}
-	for _, group := range r.linked.where(hasPromotion).copying().byAttempt() {
+	for _, group := range r.moving.copying().byAttempt() {
 		r.promotions[group[0].Mirror.Attempt].tick()
 	}
 	if !r.link.Paused && !r.busy() {

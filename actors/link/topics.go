@@ -101,5 +101,4 @@ func mirrorOf(t *cluster.Topic) (m cluster.Mirror) {
 	return m
 }
 
-func hasLink(m *cluster.Mirror) bool      { return m.Link != "" }
-func hasPromotion(m *cluster.Mirror) bool { return m.Promotion != nil }
+func hasLink(m *cluster.Mirror) bool { return m.Link != "" }

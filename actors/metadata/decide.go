@@ -323,7 +323,7 @@ func (d *decider) deleteTopics(c *message.DeleteTopics) decision {
 		} else {
 			r.Name, r.ID = t.Name, t.ID
 			id := t.ID
-			d.excludeFromLink(t)
+			d.unlinkDeleted(t)
 			d.add(record{Deleted: &id})
 		}
 		res.Topics = append(res.Topics, r)

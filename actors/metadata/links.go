@@ -20,6 +20,9 @@ const maxLinks = 32
 // counting or by repairs, and below the limit of Restore.
 const linkedProducers = 1 << 60
 
+// mirrorElections is more elections than a mirror is expected to hold.
+const mirrorElections = 10_000
+
 // linkRecord stores a link, or deletes it if Link is nil.
 type linkRecord struct {
 	Name string               `json:"Name"`
@@ -186,15 +189,25 @@ func (d *decider) deleteLink(name string) {
 	d.add(record{Link: &linkRecord{Name: name}})
 }
 
-// excludeFromLink keeps a link from mirroring a promoted topic again after its deletion.
-func (d *decider) excludeFromLink(t *cluster.Topic) {
-	if t.Mirror == nil || t.Mirror.ReadOnly() {
+// unlinkDeleted prepares a link for the deletion of its topic: a mirror is copied again, and a promoted topic is not.
+func (d *decider) unlinkDeleted(t *cluster.Topic) {
+	if t.Mirror == nil || d.im.Links[t.Mirror.Link] == nil {
 		return
 	}
-	if l := d.im.Links[t.Mirror.Link]; l != nil {
-		changed := *l
+	l := *d.im.Links[t.Mirror.Link]
+	if t.Mirror.ReadOnly() {
+		before := l.MinTerm
+		for _, p := range t.Partitions {
+			l.MinTerm = max(l.MinTerm, min(max(t.Mirror.Term, p.TermFloor())+mirrorElections, maxRevivalTerm/2))
+		}
+		if l.MinTerm == before {
+			return
+		}
+	} else {
 		kept := l.Excluded[max(0, len(l.Excluded)+1-cluster.MaxExcluded):]
-		changed.Excluded = append(slices.Clip(kept), cluster.ExcludedTopic{Name: t.Name, ID: t.Mirror.SourceID})
-		d.add(record{Link: &linkRecord{Name: l.Name, Link: &changed}})
+		l.Excluded = append(slices.Clip(kept), cluster.ExcludedTopic{Name: t.Name, ID: t.Mirror.SourceID})
 	}
+	// One command may delete thousands of topics, and only the link's last state counts.
+	d.out = slices.DeleteFunc(d.out, func(r record) bool { return r.Link != nil && r.Link.Name == l.Name })
+	d.add(record{Link: &linkRecord{Name: l.Name, Link: &l}})
 }

@@ -105,7 +105,7 @@ func (d *decider) follow(l *cluster.ClusterLink, s *message.SourceTopic, rejoins
 
 func (d *decider) createMirror(l *cluster.ClusterLink, s *message.SourceTopic) message.TopicResult {
 	m := &cluster.Mirror{Link: l.Name, Cluster: l.SourceID, State: cluster.Mirroring, Generation: 1, Revision: 1,
-		SourceID: s.ID, Term: s.Term}
+		SourceID: s.ID, Term: max(s.Term, l.MinTerm)}
 	if l.Forward {
 		m.State = cluster.Forwarding
 	}
