@@ -85,6 +85,9 @@ func (s *schemaSync) pass(done func(Result)) {
 		case unsupported(err):
 			done(Result{Notes: []string{"the source's release has no schema registry"}})
 			return
+		case schemaclient.Is(err, schemaapi.Unauthenticated, http.StatusForbidden):
+			done(Result{Err: fmt.Errorf("the source's registry: %w; check the link's registry credentials", err)})
+			return
 		case err != nil:
 			done(Result{Err: fmt.Errorf("the source's registry: %w", err)})
 			return
@@ -176,10 +179,30 @@ func (s *schemaSync) raiseIDs(done func(Result)) {
 	s.worker.stop()
 	var err error
 	c := &coroutine{}
-	c.start(func(ctx context.Context) { err = addMargin(ctx, c.client(s.local, false)) }, func() {
+	c.start(func(ctx context.Context) {
+		local := c.client(s.local, false)
+		if err = endImports(ctx, local); err == nil {
+			err = addMargin(ctx, local)
+		}
+	}, func() {
 		s.raised = err == nil
 		done(Result{Err: err})
 	})
+}
+
+// endImports reopens the subjects that an interrupted import has left in mode IMPORT, since no pass will follow.
+func endImports(ctx context.Context, registry *schemaclient.Client) error {
+	subjects, err := registry.Subjects(ctx, "", true)
+	for _, subject := range subjects {
+		mode, err := registry.OwnMode(ctx, subject)
+		if mode == schemaapi.Import {
+			err = registry.DeleteMode(ctx, subject)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return err
 }
 
 func addMargin(ctx context.Context, registry *schemaclient.Client) error {
