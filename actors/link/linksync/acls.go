@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/audit"
 	"chronik/actors/cluster"
 	"chronik/actors/kafkaclient"
 	"chronik/actors/message"
@@ -174,19 +173,14 @@ func addACLCommands(p *plan, create, remove []acl.ACL) {
 	slices.SortStableFunc(create, denyFirst)
 	slices.SortStableFunc(remove, denyFirst)
 	slices.Reverse(remove)
-	event := func(action string) func(acl.ACL) audit.Event {
-		return func(a acl.ACL) audit.Event {
-			return audit.Event{Action: action, Resource: a.Resource, Name: a.Name, Rule: a}
-		}
-	}
 	addCommands(p, message.CmdAlterACLs, create, func(acls []acl.ACL) message.AlterACLs {
 		return message.AlterACLs{Create: acls}
-	}, event("create-acl"))
+	})
 	addCommands(p, message.CmdAlterACLs, remove, func(acls []acl.ACL) (c message.AlterACLs) {
 		for _, a := range acls {
 			c.Delete = append(c.Delete, acl.Filter{Resource: a.Resource, Pattern: a.Pattern, Name: &a.Name, Principal: &a.Principal,
 				Host: &a.Host, Operation: a.Operation, Permission: a.Permission})
 		}
 		return c
-	}, event("delete-acl"))
+	})
 }

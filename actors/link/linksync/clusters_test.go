@@ -110,6 +110,9 @@ func (s side) restart() {
 	}
 	s.StartNodes()
 	s.RunFor(5 * time.Second)
+	for _, addr := range s.Servers() { // the client learns that its connections are gone
+		_, _ = s.client.Await(addr, kmsg.NewPtrApiVersionsRequest())
+	}
 }
 
 func (s side) commit(group string, offset int) {

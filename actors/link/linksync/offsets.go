@@ -71,10 +71,7 @@ func (s *offsetSync) attempt(ends Ends, final bool, until time.Duration, done fu
 	}
 	s.latest = max(s.latest+1, s.now())
 	p := &offsetPass{offsetSync: s, source: groupReader{s.Client}, ends: ends, strict: final, listed: map[string]bool{},
-		copy: message.OffsetCopy{Began: int64(s.latest), Reversed: s.reversed()}}
-	if l := s.Node.View.Leader(wal.MetaGroup); l != nil {
-		p.copy.Term = l.Term
-	}
+		copy: message.OffsetCopy{Term: s.Node.View.Leader(wal.MetaGroup).Term, Began: int64(s.latest), Reversed: s.reversed()}}
 	p.run(func(err error) {
 		r := p.result(err)
 		switch {
@@ -279,7 +276,7 @@ func (p *offsetPass) store(groups []groupOffsets, topics map[string]kafka.TopicI
 	byNode := map[kafka.NodeID][]groupOffsets{}
 	for _, g := range groups {
 		l := p.Node.View.Leader(log.Partitions[group.PartitionFor(g.Group, len(log.Partitions))].Group)
-		if l == nil || l.Leader == kafka.NoNode {
+		if l.Leader == kafka.NoNode {
 			p.stored(g, kerror.CoordinatorNotAvailable)
 		} else {
 			byNode[l.Leader] = append(byNode[l.Leader], g)

@@ -122,7 +122,7 @@ func (w *groupWriter) commit(offsets []offset, done func(kerror.Code)) {
 			p.Metadata = new(string(o.Metadata))
 		}
 		// The Java consumer waits for ever for a leader with the epoch of its committed offset.
-		if l := w.node.View.Leader(t.Partition(o.Partition).Group); l != nil && kafka.LeaderEpoch(o.Epoch) < l.Epoch() {
+		if l := w.node.View.Leader(t.Partition(o.Partition).Group); kafka.LeaderEpoch(o.Epoch) < l.Epoch() {
 			p.LeaderEpoch = o.Epoch
 		}
 		last := &req.Topics[len(req.Topics)-1]

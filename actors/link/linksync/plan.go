@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"chronik/actors/audit"
+	"chronik/actors/gate"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
 )
@@ -44,11 +45,10 @@ type plan struct {
 	commands []command
 }
 
-// command has an audit event for each of its results.
 type command struct {
-	kind   message.CommandKind
-	body   any
-	events []audit.Event
+	kind    message.CommandKind
+	body    any
+	changes int // each has a result
 }
 
 func newPlan(kind itemKind, owned []uint64) *plan {
@@ -74,13 +74,9 @@ func (p *plan) releases() []uint64 {
 	return slices.DeleteFunc(slices.Clone(p.owned), func(id uint64) bool { return itemKind(id&1) != p.kind || p.kept[id] })
 }
 
-func addCommands[T, Body any](p *plan, kind message.CommandKind, changes []T, body func([]T) Body, event func(T) audit.Event) {
+func addCommands[T, Body any](p *plan, kind message.CommandKind, changes []T, body func([]T) Body) {
 	for chunk := range slices.Chunk(changes, changesPerCommand) {
-		c := command{kind: kind, body: body(chunk)}
-		for _, change := range chunk {
-			c.events = append(c.events, event(change))
-		}
-		p.commands = append(p.commands, c)
+		p.commands = append(p.commands, command{kind, body(chunk), len(chunk)})
 	}
 }
 
@@ -100,7 +96,7 @@ func (p *plan) apply(s *scope, done func(Result)) {
 			return
 		}
 		s.Host.Propose(c.kind, c.body, func(reply json.RawMessage, err error) {
-			if err == nil && len(c.events) > 0 {
+			if err == nil && c.changes > 0 {
 				err = p.record(s, c, reply)
 			}
 			next(err)
@@ -114,16 +110,14 @@ func (p *plan) apply(s *scope, done func(Result)) {
 // record audits a command's changes. One that was refused does not stop the removals after it.
 func (p *plan) record(s *scope, c command, reply json.RawMessage) error {
 	var got message.AccessResults // UserResults has a subset of its fields
-	if json.Unmarshal(reply, &got) != nil || len(got.Results) != len(c.events) {
+	if json.Unmarshal(reply, &got) != nil || len(got.Results) != c.changes {
 		return errors.New("invalid reply from the metadata leader")
 	}
-	for i, e := range c.events {
-		if r := got.Results[i]; r.Code != kerror.None {
-			p.Err = cmp.Or(p.Err, fmt.Errorf("%s %q: %s", e.Action, e.Name, r.Message))
-			continue
+	gate.Of(s.Node).Recorder(s.subject()).Command(c.kind, c.body, &got, audit.OK)
+	for _, r := range got.Results {
+		if r.Code != kerror.None && p.Err == nil {
+			p.Err = fmt.Errorf("%s (%w)", r.Message, r.Code)
 		}
-		e.Kind, e.Principal, e.Outcome = audit.Change, s.principal(), audit.OK
-		s.Node.Audit.Record(e)
 	}
 	return nil
 }

@@ -89,13 +89,13 @@ func TestPlanUsersAndQuotas(t *testing.T) {
 	planQuotas(p, quota.Set{user("copied"): slow, user("gone"): slow, user("own"): slow, user("only-here"): slow},
 		quota.Set{user("copied"): fast, user("own"): fast}, false)
 	var got []string
-	for _, c := range p.commands {
-		for _, e := range c.events {
-			got = append(got, e.Action+" "+e.Name)
-		}
+	for _, c := range p.commands[0].body.(message.AlterUsers).Changes {
+		got = append(got, fmt.Sprint(c.User, " delete=", c.Delete))
 	}
-	want := []string{"set-credential User:copied", "delete-credential User:gone", "set-credential User:new",
-		`alter-quota user="copied"`, `alter-quota user="gone"`}
+	for _, c := range p.commands[1].body.(message.AlterQuotas).Changes {
+		got = append(got, fmt.Sprint(c.Entity.User.Name, " rate=", c.Set[quota.Produce]))
+	}
+	want := []string{"copied delete=false", "gone delete=true", "new delete=false", "copied rate=2", "gone rate=0"}
 	if !slices.Equal(got, want) || slices.Contains(p.releases(), 2) || len(p.Notes) != 3 {
 		t.Errorf("changes %q, notes %q", got, p.Notes)
 	}

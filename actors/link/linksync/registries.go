@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"chronik/actors/admincall"
-	"chronik/actors/gate"
 	"chronik/actors/kafkaclient"
 	"chronik/actors/message"
 	"chronik/actors/registry"
@@ -42,7 +41,7 @@ type registries struct {
 
 func (r *registries) local(req schemaapi.Request, done func(schemaapi.Response, error)) {
 	r.Host.Ask(r.Node.Registry, registry.ReplyTimeout, func(to message.ReplyTo) any {
-		return &registry.Call{ReplyTo: to, Request: req, Internal: true, Caller: gate.Subject{Principal: r.principal()}}
+		return &registry.Call{ReplyTo: to, Request: req, Internal: true, Caller: r.subject()}
 	}, func(reply any) {
 		if got, ok := reply.(*registry.CallReply); ok {
 			done(got.Response, nil)

@@ -12,6 +12,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/cluster"
+	"chronik/actors/gate"
 	"chronik/actors/kafkaclient"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
@@ -139,7 +140,7 @@ type scope struct {
 
 func (s *scope) image() *cluster.Image { return s.Node.View.Image() }
 func (s *scope) now() time.Duration    { return s.Node.Env.Clock.Monotonic() }
-func (s *scope) principal() string     { return "Link:" + s.Link.Name }
+func (s *scope) subject() gate.Subject { return gate.Subject{Principal: "Link:" + s.Link.Name} }
 
 // current returns the link as it is now, or nil if nothing more may be written for it.
 func (s *scope) current() *cluster.ClusterLink {

@@ -8,7 +8,6 @@ import (
 	"strconv"
 
 	"chronik/actors/admincall"
-	"chronik/actors/audit"
 	"chronik/actors/cluster"
 	"chronik/actors/kafkaclient"
 	"chronik/actors/message"
@@ -124,12 +123,6 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 	p.note("users with unsupported credentials", invalid)
 	addCommands(p, message.CmdAlterUsers, all, func(changes []message.UserChange) message.AlterUsers {
 		return message.AlterUsers{Changes: changes}
-	}, func(c message.UserChange) audit.Event {
-		e := audit.Event{Action: "set-credential", Resource: acl.User, Name: "User:" + c.User, Detail: c.Credential.Hash.String()}
-		if c.Delete {
-			e.Action = "delete-credential"
-		}
-		return e
 	})
 }
 
@@ -160,7 +153,5 @@ func planQuotas(p *plan, have, source quota.Set, reversed bool) {
 	p.note("unsupported quotas", invalid)
 	addCommands(p, message.CmdAlterQuotas, changes, func(changes []message.QuotaChange) message.AlterQuotas {
 		return message.AlterQuotas{Changes: changes}
-	}, func(c message.QuotaChange) audit.Event {
-		return audit.Event{Action: "alter-quota", Name: c.Entity.String(), Detail: fmt.Sprint(c.Set)}
 	})
 }
