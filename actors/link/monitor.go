@@ -139,7 +139,8 @@ func (f findings) ofCopying(link string, t *admincall.LinkTopicInfo, see string)
 	for _, p := range t.Partitions {
 		if p.Stopped {
 			f.add(health.MirrorStopped, t.Name, "`link resume` tries again; deleting the topic here copies it anew; "+
-				"`link promote --force` keeps it as it is", "mirror %s-%d has stopped: %s", t.Name, p.Partition, p.Problem)
+				"`link promote --force --no-fence --topics TOPIC` keeps it as it is",
+				"mirror %s-%d has stopped: %s", t.Name, p.Partition, p.Problem)
 		} else {
 			f.add(health.ClusterLinkFailing, link, see, "link %s does not copy %s-%d: %s", link, t.Name, p.Partition, p.Problem)
 		}

@@ -80,16 +80,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out, err = d.autopilotStep(body)
 	case message.CmdPin:
 		out, err = d.pin(body)
-	case message.CmdReassign:
-		var c message.Reassign
-		if err = json.Unmarshal(body, &c); err == nil {
-			out = d.reassign(&c)
-		}
-	case message.CmdReached:
-		var c message.Reached
-		if err = json.Unmarshal(body, &c); err == nil {
-			out = d.reached(&c)
-		}
+	case message.CmdReassign, message.CmdReached:
+		out, err = d.decideAssignments(kind, body)
 	case message.CmdUpdateFeatures:
 		var c message.UpdateFeatures
 		if err = json.Unmarshal(body, &c); err == nil {
@@ -126,6 +118,23 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out.records = d.out
 	}
 	return out
+}
+
+// decideAssignments is decide for the commands about reassignments.
+func (d *decider) decideAssignments(kind message.CommandKind, body json.RawMessage) (out decision, err error) {
+	switch kind {
+	case message.CmdReassign:
+		var c message.Reassign
+		if err = json.Unmarshal(body, &c); err == nil {
+			out = d.reassign(&c)
+		}
+	case message.CmdReached:
+		var c message.Reached
+		if err = json.Unmarshal(body, &c); err == nil {
+			out = d.reached(&c)
+		}
+	}
+	return out, err
 }
 
 // decideNodes is decide for the commands about members.

@@ -41,7 +41,8 @@ func (r *stopReason) remedy() string {
 	if r.kind == resumable {
 		return "; `chronik-server link resume` tries again"
 	}
-	const keep = "; the mirror may have records that the source lacks: keep it with `chronik-server link promote --force`"
+	const keep = "; the mirror may have records that the source lacks: keep it with " +
+		"`chronik-server link promote NAME --force --no-fence --topics TOPIC`"
 	if r == errNoTopic {
 		return keep
 	}

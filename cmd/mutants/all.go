@@ -16,6 +16,7 @@ var mutants = slices.Concat(
 	storeMutants,
 	operatorMutants,
 	registryMutants, validationMutants,
+	promotionMutants,
 	remoteMutants,
 	restoreMutants,
 	storageMutants,

@@ -1,0 +1,27 @@
+package main
+
+var promotionTests = []string{"-count=1 ./actors/link", "-count=1 -run Mirror ./actors/metadata"}
+
+// promotionMutants are faults in the control of cluster links.
+var promotionMutants = []mutant{
+	{"LINK", "a drain ignores a producer at the source", "actors/link/drain.go",
+		"if known && end > old && d.readAt > d.settledAt {", "if false {", promotionTests},
+	{"LINK", "a drain ignores new partitions", "actors/link/drain.go",
+		" || int(s.Partitions) != len(t.Partitions)", "", promotionTests},
+	{"LINK", "uncommitted records count as copied", "actors/link/drain.go",
+		"at.End != sourceEnd || ", "", promotionTests},
+	{"LINK", "a late release ends a newer fence", "actors/link/peer.go",
+		" && m.Attempt == req.Attempt", "", promotionTests},
+	{"LINK", "a diverged topic continues in place", "actors/link/rejoin.go",
+		"case slices.Equal(ends, role.Ends):", "case slices.Equal(ends, ends):", promotionTests},
+	{"LINK", "an abandoned drain keeps its fence", "actors/link/promotion.go",
+		"if p.draining() && p.request().Fence {", "if false {", promotionTests},
+	{"LINK", "a fenced topic's end is final with an open transaction", "actors/link/poll.go",
+		" || at.Stable != at.End", "", promotionTests},
+	{"LINK", "a node keeps its block of producer ids", "actors/producerid/producerid.go",
+		" && a.next >= a.node.View.Image().ProducerSkip.To", "", promotionTests},
+	{"LINK", "a mirror is copied anew at a lower epoch", "actors/metadata/mirrors.go",
+		"max(s.Term, l.MinTerm)", "s.Term", promotionTests},
+	{"LINK", "a topic is promoted on outdated evidence", "actors/metadata/mirrors.go",
+		" || old.Revision != m.Revision", "", promotionTests},
+}
