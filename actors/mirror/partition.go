@@ -88,6 +88,9 @@ func (p *partition) setTopic(ref cluster.PartitionRef) {
 
 func (p *partition) attach(s *source) {
 	p.source, p.failure, p.advanced = s, failure{diverged: p.diverged}, p.manager.now()
+	if p.progress.sourceEnd != kafka.NoOffset { // a promotion must not rely on it yet
+		p.problem = "reconnecting to the source"
+	}
 	s.partitions++
 	if p.position.Stopped == "" {
 		s.unrouted.add(p)

@@ -1,0 +1,173 @@
+package mirror_test
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/admincall"
+	"chronik/protocol/kerror"
+)
+
+func TestFollowsLogStart(t *testing.T) {
+	p := newPair(t, 3, nil)
+	for i := range int32(3) {
+		p.write(i, "a", "b", "c")
+		p.write(i, "d", "e", "f")
+	}
+	p.trim(1, 4) // inside a batch
+	p.trim(2, 6) // empty
+	p.link(0)
+	p.awaitEqual(0, 1, 2)
+	p.trim(0, 3)
+	p.awaitEqual(0)
+	p.trim(0, 6)
+	p.restart(p.target)
+	p.restart(p.source)
+	for i := range int32(3) {
+		p.write(i, "g")
+	}
+	p.awaitEqual(0, 1, 2)
+}
+
+func TestStopsOnTruncation(t *testing.T) {
+	for name, c := range map[string]struct {
+		sameEpoch bool
+		rewritten int
+	}{"shorter": {}, "longer": {rewritten: 3}, "shorter in one epoch": {true, 0}, "as long in one epoch": {true, 1}} {
+		t.Run(name, func(t *testing.T) {
+			p := newPair(t, 2, nil)
+			p.write(0, "kept")
+			node := p.source.Nodes[0]
+			old := node.CopyDisk()
+			if c.sameEpoch { // the old disk will elect its leader in this epoch again
+				p.restart(p.source)
+			}
+			p.link(0)
+			p.write(0, "lost")
+			p.awaitEqual(0)
+			whole := node.CopyDisk()
+			p.source.Separate(p.target)
+			node.Crash()
+			node.RollBack(old)
+			p.restart(p.source)
+			for range c.rewritten {
+				p.write(0, "other")
+			}
+			p.source.Net.Heal()
+			p.awaitStop("truncated", 2)
+			p.write(1, "unaffected")
+			p.awaitEqual(1)
+			p.RunFor(time.Second)
+
+			node.Crash() // without the evidence, the stop stays
+			node.RollBack(whole)
+			p.restart(p.source)
+			p.restart(p.target)
+			p.pause(false)
+			p.awaitStop("truncated", 2)
+		})
+	}
+}
+
+func TestStopsOnExpiry(t *testing.T) {
+	p := newPair(t, 1, nil)
+	p.write(0, "a")
+	p.link(0)
+	p.awaitEqual(0)
+	p.pause(true)
+	p.write(0, "b", "c", "d")
+	p.trim(0, 3)
+	p.pause(false)
+	p.awaitStop("expired at the source before they were copied: offsets 1 to 2", 1)
+	p.restart(p.target)
+	p.awaitStop("expired", 1)
+}
+
+func TestStopsOnRecreatedTopic(t *testing.T) {
+	p := newPair(t, 1, nil)
+	p.write(0, "a")
+	p.link(0)
+	p.awaitEqual(0)
+	if _, err := p.there.Await("", &kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{"t"}, TimeoutMillis: 3000}); err != nil {
+		t.Fatal(err)
+	}
+	p.awaitStop("does not exist", 1)
+	p.create(1, nil)
+	p.write(0, "x", "y")
+	p.awaitStop("recreated", 1)
+}
+
+func TestStopsOnCorruptBatch(t *testing.T) {
+	p := newPair(t, 1, nil)
+	p.write(0, "intact")
+	p.write(0, "victim")
+	p.source.Net.OnFrame = func(_, to int, frame []byte) {
+		if i := bytes.Index(frame, []byte("victim")); i >= 0 && to == p.target.Nodes[0].ID {
+			frame[i]++
+		}
+	}
+	p.link(0)
+	p.awaitStop("corrupt batch at offset 1", 1)
+	p.source.Net.OnFrame = nil
+	p.pause(false)
+	p.awaitEqual(0)
+}
+
+func TestFallingBehindCompaction(t *testing.T) {
+	p := newPair(t, 1, map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01", "delete.retention.ms": "90000"})
+	p.write(0, "a")
+	p.link(0)
+	p.awaitEqual(0)
+	miss := func(d time.Duration) {
+		p.pause(true)
+		for range 4 {
+			p.write(0, "b")
+			p.RunFor(d / 4)
+		}
+		p.restart(p.target)
+		p.pause(false)
+	}
+	p.RunFor(130 * time.Second) // idle, not behind
+	miss(20 * time.Second)
+	p.await("the copy", func() bool { return p.reports()[0].Position.End == 5 })
+	miss(100 * time.Second)
+	p.awaitStop("delete.retention.ms", 5)
+}
+
+func TestLagIsUnknownWithoutSource(t *testing.T) {
+	p := newPair(t, 1, nil)
+	p.link(0)
+	p.RunFor(20 * time.Second)
+	if r := p.reports()[0]; r.LagMs != 0 || r.SourceEnd != 0 || r.Problem != "" {
+		t.Errorf("an idle mirror: %+v", r)
+	}
+	p.source.Separate(p.target)
+	p.RunFor(20 * time.Second)
+	if r := p.reports()[0]; r.LagMs != -1 || r.Problem == "" || r.Stopped {
+		t.Errorf("without its source: %+v", r)
+	}
+}
+
+func TestForwards(t *testing.T) {
+	p := newPair(t, 1, nil)
+	p.source.SetDistance(p.target, 40*time.Millisecond)
+	p.write(0, "direct")
+	p.link(0)
+	call(p, admincall.LinkForward, admincall.LinkForwardRequest{Name: "l"})
+	p.awaitEqual(0)
+	for offset := int64(1); offset < 5; offset++ {
+		began := p.Now
+		r := p.produce(p.here, 0, "forwarded")
+		if took := p.Now - began; r.ErrorCode != 0 || r.BaseOffset != offset || offset > 1 && took > 60*time.Millisecond {
+			t.Errorf("offset %d: %+v after %v, want one round trip", offset, r, took)
+		}
+	}
+	p.awaitEqual(0)
+	p.source.Nodes[0].Crash()
+	if code := kerror.Code(p.produce(p.here, 0, "x").ErrorCode); code != kerror.NotEnoughReplicas && code != kerror.RequestTimedOut {
+		t.Errorf("without the source: %v", code)
+	}
+}
