@@ -125,6 +125,9 @@
 //	whatever an operator copies, rolls back, clones, restores   operator_invariants_test.go, at each deleted
 //	  or recovers: no record is deleted without consent, and      object and after each action of
 //	  health reports explain each one that cannot be read         operator_test.go
+//	linked clusters: what either one acknowledged survives a    cutover_test.go
+//	  promotion or switchover, once and in order; after a
+//	  failover it may be in the diverged topic
 //	stories of clusters, as their clients see them              scripts_test.go, testdata/clusters
 //	the same seed gives the same run                            simulation_test.go, every 20th seed
 //

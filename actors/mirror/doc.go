@@ -6,6 +6,7 @@
 //
 //	manager.go      the actor: which partitions are copied, and through which link
 //	source.go       one link: its client, and the lookup of the source's leaders
+//	review.go       the periodic check for what no fetch reveals
 //	fetcher.go      one connection to a source broker, with one request at a time
 //	session.go      its incremental fetch session
 //	validate.go     the truncation check that precedes fetching

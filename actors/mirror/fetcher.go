@@ -283,7 +283,7 @@ func (f *fetcher) fetched(r kafkaclient.Response, sent time.Time) {
 	f.expected = bytes
 	if resp.ThrottleMillis > 0 { // the response says nothing about the partitions that it omits
 		f.notBefore = now + min(time.Duration(resp.ThrottleMillis)*time.Millisecond, time.Minute)
-		f.limit = max(f.limit/2, minFetch) // Kafka never serves a fetch that alone exceeds the quota
+		f.limit = max(f.limit/2, minFetch) // smaller fetches fit into the quota sooner
 		return
 	}
 	f.contact = sent

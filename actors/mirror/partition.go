@@ -221,7 +221,7 @@ func (p *partition) append(from kafka.Offset, got run, logStart kafka.Offset, bu
 
 // storeSynced keeps the time in the log of an idle partition from growing old.
 func (p *partition) storeSynced() {
-	if !p.polled || len(p.tokens) > 0 || p.cursor.next == p.logStart {
+	if !p.tombstones.compacted || !p.polled || len(p.tokens) > 0 || p.cursor.next == p.logStart {
 		return
 	}
 	p.refresh()

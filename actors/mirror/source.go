@@ -32,6 +32,7 @@ type source struct {
 	fetchers   map[route]*fetcher
 	forwarders map[route]*forwarder
 	unrouted   partitionSet
+	reviews    int
 	lookingUp  bool // a timer or a request is under way
 }
 
@@ -62,7 +63,7 @@ func newSource(m *manager, link *cluster.ClusterLink) *source {
 		client: kafkaclient.New(m.ctx, m.node.Env,
 			kafkaclient.Options{Source: link.Source, ClusterID: link.SourceID, MaxResponse: maxBatch + 1<<20}),
 		fetchers: map[route]*fetcher{}, forwarders: map[route]*forwarder{}, unrouted: partitionSet{}}
-	s.client.After(storeSyncedEvery, s.storeSynced)
+	s.client.After(reviewEvery, s.review)
 	return s
 }
 
@@ -147,29 +148,42 @@ func indexTopics(resp *kmsg.MetadataResponse) map[string]*kmsg.MetadataResponseT
 	return byName
 }
 
-// route gives a partition to a fetcher of its leader.
-func (s *source) route(p *partition, t *kmsg.MetadataResponseTopic) error {
+// locate finds a partition in the source's metadata.
+func locate(p *partition, t *kmsg.MetadataResponseTopic) (*kmsg.MetadataResponseTopicPartition, error) {
 	if t == nil {
-		return errNoTopic
+		return nil, errNoTopic
 	}
 	if err := p.refusal(t.ErrorCode); err != nil {
-		return err
+		return nil, err
 	}
 	var none kafka.TopicID
 	if id := p.topic.Mirror.SourceID; id != none && t.TopicID != none && id != t.TopicID {
-		return fmt.Errorf("%w: its id is %v, not %v", errRecreated, kafka.TopicID(t.TopicID), id)
+		return nil, fmt.Errorf("%w: its id is %v, not %v", errRecreated, kafka.TopicID(t.TopicID), id)
 	}
 	if int(p.index) >= len(t.Partitions) || t.Partitions[p.index].Partition != p.index {
-		return errNoTopic
+		return nil, errNoTopic
 	}
 	part := &t.Partitions[p.index]
 	if part.Leader < 0 {
-		return errNoLeader
+		return nil, errNoLeader
 	}
+	return part, nil
+}
+
+// route gives a partition to a fetcher of its leader.
+func (s *source) route(p *partition, t *kmsg.MetadataResponseTopic) error {
+	part, err := locate(p, t)
+	if err != nil {
+		return err
+	}
+	s.assign(p, part)
+	return nil
+}
+
+func (s *source) assign(p *partition, part *kmsg.MetadataResponseTopicPartition) {
 	delete(s.unrouted, p)
 	p.resume(kafka.LeaderEpoch(part.LeaderEpoch))
 	s.fetcherFor(part.Leader).add(p)
-	return nil
 }
 
 // fetcherFor returns the broker's fetcher with the fewest partitions.

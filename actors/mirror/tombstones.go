@@ -6,9 +6,6 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// storeSyncedEvery is how often idle partitions are checked for an old MirrorPosition.Synced.
-const storeSyncedEvery = time.Minute
-
 // tombstoneGuard tells whether compaction at the source may have removed a tombstone or marker whose records the mirror
 // has. That takes delete.retention.ms from a time at which the mirror was complete, or empty.
 type tombstoneGuard struct {
@@ -42,18 +39,4 @@ func (g *tombstoneGuard) toStore(complete time.Time) kafka.Timestamp {
 	}
 	g.stored = safe
 	return kafka.Timestamp(safe.UnixMilli())
-}
-
-// storeSynced runs for as long as the source exists.
-func (s *source) storeSynced() {
-	s.client.After(storeSyncedEvery, s.storeSynced)
-	compacted := partitionSet{}
-	for _, p := range s.manager.partitions {
-		if p.source == s && p.tombstones.compacted {
-			compacted.add(p)
-		}
-	}
-	for _, p := range compacted.sorted() {
-		p.storeSynced()
-	}
 }
