@@ -62,7 +62,7 @@ func TestSalvageKeepsTopicWhoseRenameIsLost(t *testing.T) {
 	l := newLeader(t, 1)
 	l.create(message.CreateTopic{Name: "orders", Partitions: 1, ReplicationFactor: 1})
 	old := l.image.Topics["orders"]
-	old.Mirror = &cluster.Mirror{State: cluster.Fenced, Generation: 1}
+	old.Mirror = &cluster.Mirror{Link: "l", State: cluster.Fenced, Generation: 1}
 	s, err := Salvage(bytesOf(l.image), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -74,5 +74,15 @@ func TestSalvageKeepsTopicWhoseRenameIsLost(t *testing.T) {
 		if !Names(s.Image, &b) {
 			t.Errorf("group %d has no topic", b.Group)
 		}
+	}
+	aside := s.Image.Stored(old.ID)
+	if m := aside.Mirror; m.Link != "" || m.DivergedFrom != "orders" {
+		t.Errorf("the link would still manage the renamed topic: %+v", m)
+	}
+
+	// Its deletion is lost too, and a later rename takes its name.
+	s.apply(&record{Renamed: &renameRecord{Topic: births[1].Topic, Name: aside.Name, ID: kafka.TopicID{52}}})
+	if names, ids := len(s.Image.Topics), len(s.Image.ByID); names != ids {
+		t.Errorf("%d names for %d topics", names, ids)
 	}
 }

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -93,6 +94,8 @@ func (s *Salvaged) apply(r *record) {
 		}
 	case r.Topic != nil && s.Image.Topics[r.Topic.Name] != nil:
 		s.displace(s.Image.Topics[r.Topic.Name])
+	case r.Renamed != nil && s.Image.Topics[r.Renamed.Name] != nil:
+		s.displace(s.Image.Topics[r.Renamed.Name])
 	case r.Partitions != nil && len(r.Partitions.Partitions) > 0:
 		if t := s.Image.ByID[r.Partitions.Topic]; t == nil || len(t.Partitions) != int(r.Partitions.Partitions[0].Index) {
 			return
@@ -108,9 +111,11 @@ func (s *Salvaged) displace(t *cluster.Topic) {
 		return
 	}
 	stored := t.StoredAs()
-	sum := sha256.Sum256(stored[:])
+	sum := sha256.Sum256(append(stored[:], t.Name...))
 	d := decider{im: s.Image, newID: func() kafka.TopicID { return kafka.Undashed(kafka.TopicID(sum[:])) }}
-	d.setAside(t)
+	m := *t.Mirror
+	m.Link, m.FormerLink, m.DivergedFrom = "", cmp.Or(m.Link, m.FormerLink), cmp.Or(m.DivergedFrom, t.Name)
+	d.putMirror(d.setAside(t), m)
 }
 
 // usualInternalPartitions is the default number of partitions of internal topics, by which their keys were placed.

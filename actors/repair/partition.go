@@ -167,7 +167,7 @@ func (p *Plan) rebuild(x *Partition, dir string) (wal.Position, error) {
 		return wal.Position{}, err
 	}
 	known := wal.Position{Index: max(r.Known, r.Segments.Last.Index), Term: x.term}
-	return b.Finish(x.Name, end, known, func(last wal.Position) []byte {
+	return b.Finish(x.birth.Name, end, known, func(last wal.Position) []byte {
 		if x.Tiered && x.hasGaps() {
 			x.state.SearchStore(x.log(last, nil).HardState.Term + 1)
 		}

@@ -77,7 +77,8 @@ func (t transactionEnds) outcome(h *batch.Header) string {
 // Export writes the records of a partition (TOPIC-P) as JSON lines, in the order of offsets. It takes what it can
 // from a corrupt directory: it needs neither manifest nor indexes nor metadata, and skips corrupt batches, which
 // are in the report. Errors: those of Dump.
-// The metadata name a group whose birth and manifest are both lost; resolve, which may be nil, looks it up there.
+// Only the metadata name a group that was renamed, or whose birth and manifest are both lost; resolve, which may be
+// nil, looks it up there.
 func Export(fsys vfs.FS, dir, name string, resolve func(*Salvaged) wal.GroupID, progress Progress, w io.Writer) (*Report, error) {
 	format, lock, unknown := wal.InspectDir(vfs.ReadOnly(fsys), dir)
 	if lock == nil {
@@ -97,10 +98,10 @@ func Export(fsys vfs.FS, dir, name string, resolve func(*Salvaged) wal.GroupID, 
 			id = max(id, g)
 		}
 	}
-	if id == 0 && resolve != nil && s.Damaged() {
+	if id == 0 && resolve != nil {
 		id = resolve(s)
 	}
-	if id == 0 {
+	if id == 0 || s.Replicas[id] == nil && !s.Damaged() {
 		return s.Report, fmt.Errorf("%w: %s", ErrNoPartition, name)
 	}
 	return s.export(s.Replica(id), w)

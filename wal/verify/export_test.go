@@ -108,3 +108,15 @@ func TestExport(t *testing.T) {
 		}
 	}
 }
+
+func TestExportFindsRenamedPartition(t *testing.T) {
+	t.Parallel()
+	dir := exportedNode(t)
+	for group, stored := range map[wal.GroupID]bool{2: true, 99: false} {
+		var out strings.Builder
+		_, err := Export(vfs.OS{}, dir, "renamed-0", func(*Salvaged) wal.GroupID { return group }, nil, &out)
+		if (err == nil) != stored || (out.Len() > 0) != stored {
+			t.Errorf("group %d: %v, exported %q", group, err, &out)
+		}
+	}
+}
