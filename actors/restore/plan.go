@@ -199,7 +199,8 @@ func (p *Plan) Snapshot(initial []byte, log *slog.Logger) ([]byte, error) {
 			return nil, fmt.Errorf("cannot restore topic %s: %w", t.Name, err)
 		}
 		seeds[id].Gaps = p.gaps[id]
-		seeds[id].EndsTransactions = transactions != nil && len(p.gaps[transactions.ID]) > 0
+		// A mirror's transactions end at its source. A marker of our own would take the offset of one of its records.
+		seeds[id].EndsTransactions = transactions != nil && len(p.gaps[transactions.ID]) > 0 && !t.Mirror.Copying()
 	}
 	origin := cluster.Origin{Source: source, Point: m.ID,
 		Missing: restorepoint.Abridge(p.missing, restorepoint.MaxListed)}
