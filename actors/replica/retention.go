@@ -34,8 +34,13 @@ func (r *Replica) rollBefore(h *batch.Header) bool {
 func (r *Replica) backdates(h *batch.Header) bool {
 	const maxSegments = 1000
 	open := r.log.end.OpenMax
-	return (open < 0) != (h.MaxTimestamp < 0) && r.cfg.Delete && r.cfg.RetentionMs >= 0 && len(r.log.segments) < maxSegments &&
-		r.o.Node.Env.Clock.Now().UnixMilli()-int64(max(open, h.MaxTimestamp)) > r.cfg.RetentionMs/100
+	if (open < 0) == (h.MaxTimestamp < 0) || !r.cfg.Delete || r.cfg.RetentionMs < 0 {
+		return false
+	}
+	// Rolls are proposed much faster than they are flushed. One may precede each batch that is not committed yet.
+	segments := len(r.log.segments) + r.flush.waiting.urgent + len(r.queue)
+	age := r.o.Node.Env.Clock.Now().UnixMilli() - int64(max(open, h.MaxTimestamp))
+	return segments < maxSegments && age > r.cfg.RetentionMs/100
 }
 
 // jitter returns how much earlier than segment.ms the open segment is sealed (segment.jitter.ms), in
