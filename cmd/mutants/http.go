@@ -39,7 +39,7 @@ var httpMutants = []mutant{
 	{"HTTP", "a console session outlives its logout", "cmd/chronik-server/console/session.go",
 		"End: true", "End: false", consoleSessionTests},
 	{"HTTP", "an idle console session stays valid", "cmd/chronik-server/console/session.go",
-		"stored.Expiry <= s.now().UnixMilli()", "stored.Expiry == 0", consoleSessionTests},
+		"stored.Expiry <= now.UnixMilli()", "stored.Expiry == 0", consoleSessionTests},
 }
 
 var consoleSessionTests = []string{"-count=1 -run TestWhatEndsASession ./cmd/chronik-server/console"}

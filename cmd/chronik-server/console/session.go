@@ -42,7 +42,8 @@ func (c *call) token() string {
 
 func idleExpiry(now time.Time) int64 { return now.Add(sessionIdle + extendEvery).UnixMilli() }
 
-// findSession returns the session that a token was issued for, even if the token has expired.
+// findSession returns the session that a token was issued for, even if either has expired: this node's clock
+// may be ahead, and a logout must still reach the others.
 func (s *Console) findSession(token, purpose string) (*session, error) {
 	id, _, wellFormed := strings.Cut(token, "_")
 	if !wellFormed {
@@ -55,8 +56,7 @@ func (s *Console) findSession(token, purpose string) (*session, error) {
 		return nil, errNoQuorum
 	}
 	t, ok := openTicket(token, stored.Key, purpose)
-	if !ok || stored.Expiry <= s.now().UnixMilli() ||
-		t.Stamp != nil && !bytes.Equal(t.Stamp, passwordStamp(s.Node.View.Image(), stored.User)) {
+	if !ok || t.Stamp != nil && !bytes.Equal(t.Stamp, passwordStamp(s.Node.View.Image(), stored.User)) {
 		return nil, errLoggedOut
 	}
 	return &session{credential{stored.User, t.Secret, t.Mechanism, t.Expires.UTC()}, id, stored.Key, local}, nil
@@ -69,10 +69,10 @@ func (s *Console) useSession(token, purpose string) (*session, error) {
 		return nil, err
 	}
 	now := s.now()
-	if !now.Before(found.expires) {
+	stored, _ := s.sessions.get(found.id)
+	if !now.Before(found.expires) || stored.Expiry <= now.UnixMilli() {
 		return nil, errLoggedOut
 	}
-	stored, _ := s.sessions.get(found.id)
 	if stored.Expiry < now.Add(sessionIdle).UnixMilli() && (found.local || !s.sessions.cutOff()) {
 		// If this fails, the next request tries again.
 		_ = s.sessions.change(cluster.SessionChange{Now: now.UnixMilli(), ID: found.id, Extend: idleExpiry(now)}, found.local)

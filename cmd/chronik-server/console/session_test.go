@@ -48,6 +48,11 @@ func TestWhatEndsASession(t *testing.T) {
 		app.expect(401, "GET /topics", "")
 	}
 	ends("logout", func(app *rig) { app.expect(200, "DELETE /session", "") })
+	ends("logout at a node whose clock is ahead", func(app *rig) {
+		r.pass(time.Hour)
+		app.expect(200, "DELETE /session", "")
+		r.pass(-time.Hour)
+	})
 	ends("a new password", func(*rig) { r.expect(200, "PATCH /users", `{"name":"app","password":"app-password"}`) })
 	ends("deletion", func(*rig) {
 		r.expect(200, "DELETE /users?name=app", "")
