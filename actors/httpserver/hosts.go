@@ -45,14 +45,16 @@ func fromInsecurePage(h http.Header) bool {
 		return false
 	}
 	// Some browsers let a page replace User-Agent. It can also replace Accept-Language, so any value counts.
-	return strings.Contains(h.Get("User-Agent"), "Gecko") || h["Accept-Language"] != nil
+	return namesBrowser(h) || h["Accept-Language"] != nil
 }
 
+func namesBrowser(h http.Header) bool { return strings.Contains(h.Get("User-Agent"), "Gecko") }
+
 // proxied reports whether a browser's request has passed a proxy. Browsers send "Connection: keep-alive", which a
-// page cannot change and nginx does not pass on.
+// page cannot change and nginx does not pass on. Programs that send Accept-Language may have no Connection at all.
 func proxied(h http.Header) bool {
-	return !strings.EqualFold(h.Get("Connection"), "keep-alive") ||
-		h["Via"] != nil || h["Forwarded"] != nil || h["X-Forwarded-For"] != nil
+	direct := strings.EqualFold(h.Get("Connection"), "keep-alive") || h["Connection"] == nil && !namesBrowser(h)
+	return !direct || h["Via"] != nil || h["Forwarded"] != nil || h["X-Forwarded-For"] != nil
 }
 
 // CheckRebinding refuses a browser's request that may come from a website whose name points at the node or its proxy.
@@ -68,7 +70,7 @@ func CheckRebinding(s *config.Settings, r *http.Request) error {
 		return fmt.Errorf("unknown host name %.200q; if it is this node's, add it to --console-hosts", host)
 	case proxied(r.Header) && page != host: // the proxy may have replaced Host
 		return errors.New("without logins, a browser behind a proxy must use HTTPS or come from a known page; " +
-			"give the proxy's address as --console-url, and open the console there")
+			"give the proxy's address as --console-url, and open the console there; a script can send Sec-Fetch-Mode: cors")
 	}
 	return nil
 }
