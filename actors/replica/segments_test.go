@@ -184,18 +184,6 @@ func TestRetention(t *testing.T) {
 		b.RunFor(12 * time.Minute)
 		equal(t, "log start", b.describe(b.leader()).LogStart, 3)
 	})
-	t.Run("a burst with and without timestamps", func(t *testing.T) {
-		b := newBench(t, rig.Options{})
-		m := b.leader()
-		for i := range 1200 {
-			b.append(m, b.at(kafka.Timestamp(i%2-1), nil, "x"))
-		}
-		b.put(b.at(0, nil, "x"))
-		b.flush(m)
-		if n := len(segmentFiles(m)); n < 2 || n > 1001 {
-			t.Errorf("%d segments", n)
-		}
-	})
 	t.Run("changed", func(t *testing.T) {
 		b := newBench(t, rig.Options{FlushBytes: 1, Broker: sweep, Configs: map[string]string{"retention.ms": "-1"}})
 		b.put(b.at(1, nil, "old"))
@@ -340,5 +328,18 @@ func TestStartedOnFullDisk(t *testing.T) {
 	l.Start()
 	if l = b.leader(); !l.Full {
 		t.Error("nobody knows that the disk is full")
+	}
+}
+
+func TestTimestampRollsAreBounded(t *testing.T) {
+	b := newBench(t, rig.Options{})
+	m := b.leader()
+	for i := range 1200 {
+		b.append(m, b.at(kafka.Timestamp(i%2-1), nil, "x"))
+	}
+	b.put(b.at(0, nil, "x"))
+	b.flush(m)
+	if n := len(segmentFiles(m)); n < 2 || n > 1001 {
+		t.Errorf("%d segments", n)
 	}
 }
