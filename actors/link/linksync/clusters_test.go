@@ -29,7 +29,10 @@ type side struct {
 // newClusters returns a source whose topic "t" has 100 records, and an empty cluster.
 func newClusters(t *testing.T) (source, target side) {
 	a := actortest.NewCluster(1, 3)
-	b := a.NewNeighbor(3)
+	return startClusters(t, a, a.NewNeighbor(3))
+}
+
+func startClusters(t *testing.T, a, b *actortest.Cluster) (source, target side) {
 	for _, c := range []*actortest.Cluster{a, b} {
 		for _, n := range c.Nodes {
 			maps.Copy(n.Settings.Kafka, map[string]string{"authorizer.class.name": config.StandardAuthorizer, "super.users": "User:ANONYMOUS"})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest"
 	"chronik/actors/admincall"
 	"chronik/actors/cluster"
 )
@@ -144,4 +145,38 @@ func TestSchemasKeepTheirIDs(t *testing.T) {
 		t.Error("after the failover:", got)
 	}
 	b.expectSchema("/contexts/.other/schemas/next-id", "100003")
+}
+
+// A dedicated controller runs the link. There is more than a chunk of groups and a page of schemas.
+func TestFinalPassIsShortAtADistance(t *testing.T) {
+	const items = 230
+	source := actortest.NewCluster(1, 3)
+	target := source.NewNeighbor(4)
+	target.Dedicate(1)
+	a, b := startClusters(t, source, target)
+	source.SetDistance(target, 40*time.Millisecond)
+	for i := range items {
+		a.commit(fmt.Sprint("g", i), i%100)
+		a.register(fmt.Sprintf("s%03d", i), "int")
+	}
+	b.linkTo(a)
+	b.RunFor(30 * time.Second)
+	b.eventually(fmt.Sprint("schemas Count:", items), b.status)
+
+	call(b, admincall.LinkPromote, admincall.LinkPromoteRequest{Name: "l"})
+	if !b.RunUntil(time.Minute, func() bool { return b.state() == "draining" }) {
+		t.Fatal(b.status())
+	}
+	began := b.Now
+	a.commit("late", 7)
+	a.register("t-value", "long")
+	b.eventually("promoted", b.state)
+	if pause := b.Now - began; pause > 4*time.Second {
+		t.Errorf("the drain took %v", pause)
+	}
+	b.expectOffset("late", "7")
+	b.expectSchema("/subjects/t-value/versions/1", `"id":2,`)
+	for i := range items {
+		b.expectOffset(fmt.Sprint("g", i), fmt.Sprint(i%100))
+	}
 }
