@@ -7,17 +7,18 @@ import (
 	"chronik/protocol/sasl"
 )
 
-// A standby polls UsersDigest, and makes the audited ExportUsers only after a change.
+// A standby polls UsersVersion, and makes the audited ExportUsers only after a change.
 var (
-	UsersDigest = &extension.Call[extension.None, UsersExport]{Name: "users-digest", Via: extension.Shared,
-		OnCluster: acl.Alter, Limit: large}
+	UsersVersion = &extension.Call[extension.None, UsersExport]{Name: "users-version", Via: extension.Shared,
+		OnCluster: acl.Describe, Limit: large}
 	ExportUsers = &extension.Call[extension.None, UsersExport]{Name: "export-users", Via: extension.Shared,
 		OnCluster: acl.Alter, Event: "export-users", Limit: large}
 )
 
-// UsersExport has a cluster's SCRAM credentials and quotas. UsersDigest sets only Digest.
+// UsersExport has a cluster's SCRAM credentials and quotas. UsersVersion sets only Version.
 type UsersExport struct {
-	Digest string                       `json:"digest"`
-	Users  map[string][]sasl.Credential `json:"users,omitempty"`
-	Quotas []quota.Entry                `json:"quotas,omitempty"`
+	// Version changes with any change of the metadata. It is never 0.
+	Version uint64                       `json:"version"`
+	Users   map[string][]sasl.Credential `json:"users,omitempty"`
+	Quotas  []quota.Entry                `json:"quotas,omitempty"`
 }

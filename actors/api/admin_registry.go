@@ -49,5 +49,5 @@ var adminRows = []*adminRow{
 	bind(admincall.Secure[provision.Enroll], provisionStep),
 	bind(admincall.Secure[provision.Require], provisionStep),
 	bind(admincall.TakeOverStore, alterFence(message.FenceTakeOver)),
-	bind(admincall.UsersDigest, usersDigest),
+	bind(admincall.UsersVersion, usersVersion),
 }

@@ -151,9 +151,10 @@ func TestSchemasKeepTheirIDs(t *testing.T) {
 func TestFinalPassIsShortAtADistance(t *testing.T) {
 	const items = 230
 	source := actortest.NewCluster(1, 3)
-	target := source.NewNeighbor(4)
-	target.Dedicate(1)
+	target := source.NewNeighbor(5)
+	target.Dedicate(3)
 	a, b := startClusters(t, source, target)
+	b.eventually("2 brokers", func() string { return fmt.Sprint(b.image().Brokers(), " brokers") })
 	source.SetDistance(target, 40*time.Millisecond)
 	for i := range items {
 		a.commit(fmt.Sprint("g", i), i%100)
@@ -163,7 +164,7 @@ func TestFinalPassIsShortAtADistance(t *testing.T) {
 	b.RunFor(30 * time.Second)
 	b.eventually(fmt.Sprint("schemas Count:", items), b.status)
 
-	call(b, admincall.LinkPromote, admincall.LinkPromoteRequest{Name: "l"})
+	call(b, admincall.LinkPromote, admincall.LinkPromoteRequest{Name: "l", QuietMs: 500})
 	if !b.RunUntil(time.Minute, func() bool { return b.state() == "draining" }) {
 		t.Fatal(b.status())
 	}
@@ -171,7 +172,7 @@ func TestFinalPassIsShortAtADistance(t *testing.T) {
 	a.commit("late", 7)
 	a.register("t-value", "long")
 	b.eventually("promoted", b.state)
-	if pause := b.Now - began; pause > 4*time.Second {
+	if pause := b.Now - began; pause > 2*time.Second {
 		t.Errorf("the drain took %v", pause)
 	}
 	b.expectOffset("late", "7")

@@ -54,14 +54,14 @@ func refusedWith(err error, code kerror.Code) bool {
 func unsupported(err error) bool { return refusedWith(err, kerror.UnsupportedVersion) }
 
 func (s *userSync) read(done func(error)) {
-	kafkaclient.Call(s.Client, kafkaclient.Any, admincall.UsersDigest, extension.None{}, func(got admincall.UsersExport, err error) {
-		if err != nil || got.Digest != "" && got.Digest == s.source.Digest {
+	kafkaclient.Call(s.Client, kafkaclient.Any, admincall.UsersVersion, extension.None{}, func(got admincall.UsersExport, err error) {
+		if err != nil || got.Version != 0 && got.Version == s.source.Version {
 			done(err)
 			return
 		}
 		kafkaclient.Call(s.Client, kafkaclient.Any, admincall.ExportUsers, extension.None{}, func(got admincall.UsersExport, err error) {
-			if err == nil && got.Digest == "" {
-				err = fmt.Errorf("%w: the export of users has no digest", kafkaclient.ErrProtocol)
+			if err == nil && got.Version == 0 {
+				err = fmt.Errorf("%w: the export of users has no version", kafkaclient.ErrProtocol)
 			}
 			if err == nil {
 				s.source = got
