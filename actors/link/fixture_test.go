@@ -208,3 +208,23 @@ func (s *site) wantReadOnly(topic string) {
 		s.t.Fatalf("%s is writable", topic)
 	}
 }
+
+// commitOffset commits for t-0 in the group "g" of a single node.
+func (s *site) commitOffset(offset int64) {
+	s.await("a commit", func() bool {
+		_, findErr := s.client.Await("", &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "g"})
+		_, err := s.client.Await("", &kmsg.OffsetCommitRequest{Version: 5, Group: "g", Generation: -1,
+			Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset}}}}})
+		return findErr == nil && err == nil && s.committedOffset() == offset
+	})
+}
+
+// committedOffset returns -2 after an error.
+func (s *site) committedOffset() int64 {
+	r, err := s.client.Await("", &kmsg.OffsetFetchRequest{Version: 5, Group: "g",
+		Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{0}}}})
+	if err != nil || r.(*kmsg.OffsetFetchResponse).ErrorCode != 0 {
+		return -2
+	}
+	return r.(*kmsg.OffsetFetchResponse).Topics[0].Partitions[0].Offset
+}

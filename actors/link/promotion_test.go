@@ -190,6 +190,7 @@ func TestFailoverAndRejoin(t *testing.T) {
 		b.awaitCopy("u")
 		a.Separate(b.Cluster)
 		a.write("t", "lost")
+		a.commitOffset(2)
 		a.crash()
 		b.promote(admincall.LinkPromoteRequest{Force: true, NoFence: noFence})
 		if got := b.outcome(); !got.Forced || got.FencePending == noFence || got.Partitions[0].SourceEnd != 1 {
@@ -211,6 +212,7 @@ func TestFailoverAndRejoin(t *testing.T) {
 		a.awaitCopy("u")
 		a.awaitCondition(health.TopicDiverged)
 		a.wantReadOnly("t.diverged-1")
+		a.await("the diverged offset to be dropped", func() bool { return a.committedOffset() == -1 })
 		if a.client.ReadLog("t.diverged-1", 0).End != 2 || a.image().Topics["u.diverged-1"] != nil {
 			t.Fatalf("%+v", a.status())
 		}

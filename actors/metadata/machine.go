@@ -92,12 +92,12 @@ func (m *Metadata) publish(ctx actor.Context, before *cluster.Image) {
 	var created []string
 	deleted := map[string]kafka.TopicID{}
 	for name, t := range m.image.Topics {
-		if old := before.Topics[name]; old == nil || old.ID != t.ID {
+		if old := before.Topics[name]; old == nil || old.StoredAs() != t.StoredAs() {
 			created = append(created, name)
 		}
 	}
 	for name, t := range before.Topics {
-		if now := m.image.Topics[name]; now == nil || now.ID != t.ID {
+		if now := m.image.Topics[name]; now == nil || now.StoredAs() != t.StoredAs() { // a new mirror has the same id
 			deleted[name] = t.ID
 		}
 	}

@@ -3,6 +3,7 @@ package metadata
 import (
 	"fmt"
 	"maps"
+	"slices"
 
 	"chronik/actors/cluster"
 	"chronik/protocol/acl"
@@ -54,10 +55,24 @@ func (d *decider) setAside(t *cluster.Topic) *cluster.Topic {
 	return d.im.Topics[name]
 }
 
-// divergedName returns an unused name of the form NAME.diverged-N.
-func (d *decider) divergedName(topic string) string {
+// divergedName returns an unused name of the form NAME.diverged-N. It takes another separator if an ACL, such as one on
+// the prefix "NAME.", would give more users access to the records.
+func (d *decider) divergedName(topic string) (name string) {
+	widens := func(a acl.ACL) bool {
+		return a.Resource == acl.Topic && a.Permission == acl.Allow && a.Covers(name) && !a.Covers(topic)
+	}
+	for _, separator := range ".-_0123456789" {
+		name = d.unusedName(topic, string(separator)+"diverged-")
+		if !slices.ContainsFunc(d.im.Rules().ACLs.All(), widens) {
+			break
+		}
+	}
+	return name
+}
+
+func (d *decider) unusedName(topic, infix string) string {
 	for n := 1; ; n++ {
-		suffix := fmt.Sprint(".diverged-", n)
+		suffix := fmt.Sprint(infix, n)
 		name := topic[:min(len(topic), maxTopicName-len(suffix))] + suffix
 		if d.im.Topics[name] == nil && d.collides(name) == "" {
 			return name
