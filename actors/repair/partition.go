@@ -174,9 +174,7 @@ func (p *Plan) rebuild(x *Partition, dir string) (wal.Position, error) {
 		for _, lost := range x.lostIn(x.state.Needed(), end) {
 			x.state.Forget(lost.From, lost.To)
 		}
-		if x.mirror.Copying() {
-			x.state.Mirror(x.mirror.Generation, len(x.Lost)+len(x.markers) > 0)
-		}
+		x.state.Mirror(x.mirror, len(x.Lost)+len(x.markers) > 0)
 		return x.state.Checkpoint(last, end, x.voters)
 	})
 }

@@ -119,8 +119,6 @@ func (r *Replica) refuse(ctx actor.Context) bool {
 			m.Free()
 		}
 		m.Send(ctx, &message.AppendBatchReply{Answered: message.Answered{Token: m.Token}, Reason: kerror.NotLeaderOrFollower, BaseOffset: kafka.NoOffset, LogAppendTime: kafka.NoTimestamp})
-	case *message.AppendMirrored:
-		r.useMirror().appends.refuse(ctx, m, kerror.NotLeaderOrFollower, "")
 	case *message.Fetch:
 		m.Send(ctx, &message.FetchReply{Answered: message.Answered{Token: m.Token}, Reason: kerror.NotLeaderOrFollower, DivergingEpoch: kafka.NoLeaderEpoch})
 	case *message.ListOffsets:

@@ -33,6 +33,15 @@ type mirrorStatus struct {
 	offsets          message.Watermarks
 }
 
+// forMirror reports whether only a mirror handles a message.
+func forMirror(m any) bool {
+	switch m.(type) {
+	case *message.AppendMirrored, *message.MirrorChanged:
+		return true
+	}
+	return false
+}
+
 // useMirror returns r.mirror, which it creates if there is none.
 func (r *Replica) useMirror() *mirror {
 	if r.mirror == nil {
@@ -86,15 +95,19 @@ func (m *mirror) applied(c *mirrorChange) {
 // drive runs after each message, also while the replica is closing.
 func (m *mirror) drive(ctx actor.Context) {
 	r := m.r
-	if m.reported.epoch != 0 && (!m.leads() || m.reported.epoch != r.epoch()) {
-		m.resign(ctx)
-	}
 	switch x := ctx.Message().(type) {
 	case *message.Tick:
 		m.dropped = false
 		m.writes.expire(ctx)
 	case *message.AppendBatchReply:
 		m.writes.sourceAnswered(x)
+	case *message.AppendMirrored:
+		m.appends.add(ctx, x)
+	case *message.MirrorChanged:
+		m.want = *x.Mirror
+	}
+	if m.reported.epoch != 0 && (!m.leads() || m.reported.epoch != r.epoch()) {
+		m.resign(ctx)
 	}
 	switch {
 	case r.closing || !r.g.Leading():

@@ -112,7 +112,7 @@ func (a *mirrorAppends) append(ctx actor.Context, m *message.AppendMirrored) (ke
 	if term := r.g.Role().Term; log.Term < term || log.Copied < m.Generation {
 		a.propose(ctx, mirrorChange{Copy: m.Generation, Term: term})
 	}
-	if log.Gaps && len(m.Batches) > 0 && contiguous(m) { // segments without gaps are cheaper to write and to repair
+	if log.Gaps && pastGaps(m, end.OpenBytes >= r.cfg.SegmentBytes/8) { // segments without gaps are cheaper to write and to repair
 		r.command(ctx, command{Kind: cmdRoll})
 	}
 	for _, raw := range m.Batches {
@@ -128,8 +128,9 @@ func (a *mirrorAppends) append(ctx actor.Context, m *message.AppendMirrored) (ke
 	return kerror.None, ""
 }
 
-// contiguous reports whether a request leaves no gap.
-func contiguous(m *message.AppendMirrored) bool {
+// pastGaps reports whether a request has batches without gaps, and should begin a segment. Before the source's end more
+// gaps may follow, so the open segment must be large.
+func pastGaps(m *message.AppendMirrored, large bool) bool {
 	next := m.From
 	for _, raw := range m.Batches {
 		h, _ := batch.ParseHeader(raw)
@@ -138,7 +139,7 @@ func contiguous(m *message.AppendMirrored) bool {
 		}
 		next = h.NextOffset()
 	}
-	return m.SkipTo <= next
+	return next > m.From && m.SkipTo <= next && (large || next >= m.SourceEnd)
 }
 
 func (a *mirrorAppends) appendBatch(ctx actor.Context, raw []byte, start kafka.Offset) (kerror.Code, string) {

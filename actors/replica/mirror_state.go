@@ -104,6 +104,13 @@ func (s *state) mirror() *mirrorState {
 	return s.Mirror
 }
 
+// unlink makes the log writable. An empty mirror state stays, since batches may still have another cluster's epochs.
+func (s *state) unlink() {
+	if s.Mirror != nil {
+		s.Mirror = &mirrorState{}
+	}
+}
+
 func (s *state) applyMirror(c *mirrorChange) {
 	m := s.mirror()
 	m.Fenced, m.Copied, m.Term = max(m.Fenced, c.Fence), max(m.Copied, c.Copy), max(m.Term, c.Term)

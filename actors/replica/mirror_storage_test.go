@@ -284,11 +284,11 @@ func runSourceLog(t *testing.T, seed uint64, o rig.Options) {
 
 // TestMirrorStorage copies logs with gaps and foreign epochs amid power cuts, segment copies, trims and raised terms,
 // and then corrupts files.
-func TestMirrorStorage(t *testing.T) { mirrorStorage(t, 1, 5) }
+func TestMirrorStorage(t *testing.T) { mirrorStorage(t, 1, 2) }
 
 func TestMirrorStorageLong(t *testing.T) {
 	suite.Require(t, suite.Extended)
-	mirrorStorage(t, 6, 79)
+	mirrorStorage(t, 3, 79)
 }
 
 func mirrorStorage(t *testing.T, first, last uint64) {

@@ -97,9 +97,11 @@ func TestMirrorConfinesGaps(t *testing.T) {
 	_, compacted := segments()
 	same(t, "compacted", compacted, []bool{false})
 	b.mirror(kerror.None, stored(110, 0, b.values("c")))
-	b.mirror(kerror.None, stored(111, 0, b.values("d")))
+	for o := kafka.Offset(111); o < 113; o++ {
+		b.offer(message.AppendMirrored{From: o, SourceEnd: 113}, stored(o, 0, b.values("d"))).Wait()
+	}
 	bases, compacted := segments()
-	same(t, "bases", bases, []int64{100, 111})
+	same(t, "bases", bases, []int64{100, 112})
 	same(t, "compacted", compacted, []bool{true, false})
 }
 

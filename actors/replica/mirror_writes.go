@@ -180,8 +180,8 @@ func storedAs(sent, stored *batch.Header) bool {
 	case sent.ProducerID != kafka.NoProducer:
 		return sent.ProducerEpoch == stored.ProducerEpoch && sent.BaseSequence == stored.BaseSequence
 	case sent.Codec() != stored.Codec():
-		return stored.LogAppendTime() || sent.MaxTimestamp == stored.MaxTimestamp
-	case stored.LogAppendTime():
+		return stored.LogAppendTime() || sent.MaxTimestamp == stored.MaxTimestamp || sent.BaseTimestamp == stored.BaseTimestamp
+	case sent.Attributes != stored.Attributes || sent.MaxTimestamp != stored.MaxTimestamp: // it has set the header
 		return sent.Size == stored.Size && sent.BaseTimestamp == stored.BaseTimestamp
 	}
 	return sent.CRC == stored.CRC
@@ -254,7 +254,7 @@ func (w *mirrorWrites) finish(answer func(*forwardedWrite) bool) {
 // forgets the producer.
 func (w *mirrorWrites) retry(ctx actor.Context, m *message.AppendBatch, code kerror.Code, text string) {
 	r, h := w.r, &m.Header
-	if code.Retriable() && h.ProducerID != kafka.NoProducer && !r.unseen[h.ProducerID].precedes(h) {
+	if code.Retriable() && h.ProducerID != kafka.NoProducer && !r.followsRefused(h) {
 		r.notLetIn(h, r.o.Node.Env.Clock.Now())
 	}
 	r.refuseAppend(ctx, m, code, text)

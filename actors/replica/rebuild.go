@@ -3,6 +3,7 @@ package replica
 import (
 	"slices"
 
+	"chronik/actors/cluster"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -70,9 +71,15 @@ func (r *Rebuilt) Checkpoint(last wal.Position, end int64, voters []wal.ReplicaI
 	return newCheckpoint(r.state, last, confOf(voters, nil)).encode()
 }
 
-// Mirror records that the log is a mirror, since its old checkpoint may be lost. One that the repair has altered stops.
-func (r *Rebuilt) Mirror(generation uint32, altered bool) {
-	r.state.applyMirror(&mirrorChange{Copy: generation})
+// Mirror brings the log in line with its topic's mirror state, which may be nil: the old checkpoint or the old metadata
+// may be lost. A mirror that the repair has altered stops.
+func (r *Rebuilt) Mirror(m *cluster.Mirror, altered bool) {
+	switch {
+	case m == nil:
+		r.state.unlink()
+	case m.Copying():
+		r.state.applyMirror(&mirrorChange{Copy: m.Generation})
+	}
 	if altered {
 		r.state.Mirror.stop("a repair could not recover all records of the mirror")
 	}

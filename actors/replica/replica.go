@@ -219,7 +219,7 @@ func (r *Replica) configure(overrides map[string]string) {
 // Receive implements actor.Actor.
 func (r *Replica) Receive(ctx actor.Context) {
 	r.receive(ctx)
-	if r.mirror != nil || r.log.end.Mirror != nil {
+	if r.mirror != nil || r.log.end.Mirror != nil || forMirror(ctx.Message()) {
 		r.useMirror().drive(ctx)
 	}
 	if r.capture != nil {
@@ -256,10 +256,6 @@ func (r *Replica) receive(ctx actor.Context) {
 		r.started(ctx)
 	case *message.AppendBatch:
 		r.append(ctx, m)
-	case *message.AppendMirrored:
-		r.useMirror().appends.add(ctx, m)
-	case *message.MirrorChanged:
-		r.useMirror().want = *m.Mirror
 	case *message.Fetch:
 		r.fetch(ctx, m)
 	case *message.CancelFetch:

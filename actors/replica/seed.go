@@ -40,12 +40,8 @@ func (s *Seed) StopMirror() {
 	s.state.Mirror.stop("the mirror was restored without some of its records")
 }
 
-// Unlink makes a mirror or a fenced log an ordinary one, which may still have batches with another cluster's epochs.
-func (s *Seed) Unlink() {
-	if s.state.Mirror != nil {
-		s.state.Mirror = &mirrorState{}
-	}
-}
+// Unlink makes a mirror or a fenced log an ordinary one.
+func (s *Seed) Unlink() { s.state.unlink() }
 
 // Marker is a transaction marker, with its row if it aborts.
 type Marker struct {

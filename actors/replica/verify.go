@@ -40,7 +40,7 @@ const unseenFor = 30 * time.Second
 
 // ranAhead reports whether a batch was sent after one that was refused for now.
 func (r *Replica) ranAhead(h *batch.Header) bool {
-	if !r.unseen[h.ProducerID].precedes(h) {
+	if !r.followsRefused(h) {
 		return false
 	}
 	p := r.log.end.Producers[h.ProducerID]
@@ -51,9 +51,10 @@ func (r *Replica) ranAhead(h *batch.Header) bool {
 	return p.MaySkip && (h.ProducerEpoch > p.Epoch || after(h.BaseSequence, plus(last, 1)))
 }
 
-// precedes reports whether a batch was sent after u, which may be zero.
-func (u unseen) precedes(h *batch.Header) bool {
-	return !u.since.IsZero() && h.ProducerEpoch == u.epoch && after(h.BaseSequence, u.sequence)
+// followsRefused is ranAhead, even if the producer's state would keep the order.
+func (r *Replica) followsRefused(h *batch.Header) bool {
+	u, ok := r.unseen[h.ProducerID]
+	return ok && h.ProducerEpoch == u.epoch && after(h.BaseSequence, u.sequence)
 }
 
 // notLetIn records the first of a producer's refused batches.

@@ -10,6 +10,7 @@ var mutants = slices.Concat(
 	authenticationMutants,
 	availabilityMutants,
 	memoryMutants,
+	mirrorLogMutants,
 	httpMutants,
 	idleMutants,
 	backupMutants,

@@ -112,7 +112,7 @@ type SegmentEntry struct {
 	// segments.
 	RowCRC uint32
 	// SkipTo, unless it is 0, is the offset at which a mirror continues after this entry. Copies have Holes instead.
-	SkipTo int64 `json:"-"`
+	SkipTo int64
 }
 
 // SegmentResult tells the replica which segments it has now.

@@ -1,0 +1,29 @@
+package main
+
+func replicaTest(name string) []string {
+	return []string{"-count=1 -run ^" + name + "$ ./actors/replica"}
+}
+
+// mirrorLogMutants make a mirror differ from its source, or lose writes during its promotion.
+var mirrorLogMutants = []mutant{
+	{"MIRROR", "a mirror applies its own retention", "actors/replica/retention.go",
+		"deletes && !r.mirror.readOnly()", "deletes && r.confirmed", replicaTest("TestMirrorIsReadOnly")},
+	{"MIRROR", "a request that follows a refused one leaves a gap", "actors/replica/mirror_append.go",
+		"case m.From != end.NextOffset:", "case m.From < end.NextOffset:", replicaTest("TestMirrorRefusesInvalidBatches")},
+	{"MIRROR", "a source's epoch reaches the term", "actors/replica/mirror_append.go",
+		"h.LeaderEpoch >= r.epoch()", "h.LeaderEpoch > r.epoch()", replicaTest("TestMirrorLeadsAboveSourceEpochs")},
+	{"MIRROR", "a transaction loses its marker unnoticed", "actors/replica/mirror_append.go",
+		"h.RecordCount == 0:", "h.RecordCount < 0:", replicaTest("TestMirrorStopsAtMissedMarker")},
+	{"MIRROR", "stale metadata lift a fence", "actors/replica/mirror.go",
+		"generation := max(log.Fenced, ", "generation := max(", replicaTest("TestStaleMetadataUndoNothing")},
+	{"MIRROR", "lifting a fence aborts local transactions", "actors/replica/mirror_state.go",
+		"if !s.Mirror.copying() {", "if s.Mirror == nil {", replicaTest("TestFenceAndReverse")},
+	{"MIRROR", "any batch at its offset acknowledges a forwarded one", "actors/replica/mirror_writes.go",
+		"expected && storedAs(&f.Header, h)", "expected", replicaTest("TestForwardedBatchWaitsForItsCopy")},
+	{"MIRROR", "a forwarded batch overtakes its producer's first", "actors/replica/mirror_writes.go",
+		"ContainsFunc(w.forwarded, first)", "ContainsFunc(w.forwarded[:0], first)", replicaTest("TestForwardingKeepsOrder")},
+	{"MIRROR", "a promotion keeps producer ids that both clusters gave out", "actors/replica/mirror.go",
+		"c.ForgetBelow = m.ambiguousProducers()", "c.ForgetBelow = 0", replicaTest("TestProducerIDsFromBeforeTheLink")},
+	{"MIRROR", "an inherited producer may always skip sequences", "actors/replica/producers.go",
+		"p.Mark, p.MaySkip = h.MaxTimestamp, 0, false", "p.Mark = h.MaxTimestamp, 0", replicaTest("TestForcedPromotion")},
+}
