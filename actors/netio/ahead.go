@@ -101,6 +101,9 @@ func (a *ahead) frame(n int) (env.Frame, error) {
 			first = n
 		}
 	}
+	if a.from.dialed { // such connections are few, and growing a buffer copies it
+		first = n
+	}
 	f, had := buffer(min(n, first)), 0
 	for {
 		if err := a.take(f.Payload[had:]); err != nil {

@@ -76,7 +76,9 @@ func (Network) Dial(addr string, timeout time.Duration, done func(env.Socket, er
 			done(nil, err)
 			return
 		}
-		done(newSocket(c), nil)
+		s := newSocket(c)
+		s.dialed = true
+		done(s, nil)
 	}()
 }
 
@@ -108,6 +110,7 @@ var outboxes = sync.Pool{New: func() any { return new(outbox) }}
 type socket struct {
 	c      net.Conn
 	tls    *tlsConn // nil: plaintext
+	dialed bool
 	limits env.SocketLimits
 	h      env.Handler
 	room   *sync.Cond // on mu: inflight may have decreased
