@@ -50,6 +50,9 @@ type run struct {
 	first, last kafka.Timestamp
 }
 
+// cost returns the memory that the batches take in a replica.
+func (r run) cost() int64 { return r.bytes + batchOverhead*int64(len(r.batches)) }
+
 // advance moves past the whole batches of a response, up to the first that is not acceptable.
 func (c *cursor) advance(data []byte, r rules) (out run, err error) {
 	for len(data) > magicAt {

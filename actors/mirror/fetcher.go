@@ -46,16 +46,18 @@ type fetcher struct {
 	busy, closed bool
 	polled       bool // a fetch has followed the last validation
 	limit        int64
-	reserved     int64 // in memory.used
-	expected     int64 // size of the last response, which is charged to the rate limit ahead of the next
+	expansion    float64 // memory for each fetched byte, lately; small batches take several times their size
+	reserved     int64   // in memory.used
+	expected     int64   // size of the last response, which is charged to the rate limit ahead of the next
 	notBefore    time.Duration
 	responses    uint64
 }
 
 func newFetcher(s *source, r route) *fetcher {
 	s.manager.memory.fetchers++
-	return &fetcher{source: s, route: r, limit: minFetch, session: session{changed: partitionSet{}}, members: partitionSet{},
-		unvalidated: partitionSet{}, blocked: partitionSet{}, behind: partitionSet{}, suspects: partitionSet{}}
+	return &fetcher{source: s, route: r, limit: minFetch, expansion: 1, session: session{changed: partitionSet{}},
+		members: partitionSet{}, unvalidated: partitionSet{},
+		blocked: partitionSet{}, behind: partitionSet{}, suspects: partitionSet{}}
 }
 
 func (f *fetcher) add(p *partition) {
@@ -145,9 +147,10 @@ func (f *fetcher) awaitMemory() {
 	memory.waiting = append(memory.waiting, f)
 }
 
-// size returns the bytes to ask for.
+// size returns the memory to reserve for a fetch.
 func (f *fetcher) size() int64 {
-	return min(f.limit, f.source.manager.memory.share(), f.source.rate.share(len(f.source.fetchers)))
+	bytes := min(f.limit, f.source.rate.share(len(f.source.fetchers)))
+	return min(int64(float64(bytes)*f.expansion), f.source.manager.memory.share())
 }
 
 // send makes a request. done gets only responses from the fetcher's socket, and must free them.
@@ -233,7 +236,7 @@ func (f *fetcher) fetch() {
 	m := f.source.manager
 	req, suspect := f.request()
 	f.reserve(f.size())
-	req.MaxBytes = int32(f.reserved)
+	req.MaxBytes = max(int32(float64(f.reserved)/f.expansion), 1)
 	r := kafkaclient.Request{Body: req, MinVersion: 11}
 	if f.session.unnamed {
 		r.MaxVersion = firstVersionByID - 1
@@ -267,7 +270,8 @@ func (f *fetcher) fetched(r kafkaclient.Response, sent time.Time) {
 		return
 	}
 	f.responses++
-	bytes, awaited := int64(0), false
+	memory := &f.source.manager.memory
+	before, bytes, awaited := memory.used, int64(0), false
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
 			x := &t.Partitions[i]
@@ -277,6 +281,9 @@ func (f *fetcher) fetched(r kafkaclient.Response, sent time.Time) {
 				p.fetched(x, sent, buffer)
 			}
 		}
+	}
+	if bytes > 0 {
+		f.expansion = max(float64(memory.used-before)/float64(bytes), 1)
 	}
 	f.session.answered(resp.SessionID)
 	f.source.rate.charge(now, bytes-f.expected)

@@ -17,6 +17,8 @@ const (
 	maxFetch = 16<<20 - 256<<10
 	// maxBatch is the largest batch that a replica accepts.
 	maxBatch = raftnode.MaxUncommitted - 1<<20
+	// batchOverhead is the memory of a batch's Raft entry and bookkeeping.
+	batchOverhead = 512
 	// maxAppends limits the appends that a partition has under way.
 	maxAppends = 16
 )

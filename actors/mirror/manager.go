@@ -35,6 +35,7 @@ type manager struct {
 type pendingAppend struct {
 	partition *partition
 	bytes     int64
+	cost      int64     // in memory.used
 	newest    time.Time // timestamp of its last batch
 }
 
@@ -112,9 +113,9 @@ func (m *manager) remove(p *partition) {
 func (m *manager) release(token uint64) {
 	a := m.appends[token]
 	delete(m.appends, token)
-	m.memory.used -= a.bytes
+	m.memory.used -= a.cost
 	p := a.partition
-	p.uncommitted -= a.bytes
+	p.uncommitted -= a.cost
 	p.tokens = slices.DeleteFunc(p.tokens, func(t uint64) bool { return t == token })
 }
 
@@ -127,7 +128,7 @@ func (m *manager) followImage() {
 	m.image = im
 	var changed []wal.GroupID
 	for g, p := range m.partitions {
-		if link := p.topic.Mirror.Link; im.ByGroup[g].Topic != p.topic || im.Links[link] != old.Links[link] {
+		if t := p.topic; t == nil || im.ByGroup[g].Topic != t || im.Links[t.Mirror.Link] != old.Links[t.Mirror.Link] {
 			changed = append(changed, g)
 		}
 	}
@@ -146,7 +147,10 @@ func (m *manager) followImage() {
 func (m *manager) place(p *partition) {
 	ref := m.image.ByGroup[p.group]
 	if ref.Topic == nil || ref.Topic.Mirror == nil {
-		m.remove(p)
+		// After a restart, a partition's log may be ahead of the metadata. Its leader does not report again.
+		if p.topic != nil || ref.Topic == nil && p.group < m.image.NextGroup {
+			m.remove(p)
+		}
 		return
 	}
 	mirror := ref.Topic.Mirror
@@ -196,7 +200,7 @@ func (m *manager) describe(x *message.DescribeMirrors) {
 	}
 	var led []*partition
 	for _, name := range names {
-		if t := m.image.Topics[name]; t != nil {
+		if t := m.image.Topics[name]; t != nil && t.Mirror != nil {
 			for _, part := range t.Partitions {
 				if p := m.partitions[part.Group]; p != nil {
 					led = append(led, p)

@@ -29,7 +29,7 @@ type partition struct {
 	manager  *manager
 	group    wal.GroupID
 	epoch    kafka.LeaderEpoch
-	topic    *cluster.Topic
+	topic    *cluster.Topic // nil until the image has its Mirror
 	index    int32
 	position message.MirrorPosition // as the replica last reported it
 
@@ -145,7 +145,7 @@ func (p *partition) leaveSession() {
 
 // full reports whether fetching must wait for commits.
 func (p *partition) full() bool {
-	return len(p.tokens) >= maxAppends || p.uncommitted > min(p.manager.memory.share(), maxFetch)
+	return len(p.tokens) >= maxAppends || p.uncommitted > min(p.manager.memory.share(), 2*maxFetch)
 }
 
 // fetched handles the partition's part of the response to a fetch.
@@ -237,9 +237,9 @@ func (p *partition) storeStop() {
 func (p *partition) send(a *message.AppendMirrored, got run) {
 	m := p.manager
 	m.tokens++
-	m.appends[m.tokens] = pendingAppend{partition: p, bytes: got.bytes, newest: timeOf(got.last)}
-	m.memory.used += got.bytes
-	p.tokens, p.uncommitted = append(p.tokens, m.tokens), p.uncommitted+got.bytes
+	m.appends[m.tokens] = pendingAppend{partition: p, bytes: got.bytes, cost: got.cost(), newest: timeOf(got.last)}
+	m.memory.used += got.cost()
+	p.tokens, p.uncommitted = append(p.tokens, m.tokens), p.uncommitted+got.cost()
 	a.ReplyTo = message.ReplyTo{PID: m.ctx.Self(), Token: m.tokens}
 	a.Epoch, a.Generation, a.SourceEnd = p.epoch, p.topic.Mirror.Generation, p.progress.sourceEnd
 	if pid := m.node.View.Replica(p.group); pid != nil {
