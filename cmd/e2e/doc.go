@@ -6,6 +6,7 @@
 //	durability   kills, power cuts, corrupt and full disks
 //	replication  membership, leadership, reassignment
 //	objectstore  tiered storage, backup, restore
+//	links        cluster links from Apache Kafka
 //	security     TLS, SASL, ACLs
 //	operator     command line, console, logs, metrics
 //	release      packages, the manual, upgrades
@@ -23,6 +24,7 @@
 //	metrics.go         reads what nodes show over HTTP
 //	java.go            runs the official Java tools
 //	kafka.go           starts Apache Kafka for comparison
+//	kafka_source.go    starts one of its releases as the source of a link
 //	figures.go         collects measurements for `task figures`
 //
 // # Invariants

@@ -97,5 +97,5 @@ func (k *Kafka) Launch(t testing.TB) {
 
 func (k *Kafka) Await(t testing.TB) {
 	t.Helper()
-	k.WaitLine(t, `Kafka Server started|started \(kafka`, 5*time.Minute)
+	k.WaitLine(t, `Kafka Server started|KafkaServer id=\d+\] started|started \(kafka`, 5*time.Minute)
 }

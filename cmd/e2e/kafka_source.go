@@ -85,7 +85,7 @@ func sourceProperties(nodes int) []string {
 func (s KafkaSource) startZooKeeper(t testing.TB, port int) {
 	dir := t.TempDir()
 	line := s.java(t, "org.apache.zookeeper.server.ZooKeeperServerMain", ConfigFile(t, "dataDir="+dir, "tickTime=1000",
-		"clientPortAddress=127.0.0.1", fmt.Sprint("clientPort=", port), "admin.enableServer=false", "jmx.log4j.disable=true"))
+		"clientPortAddress=127.0.0.1", fmt.Sprint("clientPort=", port), "admin.enableServer=false"))
 	Start(t, "zookeeper", dir, nil, line[0], line[1:]...)
 }
 

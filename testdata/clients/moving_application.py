@@ -1,0 +1,45 @@
+"""Produces numbers to a topic and consumes it in a group with librdkafka, until SIGTERM.
+
+cmd/e2e/links/application_test.go describes the output.
+python3 -u moving_application.py BROKERS TOPIC PARTITIONS GROUP FIRST-VALUE
+"""
+import signal
+import sys
+
+from confluent_kafka import Consumer, Producer
+
+
+def delivered(error, message):
+    value = int(message.value())
+    if error:
+        report(f"failed {value} {error}")
+    else:
+        report(f"sent {message.partition()} {message.offset()} {value} {int(message.latency() * 1000)}")
+
+
+def report(line):
+    sys.stdout.write(line + "\n")  # one write, so that librdkafka's log cannot split the line
+
+
+def main(brokers, topic, partitions, group, first):
+    signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
+    producer = Producer({"bootstrap.servers": brokers, "enable.idempotence": True, "compression.type": "lz4"})
+    consumer = Consumer({"bootstrap.servers": brokers, "group.id": group, "auto.offset.reset": "earliest",
+                         "session.timeout.ms": 120000, "check.crcs": True})
+    consumer.subscribe([topic])
+    value = int(first)
+    while signal.SIGTERM not in signal.sigpending():
+        producer.produce(topic, str(value), partition=value % int(partitions), on_delivery=delivered)
+        producer.poll(0)
+        value += 1
+        for message in consumer.consume(10000, 0.02):
+            if message.error():
+                report(f"failed {message.error()}")
+            else:
+                report(f"read {message.partition()} {message.offset()} {int(message.value())}")
+    producer.flush()
+    consumer.close()  # commits
+    report("stopped")
+
+
+main(*sys.argv[1:])
