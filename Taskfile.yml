@@ -51,6 +51,11 @@ tasks:
       - mvn -q -f testdata/java/pom.xml dependency:copy-dependencies
       - . .ci/env && CHRONIK_SUITE=all go test -count=1 -timeout 30m -run 'TestKcat|TestJava|TestKafkaPython|TestAiokafka|TestConfluent|TestKafkaJS|TestFranz|TestSarama|TestTransactions|TestConsumerProtocol|TestOnlineUpgrade' -v -p 1 ./cmd/e2e/clients ./cmd/e2e/security
 
+  links:
+    desc: moves topics and applications from Apache Kafka 4.4, 3.6 and 2.8 through a cluster link (after .ci/install extended)
+    cmds:
+      - . .ci/env && CHRONIK_SUITE=integration,extended go test -count=1 -timeout 1h -v ./cmd/e2e/links
+
   goldens:
     desc: compares responses with those of Apache Kafka 4.4.0, for every API and version; some fields are masked
     cmds: [CHRONIK_SUITE=all go test -count=1 -run TestGoldens -v ./cmd/e2e/wire]
@@ -100,6 +105,11 @@ tasks:
     desc: restore points of many partitions and restores of a cluster, against a local S3 server; writes the tables in performance.md (three minutes)
     cmds:
       - . .ci/env && CHRONIK_SUITE=benchmark go test -count=1 -timeout 30m -run '^TestBench(Backup|Restore)$' -v ./cmd/e2e/bench
+
+  bench:links:
+    desc: a cluster link from Apache Kafka - beside MirrorMaker 2, at a distance, its lag, limits and idle cost; writes the tables in performance.md (six minutes)
+    cmds:
+      - . .ci/env && CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-link-copy,link-lag,link-limits,link-idle} CHRONIK_SUITE=benchmark go test -count=1 -timeout 30m -run '^TestBench$' -v ./cmd/e2e/bench
 
   bench:console:
     desc: the console with 5,000 topics and groups - the time of each page, and its idle cost against --console off (three minutes)

@@ -158,6 +158,13 @@ func StartJava(t testing.TB, tool string, args ...string) *Process {
 	return Start(t, tool, t.TempDir(), nil, "java", JavaArgs(t, tool, args)...)
 }
 
+// StartJavaServer is like StartJava, but with the JVM options of Kafka's scripts, for measurements.
+func StartJavaServer(t testing.TB, heap, tool string, args ...string) *Process {
+	t.Helper()
+	options := []string{"-Xmx" + heap, "-Xms" + heap, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}
+	return Start(t, tool, t.TempDir(), nil, "java", slices.Concat(options, scriptJVM, JavaArgs(t, tool, args)[len(small):])...)
+}
+
 // Lines returns the lines of a tool's output, without those of the JVM and its logger.
 func Lines(out string) []string {
 	var keep []string

@@ -26,6 +26,8 @@ const (
 	sideChronik = "chronik"
 	sideKafka   = "kafka"
 	sideDisk    = "disk"
+
+	sideMirrorMaker = "mirrormaker"
 )
 
 // benchOptions are the CHRONIK_BENCH_ variables, which contributing.md describes.
@@ -67,7 +69,7 @@ func readBenchOptions(t *testing.T) benchOptions {
 	}
 	return benchOptions{
 		rows:     benchList(t, "CHRONIK_BENCH_ROWS", rows),
-		sides:    benchList(t, "CHRONIK_BENCH_SIDES", []string{sideChronik, sideKafka, sideDisk}),
+		sides:    benchList(t, "CHRONIK_BENCH_SIDES", []string{sideChronik, sideKafka, sideDisk, sideMirrorMaker}),
 		only:     only,
 		rounds:   benchNumber(t, "CHRONIK_BENCH_ROUNDS", benchRounds),
 		mb:       benchNumber(t, "CHRONIK_BENCH_MB", benchMB),
