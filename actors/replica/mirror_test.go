@@ -221,7 +221,8 @@ func TestForcedPromotion(t *testing.T) {
 		b.send([]sent{{producer(1, 0, 7), 1, 0, kerror.KafkaStorageError}})
 		l.Send(l.PID(rig.Group), &message.DiskState{})
 		const ok, order = kerror.None, kerror.OutOfOrderSequenceNumber
-		b.send([]sent{{producer(1, 0, 0), 1, 0, ok}, {producer(1, 0, 8), 1, 0, order}, {producer(1, 0, 7), 1, 5, ok},
-			{producer(1, 0, 9), 1, 0, order}, {producer(1, 0, 8), 1, 6, ok}})
+		b.send([]sent{{producer(1, 0, 0), 1, 0, ok}, {producer(1, 0, 8), 1, 0, order}, {producer(1, 0, 7), 1, 5, ok}})
+		b.elect(b.follower()) // it knows nothing of the refusal
+		b.send([]sent{{producer(1, 0, 9), 1, 0, order}, {producer(1, 0, 8), 1, 6, ok}})
 	}
 }
