@@ -84,6 +84,9 @@ type LinkSyncInfo struct {
 	Notes   []string        `json:"notes,omitempty"`
 }
 
+// PromotionCanceled is the Failure that needs no attention.
+const PromotionCanceled = "canceled by an operator"
+
 // LinkTopicInfo describes a topic that is or was a mirror.
 type LinkTopicInfo struct {
 	Name           string              `json:"name"`

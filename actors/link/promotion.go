@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"chronik/actors/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/wal"
@@ -18,7 +19,7 @@ const (
 	// in between.
 	drainRetries = 3
 	retryDelay   = 5 * time.Second
-	canceled     = "canceled by an operator"
+	canceled     = admincall.PromotionCanceled
 )
 
 // fallback is an error that ends an attempt. Any other error is what the attempt waits for.

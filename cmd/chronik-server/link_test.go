@@ -113,7 +113,7 @@ func TestLinkCommands(t *testing.T) {
 	here.ok("group reset billing --to-end --yes")
 	here.fails("link copy-offsets k billing --to-source --yes", "beyond its promotion")
 
-	here.fails("link promote k --topics recreated --yes", "was not promoted")
+	here.fails("link promote k --topics recreated --yes", "cannot promote 1 topic (recreated)")
 	here.ok("link delete k", "still read-only: 1 topic (recreated)")
 	here.ok("link promote k --force --yes", "MISSING")
 	here.commit("recreated")

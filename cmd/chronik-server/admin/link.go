@@ -146,7 +146,8 @@ func LinkProblems(l *admincall.LinkInfo) []string {
 	for _, t := range l.Topics {
 		add(t.Stranded > 0, "%s: the source has records that this topic lacks (offsets beyond the promotion: %d); "+
 			"stop its producers there, and copy those records", t.Name, t.Stranded)
-		add(t.Failure != "" && t.Waiting == "", "%s: the last promotion fell back: %s", t.Name, t.Failure)
+		add(t.Failure != "" && t.Failure != admincall.PromotionCanceled && t.Waiting == "",
+			"%s: the last promotion fell back: %s", t.Name, t.Failure)
 		add(t.FencePending, "%s: the old primary is not fenced yet; keep clients away from it", t.Name)
 		add(t.DivergedFrom != "", "%s has records of %s that the new primary lacks; read them, then delete this topic",
 			t.Name, t.DivergedFrom)

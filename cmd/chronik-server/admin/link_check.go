@@ -98,8 +98,9 @@ func (c *Client) CheckLink(ctx context.Context, source *Client, plan admincall.L
 		run("transactional producers", s.checkProducers)
 	}
 	run("groups", s.countGroups)
-	run("ACLs", s.checkACLs)
-	if !plan.Chronik {
+	if plan.Chronik {
+		run("ACLs", s.checkACLs)
+	} else if run("ACLs, users and quotas", s.checkACLs) { // Kafka never answers an unauthorized listing of users
 		run("users", s.checkUsers)
 		run("quotas", s.checkQuotas)
 	}

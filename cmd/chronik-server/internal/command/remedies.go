@@ -12,6 +12,9 @@ var clientRemedies = []struct{ text, remedy string }{
 // WithRemedy returns the text of an error, and on a second line the remedy if one is known.
 func WithRemedy(err error) string {
 	text := err.Error()
+	if strings.Contains(text, "grant the link's user") { // another cluster has refused another user
+		return text
+	}
 	for _, h := range clientRemedies {
 		if strings.Contains(text, h.text) {
 			return text + "\n" + h.remedy

@@ -79,10 +79,12 @@ func (k checkResult) print(s *term.Sheet) {
 	if len(k.Findings) == 0 {
 		s.Line("nothing needs attention")
 	}
-	for _, f := range k.Findings {
-		s.Line("")
-		s.Line("%s: %s", f.Severity, f.Problem)
-		printItems(s, f.Items)
-		s.Line("  to do: %s", f.Advice)
+	for _, severity := range []admin.Status{admin.Critical, admin.Warning} {
+		for _, f := range k.Findings {
+			if f.Severity == severity {
+				printSection(s, string(severity)+": "+f.Problem, f.Items)
+				s.Line("  what to do: %s", f.Advice)
+			}
+		}
 	}
 }

@@ -111,33 +111,44 @@ func runPromotion(r *command.Run, before *admincall.LinkInfo, req admincall.Link
 	if err != nil {
 		return err
 	}
-	var done []string
-	var failure error
+	earlier := map[string]bool{}
+	for _, t := range before.Topics {
+		earlier[t.Name] = t.State == cluster.Promoted
+	}
+	var done, already []string
 	for _, t := range after.Topics {
-		if t.State != cluster.Promoted {
-			failure = cmp.Or(failure, fmt.Errorf("topic %s was not promoted, and is %s: %s", t.Name, t.State,
-				cmp.Or(t.Failure, "the promotion was cancelled")))
-			continue
-		}
-		done = append(done, t.Name)
-		if t.Stranded > 0 && !t.Forced {
-			failure = cmp.Or(failure, fmt.Errorf("topic %s is promoted, but a producer still writes to the source", t.Name))
+		if t.State == cluster.Promoted && earlier[t.Name] {
+			already = append(already, t.Name)
+		} else if t.State == cluster.Promoted {
+			done = append(done, t.Name)
 		}
 	}
 	return cmp.Or(r.Show(promotionResult{req.Name, after.Topics}, func(s *term.Sheet) {
-		switch {
-		case len(done) == 0 && failure != nil:
-			return
-		case len(unpromoted(before)) == 0:
-			s.Line("already writable here: %s", topicsText(done))
-		case req.Switchover:
+		if len(already) > 0 {
+			s.Line("already writable here: %s", topicsText(already))
+		}
+		if len(done) > 0 && req.Switchover {
 			s.Line("this cluster is now the primary of %s, and cluster %s the standby", topicsText(done), before.SourceID)
-		default:
+		} else if len(done) > 0 {
 			s.Line("promoted %s", topicsText(done))
 		}
-		printLosses(s, after.Topics)
-		printSection(s, "problems:", admin.LinkProblems(&admincall.LinkInfo{Topics: after.Topics}))
-	}), failure)
+		if len(done)+len(already) > 0 {
+			printLosses(s, after.Topics)
+			printSection(s, "problems:", admin.LinkProblems(&admincall.LinkInfo{Topics: after.Topics}))
+		}
+	}), promotionError(after))
+}
+
+func promotionError(after *admincall.LinkInfo) (err error) {
+	for _, t := range after.Topics {
+		if t.State != cluster.Promoted {
+			return fmt.Errorf("cannot promote %s: %s", topicsText(unpromoted(after)), cmp.Or(t.Failure, t.Name+" is "+string(t.State)))
+		}
+		if t.Stranded > 0 && !t.Forced {
+			err = fmt.Errorf("topic %s is promoted, but a producer has written to the source since", t.Name)
+		}
+	}
+	return err
 }
 
 func printLosses(s *term.Sheet, topics []admincall.LinkTopicInfo) {

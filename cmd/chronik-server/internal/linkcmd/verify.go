@@ -50,7 +50,7 @@ func verify(r *command.Run) error {
 }
 
 func (v verifyResult) print(s *term.Sheet) {
-	s.Row("TOPIC", "PARTITIONS", "OFFSETS COMPARED", "PENDING", "RESULT")
+	s.Row("TOPIC", "PARTITIONS", "OFFSETS VERIFIED", "PENDING", "RESULT")
 	var allPending int64
 	for rest := v.Partitions; len(rest) > 0; {
 		n := slices.IndexFunc(rest, func(p admin.VerifiedPartition) bool { return p.Topic != rest[0].Topic })
@@ -63,6 +63,7 @@ func (v verifyResult) print(s *term.Sheet) {
 			switch {
 			case p.Difference != "":
 				differs = "different"
+				continue
 			case p.Error != "":
 				failed = "not verified"
 				continue
@@ -76,7 +77,7 @@ func (v verifyResult) print(s *term.Sheet) {
 	}
 	if allPending > 0 {
 		s.Line("")
-		s.Line("not compared: %s that the link had yet to copy, or behind an open transaction", term.Plural(allPending, "offset"))
+		s.Line("not compared: %s that the link had yet to copy, or that an open transaction held back", term.Plural(allPending, "offset"))
 	}
 	printSection(s, "problems:", v.Problems)
 }

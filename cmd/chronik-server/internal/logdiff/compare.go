@@ -26,7 +26,7 @@ type Options struct {
 
 // Result says what was compared.
 type Result struct {
-	// The offsets in [From, To) were compared. The source has Pending offsets after them.
+	// Without a Difference, the offsets in [From, To) are equal. The source has Pending offsets after them.
 	From    int64 `json:"from"`
 	To      int64 `json:"to"`
 	Pending int64 `json:"pending"`
@@ -113,7 +113,7 @@ func (c *comparison) compareBounds(theirs, ours admincall.LogChunk) error {
 	case theirs.Partitions > ours.Partitions:
 		return differ("the source has %d partitions, and the mirror %d", theirs.Partitions, ours.Partitions)
 	case c.SourceFinal && theirs.End > c.To:
-		return differ("the source has records beyond the promotion, at offsets %d to %d", c.To, theirs.End-1)
+		return differ("the source has records beyond the promotion, from offset %d on", c.To)
 	case c.Promoted:
 	case theirs.Start < ours.Start:
 		return differ("the mirror starts at offset %d, but the source at %d", ours.Start, theirs.Start)

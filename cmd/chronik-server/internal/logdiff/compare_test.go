@@ -177,3 +177,16 @@ func TestCompareWhileLogsChange(t *testing.T) {
 		}
 	}
 }
+
+// A mirror that has missed a marker must not pass because only what precedes the transaction is compared.
+func TestMissedMarker(t *testing.T) {
+	stuck := func(ctx context.Context, offset int64, records bool) (admincall.LogChunk, error) {
+		c, err := parseLog("a1 b1 _ c1").read(ctx, offset, records)
+		c.Stable = 1
+		return c, err
+	}
+	r, err := Compare(t.Context(), parseLog("a1 _ _ c1").read, stuck, Options{Compacted: true})
+	if err != nil || !strings.Contains(r.Difference, "last stable offset") {
+		t.Errorf("%+v, %v", r, err)
+	}
+}
