@@ -107,7 +107,7 @@ func eachAdminRow(t *testing.T, test func(*testing.T, *adminRow)) {
 }
 
 func TestAdminRowsAreComplete(t *testing.T) {
-	names, privileged := map[string]bool{}, []string{"acl-findings", "secure-describe"} // these only read
+	names, privileged := map[string]bool{}, []string{"acl-findings", "link-read", "secure-describe"} // these only read
 	eachAdminRow(t, func(t *testing.T, row *adminRow) {
 		if row.name == admincall.SchemaRegistry.Name {
 			return // its routes have the permissions and events

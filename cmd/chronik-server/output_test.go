@@ -25,7 +25,7 @@ func TestManualNamesEveryJSONField(t *testing.T) {
 			check(typ.Elem())
 		case typ.Kind() == reflect.Struct && typ != reflect.TypeFor[time.Time]():
 			for field := range typ.Fields() {
-				name := field.Tag.Get("json")
+				name := strings.TrimSuffix(field.Tag.Get("json"), ",omitempty")
 				if !field.Anonymous && (name == "" || !bytes.Contains(page, []byte("`"+name+"`"))) {
 					t.Errorf("%v.%s: the manual lacks the field %q", typ, field.Name, name)
 				}

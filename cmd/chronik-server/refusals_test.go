@@ -49,10 +49,16 @@ func TestDestructiveCommandsChangeNothingWithoutYes(t *testing.T) {
 	if err := errors.Join(write(), producer.EndTransaction(t.Context(), kgo.TryCommit), write()); err != nil {
 		t.Fatal(err)
 	}
+	source := linkSide{t, startNode(t)}
+	source.ok("topic create sales")
+	source.ok("group reset readers --to-start --topic sales --yes")
+	run("link create dr --source " + source.addr)
 	state := []string{"topic trim orders --all --dry-run", "group reset billing --to-end --topic orders --dry-run",
-		"transaction describe payments", "backup list", "schema list"}
+		"transaction describe payments", "backup list", "schema list", "topic describe sales"}
+	run("link copy-offsets dr readers --from-source --dry-run") // waits for the mirror's leader
 	before := run(state...)
-	args := map[string]string{"topic trim": "orders --all", "group reset": "billing --to-end --topic orders", "backup delete": point.ID}
+	args := map[string]string{"topic trim": "orders --all", "group reset": "billing --to-end --topic orders", "backup delete": point.ID,
+		"link promote": "dr --force", "link switchover": "dr", "link copy-offsets": "dr readers --from-source"}
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.Confirm != command.Ask {
 			return

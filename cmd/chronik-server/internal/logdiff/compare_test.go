@@ -190,3 +190,19 @@ func TestMissedMarker(t *testing.T) {
 		t.Errorf("%+v, %v", r, err)
 	}
 }
+
+func TestReplacingRecordExpiresUnread(t *testing.T) {
+	for reads := range 8 {
+		theirs, left := parseLog("_ b1 c1 a2 d1"), reads
+		theirs.beforeRead = func() {
+			if left == 0 {
+				theirs.start = 4
+			}
+			left--
+		}
+		r, err := Compare(t.Context(), theirs.read, parseLog("a1 b1 c1 a2 d1").read, Options{Compacted: true})
+		if err != nil || r.Difference != "" {
+			t.Errorf("after %d reads: %+v, %v", reads, r, err)
+		}
+	}
+}
