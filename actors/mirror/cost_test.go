@@ -36,8 +36,15 @@ func (p *pair) fill(partitions int32, batches, size int) {
 }
 
 func TestRateLimitIsShared(t *testing.T) {
+	t.Run("with sessions", func(t *testing.T) { checkRateLimit(t, "1000") })
+	t.Run("without", func(t *testing.T) { checkRateLimit(t, "0") })
+}
+
+func checkRateLimit(t *testing.T, sessions string) {
 	const partitions, rate, seconds = 20, 50_000, 20
-	p := newPair(t, partitions, nil)
+	p := newPair(t, partitions, nil, func(c *actortest.Cluster) {
+		c.Nodes[0].Settings.Kafka["max.incremental.fetch.session.cache.slots"] = sessions
+	})
 	p.fill(partitions, 10, 10_000)
 	p.link(rate)
 	p.RunFor(seconds * time.Second)

@@ -303,7 +303,7 @@ func (p *partition) fail(err error) {
 		p.problem = err.Error() + reason.remedy()
 		if !p.stopped {
 			p.manager.node.Env.Log.Error("mirror stopped", "link", p.source.link.Name, "topic", p.topic.Name,
-				"partition", p.index, "reason", p.problem)
+				"partition", p.index, "error", p.problem)
 		}
 		p.stopped = true
 		switch reason.kind {
