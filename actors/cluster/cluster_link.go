@@ -57,7 +57,7 @@ type ExcludedTopic struct {
 }
 
 // ProducerSkip is the jump of NextProducer at the cluster's first link. Ids below From may also be in use at a source;
-// those from To on are not.
+// those from To on are not. A restored cluster jumps again, and adds the distance to To.
 type ProducerSkip struct {
 	From kafka.ProducerID `json:"From"`
 	To   kafka.ProducerID `json:"To"`

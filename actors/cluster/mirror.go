@@ -58,6 +58,11 @@ type Mirror struct {
 	AllowsReads  bool `json:"AllowsReads,omitempty"`
 	// Cutover is set from Promoting on, unless that only releases a fence. A diverged topic has the other cluster's.
 	Cutover *Cutover `json:"Cutover,omitempty"`
+	// Stranded is a lower bound of the offsets that the source has beyond Cutover.
+	Stranded int64 `json:"Stranded,omitempty"`
+	// Overcompacted is set when the source turns compaction off, until an operator resumes the link. Each side compacts
+	// at its own pace, so the mirror may lack records that the source now keeps.
+	Overcompacted bool `json:"Overcompacted,omitempty"`
 	// DivergedFrom is the former name of a fenced topic that has records which the new primary lacks.
 	DivergedFrom string `json:"DivergedFrom,omitempty"`
 }

@@ -96,7 +96,7 @@ func apply(d *cluster.Image, r *record) {
 		applyMirror(d, r.Mirror)
 	case r.Producers != nil:
 		if r.Producers.Skip {
-			d.ProducerSkip = cluster.ProducerSkip{From: d.NextProducer, To: r.Producers.Next}
+			applyProducerSkip(d, r.Producers.Next)
 		}
 		d.NextProducer = max(d.NextProducer, r.Producers.Next)
 	case r.Feature != nil:

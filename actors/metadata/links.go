@@ -20,6 +20,9 @@ const maxLinks = 32
 // counting or by repairs, and below the limit of Restore.
 const linkedProducers = 1 << 60
 
+// A restored cluster leaves the range that it has inherited by a distance in [2^53, 2^54).
+const restoredProducers = 1 << 53
+
 // mirrorElections is more elections than a mirror is expected to hold.
 const mirrorElections = 10_000
 
@@ -71,6 +74,9 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 			return out, nil
 		}
 	}
+	if u := c.Update; u != nil && u.Paused != nil && !*u.Paused {
+		d.resumeLink(c.Name)
+	}
 	for i := range c.Mirrors {
 		if out := d.changeMirror(&c.Mirrors[i]); out.code != kerror.None {
 			return out, nil
@@ -120,12 +126,46 @@ func (d *decider) createLink(name string, l cluster.ClusterLink) decision {
 		}
 	}
 	// The source of a reverse link has already moved away from this cluster's ids.
-	if !reverse && d.im.ProducerSkip.To == 0 && d.im.NextProducer < linkedProducers {
-		random := d.newID()
-		next := linkedProducers + kafka.ProducerID(binary.LittleEndian.Uint64(random[8:])%linkedProducers)
-		d.add(record{Producers: &producersRecord{Next: next, Skip: true}})
+	if !reverse {
+		d.skipProducers()
 	}
 	return decision{}
+}
+
+// skipProducers moves to a random range of producer ids, unless the cluster has one of its own.
+func (d *decider) skipProducers() {
+	var from, span kafka.ProducerID
+	switch skip, next := d.im.ProducerSkip, d.im.NextProducer; {
+	case skip.To == 0 && next < linkedProducers:
+		from, span = linkedProducers, linkedProducers
+	case skip.To < d.im.FirstProducer() && next < 3*linkedProducers:
+		from, span = next+restoredProducers, restoredProducers
+	default:
+		return
+	}
+	random := d.newID()
+	from += kafka.ProducerID(binary.LittleEndian.Uint64(random[8:]) % uint64(span))
+	d.add(record{Producers: &producersRecord{Next: from, Skip: true}})
+}
+
+func applyProducerSkip(d *cluster.Image, next kafka.ProducerID) {
+	if d.ProducerSkip.To == 0 {
+		d.ProducerSkip = cluster.ProducerSkip{From: d.NextProducer, To: d.NextProducer}
+	}
+	d.ProducerSkip.To += next - d.NextProducer
+}
+
+// resumeLink accepts overcompacted mirrors as they are. It is also the first use of a restored link.
+func (d *decider) resumeLink(name string) {
+	if d.im.ProducerSkip.To != 0 {
+		d.skipProducers()
+	}
+	for _, t := range d.im.Mirrors() {
+		if m := *t.Mirror; m.Link == name && m.Overcompacted {
+			m.Overcompacted = false
+			d.putMirror(t, m)
+		}
+	}
 }
 
 func (d *decider) putLink(l *cluster.ClusterLink) decision {
@@ -180,7 +220,7 @@ func (d *decider) deleteLink(name string) {
 		if m.Link != name {
 			continue
 		}
-		m.Link, m.FormerLink, m.Promotion = "", name, nil
+		m.Link, m.FormerLink, m.Promotion, m.Stranded = "", name, nil, 0
 		if m.Copying() {
 			m.State = cluster.Mirroring
 		}

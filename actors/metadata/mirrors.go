@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -17,6 +18,8 @@ import (
 type mirrorRecord struct {
 	Topic  kafka.TopicID  `json:"Topic"`
 	Mirror cluster.Mirror `json:"Mirror"`
+	// StoredAs lets Salvage tell the topic from an earlier one with its id.
+	StoredAs kafka.TopicID `json:"StoredAs"`
 }
 
 func applyMirror(d *cluster.Image, r *mirrorRecord) {
@@ -29,7 +32,7 @@ func applyMirror(d *cluster.Image, r *mirrorRecord) {
 
 func (d *decider) putMirror(t *cluster.Topic, m cluster.Mirror) {
 	m.Revision++
-	d.add(record{Mirror: &mirrorRecord{Topic: t.ID, Mirror: m}})
+	d.add(record{Mirror: &mirrorRecord{Topic: t.ID, Mirror: m, StoredAs: t.StoredAs()}})
 }
 
 // mirrorSteps lists the other states that may follow each state; "" is a topic that never was a mirror.
@@ -88,8 +91,9 @@ func (d *decider) follow(l *cluster.ClusterLink, s *message.SourceTopic, rejoins
 		return fail(kerror.TopicAlreadyExists, "another topic of this name exists here")
 	}
 	m, grows := *t.Mirror, int(s.Partitions) > len(t.Partitions)
-	if s.Term > m.Term || grows { // the new revision keeps a drain that has not seen the new partitions from ending
-		m.Term = max(m.Term, s.Term)
+	m.Term = max(m.Term, s.Term)
+	m.Overcompacted = m.Overcompacted || s.Configs != nil && compacts(t.Configs) && !compacts(s.Configs)
+	if m != *t.Mirror || grows { // the new revision keeps a drain that has not seen the new partitions from ending
 		d.putMirror(t, m)
 	}
 	if grows {
@@ -101,6 +105,10 @@ func (d *decider) follow(l *cluster.ClusterLink, s *message.SourceTopic, rejoins
 		return fail(kerror.InvalidConfig, "cannot follow the source's configs: "+err.Error())
 	}
 	return message.TopicResult{Name: s.Name, ID: t.ID, Partitions: s.Partitions, ReplicationFactor: int16(Factor(t))}
+}
+
+func compacts(configs map[string]string) bool {
+	return strings.Contains(configs["cleanup.policy"], "compact")
 }
 
 func (d *decider) createMirror(l *cluster.ClusterLink, s *message.SourceTopic) message.TopicResult {

@@ -101,3 +101,20 @@ func TestMirrorFollowsOnlyItsSource(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestRestoredLinkLeavesInheritedProducerIDs(t *testing.T) {
+	d := linkedDecider(t)
+	resume := func() (distance kafka.ProducerID) {
+		before := d.im.NextProducer
+		d.decide(message.CmdAlterLink, mustMarshal(message.AlterLink{Name: "l", Update: &message.LinkUpdate{Paused: new(false)}}))
+		return d.im.NextProducer - before
+	}
+	d.im.NextProducer += cluster.LossProducers
+	d.im.Origin = &cluster.Origin{Producers: d.im.NextProducer}
+	if first, second := resume(), resume(); first < restoredProducers || second != 0 {
+		t.Errorf("skipped %d ids, and then %d", first, second)
+	}
+	if skip := d.im.ProducerSkip; d.im.Losses() != 2 || skip.From != cluster.LossProducers || skip.To > d.im.NextProducer {
+		t.Errorf("%d losses after %+v", d.im.Losses(), skip)
+	}
+}

@@ -95,3 +95,26 @@ func TestDivergedNameAvoidsPrefixACLs(t *testing.T) {
 		t.Errorf("renamed to %q", name)
 	}
 }
+
+func TestSalvageSparesTopicThatAMirrorHasReplaced(t *testing.T) {
+	l := newLeader(t, 1)
+	l.create(message.CreateTopic{Name: "orders", Partitions: 1, ReplicationFactor: 1})
+	id := l.image.Topics["orders"].ID
+	l.image.Topics["orders"].Mirror = &cluster.Mirror{State: cluster.Fenced, Generation: 1}
+	s, err := Salvage(bytesOf(l.image), []wal.Entry{{Index: 1000, Term: 1000}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	old, mirroring := s.Image.ByID[id], cluster.Mirror{State: cluster.Mirroring}
+	s.replay(&record{Configs: &configsRecord{Type: resourceTopic, Name: "orders"}})
+	s.replay(&record{Mirror: &mirrorRecord{Topic: id, StoredAs: kafka.TopicID{51}, Mirror: mirroring}})
+	s.replay(&record{Deleted: &id})
+	if got := s.Image.ByID[id]; got != old {
+		t.Fatalf("the mirror's records changed the diverged topic: %+v", got)
+	}
+	s.replay(&record{Mirror: &mirrorRecord{Topic: id, StoredAs: id, Mirror: mirroring}})
+	s.replay(&record{Deleted: &id})
+	if s.Image.ByID[id] != nil {
+		t.Error("the records of a topic that continued in place are ignored")
+	}
+}

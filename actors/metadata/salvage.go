@@ -46,6 +46,8 @@ type Salvaged struct {
 	certain wal.GroupID // no creation of a group below it was skipped
 	deleted map[kafka.TopicID]bool
 	dropped map[wal.GroupID]bool // the groups of those topics
+	// replaced has the stored ids of the topics whose name and id a lost entry may have given to a new mirror.
+	replaced map[kafka.TopicID]bool
 }
 
 // Salvage applies entries, which may have gaps, to a snapshot.
@@ -55,18 +57,21 @@ func Salvage(snapshot []byte, entries []wal.Entry) (*Salvaged, error) {
 		return nil, err
 	}
 	s := &Salvaged{Image: draft(base.image()), Last: wal.Position{Index: base.Index, Term: base.Term},
-		certain: base.NextGroup, deleted: map[kafka.TopicID]bool{}, dropped: map[wal.GroupID]bool{}}
+		certain: base.NextGroup, deleted: map[kafka.TopicID]bool{}, dropped: map[wal.GroupID]bool{},
+		replaced: map[kafka.TopicID]bool{}}
 	for _, e := range entries {
 		if e.Index <= s.Last.Index || e.Term < s.Last.Term {
 			continue
 		}
-		s.Skipped = s.Skipped || e.Index > s.Last.Index+1
+		if e.Index > s.Last.Index+1 {
+			s.skip()
+		}
 		s.Last, s.Image.Index = wal.Position{Index: e.Index, Term: e.Term}, e.Index
 		if e.Type != wal.EntryNormal || len(e.Data) == 0 {
 			continue
 		}
 		if e.Data[0] == 0 { // erased from a kept file
-			s.Skipped = true
+			s.skip()
 			continue
 		}
 		x, err := decodeEntry(e.Data)
@@ -74,10 +79,49 @@ func Salvage(snapshot []byte, entries []wal.Entry) (*Salvaged, error) {
 			return nil, err
 		}
 		for i := range x.Records {
-			s.apply(&x.Records[i])
+			s.replay(&x.Records[i])
 		}
 	}
 	return s, nil
+}
+
+// skip notes that entries are missing here.
+func (s *Salvaged) skip() {
+	s.Skipped = true
+	for _, t := range s.Image.Mirrors() {
+		if t.Mirror.State == cluster.Fenced && t.Mirror.DivergedFrom == "" {
+			s.replaced[t.StoredAs()] = true
+		}
+	}
+}
+
+// changedBy returns the existing topic that a record would change or delete, or nil.
+func (s *Salvaged) changedBy(r *record) *cluster.Topic {
+	switch {
+	case r.Mirror != nil:
+		return s.Image.ByID[r.Mirror.Topic]
+	case r.Deleted != nil:
+		return s.Image.ByID[*r.Deleted]
+	case r.Partitions != nil || r.Assigned != nil:
+		return s.Image.ByID[cmp.Or(r.Partitions, r.Assigned).Topic]
+	case r.Configs != nil && r.Configs.Type == resourceTopic:
+		return s.Image.Topics[r.Configs.Name]
+	}
+	return nil
+}
+
+// replay applies a logged record, unless it may be meant for a mirror that has replaced its topic.
+func (s *Salvaged) replay(r *record) {
+	if r.Renamed != nil && s.Image.ByID[r.Renamed.Topic] != nil {
+		delete(s.replaced, s.Image.ByID[r.Renamed.Topic].StoredAs())
+	}
+	t := s.changedBy(r)
+	if t != nil && r.Mirror != nil {
+		s.replaced[t.StoredAs()] = r.Mirror.StoredAs != t.StoredAs()
+	}
+	if t == nil || !s.replaced[t.StoredAs()] {
+		s.apply(r)
+	}
 }
 
 // apply applies a record whose predecessors may be missing.
