@@ -54,7 +54,8 @@ var LinkCreate = &extension.Call[LinkCreateRequest, LinkPlan]{Name: "link-create
 		return linkTarget(r.Name, "source=%.255q topics=%.255q dry-run=%v", fmt.Sprint(r.Source.Servers), r.Topics, r.DryRun)
 	}}
 
-// LinkUpdateRequest changes the settings that it has. A new source is tried first.
+// LinkUpdateRequest changes the settings that it has. A new source is tried first. Source and Registry replace the
+// credentials too, so that stored ones never go to a new address.
 type LinkUpdateRequest struct {
 	Name           string                `json:"name"`
 	Source         *cluster.LinkSource   `json:"source,omitempty"`
@@ -70,6 +71,9 @@ var LinkUpdate = &extension.Call[LinkUpdateRequest, extension.None]{Name: "link-
 	OnCluster: acl.Alter, Event: "link-update", Limit: large,
 	Target: func(r *LinkUpdateRequest) extension.Target {
 		t := linkTarget(r.Name, "new-source=%v new-registry=%v", r.Source != nil, r.Registry != nil)
+		if r.Source != nil {
+			t.Detail += fmt.Sprintf(" source=%.255q", fmt.Sprint(r.Source.Servers))
+		}
 		if r.Topics != nil {
 			t.Detail += fmt.Sprintf(" topics=%.255q", *r.Topics)
 		}

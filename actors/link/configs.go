@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +15,9 @@ import (
 
 // retentionConfigs are always set on a mirror, so that no default of this cluster deletes what the source keeps.
 var retentionConfigs = []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms"}
+
+// watchedConfigs decide what a mirror deletes, now or after a failover. Each round compares them for all topics.
+var watchedConfigs = append([]string{"min.compaction.lag.ms"}, retentionConfigs...)
 
 // initialConfigs and tieringConfigs are copied when a mirror is created, and then belong to this cluster.
 var (
@@ -85,4 +89,12 @@ func (m *configMapper) copies(name, value string) bool {
 		return m.schemas
 	}
 	return cluster.FollowsSource(name) || slices.Contains(initialConfigs, name)
+}
+
+// differs reports whether a mirror has another effective value for one of the source's watchedConfigs.
+func (m *configMapper) differs(t *cluster.Topic, entries []kmsg.DescribeConfigsResponseResourceConfig) bool {
+	return slices.ContainsFunc(entries, func(e kmsg.DescribeConfigsResponseResourceConfig) bool {
+		return e.Value != nil && slices.Contains(watchedConfigs, e.Name) &&
+			*e.Value != cmp.Or(t.Configs[e.Name], m.defaults[e.Name])
+	})
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 )
@@ -13,7 +15,7 @@ type discovery struct {
 	r        *runner
 	periodic job
 	rounds   queue
-	// cursor is the last mirror whose configs were read. A periodic round reads one batch.
+	// cursor is the last mirror whose configs were all read. A periodic round reads one batch.
 	cursor string
 
 	found map[string]*sourceTopic // by the latest successful round; nil before
@@ -48,9 +50,7 @@ func (d *discovery) round(allConfigs bool, done func(error)) {
 			return
 		}
 		sequence(done,
-			func(next func(error)) {
-				readConfigs(r.client, newConfigMapper(r.node.Config(), r.link), d.due(found, allConfigs), next)
-			},
+			func(next func(error)) { d.readConfigs(found, allConfigs, next) },
 			func(next func(error)) { d.follow(found, next) },
 			func(next func(error)) {
 				d.found = byName(found)
@@ -59,8 +59,21 @@ func (d *discovery) round(allConfigs bool, done func(error)) {
 	})
 }
 
-// due returns the topics whose configs this round reads.
-func (d *discovery) due(found []*sourceTopic, all bool) (due []*sourceTopic) {
+func (d *discovery) readConfigs(found []*sourceTopic, all bool, done func(error)) {
+	r, mapper := d.r, newConfigMapper(d.r.node.Config(), d.r.link)
+	due, watched := d.due(found, all)
+	compare := func(s *sourceTopic, got *kmsg.DescribeConfigsResponseResource) {
+		if t := r.image().Topics[s.Name]; got.ErrorCode != 0 || t != nil && mapper.differs(t, got.Configs) {
+			due = append(due, s)
+		}
+	}
+	sequence(done,
+		func(next func(error)) { describeConfigs(r.client, watched, watchedConfigs, compare, next) },
+		func(next func(error)) { readConfigs(r.client, mapper, due, next) })
+}
+
+// due returns the topics whose configs this round reads in full, and the other mirrors.
+func (d *discovery) due(found []*sourceTopic, all bool) (due, watched []*sourceTopic) {
 	after, room := d.cursor, configBatch
 	for _, s := range found {
 		old := d.found[s.Name]
@@ -77,12 +90,14 @@ func (d *discovery) due(found []*sourceTopic, all bool) (due []*sourceTopic) {
 		case s.Name > after && room > 0:
 			due, d.cursor = append(due, s), s.Name
 			room--
+		default:
+			watched = append(watched, s)
 		}
 	}
 	if room > 0 {
 		d.cursor = ""
 	}
-	return due
+	return due, watched
 }
 
 func (d *discovery) follow(found []*sourceTopic, done func(error)) {
@@ -98,8 +113,10 @@ func (d *discovery) follow(found []*sourceTopic, done func(error)) {
 }
 
 // problem says why a read-only topic does not follow the source, if so.
-func (d *discovery) problem(topic string) error {
-	switch s := d.found[topic]; {
+func (d *discovery) problem(t *cluster.Topic) error {
+	switch s := d.found[t.Name]; {
+	case t.Mirror.Overcompacted:
+		return errOvercompacted
 	case d.found == nil:
 		return nil
 	case s == nil:
@@ -120,3 +137,6 @@ func (d *discovery) unmirrored() (first *sourceTopic) {
 }
 
 var errGone = errors.New("the source no longer has the topic, or the link's user lacks Describe on it")
+
+var errOvercompacted = errors.New("the source has turned compaction off, and may keep records that were compacted here; " +
+	"run `link verify`, then delete the topic here to copy it anew, or keep it with `link resume`")

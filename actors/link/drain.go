@@ -16,6 +16,8 @@ import (
 const (
 	// drainTimeout bounds a drain beyond its quiet period, far below the producers' delivery.timeout.ms.
 	drainTimeout = 10 * time.Second
+	// forwardingTimeout ends a drain that pauses forwarded writes and has not caught up.
+	forwardingTimeout = 4500 * time.Millisecond
 	// longDrainTimeout lets a transaction with the default timeout end.
 	longDrainTimeout = 75 * time.Second
 	// settleTime is how long requests under way and the spreading of an ACL may still move the source's ends.
@@ -35,6 +37,8 @@ type drain struct {
 	reports                    reports
 	// transactions is set if one was open at some time.
 	transactions bool
+	// finishing is set during the steps that follow a successful comparison.
+	finishing bool
 }
 
 func (d *drain) forwards() bool {
@@ -56,11 +60,26 @@ func (d *drain) quiet() time.Duration {
 	return 5 * time.Second
 }
 
+// hurried reports whether forwardingTimeout applies. An operator who sets a quiet period accepts a longer pause.
+func (d *drain) hurried() bool { return d.forwards() && d.request().QuietMs == 0 && !d.finishing }
+
 func (d *drain) timeout() time.Duration {
-	if !d.forwards() && (!d.request().Fence || d.transactions) {
+	extra := time.Duration(d.topics.partitions()) * time.Millisecond
+	switch {
+	case d.hurried():
+		return forwardingTimeout + extra
+	case !d.forwards() && (!d.request().Fence || d.transactions):
 		return d.quiet() + longDrainTimeout
 	}
-	return d.quiet() + drainTimeout + time.Duration(d.topics.partitions())*time.Millisecond
+	return d.quiet() + drainTimeout + extra
+}
+
+func (d *drain) timedOut(age time.Duration) string {
+	why := fmt.Sprintf("the drain timed out after %v: %v", age.Round(time.Second), d.waiting)
+	if d.hurried() {
+		why += "; --quiet-period allows a longer pause"
+	}
+	return why
 }
 
 // advance checks everything once, and promotes the topics if it all holds.
@@ -68,8 +87,13 @@ func (d *drain) advance(done func(error)) {
 	r, ts := d.r, d.topics
 	with := func(f func(topics, func(error))) step { return func(next func(error)) { f(ts, next) } }
 	var movedAt time.Duration
-	sequence(done, with(d.seal), with(d.readEnds), with(d.compare),
+	finish := func(err error) {
+		d.finishing = err == nil
+		done(err)
+	}
+	sequence(finish, with(d.seal), with(d.readEnds), with(d.compare), with(d.compareLogEnds),
 		func(next func(error)) {
+			d.finishing = true
 			movedAt, d.waiting = d.movedAt, errors.New("copying group offsets")
 			r.syncs.final(d.reports.ends(ts), next)
 		},
@@ -206,6 +230,15 @@ func (d *drain) compare(ts topics, done func(error)) {
 		}
 		done(err)
 	})
+}
+
+// compareLogEnds waits for records above the source's high watermarks, which acks=1 may have acknowledged.
+func (d *drain) compareLogEnds(ts topics, done func(error)) {
+	if d.request().Fence && d.r.link.Chronik { // fencedEnds covers them
+		done(nil)
+		return
+	}
+	readLogEnds(d.r.client, ts.names(), func(got logEnds) { done(got.check(ts, d.ends)) })
 }
 
 func drained(r *message.MirrorReport, sourceEnd kafka.Offset) error {

@@ -160,6 +160,10 @@ func (f *finisher) fence(ts topics, done func(gone topics, err error)) {
 // unreachable.
 func (f *finisher) watch(done func()) {
 	r, indexes := f.r, map[string][]int32{}
+	if r.discovery.found == nil {
+		done()
+		return
+	}
 	ts := r.linked.where(func(m *cluster.Mirror) bool { return m.State == cluster.Promoted && m.Cutover != nil })
 	for _, t := range ts {
 		if s := r.discovery.found[t.Name]; s != nil && s.relation != recreated {
@@ -169,20 +173,18 @@ func (f *finisher) watch(done func()) {
 		}
 	}
 	if len(indexes) == 0 {
-		f.stranded = nil
-		done()
+		f.storeStranded(ts, nil, done)
 		return
 	}
 	r.client.ListOffsets(indexes, kafkaclient.Latest, false, func(ends map[kafkaclient.Partition]kafkaclient.Offset) {
 		stranded := map[string]int64{}
 		for _, t := range ts {
-			if count := strandedIn(t, indexes[t.Name], ends, f.stranded[t.Name]); count > 0 {
+			if count := strandedIn(t, indexes[t.Name], ends, f.strandedOf(t)); count > 0 {
 				stranded[t.Name] = count
 			}
 		}
 		if !r.link.Chronik || len(stranded) == 0 {
-			f.stranded = stranded
-			done()
+			f.storeStranded(ts, stranded, done)
 			return
 		}
 		// Asked second, so that a source which has just become the standby is known as such.
@@ -192,12 +194,27 @@ func (f *finisher) watch(done func()) {
 					delete(stranded, name)
 				}
 			}
-			if err == nil {
-				f.stranded = stranded
+			if err != nil {
+				done()
+				return
 			}
-			done()
+			f.storeStranded(ts, stranded, done)
 		})
 	})
+}
+
+func (f *finisher) strandedOf(t *cluster.Topic) int64 {
+	return cmp.Or(f.stranded[t.Name], t.Mirror.Stranded)
+}
+
+// storeStranded keeps the counts for the next leader. A growing one is logged only when it has doubled.
+func (f *finisher) storeStranded(ts topics, stranded map[string]int64, done func()) {
+	f.stranded = stranded
+	ts = slices.DeleteFunc(ts, func(t *cluster.Topic) bool {
+		return stranded[t.Name] >= t.Mirror.Stranded && stranded[t.Name] <= 2*t.Mirror.Stranded
+	})
+	c := ts.edit(func(t *cluster.Topic, m *cluster.Mirror) { m.Stranded = stranded[t.Name] })
+	f.r.commit(c, "the source's offsets beyond the promotion have changed", func(error) { done() }) // the next run retries
 }
 
 func strandedIn(t *cluster.Topic, indexes []int32, ends map[kafkaclient.Partition]kafkaclient.Offset, before int64) int64 {

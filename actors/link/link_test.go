@@ -2,6 +2,7 @@ package link_test
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -140,4 +141,42 @@ func TestDeletedLink(t *testing.T) {
 	b.outcome()
 	b.write("t", "third")
 	b.wantHealthy()
+}
+
+func setPolicy(s *site, policy string, topics ...string) {
+	var c message.AlterConfigs
+	for _, name := range topics {
+		c.Resources = append(c.Resources, message.AlterResource{Type: 2, Name: name,
+			Ops: []message.AlterConfig{{Key: "cleanup.policy", Value: &policy}}})
+	}
+	s.command(message.CmdAlterConfigs, c)
+}
+
+func TestSourceTurnsCompactionOff(t *testing.T) {
+	a, b := newSites(t, 1)
+	setPolicy(a, "compact", "t")
+	b.link()
+	setPolicy(a, "delete", "t")
+	b.awaitCondition(health.ClusterLinkIncomplete)
+	b.promote(admincall.LinkPromoteRequest{})
+	b.await("the reason", func() bool { return strings.Contains(b.status().Topics[0].Waiting, "compaction off") })
+	call(b, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Paused: new(false)})
+	b.awaitState("t", cluster.Promoted)
+}
+
+func TestOneRoundFollowsEveryCleanupPolicy(t *testing.T) {
+	a, b := newSites(t, 1)
+	var batch message.CreateTopics
+	for i := range 200 {
+		batch.Topics = append(batch.Topics, message.CreateTopic{Name: fmt.Sprint("a", i), Partitions: 1, ReplicationFactor: 1})
+	}
+	a.command(message.CmdCreateTopics, batch)
+	b.link()
+	b.RunFor(time.Second)
+	setPolicy(a, "compact", "a0", "t")
+	follows := func(name string) bool { return b.image().Topics[name].Configs["cleanup.policy"] == "compact" }
+	b.await("the change", func() bool { return follows("a0") || follows("t") })
+	if follows("a0") != follows("t") {
+		t.Error("a topic waits for its batch's turn")
+	}
 }

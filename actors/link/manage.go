@@ -70,7 +70,7 @@ func (s *service) create(req *admincall.LinkCreateRequest, reply func(admincall.
 			return
 		}
 		l, c = new(*old), &message.AlterLink{Name: l.Name, SourceID: old.SourceID}
-		if old.Passive && len(s.runners[l.Name].linked.in(cluster.Fenced)) > 0 { // an old primary
+		if r := s.runners[l.Name]; r != nil && old.Passive && len(r.linked.in(cluster.Fenced)) > 0 { // an old primary
 			c.Passive = new(false)
 		}
 	}

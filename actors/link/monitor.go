@@ -167,6 +167,9 @@ func (f findings) ofPromotion(r *runner, t *admincall.LinkTopicInfo, m *cluster.
 	case m.State == cluster.Fenced:
 		f.add(health.PromotionStalled, r.name, "see `link status` on that cluster; if it is lost, use `link promote --force`",
 			"topic %s is fenced by cluster %s, but does not follow it yet", t.Name, m.Cluster)
+	case t.FencePending && r.link != nil && r.link.Paused:
+		f.add(health.SourceUnfenced, r.name, "`link resume` fences it; `link delete` leaves it writable",
+			"the old primary of link %s is not fenced: the link is paused", r.name)
 	case t.FencePending:
 		f.add(health.SourceUnfenced, r.name, "keep producers away from it; if it is gone for good, delete the link",
 			"the old primary of link %s is not fenced: %s", r.name, cmp.Or(textOf(r.finisher.peerErr), "no confirmation yet"))

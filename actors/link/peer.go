@@ -92,6 +92,9 @@ func planFence(im *cluster.Image, req *admincall.LinkPeerRequest) (c *message.Al
 		switch m := mirrorOf(t); {
 		case m.ReadOnly() && m.Cluster != req.ClusterID:
 			refused = cmp.Or(refused, fmt.Errorf("topic %s belongs to cluster %s", t.Name, m.Cluster))
+		case m.Promotion != nil && m.Cluster != req.ClusterID: // a fence would erase what is left to do there
+			refused = cmp.Or(refused, fmt.Errorf("topic %s is still being taken over from cluster %s; "+
+				"if that is gone for good, delete the source's link %s", t.Name, m.Cluster, m.Link))
 		case m.Copying(), m.State == cluster.Fenced && m.Attempt >= req.Attempt:
 		case m.Cluster == req.ClusterID && m.Attempt >= req.Attempt:
 			refused = cmp.Or(refused, fmt.Errorf("topic %s was made writable there after this promotion began", t.Name))

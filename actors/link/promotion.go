@@ -72,7 +72,7 @@ func (p *promotion) tick() {
 	case p.r.link.Paused:
 		p.abandon("the link was paused", false)
 	case p.draining() && age > p.drain.timeout():
-		p.abandon(fmt.Sprintf("the drain timed out after %v: %v", age.Round(time.Second), p.waiting), true)
+		p.abandon(p.drain.timedOut(age), true)
 	case p.draining():
 		p.work(0, p.drain.advance)
 	case p.request().Retries == drainRetries || age > retryDelay:
@@ -146,7 +146,7 @@ func (p *promotion) members(attempt int64) (topics, error) {
 		}
 	}
 	for _, t := range ts {
-		if err := p.r.discovery.problem(t.Name); err != nil {
+		if err := p.r.discovery.problem(t); err != nil {
 			return nil, fmt.Errorf("%s: %w", t.Name, err)
 		}
 	}

@@ -37,6 +37,12 @@ func TestPromotionReportsProducers(t *testing.T) {
 	b.wantHealthy()
 	a.write("t", "late")
 	b.awaitCondition(health.SourceWritten)
+	b.RunFor(time.Second)
+	a.crash()
+	b.crash()
+	b.start()
+	b.awaitCondition(health.SourceWritten)
+	a.start()
 	b.deleteTopic("t")
 	b.wantHealthy()
 	if b.image().Topics["t"] != nil {
@@ -225,4 +231,41 @@ func TestFailoverAndRejoin(t *testing.T) {
 		a.wantHealthy()
 		b.wantHealthy()
 	}
+}
+
+func TestFailingDrainResumesForwarding(t *testing.T) {
+	a, b := newSites(t, 1)
+	b.linkAsKafka()
+	call(b, admincall.LinkForward, admincall.LinkForwardRequest{Name: "l"})
+	b.promote(admincall.LinkPromoteRequest{})
+	b.awaitState("t", cluster.Draining)
+	began := b.Now
+	a.Separate(b.Cluster)
+	b.awaitState("t", cluster.Forwarding)
+	if pause := b.Now - began; pause > 5*time.Second {
+		t.Errorf("writes paused for %v", pause)
+	}
+}
+
+func TestPendingFenceOutlastsAPauseAndAThirdCluster(t *testing.T) {
+	a, b := newSites(t, 1)
+	b.link()
+	b.awaitCopy("t")
+	call(b, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Paused: new(true)})
+	index := a.image().Index
+	wantRefusal(b, admincall.LinkPromote, admincall.LinkPromoteRequest{Name: "l", Switchover: true, Reverse: new(b.address())}, "paused")
+	wantRefusal(b, admincall.LinkForward, admincall.LinkForwardRequest{Name: "l"}, "paused")
+	b.promote(admincall.LinkPromoteRequest{Force: true})
+	b.awaitCondition(health.SourceUnfenced)
+	b.RunFor(10 * time.Second)
+	if a.image().Index != index {
+		t.Error("a paused link changed its source")
+	}
+	third := admincall.LinkPeerRequest{Op: admincall.LinkPeerFence, Name: "m", ClusterID: "c", Attempt: 1,
+		Topics: []kafka.TopicID{b.image().Topics["t"].ID}}
+	wantRefusal(b, admincall.LinkPeer, third, "still being taken over")
+	third.Op = admincall.LinkPeerRelease
+	call(b, admincall.LinkPeer, third)
+	call(b, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Paused: new(false)})
+	a.awaitState("t", cluster.Fenced)
 }

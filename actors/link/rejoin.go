@@ -48,7 +48,8 @@ func planRejoin(l *cluster.ClusterLink, ts topics, found map[string]*sourceTopic
 		tookOver := role.ID == t.ID && role.State == cluster.Promoted && len(role.Ends) > 0 && role.Attempt >= m.Attempt
 		if !tookOver {
 			if s.relation == shared && m.State != cluster.Fenced {
-				s.err = errors.New("the topic is writable here, and the source has not taken it over")
+				s.err = errors.New("the topic is writable here, and the source has not taken it over; " +
+					"delete it here to mirror it")
 			}
 			continue
 		}

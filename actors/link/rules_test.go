@@ -9,6 +9,8 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+	"chronik/wal"
 )
 
 func TestDrained(t *testing.T) {
@@ -68,5 +70,18 @@ func TestConfigsOfAnOldKafka(t *testing.T) {
 	}
 	if _, _, err := mapper.translate(entries[1:]); err == nil {
 		t.Error("a topic whose retention is unknown gets our default")
+	}
+}
+
+func TestRecordsAboveTheHighWatermark(t *testing.T) {
+	ts := topics{{Name: "t", Partitions: []*cluster.Partition{{Group: 1}}}}
+	for i, answer := range [][]kmsg.OffsetForLeaderEpochResponseTopicPartition{
+		{{EndOffset: 5}}, {{EndOffset: 6}}, {{ErrorCode: 6, EndOffset: -1}}, nil,
+	} {
+		ends := logEnds{}
+		ends.add(&kmsg.OffsetForLeaderEpochResponse{Topics: []kmsg.OffsetForLeaderEpochResponseTopic{{Topic: "t", Partitions: answer}}})
+		if err := ends.check(ts, map[wal.GroupID]kafka.Offset{1: 5}); (err == nil) != (i == 0) {
+			t.Errorf("%+v: %v", answer, err)
+		}
 	}
 }

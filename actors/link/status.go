@@ -109,9 +109,9 @@ func describeMirror(r *runner, t *cluster.Topic, partitions bool) admincall.Link
 	}
 	switch {
 	case m.ReadOnly() && m.Link != "":
-		info.Problem = textOf(r.discovery.problem(t.Name))
+		info.Problem = textOf(r.discovery.problem(t))
 	case m.State == cluster.Promoted && m.Cutover != nil:
-		info.Stranded = r.finisher.stranded[t.Name]
+		info.Stranded = r.finisher.strandedOf(t)
 	}
 	if m.State == cluster.Fenced && m.DivergedFrom == "" {
 		info.Lag = lagOf(nil)

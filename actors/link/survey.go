@@ -107,35 +107,45 @@ func relate(local *cluster.Topic, l *cluster.ClusterLink, name string, id kafka.
 	return conflicting
 }
 
-// readConfigs fills in the configs of topics, or their errors.
-func readConfigs(c *kafkaclient.Client, mapper *configMapper, ts []*sourceTopic, done func(error)) {
+// describeConfigs reads the named configs of topics, or all for nil.
+func describeConfigs(c *kafkaclient.Client, ts []*sourceTopic, names []string,
+	each func(*sourceTopic, *kmsg.DescribeConfigsResponseResource), done func(error)) {
 	if len(ts) == 0 {
 		done(nil)
 		return
 	}
 	batch := ts[:min(len(ts), configBatch)]
-	req, asked := &kmsg.DescribeConfigsRequest{}, map[string]*sourceTopic{}
+	req, asked := &kmsg.DescribeConfigsRequest{}, byName(batch)
 	for _, t := range batch {
-		asked[t.Name], t.err = t, errors.New("the source did not describe the topic's configs")
-		req.Resources = append(req.Resources,
-			kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name})
+		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name, ConfigNames: names})
 	}
 	kafkaclient.Do(c, kafkaclient.Any, req, func(resp *kmsg.DescribeConfigsResponse, err error) {
 		if err != nil {
 			done(err)
 			return
 		}
-		for _, r := range resp.Resources {
-			switch t := asked[r.ResourceName]; {
-			case t == nil:
-			case r.ErrorCode != 0:
-				t.err = kafkaclient.Refusal(r.ErrorCode, "DescribeConfigs", fmt.Sprintf("topic %q", t.Name))
-			default:
-				t.Configs, t.omitted, t.err = mapper.translate(r.Configs)
+		for i, r := range resp.Resources {
+			if t := asked[r.ResourceName]; t != nil {
+				each(t, &resp.Resources[i])
 			}
 		}
-		readConfigs(c, mapper, ts[len(batch):], done)
+		describeConfigs(c, ts[len(batch):], names, each, done)
 	})
+}
+
+// readConfigs fills in the configs of topics, or their errors.
+func readConfigs(c *kafkaclient.Client, mapper *configMapper, ts []*sourceTopic, done func(error)) {
+	for _, t := range ts {
+		t.err = errors.New("the source did not describe the topic's configs")
+	}
+	describeConfigs(c, ts, nil, func(t *sourceTopic, r *kmsg.DescribeConfigsResponseResource) {
+		if r.ErrorCode != 0 {
+			t.err = kafkaclient.Refusal(r.ErrorCode, "DescribeConfigs", fmt.Sprintf("topic %q", t.Name))
+			return
+		}
+		t.Configs, t.omitted, t.err = mapper.translate(r.Configs)
+	}, done)
 }
 
 // changes returns what the metadata lack of the source's topics.
