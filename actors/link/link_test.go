@@ -40,6 +40,10 @@ func TestCreate(t *testing.T) {
 	wantRefusal(b, admincall.LinkCreate, admincall.LinkCreateRequest{Name: "l", Source: a.address(), Topics: "t"}, "already exists")
 	b.awaitCopy("t")
 	b.wantReadOnly("t")
+	plan = call(a, admincall.LinkCreate, admincall.LinkCreateRequest{Source: b.address(), DryRun: true})
+	if got := plan.Topics[0]; got.Existing || !strings.Contains(got.Problem, "writable here") {
+		t.Errorf("a writable topic with the source's id: %+v", got)
+	}
 	b.write("v", "still ours")
 	b.awaitCondition(health.ClusterLinkIncomplete)
 	b.deleteTopic("v")

@@ -83,7 +83,9 @@ func (s *service) create(req *admincall.LinkCreateRequest, reply func(admincall.
 			}
 			found = all
 			usable := slices.DeleteFunc(slices.Clone(all), func(t *sourceTopic) bool { return t.err != nil })
-			readConfigs(client, newConfigMapper(s.node.Config(), l), usable, next)
+			sequence(next,
+				func(next func(error)) { readConfigs(client, newConfigMapper(s.node.Config(), l), usable, next) },
+				func(next func(error)) { checkShared(s.image(), client, usable, next) })
 		})
 	}
 	s.probe(l, func(err error) {

@@ -6,9 +6,39 @@ import (
 
 	"chronik/actors/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/kafkaclient"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 )
+
+var errNotTakenOver = errors.New("the topic is writable here, and the source has not taken it over; " +
+	"if the source is its primary, delete it here to mirror it")
+
+func tookOver(role admincall.LinkRole, t *cluster.Topic) bool {
+	return role.ID == t.ID && role.State == cluster.Promoted && len(role.Ends) > 0 && role.Attempt >= mirrorOf(t).Attempt
+}
+
+// checkShared marks the topics that a new link cannot continue although their ids match, as after a restore from the
+// source's backup.
+func checkShared(im *cluster.Image, c *kafkaclient.Client, found []*sourceTopic, done func(error)) {
+	writable := slices.DeleteFunc(slices.Clone(found), func(s *sourceTopic) bool {
+		t := im.Topics[s.Name]
+		return s.relation != shared || t == nil || t.Mirror.ReadOnly()
+	})
+	if len(writable) == 0 {
+		done(nil)
+		return
+	}
+	req := admincall.LinkRolesRequest{ClusterID: im.ClusterID}
+	kafkaclient.Call(c, kafkaclient.Any, admincall.LinkRoles, req, func(roles admincall.LinkRolesResponse, err error) {
+		for _, s := range writable {
+			if !tookOver(roles.Topics[s.Name], im.Topics[s.Name]) {
+				s.err = errNotTakenOver
+			}
+		}
+		done(peerError(err, "Describe"))
+	})
+}
 
 // rejoin turns the topics that the source has taken over from this cluster into mirrors.
 func rejoin(r *runner, found []*sourceTopic, done func(error)) {
@@ -45,11 +75,9 @@ func planRejoin(l *cluster.ClusterLink, ts topics, found map[string]*sourceTopic
 	c := &message.AlterLink{}
 	for _, t := range ts {
 		s, role, m := found[t.Name], roles.Topics[t.Name], mirrorOf(t)
-		tookOver := role.ID == t.ID && role.State == cluster.Promoted && len(role.Ends) > 0 && role.Attempt >= m.Attempt
-		if !tookOver {
+		if !tookOver(role, t) {
 			if s.relation == shared && m.State != cluster.Fenced {
-				s.err = errors.New("the topic is writable here, and the source has not taken it over; " +
-					"delete it here to mirror it")
+				s.err = errNotTakenOver
 			}
 			continue
 		}
