@@ -4,7 +4,9 @@ import (
 	"time"
 
 	"chronik/actors/admincall"
+	"chronik/actors/gate"
 	"chronik/actors/message"
+	"chronik/protocol/acl"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 	"chronik/protocol/sasl"
@@ -33,6 +35,10 @@ func exportUsers(c *Call, r *extension.None, reply respond[admincall.UsersExport
 			return
 		}
 		im := c.View().Image()
+		if err := checkExport(c); err != nil && len(im.Users.All()) > 0 {
+			reply(nil, err)
+			return
+		}
 		export.Users, export.Quotas = map[string][]sasl.Credential{}, im.Rules().Quotas.Entries()
 		for name, credentials := range im.Users.All() {
 			for _, stored := range credentials {
@@ -41,4 +47,19 @@ func exportUsers(c *Call, r *extension.None, reply respond[admincall.UsersExport
 		}
 		reply(export, nil)
 	})
+}
+
+// checkExport asks for more than the right to replace passwords: with a hash, one can guess the password offline, or
+// recover a user's key from an overheard login, and nobody notices.
+func checkExport(c *Call) *extension.Error {
+	alter := gate.Permission{Operation: acl.Alter, Resource: acl.Cluster}
+	switch {
+	case !gate.Of(c.Client.Node).Granted(c.subject(), alter, acl.ClusterName):
+		return extension.Errorf(kerror.PolicyViolation, "exporting password hashes needs an explicit right; use a login "+
+			"that is in super.users, or has an ACL for Alter on the cluster")
+	// TLS would hide nothing that anyone may ask for.
+	case !c.Client.Session.Encrypted() && c.Client.Principal != Anonymous:
+		return extension.Errorf(kerror.PolicyViolation, "exporting password hashes needs TLS; use an SSL or SASL_SSL listener")
+	}
+	return nil
 }

@@ -153,6 +153,11 @@ func (x *Session) Established(state *tls.ConnectionState) (user string) {
 // Pending reports whether the client has yet to authenticate.
 func (x *Session) Pending() bool { return x.pending.Load() }
 
+// Encrypted reports whether the connection uses TLS. x may be nil.
+func (x *Session) Encrypted() bool {
+	return x != nil && x.socket != nil && x.Listener.Protocol.TLS() && !x.unencrypted.Load()
+}
+
 // HasUsers reports whether the node tells its clients apart.
 func (x *Session) HasUsers() bool { return x.service != nil && x.service.Authenticates() }
 

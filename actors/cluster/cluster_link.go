@@ -39,9 +39,11 @@ type ClusterLink struct {
 	Forward bool `json:"Forward,omitempty"`
 	// Passive is set while this cluster is the primary: the link creates no mirrors, and copies no ACLs, users or schemas.
 	Passive bool `json:"Passive,omitempty"`
+	// Diverged is set for good once a diverged topic was set aside. Groups here may still have offsets of its log.
+	Diverged bool `json:"Diverged,omitempty"`
 	// Excluded lists the topics that were promoted and then deleted here, oldest first.
 	Excluded []ExcludedTopic `json:"Excluded,omitempty"`
-	// Copied has the sorted fingerprints of the ACLs, credentials and quotas that the link may change and remove.
+	// Copied has the sorted fingerprints of the ACLs, credentials, quotas and group configs that the link owns.
 	Copied []uint64 `json:"Copied,omitempty"`
 	// MinTerm is the lowest Term of a new mirror. One that is deleted and copied again keeps its id, so clients would
 	// ignore it at a lower leader epoch.
@@ -120,8 +122,9 @@ func (l *ClusterLink) Validate() error {
 	}
 	if l.Registry != nil {
 		u, err := url.Parse(l.Registry.URL)
-		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
-			return errors.New("invalid registry URL; use http(s)://HOST:PORT, without credentials")
+		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil ||
+			strings.ContainsAny(l.Registry.URL, "?#") {
+			return errors.New("invalid registry URL; use http(s)://HOST:PORT, without credentials or a query")
 		}
 	}
 	_, err := TopicPattern(l.Topics)

@@ -14,7 +14,7 @@ type HTTPNetwork interface {
 
 // HTTPClient reuses its connections until Close.
 type HTTPClient interface {
-	// Do calls done once, from another goroutine.
+	// Do calls done once, from another goroutine. An error quotes nothing of the response.
 	Do(r *http.Request, done func(status int, body []byte, err error))
 	Close()
 }

@@ -56,6 +56,12 @@ func Of(node *actors.Node) *Gate { return &Gate{node.Config, node.View, node.Env
 // Enforced reports whether the node has an authorizer. Without one, everything is allowed.
 func (g *Gate) Enforced() bool { return g.Config().Access.Authorize }
 
+// Granted reports whether a subject has a permission as a super user or by an ACL, and not merely by default.
+func (g *Gate) Granted(s Subject, p Permission, name string) bool {
+	d := g.decide(g.View.Image(), s, p, name)
+	return d.Reason == acl.BySuperUser || g.Enforced() && d.Allowed && d.Reason == acl.ByACL
+}
+
 // Stale reports whether the node's ACLs are too old to decide about a principal.
 func (g *Gate) Stale(principal string) bool {
 	a := &g.Config().Access

@@ -16,7 +16,7 @@ const copiedTag = 0x4348
 //
 // A group that has had members or commits here accepts none, or a restart would rewind its consumers. That follows from
 // its stored records, so it lasts until the group is deleted. On a former primary, a group without members accepts
-// them, but its own commits only move forward.
+// them, but its own commits only move forward, unless they may belong to a diverged log.
 //
 // An offset with nil metadata is a lower bound: the source's is beyond the end of the mirror.
 type offsetCopies struct {
@@ -87,12 +87,12 @@ func (o *offsetCopies) commit(g *machine, c *call, req *kmsg.OffsetCommitRequest
 			done(code)
 			return nil
 		}
-		return orAtOnce(copiedRecords(g, req), done)
+		return orAtOnce(copiedRecords(g, req, c.Copy.Overwrite), done)
 	}}
 }
 
 // copiedRecords rewrites an unchanged offset only to keep it from expiring.
-func copiedRecords(g *machine, req *kmsg.OffsetCommitRequest) (records []record) {
+func copiedRecords(g *machine, req *kmsg.OffsetCommitRequest, overwrite bool) (records []record) {
 	now, refresh := g.now.UnixMilli(), g.limits().retention.Milliseconds()/8
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
@@ -101,7 +101,7 @@ func copiedRecords(g *machine, req *kmsg.OffsetCommitRequest) (records []record)
 				v.Metadata = *p.Metadata
 			}
 			if old, ok := g.offsets.get(t.Topic, p.Partition); ok && !otherTopic(old.TopicID, t.TopicID) {
-				rewinds := v.Offset < old.Offset && (!old.Copied || p.Metadata == nil)
+				rewinds := v.Offset < old.Offset && (!old.Copied && !overwrite || old.Copied && p.Metadata == nil)
 				same := old.Copied && old.Offset == v.Offset && old.LeaderEpoch == v.LeaderEpoch && old.Metadata == v.Metadata
 				if rewinds || same && now-old.CommittedAt < refresh {
 					continue

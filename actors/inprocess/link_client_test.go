@@ -18,14 +18,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/pki"
+	"chronik/actors/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/kafkaclient"
 	"chronik/actors/netio"
+	"chronik/protocol/config"
+	"chronik/protocol/extension"
 	"chronik/protocol/sasl"
 )
 
 // connectAsLink makes one request with the client of cluster links.
 func connectAsLink(source cluster.LinkSource) error {
+	return withLinkClient(source, func(c *kafkaclient.Client, done func(error)) {
+		c.Metadata(nil, func(_ *kmsg.MetadataResponse, err error) { done(err) })
+	})
+}
+
+func withLinkClient(source cluster.LinkSource, request func(*kafkaclient.Client, func(error))) error {
 	log := slog.New(slog.DiscardHandler)
 	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return log }))
 	defer system.Shutdown()
@@ -34,7 +43,7 @@ func connectAsLink(source cluster.LinkSource) error {
 		switch m := ctx.Message().(type) {
 		case *actor.Started:
 			c := kafkaclient.New(ctx, netio.NewEnv(log, nil), kafkaclient.Options{Source: source})
-			c.Metadata(nil, func(_ *kmsg.MetadataResponse, err error) {
+			request(c, func(err error) {
 				c.Close()
 				result <- err
 			})
@@ -105,6 +114,43 @@ func TestLinkClientNamesWhatIsWrong(t *testing.T) {
 		got := fmt.Sprint(connectAsLink(cluster.LinkSource{Servers: []string{c.addr}, TLS: c.tls, SASL: c.sasl}))
 		if !strings.Contains(got, c.want) || strings.Contains(got, "hush") {
 			t.Errorf("case %d: %s; want %s", i, got, c.want)
+		}
+	}
+}
+
+func TestHashesNeedAnExplicitRightAndTLS(t *testing.T) {
+	t.Parallel()
+	for _, authorizer := range []string{"", config.StandardAuthorizer} {
+		s := startSecured(t, 1, map[string]string{"super.users": "User:root", "authorizer.class.name": authorizer,
+			"allow.everyone.if.no.acl.found": "true"})
+		s.alterUser("root", sasl.SHA256, "hush")
+		s.alterUser("ann", sasl.SHA256, "hush")
+		expect := func(addr, user, want string) {
+			source := cluster.LinkSource{Servers: []string{addr}}
+			if user != "" {
+				source.SASL = &cluster.LinkSASL{Mechanism: sasl.ScramSHA256, User: user, Password: "hush"}
+			}
+			if addr == s.saslS {
+				source.TLS = &cluster.LinkTLS{CAs: string(s.ca.CertificatePEM())}
+			}
+			err := withLinkClient(source, func(c *kafkaclient.Client, done func(error)) {
+				kafkaclient.Call(c, kafkaclient.Any, admincall.ExportUsers, extension.None{},
+					func(_ admincall.UsersExport, err error) { done(err) })
+			})
+			if !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("authorizer %q, user %q: %v; want %s", authorizer, user, err, want)
+			}
+		}
+		expect(s.Addrs()[0], "", "explicit right")
+		expect(s.saslS, "ann", "explicit right")
+		expect(s.saslPlain, "root", "needs TLS")
+		expect(s.saslS, "root", "<nil>")
+		if authorizer != "" {
+			askSeed[*kmsg.CreateACLsResponse](t, clientOf(t, s.Addrs()[0]), &kmsg.CreateACLsRequest{
+				Creations: []kmsg.CreateACLsRequestCreation{{ResourceType: kmsg.ACLResourceTypeCluster, ResourceName: "kafka-cluster",
+					ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral, Principal: "User:ann", Host: "127.0.0.1",
+					Operation: kmsg.ACLOperationAlter, PermissionType: kmsg.ACLPermissionTypeAllow}}})
+			expect(s.saslS, "ann", "<nil>")
 		}
 	}
 }

@@ -153,3 +153,17 @@ func TestListOffsetsAnswersEveryPartition(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestDecodingIsBoundedByMaxResponse(t *testing.T) {
+	r := newRig(t, nil)
+	r.client.options.MaxResponse = 64 << 10
+	r.answer = func(resp kmsg.Response) bool {
+		if fetch, ok := resp.(*kmsg.FetchResponse); ok {
+			fetch.Topics = make([]kmsg.FetchResponseTopic, 20_000)
+		}
+		return true
+	}
+	if _, err := r.send(Any); !errors.Is(err, ErrProtocol) || !strings.Contains(err.Error(), "memory") {
+		t.Error(err)
+	}
+}

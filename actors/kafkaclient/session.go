@@ -17,7 +17,7 @@ const (
 	dialTimeout      = 5 * time.Second
 	handshakeTimeout = 10 * time.Second // for each step
 	maxThrottle      = 5 * time.Minute
-	maxDecoded       = 256 << 20 // bytes of memory for a response, without its frame
+	decodeFactor     = 4 // times MaxResponse bounds the memory for a response, without its frame
 )
 
 // session is one socket. Until it is ready, only requests of the handshake are in flight; then only those of callers.
@@ -110,7 +110,7 @@ func (s *session) read(f env.Frame) {
 		return
 	}
 	r := s.inflight[0]
-	budget := min(protocol.Budget(len(f.Payload)), maxDecoded)
+	budget := min(protocol.Budget(len(f.Payload)), decodeFactor*int64(s.client.options.MaxResponse))
 	if err := s.client.decoder.Decode(f.Payload, r.correlation, r.response, budget); err != nil {
 		s.fail(ErrProtocol, "%w; the source must be Chronik, or Kafka 2.8 or later", err)
 		return
@@ -181,7 +181,7 @@ func (s *session) lost(err error) {
 	case errors.Is(err, env.ErrFrameTooLarge) && s.versions == nil:
 		s.fail(ErrProtocol, "the port does not speak Kafka's protocol; check the address and security.protocol")
 	case errors.Is(err, env.ErrFrameTooLarge):
-		s.fail(ErrProtocol, "%w", err)
+		s.fail(ErrProtocol, "%w; see the limits of cluster links in the manual", err)
 	case s.versions == nil && source.TLS == nil:
 		s.fail(ErrUnreachable, "closed before the first response (%w); check that this is a Kafka port, and whether it requires TLS", err)
 	case s.versions == nil:

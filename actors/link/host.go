@@ -50,7 +50,8 @@ func (h *host) timestamp() kafka.Timestamp {
 }
 
 func (h *host) connect(l *cluster.ClusterLink) *kafkaclient.Client {
-	return kafkaclient.New(h.box.ctx, h.node.Env, kafkaclient.Options{Source: l.Source, ClusterID: l.SourceID})
+	return kafkaclient.New(h.box.ctx, h.node.Env, kafkaclient.Options{Source: l.Source, ClusterID: l.SourceID,
+		MaxResponse: int(max(h.node.Budget.Mirrors()/4, 8<<20))})
 }
 
 // After runs f in the actor.

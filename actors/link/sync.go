@@ -36,6 +36,7 @@ func newSyncs(r *runner) *syncs {
 		s.syncer.Offsets(r.progress.reports.ends(r.linked.copying()), done)
 	})
 	add("ACLs", 10*time.Second, s.syncer.ACLs)
+	add("group configs", 10*time.Second, s.syncer.GroupConfigs)
 	if r.link.Chronik || r.link.Registry != nil {
 		add("schemas", 5*time.Second, s.syncer.Schemas)
 	}

@@ -66,6 +66,8 @@ type OffsetCopy struct {
 	Began int64    `json:"Began"`
 	// Reversed is set on a former primary, where every group was once in use.
 	Reversed bool `json:"Reversed,omitempty"`
+	// Overwrite replaces higher offsets of the group's own, which may belong to a diverged log of the same topic id.
+	Overwrite bool `json:"-"`
 }
 
 // LinksChanged tells the node's link actor about a new image that has links or mirrors.

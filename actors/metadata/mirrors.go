@@ -66,6 +66,11 @@ func (d *decider) changeMirror(c *message.MirrorChange) decision {
 	}
 	if m.DivergedFrom != "" && old.DivergedFrom == "" {
 		t = d.setAside(t)
+		if l := d.im.Links[m.FormerLink]; l != nil && !l.Diverged {
+			marked := *l
+			marked.Diverged = true
+			d.add(record{Link: &linkRecord{Name: l.Name, Link: &marked}})
+		}
 	}
 	d.putMirror(t, m)
 	return decision{}

@@ -3,8 +3,10 @@ package netio
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"time"
 
@@ -33,14 +35,27 @@ func (c *httpClient) Do(r *http.Request, done func(int, []byte, error)) {
 func (c *httpClient) exchange(r *http.Request) (int, []byte, error) {
 	resp, err := c.client.Do(r.WithContext(c.open))
 	if err != nil {
-		return 0, nil, err
+		return 0, nil, withoutResponse(err)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, c.maxBody+1))
 	if int64(len(body)) > c.maxBody {
 		return 0, nil, fmt.Errorf("the response has more than %d bytes", c.maxBody)
 	}
-	return resp.StatusCode, body, err
+	return resp.StatusCode, body, withoutResponse(err)
+}
+
+// withoutResponse keeps only the errors that are known not to quote what the server sent.
+func withoutResponse(err error) error {
+	timeout, ok := errors.AsType[net.Error](err)
+	switch {
+	case err == nil, errors.As(err, new(*net.OpError)), errors.As(err, new(*tls.CertificateVerificationError)),
+		errors.Is(err, http.ErrSchemeMismatch), errors.Is(err, context.Canceled):
+		return err
+	case ok && timeout.Timeout():
+		return errors.New("the request timed out")
+	}
+	return errors.New("no valid HTTP response; check the URL's scheme and port")
 }
 
 func (c *httpClient) Close() {

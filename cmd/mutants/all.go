@@ -18,6 +18,7 @@ var mutants = slices.Concat(
 	operatorMutants,
 	registryMutants, validationMutants,
 	promotionMutants,
+	linkSyncMutants,
 	remoteMutants,
 	restoreMutants,
 	storageMutants,

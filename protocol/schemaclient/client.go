@@ -109,7 +109,7 @@ func (c *Client) Do(ctx context.Context, method, path string, in, out any) (err 
 		return refusal
 	}
 	if out != nil && (!utf8.Valid(resp.Body) || json.Unmarshal(resp.Body, out) != nil) {
-		return transportError{fmt.Errorf("unexpected response to %s %s: %.80q; check the registry's URL", method, path, resp.Body)}
+		return transportError{fmt.Errorf("unexpected response to %s %s; check the registry's URL", method, path)}
 	}
 	return nil
 }

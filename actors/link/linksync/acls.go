@@ -1,6 +1,7 @@
 package linksync
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -26,7 +27,11 @@ func (s aclSync) pass(done func(Result)) {
 			done(Result{Err: err})
 			return
 		case kerror.Code(resp.ErrorCode) == kerror.SecurityDisabled:
-			done(Result{Notes: []string{"the source has no authorizer"}})
+			note := "the source has no authorizer"
+			if s.Node.Config().Access.Authorize {
+				note += ", but this cluster has one; create ACLs for the applications here"
+			}
+			done(Result{Notes: []string{note}})
 			return
 		case resp.ErrorCode != 0:
 			done(Result{Err: kafkaclient.Refusal(resp.ErrorCode, "Describe", "the cluster")})
@@ -41,11 +46,9 @@ func (s aclSync) pass(done func(Result)) {
 			}
 		}
 		access := s.Node.Config().Access
-		p := (&aclPlanner{before: before, image: s.image(), link: link, policy: access.Policy, reversed: s.reversed()}).plan(source)
-		if !access.Authorize && p.Copied > 0 {
-			p.Notes = append(p.Notes, "the ACLs are stored but not enforced, since this cluster has no authorizer")
-		}
-		p.apply(s.scope, done)
+		x := aclPlanner{before: before, image: s.image(), link: link, policy: access.Policy, enforced: access.Authorize,
+			reversed: s.reversed()}
+		x.plan(source).apply(s.scope, done)
 	})
 }
 
@@ -54,24 +57,31 @@ type aclPlanner struct {
 	before, image *cluster.Image // before and after the source was read
 	link          *cluster.ClusterLink
 	policy        acl.Policy
+	enforced      bool
 	reversed      bool
 
 	source            *acl.Set
 	copying, promoted []string // the link's topics, sorted
+	others            []string // all topics but those in copying, sorted
 }
 
 func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	x.source = (*acl.Set)(nil).With(source...)
-	for _, t := range x.image.Mirrors() {
-		if t.Mirror.Link == x.link.Name && t.Mirror.ReadOnly() {
-			x.copying = append(x.copying, t.Name)
-		} else if t.Mirror.Link == x.link.Name {
-			x.promoted = append(x.promoted, t.Name)
+	for _, name := range slices.Sorted(maps.Keys(x.image.Topics)) {
+		m := x.image.Topics[name].Mirror
+		linked := m != nil && m.Link == x.link.Name
+		if linked && m.ReadOnly() {
+			x.copying = append(x.copying, name)
+			continue
+		}
+		x.others = append(x.others, name)
+		if linked {
+			x.promoted = append(x.promoted, name)
 		}
 	}
 	p, have := newPlan(aclItem, x.link.Copied), x.image.Rules().ACLs
 	var own, create, remove []acl.ACL
-	var onlyHere, invalid, fences, lockouts []string
+	var onlyHere, invalid, lockouts []string
 	for _, a := range have.All() {
 		id, there := fingerprint(a), x.source.Has(a)
 		switch {
@@ -94,8 +104,6 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 		case !x.follows(a) || x.ownFence(a):
 		case a.Validate() != nil:
 			invalid = append(invalid, a.String())
-		case x.manualFence(a):
-			fences = append(fences, a.String())
 		case a.Resource == acl.Cluster && locksOut:
 			lockouts = append(lockouts, a.String())
 		default:
@@ -105,9 +113,13 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 		}
 	}
 	p.note("unsupported ACLs", invalid)
-	p.note("ACLs that fence the source are not copied", fences)
 	p.note("cluster ACLs are not copied, since they would lock out administrators here", lockouts)
 	p.note("ACLs that exist only here", onlyHere)
+	if x.enforced {
+		x.noteAccess(p, have.With(create...))
+	} else {
+		p.Notes = append(p.Notes, "the source has an authorizer and this cluster has none: every client here can use the mirrors")
+	}
 	addACLCommands(p, create, remove)
 	return p
 }
@@ -117,6 +129,8 @@ func (x *aclPlanner) follows(a acl.ACL) bool {
 	switch {
 	case a.Resource != acl.Topic || a.Pattern == acl.Literal && a.Name == acl.Wildcard || coversAny(a, x.copying):
 		return true
+	case a.Pattern == acl.Prefixed && a.Permission == acl.Deny && !coversAny(a, x.others):
+		return true // it must be here before the first mirror that it covers
 	case a.Pattern == acl.Prefixed: // it may be for topics to come
 		return !coversAny(a, x.promoted) && (x.link.Selects(a.Name) || x.image.Rules().ACLs.Has(a))
 	}
@@ -129,17 +143,37 @@ func coversAny(a acl.ACL, sorted []string) bool {
 }
 
 func (x *aclPlanner) ownFence(a acl.ACL) bool {
+	if a.Principal != acl.Everyone {
+		return false
+	}
+	// A topic that was promoted and then deleted here no longer records its fence.
+	if x.image.Topics[a.Name] == nil && slices.ContainsFunc(x.link.Excluded, func(t cluster.ExcludedTopic) bool { return t.Name == a.Name }) {
+		return slices.Contains((&cluster.Mirror{DeniesWrites: true, AllowsReads: true}).FenceACLs(a.Name), a)
+	}
 	return slices.ContainsFunc([]*cluster.Topic{x.before.Topics[a.Name], x.image.Topics[a.Name]}, func(t *cluster.Topic) bool {
 		return t != nil && slices.Contains(t.Mirror.FenceACLs(t.Name), a)
 	})
 }
 
-// manualFence recognizes a denial of all writes, and the grants that keep such topics readable for everyone.
-func (x *aclPlanner) manualFence(a acl.ACL) bool {
-	deny := a
-	deny.Permission, deny.Operation = acl.Deny, acl.Write
-	return a.Resource == acl.Topic && a.Principal == acl.Everyone && a.Host == acl.Wildcard && x.source.Has(deny) &&
-		(a == deny || a.Permission == acl.Allow)
+// noteAccess names the mirrors whose ACLs may not have the effect that the operator expects. A denial of all writes is
+// copied even if it was meant as a fence, since it may as well protect a read-only topic.
+func (x *aclPlanner) noteAccess(p *plan, result *acl.Set) {
+	var uncovered, unwritable []string
+	var strict acl.Policy
+	for _, topic := range x.copying {
+		switch d := strict.Decide(result, acl.Request{Principal: acl.Everyone, Operation: acl.Write, Resource: acl.Topic, Name: topic}); {
+		case d.Reason == acl.ByNoACL:
+			uncovered = append(uncovered, topic)
+		case !d.Allowed && d.Rule != nil:
+			unwritable = append(unwritable, topic)
+		}
+	}
+	p.note("mirrors on which an ACL denies Write to everyone, also after the promotion", unwritable)
+	if x.policy.AllowIfNoACL {
+		p.note("mirrors without ACLs, which allow.everyone.if.no.acl.found opens to every user here", uncovered)
+	} else {
+		p.note("mirrors without ACLs, which only super users can use here", uncovered)
+	}
 }
 
 // locksOut reports whether the source's cluster ACLs would take Alter from someone who has it by this cluster's own.

@@ -42,14 +42,19 @@ func startClusters(t *testing.T, a, b *actortest.Cluster) (source, target side) 
 	a.RunFor(5 * time.Second)
 	source, target = side{a, t, a.NewClient("a")}, side{b, t, b.NewClient("b")}
 	source.must(kmsg.CreateTopics, 5, `{"TimeoutMillis":5000,"Topics":[{"Topic":"t","NumPartitions":1,"ReplicationFactor":3}]}`)
+	source.produce()
+	source.must(kmsg.FindCoordinator, 3, `{"CoordinatorKey":"g"}`)
+	return source, target
+}
+
+// produce appends 100 records to "t".
+func (s side) produce() {
 	records := batch.NewBuilder(batch.Params{})
 	for range 100 {
 		records.Add(1, nil, nil)
 	}
 	raw, _ := json.Marshal(records.Build())
-	source.must(kmsg.Produce, 9, `{"Acks":-1,"TimeoutMillis":5000,"Topics":[{"Topic":"t","Partitions":[{"Records":%s}]}]}`, raw)
-	source.must(kmsg.FindCoordinator, 3, `{"CoordinatorKey":"g"}`)
-	return source, target
+	s.must(kmsg.Produce, 9, `{"Acks":-1,"TimeoutMillis":5000,"Topics":[{"Topic":"t","Partitions":[{"Records":%s}]}]}`, raw)
 }
 
 func (s side) eventually(want string, got func() string) {

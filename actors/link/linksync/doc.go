@@ -1,4 +1,6 @@
-// Package linksync copies what a cluster link carries besides records: group offsets, ACLs, schemas, users and quotas.
+// Package linksync copies what a cluster link carries besides records: group offsets and configs, ACLs, schemas, users and
+// quotas.
+//
 // A Syncer is part of the link actor beside the metadata leader, which decides when it runs. Serve is its counterpart on
 // the nodes that coordinate groups.
 //
@@ -7,9 +9,9 @@
 //  1. It only reads the source. A failed read changes nothing here.
 //  2. A copied offset is stable at the source, and not above the mirror's end. Package group refuses it if the group is
 //     in use here.
-//  3. An ACL, credential or quota is changed or removed only if ClusterLink.Copied lists it. It is listed before it is
-//     created. A former primary also lists those that are equal on both sides.
-//  4. Whoever administers this cluster without the link still does with it. A fence of the source is never copied.
+//  3. An ACL, credential, quota or group config is changed or removed only if ClusterLink.Copied lists it. It is listed
+//     before it is created. A former primary also lists those that are equal on both sides.
+//  4. Whoever administers this cluster without the link still does with it. The link's own fence is never copied.
 //  5. A schema id keeps its meaning; a conflict is reported.
 //  6. All that a Syncer holds in memory is a cache.
 //
@@ -18,6 +20,7 @@
 //	offsets.go, offsets_source.go   a pass over the source's groups; its requests
 //	offsets_store.go                writing offsets on a coordinator's node
 //	acls.go, users.go, plan.go      what to change in the metadata; applying that
+//	group_configs.go                the same for the configs of groups
 //	schemas.go, schema_catalog.go   importing subjects; finding those that differ
 //	registries.go                   the transports to both registries
 package linksync

@@ -3,6 +3,7 @@ package linksync
 import (
 	"cmp"
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -93,9 +94,17 @@ func (w *groupWriter) write(share bool, offsets []offset, done func(kerror.Code)
 	}
 }
 
-func (w *groupWriter) ask(req kmsg.Request, done func(kmsg.Response)) {
+// overwrites reports whether a mirror may have replaced a diverged topic. A coordinator that had no leader then has kept
+// that topic's offsets, with which consumers would skip records.
+func (w *groupWriter) overwrites(o offset) bool {
+	t := w.image.Topics[o.Topic]
+	l := w.image.Links[t.Mirror.Link]
+	return l != nil && l.Diverged && t.Mirror.Generation == 1 && t.StorageID != kafka.TopicID{}
+}
+
+func (w *groupWriter) ask(req kmsg.Request, pass message.OffsetCopy, done func(kmsg.Response)) {
 	w.host.Ask(w.node.Groups, coordinatorTimeout, func(to message.ReplyTo) any {
-		return &message.GroupCall{ReplyTo: to, Group: w.group, Request: req, Copy: &w.request.Copy}
+		return &message.GroupCall{ReplyTo: to, Group: w.group, Request: req, Copy: &pass}
 	}, func(reply any) {
 		if r, ok := reply.(*message.GroupReply); ok {
 			done(r.Response)
@@ -110,7 +119,11 @@ func (w *groupWriter) commit(offsets []offset, done func(kerror.Code)) {
 		done(kerror.None)
 		return
 	}
-	n := min(len(offsets), offsetsPerCommit)
+	n, pass := min(len(offsets), offsetsPerCommit), w.request.Copy
+	pass.Overwrite = w.overwrites(offsets[0])
+	if i := slices.IndexFunc(offsets[:n], func(o offset) bool { return w.overwrites(o) != pass.Overwrite }); i > 0 {
+		n = i
+	}
 	req := &kmsg.OffsetCommitRequest{Version: 9, Group: w.group, Generation: -1}
 	for i, o := range offsets[:n] {
 		t := w.image.Topics[o.Topic]
@@ -128,7 +141,7 @@ func (w *groupWriter) commit(offsets []offset, done func(kerror.Code)) {
 		last := &req.Topics[len(req.Topics)-1]
 		last.Partitions = append(last.Partitions, p)
 	}
-	w.ask(req, func(resp kmsg.Response) {
+	w.ask(req, pass, func(resp kmsg.Response) {
 		if code := resp.(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode; code != 0 {
 			done(kerror.Code(code))
 			return
@@ -139,7 +152,7 @@ func (w *groupWriter) commit(offsets []offset, done func(kerror.Code)) {
 
 // alterShare reads first, since altering a start offset rewrites the partition's state even if it is the same.
 func (w *groupWriter) alterShare(offsets []offset, done func(kerror.Code)) {
-	w.ask(describeShare(w.group), func(resp kmsg.Response) {
+	w.ask(describeShare(w.group), w.request.Copy, func(resp kmsg.Response) {
 		described := resp.(*kmsg.DescribeShareGroupOffsetsResponse).Groups[0]
 		have, code := map[kafkaclient.Partition]int64{}, described.ErrorCode
 		for _, t := range described.Topics {
@@ -155,12 +168,13 @@ func (w *groupWriter) alterShare(offsets []offset, done func(kerror.Code)) {
 		req := &kmsg.AlterShareGroupOffsetsRequest{GroupID: w.group}
 		for _, o := range offsets {
 			old, ok := have[kafkaclient.Partition{Topic: o.Topic, Index: o.Partition}]
-			if !ok || o.Offset > old || o.Offset < old && !o.Capped && !w.request.Copy.Reversed {
+			mayRewind := !o.Capped && !w.request.Copy.Reversed || w.overwrites(o)
+			if !ok || o.Offset > old || o.Offset < old && mayRewind {
 				req.Topics = append(req.Topics, kmsg.AlterShareGroupOffsetsRequestTopic{Topic: o.Topic,
 					Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{Partition: o.Partition, StartOffset: o.Offset}}})
 			}
 		}
-		w.ask(req, func(resp kmsg.Response) {
+		w.ask(req, w.request.Copy, func(resp kmsg.Response) {
 			altered := resp.(*kmsg.AlterShareGroupOffsetsResponse)
 			code = altered.ErrorCode
 			for _, t := range altered.Topics {

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"chronik/actors/audit"
@@ -17,7 +18,7 @@ import (
 
 const changesPerCommand = 1000
 
-// fingerprint hashes a value's JSON. Those of ACLs, credentials and quotas are stored, so it must never change.
+// fingerprint hashes a value's JSON. ClusterLink.Copied stores them, so it must never change.
 func fingerprint[T any](v T) uint64 {
 	encoded, err := json.Marshal(v)
 	if err != nil {
@@ -27,12 +28,15 @@ func fingerprint[T any](v T) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-// itemKind is the lowest bit of an entry of ClusterLink.Copied. It says which pass releases the entry.
+// itemKind is the lowest two bits of an entry of ClusterLink.Copied. It says which pass releases the entry.
 type itemKind uint64
 
 const (
 	aclItem itemKind = iota
 	userItem
+	groupConfigItem
+
+	kindMask = 3
 )
 
 // plan is what a pass changes in the metadata.
@@ -55,7 +59,7 @@ func newPlan(kind itemKind, owned []uint64) *plan {
 	return &plan{kind: kind, owned: owned, kept: map[uint64]bool{}}
 }
 
-func (p *plan) entry(fingerprint uint64) uint64 { return fingerprint&^1 | uint64(p.kind) }
+func (p *plan) entry(fingerprint uint64) uint64 { return fingerprint&^kindMask | uint64(p.kind) }
 
 func (p *plan) owns(fingerprint uint64) bool {
 	_, found := slices.BinarySearch(p.owned, p.entry(fingerprint))
@@ -71,7 +75,7 @@ func (p *plan) own(fingerprint uint64) {
 }
 
 func (p *plan) releases() []uint64 {
-	return slices.DeleteFunc(slices.Clone(p.owned), func(id uint64) bool { return itemKind(id&1) != p.kind || p.kept[id] })
+	return slices.DeleteFunc(slices.Clone(p.owned), func(id uint64) bool { return itemKind(id&kindMask) != p.kind || p.kept[id] })
 }
 
 func addCommands[T, Body any](p *plan, kind message.CommandKind, changes []T, body func([]T) Body) {
@@ -95,6 +99,10 @@ func (p *plan) apply(s *scope, done func(Result)) {
 			next(errInactive)
 			return
 		}
+		if c.changes == 0 && p.Err != nil { // what could not be changed stays the link's
+			next(nil)
+			return
+		}
 		s.Host.Propose(c.kind, c.body, func(reply json.RawMessage, err error) {
 			if err == nil && c.changes > 0 {
 				err = p.record(s, c, reply)
@@ -110,14 +118,31 @@ func (p *plan) apply(s *scope, done func(Result)) {
 // record audits a command's changes. One that was refused does not stop the removals after it.
 func (p *plan) record(s *scope, c command, reply json.RawMessage) error {
 	var got message.AccessResults // UserResults has a subset of its fields
-	if json.Unmarshal(reply, &got) != nil || len(got.Results) != c.changes {
+	var configs message.AlterResults
+	var result any = &got
+	if c.kind == message.CmdAlterConfigs {
+		result = &configs
+	}
+	if json.Unmarshal(reply, result) != nil || len(got.Results)+len(configs.Resources) != c.changes {
 		return errors.New("invalid reply from the metadata leader")
 	}
-	gate.Of(s.Node).Recorder(s.subject()).Command(c.kind, c.body, &got, audit.OK)
+	gate.Of(s.Node).Recorder(s.subject()).Command(c.kind, c.body, result, audit.OK)
+	for _, r := range configs.Resources {
+		if r.Code != kerror.None && p.Err == nil {
+			p.Err = fmt.Errorf("group %q: %s (%w)", r.Name, r.Message, r.Code)
+		}
+	}
 	for _, r := range got.Results {
 		if r.Code != kerror.None && p.Err == nil {
 			p.Err = fmt.Errorf("%s (%w)", r.Message, r.Code)
 		}
 	}
 	return nil
+}
+
+// sortedKeys returns the keys that are in either map.
+func sortedKeys[A, B any](a map[string]A, b map[string]B) []string {
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
+	slices.Sort(keys)
+	return slices.Compact(keys)
 }

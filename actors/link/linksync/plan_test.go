@@ -3,6 +3,7 @@ package linksync
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"chronik/actors/cluster"
@@ -25,6 +26,12 @@ func TestPlanACLs(t *testing.T) {
 	read := func(topic string) acl.ACL { return rule(acl.Allow, "app", acl.Read, topic) }
 	deny, admin := rule(acl.Deny, "eve", acl.Read, "mirror"), rule(acl.Allow, "ops", acl.Alter, acl.ClusterName)
 	theirAdmin := rule(acl.Allow, "them", acl.All, acl.ClusterName)
+	readOnly := acls{rule(acl.Deny, "*", acl.Write, "*"), rule(acl.Allow, "*", acl.Read, "*")}
+	denyPrefix := func(prefix string) acl.ACL {
+		a := deny
+		a.Pattern, a.Name = acl.Prefixed, prefix
+		return a
+	}
 	for name, c := range map[string]struct {
 		own, copied, source, create, remove acls
 		open, reversed                      bool
@@ -36,14 +43,16 @@ func TestPlanACLs(t *testing.T) {
 		"other topics":        {source: acls{read("local"), read("unselected"), read("promoted"), read("future")}, create: acls{read("future")}},
 		"promoted are frozen": {copied: acls{read("promoted")}},
 		"half of our fence":   {source: acls{rule(acl.Allow, "*", acl.Read, "mirror")}},
-		"manual fence":        {source: acls{rule(acl.Deny, "*", acl.Write, "*"), rule(acl.Allow, "*", acl.Read, "*")}},
+		"read-only topics":    {source: readOnly, create: readOnly},
+		"deleted and fenced":  {source: acls{rule(acl.Deny, "*", acl.Write, "deleted"), rule(acl.Allow, "*", acl.Read, "deleted")}},
+		"prefix denials":      {source: acls{denyPrefix("fut"), denyPrefix("loc")}, create: acls{denyPrefix("fut")}},
 		"cluster ACLs":        {own: acls{admin}, source: acls{theirAdmin}, create: acls{theirAdmin}},
 		"lockout by denial":   {own: acls{admin}, source: acls{theirAdmin, rule(acl.Deny, "ops", acl.All, acl.ClusterName)}},
 		"lockout by first":    {open: true, source: acls{theirAdmin}},
 		"unknown operation":   {source: acls{rule(acl.Allow, "app", 99, "mirror")}},
 		"former primary":      {reversed: true, own: acls{admin, deny, read("mirror")}, source: acls{admin, deny}, adopted: 1},
 	} {
-		link := &cluster.ClusterLink{Name: "l", Topics: "mirror|local|promoted|future"}
+		link := &cluster.ClusterLink{Name: "l", Topics: "mirror|local|promoted|future|deleted", Excluded: []cluster.ExcludedTopic{{Name: "deleted"}}}
 		for _, a := range c.copied {
 			link.Copied = append(link.Copied, newPlan(aclItem, nil).entry(fingerprint(a)))
 		}
@@ -75,9 +84,9 @@ func TestPlanUsersAndQuotas(t *testing.T) {
 	}
 	old, changed := []cluster.Credential{{Credential: password("old")}}, []sasl.Credential{password("new")}
 	user := func(name string) quota.Entity { return quota.Entity{User: quota.Named(name)} }
-	owned := []uint64{2} // an ACL's
+	owned := []uint64{4} // an ACL's
 	for _, name := range []string{"copied", "gone", "admin"} {
-		owned = append(owned, fingerprint(name)|1, fingerprint(user(name))|1)
+		owned = append(owned, fingerprint(name)&^kindMask|1, fingerprint(user(name))&^kindMask|1)
 	}
 	slices.Sort(owned)
 	p := newPlan(userItem, owned)
@@ -96,7 +105,7 @@ func TestPlanUsersAndQuotas(t *testing.T) {
 		got = append(got, fmt.Sprint(c.Entity.User.Name, " rate=", c.Set[quota.Produce]))
 	}
 	want := []string{"copied delete=false", "gone delete=true", "new delete=false", "copied rate=2", "gone rate=0"}
-	if !slices.Equal(got, want) || slices.Contains(p.releases(), 2) || len(p.Notes) != 3 {
+	if !slices.Equal(got, want) || slices.Contains(p.releases(), 4) || len(p.Notes) != 3 {
 		t.Errorf("changes %q, notes %q", got, p.Notes)
 	}
 }
@@ -106,5 +115,22 @@ func TestFingerprintsAreStable(t *testing.T) {
 	got := fmt.Sprintf("%x", []uint64{fingerprint(rule(acl.Allow, "a", acl.Read, "t")), fingerprint("a"), fingerprint(quota.Entity{User: quota.Named("a")})})
 	if got != "[2e7032db1671f41f ac8d8342bbb2362d 440c5b8e554088a8]" {
 		t.Error(got)
+	}
+}
+
+func TestNotesOnAccess(t *testing.T) {
+	mirror := &cluster.Mirror{Link: "l", State: cluster.Mirroring}
+	im := &cluster.Image{Topics: map[string]*cluster.Topic{"bare": {Mirror: mirror}, "frozen": {Mirror: mirror}, "usual": {Mirror: mirror}}}
+	for want, x := range map[string]aclPlanner{
+		"every client here can use the mirrors": {},
+		"after the promotion: frozen;":          {enforced: true},
+		"only super users can use here: bare;":  {enforced: true},
+		"opens to every user here: bare;":       {enforced: true, policy: acl.Policy{AllowIfNoACL: true}},
+	} {
+		x.before, x.image, x.link = im, im, &cluster.ClusterLink{Name: "l"}
+		p := x.plan([]acl.ACL{rule(acl.Deny, "*", acl.Write, "frozen"), rule(acl.Deny, "eve", acl.Write, "usual")})
+		if !strings.Contains(strings.Join(p.Notes, ";")+";", want) {
+			t.Errorf("notes %q lack %q", p.Notes, want)
+		}
 	}
 }

@@ -72,7 +72,17 @@ func (r *registries) source(req schemaapi.Request, done func(schemaapi.Response,
 		} else if settings.Password != "" {
 			h.Header.Set("Authorization", "Bearer "+string(settings.Password))
 		}
-	}, func(status int, body []byte, err error) { done(schemaapi.Response{Status: status, Body: body}, err) })
+	}, func(status int, body []byte, err error) { done(withoutErrorText(status, body), err) })
+}
+
+// withoutErrorText keeps only the code of an error. The URL may lead to a service that only the nodes can reach, and the
+// text may quote the link's credentials.
+func withoutErrorText(status int, body []byte) schemaapi.Response {
+	resp := schemaapi.Response{Status: status, Body: body}
+	if e := resp.Err(); e != nil {
+		resp.Body = schemaapi.Errorf(e.Code, "HTTP status %d %s", status, http.StatusText(status)).Response().Body
+	}
+	return resp
 }
 
 // coroutine runs the blocking code of package schemaclient inside the host: never at the same time, and so

@@ -68,17 +68,18 @@ type Ends = map[string][]kafka.Offset
 
 // Syncer copies for one link. Its methods may call done before they return.
 type Syncer struct {
-	scope       *scope
-	offsets     *offsetSync
-	schemas     *schemaSync
-	acls, users serial
+	scope                     *scope
+	offsets                   *offsetSync
+	schemas                   *schemaSync
+	acls, users, groupConfigs serial
 }
 
 // New returns an idle Syncer.
 func New(o Options) *Syncer {
 	s := &scope{Options: o}
 	return &Syncer{scope: s, offsets: &offsetSync{scope: s, groups: map[string]*groupState{}}, schemas: newSchemaSync(s),
-		acls: serial{pass: aclSync{s}.pass}, users: serial{pass: (&userSync{scope: s}).pass}}
+		acls: serial{pass: aclSync{s}.pass}, users: serial{pass: (&userSync{scope: s}).pass},
+		groupConfigs: serial{pass: groupConfigSync{s}.pass}}
 }
 
 // Close ends all work. Pending callbacks may never run.
@@ -92,6 +93,9 @@ func (s *Syncer) Offsets(ends Ends, done func(Result)) { s.offsets.periodic(ends
 
 // ACLs copies ACLs and their removal.
 func (s *Syncer) ACLs(done func(Result)) { s.acls.run(done) }
+
+// GroupConfigs copies the configs of groups and their removal.
+func (s *Syncer) GroupConfigs(done func(Result)) { s.groupConfigs.run(done) }
 
 // Users copies users and quotas, if the source is Chronik.
 func (s *Syncer) Users(done func(Result)) { s.users.run(done) }
@@ -127,6 +131,7 @@ func (s *Syncer) Final(ends Ends, done func(error)) {
 	s.schemas.run(ends, required("schemas"))
 	s.ACLs(ifAllowed(required("ACLs")))
 	s.Users(ifAllowed(required("users and quotas")))
+	s.GroupConfigs(required("group configs"))
 	all.wait()
 }
 
@@ -158,6 +163,9 @@ func (s *scope) active() bool {
 
 // reversed reports whether this cluster has been the primary of the link's source.
 func (s *scope) reversed() bool {
+	if l := s.current(); l != nil && l.Diverged {
+		return true
+	}
 	for _, t := range s.image().Topics {
 		m, createdHere := t.Mirror, t.StorageID == kafka.TopicID{}
 		if m != nil && m.Cluster == s.Link.SourceID && m.ReadOnly() && (createdHere || m.Generation > 1 || m.DivergedFrom != "") {

@@ -181,3 +181,50 @@ func TestFinalPassIsShortAtADistance(t *testing.T) {
 		b.expectOffset(fmt.Sprint("g", i), fmt.Sprint(i%100))
 	}
 }
+
+func TestGroupConfigsFollow(t *testing.T) {
+	const set, remove, level, reset = 0, 1, "share.isolation.level", "share.auto.offset.reset"
+	alter := func(s side, op int, key, value string) {
+		s.must(kmsg.IncrementalAlterConfigs, 1, `{"Resources":[{"ResourceType":"GROUP_CONFIG","ResourceName":"s",
+			"Configs":[{"Name":%q,"Op":%q,"Value":%q}]}]}`, key, kmsg.IncrementalAlterConfigOp(op), value)
+	}
+	a, b := newClusters(t)
+	configs := func() string { return fmt.Sprint(b.image().GroupConfigs["s"]) }
+	alter(a, set, level, "read_committed")
+	alter(a, set, reset, "earliest")
+	b.linkTo(a)
+	b.eventually("["+reset+":earliest "+level+":read_committed]", configs)
+	alter(b, set, reset, "latest")
+	alter(a, remove, level, "")
+	b.eventually("set differently here", b.status)
+	b.eventually("["+reset+":latest]", configs)
+}
+
+func TestOffsetsOfADivergedLogAreReplaced(t *testing.T) {
+	a, b := newClusters(t)
+	setStart := func(s side, offset int) {
+		s.must(kmsg.AlterShareGroupOffsets, 0, `{"GroupID":"s","Topics":[{"Topic":"t","Partitions":[{"StartOffset":%d}]}]}`, offset)
+	}
+	start := func() string { return a.must(kmsg.DescribeShareGroupOffsets, 0, `{"Groups":[{"GroupID":"s"}]}`) }
+	a.commit("g", 100)
+	b.linkTo(a)
+	b.expectOffset("g", "100")
+	a.Separate(b.Cluster)
+	a.produce()
+	setStart(a, 200)
+	call(b, admincall.LinkPromote, admincall.LinkPromoteRequest{Name: "l", Force: true})
+	b.eventually("promoted", b.state)
+	b.produce()
+	setStart(b, 110)
+	a.Net.Heal()
+	a.linkTo(b)
+	a.eventually(`"StartOffset":110,`, start)
+	a.must(kmsg.DeleteTopics, 5, `{"TimeoutMillis":5000,"TopicNames":["t.diverged-1"]}`)
+
+	a.commit("g", 200) // as a coordinator that missed the rename has them
+	setStart(a, 200)
+	b.commit("g", 120)
+	setStart(b, 120)
+	a.expectOffset("g", "120")
+	a.eventually(`"StartOffset":120,`, start)
+}

@@ -35,6 +35,8 @@ func (s *userSync) pass(done func(Result)) {
 			done(Result{Notes: []string{"the source's release cannot export users and quotas; upgrade it"}})
 		case refusedWith(err, kerror.ClusterAuthorizationFailed):
 			done(Result{Err: kafkaclient.Refusal(int16(kerror.ClusterAuthorizationFailed), "Alter", "the cluster")})
+		case refusedWith(err, kerror.PolicyViolation):
+			done(Result{Err: fmt.Errorf("%w at the source: %w", kafkaclient.ErrDenied, err)})
 		case err != nil || link == nil || link.Passive:
 			done(Result{Err: err})
 		default:
@@ -92,11 +94,9 @@ func credentialChanges(users *cluster.Users, name string, source []sasl.Credenti
 }
 
 func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, policy acl.Policy, reversed bool) {
-	names := slices.AppendSeq(slices.Collect(maps.Keys(source)), maps.Keys(im.Users.All()))
-	slices.Sort(names)
 	var all []message.UserChange
 	var kept, invalid []string
-	for _, name := range slices.Compact(names) {
+	for _, name := range sortedKeys(source, im.Users.All()) {
 		id, changes := fingerprint(name), credentialChanges(im.Users, name, source[name])
 		here, there := len(im.Users.All()[name]) > 0, len(source[name]) > 0
 		super := policy.Super("User:"+name) || im.Security != nil && im.Security.Administrator == name
