@@ -200,6 +200,9 @@ func (x *cutover) watchSteps(c *Cluster, revision uint64) {
 	if t := topicOf(c, "t"); t != nil && t.Mirror != nil && t.Mirror.Revision > revision {
 		revision = t.Mirror.Revision
 		x.telling("STEP %v: %+v", c.Servers(), *t.Mirror)
+		if x.strikes > 0 && t.Mirror.Copying() && t.Mirror.Promotion != nil && x.Rand.IntN(2) == 0 {
+			x.starve(c)
+		}
 		if x.strikes > 0 && x.Rand.IntN(2) == 0 {
 			x.strikes--
 			x.struck[t.Mirror.State]++
@@ -207,6 +210,19 @@ func (x *cutover) watchSteps(c *Cluster, revision uint64) {
 		}
 	}
 	x.After(3*time.Millisecond, func() { x.watchSteps(c, revision) })
+}
+
+// starve makes mirrors fall behind while their promotion goes on: only the metadata leader hears from the source.
+func (x *cutover) starve(c *Cluster) {
+	x.telling("MIRRORS STARVED")
+	for _, n := range c.Nodes {
+		for _, source := range x.primary.Nodes {
+			if c != x.primary && n.ID != c.leads[wal.MetaGroup].node {
+				c.Net.Cut(source.ID, n.ID)
+			}
+		}
+	}
+	(&Faults{c: c}).heal()
 }
 
 func (x *cutover) strike() {
