@@ -26,6 +26,8 @@ type LogChunk struct {
 	Sums    []BatchSum                   `json:"sums,omitempty"`
 	Batches []byte                       `json:"batches,omitempty"`
 	Aborted []cluster.AbortedTransaction `json:"aborted,omitempty"`
+	// Bytes were fetched for the chunk.
+	Bytes int `json:"bytes"`
 	// Partitions is the topic's partition count.
 	Partitions int `json:"partitions"`
 }

@@ -1,8 +1,6 @@
 package api
 
 import (
-	"time"
-
 	"chronik/actors/admincall"
 	"chronik/actors/link/linkverify"
 	"chronik/actors/message"
@@ -12,8 +10,7 @@ import (
 
 func readLinkSource(c *Call, r *admincall.LinkReadRequest, reply respond[admincall.LogChunk]) {
 	ask := func(to message.ReplyTo) any { return &linkverify.Read{ReplyTo: to, LinkReadRequest: *r} }
-	const timeout = 8 * time.Second // below that of the client's request
-	c.AskWithin(timeout, c.Client.Node.Mirrors, ask, func(answer any) {
+	c.AskWithin(linkverify.Timeout, c.Client.Node.Mirrors, ask, func(answer any) {
 		if got, ok := answer.(*linkverify.ReadReply); ok {
 			reply(got.Chunk, got.Err)
 		} else {

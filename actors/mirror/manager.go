@@ -71,6 +71,7 @@ func (m *manager) Receive(ctx actor.Context) {
 		m.describe(x)
 	case *linkverify.Read:
 		if m.verifier == nil {
+			m.memory.limit -= min(linkverify.FetchBytes, m.memory.limit/4)
 			m.verifier = ctx.Spawn(m.node.Runtime.Props(actors.KindMirror, linkverify.New(m.node)))
 		}
 		ctx.Send(m.verifier, x)

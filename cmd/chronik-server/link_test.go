@@ -98,7 +98,7 @@ func TestLinkCommands(t *testing.T) {
 	source.ok("topic delete recreated --yes")
 	source.ok("topic create --partitions 1 recreated")
 	here.fails("link status k --wait 1m", "lag: unknown", "it is paused")
-	here.fails("link verify k", "had yet to copy", "recreated 1 0 0 not verified", "created again")
+	here.fails("link verify k", "no difference so far", "had yet to copy", "recreated 1 0 0 not verified", "created again")
 	here.fails("link copy-offsets k billing --from-source --yes", "the copy ends at 4")
 	here.fails("link copy-offsets k billing --to-source --yes --source "+here.addr, "leads to cluster")
 	here.ok("link copy-offsets k billing --to-source --yes", "orders 0 6 2")

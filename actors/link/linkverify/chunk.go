@@ -18,10 +18,11 @@ const FetchBytes = 2 << 20
 
 // ChunkOf turns the response to a fetch into a chunk, which shares its memory.
 func ChunkOf(p *kmsg.FetchResponseTopicPartition, offset int64, records bool) (admincall.LogChunk, error) {
-	c := admincall.LogChunk{Start: p.LogStartOffset, Stable: p.LastStableOffset, End: p.HighWatermark, Next: offset}
+	c := admincall.LogChunk{Start: p.LogStartOffset, Stable: p.LastStableOffset, End: p.HighWatermark, Next: offset,
+		Bytes: len(p.RecordBatches)}
 	size := 0
 	for h, raw := range batch.Split(p.RecordBatches) {
-		if !batch.Intact(raw) {
+		if size >= FetchBytes || !batch.Intact(raw) { // a source may ignore the size limit
 			break
 		}
 		size, c.Next = size+len(raw), max(c.Next, int64(h.NextOffset()))

@@ -23,6 +23,8 @@ import (
 
 const (
 	maxQueued = 32
+	// Timeout is how long the sender of a Read waits. It is below that of the client's request.
+	Timeout = 8 * time.Second
 	// idleTimeout closes the connections. It is also the age at which metadata is fetched again.
 	idleTimeout = 5 * time.Second
 )
@@ -40,10 +42,17 @@ type ReadReply struct {
 	Err   *extension.Error
 }
 
+var errBusy = fmt.Errorf("too many reads are waiting for it: %w", kerror.RequestTimedOut)
+
+type queuedRead struct {
+	*Read
+	since time.Duration
+}
+
 type reader struct {
 	node  *actors.Node
 	ctx   actor.Context
-	queue []*Read // the first is under way
+	queue []queuedRead // the first is under way
 
 	link       *cluster.ClusterLink // that client serves
 	client     *kafkaclient.Client
@@ -65,10 +74,10 @@ func (r *reader) Receive(ctx actor.Context) {
 		m.Run()
 	case *Read:
 		if len(r.queue) == maxQueued {
-			r.reply(m, nil, fmt.Errorf("too many verifications are running: %w", kerror.RequestTimedOut))
+			r.reply(m, nil, errBusy)
 			return
 		}
-		r.queue = append(r.queue, m)
+		r.queue = append(r.queue, queuedRead{m, r.node.Env.Clock.Monotonic()})
 		if len(r.queue) == 1 {
 			r.begin(m)
 		}
@@ -104,10 +113,15 @@ func (r *reader) finish(chunk *admincall.LogChunk, err error) {
 	} else {
 		r.topic = nil
 	}
-	r.reply(r.queue[0], chunk, err)
+	r.reply(r.queue[0].Read, chunk, err)
 	r.queue = slices.Delete(r.queue, 0, 1)
+	// With a slow source, retries would else fill the queue with reads whose senders give up before the answer.
+	for len(r.queue) > 0 && r.node.Env.Clock.Monotonic()-r.queue[0].since > Timeout/2 {
+		r.reply(r.queue[0].Read, nil, errBusy)
+		r.queue = slices.Delete(r.queue, 0, 1)
+	}
 	if len(r.queue) > 0 {
-		r.begin(r.queue[0])
+		r.begin(r.queue[0].Read)
 	} else if r.client != nil {
 		r.cancelIdle = r.client.After(idleTimeout, r.disconnect)
 	}

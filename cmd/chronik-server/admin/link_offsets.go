@@ -67,6 +67,9 @@ func sharedOffsets(link *admincall.LinkInfo, offsets map[TopicPartition]committe
 		case info.Stopped:
 			return nil, fail(ErrConflict, "the mirror of %s is stopped, so its offsets may differ from the source's: %s",
 				p, info.Problem)
+		case t.State == cluster.Fenced:
+			return nil, fail(ErrConflict, "topic %s is fenced, and may have diverged from the other cluster's; wait until "+
+				"it is mirrored", t.Name)
 		case promoted(t) && offsets[p].offset > int64(info.End):
 			return nil, fail(ErrConflict, "offset %d of %s is beyond its promotion, so the other cluster may not have "+
 				"the same records; use --topics to leave the topic out", offsets[p].offset, p)

@@ -72,6 +72,7 @@ type verifiedTopic struct {
 }
 
 func (c *Client) planVerification(ctx context.Context, link *admincall.LinkInfo, timeout time.Duration) (all []*mirrorCheck) {
+	pace := &readPacer{bytesPerSecond: link.RateLimit, paidAt: map[int32]time.Time{}}
 	for _, t := range link.Topics {
 		if t.DivergedFrom != "" {
 			continue
@@ -90,10 +91,29 @@ func (c *Client) planVerification(ctx context.Context, link *admincall.LinkInfo,
 				continue // it was never a mirror
 			}
 			all = append(all, &mirrorCheck{TopicPartition: TopicPartition{t.Name, index}, client: c, timeout: timeout,
-				status: &t, describe: describe, fromKafka: !link.Chronik})
+				status: &t, describe: describe, pace: pace, fromKafka: !link.Chronik})
 		}
 	}
 	return all
+}
+
+// readPacer keeps the reads through each node within a link's rate limit.
+type readPacer struct {
+	bytesPerSecond int64 // 0: no limit
+	mu             sync.Mutex
+	paidAt         map[int32]time.Time
+}
+
+// charge counts a read, and returns when the node's reads so far are within the rate.
+func (p *readPacer) charge(node int32, began time.Time, bytes int) time.Time {
+	if p.bytesPerSecond <= 0 {
+		return began
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	cost := time.Duration(bytes) * time.Second / time.Duration(p.bytesPerSecond)
+	p.paidAt[node] = began.Add(max(p.paidAt[node].Sub(began), 0) + cost)
+	return p.paidAt[node]
 }
 
 // mirrorCheck reads both sides of a partition.
@@ -104,6 +124,7 @@ type mirrorCheck struct {
 	status         *admincall.LinkTopicInfo
 	describe       func() (verifiedTopic, error)
 	sourceAnswered func()
+	pace           *readPacer
 	fromKafka      bool // a Chronik source may have become the standby
 	topic          kadm.TopicDetail
 }
@@ -123,7 +144,7 @@ func (k *mirrorCheck) run(ctx context.Context) (result logdiff.Result, err error
 	k.topic = t.detail
 	// A tombstone that expires between two reads, or a new leader's lower high watermark, looks like a difference once.
 	for range 2 {
-		result, err = logdiff.Compare(ctx, k.retrying("source", k.readSource), k.retrying("mirror", k.readMirror),
+		result, err = logdiff.Compare(ctx, k.readSourcePaced, k.retrying("mirror", k.readMirror),
 			logdiff.Options{Compacted: t.compacted, Promoted: promoted(k.status), PromotedAt: int64(info.End),
 				SourceFinal: k.fromKafka && promoted(k.status)})
 		if result.Difference == "" {
@@ -170,6 +191,20 @@ func stalled(c admincall.LogChunk, offset int64, records bool) bool {
 }
 
 func (k *mirrorCheck) leader() int32 { return k.topic.Partitions[k.Partition].Leader }
+
+// readSourcePaced waits outside the read's timeout, which a low rate limit would exceed.
+func (k *mirrorCheck) readSourcePaced(ctx context.Context, offset int64, records bool) (admincall.LogChunk, error) {
+	began := time.Now()
+	chunk, err := k.retrying("source", k.readSource)(ctx, offset, records)
+	if err != nil {
+		return chunk, err
+	}
+	select {
+	case <-time.After(time.Until(k.pace.charge(k.leader(), began, chunk.Bytes))):
+	case <-ctx.Done():
+	}
+	return chunk, ctx.Err()
+}
 
 func (k *mirrorCheck) readSource(ctx context.Context, offset int64, records bool) (admincall.LogChunk, error) {
 	chunk, err := extension.Do(ctx, k.client.toNode(k.leader()), admincall.LinkRead,

@@ -77,9 +77,13 @@ func (c *catchUp) observe(l *admincall.LinkInfo) (waiting string, err error) {
 			}
 		}
 	}
+	if l.State == admincall.LinkFailing { // it may not know all topics
+		return "waiting for the source: " + l.Problem, nil
+	}
 	if behind == 0 {
 		return c.awaitOffsets(l), nil
 	}
+	c.offsets = freshness{} // earlier passes did not cover a new mirror
 	return fmt.Sprintf("waiting for %s; lag: %s", term.Plural(behind, "partition"), lagText(l)), nil
 }
 

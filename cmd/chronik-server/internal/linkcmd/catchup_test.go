@@ -35,3 +35,23 @@ func TestCatchUp(t *testing.T) {
 		t.Error("waits for a stopped partition")
 	}
 }
+
+func TestFailingLinkHasNotCaughtUp(t *testing.T) {
+	if got, err := new(catchUp).observe(&admincall.LinkInfo{State: admincall.LinkFailing}); got == "" || err != nil {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
+func TestCatchUpWaitsForOffsetsOfNewMirror(t *testing.T) {
+	var c catchUp
+	l := admincall.LinkInfo{Topics: make([]admincall.LinkTopicInfo, 1)}
+	for step := range kafka.Timestamp(7) {
+		l.Syncs = []admincall.LinkSyncInfo{{Kind: admincall.SyncOffsets, Last: step}}
+		if step >= 2 {
+			l.Topics[0].PartitionCount, l.Topics[0].Partitions = 1, []admincall.LinkPartitionInfo{{Contact: step * 1000}}
+		}
+		if got, err := c.observe(&l); err != nil || (got == "") != (step == 6) {
+			t.Errorf("step %d: %q, %v", step, got, err)
+		}
+	}
+}

@@ -54,7 +54,7 @@ func mirrorCommands() []command.Command {
 		{
 			Name: "verify", Args: "NAME", Run: verify, Complete: linkNames, Example: "kafka",
 			Summary: "read the mirrors and their source, and compare them by checksum",
-			Details: "It exits with 1 if they differ, or if a partition cannot be read. The link's rate limit does not apply.",
+			Details: "It exits with 1 if they differ, or if a partition cannot be read.",
 			Options: []command.Option{topicsOption()},
 		},
 		{

@@ -64,6 +64,9 @@ func promote(r *command.Run) error {
 		}
 	case req.FenceSource:
 		question += ", and make the source refuse their writes,"
+		if req.KeepReadable && !link.Chronik {
+			r.Note("warning: every user of the source may then read those that had no ACL, even if it denies access by default")
+		}
 	default:
 		r.Note("the source stays writable, and what is written there later is not copied; --fence-source prevents that")
 	}

@@ -26,7 +26,7 @@ type Options struct {
 
 // Result says what was compared.
 type Result struct {
-	// Without a Difference, the offsets in [From, To) are equal. The source has Pending offsets after them.
+	// Without a Difference, the offsets in [From, To) are equal. Pending offsets after them were not compared.
 	From    int64 `json:"from"`
 	To      int64 `json:"to"`
 	Pending int64 `json:"pending"`
@@ -86,16 +86,18 @@ func (c *comparison) run(ctx context.Context) error {
 	}
 	theirs := c.batches[source].chunk
 	c.To = ours.End
+	end := theirs.End
 	if c.Promoted {
-		c.To = c.PromotedAt
+		c.To, end = c.PromotedAt, c.PromotedAt
 	}
 	defer func() {
 		c.From = min(c.batches.start(), c.To)
-		if !c.Promoted {
-			c.Pending = max(theirs.End-max(c.To, theirs.Start), 0)
-		}
+		c.Pending = max(end-max(c.To, theirs.Start), 0)
 	}()
 	if err := c.compareBounds(theirs, ours); err != nil {
+		return err
+	}
+	if err := c.checkExpiry(ctx, theirs.Start); err != nil {
 		return err
 	}
 	err := c.compareBatches(ctx)
@@ -121,6 +123,18 @@ func (c *comparison) compareBounds(theirs, ours admincall.LogChunk) error {
 		return differ("the last stable offset is %d in the mirror, but %d in the source", ours.Stable, theirs.Stable)
 	}
 	return nil
+}
+
+// checkExpiry finds offsets that the mirror can no longer get. One that is still empty may begin anywhere.
+func (c *comparison) checkExpiry(ctx context.Context, sourceStart int64) error {
+	if c.Promoted || c.To == 0 || c.To >= sourceStart {
+		return nil
+	}
+	now, err := c.batches[mirror].log(ctx, c.To, false) // it may have grown since it was read
+	if err == nil && now.End < sourceStart {
+		return differ("offsets %d to %d expired at the source before they were copied", now.End, sourceStart-1)
+	}
+	return err
 }
 
 // stable lowers an offset to where both sides know the outcome of every transaction.

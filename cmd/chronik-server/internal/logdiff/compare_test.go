@@ -98,7 +98,9 @@ func TestCompare(t *testing.T) {
 		{plain, "", "", "0-0+0"},
 		{plain, "a1,b1 _ c1 _", "a1,b1 _ c1 _", "0-5+0"},
 		{plain, "a1 b1 c1", "a1", "0-1+2"},
-		{plain, "_ _ >c1", "a1", "1-1+1"},
+		{plain, "_ _ >c1", "a1", "offsets 1 to 1 expired"},
+		{plain, "_ >b1", "a1", "1-1+1"},
+		{plain, "_ >b1", "", "0-0+1"},
 		{plain, "a1,>b1 c1", "_,>b1 c1", "1-3+0"},
 		{plain, "a1,>b1 c1", "_,>b2 c1", "the record at offset 1 differs"},
 		{plain, "a1,>b1 c1", "_,>b1 c2", "the batch at offset 2 differs"},
@@ -204,5 +206,18 @@ func TestReplacingRecordExpiresUnread(t *testing.T) {
 		if err != nil || r.Difference != "" {
 			t.Errorf("after %d reads: %+v, %v", reads, r, err)
 		}
+	}
+}
+
+// After a forced promotion, the source may still have a transaction open.
+func TestUnstableOffsetsOfPromotedMirrorArePending(t *testing.T) {
+	open := func(ctx context.Context, offset int64, records bool) (admincall.LogChunk, error) {
+		c, err := parseLog("a1 b1 c1").read(ctx, offset, records)
+		c.Stable = 1
+		return c, err
+	}
+	r, err := Compare(t.Context(), open, parseLog("a1 b1 c2").read, Options{Compacted: true, Promoted: true, PromotedAt: 3})
+	if err != nil || r.To != 1 || r.Pending != 2 {
+		t.Errorf("%+v, %v", r, err)
 	}
 }
