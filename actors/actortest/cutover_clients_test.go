@@ -23,6 +23,7 @@ type migrant struct {
 	addr    string
 	attempt int
 	created int
+	copied  int64   // a failover must keep the offsets below it
 	offsets []int64 // of the acknowledged values
 }
 
@@ -120,7 +121,10 @@ func (m *migrant) verify(logs ...Log) {
 	}
 	for n, offset := range m.offsets {
 		found := false
-		for _, values := range all {
+		for i, values := range all {
+			if i > 0 && offset < m.copied {
+				break
+			}
 			found = found || values[offset] == m.value(n) || values[offset] == "" && m.topic == tableTopic && n+tableKeys < m.created
 		}
 		if !found || n > 0 && offset <= m.offsets[n-1] && len(logs) == 1 {

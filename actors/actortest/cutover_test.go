@@ -282,7 +282,7 @@ func (x *cutover) migrate() {
 	x.addMigrant(x.standby, "t", 0)
 	x.calm()
 	x.stopApplications()
-	fence := x.Seed%2 == 1
+	fence := x.Seed%2 == 0
 	if !fence { // as from a Kafka cluster without an authorizer
 		x.pin(x.standby)
 		x.await("the producers' move", func() bool {
@@ -319,10 +319,15 @@ func (x *cutover) switchTwice() {
 // failover promotes a standby that has lost touch, while the primary takes more writes.
 func (x *cutover) failover() {
 	x.calm()
-	x.stopApplications()
 	x.pin(x.primary)
-	x.primary.Separate(x.standby)
+	x.primary.Separate(x.standby) // amid transactions
+	x.stopApplications()
 	x.RunFor(time.Second)
+	for _, m := range x.migrants {
+		if t := topicOf(x.standby, m.topic); t != nil {
+			m.copied = x.standby.committed[t.Partitions[m.partition].Group]
+		}
+	}
 	x.promote(admincall.LinkPromoteRequest{Force: true})
 	x.pin(x.primary)
 	x.RunFor(time.Second)

@@ -41,6 +41,8 @@ type rules struct {
 	compacted bool
 	// overdue means that the source may have removed tombstones and markers that the mirror needs.
 	overdue bool
+	// room is the memory that the batches after the first may take.
+	room int64
 }
 
 // run is a sequence of verified batches.
@@ -48,6 +50,8 @@ type run struct {
 	batches     [][]byte
 	bytes       int64
 	first, last kafka.Timestamp
+	// unconfirmed means that the last batch follows a gap, and no successor vouches for its base offset.
+	unconfirmed bool
 }
 
 // cost returns the memory that the batches take in a replica.
@@ -55,16 +59,16 @@ func (r run) cost() int64 { return r.bytes + batchOverhead*int64(len(r.batches))
 
 // advance moves past the whole batches of a response, up to the first that is not acceptable.
 func (c *cursor) advance(data []byte, r rules) (out run, err error) {
-	for len(data) > magicAt {
+	for len(data) > magicAt && out.cost() <= max(r.room, 0) {
 		size := int64(int32(binary.BigEndian.Uint32(data[8:]))) + batch.LengthPrefix
 		switch magic := data[magicAt]; {
+		case size > maxBatch:
+			return out, tooLarge(c.offset())
 		case size > int64(len(data)): // cut off by the size limit
 			return out, nil
 		case magic < 2 && size > magicAt:
 			return out, fmt.Errorf("%w: format %d at offset %d; delete the old records at the source, or copy the topic with a client",
 				errOldFormat, magic, c.offset())
-		case size > maxBatch:
-			return out, tooLarge(c.offset())
 		case size < batch.HeaderSize || !batch.Intact(data[:size]):
 			return out, corrupt(c.offset(), "wrong checksum or length")
 		}
@@ -83,6 +87,11 @@ func (c *cursor) advance(data []byte, r rules) (out run, err error) {
 		if err := c.admit(&h, r); err != nil {
 			return out, err
 		}
+		gap, followed := h.BaseOffset > c.offset(), len(data) >= 8
+		if gap && followed && kafka.Offset(binary.BigEndian.Uint64(data)) < h.NextOffset() {
+			return out, corrupt(c.offset(), fmt.Sprintf("it claims offset %d, beyond its successor", h.BaseOffset))
+		}
+		out.unconfirmed = gap && !followed
 		if len(out.batches) == 0 {
 			out.first = h.MaxTimestamp
 		}

@@ -36,6 +36,8 @@ func TestCursor(t *testing.T) {
 		{"empty batch", false, compacted, at(10, batch.BuildPlaceholder(3)), 13, nil},
 		{"overlap", false, plain, two(9, "x"), 10, errCorrupt},
 		{"wild offset", false, plain, two(1<<40, "x"), 10, errBeyondEnd},
+		{"shifted offset", false, plain, slices.Concat(two(10, "x"), two(18, "x"), two(14, "x")), 12, errCorrupt},
+		{"no room", false, plain, slices.Concat(two(10, "x"), two(12, "x"), two(14, "x")), 14, nil},
 		{"zeroes", false, plain, make([]byte, 100), 10, errCorrupt},
 		{"old format", false, plain, old, 10, errOldFormat},
 		{"late but whole", false, overdue, two(10, "x"), 12, nil},
@@ -47,6 +49,7 @@ func TestCursor(t *testing.T) {
 		{"emptied tail", true, compacted, at(8, batch.BuildPlaceholder(2)), 10, nil},
 		{"removed tail", true, compacted, two(10, "x"), 12, nil},
 	} {
+		c.rules.room = 2 * batchOverhead
 		cur := cursor{next: 10, lastEnd: 10, lastCRC: batch.Checksum(two(8, "last")), recheck: c.recheck}
 		if _, err := cur.advance(c.data, c.rules); !errors.Is(err, c.err) || cur.next != c.next {
 			t.Errorf("%s: at %d with %v, want %d with %v", c.name, cur.next, err, c.next, c.err)
@@ -58,7 +61,7 @@ func FuzzCursor(f *testing.F) {
 	f.Add(slices.Concat(two(10, "a"), two(14, "b"), two(2, "c")), false)
 	f.Fuzz(func(t *testing.T, data []byte, recheck bool) {
 		c := cursor{next: 10, lastEnd: 10, recheck: recheck}
-		got, _ := c.advance(data, rules{end: 100, compacted: true})
+		got, _ := c.advance(data, rules{end: 100, room: maxFetch, compacted: true})
 		next := kafka.Offset(10)
 		for _, b := range got.batches {
 			h, _ := batch.ParseHeader(b)

@@ -51,6 +51,13 @@ type fetcher struct {
 	expected     int64   // size of the last response, which is charged to the rate limit ahead of the next
 	notBefore    time.Duration
 	responses    uint64
+	taken        intake
+}
+
+// intake is what the partitions have accepted of the last response.
+type intake struct {
+	progress    bool
+	bytes, cost int64
 }
 
 func newFetcher(s *source, r route) *fetcher {
@@ -270,8 +277,8 @@ func (f *fetcher) fetched(r kafkaclient.Response, sent time.Time) {
 		return
 	}
 	f.responses++
-	memory := &f.source.manager.memory
-	before, bytes, awaited := memory.used, int64(0), false
+	f.taken = intake{}
+	bytes, awaited := int64(0), false
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
 			x := &t.Partitions[i]
@@ -282,8 +289,8 @@ func (f *fetcher) fetched(r kafkaclient.Response, sent time.Time) {
 			}
 		}
 	}
-	if bytes > 0 {
-		f.expansion = max(float64(memory.used-before)/float64(bytes), 1)
+	if f.taken.bytes > 0 {
+		f.expansion = float64(f.taken.cost) / float64(f.taken.bytes)
 	}
 	f.session.answered(resp.SessionID)
 	f.source.rate.charge(now, bytes-f.expected)
@@ -296,8 +303,10 @@ func (f *fetcher) fetched(r kafkaclient.Response, sent time.Time) {
 	f.contact = sent
 	behind := len(f.behind)+len(f.blocked) > 0
 	f.limit = resize(f.limit, bytes, behind)
-	if bytes > 0 && (behind || awaited) {
+	if f.taken.progress && (behind || awaited) {
 		f.notBefore = 0
+	} else if !f.taken.progress && bytes > 0 { // a batch with a corrupt length looks cut off for ever
+		f.notBefore = now + longPoll
 	}
 }
 

@@ -86,6 +86,35 @@ func TestStopsOnExpiry(t *testing.T) {
 	p.awaitStop("expired", 1)
 }
 
+func TestEmptyMirrorRemembersExpiry(t *testing.T) {
+	p := newPair(t, 1, nil)
+	p.link(0)
+	p.RunFor(2 * time.Second)
+	p.pause(true)
+	p.write(0, "a", "b")
+	p.trim(0, 1)
+	p.pause(false)
+	p.awaitStop("expired", 0)
+	p.RunFor(time.Second)
+	p.restart(p.target)
+	p.awaitStop("expired", 0)
+}
+
+// TestStopsOnShiftedBatch: no checksum covers the base offset, and this batch fills its response.
+func TestStopsOnShiftedBatch(t *testing.T) {
+	p := newPair(t, 1, nil)
+	p.write(0, string(make([]byte, 70_000)))
+	p.fill(1, 5, 10)
+	first := p.there.ReadLog("t", 0).Batches[0]
+	p.source.Net.OnFrame = func(_, _ int, frame []byte) {
+		if i := bytes.Index(frame, first[:64]); i >= 0 {
+			frame[i+7] = 2
+		}
+	}
+	p.link(0)
+	p.awaitStop("other records than the mirror at offset 2", 3)
+}
+
 func TestStopsOnRecreatedTopic(t *testing.T) {
 	p := newPair(t, 1, nil)
 	p.write(0, "a")

@@ -156,12 +156,13 @@ func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time,
 	}
 	p.refresh()
 	c, end := &p.cursor, kafka.Offset(x.HighWatermark)
-	from := c.next
+	from, asked, f := c.next, c.offset(), p.fetcher
 	if from == 0 {
 		p.tombstones.begin(sent, end, !p.source.link.Chronik)
 	}
 	overdue := from > p.logStart && p.tombstones.overdue(p.manager.now(), p.progress.complete, end)
-	got, err := c.advance(x.RecordBatches, rules{end: end, compacted: p.tombstones.compacted, overdue: overdue})
+	got, err := c.advance(x.RecordBatches, rules{end: end, compacted: p.tombstones.compacted, overdue: overdue,
+		room: p.manager.memory.share() - f.taken.cost})
 	if err != nil && got.bytes == 0 {
 		p.progress.sourceEnd = end
 		p.fail(err)
@@ -180,9 +181,10 @@ func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time,
 		p.progress.observe(max(end, c.next), sent, p.position.End)
 		p.append(from, got, min(kafka.Offset(x.LogStartOffset), c.next), buffer)
 	}
-	if len(x.RecordBatches) > 0 {
-		p.served = p.fetcher.responses
+	if c.offset() != asked {
+		p.served, f.taken = f.responses, intake{true, f.taken.bytes + got.bytes, f.taken.cost + got.cost()}
 	}
+	c.recheck = c.recheck || got.unconfirmed
 	p.limit = resize(p.limit, got.bytes, c.offset() < end)
 	p.fetcher.update(p)
 }

@@ -35,6 +35,8 @@ var (
 	errUnstorable = &stopReason{"the source has a batch that cannot be stored", resumable}
 	errTruncated  = &stopReason{"the source truncated its log", permanent}
 	errOverdue    = &stopReason{"the mirror fell behind by more than delete.retention.ms, and may lack tombstones", permanent}
+	// The next leader would take an empty mirror for a new one.
+	errAllExpired = &stopReason{errExpired.text, permanent}
 )
 
 func (r *stopReason) remedy() string {

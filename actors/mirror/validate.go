@@ -128,7 +128,9 @@ func checkStart(p *partition, x *kmsg.ListOffsetsResponseTopicPartition) error {
 		return err
 	case start < 0:
 		return errOmitted
-	case start > c.next && (c.next > 0 || !p.progress.complete.IsZero()):
+	case start > 0 && c.next == 0 && !p.progress.complete.IsZero():
+		return fmt.Errorf("%w: offsets 0 to %d; raise its retention", errAllExpired, start-1)
+	case start > c.next && c.next > 0:
 		return fmt.Errorf("%w: offsets %d to %d; raise its retention", errExpired, c.next, start-1)
 	}
 	c.start, c.recheck = start, c.lastEnd > start
