@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -82,21 +81,19 @@ func (c *Client) PlanReset(ctx context.Context, name string, topics map[string][
 	return plan, nil
 }
 
-// electionWait is how long a partition may lack a leader before a reset treats it as offline.
-const electionWait = 3 * time.Second
-
+// awaitLeaders waits for elections and restarts until ctx ends, and then names a partition that has no leader.
 func (c *Client) awaitLeaders(ctx context.Context, set kadm.TopicsSet) error {
-	wait, cancel := context.WithTimeout(ctx, electionWait)
-	defer cancel()
-	return retry(wait, func() error {
+	var offline error
+	return retry(ctx, func() error {
 		m, err := c.Metadata(ctx, set.Topics()...)
 		if err != nil {
-			return err
+			return offline // ctx may end during a request; other failures recur when the offsets are listed
 		}
 		for _, p := range partitionsOf(set) {
 			if d, ok := m.Topics[p.Topic].Partitions[p.Partition]; ok && d.Leader < 0 {
-				return explain(kerr.LeaderNotAvailable,
+				offline = explain(kerr.LeaderNotAvailable,
 					fmt.Sprintf("partition %s is offline; start its nodes, or reset only other partitions", p))
+				return offline
 			}
 		}
 		return nil

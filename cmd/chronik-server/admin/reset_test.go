@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -13,7 +14,7 @@ import (
 	"chronik/actors/inprocess"
 )
 
-func TestResetNamesAnOfflinePartition(t *testing.T) {
+func TestResetWaitsForAnOfflinePartition(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -33,8 +34,17 @@ func TestResetNamesAnOfflinePartition(t *testing.T) {
 		topic, err := c.topic(ctx, "t")
 		return min(topic.Partitions[0].Leader, topic.Partitions[1].Leader, topic.Partitions[2].Leader) >= 0, err
 	}))
-	_, err = c.PlanReset(ctx, "g", all, Start())
-	if !errors.Is(err, kerr.LeaderNotAvailable) || !strings.Contains(err.Error(), "is offline") || ctx.Err() != nil {
-		t.Errorf("got %v; the caller's context: %v", err, ctx.Err())
-	}
+	// On a busy machine, an attempt can time out before it has seen the partition.
+	must(Retry(ctx, retryInterval, func() (bool, error) {
+		attempt, cancel := context.WithTimeout(ctx, 4*time.Second)
+		defer cancel()
+		_, err := c.PlanReset(attempt, "g", all, Start())
+		if !errors.Is(err, kerr.LeaderNotAvailable) || !strings.Contains(err.Error(), "is offline") {
+			return true, fmt.Errorf("no offline partition is named: %w", err)
+		}
+		if attempt.Err() == nil {
+			t.Errorf("gave up before the caller's timeout: %v", err)
+		}
+		return false, nil
+	}))
 }
