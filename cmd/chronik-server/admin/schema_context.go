@@ -16,8 +16,11 @@ import (
 // gets an error only if the registry has contexts to choose from.
 func (c *Client) SchemaContext(ctx context.Context, topic string, registry *schemaclient.Client) (string, error) {
 	configs, err := c.TopicConfigs(ctx, topic)
-	if errors.Is(err, ErrNotFound) || errors.Is(err, kerr.TopicAuthorizationFailed) && hasOnlyDefaultContext(ctx, registry) {
+	if errors.Is(err, ErrNotFound) {
 		return "", nil
+	}
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return "", requireDefaultContext(ctx, registry, err)
 	}
 	for _, x := range configs {
 		if x.Name == config.ValidationContext && deref(x.Value) != "default" {
@@ -27,10 +30,15 @@ func (c *Client) SchemaContext(ctx context.Context, topic string, registry *sche
 	return "", err
 }
 
-func hasOnlyDefaultContext(ctx context.Context, registry *schemaclient.Client) bool {
+// requireDefaultContext returns denied if the registry may have other contexts, or its own error if it is unavailable.
+func requireDefaultContext(ctx context.Context, registry *schemaclient.Client, denied error) error {
 	var names []string
-	if err := registry.Do(ctx, "GET", "/contexts", nil, &names); err != nil {
-		return schemaclient.Is(err, schemaapi.RouteNotFound)
+	switch err := registry.Do(ctx, "GET", "/contexts", nil, &names); {
+	case schemaclient.Is(err, schemaapi.RouteNotFound):
+	case schemaclient.Unavailable(err):
+		return err
+	case err != nil || slices.ContainsFunc(names, func(name string) bool { return schemaclient.Context(name) != "" }):
+		return denied
 	}
-	return !slices.ContainsFunc(names, func(name string) bool { return schemaclient.Context(name) != "" })
+	return nil
 }

@@ -13,6 +13,9 @@ import (
 // namedContext returns the context that the user or the topic's config names, if either does.
 func (d *Decoder) namedContext(ctx context.Context, topic string) (scope string, named bool, err error) {
 	name := d.options.Context
+	if name == "default" { // as in the topic's config
+		return "", true, nil
+	}
 	if name == "" && d.options.TopicContext != nil {
 		if name, err = d.options.TopicContext(ctx, topic); err != nil {
 			return "", false, schemaclient.MarkUnavailable(err) // no fault of a record

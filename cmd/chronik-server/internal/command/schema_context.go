@@ -23,6 +23,9 @@ func (r *Run) DecoderOptions(registry *schemaclient.Client, fallback string) rec
 			ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 			defer cancel()
 			name, err := r.Client.SchemaContext(ctx, topic, registry)
+			if schemaclient.Unavailable(err) {
+				return "", err
+			}
 			if err != nil {
 				return "", fmt.Errorf("%w; name the context of its schemas with --schema-context (. is the default one)", err)
 			}
