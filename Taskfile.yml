@@ -34,7 +34,7 @@ tasks:
   simulate:
     desc: 200 seeds of the whole cluster on simulated clock, disk and network (CHRONIK_SIM_SEEDS, CHRONIK_SIM_FIRST)
     cmds:
-      - CHRONIK_SIM_SEEDS=${CHRONIK_SIM_SEEDS:-200} CHRONIK_SUITE=all go test -count=1 -timeout 2h -run TestSimulation -v ./actors/actortest
+      - CHRONIK_SIM_SEEDS=${CHRONIK_SIM_SEEDS:-200} CHRONIK_SIM_CUTOVERS=200 CHRONIK_SUITE=all go test -count=1 -timeout 2h -run TestSimulation -v ./actors/actortest
 
   kill:
     desc: 30 times kill -9 under load, then everything acknowledged is looked for (CHRONIK_KILLS)
