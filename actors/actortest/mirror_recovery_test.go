@@ -9,8 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/restorepoint"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -124,4 +127,41 @@ func TestRepairGappedMirror(t *testing.T) {
 			t.Errorf("%s was corrupt: the mirror continues: %v", file, got)
 		}
 	}
+}
+
+// TestLogAheadOfMetadata has a partition log what the metadata never had, as if they had lost it.
+func TestLogAheadOfMetadata(t *testing.T) {
+	for _, c := range []struct {
+		logged  cluster.Mirror
+		finding health.Kind
+	}{
+		{cluster.Mirror{State: cluster.Fenced, Generation: 3}, health.MirrorUnlinked},
+		{cluster.Mirror{State: cluster.Promoting, Generation: 1}, health.MirrorStopped},
+	} {
+		w := newGappedMirror(t, 1)
+		n, topic := w.c.Nodes[0].Handle.Node, w.newest().Topics["t"]
+		for _, m := range []*cluster.Mirror{&c.logged, topic.Mirror} {
+			n.Runtime.System.Root.Send(n.View.Replica(topic.Partitions[0].Group), &message.MirrorChanged{Mirror: m})
+			w.c.RunFor(time.Second)
+		}
+		w.await("the finding", func() bool { return len(n.Health.Conditions.Of(c.finding)) > 0 })
+		if _, err := AwaitCall(w.client, admincall.LinkPromote, admincall.LinkPromoteRequest{Name: "l", Force: true}); err != nil {
+			t.Fatal(err)
+		}
+		w.await("the promotion", func() bool { return w.newest().Topics["t"].Mirror.State == cluster.Promoted })
+		w.expectWrite("t", kerror.None)
+	}
+}
+
+func TestPartialRestoreStopsMirror(t *testing.T) {
+	l := &lostCluster{lossClients: newGappedMirror(t, 1)}
+	l.idle = l.takePoint()
+	pieces := l.rows(l.idle)[restorepoint.PartitionID{Topic: l.newest().Topics["t"].StoredAs()}].Pieces
+	last := pieces[len(pieces)-1]
+	flipStoredBit(t, l.c.Objects.At(ObjectStoreURL), last.Key, last.At+65)
+	w := l.successor(1, l.idle)
+	w.c.Nodes[0].Settings.RestorePartial = true
+	w.c.StartNodes()
+	w.c.RunFor(20 * time.Second)
+	w.c.awaitProblem(t, health.MirrorStopped, "restored without")
 }

@@ -52,16 +52,18 @@ func (d *decider) changeMirror(c *message.MirrorChange) decision {
 	if t != nil && t.Mirror != nil {
 		old = *t.Mirror
 	}
+	// Only a partition's leader names a later generation: one that its log has, and the metadata have lost.
+	reinstates := m.Generation > old.Generation
 	switch {
 	case t == nil || t.StoredAs() != c.StoredAs || old.Revision != m.Revision || m.Link != "" && d.im.Links[m.Link] == nil:
 		return refuse(kerror.InvalidUpdateVersion, fmt.Sprintf("topic %s has just changed; try again", c.Topic))
-	case t.Internal || m.State == "" || m.State != old.State && !slices.Contains(mirrorSteps[old.State], m.State):
+	case t.Internal || m.State == "" || !reinstates && m.State != old.State && !slices.Contains(mirrorSteps[old.State], m.State):
 		return refuse(kerror.InvalidRequest, fmt.Sprintf("topic %s cannot go from %q to %q", t.Name, old.State, m.State))
 	case m.Term > maxRevivalTerm:
 		return refuse(kerror.InvalidRequest, fmt.Sprintf("the leader epochs of %s are too close to their limit", t.Name))
 	}
-	m.Generation, m.Term = old.Generation, max(m.Term, old.Term)
-	if m.State == cluster.Fenced && old.State != cluster.Fenced {
+	m.Generation, m.Term = max(m.Generation, old.Generation), max(m.Term, old.Term)
+	if m.State == cluster.Fenced && old.State != cluster.Fenced && !reinstates {
 		m.Generation++
 	}
 	if m.DivergedFrom != "" && old.DivergedFrom == "" {

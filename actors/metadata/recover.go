@@ -100,6 +100,9 @@ func recoveredPartitions(t *cluster.Topic, node kafka.NodeID, self wal.ReplicaID
 		if !ok {
 			survivor.ID = wal.NewReplicaID(self, generation)
 		}
+		if t.Mirror != nil { // the lost replicas may have raised their terms
+			survivor.Term = max(survivor.Term, t.Mirror.Term)
+		}
 		p, err := survivedBy(have, node, survivor.ID, generation, survivor.Term, recoveryTerms, era)
 		if err != nil {
 			return nil, fmt.Errorf("%s-%d: %w", t.Name, have.Index, err)

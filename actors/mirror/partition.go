@@ -338,6 +338,9 @@ func (p *partition) report(now time.Time) message.MirrorReport {
 		return r
 	}
 	stop := cmp.Or(p.position.Stopped, p.diverged)
+	if p.position.Promoted >= p.topic.Mirror.Generation || p.position.State == cluster.Promoting {
+		stop = "its log has a promotion that the metadata lack"
+	}
 	r.Problem, r.Stopped = cmp.Or(stop, p.problem, p.stall(now)), stop != "" || p.stopped
 	if r.Problem != "" && r.LagMs == 0 {
 		r.LagMs = -1

@@ -50,6 +50,9 @@ func (r *Replica) sweepCleaning(ctx actor.Context) {
 		return
 	}
 	upTo, ok := r.cleanable()
+	if ok && r.mirror.copies() {
+		upTo, ok = r.mirror.compaction.admit(upTo, r.cleaning.looked, cfg.CleanerBackoff)
+	}
 	if !ok {
 		return
 	}

@@ -102,7 +102,9 @@
 //	renew.go         damaged compacted segments
 //	mirror.go        fences and promotions; mirror_state.go has what the log keeps of them
 //	mirror_append.go batches from a mirror's source
-//	mirror_writes.go refusing, holding and forwarding writes to a mirror
+//	mirror_writes.go refusing, holding and forwarding writes to a mirror; mirror_match.go recognizes their copies
+//	mirror_clean.go  when a mirror compacts
+//	mirror_recovery.go mirrors after a loss of records or metadata
 //	seed.go          the first state of a restored partition
 //	revive.go        unclean elections
 //	isr.go           the in-sync replicas

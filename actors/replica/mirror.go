@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -22,6 +23,8 @@ type mirror struct {
 	reported         mirrorStatus
 	appends          mirrorAppends
 	writes           mirrorWrites
+	compaction       compactionDelay
+	reinstateAt      time.Duration // by the monotonic clock; 0 if nothing is due
 }
 
 // mirrorStatus is what causes a MirrorLeads when it changes. It is zero unless the replica leads.
@@ -57,7 +60,7 @@ func (m *mirror) state() cluster.MirrorState {
 		return cluster.Promoted
 	}
 	log := m.r.log.end.Mirror.value()
-	switch generation := max(log.Fenced, log.Copied, log.Sealed, m.want.Generation); {
+	switch generation := max(log.generation(), m.want.Generation); {
 	case log.Promoted == generation:
 		return cluster.Promoted
 	case log.Sealed == generation:
@@ -78,7 +81,8 @@ func (m *mirror) copies() bool { return m != nil && m.want.Copying() && m.state(
 
 // busy reports whether ticks are needed. m may be nil.
 func (m *mirror) busy() bool {
-	return m != nil && (m.dropped || len(m.appends.held)+len(m.writes.held)+len(m.writes.forwarded) > 0)
+	return m != nil && (m.dropped || m.aheadOfMetadata() ||
+		len(m.appends.held)+len(m.writes.held)+len(m.writes.forwarded) > 0)
 }
 
 // leads reports whether the replica is an established leader, in a term above the source's epochs.
@@ -99,6 +103,7 @@ func (m *mirror) drive(ctx actor.Context) {
 	case *message.Tick:
 		m.dropped = false
 		m.writes.expire(ctx)
+		m.reinstate(ctx)
 	case *message.AppendBatchReply:
 		m.writes.sourceAnswered(x)
 	case *message.AppendMirrored:
@@ -144,7 +149,7 @@ func (m *mirror) propose(ctx actor.Context, c mirrorChange) {
 func (m *mirror) logState(ctx actor.Context) {
 	log, generation := m.r.log.end.Mirror.value(), m.want.Generation
 	switch state := m.state(); {
-	case generation < max(log.Fenced, log.Copied, log.Sealed):
+	case generation < log.generation():
 	case state == cluster.Fenced && log.Fenced < generation:
 		m.propose(ctx, mirrorChange{Fence: generation})
 	case state == cluster.Promoting && !m.want.ReadOnly():

@@ -166,7 +166,7 @@ func (a *mirrorAppends) appendBatch(ctx actor.Context, raw []byte, start kafka.O
 		r.command(ctx, command{Kind: cmdRoll})
 	}
 	r.proposeBatch(ctx, &h, raw)
-	a.writes.copied(&h)
+	a.writes.copied(&h, raw)
 	return kerror.None, ""
 }
 

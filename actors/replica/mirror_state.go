@@ -62,12 +62,20 @@ type mirrorChange struct {
 	Stop         string           `json:"Stop,omitempty"`
 }
 
-// value returns a copy. m may be nil, as for copying, stop and follow.
+// value returns a copy. m may be nil, as for generation, copying, stop and follow.
 func (m *mirrorState) value() mirrorState {
 	if m == nil {
 		return mirrorState{}
 	}
 	return *m
+}
+
+// generation returns the latest one in the log.
+func (m *mirrorState) generation() uint32 {
+	if m == nil {
+		return 0
+	}
+	return max(m.Fenced, m.Copied, m.Sealed)
 }
 
 // copying reports whether the end of the log is the source's.

@@ -9,6 +9,7 @@ import (
 	"chronik/actors/budget"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -113,6 +114,29 @@ func TestCompactedMirrorKeepsItsLastBatch(t *testing.T) {
 	equal(t, "compactions", b.Invariants.Compactions, 1)
 	_, got := b.batches(b.leader(), fetchOf(0))
 	equal(t, "batches that lead a consumer to the end", len(got), 1)
+}
+
+func TestMirrorCompactionAwaitsConfigs(t *testing.T) {
+	for policy, want := range map[string][]string{"delete": {"old", "new", "x"}, "compact": {"new", "x"}} {
+		b := newMirrorBench(t, rig.Options{KeepBytes: 1, Configs: map[string]string{"cleanup.policy": "compact"}})
+		keyed := func(value string) []byte {
+			return batch.Build(batch.Params{}, []batch.Record{{Timestamp: b.stamp(), Key: []byte("k"), Value: []byte(value)}})
+		}
+		b.mirror(kerror.None, stored(1, 0, keyed("old")), stored(2, 0, keyed("new")))
+		b.mirror(kerror.None, stored(3, 0, keyed("x"))) // in a new segment
+		b.RunFor(4 * time.Minute)
+		l := b.leader()
+		l.Send(l.PID(rig.Group), &message.ConfigChanged{Configs: map[string]string{"cleanup.policy": policy}})
+		b.RunFor(4 * time.Minute)
+		var got []string
+		for next := kafka.Offset(0); next < 4; {
+			_, raws := b.batches(l, fetchOf(next))
+			for r := range batch.Records(raws[0]) {
+				got, next = append(got, string(r.Value)), r.Offset+1
+			}
+		}
+		same(t, "values with "+policy, got, want)
+	}
 }
 
 func TestConsumerAheadOfMirror(t *testing.T) {

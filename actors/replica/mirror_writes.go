@@ -53,6 +53,7 @@ type heldWrite struct {
 // The offset alone proves nothing: the source may have lost the batch, and stored another one there.
 type forwardedWrite struct {
 	*message.AppendBatch
+	sent   comparedBatch
 	token  uint64
 	until  time.Time
 	answer *message.AppendBatchReply // the source's
@@ -146,12 +147,13 @@ func (w *mirrorWrites) forward(ctx actor.Context, m *message.AppendBatch) {
 		return
 	}
 	r.nextLookup++
-	f := &forwardedWrite{AppendBatch: m, token: r.nextLookup, until: m.Deadline}
+	f := &forwardedWrite{AppendBatch: m, token: r.nextLookup, until: m.Deadline,
+		sent: comparedBatch{Header: &m.Header, raw: m.Raw}}
 	if now := r.o.Node.Env.Clock.Now(); !f.until.After(now) {
 		f.until = now.Add(forwardTimeout)
 	}
 	w.forwarded = append(w.forwarded, f)
-	// The manager gets a copy, since the request may end before it answers.
+	// The manager gets a copy and accounts for it, since the request may end before it answers.
 	ctx.Send(r.o.Node.Mirrors, &message.ForwardBatch{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: f.token},
 		Group: r.o.Group, Raw: bytes.Clone(m.Raw), Header: m.Header, Deadline: f.until})
 }
@@ -163,28 +165,14 @@ func (w *mirrorWrites) sourceAnswered(m *message.AppendBatchReply) {
 }
 
 // copied notes a mirrored batch. It may arrive before the source's answer.
-func (w *mirrorWrites) copied(h *batch.Header) {
+func (w *mirrorWrites) copied(h *batch.Header, raw []byte) {
+	stored := comparedBatch{Header: h, raw: raw}
 	for _, f := range w.forwarded {
 		expected := f.answer == nil && len(f.copies) < 4*maxForwarded || f.answer != nil && f.answer.BaseOffset == h.BaseOffset
-		if expected && storedAs(&f.Header, h) {
+		if expected && storedAs(&f.sent, &stored) {
 			f.copies = append(f.copies, h.BaseOffset)
 		}
 	}
-}
-
-// storedAs reports whether a batch is what a broker has made of one that it was sent.
-func storedAs(sent, stored *batch.Header) bool {
-	switch {
-	case sent.ProducerID != stored.ProducerID || sent.LastDelta != stored.LastDelta:
-		return false
-	case sent.ProducerID != kafka.NoProducer:
-		return sent.ProducerEpoch == stored.ProducerEpoch && sent.BaseSequence == stored.BaseSequence
-	case sent.Codec() != stored.Codec():
-		return stored.LogAppendTime() || sent.MaxTimestamp == stored.MaxTimestamp || sent.BaseTimestamp == stored.BaseTimestamp
-	case sent.Attributes != stored.Attributes || sent.MaxTimestamp != stored.MaxTimestamp: // it has set the header
-		return sent.Size == stored.Size && sent.BaseTimestamp == stored.BaseTimestamp
-	}
-	return sent.CRC == stored.CRC
 }
 
 // forgetUnlogged forgets the copies that did not get into the log.

@@ -70,6 +70,21 @@ func TestForwardedBatchWaitsForItsCopy(t *testing.T) {
 	b.answered(asked, kerror.NotLeaderOrFollower, -1)
 }
 
+// TestRewrittenCopyIsComparedByContent: the source may have lost the batch, and stored a similar one at its offset.
+func TestRewrittenCopyIsComparedByContent(t *testing.T) {
+	b, l := newForwarding(t)
+	for _, codec := range []batch.Codec{batch.Uncompressed, batch.Gzip} {
+		for _, value := range []string{"sent", "else"} {
+			at, asked := b.position().Next, b.append(l, b.at(1, nil, "sent"))
+			b.sourceAnswers(kerror.None, at)
+			raw := batch.Build(batch.Params{Codec: codec}, []batch.Record{{Timestamp: 1, Value: []byte(value)}})
+			batch.StampAppendTime(raw, 5)
+			b.mirror(kerror.None, stored(at, 0, raw))
+			equal(t, "acknowledged by "+value, asked.Wait().Reason == kerror.None, value == "sent")
+		}
+	}
+}
+
 func TestForwardingKeepsOrder(t *testing.T) {
 	b, l := newForwarding(t)
 	send := func(n int) (all []*rig.Asked[message.AppendBatchReply]) {

@@ -117,6 +117,10 @@ func (r *Replica) carryOut(ctx actor.Context, actions []tierleader.Action) {
 			r.command(ctx, command{Kind: cmdRoll})
 		}
 	}
+	mark := func(id kafka.ProducerID, commit bool) {
+		r.mirror.stopAltered(ctx, "wrote a transaction marker")
+		r.appendOwn(ctx, end.Producers.marker(id, commit, now))
+	}
 	for _, action := range actions {
 		switch a := action.(type) {
 		case tierleader.Change:
@@ -134,11 +138,11 @@ func (r *Replica) carryOut(ctx actor.Context, actions []tierleader.Action) {
 		case tierleader.EndTransactions:
 			for _, id := range end.Producers.ids() {
 				if p := end.Producers[id]; p.Open && int64(p.TxnFirst) < a.Before {
-					r.appendOwn(ctx, end.Producers.marker(id, a.Commit, now))
+					mark(id, a.Commit)
 				}
 			}
 		case tierleader.Abort:
-			r.appendOwn(ctx, end.Producers.marker(a.Producer, false, now))
+			mark(a.Producer, false)
 		case tierleader.AdoptProducers:
 			for _, c := range end.Producers.adopted(a.Replaced, a.Found) {
 				r.command(ctx, c)
@@ -148,6 +152,9 @@ func (r *Replica) carryOut(ctx actor.Context, actions []tierleader.Action) {
 		case tierleader.Repair:
 			r.segmentDamaged(ctx, &message.SegmentDamaged{Group: r.o.Group, Damage: a.Damage})
 		case tierleader.Submit:
+			if a.Task.Adopting && a.Task.Empty {
+				r.mirror.stopAltered(ctx, "skipped offsets that the object store lacks")
+			}
 			r.nextLookup++
 			a.Task.ReplyTo = message.ReplyTo{PID: ctx.Self(), Token: r.nextLookup}
 			ctx.Send(r.o.Node.Uploader, a.Task)

@@ -1,0 +1,67 @@
+package replica
+
+import (
+	"cmp"
+	"encoding/json"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+)
+
+const (
+	// reinstateAfter gives metadata that are merely stale the time to catch up.
+	reinstateAfter = 10 * time.Second
+	// recoveredLink is the name under which a topic is listed if that of its link is lost.
+	recoveredLink = "recovered"
+)
+
+// aheadOfMetadata reports whether the replica leads a log of a later generation than its metadata have.
+func (m *mirror) aheadOfMetadata() bool {
+	return m.r.log.end.Mirror.generation() > m.want.Generation && m.leads()
+}
+
+// reinstate returns a generation to the metadata that `recover`, a repair or a restore has lost. Otherwise nothing would
+// show or lift the log's fence, and later fences would be ignored. If the image is stale, its revision is refused.
+func (m *mirror) reinstate(ctx actor.Context) {
+	node := m.r.o.Node
+	if !m.aheadOfMetadata() {
+		m.reinstateAt = 0
+		return
+	}
+	now := node.Env.Clock.Monotonic()
+	m.reinstateAt = cmp.Or(m.reinstateAt, now+reinstateAfter)
+	t, log := node.View.Image().ByGroup[m.r.o.Group].Topic, m.r.log.end.Mirror
+	if now < m.reinstateAt || t == nil {
+		return
+	}
+	m.reinstateAt = 0
+	old := cmp.Or(t.Mirror, &cluster.Mirror{Cluster: "unknown", SourceID: t.ID})
+	if old.Generation >= log.generation() {
+		return
+	}
+	// Without a link, since only an operator can know which cluster is the primary by now.
+	next := cluster.Mirror{State: cluster.Fenced, Generation: log.generation(), Revision: old.Revision,
+		SourceID: old.SourceID, Cluster: old.Cluster, Attempt: old.Attempt, DivergedFrom: old.DivergedFrom,
+		FormerLink: cmp.Or(old.Link, old.FormerLink, recoveredLink)}
+	if log.Sealed == next.Generation {
+		next.State = cluster.Promoted
+	}
+	change := message.MirrorChange{Topic: t.Name, StoredAs: t.StoredAs(), Mirror: next}
+	body, err := json.Marshal(message.AlterLink{Mirrors: []message.MirrorChange{change}})
+	if err != nil {
+		panic("BUG: a change of a mirror does not encode: " + err.Error())
+	}
+	ctx.Send(node.Metadata(), &message.MetaCommand{Kind: message.CmdAlterLink, Body: body,
+		Deadline: node.Env.Clock.Now().Add(reinstateAfter)})
+}
+
+// stopAltered stops a mirror before an adoption makes it differ from its source. The log may have lost its mirror
+// state, too, so the metadata count. m may be nil.
+func (m *mirror) stopAltered(ctx actor.Context, how string) {
+	if m.copies() && m.r.log.end.Mirror.value().Stopped == "" {
+		m.propose(ctx, mirrorChange{Stop: "recovery from data loss " + how})
+	}
+}
