@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -139,11 +140,37 @@ func archive(t testing.TB) []string {
 	return []string{"-XX:SharedArchiveFile=" + file}
 }
 
-// StartProgram starts a program of testdata/java from its source file.
+// StartProgram starts a program of testdata/java.
 func StartProgram(t testing.TB, name string, args ...string) *Process {
 	t.Helper()
-	line := append(jvm(t), filepath.Join(Root(), "testdata", "java", name+".java"))
-	return Start(t, name, t.TempDir(), nil, "java", append(line, args...)...)
+	// The last -cp holds. The archive stays valid, since the path begins with its jars.
+	path := Classpath(t) + string(os.PathListSeparator) + compileOnce(t, name)
+	return Start(t, name, t.TempDir(), nil, "java", slices.Concat(jvm(t), []string{"-cp", path, name}, args)...)
+}
+
+// compileOnce returns a directory with the classes of a program's current source.
+func compileOnce(t testing.TB, name string) string {
+	t.Helper()
+	Needs(t, "javac")
+	source := filepath.Join(Root(), "testdata", "java", name+".java")
+	dir := fmt.Sprintf("%s-%s-%08x", Classes, name, Crc32c([]byte(ReadText(t, source))))
+	unlock, err := lockPath(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unlock()
+	if _, err := os.Stat(dir); err == nil {
+		return dir
+	}
+	out, err := Run(t, 2*time.Minute, "", "javac", "-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-proc:none",
+		"-encoding", "UTF-8", "-d", dir+".new", "-cp", Classpath(t), source)
+	if err == nil {
+		err = os.Rename(dir+".new", dir)
+	}
+	if err != nil {
+		t.Fatalf("compiling %s: %v\n%s", name, err, out)
+	}
+	return dir
 }
 
 // Java runs one of Kafka's tools and returns its output.
