@@ -32,7 +32,7 @@ def main(brokers, topic, partitions, group, first):
         producer.produce(topic, str(value), partition=value % int(partitions), on_delivery=delivered)
         producer.poll(0)
         value += 1
-        for message in consumer.consume(10000, 0.02):
+        for message in consumer.consume(10000, 0.05):
             if message.error():
                 report(f"failed {message.error()}")
             else:

@@ -38,7 +38,7 @@ public class MovingApplication {
                 for (var r : consumer.poll(Duration.ZERO)) {
                     System.out.println("read " + r.partition() + " " + r.offset() + " " + r.value());
                 }
-                Thread.sleep(20);
+                Thread.sleep(50);
             }
             consumer.commitSync();
         } catch (RuntimeException e) {

@@ -22,7 +22,7 @@ const (
 	orderPartitions = 3
 )
 
-// instance is one run of an application. It sends up to 50 numbers a second to orders with an idempotent producer, and
+// instance is one run of an application. It sends up to 20 numbers a second to orders with an idempotent producer, and
 // consumes that topic as the only member of a group. Retries and back-off are the library's defaults. It prints:
 //
 //	sent PARTITION OFFSET VALUE MILLISECONDS
@@ -32,6 +32,8 @@ const (
 type instance struct {
 	lines func() []string
 	stop  func()
+	// pending counts unacknowledged records; only franz-go has it.
+	pending func() int64
 }
 
 func startJava(s side, group string, first int64) instance {
@@ -49,7 +51,7 @@ func instanceArgs(s side, group string, first int64) []string {
 }
 
 func processInstance(t *testing.T, p *e2e.Process) instance {
-	return instance{p.Lines, func() {
+	return instance{lines: p.Lines, stop: func() {
 		p.Signal(syscall.SIGTERM)
 		p.WaitLine(t, "^stopped$", deadline)
 	}}
@@ -82,7 +84,7 @@ func startFranz(s side, group string, first int64) instance {
 	var out output
 	var running sync.WaitGroup
 	running.Go(func() {
-		tick := time.NewTicker(20 * time.Millisecond)
+		tick := time.NewTicker(50 * time.Millisecond)
 		defer tick.Stop()
 		for value := first; ctx.Err() == nil; value++ {
 			began := <-tick.C
@@ -105,7 +107,7 @@ func startFranz(s side, group string, first int64) instance {
 			fetches.EachRecord(func(r *kgo.Record) { out.print(fmt.Sprintf("read %d %d %s", r.Partition, r.Offset, r.Value)) })
 		}
 	})
-	return instance{out.all, func() {
+	return instance{lines: out.all, pending: cl.BufferedProduceRecords, stop: func() {
 		cancel()
 		running.Wait()
 		s.Must(cl.Flush(e2e.Within(s.T)))

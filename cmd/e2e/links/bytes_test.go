@@ -68,7 +68,7 @@ func mirrorBytes(c *clusters, version string) {
 func fillCompacted(c *clusters, version string) {
 	s := c.source
 	e2e.CreateTopic(c, s.Addrs, compacted, 1, 1, map[string]*string{"cleanup.policy": new("compact"),
-		"segment.ms": new("1"), "min.cleanable.dirty.ratio": new("0"), "delete.retention.ms": new("1")})
+		"segment.ms": new("1"), "min.cleanable.dirty.ratio": new("0"), "delete.retention.ms": new("0")})
 	cl := s.producer(compacted)
 	s.write(cl, 0, "a")
 	s.write(cl, 0, "b", "kept", "c", "also kept", "d")

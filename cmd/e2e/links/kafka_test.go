@@ -73,16 +73,24 @@ func newSide(t *testing.T, addrs []string) side {
 
 func (s side) bootstrap() string { return strings.Join(s.Addrs, ",") }
 
-// link runs a link command that must succeed, and returns its output.
-func (c *clusters) link(line string, more ...string) string {
+// tryLink runs a link command, and logs its output.
+func (c *clusters) tryLink(line string, more ...string) e2e.CommandResult {
 	c.Helper()
 	began := time.Now()
 	r := c.target.Try("", "link "+line, more...)
 	c.Logf("link %s: %v\n%s%s", line, time.Since(began).Round(time.Millisecond), r.Stderr, r.Stdout)
-	if r.Code != 0 {
+	if strings.Contains(r.Stdout+r.Stderr, linkPassword) {
+		c.Error("the output has the link's password")
+	}
+	return r
+}
+
+// link runs a link command that must succeed.
+func (c *clusters) link(line string, more ...string) {
+	c.Helper()
+	if r := c.tryLink(line, more...); r.Code != 0 {
 		c.Fatalf("exit code %d\n%s", r.Code, c.status())
 	}
-	return r.Stdout
 }
 
 func (c *clusters) createLink(name, topics string) {

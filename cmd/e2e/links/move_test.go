@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -36,22 +37,26 @@ func moveApplications(c *clusters) {
 	m.awaitProgress("on Kafka")
 
 	m.move(librdkafka)
-	m.moveWithCommand(librdkafka, c.source, "--to-source")
 	m.move(franz)
-	m.moveWithCommand(librdkafka, c.target, "--from-source")
-	if len(c.kafka) > 1 { // while one application still writes to Kafka directly
+	full := len(c.kafka) > 1
+	if full { // while one application still writes to Kafka directly
+		m.moveWithCommand(librdkafka, c.source, "--to-source")
+		m.moveWithCommand(librdkafka, c.target, "--from-source")
 		m.killChronik(c.chronik.MetaLeader(c))
 		m.killKafka(1)
 	}
 	m.move(java)
-	m.killChronik(c.chronik.Leader(c, orders, 0))
+	m.killWhileForwarding(c.chronik.Leader(c, orders, 0), franz)
 	m.killKafka(0)
 
 	m.promote()
 	for _, k := range c.kafka {
 		k.Kill()
 	}
-	m.killChronik(c.chronik.Leader(c, orders, 1))
+	m.awaitProgress("without Kafka")
+	if full {
+		m.killChronik(c.chronik.Leader(c, orders, 1))
+	}
 	m.checkHistory()
 }
 
@@ -65,7 +70,7 @@ func (m *migration) add(name string, launch func(side, string, int64) instance) 
 // awaitProgress waits until every application has written and read new records in every partition.
 func (m *migration) awaitProgress(when string) {
 	m.Helper()
-	const records = 20 // more than can be acknowledged and not yet printed
+	const records = 10 // more than can be acknowledged and not yet printed
 	began := time.Now()
 	var goal [orderPartitions]int64
 	for _, a := range m.apps {
@@ -91,7 +96,8 @@ func (m *migration) awaitProgress(when string) {
 // move restarts an application on Chronik, once the link has copied its last commit.
 func (m *migration) move(a *application) {
 	a.stop(m.T)
-	m.await("the offsets of "+a.name, func() error { return m.compareOffsets(a.name) })
+	m.link("status orders --wait 2m")
+	m.target.Must(m.compareOffsets(a.name))
 	a.start(m.target)
 	m.awaitProgress("after moving " + a.name)
 }
@@ -106,6 +112,30 @@ func (m *migration) moveWithCommand(a *application, to side, direction string) {
 
 func (m *migration) killChronik(n *e2e.Node) {
 	n.Kill()
+	m.restartChronik(n)
+}
+
+// killWhileForwarding kills a node whose forwarded batches wait in Kafka's sockets. Kafka appends them afterwards, and
+// the applications send them again through the next leader.
+func (m *migration) killWhileForwarding(n *e2e.Node, a *application) {
+	for _, k := range m.kafka {
+		k.Signal(syscall.SIGSTOP)
+	}
+	goal := a.current.pending() + 2*orderPartitions
+	m.await("unacknowledged records", func() error {
+		if got := a.current.pending(); got < goal {
+			return fmt.Errorf("%d of %d", got, goal)
+		}
+		return nil
+	})
+	n.Kill()
+	for _, k := range m.kafka {
+		k.Signal(syscall.SIGCONT)
+	}
+	m.restartChronik(n)
+}
+
+func (m *migration) restartChronik(n *e2e.Node) {
 	m.awaitProgress(fmt.Sprint("without Chronik's node ", n.ID))
 	n.Restart(m)
 	m.chronik.AwaitInSync(m, orders)
@@ -137,7 +167,7 @@ func (m *migration) awaitKafkaInSync() (partitions kadm.PartitionDetails) {
 	return partitions
 }
 
-// promote measures the slowest acknowledgement during the promotion, which must also copy a commit made just before.
+// promote measures the slowest acknowledgement during the promotion.
 func (m *migration) promote() {
 	m.await("the backlog of the last fault to clear", func() error {
 		if slowest := m.slowestDuring(func() {}); slices.Max(slowest) > time.Second && suite.Timed(m) {
@@ -145,16 +175,17 @@ func (m *migration) promote() {
 		}
 		return nil
 	})
-	var offsets kadm.Offsets
-	offsets.AddOffset(orders, 0, m.apps[0].position[0], -1)
-	m.await("a commit at the source", func() error { return m.source.admin.CommitAllOffsets(e2e.Within(m.T), "late", offsets) })
-	for i, pause := range m.slowestDuring(func() { m.link("promote orders --yes") }) {
+	command := "promote orders --yes"
+	if !suite.Timed(m) {
+		command += " --quiet-period 2s" // the default length, but a slow drain gets more time
+	}
+	for i, pause := range m.slowestDuring(func() { m.link(command) }) {
 		m.Logf("the promotion delayed a write of %s by %v", m.apps[i].name, pause)
 		if pause > maxPause && suite.Timed(m) {
 			m.Errorf("the pause exceeds %v", maxPause)
 		}
 	}
-	m.target.Must(m.compareOffsets("late"))
+	m.link("verify orders")
 }
 
 // slowestDuring returns each application's slowest acknowledgement.

@@ -39,9 +39,10 @@ func TestFromSecuredKafka(t *testing.T) {
 			s := startSecured(t, version)
 			s.createWithLeastRights()
 			s.fenceForgottenProducer()
-			shown := s.status() + s.link("status payments -o json") + strings.Join(s.chronik.Nodes[0].Lines(), "\n")
+			s.link("status payments -o json")
+			shown := s.status() + s.target.Try("", "cluster doctor").Stdout + strings.Join(s.chronik.Nodes[0].Lines(), "\n")
 			if strings.Contains(shown, linkPassword) {
-				t.Error("the status or the log shows the link's password")
+				t.Error("the status, the doctor or the log shows the link's password")
 			}
 		})
 	}
@@ -112,8 +113,7 @@ func (s side) acls(filter *kadm.ACLBuilder) (all []string) {
 // refused runs a link command that must fail, and name the cause.
 func (s secured) refused(cause, line string, more ...string) {
 	s.Helper()
-	r := s.target.Try("", "link "+line, more...)
-	s.Logf("link %s\n%s%s", line, r.Stdout, r.Stderr)
+	r := s.tryLink(line, more...)
 	if r.Code != 1 || !strings.Contains(r.Stdout+r.Stderr, cause) {
 		s.Errorf("exit code %d, want 1 and %q", r.Code, cause)
 	}

@@ -60,6 +60,11 @@ func loseRecords(c *clusters, version string) {
 	writeAll("c", "d", "e")
 	c.source.trim("expired", 0, 4)
 
+	for _, topic := range []string{"recreated", "truncated"} {
+		if r := c.target.Try("", "link verify lossy --topics "+topic); r.Code != 1 {
+			c.Errorf("verifying %s: %+v", topic, r)
+		}
+	}
 	c.link("resume lossy")
 	c.awaitEqual("healthy")
 	for topic, want := range before {
@@ -70,7 +75,8 @@ func loseRecords(c *clusters, version string) {
 	}
 	if version == e2e.Kafka2 {
 		e2e.CreateTopic(c, c.source.Addrs, "old", 1, 1, map[string]*string{"message.format.version": new("0.10.2")})
-		c.source.write(c.source.producer("old", kgo.DisableIdempotentWrite()), 0, "a")
+		old := c.source.producer("old", kgo.DisableIdempotentWrite())
+		c.source.Must(old.ProduceSync(e2e.Within(c.T), kgo.StringRecord("no headers")).FirstErr())
 		c.awaitStop("old", "message format")
 	}
 	c.Log(c.status())
