@@ -14,7 +14,9 @@ def delivered(error, message):
     if error:
         report(f"failed {value} {error}")
     else:
-        report(f"sent {message.partition()} {message.offset()} {value} {int(message.latency() * 1000)}")
+        # A batch has no offset if librdkafka infers its success from that of a later one.
+        offset = -1 if message.offset() is None else message.offset()
+        report(f"sent {message.partition()} {offset} {value} {int(message.latency() * 1000)}")
 
 
 def report(line):

@@ -25,7 +25,7 @@ const (
 // instance is one run of an application. It sends up to 20 numbers a second to orders with an idempotent producer, and
 // consumes that topic as the only member of a group. Retries and back-off are the library's defaults. It prints:
 //
-//	sent PARTITION OFFSET VALUE MILLISECONDS
+//	sent PARTITION OFFSET VALUE MILLISECONDS  with offset -1 if it is unknown
 //	read PARTITION OFFSET VALUE
 //	failed REASON
 //	stopped                                   after it has flushed, committed and left the group
@@ -154,7 +154,7 @@ func (a *application) collect(t *testing.T) {
 		case "sent":
 			_, err = fmt.Sscan(fields, &partition, &offset, &value, &ms)
 			op.F, op.Ops = history.Send, []history.Mop{{Key: e2e.Key(orders, partition), Offset: offset, Value: value}}
-			a.acked[partition], a.slowest = offset+1, max(a.slowest, time.Duration(ms)*time.Millisecond)
+			a.acked[partition], a.slowest = max(a.acked[partition], offset+1), max(a.slowest, time.Duration(ms)*time.Millisecond)
 		case "read":
 			_, err = fmt.Sscan(fields, &partition, &offset, &value)
 			op.F, op.Ops = history.Poll, []history.Mop{{Polled: map[string][][2]int64{e2e.Key(orders, partition): {{offset, value}}}}}
