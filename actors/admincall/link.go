@@ -178,6 +178,7 @@ var LinkPeer = &extension.Call[LinkPeerRequest, extension.None]{Name: "link-peer
 // LinkRolesRequest asks for the topics that a cluster shares with the one that asks.
 type LinkRolesRequest struct {
 	ClusterID string `json:"cluster_id"`
+	Copied    bool   `json:"copied,omitempty"` // asks for LinkRolesResponse.Copied
 }
 
 // LinkRole is the state of such a topic.
@@ -194,6 +195,8 @@ type LinkRole struct {
 type LinkRolesResponse struct {
 	Topics map[string]LinkRole `json:"topics"`
 	Active bool                `json:"active"`
+	// Copied is ClusterLink.Copied of the passive links to the cluster that asks.
+	Copied []uint64 `json:"copied,omitempty"`
 }
 
 // LinkRoles tells another Chronik cluster which side of each topic is writable.

@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -39,6 +40,8 @@ type drain struct {
 	transactions bool
 	// finishing is set during the steps that follow a successful comparison.
 	finishing bool
+	// syncErr is why the latest final pass failed.
+	syncErr error
 }
 
 func (d *drain) forwards() bool {
@@ -94,8 +97,11 @@ func (d *drain) advance(done func(error)) {
 	sequence(finish, with(d.seal), with(d.readEnds), with(d.compare), with(d.compareLogEnds),
 		func(next func(error)) {
 			d.finishing = true
-			movedAt, d.waiting = d.movedAt, errors.New("copying group offsets")
-			r.syncs.final(d.reports.ends(ts), next)
+			movedAt, d.waiting = d.movedAt, cmp.Or(d.syncErr, errors.New("copying group offsets"))
+			r.syncs.final(d.reports.ends(ts), func(err error) {
+				d.syncErr = err
+				next(err)
+			})
 		},
 		with(d.compareTopics), with(d.readEnds),
 		func(next func(error)) {

@@ -129,7 +129,10 @@ func (s *service) update(req *admincall.LinkUpdateRequest, reply func(extension.
 	}
 	changed := *l
 	changed.Source = *req.Source
-	s.probe(&changed, done, func(_ *kafkaclient.Client, next func(error)) { s.alter(c, next) })
+	s.probe(&changed, done, func(_ *kafkaclient.Client, next func(error)) {
+		c.Update.Chronik = changed.Chronik
+		s.alter(c, next)
+	})
 }
 
 func (s *service) delete(req *admincall.LinkName, reply func(admincall.LinkTopics, error)) {

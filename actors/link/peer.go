@@ -54,6 +54,10 @@ func (s *service) prepareReverse(req *admincall.LinkPeerRequest, done func(error
 		l.Source = old.Source
 		c = &message.AlterLink{Name: old.Name, SourceID: old.SourceID,
 			Update: &message.LinkUpdate{Source: req.Reverse, Paused: new(false)}}
+	} else if other := s.image().Links[req.Name]; other != nil {
+		done(fmt.Errorf("its link %s leads to another cluster, %s; if that is gone, run `link delete %s` at the source",
+			other.Name, other.SourceID, other.Name))
+		return
 	} else if req.Reverse == nil {
 		done(extension.Errorf(kerror.ReplicaNotAvailable,
 			"it has no link to the standby; give the standby's address with --reverse, and a login with --reverse-config"))
@@ -90,7 +94,7 @@ func planFence(im *cluster.Image, req *admincall.LinkPeerRequest) (c *message.Al
 			continue
 		}
 		switch m := mirrorOf(t); {
-		case m.ReadOnly() && m.Cluster != req.ClusterID:
+		case m.ReadOnly() && m.DivergedFrom == "" && m.Cluster != req.ClusterID:
 			refused = cmp.Or(refused, fmt.Errorf("topic %s belongs to cluster %s", t.Name, m.Cluster))
 		case m.Promotion != nil && m.Cluster != req.ClusterID: // a fence would erase what is left to do there
 			refused = cmp.Or(refused, fmt.Errorf("topic %s is still being taken over from cluster %s; "+
@@ -151,6 +155,11 @@ func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.Li
 				resp.Active = resp.Active || im.Links[m.Link] != nil && !im.Links[m.Link].Passive
 			}
 			resp.Topics[t.Name] = role
+		}
+		for _, l := range im.SortedLinks() {
+			if req.Copied && l.Passive && l.SourceID == req.ClusterID {
+				resp.Copied = append(resp.Copied, l.Copied...)
+			}
 		}
 		reply(resp, nil)
 	})

@@ -80,6 +80,9 @@ func checkPromotion(req *admincall.LinkPromoteRequest, l *cluster.ClusterLink, t
 	}
 	for _, t := range ts {
 		switch m := t.Mirror; {
+		case m.State == cluster.Fenced && m.Link != "":
+			return fmt.Errorf("topic %s is fenced by cluster %s, and does not follow it yet; see `link status`, "+
+				"or use --force if that cluster is lost", t.Name, m.Cluster)
 		case m.State == cluster.Fenced:
 			return fmt.Errorf("topic %s is fenced by cluster %s; link to that cluster first, or use --force if it is lost",
 				t.Name, m.Cluster)

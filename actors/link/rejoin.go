@@ -2,11 +2,13 @@ package link
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
 	"chronik/actors/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/kafkaclient"
+	"chronik/actors/link/linksync"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 )
@@ -65,9 +67,34 @@ func rejoin(r *runner, found []*sourceTopic, done func(error)) {
 		}
 		poll(r.host, ts.where((*cluster.Mirror).ReadOnly), 0, func(got reports) {
 			c := planRejoin(r.link, ts, byName(found), roles, got)
-			r.commit(c, "following the new primary", done)
+			sequence(done, func(next func(error)) { inherit(r, c, next) },
+				func(next func(error)) { r.commit(c, "following the new primary", next) })
 		})
 	})
+}
+
+// inherit has a command that creates mirrors also claim the ACLs, users and quotas that the source got from here.
+func inherit(r *runner, c *message.AlterLink, done func(error)) {
+	if len(c.Follow) == 0 {
+		done(nil)
+		return
+	}
+	req := admincall.LinkRolesRequest{ClusterID: r.image().ClusterID, Copied: true}
+	kafkaclient.Call(r.client, kafkaclient.Any, admincall.LinkRoles, req, func(roles admincall.LinkRolesResponse, err error) {
+		c.Claim = linksync.Inherited(r.image(), roles.Copied)
+		done(peerError(err, "Describe"))
+	})
+}
+
+// blockingTransaction returns why a fenced topic has no final end yet, or nil.
+func (rs reports) blockingTransaction(t *cluster.Topic) error {
+	for _, p := range t.Partitions {
+		if r := rs[p.Group]; t.Mirror.State == cluster.Fenced && r != nil && r.Position.Stable != r.Position.End {
+			return fmt.Errorf("a transaction is open here since offset %d of partition %d; "+
+				"wait for its timeout, or use `transaction list` and `transaction abort`", r.Position.Stable, p.Index)
+		}
+	}
+	return nil
 }
 
 func planRejoin(l *cluster.ClusterLink, ts topics, found map[string]*sourceTopic, roles admincall.LinkRolesResponse,

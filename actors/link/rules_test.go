@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/config"
@@ -44,6 +45,27 @@ func TestFencedEnds(t *testing.T) {
 	} {
 		if ends := (reports{1: {Position: at}}).fencedEnds(topic); (ends != nil) != (i == 0) {
 			t.Errorf("%+v: %v", at, ends)
+		}
+	}
+}
+
+func TestBlockingTransaction(t *testing.T) {
+	open := reports{1: {Position: message.MirrorPosition{End: 5, Stable: 4}}}
+	for _, state := range []cluster.MirrorState{cluster.Fenced, cluster.Mirroring} {
+		topic := &cluster.Topic{Partitions: []*cluster.Partition{{Group: 1}}, Mirror: &cluster.Mirror{State: state}}
+		if err := open.blockingTransaction(topic); (err != nil) != (state == cluster.Fenced) {
+			t.Errorf("%s: %v", state, err)
+		}
+	}
+}
+
+func TestDivergedTopicBelongsToNoOtherCluster(t *testing.T) {
+	for _, from := range []string{"", "t"} {
+		topic := &cluster.Topic{Mirror: &cluster.Mirror{State: cluster.Fenced, Cluster: "earlier", DivergedFrom: from}}
+		im := &cluster.Image{ByID: map[kafka.TopicID]*cluster.Topic{topic.ID: topic}}
+		_, refused := planFence(im, &admincall.LinkPeerRequest{ClusterID: "new", Attempt: 1, Topics: []kafka.TopicID{topic.ID}})
+		if (refused != nil) != (from == "") {
+			t.Errorf("diverged from %q: %v", from, refused)
 		}
 	}
 }

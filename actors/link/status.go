@@ -109,7 +109,7 @@ func describeMirror(r *runner, t *cluster.Topic, partitions bool) admincall.Link
 	}
 	switch {
 	case m.ReadOnly() && m.Link != "":
-		info.Problem = textOf(r.discovery.problem(t))
+		info.Problem = textOf(cmp.Or(r.discovery.problem(t), r.progress.reports.blockingTransaction(t)))
 	case m.State == cluster.Promoted && m.Cutover != nil:
 		info.Stranded = r.finisher.strandedOf(t)
 	}

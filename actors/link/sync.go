@@ -95,7 +95,7 @@ func (s *syncs) rehearse(ends linksync.Ends, running bool, done func(error)) {
 		return
 	}
 	sequence(done, func(next func(error)) { s.run(s.passes[0], next) },
-		func(next func(error)) { s.final(linksync.Ends{}, next) })
+		func(next func(error)) { s.syncer.Rehearse(ends, s.unlessClosed(next)) })
 }
 
 func (s *syncs) raiseSchemaIDs(done func(error)) {

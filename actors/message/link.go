@@ -35,6 +35,8 @@ type LinkUpdate struct {
 	Topics         *string               `json:"Topics,omitempty"`
 	BytesPerSecond *int64                `json:"BytesPerSecond,omitempty"`
 	Paused         *bool                 `json:"Paused,omitempty"`
+	// Chronik is set if the source has turned out to support links, as after its upgrade.
+	Chronik bool `json:"Chronik,omitempty"`
 }
 
 // MirrorChange replaces a topic's Mirror with a changed copy. It fails with INVALID_UPDATE_VERSION unless the copy has

@@ -69,6 +69,9 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 	if l == nil && (updates || c.Delete || len(c.Follow) > 0) || l != nil && c.SourceID != "" && c.SourceID != l.SourceID {
 		return refuse(kerror.ResourceNotFound, fmt.Sprintf("link %q does not exist", c.Name)), nil
 	}
+	if c.Update != nil && d.promotes(c.Name) { // a fence must be released the way it was set
+		c.Update.Chronik = false
+	}
 	if updates {
 		if out := d.putLink(updatedLink(*l, &c)); out.code != kerror.None {
 			return out, nil
@@ -95,6 +98,12 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 		d.deleteLink(c.Name)
 	}
 	return decision{body: res}, nil
+}
+
+func (d *decider) promotes(link string) bool {
+	return slices.ContainsFunc(d.im.Mirrors(), func(t *cluster.Topic) bool {
+		return t.Mirror.Link == link && t.Mirror.Promotion != nil
+	})
 }
 
 func (d *decider) createLink(name string, l cluster.ClusterLink) decision {
@@ -177,6 +186,9 @@ func (d *decider) putLink(l *cluster.ClusterLink) decision {
 }
 
 func updatedLink(l cluster.ClusterLink, c *message.AlterLink) *cluster.ClusterLink {
+	if l.Chronik && l.Passive && c.Passive != nil && !*c.Passive { // a standby again, of all that its primary has
+		l.Excluded = nil
+	}
 	setFrom(&l.Forward, c.Forward)
 	setFrom(&l.Passive, c.Passive)
 	released := slices.Sorted(slices.Values(c.Release))
@@ -192,6 +204,7 @@ func updatedLink(l cluster.ClusterLink, c *message.AlterLink) *cluster.ClusterLi
 		return &l
 	}
 	l.Revision++
+	l.Chronik = l.Chronik || u.Chronik
 	setFrom(&l.Source, u.Source)
 	setFrom(&l.BytesPerSecond, u.BytesPerSecond)
 	setFrom(&l.Paused, u.Paused)

@@ -108,7 +108,12 @@ func (s *Syncer) RaiseSchemaIDs(done func(Result)) { s.schemas.raiseIDs(done) }
 
 // Final copies everything once more before topics are promoted. It succeeds only if all their offsets and schemas are
 // here as they were at some time after the call. A missing right for ACLs or users does not fail it.
-func (s *Syncer) Final(ends Ends, done func(error)) {
+func (s *Syncer) Final(ends Ends, done func(error)) { s.final(ends, ends, done) }
+
+// Rehearse is Final without the group offsets.
+func (s *Syncer) Rehearse(ends Ends, done func(error)) { s.final(ends, nil, done) }
+
+func (s *Syncer) final(ends, offsets Ends, done func(error)) {
 	all := newJoin(done)
 	required := func(what string) func(Result) {
 		finish := all.add()
@@ -127,7 +132,7 @@ func (s *Syncer) Final(ends Ends, done func(error)) {
 			finish(r)
 		}
 	}
-	s.offsets.final(ends, required("group offsets"))
+	s.offsets.final(offsets, required("group offsets"))
 	s.schemas.run(ends, required("schemas"))
 	s.ACLs(ifAllowed(required("ACLs")))
 	s.Users(ifAllowed(required("users and quotas")))

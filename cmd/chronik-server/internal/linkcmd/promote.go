@@ -79,7 +79,8 @@ func switchover(r *command.Run) error {
 		return err
 	}
 	if !link.Chronik && link.State != admincall.LinkDeleted {
-		return fmt.Errorf("the source of link %s is not a Chronik cluster, and cannot be a standby; use `link promote`", link.Name)
+		return fmt.Errorf("the source of link %s is not a Chronik cluster, and cannot be a standby; use `link promote`, "+
+			"or for an older Chronik, upgrade it and run `link update --source` with its address", link.Name)
 	}
 	req := admincall.LinkPromoteRequest{Name: link.Name, Switchover: true}
 	if namesCluster(r, "reverse") {
