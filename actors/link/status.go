@@ -19,6 +19,8 @@ func lagOf(r *message.MirrorReport) admincall.LinkLag {
 		return admincall.LinkLag{Records: -1, Ms: -1}
 	case r.SourceEnd < 0 || r.Contact < 0 || r.Problem != "": // the source may have grown since the last contact
 		return admincall.LinkLag{Records: -1, Ms: cmp.Or(r.LagMs, -1)}
+	case r.LagMs < 0 && r.SourceEnd <= r.Position.End: // no recent contact, as under a quota
+		return admincall.LinkLag{Records: -1, Ms: -1}
 	}
 	return admincall.LinkLag{Records: int64(max(0, r.SourceEnd-r.Position.End)), Ms: r.LagMs}
 }

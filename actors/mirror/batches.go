@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 
 	"chronik/actors/budget"
@@ -25,6 +24,9 @@ type cursor struct {
 	// recheck has the last batch fetched again. Epochs do not show a tail that was lost and rewritten within one epoch,
 	// or a recreated topic that has no id.
 	recheck bool
+
+	cutOff bool         // a response has ended inside a batch at next
+	gapEnd kafka.Offset // of the gap whose last offset is fetched next, or 0
 }
 
 // offset returns the offset to fetch.
@@ -32,7 +34,7 @@ func (c *cursor) offset() kafka.Offset {
 	if c.recheck {
 		return c.lastEnd - 1
 	}
-	return max(c.next, c.start)
+	return max(c.next, c.start, c.gapEnd-1)
 }
 
 // rules are what a response is checked against.
@@ -43,6 +45,8 @@ type rules struct {
 	overdue bool
 	// room is the memory that the batches after the first may take.
 	room int64
+	// probeGaps has a gap before the first batch checked; see cursor.checkGap.
+	probeGaps bool
 }
 
 // run is a sequence of verified batches.
@@ -65,6 +69,7 @@ func (c *cursor) advance(data []byte, r rules) (out run, err error) {
 		case size > maxBatch:
 			return out, tooLarge(c.offset())
 		case size > int64(len(data)): // cut off by the size limit
+			c.cutOff = kafka.Offset(binary.BigEndian.Uint64(data)) == c.next
 			return out, nil
 		case magic < 2 && size > magicAt:
 			return out, fmt.Errorf("%w: format %d at offset %d; delete the old records at the source, or copy the topic with a client",
@@ -75,6 +80,12 @@ func (c *cursor) advance(data []byte, r rules) (out run, err error) {
 		raw := data[:size:size]
 		data = data[size:]
 		h, _ := batch.ParseHeader(raw)
+		if r.probeGaps && !c.recheck || c.gapEnd > 0 {
+			if err := c.checkGap(&h, r.end); err != nil || c.gapEnd > 0 {
+				return out, err
+			}
+		}
+		r.probeGaps, c.cutOff = false, false
 		if c.recheck {
 			if err := c.compare(&h, r); err != nil {
 				return out, err
@@ -101,6 +112,21 @@ func (c *cursor) advance(data []byte, r rules) (out run, err error) {
 	return out, nil
 }
 
+// checkGap checks the first batch of a response. At a batch with a corrupt length, Kafka silently skips to the next
+// segment, but its index still leads to the records in between. So a gap counts only if its last offset is missing too.
+func (c *cursor) checkGap(h *batch.Header, end kafka.Offset) error {
+	probed := c.gapEnd
+	c.gapEnd = 0
+	switch want := c.offset(); {
+	case h.BaseOffset <= want || h.NextOffset() > end: // left to admit
+	case h.BaseOffset < probed || c.cutOff:
+		return corrupt(want, fmt.Sprintf("reads skip to offset %d, past existing records", max(probed, h.BaseOffset)))
+	case probed == 0 && h.BaseOffset > want+1:
+		c.gapEnd = h.BaseOffset
+	}
+	return nil
+}
+
 // thinned reports whether compaction has removed records from a batch.
 func thinned(h *batch.Header) bool { return h.RecordCount <= h.LastDelta }
 
@@ -116,16 +142,14 @@ func (c *cursor) compare(h *batch.Header, r rules) error {
 	return nil
 }
 
-var errBeyondEnd = errors.New("the source sent a batch beyond its high watermark")
-
 // admit checks that a batch continues the log. The checksum does not cover its base offset.
 func (c *cursor) admit(h *batch.Header, r rules) error {
 	want := c.offset()
 	switch {
 	case h.BaseOffset < c.next || h.LastDelta < 0 || h.RecordCount < 0 || h.NextOffset() <= want:
 		return corrupt(want, fmt.Sprintf("it claims offsets %d to %d", h.BaseOffset, h.LastOffset()))
-	case h.BaseOffset > want && h.NextOffset() > r.end: // or Kafka has read the watermark before the batch
-		return fmt.Errorf("%w, at offset %d", errBeyondEnd, want)
+	case h.BaseOffset > want && h.NextOffset() > r.end: // a retry succeeds if Kafka only read the watermark too early
+		return corrupt(want, fmt.Sprintf("it claims offset %d, beyond the high watermark", h.LastOffset()))
 	case r.overdue && (h.BaseOffset > want || thinned(h)):
 		return fmt.Errorf("%w from offset %d on; raise that config at the source", errOverdue, want)
 	}
@@ -133,7 +157,8 @@ func (c *cursor) admit(h *batch.Header, r rules) error {
 }
 
 func corrupt(at kafka.Offset, what string) error {
-	return fmt.Errorf("%w at offset %d (%s); move its leadership to an intact replica", errCorrupt, at, what)
+	return fmt.Errorf("%w at offset %d (%s); move its leadership to an intact replica, or trim the source beyond the batch "+
+		"and delete the topic here", errCorrupt, at, what)
 }
 
 func tooLarge(at kafka.Offset) error {

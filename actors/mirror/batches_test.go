@@ -35,7 +35,7 @@ func TestCursor(t *testing.T) {
 		{"gap", false, compacted, two(14, "x"), 16, nil},
 		{"empty batch", false, compacted, at(10, batch.BuildPlaceholder(3)), 13, nil},
 		{"overlap", false, plain, two(9, "x"), 10, errCorrupt},
-		{"wild offset", false, plain, two(1<<40, "x"), 10, errBeyondEnd},
+		{"wild offset", false, plain, two(1<<40, "x"), 10, errCorrupt},
 		{"shifted offset", false, plain, slices.Concat(two(10, "x"), two(18, "x"), two(14, "x")), 12, errCorrupt},
 		{"no room", false, plain, slices.Concat(two(10, "x"), two(12, "x"), two(14, "x")), 14, nil},
 		{"zeroes", false, plain, make([]byte, 100), 10, errCorrupt},
@@ -53,6 +53,28 @@ func TestCursor(t *testing.T) {
 		cur := cursor{next: 10, lastEnd: 10, lastCRC: batch.Checksum(two(8, "last")), recheck: c.recheck}
 		if _, err := cur.advance(c.data, c.rules); !errors.Is(err, c.err) || cur.next != c.next {
 			t.Errorf("%s: at %d with %v, want %d with %v", c.name, cur.next, err, c.next, c.err)
+		}
+	}
+}
+
+func TestCursorProbesGaps(t *testing.T) {
+	for name, c := range map[string]struct {
+		responses map[kafka.Offset][]byte
+		next      kafka.Offset
+		err       error
+	}{
+		"once compacted":      {map[kafka.Offset][]byte{10: two(16, "x"), 15: slices.Concat(two(16, "x"), two(22, "x"))}, 24, nil},
+		"skipped segment":     {map[kafka.Offset][]byte{10: two(16, "x"), 15: two(14, "x")}, 10, errCorrupt},
+		"skipped batch":       {map[kafka.Offset][]byte{10: slices.Concat(two(10, "x"), two(12, "x")[:65]), 12: two(14, "x")}, 12, errCorrupt},
+		"cut off after a gap": {map[kafka.Offset][]byte{10: slices.Concat(two(10, "x"), two(13, "x")[:65]), 12: two(13, "x")}, 15, nil},
+	} {
+		cur := cursor{next: 10}
+		var err error
+		for range len(c.responses) {
+			_, err = cur.advance(c.responses[cur.offset()], rules{end: 30, room: maxFetch, probeGaps: true})
+		}
+		if !errors.Is(err, c.err) || cur.next != c.next {
+			t.Errorf("%s: at %d with %v, want %d with %v", name, cur.next, err, c.next, c.err)
 		}
 	}
 }

@@ -35,6 +35,8 @@ type fetcher struct {
 	socket  uint64 // kafkaclient.Response.Session
 	session session
 	contact time.Time // when the last fetch that was answered was sent
+	// throttledSince is when the source began to answer with nothing but throttle times, or zero.
+	throttledSince time.Time
 
 	// The other sets are subsets of members.
 	members     partitionSet
@@ -295,6 +297,11 @@ func (f *fetcher) fetched(r kafkaclient.Response, sent time.Time) {
 	f.session.answered(resp.SessionID)
 	f.source.rate.charge(now, bytes-f.expected)
 	f.expected = bytes
+	if resp.ThrottleMillis <= 0 || bytes > 0 {
+		f.throttledSince = time.Time{}
+	} else if f.throttledSince.IsZero() {
+		f.throttledSince = sent
+	}
 	if resp.ThrottleMillis > 0 { // the response says nothing about the partitions that it omits
 		f.notBefore = now + min(time.Duration(resp.ThrottleMillis)*time.Millisecond, time.Minute)
 		f.limit = max(f.limit/2, minFetch) // smaller fetches fit into the quota sooner
@@ -308,6 +315,10 @@ func (f *fetcher) fetched(r kafkaclient.Response, sent time.Time) {
 	} else if !f.taken.progress && bytes > 0 { // a batch with a corrupt length looks cut off for ever
 		f.notBefore = now + longPoll
 	}
+}
+
+func (f *fetcher) starved(now time.Time) bool {
+	return !f.throttledSince.IsZero() && now.Sub(f.throttledSince) >= starvedAfter
 }
 
 // sharedBuffer frees a response when all replicas have copied their batches from it.

@@ -2,6 +2,7 @@ package mirror_test
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 	"time"
 
@@ -84,6 +85,9 @@ func TestStopsOnExpiry(t *testing.T) {
 	p.awaitStop("expired at the source before they were copied: offsets 1 to 2", 1)
 	p.restart(p.target)
 	p.awaitStop("expired", 1)
+	if end := p.reports()[0].SourceEnd; end < 3 {
+		t.Errorf("the source's end is %d, before its start", end)
+	}
 }
 
 func TestEmptyMirrorRemembersExpiry(t *testing.T) {
@@ -143,6 +147,50 @@ func TestStopsOnCorruptBatch(t *testing.T) {
 	p.source.Net.OnFrame = nil
 	p.pause(false)
 	p.awaitEqual(0)
+}
+
+// Each retry first fetches the intact batch again, which fills its response.
+func TestStopsOnCorruptBatchAfterLargeOne(t *testing.T) {
+	for name, position := range map[string]int{"base offset": 6, "checksum": 18} {
+		t.Run(name, func(t *testing.T) {
+			p := newPair(t, 1, nil)
+			p.write(0, string(make([]byte, 70_000)))
+			p.write(0, "victim")
+			victim := p.there.ReadLog("t", 0).Batches[1]
+			p.source.Net.OnFrame = func(_, _ int, frame []byte) {
+				if i := bytes.Index(frame, victim); i >= 0 {
+					frame[i+position]++
+				}
+			}
+			p.link(0)
+			p.awaitStop("corrupt batch at offset 1", 1)
+		})
+	}
+}
+
+// Kafka answers a fetch that exceeds the quota with a throttle time and no partitions.
+func TestReportsStarvingQuota(t *testing.T) {
+	p := newPair(t, 1, nil)
+	p.link(0)
+	p.RunFor(2 * time.Second)
+	throttled := &kmsg.FetchResponse{ThrottleMillis: 5000}
+	p.onFetch(func(r *kmsg.FetchRequest) { throttled.Version = r.Version })
+	p.RunFor(time.Second)
+	p.write(0, "first")
+	p.awaitEqual(0)
+	p.source.Net.Replace = func(frame []byte) []byte {
+		if !bytes.Contains(frame, []byte("withheld")) || bytes.Contains(frame, []byte("test")) { // the producer's client id
+			return frame
+		}
+		return throttled.AppendTo(bytes.Clone(frame[:5]))
+	}
+	p.write(0, "withheld")
+	p.await("the report", func() bool { return strings.Contains(p.reports()[0].Problem, "consumer_byte_rate") })
+	p.source.Net.Replace = nil
+	p.awaitEqual(0)
+	if problem := p.reports()[0].Problem; problem != "" {
+		t.Errorf("without the quota: %s", problem)
+	}
 }
 
 func TestFallingBehindCompaction(t *testing.T) {

@@ -21,6 +21,8 @@ const (
 	stoppedBackoff = 3 * time.Second
 	// stalledAfter is how long the source may withhold a partition's next batch, or a replica its commit, unreported.
 	stalledAfter = time.Minute
+	// starvedAfter is the same for a quota at the source. It spans two of Kafka's default quota windows.
+	starvedAfter = 25 * time.Second
 )
 
 // partition is a replica with a cluster.Mirror, for one term of its leadership on this node. While it is copied, it has
@@ -162,7 +164,7 @@ func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time,
 	}
 	overdue := from > p.logStart && p.tombstones.overdue(p.manager.now(), p.progress.complete, end)
 	got, err := c.advance(x.RecordBatches, rules{end: end, compacted: p.tombstones.compacted, overdue: overdue,
-		room: p.manager.memory.share() - f.taken.cost})
+		room: p.manager.memory.share() - f.taken.cost, probeGaps: !p.tombstones.compacted && !p.source.link.Chronik})
 	if err != nil && got.bytes == 0 {
 		p.progress.sourceEnd = end
 		p.fail(err)
@@ -177,7 +179,10 @@ func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time,
 	// A new leader's watermark may be behind for a moment. An unchecked mirror must not look complete.
 	p.polled = !c.recheck && (end >= c.next || got.bytes > 0)
 	if p.polled {
-		p.failure = failure{}
+		// A recheck or the start of a probe says nothing about the next batch, at which the partition failed.
+		if checking := c.offset() != asked && c.next == from && from < end; !checking || p.reason == nil {
+			p.failure = failure{}
+		}
 		p.progress.observe(max(end, c.next), sent, p.position.End)
 		p.append(from, got, min(kafka.Offset(x.LogStartOffset), c.next), buffer)
 	}
@@ -354,12 +359,15 @@ func (p *partition) report(now time.Time) message.MirrorReport {
 // stall describes a lack of progress for which there is no error.
 func (p *partition) stall(now time.Time) string {
 	switch {
+	case p.fetcher != nil && p.fetcher.starved(now):
+		return "the source throttles every fetch; raise the link's quota there: " +
+			"Kafka never returns a batch larger than about 10 s of consumer_byte_rate"
 	case p.fetcher == nil || p.polled && len(p.progress.marks) == 0 || now.Sub(p.advanced) < stalledAfter:
 		return ""
 	case len(p.tokens) > 0:
 		return "the mirror's replicas do not commit; see `chronik-server cluster doctor`"
 	case p.fetcher.responses > p.served+2*uint64(len(p.fetcher.members))+10: // it has had its turn
-		return fmt.Sprintf("the source returns no whole batch at offset %d; check its log and quotas", p.cursor.offset())
+		return fmt.Sprintf("the source returns no whole batch at offset %d; its log may be corrupt there", p.cursor.offset())
 	}
 	return ""
 }

@@ -48,5 +48,5 @@ func (r *stopReason) remedy() string {
 	if r == errNoTopic {
 		return keep
 	}
-	return keep + ", or delete the topic here to copy it anew"
+	return keep + ", which leaves the source's newer records behind, or delete the topic here to copy it anew"
 }

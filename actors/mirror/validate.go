@@ -129,8 +129,10 @@ func checkStart(p *partition, x *kmsg.ListOffsetsResponseTopicPartition) error {
 	case start < 0:
 		return errOmitted
 	case start > 0 && c.next == 0 && !p.progress.complete.IsZero():
+		p.progress.sourceEnd = max(p.progress.sourceEnd, start)
 		return fmt.Errorf("%w: offsets 0 to %d; raise its retention", errAllExpired, start-1)
 	case start > c.next && c.next > 0:
+		p.progress.sourceEnd = max(p.progress.sourceEnd, start) // a forced promotion reports the difference
 		return fmt.Errorf("%w: offsets %d to %d; raise its retention", errExpired, c.next, start-1)
 	}
 	c.start, c.recheck = start, c.lastEnd > start
