@@ -87,7 +87,29 @@ func setPaused(paused bool) func(*command.Run) error {
 		if err != nil {
 			return err
 		}
-		return applyUpdate(r, admincall.LinkUpdateRequest{Name: name, Paused: &paused}, done)
+		err = applyUpdate(r, admincall.LinkUpdateRequest{Name: name, Paused: &paused}, done)
+		if err == nil && paused {
+			warnOfBlockedWrites(r, name)
+		}
+		return err
+	}
+}
+
+// warnOfBlockedWrites names the forwarding topics of a paused link.
+func warnOfBlockedWrites(r *command.Run, name string) {
+	link, err := describe(r, admincall.LinkStatusRequest{Name: name})
+	if err != nil {
+		r.Note("warning: a paused link forwards no writes, and its topics cannot be listed: %v", err)
+		return
+	}
+	var blocked []string
+	for _, t := range link.Topics {
+		if t.State == cluster.Forwarding {
+			blocked = append(blocked, t.Name)
+		}
+	}
+	if len(blocked) > 0 {
+		r.Note("warning: a paused link forwards no writes; producers of %s are blocked until `link resume`", topicsText(blocked))
 	}
 }
 
