@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/actors/kafkaclient"
+	"chronik/protocol/kerror"
 )
 
 func TestWithRemedy(t *testing.T) {
@@ -15,5 +18,12 @@ func TestWithRemedy(t *testing.T) {
 	}
 	if got := WithRemedy(kerr.InvalidTopicException); got != kerr.InvalidTopicException.Error() {
 		t.Errorf("an error without a remedy: %q", got)
+	}
+}
+
+func TestRefusalAtLinkSourceKeepsItsRemedy(t *testing.T) {
+	err := kafkaclient.Refusal(int16(kerror.ClusterAuthorizationFailed), "Alter", "the cluster")
+	if got := WithRemedy(err); got != err.Error() {
+		t.Errorf("got %q", got)
 	}
 }
