@@ -209,7 +209,8 @@ func TestFenceAndReverse(t *testing.T) {
 	first := b.inTransaction(1, 0)
 	b.put(first)
 	b.enter(cluster.Fenced)
-	b.refused(kerror.NotEnoughReplicas, b.inTransaction(1, 1))
+	b.refused(kerror.NotEnoughReplicas, b.values("plain"))
+	b.refused(kerror.PolicyViolation, b.inTransaction(1, 1))
 	equal(t, "a retry", b.put(first).BaseOffset, 0)
 	b.enter(cluster.Promoting) // the switchover is called off
 	equal(t, "the transaction's next offset", b.put(b.inTransaction(1, 1)).BaseOffset, 1)
@@ -217,6 +218,7 @@ func TestFenceAndReverse(t *testing.T) {
 	b.enter(cluster.Fenced)
 	b.put(b.commitMarker(1))
 	b.put(b.commitMarker(1))
+	b.RunFor(time.Millisecond) // the report goes to another mailbox than the replies
 	if p := b.leader().MirrorLeads.Position; p.Fenced != 2 || p.Stable != 3 || p.Next != 3 {
 		t.Errorf("reported %+v", p)
 	}

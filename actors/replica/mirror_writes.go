@@ -97,7 +97,8 @@ func (w *mirrorWrites) route(ctx actor.Context, x heldWrite) {
 	switch {
 	case original != nil && !ambiguous:
 		r.answerDuplicate(ctx, m, original)
-	case state == cluster.Fenced && w.want.State == cluster.Fenced && w.want.Link == "":
+	// A producer that kept retrying would hold its transaction open, and the switchover waits for that.
+	case state == cluster.Fenced && w.want.State == cluster.Fenced && (w.want.Link == "" || h.Transactional()):
 		r.refuseAppend(ctx, m, kerror.PolicyViolation, fencedText)
 	case state == cluster.Fenced: // the switchover may still be called off
 		r.refuseForNow(ctx, m, kerror.NotEnoughReplicas, fencedText)
