@@ -57,7 +57,7 @@ type rateLimit struct {
 }
 
 // rateBurst is for how long unused rate is kept.
-const rateBurst = 250 * time.Millisecond
+const rateBurst = 50 * time.Millisecond
 
 // charge counts bytes, or takes them back, and returns when those before them are paid for.
 func (r *rateLimit) charge(now time.Duration, bytes int64) time.Duration {
