@@ -107,7 +107,7 @@ tasks:
       - . .ci/env && CHRONIK_SUITE=benchmark go test -count=1 -timeout 30m -run '^TestBench(Backup|Restore)$' -v ./cmd/e2e/bench
 
   bench:links:
-    desc: a cluster link from Apache Kafka - beside MirrorMaker 2, at a distance, its lag, limits and idle cost; writes the tables in performance.md (six minutes)
+    desc: a cluster link from Apache Kafka - beside MirrorMaker 2, at a distance, its lag, limits and idle cost; writes the tables in performance.md (nine minutes)
     cmds:
       - . .ci/env && CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-link-copy,link-lag,link-limits,link-idle} CHRONIK_SUITE=benchmark go test -count=1 -timeout 30m -run '^TestBench$' -v ./cmd/e2e/bench
 

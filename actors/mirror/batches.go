@@ -25,7 +25,7 @@ type cursor struct {
 	// or a recreated topic that has no id.
 	recheck bool
 
-	cutOff bool         // a response has ended inside a batch at next
+	cutOff kafka.Offset // of the batch inside which the last response has ended, plus one; or 0
 	gapEnd kafka.Offset // of the gap whose last offset is fetched next, or 0
 }
 
@@ -69,7 +69,7 @@ func (c *cursor) advance(data []byte, r rules) (out run, err error) {
 		case size > maxBatch:
 			return out, tooLarge(c.offset())
 		case size > int64(len(data)): // cut off by the size limit
-			c.cutOff = kafka.Offset(binary.BigEndian.Uint64(data)) == c.next
+			c.cutOff = kafka.Offset(binary.BigEndian.Uint64(data)) + 1
 			return out, nil
 		case magic < 2 && size > magicAt:
 			return out, fmt.Errorf("%w: format %d at offset %d; delete the old records at the source, or copy the topic with a client",
@@ -85,7 +85,7 @@ func (c *cursor) advance(data []byte, r rules) (out run, err error) {
 				return out, err
 			}
 		}
-		r.probeGaps, c.cutOff = false, false
+		r.probeGaps, c.cutOff = false, 0
 		if c.recheck {
 			if err := c.compare(&h, r); err != nil {
 				return out, err
@@ -119,7 +119,9 @@ func (c *cursor) checkGap(h *batch.Header, end kafka.Offset) error {
 	c.gapEnd = 0
 	switch want := c.offset(); {
 	case h.BaseOffset <= want || h.NextOffset() > end: // left to admit
-	case h.BaseOffset < probed || c.cutOff:
+	case h.BaseOffset+1 == c.cutOff && probed == 0: // it was seen right after its predecessor
+	// If compaction has just removed the batch that was cut off, the retry succeeds.
+	case h.BaseOffset < probed || c.cutOff > want:
 		return corrupt(want, fmt.Sprintf("reads skip to offset %d, past existing records", max(probed, h.BaseOffset)))
 	case probed == 0 && h.BaseOffset > want+1:
 		c.gapEnd = h.BaseOffset

@@ -66,6 +66,8 @@ func TestCursorProbesGaps(t *testing.T) {
 		"once compacted":      {map[kafka.Offset][]byte{10: two(16, "x"), 15: slices.Concat(two(16, "x"), two(22, "x"))}, 24, nil},
 		"skipped segment":     {map[kafka.Offset][]byte{10: two(16, "x"), 15: two(14, "x")}, 10, errCorrupt},
 		"skipped batch":       {map[kafka.Offset][]byte{10: slices.Concat(two(10, "x"), two(12, "x")[:65]), 12: two(14, "x")}, 12, errCorrupt},
+		"skipped after a gap": {map[kafka.Offset][]byte{10: slices.Concat(two(10, "x"), two(16, "x")[:65]), 12: two(20, "x")}, 12, errCorrupt},
+		"seen gap, no probe":  {map[kafka.Offset][]byte{10: slices.Concat(two(10, "x"), two(16, "x")[:65]), 12: two(16, "x")}, 18, nil},
 		"cut off after a gap": {map[kafka.Offset][]byte{10: slices.Concat(two(10, "x"), two(13, "x")[:65]), 12: two(13, "x")}, 15, nil},
 	} {
 		cur := cursor{next: 10}

@@ -164,7 +164,7 @@ func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time,
 	}
 	overdue := from > p.logStart && p.tombstones.overdue(p.manager.now(), p.progress.complete, end)
 	got, err := c.advance(x.RecordBatches, rules{end: end, compacted: p.tombstones.compacted, overdue: overdue,
-		room: p.manager.memory.share() - f.taken.cost, probeGaps: !p.tombstones.compacted && !p.source.link.Chronik})
+		room: p.manager.memory.share() - f.taken.cost, probeGaps: !p.source.link.Chronik})
 	if err != nil && got.bytes == 0 {
 		p.progress.sourceEnd = end
 		p.fail(err)
