@@ -11,9 +11,6 @@ var clientRemedies = []struct{ text, remedy string }{
 
 // WithRemedy returns the text of an error, and on a second line the remedy if one is known.
 func WithRemedy(err error) string {
-	if strings.Contains(err.Error(), "grant the link's user") { // a node relays the refusal of a source, with its own remedy
-		return err.Error()
-	}
 	text := err.Error()
 	if strings.Contains(text, "grant the link's user") { // another cluster has refused another user
 		return text
