@@ -15,6 +15,8 @@
 //	        ├─ share manager ── share coordinators, share-partitions and the writer of dead letters
 //	        ├─ registry manager ── shard, parser   a goroutine each; the schema registry
 //	        ├─ validator ── workers  a goroutine per worker; check produced records against schemas
+//	        ├─ mirror manager        a goroutine; fetches from the sources of cluster links, and forwards writes
+//	        ├─ cluster links         a goroutine; beside the metadata leader, creates and promotes mirrors
 //	        ├─ producer ids
 //	        ├─ telemetry             a goroutine; metrics pushed by clients
 //	        ├─ auth workers          with TLS or SASL; a goroutine each; verify logins, reload certificates
