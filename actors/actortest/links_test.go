@@ -158,6 +158,7 @@ func TestRelayReplicatesAndIsReplaced(t *testing.T) {
 
 	s.node(4).Crash()
 	s.node(4).Start()
+	s.client = s.NewClient("after the crash") // the old connection may have ended silently
 	s.RunFor(10 * time.Second)
 	s.writeFrom(4, nil)
 }
