@@ -38,11 +38,11 @@ func withLinkClient(source cluster.LinkSource, request func(*kafkaclient.Client,
 	log := slog.New(slog.DiscardHandler)
 	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return log }))
 	defer system.Shutdown()
-	result := make(chan error, 1)
+	result, memory := make(chan error, 1), netio.Network{}.NewFrameMemory(1<<10)
 	system.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
 		switch m := ctx.Message().(type) {
 		case *actor.Started:
-			c := kafkaclient.New(ctx, netio.NewEnv(log, nil), kafkaclient.Options{Source: source})
+			c := kafkaclient.New(ctx, netio.NewEnv(log, nil), kafkaclient.Options{Source: source, Memory: memory})
 			request(c, func(err error) {
 				c.Close()
 				result <- err
@@ -152,5 +152,29 @@ func TestHashesNeedAnExplicitRightAndTLS(t *testing.T) {
 					Operation: kmsg.ACLOperationAlter, PermissionType: kmsg.ACLPermissionTypeAllow}}})
 			expect(s.saslS, "ann", "<nil>")
 		}
+	}
+}
+
+// The responses exceed the client's memory many times over, so each must give its share back.
+func TestLinkClientReturnsMemory(t *testing.T) {
+	t.Parallel()
+	source := cluster.LinkSource{Servers: startSecured(t, 1, nil).Addrs()}
+	var topics []string
+	for i := range 200 {
+		topics = append(topics, fmt.Sprintf("%0200d", i))
+	}
+	err := withLinkClient(source, func(c *kafkaclient.Client, done func(error)) {
+		left := 5
+		for range left {
+			c.Metadata(topics, func(_ *kmsg.MetadataResponse, err error) {
+				left--
+				if err != nil || left == 0 {
+					done(err)
+				}
+			})
+		}
+	})
+	if err != nil {
+		t.Error(err)
 	}
 }

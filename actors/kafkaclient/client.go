@@ -28,6 +28,8 @@ type Options struct {
 	ClientID  string
 	// MaxResponse is in bytes; 0 means 100 MiB.
 	MaxResponse int
+	// Memory, if set, limits the responses of several clients that wait for their actor.
+	Memory env.FrameMemory
 }
 
 // Request is a Kafka request and its route.

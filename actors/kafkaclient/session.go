@@ -82,12 +82,13 @@ func (s *session) dialed(socket env.Socket, err error) {
 		}
 		secure.UseTLS(env.TLS{Config: config, Client: true, Timeout: handshakeTimeout})
 	}
-	socket.Start(env.SocketLimits{MaxFrame: s.client.options.MaxResponse, MaxInflight: 2}, s)
+	socket.Start(env.SocketLimits{MaxFrame: s.client.options.MaxResponse, MaxInflight: 2,
+		Memory: s.client.options.Memory, Overlaps: func([]byte) bool { return true }}, s)
 	handshake(s)
 }
 
 // Frame implements env.Handler.
-func (s *session) Frame(f env.Frame) { s.client.Post(func() { s.read(f) }) }
+func (s *session) Frame(f env.Frame) { s.client.post(&Event{func() { s.read(f) }}) }
 
 // Closed implements env.Handler.
 func (s *session) Closed(err error) { s.client.Post(func() { s.lost(err) }) }
@@ -105,6 +106,7 @@ func (s *session) write(r *call, version int16) {
 }
 
 func (s *session) read(f env.Frame) {
+	f.Credit.Return() // the actor decodes one response at a time
 	if s.closed || len(s.inflight) == 0 {
 		s.fail(ErrProtocol, "no request was made")
 		return

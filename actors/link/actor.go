@@ -10,6 +10,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/cluster"
+	"chronik/actors/env"
 	"chronik/actors/kafkaclient"
 	"chronik/actors/message"
 	"chronik/wal"
@@ -39,6 +40,9 @@ type service struct {
 func New(node *actors.Node) func() actor.Actor {
 	s := &service{host: &host{node: node, box: &mailbox{pending: map[uint64]func(any){}}},
 		runners: map[string]*runner{}, monitor: newMonitor(node), stopTick: func() {}}
+	if network, ok := node.Env.Network.(env.MeteredNetwork); ok {
+		s.box.responses = network.NewFrameMemory(node.Budget.Mirrors() / 4)
+	}
 	return func() actor.Actor { return s }
 }
 

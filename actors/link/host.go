@@ -10,6 +10,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/cluster"
+	"chronik/actors/env"
 	"chronik/actors/kafkaclient"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
@@ -27,6 +28,8 @@ type mailbox struct {
 	ctx     actor.Context // of the current message
 	token   uint64
 	pending map[uint64]func(reply any)
+	// responses limits what sources have sent and the actor has not read; nil in a simulation.
+	responses env.FrameMemory
 }
 
 func (m *mailbox) deliver(token uint64, reply any) {
@@ -51,7 +54,7 @@ func (h *host) timestamp() kafka.Timestamp {
 
 func (h *host) connect(l *cluster.ClusterLink) *kafkaclient.Client {
 	return kafkaclient.New(h.box.ctx, h.node.Env, kafkaclient.Options{Source: l.Source, ClusterID: l.SourceID,
-		MaxResponse: int(max(h.node.Budget.Mirrors()/4, 8<<20))})
+		MaxResponse: int(max(h.node.Budget.Mirrors()/4, 8<<20)), Memory: h.box.responses})
 }
 
 // After runs f in the actor.
