@@ -71,32 +71,18 @@ type header struct {
 	Value *blob  `json:"value"`
 }
 
-type headerView struct {
-	header
-	// KeyBase64 is set if the name is not UTF-8, so that Key cannot hold it.
-	KeyBase64 *string `json:"key_base64,omitempty"`
-}
-
-func headerOf(name string, value []byte) headerView {
-	v := headerView{header: header{strings.Clone(name[:min(len(name), maxKey)]), blobOf(value, maxKey)}}
-	if utf8.ValidString(name) {
-		v.Key = strings.ToValidUTF8(v.Key, "") // the cut may have split a character
-	} else {
-		v.KeyBase64 = new(base64.StdEncoding.EncodeToString([]byte(v.Key)))
-	}
-	return v
-}
-
 type recordView struct {
 	Partition   int32 `json:"partition"`
 	Offset      int64 `json:"offset"`
 	TimestampMs int64 `json:"timestamp_ms"`
 	Key         *blob `json:"key"`
 	// Value is nil for a tombstone.
-	Value       *blob        `json:"value"`
-	Headers     []headerView `json:"headers"`
-	HeaderCount int          `json:"header_count"`
-	Transaction string       `json:"transaction,omitempty"`
+	Value       *blob    `json:"value"`
+	Headers     []header `json:"headers"`
+	HeaderCount int      `json:"header_count"`
+	Transaction string   `json:"transaction,omitempty"`
+	// HeaderKeys has the names of all Headers if one of them is not UTF-8.
+	HeaderKeys []string `json:"header_keys_base64,omitempty"`
 
 	DecodedKey   *decoded `json:"decoded_key,omitempty"`
 	DecodedValue *decoded `json:"decoded_value,omitempty"`
@@ -105,10 +91,22 @@ type recordView struct {
 
 func viewOf(r *record) recordView {
 	v := recordView{Partition: r.partition, Offset: int64(r.Offset), TimestampMs: int64(r.Timestamp),
-		Key: blobOf(r.Key, maxKey), Value: blobOf(r.Value, maxValue), Headers: []headerView{},
+		Key: blobOf(r.Key, maxKey), Value: blobOf(r.Value, maxValue), Headers: []header{},
 		HeaderCount: len(r.Headers), Transaction: r.transaction}
+	binary := false
 	for _, h := range r.Headers[:min(len(r.Headers), maxHeaders)] {
-		v.Headers = append(v.Headers, headerOf(h.Key, h.Value))
+		name := strings.Clone(h.Key[:min(len(h.Key), maxKey)])
+		if utf8.ValidString(h.Key) {
+			name = strings.ToValidUTF8(name, "") // the cut may have split a character
+		} else {
+			binary = true
+		}
+		v.Headers = append(v.Headers, header{name, blobOf(h.Value, maxKey)})
+	}
+	if binary {
+		for _, h := range v.Headers {
+			v.HeaderKeys = append(v.HeaderKeys, base64.StdEncoding.EncodeToString([]byte(h.Key)))
+		}
 	}
 	return v
 }
@@ -121,9 +119,9 @@ func (v *recordView) size() int {
 	}
 	for _, h := range v.Headers {
 		n += len(h.Key) + h.Value.shown()
-		if h.KeyBase64 != nil {
-			n += len(*h.KeyBase64)
-		}
+	}
+	for _, name := range v.HeaderKeys {
+		n += len(name)
 	}
 	return n
 }

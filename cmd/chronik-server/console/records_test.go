@@ -13,5 +13,6 @@ func TestHeaderNamesKeepTheirBytes(t *testing.T) {
 	r.expect(200, "POST /topics", `{"name":"t","partitions":1}`)
 	long := strings.Repeat("x", maxKey-1)
 	r.expect(200, "POST /topics/t/records", `{"value":null,"headers":[{"key":{"base64":"/2E="}},{"key":"`+long+`é"}]}`)
-	r.says(200, "GET /topics/t/records", "", `"key_base64":"/2E="},{"key":"`+long+`","value":null}`)
+	r.says(200, "GET /topics/t/records", "", `{"key":"`+long+`","value":null}`)
+	r.says(200, "GET /topics/t/records", "", `"header_keys_base64":["/2E=","eHh4`)
 }

@@ -79,7 +79,7 @@ function details(topic, r, context) {
       link('/topic', {name: topic, partition: r.partition, from: r.offset, context}, 'Link to this record')),
     h('div', section('Key', 'key', r.key), section('Value', 'value', r.value), r.header_count > 0 && [
       h('h3', r.headers.length < r.header_count ? `First ${r.headers.length} headers` : 'Headers'),
-      table([['Name', x => x.key_base64 ? preview({base64: x.key_base64, size: atob(x.key_base64).length}) : x.key, 'wrap'],
+      table([['Name', x => headerName(r, x), 'wrap'],
         ['Value', x => x.value?.text ? h('code', x.value.text, x.value.truncated && '…') : preview(x.value), 'wrap'],
       ], r.headers)]),
     problem, h('div.bar.end', button('Close', () => dialog.close()))));
@@ -229,4 +229,10 @@ export function recordsTab(view, topic) {
   restart();
   const produced = () => view.query.from === 'end' || restart();
   return [controls(view, action('Produce a record', () => produce(view, topic, produced))), problem, card(null, status, list)];
+}
+
+// JSON has replaced the bytes of a name that are not UTF-8.
+function headerName(record, header) {
+  const base64 = header.key.includes('\ufffd') && record.header_keys_base64?.[record.headers.indexOf(header)];
+  return base64 ? preview({base64, size: atob(base64).length}) : header.key;
 }
