@@ -97,7 +97,8 @@ func (g *Group) quiesce(n int) bool {
 	}
 	last, term := uint64(g.rn.Last()), uint64(g.role.Term)
 	for _, p := range g.rn.Peers() {
-		if p.ID == g.c.Self || g.c.Node.Link(p.ID) == nil {
+		// A link may have come up since followersHaveAll. A commit index beyond that follower's log would look like a rollback.
+		if p.ID == g.c.Self || g.c.Node.Link(p.ID) == nil || p.Match != g.rn.Last() {
 			continue
 		}
 		from, to := uint64(g.c.Self), uint64(p.ID)
