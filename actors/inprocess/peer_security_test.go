@@ -87,14 +87,15 @@ func TestClusterSecretNodeByNode(t *testing.T) {
 			return askSeed[*kmsg.CreateTopicsResponse](t, cl, req).Topics[0].ErrorCode == 36
 		})
 	}
+	restart(2, secrets{}) // either node may dial, so both must know their tap
 	restart(1, secrets{secret: "first", optional: true})
 	create("in-plaintext")
 	restart(2, secrets{secret: "first"})
 	restart(1, secrets{secret: "second", previous: "first"})
 	restart(2, secrets{secret: "second"})
-	create("encrypted")
-	roundTripRecord(t, c.Addrs()[0], "encrypted", credentials.Credentials{})
-	if !traffic.contains("in-plaintext") || traffic.contains("encrypted") {
+	create("under-tls")
+	roundTripRecord(t, c.Addrs()[0], "under-tls", credentials.Credentials{})
+	if !traffic.contains("in-plaintext") || traffic.contains("under-tls") {
 		t.Error("only the traffic before all nodes had the secret must be readable")
 	}
 	checkStrangersLearnNothing(t, c.nodes[1].settings.RaftAddr)
