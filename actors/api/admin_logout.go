@@ -15,12 +15,7 @@ import (
 // It then ends the user's console sessions. If either fails, it closes their connections all the same.
 func logOut(c *Call, r *admincall.LogOutRequest, reply respond[admincall.LogOutResponse]) {
 	const timeout = 3 * time.Second
-	barrier := func(to message.ReplyTo) any {
-		return &message.MetaCommand{ReplyTo: to, Kind: message.CmdBarrier, Deadline: c.Now().Add(timeout)}
-	}
-	c.AskWithin(timeout, c.Client.Node.Metadata(), barrier, func(answer any) {
-		caughtUp, _ := answer.(*message.MetaCommandReply)
-		stale := caughtUp == nil || !caughtUp.Caught()
+	catchUpMetadata(c, timeout, func(stale bool) {
 		if stale || !c.Client.Node.View.Image().Sessions.HasUser(r.User) {
 			closeConnectionsOf(c, r.User, stale, reply)
 			return

@@ -5,7 +5,6 @@ import (
 
 	"chronik/actors/admincall"
 	"chronik/actors/gate"
-	"chronik/actors/message"
 	"chronik/protocol/acl"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
@@ -16,11 +15,8 @@ import (
 // credentials would let it guess passwords.
 func usersVersion(c *Call, _ *extension.None, reply respond[admincall.UsersExport]) {
 	const timeout = 3 * time.Second
-	barrier := func(to message.ReplyTo) any {
-		return &message.MetaCommand{ReplyTo: to, Kind: message.CmdBarrier, Deadline: c.Now().Add(timeout)}
-	}
-	c.AskWithin(timeout, c.Client.Node.Metadata(), barrier, func(answer any) {
-		if got, ok := answer.(*message.MetaCommandReply); !ok || !got.Caught() {
+	catchUpMetadata(c, timeout, func(stale bool) {
+		if stale {
 			reply(nil, extension.Errorf(kerror.RequestTimedOut, "the node cannot reach its metadata leader"))
 			return
 		}

@@ -50,3 +50,14 @@ func (c *Call) propose(kind message.CommandKind, body any, validateOnly bool, ti
 }
 
 func millis(n int32) time.Duration { return time.Duration(max(n, 0)) * time.Millisecond }
+
+// catchUpMetadata waits until this node has applied all committed metadata. stale is set if that failed.
+func catchUpMetadata(c *Call, timeout time.Duration, then func(stale bool)) {
+	barrier := func(to message.ReplyTo) any {
+		return &message.MetaCommand{ReplyTo: to, Kind: message.CmdBarrier, Deadline: c.Now().Add(timeout)}
+	}
+	c.AskWithin(timeout, c.Client.Node.Metadata(), barrier, func(answer any) {
+		got, _ := answer.(*message.MetaCommandReply)
+		then(got == nil || !got.Caught())
+	})
+}

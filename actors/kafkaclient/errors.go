@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 )
 
@@ -33,4 +34,10 @@ func Refusal(code int16, right, resource string) error {
 	default:
 		return fmt.Errorf("the source returned %w for %s", c, resource)
 	}
+}
+
+// RefusedWith reports whether an admin call failed with a code.
+func RefusedWith(err error, code kerror.Code) bool {
+	e, ok := errors.AsType[*extension.Error](err)
+	return ok && e.Code == code
 }

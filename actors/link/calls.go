@@ -12,6 +12,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/admincall"
+	"chronik/actors/kafkaclient"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
@@ -145,7 +146,7 @@ func (s *service) try(handle handler, body json.RawMessage, retries int, reply f
 			return
 		}
 		handle(body, func(resp json.RawMessage, err error) {
-			if retries > 0 && refusedWith(err, kerror.InvalidUpdateVersion) {
+			if retries > 0 && kafkaclient.RefusedWith(err, kerror.InvalidUpdateVersion) {
 				s.try(handle, body, retries-1, reply)
 				return
 			}

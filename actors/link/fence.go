@@ -223,9 +223,9 @@ func peerError(err error, right string) error {
 	switch {
 	case err == nil:
 		return nil
-	case refusedWith(err, kerror.ClusterAuthorizationFailed):
+	case kafkaclient.RefusedWith(err, kerror.ClusterAuthorizationFailed):
 		return failf("%w", kafkaclient.Refusal(int16(kerror.ClusterAuthorizationFailed), right, "the cluster"))
-	case refusedWith(err, kerror.InvalidRequest), refusedWith(err, kerror.UnsupportedVersion):
+	case kafkaclient.RefusedWith(err, kerror.InvalidRequest), kafkaclient.RefusedWith(err, kerror.UnsupportedVersion):
 		return failf("the source refuses: %w", err)
 	}
 	return fmt.Errorf("asking the source: %w", err)

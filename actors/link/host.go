@@ -2,7 +2,6 @@ package link
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
@@ -161,11 +160,6 @@ func mustMarshal[T any](v T) json.RawMessage {
 }
 
 // refusedWith reports whether an admin call or a command has failed with a code.
-func refusedWith(err error, code kerror.Code) bool {
-	var refusal *extension.Error
-	return errors.As(err, &refusal) && refusal.Code == code
-}
-
 func textOf(err error) string {
 	if err == nil {
 		return ""

@@ -47,7 +47,7 @@ func (s *service) probe(l *cluster.ClusterLink, done func(error), use func(*kafk
 func detectChronik(c *kafkaclient.Client, own string, done func(bool, error)) {
 	req := admincall.LinkRolesRequest{ClusterID: own}
 	kafkaclient.Call(c, kafkaclient.Any, admincall.LinkRoles, req, func(_ admincall.LinkRolesResponse, err error) {
-		if refusedWith(err, kerror.UnsupportedVersion) || errors.Is(err, kafkaclient.ErrUnsupported) {
+		if kafkaclient.RefusedWith(err, kerror.UnsupportedVersion) || errors.Is(err, kafkaclient.ErrUnsupported) {
 			done(false, nil)
 			return
 		}

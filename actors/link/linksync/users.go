@@ -1,7 +1,6 @@
 package linksync
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -33,9 +32,9 @@ func (s *userSync) pass(done func(Result)) {
 		switch {
 		case unsupported(err):
 			done(Result{Notes: []string{"the source's release cannot export users and quotas; upgrade it"}})
-		case refusedWith(err, kerror.ClusterAuthorizationFailed):
+		case kafkaclient.RefusedWith(err, kerror.ClusterAuthorizationFailed):
 			done(Result{Err: kafkaclient.Refusal(int16(kerror.ClusterAuthorizationFailed), "Alter", "the cluster")})
-		case refusedWith(err, kerror.PolicyViolation):
+		case kafkaclient.RefusedWith(err, kerror.PolicyViolation):
 			done(Result{Err: fmt.Errorf("%w at the source: %w", kafkaclient.ErrDenied, err)})
 		case err != nil || link == nil || link.Passive:
 			done(Result{Err: err})
@@ -48,12 +47,7 @@ func (s *userSync) pass(done func(Result)) {
 	})
 }
 
-func refusedWith(err error, code kerror.Code) bool {
-	e, ok := errors.AsType[*extension.Error](err)
-	return ok && e.Code == code
-}
-
-func unsupported(err error) bool { return refusedWith(err, kerror.UnsupportedVersion) }
+func unsupported(err error) bool { return kafkaclient.RefusedWith(err, kerror.UnsupportedVersion) }
 
 func (s *userSync) read(done func(error)) {
 	kafkaclient.Call(s.Client, kafkaclient.Any, admincall.UsersVersion, extension.None{}, func(got admincall.UsersExport, err error) {
