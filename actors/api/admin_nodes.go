@@ -34,11 +34,8 @@ func canStop(c *Call, r *admincall.CanStopRequest, reply respond[availability.Ve
 		}
 		reply(verdict, nil)
 	}
-	barrier := func(to message.ReplyTo) any {
-		return &message.MetaCommand{ReplyTo: to, Kind: message.CmdBarrier, Deadline: c.Now().Add(timeout)}
-	}
-	c.AskWithin(timeout, c.Client.Node.Metadata(), barrier, func(answer any) {
-		if passed, ok := answer.(*message.MetaCommandReply); !ok || !passed.Caught() {
+	catchUpMetadata(c, timeout, func(stale bool) {
+		if stale {
 			reply(availability.Unknown(), nil)
 			return
 		}
