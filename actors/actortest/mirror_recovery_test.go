@@ -13,6 +13,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/metadata"
 	"chronik/actors/restorepoint"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -127,6 +128,26 @@ func TestRepairGappedMirror(t *testing.T) {
 			t.Errorf("%s was corrupt: the mirror continues: %v", file, got)
 		}
 	}
+}
+
+// TestRepairKeepsMirrorReadOnly loses the metadata, so that only the partition's checkpoint knows of the mirror.
+func TestRepairKeepsMirrorReadOnly(t *testing.T) {
+	w := newGappedMirror(t, 1)
+	want, r := w.served("t"), &repairRun{lossClients: w, n: w.c.Nodes[0]}
+	r.n.CrashKeeping(1)
+	r.remove(append(r.files("wal/*.wal"), r.files(metadata.SnapshotName)...)...)
+	r.repair(r.n.Disk, func() {})
+	r.n.Start()
+	if got := w.served("t"); len(got.records) == 0 || got.start != want.start {
+		t.Fatalf("the repaired topic has %+v", got)
+	}
+	w.await("the finding", func() bool { return len(r.n.Handle.Node.Health.Conditions.Of(health.MirrorUnlinked)) > 0 })
+	w.expectWrite("t", kerror.PolicyViolation)
+	if _, err := AwaitCall(w.client, admincall.LinkPromote, admincall.LinkPromoteRequest{Name: "recovered", Force: true}); err != nil {
+		t.Fatal(err)
+	}
+	w.await("the promotion", func() bool { return w.newest().Topics["t"].Mirror.State == cluster.Promoted })
+	w.expectWrite("t", kerror.None)
 }
 
 // TestLogAheadOfMetadata has a partition log what the metadata never had, as if they had lost it.

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -143,18 +144,24 @@ func (d *decider) createLink(name string, l cluster.ClusterLink) decision {
 
 // skipProducers moves to a random range of producer ids, unless the cluster has one of its own.
 func (d *decider) skipProducers() {
-	var from, span kafka.ProducerID
-	switch skip, next := d.im.ProducerSkip, d.im.NextProducer; {
-	case skip.To == 0 && next < linkedProducers:
-		from, span = linkedProducers, linkedProducers
-	case skip.To < d.im.FirstProducer() && next < 3*linkedProducers:
-		from, span = next+restoredProducers, restoredProducers
-	default:
+	if d.im.ProducerSkip.To != 0 || d.im.NextProducer >= linkedProducers {
 		return
 	}
 	random := d.newID()
-	from += kafka.ProducerID(binary.LittleEndian.Uint64(random[8:]) % uint64(span))
+	from := linkedProducers + kafka.ProducerID(binary.LittleEndian.Uint64(random[8:])%linkedProducers)
 	d.add(record{Producers: &producersRecord{Next: from, Skip: true}})
+}
+
+// leaveInheritedProducers gives a restored cluster a range of its own: the original, or another restore of it, may be
+// or become its source. The new cluster id is random.
+func leaveInheritedProducers(im *cluster.Image) {
+	if im.ProducerSkip.To == 0 || im.NextProducer >= 3*linkedProducers {
+		return
+	}
+	random := sha256.Sum256([]byte(im.ClusterID))
+	next := im.NextProducer + restoredProducers + kafka.ProducerID(binary.LittleEndian.Uint64(random[:])%restoredProducers)
+	applyProducerSkip(im, next)
+	im.NextProducer = next
 }
 
 func applyProducerSkip(d *cluster.Image, next kafka.ProducerID) {
@@ -164,11 +171,8 @@ func applyProducerSkip(d *cluster.Image, next kafka.ProducerID) {
 	d.ProducerSkip.To += next - d.NextProducer
 }
 
-// resumeLink accepts overcompacted mirrors as they are. It is also the first use of a restored link.
+// resumeLink accepts overcompacted mirrors as they are.
 func (d *decider) resumeLink(name string) {
-	if d.im.ProducerSkip.To != 0 {
-		d.skipProducers()
-	}
 	for _, t := range d.im.Mirrors() {
 		if m := *t.Mirror; m.Link == name && m.Overcompacted {
 			m.Overcompacted = false
@@ -208,6 +212,9 @@ func updatedLink(l cluster.ClusterLink, c *message.AlterLink) *cluster.ClusterLi
 	setFrom(&l.Source, u.Source)
 	setFrom(&l.BytesPerSecond, u.BytesPerSecond)
 	setFrom(&l.Paused, u.Paused)
+	if u.Paused != nil && !*u.Paused {
+		l.Resumed = l.Revision
+	}
 	if u.Topics != nil {
 		l.Topics, l.Excluded = *u.Topics, nil
 	}

@@ -145,9 +145,20 @@ func (d *decider) followConfigs(t *cluster.Topic, source map[string]string) erro
 	return nil
 }
 
-// checkMirrorConfigs refuses a change of the configs that a mirror gets from its source.
+// checkMirrorConfigs refuses a change of the configs that a mirror gets from its source, and one that would delete records
+// of a read-only topic.
 func checkMirrorConfigs(t *cluster.Topic, next map[string]string) error {
-	if t == nil || !t.Mirror.Copying() || t.Mirror.Link == "" {
+	if t == nil || !t.Mirror.ReadOnly() {
+		return nil
+	}
+	tiered := func(configs map[string]string) bool {
+		return strings.EqualFold(strings.TrimSpace(configs["remote.storage.enable"]), "true")
+	}
+	if tiered(t.Configs) && !tiered(next) {
+		return fmt.Errorf("disabling tiered storage would delete records of the read-only topic %s; "+
+			"set remote.log.copy.disable instead, or promote the topic first", t.Name)
+	}
+	if !t.Mirror.Copying() || t.Mirror.Link == "" {
 		return nil
 	}
 	for _, configs := range []map[string]string{next, t.Configs} {

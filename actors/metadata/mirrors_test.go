@@ -102,19 +102,45 @@ func TestMirrorFollowsOnlyItsSource(t *testing.T) {
 	}
 }
 
-func TestRestoredLinkLeavesInheritedProducerIDs(t *testing.T) {
-	d := linkedDecider(t)
-	resume := func() (distance kafka.ProducerID) {
-		before := d.im.NextProducer
-		d.decide(message.CmdAlterLink, mustMarshal(message.AlterLink{Name: "l", Update: &message.LinkUpdate{Paused: new(false)}}))
-		return d.im.NextProducer - before
+func TestMirrorKeepsTieredRecords(t *testing.T) {
+	topic := &cluster.Topic{Configs: map[string]string{"remote.storage.enable": "true"}}
+	for state, refused := range map[cluster.MirrorState]bool{cluster.Mirroring: true, cluster.Fenced: true, cluster.Promoted: false} {
+		topic.Mirror = &cluster.Mirror{State: state}
+		if err := checkMirrorConfigs(topic, map[string]string{"remote.log.delete.on.disable": "true"}); (err != nil) != refused {
+			t.Errorf("%s: %v", state, err)
+		}
 	}
-	d.im.NextProducer += cluster.LossProducers
-	d.im.Origin = &cluster.Origin{Producers: d.im.NextProducer}
-	if first, second := resume(), resume(); first < restoredProducers || second != 0 {
-		t.Errorf("skipped %d ids, and then %d", first, second)
+}
+
+func TestRestoresLeaveInheritedProducerIDs(t *testing.T) {
+	from := linkedDecider(t).im
+	firsts := []kafka.ProducerID{from.NextProducer}
+	for _, id := range []string{"one", "two"} {
+		initial := InitialSnapshot(id, []*cluster.Node{{ID: 1, Replica: 1, Supports: cluster.OwnSupport()}})
+		snapshot, _, err := Restore(initial, from, cluster.Origin{}, map[kafka.TopicID]*cluster.Seed{from.Topics["t"].StoredAs(): {}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		im, err := Import(snapshot)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, other := range firsts {
+			if max(im.NextProducer-other, other-im.NextProducer) < 100*cluster.LossProducers {
+				t.Errorf("cluster %s begins at producer id %d, near another one's %d", id, im.NextProducer, other)
+			}
+		}
+		if skip := im.ProducerSkip; im.Losses() != 2 || skip.From != cluster.LossProducers || skip.To > im.FirstProducer() {
+			t.Errorf("%d losses after %+v", im.Losses(), skip)
+		}
+		firsts = append(firsts, im.NextProducer)
 	}
-	if skip := d.im.ProducerSkip; d.im.Losses() != 2 || skip.From != cluster.LossProducers || skip.To > d.im.NextProducer {
-		t.Errorf("%d losses after %+v", d.im.Losses(), skip)
+}
+
+func TestSalvageWithoutProducerSkip(t *testing.T) {
+	s := &Salvaged{Image: draft(emptyImage())}
+	s.replay(&record{Producers: &producersRecord{Next: linkedProducers + 5000}})
+	if im := s.Image; im.Losses() != 0 || im.NextProducer != linkedProducers+5000 {
+		t.Errorf("%d losses at producer id %d", im.Losses(), im.NextProducer)
 	}
 }

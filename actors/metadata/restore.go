@@ -64,6 +64,7 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 	applyUsers(im, from.Users.All()) // they replace initial users of the same names
 	im.NextProducer = from.NextProducer + cluster.LossProducers
 	im.ProducerSkip = from.ProducerSkip
+	leaveInheritedProducers(im)
 	origin.Producers, im.Origin = im.NextProducer, &origin
 	notes = append(restoreBrokerConfigs(im, from), restoreLinks(im, from)...)
 	placing := newPlacer(im, plannerNodes(im))

@@ -136,6 +136,8 @@ func (s *Salvaged) apply(r *record) {
 				s.dropped[p.Group] = true
 			}
 		}
+	case r.Producers != nil && r.Producers.Next >= linkedProducers && s.Image.ProducerSkip.To == 0:
+		r.Producers.Skip = true // the first link's entry is lost, and its skip must not count as losses
 	case r.Topic != nil && s.Image.Topics[r.Topic.Name] != nil:
 		s.displace(s.Image.Topics[r.Topic.Name])
 	case r.Renamed != nil && s.Image.Topics[r.Renamed.Name] != nil:

@@ -58,10 +58,10 @@ func (m *mirror) reinstate(ctx actor.Context) {
 		Deadline: node.Env.Clock.Now().Add(reinstateAfter)})
 }
 
-// stopAltered stops a mirror before an adoption makes it differ from its source. The log may have lost its mirror
+// stopAltered stops a mirror before tiering makes it differ from its source. The log may have lost its mirror
 // state, too, so the metadata count. m may be nil.
-func (m *mirror) stopAltered(ctx actor.Context, how string) {
+func (m *mirror) stopAltered(ctx actor.Context, reason string) {
 	if m.copies() && m.r.log.end.Mirror.value().Stopped == "" {
-		m.propose(ctx, mirrorChange{Stop: "recovery from data loss " + how})
+		m.propose(ctx, mirrorChange{Stop: reason})
 	}
 }

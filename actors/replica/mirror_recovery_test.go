@@ -17,12 +17,14 @@ import (
 // TestTieredMirrorAfterDataLoss: a survivor adopts the objects, and goes on only if it is still equal to its source.
 func TestTieredMirrorAfterDataLoss(t *testing.T) {
 	for name, c := range map[string]struct {
-		survives           kafka.Offset
-		lostObject, aborts bool
+		survives    kafka.Offset
+		lostObjects []int
+		aborts      bool
 	}{
 		"empty survivor":              {},
 		"short survivor":              {survives: 2},
-		"lost object":                 {survives: 2, lostObject: true},
+		"lost object":                 {survives: 2, lostObjects: []int{4}},
+		"lost oldest objects":         {lostObjects: []int{0, 1}},
 		"abort after the last object": {aborts: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -46,8 +48,8 @@ func TestTieredMirrorAfterDataLoss(t *testing.T) {
 				b.RunFor(2 * time.Second)
 			}
 			before, _ := r.state(m)
-			if c.lostObject {
-				if err := b.Objects.At(actortest.ObjectStoreURL).Delete(t.Context(), before.Objects[4].Key); err != nil {
+			for _, i := range c.lostObjects {
+				if err := b.Objects.At(actortest.ObjectStoreURL).Delete(t.Context(), before.Objects[i].Key); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -60,7 +62,7 @@ func TestTieredMirrorAfterDataLoss(t *testing.T) {
 			after, _ := r.state(m)
 			equal(t, "adopted", after.End >= before.End, true)
 			next := stored(b.position().Next, 3, b.values("next"))
-			if c.lostObject || c.aborts {
+			if len(c.lostObjects) > 0 || c.aborts {
 				b.mirror(kerror.PolicyViolation, next)
 				return
 			}

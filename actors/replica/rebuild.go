@@ -71,13 +71,10 @@ func (r *Rebuilt) Checkpoint(last wal.Position, end int64, voters []wal.ReplicaI
 	return newCheckpoint(r.state, last, confOf(voters, nil)).encode()
 }
 
-// Mirror brings the log in line with its topic's mirror state, which may be nil: the old checkpoint or the old metadata
-// may be lost. A mirror that the repair has altered stops.
+// Mirror gives the log its topic's mirror state, which may be nil, since the old checkpoint may be lost. A state that
+// only the log has stays, and its leader reinstates it. A mirror that the repair has altered stops.
 func (r *Rebuilt) Mirror(m *cluster.Mirror, altered bool) {
-	switch {
-	case m == nil:
-		r.state.unlink()
-	case m.Copying():
+	if m.Copying() {
 		r.state.applyMirror(&mirrorChange{Copy: m.Generation})
 	}
 	if altered {

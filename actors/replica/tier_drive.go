@@ -118,7 +118,7 @@ func (r *Replica) carryOut(ctx actor.Context, actions []tierleader.Action) {
 		}
 	}
 	mark := func(id kafka.ProducerID, commit bool) {
-		r.mirror.stopAltered(ctx, "wrote a transaction marker")
+		r.mirror.stopAltered(ctx, "recovery from data loss wrote a transaction marker")
 		r.appendOwn(ctx, end.Producers.marker(id, commit, now))
 	}
 	for _, action := range actions {
@@ -126,6 +126,9 @@ func (r *Replica) carryOut(ctx actor.Context, actions []tierleader.Action) {
 		case tierleader.Change:
 			r.command(ctx, command{Kind: cmdTier, Tier: &a.Change})
 		case tierleader.AdvanceStart:
+			if kafka.Offset(a.To) > end.LogStart {
+				r.mirror.stopAltered(ctx, fmt.Sprintf("the mirror lost its tiered records before offset %d", a.To))
+			}
 			r.command(ctx, command{Kind: cmdAdvanceLogStart, Offset: kafka.Offset(a.To)})
 		case tierleader.Roll:
 			roll()
@@ -153,7 +156,7 @@ func (r *Replica) carryOut(ctx actor.Context, actions []tierleader.Action) {
 			r.segmentDamaged(ctx, &message.SegmentDamaged{Group: r.o.Group, Damage: a.Damage})
 		case tierleader.Submit:
 			if a.Task.Adopting && a.Task.Empty {
-				r.mirror.stopAltered(ctx, "skipped offsets that the object store lacks")
+				r.mirror.stopAltered(ctx, "recovery from data loss skipped offsets that the object store lacks")
 			}
 			r.nextLookup++
 			a.Task.ReplyTo = message.ReplyTo{PID: ctx.Self(), Token: r.nextLookup}
