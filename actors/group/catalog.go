@@ -1,7 +1,11 @@
 package group
 
 import (
+	"cmp"
+	"slices"
+
 	"chronik/actors/cluster"
+	"chronik/actors/group/share"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -21,6 +25,29 @@ func (c catalog) Name(id kafka.TopicID) (name string, partitions int, ok bool) {
 		return t.Name, len(t.Partitions), true
 	}
 	return "", 0, false
+}
+
+func (c catalog) StoredAs(id kafka.TopicID) kafka.TopicID {
+	if t := c.im.ByID[id]; t != nil {
+		return t.StoredAs()
+	}
+	return id
+}
+
+// replaced returns, for TopicsDeleted, the topics of a share group whose id has passed to a new mirror. The image may be
+// older than the group's state, so it must also show what became of the earlier topic.
+func (c catalog) replaced(s *share.State) map[string]kafka.TopicID {
+	gone := map[string]kafka.TopicID{}
+	for _, topics := range []map[kafka.TopicID]share.Topic{s.Initializing, s.Initialized} {
+		for id, t := range topics {
+			stored := cmp.Or(t.StorageID, id)
+			if c.im.ByID[id] != nil && c.StoredAs(id) != stored &&
+				(c.im.Stored(stored) != nil || slices.Contains(c.im.DeletedTopics, stored.String())) {
+				gone[t.Name] = stored
+			}
+		}
+	}
+	return gone
 }
 
 // Mark uses that the Raft groups of partitions are numbered in the order of their creation.

@@ -97,13 +97,14 @@ func (g *machine) commitRecords(req *kmsg.OffsetCommitRequest) []record {
 		expireAt = now + min(req.RetentionTimeMillis, math.MaxInt64-now) // the largest value means never
 	}
 	records := make([]record, 0, partitionCount(req))
-	tooLarge := g.metadataTooLarge()
+	l := g.limits()
 	for _, t := range req.Topics {
+		stored := l.topics.StoredAs(t.TopicID)
 		for _, p := range t.Partitions {
-			if tooLarge(p.Metadata) {
+			if l.metadataTooLarge(p.Metadata) {
 				continue
 			}
-			v := committed{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, CommittedAt: now, ExpireAt: expireAt, TopicID: t.TopicID}
+			v := committed{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, CommittedAt: now, ExpireAt: expireAt, TopicID: stored}
 			if p.Metadata != nil {
 				v.Metadata = *p.Metadata
 			}
@@ -113,22 +114,18 @@ func (g *machine) commitRecords(req *kmsg.OffsetCommitRequest) []record {
 	return records
 }
 
-// metadataTooLarge returns a function that reports whether the metadata of a commit exceeds
-// offset.metadata.max.bytes.
-func (g *machine) metadataTooLarge() func(*string) bool {
-	most := g.limits().metadataMaxSize
-	return func(s *string) bool { return s != nil && len(*s) > most }
-}
+// metadataTooLarge reports whether the metadata of a commit exceeds offset.metadata.max.bytes.
+func (l *limits) metadataTooLarge(s *string) bool { return s != nil && len(*s) > l.metadataMaxSize }
 
 func (g *machine) commitResponse(req *kmsg.OffsetCommitRequest, code kerror.Code) *kmsg.OffsetCommitResponse {
 	r := refuse(req, code).(*kmsg.OffsetCommitResponse)
 	if code != kerror.None {
 		return r
 	}
-	tooLarge := g.metadataTooLarge()
+	l := g.limits()
 	for i, t := range req.Topics {
 		for j, p := range t.Partitions {
-			if tooLarge(p.Metadata) {
+			if l.metadataTooLarge(p.Metadata) {
 				r.Topics[i].Partitions[j].ErrorCode = int16(kerror.OffsetMetadataTooLarge)
 			}
 		}

@@ -74,13 +74,14 @@ func (g *machine) offsetsOf(req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchRespo
 	r.Version = req.Version
 	out := kmsg.NewOffsetFetchResponseGroup()
 	out.Group = g.id
+	catalog := g.limits().topics
 	if topics := req.Groups[0].Topics; topics != nil {
 		for _, t := range topics {
 			x := kmsg.NewOffsetFetchResponseGroupTopic()
 			x.Topic, x.TopicID = t.Topic, t.TopicID
 			for _, p := range t.Partitions {
 				v, ok := g.offsets.get(t.Topic, p)
-				if ok && otherTopic(v.TopicID, t.TopicID) {
+				if ok && otherTopic(v.TopicID, catalog.StoredAs(t.TopicID)) {
 					ok = false
 				}
 				x.Partitions = append(x.Partitions, g.stable(req, t.Topic, fetched(p, v, ok)))
@@ -90,13 +91,23 @@ func (g *machine) offsetsOf(req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchRespo
 	} else {
 		for _, topic := range g.offsets.topics() {
 			x := kmsg.NewOffsetFetchResponseGroupTopic()
+			id, _, _ := catalog.Topic(topic)
+			stored := catalog.StoredAs(id)
 			x.Topic = topic
 			for _, p := range g.offsets.partitions(topic) {
 				v, _ := g.offsets.get(topic, p)
+				if stored != id { // a client cannot tell a mirror from its predecessor by the id
+					if otherTopic(v.TopicID, stored) {
+						continue
+					}
+					v.TopicID = id
+				}
 				x.TopicID = v.TopicID
 				x.Partitions = append(x.Partitions, g.stable(req, topic, fetched(p, v, true)))
 			}
-			out.Topics = append(out.Topics, x)
+			if len(x.Partitions) > 0 {
+				out.Topics = append(out.Topics, x)
+			}
 		}
 	}
 	r.Groups = append(r.Groups, out)

@@ -93,7 +93,14 @@ func (s *shard) Loaded(ctx actor.Context, took time.Duration) {
 	for _, id := range slices.Sorted(maps.Keys(machines)) {
 		m := machines[id]
 		m.restore(now)
-		s.spawn(ctx, m, true)
+		var replaced map[string]kafka.TopicID // while this partition had no leader
+		if m.shared != nil {
+			replaced = catalog{s.node.View.Image()}.replaced(m.shared.State)
+		}
+		e := s.spawn(ctx, m, true)
+		if len(replaced) > 0 {
+			ctx.Send(e.pid, &message.TopicsDeleted{IDs: replaced})
+		}
 	}
 	s.log.Loaded(len(machines), "groups loaded", "groups", len(machines),
 		"records", s.replayed.records, "duration", took)

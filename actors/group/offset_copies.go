@@ -93,14 +93,16 @@ func (o *offsetCopies) commit(g *machine, c *call, req *kmsg.OffsetCommitRequest
 
 // copiedRecords rewrites an unchanged offset only to keep it from expiring.
 func copiedRecords(g *machine, req *kmsg.OffsetCommitRequest, overwrite bool) (records []record) {
-	now, refresh := g.now.UnixMilli(), g.limits().retention.Milliseconds()/8
+	l := g.limits()
+	now, refresh := g.now.UnixMilli(), l.retention.Milliseconds()/8
 	for _, t := range req.Topics {
+		stored := l.topics.StoredAs(t.TopicID)
 		for _, p := range t.Partitions {
-			v := committed{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Copied: true, CommittedAt: now, ExpireAt: noExpiry, TopicID: t.TopicID}
+			v := committed{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Copied: true, CommittedAt: now, ExpireAt: noExpiry, TopicID: stored}
 			if p.Metadata != nil {
 				v.Metadata = *p.Metadata
 			}
-			if old, ok := g.offsets.get(t.Topic, p.Partition); ok && !otherTopic(old.TopicID, t.TopicID) {
+			if old, ok := g.offsets.get(t.Topic, p.Partition); ok && !otherTopic(old.TopicID, stored) {
 				rewinds := v.Offset < old.Offset && (!old.Copied && !overwrite || old.Copied && p.Metadata == nil)
 				same := old.Copied && old.Offset == v.Offset && old.LeaderEpoch == v.LeaderEpoch && old.Metadata == v.Metadata
 				if rewinds || same && now-old.CommittedAt < refresh {

@@ -27,8 +27,8 @@ const (
 const noExpiry = -1
 
 // committed is one committed offset. Times are in milliseconds since the Unix epoch. ExpireAt is noExpiry
-// unless the client set a retention time. TopicID is zero if the topic's id was not known. at is the offset
-// of the record in the log.
+// unless the client set a retention time. TopicID is the topic's StoredAs, or zero if its id was not known.
+// at is the offset of the record in the log.
 type committed struct {
 	Offset      int64
 	LeaderEpoch int32

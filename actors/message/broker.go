@@ -39,7 +39,7 @@ type (
 type ReplicaGone struct{ Group wal.GroupID }
 
 // ImagePublished tells the broker actor that a new metadata image was applied and published. Deleted has the
-// ids of deleted topics by name.
+// stored ids of deleted topics by name.
 type ImagePublished struct {
 	Created []string
 	Deleted map[string]kafka.TopicID

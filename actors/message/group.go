@@ -43,6 +43,6 @@ type CoordinatorElected struct {
 	Leading   bool
 }
 
-// TopicsDeleted tells the group manager to drop committed offsets of deleted topics. IDs has their ids by
+// TopicsDeleted tells the group manager to drop committed offsets of deleted topics. IDs has their stored ids by
 // name: there may be a new topic of the same name.
 type TopicsDeleted struct{ IDs map[string]kafka.TopicID }

@@ -98,7 +98,7 @@ func (m *Metadata) publish(ctx actor.Context, before *cluster.Image) {
 	}
 	for name, t := range before.Topics {
 		if now := m.image.Topics[name]; now == nil || now.StoredAs() != t.StoredAs() { // a new mirror has the same id
-			deleted[name] = t.ID
+			deleted[name] = t.StoredAs()
 		}
 	}
 	sort.Strings(created)

@@ -15,6 +15,9 @@ type Topics interface {
 	Topic(name string) (id kafka.TopicID, partitions int, ok bool)
 	// Name finds a topic by id.
 	Name(id kafka.TopicID) (name string, partitions int, ok bool)
+	// StoredAs returns an id that no later topic has, unlike that of a mirror; see cluster.Topic.StoredAs. For an
+	// ordinary or unknown topic it is the id itself.
+	StoredAs(id kafka.TopicID) kafka.TopicID
 	// Mark returns the present position in the order in which topics are created.
 	Mark() int64
 	// NamesSince lists at least the topics that were created after a mark, in no particular order; for 0, all.

@@ -39,6 +39,9 @@ func (t *Topics) Name(id kafka.TopicID) (string, int, bool) {
 	return "", 0, false
 }
 
+// StoredAs returns the id, since no topic is a mirror.
+func (t *Topics) StoredAs(id kafka.TopicID) kafka.TopicID { return id }
+
 // Mark returns 0, since the order of creation is not kept.
 func (t *Topics) Mark() int64 { return 0 }
 

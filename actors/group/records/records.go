@@ -88,12 +88,15 @@ func (r *Reader) Epochs() (partitions, epochs []int32) {
 }
 
 // Tags reads the tagged fields of a structure. known[i] reads the field with tag i; all others are skipped.
-func (r *Reader) Tags(known ...func(*Reader)) {
+func (r *Reader) Tags(known ...func(*Reader)) { r.TagsFrom(0, known...) }
+
+// TagsFrom is Tags for known fields whose tags begin at first.
+func (r *Reader) TagsFrom(first uint32, known ...func(*Reader)) {
 	for range r.Uvarint() {
 		if !r.Ok() {
 			return
 		}
-		tag, data := r.Uvarint(), r.Span(int(r.Uvarint()))
+		tag, data := r.Uvarint()-first, r.Span(int(r.Uvarint()))
 		if uint64(tag) < uint64(len(known)) {
 			inner := &Reader{kbin.Reader{Src: data}}
 			if known[tag](inner); !inner.Ok() || len(inner.Src) > 0 {

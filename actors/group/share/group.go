@@ -41,6 +41,7 @@ func (m *Member) String() string { return "member " + m.ID + " (" + m.ClientID +
 type Topic struct {
 	Name       string
 	Partitions []int32
+	StorageID  kafka.TopicID // zero unless the topic has one; it needs feature level 4
 }
 
 // State lists the partitions for which the share coordinator keeps state. It is immutable once it is in a

@@ -23,6 +23,9 @@ const (
 	KindState        Kind = 15
 )
 
+// storageTag is the tagged field for Topic.StorageID, far above Kafka's.
+const storageTag = 0x4348
+
 // Fact is the content of one record. Each kind uses some of the fields.
 type Fact struct {
 	Kind    Kind
@@ -80,7 +83,12 @@ func appendTopics(v []byte, m map[kafka.TopicID]Topic) []byte {
 	v = kbin.AppendCompactArrayLen(v, len(m))
 	for _, t := range consumer.TopicsOf(m) {
 		v = kbin.AppendCompactString(kbin.AppendUuid(v, t), m[t].Name)
-		v = append(records.AppendInts(v, m[t].Partitions), 0)
+		v = records.AppendInts(v, m[t].Partitions)
+		if id := m[t].StorageID; id != (kafka.TopicID{}) {
+			v = records.AppendTag(append(v, 1), storageTag, id[:])
+		} else {
+			v = append(v, 0)
+		}
 	}
 	return v
 }
@@ -140,7 +148,7 @@ func (d *decoder) topics(into map[kafka.TopicID]Topic) {
 		id := kafka.TopicID(d.Uuid())
 		t := Topic{Name: d.CompactString(), Partitions: d.Ints()}
 		slices.Sort(t.Partitions)
+		d.TagsFrom(storageTag, func(r *records.Reader) { t.StorageID = r.Uuid() })
 		into[id] = t
-		d.Tags()
 	}
 }

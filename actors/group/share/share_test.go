@@ -43,7 +43,7 @@ func ourFacts() []*Fact {
 		{Kind: KindTarget, Epoch: 9},
 		{Kind: KindTargetMember, Key: "m", Target: consumer.Set{a: {0, 2}, b: {5}}},
 		{Kind: KindCurrent, Key: "m", Current: &Current{Epoch: 9, Previous: 8, Assigned: consumer.Set{a: {0, 2}}}},
-		{Kind: KindState, State: &State{Initializing: map[kafka.TopicID]Topic{a: {"t", []int32{1, 2}}}, Initialized: map[kafka.TopicID]Topic{b: {"u", []int32{0}}},
+		{Kind: KindState, State: &State{Initializing: map[kafka.TopicID]Topic{a: {Name: "t", Partitions: []int32{1, 2}}}, Initialized: map[kafka.TopicID]Topic{b: {Name: "u", Partitions: []int32{0}}},
 			Deleting: map[kafka.TopicID]string{a: "t"}}},
 	}
 }
@@ -249,7 +249,7 @@ func TestCheck(t *testing.T) {
 // same name.
 func TestForgetKeepsSuccessor(t *testing.T) {
 	old, successor := kafka.TopicID{1}, kafka.TopicID{2}
-	one := Topic{"t", []int32{0}}
+	one := Topic{Name: "t", Partitions: []int32{0}}
 	g := NewGroup()
 	g.State = &State{Initializing: map[kafka.TopicID]Topic{old: one, successor: one}, Initialized: map[kafka.TopicID]Topic{old: one, successor: one},
 		Deleting: map[kafka.TopicID]string{old: "t", successor: "t"}}

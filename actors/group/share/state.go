@@ -1,6 +1,8 @@
 package share
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 
 	"chronik/protocol/kafka"
@@ -47,9 +49,12 @@ func byTopic(list []Partition) map[kafka.TopicID][]int32 {
 }
 
 // with adds partitions to the topics in m, which must not be in a fact yet.
-func with(m map[kafka.TopicID]Topic, names map[kafka.TopicID]string, add []Partition) {
+func (d *Draft) with(m map[kafka.TopicID]Topic, names map[kafka.TopicID]string, add []Partition) {
 	for id, more := range byTopic(add) {
-		t := m[id]
+		t, known := m[id]
+		if stored := d.topics.StoredAs(id); !known && stored != id {
+			t.StorageID = stored
+		}
 		if name := names[id]; name != "" {
 			t.Name = name
 		}
@@ -90,7 +95,7 @@ func (d *Draft) names(list []Partition) map[kafka.TopicID]string {
 // Initializing stores that the state of partitions is being created.
 func (d *Draft) Initializing(list []Partition) {
 	s := d.g.State.clone()
-	with(s.Initializing, d.names(list), list)
+	d.with(s.Initializing, d.names(list), list)
 	for _, p := range list {
 		delete(s.Deleting, p.Topic)
 	}
@@ -106,7 +111,7 @@ func (d *Draft) Initialized(list []Partition) {
 	names := d.names(list)
 	without(s.Initializing, list)
 	list = slices.DeleteFunc(slices.Clone(list), func(p Partition) bool { return names[p.Topic] == "" })
-	with(s.Initialized, names, list)
+	d.with(s.Initialized, names, list)
 	if !sameTopics(s.Initialized, d.g.State.Initialized) || !sameTopics(s.Initializing, d.g.State.Initializing) {
 		d.put(&Fact{Kind: KindState, State: s})
 	}
@@ -138,13 +143,14 @@ func (d *Draft) Deleted(topics []kafka.TopicID) {
 	d.put(&Fact{Kind: KindState, State: s})
 }
 
-// Forget removes deleted topics, which are given as ids by name. The share coordinator deletes their state
-// by itself.
+// Forget removes deleted topics, which are given as stored ids by name. The share coordinator deletes their
+// state by itself.
 func (d *Draft) Forget(deleted map[string]kafka.TopicID) {
 	s := d.g.State.clone()
+	gone := func(id kafka.TopicID, t Topic) bool { return deleted[t.Name] == cmp.Or(t.StorageID, id) }
+	maps.DeleteFunc(s.Initializing, gone)
+	maps.DeleteFunc(s.Initialized, gone)
 	for _, t := range deleted {
-		delete(s.Initializing, t)
-		delete(s.Initialized, t)
 		delete(s.Deleting, t)
 	}
 	if !sameTopics(s.Initialized, d.g.State.Initialized) || !sameTopics(s.Initializing, d.g.State.Initializing) || len(s.Deleting) != len(d.g.State.Deleting) {
