@@ -68,7 +68,7 @@ func (s *service) prepareReverse(req *admincall.LinkPeerRequest, done func(error
 	}
 	s.probe(l, func(err error) {
 		if err != nil {
-			done(fmt.Errorf("it cannot use the standby as its source: %w", err))
+			done(fmt.Errorf("the old primary cannot connect to the standby; check --reverse and --reverse-config: %w", err))
 			return
 		}
 		s.alter(c, done)

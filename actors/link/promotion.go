@@ -33,7 +33,7 @@ func (f *fallback) Unwrap() error { return f.error }
 func failf(format string, args ...any) error { return &fallback{error: fmt.Errorf(format, args...)} }
 
 var (
-	errChanged    = errors.New("the topics have just changed")
+	errChanged    = errors.New("the topics were modified concurrently")
 	errCatchingUp = errors.New("catching up")
 )
 

@@ -73,7 +73,7 @@ type AppendMirrored struct {
 	SkipTo kafka.Offset
 	// LogStart is the source's log start offset.
 	LogStart kafka.Offset
-	// SourceEnd is its high watermark. Consumers up to there are not told that the log was truncated.
+	// SourceEnd is its high watermark.
 	SourceEnd kafka.Offset
 	// Stop, unless empty, is stored as MirrorPosition.Stopped. Offsets and batches are then ignored.
 	Stop string
@@ -97,6 +97,15 @@ type ForwardBatch struct {
 	Raw      []byte
 	Header   batch.Header
 	Deadline time.Time
+}
+
+// FindSourceEpochEnd passes a FindEpochEnd to the mirror manager, if the epoch does not end within the mirror. Local is
+// the reply by the mirror's own log.
+type FindSourceEpochEnd struct {
+	ReplyTo
+	Group     wal.GroupID
+	Requested kafka.LeaderEpoch
+	Local     FindEpochEndReply
 }
 
 // DescribeMirrors asks the mirror manager about the partitions that its node leads: those of Topics, or else all of

@@ -27,6 +27,7 @@ type cursor struct {
 
 	cutOff kafka.Offset // of the batch inside which the last response has ended, plus one; or 0
 	gapEnd kafka.Offset // of the gap whose last offset is fetched next, or 0
+	reread bool         // the last response began with the last batch, so it has shown what follows in that segment
 }
 
 // offset returns the offset to fetch.
@@ -47,6 +48,8 @@ type rules struct {
 	room int64
 	// probeGaps has a gap before the first batch checked; see cursor.checkGap.
 	probeGaps bool
+	// dense means that nothing explains a gap: the log has not been compacted, as far as is known.
+	dense bool
 }
 
 // run is a sequence of verified batches.
@@ -54,8 +57,9 @@ type run struct {
 	batches     [][]byte
 	bytes       int64
 	first, last kafka.Timestamp
-	// unconfirmed means that the last batch follows a gap, and no successor vouches for its base offset.
+	// unconfirmed means that the last batch borders on a gap, and must be fetched again with its successor.
 	unconfirmed bool
+	gapped      bool // a gap was accepted
 }
 
 // cost returns the memory that the batches take in a replica.
@@ -78,14 +82,15 @@ func (c *cursor) advance(data []byte, r rules) (out run, err error) {
 			return out, corrupt(c.offset(), "wrong checksum or length")
 		}
 		raw := data[:size:size]
-		data = data[size:]
 		h, _ := batch.ParseHeader(raw)
 		if r.probeGaps && !c.recheck || c.gapEnd > 0 {
-			if err := c.checkGap(&h, r.end); err != nil || c.gapEnd > 0 {
+			out.unconfirmed, err = c.checkGap(&h, data, r)
+			if err != nil || out.unconfirmed || c.gapEnd > 0 {
 				return out, err
 			}
 		}
-		r.probeGaps, c.cutOff = false, 0
+		data = data[size:]
+		r.probeGaps, c.cutOff, c.reread = false, 0, c.recheck
 		if c.recheck {
 			if err := c.compare(&h, r); err != nil {
 				return out, err
@@ -102,7 +107,7 @@ func (c *cursor) advance(data []byte, r rules) (out run, err error) {
 		if gap && followed && kafka.Offset(binary.BigEndian.Uint64(data)) < h.NextOffset() {
 			return out, corrupt(c.offset(), fmt.Sprintf("it claims offset %d, beyond its successor", h.BaseOffset))
 		}
-		out.unconfirmed = gap && !followed
+		out.unconfirmed, out.gapped, c.reread = gap && !followed, out.gapped || gap, false
 		if len(out.batches) == 0 {
 			out.first = h.MaxTimestamp
 		}
@@ -112,21 +117,40 @@ func (c *cursor) advance(data []byte, r rules) (out run, err error) {
 	return out, nil
 }
 
-// checkGap checks the first batch of a response. At a batch with a corrupt length, Kafka silently skips to the next
-// segment, but its index still leads to the records in between. So a gap counts only if its last offset is missing too.
-func (c *cursor) checkGap(h *batch.Header, end kafka.Offset) error {
+// checkGap checks the first batch of a response, with which data begins. At a batch with a corrupt length, Kafka silently
+// skips to the next segment. That batch still shows after its predecessor, and the index still leads to most records after
+// it. So a gap counts only if neither reveals any. reread asks for the predecessor.
+func (c *cursor) checkGap(h *batch.Header, data []byte, r rules) (reread bool, err error) {
 	probed := c.gapEnd
 	c.gapEnd = 0
 	switch want := c.offset(); {
-	case h.BaseOffset <= want || h.NextOffset() > end: // left to admit
+	case h.BaseOffset <= want || h.NextOffset() > r.end: // left to admit
 	case h.BaseOffset+1 == c.cutOff && probed == 0: // it was seen right after its predecessor
 	// If compaction has just removed the batch that was cut off, the retry succeeds.
 	case h.BaseOffset < probed || c.cutOff > want:
-		return corrupt(want, fmt.Sprintf("reads skip to offset %d, past existing records", max(probed, h.BaseOffset)))
+		return false, corrupt(want, fmt.Sprintf("reads skip to offset %d, past existing records", max(probed, h.BaseOffset)))
+	case probed == 0 && !c.reread && c.lastEnd > c.start:
+		return true, nil
 	case probed == 0 && h.BaseOffset > want+1:
 		c.gapEnd = h.BaseOffset
+	case r.dense && !showsCompaction(data): // the first batch of a short segment shows in neither way
+		return false, fmt.Errorf("%w: offsets %d to %d", errGap, want, h.BaseOffset-1)
 	}
-	return nil
+	return false, nil
+}
+
+// showsCompaction reports whether the whole batches of a response lack offsets.
+func showsCompaction(data []byte) bool {
+	for next := kafka.NoOffset; ; {
+		h, ok := batch.ParseHeader(data)
+		if !ok {
+			return false
+		}
+		if thinned(&h) || next != kafka.NoOffset && h.BaseOffset > next {
+			return true
+		}
+		next, data = h.NextOffset(), data[h.Size:]
+	}
 }
 
 // thinned reports whether compaction has removed records from a batch.

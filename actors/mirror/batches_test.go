@@ -81,6 +81,38 @@ func TestCursorProbesGaps(t *testing.T) {
 	}
 }
 
+// TestCursorAtSegmentEnd: the source returns nothing between the last batch, at 8, and offset 14.
+func TestCursorAtSegmentEnd(t *testing.T) {
+	last, following := two(8, "last"), two(14, "x")
+	for name, c := range map[string]struct {
+		dense         bool
+		before, after []byte
+		next          kafka.Offset
+		err           error
+	}{
+		"compacted":           {false, last, following, 16, nil},
+		"corrupt last batch":  {false, slices.Concat(last, two(10, "x")[:65]), following, 10, errCorrupt},
+		"never compacted":     {true, last, slices.Concat(following, two(16, "x")), 10, errGap},
+		"a later gap":         {true, last, slices.Concat(following, two(18, "x")), 20, nil},
+		"a later empty batch": {true, last, slices.Concat(following, at(16, batch.BuildPlaceholder(2))), 18, nil},
+	} {
+		cur := cursor{next: 10, lastEnd: 10, lastCRC: batch.Checksum(last)}
+		var err error
+		for fetches := 0; err == nil && cur.next == 10 && fetches < 4; fetches++ {
+			data := c.after
+			if cur.offset() < 10 {
+				data = c.before
+			}
+			var got run
+			got, err = cur.advance(data, rules{end: 30, room: maxFetch, probeGaps: true, dense: c.dense})
+			cur.recheck = cur.recheck || got.unconfirmed
+		}
+		if !errors.Is(err, c.err) || cur.next != c.next {
+			t.Errorf("%s: at %d with %v, want %d with %v", name, cur.next, err, c.next, c.err)
+		}
+	}
+}
+
 func FuzzCursor(f *testing.F) {
 	f.Add(slices.Concat(two(10, "a"), two(14, "b"), two(2, "c")), false)
 	f.Fuzz(func(t *testing.T, data []byte, recheck bool) {

@@ -1,8 +1,9 @@
 // Package mirror copies the mirror partitions that a node leads from their source clusters, and forwards writes to
 // those clusters. Package link decides what is mirrored; package replica stores it.
 //
-// Each node has one actor, the manager. It receives MirrorLeads, AppendMirroredReply and ForwardBatch from replicas,
-// ImagePublished from the broker, and DescribeMirrors. Without mirrors it has no timer and no connection.
+// Each node has one actor, the manager. It receives MirrorLeads, AppendMirroredReply, ForwardBatch and
+// FindSourceEpochEnd from replicas, ImagePublished from the broker, and DescribeMirrors. Without mirrors it has no timer
+// and no connection.
 //
 //	manager.go      the actor: which partitions are copied, and through which link
 //	source.go       one link: its client, and the lookup of the source's leaders
@@ -17,6 +18,7 @@
 //	tombstones.go   falling behind the compaction at the source
 //	limits.go       memory, rate and fetch sizes
 //	forward.go      forwarding
+//	epoch_ends.go   the truncation check of consumers, which may be ahead of the mirror
 //
 // A fetcher asks for the next batches while replicas commit the previous ones. Batches stay in the response's buffer
 // until their replica has copied them.
@@ -30,5 +32,5 @@
 //  4. Requested and uncommitted bytes stay within Budget.Mirrors, apart from one batch per connection: a broker returns
 //     the first batch whatever its size. Forwarded batches take at most half as much again.
 //  5. A partition that fails or cannot commit leaves the fetch session, so the others go on.
-//  6. Every ForwardBatch gets one reply. A partition's batches are sent in order, and never twice.
+//  6. Every ForwardBatch and FindSourceEpochEnd gets one reply. A partition's batches are sent in order, and never twice.
 package mirror

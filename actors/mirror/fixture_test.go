@@ -1,6 +1,7 @@
 package mirror_test
 
 import (
+	"encoding/json"
 	"reflect"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/actortest"
 	"chronik/actors/admincall"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/extension"
@@ -70,6 +72,18 @@ func (p *pair) link(rate int64) {
 	req := admincall.LinkCreateRequest{Name: "l", BytesPerSecond: rate}
 	req.Source.Servers = p.source.Servers()
 	call(p, admincall.LinkCreate, req)
+}
+
+// linkAsKafka creates a link that does not know that its source is Chronik.
+func (p *pair) linkAsKafka() {
+	body, err := json.Marshal(message.AlterLink{Name: "l", Create: &cluster.ClusterLink{
+		Source: cluster.LinkSource{Servers: p.source.Servers()}, SourceID: p.source.Nodes[0].View().Image().ClusterID}})
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	n := p.target.Nodes[0].Handle.Node
+	n.Runtime.System.Root.Send(n.Metadata(),
+		&message.MetaCommand{Kind: message.CmdAlterLink, Body: body, Deadline: n.Env.Clock.Now().Add(time.Minute)})
 }
 
 func (p *pair) pause(paused bool) {

@@ -21,12 +21,13 @@ type manager struct {
 	ctx   actor.Context
 	image *cluster.Image // the one that partitions and sources follow
 
-	partitions map[wal.GroupID]*partition
-	sources    map[string]*source // by link
-	memory     memory
-	appends    map[uint64]pendingAppend // by token
-	tokens     uint64
-	forwarding int64 // bytes of ForwardBatch without a reply
+	partitions   map[wal.GroupID]*partition
+	sources      map[string]*source // by link
+	memory       memory
+	appends      map[uint64]pendingAppend // by token
+	tokens       uint64
+	forwarding   int64 // bytes of ForwardBatch without a reply
+	epochQueries int   // FindSourceEpochEnd without a reply
 
 	verifier *actor.PID // nil until `link verify` runs
 }
@@ -61,6 +62,9 @@ func (m *manager) Receive(ctx actor.Context) {
 	case *message.ForwardBatch:
 		m.followImage()
 		m.forward(x)
+	case *message.FindSourceEpochEnd:
+		m.followImage()
+		m.findEpochEnd(x)
 	case *message.MirrorLeads:
 		m.followImage()
 		m.leads(x)

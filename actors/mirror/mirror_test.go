@@ -2,6 +2,7 @@ package mirror_test
 
 import (
 	"bytes"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/admincall"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
 
@@ -247,4 +250,72 @@ func TestForwards(t *testing.T) {
 	if code := kerror.Code(p.produce(p.here, 0, "x").ErrorCode); code != kerror.NotEnoughReplicas && code != kerror.RequestTimedOut {
 		t.Errorf("without the source: %v", code)
 	}
+}
+
+// TestConsumerAheadOfMirror: what a consumer has read at the source is not reported as truncated.
+func TestConsumerAheadOfMirror(t *testing.T) {
+	p := newPair(t, 1, nil)
+	p.write(0, "a")
+	first := p.lastEpoch()
+	p.link(0)
+	p.awaitEqual(0)
+	call(p, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", BytesPerSecond: new(int64(1))})
+	p.RunFor(2 * time.Second) // fetching the last batch again uses up the rate limit
+	p.write(0, "b", "c", "d")
+	p.wantEpochEnd("while the mirror lags", first, 4)
+	p.restart(p.source)
+	p.write(0, "e")
+	p.wantEpochEnd("after a leader change at the source", first, 4)
+	p.wantEpochEnd("the new epoch", p.lastEpoch(), 5)
+	if end := p.reports()[0].Position.End; end != 1 {
+		t.Fatalf("the mirror ends at %d", end)
+	}
+	p.source.Separate(p.target)
+	p.wantEpochEnd("without the source", first, math.MaxInt64)
+	p.pause(true)
+	p.wantEpochEnd("during a pause", first, math.MaxInt64)
+}
+
+func (p *pair) lastEpoch() kafka.LeaderEpoch {
+	batches := p.there.ReadLog("t", 0).Batches
+	h, _ := batch.ParseHeader(batches[len(batches)-1])
+	return h.LeaderEpoch
+}
+
+func (p *pair) wantEpochEnd(when string, epoch kafka.LeaderEpoch, want int64) {
+	p.t.Helper()
+	r, err := p.here.Await("", &kmsg.OffsetForLeaderEpochRequest{Version: 3, ReplicaID: -1, Topics: []kmsg.OffsetForLeaderEpochRequestTopic{
+		{Topic: "t", Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{CurrentLeaderEpoch: -1, LeaderEpoch: int32(epoch)}}}}})
+	if err != nil {
+		p.t.Fatalf("%s: %v", when, err)
+	}
+	if got := r.(*kmsg.OffsetForLeaderEpochResponse).Topics[0].Partitions[0]; got.ErrorCode != 0 || got.EndOffset != want {
+		p.t.Errorf("%s: %+v, want the end %d", when, got, want)
+	}
+}
+
+// TestGapNeedsConsent: a topic that is no longer compacted has a gap that nothing tells from a corrupt segment.
+func TestGapNeedsConsent(t *testing.T) {
+	p := newPair(t, 1, nil)
+	p.write(0, "skipped")
+	p.write(0, "kept")
+	skipped := p.there.ReadLog("t", 0).Batches[0]
+	var version int16
+	p.onFetch(func(r *kmsg.FetchRequest) { version = r.Version })
+	p.source.Net.Replace = func(frame []byte) []byte {
+		resp := &kmsg.FetchResponse{Version: version}
+		if !bytes.Contains(frame, skipped) || resp.ReadFrom(frame[5:]) != nil {
+			return frame
+		}
+		x := &resp.Topics[0].Partitions[0]
+		x.RecordBatches = x.RecordBatches[len(skipped):]
+		return resp.AppendTo(bytes.Clone(frame[:5]))
+	}
+	p.linkAsKafka()
+	p.awaitStop("not compacted: offsets 0 to 0", 0)
+	call(p, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", BytesPerSecond: new(int64(1 << 20))})
+	p.RunFor(5 * time.Second)
+	p.awaitStop("not compacted", 0)
+	p.pause(false)
+	p.await("the copy", func() bool { return p.reports()[0].Position.End == 2 })
 }

@@ -52,6 +52,7 @@ type partition struct {
 	advanced    time.Time // when it last committed a batch, or had none to copy
 	progress    progress
 	tombstones  tombstoneGuard
+	hasGaps     bool // the source's log was compacted, as it shows or an operator says
 	forwards    *forwardQueue
 
 	failure
@@ -67,6 +68,8 @@ type failure struct {
 	// reason was first seen at since, and nothing was copied after that.
 	reason *stopReason
 	since  time.Duration
+	// revision is the link's at the stop.
+	revision uint64
 	// refusedAt is the log start offset with which the last fetch was out of range, plus one.
 	refusedAt kafka.Offset
 }
@@ -89,6 +92,7 @@ func (p *partition) setTopic(ref cluster.PartitionRef) {
 }
 
 func (p *partition) attach(s *source) {
+	p.hasGaps = p.hasGaps || p.stopped && p.reason == errGap && s.link.Resumed > p.revision
 	p.source, p.failure, p.advanced = s, failure{diverged: p.diverged}, p.manager.now()
 	if p.progress.sourceEnd != kafka.NoOffset { // a promotion must not rely on it yet
 		p.problem = "reconnecting to the source"
@@ -164,7 +168,9 @@ func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time,
 	}
 	overdue := from > p.logStart && p.tombstones.overdue(p.manager.now(), p.progress.complete, end)
 	got, err := c.advance(x.RecordBatches, rules{end: end, compacted: p.tombstones.compacted, overdue: overdue,
-		room: p.manager.memory.share() - f.taken.cost, probeGaps: !p.source.link.Chronik})
+		room: p.manager.memory.share() - f.taken.cost, probeGaps: !p.source.link.Chronik,
+		dense: !p.tombstones.compacted && !p.hasGaps})
+	p.hasGaps = p.hasGaps || got.gapped
 	if err != nil && got.bytes == 0 {
 		p.progress.sourceEnd = end
 		p.fail(err)
@@ -180,16 +186,16 @@ func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time,
 	p.polled = !c.recheck && (end >= c.next || got.bytes > 0)
 	if p.polled {
 		// A recheck or the start of a probe says nothing about the next batch, at which the partition failed.
-		if checking := c.offset() != asked && c.next == from && from < end; !checking || p.reason == nil {
+		if checking := (c.offset() != asked || got.unconfirmed) && c.next == from && from < end; !checking || p.reason == nil {
 			p.failure = failure{}
 		}
 		p.progress.observe(max(end, c.next), sent, p.position.End)
 		p.append(from, got, min(kafka.Offset(x.LogStartOffset), c.next), buffer)
 	}
+	c.recheck = c.recheck || got.unconfirmed
 	if c.offset() != asked {
 		p.served, f.taken = f.responses, intake{true, f.taken.bytes + got.bytes, f.taken.cost + got.cost()}
 	}
-	c.recheck = c.recheck || got.unconfirmed
 	p.limit = resize(p.limit, got.bytes, c.offset() < end)
 	p.fetcher.update(p)
 }
@@ -312,7 +318,7 @@ func (p *partition) fail(err error) {
 			p.manager.node.Env.Log.Error("mirror stopped", "link", p.source.link.Name, "topic", p.topic.Name,
 				"partition", p.index, "error", p.problem)
 		}
-		p.stopped = true
+		p.stopped, p.revision = true, p.source.link.Revision
 		switch reason.kind {
 		case resumable:
 			return

@@ -31,6 +31,7 @@ type source struct {
 	partitions int
 	fetchers   map[route]*fetcher
 	forwarders map[route]*forwarder
+	epochs     map[int32]*epochQueries // by broker
 	unrouted   partitionSet
 	reviews    int
 	lookingUp  bool // a timer or a request is under way
@@ -62,7 +63,8 @@ func newSource(m *manager, link *cluster.ClusterLink) *source {
 	s := &source{manager: m, link: link, rate: rateLimit{bytesPerSecond: link.BytesPerSecond},
 		client: kafkaclient.New(m.ctx, m.node.Env,
 			kafkaclient.Options{Source: link.Source, ClusterID: link.SourceID, MaxResponse: maxBatch + 1<<20}),
-		fetchers: map[route]*fetcher{}, forwarders: map[route]*forwarder{}, unrouted: partitionSet{}}
+		fetchers: map[route]*fetcher{}, forwarders: map[route]*forwarder{}, epochs: map[int32]*epochQueries{},
+		unrouted: partitionSet{}}
 	s.client.After(reviewEvery, s.review)
 	return s
 }
@@ -78,6 +80,9 @@ func (s *source) close() {
 		return cmp.Or(cmp.Compare(a.broker, b.broker), cmp.Compare(a.lane, b.lane))
 	}) {
 		s.forwarders[r].abandon()
+	}
+	for _, broker := range slices.Sorted(maps.Keys(s.epochs)) {
+		s.epochs[broker].abandon()
 	}
 }
 

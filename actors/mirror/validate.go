@@ -51,12 +51,7 @@ func (v *validation) askEpochs() {
 	}
 	v.fetcher.send(kafkaclient.Request{Body: req, MinVersion: 3}, func(r kafkaclient.Response) {
 		defer r.Free()
-		ends := map[key]*kmsg.OffsetForLeaderEpochResponseTopicPartition{}
-		for _, t := range r.Body.(*kmsg.OffsetForLeaderEpochResponse).Topics {
-			for i, x := range t.Partitions {
-				ends[key{name: t.Topic, index: x.Partition}] = &t.Partitions[i]
-			}
-		}
+		ends := indexEpochEnds(r.Body.(*kmsg.OffsetForLeaderEpochResponse))
 		for p := range v.remaining {
 			if err := checkEpoch(p, ends[p.byName()]); err != nil {
 				p.fail(err)

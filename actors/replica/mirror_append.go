@@ -27,9 +27,8 @@ const (
 // mirrorAppends appends the source's batches, unchanged and at their own offsets.
 type mirrorAppends struct {
 	*mirror
-	held      []*message.AppendMirrored // waiting for room, in order
-	proposed  []mirroredAppend          // waiting for their commit, in order
-	sourceEnd kafka.Offset              // the source's high watermark, as last reported
+	held     []*message.AppendMirrored // waiting for room, in order
+	proposed []mirroredAppend          // waiting for their commit, in order
 }
 
 type mirroredAppend struct {
@@ -104,7 +103,6 @@ func (a *mirrorAppends) append(ctx actor.Context, m *message.AppendMirrored) (ke
 	case totalSize(m.Batches) > maxAhead:
 		return kerror.MessageTooLarge, fmt.Sprintf("the batches at offset %d exceed %d bytes", m.From, maxAhead)
 	}
-	a.sourceEnd = m.SourceEnd
 	a.followStart(ctx, m.LogStart) // first, since it makes room on a full disk
 	if r.diskFull && len(m.Batches) > 0 {
 		return kerror.KafkaStorageError, diskFullText

@@ -142,7 +142,8 @@ func TestMirrorCompactionAwaitsConfigs(t *testing.T) {
 func TestConsumerAheadOfMirror(t *testing.T) {
 	b := newMirrorBench(t, rig.Options{})
 	raw := b.values("a")
-	b.offer(message.AppendMirrored{SourceEnd: 9}, stored(0, 1, raw), stored(1, 4, raw)).Wait()
+	b.mirror(kerror.None, stored(0, 1, raw), stored(1, 4, raw))
+	b.leader().SourceEnd = 9
 	equal(t, "the end of an old epoch", b.epochEnd(b.leader(), 2).EndOffset, 1)
 	equal(t, "the end of the source's epoch", b.epochEnd(b.leader(), 4).EndOffset, 9)
 	equal(t, "a fetch", b.fetch(b.leader(), fetchOf(8)).Wait().Reason, kerror.None)

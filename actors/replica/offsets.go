@@ -208,8 +208,11 @@ func (r *Replica) findEpochEnd(ctx actor.Context, m *message.FindEpochEnd) {
 		out.Reason = kerror.KafkaStorageError
 	default:
 		out.Epoch, out.EndOffset = r.epochEnd(m.Requested)
-		if r.mirror.copies() && out.EndOffset == r.log.end.NextOffset { // lag must not look like truncation
-			out.EndOffset = max(out.EndOffset, r.mirror.appends.sourceEnd)
+		// The epoch may go on at the source, and lag must not look like truncation.
+		if r.mirror.copies() && out.EndOffset == r.log.end.NextOffset && m.Requested < r.epoch() {
+			ctx.Send(r.o.Node.Mirrors, &message.FindSourceEpochEnd{ReplyTo: m.ReplyTo, Group: r.o.Group,
+				Requested: m.Requested, Local: *out})
+			return
 		}
 	}
 	m.Send(ctx, out)

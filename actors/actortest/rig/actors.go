@@ -30,6 +30,9 @@ func (s *stand) Receive(ctx actor.Context) {
 		s.m.MirrorLeads = x
 	case *message.ForwardBatch:
 		s.m.Forwarded = append(s.m.Forwarded, x)
+	case *message.FindSourceEpochEnd:
+		x.Local.EndOffset = max(x.Local.EndOffset, s.m.SourceEnd)
+		x.Send(ctx, &x.Local)
 	case *message.ImagePublished:
 		s.m.Published++
 	case *message.ReplicaRests:

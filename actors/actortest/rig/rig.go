@@ -95,6 +95,8 @@ type Machine struct {
 	// MirrorLeads is the newest such message for the mirror manager, and Forwarded has all of its kind.
 	MirrorLeads *message.MirrorLeads
 	Forwarded   []*message.ForwardBatch
+	// SourceEnd is where the mirror's source says that an epoch ends.
+	SourceEnd kafka.Offset
 	// Published counts the metadata images that were published in this life.
 	Published int
 	premises  replica.Premises
