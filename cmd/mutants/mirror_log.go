@@ -4,6 +4,8 @@ func replicaTest(name string) []string {
 	return []string{"-count=1 -run ^" + name + "$ ./actors/replica"}
 }
 
+var fetcherTests = []string{"-count=1 ./actors/mirror"}
+
 // mirrorLogMutants make a mirror differ from its source, or lose writes during its promotion.
 var mirrorLogMutants = []mutant{
 	{"MIRROR", "a mirror applies its own retention", "actors/replica/retention.go",
@@ -28,4 +30,17 @@ var mirrorLogMutants = []mutant{
 		"c.ForgetBelow = m.ambiguousProducers()", "c.ForgetBelow = 0", replicaTest("TestProducerIDsFromBeforeTheLink")},
 	{"MIRROR", "an inherited producer may always skip sequences", "actors/replica/producers.go",
 		"p.Mark, p.MaySkip = h.MaxTimestamp, 0, false", "p.Mark = h.MaxTimestamp, 0", replicaTest("TestForcedPromotion")},
+	{"MIRROR", "a mirror goes on without its oldest tiered records", "actors/replica/tier_drive.go",
+		"kafka.Offset(a.To) > end.LogStart", "a.To < 0", replicaTest("TestTieredMirrorAfterDataLoss")},
+	{"MIRROR", "a repair makes a mirror writable", "actors/replica/rebuild.go",
+		"if m.Copying() {", "if m == nil {\nr.state.unlink()\n} else if m.Copying() {",
+		[]string{"-count=1 -run TestRepairKeepsMirrorReadOnly ./actors/actortest"}},
+	{"MIRROR", "lag looks like truncation to a consumer", "actors/replica/offsets.go",
+		"m.Requested < r.epoch() {", "m.Requested < 0 {", fetcherTests},
+	{"MIRROR", "a gap passes in a topic that is not compacted", "actors/mirror/batches.go",
+		"r.dense && !showsCompaction(data)", "r.dense && data == nil", fetcherTests},
+	{"MIRROR", "a corrupt last batch of a segment passes for a gap", "actors/mirror/batches.go",
+		"!c.reread && c.lastEnd > c.start", "!c.reread && c.lastEnd < 0", fetcherTests},
+	{"MIRROR", "any change of a link accepts a gap", "actors/mirror/partition.go",
+		"s.link.Resumed > p.revision", "s.link.Revision > p.revision", fetcherTests},
 }

@@ -24,4 +24,8 @@ var promotionMutants = []mutant{
 		"max(s.Term, l.MinTerm)", "s.Term", promotionTests},
 	{"LINK", "a topic is promoted on outdated evidence", "actors/metadata/mirrors.go",
 		" || old.Revision != m.Revision", "", promotionTests},
+	{"LINK", "a restored cluster shares its producer ids with the original", "actors/metadata/restore.go",
+		"leaveInheritedProducers(im)", "", []string{"-count=1 -run TestRestoresLeave ./actors/metadata"}},
+	{"LINK", "offsets of a diverged topic count for its mirror", "actors/group/catalog.go",
+		"return t.StoredAs()", "return t.ID", []string{"-count=1 -run ReplacedTopic ./actors/group"}},
 }
