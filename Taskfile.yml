@@ -1,7 +1,7 @@
 version: "3"
 
 env:
-  GOFLAGS: -trimpath # as in .ci/run, so that both use the same compiled packages
+  GOFLAGS: -trimpath # what was compiled in one checkout serves in all others
 
 # Each task is also the plain command that it shows; the only scripts are those in .ci. A command with braces has a line of
 # its own: within [] YAML takes them for its own.
@@ -131,7 +131,7 @@ tasks:
   verify:
     desc: what CI leaves out, some hours on two cores; runs every part and ends with their verdicts (after .ci/run install)
     cmds:
-      - .ci/verify verify:fuzz verify:extended verify:seeds gate verify:e2e mutants race verify:race verify:bench
+      - .ci/verify verify:cross verify:fuzz verify:extended verify:seeds gate verify:e2e mutants race verify:race verify:bench
 
   verify:e2e:
     desc: real processes - the extended suite, and the integration suite at full size with new seeds and its time limits judged
@@ -147,6 +147,10 @@ tasks:
     desc: 200 seeds of the simulation that no run has tried yet
     cmds:
       - go run ./cmd/chronik-sim --first "$(date +%s)" --seeds 200
+
+  verify:cross:
+    desc: compiles for darwin/arm64 and linux/arm64
+    cmds: [.ci/run cross]
 
   verify:fuzz:
     desc: each fuzzer for 30 seconds (CHRONIK_FUZZ)

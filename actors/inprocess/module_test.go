@@ -29,11 +29,13 @@ func TestFromAnotherModule(t *testing.T) {
 		}
 	}
 	var out []byte
-	for _, args := range [][]string{
-		{"mod", "init", "example.com/app"},
+	// A workspace uses the compiled packages again; a replaced module has them compiled under another path.
+	workspace := [][]string{{"work", "init", ".", root}, {"test", "-count=1", "-v", "."}}
+	replaced := [][]string{
 		{"mod", "edit", "-require=chronik@v0.0.0", "-replace=chronik=" + root},
 		{"test", "-mod=mod", "-count=1", "-v", "."},
-	} {
+	}
+	for _, args := range append([][]string{{"mod", "init", "example.com/app"}}, suite.Size(t, workspace, replaced)...) {
 		cmd := exec.Command("go", args...)
 		cmd.Dir = dir
 		if out, err = cmd.CombinedOutput(); err != nil {

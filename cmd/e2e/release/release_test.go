@@ -84,7 +84,7 @@ test -f %[1]s/var/lib/chronik/format.json`, dir, args, produceAndConsume))
 		clone, bin := t.TempDir(), t.TempDir()
 		outputOf(t, "git", "clone", "--quiet", "--depth=1", "file://"+e2e.Root(), clone)
 		// The flags are those of the release, so that its compiled packages are used again.
-		outputOf(t, "env", "-C", clone, "GOBIN="+bin, "CGO_ENABLED=0", "GOFLAGS=-trimpath", "go", "install", "./cmd/chronik-server")
+		outputOf(t, "env", "-C", clone, "GOBIN="+bin, "CGO_ENABLED=0", "go", "install", "-trimpath", "./cmd/chronik-server")
 		checkVersion(t, filepath.Join(bin, "chronik-server"), commit)
 		runIsolated(t, filepath.Join(bin, "chronik-server"), "chronik-server"+produceAndConsume)
 	})
