@@ -138,7 +138,8 @@ func TestRepairKeepsMirrorReadOnly(t *testing.T) {
 	r.remove(append(r.files("wal/*.wal"), r.files(metadata.SnapshotName)...)...)
 	r.repair(r.n.Disk, func() {})
 	r.n.Start()
-	if got := w.served("t"); len(got.records) == 0 || got.start != want.start {
+	if got := w.served("t"); len(got.records) == 0 || got.start != want.start ||
+		len(got.records) > len(want.records) || !reflect.DeepEqual(got.records, want.records[:len(got.records)]) { // the rest was in the log
 		t.Fatalf("the repaired topic has %+v", got)
 	}
 	w.await("the finding", func() bool { return len(r.n.Handle.Node.Health.Conditions.Of(health.MirrorUnlinked)) > 0 })

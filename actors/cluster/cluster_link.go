@@ -35,8 +35,8 @@ type ClusterLink struct {
 	Paused         bool  `json:"Paused,omitempty"`
 	// Revision grows when an operator changes or resumes the link. Nodes then reconnect, and retry stopped partitions.
 	Revision uint64 `json:"Revision"`
-	// Resumed is the Revision of the latest `link resume`, which accepts the gaps at which partitions have stopped.
-	Resumed uint64 `json:"Resumed,omitempty"`
+	// GapsAccepted is the latest Revision that accepted the gaps at which partitions had stopped.
+	GapsAccepted uint64 `json:"GapsAccepted,omitempty"`
 	// Forward makes new mirrors begin in the state Forwarding.
 	Forward bool `json:"Forward,omitempty"`
 	// Passive is set while this cluster is the primary: the link creates no mirrors, and copies no ACLs, users or schemas.

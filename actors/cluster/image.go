@@ -51,7 +51,7 @@ type Image struct {
 	// ObjectStore is nil until a node with --object-store has claimed a prefix.
 	ObjectStore *ObjectStore
 	// DeletedTopics holds the ids of the topics that were most recently deleted since then, oldest first: the proof that
-	// their objects may go. Below feature level 4, snapshots omit them.
+	// their objects may go. Mirrors are always listed; see Replaced. Below feature level 4, snapshots omit them.
 	DeletedTopics []string
 	// Sessions needs feature level 4. Restore points omit it.
 	Sessions Sessions

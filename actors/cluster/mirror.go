@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -89,6 +90,13 @@ func (im *Image) Stored(id kafka.TopicID) *Topic {
 		return t
 	}
 	return im.ByStorageID[id]
+}
+
+// Replaced reports whether a topic's id has passed to a new mirror. storageID is the StorageID that the topic had. The
+// image may be older than that, so it must also show what became of the topic.
+func (im *Image) Replaced(id, storageID kafka.TopicID) bool {
+	t, stored := im.ByID[id], cmp.Or(storageID, id)
+	return t != nil && t.StoredAs() != stored && (im.Stored(stored) != nil || slices.Contains(im.DeletedTopics, stored.String()))
 }
 
 // Mirrors returns the topics that have a Mirror, by name.

@@ -2,7 +2,6 @@ package group
 
 import (
 	"cmp"
-	"slices"
 
 	"chronik/actors/cluster"
 	"chronik/actors/group/share"
@@ -34,16 +33,13 @@ func (c catalog) StoredAs(id kafka.TopicID) kafka.TopicID {
 	return id
 }
 
-// replaced returns, for TopicsDeleted, the topics of a share group whose id has passed to a new mirror. The image may be
-// older than the group's state, so it must also show what became of the earlier topic.
+// replaced returns, for TopicsDeleted, the topics of a share group whose id has passed to a new mirror.
 func (c catalog) replaced(s *share.State) map[string]kafka.TopicID {
 	gone := map[string]kafka.TopicID{}
 	for _, topics := range []map[kafka.TopicID]share.Topic{s.Initializing, s.Initialized} {
 		for id, t := range topics {
-			stored := cmp.Or(t.StorageID, id)
-			if c.im.ByID[id] != nil && c.StoredAs(id) != stored &&
-				(c.im.Stored(stored) != nil || slices.Contains(c.im.DeletedTopics, stored.String())) {
-				gone[t.Name] = stored
+			if c.im.Replaced(id, t.StorageID) {
+				gone[t.Name] = cmp.Or(t.StorageID, id)
 			}
 		}
 	}

@@ -36,7 +36,9 @@ func TestOffsetsOfReplacedTopic(t *testing.T) {
 	commit := func(offset int64) {
 		req := commitRequest("", -1, "t", 0, offset)
 		req.Topics[0].TopicID = mirror.ID
-		r.commitCode(req)
+		if code := r.commitCode(req); code != kerror.None {
+			t.Fatalf("commit of offset %d: %v", offset, code)
+		}
 	}
 	expect := func(want int64) {
 		t.Helper()

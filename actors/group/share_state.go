@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/group/consumer"
+	"chronik/actors/group/records"
 	"chronik/actors/group/share"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
@@ -73,8 +74,14 @@ func (g *machine) initialize(list []share.Partition, start func(share.Partition)
 		x.Partition, x.StateEpoch, x.StartOffset = p.Index, epoch, start(p)
 		t.TopicID, t.Partitions = p.Topic, append(t.Partitions, x)
 		req.GroupID, req.Topics = g.id, append(req.Topics, t)
+		stored := g.limits().topics.StoredAs(p.Topic)
+		if stored != p.Topic { // the share coordinator's metadata may still have a mirror's predecessor
+			req.UnknownTags.Set(records.StorageTag, stored[:])
+		}
 		g.askShare(p, req, func(r *message.ShareReply) {
-			if x, ok := r.Response.(*kmsg.InitializeShareGroupStateResponse); ok && len(x.Topics) == 1 && len(x.Topics[0].Partitions) == 1 && x.Topics[0].Partitions[0].ErrorCode == 0 {
+			if g.limits().topics.StoredAs(p.Topic) != stored {
+				failed[p] = int16(kerror.UnknownTopicOrPartition)
+			} else if x, ok := r.Response.(*kmsg.InitializeShareGroupStateResponse); ok && len(x.Topics) == 1 && len(x.Topics[0].Partitions) == 1 && x.Topics[0].Partitions[0].ErrorCode == 0 {
 				made = append(made, p)
 			} else {
 				failed[p] = int16(kerror.CoordinatorNotAvailable)

@@ -159,7 +159,6 @@ func mustMarshal[T any](v T) json.RawMessage {
 	return body
 }
 
-// refusedWith reports whether an admin call or a command has failed with a code.
 func textOf(err error) string {
 	if err == nil {
 		return ""

@@ -119,7 +119,8 @@ func (s *service) update(req *admincall.LinkUpdateRequest, reply func(extension.
 		return
 	}
 	c := &message.AlterLink{Name: l.Name, SourceID: l.SourceID, Update: &message.LinkUpdate{Source: req.Source,
-		Registry: req.Registry, Topics: req.Topics, BytesPerSecond: req.BytesPerSecond, Paused: req.Paused}}
+		Registry: req.Registry, Topics: req.Topics, BytesPerSecond: req.BytesPerSecond, Paused: req.Paused,
+		AcceptGaps: req.AcceptGaps}}
 	if req.Topics != nil && !l.Chronik { // a migration continues with more topics
 		c.Passive = new(false)
 	}

@@ -28,6 +28,9 @@ type MirrorPosition struct {
 	LastCRC uint32       `json:"lastCRC,omitempty"`
 	// Stopped is why the log takes no more mirrored batches, or "". Only a promotion clears it.
 	Stopped string `json:"stopped,omitempty"`
+	// MissingBefore is the end of the offsets that recovery from data loss has skipped. The mirror is exact only if the
+	// source's log does not start below it.
+	MissingBefore kafka.Offset `json:"missingBefore,omitempty"`
 	// Synced is a time at which the source had nothing that the log lacks now, at most some minutes before the latest
 	// such time; NoTimestamp if there is none. It survives restarts.
 	Synced kafka.Timestamp `json:"synced"`

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"chronik/actors/cluster"
-	"chronik/protocol/kafka"
 )
 
 // keptDeletedTopics is how many ids of deleted topics are remembered. Those with objects also get a tombstone in the
@@ -12,10 +11,10 @@ import (
 const keptDeletedTopics = 10_000
 
 // rememberDeletedTopic adds to a draft's DeletedTopics.
-func rememberDeletedTopic(d *cluster.Image, id kafka.TopicID) {
-	if d.ObjectStore != nil {
+func rememberDeletedTopic(d *cluster.Image, t *cluster.Topic) {
+	if d.ObjectStore != nil || t.Mirror != nil {
 		kept := d.DeletedTopics[max(0, len(d.DeletedTopics)+1-keptDeletedTopics):]
-		d.DeletedTopics = append(slices.Clip(kept), id.String())
+		d.DeletedTopics = append(slices.Clip(kept), t.StoredAs().String())
 	}
 }
 

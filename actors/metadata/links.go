@@ -212,8 +212,8 @@ func updatedLink(l cluster.ClusterLink, c *message.AlterLink) *cluster.ClusterLi
 	setFrom(&l.Source, u.Source)
 	setFrom(&l.BytesPerSecond, u.BytesPerSecond)
 	setFrom(&l.Paused, u.Paused)
-	if u.Paused != nil && !*u.Paused {
-		l.Resumed = l.Revision
+	if u.AcceptGaps {
+		l.GapsAccepted = l.Revision
 	}
 	if u.Topics != nil {
 		l.Topics, l.Excluded = *u.Topics, nil

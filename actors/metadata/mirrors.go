@@ -155,8 +155,8 @@ func checkMirrorConfigs(t *cluster.Topic, next map[string]string) error {
 		return strings.EqualFold(strings.TrimSpace(configs["remote.storage.enable"]), "true")
 	}
 	if tiered(t.Configs) && !tiered(next) {
-		return fmt.Errorf("disabling tiered storage would delete records of the read-only topic %s; "+
-			"set remote.log.copy.disable instead, or promote the topic first", t.Name)
+		return fmt.Errorf("cannot disable tiered storage of read-only topic %s: that would delete records; "+
+			"set remote.log.copy.disable=true instead", t.Name)
 	}
 	if !t.Mirror.Copying() || t.Mirror.Link == "" {
 		return nil

@@ -52,9 +52,10 @@ func (m *manager) findEpochEnd(x *message.FindSourceEpochEnd) {
 	}
 }
 
-// openEpoch replies that no truncation is known. A consumer beyond the mirror's end then waits there.
+// openEpoch replies that no truncation is known. A consumer beyond the mirror's end then waits there. It gets its own
+// epoch back, since franz-go uses the reply's in its next check.
 func (m *manager) openEpoch(x *message.FindSourceEpochEnd) {
-	x.Local.EndOffset = math.MaxInt64
+	x.Local.Epoch, x.Local.EndOffset = x.Requested, math.MaxInt64
 	x.Send(m.ctx, &x.Local)
 }
 

@@ -3,6 +3,7 @@ package mirror_test
 import (
 	"bytes"
 	"math"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/admincall"
+	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -273,7 +275,7 @@ func TestConsumerAheadOfMirror(t *testing.T) {
 	p.source.Separate(p.target)
 	p.wantEpochEnd("without the source", first, math.MaxInt64)
 	p.pause(true)
-	p.wantEpochEnd("during a pause", first, math.MaxInt64)
+	p.wantEpochEnd("during a pause", p.lastEpoch(), math.MaxInt64)
 }
 
 func (p *pair) lastEpoch() kafka.LeaderEpoch {
@@ -289,7 +291,8 @@ func (p *pair) wantEpochEnd(when string, epoch kafka.LeaderEpoch, want int64) {
 	if err != nil {
 		p.t.Fatalf("%s: %v", when, err)
 	}
-	if got := r.(*kmsg.OffsetForLeaderEpochResponse).Topics[0].Partitions[0]; got.ErrorCode != 0 || got.EndOffset != want {
+	if got := r.(*kmsg.OffsetForLeaderEpochResponse).Topics[0].Partitions[0]; got.ErrorCode != 0 ||
+		got.EndOffset != want || got.LeaderEpoch != int32(epoch) {
 		p.t.Errorf("%s: %+v, want the end %d", when, got, want)
 	}
 }
@@ -313,9 +316,34 @@ func TestGapNeedsConsent(t *testing.T) {
 	}
 	p.linkAsKafka()
 	p.awaitStop("not compacted: offsets 0 to 0", 0)
-	call(p, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", BytesPerSecond: new(int64(1 << 20))})
+	p.pause(false)
 	p.RunFor(5 * time.Second)
 	p.awaitStop("not compacted", 0)
-	p.pause(false)
+	call(p, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", AcceptGaps: true})
 	p.await("the copy", func() bool { return p.reports()[0].Position.End == 2 })
+	p.source.Net.Replace = nil
+	if got, want := p.here.ReadLog("t", 0).Batches, p.there.ReadLog("t", 0).Batches[1:]; !reflect.DeepEqual(got, want) || p.reports()[0].Problem != "" {
+		t.Errorf("the mirror has %q, want %q: %+v", got, want, p.reports())
+	}
+}
+
+// TestStopsOnMissingRecords: the replica reports that it has skipped offsets, which only matters while the source has them.
+func TestStopsOnMissingRecords(t *testing.T) {
+	p := newPair(t, 1, nil)
+	p.write(0, "a", "b", "c")
+	p.trim(0, 1)
+	p.link(0)
+	p.awaitEqual(0)
+	missingBefore := func(offset kafka.Offset) {
+		r, node := p.reports()[0], p.target.Nodes[0].Handle.Node
+		r.Position.MissingBefore = offset
+		node.Runtime.System.Root.Send(node.Mirrors, &message.MirrorLeads{Group: r.Group, Epoch: r.Epoch, Leading: true, Position: r.Position})
+		p.RunFor(5 * time.Second)
+	}
+	missingBefore(1)
+	if r := p.reports()[0]; r.Problem != "" {
+		t.Errorf("only expired offsets are missing: %+v", r)
+	}
+	missingBefore(2)
+	p.awaitStop("lost tiered records that the source still has, between offsets 1 and 1", 3)
 }

@@ -92,7 +92,11 @@ func (p *partition) setTopic(ref cluster.PartitionRef) {
 }
 
 func (p *partition) attach(s *source) {
-	p.hasGaps = p.hasGaps || p.stopped && p.reason == errGap && s.link.Resumed > p.revision
+	if p.stopped && p.reason == errGap && s.link.GapsAccepted > p.revision {
+		p.manager.node.Env.Log.Warn("accepting gaps in the source's log", "link", s.link.Name, "topic", p.topic.Name,
+			"partition", p.index, "offset", p.position.Next)
+		p.hasGaps = true
+	}
 	p.source, p.failure, p.advanced = s, failure{diverged: p.diverged}, p.manager.now()
 	if p.progress.sourceEnd != kafka.NoOffset { // a promotion must not rely on it yet
 		p.problem = "reconnecting to the source"
@@ -295,8 +299,12 @@ func (p *partition) refused(code kerror.Code, why string) {
 
 // moved takes the replica's position.
 func (p *partition) moved(at message.MirrorPosition) {
+	skipped := at.MissingBefore > p.position.MissingBefore
 	p.position = at
 	p.progress.commit(at.End)
+	if skipped && p.fetcher != nil {
+		p.fail(errors.New("comparing the log start with the source's after a data loss"))
+	}
 	if at.Stopped != "" && p.source != nil {
 		p.failure = failure{}
 		p.unroute()

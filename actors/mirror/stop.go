@@ -29,7 +29,8 @@ var (
 	errRecreated  = &stopReason{"the topic was recreated at the source", watched}
 	errOldEpoch   = &stopReason{"the source's leader epoch went back, as after a restore or in a recreated topic", watched}
 	errExpired    = &stopReason{"records expired at the source before they were copied", watched}
-	errGap        = &stopReason{"the source lacks records, although the topic is not compacted", watched}
+	errGap        = &stopReason{"the source's log has a gap, but the topic is not compacted", watched}
+	errLostTier   = &stopReason{"the mirror lost tiered records that the source still has", watched}
 	errCorrupt    = &stopReason{"the source sent a corrupt batch", resumable}
 	errOldFormat  = &stopReason{"the source has an unsupported message format", resumable}
 	errTooLarge   = &stopReason{"the source has a batch that is too large", resumable}
@@ -44,9 +45,12 @@ func (r *stopReason) remedy() string {
 	if r.kind == resumable {
 		return "; `chronik-server link resume` tries again"
 	}
-	if r == errGap {
-		return "; if it once was, `chronik-server link resume` accepts the gaps; otherwise a segment is corrupt there: " +
-			"move the partition's leadership to an intact replica"
+	switch r {
+	case errGap:
+		return "; if it was compacted earlier, run `chronik-server link resume NAME --accept-gaps`; otherwise a segment at " +
+			"the source is corrupt: move the partition's leadership to an intact replica"
+	case errLostTier:
+		return "; delete the topic here to copy it anew"
 	}
 	const keep = "; the mirror may have records that the source lacks: keep it with " +
 		"`chronik-server link promote NAME --force --no-fence --topics TOPIC`"

@@ -123,6 +123,8 @@ func checkStart(p *partition, x *kmsg.ListOffsetsResponseTopicPartition) error {
 		return err
 	case start < 0:
 		return errOmitted
+	case start < p.position.MissingBefore:
+		return fmt.Errorf("%w, between offsets %d and %d", errLostTier, start, p.position.MissingBefore-1)
 	case start > 0 && c.next == 0 && !p.progress.complete.IsZero():
 		p.progress.sourceEnd = max(p.progress.sourceEnd, start)
 		return fmt.Errorf("%w: offsets 0 to %d; raise its retention", errAllExpired, start-1)

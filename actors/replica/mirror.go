@@ -34,6 +34,7 @@ type mirrorStatus struct {
 	fenced, promoted uint32
 	forwarding       bool
 	offsets          message.Watermarks
+	missingBefore    kafka.Offset
 }
 
 // forMirror reports whether only a mirror handles a message.
@@ -191,7 +192,7 @@ func (m *mirror) position() message.MirrorPosition {
 		LastEpoch: log.Last.Epoch, LastEnd: log.Last.End, LastCRC: log.Last.CRC,
 		Synced: cmp.Or(log.Synced, kafka.NoTimestamp), Stopped: log.Stopped, State: m.state(),
 		Fenced: max(m.fenced, flushed.Fenced), Promoted: max(m.promoted, flushed.Promoted),
-		Forwarded: len(m.writes.forwarded),
+		Forwarded: len(m.writes.forwarded), MissingBefore: log.MissingBefore,
 	}
 	if p.LastEnd == 0 {
 		p.LastEpoch = end.epochAt(end.NextOffset)
@@ -205,7 +206,8 @@ func (m *mirror) position() message.MirrorPosition {
 // report sends MirrorLeads if the manager does not know the present status.
 func (m *mirror) report(ctx actor.Context) {
 	r, state := m.r, m.state()
-	now := mirrorStatus{r.epoch(), state, m.fenced, m.promoted, len(m.writes.forwarded) > 0, m.reported.offsets}
+	now := mirrorStatus{r.epoch(), state, m.fenced, m.promoted, len(m.writes.forwarded) > 0, m.reported.offsets,
+		r.log.end.Mirror.value().MissingBefore}
 	if state != cluster.Promoted && len(m.appends.proposed) == 0 { // otherwise a reply will have them
 		now.offsets = m.offsets()
 	}

@@ -9,6 +9,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/protocol/kafka"
 )
 
 const (
@@ -58,10 +59,18 @@ func (m *mirror) reinstate(ctx actor.Context) {
 		Deadline: node.Env.Clock.Now().Add(reinstateAfter)})
 }
 
-// stopAltered stops a mirror before tiering makes it differ from its source. The log may have lost its mirror
+// stopAltered stops a mirror before an adoption makes it differ from its source. The log may have lost its mirror
 // state, too, so the metadata count. m may be nil.
 func (m *mirror) stopAltered(ctx actor.Context, reason string) {
 	if m.copies() && m.r.log.end.Mirror.value().Stopped == "" {
 		m.propose(ctx, mirrorChange{Stop: reason})
+	}
+}
+
+// noteMissing logs that offsets before one are skipped, since the object store lacks them. They may have expired, and
+// only the source's log start tells. m may be nil.
+func (m *mirror) noteMissing(ctx actor.Context, before kafka.Offset) {
+	if m.copies() && before > m.r.log.end.Mirror.value().MissingBefore {
+		m.propose(ctx, mirrorChange{MissingBefore: before})
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"chronik/wal"
 )
 
-// TestTieredMirrorAfterDataLoss: a survivor adopts the objects, and goes on only if it is still equal to its source.
+// TestTieredMirrorAfterDataLoss: a survivor adopts the objects, and reports how it may differ from its source.
 func TestTieredMirrorAfterDataLoss(t *testing.T) {
 	for name, c := range map[string]struct {
 		survives    kafka.Offset
@@ -62,10 +62,15 @@ func TestTieredMirrorAfterDataLoss(t *testing.T) {
 			after, _ := r.state(m)
 			equal(t, "adopted", after.End >= before.End, true)
 			next := stored(b.position().Next, 3, b.values("next"))
-			if len(c.lostObjects) > 0 || c.aborts {
+			if c.aborts {
 				b.mirror(kerror.PolicyViolation, next)
 				return
 			}
+			if n := len(c.lostObjects); n > 0 {
+				equal(t, "the end of the missing offsets", int64(m.MirrorLeads.Position.MissingBefore), before.Objects[c.lostObjects[n-1]].Next)
+				return
+			}
+			equal(t, "the end of the missing offsets", m.MirrorLeads.Position.MissingBefore, 0)
 			r.end = b.mirror(kerror.None, next).End
 			equal(t, "the log end", int64(r.end), before.End+1)
 			r.check(m)

@@ -30,10 +30,11 @@ type mirrorState struct {
 	Gaps bool `json:"Gaps,omitempty"`
 
 	// See message.MirrorPosition.
-	Synced     kafka.Timestamp              `json:"Synced,omitempty"`
-	Stopped    string                       `json:"Stopped,omitempty"`
-	PromotedAt kafka.Offset                 `json:"PromotedAt,omitempty"`
-	Aborted    []message.AbortedByPromotion `json:"Aborted,omitempty"`
+	Synced        kafka.Timestamp              `json:"Synced,omitempty"`
+	Stopped       string                       `json:"Stopped,omitempty"`
+	MissingBefore kafka.Offset                 `json:"MissingBefore,omitempty"`
+	PromotedAt    kafka.Offset                 `json:"PromotedAt,omitempty"`
+	Aborted       []message.AbortedByPromotion `json:"Aborted,omitempty"`
 }
 
 type mirroredBatch struct {
@@ -56,10 +57,11 @@ type mirrorChange struct {
 	Forced bool `json:"Forced,omitempty"`
 	// Producers without an open transaction are forgotten if their id is below ForgetBelow, or their last timestamp
 	// before ForgetBefore.
-	ForgetBelow  kafka.ProducerID `json:"ForgetBelow,omitempty"`
-	ForgetBefore kafka.Timestamp  `json:"ForgetBefore,omitempty"`
-	Synced       kafka.Timestamp  `json:"Synced,omitempty"`
-	Stop         string           `json:"Stop,omitempty"`
+	ForgetBelow   kafka.ProducerID `json:"ForgetBelow,omitempty"`
+	ForgetBefore  kafka.Timestamp  `json:"ForgetBefore,omitempty"`
+	Synced        kafka.Timestamp  `json:"Synced,omitempty"`
+	Stop          string           `json:"Stop,omitempty"`
+	MissingBefore kafka.Offset     `json:"MissingBefore,omitempty"`
 }
 
 // value returns a copy. m may be nil, as for generation, copying, stop and follow.
@@ -123,11 +125,12 @@ func (s *state) applyMirror(c *mirrorChange) {
 	m := s.mirror()
 	m.Fenced, m.Copied, m.Term = max(m.Fenced, c.Fence), max(m.Copied, c.Copy), max(m.Term, c.Term)
 	m.Synced, m.Stopped = cmp.Or(c.Synced, m.Synced), cmp.Or(m.Stopped, c.Stop)
+	m.MissingBefore = max(m.MissingBefore, c.MissingBefore)
 	if c.Seal > m.Sealed {
 		m.Sealed, m.PromotedAt, m.Aborted = c.Seal, c.SealAt, s.inheritedTransactions()
 	}
 	if c.Promote > m.Promoted {
-		m.Promoted, m.Stopped, m.Synced, m.Last = c.Promote, "", 0, mirroredBatch{}
+		m.Promoted, m.Stopped, m.Synced, m.MissingBefore, m.Last = c.Promote, "", 0, 0, mirroredBatch{}
 	}
 	if !c.Forced && c.ForgetBelow == 0 && c.ForgetBefore == 0 {
 		return

@@ -127,7 +127,7 @@ func (r *Replica) carryOut(ctx actor.Context, actions []tierleader.Action) {
 			r.command(ctx, command{Kind: cmdTier, Tier: &a.Change})
 		case tierleader.AdvanceStart:
 			if kafka.Offset(a.To) > end.LogStart {
-				r.mirror.stopAltered(ctx, fmt.Sprintf("the mirror lost its tiered records before offset %d", a.To))
+				r.mirror.noteMissing(ctx, kafka.Offset(a.To))
 			}
 			r.command(ctx, command{Kind: cmdAdvanceLogStart, Offset: kafka.Offset(a.To)})
 		case tierleader.Roll:
@@ -156,7 +156,7 @@ func (r *Replica) carryOut(ctx actor.Context, actions []tierleader.Action) {
 			r.segmentDamaged(ctx, &message.SegmentDamaged{Group: r.o.Group, Damage: a.Damage})
 		case tierleader.Submit:
 			if a.Task.Adopting && a.Task.Empty {
-				r.mirror.stopAltered(ctx, "recovery from data loss skipped offsets that the object store lacks")
+				r.mirror.noteMissing(ctx, kafka.Offset(a.Task.To))
 			}
 			r.nextLookup++
 			a.Task.ReplyTo = message.ReplyTo{PID: ctx.Self(), Token: r.nextLookup}

@@ -10,6 +10,7 @@ import (
 	"chronik/actors/group/records"
 	"chronik/actors/message"
 	"chronik/actors/share/window"
+	"chronik/protocol/kafka"
 )
 
 // Kinds of records of __share_group_state: the numbers with which their keys begin.
@@ -31,6 +32,7 @@ type facts struct {
 	created     int64 // Unix time in ms, like written
 	written     int64
 	batches     []window.Batch
+	storageID   kafka.TopicID // the topic's; see cluster.Image.Replaced
 }
 
 func keyOf(k message.ShareKey) []byte {
@@ -48,10 +50,17 @@ func (f *facts) encode() []byte {
 		v = kbin.AppendInt64(kbin.AppendInt64(v, b.First), b.Last)
 		v = append(kbin.AppendInt16(kbin.AppendInt8(v, int8(b.State)), b.Deliveries), 0)
 	}
-	if f.complete == unknownCount {
-		return append(v, 0)
+	tags := len(v)
+	v = append(v, 0)
+	if f.complete != unknownCount {
+		v = kbin.AppendInt32(append(v, 0, 4), f.complete)
+		v[tags]++
 	}
-	return kbin.AppendInt32(append(v, 1, 0, 4), f.complete)
+	if f.storageID != (kafka.TopicID{}) {
+		v = records.AppendTag(v, records.StorageTag, f.storageID[:])
+		v[tags]++
+	}
+	return v
 }
 
 // decode parses a record. old returns the state before it, nil if there was none. f is the state after it,
@@ -88,7 +97,7 @@ func decode(key, value []byte, old func(message.ShareKey) *facts) (k message.Sha
 		f.batches = append(f.batches, window.Batch{First: v.Int64(), Last: v.Int64(), State: window.State(v.Int8()), Deliveries: v.Int16()})
 		v.Tags()
 	}
-	v.Tags(func(t *records.Reader) { f.complete = t.Int32() })
+	f.storageID = v.TagsWithStorageID(func(t *records.Reader) { f.complete = t.Int32() })
 	if err := v.Complete(); err != nil || len(v.Src) > 0 {
 		return k, nil, fmt.Errorf("record value of type %d is corrupt", kind)
 	}

@@ -37,8 +37,8 @@ func (s *shard) resumeLater(ctx actor.Context) {
 
 func (s *shard) resumeAll(ctx actor.Context) {
 	var keys []message.ShareKey
-	for k, f := range s.states {
-		if f.archiving() {
+	for k := range s.states {
+		if s.state(k).archiving() {
 			keys = append(keys, k)
 		}
 	}

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"bytes"
 	"slices"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/coordinator"
+	"chronik/actors/group/records"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -120,7 +122,7 @@ func (s *shard) read(ctx actor.Context, c *message.ShareCall, code kerror.Code) 
 	if !s.exists(c.Key) {
 		no = refused(kerror.UnknownTopicOrPartition)
 	}
-	reply(ctx, c, answer(c.Request, c.Key, s.states[c.Key], no))
+	reply(ctx, c, answer(c.Request, c.Key, s.state(c.Key), no))
 }
 
 // decide decides the requests that wait, and appends the new states.
@@ -137,10 +139,14 @@ func (s *shard) decide(ctx actor.Context) {
 		n++
 		cur, ok := tip[c.Key]
 		if !ok {
-			cur = s.states[c.Key]
+			cur = s.state(c.Key)
 		}
-		d := decided{call: c, key: c.Key}
-		d.next, d.did, d.no = decide(cur, c.Request, now, s.exists(c.Key))
+		d, topic := decided{call: c, key: c.Key}, s.node.View.Image().ByID[c.Key.Topic]
+		exists := topic.Partition(c.Key.Index) != nil && !forOtherMirror(c.Request, topic.StorageID)
+		d.next, d.did, d.no = decide(cur, c.Request, now, exists)
+		if _, creates := c.Request.(*kmsg.InitializeShareGroupStateRequest); creates && d.did {
+			d.next.storageID = topic.StorageID
+		}
 		if d.did {
 			tip[c.Key] = d.next
 			add(b, now, c.Key, d.next)
@@ -156,6 +162,24 @@ func (s *shard) decide(ctx actor.Context) {
 		return
 	}
 	s.appendAt = s.log.Append(ctx, b)
+}
+
+// state returns a share-partition's state, or nil. That of a mirror's predecessor counts as none.
+func (s *shard) state(k message.ShareKey) *facts {
+	if f := s.states[k]; f != nil && !s.node.View.Image().Replaced(k.Topic, f.storageID) {
+		return f
+	}
+	return nil
+}
+
+// forOtherMirror reports whether a request names another StorageID than this node's metadata have.
+func forOtherMirror(req kmsg.Request, storageID kafka.TopicID) (other bool) {
+	if r, ok := req.(*kmsg.InitializeShareGroupStateRequest); ok {
+		r.UnknownTags.Each(func(tag uint32, id []byte) {
+			other = other || tag == records.StorageTag && !bytes.Equal(id, storageID[:])
+		})
+	}
+	return other
 }
 
 // exists reports whether this node's metadata has the partition.
@@ -252,11 +276,11 @@ func (s *shard) sweep(ctx actor.Context) {
 	}
 }
 
-// orphans returns the keys of the states whose topics this node does not know.
+// orphans returns the keys of the states whose topics this node does not know, or knows to be replaced.
 func (s *shard) orphans() (found []message.ShareKey) {
 	im := s.node.View.Image()
-	for k := range s.states {
-		if im.ByID[k.Topic] == nil {
+	for k, f := range s.states {
+		if im.ByID[k.Topic] == nil || im.Replaced(k.Topic, f.storageID) {
 			found = append(found, k)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 // that was delivered more often counts, then the one that is completed, so that a state never goes back.
 func (f *facts) with(leaderEpoch int32, start int64, complete int32, batches []window.Batch, now int64) *facts {
 	n := &facts{snapshot: f.snapshot + 1, stateEpoch: f.stateEpoch, leaderEpoch: f.leaderEpoch, start: f.start, complete: complete, created: f.created, written: now}
+	n.storageID = f.storageID
 	if leaderEpoch > n.leaderEpoch {
 		n.leaderEpoch = leaderEpoch
 	}

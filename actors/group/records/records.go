@@ -88,15 +88,21 @@ func (r *Reader) Epochs() (partitions, epochs []int32) {
 }
 
 // Tags reads the tagged fields of a structure. known[i] reads the field with tag i; all others are skipped.
-func (r *Reader) Tags(known ...func(*Reader)) { r.TagsFrom(0, known...) }
+func (r *Reader) Tags(known ...func(*Reader)) { r.TagsWithStorageID(known...) }
 
-// TagsFrom is Tags for known fields whose tags begin at first.
-func (r *Reader) TagsFrom(first uint32, known ...func(*Reader)) {
+// StorageTag is the tagged field for a topic's StorageID, far above Kafka's tags. It needs feature level 4.
+const StorageTag = 0x4348
+
+// TagsWithStorageID is Tags, and returns the field StorageTag, or zero.
+func (r *Reader) TagsWithStorageID(known ...func(*Reader)) (id [16]byte) {
 	for range r.Uvarint() {
 		if !r.Ok() {
-			return
+			return id
 		}
-		tag, data := r.Uvarint()-first, r.Span(int(r.Uvarint()))
+		tag, data := r.Uvarint(), r.Span(int(r.Uvarint()))
+		if tag == StorageTag && len(data) == len(id) {
+			id = [16]byte(data)
+		}
 		if uint64(tag) < uint64(len(known)) {
 			inner := &Reader{kbin.Reader{Src: data}}
 			if known[tag](inner); !inner.Ok() || len(inner.Src) > 0 {
@@ -104,6 +110,7 @@ func (r *Reader) TagsFrom(first uint32, known ...func(*Reader)) {
 			}
 		}
 	}
+	return id
 }
 
 // AppendStrings appends an array of strings.

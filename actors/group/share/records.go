@@ -23,9 +23,6 @@ const (
 	KindState        Kind = 15
 )
 
-// storageTag is the tagged field for Topic.StorageID, far above Kafka's.
-const storageTag = 0x4348
-
 // Fact is the content of one record. Each kind uses some of the fields.
 type Fact struct {
 	Kind    Kind
@@ -85,7 +82,7 @@ func appendTopics(v []byte, m map[kafka.TopicID]Topic) []byte {
 		v = kbin.AppendCompactString(kbin.AppendUuid(v, t), m[t].Name)
 		v = records.AppendInts(v, m[t].Partitions)
 		if id := m[t].StorageID; id != (kafka.TopicID{}) {
-			v = records.AppendTag(append(v, 1), storageTag, id[:])
+			v = records.AppendTag(append(v, 1), records.StorageTag, id[:])
 		} else {
 			v = append(v, 0)
 		}
@@ -148,7 +145,7 @@ func (d *decoder) topics(into map[kafka.TopicID]Topic) {
 		id := kafka.TopicID(d.Uuid())
 		t := Topic{Name: d.CompactString(), Partitions: d.Ints()}
 		slices.Sort(t.Partitions)
-		d.TagsFrom(storageTag, func(r *records.Reader) { t.StorageID = r.Uuid() })
+		t.StorageID = d.TagsWithStorageID()
 		into[id] = t
 	}
 }

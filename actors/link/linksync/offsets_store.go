@@ -94,8 +94,8 @@ func (w *groupWriter) write(share bool, offsets []offset, done func(kerror.Code)
 	}
 }
 
-// overwrites reports whether a mirror may have replaced a diverged topic. A coordinator that had no leader then has kept
-// that topic's offsets, with which consumers would skip records.
+// overwrites reports whether a mirror may have replaced a diverged topic. Consumers that were running then can still
+// commit offsets of that topic, with which the group would skip records.
 func (w *groupWriter) overwrites(o offset) bool {
 	t := w.image.Topics[o.Topic]
 	l := w.image.Links[t.Mirror.Link]

@@ -35,14 +35,17 @@ func TestDedicatedControllers(t *testing.T) {
 		n.Restart(t)
 		nodes[id] = n
 	}
-	cl := cli.Client(kgo.AllowAutoTopicCreation())
 	e2e.Eventually(t, time.Minute, "both brokers, and no controller", func() error {
-		m, err := kadm.NewClient(cl).BrokerMetadata(e2e.Within(t))
+		// A client answers BrokerMetadata from its cache, so each attempt has its own.
+		fresh := cli.Client()
+		defer fresh.Close()
+		m, err := kadm.NewClient(fresh).BrokerMetadata(e2e.Within(t))
 		if err == nil && (!slices.Equal(m.Brokers.NodeIDs(), []int32{4, 5}) || m.Controller < 4) {
 			return fmt.Errorf("%+v", m)
 		}
 		return err
 	})
+	cl := cli.Client(kgo.AllowAutoTopicCreation())
 	cli.Must(e2e.Put(t, cl, "t", 100))
 	awaitOutput(cli, "cluster status", 0, "node 3: dedicated controller\n\n2 partitions")
 	awaitOutput(cli, "cluster autopilot", 0, "NODE")

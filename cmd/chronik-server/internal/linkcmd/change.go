@@ -87,7 +87,8 @@ func setPaused(paused bool) func(*command.Run) error {
 		if err != nil {
 			return err
 		}
-		err = applyUpdate(r, admincall.LinkUpdateRequest{Name: name, Paused: &paused}, done)
+		req := admincall.LinkUpdateRequest{Name: name, Paused: &paused, AcceptGaps: !paused && r.CLI.Bool("accept-gaps")}
+		err = applyUpdate(r, req, done)
 		if err == nil && paused {
 			warnOfBlockedWrites(r, name)
 		}

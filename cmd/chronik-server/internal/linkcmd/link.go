@@ -71,6 +71,8 @@ func mirrorCommands() []command.Command {
 		{
 			Name: "resume", Args: "NAME", Run: setPaused(false), Complete: linkNames, Example: "kafka",
 			Summary: "continue copying, and retry stopped partitions",
+			Options: []command.Option{command.Bool("accept-gaps",
+				"skip the missing offsets at which partitions have stopped; only for topics that were compacted earlier")},
 		},
 		{
 			Name: "delete", Args: "NAME", Run: remove, Complete: linkNames, Example: "kafka", Confirm: command.AskOnTerminal,
