@@ -64,8 +64,8 @@ type LinkUpdateRequest struct {
 	BytesPerSecond *int64                `json:"bytes_per_second,omitempty"`
 	// Paused set to false also retries stopped partitions.
 	Paused *bool `json:"paused,omitempty"`
-	// AcceptGaps continues the partitions that have stopped at a gap in a topic that is not compacted.
-	AcceptGaps bool `json:"accept_gaps,omitempty"`
+	// AcceptGaps replaces cluster.ClusterLink.AcceptGaps.
+	AcceptGaps *string `json:"accept_gaps,omitempty"`
 }
 
 // LinkUpdate changes, pauses or resumes a link.
@@ -82,8 +82,8 @@ var LinkUpdate = &extension.Call[LinkUpdateRequest, extension.None]{Name: "link-
 		if r.BytesPerSecond != nil {
 			t.Detail += fmt.Sprint(" rate=", *r.BytesPerSecond)
 		}
-		if r.AcceptGaps {
-			t.Detail += " accept-gaps=true"
+		if r.AcceptGaps != nil {
+			t.Detail += fmt.Sprintf(" accept-gaps=%.200q", *r.AcceptGaps)
 		}
 		if r.Paused != nil {
 			t.Detail += fmt.Sprint(" paused=", *r.Paused)

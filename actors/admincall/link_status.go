@@ -53,7 +53,9 @@ type LinkInfo struct {
 	Pattern   string    `json:"pattern,omitempty"`
 	Registry  string    `json:"registry,omitempty"`
 	RateLimit int64     `json:"rate_limit,omitempty"`
-	Forward   bool      `json:"forward,omitempty"`
+	// AcceptGaps is the pattern of `link update --accept-gaps`.
+	AcceptGaps string `json:"accept_gaps,omitempty"`
+	Forward    bool   `json:"forward,omitempty"`
 
 	Lag            LinkLag `json:"lag"`
 	BytesPerSecond int64   `json:"bytes_per_second"`

@@ -35,8 +35,8 @@ type ClusterLink struct {
 	Paused         bool  `json:"Paused,omitempty"`
 	// Revision grows when an operator changes or resumes the link. Nodes then reconnect, and retry stopped partitions.
 	Revision uint64 `json:"Revision"`
-	// GapsAccepted is the latest Revision that accepted the gaps at which partitions had stopped.
-	GapsAccepted uint64 `json:"GapsAccepted,omitempty"`
+	// AcceptGaps is a pattern for the topics that may lack offsets although they are not compacted; "" selects none.
+	AcceptGaps string `json:"AcceptGaps,omitempty"`
 	// Forward makes new mirrors begin in the state Forwarding.
 	Forward bool `json:"Forward,omitempty"`
 	// Passive is set while this cluster is the primary: the link creates no mirrors, and copies no ACLs, users or schemas.
@@ -101,6 +101,15 @@ func (l *ClusterLink) Selects(topic string) bool {
 	return l.pattern != nil && l.pattern.MatchString(topic)
 }
 
+// AcceptsGaps reports whether AcceptGaps selects a topic.
+func (l *ClusterLink) AcceptsGaps(topic string) bool {
+	if l.AcceptGaps == "" {
+		return false
+	}
+	re, err := TopicPattern(l.AcceptGaps)
+	return err == nil && re.MatchString(topic)
+}
+
 // Excludes reports whether Excluded has a topic.
 func (l *ClusterLink) Excludes(topic string, id kafka.TopicID) bool {
 	return slices.Contains(l.Excluded, ExcludedTopic{topic, id})
@@ -128,6 +137,9 @@ func (l *ClusterLink) Validate() error {
 			strings.ContainsAny(l.Registry.URL, "?#") {
 			return errors.New("invalid registry URL; use http(s)://HOST:PORT, without credentials or a query")
 		}
+	}
+	if _, err := TopicPattern(l.AcceptGaps); err != nil {
+		return err
 	}
 	_, err := TopicPattern(l.Topics)
 	return err

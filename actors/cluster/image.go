@@ -50,8 +50,9 @@ type Image struct {
 	Origin *Origin
 	// ObjectStore is nil until a node with --object-store has claimed a prefix.
 	ObjectStore *ObjectStore
-	// DeletedTopics holds the ids of the topics that were most recently deleted since then, oldest first: the proof that
-	// their objects may go. Mirrors are always listed; see Replaced. Below feature level 4, snapshots omit them.
+	// DeletedTopics holds the ids of the topics that were most recently deleted, oldest first. It proves that their
+	// objects may go, and that a mirror with the same id is a new topic (Replaced). Below feature level 4, it is only
+	// filled with an ObjectStore, and snapshots omit it.
 	DeletedTopics []string
 	// Sessions needs feature level 4. Restore points omit it.
 	Sessions Sessions

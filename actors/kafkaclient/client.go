@@ -77,6 +77,7 @@ type Client struct {
 	coordinators map[string]int32
 	versions     versions // of the latest connection
 	sessions     uint64
+	witnesses    int // calls of LeaveStaleBrokers
 	refreshing   bool
 	closed       bool
 }

@@ -167,3 +167,30 @@ func TestDecodingIsBoundedByMaxResponse(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestLeavesStaleBroker(t *testing.T) {
+	r, all := newRig(t, nil), []int32{1, 2, 3}
+	r.brokers = map[string][]int32{"seed:1": all, "b1:1": all, "b2:1": all, "b3:1": all} // the seed is broker 1
+	for addr := range r.brokers {
+		r.ids[addr] = "A"
+	}
+	settle := func() (ids []int32, session uint64) {
+		for range 10 {
+			r.client.Metadata(nil, func(m *kmsg.MetadataResponse, _ error) { ids = brokerIDs(m) })
+			r.run(time.Second)
+			r.client.LeaveStaleBrokers(func() {})
+			r.run(time.Second)
+		}
+		resp, _ := r.send(Any)
+		return ids, resp.Session
+	}
+	first, _ := r.send(Any)
+	if _, session := settle(); session != first.Session {
+		t.Error("it left a healthy broker")
+	}
+	r.brokers["b2:1"], r.brokers["b3:1"] = all[1:], all[1:]
+	ids, session := settle()
+	if _, later := settle(); !slices.Equal(ids, all[1:]) || later != session {
+		t.Errorf("brokers %v, sessions %d and %d", ids, session, later)
+	}
+}

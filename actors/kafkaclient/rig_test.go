@@ -3,6 +3,7 @@ package kafkaclient
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"slices"
@@ -26,8 +27,9 @@ type rig struct {
 	client  *Client
 	now     time.Duration
 	timers  []*timer
-	ids     map[string]string // cluster ids of the addresses that listen
-	host    string            // of broker 1
+	ids     map[string]string  // cluster ids of the addresses that listen
+	host    string             // of broker 1
+	brokers map[string][]int32 // if set, those that each address lists; broker N is at "bN:1"
 	dials   int
 	sockets []*fakeSocket
 	seen    []kmsg.Request
@@ -94,7 +96,7 @@ func (r *rig) Dial(addr string, _ time.Duration, done func(env.Socket, error)) {
 		done(nil, errors.New("connection refused"))
 		return
 	}
-	s := &fakeSocket{rig: r, id: r.ids[addr]}
+	s := &fakeSocket{rig: r, addr: addr, id: r.ids[addr]}
 	r.sockets = append(r.sockets, s)
 	done(s, nil)
 }
@@ -102,6 +104,7 @@ func (r *rig) Dial(addr string, _ time.Duration, done func(env.Socket, error)) {
 type fakeSocket struct {
 	env.Socket
 	rig     *rig
+	addr    string
 	id      string
 	handler env.Handler
 	closed  bool
@@ -134,6 +137,12 @@ func (s *fakeSocket) Send(parts [][]byte, _ func()) {
 		})
 	case *kmsg.MetadataResponse:
 		resp.ClusterID, resp.Brokers = &s.id, []kmsg.MetadataResponseBroker{{NodeID: 1, Host: r.host, Port: 1}}
+		if r.brokers != nil {
+			resp.Brokers = nil
+		}
+		for _, id := range r.brokers[s.addr] {
+			resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{NodeID: id, Host: fmt.Sprint("b", id), Port: 1})
+		}
 	case *kmsg.FindCoordinatorResponse:
 		resp.NodeID = 1
 	case *kmsg.SASLHandshakeResponse:

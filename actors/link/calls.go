@@ -124,7 +124,7 @@ func refusalOf(err error) (kerror.Code, string) {
 func (s *service) onLeader(handle handler) handler {
 	return func(body json.RawMessage, reply func(json.RawMessage, error)) {
 		if s.calls >= maxCalls {
-			reply(nil, extension.Errorf(kerror.RequestTimedOut, "too many calls about links are under way; try again"))
+			reply(nil, extension.Errorf(kerror.RequestTimedOut, "too many concurrent link requests; try again"))
 			return
 		}
 		s.calls++

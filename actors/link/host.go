@@ -99,7 +99,7 @@ func (h *host) call(node kafka.NodeID, timeout time.Duration, name string, body 
 	h.Ask(Address(h.node, node), timeout, build, func(reply any) {
 		switch got, ok := reply.(*message.ControllerReply); {
 		case !ok:
-			done(nil, fmt.Errorf("node %d does not answer", node))
+			done(nil, fmt.Errorf("request to node %d timed out", node))
 		case got.Reason != kerror.None:
 			done(nil, extension.ErrorFor(got.Reason, got.Message))
 		default:
@@ -121,7 +121,7 @@ func (h *host) command(c *message.MetaCommand, done func(json.RawMessage, error)
 	h.Ask(h.node.Metadata(), commandTimeout, build, func(reply any) {
 		switch got, ok := reply.(*message.MetaCommandReply); {
 		case !ok:
-			done(nil, extension.Errorf(kerror.RequestTimedOut, "the metadata log does not answer"))
+			done(nil, extension.Errorf(kerror.RequestTimedOut, "metadata command timed out"))
 		case got.Reason != kerror.None:
 			done(nil, extension.ErrorFor(got.Reason, got.Message))
 		default:
@@ -164,55 +164,4 @@ func textOf(err error) string {
 		return ""
 	}
 	return err.Error()
-}
-
-// job is periodic work whose runs do not overlap.
-type job struct {
-	running bool
-	ran     bool
-	ended   time.Duration
-}
-
-// every starts a run if the last one ended at least an interval ago.
-func (j *job) every(h *host, interval time.Duration, run func(done func())) {
-	if j.running || j.ran && h.now()-j.ended < interval {
-		return
-	}
-	j.running = true
-	run(func() { *j = job{ran: true, ended: h.now()} })
-}
-
-// queue runs tasks one after another. Its users are jobs, which bounds it.
-type queue struct{ tasks []func(done func()) }
-
-func (q *queue) add(task func(done func())) {
-	q.tasks = append(q.tasks, task)
-	if len(q.tasks) == 1 {
-		task(q.next)
-	}
-}
-
-func (q *queue) next() {
-	q.tasks = q.tasks[1:]
-	if len(q.tasks) > 0 {
-		q.tasks[0](q.next)
-	}
-}
-
-// step is asynchronous work that may fail.
-type step func(done func(error))
-
-// sequence runs steps until one fails.
-func sequence(done func(error), steps ...step) {
-	if len(steps) == 0 {
-		done(nil)
-		return
-	}
-	steps[0](func(err error) {
-		if err != nil {
-			done(err)
-			return
-		}
-		sequence(done, steps[1:]...)
-	})
 }

@@ -78,7 +78,7 @@ func (h *host) describeMirrors(r *pollRequest, done func([]message.MirrorReport,
 		if got, ok := reply.(*message.DescribeMirrorsReply); ok {
 			done(got.Partitions, nil)
 		} else {
-			done(nil, errors.New("the mirror manager does not answer"))
+			done(nil, errors.New("request to the mirror manager timed out"))
 		}
 	})
 }

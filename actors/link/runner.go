@@ -30,7 +30,7 @@ type runner struct {
 	promotions map[int64]*promotion // by attempt
 	finisher   finisher
 
-	polling job
+	polling, checkingBrokers job
 }
 
 func newRunner(s *service, name string, l *cluster.ClusterLink) *runner {
@@ -96,6 +96,9 @@ func (r *runner) tick() {
 	if !r.link.Paused && !r.busy() {
 		r.discovery.tick()
 		r.syncs.tick()
+		if !r.link.Chronik { // an isolated Chronik node closes its connections
+			r.checkingBrokers.every(r.host, 5*time.Second, r.client.LeaveStaleBrokers)
+		}
 	}
 }
 

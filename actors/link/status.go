@@ -10,7 +10,7 @@ import (
 	"chronik/protocol/kafka"
 )
 
-const noLeader = "the partition has no leader here, or it does not answer"
+const noLeader = "the partition has no leader here, or the request to it timed out"
 
 // lagOf returns a partition's lag. r may be nil.
 func lagOf(r *message.MirrorReport) admincall.LinkLag {
@@ -76,6 +76,7 @@ func describe(r *runner, ts topics, partitions bool) admincall.LinkInfo {
 		return info
 	}
 	info.Servers, info.SourceID, info.Chronik, info.Pattern = l.Source.Servers, l.SourceID, l.Chronik, l.Topics
+	info.AcceptGaps = l.AcceptGaps
 	info.RateLimit, info.Forward, info.Problem = l.BytesPerSecond, l.Forward, textOf(r.discovery.err)
 	if l.Registry != nil {
 		info.Registry = l.Registry.URL

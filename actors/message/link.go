@@ -35,7 +35,7 @@ type LinkUpdate struct {
 	Topics         *string               `json:"Topics,omitempty"`
 	BytesPerSecond *int64                `json:"BytesPerSecond,omitempty"`
 	Paused         *bool                 `json:"Paused,omitempty"`
-	AcceptGaps     bool                  `json:"AcceptGaps,omitempty"`
+	AcceptGaps     *string               `json:"AcceptGaps,omitempty"`
 	// Chronik is set if the source has turned out to support links, as after its upgrade.
 	Chronik bool `json:"Chronik,omitempty"`
 }

@@ -12,7 +12,7 @@ const keptDeletedTopics = 10_000
 
 // rememberDeletedTopic adds to a draft's DeletedTopics.
 func rememberDeletedTopic(d *cluster.Image, t *cluster.Topic) {
-	if d.ObjectStore != nil || t.Mirror != nil {
+	if d.ObjectStore != nil || d.AtLeast(cluster.Level4) {
 		kept := d.DeletedTopics[max(0, len(d.DeletedTopics)+1-keptDeletedTopics):]
 		d.DeletedTopics = append(slices.Clip(kept), t.StoredAs().String())
 	}

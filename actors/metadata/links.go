@@ -212,9 +212,7 @@ func updatedLink(l cluster.ClusterLink, c *message.AlterLink) *cluster.ClusterLi
 	setFrom(&l.Source, u.Source)
 	setFrom(&l.BytesPerSecond, u.BytesPerSecond)
 	setFrom(&l.Paused, u.Paused)
-	if u.AcceptGaps {
-		l.GapsAccepted = l.Revision
-	}
+	setFrom(&l.AcceptGaps, u.AcceptGaps)
 	if u.Topics != nil {
 		l.Topics, l.Excluded = *u.Topics, nil
 	}

@@ -118,3 +118,16 @@ func TestSalvageSparesTopicThatAMirrorHasReplaced(t *testing.T) {
 		t.Error("the records of a topic that continued in place are ignored")
 	}
 }
+
+// A former primary's topic has no Mirror, but its id may come back with one.
+func TestMirrorReplacesDeletedTopic(t *testing.T) {
+	l := newLeader(t, 1)
+	l.create(message.CreateTopic{Name: "t", Partitions: 1, ReplicationFactor: 1})
+	l.image.Levels[cluster.ChronikVersion] = int16(cluster.Level4)
+	id, d := l.image.Topics["t"].ID, &decider{im: draft(l.image)}
+	d.add(record{Deleted: &id})
+	putTopic(d.im, &cluster.Topic{Name: "t", ID: id, StorageID: kafka.TopicID{51}})
+	if !d.im.Replaced(id, kafka.TopicID{}) {
+		t.Error("the deleted topic's state counts for the mirror")
+	}
+}

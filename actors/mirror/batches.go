@@ -160,7 +160,9 @@ func thinned(h *batch.Header) bool { return h.RecordCount <= h.LastDelta }
 func (c *cursor) compare(h *batch.Header, r rules) error {
 	_, marked := h.DeleteHorizon()
 	switch {
-	case h.BaseOffset >= c.lastEnd && r.compacted:
+	case h.BaseOffset >= c.lastEnd && r.dense && !thinned(h): // a truncation leaves no gap
+		return fmt.Errorf("%w: offsets %d to %d", errGap, c.lastEnd-1, h.BaseOffset-1)
+	case h.BaseOffset >= c.lastEnd:
 	case h.NextOffset() == c.lastEnd && (h.CRC == c.lastCRC || thinned(h) || marked || h.Control() && r.compacted):
 	default:
 		return fmt.Errorf("%w: it has other records than the mirror at offset %d", errTruncated, c.lastEnd-1)

@@ -48,6 +48,8 @@ func TestCursor(t *testing.T) {
 		{"other boundary", true, plain, two(9, "last"), 10, errTruncated},
 		{"emptied tail", true, compacted, at(8, batch.BuildPlaceholder(2)), 10, nil},
 		{"removed tail", true, compacted, two(10, "x"), 12, nil},
+		{"tail removed by an earlier policy", true, rules{end: 20, dense: true}, two(10, "x"), 10, errGap},
+		{"the same with consent", true, plain, two(10, "x"), 12, nil},
 	} {
 		c.rules.room = 2 * batchOverhead
 		cur := cursor{next: 10, lastEnd: 10, lastCRC: batch.Checksum(two(8, "last")), recheck: c.recheck}

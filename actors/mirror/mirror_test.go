@@ -316,10 +316,13 @@ func TestGapNeedsConsent(t *testing.T) {
 	}
 	p.linkAsKafka()
 	p.awaitStop("not compacted: offsets 0 to 0", 0)
-	p.pause(false)
+	call(p, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", AcceptGaps: new("other")})
 	p.RunFor(5 * time.Second)
 	p.awaitStop("not compacted", 0)
-	call(p, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", AcceptGaps: true})
+	p.pause(true)
+	call(p, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", AcceptGaps: new("t")})
+	p.restart(p.target)
+	p.pause(false)
 	p.await("the copy", func() bool { return p.reports()[0].Position.End == 2 })
 	p.source.Net.Replace = nil
 	if got, want := p.here.ReadLog("t", 0).Batches, p.there.ReadLog("t", 0).Batches[1:]; !reflect.DeepEqual(got, want) || p.reports()[0].Problem != "" {

@@ -52,7 +52,8 @@ type partition struct {
 	advanced    time.Time // when it last committed a batch, or had none to copy
 	progress    progress
 	tombstones  tombstoneGuard
-	hasGaps     bool // the source's log was compacted, as it shows or an operator says
+	hasGaps     bool // the source's log was compacted, as it shows
+	acceptsGaps bool // an operator says so
 	forwards    *forwardQueue
 
 	failure
@@ -68,8 +69,6 @@ type failure struct {
 	// reason was first seen at since, and nothing was copied after that.
 	reason *stopReason
 	since  time.Duration
-	// revision is the link's at the stop.
-	revision uint64
 	// refusedAt is the log start offset with which the last fetch was out of range, plus one.
 	refusedAt kafka.Offset
 }
@@ -92,11 +91,7 @@ func (p *partition) setTopic(ref cluster.PartitionRef) {
 }
 
 func (p *partition) attach(s *source) {
-	if p.stopped && p.reason == errGap && s.link.GapsAccepted > p.revision {
-		p.manager.node.Env.Log.Warn("accepting gaps in the source's log", "link", s.link.Name, "topic", p.topic.Name,
-			"partition", p.index, "offset", p.position.Next)
-		p.hasGaps = true
-	}
+	p.acceptsGaps = s.link.AcceptsGaps(p.topic.Name)
 	p.source, p.failure, p.advanced = s, failure{diverged: p.diverged}, p.manager.now()
 	if p.progress.sourceEnd != kafka.NoOffset { // a promotion must not rely on it yet
 		p.problem = "reconnecting to the source"
@@ -173,8 +168,8 @@ func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time,
 	overdue := from > p.logStart && p.tombstones.overdue(p.manager.now(), p.progress.complete, end)
 	got, err := c.advance(x.RecordBatches, rules{end: end, compacted: p.tombstones.compacted, overdue: overdue,
 		room: p.manager.memory.share() - f.taken.cost, probeGaps: !p.source.link.Chronik,
-		dense: !p.tombstones.compacted && !p.hasGaps})
-	p.hasGaps = p.hasGaps || got.gapped
+		dense: !p.tombstones.compacted && !p.hasGaps && !p.acceptsGaps})
+	p.hasGaps = p.hasGaps || got.gapped && !p.acceptsGaps
 	if err != nil && got.bytes == 0 {
 		p.progress.sourceEnd = end
 		p.fail(err)
@@ -303,7 +298,7 @@ func (p *partition) moved(at message.MirrorPosition) {
 	p.position = at
 	p.progress.commit(at.End)
 	if skipped && p.fetcher != nil {
-		p.fail(errors.New("comparing the log start with the source's after a data loss"))
+		p.fail(errors.New("tiered records were lost here; checking whether the source still has them"))
 	}
 	if at.Stopped != "" && p.source != nil {
 		p.failure = failure{}
@@ -326,7 +321,7 @@ func (p *partition) fail(err error) {
 			p.manager.node.Env.Log.Error("mirror stopped", "link", p.source.link.Name, "topic", p.topic.Name,
 				"partition", p.index, "error", p.problem)
 		}
-		p.stopped, p.revision = true, p.source.link.Revision
+		p.stopped = true
 		switch reason.kind {
 		case resumable:
 			return

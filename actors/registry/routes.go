@@ -26,6 +26,7 @@ var routes = []route{
 	{"GET", "schemas/ids/{arg}/versions", acl.Describe, "", asList(listVersionsOfID)},
 	{"GET", "schemas/guids/{arg}", acl.Describe, "", asJSON(getByGUID)},
 	{"GET", "schemas/guids/{arg}/ids", acl.Describe, "", asList(listIDsOfGUID)},
+	{"GET", "schemas/hidden-subjects", acl.Alter, "", asJSON(countHiddenSubjects)},
 	{"GET", "schemas/next-id", acl.DescribeConfigs, "", asJSON(getNextID)},
 	{"PUT", "schemas/next-id", acl.AlterConfigs, "raise-schema-id", asJSON(raiseNextID)},
 

@@ -37,6 +37,16 @@ func listSubjects(x *execution) ([]string, error) {
 	return slices.DeleteFunc(all, func(s string) bool { return x.hides(latest(x.state.versions[s], false) == nil) }), nil
 }
 
+// countHiddenSubjects tells a cluster link that it does not see everything.
+func countHiddenSubjects(x *execution) (hidden schemaapi.HiddenSubjects, _ error) {
+	for _, subject := range x.state.subjects() {
+		if !x.visible(subject) {
+			hidden.Count++
+		}
+	}
+	return hidden, nil
+}
+
 func listContexts(x *execution) ([]string, error) {
 	names := []string{"."}
 	for _, subject := range x.subjectsWith(schemaapi.AllContexts) {

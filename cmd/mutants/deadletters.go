@@ -5,7 +5,7 @@ var deadLetterTests = []string{"-count=1 ./actors/share/...", "-count=1 -run Dea
 // deadLetterMutants lose dead letters, or write them where they do not belong.
 var deadLetterMutants = []mutant{
 	{"DLQ", "a new leader waits for a member before it writes dead letters", "actors/share/resume.go",
-		"if f.archiving() {", "if f == nil {", deadLetterTests},
+		"if s.state(k).archiving() {", "if s.state(k) == nil {", deadLetterTests},
 	{"DLQ", "a topic gets dead letters without opting in", "actors/share/deadletter/letters.go",
 		"if !cfg.DeadLetters {", "if false {", deadLetterTests},
 	{"DLQ", "stale metadata discards dead letters", "actors/share/deadletter/writer.go",

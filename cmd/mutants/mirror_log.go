@@ -47,6 +47,6 @@ var mirrorLogMutants = []mutant{
 		"r.dense && !showsCompaction(data)", "r.dense && data == nil", fetcherTests},
 	{"MIRROR", "a corrupt last batch of a segment passes for a gap", "actors/mirror/batches.go",
 		"!c.reread && c.lastEnd > c.start", "!c.reread && c.lastEnd < 0", fetcherTests},
-	{"MIRROR", "any change of a link accepts a gap", "actors/mirror/partition.go",
-		"s.link.GapsAccepted > p.revision", "s.link.Revision > p.revision", fetcherTests},
+	{"MIRROR", "consent for one topic accepts the gaps of another", "actors/mirror/partition.go",
+		"s.link.AcceptsGaps(p.topic.Name)", `s.link.AcceptGaps != ""`, fetcherTests},
 }

@@ -26,6 +26,14 @@ var promotionMutants = []mutant{
 		" || old.Revision != m.Revision", "", promotionTests},
 	{"LINK", "a restored cluster shares its producer ids with the original", "actors/metadata/restore.go",
 		"leaveInheritedProducers(im)", "", []string{"-count=1 -run TestRestoresLeave ./actors/metadata"}},
+	{"LINK", "the source deletes the schemas of a promoted topic", "protocol/schemaclient/import.go",
+		" && (m.Added[v] || !m.keeps(v.Subject))", "", schemaTests},
+	{"LINK", "a topic is promoted without its unreadable subject", "actors/link/linksync/schemas.go",
+		" || f.Unlisted }", " }", schemaTests},
+	{"LINK", "a subject that was deleted here counts as copied", "actors/link/linksync/schemas.go",
+		"delete(s.imported, v.Subject)", "_ = v", schemaTests},
 	{"LINK", "offsets of a diverged topic count for its mirror", "actors/group/catalog.go",
 		"return t.StoredAs()", "return t.ID", []string{"-count=1 -run ReplacedTopic ./actors/group"}},
 }
+
+var schemaTests = []string{"-count=1 -run Subject ./actors/link/linksync"}

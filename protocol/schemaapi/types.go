@@ -95,3 +95,8 @@ type ModeSetting struct {
 type NextID struct {
 	ID int64 `json:"id"`
 }
+
+// HiddenSubjects counts the subjects that the caller may not describe. Only Chronik has it.
+type HiddenSubjects struct {
+	Count int `json:"count"`
+}

@@ -25,6 +25,9 @@ type Import struct {
 	Prefix string
 	// Skip, if set, leaves out subjects, unless others reference them.
 	Skip func(subject string) bool
+	// Keep, if set, names the subjects and contexts that the target administers. They still get new versions, but no
+	// deletion of a version that is there, and a config only if they have none.
+	Keep func(scope string) bool
 	// Context, such as ":.name:", receives the source's default context.
 	Context           string
 	NoConfigs, DryRun bool
@@ -42,12 +45,16 @@ type Report struct {
 	Deleted   int       `json:"soft_deleted"`
 	Configs   int       `json:"configs"`
 	Failures  []Failure `json:"failures"`
+	// Added has the versions that Imported counts.
+	Added map[schemaapi.SubjectVersion]bool `json:"-"`
 }
 
 // Failure is an item that was not copied. Version is 0 for a whole subject, a config or a mode.
 type Failure struct {
 	schemaapi.SubjectVersion
 	Error string `json:"error"`
+	// Unlisted is set if the subject's versions could not be listed.
+	Unlisted bool `json:"-"`
 }
 
 // importer is one run. Its subjects are named as in the source.
@@ -71,6 +78,7 @@ func (i Import) Run(ctx context.Context) (Report, error) {
 	m := &importer{Import: i, Report: Report{Failures: []Failure{}}, stop: stop, listed: map[string][]int32{},
 		modes: importModes{i.To, map[string]schemaapi.Mode{}}, ids: idReservations{i.From, i.To, map[string]int64{}},
 		versions: map[schemaapi.SubjectVersion]error{}, deleted: map[schemaapi.SubjectVersion]bool{}}
+	m.Added = map[schemaapi.SubjectVersion]bool{}
 	subjects, err := i.From.Subjects(ctx, i.Prefix, true)
 	if err != nil {
 		return m.Report, fmt.Errorf("cannot list the source's subjects: %w", err)
@@ -92,7 +100,7 @@ func (i Import) Run(ctx context.Context) (Report, error) {
 		}
 	}
 	for _, v := range slices.Backward(m.order) {
-		if m.deleted[v] && ctx.Err() == nil {
+		if m.deleted[v] && (m.Added[v] || !m.keeps(v.Subject)) && ctx.Err() == nil {
 			m.record(ctx, v.Subject, v.Version, m.copyDeletion(ctx, v))
 		}
 	}
@@ -107,9 +115,12 @@ func (i Import) Run(ctx context.Context) (Report, error) {
 
 func (m *importer) target(subject string) string { return schemaapi.Qualify(m.Context, subject) }
 
+func (m *importer) keeps(scope string) bool { return m.Keep != nil && m.Keep(scope) }
+
 func (m *importer) record(ctx context.Context, subject string, version int32, err error) {
 	if err != nil && ctx.Err() == nil {
-		m.Failures = append(m.Failures, Failure{schemaapi.SubjectVersion{Subject: subject, Version: version}, err.Error()})
+		m.Failures = append(m.Failures, Failure{SubjectVersion: schemaapi.SubjectVersion{Subject: subject, Version: version},
+			Error: err.Error(), Unlisted: version == 0 && errors.As(err, new(listError))})
 	}
 	m.outages++
 	if !Unavailable(err) {
@@ -125,6 +136,12 @@ func (m *importer) record(ctx context.Context, subject string, version int32, er
 	}
 }
 
+// listError means that the source did not list a subject's versions.
+type listError struct{ error }
+
+func (e listError) Error() string { return "source: " + e.error.Error() }
+func (e listError) Unwrap() error { return e.error }
+
 // list returns all versions in the source. Not every registry marks the deleted ones, so it compares two lists.
 func (m *importer) list(ctx context.Context, subject string) ([]int32, error) {
 	if all, ok := m.listed[subject]; ok {
@@ -132,11 +149,11 @@ func (m *importer) list(ctx context.Context, subject string) ([]int32, error) {
 	}
 	all, err := m.From.Versions(ctx, subject, true)
 	if err != nil {
-		return nil, fmt.Errorf("source: %w", err)
+		return nil, listError{err}
 	}
 	live, err := m.From.Versions(ctx, subject, false) // second, so that a new version does not look deleted
 	if err != nil && !Is(err, schemaapi.SubjectNotFound) {
-		return nil, fmt.Errorf("source: %w", err)
+		return nil, listError{err}
 	}
 	for _, n := range all {
 		if _, found := slices.BinarySearch(live, n); !found {
@@ -214,12 +231,15 @@ func (m *importer) copyVersion(ctx context.Context, v schemaapi.SubjectVersion, 
 	s.Subject, s.Deleted = m.target(v.Subject), false
 	switch have, err := m.To.Version(ctx, s.Subject, s.Version, true); {
 	case Is(err, schemaapi.SubjectNotFound, schemaapi.VersionNotFound):
-		return m.add(ctx, s)
+		if err = m.add(ctx, s); err == nil {
+			m.Added[v] = true
+		}
+		return err
 	case err != nil:
 		return err
 	case have.ID != s.ID:
 		return fmt.Errorf("this version has id %d in the source, but %d in the target; import into another context", s.ID, have.ID)
-	case have.Deleted && !m.deleted[v]:
+	case have.Deleted && !m.deleted[v] && !m.keeps(v.Subject):
 		return errors.New("this version is soft-deleted in the target only; delete it permanently there to import it again")
 	default:
 		if err := m.checkSame(ctx, s, have); err != nil {
@@ -339,6 +359,9 @@ func (m *importer) copyConfig(ctx context.Context, scope string) error {
 	have, err := m.To.OwnConfig(ctx, m.target(scope))
 	if err == nil && includes(have, want) {
 		return unsupported
+	}
+	if err == nil && have != (schemaapi.Config{}) && m.keeps(scope) {
+		return errors.New("its config is set differently here, and stays")
 	}
 	if err == nil && !m.DryRun {
 		err = m.To.SetConfig(ctx, m.target(scope), want)

@@ -60,8 +60,8 @@ func (m importModes) restore(ctx context.Context) (failures []Failure) {
 			err = m.registry.SetMode(ctx, subject, mode, false)
 		}
 		if err != nil {
-			failures = append(failures, Failure{schemaapi.SubjectVersion{Subject: subject},
-				fmt.Sprintf("it may still be in mode IMPORT: %v; repeat the import", err)})
+			failures = append(failures, Failure{SubjectVersion: schemaapi.SubjectVersion{Subject: subject},
+				Error: fmt.Sprintf("it may still be in mode IMPORT: %v; repeat the import", err)})
 		}
 	}
 	clear(m.previous)

@@ -3,7 +3,6 @@ package linksync_test
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -32,10 +31,27 @@ func newClusters(t *testing.T) (source, target side) {
 	return startClusters(t, a, a.NewNeighbor(3))
 }
 
+// newClustersWithoutSuperUser returns clusters in which everything without an ACL is allowed.
+func newClustersWithoutSuperUser(t *testing.T) (source, target side) {
+	a := actortest.NewCluster(1, 3)
+	for _, n := range a.Nodes {
+		n.Settings.Kafka["allow.everyone.if.no.acl.found"] = "true"
+	}
+	return startClusters(t, a, a.NewNeighbor(3))
+}
+
+func (s side) allow(resourceType, name, user, operation string) {
+	s.must(kmsg.CreateACLs, 2, `{"Creations":[{"ResourceType":%q,"ResourceName":%q,"ResourcePatternType":"LITERAL",
+		"Principal":"User:%s","Host":"*","Operation":%q,"PermissionType":"ALLOW"}]}`, resourceType, name, user, operation)
+}
+
 func startClusters(t *testing.T, a, b *actortest.Cluster) (source, target side) {
 	for _, c := range []*actortest.Cluster{a, b} {
 		for _, n := range c.Nodes {
-			maps.Copy(n.Settings.Kafka, map[string]string{"authorizer.class.name": config.StandardAuthorizer, "super.users": "User:ANONYMOUS"})
+			n.Settings.Kafka["authorizer.class.name"] = config.StandardAuthorizer
+			if n.Settings.Kafka["allow.everyone.if.no.acl.found"] == "" {
+				n.Settings.Kafka["super.users"] = "User:ANONYMOUS"
+			}
 		}
 		c.StartNodes()
 	}

@@ -12,7 +12,7 @@
 //  3. An ACL, credential, quota or group config is changed or removed only if ClusterLink.Copied lists it. It is listed
 //     before it is created. A former primary also lists those that are equal on both sides.
 //  4. Whoever administers this cluster without the link still does with it. The link's own fence is never copied.
-//  5. A schema id keeps its meaning; a conflict is reported.
+//  5. A schema id keeps its meaning; a conflict is reported. The subjects of writable topics only get new versions.
 //  6. All that a Syncer holds in memory is a cache.
 //
 // # Where to change what
@@ -22,5 +22,6 @@
 //	acls.go, users.go, plan.go      what to change in the metadata; applying that
 //	group_configs.go                the same for the configs of groups
 //	schemas.go, schema_catalog.go   importing subjects; finding those that differ
-//	registries.go                   the transports to both registries
+//	schema_ids.go                   skipping ids after a forced promotion
+//	registries.go, coroutine.go     the transports to both registries; blocking calls over them
 package linksync

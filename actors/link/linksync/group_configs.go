@@ -22,8 +22,8 @@ type groupConfigs = map[string]map[string]string
 type groupConfigSync struct{ *scope }
 
 func (s groupConfigSync) pass(done func(Result)) {
-	source := groupConfigs{}
-	s.read(source, func(err error) {
+	source, unread := groupConfigs{}, map[string]error{}
+	s.read(source, unread, func(err error) {
 		switch link := s.current(); {
 		case errors.Is(err, kafkaclient.ErrUnsupported): // before Kafka 4.1
 			done(Result{})
@@ -33,13 +33,34 @@ func (s groupConfigSync) pass(done func(Result)) {
 			done(Result{Err: err})
 		default:
 			p := newPlan(groupConfigItem, link.Copied)
-			planGroupConfigs(p, s.image().GroupConfigs, source, s.Node.Config(), s.reversed())
-			p.apply(s.scope, done)
+			have := s.image().GroupConfigs
+			for group := range unread { // what was copied stays
+				source[group] = maps.Clone(have[group])
+				maps.DeleteFunc(source[group], func(key, value string) bool { return !p.owns(groupConfigID(group, key, value)) })
+			}
+			planGroupConfigs(p, have, source, s.Node.Config(), s.reversed())
+			p.apply(s.scope, func(r Result) { done(withUnreadGroups(r, unread)) })
 		}
 	})
 }
 
-func (s groupConfigSync) read(into groupConfigs, done func(error)) {
+// withUnreadGroups names the groups that the source refused. Any other error makes the pass incomplete.
+func withUnreadGroups(r Result, unread map[string]error) Result {
+	var denied []string
+	for _, group := range slices.Sorted(maps.Keys(unread)) {
+		if errors.Is(unread[group], kafkaclient.ErrDenied) {
+			denied = append(denied, fmt.Sprintf("%.255q", group))
+		} else {
+			r.Err = cmp.Or(r.Err, unread[group])
+		}
+	}
+	r.note("not copied, since the link's user lacks DescribeConfigs on these groups", denied)
+	return r
+}
+
+func groupConfigID(group, key, value string) uint64 { return fingerprint([]string{group, key, value}) }
+
+func (s groupConfigSync) read(into groupConfigs, unread map[string]error, done func(error)) {
 	list := kafkaclient.Request{Lane: syncLane, MinVersion: 1,
 		Body: &kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(groupResource)}}}
 	kafkaclient.Exchange(s.Client, list, func(resp *kmsg.ListConfigResourcesResponse, err error) {
@@ -55,12 +76,13 @@ func (s groupConfigSync) read(into groupConfigs, done func(error)) {
 			groups = append(groups, kmsg.DescribeConfigsRequestResource{ResourceType: groupResource, ResourceName: r.Name})
 		}
 		inChunks(groups, groupsAtOnce, func(chunk []kmsg.DescribeConfigsRequestResource, next func(error)) {
-			s.describe(chunk, into, next)
+			s.describe(chunk, into, unread, next)
 		}, done)
 	})
 }
 
-func (s groupConfigSync) describe(groups []kmsg.DescribeConfigsRequestResource, into groupConfigs, done func(error)) {
+func (s groupConfigSync) describe(groups []kmsg.DescribeConfigsRequestResource, into groupConfigs, unread map[string]error,
+	done func(error)) {
 	req := kafkaclient.Request{Lane: syncLane, Body: &kmsg.DescribeConfigsRequest{Resources: groups}}
 	kafkaclient.Exchange(s.Client, req, func(resp *kmsg.DescribeConfigsResponse, err error) {
 		if err != nil || len(resp.Resources) != len(groups) {
@@ -68,7 +90,10 @@ func (s groupConfigSync) describe(groups []kmsg.DescribeConfigsRequestResource, 
 			return
 		}
 		for _, r := range resp.Resources {
-			err = cmp.Or(err, kafkaclient.Refusal(r.ErrorCode, "DescribeConfigs", fmt.Sprintf("group %q", r.ResourceName)))
+			if err := kafkaclient.Refusal(r.ErrorCode, "DescribeConfigs", fmt.Sprintf("group %q", r.ResourceName)); err != nil {
+				unread[r.ResourceName] = err
+				continue
+			}
 			into[r.ResourceName] = map[string]string{}
 			for _, c := range r.Configs {
 				if c.Source == kmsg.ConfigSourceGroupConfig && c.Value != nil {
@@ -76,7 +101,7 @@ func (s groupConfigSync) describe(groups []kmsg.DescribeConfigsRequestResource, 
 				}
 			}
 		}
-		done(err)
+		done(nil)
 	})
 }
 
@@ -85,7 +110,7 @@ func planGroupConfigs(p *plan, have, source groupConfigs, broker *config.Broker,
 	var changes []message.AlterResource
 	var omitted []string
 	for _, group := range sortedKeys(have, source) {
-		id := func(key, value string) uint64 { return fingerprint([]string{group, key, value}) }
+		id := func(key, value string) uint64 { return groupConfigID(group, key, value) }
 		own := maps.Clone(have[group])
 		maps.DeleteFunc(own, func(key, value string) bool {
 			return p.owns(id(key, value)) || reversed && source[group][key] == value

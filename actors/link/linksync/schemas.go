@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math"
 	"net/http"
 	"slices"
 	"time"
@@ -18,8 +17,6 @@ const (
 	// recheckedSubjects are imported every recheckInterval although they look equal, since no route lists configs.
 	recheckedSubjects = 100
 	recheckInterval   = 30 * time.Second
-	// idMargin exceeds the schemas that a source can have registered since the last pass.
-	idMargin = 100_000
 )
 
 // schemaSync imports the subjects that differ.
@@ -33,6 +30,7 @@ type schemaSync struct {
 	failures     map[string]schemaclient.Failure
 	cursor       string // the subject that was last rechecked
 	recheckAt    time.Duration
+	hidden       int // subjects that a Chronik source does not show
 	modesChecked bool
 	raised       bool
 }
@@ -59,15 +57,26 @@ func (s *schemaSync) run(promoting Ends, done func(Result)) {
 		if promoting != nil {
 			s.finals--
 		}
-		var configs, versions []string
+		var configs, versions, unlisted []string
 		for subject, f := range s.failures {
-			if _, promoted := promoting[schemaapi.TopicOf(subject)]; f.Version == 0 {
+			switch _, promoted := promoting[schemaapi.TopicOf(subject)]; {
+			case !lacksVersions(f):
 				configs = append(configs, fmt.Sprintf("%q (%s)", subject, f.Error))
-			} else if promoted || promoting == nil {
+			case !promoted && promoting != nil:
+			case f.Unlisted:
+				unlisted = append(unlisted, fmt.Sprintf("%q (%s)", subject, f.Error))
+			default:
 				versions = append(versions, fmt.Sprintf("version %d of %q (%s)", f.Version, subject, f.Error))
 			}
 		}
-		r.note("subjects that are copied in part", configs)
+		r.note("subjects or contexts whose settings are not copied", configs)
+		if s.hidden > 0 {
+			r.Notes = append(r.Notes, fmt.Sprintf("subjects that the link's user may not describe are not copied (%d); "+
+				"grant it Describe on all topics at the source", s.hidden))
+		}
+		if r.Err == nil && len(unlisted) > 0 {
+			r.Err = fmt.Errorf("cannot read subject %s; check the link's rights in the source's registry", sample(unlisted))
+		}
 		if r.Err == nil && len(versions) > 0 {
 			r.Err = fmt.Errorf("cannot import %s; delete the conflicting version permanently in one of the registries", sample(versions))
 		}
@@ -75,11 +84,25 @@ func (s *schemaSync) run(promoting Ends, done func(Result)) {
 	})
 }
 
+func lacksVersions(f schemaclient.Failure) bool { return f.Version != 0 || f.Unlisted }
+
 func (s *schemaSync) pass(done func(Result)) {
-	if !s.enabled() || !s.active() {
+	switch {
+	case !s.enabled() || !s.active():
 		done(Result{})
-		return
+	case s.Link.Registry != nil || s.finals > 0:
+		s.compare(done)
+	default:
+		get(s.source, "/schemas/hidden-subjects", func(got schemaapi.HiddenSubjects, err error) {
+			if err == nil {
+				s.hidden = got.Count
+			}
+			s.compare(done) // which reports an outage
+		})
 	}
+}
+
+func (s *schemaSync) compare(done func(Result)) {
 	readCatalog(s.source, 1, func(theirs catalog, err error) {
 		switch {
 		case unsupported(err):
@@ -94,7 +117,9 @@ func (s *schemaSync) pass(done func(Result)) {
 		}
 		s.raised = false
 		maps.DeleteFunc(s.imported, func(subject string, _ [2]uint64) bool { return theirs[subject] == 0 })
-		maps.DeleteFunc(s.failures, func(subject string, _ schemaclient.Failure) bool { return theirs[subject] == 0 })
+		maps.DeleteFunc(s.failures, func(subject string, _ schemaclient.Failure) bool {
+			return theirs[subject] == 0 && !isContext(subject)
+		})
 		if len(theirs) == 0 {
 			done(Result{})
 			return
@@ -107,7 +132,13 @@ func (s *schemaSync) pass(done func(Result)) {
 			s.worker = &coroutine{}
 			s.worker.start(func(ctx context.Context) { err = s.importChanged(ctx, theirs, ours) }, func() {
 				s.worker = nil
-				done(Result{Copied: max(len(theirs)-len(s.failures), 0), Err: err})
+				copied := len(theirs)
+				for subject, f := range s.failures {
+					if theirs[subject] != 0 && lacksVersions(f) {
+						copied--
+					}
+				}
+				done(Result{Copied: copied, Err: err})
 			})
 		})
 	})
@@ -119,7 +150,7 @@ func (s *schemaSync) importChanged(ctx context.Context, theirs, ours catalog) er
 	subjects, changed := slices.Sorted(maps.Keys(theirs)), map[string]bool{}
 	for _, subject := range subjects {
 		differs := theirs[subject] != ours[subject] && s.imported[subject] != [2]uint64{theirs[subject], ours[subject]}
-		if differs || s.failures[subject].Version != 0 {
+		if differs || lacksVersions(s.failures[subject]) {
 			changed[subject] = true
 		} else if !s.modesChecked { // an interrupted import leaves a subject in mode IMPORT
 			if mode, err := to.OwnMode(ctx, subject); err != nil {
@@ -140,7 +171,7 @@ func (s *schemaSync) importChanged(ctx context.Context, theirs, ours catalog) er
 		s.cursor = ""
 	}
 	var visited []string
-	report, err := schemaclient.Import{From: from, To: to, Skip: func(subject string) bool {
+	report, err := schemaclient.Import{From: from, To: to, Keep: s.administeredHere(theirs, ours), Skip: func(subject string) bool {
 		if !s.active() {
 			return true
 		}
@@ -164,67 +195,36 @@ func (s *schemaSync) importChanged(ctx context.Context, theirs, ours catalog) er
 		s.imported[subject] = [2]uint64{theirs[subject], ours[subject]}
 		delete(s.failures, subject)
 	}
+	for v := range report.Added { // the digest here is outdated, and a deletion would bring it back
+		delete(s.imported, v.Subject)
+	}
+	maps.DeleteFunc(s.failures, func(scope string, _ schemaclient.Failure) bool { return isContext(scope) })
 	for _, f := range slices.Backward(report.Failures) { // a subject's versions come before its config
 		s.failures[f.Subject] = f
 	}
 	return nil
 }
 
-// raiseIDs adds the margin in every context, once until the source answers again.
-func (s *schemaSync) raiseIDs(done func(Result)) {
-	if !s.enabled() || s.raised {
-		done(Result{})
-		return
-	}
-	s.worker.stop()
-	var err error
-	c := &coroutine{}
-	c.start(func(ctx context.Context) {
-		local := c.client(s.local, false)
-		if err = endImports(ctx, local); err == nil {
-			err = addMargin(ctx, local)
-		}
-	}, func() {
-		s.raised = err == nil
-		done(Result{Err: err})
-	})
+func isContext(scope string) bool {
+	_, name := schemaapi.SplitSubject(scope)
+	return name == ""
 }
 
-// endImports reopens the subjects that an interrupted import has left in mode IMPORT, since no pass will follow.
-func endImports(ctx context.Context, registry *schemaclient.Client) error {
-	subjects, err := registry.Subjects(ctx, "", true)
-	for _, subject := range subjects {
-		mode, err := registry.OwnMode(ctx, subject)
-		if mode == schemaapi.Import {
-			err = registry.DeleteMode(ctx, subject)
-		}
-		if err != nil {
-			return err
-		}
+// administeredHere selects the subjects of local and promoted topics. If there are any, or subjects that the source
+// lacks, it also selects the contexts, whose configs they inherit.
+func (s *schemaSync) administeredHere(theirs, ours catalog) func(scope string) bool {
+	local := func(subject string) bool {
+		t := s.image().Topics[schemaapi.TopicOf(subject)]
+		return t != nil && !t.Mirror.ReadOnly()
 	}
-	return err
-}
-
-func addMargin(ctx context.Context, registry *schemaclient.Client) error {
-	var contexts []string
-	if err := registry.Do(ctx, http.MethodGet, "/contexts", nil, &contexts); err != nil {
-		return err
+	shared := false
+	for subject := range ours {
+		shared = shared || theirs[subject] == 0 || local(subject)
 	}
-	prefixes := []string{""}
-	for _, name := range contexts {
-		if name != "." {
-			prefixes = append(prefixes, schemaclient.SubjectPath("/contexts/", name))
+	return func(scope string) bool {
+		if isContext(scope) {
+			return shared
 		}
+		return local(scope)
 	}
-	for _, prefix := range prefixes {
-		var next schemaapi.NextID
-		if err := registry.Do(ctx, http.MethodGet, prefix+"/schemas/next-id", nil, &next); err != nil {
-			return err
-		}
-		next.ID = min(next.ID+idMargin, math.MaxInt32)
-		if err := registry.Do(ctx, http.MethodPut, prefix+"/schemas/next-id", next, nil); err != nil {
-			return err
-		}
-	}
-	return nil
 }

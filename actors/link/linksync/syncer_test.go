@@ -228,3 +228,19 @@ func TestOffsetsOfADivergedLogAreReplaced(t *testing.T) {
 	a.expectOffset("g", "120")
 	a.eventually(`"StartOffset":120,`, start)
 }
+
+func TestUnreadableGroupDoesNotStopOthers(t *testing.T) {
+	a, b := newClustersWithoutSuperUser(t)
+	configure := func(group string) {
+		a.must(kmsg.IncrementalAlterConfigs, 1, `{"Resources":[{"ResourceType":"GROUP_CONFIG","ResourceName":%q,
+			"Configs":[{"Name":"share.isolation.level","Op":"SET","Value":"read_committed"}]}]}`, group)
+	}
+	configs := func() string { return fmt.Sprint(b.image().GroupConfigs) }
+	configure("closed")
+	b.linkTo(a)
+	b.eventually("closed:", configs)
+	a.allow("GROUP", "closed", "ANONYMOUS", "DESCRIBE")
+	b.eventually(`on these groups: "closed"`, b.status)
+	configure("open")
+	b.eventually("closed:map[share.isolation.level:read_committed] open:", configs)
+}

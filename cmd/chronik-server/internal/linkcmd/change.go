@@ -52,6 +52,12 @@ func update(r *command.Run) error {
 	if r.CLI.IsSet("rate-limit") {
 		req.BytesPerSecond = &given.BytesPerSecond
 	}
+	if r.CLI.IsSet("accept-gaps") {
+		req.AcceptGaps = new(r.CLI.String("accept-gaps"))
+		if _, err := cluster.TopicPattern(*req.AcceptGaps); err != nil {
+			return term.Usage("--accept-gaps: %v", err)
+		}
+	}
 	if namesCluster(r, "source") {
 		link, err := describe(r, admincall.LinkStatusRequest{Name: req.Name})
 		if err != nil {
@@ -65,7 +71,8 @@ func update(r *command.Run) error {
 		req.Source = &source.LinkSource
 	}
 	if req == (admincall.LinkUpdateRequest{Name: req.Name}) {
-		return term.Usage("specify what to change: --source, --source-config, --topics, --source-registry or --rate-limit")
+		return term.Usage("specify what to change: --source, --source-config, --topics, --source-registry, " +
+			"--accept-gaps or --rate-limit")
 	}
 	return applyUpdate(r, req, "updated")
 }
@@ -87,8 +94,7 @@ func setPaused(paused bool) func(*command.Run) error {
 		if err != nil {
 			return err
 		}
-		req := admincall.LinkUpdateRequest{Name: name, Paused: &paused, AcceptGaps: !paused && r.CLI.Bool("accept-gaps")}
-		err = applyUpdate(r, req, done)
+		err = applyUpdate(r, admincall.LinkUpdateRequest{Name: name, Paused: &paused}, done)
 		if err == nil && paused {
 			warnOfBlockedWrites(r, name)
 		}

@@ -62,6 +62,7 @@ func mirrorCommands() []command.Command {
 			Summary: "change a link's address, credentials, topics, registry or rate limit",
 			Details: "A new address needs --source-config again. Existing mirrors stay, even if a new pattern omits them.",
 			Options: append(settingOptions(), command.Bool("no-source-registry", "stop copying from that registry"),
+				command.Once("accept-gaps", "PATTERN", "skip missing offsets in these topics, which were compacted earlier; '' for none"),
 				rateOption()),
 		},
 		{
@@ -71,8 +72,6 @@ func mirrorCommands() []command.Command {
 		{
 			Name: "resume", Args: "NAME", Run: setPaused(false), Complete: linkNames, Example: "kafka",
 			Summary: "continue copying, and retry stopped partitions",
-			Options: []command.Option{command.Bool("accept-gaps",
-				"skip the missing offsets at which partitions have stopped; only for topics that were compacted earlier")},
 		},
 		{
 			Name: "delete", Args: "NAME", Run: remove, Complete: linkNames, Example: "kafka", Confirm: command.AskOnTerminal,

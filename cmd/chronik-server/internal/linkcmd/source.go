@@ -3,6 +3,7 @@ package linkcmd
 import (
 	"math"
 	"slices"
+	"strings"
 
 	"chronik/actors/admincall"
 	"chronik/actors/cluster"
@@ -72,6 +73,9 @@ func (c *remote) warnOfExposure(r *command.Run) {
 	if r.Credentials.TLS == nil && (c.SASL != nil || c.TLS != nil && c.TLS.Key != "") {
 		r.Note("warning: the link's credentials are sent to %s without TLS", r.Seeds)
 	}
+	if c.SASL != nil && isPlainHTTP(c.SASL.TokenURL) {
+		r.Note("warning: the link sends its client secret to the token URL without TLS")
+	}
 	if c.SASL != nil && c.SASL.User == "" {
 		r.Note("warning: the link cannot renew a token from a file; replace it with `link update` before it expires")
 	}
@@ -87,8 +91,13 @@ func readRegistry(r *command.Run) (*cluster.LinkRegistry, error) {
 	if err != nil {
 		return nil, term.Usage("--%s: %v", registryFlag, err)
 	}
+	if registry.Password != "" && isPlainHTTP(registry.URL) {
+		r.Note("warning: the link sends its credentials to the registry without TLS")
+	}
 	return registry, nil
 }
+
+func isPlainHTTP(url string) bool { return strings.HasPrefix(strings.ToLower(url), "http:") }
 
 // readSettings reads what create, check and update have in common, except for the source.
 func readSettings(r *command.Run) (req admincall.LinkCreateRequest, err error) {

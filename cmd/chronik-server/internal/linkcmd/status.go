@@ -138,6 +138,9 @@ func printLink(s *term.Sheet, l *admincall.LinkInfo, partitions bool) {
 		s.Row("source:", sourceText(l.Chronik, l.SourceID)+" at "+strings.Join(l.Servers, ","))
 		s.Row("topics:", cmp.Or(l.Pattern, "all"))
 	}
+	if l.AcceptGaps != "" {
+		s.Row("accepts gaps in:", l.AcceptGaps)
+	}
 	if l.Registry != "" {
 		s.Row("registry:", l.Registry)
 	}

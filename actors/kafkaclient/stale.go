@@ -1,0 +1,55 @@
+package kafkaclient
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// witnessLane is for one request at a time, to a broker that may be silent.
+const witnessLane = -2
+
+// LeaveStaleBrokers moves the connections to Any away from a broker that has lost its controller. Such a broker serves
+// old metadata, and still lists itself when the others no longer do. Each call asks the next broker for its list.
+func (c *Client) LeaveStaleBrokers(done func()) {
+	ids := c.Brokers()
+	if len(ids) < 2 {
+		done()
+		return
+	}
+	c.witnesses++
+	witness := Broker(ids[c.witnesses%len(ids)])
+	req := Request{To: witness, Lane: witnessLane, Body: metadataRequest([]string{})}
+	Exchange(c, req, func(m *kmsg.MetadataResponse, err error) {
+		c.Disconnect(witness, witnessLane)
+		for _, conn := range slices.Clone(c.conns) {
+			if err == nil && conn.to == Any && conn.session != nil && conn.session.ready {
+				conn.leaveUnlessAmong(brokerIDs(m))
+			}
+		}
+		done()
+	})
+}
+
+// leaveUnlessAmong ends the session if its broker lists one that is not alive.
+func (c *conn) leaveUnlessAmong(alive []int32) {
+	s := c.session
+	Exchange(c.client, Request{Lane: c.lane, Body: metadataRequest([]string{})}, func(m *kmsg.MetadataResponse, err error) {
+		if err != nil || !slices.ContainsFunc(brokerIDs(m), func(id int32) bool { return !slices.Contains(alive, id) }) {
+			return
+		}
+		c.client.Post(func() {
+			if c.session == s {
+				c.sessionFailed(fmt.Errorf("%s: %w: the broker has stale metadata", s.addr, ErrUnreachable))
+			}
+		})
+	})
+}
+
+func brokerIDs(m *kmsg.MetadataResponse) (ids []int32) {
+	for _, b := range m.Brokers {
+		ids = append(ids, b.NodeID)
+	}
+	return ids
+}

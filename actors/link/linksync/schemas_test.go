@@ -1,0 +1,59 @@
+package linksync_test
+
+import (
+	"testing"
+	"time"
+
+	"chronik/actors/admincall"
+)
+
+func TestSubjectsOfPromotedTopicsOnlyGetVersions(t *testing.T) {
+	a, b := newClusters(t)
+	a.register("t-value", "int")
+	a.register("other", "int")
+	a.registry("PUT", "/config/t-value", `{"compatibility":"NONE"}`)
+	a.registry("PUT", "/config", `{"compatibility":"FORWARD"}`)
+	b.linkTo(a)
+	b.expectSchema("/config/t-value", "NONE")
+	b.expectSchema("/config", "FORWARD")
+	call(b, admincall.LinkPromote, admincall.LinkPromoteRequest{Name: "l", Topics: "t"})
+	b.eventually("promoted", b.state)
+
+	b.registry("PUT", "/config/t-value", `{"compatibility":"FULL"}`)
+	b.registry("PUT", "/config", `{"compatibility":"FULL"}`)
+	a.register("t-value", "long")
+	b.expectSchema("/subjects/t-value/versions", "[1,2]")
+	a.registry("DELETE", "/subjects/t-value", "")
+	a.registry("DELETE", "/subjects/other", "")
+	b.RunFor(time.Minute)
+	b.expectSchema("/subjects", `["t-value"]`)
+	b.expectSchema("/subjects/t-value/versions", "[1,2]")
+	b.expectSchema("/config/t-value", "FULL")
+	b.expectSchema("/config", "FULL")
+	b.eventually("set differently here", b.status)
+}
+
+func TestSubjectDeletedHereIsCopiedBeforePromotion(t *testing.T) {
+	a, b := newClusters(t)
+	a.register("t-value", "int")
+	b.linkTo(a)
+	b.expectSchema("/subjects/t-value/versions", "[1]")
+	b.RunFor(time.Second)
+	b.registry("DELETE", "/subjects/t-value", "")
+	b.registry("DELETE", "/subjects/t-value?permanent=true", "")
+	call(b, admincall.LinkPromote, admincall.LinkPromoteRequest{Name: "l"})
+	b.eventually("promoted", b.state)
+	b.expectSchema("/schemas/ids/1", "int")
+}
+
+func TestHiddenSubjectsAreReported(t *testing.T) {
+	a, b := newClustersWithoutSuperUser(t)
+	a.register("t-value", "int")
+	a.register("com.example.Order", "long")
+	a.allow("TOPIC", "t", "ANONYMOUS", "ALL")
+	a.allow("TOPIC", "*", "app", "ALL")
+	b.linkTo(a)
+	b.eventually("may not describe are not copied (1)", b.status)
+	a.allow("TOPIC", "*", "ANONYMOUS", "DESCRIBE")
+	b.expectSchema("/subjects", "com.example.Order")
+}
