@@ -66,6 +66,18 @@ type Mirror struct {
 	Overcompacted bool `json:"Overcompacted,omitempty"`
 	// DivergedFrom is the former name of a fenced topic that has records which the new primary lacks.
 	DivergedFrom string `json:"DivergedFrom,omitempty"`
+	// Replaces is the Cutover of the diverged topic whose name and id this mirror has taken.
+	Replaces *Cutover `json:"Replaces,omitempty"`
+}
+
+// MayBeDiverged reports whether a group's position may refer to records that only the replaced topic has. Consumers that
+// were running at the rename can still commit one, with which the group would skip records. m may be nil.
+func (m *Mirror) MayBeDiverged(partition int32, position kafka.Offset) bool {
+	if !m.Copying() || m.Replaces == nil || int(partition) >= len(m.Replaces.Partitions) {
+		return false
+	}
+	p := m.Replaces.Partitions[partition]
+	return p.End < position && position <= p.SourceEnd
 }
 
 // Copying reports whether the topic takes batches from the source. m may be nil.

@@ -5,7 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
 
@@ -31,7 +33,7 @@ func (o *offsetCopies) current(topic string, pass *message.OffsetCopy) bool {
 	if o.latest == nil {
 		o.latest = map[string]message.OffsetCopy{}
 	}
-	o.latest[topic] = *pass
+	o.latest[topic] = message.OffsetCopy{Term: pass.Term, Began: pass.Began}
 	return true
 }
 
@@ -87,12 +89,12 @@ func (o *offsetCopies) commit(g *machine, c *call, req *kmsg.OffsetCommitRequest
 			done(code)
 			return nil
 		}
-		return orAtOnce(copiedRecords(g, req, c.Copy.Overwrite), done)
+		return orAtOnce(copiedRecords(g, req, c.Copy.Mirrors), done)
 	}}
 }
 
 // copiedRecords rewrites an unchanged offset only to keep it from expiring.
-func copiedRecords(g *machine, req *kmsg.OffsetCommitRequest, overwrite bool) (records []record) {
+func copiedRecords(g *machine, req *kmsg.OffsetCommitRequest, mirrors map[string]*cluster.Mirror) (records []record) {
 	l := g.limits()
 	now, refresh := g.now.UnixMilli(), l.retention.Milliseconds()/8
 	for _, t := range req.Topics {
@@ -103,6 +105,7 @@ func copiedRecords(g *machine, req *kmsg.OffsetCommitRequest, overwrite bool) (r
 				v.Metadata = *p.Metadata
 			}
 			if old, ok := g.offsets.get(t.Topic, p.Partition); ok && !otherTopic(old.TopicID, stored) {
+				overwrite := mirrors[t.Topic].MayBeDiverged(p.Partition, kafka.Offset(old.Offset))
 				rewinds := v.Offset < old.Offset && (!old.Copied && !overwrite || old.Copied && p.Metadata == nil)
 				same := old.Copied && old.Offset == v.Offset && old.LeaderEpoch == v.LeaderEpoch && old.Metadata == v.Metadata
 				if rewinds || same && now-old.CommittedAt < refresh {

@@ -101,6 +101,17 @@ func (d *discovery) due(found []*sourceTopic, all bool) (due, watched []*sourceT
 }
 
 func (d *discovery) follow(found []*sourceTopic, done func(error)) {
+	diverged := map[string]*cluster.Mirror{} // the latest, for a mirror that rejoin could not create
+	for _, t := range d.r.all {
+		if m := t.Mirror; m.DivergedFrom != "" && (diverged[m.DivergedFrom] == nil || diverged[m.DivergedFrom].Attempt < m.Attempt) {
+			diverged[m.DivergedFrom] = m
+		}
+	}
+	for _, s := range found {
+		if m := diverged[s.Name]; m != nil && s.relation == missing {
+			s.Replaces = m.Cutover
+		}
+	}
 	c := d.r.named(&message.AlterLink{Follow: changes(d.r.image(), found)})
 	if len(c.Follow) == 0 {
 		done(nil)

@@ -158,7 +158,8 @@ func (f findings) ofPromotion(r *runner, t *admincall.LinkTopicInfo, m *cluster.
 	p := r.promotions[m.Attempt]
 	switch {
 	case t.DivergedFrom != "":
-		f.add(health.TopicDiverged, t.Name, "`link status` has the offsets; recover what you need, then delete the topic",
+		f.add(health.TopicDiverged, t.Name, "`link status` has the offsets; recover what you need, then delete the topic "+
+			"and any mirror of it",
 			"topic %s has records of %s that the new primary lacks", t.Name, t.DivergedFrom)
 	case m.ReadOnly() && m.Link == "":
 		f.add(health.MirrorUnlinked, r.name, fmt.Sprintf("follow that cluster with `link create`, or make the topics "+

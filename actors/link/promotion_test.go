@@ -1,6 +1,7 @@
 package link_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -227,7 +228,13 @@ func TestFailoverAndRejoin(t *testing.T) {
 		a.outcome()
 		a.write("t", "back")
 		b.awaitCopy("t")
+		b.awaitCopy("t.diverged-1")
+		a.RunFor(10 * time.Second)
+		if status := fmt.Sprintf("%+v", a.status()); strings.Contains(status, "created again") {
+			t.Error("the mirror of the diverged topic is mistaken for another topic:", status)
+		}
 		a.deleteTopic("t.diverged-1")
+		b.deleteTopic("t.diverged-1")
 		a.wantHealthy()
 		b.wantHealthy()
 	}

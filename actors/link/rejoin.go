@@ -120,6 +120,7 @@ func planRejoin(l *cluster.ClusterLink, ts topics, found map[string]*sourceTopic
 				}
 			default:
 				next.Link, next.FormerLink, next.DivergedFrom, next.Cutover = "", l.Name, t.Name, divergence(ends, role.Ends)
+				s.Replaces = next.Cutover
 			}
 			c.Follow = append(c.Follow, s.SourceTopic)
 		}

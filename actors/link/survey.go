@@ -93,6 +93,8 @@ func relate(local *cluster.Topic, l *cluster.ClusterLink, name string, id kafka.
 		return unselected
 	case local == nil:
 		return missing
+	case m.DivergedFrom != "" && local.ID == id: // the source has a mirror of it
+		return unselected
 	case ours && m.SourceID != id && m.SourceID != kafka.TopicID{} && id != kafka.TopicID{}:
 		return recreated
 	case ours && m.Copying():

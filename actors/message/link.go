@@ -59,6 +59,8 @@ type SourceTopic struct {
 	// Configs replaces those for which cluster.FollowsSource holds, unless it is nil. Others apply at creation only.
 	Configs map[string]string `json:"Configs,omitempty"`
 	Term    wal.Term          `json:"Term"`
+	// Replaces is for cluster.Mirror.Replaces.
+	Replaces *cluster.Cutover `json:"Replaces,omitempty"`
 }
 
 // OffsetCopy describes offsets that come from a link's source. A group that is in use here refuses them with
@@ -69,8 +71,8 @@ type OffsetCopy struct {
 	Began int64    `json:"Began"`
 	// Reversed is set on a former primary, where every group was once in use.
 	Reversed bool `json:"Reversed,omitempty"`
-	// Overwrite replaces higher offsets of the group's own, which may belong to a diverged log of the same topic id.
-	Overwrite bool `json:"-"`
+	// Mirrors has those of the request's topics, by name.
+	Mirrors map[string]*cluster.Mirror `json:"-"`
 }
 
 // LinksChanged tells the node's link actor about a new image that has links or mirrors.

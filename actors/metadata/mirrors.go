@@ -120,7 +120,7 @@ func compacts(configs map[string]string) bool {
 
 func (d *decider) createMirror(l *cluster.ClusterLink, s *message.SourceTopic) message.TopicResult {
 	m := &cluster.Mirror{Link: l.Name, Cluster: l.SourceID, State: cluster.Mirroring, Generation: 1, Revision: 1,
-		SourceID: s.ID, Term: max(s.Term, l.MinTerm)}
+		SourceID: s.ID, Term: max(s.Term, l.MinTerm), Replaces: s.Replaces}
 	if l.Forward {
 		m.State = cluster.Forwarding
 	}

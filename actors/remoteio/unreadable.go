@@ -41,14 +41,16 @@ func (u *unreadable) add(ctx actor.Context, e *entry) {
 	if objectstore.Retriable(e.err) || len(u.entries) == maxUnreadable {
 		return
 	}
-	name := "a deleted partition"
+	name, remedy := "a deleted partition", fmt.Sprintf("give up the records before offset %d with `topic trim`", e.object.Next)
 	if ref, ok := u.node.View.Image().ByGroup[e.group]; ok {
 		name = fmt.Sprintf("%s-%d", ref.Topic.Name, ref.Partition.Index)
+		if ref.Topic.Mirror.Copying() {
+			remedy = "delete the mirror here to copy what its source still has, and then set its tiering configs again"
+		}
 	}
 	if u.node.Health.Conditions.Raise(health.ObjectUnreadable, health.Condition{Subject: e.object.Name(),
 		Problem: fmt.Sprintf("readers of %s cannot get offsets %d to %d: %v", name, e.object.Base, e.object.Next-1, e.err),
-		Advice: fmt.Sprintf("put the object back from an older version or a copy of the bucket, or give up the "+
-			"records before offset %d with `topic trim`", e.object.Next)}) {
+		Advice:  "put the object back from an older version or a copy of the bucket, or " + remedy}) {
 		u.entries = append(u.entries, suspect{entry: entry{key: e.key, object: e.object, group: e.group, of: e.of}})
 		if len(u.entries) == 1 {
 			u.wait(ctx)

@@ -3,7 +3,6 @@ package linksync
 import (
 	"cmp"
 	"encoding/json"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -94,14 +93,6 @@ func (w *groupWriter) write(share bool, offsets []offset, done func(kerror.Code)
 	}
 }
 
-// overwrites reports whether a mirror may have replaced a diverged topic. Consumers that were running then can still
-// commit offsets of that topic, with which the group would skip records.
-func (w *groupWriter) overwrites(o offset) bool {
-	t := w.image.Topics[o.Topic]
-	l := w.image.Links[t.Mirror.Link]
-	return l != nil && l.Diverged && t.Mirror.Generation == 1 && t.StorageID != kafka.TopicID{}
-}
-
 func (w *groupWriter) ask(req kmsg.Request, pass message.OffsetCopy, done func(kmsg.Response)) {
 	w.host.Ask(w.node.Groups, coordinatorTimeout, func(to message.ReplyTo) any {
 		return &message.GroupCall{ReplyTo: to, Group: w.group, Request: req, Copy: &pass}
@@ -120,15 +111,13 @@ func (w *groupWriter) commit(offsets []offset, done func(kerror.Code)) {
 		return
 	}
 	n, pass := min(len(offsets), offsetsPerCommit), w.request.Copy
-	pass.Overwrite = w.overwrites(offsets[0])
-	if i := slices.IndexFunc(offsets[:n], func(o offset) bool { return w.overwrites(o) != pass.Overwrite }); i > 0 {
-		n = i
-	}
+	pass.Mirrors = map[string]*cluster.Mirror{}
 	req := &kmsg.OffsetCommitRequest{Version: 9, Group: w.group, Generation: -1}
 	for i, o := range offsets[:n] {
 		t := w.image.Topics[o.Topic]
 		if i == 0 || o.Topic != offsets[i-1].Topic {
 			req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{Topic: t.Name, TopicID: t.ID})
+			pass.Mirrors[t.Name] = t.Mirror
 		}
 		p := kmsg.OffsetCommitRequestTopicPartition{Partition: o.Partition, Offset: o.Offset, LeaderEpoch: -1}
 		if !o.Capped {
@@ -168,7 +157,8 @@ func (w *groupWriter) alterShare(offsets []offset, done func(kerror.Code)) {
 		req := &kmsg.AlterShareGroupOffsetsRequest{GroupID: w.group}
 		for _, o := range offsets {
 			old, ok := have[kafkaclient.Partition{Topic: o.Topic, Index: o.Partition}]
-			mayRewind := !o.Capped && !w.request.Copy.Reversed || w.overwrites(o)
+			mayRewind := !o.Capped && !w.request.Copy.Reversed ||
+				w.image.Topics[o.Topic].Mirror.MayBeDiverged(o.Partition, kafka.Offset(old))
 			if !ok || o.Offset > old || o.Offset < old && mayRewind {
 				req.Topics = append(req.Topics, kmsg.AlterShareGroupOffsetsRequestTopic{Topic: o.Topic,
 					Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{Partition: o.Partition, StartOffset: o.Offset}}})

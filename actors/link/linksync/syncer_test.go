@@ -227,6 +227,15 @@ func TestOffsetsOfADivergedLogAreReplaced(t *testing.T) {
 	setStart(b, 120)
 	a.expectOffset("g", "120")
 	a.eventually(`"StartOffset":120,`, start)
+
+	b.produce()
+	a.commit("g", 250) // beyond the diverged log, so the group has read the mirror
+	setStart(a, 250)
+	b.commit("g", 130)
+	setStart(b, 130)
+	a.RunFor(2 * time.Minute)
+	a.expectOffset("g", "250")
+	a.eventually(`"StartOffset":250,`, start)
 }
 
 func TestUnreadableGroupDoesNotStopOthers(t *testing.T) {

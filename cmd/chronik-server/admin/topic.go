@@ -304,7 +304,8 @@ func (c *Client) Trim(ctx context.Context, plan []OffsetChange) error {
 	}
 	for _, r := range results.Sorted() {
 		if errors.Is(r.Err, kerr.PolicyViolation) {
-			return fail(r.Err, "cannot trim topic %q: its cleanup.policy does not include delete, or it has %s=true",
+			return fail(r.Err, "cannot trim topic %q: its cleanup.policy does not include delete, it has %s=true, "+
+				"or it is a mirror or fenced",
 				r.Topic, config.DeletionProtection)
 		} else if r.Err != nil {
 			return fmt.Errorf("cannot trim %s: %w", TopicPartition{r.Topic, r.Partition}, r.Err)
