@@ -78,6 +78,7 @@ type Client struct {
 	versions     versions // of the latest connection
 	sessions     uint64
 	witnesses    int // calls of LeaveStaleBrokers
+	mostBrokers  int // that it has seen
 	refreshing   bool
 	closed       bool
 }

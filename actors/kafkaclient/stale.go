@@ -14,7 +14,8 @@ const witnessLane = -2
 // old metadata, and still lists itself when the others no longer do. Each call asks the next broker for its list.
 func (c *Client) LeaveStaleBrokers(done func()) {
 	ids := c.Brokers()
-	if len(ids) < 2 {
+	c.mostBrokers = max(c.mostBrokers, len(ids))
+	if len(ids) == 0 || c.mostBrokers < 2 {
 		done()
 		return
 	}
@@ -23,8 +24,9 @@ func (c *Client) LeaveStaleBrokers(done func()) {
 	req := Request{To: witness, Lane: witnessLane, Body: metadataRequest([]string{})}
 	Exchange(c, req, func(m *kmsg.MetadataResponse, err error) {
 		c.Disconnect(witness, witnessLane)
+		credible := err == nil && slices.Contains(brokerIDs(m), witness.broker)
 		for _, conn := range slices.Clone(c.conns) {
-			if err == nil && conn.to == Any && conn.session != nil && conn.session.ready {
+			if credible && conn.to == Any && conn.session != nil && conn.session.ready {
 				conn.leaveUnlessAmong(brokerIDs(m))
 			}
 		}

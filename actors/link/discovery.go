@@ -108,7 +108,7 @@ func (d *discovery) follow(found []*sourceTopic, done func(error)) {
 		}
 	}
 	for _, s := range found {
-		if m := diverged[s.Name]; m != nil && s.relation == missing {
+		if m := diverged[s.Name]; m != nil && s.relation == missing && s.ID == m.SourceID {
 			s.Replaces = m.Cutover
 		}
 	}

@@ -97,7 +97,7 @@ func (r *runner) tick() {
 		r.discovery.tick()
 		r.syncs.tick()
 		if !r.link.Chronik { // an isolated Chronik node closes its connections
-			r.checkingBrokers.every(r.host, 5*time.Second, r.client.LeaveStaleBrokers)
+			r.checkingBrokers.every(r.host, 10*time.Second, r.client.LeaveStaleBrokers)
 		}
 	}
 }

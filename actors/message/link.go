@@ -59,7 +59,7 @@ type SourceTopic struct {
 	// Configs replaces those for which cluster.FollowsSource holds, unless it is nil. Others apply at creation only.
 	Configs map[string]string `json:"Configs,omitempty"`
 	Term    wal.Term          `json:"Term"`
-	// Replaces is for cluster.Mirror.Replaces.
+	// Replaces is set if the new mirror takes the place of a diverged topic; see cluster.Mirror.
 	Replaces *cluster.Cutover `json:"Replaces,omitempty"`
 }
 
@@ -71,7 +71,7 @@ type OffsetCopy struct {
 	Began int64    `json:"Began"`
 	// Reversed is set on a former primary, where every group was once in use.
 	Reversed bool `json:"Reversed,omitempty"`
-	// Mirrors has those of the request's topics, by name.
+	// Mirrors describes the request's topics, by name, for Mirror.MayBeDiverged.
 	Mirrors map[string]*cluster.Mirror `json:"-"`
 }
 

@@ -53,7 +53,7 @@ type partition struct {
 	progress    progress
 	tombstones  tombstoneGuard
 	hasGaps     bool // the source's log was compacted, as it shows
-	acceptsGaps bool // an operator says so
+	acceptsGaps bool // see cluster.ClusterLink.AcceptGaps
 	forwards    *forwardQueue
 
 	failure
@@ -170,6 +170,10 @@ func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time,
 		room: p.manager.memory.share() - f.taken.cost, probeGaps: !p.source.link.Chronik,
 		dense: !p.tombstones.compacted && !p.hasGaps && !p.acceptsGaps})
 	p.hasGaps = p.hasGaps || got.gapped && !p.acceptsGaps
+	if got.gapped && p.acceptsGaps && !p.tombstones.compacted {
+		p.manager.node.Env.Log.Warn("accepted a gap in the source's log", "link", p.source.link.Name, "topic", p.topic.Name,
+			"partition", p.index, "from", from, "to", c.next)
+	}
 	if err != nil && got.bytes == 0 {
 		p.progress.sourceEnd = end
 		p.fail(err)

@@ -19,6 +19,9 @@ const (
 // metadata, and may answer fetches as a leader that has nothing new.
 func (s *source) review() {
 	s.client.After(reviewEvery, s.review)
+	if !s.link.Chronik && len(s.unrouted) > 0 { // the broker that is asked for leaders may not know a new topic
+		s.client.LeaveStaleBrokers(func() {})
+	}
 	all := partitionSet{}
 	for _, p := range s.manager.partitions {
 		if p.source == s {

@@ -47,8 +47,8 @@ func (r *stopReason) remedy() string {
 	}
 	switch r {
 	case errGap:
-		return "; if it was compacted earlier, run `chronik-server link update NAME --accept-gaps TOPIC`; otherwise a " +
-			"segment at the source is corrupt: move the partition's leadership to an intact replica"
+		return "; if it was compacted earlier, add it to the pattern of `chronik-server link update NAME --accept-gaps`; " +
+			"otherwise a segment at the source is corrupt: move the partition's leadership to an intact replica"
 	case errLostTier:
 		return "; delete the topic here to copy it anew"
 	}

@@ -61,5 +61,5 @@ var routes = []route{
 
 // scans reports whether the route reads all subjects.
 func (r *route) scans() bool {
-	return r.pattern == "schemas" || r.pattern == "subjects" || r.pattern == "contexts"
+	return r.pattern == "schemas" || r.pattern == "subjects" || r.pattern == "contexts" || r.pattern == "schemas/hidden-subjects"
 }

@@ -25,8 +25,8 @@ type Import struct {
 	Prefix string
 	// Skip, if set, leaves out subjects, unless others reference them.
 	Skip func(subject string) bool
-	// Keep, if set, names the subjects and contexts that the target administers. They still get new versions, but no
-	// deletion of a version that is there, and a config only if they have none.
+	// Keep, if set, names the subjects and contexts that the target administers. Such a subject only gets new
+	// versions, unless it is new, and such a context a config only if it has none.
 	Keep func(scope string) bool
 	// Context, such as ":.name:", receives the source's default context.
 	Context           string
@@ -47,6 +47,8 @@ type Report struct {
 	Failures  []Failure `json:"failures"`
 	// Added has the versions that Imported counts.
 	Added map[schemaapi.SubjectVersion]bool `json:"-"`
+	// Kept has the contexts whose differing config stayed because of Keep; "" is the global one.
+	Kept []string `json:"-"`
 }
 
 // Failure is an item that was not copied. Version is 0 for a whole subject, a config or a mode.
@@ -119,8 +121,9 @@ func (m *importer) keeps(scope string) bool { return m.Keep != nil && m.Keep(sco
 
 func (m *importer) record(ctx context.Context, subject string, version int32, err error) {
 	if err != nil && ctx.Err() == nil {
+		unlisted := version == 0 && errors.As(err, new(listError)) && !Is(err, schemaapi.SubjectNotFound)
 		m.Failures = append(m.Failures, Failure{SubjectVersion: schemaapi.SubjectVersion{Subject: subject, Version: version},
-			Error: err.Error(), Unlisted: version == 0 && errors.As(err, new(listError))})
+			Error: err.Error(), Unlisted: unlisted})
 	}
 	m.outages++
 	if !Unavailable(err) {
@@ -166,11 +169,13 @@ func (m *importer) list(ctx context.Context, subject string) ([]int32, error) {
 
 func (m *importer) copySubject(ctx context.Context, subject string) {
 	all, err := m.list(ctx, subject)
-	copied := false
+	copied, created := false, true
 	for _, n := range all {
-		copied = m.visit(ctx, schemaapi.SubjectVersion{Subject: subject, Version: n}, 0) == nil || copied
+		v := schemaapi.SubjectVersion{Subject: subject, Version: n}
+		copied = m.visit(ctx, v, 0) == nil || copied
+		created = created && m.Added[v]
 	}
-	if copied { // otherwise, the target's subject may be unrelated
+	if copied && (created || !m.keeps(subject)) { // otherwise, the target's subject may be unrelated
 		err = m.copyConfig(ctx, subject)
 	}
 	if copied && !m.DryRun {
@@ -231,7 +236,8 @@ func (m *importer) copyVersion(ctx context.Context, v schemaapi.SubjectVersion, 
 	s.Subject, s.Deleted = m.target(v.Subject), false
 	switch have, err := m.To.Version(ctx, s.Subject, s.Version, true); {
 	case Is(err, schemaapi.SubjectNotFound, schemaapi.VersionNotFound):
-		if err = m.add(ctx, s); err == nil {
+		err = m.add(ctx, s)
+		if err == nil {
 			m.Added[v] = true
 		}
 		return err
@@ -361,7 +367,8 @@ func (m *importer) copyConfig(ctx context.Context, scope string) error {
 		return unsupported
 	}
 	if err == nil && have != (schemaapi.Config{}) && m.keeps(scope) {
-		return errors.New("its config is set differently here, and stays")
+		m.Kept = append(m.Kept, scope)
+		return nil
 	}
 	if err == nil && !m.DryRun {
 		err = m.To.SetConfig(ctx, m.target(scope), want)

@@ -70,8 +70,7 @@ func (c *coroutine) client(t transport, remote bool) *schemaclient.Client {
 		case c.outage != nil:
 		case err != nil:
 			c.outage = err
-		case resp.Status >= http.StatusInternalServerError || resp.Status == http.StatusTooManyRequests,
-			resp.Status == http.StatusUnauthorized:
+		case resp.Status >= http.StatusInternalServerError || resp.Status == http.StatusTooManyRequests:
 			c.outage = resp.Err()
 		}
 		return resp, err

@@ -30,7 +30,8 @@ type schemaSync struct {
 	failures     map[string]schemaclient.Failure
 	cursor       string // the subject that was last rechecked
 	recheckAt    time.Duration
-	hidden       int // subjects that a Chronik source does not show
+	hidden       int      // subjects that a Chronik source does not show
+	kept         []string // contexts with a config of their own
 	modesChecked bool
 	raised       bool
 }
@@ -70,6 +71,7 @@ func (s *schemaSync) run(promoting Ends, done func(Result)) {
 			}
 		}
 		r.note("subjects or contexts whose settings are not copied", configs)
+		r.note("configs that differ from the source's are not overwritten, since local subjects inherit them", s.kept)
 		if s.hidden > 0 {
 			r.Notes = append(r.Notes, fmt.Sprintf("subjects that the link's user may not describe are not copied (%d); "+
 				"grant it Describe on all topics at the source", s.hidden))
@@ -170,8 +172,12 @@ func (s *schemaSync) importChanged(ctx context.Context, theirs, ours catalog) er
 	if s.cursor >= subjects[len(subjects)-1] {
 		s.cursor = ""
 	}
+	live, err := to.Subjects(ctx, "", false)
+	if err != nil {
+		return err
+	}
 	var visited []string
-	report, err := schemaclient.Import{From: from, To: to, Keep: s.administeredHere(theirs, ours), Skip: func(subject string) bool {
+	report, err := schemaclient.Import{From: from, To: to, Keep: s.administeredHere(theirs, live), Skip: func(subject string) bool {
 		if !s.active() {
 			return true
 		}
@@ -195,7 +201,11 @@ func (s *schemaSync) importChanged(ctx context.Context, theirs, ours catalog) er
 		s.imported[subject] = [2]uint64{theirs[subject], ours[subject]}
 		delete(s.failures, subject)
 	}
-	for v := range report.Added { // the digest here is outdated, and a deletion would bring it back
+	s.kept = nil
+	for _, scope := range report.Kept {
+		s.kept = append(s.kept, cmp.Or(scope, "global config"))
+	}
+	for v := range report.Added { // ours predates the import, so it would match again after a deletion here
 		delete(s.imported, v.Subject)
 	}
 	maps.DeleteFunc(s.failures, func(scope string, _ schemaclient.Failure) bool { return isContext(scope) })
@@ -210,16 +220,16 @@ func isContext(scope string) bool {
 	return name == ""
 }
 
-// administeredHere selects the subjects of local and promoted topics. If there are any, or subjects that the source
-// lacks, it also selects the contexts, whose configs they inherit.
-func (s *schemaSync) administeredHere(theirs, ours catalog) func(scope string) bool {
+// administeredHere selects the subjects of local and promoted topics. If there are any, or live subjects that
+// the source lacks, it also selects the contexts, whose configs they inherit.
+func (s *schemaSync) administeredHere(theirs catalog, live []string) func(scope string) bool {
 	local := func(subject string) bool {
 		t := s.image().Topics[schemaapi.TopicOf(subject)]
 		return t != nil && !t.Mirror.ReadOnly()
 	}
 	shared := false
-	for subject := range ours {
-		shared = shared || theirs[subject] == 0 || local(subject)
+	for _, subject := range live {
+		shared = shared || local(subject) || theirs[subject] == 0 && s.image().Topics[schemaapi.TopicOf(subject)] == nil
 	}
 	return func(scope string) bool {
 		if isContext(scope) {

@@ -10,6 +10,7 @@ import (
 func TestSubjectsOfPromotedTopicsOnlyGetVersions(t *testing.T) {
 	a, b := newClusters(t)
 	a.register("t-value", "int")
+	a.register("t-key", "int")
 	a.register("other", "int")
 	a.registry("PUT", "/config/t-value", `{"compatibility":"NONE"}`)
 	a.registry("PUT", "/config", `{"compatibility":"FORWARD"}`)
@@ -23,14 +24,16 @@ func TestSubjectsOfPromotedTopicsOnlyGetVersions(t *testing.T) {
 	b.registry("PUT", "/config", `{"compatibility":"FULL"}`)
 	a.register("t-value", "long")
 	b.expectSchema("/subjects/t-value/versions", "[1,2]")
+	a.registry("PUT", "/config/t-key", `{"compatibility":"NONE"}`)
 	a.registry("DELETE", "/subjects/t-value", "")
 	a.registry("DELETE", "/subjects/other", "")
 	b.RunFor(time.Minute)
-	b.expectSchema("/subjects", `["t-value"]`)
+	b.expectSchema("/subjects", `["t-key","t-value"]`)
+	b.expectSchema("/config/t-key?defaultToGlobal=true", "FULL")
 	b.expectSchema("/subjects/t-value/versions", "[1,2]")
 	b.expectSchema("/config/t-value", "FULL")
 	b.expectSchema("/config", "FULL")
-	b.eventually("set differently here", b.status)
+	b.eventually("inherit them: global config", b.status)
 }
 
 func TestSubjectDeletedHereIsCopiedBeforePromotion(t *testing.T) {
@@ -56,4 +59,17 @@ func TestHiddenSubjectsAreReported(t *testing.T) {
 	b.eventually("may not describe are not copied (1)", b.status)
 	a.allow("TOPIC", "*", "ANONYMOUS", "DESCRIBE")
 	b.expectSchema("/subjects", "com.example.Order")
+}
+
+func TestGlobalConfigFollowsAfterPermanentDeletion(t *testing.T) {
+	a, b := newClusters(t)
+	a.register("t-value", "int")
+	a.register("old", "int")
+	b.linkTo(a)
+	b.expectSchema("/subjects", `["old","t-value"]`)
+	a.registry("DELETE", "/subjects/old", "")
+	b.expectSchema("/subjects", `["t-value"]`)
+	a.registry("DELETE", "/subjects/old?permanent=true", "")
+	a.registry("PUT", "/config", `{"compatibility":"FORWARD"}`)
+	b.expectSchema("/config", "FORWARD")
 }
