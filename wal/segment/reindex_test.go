@@ -19,7 +19,7 @@ import (
 func TestReindex(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	for seed := range uint64(25) {
+	for seed := range suite.Size[uint64](t, 8, 25) {
 		disk := vfs.NewMem()
 		s := openSegments(t, disk)
 		h := newHistory(seed)

@@ -47,7 +47,7 @@ func TestTxnDamage(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
 	refused := 0
-	for seed := range uint64(2) {
+	for seed := range suite.Size[uint64](t, 1, 2) {
 		disk, s, h := aborting(t, seed, 9)
 		st := *s.Groups()[2]
 		s.Close()

@@ -232,7 +232,8 @@ func committed(t *testing.T, addrs []string, group string) (sum int64) {
 func TestOnlineUpgrade(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	for _, strategy := range []string{"RangeAssignor", "CooperativeStickyAssignor"} {
+	strategies := []string{"CooperativeStickyAssignor", "RangeAssignor"}
+	for _, strategy := range suite.Size(t, strategies[:1], strategies) {
 		t.Run(strategy, func(t *testing.T) { rollProtocols(t, "org.apache.kafka.clients.consumer."+strategy) })
 	}
 }

@@ -65,7 +65,7 @@ func (f *feeder) end(t testing.TB) map[string]int {
 
 // TestStreams: Kafka Streams counts words exactly once on a cluster, while the application and the brokers are killed.
 func TestStreams(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended) // TestStreamsGroup runs the same workload
 	t.Parallel()
 	streamsUnderKills(t, e2e.StartCluster(t, 3), func() {})
 }
