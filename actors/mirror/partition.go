@@ -172,7 +172,7 @@ func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time,
 	p.hasGaps = p.hasGaps || got.gapped && !p.acceptsGaps
 	if got.gapped && p.acceptsGaps && !p.tombstones.compacted {
 		p.manager.node.Env.Log.Warn("accepted a gap in the source's log", "link", p.source.link.Name, "topic", p.topic.Name,
-			"partition", p.index, "from", from, "to", c.next)
+			"partition", p.index, "offset", from, "next_offset", c.next)
 	}
 	if err != nil && got.bytes == 0 {
 		p.progress.sourceEnd = end
