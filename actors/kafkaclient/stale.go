@@ -24,13 +24,19 @@ func (c *Client) LeaveStaleBrokers(done func()) {
 	req := Request{To: witness, Lane: witnessLane, Body: metadataRequest([]string{})}
 	Exchange(c, req, func(m *kmsg.MetadataResponse, err error) {
 		c.Disconnect(witness, witnessLane)
-		credible := err == nil && slices.Contains(brokerIDs(m), witness.broker)
+		defer done()
+		if err != nil {
+			return
+		}
+		alive := brokerIDs(m)
+		if !slices.Contains(alive, witness.broker) { // its own metadata lag
+			return
+		}
 		for _, conn := range slices.Clone(c.conns) {
-			if credible && conn.to == Any && conn.session != nil && conn.session.ready {
-				conn.leaveUnlessAmong(brokerIDs(m))
+			if conn.to == Any && conn.session != nil && conn.session.ready {
+				conn.leaveUnlessAmong(alive)
 			}
 		}
-		done()
 	})
 }
 

@@ -138,7 +138,7 @@ func (f findings) ofLink(r *runner, l *admincall.LinkInfo) {
 func (f findings) ofCopying(link string, t *admincall.LinkTopicInfo, see string) {
 	for _, p := range t.Partitions {
 		if p.Stopped {
-			f.add(health.MirrorStopped, t.Name, "follow the advice in the reason; or delete the topic here to copy it anew; "+
+			f.add(health.MirrorStopped, t.Name, "fix the reported cause, or delete the topic here to copy it anew; "+
 				"`link promote --force --no-fence --topics TOPIC` keeps it as it is",
 				"mirror %s-%d has stopped: %s", t.Name, p.Partition, p.Problem)
 		} else {

@@ -54,7 +54,7 @@ func apply(d *cluster.Image, r *record) {
 			delete(d.ByStorageID, t.StorageID)
 			delete(d.Topics, t.Name)
 			rememberDeleted(d, t.Name)
-			rememberDeletedTopic(d, t)
+			rememberDeletedTopic(d, t.StoredAs())
 			for _, p := range t.Partitions {
 				delete(d.ByGroup, p.Group)
 			}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"chronik/actors/cluster"
+	"chronik/protocol/kafka"
 )
 
 // keptDeletedTopics is how many ids of deleted topics are remembered. Those with objects also get a tombstone in the
@@ -11,10 +12,10 @@ import (
 const keptDeletedTopics = 10_000
 
 // rememberDeletedTopic adds to a draft's DeletedTopics.
-func rememberDeletedTopic(d *cluster.Image, t *cluster.Topic) {
+func rememberDeletedTopic(d *cluster.Image, id kafka.TopicID) {
 	if d.ObjectStore != nil || d.AtLeast(cluster.Level4) {
 		kept := d.DeletedTopics[max(0, len(d.DeletedTopics)+1-keptDeletedTopics):]
-		d.DeletedTopics = append(slices.Clip(kept), t.StoredAs().String())
+		d.DeletedTopics = append(slices.Clip(kept), id.String())
 	}
 }
 

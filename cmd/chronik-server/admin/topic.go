@@ -305,7 +305,7 @@ func (c *Client) Trim(ctx context.Context, plan []OffsetChange) error {
 	for _, r := range results.Sorted() {
 		if errors.Is(r.Err, kerr.PolicyViolation) {
 			return fail(r.Err, "cannot trim topic %q: its cleanup.policy does not include delete, it has %s=true, "+
-				"or it is a mirror or fenced",
+				"or a cluster link has made it read-only",
 				r.Topic, config.DeletionProtection)
 		} else if r.Err != nil {
 			return fmt.Errorf("cannot trim %s: %w", TopicPartition{r.Topic, r.Partition}, r.Err)

@@ -62,7 +62,8 @@ func mirrorCommands() []command.Command {
 			Summary: "change a link's address, credentials, topics, registry or rate limit",
 			Details: "A new address needs --source-config again. Existing mirrors stay, even if a new pattern omits them.",
 			Options: append(settingOptions(), command.Bool("no-source-registry", "stop copying from that registry"),
-				command.Once("accept-gaps", "PATTERN", "skip missing offsets in these topics, which were compacted earlier; '' for none"),
+				command.Once("accept-gaps", "PATTERN",
+					"allow offset gaps in matching topics, which used to be compacted; replaces the earlier pattern, and '' clears it"),
 				rateOption()),
 		},
 		{
