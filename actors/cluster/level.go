@@ -20,8 +20,10 @@ const (
 	Level3 FeatureLevel = 3
 	// Level4 fences the object store against copies of a cluster, and adds partial restore points.
 	Level4 FeatureLevel = 4
+	// Level5 makes deletions depend on the state of the cluster, not on one node's settings, clock or metadata.
+	Level5 FeatureLevel = 5
 	// MaxLevel is the highest level that this program supports. A new cluster starts at it.
-	MaxLevel = Level4
+	MaxLevel = Level5
 )
 
 // FeatureLevel returns the cluster's feature level. It is Level1 on a node that has no cluster yet.
