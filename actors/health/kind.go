@@ -24,6 +24,10 @@ const (
 	ErasureOverdue
 	OptionIgnored
 	ClockJumped
+	ClockSkewed
+	SettingsDiffer
+	RetentionPaused
+	MetadataDiverged
 	DiskSlow
 	NetworkSlow
 	LinkSlow
@@ -86,6 +90,11 @@ var kinds = [kindCount]KindInfo{
 	OptionIgnored:   {"option_ignored", "settings", Warning, "An option or setting of the node has no effect."},
 	ClockJumped:     {"clock_jumped", "nodes", Warning, "The node's clock has jumped, and expiry does not follow it yet."},
 	Maintenance:     {"maintenance", "nodes", Warning, "The node is in maintenance, and avoids leadership."},
+
+	ClockSkewed:      {"clock_skewed", "nodes", Warning, "The node's clock differs from that of the majority."},
+	SettingsDiffer:   {"settings_differ", "settings", Warning, "Nodes disagree on a setting of the whole cluster."},
+	RetentionPaused:  {"retention_paused", "storage", Warning, "Retention and compaction are paused."},
+	MetadataDiverged: {"metadata_diverged", "nodes", Critical, "A node has committed metadata that the metadata leader lacks."},
 
 	DiskSlow:    {"disk_slow", "disk", Warning, "The node syncs much more slowly than its peers, and gives up leadership."},
 	NetworkSlow: {"network_slow", "nodes", Warning, "Most of the node's links are slow, and it gives up leadership."},
