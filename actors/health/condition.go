@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"chronik/actors/health/remedy"
 )
 
 // maxReported bounds the conditions of one kind in a Report.
@@ -17,6 +19,15 @@ type Condition struct {
 	Subject string `json:"subject"`
 	Problem string `json:"problem"`
 	Advice  string `json:"advice"`
+	// Remedies are the steps that Advice names. Advise sets both.
+	Remedies []remedy.Remedy `json:"remedies,omitempty"`
+}
+
+// Advise returns the condition with the advice that remedy.Advise makes of the arguments.
+func (c Condition) Advise(format string, args ...any) Condition {
+	advice := remedy.Advise(format, args...)
+	c.Advice, c.Remedies = advice.Text, advice.Remedies
+	return c
 }
 
 // ActiveKind is the conditions of one kind in a Report. It describes itself, so that a doctor can show kinds of a

@@ -37,7 +37,7 @@ func (c *conditions) report(all *health.Conditions, dataDir string, st segment.S
 	} else {
 		all.Clear(health.ReserveMissing, reserveSubject)
 	}
-	if !slices.Equal(blocked, c.blocked) {
+	if !slices.EqualFunc(blocked, c.blocked, func(a, b health.Condition) bool { return a.Subject == b.Subject }) {
 		for _, x := range c.blocked {
 			all.Clear(health.ReclaimBlocked, x.Subject)
 		}

@@ -1,0 +1,99 @@
+package availability
+
+import (
+	"fmt"
+	"slices"
+
+	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
+	"chronik/protocol/kafka"
+)
+
+// stake is what depends on a node that is down.
+type stake struct {
+	replicas, pinned int
+	loss             Loss // of the partitions that need its disk, even if all other nodes return
+	offline          bool // a partition has no running majority
+	cramped          bool // a partition has no other node to move to
+}
+
+func (c *census) stakeOf(n *cluster.Node) (s stake) {
+	self := []kafka.NodeID{n.ID}
+	takers := c.running(func(o *cluster.Node) bool { return o.TakesReplicas() })
+	for _, ref := range c.im.ByGroup {
+		p := ref.Partition
+		if p.ReplicaOf(n.Replica) == 0 {
+			continue
+		}
+		s.replicas++
+		if p.Pinned {
+			s.pinned++
+		}
+		if c.im.NeedsDisk(p, n.Replica) {
+			s.loss.Add(partitionName(ref), len(c.holders(p.Voters, self)))
+		}
+		wanted := p.Replicas
+		if p.Target != nil {
+			wanted = p.Target
+		}
+		spare := slices.ContainsFunc(takers, func(id kafka.NodeID) bool { return !slices.Contains(wanted, id) })
+		if !spare && slices.Contains(wanted, n.ID) {
+			s.cramped = true
+		}
+		if !c.majority(p.Voters, c.down) {
+			s.offline = true
+		}
+	}
+	return s
+}
+
+// running returns the nodes that are up and match.
+func (c *census) running(matches func(*cluster.Node) bool) (ids []kafka.NodeID) {
+	for id, n := range c.im.Nodes {
+		if !slices.Contains(c.down, id) && matches(n) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// needsVote reports whether fewer than three metadata voters would remain without a node.
+func (c *census) needsVote(n *cluster.Node) bool {
+	candidates := c.running(func(o *cluster.Node) bool {
+		return o.ControllerOnly == n.ControllerOnly && !o.Removing && o.Vote != cluster.VoteNever
+	})
+	return slices.Contains(c.im.MetaVoters, n.Replica) && len(candidates) < 3
+}
+
+// downNode offers a removal only if that costs no redundancy.
+func (c *census) downNode(n *cluster.Node) remedy.Advice {
+	id := fmt.Sprint(n.ID)
+	advice := remedy.Advise("%s", remedy.StartNode.With(id))
+	if !c.quorum {
+		return advice
+	}
+	s := c.stakeOf(n)
+	if n.Maintenance {
+		advice = remedy.Advise("%s; its maintenance blocks healing, so if it stays down, run %s", advice,
+			remedy.EndMaintenance.With(id))
+	}
+	if !s.loss.Empty() {
+		return remedy.Advise("%s; only if its disk is lost for good, %s", advice,
+			remedy.DeclareDiskLost.Losing(s.loss.String(), id, n.Directory.String()))
+	}
+	advice = remedy.Advise("%s; if its disk is lost, %s", advice, remedy.ReplaceDisk.With(id))
+	switch {
+	case s.offline:
+		return advice
+	case s.cramped, c.needsVote(n):
+		return remedy.Advise("%s, on this machine or another; removing the node would lower redundancy", advice)
+	}
+	loss := "its copies of " + count(s.replicas, "partition") + ", which other nodes rebuild"
+	if s.replicas == 0 {
+		loss = "its data directory, which has no current replica"
+	}
+	if s.pinned > 0 {
+		loss += ", and its place in " + count(s.pinned, "pinned partition")
+	}
+	return remedy.Advise("%s; if it will not return, run %s", advice, remedy.RemoveDeadNode.Losing(loss, id))
+}

@@ -1,0 +1,144 @@
+package availability
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+// Outage is a node's advice on what is down.
+type Outage struct {
+	// Nodes has the advice for each node that is down.
+	Nodes map[kafka.NodeID]remedy.Advice `json:"nodes,omitempty"`
+	// Quorum is set while the metadata have no leader, and Leaderless while a partition has none.
+	Quorum     remedy.Advice `json:"quorum,omitzero"`
+	Leaderless remedy.Advice `json:"leaderless,omitzero"`
+}
+
+// Examine returns the advice that `cluster doctor` gives on nodes and partitions that are down.
+func Examine(v *cluster.View) Outage {
+	c := takeCensus(v)
+	o := Outage{Nodes: map[kafka.NodeID]remedy.Advice{}, Leaderless: c.leaderless()}
+	for _, id := range c.down {
+		o.Nodes[id] = c.downNode(c.im.Nodes[id])
+	}
+	if !c.quorum {
+		o.Quorum = NoQuorum()
+	}
+	return o
+}
+
+// NoQuorum is the advice for a metadata quorum without a leader.
+func NoQuorum() remedy.Advice {
+	return remedy.Advise("start the stopped nodes; if a majority of the disks is lost for good, stop a node that has "+
+		"its data and run %s there", remedy.PreviewRecover.With())
+}
+
+// UnexaminedLeaderless is the advice for partitions without a leader, if the state of their replicas is unknown.
+func UnexaminedLeaderless() remedy.Advice {
+	return remedy.Advise("start their nodes; if those disks are lost, see %s", remedy.PreviewElection.With())
+}
+
+// census is one reading of a view.
+type census struct {
+	view   *cluster.View
+	im     *cluster.Image
+	nodeOf map[wal.ReplicaID]kafka.NodeID // by registration
+	down   []kafka.NodeID
+	// Without a quorum, the image may be outdated, and this node may be the one that is cut off.
+	quorum bool
+}
+
+func takeCensus(v *cluster.View) *census {
+	c := &census{view: v, im: v.Image(), nodeOf: map[wal.ReplicaID]kafka.NodeID{}}
+	for _, id := range slices.Sorted(maps.Keys(c.im.Nodes)) {
+		c.nodeOf[c.im.Nodes[id].Replica] = id
+		if !v.Online(id) {
+			c.down = append(c.down, id)
+		}
+	}
+	// A leader without a majority takes a moment to step down.
+	c.quorum = HasLeader(v, v.Leader(wal.MetaGroup)) && c.majority(c.im.MetaVoters, c.down)
+	return c
+}
+
+// holders returns the nodes of those voters whose disks are still registered, except for some nodes.
+func (c *census) holders(voters []wal.ReplicaID, without []kafka.NodeID) (nodes []kafka.NodeID) {
+	for _, v := range voters {
+		if id, ok := c.nodeOf[v.Registration()]; ok && !slices.Contains(without, id) {
+			nodes = append(nodes, id)
+		}
+	}
+	return nodes
+}
+
+func (c *census) majority(voters []wal.ReplicaID, without []kafka.NodeID) bool {
+	return len(c.holders(voters, without)) > len(voters)/2
+}
+
+// leaderless offers an unclean election only for partitions whose remaining disks all run: it deletes the replicas of
+// nodes that are merely stopped.
+func (c *census) leaderless() remedy.Advice {
+	var loss Loss
+	var restoring, electing, stopped bool
+	for g, ref := range c.im.ByGroup {
+		p := ref.Partition
+		if HasLeader(c.view, c.view.Leader(g)) {
+			continue
+		}
+		all := slices.Concat(p.Voters, p.TargetVoters, p.Former)
+		switch {
+		case p.Seed != nil:
+			restoring = true
+		case !c.quorum, len(c.holders(all, c.down)) < len(c.holders(all, nil)):
+			stopped = true
+		case c.majority(p.Voters, nil):
+			electing = true
+		default:
+			loss.Add(partitionName(ref), len(c.holders(p.Voters, nil)))
+		}
+	}
+	switch {
+	case !loss.Empty():
+		loss = loss.first(maxElected)
+		return remedy.Advise("a majority of their disks was declared lost; to continue without them, run %s",
+			remedy.ElectUnclean.Losing(loss.String(), loss.Partitions()...))
+	case restoring:
+		return remedy.Advise("a restored partition has no leader until it is downloaded; see the findings of the check `backup`")
+	case stopped:
+		return UnexaminedLeaderless()
+	case electing:
+		return remedy.Advise("their nodes are running, so wait for the election; if none succeeds, see the other findings")
+	}
+	return remedy.Advice{}
+}
+
+// maxElected bounds the partitions in one advised election.
+const maxElected = 100
+
+func partitionName(ref cluster.PartitionRef) string {
+	return fmt.Sprintf("%s-%d", ref.Topic.Name, ref.Partition.Index)
+}
+
+func count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// someOf joins the first names in sorted order.
+func someOf(names []string) string {
+	const most = 5
+	names = slices.Sorted(slices.Values(names))
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,35 @@
+package remedy
+
+// Remedies for topics and transactions.
+var (
+	PreviewTrim = Safe{
+		Name:    "preview-trim",
+		Command: "topic trim {TOPIC} --all --dry-run",
+		When:    "A disk is full. It shows how many records a trim would delete.",
+	}
+	Trim = Lossy{
+		Name:    "trim",
+		Command: "topic trim {TOPIC} --partition {P} --before-offset {OFFSET}",
+		When:    "The live partition cannot read a tiered object, or a segment blocks a full disk.",
+		GivesUp: "all records before the offset, readable or not",
+	}
+	SetTopicConfig = Safe{
+		Name:    "set-topic-config",
+		Command: "topic alter {TOPIC} --config {KEY}={VALUE}",
+		When:    "A restore or a link has not taken over one of a topic's configs.",
+	}
+	AbortHanging = Lossy{
+		Name:    "abort-hanging",
+		Command: "transaction abort --topic {TOPIC} --partition {P} --start-offset {OFFSET}",
+		When:    "No coordinator knows an open transaction.",
+		GivesUp: "the transaction's records in that partition",
+	}
+	AbortTransaction = Lossy{
+		Name:    "abort-transaction",
+		Command: "transaction abort {ID}",
+		When:    "A producer leaves its transaction open.",
+		GivesUp: "the transaction's uncommitted records",
+	}
+)
+
+var topicRows = []Entry{PreviewTrim, Trim, SetTopicConfig, AbortHanging, AbortTransaction}
