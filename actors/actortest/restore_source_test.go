@@ -98,6 +98,9 @@ func runLostCluster(t *testing.T, seed uint64) *lostCluster {
 func (w *lossClients) runBackupTask(r message.BackupRequest) (task backup.Task) {
 	w.t.Helper()
 	leader := func() string { addr, _ := w.leaderOf(&cluster.Partition{Group: wal.MetaGroup}); return addr }
+	if len(w.c.brokers()) < len(w.c.Nodes) { // any broker passes the request on
+		leader = func() string { return KafkaAddr(w.c.brokers()[0].ID) }
+	}
 	for ; !task.Finished; r = (message.BackupRequest{Op: message.BackupStatus, Task: task.ID}) {
 		body, _ := json.Marshal(r)
 		req := kmsg.NewPtrAlterPartitionAssignmentsRequest()

@@ -40,6 +40,7 @@ func TestRestore(t *testing.T) {
 			{"CorruptPart", restoreCorruptPart},
 			{"Twice", restoreTwice},
 			{"LateNode", restoreWithLateNode},
+			{"Controllers", restoreAcrossTopologies},
 		} {
 			t.Run(fmt.Sprint(seed+1, "/", c.name), func(t *testing.T) { l.t = t; c.run(l) })
 		}

@@ -32,6 +32,8 @@ func checkPeer(me, h *peerlink.Hello, expected kafka.NodeID, im *cluster.Image) 
 		return outsider(im, h.Node, h.Directory, h.Replica)
 	case h.ClusterID != "":
 		return ""
+	case foundingBroker(me) != foundingBroker(h): // the voters do not list it
+		return ""
 	}
 	mine, theirs := members(me), members(h)
 	if !slices.Equal(mine, theirs) {

@@ -77,6 +77,7 @@
 //	              outlier.go      what counts as slow
 //	strangers     strangers.go    connections to the peer port before their hello
 //	formation     form.go         forming or joining a cluster
+//	              founders.go     the brokers for which a restore waits
 //	admissions    admit.go        nodes that join, or come back without their disk
 //	restoring     restore.go      the restore point; replicas that wait for their download
 //	rollback      rollback.go     a directory that has lost acknowledged entries

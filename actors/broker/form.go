@@ -82,7 +82,7 @@ func (fm *formation) tryForm(ctx actor.Context) (formed bool) {
 	if fm.life.formed || !fm.settings.Bootstrap || fm.life.stopping {
 		return false
 	}
-	if fm.life.foundsAlone(fm.settings) && (fm.life.ticks < founderTicks || !fm.peers.none()) {
+	if fm.life.foundsAlone(fm.settings) && (fm.life.ticks < founderTicks || fm.peers.soughtByMember()) {
 		return false
 	}
 	me := fm.identity.registration()
@@ -107,6 +107,14 @@ func (fm *formation) tryForm(ctx actor.Context) (formed bool) {
 	if fm.settings.RestoreFrom != "" {
 		for _, n := range nodes[1:] { // replicas are placed before these nodes can register their racks
 			n.Rack = fm.peers.connected(n.ID).up.Row.Rack
+		}
+	}
+	if fm.peers.awaitsBrokers() {
+		var err error
+		nodes, err = fm.gather(nodes)
+		fm.restoring.waitFor(err)
+		if err != nil {
+			return false
 		}
 	}
 	slices.SortFunc(nodes, func(x, y *cluster.Node) int { return int(x.ID) - int(y.ID) })
@@ -134,5 +142,6 @@ func (fm *formation) join(m *message.Adopt) (joined bool) {
 		fm.log.Error("cannot join cluster", "peer", int32(m.From), "error", err)
 		return false
 	}
+	fm.restoring.waitFor(nil)
 	return true
 }

@@ -94,6 +94,9 @@ func (me *identity) introduce() {
 		h.Peers = append(h.Peers, peerlink.PeerAddr{ID: kafka.NodeID(p.ID), Addr: p.Addr})
 	}
 	slices.SortFunc(h.Peers, func(x, y peerlink.PeerAddr) int { return int(x.ID) - int(y.ID) })
+	if f.ClusterID == "" && s.RestoreFrom != "" {
+		h.Restore = s.Excerpt()
+	}
 	me.hello.Store(h)
 }
 

@@ -66,6 +66,7 @@ type peer struct {
 	byUs       bool                   // this node refused the peer, not the other way round
 	out        bool                   // the peer refused this node because it is no longer a member
 	said       wal.DirectoryID        // the new directory of a peer that has lost its old one
+	founding   bool                   // it came as a founding broker, and never as a member
 }
 
 func (ps *peers) sorted() []*peer {

@@ -32,7 +32,7 @@ type restoring struct {
 
 	// plan is the restore point from which this node forms a cluster.
 	plan     *restore.Plan
-	planning string // what it waits for until it has the plan
+	planning string // what it waits for until it can carry out the plan
 }
 
 // planned is the outcome of reading the restore point.
@@ -82,6 +82,19 @@ func (r *restoring) planned(m *planned, needed bool) (ready bool) {
 	}
 	r.plan = m.plan
 	return true
+}
+
+// waitFor notes what keeps the plan from being carried out, or nil. Each change is logged.
+func (r *restoring) waitFor(obstacle error) {
+	was := r.planning
+	r.planning = ""
+	if obstacle == nil {
+		return
+	}
+	r.planning = "waiting to restore: " + obstacle.Error()
+	if r.planning != was {
+		r.log.Warn("waiting to restore", "reason", obstacle)
+	}
 }
 
 // restored turns the first snapshot of a cluster into that of the restored one, if --restore-from asks for that.

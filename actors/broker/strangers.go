@@ -125,6 +125,15 @@ func (ss *strangers) stranger(ctx actor.Context, f *peerlink.Frame) {
 		ss.peers.ensureLink(ctx, h.Node, "")
 		p = ss.peers.byID[h.Node]
 	}
+	if p == nil && foundingBroker(h) && h.Node != ss.node.View.NodeID && ss.peers.awaitsBrokers() {
+		ss.peers.makeRoom(ctx)
+		ss.peers.ensureLink(ctx, h.Node, "")
+		p = ss.peers.byID[h.Node]
+		p.founding = true
+	}
+	if p != nil && h.ClusterID != "" {
+		p.founding = false
+	}
 	if p == nil && h.Joining && (ss.life.foundsAlone(ss.settings) || !ss.life.formed && h.Row.Vote == cluster.VoteNever) {
 		f.Conn.Socket.Close() // once the cluster exists, the node is admitted at its next attempt
 		return

@@ -6,6 +6,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/cluster"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/quota"
 	"chronik/wal"
@@ -63,6 +64,8 @@ type PeerUp struct {
 	Lost      string // the directory that the peer's --lost-directory names
 	Joining   bool   // the peer dialed, so nobody has tried the address that this node has of it
 	Bootstrap bool   // the peer has --bootstrap
+
+	Restore *config.Excerpt // of a blank peer with --restore-from
 }
 
 // PeerDown tells the broker that a link that was up has ended.

@@ -79,8 +79,14 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 
 func restoreBrokerConfigs(im, from *cluster.Image) (notes []string) {
 	for _, name := range slices.Sorted(maps.Keys(from.BrokerConfigs)) {
-		if id, err := strconv.Atoi(name); err == nil && im.Nodes[kafka.NodeID(id)] == nil {
+		number, err := strconv.Atoi(name)
+		id := kafka.NodeID(number)
+		if err == nil && im.Nodes[id] == nil {
 			notes = append(notes, fmt.Sprintf("dropped the configs of node %d, which no longer exists", id))
+			continue
+		}
+		if err == nil && im.IsController(id) != from.IsController(id) {
+			notes = append(notes, fmt.Sprintf("dropped the configs of node %d, which has another role", id))
 			continue
 		}
 		im.BrokerConfigs[name] = FitConfigs(from.BrokerConfigs[name], im.Brokers())

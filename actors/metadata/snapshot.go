@@ -171,22 +171,26 @@ func votersOf(c *pb.ConfState) (out []wal.ReplicaID) {
 // term 1.
 var birthPosition = wal.Position{Index: 1, Term: 1}
 
-// InitialSnapshot returns the first snapshot of a new cluster: its id and its first nodes, all of which
-// vote in __meta. Each of them stores the same bytes before it starts Raft.
+// InitialSnapshot returns the first snapshot of a new cluster: its id and its first nodes, which vote in __meta
+// unless they never do. Each of them stores the same bytes before it starts Raft.
 func InitialSnapshot(clusterID string, nodes []*cluster.Node) []byte {
 	im := emptyImage()
 	im.ClusterID, im.Levels = clusterID, firstLevels(nodes)
-	if im.AtLeast(cluster.Level4) {
-		im.Formation = cluster.Formation{Level: im.FeatureLevel(), Voters: len(nodes)}
-	}
-	var voters []uint64
+	var voters, learners []uint64
 	for _, n := range nodes {
 		im.Nodes[n.ID] = n.At(im)
 		im.NextReplica = max(im.NextReplica, n.Replica+1)
-		voters = append(voters, uint64(n.Replica))
+		if n.Vote == cluster.VoteNever {
+			learners = append(learners, uint64(n.Replica))
+		} else {
+			voters = append(voters, uint64(n.Replica))
+		}
+	}
+	if im.AtLeast(cluster.Level4) {
+		im.Formation = cluster.Formation{Level: im.FeatureLevel(), Voters: len(voters)}
 	}
 	sort.Slice(voters, func(i, j int) bool { return voters[i] < voters[j] })
-	return makeSnapshot(im, birthPosition, &pb.ConfState{Voters: voters}).encode()
+	return makeSnapshot(im, birthPosition, &pb.ConfState{Voters: voters, Learners: learners}).encode()
 }
 
 // Summary says who forms a cluster, and where its metadata log continues.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"chronik/actors/cluster"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -31,6 +32,8 @@ type Hello struct {
 	For *kafka.NodeID `json:"For,omitempty"`
 	// Incarnation differs between processes, even on copies of one directory.
 	Incarnation int64 `json:"Incarnation,omitempty"`
+	// Restore is set by a blank node with --restore-from. Older releases ignore it.
+	Restore *config.Excerpt `json:"Restore,omitempty"`
 }
 
 // PeerAddr is an entry of --peers.
@@ -79,7 +82,7 @@ type refusal struct {
 }
 
 // prove returns an HMAC over both hellos and the role of the prover, so that a proof can be neither
-// replayed nor reflected. Without a secret it returns nil. Row.Supports, Row.Listeners, Describes, For and
+// replayed nor reflected. Without a secret it returns nil. Row.Supports, Row.Listeners, Describes, For, Restore and
 // Incarnation are left out, since older programs lose them when they decode a hello.
 func prove(secret, role string, dialer, acceptor *Hello) []byte {
 	if secret == "" {
@@ -90,6 +93,7 @@ func prove(secret, role string, dialer, acceptor *Hello) []byte {
 		x := *h
 		x.Row.Supports, x.Row.Listeners, x.Describes = "", "", false
 		x.For, x.Incarnation = nil, 0
+		x.Restore = nil
 		return &x
 	}
 	for _, v := range []any{role, plain(dialer), plain(acceptor)} {

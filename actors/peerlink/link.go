@@ -372,7 +372,7 @@ func (l *Link) established(ctx actor.Context) {
 	l.backoff = backoffFrom
 	ctx.Send(l.o.Node.Broker(), &message.PeerUp{Node: l.o.Peer, Link: ctx.Self(), Replica: l.theirs.Replica, ClusterID: l.theirs.ClusterID,
 		Directory: l.theirs.Directory, AddrOfUs: l.theirs.AddrOf(l.o.Node.View.NodeID), Row: l.row(), Lost: l.theirs.Lost, Joining: l.theirs.Joining,
-		Bootstrap: l.theirs.Bootstrap})
+		Bootstrap: l.theirs.Bootstrap, Restore: l.theirs.Restore})
 }
 
 // refuse tells the peer and the broker why the peer is refused, and closes the connection.

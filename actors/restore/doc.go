@@ -26,6 +26,7 @@
 // # Where to change what
 //
 //	plan.go        what a new cluster takes over; also metadata/restore.go
+//	brokers.go     how many brokers it needs, and with which settings
 //	topic.go       restoring one topic
 //	salvage.go     what a partial restore leaves out
 //	conditions.go  what `cluster doctor` is told

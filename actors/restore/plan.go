@@ -32,7 +32,8 @@ type Plan struct {
 	image    *cluster.Image
 	terms    map[kafka.TopicID]wal.Term
 	recorded *config.Recorded
-	keyError error // why the point's credentials are left out
+	keyError error    // why the point's credentials are left out
+	brokers  []Broker // whose settings count; never empty
 
 	gaps    map[kafka.TopicID][]cluster.Gap
 	missing []string
@@ -40,7 +41,7 @@ type Plan struct {
 
 // NewPlan reads the restore point that the settings select. It blocks.
 func NewPlan(ctx context.Context, e *env.Env, s *config.Settings) (*Plan, error) {
-	p := &Plan{settings: s}
+	p := &Plan{settings: s, brokers: []Broker{{ID: kafka.NodeID(s.NodeID), Settings: s.Excerpt()}}}
 	switch err := p.read(ctx, e); {
 	case salvageable(err):
 		return nil, fmt.Errorf("%w from %s: %w; choose another point with --restore-at ID, from "+
@@ -82,9 +83,6 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 		return err
 	}
 	p.recorded = catalog.Config
-	if err := p.recorded.Check(cfg); err != nil {
-		return err
-	}
 	snapshot, err := p.unseal(e, catalog, cfg.Backup.KeyFile)
 	if err != nil {
 		return err
@@ -95,8 +93,10 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 	if p.image.Security != nil && s.Mode != config.Standalone && s.ClusterSecret == "" {
 		return errNoSecret
 	}
-	if err := p.checkAccess(cfg); err != nil {
-		return fmt.Errorf("%w, or add --restore-unsecured", err)
+	if s.Role != config.ControllerOnly {
+		if err := p.check(p.brokers[0].Settings); err != nil {
+			return err
+		}
 	}
 	rows, err := readRows(ctx, store, p.manifest, catalog.Topics, s.RestorePartial)
 	if salvageable(err) {
@@ -110,15 +110,6 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 	}
 	e.Log.Info("reading the restore point to find what is missing", "point", p.manifest.ID)
 	return p.findGaps(ctx, open, catalog.Topics, rows)
-}
-
-// checkAccess refuses to open the records to everyone because the config file was lost.
-func (p *Plan) checkAccess(cfg *config.Broker) error {
-	secured := p.image.Security // `cluster secure` needs no settings
-	if p.settings.RestoreUnsecured || secured != nil && secured.Closed {
-		return nil
-	}
-	return p.recorded.CheckAccess(cfg, secured == nil && len(p.image.Rules().ACLs.All()) > 0)
 }
 
 // unseal returns the point's metadata: without credentials if these cannot be decrypted, and that is allowed.
@@ -178,15 +169,11 @@ func checkTarget(ctx context.Context, objects *objectstore.Client, s *config.Set
 }
 
 // Snapshot turns the first snapshot of a new cluster into that of the restored one.
-func (p *Plan) Snapshot(initial []byte, log *slog.Logger) ([]byte, error) {
+func (p *Plan) Snapshot(initial []byte, log *slog.Logger) (_ []byte, err error) {
 	m, source := p.manifest, p.settings.RestoreFrom
-	// Invalid configs are left out, and reported once the node runs.
-	cfg, err := config.EffectiveBroker(p.settings, p.image.BrokerConfigs[""], nil)
-	if cfg == nil {
-		return nil, err
-	}
+	cfg := p.brokers[0].Settings.Effective(p.image.BrokerConfigs[""])
 	seeds := map[kafka.TopicID]*cluster.Seed{}
-	overrides, transactions := p.recorded.Overrides(cfg), p.image.Topics[transaction.TopicName]
+	overrides, transactions := p.overrides(), p.image.Topics[transaction.TopicName]
 	for _, t := range p.image.ByID {
 		id, configs := t.StoredAs(), t.Configs
 		if t.Internal {
@@ -217,8 +204,11 @@ func (p *Plan) Snapshot(initial []byte, log *slog.Logger) ([]byte, error) {
 		log.Warn("the lost cluster's default differs or is unknown; setting it on restored topics that have no own value",
 			"setting", name+"="+overrides[name])
 	}
-	if unset := p.recorded.Unset(cfg); len(unset) > 0 {
-		log.Warn("the lost cluster had settings that this node lacks", "missing", strings.Join(unset, ", "))
+	for _, b := range p.brokers {
+		if unset := p.recorded.Unset(b.Settings, p.image.BrokerConfigs[""]); len(unset) > 0 {
+			log.Warn("the lost cluster had settings that this node lacks", "node", int32(b.ID),
+				"missing", strings.Join(unset, ", "))
+		}
 	}
 	p.logMissing(log)
 	return snapshot, nil

@@ -25,7 +25,8 @@ func TestLostCoordinatorEndsNoMirroredTransaction(t *testing.T) {
 	}
 	im.Topics["mirror"].Mirror = &cluster.Mirror{State: cluster.Mirroring}
 	p := &Plan{manifest: &restorepoint.Manifest{}, settings: &config.Settings{}, image: im,
-		gaps: map[kafka.TopicID][]cluster.Gap{{1}: {{Whole: true}}}}
+		brokers: []Broker{{Settings: &config.Excerpt{}}},
+		gaps:    map[kafka.TopicID][]cluster.Gap{{1}: {{Whole: true}}}}
 	snapshot, err := p.Snapshot(initial, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)

@@ -94,6 +94,8 @@ var Options = []Option{
 		Doc: "create the cluster once all peers have confirmed that their data directories are empty; set it on one node or on all"},
 	{Name: "lost-directory", Env: "CHRONIK_RAFT_LOST_DIRECTORY", Type: TypeString, Value: "ID", Group: groupRaft, Raft: true,
 		Doc: "confirm that this node's former data directory with this id is permanently lost, so that it rejoins even if partitions lose their quorum"},
+	{Name: "restore-brokers", Env: "CHRONIK_RESTORE_BROKERS", Type: TypeInt, Value: "N", Group: groupRaft, Raft: true,
+		Doc: "restore once this many brokers run; with dedicated controllers, the default is as many as the point has"},
 	{Name: "object-store", Env: "CHRONIK_OBJECT_STORE", Type: TypeString, Value: "URL",
 		Group: groupObjectStore,
 		Doc:   "s3://BUCKET/PREFIX or file:///DIR for tiered storage and backups; the same on all nodes"},

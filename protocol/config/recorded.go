@@ -23,6 +23,11 @@ type Recorded struct {
 	Login      bool `json:"Login,omitempty"`
 }
 
+const (
+	keyOffsetsRetention = "offsets.retention.minutes"
+	keyCleanerEnable    = "log.cleaner.enable"
+)
+
 // keepLimits are the topic configs of which a higher value, or a negative one, keeps more records.
 var keepLimits = []string{"retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms"}
 
@@ -83,7 +88,7 @@ func limitOf(text string) int64 {
 // Check returns an error if a default of b, which no topic config can override, deletes what the recorded node kept.
 func (r *Recorded) Check(b *Broker) error {
 	const lost = "the cluster ran with %s=%v, and the default would delete %s; set it on every node, to any value"
-	const offsets, cleaner = "offsets.retention.minutes", "log.cleaner.enable"
+	const offsets, cleaner = keyOffsetsRetention, keyCleanerEnable
 	switch {
 	case r == nil:
 	case r.OffsetsRetentionMinutes > int64(b.OffsetsRetention.Minutes()) && !b.IsSet(offsets):
@@ -94,13 +99,13 @@ func (r *Recorded) Check(b *Broker) error {
 	return nil
 }
 
-// CheckAccess returns an error if b lacks the access control of the recorded node. Of a point that has recorded
+// CheckAccess returns an error if a node lacks the access control of the recorded one. Of a point that has recorded
 // nothing, it is only known whether it has ACLs.
-func (r *Recorded) CheckAccess(b *Broker, hasACLs bool) error {
+func (r *Recorded) CheckAccess(now *Excerpt, hasACLs bool) error {
 	if r == nil {
 		r = &Recorded{Authorizer: hasACLs}
 	}
-	switch now := b.Record(); {
+	switch {
 	case r.Authorizer && !now.Authorizer:
 		return errors.New("the cluster enforced ACLs, and this node would not; set authorizer.class.name and super.users")
 	case r.Login && !now.Login:
@@ -109,12 +114,15 @@ func (r *Recorded) CheckAccess(b *Broker, hasACLs bool) error {
 	return nil
 }
 
-// Unset returns the static settings of the recorded node that b lacks.
-func (r *Recorded) Unset(b *Broker) []string {
+// Unset returns the static settings of the recorded node that a node, and its cluster's dynamic defaults, lack.
+func (r *Recorded) Unset(now *Excerpt, clusterDefault map[string]string) []string {
 	if r == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(r.Static), func(name string) bool { return b.IsSet(name) })
+	b := now.Effective(clusterDefault)
+	return slices.DeleteFunc(slices.Clone(r.Static), func(name string) bool {
+		return b.IsSet(name) || slices.Contains(now.Static, name)
+	})
 }
 
 // Merge returns the union of sets of configs. Later ones have precedence.

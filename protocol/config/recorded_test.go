@@ -41,7 +41,7 @@ func TestRecordedConfig(t *testing.T) {
 
 func TestRecordedAccessControl(t *testing.T) {
 	t.Parallel()
-	open := Default()
+	open := (&Settings{}).Excerpt()
 	for _, static := range []map[string]string{
 		{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
 		{"listeners": "SASL_PLAINTEXT://:9092"},
@@ -51,7 +51,7 @@ func TestRecordedAccessControl(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := lost.Record(); r.CheckAccess(open, false) == nil || r.CheckAccess(lost, true) != nil {
+		if r := lost.Record(); r.CheckAccess(open, false) == nil || r.CheckAccess(lost.settings.Excerpt(), true) != nil {
 			t.Errorf("%v: wrong verdict on %+v", static, r)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -12,6 +13,7 @@ import (
 func (l *loader) restore() {
 	l.s.RestoreUnsecured = l.restoreSwitch("restore-unsecured")
 	l.s.RestorePartial = l.restoreSwitch("restore-partial")
+	l.restoreBrokers()
 	if text := l.text("restore-from"); text != "" {
 		if err := CheckRestoreTarget(text, l.text("object-store")); err != nil {
 			l.fail("%s: %v", l.option("restore-from").origin, err)
@@ -37,13 +39,32 @@ func (l *loader) restore() {
 	}
 }
 
+func (l *loader) restoreBrokers() {
+	text, origin := l.value("restore-brokers")
+	if origin == "" {
+		return
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 1 {
+		l.fail("%s: invalid number of brokers %q; use 1 or more", origin, text)
+	}
+	l.s.RestoreBrokers = n
+	l.needsRestore("restore-brokers")
+}
+
 func (l *loader) restoreSwitch(name string) bool {
 	on := l.boolean(name)
-	if on && l.text("restore-from") == "" {
+	if on {
+		l.needsRestore(name)
+	}
+	return on
+}
+
+func (l *loader) needsRestore(name string) {
+	if l.text("restore-from") == "" {
 		l.notice(slog.LevelWarn, "setting has no effect", slog.String("setting", l.option(name).origin),
 			slog.String("detail", "It needs --restore-from."))
 	}
-	return on
 }
 
 var restorePoint = regexp.MustCompile(`^\d{8}T\d{6}Z-\w{1,16}$`)

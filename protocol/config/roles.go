@@ -36,10 +36,6 @@ func (l *loader) dedicatedController() {
 	if p := l.properties[keyListeners]; p.value != "" {
 		l.fail("%s: a controller serves no clients; remove %s, or set process.roles=broker,controller", p.origin, p.value)
 	}
-	if o := l.option("restore-from"); o.rank > 0 {
-		l.fail("%s: a restore places partitions on the founding nodes, and a controller holds none; "+
-			"restore to nodes with process.roles=broker,controller", o.origin)
-	}
 	host, _, _ := splitAddress(cmp.Or(l.option("bind-addr").value, l.option("raft-addr").value))
 	l.s.BindAddr = cmp.Or(host, "0.0.0.0") // of the HTTP port
 }

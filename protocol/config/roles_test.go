@@ -56,7 +56,7 @@ func TestRolesThatAreRefused(t *testing.T) {
 		{controller + "node.id=7", "does not list this node"},
 		{controller + "listeners=CONTROLLER://:9093,PLAINTEXT://:9092", "serves no clients"},
 		{controller + "listener.security.protocol.map=CONTROLLER:SSL", "CLUSTER_SECRET"},
-		{controller + "restore-from=file:///a\nobject-store=file:///b", "a controller holds none"},
+		{controller + "restore-from=file:///a\nobject-store=file:///b\nrestore-brokers=0", "invalid number of brokers"},
 		{broker + "listener.security.protocol.map=CONTROLLER:SSL", "CLUSTER_SECRET"},
 		{broker + saslListener, "port 13592|CLUSTER_SECRET"},
 		{broker + "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "CLUSTER_SECRET"},

@@ -100,6 +100,8 @@ type Settings struct {
 	RestoreAt   time.Time
 	// RestorePoint is the id of the restore point, if --restore-at gives one instead of a time.
 	RestorePoint string
+	// RestoreBrokers is how many brokers, with or without a vote, a restore waits for; 0 if it is not set.
+	RestoreBrokers int
 	// RestoreUnsecured allows a restore that turns a secured cluster into an open one.
 	RestoreUnsecured bool
 	// RestorePartial allows a restore without what is missing or corrupt in its point.

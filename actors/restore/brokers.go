@@ -1,0 +1,55 @@
+package restore
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+
+	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+)
+
+// Broker is a founder of the restored cluster that holds partitions.
+type Broker struct {
+	ID       kafka.NodeID
+	Settings *config.Excerpt
+}
+
+// Brokers returns how many brokers to wait for, if the voters do not list them. Fewer would lower replication factors.
+func (p *Plan) Brokers() int { return cmp.Or(p.settings.RestoreBrokers, p.image.Brokers(), 1) }
+
+// UseBrokers makes the plan go by the settings of these nodes: a controller's say nothing about clients and records.
+func (p *Plan) UseBrokers(brokers []Broker) error {
+	for _, b := range brokers {
+		if err := p.check(b.Settings); err != nil {
+			return fmt.Errorf("node %d: %w", b.ID, err)
+		}
+	}
+	p.brokers = brokers
+	return nil
+}
+
+// check refuses to delete records, or to open them to everyone, because a config file was lost.
+func (p *Plan) check(settings *config.Excerpt) error {
+	if err := p.recorded.Check(settings.Effective(nil)); err != nil {
+		return err
+	}
+	secured := p.image.Security
+	closed := secured != nil && secured.Closed // `cluster secure` needs no settings
+	if p.settings.RestoreUnsecured || closed {
+		return nil
+	}
+	if err := p.recorded.CheckAccess(settings, secured == nil && len(p.image.Rules().ACLs.All()) > 0); err != nil {
+		return fmt.Errorf("%w, or add --restore-unsecured on every node", err)
+	}
+	return nil
+}
+
+// overrides returns the configs that a topic needs to behave as it did, on any of the brokers.
+func (p *Plan) overrides() map[string]string {
+	out := map[string]string{}
+	for _, b := range p.brokers {
+		maps.Copy(out, p.recorded.Overrides(b.Settings.Effective(p.image.BrokerConfigs[""])))
+	}
+	return out
+}
