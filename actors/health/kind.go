@@ -48,6 +48,8 @@ const (
 	ValidationUnavailable
 	PrefixFenced
 	ObjectUnreadable
+	ObjectMissing
+	CredentialsStale
 	ObjectUnexplained
 	UploadFailing
 	SweepBlocked
@@ -122,6 +124,8 @@ var kinds = [kindCount]KindInfo{
 
 	PrefixFenced:      {"prefix_fenced", "object-store", Critical, "Another copy of the cluster owns the prefix."},
 	ObjectUnreadable:  {"object_unreadable", "object-store", Critical, "A tiered object is corrupt or missing."},
+	ObjectMissing:     {"object_missing", "object-store", Critical, "The store lacks tiered objects that a partition names."},
+	CredentialsStale:  {"credentials_stale", "object-store", Warning, "S3 credentials cannot be renewed; the previous ones are still in use."},
 	ObjectUnexplained: {"object_unexplained", "object-store", Warning, "Objects that the cluster cannot explain are kept."},
 	UploadFailing:     {"upload_failing", "object-store", Warning, "Segments cannot be uploaded, and stay on disk."},
 	SweepBlocked:      {"sweep_blocked", "object-store", Warning, "Expired objects cannot be deleted."},
