@@ -19,7 +19,7 @@ func TestFromAnotherModule(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	for _, name := range []string{"testdata/inprocess/app_test.go", "go.sum"} {
+	for _, name := range []string{"testdata/inprocess/app_test.go", "testdata/inprocess/later_test.go", "go.sum"} {
 		b, err := os.ReadFile(filepath.Join(root, name))
 		if err == nil {
 			err = os.WriteFile(filepath.Join(dir, filepath.Base(name)), b, 0o644)

@@ -25,7 +25,8 @@ type Release struct {
 var (
 	FirstRelease  = Release{"ef45ec623ea2759939101fce33cd4034c0ec1b7e", 1}
 	SecondRelease = Release{"db87c5c3e2bc19c818e4968ab85dddded58d0643", 3}
-	Releases      = []Release{FirstRelease, SecondRelease}
+	ThirdRelease  = Release{"077e020920f5e871c9ccc12143ae9fa08f70cc6b", 4}
+	Releases      = []Release{FirstRelease, SecondRelease, ThirdRelease}
 )
 
 func (r Release) String() string { return r.commit[:7] }

@@ -71,14 +71,18 @@ func (s *securedNode) observe() observations {
 	return seen
 }
 
-// TestReleaseBucket opens a secured node of the second release with kept log files, tiered data and restore points,
+// TestReleaseBucket opens a secured node of a release with kept log files, tiered data and restore points,
 // and restores its bucket.
 func TestReleaseBucket(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	t.Parallel()
-	archive, facts := e2e.SecondRelease.File("secured.tar.zst"), e2e.SecondRelease.File("secured.txt")
-	if *recordRelease == e2e.SecondRelease.String() {
-		recordSecuredNode(t, archive, facts)
+	eachRelease(t, e2e.Releases[1:], openSecuredNode)
+}
+
+func openSecuredNode(t *testing.T, r e2e.Release) {
+	archive, facts := r.File("secured.tar.zst"), r.File("secured.txt")
+	if *recordRelease == r.String() {
+		recordSecuredNode(t, r, archive, facts)
 	}
 	s := &securedNode{t: t, dir: t.TempDir(), program: e2e.Binary(t)}
 	if err := e2e.UnpackDir(archive, s.dir); err != nil {
@@ -108,8 +112,8 @@ func TestReleaseBucket(t *testing.T) {
 	s.run("backup verify")
 }
 
-func recordSecuredNode(t *testing.T, archive, facts string) {
-	s := &securedNode{t: t, dir: t.TempDir(), program: e2e.SecondRelease.Binary(t)}
+func recordSecuredNode(t *testing.T, r e2e.Release, archive, facts string) {
+	s := &securedNode{t: t, dir: t.TempDir(), program: r.Binary(t)}
 	must := e2e.CommandLine{T: t}.Must
 	must(os.WriteFile(s.path("backup.key"), []byte(strings.Repeat("k", 32)), 0o600))
 	s.start("data", "bucket")

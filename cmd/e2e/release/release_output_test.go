@@ -71,6 +71,16 @@ func eachJSONValue(t *testing.T, text string, visit func(path string, value any)
 
 var arrayIndex = regexp.MustCompile(`\[\d+\]`)
 
+// addShape adds the exit code of a command, and the keys and types of its JSON.
+func (o observations) addShape(t *testing.T, step int, line string, r e2e.CommandResult) {
+	o.add("%02d %s: exit code %d", step, line, r.Code)
+	if strings.HasSuffix(line, "json") {
+		eachJSONValue(t, r.Stdout, func(path string, value any) {
+			o.add("%02d %s: %s %T", step, line, arrayIndex.ReplaceAllString(path, "[]")[2:], value)
+		})
+	}
+}
+
 // releasedCommands run in this order on one node, with a record as their input.
 var releasedCommands = []string{
 	"topic create t --config retention.ms=-1 -o json", "topic create t", "topic create", "topic list --unknown",
@@ -98,11 +108,13 @@ var releasedCommands = []string{
 func TestReleasedOutput(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	t.Parallel()
-	file := e2e.SecondRelease.File("output.txt")
-	if *recordRelease == e2e.SecondRelease.String() {
-		observeOutput(t, e2e.SecondRelease.Binary(t)).record(t, file)
+	seen := observeOutput(t, e2e.Binary(t))
+	for _, r := range e2e.Releases[1:] {
+		if *recordRelease == r.String() {
+			observeOutput(t, r.Binary(t)).record(t, r.File("output.txt"))
+		}
+		seen.include(t, r.File("output.txt"))
 	}
-	observeOutput(t, e2e.Binary(t)).include(t, file)
 }
 
 func observeOutput(t *testing.T, program string) observations {
@@ -121,12 +133,7 @@ func observeOutput(t *testing.T, program string) observations {
 	run := func(line string, more ...string) {
 		r := c.Exec("value\n", program, append(strings.Fields(line), more...)...)
 		step++
-		seen.add("%02d %s: exit code %d", step, line, r.Code)
-		if strings.HasSuffix(line, "json") {
-			eachJSONValue(t, r.Stdout, func(path string, value any) {
-				seen.add("%02d %s: %s %T", step, line, arrayIndex.ReplaceAllString(path, "[]")[2:], value)
-			})
-		}
+		seen.addShape(t, step, line, r)
 	}
 	for _, line := range releasedCommands {
 		run(line, "--bootstrap-server", n.Addr)

@@ -18,10 +18,14 @@ import (
 func TestRollingUpgrade(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	for _, r := range e2e.Releases {
+	eachRelease(t, e2e.Releases, rollingUpgrade)
+}
+
+func eachRelease(t *testing.T, releases []e2e.Release, test func(*testing.T, e2e.Release)) {
+	for _, r := range releases {
 		t.Run(r.String(), func(t *testing.T) {
 			t.Parallel()
-			rollingUpgrade(t, r)
+			test(t, r)
 		})
 	}
 }
