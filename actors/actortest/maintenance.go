@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"chronik/actors/availability"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 )
@@ -28,23 +30,23 @@ func (f *Faults) toggleMaintenance() {
 	f.c.After(f.between(100*time.Millisecond, 2*time.Second), func() {
 		if !f.off {
 			via, of, on := f.node(), f.node(), f.c.Rand.IntN(3) > 0
-			// Maintenance would restart a dead node's timeout, and the next death would count as a mass outage.
-			via.setMaintenance(of, on && !of.dead)
+			via.setMaintenance(of, on)
 			f.toggleMaintenance()
 		}
 	})
 }
 
-// releaseDead ends the maintenance of dead nodes, which would otherwise be awaited. The others stay in it, so healing
+// releaseDead ends the maintenance of a dead node if doctor advises it. The others stay in it, so healing
 // must cope with that.
 func (f *Faults) releaseDead() {
 	via := f.node()
 	if via.View() == nil {
 		return
 	}
+	outage := availability.Examine(via.View())
 	i := slices.IndexFunc(f.c.Nodes, func(n *Node) bool {
-		row := via.View().Image().Nodes[kafka.NodeID(n.ID)]
-		return n.dead && row != nil && row.Maintenance
+		_, advised := remedy.Find(outage.Nodes[kafka.NodeID(n.ID)].Remedies, remedy.EndMaintenance)
+		return n.dead && advised
 	})
 	if i >= 0 {
 		via.setMaintenance(f.c.Nodes[i], false)

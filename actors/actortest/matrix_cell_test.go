@@ -13,6 +13,7 @@ import (
 
 	"chronik/actors/auth"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/actors/repair"
 	"chronik/wal"
@@ -120,7 +121,7 @@ func (r *matrixRun) start(n *Node) {
 }
 
 func (r *matrixRun) followError(n *Node, err error) {
-	r.follow(matrixReport{n, health.Condition{Problem: err.Error(), Advice: err.Error() + repair.Advice(err, n.Settings.Mode)}})
+	r.follow(matrixReport{n, health.Condition{Problem: err.Error(), Advice: err.Error() + repair.Advice(err, n.Settings.Mode, n.Settings.DataDir)}})
 }
 
 func (r *matrixRun) reports() (all []matrixReport) {
@@ -160,7 +161,9 @@ func (r *matrixRun) resolve() {
 			wrong = append(wrong, why)
 		}
 		reports := slices.DeleteFunc(r.reports(), func(x matrixReport) bool {
-			aside := strings.Contains(x.Advice, "delete the directory once") || strings.Contains(x.Advice, "then delete that file")
+			aside := slices.ContainsFunc(x.Remedies, func(step remedy.Remedy) bool {
+				return step.Is(remedy.MoveSetAside) || step.Is(remedy.AcknowledgeLoss)
+			})
 			if aside && len(wrong) == 0 && x.node == r.victim() {
 				r.put(x.Subject, nil)
 			}
@@ -210,7 +213,7 @@ func (r *matrixRun) follow(x matrixReport) {
 		if r.f.secured && says("CHRONIK_CLUSTER_SECRET") {
 			x.node.Settings.ClusterSecret = matrixSecret
 		}
-	case says("chronik-server repair DIR"), says("chronik-server repair data"):
+	case says(remedy.PreviewRepair.With(x.node.Settings.DataDir).String()):
 		x.node.CrashKeeping(1)
 		err := r.repair(x.node, false)
 		if errors.Is(err, repair.ErrUnsecured) && strings.Contains(err.Error(), "start it as usual") {

@@ -11,11 +11,13 @@ import (
 
 // CanStop is the call of `cluster can-stop`. Like DescribeLogDirs, it names partitions of any topic.
 var CanStop = &extension.Call[CanStopRequest, availability.Verdict]{Name: "can-stop", Via: extension.Shared,
-	OnCluster: acl.Describe, Limit: small}
+	OnCluster: acl.Describe, Limit: large}
 
 // CanStopRequest names nodes that would be down at the same time.
 type CanStopRequest struct {
 	Nodes []kafka.NodeID `json:"nodes"`
+	// Accept names topics that may be unavailable meanwhile. An older release ignores it, and so errs towards no.
+	Accept []string `json:"accept,omitempty"`
 }
 
 // Maintenance is the call of `cluster maintenance`.
@@ -33,7 +35,7 @@ func maintenanceTarget(r *MaintenanceRequest) extension.Target {
 		Detail: fmt.Sprintf("node=%d on=%t", r.Node, r.On)}
 }
 
-// NodeStates returns what one node knows of all. It needs no quorum, and counts topics that the caller cannot describe.
+// NodeStates returns what one node knows of all. It needs no quorum, and like CanStop, it names partitions of any topic.
 var NodeStates = &extension.Call[extension.None, NodeStatesResponse]{Name: "node-states", Via: extension.Shared,
 	OnCluster: acl.Describe, Limit: small}
 
@@ -42,6 +44,10 @@ type NodeStatesResponse struct {
 	Nodes map[int32]NodeState `json:"nodes"`
 	// Offline is the number of partitions without a leader.
 	Offline int `json:"offline"`
+	// Voters is the size of the metadata quorum. Shrunk says that a member has left, or was replaced.
+	Voters int                 `json:"voters,omitempty"`
+	Shrunk bool                `json:"shrunk,omitempty"`
+	Outage availability.Outage `json:"outage,omitzero"`
 }
 
 // NodeState is a node's flags, and the groups that it leads, the metadata log included.

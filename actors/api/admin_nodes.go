@@ -20,7 +20,7 @@ func canStop(c *Call, r *admincall.CanStopRequest, reply respond[availability.Ve
 		reply(nil, extension.Errorf(kerror.InvalidRequest, "name at least one node"))
 		return
 	}
-	check := &availability.Check{View: c.View(), Committed: c.Image().Index}
+	check := &availability.Check{View: c.View(), Committed: c.Image().Index, Accept: r.Accept}
 	judge := func(code kerror.Code, _ string) {
 		if code != kerror.None {
 			reply(availability.Unknown(), nil)
@@ -77,5 +77,7 @@ func nodeStates(c *Call, _ *extension.None, reply respond[admincall.NodeStatesRe
 	for _, g := range slices.Sorted(maps.Keys(im.ByGroup)) {
 		count(g, len(im.ByGroup[g].Partition.Voters))
 	}
+	out.Voters, out.Shrunk = len(im.MetaVoters), len(im.Retired) > 0
+	out.Outage = availability.Examine(c.View())
 	reply(out, nil)
 }

@@ -5,6 +5,7 @@ import (
 
 	"chronik/actors/budget"
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 )
@@ -36,7 +37,7 @@ func codecMemory(b budget.Budget) int64 {
 func decompressionRemedy(im *cluster.Image, limit batch.Limit) string {
 	switch {
 	case !im.AtLeast(cluster.Level2):
-		return "; send smaller batches, or run `chronik-server cluster upgrade` for higher limits"
+		return "; send smaller batches, or run " + remedy.Upgrade.With().String() + " for higher limits"
 	case limit == batch.MemoryLimit:
 		return "; send smaller batches, use another codec or a lower level, or raise " + budget.Setting
 	}

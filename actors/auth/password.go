@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/protocol/sasl"
 	"chronik/protocol/textfile"
 )
@@ -175,7 +176,7 @@ func (s *Service) ParseUsers(option, file string, text []byte) (_ *cluster.Users
 		case users.ByName[name] != nil:
 			err = errors.New("the user is listed twice")
 		case len(users.ByName) == maxInitialUsers:
-			err = fmt.Errorf("more than %d users; add the others with `chronik-server user create`", maxInitialUsers)
+			err = fmt.Errorf("more than %d users; add the others with %s", maxInitialUsers, remedy.CreateUser.With())
 		}
 		for _, h := range sasl.Hashes {
 			salt := randomBytes(random, sasl.SaltSize)

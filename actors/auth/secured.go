@@ -13,6 +13,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
+	"chronik/actors/health/remedy"
 	"chronik/actors/metric"
 	"chronik/protocol/config"
 	"chronik/protocol/provision"
@@ -41,7 +42,7 @@ func (s *Service) Secure(ctx actor.Context, sec *cluster.Security) error {
 		s.secured = secured
 		s.secureHTTP(ctx)
 		if !sec.Closed {
-			s.env.Log.Info("serving SASL_SSL beside plaintext; run `chronik-server cluster secure --finish` once " +
+			s.env.Log.Info("serving SASL_SSL beside plaintext; run " + remedy.FinishSecuring.With().String() + " once " +
 				"all clients have moved")
 		}
 	}

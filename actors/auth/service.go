@@ -13,6 +13,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
+	"chronik/actors/health/remedy"
 	"chronik/actors/metric"
 	"chronik/protocol/config"
 	"chronik/protocol/provision"
@@ -220,8 +221,8 @@ func (s *Service) LogOut(user, except string) (closed int) {
 }
 
 // NoMetricsUsers explains why an open cluster does not serve /metrics with --metrics-auth.
-const NoMetricsUsers = "--metrics-auth is set, but no listener authenticates clients, so /metrics is refused; " +
-	"run `chronik-server cluster secure`, add a SASL listener, or remove the option"
+var NoMetricsUsers = "--metrics-auth is set, but no listener authenticates clients, so /metrics is refused; " +
+	"run " + remedy.Secure.With().String() + ", add a SASL listener, or remove the option"
 
 // SetCurrent records that the node has caught up with the cluster, and warns of listeners that nobody can use.
 func (s *Service) SetCurrent(im *cluster.Image) {

@@ -9,8 +9,10 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/audit"
+	"chronik/actors/availability"
 	"chronik/actors/cluster"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/metadata"
 	"chronik/actors/metric"
 	"chronik/actors/placement"
@@ -83,20 +85,22 @@ func (j *journal) publish(f *findings) {
 func examine(s *state, p *plan) *findings {
 	const details = "see `chronik-server cluster autopilot`"
 	f := &findings{moving: len(s.moving), planned: len(p.tasks)}
+	var outage availability.Outage
+	if slices.ContainsFunc(s.nodes, func(n nodeState) bool { return n.dead() }) {
+		outage = availability.Examine(s.view)
+	}
 	for _, n := range s.nodes {
-		if n.dead() {
-			advice := fmt.Sprintf("start it, or run `chronik-server cluster remove-node %d --force`", n.ID)
+		if advice, down := outage.Nodes[n.ID]; down && n.dead() {
 			if !s.cfg.Mode.Heals() && s.held[n.Replica] > 0 {
-				advice += "; autopilot.mode=heal would rebuild its replicas"
+				advice = remedy.Advise("%s; %s rebuilds its replicas on any spare node", advice, remedy.EnableHealing.With())
 			}
-			f.dead = append(f.dead, health.Condition{Subject: fmt.Sprint(n.ID),
-				Problem: fmt.Sprintf("node %d is dead (replicas not yet rebuilt: %d)", n.ID, s.held[n.Replica]),
-				Advice:  advice})
+			problem := fmt.Sprintf("node %d is dead (replicas not yet rebuilt: %d)", n.ID, s.held[n.Replica])
+			f.dead = append(f.dead, health.Condition{Subject: fmt.Sprint(n.ID), Problem: problem}.Advise("%s", advice))
 		}
 	}
 	if s.paused != "" && s.cfg.Mode.Heals() {
 		f.paused = []health.Condition{{Problem: "the autopilot is paused: " + s.paused,
-			Advice: "start the nodes; if they are lost, run `chronik-server cluster remove-node ID... --force`"}}
+			Advice: "start the nodes; if they are lost, follow the advice of `chronik-server cluster doctor` on each"}}
 	}
 	for _, b := range p.blocked {
 		// A disk or memory limit has its own alerts, and small clusters often have nowhere to move to.
@@ -111,7 +115,7 @@ func examine(s *state, p *plan) *findings {
 	if ids, why := metadata.PlanVoters(s.im, s.view, s.cfg); why != "" && (!vacancy || s.settled) {
 		c := health.Condition{Problem: fmt.Sprintf("the metadata voters should be nodes %v: %s", ids, why), Advice: details}
 		if !s.cfg.Mode.Heals() {
-			c.Advice = "set autopilot.mode to heal or balance, or change the voters with kafka-metadata-quorum"
+			c = c.Advise("run %s, or change the voters with kafka-metadata-quorum", remedy.EnableHealing.With())
 		}
 		f.voters = []health.Condition{c}
 	} else if rack := criticalRack(s); rack != "" && s.settled {

@@ -7,18 +7,17 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/health/remedy"
 	"chronik/protocol/kafka"
+	"chronik/wal"
 )
 
 // stake is what depends on a node that is down.
 type stake struct {
 	replicas, pinned int
-	loss             Loss // of the partitions that need its disk, even if all other nodes return
 	offline          bool // a partition has no running majority
 	cramped          bool // a partition has no other node to move to
 }
 
 func (c *census) stakeOf(n *cluster.Node) (s stake) {
-	self := []kafka.NodeID{n.ID}
 	takers := c.running(func(o *cluster.Node) bool { return o.TakesReplicas() })
 	for _, ref := range c.im.ByGroup {
 		p := ref.Partition
@@ -28,9 +27,6 @@ func (c *census) stakeOf(n *cluster.Node) (s stake) {
 		s.replicas++
 		if p.Pinned {
 			s.pinned++
-		}
-		if c.im.NeedsDisk(p, n.Replica) {
-			s.loss.Add(partitionName(ref), len(c.holders(p.Voters, self)))
 		}
 		wanted := p.Replicas
 		if p.Target != nil {
@@ -77,9 +73,9 @@ func (c *census) downNode(n *cluster.Node) remedy.Advice {
 		advice = remedy.Advise("%s; its maintenance blocks healing, so if it stays down, run %s", advice,
 			remedy.EndMaintenance.With(id))
 	}
-	if !s.loss.Empty() {
+	if loss := DiskLoss(c.im, n); !loss.Empty() {
 		return remedy.Advise("%s; only if its disk is lost for good, %s", advice,
-			remedy.DeclareDiskLost.Losing(s.loss.String(), id, n.Directory.String()))
+			remedy.DeclareDiskLost.Losing(loss.String(), id, n.Directory.String()))
 	}
 	advice = remedy.Advise("%s; if its disk is lost, %s", advice, remedy.ReplaceDisk.With(id))
 	switch {
@@ -96,4 +92,41 @@ func (c *census) downNode(n *cluster.Node) remedy.Advice {
 		loss += ", and its place in " + count(s.pinned, "pinned partition")
 	}
 	return remedy.Advise("%s; if it will not return, run %s", advice, remedy.RemoveDeadNode.Losing(loss, id))
+}
+
+// DiskLoss returns what is given up with a node's disk. It is empty if every partition has a majority without it.
+func DiskLoss(im *cluster.Image, n *cluster.Node) (loss Loss) {
+	for _, ref := range im.ByGroup {
+		p := ref.Partition
+		if !needsDisk(im, p, n.Replica) {
+			continue
+		}
+		survivors := 0
+		for _, v := range p.Voters {
+			if other := im.NodeByReplica(v); other != nil && other.ID != n.ID {
+				survivors++
+			}
+		}
+		loss.Add(partitionName(ref), survivors)
+	}
+	return loss
+}
+
+// needsDisk reports whether a partition has a majority of registered disks now, but may have none without the disk of
+// registration r.
+func needsDisk(im *cluster.Image, p *cluster.Partition, r wal.ReplicaID) bool {
+	majority := func(voters []wal.ReplicaID, without wal.ReplicaID) bool {
+		left := 0
+		for _, v := range voters {
+			// A replica that is being renewed on its node has lost its data.
+			if of := v.Registration(); of != without && im.NodeByReplica(of) != nil && p.ReplicaOf(of) == v {
+				left++
+			}
+		}
+		return left > len(voters)/2
+	}
+	// The group may have reached this target, or an earlier one, without having reported it yet.
+	former := slices.ContainsFunc(p.Former, func(v wal.ReplicaID) bool { return v.Registration() == r })
+	target := p.Target != nil && !majority(p.TargetVoters, r)
+	return majority(p.Voters, 0) && (former || target || !majority(p.Voters, r))
 }

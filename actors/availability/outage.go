@@ -45,6 +45,11 @@ func UnexaminedLeaderless() remedy.Advice {
 	return remedy.Advise("start their nodes; if those disks are lost, see %s", remedy.PreviewElection.With())
 }
 
+// Restoring is the advice for partitions that wait for their download.
+func Restoring() remedy.Advice {
+	return remedy.Advise("a restored partition has no leader until it is downloaded; see the findings of the check `backup`")
+}
+
 // census is one reading of a view.
 type census struct {
 	view   *cluster.View
@@ -110,7 +115,7 @@ func (c *census) leaderless() remedy.Advice {
 		return remedy.Advise("a majority of their disks was declared lost; to continue without them, run %s",
 			remedy.ElectUnclean.Losing(loss.String(), loss.Partitions()...))
 	case restoring:
-		return remedy.Advise("a restored partition has no leader until it is downloaded; see the findings of the check `backup`")
+		return Restoring()
 	case stopped:
 		return UnexaminedLeaderless()
 	case electing:

@@ -30,6 +30,12 @@ type Verdict struct {
 	// Blocking is the number of groups that need the nodes, and First has some of them.
 	Blocking int       `json:"blocking"`
 	First    []Blocker `json:"first"`
+	// Never is how many of the blocking groups need the nodes even with all replicas in sync, so that waiting is in
+	// vain. NeverTopics has some of their topics.
+	Never       int      `json:"never,omitempty"`
+	NeverTopics []string `json:"never_topics,omitempty"`
+	// Accepted is the number of such partitions that do not block, because the caller has named their topics.
+	Accepted int `json:"accepted,omitempty"`
 }
 
 // Blocker is a group that needs the nodes.
@@ -52,6 +58,8 @@ type Check struct {
 	// Committed is the index that a metadata voter must have to be in sync.
 	Committed wal.Index
 	Quorum    message.QuorumState
+	// Accept names topics whose partitions may become unavailable, if no waiting can prevent that.
+	Accept []string
 }
 
 // CanStop judges the loss of some nodes. It fails if one of them is not a member.
@@ -72,9 +80,9 @@ func (c *Check) CanStop(nodes []kafka.NodeID) (*Verdict, error) {
 		a.nodeOf[n.Replica] = n.ID
 	}
 	a.relays(im)
-	a.metadata()
+	a.metadata(im)
 	for _, name := range slices.Sorted(maps.Keys(im.Topics)) {
-		a.topic(im.Topics[name])
+		a.topic(im, im.Topics[name])
 	}
 	return a.conclude(im), nil
 }
@@ -133,7 +141,7 @@ func (a *assessment) relays(im *cluster.Image) {
 	}
 }
 
-func (a *assessment) metadata() {
+func (a *assessment) metadata(im *cluster.Image) {
 	var voters, inSync []wal.ReplicaID
 	for _, v := range a.Quorum.Voters {
 		if v.Learner {
@@ -153,10 +161,13 @@ func (a *assessment) metadata() {
 		a.reasons = append(a.reasons, "metadata quorum: "+outcome.String())
 		a.verdict.Blocking++
 		a.verdict.First = append(a.verdict.First, Blocker{metadataLog, outcome.String(), all, g.InSync})
+		if len(g.Joint) == 0 && !gainsVoter(im, all) && a.hopeless(im, g) {
+			a.verdict.Never++
+		}
 	}
 }
 
-func (a *assessment) topic(t *cluster.Topic) {
+func (a *assessment) topic(im *cluster.Image, t *cluster.Topic) {
 	cfg, _ := config.EffectiveTopic(t.Configs, a.Config) // replicas also skip an invalid config
 	for _, p := range t.Partitions {
 		g := quorum.Group[kafka.NodeID]{Voters: a.nodes(p.Voters), Joint: a.nodes(p.TargetVoters),
@@ -179,6 +190,13 @@ func (a *assessment) topic(t *cluster.Topic) {
 			continue
 		case p.Target != nil:
 			problem += " during a reassignment"
+		}
+		if a.hopeless(im, g) {
+			if slices.Contains(a.Accept, t.Name) {
+				a.verdict.Accepted++
+				continue
+			}
+			a.verdict.addNever(t.Name)
 		}
 		a.counts[problem]++
 		a.verdict.Blocking++
@@ -208,6 +226,9 @@ func (a *assessment) conclude(im *cluster.Image) *Verdict {
 	v := &a.verdict
 	if v.Blocking == 0 && len(a.reasons) == 0 {
 		v.CanStop, v.Summary = true, "yes: every affected group keeps its majority and minimum ISR"
+		if v.Accepted > 0 {
+			v.Summary += ", except for " + count(v.Accepted, "partition") + " of accepted topics"
+		}
 		return v
 	}
 	for _, problem := range slices.Sorted(maps.Keys(a.counts)) {
@@ -225,6 +246,9 @@ func (a *assessment) conclude(im *cluster.Image) *Verdict {
 		case !a.View.Fit(id):
 			a.reasons = append(a.reasons, fmt.Sprintf("node %d is slow or has a full disk", id))
 		}
+	}
+	if v.Never > 0 {
+		a.reasons = slices.Insert(a.reasons, 0, "never, even with all replicas in sync")
 	}
 	v.Summary = "no: " + strings.Join(a.reasons, "; ")
 	return v

@@ -12,6 +12,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/wal"
 )
 
@@ -69,8 +70,8 @@ func reportAside(n *actors.Node) {
 		dir := path.Join(n.DataDir, name)
 		raiseWhileExists(n, health.DataSetAside, health.Condition{Subject: dir,
 			Problem: dir + " holds data that this node no longer uses",
-			Advice: "delete the directory once all partitions are in sync and no records are missing; " +
-				health.ExportCommand(dir, "TOPIC-P") + " exports records from it"}, func() {})
+		}.Advise("%s exports records from it; %s, and keep it until you know that no records are missing",
+			remedy.Export.With(dir), remedy.MoveSetAside.With(dir)), func() {})
 		reportLoss(n, path.Join(dir, wal.LossReportName))
 	}
 }
@@ -78,13 +79,14 @@ func reportAside(n *actors.Node) {
 // reportLoss raises a condition while a repair's report exists. If the repair may have brought back older configs,
 // nothing is deleted by them meanwhile.
 func reportLoss(n *actors.Node, report string) {
-	c, resume := health.Condition{Subject: report, Problem: "a repair has given up data; " + report + " lists it",
-		Advice: "restore or produce again what is listed, then delete that file"}, func() {}
+	c := health.Condition{Subject: report, Problem: "a repair has given up data; " + report + " lists it"}
+	first, resume := "", func() {}
 	text, err := wal.ReadFile(n.Env.FS, report)
 	if err != nil || len(text) == 0 || strings.Contains(string(text), wal.RetentionPausedLine) {
 		c.Problem += "; retention and compaction are paused"
-		c.Advice, resume = "check the configs of topics and brokers, "+c.Advice, n.PauseRetention()
+		first, resume = "check the configs of topics and brokers, ", n.PauseRetention()
 	}
+	c = c.Advise("%srestore or produce again what is listed, then %s", first, remedy.AcknowledgeLoss.With(report))
 	raiseWhileExists(n, health.DataLost, c, resume)
 }
 

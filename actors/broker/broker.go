@@ -13,6 +13,7 @@ import (
 	"chronik/actors/connection"
 	"chronik/actors/group"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/link"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
@@ -291,8 +292,8 @@ func (b *Broker) tick(ctx actor.Context) {
 func (b *Broker) diskChanged(ctx actor.Context, m *message.DiskState) {
 	if m.Full {
 		b.log.Error("disk full; rejecting produce requests and offset commits until space is freed", "error", m.Why)
-		b.node.Health.Conditions.Raise(health.DiskFull, health.Condition{Problem: "the disk is full: " + m.Why,
-			Advice: "enlarge the volume, delete a topic, or run `chronik-server topic trim TOPIC --all`"})
+		b.node.Health.Conditions.Raise(health.DiskFull, health.Condition{Problem: "the disk is full: " + m.Why}.Advise(
+			"enlarge the volume, or give up a topic's records: %s shows how many", remedy.PreviewTrim.With()))
 	} else {
 		b.node.Health.Conditions.Clear(health.DiskFull, "")
 		b.log.Info("disk space available again")

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/protocol/kafka"
 )
 
@@ -21,6 +22,6 @@ func outdated(im *cluster.Image, id kafka.NodeID, s cluster.Supports) string {
 func (b *Broker) logPendingUpgrade() {
 	if level := b.node.View.Image().FeatureLevel(); level < cluster.MaxLevel {
 		b.log.Info("cluster feature level is below this node's; once all nodes are upgraded, "+
-			"run `chronik-server cluster upgrade`", "feature_level", int(level), "supported", int(cluster.MaxLevel))
+			"run "+remedy.Upgrade.With().String(), "feature_level", int(level), "supported", int(cluster.MaxLevel))
 	}
 }

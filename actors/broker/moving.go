@@ -12,6 +12,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/actors/metric"
 	"chronik/actors/raftgroup"
@@ -80,8 +81,8 @@ func (m *moving) followMaintenance() {
 		if conditions.Clear(health.Maintenance, "") {
 			m.log.Info("maintenance ended")
 		}
-	} else if conditions.Raise(health.Maintenance, health.Condition{Problem: "it is in maintenance",
-		Advice: fmt.Sprintf("when the work is done, run `chronik-server cluster maintenance off %d`", self)}) {
+	} else if conditions.Raise(health.Maintenance, health.Condition{Problem: "it is in maintenance"}.Advise(
+		"when the work is done, run %s", remedy.EndMaintenance.With(fmt.Sprint(self)))) {
 		m.log.Info("in maintenance; transferring leadership")
 	}
 }

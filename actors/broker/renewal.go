@@ -2,6 +2,7 @@ package broker
 
 import (
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -10,7 +11,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -87,9 +88,8 @@ func (rn *renewals) renewed(m *message.MetaCommandReply) bool {
 	for i, g := range rn.renewing {
 		if u, r := rn.unusable[g], res.Partitions[i]; u != nil && r.Code != kerror.None && r.Message != u.said {
 			u.said = r.Message
-			rn.log.Error("cannot replace failed replica; restore a backup, or export it with "+
-				health.ExportCommand(rn.node.DataDir, u.name)+
-				"; `chronik-server cluster unclean-election` continues from another replica",
+			rn.log.Error(fmt.Sprintf("cannot replace failed replica; restore a backup, or export it with %s; %s continues "+
+				"from another replica", remedy.Export.With(rn.node.DataDir, u.name), remedy.PreviewElection.With()),
 				"partition", u.name, "error", r.Message)
 		}
 	}

@@ -1,6 +1,10 @@
 package cluster
 
-import "fmt"
+import (
+	"fmt"
+
+	"chronik/actors/health/remedy"
+)
 
 // ChronikVersion is the feature that versions Chronik's own stored formats and peer messages. Its finalized
 // level is the cluster's feature level.
@@ -49,7 +53,7 @@ type LevelError struct {
 
 func (e *LevelError) Error() string {
 	return fmt.Sprintf("%s requires cluster feature level %d, but the cluster is at level %d; "+
-		"upgrade every node, then run `chronik-server cluster upgrade`", e.Feature, e.Need, e.Have)
+		"upgrade every node, then run %s", e.Feature, e.Need, e.Have, remedy.Upgrade.With())
 }
 
 // MaxLevel returns the highest feature level that a node's program supports.

@@ -83,6 +83,9 @@ func (p *stopProbe) serve(w http.ResponseWriter, r *http.Request) {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 		case verdict.CanStop:
 			_, _ = fmt.Fprintln(w, verdict.Summary)
+		case verdict.Never > 0 && verdict.Never == verdict.Blocking:
+			// Not before the other groups are ready: the caller may be a hook that stops the node whatever the answer.
+			http.Error(w, verdict.Summary, http.StatusServiceUnavailable)
 		case time.Now().Before(end) && r.Context().Err() == nil:
 			continue
 		default:

@@ -11,6 +11,7 @@ import (
 
 	"chronik/actors/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/actors/kafkaclient"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
@@ -66,7 +67,7 @@ func (s *service) create(req *admincall.LinkCreateRequest, reply func(admincall.
 		if old.Topics != l.Topics || old.BytesPerSecond != l.BytesPerSecond || !reflect.DeepEqual(old.Source, l.Source) ||
 			!reflect.DeepEqual(old.Registry, l.Registry) {
 			reply(admincall.LinkPlan{}, extension.Errorf(kerror.DuplicateResource,
-				"link %q already exists with other settings; use `link update`, or another name", l.Name))
+				"link %q already exists with other settings; use %s, or another name", l.Name, remedy.UpdateLink.With(l.Name)))
 			return
 		}
 		l, c = new(*old), &message.AlterLink{Name: l.Name, SourceID: old.SourceID}
@@ -143,7 +144,7 @@ func (s *service) delete(req *admincall.LinkName, reply func(admincall.LinkTopic
 		return
 	}
 	if len(r.linked.in(cluster.Draining)) > 0 && r.discovery.err == nil { // its fence would stay at the source
-		reply(admincall.LinkTopics{}, errors.New("a promotion is under way; wait, or run `link promote --cancel`"))
+		reply(admincall.LinkTopics{}, fmt.Errorf("a promotion is under way; wait, or run %s", remedy.CancelPromotion.With(r.name)))
 		return
 	}
 	s.alterTopics(r.named(&message.AlterLink{Delete: true}), r.linked.where((*cluster.Mirror).ReadOnly), reply)
@@ -188,7 +189,7 @@ func (s *service) forward(req *admincall.LinkForwardRequest, reply func(admincal
 	s.alterTopics(c, ts, reply)
 }
 
-var errPaused = errors.New("the link is paused; run `link resume` first")
+var errPaused = fmt.Errorf("the link is paused; run %s first", remedy.ResumeLink.With())
 
 func errNoMirrors(name, pattern string) error {
 	if pattern == "" {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"chronik/actors/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/metric"
 )
 
@@ -41,8 +43,12 @@ type findingKey struct {
 type findings map[findingKey]health.Condition
 
 func (f findings) add(kind health.Kind, subject, advice, format string, args ...any) {
+	f.advise(kind, subject, remedy.Advice{Text: advice}, format, args...)
+}
+
+func (f findings) advise(kind health.Kind, subject string, advice remedy.Advice, format string, args ...any) {
 	if key := (findingKey{kind, subject}); f[key].Problem == "" {
-		f[key] = health.Condition{Subject: subject, Problem: fmt.Sprintf(format, args...), Advice: advice}
+		f[key] = health.Condition{Subject: subject, Problem: fmt.Sprintf(format, args...)}.Advise("%s", advice)
 	}
 }
 
@@ -114,10 +120,12 @@ func (f findings) ofLink(r *runner, l *admincall.LinkInfo) {
 	see := fmt.Sprintf("see `chronik-server link status %s`", l.Name)
 	switch {
 	case l.State == admincall.LinkFailing:
-		f.add(health.ClusterLinkFailing, l.Name, "check the source; `link update` changes its address or credentials",
+		f.advise(health.ClusterLinkFailing, l.Name, remedy.Advise("check the source; %s changes its address, and with "+
+			"--source-config its credentials", remedy.UpdateLink.With(l.Name)),
 			"link %s cannot use its source: %s", l.Name, l.Problem)
 	case l.State == admincall.LinkPaused && !r.link.Passive:
-		f.add(health.MirrorLagging, l.Name, "run `link resume` before the source expires unread records",
+		f.advise(health.MirrorLagging, l.Name,
+			remedy.Advise("run %s before the source expires unread records", remedy.ResumeLink.With(l.Name)),
 			"link %s is paused", l.Name)
 	}
 	if len(l.Skipped) > 0 && (l.State != admincall.LinkPassive || !l.Chronik) { // a standby may have topics of its own
@@ -138,8 +146,9 @@ func (f findings) ofLink(r *runner, l *admincall.LinkInfo) {
 func (f findings) ofCopying(link string, t *admincall.LinkTopicInfo, see string) {
 	for _, p := range t.Partitions {
 		if p.Stopped {
-			f.add(health.MirrorStopped, t.Name, "fix the reported cause, or delete the topic here to copy it anew; "+
-				"`link promote --force --no-fence --topics TOPIC` keeps it as it is",
+			keep := remedy.KeepMirror.Losing(uncopied(t), link, regexp.QuoteMeta(t.Name))
+			f.advise(health.MirrorStopped, t.Name, remedy.Advise("fix the reported cause, or delete the topic here to copy "+
+				"it anew; %s keeps it as it is", keep),
 				"mirror %s-%d has stopped: %s", t.Name, p.Partition, p.Problem)
 		} else {
 			f.add(health.ClusterLinkFailing, link, see, "link %s does not copy %s-%d: %s", link, t.Name, p.Partition, p.Problem)
@@ -154,6 +163,14 @@ func (f findings) ofCopying(link string, t *admincall.LinkTopicInfo, see string)
 	}
 }
 
+// uncopied says what a topic's forced promotion gives up.
+func uncopied(t *admincall.LinkTopicInfo) string {
+	if t.Lag.Records <= 0 { // a stopped mirror may not know where its source ends
+		return remedy.UnknownLag
+	}
+	return fmt.Sprintf("at least %d offsets that only the source has", t.Lag.Records)
+}
+
 func (f findings) ofPromotion(r *runner, t *admincall.LinkTopicInfo, m *cluster.Mirror, see string) {
 	p := r.promotions[m.Attempt]
 	switch {
@@ -162,20 +179,24 @@ func (f findings) ofPromotion(r *runner, t *admincall.LinkTopicInfo, m *cluster.
 			"and any mirror of it",
 			"topic %s has records of %s that the new primary lacks", t.Name, t.DivergedFrom)
 	case m.ReadOnly() && m.Link == "":
-		f.add(health.MirrorUnlinked, r.name, fmt.Sprintf("follow that cluster with `link create`, or make the topics "+
-			"writable with `link promote %s --force`", r.name),
+		f.advise(health.MirrorUnlinked, r.name, remedy.Advise("follow that cluster with %s, or make the topics writable with %s",
+			remedy.CreateLink.With(r.name), remedy.ForcePromotion.Losing(remedy.UnknownLag, r.name)),
 			"topics such as %s are read-only, and have no link to cluster %s", t.Name, m.Cluster)
 	case m.State == cluster.Fenced:
-		f.add(health.PromotionStalled, r.name, "see `link status` on that cluster; if it is lost, use `link promote --force`",
+		f.advise(health.PromotionStalled, r.name, remedy.Advise("see `link status` on that cluster; if it is lost, use %s",
+			remedy.ForcePromotion.Losing(remedy.UnknownLag, r.name)),
 			"topic %s is fenced by cluster %s, but does not follow it yet", t.Name, m.Cluster)
 	case t.FencePending && r.link != nil && r.link.Paused:
-		f.add(health.SourceUnfenced, r.name, "`link resume` fences it; `link delete` leaves it writable",
+		f.advise(health.SourceUnfenced, r.name, remedy.Advise("%s fences it; %s leaves it writable",
+			remedy.ResumeLink.With(r.name), remedy.DeleteLink.With(r.name)),
 			"the old primary of link %s is not fenced: the link is paused", r.name)
 	case t.FencePending:
-		f.add(health.SourceUnfenced, r.name, "keep producers away from it; if it is gone for good, delete the link",
+		f.advise(health.SourceUnfenced, r.name,
+			remedy.Advise("keep producers away from it; if it is gone for good, run %s", remedy.DeleteLink.With(r.name)),
 			"the old primary of link %s is not fenced: %s", r.name, cmp.Or(textOf(r.finisher.peerErr), "no confirmation yet"))
 	case t.Failure != "" && t.Failure != canceled:
-		f.add(health.PromotionStalled, r.name, "run `link promote` again, or dismiss this with --cancel",
+		f.advise(health.PromotionStalled, r.name, remedy.Advise("repeat the promotion, or dismiss this with %s",
+			remedy.CancelPromotion.With(r.name)),
 			"the promotion of %s fell back: %s", t.Name, t.Failure)
 	case t.Waiting != "" && (p == nil || !errors.Is(p.waiting, errCatchingUp)):
 		f.add(health.PromotionStalled, r.name, see, "the promotion of %s is waiting: %s", t.Name, t.Waiting)

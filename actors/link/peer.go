@@ -7,6 +7,7 @@ import (
 
 	"chronik/actors/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/actors/kafkaclient"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
@@ -55,8 +56,8 @@ func (s *service) prepareReverse(req *admincall.LinkPeerRequest, done func(error
 		c = &message.AlterLink{Name: old.Name, SourceID: old.SourceID,
 			Update: &message.LinkUpdate{Source: req.Reverse, Paused: new(false)}}
 	} else if other := s.image().Links[req.Name]; other != nil {
-		done(fmt.Errorf("its link %s leads to another cluster, %s; if that is gone, run `link delete %s` at the source",
-			other.Name, other.SourceID, other.Name))
+		done(fmt.Errorf("its link %s leads to another cluster, %s; if that is gone, run %s at the source",
+			other.Name, other.SourceID, remedy.DeleteLink.With(other.Name)))
 		return
 	} else if req.Reverse == nil {
 		done(extension.Errorf(kerror.ReplicaNotAvailable,

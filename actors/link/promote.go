@@ -8,6 +8,7 @@ import (
 
 	"chronik/actors/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/actors/kafkaclient"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
@@ -74,7 +75,7 @@ func checkPromotion(req *admincall.LinkPromoteRequest, l *cluster.ClusterLink, t
 	case req.Force:
 		return nil
 	case req.Switchover && (l == nil || !l.Chronik):
-		return errors.New("a switchover needs a link to a Chronik cluster; use `link promote`")
+		return fmt.Errorf("a switchover needs a link to a Chronik cluster; use %s", remedy.Promote.With(req.Name))
 	case req.Switchover && req.Topics != "":
 		return errors.New("a switchover applies to all topics of a link")
 	}

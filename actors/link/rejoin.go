@@ -7,6 +7,7 @@ import (
 
 	"chronik/actors/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/actors/kafkaclient"
 	"chronik/actors/link/linksync"
 	"chronik/actors/message"
@@ -91,7 +92,8 @@ func (rs reports) blockingTransaction(t *cluster.Topic) error {
 	for _, p := range t.Partitions {
 		if r := rs[p.Group]; t.Mirror.State == cluster.Fenced && r != nil && r.Position.Stable != r.Position.End {
 			return fmt.Errorf("a transaction is open here since offset %d of partition %d; "+
-				"wait for its timeout, or use `transaction list` and `transaction abort`", r.Position.Stable, p.Index)
+				"wait for its timeout, or find it with `transaction list` and run %s", r.Position.Stable, p.Index,
+				remedy.AbortTransaction.Losing("its uncommitted records from that offset on, and in its other partitions"))
 		}
 	}
 	return nil

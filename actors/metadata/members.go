@@ -9,7 +9,9 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/availability"
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/actors/raftgroup"
 	"chronik/protocol/kafka"
@@ -43,12 +45,13 @@ func (d *decider) register(c *message.Register) decision {
 		return refuse(kerror.UnsupportedVersion, why)
 	}
 	if have != nil && c.Lost != have.Directory.String() {
-		if names := d.needing(have.Replica); len(names) > 0 {
+		if loss := availability.DiskLoss(d.im, have); !loss.Empty() {
+			names := loss.Partitions()
+			lost := remedy.DeclareDiskLost.Losing(loss.String(), fmt.Sprint(n.ID), have.Directory.String())
 			return refuse(kerror.InvalidRegistration, fmt.Sprintf("node %d has an empty data directory, and %d "+
 				"partitions have no quorum without its old directory %s: %s. If that disk is not mounted, mount it "+
-				"and restart the node. If it is lost, delete these topics, or start the node with --lost-directory "+
-				"%s, which leaves these partitions without a leader until `chronik-server cluster unclean-election`",
-				n.ID, len(names), have.Directory, few(names), have.Directory))
+				"and restart the node. If it is lost, %s, which leaves these partitions without a leader until %s",
+				n.ID, len(names), have.Directory, few(names), lost, remedy.PreviewElection.With()))
 		}
 	}
 	row := *n.At(d.im)
@@ -61,34 +64,6 @@ func (d *decider) register(c *message.Register) decision {
 		d.replace(have.Replica, row.Replica)
 	}
 	return decision{body: struct{}{}}
-}
-
-// needing returns the names of the partitions that have a majority now, but may have none without
-// replica r's directory.
-func (d *decider) needing(r wal.ReplicaID) (names []string) {
-	registered := map[wal.ReplicaID]bool{}
-	for _, n := range d.im.Nodes {
-		registered[n.Replica] = true
-	}
-	for _, ref := range d.im.ByGroup {
-		p := ref.Partition
-		majority := func(voters []wal.ReplicaID, without wal.ReplicaID) bool {
-			left := 0
-			for _, v := range voters {
-				if of := v.Registration(); registered[of] && of != without && p.ReplicaOf(of) == v { // else see renew
-					left++
-				}
-			}
-			return left > len(voters)/2
-		}
-		// The group may have reached this target, or an earlier one, without having reported it yet.
-		former := slices.ContainsFunc(p.Former, func(v wal.ReplicaID) bool { return v.Registration() == r })
-		if majority(p.Voters, 0) && (former || !majority(p.Voters, r) || p.Target != nil && !majority(p.TargetVoters, r)) {
-			names = append(names, fmt.Sprintf("%s-%d", ref.Topic.Name, p.Index))
-		}
-	}
-	slices.Sort(names)
-	return names
 }
 
 // few joins the first names of a list, for an error message.
@@ -125,8 +100,8 @@ func (d *decider) unregister(c *message.Unregister) decision {
 		return refuse(kerror.InvalidRequest, fmt.Sprintf("node %d is the last node of the cluster", c.Node))
 	case slices.Contains(d.im.MetaVoters, n.Replica):
 		return refuse(kerror.InvalidRequest, fmt.Sprintf("node %d is a voter in the metadata quorum; remove it "+
-			"first with chronik-server cluster remove-node %d or kafka-metadata-quorum remove-controller",
-			c.Node, c.Node))
+			"first with %s or kafka-metadata-quorum remove-controller",
+			c.Node, remedy.RemoveNode.With(fmt.Sprint(c.Node))))
 	}
 	id := c.Node
 	d.add(record{NodeGone: &id})

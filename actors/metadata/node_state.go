@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -101,6 +102,6 @@ func CheckRole(have *cluster.Node, controllerOnly bool) error {
 		return nil
 	}
 	return fmt.Errorf("node %d is registered as a broker, and cannot serve its replicas with process.roles=controller; "+
-		"start it with its former role, run `chronik-server cluster remove-node %d`, then add it as a controller with "+
-		"an empty data directory", have.ID, have.ID)
+		"start it with its former role, run %s, then add it as a controller with "+
+		"an empty data directory", have.ID, remedy.RemoveNode.With(fmt.Sprint(have.ID)))
 }

@@ -2,8 +2,10 @@ package metadata
 
 import (
 	"errors"
+	"fmt"
 
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/protocol/config"
 )
 
@@ -46,7 +48,7 @@ func checkDeletable(t *cluster.Topic) error {
 			"delete subjects instead")
 	}
 	if t.Mirror != nil && t.Mirror.State == cluster.Draining { // its fence would stay at the source
-		return errors.New("the topic is being promoted; wait, or run `link promote --cancel`")
+		return fmt.Errorf("the topic is being promoted; wait, or run %s", remedy.CancelPromotion.With(t.Mirror.Link))
 	}
 	return config.CheckDeletable(t.Name, t.Configs)
 }

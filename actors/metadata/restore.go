@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -100,7 +101,7 @@ func restoreLinks(im, from *cluster.Image) (notes []string) {
 		paused := *l
 		paused.Paused, paused.Forward = true, false
 		applyLink(im, &linkRecord{Name: l.Name, Link: &paused})
-		notes = append(notes, fmt.Sprintf("paused link %s; continue with `chronik-server link resume %[1]s`", l.Name))
+		notes = append(notes, fmt.Sprintf("paused link %s; continue with %s", l.Name, remedy.ResumeLink.With(l.Name)))
 	}
 	return notes
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
 )
@@ -35,7 +36,7 @@ func (d *decider) replaceCA(certificate, key []byte) decision {
 		return refuse(kerror.UnsupportedVersion, err.Error())
 	}
 	if d.im.Security == nil {
-		return refuse(kerror.InvalidRequest, "the cluster has no CA; run `chronik-server cluster secure` first")
+		return refuse(kerror.InvalidRequest, "the cluster has no CA; run "+remedy.Secure.With().String()+" first")
 	}
 	if next := *d.im.Security; !bytes.Equal(next.Certificate, certificate) {
 		next.Certificate, next.Key = certificate, key
@@ -74,7 +75,7 @@ func (d *decider) enableSecurity(c *message.EnableSecurity) decision {
 
 func (d *decider) closePlaintext() decision {
 	if d.im.Security == nil {
-		return refuse(kerror.InvalidRequest, "clients could not connect at all; run `chronik-server cluster secure` first")
+		return refuse(kerror.InvalidRequest, "clients could not connect at all; run "+remedy.Secure.With().String()+" first")
 	}
 	if next := *d.im.Security; !next.Closed {
 		next.Closed = true

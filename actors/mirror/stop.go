@@ -1,6 +1,10 @@
 package mirror
 
-import "time"
+import (
+	"time"
+
+	"chronik/actors/health/remedy"
+)
 
 // stopReason is an error that retries alone do not cure.
 type stopReason struct {
@@ -43,17 +47,17 @@ var (
 
 func (r *stopReason) remedy() string {
 	if r.kind == resumable {
-		return "; `chronik-server link resume` tries again"
+		return "; " + remedy.ResumeLink.With().String() + " tries again"
 	}
 	switch r {
 	case errGap:
-		return "; if it was compacted earlier, add it to the pattern of `chronik-server link update NAME --accept-gaps`; " +
+		return "; if it was compacted earlier, add it to the pattern of " + remedy.AcceptGaps.With().String() + "; " +
 			"otherwise a segment at the source is corrupt: move the partition's leadership to an intact replica"
 	case errLostTier:
 		return "; delete the topic here to copy it anew"
 	}
-	const keep = "; the mirror may have records that the source lacks: keep it with " +
-		"`chronik-server link promote NAME --force --no-fence --topics TOPIC`"
+	keep := "; the mirror may have records that the source lacks: keep it with " +
+		remedy.KeepMirror.Losing(remedy.UnknownLag).String()
 	if r == errNoTopic {
 		return keep
 	}

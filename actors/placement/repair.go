@@ -106,7 +106,7 @@ func (l *layout) evacuate(shrink bool) {
 func (l *layout) replace(s *slot, u int, kind Kind, shrink bool) {
 	id := l.nodes[u].ID
 	if s.Leader < 0 && !l.manual {
-		l.block(s, kind, id, "no leader to copy from; start the stopped nodes, or see `cluster unclean-election`")
+		l.block(s, kind, id, "no leader to copy from; start the stopped nodes, or see `cluster doctor`")
 		return
 	}
 	switch v := l.chooseNeeded(s, u); {

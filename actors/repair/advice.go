@@ -4,27 +4,29 @@ import (
 	"errors"
 	"syscall"
 
+	"chronik/actors/health/remedy"
 	"chronik/protocol/config"
 	"chronik/wal"
 )
 
 // ExportHint says how to get records out of a directory that cannot be used.
-const ExportHint = "`chronik-server verify-log DIR --dump TOPIC-P --json` exports the records that are readable"
+var ExportHint = remedy.Export.With().String() + " exports the records that are readable"
 
 // rescueHint says how to repair a directory on a disk with unreadable sectors.
-const rescueHint = "Copy the files to a healthy disk with a tool that skips unreadable sectors, such as ddrescue, " +
-	"and run `chronik-server repair` on the copy"
+var rescueHint = "Copy the files to a healthy disk with a tool that skips unreadable sectors, such as ddrescue, " +
+	"and run " + remedy.PreviewRepair.With().String() + " on the copy"
 
 // Advice returns what to do about a data directory that is corrupt or unreadable, to be appended to the error. It
 // is "" for other errors.
-func Advice(err error, mode config.Mode) string {
+func Advice(err error, mode config.Mode, dir string) string {
 	var corrupt *wal.CorruptionError
 	switch {
 	case errors.Is(err, wal.ErrUnknownVersion):
 		return "\nA newer release wrote this directory; start that release. If none did, the file is corrupt. " +
 			replaceDirectory(mode)
 	case errors.As(err, &corrupt), errors.Is(err, wal.ErrMissingFile):
-		return "\n`chronik-server repair DIR` shows what is lost; with --accept-data-loss it keeps everything else. Or:\n" +
+		return "\n" + remedy.PreviewRepair.With(dir).String() +
+			" shows what is lost; with --accept-data-loss it keeps everything else. Or:\n" +
 			replaceDirectory(mode)
 	case errors.Is(err, syscall.EIO):
 		return "\nThe disk reports errors; replace it. " + rescueHint + ". Or:\n" + replaceDirectory(mode)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"chronik/actors/health/remedy"
 	"chronik/wal"
 	"chronik/wal/verify"
 )
@@ -61,12 +62,12 @@ func (p *Plan) Report() string {
 	}
 	printf("\n")
 	if tiered {
-		printf("Records of tiered topics that are intact in the object store return when the node starts. " +
-			"Below feature level 4, such a partition may reject writes until `chronik-server cluster upgrade`.\n")
+		printf("Records of tiered topics that are intact in the object store return when the node starts. "+
+			"Below feature level 4, such a partition may reject writes until %s.\n", remedy.Upgrade.With())
 	}
 	if p.Loses() && p.image.Topics["__transaction_state"] != nil {
 		printf("A transaction that has lost its marker blocks read_committed consumers. After the start, run " +
-			"`chronik-server transaction list --hanging`, and `transaction abort` for each.\n")
+			"`chronik-server cluster doctor`, which names the command that aborts it.\n")
 	}
 	for _, x := range p.Partitions {
 		printf("%s", x.warnings())

@@ -7,6 +7,7 @@ import (
 	"path"
 
 	"chronik/actors/auth"
+	"chronik/actors/health/remedy"
 	"chronik/wal"
 )
 
@@ -21,15 +22,15 @@ func (p *Plan) checkSecurity() error {
 	if _, err := wal.ReadFile(p.o.FS, path.Join(p.o.Dir, auth.EnrollmentName)); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	command := "`cluster secure` with a new --dir"
+	command := remedy.Secure.With().String() + " with a new --dir"
 	if p.image.Security != nil {
-		command = "`cluster secure --finish` with the same --dir as before"
+		command = remedy.FinishSecuring.With().String() + " with the same --dir as before"
 	}
 	advice := "so the repaired node would be open to everyone; add --accept-unsecured, start the node where no " +
 		"client can reach it, and run " + command
 	if p.Rejoin { // consent is still needed: nothing forces the node to rejoin
 		advice = "but this node gets them back when it rejoins its cluster; add --accept-unsecured and start it as " +
-			"usual. Do not start it standalone or run `recover` on it before then: it would be open to everyone"
+			"usual. Do not start it standalone or recover from it before then: it would be open to everyone"
 	}
 	return fmt.Errorf("%w, %s", ErrUnsecured, advice)
 }

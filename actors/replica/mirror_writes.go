@@ -2,12 +2,14 @@ package replica
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -25,8 +27,9 @@ const (
 	forwardTimeout = 30 * time.Second
 )
 
+var readOnlyText = fmt.Sprintf("the topic is a read-only mirror; write to its source, or run %s", remedy.Promote.With())
+
 const (
-	readOnlyText    = "the topic is a read-only mirror; write to its source, or run `chronik-server link promote`"
 	fencedText      = "the topic is fenced, since another cluster takes over its writes; see `chronik-server link status`"
 	transactionText = "transactions cannot be forwarded to the source of a mirror; write to the source until the " +
 		"topic is promoted"

@@ -7,7 +7,9 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
+	"chronik/protocol/config"
 	"chronik/wal/segment"
 )
 
@@ -70,14 +72,15 @@ func (r *Replica) reportUnfreed() {
 	if !blocked {
 		return
 	}
+	first, advice := &r.log.segments[0], remedy.Advise("free other space")
 	// After a rename, the replica's own name belongs to another topic.
-	first, topic := &r.log.segments[0], "TOPIC"
-	if t := r.o.Node.View.Image().ByGroup[r.o.Group].Topic; t != nil {
-		topic = t.Name
+	if t := r.o.Node.View.Image().ByGroup[r.o.Group].Topic; t != nil && config.CheckDeletable(t.Name, t.Configs) == nil {
+		loss := fmt.Sprintf("offsets %d to %d, on all replicas", r.log.start, first.NextOffset-1)
+		advice = remedy.Advise("%s, or run %s", advice,
+			remedy.Trim.Losing(loss, t.Name, fmt.Sprint(r.o.Partition), fmt.Sprint(first.NextOffset)))
 	}
 	all.Raise(health.ReclaimBlocked, health.Condition{Subject: r.o.Name,
 		Problem: fmt.Sprintf("partition %s: a trim or retention.bytes ends inside a segment of %d bytes, which the full "+
 			"disk can only free as a whole", r.o.Name, first.Bytes),
-		Advice: fmt.Sprintf("free other space, or give up that segment's records with `chronik-server topic trim %s "+
-			"--partition %d --before-offset %d`", topic, r.o.Partition, first.NextOffset)})
+	}.Advise("%s", advice))
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/wal/segment"
 )
 
@@ -19,7 +20,8 @@ func (c *conditions) report(all *health.Conditions, dataDir string, st segment.S
 	for _, dir := range st.Unknown {
 		blocked = append(blocked, health.Condition{Subject: dir,
 			Problem: "the manifest in " + dir + " is corrupt or missing; log files with its records are kept",
-			Advice:  health.RepairAdvice(dataDir) + ", or delete the partition's topic"})
+		}.Advise("start the partition's other replicas, which repair it; if there are none, stop the node and run %s",
+			remedy.PreviewRepair.With(dataDir)))
 	}
 	for _, file := range st.Stuck {
 		blocked = append(blocked, health.Condition{Subject: file,

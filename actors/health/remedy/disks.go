@@ -18,11 +18,10 @@ var (
 		Command: "verify-log {DIR} --dump {TOPIC-P} --json",
 		When:    "A directory that is not in use has records that the cluster lacks.",
 	}
-	DeleteSetAside = Lossy{
-		Name:    "delete-set-aside",
-		Action:  "delete the directory {DIR}",
-		When:    "Data was set aside, and the cluster lacks none of its records.",
-		GivesUp: "the files in the directory",
+	MoveSetAside = Safe{
+		Name:   "move-set-aside",
+		Action: "move {DIR} out of the data directory",
+		When:   "A node has set data aside, and cannot tell whether it is the only copy.",
 	}
 	AcknowledgeLoss = Safe{
 		Name:   "acknowledge-loss",
@@ -31,4 +30,4 @@ var (
 	}
 )
 
-var diskRows = []Entry{PreviewRepair, Repair, Export, DeleteSetAside, AcknowledgeLoss}
+var diskRows = []Entry{PreviewRepair, Repair, Export, MoveSetAside, AcknowledgeLoss}

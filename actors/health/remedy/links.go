@@ -7,6 +7,57 @@ var (
 		Command: "link resume {LINK}",
 		When:    "A link is paused, or a mirror has stopped.",
 	}
+	CreateLink = Safe{
+		Name:    "create-link",
+		Command: "link create {LINK} --source {ADDRESS}",
+		When:    "Read-only topics have no link.",
+	}
+	UpdateLink = Safe{
+		Name:    "update-link",
+		Command: "link update {LINK} --source {ADDRESS}",
+		When:    "The source's address has changed. Add --source-config for new credentials.",
+	}
+	AcceptGaps = Safe{
+		Name:    "accept-gaps",
+		Command: "link update {LINK} --accept-gaps {PATTERN}",
+		When:    "A topic that used to be compacted has gaps at the source.",
+	}
+	DeleteLink = Safe{
+		Name:    "delete-link",
+		Command: "link delete {LINK}",
+		When:    "The source is gone for good, or is to stay writable.",
+	}
+	ForwardWrites = Safe{
+		Name:    "forward-writes",
+		Command: "link forward {LINK}",
+		When:    "Clients write to a mirror whose source stays in use.",
+	}
+	Promote = Safe{
+		Name:    "promote",
+		Command: "link promote {LINK}",
+		When:    "Mirrors are to be writable, and their source is running.",
+	}
+	CancelPromotion = Safe{
+		Name:    "cancel-promotion",
+		Command: "link promote {LINK} --cancel",
+		When:    "A promotion is waiting, or has fallen back.",
+	}
+	ForcePromotion = Lossy{
+		Name:    "force-promotion",
+		Command: "link promote {LINK} --force",
+		When:    "The source of read-only topics is lost.",
+		GivesUp: "records that were not copied",
+	}
+	KeepMirror = Lossy{
+		Name:    "keep-mirror",
+		Command: "link promote {LINK} --force --no-fence --topics {PATTERN}",
+		When:    "A stopped mirror may have records that its source lacks.",
+		GivesUp: "the source's newer records, which stay there",
+	}
 )
 
-var linkRows = []Entry{ResumeLink}
+var linkRows = []Entry{ResumeLink, CreateLink, UpdateLink, AcceptGaps, DeleteLink, ForwardWrites, Promote,
+	CancelPromotion, ForcePromotion, KeepMirror}
+
+// UnknownLag is the loss of a forced promotion while the end of the source is unknown.
+const UnknownLag = "an unknown number of records that only the source has"

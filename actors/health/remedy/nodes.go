@@ -31,13 +31,18 @@ var (
 	RemoveDeadNode = Lossy{
 		Name:    "remove-dead-node",
 		Command: "cluster remove-node {NODE...} --force",
-		When:    "A node will not return, and other nodes can take all its replicas and its vote.",
+		When:    "A node will not return. Doctor offers it only if other nodes can take its replicas and its vote.",
 		GivesUp: "the node's copies, and pins to it",
 	}
 	EndMaintenance = Safe{
 		Name:    "end-maintenance",
 		Command: "cluster maintenance off {NODE}",
 		When:    "The work on a node is done, or the node has died in maintenance.",
+	}
+	AcceptOffline = Safe{
+		Name:    "accept-offline",
+		Command: "cluster can-stop --accept-offline {TOPICS} {NODE...}",
+		When:    "Topics have too few replicas to stay available while a node restarts.",
 	}
 	EnableHealing = Safe{
 		Name:    "enable-healing",
@@ -52,4 +57,4 @@ var (
 )
 
 var nodeRows = []Entry{StartNode, ReplaceDisk, DeclareDiskLost, AddNode, RemoveNode, RemoveDeadNode, EndMaintenance,
-	EnableHealing, Upgrade}
+	AcceptOffline, EnableHealing, Upgrade}

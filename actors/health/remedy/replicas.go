@@ -28,6 +28,12 @@ var (
 		When:    "A majority of a partition's disks is lost.",
 		GivesUp: "records that the running replicas lack",
 	}
+	ElectAllUnclean = Lossy{
+		Name:    "elect-all-unclean",
+		Command: "cluster unclean-election --all --accept-data-loss",
+		When:    "All partitions that the preview lists have lost a majority of their disks.",
+		GivesUp: "records that the running replicas lack",
+	}
 	PreviewRecover = Safe{
 		Name:    "preview-recover",
 		Command: "recover {DIR}",
@@ -41,5 +47,6 @@ var (
 	}
 )
 
-var replicaRows = []Entry{SetReplicas, SetAllReplicas, Rebalance, PreviewElection, ElectUnclean, PreviewRecover,
+var replicaRows = []Entry{SetReplicas, SetAllReplicas, Rebalance, PreviewElection, ElectUnclean, ElectAllUnclean,
+	PreviewRecover,
 	Recover}

@@ -10,6 +10,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/wal"
@@ -136,8 +137,8 @@ func (t *Tracker) mark(s *segment.SegmentInfo, from []wal.ReplicaID, damage *wal
 	t.damaged = append(t.damaged, &damaged{base: s.Base, generation: s.Generation, from: from, lost: lost, compacted: s.Compacted})
 	t.o.Node.Health.Conditions.Raise(health.DataCorrupt, health.Condition{Subject: t.damageSubject(s.Base, s.Generation),
 		Problem: fmt.Sprintf("partition %s, within offsets %d to %d: %v", t.o.Name, s.Base, s.NextOffset-1, damage),
-		Advice: "start the partition's other replicas, which repair it; if there are none, " +
-			health.RepairAdvice(t.o.Node.DataDir)})
+	}.Advise("start the partition's other replicas, which repair it; if there are none, stop the node and run %s",
+		remedy.PreviewRepair.With(t.o.Node.DataDir)))
 	t.retry = 0
 	return true
 }

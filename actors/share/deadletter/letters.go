@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/actors/share/window"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -31,7 +32,7 @@ func destination(im *cluster.Image, b *config.Broker, name string) (*cluster.Top
 	case t == nil || len(t.Partitions) == 0:
 		return nil, nil, errNoTopic
 	case t.Mirror != nil && t.Mirror.State == cluster.Mirroring:
-		return nil, nil, errors.New("the topic is a read-only mirror; promote it, or run `chronik-server link forward`")
+		return nil, nil, fmt.Errorf("the topic is a read-only mirror; promote it, or run %s", remedy.ForwardWrites.With())
 	}
 	cfg, _ := config.EffectiveTopic(t.Configs, b) // valid despite an error
 	if !cfg.DeadLetters {

@@ -11,6 +11,7 @@ import (
 
 	"chronik/actors/admincall"
 	"chronik/actors/audit"
+	"chronik/actors/health/remedy"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/protocol/extension"
@@ -20,8 +21,8 @@ import (
 func aclRefusal(code int16, text *string, needs string) error {
 	switch code {
 	case kerr.SecurityDisabled.Code:
-		return fail(kerr.SecurityDisabled, "ACLs are off; run `chronik-server cluster secure`, or start every node "+
-			"with authorizer.class.name=%s", config.StandardAuthorizer)
+		return fail(kerr.SecurityDisabled, "ACLs are off; run %s, or start every node "+
+			"with authorizer.class.name=%s", remedy.Secure.With(), config.StandardAuthorizer)
 	case kerr.ClusterAuthorizationFailed.Code:
 		return fail(kerr.ClusterAuthorizationFailed,
 			"not authorized; log in as a super user, or as one with %s on the cluster", needs)

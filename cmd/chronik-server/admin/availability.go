@@ -42,7 +42,12 @@ func (c *Client) toNodeBriefly(id int32) requestFunc {
 
 // CanStop asks whether every group stays writable without some nodes.
 func (c *Client) CanStop(ctx context.Context, nodes []int32) (availability.Verdict, error) {
-	var req admincall.CanStopRequest
+	return c.CanStopAccepting(ctx, nodes, nil)
+}
+
+// CanStopAccepting is CanStop with topics that may be unavailable meanwhile.
+func (c *Client) CanStopAccepting(ctx context.Context, nodes []int32, topics []string) (availability.Verdict, error) {
+	req := admincall.CanStopRequest{Accept: topics}
 	for _, id := range nodes {
 		req.Nodes = append(req.Nodes, kafka.NodeID(id))
 	}
@@ -69,7 +74,7 @@ func (c *Client) lookAtStates(ctx context.Context, v *View) {
 			continue
 		}
 		if states, err := extension.Do(ctx, c.toNodeBriefly(from.ID), admincall.NodeStates, extension.None{}); err == nil {
-			v.States = states.Nodes
+			v.States, v.outage = states.Nodes, states.Outage
 			return
 		}
 	}

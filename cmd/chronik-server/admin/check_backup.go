@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 )
 
 // A schedule is critical after this many failures in a row, or intervals without a restore point.
@@ -25,14 +26,14 @@ func judgeBackups(e *examination, b *health.Backup) bool {
 	if !b.Newest.IsZero() {
 		newest = "the newest is " + age.Round(time.Second).String() + " old"
 	}
-	const advice = "try `chronik-server backup create`, and see the log of the metadata leader"
+	advice := remedy.Advise("try %s, and see the log of the metadata leader", remedy.CreateBackup.With())
 	switch {
 	case b.Interval == 0:
 	case b.Failures > 0:
-		e.find(severity(b.Failures >= missedBackups), advice, "scheduled restore points fail (%d in a row; %s): %s",
+		e.advise(severity(b.Failures >= missedBackups), advice, "scheduled restore points fail (%d in a row; %s): %s",
 			b.Failures, newest, b.Error)
 	case !b.Newest.IsZero() && age/missedBackups > max(b.Interval, time.Minute):
-		e.find(Warning, advice, "restore points are scheduled every %v, but %s", b.Interval, newest)
+		e.advise(Warning, advice, "restore points are scheduled every %v, but %s", b.Interval, newest)
 	}
 	if len(b.Omitted) > 0 {
 		e.find(Warning, "set backup.encryption.key.file on every node; see `chronik-server help disaster-recovery`",

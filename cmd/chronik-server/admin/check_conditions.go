@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 )
 
 // fallbackCheck shows the conditions of a later release whose check this one lacks.
@@ -27,7 +28,7 @@ func (e *examination) addConditions(name string) {
 				severity = Critical
 			}
 			for _, c := range kind.First {
-				e.find(severity, c.Advice, "node %d: %s", n.id, c.Problem)
+				e.advise(severity, remedy.Advice{Text: c.Advice, Remedies: c.Remedies}, "node %d: %s", n.id, c.Problem)
 			}
 			if more := kind.Count - len(kind.First); more > 0 {
 				e.find(severity, "see the node's log", "node %d: %d more of the kind %s", n.id, more, kind.Kind)

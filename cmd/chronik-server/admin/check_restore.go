@@ -1,8 +1,6 @@
 package admin
 
-import "slices"
-
-const repairRestore = "put the object back, or delete the topic and restore an earlier point; " +
+const repairRestore = "put the object back, or restore an earlier point under another name; " +
 	"see `chronik-server help disaster-recovery`"
 
 // judgeRestores reports whether anything is being restored.
@@ -22,12 +20,4 @@ func judgeRestores(e *examination) (restoring bool) {
 		restoring = restoring || n.health.Downloads != nil || n.health.Inherit != nil
 	}
 	return restoring
-}
-
-// leaderlessAdvice does not suggest an unclean election for partitions that may only wait for their download.
-func (e *examination) leaderlessAdvice() string {
-	if slices.ContainsFunc(e.nodes, func(n nodeFacts) bool { return n.health != nil && n.health.Downloads != nil }) {
-		return "a restored partition has no leader until it is downloaded; see the findings of the check `backup`"
-	}
-	return "start their nodes; if those disks are lost, see `chronik-server cluster unclean-election`"
 }

@@ -18,7 +18,7 @@ func TestDoctorNamesFailedRestores(t *testing.T) {
 		if f := e.findings; e.skipped || len(f) != 1 || f[0].Severity != Critical {
 			t.Errorf("findings %+v", f)
 		}
-		if unclean := strings.Contains(e.leaderlessAdvice(), "unclean"); unclean != (report.Downloads == nil) {
+		if unclean := strings.Contains(e.leaderlessAdvice().Text, "unclean"); unclean != (report.Downloads == nil) {
 			t.Errorf("advice %q", e.leaderlessAdvice())
 		}
 	}

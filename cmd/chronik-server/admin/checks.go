@@ -11,7 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"chronik/actors/availability"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 )
 
 // Thresholds of the checks. docs/cli.md lists them.
@@ -56,7 +58,12 @@ type examination struct {
 }
 
 func (e *examination) find(severity Status, advice, format string, args ...any) {
-	e.findings = append(e.findings, Finding{Severity: severity, Problem: fmt.Sprintf(format, args...), Advice: advice})
+	e.advise(severity, remedy.Advice{Text: advice}, format, args...)
+}
+
+func (e *examination) advise(severity Status, advice remedy.Advice, format string, args ...any) {
+	e.findings = append(e.findings, Finding{Severity: severity, Problem: fmt.Sprintf(format, args...),
+		Advice: advice.Text, Remedies: advice.Remedies})
 }
 
 // failed reports that a check could not be completed, if err is not nil.
@@ -141,8 +148,8 @@ func ValidateChecks(names []string) error {
 
 // Unreachable returns the report for a cluster that Doctor could not examine.
 func Unreachable(cause error) *Report {
-	return &Report{Critical, []Check{{"nodes", Critical}}, []Finding{{"nodes", Critical, cause.Error(),
-		"check that a node is running, and the address and the credentials"}}}
+	return &Report{Critical, []Check{{"nodes", Critical}}, []Finding{{Check: "nodes", Severity: Critical, Problem: cause.Error(),
+		Advice: "check that a node is running, and the address and the credentials"}}}
 }
 
 func someOf(names []string) string {
@@ -160,18 +167,9 @@ func severity(critical bool) Status {
 }
 
 func checkNodes(e *examination) {
-	for _, id := range e.downControllers() {
-		const advice = "start it with its data directory; if it runs, check its log, as controllers that have all lost " +
-			"their data form another cluster; if it is lost for good, run `chronik-server cluster remove-node %d --force`"
-		e.find(Warning, fmt.Sprintf(advice, id), "node %d is down, or the brokers cannot reach this controller", id)
-	}
-	for _, id := range e.down {
-		const advice = "start it; if it is lost for good, run `chronik-server cluster remove-node %d --force`"
-		e.find(Warning, fmt.Sprintf(advice, id), "node %d is down, or the other nodes cannot reach it", id)
-	}
+	e.findDownNodes()
 	if errors.Is(e.quorumErr, errNoQuorum) {
-		e.find(Critical, "start the stopped nodes; if their disks are lost, see `chronik-server help recovery`",
-			"%v, so topics and configs cannot be changed", e.quorumErr)
+		e.advise(Critical, availability.NoQuorum(), "%v, so topics and configs cannot be changed", e.quorumErr)
 	} else {
 		e.failed(e.quorumErr)
 	}
@@ -259,19 +257,13 @@ func checkRedundancy(e *examination) {
 		}
 	}
 	if len(offline) > 0 {
-		e.find(Critical, e.leaderlessAdvice(), "partitions without a leader: %s", someOf(offline))
+		e.advise(Critical, e.leaderlessAdvice(), "partitions without a leader: %s", someOf(offline))
 	}
 	if len(behind) > 0 {
 		e.find(Warning, "start the stopped nodes, or let them catch up; `chronik-server cluster status` shows more",
 			"partitions with a replica out of sync: %s", someOf(behind))
 	}
-	if len(e.nodes)+len(e.down) < needed {
-		e.find(Info, "for production, run three nodes; see `chronik-server help operations`",
-			"the cluster has too few nodes to stay available when one fails")
-	} else if len(fragile) > 0 {
-		e.find(Warning, "run `chronik-server cluster set-replication-factor TOPIC 3`",
-			"topics with fewer than %d replicas, which one failed node takes offline: %s", needed, someOf(fragile))
-	}
+	e.findFragile(fragile, needed)
 }
 
 // checkLeaders compares what each node leads with an even share of all partitions.
@@ -289,7 +281,7 @@ func checkLeaders(e *examination) {
 	share := float64(total) / float64(len(e.nodes))
 	for _, n := range e.nodes {
 		if float64(leads[n.id]) > share+max(5, 0.3*share) {
-			e.find(Warning, "run `chronik-server cluster rebalance`",
+			e.advise(Warning, remedy.Advise("run %s", remedy.Rebalance.With()),
 				"node %d leads %d of %d partitions; an even share is %.0f", n.id, leads[n.id], total, share)
 		}
 	}
@@ -298,14 +290,16 @@ func checkLeaders(e *examination) {
 func checkTransactions(e *examination) {
 	e.failed(e.transactionsErr)
 	for _, h := range e.hanging {
-		const advice = "run `chronik-server transaction abort --topic %s --partition %d --start-offset %d`"
-		e.find(Critical, fmt.Sprintf(advice, h.Topic, h.Partition, h.StartOffset),
+		loss := fmt.Sprintf("this producer's undecided records from offset %d on", h.StartOffset)
+		abort := remedy.AbortHanging.Losing(loss, h.Topic, fmt.Sprint(h.Partition), fmt.Sprint(h.StartOffset))
+		e.advise(Critical, remedy.Advise("run %s", abort),
 			"a transaction of producer %d hangs in %s, and blocks read_committed consumers at offset %d",
 			h.ProducerID, h.TopicPartition, h.StartOffset)
 	}
 	for _, t := range e.ongoing {
 		if t.Started != nil && e.now.Sub(*t.Started) > longTransaction {
-			e.find(Warning, "check its producer, or end it with `chronik-server transaction abort ID`",
+			abort := remedy.AbortTransaction.Losing(fmt.Sprintf("its uncommitted records; partitions: %d", len(t.Partitions)), t.ID)
+			e.advise(Warning, remedy.Advise("check its producer, or end it with %s", abort),
 				"transaction %q has been open for %v, and blocks read_committed consumers",
 				t.ID, e.now.Sub(*t.Started).Round(time.Second))
 		}
@@ -339,9 +333,12 @@ func checkGroups(e *examination) {
 }
 
 func checkSecurity(e *examination) {
-	type exposure struct{ problem, advice string }
+	type exposure struct {
+		problem string
+		advice  remedy.Advice
+	}
 	var order []exposure
-	nodes := map[exposure][]string{}
+	nodes := map[string][]string{} // by problem
 	e.eachReport(func(id int32, r *health.Report) {
 		for _, p := range r.Ports {
 			var x exposure
@@ -350,22 +347,23 @@ func checkSecurity(e *examination) {
 				continue
 			case p.Peer:
 				x = exposure{"the peer port is open to the network without a secret",
-					"set the same --cluster-secret on all nodes; see `chronik-server help security`"}
+					remedy.Advise("set the same --cluster-secret on all nodes; see `chronik-server help security`")}
 			case p.Authenticates:
 				x = exposure{"listener " + p.Name + " is open to the network without encryption",
-					"use SASL_SSL; see `chronik-server help security`"}
+					remedy.Advise("use SASL_SSL; see `chronik-server help security`")}
 			default:
 				x = exposure{"listener " + p.Name + " is open to the network without authentication",
-					"run `chronik-server cluster secure`, or bind it to 127.0.0.1"}
+					remedy.Advise("run %s, and %s once all clients log in; or bind it to 127.0.0.1",
+						remedy.Secure.With(), remedy.FinishSecuring.With())}
 			}
-			if nodes[x] == nil {
+			if nodes[x.problem] == nil {
 				order = append(order, x)
 			}
-			nodes[x] = append(nodes[x], fmt.Sprintf("node %d (%s)", id, p.Address))
+			nodes[x.problem] = append(nodes[x.problem], fmt.Sprintf("node %d (%s)", id, p.Address))
 		}
 	})
 	for _, x := range order {
-		e.find(Warning, x.advice, "%s on %s", x.problem, someOf(nodes[x]))
+		e.advise(Warning, x.advice, "%s on %s", x.problem, someOf(nodes[x.problem]))
 	}
 }
 

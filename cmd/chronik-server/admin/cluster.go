@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/admincall"
+	"chronik/actors/availability"
 	"chronik/actors/placement"
 )
 
@@ -35,7 +36,8 @@ type View struct {
 	Parts       []*PartView // sorted by topic and partition
 	Quorum      QuorumView
 	States      map[int32]admincall.NodeState // empty if no node reports them
-	Planning    Planning                      // see LookAtPlanning
+	outage      availability.Outage
+	Planning    Planning // see LookAtPlanning
 }
 
 // NodeView is a node in a View.
@@ -200,9 +202,7 @@ func (c *Client) LookAtQuorum(ctx context.Context, v *View) (known []int32) {
 	case errors.Is(err, context.DeadlineExceeded) && timeout < leadPatience: // too short to rule out an election
 		err = fmt.Errorf("no leader answered within %v", timeout)
 	case errors.Is(err, context.DeadlineExceeded):
-		err = errors.New("no leader; start the stopped nodes, because a majority of the voters is required; " +
-			"if a majority of the disks is lost for good, stop a node that has its data and run " +
-			"`chronik-server recover DIR` there")
+		err = fmt.Errorf("no leader, which needs a majority of the voters; %s", availability.NoQuorum())
 	case err != nil:
 	case r.ErrorCode != 0:
 		err = responseError(r.ErrorCode, r.ErrorMessage)

@@ -17,6 +17,7 @@ import (
 	"chronik/actors/admincall"
 	"chronik/actors/group"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/protocol/extension"
 )
 
@@ -57,6 +58,8 @@ type Finding struct {
 	Severity Status `json:"severity"`
 	Problem  string `json:"problem"`
 	Advice   string `json:"advice"`
+	// Remedies are the steps that Advice names.
+	Remedies []remedy.Remedy `json:"remedies,omitempty"`
 }
 
 // facts is what the checks judge.
@@ -67,6 +70,7 @@ type facts struct {
 	down      []int32
 	topics    kadm.TopicDetails
 	quorumErr error
+	states    admincall.NodeStatesResponse // zero if no node reports them
 
 	hanging         []HangingTransaction
 	ongoing         []Transaction
@@ -107,6 +111,7 @@ func (c *Client) Doctor(ctx context.Context) (*Report, error) {
 		}
 	})
 	if f.chronik() {
+		all.Go(func() { f.states = c.bestStates(search, f.nodes) })
 		all.Go(func() { f.flights, f.groupsErr = c.flights(search) })
 	}
 	all.Wait()

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/actors/admincall"
+	"chronik/actors/health/remedy"
 	"chronik/protocol/acl"
 )
 
@@ -74,7 +75,7 @@ func (c *Client) CheckLink(ctx context.Context, source *Client, plan admincall.L
 				t.Name+": "+t.Problem)
 		}
 		if len(t.OmittedConfigs) > 0 {
-			s.Add(Warning, "configs that are not copied", "set those that you need with `topic alter`",
+			s.Add(Warning, "configs that are not copied", "set those that you need with "+remedy.SetTopicConfig.With().String(),
 				t.Name+": "+strings.Join(t.OmittedConfigs, ", "))
 		}
 	}
@@ -297,7 +298,7 @@ func (s *survey) checkACLs(ctx context.Context) error {
 	}
 	_, err = s.here.ACLs(ctx, all)
 	if errors.Is(err, kerr.SecurityDisabled) {
-		s.Add(Warning, "every client could read the mirrors", "run `cluster secure`, or set authorizer.class.name",
+		s.Add(Warning, "every client could read the mirrors", "run "+remedy.Secure.With().String()+", or set authorizer.class.name",
 			"the source has ACLs, but this cluster has no authorizer")
 		return nil
 	}
@@ -317,7 +318,7 @@ func (s *survey) checkUsers(ctx context.Context) error {
 	for _, u := range theirs {
 		if !known[u.Name] {
 			s.Add(Warning, "users whose passwords must be set again, since Kafka does not reveal them",
-				"run `user create NAME --password-file FILE` for each", u.Name)
+				"run "+remedy.CreateUser.With().String()+" for each", u.Name)
 		}
 		known[u.Name] = true
 	}
@@ -331,7 +332,7 @@ func (s *survey) checkUsers(ctx context.Context) error {
 func (s *survey) checkQuotas(ctx context.Context) error {
 	quotas, err := s.source.adm.DescribeClientQuotas(ctx, false, nil)
 	for _, q := range quotas {
-		s.Add(Warning, "quotas, which are not copied from Kafka", "set them with `quota set`", q.Entity.String())
+		s.Add(Warning, "quotas, which are not copied from Kafka", "set them here; see `chronik-server help quotas`", q.Entity.String())
 	}
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"net"
 	"strconv"
 
+	"chronik/actors/health/remedy"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 )
@@ -66,7 +67,7 @@ func addNode(r *command.Run) error {
 	}
 	r.Say("If the cluster has a secret, also set CHRONIK_CLUSTER_SECRET. Once the node has "+
 		"joined (%s), the autopilot fills it. Unless autopilot.mode is balance, move replicas to it:\n"+
-		"  %s", r.Suggest("cluster status"), r.Suggest("cluster rebalance"))
+		"  %s", r.Suggest("cluster status"), r.Remedy(remedy.Rebalance.With()).Line())
 	return r.Show(struct {
 		Node    int32  `json:"node"`
 		Command string `json:"command"`

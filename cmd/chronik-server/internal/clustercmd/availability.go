@@ -2,8 +2,11 @@ package clustercmd
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"chronik/actors/availability"
+	"chronik/actors/health/remedy"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/kafka"
@@ -42,8 +45,11 @@ func canStopCommand() command.Command {
 	return command.Command{
 		Name: "can-stop", Args: "NODE...", Run: canStop, Example: "1",
 		Summary: "check that partitions and metadata keep their majority and minimum ISR without these nodes",
-		Details: "Exits with 0 for yes, and with 1 for no or unknown.",
-		Options: []command.Option{command.Duration("wait", 0, "how long to wait for a yes")},
+		Details: "Exits with 0 for yes, and with 1 for no or unknown. If waiting cannot help, it says \"never\" at once.",
+		Options: []command.Option{
+			command.Duration("wait", 0, "how long to wait for a yes"),
+			command.Repeated("accept-offline", "TOPIC[,…]", "let these topics be unavailable if they have too few replicas"),
+		},
 	}
 }
 
@@ -60,11 +66,14 @@ func canStop(r *command.Run) error {
 	if wait < 0 {
 		return term.Usage("--wait must not be negative")
 	}
+	accept := strings.FieldsFunc(strings.Join(r.Values("accept-offline"), ","), func(r rune) bool { return r == ',' })
 	var v availability.Verdict
-	ask := func(ctx context.Context) (availability.Verdict, error) { return r.Client.CanStop(ctx, nodes) }
+	ask := func(ctx context.Context) (availability.Verdict, error) {
+		return r.Client.CanStopAccepting(ctx, nodes, accept)
+	}
 	err := poll(r, wait, func() (again bool, err error) {
 		v, err = command.Query(r, ask)
-		again = err == nil && !v.CanStop && wait > 0
+		again = err == nil && !v.CanStop && v.Never == 0 && wait > 0
 		if again {
 			r.Progress.Update("waiting; %s", v.Summary)
 		}
@@ -73,10 +82,26 @@ func canStop(r *command.Run) error {
 	if err != nil {
 		return err
 	}
-	if err := r.Show(v, func(s *term.Sheet) { verdictSheet(s, &v) }); err != nil || v.CanStop {
+	err = r.Show(v, func(s *term.Sheet) {
+		verdictSheet(s, &v)
+		if len(v.NeverTopics) > 0 {
+			s.Lines("\nGive these topics more replicas, or accept that they are unavailable during the stop:\n  %s",
+				acceptance(r, slices.Concat(accept, v.NeverTopics)).Line())
+		}
+	})
+	if err != nil || v.CanStop {
 		return err
 	}
 	return &term.ExitError{Code: term.ExitRefused}
+}
+
+// acceptance returns this command with a list of accepted topics.
+func acceptance(r *command.Run, topics []string) remedy.Remedy {
+	step := remedy.AcceptOffline.With(append([]string{strings.Join(topics, ",")}, r.CLI.Args().Slice()...)...)
+	if wait := r.CLI.Duration("wait"); wait > 0 {
+		step = step.WithOptions("--wait", wait.String())
+	}
+	return r.Remedy(step)
 }
 
 func verdictSheet(s *term.Sheet, v *availability.Verdict) {

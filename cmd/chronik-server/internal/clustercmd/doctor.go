@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"chronik/actors/health/remedy"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
@@ -39,6 +40,11 @@ func doctor(r *command.Run) error {
 		report = admin.Unreachable(err)
 	default:
 		report.Skip(skip)
+	}
+	for i := range report.Findings {
+		f := &report.Findings[i]
+		advice := r.Advice(remedy.Advice{Text: f.Advice, Remedies: f.Remedies})
+		f.Advice, f.Remedies = advice.Text, advice.Remedies
 	}
 	if err := r.Show(report, func(s *term.Sheet) { reportSheet(s, report) }); err != nil || report.Status == admin.OK {
 		return err

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"chronik/actors/health/remedy"
 	"chronik/actors/placement"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
@@ -28,8 +29,12 @@ func rebalance(r *command.Run, result *moveResult) error {
 		return err
 	}
 	if away := v.MissingNodes(); len(away) > 0 {
-		return fmt.Errorf("node %s is unreachable, and rebalancing needs all nodes; start it, or remove it with\n  %s",
-			strings.Join(away, ", "), r.Suggest("cluster remove-node %s --force", away[0]))
+		first, err := parseNode(away[0])
+		if err != nil {
+			return err
+		}
+		return fmt.Errorf("node %s is unreachable, and rebalancing needs all nodes; %s",
+			strings.Join(away, ", "), r.Advice(v.DownAdvice(first)))
 	}
 	if err := lookAtPlanning(r, v); err != nil {
 		return err
@@ -179,9 +184,8 @@ func setFactor(r *command.Run, result *moveResult) error {
 		args = 1
 	}
 	if r.CLI.Args().Len() != args {
-		return term.Usage("wrong number of arguments for set-replication-factor; usage:\n" +
-			"  chronik-server cluster set-replication-factor TOPIC N\n" +
-			"  chronik-server cluster set-replication-factor --all N")
+		return term.Usage("wrong number of arguments for set-replication-factor; usage:\n  %s\n  %s",
+			remedy.SetReplicas.With().Line(), remedy.SetAllReplicas.With().Line())
 	}
 	n, err := strconv.Atoi(r.CLI.Args().Get(args - 1))
 	if err != nil || n < 1 {
@@ -198,7 +202,7 @@ func setFactor(r *command.Run, result *moveResult) error {
 	nodes := v.PlanNodes()
 	if n > len(nodes) {
 		text := fmt.Sprintf("replication factor %d requires %d nodes (reachable: %d); use at most %d, or add a node "+
-			"(%s)", n, n, len(nodes), len(nodes), r.Suggest("cluster add-node"))
+			"(%s)", n, n, len(nodes), len(nodes), r.Remedy(remedy.AddNode.With()).Line())
 		if away := v.MissingNodes(); len(away) > 0 {
 			text += "; node " + strings.Join(away, ", ") + " is registered but unreachable"
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"chronik/actors/health/remedy"
 	"chronik/actors/placement"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
@@ -184,15 +185,31 @@ func (r *removal) check(v *admin.View, id int32) error {
 		return fmt.Errorf("node %d is reachable at %s, and --force is only for dead nodes; omit it to drain the "+
 			"node safely", id, cmp.Or(n.Addr, "its peer port"))
 	case !r.force && !n.Reachable():
-		return fmt.Errorf("node %d is unreachable (%s); start it so that it can be drained, or, if it is "+
-			"permanently lost, use\n"+
-			"  %s",
-			id, n.Why, r.Suggest("cluster remove-node %d --force", id))
+		return fmt.Errorf("node %d is unreachable (%s), so it cannot be drained; %s", id, n.Why, r.Advice(removalAdvice(v, id)))
 	case len(v.PlanNodes(r.ids...)) == 0:
 		return fmt.Errorf("cannot drain node %d: no other node is reachable; add a node first (%s)",
-			id, r.Suggest("cluster add-node"))
+			id, r.Remedy(remedy.AddNode.With()).Line())
 	}
 	return nil
+}
+
+// removalAdvice names the forced removal even where doctor would not, since the user has asked for a removal.
+func removalAdvice(v *admin.View, id int32) remedy.Advice {
+	advice := v.DownAdvice(id)
+	if _, offered := remedy.Find(advice.Remedies, remedy.RemoveDeadNode); offered {
+		return advice
+	}
+	held, short, left := 0, 0, len(v.PlanNodes(id))
+	for _, p := range v.Parts {
+		if slices.Contains(p.Replicas, id) {
+			held++
+			if len(p.Replicas) > left {
+				short++
+			}
+		}
+	}
+	loss := fmt.Sprintf("its copies of %s, of which no other node can take %d", term.Plural(held, "partition"), short)
+	return remedy.Advise("%s\nto remove it nevertheless, run %s", advice, remedy.RemoveDeadNode.Losing(loss, fmt.Sprint(id)))
 }
 
 // plan returns a plan that drains the node. stuck are the partitions that cannot be moved, since they
@@ -209,13 +226,13 @@ func (r *removal) plan(v *admin.View) (plan []placement.Change, stuck []placemen
 				t.Topic, t.Replicas, term.Plural(t.Left, "node")))
 		}
 		text := fmt.Sprintf("cannot remove node %s: %s\nadd a node first (%s), or lower the replication factor:",
-			term.IDText(r.ids), firstOf(why), r.Suggest("cluster add-node"))
+			term.IDText(r.ids), firstOf(why), r.Remedy(remedy.AddNode.With()).Line())
 		for i, t := range short {
 			if i == mostNamed {
 				text += "\n  ..."
 				break
 			}
-			text += "\n  " + r.Suggest("cluster set-replication-factor %s %d", t.Topic, t.Left)
+			text += "\n  " + r.Remedy(remedy.SetReplicas.With(t.Topic, fmt.Sprint(t.Left))).Line()
 		}
 		return nil, nil, errors.New(text)
 	}
@@ -247,7 +264,7 @@ func (r *removal) announce(v *admin.View, plan []placement.Change) {
 		r.Say("%s will lose redundancy because too few nodes remain: %s",
 			term.Plural(len(fewer), "partition"), firstOf(fewer))
 		r.Say("after adding a node, restore the replication factor with %s",
-			r.Suggest("cluster set-replication-factor TOPIC N"))
+			r.Remedy(remedy.SetReplicas.With()).Line())
 	}
 	if more := len(plan) - len(fewer); more > 0 {
 		r.Say("%s will be under-replicated until copying finishes", term.Plural(more, "partition"))
@@ -296,9 +313,9 @@ func (r *removal) stuckError(stuck []placement.PartitionID) error {
 	}
 	return fmt.Errorf("node %s was not removed: %s would have no leader without it and may have data only on "+
 		"its disk: %s\n"+
-		"restart the node, delete these topics, or continue from their other replicas (%s); then run the command again",
+		"restart the node, or continue from their other replicas (%s); then run the command again",
 		term.IDText(r.ids), term.Plural(len(stuck), "partition"), firstOf(names),
-		r.Suggest("cluster unclean-election"))
+		r.Remedy(remedy.PreviewElection.With()).Line())
 }
 
 // unregister removes a node that has no replicas from the cluster.

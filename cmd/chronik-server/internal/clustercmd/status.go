@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"chronik/actors/availability"
 	"chronik/actors/placement"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
@@ -157,7 +158,7 @@ func (s *clusterStatus) table(out *term.Sheet) {
 	out.Line("under-replicated: %s", s.UnderReplicated)
 	out.Line("offline (no leader): %s", s.Leaderless)
 	if s.Leaderless.Count > 0 && s.Quorum.Problem == "" {
-		out.Line("  start their nodes; if those disks are lost, see `chronik-server cluster unclean-election`")
+		out.Line("  %s", availability.UnexaminedLeaderless())
 	}
 	out.Line("reassignments in progress: %d", len(s.Reassignments))
 	for i, r := range s.Reassignments {

@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"chronik/actors/availability"
+	"chronik/actors/health/remedy"
 	"chronik/actors/placement"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
@@ -82,9 +83,13 @@ func uncleanElection(r *command.Run) error {
 		}
 		return electUnclean(r, parts, result)
 	}
-	what := strings.Join(r.CLI.Args().Slice(), " ")
-	if what == "" {
-		what = "--all"
+	var loss availability.Loss
+	for _, p := range result {
+		loss.Add(p.Partition, len(p.Reachable))
+	}
+	elect := remedy.ElectAllUnclean.Losing(loss.String())
+	if len(named) > 0 {
+		elect = remedy.ElectUnclean.Losing(loss.String(), loss.Partitions()...)
 	}
 	return r.Show(result, func(s *term.Sheet) {
 		s.Row("PARTITION", "REPLICAS", "REACHABLE", "LARGEST REPLICA")
@@ -94,7 +99,7 @@ func uncleanElection(r *command.Run) error {
 		s.Lines("\nNothing was changed. An unclean election makes the most recent reachable replica the "+
 			"leader, even if it is empty.\nAcknowledged records that it lacks are lost, and the other replicas are "+
 			"deleted when their nodes return.\nIf these nodes cannot be started again, run\n  %s",
-			r.Suggest("cluster unclean-election %s --accept-data-loss", what))
+			r.Remedy(elect).Line())
 	})
 }
 
@@ -122,6 +127,6 @@ func electUnclean(r *command.Run, parts []*admin.PartView, result []offlineParti
 		return errors.Join(r.Show(result, nil), fmt.Errorf("%d of %d elections failed", failed, len(parts)))
 	}
 	r.Say("\nThese partitions have a single replica until all their other nodes are back or "+
-		"removed. For each lost node, run\n  %s", r.Suggest("cluster remove-node ID --force"))
+		"removed. For advice on each node that is down, run\n  %s", r.Suggest("cluster doctor"))
 	return r.Show(result, nil)
 }

@@ -91,8 +91,8 @@ func raiseLevel(r *command.Run, v *admin.View, result *upgradeResult) error {
 		r.Say("already at the highest level; nothing to do")
 		return nil
 	case len(down) > 0:
-		return fmt.Errorf("cannot raise the feature level: unreachable nodes: %s; start them, or remove them with %s",
-			term.IDText(down), r.Suggest("cluster remove-node ID --force"))
+		return fmt.Errorf("cannot raise the feature level: unreachable nodes: %s; %s",
+			term.IDText(down), r.Advice(v.DownAdvice(down[0])))
 	case lowest <= level:
 		return fmt.Errorf("cannot raise the feature level: nodes that support only level %d: %s; "+
 			"restart them with a newer chronik-server first", lowest, term.IDText(behind))

@@ -1,11 +1,15 @@
 package command
 
-import "strings"
+import (
+	"strings"
+
+	"chronik/actors/health/remedy"
+)
 
 // clientRemedies add a remedy to errors of the Kafka client, which any command can meet. They match texts, since the client
 // does not export all of these errors.
 var clientRemedies = []struct{ text, remedy string }{
-	{"broker is too old", "a node runs an older release: upgrade every node, then run `chronik-server cluster upgrade`"},
+	{"broker is too old", "a node runs an older release: upgrade every node, then run " + remedy.Upgrade.With().String()},
 	{"_AUTHORIZATION_FAILED", "log in as a user who may do this; `chronik-server acl why PRINCIPAL` shows the missing ACL"},
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"chronik/actors/backup"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
@@ -63,7 +64,7 @@ func restoreTopic(r *command.Run) (err error) {
 		return fmt.Errorf("cannot restore topic %s: %w", request.Topic, err)
 	case len(t.Configs) < len(request.Configs):
 		return fmt.Errorf("topic %s was restored, but the metadata leader is of an older release and ignored --config; "+
-			"use `topic alter`", request.As)
+			"use %s", request.As, r.Remedy(remedy.SetTopicConfig.With(request.As)))
 	case len(t.Points) != 1:
 		return fmt.Errorf("the cluster reported %d restore points; see `topic list`", len(t.Points))
 	}
@@ -78,8 +79,8 @@ func restoreTopic(r *command.Run) (err error) {
 		s.Line("restored topic %s as %s: %s, from restore point %s of %s", request.Topic, request.As,
 			term.Plural(int(t.Total), "partition"), p.ID, p.Time.Local().Format(time.DateTime))
 		for _, name := range slices.Sorted(maps.Keys(t.Lifted)) {
-			s.Line("set %s=-1 to keep the restored records; to undo: chronik-server topic alter %s --config %s=%s",
-				name, request.As, name, t.Lifted[name])
+			s.Line("set %s=-1 to keep the restored records; to undo: %s", name,
+				r.Remedy(remedy.SetTopicConfig.With(request.As, name, t.Lifted[name])).Line())
 		}
 		for _, what := range t.Missing {
 			s.Line("missing: %s", what)

@@ -7,6 +7,7 @@ import (
 
 	"chronik/actors/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 )
@@ -116,7 +117,8 @@ func warnOfBlockedWrites(r *command.Run, name string) {
 		}
 	}
 	if len(blocked) > 0 {
-		r.Note("warning: a paused link forwards no writes; producers of %s are blocked until `link resume`", topicsText(blocked))
+		r.Note("warning: a paused link forwards no writes; producers of %s are blocked until %s", topicsText(blocked),
+			r.Remedy(remedy.ResumeLink.With(r.CLI.Args().First())))
 	}
 }
 
@@ -168,7 +170,8 @@ func remove(r *command.Run) error {
 		s.Line("deleted link %s", link.Name)
 		if len(left.Topics) > 0 {
 			s.Line("still read-only: %s", topicsText(left.Topics))
-			s.Line("continue them with `link create`, or make them writable with `link promote %s --force`", link.Name)
+			s.Line("continue them with %s, or make them writable with %s", r.Remedy(remedy.CreateLink.With(link.Name)),
+				r.Remedy(remedy.ForcePromotion.Losing(remedy.UnknownLag, link.Name)))
 		}
 	})
 }

@@ -6,16 +6,16 @@ import (
 	"time"
 
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/extension"
 )
 
-const (
-	patternHelp = "PATTERN is a regular expression that must match a whole topic name, such as 'orders|billing.*'."
-	continues   = "the cluster continues; repeat the command to watch, or stop it with `link promote --cancel`"
-)
+const patternHelp = "PATTERN is a regular expression that must match a whole topic name, such as 'orders|billing.*'."
+
+var continues = "the cluster continues; repeat the command to watch, or stop it with " + remedy.CancelPromotion.With().String()
 
 var linkNames command.NameSource = (*admin.Client).LinkNames
 

@@ -10,6 +10,7 @@ import (
 
 	"chronik/actors/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
@@ -79,8 +80,9 @@ func switchover(r *command.Run) error {
 		return err
 	}
 	if !link.Chronik && link.State != admincall.LinkDeleted {
-		return fmt.Errorf("the source of link %s is not a Chronik cluster, and cannot be a standby; use `link promote`, "+
-			"or for an older Chronik, upgrade it and run `link update --source` with its address", link.Name)
+		return fmt.Errorf("the source of link %s is not a Chronik cluster, and cannot be a standby; use %s, "+
+			"or for an older Chronik, upgrade it and run %s", link.Name,
+			r.Remedy(remedy.Promote.With(link.Name)), r.Remedy(remedy.UpdateLink.With(link.Name)))
 	}
 	req := admincall.LinkPromoteRequest{Name: link.Name, Switchover: true}
 	if namesCluster(r, "reverse") {

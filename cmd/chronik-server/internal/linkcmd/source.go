@@ -7,6 +7,7 @@ import (
 
 	"chronik/actors/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
@@ -77,7 +78,8 @@ func (c *remote) warnOfExposure(r *command.Run) {
 		r.Note("warning: the link sends its client secret to the token URL without TLS")
 	}
 	if c.SASL != nil && c.SASL.User == "" {
-		r.Note("warning: the link cannot renew a token from a file; replace it with `link update` before it expires")
+		r.Note("warning: the link cannot renew a token from a file; before it expires, run %s with a new --source-config",
+			r.Remedy(remedy.UpdateLink.With(r.CLI.Args().First())))
 	}
 }
 

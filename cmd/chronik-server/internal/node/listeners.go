@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"chronik/actors/auth"
+	"chronik/actors/health/remedy"
 	"chronik/protocol/config"
 )
 
@@ -51,7 +52,7 @@ func peerWarnings(s *config.Settings) []string {
 	case s.ClusterSecret == "":
 		return []string{"--cluster-secret is not set: anyone who can reach --raft-addr can impersonate a node and " +
 			"read all data; set the same secret on all nodes, preferably with CHRONIK_CLUSTER_SECRET, or run " +
-			"`chronik-server cluster secure`"}
+			remedy.Secure.With().String()}
 	case s.ClusterSecretOptional:
 		return []string{"--cluster-secret-optional is set: anyone who can reach --raft-addr can impersonate a node; " +
 			"remove it once all nodes have the secret"}

@@ -11,6 +11,7 @@ import (
 
 	"chronik/actors/auth"
 	"chronik/actors/broker"
+	"chronik/actors/health/remedy"
 	"chronik/actors/repair"
 	"chronik/actors/restore"
 	"chronik/cmd/chronik-server/internal/term"
@@ -59,7 +60,7 @@ func refusal(err error, s *config.Settings) error {
 		return fmt.Errorf("--data-dir %s is locked by another process; stop it, or choose another directory with "+
 			"--data-dir", s.DataDir)
 	}
-	return fmt.Errorf("--data-dir %s: %w%s", s.DataDir, err, repair.Advice(err, s.Mode))
+	return fmt.Errorf("--data-dir %s: %w%s", s.DataDir, err, repair.Advice(err, s.Mode, s.DataDir))
 }
 
 // deniedIn reports whether err is a lack of permission in a directory, or on the way to it.
@@ -86,10 +87,11 @@ func alone(e *broker.MultiNodeError, s *config.Settings) error {
 	for _, id := range e.Nodes {
 		if id != e.Self {
 			left--
-			text += fmt.Sprintf("\n  chronik-server cluster set-replication-factor --all %d\n  chronik-server cluster remove-node %d", left, id)
+			text += fmt.Sprintf("\n  %s\n  %s", remedy.SetAllReplicas.With(fmt.Sprint(left)).Line(),
+				remedy.RemoveNode.With(fmt.Sprint(id)).Line())
 		}
 	}
-	return errors.New(text + "\nIf the other nodes are lost for good, see `chronik-server recover --help`.")
+	return fmt.Errorf("%s\nIf the other nodes are lost for good, see %s", text, remedy.PreviewRecover.With(s.DataDir))
 }
 
 // formatName is the file that marks a directory as a node's data directory.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/actors/health/remedy"
 	"chronik/actors/repair"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/wal/verify"
@@ -46,7 +47,8 @@ func runRepair(o repair.Options, accept, alone bool, out io.Writer) error {
 	if _, err := io.WriteString(out, plan.Report()); err != nil {
 		return err
 	}
-	result := "Nothing was changed. To repair the directory, run the command again with --accept-data-loss."
+	result := "Nothing was changed. To repair the directory, run\n  " +
+		remedy.Repair.Losing("what is listed above as lost", o.Dir).Line()
 	if !plan.Needed {
 		result = "Nothing to repair offline; start the node as usual."
 	} else if accept && plan.AssumesAlone && !alone {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/actors/health/remedy"
 	"chronik/actors/metadata"
 	"chronik/actors/replica"
 	"chronik/cmd/chronik-server/internal/command"
@@ -78,7 +79,8 @@ func (v *verification) run() (err error) {
 		_, _ = fmt.Fprintf(v.err, "corrupt: %s\n", p)
 	}
 	if err == nil && r.Damaged() {
-		err = fmt.Errorf("%s is corrupt (problems found: %d); `chronik-server repair DIR` shows what is lost", v.dir, len(r.Problems))
+		err = fmt.Errorf("%s is corrupt (problems found: %d); %s shows what is lost", v.dir, len(r.Problems),
+			remedy.PreviewRepair.With(v.dir))
 	}
 	return err
 }

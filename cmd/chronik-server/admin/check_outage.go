@@ -1,0 +1,94 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"chronik/actors/admincall"
+	"chronik/actors/availability"
+	"chronik/actors/health/remedy"
+	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
+)
+
+// downAdvice returns the cluster's advice on a node. There is none from Apache Kafka, from older releases, and for a
+// node that only this client cannot reach; nothing may be given up then.
+func downAdvice(o availability.Outage, id int32) remedy.Advice {
+	if advice, ok := o.Nodes[kafka.NodeID(id)]; ok {
+		return advice
+	}
+	return remedy.Advise("%s; if its disk is lost, see `chronik-server help recovery`", remedy.StartNode.With(fmt.Sprint(id)))
+}
+
+// DownAdvice says what to do about a node that is unreachable.
+func (v *View) DownAdvice(id int32) remedy.Advice { return downAdvice(v.outage, id) }
+
+func (e *examination) findDownNodes() {
+	controllers := e.downControllers()
+	for _, id := range slices.Concat(controllers, e.down) {
+		advice, problem := downAdvice(e.states.Outage, id), "the other nodes cannot reach it"
+		if slices.Contains(controllers, id) {
+			problem = "the brokers cannot reach this controller"
+			advice = remedy.Advise("%s; if it runs, check its log, as controllers that have all lost their data form "+
+				"another cluster", advice)
+		}
+		if e.states.Nodes[id].Maintenance {
+			problem += "; it is in maintenance, so no other node replaces it"
+		}
+		e.advise(Warning, advice, "node %d is down, or %s", id, problem)
+	}
+}
+
+// leaderlessAdvice does not suggest an unclean election for partitions that may only wait for their download.
+func (e *examination) leaderlessAdvice() remedy.Advice {
+	switch advice := e.states.Outage.Leaderless; {
+	case advice.Text != "":
+		return advice
+	case slices.ContainsFunc(e.nodes, func(n nodeFacts) bool { return n.health != nil && n.health.Downloads != nil }):
+		return availability.Restoring()
+	}
+	return availability.UnexaminedLeaderless()
+}
+
+// findFragile reports what one more failure takes offline. A cluster that was founded small is the operator's choice.
+func (e *examination) findFragile(topics []string, needed int) {
+	brokers := len(e.nodes) + len(e.down)
+	switch {
+	case e.states.Shrunk && brokers == 2:
+		e.advise(Warning, remedy.Advise("add a third node with %s, then check again", remedy.AddNode.With()),
+			"only two brokers are left, so no partition has three replicas, and either broker's failure takes topics offline")
+	case brokers < needed:
+		e.find(Info, "for production, run three nodes; see `chronik-server help operations`",
+			"the cluster has too few nodes to stay available when one fails")
+	case len(topics) > 0:
+		advice := remedy.Advise("run %s", remedy.SetReplicas.With(topics[0], "3"))
+		for _, topic := range topics[1:min(len(topics), maxNamed)] {
+			advice = remedy.Advise("%s, and %s", advice, remedy.SetReplicas.With(topic, "3"))
+		}
+		e.advise(Warning, advice, "topics with fewer than %d replicas, which one failed node takes offline: %s",
+			needed, someOf(topics))
+	}
+	if e.states.Shrunk && e.states.Voters == 2 && len(e.controllers()) > 0 {
+		e.advise(Warning, remedy.Advise("add a node with process.roles=controller; %s prints its command", remedy.AddNode.With()),
+			"only two metadata voters are left, and either one's failure stops all changes of the metadata")
+	}
+}
+
+// bestStates prefers the answer of a node that runs this release, and is in contact with a metadata leader.
+func (c *Client) bestStates(ctx context.Context, nodes []nodeFacts) (best admincall.NodeStatesResponse) {
+	for _, n := range nodes {
+		if n.health == nil {
+			continue
+		}
+		states, err := extension.Do(ctx, c.toNodeBriefly(n.id), admincall.NodeStates, extension.None{})
+		if err != nil {
+			continue
+		}
+		best = states
+		if states.Voters > 0 && states.Outage.Quorum.Text == "" {
+			break
+		}
+	}
+	return best
+}
