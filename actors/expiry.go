@@ -2,8 +2,10 @@ package actors
 
 import (
 	"fmt"
+	"sync/atomic"
 	"time"
 
+	"chronik/actors/cluster"
 	"chronik/actors/health"
 )
 
@@ -21,8 +23,8 @@ type expiryClock struct {
 	since              time.Duration // when candidate was first seen
 }
 
-// observe returns the offset to expire by, and how far the wall clock is from the trusted one.
-func (c *expiryClock) observe(offset int64, now time.Duration) (safe, jump int64) {
+// observe returns how far the wall clock is from the trusted one.
+func (c *expiryClock) observe(offset int64, now time.Duration) (jump int64) {
 	if max(offset-c.candidate, c.candidate-offset) >= leastJump.Milliseconds() {
 		c.since = now
 	}
@@ -31,22 +33,102 @@ func (c *expiryClock) observe(offset int64, now time.Duration) (safe, jump int64
 	if !c.set || size < leastJump.Milliseconds() || (now-c.since).Milliseconds() >= min(size, maxProbation.Milliseconds()) {
 		c.set, c.trusted = true, offset
 	}
-	return min(offset, c.trusted), offset - c.trusted
+	return offset - c.trusted
 }
 
-// ExpiryTime returns the time by which data may expire. After a jump of the wall clock it is the earlier of the old
-// and the new time, and steady is false, until the jump has lasted. No deadline may be stored meanwhile.
-func (n *Node) ExpiryTime() (now time.Time, steady bool) {
+// expiryState is what Expiry is computed from. With the zero value, a node goes by its own clock.
+type expiryState struct {
+	clock   atomic.Pointer[expiryClock]
+	cluster atomic.Pointer[cluster.Time] // nil on a single node
+	repairs atomic.Int32                 // see PauseRetention
+
+	suspended atomic.Bool
+	resumed   atomic.Pointer[time.Time]
+}
+
+// Expiry is what every deletion by age or size goes by, at one moment.
+type Expiry struct {
+	// Now is a time that a majority of the nodes has reached. It does not follow a recent jump of their clocks.
+	Now time.Time
+	// Steady says that Now is not far behind either, so that deadlines computed from it may be stored.
+	Steady bool
+	// Paused says that nothing may expire: the cluster's settings or its time are in doubt.
+	Paused bool
+
+	estimate time.Time // zero on a single node
+	resumed  time.Time
+}
+
+// Stamp corrects the node's current time, if it is behind the cluster's. Store only such times with data that expires.
+func (e Expiry) Stamp(now time.Time) time.Time {
+	if e.estimate.After(now.Add(time.Second)) {
+		return e.estimate
+	}
+	return now
+}
+
+// Allows reports whether a replica may delete in the Tick of a time. One that was sent during a pause may be ahead of
+// the configs that have ended it.
+func (e Expiry) Allows(tick time.Time) bool { return !e.Paused && tick.After(e.resumed) }
+
+// Expiry returns the current state. Read it before the settings that it is used with.
+func (n *Node) Expiry() Expiry {
+	s := &n.expiry
+	e := Expiry{Paused: s.suspended.Load() || n.PausesRetention()}
+	if at := s.resumed.Load(); at != nil {
+		e.resumed = *at
+	}
 	monotonic := n.Env.Clock.Monotonic()
+	t := s.cluster.Load()
+	if t == nil {
+		own := n.readClock(monotonic)
+		e.Now, e.Steady = time.UnixMilli(own.Trusted()+monotonic.Milliseconds()), own.Jump == 0
+		return e
+	}
+	e.Now = time.UnixMilli(t.Reached + monotonic.Milliseconds())
+	e.estimate = time.UnixMilli(t.Estimate + monotonic.Milliseconds())
+	e.Paused = e.Paused || !t.Confirmed
+	e.Steady = t.Steady
+	return e
+}
+
+// Stamp returns the time to store with data that expires.
+func (n *Node) Stamp() time.Time { return n.Expiry().Stamp(n.Env.Clock.Now()) }
+
+// SetTime publishes the cluster's time, or nil on a single node; only the broker actor calls it.
+func (n *Node) SetTime(t *cluster.Time) { n.expiry.cluster.Store(t) }
+
+// SuspendExpiry begins a pause; only the broker actor calls it.
+func (n *Node) SuspendExpiry() { n.expiry.suspended.Store(true) }
+
+// ResumeExpiry ends that pause; only the broker actor calls it.
+func (n *Node) ResumeExpiry() {
+	n.expiry.resumed.Store(new(n.Env.Clock.Now()))
+	n.expiry.suspended.Store(false)
+}
+
+// ReadClock returns the node's own clock. A jump is timed from the first call that sees it.
+func (n *Node) ReadClock() cluster.ClockReading {
+	own := n.readClock(n.Env.Clock.Monotonic())
+	n.reportJump(own.Jump) // a slower actor may have reported a jump that is over
+	return own
+}
+
+func (n *Node) readClock(monotonic time.Duration) cluster.ClockReading {
+	wall := n.Env.Clock.Now().UnixMilli() - monotonic.Milliseconds()
 	var c expiryClock
-	old := n.expiry.Load()
+	old := n.expiry.clock.Load()
 	if old != nil {
 		c = *old
 	}
-	offset, jump := c.observe(n.Env.Clock.Now().UnixMilli()-monotonic.Milliseconds(), monotonic)
-	n.expiry.CompareAndSwap(old, &c) // if another actor was faster, its observation is as good
+	const drift = 1000
+	if c.set && c.candidate == c.trusted && max(wall-c.trusted, c.trusted-wall) < drift {
+		return cluster.ClockReading{Wall: wall}
+	}
+	jump := c.observe(wall, monotonic)
+	n.expiry.clock.CompareAndSwap(old, new(c)) // if another actor was faster, its observation is as good
 	n.reportJump(jump)
-	return time.UnixMilli(offset + monotonic.Milliseconds()), jump == 0
+	return cluster.ClockReading{Wall: wall, Jump: jump}
 }
 
 // reportJump raises a condition while expiry does not follow a jump of so many milliseconds.
@@ -56,17 +138,17 @@ func (n *Node) reportJump(jump int64) {
 		return
 	}
 	if n.Health.Conditions.Raise(health.ClockJumped, health.Condition{
-		Problem: fmt.Sprintf("the clock has jumped by %+d seconds; retention uses the earlier time, and compaction pauses", jump/1000),
+		Problem: fmt.Sprintf("the clock has jumped by %+d seconds; expiry does not follow it yet", jump/1000),
 		Advice:  "if the new time is wrong, correct it now: the node follows it within an hour, or when it restarts"}) {
 		n.Env.Log.Warn("clock jumped; delaying expiry", "seconds", jump/1000)
 	}
 }
 
-// PauseRetention keeps configs from deleting records on this node until resume is called.
+// PauseRetention keeps configs from deleting records until resume is called. The node registers that for its cluster.
 func (n *Node) PauseRetention() (resume func()) {
-	n.retentionPauses.Add(1)
-	return func() { n.retentionPauses.Add(-1) }
+	n.expiry.repairs.Add(1)
+	return func() { n.expiry.repairs.Add(-1) }
 }
 
-// RetentionPaused reports whether retention and compaction must wait.
-func (n *Node) RetentionPaused() bool { return n.retentionPauses.Load() > 0 }
+// PausesRetention reports whether this node has such a pause.
+func (n *Node) PausesRetention() bool { return n.expiry.repairs.Load() > 0 }

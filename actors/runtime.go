@@ -101,11 +101,10 @@ type Node struct {
 	// Applied. It is nil in production.
 	Probe func(event any)
 
-	expiry atomic.Pointer[expiryClock]
+	expiry expiryState
 
-	delayedReads    atomic.Int64 // the memory of replies that wait in SendPaced
-	retentionPauses atomic.Int32
-	divergences     atomic.Pointer[Divergences]
+	delayedReads atomic.Int64 // the memory of replies that wait in SendPaced
+	divergences  atomic.Pointer[Divergences]
 }
 
 // The events of Probe.

@@ -90,7 +90,7 @@ func atMost(asked, limit int64) int64 {
 
 // newToken returns the token that a request asks for, without its id and secrets.
 func (c *Call) newToken(req *kmsg.CreateDelegationTokenRequest) (*cluster.Token, kerror.Code) {
-	settings, now := &c.Config().Access.Tokens, c.Now().UnixMilli()
+	settings, now := &c.Config().Access.Tokens, c.Client.Node.Stamp().UnixMilli()
 	t := &cluster.Token{Owner: c.tokenOwner(req), Requester: c.Client.Principal, Issued: now,
 		MaxExpiry: now + atMost(req.MaxLifetimeMillis, settings.MaxLifetimeMs)}
 	t.Expiry = min(t.MaxExpiry, now+settings.RenewalMs)
@@ -149,7 +149,7 @@ func createDelegationToken(c *Call) {
 // renewDelegationToken answers RenewDelegationToken 1-2.
 func renewDelegationToken(c *Call) {
 	req := c.Request.(*kmsg.RenewDelegationTokenRequest)
-	expiry := c.Now().UnixMilli() + atMost(req.RenewTimeMillis, c.Config().Access.Tokens.RenewalMs)
+	expiry := c.Client.Node.Stamp().UnixMilli() + atMost(req.RenewTimeMillis, c.Config().Access.Tokens.RenewalMs)
 	c.alterToken(message.AlterToken{Digest: cluster.TokenDigest(req.HMAC), Expiry: expiry},
 		func(code kerror.Code, expiry int64) {
 			c.Reply(&kmsg.RenewDelegationTokenResponse{ErrorCode: int16(code), ExpiryTimestamp: expiry})
@@ -160,7 +160,7 @@ func renewDelegationToken(c *Call) {
 func expireDelegationToken(c *Call) {
 	req := c.Request.(*kmsg.ExpireDelegationTokenRequest)
 	period := min(max(req.ExpiryPeriodMillis, 0), c.Config().Access.Tokens.MaxLifetimeMs)
-	c.alterToken(message.AlterToken{Digest: cluster.TokenDigest(req.HMAC), Expiry: c.Now().UnixMilli() + period,
+	c.alterToken(message.AlterToken{Digest: cluster.TokenDigest(req.HMAC), Expiry: c.Client.Node.Stamp().UnixMilli() + period,
 		Remove: req.ExpiryPeriodMillis < 0}, func(code kerror.Code, expiry int64) {
 		c.Reply(&kmsg.ExpireDelegationTokenResponse{ErrorCode: int16(code), ExpiryTimestamp: expiry})
 	})
@@ -173,7 +173,9 @@ func (c *Call) alterToken(cmd message.AlterToken, then func(kerror.Code, int64))
 		return
 	}
 	cmd.Principal, cmd.Now = c.Client.Principal, c.Now().UnixMilli()
-	cmd.ForgetBefore = cmd.Now - c.Config().Access.Tokens.KeepExpiredMs
+	if expiry := c.Client.Node.Expiry(); !expiry.Paused {
+		cmd.ForgetBefore = expiry.Now.UnixMilli() - c.Config().Access.Tokens.KeepExpiredMs
+	}
 	got := message.TokenResult{Expiry: -1}
 	c.accessCommand(message.CmdAlterToken, cmd, false, &got, func(code kerror.Code, _ string) { then(code, got.Expiry) })
 }

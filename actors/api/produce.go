@@ -110,7 +110,7 @@ func (p *produceCall) partition(i, j int) {
 func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *cluster.Topic, part *cluster.Partition, pid *actor.PID, raw []byte) {
 	now := p.Began
 	cfg := p.Client.topicConfig(p.im, topic)
-	options := rules(cfg, topic, part, p.req.Version, now)
+	options := rules(cfg, topic, part, p.req.Version, p.Client.Node.Expiry().Stamp(now))
 	options.Limits = decompressionLimits(p.im, cfg, p.Client.Node.Budget)
 	schemaRules := validation.Rules{Topic: topic.Name, Validation: cfg.Validation}
 	if schemaRules.Enabled() {

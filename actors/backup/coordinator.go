@@ -125,7 +125,7 @@ func (c *coordinatorState) publish() {
 	if !c.leading {
 		return
 	}
-	now, conditions := c.node.Env.Clock.Now(), &c.node.Health.Conditions
+	now, conditions := c.node.Stamp(), &c.node.Health.Conditions
 	status := &health.Backup{Interval: c.node.Config().Backup.Interval, Failures: c.failures, Error: c.failure,
 		Unknown: !c.surveyed}
 	if m := c.history.Newest().Manifest; m != nil {
@@ -147,7 +147,7 @@ func (c *coordinatorState) due() bool {
 	}
 	m := c.history.Newest().Manifest
 	return m == nil || c.verifier.reupload ||
-		max(c.node.Env.Clock.Now().Sub(m.Time).Abs(), c.now()-c.newestAt) >= interval
+		max(c.node.Stamp().Sub(m.Time).Abs(), c.now()-c.newestAt) >= interval
 }
 
 // failed notes why a scheduled point could not be taken.
@@ -241,8 +241,9 @@ func (c *coordinatorState) survey() {
 		}
 		c.setHistory(found)
 		c.publish()
+		expiry := c.node.Expiry()
 		policy := retention{Backup: c.node.Config().Backup, clusterID: c.node.View.Image().ClusterID,
-			now: c.node.Env.Clock.Now(), watched: c.now() - c.newestAt, corrupt: c.verifier.corrupt}
+			now: expiry.Now, paused: expiry.Paused || !expiry.Steady, watched: c.now() - c.newestAt, corrupt: c.verifier.corrupt}
 		c.prune(policy.expired(found), c.dead(markers))
 	})
 }

@@ -67,7 +67,7 @@ func (c *cut) start() {
 		func() { c.begin(c.node.View.Image()) },
 		c.catchUp,
 		func() {
-			first, c.time = c.node.View.Image(), c.node.Env.Clock.Now()
+			first, c.time = c.node.View.Image(), c.node.Stamp()
 			if _, err := c.leaders(first, func(*cluster.Topic) bool { return true }); err != nil {
 				c.end(err) // before any transaction has to wait
 				return

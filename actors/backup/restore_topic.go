@@ -84,7 +84,7 @@ func (x *topicRestore) plan() {
 		return
 	}
 	x.request.Nodes, x.request.Broker = c.node.View.Image().Brokers(), c.node.Config()
-	x.request.Now, x.request.Known = c.node.Env.Clock.Now(), c.history
+	x.request.Now, x.request.Known = c.node.Stamp(), c.history
 	var plan *restore.TopicPlan
 	stop := c.job(objectstore.Backup, func(ctx context.Context) (err error) {
 		plan, err = restore.PlanTopic(c.node.PacedTransfers(ctx, background.Download), c.objects, &x.request)

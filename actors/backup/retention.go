@@ -13,6 +13,7 @@ type retention struct {
 	config.Backup
 	clusterID string
 	now       time.Time
+	paused    bool
 	// watched is how long the newest point has been the newest, by the monotonic clock.
 	watched time.Duration
 	corrupt map[string]string
@@ -24,7 +25,7 @@ type retention struct {
 // it, so a clock that jumps does not expire the history.
 func (r retention) expired(h restorepoint.History) (ids []string) {
 	newest := h.Newest()
-	if r.Retention < 0 || newest.Manifest == nil || r.corrupt[newest.ID] != "" {
+	if r.paused || r.Retention < 0 || newest.Manifest == nil || r.corrupt[newest.ID] != "" {
 		return nil
 	}
 	complete := func(m *restorepoint.Manifest) bool { return m.Complete() && r.corrupt[m.ID] == "" }

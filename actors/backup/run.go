@@ -47,7 +47,7 @@ type run struct {
 }
 
 func (r *run) start() {
-	r.id = restorepoint.NewID(r.node.Env.Clock.Now(), uint16(r.tokens(1)>>10))
+	r.id = restorepoint.NewID(r.node.Stamp(), uint16(r.tokens(1)>>10))
 	keyFile := r.node.Config().Backup.KeyFile
 	var key *restorepoint.Key
 	var base []restorepoint.Blob

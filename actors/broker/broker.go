@@ -68,6 +68,7 @@ type Broker struct {
 	leaders      *leaders
 	moving       *moving
 	catchUp      *catchUp
+	expiry       *expiryGate
 	topics       *topicCreator
 	clients      *clients
 	registry     *registry.Service
@@ -109,6 +110,10 @@ func (b *Broker) assemble() {
 	b.moving = &moving{node: node, log: log, life: life, peers: b.peers, leaders: b.leaders, replica: b.replicas.pid,
 		inUse: b.replicas.inUse}
 	b.catchUp = &catchUp{node: node, life: life}
+	b.expiry = &expiryGate{node: node, life: life, clocks: &clocks{node: node, peers: b.peers},
+		settings: &sharedSettings{node: node, peers: b.peers, own: cluster.EncodeSettings(settings.Shared()),
+			heard: map[kafka.NodeID]cluster.Settings{}}}
+	node.SuspendExpiry()
 	b.topics = &topicCreator{node: node, log: log, commands: commands, creating: map[string]bool{}}
 	b.clients = &clients{node: node, log: log, life: life, auth: o.Auth}
 }
@@ -275,8 +280,8 @@ func (b *Broker) tick(ctx actor.Context) {
 	if b.life.ticks%10 == 0 {
 		ctx.Send(b.node.WAL, t)
 		b.clients.sayTurnedAway()
-		b.node.ExpiryTime() // a jump of the clock is timed from when it is first seen
 	}
+	b.tickExpiry(ctx)
 	b.tickPeers(ctx)
 	b.clients.tickOpen(ctx, b.peers.outcast(), b.peers.whyNotCurrent)
 	b.moving.tickLeaders(ctx)

@@ -99,7 +99,7 @@ func (fm *formation) tryForm(ctx actor.Context) (formed bool) {
 			me.PeerAddr = peer.up.AddrOfUs
 		}
 		nodes = append(nodes, &cluster.Node{ID: kafka.NodeID(p.ID), Directory: peer.up.Directory, PeerAddr: p.Addr, Supports: peer.up.Row.Supports,
-			ControllerOnly: peer.up.Row.ControllerOnly, Vote: peer.up.Row.Vote})
+			ControllerOnly: peer.up.Row.ControllerOnly, Vote: peer.up.Row.Vote, Settings: peer.up.Row.Settings})
 	}
 	if !fm.restoring.readyToForm(ctx) {
 		return false

@@ -39,7 +39,7 @@ func newIdentity(node *actors.Node, s *config.Settings, dir *wal.Dir, snapshot [
 func (me *identity) registration() *cluster.Node {
 	s, f := me.settings, me.dir.Format
 	n := &cluster.Node{ID: kafka.NodeID(f.NodeID), Replica: f.Replica, Directory: f.Directory, Host: s.AdvertisedHost, Port: int32(s.AdvertisedPort), Rack: s.Rack, PeerAddr: me.peerAddr(), Supports: cluster.OwnSupport()}
-	n.Listeners = me.listeners
+	n.Listeners, n.Settings = me.listeners, cluster.EncodeSettings(s.Shared())
 	switch s.Role { // only the first registration sets Vote
 	case config.ControllerOnly:
 		n.ControllerOnly, n.Vote = true, cluster.VoteAlways

@@ -36,12 +36,15 @@ func (b *Broker) published(ctx actor.Context, m *message.ImagePublished) {
 	}
 }
 
-// reconfigure applies dynamic broker configs. Replicas are told only if the defaults of topics changed.
+// reconfigure applies dynamic and agreed broker configs. Replicas are told only if the defaults of topics changed.
 func (b *Broker) reconfigure(ctx actor.Context) {
 	im := b.node.View.Image()
 	all, own := im.BrokerConfigs[""], im.BrokerConfigs[fmt.Sprint(b.node.View.NodeID)]
 	b.ignored.add(b.log, append(config.IgnoredBrokerConfigs(all), config.IgnoredBrokerConfigs(own)...), slog.Attr{})
-	cfg, err := config.EffectiveBroker(b.o.Settings, all, own)
+	agreed := b.expiry.settings.agree(im)
+	b.expiry.clocks.update() // the majority changes with the members
+	b.expiry.check()
+	cfg, err := config.AgreedBroker(b.o.Settings, all, own, agreed)
 	if err != nil {
 		b.log.Warn("ignoring invalid dynamic broker config", "error", err)
 	}

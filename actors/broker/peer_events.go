@@ -20,6 +20,8 @@ func (b *Broker) peerMessage(ctx actor.Context) {
 		b.peerUp(ctx, m)
 	case *message.PeerDown:
 		b.peerDown(ctx, m)
+	case *message.PeerClock:
+		b.expiry.clocks.heard(m)
 	case *message.PeerRefused:
 		b.peerRefused(m)
 	case *message.Adopt:
@@ -42,6 +44,9 @@ func (b *Broker) peerUp(ctx actor.Context, m *message.PeerUp) {
 	case m.ClusterID == "":
 		b.admissions.admit(ctx, p)
 	default:
+		if n := b.node.View.Image().Nodes[m.Node]; n != nil && n.Settings == "" {
+			b.reconfigure(ctx) // with those of its hello
+		}
 		b.leaders.askedAnew(m.Node)
 		b.peers.setOnline(m)
 		b.replicas.tellReplicas(ctx, &message.PeerChanged{Replica: m.Replica, Up: true})

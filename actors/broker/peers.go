@@ -52,6 +52,8 @@ func newPeers(node *actors.Node, s *config.Settings, life *lifecycle, hello func
 
 // peer is one other node.
 type peer struct {
+	clock *cluster.ClockReading // nil until the connected peer has told its time
+
 	id         kafka.NodeID
 	pid        *actor.PID
 	addr       atomic.Pointer[string]
@@ -228,7 +230,7 @@ func (ps *peers) linkDown(m *message.PeerDown) bool {
 	if p == nil || p.up == nil {
 		return false
 	}
-	p.up = nil
+	p.up, p.clock = nil, nil
 	ps.node.View.SetOnline(m.Node, false)
 	if ps.life.stopping {
 		return false
@@ -240,6 +242,11 @@ func (ps *peers) linkDown(m *message.PeerDown) bool {
 	}
 	ps.linkPIDs.Delete(m.Replica)
 	return true
+}
+
+// memberOf reports whether the peer is connected, with the directory that an image has registered.
+func (p *peer) memberOf(im *cluster.Image) bool {
+	return p.up != nil && im.Nodes[p.id] != nil && im.Nodes[p.id].Directory == p.up.Directory
 }
 
 // connected returns a peer if its link is up, or else nil.

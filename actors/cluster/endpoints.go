@@ -38,5 +38,8 @@ func (n Node) At(im *Image) *Node {
 	if !im.AtLeast(Level2) {
 		n.Listeners = ""
 	}
+	if !im.AtLeast(Level5) {
+		n.Settings, n.PausesRetention = "", false
+	}
 	return &n
 }

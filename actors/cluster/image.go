@@ -95,6 +95,12 @@ type Node struct {
 	// autopilot.dead.node.timeout.ms, and clears it soon after the node returns.
 	Removal Removal `json:"Removal,omitzero"`
 	Dead    bool    `json:"Dead,omitempty"`
+
+	// These need feature level 5. Settings are the static ones that concern the cluster. Inherited replace the node's
+	// defaults after the removal of the last node that had set them. PausesRetention follows a repair, and holds for all.
+	Settings        Settings `json:"Settings,omitempty"`
+	Inherited       Settings `json:"Inherited,omitempty"`
+	PausesRetention bool     `json:"PausesRetention,omitempty"`
 }
 
 // TakesReplicas reports whether new replicas may be placed on the node.

@@ -91,13 +91,13 @@ func (g *machine) absent() bool {
 }
 
 func (g *machine) commitRecords(req *kmsg.OffsetCommitRequest) []record {
-	now := g.now.UnixMilli()
+	l := g.limits()
+	now := l.expiry.Stamp(g.now).UnixMilli()
 	expireAt := int64(noExpiry)
 	if req.Version <= 4 && req.RetentionTimeMillis != -1 {
 		expireAt = now + min(req.RetentionTimeMillis, math.MaxInt64-now) // the largest value means never
 	}
 	records := make([]record, 0, partitionCount(req))
-	l := g.limits()
 	for _, t := range req.Topics {
 		stored := l.topics.StoredAs(t.TopicID)
 		for _, p := range t.Partitions {

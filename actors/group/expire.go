@@ -24,10 +24,10 @@ func (g *machine) expireOffsets() {
 			return nil
 		}
 		var records []record
-		retention := g.limits().retention
+		l := g.limits()
 		for topic, partitions := range g.offsets { // unsorted, since as a rule nothing has expired
 			for partition, c := range partitions {
-				if g.expired(topic, c, retention) && !g.undecided.unstable(topic, partition) {
+				if !l.expiry.Paused && g.expired(topic, c, l.expiry.Now, l.retention) && !g.undecided.unstable(topic, partition) {
 					records = append(records, offsetTombstone(g.id, topic, partition))
 				}
 			}
@@ -49,7 +49,7 @@ func (g *machine) expireOffsets() {
 	}})
 }
 
-func (g *machine) expired(topic string, c committed, retention time.Duration) bool {
+func (g *machine) expired(topic string, c committed, now time.Time, retention time.Duration) bool {
 	base := time.UnixMilli(c.CommittedAt)
 	switch {
 	case g.modern != nil:
@@ -62,8 +62,11 @@ func (g *machine) expired(topic string, c committed, retention time.Duration) bo
 		}
 	case g.protocolType == "":
 	case g.state == empty:
-		if !g.since.IsZero() && (!c.Copied || g.since.After(base)) {
-			base = g.since
+		if c.ExpireAt == noExpiry && g.now.Sub(g.since) < retention { // by the monotonic clock
+			return false
+		}
+		if !g.stamp.IsZero() && (!c.Copied || g.stamp.After(base)) {
+			base = g.stamp
 		}
 	case g.state == stable && g.protocolType == consumerProtocolType && g.subscribed != nil:
 		if g.subscribed[topic] {
@@ -73,7 +76,7 @@ func (g *machine) expired(topic string, c committed, retention time.Duration) bo
 		return false
 	}
 	if c.ExpireAt != noExpiry {
-		return g.now.UnixMilli() >= c.ExpireAt
+		return now.UnixMilli() >= c.ExpireAt
 	}
-	return g.now.Sub(base) >= retention
+	return now.Sub(base) >= retention
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors"
 	"chronik/actors/group/consumer"
 	"chronik/actors/group/share"
 	"chronik/actors/group/streams"
@@ -31,6 +32,7 @@ type limits struct {
 	retention       time.Duration // offsets.retention.minutes
 	retentionCheck  time.Duration // offsets.retention.check.interval.ms
 	metadataMaxSize int           // offset.metadata.max.bytes
+	expiry          actors.Expiry
 	consumer        consumer.Limits
 	share           share.Limits
 	streams         streams.Limits
@@ -79,6 +81,7 @@ type machine struct {
 	state        state
 	previous     state
 	since        time.Time // when the state last changed; zero: unknown
+	stamp        time.Time // since, as it is stored; only this one outlasts a change of the coordinator
 	protocolType string
 	protocol     *string
 	generation   int32
@@ -291,6 +294,7 @@ func (g *machine) enter(s state) {
 		panic("BUG: group " + g.id + " goes from " + g.state.String() + " to " + s.String())
 	}
 	g.previous, g.state, g.since = g.state, s, g.now
+	g.stamp = g.limits().expiry.Stamp(g.now)
 }
 
 // due registers a deadline, for which the actor sets its timer.

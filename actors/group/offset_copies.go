@@ -96,7 +96,7 @@ func (o *offsetCopies) commit(g *machine, c *call, req *kmsg.OffsetCommitRequest
 // copiedRecords rewrites an unchanged offset only to keep it from expiring.
 func copiedRecords(g *machine, req *kmsg.OffsetCommitRequest, mirrors map[string]*cluster.Mirror) (records []record) {
 	l := g.limits()
-	now, refresh := g.now.UnixMilli(), l.retention.Milliseconds()/8
+	now, refresh := l.expiry.Stamp(g.now).UnixMilli(), l.retention.Milliseconds()/8
 	for _, t := range req.Topics {
 		stored := l.topics.StoredAs(t.TopicID)
 		for _, p := range t.Partitions {

@@ -200,8 +200,8 @@ func (g *machine) metadataRecord() record {
 		leader := g.leader
 		v.Leader = &leader
 	}
-	if !g.since.IsZero() {
-		v.CurrentStateTimestamp = g.since.UnixMilli()
+	if !g.stamp.IsZero() {
+		v.CurrentStateTimestamp = g.stamp.UnixMilli()
 	}
 	for _, m := range g.members {
 		x := kmsg.NewGroupMetadataValueMember()

@@ -34,7 +34,7 @@ func (g *machine) restore(now time.Time) {
 	v := g.stored
 	g.protocolType, g.generation, g.protocol = v.ProtocolType, v.Generation, v.Protocol
 	if v.CurrentStateTimestamp >= 0 {
-		g.since = time.UnixMilli(v.CurrentStateTimestamp)
+		g.stamp = time.UnixMilli(v.CurrentStateTimestamp)
 	}
 	for i := range v.Members {
 		g.restoreMember(&v.Members[i])

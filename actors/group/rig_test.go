@@ -53,7 +53,10 @@ func newRig(t *testing.T) *rig {
 }
 
 func (r *rig) machine() *machine {
-	return newMachine("g", func() string { r.ids++; return fmt.Sprintf("id%d", r.ids) }, func() limits { return r.limits })
+	return newMachine("g", func() string { r.ids++; return fmt.Sprintf("id%d", r.ids) }, func() limits {
+		r.limits.expiry.Now = r.now
+		return r.limits
+	})
 }
 
 // restart replays what is in the log into a new machine; who waited is told.

@@ -127,12 +127,13 @@ func (s *shard) housekeep(ctx actor.Context) {
 func (s *shard) now() time.Time { return s.log.Now() }
 
 func (s *shard) limits(id string) limits {
+	expiry := s.node.Expiry()
 	c := s.node.Config()
 	im := s.node.View.Image()
 	own := config.GroupOf(im.GroupConfigs[id], c)
 	return limits{
 		initialDelay: c.GroupInitialRebalanceWait, maxSize: c.GroupMaxSize, retention: c.OffsetsRetention,
-		retentionCheck: c.OffsetsRetentionCheck, metadataMaxSize: c.OffsetMetadataMaxBytes, topics: catalog{im},
+		retentionCheck: c.OffsetsRetentionCheck, metadataMaxSize: c.OffsetMetadataMaxBytes, topics: catalog{im}, expiry: expiry,
 		consumer: consumer.Limits{
 			MaxSize: c.Groups.MaxSize, ClassicMaxSize: c.GroupMaxSize, AssignmentInterval: own.AssignmentInterval,
 			Heartbeat: own.HeartbeatInterval, Session: own.SessionTimeout, Assignor: c.Groups.Assignors[0],

@@ -22,6 +22,12 @@ type Adopt struct {
 	Moved    map[kafka.NodeID]string `json:"Moved,omitempty"`
 }
 
+// PeerClock tells the broker a peer's time: after PeerUp, and when that clock has drifted or jumped.
+type PeerClock struct {
+	Node kafka.NodeID
+	cluster.ClockReading
+}
+
 // Gossip carries leaderships between brokers.
 type Gossip struct {
 	From  kafka.NodeID

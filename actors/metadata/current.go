@@ -14,12 +14,16 @@ const barrierEvery = time.Second
 // barrierTimeout allows for slow and relayed links. A late answer confirms only the time at which it was asked for.
 const barrierTimeout = 5 * time.Second
 
+// StaleAfter is the age of the last answered barrier from which a node no longer deletes by its configs.
+const StaleAfter = 30 * time.Second
+
 // catchUp sends a barrier to the metadata leader until one is answered. The answer arrives when this
 // replica has applied everything that the leader had committed: from then on this node knows what the
-// cluster knew when it started. A node that enforces ACLs keeps sending barriers, to know how old its ACLs
-// may be.
+// cluster knew when it started. It keeps sending barriers, to know how old its configs may be, and
+// more often if it enforces ACLs.
 func (m *Metadata) catchUp(ctx actor.Context) {
-	if m.current && !m.o.Node.Config().Access.NeedsFreshness() || m.g.Role().Leader == 0 {
+	recent := m.o.Node.View.Fresh(m.o.Node.Env.Clock.Monotonic(), StaleAfter/3)
+	if m.current && recent && !m.o.Node.Config().Access.NeedsFreshness() || m.g.Role().Leader == 0 {
 		return
 	}
 	if since := m.now.Sub(m.barrier); !m.barrier.IsZero() && since >= 0 && since < barrierEvery {

@@ -59,8 +59,10 @@ func (d *decider) register(c *message.Register) decision {
 	if have != nil {
 		keepOperatorState(&row, have)
 	}
+	was := d.im.Agreement()
 	d.add(record{Node: &row})
 	if have != nil {
+		inheritSettings(was, d.im, d.add)
 		d.replace(have.Replica, row.Replica)
 	}
 	return decision{body: struct{}{}}
@@ -104,7 +106,9 @@ func (d *decider) unregister(c *message.Unregister) decision {
 			c.Node, remedy.RemoveNode.With(fmt.Sprint(c.Node))))
 	}
 	id := c.Node
+	was := d.im.Agreement()
 	d.add(record{NodeGone: &id})
+	inheritSettings(was, d.im, d.add)
 	return decision{body: struct{}{}}
 }
 

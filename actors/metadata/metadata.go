@@ -414,6 +414,7 @@ func (m *Metadata) register(ctx actor.Context) {
 	if m.current && m.image.AtLeast(cluster.Level4) { // until then, the dynamic config may be missing
 		row.Cordoned = m.o.Node.Config().Cordoned
 	}
+	row.PausesRetention = m.image.AtLeast(cluster.Level5) && m.o.Node.PausesRetention()
 	if *have == row {
 		return
 	}

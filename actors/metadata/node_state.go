@@ -77,6 +77,7 @@ func (d *decider) checkRemaining(force bool) decision {
 func keepOperatorState(row, have *cluster.Node) {
 	row.Vote, row.Maintenance, row.Removing = have.Vote, have.Maintenance, have.Removing
 	row.Removal, row.Dead = have.Removal, have.Dead
+	row.Inherit(have.Inherited.Decode())
 }
 
 // closedTo returns why an explicit assignment cannot add one of its nodes to those that a partition has, or "".

@@ -31,12 +31,12 @@ func checkConfigLevel(im *cluster.Image, configs map[string]string) error {
 }
 
 // validateTiering checks a change of a topic's configs. If the cluster has an object store, a node that was started
-// without it applies the same rules. Turning tiering on is not checked there, as on any node without a store.
+// without it applies the same rules. Turning tiering on is checked only if the node knows that the brokers allow it.
 func (d *decider) validateTiering(old, next map[string]string) error {
 	broker := *d.broker
 	was, _ := config.EffectiveTopic(old, d.broker)
 	now, _ := config.EffectiveTopic(next, d.broker)
-	if d.im.ObjectStore != nil && (was.Tier.Enabled || !now.Tier.Enabled) {
+	if d.im.ObjectStore != nil && (broker.Tiering.Enabled || was.Tier.Enabled || !now.Tier.Enabled) {
 		broker.Tiering.Store = true
 	}
 	return config.ValidateTiering(old, next, &broker)

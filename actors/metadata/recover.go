@@ -78,6 +78,7 @@ func Recover(self wal.ReplicaID, snapshot []byte, log *wal.GroupState,
 	if !im.AtLeast(cluster.Level2) {
 		apply(im, &record{Feature: &featureRecord{Name: cluster.ChronikVersion, Level: int16(cluster.Level2)}})
 	}
+	inheritSettings(before.Agreement(), im, func(r record) { apply(im, &r) })
 	im.NextReplica += recoveryRegistrations
 	im.RecoveredBelow = im.NextReplica
 	im.NextProducer += cluster.LossProducers

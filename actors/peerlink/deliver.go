@@ -20,7 +20,7 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 	n := l.o.Node
 	switch kind {
 	case kindPing:
-		return nil
+		return l.pinged(ctx, body)
 	case kindRaft:
 		return l.raft(ctx, body, nil)
 	case kindGossip:

@@ -8,7 +8,7 @@
 //     MoveLeadership, PeerTransaction, PeerShare, SegmentRequest, SegmentChunk); DescribeAway, which it
 //     always answers; Tick; frames from its socket; Incoming from the broker.
 //
-//   - Sends: what arrives, to the local actor that it is for; PeerUp and PeerDown to the broker.
+//   - Sends: what arrives, to the local actor that it is for; PeerUp, PeerClock and PeerDown to the broker.
 //
 // # The handshake
 //
@@ -57,6 +57,7 @@
 //	dial.go       dialing
 //	search.go     other addresses of a peer that is missing
 //	keepalive.go  ticks, pings and timeouts
+//	clock.go      the time, which some pings carry
 //	outbox.go     priorities
 //	status.go     statuses and round trips
 //	mesh.go       what the links of a node share

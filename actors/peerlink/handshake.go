@@ -82,7 +82,7 @@ type refusal struct {
 }
 
 // prove returns an HMAC over both hellos and the role of the prover, so that a proof can be neither
-// replayed nor reflected. Without a secret it returns nil. Row.Supports, Row.Listeners, Describes, For, Restore and
+// replayed nor reflected. Without a secret it returns nil. Row.Supports, Row.Listeners, Row.Settings, Describes, For, Restore and
 // Incarnation are left out, since older programs lose them when they decode a hello.
 func prove(secret, role string, dialer, acceptor *Hello) []byte {
 	if secret == "" {
@@ -94,6 +94,7 @@ func prove(secret, role string, dialer, acceptor *Hello) []byte {
 		x.Row.Supports, x.Row.Listeners, x.Describes = "", "", false
 		x.For, x.Incarnation = nil, 0
 		x.Restore = nil
+		x.Row.Settings = ""
 		return &x
 	}
 	for _, v := range []any{role, plain(dialer), plain(acceptor)} {

@@ -43,6 +43,7 @@ func (l *Link) tick(ctx actor.Context) {
 	if own := l.o.Mesh.Own.Load(); own != nil && now >= l.probe.next && l.meshed() {
 		l.sendAs(urgent, [][]byte{l.probe.encode(now, own)})
 	}
+	l.sendClock()
 	if l.connected() && now-l.sent >= pingEvery {
 		l.ping()
 	}

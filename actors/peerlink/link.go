@@ -92,6 +92,7 @@ type Link struct {
 	late late // frames delayed by injected faults
 
 	probe      probe
+	clock      clockExchange
 	relay      relaySession
 	relayAt    time.Duration // no session is opened before
 	relayTries int
@@ -370,6 +371,7 @@ func (l *Link) established(ctx actor.Context) {
 	l.conn.unrestrict()
 	l.heard = l.now()
 	l.backoff = backoffFrom
+	l.sendClock()
 	ctx.Send(l.o.Node.Broker(), &message.PeerUp{Node: l.o.Peer, Link: ctx.Self(), Replica: l.theirs.Replica, ClusterID: l.theirs.ClusterID,
 		Directory: l.theirs.Directory, AddrOfUs: l.theirs.AddrOf(l.o.Node.View.NodeID), Row: l.row(), Lost: l.theirs.Lost, Joining: l.theirs.Joining,
 		Bootstrap: l.theirs.Bootstrap, Restore: l.theirs.Restore})
@@ -406,6 +408,7 @@ func (l *Link) down(ctx actor.Context) {
 func (l *Link) disconnected(ctx actor.Context, peer *Hello) {
 	l.forget(ctx)
 	l.discard()
+	l.clock = clockExchange{}
 	l.relayAt = l.now() + redialWithin
 	l.publish()
 	ctx.Send(l.o.Node.Broker(), &message.PeerDown{Node: l.o.Peer, Replica: peer.Replica})

@@ -140,6 +140,7 @@ func (l *Link) acceptRelay(ctx actor.Context, m *inbound) {
 func (l *Link) relayUp(ctx actor.Context, h *Hello) {
 	l.relay.up, l.relay.theirs, l.relay.heard, l.relayTries = true, *h, l.now(), 0
 	l.publish()
+	l.sendClock()
 	row := h.Row
 	if n := l.o.Node.View.Image().Nodes[h.Node]; n != nil {
 		row.PeerAddr = n.PeerAddr // this node has not seen it at any other

@@ -181,7 +181,7 @@ func (r *Replica) appendVerified(ctx actor.Context, m *message.AppendBatch) {
 		p.to = message.ReplyTo{}
 	}
 	if r.cfg.TimestampType == "LogAppendTime" {
-		p.appendTime = kafka.Timestamp(r.o.Node.Env.Clock.Now().UnixMilli())
+		p.appendTime = kafka.Timestamp(r.o.Node.Stamp().UnixMilli())
 		batch.StampAppendTime(m.Raw, p.appendTime)
 		h, _ = batch.ParseHeader(m.Raw)
 	}

@@ -15,8 +15,8 @@ import (
 // removed tombstones in the meantime, the peer would have to start its copy again.
 const servedRest = 30 * time.Second
 
-// cleaning is the state of this replica's compactions. Each replica compacts its own segments by its own
-// clock. The remaining records may differ between replicas, but not the latest value of a key.
+// cleaning is the state of this replica's compactions. Each replica compacts its own segments at its own
+// pace. The remaining records may differ between replicas, but not the latest value of a key.
 type cleaning struct {
 	busy    bool
 	swept   bool          // sweepTrimmed has run since the start
@@ -42,11 +42,8 @@ func (r *Replica) sweepCleaning(ctx actor.Context) {
 	if r.capture.pins() || !r.cleaning.served.IsZero() && r.now.Sub(r.cleaning.served) < servedRest {
 		return
 	}
-	if r.o.Node.RetentionPaused() {
-		return
-	}
-	now, steady := r.o.Node.ExpiryTime()
-	if !steady { // delete horizons are set and judged by the clock
+	expiry := r.o.Node.Expiry()
+	if !expiry.Allows(r.now) || !expiry.Steady { // delete horizons are set and judged by the clock
 		return
 	}
 	upTo, ok := r.cleanable()
@@ -58,14 +55,14 @@ func (r *Replica) sweepCleaning(ctx actor.Context) {
 	}
 	r.cleaning.busy = true
 	ctx.Send(r.o.Node.Cleaner, &message.CleanSegments{Owner: ctx.Self(), Incarnation: r.o.Incarnation, Job: segment.CleanJob{Group: r.o.Group, UpTo: int64(upTo),
-		Now: now.UnixMilli(), DeleteRetention: r.cfg.DeleteRetentionMs, SegmentBytes: r.cfg.SegmentBytes, KeyBuffer: cfg.CleanerBuffer}})
+		Now: expiry.Now.UnixMilli(), DeleteRetention: r.cfg.DeleteRetentionMs, SegmentBytes: r.cfg.SegmentBytes, KeyBuffer: cfg.CleanerBuffer}})
 }
 
 // cleanable returns the end of the segments that may be compacted: sealed ones whose records are older than
 // min.compaction.lag.ms. ok says that compaction is worthwhile (min.cleanable.dirty.ratio) or due
 // (max.compaction.lag.ms).
 func (r *Replica) cleanable() (upTo kafka.Offset, ok bool) {
-	now := r.now.UnixMilli()
+	now := r.o.Node.Expiry().Now.UnixMilli()
 	clean, dirty, due := int64(0), int64(0), false
 	newest := int64(0) // newest timestamp of the previous segment, about where the next one begins
 	r.cleaning.ages.Pass(r.now, r.log.high, r.cfg.MinCompactionLagMs)

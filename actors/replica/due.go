@@ -28,10 +28,10 @@ type premiseSettings struct {
 // Update reads the node's state, and reports whether it has changed. All replicas then need a tick.
 func (p *Premises) Update(n *actors.Node) bool {
 	cfg := n.Config()
-	at, steady := n.ExpiryTime()
-	now := Premises{offset: at.UnixMilli() - n.Env.Clock.Monotonic().Milliseconds(),
+	expiry := n.Expiry()
+	now := Premises{offset: expiry.Now.UnixMilli() - n.Env.Clock.Monotonic().Milliseconds(),
 		settings: premiseSettings{cfg.RetentionCheck, cfg.CleanerBackoff, cfg.ProducerIDExpiration,
-			cfg.CleanerEnabled, n.RetentionPaused(), steady, producerPressure(n)}}
+			cfg.CleanerEnabled, expiry.Paused, expiry.Steady, producerPressure(n)}}
 	const drift = 5000
 	if now.settings == p.settings && max(now.offset-p.offset, p.offset-now.offset) < drift {
 		return false
@@ -82,18 +82,19 @@ func (r *Replica) retentionDue() time.Duration {
 	if end.NextOffset > 0 && !r.swept || end.Tier != nil || r.diskFull || r.flush.waiting.urgent > 0 {
 		return 0
 	}
+	now := r.o.Node.Expiry().Now
 	if r.cfg.Delete && r.cfg.RetentionMs >= 0 && !r.mirror.readOnly() {
 		for i := range r.log.segments {
 			if s := &r.log.segments[i]; s.Sealed {
-				rest = min(rest, untilAge(r.now, s.MaxTimestamp, r.cfg.RetentionMs))
+				rest = min(rest, untilAge(now, s.MaxTimestamp, r.cfg.RetentionMs))
 			}
 		}
 		if end.OpenBytes > 0 {
-			rest = min(rest, untilAge(r.now, int64(end.OpenMax), r.cfg.RetentionMs))
+			rest = min(rest, untilAge(now, int64(end.OpenMax), r.cfg.RetentionMs))
 		}
 	}
 	if r.cfg.Compact && end.OpenBytes > 0 {
-		rest = min(rest, untilAge(r.now, int64(end.OpenFirst), r.cfg.MaxCompactionLagMs))
+		rest = min(rest, untilAge(now, int64(end.OpenFirst), r.cfg.MaxCompactionLagMs))
 	}
 	if len(end.Producers) > 0 {
 		rest = min(rest, r.producerExpiration()/producerSweeps-r.now.Sub(r.lastExpiry))
@@ -106,6 +107,7 @@ func (r *Replica) compactionDue() time.Duration {
 	if _, ok := r.cleanable(); ok {
 		return 0
 	}
+	now := r.o.Node.Expiry().Now
 	rest, dirty := maxRest, false
 	for i := range r.log.segments {
 		s := &r.log.segments[i]
@@ -114,7 +116,7 @@ func (r *Replica) compactionDue() time.Duration {
 		}
 		dirty = dirty || s.NextOffset > int64(r.log.cleanedTo)
 		for _, lag := range [...]int64{r.cfg.MinCompactionLagMs, r.cfg.MaxCompactionLagMs} {
-			if left := untilAge(r.now, s.MaxTimestamp, lag); left > 0 || s.MaxTimestamp < 0 && s.Bytes > 0 {
+			if left := untilAge(now, s.MaxTimestamp, lag); left > 0 || s.MaxTimestamp < 0 && s.Bytes > 0 {
 				rest = min(rest, left)
 			}
 		}

@@ -178,7 +178,7 @@ func (a *mirrorAppends) admitProducer(ctx actor.Context) bool {
 	full := node.Usage.Producers.Used()+producerBytes > limit
 	// Looking only at powers of two keeps the cost for each producer constant.
 	if n := len(known); full || n&(n-1) == 0 && (n > manyProducers || n >= fewProducers && producerPressure(node) > 0) {
-		before, idle := kafka.Timestamp(node.Env.Clock.Now().Add(-longRetry).UnixMilli()), 0
+		before, idle := kafka.Timestamp(node.Expiry().Now.Add(-longRetry).UnixMilli()), 0
 		for _, p := range known {
 			if !p.Open && p.LastTimestamp < before {
 				idle++

@@ -364,7 +364,6 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.driveMembers(ctx)
 	if r.g.Leading() && r.now.Sub(r.lastSweep) >= r.sweepEvery() {
 		r.lastSweep, r.quickSweeps = r.now, max(r.quickSweeps, 1)-1
-		r.swept = r.confirmed && !r.o.Node.RetentionPaused()
 		r.sweepRetention(ctx)
 	}
 	r.flush.noRoom = false

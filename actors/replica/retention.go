@@ -39,7 +39,7 @@ func (r *Replica) backdates(h *batch.Header) bool {
 	}
 	// Rolls are proposed much faster than they are flushed. One may precede each batch that is not committed yet.
 	segments := len(r.log.segments) + r.flush.waiting.urgent + len(r.queue)
-	age := r.o.Node.Env.Clock.Now().UnixMilli() - int64(max(open, h.MaxTimestamp))
+	age := r.o.Node.Stamp().UnixMilli() - int64(max(open, h.MaxTimestamp))
 	return segments < maxSegments && age > r.cfg.RetentionMs/100
 }
 
@@ -62,8 +62,7 @@ func (r *Replica) expired(newest kafka.Timestamp, next kafka.Offset) bool {
 	if newest < 0 {
 		return r.ages.Old(r.now, r.log.high, next)
 	}
-	now, _ := r.o.Node.ExpiryTime()
-	return now.UnixMilli()-int64(newest) > r.cfg.RetentionMs
+	return r.o.Node.Expiry().Now.UnixMilli()-int64(newest) > r.cfg.RetentionMs
 }
 
 // sweepsAfterFull is how many sweeps stay frequent when a disk is no longer full. Often the log has only given back one
@@ -112,15 +111,17 @@ func (r *Replica) excessUnflushed(limit int64) kafka.Offset {
 // sweepRetention moves the log start offset past the segments that retention.ms and retention.bytes no longer
 // keep, seals an open segment that is too old, and forgets producers that were silent for too long.
 func (r *Replica) sweepRetention(ctx actor.Context) {
+	expiry := r.o.Node.Expiry()
+	allowed := expiry.Allows(r.now)
+	r.swept = r.confirmed && allowed
 	if !r.confirmed {
 		return
 	}
-	at, steady := r.o.Node.ExpiryTime()
-	now := kafka.Timestamp(at.UnixMilli())
+	now := kafka.Timestamp(expiry.Now.UnixMilli())
 	start := r.log.start
 	segments, size := r.retained()
 	// Until a repair's adoption ends, an empty segment may stand for records that only the store has.
-	deletes := r.cfg.Delete && !r.o.Node.RetentionPaused() && (r.log.end.Repaired == 0 || !r.adopting())
+	deletes := r.cfg.Delete && allowed && (r.log.end.Repaired == 0 || !r.adopting())
 	deletes = deletes && !r.mirror.readOnly() // a mirror follows its source's log start
 	byTime := r.cfg.RetentionMs >= 0 && deletes
 	if byTime {
@@ -156,7 +157,7 @@ func (r *Replica) sweepRetention(ctx actor.Context) {
 			r.command(ctx, command{Kind: cmdRoll})
 		}
 	}
-	if steady {
+	if expiry.Steady && (allowed || producerPressure(r.o.Node) > 0) { // a pause must not lock new producers out
 		r.sweepProducers(ctx, now)
 	}
 }
@@ -189,12 +190,6 @@ func (r *Replica) sweepProducers(ctx actor.Context, now kafka.Timestamp) {
 	if keep <= 0 || len(r.log.end.Producers) == 0 || passed < keep/producerSweeps {
 		return
 	}
-	// The time that has really passed counts, since the wall clock may have been set ahead. A producer must
-	// not be forgotten too early: its retries are only recognized by its state.
-	r.lastExpiry = r.lastExpiry.Add(passed)
-	if r.lastExpiry.UnixMilli() > int64(now) { // the replica started while the clock was ahead
-		r.lastExpiry = r.now
-	}
-	steady := kafka.Timestamp(r.lastExpiry.UnixMilli())
-	r.command(ctx, command{Kind: cmdExpireProducers, Now: steady, Before: min(now, steady) - kafka.Timestamp(keep.Milliseconds())})
+	r.lastExpiry = r.now
+	r.command(ctx, command{Kind: cmdExpireProducers, Now: now, Before: now - kafka.Timestamp(keep.Milliseconds())})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -28,6 +29,7 @@ type limits struct {
 	memory     memory
 
 	firstProducer kafka.ProducerID // lower ids belong to the cluster from which this one was restored
+	expiry        actors.Expiry
 }
 
 // record is a record of __transaction_state; a nil value is a tombstone.
@@ -102,12 +104,15 @@ func (m *machine) send(to message.ReplyTo, r kmsg.Response) {
 	}})
 }
 
+// stamp returns the time to store.
+func (m *machine) stamp() int64 { return m.limits().expiry.Stamp(m.now).UnixMilli() }
+
 // write asks for new facts to be appended. then gets the outcome, once the facts are in force.
 func (m *machine) write(f *facts, then func(kerror.Code)) {
 	if m.writing {
 		panic("BUG: two writes of transactional id " + m.id)
 	}
-	f.updated, f.previous = m.now.UnixMilli(), f.producer
+	f.updated, f.previous = m.stamp(), f.producer
 	if m.cur != nil {
 		f.previous = m.cur.producer
 	}
@@ -149,8 +154,9 @@ func (m *machine) restore(now time.Time) {
 	m.now = now
 	m.fenceStale()
 	if m.cur != nil {
-		m.began = now.Add(-max(now.Sub(time.UnixMilli(m.cur.started)), 0))
-		m.changed = now.Add(-max(now.Sub(time.UnixMilli(m.cur.updated)), 0))
+		confirmed := m.limits().expiry.Now
+		m.began = now.Add(-max(confirmed.Sub(time.UnixMilli(m.cur.started)), 0))
+		m.changed = now.Add(-max(confirmed.Sub(time.UnixMilli(m.cur.updated)), 0))
 	}
 	m.sendMarkers()
 	if m.restored() {
@@ -227,12 +233,19 @@ func (m *machine) tick(now time.Time) {
 		switch {
 		case m.overdue():
 			m.expire(&call{message.TxnCall{ID: m.id}, -1})
-		case (f.state == empty || f.state == completeCommit || f.state == completeAbort) && now.Sub(m.changed) >= m.limits().expiration:
+		case (f.state == empty || f.state == completeCommit || f.state == completeAbort) && m.unused():
 			m.next, m.writing, m.then = nil, true, func(kerror.Code) {}
 			m.out.append = &record{key: keyOf(m.id)}
 		}
 	}
 	m.settle()
+}
+
+// unused reports whether transactional.id.expiration.ms has passed, by both the monotonic and the cluster's clock.
+func (m *machine) unused() bool {
+	l := m.limits()
+	age := min(m.now.Sub(m.changed), l.expiry.Now.Sub(time.UnixMilli(m.cur.updated)))
+	return !l.expiry.Paused && age >= l.expiration
 }
 
 // pending reports whether a record or markers are being written. Until that is done, all requests must be

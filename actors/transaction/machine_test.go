@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors"
 	"chronik/actors/actortest/stage"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
@@ -26,7 +27,9 @@ type bench struct {
 
 func newBench(t *testing.T) *bench {
 	b := &bench{t: t, now: time.UnixMilli(1_000_000), fresh: 100}
-	b.m = newMachine("t", func() limits { return limits{15 * time.Minute, time.Hour, b.version, memory{}, b.first} })
+	b.m = newMachine("t", func() limits {
+		return limits{15 * time.Minute, time.Hour, b.version, memory{}, b.first, actors.Expiry{Now: b.now}}
+	})
 	return b
 }
 

@@ -267,7 +267,7 @@ func (m *manager) markerHere(ctx actor.Context, w *message.WriteMarker, p *pendi
 		m.answered(ctx, token, kerror.NotLeaderOrFollower)
 		return
 	}
-	raw := batch.BuildMarker(batch.Producer{ID: w.Producer, Epoch: w.Epoch}, batch.Marker{Commit: w.Commit, CoordinatorEpoch: w.CoordinatorEpoch}, kafka.Timestamp(m.node.Env.Clock.Now().UnixMilli()))
+	raw := batch.BuildMarker(batch.Producer{ID: w.Producer, Epoch: w.Epoch}, batch.Marker{Commit: w.Commit, CoordinatorEpoch: w.CoordinatorEpoch}, kafka.Timestamp(m.node.Stamp().UnixMilli()))
 	h, _ := batch.ParseHeader(raw)
 	ctx.Send(pid, &message.AppendBatch{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: token}, Raw: raw, Header: h, Acks: -1, LeaderEpoch: kafka.NoLeaderEpoch,
 		Coordinator: true, MarkerVersion: w.Version})

@@ -148,7 +148,7 @@ func (m *machine) add(id kafka.ProducerID, epoch kafka.ProducerEpoch, parts []pa
 	}
 	f := m.cur.clone()
 	if f.state != ongoing {
-		f.state, f.started, f.parts = ongoing, m.now.UnixMilli(), map[part]bool{}
+		f.state, f.started, f.parts = ongoing, m.stamp(), map[part]bool{}
 		m.began = m.now
 	}
 	for _, p := range parts {
@@ -328,7 +328,7 @@ func (m *machine) decideEnd(c *call, commit, v2 bool, answer func(kerror.Code, *
 	}
 	f := m.cur.clone()
 	if f.state != ongoing {
-		f.started, f.parts = m.now.UnixMilli(), map[part]bool{}
+		f.started, f.parts = m.stamp(), map[part]bool{}
 	}
 	f.version = 0
 	if v2 {

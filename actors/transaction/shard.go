@@ -121,9 +121,10 @@ func (s *shard) Receive(ctx actor.Context) {
 }
 
 func (s *shard) limits() limits {
+	expiry := s.node.Expiry()
 	c, im := &s.node.Config().Transactions, s.node.View.Image()
 	return limits{maxTimeout: c.MaxTimeout, expiration: c.Expiration, memory: memory{s.node},
-		version: im.Level(cluster.TransactionVersion), firstProducer: im.FirstProducer()}
+		version: im.Level(cluster.TransactionVersion), firstProducer: im.FirstProducer(), expiry: expiry}
 }
 
 func (s *shard) ordered() []string { return slices.Sorted(maps.Keys(s.machines)) }

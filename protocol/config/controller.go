@@ -11,13 +11,14 @@ import (
 
 // controllerRows are the configs by which a KRaft node's file describes its cluster.
 var controllerRows = []row{
-	{name: "controller.listener.names", typ: TypeList, none: true, atStart: true, own: true,
+	{name: "controller.listener.names", scope: perNode, typ: TypeList, none: true, atStart: true, own: true,
 		doc: "The listener whose address becomes --raft-addr in a cluster. A single node does not open it."},
-	{name: "controller.quorum.bootstrap.servers", typ: TypeList, atStart: true,
+	{name: "controller.quorum.bootstrap.servers", scope: perNode, typ: TypeList, atStart: true,
 		doc: "A broker joins through the first. A controller may name only itself; several need controller.quorum.voters."},
-	{name: "controller.quorum.voters", typ: TypeList, atStart: true,
+	{name: "controller.quorum.voters", scope: perNode, typ: TypeList, atStart: true,
 		doc: "The founding nodes, as ID@HOST:PORT. Several mean raft-cluster with these --peers and --bootstrap."},
 	{name: "process.roles", typ: TypeList, def: "broker,controller", check: listOf("broker", "controller"),
+		scope:   perNode,
 		atStart: true, doc: "A controller holds no partitions. A broker that is not among the voters joins without a vote."},
 }
 

@@ -12,7 +12,7 @@ const CordonedLogDirs = "cordoned.log.dirs"
 const allDirs = "*"
 
 var cordonRows = []row{
-	{name: CordonedLogDirs, typ: TypeList, update: perBroker,
+	{name: CordonedLogDirs, scope: perNode, typ: TypeList, update: perBroker,
 		broker: func(b *Broker, v value) {
 			b.Cordoned = slices.Contains(v.list, allDirs) || b.settings != nil && containsDir(v.list, b.settings.DataDir)
 		},

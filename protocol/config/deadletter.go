@@ -12,10 +12,10 @@ const (
 )
 
 var deadLetterRows = []row{
-	{name: DeadLetterCreate, typ: TypeBoolean, def: "false", update: clusterWide,
+	{name: DeadLetterCreate, scope: compared, typ: TypeBoolean, def: "false", update: clusterWide,
 		broker: func(b *Broker, v value) { b.Groups.Share.CreateDeadLetterTopics = v.num != 0 },
 		doc:    "Creates the dead-letter topic of a share group when it is first needed."},
-	{name: DeadLetterPrefix, typ: TypeString, def: "dlq.", update: clusterWide,
+	{name: DeadLetterPrefix, scope: compared, typ: TypeString, def: "dlq.", update: clusterWide,
 		broker: func(b *Broker, v value) { b.Groups.Share.DeadLetterPrefix = v.text },
 		doc:    "Prefix that the names of dead-letter topics must have; empty: any name."},
 }

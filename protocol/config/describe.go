@@ -102,8 +102,11 @@ func describeTopic(overrides map[string]string, b *Broker, choose func([]Synonym
 	return out
 }
 
-// DescribeBroker returns the configs of a broker, sorted by name.
+// DescribeBroker returns the configs of a broker, sorted by name. They are its own, even where another node's value
+// holds: tools compare them with what they have set.
 func DescribeBroker(b *Broker) []Described {
+	b = new(*b)
+	b.from.agreed = nil
 	rows := byName(brokerRows, b.from.listenerConfigRows())
 	out := make([]Described, 0, len(rows))
 	for i := range rows {

@@ -11,11 +11,15 @@
 //  4. Load reads only what Given hands it.
 //  5. A name, flag or variable has one row, and no table changes after its declaration.
 //  6. References to config providers are resolved only in static settings, never in a value from a request.
+//  7. Every option and broker config has a scope. Nodes register those that concern the cluster, but no secret.
 //
 // # Where to change what
 //
 //	topic.go        topic configs
 //	broker.go       brokerRows, which lists the tables of broker configs; the general ones
+//	scope.go        what holds when nodes differ in a setting
+//	shared.go       the settings that a node registers
+//	agreement.go    the values that follow from all registrations
 //	noeffect.go     configs without effect
 //	refused.go      configs that are refused, with the remedy
 //	typed.go        the values as the program uses them

@@ -14,16 +14,16 @@ const (
 
 // listenerRows are the configs of the listeners.
 var listenerRows = []row{
-	{name: keyListeners, typ: TypeList, none: true, atStart: true, own: true,
+	{name: keyListeners, scope: perNode, typ: TypeList, none: true, atStart: true, own: true,
 		doc: "Where clients connect: NAME://HOST:PORT, separated by commas; an empty host means all addresses."},
-	{name: keyAdvertised, typ: TypeList, none: true, atStart: true,
+	{name: keyAdvertised, scope: perNode, typ: TypeList, none: true, atStart: true,
 		doc: "The address that the clients of each listener are told to connect to."},
-	{name: keyProtocols, typ: TypeString, atStart: true, own: true,
+	{name: keyProtocols, scope: perNode, typ: TypeString, atStart: true, own: true,
 		def: "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT",
 		doc: "The security protocol of each listener: NAME:PROTOCOL, separated by commas."},
-	{name: "inter.broker.listener.name", typ: TypeString, none: true, atStart: true,
+	{name: "inter.broker.listener.name", scope: perNode, typ: TypeString, none: true, atStart: true,
 		doc: "Must name a listener. Nodes talk to each other on the peer port, which --cluster-secret protects."},
-	{name: "security.inter.broker.protocol", typ: TypeString, def: "PLAINTEXT", atStart: true,
+	{name: "security.inter.broker.protocol", scope: perNode, typ: TypeString, def: "PLAINTEXT", atStart: true,
 		check: oneOf("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"),
 		doc:   "Nodes talk to each other on the peer port. In a cluster, any value but PLAINTEXT needs --cluster-secret."},
 }

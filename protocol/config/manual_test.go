@@ -63,29 +63,42 @@ func defaultOf(r *row) string {
 	return code(r.def)
 }
 
+const scopeColumn = "[Scope](#when-nodes-differ)"
+
+func (s scope) manual() string {
+	if s.controller {
+		return s.name + " ‡"
+	}
+	return s.name
+}
+
 func manualTables() string {
 	var p page
 	p.table("Options", "Options marked with † come after the command `raft-cluster`.",
-		"Option", "Variable", "Default", "Meaning")
+		"Option", "Variable", "Default", scopeColumn, "Meaning")
 	for _, o := range Options {
 		name := code(strings.TrimSpace("--" + o.Name + " " + o.Value))
 		if o.Raft {
 			name += " †"
 		}
-		p.row(name, code(o.Env), plain(o.Default), plain(o.Doc))
+		p.row(name, code(o.Env), plain(o.Default), o.scope.name, plain(o.Doc))
 	}
 	p.table("Broker configs", "`kafka-configs.sh` changes the dynamic ones at run time, for one broker or for the "+
-		"cluster.\nThe defaults of topic configs are in the next table.", "Config", "Default", "Dynamic", "Meaning")
+		"cluster.\nThe defaults of topic configs are in the next table.", "Config", "Default", "Dynamic", scopeColumn, "Meaning")
 	for _, r := range brokerRows {
 		if r.means == "" && (r.honoured() || isIdentity(&r)) {
-			p.row(code(r.name), defaultOf(&r), [...]string{"", "broker", "cluster"}[r.update], plain(r.doc))
+			p.row(code(r.name), defaultOf(&r), [...]string{"", "broker", "cluster"}[r.update], r.scope.manual(), plain(r.doc))
 		}
 	}
 	p.table("Topic configs", "A topic without its own value uses the broker config.",
-		"Config", "Default", "Broker config", "Meaning")
+		"Config", "Default", "Broker config", scopeColumn, "Meaning")
 	for _, r := range slices.Concat(topicRows, ownTopicRows) {
 		if r.honoured() {
-			p.row(code(r.name), defaultOf(&r), code(synonymsOf(r.name)...), plain(r.doc))
+			var s scope
+			if names := synonymsOf(r.name); len(names) > 0 {
+				s = findBroker(names[0]).scope
+			}
+			p.row(code(r.name), defaultOf(&r), code(synonymsOf(r.name)...), s.manual(), plain(r.doc))
 		}
 	}
 	p.table("Group configs", "Set with `kafka-configs.sh --entity-type groups`.", "Config", "Default", "Meaning")

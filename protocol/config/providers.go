@@ -19,7 +19,7 @@ const (
 )
 
 var providerRows = []row{
-	{name: keyProviders, typ: TypeList, atStart: true, update: clusterWide,
+	{name: keyProviders, scope: perNode, typ: TypeList, atStart: true, update: clusterWide,
 		doc: "Names of the config providers that static settings refer to. Dynamic configs are never resolved."},
 }
 

@@ -64,6 +64,8 @@ type row struct {
 	topic  func(*Topic, value)
 	broker func(*Broker, value)
 	update update
+	// scope says what holds when nodes differ. Every broker config with an effect has one.
+	scope scope
 	// means is the topic config that this broker config is the default of.
 	means string
 	// atStart marks a config that takes effect through a load step, which reads it with loader.property.

@@ -10,13 +10,13 @@ import (
 
 // retiredRows are the configs of Kafka before 4.0 that take effect: the addresses, where listeners is not set.
 var retiredRows = []row{
-	{name: "advertised.host.name", typ: TypeString, none: true, atStart: true, own: true,
+	{name: "advertised.host.name", scope: perNode, typ: TypeString, none: true, atStart: true, own: true,
 		doc: "Kafka before 3.0: the advertised host, unless advertised.listeners is set."},
-	{name: "advertised.port", typ: TypeInt, none: true, atStart: true, own: true,
+	{name: "advertised.port", scope: perNode, typ: TypeInt, none: true, atStart: true, own: true,
 		doc: "Kafka before 3.0: the advertised port, unless advertised.listeners is set."},
-	{name: "host.name", typ: TypeString, none: true, atStart: true, own: true,
+	{name: "host.name", scope: perNode, typ: TypeString, none: true, atStart: true, own: true,
 		doc: "Kafka before 3.0: the address to listen on, unless listeners is set."},
-	{name: "port", typ: TypeInt, none: true, atStart: true, own: true,
+	{name: "port", scope: perNode, typ: TypeInt, none: true, atStart: true, own: true,
 		doc: "Kafka before 3.0: the port for clients, unless listeners is set."},
 }
 

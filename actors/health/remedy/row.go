@@ -41,6 +41,7 @@ func (l Lossy) Row() Row { return Row(l) }
 func Table() []Entry {
 	return slices.Concat(
 		nodeRows,
+		settingRows,
 		replicaRows,
 		diskRows,
 		topicRows,

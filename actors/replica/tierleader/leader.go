@@ -13,6 +13,7 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/remote"
+	"chronik/wal/segment"
 	"chronik/wal/tier"
 )
 
@@ -109,7 +110,7 @@ func (t *Leader) disable(p *Plan, cfg *config.Topic, seen wal.Index) {
 	if cfg.Tier.Enabled || !cfg.Tier.DeleteOnDisable || s.End == 0 || uint64(seen) <= s.MetaIndex {
 		return
 	}
-	if t.node.RetentionPaused() {
+	if t.node.Expiry().Paused {
 		return
 	}
 	start := max(s.LocalStart, p.LocalStart)
@@ -125,11 +126,22 @@ func (t *Leader) uploads(cfg *config.Topic) bool {
 
 // old reports whether records have outlived a local retention time.
 func (t *Leader) old(p *Plan, ms int64, newest kafka.Timestamp, next kafka.Offset) bool {
-	if ms >= 0 && newest < 0 {
-		return t.ages.Old(p.Now, p.High, next)
+	if ms < 0 {
+		return false
 	}
-	now, _ := t.node.ExpiryTime()
-	return ms >= 0 && now.UnixMilli()-int64(newest) > ms
+	now := kafka.Timestamp(t.node.Expiry().Now.UnixMilli())
+	if newest >= 0 && newest <= now {
+		return int64(now-newest) > ms
+	}
+	// A missing or future timestamp says nothing about the records' age. They are older than those that follow.
+	later := p.segmentsFrom(int64(next))
+	dated := slices.IndexFunc(later, func(s segment.SegmentInfo) bool {
+		return s.Bytes > 0 && s.MaxTimestamp >= 0 && s.MaxTimestamp <= int64(now)
+	})
+	if newest > now && dated >= 0 && int64(now)-later[dated].MaxTimestamp > ms {
+		return true
+	}
+	return t.ages.Old(p.Now, p.High, next)
 }
 
 // Roll seals the open segment if local retention would keep nothing of it.

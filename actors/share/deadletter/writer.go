@@ -179,7 +179,7 @@ func (w *writer) start(ctx actor.Context, t *task) {
 		p := topic.Partitions[int(t.Index)%len(topic.Partitions)]
 		t.to, t.copies = p.Group, group.CopyDeadLetters
 		t.letters = newComposer(t.Job, source.Name, kafka.TopicPartition{Topic: topic.Name, Partition: p.Index}, cfg,
-			w.node.Env.Clock.Now().UnixMilli(), min(w.node.Budget.DeadLetters()/maxActive, largestBatch))
+			w.node.Stamp().UnixMilli(), min(w.node.Budget.DeadLetters()/maxActive, largestBatch))
 		if t.copies {
 			ctx.Send(replica, &message.Fetch{ReplyTo: w.await(ctx, t, stepTimeout), Offset: kafka.Offset(t.letters.next()),
 				MaxBytes: batchBytes, MinOne: true, LeaderEpoch: t.Epoch, LastFetchedEpoch: kafka.NoLeaderEpoch})

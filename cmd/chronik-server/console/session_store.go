@@ -85,7 +85,7 @@ func (s *sessionStore) change(c cluster.SessionChange, local bool) error {
 		s.local = s.local.With(entries)
 		return err
 	}
-	trusted, _ := s.node.ExpiryTime() // ignores a recent jump of the clock
+	trusted := s.node.Expiry().Now // ignores a recent jump of the clock
 	c.Node, c.Now = s.node.Self(), min(c.Now, trusted.UnixMilli())
 	body, err := json.Marshal(c)
 	if err != nil {

@@ -1,0 +1,103 @@
+package broker
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/health"
+	"chronik/actors/health/remedy"
+	"chronik/actors/metadata"
+)
+
+// reportPauseTicks is how long a pause lasts before it is reported. Every start has a short one.
+const reportPauseTicks = 100
+
+// expiryGate pauses expiry while this node does not know the cluster's settings or time.
+type expiryGate struct {
+	node     *actors.Node
+	life     *lifecycle
+	settings *sharedSettings
+	clocks   *clocks
+
+	open     bool
+	closedAt uint64 // tick
+}
+
+// obstacles returns what keeps data from expiring. Those with a subject are the same on all nodes.
+func (g *expiryGate) obstacles() (out []health.Condition) {
+	add := func(subject, why string, advice remedy.Advice) {
+		c := health.Condition{Subject: subject, Problem: "retention and compaction are paused: " + why}
+		out = append(out, c.Advise("%s", advice))
+	}
+	v := g.node.View
+	reconnect := func() remedy.Advice {
+		return remedy.Advise("start the nodes that are down, and check this node's peer connections")
+	}
+	switch {
+	case !g.life.current || !v.Fresh(g.node.Env.Clock.Monotonic(), metadata.StaleAfter):
+		add("", "no metadata leader confirms that this node's configs are current", reconnect())
+	case !g.clocks.time.Confirmed:
+		add("", "too few nodes are connected to confirm the time", reconnect())
+	}
+	im := v.Image()
+	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
+		switch n := im.Nodes[id]; {
+		case g.settings.awaited(im, n):
+			add(fmt.Sprint("node ", id), fmt.Sprintf("the settings of node %d are unknown", id),
+				remedy.Advise("%s, or remove it if it will not return", remedy.StartNode.With(fmt.Sprint(id))))
+		case n.PausesRetention && id != v.NodeID: // that node reports the loss itself
+			add(fmt.Sprint("node ", id), fmt.Sprintf("a repair of node %d may have brought back older configs", id),
+				remedy.Advise("%s", remedy.ResumeRetention.With(fmt.Sprint(id))))
+		}
+	}
+	return out
+}
+
+// check closes the gate if there is an obstacle, and reports whether there is none.
+func (g *expiryGate) check() (free bool) {
+	obstacles := g.obstacles()
+	free = len(obstacles) == 0
+	if g.open && !free {
+		g.open, g.closedAt = false, g.life.ticks
+		g.node.SuspendExpiry()
+	}
+	obstacles = slices.DeleteFunc(obstacles, func(c health.Condition) bool {
+		brief := g.life.ticks-g.closedAt < reportPauseTicks
+		return brief || c.Subject != "" && !g.settings.speaksForCluster()
+	})
+	replaceConditions(g.node, health.RetentionPaused, obstacles, func(problem string) {
+		g.node.Env.Log.Warn("retention paused", "detail", problem)
+	})
+	return free
+}
+
+// tickExpiry runs once a second, and at every tick while expiry is paused.
+func (b *Broker) tickExpiry(ctx actor.Context) {
+	g := b.expiry
+	if !b.life.formed {
+		g.closedAt = b.life.ticks
+		return
+	}
+	if b.life.stopping || g.open && b.life.ticks%10 != 0 {
+		return
+	}
+	g.clocks.update()
+	if b.life.current {
+		g.settings.report()
+	}
+	free := g.check()
+	if g.open || !free {
+		return
+	}
+	// The image that ends the pause may not be announced yet. Replicas must get its configs first.
+	b.reconfigure(ctx)
+	b.replicas.reconcile(ctx)
+	g.open = g.check()
+	if g.open {
+		b.node.ResumeExpiry()
+	}
+}

@@ -1,0 +1,72 @@
+package cluster
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+
+	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+)
+
+// Settings is a set of broker configs as a JSON object, or "" if they are unknown. It is a string so that nodes can be
+// compared.
+type Settings string
+
+// EncodeSettings encodes a map that is not nil.
+func EncodeSettings(configs map[string]string) Settings {
+	b, err := json.Marshal(configs)
+	if err != nil {
+		panic("BUG: settings do not encode: " + err.Error())
+	}
+	return Settings(b)
+}
+
+// Decode returns the configs, or nil if they are unknown or unusable.
+func (s Settings) Decode() (configs map[string]string) {
+	if s == "" || json.Unmarshal([]byte(s), &configs) != nil || config.CheckShared(configs) != nil {
+		return nil
+	}
+	return configs
+}
+
+// Members returns the nodes whose settings are known, and the ids of the others, both sorted. unregistered has
+// settings that take the place of those in the image; it may be nil.
+func (im *Image) Members(unregistered map[kafka.NodeID]Settings) (known []config.Member, unknown []kafka.NodeID) {
+	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
+		n := im.Nodes[id]
+		settings, ok := unregistered[id]
+		if !ok {
+			settings = n.Settings
+		}
+		static := settings.Decode()
+		if static == nil {
+			unknown = append(unknown, id)
+			continue
+		}
+		known = append(known, config.Member{ID: int32(id), Controller: n.ControllerOnly, Static: static,
+			Inherited: n.Inherited.Decode()})
+	}
+	return known, unknown
+}
+
+// Agreement returns what follows from the registered settings.
+func (im *Image) Agreement() *config.Agreement {
+	known, _ := im.Members(nil)
+	return config.Agree(known, im.BrokerConfigs)
+}
+
+// Inherit sets Inherited to those of some configs that the node does not set itself.
+func (n *Node) Inherit(configs map[string]string) {
+	n.Inherited = ""
+	if len(configs) == 0 {
+		return
+	}
+	configs = maps.Clone(configs)
+	for name := range n.Settings.Decode() {
+		delete(configs, name)
+	}
+	if len(configs) > 0 {
+		n.Inherited = EncodeSettings(configs)
+	}
+}

@@ -1,0 +1,27 @@
+package remedy
+
+// Remedies for nodes whose settings or clocks differ.
+var (
+	AlignSetting = Safe{
+		Name:   "align-setting",
+		Action: "restart the nodes, one at a time, with the same {SETTING}",
+		When:   "Nodes disagree on a setting, or have inherited it from removed nodes.",
+	}
+	UnsetNodeConfig = Safe{
+		Name:    "unset-node-config",
+		Command: "cluster config set --delete {SETTING} --node {NODE}",
+		When:    "One node has a dynamic value of a setting that concerns the whole cluster.",
+	}
+	SyncClock = Safe{
+		Name:   "sync-clock",
+		Action: "synchronize the clock of node {NODE}, for example with NTP",
+		When:   "A node's clock differs from those of other nodes.",
+	}
+	ResumeRetention = Safe{
+		Name:   "resume-retention",
+		Action: "check the configs of topics and brokers, then delete set-aside-*/lost.txt on the running node {NODE}",
+		When:   "Retention is paused after a repair.",
+	}
+)
+
+var settingRows = []Entry{AlignSetting, UnsetNodeConfig, SyncClock, ResumeRetention}

@@ -1,0 +1,185 @@
+package config
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Member is a node whose settings are known.
+type Member struct {
+	ID         int32
+	Controller bool              // a dedicated one
+	Static     map[string]string // see Settings.Shared
+	Inherited  map[string]string // see Agreement.Lost; they replace the defaults
+}
+
+// Difference is a setting that needs an operator's attention.
+type Difference struct {
+	Names    []string // the setting and its synonyms; values are in the unit of the first
+	Variants []Variant
+	// Agreed says that all nodes use Value. Otherwise each uses its own.
+	Agreed bool
+	Value  string
+}
+
+// Variant is one value of a setting, and the nodes that have it from one origin.
+type Variant struct {
+	Value  string
+	Origin Origin
+	Nodes  []int32
+}
+
+// Origin says why a node has a value.
+type Origin string
+
+// The origins, by rising precedence.
+const (
+	OriginDefault   Origin = "default"
+	OriginInherited Origin = "inherited from removed nodes"
+	OriginStatic    Origin = "static"
+	OriginCluster   Origin = "dynamic default"
+	OriginNode      Origin = "dynamic"
+)
+
+// Agreement is what follows from the settings of a cluster's members. It does not depend on which node computes it.
+type Agreement struct {
+	Differences []Difference // by name
+
+	values    map[string]string // of the agreed settings that any member sets
+	overrides map[int32]map[string]string
+}
+
+// choice is a member's value of one setting.
+type choice struct {
+	member *Member
+	text   string
+	origin Origin
+}
+
+// Agree applies each setting's scope. members are ordered by id. dynamic has the dynamic broker configs by node id,
+// and the cluster's under "".
+func Agree(members []Member, dynamic map[string]map[string]string) *Agreement {
+	a := &Agreement{values: map[string]string{}, overrides: map[int32]map[string]string{}}
+	choices := map[string][]choice{}
+	add := func(i int, origin Origin, source map[string]string) {
+		for name, text := range source {
+			r := find(brokerRows, name)
+			if r == nil || !r.scope.registered { // of a later release
+				continue
+			}
+			if choices[name] == nil {
+				choices[name] = defaultChoices(r, members)
+			}
+			choices[name][i] = choice{&members[i], text, origin}
+		}
+	}
+	forAll := canonical(dynamic[""])
+	for i, m := range members {
+		a.overrides[m.ID] = map[string]string{}
+		add(i, OriginInherited, m.Inherited)
+		add(i, OriginStatic, m.Static)
+		add(i, OriginCluster, forAll)
+		add(i, OriginNode, canonical(dynamic[strconv.Itoa(int(m.ID))]))
+	}
+	for _, name := range slices.Sorted(maps.Keys(choices)) {
+		a.settle(find(brokerRows, name), choices[name])
+	}
+	return a
+}
+
+func defaultChoices(r *row, members []Member) []choice {
+	out, text := make([]choice, len(members)), r.canonicalDefault()
+	for i := range members {
+		out[i] = choice{&members[i], text, OriginDefault}
+	}
+	return out
+}
+
+// settle decides one setting that at least one member sets.
+func (a *Agreement) settle(r *row, all []choice) {
+	counted := slices.DeleteFunc(slices.Clone(all), func(c choice) bool { return r.scope.abstains(c, all) })
+	if len(counted) == 0 {
+		return
+	}
+	d := Difference{Names: r.spellings(), Variants: variants(counted), Agreed: r.scope.merge != nil}
+	first := counted[0].text
+	if d.Agreed {
+		d.Value = r.merged(counted)
+		a.values[r.name] = d.Value
+	}
+	for _, c := range all {
+		switch {
+		case d.Agreed && (c.text != d.Value || c.origin == OriginInherited):
+			a.overrides[c.member.ID][r.name] = d.Value
+		case d.Agreed, c.origin != OriginDefault, strings.HasPrefix(first, digestPrefix):
+		case r.scope.abstains(c, all): // a controller validates configs as the brokers would
+			a.overrides[c.member.ID][r.name] = first
+		}
+	}
+	if slices.ContainsFunc(counted, func(c choice) bool { return c.text != first || c.origin == OriginInherited }) {
+		a.Differences = append(a.Differences, d)
+	}
+}
+
+// abstains reports whether a choice does not count. A role's file need not repeat what the other role applies.
+func (s scope) abstains(c choice, all []choice) bool {
+	if c.text == withheld {
+		return true
+	}
+	mayOmit := !s.access && (c.member.Controller || s.controller)
+	return mayOmit && !slices.ContainsFunc(all, func(other choice) bool {
+		return other.member.Controller == c.member.Controller && other.origin != OriginDefault
+	})
+}
+
+// merged returns the value of an agreed setting that holds among some choices.
+func (r *row) merged(choices []choice) string {
+	var held *value
+	for _, c := range choices {
+		v, err := r.parse(c.text)
+		if err != nil { // unset, without a default
+			continue
+		}
+		if held != nil {
+			v = r.scope.merge(*held, v)
+		}
+		held = &v
+	}
+	if held == nil {
+		panic("BUG: no member has a valid " + r.name)
+	}
+	return held.text
+}
+
+func variants(choices []choice) (out []Variant) {
+	for _, c := range choices {
+		i := slices.IndexFunc(out, func(v Variant) bool { return v.Value == c.text && v.Origin == c.origin })
+		if i < 0 {
+			i = len(out)
+			out = append(out, Variant{Value: c.text, Origin: c.origin})
+		}
+		out[i].Nodes = append(out[i].Nodes, c.member.ID)
+	}
+	return out
+}
+
+// Overrides returns the values that a member uses instead of its own.
+func (a *Agreement) Overrides(id int32) map[string]string { return a.overrides[id] }
+
+// Lost returns the retention settings that would fall back to a default that deletes more, if only the members of next
+// remained. Nobody has chosen that default, so those members inherit the present values.
+func (a *Agreement) Lost(next *Agreement) map[string]string {
+	lost := map[string]string{}
+	for name, was := range a.values {
+		r := find(brokerRows, name)
+		if _, set := next.values[name]; set || !r.scope.retains {
+			continue
+		}
+		if def := r.canonicalDefault(); r.merged([]choice{{text: was}, {text: def}}) != def {
+			lost[name] = was
+		}
+	}
+	return lost
+}

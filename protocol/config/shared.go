@@ -1,0 +1,107 @@
+package config
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const (
+	// maxShared is the longest value that is registered as it is, in bytes.
+	maxShared = 128
+	// digestPrefix begins a value that can be compared, but not used.
+	digestPrefix = "sha256:"
+	// withheld replaces text from a config provider, which may be a secret. It is not compared.
+	withheld = "(from a provider)"
+)
+
+// Shared returns the static settings that a node registers: those that concern the cluster, in canonical form.
+func (s *Settings) Shared() map[string]string {
+	out := canonical(s.Kafka)
+	if _, set := out[tieringSwitch]; !set && s.ObjectStore != "" {
+		out[tieringSwitch] = "true"
+	}
+	for _, name := range s.Provided {
+		if _, set := out[name]; set && find(brokerRows, name).freeText() {
+			out[name] = withheld
+		}
+	}
+	return out
+}
+
+// CheckShared returns an error if another node has registered a value that this program would have to use, but cannot.
+func CheckShared(settings map[string]string) error {
+	for _, name := range sortedKeys(settings) {
+		if r := find(brokerRows, name); r != nil && r.scope.merge != nil {
+			if _, _, err := acceptBroker(name, settings[name]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// freeText reports whether a registered config may be more than a number or a keyword.
+func (r *row) freeText() bool {
+	return r.scope.merge == nil && slices.Contains([]Type{TypeString, TypeList, TypeClass}, r.typ)
+}
+
+// spellings returns the names under which a broker config can be set, by precedence.
+func (r *row) spellings() []string {
+	if r.means == "" {
+		return []string{r.name}
+	}
+	return synonymsOf(r.means)
+}
+
+// canonical returns the registered configs of one source, each under its first name and in that name's unit. Equal
+// values get equal text.
+func canonical(source map[string]string) map[string]string {
+	out := map[string]string{}
+	for given := range source {
+		r := find(brokerRows, given)
+		if r == nil || !r.scope.registered {
+			continue
+		}
+		names := r.spellings()
+		for _, name := range slices.Backward(names) {
+			text, set := source[name]
+			if !set {
+				continue
+			}
+			if synonym, v, err := acceptBroker(name, text); err == nil {
+				out[names[0]] = synonym.canonicalText(v)
+			}
+		}
+	}
+	return out
+}
+
+// canonicalDefault returns a config's default in canonical form, or "" if it has none.
+func (r *row) canonicalDefault() string {
+	defaults := map[string]string{}
+	for _, name := range r.spellings() {
+		if synonym := find(brokerRows, name); !synonym.none {
+			defaults[name] = synonym.def
+		}
+	}
+	return canonical(defaults)[r.name]
+}
+
+func (r *row) canonicalText(v value) string {
+	private := r.scope.access && r.freeText() && v.text != ""
+	switch {
+	case r.typ == TypeInt, r.typ == TypeShort, r.typ == TypeLong:
+		v.text = strconv.FormatInt(v.num, 10)
+		return r.scaled(v)
+	case r.typ == TypeDouble:
+		return strconv.FormatFloat(v.real, 'g', -1, 64)
+	case r.typ == TypeList && r.scope.merge != nil:
+		return strings.Join(slices.Compact(slices.Sorted(slices.Values(v.list))), ",")
+	case private, len(v.text) > maxShared:
+		return fmt.Sprintf("%s%.4x", digestPrefix, sha256.Sum256([]byte(v.text)))
+	}
+	return v.text
+}
