@@ -129,8 +129,8 @@ func (g *machine) recalled() {
 	case done:
 		e.TookMs, e.Epoch, e.Members = unknownTook, epoch, members
 	case g.groupType() != typeClassic:
-	case g.state == stable && g.since.After(e.Began):
-		e.TookMs, e.Epoch, e.Members = g.since.Sub(e.Began).Milliseconds(), g.generation, len(g.members)
+	case g.state == stable && g.stamp.After(e.Began):
+		e.TookMs, e.Epoch, e.Members = g.stamp.Sub(e.Began).Milliseconds(), g.generation, len(g.members)
 	default:
 		e.TookMs = unknownTook
 	}

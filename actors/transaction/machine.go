@@ -154,9 +154,12 @@ func (m *machine) restore(now time.Time) {
 	m.now = now
 	m.fenceStale()
 	if m.cur != nil {
-		confirmed := m.limits().expiry.Now
-		m.began = now.Add(-max(confirmed.Sub(time.UnixMilli(m.cur.started)), 0))
-		m.changed = now.Add(-max(confirmed.Sub(time.UnixMilli(m.cur.updated)), 0))
+		expiry := m.limits().expiry
+		m.began = now.Add(-max(expiry.Now.Sub(time.UnixMilli(m.cur.started)), 0))
+		m.changed = now
+		if expiry.Steady {
+			m.changed = now.Add(-max(expiry.Now.Sub(time.UnixMilli(m.cur.updated)), 0))
+		}
 	}
 	m.sendMarkers()
 	if m.restored() {
@@ -241,11 +244,10 @@ func (m *machine) tick(now time.Time) {
 	m.settle()
 }
 
-// unused reports whether transactional.id.expiration.ms has passed, by both the monotonic and the cluster's clock.
+// unused reports whether the id may expire.
 func (m *machine) unused() bool {
 	l := m.limits()
-	age := min(m.now.Sub(m.changed), l.expiry.Now.Sub(time.UnixMilli(m.cur.updated)))
-	return !l.expiry.Paused && age >= l.expiration
+	return !l.expiry.Paused && m.now.Sub(m.changed) >= l.expiration
 }
 
 // pending reports whether a record or markers are being written. Until that is done, all requests must be

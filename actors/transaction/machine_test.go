@@ -28,7 +28,7 @@ type bench struct {
 func newBench(t *testing.T) *bench {
 	b := &bench{t: t, now: time.UnixMilli(1_000_000), fresh: 100}
 	b.m = newMachine("t", func() limits {
-		return limits{15 * time.Minute, time.Hour, b.version, memory{}, b.first, actors.Expiry{Now: b.now}}
+		return limits{15 * time.Minute, time.Hour, b.version, memory{}, b.first, actors.Expiry{Now: b.now, Steady: true}}
 	})
 	return b
 }

@@ -1,0 +1,255 @@
+package actortest
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/health"
+	"chronik/actors/health/remedy"
+	"chronik/actors/message"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+const (
+	aMonth         = 30 * 24 * time.Hour
+	retentionHours = "log.retention.hours"
+)
+
+// unequal is a cluster whose nodes differ. Its topic t has one partition.
+type unequal struct{ *lossClients }
+
+// newUnequal prepares three founders, and further nodes that join.
+func newUnequal(t *testing.T, nodes int) unequal {
+	u := unequal{newRestoreCluster(t, 1, nodes, nil, ObjectStoreURL)}
+	for i, n := range u.c.Nodes {
+		n.Settings.Peers = n.Settings.Peers[:2]
+		if i >= 3 {
+			n.Settings.Peers, n.Settings.Join = nil, u.c.Nodes[0].Settings.RaftAddr
+		}
+	}
+	setOn(u.c.Nodes, "log.retention.check.interval.ms", "200")
+	return u
+}
+
+func setOn(nodes []*Node, name, value string) {
+	for _, n := range nodes {
+		n.Settings.Kafka[name] = value
+	}
+}
+
+// begin starts the nodes, and creates the topic with a replica on each broker.
+func (u unequal) begin(configs map[string]string) {
+	u.t.Helper()
+	u.restart(u.c.Nodes...)
+	u.await("all nodes", func() bool { return len(u.newest().Nodes) == len(u.c.Nodes) })
+	u.c.RunFor(2 * time.Second)
+	u.c.Nodes[0].ask(u.t, message.CmdCreateTopics, message.CreateTopics{Topics: []message.CreateTopic{
+		{Name: "t", Partitions: -1, ReplicationFactor: int16(u.newest().Brokers()), Configs: configs}}})
+	u.await("the topic", func() bool { return u.newest().Topics["t"] != nil })
+}
+
+func (u unequal) restart(nodes ...*Node) {
+	for _, n := range nodes {
+		n.Crash()
+		n.Start()
+	}
+	u.c.RunFor(3 * time.Second)
+}
+
+// lead has a node lead all partitions of some topics for several sweeps.
+func (u unequal) lead(to *Node, topics ...string) {
+	u.t.Helper()
+	im, id := u.newest(), kafka.NodeID(to.ID)
+	for _, topic := range topics {
+		for _, p := range im.Topics[topic].Partitions {
+			u.await("the transfer", func() bool {
+				leader := to.View().Leader(p.Group).Leader
+				if leader > 0 && leader != id && u.c.Nodes[leader-1].Alive() {
+					from := u.c.Nodes[leader-1].Handle.Node
+					from.Runtime.System.Root.Send(from.View.Replica(p.Group), &message.TransferLeadership{To: im.ReplicaOn(p, id)})
+				}
+				return leader == id
+			})
+		}
+	}
+	u.c.RunFor(5 * time.Second)
+}
+
+func (u unequal) keptUnder(leader *Node) {
+	u.t.Helper()
+	u.lead(leader, "t")
+	if log := u.client.ReadLog("t", 0); log.Start != 0 || len(log.Batches) == 0 {
+		u.t.Fatalf("under node %d, the log has offsets %d to %d", leader.ID, log.Start, log.End)
+	}
+}
+
+func (u unequal) awaitExpiry() {
+	u.t.Helper()
+	u.await("expiry", func() bool { return u.client.ReadLog("t", 0).Start > 0 })
+}
+
+func (u unequal) findings(kind health.Kind) (all []health.Condition) {
+	for _, n := range u.c.Nodes {
+		if n.Alive() {
+			all = append(all, n.Handle.Node.Health.Conditions.Of(kind)...)
+		}
+	}
+	return all
+}
+
+// advised waits for the only condition of a kind, and returns the arguments of its remedy.
+func (u unequal) advised(kind health.Kind, problem string, step remedy.Entry) []string {
+	u.t.Helper()
+	u.await("one condition", func() bool { return len(u.findings(kind)) == 1 })
+	c := u.findings(kind)[0]
+	r, ok := remedy.Find(c.Remedies, step)
+	if !ok || !strings.Contains(c.Problem, problem) {
+		u.t.Fatalf("got %+v, expected %q", c, problem)
+	}
+	return r.Args
+}
+
+func (u unequal) awaitNo(kind health.Kind) {
+	u.t.Helper()
+	u.await("the end of the condition", func() bool { return len(u.findings(kind)) == 0 })
+}
+
+func (u unequal) node(id string) *Node {
+	return u.c.Nodes[slices.IndexFunc(u.c.Nodes, func(n *Node) bool { return strconv.Itoa(n.ID) == id })]
+}
+
+func TestSettingsChangeWithTheLastNode(t *testing.T) {
+	u := newUnequal(t, 4)
+	nodes := u.c.Nodes
+	setOn(nodes[:3], retentionHours, "-1")
+	u.begin(nil)
+	u.send("t", Epoch.Add(-aMonth))
+	u.keptUnder(nodes[3])
+	name := u.advised(health.SettingsDiffer, "-1 on nodes 1, 2, 3 (static), and 604800000 on node 4", remedy.AlignSetting)[0]
+	for _, n := range nodes[1:] {
+		n.Settings.Kafka[name] = "3600000"
+		u.restart(n)
+		u.keptUnder(n)
+	}
+	nodes[0].Crash()
+	u.restart(nodes[3])
+	u.keptUnder(nodes[3])
+	nodes[0].Settings.Kafka[name] = "3600000"
+	nodes[0].Start()
+	u.awaitExpiry()
+	u.awaitNo(health.SettingsDiffer)
+}
+
+func TestSettingsOfOneNodeSetDynamically(t *testing.T) {
+	u := newUnequal(t, 3)
+	u.begin(nil)
+	u.send("t", Epoch)
+	alter := func(node string, op message.AlterConfig) {
+		u.c.Nodes[0].ask(t, message.CmdAlterConfigs, message.AlterConfigs{Resources: []message.AlterResource{
+			{Type: 4, Name: node, Ops: []message.AlterConfig{op}}}})
+	}
+	alter("2", message.AlterConfig{Key: "log.retention.bytes", Value: new("0")})
+	u.keptUnder(u.node("2"))
+	args := u.advised(health.SettingsDiffer, "0 on node 2 (dynamic)", remedy.UnsetNodeConfig)
+	alter(args[1], message.AlterConfig{Key: args[0], Op: 1})
+	u.awaitNo(health.SettingsDiffer)
+	alter("", message.AlterConfig{Key: args[0], Value: new("0")})
+	u.awaitExpiry()
+}
+
+func TestSettingsOutlastTheirNodes(t *testing.T) {
+	u := newUnequal(t, 3)
+	setOn(u.c.Nodes[:2], retentionHours, "-1")
+	u.begin(nil)
+	u.send("t", Epoch.Add(-aMonth))
+	survivor := u.node("3")
+	u.keptUnder(survivor)
+	for _, n := range u.c.Nodes {
+		n.Crash()
+	}
+	recoverWithPowerCuts(t, survivor)
+	u.restart(survivor)
+	u.keptUnder(survivor)
+	name := u.advised(health.SettingsDiffer, "-1 on node 3 (inherited", remedy.AlignSetting)[0]
+	survivor.Settings.Kafka[name] = "3600000"
+	u.restart(survivor)
+	u.awaitExpiry()
+	u.awaitNo(health.SettingsDiffer)
+}
+
+func TestSettingsAcrossTheRaise(t *testing.T) {
+	u := newUnequal(t, 3)
+	setOn(u.c.Nodes[:1], retentionHours, "-1")
+	func() {
+		f := cluster.FeatureOf(cluster.ChronikVersion)
+		defer func(most int16) { f.Max = most }(f.Max)
+		f.Max = int16(cluster.Level4)
+		u.begin(nil)
+	}()
+	u.restart(u.c.Nodes...)
+	u.send("t", Epoch.Add(-aMonth))
+	u.keptUnder(u.node("2"))
+	if im := u.newest(); im.AtLeast(cluster.Level5) || im.Nodes[1].Settings != "" {
+		t.Fatalf("level %d has stored %q", im.FeatureLevel(), im.Nodes[1].Settings)
+	}
+	u.node("1").Crash()
+	u.node("2").ask(t, message.CmdUpdateFeatures, message.UpdateFeatures{Features: []message.UpdateFeature{
+		{Name: cluster.ChronikVersion, Level: int16(cluster.Level5), Type: 1}}})
+	u.await("the raise", func() bool { return u.newest().AtLeast(cluster.Level5) })
+	u.restart(u.node("2"))
+	u.keptUnder(u.node("2"))
+	absent := u.node(u.advised(health.RetentionPaused, "settings of node 1 are unknown", remedy.StartNode)[0])
+	delete(absent.Settings.Kafka, retentionHours)
+	absent.Start()
+	u.awaitExpiry()
+	u.awaitNo(health.RetentionPaused)
+}
+
+func TestSettingsWithDedicatedController(t *testing.T) {
+	u := unequal{newRestoreCluster(t, 1, 4, nil, ObjectStoreURL)}
+	controllers, brokers := u.c.Dedicate(1)
+	setOn(brokers, "log.retention.check.interval.ms", "200")
+	setOn(brokers, retentionHours, "1")
+	setOn(brokers, "num.partitions", "2")
+	u.begin(nil)
+	if n, found := len(u.newest().Topics["t"].Partitions), u.findings(health.SettingsDiffer); n != 2 || len(found) > 0 {
+		t.Errorf("%d partitions; %v", n, found)
+	}
+	// The brokers cannot tell whether the configs change behind their backs.
+	controllers[0].Crash()
+	u.await("the pause", func() bool { return len(u.findings(health.RetentionPaused)) == len(brokers) })
+	u.send("t", Epoch.Add(-2*time.Hour))
+	u.keptUnder(brokers[0])
+	controllers[0].Start()
+	u.awaitExpiry()
+	u.awaitNo(health.RetentionPaused)
+}
+
+func TestSettingsInDoubtAfterRepair(t *testing.T) {
+	const dir = "data/" + wal.AsidePrefix + "1"
+	u := newUnequal(t, 3)
+	u.begin(nil)
+	repaired := u.node("1")
+	for _, err := range []error{repaired.Disk.MkdirAll(dir), repaired.Disk.SyncDir("data"),
+		wal.ReplaceFile(repaired.Disk, dir, wal.LossReportName, []byte(wal.RetentionPausedLine))} {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	u.restart(repaired)
+	u.send("t", Epoch.Add(-aMonth))
+	repaired.Crash()
+	u.keptUnder(u.node("2"))
+	n := u.node(u.advised(health.RetentionPaused, "repair of node 1", remedy.ResumeRetention)[0])
+	n.Start()
+	u.keptUnder(u.node("3"))
+	if err := n.Disk.Remove(dir + "/" + wal.LossReportName); err != nil {
+		t.Fatal(err)
+	}
+	u.awaitExpiry()
+}
