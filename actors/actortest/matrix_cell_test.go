@@ -254,7 +254,7 @@ func (r *matrixRun) repair(n *Node, acceptUnsecured bool) error {
 	}
 	if len(r.c.Nodes) == 1 {
 		Watch(r.c) // a rebuilt log has other indexes
-		r.mayHang = r.mayHang || strings.Contains(plan.Report(), "transaction abort")
+		r.mayHang = r.mayHang || strings.Contains(plan.Report(), "the command that aborts it")
 		r.metadataLost = r.metadataLost || plan.MetadataLost
 		for _, x := range plan.Partitions {
 			for _, lost := range x.Lost {

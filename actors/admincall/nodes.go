@@ -60,4 +60,6 @@ type NodeState struct {
 	Leaders     int  `json:"leaders"`
 	// Unreplicated is how many of Leaders have no other voter.
 	Unreplicated int `json:"unreplicated"`
+	// Pinned is the number of pinned partitions that prefer the node as their leader.
+	Pinned int `json:"pinned,omitempty"`
 }

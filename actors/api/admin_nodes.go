@@ -75,7 +75,12 @@ func nodeStates(c *Call, _ *extension.None, reply respond[admincall.NodeStatesRe
 	}
 	count(wal.MetaGroup, len(im.MetaVoters))
 	for _, g := range slices.Sorted(maps.Keys(im.ByGroup)) {
-		count(g, len(im.ByGroup[g].Partition.Voters))
+		p := im.ByGroup[g].Partition
+		count(g, len(p.Voters))
+		if n, ok := out.Nodes[int32(p.Replicas[0])]; ok && p.Pinned {
+			n.Pinned++
+			out.Nodes[int32(p.Replicas[0])] = n
+		}
 	}
 	out.Voters, out.Shrunk = len(im.MetaVoters), len(im.Retired) > 0
 	out.Outage = availability.Examine(c.View())

@@ -87,14 +87,15 @@ func TestBrakes(t *testing.T) {
 }
 
 func TestMassOutage(t *testing.T) {
-	// Up, or down and: unexplained (x), dead (d), in maintenance (m), being removed (r).
+	// Up, or down and: unexplained (x), dead (d), in maintenance (m), being removed (r), empty (e).
 	for states, want := range map[string]bool{"..x": false, "...xx": true, ".......xx": false, "......xxx": true,
-		"......ddx": false, "....dddxx": true, "......mmx": false, "......rrx": false} {
+		"......ddx": false, "....dddxx": true, "......mmx": false, "......rrx": false, "....ex": false} {
 		var nodes []nodeState
 		for _, c := range states {
-			nodes = append(nodes, nodeState{cluster.Node{Dead: c == 'd', Maintenance: c == 'm', Removing: c == 'r'}, c == '.'})
+			nodes = append(nodes, nodeState{cluster.Node{Replica: wal.ReplicaID(c), Dead: c == 'd', Maintenance: c == 'm',
+				Removing: c == 'r'}, c == '.'})
 		}
-		if got := massOutage(nodes, 30); (got != "") != want {
+		if got := massOutage(nodes, map[wal.ReplicaID]int{'x': 1, 'd': 1, 'm': 1, 'r': 1}, 30); (got != "") != want {
 			t.Errorf("%s: %q", states, got)
 		}
 	}

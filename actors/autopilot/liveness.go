@@ -32,11 +32,12 @@ func (o outages) tick(view *cluster.View) {
 }
 
 // massOutage returns why too many nodes are down to repair anything, or "". Absences that are already explained do
-// not count, so any number of nodes may die one after another.
-func massOutage(nodes []nodeState, maxPercent int) string {
+// not count, so any number of nodes may die one after another. Nor do nodes without replicas: maintenance resets
+// the Dead flag even of a node that was replaced long ago.
+func massOutage(nodes []nodeState, held map[wal.ReplicaID]int, maxPercent int) string {
 	down, all := 0, 0
 	for _, n := range nodes {
-		if n.ControllerOnly || !n.online && (n.Dead || n.Removing) {
+		if n.ControllerOnly || !n.online && (n.Dead || n.Removing || held[n.Replica] == 0) {
 			continue
 		}
 		all++

@@ -115,7 +115,7 @@ func (l *leader) state(im *cluster.Image) *state {
 	s.cfg.Mode = metadata.AutopilotMode(im, s.cfg)
 	s.settled = l.now()-l.changed >= s.cfg.Settle && slices.Equal(s.nodes, l.nodes)
 	if s.cfg.Mode != config.AutopilotOff {
-		s.paused = massOutage(s.nodes, s.cfg.MaxDownPercent)
+		s.paused = massOutage(s.nodes, s.held, s.cfg.MaxDownPercent)
 	}
 	return s
 }

@@ -73,11 +73,15 @@ func (c *census) downNode(n *cluster.Node) remedy.Advice {
 		advice = remedy.Advise("%s; its maintenance blocks healing, so if it stays down, run %s", advice,
 			remedy.EndMaintenance.With(id))
 	}
-	if loss := DiskLoss(c.im, n); !loss.Empty() {
-		return remedy.Advise("%s; only if its disk is lost for good, %s", advice,
-			remedy.DeclareDiskLost.Losing(loss.String(), id, n.Directory.String()))
+	secret := ""
+	if c.im.Security != nil {
+		secret = ", with CHRONIK_CLUSTER_SECRET from the file cluster.secret"
 	}
-	advice = remedy.Advise("%s; if its disk is lost, %s", advice, remedy.ReplaceDisk.With(id))
+	if loss := c.diskLoss(n); !loss.Empty() {
+		return remedy.Advise("%s; only if its disk is lost for good, %s%s", advice,
+			remedy.DeclareDiskLost.Losing(loss.String(), id, n.Directory.String()), secret)
+	}
+	advice = remedy.Advise("%s; if its disk is lost, %s%s", advice, remedy.ReplaceDisk.With(id), secret)
 	switch {
 	case s.offline:
 		return advice
@@ -94,11 +98,23 @@ func (c *census) downNode(n *cluster.Node) remedy.Advice {
 	return remedy.Advise("%s; if it will not return, run %s", advice, remedy.RemoveDeadNode.Losing(loss, id))
 }
 
-// DiskLoss returns what is given up with a node's disk. It is empty if every partition has a majority without it.
-func DiskLoss(im *cluster.Image, n *cluster.Node) (loss Loss) {
+// DiskLoss returns what is given up with a node's disk by the partitions that have a majority only with it.
+func DiskLoss(im *cluster.Image, n *cluster.Node) Loss {
+	return lossOf(im, n, func(p *cluster.Partition) bool { return needsDisk(im, p, n.Replica) })
+}
+
+// diskLoss adds the partitions that have lost their majority already. The disk may have their last copy.
+func (c *census) diskLoss(n *cluster.Node) Loss {
+	return lossOf(c.im, n, func(p *cluster.Partition) bool {
+		survivor := slices.Contains(p.Voters, p.ReplicaOf(n.Replica)) && !c.majority(p.Voters, nil)
+		return survivor || needsDisk(c.im, p, n.Replica)
+	})
+}
+
+func lossOf(im *cluster.Image, n *cluster.Node, affected func(*cluster.Partition) bool) (loss Loss) {
 	for _, ref := range im.ByGroup {
 		p := ref.Partition
-		if !needsDisk(im, p, n.Replica) {
+		if !affected(p) {
 			continue
 		}
 		survivors := 0

@@ -19,12 +19,14 @@ type Outage struct {
 	// Quorum is set while the metadata have no leader, and Leaderless while a partition has none.
 	Quorum     remedy.Advice `json:"quorum,omitzero"`
 	Leaderless remedy.Advice `json:"leaderless,omitzero"`
+	// Emptied has the leaderless partitions of which no running node has the data, up to maxEmptied.
+	Emptied []string `json:"emptied,omitempty"`
 }
 
 // Examine returns the advice that `cluster doctor` gives on nodes and partitions that are down.
 func Examine(v *cluster.View) Outage {
 	c := takeCensus(v)
-	o := Outage{Nodes: map[kafka.NodeID]remedy.Advice{}, Leaderless: c.leaderless()}
+	o := Outage{Nodes: map[kafka.NodeID]remedy.Advice{}, Leaderless: c.leaderless(), Emptied: c.emptied()}
 	for _, id := range c.down {
 		o.Nodes[id] = c.downNode(c.im.Nodes[id])
 	}
@@ -101,10 +103,10 @@ func (c *census) leaderless() remedy.Advice {
 		switch {
 		case p.Seed != nil:
 			restoring = true
+		case c.quorum && c.majority(p.Voters, c.down):
+			electing = true
 		case !c.quorum, len(c.holders(all, c.down)) < len(c.holders(all, nil)):
 			stopped = true
-		case c.majority(p.Voters, nil):
-			electing = true
 		default:
 			loss.Add(partitionName(ref), len(c.holders(p.Voters, nil)))
 		}
@@ -119,13 +121,26 @@ func (c *census) leaderless() remedy.Advice {
 	case stopped:
 		return UnexaminedLeaderless()
 	case electing:
-		return remedy.Advise("their nodes are running, so wait for the election; if none succeeds, see the other findings")
+		return remedy.Advise("a majority of their replicas is running, so wait for the election, or see the other findings")
 	}
 	return remedy.Advice{}
 }
 
-// maxElected bounds the partitions in one advised election.
-const maxElected = 100
+func (c *census) emptied() (names []string) {
+	for g, ref := range c.im.ByGroup {
+		p := ref.Partition
+		if !HasLeader(c.view, c.view.Leader(g)) && len(c.holders(p.Voters, c.down)) == 0 {
+			names = append(names, partitionName(ref))
+		}
+	}
+	slices.Sort(names)
+	return names[:min(len(names), maxEmptied)]
+}
+
+const (
+	maxElected = 100 // partitions in one advised election
+	maxEmptied = 1000
+)
 
 func partitionName(ref cluster.PartitionRef) string {
 	return fmt.Sprintf("%s-%d", ref.Topic.Name, ref.Partition.Index)

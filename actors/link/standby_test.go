@@ -30,7 +30,7 @@ func TestSwitchoverNamesALinkToAnEarlierStandby(t *testing.T) {
 		Create: &cluster.ClusterLink{Source: b.address(), SourceID: "earlier", Passive: true}})
 	b.link()
 	req := admincall.LinkPromoteRequest{Name: "l", Switchover: true, Reverse: new(b.address())}
-	wantRefusal(b, admincall.LinkPromote, req, "`link delete l`")
+	wantRefusal(b, admincall.LinkPromote, req, "link delete l`")
 	call(a, admincall.LinkDelete, admincall.LinkName{Name: "l"})
 	b.promote(req)
 	a.awaitCopy("t")

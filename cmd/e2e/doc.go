@@ -9,6 +9,7 @@
 //	links        cluster links from Apache Kafka
 //	security     TLS, SASL, ACLs
 //	operator     command line, console, logs, metrics
+//	remedies     printed advice, followed in each topology
 //	release      packages, the manual, upgrades
 //	bench        benchmarks and costs
 //

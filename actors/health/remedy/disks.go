@@ -18,6 +18,11 @@ var (
 		Command: "verify-log {DIR} --dump {TOPIC-P} --json",
 		When:    "A directory that is not in use has records that the cluster lacks.",
 	}
+	Import = Safe{
+		Name:    "import",
+		Command: "topic produce {TOPIC} --json --partition {P}",
+		When:    "Exported records are to return to the cluster.",
+	}
 	MoveSetAside = Safe{
 		Name:   "move-set-aside",
 		Action: "move {DIR} out of the data directory",
@@ -30,4 +35,4 @@ var (
 	}
 )
 
-var diskRows = []Entry{PreviewRepair, Repair, Export, MoveSetAside, AcknowledgeLoss}
+var diskRows = []Entry{PreviewRepair, Repair, Export, Import, MoveSetAside, AcknowledgeLoss}

@@ -13,6 +13,18 @@ var (
 		When:    "The live partition cannot read a tiered object, or a segment blocks a full disk.",
 		GivesUp: "all records before the offset, readable or not",
 	}
+	TrimAll = Lossy{
+		Name:    "trim-all",
+		Command: "topic trim {TOPIC} --all",
+		When:    "A disk is full. The command counts the records, and asks.",
+		GivesUp: "all records of the topic, on all replicas",
+	}
+	DeleteTopic = Lossy{
+		Name:    "delete-topic",
+		Command: "topic delete {TOPIC}",
+		When:    "A disk is full, and nobody needs the topic. The command asks.",
+		GivesUp: "the topic, on all replicas",
+	}
 	SetTopicConfig = Safe{
 		Name:    "set-topic-config",
 		Command: "topic alter {TOPIC} --config {KEY}={VALUE}",
@@ -32,4 +44,4 @@ var (
 	}
 )
 
-var topicRows = []Entry{PreviewTrim, Trim, SetTopicConfig, AbortHanging, AbortTransaction}
+var topicRows = []Entry{PreviewTrim, Trim, TrimAll, DeleteTopic, SetTopicConfig, AbortHanging, AbortTransaction}

@@ -92,3 +92,6 @@ func (c *Client) bestStates(ctx context.Context, nodes []nodeFacts) (best adminc
 	}
 	return best
 }
+
+// Emptied reports whether no running node has a partition's data. A reachable replica may be on a replaced disk.
+func (v *View) Emptied(partition string) bool { return slices.Contains(v.outage.Emptied, partition) }

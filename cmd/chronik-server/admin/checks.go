@@ -275,12 +275,14 @@ func checkLeaders(e *examination) {
 			total++
 		}
 	}
-	if len(e.down) > 0 { // the others have taken over, as they should
+	resting := slices.ContainsFunc(e.nodes, func(n nodeFacts) bool { return e.states.Nodes[n.id].Maintenance })
+	if len(e.down) > 0 || resting { // the others have taken over, as they should
 		return
 	}
 	share := float64(total) / float64(len(e.nodes))
 	for _, n := range e.nodes {
-		if float64(leads[n.id]) > share+max(5, 0.3*share) {
+		// A rebalance leaves pinned partitions alone.
+		if due := max(share, float64(e.states.Nodes[n.id].Pinned)); float64(leads[n.id]) > due+max(5, 0.3*share) {
 			e.advise(Warning, remedy.Advise("run %s", remedy.Rebalance.With()),
 				"node %d leads %d of %d partitions; an even share is %.0f", n.id, leads[n.id], total, share)
 		}

@@ -58,7 +58,7 @@ func TestLostLogIsRefusedAndRepaired(t *testing.T) {
 		t.Fatal(err)
 	}
 	e2e.ServerCommand(t, "Metadata may be lost", "repair", n.Dir)
-	e2e.Refused(t, n.Args, "are missing", "chronik-server repair DIR")
+	e2e.Refused(t, n.Args, "are missing", "chronik-server repair "+n.Dir)
 	e2e.Refused(t, []string{"verify-log", n.Dir}, "are missing")
 	e2e.ServerCommand(t, "Repaired", "repair", n.Dir, "--accept-data-loss")
 	e2e.ServerCommand(t, "no corruption", "verify-log", n.Dir)

@@ -182,7 +182,7 @@ func TestClusterDeadNode(t *testing.T) {
 		"3 replicas of node 3: too few nodes")
 	c.Nodes[2].Kill()
 	c.RefusedCommand(t, []string{"remove-node", "3"}, "node 3 is unreachable", "remove-node 3 --force")
-	c.RefusedCommand(t, []string{"rebalance"}, "node 3 is unreachable", "remove-node 3 --force")
+	c.RefusedCommand(t, []string{"rebalance"}, "node 3 is unreachable", "start node 3")
 	out, err := e2e.Run(t, time.Minute, "", e2e.Binary(t), "cluster", "remove-node", "3", "--force", "--bootstrap-server", c.Bootstrap())
 	if err == nil || !strings.Contains(out, "3 partitions will lose redundancy") || !strings.Contains(out, "3 of 3 partitions done") ||
 		!strings.Contains(out, "node 3 was not removed: 1 partition would have no leader without it") || !strings.Contains(out, "alone-") {

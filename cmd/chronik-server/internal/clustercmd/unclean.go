@@ -85,7 +85,11 @@ func uncleanElection(r *command.Run) error {
 	}
 	var loss availability.Loss
 	for _, p := range result {
-		loss.Add(p.Partition, len(p.Reachable))
+		survivors := len(p.Reachable)
+		if v.Emptied(p.Partition) {
+			survivors = 0
+		}
+		loss.Add(p.Partition, survivors)
 	}
 	elect := remedy.ElectAllUnclean.Losing(loss.String())
 	if len(named) > 0 {

@@ -1,0 +1,61 @@
+package remedies
+
+import (
+	"testing"
+
+	"chronik/actors/actortest/suite"
+)
+
+var (
+	clusters   = []topology{three, controllers, secured, pinned, restored, standby}
+	everywhere = append([]topology{alone}, clusters...)
+)
+
+var cases = []struct {
+	name   string
+	run    func(*site)
+	in     []topology
+	sample topology // also runs in the integration suite
+}{
+	{"stopped-node", stoppedNode, clusters, ""},
+	{"dead-disk", deadDisk, clusters, pinned},
+	{"dead-controller-disk", deadControllerDisk, []topology{controllers}, ""},
+	{"forced-removal", forcedRemoval, clusters, three},
+	{"forced-controller-removal", forcedControllerRemoval, []topology{controllers}, ""},
+	{"maintenance", maintenance, clusters, ""},
+	{"dead-in-maintenance", deadInMaintenance, clusters, ""},
+	{"back-to-standalone", backToStandalone, clusters, ""},
+
+	{"single-replica", singleReplica, clusters, secured},
+	{"lost-majority", lostMajority, clusters, ""},
+	{"lost-only-replica", lostOnlyReplica, clusters, ""},
+	{"lopsided-leaders", lopsidedLeaders, clusters, ""},
+
+	{"refused-directory", refusedDirectory, everywhere, alone},
+	{"corrupt-only-replica", corruptOnlyReplica, everywhere, ""},
+	{"full-disk", fullDisk, []topology{alone, three}, ""},
+
+	{"paused-link", pausedLink, []topology{standby}, ""},
+	{"deleted-link", deletedLink, []topology{standby}, ""},
+	{"moved-source", movedSource, []topology{standby}, ""},
+	{"lost-source", lostSource, []topology{standby}, ""},
+	{"stopped-mirror", stoppedMirror, []topology{standby}, ""},
+}
+
+func TestRemedies(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	for _, c := range cases {
+		for _, kind := range c.in {
+			if kind != c.sample && !suite.Selected(t, suite.Extended) {
+				continue
+			}
+			t.Run(c.name+"/"+string(kind), func(t *testing.T) {
+				t.Parallel()
+				s := newSite(t, kind)
+				c.run(s)
+				s.awaitHealthy()
+				s.checkIntact()
+			})
+		}
+	}
+}
