@@ -2,6 +2,8 @@ package repair
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 	"syscall"
 
 	"chronik/actors/health/remedy"
@@ -42,4 +44,19 @@ func replaceDirectory(mode config.Mode) string {
 			"the file cluster.secret. Without a majority, restore a backup, or "
 	}
 	return text + ExportHint + "; see `chronik-server help recovery`."
+}
+
+// exportAdvice is for a node that rejoins: partitions without another replica then start empty, though it has their records.
+func (p *Plan) exportAdvice() string {
+	var commands strings.Builder
+	for _, x := range p.Partitions {
+		if x.Replicas == 1 && x.End > 0 {
+			commands.WriteString("  " + remedy.Export.With(p.o.Dir, x.Name).Line() + "\n")
+		}
+	}
+	if commands.Len() == 0 {
+		return ""
+	}
+	return fmt.Sprintf("Partitions without another replica will start empty. After the repair and before the start, save "+
+		"the output of\n%sOnce they have a leader again, pass it to %s.\n", &commands, remedy.Import.With())
 }

@@ -80,6 +80,7 @@ func (p *Plan) Report() string {
 	case p.Rejoin:
 		printf("This node may have lost votes, so it rejoins as a new member and copies its data from the others. " +
 			"Start them too.\nFor partitions that have no majority without it, see `chronik-server help recovery`.\n")
+		printf("%s", p.exportAdvice())
 	case p.MetadataLost:
 		printf("Metadata may be lost: topics, configs, users, ACLs and the effect of `cluster secure`. " +
 			"Check them before clients can connect.\n")

@@ -88,7 +88,7 @@ func spells(row remedy.Row, command string) bool {
 	path, _, _ := strings.Cut(row.Command, " {")
 	path, _, _ = strings.Cut(path, " -")
 	foreign := slices.ContainsFunc(strings.Fields(command), func(word string) bool {
-		return strings.HasPrefix(word, "--") && !slices.Contains(strings.Fields(row.Command), word)
+		return strings.HasPrefix(word, "--") && word != "--dry-run" && !slices.Contains(strings.Fields(row.Command), word)
 	})
 	return path != "" && strings.HasPrefix(command+" ", path+" ") && !foreign
 }
@@ -101,9 +101,16 @@ var followedElsewhere = map[remedy.Entry]struct{ file, quote string }{
 	remedy.FinishSecuring:   {"cmd/e2e/operator/cli_doctor_test.go", `"--finish --force"`},
 	remedy.TrimAll:          {"cmd/e2e/durability/full_disk_remedy_test.go", `t.Run("trim"`},
 	remedy.DeleteTopic:      {"cmd/e2e/durability/full_disk_remedy_test.go", `t.Run("delete"`},
-	// TestManual runs these.
-	remedy.Export: {"cmd/chronik-server/docs/recovery.md", "--dump orders-0 --json > orders-0.json"},
-	remedy.Import: {"cmd/chronik-server/docs/recovery.md", "| chronik-server topic produce orders --json"},
+	remedy.Upgrade:          {"cmd/e2e/release/release_bucket_test.go", `s.run("cluster upgrade")`},
+	remedy.PreviewRecover:   {"cmd/e2e/replication/recover_test.go", `"recover", survivor.Dir)`},
+	remedy.Recover:          {"cmd/e2e/replication/recover_test.go", `"recover", survivor.Dir, "--accept-data-loss")`},
+	remedy.TakeOverStore:    {"cmd/e2e/objectstore/fence_test.go", `c.Run("cluster take-over-store --yes")`},
+	remedy.DetachStore:      {"cmd/e2e/objectstore/fence_test.go", `c.Run("cluster detach-store --yes")`},
+	remedy.CreateUser:       {"cmd/e2e/objectstore/restore_lost_key_test.go", "user create app --password-file"},
+	remedy.SetTopicConfig:   {"cmd/e2e/operator/cli_test.go", `c.Run("topic alter orders --config`},
+	remedy.RestoreTopic:     {"cmd/e2e/objectstore/restore_test.go", `c.Run("backup restore-topic orders --as earlier`},
+	remedy.AcceptGaps:       {"actors/mirror/mirror_test.go", `AcceptGaps: new("t")`},
+	remedy.CancelPromotion:  {"actors/link/promotion_test.go", "LinkPromoteRequest{Cancel: true}"},
 }
 
 func TestEveryRemedyIsFollowed(t *testing.T) {

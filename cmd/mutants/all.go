@@ -19,6 +19,7 @@ var mutants = slices.Concat(
 	registryMutants, validationMutants,
 	promotionMutants,
 	linkSyncMutants,
+	remedyMutants,
 	remoteMutants,
 	restoreMutants,
 	storageMutants,

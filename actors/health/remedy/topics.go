@@ -25,6 +25,11 @@ var (
 		When:    "A disk is full, and nobody needs the topic. The command asks.",
 		GivesUp: "the topic, on all replicas",
 	}
+	RestoreTopic = Safe{
+		Name:    "restore-topic",
+		Command: "backup restore-topic {TOPIC} --as {NEW-NAME} --at {POINT}",
+		When:    "A restore point has records that the live topic lacks.",
+	}
 	SetTopicConfig = Safe{
 		Name:    "set-topic-config",
 		Command: "topic alter {TOPIC} --config {KEY}={VALUE}",
@@ -44,4 +49,5 @@ var (
 	}
 )
 
-var topicRows = []Entry{PreviewTrim, Trim, TrimAll, DeleteTopic, SetTopicConfig, AbortHanging, AbortTransaction}
+var topicRows = []Entry{PreviewTrim, Trim, TrimAll, DeleteTopic, RestoreTopic, SetTopicConfig,
+	AbortHanging, AbortTransaction}

@@ -1,7 +1,9 @@
 package admin
 
-const repairRestore = "put the object back, or restore an earlier point under another name; " +
-	"see `chronik-server help disaster-recovery`"
+import "chronik/actors/health/remedy"
+
+var repairRestore = remedy.Advise("put the object back, or restore an earlier point with %s; "+
+	"see `chronik-server help disaster-recovery`", remedy.RestoreTopic.With())
 
 // judgeRestores reports whether anything is being restored.
 func judgeRestores(e *examination) (restoring bool) {
@@ -10,12 +12,12 @@ func judgeRestores(e *examination) (restoring bool) {
 			continue
 		}
 		if d := n.health.Downloads; d != nil && d.Failed {
-			e.find(Critical, repairRestore, "node %d cannot finish a restore: %s", n.id, d.Progress)
+			e.advise(Critical, repairRestore, "node %d cannot finish a restore: %s", n.id, d.Progress)
 		} else if d != nil {
 			e.find(Warning, "wait", "node %d is restoring: %s", n.id, d.Progress)
 		}
 		if f := n.health.Inherit; f != nil {
-			e.find(Critical, repairRestore, "the tiered history of %s is not restored: %s", f.Partition, f.Error)
+			e.advise(Critical, repairRestore, "the tiered history of %s is not restored: %s", f.Partition, f.Error)
 		}
 		restoring = restoring || n.health.Downloads != nil || n.health.Inherit != nil
 	}

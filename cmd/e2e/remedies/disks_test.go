@@ -5,6 +5,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
 
 	"chronik/actors/health/remedy"
 	"chronik/cmd/e2e"
@@ -27,16 +30,29 @@ func corruptOnlyReplica(s *site) {
 	s.succeeded("produce", s.try("a-doomed-record\n", "topic produce single"))
 	s.write("single", 1)
 	n.Stopped(s)
-	s.overwrite(filepath.Join(n.Dir, "segments"), "a-doomed-record")
-	s.overwrite(filepath.Join(n.Dir, "wal"), "a-doomed-record")
+	s.overwrite(n.Dir, "a-doomed-record")
 	verdict := s.Exec("", e2e.Binary(s), "verify-log", n.Dir)
-	s.follow(s.follow(verdict.Stderr, remedy.PreviewRepair), remedy.Repair)
-	n.Restart(s)
-	s.obey("a repair has given up data", remedy.AcknowledgeLoss)
-	s.obey("no longer uses", remedy.MoveSetAside)
-	if len(s.nodes) > 1 {
-		s.obey("takes offline: single", remedy.SetReplicas)
+	report := s.follow(s.follow(verdict.Stderr, remedy.PreviewRepair), remedy.Repair)
+	if len(s.nodes) == 1 {
+		n.Restart(s)
+		s.obey("a repair has given up data", remedy.AcknowledgeLoss)
+		s.obey("no longer uses", remedy.MoveSetAside)
+		return
 	}
+	// A member with a corrupt log rejoins as a new one.
+	exported := s.follow(report, remedy.Export)
+	n.Launch(s)
+	option := regexp.MustCompile(`--lost-directory \w+`)
+	n.Args = append(n.Args, strings.Fields(option.FindString(n.WaitLine(s, option.String(), time.Minute)))...)
+	n.Kill()
+	n.Restart(s)
+	s.obey("single-0", remedy.ElectUnclean)
+	s.contains(report, remedy.Import.With().String())
+	s.succeeded("import", s.try(exported, strings.Join(remedy.Import.With("single", "0").Command, " ")))
+	s.obey("takes offline: single", remedy.SetReplicas)
+	s.obey("a repair has given up data", remedy.AcknowledgeLoss)
+	s.obey("set-aside-", remedy.MoveSetAside)
+	s.obey("rolled-back-", remedy.MoveSetAside)
 }
 
 // overwrite zeroes a text in all files below a directory.

@@ -2,6 +2,7 @@ package remedies
 
 import (
 	"fmt"
+	"strings"
 
 	"chronik/actors/health/remedy"
 	"chronik/cmd/e2e"
@@ -52,4 +53,19 @@ func stoppedMirror(s *site) {
 	s.obey("has stopped", remedy.KeepMirror)
 	s.write(topic, 1)
 	s.expectCopying()
+}
+
+// readOnlyMirror takes the steps that refused writers are told. A node's refusals have no connection options.
+func readOnlyMirror(s *site) {
+	run := func(row remedy.Safe, options ...string) {
+		s.ok(strings.Join(row.With("dr").WithOptions(options...).Command, " "))
+	}
+	if r := s.try("x\n", "topic produce kept"); r.Code == 0 {
+		s.Fatal("the mirror accepts writes")
+	}
+	run(remedy.ForwardWrites)
+	s.write("kept", 3)
+	run(remedy.Promote, "--yes")
+	run(remedy.DeleteLink)
+	s.write("kept", 3)
 }

@@ -39,6 +39,7 @@ var cases = []struct {
 	{"deleted-link", deletedLink, []topology{standby}, ""},
 	{"moved-source", movedSource, []topology{standby}, ""},
 	{"lost-source", lostSource, []topology{standby}, ""},
+	{"read-only-mirror", readOnlyMirror, []topology{standby}, ""},
 	{"stopped-mirror", stoppedMirror, []topology{standby}, ""},
 }
 

@@ -1,0 +1,19 @@
+package main
+
+var adviceTests = []string{"-count=1 ./actors/availability"}
+
+// remedyMutants make advice destructive or futile.
+var remedyMutants = []mutant{
+	{"ADVICE", "a removal that leaves two replicas is advised", "actors/availability/down_node.go",
+		"case s.cramped, c.needsVote(n):", "case c.needsVote(n):", adviceTests},
+	{"ADVICE", "a node without a quorum advises to replace disks", "actors/availability/down_node.go",
+		"if !c.quorum {", "if false {", adviceTests},
+	{"ADVICE", "replacing the disk with the last copy counts as safe", "actors/availability/down_node.go",
+		"return survivor || ", "return survivor && false || ", adviceTests},
+	{"ADVICE", "an election is advised that discards a stopped replica", "actors/availability/outage.go",
+		"< len(c.holders(all, nil))", "< 0", adviceTests},
+	{"ADVICE", "can-stop accepts a topic that only has to catch up", "actors/availability/never.go",
+		"InSync: voters", "InSync: g.InSync", adviceTests},
+	{"ADVICE", "a replaced node counts towards a mass outage", "actors/autopilot/liveness.go",
+		" || held[n.Replica] == 0", "", []string{"-count=1 -run TestDeathAfterMaintenance ./actors/actortest"}},
+}
