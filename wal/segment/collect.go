@@ -33,8 +33,8 @@ type collector struct {
 	usage   Usage
 
 	erasure    *erasure
-	unerasable map[uint64]bool          // files that only a drain can purge
-	holders    map[uint64][]wal.GroupID // the groups of unknown state in the files that were scanned
+	unerasable map[uint64]bool // files that only a drain can purge
+	holders    holders
 }
 
 const (
@@ -87,7 +87,9 @@ func (s *Segments) Collect(now time.Duration) (Work, error) {
 	if c.erasure == nil {
 		return NoWork, nil
 	}
-	s.purge.advanced = now
+	if !c.erasure.scanOnly {
+		s.purge.advanced = now
+	}
 	return SomeWork, s.eraseOn()
 }
 
@@ -141,7 +143,8 @@ func (s *Segments) keptFiles() sharedFiles {
 	return files
 }
 
-// plan dooms the files that nothing refers to, and begins a drain if one is due.
+// plan dooms the files that nothing refers to, and begins a drain if one is due, or else the scan of a file that
+// could go if it is not pinned.
 func (s *Segments) plan(now time.Duration) {
 	c := &s.collector
 	files, scarce := s.keptFiles(), !s.roomy()
@@ -152,7 +155,7 @@ func (s *Segments) plan(now time.Duration) {
 	kept, total := s.survey(files)
 	c.usage.Kept, c.usage.Dead = 0, 0
 	kept = slices.DeleteFunc(kept, func(f keptFile) bool {
-		if !f.referred && !s.pinned(f.gen) {
+		if !f.referred && !c.holders.pin(f.gen) {
 			c.doomed[f.gen] = now + readsEnd
 			return true
 		}
@@ -162,11 +165,12 @@ func (s *Segments) plan(now time.Duration) {
 	// Files of partitions with the same retention empty by themselves, so some dead space is better left alone.
 	size := s.log.Options.FileSize
 	excess := c.usage.Dead - 4*size - total*3/10
-	due := func(f *keptFile) bool {
-		if _, failed := c.retry[f.gen]; failed || s.pinned(f.gen) {
-			return false
-		}
+	wasteful := func(f *keptFile) bool {
 		return excess > 0 && f.live < f.size*8/10 || scarce && f.live < f.size*9/10 || c.unerasable[f.gen]
+	}
+	due := func(f *keptFile) bool {
+		_, failed := c.retry[f.gen]
+		return !failed && !c.holders.pin(f.gen) && wasteful(f)
 	}
 	room := 8 * size
 	if free, err := s.fs.Free(s.dir); err == nil {
@@ -177,6 +181,13 @@ func (s *Segments) plan(now time.Duration) {
 			window = window[i : i+1]
 		}
 		c.drain = s.newDrain(window, scarce, excess > 4*size+total/10)
+		return
+	}
+	for _, f := range kept {
+		if c.holders.unscanned(f.gen) && (!f.referred || wasteful(&f)) {
+			c.erasure = &erasure{file: files.find(f.gen), unknown: map[wal.GroupID]bool{}, scanOnly: true}
+			return
+		}
 	}
 }
 
@@ -250,7 +261,7 @@ func (s *Segments) deleteKept(gens []uint64, atOnce bool) error {
 		delete(s.collector.sizes, gen)
 		delete(s.collector.retry, gen)
 		delete(s.collector.unerasable, gen)
-		delete(s.collector.holders, gen)
+		delete(s.collector.holders.scanned, gen)
 		if !atOnce && leave(s.fs, name, s.dir, path.Base(name)) {
 			s.left = true
 		} else if err := s.fs.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -14,9 +14,10 @@ import (
 
 // erasure zeros the dead batches of one kept file in place. It also learns whether groups of unknown state need it.
 type erasure struct {
-	file    *wal.SharedFile
-	pos     int64
-	unknown map[wal.GroupID]bool
+	file     *wal.SharedFile
+	pos      int64
+	unknown  map[wal.GroupID]bool
+	scanOnly bool // it zeros nothing
 }
 
 // dead reports whether an entry in a kept file is a batch that was deleted, or replaced by compaction. A kept file
@@ -33,12 +34,6 @@ func (s *Segments) dead(id wal.GroupID, gen uint64, data []byte) bool {
 	segs := p.state.Segments
 	i := sort.Search(len(segs), func(i int) bool { return segs[i].NextOffset > int64(h.BaseOffset) })
 	return i < len(segs) && (int64(h.BaseOffset) < segs[i].Base || segs[i].Compacted && !segs[i].place.touches(gen, gen))
-}
-
-// pinned reports whether a group of unknown state may have batches in a kept file.
-func (s *Segments) pinned(gen uint64) bool {
-	ids, scanned := s.collector.holders[gen]
-	return len(s.unknown) > 0 && (!scanned || slices.ContainsFunc(ids, func(id wal.GroupID) bool { return s.unknown[id] }))
 }
 
 // nextErasure returns the erasure whose turn it is, or nil.
@@ -68,20 +63,31 @@ func (s *Segments) eraseOn() error {
 	switch err := s.eraseStep(e); {
 	case errors.As(err, &fatal):
 		return err
+	case err == nil && e.pos > 0:
+		return nil
+	case e.scanOnly:
+		if err != nil { // what cannot be read may be anybody's
+			e.unknown = s.unknown
+		}
+		c.noteHolders(e)
+		c.erasure = nil
+		return nil
 	case errors.Is(err, fs.ErrNotExist):
 		s.purge.erased(e.file.Gen)
 	case err != nil:
 		c.unerasable[e.file.Gen], c.changed = true, true
-	case e.pos > 0:
-		return nil
 	default:
 		s.purge.erased(e.file.Gen)
 		if len(s.unknown) > 0 {
-			c.holders[e.file.Gen], c.changed = slices.Sorted(maps.Keys(e.unknown)), true
+			c.noteHolders(e)
 		}
 	}
 	c.erasure = nil
 	return s.savePurge()
+}
+
+func (c *collector) noteHolders(e *erasure) {
+	c.holders.scanned[e.file.Gen], c.changed = slices.Sorted(maps.Keys(e.unknown)), true
 }
 
 func (s *Segments) eraseStep(e *erasure) error {
@@ -100,7 +106,7 @@ func (s *Segments) eraseStep(e *erasure) error {
 			if s.unknown[id] {
 				e.unknown[id] = true
 			}
-			dead := s.dead(id, e.file.Gen, data)
+			dead := !e.scanOnly && s.dead(id, e.file.Gen, data)
 			if dead && links > 1 { // the other name may be a backup
 				refused = wal.ErrNotErasable
 			}

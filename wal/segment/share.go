@@ -85,7 +85,8 @@ func (s *Segments) adopt() {
 		return
 	}
 	var files []*wal.SharedFile
-	oldest, _ := s.log.Ring()
+	oldest, newest := s.log.Ring()
+	s.collector.holders = holders{s.unknown, newest, map[uint64][]wal.GroupID{}}
 	var referred generations
 	for _, p := range s.groups {
 		for i := range p.state.Segments {
