@@ -69,6 +69,20 @@ func NewClient(url string, open Opener, executor Executor) (*Client, error) {
 // URL returns the location of the cluster's own prefix. It contains no secret.
 func (c *Client) URL() string { return c.url }
 
+// Renewer is a Store whose credentials change.
+type Renewer interface {
+	// RenewalError returns why the credentials in use could not be renewed, or nil. It does not block.
+	RenewalError() error
+}
+
+// RenewalError is that of the cluster's own store.
+func (c *Client) RenewalError() error {
+	if r, ok := c.own.(Renewer); ok {
+		return r.RenewalError()
+	}
+	return nil
+}
+
 // Owned reports whether the prefix is known to belong to this cluster.
 func (c *Client) Owned() bool { return c.owned.Load() }
 

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -24,7 +25,7 @@ import (
 const (
 	// credentialsTimeout bounds a request for temporary credentials.
 	credentialsTimeout = 5 * time.Second
-	// rereadEvery is how long keys from a file are used before it is read again.
+	// rereadEvery is how long keys without an expiry are used before their source is read again.
 	rereadEvery = time.Minute
 
 	noCredentials = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or see `chronik-server help object-store`"
@@ -43,14 +44,18 @@ func (e *credentialsError) Error() string { return "no credentials" }
 type provider struct {
 	origin   string
 	retrieve func() (credentials.Value, error)
-	expired  func() bool
+	now      func() time.Time
+
+	current credentials.Value
+	renewAt time.Time
+	stale   atomic.Pointer[credentialsError] // why current, which is still in use, was not renewed
 
 	mu      sync.Mutex
 	secrets []string // the most recent ones
 }
 
 func newProvider(o Options, region string, transport *http.Transport) (*provider, error) {
-	p, env := &provider{}, o.Getenv
+	p, env := &provider{now: time.Now}, o.Getenv
 	file := env("AWS_SHARED_CREDENTIALS_FILE")
 	named := file != "" || env("AWS_PROFILE") != ""
 	if file == "" && env("HOME") != "" {
@@ -59,7 +64,7 @@ func newProvider(o Options, region string, transport *http.Transport) (*provider
 	_, fileErr := os.Stat(file)
 	switch {
 	case env("AWS_ACCESS_KEY_ID") != "" || env("AWS_SECRET_ACCESS_KEY") != "":
-		p.origin, p.expired = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", func() bool { return false }
+		p.origin = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
 		p.retrieve = func() (credentials.Value, error) {
 			return keys(env("AWS_ACCESS_KEY_ID"), env("AWS_SECRET_ACCESS_KEY"), env("AWS_SESSION_TOKEN"))
 		}
@@ -73,27 +78,12 @@ func newProvider(o Options, region string, transport *http.Transport) (*provider
 		// This is the only type of the library that contacts a metadata address.
 		direct := transport.Clone()
 		direct.Proxy = nil
-		role := &credentials.IAM{Client: credentialsClient(direct)}
-		p.origin, p.retrieve, p.expired = "the instance role", retrieverOf(role), role.IsExpired
+		service := &tokenService{transport: direct}
+		p.origin, p.retrieve = "the instance role", service.retriever(&credentials.IAM{Client: service.client()})
 	default:
 		p.useFile(file, cmp.Or(env("AWS_PROFILE"), "default"))
 	}
 	return p, nil
-}
-
-func credentialsClient(transport *http.Transport) *http.Client {
-	return &http.Client{Transport: transport, Timeout: credentialsTimeout,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-}
-
-func retrieverOf(source credentials.Provider) func() (credentials.Value, error) {
-	return func() (credentials.Value, error) {
-		v, err := source.RetrieveWithCredContext(nil)
-		if err != nil {
-			return v, err
-		}
-		return keys(v.AccessKeyID, v.SecretAccessKey, v.SessionToken)
-	}
 }
 
 // keys trims the newline that a secret from a file often has.
@@ -107,7 +97,8 @@ func keys(id, secret, token string) (credentials.Value, error) {
 }
 
 func (p *provider) useWebIdentity(endpoint *url.URL, file, role string, transport *http.Transport) {
-	source := &credentials.STSWebIdentity{Client: credentialsClient(transport), STSEndpoint: endpoint.String(),
+	service := &tokenService{transport: transport}
+	source := &credentials.STSWebIdentity{Client: service.client(), STSEndpoint: endpoint.String(),
 		RoleARN: role, GetWebIDTokenExpiry: func() (*credentials.WebIdentityToken, error) {
 			text, err := os.ReadFile(file)
 			token := strings.TrimSpace(string(textfile.Decode(text)))
@@ -115,14 +106,12 @@ func (p *provider) useWebIdentity(endpoint *url.URL, file, role string, transpor
 			return &credentials.WebIdentityToken{Token: token}, err
 		}}
 	p.origin = "AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN"
-	p.retrieve, p.expired = retrieverOf(source), source.IsExpired
+	p.retrieve = service.retriever(source)
 }
 
 // useFile reads only keys. The library's reader would also run programs and contact single sign-on services.
 func (p *provider) useFile(name, profile string) {
-	var read time.Time
 	p.origin = fmt.Sprintf("profile %q of %s", profile, cmp.Or(name, "~/.aws/credentials"))
-	p.expired = func() bool { return time.Since(read) > rereadEvery }
 	p.retrieve = func() (credentials.Value, error) {
 		text, err := os.ReadFile(name)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -135,33 +124,65 @@ func (p *provider) useFile(name, profile string) {
 			return credentials.Value{}, errors.New("the file is not in INI format")
 		}
 		s := file.Section(profile)
-		v, err := keys(s.Key("aws_access_key_id").Value(), s.Key("aws_secret_access_key").Value(),
+		return keys(s.Key("aws_access_key_id").Value(), s.Key("aws_secret_access_key").Value(),
 			s.Key("aws_session_token").Value())
-		if err == nil {
-			read = time.Now()
-		}
-		return v, err
 	}
 }
 
-func (p *provider) IsExpired() bool { return p.expired() }
+func (p *provider) IsExpired() bool { return !p.now().Before(p.renewAt) }
 
 func (p *provider) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
 	return p.Retrieve()
 }
 
+// Retrieve renews the keys. If that fails, it returns the previous ones for as long as they are valid.
 func (p *provider) Retrieve() (credentials.Value, error) {
 	v, err := p.retrieve()
-	p.remember(v.SecretAccessKey, v.SessionToken)
+	p.remember(p.current.SecretAccessKey, p.current.SessionToken, v.SecretAccessKey, v.SessionToken)
 	if err == nil {
-		return v, nil
+		p.current = v
 	}
-	failure := &credentialsError{objectstore.ErrDenied, fmt.Sprintf("no credentials from %s: %v", p.origin, err),
-		noCredentials}
-	if network := (*url.Error)(nil); errors.As(err, &network) {
-		failure.kind, failure.remedy = objectstore.ErrUnavailable, "check that this machine can reach that service"
+	now := p.now()
+	left, temporary := p.current.Expiration.Sub(now), !p.current.Expiration.IsZero()
+	if p.current.AccessKeyID == "" || (err != nil && temporary && left <= 0) {
+		p.stale.Store(nil) // the requests report it
+		return credentials.Value{}, p.explain(err)
 	}
-	return credentials.Value{}, failure
+	wait := rereadEvery
+	switch {
+	case temporary && err == nil:
+		wait = left - left/5
+	case temporary: // requests wait for each attempt, so most must pass without one
+		wait = min(wait, max(left/4, time.Second), left)
+	}
+	p.renewAt = now.Round(0).Add(wait) // keys expire by the wall clock, also while the machine is suspended
+	p.stale.Store(p.explain(err))
+	return p.current, nil
+}
+
+// explain returns the cause and remedy of an error of the source, or nil.
+func (p *provider) explain(err error) *credentialsError {
+	if err == nil {
+		return nil
+	}
+	failure, explained := errors.AsType[*credentialsError](err)
+	switch {
+	case explained:
+	case p.current.AccessKeyID != "":
+		failure = &credentialsError{objectstore.ErrDenied, err.Error(), "put the keys back into that file"}
+	default:
+		failure = &credentialsError{objectstore.ErrDenied, err.Error(), noCredentials}
+	}
+	failure.cause = fmt.Sprintf("no credentials from %s: %s", p.origin, failure.cause)
+	return failure
+}
+
+// RenewalError implements objectstore.Renewer.
+func (s *s3Store) RenewalError() error {
+	if failure := s.keys.stale.Load(); failure != nil {
+		return fmt.Errorf("%s; %s", s.keys.printable(failure.cause), failure.remedy)
+	}
+	return nil
 }
 
 func (p *provider) remember(secrets ...string) {

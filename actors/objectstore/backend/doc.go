@@ -10,4 +10,5 @@
 //     not speak S3 are ErrMisconfigured.
 //  5. An upload holds one part in memory.
 //  6. A listing may fail, but never omits a key, even if the server does not sort them (s3_list.go).
+//  7. Keys stay in use until they expire or are replaced, whatever their source answers meanwhile.
 package backend
