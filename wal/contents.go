@@ -14,6 +14,8 @@ type Contents struct {
 	Groups  map[GroupID]*StoredGroup
 	Dropped map[GroupID]bool
 	Shared  []*SharedFile // those that segments may refer to, by generation
+
+	outdated []string
 }
 
 // FileReport is one file of the log. Generation 0: a free file.
@@ -75,6 +77,7 @@ func Read(fsys vfs.FS, dir string, owner Owner, warn func(format string, args ..
 	if c.Shared = l.found(names); err != nil {
 		return c, err
 	}
+	c.outdated = l.sharing.Outdated
 	live := map[uint64]string{}
 	for _, f := range slices.Concat(l.files, l.free) {
 		c.Files = append(c.Files, FileReport{Name: f.name, Generation: f.Gen, Size: f.size})

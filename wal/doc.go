@@ -58,6 +58,7 @@
 //	ring.go, rewrite.go, room.go  creating and retiring files
 //	recover.go, replay.go         opening the log again
 //	witness.go                    proving that it is complete
+//	outdated.go                   retired files that a copy has brought back
 //	salvage.go, correct.go        reading what is left of a corrupt log
 //	aside.go, repaired.go         what a repair leaves in a data directory
 //	contents.go                   reading the log of a stopped node

@@ -186,8 +186,12 @@ func (l *Log) openFiles() error {
 		}
 		l.use(f, h)
 	}
-	l.sharing = &Sharing{Options: l.o, Found: l.found(names), Released: map[GroupID]Index{}}
 	sort.Slice(l.files, func(i, j int) bool { return l.files[i].Gen < l.files[j].Gen })
+	outdated, err := l.skipOutdated(names)
+	if err != nil {
+		return err
+	}
+	l.sharing = &Sharing{Options: l.o, Found: l.found(names), Released: map[GroupID]Index{}, Outdated: outdated}
 	for i := 1; i < len(l.files); i++ {
 		if l.files[i].PrevGen != l.files[i-1].Gen {
 			return &CorruptionError{File: l.files[i].name, What: fmt.Sprintf("expected generation %d before this "+

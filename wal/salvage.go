@@ -47,13 +47,13 @@ func Salvage(fsys vfs.FS, dir string, owner Owner) (*Salvaged, error) {
 		return nil, err
 	}
 	s.Directory = s.witness.directory
-	if err := s.findFiles(dir); err != nil || s.Refusal == nil {
+	if err := s.findFiles(dir, c.outdated); err != nil || s.Refusal == nil {
 		return s, err
 	}
 	return s, s.replay(dir)
 }
 
-func (s *Salvaged) findFiles(dir string) error {
+func (s *Salvaged) findFiles(dir string, outdated []string) error {
 	names, err := s.fs.List(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -67,6 +67,9 @@ func (s *Salvaged) findFiles(dir string) error {
 		f := &salvagedFile{name: path.Join(dir, n)}
 		if err := f.readHeader(s.fs); err != nil {
 			return err
+		}
+		if !f.Continued && slices.Contains(outdated, f.name) {
+			continue // it lacks its end, and would hide the batches that were drained from there
 		}
 		if f.Gen == 0 {
 			headless = append(headless, f)

@@ -99,6 +99,8 @@ type Sharing struct {
 	Found []*SharedFile
 	// Released has, for the segments to check at their start, up to where groups have released entries.
 	Released map[GroupID]Index
+	// Outdated has the paths of retired files that Open found and ignored. The segments delete them.
+	Outdated []string
 
 	enabled        atomic.Bool
 	oldest, newest atomic.Uint64

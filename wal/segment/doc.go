@@ -70,6 +70,8 @@
 //	journal.go, pending.go        the journal and its rows
 //	collect.go, drain.go          giving back the space of shared files
 //	purge.go, erase.go            erasing deleted records from them
+//	holders.go                    which of them a corrupt manifest may name
+//	outdated.go                   deleting retired log files that a copy has brought back
 //	lost.go                       telling lost shared files from drained ones
 //	catalog.go                    what the writer publishes for readers
 //	segment_types.go              what the actors know of segments

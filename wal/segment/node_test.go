@@ -37,10 +37,12 @@ type promises struct {
 	acked map[wal.GroupID]int64 // next offset
 	start map[wal.GroupID]int64 // log start offset
 	next  wal.GroupID
+	// leftovers says that a copy may have brought back parts of deleted groups.
+	leftovers bool
 }
 
 func newPromises() *promises {
-	return &promises{map[wal.GroupID]*feed{}, map[wal.GroupID]int64{}, map[wal.GroupID]int64{}, 2}
+	return &promises{map[wal.GroupID]*feed{}, map[wal.GroupID]int64{}, map[wal.GroupID]int64{}, 2, false}
 }
 
 func startNode(fsys vfs.FS, p *promises, seed uint64) (n *node, err error) {
@@ -58,6 +60,7 @@ func startNode(fsys vfs.FS, p *promises, seed uint64) (n *node, err error) {
 	if n.segs, err = OpenSegments(fsys, "data/segments", n.log.Sharing()); err != nil {
 		return nil, err
 	}
+	maps.DeleteFunc(n.segs.Damaged, func(id wal.GroupID, _ []*wal.CorruptionError) bool { return p.leftovers && p.feeds[id] == nil })
 	if len(n.segs.Damaged) > 0 {
 		return nil, fmt.Errorf("damaged: %v", n.segs.Damaged)
 	}

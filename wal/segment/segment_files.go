@@ -88,7 +88,8 @@ func syncNames(fsys vfs.FS, ps ...*partition) error {
 }
 
 // Settle makes durable what an earlier process may have left only in the page cache: the names of manifests
-// that cover more than the log has released. The log is about to release what these manifests cover.
+// that cover more than the log has released. The log is about to release what these manifests cover. Settle
+// also deletes outdated log files.
 func (s *Segments) Settle(log map[wal.GroupID]*wal.GroupState) error {
 	var dirs []string
 	for _, id := range s.ids() {
@@ -96,7 +97,10 @@ func (s *Segments) Settle(log map[wal.GroupID]*wal.GroupState) error {
 			dirs = append(dirs, s.groups[id].dir)
 		}
 	}
-	return vfs.SyncDirs(s.fs, dirs)
+	if err := vfs.SyncDirs(s.fs, dirs); err != nil {
+		return err
+	}
+	return s.removeOutdated(log)
 }
 
 // remove removes the files of a segment that no manifest names any more.
