@@ -31,10 +31,12 @@ type collector struct {
 	round   uint64
 	nodes   map[kafka.NodeID]*nodeLoad
 	version uint64 // counts the changes that matter to a plan
+	peaks   peaks
 }
 
 func newCollector(term wal.Term) *collector {
-	return &collector{last: pollID{Term: term}, nodes: map[kafka.NodeID]*nodeLoad{}}
+	return &collector{last: pollID{Term: term}, nodes: map[kafka.NodeID]*nodeLoad{},
+		peaks: peaks{of: map[wal.GroupID]peak{}}}
 }
 
 // of returns a node's load, which is empty until it reports.
@@ -74,6 +76,7 @@ func (c *collector) add(id kafka.NodeID, r *report) bool {
 		delete(n.rows, x.Group)
 		if x.Bytes >= 0 {
 			n.rows[x.Group] = load{x.Bytes, x.Traffic}
+			c.peaks.note(x.Group, x.Bytes)
 		}
 		n.sum.bytes += n.rows[x.Group].bytes - old.bytes
 		n.sum.traffic += n.rows[x.Group].traffic - old.traffic

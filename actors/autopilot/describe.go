@@ -65,7 +65,8 @@ func nodeStatus(s *state, n *nodeState) NodeStatus {
 func page(im *cluster.Image, loads *collector, from wal.GroupID) *Page {
 	var groups []wal.GroupID
 	for g, ref := range im.ByGroup {
-		if l, _ := loads.partition(ref.Partition); g >= from && (ref.Partition.Pinned || l.traffic > 0) {
+		l, _ := loads.partition(ref.Partition)
+		if g >= from && (ref.Partition.Pinned || l.traffic > 0 || loads.peaks.size(g) > l.bytes) {
 			groups = append(groups, g)
 		}
 	}
@@ -77,7 +78,7 @@ func page(im *cluster.Image, loads *collector, from wal.GroupID) *Page {
 	for _, g := range groups {
 		t, p := im.ByGroup[g].Topic, im.ByGroup[g].Partition
 		l, _ := loads.partition(p)
-		out.Partitions = append(out.Partitions, PartitionStatus{t.Name, int32(p.Index), p.Pinned, l.traffic})
+		out.Partitions = append(out.Partitions, PartitionStatus{t.Name, int32(p.Index), p.Pinned, l.traffic, loads.peaks.size(g)})
 	}
 	return out
 }

@@ -18,11 +18,13 @@
 //  4. A partition that is being restored, or has a replica that is reported as diverged, is not moved.
 //  5. No replica is asked for its load, reports have only changes, and an unchanged cluster is not planned again.
 //  6. Below feature level 4 nothing is sent or proposed. A standalone node has no timer.
+//  7. Neither a cycle of retention nor a move changes the sizes that are balanced, so a steady load comes to rest.
 //
 // # Where to change what
 //
 //	actor.go                the timer and the messages
 //	report.go, collect.go   load reports: a node's side and the leader's
+//	peaks.go                the sizes that balancing goes by
 //	liveness.go             when a node is dead, and when too many are down
 //	round.go, survey.go     a round, and the state that it decides on
 //	plan.go                 the planner's input, and when to plan again

@@ -42,6 +42,9 @@ type plan struct {
 
 // refresh plans again if that is due, and reports whether it did.
 func (p *plan) refresh(s *state, now time.Duration) bool {
+	if s.loads.peaks.age(s.im, now, s.loads.partition) {
+		s.loads.version++
+	}
 	same := p.cfg == s.cfg && slices.Equal(p.nodes, s.nodes)
 	if same && now < p.next {
 		return false
@@ -130,7 +133,7 @@ func snapshot(s *state) placement.Cluster {
 				Leader:      int32(s.leaderOf(p)), InSync: int32s(s.view.InSync(s.view.Leader(p.Group))),
 				Replicas: int32s(p.Replicas), Target: int32s(p.Target),
 				Pinned:  p.Pinned || unraised || s.frozen(cluster.PartitionRef{Topic: t, Partition: p}) != "",
-				Resting: resting, Measured: measured, Bytes: l.bytes, Traffic: l.traffic})
+				Resting: resting, Measured: measured, Bytes: l.bytes, Peak: s.loads.peaks.size(p.Group), Traffic: l.traffic})
 		}
 	}
 	return c

@@ -106,6 +106,7 @@ type PartitionStatus struct {
 	Index   int32  `json:"partition"`
 	Pinned  bool   `json:"pinned,omitempty"`
 	Traffic int64  `json:"bytes_per_second,omitempty"`
+	Peak    int64  `json:"peak_bytes,omitempty"` // see placement.Placed
 }
 
 // Describe asks the actor for a Page, or if that is nil for its Status.

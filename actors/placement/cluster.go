@@ -72,6 +72,7 @@ type Placed struct {
 
 	Measured bool  // whether Bytes and Traffic are known
 	Bytes    int64 // on the disk of one replica
+	Peak     int64 // the largest recent size, if known. It is what balancing evens out; Bytes is what has to fit.
 	Traffic  int64 // bytes per second, averaged over minutes
 }
 

@@ -70,7 +70,7 @@ func (l *layout) weigh() {
 		}
 	}
 	for _, s := range l.slots {
-		s.size = s.bytes
+		s.size = max(s.bytes, s.Peak)
 	}
 	scale(func(s *slot) *int64 { return &s.size }, evenBytes)
 	scale(func(s *slot) *int64 { return &s.traffic }, evenTraffic, evenLeaderTraffic)

@@ -104,7 +104,7 @@ func (v *View) Snapshot() placement.Cluster {
 	for _, p := range v.Parts {
 		part := placement.Placed{PartitionID: p.PartitionID, Leader: p.Leader, InSync: p.InSync,
 			Replicas: placement.Missing(p.Replicas, p.Adding), Measured: p.Measured, Bytes: p.Size,
-			Traffic: v.Planning.partitions[p.PartitionID].Traffic}
+			Traffic: v.Planning.partitions[p.PartitionID].Traffic, Peak: v.Planning.partitions[p.PartitionID].Peak}
 		if len(p.Adding)+len(p.Removes) > 0 {
 			part.Target = p.Target()
 		}
