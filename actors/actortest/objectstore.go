@@ -23,6 +23,8 @@ type ObjectStores struct {
 	FaultRate float64
 	// Down is an outage: requests fail, some at once and some after a timeout.
 	Down bool
+	// Renewal is why the nodes cannot renew their credentials, or nil.
+	Renewal error
 	// Before, if set, sees each request. If it returns an error, the request fails with it and has no effect.
 	Before func(node *Node, url string, op objectstore.Operation, key string) error
 	// Requests counts requests, Faults those that a fault or an outage has hit.
@@ -263,3 +265,6 @@ func (s *simulatedStore) Delete(ctx context.Context, key string) error {
 		return m.Delete(ctx, key)
 	})
 }
+
+// RenewalError implements objectstore.Renewer.
+func (s *simulatedStore) RenewalError() error { return s.all.Renewal }

@@ -10,6 +10,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/actors/objectstore"
 	"chronik/actors/restorepoint"
 )
@@ -22,15 +23,15 @@ const (
 )
 
 var (
+	takeOver, detach = remedy.TakeOverStore.With(), remedy.DetachStore.With()
+	rivalAdvice      = remedy.Advise("if this cluster is the one to continue, run %s, and otherwise %s", takeOver, detach)
+
 	errRival = fmt.Errorf("%w: another copy of this cluster has claimed it, so these data directories are a copy, "+
-		"or were rolled back or recovered; if this cluster is the one to continue, run `chronik-server cluster "+
-		"take-over-store`, and otherwise `chronik-server cluster detach-store`", objectstore.ErrFenced)
+		"or were rolled back or recovered; %s", objectstore.ErrFenced, rivalAdvice)
 	errDetached = fmt.Errorf("%w: this cluster was detached from it, and only reads; to upload again, copy the "+
-		"prefix, restart all nodes with the new --object-store, and run `chronik-server cluster take-over-store`",
-		objectstore.ErrFenced)
-	errCopies = fmt.Errorf("%w against deletions: a copy of this cluster may need its objects; run `chronik-server "+
-		"cluster detach-store` on the copy or, if the copy is gone, `chronik-server cluster take-over-store` here",
-		objectstore.ErrFenced)
+		"prefix, restart all nodes with the new --object-store, and run %s", objectstore.ErrFenced, takeOver)
+	errCopies = fmt.Errorf("%w against deletions: a copy of this cluster may need its objects; run %s on the copy "+
+		"or, if the copy is gone, %s here", objectstore.ErrFenced, detach, takeOver)
 	errUndecided = fmt.Errorf("%w: this node has not confirmed its cluster's claim of the prefix yet; check that the "+
 		"metadata have a leader", objectstore.ErrUnavailable)
 	errNewOwner = errors.New("copies of the cluster have not had time to announce themselves")

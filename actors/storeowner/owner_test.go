@@ -2,6 +2,7 @@ package storeowner_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -246,4 +247,17 @@ func TestDeniedUploadsAreReportedAndCounted(t *testing.T) {
 			t.Errorf("the metrics lack %s", want)
 		}
 	}
+}
+
+func TestFailedRenewalIsAWarning(t *testing.T) {
+	c := newCluster(t, 1, 3, nil).start()
+	c.awaitOwned(1)
+	stale := func() []health.Condition { return c.Nodes[0].Handle.Node.Health.Conditions.Of(health.CredentialsStale) }
+	c.Objects.Renewal = errors.New("the token service is down; start it")
+	c.await("the warning", func() bool { return len(stale()) > 0 })
+	if stale()[0].Advice != "start it" || c.state(1).Problem != "" {
+		t.Errorf("%+v, %+v", stale(), c.state(1))
+	}
+	c.Objects.Renewal = nil
+	c.await("its end", func() bool { return len(stale()) == 0 })
 }

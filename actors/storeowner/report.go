@@ -11,6 +11,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/metric"
 	"chronik/actors/objectstore"
 )
@@ -123,6 +124,7 @@ func (r *reporter) report() {
 	err, refusal, standing := r.problem(now), r.gate.refusal(), r.gate.standing.Load()
 	state.Writable, state.RivalEpoch = standing.owns && refusal == nil, standing.rival
 	r.reportFence(refusal)
+	r.reportRenewal(objects.RenewalError())
 	switch {
 	case err != nil:
 		var kind error
@@ -160,14 +162,29 @@ func (r *reporter) reportFence(refusal error) {
 		conditions.Clear(health.PrefixFenced, "")
 		return
 	}
-	problem, advice := objectstore.SplitAdvice(refusal, "")
+	problem, _ := objectstore.SplitAdvice(refusal, "")
+	advice := rivalAdvice
 	if !r.node.View.Image().AtLeast(cluster.Level4) {
-		advice = "run `chronik-server cluster upgrade`; then, " + advice
+		advice = remedy.Advise("run %s; then, %s", remedy.Upgrade.With(), advice)
 	}
 	url := r.node.Env.Objects.URL()
-	c := health.Condition{Problem: "nothing is written to " + url + ": " + problem, Advice: advice}
+	c := health.Condition{Problem: "nothing is written to " + url + ": " + problem}.Advise("%s", advice)
 	if conditions.Raise(health.PrefixFenced, c) {
 		r.node.Env.Log.Error("object store prefix fenced; not uploading or deleting", "url", url, "error", refusal)
+	}
+}
+
+// reportRenewal keeps the condition of credentials that still work, but could not be renewed.
+func (r *reporter) reportRenewal(err error) {
+	conditions := &r.node.Health.Conditions
+	if err == nil {
+		conditions.Clear(health.CredentialsStale, "")
+		return
+	}
+	problem, advice := objectstore.SplitAdvice(err, "")
+	c := health.Condition{Problem: "using the previous S3 keys while they last: " + problem, Advice: advice}
+	if conditions.Raise(health.CredentialsStale, c) {
+		r.node.Env.Log.Warn("cannot renew object store credentials; will retry", "error", err)
 	}
 }
 

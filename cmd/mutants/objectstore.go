@@ -28,5 +28,5 @@ var storeMutants = []mutant{
 	{"store", "the instance role is used without the option", "actors/objectstore/backend/credentials.go",
 		"case o.InstanceRole && !named", "case !named", storeServerTests},
 	{"store", "an error repeats a secret", "actors/objectstore/backend/credentials.go",
-		"	p.remember(v.SecretAccessKey, v.SessionToken)\n", "", storeServerTests},
+		"	p.remember(p.current.SecretAccessKey, p.current.SessionToken, v.SecretAccessKey, v.SessionToken)\n", "", storeServerTests},
 }
