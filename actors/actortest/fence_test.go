@@ -11,6 +11,7 @@ import (
 
 	"chronik/actors/admincall"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/protocol/extension"
@@ -168,16 +169,12 @@ func TestFenceRollback(t *testing.T) {
 	}
 	runTogether(w)
 	w.expectCondition(health.ObjectUnexplained, true)
-	for _, key := range forgotten { // as the finding advises
+	for _, key := range forgotten {
 		if !slices.Contains(w.objects(), key) {
 			t.Fatalf("%s was deleted without proof", key)
 		}
-		if err := w.c.Objects.At(ObjectStoreURL).Delete(t.Context(), key); err != nil {
-			t.Fatal(err)
-		}
 	}
-	runTogether(w)
-	w.expectCondition(health.ObjectUnexplained, false)
+	w.takeRemedy(health.ObjectUnexplained, remedy.DeleteObjects)
 	w.restartAll() // empties the cache
 	w.expectRecords("events", want)
 }
@@ -216,7 +213,7 @@ func TestFenceCopy(t *testing.T) {
 			staging.expectCondition(health.PrefixFenced, true)
 			staging.expectRecords("b", b)
 
-			staging.alterFence(message.FenceDetach)
+			staging.takeRemedy(health.PrefixFenced, remedy.DetachStore)
 			staging.restartAll()
 			runTogether(w, staging)
 			trimmed := w.newest().Topics["b"].ID.String()

@@ -234,7 +234,8 @@ func (r *matrixRun) follow(x matrixReport) {
 	case says("put back what `chronik-server backup verify"):
 		r.put(name, r.f.stored[name])
 		r.runBackupTask(message.BackupRequest{Op: message.BackupVerify, Point: x.Subject})
-	case says("put the object back"), says("copy it from another node or from a backup"):
+	case says("put the object back"), says(" back from an older version"),
+		says("copy it from another node or from a backup"):
 		r.put(name, r.f.stored[name])
 	default:
 		r.t.Fatalf("no remedy in %q", x.Advice)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/restorepoint"
 	"chronik/protocol/config"
 )
@@ -48,28 +49,28 @@ func reportPoints(conditions *health.Conditions, h restorepoint.History, corrupt
 		} else if e.OnlyCopy {
 			what = cmp.Or(what, "its manifest is missing, and only the copy is left")
 		}
-		const replace = "run `chronik-server backup create --full`, then `chronik-server backup delete %s`"
+		replace := remedy.Advise("run %s, restore the topics that you need from the old point, and run %s",
+			remedy.CreateFullBackup.With(), restorepoint.Deletion(e.ID))
 		if what != "" {
-			failed = append(failed, health.Condition{Subject: e.ID, Problem: "restore point " + e.ID + ": " + what,
-				Advice: fmt.Sprintf("put back what `chronik-server backup verify %s` names and run it again; or "+
-					replace, e.ID, e.ID)})
+			c := health.Condition{Subject: e.ID, Problem: "restore point " + e.ID + ": " + what}
+			failed = append(failed,
+				c.Advise("put back what %s names and run it again; or %s", remedy.VerifyBackup.With(e.ID), replace))
 		}
 		if m := e.Manifest; m != nil && m.Time.Sub(now) > restorepoint.MaxSkew {
-			future = append(future, health.Condition{Subject: e.ID,
-				Problem: "restore point " + e.ID + " is dated in the future",
-				Advice:  fmt.Sprintf("correct the nodes' clocks; if they are right, "+replace, e.ID)})
+			c := health.Condition{Subject: e.ID, Problem: "restore point " + e.ID + " is dated in the future"}
+			future = append(future, c.Advise("correct the nodes' clocks; if they are right, %s", replace))
 		}
 	}
 	if m := h.Newest().Manifest; m != nil && !m.Complete() {
-		partial = []health.Condition{{Problem: fmt.Sprintf("%v; last complete point: %s", partialError(m),
-			cmp.Or(h.Last((*restorepoint.Manifest).Complete).ID, "none")),
-			Advice: "start the nodes of partitions without a leader, then run `chronik-server backup create`; if it still " +
-				"lacks a tiered object, put that back from an older version of the bucket, or give up its records " +
-				"with `topic trim`"}}
+		c := health.Condition{Problem: fmt.Sprintf("%v; last complete point: %s", partialError(m),
+			cmp.Or(h.Last((*restorepoint.Manifest).Complete).ID, "none"))}
+		advice := "start the nodes of partitions without a leader, and put missing tiered objects back or follow the " +
+			"finding of the next sweep about them; then run %s"
 		if len(m.Lacks) == 0 {
-			partial[0].Advice = "it has all topics that still exist, and can be restored; to get a complete point, run " +
-				"`chronik-server backup create` while no topic is being deleted"
+			advice = "it has all topics that still exist, and can be restored; to get a complete point, run %s " +
+				"while no topic is being deleted"
 		}
+		partial = append(partial, c.Advise(advice, remedy.CreateBackup.With()))
 	}
 	conditions.Replace(health.BackupCorrupt, failed...)
 	conditions.Replace(health.BackupClockSkew, future...)
@@ -92,7 +93,7 @@ func overdue(s *health.Backup, now time.Time, waited time.Duration) []health.Con
 	late := age/2 > max(s.Interval, time.Minute) || s.Failures > 0 && waited > restorepoint.ShortOutage
 	return when(s.Interval > 0 && late, health.Condition{
 		Problem: fmt.Sprintf("a restore point is due every %v, but %s", s.Interval, problem),
-		Advice:  "run `chronik-server backup create`, which names the cause"})
+	}.Advise("run %s, which names the cause", remedy.CreateBackup.With()))
 }
 
 // unverified returns the conditions of scheduled verifications that the store has refused.
@@ -100,7 +101,7 @@ func unverified(refused map[string]error) (all []health.Condition) {
 	for _, id := range slices.Sorted(maps.Keys(refused)) {
 		all = append(all, health.Condition{Subject: id,
 			Problem: fmt.Sprintf("restore point %s cannot be verified: %v", id, refused[id]),
-			Advice:  fmt.Sprintf("correct the access to the store, then run `chronik-server backup verify %s`", id)})
+		}.Advise("correct the access to the store, then run %s", remedy.VerifyBackup.With(id)))
 	}
 	return all
 }

@@ -51,7 +51,11 @@ type TierTaskDone struct {
 }
 
 // DescribeTier asks a replica for what is committed about its objects. The reply is TierDescribed.
-type DescribeTier struct{ ReplyTo }
+type DescribeTier struct {
+	ReplyTo
+	// Lost has the last offsets of missing or corrupt objects. A leader uploads again what it can of them.
+	Lost []int64
+}
 
 // TierDescribed answers DescribeTier.
 type TierDescribed struct {

@@ -3,15 +3,18 @@ package remoteio
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
-	"chronik/wal/tier"
+	"chronik/actors/tiering/loss"
+	"chronik/wal"
 )
 
 const (
@@ -29,7 +32,9 @@ type unreadable struct {
 
 type suspect struct {
 	entry
-	expired bool
+	cause     error
+	rechecked bool
+	expired   bool
 }
 
 type (
@@ -41,20 +46,46 @@ func (u *unreadable) add(ctx actor.Context, e *entry) {
 	if objectstore.Retriable(e.err) || len(u.entries) == maxUnreadable {
 		return
 	}
-	name, remedy := "a deleted partition", fmt.Sprintf("give up the records before offset %d with `topic trim`", e.object.Next)
-	if ref, ok := u.node.View.Image().ByGroup[e.group]; ok {
-		name = fmt.Sprintf("%s-%d", ref.Topic.Name, ref.Partition.Index)
-		if ref.Topic.Mirror.Copying() {
-			remedy = "delete the mirror here to copy what its source still has, and then set its tiering configs again"
-		}
+	known := func(s suspect) bool { return !s.expired && s.object.Name() == e.object.Name() }
+	if slices.ContainsFunc(u.entries, known) {
+		return
 	}
-	if u.node.Health.Conditions.Raise(health.ObjectUnreadable, health.Condition{Subject: e.object.Name(),
-		Problem: fmt.Sprintf("readers of %s cannot get offsets %d to %d: %v", name, e.object.Base, e.object.Next-1, e.err),
-		Advice:  "put the object back from an older version or a copy of the bucket, or " + remedy}) {
-		u.entries = append(u.entries, suspect{entry: entry{key: e.key, object: e.object, group: e.group, of: e.of}})
-		if len(u.entries) == 1 {
-			u.wait(ctx)
-		}
+	s := suspect{entry: entry{key: e.key, object: e.object, group: e.group, of: e.of}, cause: e.err}
+	u.entries = append(u.entries, s)
+	u.raise(&s, remedy.Advise("%s", remedy.PutObjectBack.With(e.object.Name())))
+	u.describe(ctx, e.group, e.object.Next-1)
+	if len(u.entries) == 1 {
+		u.wait(ctx)
+	}
+}
+
+func (u *unreadable) raise(s *suspect, advice remedy.Advice) {
+	name, o := "a deleted partition", &s.object
+	if ref, ok := u.node.View.Image().ByGroup[s.group]; ok {
+		name = fmt.Sprintf("%s-%d", ref.Topic.Name, ref.Partition.Index)
+	}
+	c := health.Condition{Subject: o.Name(),
+		Problem: fmt.Sprintf("readers of %s cannot get offsets %d to %d: %v", name, o.Base, o.Next-1, s.cause)}
+	u.node.Health.Conditions.Raise(health.ObjectUnreadable, c.Advise("%s", advice))
+}
+
+func (u *unreadable) describe(ctx actor.Context, g wal.GroupID, lost ...int64) {
+	if replica := u.node.View.Replica(g); replica != nil {
+		ctx.Send(replica, &message.DescribeTier{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(g)}, Lost: lost})
+	}
+}
+
+// described brings a condition up to date with its partition.
+func (u *unreadable) described(s *suspect, m *message.TierDescribed) {
+	if !m.State.StillNames(&s.object, m.LogStart) {
+		s.expired = true
+		u.node.Health.Conditions.Clear(health.ObjectUnreadable, s.object.Name())
+		return
+	}
+	l := loss.Of(u.node.View.Image().ByGroup[s.group], m.State, m.LogStart, &s.object)
+	repairing := !s.rechecked && (s.object.IsPage() || l.Local)
+	if loss.Is(s.cause) && !repairing {
+		u.raise(s, l.Advice())
 	}
 }
 
@@ -79,20 +110,18 @@ func (u *unreadable) receive(ctx actor.Context) {
 	case *rechecked:
 		e := u.entries[0]
 		u.entries = u.entries[1:]
-		if replica := u.node.View.Replica(e.group); m.err == nil || replica == nil {
+		if m.err == nil || u.node.View.Replica(e.group) == nil {
 			u.node.Health.Conditions.Clear(health.ObjectUnreadable, e.object.Name())
 		} else if !e.expired {
+			e.rechecked = true
 			u.entries = append(u.entries, e)
-			ctx.Send(replica, &message.DescribeTier{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(e.group)}})
+			u.describe(ctx, e.group)
 		}
 		u.wait(ctx)
 	case *message.TierDescribed:
 		for i := range u.entries {
-			e := &u.entries[i]
-			k, _ := tier.ParseKey(e.object.Key)
-			if uint64(e.group) == m.Token && m.State.Expired(k, m.LogStart) {
-				e.expired = true
-				u.node.Health.Conditions.Clear(health.ObjectUnreadable, e.object.Name())
+			if e := &u.entries[i]; uint64(e.group) == m.Token && !e.expired {
+				u.described(e, m)
 			}
 		}
 	}

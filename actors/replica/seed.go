@@ -4,21 +4,26 @@ import (
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/remote"
 	"chronik/wal/segment"
 )
 
 // Seed turns the state of a partition in a restore point into the first checkpoint of a new group. All replicas of
-// the group derive the same bytes.
+// the group derive the same state, except that one may name a tiered object and another its copy.
 type Seed struct{ state *state }
 
-// DecodeSeed decodes a checkpoint of a restore point in the object store at source.
-func DecodeSeed(checkpoint []byte, source string) (*Seed, error) {
+// DecodeSeed decodes a checkpoint of a restore point in the object store at source. tiered, unless nil, has its
+// tiered objects or copies of them.
+func DecodeSeed(checkpoint []byte, tiered []remote.Object, source string) (*Seed, error) {
 	if len(checkpoint) == 0 {
 		return &Seed{newState()}, nil
 	}
 	c, err := decodeCheckpoint(checkpoint)
 	if err != nil {
 		return nil, err
+	}
+	if tiered != nil && c.State.Tier != nil {
+		c.State.Tier.Objects = tiered
 	}
 	c.State.Tier = c.State.Tier.Inherit(source)
 	return &Seed{c.State}, nil

@@ -53,7 +53,7 @@ func (r *Replica) driveTier(ctx actor.Context) {
 	case *message.ConfigChanged:
 		t.Wake()
 	case *message.SegmentWritten:
-	case *message.Tick, *message.Capture:
+	case *message.Tick, *message.Capture, *message.DescribeTier:
 		if !t.Due() {
 			return
 		}
@@ -252,6 +252,9 @@ func (r *Replica) tierDir() tier.Dir {
 }
 
 func (r *Replica) describeTier(ctx actor.Context, m *message.DescribeTier) {
+	if r.tiering != nil && len(m.Lost) > 0 {
+		r.tiering.Recheck(m.Lost)
+	}
 	m.Send(ctx, &message.TierDescribed{Answered: message.Answered{Token: m.Token}, State: r.log.tier(),
 		LogStart: int64(r.log.start), LogEnd: int64(r.log.high)})
 }

@@ -5,6 +5,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/restorepoint"
 	"chronik/protocol/config"
 )
@@ -55,7 +56,7 @@ func reportSource(conditions *health.Conditions, im *cluster.Image, partitions i
 	}
 	conditions.Raise(health.RestoreNeedsSource, health.Condition{
 		Problem: fmt.Sprintf("restored partitions still need %s: %d", im.Origin.Source, partitions),
-		Advice:  "keep that prefix until this finding has gone and `chronik-server backup create` has succeeded"})
+	}.Advise("keep that prefix until this finding has gone and %s has succeeded", remedy.CreateBackup.With()))
 }
 
 // reportFailure raises the condition of a restore that cannot go on, or clears it if problem is "".
@@ -66,7 +67,7 @@ func reportFailure(conditions *health.Conditions, subject, problem string) {
 	}
 	advice := "put the object back, or restore again with --restore-partial (a topic: --partial)"
 	if subject == inheritSubject {
-		advice = "put the object back, or trim its partition as `chronik-server backup verify` advises"
+		advice = "put the object back; if it is lost, see the object-store finding for that partition"
 	}
 	conditions.Raise(health.RestoreIncomplete, health.Condition{Subject: subject, Problem: problem, Advice: advice})
 }

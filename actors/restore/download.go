@@ -30,6 +30,7 @@ const noProducer = math.MaxInt64
 // storedLog is a partition in a restore point.
 type storedLog struct {
 	checkpoint []byte
+	tiered     []remote.Object
 	pieces     []remote.Object
 	// committing and taken are the point's: the producers whose commit was decided, and its time.
 	committing map[kafka.ProducerID]bool
@@ -157,7 +158,7 @@ func (d *download) skip(p *part, to int64) error {
 
 // check returns the offset at which the segments begin, or an error if the pieces are not the whole log.
 func (d *download) check() (first int64, err error) {
-	state, err := replica.DecodeSeed(d.log.checkpoint, d.seed.Source)
+	state, err := replica.DecodeSeed(d.log.checkpoint, d.log.tiered, d.seed.Source)
 	if err != nil {
 		return 0, err
 	}
@@ -277,7 +278,7 @@ func readRange(o *remote.Object, get remote.Get, where func() (at, n int64, err 
 
 // finish makes a part the last one. A topic with a new id is in no coordinator's transactions, so it ends them itself.
 func (d *download) finish(p *part) error {
-	state, err := replica.DecodeSeed(d.log.checkpoint, d.seed.Source)
+	state, err := replica.DecodeSeed(d.log.checkpoint, d.log.tiered, d.seed.Source)
 	if err != nil {
 		return err
 	}

@@ -39,7 +39,10 @@ func loadLogs(ctx context.Context, open opener, point pointID) (storedLogs, erro
 		committing[id] = true
 	}
 	return logs, m.EachPartition(ctx, store, func(p *restorepoint.Partition) error {
-		logs[p.PartitionID] = &storedLog{checkpoint: p.Checkpoint, pieces: p.Pieces, committing: committing,
+		if err := p.UseCopies(ctx, store); err != nil {
+			return err
+		}
+		logs[p.PartitionID] = &storedLog{checkpoint: p.Checkpoint, tiered: p.Tiered, pieces: p.Pieces, committing: committing,
 			taken: kafka.Timestamp(m.Time.UnixMilli())}
 		return nil
 	})

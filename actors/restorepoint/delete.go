@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"chronik/actors/health/remedy"
 	"chronik/actors/objectstore"
 )
 
@@ -69,4 +70,9 @@ func deleteBlobs(ctx context.Context, s objectstore.Store, id string) error {
 		}
 	}
 	return err
+}
+
+// Deletion returns the remedy that deletes points.
+func Deletion(ids ...string) remedy.Remedy {
+	return remedy.DeleteBackup.Losing("every record in "+Summary(ids)+" that neither the cluster nor another point has", ids...)
 }

@@ -23,4 +23,5 @@
 //     did not find it.
 //  6. Credentials are stored encrypted or not at all (seal.go).
 //  7. Points are ordered by their sequence numbers, not by their ids or times (history.go).
+//  8. A point that names tiered objects of another prefix also needs their later copies in its own (copies.go).
 package restorepoint

@@ -21,8 +21,9 @@ type Needs struct {
 	valid bool
 	read  map[string]bool
 	// named has the first and the last point that named a key. Points in between count as naming it, too.
-	named map[string][2]string
-	pages map[string][]remote.Object
+	named  map[string][2]string
+	pages  map[string][]remote.Object
+	copies neededCopies
 
 	orphans []string // as of the last Sweep
 }
@@ -84,8 +85,8 @@ func (n *Needs) update(ctx context.Context, s objectstore.Store, l *listing) err
 	}
 	for _, id := range l.points {
 		if err := n.add(ctx, s, id); Damaged(err) {
-			return fmt.Errorf("restore point %s is unreadable, so nothing is swept; remove it with `backup delete`: %w",
-				id, err)
+			return fmt.Errorf("restore point %s is unreadable, so nothing is swept: %w; put that object back, or run %s",
+				id, err, Deletion(id))
 		} else if err != nil {
 			return err
 		}
@@ -98,9 +99,11 @@ func (n *Needs) update(ctx context.Context, s objectstore.Store, l *listing) err
 	}
 	ids := slices.Sorted(slices.Values(append(lost, l.points...)))
 	n.ids, n.valid = ids, true
+	n.copies = nil // or their keys would keep each other
 	maps.DeleteFunc(n.read, func(id string, _ bool) bool { _, ok := slices.BinarySearch(ids, id); return !ok })
 	maps.DeleteFunc(n.named, func(key string, _ [2]string) bool { return !n.Has(key) })
 	maps.DeleteFunc(n.pages, func(key string, _ []remote.Object) bool { return !n.Has(key) })
+	n.copies = findNeededCopies(n.named)
 	return nil
 }
 
@@ -183,6 +186,9 @@ func (n *Needs) name(key, id string) {
 
 // Has reports whether a point needs a key. Unless the last Read has succeeded, every key is needed.
 func (n *Needs) Has(key string) bool {
+	if n.copies.has(key) {
+		return true
+	}
 	span, ok := n.named[key]
 	if !ok || !n.valid {
 		return !n.valid

@@ -75,7 +75,7 @@ type Header struct {
 	Rows int `json:"Rows"`
 	// Packs has the size of each pack, by key.
 	Packs map[string]int64 `json:"Packs,omitempty"`
-	// Keys and Pages are the tiered objects.
+	// Keys and Pages are the tiered objects. A key without a hash stands for copies (copies.go).
 	Keys  []string        `json:"Keys,omitempty"`
 	Pages []remote.Object `json:"Pages,omitempty"`
 }
@@ -90,6 +90,9 @@ func WritePart(ctx context.Context, s objectstore.Store, id string, rows []*Part
 		}
 		for _, o := range p.Pieces {
 			h.Packs[o.Key] = packs[o.Key]
+		}
+		if key := p.copiesKey(); key != "" {
+			h.Keys = append(h.Keys, key)
 		}
 		for _, o := range p.Tiered {
 			if o.IsPage() {

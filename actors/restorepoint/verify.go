@@ -24,7 +24,7 @@ type Problem struct {
 	// Partitions are the first of the Affected partitions whose records it has.
 	Partitions []string `json:"partitions,omitempty"`
 	Affected   int      `json:"affected_partitions"`
-	// TieredTo is the offset after it if it is tiered data, which no new point replaces.
+	// TieredTo is the offset after it if it is tiered data. The live partition may have another copy.
 	TieredTo int64 `json:"tiered_to,omitempty"`
 }
 
@@ -165,6 +165,11 @@ func (x *verification) readRows(ctx context.Context, s objectstore.Store, m *Man
 			if x.names[p.PartitionID] == "" && p.Index >= 0 && int32(p.Index) < t.Partitions {
 				x.names[p.PartitionID] = name
 				missing--
+			}
+			if x.listed == nil { // a copy may be newer than the listing
+				if err := p.UseCopies(ctx, s); err != nil {
+					return err
+				}
 			}
 			return x.expand(ctx, slices.Concat(p.Tiered, p.Pieces), p.Start, name)
 		})

@@ -2,7 +2,8 @@
 // What to upload, and what to delete locally, is decided by each partition's leader (replica/tierleader).
 //
 //   - Uploader: does the leaders' tasks in the order of their arrival, at a pace that all of them share.
-//   - Sweeper: lists the store and deletes what nothing needs. No other actor deletes tiered objects.
+//   - Sweeper: lists the store and deletes what nothing needs. No other actor deletes tiered objects. It also reports
+//     what the listing lacks (census.go, missing.go).
 //
 // # Invariants
 //
@@ -17,4 +18,5 @@
 //  4. It is deleted only object.store.delete.delay.ms after it was found, and only if the restore points, read after
 //     it was found and while none was being taken, do not need it.
 //  5. Only the cluster's own prefix is listed, and a key of an unknown form is left alone.
+//  6. An object is reported missing only if its leader has named it both before and after the listing.
 package tiering

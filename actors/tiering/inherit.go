@@ -1,6 +1,7 @@
 package tiering
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
+	"chronik/actors/tiering/loss"
 	"chronik/wal/remote"
 	"chronik/wal/tier"
 )
@@ -18,15 +20,13 @@ import (
 func (u *Uploader) inherit(ctx context.Context, task *message.TierTask) (tier.Change, error) {
 	objects, from := u.node.Env.Objects, *task.Inherit
 	if from.IsPage() {
-		rows, err := LoadPage(ctx, objects, from)
+		rows, err := unfold(ctx, objects, task.Dir, from)
 		if err != nil {
 			return tier.Change{}, fmt.Errorf("copying inherited object %s: %w", from.Name(), err)
 		}
 		return tier.Change{Replace: rows}, nil
 	}
-	to := from
-	to.Store, to.At = "", 0
-	to.Key = task.Dir.KeyOf(&to, 0, 0) // inherited offsets precede those of every era
+	to := copyOf(from, task.Dir)
 	store, err := objects.Open(from.Store)
 	if err == nil {
 		body := &verifiedObject{ctx: ctx, store: store, object: from}
@@ -36,6 +36,46 @@ func (u *Uploader) inherit(ctx context.Context, task *message.TierTask) (tier.Ch
 		return tier.Change{}, fmt.Errorf("copying inherited object %s: %w", from.Name(), err)
 	}
 	return tier.Change{Replace: []remote.Object{to}}, nil
+}
+
+// copyOf returns the row for the copy of an inherited object.
+func copyOf(o remote.Object, dir tier.Dir) remote.Object {
+	k, _ := tier.ParseKey(o.Key)
+	o.Store, o.At = "", 0
+	o.Key = dir.KeyOf(&o, k.Level, 0) // inherited offsets precede those of every era
+	return o
+}
+
+// unfold returns the rows of a page. One in another prefix is copied first, for the restore points that name it.
+func unfold(ctx context.Context, objects *objectstore.Client, dir tier.Dir, page remote.Object) ([]remote.Object, error) {
+	if page.Store != "" {
+		if _, err := copyPage(ctx, objects, dir, page); err != nil {
+			return nil, err
+		}
+	}
+	return LoadPage(ctx, objects, page)
+}
+
+// copyPage stores a page that names the future copies of another's objects. The copy of a lost page is missing too.
+func copyPage(ctx context.Context, objects *objectstore.Client, dir tier.Dir, page remote.Object) (remote.Object, error) {
+	rows, err := LoadPage(ctx, objects, page)
+	if loss.Is(err) {
+		return copyOf(page, dir), nil
+	}
+	for i := 0; err == nil && i < len(rows); i++ {
+		if rows[i].IsPage() {
+			rows[i], err = copyPage(ctx, objects, dir, rows[i])
+		} else {
+			rows[i] = copyOf(rows[i], dir)
+		}
+	}
+	if err != nil {
+		return page, err
+	}
+	encoded, data := remote.EncodePage(rows)
+	page.Hash, page.Size = encoded.Hash, encoded.Size
+	page = copyOf(page, dir)
+	return page, objects.Put(ctx, page.Key, page.Size, bytes.NewReader(data))
 }
 
 // noteInherited tells `cluster doctor` of an object that is missing or corrupt, until its partition gets on.

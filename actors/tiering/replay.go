@@ -6,6 +6,7 @@ import (
 
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
+	"chronik/actors/tiering/loss"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal/remote"
@@ -29,7 +30,7 @@ func replay(ctx context.Context, s objectstore.Store, objects []remote.Object) (
 				remember(out, h)
 				return nil
 			})
-		if damaged(err) { // any producer may have later batches in it
+		if loss.Is(err) { // any producer may have later batches in it
 			out.From = kafka.Offset(o.Next)
 			clear(out.Batches)
 		} else if err != nil {

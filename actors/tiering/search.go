@@ -9,6 +9,7 @@ import (
 
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
+	"chronik/actors/tiering/loss"
 	"chronik/wal/remote"
 	"chronik/wal/segment"
 	"chronik/wal/tier"
@@ -110,9 +111,9 @@ func search(ctx context.Context, s objectstore.Store, local *segment.SegmentRead
 		switch {
 		case abandoned[k.Era]:
 			return pass(tier.Span{Era: k.Era, Base: k.Base, Next: line.end, Branch: line.branch + 1})
-		case damaged(err) && k.Next <= q.Survived && !q.Repaired: // it is uploaded again
+		case loss.Is(err) && k.Next <= q.Survived && !q.Repaired: // it is uploaded again
 			return nil
-		case damaged(err):
+		case loss.Is(err):
 			return pass(k.Span())
 		case err != nil:
 			return err

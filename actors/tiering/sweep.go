@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"maps"
 	"slices"
 	"time"
@@ -62,6 +63,7 @@ type sweep struct {
 	strays   unexplained
 	reported []health.Condition
 	topics   deletions // of the last listing
+	census   census
 }
 
 // pins is restorepoint.Needs.
@@ -73,7 +75,7 @@ type pins interface {
 }
 
 func newSweep(objects *objectstore.Client, clock env.Clock) *sweep {
-	return &sweep{objects: objects, clock: clock, needs: &restorepoint.Needs{}}
+	return &sweep{objects: objects, clock: clock, needs: &restorepoint.Needs{}, census: census{seed: maphash.MakeSeed()}}
 }
 
 // list finds the unused objects, and those that the evidence does not explain.
@@ -115,9 +117,13 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 		}
 		run = overlapping{}
 	}
+	s.census.begin(e)
 	err := objectstore.Walk(ctx, s.objects, tier.Prefix, func(o objectstore.Object) error {
 		deleted.note(o.Key)
 		k, ok := tier.ParseKey(o.Key)
+		if ok {
+			s.census.note(e, k, o)
+		}
 		p, held := e.partitions[k.Group]
 		switch {
 		case !ok:

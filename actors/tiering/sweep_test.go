@@ -186,7 +186,7 @@ func TestSweepNeverAdvisesDeletingWhatPointsNeed(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if strings.Contains(fmt.Sprint(f.reported), "delete this directory") != (points.keys == nil) {
+		if strings.Contains(fmt.Sprint(f.reported), "delete the directory") != (points.keys == nil) {
 			t.Errorf("with points %+v: %v", points, f.reported)
 		}
 	}
@@ -234,7 +234,7 @@ func TestSweepKeepsAndReportsUnadoptedObjects(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.expect("after two sweeps", key, true)
-		if r := f.reported; len(r) != 1 || r[0].Advice != unadopted.advice || !strings.HasSuffix(r[0].Problem, key) {
+		if r := f.reported; len(r) != 1 || !strings.Contains(r[0].Problem, unadopted.problem) || !strings.HasSuffix(r[0].Problem, key) {
 			t.Errorf("%s is reported as %v", key, r)
 		}
 	}

@@ -26,6 +26,8 @@ const (
 	// checkEvery is after how long a changed interval is noticed, and deletions that a restore point has held up are
 	// tried again.
 	checkEvery = 15 * time.Second
+	// firstSweep bounds the wait after a start, which may have been with an incomplete copy of the bucket.
+	firstSweep = 30 * time.Second
 	// A sweep counts as blocked after this many outages in a row, or when restore points have held it up for this long.
 	blockedFailures, blockedAfter = 3, 6 * time.Hour
 )
@@ -38,8 +40,10 @@ const byFence, byFailure = "copy", ""
 type Sweeper struct {
 	node      *actors.Node
 	sweep     *sweep
+	missing   missing
 	evidence  *evidence     // being gathered
 	began     time.Duration // of the last listing
+	listed    bool          // since the start
 	heldUp    bool          // by a restore point that was being taken
 	failed    int           // sweeps in a row
 	succeeded time.Duration
@@ -54,13 +58,17 @@ type (
 	check    struct{}
 	recorded struct{ topic string } // empty after a failure
 	gathered struct{}
-	swept    struct{ err error }
+	swept    struct {
+		err   error
+		found map[wal.GroupID]*shortfall // nil without a listing
+	}
 )
 
 // NewSweeper returns the producer of the sweeper.
 func NewSweeper(node *actors.Node) func() actor.Actor {
 	m := node.Metrics
 	s := &Sweeper{node: node, sweep: newSweep(node.Env.Objects, node.Env.Clock),
+		missing:    missing{node: node, of: map[wal.GroupID]*shortfall{}, raised: map[wal.GroupID]string{}},
 		lagObjects: m.GetOrCreateGauge("chronik_tier_delete_lag_objects", nil),
 		lagBytes:   m.GetOrCreateGauge("chronik_tier_delete_lag_bytes", nil),
 		deleted:    m.GetOrCreateCounter("chronik_tier_deleted_objects_total"),
@@ -76,12 +84,16 @@ func (s *Sweeper) Receive(ctx actor.Context) {
 		s.began = s.node.Env.Clock.Monotonic()
 		s.succeeded = s.began
 		s.wait(ctx)
+	case *probed:
+		s.missing.probed(m)
 	case *check:
+		s.missing.probe(ctx)
 		s.recordDeletions(ctx)
 	case *recorded:
 		s.recorded = cmp.Or(m.topic, s.recorded)
 		s.check(ctx)
 	case *message.TierDescribed:
+		s.missing.described(m)
 		if g := wal.GroupID(m.Token); s.evidence != nil {
 			s.evidence.partitions[g] = partition{m.State, m.LogStart, s.leads(g), m.LogEnd}
 		}
@@ -89,13 +101,30 @@ func (s *Sweeper) Receive(ctx actor.Context) {
 		s.run(ctx, s.evidence)
 		s.evidence = nil
 	case *swept:
+		if m.found != nil {
+			s.missing.take(ctx, m.found)
+		}
 		s.record(m.err)
 		s.wait(ctx)
 	}
 }
 
-func (s *Sweeper) leads(g wal.GroupID) bool {
-	return s.node.View.Leader(g).Leader == s.node.View.NodeID
+func (s *Sweeper) leads(g wal.GroupID) bool { return leads(s.node, g) }
+
+func leads(node *actors.Node, g wal.GroupID) bool {
+	return node.View.Leader(g).Leader == node.View.NodeID
+}
+
+// interval returns the time between the last listing and the next.
+func (s *Sweeper) interval() time.Duration {
+	switch every := s.node.Config().Tiering.Sweep; {
+	case s.missing.outdated:
+		return 0
+	case !s.listed:
+		return min(every, firstSweep)
+	default:
+		return every
+	}
 }
 
 func (s *Sweeper) after(ctx actor.Context, d time.Duration, m any) {
@@ -139,8 +168,9 @@ func (s *Sweeper) check(ctx actor.Context) {
 	switch now := s.node.Env.Clock.Monotonic(); {
 	case err != nil:
 		s.wait(ctx)
-	case now-s.began >= s.node.Config().Tiering.Sweep && s.node.Env.Objects.Owned():
-		s.began = now
+	case now-s.began >= s.interval() && s.node.Env.Objects.Owned():
+		s.began, s.listed = now, true
+		s.missing.outdated = false
 		s.gather(ctx)
 	case s.heldUp:
 		s.run(ctx, nil)
@@ -166,9 +196,13 @@ func (s *Sweeper) run(ctx actor.Context, e *evidence) {
 	root, self, sweep := s.node.Runtime.System.Root, ctx.Self(), s.sweep
 	delay, leadsMeta := s.node.Config().Tiering.DeleteDelay, s.leads(wal.MetaGroup)
 	s.node.Env.Objects.Go(objectstore.Control, func(ctx context.Context) {
-		var err, tombstoneErr error
+		var err, tombstoneErr, censusErr error
+		var found map[wal.GroupID]*shortfall
 		if e != nil {
 			err = sweep.list(ctx, e)
+			if err == nil {
+				found, censusErr = sweep.census.finish(ctx, sweep.objects, e)
+			}
 			if err == nil && leadsMeta { // a store that is full must still be swept
 				tombstoneErr = sweep.topics.store(ctx, sweep.objects)
 			}
@@ -179,7 +213,7 @@ func (s *Sweeper) run(ctx actor.Context, e *evidence) {
 		if (err == nil || errors.Is(err, objectstore.ErrDenied)) && leadsMeta {
 			err = cmp.Or(err, sweep.removeBackups(ctx))
 		}
-		root.Send(self, &swept{cmp.Or(err, tombstoneErr)})
+		root.Send(self, &swept{cmp.Or(err, tombstoneErr, censusErr), found})
 	})
 }
 

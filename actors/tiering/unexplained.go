@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"chronik/actors/budget"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/objectstore"
 	"chronik/actors/restorepoint"
 	"chronik/wal/tier"
@@ -17,18 +17,17 @@ import (
 const maxUnexplained = 1000
 
 // reason says why the committed state neither names an object nor allows its deletion.
-type reason struct{ problem, advice string }
+type reason struct{ problem, advice string } // advice has a place for the deletion
 
 var (
 	unknownPartition = reason{"belong to no partition that this cluster has or remembers deleting",
-		"they may be the only copy of records from before a rollback or `recover`; if you do not need them, delete " +
-			"this directory from the store"}
+		"they may be the only copy of records from before a rollback or `recover`; if you do not need them, %s"}
 	otherHistory = reason{"are not part of their partition's log",
 		"they hold records that a rollback or unclean election gave up, or are a second upload; copy them if you " +
-			"need them, then delete the named object, or let retention pass its offsets"}
+			"need them, then %s, or let retention pass its offsets"}
 	unadopted = reason{"were not adopted, since they contradict the surviving log, are corrupt or were not searched",
 		"they may be the only copy of acknowledged records, so retention keeps them; copy them if you need them, " +
-			"then delete the named object"}
+			"then %s"}
 )
 
 const partlyNeeded = "they may be the only copy of records from before a rollback or `recover`; keep the directory " +
@@ -61,15 +60,23 @@ func (u unexplained) add(dir tier.Dir, o objectstore.Object, why reason) {
 func (u unexplained) conditions(before unexplained, needed map[string]bool) (all []health.Condition) {
 	for _, dir := range slices.Sorted(maps.Keys(u)) {
 		if s := u[dir]; before[dir].first == s.first {
-			if s.reason == unknownPartition && needed[dir] {
-				s.advice = partlyNeeded
-			}
-			all = append(all, health.Condition{Subject: dir, Advice: s.advice, Problem: fmt.Sprintf(
-				"keeping objects in %s that %s (%d, %s), such as %s", dir, s.problem, s.objects, budget.Size(s.bytes),
-				s.first)})
+			all = append(all, s.condition(dir, needed[dir]))
 		}
 	}
 	return all
+}
+
+func (s strays) condition(dir string, needed bool) health.Condition {
+	c := health.Condition{Subject: dir, Problem: fmt.Sprintf("keeping objects in %s that %s (%d, %s), such as %s",
+		dir, s.problem, s.objects, budget.Size(s.bytes), s.first)}
+	switch k, _ := tier.ParseKey(s.first); {
+	case s.reason != unknownPartition:
+		cost := fmt.Sprintf("its records for offsets %d to %d", k.Base, k.Next-1)
+		return c.Advise(s.advice, remedy.DeleteObject.Losing(cost, s.first))
+	case needed:
+		return c.Advise(partlyNeeded)
+	}
+	return c.Advise(s.advice, remedy.DeleteObjects.Losing(fmt.Sprint(budget.Size(s.bytes), " of records"), dir))
 }
 
 // orphanedPoints describes restore points that have objects, but neither a manifest nor a tombstone.
@@ -78,6 +85,6 @@ func orphanedPoints(ids []string) health.Condition {
 	return health.Condition{Subject: objectstore.BackupsDir,
 		Problem: fmt.Sprintf("keeping objects of restore points that have no manifest and no record of a deletion "+
 			"(%d), such as %s", len(ids), ids[0]),
-		Advice: fmt.Sprintf("put back %sID from an older version of the bucket, or run `chronik-server backup delete %s`",
-			restorepoint.PointsDir, strings.Join(ids[:min(len(ids), shown)], " "))}
+	}.Advise("%s, or run %s", remedy.PutObjectBack.With(restorepoint.PointsDir+ids[0]),
+		restorepoint.Deletion(ids[:min(len(ids), shown)]...))
 }

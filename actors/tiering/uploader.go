@@ -138,7 +138,7 @@ func (u *Uploader) run(ctx context.Context, task *message.TierTask) (tier.Change
 	case task.Verify != nil:
 		return u.release(ctx, task)
 	case task.Unfold != nil:
-		content, err := LoadPage(ctx, objects, *task.Unfold)
+		content, err := unfold(ctx, objects, task.Dir, *task.Unfold)
 		return tier.Change{Replace: content}, err
 	case task.Fold != nil:
 		first, _ := tier.ParseKey(task.Fold[0].Key)

@@ -2,21 +2,15 @@ package tiering
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
+	"chronik/actors/tiering/loss"
 	"chronik/wal/remote"
 	"chronik/wal/tier"
 )
-
-// damaged reports whether the store works, and lacks an object or has other bytes.
-func damaged(err error) bool {
-	var corrupt *remote.CorruptionError
-	return errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrRange) || errors.As(err, &corrupt)
-}
 
 // verify reads a whole segment object.
 func verify(ctx context.Context, s objectstore.Store, o remote.Object) error {
@@ -50,7 +44,7 @@ func (u *Uploader) release(ctx context.Context, task *message.TierTask) (tier.Ch
 	switch {
 	case err == nil:
 		return tier.Change{LocalStart: o.Next}, nil
-	case !damaged(err):
+	case !loss.Is(err):
 		return tier.Change{}, err
 	case content != nil:
 		return tier.Change{Replace: content}, nil
@@ -67,9 +61,13 @@ func (u *Uploader) release(ctx context.Context, task *message.TierTask) (tier.Ch
 func (u *Uploader) rebuild(ctx context.Context, task *message.TierTask, lost remote.Object) (rows []remote.Object, err error) {
 	objects, next := u.node.Env.Objects, lost.Base
 	local, err := u.reader.State(task.Dir.Group)
-	if err == nil && lost.IsPage() && len(local.Segments) > 0 {
+	if err == nil && lost.IsPage() {
+		stored := lost.Next
+		if len(local.Segments) > 0 {
+			stored = min(stored, local.Segments[0].Base)
+		}
 		err = eachSegment(ctx, objects, task.Dir.String(), func(k tier.Key, size int64) error {
-			if k.Base < lost.Base || k.Base >= min(lost.Next, local.Segments[0].Base) {
+			if k.Base < lost.Base || k.Base >= stored {
 				return nil
 			} else if k.Base != next { // one is missing, or only the page could tell which of two is meant
 				return remote.ErrNoSegment

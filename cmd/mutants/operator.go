@@ -36,7 +36,7 @@ var operatorMutants = []mutant{
 	{"OPERATOR", "an abandoned history replaces a survivor's records", "actors/tiering/lineage.go",
 		"return differs, err", "return false, err", operatorScripts},
 	{"OPERATOR", "doctor advises deleting what a restore point needs", "actors/tiering/unexplained.go",
-		"s.advice = partlyNeeded", "_ = partlyNeeded", sweepTests},
+		"case needed:", "case needed && false:", sweepTests},
 	{"OPERATOR", "the sweep deletes the source of a restore whose point is gone", "actors/tiering/sweep.go",
 		"err = s.checkRestores(ctx)", "_ = s.checkRestores(ctx)", sweepTests},
 }

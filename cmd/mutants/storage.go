@@ -8,6 +8,10 @@ var completenessTests = []string{"-count=1 -run ompleteLogIs ./wal"}
 
 // storageMutants lose batches that segments have in the log's files, or keep space that they should give back.
 var storageMutants = []mutant{
+	{"STALE", "an older copy over a newer directory is accepted", "wal/outdated.go",
+		" && w.end.Gen >= head.Oldest", "", []string{"-count=1 -run ^TestSecondCopy ./wal"}},
+	{"STALE", "outdated files are deleted while batches are missing", "wal/segment/outdated.go",
+		" || len(s.Damaged[id]) > 0", "", []string{"-count=1 -run ^TestSecondCopy ./wal/segment"}},
 	{"LOG", "the round that replaces a retired file may pass for torn", "wal/witness.go",
 		"max(head.Synced, l.synced.Pos)", "min(head.Synced, l.synced.Pos)",
 		[]string{"-count=1 -run AfterRetirement ./wal"}},
@@ -99,7 +103,7 @@ var storageMutants = []mutant{
 	{"STORE", "a drain passes over a damaged reference", "wal/segment/drain.go",
 		"if refs.damage != nil {", "if checked = checked || refs.damage != nil; i < 0 {", sharingTests},
 	{"STORE", "shared files are deleted while a manifest is damaged", "wal/segment/collect.go",
-		"!f.referred && !s.pinned(f.gen) {", "!f.referred {", sharingTests},
+		"!f.referred && !c.holders.pin(f.gen) {", "!f.referred {", sharingTests},
 	{"STORE", "batches are erased while their manifest is corrupt", "wal/segment/erase.go",
 		" || s.unknown[id] {", " {", sharingTests},
 	{"STORE", "a start trusts a missing list of files to erase", "wal/segment/open.go",

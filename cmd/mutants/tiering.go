@@ -3,11 +3,20 @@ package main
 var (
 	tierTests  = []string{"-count=1 -run ^TestTier ./actors/replica"}
 	fenceTests = []string{"-count=1 -run ^TestFence ./actors/actortest"}
+	lossTests  = []string{"-count=1 -run ^TestLostObjects|^TestPointOutlives ./actors/actortest"}
 	sweepTests = []string{"-count=1 ./actors/tiering"}
 )
 
 // tieringMutants lose records on their way to the object store, or in it.
 var tieringMutants = []mutant{
+	{"LOST", "an object that expires during a listing is reported missing", "actors/tiering/missing.go",
+		"case !d.State.StillNames(&s.last, d.LogStart):", "case d.State == nil:", lossTests},
+	{"LOST", "a trim is advised for records that are on disk", "actors/tiering/census.go",
+		"repairable := from >= local || ", "repairable := ", lossTests},
+	{"LOST", "a trim is advised for an object that was copied", "actors/remoteio/unreadable.go",
+		"if !m.State.StillNames(&s.object, m.LogStart) {", "if s.object.Next <= m.LogStart {", lossTests},
+	{"LOST", "the sweep deletes the copies that a point needs", "actors/restorepoint/needs.go",
+		"n.copies = findNeededCopies(n.named)", "n.copies = findNeededCopies(nil)", lossTests},
 	{"TIER", "a failed upload counts as stored", "actors/tiering/uploader.go",
 		"u.paced(ctx, body)); err != nil {", "u.paced(ctx, body)); err != nil && o.Size < 0 {", tierTests},
 	{"TIER", "a segment is uploaded before its abort markers are in segments", "actors/replica/tierleader/leader.go",

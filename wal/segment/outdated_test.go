@@ -21,6 +21,9 @@ func TestSecondCopyOverAnEarlierOne(t *testing.T) {
 		var earlier []*vfs.Mem
 		for i := range 300 {
 			disktest.Must(t, n.step())
+			if i == 100 {
+				n.segs.journal.Sharing().Purge() // so that its files are removed, not recycled
+			}
 			if i%30 == 0 {
 				earlier = append(earlier, disk.Kill())
 			}

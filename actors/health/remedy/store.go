@@ -29,6 +29,26 @@ var (
 		When:    "No partition or restore point needs any object of a directory.",
 		GivesUp: "the records in its objects",
 	}
+	CopyMirrorAgain = Lossy{
+		Name:    "copy-mirror-again",
+		Command: "topic delete {TOPIC}",
+		When:    "A mirror cannot read a tiered object, and no copy of that is left.",
+		GivesUp: "the records that the source no longer has",
+	}
+	StopUploads = Lossy{
+		Name: "stop-uploads",
+		Command: "topic alter {TOPIC} --config remote.log.copy.disable=true --config local.retention.ms=-2 " +
+			"--config local.retention.bytes=-2",
+		When:    "A surviving replica cannot search the store for the records that it lacks.",
+		GivesUp: "the offsets of those records; their objects are kept",
+	}
+	DisableTiering = Lossy{
+		Name:    "disable-tiering",
+		Command: "topic alter {TOPIC} --config remote.storage.enable=false --config remote.log.delete.on.disable=true",
+		When:    "A surviving replica cannot adopt tiered records, below feature level 4.",
+		GivesUp: "the topic's records that only the store has",
+	}
 )
 
-var storeRows = []Entry{TakeOverStore, DetachStore, PutObjectBack, DeleteObject, DeleteObjects}
+var storeRows = []Entry{TakeOverStore, DetachStore, PutObjectBack, DeleteObject, DeleteObjects, CopyMirrorAgain,
+	StopUploads, DisableTiering}

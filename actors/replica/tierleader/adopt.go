@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"chronik/actors"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -58,7 +59,7 @@ func (a *adoption) next(p *Plan, task *message.TierTask, cfg *config.Topic) bool
 	task.Adopting = true
 	switch {
 	case !p.maySkip() && (s.End > end || a.needsUpgrade && cfg.Tiered()):
-		a.health.reportHeld(p, "that needs feature level 4", "run `chronik-server cluster upgrade`")
+		a.health.reportHeld(p, task, "that needs feature level 4", remedy.Advise("run %s", remedy.Upgrade.With()))
 		return false
 	case !cfg.Tiered(), a.history.MarkersOnly:
 	case cfg.Tier.CopyDisabled && p.maySkip() && (a.node.Uploader == nil || a.failures >= reportedFailures):
@@ -66,7 +67,7 @@ func (a *adoption) next(p *Plan, task *message.TierTask, cfg *config.Topic) bool
 			"start_offset", from)
 		p.propose(tier.Change{Keep: &tier.Span{Unsearched: true, Base: from, Branch: uint64(p.LossTerm)}})
 	case a.node.Uploader == nil:
-		a.health.reportHeld(p, "this node has no object store", "restart it with --object-store")
+		a.health.reportHeld(p, task, "this node has no object store", remedy.Advise("restart it with --object-store"))
 		return false
 	case !a.searched:
 		return a.search(p, task, from, end)

@@ -35,7 +35,7 @@ type Leader struct {
 	failed    bool      // the last task
 	recheck   bool      // the task is for one of lost
 	adoption  *adoption // nil unless one is under way
-	// lost has offsets whose objects a restore point has missed.
+	// lost has offsets whose objects a restore point, a sweep or a reader has missed.
 	lost []int64
 }
 
@@ -193,12 +193,17 @@ func (p *Plan) nextRelease(task *message.TierTask, to int64) bool {
 	return true
 }
 
-// nextLost fills in a lost object whose local copy is still kept, if there is one.
+// nextLost fills in a lost object that may be repairable, if there is one.
 func (t *Leader) nextLost(p *Plan, task *message.TierTask) bool {
 	for s := p.Tier.Value(); len(t.lost) > 0; {
 		offset := t.lost[0]
 		t.lost = t.lost[1:]
-		if i := remote.Find(s.Objects, offset); i < len(s.Objects) && offset >= max(s.LocalStart, s.Objects[i].Base) {
+		i := remote.Find(s.Objects, offset)
+		if i == len(s.Objects) || offset < s.Objects[i].Base {
+			continue
+		}
+		ownPage := s.Objects[i].IsPage() && task.Dir.Has(&s.Objects[i]) // it can be rebuilt from the store
+		if offset >= s.LocalStart || ownPage {
 			task.Verify, task.From, task.To, task.Aborted = &s.Objects[i], offset, offset+1, p.Aborted
 			t.recheck = true
 			return true

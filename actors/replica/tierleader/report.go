@@ -3,10 +3,14 @@ package tierleader
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
+	"chronik/actors/tiering/loss"
+	"chronik/wal/remote"
 )
 
 // reportedFailures is after how many failed tasks in a row an outage of the store counts as lasting.
@@ -21,38 +25,42 @@ type reporter struct {
 
 // report raises the condition of a task that has failed.
 func (t *reporter) report(p *Plan, task *message.TierTask, err error) {
-	name, kind := t.name, health.UploadFailing
 	problem, advice := objectstore.SplitAdvice(err, "check the object store and this node's log; the leader keeps trying")
+	c := health.Condition{Subject: t.name, Problem: t.name + " keeps its segments on disk: " + problem, Advice: advice}
+	lost := func(o *remote.Object) health.Condition {
+		return c.Advise("%s", loss.Of(p.Image.ByGroup[task.Dir.Group], p.Tier, p.Start, o).Advice())
+	}
 	t.failures++
 	switch {
 	case errors.Is(err, objectstore.ErrUnavailable) && t.failures < reportedFailures:
-		return
 	case task.Adopting:
-		t.reportHeld(p, problem, advice)
-		return
+		t.reportHeld(p, task, problem, remedy.Advice{Text: advice})
+	case task.Inherit != nil && loss.Is(err):
+		c.Problem = t.name + " cannot copy its tiered history: " + problem
+		t.conditions.Raise(health.ObjectUnreadable, lost(task.Inherit))
 	case task.Inherit != nil, errors.Is(err, objectstore.ErrFenced): // they have findings of their own
-		return
-	case task.Verify != nil && !objectstore.Retriable(err):
-		kind = health.ObjectUnreadable
-		advice = fmt.Sprintf("put the object back from an older version or a copy of the bucket, or give up the "+
-			"records before offset %d with `topic trim`", task.Verify.Next)
+	case task.Verify != nil && errors.Is(err, remote.ErrNoSegment):
+		t.conditions.Raise(health.ObjectUnreadable, lost(task.Verify))
+	case task.Verify != nil && !objectstore.Retriable(err): // the local segment may be intact, or be repaired yet
+		t.conditions.Raise(health.ObjectUnreadable, c.Advise("%s, or %s", remedy.PutObjectBack.With(task.Verify.Name()), advice))
+	default:
+		t.conditions.Raise(health.UploadFailing, c)
 	}
-	t.conditions.Raise(kind,
-		health.Condition{Subject: name, Problem: name + " keeps its segments on disk: " + problem, Advice: advice})
 }
 
 // reportHeld raises the condition of an adoption that cannot go on.
-func (t *reporter) reportHeld(p *Plan, problem, advice string) {
-	name := t.name
-	remedy := "set remote.log.copy.disable=true on the topic and remove its local retention"
+func (t *reporter) reportHeld(p *Plan, task *message.TierTask, problem string, advice remedy.Advice) {
+	topic := strings.TrimSuffix(t.name, fmt.Sprint("-", task.Dir.Partition))
+	giveUp := remedy.StopUploads.Losing(
+		fmt.Sprintf("the records of %s from offset %d on, whose objects are kept", t.name, max(p.End, p.Tier.Value().End)), topic)
 	if !p.maySkip() {
-		remedy = "set remote.storage.enable=false and remote.log.delete.on.disable=true on the topic, which deletes " +
-			"the records that only the object store has, in all its partitions"
+		giveUp = remedy.DisableTiering.Losing(fmt.Sprintf("the records that only the object store has, in all partitions "+
+			"of the topic; in %s, those before offset %d and from %d on", t.name, max(p.LocalStart, p.Tier.Value().LocalStart), p.End), topic)
 	}
 	t.failures = max(t.failures, 1)
-	t.conditions.Raise(health.ObjectUnreadable, health.Condition{Subject: name,
-		Problem: name + " refuses writes until it has adopted its records from the object store: " + problem,
-		Advice:  advice + "; to go on without them, " + remedy})
+	c := health.Condition{Subject: t.name,
+		Problem: t.name + " refuses writes until it has adopted its records from the object store: " + problem}
+	t.conditions.Raise(health.ObjectUnreadable, c.Advise("%s; to go on without them, run %s", advice, giveUp))
 }
 
 // clear ends the partition's conditions.

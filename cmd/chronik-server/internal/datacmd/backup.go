@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"chronik/actors/backup"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/backend"
@@ -290,18 +291,18 @@ func verifyBackup(r *command.Run) error {
 				s.Line("  affects %s", strings.Join(p.Partitions, ", "))
 			}
 			if p.TieredTo > 0 {
-				s.Line("  tiered data, which new points name too: put it back, or give it up with "+
-					"`topic trim --before-offset %d`", p.TieredTo)
+				s.Line("  tiered data that ends at offset %d", p.TieredTo-1)
 			}
 		}
 	})
 	if n := len(report.Problems); err == nil && n > 0 {
-		advice := "take a new one with `backup create --full`"
+		advice := "take a new one with " + remedy.CreateFullBackup.With().String()
 		if r.CLI.IsSet("from") {
 			advice = "recover them from the bucket's versions or a copy, try an earlier point, or restore the rest " +
 				"with --restore-partial"
 		} else if slices.ContainsFunc(report.Problems, func(p restorepoint.Problem) bool { return p.TieredTo > 0 }) {
-			advice = "recover or trim the tiered data, then " + advice
+			advice = "put the tiered data back if you can; the live partitions may have other copies, so consume them " +
+				"and see what `cluster doctor` finds; then " + advice
 		}
 		return fmt.Errorf("restore point %s has %s; %s", report.ID, term.Plural(n, "missing or corrupt object"), advice)
 	}
