@@ -78,6 +78,9 @@ func TestDivergedReplicaKeepsItsRecords(t *testing.T) {
 				n.Start()
 			}
 			restart()
+			if len(one.Handle.Node.Health.Conditions.Of(health.MetadataDiverged)) > 0 { // the leader refuses changes
+				one.recoverQuorum(t)
+			}
 			two.ask(t, message.CmdReassign, message.Reassign{Topics: []message.ReassignTopic{{Name: "t",
 				Partitions: []message.ReassignPartition{{Replicas: []int32{2, 3}}}}}})
 			r.await("the move", func() bool { return len(two.View().Image().Topics["t"].Partitions[0].Replicas) == 2 })
@@ -156,7 +159,7 @@ func TestDivergedReplicaKeepsItsTopics(t *testing.T) {
 	c.RunFor(5 * time.Second)
 	one.Start()
 	c.RunFor(30 * time.Second)
-	if found := one.Handle.Node.Health.Conditions.Of(health.ReplicaDiverged); len(found) == 0 || one.View().Image().Topics["t"] == nil {
+	if found := one.Handle.Node.Health.Conditions.Of(health.MetadataDiverged); len(found) == 0 || one.View().Image().Topics["t"] == nil {
 		t.Errorf("node 1 has given up its topic; conditions: %v; %v", found, c.Violation)
 	}
 }

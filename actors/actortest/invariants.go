@@ -148,6 +148,9 @@ func (inv *Invariants) promised(r promised, term wal.Term) {
 
 // compareImages checks that nodes that have applied the same metadata entries have the same metadata.
 func (inv *Invariants) compareImages() {
+	if inv.c.OnEvent == nil { // a test has ended the watch
+		return
+	}
 	inv.c.After(time.Second, inv.compareImages)
 	for _, g := range slices.Sorted(maps.Keys(inv.members)) {
 		inv.compareMembers(g)

@@ -38,8 +38,7 @@ func Examine(v *cluster.View) Outage {
 
 // NoQuorum is the advice for a metadata quorum without a leader.
 func NoQuorum() remedy.Advice {
-	return remedy.Advise("start the stopped nodes; if a majority of the disks is lost for good, stop a node that has "+
-		"its data and run %s there", remedy.PreviewRecover.With())
+	return remedy.Advise("start the stopped nodes; %s", remedy.LostQuorum())
 }
 
 // UnexaminedLeaderless is the advice for partitions without a leader, if the state of their replicas is unknown.

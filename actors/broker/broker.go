@@ -105,7 +105,7 @@ func (b *Broker) assemble() {
 	b.replicas = &replicas{node: node, log: log, life: life, st: &b.st.onDisk, ignored: &b.ignored,
 		leaders: b.leaders, restoring: b.restoring, renewals: b.renewals, scheduler: scheduler{node: node},
 		flushBytes: o.FlushBytes, keepBytes: o.KeepBytes, spawner: node.Runtime.Spawner(actors.KindReplica),
-		running: map[wal.GroupID]*child{}, leaving: map[wal.GroupID]bool{},
+		running: map[wal.GroupID]*child{}, leaving: map[wal.GroupID]bool{}, strays: strays{},
 		seen: map[kafka.TopicID]*cluster.Topic{}, again: map[kafka.TopicID]bool{}}
 	b.moving = &moving{node: node, log: log, life: life, peers: b.peers, leaders: b.leaders, replica: b.replicas.pid,
 		inUse: b.replicas.inUse}
@@ -185,6 +185,8 @@ func (b *Broker) Receive(ctx actor.Context) {
 		b.provisioning.provision(ctx, m, b.reconfigure)
 	case *message.NodeReady:
 		b.readiness(ctx, m)
+	case *message.ListStrays:
+		b.replicas.strays.list(ctx, m)
 	case *message.DescribeLog:
 		b.replicas.describeLog(ctx, m)
 	case *message.AddFault, *message.RemoveFaults, *message.ListFaults:

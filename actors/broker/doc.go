@@ -15,8 +15,8 @@
 //  1. A replica's birth record is in the WAL before its Raft instance runs.
 //
 //  2. A replica runs here exactly when the image assigns the partition to this data directory. A group that
-//     is on disk but not in the image is kept, and not started. Its data is deleted only when the topic's
-//     deletion has been applied. The topic id in its birth record decides that; segments without a
+//     is on disk but not in the image is a stray: it is kept, and neither started nor stopped (strays.go). It is
+//     deleted only on a record of the deletion of the topic id in its birth record; segments without a
 //     birth or a drop in the log are set aside (aside.go).
 //
 //     The exception is a node whose memory cannot hold all its replicas: the newest wait (overfull.go).
@@ -84,6 +84,7 @@
 //	provisioning  secure.go       the node's part of `cluster secure`
 //	replicas      replicas.go     the running replicas
 //	              reconcile.go    starting and stopping them
+//	              strays.go       those that the metadata do not explain
 //	              overfull.go     those that wait for memory
 //	              lost_quorum.go  those whose majority is gone
 //	scheduler     scheduler.go    when replicas get ticks and news of links

@@ -85,6 +85,9 @@ func (fm *formation) tryForm(ctx actor.Context) (formed bool) {
 	if fm.life.foundsAlone(fm.settings) && (fm.life.ticks < founderTicks || fm.peers.soughtByMember()) {
 		return false
 	}
+	if slices.ContainsFunc(fm.peers.sorted(), func(p *peer) bool { return p.up != nil && p.up.ClusterID != "" }) {
+		return false
+	}
 	me := fm.identity.registration()
 	nodes := []*cluster.Node{me}
 	for _, p := range fm.settings.Peers {

@@ -3,6 +3,8 @@ package broker
 import (
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -30,7 +32,7 @@ func (b *Broker) published(ctx actor.Context, m *message.ImagePublished) {
 	b.checkBackupSettings()
 	b.moving.followMaintenance()
 	b.peers.meetNodes(ctx)
-	b.replicas.reconcile(ctx)
+	b.replicas.reconcile(ctx, slices.Collect(maps.Values(m.Deleted))...)
 	if link.Needed(b.node.View.Image()) {
 		ctx.Send(b.node.ClusterLinks, &message.LinksChanged{})
 	}

@@ -4,6 +4,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -13,8 +14,7 @@ import (
 const leaderlessEvery = 600
 
 // recoverHint names the last resort for a cluster whose metadata have no majority.
-const recoverHint = "if a majority of the disks is lost for good, stop a node that has its data and run " +
-	"`chronik-server recover DIR` there"
+var recoverHint = remedy.LostQuorum().Text
 
 // tickLeaderless logs the partitions that had no leader at two looks in a row, while the metadata have one.
 func (rs *replicas) tickLeaderless() {
@@ -28,7 +28,7 @@ func (rs *replicas) tickLeaderless() {
 	}
 	count, first := 0, ""
 	for _, g := range rs.order {
-		if v.Leader(g).Leader != kafka.NoNode {
+		if _, stray := rs.strays[g]; stray || v.Leader(g).Leader != kafka.NoNode {
 			continue
 		}
 		if rs.leaderless[g] = true; before[g] {
@@ -39,7 +39,7 @@ func (rs *replicas) tickLeaderless() {
 	}
 	if count > 0 {
 		rs.log.Warn("partitions have no leader; start the nodes of their other replicas, or, if those disks are "+
-			"lost, run `chronik-server cluster unclean-election`", "partitions", count, "partition", first)
+			"lost, run "+remedy.PreviewElection.With().String(), "partitions", count, "partition", first)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
 	"chronik/actors/replica"
@@ -25,8 +26,10 @@ import (
 )
 
 // reconcile starts and stops replicas so that those of the image run. It only looks at topics that changed.
-func (rs *replicas) reconcile(ctx actor.Context) {
+// applied has the stored ids of the topics whose deletion the node has just applied.
+func (rs *replicas) reconcile(ctx actor.Context, applied ...kafka.TopicID) {
 	im := rs.node.View.Image()
+	deleted := deletionsOf(im, applied)
 	names := make([]string, 0, len(im.Topics))
 	for name, t := range im.Topics {
 		if rs.seen[t.StoredAs()] != t || rs.again[t.StoredAs()] && rs.upToDate(im) {
@@ -61,13 +64,19 @@ func (rs *replicas) reconcile(ctx actor.Context) {
 	}
 	slices.SortFunc(gone, func(x, y kafka.TopicID) int { return slices.Compare(x[:], y[:]) })
 	for _, id := range gone {
+		proven := deleted.has(id)
 		for _, p := range rs.seen[id].Partitions {
-			rs.remove(ctx, rs.seen[id], p)
+			if c := rs.running[p.Group]; c == nil || proven && c.topic == id {
+				rs.remove(ctx, rs.seen[id], p)
+			} else if c.topic == id {
+				rs.keepStray(ctx, im, p.Group)
+			}
 		}
 		delete(rs.seen, id)
 		delete(rs.again, id)
 	}
-	rs.sweepDeleted(ctx)
+	rs.sweepDeleted(ctx, deleted)
+	rs.sweepStrays(ctx, deleted)
 }
 
 // reconcilePartition brings this node's replica of a partition in line with the given image. It must not
@@ -81,13 +90,16 @@ func (rs *replicas) reconcilePartition(ctx actor.Context, im *cluster.Image, t *
 	case rs.leaving[p.Group]: // replicaGone looks at it again
 	case rs.restoring.downloading(p.Group): // and so does downloaded
 	case c == nil && stored != 0 && !metadata.Names(im, rs.st.recovery.Groups[p.Group].Birth):
-		rs.keepUnexplained(p.Group)
+		rs.keepStray(ctx, im, p.Group)
+	case c != nil && c.topic != t.StoredAs(), c != nil && c.self != self && !replaced(p, c.self, rs.node.Self()):
+		rs.keepStray(ctx, im, p.Group)
 	case c == nil && self != 0 && stored == self:
+		rs.strays.remove(rs.node, p.Group)
 		rs.spawnReplica(ctx, t, p, self)
 	case c == nil && !rs.upToDate(im): // this node may have known before that the partition has moved
 		return self == 0 && stored == 0 && rs.st.inSegments[p.Group] == nil
 	case c == nil && stored != 0 && !replaced(p, stored, rs.node.Self()):
-		rs.keepUnexplained(p.Group)
+		rs.keepStray(ctx, im, p.Group)
 	case (c == nil || c.self != self) && rs.node.Divergences().Has(p.Group): // reassigned, but it may be the last copy
 	case c == nil:
 		if stored != 0 || rs.st.inSegments[p.Group] != nil {
@@ -101,6 +113,7 @@ func (rs *replicas) reconcilePartition(ctx actor.Context, im *cluster.Image, t *
 		rs.log.Info("deleting reassigned replica", "partition", c.name)
 		rs.remove(ctx, t, p)
 	default:
+		rs.strays.remove(rs.node, p.Group)
 		if configs := configsOf(t); !sameConfigs(c.configs, configs) {
 			c.configs = configs
 			ctx.Send(c.pid, &message.ConfigChanged{Configs: configs})
@@ -122,16 +135,6 @@ func (rs *replicas) reconcilePartition(ctx actor.Context, im *cluster.Image, t *
 // created it.
 func replaced(p *cluster.Partition, stored, directory wal.ReplicaID) bool {
 	return stored.Registration() == directory && stored.Generation() <= p.Generation
-}
-
-// keepUnexplained reports a stored replica that the metadata neither name nor prove obsolete. It is not started.
-func (rs *replicas) keepUnexplained(g wal.GroupID) {
-	name := rs.st.recovery.Groups[g].Birth.Name
-	if rs.node.Health.Conditions.Raise(health.DataSetAside, health.Condition{Subject: groupSubject(g),
-		Problem: fmt.Sprintf("the stored replica of %s (group %d) does not match the cluster's metadata", name, g),
-		Advice:  health.RepairAdvice(rs.node.DataDir)}) {
-		rs.log.Error("stored replica does not match the metadata; keeping its data", "partition", name)
-	}
 }
 
 // upToDate reports whether an image includes everything that this node has ever applied, before earlier
@@ -156,7 +159,7 @@ func (rs *replicas) stored(g wal.GroupID) wal.ReplicaID {
 // dismiss deletes the data of a group that was found on disk at the start.
 func (rs *replicas) dismiss(ctx actor.Context, g wal.GroupID) {
 	rs.node.Health.Conditions.Clear(health.DataCorrupt, groupSubject(g))
-	rs.node.Health.Conditions.Clear(health.DataSetAside, groupSubject(g))
+	rs.strays.remove(rs.node, g)
 	rs.node.Divergences().Remove(g)
 	delete(rs.st.recovery.Groups, g)
 	delete(rs.st.inSegments, g)
@@ -239,8 +242,8 @@ func (rs *replicas) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster
 			"partition", name, "error", err, "corruption", fmt.Sprint(damage))
 		rs.node.Health.Conditions.Raise(health.DataCorrupt, health.Condition{Subject: groupSubject(p.Group),
 			Problem: fmt.Sprintf("the replica of %s cannot start from segments/%d and segments/journal: %v", name, p.Group, err),
-			Advice: "if the other replicas have a majority, it is replaced automatically; otherwise " +
-				health.RepairAdvice(rs.node.DataDir)})
+		}.Advise("if the other replicas have a majority, it is replaced automatically; otherwise stop the node and run %s",
+			remedy.PreviewRepair.With(rs.node.DataDir)))
 		if errors.Is(err, replica.ErrIncomplete) {
 			rs.renewals.renew(p.Group, self, name)
 		}
@@ -253,7 +256,7 @@ func (rs *replicas) spawnReplica(ctx actor.Context, t *cluster.Topic, p *cluster
 	at, _ := slices.BinarySearch(rs.order, p.Group)
 	rs.order = slices.Insert(rs.order, at, p.Group)
 	rs.node.Replicas.Store(int64(len(rs.order)))
-	rs.running[p.Group] = &child{pid: pid, self: self, target: p.TargetVoters, name: name, configs: configs, mirror: t.Mirror}
+	rs.running[p.Group] = &child{pid: pid, self: self, topic: t.StoredAs(), born: p, target: p.TargetVoters, name: name, configs: configs, mirror: t.Mirror}
 	rs.scheduler.add(p.Group, rs.running[p.Group], deferred)
 	rs.running[p.Group].revived(ctx, p.Revival) // before peers can reach it
 	rs.node.View.SetReplica(p.Group, pid)
@@ -275,8 +278,8 @@ func (rs *replicas) peersOf(p *cluster.Partition, self wal.ReplicaID) int {
 
 // sweepDeleted deletes data found on disk of groups whose topic was deleted while this node was down, or
 // just before it ended.
-func (rs *replicas) sweepDeleted(ctx actor.Context) {
-	im := rs.node.View.Image()
+func (rs *replicas) sweepDeleted(ctx actor.Context, deleted deletions) {
+	im := deleted.im
 	found := make([]wal.GroupID, 0, len(rs.st.recovery.Groups))
 	for g := range rs.st.recovery.Groups {
 		found = append(found, g)
@@ -297,8 +300,8 @@ func (rs *replicas) sweepDeleted(ctx actor.Context) {
 		if rs.restoring.downloading(g) {
 			continue
 		}
-		if rs.stored(g) != 0 && !metadata.Deleted(im, rs.st.recovery.Groups[g].Birth) {
-			rs.keepUnexplained(g)
+		if rs.stored(g) != 0 && !deleted.has(rs.st.recovery.Groups[g].Birth.Topic) {
+			rs.keepStray(ctx, im, g)
 			continue
 		}
 		rs.log.Info("deleting data of deleted partition", "raft_group", uint64(g))
@@ -322,6 +325,7 @@ func (rs *replicas) remove(ctx actor.Context, t *cluster.Topic, p *cluster.Parti
 		return
 	}
 	delete(rs.running, g)
+	rs.strays.remove(rs.node, g)
 	if at, ok := slices.BinarySearch(rs.order, g); ok {
 		rs.order = slices.Delete(rs.order, at, at+1)
 		rs.scheduler.remove(c)

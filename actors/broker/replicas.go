@@ -19,6 +19,8 @@ type child struct {
 	scheduled
 	pid     *actor.PID
 	self    wal.ReplicaID
+	topic   kafka.TopicID      // as stored
+	born    *cluster.Partition // as of its start
 	target  []wal.ReplicaID
 	name    string
 	configs map[string]string
@@ -44,6 +46,7 @@ type replicas struct {
 	order       []wal.GroupID        // of running, sorted; they get messages in this order
 	leaving     map[wal.GroupID]bool // replicas that are being stopped and deleted
 	scheduler   scheduler
+	strays      strays
 	overfull    overfull                         // the replicas that wait for memory
 	leaderless  map[wal.GroupID]bool             // replicas that knew no leader at the last look
 	seen        map[kafka.TopicID]*cluster.Topic // topics as of the last reconciliation

@@ -134,6 +134,12 @@ func checkRejoin(fsys vfs.FS, dir string, f wal.Format) error {
 // RequestRejoin makes a directory rejoin its cluster as a new member at the next start.
 func RequestRejoin(fsys vfs.FS, dir string) error { return fsys.MkdirAll(path.Join(dir, rejoinName)) }
 
+// Rejoining reports whether a directory may be waiting to rejoin its cluster as a new member.
+func Rejoining(fsys vfs.FS, dir string) bool {
+	_, err := fsys.Stat(path.Join(dir, rejoinName))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
 // CancelRejoin makes a rolled-back directory start with its own data again. It is for a recovery, after which there
 // is no cluster to rejoin.
 func CancelRejoin(fsys vfs.FS, dir string) error {

@@ -154,10 +154,11 @@ func (ss *strangers) stranger(ctx actor.Context, f *peerlink.Frame) {
 
 // takenBack reports whether this node may accept a member of a cluster that its flags do not name. This
 // node must be blank, and its flags must name no other node: then it may be the first node of that
-// cluster, without its disk.
+// cluster, without its disk. A controller's flags never name the brokers, which may be all that is left.
 func (ss *strangers) takenBack(h *peerlink.Hello) bool {
 	s := ss.settings
-	return !ss.life.formed && h.ClusterID != "" && len(s.Peers) == 0 && s.Join == ""
+	alone := len(s.Peers) == 0 && s.Join == ""
+	return !ss.life.formed && h.ClusterID != "" && (alone || s.Role == config.ControllerOnly)
 }
 
 // whyStranger returns why a node without a link here is refused.

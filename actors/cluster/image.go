@@ -51,9 +51,11 @@ type Image struct {
 	// ObjectStore is nil until a node with --object-store has claimed a prefix.
 	ObjectStore *ObjectStore
 	// DeletedTopics holds the ids of the topics that were most recently deleted, oldest first. It proves that their
-	// objects may go, and that a mirror with the same id is a new topic (Replaced). Below feature level 4, it is only
-	// filled with an ObjectStore, and snapshots omit it.
+	// data may go (Deleted), and that a mirror with the same id is a new topic (Replaced). Below feature level 4,
+	// snapshots omit it.
 	DeletedTopics []string
+	// History needs feature level 5.
+	History History
 	// Sessions needs feature level 4. Restore points omit it.
 	Sessions Sessions
 	// Links holds the cluster links by name. They need feature level 4.

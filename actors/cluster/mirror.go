@@ -107,8 +107,16 @@ func (im *Image) Stored(id kafka.TopicID) *Topic {
 // Replaced reports whether a topic's id has passed to a new mirror. storageID is the StorageID that the topic had. The
 // image may be older than that, so it must also show what became of the topic.
 func (im *Image) Replaced(id, storageID kafka.TopicID) bool {
-	t, stored := im.ByID[id], cmp.Or(storageID, id)
-	return t != nil && t.StoredAs() != stored && (im.Stored(stored) != nil || slices.Contains(im.DeletedTopics, stored.String()))
+	return im.ByID[id] != nil && im.Ended(id, storageID)
+}
+
+// Ended reports whether the image records that a topic was deleted, or has given up its id.
+func (im *Image) Ended(id, storageID kafka.TopicID) bool {
+	stored := cmp.Or(storageID, id)
+	if t := im.Stored(stored); t != nil {
+		return t.ID != id
+	}
+	return im.Deleted(stored)
 }
 
 // Mirrors returns the topics that have a Mirror, by name.

@@ -103,6 +103,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out, err = d.alterLink(body)
 	case message.CmdRestored:
 		out, err = d.restored(body)
+	case message.CmdResolveStrays:
+		out, err = d.resolveStrays(body)
 	case message.CmdRevive:
 		var c message.Revive
 		if err = json.Unmarshal(body, &c); err == nil {

@@ -13,10 +13,8 @@ const keptDeletedTopics = 10_000
 
 // rememberDeletedTopic adds to a draft's DeletedTopics.
 func rememberDeletedTopic(d *cluster.Image, id kafka.TopicID) {
-	if d.ObjectStore != nil || d.AtLeast(cluster.Level4) {
-		kept := d.DeletedTopics[max(0, len(d.DeletedTopics)+1-keptDeletedTopics):]
-		d.DeletedTopics = append(slices.Clip(kept), id.String())
-	}
+	kept := d.DeletedTopics[max(0, len(d.DeletedTopics)+1-keptDeletedTopics):]
+	d.DeletedTopics = append(slices.Clip(kept), id.String())
 }
 
 // storedDeletedTopics returns what a snapshot keeps of DeletedTopics.

@@ -41,6 +41,9 @@
 //  9. Before an entry that raises the feature level is in the log, the snapshot's file has a version that
 //     older programs refuse (level.go).
 //
+//  10. No entry or snapshot of another history is applied (history.go). A leader decides a member's command only once
+//     their logs agree, and changes nothing while a member has committed entries that it lacks (guard.go).
+//
 // # Where to change what
 //
 //	place.go                 which nodes get the replicas of new partitions, and the preferred leaders
@@ -57,6 +60,8 @@
 //	security.go              the CA and the administrator of `cluster secure`
 //	records.go, apply.go     what is logged, and what it changes in the image
 //	revive.go, recover.go    unclean elections; a cluster of one from a surviving directory
+//	recover_quorum.go        a new quorum for the same members
+//	strays.go                adopting and deleting stray replicas
 //	restore.go               a cluster from a restore point
 //	snapshot.go, files.go    snapshots
 //

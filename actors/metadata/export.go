@@ -19,6 +19,7 @@ const ClusterCA = "the CA of `cluster secure`"
 func Export(im *cluster.Image) (whole, public []byte, credentials []string) {
 	s := makeSnapshot(im, wal.Position{Index: im.Index}, &pb.ConfState{})
 	s.Sessions = nil // a restore must not undo a logout
+	s.History = nil  // a restore begins a new one
 	whole = s.encode()
 	count := func(n int, what string) {
 		if n > 0 {

@@ -79,9 +79,6 @@ func again(im *cluster.Image, e *wal.Entry) error {
 	if err != nil {
 		return err
 	}
-	im.Index = e.Index
-	for k := range x.Records {
-		apply(im, &x.Records[k])
-	}
+	applyEntry(im, e, x)
 	return nil
 }

@@ -45,6 +45,7 @@ func (m *Metadata) Apply(entries []wal.Entry) {
 	ctx := m.g.Context()
 	before := m.image
 	next, revives := draft(before), false
+	changed := false
 	for i := range entries {
 		e := &entries[i]
 		if e.Type == wal.EntryNormal && len(e.Data) > 0 {
@@ -52,9 +53,9 @@ func (m *Metadata) Apply(entries []wal.Entry) {
 			if err != nil {
 				panic(fmt.Sprintf("BUG: entry %d of __meta-0: %v", e.Index, err))
 			}
-			next.Index = e.Index
+			applyEntry(next, e, x)
+			changed = true
 			for k := range x.Records {
-				apply(next, &x.Records[k])
 				revives = revives || x.Records[k].revives()
 			}
 		}
@@ -70,7 +71,10 @@ func (m *Metadata) Apply(entries []wal.Entry) {
 	if revives { // a survivor must know from its next start on which replicas to ignore
 		m.snapshot()
 	}
-	m.publish(ctx, before)
+	if changed { // before any replica is created for it
+		m.g.NoteApplied()
+	}
+	m.publish(ctx, before, true)
 	m.settle(ctx)
 	m.catchUp(ctx)
 	replayed := m.replayEnd > 0 && m.pos.Index >= m.replayEnd
@@ -86,8 +90,9 @@ func (m *Metadata) Apply(entries []wal.Entry) {
 	}
 }
 
-// publish makes the new image visible, and tells the broker which topics were created and deleted.
-func (m *Metadata) publish(ctx actor.Context, before *cluster.Image) {
+// publish makes the new image visible, and tells the broker which topics were created and deleted. logged says that
+// every change was applied from the log; a topic that a snapshot lacks counts as deleted only with a record of that.
+func (m *Metadata) publish(ctx actor.Context, before *cluster.Image, logged bool) {
 	m.o.Node.View.Publish(m.image)
 	var created []string
 	deleted := map[string]kafka.TopicID{}
@@ -97,7 +102,10 @@ func (m *Metadata) publish(ctx actor.Context, before *cluster.Image) {
 		}
 	}
 	for name, t := range before.Topics {
-		if now := m.image.Topics[name]; now == nil || now.StoredAs() != t.StoredAs() { // a new mirror has the same id
+		now := m.image.Stored(t.StoredAs())
+		renamed := now != nil && now.Name != name
+		gone := now == nil && (logged || m.image.Deleted(t.StoredAs()))
+		if renamed || gone {
 			deleted[name] = t.StoredAs()
 		}
 	}
@@ -161,8 +169,8 @@ func (m *Metadata) Calm() bool { return false }
 // Woken implements raftgroup.Machine.
 func (m *Metadata) Woken() {}
 
-// Fingerprint implements raftgroup.Machine. The image keeps no history of terms.
-func (m *Metadata) Fingerprint(wal.Term, bool) uint32 { return 0 }
+// Fingerprint implements raftgroup.Machine. Uncommitted entries count too: Raft would commit them as the leader's.
+func (m *Metadata) Fingerprint(at wal.Position, _ bool) uint32 { return m.prints.at(m.g.Node(), at) }
 
 // Dropped implements raftgroup.Machine.
 func (m *Metadata) Dropped(n int) {
@@ -195,7 +203,7 @@ func (m *Metadata) Prepare(_ wal.ReplicaID, data []byte, _ wal.Position, done fu
 		done(false)
 		return
 	}
-	if !continues(s.image(), m.image) { // it would delete topics that nobody has deleted
+	if !continues(s.image(), m.image) {
 		m.g.Diverge()
 		done(false)
 		return
@@ -213,7 +221,8 @@ func (m *Metadata) Restore(data []byte, pos wal.Position, conf *pb.ConfState) {
 	m.image, m.pos, m.snapped, m.conf = s.image(), pos, pos, conf
 	m.image.MetaVoters = votersOf(conf)
 	m.mark = levelMark{stale: true} // the snapshot replaces the whole log
-	m.publish(m.g.Context(), before)
+	m.prints = fingerprints{pos, s.History.Last()}
+	m.publish(m.g.Context(), before, false)
 	if m.o.FileMetadata {
 		m.show()
 	}

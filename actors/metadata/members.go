@@ -183,7 +183,7 @@ const metaVoters = 3
 
 // driveMembers leads __meta towards a configuration whose members are exactly the registered directories.
 func (m *Metadata) driveMembers(ctx actor.Context) {
-	if !m.ready() {
+	if !m.ready() || !m.guard.trusted() {
 		return
 	}
 	if to := m.members(); len(to.Voters) > 0 { // otherwise all voters are leaving, and no other node is online

@@ -59,6 +59,7 @@ type forwarded struct {
 	m        *message.MetaCommand
 	deadline time.Time
 	sent     wal.ReplicaID
+	outdated bool // a leader has refused it, because it is outdated
 }
 
 // Metadata is the actor of the metadata replica.
@@ -81,6 +82,9 @@ type Metadata struct {
 	replayEnd wal.Index // of the log at the start; 0 once it is applied
 	asked     time.Time // when this node last asked to update its registration
 	raising   raising
+	guard     guard
+	prints    fingerprints
+	nonce     uint64 // of the entries that this process proposes
 	mark      levelMark
 	reached   []message.Reached // reports of this node's replicas since the last tick
 	current   bool              // the image is at least as new as the cluster's was when this node started
@@ -120,6 +124,9 @@ func New(o Options) (func() actor.Actor, error) {
 	if err != nil {
 		return nil, err
 	}
+	m.guard = guard{node: o.Node, group: m.g, objections: map[wal.ReplicaID]int{}}
+	m.prints = fingerprints{m.pos, s.History.Last()}
+	m.nonce = m.nextID
 	o.Node.View.Publish(m.image)
 	return func() actor.Actor { return m }, nil
 }
@@ -127,6 +134,12 @@ func New(o Options) (func() actor.Actor, error) {
 // Receive dispatches messages to their methods.
 func (m *Metadata) Receive(ctx actor.Context) {
 	m.g.Use(ctx)
+	if r, ok := ctx.Message().(*message.RaftMessage); ok {
+		if m.prints.differ(m.g.Node(), r.Msg) {
+			m.g.DivergeFrom(r.Msg)
+		}
+		m.guard.observe(ctx, r.Msg)
+	}
 	if m.g.Receive(ctx) {
 		return
 	}
@@ -180,6 +193,10 @@ func (m *Metadata) forward(ctx actor.Context) {
 		waiting := m.waiting
 		m.waiting = nil
 		for _, f := range waiting {
+			if !m.guard.admits(m.o.Node.Self(), f.m.Kind, f.m.ValidateOnly) {
+				m.waiting = append(m.waiting, f)
+				continue
+			}
 			m.decide(ctx, f.m.Kind, f.m.Body, f.m.ValidateOnly, &pending{to: f.m.ReplyTo, asked: f})
 		}
 		return
@@ -192,13 +209,18 @@ func (m *Metadata) forward(ctx actor.Context) {
 	if link == nil {
 		return
 	}
+	var held []*forwarded
 	for _, f := range m.waiting {
+		if m.guard.outdated() && f.m.Kind != message.CmdDescribeQuorum { // an earlier release would carry it out
+			held = append(held, f)
+			continue
+		}
 		m.nextID++
 		f.sent = leader
 		m.forwards[m.nextID] = f
 		ctx.Send(link, &message.ForwardMeta{From: m.o.Node.Self(), ID: m.nextID, Kind: f.m.Kind, Body: f.m.Body, ValidateOnly: f.m.ValidateOnly})
 	}
-	m.waiting = nil
+	m.waiting = held
 }
 
 // takeBack takes back commands from a node that no longer leads, since it may never answer. The next leader
@@ -218,6 +240,14 @@ func (m *Metadata) forwardedHere(ctx actor.Context, f *message.ForwardMeta) {
 		m.answer(ctx, p, kerror.NotController, "this node is not the metadata leader", nil)
 		return
 	}
+	if !m.guard.admits(f.From, f.Kind, f.ValidateOnly) {
+		why := ""
+		if m.guard.outdated() {
+			why = outdatedLeader
+		}
+		m.answer(ctx, p, kerror.NotController, why, nil)
+		return
+	}
 	if f.Kind == message.CmdBarrier && f.ValidateOnly {
 		m.refreshes = append(m.refreshes, p)
 		return
@@ -232,6 +262,7 @@ func (m *Metadata) forwardAnswered(ctx actor.Context, r *message.ForwardMetaRepl
 	}
 	delete(m.forwards, r.ID)
 	if r.Reason == kerror.NotController { // the leader changed; nothing was proposed
+		f.outdated = r.Message == outdatedLeader
 		m.waiting = append(m.waiting, f)
 		return
 	}
@@ -277,6 +308,9 @@ func (m *Metadata) decide(ctx actor.Context, kind message.CommandKind, body json
 	p.records = out.records
 	m.proposed = append(m.proposed, p)
 	e := entry{Records: out.records}
+	if d.im.AtLeast(cluster.Level5) {
+		e.Nonce = m.nonce
+	}
 	m.g.Propose(ctx, e.encode())
 }
 
@@ -363,6 +397,7 @@ func (m *Metadata) tick(ctx actor.Context, t *message.Tick) {
 	m.now = t.Now
 	m.markLevel()
 	m.g.Tick(ctx, t.N)
+	m.guard.tick(t.N, m.image)
 	m.forward(ctx)
 	m.expire(ctx)
 	m.catchUp(ctx)
@@ -377,10 +412,16 @@ func (m *Metadata) tick(ctx actor.Context, t *message.Tick) {
 // deadline.
 func (m *Metadata) expire(ctx actor.Context) {
 	late := func(f *forwarded) bool { return m.now.After(f.deadline) }
+	timeOut := func(f *forwarded, why string) {
+		if f.outdated || m.guard.outdated() {
+			why = outdatedLeader
+		}
+		m.answer(ctx, &pending{to: f.m.ReplyTo}, kerror.RequestTimedOut, why, nil)
+	}
 	keep := m.waiting[:0]
 	for _, f := range m.waiting {
 		if late(f) {
-			m.answer(ctx, &pending{to: f.m.ReplyTo}, kerror.RequestTimedOut, "No leader elected yet", nil)
+			timeOut(f, "No leader elected yet")
 		} else {
 			keep = append(keep, f)
 		}
@@ -389,7 +430,7 @@ func (m *Metadata) expire(ctx actor.Context) {
 	for _, id := range slices.Sorted(maps.Keys(m.forwards)) {
 		if f := m.forwards[id]; late(f) {
 			delete(m.forwards, id)
-			m.answer(ctx, &pending{to: f.m.ReplyTo}, kerror.RequestTimedOut, "timed out waiting for the metadata leader", nil)
+			timeOut(f, "timed out waiting for the metadata leader")
 		}
 	}
 }

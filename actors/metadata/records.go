@@ -15,6 +15,8 @@ const entryVersion = 1
 // entry holds the records of one command.
 type entry struct {
 	Records []record `json:"Records"`
+	// Nonce is drawn by the leader's process; see cluster.Change. It needs feature level 5.
+	Nonce uint64 `json:"Nonce,omitempty"`
 }
 
 // record changes one thing; exactly one field is set.

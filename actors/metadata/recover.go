@@ -23,45 +23,35 @@ const (
 // ErrAlone means that there is nothing to recover: the directory is a cluster of one already.
 var ErrAlone = errors.New("this node is the only member of its cluster")
 
+// ErrController means that the directory cannot become a cluster of one.
+var ErrController = errors.New("this directory is a dedicated controller's and holds no partitions; recover a " +
+	"broker's, or use --keep-members")
+
 // StoredReplica is a partition's replica in the survivor's directory.
 type StoredReplica struct {
 	ID   wal.ReplicaID
 	Term wal.Term
 }
 
-// Recovery turns one surviving directory into a cluster of its own.
+// Recovery makes one surviving directory the only voter of __meta.
 type Recovery struct {
 	// Before is the newest metadata in the directory, including entries that may not have been committed.
 	Before *cluster.Image
-	// Snapshot replaces the directory's snapshot, and supersedes its metadata log. Its only node is the survivor,
-	// and every partition has had an unclean election.
+	// Snapshot replaces the directory's snapshot, and supersedes its metadata log.
 	Snapshot []byte
 }
 
-// Recover plans a recovery from a directory's snapshot and log of __meta, and its replicas. A partition without a
-// stored replica starts empty.
+// Recover plans a recovery from a directory's snapshot and log of __meta, and its replicas. The survivor becomes the
+// only node, and every partition has an unclean election. One without a stored replica starts empty.
 func Recover(self wal.ReplicaID, snapshot []byte, log *wal.GroupState,
 	stored map[wal.GroupID]StoredReplica) (*Recovery, error) {
-	members, err := LastMembers(self, snapshot, log)
-	if err != nil {
-		return nil, err
-	}
-	if len(members.Nodes) == 1 && members.Voters == 1 && members.Votes {
-		return nil, ErrAlone
-	}
-	before, last, err := replayAllOf(snapshot, log)
+	before, last, err := recoverable(self, snapshot, log)
 	if err != nil {
 		return nil, err
 	}
 	node := before.NodeByReplica(self)
-	if node == nil {
-		return nil, errors.New("this directory was removed from its cluster; recover another node's")
-	}
 	if node.ControllerOnly {
-		return nil, errors.New("this directory is a dedicated controller's and holds no partitions; recover a broker's")
-	}
-	if last.Term > maxRevivalTerm-recoveryTerms || before.NextReplica > math.MaxInt32 {
-		return nil, errors.New("this cluster was recovered too often; export its partitions with verify-log --dump")
+		return nil, ErrController
 	}
 	at := wal.Position{Index: last.Index + 1, Term: last.Term + recoveryTerms}
 	im := draft(before)
@@ -79,10 +69,7 @@ func Recover(self wal.ReplicaID, snapshot []byte, log *wal.GroupState,
 		apply(im, &record{Feature: &featureRecord{Name: cluster.ChronikVersion, Level: int16(cluster.Level2)}})
 	}
 	inheritSettings(before.Agreement(), im, func(r record) { apply(im, &r) })
-	im.NextReplica += recoveryRegistrations
-	im.RecoveredBelow = im.NextReplica
-	im.NextProducer += cluster.LossProducers
-	im.Sessions = nil // a logout may be lost
+	skipLost(im)
 	for _, t := range before.Topics {
 		ps, err := recoveredPartitions(t, node.ID, self, stored, im.Fence().Era())
 		if err != nil {
@@ -91,6 +78,34 @@ func Recover(self wal.ReplicaID, snapshot []byte, log *wal.GroupState,
 		apply(im, &record{Assigned: &partitionsRecord{Topic: t.ID, Partitions: ps}})
 	}
 	return &Recovery{before, makeSnapshot(im, at, &pb.ConfState{Voters: []uint64{uint64(self)}}).encode()}, nil
+}
+
+// recoverable is replayAllOf for a directory from which its cluster can be recovered.
+func recoverable(self wal.ReplicaID, snapshot []byte, log *wal.GroupState) (*cluster.Image, wal.Position, error) {
+	members, err := LastMembers(self, snapshot, log)
+	if err != nil {
+		return nil, wal.Position{}, err
+	}
+	if len(members.Nodes) == 1 && members.Voters == 1 && members.Votes {
+		return nil, wal.Position{}, ErrAlone
+	}
+	im, last, err := replayAllOf(snapshot, log)
+	switch {
+	case err != nil:
+	case im.NodeByReplica(self) == nil:
+		err = errors.New("this directory was removed from its cluster; recover another node's")
+	case last.Term > maxRevivalTerm-recoveryTerms || im.NextReplica > math.MaxInt32:
+		err = errors.New("this cluster was recovered too often; export its partitions with verify-log --dump")
+	}
+	return im, last, err
+}
+
+// skipLost makes a draft safe from what lost entries may have decided.
+func skipLost(im *cluster.Image) {
+	im.NextReplica += recoveryRegistrations
+	im.RecoveredBelow = im.NextReplica
+	im.NextProducer += cluster.LossProducers
+	im.Sessions = nil // a logout may be lost
 }
 
 func recoveredPartitions(t *cluster.Topic, node kafka.NodeID, self wal.ReplicaID,

@@ -37,10 +37,7 @@ func (d *decider) setAside(t *cluster.Topic) *cluster.Topic {
 	d.add(record{Renamed: &renameRecord{Topic: t.ID, Name: name, ID: d.newID()}})
 	d.flat = nil
 
-	configs := map[string]string{}
-	maps.Copy(configs, t.Configs)
-	configs["cleanup.policy"], configs["retention.ms"], configs["retention.bytes"] = "delete", "-1", "-1"
-	d.add(record{Configs: &configsRecord{Type: resourceTopic, Name: name, Configs: configs}})
+	d.add(record{Configs: &configsRecord{Type: resourceTopic, Name: name, Configs: KeepAll(t.Configs)}})
 
 	var access accessRecord
 	for _, a := range d.im.Rules().ACLs.All() {
@@ -53,6 +50,14 @@ func (d *decider) setAside(t *cluster.Topic) *cluster.Topic {
 		d.add(record{Access: &access})
 	}
 	return d.im.Topics[name]
+}
+
+// KeepAll returns a copy of a topic's configs under which nothing expires or is compacted.
+func KeepAll(configs map[string]string) map[string]string {
+	out := map[string]string{}
+	maps.Copy(out, configs)
+	maps.Copy(out, map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"})
+	return out
 }
 
 // divergedName returns an unused name of the form NAME.diverged-N. It takes another separator if an ACL, such as one on

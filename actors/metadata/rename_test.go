@@ -41,7 +41,7 @@ func TestSetAsideKeepsDataAndACLs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !Names(reloaded, birth) || Deleted(reloaded, birth) || !continues(reloaded, l.image) {
+		if !Names(reloaded, birth) || reloaded.Deleted(birth.Topic) || !continues(reloaded, l.image) {
 			t.Error("the renamed topic does not own its replicas")
 		}
 
@@ -52,7 +52,7 @@ func TestSetAsideKeepsDataAndACLs(t *testing.T) {
 		}
 		putTopic(d.im, mirror)
 		d.add(record{Deleted: &aside.ID})
-		if !Deleted(d.im, birth) || d.im.Stored(mirror.StorageID) != mirror {
+		if !d.im.Deleted(birth.Topic) || d.im.Stored(mirror.StorageID) != mirror {
 			t.Error("deleting the renamed topic must release its data, and only that")
 		}
 	}

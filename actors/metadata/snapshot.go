@@ -51,6 +51,8 @@ type snapshot struct {
 
 	Formation cluster.Formation `json:"Formation,omitzero"`
 
+	History cluster.History `json:"History,omitempty"`
+
 	Origin *cluster.Origin `json:"Origin,omitempty"`
 
 	ObjectStore   *cluster.ObjectStore `json:"ObjectStore,omitempty"`
@@ -78,6 +80,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 	s.Links, s.ProducerSkip = im.SortedLinks(), im.ProducerSkip
 	s.Access, s.Users = accessOf(im), im.Users.All()
 	s.RecoveredBelow, s.Origin = im.RecoveredBelow, im.Origin
+	s.History = im.History
 	s.Security, s.Formation = im.Security, im.Formation
 	s.ObjectStore, s.DeletedTopics = im.ObjectStore, storedDeletedTopics(im)
 	for _, n := range im.Nodes {
@@ -147,6 +150,7 @@ func (s *snapshot) image() *cluster.Image {
 	maps.Copy(im.ClientMetrics, s.ClientMetrics)
 	maps.Copy(im.Levels, s.Levels)
 	im.LevelsEpoch, im.RecoveredBelow = s.LevelsEpoch, s.RecoveredBelow
+	im.History = s.History
 	applyAccess(im, s.Access)
 	applyUsers(im, s.Users)
 	im.ObjectStore, im.DeletedTopics = s.ObjectStore, s.DeletedTopics

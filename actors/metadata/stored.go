@@ -39,7 +39,7 @@ func CheckStored(dir string, f wal.Format, snapshot []byte, logs map[wal.GroupID
 		return nil, err
 	}
 	for _, g := range slices.Sorted(maps.Keys(logs)) {
-		if b := logs[g].Birth; b != nil && g != wal.MetaGroup && !Names(im, b) && !Deleted(im, b) {
+		if b := logs[g].Birth; b != nil && g != wal.MetaGroup && !Names(im, b) && !past(im, b) {
 			return mismatch(SnapshotName, "the log holds partition %q (group %d), which the metadata do not know", b.Name, g)
 		}
 	}
@@ -52,19 +52,9 @@ func Names(im *cluster.Image, b *wal.Birth) bool {
 	return p != nil && p.Group == b.Group
 }
 
-// Deleted reports whether an image proves that a replica's topic was deleted. The birth shows that the creation of its
-// topic id was committed; the image is past that creation, and has neither the id nor another use of the group.
-func Deleted(im *cluster.Image, b *wal.Birth) bool {
+// past reports whether an image is past the creation of a replica, and has neither its topic nor another use of its
+// group. That is no proof of a deletion.
+func past(im *cluster.Image, b *wal.Birth) bool {
 	_, used := im.ByGroup[b.Group]
 	return b.Group < im.NextGroup && im.Stored(b.Topic) == nil && !used
-}
-
-// continues reports whether an image can be a later state of another: one history never uses a group twice.
-func continues(later, earlier *cluster.Image) bool {
-	for g, was := range earlier.ByGroup {
-		if now, used := later.ByGroup[g]; g >= later.NextGroup || used && now.Topic.StoredAs() != was.Topic.StoredAs() {
-			return false
-		}
-	}
-	return true
 }

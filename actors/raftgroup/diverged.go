@@ -14,6 +14,7 @@ import (
 // voter who forms a majority with one that was down. This replica may have the last copy, so it ignores that leader.
 // If a majority does, it elects another one.
 type divergence struct {
+	leader wal.ReplicaID
 	term   wal.Term // of the leader
 	commit wal.Index
 }
@@ -27,7 +28,22 @@ func storedDivergence(c *Config) *divergence {
 }
 
 // Diverge is for an owner whose committed state contradicts the leader's snapshot.
-func (g *Group) Diverge() { g.diverge(g.role.Term) }
+func (g *Group) Diverge() { g.diverge(g.role.Leader, g.role.Term) }
+
+// DivergeFrom is for an owner whose log contradicts an append.
+func (g *Group) DivergeFrom(m *pb.Message) {
+	g.diverge(wal.ReplicaID(m.GetFrom()), wal.Term(m.GetTerm()))
+}
+
+// Ignores reports whether the replica has diverged from the leader of a term.
+func (g *Group) Ignores(term wal.Term) bool { return g.diverged != nil && g.diverged.term == term }
+
+// leaderLeft has a node's next leader checked again. It may come back with its proper disk, in the same term.
+func (d *divergence) leaderLeft(node wal.ReplicaID) {
+	if d != nil && d.leader.Registration() == node {
+		d.term = 0
+	}
+}
 
 // fromOtherHistory reports whether a message must be ignored.
 func (g *Group) fromOtherHistory(m *pb.Message) bool {
@@ -36,30 +52,27 @@ func (g *Group) fromOtherHistory(m *pb.Message) bool {
 		return true // its sender has committed more than this leader has, and must not count for a majority
 	}
 	if g.rn.Contradicts(m) || t == pb.MsgApp && g.otherFingerprints(m) {
-		g.diverge(wal.Term(m.GetTerm()))
+		g.DivergeFrom(m)
 	}
-	return g.diverged != nil && g.diverged.term == wal.Term(m.GetTerm()) &&
-		(t == pb.MsgApp || t == pb.MsgHeartbeat || t == pb.MsgSnap)
+	return g.Ignores(wal.Term(m.GetTerm())) && (t == pb.MsgApp || t == pb.MsgHeartbeat || t == pb.MsgSnap)
 }
 
 // A rolled-back voter may also elect a second leader in the same term, whose entries Raft cannot tell from the first
-// one's. So the context of an append has the fingerprints of the terms before and at its first entry. Raft and
+// one's. So the context of an append has the fingerprints of the log before and at its first entry. Raft and
 // earlier releases ignore it.
-func fingerprintedTerms(m *pb.Message) [2]wal.Term {
-	terms := [2]wal.Term{wal.Term(m.GetLogTerm())}
-	if len(m.Entries) > 0 {
-		terms[1] = wal.Term(m.Entries[0].GetTerm())
+func fingerprinted(m *pb.Message) [2]wal.Position {
+	at := [2]wal.Position{{Index: wal.Index(m.GetIndex()), Term: wal.Term(m.GetLogTerm())}}
+	// Within a term, appends with and without entries share one context.
+	if len(m.Entries) > 0 && m.Entries[0].GetTerm() != m.GetLogTerm() {
+		at[1] = wal.Position{Index: at[0].Index + 1, Term: wal.Term(m.Entries[0].GetTerm())}
 	}
-	if terms[1] == terms[0] { // appends with and without entries then share one context
-		terms[1] = 0
-	}
-	return terms
+	return at
 }
 
 func (g *Group) addFingerprints(m *pb.Message) {
 	var b [8]byte
-	for i, term := range fingerprintedTerms(m) {
-		binary.LittleEndian.PutUint32(b[4*i:], g.m.Fingerprint(term, false))
+	for i, at := range fingerprinted(m) {
+		binary.LittleEndian.PutUint32(b[4*i:], g.m.Fingerprint(at, false))
 	}
 	if !bytes.Equal(g.prints, b[:]) {
 		g.prints = append([]byte(nil), b[:]...)
@@ -71,8 +84,8 @@ func (g *Group) otherFingerprints(m *pb.Message) bool {
 	if len(m.Context) != 8 || m.GetTo() != uint64(g.c.Self) {
 		return false
 	}
-	for i, term := range fingerprintedTerms(m) {
-		own, other := g.m.Fingerprint(term, true), binary.LittleEndian.Uint32(m.Context[4*i:])
+	for i, at := range fingerprinted(m) {
+		own, other := g.m.Fingerprint(at, true), binary.LittleEndian.Uint32(m.Context[4*i:])
 		if own != 0 && own != other && (other != 0 || g.diverged != nil) {
 			return true
 		}
@@ -80,9 +93,9 @@ func (g *Group) otherFingerprints(m *pb.Message) bool {
 	return false
 }
 
-func (g *Group) diverge(term wal.Term) {
+func (g *Group) diverge(leader wal.ReplicaID, term wal.Term) {
 	n := g.c.Node
-	g.diverged = &divergence{term, g.rn.HardState().Commit}
+	g.diverged = &divergence{leader, term, g.rn.HardState().Commit}
 	n.Divergences().Add(g.c.Group, g.c.Name, g.diverged.commit)
 	if n.Probe != nil {
 		n.Probe(&actors.Diverged{Group: g.c.Group})
@@ -97,10 +110,10 @@ func (g *Group) EndDivergence() {
 	}
 }
 
-// noteIdle stores the commit index of a group that falls idle. After a crash its last entries would otherwise count
-// as uncommitted, and yield to such a leader.
-func (g *Group) noteIdle() {
-	if g.applied > g.noted && len(g.rn.Conf().GetVoters()) > 1 {
+// NoteApplied stores the commit index, as a group does when it falls idle. After a crash its last entries would
+// otherwise count as uncommitted, and yield to such a leader.
+func (g *Group) NoteApplied() {
+	if conf := g.rn.Conf(); g.applied > g.noted && len(conf.GetVoters())+len(conf.GetLearners()) > 1 {
 		g.noted = g.applied
 		g.Note(g.ctx)
 	}

@@ -120,6 +120,7 @@ func (g *Group) peerChanged(m *message.PeerChanged) {
 		return
 	}
 	g.unreachable(m.Replica)
+	g.diverged.leaderLeft(m.Replica)
 	if m.Replica == g.role.Leader.Registration() && !g.Leading() && !m.Restored {
 		g.rn.ForgetLeader()
 		g.tries, g.pause = deathTries, g.rank(m.Replica)

@@ -42,8 +42,8 @@ type Machine interface {
 	// Woken reports that the group is no longer quiesced. Until now nothing has happened, and all replicas
 	// that could be reached were up to date.
 	Woken()
-	// Fingerprint returns a checksum of the first data that the log has of a term, or 0 if it is unknown.
-	Fingerprint(term wal.Term, committed bool) uint32
+	// Fingerprint returns a checksum that is the same in all logs that agree up to a position, or 0 if it is unknown.
+	Fingerprint(at wal.Position, committed bool) uint32
 	// Snapshot returns the snapshot for a follower that needs entries from before the log. ok is false if
 	// there is none now.
 	Snapshot() (data []byte, pos wal.Position, conf *pb.ConfState, ok bool)
@@ -120,7 +120,7 @@ type Group struct {
 	first      bool // its first campaign is deferred
 	revival    *cluster.Revival
 	diverged   *divergence
-	noted      wal.Index // the commit index that noteIdle last stored
+	noted      wal.Index // the commit index that NoteApplied last stored
 	idleTicks  int       // ticks since an entry was applied
 	prints     []byte    // the context of the last append; never modified
 
@@ -205,7 +205,7 @@ func (g *Group) Tick(ctx actor.Context, n int) {
 	}
 	g.idleTicks += n
 	if g.idleTicks >= quietTicks {
-		g.noteIdle()
+		g.NoteApplied()
 	}
 	g.watchSnapshots(n)
 	g.members.pass(n, g.rn.Last())

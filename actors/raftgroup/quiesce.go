@@ -105,7 +105,7 @@ func (g *Group) quiesce(n int) bool {
 		g.send(&pb.Message{Type: pb.MsgHeartbeat.Enum(), From: &from, To: &to, Term: &term, Index: &last, Commit: &last, Context: quiesceContext})
 	}
 	g.rest.quiet, g.rest.quiesced, g.rest.used = 0, true, false
-	g.noteIdle()
+	g.NoteApplied()
 	g.shed()
 	return true
 }
@@ -144,7 +144,7 @@ func (g *Group) agree() {
 			g.rn.Release()
 		}
 		g.rest.quiesced = true
-		g.noteIdle()
+		g.NoteApplied()
 		g.shed()
 	}
 }

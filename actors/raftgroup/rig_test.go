@@ -260,12 +260,12 @@ func (o *owner) Conf(i wal.Index, c *pb.ConfState) { o.note("conf at %d: %v", i,
 func (o *owner) RoleChanged(r raftnode.Role) {
 	o.note("role %v of term %d, leader %d", r.State, r.Term, r.Leader)
 }
-func (o *owner) Progress()                            {}
-func (o *owner) Calm() bool                           { return o.calm }
-func (o *owner) Fingerprint(wal.Term, bool) uint32    { return 0 }
-func (o *owner) Woken()                               { o.note("woken") }
-func (o *owner) Dropped(n int)                        { o.note("dropped %d", n) }
-func (o *owner) ReadReady(token uint64, at wal.Index) { o.note("read %d at %d", token, at) }
+func (o *owner) Progress()                             {}
+func (o *owner) Calm() bool                            { return o.calm }
+func (o *owner) Fingerprint(wal.Position, bool) uint32 { return 0 }
+func (o *owner) Woken()                                { o.note("woken") }
+func (o *owner) Dropped(n int)                         { o.note("dropped %d", n) }
+func (o *owner) ReadReady(token uint64, at wal.Index)  { o.note("read %d at %d", token, at) }
 func (o *owner) Snapshot() ([]byte, wal.Position, *pb.ConfState, bool) {
 	t, _ := o.g.Node().TermAt(o.g.Applied())
 	return []byte("state"), wal.Position{Index: o.g.Applied(), Term: t}, o.g.Node().Conf(), o.snap

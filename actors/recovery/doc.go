@@ -1,8 +1,9 @@
-// Package recovery turns the data directory of a stopped node into a cluster of one, after the majority of the
+// Package recovery rebuilds a cluster from the data directory of a stopped node, after the majority of the
 // metadata quorum was lost. It is the work behind `chronik-server recover`; no running node ever calls it.
 //
 // It owns no format. It has package metadata compute a snapshot in which the node is the only member and every
-// partition has had an unclean election; the replicas carry these out when the node starts.
+// partition has had an unclean election; the replicas carry these out when the node starts. With OpenKeeping, the
+// node is only the sole voter, and all brokers and replicas stay.
 //
 // # Invariants
 //

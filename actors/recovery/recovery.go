@@ -28,6 +28,9 @@ type Plan struct {
 	Problems   []verify.Problem // corruption in the directory
 	Store      string           // the URL of the object store, if the cluster has one
 	Gaps       []Gaps
+	// MetadataEnd is the entry of the last change of the metadata, by which members' directories are compared.
+	MetadataEnd wal.Index
+	Controllers []kafka.NodeID // the dedicated controllers among the other members
 
 	fs       vfs.FS
 	dir      *verify.Inspection
@@ -45,14 +48,23 @@ type Partition struct {
 
 // Open verifies a directory and plans its recovery. Errors: those of verify.Verify, metadata.ErrAlone, ErrUnusable.
 func Open(fsys vfs.FS, dir string, progress verify.Progress) (*Plan, error) {
+	return open(fsys, dir, progress, false)
+}
+
+// OpenKeeping is Open for a recovery of the metadata quorum alone, which keeps all members and replicas.
+func OpenKeeping(fsys vfs.FS, dir string, progress verify.Progress) (*Plan, error) {
+	return open(fsys, dir, progress, true)
+}
+
+func open(fsys vfs.FS, dir string, progress verify.Progress, keepMembers bool) (*Plan, error) {
 	found, err := verify.Inspect(fsys, dir, progress)
 	if err != nil {
 		return nil, err
 	}
 	p := &Plan{Format: found.Format, Problems: found.Problems, fs: fsys, dir: found}
-	if err := p.compute(); err != nil {
+	if err := p.compute(keepMembers); err != nil {
 		_ = found.Close()
-		if !errors.Is(err, metadata.ErrAlone) && !errors.Is(err, wal.ErrUnknownVersion) {
+		if !errors.Is(err, metadata.ErrAlone) && !errors.Is(err, metadata.ErrController) && !errors.Is(err, wal.ErrUnknownVersion) {
 			err = fmt.Errorf("%w: %w", ErrUnusable, err)
 		}
 		return nil, err
@@ -60,7 +72,7 @@ func Open(fsys vfs.FS, dir string, progress verify.Progress) (*Plan, error) {
 	return p, nil
 }
 
-func (p *Plan) compute() error {
+func (p *Plan) compute(keepMembers bool) error {
 	switch {
 	case (p.dir.Logs == nil || p.Format.ClusterID == "") && len(p.Problems) > 0:
 		return errors.New(p.Problems[0].String())
@@ -83,17 +95,29 @@ func (p *Plan) compute() error {
 			stored[id] = metadata.StoredReplica{ID: cmp.Or(log.Birth.Self, p.Format.Replica), Term: term}
 		}
 	}
-	r, err := metadata.Recover(p.Format.Replica, snapshot, p.dir.Logs[wal.MetaGroup], stored)
+	var r *metadata.Recovery
+	switch log := p.dir.Logs[wal.MetaGroup]; {
+	case !keepMembers:
+		r, err = metadata.Recover(p.Format.Replica, snapshot, log, stored)
+	case broker.Rejoining(p.fs, p.dir.Dir):
+		err = errors.New("it has lost acknowledged writes, and must not vote beside the other members")
+	default:
+		r, err = metadata.RecoverQuorum(p.Format.Replica, snapshot, log)
+	}
 	if err != nil {
 		return err
 	}
 	p.snapshot, p.Level = r.Snapshot, r.Before.FeatureLevel()
+	p.MetadataEnd = cmp.Or(r.Before.History.Last().Index, r.Before.Index)
 	if s := r.Before.ObjectStore; s != nil {
 		p.Store = s.URL
 	}
 	for _, id := range slices.Sorted(maps.Keys(r.Before.Nodes)) {
 		if int32(id) != p.Format.NodeID {
 			p.Removed = append(p.Removed, id)
+			if r.Before.IsController(id) {
+				p.Controllers = append(p.Controllers, id)
+			}
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Before.Topics)) {
@@ -109,7 +133,7 @@ func (p *Plan) compute() error {
 	return nil
 }
 
-// Apply durably makes the directory a cluster of one.
+// Apply durably carries out the plan.
 func (p *Plan) Apply() error {
 	for _, g := range p.Gaps {
 		if err := wal.ReplaceFile(p.fs, g.dir, wal.LossReportName, []byte(g.Report)); err != nil {

@@ -8,13 +8,13 @@ import (
 	"chronik/wal"
 )
 
-// Fingerprint implements raftgroup.Machine.
-func (r *Replica) Fingerprint(term wal.Term, committed bool) uint32 {
+// Fingerprint implements raftgroup.Machine, with the first batch of the position's term.
+func (r *Replica) Fingerprint(at wal.Position, committed bool) uint32 {
 	last := r.log.last() // a proposal may still be dropped
 	if committed {
 		last = r.g.Node().Committed()
 	}
-	return r.log.end.firstCRC(kafka.LeaderEpoch(term), r.log.nextAfter(last))
+	return r.log.end.firstCRC(kafka.LeaderEpoch(at.Term), r.log.nextAfter(last))
 }
 
 // firstCRC returns the CRC of an epoch's first batch if that is below an offset, or else 0.

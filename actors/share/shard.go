@@ -264,8 +264,7 @@ func (s *shard) stop(ctx actor.Context, code kerror.Code) {
 	s.states, s.inflight, s.queue = nil, nil, nil
 }
 
-// sweep looks for states whose topics this node does not know. They were deleted, or the node has not heard
-// of them yet, so it asks how far the metadata log is.
+// sweep looks for the states of deleted topics, and catches up with the metadata log before it removes them.
 func (s *shard) sweep(ctx actor.Context) {
 	if s.resigned {
 		return
@@ -276,11 +275,11 @@ func (s *shard) sweep(ctx actor.Context) {
 	}
 }
 
-// orphans returns the keys of the states whose topics this node does not know, or knows to be replaced.
+// orphans returns the keys of the states whose topics are known to be deleted or replaced.
 func (s *shard) orphans() (found []message.ShareKey) {
 	im := s.node.View.Image()
 	for k, f := range s.states {
-		if im.ByID[k.Topic] == nil || im.Replaced(k.Topic, f.storageID) {
+		if im.Ended(k.Topic, f.storageID) {
 			found = append(found, k)
 		}
 	}

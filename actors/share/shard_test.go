@@ -11,15 +11,14 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// TestUnknownTopic: a state whose topic this node does not know is deleted only if the node still does not
-// know the topic after it has applied all of the cluster's metadata. Until then it may merely be behind.
+// TestUnknownTopic: a state is deleted only if the metadata record the deletion of its topic.
 func TestUnknownTopic(t *testing.T) {
 	st := stage.New(t, 5)
 	s := newShard(st.Node, &message.CoordinatorElected{Group: 5, Epoch: 7, Leading: true})().(*shard)
 	st.Load(s, 7)
 	known, unheard, gone := kafka.TopicID{1}, kafka.TopicID{2}, kafka.TopicID{3}
 	image := func(ids ...kafka.TopicID) {
-		im := &cluster.Image{ByID: map[kafka.TopicID]*cluster.Topic{}}
+		im := &cluster.Image{ByID: map[kafka.TopicID]*cluster.Topic{}, DeletedTopics: []string{gone.String()}}
 		for _, id := range ids {
 			im.ByID[id] = &cluster.Topic{ID: id}
 		}
@@ -41,7 +40,6 @@ func TestUnknownTopic(t *testing.T) {
 	}
 	st.Hand(s, &sweepKeys{})
 	asked = stage.Sent[message.MetaCommand](st)
-	image(known, unheard)
 	st.Hand(s, &message.MetaCommandReply{Answered: message.Answered{Token: asked.Token}})
 	a := stage.Sent[message.AppendBatch](st)
 	if a == nil || a.Header.RecordCount != 1 {
@@ -53,7 +51,7 @@ func TestUnknownTopic(t *testing.T) {
 	}
 	st.Hand(s, &sweepKeys{})
 	if asked := stage.Sent[message.MetaCommand](st); asked != nil {
-		t.Errorf("the cluster is asked although every topic is known: %+v", asked)
+		t.Errorf("the cluster is asked although no deleted topic has a state: %+v", asked)
 	}
 }
 

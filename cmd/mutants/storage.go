@@ -1,5 +1,7 @@
 package main
 
+var outdatedTests = []string{"-count=1 -run TestOutdated|TestStrays ./actors/actortest"}
+
 var divergenceTests = []string{"-count=1 -run TestDivergedReplica ./actors/actortest"}
 
 var sharingTests = []string{"-count=1 -failfast -run Shar|Drain|Space|Purge|Deleted|FullDisk|Records|Locat|Claimed ./wal ./wal/segment"}
@@ -65,6 +67,14 @@ var storageMutants = []mutant{
 		"|| !r.adopting()", "|| true", []string{"-count=1 -failfast -run TestDamageMatrix/repairing ./actors/actortest"}},
 	{"LOG", "a snapshot of another history deletes a topic", "actors/metadata/machine.go",
 		"!continues(s.image(), m.image)", "s == nil", divergenceTests},
+	{"META", "an outdated leader changes the metadata", "actors/metadata/guard.go",
+		"g.objections[from] = g.ticks", "", outdatedTests},
+	{"META", "the metadata have no fingerprints", "actors/metadata/history.go",
+		"max(1, crc32.Checksum(data, castagnoli))", "min(0, crc32.Checksum(data, castagnoli))", outdatedTests},
+	{"META", "a snapshot undoes a committed change", "actors/metadata/history.go",
+		"later.History.Lacks(earlier.History.Last())", "false", outdatedTests},
+	{"META", "a replica is deleted because its topic is absent", "actors/broker/strays.go",
+		"d.im.Deleted(id)", "d.im.Stored(id) == nil", outdatedTests},
 	{"LOG", "a retired file counts as lost", "wal/witness.go",
 		"head.Oldest = l.files[1].Gen", "head.Oldest = l.files[0].Gen", completenessTests},
 	{"LOG", "a repaired member keeps its vote", "actors/repair/apply.go",

@@ -39,14 +39,42 @@ var (
 		Command: "recover {DIR}",
 		When:    "The metadata quorum has lost its majority. It shows what a stopped node has.",
 	}
+	RecoverQuorum = Safe{
+		Name:    "recover-quorum",
+		Command: "recover {DIR} --keep-members",
+		When:    "A majority of the metadata voters is lost or outdated, and other nodes have their data.",
+	}
+	AdoptStrays = Safe{
+		Name:    "adopt-strays",
+		Command: "cluster adopt-strays {TOPIC}",
+		When:    "The metadata neither list a replica nor record its deletion.",
+	}
+	DeleteStrays = Lossy{
+		Name:    "delete-strays",
+		Command: "cluster delete-strays {TOPIC}",
+		When:    "The topic of a stray replica was deleted on purpose.",
+		GivesUp: "all records of the former topic",
+	}
 	Recover = Lossy{
 		Name:    "recover",
 		Command: "recover {DIR} --accept-data-loss",
-		When:    "A majority of the metadata voters' disks is lost.",
+		When:    "A majority of the metadata voters' disks is lost, and only one node is to be kept.",
 		GivesUp: "what its preview lists",
 	}
 )
 
 var replicaRows = []Entry{SetReplicas, SetAllReplicas, Rebalance, PreviewElection, ElectUnclean, ElectAllUnclean,
-	PreviewRecover,
-	Recover}
+	PreviewRecover, RecoverQuorum, Recover, AdoptStrays, DeleteStrays}
+
+// OutdatedMetadata is the advice for a metadata leader that lacks entries which members have committed.
+func OutdatedMetadata() Advice {
+	return Advise("stop any dedicated controllers; stop one node that has the newer metadata, run %s there, and start "+
+		"it; then let the controllers join one by one with empty data directories. If both sides have made changes, see "+
+		"`chronik-server help recovery`", RecoverQuorum.With())
+}
+
+// LostQuorum is the advice for a metadata quorum whose majority does not return.
+func LostQuorum() Advice {
+	return Advise("if a majority of the voters' disks is lost for good, stop a node that has its data and run %s there; "+
+		"%s then keeps all brokers and their records", PreviewRecover.With(), RecoverQuorum.With())
+}

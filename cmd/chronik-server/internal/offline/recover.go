@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/actors/metadata"
 	"chronik/actors/recovery"
 	"chronik/actors/repair"
@@ -23,21 +24,28 @@ import (
 func Recover() command.Command {
 	return command.Command{
 		Name: "recover", Args: "DIR",
-		Summary: "make a surviving node a cluster of one, after the majority of the disks was lost",
-		Details: `The last resort. Without --accept-data-loss, it only shows what the data directory of a stopped node holds and
-what may be lost. If the metadata quorum still has a leader, use cluster unclean-election.
+		Summary: "rebuild the metadata quorum from one node, after its majority was lost or is outdated",
+		Details: `Without an option, it only shows what the data directory of a stopped node holds. Use --keep-members if other
+nodes still have their data; --accept-data-loss is the last resort. If only partitions lack a leader, use
+cluster unclean-election.
 
 It is safe to interrupt. Run it on one node only.`,
-		Options: []command.Option{command.Bool("accept-data-loss",
-			"make this node a cluster of one, which can grow again; all other members are removed for good")},
+		Options: []command.Option{
+			command.Bool("keep-members", "continue from this node's metadata, and keep all brokers and their records"),
+			command.Bool("accept-data-loss",
+				"make this node a cluster of one, which can grow again; all other members are removed for good")},
 		Local: onDirectory(func(c *cli.Context, dir string, progress verify.Progress) error {
-			return runRecover(vfs.OS{}, dir, c.Bool("accept-data-loss"), progress, c.App.Writer)
+			return runRecover(vfs.OS{}, dir, c.Bool("keep-members"), c.Bool("accept-data-loss"), progress, c.App.Writer)
 		}),
 	}
 }
 
-func runRecover(fsys vfs.FS, dir string, accept bool, progress verify.Progress, out io.Writer) error {
-	plan, err := recovery.Open(fsys, dir, progress)
+func runRecover(fsys vfs.FS, dir string, keep, accept bool, progress verify.Progress, out io.Writer) error {
+	open := recovery.Open
+	if keep {
+		open = recovery.OpenKeeping
+	}
+	plan, err := open(fsys, dir, progress)
 	switch {
 	case errors.Is(err, metadata.ErrAlone):
 		_, err = fmt.Fprintf(out, "nothing to recover: %v; start it as usual\n", err)
@@ -50,32 +58,52 @@ func runRecover(fsys vfs.FS, dir string, accept bool, progress verify.Progress, 
 		return err
 	}
 	defer func() { _ = plan.Close() }()
+	if keep {
+		return recoverQuorum(plan, out)
+	}
 	if err := term.WriteSheet(out, func(s *term.Sheet) { printRecovery(plan, s) }); err != nil {
 		return err
 	}
 	if !accept {
-		_, err = fmt.Fprint(out, "\nNothing was changed. If the other disks are lost for good, copy this directory "+
-			"and run the command again with --accept-data-loss.\n")
+		_, err = fmt.Fprint(out, "\nNothing was changed. If other brokers still have their data, run the command with "+
+			"--keep-members on the node whose\nmetadata end last; that keeps all their records.\n"+
+			"If the other disks are lost for good, copy this directory and run the command again with --accept-data-loss.\n")
 		return err
 	}
 	if err := plan.Apply(); err != nil {
 		return fmt.Errorf("%w; remove the cause and run the command again", err)
 	}
 	_, err = fmt.Fprintf(out, "\nRecovered: node %d is now a cluster of one. Start it with its usual command. "+
-		"To grow, start the other nodes with empty\ndata directories, then run `chronik-server cluster "+
-		"set-replication-factor --all 3`.\n", plan.Format.NodeID)
+		"To grow, start the other nodes with empty\ndata directories, then run %s.\n",
+		plan.Format.NodeID, remedy.SetAllReplicas.With("3"))
 	return err
 }
 
-func printRecovery(plan *recovery.Plan, s *term.Sheet) {
-	ids := func(nodes []kafka.NodeID) string {
-		list := make([]int32, len(nodes))
-		for i, id := range nodes {
-			list[i] = int32(id)
-		}
-		return term.IDText(list)
+func recoverQuorum(plan *recovery.Plan, out io.Writer) error {
+	if err := plan.Apply(); err != nil {
+		return fmt.Errorf("%w; remove the cause and run the command again", err)
 	}
-	s.Lines("node %d of cluster %s; other members: %s\n", plan.Format.NodeID, plan.Format.ClusterID, ids(plan.Removed))
+	return term.WriteSheet(out, func(s *term.Sheet) {
+		s.Line("Recovered: the cluster continues from the metadata of node %d, which end at entry %d.",
+			plan.Format.NodeID, plan.MetadataEnd)
+		s.Line("Start this node with its usual command. The other brokers keep their data directories.")
+		if len(plan.Controllers) > 0 {
+			s.Line("Then let these controllers join one by one, with empty data directories: %s.", ids(plan.Controllers))
+		}
+	})
+}
+
+func ids(nodes []kafka.NodeID) string {
+	list := make([]int32, len(nodes))
+	for i, id := range nodes {
+		list[i] = int32(id)
+	}
+	return term.IDText(list)
+}
+
+func printRecovery(plan *recovery.Plan, s *term.Sheet) {
+	s.Lines("node %d of cluster %s; other members: %s", plan.Format.NodeID, plan.Format.ClusterID, ids(plan.Removed))
+	s.Lines("metadata end at entry %d\n\nAs a cluster of one, with --accept-data-loss:", plan.MetadataEnd)
 	s.Row("PARTITION", "REPLICAS", "EPOCH", "RECORDS", "END OFFSET", "MAY BE LOST")
 	absent := 0
 	var own, internal []int // users' topics come first

@@ -1,0 +1,202 @@
+package actortest
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/health"
+	"chronik/actors/message"
+	"chronik/actors/recovery"
+	"chronik/wal/vfs"
+)
+
+// outdating is a cluster whose dedicated controllers can be put back to a time before the topic t.
+type outdating struct {
+	*piloted
+	clients              *lossClients
+	controllers, brokers []*Node
+	copies               []*vfs.Mem
+}
+
+func newOutdating(t *testing.T, seed uint64, voters int) *outdating {
+	o := &outdating{}
+	o.piloted, o.controllers, o.brokers = newDedicated(t, seed, voters, 3)
+	o.clients = &lossClients{t: t, c: o.Cluster, client: o.NewClient("admin")}
+	o.deleteTopic()
+	o.copies = o.swapDisks(nil)
+	return o
+}
+
+// swapDisks restarts the controllers with other disks, unless that is nil, and returns copies of the former ones.
+func (o *outdating) swapDisks(disks []*vfs.Mem) (former []*vfs.Mem) {
+	for i, n := range o.controllers {
+		n.Crash()
+		former = append(former, n.CopyDisk())
+		if disks != nil {
+			o.OnEvent = nil // the invariants do not allow two histories
+			n.RollBack(disks[i])
+		}
+	}
+	for _, n := range o.controllers {
+		n.Start()
+	}
+	return former
+}
+
+func (o *outdating) deleteTopic() {
+	o.leader().ask(o.t, message.CmdDeleteTopics, message.DeleteTopics{Topics: []message.TopicName{{Name: "t"}}})
+	o.RunFor(time.Second)
+}
+
+func (o *outdating) snapshot(n *Node) {
+	n.Handle.Node.Runtime.System.Root.Send(n.Handle.Node.Metadata(), &message.ReleaseLog{})
+	o.RunFor(time.Second)
+}
+
+func (o *outdating) write() {
+	o.create(message.CreateTopic{Name: "t", Partitions: partitions, ReplicationFactor: 3})
+	o.clients.start()
+	o.clients.awaitAcks()
+	o.clients.paused = true
+	o.RunFor(time.Second)
+}
+
+// acknowledges reports whether a broker acknowledges the creation of a topic.
+func (o *outdating) acknowledges(n *Node, topic string) (created bool) {
+	req := &kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 3000,
+		Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 1, ReplicationFactor: 1}}}
+	o.clients.ask(func() string { return KafkaAddr(n.ID) }, req, func(r kmsg.Response) bool {
+		created = r.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode == 0
+		return true
+	})
+	return created
+}
+
+func (o *outdating) diverged() bool {
+	return slices.ContainsFunc(o.Nodes, func(n *Node) bool {
+		return n.Alive() && len(n.Handle.Node.Health.Conditions.Of(health.MetadataDiverged)) > 0
+	})
+}
+
+func (o *outdating) mustRefuse() {
+	o.t.Helper()
+	for i, name := range []string{"new", "t", "other"} {
+		if o.acknowledges(o.brokers[i], name) {
+			o.t.Fatalf("the creation of %s was acknowledged", name)
+		}
+	}
+	o.await("the leader's condition", func() bool { return o.reports(health.MetadataDiverged) })
+}
+
+func (n *Node) recoverQuorum(t *testing.T) {
+	n.Crash()
+	n.Disk.Before = nil
+	plan, err := recovery.OpenKeeping(n.Disk, n.Settings.DataDir, nil)
+	if err == nil {
+		err = plan.Apply()
+		_ = plan.Close()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.Start()
+}
+
+// recoverFrom follows the advice of the condition.
+func (o *outdating) recoverFrom(n *Node) {
+	for _, c := range o.controllers {
+		c.Crash()
+		c.Disk = vfs.NewMem()
+	}
+	n.recoverQuorum(o.t)
+	for _, c := range o.controllers {
+		c.Start()
+		o.await("the controller joins", func() bool { return len(c.View().Image().Nodes) > 0 || o.reports(health.MetadataDiverged) })
+	}
+}
+
+func (o *outdating) mustBeWhole() {
+	o.t.Helper()
+	o.RunFor(5 * time.Second)
+	o.await("a whole cluster", func() bool { return !o.diverged() && o.rolesHold() && o.inSyncAtRest() })
+	o.clients.verify(true)
+	for i, n := range o.brokers {
+		if name := fmt.Sprint("later", i); !o.acknowledges(n, name) || n.View().Image().Topics[name] == nil {
+			o.t.Fatalf("node %d cannot create a topic", n.ID)
+		}
+	}
+}
+
+func TestOutdatedControllersChangeNothing(t *testing.T) {
+	for seed, x := range []struct{ voters, restarts int }{{1, 0}, {1, 2}, {3, 0}} {
+		t.Run(fmt.Sprint(x), func(t *testing.T) {
+			o := newOutdating(t, uint64(seed), x.voters)
+			o.write()
+			for range x.restarts {
+				o.swapDisks(nil)
+				o.RunFor(3 * time.Second)
+			}
+			o.swapDisks(o.copies)
+			o.mustRefuse()
+			o.recoverFrom(o.brokers[0])
+			o.mustBeWhole()
+		})
+	}
+}
+
+// The outdated controller goes on while the brokers are down, in the same term and with a longer log.
+func TestOutdatedControllerWithOtherHistory(t *testing.T) {
+	for _, snapshots := range []string{"none", "brokers", "controller"} {
+		t.Run(snapshots, func(t *testing.T) {
+			o := newOutdating(t, 1, 1)
+			o.write()
+			for _, n := range o.brokers {
+				if snapshots == "brokers" {
+					o.snapshot(n)
+				}
+				n.Crash()
+			}
+			proper := o.swapDisks(o.copies)
+			o.RunFor(4 * time.Second)
+			for i := range 5 {
+				o.leader().ask(t, message.CmdAllocateProducer, message.AllocateProducers{Count: int32(i)})
+			}
+			o.RunFor(time.Second)
+			if snapshots == "controller" {
+				o.snapshot(o.controllers[0])
+				o.swapDisks(nil)
+			}
+			for _, n := range o.brokers {
+				n.Start()
+			}
+			o.mustRefuse()
+			if snapshots == "controller" {
+				o.swapDisks(proper)
+			} else {
+				o.recoverFrom(o.brokers[1])
+			}
+			o.mustBeWhole()
+		})
+	}
+}
+
+// The controller is lost, and the operator first recovers a broker that has missed a change.
+func TestOutdatedBrokerIsRecoveredFirst(t *testing.T) {
+	o := newOutdating(t, 2, 1)
+	o.write()
+	o.brokers[0].Crash()
+	o.set("log.retention.ms", "-1")
+	o.RunFor(time.Second)
+	o.OnEvent = nil
+	o.recoverFrom(o.brokers[0])
+	o.mustRefuse()
+	o.recoverFrom(o.brokers[1])
+	o.mustBeWhole()
+	if o.brokers[0].View().Image().BrokerConfigs[""]["log.retention.ms"] != "-1" {
+		t.Error("the change is lost")
+	}
+}

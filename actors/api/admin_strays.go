@@ -1,0 +1,29 @@
+package api
+
+import (
+	"chronik/actors/admincall"
+	"chronik/actors/message"
+	"chronik/protocol/extension"
+	"chronik/protocol/kerror"
+)
+
+// listStrays first catches up with the cluster: a node that is behind has not found its strays yet.
+func listStrays(c *Call, _ *extension.None, reply respond[admincall.StrayList]) {
+	catchUpMetadata(c, commandPatience, func(stale bool) {
+		ask := func(to message.ReplyTo) any { return &message.ListStrays{ReplyTo: to} }
+		c.Ask(c.Client.Node.Broker(), ask, func(answer any) {
+			got, _ := answer.(*message.ListStraysReply)
+			if got == nil || stale {
+				reply(nil, extension.Errorf(kerror.RequestTimedOut, "the node's metadata may be stale; see `cluster doctor`"))
+				return
+			}
+			reply(&admincall.StrayList{Strays: got.Strays}, nil)
+		})
+	})
+}
+
+func resolveStrays(c *Call, r *message.ResolveStrays, reply respond[extension.None]) {
+	c.propose(message.CmdResolveStrays, r, false, commandPatience, &struct{}{}, func(code kerror.Code, text string) {
+		reply(&extension.None{}, extension.ErrorFor(code, text))
+	})
+}

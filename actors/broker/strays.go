@@ -1,0 +1,114 @@
+package broker
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/cluster"
+	"chronik/actors/health"
+	"chronik/actors/health/remedy"
+	"chronik/actors/message"
+	"chronik/actors/metadata"
+	"chronik/actors/replica"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+// strays are the replicas that the metadata neither list nor record as deleted. They keep their data until an
+// operator adopts or deletes them.
+type strays map[wal.GroupID]message.Stray
+
+// add reports whether the stray is new.
+func (s strays) add(n *actors.Node, r message.Stray) bool {
+	if _, known := s[r.Group]; known {
+		return false
+	}
+	s[r.Group] = r
+	name := fmt.Sprintf("%s-%d", r.Topic, r.Partition)
+	n.Health.Conditions.Raise(health.DataSetAside, health.Condition{Subject: groupSubject(r.Group),
+		Problem: "a stray replica of " + name + " is set aside: the metadata neither list it nor record its deletion",
+	}.Advise("%s brings it back; if the topic was deleted on purpose, run %s", remedy.AdoptStrays.With(r.TopicID.String()),
+		remedy.DeleteStrays.Losing("all records of the former topic "+r.Topic, r.TopicID.String())))
+	n.Env.Log.Warn("replica does not match the metadata; keeping its data", "partition", name)
+	return true
+}
+
+func (s strays) remove(n *actors.Node, g wal.GroupID) {
+	if _, known := s[g]; known {
+		delete(s, g)
+		n.Health.Conditions.Clear(health.DataSetAside, groupSubject(g))
+	}
+}
+
+func (s strays) list(ctx actor.Context, m *message.ListStrays) {
+	reply := &message.ListStraysReply{Answered: message.Answered{Token: m.Token}}
+	for _, g := range slices.Sorted(maps.Keys(s)) {
+		reply.Strays = append(reply.Strays, s[g])
+	}
+	m.Send(ctx, reply)
+}
+
+func topicOf(partition string) string {
+	return partition[:max(0, strings.LastIndexByte(partition, '-'))]
+}
+
+// keepStray sets a replica aside. One that runs goes on, so that it can be adopted, but no longer deletes records.
+func (rs *replicas) keepStray(ctx actor.Context, im *cluster.Image, g wal.GroupID) {
+	c := rs.running[g]
+	if c == nil {
+		log, segments := rs.st.recovery.Groups[g], rs.st.inSegments[g]
+		b := log.Birth
+		rs.strays.add(rs.node, message.Stray{Topic: topicOf(b.Name), TopicID: b.Topic, Partition: b.Partition, Group: g,
+			Replica: rs.stored(g), Birth: b.Voters, Term: log.HardState.Term,
+			Tiered: segments != nil && replica.WasTiered(segments.Checkpoint)})
+		return
+	}
+	if rs.strays.add(rs.node, message.Stray{Topic: topicOf(c.name), TopicID: c.topic, Partition: int32(c.born.Index),
+		Group: g, Replica: c.self, Birth: c.born.BirthVoters(), Term: rs.node.View.Leader(g).Term,
+		Tiered: strings.EqualFold(strings.TrimSpace(c.configs["remote.storage.enable"]), "true")}) {
+		c.configs = metadata.KeepAll(c.configs)
+		ctx.Send(c.pid, &message.ConfigChanged{Configs: c.configs})
+	}
+	if ref, used := im.ByGroup[g]; used && ref.Topic.StoredAs() != c.topic { // it must not serve the other partition
+		rs.leaders.replicaRemoved(g)
+		ctx.Send(c.pid, &message.StopReplica{})
+	}
+}
+
+// deletions is the proof that topics were deleted.
+type deletions struct {
+	im *cluster.Image
+	// applied has those that the node has just applied, which may be more than an image remembers.
+	applied map[kafka.TopicID]bool
+}
+
+func deletionsOf(im *cluster.Image, applied []kafka.TopicID) deletions {
+	d := deletions{im, map[kafka.TopicID]bool{}}
+	for _, id := range applied {
+		d.applied[id] = im.Stored(id) == nil // otherwise it was renamed
+	}
+	return d
+}
+
+func (d deletions) has(id kafka.TopicID) bool { return d.applied[id] || d.im.Deleted(id) }
+
+// sweepStrays deletes the strays whose deletion is recorded by now.
+func (rs *replicas) sweepStrays(ctx actor.Context, deleted deletions) {
+	for _, g := range slices.Sorted(maps.Keys(rs.strays)) {
+		r := rs.strays[g]
+		if !deleted.has(r.TopicID) {
+			continue
+		}
+		if c := rs.running[g]; c != nil {
+			rs.remove(ctx, &cluster.Topic{Name: r.Topic}, c.born)
+		} else {
+			rs.dismiss(ctx, g)
+			rs.replicaGone(ctx, &message.ReplicaGone{Group: g})
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package metadata
+
+import (
+	"hash/crc32"
+	"slices"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"chronik/actors/cluster"
+	"chronik/raftnode"
+	"chronik/wal"
+)
+
+func fingerprintOf(data []byte) uint32 { return max(1, crc32.Checksum(data, castagnoli)) }
+
+// applyEntry applies the records of a log entry to a draft, and adds the entry to its history.
+func applyEntry(d *cluster.Image, e *wal.Entry, x *entry) {
+	d.Index = e.Index
+	for k := range x.Records {
+		apply(d, &x.Records[k])
+	}
+	if d.AtLeast(cluster.Level5) {
+		d.History = d.History.With(cluster.Change{Term: e.Term, Index: e.Index, Nonce: x.Nonce,
+			Fingerprint: fingerprintOf(e.Data)})
+	}
+}
+
+// fingerprints tells the log from one with the same terms and other records. The fingerprint at a position is the
+// checksum of the last change up to there. With its leader's nonce, a change also stands for all that precede it.
+type fingerprints struct {
+	snapshot wal.Position   // the one that the log continues
+	last     cluster.Change // of that snapshot; zero below feature level 5
+}
+
+// at returns 0 if the log does not have the position, or no longer knows the change.
+func (f fingerprints) at(log *raftnode.Node, pos wal.Position) uint32 {
+	if term, ok := log.TermAt(pos.Index); ok && term == pos.Term {
+		for i := pos.Index; i > log.Base().Index; i-- {
+			if e, _ := log.Entry(i); e.Type == wal.EntryNormal && len(e.Data) > 0 {
+				return fingerprintOf(e.Data)
+			}
+		}
+		pos = log.Base()
+	}
+	isLast := pos == wal.Position{Index: f.last.Index, Term: f.last.Term}
+	afterLast := pos.Term == f.snapshot.Term && f.last.Index <= pos.Index && pos.Index <= f.snapshot.Index
+	if isLast || afterLast {
+		return f.last.Fingerprint
+	}
+	return 0
+}
+
+// differ reports whether an append has another change than the log at the same index and term. Raft would skip it.
+func (f fingerprints) differ(log *raftnode.Node, m *pb.Message) bool {
+	return m.GetType() == pb.MsgApp && slices.ContainsFunc(m.Entries, func(e *pb.Entry) bool {
+		if e.GetType() != pb.EntryNormal || len(e.Data) == 0 {
+			return false
+		}
+		own := f.at(log, wal.Position{Index: wal.Index(e.GetIndex()), Term: wal.Term(e.GetTerm())})
+		return own != 0 && own != fingerprintOf(e.Data)
+	})
+}
+
+// continues reports whether an image can be a later state of another. Where their histories do not tell, their
+// partitions may: a group is never used twice, its generation never decreases, and it ends with a deletion.
+func continues(later, earlier *cluster.Image) bool {
+	if later.History.Lacks(earlier.History.Last()) {
+		return false
+	}
+	for g, was := range earlier.ByGroup {
+		now, used := later.ByGroup[g]
+		switch {
+		case g >= later.NextGroup:
+			return false
+		case !used && later.Stored(was.Topic.StoredAs()) != nil:
+			return false
+		case !used:
+		case now.Topic.StoredAs() != was.Topic.StoredAs(), now.Partition.Generation < was.Partition.Generation:
+			return false
+		}
+	}
+	if !earlier.AtLeast(cluster.Level4) || len(later.DeletedTopics) >= keptDeletedTopics {
+		return true // deletions may be forgotten
+	}
+	for _, t := range earlier.Topics {
+		if later.Stored(t.StoredAs()) == nil && !later.Deleted(t.StoredAs()) {
+			return false
+		}
+	}
+	return true
+}
