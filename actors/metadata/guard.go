@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 
@@ -67,7 +66,7 @@ func (g *guard) observe(ctx actor.Context, m *pb.Message) {
 func (g *guard) tick(n int, im *cluster.Image) {
 	g.ticks += n
 	var nodes []kafka.NodeID
-	for _, r := range slices.Sorted(maps.Keys(g.objections)) {
+	for r := range g.objections {
 		member := im.NodeByReplica(r)
 		if member == nil || g.ticks-g.objections[r] > objectionTicks {
 			delete(g.objections, r)
@@ -79,6 +78,7 @@ func (g *guard) tick(n int, im *cluster.Image) {
 		g.node.Health.Conditions.Clear(health.MetadataDiverged, leaderSubject)
 		return
 	}
+	slices.Sort(nodes)
 	c := health.Condition{Subject: leaderSubject,
 		Problem: fmt.Sprintf("this metadata leader is outdated and refuses all changes: nodes %v have committed "+
 			"metadata that it lacks", nodes)}.Advise("%s", remedy.OutdatedMetadata())

@@ -51,7 +51,6 @@ func TestOutdatedController(t *testing.T) {
 		t.Fatalf("the outdated controller has acknowledged a topic: %+v", got)
 	}
 	awaitOutput(cli, doctor, 2, "this metadata leader is outdated")
-	t.Log(cli.Try("", doctor))
 
 	controller.Stopped(t)
 	broker.Stopped(t)

@@ -47,7 +47,7 @@ func listStrays(r *command.Run) error {
 
 func namedStrays(r *command.Run) (*admin.StrayTopic, error) {
 	return command.Query(r, func(ctx context.Context) (*admin.StrayTopic, error) {
-		return r.Client.StraysOf(ctx, r.Arguments()[0])
+		return r.Client.StraysOf(ctx, r.CLI.Args().First())
 	})
 }
 
