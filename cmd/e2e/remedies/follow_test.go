@@ -94,7 +94,11 @@ func (s *site) follow(text string, row remedy.Entry, fill ...string) string {
 	}
 	line = strings.NewReplacer(fill...).Replace(line)
 	if !offline.MatchString(line) {
-		s.contains(line, "--bootstrap-server "+s.Addrs[0]) // or it would reach another cluster
+		target := "--bootstrap-server " + s.Addrs[0] // or it would reach another cluster
+		if s.security != nil {
+			target = "--command-config " + s.security.Dir
+		}
+		s.contains(line, target)
 	}
 	paste := func(line string) e2e.CommandResult {
 		s.Log("$ " + line)
