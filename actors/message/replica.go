@@ -32,6 +32,7 @@ type AppendBatch struct {
 	// transaction's version (see WriteMarker).
 	Transaction   *Transaction
 	MarkerVersion int8
+	Repeats       *DecisionID // as in WriteMarker
 	Free          func()
 	// Barrier means that there is no batch, and Acks is 0. The reply comes when the sender's earlier batches
 	// would have been acknowledged with acks=1.

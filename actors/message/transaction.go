@@ -64,6 +64,18 @@ type WriteMarker struct {
 	Version          int8                `json:"Version"` // of the transaction: with 2, the marker has an epoch of its own (KIP-890)
 	Commit           bool                `json:"Commit"`
 	Local            bool                `json:"-"`
+
+	// Before version 2, Time is the marker's timestamp, and Repeats is set if the coordinator may have lost what
+	// followed its decision. Earlier releases ignore both.
+	Time    kafka.Timestamp `json:"Time,omitempty"`
+	Repeats *DecisionID     `json:"Repeats,omitempty"`
+}
+
+// DecisionID orders the commits and aborts of a producer: by the epoch of the coordinator that has decided, and then by
+// a time that rises with each of its decisions.
+type DecisionID struct {
+	Epoch kafka.LeaderEpoch `json:"Epoch"`
+	Time  kafka.Timestamp   `json:"Time"`
 }
 
 // WriteMarkerReply answers WriteMarker once the marker is committed, or says why it is not.

@@ -213,6 +213,9 @@ func (r *Replica) check(m *message.AppendBatch) (*producerBatch, kerror.Code) {
 		}
 		return r.log.end.Producers.check(&h)
 	}
+	if r.log.end.Producers[h.ProducerID].supersedes(m.Repeats, h.ProducerEpoch) {
+		return nil, kerror.InvalidProducerEpoch // as with version 2
+	}
 	marker, _ := batch.ParseMarker(m.Raw)
 	code := r.log.end.Producers.checkMarker(&h, marker, m.MarkerVersion)
 	if v := r.verifying[h.ProducerID]; code == kerror.None && v != nil && (m.MarkerVersion < 2 || h.ProducerEpoch > v.epoch) {

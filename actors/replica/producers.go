@@ -33,6 +33,9 @@ type producer struct {
 	Mark kafka.Timestamp `json:"Mark"`
 	// Coordinator is the epoch of the coordinator that wrote the last marker, plus one; 0 if there was none.
 	Coordinator int32 `json:"Coordinator,omitempty"`
+	// Ended is the timestamp of that marker: NoTimestamp if no coordinator wrote it, and 0 if an earlier release, which
+	// ignores the field, stored the state. Without a marker, it is state.Forgotten as of the first batch.
+	Ended kafka.Timestamp `json:"Ended,omitempty"`
 	// Open is set if the producer has an open transaction here, which began at TxnFirst.
 	Open     bool         `json:"Open,omitempty"`
 	TxnFirst kafka.Offset `json:"TxnFirst,omitempty"`
@@ -137,7 +140,7 @@ func (ps *producers) apply(h *batch.Header, raw []byte) (aborted bool) {
 	}
 	p.LastTimestamp, p.Mark, p.MaySkip = h.MaxTimestamp, 0, false
 	if h.Control() {
-		return p.end(raw) && h.Transactional()
+		return p.end(h, raw) && h.Transactional()
 	}
 	if h.Transactional() && !p.Open {
 		p.Open, p.TxnFirst = true, h.BaseOffset
@@ -152,8 +155,8 @@ func (ps *producers) apply(h *batch.Header, raw []byte) (aborted bool) {
 }
 
 // expire marks the producers that were silent since the last call, and removes those that were marked before
-// a time.
-func (ps producers) expire(now, before kafka.Timestamp) {
+// a time. It returns the timestamp of their newest marker.
+func (ps producers) expire(now, before kafka.Timestamp) (forgotten kafka.Timestamp) {
 	for id, p := range ps {
 		switch {
 		case p.Open: // its marker will come
@@ -162,9 +165,13 @@ func (ps producers) expire(now, before kafka.Timestamp) {
 			marked.Mark = now
 			ps[id] = &marked
 		case p.Mark < before:
+			if p.transactional() {
+				forgotten = max(forgotten, p.Ended, p.LastTimestamp)
+			}
 			delete(ps, id)
 		}
 	}
+	return forgotten
 }
 
 // ids returns the producer ids, sorted.

@@ -141,5 +141,5 @@ func (ps producers) shareWith(other producers) {
 func (p *producer) equal(q *producer) bool {
 	return p.Epoch == q.Epoch && p.LastTimestamp == q.LastTimestamp && p.Mark == q.Mark &&
 		p.Coordinator == q.Coordinator && p.Open == q.Open && p.TxnFirst == q.TxnFirst && p.MaySkip == q.MaySkip &&
-		slices.Equal(p.Batches, q.Batches)
+		p.Ended == q.Ended && slices.Equal(p.Batches, q.Batches)
 }

@@ -47,6 +47,8 @@ type state struct {
 	Repaired wal.Term `json:"Repaired,omitempty"`
 	// Mirror is nil unless the partition is or was a mirror, or was fenced.
 	Mirror *mirrorState `json:"Mirror,omitempty"`
+	// Forgotten is the timestamp of the newest marker of an expired producer. Earlier releases ignore it.
+	Forgotten kafka.Timestamp `json:"Forgotten,omitempty"`
 
 	// encoder passes from one flushed state to the next; nil while there are few producers.
 	encoder *checkpointEncoder
@@ -85,6 +87,7 @@ func (s *state) applyBatch(h *batch.Header, raw []byte) {
 		s.Epochs = append(s.Epochs, epochStart{h.LeaderEpoch, h.BaseOffset, stored.CRC})
 	}
 	s.NextOffset = h.NextOffset()
+	s.recall(h)
 	if s.Producers.apply(h, raw) {
 		s.AbortedTo = s.NextOffset
 	}
@@ -123,7 +126,8 @@ func (s *state) applyCommand(c command) {
 	case cmdSetProducers:
 		s.Producers.set(*c.Producers)
 	case cmdExpireProducers:
-		s.Producers.expire(c.Now, c.Before)
+		forgotten := s.Producers.expire(c.Now, c.Before)
+		s.Forgotten = max(s.Forgotten, forgotten)
 	}
 }
 

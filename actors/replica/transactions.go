@@ -17,12 +17,13 @@ type abortedTxn struct {
 }
 
 // end applies a marker, and reports whether it is an abort marker.
-func (p *producer) end(raw []byte) (aborted bool) {
+func (p *producer) end(h *batch.Header, raw []byte) (aborted bool) {
 	m, ok := batch.ParseMarker(raw)
 	if !ok {
 		return false
 	}
 	p.Coordinator = max(p.Coordinator, m.CoordinatorEpoch+1)
+	p.Ended = endedAt(h, m)
 	p.Open, p.TxnFirst = false, 0
 	return !m.Commit
 }

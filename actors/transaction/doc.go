@@ -53,6 +53,9 @@
 //     has applied all metadata that were committed when the outcome was decided. Otherwise a node that is
 //     behind could leave a transaction open for ever.
 //
+//  8. A decision that is repeated after a loss ends no later transaction: its markers name it, and a partition
+//     refuses them if it has had one before (replica/decision.go).
+//
 // # Where to change what
 //
 //	requests.go  the rules for each request

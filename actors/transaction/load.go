@@ -39,6 +39,7 @@ func (s *shard) Replay(h *batch.Header, _ []byte, records iter.Seq2[batch.Record
 				s.machines[id] = m
 			}
 			m.apply(f)
+			m.clock.replayed(f, h.LeaderEpoch, s.log.Epoch, s.node.Stamp())
 			m.stale = precedesLoss(h.LeaderEpoch, s.log.Epoch) && !m.restored()
 		}
 	}

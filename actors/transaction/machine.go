@@ -71,6 +71,7 @@ type machine struct {
 	changed time.Time
 	late    []*lateAdd // wait for the end of the previous transaction
 
+	clock     decisionClock
 	footprint footprint
 }
 
@@ -112,7 +113,7 @@ func (m *machine) write(f *facts, then func(kerror.Code)) {
 	if m.writing {
 		panic("BUG: two writes of transactional id " + m.id)
 	}
-	f.updated, f.previous = m.stamp(), f.producer
+	f.updated, f.previous = m.clock.stamp(time.UnixMilli(m.stamp()), f.state), f.producer
 	if m.cur != nil {
 		f.previous = m.cur.producer
 	}

@@ -1,6 +1,7 @@
 package transaction
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -267,10 +268,11 @@ func (m *manager) markerHere(ctx actor.Context, w *message.WriteMarker, p *pendi
 		m.answered(ctx, token, kerror.NotLeaderOrFollower)
 		return
 	}
-	raw := batch.BuildMarker(batch.Producer{ID: w.Producer, Epoch: w.Epoch}, batch.Marker{Commit: w.Commit, CoordinatorEpoch: w.CoordinatorEpoch}, kafka.Timestamp(m.node.Stamp().UnixMilli()))
+	at := cmp.Or(w.Time, kafka.Timestamp(m.node.Stamp().UnixMilli()))
+	raw := batch.BuildMarker(batch.Producer{ID: w.Producer, Epoch: w.Epoch}, batch.Marker{Commit: w.Commit, CoordinatorEpoch: w.CoordinatorEpoch}, at)
 	h, _ := batch.ParseHeader(raw)
 	ctx.Send(pid, &message.AppendBatch{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: token}, Raw: raw, Header: h, Acks: -1, LeaderEpoch: kafka.NoLeaderEpoch,
-		Coordinator: true, MarkerVersion: w.Version})
+		Coordinator: true, MarkerVersion: w.Version, Repeats: w.Repeats})
 }
 
 // route calls here if this node leads a partition's Raft group. Otherwise it sends the request to the

@@ -287,8 +287,10 @@ func (s *shard) sendMarkers(ctx actor.Context, m *machine) {
 		}
 		way.at = now
 		s.markers[way.token], s.sent[x] = x, way
-		ctx.Send(s.node.Transactions, &message.WriteMarker{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: way.token}, Group: at.Group,
-			Producer: m.cur.producer, Epoch: m.cur.epoch, CoordinatorEpoch: int32(s.log.Epoch), Version: int8(m.cur.version), Commit: m.cur.state == prepareCommit})
+		w := &message.WriteMarker{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: way.token}, Group: at.Group,
+			Producer: m.cur.producer, Epoch: m.cur.epoch, CoordinatorEpoch: int32(s.log.Epoch), Version: int8(m.cur.version), Commit: m.cur.state == prepareCommit}
+		m.identify(w)
+		ctx.Send(s.node.Transactions, w)
 	}
 }
 

@@ -1,7 +1,10 @@
 package transaction
 
 import (
+	"time"
+
 	"chronik/actors/cluster"
+	"chronik/actors/message"
 	"chronik/protocol/kafka"
 )
 
@@ -25,4 +28,38 @@ func (m *machine) fenceStale() {
 	f := m.cur.clone()
 	f.exhaust()
 	m.apply(f)
+}
+
+// decisionClock dates the records and markers of one id. Within a leader epoch it never goes back, and it advances with
+// each decision. It starts afresh in the next epoch, so no two nodes' clocks are compared.
+type decisionClock struct {
+	last    int64             // Unix time in milliseconds
+	written kafka.LeaderEpoch // of the record that was loaded
+}
+
+// stamp returns the time of a new record.
+func (c *decisionClock) stamp(now time.Time, s state) int64 {
+	if s.prepared() {
+		c.last++
+	}
+	c.last = max(c.last, now.UnixMilli())
+	return c.last
+}
+
+func (c *decisionClock) replayed(f *facts, written, current kafka.LeaderEpoch, now time.Time) {
+	*c = decisionClock{last: now.UnixMilli(), written: written}
+	if written == current {
+		c.last = f.updated
+	}
+}
+
+// identify makes a marker name its decision. From version 2 on, its epoch does that.
+func (m *machine) identify(w *message.WriteMarker) {
+	if m.cur.version >= 2 {
+		return
+	}
+	w.Time = kafka.Timestamp(m.clock.last)
+	if m.stale {
+		w.Repeats = &message.DecisionID{Epoch: m.clock.written, Time: kafka.Timestamp(m.cur.updated)}
+	}
 }

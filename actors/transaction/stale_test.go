@@ -2,6 +2,7 @@ package transaction
 
 import (
 	"testing"
+	"time"
 
 	"chronik/protocol/kerror"
 )
@@ -51,4 +52,15 @@ func TestLossRetiresProducerID(t *testing.T) {
 			is(t, "producer id", id, old+1)
 		}
 	}
+}
+
+func TestDecisionsAreOrderedWhateverTheClockDoes(t *testing.T) {
+	t.Parallel()
+	var c decisionClock
+	first := c.stamp(time.UnixMilli(1000), prepareCommit)
+	is(t, "in the same millisecond", c.stamp(time.UnixMilli(1000), prepareAbort), first+1)
+	c.replayed(&facts{updated: first + 1}, 3, 3, time.UnixMilli(10))
+	is(t, "after a jump back and a reload", c.stamp(time.UnixMilli(10), prepareCommit), first+2)
+	c.replayed(&facts{updated: first + 2}, 3, 4, time.UnixMilli(10))
+	is(t, "on the next coordinator", c.stamp(time.UnixMilli(20), prepareCommit), 20)
 }
