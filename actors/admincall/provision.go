@@ -1,6 +1,8 @@
 package admincall
 
 import (
+	"fmt"
+
 	"chronik/actors/message"
 	"chronik/protocol/acl"
 	"chronik/protocol/extension"
@@ -14,13 +16,22 @@ type SecureCall = extension.Call[provision.Request, provision.Status]
 var Secure = map[provision.Step]*SecureCall{
 	provision.Describe: {Name: "secure-describe", Via: extension.Provision, OnCluster: acl.Alter, Limit: large},
 	provision.Enroll: {Name: "secure-enroll", Via: extension.Provision,
-		OnCluster: acl.Alter, Event: "enroll-secret", Limit: large},
+		OnCluster: acl.Alter, Event: "enroll-secret", Target: stepTarget, Limit: large},
 	provision.Require: {Name: "secure-require", Via: extension.Provision,
-		OnCluster: acl.Alter, Event: "require-secret", Limit: large},
+		OnCluster: acl.Alter, Event: "require-secret", Target: stepTarget, Limit: large},
 	provision.Enable: {Name: "secure-enable", Via: extension.Provision,
 		OnCluster: acl.Alter, Event: string(message.CmdEnableSecurity), Limit: large},
 	provision.Close: {Name: "secure-close", Via: extension.Provision,
 		OnCluster: acl.Alter, Event: string(message.CmdClosePlaintext), Limit: large},
+}
+
+// stepTarget names the controller, if any, since the event is in the audit log of the broker that forwards the step.
+func stepTarget(r *provision.Request) extension.Target {
+	t := extension.Target{Resource: acl.Cluster, Name: acl.ClusterName}
+	if r.Controller != nil {
+		t.Detail = fmt.Sprint("controller ", *r.Controller)
+	}
+	return t
 }
 
 // ReplaceCA gives a secured cluster a new CA.

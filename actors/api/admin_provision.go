@@ -2,17 +2,26 @@ package api
 
 import (
 	"net"
+	"time"
 
 	"chronik/actors/admincall"
 	"chronik/actors/audit"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/protocol/provision"
 )
 
+const forwardedStepTimeout = 5 * time.Second
+
 // provisionStep answers a step of `cluster secure`.
 func provisionStep(c *Call, r *provision.Request, reply respond[provision.Status]) {
+	if r.Controller != nil {
+		provisionController(c, r, reply)
+		return
+	}
 	askProvision(c, *r, func(got *message.ProvisionReply) {
 		switch {
 		case got == nil:
@@ -25,6 +34,31 @@ func provisionStep(c *Call, r *provision.Request, reply respond[provision.Status
 			reply(&got.Status, extension.ErrorFor(kerror.InvalidRequest, got.Status.Error))
 		default:
 			reply(&got.Status, nil)
+		}
+	})
+}
+
+// provisionController forwards a step, unless this broker would refuse to take it: a controller cannot tell whether the
+// brokers can be secured. A secret is sealed for the controller, so neither this node nor the network can read it.
+func provisionController(c *Call, r *provision.Request, reply respond[provision.Status]) {
+	own := &provision.Request{Step: provision.Describe, KnowsControllers: r.KnowsControllers}
+	provisionStep(c, own, func(st *provision.Status, err *extension.Error) {
+		im, id := c.Image(), kafka.NodeID(*r.Controller)
+		switch {
+		case err != nil:
+			reply(nil, err)
+		case !im.IsController(id) || !im.AtLeast(cluster.Level5):
+			reply(nil, extension.Errorf(kerror.InvalidRequest, "node %d is not a dedicated controller at feature level 5", id))
+		case st.Obstacle != "" && r.Step != provision.Describe:
+			reply(nil, extension.ErrorFor(kerror.InvalidRequest, st.Obstacle))
+		default:
+			callController(c, im.Nodes[id], message.ControllerSecure, forwardedStepTimeout, r,
+				func(st *provision.Status, err *extension.Error) {
+					if err == nil && st.Error != "" {
+						err = extension.ErrorFor(kerror.InvalidRequest, st.Error)
+					}
+					reply(st, err)
+				})
 		}
 	})
 }

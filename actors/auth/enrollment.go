@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"chronik/actors/health/remedy"
 	"chronik/protocol/config"
 	"chronik/wal"
 )
@@ -23,7 +24,7 @@ const enrollmentVersion = 1
 // can read that log.
 type Enrollment struct {
 	Version int `json:"Version"`
-	// Secret is the cluster secret, unless the node's settings have one.
+	// Secret is the cluster secret, unless the operator keeps it in the settings.
 	Secret string `json:"Secret,omitempty"`
 	// Required is set once peers must have the secret. From then on the cluster may be secured at any time.
 	Required bool `json:"Required,omitempty"`
@@ -52,7 +53,7 @@ func (s *Service) loadEnrollment(settings *config.Settings) error {
 	}
 	if settings.Mode == config.RaftCluster && e.Secret == "" && settings.ClusterSecret == "" {
 		return &SettingError{"--cluster-secret", errors.New("this node belongs to a secured cluster and needs its " +
-			"secret; set CHRONIK_CLUSTER_SECRET")}
+			"secret; set CHRONIK_CLUSTER_SECRET at every start, or copy " + EnrollmentName + " from a node that needs none")}
 	}
 	s.enrollment.Store(&e)
 	return nil
@@ -64,8 +65,8 @@ func (s *Service) CheckEnrolled(settings *config.Settings) error {
 	if settings.Mode != config.RaftCluster || settings.ClusterSecret != "" || s.Enrollment() != nil {
 		return nil
 	}
-	return fmt.Errorf("the cluster is secured, but %s is missing; copy it from another node or from a backup, or set "+
-		"CHRONIK_CLUSTER_SECRET", path.Join(s.dataDir, EnrollmentName))
+	return fmt.Errorf("the cluster is secured, but %s is missing; copy it from another node or from a backup, or %s",
+		path.Join(s.dataDir, EnrollmentName), remedy.GiveSecret.With())
 }
 
 // Enrollment returns nil if `cluster secure` has not reached the node. It is safe from any goroutine.

@@ -59,8 +59,10 @@ func (s *Service) Unprotected() bool {
 }
 
 // Migrating reports whether `cluster secure` has begun, and clients without a login are known to be still served.
+// A dedicated controller has never served them.
 func (s *Service) Migrating() bool {
-	return s.started.Load() != nil && s.Authenticates() && !s.authenticatesBySettings() && s.servesPlaintext()
+	return s.started.Load() != nil && len(s.Listeners) > 0 && s.Authenticates() && !s.authenticatesBySettings() &&
+		s.servesPlaintext()
 }
 
 func (s *Service) authenticatesBySettings() bool {

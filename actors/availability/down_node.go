@@ -61,6 +61,14 @@ func (c *census) needsVote(n *cluster.Node) bool {
 	return slices.Contains(c.im.MetaVoters, n.Replica) && len(candidates) < 3
 }
 
+// withSecret completes a step that starts an empty node: the cluster secret may have been on its disk.
+func (c *census) withSecret(start remedy.Remedy) remedy.Advice {
+	if sec := c.im.Security; sec == nil || sec.OwnSecret {
+		return remedy.Advise("%s", start)
+	}
+	return remedy.Advise("%s; unless its settings have the secret, %s", start, remedy.GiveSecret.With())
+}
+
 // downNode offers a removal only if that costs no redundancy.
 func (c *census) downNode(n *cluster.Node) remedy.Advice {
 	id := fmt.Sprint(n.ID)
@@ -79,9 +87,9 @@ func (c *census) downNode(n *cluster.Node) remedy.Advice {
 	}
 	if loss := c.diskLoss(n); !loss.Empty() {
 		return remedy.Advise("%s; only if its disk is lost for good, %s%s", advice,
-			remedy.DeclareDiskLost.Losing(loss.String(), id, n.Directory.String()), secret)
+			c.withSecret(remedy.DeclareDiskLost.Losing(loss.String(), id, n.Directory.String())), secret)
 	}
-	advice = remedy.Advise("%s; if its disk is lost, %s%s", advice, remedy.ReplaceDisk.With(id), secret)
+	advice = remedy.Advise("%s; if its disk is lost, %s%s", advice, c.withSecret(remedy.ReplaceDisk.With(id)), secret)
 	switch {
 	case s.offline:
 		return advice

@@ -183,6 +183,8 @@ func (b *Broker) Receive(ctx actor.Context) {
 		b.replicas.scheduler.wake(ctx, b.replicas.running[m.Group])
 	case *message.Provision:
 		b.provisioning.provision(ctx, m, b.reconfigure)
+	case *message.ControllerCall:
+		b.provisioning.forwarded(ctx, m, b.reconfigure)
 	case *message.NodeReady:
 		b.readiness(ctx, m)
 	case *message.ListStrays:

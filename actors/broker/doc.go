@@ -81,7 +81,8 @@
 //	admissions    admit.go        nodes that join, or come back without their disk
 //	restoring     restore.go      the restore point; replicas that wait for their download
 //	rollback      rollback.go     a directory that has lost acknowledged entries
-//	provisioning  secure.go       the node's part of `cluster secure`
+//	provisioning  secure.go       the node's part of `cluster secure`; also secure_controller.go
+//	              secret.go       a cluster secret that is missing, given or rotated
 //	replicas      replicas.go     the running replicas
 //	              reconcile.go    starting and stopping them
 //	              strays.go       those that the metadata do not explain

@@ -32,8 +32,11 @@ func (ps *peers) awaitsBrokers() bool {
 	return s.Role == config.ControllerOnly || s.RestoreBrokers > 0
 }
 
-// soughtByMember reports whether a node other than a founding broker has looked for this one, which has no --peers.
+// soughtByMember reports whether a node other than a founding broker may have looked for this one, which has no --peers.
 func (ps *peers) soughtByMember() bool {
+	if ps.lockout.holds(ps.life.ticks) {
+		return true
+	}
 	for _, p := range ps.byID {
 		if !p.founding {
 			return true

@@ -48,6 +48,7 @@ func (b *Broker) peerUp(ctx actor.Context, m *message.PeerUp) {
 			b.reconfigure(ctx) // with those of its hello
 		}
 		b.leaders.askedAnew(m.Node)
+		b.provisioning.followRotation()
 		b.peers.setOnline(m)
 		b.replicas.tellReplicas(ctx, &message.PeerChanged{Replica: m.Replica, Up: true})
 		ctx.Send(p.pid, &message.Gossip{Unfit: b.moving.unfit, Rows: b.leaders.gossipRows()})

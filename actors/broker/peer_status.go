@@ -56,6 +56,8 @@ func (ps *peers) waitsFor() string {
 	case len(refusals) > 0:
 		slices.Sort(refusals)
 		return "cannot form or join a cluster: " + strings.Join(slices.Compact(refusals), "; ")
+	case !ps.life.formed && ps.lockout.holds(ps.life.ticks):
+		return "cannot form or join a cluster: " + ps.lockout.String()
 	case lost != "":
 		return lost
 	case len(missing) > 0:

@@ -37,6 +37,7 @@ type peers struct {
 	raftListener env.Listener // nil if the node is standalone
 	secret       string
 	security     *peerlink.Security
+	lockout      lockout
 	mesh         peerlink.Mesh
 	byID         map[kafka.NodeID]*peer
 	linkPIDs     sync.Map            // wal.ReplicaID -> *actor.PID; for Node.Link

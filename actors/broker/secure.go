@@ -64,10 +64,8 @@ func (p *provisioning) followSecurity(ctx actor.Context, im *cluster.Image) {
 	if p.auth.Guarded() {
 		return
 	}
-	// The node has joined a secured cluster. Its metadata says so from the start, so a failure is harmless.
-	e := *cmp.Or(p.auth.Enrollment(), &auth.Enrollment{})
-	e.Required = true
-	if err := p.enroll(ctx, e); err != nil {
+	// The node has joined a secured cluster. After a failure, its next start asks for the secret again.
+	if err := p.enroll(ctx, p.joinedEnrollment(im.Security)); err != nil {
 		p.log.Warn("cannot record that the cluster is secured", "error", err)
 	}
 }
@@ -104,14 +102,18 @@ func (p *provisioning) secretOptional() bool {
 
 // provision runs a step. If that enrolls the node, it calls reconfigure before it replies.
 func (p *provisioning) provision(ctx actor.Context, m *message.Provision, reconfigure func(actor.Context)) {
+	m.Send(ctx, p.run(ctx, m, reconfigure))
+}
+
+func (p *provisioning) run(ctx actor.Context, m *message.Provision, reconfigure func(actor.Context),
+) *message.ProvisionReply {
 	reply := &message.ProvisionReply{Answered: message.Answered{Token: m.Token}}
 	var err error
 	switch m.Request.Step {
 	case provision.LogOut:
-		reply.Status = p.provisionStatus()
+		reply.Status = p.provisionStatus(&m.Request)
 		reply.Status.LoggedOut = new(p.auth.LogOut(m.Request.User, m.Remote))
-		m.Send(ctx, reply)
-		return
+		return reply
 	case provision.ReplaceCA:
 		reply.NewCA, err = p.openCA(&m.Request, p.node.Env.Clock.Now())
 	default:
@@ -121,10 +123,10 @@ func (p *provisioning) provision(ctx actor.Context, m *message.Provision, reconf
 			reconfigure(ctx)
 		}
 	}
-	if reply.Status = p.provisionStatus(); err != nil {
+	if reply.Status = p.provisionStatus(&m.Request); err != nil {
 		reply.Status.Error = err.Error()
 	}
-	m.Send(ctx, reply)
+	return reply
 }
 
 func (p *provisioning) provisionStep(ctx actor.Context, r *provision.Request) (_ *message.EnableSecurity, err error) {
@@ -137,7 +139,7 @@ func (p *provisioning) provisionStep(ctx actor.Context, r *provision.Request) (_
 	if r.Step == provision.Describe || p.applied != nil {
 		return nil, nil
 	}
-	if why := p.obstacle(); why != "" {
+	if why := p.obstacle(r); why != "" {
 		return nil, errors.New(why)
 	}
 	switch have := p.auth.Enrollment(); {
@@ -164,6 +166,8 @@ func (p *provisioning) storeSecret(ctx actor.Context, r *provision.Request) erro
 		if e.Secret = string(secret); len(secret) < provision.MinSecret {
 			return fmt.Errorf("the cluster secret has fewer than %d characters", provision.MinSecret)
 		}
+	} else if secret, err := p.key.Open(r); err == nil && string(secret) == p.settings.ClusterSecret {
+		e.Secret = string(secret) // the node has joined with it while the command was interrupted
 	}
 	if have := p.auth.Enrollment(); have != nil {
 		if e.Secret != "" && provision.Fingerprint([]byte(have.Secret)) != provision.Fingerprint([]byte(e.Secret)) {
@@ -190,6 +194,7 @@ func (p *provisioning) openSetup(r *provision.Request) (*message.EnableSecurity,
 	if err := c.Validate(p.node.Env.Clock.Now()); err != nil {
 		return nil, err
 	}
+	c.OwnSecret = p.auth.Enrollment().Secret == ""
 	for _, id := range r.Nodes {
 		c.Nodes = append(c.Nodes, kafka.NodeID(id))
 	}
@@ -215,7 +220,7 @@ func (p *provisioning) openCA(r *provision.Request, now time.Time) (*provision.S
 }
 
 // obstacle returns why this node cannot be secured now, or "".
-func (p *provisioning) obstacle() string {
+func (p *provisioning) obstacle(r *provision.Request) string {
 	s := p.settings
 	const byHand = "; `cluster secure` is for open clusters, so secure this one with its settings"
 	if !p.life.current {
@@ -224,8 +229,8 @@ func (p *provisioning) obstacle() string {
 	if err := p.node.View.Image().Require(cluster.Level2, "securing the cluster"); err != nil {
 		return err.Error()
 	}
-	if p.node.View.Image().HasControllers() {
-		return "the cluster has dedicated controllers, which this command cannot reach; secure it with its settings"
+	if why := controllersObstacle(p.node.View.Image(), r); why != "" {
+		return why
 	}
 	for _, l := range p.auth.Listeners {
 		if l.Protocol != config.Plaintext {
@@ -247,17 +252,16 @@ func (p *provisioning) obstacle() string {
 	return ""
 }
 
-func (p *provisioning) provisionStatus() provision.Status {
+func (p *provisioning) provisionStatus(r *provision.Request) provision.Status {
 	v, e := p.node.View, p.auth.Enrollment()
 	im := v.Image()
 	st := provision.Status{ClusterID: im.ClusterID, Node: int32(v.NodeID), Done: provision.Describe,
 		OwnSecret: p.settings.ClusterSecret != "", Plaintext: p.auth.PlaintextClients(),
 		Settled: v.Fresh(p.node.Env.Clock.Monotonic(), p.node.Config().Access.MaxStaleness)}
 	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
-		if im.IsController(id) { // it has no clients
-			continue
+		if !im.IsController(id) { // it has no clients
+			st.Members = append(st.Members, int32(id))
 		}
-		st.Members = append(st.Members, int32(id))
 		if id != v.NodeID && p.peers.connected(id) == nil {
 			st.Settled = false
 		}
@@ -278,7 +282,8 @@ func (p *provisioning) provisionStatus() provision.Status {
 	if p.applied != nil {
 		st.CA, st.Administrator = provision.Fingerprint(p.applied.Certificate), p.applied.Administrator
 	} else {
-		st.Obstacle, st.Retriable = p.obstacle(), !p.life.current
+		st.Obstacle, st.Retriable = p.obstacle(r), !p.life.current
+		st.Controllers = p.controllers()
 		if e != nil && e.Secret != "" {
 			st.Secret = provision.Fingerprint([]byte(e.Secret))
 		}

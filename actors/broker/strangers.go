@@ -12,6 +12,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
+	"chronik/actors/health/remedy"
 	"chronik/actors/peerlink"
 	"chronik/protocol/config"
 )
@@ -75,6 +76,7 @@ func (ss *strangers) peerAccepted(ctx actor.Context, s env.Socket) {
 
 // strangerGone handles the end of a connection that has sent no hello.
 func (ss *strangers) strangerGone(m *peerlink.Gone) {
+	ss.peers.lockout.note(m.Err, ss.life.ticks)
 	if _, failed := errors.AsType[*env.HandshakeError](m.Err); ss.leave(m.Conn) && failed {
 		ss.warnOfStranger(m.Conn, m.Err)
 	}
@@ -89,7 +91,8 @@ func (ss *strangers) readHello(f *peerlink.Frame) *peerlink.Hello {
 		f.Conn.Socket.Close()
 	case !ss.peers.security.Admits(f.Conn, h):
 		err = errors.New("the peer does not use TLS; it has no --cluster-secret, or an old release")
-		f.Conn.Refuse(cmp.Or(outdated(ss.node.View.Image(), h.Node, h.Row.Supports), peerlink.PlaintextRefusal), false)
+		why := fmt.Sprintf("%s; %s", peerlink.PlaintextRefusal, remedy.SecretAdvice())
+		f.Conn.Refuse(cmp.Or(outdated(ss.node.View.Image(), h.Node, h.Row.Supports), why), false)
 	default:
 		return h
 	}

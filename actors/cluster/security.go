@@ -10,6 +10,8 @@ type Security struct {
 	Administrator string `json:"Administrator"`
 	// Closed is set once plaintext clients are refused.
 	Closed bool `json:"Closed,omitempty"`
+	// OwnSecret is set if the nodes' settings had the cluster secret, so that none stores it. It needs feature level 5.
+	OwnSecret bool `json:"OwnSecret,omitempty"`
 }
 
 // WithoutKey returns a copy that has no secret. s may be nil.

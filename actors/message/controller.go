@@ -15,6 +15,7 @@ const (
 	ControllerBackup    ControllerService = "backup"    // BackupRequest; backup.Task
 	ControllerHealth    ControllerService = "health"    // none; health.Report
 	ControllerLinks     ControllerService = "links"     // see package link; any node may ask any other
+	ControllerSecure    ControllerService = "secure"    // provision.Request; provision.Status; needs feature level 5
 )
 
 // ControllerCall carries an admin call, which a broker has authorized, to a dedicated controller. It goes to the link,

@@ -20,6 +20,8 @@ type (
 		provision.Setup
 		// Nodes are known to require encrypted links. The command is refused if the cluster has others.
 		Nodes []kafka.NodeID `json:"Nodes"`
+		// OwnSecret is that of cluster.Security.
+		OwnSecret bool `json:"OwnSecret,omitempty"`
 	}
 
 	// Provision asks the broker actor for a node's part of a step of `cluster secure`.

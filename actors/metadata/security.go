@@ -69,7 +69,8 @@ func (d *decider) enableSecurity(c *message.EnableSecurity) decision {
 		create.Changes = append(create.Changes, message.UserChange{User: c.Administrator, Credential: credential})
 	}
 	d.alterUsers(&create) // in the same entry, so that ACLs are never enforced without an administrator
-	d.add(record{Security: &cluster.Security{Certificate: c.Certificate, Key: c.Key, Administrator: c.Administrator}})
+	d.add(record{Security: &cluster.Security{Certificate: c.Certificate, Key: c.Key, Administrator: c.Administrator,
+		OwnSecret: c.OwnSecret && d.im.AtLeast(cluster.Level5)}})
 	return decision{body: struct{}{}}
 }
 

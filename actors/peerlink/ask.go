@@ -71,6 +71,8 @@ func (l *Link) serve(ctx actor.Context, m *message.ControllerCall) {
 		m.Send(ctx, m.Reply(n.Health.Report(l.now())))
 	case m.Service == message.ControllerAutopilot && n.Autopilot != nil:
 		ctx.Send(n.Autopilot, m)
+	case m.Service == message.ControllerSecure:
+		ctx.Send(n.Broker(), m)
 	case m.Service == message.ControllerLinks && n.ClusterLinks != nil:
 		ctx.Send(n.ClusterLinks, m)
 	case m.Service == message.ControllerBackup && n.Backups != nil:

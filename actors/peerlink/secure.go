@@ -25,10 +25,11 @@ const (
 	// suspectAfter is after how many broken TLS handshakes in a row a peer is reported. One may just have stopped.
 	suspectAfter = 3
 	// PlaintextRefusal is all that a peer learns if it does not use TLS but must.
-	PlaintextRefusal = "the node accepts only encrypted links; give all nodes the same --cluster-secret and release"
+	PlaintextRefusal = "the node accepts only encrypted links"
 )
 
-var errWrongSecret = errors.New("the peer has a different --cluster-secret")
+// ErrWrongSecret ends a TLS handshake.
+var ErrWrongSecret = errors.New("the peer has a different --cluster-secret")
 
 // Security encrypts the links of a node that has a cluster secret, and is nil on other nodes. It is immutable.
 //
@@ -96,7 +97,7 @@ func (s *Security) authenticate(peer io.ReadWriter, state *tls.ConnectionState, 
 			_, err = io.ReadFull(peer, answer)
 		}
 		if err == nil && !hmac.Equal(answer, acceptors[0]) && !hmac.Equal(answer, acceptors[1]) {
-			return errWrongSecret
+			return ErrWrongSecret
 		}
 		return err
 	}
@@ -111,7 +112,7 @@ func (s *Security) authenticate(peer io.ReadWriter, state *tls.ConnectionState, 
 		}
 	}
 	_, _ = peer.Write(answer) // the connection ends in any case
-	return errWrongSecret
+	return ErrWrongSecret
 }
 
 // begin starts reading a connection, with TLS if the node has a secret and the socket supports it.
@@ -180,7 +181,7 @@ func (l *Link) gone(ctx actor.Context, cause error) {
 	why := ""
 	switch {
 	case !inHandshake || l.state != greeting:
-	case errors.Is(cause, errWrongSecret):
+	case errors.Is(cause, ErrWrongSecret):
 		why = peer + " has a different --cluster-secret"
 	case l.o.Security.allowsPlaintext():
 		l.conn = nil

@@ -34,9 +34,9 @@ func TestSessionProofs(t *testing.T) {
 		{[2]string{"a"}, [2]string{"a"}, false, nil},
 		{[2]string{"b", "a"}, [2]string{"a"}, false, nil},
 		{[2]string{"a"}, [2]string{"b", "a"}, false, nil},
-		{[2]string{"a"}, [2]string{"b"}, false, errWrongSecret},
-		{[2]string{"a", "b"}, [2]string{"c", "d"}, false, errWrongSecret},
-		{[2]string{"a"}, [2]string{"a"}, true, errWrongSecret},
+		{[2]string{"a"}, [2]string{"b"}, false, ErrWrongSecret},
+		{[2]string{"a", "b"}, [2]string{"c", "d"}, false, ErrWrongSecret},
+		{[2]string{"a"}, [2]string{"a"}, true, ErrWrongSecret},
 	} {
 		x, _ := NewSecurity(c.dialer[0], c.dialer[1], false, nil)
 		y, _ := NewSecurity(c.acceptor[0], c.acceptor[1], false, nil)

@@ -10,6 +10,7 @@
 //	Close     one metadata entry ends plaintext
 //
 // Enroll and Require go to every node, and each of them only after all nodes have had the step before.
+// A broker forwards them to the dedicated controllers, which have no port for clients.
 // Later, ReplaceCA stores another CA with one metadata entry, and LogOut makes one node close a user's connections.
 //
 // # Invariants

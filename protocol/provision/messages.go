@@ -38,6 +38,9 @@ const (
 	LogOut    Step = "log-out"
 )
 
+// OnEveryNode reports whether each node takes the step for itself, dedicated controllers included.
+func (s Step) OnEveryNode() bool { return s == Describe || s == Enroll || s == Require }
+
 // Request asks a node for a step.
 type Request struct {
 	Step Step `json:"Step"`
@@ -47,6 +50,10 @@ type Request struct {
 	Nodes []int32 `json:"Nodes,omitempty"`
 	// User, for LogOut, is whose connections the node closes.
 	User string `json:"User,omitempty"`
+	// KnowsControllers is set by a command that also prepares the dedicated controllers.
+	KnowsControllers bool `json:"KnowsControllers,omitempty"`
+	// Controller is the one to which the broker forwards the step. It needs feature level 5.
+	Controller *int32 `json:"Controller,omitempty"`
 }
 
 // Status is a node's state after a step.
@@ -57,6 +64,8 @@ type Status struct {
 	ClusterID string  `json:"ClusterID"`
 	Node      int32   `json:"Node"`
 	Members   []int32 `json:"Members"`
+	// Controllers are not among the Members. Until Enable, it says for each whether the node reaches it.
+	Controllers map[int32]bool `json:"Controllers,omitempty"`
 	// Obstacle says why the node cannot be secured, or is "".
 	Obstacle string `json:"Obstacle,omitempty"`
 	// PublicKey is for Seal. It changes when the node restarts.

@@ -12,6 +12,12 @@ var (
 		Command: "cluster secure --finish",
 		When:    "All clients log in, but plaintext is still served.",
 	}
+	GiveSecret = Safe{
+		Name: "give-secret",
+		Action: "start the node once with CHRONIK_CLUSTER_SECRET set to the content of cluster.secret in the security " +
+			"directory (default: chronik-security)",
+		When: "A node of a secured cluster is new, has lost its disk, or is back from a copy that predates the secret.",
+	}
 	CreateUser = Safe{
 		Name:    "create-user",
 		Command: "user create {NAME} --password-file {FILE}",
@@ -19,4 +25,9 @@ var (
 	}
 )
 
-var securityRows = []Entry{Secure, FinishSecuring, CreateUser}
+var securityRows = []Entry{Secure, FinishSecuring, GiveSecret, CreateUser}
+
+// SecretAdvice is for a node without the cluster secret, which cannot learn where the others have it from.
+func SecretAdvice() Advice {
+	return Advise("give all nodes the same --cluster-secret; if you never set one, %s", GiveSecret.With())
+}

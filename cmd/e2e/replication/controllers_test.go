@@ -50,7 +50,6 @@ func TestDedicatedControllers(t *testing.T) {
 	awaitOutput(cli, "cluster status", 0, "node 3: dedicated controller\n\n2 partitions")
 	awaitOutput(cli, "cluster autopilot", 0, "NODE")
 	awaitOutput(cli, "cluster can-stop 1", 0, "yes")
-	cli.Fails(1, "dedicated controllers", "cluster secure --dir", t.TempDir()+"/security")
 
 	cli.CreateBackup()
 	awaitOutput(cli, "backup restore-topic t --as copy", 0, "copy")

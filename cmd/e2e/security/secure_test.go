@@ -120,7 +120,7 @@ func TestSecureClusterUnderLoad(t *testing.T) {
 	joinSecured(t, s, c)
 }
 
-// joinSecured adds a fourth node, which needs the secret and nothing else.
+// joinSecured adds a fourth node, which needs the secret once, and nothing else.
 func joinSecured(t *testing.T, s *e2e.Securing, c *e2e.Cluster) {
 	ports, dir := e2e.FreePorts(t, 2), t.TempDir()
 	n := &e2e.Node{ID: 4, Addr: fmt.Sprint("localhost:", ports[0]), Dir: dir, Args: []string{
@@ -137,8 +137,8 @@ func joinSecured(t *testing.T, s *e2e.Securing, c *e2e.Cluster) {
 	e2e.WantNoPlaintext(t, n)
 	n.Kill()
 	n.Env = nil
-	n.Launch(t)
-	n.WaitLine(t, "belongs to a secured cluster and needs its secret", time.Minute)
+	n.Restart(t)
+	e2e.Eventually(t, time.Minute, "its restart", func() error { return describeOnAll(t, c, s.Login("app"), "new") })
 }
 
 // describeOnAll asks every node for a topic, and returns the first error.

@@ -265,6 +265,7 @@ func (s *securer) retryStep(n *secureNode, r provision.Request, secret []byte) (
 	if r.Step != provision.ReplaceCA && n.Reached(r.Step) {
 		return nil
 	}
+	r.Controller = n.controller
 	if len(secret) > 0 {
 		if err := s.checkKey(n); err != nil {
 			return err

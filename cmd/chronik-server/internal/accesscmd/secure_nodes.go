@@ -26,12 +26,13 @@ func (e permanentError) Unwrap() error { return e.error }
 // secureNode is a node as `cluster secure` last saw it.
 type secureNode struct {
 	provision.Status
-	addr string
+	addr       string
+	controller *int32 // its id, if it is a dedicated controller; addr is then that of the broker that forwards
 }
 
 // survey is the state of all members.
 type survey struct {
-	nodes []*secureNode // by id
+	nodes []*secureNode // the brokers by id, and until Enable the dedicated controllers
 	down  []int32       // members that the cluster does not reach
 }
 
@@ -100,6 +101,7 @@ func (s *securer) request(addr string, call nodeCall) (err error) {
 
 // step asks a node for a step, and returns its state after that.
 func (s *securer) step(addr string, r provision.Request) (st provision.Status, err error) {
+	r.KnowsControllers = true
 	var refusal *extension.Error // an answer, so no reason to try another login
 	err = s.request(addr, func(ctx context.Context, c *admin.Client) (err error) {
 		st, err = admin.Provision(ctx, c.Seed(), r)
@@ -165,8 +167,30 @@ func (s *securer) survey() (*survey, error) {
 		}
 		v.nodes, clusterID = append(v.nodes, n), n.ClusterID
 	}
+	if len(v.nodes) > 0 && v.reached(provision.Enable) == 0 {
+		if err := s.surveyControllers(v); err != nil {
+			return nil, err
+		}
+	}
 	s.latest = v
 	return v, nil
+}
+
+// surveyControllers asks the dedicated controllers through the first broker.
+func (s *securer) surveyControllers(v *survey) error {
+	broker := v.nodes[0]
+	for _, id := range slices.Sorted(maps.Keys(broker.Controllers)) {
+		if !broker.Controllers[id] {
+			v.down = append(v.down, id)
+			continue
+		}
+		st, err := s.step(broker.addr, provision.Request{Step: provision.Describe, Controller: &id})
+		if err != nil {
+			return fmt.Errorf("controller %d through %w", id, err)
+		}
+		v.nodes = append(v.nodes, &secureNode{Status: st, addr: broker.addr, controller: &id})
+	}
+	return nil
 }
 
 // retry repeats an attempt until it succeeds, fails for good, or --timeout is over.

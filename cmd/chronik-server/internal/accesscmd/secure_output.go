@@ -37,6 +37,9 @@ func (v *survey) states() (out []nodeState) {
 		provision.Require: "open; links encrypted", provision.Enable: "SASL_SSL and plaintext", provision.Close: "secured"}
 	for _, n := range v.nodes {
 		x := nodeState{ID: n.Node, Address: n.addr, State: states[n.Done], Secured: n.Reached(provision.Close)}
+		if n.controller != nil {
+			x.Address, x.State = "", "controller; "+x.State
+		}
 		if n.PublicKey != nil {
 			x.Key = provision.Fingerprint(n.PublicKey)
 		}

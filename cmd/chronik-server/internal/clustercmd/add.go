@@ -65,7 +65,8 @@ func addNode(r *command.Run) error {
 			"A node prints it at startup after \"Peers:\"; `%s` fills it in.",
 			joinPlaceholder, r.Suggest("cluster add-node HOST:PORT"))
 	}
-	r.Say("If the cluster has a secret, also set CHRONIK_CLUSTER_SECRET. Once the node has "+
+	r.Say("If the cluster has a secret, %s.", remedy.SecretAdvice())
+	r.Say("Once the node has "+
 		"joined (%s), the autopilot fills it. Unless autopilot.mode is balance, move replicas to it:\n"+
 		"  %s", r.Suggest("cluster status"), r.Remedy(remedy.Rebalance.With()).Line())
 	return r.Show(struct {

@@ -1,0 +1,63 @@
+package broker
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"chronik/actors/auth"
+	"chronik/actors/cluster"
+	"chronik/actors/env"
+	"chronik/actors/health/remedy"
+	"chronik/actors/peerlink"
+)
+
+// lockout notes that a caller has a cluster secret that this node lacks. It may be a member that looks for this node,
+// which has lost the secret with its disk. The caller has proved nothing, so the note expires.
+type lockout struct {
+	cause error
+	until uint64 // tick
+}
+
+// note takes the error that has ended a connection before its hello.
+func (l *lockout) note(err error, now uint64) {
+	for _, cause := range []error{env.ErrUnexpectedTLS, peerlink.ErrWrongSecret} {
+		if errors.Is(err, cause) {
+			*l = lockout{cause: cause, until: now + 2*peerRefusalTicks}
+		}
+	}
+}
+
+func (l *lockout) holds(now uint64) bool { return now < l.until }
+
+func (l *lockout) String() string {
+	return fmt.Sprintf("another node is trying to connect: %v; %s", l.cause, remedy.SecretAdvice())
+}
+
+// joinedEnrollment returns what a node stores that finds its cluster secured. Like the other members, it needs no secret
+// in its settings from then on, unless the operator has always kept it there.
+func (p *provisioning) joinedEnrollment(sec *cluster.Security) auth.Enrollment {
+	e := *cmp.Or(p.auth.Enrollment(), &auth.Enrollment{})
+	e.Required = true
+	if !sec.OwnSecret {
+		e.Secret = p.clusterSecret()
+	}
+	return e
+}
+
+// followRotation replaces the stored secret with the one in the settings, which a member has just accepted. Otherwise a
+// start without that setting would admit whoever has the old secret.
+func (p *provisioning) followRotation() {
+	s := p.settings
+	if !p.auth.Guarded() || s.ClusterSecret == "" || s.PreviousClusterSecret != "" {
+		return
+	}
+	if stored := p.auth.Enrollment().Secret; stored == "" || stored == s.ClusterSecret {
+		return
+	}
+	if err := p.auth.Enroll(auth.Enrollment{Secret: s.ClusterSecret, Required: true}); err != nil {
+		p.log.Warn("cannot store the new cluster secret; keep it in the settings", "error", err)
+		return
+	}
+	p.log.Info("stored the new cluster secret")
+}

@@ -1,0 +1,50 @@
+package broker
+
+import (
+	"encoding/json"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/config"
+	"chronik/protocol/kerror"
+	"chronik/protocol/provision"
+)
+
+// forwarded runs a step that a broker has authorized and passed on to this dedicated controller.
+func (p *provisioning) forwarded(ctx actor.Context, m *message.ControllerCall, reconfigure func(actor.Context)) {
+	var r provision.Request
+	err := json.Unmarshal(m.Body, &r)
+	if err != nil || !r.Step.OnEveryNode() || p.settings.Role != config.ControllerOnly {
+		m.Send(ctx, m.Refusal(kerror.InvalidRequest, "this step cannot be forwarded to this node"))
+		return
+	}
+	m.Send(ctx, m.Reply(p.run(ctx, &message.Provision{Request: r}, reconfigure).Status))
+}
+
+// controllersObstacle returns why the command that sends a request cannot prepare the dedicated controllers, or "".
+// If it went on, the brokers would require a secret that the controllers lack.
+func controllersObstacle(im *cluster.Image, r *provision.Request) string {
+	if !im.HasControllers() {
+		return ""
+	}
+	if err := im.Require(cluster.Level5, "securing dedicated controllers"); err != nil {
+		return err.Error()
+	}
+	if !r.KnowsControllers {
+		return "the cluster has dedicated controllers, which this release of the command cannot reach; upgrade it"
+	}
+	return ""
+}
+
+// controllers returns the dedicated controllers that the command must prepare, and whether each is connected.
+func (p *provisioning) controllers() map[int32]bool {
+	im, connected := p.node.View.Image(), map[int32]bool{}
+	for id := range im.Nodes {
+		if im.IsController(id) && im.AtLeast(cluster.Level5) {
+			connected[int32(id)] = p.node.View.Online(id)
+		}
+	}
+	return connected
+}

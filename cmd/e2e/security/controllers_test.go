@@ -1,0 +1,104 @@
+package security
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"chronik/actors/actortest/suite"
+	"chronik/cmd/e2e"
+)
+
+// startDedicated starts some controllers, and then two brokers, from Kafka's files. It also returns the brokers' addresses.
+func startDedicated(t *testing.T, controllers int, env ...string) (nodes []*e2e.Node, servers string) {
+	count := controllers + 2
+	peer, client, web := e2e.FreePorts(t, count), e2e.FreePorts(t, count), e2e.FreePorts(t, count)
+	var voters []string
+	for i := range controllers {
+		voters = append(voters, fmt.Sprintf("%d@localhost:%d", i+1, peer[i]))
+	}
+	for i := range count {
+		n := &e2e.Node{ID: i + 1, Dir: filepath.Join(t.TempDir(), "data"), Addr: fmt.Sprint("localhost:", client[i]), Env: env}
+		role := fmt.Sprint("process.roles=controller\nlisteners=CONTROLLER://localhost:", peer[i])
+		if i >= controllers {
+			role = fmt.Sprintf("process.roles=broker\nlisteners=PLAINTEXT://%s\nraft-addr=localhost:%d", n.Addr, peer[i])
+		}
+		n.Args = []string{"--metrics-port", fmt.Sprint(web[i]), "--config", e2e.ConfigFile(t, role, fmt.Sprint("node.id=", n.ID),
+			"log.dirs="+n.Dir, "controller.listener.names=CONTROLLER", "controller.quorum.voters="+strings.Join(voters, ","))}
+		n.Restart(t)
+		nodes = append(nodes, n)
+	}
+	awaitReady(t, nodes...)
+	return nodes, nodes[count-2].Addr + "," + nodes[count-1].Addr
+}
+
+func restartAll(t *testing.T, nodes []*e2e.Node) {
+	t.Helper()
+	for _, n := range nodes {
+		n.Kill()
+	}
+	for _, n := range nodes {
+		n.Restart(t)
+	}
+	awaitReady(t, nodes...)
+}
+
+// TestSecureDedicatedControllers interrupts the command, and later replaces the CA, a controller's disk and the cluster.
+func TestSecureDedicatedControllers(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	source := "file://" + filepath.Join(t.TempDir(), "store")
+	key := "KAFKA_BACKUP_ENCRYPTION_KEY_FILE=" + propertiesFile(t, strings.Repeat("k", 32))
+	nodes, servers := startDedicated(t, 3, key, "CHRONIK_OBJECT_STORE="+source)
+	s, controller := newSecuring(t, servers), nodes[1]
+	e2e.CreateTopic(t, strings.Split(servers, ","), "t", 1, 2, nil)
+
+	var keys []string
+	for _, row := range e2e.Lines(s.Succeeds("controller; open", "--dry-run"))[1:3] {
+		keys = append(keys, strings.Fields(row)[2])
+	}
+	s.Fails("node 1 answers with the key", "--node-keys", strings.Join(keys, ","))
+	obstacle := filepath.Join(controller.Dir, "security.json.new")
+	must(t, os.Mkdir(obstacle, 0o700))
+	s.Fails("cannot write")
+	must(t, os.Remove(obstacle))
+	killed := e2e.Start(t, "secure", t.TempDir(), nil, e2e.Binary(t), s.Args()...)
+	nodes[3].WaitLine(t, "requiring the cluster secret", time.Minute)
+	killed.Kill()
+	restartAll(t, nodes)
+	s.Succeeds("serves SASL_SSL")
+	writeRecord(s, "hello")
+	for _, path := range []string{"/debug/pprof/", "/registry/subjects"} {
+		resp, err := http.Get("http://" + controller.MetricsAddr() + path)
+		must(t, err)
+		_ = resp.Body.Close()
+		if resp.StatusCode < http.StatusBadRequest {
+			t.Errorf("a controller serves %s without a login", path)
+		}
+	}
+
+	loseDisk(t, controller) // it has no clients, so nothing waits for it
+	s.Succeeds("The cluster is secured", "--finish", "--force")
+	s.Succeeds("--switch-ca", "--new-ca")
+	s.Succeeds("uses the new CA", "--switch-ca")
+	giveSecret(s, controller)
+	restartAll(t, nodes)
+	e2e.WantNoPlaintext(t, nodes[3])
+	e2e.MustRun(t, "", e2e.Binary(t), s.AsAdmin("backup", "create")...)
+	for _, n := range nodes {
+		n.Kill()
+	}
+
+	nodes, s.Servers = startDedicated(t, 1, key, "CHRONIK_OBJECT_STORE="+source+"-2", "CHRONIK_RESTORE_FROM="+source,
+		"CHRONIK_CLUSTER_SECRET="+s.Read("cluster.secret"))
+	for _, n := range nodes {
+		n.Env = n.Env[:2]
+	}
+	restartAll(t, nodes)
+	e2e.WantNoPlaintext(t, nodes[1])
+	awaitAdmin(s, "hello\n", "topic consume t --to-end")
+}
