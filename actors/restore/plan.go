@@ -13,6 +13,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/env"
+	"chronik/actors/health/remedy"
 	"chronik/actors/metadata"
 	"chronik/actors/objectstore"
 	"chronik/actors/restorepoint"
@@ -224,11 +225,12 @@ func (p *Plan) logMissing(log *slog.Logger) {
 	}
 	if p.keyError != nil {
 		log.Error("the restored cluster has no credentials; create its users, tokens and sensitive configs again, and "+
-			"run `cluster secure` again if it was secured with it", "error", p.keyError)
+			"run "+remedy.Secure.With().String()+" again if it was secured with it", "error", p.keyError)
 	}
 	if len(m.Omitted) > 0 {
 		log.Error("the restore point was taken without a backup key and has no credentials; create them again, and "+
-			"run `cluster secure` again if the cluster was secured with it", "missing", strings.Join(m.Omitted, ", "))
+			"run "+remedy.Secure.With().String()+" again if the cluster was secured with it",
+			"missing", strings.Join(m.Omitted, ", "))
 	}
 }
 

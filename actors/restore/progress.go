@@ -9,6 +9,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/budget"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/objectstore"
 	"chronik/wal"
 )
@@ -23,8 +24,8 @@ var (
 	errNoStore  = errors.New("this node was started without --object-store")
 	errNoSecret = errors.New("the cluster was secured, so its nodes must authenticate each other; give all of them " +
 		"the same CHRONIK_CLUSTER_SECRET")
-	errUnsecured = errors.New("the cluster was secured, but this point was taken without a backup key, so the restored " +
-		"cluster would be open to everyone; keep clients away, add --restore-unsecured, and run `cluster secure` again")
+	errUnsecured = fmt.Errorf("the cluster was secured, but this point was taken without a backup key, so the restored "+
+		"cluster would be open to everyone; keep clients away, add --restore-unsecured, and run %s again", remedy.Secure.With())
 )
 
 // status is what a node has left to download.

@@ -6,8 +6,9 @@ import "slices"
 var mutants = slices.Concat(
 	coreMutants,
 	deadLetterMutants,
+	decisionMutants,
 	accessMutants,
-	authenticationMutants,
+	authenticationMutants, secretMutants,
 	availabilityMutants,
 	memoryMutants,
 	mirrorLogMutants,

@@ -10,6 +10,10 @@ var (
 var restoreMutants = []mutant{
 	{"RESTORE", "a replica starts without its restored log", "actors/broker/restore.go",
 		"if p.Seed == nil || !votes ||", "if p.Seed == nil || !votes || self != birth.Voters[0] ||", restoreSimulation},
+	{"RESTORE", "controllers restore to the first broker", "actors/broker/founders.go",
+		"len(brokers) < plan.Brokers()", "len(brokers) < 1", restoreSimulation},
+	{"RESTORE", "a controller's settings stand for its brokers'", "actors/broker/founders.go",
+		"return nodes, plan.UseBrokers(brokers)", "return nodes, nil", restoreScenes},
 	{"RESTORE", "a log may lack its last objects", "actors/restore/download.go",
 		"if at != to {", "if at > to {", downloadTests},
 	{"RESTORE", "a restored topic aborts transactions that were committed", "actors/restore/download.go",

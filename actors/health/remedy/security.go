@@ -12,6 +12,26 @@ var (
 		Command: "cluster secure --finish",
 		When:    "All clients log in, but plaintext is still served.",
 	}
+	AddClient = Safe{
+		Name:    "add-client",
+		Command: "cluster secure --client {NAME}",
+		When:    "An application still uses plaintext.",
+	}
+	AllowClient = Safe{
+		Name:    "allow-client",
+		Command: "acl add --principal {PRINCIPAL} --operation read,write --topic {TOPIC}",
+		When:    "An application's new user has no rights yet.",
+	}
+	NewCA = Safe{
+		Name:    "new-ca",
+		Command: "cluster secure --new-ca",
+		When:    "The cluster's CA is to be replaced.",
+	}
+	SwitchCA = Safe{
+		Name:    "switch-ca",
+		Command: "cluster secure --switch-ca",
+		When:    "All clients trust the next CA.",
+	}
 	GiveSecret = Safe{
 		Name: "give-secret",
 		Action: "start the node once with CHRONIK_CLUSTER_SECRET set to the content of cluster.secret in the security " +
@@ -25,7 +45,7 @@ var (
 	}
 )
 
-var securityRows = []Entry{Secure, FinishSecuring, GiveSecret, CreateUser}
+var securityRows = []Entry{Secure, FinishSecuring, AddClient, AllowClient, NewCA, SwitchCA, GiveSecret, CreateUser}
 
 // SecretAdvice is for a node without the cluster secret, which cannot learn where the others have it from.
 func SecretAdvice() Advice {

@@ -5,11 +5,13 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"chronik/actors/actortest/suite"
+	"chronik/actors/health/remedy"
 	"chronik/cmd/e2e"
 )
 
@@ -47,6 +49,16 @@ func restartAll(t *testing.T, nodes []*e2e.Node) {
 	awaitReady(t, nodes...)
 }
 
+// runAdvised runs a step with the options that a command's output gives it.
+func runAdvised(t *testing.T, output string, step remedy.Remedy) string {
+	t.Helper()
+	line := regexp.MustCompile(regexp.QuoteMeta(step.Line()) + "[^`\n]*").FindString(output)
+	if line == "" {
+		t.Fatalf("%s is not advised:\n%s", step, output)
+	}
+	return e2e.MustRun(t, "", e2e.Binary(t), strings.Fields(line)[1:]...)
+}
+
 // TestSecureDedicatedControllers interrupts the command, and later replaces the CA, a controller's disk and the cluster.
 func TestSecureDedicatedControllers(t *testing.T) {
 	suite.Require(t, suite.Integration)
@@ -70,7 +82,11 @@ func TestSecureDedicatedControllers(t *testing.T) {
 	nodes[3].WaitLine(t, "requiring the cluster secret", time.Minute)
 	killed.Kill()
 	restartAll(t, nodes)
-	s.Succeeds("serves SASL_SSL")
+	next := strings.NewReplacer("NAME", "app", "TOPIC", "t").Replace(s.Succeeds("serves SASL_SSL"))
+	runAdvised(t, next, remedy.AddClient.With("app"))
+	runAdvised(t, next, remedy.AllowClient.With("User:app", "t"))
+	brokers := &e2e.Cluster{Nodes: nodes[3:]}
+	e2e.Eventually(t, time.Minute, "the ACL", func() error { return describeOnAll(t, brokers, s.Login("app"), "t") })
 	writeRecord(s, "hello")
 	for _, path := range []string{"/debug/pprof/", "/registry/subjects"} {
 		resp, err := http.Get("http://" + controller.MetricsAddr() + path)
@@ -83,8 +99,10 @@ func TestSecureDedicatedControllers(t *testing.T) {
 
 	loseDisk(t, controller) // it has no clients, so nothing waits for it
 	s.Succeeds("The cluster is secured", "--finish", "--force")
-	s.Succeeds("--switch-ca", "--new-ca")
-	s.Succeeds("uses the new CA", "--switch-ca")
+	next = runAdvised(t, s.Fails("no next CA", "--switch-ca"), remedy.NewCA.With())
+	if out := runAdvised(t, next, remedy.SwitchCA.With()); !strings.Contains(out, "uses the new CA") {
+		t.Fatal(out)
+	}
 	giveSecret(s, controller)
 	restartAll(t, nodes)
 	e2e.WantNoPlaintext(t, nodes[3])

@@ -12,10 +12,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/actors/health/remedy"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
-	"chronik/protocol/config"
 	"chronik/protocol/provision"
 )
 
@@ -93,7 +93,7 @@ func newSecurer(r *command.Run) (s *securer, err error) {
 	}
 	switch {
 	case have.Enabled && s.admin != have.Administrator:
-		return nil, term.Usage("--admin: the cluster's administrator is %q; give others rights with `acl add`",
+		return nil, term.Usage("--admin: the cluster's administrator is %q; give others their rights with ACLs",
 			have.Administrator)
 	case slices.Contains(s.clients, s.admin):
 		return nil, term.Usage("--client %s: that is the administrator; give applications their own users", s.admin)
@@ -105,12 +105,12 @@ func newSecurer(r *command.Run) (s *securer, err error) {
 	return s, checkSecureMode(c, have)
 }
 
-// again returns this command with other options, to suggest it.
-func (s *securer) again(options string) string {
+// again returns another run of this command, with the same directory and cluster.
+func (s *securer) again(step remedy.Remedy) remedy.Remedy {
 	if s.dirFlag != defaultSecurityDir {
-		options += " --dir " + config.Quote(s.dirFlag)
+		step = step.WithOptions("--dir", s.dirFlag)
 	}
-	return s.Suggest("cluster secure %s", options)
+	return s.Remedy(step)
 }
 
 func (s *securer) run(c *cli.Context) error {
@@ -224,8 +224,8 @@ func (s *securer) ready(v *survey) error {
 		}
 	}
 	if len(v.down) > 0 {
-		return fmt.Errorf("node %d is down, and would come back open; start it, or remove it with `%s`",
-			v.down[0], s.Suggest("cluster remove-node %d --force", v.down[0]))
+		return fmt.Errorf("node %d is down, and would come back open; start it, or see `%s`",
+			v.down[0], s.Suggest("cluster doctor"))
 	}
 	return nil
 }
@@ -361,12 +361,12 @@ func (s *securer) showNext(v *survey) {
 	}
 	s.showPlaintext(v, provision.History)
 	s.Say(registryNotice)
-	at := ""
+	allow := remedy.AllowClient.With("User:NAME", "TOPIC").WithOptions("--command-config",
+		filepath.Join(s.dirFlag, javaFile(s.admin)))
 	if s.Seeds != "localhost:9092" {
-		at = " --bootstrap-server " + s.Seeds
+		allow = allow.WithOptions("--bootstrap-server", s.Seeds)
 	}
-	s.Say("\nGive each application a user and ACLs, and switch it to its client file:\n  %s\n"+
-		"  chronik-server acl add --principal User:NAME --operation read,write --topic TOPIC --command-config %s%s\n"+
-		"Then end plaintext:\n  %s", s.again("--client NAME"),
-		config.Quote(filepath.Join(s.dirFlag, javaFile(s.admin))), at, s.again("--finish"))
+	s.Say("\nGive each application a user and ACLs, and switch it to its client file:\n  %s\n  %s\n"+
+		"Then end plaintext:\n  %s", s.again(remedy.AddClient.With("NAME")).Line(), allow.Line(),
+		s.again(remedy.FinishSecuring.With()).Line())
 }

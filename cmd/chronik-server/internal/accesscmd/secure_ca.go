@@ -16,6 +16,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/actors/health/remedy"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/provision"
@@ -87,7 +88,7 @@ func (s *securer) newCA(v *survey) error {
 		return fmt.Errorf("--dir: %w", err)
 	}
 	s.Say("%s and the client files trust the current CA and the next one. Restart all clients with them, then run:\n  %s",
-		caFile, s.again("--switch-ca"))
+		caFile, s.again(remedy.SwitchCA.With()).Line())
 	return nil
 }
 
@@ -101,7 +102,7 @@ func (s *securer) switchCA(v *survey) error {
 		return fmt.Errorf("--dir: %w", err)
 	}
 	if next.Certificate == nil || !bytes.Contains(trusted, certificatePEM(next.Certificate)) {
-		return fmt.Errorf("no next CA is prepared; run `%s` first", s.again("--new-ca"))
+		return fmt.Errorf("no next CA is prepared; run %s first", s.again(remedy.NewCA.With()))
 	}
 	if slices.ContainsFunc(v.nodes, func(n *secureNode) bool { return n.CA == "" }) {
 		return errors.New("a node runs an older release; complete the upgrade first")
