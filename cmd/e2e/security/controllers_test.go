@@ -92,13 +92,13 @@ func TestSecureDedicatedControllers(t *testing.T) {
 		resp, err := http.Get("http://" + controller.MetricsAddr() + path)
 		must(t, err)
 		_ = resp.Body.Close()
-		if resp.StatusCode < http.StatusBadRequest {
-			t.Errorf("a controller serves %s without a login", path)
+		if resp.StatusCode != http.StatusUnauthorized {
+			t.Errorf("%s of a controller, without a login: %s", path, resp.Status)
 		}
 	}
 
 	loseDisk(t, controller) // it has no clients, so nothing waits for it
-	s.Succeeds("The cluster is secured", "--finish", "--force")
+	s.Succeeds("The cluster is secured", "--finish", "--quiet-period", "0s")
 	next = runAdvised(t, s.Fails("no next CA", "--switch-ca"), remedy.NewCA.With())
 	if out := runAdvised(t, next, remedy.SwitchCA.With()); !strings.Contains(out, "uses the new CA") {
 		t.Fatal(out)

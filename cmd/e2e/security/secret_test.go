@@ -51,6 +51,7 @@ func awaitAdmin(s *e2e.Securing, want, line string) {
 func giveSecret(s *e2e.Securing, n *e2e.Node) {
 	t, usual := s.T, n.Env
 	t.Helper()
+	_, err := os.Stat(n.Dir)
 	n.Launch(t)
 	if line := n.WaitLine(t, `cluster\.secret`, time.Minute); !strings.Contains(line, remedy.GiveSecret.Action) {
 		t.Fatal(line)
@@ -58,6 +59,7 @@ func giveSecret(s *e2e.Securing, n *e2e.Node) {
 	for _, n.Env = range [][]string{append(slices.Clone(usual), "CHRONIK_CLUSTER_SECRET="+s.Read("cluster.secret")), usual} {
 		n.Kill()
 		n.Restart(t)
+		n.RolledBack = err == nil // a directory that exists may be a copy
 		awaitReady(t, n)
 	}
 }
