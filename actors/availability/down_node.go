@@ -63,7 +63,7 @@ func (c *census) needsVote(n *cluster.Node) bool {
 
 // withSecret completes a step that starts an empty node: the cluster secret may have been on its disk.
 func (c *census) withSecret(start remedy.Remedy) remedy.Advice {
-	if sec := c.im.Security; sec == nil || sec.OwnSecret {
+	if !c.im.Security.StoresSecret() {
 		return remedy.Advise("%s", start)
 	}
 	return remedy.Advise("%s; unless its settings have the secret, %s", start, remedy.GiveSecret.With())
@@ -81,15 +81,11 @@ func (c *census) downNode(n *cluster.Node) remedy.Advice {
 		advice = remedy.Advise("%s; its maintenance blocks healing, so if it stays down, run %s", advice,
 			remedy.EndMaintenance.With(id))
 	}
-	secret := ""
-	if c.im.Security != nil {
-		secret = ", with CHRONIK_CLUSTER_SECRET from the file cluster.secret"
-	}
 	if loss := c.diskLoss(n); !loss.Empty() {
-		return remedy.Advise("%s; only if its disk is lost for good, %s%s", advice,
-			c.withSecret(remedy.DeclareDiskLost.Losing(loss.String(), id, n.Directory.String())), secret)
+		return remedy.Advise("%s; only if its disk is lost for good, %s", advice,
+			c.withSecret(remedy.DeclareDiskLost.Losing(loss.String(), id, n.Directory.String())))
 	}
-	advice = remedy.Advise("%s; if its disk is lost, %s%s", advice, c.withSecret(remedy.ReplaceDisk.With(id)), secret)
+	advice = remedy.Advise("%s; if its disk is lost, %s", advice, c.withSecret(remedy.ReplaceDisk.With(id)))
 	switch {
 	case s.offline:
 		return advice

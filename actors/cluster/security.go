@@ -14,6 +14,9 @@ type Security struct {
 	OwnSecret bool `json:"OwnSecret,omitempty"`
 }
 
+// StoresSecret reports whether a node may lose the cluster secret with its disk. s may be nil.
+func (s *Security) StoresSecret() bool { return s != nil && !s.OwnSecret }
+
 // WithoutKey returns a copy that has no secret. s may be nil.
 func (s *Security) WithoutKey() *Security {
 	if s == nil {

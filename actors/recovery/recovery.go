@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
+	"path"
 	"slices"
 
+	"chronik/actors/auth"
 	"chronik/actors/broker"
 	"chronik/actors/cluster"
 	"chronik/actors/metadata"
@@ -31,6 +34,10 @@ type Plan struct {
 	// MetadataEnd is the entry of the last change of the metadata, by which members' directories are compared.
 	MetadataEnd wal.Index
 	Controllers []kafka.NodeID // the dedicated controllers among the other members
+	// StoresSecret is set if empty nodes must be given the cluster secret.
+	StoresSecret bool
+	// MayReopen is set if `cluster secure` has begun, and may have ended plaintext without this node.
+	MayReopen bool
 
 	fs       vfs.FS
 	dir      *verify.Inspection
@@ -109,6 +116,14 @@ func (p *Plan) compute(keepMembers bool) error {
 	}
 	p.snapshot, p.Level = r.Snapshot, r.Before.FeatureLevel()
 	p.MetadataEnd = cmp.Or(r.Before.History.Last().Index, r.Before.Index)
+	security := r.Before.Security
+	p.StoresSecret = security.StoresSecret()
+	if security != nil {
+		p.MayReopen = !security.Closed
+	} else {
+		_, err := p.fs.Stat(path.Join(p.dir.Dir, auth.EnrollmentName))
+		p.MayReopen = !errors.Is(err, fs.ErrNotExist)
+	}
 	if s := r.Before.ObjectStore; s != nil {
 		p.Store = s.URL
 	}

@@ -120,3 +120,29 @@ func TestSecureDedicatedControllers(t *testing.T) {
 	e2e.WantNoPlaintext(t, nodes[1])
 	awaitAdmin(s, "hello\n", "topic consume t --to-end")
 }
+
+// TestRecoverSecuredController loses the only controller before --finish.
+func TestRecoverSecuredController(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	t.Parallel()
+	nodes, servers := startDedicated(t, 1)
+	s, controller, broker := newSecuring(t, servers), nodes[0], nodes[2]
+	e2e.CreateTopic(t, strings.Split(servers, ","), "t", 1, 2, nil)
+	controller.Kill()
+	s.Fails("node 1", "--timeout", "2s")
+	controller.Restart(t)
+	s.Succeeds("serves SASL_SSL")
+	writeRecord(s, "hello")
+	broker.Stopped(t)
+	loseDisk(t, controller)
+	out := e2e.MustRun(t, "", e2e.Binary(t), "recover", broker.Dir, "--keep-members")
+	for _, step := range []remedy.Safe{remedy.GiveSecret, remedy.FinishSecuring} {
+		if !strings.Contains(out, step.With().String()) {
+			t.Errorf("%s is not advised:\n%s", step.Name, out)
+		}
+	}
+	broker.Restart(t)
+	giveSecret(s, controller)
+	s.Succeeds("The cluster is secured", "--finish", "--quiet-period", "0s")
+	awaitAdmin(s, "hello\n", "topic consume t --to-end")
+}

@@ -90,7 +90,18 @@ func recoverQuorum(plan *recovery.Plan, out io.Writer) error {
 		if len(plan.Controllers) > 0 {
 			s.Line("Then let these controllers join one by one, with empty data directories: %s.", ids(plan.Controllers))
 		}
+		printSecurity(plan, s)
 	})
+}
+
+func printSecurity(plan *recovery.Plan, s *term.Sheet) {
+	if plan.MayReopen {
+		s.Line("On this node, securing is unfinished, so the recovered cluster serves plaintext clients. If it was "+
+			"finished, keep clients away until you have run %s again.", remedy.FinishSecuring.With())
+	}
+	if plan.StoresSecret {
+		s.Line("An empty data directory lacks the cluster secret: %s.", remedy.GiveSecret.With())
+	}
 }
 
 func ids(nodes []kafka.NodeID) string {
@@ -141,6 +152,7 @@ func printRecovery(plan *recovery.Plan, s *term.Sheet) {
 			"If `cluster doctor` then reports a fenced prefix, run `chronik-server cluster take-over-store`.",
 			term.Printable(plan.Store))
 	}
+	printSecurity(plan, s)
 	for _, p := range plan.Problems {
 		s.Line("corrupt, and unavailable after a recovery: %s", p)
 	}
