@@ -35,6 +35,10 @@ var cases = []struct {
 	{"corrupt-only-replica", corruptOnlyReplica, everywhere, ""},
 	{"full-disk", fullDisk, []topology{alone, three}, ""},
 
+	{"lost-object", lostObject, everywhere, ""},
+	{"lost-object-of-mirror", lostObjectOfMirror, []topology{standby}, ""},
+	{"corrupt-point", corruptPoint, everywhere, ""},
+
 	{"paused-link", pausedLink, []topology{standby}, ""},
 	{"deleted-link", deletedLink, []topology{standby}, ""},
 	{"moved-source", movedSource, []topology{standby}, ""},
