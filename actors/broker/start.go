@@ -70,10 +70,11 @@ type Handle struct {
 
 // MultiNodeError is returned when a node is started in standalone mode, but its cluster has other nodes.
 type MultiNodeError struct {
-	Dir      string
-	Nodes    []kafka.NodeID // of the cluster; if only this one, others still had a vote in the log
-	Self     kafka.NodeID
-	PeerAddr string // where other nodes reach this one; "" if unknown
+	Dir       string
+	Nodes     []kafka.NodeID // of the cluster; if only this one, others still had a vote in the log
+	Self      kafka.NodeID
+	PeerAddr  string // where other nodes reach this one; "" if unknown
+	Dedicated bool   // whether some nodes are dedicated controllers
 }
 
 func (e *MultiNodeError) Error() string {
@@ -239,7 +240,7 @@ func checkMode(s *config.Settings, st *opened) error {
 		return err
 	}
 	if len(m.Nodes) > 1 || m.Voters > 1 {
-		return &MultiNodeError{s.DataDir, m.Nodes, kafka.NodeID(st.dir.Format.NodeID), m.PeerAddr}
+		return &MultiNodeError{s.DataDir, m.Nodes, kafka.NodeID(st.dir.Format.NodeID), m.PeerAddr, m.Dedicated}
 	}
 	if !m.Votes { // it could never elect a leader
 		return fmt.Errorf("this node was removed from its cluster, which continues on node %d; start it with an "+

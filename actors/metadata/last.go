@@ -15,10 +15,11 @@ import (
 
 // Membership is the cluster's membership according to one data directory.
 type Membership struct {
-	Nodes    []kafka.NodeID
-	Voters   int    // the most voters of __meta in any configuration that may be in force
-	Votes    bool   // whether this directory votes at the end of its log
-	PeerAddr string // where other nodes reach this directory's node; "" if unknown
+	Nodes     []kafka.NodeID
+	Voters    int    // the most voters of __meta in any configuration that may be in force
+	Votes     bool   // whether this directory votes at the end of its log
+	PeerAddr  string // where other nodes reach this directory's node; "" if unknown
+	Dedicated bool   // whether some nodes are dedicated controllers
 }
 
 // LastMembers replays a directory's snapshot and log of __meta, including entries that may not be
@@ -62,6 +63,7 @@ func LastMembers(self wal.ReplicaID, snapshot []byte, log *wal.GroupState) (*Mem
 	}
 	out.Voters = max(out.Voters, len(votersOf(conf)))
 	out.Votes = slices.Contains(votersOf(conf), self)
+	out.Dedicated = im.HasControllers()
 	out.Nodes = slices.Sorted(maps.Keys(im.Nodes))
 	for _, n := range im.Nodes {
 		if n.Replica == self {

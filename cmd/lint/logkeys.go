@@ -3,6 +3,7 @@ package lint
 import (
 	"go/ast"
 	"go/token"
+	"go/types"
 	"regexp"
 	"strconv"
 	"strings"
@@ -34,6 +35,9 @@ func (v *visitor) logCall(call *ast.CallExpr) {
 	}
 	first, ok := firstLogKey[method.Sel.Name]
 	if x, isName := method.X.(*ast.Ident); !ok || isName && (x.Name == "t" || x.Name == "http") {
+		return
+	}
+	if strings.HasPrefix(types.ExprString(method.X), "remedy.") { // a row also has a method With
 		return
 	}
 	for i := first; i+1 < len(call.Args); i += 2 {

@@ -89,10 +89,17 @@ func backToStandalone(s *site) {
 	n := s.nodes[1]
 	n.Stopped(s)
 	standalone := withoutOption(slices.Clone(n.Args[:slices.Index(n.Args, "raft-cluster")]), "--restore-from")
+	for slices.Contains(standalone, "--override") {
+		standalone = withoutOption(standalone, "--override")
+	}
 	refusal := s.refusedStart(standalone)
+	s.obey("node 1 is down", remedy.StartNode)
+	if s.nodes[11] != nil {
+		s.contains(refusal, "start it with its former process.roles")
+		return
+	}
 	s.contains(refusal, remedy.RemoveNode.With("2").Line())
 	s.contains(refusal, remedy.SetAllReplicas.With("1").Line())
-	s.obey("node 1 is down", remedy.StartNode)
 	s.Addrs = s.Addrs[:1]
 	for line := range strings.Lines(refusal) {
 		if command, ok := strings.CutPrefix(line, "  chronik-server cluster "); ok {

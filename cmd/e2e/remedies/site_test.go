@@ -125,13 +125,14 @@ func (s *site) add(id int, raft ...string) *e2e.Node {
 		n.Args = append(n.Args, "--override", "process.roles=controller")
 	} else {
 		s.Addrs = append(s.Addrs, n.Addr)
-		if s.nodes[11] != nil {
-			n.Args = append(n.Args, "--override", "process.roles=broker")
-		}
 	}
 	if slices.Contains(raft, "--join") {
 		raft = append(raft, "--raft-addr", fmt.Sprint("127.0.0.1:", e2e.FreePorts(s, 1)[0]))
 		n.Args = withoutOption(n.Args, "--restore-from")
+	}
+	if id <= 10 && s.nodes[11] != nil { // with --join, it could get a vote
+		raft = withoutOption(raft, "--join")
+		n.Args = append(n.Args, "--override", "process.roles=broker", "--override", "controller.quorum.bootstrap.servers="+s.peer)
 	}
 	if len(raft) > 0 {
 		n.Args = slices.Concat(n.Args, []string{"--node-id", fmt.Sprint(id), "raft-cluster"}, raft)

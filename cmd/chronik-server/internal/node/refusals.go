@@ -73,11 +73,15 @@ func deniedIn(dir string, err error) bool {
 // alone says how to run the directory of a cluster's node, and how to turn the cluster into a standalone
 // broker.
 func alone(e *broker.MultiNodeError, s *config.Settings) error {
+	if e.Dedicated { // the steps below would drop replicas, and then fail to remove the last controller
+		return fmt.Errorf("%w: start it with its former process.roles and controllers. To turn a cluster with dedicated "+
+			"controllers into a single node, restore a backup; see `chronik-server help disaster-recovery`", e)
+	}
 	port := "5001"
 	if _, registered, err := net.SplitHostPort(e.PeerAddr); err == nil {
 		port = registered // the other nodes connect to this port
 	}
-	text := fmt.Sprintf("%v: use\n  chronik-server --data-dir %s --kafka-port %d --advertised-addr HOST --node-id %d raft-cluster --raft-addr 0.0.0.0:%s\n", e, s.DataDir, s.KafkaPort, e.Self, port)
+	text := fmt.Sprintf("%v: use\n  chronik-server --data-dir %s --kafka-port %d --advertised-addr HOST --node-id %d raft-cluster --raft-addr 0.0.0.0:%s\n", e, config.Quote(s.DataDir), s.KafkaPort, e.Self, port)
 	if len(e.Nodes) == 1 {
 		return errors.New(text + "with the removed nodes running, until `chronik-server cluster status` shows one " +
 			"voter; then it can run standalone")
