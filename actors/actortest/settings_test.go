@@ -11,8 +11,11 @@ import (
 	"chronik/actors/health"
 	"chronik/actors/health/remedy"
 	"chronik/actors/message"
+	"chronik/actors/restorepoint"
+	"chronik/actors/transaction"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/vfs"
 )
 
 const (
@@ -182,6 +185,29 @@ func TestSettingsOutlastTheirNodes(t *testing.T) {
 	u.awaitNo(health.SettingsDiffer)
 }
 
+func TestSettingsOutlastRemovalAndDiskLoss(t *testing.T) {
+	for name, lose := range map[string]func(unequal, *Node){
+		"removal": func(u unequal, n *Node) { n.ask(u.t, message.CmdUnregister, message.Unregister{Node: 4}) },
+		"disk": func(u unequal, n *Node) {
+			n.Crash()
+			n.Disk = vfs.NewMem()
+			delete(n.Settings.Kafka, retentionHours)
+			n.Start()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			u := newUnequal(t, 4)
+			setOn(u.c.Nodes[3:], retentionHours, "-1")
+			u.restart(u.c.Nodes...)
+			u.advised(health.SettingsDiffer, "-1 on node 4", remedy.AlignSetting)
+			lose(u, u.node("4"))
+			u.c.RunFor(10 * time.Second)
+			u.restart(u.node("1"))
+			u.advised(health.SettingsDiffer, "(inherited from removed nodes); the value in force is -1", remedy.AlignSetting)
+		})
+	}
+}
+
 func TestSettingsAcrossTheRaise(t *testing.T) {
 	u := newUnequal(t, 3)
 	setOn(u.c.Nodes[:1], retentionHours, "-1")
@@ -233,7 +259,12 @@ func TestSettingsWithDedicatedController(t *testing.T) {
 func TestSettingsInDoubtAfterRepair(t *testing.T) {
 	const dir = "data/" + wal.AsidePrefix + "1"
 	u := newUnequal(t, 3)
+	for name, value := range map[string]string{"offsets.retention.minutes": "1", "transactional.id.expiration.ms": "5000",
+		"offsets.retention.check.interval.ms": "1000", "backup.interval.ms": "20000", "backup.retention.ms": "1"} {
+		setOn(u.c.Nodes, name, value)
+	}
 	u.begin(nil)
+	u.createInternalTopics()
 	repaired := u.node("1")
 	for _, err := range []error{repaired.Disk.MkdirAll(dir), repaired.Disk.SyncDir("data"),
 		wal.ReplaceFile(repaired.Disk, dir, wal.LossReportName, []byte(wal.RetentionPausedLine))} {
@@ -247,9 +278,25 @@ func TestSettingsInDoubtAfterRepair(t *testing.T) {
 	u.keptUnder(u.node("2"))
 	n := u.node(u.advised(health.RetentionPaused, "repair of node 1", remedy.ResumeRetention)[0])
 	n.Start()
-	u.keptUnder(u.node("3"))
+	other := u.node("3")
+	u.lead(other, "__consumer_offsets", transaction.TopicName)
+	u.commitOffset(other)
+	oldestPoint := func() string {
+		history, err := restorepoint.ReadHistory(t.Context(), u.c.Objects.At(ObjectStoreURL), nil)
+		if err != nil || len(history) == 0 {
+			t.Fatalf("no restore point: %v", err)
+		}
+		return history[0].ID
+	}
+	producer, point := u.initProducer(other), oldestPoint()
+	u.c.RunFor(time.Minute)
+	u.keptUnder(other)
+	if u.fetchOffset(other) != 1 || u.initProducer(other) != producer || oldestPoint() != point {
+		t.Error("an offset, a transactional id or a restore point has expired")
+	}
 	if err := n.Disk.Remove(dir + "/" + wal.LossReportName); err != nil {
 		t.Fatal(err)
 	}
 	u.awaitExpiry()
+	u.await("the offset and the point to expire", func() bool { return u.fetchOffset(other) < 0 && oldestPoint() != point })
 }

@@ -94,6 +94,9 @@
 //	renewals      renewal.go      replicas that cannot start with what is on disk
 //	leaders       leaders.go      the leadership table
 //	catchUp       catchup.go      readiness after a restart
+//	expiryGate    expiry.go       when nothing may expire
+//	              settings.go     the settings that the members agree on
+//	              clocks.go       the time that a majority confirms
 //	moving        moving.go       handing leadership over
 //	clients       open.go         when clients are served
 //	              listeners.go    their ports

@@ -37,7 +37,7 @@ func (b *bench) freed(t *testing.T, l *rig.Machine, start kafka.Offset) {
 	if free, _ := l.Disk.Free(""); free < 2<<20 { // the log takes a part for its spare file
 		t.Errorf("%d bytes are free", free)
 	}
-	same(t, "conditions", l.Actors.Health.Conditions.Of(health.ReclaimBlocked), nil)
+	equal(t, "conditions", len(l.Actors.Health.Conditions.Of(health.ReclaimBlocked)), 0)
 	l.Crash(0)
 	l.Start()
 	values, _ := b.all(b.leader(), start)

@@ -12,6 +12,7 @@ var mutants = slices.Concat(
 	availabilityMutants,
 	memoryMutants,
 	mirrorLogMutants,
+	expiryMutants,
 	httpMutants,
 	idleMutants,
 	backupMutants,

@@ -1,0 +1,30 @@
+package main
+
+var (
+	settingsTests = []string{"-count=1 -run TestSettings ./actors/actortest"}
+	skewTests     = []string{"-count=1 -run TestSkewedClock ./actors/actortest"}
+)
+
+// expiryMutants let one node's settings or clock delete data.
+var expiryMutants = []mutant{
+	{"LOG", "a node ignores the settings of the others", "actors/broker/settings.go",
+		"agreement.Overrides(int32(self))", "agreement.Overrides(-1)", settingsTests},
+	{"LOG", "a node with unknown settings does not count", "actors/broker/expiry.go",
+		"g.settings.awaited(im, n)", "false", settingsTests},
+	{"LOG", "a node deletes by stale configs", "actors/broker/expiry.go",
+		"metadata.StaleAfter", "-metadata.StaleAfter", settingsTests},
+	{"LOG", "a repair pauses retention only on its node", "actors/broker/expiry.go",
+		"n.PausesRetention", "false", settingsTests},
+	{"LOG", "retention falls to the default with the last node that set it", "actors/metadata/inherit.go",
+		"len(lost) == 0", "len(lost) >= 0", settingsTests},
+	{"LOG", "offsets expire during a pause", "actors/group/expire.go",
+		"!l.expiry.Paused", "true", settingsTests},
+	{"LOG", "transactional ids expire during a pause", "actors/transaction/machine.go",
+		"!l.expiry.Paused", "true", settingsTests},
+	{"LOG", "restore points expire during a pause", "actors/backup/retention.go",
+		"r.paused", "false", settingsTests},
+	{"LOG", "a node expires data by its own clock", "actors/broker/clocks.go",
+		"members == 1", "members >= 1", skewTests},
+	{"LOG", "a node that is behind dates data by its own clock", "actors/broker/clocks.go",
+		"new(c.time)", "&cluster.Time{Reached: c.time.Reached, Confirmed: true, Steady: c.time.Steady}", skewTests},
+}
