@@ -187,7 +187,10 @@ func TestSettingsOutlastTheirNodes(t *testing.T) {
 
 func TestSettingsOutlastRemovalAndDiskLoss(t *testing.T) {
 	for name, lose := range map[string]func(unequal, *Node){
-		"removal": func(u unequal, n *Node) { n.ask(u.t, message.CmdUnregister, message.Unregister{Node: 4}) },
+		"removal": func(u unequal, n *Node) {
+			n.Crash()
+			u.node("1").ask(u.t, message.CmdUnregister, message.Unregister{Node: 4})
+		},
 		"disk": func(u unequal, n *Node) {
 			n.Crash()
 			n.Disk = vfs.NewMem()

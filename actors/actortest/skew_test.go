@@ -46,7 +46,8 @@ func TestSkewedClockExpiresNothing(t *testing.T) {
 			u.node(u.advised(health.ClockSkewed, text, remedy.SyncClock)[0]).Skew = 0
 			u.awaitNo(health.ClockSkewed)
 			u.node("1").Skew, u.node("2").Skew = aMonth, aMonth
-			u.restart(u.c.Nodes...)
+			u.restart(u.c.Nodes[:2]...)
+			u.lead(u.node("2"), topics...) // a coordinator reads the age of transactional ids when it loads them
 			u.lead(odd, topics...)
 			u.awaitExpiry()
 			if offset, next := u.fetchOffset(odd), u.initProducer(odd); offset != -1 || next == producer {
