@@ -95,6 +95,19 @@ func (n *Node) Expiry() Expiry {
 // Stamp returns the time to store with data that expires.
 func (n *Node) Stamp() time.Time { return n.Expiry().Stamp(n.Env.Clock.Now()) }
 
+// ClockAhead reports whether the node's clock is ahead of the majority's. Without a clear answer, the last one holds.
+func (n *Node) ClockAhead(last bool) bool {
+	t := n.expiry.cluster.Load()
+	if t == nil || !t.Confirmed {
+		return last
+	}
+	limit := cluster.MaxSkew
+	if last {
+		limit /= 2
+	}
+	return n.readClock(n.Env.Clock.Monotonic()).Wall-t.Reached >= limit.Milliseconds()
+}
+
 // SetTime publishes the cluster's time, or nil on a single node; only the broker actor calls it.
 func (n *Node) SetTime(t *cluster.Time) { n.expiry.cluster.Store(t) }
 

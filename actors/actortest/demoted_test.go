@@ -66,7 +66,8 @@ func TestQuietWithFixedVote(t *testing.T) {
 		}
 	})
 	c.RunUntil(10*time.Second, func() bool { return false })
-	if asked > 0 {
+	const barriers = 2 * 4 // one of each follower, and its answer, through a link and a metadata actor
+	if asked > barriers {
 		t.Errorf("within ten seconds in which nothing happens the metadata log's leader is asked, and answers, %d times", asked)
 	}
 }

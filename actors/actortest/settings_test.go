@@ -165,24 +165,48 @@ func TestSettingsOfOneNodeSetDynamically(t *testing.T) {
 	u.awaitExpiry()
 }
 
-func TestSettingsOutlastTheirNodes(t *testing.T) {
-	u := newUnequal(t, 3)
-	setOn(u.c.Nodes[:2], retentionHours, "-1")
-	u.begin(nil)
-	u.send("t", Epoch.Add(-aMonth))
-	survivor := u.node("3")
+// recoverOn gives up the other nodes, and expects the records to stay.
+func (u unequal) recoverOn(survivor *Node) {
+	u.t.Helper()
 	u.keptUnder(survivor)
 	for _, n := range u.c.Nodes {
 		n.Crash()
 	}
-	recoverWithPowerCuts(t, survivor)
+	recoverWithPowerCuts(u.t, survivor)
 	u.restart(survivor)
 	u.keptUnder(survivor)
-	name := u.advised(health.SettingsDiffer, "-1 on node 3 (inherited", remedy.AlignSetting)[0]
-	survivor.Settings.Kafka[name] = "3600000"
-	u.restart(survivor)
-	u.awaitExpiry()
-	u.awaitNo(health.SettingsDiffer)
+}
+
+func (u unequal) confirm(n *Node, subject string) {
+	n.ask(u.t, message.CmdSetNodeState, message.SetNodeState{Nodes: []kafka.NodeID{kafka.NodeID(n.ID)}, Confirm: subject})
+}
+
+func TestSettingsOutlastTheirNodes(t *testing.T) {
+	for how, decide := range map[string]func(u unequal, n *Node, name string){
+		"confirm": unequal.confirm,
+		"file": func(u unequal, n *Node, name string) {
+			n.Settings.Kafka[name] = "1000"
+			u.restart(n)
+		},
+		"dynamic": func(u unequal, n *Node, name string) {
+			n.ask(u.t, message.CmdAlterConfigs, message.AlterConfigs{Resources: []message.AlterResource{
+				{Type: 4, Ops: []message.AlterConfig{{Key: name, Value: new("3600000")}}}}})
+		},
+	} {
+		t.Run(how, func(t *testing.T) {
+			u := newUnequal(t, 3)
+			survivor := u.node("3")
+			survivor.Settings.Kafka[retentionHours] = "1"
+			u.begin(nil)
+			u.send("t", Epoch.Add(-2*time.Hour))
+			u.recoverOn(survivor)
+			survivor.Settings.Kafka["num.partitions"] = "2"
+			u.restart(survivor)
+			decide(u, survivor, u.advised(health.SettingsDiffer, "604800000 on node 3 (inherited", remedy.ConfirmExpiry)[0])
+			u.awaitExpiry()
+			u.awaitNo(health.SettingsDiffer)
+		})
+	}
 }
 
 func TestSettingsOutlastRemovalAndDiskLoss(t *testing.T) {

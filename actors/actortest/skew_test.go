@@ -45,13 +45,13 @@ func TestSkewedClockExpiresNothing(t *testing.T) {
 			u.restart(u.node("2"))
 			u.node(u.advised(health.ClockSkewed, text, remedy.SyncClock)[0]).Skew = 0
 			u.awaitNo(health.ClockSkewed)
-			u.node("1").Skew, u.node("2").Skew = aMonth, aMonth
+			u.node("1").Skew, u.node("2").Skew = 2*aMonth, 2*aMonth
 			u.restart(u.c.Nodes[:2]...)
 			u.lead(u.node("2"), topics...) // a coordinator reads the age of transactional ids when it loads them
 			u.lead(odd, topics...)
 			u.awaitExpiry()
 			if offset, next := u.fetchOffset(odd), u.initProducer(odd); offset != -1 || next == producer {
-				t.Errorf("a month later, the group is at offset %d, and producer %d is %d", offset, producer, next)
+				t.Errorf("months later, the group is at offset %d, and producer %d is %d", offset, producer, next)
 			}
 		})
 	}
@@ -80,6 +80,17 @@ func TestSkewedClockCompactsNothing(t *testing.T) {
 	u.node("1").Skew = aMonth
 	u.restart(u.node("1"))
 	u.await("compaction", func() bool { return first() > 0 })
+}
+
+func TestSkewedClockOfTheOnlySurvivor(t *testing.T) {
+	u := newUnequal(t, 3)
+	odd := u.node("3")
+	odd.Skew = aMonth
+	u.begin(nil)
+	u.send("t", Epoch)
+	u.recoverOn(odd)
+	u.confirm(odd, u.advised(health.RetentionPaused, "clock was ahead", remedy.ConfirmExpiry)[0])
+	u.awaitExpiry()
 }
 
 func (u unequal) createInternalTopics() {

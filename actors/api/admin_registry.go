@@ -36,6 +36,7 @@ var adminRows = []*adminRow{
 	bind(admincall.ListStrays, listStrays),
 	bind(admincall.LogOut, logOut),
 	bind(admincall.LogTail, logTail),
+	bind(admincall.ConfirmExpiry, confirmExpiry),
 	bind(admincall.Maintenance, setMaintenance),
 	bind(admincall.NodeStates, nodeStates),
 	bind(admincall.Pin, pinPartitions),

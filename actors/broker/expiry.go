@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -49,6 +50,11 @@ func (g *expiryGate) obstacles() (out []health.Condition) {
 		case g.settings.awaited(im, n):
 			add(fmt.Sprint("node ", id), fmt.Sprintf("the settings of node %d are unknown", id),
 				remedy.Advise("%s, or remove it if it will not return", remedy.StartNode.With(fmt.Sprint(id))))
+		case n.ClockAhead && len(im.Nodes) == 1:
+			now := g.node.Env.Clock.Now().UTC().Format(time.RFC3339)
+			add("clock", "the clock was ahead of the former members', and no node is left to check it",
+				remedy.Advise("%s and restart it, then run %s", remedy.SyncClock.With(fmt.Sprint(id)),
+					remedy.ConfirmExpiry.Losing("what has expired by its clock, now "+now, "clock")))
 		case n.PausesRetention && id != v.NodeID: // that node reports the loss itself
 			add(fmt.Sprint("node ", id), fmt.Sprintf("a repair of node %d may have brought back older configs", id),
 				remedy.Advise("%s", remedy.ResumeRetention.With(fmt.Sprint(id))))

@@ -89,9 +89,12 @@ func describeDifference(d config.Difference) health.Condition {
 	name := d.Names[0]
 	shown := func(value string) string { return cmp.Or(value, "empty") }
 	advice := remedy.Advise("%s", remedy.AlignSetting.With(name))
-	var variants []string
+	var variants, replaced []string
 	for _, v := range d.Variants {
 		variants = append(variants, fmt.Sprintf("%s on %s (%s)", shown(v.Value), describeNodes(v.Nodes), v.Origin))
+		if v.Origin == config.OriginInherited {
+			replaced = append(replaced, shown(v.Own))
+		}
 		if v.Origin != config.OriginNode {
 			continue
 		}
@@ -106,6 +109,10 @@ func describeDifference(d config.Difference) health.Condition {
 	if d.Agreed {
 		outcome = "the value in force is " + shown(d.Value)
 		advice = remedy.Advise("%s; to keep what is in force, use %s=%s", advice, name, d.Value)
+	}
+	if len(replaced) > 0 {
+		loss := fmt.Sprintf("what expires with %s instead of %s", strings.Join(replaced, " or "), shown(d.Value))
+		advice = remedy.Advise("%s; if the nodes' own value is right, run %s", advice, remedy.ConfirmExpiry.Losing(loss, name))
 	}
 	problem := fmt.Sprintf("%s is %s; %s", title, strings.Join(variants, ", and "), outcome)
 	return health.Condition{Subject: name, Problem: problem}.Advise("%s", advice)

@@ -98,11 +98,13 @@ type Node struct {
 	Removal Removal `json:"Removal,omitzero"`
 	Dead    bool    `json:"Dead,omitempty"`
 
-	// These need feature level 5. Settings are the static ones that concern the cluster. Inherited replace the node's
-	// defaults after the removal of the last node that had set them. PausesRetention follows a repair, and holds for all.
+	// These need feature level 5. Settings are the static ones that concern the cluster. Inherited keep the retention
+	// that lost nodes had upheld. PausesRetention follows a repair, and holds for all. ClockAhead is the last verdict
+	// of a majority on the node's clock.
 	Settings        Settings `json:"Settings,omitempty"`
 	Inherited       Settings `json:"Inherited,omitempty"`
 	PausesRetention bool     `json:"PausesRetention,omitempty"`
+	ClockAhead      bool     `json:"ClockAhead,omitempty"`
 }
 
 // TakesReplicas reports whether new replicas may be placed on the node.

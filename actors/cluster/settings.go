@@ -56,17 +56,27 @@ func (im *Image) Agreement() *config.Agreement {
 	return config.Agree(known, im.BrokerConfigs)
 }
 
-// Inherit sets Inherited to those of some configs that the node does not set itself.
+// Inherit sets Inherited.
 func (n *Node) Inherit(configs map[string]string) {
 	n.Inherited = ""
-	if len(configs) == 0 {
-		return
-	}
-	configs = maps.Clone(configs)
-	for name := range n.Settings.Decode() {
-		delete(configs, name)
-	}
 	if len(configs) > 0 {
 		n.Inherited = EncodeSettings(configs)
+	}
+}
+
+// Disinherit lets the node's own values of some settings count again.
+func (n *Node) Disinherit(names ...string) {
+	configs := n.Inherited.Decode()
+	for _, name := range names {
+		delete(configs, name)
+	}
+	n.Inherit(configs)
+}
+
+// Confirm applies an operator's word that the node's own value of a setting is right, or its "clock".
+func (n *Node) Confirm(subject string) {
+	n.Disinherit(subject)
+	if subject == "clock" {
+		n.ClockAhead = false
 	}
 }

@@ -424,6 +424,13 @@ func (d *decider) updateNode(n *cluster.Node) decision {
 	}
 	row := *n.At(d.im)
 	keepOperatorState(&row, have)
+	// A node that is still replaying the log may not know the feature level, or its own last registration.
+	if row.Settings == "" {
+		row.Settings, row.PausesRetention = have.Settings, have.PausesRetention
+	}
+	if len(d.im.Nodes) == 1 {
+		row.ClockAhead = have.ClockAhead
+	}
 	if *have != row {
 		d.add(record{Node: &row})
 	}

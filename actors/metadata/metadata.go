@@ -455,7 +455,9 @@ func (m *Metadata) register(ctx actor.Context) {
 	if m.current && m.image.AtLeast(cluster.Level4) { // until then, the dynamic config may be missing
 		row.Cordoned = m.o.Node.Config().Cordoned
 	}
-	row.PausesRetention = m.image.AtLeast(cluster.Level5) && m.o.Node.PausesRetention()
+	if m.image.AtLeast(cluster.Level5) {
+		row.PausesRetention, row.ClockAhead = m.o.Node.PausesRetention(), m.o.Node.ClockAhead(have.ClockAhead)
+	}
 	if *have == row {
 		return
 	}

@@ -29,6 +29,9 @@ func (d *decider) setNodeState(body json.RawMessage) (decision, error) {
 			return refuse(kerror.BrokerIDNotRegistered, fmt.Sprintf("node %d is not a cluster member", id)), nil
 		}
 		row := *have
+		if c.Confirm != "" {
+			row.Confirm(c.Confirm)
+		}
 		if c.Maintenance != nil {
 			row.Maintenance = *c.Maintenance
 		}
@@ -77,7 +80,7 @@ func (d *decider) checkRemaining(force bool) decision {
 func keepOperatorState(row, have *cluster.Node) {
 	row.Vote, row.Maintenance, row.Removing = have.Vote, have.Maintenance, have.Removing
 	row.Removal, row.Dead = have.Removal, have.Dead
-	row.Inherit(have.Inherited.Decode())
+	keepInherited(row, have)
 }
 
 // closedTo returns why an explicit assignment cannot add one of its nodes to those that a partition has, or "".

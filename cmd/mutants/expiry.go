@@ -23,6 +23,8 @@ var expiryMutants = []mutant{
 		"!l.expiry.Paused", "true", settingsTests},
 	{"LOG", "restore points expire during a pause", "actors/backup/retention.go",
 		"r.paused", "false", settingsTests},
+	{"LOG", "the only survivor trusts a clock that was ahead", "actors/broker/expiry.go",
+		"n.ClockAhead", "false", skewTests},
 	{"LOG", "a node expires data by its own clock", "actors/broker/clocks.go",
 		"members == 1", "members >= 1", skewTests},
 	{"LOG", "a node that is behind dates data by its own clock", "actors/broker/clocks.go",

@@ -12,7 +12,7 @@ type Member struct {
 	ID         int32
 	Controller bool              // a dedicated one
 	Static     map[string]string // see Settings.Shared
-	Inherited  map[string]string // see Agreement.Lost; they replace the defaults
+	Inherited  map[string]string // see Agreement.Lost; they hold where they keep more
 }
 
 // Difference is a setting that needs an operator's attention.
@@ -28,6 +28,7 @@ type Difference struct {
 type Variant struct {
 	Value  string
 	Origin Origin
+	Own    string // the value that an inherited one replaces
 	Nodes  []int32
 }
 
@@ -37,10 +38,10 @@ type Origin string
 // The origins, by rising precedence.
 const (
 	OriginDefault   Origin = "default"
-	OriginInherited Origin = "inherited from removed nodes"
 	OriginStatic    Origin = "static"
 	OriginCluster   Origin = "dynamic default"
 	OriginNode      Origin = "dynamic"
+	OriginInherited Origin = "inherited from removed nodes"
 )
 
 // Agreement is what follows from the settings of a cluster's members. It does not depend on which node computes it.
@@ -56,6 +57,7 @@ type choice struct {
 	member *Member
 	text   string
 	origin Origin
+	own    string // see Variant
 }
 
 // Agree applies each setting's scope. members are ordered by id. dynamic has the dynamic broker configs by node id,
@@ -72,16 +74,22 @@ func Agree(members []Member, dynamic map[string]map[string]string) *Agreement {
 			if choices[name] == nil {
 				choices[name] = defaultChoices(r, members)
 			}
-			choices[name][i] = choice{&members[i], text, origin}
+			c := &choices[name][i]
+			if origin != OriginInherited {
+				c.text, c.origin = text, origin
+			} else if r.scope.retains && r.keepsMore(text, c.text) {
+				c.own = c.text
+				c.text, c.origin = r.merged([]choice{*c, {text: text}}), origin
+			}
 		}
 	}
 	forAll := canonical(dynamic[""])
 	for i, m := range members {
 		a.overrides[m.ID] = map[string]string{}
-		add(i, OriginInherited, m.Inherited)
 		add(i, OriginStatic, m.Static)
 		add(i, OriginCluster, forAll)
 		add(i, OriginNode, canonical(dynamic[strconv.Itoa(int(m.ID))]))
+		add(i, OriginInherited, m.Inherited)
 	}
 	for _, name := range slices.Sorted(maps.Keys(choices)) {
 		a.settle(find(brokerRows, name), choices[name])
@@ -92,7 +100,7 @@ func Agree(members []Member, dynamic map[string]map[string]string) *Agreement {
 func defaultChoices(r *row, members []Member) []choice {
 	out, text := make([]choice, len(members)), r.canonicalDefault()
 	for i := range members {
-		out[i] = choice{&members[i], text, OriginDefault}
+		out[i] = choice{member: &members[i], text: text, origin: OriginDefault}
 	}
 	return out
 }
@@ -155,10 +163,10 @@ func (r *row) merged(choices []choice) string {
 
 func variants(choices []choice) (out []Variant) {
 	for _, c := range choices {
-		i := slices.IndexFunc(out, func(v Variant) bool { return v.Value == c.text && v.Origin == c.origin })
+		i := slices.IndexFunc(out, func(v Variant) bool { return v.Value == c.text && v.Origin == c.origin && v.Own == c.own })
 		if i < 0 {
 			i = len(out)
-			out = append(out, Variant{Value: c.text, Origin: c.origin})
+			out = append(out, Variant{Value: c.text, Origin: c.origin, Own: c.own})
 		}
 		out[i].Nodes = append(out[i].Nodes, c.member.ID)
 	}
@@ -168,18 +176,26 @@ func variants(choices []choice) (out []Variant) {
 // Overrides returns the values that a member uses instead of its own.
 func (a *Agreement) Overrides(id int32) map[string]string { return a.overrides[id] }
 
-// Lost returns the retention settings that would fall back to a default that deletes more, if only the members of next
-// remained. Nobody has chosen that default, so those members inherit the present values.
+// Lost returns the present values of the retention settings that would delete more if only the members of next
+// remained. The loss of a node is no decision about retention, so those members inherit them.
 func (a *Agreement) Lost(next *Agreement) map[string]string {
 	lost := map[string]string{}
-	for name, was := range a.values {
+	for name := range Merge(a.values, next.values) {
 		r := find(brokerRows, name)
-		if _, set := next.values[name]; set || !r.scope.retains {
-			continue
-		}
-		if def := r.canonicalDefault(); r.merged([]choice{{text: was}, {text: def}}) != def {
+		if was := a.valueOf(r); r.scope.retains && r.keepsMore(was, next.valueOf(r)) {
 			lost[name] = was
 		}
 	}
 	return lost
+}
+
+func (a *Agreement) valueOf(r *row) string {
+	if text, set := a.values[r.name]; set {
+		return text
+	}
+	return r.canonicalDefault()
+}
+
+func (r *row) keepsMore(text, than string) bool {
+	return r.merged([]choice{{text: text}, {text: than}}) != than
 }

@@ -122,7 +122,8 @@ func TestSharedHasNoSecrets(t *testing.T) {
 func TestLostWithTheFirstNode(t *testing.T) {
 	for files, want := range map[string]map[string]string{
 		"log.retention.hours=-1 num.partitions=9|":     {"log.retention.ms": "-1"},
-		"log.retention.hours=-1|log.retention.hours=1": {},
+		"log.retention.hours=-1|log.retention.hours=1": {"log.retention.ms": "-1"},
+		"|log.retention.bytes=1":                       {"log.retention.bytes": "-1"},
 		"log.retention.hours=1|":                       {},
 		"log.cleanup.policy=compact|":                  {"log.cleanup.policy": ""},
 		"controller backup.retention.ms=-1|":           {"backup.retention.ms": "-1"},

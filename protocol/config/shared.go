@@ -43,6 +43,16 @@ func CheckShared(settings map[string]string) error {
 	return nil
 }
 
+// Changed returns the registered configs in which two sources differ.
+func Changed(old, next map[string]string) []string {
+	old, next = canonical(old), canonical(next)
+	return slices.DeleteFunc(sortedKeys(Merge(old, next)), func(name string) bool {
+		was, had := old[name]
+		now, has := next[name]
+		return had == has && was == now
+	})
+}
+
 // freeText reports whether a registered config may be more than a number or a keyword.
 func (r *row) freeText() bool {
 	return r.scope.merge == nil && slices.Contains([]Type{TypeString, TypeList, TypeClass}, r.typ)

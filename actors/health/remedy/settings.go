@@ -17,6 +17,12 @@ var (
 		Action: "synchronize the clock of node {NODE}, for example with NTP",
 		When:   "A node's clock differs from those of other nodes.",
 	}
+	ConfirmExpiry = Lossy{
+		Name:    "confirm-expiry",
+		Command: "cluster confirm {SETTING}",
+		When:    "The nodes that upheld a longer retention, or an earlier time, are gone.",
+		GivesUp: "what has expired by the remaining nodes' setting or clock",
+	}
 	ResumeRetention = Safe{
 		Name:   "resume-retention",
 		Action: "check the configs of topics and brokers, then delete set-aside-*/lost.txt on the running node {NODE}",
@@ -24,4 +30,4 @@ var (
 	}
 )
 
-var settingRows = []Entry{AlignSetting, UnsetNodeConfig, SyncClock, ResumeRetention}
+var settingRows = []Entry{AlignSetting, UnsetNodeConfig, SyncClock, ConfirmExpiry, ResumeRetention}

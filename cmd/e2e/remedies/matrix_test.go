@@ -25,6 +25,7 @@ var cases = []struct {
 	{"maintenance", maintenance, clusters, ""},
 	{"dead-in-maintenance", deadInMaintenance, clusters, ""},
 	{"back-to-standalone", backToStandalone, clusters, ""},
+	{"different-settings", differentSettings, clusters, three},
 
 	{"single-replica", singleReplica, clusters, secured},
 	{"lost-majority", lostMajority, clusters, ""},

@@ -38,6 +38,7 @@ func Cluster() command.Command {
 			deleteStraysCommand(),
 			doctorCommand(),
 			configCommand(),
+			confirmCommand(),
 			takeOverStoreCommand(),
 			detachStoreCommand(),
 		},
