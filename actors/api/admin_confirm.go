@@ -11,6 +11,10 @@ import (
 )
 
 func confirmExpiry(c *Call, r *admincall.ConfirmExpiryRequest, reply respond[admincall.ConfirmExpiryResponse]) {
+	if r.Subject == "" {
+		reply(nil, extension.ErrorFor(kerror.InvalidRequest, `nothing to confirm; name a setting, or "clock"`))
+		return
+	}
 	im, change := c.Image(), message.SetNodeState{Confirm: r.Subject}
 	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
 		row := *im.Nodes[id]

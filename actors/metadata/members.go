@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -239,4 +240,34 @@ func (m *Metadata) members() raftgroup.Members {
 		}
 	}
 	return to
+}
+
+// register asks for an update of this node's registration if the image has a different one.
+func (m *Metadata) register(ctx actor.Context) {
+	want := m.o.Register
+	if want == nil || m.g.Role().Leader == 0 || m.now.Sub(m.asked) < time.Second {
+		return
+	}
+	have := m.image.Nodes[want.ID]
+	if have == nil {
+		return
+	}
+	want = want.At(m.image)
+	row := *want
+	keepOperatorState(&row, have)
+	if m.image.AtLeast(cluster.Level2) {
+		row.Memory = m.o.Node.Budget.Memory()
+	}
+	row.Cordoned = have.Cordoned
+	if m.current && m.image.AtLeast(cluster.Level4) { // until then, the dynamic config may be missing
+		row.Cordoned = m.o.Node.Config().Cordoned
+	}
+	if m.image.AtLeast(cluster.Level5) {
+		row.PausesRetention, row.ClockAhead = m.o.Node.PausesRetention(), m.o.Node.ClockAhead(have.ClockAhead)
+	}
+	if *have == row {
+		return
+	}
+	m.asked = m.now
+	m.own(ctx, message.CmdUpdateNode, &row, 5*time.Second)
 }

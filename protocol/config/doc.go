@@ -17,6 +17,7 @@
 //
 //	topic.go        topic configs
 //	broker.go       brokerRows, which lists the tables of broker configs; the general ones
+//	layers.go       precedence of agreed, dynamic and static values, and of synonyms
 //	scope.go        what holds when nodes differ in a setting
 //	shared.go       the settings that a node registers
 //	agreement.go    the values that follow from all registrations
