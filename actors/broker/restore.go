@@ -93,7 +93,7 @@ func (r *restoring) waitFor(obstacle error) {
 	}
 	r.planning = "waiting to restore: " + obstacle.Error()
 	if r.planning != was {
-		r.log.Warn("waiting to restore", "reason", obstacle)
+		r.log.Warn("waiting to restore", "error", obstacle)
 	}
 }
 

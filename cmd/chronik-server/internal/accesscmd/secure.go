@@ -361,12 +361,13 @@ func (s *securer) showNext(v *survey) {
 	}
 	s.showPlaintext(v, provision.History)
 	s.Say(registryNotice)
-	allow := remedy.AllowClient.With("User:NAME", "TOPIC").WithOptions("--command-config",
+	const user = "NAME"
+	allow := remedy.AllowClient.With("User:"+user, "TOPIC").WithOptions("--command-config",
 		filepath.Join(s.dirFlag, javaFile(s.admin)))
 	if s.Seeds != "localhost:9092" {
 		allow = allow.WithOptions("--bootstrap-server", s.Seeds)
 	}
 	s.Say("\nGive each application a user and ACLs, and switch it to its client file:\n  %s\n  %s\n"+
-		"Then end plaintext:\n  %s", s.again(remedy.AddClient.With("NAME")).Line(), allow.Line(),
+		"Then end plaintext:\n  %s", s.again(remedy.AddClient.With(user)).Line(), allow.Line(),
 		s.again(remedy.FinishSecuring.With()).Line())
 }
