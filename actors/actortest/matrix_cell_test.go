@@ -228,7 +228,7 @@ func (r *matrixRun) follow(x matrixReport) {
 		r.put(name, []byte("anything"))
 	case says("backup delete "+path.Base(name)) && !says("backup create"):
 		r.runBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: path.Base(name)})
-	case says("backup delete "+x.Subject) && strings.HasPrefix(name, "backups/"):
+	case x.Subject != "" && says("backup delete "+x.Subject) && strings.HasPrefix(name, "backups/"):
 		r.takePoint()
 		r.runBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: x.Subject})
 	case says("put back what `chronik-server backup verify"):

@@ -85,7 +85,7 @@ func (n *Needs) update(ctx context.Context, s objectstore.Store, l *listing) err
 	}
 	for _, id := range l.points {
 		if err := n.add(ctx, s, id); Damaged(err) {
-			return fmt.Errorf("restore point %s is unreadable, so nothing is swept: %w; put that object back, or run %s",
+			return fmt.Errorf("restore point %s is unreadable, so nothing is swept: %w; put the object back, or run %s",
 				id, err, Deletion(id))
 		} else if err != nil {
 			return err

@@ -16,6 +16,7 @@ import (
 
 // useStore gives the cluster an object store, unless it has one, and returns its directory.
 func (s *site) useStore() string {
+	s.ok("cluster config set object.store.sweep.interval.ms=300")
 	if i := slices.Index(s.flags, "--object-store"); i >= 0 {
 		return strings.TrimPrefix(s.flags[i+1], "file://")
 	}
@@ -38,7 +39,6 @@ func (s *site) files(pattern string) []string {
 
 // tierAway moves the records of a topic's only partition to the store, and returns their object.
 func (s *site) tierAway(store, topic string) (object string) {
-	s.ok("cluster config set object.store.sweep.interval.ms=300")
 	s.ok("topic alter --config remote.storage.enable=true --config local.retention.bytes=0", topic)
 	var login []kgo.Opt
 	if s.security != nil {
