@@ -1,6 +1,7 @@
 package actortest
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -29,6 +30,11 @@ func (c *Cluster) Dedicate(voters int) (controllers, brokers []*Node) {
 // brokers returns the nodes that are not dedicated controllers.
 func (c *Cluster) brokers() []*Node {
 	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return n.Settings.Role == config.ControllerOnly })
+}
+
+// candidates returns how many nodes may vote on the metadata.
+func (c *Cluster) candidates() int {
+	return cmp.Or(len(c.Nodes)-len(c.brokers()), len(c.Nodes))
 }
 
 // awaitBrokers runs until the brokers have joined the dedicated controllers, if there are any.

@@ -107,9 +107,14 @@ func fenceRequest(op message.FenceOp) kmsg.Request {
 	return req
 }
 
+func (w *tieredCluster) runningBroker() *Node {
+	brokers := w.c.brokers()
+	return brokers[slices.IndexFunc(brokers, (*Node).Alive)]
+}
+
 func (w *tieredCluster) alterFence(op message.FenceOp) {
 	req := fenceRequest(op)
-	w.ask(func() string { return KafkaAddr(1 + slices.IndexFunc(w.c.Nodes, (*Node).Alive)) }, req,
+	w.ask(func() string { return KafkaAddr(w.runningBroker().ID) }, req,
 		func(r kmsg.Response) bool { return r.(*kmsg.DescribeClusterResponse).ErrorCode == 0 })
 }
 

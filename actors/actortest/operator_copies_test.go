@@ -2,20 +2,20 @@ package actortest
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"chronik/actors/backup"
 	"chronik/actors/health"
 	"chronik/actors/message"
-	"chronik/wal/tier"
+	"chronik/protocol/config"
 	"chronik/wal/vfs"
 )
 
 // diskSnapshot is a copy of all data directories, from one instant.
 type diskSnapshot struct {
 	*dataModel
-	disks []*vfs.Mem
+	disks    []*vfs.Mem
+	settings []config.Settings
 }
 
 type savedPoint struct {
@@ -40,14 +40,16 @@ func (o *operator) copyDisks() bool {
 	o.snapshot = &diskSnapshot{dataModel: s.dataModel.clone()}
 	for _, n := range s.c.Nodes {
 		o.snapshot.disks = append(o.snapshot.disks, n.CopyDisk())
+		o.snapshot.settings = append(o.snapshot.settings, copySettings(n.Settings))
 	}
 	return true
 }
 
 func (o *operator) startSnapshot(url string) *site {
-	s := o.newSite(len(o.snapshot.disks), url, o.snapshot.clone())
+	s := o.newSite(layout{brokers: len(o.snapshot.disks)}, url, o.snapshot.clone())
 	for i, n := range s.c.Nodes {
 		n.Disk = o.snapshot.disks[i].Crash(o.rand, 1)
+		n.Settings = copySettings(o.snapshot.settings[i])
 	}
 	s.protected = false
 	s.boot()
@@ -208,43 +210,20 @@ func (o *operator) restoreCluster() bool {
 		o.stop(o.owner())
 	}
 	o.points, o.snapshot = nil, nil
-	s := o.newSite(oneOf(o.rand, 1, 3), o.newName("s3://simulated/restored-"), p.dataModel)
+	s := o.newSite(oneOf(o.rand, operatorLayouts[:3]...), o.newName("s3://simulated/restored-"), p.dataModel)
 	o.t.Logf("    %s to %d nodes", p.id, len(s.c.Nodes))
 	for _, n := range s.c.Nodes {
 		n.Settings.RestoreFrom, n.Settings.RestorePoint = source, p.id
+		n.Settings.RestoreBrokers = len(s.c.brokers())
 		delete(n.Settings.Kafka, "log.retention.ms")
 	}
 	s.boot()
 	s.awaitWritable()
 	o.checkSite(s)
 	for _, n := range s.c.Nodes {
-		n.Settings.RestoreFrom, n.Settings.RestorePoint, n.Settings.Kafka["log.retention.ms"] = "", "", "-1"
+		n.Settings.RestoreFrom, n.Settings.RestorePoint = "", ""
+		useCommonFile(n)
 	}
 	s.restartAll()
 	return true
-}
-
-// deleteUnexplained does literally what doctor advises for objects that the operator does not want back.
-func (o *operator) deleteUnexplained() (deleted bool) {
-	s := o.owner()
-	for _, r := range s.reports() {
-		for _, kind := range r.Conditions {
-			if kind.Kind != health.ObjectUnexplained.Info().Name {
-				continue
-			}
-			for _, c := range kind.First {
-				o.t.Logf("    %s; %s", c.Problem, c.Advice)
-				for _, key := range s.keys(s.url()) {
-					if strings.Contains(c.Advice, "delete this directory") && strings.HasPrefix(key, c.Subject) ||
-						strings.Contains(c.Advice, "delete the named object") && strings.HasSuffix(c.Problem, key) {
-						o.must(o.stores.At(s.url()).Delete(o.t.Context(), key))
-						k, _ := tier.ParseKey(key)
-						o.noteMissing(k)
-						deleted = true
-					}
-				}
-			}
-		}
-	}
-	return deleted
 }

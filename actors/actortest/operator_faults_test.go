@@ -85,7 +85,7 @@ func (o *operator) recoverSurvivor() bool {
 	if len(s.c.Nodes) == 1 || len(o.sites) > 1 {
 		return false
 	}
-	survivor := oneOf(o.rand, s.c.Nodes...)
+	survivor := oneOf(o.rand, s.c.brokers()...)
 	before := o.leaveBehind(survivor)
 	for _, name := range s.names() {
 		o.acceptLoss(name, survivor, before)
@@ -97,7 +97,7 @@ func (o *operator) recoverSurvivor() bool {
 	if losesCoordinator { // doctor calls a transaction hanging if it is open in a partition, but at no coordinator
 		s.await("coordinators without an open transaction", func() bool {
 			list := &kmsg.ListTransactionsRequest{StateFilters: []string{"Ongoing", "PrepareCommit", "PrepareAbort"}}
-			return !slices.ContainsFunc(s.c.Nodes, func(n *Node) bool {
+			return !slices.ContainsFunc(s.c.brokers(), func(n *Node) bool {
 				a, ok := s.once(KafkaAddr(n.ID), list).(*kmsg.ListTransactionsResponse)
 				return !ok || a.ErrorCode != 0 || len(a.TransactionStates) > 0
 			})
@@ -130,11 +130,11 @@ func (o *operator) recoverFrom(survivor *Node) {
 
 func (o *operator) replaceDisk() bool {
 	s := o.anySite()
-	if s.hasSingleReplicas() {
+	n := oneOf(o.rand, s.c.Nodes...)
+	if s.hasSingleReplicas() || s.isOnlyController(n) { // see loseControllers
 		return false
 	}
 	s.awaitRedundancy()
-	n := oneOf(o.rand, s.c.Nodes...)
 	n.Crash()
 	n.Disk = vfs.NewMem()
 	n.Start()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -174,11 +175,16 @@ func (s *site) servesUncommitted(topic string, offset int64) bool {
 func (s *site) reports() (all []health.Report) {
 	req := &kmsg.DescribeLogDirsRequest{Version: 4}
 	req.UnknownTags.Set(extension.Health.Tag, nil)
-	for _, n := range s.c.Nodes {
+	for _, n := range s.c.brokers() {
 		if resp, ok := s.once(KafkaAddr(n.ID), req).(*kmsg.DescribeLogDirsResponse); ok {
 			var r health.Report
 			if body, _ := protocol.Tag(&resp.UnknownTags, extension.Health.Tag); json.Unmarshal(body, &r) == nil {
 				all = append(all, r)
+				for _, id := range slices.Sorted(maps.Keys(r.Controllers)) {
+					if r.Controllers[id] != nil {
+						all = append(all, *r.Controllers[id])
+					}
+				}
 			}
 		}
 	}

@@ -26,16 +26,16 @@ func TestOperatorScripts(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name  string
-		nodes int
+		nodes layout
 		run   func(o *operator)
 	}{
-		{"restore a forgotten topic under its old group number", 1, func(o *operator) {
+		{"restore a forgotten topic under its old group number", layout{1, 0}, func(o *operator) {
 			o.create(o.owner(), &topicModel{tiered: true})
 			o.owner().c.RunFor(time.Second)
 			o.takePoint()
 			o.rollBack()
 		}},
-		{"a clone trims", 1, func(o *operator) {
+		{"a clone trims", layout{1, 0}, func(o *operator) {
 			o.startClone()
 			clone := o.sites[1]
 			end := clone.listOffset(first, latestOffset)
@@ -43,7 +43,7 @@ func TestOperatorScripts(t *testing.T) {
 			clone.trim(first, end)
 			clone.c.RunFor(20 * time.Second)
 		}},
-		{"recover after two rollbacks", 3, func(o *operator) {
+		{"recover after two rollbacks", layout{3, 0}, func(o *operator) {
 			for range 2 {
 				diverge(o, 40)
 				o.rollBack()
@@ -53,7 +53,7 @@ func TestOperatorScripts(t *testing.T) {
 			o.checkSite(o.owner())
 			o.recoverSurvivor() // perhaps without a replica
 		}},
-		{"recover before the first upload after a rollback", 3, func(o *operator) {
+		{"recover before the first upload after a rollback", layout{3, 0}, func(o *operator) {
 			diverge(o, 40)
 			o.stores.Before = func(n *Node, url string, op objectstore.Operation, key string) error {
 				if op == objectstore.OpPut && strings.HasPrefix(key, objectstore.SegmentsDir) {
@@ -67,7 +67,7 @@ func TestOperatorScripts(t *testing.T) {
 			o.stores.Before = o.checkRequest
 			o.recoverFrom(o.owner().c.Nodes[1])
 		}},
-		{"a point needs a part of a forgotten topic", 1, func(o *operator) {
+		{"a point needs a part of a forgotten topic", layout{1, 0}, func(o *operator) {
 			name := o.create(o.owner(), &topicModel{tiered: true})
 			o.takePoint()
 			o.produce(o.owner(), name, 10)
@@ -76,9 +76,9 @@ func TestOperatorScripts(t *testing.T) {
 			o.startSnapshot(ObjectStoreURL)
 			o.claimPrefix()
 			o.owner().c.RunFor(20 * time.Second)
-			o.deleteUnexplained()
+			o.obeyDoctor()
 		}},
-		{"an inherited object is lost", 1, func(o *operator) {
+		{"an inherited object is lost", layout{1, 0}, func(o *operator) {
 			s := o.owner()
 			o.produce(s, first, 20)
 			s.c.RunFor(time.Second)
@@ -99,7 +99,7 @@ func TestOperatorScripts(t *testing.T) {
 			}
 			o.stores.Before = o.checkRequest
 		}},
-		{"full disks again and again", 1, func(o *operator) {
+		{"full disks again and again", layout{1, 0}, func(o *operator) {
 			for range 4 {
 				o.fillDisks()
 				o.write(o.owner())

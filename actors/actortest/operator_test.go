@@ -48,7 +48,7 @@ var operatorActions = []operatorAction{
 	{"remove the clone", 3, (*operator).removeClone},
 	{"recover", 2, (*operator).recoverSurvivor},
 	{"elect an unclean leader", 5, (*operator).electUnclean},
-	{"delete unexplained objects", 4, (*operator).deleteUnexplained},
+	{"obey doctor", 4, (*operator).obeyDoctor},
 	{"replace a disk", 1, (*operator).replaceDisk},
 	{"corrupt a log and repair it", 2, (*operator).repairLog},
 	{"fill the bucket", 1, (*operator).fillBucket},
@@ -57,6 +57,12 @@ var operatorActions = []operatorAction{
 	{"lose an object that is still local", 1, (*operator).loseLocalObject},
 	{"lose the store or the majority", 1, (*operator).outage},
 	{"random faults", 1, (*operator).randomFaults},
+	{"join a node without a file", 2, (*operator).joinNode},
+	{"change one node's file", 2, (*operator).changeFile},
+	{"change one node's clock", 2, (*operator).changeClock},
+	{"put one node back from a copy", 3, (*operator).putNodeBack},
+	{"lose the controllers", 2, (*operator).loseControllers},
+	{"lose a node", 2, (*operator).loseNode},
 }
 
 // operator runs a cluster with tiering, backups, compaction, transactions and ACLs, and draws one action after the
@@ -120,7 +126,7 @@ func TestOperatorIsDeterministic(t *testing.T) {
 
 // operate runs a seed, and returns the hash of its trace.
 func operate(t *testing.T, seed uint64, counts map[string]int) uint64 {
-	o := newOperator(t, seed, []int{1, 3, 1, 3, 5}[seed%5], counts)
+	o := newOperator(t, seed, operatorLayouts[seed%uint64(len(operatorLayouts))], counts)
 	var deck []operatorAction
 	for _, a := range operatorActions {
 		deck = append(deck, slices.Repeat([]operatorAction{a}, a.weight)...)
@@ -150,12 +156,13 @@ func operate(t *testing.T, seed uint64, counts map[string]int) uint64 {
 }
 
 // newOperator starts a cluster with a tiered and a compacted topic, and copies its disks.
-func newOperator(t *testing.T, seed uint64, nodes int, counts map[string]int) *operator {
+func newOperator(t *testing.T, seed uint64, nodes layout, counts map[string]int) *operator {
 	o := &operator{t: t, rand: rand.New(rand.NewPCG(seed, 0x09e7a)), counts: counts, uncommitted: map[string]bool{},
 		deleted: map[kafka.TopicID]bool{}, schedule: fmt.Sprint(seed % 2 * 3000)}
 	o.stores = &ObjectStores{Before: o.checkRequest}
 	s := o.newSite(nodes, ObjectStoreURL, &dataModel{topics: map[string]*topicModel{}})
 	s.boot()
+	s.c.awaitBrokers()
 	s.awaitWritable()
 	s.ask(s.client.anyBroker, createACLRequest((&revocation{topic: deniedTopic}).deny(), acl.ACL{Resource: acl.Topic,
 		Pattern: acl.Literal, Name: "*", Principal: acl.Everyone, Host: "*", Operation: acl.All, Permission: acl.Allow}),
@@ -177,9 +184,7 @@ func (o *operator) finish() {
 		o.deletePoint()
 	}
 	s.c.RunFor(12 * time.Second)
-	if o.deleteUnexplained() {
-		o.counts["delete unexplained objects"]++
-	}
+	o.obeyDoctor()
 	maps.DeleteFunc(o.stores.stores, func(url string, _ *objectstore.Memory) bool { return url != s.url() })
 	s.restartAll()
 	o.checkSite(s)
@@ -190,13 +195,18 @@ func (o *operator) finish() {
 }
 
 // newSite prepares a cluster with empty disks.
-func (o *operator) newSite(nodes int, url string, m *dataModel) *site {
-	s := &site{&tieredCluster{lossClients: newRestoreCluster(o.t, o.rand.Uint64(), nodes, o.stores, url)}, m, true}
+func (o *operator) newSite(nodes layout, url string, m *dataModel) *site {
+	clients := newRestoreCluster(o.t, o.rand.Uint64(), nodes.brokers+nodes.controllers, o.stores, url)
+	s := &site{&tieredCluster{lossClients: clients}, m, true}
+	if nodes.controllers > 0 {
+		s.c.Dedicate(nodes.controllers)
+	}
 	s.c.Now = o.now
 	for _, n := range s.c.Nodes {
 		maps.Copy(n.Settings.Kafka, map[string]string{"authorizer.class.name": config.StandardAuthorizer,
-			"allow.everyone.if.no.acl.found": "true", "auto.create.topics.enable": "false", "log.retention.ms": "-1",
-			"backup.interval.ms": o.schedule, "backup.retention.ms": "3000"})
+			"allow.everyone.if.no.acl.found": "true", "auto.create.topics.enable": "false",
+			"log.retention.check.interval.ms": "1000", "backup.interval.ms": o.schedule, "backup.retention.ms": "3000"})
+		useCommonFile(n)
 	}
 	o.sites = append(o.sites, s)
 	o.advanceOthers(s)

@@ -69,7 +69,7 @@ func (o *operator) create(s *site, t *topicModel) string {
 	} else if t.compacted {
 		configs["cleanup.policy"], configs["min.cleanable.dirty.ratio"] = "compact", "0.01"
 	}
-	s.client.CreateTopicWith(name, 1, int16(min(3, len(s.c.Nodes))), configs, func() { created = true })
+	s.client.CreateTopicWith(name, 1, int16(min(3, len(s.c.brokers()))), configs, func() { created = true })
 	s.await("the new topic", func() bool { return created })
 	t.id, s.topics[name] = s.metadata(name).ID, t
 	o.t.Logf("    %s %v %v", name, t.id, configs)

@@ -59,7 +59,7 @@ func (x *Wiper) Redundant() string {
 		if voters == nil {
 			voters = im.MetaVoters
 		}
-		if len(im.MetaVoters) < min(3, len(x.w.c.Nodes)) || !slices.Equal(voters, im.MetaVoters) {
+		if len(im.MetaVoters) < min(3, x.w.c.candidates()) || !slices.Equal(voters, im.MetaVoters) {
 			return fmt.Sprintf("node %d: the metadata has voters %v", n.ID, im.MetaVoters)
 		}
 		for _, v := range im.MetaVoters {
