@@ -21,6 +21,9 @@ func (d *decider) reassign(c *message.Reassign) decision {
 		for k := range t.Partitions {
 			p, code, text := d.retarget(t.Name, &t.Partitions[k], c.KeepFactors)
 			res.Partitions = append(res.Partitions, message.ReassignResult{Code: code, Message: text})
+			if p != nil && slices.Equal(p.TargetVoters, d.im.ByGroup[p.Group].Partition.TargetVoters) {
+				p = nil // a new generation would keep a move from finishing for as long as the request is repeated
+			}
 			if x := &t.Partitions[k]; code == kerror.None && x.Lost == 0 && !c.Automatic {
 				p = d.pinned(d.im.Topics[t.Name].Partition(x.Index), p)
 			}
