@@ -82,7 +82,7 @@ func (o *operator) follow(r remedy.Remedy) bool {
 		s.c.RunFor(5 * time.Second)
 	case r.Is(remedy.RemoveDeadNode):
 		s.changeNode(node(), message.SetNodeState{Removing: new(true), Force: true}, func(row *cluster.Node) bool { return row == nil })
-	case r.Is(remedy.Trim):
+	case r.Is(remedy.Trim) && s.topics[r.Args[0]] != nil: // a finding outlasts its topic by a few seconds
 		s.trim(r.Args[0], int64(number(2)))
 	case r.Is(remedy.DeleteObject), r.Is(remedy.DeleteObjects):
 		o.deleteObjects(r.Args[0])
