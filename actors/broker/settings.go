@@ -26,6 +26,10 @@ type sharedSettings struct {
 	known       []config.Member
 	unknown     []kafka.NodeID
 	differences []health.Condition
+	overrides   map[string]string
+	// The fields above were computed from these.
+	fromImage *cluster.Image
+	fromHeard map[kafka.NodeID]cluster.Settings
 }
 
 // agree returns the values that this node uses instead of its own.
@@ -40,13 +44,26 @@ func (s *sharedSettings) agree(im *cluster.Image) map[string]string {
 		return im.Nodes[id] == nil || im.Nodes[id].Settings != ""
 	})
 	s.heard[self] = s.own // the registration may be that of an earlier start
+	unchanged := s.fromImage != nil && maps.Equal(s.heard, s.fromHeard) && sameSettings(im, s.fromImage)
+	s.fromImage = im
+	if unchanged {
+		return s.overrides
+	}
+	s.fromHeard = maps.Clone(s.heard)
 	s.known, s.unknown = im.Members(s.heard)
 	agreement := config.Agree(s.known, im.BrokerConfigs)
 	s.differences = nil
 	for _, d := range agreement.Differences {
 		s.differences = append(s.differences, describeDifference(d))
 	}
-	return agreement.Overrides(int32(self))
+	s.overrides = agreement.Overrides(int32(self))
+	return s.overrides
+}
+
+// sameSettings reports whether two images have the same registrations and dynamic configs, as most do.
+func sameSettings(a, b *cluster.Image) bool {
+	return maps.EqualFunc(a.Nodes, b.Nodes, func(x, y *cluster.Node) bool { return *x == *y }) &&
+		maps.EqualFunc(a.BrokerConfigs, b.BrokerConfigs, maps.Equal)
 }
 
 // awaited reports whether expiry must wait for a member's registration.

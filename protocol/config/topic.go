@@ -3,6 +3,7 @@ package config
 import (
 	"math"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 )
@@ -170,7 +171,8 @@ func ratio(name string, v value) error {
 
 // find returns the row with a name, or nil. rows must be sorted by name.
 func find(rows []row, name string) *row {
-	i, ok := slices.BinarySearchFunc(rows, name, func(r row, n string) int { return strings.Compare(r.name, n) })
+	// By index, since rows are too large to copy for each comparison.
+	i, ok := sort.Find(len(rows), func(i int) int { return strings.Compare(name, rows[i].name) })
 	if !ok {
 		return nil
 	}
