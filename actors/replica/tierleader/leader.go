@@ -144,11 +144,18 @@ func (t *Leader) old(p *Plan, ms int64, newest kafka.Timestamp, next kafka.Offse
 	return t.ages.Old(p.Now, p.High, next)
 }
 
+func localLimits(cfg *config.Topic) (ms, bytes int64) {
+	if !cfg.Delete { // an empty cleanup.policy has no total retention for the local one to follow
+		return cfg.Tier.LocalMs, cfg.Tier.LocalBytes
+	}
+	return cfg.LocalRetention()
+}
+
 // Roll seals the open segment if local retention would keep nothing of it.
 func (t *Leader) Roll(p *Plan, cfg *config.Topic) {
-	ms, bytes := cfg.LocalRetention()
+	ms, bytes := localLimits(cfg)
 	t.ages.Pass(p.Now, p.High, ms)
-	if t.uploads(cfg) && cfg.Delete && p.OpenBytes > 0 && (bytes == 0 || t.old(p, ms, p.OpenMax, kafka.Offset(p.End))) {
+	if t.uploads(cfg) && p.OpenBytes > 0 && (bytes == 0 || t.old(p, ms, p.OpenMax, kafka.Offset(p.End))) {
 		p.add(Roll{})
 	}
 }
@@ -159,10 +166,7 @@ func (t *Leader) expireLocal(p *Plan, cfg *config.Topic) {
 	if !t.uploads(cfg) {
 		return
 	}
-	ms, bytes := cfg.LocalRetention()
-	if !cfg.Delete { // an empty cleanup.policy has no total retention for the local one to follow
-		ms, bytes = cfg.Tier.LocalMs, cfg.Tier.LocalBytes
-	}
+	ms, bytes := localLimits(cfg)
 	s, size := p.Tier.Value(), p.Size
 	start := s.LocalStart
 	for i := range p.Segments {
