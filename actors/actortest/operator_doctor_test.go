@@ -74,6 +74,10 @@ func (o *operator) follow(r remedy.Remedy) bool {
 	case r.Is(remedy.SyncClock):
 		node().Skew = 0
 		s.restart(node())
+	case r.Is(remedy.ConfirmExpiry): // it follows the advice to correct the files or the clock
+		for _, n := range s.c.Nodes {
+			s.changeNode(n, message.SetNodeState{Confirm: r.Args[0]}, func(*cluster.Node) bool { return true })
+		}
 	case r.Is(remedy.EndMaintenance):
 		s.setMaintenance(node(), false)
 	case r.Is(remedy.ReplaceDisk):

@@ -97,9 +97,12 @@ func runLostCluster(t *testing.T, seed uint64) *lostCluster {
 // runBackupTask does what the backup command does: it hands a request to the metadata leader, and follows its task.
 func (w *lossClients) runBackupTask(r message.BackupRequest) (task backup.Task) {
 	w.t.Helper()
-	leader := func() string { addr, _ := w.leaderOf(&cluster.Partition{Group: wal.MetaGroup}); return addr }
-	if len(w.c.brokers()) < len(w.c.Nodes) { // any broker passes the request on
-		leader = func() string { return KafkaAddr(w.c.brokers()[0].ID) }
+	leader := func() string {
+		addr, _ := w.leaderOf(&cluster.Partition{Group: wal.MetaGroup})
+		brokers := w.c.brokers()
+		// Any broker passes the request on to a dedicated controller.
+		at := slices.IndexFunc(brokers, func(n *Node) bool { return KafkaAddr(n.ID) == addr })
+		return KafkaAddr(brokers[max(at, 0)].ID)
 	}
 	for ; !task.Finished; r = (message.BackupRequest{Op: message.BackupStatus, Task: task.ID}) {
 		body, _ := json.Marshal(r)
