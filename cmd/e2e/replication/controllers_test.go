@@ -53,7 +53,14 @@ func TestDedicatedControllers(t *testing.T) {
 
 	cli.CreateBackup()
 	awaitOutput(cli, "backup restore-topic t --as copy", 0, "copy")
-	awaitOutput(cli, "topic describe copy", 0, "123456789") // the point has the brokers' defaults
+	e2e.Eventually(t, time.Minute, "the copy has the brokers' retention", func() error {
+		got, err := kadm.NewClient(cl).DescribeTopicConfigs(e2e.Within(t), "copy")
+		retains := func(c kadm.Config) bool { return c.Key == "retention.ms" && c.MaybeValue() == "123456789" }
+		if err == nil && !slices.ContainsFunc(got[0].Configs, retains) {
+			return fmt.Errorf("%+v", got)
+		}
+		return err
+	})
 
 	leader := e2e.Decoded[struct{ Controller int }](cli, "cluster status").Controller
 	nodes[leader].Kill()
