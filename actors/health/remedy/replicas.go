@@ -44,6 +44,11 @@ var (
 		Command: "recover {DIR} --keep-members",
 		When:    "A majority of the metadata voters is lost or outdated, and other nodes have their data.",
 	}
+	ListStrays = Safe{
+		Name:    "list-strays",
+		Command: "cluster strays",
+		When:    "Replicas are set aside. It shows their topics and nodes.",
+	}
 	AdoptStrays = Safe{
 		Name:    "adopt-strays",
 		Command: "cluster adopt-strays {TOPIC}",
@@ -64,7 +69,7 @@ var (
 )
 
 var replicaRows = []Entry{SetReplicas, SetAllReplicas, Rebalance, PreviewElection, ElectUnclean, ElectAllUnclean,
-	PreviewRecover, RecoverQuorum, Recover, AdoptStrays, DeleteStrays}
+	PreviewRecover, RecoverQuorum, Recover, ListStrays, AdoptStrays, DeleteStrays}
 
 // OutdatedMetadata is the advice for a metadata leader that lacks entries which members have committed.
 func OutdatedMetadata() Advice {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"chronik/actors/admincall"
+	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
@@ -59,9 +60,9 @@ func (c *Client) StraysOf(ctx context.Context, topic string) (*StrayTopic, error
 	case err != nil:
 		return nil, err
 	case len(all) == 0:
-		return nil, fail(ErrNotFound, "no running node has a stray replica of %q; see `cluster strays`", topic)
+		return nil, fail(ErrNotFound, "no running node has a stray replica of %q; see %s", topic, remedy.ListStrays.With())
 	case len(all) > 1:
-		return nil, fail(ErrConflict, "%d topics had the name %q; use an id from `cluster strays`", len(all), topic)
+		return nil, fail(ErrConflict, "%d topics had the name %q; use an id from %s", len(all), topic, remedy.ListStrays.With())
 	}
 	return all[0], nil
 }

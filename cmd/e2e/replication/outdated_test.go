@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"chronik/actors/actortest/suite"
@@ -92,7 +93,7 @@ func TestStrayCommands(t *testing.T) {
 	cli.Must(metadata.Store(vfs.OS{}, n.Dir, snapshot))
 	n.Restart(t)
 
-	strays := e2e.Decoded[[]struct{ Name, ID string }](cli, "cluster strays")
+	strays := e2e.Decoded[[]struct{ Name, ID string }](cli, strings.Join(remedy.ListStrays.With().Command, " "))
 	if len(strays) != 2 {
 		t.Fatalf("strays: %v", strays)
 	}

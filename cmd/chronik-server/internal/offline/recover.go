@@ -53,7 +53,8 @@ func runRecover(fsys vfs.FS, dir string, keep, accept bool, progress verify.Prog
 	case errors.Is(err, vfs.ErrLocked):
 		return fmt.Errorf("%s is in use; stop its node first", dir)
 	case errors.Is(err, recovery.ErrUnusable):
-		return fmt.Errorf("%s: %w; run `chronik-server repair DIR` first, try another node's directory, or %s", dir, err, repair.ExportHint)
+		return fmt.Errorf("%s: %w; run %s first, try another node's directory, or %s", dir, err,
+			remedy.PreviewRepair.With(dir), repair.ExportHint)
 	case err != nil:
 		return err
 	}
@@ -149,8 +150,8 @@ func printRecovery(plan *recovery.Plan, s *term.Sheet) {
 	}
 	if plan.Store != "" {
 		s.Lines("Not counted: tiered partitions adopt their intact records in %s when the node starts.\n"+
-			"If `cluster doctor` then reports a fenced prefix, run `chronik-server cluster take-over-store`.",
-			term.Printable(plan.Store))
+			"If `cluster doctor` then reports a fenced prefix, run %s.",
+			term.Printable(plan.Store), remedy.TakeOverStore.With())
 	}
 	printSecurity(plan, s)
 	for _, p := range plan.Problems {
