@@ -141,7 +141,13 @@ func TestOutdatedControllersChangeNothing(t *testing.T) {
 				o.RunFor(3 * time.Second)
 			}
 			o.swapDisks(o.copies)
+			first := o.controllers[0]
+			o.RunUntil(time.Second, func() bool { return first.Handle.Node.Metadata() != nil })
+			first.ask(t, message.CmdAllocateProducer, message.AllocateProducers{})
 			o.mustRefuse()
+			if x.voters == 1 && first.View().Image().NextProducer != 0 {
+				t.Error("the only voter has made a change before the brokers could object")
+			}
 			o.recoverFrom(o.brokers[0])
 			o.mustBeWhole()
 		})

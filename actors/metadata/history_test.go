@@ -4,8 +4,11 @@ import (
 	"slices"
 	"testing"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"chronik/actors/cluster"
 	"chronik/protocol/kafka"
+	"chronik/raftnode"
 	"chronik/wal"
 )
 
@@ -42,6 +45,24 @@ func TestHistoryBelowLevel5(t *testing.T) {
 		later.DeletedTopics = x.remembered
 		if continues(later, earlier) != x.continues || later.Deleted(id) != x.deleted {
 			t.Errorf("%d deletions: continues %v, deleted %v", len(x.remembered), continues(later, earlier), later.Deleted(id))
+		}
+	}
+}
+
+func TestHistoryOfUncommittedEntries(t *testing.T) {
+	log, err := raftnode.New(raftnode.Config{ID: 1}, raftnode.Start{Base: birthPosition, Applied: 1,
+		Conf: &pb.ConfState{Voters: []uint64{1}}, Entries: []wal.Entry{{Index: 2, Term: 2, Data: []byte("a")}}}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, x := range []struct {
+		term    uint64
+		data    string
+		differs bool
+	}{{2, "a", false}, {2, "b", true}, {3, "b", false}} {
+		m := &pb.Message{Type: pb.MsgApp.Enum(), Entries: []*pb.Entry{{Index: new(uint64(2)), Term: &x.term, Data: []byte(x.data)}}}
+		if (fingerprints{}).differ(log, m) != x.differs {
+			t.Errorf("want %+v", x)
 		}
 	}
 }

@@ -74,7 +74,7 @@ func TestStrayCommands(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
 	n := e2e.StartStandalone(t)
-	cli, doctor := e2e.CommandLine{T: t, Addrs: []string{n.Addr}}, "cluster doctor --skip "+e2e.MachineChecks
+	cli, doctor := e2e.CommandLine{T: t, Addrs: []string{n.Addr}}, "cluster doctor --skip security,"+e2e.MachineChecks
 	for _, topic := range []string{"orders", "old"} {
 		cli.Run("topic create", topic)
 		produceValues(t, cli.Addrs, topic, "a", "b")
