@@ -22,7 +22,7 @@ import (
 const (
 	// objectionTicks is how long an objection holds. A member repeats it with every heartbeat.
 	objectionTicks = 50
-	// graceTicks is how long after its start an only voter waits to hear from all members.
+	// graceTicks is how long after its election an only voter waits to hear from all members.
 	graceTicks = 25
 	// leaderSubject is the subject of the leader's condition.
 	leaderSubject = "leader"
@@ -37,7 +37,7 @@ type guard struct {
 	node       *actors.Node
 	group      *raftgroup.Group
 	ticks      int
-	graceOver  bool
+	graceEnd   int                   // the tick; 0 once the wait is over
 	objections map[wal.ReplicaID]int // the tick of each member's last one
 }
 
@@ -61,6 +61,8 @@ func (g *guard) observe(ctx actor.Context, m *pb.Message) {
 		}
 	}
 }
+
+func (g *guard) roleChanged() { g.graceEnd = g.ticks + graceTicks }
 
 // tick expires objections, and reports the others.
 func (g *guard) tick(n int, im *cluster.Image) {
@@ -100,10 +102,13 @@ func (g *guard) outdated() bool {
 
 // trusted reports whether the leader may change the metadata. An only voter elects itself before anyone can object.
 func (g *guard) trusted() bool {
-	if log := g.group.Node(); !g.graceOver {
-		g.graceOver = g.ticks >= graceTicks || len(log.Conf().GetVoters()) > 1 || !slices.ContainsFunc(log.Peers(), unmatched)
+	if log := g.group.Node(); g.ticks < g.graceEnd {
+		if len(log.Conf().GetVoters()) == 1 && slices.ContainsFunc(log.Peers(), unmatched) {
+			return false
+		}
+		g.graceEnd = 0
 	}
-	return g.graceOver && !g.outdated()
+	return !g.outdated()
 }
 
 // unmatched reports whether a member has yet to confirm that its log agrees with the leader's.

@@ -145,6 +145,7 @@ func (m *Metadata) Conf(_ wal.Index, conf *pb.ConfState) { m.conf = conf }
 func (m *Metadata) RoleChanged(role raftnode.Role) {
 	ctx := m.g.Context()
 	m.confirmed = false
+	m.guard.roleChanged()
 	for _, p := range m.proposed {
 		m.undone(ctx, p, kerror.RequestTimedOut, "the metadata leader changed; the outcome is unknown")
 	}
