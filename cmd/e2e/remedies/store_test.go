@@ -20,10 +20,11 @@ func (s *site) useStore() string {
 	if i := slices.Index(s.flags, "--object-store"); i >= 0 {
 		return strings.TrimPrefix(s.flags[i+1], "file://")
 	}
-	dir := s.TempDir()
+	dir, key := s.TempDir(), filepath.Join(s.TempDir(), "key")
+	s.Must(os.WriteFile(key, []byte(strings.Repeat("key", 16)), 0o600))
 	for _, n := range s.nodes {
 		n.Kill()
-		n.Args = append([]string{"--object-store", "file://" + dir}, n.Args...)
+		n.Args = append([]string{"--object-store", "file://" + dir, "--override", "backup.encryption.key.file=" + key}, n.Args...)
 		n.Launch(s)
 	}
 	s.awaitReady()
