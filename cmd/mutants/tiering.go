@@ -12,7 +12,7 @@ var tieringMutants = []mutant{
 	{"LOST", "an object that expires during a listing is reported missing", "actors/tiering/missing.go",
 		"case !d.State.StillNames(&s.last, d.LogStart):", "case d.State == nil:", lossTests},
 	{"LOST", "a trim is advised for records that are on disk", "actors/tiering/census.go",
-		"repairable := from >= local || ", "repairable := ", lossTests},
+		"repairable := from >= local || ", "repairable := from < 0 || ", lossTests},
 	{"LOST", "a trim is advised for an object that was copied", "actors/remoteio/unreadable.go",
 		"if !m.State.StillNames(&s.object, m.LogStart) {", "if s.object.Next <= m.LogStart {", lossTests},
 	{"LOST", "the sweep deletes the copies that a point needs", "actors/restorepoint/needs.go",
