@@ -20,11 +20,12 @@ import (
 const (
 	// maxUnreadable is how many corrupt or missing objects a node reports.
 	maxUnreadable = 100
-	recheckEvery  = 10 * time.Second
+	// repairTime is how long the leader gets to upload an object again before a trim is advised.
+	repairTime = 10 * time.Second
 )
 
 // unreadable reports the objects that readers have found corrupt or missing, until they are repaired or no longer
-// part of a log. It probes one at a time.
+// part of a log. It probes one at a time, and often: advice to trim must not outlast its cause.
 type unreadable struct {
 	node    *actors.Node
 	entries []suspect // the first is probed next
@@ -32,9 +33,9 @@ type unreadable struct {
 
 type suspect struct {
 	entry
-	cause     error
-	rechecked bool
-	expired   bool
+	cause   error
+	since   time.Duration
+	expired bool
 }
 
 type (
@@ -50,12 +51,13 @@ func (u *unreadable) add(ctx actor.Context, e *entry) {
 	if slices.ContainsFunc(u.entries, known) {
 		return
 	}
-	s := suspect{entry: entry{key: e.key, object: e.object, group: e.group, of: e.of}, cause: e.err}
+	s := suspect{entry: entry{key: e.key, object: e.object, group: e.group, of: e.of}, cause: e.err,
+		since: u.node.Env.Clock.Monotonic()}
 	u.entries = append(u.entries, s)
 	u.raise(&s, remedy.Advise("%s", remedy.PutObjectBack.With(e.object.Name())))
 	u.describe(ctx, e.group, e.object.Next-1)
 	if len(u.entries) == 1 {
-		u.wait(ctx)
+		u.wait(ctx, retryAfter)
 	}
 }
 
@@ -83,16 +85,15 @@ func (u *unreadable) described(s *suspect, m *message.TierDescribed) {
 		return
 	}
 	l := loss.Of(u.node.View.Image().ByGroup[s.group], m.State, m.LogStart, &s.object)
-	repairing := !s.rechecked && (s.object.IsPage() || l.Local)
+	repairing := u.node.Env.Clock.Monotonic()-s.since < repairTime && (s.object.IsPage() || l.Local)
 	if loss.Is(s.cause) && !repairing {
 		u.raise(s, l.Advice())
 	}
 }
 
-func (u *unreadable) wait(ctx actor.Context) {
+func (u *unreadable) wait(ctx actor.Context, d time.Duration) {
 	if root, self := u.node.Runtime.System.Root, ctx.Self(); len(u.entries) > 0 {
-		u.node.Env.Clock.After(max(recheckEvery/time.Duration(len(u.entries)), retryAfter),
-			func() { root.Send(self, &recheckDue{}) })
+		u.node.Env.Clock.After(d, func() { root.Send(self, &recheckDue{}) })
 	}
 }
 
@@ -108,16 +109,16 @@ func (u *unreadable) receive(ctx actor.Context) {
 			root.Send(self, &rechecked{c.err})
 		})
 	case *rechecked:
-		e := u.entries[0]
+		e, pause := u.entries[0], retryAfter
 		u.entries = u.entries[1:]
 		if m.err == nil || u.node.View.Replica(e.group) == nil {
 			u.node.Health.Conditions.Clear(health.ObjectUnreadable, e.object.Name())
+			pause = 0 // the others may be back too
 		} else if !e.expired {
-			e.rechecked = true
 			u.entries = append(u.entries, e)
 			u.describe(ctx, e.group)
 		}
-		u.wait(ctx)
+		u.wait(ctx, pause)
 	case *message.TierDescribed:
 		for i := range u.entries {
 			if e := &u.entries[i]; uint64(e.group) == m.Token && !e.expired {

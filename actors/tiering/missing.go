@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -28,6 +29,11 @@ type missing struct {
 	outdated bool
 }
 
+// probeEvery is the pause between probes, and perProbe what each partition adds to it.
+const probeEvery, perProbe = time.Second, 50 * time.Millisecond
+
+type probeDue struct{}
+
 // probed has the shortfalls whose last object is back.
 type probed struct{ back []*shortfall }
 
@@ -44,6 +50,7 @@ func (m *missing) take(ctx actor.Context, found map[wal.GroupID]*shortfall) {
 			m.ask(ctx, g, s.repairable)
 		}
 	}
+	m.schedule(ctx)
 }
 
 func (m *missing) withdraw(g wal.GroupID) {
@@ -93,17 +100,22 @@ func (m *missing) described(d *message.TierDescribed) {
 	}
 }
 
-// probe looks between sweeps for the objects that a trim would have to pass, so that the advice ends with its cause.
-func (m *missing) probe(ctx actor.Context) {
+func (m *missing) schedule(ctx actor.Context) {
 	if m.probing || len(m.of) == 0 {
 		return
 	}
+	m.probing = true
+	root, self := m.node.Runtime.System.Root, ctx.Self()
+	m.node.Env.Clock.After(probeEvery+perProbe*time.Duration(len(m.of)), func() { root.Send(self, &probeDue{}) })
+}
+
+// probe looks between sweeps for the objects that a trim would have to pass, so that the advice ends with its cause.
+func (m *missing) probe(ctx actor.Context) {
 	var all []*shortfall
 	for _, g := range slices.Sorted(maps.Keys(m.of)) {
 		all = append(all, m.of[g])
 		m.ask(ctx, g, nil)
 	}
-	m.probing = true
 	root, self, objects := m.node.Runtime.System.Root, ctx.Self(), m.node.Env.Objects
 	objects.Go(objectstore.Download, func(ctx context.Context) {
 		result := &probed{}
@@ -118,7 +130,7 @@ func (m *missing) probe(ctx actor.Context) {
 	})
 }
 
-func (m *missing) probed(result *probed) {
+func (m *missing) probed(ctx actor.Context, result *probed) {
 	m.probing = false
 	for _, s := range result.back {
 		if m.of[s.dir.Group] == s {
@@ -126,6 +138,7 @@ func (m *missing) probed(result *probed) {
 			m.outdated = true
 		}
 	}
+	m.schedule(ctx)
 }
 
 // lookUp returns nil if a census would find an object.

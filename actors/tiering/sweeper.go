@@ -85,9 +85,10 @@ func (s *Sweeper) Receive(ctx actor.Context) {
 		s.succeeded = s.began
 		s.wait(ctx)
 	case *probed:
-		s.missing.probed(m)
-	case *check:
+		s.missing.probed(ctx, m)
+	case *probeDue:
 		s.missing.probe(ctx)
+	case *check:
 		s.recordDeletions(ctx)
 	case *recorded:
 		s.recorded = cmp.Or(m.topic, s.recorded)
