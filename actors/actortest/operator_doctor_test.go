@@ -88,8 +88,10 @@ func (o *operator) follow(r remedy.Remedy) bool {
 		s.changeNode(node(), message.SetNodeState{Removing: new(true), Force: true}, func(row *cluster.Node) bool { return row == nil })
 	case r.Is(remedy.Trim) && s.topics[r.Args[0]] != nil: // a finding outlasts its topic by a few seconds
 		s.trim(r.Args[0], int64(number(2)))
-	case r.Is(remedy.DeleteObject), r.Is(remedy.DeleteObjects):
-		o.deleteObjects(r.Args[0])
+	case r.Is(remedy.DeleteObject):
+		o.deleteObjects(func(key string) bool { return key == r.Args[0] })
+	case r.Is(remedy.DeleteObjects):
+		o.deleteObjects(func(key string) bool { return strings.HasPrefix(key, r.Args[0]) })
 	default:
 		return false
 	}
@@ -97,10 +99,10 @@ func (o *operator) follow(r remedy.Remedy) bool {
 	return true
 }
 
-func (o *operator) deleteObjects(prefix string) {
+func (o *operator) deleteObjects(named func(key string) bool) {
 	s := o.owner()
 	for _, key := range s.keys(s.url()) {
-		if strings.HasPrefix(key, prefix) {
+		if named(key) {
 			o.must(o.stores.At(s.url()).Delete(o.t.Context(), key))
 			k, _ := tier.ParseKey(key)
 			o.noteMissing(k)
@@ -192,7 +194,6 @@ func (o *operator) replaceControllers(advised []remedy.Remedy) {
 	for _, n := range s.controllers() {
 		n.Disk = vfs.NewMem()
 		n.Return()
-		s.await("the new controller", func() bool { return len(n.View().Image().Nodes) > 0 })
 	}
 	s.c.RunFor(announceTime)
 	s.awaitRedundancy()

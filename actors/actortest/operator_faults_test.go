@@ -121,8 +121,7 @@ func (o *operator) recoverFrom(survivor *Node) {
 	o.claimPrefix()
 	for _, n := range s.c.Nodes {
 		if n != survivor {
-			n.Disk = vfs.NewMem()
-			n.Return()
+			n.startEmpty(survivor)
 		}
 	}
 	s.awaitRedundancy()

@@ -90,15 +90,20 @@ func (s *site) place(topic string, id kafka.NodeID) {
 	})
 }
 
-// join starts a node with an empty disk, which asks a running member to admit it.
-func (s *site) join(n *Node) {
-	member := s.c.Nodes[slices.IndexFunc(s.c.Nodes, (*Node).Alive)]
+// startEmpty starts a node with an empty disk: with its usual command if that finds a member, or else with --join.
+func (n *Node) startEmpty(member *Node) {
+	named := slices.ContainsFunc(n.Settings.Peers, func(p config.Peer) bool { return int(p.ID) == member.ID })
+	dedicated := n.Settings.Role == config.BrokerOnly || n.Settings.Role == config.ControllerOnly
 	n.Disk = vfs.NewMem()
-	if n.Settings.Role != config.BrokerOnly {
+	if !named && !dedicated {
 		n.Settings.Peers, n.Settings.Bootstrap = nil, false
 		n.Settings.Join = member.Settings.RaftAddr
 	}
 	n.Return()
+}
+
+func (s *site) join(n *Node) {
+	n.startEmpty(s.runningBroker())
 	s.await("the new node", func() bool { return s.newest().Nodes[kafka.NodeID(n.ID)] != nil })
 }
 
@@ -120,7 +125,9 @@ func (o *operator) joinNode() bool {
 	}
 	like, n := s.c.brokers()[0].Settings, newCluster(s.c.Net, len(s.c.Nodes)+1, 1).Nodes[0]
 	n.cluster, n.Settings.Bootstrap = s.c, false
-	n.Settings.Role, n.Settings.Peers = like.Role, like.Peers
+	if like.Role == config.BrokerOnly {
+		n.Settings.Role, n.Settings.Peers = like.Role, like.Peers
+	}
 	n.Settings.Kafka, n.Settings.ObjectStore = maps.Clone(like.Kafka), like.ObjectStore
 	delete(n.Settings.Kafka, "log.retention.ms")
 	s.c.Nodes = append(s.c.Nodes, n)

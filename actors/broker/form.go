@@ -75,6 +75,12 @@ func (l *lifecycle) foundsAlone(s *config.Settings) bool {
 	return !l.formed && s.Bootstrap && len(s.Peers) == 0
 }
 
+// awaitsMembers reports whether this node gives an existing cluster time to find it. Like a lone founder, dedicated
+// controllers do not know all members: the brokers may have outlived their disks.
+func (l *lifecycle) awaitsMembers(s *config.Settings) bool {
+	return l.foundsAlone(s) || s.Bootstrap && s.Role == config.ControllerOnly
+}
+
 // tryForm forms a cluster of this node and its peers, once each peer has said over an authenticated link
 // that it is blank, too. This node stores the first snapshot before any other hears of it. If it crashes
 // then, it sends the snapshot when it is back.
@@ -82,7 +88,7 @@ func (fm *formation) tryForm(ctx actor.Context) (formed bool) {
 	if fm.life.formed || !fm.settings.Bootstrap || fm.life.stopping {
 		return false
 	}
-	if fm.life.foundsAlone(fm.settings) && (fm.life.ticks < founderTicks || fm.peers.soughtByMember()) {
+	if fm.life.awaitsMembers(fm.settings) && (fm.life.ticks < founderTicks || fm.peers.soughtByMember()) {
 		return false
 	}
 	if slices.ContainsFunc(fm.peers.sorted(), func(p *peer) bool { return p.up != nil && p.up.ClusterID != "" }) {

@@ -32,13 +32,13 @@ func (ps *peers) awaitsBrokers() bool {
 	return s.Role == config.ControllerOnly || s.RestoreBrokers > 0
 }
 
-// soughtByMember reports whether a node other than a founding broker may have looked for this one, which has no --peers.
+// soughtByMember reports whether a node other than a founding broker, and not in --peers, may have looked for this one.
 func (ps *peers) soughtByMember() bool {
 	if ps.lockout.holds(ps.life.ticks) {
 		return true
 	}
 	for _, p := range ps.byID {
-		if !p.founding {
+		if !p.founding && ps.addrByFlags(p.id) == "" {
 			return true
 		}
 	}

@@ -138,7 +138,7 @@ func (ps *peers) startPeers(ctx actor.Context, snapshot []byte) {
 		if ps.settings.Join != "" {
 			ps.ensureLink(ctx, peerlink.Anybody, ps.settings.Join)
 		}
-		if ps.life.foundsAlone(ps.settings) {
+		if ps.life.awaitsMembers(ps.settings) {
 			ps.log.Info("bootstrapping a new cluster unless an existing one contacts this node first",
 				"timeout", founderTicks*tickEvery)
 		}

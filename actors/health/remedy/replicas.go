@@ -74,7 +74,7 @@ var replicaRows = []Entry{SetReplicas, SetAllReplicas, Rebalance, PreviewElectio
 // OutdatedMetadata is the advice for a metadata leader that lacks entries which members have committed.
 func OutdatedMetadata() Advice {
 	return Advise("stop any dedicated controllers; stop one node that has the newer metadata, run %s there, and start "+
-		"it; then let the controllers join one by one with empty data directories. If both sides have made changes, see "+
+		"it; then start the controllers with empty data directories. If both sides have made changes, see "+
 		"`chronik-server help recovery`", RecoverQuorum.With())
 }
 

@@ -89,7 +89,7 @@ func recoverQuorum(plan *recovery.Plan, out io.Writer) error {
 			plan.Format.NodeID, plan.MetadataEnd)
 		s.Line("Start this node with its usual command. The other brokers keep their data directories.")
 		if len(plan.Controllers) > 0 {
-			s.Line("Then let these controllers join one by one, with empty data directories: %s.", ids(plan.Controllers))
+			s.Line("Then start these controllers with empty data directories: %s.", ids(plan.Controllers))
 		}
 		printSecurity(plan, s)
 	})
