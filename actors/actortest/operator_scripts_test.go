@@ -2,6 +2,7 @@ package actortest
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -98,6 +99,22 @@ func TestOperatorScripts(t *testing.T) {
 				o.t.Errorf("doctor advises trimming another topic: %s", problems)
 			}
 			o.stores.Before = o.checkRequest
+		}},
+		{"doctor is obeyed after an object is back", layout{1, 0}, func(o *operator) {
+			o.owner().alter(first, "local.retention.bytes", "0")
+			o.owner().c.RunFor(3 * time.Second)
+			for range 6 {
+				o.loseObject()
+				o.obeyDoctor()
+			}
+		}},
+		{"all controllers start together with empty disks", layout{3, 3}, func(o *operator) {
+			o.loseControllers()
+		}},
+		{"recover the node whose file differs", layout{3, 0}, func(o *operator) {
+			o.changeFile()
+			nodes := o.owner().c.Nodes
+			o.recoverFrom(nodes[slices.IndexFunc(nodes, hasStrayFile)])
 		}},
 		{"full disks again and again", layout{1, 0}, func(o *operator) {
 			for range 4 {
