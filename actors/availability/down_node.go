@@ -81,7 +81,7 @@ func (c *census) downNode(n *cluster.Node) remedy.Advice {
 		advice = remedy.Advise("%s; its maintenance blocks healing, so if it stays down, run %s", advice,
 			remedy.EndMaintenance.With(id))
 	}
-	if loss := c.diskLoss(n); !loss.Empty() {
+	if loss := DiskLoss(c.im, n); !loss.Empty() {
 		return remedy.Advise("%s; only if its disk is lost for good, %s", advice,
 			c.withSecret(remedy.DeclareDiskLost.Losing(loss.String(), id, n.Directory.String())))
 	}
@@ -102,23 +102,11 @@ func (c *census) downNode(n *cluster.Node) remedy.Advice {
 	return remedy.Advise("%s; if it will not return, run %s", advice, remedy.RemoveDeadNode.Losing(loss, id))
 }
 
-// DiskLoss returns what is given up with a node's disk by the partitions that have a majority only with it.
-func DiskLoss(im *cluster.Image, n *cluster.Node) Loss {
-	return lossOf(im, n, func(p *cluster.Partition) bool { return needsDisk(im, p, n.Replica) })
-}
-
-// diskLoss adds the partitions that have lost their majority already. The disk may have their last copy.
-func (c *census) diskLoss(n *cluster.Node) Loss {
-	return lossOf(c.im, n, func(p *cluster.Partition) bool {
-		survivor := slices.Contains(p.Voters, p.ReplicaOf(n.Replica)) && !c.majority(p.Voters, nil)
-		return survivor || needsDisk(c.im, p, n.Replica)
-	})
-}
-
-func lossOf(im *cluster.Image, n *cluster.Node, affected func(*cluster.Partition) bool) (loss Loss) {
+// DiskLoss returns what is given up with a node's disk by the partitions that have no majority without it.
+func DiskLoss(im *cluster.Image, n *cluster.Node) (loss Loss) {
 	for _, ref := range im.ByGroup {
 		p := ref.Partition
-		if !affected(p) {
+		if !needsDisk(im, p, n.Replica) {
 			continue
 		}
 		survivors := 0
@@ -132,8 +120,7 @@ func lossOf(im *cluster.Image, n *cluster.Node, affected func(*cluster.Partition
 	return loss
 }
 
-// needsDisk reports whether a partition has a majority of registered disks now, but may have none without the disk of
-// registration r.
+// needsDisk reports whether a partition may lose its majority, or its last copy, with the disk of registration r.
 func needsDisk(im *cluster.Image, p *cluster.Partition, r wal.ReplicaID) bool {
 	majority := func(voters []wal.ReplicaID, without wal.ReplicaID) bool {
 		left := 0
@@ -145,8 +132,11 @@ func needsDisk(im *cluster.Image, p *cluster.Partition, r wal.ReplicaID) bool {
 		}
 		return left > len(voters)/2
 	}
+	if !majority(p.Voters, 0) { // an unclean election needs the survivors
+		return slices.Contains(p.Voters, p.ReplicaOf(r))
+	}
 	// The group may have reached this target, or an earlier one, without having reported it yet.
 	former := slices.ContainsFunc(p.Former, func(v wal.ReplicaID) bool { return v.Registration() == r })
 	target := p.Target != nil && !majority(p.TargetVoters, r)
-	return majority(p.Voters, 0) && (former || target || !majority(p.Voters, r))
+	return former || target || !majority(p.Voters, r)
 }

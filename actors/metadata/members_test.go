@@ -135,7 +135,8 @@ func TestRegistrationNeeds(t *testing.T) {
 		"it may not yet":   {replicas: []int32{2}, needed: true, before: func(l *leader) { l.moved(1) }},
 		"it has left":      {replicas: []int32{2}, before: func(l *leader) { l.moved(1); l.reached(l.image.Topics["t"].Partitions[0].TargetVoters...) }},
 		"two of three":     {replicas: []int32{1, 2, 3}, needed: true, before: func(l *leader) { l.wiped(3, "") }},
-		"it was lost then": {replicas: []int32{2, 3}, before: func(l *leader) { l.wiped(3, l.image.Nodes[3].Directory.String()) }},
+		"it was lost then": {replicas: []int32{2, 3}, before: func(l *leader) { l.wiped(2, l.image.Nodes[2].Directory.String()) }},
+		"the last copy":    {replicas: []int32{2, 3}, needed: true, before: func(l *leader) { l.wiped(3, l.image.Nodes[3].Directory.String()) }},
 	} {
 		l := newLeader(t, 4)
 		l.create(message.CreateTopic{Name: "t", Partitions: -1, ReplicationFactor: -1, Assignments: map[int32][]int32{0: c.replicas}})
