@@ -20,5 +20,12 @@ var ResolveStrays = &extension.Call[message.ResolveStrays, extension.None]{Name:
 	OnCluster: acl.Alter, Event: "resolve-strays", Target: strayTarget, Limit: large}
 
 func strayTarget(r *message.ResolveStrays) extension.Target {
-	return extension.Target{Resource: acl.Topic, Name: r.Name}
+	t := extension.Target{Resource: acl.Topic, Name: r.Name, Detail: "adopt"}
+	if r.Discard {
+		t.Detail = "delete"
+	}
+	if len(r.Strays) > 0 { // the id decides, whatever the name
+		t.Detail += " " + r.Strays[0].TopicID.String()
+	}
+	return t
 }

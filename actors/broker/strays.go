@@ -60,6 +60,9 @@ func topicOf(partition string) string {
 // keepStray sets a replica aside. One that runs goes on, so that it can be adopted, but no longer deletes records.
 func (rs *replicas) keepStray(ctx actor.Context, im *cluster.Image, g wal.GroupID) {
 	c := rs.running[g]
+	if _, known := rs.strays[g]; known && c == nil {
+		return
+	}
 	if c == nil {
 		log, segments := rs.st.recovery.Groups[g], rs.st.inSegments[g]
 		b := log.Birth
@@ -83,19 +86,25 @@ func (rs *replicas) keepStray(ctx actor.Context, im *cluster.Image, g wal.GroupI
 // deletions is the proof that topics were deleted.
 type deletions struct {
 	im *cluster.Image
-	// applied has those that the node has just applied, which may be more than an image remembers.
-	applied map[kafka.TopicID]bool
+	// known begins with those that the node has just applied, which may be more than an image remembers.
+	known map[kafka.TopicID]bool
 }
 
 func deletionsOf(im *cluster.Image, applied []kafka.TopicID) deletions {
 	d := deletions{im, map[kafka.TopicID]bool{}}
 	for _, id := range applied {
-		d.applied[id] = im.Stored(id) == nil // otherwise it was renamed
+		d.known[id] = im.Stored(id) == nil // otherwise it was renamed
 	}
 	return d
 }
 
-func (d deletions) has(id kafka.TopicID) bool { return d.applied[id] || d.im.Deleted(id) }
+// has searches the image once per topic, since each stray asks at every change of the metadata.
+func (d deletions) has(id kafka.TopicID) bool {
+	if _, ok := d.known[id]; !ok {
+		d.known[id] = d.im.Deleted(id)
+	}
+	return d.known[id]
+}
 
 // sweepStrays deletes the strays whose deletion is recorded by now.
 func (rs *replicas) sweepStrays(ctx actor.Context, deleted deletions) {
