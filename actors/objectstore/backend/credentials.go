@@ -156,7 +156,12 @@ func (p *provider) Retrieve() (credentials.Value, error) {
 		wait = min(wait, max(left/4, time.Second), left)
 	}
 	p.renewAt = now.Round(0).Add(wait) // keys expire by the wall clock, also while the machine is suspended
-	p.stale.Store(p.explain(err))
+	failure := p.explain(err)
+	if failure != nil && temporary {
+		failure.cause = fmt.Sprintf("the keys expire at %s, and there are %s",
+			p.current.Expiration.UTC().Format(time.RFC3339), failure.cause)
+	}
+	p.stale.Store(failure)
 	return p.current, nil
 }
 

@@ -94,6 +94,10 @@ func (i *issuer) failRenewal(t *testing.T, f tokenFailure, s *s3Store) {
 	must(t, errors.Join(requestAt(47), s.RenewalError()))
 	must(t, requestAt(49))
 	expectCause("while the keys are valid", s.RenewalError())
+	text, expiry := fmt.Sprint(s.RenewalError()), i.now().Add(11*time.Minute).UTC().Format(time.RFC3339)
+	if !strings.Contains(text, expiry) || strings.Contains(text, "keys: EOF") {
+		t.Errorf("expected the expiry %s and a clear cause: %s", expiry, text)
+	}
 	asked := i.requests.Load()
 	must(t, requestAt(49))
 	if i.requests.Load() != asked {

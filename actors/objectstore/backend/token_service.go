@@ -3,6 +3,7 @@ package backend
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -62,7 +63,10 @@ func (s *tokenService) explain(err error) *credentialsError {
 		return &credentialsError{objectstore.ErrDenied, err.Error(),
 			"check the token file and the address of the token service"}
 	}
-	cause := fmt.Sprintf("the token service %s answered %d without keys: %v", s.host, s.status, err)
+	cause := fmt.Sprintf("the token service %s answered %d without keys", s.host, s.status)
+	if !errors.Is(err, io.EOF) { // an empty body adds nothing
+		cause += ": " + err.Error()
+	}
 	response, _ := errors.AsType[credentials.ErrorResponse](err)
 	switch {
 	case s.status >= http.StatusInternalServerError, s.status == http.StatusOK, s.status == http.StatusTooManyRequests,
