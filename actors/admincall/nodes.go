@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"chronik/actors/availability"
+	"chronik/actors/cluster"
 	"chronik/protocol/acl"
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
@@ -44,10 +45,10 @@ type NodeStatesResponse struct {
 	Nodes map[int32]NodeState `json:"nodes"`
 	// Offline is the number of partitions without a leader.
 	Offline int `json:"offline"`
-	// Voters is the size of the metadata quorum. Shrunk says that a member has left, or was replaced.
-	Voters int                 `json:"voters,omitempty"`
-	Shrunk bool                `json:"shrunk,omitempty"`
-	Outage availability.Outage `json:"outage,omitzero"`
+	// Voters is the size of the metadata quorum.
+	Voters    int                 `json:"voters,omitempty"`
+	ForcedOut cluster.ForcedOut   `json:"forced_out,omitzero"`
+	Outage    availability.Outage `json:"outage,omitzero"`
 }
 
 // NodeState is a node's flags, and the groups that it leads, the metadata log included.

@@ -82,7 +82,7 @@ func nodeStates(c *Call, _ *extension.None, reply respond[admincall.NodeStatesRe
 			out.Nodes[int32(p.Replicas[0])] = n
 		}
 	}
-	out.Voters, out.Shrunk = len(im.MetaVoters), len(im.Retired) > 0
+	out.Voters, out.ForcedOut = len(im.MetaVoters), im.ForcedOut
 	out.Outage = availability.Examine(c.View())
 	reply(out, nil)
 }

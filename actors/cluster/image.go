@@ -43,6 +43,8 @@ type Image struct {
 	// Retired lists the directories of nodes that left, or were registered again with another directory,
 	// oldest first. They can never return.
 	Retired []wal.DirectoryID
+	// ForcedOut needs feature level 5.
+	ForcedOut ForcedOut
 	// RecoveredBelow is the first registration number after the latest `chronik-server recover`; 0 if there was none.
 	RecoveredBelow wal.ReplicaID
 	Formation      Formation
@@ -62,6 +64,13 @@ type Image struct {
 	Links map[string]*ClusterLink
 	// ProducerSkip is zero until the cluster has had a link.
 	ProducerSkip ProducerSkip
+}
+
+// ForcedOut says for each role whether the last node to leave was removed by force. It tells a cluster that has lost a
+// node from one that is small by choice.
+type ForcedOut struct {
+	Broker     bool `json:"Broker,omitempty"`
+	Controller bool `json:"Controller,omitempty"`
 }
 
 // PartitionRef is a partition and its topic.

@@ -41,6 +41,7 @@ func apply(d *cluster.Image, r *record) {
 	case r.NodeGone != nil:
 		if have := d.Nodes[*r.NodeGone]; have != nil {
 			retire(d, have.Directory)
+			noteRemoval(d, have)
 			delete(d.Nodes, have.ID)
 		}
 	case r.Topic != nil:
@@ -112,6 +113,15 @@ const maxRetired = 1000
 func retire(d *cluster.Image, dir wal.DirectoryID) {
 	d.Retired = append(slices.Clone(d.Retired), dir)
 	d.Retired = d.Retired[max(0, len(d.Retired)-maxRetired):]
+}
+
+func noteRemoval(d *cluster.Image, n *cluster.Node) {
+	forced := n.Removal.Force && d.AtLeast(cluster.Level5)
+	if n.ControllerOnly {
+		d.ForcedOut.Controller = forced
+	} else {
+		d.ForcedOut.Broker = forced
+	}
 }
 
 func putTopic(d *cluster.Image, t *cluster.Topic) {

@@ -50,6 +50,7 @@ type snapshot struct {
 	RecoveredBelow wal.ReplicaID `json:"RecoveredBelow,omitempty"`
 
 	Formation cluster.Formation `json:"Formation,omitzero"`
+	ForcedOut cluster.ForcedOut `json:"ForcedOut,omitzero"`
 
 	History cluster.History `json:"History,omitempty"`
 
@@ -80,7 +81,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 	s.Links, s.ProducerSkip = im.SortedLinks(), im.ProducerSkip
 	s.Access, s.Users = accessOf(im), im.Users.All()
 	s.RecoveredBelow, s.Origin = im.RecoveredBelow, im.Origin
-	s.History = im.History
+	s.History, s.ForcedOut = im.History, im.ForcedOut
 	s.Security, s.Formation = im.Security, im.Formation
 	s.ObjectStore, s.DeletedTopics = im.ObjectStore, storedDeletedTopics(im)
 	for _, n := range im.Nodes {
@@ -150,7 +151,7 @@ func (s *snapshot) image() *cluster.Image {
 	maps.Copy(im.ClientMetrics, s.ClientMetrics)
 	maps.Copy(im.Levels, s.Levels)
 	im.LevelsEpoch, im.RecoveredBelow = s.LevelsEpoch, s.RecoveredBelow
-	im.History = s.History
+	im.History, im.ForcedOut = s.History, s.ForcedOut
 	applyAccess(im, s.Access)
 	applyUsers(im, s.Users)
 	im.ObjectStore, im.DeletedTopics = s.ObjectStore, s.DeletedTopics

@@ -51,11 +51,12 @@ func (e *examination) leaderlessAdvice() remedy.Advice {
 	return availability.UnexaminedLeaderless()
 }
 
-// findFragile reports what one more failure takes offline. A cluster that was founded small is the operator's choice.
+// findFragile reports what one more failure takes offline. A small cluster is the operator's choice, unless a
+// forced removal has made it so.
 func (e *examination) findFragile(topics []string, needed int) {
 	brokers := len(e.nodes) + len(e.down)
 	switch {
-	case e.states.Shrunk && brokers == 2:
+	case e.states.ForcedOut.Broker && brokers == 2:
 		e.advise(Warning, remedy.Advise("add a third node with %s, then check again", remedy.AddNode.With()),
 			"only two brokers are left, so no partition has three replicas, and either broker's failure takes topics offline")
 	case brokers < needed:
@@ -69,7 +70,7 @@ func (e *examination) findFragile(topics []string, needed int) {
 		e.advise(Warning, advice, "topics with fewer than %d replicas, which one failed node takes offline: %s",
 			needed, someOf(topics))
 	}
-	if e.states.Shrunk && e.states.Voters == 2 && len(e.controllers()) > 0 {
+	if e.states.ForcedOut.Controller && e.states.Voters == 2 && len(e.controllers()) > 0 {
 		e.advise(Warning, remedy.Advise("add a node with process.roles=controller; %s prints its command", remedy.AddNode.With()),
 			"only two metadata voters are left, and either one's failure stops all changes of the metadata")
 	}

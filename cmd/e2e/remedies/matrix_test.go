@@ -21,6 +21,7 @@ var cases = []struct {
 	{"dead-disk", deadDisk, clusters, pinned},
 	{"dead-controller-disk", deadControllerDisk, []topology{controllers}, ""},
 	{"forced-removal", forcedRemoval, clusters, three},
+	{"small-by-choice", smallByChoice, []topology{three}, ""},
 	{"forced-controller-removal", forcedControllerRemoval, []topology{controllers}, ""},
 	{"maintenance", maintenance, clusters, ""},
 	{"dead-in-maintenance", deadInMaintenance, clusters, ""},

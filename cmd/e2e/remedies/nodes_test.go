@@ -64,6 +64,15 @@ func forcedControllerRemoval(s *site) {
 	s.add(14, "--join", s.peer)
 }
 
+// smallByChoice drains one of three nodes, which is no finding.
+func smallByChoice(s *site) {
+	s.ok("cluster set-replication-factor --all 2")
+	s.ok("cluster remove-node 3 --yes")
+	s.forget(3)
+	s.notAdvised(remedy.AddNode)
+	s.chosen.replicas, s.chosen.factors = nil, []int{2, 2, 2}
+}
+
 func maintenance(s *site) {
 	s.ok("topic create wide --partitions 60")
 	s.ok("cluster maintenance on 3")
