@@ -64,7 +64,7 @@ func (rs *replicas) tickOverfull(ctx actor.Context) {
 		return
 	}
 	rs.log.Error("not enough memory to start all partition replicas; the newest stay offline and keep their data; "+
-		"delete topics, or "+budget.Remedy,
+		"delete unused topics, or "+budget.Remedy,
 		"running", len(rs.order), "offline", o.reported, "memory", budget.Size(rs.node.Budget.Memory()))
 }
 

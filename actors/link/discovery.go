@@ -151,4 +151,4 @@ func (d *discovery) unmirrored() (first *sourceTopic) {
 var errGone = errors.New("the source no longer has the topic, or the link's user lacks Describe on it")
 
 var errOvercompacted = errors.New("the source has turned compaction off, and may keep records that were compacted here; " +
-	"run `link verify`, then delete the topic here to copy it anew, or keep it with " + remedy.ResumeLink.With().String())
+	"run `link verify`, then keep the mirror with " + remedy.ResumeLink.With().String() + ", or " + remedy.Recopy("").Text)

@@ -147,8 +147,8 @@ func (f findings) ofCopying(link string, t *admincall.LinkTopicInfo, see string)
 	for _, p := range t.Partitions {
 		if p.Stopped {
 			keep := remedy.KeepMirror.Losing(uncopied(t), link, regexp.QuoteMeta(t.Name))
-			f.advise(health.MirrorStopped, t.Name, remedy.Advise("fix the reported cause, or delete the topic here to copy "+
-				"it anew; %s keeps it as it is", keep),
+			f.advise(health.MirrorStopped, t.Name,
+				remedy.Advise("fix the reported cause, keep the mirror as it is with %s, or %s", keep, remedy.Recopy(t.Name)),
 				"mirror %s-%d has stopped: %s", t.Name, p.Partition, p.Problem)
 		} else {
 			f.add(health.ClusterLinkFailing, link, see, "link %s does not copy %s-%d: %s", link, t.Name, p.Partition, p.Problem)
@@ -175,8 +175,8 @@ func (f findings) ofPromotion(r *runner, t *admincall.LinkTopicInfo, m *cluster.
 	p := r.promotions[m.Attempt]
 	switch {
 	case t.DivergedFrom != "":
-		f.add(health.TopicDiverged, t.Name, "`link status` has the offsets; recover what you need, then delete the topic "+
-			"and any mirror of it",
+		f.advise(health.TopicDiverged, t.Name, remedy.Advise("`link status` has the offsets; recover what you need, then "+
+			"run %s, and delete any mirror of it", remedy.DeleteTopic.Losing("the records at those offsets", t.Name)),
 			"topic %s has records of %s that the new primary lacks", t.Name, t.DivergedFrom)
 	case m.ReadOnly() && m.Link == "":
 		f.advise(health.MirrorUnlinked, r.name, remedy.Advise("follow that cluster with %s, or make the topics writable with %s",

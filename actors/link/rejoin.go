@@ -15,7 +15,7 @@ import (
 )
 
 var errNotTakenOver = errors.New("the topic is writable here, and the source has not taken it over; " +
-	"if the source is its primary, delete it here to mirror it")
+	"if the source is its primary, " + remedy.Recopy("").Text)
 
 func tookOver(role admincall.LinkRole, t *cluster.Topic) bool {
 	return role.ID == t.ID && role.State == cluster.Promoted && len(role.Ends) > 0 && role.Attempt >= mirrorOf(t).Attempt

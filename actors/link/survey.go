@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
+	"chronik/actors/health/remedy"
 	"chronik/actors/kafkaclient"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
@@ -74,9 +75,11 @@ func describeTopic(im *cluster.Image, l *cluster.ClusterLink, t *kmsg.MetadataRe
 	case t.ErrorCode != 0:
 		s.err = kafkaclient.Refusal(t.ErrorCode, "Describe", fmt.Sprintf("topic %q", s.Name))
 	case s.relation == recreated:
-		s.err = errors.New("the topic was created again at the source; delete it here to copy the new one")
+		s.err = fmt.Errorf("the topic was created again at the source; to copy the new one, run on this cluster %s",
+			remedy.DeleteTopic.Losing("all records of the old one"))
 	case s.relation == conflicting:
-		s.err = errors.New("another topic of this name exists here; delete it, or leave it out with --topics")
+		s.err = fmt.Errorf("another topic of this name exists here; leave it out with --topics, or run on this cluster %s",
+			remedy.DeleteTopic.Losing("all its records"))
 	}
 	return s
 }

@@ -73,7 +73,7 @@ func (c *capacity) admitPartitions(im *cluster.Image, creator string, ps []*clus
 	n, least := int64(len(ps)), c.smallest(im)
 	if !internal && !c.partitions.fits(creator, n, int64(least.MaxClusterPartitions())) {
 		return fmt.Errorf("the cluster would have %d partitions, above the limit of %d for its smallest node with %s "+
-			"of memory; delete topics, or %s",
+			"of memory; delete unused topics, or %s",
 			c.partitions.total+n, least.MaxClusterPartitions(), budget.Size(least.Memory()), moreMemory)
 	}
 	if err := c.admitReplicas(im, creator, added, internal); err != nil {
@@ -125,7 +125,7 @@ func (c *capacity) admitReplicas(im *cluster.Image, creator string, added map[ka
 		b, have, more := c.budgetOf(n), c.replicasOn(n.ID), int64(added[n.ID])
 		if !internal && more > 0 && !have.fits(creator, more, int64(b.MaxReplicas())) {
 			return fmt.Errorf("node %d would hold %d partition replicas, above its limit of %d for %s of memory; "+
-				"delete topics, add nodes, or %s",
+				"delete unused topics, add nodes, or %s",
 				n.ID, have.total+more, b.MaxReplicas(), budget.Size(b.Memory()), moreMemory)
 		}
 	}

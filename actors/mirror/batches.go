@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"chronik/actors/budget"
+	"chronik/actors/health/remedy"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 )
@@ -186,7 +187,8 @@ func (c *cursor) admit(h *batch.Header, r rules) error {
 
 func corrupt(at kafka.Offset, what string) error {
 	return fmt.Errorf("%w at offset %d (%s); move its leadership to an intact replica, or trim the source beyond the batch "+
-		"and delete the topic here", errCorrupt, at, what)
+		"and run on this cluster %s", errCorrupt, at, what,
+		remedy.CopyMirrorAgain.Losing("the batch and all earlier records of its partition, on both clusters"))
 }
 
 func tooLarge(at kafka.Offset) error {

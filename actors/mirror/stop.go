@@ -54,12 +54,12 @@ func (r *stopReason) remedy() string {
 		return "; if it was compacted earlier, add it to the pattern of " + remedy.AcceptGaps.With().String() + "; " +
 			"otherwise a segment at the source is corrupt: move the partition's leadership to an intact replica"
 	case errLostTier:
-		return "; delete the topic here to copy it anew"
+		return "; " + remedy.Recopy("").Text
 	}
 	keep := "; the mirror may have records that the source lacks: keep it with " +
 		remedy.KeepMirror.Losing(remedy.UnknownLag).String()
 	if r == errNoTopic {
 		return keep
 	}
-	return keep + ", which leaves the source's newer records behind, or delete the topic here to copy it anew"
+	return keep + ", or " + remedy.Recopy("").Text
 }

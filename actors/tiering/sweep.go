@@ -12,6 +12,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/actors/health"
+	"chronik/actors/health/remedy"
 	"chronik/actors/objectstore"
 	"chronik/actors/restorepoint"
 	"chronik/wal"
@@ -193,7 +194,7 @@ func (s *sweep) checkRestores(ctx context.Context) error {
 	for _, id := range s.restoring {
 		if !slices.Contains(ids, id) {
 			return fmt.Errorf("a topic is being restored from point %s, which is gone; wait until it has copied its "+
-				"history, or delete it", id)
+				"history, or run %s", id, remedy.DeleteTopic.Losing("all records of the restored topic"))
 		}
 	}
 	return nil

@@ -62,6 +62,11 @@ var runbooks = []struct{ page, section string }{
 	{"autopilot.md", "Dead nodes"},
 	{"object-store.md", "Copies of a cluster"},
 	{"upgrades.md", ""},
+	{"disaster-recovery.md", "When it fails"},
+	{"disaster-recovery.md", "What a point guarantees"},
+	{"disaster-recovery.md", "Copying the files"},
+	{"cluster-links.md", "Stopped partitions"},
+	{"cluster-links.md", "A lost primary"},
 }
 
 func TestRunbooksUseTheRemedies(t *testing.T) {
@@ -87,8 +92,9 @@ func TestRunbooksUseTheRemedies(t *testing.T) {
 func spells(row remedy.Row, command string) bool {
 	path, _, _ := strings.Cut(row.Command, " {")
 	path, _, _ = strings.Cut(path, " -")
+	known := append(strings.Fields(row.Command), "--dry-run", "--yes", "--bootstrap-server")
 	foreign := slices.ContainsFunc(strings.Fields(command), func(word string) bool {
-		return strings.HasPrefix(word, "--") && word != "--dry-run" && !slices.Contains(strings.Fields(row.Command), word)
+		return strings.HasPrefix(word, "--") && !slices.Contains(known, word)
 	})
 	return path != "" && strings.HasPrefix(command+" ", path+" ") && !foreign
 }

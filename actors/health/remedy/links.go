@@ -61,3 +61,9 @@ var linkRows = []Entry{ResumeLink, CreateLink, UpdateLink, AcceptGaps, DeleteLin
 
 // UnknownLag is the loss of a forced promotion while the end of the source is unknown.
 const UnknownLag = "an unknown number of records that only the source has"
+
+// Recopy is the advice to delete a mirror, which its link then copies again. topic is "" if it is unknown.
+func Recopy(topic string) Advice {
+	return Advise("copy the topic anew by running, on this cluster, %s",
+		CopyMirrorAgain.Losing("all its records that the source does not have", topic))
+}

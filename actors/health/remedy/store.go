@@ -32,7 +32,7 @@ var (
 	CopyMirrorAgain = Lossy{
 		Name:    "copy-mirror-again",
 		Command: "topic delete {TOPIC}",
-		When:    "A mirror cannot read a tiered object, and no copy of that is left.",
+		When:    "A mirror has stopped, differs from its source, or has lost a tiered object.",
 		GivesUp: "the records that the source no longer has",
 	}
 	StopUploads = Lossy{

@@ -22,7 +22,7 @@ var (
 	DeleteTopic = Lossy{
 		Name:    "delete-topic",
 		Command: "topic delete {TOPIC}",
-		When:    "A disk is full, and nobody needs the topic. The command asks.",
+		When:    "Nobody needs a topic that fills a disk, has diverged, or blocks a link or a sweep. The command asks.",
 		GivesUp: "the topic, on all replicas",
 	}
 	RestoreTopic = Safe{

@@ -168,8 +168,10 @@ func severity(critical bool) Status {
 
 func checkNodes(e *examination) {
 	e.findDownNodes()
-	if errors.Is(e.quorumErr, errNoQuorum) {
-		e.advise(Critical, availability.NoQuorum(), "%v, so topics and configs cannot be changed", e.quorumErr)
+	// A short timeout ends the query early, but the nodes know whether they have a leader.
+	reported := e.quorumErr != nil && e.states.Outage.Quorum.Text != ""
+	if reported || errors.Is(e.quorumErr, errNoQuorum) {
+		e.advise(Critical, availability.NoQuorum(), "%v, so topics and configs cannot be changed", errNoQuorum)
 	} else {
 		e.failed(e.quorumErr)
 	}
@@ -204,8 +206,8 @@ func checkSync(e *examination) {
 }
 
 func checkDisks(e *examination) {
-	const advice = "enlarge the disk, lower retention.ms or retention.bytes of the largest topics " +
-		"(`chronik-server topic list`), or add a node"
+	advice := remedy.Advise("enlarge the disk, add a node, or give up records of the largest topics "+
+		"(`chronik-server topic list`) by a trim or a shorter retention: %s shows how many they have", remedy.PreviewTrim.With())
 	var err error
 	for _, n := range e.members() {
 		err = cmp.Or(err, n.refused)
@@ -215,12 +217,12 @@ func checkDisks(e *examination) {
 				e.find(Critical, "see the node's log", "node %d cannot use %s: %v", n.id, d.Dir,
 					kerr.ErrorForCode(d.ErrorCode))
 			case d.TotalBytes > 0 && d.UsableBytes >= 0 && free < lowDisk:
-				e.find(severity(free < veryLowDisk), advice, "node %d has %.1f%% of its disk free (%d MiB)",
+				e.advise(severity(free < veryLowDisk), advice, "node %d has %.1f%% of its disk free (%d MiB)",
 					n.id, 100*free, d.UsableBytes>>20)
 			}
 		}
 		if r := n.health; r != nil && r.UntilFull > 0 && r.UntilFull < soonFull {
-			e.find(Warning, advice, "the disk of node %d will be full in %v at the recent rate",
+			e.advise(Warning, advice, "the disk of node %d will be full in %v at the recent rate",
 				n.id, r.UntilFull.Round(time.Second))
 		}
 	}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/availability"
 	"chronik/actors/group"
 	"chronik/actors/health"
 )
@@ -87,6 +89,9 @@ func TestEachProblemIsOneFinding(t *testing.T) {
 		{"warning nodes", func(_ *facts, r *report) { r.Conditions = reported("of a later release", "new") }},
 		{"warning nodes", func(f *facts, _ *report) { f.down = []int32{7} }},
 		{"critical nodes", func(f *facts, _ *report) { f.quorumErr = errNoQuorum }},
+		{"critical nodes", func(f *facts, _ *report) {
+			f.quorumErr, f.states.Outage.Quorum = context.DeadlineExceeded, availability.NoQuorum()
+		}},
 		{"unknown nodes", func(f *facts, _ *report) { f.quorumErr = kerr.ClusterAuthorizationFailed }},
 		{"critical addresses", func(f *facts, _ *report) { f.nodes[1].unreachable = errors.New("refused") }},
 		{"critical addresses", func(_ *facts, r *report) { r.NodeID = 2 }},
