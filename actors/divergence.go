@@ -90,33 +90,24 @@ func (d *Divergences) Add(g wal.GroupID, name string, commit wal.Index) {
 		return
 	}
 	n := d.node
+	n.Env.Clock.After(0, func() { d.store(g, commit) })
+	if g == wal.MetaGroup { // package metadata reports it
+		return
+	}
 	c := health.Condition{Subject: name,
 		Problem: name + " has committed entries that its leader lacks, because another node was rolled back; " +
 			"this replica keeps them and does not follow",
 	}.Advise("stop this node, move %s aside, and start the node with an empty directory; then export the missing "+
 		"records from the old one with %s", n.DataDir, remedy.Export.With())
-	if g == wal.MetaGroup {
-		c.Problem = fmt.Sprintf("this node has newer metadata than the metadata leader, up to entry %d; it keeps them "+
-			"and does not follow", commit)
-		c = c.Advise("%s", remedy.OutdatedMetadata())
-	}
-	n.Health.Conditions.Raise(divergedKind(g), c)
+	n.Health.Conditions.Raise(health.ReplicaDiverged, c)
 	n.Env.Log.Error("replica has diverged from its leader", "partition", name, "advice", c.Advice)
-	n.Env.Clock.After(0, func() { d.store(g, commit) })
-}
-
-func divergedKind(g wal.GroupID) health.Kind {
-	if g == wal.MetaGroup {
-		return health.MetadataDiverged
-	}
-	return health.ReplicaDiverged
 }
 
 // Remove is for a replica that commits further entries, or whose topic is deleted.
 func (d *Divergences) Remove(g wal.GroupID) {
 	if found, ok := d.marks.LoadAndDelete(g); ok {
 		m := found.(divergenceMark)
-		d.node.Health.Conditions.Clear(divergedKind(g), m.name)
+		d.node.Health.Conditions.Clear(health.ReplicaDiverged, m.name)
 		d.node.Env.Clock.After(0, func() { d.store(g, m.commit) })
 	}
 }

@@ -3,6 +3,7 @@ package actortest
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -205,4 +206,44 @@ func TestOutdatedBrokerIsRecoveredFirst(t *testing.T) {
 	if o.brokers[0].View().Image().BrokerConfigs[""]["log.retention.ms"] != "-1" {
 		t.Error("the change is lost")
 	}
+}
+
+// The outdated controller creates a topic with a broker that has missed another. The operator keeps the proper side.
+func TestOutdatedSideHasChangesToo(t *testing.T) {
+	o := newOutdating(t, 1, 1)
+	kept, other := o.brokers[:2], o.brokers[2]
+	says := func(n *Node, text string) {
+		o.await(text, func() bool {
+			return slices.ContainsFunc(n.Handle.Node.Health.Conditions.Of(health.MetadataDiverged),
+				func(c health.Condition) bool { return strings.Contains(c.Problem, text) })
+		})
+	}
+	o.write()
+	o.copies = o.swapDisks(nil)
+	other.Crash()
+	o.RunFor(10 * time.Second)
+	if !o.acknowledges(kept[0], "orders") {
+		t.Fatal("the proper side has made no change")
+	}
+	o.RunFor(time.Second)
+	for _, n := range kept {
+		n.Crash()
+	}
+	o.swapDisks(o.copies)
+	other.Start()
+	o.RunFor(10 * time.Second)
+	if !o.acknowledges(other, "side") {
+		t.Fatal("the outdated side has made no change")
+	}
+	for _, n := range kept {
+		n.Start()
+	}
+	says(o.controllers[0], "both sides have made changes; newest topics here: side")
+	says(kept[0], "newest topics here: orders, t")
+	o.recoverFrom(kept[0])
+	says(other, "both sides have made changes; newest topics here: side")
+	other.Crash()
+	other.Disk = vfs.NewMem()
+	other.Start()
+	o.mustBeWhole()
 }

@@ -58,7 +58,9 @@ func (c *census) needsVote(n *cluster.Node) bool {
 	candidates := c.running(func(o *cluster.Node) bool {
 		return o.ControllerOnly == n.ControllerOnly && !o.Removing && o.Vote != cluster.VoteNever
 	})
-	return slices.Contains(c.im.MetaVoters, n.Replica) && len(candidates) < 3
+	// After a recovery, a controller gets its vote back only once it is admitted.
+	votes := slices.Contains(c.im.MetaVoters, n.Replica) || n.ControllerOnly && n.Vote != cluster.VoteNever
+	return votes && len(candidates) < 3
 }
 
 // withSecret completes a step that starts an empty node: the cluster secret may have been on its disk.

@@ -44,6 +44,7 @@ func TestOutageAdvice(t *testing.T) {
 		{"a spare node", ids{6}, unchanged, remove, ""},
 		{"no spare broker", ids{6}, (*scene).dedicateControllers, replace, ""},
 		{"no spare voter", ids{3}, (*scene).dedicateControllers, replace, ""},
+		{"a controller after a recovery", ids{3}, func(s *scene) { s.dedicateControllers(); s.im.MetaVoters = replicas{1} }, replace, ""},
 		{"maintenance", ids{6}, func(s *scene) { s.im.Nodes[6].Maintenance = true },
 			"start-node end-maintenance replace-disk remove-dead-node", ""},
 		{"no quorum", ids{6, 2, 3}, unchanged, "start-node", "preview-election"},

@@ -113,6 +113,9 @@ func (c *clients) logOutcast(why string) {
 // logStale logs that the node has stopped waiting for the cluster. That is normal for the first node to start, so it
 // is a warning only if the node has earlier metadata, and clients are about to get it.
 func (c *clients) logStale(why string) {
+	if len(c.auth.Listeners) == 0 { // a dedicated controller
+		return
+	}
 	level := slog.LevelInfo
 	if c.life.formed && len(c.early) > 0 {
 		level = slog.LevelWarn

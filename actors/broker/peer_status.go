@@ -225,7 +225,7 @@ func (ps *peers) whyNotCurrent() string {
 	case ps.node.View.Leader(wal.MetaGroup).Leader == kafka.NoNode:
 		return "No leader elected yet: " + ps.waitsFor()
 	case !ps.life.current:
-		return "replaying the metadata log"
+		return "replaying the metadata log, or waiting for its leader; if this lasts, run `chronik-server cluster doctor`"
 	}
 	return ""
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/asynkron/protoactor-go/actor"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -14,7 +15,6 @@ import (
 	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/actors/raftgroup"
-	"chronik/protocol/kafka"
 	"chronik/raftnode"
 	"chronik/wal"
 )
@@ -24,8 +24,6 @@ const (
 	objectionTicks = 50
 	// graceTicks is how long after its election an only voter waits to hear from all members.
 	graceTicks = 25
-	// leaderSubject is the subject of the leader's condition.
-	leaderSubject = "leader"
 )
 
 // guard keeps a leader from deciding anything while a member has committed entries that it lacks. Raft rules that out,
@@ -39,6 +37,9 @@ type guard struct {
 	ticks      int
 	graceEnd   int                   // the tick; 0 once the wait is over
 	objections map[wal.ReplicaID]int // the tick of each member's last one
+	// forked is set if the leader's side certainly has changes of its own: this leader has made one, or this follower
+	// has found one in a snapshot.
+	forked bool
 }
 
 // observe notes an objection, or objects to a leader that this replica ignores.
@@ -62,31 +63,63 @@ func (g *guard) observe(ctx actor.Context, m *pb.Message) {
 	}
 }
 
-func (g *guard) roleChanged() { g.graceEnd = g.ticks + graceTicks }
+func (g *guard) roleChanged() {
+	g.graceEnd = g.ticks + graceTicks
+	g.forked = false
+}
 
-// tick expires objections, and reports the others.
+// tick expires objections, and reports a divergence.
 func (g *guard) tick(n int, im *cluster.Image) {
 	g.ticks += n
-	var nodes []kafka.NodeID
+	var members []string
 	for r := range g.objections {
 		member := im.NodeByReplica(r)
 		if member == nil || g.ticks-g.objections[r] > objectionTicks {
 			delete(g.objections, r)
 		} else {
-			nodes = append(nodes, member.ID)
+			members = append(members, fmt.Sprint("node ", member.ID))
 		}
 	}
-	if len(nodes) == 0 {
-		g.node.Health.Conditions.Clear(health.MetadataDiverged, leaderSubject)
-		return
+	slices.Sort(members)
+	switch {
+	case len(members) > 0:
+		g.report(im, "this metadata leader is outdated and refuses all changes: it lacks metadata committed by "+few(members))
+	case g.node.Divergences().Has(wal.MetaGroup):
+		g.report(im, "this node has committed metadata that the metadata leader lacks, and does not follow it")
+	default:
+		g.node.Health.Conditions.Clear(health.MetadataDiverged, "")
 	}
-	slices.Sort(nodes)
-	c := health.Condition{Subject: leaderSubject,
-		Problem: fmt.Sprintf("this metadata leader is outdated and refuses all changes: nodes %v have committed "+
-			"metadata that it lacks", nodes)}.Advise("%s", remedy.OutdatedMetadata())
+}
+
+// report adds what an operator needs to choose between the sides.
+func (g *guard) report(im *cluster.Image, problem string) {
+	if g.forked {
+		problem += "; both sides have made changes"
+	}
+	if topics := newestTopics(im); topics != "" {
+		problem += "; newest topics here: " + topics
+	}
+	c := health.Condition{Problem: problem}.Advise("%s", remedy.OutdatedMetadata())
 	if g.node.Health.Conditions.Raise(health.MetadataDiverged, c) {
-		g.node.Env.Log.Error("metadata leader is outdated; refusing changes", "peers", nodes, "advice", c.Advice)
+		g.node.Env.Log.Error("metadata have diverged", "detail", problem, "advice", c.Advice)
 	}
+}
+
+// newestTopics names the users' topics that were created last, newest first.
+func newestTopics(im *cluster.Image) string {
+	const most = 5
+	var groups []wal.GroupID
+	for _, t := range im.Topics {
+		if !t.Internal {
+			groups = append(groups, t.Partitions[0].Group)
+		}
+	}
+	slices.Sort(groups)
+	var names []string
+	for _, g := range slices.Backward(groups[max(0, len(groups)-most):]) {
+		names = append(names, im.ByGroup[g].Topic.Name)
+	}
+	return strings.Join(names, ", ")
 }
 
 // outdatedLeader is what clients are told when a command times out for that reason.

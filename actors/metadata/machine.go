@@ -55,6 +55,7 @@ func (m *Metadata) Apply(entries []wal.Entry) {
 			}
 			applyEntry(next, e, x)
 			changed = true
+			m.guard.forked = m.g.Leading() && e.Term == m.g.Role().Term
 			for k := range x.Records {
 				revives = revives || x.Records[k].revives()
 			}
@@ -205,6 +206,7 @@ func (m *Metadata) Prepare(_ wal.ReplicaID, data []byte, _ wal.Position, done fu
 		return
 	}
 	if !continues(s.image(), m.image) {
+		m.guard.forked = m.image.History.Lacks(s.History.Last())
 		m.g.Diverge()
 		done(false)
 		return

@@ -73,9 +73,11 @@ var replicaRows = []Entry{SetReplicas, SetAllReplicas, Rebalance, PreviewElectio
 
 // OutdatedMetadata is the advice for a metadata leader that lacks entries which members have committed.
 func OutdatedMetadata() Advice {
-	return Advise("stop any dedicated controllers; stop one node that has the newer metadata, run %s there, and start "+
-		"it; then start the controllers with empty data directories. If both sides have made changes, see "+
-		"`chronik-server help recovery`", RecoverQuorum.With())
+	return Advise("if a controller runs on a copy and its proper disk exists, start it with that disk. Otherwise stop any "+
+		"dedicated controllers; stop one node that has what the leader lacks, run %s there, and start it; then start the "+
+		"controllers with empty data directories. If any node reports that both sides have made changes, recover only "+
+		"once, on the side to keep; the other side's nodes then need empty directories: see `chronik-server help recovery`",
+		RecoverQuorum.With())
 }
 
 // LostQuorum is the advice for a metadata quorum whose majority does not return.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -77,7 +78,11 @@ func uncleanElection(r *command.Run) error {
 		r.Say("no election needed: these partitions all have a leader")
 		return r.Show(result, nil)
 	case accept:
-		loss := fmt.Sprintf("give up the records that only unreachable replicas have of %s", parts)
+		names := make([]string, len(parts))
+		for i, p := range parts {
+			names[i] = fmt.Sprint(p)
+		}
+		loss := "give up the records that only unreachable replicas have of " + strings.Join(names, ", ")
 		if err := r.Confirm(loss); err != nil {
 			return err
 		}

@@ -114,7 +114,7 @@ func (c *Command) run(line *cli.Context, action func(*Run) error) error {
 	case interrupted:
 		return ErrInterrupted
 	case r.met && errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%w; check the cluster with %s", err, r.Suggest("cluster doctor"))
+		return fmt.Errorf("%w; any change may still take effect; check the cluster with %s", err, r.Suggest("cluster doctor"))
 	}
 	return cmp.Or(err, r.writeErr)
 }
