@@ -13,7 +13,7 @@ import (
 
 // setMaintenance sends the command through a node, if that runs. It may get lost.
 func (n *Node) setMaintenance(of *Node, on bool) {
-	if n.Handle == nil {
+	if n.Handle == nil || n.Handle.Node.Metadata() == nil {
 		return
 	}
 	body, err := json.Marshal(message.SetNodeState{Nodes: []kafka.NodeID{kafka.NodeID(of.ID)}, Maintenance: &on})
