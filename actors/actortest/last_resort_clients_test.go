@@ -49,6 +49,9 @@ func (w *lossClients) await(what string, done func() bool) {
 // newest returns the newest metadata of a running node, or nil.
 func (w *lossClients) newest() (im *cluster.Image) {
 	for _, n := range w.c.Nodes {
+		if n.rolledBack && w.c.OnEvent == nil && !slices.Contains(w.c.brokers(), n) { // an outdated controller
+			continue
+		}
 		if v := n.View(); v != nil && (im == nil || v.Image().Index > im.Index) {
 			im = v.Image()
 		}

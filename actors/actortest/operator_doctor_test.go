@@ -143,6 +143,9 @@ func (o *operator) loseNode() bool {
 	s.c.RunFor(5 * time.Second)
 	id := kafka.NodeID(n.ID)
 	advice := availability.Examine(s.runningBroker().View()).Nodes[id]
+	if len(advice.Remedies) == 0 {
+		o.t.Fatalf("doctor has no remedy for node %d", id)
+	}
 	if r, ok := remedy.Find(advice.Remedies, remedy.EndMaintenance); ok {
 		o.follow(r)
 	}

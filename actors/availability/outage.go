@@ -120,7 +120,7 @@ func (c *census) leaderless() remedy.Advice {
 	case stopped:
 		return UnexaminedLeaderless()
 	case electing:
-		return remedy.Advise("a majority of their replicas is running, so wait for the election, or see the other findings")
+		return remedy.Advise("enough of their nodes are running; see the other findings, or wait for the election if there are none")
 	}
 	return remedy.Advice{}
 }

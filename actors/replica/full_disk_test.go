@@ -68,6 +68,7 @@ func TestFullDiskNamesTheTrimThatFreesIt(t *testing.T) {
 	for _, how := range []string{"trim", "retention.bytes"} {
 		t.Run(how, func(t *testing.T) {
 			b, l := fullDisk(t, 0)
+			l.PublishTopic()
 			if how == "trim" {
 				b.deleteBefore(10)
 			} else {

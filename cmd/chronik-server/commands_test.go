@@ -157,7 +157,7 @@ func TestConfirmationWithoutTerminal(t *testing.T) {
 	}
 	needYes := []string{"topic trim", "topic delete", "group reset", "group delete", "transaction abort", "backup delete",
 		"cluster take-over-store", "cluster detach-store", "schema delete", "link promote", "link switchover",
-		"link copy-offsets", "cluster delete-strays"}
+		"link copy-offsets", "cluster delete-strays", "cluster confirm"}
 	addr := startNode(t)
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.Confirm == 0 && !slices.Contains(needYes, path) {
@@ -185,7 +185,7 @@ func TestExamplesPrintOneDocument(t *testing.T) {
 		"cluster secure": "--dry-run", "topic create": "other", "user create": "bob", "acl learn": "User:alice --duration 1ms"}
 	// These need more than an idle node. The end-to-end tests read their output.
 	skipped := []string{"cluster remove-node", "topic produce", "topic consume", "transaction describe",
-		"transaction abort", "backup delete", "schema import", "cluster adopt-strays", "cluster delete-strays"}
+		"transaction abort", "backup delete", "schema import", "cluster adopt-strays", "cluster delete-strays", "cluster confirm"}
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.HTTP || slices.Contains(skipped, path) || strings.HasPrefix(path, "link ") && path != "link list" {
 			return

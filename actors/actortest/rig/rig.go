@@ -251,7 +251,7 @@ func (m *Machine) bootGroups(spawn func(actors.Kind, func() actor.Actor) *actor.
 	}
 	node.View.Publish(&im)
 	if o.ObjectStore && !o.Metadata {
-		m.publishTopic()
+		m.PublishTopic()
 	}
 	if o.Metadata {
 		snapshot, err := metadata.Load(m.Disk, DataDir)

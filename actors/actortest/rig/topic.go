@@ -7,8 +7,8 @@ import (
 	"chronik/wal"
 )
 
-// publishTopic publishes an image with the rig's partitions, since leaders of tiered ones look them up.
-func (m *Machine) publishTopic() {
+// PublishTopic publishes an image with the rig's partitions, for replicas that look them up.
+func (m *Machine) PublishTopic() {
 	im := *m.Actors.View.Image()
 	t := &cluster.Topic{Name: "t", ID: kafka.TopicID{1}, Configs: m.rig.o.Configs}
 	im.Index, im.ByGroup = 1+m.rig.configured, map[wal.GroupID]cluster.PartitionRef{}
@@ -28,7 +28,7 @@ func (r *Rig) Configure(configs map[string]string) {
 		if !m.Alive() {
 			continue
 		}
-		m.publishTopic()
+		m.PublishTopic()
 		for _, g := range r.o.Groups {
 			m.Send(m.PID(g), &message.ConfigChanged{Configs: configs})
 		}
