@@ -7,13 +7,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"chronik/actors/cluster"
 	"chronik/actors/health"
 	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/actors/restorepoint"
 	"chronik/actors/transaction"
+	"chronik/protocol/batch"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
 	"chronik/wal"
 	"chronik/wal/vfs"
 )
@@ -326,4 +331,68 @@ func TestSettingsInDoubtAfterRepair(t *testing.T) {
 	}
 	u.awaitExpiry()
 	u.await("the offset and the point to expire", func() bool { return u.fetchOffset(other) < 0 && oldestPoint() != point })
+}
+
+func TestSettingsThatDeferCompactionRequireKeys(t *testing.T) {
+	u := newUnequal(t, 3)
+	setOn(u.c.Nodes[:2], "log.cleanup.policy", "compact")
+	u.begin(nil)
+	leader := u.node("3")
+	sendKeyless := func(want kerror.Code) {
+		t.Helper()
+		u.lead(leader, "t")
+		raw := batch.Build(batch.Params{}, []batch.Record{{Timestamp: kafka.Timestamp(Epoch.UnixMilli())}})
+		req := &kmsg.ProduceRequest{Version: 8, Acks: -1, TimeoutMillis: 3000, Topics: []kmsg.ProduceRequestTopic{
+			{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: raw}}}}}
+		u.askNode(leader, req, func(r kmsg.Response) bool {
+			if got := kerror.Code(r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode); got != want {
+				t.Errorf("got %v, expected %v", got, want)
+			}
+			return true
+		})
+	}
+	sendKeyless(kerror.InvalidRecord)
+	u.advised(health.SettingsDiffer, "refuse records without a key", remedy.AlignSetting)
+	leader.ask(t, message.CmdAlterConfigs, message.AlterConfigs{Resources: []message.AlterResource{
+		{Type: 2, Name: "t", Ops: []message.AlterConfig{{Key: "cleanup.policy", Value: new("delete")}}}}})
+	sendKeyless(kerror.None)
+}
+
+// A broker has missed the same change as its controller. With ACLs, its barriers are still answered.
+func TestSettingsOfAnOutdatedLeaderExpireNothing(t *testing.T) {
+	for _, acls := range []bool{false, true} {
+		o := newOutdating(t, 1, 1)
+		behind := o.brokers[0]
+		behind.Crash()
+		o.set("log.retention.ms", "-1")
+		o.RunFor(time.Second)
+		o.brokers[1].Crash()
+		o.brokers[2].Crash()
+		if acls {
+			setOn(o.Nodes, "authorizer.class.name", config.StandardAuthorizer)
+		}
+		o.swapDisks(o.copies)
+		behind.Start()
+		o.RunFor(7 * time.Second)
+		o.brokers[1].Start()
+		o.await("the objection", func() bool { return o.reports(health.MetadataDiverged) })
+		o.RunFor(500 * time.Millisecond)
+		expires := func() bool {
+			return !behind.Handle.Node.Expiry().Paused || !o.controllers[0].Handle.Node.Expiry().Paused
+		}
+		if o.RunUntil(5*time.Second, expires) {
+			t.Errorf("ACLs %v: expiry goes on", acls)
+		}
+	}
+}
+
+func TestSettingsAreTrustedAgainAfterABarrier(t *testing.T) {
+	u := newUnequal(t, 3)
+	u.begin(nil)
+	for _, n := range u.c.Nodes {
+		n.View().LeaderOutdated.Store(true)
+	}
+	u.c.RunFor(time.Second)
+	u.send("t", Epoch.Add(-aMonth))
+	u.awaitExpiry()
 }

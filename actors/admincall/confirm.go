@@ -12,13 +12,22 @@ var ConfirmExpiry = &extension.Call[ConfirmExpiryRequest, ConfirmExpiryResponse]
 // ConfirmExpiryRequest names an inherited setting, or "clock".
 type ConfirmExpiryRequest struct {
 	Subject string `json:"subject"`
+	DryRun  bool   `json:"dry_run,omitempty"`
 }
 
 // ConfirmExpiryResponse says whether a node was waiting for the confirmation.
 type ConfirmExpiryResponse struct {
 	Changed bool `json:"changed"`
+	// From and To are the setting's values in force before and after.
+	From string `json:"from"`
+	To   string `json:"to"`
+	Now  int64  `json:"now"` // the time that expiry goes by, in Unix milliseconds
 }
 
 func confirmTarget(r *ConfirmExpiryRequest) extension.Target {
-	return extension.Target{Resource: acl.Cluster, Name: acl.ClusterName, Detail: r.Subject}
+	detail := r.Subject
+	if r.DryRun {
+		detail += " dry-run=true"
+	}
+	return extension.Target{Resource: acl.Cluster, Name: acl.ClusterName, Detail: detail}
 }

@@ -208,7 +208,7 @@ func rules(cfg *config.Topic, topic *cluster.Topic, part *cluster.Partition, ver
 	}
 	return batch.Options{Partition: kafka.TopicPartition{Topic: topic.Name, Partition: part.Index}, Version: version, Now: kafka.Timestamp(now.UnixMilli()),
 		LogAppendTime: cfg.TimestampType == "LogAppendTime", TimestampBeforeMaxMs: cfg.TimestampBeforeMaxMs, TimestampAfterMaxMs: cfg.TimestampAfterMaxMs,
-		MaxBytes: cfg.MaxMessageBytes, SegmentBytes: cfg.SegmentBytes, Compression: codec, Level: cfg.CompressionLevel(), KeysRequired: cfg.Compact,
+		MaxBytes: cfg.MaxMessageBytes, SegmentBytes: cfg.SegmentBytes, Compression: codec, Level: cfg.CompressionLevel(), KeysRequired: cfg.MayCompact(),
 		MaxRecordBytes: cfg.MaxRecordBytes}
 }
 

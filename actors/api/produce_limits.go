@@ -21,7 +21,7 @@ func decompressionLimits(im *cluster.Image, cfg *config.Topic, b budget.Budget) 
 	}
 	l := batch.Limits{Memory: codecMemory(b)}
 	l.Decompressed = min(maxExpansion*int64(cfg.MaxMessageBytes), batch.LargestDecompressed)
-	if cfg.Compact { // compaction holds whole records in memory
+	if cfg.MayCompact() { // compaction holds whole records in memory
 		l.Decompressed = min(l.Decompressed, l.Memory)
 	}
 	l.Decompressed = max(l.Decompressed, batch.MaxDecompressed)

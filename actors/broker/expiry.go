@@ -36,9 +36,12 @@ func (g *expiryGate) obstacles() (out []health.Condition) {
 	}
 	v := g.node.View
 	reconnect := func() remedy.Advice {
-		return remedy.Advise("start the nodes that are down, and check this node's peer connections")
+		return remedy.Advise("solve any findings about the metadata leader or nodes that are down, " +
+			"and check this node's peer connections")
 	}
 	switch {
+	case v.LeaderOutdated.Load():
+		add("", "the metadata leader is outdated", remedy.Advise("follow the advice on metadata_diverged"))
 	case !g.life.current || !v.Fresh(g.node.Env.Clock.Monotonic(), metadata.StaleAfter):
 		add("", "no metadata leader confirms that this node's configs are current", reconnect())
 	case !g.clocks.time.Confirmed:
@@ -54,7 +57,7 @@ func (g *expiryGate) obstacles() (out []health.Condition) {
 			now := g.node.Env.Clock.Now().UTC().Format(time.RFC3339)
 			add("clock", "the clock was ahead of the former members', and no node is left to check it",
 				remedy.Advise("%s and restart it, then run %s", remedy.SyncClock.With(fmt.Sprint(id)),
-					remedy.ConfirmExpiry.Losing("what has expired by its clock, now "+now, "clock")))
+					remedy.ConfirmExpiry.Losing("what has expired by its clock, now "+now+countHint, "clock")))
 		case n.PausesRetention && id != v.NodeID: // that node reports the loss itself
 			add(fmt.Sprint("node ", id), fmt.Sprintf("a repair of node %d may have brought back older configs", id),
 				remedy.Advise("%s", remedy.ResumeRetention.With(fmt.Sprint(id))))
@@ -88,7 +91,8 @@ func (b *Broker) tickExpiry(ctx actor.Context) {
 		g.closedAt = b.life.ticks
 		return
 	}
-	if b.life.stopping || g.open && b.life.ticks%10 != 0 {
+	due := !g.open || b.life.ticks%10 == 0 || b.node.View.LeaderOutdated.Load()
+	if b.life.stopping || !due {
 		return
 	}
 	g.clocks.update()

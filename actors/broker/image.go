@@ -46,13 +46,14 @@ func (b *Broker) reconfigure(ctx actor.Context) {
 	agreed := b.expiry.settings.agree(im)
 	b.expiry.clocks.update() // the majority changes with the members
 	b.expiry.check()
-	cfg, err := config.AgreedBroker(b.o.Settings, all, own, agreed)
+	cfg, err := config.AgreedBroker(b.o.Settings, all, own, agreed.Overrides(int32(b.node.View.NodeID)))
 	if err != nil {
 		b.log.Warn("ignoring invalid dynamic broker config", "error", err)
 	}
 	if cfg == nil {
 		cfg = new(*b.config.Load())
 	}
+	cfg.TopicDefaults.CompactionDeferred = agreed.CompactionDeferred
 	old := b.config.Swap(b.provisioning.withSecurity(cfg, im))
 	if b.provisioning.followSecurity(ctx, im); old.TopicDefaults == cfg.TopicDefaults {
 		return

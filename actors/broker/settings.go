@@ -26,14 +26,14 @@ type sharedSettings struct {
 	known       []config.Member
 	unknown     []kafka.NodeID
 	differences []health.Condition
-	overrides   map[string]string
+	agreement   *config.Agreement
 	// The fields above were computed from these.
 	fromImage *cluster.Image
 	fromHeard map[kafka.NodeID]cluster.Settings
 }
 
-// agree returns the values that this node uses instead of its own.
-func (s *sharedSettings) agree(im *cluster.Image) map[string]string {
+// agree returns what follows from the settings that this node knows.
+func (s *sharedSettings) agree(im *cluster.Image) *config.Agreement {
 	self := s.node.View.NodeID
 	for _, p := range s.peers.sorted() {
 		if p.memberOf(im) {
@@ -47,17 +47,16 @@ func (s *sharedSettings) agree(im *cluster.Image) map[string]string {
 	unchanged := s.fromImage != nil && maps.Equal(s.heard, s.fromHeard) && sameSettings(im, s.fromImage)
 	s.fromImage = im
 	if unchanged {
-		return s.overrides
+		return s.agreement
 	}
 	s.fromHeard = maps.Clone(s.heard)
 	s.known, s.unknown = im.Members(s.heard)
-	agreement := config.Agree(s.known, im.BrokerConfigs)
+	s.agreement = config.Agree(s.known, im.BrokerConfigs)
 	s.differences = nil
-	for _, d := range agreement.Differences {
-		s.differences = append(s.differences, describeDifference(d))
+	for _, d := range s.agreement.Differences {
+		s.differences = append(s.differences, describeDifference(d, s.agreement.CompactionDeferred))
 	}
-	s.overrides = agreement.Overrides(int32(self))
-	return s.overrides
+	return s.agreement
 }
 
 // sameSettings reports whether two images have the same registrations and dynamic configs, as most do.
@@ -102,7 +101,10 @@ func replaceConditions(n *actors.Node, kind health.Kind, active []health.Conditi
 	n.Health.Conditions.Replace(kind, active...)
 }
 
-func describeDifference(d config.Difference) health.Condition {
+// countHint ends the loss of remedy.ConfirmExpiry.
+const countHint = "; the command first shows how much"
+
+func describeDifference(d config.Difference, compactionDeferred bool) health.Condition {
 	name := d.Names[0]
 	shown := func(value string) string { return cmp.Or(value, "empty") }
 	advice := remedy.Advise("%s", remedy.AlignSetting.With(name))
@@ -127,8 +129,11 @@ func describeDifference(d config.Difference) health.Condition {
 		outcome = "the value in force is " + shown(d.Value)
 		advice = remedy.Advise("%s; to keep what is in force, use %s=%s", advice, name, d.Value)
 	}
+	if compactionDeferred && name == "log.cleanup.policy" {
+		outcome += ", and topics without their own policy refuse records without a key"
+	}
 	if len(replaced) > 0 {
-		loss := fmt.Sprintf("what expires with %s instead of %s", strings.Join(replaced, " or "), shown(d.Value))
+		loss := fmt.Sprintf("what expires with %s instead of %s", strings.Join(replaced, " or "), shown(d.Value)) + countHint
 		advice = remedy.Advise("%s; if the nodes' own value is right, run %s", advice, remedy.ConfirmExpiry.Losing(loss, name))
 	}
 	problem := fmt.Sprintf("%s is %s; %s", title, strings.Join(variants, ", and "), outcome)

@@ -28,6 +28,9 @@ type View struct {
 	// Connections has the *actor.PID of each client connection as a key. Each adds and removes its own.
 	Connections sync.Map
 
+	// LeaderOutdated says that the metadata leader lacks committed entries. The next good barrier clears it.
+	LeaderOutdated atomic.Bool
+
 	NodeID    kafka.NodeID
 	meanwhile func()
 	image     atomic.Pointer[Image]

@@ -22,7 +22,7 @@ const StaleAfter = 30 * time.Second
 // cluster knew when it started. It keeps sending barriers, to know how old its configs may be, and
 // more often if it enforces ACLs.
 func (m *Metadata) catchUp(ctx actor.Context) {
-	recent := m.o.Node.View.Fresh(m.o.Node.Env.Clock.Monotonic(), StaleAfter/3)
+	recent := m.o.Node.View.Fresh(m.o.Node.Env.Clock.Monotonic(), StaleAfter/3) && !m.o.Node.View.LeaderOutdated.Load()
 	if m.current && recent && !m.o.Node.Config().Access.NeedsFreshness() || m.g.Role().Leader == 0 {
 		return
 	}
@@ -35,8 +35,34 @@ func (m *Metadata) catchUp(ctx actor.Context) {
 		Deadline: m.now.Add(barrierTimeout)})
 }
 
+// outdatedBarrier is the body of an outdated leader's answer, which is good enough to serve clients, but not to delete.
+// Earlier releases ignore it.
+const outdatedBarrier = `"outdated"`
+
+func (g *guard) barrierBody() []byte {
+	if g.outdated() {
+		return []byte(outdatedBarrier)
+	}
+	return nil
+}
+
+// warn has an outdated leader pause expiry on all nodes, without waiting for their next barriers. Earlier releases
+// ignore an answer that they have not asked for.
+func (g *guard) warn(ctx actor.Context) {
+	if !g.group.Leading() || !g.outdated() {
+		return
+	}
+	g.node.View.LeaderOutdated.Store(true)
+	for _, p := range g.group.Node().Peers() {
+		if link := g.node.Link(p.ID); link != nil {
+			ctx.Send(link, &message.ForwardMetaReply{Body: g.barrierBody()})
+		}
+	}
+}
+
 func (m *Metadata) barrierAnswered(ctx actor.Context, r *message.MetaCommandReply) {
 	if r.Caught() {
+		m.o.Node.View.LeaderOutdated.Store(string(r.Body) == outdatedBarrier)
 		m.o.Node.View.Confirm(time.Duration(r.Token))
 	}
 	if m.current || !r.Caught() {

@@ -249,6 +249,7 @@ func (m *Metadata) forwardedHere(ctx actor.Context, f *message.ForwardMeta) {
 		return
 	}
 	if f.Kind == message.CmdBarrier && f.ValidateOnly {
+		p.body = m.guard.barrierBody()
 		m.refreshes = append(m.refreshes, p)
 		return
 	}
@@ -256,6 +257,9 @@ func (m *Metadata) forwardedHere(ctx actor.Context, f *message.ForwardMeta) {
 }
 
 func (m *Metadata) forwardAnswered(ctx actor.Context, r *message.ForwardMetaReply) {
+	if string(r.Body) == outdatedBarrier {
+		m.o.Node.View.LeaderOutdated.Store(true)
+	}
 	f := m.forwards[r.ID]
 	if f == nil {
 		return
@@ -281,6 +285,7 @@ func (m *Metadata) decide(ctx actor.Context, kind message.CommandKind, body json
 		return
 	}
 	if kind == message.CmdBarrier { // needs no draft of the image, and thousands may arrive at once
+		p.body = m.guard.barrierBody()
 		m.unchanged(ctx, p)
 		return
 	}
@@ -400,6 +405,7 @@ func (m *Metadata) tick(ctx actor.Context, t *message.Tick) {
 	m.guard.tick(t.N, m.image)
 	m.forward(ctx)
 	m.expire(ctx)
+	m.guard.warn(ctx)
 	m.catchUp(ctx)
 	m.confirmRefreshes(ctx)
 	m.register(ctx)

@@ -68,6 +68,10 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 	leaveInheritedProducers(im)
 	origin.Producers, im.Origin = im.NextProducer, &origin
 	notes = append(restoreBrokerConfigs(im, from), restoreLinks(im, from)...)
+	if slices.ContainsFunc(sortedNodes(from), func(n *cluster.Node) bool { return n.PausesRetention }) {
+		notes = append(notes, "resumed retention, which a repair had paused because configs may be outdated; "+
+			"keep the restore point until you have checked them")
+	}
 	placing := newPlacer(im, plannerNodes(im))
 	for _, name := range slices.Sorted(maps.Keys(from.Topics)) {
 		t := from.Topics[name]

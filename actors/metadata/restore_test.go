@@ -21,6 +21,7 @@ func TestRestoreFitsTheNewNodes(t *testing.T) {
 	lost.BrokerConfigs = map[string]map[string]string{"": {"min.insync.replicas": "3"},
 		"2": {"a": "b"}, "3": {"a": "b"}}
 	lost.Levels[cluster.TransactionVersion], lost.NextProducer = 1, 77
+	lost.Nodes[1].PausesRetention = true
 	exported, _, _ := Export(lost)
 	from, err := Import(exported)
 	if err != nil {
@@ -34,7 +35,7 @@ func TestRestoreFitsTheNewNodes(t *testing.T) {
 	id, seed := lost.Topics["t"].ID, cluster.Seed{Point: "p", Term: 9}
 	snapshot, notes, err := Restore(InitialSnapshot("new", nodes), from, cluster.Origin{},
 		map[kafka.TopicID]*cluster.Seed{id: &seed})
-	if err != nil || len(notes) != 2 {
+	if err != nil || len(notes) != 3 {
 		t.Fatal(notes, err)
 	}
 	im, err := Import(snapshot)

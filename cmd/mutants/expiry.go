@@ -7,8 +7,12 @@ var (
 
 // expiryMutants let one node's settings or clock delete data.
 var expiryMutants = []mutant{
-	{"LOG", "a node ignores the settings of the others", "actors/broker/settings.go",
-		"agreement.Overrides(int32(self))", "agreement.Overrides(-1)", settingsTests},
+	{"LOG", "a node ignores the settings of the others", "actors/broker/image.go",
+		"agreed.Overrides(int32(b.node.View.NodeID))", "agreed.Overrides(-1)", settingsTests},
+	{"LOG", "records without a key are accepted while compaction is deferred", "actors/broker/image.go",
+		"agreed.CompactionDeferred", "false", settingsTests},
+	{"LOG", "a node deletes by an outdated leader's configs", "actors/broker/expiry.go",
+		"v.LeaderOutdated.Load()", "false", settingsTests},
 	{"LOG", "a node with unknown settings does not count", "actors/broker/expiry.go",
 		"g.settings.awaited(im, n)", "false", settingsTests},
 	{"LOG", "a node deletes by stale configs", "actors/broker/expiry.go",

@@ -32,7 +32,7 @@ var operatorMutants = []mutant{
 	{"OPERATOR", "doctor is silent about an unreadable object", "actors/remoteio/reader.go",
 		"r.broken.add(ctx, m.entry)", "_ = m.entry", operatorSeeds},
 	{"OPERATOR", "one node decides by its file", "actors/broker/image.go",
-		"all, own, agreed)", "all, own, map[bool]map[string]string{false: agreed}[true])", operatorSeeds},
+		"agreed.Overrides(int32(b.node.View.NodeID))", "nil", operatorSeeds},
 	{"OPERATOR", "one node decides by its clock", "actors/broker/clocks.go",
 		"SetTime(new(c.time))", "SetTime(nil)", operatorSeeds},
 	{"OPERATOR", "one node decides by its outdated metadata", "actors/metadata/guard.go",

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -47,6 +48,8 @@ const (
 // Agreement is what follows from the settings of a cluster's members. It does not depend on which node computes it.
 type Agreement struct {
 	Differences []Difference // by name
+	// CompactionDeferred says that some brokers compact by default, and the policy in force does not.
+	CompactionDeferred bool
 
 	values    map[string]string // of the agreed settings that any member sets
 	overrides map[int32]map[string]string
@@ -58,6 +61,10 @@ type choice struct {
 	text   string
 	origin Origin
 	own    string // see Variant
+}
+
+func (c choice) compacts() bool {
+	return !c.member.Controller && strings.Contains(cmp.Or(c.own, c.text), "compact")
 }
 
 // Agree applies each setting's scope. members are ordered by id. dynamic has the dynamic broker configs by node id,
@@ -116,6 +123,9 @@ func (a *Agreement) settle(r *row, all []choice) {
 	if d.Agreed {
 		d.Value = r.merged(counted)
 		a.values[r.name] = d.Value
+	}
+	if r.means == "cleanup.policy" && !strings.Contains(d.Value, "compact") {
+		a.CompactionDeferred = slices.ContainsFunc(counted, choice.compacts)
 	}
 	for _, c := range all {
 		switch {
@@ -198,4 +208,15 @@ func (a *Agreement) valueOf(r *row) string {
 
 func (r *row) keepsMore(text, than string) bool {
 	return r.merged([]choice{{text: text}, {text: than}}) != than
+}
+
+// Value returns the value in force of a setting whose name is from Inheritable.
+func (a *Agreement) Value(name string) string { return a.valueOf(find(brokerRows, name)) }
+
+// Inheritable returns the name under which a setting or its synonym is inherited, or "" if it never is.
+func Inheritable(name string) string {
+	if r := find(brokerRows, name); r != nil && r.scope.retains {
+		return r.spellings()[0]
+	}
+	return ""
 }

@@ -36,6 +36,9 @@ func membersOf(files string) (members []Member, settings []*Settings) {
 	for i, file := range strings.Split(files, "|") {
 		file, controller := strings.CutPrefix(file, "controller")
 		s := &Settings{Kafka: map[string]string{}}
+		if controller {
+			s.Role = ControllerOnly
+		}
 		for _, line := range strings.Fields(file) {
 			name, text, _ := strings.Cut(line, "=")
 			s.Kafka[name] = text
@@ -68,6 +71,7 @@ func TestAgree(t *testing.T) {
 		{"backup.interval.ms=9|backup.interval.ms=5|", "backup.interval.ms", "5", true},
 		{"autopilot.mode=heal|autopilot.mode=advise|", "autopilot.mode", "advise", true},
 		{"controller|log.retention.hours=1", "retention.ms", "3600000", false},
+		{"controller log.retention.hours=168|log.retention.hours=1", "retention.ms", "3600000", false},
 		{"controller log.retention.hours=1|", "retention.ms", "604800000", true},
 		{"controller log.retention.hours=-1|", "retention.ms", "-1", true},
 		{"controller backup.retention.ms=5|", "backup.retention.ms", "5", false},
@@ -96,6 +100,21 @@ func TestAgree(t *testing.T) {
 		}
 		if strings.Join(slices.Compact(got), "|") != c.want || (len(a.Differences) > 0) != c.differ {
 			t.Errorf("%s: the nodes use %q, and report %v", c.files, got, a.Differences)
+		}
+	}
+}
+
+func TestCompactionDeferred(t *testing.T) {
+	for files, want := range map[string]bool{
+		"log.cleanup.policy=compact|":            true,
+		"log.cleanup.policy=compact,delete|":     true,
+		"log.cleanup.policy=compact":             false,
+		"log.cleanup.policy=|":                   false,
+		"controller log.cleanup.policy=compact|": false,
+	} {
+		members, _ := membersOf(files)
+		if got := Agree(members, nil).CompactionDeferred; got != want {
+			t.Errorf("%s: %v", files, got)
 		}
 	}
 }

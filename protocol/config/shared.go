@@ -3,6 +3,7 @@ package config
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +21,12 @@ const (
 // Shared returns the static settings that a node registers: those that concern the cluster, in canonical form.
 func (s *Settings) Shared() map[string]string {
 	out := canonical(s.Kafka)
+	if s.Role == ControllerOnly { // Kafka's sample file spells out topic defaults, which is no choice against the brokers'
+		maps.DeleteFunc(out, func(name, text string) bool {
+			r := find(brokerRows, name)
+			return r.means != "" && text == r.canonicalDefault()
+		})
+	}
 	if _, set := out[tieringSwitch]; !set && s.ObjectStore != "" {
 		out[tieringSwitch] = "true"
 	}

@@ -21,6 +21,7 @@ var topicRows = []row{
 	{name: "cleanup.policy", typ: TypeList, def: "delete", check: listOf("compact", "delete"),
 		topic: func(t *Topic, v value) {
 			t.Compact, t.Delete = slices.Contains(v.list, "compact"), slices.Contains(v.list, "delete")
+			t.CompactionDeferred = false
 		},
 		doc: "delete discards old segments by retention.ms and retention.bytes; compact keeps the latest record of each key. Both may be given."},
 	{name: "compression.gzip.level", typ: TypeInt, def: "-1", check: gzipLevel,

@@ -23,6 +23,7 @@ type Topic struct {
 	TimestampBeforeMaxMs   int64
 	TimestampAfterMaxMs    int64
 	Compact, Delete        bool // cleanup.policy
+	CompactionDeferred     bool // see Agreement; a topic's own policy clears it
 	DeleteRetentionMs      int64
 	MinCompactionLagMs     int64
 	MaxCompactionLagMs     int64
@@ -34,6 +35,9 @@ type Topic struct {
 
 	leaderRacks string // separated by commas, so that Topic stays comparable
 }
+
+// MayCompact reports whether new records must be fit for compaction, which drops those without a key.
+func (t *Topic) MayCompact() bool { return t.Compact || t.CompactionDeferred }
 
 // CompressionLevel returns the level for the codec in CompressionType, 0 if it has no levels.
 func (t *Topic) CompressionLevel() int {

@@ -60,7 +60,7 @@ func newComposer(j *Job, source string, to kafka.TopicPartition, cfg *config.Top
 		due: j.Letters, last: -1, batch: batch.NewBuilder(batch.Params{}),
 		limit: int(min(limit, int64(cfg.MaxMessageBytes), cmp.Or(cfg.SegmentBytes, limit))),
 		rules: batch.Options{Partition: to, Version: math.MaxInt16, Now: kafka.Timestamp(now),
-			MaxBytes: cfg.MaxMessageBytes, Compression: batch.KeepCodec, KeysRequired: cfg.Compact}}
+			MaxBytes: cfg.MaxMessageBytes, Compression: batch.KeepCodec, KeysRequired: cfg.MayCompact()}}
 	if codec, ok := batch.ParseCodec(cfg.CompressionType); ok && codec != batch.KeepCodec && codec != batch.Uncompressed {
 		c.rules.Compression, c.rules.Level = codec, cfg.CompressionLevel()
 		c.limit -= c.limit/64 + 64 // a codec makes random data grow

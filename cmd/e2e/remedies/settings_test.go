@@ -12,5 +12,15 @@ func differentSettings(s *site) {
 	s.ok("cluster config set --node 4 log.retention.ms=-1")
 	s.ok("cluster remove-node 4 --yes")
 	s.forget(4)
+	if r := s.try("", "cluster confirm bogus --yes"); r.Code == 0 {
+		s.Errorf("an unknown setting was accepted: %+v", r)
+	}
+	s.ok("topic create aged")
+	const aged = `{"value":"old","timestamp":1000}` + "\n" + `{"value":"new"}` + "\n"
+	s.succeeded("produce", s.try(aged, "topic produce aged --json"))
+	s.advised("inherited from removed nodes", remedy.ConfirmExpiry)
+	plan := s.ok("cluster confirm log.retention.hours --dry-run")
+	s.contains(plan, "log.retention.ms changes from -1 to 604800000")
+	s.contains(plan, "aged   up to 1\n")
 	s.obey("inherited from removed nodes", remedy.ConfirmExpiry)
 }

@@ -1,9 +1,13 @@
 package clustercmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
+	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 )
@@ -12,25 +16,59 @@ func confirmCommand() command.Command {
 	return command.Command{
 		Name: "confirm", Args: "SETTING", Run: confirmExpiry, Confirm: command.Ask,
 		Summary: "after the loss of nodes, let data expire by the remaining nodes' SETTING, or by their clock",
+		Options: []command.Option{command.DryRun()},
 		Example: "clock",
 	}
 }
 
 func confirmExpiry(r *command.Run) error {
-	subject := r.CLI.Args().First()
-	if err := r.Confirm(fmt.Sprintf("delete what has expired by the remaining nodes' %s", subject)); err != nil {
-		return err
-	}
-	changed, err := command.Query(r, func(ctx context.Context) (bool, error) { return r.Client.ConfirmExpiry(ctx, subject) })
+	plan, err := command.Query(r, func(ctx context.Context) (*admin.ExpiryPlan, error) {
+		return r.Client.PlanExpiry(ctx, r.CLI.Args().First())
+	})
 	if err != nil {
 		return err
 	}
-	result := "confirmed %s"
-	if !changed {
-		result = "%s needs no confirmation; `chronik-server cluster doctor` names what does"
+	result := struct {
+		*admin.ExpiryPlan
+		Changed bool `json:"changed"`
+	}{ExpiryPlan: plan}
+	if !plan.Needed {
+		return r.Show(result, func(s *term.Sheet) {
+			s.Line("%s needs no confirmation; `chronik-server cluster doctor` names what does", plan.Subject)
+		})
 	}
-	return r.Show(struct {
-		Subject string `json:"subject"`
-		Changed bool   `json:"changed"`
-	}{subject, changed}, func(s *term.Sheet) { s.Line(result, subject) })
+	if err := r.Preview(func(s *term.Sheet) { showExpiry(s, plan) }); err != nil {
+		return err
+	}
+	question := "delete what has expired by the remaining nodes' " + plan.Subject
+	applied, err := r.Apply(question, func(ctx context.Context) (err error) {
+		result.Changed, err = r.Client.ConfirmExpiry(ctx, plan.Subject)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return r.Show(result, func(s *term.Sheet) {
+		if applied {
+			s.Line("confirmed %s", plan.Subject)
+		}
+	})
+}
+
+func showExpiry(s *term.Sheet, plan *admin.ExpiryPlan) {
+	if plan.From != plan.To {
+		s.Line("%s changes from %s to %s", plan.Subject, cmp.Or(plan.From, "empty"), cmp.Or(plan.To, "empty"))
+	}
+	if len(plan.Records) == 0 {
+		s.Line("no records expire now in the topics that you can describe; other data is not counted")
+		return
+	}
+	s.Row("TOPIC", "RECORDS THAT EXPIRE")
+	for _, topic := range slices.Sorted(maps.Keys(plan.Records)) {
+		count := "unknown"
+		if n := plan.Records[topic]; n >= 0 {
+			count = fmt.Sprint("up to ", n)
+		}
+		s.Row(topic, count)
+	}
 }
