@@ -24,7 +24,9 @@ func (l *Loss) Add(partition string, survivors int) {
 func (l Loss) Empty() bool { return len(l.whole)+len(l.tail) == 0 }
 
 // Partitions returns the sorted names.
-func (l Loss) Partitions() []string { return slices.Sorted(slices.Values(slices.Concat(l.whole, l.tail))) }
+func (l Loss) Partitions() []string {
+	return slices.Sorted(slices.Values(slices.Concat(l.whole, l.tail)))
+}
 
 // first returns the loss of at most n partitions.
 func (l Loss) first(n int) Loss {
