@@ -383,6 +383,10 @@ func TestSettingsOfAnOutdatedLeaderExpireNothing(t *testing.T) {
 		if o.RunUntil(5*time.Second, expires) {
 			t.Errorf("ACLs %v: expiry goes on", acls)
 		}
+		o.brokers[1].Crash() // as for `recover`
+		if o.RunUntil(15*time.Second, func() bool { return !behind.View().LeaderOutdated.Load() }) {
+			t.Errorf("ACLs %v: the leader is trusted again", acls)
+		}
 	}
 }
 

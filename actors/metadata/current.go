@@ -40,7 +40,7 @@ func (m *Metadata) catchUp(ctx actor.Context) {
 const outdatedBarrier = `"outdated"`
 
 func (g *guard) barrierBody() []byte {
-	if g.outdated() {
+	if g.outdated() || len(g.dissenters) > 0 {
 		return []byte(outdatedBarrier)
 	}
 	return nil
@@ -49,7 +49,7 @@ func (g *guard) barrierBody() []byte {
 // warn has an outdated leader pause expiry on all nodes, without waiting for their next barriers. Earlier releases
 // ignore an answer that they have not asked for.
 func (g *guard) warn(ctx actor.Context) {
-	if !g.group.Leading() || !g.outdated() {
+	if !g.group.Leading() || g.barrierBody() == nil {
 		return
 	}
 	g.node.View.LeaderOutdated.Store(true)

@@ -37,6 +37,9 @@ type guard struct {
 	ticks      int
 	graceEnd   int                   // the tick; 0 once the wait is over
 	objections map[wal.ReplicaID]int // the tick of each member's last one
+	// dissenters have objected, and not agreed since. While they are down, changes go on, so that they can be replaced,
+	// but expiry waits.
+	dissenters map[wal.ReplicaID]bool
 	// forked is set if the leader's side certainly has changes of its own: this leader has made one, or this follower
 	// has found one in a snapshot.
 	forked bool
@@ -50,6 +53,10 @@ func (g *guard) observe(ctx actor.Context, m *pb.Message) {
 		beyond := !m.GetReject() && wal.Index(m.GetIndex()) > g.group.Node().Last()
 		if beyond && g.group.Leading() && term == g.group.Role().Term {
 			g.objections[from] = g.ticks
+			g.dissenters[from] = true
+		}
+		if !beyond && !m.GetReject() {
+			delete(g.dissenters, from)
 		}
 	case pb.MsgApp, pb.MsgHeartbeat, pb.MsgSnap:
 		// Releases before feature level 4 would believe the index.
@@ -81,14 +88,30 @@ func (g *guard) tick(n int, im *cluster.Image) {
 		}
 	}
 	slices.Sort(members)
+	dissenters := g.remainingDissenters(im)
 	switch {
 	case len(members) > 0:
 		g.report(im, "this metadata leader is outdated and refuses all changes: it lacks metadata committed by "+few(members))
+	case len(dissenters) > 0 && g.group.Leading():
+		g.report(im, "this metadata leader is outdated: it lacks metadata committed by "+few(dissenters)+", now unreachable")
 	case g.node.Divergences().Has(wal.MetaGroup):
 		g.report(im, "this node has committed metadata that the metadata leader lacks, and does not follow it")
 	default:
 		g.node.Health.Conditions.Clear(health.MetadataDiverged, "")
 	}
+}
+
+// remainingDissenters names the dissenters, and forgets those that were removed or replaced.
+func (g *guard) remainingDissenters(im *cluster.Image) (names []string) {
+	for r := range g.dissenters {
+		if member := im.NodeByReplica(r); member != nil {
+			names = append(names, fmt.Sprint("node ", member.ID))
+		} else {
+			delete(g.dissenters, r)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // report adds what an operator needs to choose between the sides.

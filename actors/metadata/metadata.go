@@ -124,7 +124,7 @@ func New(o Options) (func() actor.Actor, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.guard = guard{node: o.Node, group: m.g, objections: map[wal.ReplicaID]int{}}
+	m.guard = guard{node: o.Node, group: m.g, objections: map[wal.ReplicaID]int{}, dissenters: map[wal.ReplicaID]bool{}}
 	m.prints = fingerprints{m.pos, s.History.Last()}
 	m.nonce = m.nextID
 	o.Node.View.Publish(m.image)
