@@ -133,3 +133,20 @@ func TestSegmentsKeepMargin(t *testing.T) {
 		t.Fatalf("the batch is not there: %v", err)
 	}
 }
+
+// TestReserveDoesNotEndCopy checks that the last piece of a copy is not repeated without the earlier ones.
+func TestReserveDoesNotEndCopy(t *testing.T) {
+	disk := vfs.NewMem()
+	s := openSegments(t, disk)
+	f := newFeed(2)
+	mustAppend(t, s, f.append(f.batch(3), f.other(true), f.batch(3)))
+	piece := f.append(f.batch(3))
+	piece.Hold = true
+	mustAppend(t, s, piece)
+	disk.Capacity = disk.Used()
+	last := f.append()
+	last.LogStart = 3
+	if res, err := s.Append(last); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("the copy ends at entry %d of %d: %v", res.Last.Index, f.index, err)
+	}
+}

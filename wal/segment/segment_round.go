@@ -55,9 +55,16 @@ func (s *Segments) AppendAll(as []SegmentAppend, hurry bool) (res []SegmentResul
 	if err := s.keepReserve(); err != nil { // before the appends take the room
 		return nil, nil, err
 	}
+	// The last piece of a copy cannot be repeated: its first attempt forgets the earlier pieces.
+	var copying []int
+	for i := range as {
+		if p := s.groups[as[i].Group]; p != nil && p.held != nil {
+			copying = append(copying, i)
+		}
+	}
 	res, errs, err = s.appendRound(as, hurry)
 	for i := 0; err == nil && i < len(as); i++ {
-		if errs[i] != nil && s.mayBorrow(&as[i]) {
+		if errs[i] != nil && !slices.Contains(copying, i) && s.mayBorrow(&as[i]) {
 			res[i], errs[i], err = s.appendWithReserve(as[i])
 		}
 	}
