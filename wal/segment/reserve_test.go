@@ -3,6 +3,7 @@ package segment
 import (
 	"errors"
 	"reflect"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -143,7 +144,14 @@ func TestReserveDoesNotEndCopy(t *testing.T) {
 	piece := f.append(f.batch(3))
 	piece.Hold = true
 	mustAppend(t, s, piece)
-	disk.Capacity = disk.Used()
+	failures := 2 // a round tries the manifest twice
+	disk.Before = func(op, name string) error {
+		if failures == 0 || op != "write" || !strings.Contains(name, manifestName) {
+			return nil
+		}
+		failures--
+		return syscall.ENOSPC
+	}
 	last := f.append()
 	last.LogStart = 3
 	if res, err := s.Append(last); !errors.Is(err, syscall.ENOSPC) {
