@@ -204,6 +204,9 @@ func (o *operator) putNodeBack() bool {
 	}
 	if s.isOnlyController(n) {
 		o.checkSite(s)
+		if !n.View().LeaderOutdated.Load() {
+			o.t.Fatalf("controller %d does not notice that it is outdated", n.ID)
+		}
 		o.replaceControllers(s.expectCondition(health.MetadataDiverged).Remedies)
 	}
 	s.awaitRedundancy()
