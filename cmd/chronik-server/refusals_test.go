@@ -60,7 +60,8 @@ func TestDestructiveCommandsChangeNothingWithoutYes(t *testing.T) {
 	args := map[string]string{"topic trim": "orders --all", "group reset": "billing --to-end --topic orders", "backup delete": point.ID,
 		"link promote": "dr --force", "link switchover": "dr", "link copy-offsets": "dr readers --from-source"}
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
-		if c.Confirm != command.Ask || path == "cluster delete-strays" { // TestStrayCommands has strays
+		// A healthy node gives these two nothing to do; TestStrayCommands and the tests of remedies try them.
+		if c.Confirm != command.Ask || path == "cluster delete-strays" || path == "cluster confirm" {
 			return
 		}
 		_, err := runLine(commands(), path+" "+cmp.Or(args[path], c.Example), serverOption(c, addr))

@@ -19,6 +19,7 @@ func differentSettings(s *site) {
 	const aged = `{"value":"old","timestamp":1000}` + "\n" + `{"value":"new"}` + "\n"
 	s.succeeded("produce", s.try(aged, "topic produce aged --json"))
 	s.advised("inherited from removed nodes", remedy.ConfirmExpiry)
+	s.contains(s.try("", "cluster confirm log.retention.ms").Stderr, "add --yes")
 	plan := s.ok("cluster confirm log.retention.hours --dry-run")
 	s.contains(plan, "log.retention.ms changes from -1 to 604800000")
 	s.contains(plan, "aged   up to 1\n")
