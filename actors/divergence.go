@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 	"chronik/wal"
 )
 

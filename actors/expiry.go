@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"chronik/actors/cluster"
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"chronik/actors/background"
 	"chronik/actors/message"
+	"chronik/actors/node/background"
 	"chronik/actors/objectstore"
 )
 

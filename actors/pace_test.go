@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/stage"
-	"chronik/actors/background"
+	"chronik/actors/node/background"
 	"chronik/actors/objectstore"
 )
 

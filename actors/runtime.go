@@ -7,12 +7,12 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"chronik/actors/audit"
-	"chronik/actors/background"
-	"chronik/actors/budget"
+	"chronik/actors/access/audit"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
-	"chronik/actors/health"
+	"chronik/actors/node/background"
+	"chronik/actors/node/budget"
+	"chronik/actors/node/health"
 	"chronik/protocol/config"
 	"chronik/wal"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/asynkron/protoactor-go/actor"
 
-	"chronik/actors/metric"
+	"chronik/actors/node/metric"
 )
 
 // How many messages an actor handles before others get their turn.

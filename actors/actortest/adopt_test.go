@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 )
 
 // TestAdoptAfterRecover: the survivor has 3 of 15 records, or none, and the store all but the last.

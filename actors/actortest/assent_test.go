@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/config"
 	"chronik/wal"
 	"chronik/wal/vfs"

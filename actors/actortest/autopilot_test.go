@@ -13,8 +13,8 @@ import (
 
 	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )

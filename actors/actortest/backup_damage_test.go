@@ -11,12 +11,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/backup"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
-	"chronik/actors/restorepoint"
+	"chronik/actors/objectstore/backup"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/wal"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"chronik/actors/group"
 	"chronik/actors/objectstore"
-	"chronik/actors/restorepoint"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/actors/transaction"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"

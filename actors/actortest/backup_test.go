@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/suite"
-	"chronik/actors/backup"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
-	"chronik/actors/restorepoint"
+	"chronik/actors/objectstore/backup"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/actors/transaction"
 	"chronik/protocol"
 	"chronik/protocol/batch"

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/objectstore"
-	"chronik/actors/restorepoint"
+	"chronik/actors/objectstore/restorepoint"
 )
 
 // followingGroup commits how far the consumers of the workload have read.

@@ -3,9 +3,9 @@ package actortest
 import (
 	"testing"
 
-	"chronik/actors/availability"
-	"chronik/actors/health/remedy"
+	"chronik/actors/autopilot/availability"
 	"chronik/actors/message"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/kafka"
 )
 

@@ -3,8 +3,8 @@ package actortest
 import (
 	"testing"
 
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 )
 
 func TestFullDiskIsReported(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/admincall"
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
+	"chronik/actors/api/admincall"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 	"chronik/actors/objectstore"
 	"chronik/protocol/extension"
 )

@@ -15,7 +15,7 @@ import (
 
 	"chronik/actors/actortest/suite"
 	"chronik/actors/metadata"
-	"chronik/actors/recovery"
+	"chronik/actors/offline/recovery"
 	"chronik/protocol/kafka"
 	"chronik/wal/verify"
 	"chronik/wal/vfs"

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"chronik/actors/availability"
-	"chronik/actors/health/remedy"
+	"chronik/actors/autopilot/availability"
 	"chronik/actors/message"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/kafka"
 )
 

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/auth"
+	"chronik/actors/access/auth"
 	"chronik/actors/broker"
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"

@@ -205,7 +205,7 @@ func TestDamageMatrixHasAllKinds(t *testing.T) {
 	example := strings.NewReplacer("DIR", "data", "    ", "data/segments/1/", "//\t", "", "N", "1", "G", "1", "B", "1", "*", "1")
 	for file, pattern := range map[string]string{
 		"../../wal/FORMAT.md":    `(?m)^(DIR/|    )[^\s,]+`,
-		"../restorepoint/doc.go": `(?m)^//\tbackups/\S+`,
+		"../objectstore/restorepoint/doc.go": `(?m)^//\tbackups/\S+`,
 	} {
 		text, err := os.ReadFile(file)
 		names := regexp.MustCompile(pattern).FindAllString(string(text), -1)

@@ -9,12 +9,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
-	"chronik/actors/restorepoint"
+	"chronik/actors/node/health"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"chronik/actors/backup"
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/actors/objectstore/backup"
 	"chronik/protocol/config"
 	"chronik/wal/vfs"
 )

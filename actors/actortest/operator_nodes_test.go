@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal/vfs"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/suite"
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
 )
 

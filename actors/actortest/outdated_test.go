@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
-	"chronik/actors/health"
 	"chronik/actors/message"
-	"chronik/actors/recovery"
+	"chronik/actors/node/health"
+	"chronik/actors/offline/recovery"
 	"chronik/wal/vfs"
 )
 

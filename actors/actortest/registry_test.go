@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"chronik/actors/cluster"
-	"chronik/actors/health"
 	"chronik/actors/message"
-	"chronik/actors/restorepoint"
+	"chronik/actors/node/health"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/batch"
 	"chronik/protocol/schemaapi"
 )

@@ -12,9 +12,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/health"
-	"chronik/actors/recovery"
-	"chronik/actors/repair"
+	"chronik/actors/node/health"
+	"chronik/actors/offline/recovery"
+	"chronik/actors/offline/repair"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"

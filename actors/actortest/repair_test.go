@@ -13,9 +13,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/health"
 	"chronik/actors/message"
-	"chronik/actors/repair"
+	"chronik/actors/node/health"
+	"chronik/actors/offline/repair"
 	"chronik/protocol/batch"
 	"chronik/wal"
 	"chronik/wal/verify"

@@ -14,7 +14,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/group"
-	"chronik/actors/repair"
+	"chronik/actors/offline/repair"
 	"chronik/actors/transaction"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/group"
-	"chronik/actors/health"
 	"chronik/actors/message"
-	"chronik/actors/restorepoint"
+	"chronik/actors/node/health"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/actors/transaction"
 )
 

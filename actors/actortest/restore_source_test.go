@@ -13,11 +13,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/backup"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
-	"chronik/actors/restorepoint"
+	"chronik/actors/objectstore/backup"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"

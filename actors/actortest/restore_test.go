@@ -17,7 +17,7 @@ import (
 	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
-	"chronik/actors/restorepoint"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/kafka"
 	"chronik/wal/vfs"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 	"chronik/wal"
 )
 

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
 	"chronik/actors/message"
-	"chronik/actors/restorepoint"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/actors/transaction"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"

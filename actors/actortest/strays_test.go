@@ -10,9 +10,9 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/health"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
+	"chronik/actors/node/health"
 	"chronik/protocol/kafka"
 )
 

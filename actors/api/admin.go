@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/audit"
-	"chronik/actors/gate"
+	"chronik/actors/access/audit"
+	"chronik/actors/access/gate"
 	"chronik/protocol/acl"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"

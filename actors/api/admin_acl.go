@@ -3,7 +3,7 @@ package api
 import (
 	"time"
 
-	"chronik/actors/audit"
+	"chronik/actors/access/audit"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/autopilot"
 	"chronik/actors/cluster"
 	"chronik/actors/message"

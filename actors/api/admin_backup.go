@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 
-	"chronik/actors/backup"
 	"chronik/actors/message"
+	"chronik/actors/objectstore/backup"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 )

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/config"

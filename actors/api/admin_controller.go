@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"chronik/actors/cluster"
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 	"chronik/wal"

@@ -3,7 +3,7 @@ package api
 import (
 	"crypto/x509"
 
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 	"chronik/protocol/extension"
 )
 

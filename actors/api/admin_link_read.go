@@ -1,7 +1,7 @@
 package api
 
 import (
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/link/linkverify"
 	"chronik/actors/message"
 	"chronik/protocol/extension"

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"chronik/actors/admincall"
-	"chronik/actors/availability"
+	"chronik/actors/api/admincall"
+	"chronik/actors/autopilot/availability"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/extension"

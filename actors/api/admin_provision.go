@@ -4,8 +4,8 @@ import (
 	"net"
 	"time"
 
-	"chronik/actors/admincall"
-	"chronik/actors/audit"
+	"chronik/actors/access/audit"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/extension"

@@ -14,9 +14,9 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/admincall"
-	"chronik/actors/audit"
-	"chronik/actors/gate"
+	"chronik/actors/access/audit"
+	"chronik/actors/access/gate"
+	"chronik/actors/api/admincall"
 	"chronik/actors/message"
 	"chronik/protocol"
 	"chronik/protocol/acl"

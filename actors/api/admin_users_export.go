@@ -3,8 +3,8 @@ package api
 import (
 	"time"
 
-	"chronik/actors/admincall"
-	"chronik/actors/gate"
+	"chronik/actors/access/gate"
+	"chronik/actors/api/admincall"
 	"chronik/protocol/acl"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"

@@ -1,9 +1,9 @@
 package api
 
 import (
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/message"
-	"chronik/actors/validation"
+	"chronik/actors/registry/validation"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 	"chronik/protocol/schemaapi"

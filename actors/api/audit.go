@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/audit"
-	"chronik/actors/gate"
+	"chronik/actors/access/audit"
+	"chronik/actors/access/gate"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
 )

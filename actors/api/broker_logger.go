@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"chronik/actors/gate"
+	"chronik/actors/access/gate"
 	"chronik/actors/message"
 	"chronik/protocol/config"
 	"chronik/protocol/kerror"

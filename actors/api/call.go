@@ -6,11 +6,11 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/access/gate"
+	"chronik/actors/access/throttle"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
-	"chronik/actors/gate"
 	"chronik/actors/message"
-	"chronik/actors/throttle"
 	"chronik/protocol"
 	"chronik/protocol/config"
 )

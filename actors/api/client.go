@@ -12,10 +12,10 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/auth"
+	"chronik/actors/access/auth"
+	"chronik/actors/access/gate"
+	"chronik/actors/access/throttle"
 	"chronik/actors/cluster"
-	"chronik/actors/gate"
-	"chronik/actors/throttle"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/access/gate"
 	"chronik/actors/cluster"
-	"chronik/actors/gate"
 	"chronik/actors/message"
 	"chronik/protocol/acl"
 	"chronik/protocol/kerror"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/audit"
+	"chronik/actors/access/audit"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol"

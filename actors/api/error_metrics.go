@@ -8,7 +8,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/metric"
+	"chronik/actors/node/metric"
 	"chronik/protocol"
 	"chronik/protocol/kerror"
 )

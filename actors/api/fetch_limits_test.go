@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/budget"
 	"chronik/actors/message"
+	"chronik/actors/node/budget"
 	"chronik/protocol/kerror"
 )
 

@@ -3,8 +3,8 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/access/gate"
 	"chronik/actors/cluster"
-	"chronik/actors/gate"
 	"chronik/protocol"
 	"chronik/protocol/acl"
 	"chronik/protocol/kerror"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/gate"
+	"chronik/actors/access/gate"
 	"chronik/protocol/acl"
 	"chronik/protocol/kerror"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/gate"
+	"chronik/actors/access/gate"
 	"chronik/actors/group"
 	"chronik/protocol/acl"
 	"chronik/protocol/kerror"

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
-	"chronik/actors/metric"
+	"chronik/actors/node/metric"
 	"chronik/protocol/kafka"
 )
 

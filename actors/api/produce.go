@@ -10,7 +10,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	meta "chronik/actors/metadata"
-	"chronik/actors/validation"
+	"chronik/actors/registry/validation"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"

@@ -3,9 +3,9 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/budget"
 	"chronik/actors/cluster"
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/budget"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 )

@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/budget"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/node/budget"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 )

@@ -6,7 +6,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
-	"chronik/actors/validation"
+	"chronik/actors/registry/validation"
 	"chronik/protocol/batch"
 	"chronik/protocol/kerror"
 )

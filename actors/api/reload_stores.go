@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/auth"
+	"chronik/actors/access/auth"
 	"chronik/actors/message"
 	"chronik/protocol/config"
 	"chronik/protocol/kerror"

@@ -3,7 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/auth"
+	"chronik/actors/access/auth"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
 )

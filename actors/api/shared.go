@@ -6,9 +6,9 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"chronik/actors"
-	"chronik/actors/budget"
-	"chronik/actors/throttle"
-	"chronik/actors/validation"
+	"chronik/actors/access/throttle"
+	"chronik/actors/node/budget"
+	"chronik/actors/registry/validation"
 )
 
 // Shared has the counters and limits that all connections of a node share. It is safe for concurrent use.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"chronik/actors/cluster"
-	"chronik/actors/metric"
+	"chronik/actors/node/metric"
 	"chronik/protocol/kafka"
 )
 

@@ -3,9 +3,9 @@ package autopilot
 import (
 	"slices"
 
+	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
 	"chronik/actors/metadata"
-	"chronik/actors/placement"
 	"chronik/wal"
 )
 

@@ -3,8 +3,8 @@ package autopilot
 import (
 	"testing"
 
+	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
-	"chronik/actors/placement"
 )
 
 func TestNodeStatus(t *testing.T) {

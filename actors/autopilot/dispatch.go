@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
-	"chronik/actors/placement"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 )

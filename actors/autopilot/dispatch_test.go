@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"chronik/actors"
+	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
-	"chronik/actors/placement"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"

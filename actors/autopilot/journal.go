@@ -8,14 +8,14 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"chronik/actors"
-	"chronik/actors/audit"
-	"chronik/actors/availability"
+	"chronik/actors/access/audit"
+	"chronik/actors/autopilot/availability"
+	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
 	"chronik/actors/metadata"
-	"chronik/actors/metric"
-	"chronik/actors/placement"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
+	"chronik/actors/node/metric"
 	"chronik/protocol/kafka"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"chronik/actors"
+	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
-	"chronik/actors/placement"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
-	"chronik/actors/placement"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 )

@@ -11,8 +11,8 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 	"chronik/wal"
 )
 

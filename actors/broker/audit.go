@@ -7,7 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/audit"
+	"chronik/actors/access/audit"
 	"chronik/actors/message"
 )
 

@@ -4,8 +4,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/backup"
-	"chronik/actors/restore"
+	"chronik/actors/objectstore/backup"
+	"chronik/actors/objectstore/restore"
 )
 
 // startBackups must run before there is a link, since links deliver to the actor.

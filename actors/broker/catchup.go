@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"chronik/actors"
-	"chronik/actors/availability"
+	"chronik/actors/autopilot/availability"
 	"chronik/actors/cluster"
 	"chronik/protocol/kafka"
 	"chronik/wal"

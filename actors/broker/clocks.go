@@ -7,9 +7,9 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 )
 
 // clocks derives the cluster's time from the clocks of this node and its connected peers.

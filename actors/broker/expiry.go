@@ -10,9 +10,9 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
 	"chronik/actors/metadata"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 	"chronik/wal"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"chronik/actors/cluster"
+	"chronik/actors/objectstore/restore"
 	"chronik/actors/peerlink"
-	"chronik/actors/restore"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 )

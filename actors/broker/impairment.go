@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"chronik/actors"
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 	"chronik/actors/peerlink"
 	"chronik/protocol/kafka"
 	"chronik/wal"

@@ -1,7 +1,7 @@
 package broker
 
 import (
-	"chronik/actors/auth"
+	"chronik/actors/access/auth"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/protocol/config"

@@ -11,10 +11,10 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
 	"chronik/actors/message"
-	"chronik/actors/metric"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
+	"chronik/actors/node/metric"
 	"chronik/actors/raftgroup"
 	"chronik/protocol/kafka"
 	"chronik/wal"

@@ -8,7 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/auth"
+	"chronik/actors/access/auth"
 	"chronik/actors/connection"
 	"chronik/actors/env"
 )

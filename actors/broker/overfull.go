@@ -8,8 +8,8 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"chronik/actors/budget"
 	"chronik/actors/cluster"
+	"chronik/actors/node/budget"
 	"chronik/protocol/config"
 	"chronik/wal"
 )

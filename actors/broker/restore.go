@@ -13,7 +13,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/objectstore"
-	"chronik/actors/restore"
+	"chronik/actors/objectstore/restore"
 	"chronik/protocol/config"
 	"chronik/wal"
 )

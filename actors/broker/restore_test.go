@@ -7,7 +7,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/actortest/stage"
 	"chronik/actors/cluster"
-	"chronik/actors/restore"
+	"chronik/actors/objectstore/restore"
 	"chronik/wal"
 	"chronik/wal/segment"
 )

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"chronik/actors/auth"
+	"chronik/actors/access/auth"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 	"chronik/actors/peerlink"
 )
 

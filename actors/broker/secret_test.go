@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"chronik/actors/auth"
+	"chronik/actors/access/auth"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/actors/peerlink"

@@ -13,7 +13,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/auth"
+	"chronik/actors/access/auth"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/acl"

@@ -6,8 +6,8 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/access/auth"
 	"chronik/actors/actortest/stage"
-	"chronik/actors/auth"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/peerlink"

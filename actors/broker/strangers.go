@@ -12,7 +12,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 	"chronik/actors/peerlink"
 	"chronik/protocol/config"
 )

@@ -10,10 +10,10 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 	"chronik/actors/replica"
 	"chronik/protocol/kafka"
 	"chronik/wal"

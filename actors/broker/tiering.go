@@ -4,7 +4,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/tiering"
+	"chronik/actors/objectstore/tiering"
 )
 
 // startTiering starts the actors that write and delete tiered data, if the node has an object store.

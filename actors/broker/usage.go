@@ -4,8 +4,8 @@ import (
 	"log/slog"
 
 	"chronik/actors"
-	"chronik/actors/budget"
-	"chronik/actors/metric"
+	"chronik/actors/node/budget"
+	"chronik/actors/node/metric"
 )
 
 // usage reports the node's memory budget in metrics, and its refusals in the log.

@@ -3,7 +3,7 @@ package cluster
 import (
 	"fmt"
 
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 )
 
 // ChronikVersion is the feature that versions Chronik's own stored formats and peer messages. Its finalized

@@ -8,8 +8,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/access/auth"
 	"chronik/actors/api"
-	"chronik/actors/auth"
 	"chronik/actors/env"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"

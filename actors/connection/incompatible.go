@@ -10,7 +10,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/api"
 	"chronik/actors/env"
-	"chronik/actors/metric"
+	"chronik/actors/node/metric"
 	"chronik/protocol"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/api"
-	"chronik/actors/budget"
 	"chronik/actors/env"
+	"chronik/actors/node/budget"
 	"chronik/protocol"
 	"chronik/protocol/config"
 )

@@ -9,7 +9,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/api"
-	"chronik/actors/budget"
+	"chronik/actors/node/budget"
 	"chronik/protocol"
 	"chronik/protocol/batch"
 )

@@ -9,9 +9,9 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/api"
-	"chronik/actors/budget"
 	"chronik/actors/env"
-	"chronik/actors/metric"
+	"chronik/actors/node/budget"
+	"chronik/actors/node/metric"
 	"chronik/protocol"
 	"chronik/protocol/quota"
 )

@@ -14,7 +14,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/message"
-	"chronik/actors/metric"
+	"chronik/actors/node/metric"
 	"chronik/actors/peerlink"
 	"chronik/protocol/kafka"
 	"chronik/wal/vfs"

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"chronik/actors/metric"
+	"chronik/actors/node/metric"
 	"chronik/protocol/kafka"
 	"chronik/protocol/lag"
 )

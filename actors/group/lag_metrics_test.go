@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/metric"
+	"chronik/actors/node/metric"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 )

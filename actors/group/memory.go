@@ -7,10 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/budget"
 	"chronik/actors/group/consumer"
 	"chronik/actors/group/share"
 	"chronik/actors/group/streams"
+	"chronik/actors/node/budget"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"chronik/actors/gate"
+	"chronik/actors/access/gate"
 )
 
 // Caller is the principal of a request. Its decisions, audit events and metrics are those of a Kafka request.

@@ -14,7 +14,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/availability"
+	"chronik/actors/autopilot/availability"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 )

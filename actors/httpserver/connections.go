@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"chronik/actors/budget"
 	"chronik/actors/netio"
+	"chronik/actors/node/budget"
 )
 
 // One in busyShare reserved connections may run a request to a service that is not Public, and one in queuedShare

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"chronik/actors/gate"
+	"chronik/actors/access/gate"
 	"chronik/protocol/config"
 )
 

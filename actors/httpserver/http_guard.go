@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"time"
 
-	"chronik/actors/auth"
-	"chronik/actors/gate"
+	"chronik/actors/access/auth"
+	"chronik/actors/access/gate"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 )

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/audit"
+	"chronik/actors/access/audit"
+	"chronik/actors/access/gate"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
-	"chronik/actors/gate"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 )

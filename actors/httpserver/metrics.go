@@ -8,7 +8,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"chronik/actors"
-	"chronik/actors/metric"
+	"chronik/actors/node/metric"
 	"chronik/protocol/version"
 )
 

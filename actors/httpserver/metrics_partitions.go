@@ -15,7 +15,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
-	"chronik/actors/metric"
+	"chronik/actors/node/metric"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"chronik/actors/cluster"
-	"chronik/actors/metric"
+	"chronik/actors/node/metric"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )

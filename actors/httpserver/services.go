@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"chronik/actors/gate"
+	"chronik/actors/access/gate"
 )
 
 // Services returns what every node serves, followed by the services of the program that runs it.

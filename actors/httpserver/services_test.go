@@ -12,7 +12,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"chronik/actors/gate"
+	"chronik/actors/access/gate"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 )

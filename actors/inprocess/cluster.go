@@ -13,7 +13,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"chronik/actors"
-	"chronik/actors/auth"
+	"chronik/actors/access/auth"
 	"chronik/actors/broker"
 	"chronik/actors/httpserver"
 	"chronik/actors/message"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"chronik/actors/gate"
+	"chronik/actors/access/gate"
 	"chronik/actors/httpserver"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"

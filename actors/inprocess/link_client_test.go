@@ -18,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/pki"
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/kafkaclient"
+	"chronik/actors/link/kafkaclient"
 	"chronik/actors/netio"
 	"chronik/protocol/config"
 	"chronik/protocol/extension"

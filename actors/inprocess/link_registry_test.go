@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/protocol/extension"
 	"chronik/protocol/schemaapi"

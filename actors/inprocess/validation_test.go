@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/protocol/config"
 	"chronik/protocol/extension"
 )

@@ -11,7 +11,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
-	"chronik/actors/kafkaclient"
+	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
 	"chronik/wal"
 )

@@ -11,8 +11,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/admincall"
-	"chronik/actors/kafkaclient"
+	"chronik/actors/api/admincall"
+	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"

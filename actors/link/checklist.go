@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"chronik/actors/cluster"
-	"chronik/actors/health/remedy"
 	"chronik/actors/link/checklist"
+	"chronik/actors/node/health/remedy"
 )
 
 // checklist returns all that stands before a promotion, as far as the latest rounds and passes know.

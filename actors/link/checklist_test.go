@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
 	"chronik/actors/link/checklist"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/protocol/acl"
 )
 

@@ -5,13 +5,13 @@ import (
 	"reflect"
 	"slices"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/health/remedy"
-	"chronik/actors/kafkaclient"
 	"chronik/actors/link/checklist"
+	"chronik/actors/link/kafkaclient"
 	"chronik/actors/link/linksync"
 	"chronik/actors/message"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 )

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
-	"chronik/actors/health/remedy"
 	"chronik/actors/message"
+	"chronik/actors/node/health/remedy"
 )
 
 // discovery makes the mirrors follow the source's topics, partition counts, configs and leader epochs.

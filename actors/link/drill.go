@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/kafkaclient"
+	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
 	"chronik/protocol/kerror"

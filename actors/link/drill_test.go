@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 )

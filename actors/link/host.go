@@ -10,7 +10,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
-	"chronik/actors/kafkaclient"
+	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"

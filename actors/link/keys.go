@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"chronik/actors/cluster"
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
 	"chronik/actors/link/checklist"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 )
 
 // keyItems returns an item for each compacted mirror whose leaders have not found its keys equal to the source's.

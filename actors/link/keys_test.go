@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest"
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
 	"chronik/actors/link/checklist"
+	"chronik/actors/node/health"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 )

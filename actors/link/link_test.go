@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 )
 
 func TestCreate(t *testing.T) {

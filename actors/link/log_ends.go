@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/kafkaclient"
+	"chronik/actors/link/kafkaclient"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )

@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"chronik/actors"
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
 	"chronik/actors/link/checklist"
-	"chronik/actors/metric"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
+	"chronik/actors/node/metric"
 )
 
 const (

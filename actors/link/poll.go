@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/health/remedy"
-	"chronik/actors/kafkaclient"
 	"chronik/actors/link/checklist"
+	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/link/checklist"
 	"chronik/actors/message"

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"chronik/actors/actortest"
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/protocol/kafka"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"chronik/actors/cluster"
-	"chronik/actors/kafkaclient"
+	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
 )
 

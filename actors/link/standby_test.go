@@ -3,7 +3,7 @@ package link_test
 import (
 	"testing"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 )

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
-	"chronik/actors/health/remedy"
-	"chronik/actors/kafkaclient"
+	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/link/checklist"
 	"chronik/actors/link/linksync"
 	"chronik/protocol/kafka"

@@ -3,11 +3,11 @@ package link
 import (
 	"slices"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/health/remedy"
-	"chronik/actors/kafkaclient"
 	"chronik/actors/link/checklist"
+	"chronik/actors/link/kafkaclient"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/acl"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"chronik/actors/budget"
 	"chronik/actors/cluster"
+	"chronik/actors/node/budget"
 	"chronik/protocol/kafka"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"chronik/actors/budget"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/node/budget"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )

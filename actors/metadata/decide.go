@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
-	"chronik/actors/placement"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"

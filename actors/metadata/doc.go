@@ -68,5 +68,5 @@
 //
 // Who leads a partition later is decided elsewhere: after a leader's death in raftgroup/election.go, when a
 // preferred leader is back in broker/moving.go, and for `cluster rebalance` in
-// actors/placement.
+// actors/autopilot/placement.
 package metadata

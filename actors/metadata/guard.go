@@ -11,9 +11,9 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 	"chronik/actors/raftgroup"
 	"chronik/raftnode"
 	"chronik/wal"

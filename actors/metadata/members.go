@@ -9,11 +9,11 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"chronik/actors/availability"
+	"chronik/actors/autopilot/availability"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 	"chronik/actors/raftgroup"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"

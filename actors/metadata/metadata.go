@@ -10,9 +10,9 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"chronik/actors"
+	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
-	"chronik/actors/placement"
 	"chronik/actors/raftgroup"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"

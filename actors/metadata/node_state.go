@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"chronik/actors/cluster"
-	"chronik/actors/health/remedy"
 	"chronik/actors/message"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )

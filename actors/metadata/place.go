@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"sort"
 
+	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
-	"chronik/actors/placement"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"

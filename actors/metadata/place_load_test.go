@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"chronik/actors/actortest/suite"
+	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
-	"chronik/actors/placement"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"

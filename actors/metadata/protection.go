@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"chronik/actors/cluster"
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/config"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
-	"chronik/actors/placement"
 	"chronik/wal"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"chronik/actors/cluster"
-	"chronik/actors/health/remedy"
 	"chronik/actors/message"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"

@@ -3,8 +3,8 @@ package metadata
 import (
 	"slices"
 
+	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
-	"chronik/actors/placement"
 	"chronik/actors/raftgroup"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"chronik/actors/budget"
 	"chronik/actors/env"
+	"chronik/actors/node/budget"
 )
 
 // A frame's memory comes from one of four pools, so that one kind of client cannot hold up the others.

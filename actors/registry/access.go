@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"chronik/actors/gate"
+	"chronik/actors/access/gate"
 	"chronik/protocol/acl"
 	"chronik/protocol/schemaapi"
 )

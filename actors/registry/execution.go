@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"chronik/actors/budget"
-	"chronik/actors/health"
+	"chronik/actors/node/budget"
+	"chronik/actors/node/health"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 )

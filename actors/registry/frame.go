@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 
-	"chronik/actors/gate"
+	"chronik/actors/access/gate"
 	"chronik/protocol/kafka"
 	"chronik/protocol/schemaapi"
 	"chronik/wal"

@@ -1,6 +1,6 @@
 package registry
 
-import "chronik/actors/budget"
+import "chronik/actors/node/budget"
 
 // lane bounds the attempts of one class of requests. So their responses fit into a link's queue, and look-ups do not
 // wait for lists or compatibility checks. Clients take turns.

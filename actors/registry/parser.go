@@ -5,7 +5,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"chronik/actors/budget"
+	"chronik/actors/node/budget"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 )
 
 // report keeps a shard's conditions and its part of the gauges. A node may briefly have shards of two epochs.

@@ -10,8 +10,8 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"chronik/actors/actortest/stage"
-	"chronik/actors/budget"
 	"chronik/actors/cluster"
+	"chronik/actors/node/budget"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/protocol/schemaapi"

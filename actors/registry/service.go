@@ -10,9 +10,9 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/budget"
-	"chronik/actors/gate"
+	"chronik/actors/access/gate"
 	"chronik/actors/message"
+	"chronik/actors/node/budget"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 	"chronik/wal"

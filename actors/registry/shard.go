@@ -11,11 +11,11 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/budget"
 	"chronik/actors/cluster"
 	"chronik/actors/coordinator"
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/budget"
+	"chronik/actors/node/health"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"chronik/actors/actortest/stage"
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/protocol/kerror"
 	"chronik/protocol/schemaapi"
 )

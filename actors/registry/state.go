@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"chronik/actors/budget"
+	"chronik/actors/node/budget"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 )

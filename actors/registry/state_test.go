@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/budget"
+	"chronik/actors/node/budget"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 )

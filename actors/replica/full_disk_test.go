@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
-	"chronik/actors/budget"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/node/budget"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"

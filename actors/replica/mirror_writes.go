@@ -9,8 +9,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/cluster"
-	"chronik/actors/health/remedy"
 	"chronik/actors/message"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"

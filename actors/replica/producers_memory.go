@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"chronik/actors"
-	"chronik/actors/budget"
 	"chronik/actors/message"
+	"chronik/actors/node/budget"
 	"chronik/protocol/kafka"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
-	"chronik/actors/budget"
 	"chronik/actors/message"
+	"chronik/actors/node/budget"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/wal"
 )
 

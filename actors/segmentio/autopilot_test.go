@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/background"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/node/background"
 	"chronik/protocol/config"
 	"chronik/wal"
 	"chronik/wal/segment"

@@ -9,8 +9,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/background"
 	"chronik/actors/message"
+	"chronik/actors/node/background"
 	"chronik/wal"
 	"chronik/wal/segment"
 )

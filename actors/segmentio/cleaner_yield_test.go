@@ -9,8 +9,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/actortest/stage"
-	"chronik/actors/background"
 	"chronik/actors/message"
+	"chronik/actors/node/background"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"

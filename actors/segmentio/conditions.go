@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 	"chronik/wal/segment"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"chronik/actors/background"
 	"chronik/actors/message"
+	"chronik/actors/node/background"
 	"chronik/wal"
 )
 

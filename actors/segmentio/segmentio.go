@@ -9,9 +9,9 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/background"
 	"chronik/actors/env"
 	"chronik/actors/message"
+	"chronik/actors/node/background"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"

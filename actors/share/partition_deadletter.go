@@ -8,8 +8,8 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/actors/share/deadletter"
 	"chronik/actors/share/window"
 	"chronik/protocol/config"

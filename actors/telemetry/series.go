@@ -12,9 +12,9 @@ import (
 	otlp "go.opentelemetry.io/proto/otlp/metrics/v1"
 	"google.golang.org/protobuf/proto"
 
-	"chronik/actors/budget"
 	"chronik/actors/message"
-	"chronik/actors/metric"
+	"chronik/actors/node/budget"
+	"chronik/actors/node/metric"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"

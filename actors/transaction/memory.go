@@ -2,7 +2,7 @@ package transaction
 
 import (
 	"chronik/actors"
-	"chronik/actors/budget"
+	"chronik/actors/node/budget"
 )
 
 // Estimates of memory in bytes.

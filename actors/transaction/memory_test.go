@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"chronik/actors"
-	"chronik/actors/budget"
+	"chronik/actors/node/budget"
 	"chronik/protocol/kerror"
 )
 

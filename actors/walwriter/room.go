@@ -8,7 +8,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"chronik/actors"
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 	"chronik/wal"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/message"
-	"chronik/actors/metric"
+	"chronik/actors/node/metric"
 	"chronik/wal"
 )
 

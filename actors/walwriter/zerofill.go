@@ -4,7 +4,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/background"
+	"chronik/actors/node/background"
 	"chronik/wal"
 )
 

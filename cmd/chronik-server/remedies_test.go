@@ -7,7 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 )
 
 // TestRemediesParse gives each row to the real parser, with an action that connects to nothing.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"chronik/actors/backup"
+	"chronik/actors/objectstore/backup"
 	"chronik/cmd/chronik-server/admin"
 )
 

@@ -10,7 +10,7 @@ import (
 )
 
 // withoutAdvice are the places whose commands are no remedies, or that are not part of the server.
-var withoutAdvice = []string{"actors/health/remedy/", "actors/actortest/", "cmd/e2e/", "cmd/lint/", "cmd/mutants/",
+var withoutAdvice = []string{"actors/node/health/remedy/", "actors/actortest/", "cmd/e2e/", "cmd/lint/", "cmd/mutants/",
 	// These show how a command is spelled.
 	"cmd/chronik-server/hints.go", "cmd/chronik-server/internal/datacmd/spellings.go",
 	"cmd/chronik-server/internal/accesscmd/acl.go", "cmd/chronik-server/internal/accesscmd/output.go"}
@@ -49,7 +49,7 @@ func (v *visitor) checkAdvice(f *ast.File, rel string) {
 	found := func(pos token.Pos, text string) bool {
 		commands := changingCommands(text)
 		for _, command := range commands {
-			v.say(pos, "advice in free text: take %q from actors/health/remedy", command)
+			v.say(pos, "advice in free text: take %q from actors/node/health/remedy", command)
 		}
 		return len(commands) > 0
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 )
 
 func TestAdviceInFreeText(t *testing.T) {
@@ -82,7 +82,7 @@ func TestRunbooksUseTheRemedies(t *testing.T) {
 		}
 		for _, command := range changingCommands(text) {
 			if !slices.ContainsFunc(remedy.Table(), func(e remedy.Entry) bool { return spells(e.Row(), command) }) {
-				t.Errorf("%s advises %q, which is no row of actors/health/remedy", book.page, command)
+				t.Errorf("%s advises %q, which is no row of actors/node/health/remedy", book.page, command)
 			}
 		}
 	}
@@ -115,7 +115,7 @@ var followedElsewhere = map[remedy.Entry]struct{ file, quote string }{
 	remedy.CreateUser:       {"cmd/e2e/objectstore/restore_lost_key_test.go", "user create app --password-file"},
 	remedy.SetTopicConfig:   {"cmd/e2e/operator/cli_test.go", `c.Run("topic alter orders --config`},
 	remedy.RestoreTopic:     {"cmd/e2e/objectstore/restore_test.go", `c.Run("backup restore-topic orders --as earlier`},
-	remedy.AcceptGaps:       {"actors/mirror/mirror_test.go", `AcceptGaps: new("t")`},
+	remedy.AcceptGaps:       {"actors/link/mirror/mirror_test.go", `AcceptGaps: new("t")`},
 	remedy.CancelPromotion:  {"actors/link/promotion_test.go", "LinkPromoteRequest{Cancel: true}"},
 }
 
@@ -125,7 +125,7 @@ func TestEveryRemedyIsFollowed(t *testing.T) {
 	tests = regexp.MustCompile(`(?m)(// |notAdvised\().*$`).ReplaceAllString(tests, "")
 	named := regexp.MustCompile(`remedy\.\w+`).FindAllString(tests, -1)
 	declared := regexp.MustCompile(`(\w+) += (?:Safe|Lossy)\{\s*Name: +"(.*?)"`).
-		FindAllStringSubmatch(readAll(t, "actors/health/remedy/*.go"), -1)
+		FindAllStringSubmatch(readAll(t, "actors/node/health/remedy/*.go"), -1)
 	table := remedy.Table()
 	if len(declared) != len(table) {
 		t.Errorf("%d rows are declared, and the table has %d", len(declared), len(table))

@@ -27,8 +27,8 @@ var free = []string{"actors/netio", "actors/objectstore", "wal/vfs", "cmd", "act
 // freeFiles are single files in which they are allowed, too.
 var freeFiles = []string{"actors/loads.go", "actors/registry/cache.go",
 	"actors/mailbox.go", "actors/system.go", "actors/cluster/view.go", "actors/broker/peers.go",
-	"actors/divergence.go", "actors/standby.go", "actors/background/scheduler.go", "wal/segment/streams.go",
-	"wal/segment/catalog.go", "actors/health/condition.go", "actors/budget/pool.go", "actors/peerlink/mesh.go"}
+	"actors/divergence.go", "actors/standby.go", "actors/node/background/scheduler.go", "wal/segment/streams.go",
+	"wal/segment/catalog.go", "actors/node/health/condition.go", "actors/node/budget/pool.go", "actors/peerlink/mesh.go"}
 
 // The mailbox and the workers are the runtime itself. View, the broker's table of links and the catalog of segments
 // are maps with many readers and one writer.

@@ -18,7 +18,7 @@ var rawReads = map[string]string{
 	"cmd/chronik-bench/frame.go:cpuSeconds":                             system,
 	"cmd/chronik-server/internal/process":                               system,
 	"cmd/chronik-server/internal/command/confirm.go":                    "an answer from a terminal",
-	"actors/auth/kerberos.go:readKeytab":                                "a binary format",
+	"actors/access/auth/kerberos.go:readKeytab":                         "a binary format",
 	"cmd/chronik-server/main.go:run":                                    "kafka-console-producer stores the bytes, as Kafka's does",
 	"actors/netio/files.go:ReadFile":                                    callers,
 	"cmd/credentials/java.go:resolveAsJava":                             callers,

@@ -2,7 +2,7 @@ package main
 
 var (
 	loginTests = []string{"-count=1 -run TestLogins|TestMutualTLS|TestBeforeAuth|TestReauth|TestUsersInACluster ./actors/inprocess"}
-	oauthTests = []string{"-count=1 -run TestTokens ./actors/auth"}
+	oauthTests = []string{"-count=1 -run TestTokens ./actors/access/auth"}
 	scramTests = []string{"-count=1 -run TestScram ./protocol/sasl"}
 )
 
@@ -12,25 +12,25 @@ var authenticationMutants = []mutant{
 		"hmac.Equal(h.sum(proof), s.credential.StoredKey)", "hmac.Equal(proof, proof)", scramTests},
 	{"AUTH", "SCRAM accepts the nonce of another login", "protocol/sasl/scram.go",
 		`fields[1] != "r="+s.nonce &&`, `fields[1] == "" &&`, scramTests},
-	{"AUTH", "PLAIN accepts any password of a stored user", "actors/auth/password.go",
+	{"AUTH", "PLAIN accepts any password of a stored user", "actors/access/auth/password.go",
 		"c.Matches(password) && ref != nil", "c.Matches(password) || ref != nil", loginTests},
-	{"AUTH", "requests are served before the login", "actors/auth/session.go",
+	{"AUTH", "requests are served before the login", "actors/access/auth/session.go",
 		"case !isSASL && (key != kmsg.ApiVersions || x.state != awaitingHandshake):",
 		"case !isSASL && x.state != awaitingHandshake:", loginTests},
-	{"AUTH", "an expired session is still served", "actors/auth/session.go",
+	{"AUTH", "an expired session is still served", "actors/access/auth/session.go",
 		"return errExpired", "return nil", loginTests},
-	{"AUTH", "re-authentication may change the user", "actors/auth/session.go",
+	{"AUTH", "re-authentication may change the user", "actors/access/auth/session.go",
 		`case x.user != "" && o.User != x.user:`, "case false:", loginTests},
-	{"AUTH", "a required client certificate is optional", "actors/auth/tls.go",
+	{"AUTH", "a required client certificate is optional", "actors/access/auth/tls.go",
 		"tls.RequireAndVerifyClientCert", "tls.VerifyClientCertIfGiven", loginTests},
-	{"AUTH", "the signature of an OAuth token is not checked", "actors/auth/oauth.go",
+	{"AUTH", "the signature of an OAuth token is not checked", "actors/access/auth/oauth.go",
 		"token.Claims(k.Key, &claims, &all)", "token.UnsafeClaimsWithoutVerification(&claims, &all)", oauthTests},
-	{"AUTH", "an OAuth token for another audience is accepted", "actors/auth/oauth.go",
+	{"AUTH", "an OAuth token for another audience is accepted", "actors/access/auth/oauth.go",
 		"AnyAudience: v.audience, ", "", oauthTests},
 	{"AUTH", "a server's name is not checked", "protocol/keystore/hostname.go",
 		"named.VerifyHostname(host)", "nil", []string{"-count=1 -run TestHostInCommonName ./protocol/keystore"}},
-	{"AUTH", "a signing key need not match its certificate", "actors/auth/jwks.go",
-		"certifies(in.X5c, k.Key)", "true", []string{"-count=1 -run TestKeySets ./actors/auth"}},
+	{"AUTH", "a signing key need not match its certificate", "actors/access/auth/jwks.go",
+		"certifies(in.X5c, k.Key)", "true", []string{"-count=1 -run TestKeySets ./actors/access/auth"}},
 	{"AUTH", "DescribeConfigs shows a provided value", "protocol/config/describe.go",
 		"b.hideProvided(&d)", "", []string{"-count=1 -run TestProvidedValues ./protocol/config"}},
 	{"AUTH", "an error shows a provided value", "protocol/config/load.go",

@@ -42,7 +42,7 @@ var expiryMutants = []mutant{
 		"!l.expiry.Paused", "true", settingsTests},
 	{"LOG", "transactional ids expire during a pause", "actors/transaction/machine.go",
 		"!l.expiry.Paused", "true", settingsTests},
-	{"LOG", "restore points expire during a pause", "actors/backup/retention.go",
+	{"LOG", "restore points expire during a pause", "actors/objectstore/backup/retention.go",
 		"r.paused", "false", settingsTests},
 	{"LOG", "the only survivor trusts a clock that was ahead", "actors/broker/expiry.go",
 		"n.ClockAhead", "false", skewTests},

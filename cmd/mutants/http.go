@@ -11,7 +11,7 @@ var (
 
 // httpMutants open the HTTP port to strangers.
 var httpMutants = []mutant{
-	{"HTTP", "a wrong password logs in", "actors/auth/http.go",
+	{"HTTP", "a wrong password logs in", "actors/access/auth/http.go",
 		`return "", o.Err`, "return o.User, nil", httpLoginTests},
 	{"HTTP", "--metrics-auth has no effect", httpGuard,
 		"metrics && !n.Settings.MetricsAuth", "metrics", httpLoginTests},

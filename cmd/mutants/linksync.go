@@ -9,8 +9,8 @@ var (
 
 // linkSyncMutants are faults in the client of cluster links, and in what they copy besides records.
 var linkSyncMutants = []mutant{
-	{"SYNC", "another cluster gets requests", "actors/kafkaclient/handshake.go",
-		"case c.ClusterID() != \"\" && c.ClusterID() != *resp.ClusterID:", "case false:", []string{"-count=1 ./actors/kafkaclient"}},
+	{"SYNC", "another cluster gets requests", "actors/link/kafkaclient/handshake.go",
+		"case c.ClusterID() != \"\" && c.ClusterID() != *resp.ClusterID:", "case false:", []string{"-count=1 ./actors/link/kafkaclient"}},
 	{"SYNC", "a group in use takes copied offsets", "actors/group/offset_copies.go",
 		" || own && !pass.Reversed", " || own && false", []string{"-count=1 -run Copie ./actors/group"}},
 	{"SYNC", "an offset is copied beyond the mirror's end", "actors/link/linksync/offsets.go",

@@ -4,7 +4,7 @@ func replicaTest(name string) []string {
 	return []string{"-count=1 -run ^" + name + "$ ./actors/replica"}
 }
 
-var fetcherTests = []string{"-count=1 ./actors/mirror"}
+var fetcherTests = []string{"-count=1 ./actors/link/mirror"}
 
 // mirrorLogMutants make a mirror differ from its source, or lose writes during its promotion.
 var mirrorLogMutants = []mutant{
@@ -32,7 +32,7 @@ var mirrorLogMutants = []mutant{
 		"p.Mark, p.MaySkip = h.MaxTimestamp, 0, false", "p.Mark = h.MaxTimestamp, 0", replicaTest("TestForcedPromotion")},
 	{"MIRROR", "a mirror goes on without its oldest tiered records", "actors/replica/tier_drive.go",
 		"kafka.Offset(a.To) > end.LogStart", "a.To < 0", replicaTest("TestTieredMirrorAfterDataLoss")},
-	{"MIRROR", "a mirror goes on without records that its source has", "actors/mirror/validate.go",
+	{"MIRROR", "a mirror goes on without records that its source has", "actors/link/mirror/validate.go",
 		"start < p.position.MissingBefore:", "start < -1:", fetcherTests},
 	{"MIRROR", "a new mirror inherits share state", "actors/share/shard.go",
 		" && !s.node.View.Image().Replaced(k.Topic, f.storageID)", "", fetcherTests},
@@ -43,17 +43,17 @@ var mirrorLogMutants = []mutant{
 		[]string{"-count=1 -run TestRepairKeepsMirrorReadOnly ./actors/actortest"}},
 	{"MIRROR", "lag looks like truncation to a consumer", "actors/replica/offsets.go",
 		"m.Requested < r.epoch() {", "m.Requested < 0 {", fetcherTests},
-	{"MIRROR", "a gap passes in a topic that is not compacted", "actors/mirror/batches.go",
+	{"MIRROR", "a gap passes in a topic that is not compacted", "actors/link/mirror/batches.go",
 		"r.dense && !showsCompaction(data)", "r.dense && data == nil", fetcherTests},
-	{"MIRROR", "a corrupt last batch of a segment passes for a gap", "actors/mirror/batches.go",
+	{"MIRROR", "a corrupt last batch of a segment passes for a gap", "actors/link/mirror/batches.go",
 		"!c.reread && c.lastEnd > c.start", "!c.reread && c.lastEnd < 0", fetcherTests},
-	{"MIRROR", "consent for one topic accepts the gaps of another", "actors/mirror/partition.go",
+	{"MIRROR", "consent for one topic accepts the gaps of another", "actors/link/mirror/partition.go",
 		"s.link.AcceptsGaps(p.topic.Name)", `s.link.AcceptGaps != ""`, fetcherTests},
-	{"MIRROR", "a gap raises no doubt about deleted keys", "actors/mirror/batches.go",
+	{"MIRROR", "a gap raises no doubt about deleted keys", "actors/link/mirror/batches.go",
 		"out.compacted || gap || thinned(&h)", "out.compacted || thinned(&h)", fetcherTests},
-	{"MIRROR", "a gap raises no doubt after a long lag", "actors/mirror/tombstones.go",
+	{"MIRROR", "a gap raises no doubt after a long lag", "actors/link/mirror/tombstones.go",
 		"min(g.retentionMs, staleAfter.Milliseconds())", "g.retentionMs", fetcherTests},
-	{"MIRROR", "the doubt about deleted keys is not stored", "actors/mirror/partition.go",
+	{"MIRROR", "the doubt about deleted keys is not stored", "actors/link/mirror/partition.go",
 		"KeysDoubted: p.doubtToStore()}", "KeysDoubted: min(p.doubtToStore(), 0)}", fetcherTests},
 	{"MIRROR", "a promotion does not wait for the comparison of keys", "actors/link/keys.go",
 		"item.Needs = checklist.Wait", "item.Needs = checklist.Confirmation",
@@ -62,6 +62,6 @@ var mirrorLogMutants = []mutant{
 		"strings.HasSuffix(topic, suffix)", "strings.HasSuffix(topic+suffix, suffix)", fetcherTests},
 	{"MIRROR", "a transaction stays open when its marker is purged", "actors/replica/mirror_append.go",
 		"for _, t := range open {", "for _, t := range open[:0] {", replicaTest("TestMirrorPassesPurgedMarkers")},
-	{"MIRROR", "fetches stay too large for a slow tier", "actors/mirror/fetcher.go",
+	{"MIRROR", "fetches stay too large for a slow tier", "actors/link/mirror/fetcher.go",
 		"min(f.ceiling.Limit(f.limit), ", "min(f.limit, ", fetcherTests},
 }

@@ -2,7 +2,7 @@ package main
 
 var (
 	storeClientTests = []string{"-count=1 ./actors/objectstore"}
-	storeOwnerTests  = []string{"-count=1 ./actors/storeowner"}
+	storeOwnerTests  = []string{"-count=1 ./actors/objectstore/storeowner"}
 	storeServerTests = []string{"-count=1 -skip TestDir ./actors/objectstore/backend"}
 )
 
@@ -17,7 +17,7 @@ var storeMutants = []mutant{
 		"marked, err := true, error(nil)\n	if err == nil", storeClientTests},
 	{"store", "a body of the wrong size is stored", "actors/objectstore/store.go",
 		"r.read > r.size || err == io.EOF && r.read < r.size", "r.read > r.size", storeClientTests},
-	{"store", "a node uses a store that lacks the cluster's marker", "actors/storeowner/owner.go",
+	{"store", "a node uses a store that lacks the cluster's marker", "actors/objectstore/storeowner/owner.go",
 		"o.objects.SetOwned(err == nil)", "o.objects.SetOwned(true)", storeOwnerTests},
 	{"store", "an unmounted directory passes for an empty store", "actors/objectstore/backend/dir.go",
 		"d.marked.Store(true)", "d.marked.Store(false)", storeServerTests},

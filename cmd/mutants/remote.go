@@ -2,7 +2,7 @@ package main
 
 var (
 	objectTests       = []string{"-count=1 ./wal/remote"}
-	remoteReaderTests = []string{"-count=1 ./actors/remoteio"}
+	remoteReaderTests = []string{"-count=1 ./actors/objectstore/remoteio"}
 	remoteFetchTests  = []string{"-count=1 -run Download|TestLocalPartitionsDoNotWait ./actors/api"}
 	remotePlanTests   = []string{"-count=1 -run TestOffsetsAcrossTheSeam|TestSearchWhileTheSegment ./actors/replica"}
 )
@@ -19,11 +19,11 @@ var remoteMutants = []mutant{
 		"!k.verify(s.buffer) {", "len(s.buffer) == 0 {", objectTests},
 	{"remote", "an object lacks transactions that are aborted in later segments", "wal/remote/upload.go",
 		"st.Segments[i:], u.Object.Base", "st.Segments[i:i+1], u.Object.Base", objectTests},
-	{"remote", "a read skips offsets that no object has", "actors/remoteio/read.go",
+	{"remote", "a read skips offsets that no object has", "actors/objectstore/remoteio/read.go",
 		"if o.Base > offset {", "if o.Base < 0 {", remoteReaderTests},
-	{"remote", "read_committed is not told of aborted transactions", "actors/remoteio/read.go",
+	{"remote", "read_committed is not told of aborted transactions", "actors/objectstore/remoteio/read.go",
 		"if c.ReadCommitted && from > begin {", "if c.ReadCommitted && from < begin {", remoteReaderTests},
-	{"remote", "the cache never evicts what was read to its end", "actors/remoteio/cache.go",
+	{"remote", "the cache never evicts what was read to its end", "actors/objectstore/remoteio/cache.go",
 		"[...]state{spent, active}", "[...]state{active}", remoteReaderTests},
 	{"remote", "a failed download is not reported to the consumer", "actors/api/fetch_cold.go",
 		"	f.reportRemoteErrors()\n", "", remoteFetchTests},

@@ -3,7 +3,7 @@ package main
 var (
 	restoreSimulation = []string{"-count=1 -run ^TestRestore$ ./actors/actortest"}
 	restoreScenes     = []string{"-count=1 -run ^TestRestore. ./actors/actortest"}
-	downloadTests     = []string{"-count=1 ./actors/restore"}
+	downloadTests     = []string{"-count=1 ./actors/objectstore/restore"}
 )
 
 // restoreMutants are faults of restoring.
@@ -14,11 +14,11 @@ var restoreMutants = []mutant{
 		"len(brokers) < plan.Brokers()", "len(brokers) < 1", restoreSimulation},
 	{"RESTORE", "a controller's settings stand for its brokers'", "actors/broker/founders.go",
 		"return nodes, plan.UseBrokers(brokers)", "return nodes, nil", restoreScenes},
-	{"RESTORE", "a log may lack its last objects", "actors/restore/download.go",
+	{"RESTORE", "a log may lack its last objects", "actors/objectstore/restore/download.go",
 		"if at != to {", "if at > to {", downloadTests},
-	{"RESTORE", "a restored topic aborts transactions that were committed", "actors/restore/download.go",
+	{"RESTORE", "a restored topic aborts transactions that were committed", "actors/objectstore/restore/download.go",
 		"return d.log.committing[id] }", "return false }", downloadTests},
-	{"RESTORE", "a seed is removed while tiered objects of the source are needed", "actors/restore/report.go",
+	{"RESTORE", "a seed is removed while tiered objects of the source are needed", "actors/objectstore/restore/report.go",
 		"m.Leader && !m.Inherits {", "m.Leader {", restoreSimulation},
 	{"RESTORE", "leader epochs continue at those of the restore point", "actors/metadata/restore.go",
 		"return stored + cluster.LossTerms, nil", "return stored, nil", restoreSimulation},
@@ -30,17 +30,17 @@ var restoreMutants = []mutant{
 	{"RESTORE", "a producer epoch is issued again after a repair", "actors/transaction/stale.go",
 		">= cluster.LossTerms/2", ">= cluster.LossTerms*2",
 		[]string{"-count=1 -run TestRepairIssuesNoProducerEpochTwice ./actors/actortest"}},
-	{"RESTORE", "a corrupt object is inherited", "actors/tiering/inherit.go",
+	{"RESTORE", "a corrupt object is inherited", "actors/objectstore/tiering/inherit.go",
 		"_, err = v.index.ParseChunk(v.next, b)", "_, _ = v.index.ParseChunk(v.next, b)", restoreSimulation},
 	{"RESTORE", "restoring a topic needs no right to create it", "actors/api/admin.go",
 		"p == createTopic && grant.MayCreateTopic(name)", "p == createTopic",
 		[]string{"-count=1 -run TestRestoreTopicNeedsCreate ./actors/inprocess"}},
-	{"RESTORE", "the new node's retention deletes restored records", "actors/restore/plan.go",
+	{"RESTORE", "the new node's retention deletes restored records", "actors/objectstore/restore/plan.go",
 		"len(overrides) > 0", "len(overrides) < 0", restoreScenes},
-	{"RESTORE", "a restored topic expires at once", "actors/restore/topic.go",
+	{"RESTORE", "a restored topic expires at once", "actors/objectstore/restore/topic.go",
 		"|| !passed {", "|| true {", restoreScenes},
-	{"RESTORE", "a gap turns aborted records into committed ones", "actors/restore/salvage.go",
+	{"RESTORE", "a gap turns aborted records into committed ones", "actors/objectstore/restore/salvage.go",
 		"h.Transactional() && !open", "h.Transactional() && open", downloadTests},
-	{"RESTORE", "transactions without a coordinator stay open", "actors/restore/download.go",
-		" || d.seed.EndsTransactions", "", []string{"-count=1 -run EndsTransactions ./actors/restore"}},
+	{"RESTORE", "transactions without a coordinator stay open", "actors/objectstore/restore/download.go",
+		" || d.seed.EndsTransactions", "", []string{"-count=1 -run EndsTransactions ./actors/objectstore/restore"}},
 }

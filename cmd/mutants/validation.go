@@ -1,7 +1,7 @@
 package main
 
 var (
-	validationUnits  = []string{"-count=1 ./actors/validation"}
+	validationUnits  = []string{"-count=1 ./actors/registry/validation"}
 	validationScenes = []string{"-count=1 -run ^TestValidation ./actors/actortest"}
 )
 
@@ -17,10 +17,10 @@ var validationMutants = []mutant{
 		"if dup != nil {", "if dup != nil && m.Refusal == kerror.None {", validationScenes},
 	{"VALIDATION", "a batch overtakes one that will be retried", "actors/replica/append.go",
 		"r.refuseForNow(ctx, m, m.Refusal", "r.refuseAppend(ctx, m, m.Refusal", validationScenes},
-	{"VALIDATION", "a stale cache refuses", "actors/validation/scan.go",
+	{"VALIDATION", "a stale cache refuses", "actors/registry/validation/scan.go",
 		"case !s.answer(key).fresh:", "case false:", validationScenes},
 	{"VALIDATION", "a known prefix hides the header", "protocol/batch/inspect.go",
 		"named = value, true", "named = value, false", validationUnits},
-	{"VALIDATION", "only the start of a huge value is checked", "actors/validation/scan.go",
+	{"VALIDATION", "only the start of a huge value is checked", "actors/registry/validation/scan.go",
 		"case f.Cut[i]:", "case false:", validationUnits},
 }

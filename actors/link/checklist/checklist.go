@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 )
 
 // MaxDetails bounds Item.Details.

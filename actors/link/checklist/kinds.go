@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 )
 
 // Kind is a row of the table.

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
-	"chronik/actors/kafkaclient"
 	"chronik/actors/link/checklist"
+	"chronik/actors/link/kafkaclient"
 	"chronik/protocol/acl"
 	"chronik/protocol/quota"
 )

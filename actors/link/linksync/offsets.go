@@ -16,10 +16,10 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/group"
-	"chronik/actors/health/remedy"
-	"chronik/actors/kafkaclient"
 	"chronik/actors/link/checklist"
+	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 )

@@ -10,8 +10,8 @@ import (
 	"maps"
 	"slices"
 
-	"chronik/actors/audit"
-	"chronik/actors/gate"
+	"chronik/actors/access/audit"
+	"chronik/actors/access/gate"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
 )

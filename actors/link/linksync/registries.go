@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/env"
-	"chronik/actors/kafkaclient"
+	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
 	"chronik/actors/registry"
 	"chronik/protocol/schemaapi"

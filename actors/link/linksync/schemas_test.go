@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 )
 
 func TestSubjectsOfPromotedTopicsOnlyGetVersions(t *testing.T) {

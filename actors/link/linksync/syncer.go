@@ -9,10 +9,10 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/access/gate"
 	"chronik/actors/cluster"
-	"chronik/actors/gate"
-	"chronik/actors/kafkaclient"
 	"chronik/actors/link/checklist"
+	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 )

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strconv"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/kafkaclient"
 	"chronik/actors/link/checklist"
+	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
 	"chronik/protocol/acl"
 	"chronik/protocol/extension"

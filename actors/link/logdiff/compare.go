@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 )
 
 // Log reads from an offset: checksums, or with records the stable batches. For an offset in the log, the chunk's Next

@@ -4,7 +4,7 @@ import (
 	"context"
 	"math"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 )
 
 // entry is a batch or a record.

@@ -9,9 +9,9 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/batch"
 	"chronik/wal"
 	"chronik/wal/segment"

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"chronik/actors/actortest/stage"
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/protocol/batch"
 	"chronik/wal"
 	"chronik/wal/segment"

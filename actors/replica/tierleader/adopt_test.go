@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"chronik/actors/cluster"
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal/remote"

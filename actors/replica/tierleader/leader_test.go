@@ -7,8 +7,8 @@ import (
 
 	"chronik/actors/actortest/stage"
 	"chronik/actors/cluster"
-	"chronik/actors/health"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
 	"chronik/protocol/config"
 	"chronik/wal/remote"

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"strings"
 
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 	"chronik/actors/objectstore"
-	"chronik/actors/tiering/loss"
+	"chronik/actors/objectstore/tiering/loss"
 	"chronik/wal/remote"
 )
 

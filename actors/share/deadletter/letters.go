@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"chronik/actors/cluster"
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 	"chronik/actors/share/window"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/admincall"
-	"chronik/actors/audit"
-	"chronik/actors/health/remedy"
+	"chronik/actors/access/audit"
+	"chronik/actors/api/admincall"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/protocol/extension"

@@ -6,10 +6,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/autopilot"
+	"chronik/actors/autopilot/placement"
 	"chronik/actors/message"
-	"chronik/actors/placement"
 	"chronik/protocol/extension"
 )
 

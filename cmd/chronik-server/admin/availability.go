@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/admincall"
-	"chronik/actors/availability"
+	"chronik/actors/api/admincall"
+	"chronik/actors/autopilot/availability"
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 )

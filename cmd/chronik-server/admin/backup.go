@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"chronik/actors/admincall"
-	"chronik/actors/backup"
+	"chronik/actors/api/admincall"
 	"chronik/actors/message"
+	"chronik/actors/objectstore/backup"
 	"chronik/protocol/extension"
 )
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 )
 
 // A schedule is critical after this many failures in a row, or intervals without a restore point.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 )
 
 func TestCheckBackups(t *testing.T) {

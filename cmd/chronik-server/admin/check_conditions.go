@@ -3,8 +3,8 @@ package admin
 import (
 	"slices"
 
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 )
 
 // fallbackCheck shows the conditions of a later release whose check this one lacks.

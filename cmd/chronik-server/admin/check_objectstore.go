@@ -3,7 +3,7 @@ package admin
 import (
 	"cmp"
 
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 )
 
 // checkObjectStore reports nodes that cannot use their store, have none, or have another than the rest.

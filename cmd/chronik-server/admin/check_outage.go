@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"chronik/actors/admincall"
-	"chronik/actors/availability"
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
+	"chronik/actors/api/admincall"
+	"chronik/actors/autopilot/availability"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 )

@@ -1,6 +1,6 @@
 package admin
 
-import "chronik/actors/health/remedy"
+import "chronik/actors/node/health/remedy"
 
 var repairRestore = remedy.Advise("put the object back, or restore an earlier point with %s; "+
 	"see `chronik-server help disaster-recovery`", remedy.RestoreTopic.With())

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 )
 
 func TestDoctorNamesFailedRestores(t *testing.T) {

@@ -12,10 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"chronik/actors/availability"
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
+	"chronik/actors/autopilot/availability"
 	"chronik/actors/link/checklist"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 )
 
 // Thresholds of the checks. docs/cli.md lists them.

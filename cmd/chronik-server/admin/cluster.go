@@ -15,9 +15,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/admincall"
-	"chronik/actors/availability"
-	"chronik/actors/placement"
+	"chronik/actors/api/admincall"
+	"chronik/actors/autopilot/availability"
+	"chronik/actors/autopilot/placement"
 )
 
 const (

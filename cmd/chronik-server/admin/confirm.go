@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/protocol/config"
 )

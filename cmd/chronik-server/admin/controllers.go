@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 )
 
 // addControllers lists the dedicated controllers, as the broker that reported the states sees them.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/protocol/batch"
 	"chronik/protocol/extension"
 )

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/health/remedy"
 	"chronik/actors/link/checklist"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/extension"
 )
 

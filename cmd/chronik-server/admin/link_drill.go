@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 )
 
 // WrittenSincePromotion counts, by topic, the offsets that promoted topics have beyond their promotion. The topics

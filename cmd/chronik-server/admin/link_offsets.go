@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 )
 

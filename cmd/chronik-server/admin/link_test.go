@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/autopilot"
-	"chronik/actors/placement"
+	"chronik/actors/autopilot/placement"
 	"chronik/protocol/config"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/placement"
+	"chronik/actors/autopilot/placement"
 )
 
 // FinalError marks an error that would come again after a retry.

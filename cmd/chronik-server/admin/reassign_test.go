@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/placement"
+	"chronik/actors/autopilot/placement"
 )
 
 // TestDeletedBeforeItMoves deletes a topic before its partitions are moved. The others must still move.

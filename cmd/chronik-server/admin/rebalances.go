@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/group"
 	"chronik/protocol/extension"
 )

@@ -18,7 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/protocol/extension"
 	"chronik/protocol/schemaapi"
 	"chronik/protocol/schemaclient"

@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"chronik/actors/admincall"
-	"chronik/actors/health/remedy"
+	"chronik/actors/api/admincall"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/batch"
 )
 

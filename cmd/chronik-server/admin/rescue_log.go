@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"

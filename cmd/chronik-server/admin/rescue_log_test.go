@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"chronik/actors/admincall"
-	"chronik/actors/health"
+	"chronik/actors/api/admincall"
+	"chronik/actors/node/health"
 	"chronik/protocol/extension"
 )
 

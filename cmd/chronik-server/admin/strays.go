@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"chronik/actors/admincall"
-	"chronik/actors/health/remedy"
+	"chronik/actors/api/admincall"
 	"chronik/actors/message"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 )

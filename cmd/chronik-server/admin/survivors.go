@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/protocol/extension"
 )
 

@@ -3,7 +3,7 @@ package admin
 import (
 	"testing"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 )
 
 func TestStake(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/protocol/extension"
 	"chronik/protocol/schemaapi"
 )

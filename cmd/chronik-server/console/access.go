@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"chronik/actors/audit"
+	"chronik/actors/access/audit"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/acl"
 	"chronik/protocol/quota"

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"sync"
 
-	"chronik/actors/budget"
+	"chronik/actors/node/budget"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/config"
 )

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/actors"
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/config"
 	"chronik/protocol/schemaapi"

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 )
 
 // failureAge is how long a failure is reported if nobody tries again. It outlasts the delay of the alert.

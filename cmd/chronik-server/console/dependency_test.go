@@ -14,7 +14,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 
 	"chronik/actors/actortest/pki"
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 	"chronik/protocol/config"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 )
 
 const (

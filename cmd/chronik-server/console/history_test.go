@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 	"chronik/protocol/config"
 )
 

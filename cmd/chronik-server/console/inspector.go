@@ -17,7 +17,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/message"
-	"chronik/actors/metric"
+	"chronik/actors/node/metric"
 )
 
 // statsAge is how long one reading of a node's metrics serves all who ask.

@@ -1,7 +1,7 @@
 package console
 
 import (
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/cmd/chronik-server/admin"
 )

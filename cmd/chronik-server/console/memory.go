@@ -4,7 +4,7 @@ import (
 	"errors"
 	"net/http"
 
-	"chronik/actors/budget"
+	"chronik/actors/node/budget"
 	"chronik/protocol/config"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors"
-	"chronik/actors/budget"
+	"chronik/actors/node/budget"
 	"chronik/protocol/config"
 )
 

@@ -16,11 +16,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors"
-	"chronik/actors/auth"
+	"chronik/actors/access/auth"
 	"chronik/actors/broker"
-	"chronik/actors/budget"
 	"chronik/actors/message"
 	"chronik/actors/netio"
+	"chronik/actors/node/budget"
 	"chronik/protocol/config"
 )
 

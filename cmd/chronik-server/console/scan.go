@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/budget"
+	"chronik/actors/node/budget"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/batch"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/config"
 	"chronik/protocol/extension"

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/recordview"
 	"chronik/protocol/config"

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"chronik/actors/budget"
+	"chronik/actors/node/budget"
 )
 
 func TestOneUserLeavesSlots(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors/actortest/suite"
-	"chronik/actors/backup"
+	"chronik/actors/objectstore/backup"
 	"chronik/cmd/e2e"
 	"chronik/cmd/history"
 )

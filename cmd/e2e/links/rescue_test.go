@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors/actortest/suite"
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 	"chronik/cmd/e2e"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"chronik/actors/actortest/suite"
 	"chronik/actors/objectstore/backend"
-	"chronik/actors/restorepoint"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/cmd/e2e"
 	"chronik/protocol/config"
 	"chronik/protocol/extension"

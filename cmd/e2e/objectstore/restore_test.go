@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/suite"
-	"chronik/actors/backup"
+	"chronik/actors/objectstore/backup"
 	"chronik/cmd/e2e"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors/actortest/suite"
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/cmd/e2e"
 	"chronik/protocol/extension"
 )

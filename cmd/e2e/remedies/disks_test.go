@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 	"chronik/cmd/e2e"
 )
 

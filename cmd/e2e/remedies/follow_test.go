@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/e2e"
 )

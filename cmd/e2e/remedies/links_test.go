@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/e2e"
 )

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"chronik/actors/health/remedy"
 	"chronik/actors/metadata"
+	"chronik/actors/node/health/remedy"
 	"chronik/cmd/e2e"
 	"chronik/wal"
 	"chronik/wal/vfs"

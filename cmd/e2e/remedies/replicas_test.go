@@ -3,7 +3,7 @@ package remedies
 import (
 	"fmt"
 
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 	"chronik/cmd/chronik-server/admin"
 )
 

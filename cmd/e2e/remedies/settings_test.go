@@ -1,6 +1,6 @@
 package remedies
 
-import "chronik/actors/health/remedy"
+import "chronik/actors/node/health/remedy"
 
 func differentSettings(s *site) {
 	s.ok("cluster config set --node 2 log.retention.bytes=1")

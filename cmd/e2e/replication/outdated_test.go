@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"chronik/actors/actortest/suite"
-	"chronik/actors/health/remedy"
 	"chronik/actors/metadata"
+	"chronik/actors/node/health/remedy"
 	"chronik/cmd/e2e"
 	"chronik/wal/vfs"
 )

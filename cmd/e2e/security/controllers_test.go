@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/suite"
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 	"chronik/cmd/e2e"
 )
 

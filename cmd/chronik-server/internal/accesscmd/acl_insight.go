@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"chronik/actors/audit"
+	"chronik/actors/access/audit"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/acl"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"chronik/actors/availability"
-	"chronik/actors/health/remedy"
+	"chronik/actors/autopilot/availability"
+	"chronik/actors/node/health/remedy"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/kafka"

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"chronik/actors/placement"
+	"chronik/actors/autopilot/placement"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/accesscmd"
 	"chronik/cmd/chronik-server/internal/command"

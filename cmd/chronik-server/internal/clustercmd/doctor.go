@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"chronik/actors/placement"
+	"chronik/actors/autopilot/placement"
 	"chronik/cmd/chronik-server/internal/term"
 )
 

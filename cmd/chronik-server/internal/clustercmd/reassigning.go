@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"chronik/actors/placement"
+	"chronik/actors/autopilot/placement"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"

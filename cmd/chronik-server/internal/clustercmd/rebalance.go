@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"chronik/actors/health/remedy"
-	"chronik/actors/placement"
+	"chronik/actors/autopilot/placement"
+	"chronik/actors/node/health/remedy"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"

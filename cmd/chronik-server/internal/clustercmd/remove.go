@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"chronik/actors/health"
-	"chronik/actors/health/remedy"
-	"chronik/actors/placement"
+	"chronik/actors/autopilot/placement"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"

@@ -3,7 +3,7 @@ package clustercmd
 import (
 	"testing"
 
-	"chronik/actors/placement"
+	"chronik/actors/autopilot/placement"
 	"chronik/cmd/chronik-server/admin"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"chronik/actors/availability"
-	"chronik/actors/placement"
+	"chronik/actors/autopilot/availability"
+	"chronik/actors/autopilot/placement"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"

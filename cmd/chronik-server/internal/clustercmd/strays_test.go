@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 )
 
 func TestDownBrokers(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"chronik/actors/availability"
-	"chronik/actors/health/remedy"
-	"chronik/actors/placement"
+	"chronik/actors/autopilot/availability"
+	"chronik/actors/autopilot/placement"
+	"chronik/actors/node/health/remedy"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"chronik/actors/availability"
-	"chronik/actors/health/remedy"
+	"chronik/actors/autopilot/availability"
+	"chronik/actors/node/health/remedy"
 )
 
 func TestNextStepOfThePreview(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"chronik/actors/placement"
-	"chronik/actors/quorum"
+	"chronik/actors/autopilot/placement"
+	"chronik/actors/autopilot/quorum"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"chronik/actors/placement"
+	"chronik/actors/autopilot/placement"
 	"chronik/cmd/chronik-server/admin"
 )
 

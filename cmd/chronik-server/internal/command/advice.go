@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 )
 
 // offlineCommands work on a directory, and take no connection options.

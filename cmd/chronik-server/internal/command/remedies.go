@@ -3,7 +3,7 @@ package command
 import (
 	"strings"
 
-	"chronik/actors/health/remedy"
+	"chronik/actors/node/health/remedy"
 )
 
 // clientRemedies add a remedy to errors of the Kafka client, which any command can meet. They match texts, since the client

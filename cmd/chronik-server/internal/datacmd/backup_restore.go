@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"chronik/actors/backup"
-	"chronik/actors/health/remedy"
 	"chronik/actors/message"
+	"chronik/actors/node/health/remedy"
+	"chronik/actors/objectstore/backup"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/protocol/kafka"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/link/checklist"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"

@@ -3,7 +3,7 @@ package linkcmd
 import (
 	"testing"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 )
 
 func TestRescueGoesInOneDirection(t *testing.T) {

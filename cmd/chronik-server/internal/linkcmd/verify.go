@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"

@@ -3,7 +3,7 @@ package linkcmd
 import (
 	"testing"
 
-	"chronik/actors/admincall"
+	"chronik/actors/api/admincall"
 	"chronik/actors/link/logdiff"
 	"chronik/cmd/chronik-server/admin"
 )

@@ -7,8 +7,8 @@ import (
 	"net"
 	"strconv"
 
-	"chronik/actors/auth"
-	"chronik/actors/health/remedy"
+	"chronik/actors/access/auth"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/config"
 )
 

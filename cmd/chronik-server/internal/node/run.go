@@ -21,7 +21,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/actors"
-	"chronik/actors/auth"
+	"chronik/actors/access/auth"
 	"chronik/actors/broker"
 	"chronik/actors/faults"
 	"chronik/actors/httpserver"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"chronik/actors/auth"
+	"chronik/actors/access/auth"
 	"chronik/actors/broker"
 	"chronik/actors/netio"
 	"chronik/protocol/config"

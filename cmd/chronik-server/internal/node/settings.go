@@ -12,7 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/actors"
-	"chronik/actors/health"
+	"chronik/actors/node/health"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
 	"chronik/wal/vfs"

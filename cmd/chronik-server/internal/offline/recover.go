@@ -9,10 +9,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/actors/cluster"
-	"chronik/actors/health/remedy"
 	"chronik/actors/metadata"
-	"chronik/actors/recovery"
-	"chronik/actors/repair"
+	"chronik/actors/node/health/remedy"
+	"chronik/actors/offline/recovery"
+	"chronik/actors/offline/repair"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/kafka"

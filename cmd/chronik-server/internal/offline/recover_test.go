@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"chronik/actors/cluster"
-	"chronik/actors/recovery"
+	"chronik/actors/offline/recovery"
 )
 
 func TestLevelWarning(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"chronik/actors/health/remedy"
-	"chronik/actors/repair"
+	"chronik/actors/node/health/remedy"
+	"chronik/actors/offline/repair"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/wal/verify"
 	"chronik/wal/vfs"

@@ -10,8 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"chronik/actors/health/remedy"
 	"chronik/actors/metadata"
+	"chronik/actors/node/health/remedy"
 	"chronik/actors/replica"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
-	"chronik/actors/budget"
+	"chronik/actors/node/budget"
 	"chronik/protocol/config"
 )
 

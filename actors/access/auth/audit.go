@@ -1,0 +1,25 @@
+package auth
+
+import (
+	"net"
+
+	"chronik/actors/access/audit"
+)
+
+// record writes a login to the audit log.
+func (s *Service) record(l *Listener, login Login) {
+	if s.node == nil || !s.node.Audit.Writes() {
+		return
+	}
+	e := audit.Event{Kind: audit.Login, Host: login.Remote, Listener: l.Name, Action: login.Mechanism, Outcome: audit.OK}
+	if host, _, err := net.SplitHostPort(login.Remote); err == nil {
+		e.Host = host // without the port, so that repeats are merged
+	}
+	if login.User != "" {
+		e.Principal = "User:" + login.User
+	}
+	if login.Err != nil {
+		e.Outcome = login.Err.Error()
+	}
+	s.node.Audit.Record(e)
+}

@@ -1,0 +1,32 @@
+package auth
+
+import (
+	"crypto/tls"
+	"fmt"
+
+	"chronik/actors/node/health"
+	"chronik/protocol/config"
+)
+
+// ReportHealth adds the node's listeners and their certificates. secured says that `cluster secure` has closed the
+// plaintext listeners. It is safe from any goroutine.
+func (x *Session) ReportHealth(r *health.Report, secured bool) {
+	if x == nil || x.service == nil {
+		return
+	}
+	for _, l := range x.service.Listeners {
+		closed := secured && l.Protocol == config.Plaintext
+		needsCertificate := l.certificates != nil && l.certificates.base.ClientAuth == tls.RequireAndVerifyClientCert
+		r.Ports = append(r.Ports, health.Port{Name: l.Name, Address: l.Addr(),
+			Authenticates: closed || l.Protocol.SASL() || needsCertificate, Encrypts: closed || l.Protocol.TLS()})
+	}
+	for _, l := range x.service.ports() {
+		if l != nil && l.certificates != nil {
+			name, first := "listener "+l.Name, l.certificates.expiring.Load()
+			if !first.Equal(l.certificates.leaf()) {
+				name = fmt.Sprintf("CA %q of %s", first.Subject, name)
+			}
+			r.Certificates = append(r.Certificates, health.CertificateOf(name, first))
+		}
+	}
+}

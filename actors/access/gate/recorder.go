@@ -1,0 +1,173 @@
+package gate
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/access/audit"
+	"chronik/actors/message"
+	"chronik/protocol/acl"
+	"chronik/protocol/config"
+	"chronik/protocol/kerror"
+)
+
+// Event returns an audit event of the subject.
+func (s Subject) Event(kind audit.Kind) audit.Event {
+	return audit.Event{Kind: kind, Principal: s.Principal, Host: s.Host, Listener: s.Listener, ClientID: s.ClientID,
+		Action: s.Action, Detail: s.Detail}
+}
+
+// Recorder writes the changes of one subject to the audit log. It is immutable.
+type Recorder struct {
+	log     Log
+	subject Subject
+}
+
+// Recorder returns the Recorder of a subject.
+func (g *Gate) Recorder(s Subject) Recorder { return Recorder{g.Log, s} }
+
+// Change writes one change.
+func (rec Recorder) Change(action string, t acl.ResourceType, name, detail, outcome string) {
+	e := rec.subject.Event(audit.Change)
+	e.Action, e.Resource, e.Name, e.Detail, e.Outcome = action, t, name, detail, outcome
+	rec.log.Record(e)
+}
+
+// AutoCreation writes that a client has asked for a topic by using it. Clients repeat that until the topic
+// exists, so these events are merged.
+func (rec Recorder) AutoCreation(topic string) {
+	if rec.log.Writes() {
+		e := rec.subject.Event(audit.AutoCreate)
+		e.Resource, e.Name = acl.Topic, topic
+		rec.log.Record(e)
+	}
+}
+
+// Outcome returns the outcome of an event for an error code.
+func Outcome(code kerror.Code) string {
+	if code == kerror.None {
+		return audit.OK
+	}
+	return code.String()
+}
+
+// Command writes an event for each part of a command. result is valid if the outcome of the whole is OK.
+// The body of a command that is not listed here is never written, since it may hold secrets.
+func (rec Recorder) Command(kind message.CommandKind, body, result any, whole string) {
+	outcome := func(i int) string {
+		if whole != audit.OK {
+			return whole
+		}
+		switch r := result.(type) {
+		case *message.TopicResults:
+			return Outcome(r.Topics[i].Code)
+		case *message.AlterResults:
+			return Outcome(r.Resources[i].Code)
+		case *message.AccessResults:
+			return Outcome(r.Results[i].Code)
+		case *message.UserResults:
+			return Outcome(r.Results[i].Code)
+		}
+		return whole
+	}
+	switch cmd := body.(type) {
+	case message.CreateTopics:
+		for i, t := range cmd.Topics {
+			rec.Change("create-topic", acl.Topic, t.Name, "", outcome(i))
+		}
+	case message.DeleteTopics:
+		for i, t := range cmd.Topics {
+			detail := ""
+			if t.Name == "" {
+				if detail = fmt.Sprintf("id=%v", t.ID); whole == audit.OK {
+					t.Name = result.(*message.TopicResults).Topics[i].Name
+				}
+			}
+			rec.Change("delete-topic", acl.Topic, t.Name, detail, outcome(i))
+		}
+	case message.CreatePartitions:
+		for i, t := range cmd.Topics {
+			rec.Change("create-partitions", acl.Topic, t.Name, fmt.Sprint("count=", t.Count), outcome(i))
+		}
+	case message.AlterConfigs:
+		for i := range cmd.Resources {
+			rec.recordConfigs(&cmd.Resources[i], outcome(i))
+		}
+	case message.AlterACLs:
+		rec.recordACLs(&cmd, result.(*message.AccessResults), whole, outcome)
+	case message.AlterQuotas:
+		for i, q := range cmd.Changes {
+			rec.Change("alter-quota", 0, q.Entity.String(), fmt.Sprintf("set=%v remove=%q", q.Set, q.Remove), outcome(i))
+		}
+	case message.AlterUsers:
+		for i, u := range cmd.Changes {
+			action := "set-credential"
+			if u.Delete {
+				action = "delete-credential"
+			}
+			rec.Change(action, acl.User, "User:"+u.User, u.Credential.Hash.String(), outcome(i))
+		}
+	case message.AlterToken:
+		got := result.(*message.TokenResult)
+		action, detail := "set-token-expiry", fmt.Sprint("expiry=", got.Expiry)
+		if cmd.Create != nil {
+			action, detail = "create-token", "owner="+cmd.Create.Owner
+		} else if cmd.Remove {
+			action, detail = "delete-token", ""
+		}
+		rec.Change(action, acl.DelegationToken, got.ID, detail, whole)
+	case message.Reassign:
+		for _, t := range cmd.Topics {
+			rec.Change("reassign", acl.Topic, t.Name, "", whole)
+		}
+	case message.Unregister, message.SetVoter, message.UpdateFeatures:
+		rec.Change(string(kind), 0, "", fmt.Sprintf("%+v", cmd), whole)
+	default:
+		rec.Change(string(kind), 0, "", "", whole)
+	}
+}
+
+// recordConfigs writes values only for topics and groups, which have no secret configs, and only those that
+// were accepted.
+func (rec Recorder) recordConfigs(r *message.AlterResource, outcome string) {
+	t, words := acl.Cluster, []string{strings.ToLower(kmsg.ConfigResourceType(r.Type).String()) + ":"}
+	switch kmsg.ConfigResourceType(r.Type) {
+	case kmsg.ConfigResourceTypeTopic:
+		t, words = acl.Topic, nil
+	case kmsg.ConfigResourceTypeGroupConfig:
+		t, words = acl.Group, nil
+	}
+	if r.Replace {
+		words = append(words, "replace all:")
+	}
+	for _, op := range r.Ops {
+		word := strings.ToLower(kmsg.IncrementalAlterConfigOp(op.Op).String()) + " " + op.Key
+		if t != acl.Cluster && outcome == audit.OK && op.Op != config.OpDelete && op.Value != nil {
+			word += "=" + *op.Value
+		}
+		words = append(words, word)
+	}
+	rec.Change("alter-configs", t, r.Name, strings.Join(words, " "), outcome)
+}
+
+func (rec Recorder) recordACLs(cmd *message.AlterACLs, got *message.AccessResults, whole string, outcome func(int) string) {
+	record := func(action string, a acl.ACL, outcome string) {
+		e := rec.subject.Event(audit.Change)
+		e.Action, e.Rule, e.Outcome = action, a, outcome
+		rec.log.Record(e)
+	}
+	for i, a := range cmd.Create {
+		record("create-acl", a, outcome(i))
+	}
+	for i := range cmd.Delete {
+		if whole != audit.OK {
+			rec.Change("delete-acl", 0, "", cmd.Delete[i].String(), whole)
+			continue
+		}
+		for _, a := range got.Results[len(cmd.Create)+i].Deleted {
+			record("delete-acl", a, audit.OK)
+		}
+	}
+}

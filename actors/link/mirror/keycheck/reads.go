@@ -1,0 +1,131 @@
+package keycheck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/link/linkverify"
+	"chronik/actors/link/logdiff"
+	"chronik/actors/message"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+const (
+	// A read is repeated for retryFor, so that a leader change at the source does not undo a long comparison.
+	retryFor   = 30 * time.Second
+	retryAfter = 500 * time.Millisecond
+	// emptyReads is how often, retryAfter apart, the source must return nothing from within its log to show a gap.
+	emptyReads = 20
+)
+
+var errTimeout = errors.New("the request timed out")
+
+func (c *checker) retrying(side string, read func(offset int64) (admincall.LogChunk, error)) logdiff.Log {
+	return func(_ context.Context, offset int64, _ bool) (admincall.LogChunk, error) {
+		for end := c.node.Env.Clock.Monotonic() + retryFor; ; {
+			chunk, err := read(offset)
+			if err == nil {
+				return chunk, nil
+			}
+			if c.node.Env.Clock.Monotonic() > end || c.sleep(retryAfter) != nil {
+				return chunk, fmt.Errorf("cannot read the %s: %w", side, err)
+			}
+		}
+	}
+}
+
+func (c *checker) readSource(offset int64) (chunk admincall.LogChunk, err error) {
+	for range emptyReads {
+		got, err := ask[linkverify.ReadReply](c, c.Source, &linkverify.Read{ReplyTo: c.next(),
+			LinkReadRequest: admincall.LinkReadRequest{Topic: c.Topic, Partition: c.Partition, Offset: offset, Records: true}})
+		if err != nil {
+			return chunk, err
+		}
+		if got.Err != nil {
+			return chunk, got.Err
+		}
+		chunk = *got.Chunk
+		if chunk.Next > offset || offset < chunk.Start || offset >= chunk.Stable {
+			return chunk, c.pace(chunk.Bytes)
+		}
+		if err := c.sleep(retryAfter); err != nil {
+			return chunk, err
+		}
+	}
+	// Kafka cannot say that its log ends in a gap. If these were only slow reads, the mirror's records make a difference.
+	chunk.Next = chunk.Stable
+	return chunk, nil
+}
+
+func (c *checker) pace(bytes int) error {
+	if c.BytesPerSecond <= 0 {
+		return nil
+	}
+	return c.sleep(time.Duration(bytes) * time.Second / time.Duration(c.BytesPerSecond))
+}
+
+func (c *checker) readMirror(offset int64) (chunk admincall.LogChunk, err error) {
+	plan, err := ask[message.FetchReply](c, c.node.View.Replica(c.Group), &message.Fetch{ReplyTo: c.next(),
+		Offset: kafka.Offset(offset), MaxBytes: linkverify.FetchBytes, MinOne: true, ReadCommitted: true,
+		LeaderEpoch: c.Epoch, LastFetchedEpoch: kafka.NoLeaderEpoch})
+	if err != nil {
+		return chunk, err
+	}
+	if plan.Reason != kerror.None && plan.Reason != kerror.OffsetOutOfRange {
+		return chunk, plan.Reason
+	}
+	read, searched := &message.ColdRead{Batches: plan.Batches}, int64(plan.LastStable)
+	switch {
+	case plan.Cold != nil:
+		searched = plan.Cold.To
+		read, err = ask[message.ColdRead](c, c.node.SegmentReader, &message.ReadCold{ReplyTo: c.next(), Range: *plan.Cold})
+	case plan.Remote != nil:
+		searched = plan.Remote.To
+		read, err = c.readRemote(plan.Remote)
+	}
+	if err != nil {
+		return chunk, err
+	}
+	if read.Free != nil {
+		defer read.Free()
+	}
+	if read.Err != nil {
+		return chunk, read.Err
+	}
+	p := kmsg.FetchResponseTopicPartition{LogStartOffset: int64(plan.LogStart), LastStableOffset: int64(plan.LastStable),
+		HighWatermark: int64(plan.HighWatermark), RecordBatches: slices.Concat(read.Batches...)}
+	for _, a := range message.MergeAborted(plan.Aborted, read.Aborted, math.MaxInt64) {
+		p.AbortedTransactions = append(p.AbortedTransactions,
+			kmsg.FetchResponseTopicPartitionAbortedTransaction{ProducerID: int64(a.ProducerID), FirstOffset: int64(a.FirstOffset)})
+	}
+	chunk, err = linkverify.ChunkOf(&p, offset, true)
+	if len(p.RecordBatches) == 0 && plan.Reason == kerror.None {
+		chunk.Next = max(offset, searched)
+	}
+	return chunk, err
+}
+
+func (c *checker) readRemote(r *message.RemoteRange) (*message.ColdRead, error) {
+	ready, err := ask[message.RemoteReady](c, c.node.RemoteReader,
+		&message.AwaitRemote{ReplyTo: c.next(), Range: *r, Wait: linkverify.Timeout / 2})
+	if err != nil {
+		return nil, err
+	}
+	if ready.Err != nil {
+		return nil, ready.Err
+	}
+	read, err := ask[message.ColdRead](c, c.node.RemoteReader,
+		&message.ReadRemote{ReplyTo: c.next(), Range: *r, MaxBytes: linkverify.FetchBytes, MinOne: true})
+	if err == nil && read.Pending {
+		err = errTimeout
+	}
+	return read, err
+}

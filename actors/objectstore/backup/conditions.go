@@ -1,0 +1,107 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
+	"chronik/actors/objectstore/restorepoint"
+	"chronik/protocol/config"
+)
+
+// CheckSettings reports the backup settings that have no effect on a node without an object store.
+func CheckSettings(conditions *health.Conditions, b *config.Broker) {
+	if b.Tiering.Store {
+		return
+	}
+	conditions.Replace(health.BackupWithoutStore, when(b.Backup.Interval > 0, health.Condition{
+		Problem: "backup.interval.ms is set, but the node has no object store, so no restore point is taken",
+		Advice:  "start every node with --object-store, or set backup.interval.ms to 0"})...)
+	for _, name := range config.BackupSettings {
+		if b.IsSet(name) {
+			conditions.Raise(health.OptionIgnored, health.Condition{Subject: name,
+				Problem: name + " has no effect without an object store",
+				Advice:  "start every node with --object-store, or remove the setting"})
+		} else {
+			conditions.Clear(health.OptionIgnored, name)
+		}
+	}
+}
+
+func when(active bool, c health.Condition) []health.Condition {
+	if !active {
+		return nil
+	}
+	return []health.Condition{c}
+}
+
+// reportPoints replaces the conditions of points. corrupt has the results of verifications.
+func reportPoints(conditions *health.Conditions, h restorepoint.History, corrupt map[string]string, now time.Time) {
+	var failed, future, partial []health.Condition
+	for _, e := range h {
+		what := corrupt[e.ID]
+		if e.Err != nil {
+			what = e.Err.Error()
+		} else if e.OnlyCopy {
+			what = cmp.Or(what, "its manifest is missing, and only the copy is left")
+		}
+		replace := remedy.Advise("run %s, restore the topics that you need from the old point, and run %s",
+			remedy.CreateFullBackup.With(), restorepoint.Deletion(e.ID))
+		if what != "" {
+			c := health.Condition{Subject: e.ID, Problem: "restore point " + e.ID + ": " + what}
+			failed = append(failed,
+				c.Advise("put back what %s names and run it again; or %s", remedy.VerifyBackup.With(e.ID), replace))
+		}
+		if m := e.Manifest; m != nil && m.Time.Sub(now) > restorepoint.MaxSkew {
+			c := health.Condition{Subject: e.ID, Problem: "restore point " + e.ID + " is dated in the future"}
+			future = append(future, c.Advise("correct the nodes' clocks; if they are right, %s", replace))
+		}
+	}
+	if m := h.Newest().Manifest; m != nil && !m.Complete() {
+		c := health.Condition{Problem: fmt.Sprintf("%v; last complete point: %s", partialError(m),
+			cmp.Or(h.Last((*restorepoint.Manifest).Complete).ID, "none"))}
+		advice := "start the nodes of partitions without a leader, and put missing tiered objects back or follow the " +
+			"finding of the next sweep about them; then run %s"
+		if len(m.Lacks) == 0 {
+			advice = "it has all topics that still exist, and can be restored; to get a complete point, run %s " +
+				"while no topic is being deleted"
+		}
+		partial = append(partial, c.Advise(advice, remedy.CreateBackup.With()))
+	}
+	conditions.Replace(health.BackupCorrupt, failed...)
+	conditions.Replace(health.BackupClockSkew, future...)
+	conditions.Replace(health.BackupPartial, partial...)
+}
+
+func partialError(m *restorepoint.Manifest) error {
+	return fmt.Errorf("restore point %s is partial: it lacks %s", m.ID, restorepoint.Summary(m.Lacking()))
+}
+
+// overdue returns the condition of a schedule that is behind. waited is how long the coordinator has had a schedule.
+func overdue(s *health.Backup, now time.Time, waited time.Duration) []health.Condition {
+	age, problem := waited, "there is none yet"
+	if s.Unknown {
+		problem = "the store cannot be listed"
+	} else if !s.Newest.IsZero() {
+		age = now.Sub(s.Newest)
+		problem = fmt.Sprintf("the newest is %v old", age.Round(time.Second))
+	}
+	late := age/2 > max(s.Interval, time.Minute) || s.Failures > 0 && waited > restorepoint.ShortOutage
+	return when(s.Interval > 0 && late, health.Condition{
+		Problem: fmt.Sprintf("a restore point is due every %v, but %s", s.Interval, problem),
+	}.Advise("run %s, which names the cause", remedy.CreateBackup.With()))
+}
+
+// unverified returns the conditions of scheduled verifications that the store has refused.
+func unverified(refused map[string]error) (all []health.Condition) {
+	for _, id := range slices.Sorted(maps.Keys(refused)) {
+		all = append(all, health.Condition{Subject: id,
+			Problem: fmt.Sprintf("restore point %s cannot be verified: %v", id, refused[id]),
+		}.Advise("correct the access to the store, then run %s", remedy.VerifyBackup.With(id)))
+	}
+	return all
+}

@@ -1,0 +1,294 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/node/health"
+	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/restorepoint"
+	"chronik/wal"
+)
+
+const (
+	// surveyEvery is the time between listings of the points, if none is taken.
+	surveyEvery = 10 * time.Minute
+	// retryAfter is the time between a failure and the next try, unless backup.interval.ms is shorter.
+	retryAfter = time.Minute
+	// deadMarker is how long the marker of another run stays, since its manifest may still be on its way.
+	deadMarker = 10 * time.Minute
+)
+
+// coordinatorState is the part of the actor that works while its node leads the metadata log.
+type coordinatorState struct {
+	*host
+	leading bool
+	run     *run
+	tasks   tasks
+
+	restores  topicRestores
+	verifier  verifier
+	inventory restorepoint.Inventory // belongs to the run
+
+	history     restorepoint.History
+	newestAt    time.Duration            // when its newest point became known
+	scheduledAt time.Duration            // since when this node leads with a schedule
+	markers     map[string]time.Duration // when each was first seen
+	surveyed    bool                     // since this node leads
+	surveying   bool
+	surveyAt    time.Duration
+	retryAt     time.Duration
+	failures    int // in a row, of scheduled points
+	failure     string
+}
+
+func (c *coordinatorState) init(h *host) {
+	c.host, c.verifier = h, verifier{host: h, corrupt: map[string]string{}, refused: map[string]error{}}
+	status, clock := &h.node.Health.Backup, h.node.Env.Clock
+	h.node.Metrics.NewGauge("chronik_backup_age_seconds", func() float64 {
+		if s := status.Load(); s != nil && !s.Newest.IsZero() {
+			return max(0, clock.Now().Sub(s.Newest).Seconds())
+		} else if s != nil && s.Unknown && s.Interval > 0 {
+			return math.Inf(1)
+		}
+		return -1
+	})
+	h.node.Metrics.NewGauge("chronik_backup_pause_seconds", func() float64 {
+		if s := status.Load(); s != nil {
+			return s.Pause.Seconds()
+		}
+		return 0
+	})
+	h.node.Metrics.GetOrCreateCounter("chronik_backup_points_total")
+	h.node.Metrics.GetOrCreateCounter("chronik_backup_failures_total")
+}
+
+// lead reports whether this node is the coordinator, after starting or ending that.
+func (c *coordinatorState) lead() bool {
+	v := c.node.View
+	leads := c.node.Metadata() != nil && v.Leader(wal.MetaGroup).Leader == v.NodeID && v.Image().AtLeast(cluster.Level3)
+	if leads == c.leading {
+		return leads
+	}
+	c.leading, c.surveyed, c.surveyAt, c.retryAt, c.failures, c.failure = leads, false, 0, 0, 0, ""
+	c.scheduledAt = c.now()
+	c.verifier.reset()
+	if !leads {
+		c.node.Health.Conditions.Replace(health.BackupOverdue)
+		reportPoints(&c.node.Health.Conditions, nil, nil, time.Time{})
+		c.node.Health.Backup.Store(nil)
+		c.tasks.dropQueued(errDeposed)
+		if c.run != nil {
+			c.run.abort(errDeposed)
+		}
+	}
+	return leads
+}
+
+var errDeposed = errors.New("the metadata leader has changed")
+
+func (c *coordinatorState) tick() {
+	c.tasks.expire(c.now())
+	if !c.lead() {
+		return
+	}
+	if c.run != nil && c.run.cut != nil {
+		c.run.cut.tick()
+	}
+	if c.now() >= c.surveyAt && !c.surveying {
+		c.survey()
+	}
+	if c.run == nil && c.due() {
+		c.take(&run{scheduled: true}, nil)
+	}
+	if c.node.Config().Backup.Interval == 0 {
+		c.scheduledAt = c.now()
+	}
+	c.verifier.tick(c.history)
+	c.publish()
+}
+
+func (c *coordinatorState) setHistory(h restorepoint.History) {
+	if h.Newest().ID != c.history.Newest().ID {
+		c.newestAt = c.now()
+	}
+	c.history = h
+	c.verifier.forget(h)
+}
+
+// publish updates what the metrics and `cluster doctor` see.
+func (c *coordinatorState) publish() {
+	if !c.leading {
+		return
+	}
+	now, conditions := c.node.Stamp(), &c.node.Health.Conditions
+	status := &health.Backup{Interval: c.node.Config().Backup.Interval, Failures: c.failures, Error: c.failure,
+		Unknown: !c.surveyed}
+	if m := c.history.Newest().Manifest; m != nil {
+		status.Newest, status.Pause, status.Omitted = m.Time, m.Pause, m.Omitted
+		if seen := now.Add(c.newestAt - c.now()); m.Time.After(seen) { // a point from the future ages, too
+			status.Newest = seen
+		}
+	}
+	c.node.Health.Backup.Store(status)
+	conditions.Replace(health.BackupOverdue,
+		append(overdue(status, now, c.now()-c.scheduledAt), unverified(c.verifier.refused)...)...)
+	reportPoints(conditions, c.history, c.verifier.corrupt, now)
+}
+
+func (c *coordinatorState) due() bool {
+	interval := c.node.Config().Backup.Interval
+	if interval == 0 || !c.surveyed || c.now() < c.retryAt {
+		return false
+	}
+	m := c.history.Newest().Manifest
+	return m == nil || c.verifier.reupload ||
+		max(c.node.Stamp().Sub(m.Time).Abs(), c.now()-c.newestAt) >= interval
+}
+
+// failed notes why a scheduled point could not be taken.
+func (c *coordinatorState) failed(err error) {
+	c.failures, c.failure = c.failures+1, err.Error()
+	c.retryAt = c.now() + min(retryAfter, c.node.Config().Backup.Interval)
+}
+
+// take starts a run, for a task or for the schedule.
+func (c *coordinatorState) take(r *run, t *task) {
+	c.run, r.host, r.known, r.inventory = r, c.host, c.history, &c.inventory
+	r.full = r.full || c.verifier.reupload
+	began := c.now()
+	r.done = func(m *restorepoint.Manifest, err error) {
+		c.run = nil
+		if log := c.node.Env.Log; err != nil {
+			c.node.Metrics.GetOrCreateCounter("chronik_backup_failures_total").Inc()
+			log.Error("restore point abandoned", "point", r.id, "error", err)
+			if r.scheduled {
+				c.failed(err)
+			}
+		} else {
+			c.node.Metrics.GetOrCreateCounter("chronik_backup_points_total").Inc()
+			log.Info("restore point taken", "point", m.ID, "partitions", m.Partitions, "uploaded_bytes", m.Uploaded,
+				"pause", m.Pause, "duration", c.now()-began)
+			if len(m.Omitted) > 0 {
+				log.Warn("restore point lacks credentials; set backup.encryption.key.file", "omitted", m.Omitted)
+			}
+			if !m.Complete() {
+				log.Warn("restore point is partial", "point", m.ID, "missing", restorepoint.Summary(m.Lacking()))
+			}
+			c.setHistory(c.history.With(m))
+			c.failures, c.failure, c.surveyAt = 0, "", 0
+			c.verifier.reupload = c.verifier.reupload && !r.full
+		}
+		c.publish()
+		if t != nil {
+			t.taken(m, err)
+		}
+		c.takeQueued()
+	}
+	if t != nil {
+		t.run = r
+	}
+	r.start()
+}
+
+func (c *coordinatorState) takeQueued() {
+	if t := c.tasks.queued; t != nil && c.run == nil {
+		c.tasks.queued = nil
+		c.take(&run{full: t.full}, t)
+	}
+}
+
+// survey lists the points, deletes those that are too old, and removes dead markers.
+func (c *coordinatorState) survey() {
+	c.surveying, c.surveyAt = true, c.now()+surveyEvery
+	known, first := c.history, !c.surveyed
+	var verdicts restorepoint.Verdicts
+	var markers []string
+	var found restorepoint.History
+	c.job(objectstore.Control, func(ctx context.Context) (err error) {
+		if markers, err = restorepoint.Markers(ctx, c.objects); err == nil {
+			found, err = restorepoint.ReadHistory(ctx, c.objects, known)
+		}
+		if err == nil && first {
+			verdicts, err = restorepoint.ReadVerdicts(ctx, c.objects)
+		}
+		return err
+	}, func(err error) {
+		if err != nil {
+			c.surveying, c.surveyAt = false, c.now()+retryAfter
+			if !c.surveyed {
+				c.surveyAt = c.now() + 2*tickEvery
+			}
+			if !c.surveyed && c.node.Config().Backup.Interval > 0 {
+				c.failure = err.Error()
+				c.failures = max(c.failures, 1)
+			}
+			return
+		}
+		if !c.surveyed {
+			c.failures, c.failure = 0, ""
+		}
+		c.surveyed = c.leading
+		if newest := c.history.Newest(); newest.ID != known.Newest().ID { // it was taken meanwhile
+			found = found.With(newest.Manifest)
+		}
+		for _, v := range verdicts {
+			c.verifier.corrupt[v.Point()] = v.Problem
+		}
+		c.setHistory(found)
+		c.publish()
+		expiry := c.node.Expiry()
+		policy := retention{Backup: c.node.Config().Backup, clusterID: c.node.View.Image().ClusterID,
+			now: expiry.Now, paused: expiry.Paused || !expiry.Steady, watched: c.now() - c.newestAt, corrupt: c.verifier.corrupt}
+		c.prune(policy.expired(found), c.dead(markers))
+	})
+}
+
+// dead returns the markers that no run has removed in time.
+func (c *coordinatorState) dead(markers []string) (dead []string) {
+	seen := map[string]time.Duration{}
+	for _, id := range markers {
+		since, ok := c.markers[id]
+		if !ok || c.run != nil && c.run.id == id {
+			since = c.now()
+		}
+		if seen[id] = since; c.now()-since >= deadMarker {
+			dead = append(dead, id)
+		}
+	}
+	c.markers = seen
+	return dead
+}
+
+func (c *coordinatorState) prune(points, markers []string) {
+	points = slices.DeleteFunc(points, c.node.View.Image().PointInUse)
+	if !c.lead() || len(points)+len(markers) == 0 || c.restores.choosing > 0 || c.objects.MayExpire() != nil {
+		c.surveying = false
+		return
+	}
+	c.restores.deleting++
+	c.job(objectstore.Control, func(ctx context.Context) error {
+		for _, id := range markers {
+			if err := restorepoint.Abandon(ctx, c.objects, id); err != nil {
+				return err
+			}
+		}
+		for _, id := range points {
+			if err := restorepoint.Delete(ctx, c.objects, id); err != nil {
+				return err
+			}
+		}
+		return nil
+	}, func(err error) {
+		c.restores.deleting--
+		if c.surveying = false; err != nil {
+			c.node.Env.Log.Warn("cannot delete expired restore points; will retry", "error", err)
+		} else if len(points) > 0 {
+			c.node.Env.Log.Info("expired restore points deleted", "points", len(points))
+		}
+	})
+}

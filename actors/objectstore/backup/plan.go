@@ -1,0 +1,128 @@
+package backup
+
+import (
+	"slices"
+
+	"chronik/actors/objectstore/restorepoint"
+	"chronik/wal/remote"
+	"chronik/wal/segment"
+)
+
+const (
+	// The last pieces of a partition are merged if there are mergePieces of them with at most mergeBytes, the first no
+	// larger than the others together. So their number, and how often a byte is uploaded, grow with a logarithm.
+	mergePieces = 8
+	mergeBytes  = 16 << 20
+	// A pack is given up when less than one in sparseShare of its bytes is used.
+	sparseShare = 4
+)
+
+// pack is what is known of a pack of earlier points.
+type pack struct {
+	size, used int64
+	lost       bool // it is not in the store, or has another size
+}
+
+// stretch is a range of offsets: a piece that is reused, or else one to upload.
+type stretch struct {
+	remote.Object
+	reused bool
+}
+
+// plan divides the offsets that now does not have tiered. earlier are the pieces of an earlier point of the same
+// log, without a key if they must not be reused; segments are the local ones.
+func plan(now *restorepoint.Partition, earlier []remote.Object, segments []segment.SegmentInfo, packs map[string]pack,
+) (out []stretch) {
+	from := now.Local()
+	fresh := func(base, next int64) []stretch {
+		if base = max(base, from); base >= next {
+			return nil
+		}
+		return []stretch{{Object: remote.Object{Base: base, Next: next}}}
+	}
+	earlier = earlier[remote.Find(earlier, from):]
+	if len(earlier) == 0 || earlier[0].Base > from || outdated(earlier, now.End, segments) {
+		return fresh(from, now.End)
+	}
+	next := earlier[len(earlier)-1].Next
+	if next < now.End {
+		if n := mergeable(earlier, segments); n >= mergePieces {
+			earlier, next = earlier[:len(earlier)-n], earlier[len(earlier)-n].Base
+		}
+	}
+	// Records that compaction has removed must not come back before pieces that lack their tombstones.
+	lastCompacted, bytes := -1, int64(0)
+	for i := range earlier {
+		if bytes += earlier[i].Bytes; earlier[i].Compacted {
+			lastCompacted = i
+		}
+	}
+	for i, o := range earlier {
+		p := packs[o.Key]
+		p.lost = p.lost || o.Key == ""
+		sparse := p.used*sparseShare < p.size
+		switch {
+		case i > lastCompacted && (p.lost || sparse):
+			out = append(out, fresh(o.Base, o.Next)...)
+		case p.lost || sparse && bytes <= p.size:
+			return fresh(from, now.End)
+		default:
+			out = append(out, stretch{o, true})
+		}
+	}
+	return append(out, fresh(next, now.End)...)
+}
+
+// outdated reports whether compaction has reached offsets that the pieces have whole, or not at all. Tombstones and
+// markers may then be gone whose records the pieces have.
+func outdated(pieces []remote.Object, end int64, segments []segment.SegmentInfo) bool {
+	next := pieces[len(pieces)-1].Next
+	for i := range segments {
+		s := &segments[i]
+		if !s.Compacted {
+			continue
+		}
+		if s.NextOffset > next && next < end {
+			return true
+		}
+		for _, o := range pieces[remote.Find(pieces, s.Base):] {
+			if o.Base >= s.NextOffset {
+				break
+			}
+			if !o.Compacted {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// mergeable returns how many of the last pieces are worth uploading again with the records that follow them.
+func mergeable(pieces []remote.Object, segments []segment.SegmentInfo) (n int) {
+	s := segmentAt(segments, pieces[len(pieces)-1].Next)
+	sum := int64(0)
+	for i, o := range slices.Backward(pieces) {
+		if s == nil || o.Base < s.Base || o.Compacted || sum+o.Bytes > mergeBytes {
+			break
+		}
+		if o.Bytes <= sum || n == 0 {
+			n = len(pieces) - i
+		}
+		sum += o.Bytes
+	}
+	return n
+}
+
+// segmentAt returns the segment that stands for an offset, or nil.
+func segmentAt(segments []segment.SegmentInfo, offset int64) *segment.SegmentInfo {
+	i, _ := slices.BinarySearchFunc(segments, offset, func(s segment.SegmentInfo, offset int64) int {
+		if s.NextOffset <= offset {
+			return -1
+		}
+		return 1
+	})
+	if i == len(segments) || segments[i].Base > offset {
+		return nil
+	}
+	return &segments[i]
+}

@@ -1,0 +1,166 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/node/background"
+	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/restore"
+	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+const (
+	restorePoll    = 50 * time.Millisecond
+	commandTimeout = 20 * time.Second
+)
+
+// PhaseInheriting ends the restore of a tiered topic, whose history is copied afterwards.
+const PhaseInheriting = "copying tiered history"
+
+var errUnwatched = errors.New("nobody waits for the command any more")
+
+// topicRestores keeps restore points from being deleted between the moment that one is chosen for a topic, and the
+// moment that the metadata name it.
+type topicRestores struct {
+	choosing, deleting int
+	commands           map[uint64]func(*message.MetaCommandReply)
+}
+
+// answered reports whether a reply is to the command of a restore.
+func (rs *topicRestores) answered(m *message.MetaCommandReply) bool {
+	then := rs.commands[m.Token]
+	if then != nil {
+		delete(rs.commands, m.Token)
+		then(m)
+	}
+	return then != nil
+}
+
+// topicRestore is one run of `backup restore-topic`.
+type topicRestore struct {
+	c        *coordinatorState
+	task     *task
+	request  restore.TopicRequest
+	canceled bool
+}
+
+func (c *coordinatorState) restoreTopic(t *task, r *message.BackupRequest) {
+	if err := c.node.View.Image().Require(cluster.Level4, "a partial restore"); err != nil && r.Partial {
+		t.finish(err)
+		return
+	}
+	if _, err := config.EffectiveTopic(r.Configs, c.node.Config()); err != nil {
+		t.finish(err)
+		return
+	}
+	x := &topicRestore{c: c, task: t, request: restore.TopicRequest{Name: r.Topic, As: r.As, At: r.At,
+		Point: r.Point, Configs: r.Configs, Partial: r.Partial,
+		Progress: func(done, total int64) { t.done.Store(done); t.total.Store(total) }}}
+	t.Phase, t.cancel = "verifying", func() { x.canceled = true }
+	c.restores.choosing++
+	// What is wrong with the name is known before any record is read.
+	x.create(&message.CreateTopic{Name: r.As, Partitions: 1, ReplicationFactor: 1}, true,
+		func(kafka.TopicID) { x.plan() })
+}
+
+// fail ends a restore whose topic is not in the metadata.
+func (x *topicRestore) fail(err error) {
+	x.c.restores.choosing--
+	x.task.finish(err)
+}
+
+func (x *topicRestore) plan() {
+	c := x.c
+	if c.restores.deleting > 0 {
+		c.after(restorePoll, x.plan)
+		return
+	}
+	x.request.Nodes, x.request.Broker = c.node.View.Image().Brokers(), c.node.Config()
+	x.request.Now, x.request.Known = c.node.Stamp(), c.history
+	var plan *restore.TopicPlan
+	stop := c.job(objectstore.Backup, func(ctx context.Context) (err error) {
+		plan, err = restore.PlanTopic(c.node.PacedTransfers(ctx, background.Download), c.objects, &x.request)
+		return err
+	}, func(err error) {
+		if err == nil && !c.lead() { // the next leader may delete the point
+			err = errDeposed
+		}
+		if err != nil {
+			x.fail(err)
+			return
+		}
+		topic, point := plan.Create, plan.Point
+		x.create(topic, false, func(id kafka.TopicID) {
+			c.restores.choosing--
+			c.node.Env.Log.Info("restoring topic", "topic", topic.Name, "original", x.request.Name, "point", point.ID)
+			x.task.Phase, x.task.Points = "restoring", []Point{pointOf(point)}
+			x.task.Configs, x.task.Lifted, x.task.Missing = topic.Configs, plan.Lifted, plan.Missing
+			for _, what := range plan.Missing {
+				c.node.Env.Log.Error("records not restored", "topic", topic.Name, "missing", what)
+			}
+			x.watch(id)
+		})
+	})
+	x.task.cancel = func() { x.canceled = true; stop() }
+}
+
+func (x *topicRestore) create(topic *message.CreateTopic, validateOnly bool, then func(kafka.TopicID)) {
+	c, token := x.c, x.c.tokens(1)
+	body, err := json.Marshal(&message.CreateTopics{Topics: []message.CreateTopic{*topic}})
+	if err != nil {
+		panic("BUG: a command does not encode: " + err.Error())
+	}
+	if c.restores.commands == nil {
+		c.restores.commands = map[uint64]func(*message.MetaCommandReply){}
+	}
+	c.restores.commands[token] = func(m *message.MetaCommandReply) {
+		var results message.TopicResults
+		switch {
+		case m.Reason != kerror.None || json.Unmarshal(m.Body, &results) != nil || len(results.Topics) != 1:
+			x.fail(fmt.Errorf("the topic may not have been created: %v %s", m.Reason, m.Message))
+		case results.Topics[0].Code != kerror.None:
+			x.fail(errors.New(results.Topics[0].Message))
+		default:
+			then(results.Topics[0].ID)
+		}
+	}
+	c.ctx.Send(c.node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: c.self, Token: token},
+		Kind: message.CmdCreateTopics, Body: body, ValidateOnly: validateOnly,
+		Deadline: c.node.Env.Clock.Now().Add(commandTimeout)})
+}
+
+// watch finishes the task when all partitions serve.
+func (x *topicRestore) watch(id kafka.TopicID) {
+	v := x.c.node.View
+	topic := v.Image().ByID[id]
+	if topic == nil {
+		x.task.finish(errors.New("the new topic was deleted"))
+		return
+	}
+	led := 0
+	for _, p := range topic.Partitions {
+		if v.Leader(p.Group).Leader != kafka.NoNode {
+			led++
+		}
+	}
+	x.request.Progress(int64(led), int64(len(topic.Partitions)))
+	switch {
+	case led == len(topic.Partitions):
+		if cfg, _ := config.EffectiveTopic(topic.Configs, x.c.node.Config()); cfg.Tier.Enabled {
+			x.task.Phase = PhaseInheriting
+		}
+		x.task.finish(nil)
+	case x.canceled:
+		x.task.finish(errUnwatched)
+	default:
+		x.c.after(restorePoll, func() { x.watch(id) })
+	}
+}

@@ -1,0 +1,52 @@
+package backup
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"chronik/actors/objectstore/restorepoint"
+	"chronik/protocol/config"
+)
+
+// TestRetention has ten hourly points, and keeps them for six hours.
+func TestRetention(t *testing.T) {
+	t.Parallel()
+	type points = []*restorepoint.Manifest
+	for _, c := range []struct {
+		name   string
+		change func(*retention, points)
+		want   string
+	}{
+		{"by age", func(*retention, points) {}, "012"},
+		{"for ever", func(r *retention, _ points) { r.Retention = -1 }, ""},
+		{"manual and foreign", func(_ *retention, p points) { p[0].Scheduled, p[1].ClusterID = false, "other" }, "2"},
+		{"the clock jumps", func(r *retention, _ points) { r.now = r.now.AddDate(1, 0, 0) }, "01234"},
+		{"a day has passed", func(r *retention, _ points) {
+			r.now, r.watched = r.now.AddDate(0, 0, 1), 24*time.Hour
+		}, "012345678"},
+		{"from the future", func(r *retention, p points) { p[1].Time = r.now.AddDate(1, 0, 0) }, "012"},
+		{"from the past", func(r *retention, p points) { p[7].Time = r.now.AddDate(-1, 0, 0) }, "012"},
+		{"the newest is corrupt", func(r *retention, _ points) { r.corrupt = map[string]string{"9": "x"} }, ""},
+		{"the key is lost", func(_ *retention, p points) { p[2].KeyID, p[9].Omitted = "k", []string{"users"} }, "01"},
+		{"partial", func(_ *retention, p points) {
+			for _, m := range p[2:] {
+				m.Lacks = []string{"t-0"}
+			}
+		}, "02"},
+	} {
+		r := retention{Backup: config.Backup{Interval: time.Hour, Retention: 6 * time.Hour}, now: time.Unix(1e9, 0)}
+		var all points
+		var h restorepoint.History
+		for i := range 10 {
+			r.now = r.now.Add(time.Hour)
+			all = append(all, &restorepoint.Manifest{ID: fmt.Sprint(i), Time: r.now, Scheduled: true})
+			h = h.With(all[i])
+		}
+		c.change(&r, all)
+		if got := strings.Join(r.expired(h), ""); got != c.want {
+			t.Errorf("%s: points %q expire, expected %q", c.name, got, c.want)
+		}
+	}
+}

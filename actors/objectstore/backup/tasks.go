@@ -1,0 +1,338 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/node/background"
+	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/restorepoint"
+	"chronik/protocol/kerror"
+)
+
+const (
+	// maxTasks is how many tasks are remembered, and maxJobs how many of them may read the store at a time.
+	maxTasks = 64
+	maxJobs  = 2
+	// taskTimeout is how long a task is kept if nobody asks for it. A restore point is finished nevertheless.
+	taskTimeout = time.Minute
+)
+
+// Task is the state of an operator's command.
+type Task struct {
+	ID       uint64 `json:"ID"`
+	Finished bool   `json:"Finished,omitempty"`
+	Error    string `json:"Error,omitempty"`
+	// Deposed says that the Error is a change of the metadata leader, so that the command can be repeated.
+	Deposed bool `json:"Deposed,omitempty"`
+
+	Phase string `json:"Phase,omitempty"`
+	// Done and Total count partitions for a restore point, and bytes for a verification.
+	Done     int64  `json:"Done,omitempty"`
+	Total    int64  `json:"Total,omitempty"`
+	Uploaded int64  `json:"Uploaded,omitempty"`
+	Retrying string `json:"Retrying,omitempty"` // why the last attempt failed
+
+	Points []Point              `json:"Points,omitempty"`
+	Report *restorepoint.Report `json:"Report,omitempty"`
+
+	// Of restore-topic: the new topic's configs, the limits that were lifted with their old values, and what it lacks.
+	Configs map[string]string `json:"Configs,omitempty"`
+	Lifted  map[string]string `json:"Lifted,omitempty"`
+	Missing []string          `json:"Missing,omitempty"`
+}
+
+// Point is a restore point as the commands show it.
+type Point struct {
+	ID            string    `json:"id"`
+	Time          time.Time `json:"time"`
+	ClusterID     string    `json:"cluster_id"`
+	Scheduled     bool      `json:"scheduled"`
+	Topics        int       `json:"topics"`
+	Partitions    int       `json:"partitions"`
+	Bytes         int64     `json:"bytes"`
+	UploadedBytes int64     `json:"uploaded_bytes"`
+	PauseMillis   int64     `json:"pause_ms"`
+	KeyID         string    `json:"key_id,omitempty"`
+	Omitted       []string  `json:"omitted_credentials,omitempty"`
+	Lacks         []string  `json:"lacks,omitempty"` // of a partial point
+	Error         string    `json:"error,omitempty"` // why its manifest cannot be read
+}
+
+func pointOf(m *restorepoint.Manifest) Point {
+	return Point{ID: m.ID, Time: m.Time, ClusterID: m.ClusterID, Scheduled: m.Scheduled, Topics: m.Topics,
+		Partitions: m.Partitions, Bytes: m.Bytes, UploadedBytes: m.Uploaded, PauseMillis: m.Pause.Milliseconds(),
+		KeyID: m.KeyID, Omitted: m.Omitted, Lacks: m.Lacking()}
+}
+
+// List returns the points of a store, oldest first.
+func List(ctx context.Context, s objectstore.Store) ([]Point, error) {
+	return list(ctx, s, nil)
+}
+
+func list(ctx context.Context, s objectstore.Store, known restorepoint.History) ([]Point, error) {
+	history, err := restorepoint.ReadHistory(ctx, s, known)
+	if err != nil {
+		return nil, err
+	}
+	points := make([]Point, len(history))
+	for i, e := range history {
+		if e.Err != nil {
+			points[i] = Point{ID: e.ID, Error: e.Err.Error()}
+		} else {
+			points[i] = pointOf(e.Manifest)
+		}
+		points[i].Time = e.Time
+	}
+	return points, nil
+}
+
+// Verify verifies a point, or the newest one if id is empty.
+func Verify(ctx context.Context, v restorepoint.Verifier, id string) (*restorepoint.Report, error) {
+	if id == "" {
+		s, err := v.Open("")
+		if err != nil {
+			return nil, err
+		}
+		history, err := restorepoint.ReadHistory(ctx, s, nil)
+		if err != nil {
+			return nil, err
+		}
+		if len(history) == 0 {
+			return nil, fmt.Errorf("%w under this prefix", restorepoint.ErrNoPoint)
+		}
+		id = history[len(history)-1].ID
+	}
+	return v.Verify(ctx, id)
+}
+
+type task struct {
+	Task
+	asked  time.Duration
+	full   bool
+	run    *run
+	cancel func() // of its job; nil if it has none
+
+	done, total atomic.Int64
+}
+
+func (t *task) finish(err error) {
+	if t.Finished, t.run, t.cancel = true, nil, nil; err != nil {
+		t.Error, t.Deposed = err.Error(), errors.Is(err, errDeposed)
+	}
+}
+
+// taken finishes `backup create`. A point that lacks records of an existing topic is not a success.
+func (t *task) taken(m *restorepoint.Manifest, err error) {
+	if err == nil {
+		t.Points = []Point{pointOf(m)}
+		if len(m.Lacks) > 0 {
+			err = partialError(m)
+		}
+	}
+	t.finish(err)
+}
+
+// tasks are the recent commands, oldest first.
+type tasks struct {
+	all    []*task
+	queued *task // the restore point that is taken after the current one
+}
+
+func (ts *tasks) dropQueued(why error) {
+	if ts.queued != nil {
+		ts.queued.finish(why)
+		ts.queued = nil
+	}
+}
+
+func (ts *tasks) expire(now time.Duration) {
+	ts.all = slices.DeleteFunc(ts.all, func(t *task) bool {
+		old := now-t.asked > taskTimeout
+		if old && t.cancel != nil {
+			t.cancel()
+		}
+		return old && t.Finished
+	})
+}
+
+// add returns nil if there is no room. It forgets the oldest finished task to make some.
+func (ts *tasks) add(id uint64, job bool) *task {
+	jobs := 0
+	for _, t := range ts.all {
+		if t.cancel != nil {
+			jobs++
+		}
+	}
+	if i := slices.IndexFunc(ts.all, func(t *task) bool { return t.Finished }); len(ts.all) >= maxTasks && i >= 0 {
+		ts.all = slices.Delete(ts.all, i, i+1)
+	}
+	if job && jobs >= maxJobs || len(ts.all) >= maxTasks {
+		return nil
+	}
+	ts.all = append(ts.all, &task{Task: Task{ID: id}})
+	return ts.all[len(ts.all)-1]
+}
+
+func (c *coordinatorState) call(m *message.BackupCall) *message.BackupReply {
+	reply := &message.BackupReply{Answered: message.Answered{Token: m.Token}}
+	t, code, err := c.taskFor(&m.Request)
+	if err != nil {
+		reply.Reason, reply.Message = code, err.Error()
+		return reply
+	}
+	t.asked = c.now()
+	state := t.Task
+	if state.Done, state.Total = t.done.Load(), t.total.Load(); t.run != nil {
+		t.run.progress(&state)
+	}
+	if reply.Answer, err = json.Marshal(&state); err != nil {
+		reply.Reason, reply.Message = kerror.UnknownServerError, err.Error()
+	}
+	return reply
+}
+
+// forwarded answers a BackupCall that a broker has passed to this controller.
+func (c *coordinatorState) forwarded(m *message.ControllerCall) *message.ControllerReply {
+	var call message.BackupCall
+	if err := json.Unmarshal(m.Body, &call.Request); err != nil {
+		return m.Refusal(kerror.InvalidRequest, err.Error())
+	}
+	r := c.call(&call)
+	if r.Reason != kerror.None {
+		return m.Refusal(r.Reason, r.Message)
+	}
+	return m.Reply(json.RawMessage(r.Answer))
+}
+
+// taskFor finds or starts the task of a request.
+func (c *coordinatorState) taskFor(r *message.BackupRequest) (*task, kerror.Code, error) {
+	if r.Op == message.BackupStatus {
+		if i := slices.IndexFunc(c.tasks.all, func(t *task) bool { return t.ID == r.Task }); i >= 0 {
+			return c.tasks.all[i], kerror.None, nil
+		}
+		return nil, kerror.InvalidRequest, errors.New("the metadata leader has changed or restarted; see `backup list`")
+	}
+	if err := c.node.View.Image().Require(cluster.Level3, "a restore point"); err != nil {
+		return nil, kerror.UnsupportedVersion, err
+	}
+	if !c.lead() {
+		return nil, kerror.NotController, errors.New("this node is not the metadata leader")
+	}
+	start := starters[r.Op]
+	if start == nil {
+		return nil, kerror.InvalidRequest, fmt.Errorf("unknown backup operation %.32q", r.Op)
+	}
+	if t := c.tasks.queued; t != nil && r.Op == message.BackupCreate {
+		t.full = t.full || r.Full
+		return t, kerror.None, nil
+	}
+	t := c.tasks.add(c.tokens(1), r.Op != message.BackupCreate)
+	if t == nil {
+		return nil, kerror.ThrottlingQuotaExceeded, errors.New("too many backup commands are running; try again later")
+	}
+	start(c, t, r)
+	return t, kerror.None, nil
+}
+
+var starters = map[message.BackupOp]func(*coordinatorState, *task, *message.BackupRequest){
+	message.BackupCreate: (*coordinatorState).create,
+	message.BackupList:   (*coordinatorState).list,
+	message.BackupVerify: (*coordinatorState).verify,
+	message.BackupDelete: (*coordinatorState).delete,
+
+	message.BackupRestoreTopic: (*coordinatorState).restoreTopic,
+}
+
+// create never joins the point under way, which may lack what was acknowledged before the request.
+func (c *coordinatorState) create(t *task, r *message.BackupRequest) {
+	t.Phase, t.full, c.tasks.queued = "waiting for the restore point under way", r.Full, t
+	c.takeQueued()
+}
+
+// find returns the id of a point if there is something of it to delete, even without a manifest.
+func find(ctx context.Context, s objectstore.Store, id string) ([]Point, error) {
+	err := restorepoint.Deletable(ctx, s, id)
+	if errors.Is(err, restorepoint.ErrNoPoint) {
+		return nil, nil
+	}
+	return []Point{{ID: id}}, err
+}
+
+func (c *coordinatorState) list(t *task, r *message.BackupRequest) {
+	var points []Point
+	known := c.history
+	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) (err error) {
+		s, err := restorepoint.Retrying(c.objects)("")
+		if err == nil && r.Point != "" {
+			points, err = find(ctx, s, r.Point)
+		} else if err == nil {
+			points, err = list(ctx, s, known)
+		}
+		return err
+	}, func(err error) {
+		t.Points = points
+		t.finish(err)
+	})
+}
+
+func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
+	var report *restorepoint.Report
+	keyFile := c.node.Config().Backup.KeyFile
+	v := restorepoint.Verifier{Open: restorepoint.Retrying(c.objects), Quick: r.Quick,
+		Progress: func(done, total int64) { t.done.Store(done); t.total.Store(total) }}
+	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) (err error) {
+		if v.Key, err = restorepoint.ReadKey(c.node.Env.ReadFile, keyFile); err == nil {
+			report, err = Verify(c.node.PacedTransfers(ctx, background.Download), v, r.Point)
+		}
+		if err == nil {
+			c.verifier.store(ctx, report, !r.Quick)
+		}
+		return err
+	}, func(err error) {
+		if err == nil {
+			c.verifier.record(report, !r.Quick)
+			c.surveyAt = 0
+			c.publish()
+		}
+		t.Report = report
+		t.finish(err)
+	})
+}
+
+func (c *coordinatorState) delete(t *task, r *message.BackupRequest) {
+	if c.node.View.Image().PointInUse(r.Point) {
+		t.finish(fmt.Errorf("a topic is being restored from restore point %s; wait until it is done, or "+
+			"delete that topic", r.Point))
+		return
+	}
+	if c.restores.choosing > 0 {
+		t.finish(errors.New("a topic is about to be restored, perhaps from this restore point; try again later"))
+		return
+	}
+	c.restores.deleting++
+	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) error {
+		err := restorepoint.Retry(ctx, c.objects, restorepoint.ShortOutage, func() error {
+			return restorepoint.Deletable(ctx, c.objects, r.Point)
+		})
+		if err != nil {
+			return err
+		}
+		return restorepoint.Retry(ctx, c.objects, restorepoint.ShortOutage, func() error {
+			return restorepoint.Delete(ctx, c.objects, r.Point)
+		})
+	}, func(err error) {
+		c.restores.deleting--
+		if t.finish(err); err == nil {
+			c.node.Env.Log.Info("restore point deleted", "point", r.Point)
+			c.surveyAt = 0
+		}
+	})
+}

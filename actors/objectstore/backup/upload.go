@@ -1,0 +1,356 @@
+package backup
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"sync/atomic"
+
+	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/restorepoint"
+	"chronik/wal"
+	"chronik/wal/remote"
+	"chronik/wal/segment"
+)
+
+// A pack is written when it has packBytes or packPieces. Its bytes are streamed from the segments.
+const (
+	packBytes  = 64 << 20
+	packPieces = 50_000
+)
+
+// Up to parallelPacks are written at a time. Each needs packMemory for a store's buffer, and pieceMemory per piece.
+const parallelPacks, packMemory, pieceMemory = 4, 9 << 20, 512
+
+var errCompacted = errors.New("a compaction ended during the upload")
+
+// upload writes a node's partitions. Apart from the atomic fields, it belongs to the job that runs.
+type upload struct {
+	objects  *objectstore.Client
+	segments *segment.SegmentReader
+	point    string
+	parts    []*partition
+	partial  bool
+	lastPart restorepoint.Blob // the worker's
+	pacer    objectstore.Pacer
+
+	done, uploaded atomic.Int64
+
+	packs   map[string]pack
+	members []member // of the next pack
+	size    int64
+	writing objectstore.Group
+}
+
+// member is a piece of the next pack.
+type member struct {
+	*remote.Upload
+	of    *partition
+	index int // in the row's pieces
+}
+
+// records uploads what the store lacks. It returns only errors of the store; each partition gets a row or an error.
+func (u *upload) records(ctx context.Context, base []restorepoint.Blob) error {
+	var earlier map[restorepoint.PartitionID]*restorepoint.Partition
+	err := persist(ctx, u.objects, func() (err error) {
+		earlier, err = u.readBase(ctx, base)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	u.writing.Width = parallelPacks
+	for _, p := range u.parts {
+		if p.err == nil {
+			if err := u.partition(ctx, p, earlier[p.PartitionID]); err != nil {
+				return u.writing.Wait(ctx, err)
+			}
+		}
+		u.done.Add(1)
+	}
+	return u.writing.Wait(ctx, u.flush(ctx))
+}
+
+// readBase returns the earlier rows of this node's partitions, and finds out which packs are still there.
+func (u *upload) readBase(ctx context.Context, base []restorepoint.Blob,
+) (map[restorepoint.PartitionID]*restorepoint.Partition, error) {
+	rows, used := map[restorepoint.PartitionID]*restorepoint.Partition{}, map[string]int64{}
+	mine := map[restorepoint.PartitionID]*partition{}
+	for _, p := range u.parts {
+		mine[p.PartitionID] = p
+	}
+	u.packs = map[string]pack{}
+	for _, part := range base {
+		h, err := restorepoint.ReadPart(ctx, u.objects, part, func(p *restorepoint.Partition) error {
+			for _, o := range p.Pieces {
+				used[o.Key] += o.Size
+			}
+			if now := mine[p.PartitionID]; now != nil && now.err == nil {
+				now.continued = part == u.lastPart && p.Term == now.captured.Term
+				p.Checkpoint, p.Tiered, rows[p.PartitionID] = nil, nil, p
+			}
+			return nil
+		})
+		if restorepoint.Damaged(err) { // its partitions are uploaded whole
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		for key, size := range h.Packs {
+			u.packs[key] = pack{size: size}
+		}
+	}
+	for key, n := range used {
+		u.packs[key] = pack{size: u.packs[key].size, used: n, lost: true}
+	}
+	if len(used) == 0 {
+		return rows, nil
+	}
+	return rows, objectstore.Walk(ctx, u.objects, restorepoint.DataDir, func(o objectstore.Object) error {
+		if p, ok := u.packs[o.Key]; ok {
+			p.lost = p.size != o.Size
+			u.packs[o.Key] = p
+		}
+		return nil
+	})
+}
+
+func (u *upload) local(p *partition) ([]segment.SegmentInfo, error) {
+	st, err := u.segments.State(p.group)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	n := len(st.Segments)
+	for n > 0 && st.Segments[n-1].Base >= p.captured.End {
+		n--
+	}
+	return st.Segments[:n], nil
+}
+
+// lastCRC returns the checksum of the batch before an offset, or 0 if the segments do not have it.
+func (u *upload) lastCRC(p *partition, segments []segment.SegmentInfo, end int64) (crc uint32, err error) {
+	if s := segmentAt(segments, end-1); s != nil {
+		err = u.segments.Rows(p.group, s, end-1, end, func(r *segment.Row) error {
+			crc = r.CRC
+			return nil
+		})
+	}
+	return crc, err
+}
+
+// prepare returns a partition's row without pieces, and the plan for these.
+func (u *upload) prepare(p *partition, segments []segment.SegmentInfo, earlier *restorepoint.Partition,
+) (row *restorepoint.Partition, stretches []stretch, err error) {
+	c := p.captured
+	row = &restorepoint.Partition{PartitionID: p.PartitionID, Term: c.Term, Start: c.Start, Stable: c.Stable,
+		End: c.End, Tiered: c.Tiered, Checkpoint: c.Checkpoint()}
+	if row.LastCRC, err = u.lastCRC(p, segments, c.End); err != nil {
+		return nil, nil, err
+	}
+	// After an unclean election, or a return to a copy of the files, the same offsets have other records.
+	var pieces []remote.Object
+	if earlier != nil && earlier.End <= c.End {
+		crc := row.LastCRC
+		if earlier.End < c.End {
+			crc, err = u.lastCRC(p, segments, earlier.End)
+		}
+		if crc == earlier.LastCRC {
+			pieces = earlier.Pieces
+		}
+	}
+	if !p.continued {
+		u.compare(p, pieces)
+	}
+	return row, plan(row, pieces, segments, u.packs), err
+}
+
+// compare removes the keys of the pieces whose hashes differ from those of the log. It reads only indexes.
+func (u *upload) compare(p *partition, pieces []remote.Object) {
+	for i, o := range pieces {
+		local, err := remote.FromSegment(u.segments, p.group, o.Base, o.Next, p.captured.Aborted)
+		if err != nil || local.Object.Hash != o.Hash {
+			pieces[i].Key = ""
+		}
+	}
+}
+
+func (u *upload) partition(ctx context.Context, p *partition, earlier *restorepoint.Partition) error {
+	var segments []segment.SegmentInfo
+	var stretches []stretch
+	if segments, p.err = u.local(p); p.err == nil {
+		p.row, stretches, p.err = u.prepare(p, segments, earlier)
+	}
+	for _, s := range stretches {
+		if s.reused {
+			p.row.Pieces = append(p.row.Pieces, s.Object)
+			continue
+		}
+		for from := s.Base; from < s.Next && p.err == nil; {
+			var piece *remote.Upload
+			if piece, p.err = u.piece(p, segments, from, s.Next); p.err != nil {
+				break
+			}
+			u.members = append(u.members, member{piece, p, len(p.row.Pieces)})
+			p.row.Pieces, from = append(p.row.Pieces, piece.Object), piece.Object.Next
+			if u.size += piece.Object.Size; u.size >= packBytes || len(u.members) >= packPieces {
+				if err := u.flush(ctx); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return objectstore.Interrupted(ctx)
+}
+
+// piece prepares the offsets from from on, as far as one segment has them.
+func (u *upload) piece(p *partition, segments []segment.SegmentInfo, from, to int64) (*remote.Upload, error) {
+	s := segmentAt(segments, from)
+	if s == nil {
+		return nil, fmt.Errorf("offset %d: %w", from, remote.ErrNoSegment)
+	}
+	piece, err := remote.FromSegment(u.segments, p.group, from, min(to, s.NextOffset), p.captured.Aborted)
+	// The pieces of a partition must not come from before and after a compaction that was under way at the capture.
+	same := func(a, b segment.SegmentInfo) bool { return a.Base == b.Base && a.Generation == b.Generation }
+	if now, stateErr := u.local(p); stateErr != nil || !slices.EqualFunc(segments, now, same) {
+		return nil, errors.Join(errCompacted, stateErr)
+	}
+	return piece, err
+}
+
+// packWrite is an attempt to write a pack.
+type packWrite struct {
+	members []member
+	key     string
+	size    int64
+	body    packReader
+	err     error // of the store
+}
+
+// newPack returns a pack of the members whose partitions have not failed, or nil.
+func (u *upload) newPack(members []member) *packWrite {
+	w := &packWrite{members: slices.DeleteFunc(members, func(m member) bool { return m.of.err != nil })}
+	if len(w.members) == 0 {
+		return nil
+	}
+	hash := sha256.New()
+	for _, m := range w.members {
+		_, _ = io.WriteString(hash, m.Object.Hash)
+		w.size += m.Object.Size
+	}
+	w.key = fmt.Sprintf("%s%s/pack-%x", restorepoint.DataDir, u.point, hash.Sum(nil)[:16])
+	return w
+}
+
+// flush begins to write the next pack.
+func (u *upload) flush(ctx context.Context) error {
+	w := u.newPack(u.members)
+	u.members, u.size = nil, 0
+	if w == nil {
+		return nil
+	}
+	return u.writing.Go(ctx, packMemory+pieceMemory*int64(len(w.members)),
+		func(ctx context.Context) { u.write(ctx, w) }, func() error { return u.written(ctx, w) })
+}
+
+// write may run beside the job, so it changes only w.
+func (u *upload) write(ctx context.Context, w *packWrite) {
+	w.err = persist(ctx, u.objects, func() error {
+		w.body = packReader{members: w.members}
+		defer w.body.close()
+		if err := u.objects.Put(ctx, w.key, w.size, u.pacer.Reader(ctx, &w.body)); w.body.err == nil {
+			return err
+		}
+		return nil
+	})
+}
+
+// written enters a pack in the rows. If a segment could not be read, it first writes the pack without that partition.
+func (u *upload) written(ctx context.Context, w *packWrite) error {
+	for w.body.err != nil {
+		w.body.members[0].of.err = w.body.err
+		if w = u.newPack(w.members); w == nil {
+			return nil
+		}
+		u.write(ctx, w)
+	}
+	if w.err != nil {
+		return w.err
+	}
+	at := int64(0)
+	for _, m := range w.members {
+		o := &m.of.row.Pieces[m.index]
+		o.Key, o.At, at = w.key, at, at+o.Size
+	}
+	u.packs[w.key] = pack{size: w.size, used: w.size}
+	u.uploaded.Add(w.size)
+	return nil
+}
+
+// packReader yields its members one after the other. After an error, the first of them is the cause.
+type packReader struct {
+	members []member
+	open    io.ReadCloser
+	err     error
+}
+
+func (r *packReader) Read(p []byte) (int, error) {
+	for r.err == nil && len(r.members) > 0 {
+		if r.open == nil {
+			r.open = r.members[0].Open()
+		}
+		n, err := r.open.Read(p)
+		if err == io.EOF {
+			r.close()
+			r.members = r.members[1:]
+		} else {
+			r.err = err
+		}
+		if n > 0 || len(p) == 0 {
+			return n, r.err
+		}
+	}
+	if r.err != nil {
+		return 0, r.err
+	}
+	return 0, io.EOF
+}
+
+func (r *packReader) close() {
+	if r.open != nil {
+		_ = r.open.Close() // it was only read
+		r.open = nil
+	}
+}
+
+// part writes the rows of the partitions that have succeeded.
+func (u *upload) part(ctx context.Context, out *answer) error {
+	var rows []*restorepoint.Partition
+	out.Failed = map[wal.GroupID]string{}
+	for _, p := range u.parts {
+		if p.err == nil {
+			rows, out.Bytes = append(rows, p.row), out.Bytes+p.row.Bytes()
+		} else if u.partial {
+			out.Failed[p.group] = p.err.Error()
+		} else if out.Error == "" {
+			out.Error = fmt.Sprintf("cannot upload %s: %v", p.name, p.err)
+		}
+	}
+	if out.Partitions, out.Uploaded = len(rows), u.uploaded.Load(); len(rows) == 0 {
+		return nil
+	}
+	sizes := map[string]int64{}
+	for key, p := range u.packs {
+		sizes[key] = p.size
+	}
+	return persist(ctx, u.objects, func() error {
+		part, err := restorepoint.WritePart(ctx, u.objects, u.point, rows, sizes)
+		out.Part = &part
+		return err
+	})
+}

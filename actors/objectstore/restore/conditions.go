@@ -1,0 +1,73 @@
+package restore
+
+import (
+	"fmt"
+
+	"chronik/actors/cluster"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
+	"chronik/actors/objectstore/restorepoint"
+	"chronik/protocol/config"
+)
+
+// Subjects of conditions.
+const (
+	optionSubject   = "--restore-from"
+	partialSubject  = "--restore-partial"
+	downloadSubject = "downloads"
+	inheritSubject  = "tiered history"
+)
+
+// CheckOptions reports restore options that the node's cluster was not formed by, and what a partial restore lacks.
+// origin may be nil. It returns true when it first finds the options ignored.
+func CheckOptions(conditions *health.Conditions, s *config.Settings, origin *cluster.Origin) bool {
+	if s.RestoreFrom == "" {
+		return false
+	}
+	if !selects(s, origin) {
+		return conditions.Raise(health.OptionIgnored, health.Condition{Subject: optionSubject,
+			Problem: "--restore-from and its options are ignored, because the node already has data",
+			Advice: "remove them; to restore, start all nodes with empty data directories and a new " +
+				"--object-store prefix"})
+	}
+	if s.RestorePartial && len(origin.Missing) > 0 {
+		conditions.Raise(health.RestoreIncomplete, health.Condition{Subject: partialSubject,
+			Problem: "the cluster was restored without " + restorepoint.Summary(origin.Missing),
+			Advice: "the log of the first node has the whole list; to accept the loss, restart the nodes without " +
+				"--restore-partial"})
+	}
+	return false
+}
+
+// selects reports whether the options may stand for the point that a cluster was restored from.
+func selects(s *config.Settings, origin *cluster.Origin) bool {
+	if origin == nil || origin.Source != s.RestoreFrom {
+		return false
+	}
+	began, _ := restorepoint.Began(origin.Point)
+	return (s.RestorePoint == "" || s.RestorePoint == origin.Point) && (s.RestoreAt.IsZero() || !began.After(s.RestoreAt))
+}
+
+// reportSource says how many partitions need the prefix that their cluster was restored from.
+func reportSource(conditions *health.Conditions, im *cluster.Image, partitions int) {
+	if partitions == 0 {
+		conditions.Clear(health.RestoreNeedsSource, "")
+		return
+	}
+	conditions.Raise(health.RestoreNeedsSource, health.Condition{
+		Problem: fmt.Sprintf("restored partitions still need %s: %d", im.Origin.Source, partitions),
+	}.Advise("keep that prefix until this finding has gone and %s has succeeded", remedy.CreateBackup.With()))
+}
+
+// reportFailure raises the condition of a restore that cannot go on, or clears it if problem is "".
+func reportFailure(conditions *health.Conditions, subject, problem string) {
+	if problem == "" {
+		conditions.Clear(health.RestoreIncomplete, subject)
+		return
+	}
+	advice := "put the object back, or restore again with --restore-partial (a topic: --partial)"
+	if subject == inheritSubject {
+		advice = "put the object back; if it is lost, see the object-store finding for that partition"
+	}
+	conditions.Raise(health.RestoreIncomplete, health.Condition{Subject: subject, Problem: problem, Advice: advice})
+}

@@ -1,0 +1,293 @@
+package restore
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/node/background"
+	"chronik/actors/objectstore"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+	"chronik/wal/remote"
+	"chronik/wal/segment"
+)
+
+const (
+	tickEvery = 250 * time.Millisecond
+	// A download that has failed is tried again after a time that doubles from firstRetry to lastRetry.
+	firstRetry, lastRetry = 250 * time.Millisecond, 15 * time.Second
+)
+
+// Download asks the restorer for the segments of a replica, and is answered with Downloaded. Held is what an earlier
+// process has left of them, or nil.
+type Download struct {
+	Birth wal.Birth
+	Seed  *cluster.Seed
+	Held  *segment.SegmentState
+}
+
+// Downloaded tells the broker that the restorer has left a group's segments alone. If the download was given up,
+// because the metadata no longer ask for it, Segments has only a Copy, which a replica discards.
+type Downloaded struct {
+	Group    wal.GroupID
+	Segments *segment.SegmentState
+}
+
+// Wake tells the restorer that the metadata have seeds.
+type Wake struct{}
+
+// task is the download of one replica. While it is active, a job or the segment writer works on it.
+type task struct {
+	download
+	at      position // durable
+	writing *part
+	retry   time.Duration // the last pause
+	due     time.Duration
+	err     error // of the last attempt
+}
+
+type (
+	ticked     struct{}
+	downloaded struct {
+		task *task
+		part *part
+		err  error
+	}
+	loaded struct {
+		point pointID
+		logs  storedLogs
+		err   error
+	}
+)
+
+// restorer is the actor.
+type restorer struct {
+	node     *actors.Node
+	progress *Progress
+	tasks    map[wal.GroupID]*task
+	ready    []*task // in the order of their turns
+	failed   []*task
+	active   int
+	points   map[pointID]storedLogs // nil while one is loaded
+	loading  map[pointID][]*task
+	ticking  bool
+	report   reporter
+}
+
+// New returns the producer of a node's restorer, which keeps progress up to date.
+func New(node *actors.Node, progress *Progress) func() actor.Actor {
+	return func() actor.Actor {
+		return &restorer{node: node, progress: progress, tasks: map[wal.GroupID]*task{},
+			points: map[pointID]storedLogs{}, loading: map[pointID][]*task{}, report: reporter{node: node}}
+	}
+}
+
+// Receive implements actor.Actor.
+func (r *restorer) Receive(ctx actor.Context) {
+	switch m := ctx.Message().(type) {
+	case *actor.Started:
+		r.progress.register(r.node)
+	case *Wake:
+		r.keepTicking(ctx)
+	case *Download:
+		seed := m.Seed.Of(kafka.PartitionIndex(m.Birth.Partition))
+		t := &task{download: download{birth: m.Birth, seed: seed, open: r.open}, at: resume(m.Held)}
+		r.tasks[m.Birth.Group], r.ready = t, append(r.ready, t)
+		r.progress.added()
+		r.keepTicking(ctx)
+	case *loaded:
+		r.loaded(m)
+	case *downloaded:
+		r.downloaded(ctx, m)
+	case *message.SegmentWritten:
+		r.written(ctx, m)
+	case *message.DescribeReplicaReply:
+		r.report.described(m)
+	case *ticked:
+		r.tick(ctx)
+	default:
+		return
+	}
+	r.schedule(ctx)
+}
+
+func (r *restorer) open(url string) (objectstore.Store, error) { return r.node.Env.Objects.Open(url) }
+
+func (r *restorer) keepTicking(ctx actor.Context) {
+	if !r.ticking {
+		r.ticking = true
+		root, self := ctx.ActorSystem().Root, ctx.Self()
+		r.node.Env.Clock.After(tickEvery, func() { root.Send(self, &ticked{}) })
+	}
+}
+
+func (r *restorer) tick(ctx actor.Context) {
+	r.ticking = false
+	now := r.node.Env.Clock.Monotonic()
+	r.failed = slices.DeleteFunc(r.failed, func(t *task) bool {
+		if p := r.partition(t); now < t.due && p != nil && p.Seed != nil {
+			return false
+		}
+		r.ready = append(r.ready, t)
+		return true
+	})
+	r.progress.publish(r.node, r.tasks)
+	if seeds := r.report.tick(ctx); seeds || len(r.tasks) > 0 {
+		r.keepTicking(ctx)
+	}
+}
+
+// partition returns the partition of a task, or nil if it no longer has that replica.
+func (r *restorer) partition(t *task) *cluster.Partition {
+	ref, ok := r.node.View.Image().ByGroup[t.birth.Group]
+	self := t.birth.Self
+	if self == 0 {
+		self = r.node.Self()
+	}
+	if !ok || ref.Partition.ReplicaOf(r.node.Self()) != self {
+		return nil
+	}
+	return ref.Partition
+}
+
+// width returns how many downloads may be active. Each holds two chunks in memory, besides what it reads ahead.
+func (r *restorer) width() int {
+	return min(objectstore.Download.Width(), max(2, int(r.node.Budget.Backlog()/(2*remote.ChunkSize))))
+}
+
+// schedule starts the tasks whose turn it is.
+func (r *restorer) schedule(ctx actor.Context) {
+	for len(r.ready) > 0 && r.active < r.width() {
+		t := r.ready[0]
+		r.ready[0], r.ready = nil, r.ready[1:]
+		// Once the seed is gone, the point may be too. The other replicas have the log then.
+		if p := r.partition(t); p == nil || p.Seed == nil && t.err != nil {
+			r.end(ctx, t, &segment.SegmentState{Copy: &segment.SegmentState{}})
+		} else if r.node.Env.Objects == nil {
+			r.fail(t, errNoStore)
+		} else if t.log != nil || r.findLog(ctx, t) {
+			r.start(ctx, t)
+		}
+	}
+}
+
+// lane returns where a task's jobs run. Restoring a cluster may use the lane of readers, which have to wait for it.
+func lane(t *task) objectstore.Lane {
+	if t.seed.Source == "" {
+		return objectstore.Backup
+	}
+	return objectstore.Download
+}
+
+// findLog looks a task's log up in its point. If that is not loaded yet, the task waits for it.
+func (r *restorer) findLog(ctx actor.Context, t *task) bool {
+	id := pointID{t.seed.Source, t.seed.Point}
+	if logs := r.points[id]; logs != nil {
+		log, err := logs.find(t.seed, t.birth.Partition)
+		if t.log = log; err != nil {
+			r.fail(t, err)
+		}
+		return err == nil
+	}
+	if r.loading[id] = append(r.loading[id], t); len(r.loading[id]) == 1 {
+		root, self, open := ctx.ActorSystem().Root, ctx.Self(), r.open
+		r.node.Env.Objects.Go(lane(t), func(job context.Context) {
+			logs, err := loadLogs(job, open, id)
+			root.Send(self, &loaded{id, logs, err})
+		})
+	}
+	return false
+}
+
+func (r *restorer) loaded(m *loaded) {
+	waiting := r.loading[m.point]
+	delete(r.loading, m.point)
+	if m.err != nil {
+		for _, t := range waiting {
+			if t.log, _ = m.logs.find(t.seed, t.birth.Partition); t.log != nil { // its own part is intact
+				r.ready = append(r.ready, t)
+			} else {
+				r.fail(t, m.err)
+			}
+		}
+		return
+	}
+	r.points[m.point], r.ready = m.logs, append(waiting, r.ready...)
+	for _, t := range r.ready { // so that the total is known from the start
+		if t.log == nil && (pointID{t.seed.Source, t.seed.Point}) == m.point {
+			t.log, _ = m.logs.find(t.seed, t.birth.Partition) // findLog reports the error
+		}
+	}
+}
+
+func (r *restorer) start(ctx actor.Context, t *task) {
+	r.active++
+	t.readers = min(r.active+len(r.ready), r.width())
+	root, self, from := ctx.ActorSystem().Root, ctx.Self(), t.at
+	r.node.Env.Objects.Go(lane(t), func(job context.Context) {
+		if t.seed.Source == "" { // a topic in a running cluster
+			job = r.node.PacedTransfers(job, background.Download)
+		}
+		p, err := t.next(job, from)
+		root.Send(self, &downloaded{t, p, err})
+	})
+}
+
+func (r *restorer) downloaded(ctx actor.Context, m *downloaded) {
+	t := m.task
+	if m.err != nil {
+		r.active--
+		r.fail(t, m.err)
+		return
+	}
+	t.writing = m.part
+	ctx.Send(r.node.SegmentWriter, &message.WriteSegment{Owner: ctx.Self(), Token: uint64(t.birth.Group),
+		Append: m.part.SegmentAppend, Unpaced: t.seed.Source != ""})
+}
+
+func (r *restorer) written(ctx actor.Context, m *message.SegmentWritten) {
+	t := r.tasks[wal.GroupID(m.Token)]
+	p := t.writing
+	t.writing = nil
+	r.active--
+	if m.Err != nil { // the segment writer may have kept the part or not
+		t.at = position{}
+		r.fail(t, m.Err)
+		return
+	}
+	t.at, t.err, t.retry = p.position, nil, 0
+	if p.Hold {
+		r.ready = slices.Insert(r.ready, 0, t) // a partition that is whole can serve
+		return
+	}
+	r.progress.finished(t)
+	r.end(ctx, t, &segment.SegmentState{Name: p.Name, Checkpoint: p.Checkpoint, Last: m.Result.Last,
+		NextOffset: p.Offset, Segments: m.Result.Segments, CleanedTo: m.Result.CleanedTo})
+}
+
+func (r *restorer) fail(t *task, err error) {
+	t.stop()
+	t.err, t.retry = err, min(max(2*t.retry, firstRetry), lastRetry)
+	t.due = r.node.Env.Clock.Monotonic() + t.retry
+	r.failed = append(r.failed, t)
+	r.progress.failed(r.node, t)
+}
+
+func (r *restorer) end(ctx actor.Context, t *task, state *segment.SegmentState) {
+	t.stop()
+	delete(r.tasks, t.birth.Group)
+	if len(r.tasks) == 0 {
+		clear(r.points)
+		r.progress.publish(r.node, r.tasks)
+	}
+	ctx.Send(r.node.Broker(), &Downloaded{Group: t.birth.Group, Segments: state})
+}
+
+func sortedGroups(tasks map[wal.GroupID]*task) []wal.GroupID { return slices.Sorted(maps.Keys(tasks)) }

@@ -1,0 +1,107 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"chronik/actors/cluster"
+	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/restorepoint"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+	"chronik/wal/remote"
+	"chronik/wal/segment"
+)
+
+// salvage reads the pieces of a topic before it is restored, and finds the gaps that all its replicas must leave.
+type salvage struct {
+	open opener
+	// partial makes a gap of what is missing or corrupt, instead of an error.
+	partial bool
+	visit   func(*batch.Header) // may be nil
+
+	gaps    []cluster.Gap
+	missing []string // describes them
+
+	// Of the partition that is being read.
+	index kafka.PartitionIndex
+	name  string
+	begun map[kafka.ProducerID]int64 // the first offsets of open transactions
+}
+
+func (s *salvage) topic(ctx context.Context, t *restorepoint.Topic, rows storedRows) error {
+	var ahead objectstore.ReadAhead
+	defer ahead.Close()
+	for i := range kafka.PartitionIndex(t.Partitions) {
+		if row := rows[restorepoint.PartitionID{Topic: t.ID, Index: i}]; row != nil {
+			for _, o := range row.Pieces {
+				announce(&ahead, s.open, &o)
+			}
+		}
+	}
+	for i := range kafka.PartitionIndex(t.Partitions) {
+		s.index, s.name, s.begun = i, fmt.Sprintf("%s-%d", t.Name, i), map[kafka.ProducerID]int64{}
+		row := rows[restorepoint.PartitionID{Topic: t.ID, Index: i}]
+		if row == nil {
+			s.gaps = append(s.gaps, cluster.Gap{Partition: i, Whole: true})
+			s.missing = append(s.missing, s.name+": all records")
+			continue
+		}
+		for _, o := range row.Pieces {
+			if err := s.piece(&o, getter(ctx, s.open, &ahead, &o)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// piece reads in the units of a download, so that a gap costs only the chunk that is corrupt.
+func (s *salvage) piece(o *remote.Object, get remote.Get) error {
+	if o.Size <= remote.ChunkSize {
+		return s.lose(o, o.Base, o.Next, remote.Scan(*o, get, s.batch))
+	}
+	index, err := readIndex(o, get)
+	if err != nil {
+		return s.lose(o, o.Base, o.Next, err)
+	}
+	for i := range index.Chunks() {
+		from, to := index.ChunkOffsets(i)
+		if err := s.lose(o, from, to, scanChunk(o, get, index, i, s.batch)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *salvage) batch(b []byte, _ *segment.AbortedTxn) error {
+	h, _ := batch.ParseHeader(b) // it was verified
+	if _, open := s.begun[h.ProducerID]; h.Control() {
+		delete(s.begun, h.ProducerID)
+	} else if h.Transactional() && !open {
+		s.begun[h.ProducerID] = int64(h.BaseOffset)
+	}
+	if s.visit != nil {
+		s.visit(&h)
+	}
+	return nil
+}
+
+// lose gives up offsets that could not be read because of damage, or returns err. The transactions that are open there
+// go too: without its marker, an aborted one would look committed.
+func (s *salvage) lose(o *remote.Object, from, to int64, err error) error {
+	if !s.partial || !restorepoint.Damaged(err) {
+		return err
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.begun)) {
+		s.gaps = append(s.gaps, cluster.Gap{Partition: s.index, From: s.begun[id], To: from, Producer: &id})
+		s.missing = append(s.missing, fmt.Sprintf("%s: records of producer %d at offsets %d to %d "+
+			"(the outcome of their transaction is unknown)", s.name, id, s.begun[id], from-1))
+	}
+	clear(s.begun)
+	s.gaps = append(s.gaps, cluster.Gap{Partition: s.index, From: from, To: to})
+	s.missing = append(s.missing, fmt.Sprintf("%s: offsets %d to %d (object %s)", s.name, from, to-1, o.Name()))
+	return nil
+}

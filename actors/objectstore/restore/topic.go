@@ -1,0 +1,176 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"chronik/actors/message"
+	"chronik/actors/metadata"
+	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/restorepoint"
+	"chronik/protocol/batch"
+	"chronik/protocol/config"
+)
+
+// ErrNoTopic means that no restore point that was asked for has the topic.
+var ErrNoTopic = errors.New("no restore point has the topic")
+
+// TopicRequest asks for a copy of a topic from a restore point.
+type TopicRequest struct {
+	Name, As string
+	At       time.Time // zero: no limit
+	Point    string    // "": any
+	Nodes    int       // of the cluster
+	Broker   *config.Broker
+	Now      time.Time
+	Known    restorepoint.History // need not be read again
+	// Configs replace those of the point. Partial restores what is intact, instead of failing.
+	Configs map[string]string
+	Partial bool
+	// Progress is told how many bytes are verified.
+	Progress func(done, total int64)
+}
+
+// TopicPlan is how a topic is restored.
+type TopicPlan struct {
+	Create *message.CreateTopic
+	Point  *restorepoint.Manifest
+	// Lifted has the old values of the retention limits that would have deleted restored records.
+	Lifted  map[string]string
+	Missing []string
+}
+
+// maxTopicGaps bounds the record of a new topic, each of whose partitions has the seed with all gaps.
+const maxTopicGaps = 100_000
+
+// retentionMargin is how long restored records must outlive their topic's retention for that to be kept.
+const retentionMargin = time.Hour
+
+// PlanTopic finds the newest restore point, not after r.At, that has a topic of the name, and returns the command that
+// creates its copy. It verifies what the replicas will download, so that a missing or corrupt object is named to the
+// operator, and leaves no topic behind. It blocks. The point must not be deleted until the command has been applied.
+func PlanTopic(ctx context.Context, objects *objectstore.Client, r *TopicRequest) (*TopicPlan, error) {
+	open := restorepoint.Retrying(objects)
+	store, err := open("")
+	if err != nil {
+		return nil, err
+	}
+	m, catalog, err := findTopic(ctx, store, r)
+	if err != nil {
+		return nil, err
+	}
+	t := &catalog.Topics[0]
+	rows, err := readRows(ctx, store, m, catalog.Topics, r.Partial)
+	size, done := measure(rows), int64(0)
+	s := salvage{open: open, partial: r.Partial, visit: func(h *batch.Header) {
+		done, size.oldest = done+int64(h.Size), min(size.oldest, int64(h.MaxTimestamp))
+		r.Progress(done, size.local)
+	}}
+	if err == nil {
+		err = s.topic(ctx, t, rows)
+	}
+	if salvageable(err) {
+		err = fmt.Errorf("%w; choose another point with --at, or restore the rest with --partial", err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("restore point %s: %w", m.ID, err)
+	}
+	if len(s.gaps)*int(t.Partitions) > maxTopicGaps {
+		return nil, fmt.Errorf("restore point %s has too many gaps (%d) for a topic of this size; restore it to a new "+
+			"cluster with --restore-partial", m.ID, len(s.gaps))
+	}
+	configs := t.Configs
+	if t.Internal {
+		configs = config.InternalTopic(configs)
+	}
+	if catalog.Config != nil {
+		configs = config.Merge(catalog.Config.Overrides(r.Broker), configs)
+	}
+	configs = config.Merge(metadata.FitConfigs(configs, r.Nodes), r.Configs)
+	lifted := r.liftRetention(configs, size)
+	seed, err := newSeed("", m.ID, t.ID, rows.terms()[t.ID], configs, r.Broker)
+	seed.Gaps = s.gaps
+	return &TopicPlan{Point: m, Lifted: lifted, Missing: s.missing, Create: &message.CreateTopic{Name: r.As, Seed: seed,
+		Partitions: t.Partitions, Configs: configs, ReplicationFactor: int16(min(int(t.ReplicationFactor), r.Nodes))}}, err
+}
+
+// extent describes the records of a stored topic.
+type extent struct {
+	local   int64 // bytes in pieces
+	largest int64 // bytes of a partition
+	oldest  int64 // the earliest timestamp by which a segment may expire
+}
+
+// measure leaves the timestamps of pieces to the caller.
+func measure(rows storedRows) extent {
+	e := extent{oldest: math.MaxInt64}
+	for _, p := range rows {
+		e.local, e.largest = e.local+(&storedLog{pieces: p.Pieces}).bytes(), max(e.largest, p.Bytes())
+		if len(p.Tiered) > 0 && p.Tiered[0].IsPage() { // which tells only its newest timestamp
+			e.oldest = min(e.oldest, 0)
+		} else if len(p.Tiered) > 0 {
+			e.oldest = min(e.oldest, p.Tiered[0].MaxTimestamp)
+		}
+	}
+	return e
+}
+
+// liftRetention turns off the limits in configs that restored records have passed, unless the request sets them. It
+// returns their old values.
+func (r *TopicRequest) liftRetention(configs map[string]string, e extent) map[string]string {
+	t, _ := config.EffectiveTopic(configs, r.Broker) // the creation reports invalid configs
+	lifted := map[string]string{}
+	lift := func(name string, limit, local int64, passed bool) {
+		if _, given := r.Configs[name]; given || !t.Delete || limit < 0 || !passed {
+			return
+		}
+		lifted[name], configs[name] = strconv.FormatInt(limit, 10), "-1"
+		if t.Uploads() { // the disks keep no more than before
+			configs["local."+name] = strconv.FormatInt(local, 10)
+		} else if t.Tier.Enabled { // both limits must be equal
+			configs["local."+name] = "-1"
+		}
+	}
+	ms, bytes := t.LocalRetention()
+	lift("retention.ms", t.RetentionMs, ms, e.oldest < r.Now.Add(retentionMargin).UnixMilli()-t.RetentionMs)
+	lift("retention.bytes", t.RetentionBytes, bytes, e.largest > t.RetentionBytes)
+	return lifted
+}
+
+// findTopic returns a point, and its catalog without the other topics.
+func findTopic(ctx context.Context, store objectstore.Store, r *TopicRequest,
+) (*restorepoint.Manifest, *restorepoint.Catalog, error) {
+	history, err := restorepoint.ReadHistory(ctx, store, r.Known)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, e := range slices.Backward(history) {
+		if r.Point != "" && e.ID != r.Point || !r.At.IsZero() && e.Time.After(r.At) {
+			continue
+		}
+		if e.Err != nil {
+			return nil, nil, e.Err
+		}
+		catalog, err := e.Manifest.ReadCatalog(ctx, store)
+		if err != nil {
+			return nil, nil, err
+		}
+		catalog.Topics = slices.DeleteFunc(catalog.Topics, func(t restorepoint.Topic) bool { return t.Name != r.Name })
+		if len(catalog.Topics) > 0 {
+			return e.Manifest, catalog, nil
+		}
+	}
+	if r.Point != "" {
+		return nil, nil, fmt.Errorf("%w %.249q and the id %.64q; see `backup list`", ErrNoTopic, r.Name, r.Point)
+	}
+	if r.At.IsZero() {
+		return nil, nil, fmt.Errorf("%w %.249q; see `backup list`", ErrNoTopic, r.Name)
+	}
+	return nil, nil, fmt.Errorf("%w %.249q at or before %s; see `backup list`", ErrNoTopic, r.Name,
+		r.At.UTC().Format(time.RFC3339))
+}

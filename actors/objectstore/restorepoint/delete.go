@@ -1,0 +1,78 @@
+package restorepoint
+
+import (
+	"context"
+	"errors"
+
+	"chronik/actors/node/health/remedy"
+	"chronik/actors/objectstore"
+)
+
+// Delete removes a point. A sweep deletes the objects that no other point needs.
+func Delete(ctx context.Context, s objectstore.Store, id string) error {
+	if err := CheckID(id); err != nil {
+		return err
+	}
+	if err := s.Delete(ctx, CopiesDir+id); err != nil { // first, so that a refused deletion leaves no tombstone
+		return err
+	}
+	return retire(ctx, s, PointsDir, id)
+}
+
+// Abandon removes the marker of a run that has failed. Unless it has left a manifest, its objects may then be swept.
+func Abandon(ctx context.Context, s objectstore.Store, id string) error {
+	for _, dir := range []string{PointsDir, CopiesDir} {
+		if _, err := s.Stat(ctx, dir+id); err == nil {
+			return Unmark(ctx, s, id)
+		} else if !errors.Is(err, objectstore.ErrNotFound) {
+			return err
+		}
+	}
+	return retire(ctx, s, PendingDir, id)
+}
+
+// tombstoneAttempts tells a store that is full from a request that has failed.
+const tombstoneAttempts = 3
+
+// retire replaces a point's manifest or marker by a tombstone. A full store refuses even that, so the point's blobs
+// are then deleted at once. What is left after an error is reported as an orphan, and can be deleted again.
+func retire(ctx context.Context, s objectstore.Store, dir, id string) error {
+	for range tombstoneAttempts {
+		if put(ctx, s, DeletedDir+id, nil) == nil {
+			return s.Delete(ctx, dir+id)
+		}
+	}
+	if err := s.Delete(ctx, dir+id); err != nil {
+		return err
+	}
+	err := deleteBlobs(ctx, s, id)
+	if put(ctx, s, DeletedDir+id, nil) == nil {
+		return nil // a sweep does the rest
+	}
+	return err
+}
+
+// deleteBlobs deletes what only one point has needed, as a sweep would after its tombstone.
+func deleteBlobs(ctx context.Context, s objectstore.Store, id string) error {
+	l, err := list(ctx, s)
+	if err != nil {
+		return err
+	}
+	l.deleted = []string{id}
+	var n Needs
+	if err := n.update(ctx, s, l); err != nil {
+		return err
+	}
+	keys, _, err := n.unused(ctx, s, l)
+	for _, key := range keys {
+		if err := s.Delete(ctx, key); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// Deletion returns the remedy that deletes points.
+func Deletion(ids ...string) remedy.Remedy {
+	return remedy.DeleteBackup.Losing("every record in "+Summary(ids)+" that neither the cluster nor another point has", ids...)
+}

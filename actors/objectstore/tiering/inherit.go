@@ -1,0 +1,149 @@
+package tiering
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/tiering/loss"
+	"chronik/wal/remote"
+	"chronik/wal/tier"
+)
+
+// inherit takes one step towards a restored partition's independence of its source: it copies an object into the
+// partition's own directory, or replaces a page by its rows. It blocks.
+func (u *Uploader) inherit(ctx context.Context, task *message.TierTask) (tier.Change, error) {
+	objects, from := u.node.Env.Objects, *task.Inherit
+	if from.IsPage() {
+		rows, err := unfold(ctx, objects, task.Dir, from)
+		if err != nil {
+			return tier.Change{}, fmt.Errorf("copying inherited object %s: %w", from.Name(), err)
+		}
+		return tier.Change{Replace: rows}, nil
+	}
+	to := copyOf(from, task.Dir)
+	store, err := objects.Open(from.Store)
+	if err == nil {
+		body := &verifiedObject{ctx: ctx, store: store, object: from}
+		err = objects.Put(ctx, to.Key, to.Size, u.paced(ctx, body))
+	}
+	if err != nil {
+		return tier.Change{}, fmt.Errorf("copying inherited object %s: %w", from.Name(), err)
+	}
+	return tier.Change{Replace: []remote.Object{to}}, nil
+}
+
+// copyOf returns the row for the copy of an inherited object.
+func copyOf(o remote.Object, dir tier.Dir) remote.Object {
+	k, _ := tier.ParseKey(o.Key)
+	o.Store, o.At = "", 0
+	o.Key = dir.KeyOf(&o, k.Level, 0) // inherited offsets precede those of every era
+	return o
+}
+
+// unfold returns the rows of a page. One in another prefix is copied first, for the restore points that name it.
+func unfold(ctx context.Context, objects *objectstore.Client, dir tier.Dir, page remote.Object) ([]remote.Object, error) {
+	if page.Store != "" {
+		if _, err := copyPage(ctx, objects, dir, page); err != nil {
+			return nil, err
+		}
+	}
+	return LoadPage(ctx, objects, page)
+}
+
+// copyPage stores a page that names the future copies of another's objects. The copy of a lost page is missing too.
+func copyPage(ctx context.Context, objects *objectstore.Client, dir tier.Dir, page remote.Object) (remote.Object, error) {
+	rows, err := LoadPage(ctx, objects, page)
+	if loss.Is(err) {
+		return copyOf(page, dir), nil
+	}
+	for i := 0; err == nil && i < len(rows); i++ {
+		if rows[i].IsPage() {
+			rows[i], err = copyPage(ctx, objects, dir, rows[i])
+		} else {
+			rows[i] = copyOf(rows[i], dir)
+		}
+	}
+	if err != nil {
+		return page, err
+	}
+	encoded, data := remote.EncodePage(rows)
+	page.Hash, page.Size = encoded.Hash, encoded.Size
+	page = copyOf(page, dir)
+	return page, objects.Put(ctx, page.Key, page.Size, bytes.NewReader(data))
+}
+
+// noteInherited tells `cluster doctor` of an object that is missing or corrupt, until its partition gets on.
+func (u *Uploader) noteInherited(m *taskEnded) {
+	failure, group := &u.node.Health.Inherit, uint64(m.task.Dir.Group)
+	switch known := failure.Load(); {
+	case m.task.Inherit == nil:
+	case m.err == nil && known != nil && known.Group == group:
+		failure.Store(nil)
+	case m.err != nil && !objectstore.Retriable(m.err) && u.node.View.Replica(m.task.Dir.Group) != nil:
+		failure.Store(&health.InheritFailure{Group: group, Partition: m.task.Name, Error: m.err.Error()})
+	}
+}
+
+// verifiedObject reads the bytes of a segment object, and hands out only those that it has verified.
+type verifiedObject struct {
+	ctx    context.Context
+	store  objectstore.Store
+	object remote.Object
+
+	index   *remote.Index
+	encoded []byte // the index, which comes last
+	next    int    // chunk
+	buffer  []byte // of the last chunk
+	rest    []byte
+}
+
+func (v *verifiedObject) Read(p []byte) (int, error) {
+	for len(v.rest) == 0 {
+		if err := v.fill(); err != nil {
+			return 0, err
+		}
+	}
+	n := copy(p, v.rest)
+	v.rest = v.rest[n:]
+	return n, nil
+}
+
+func (v *verifiedObject) fill() error {
+	switch {
+	case v.index == nil:
+		at, n, err := v.object.IndexRange()
+		if err == nil {
+			v.encoded, err = v.download(at, n)
+		}
+		if err == nil {
+			v.index, err = remote.ParseIndex(v.object, v.encoded)
+		}
+		return err
+	case v.next < v.index.Chunks():
+		at, n := v.index.ChunkRange(v.next)
+		b := slices.Grow(v.buffer[:0], int(n))[:n]
+		err := v.store.ReadAt(v.ctx, v.object.Key, b, at)
+		if err == nil {
+			_, err = v.index.ParseChunk(v.next, b)
+		}
+		if err == nil {
+			v.buffer, v.rest, v.next = b, b, v.next+1
+		}
+		return err
+	case v.encoded != nil:
+		v.rest, v.encoded = v.encoded, nil
+		return nil
+	}
+	return io.EOF
+}
+
+func (v *verifiedObject) download(at, n int64) ([]byte, error) {
+	b := make([]byte, n)
+	return b, v.store.ReadAt(v.ctx, v.object.Key, b, at)
+}

@@ -1,0 +1,278 @@
+package tiering
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"maps"
+	"slices"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/env"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
+	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/restorepoint"
+	"chronik/wal"
+	"chronik/wal/remote"
+	"chronik/wal/tier"
+)
+
+// maxUnused is how many unused objects a node keeps track of, at about 200 bytes each. Later sweeps find the rest.
+const maxUnused = 100_000
+
+// maxFailures is how many deletions in a row the store may refuse, as for locked objects, before a sweep ends.
+const maxFailures = 100
+
+// evidence is the committed state by which a sweep judges objects. It may be arbitrarily old.
+type evidence struct {
+	image      *cluster.Image
+	partitions map[wal.GroupID]partition // those with a replica on this node
+	leadsMeta  bool
+}
+
+type partition struct {
+	state    *tier.State
+	logStart int64
+	leads    bool
+	logEnd   int64
+}
+
+// unused is an object that can never be named again. All nodes that can tell keep track of it, so that a change of
+// leaders does not restart the delay, but only one deletes it.
+type unused struct {
+	key   string
+	size  int64
+	since time.Duration // by the monotonic clock
+	ours  bool
+}
+
+// sweep is the blocking part of the sweeper. It belongs to one job at a time.
+type sweep struct {
+	objects *objectstore.Client
+	clock   env.Clock
+	needs   pins
+	known   bool // needs is up to date as of the last sweep
+	pinned  bool // the last listing has passed over objects that restore points need
+	unused  []unused
+	deleted int // since the actor last looked
+	// restoring has the points from which topics were being restored at the last listing.
+	restoring []string
+	// strays is what the last listing could not explain, and reported the part that lasts.
+	strays   unexplained
+	reported []health.Condition
+	topics   deletions // of the last listing
+	census   census
+}
+
+// pins is restorepoint.Needs.
+type pins interface {
+	Read(context.Context, objectstore.Store) error
+	Has(key string) bool
+	Sweep(context.Context, objectstore.Store) (int, error)
+	Orphans() []string
+}
+
+func newSweep(objects *objectstore.Client, clock env.Clock) *sweep {
+	return &sweep{objects: objects, clock: clock, needs: &restorepoint.Needs{}, census: census{seed: maphash.MakeSeed()}}
+}
+
+// list finds the unused objects, and those that the evidence does not explain.
+func (s *sweep) list(ctx context.Context, e *evidence) error {
+	since := make(map[string]time.Duration, len(s.unused))
+	for _, u := range s.unused {
+		since[u.key] = u.since
+	}
+	var found []unused
+	now := s.clock.Monotonic()
+	s.pinned, s.restoring = false, e.restoring()
+	add := func(o objectstore.Object, ours bool) {
+		first, seen := since[o.Key]
+		if !seen {
+			first = now
+		}
+		if s.known && s.needs.Has(o.Key) {
+			s.pinned = true
+		} else if len(found) < maxUnused {
+			found = append(found, unused{o.Key, o.Size, first, ours})
+		}
+	}
+	strays, deleted, needed := unexplained{}, newDeletions(e.image.DeletedTopics), map[string]bool{}
+	keep := func(dir tier.Dir, o objectstore.Object, why reason, ours bool) {
+		if s.known && s.needs.Has(o.Key) {
+			s.pinned, needed[dir.String()] = true, true
+		} else if ours {
+			strays.add(dir, o, why)
+		}
+	}
+	var run overlapping
+	endRun := func() {
+		if p := e.partitions[run.dir.Group]; len(run.objects) > 1 && p.leads {
+			for _, o := range run.objects {
+				if s.displaced(ctx, p.state, o.Key) {
+					keep(run.dir, o, otherHistory, true)
+				}
+			}
+		}
+		run = overlapping{}
+	}
+	s.census.begin(e)
+	err := objectstore.Walk(ctx, s.objects, tier.Prefix, func(o objectstore.Object) error {
+		deleted.note(o.Key)
+		k, ok := tier.ParseKey(o.Key)
+		if ok {
+			s.census.note(e, k, o)
+		}
+		p, held := e.partitions[k.Group]
+		switch {
+		case !ok:
+		case e.image.Stored(k.Topic) == nil && deleted[k.Topic.String()] != nil:
+			add(o, e.leadsMeta)
+		case !e.exists(k.Dir):
+			keep(k.Dir, o, unknownPartition, e.leadsMeta)
+		case !held:
+		case k.Generation > p.state.Value().Generation,
+			p.state == nil && e.image.Stored(k.Topic).Partition(k.Partition).Revival != nil:
+			keep(k.Dir, o, unadopted, p.leads) // a survivor may have missed that tiering was turned on
+		case p.state.Expired(k, p.logStart):
+			add(o, p.leads)
+		case p.state.Keeps(k) && (k.Next <= p.logStart || k.Next > p.state.End || s.displaced(ctx, p.state, o.Key)):
+			keep(k.Dir, o, unadopted, p.leads)
+		case k.Next > p.logEnd:
+			keep(k.Dir, o, otherHistory, p.leads)
+		case k.Level == 0:
+			if k.Dir != run.dir || k.Base >= run.next {
+				endRun()
+			}
+			run = overlapping{k.Dir, max(run.next, k.Next), append(run.objects, o)}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	endRun()
+	deleted.revoke(e.image)
+	if s.known || len(strays) == 0 { // the advice is to delete, which needs the same proof as a sweep
+		s.reported = strays.conditions(s.strays, needed)
+	}
+	s.unused, s.strays, s.topics = found, strays, deleted
+	return nil
+}
+
+// exists reports whether a directory is that of a partition in the metadata.
+func (e *evidence) exists(dir tier.Dir) bool {
+	p := e.image.Stored(dir.Topic).Partition(dir.Partition)
+	return p != nil && p.Group == dir.Group
+}
+
+// restoring returns the points in the cluster's own store that partitions still depend on.
+func (e *evidence) restoring() []string {
+	points := map[string]bool{}
+	for _, t := range e.image.ByID {
+		for _, p := range t.Partitions {
+			if p.Seed != nil && p.Seed.Source == "" {
+				points[p.Seed.Point] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(points))
+}
+
+// checkRestores fails if a restored topic has outlived its point, as after a rollback. Only the point says which
+// objects of other topics it still reads.
+func (s *sweep) checkRestores(ctx context.Context) error {
+	if len(s.restoring) == 0 {
+		return nil
+	}
+	ids, err := restorepoint.IDs(ctx, s.objects)
+	if err != nil {
+		return err
+	}
+	for _, id := range s.restoring {
+		if !slices.Contains(ids, id) {
+			return fmt.Errorf("a topic is being restored from point %s, which is gone; wait until it has copied its "+
+				"history, or run %s", id, remedy.DeleteTopic.Losing("all records of the restored topic"))
+		}
+	}
+	return nil
+}
+
+// overlapping is a run of listed objects with offsets in common. Replicas nearly always produce the same key for a
+// segment, so a run of several is rare, and only then are pages read.
+type overlapping struct {
+	dir     tier.Dir
+	next    int64
+	objects []objectstore.Object
+}
+
+var errFound = errors.New("found")
+
+// displaced reports whether the state has another object of the same directory where this one begins.
+func (s *sweep) displaced(ctx context.Context, state *tier.State, key string) (displaced bool) {
+	k, _ := tier.ParseKey(key)
+	load := func(page remote.Object) ([]remote.Object, error) { return LoadPage(ctx, s.objects, page) }
+	_ = state.Walk(k.Base, load, func(o remote.Object) error { // if a page cannot be read, the object stays
+		if o.IsPage() {
+			return nil
+		}
+		named, ok := tier.ParseKey(o.Key)
+		displaced = ok && o.Store == "" && named.Dir == k.Dir && o.Base <= k.Base && o.Key != key
+		return errFound
+	})
+	return displaced
+}
+
+// remove deletes the objects that have been unused for long enough, unless a restore point needs them. The points are
+// read after the objects were found, so one that begins later cannot name them.
+func (s *sweep) remove(ctx context.Context, delay time.Duration) (err error) {
+	if len(s.unused)+len(s.strays) == 0 && !s.pinned {
+		return nil
+	}
+	now := s.clock.Monotonic()
+	if err = s.needs.Read(ctx, s.objects); err == nil {
+		err = s.checkRestores(ctx)
+	}
+	if s.known = err == nil; err != nil {
+		return err
+	}
+	left, failures := s.unused[:0], 0
+	for _, u := range s.unused {
+		if s.needs.Has(u.key) {
+			continue
+		}
+		if failures < maxFailures && u.ours && now-u.since >= delay {
+			failure := s.objects.Delete(ctx, u.key)
+			if failure == nil {
+				s.deleted, failures = s.deleted+1, 0
+				continue
+			}
+			err, failures = failure, failures+1
+			if errors.Is(err, objectstore.ErrUnavailable) || errors.Is(err, objectstore.ErrFenced) {
+				failures = maxFailures
+			}
+		}
+		left = append(left, u)
+	}
+	s.unused = left
+	return err
+}
+
+// removeBackups deletes what only deleted or abandoned restore points have needed.
+func (s *sweep) removeBackups(ctx context.Context) error {
+	n, err := s.needs.Sweep(ctx, s.objects)
+	s.deleted, s.known = s.deleted+n, s.known && err == nil
+	return err
+}
+
+// lag returns the number and size of the objects that this node is to delete.
+func (s *sweep) lag() (objects, bytes int64) {
+	for _, u := range s.unused {
+		if u.ours {
+			objects, bytes = objects+1, bytes+u.size
+		}
+	}
+	return objects, bytes
+}

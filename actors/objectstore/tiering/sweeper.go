@@ -1,0 +1,255 @@
+package tiering
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/restorepoint"
+	"chronik/wal"
+)
+
+const (
+	// answerTime is how long replicas have to describe their objects. The others are left to the next sweep.
+	answerTime = 500 * time.Millisecond
+	// checkEvery is after how long a changed interval is noticed, and deletions that a restore point has held up are
+	// tried again.
+	checkEvery = 15 * time.Second
+	// firstSweep bounds the wait after a start, which may have been with an incomplete copy of the bucket.
+	firstSweep = 30 * time.Second
+	// A sweep counts as blocked after this many outages in a row, or when restore points have held it up for this long.
+	blockedFailures, blockedAfter = 3, 6 * time.Hour
+)
+
+// The subjects of health.SweepBlocked.
+const byFence, byFailure = "copy", ""
+
+// Sweeper is the actor that deletes unused objects. Each node deletes those of the partitions that it leads, and the
+// leader of the metadata those of deleted topics and restore points.
+type Sweeper struct {
+	node      *actors.Node
+	sweep     *sweep
+	missing   missing
+	evidence  *evidence     // being gathered
+	began     time.Duration // of the last listing
+	listed    bool          // since the start
+	heldUp    bool          // by a restore point that was being taken
+	failed    int           // sweeps in a row
+	succeeded time.Duration
+	recorded  string // the last deleted topic that has a tombstone, or needs none
+
+	lagObjects, lagBytes      *metrics.Gauge
+	deleted, sweeps, failures *metrics.Counter
+}
+
+// The sweeper's messages to itself; one is under way at a time.
+type (
+	check    struct{}
+	recorded struct{ topic string } // empty after a failure
+	gathered struct{}
+	swept    struct {
+		err   error
+		found map[wal.GroupID]*shortfall // nil without a listing
+	}
+)
+
+// NewSweeper returns the producer of the sweeper.
+func NewSweeper(node *actors.Node) func() actor.Actor {
+	m := node.Metrics
+	s := &Sweeper{node: node, sweep: newSweep(node.Env.Objects, node.Env.Clock),
+		missing:    missing{node: node, of: map[wal.GroupID]*shortfall{}, raised: map[wal.GroupID]string{}},
+		lagObjects: m.GetOrCreateGauge("chronik_tier_delete_lag_objects", nil),
+		lagBytes:   m.GetOrCreateGauge("chronik_tier_delete_lag_bytes", nil),
+		deleted:    m.GetOrCreateCounter("chronik_tier_deleted_objects_total"),
+		sweeps:     m.GetOrCreateCounter("chronik_tier_sweeps_total"),
+		failures:   m.GetOrCreateCounter("chronik_tier_sweep_errors_total")}
+	return func() actor.Actor { return s }
+}
+
+// Receive implements actor.Actor.
+func (s *Sweeper) Receive(ctx actor.Context) {
+	switch m := ctx.Message().(type) {
+	case *actor.Started:
+		s.began = s.node.Env.Clock.Monotonic()
+		s.succeeded = s.began
+		s.wait(ctx)
+	case *probed:
+		s.missing.probed(ctx, m)
+	case *probeDue:
+		s.missing.probe(ctx)
+	case *check:
+		s.recordDeletions(ctx)
+	case *recorded:
+		s.recorded = cmp.Or(m.topic, s.recorded)
+		s.check(ctx)
+	case *message.TierDescribed:
+		s.missing.described(m)
+		if g := wal.GroupID(m.Token); s.evidence != nil {
+			s.evidence.partitions[g] = partition{m.State, m.LogStart, s.leads(g), m.LogEnd}
+		}
+	case *gathered:
+		s.run(ctx, s.evidence)
+		s.evidence = nil
+	case *swept:
+		if m.found != nil {
+			s.missing.take(ctx, m.found)
+		}
+		s.record(m.err)
+		s.wait(ctx)
+	}
+}
+
+func (s *Sweeper) leads(g wal.GroupID) bool { return leads(s.node, g) }
+
+func leads(node *actors.Node, g wal.GroupID) bool {
+	return node.View.Leader(g).Leader == node.View.NodeID
+}
+
+// interval returns the time between the last listing and the next.
+func (s *Sweeper) interval() time.Duration {
+	switch every := s.node.Config().Tiering.Sweep; {
+	case s.missing.outdated:
+		return 0
+	case !s.listed:
+		return min(every, firstSweep)
+	default:
+		return every
+	}
+}
+
+func (s *Sweeper) after(ctx actor.Context, d time.Duration, m any) {
+	root, self := s.node.Runtime.System.Root, ctx.Self()
+	s.node.Env.Clock.After(d, func() { root.Send(self, m) })
+}
+
+func (s *Sweeper) wait(ctx actor.Context) {
+	s.after(ctx, min(checkEvery, s.node.Config().Tiering.Sweep), &check{})
+}
+
+// recordDeletions writes tombstones without waiting for a sweep, and then continues the check.
+func (s *Sweeper) recordDeletions(ctx actor.Context) {
+	root, self, objects := s.node.Runtime.System.Root, ctx.Self(), s.node.Env.Objects
+	topics := recentDeletions(s.node.View.Image().DeletedTopics, s.recorded)
+	if len(topics) == 0 || !s.leads(wal.MetaGroup) || !objects.Owned() {
+		s.check(ctx)
+		return
+	}
+	objects.Go(objectstore.Control, func(ctx context.Context) {
+		m := &recorded{}
+		if recordDeletions(ctx, objects, topics) == nil { // the sweep reports a lasting failure
+			m.topic = topics[len(topics)-1]
+		}
+		root.Send(self, m)
+	})
+}
+
+func (s *Sweeper) check(ctx actor.Context) {
+	err := s.node.Env.Objects.MayExpire()
+	// A cluster that may not write at all has a finding of its own, and nothing to sweep.
+	if store := s.node.Health.ObjectStore.Load(); errors.Is(err, objectstore.ErrFenced) && store.Writable {
+		s.blocked(byFence, err)
+	} else {
+		s.node.Health.Conditions.Clear(health.SweepBlocked, byFence)
+	}
+	if errors.Is(err, objectstore.ErrFenced) { // another copy of the cluster may need them
+		s.sweep.strays, s.sweep.reported = nil, nil
+		s.node.Health.Conditions.Replace(health.ObjectUnexplained)
+	}
+	switch now := s.node.Env.Clock.Monotonic(); {
+	case err != nil:
+		s.wait(ctx)
+	case now-s.began >= s.interval() && s.node.Env.Objects.Owned():
+		s.began, s.listed = now, true
+		s.missing.outdated = false
+		s.gather(ctx)
+	case s.heldUp:
+		s.run(ctx, nil)
+	default:
+		s.wait(ctx)
+	}
+}
+
+// gather asks all replicas of topics that may ever have been tiered.
+func (s *Sweeper) gather(ctx actor.Context) {
+	im := s.node.View.Image()
+	s.evidence = &evidence{image: im, partitions: map[wal.GroupID]partition{}, leadsMeta: s.leads(wal.MetaGroup)}
+	for _, g := range slices.Sorted(maps.Keys(im.ByGroup)) {
+		if pid := s.node.View.Replica(g); pid != nil && !im.ByGroup[g].Topic.Internal {
+			ctx.Send(pid, &message.DescribeTier{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(g)}})
+		}
+	}
+	s.after(ctx, answerTime, &gathered{})
+}
+
+// run starts a job. Without evidence it only deletes what the last listing has found.
+func (s *Sweeper) run(ctx actor.Context, e *evidence) {
+	root, self, sweep := s.node.Runtime.System.Root, ctx.Self(), s.sweep
+	delay, leadsMeta := s.node.Config().Tiering.DeleteDelay, s.leads(wal.MetaGroup)
+	s.node.Env.Objects.Go(objectstore.Control, func(ctx context.Context) {
+		var err, tombstoneErr, censusErr error
+		var found map[wal.GroupID]*shortfall
+		if e != nil {
+			err = sweep.list(ctx, e)
+			if err == nil {
+				found, censusErr = sweep.census.finish(ctx, sweep.objects, e)
+			}
+			if err == nil && leadsMeta { // a store that is full must still be swept
+				tombstoneErr = sweep.topics.store(ctx, sweep.objects)
+			}
+		}
+		if err == nil {
+			err = sweep.remove(ctx, delay)
+		}
+		if (err == nil || errors.Is(err, objectstore.ErrDenied)) && leadsMeta {
+			err = cmp.Or(err, sweep.removeBackups(ctx))
+		}
+		root.Send(self, &swept{cmp.Or(err, tombstoneErr, censusErr), found})
+	})
+}
+
+func (s *Sweeper) record(err error) {
+	objects, bytes := s.sweep.lag()
+	s.lagObjects.Set(float64(objects))
+	s.lagBytes.Set(float64(bytes))
+	s.deleted.Add(s.sweep.deleted)
+	s.sweep.deleted, s.heldUp = 0, errors.Is(err, restorepoint.ErrUnderWay)
+	reported := slices.Clip(s.sweep.reported)
+	if ids := s.sweep.needs.Orphans(); len(ids) > 0 && s.leads(wal.MetaGroup) {
+		reported = append(reported, orphanedPoints(ids))
+	}
+	s.node.Health.Conditions.Replace(health.ObjectUnexplained, reported...)
+	switch now := s.node.Env.Clock.Monotonic(); {
+	case err == nil:
+		s.sweeps.Inc()
+		s.failed, s.succeeded = 0, now
+		s.node.Health.Conditions.Clear(health.SweepBlocked, byFailure)
+	case s.heldUp && now-s.succeeded >= blockedAfter+s.node.Config().Tiering.Sweep:
+		s.blocked(byFailure, fmt.Errorf("%w at every sweep; raise backup.interval.ms above the time that a point takes", err))
+	case !s.heldUp && !errors.Is(err, context.Canceled) && !errors.Is(err, objectstore.ErrFenced):
+		s.failures.Inc()
+		s.failed++
+		s.node.Env.Log.Warn("cannot delete unused objects; will retry", "error", err)
+		if s.failed >= blockedFailures || !errors.Is(err, objectstore.ErrUnavailable) {
+			s.blocked(byFailure, err)
+		}
+	}
+}
+
+func (s *Sweeper) blocked(subject string, err error) {
+	problem, advice := objectstore.SplitAdvice(err, "check the object store; the next sweep tries again")
+	c := health.Condition{Subject: subject, Problem: "expired objects are not deleted: " + problem, Advice: advice}
+	if s.node.Health.Conditions.Raise(health.SweepBlocked, c) {
+		s.node.Env.Log.Warn("object sweep blocked", "error", err)
+	}
+}

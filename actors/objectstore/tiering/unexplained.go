@@ -1,0 +1,90 @@
+package tiering
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"chronik/actors/node/budget"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
+	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/restorepoint"
+	"chronik/wal/tier"
+)
+
+// maxUnexplained is how many directories with unexplained objects a node reports.
+const maxUnexplained = 1000
+
+// reason says why the committed state neither names an object nor allows its deletion.
+type reason struct{ problem, advice string } // advice has a place for the deletion
+
+var (
+	unknownPartition = reason{"belong to no partition that this cluster has or remembers deleting",
+		"they may be the only copy of records from before a rollback or `recover`; if you do not need them, %s"}
+	otherHistory = reason{"are not part of their partition's log",
+		"they hold records that a rollback or unclean election gave up, or are a second upload; copy them if you " +
+			"need them, then %s, or let retention pass its offsets"}
+	unadopted = reason{"were not adopted, since they contradict the surviving log, are corrupt or were not searched",
+		"they may be the only copy of acknowledged records, so retention keeps them; copy them if you need them, " +
+			"then %s"}
+)
+
+const partlyNeeded = "they may be the only copy of records from before a rollback or `recover`; keep the directory " +
+	"for as long as restore points need its other objects"
+
+// strays sums up the unexplained objects of a directory.
+type strays struct {
+	reason
+	first          string
+	objects, bytes int64
+}
+
+// unexplained is what one listing has found, by directory.
+type unexplained map[string]strays
+
+func (u unexplained) add(dir tier.Dir, o objectstore.Object, why reason) {
+	s, known := u[dir.String()]
+	if !known {
+		if len(u) >= maxUnexplained {
+			return
+		}
+		s = strays{reason: why, first: o.Key}
+	}
+	s.objects, s.bytes = s.objects+1, s.bytes+o.Size
+	u[dir.String()] = s
+}
+
+// conditions describes what the listing before has found too. A single listing may be ahead of its evidence. needed
+// has the directories with other objects that must stay.
+func (u unexplained) conditions(before unexplained, needed map[string]bool) (all []health.Condition) {
+	for _, dir := range slices.Sorted(maps.Keys(u)) {
+		if s := u[dir]; before[dir].first == s.first {
+			all = append(all, s.condition(dir, needed[dir]))
+		}
+	}
+	return all
+}
+
+func (s strays) condition(dir string, needed bool) health.Condition {
+	c := health.Condition{Subject: dir, Problem: fmt.Sprintf("keeping objects in %s that %s (%d, %s), such as %s",
+		dir, s.problem, s.objects, budget.Size(s.bytes), s.first)}
+	switch k, _ := tier.ParseKey(s.first); {
+	case s.reason != unknownPartition:
+		cost := fmt.Sprintf("its records for offsets %d to %d", k.Base, k.Next-1)
+		return c.Advise(s.advice, remedy.DeleteObject.Losing(cost, s.first))
+	case needed:
+		return c.Advise(partlyNeeded)
+	}
+	return c.Advise(s.advice, remedy.DeleteObjects.Losing(fmt.Sprint(budget.Size(s.bytes), " of records"), dir))
+}
+
+// orphanedPoints describes restore points that have objects, but neither a manifest nor a tombstone.
+func orphanedPoints(ids []string) health.Condition {
+	const shown = 10
+	return health.Condition{Subject: objectstore.BackupsDir,
+		Problem: fmt.Sprintf("keeping objects of restore points that have no manifest and no record of a deletion "+
+			"(%d), such as %s", len(ids), ids[0]),
+	}.Advise("%s, or run %s", remedy.PutObjectBack.With(restorepoint.PointsDir+ids[0]),
+		restorepoint.Deletion(ids[:min(len(ids), shown)]...))
+}
