@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"chronik/actors/access/audit"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/actors/node/background"
@@ -106,6 +107,9 @@ type Node struct {
 	delayedReads atomic.Int64 // the memory of replies that wait in SendPaced
 	divergences  atomic.Pointer[Divergences]
 }
+
+// NewBox returns what an actor needs for requests, metadata commands and timers.
+func (n *Node) NewBox() *ask.Box { return ask.New(n.Env.Clock, n.Metadata) }
 
 // The events of Probe.
 type (

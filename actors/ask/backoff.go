@@ -1,0 +1,18 @@
+package ask
+
+import "time"
+
+// Backoff is a pause that doubles with each failure. The zero value has seen none.
+type Backoff struct{ last time.Duration }
+
+// Next records a failure, and returns the pause before the next attempt: first, then twice the last, up to limit.
+func (b *Backoff) Next(first, limit time.Duration) time.Duration {
+	b.last = min(max(2*b.last, first), limit)
+	return b.last
+}
+
+// Reset records a success.
+func (b *Backoff) Reset() { b.last = 0 }
+
+// Failing reports whether the last attempt has failed.
+func (b *Backoff) Failing() bool { return b.last > 0 }
