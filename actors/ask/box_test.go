@@ -251,7 +251,7 @@ func TestPropose(t *testing.T) {
 			c.reply.Token = command.Token
 			d.receive(c.reply)
 		}
-		d.pass(time.Second)
+		d.pass(time.Second + replyGrace)
 		d.drain()
 		if results != 1 {
 			t.Errorf("%s: %d results", c.name, results)
@@ -262,7 +262,7 @@ func TestPropose(t *testing.T) {
 func TestTimeoutIsNotCaughtUp(t *testing.T) {
 	d, caught := newDesk(t), true
 	d.box.CatchUp(time.Second, func(c bool) { caught = c })
-	d.pass(time.Second)
+	d.pass(time.Second + replyGrace)
 	d.drain()
 	if caught {
 		t.Fatal("a node without an answer counts as caught up")

@@ -10,6 +10,9 @@ import (
 	"chronik/protocol/must"
 )
 
+// replyGrace lets the metadata replica report a missed deadline itself, since it knows the cause.
+const replyGrace = time.Second
+
 // Command runs a metadata command, whose ReplyTo and Deadline it sets. No reply counts as REQUEST_TIMED_OUT, after
 // which the command may still be applied.
 func (b *Box) Command(c message.MetaCommand, timeout time.Duration, done func(*message.MetaCommandReply)) Handle {
@@ -17,7 +20,7 @@ func (b *Box) Command(c message.MetaCommand, timeout time.Duration, done func(*m
 		c.ReplyTo, c.Deadline = to, b.clock.Now().Add(timeout)
 		return &c
 	}
-	return For(b, b.metadata(), timeout, build, func(reply *message.MetaCommandReply, err error) {
+	return For(b, b.metadata(), timeout+replyGrace, build, func(reply *message.MetaCommandReply, err error) {
 		if err != nil {
 			reply = &message.MetaCommandReply{Reason: kerror.RequestTimedOut, Message: "metadata command timed out"}
 		}
