@@ -3,7 +3,6 @@ package stage
 import (
 	"io"
 	"log/slog"
-	"slices"
 	"testing"
 	"time"
 
@@ -31,12 +30,17 @@ type Stage struct {
 
 	system  *actor.ActorSystem
 	message any
+	timers  []*timer // by when they are due
+	inbox   inbox
 }
 
 // New returns a stage on node 1, which has a replica of a group, a metadata replica and an empty image.
 func New(t testing.TB, replica wal.GroupID) *Stage {
 	s := &Stage{system: actor.NewActorSystem()}
 	t.Cleanup(s.system.Shutdown)
+	s.system.ProcessRegistry.RegisterAddressResolver(func(to *actor.PID) (actor.Process, bool) {
+		return &s.inbox, to.Equal(s.Self())
+	})
 	view := cluster.NewView(1, nil)
 	view.SetReplica(replica, actor.NewPID("here", "replica"))
 	s.Node = &actors.Node{View: view, Metrics: metrics.NewSet(), Env: &env.Env{Clock: s, FS: vfs.NewMem(), Log: slog.New(slog.NewTextHandler(io.Discard, nil))}, Config: func() *config.Broker { return &config.Broker{} }}
@@ -99,9 +103,3 @@ func (s *Stage) Now() time.Time { return time.UnixMilli(1_000_000).Add(s.Passed)
 
 // Monotonic implements env.Clock.
 func (s *Stage) Monotonic() time.Duration { return time.Second + s.Passed }
-
-// After implements env.Clock. The timer never fires.
-func (s *Stage) After(d time.Duration, _ func()) func() {
-	s.Pauses = append(s.Pauses, d)
-	return func() { s.Pauses = slices.DeleteFunc(s.Pauses, func(x time.Duration) bool { return x == d }) }
-}
