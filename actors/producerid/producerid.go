@@ -7,6 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -22,24 +23,24 @@ const (
 
 type allocator struct {
 	node      *actors.Node
+	box       *ask.Box
 	next, end kafka.ProducerID
 	waiting   []message.ReplyTo
-	asking    bool
-	token     uint64
+	asking    ask.Handle
 }
 
 // New returns the function that creates the node's producer id actor.
 func New(node *actors.Node) func() actor.Actor {
-	return func() actor.Actor { return &allocator{node: node} }
+	return func() actor.Actor { return &allocator{node: node, box: node.NewBox()} }
 }
 
 // Receive implements actor.Actor.
 func (a *allocator) Receive(ctx actor.Context) {
-	switch m := ctx.Message().(type) {
-	case *message.AllocateProducerID:
+	if a.box.Receive(ctx) {
+		return
+	}
+	if m, ok := ctx.Message().(*message.AllocateProducerID); ok {
 		a.allocate(ctx, m.ReplyTo)
-	case *message.MetaCommandReply:
-		a.block(ctx, m)
 	}
 }
 
@@ -51,7 +52,9 @@ func (a *allocator) allocate(ctx actor.Context, to message.ReplyTo) {
 		refuse(ctx, to, kerror.CoordinatorLoadInProgress)
 	default:
 		a.waiting = append(a.waiting, to)
-		a.ask(ctx)
+		if !a.asking.Pending() {
+			a.asking = ask.Propose(a.box, message.CmdAllocateProducer, message.AllocateProducers{Count: blockSize}, patience, a.block)
+		}
 	}
 }
 
@@ -64,31 +67,13 @@ func refuse(ctx actor.Context, to message.ReplyTo, code kerror.Code) {
 	to.Send(ctx, &message.AllocateProducerIDReply{Answered: message.Answered{Token: to.Token}, Reason: code})
 }
 
-func (a *allocator) ask(ctx actor.Context) {
-	if a.asking {
-		return
-	}
-	a.asking = true
-	a.token++
-	body, err := json.Marshal(message.AllocateProducers{Count: blockSize})
-	if err != nil {
-		panic("BUG: a block of producer ids does not encode: " + err.Error())
-	}
-	ctx.Send(a.node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: a.token}, Kind: message.CmdAllocateProducer, Body: body,
-		Deadline: a.node.Env.Clock.Now().Add(patience)})
-}
-
 // block answers the waiting requests from a new block. If there is none, it refuses them, and clients
 // retry.
-func (a *allocator) block(ctx actor.Context, m *message.MetaCommandReply) {
-	if m.Token != a.token {
-		return
-	}
-	a.asking = false
-	waiting := a.waiting
+func (a *allocator) block(body json.RawMessage, err error) {
+	ctx, waiting := a.box.Context(), a.waiting
 	a.waiting = nil
 	var b message.ProducerBlock
-	if m.Reason != kerror.None || json.Unmarshal(m.Body, &b) != nil || b.Count <= 0 {
+	if err != nil || json.Unmarshal(body, &b) != nil || b.Count <= 0 {
 		for _, to := range waiting {
 			refuse(ctx, to, kerror.CoordinatorLoadInProgress)
 		}
