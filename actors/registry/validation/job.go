@@ -23,7 +23,6 @@ type job struct {
 	held        int64                   // their bytes
 	unknown     int                     // those without a schema
 	unavailable string                  // why it makes no more look-ups
-	cancel      func()                  // the timeout of the current one
 
 	// Of the current batch, between its two scans.
 	used     map[registry.Key]answer

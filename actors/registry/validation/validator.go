@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/env"
 	"chronik/actors/message"
 	"chronik/actors/node/metric"
@@ -28,6 +29,7 @@ var errLookupTimeout = schemaapi.Errorf(schemaapi.Timeout, "the schema registry 
 // validator moves jobs between the queue, the workers and the registry.
 type validator struct {
 	node   *actors.Node
+	box    *ask.Box
 	cached cache
 	queue  queue
 
@@ -35,19 +37,16 @@ type validator struct {
 	idle    []*actor.PID
 	running map[*job]*actor.PID
 
-	lookups map[uint64]*job // by token
-	token   uint64
+	lookups int   // under way
 	held    int64 // sum of job.held
 
 	violations *violations
-	sweeping   bool
+	sweeping   ask.Handle
 	batches    *metrics.Counter
 }
 
-type sweep struct{}
-
 func newValidator(node *actors.Node, cached cache) *validator {
-	return &validator{node: node, cached: cached, running: map[*job]*actor.PID{}, lookups: map[uint64]*job{},
+	return &validator{node: node, box: node.NewBox(), cached: cached, running: map[*job]*actor.PID{},
 		workers:    min(max(node.Runtime.Threads/2, 2), node.Budget.ValidationWorkers()),
 		violations: newViolations(&node.Health.Conditions, node.Env.Log, node.Env.Clock.Now()),
 		batches:    node.Metrics.NewCounter("chronik_validation_queued_batches_total")}
@@ -55,6 +54,7 @@ func newValidator(node *actors.Node, cached cache) *validator {
 
 // Receive implements actor.Actor.
 func (v *validator) Receive(ctx actor.Context) {
+	v.box.Receive(ctx)
 	switch m := ctx.Message().(type) {
 	case *Check:
 		v.batches.Add(len(m.Batches))
@@ -67,26 +67,13 @@ func (v *validator) Receive(ctx actor.Context) {
 		v.idle = append(v.idle, v.running[m])
 		delete(v.running, m)
 		v.advance(ctx, m)
-	case *registry.ResolveReply:
-		v.resolved(ctx, m)
 	case *Describe:
 		m.Send(ctx, &DescribeReply{message.Answered{Token: m.Token}, v.violations.of(m.Topic)})
-	case *sweep:
-		v.sweeping = false
-		v.violations.sweep(v.node.View.Image(), v.node.Env.Clock.Monotonic())
-	default:
-		return
 	}
 	v.dispatch(ctx)
-	if !v.sweeping && len(v.violations.topics) > 0 {
-		v.sweeping = true
-		v.after(ctx, sweepEvery, &sweep{})
+	if !v.sweeping.Pending() && len(v.violations.topics) > 0 {
+		v.sweeping = v.box.After(sweepEvery, func() { v.violations.sweep(v.node.View.Image(), v.node.Env.Clock.Monotonic()) })
 	}
-}
-
-func (v *validator) after(ctx actor.Context, d time.Duration, m any) (cancel func()) {
-	root, self := ctx.ActorSystem().Root, ctx.Self()
-	return v.node.Env.Clock.After(d, func() { root.Send(self, m) })
 }
 
 // advance takes a job to its next stage.
@@ -100,25 +87,25 @@ func (v *validator) advance(ctx actor.Context, j *job) {
 		j.stopLookups(tooBusy)
 		v.queue.push(j)
 	default:
-		v.token++
-		v.lookups[v.token] = j
-		j.cancel = v.after(ctx, lookupTimeout,
-			&registry.ResolveReply{Answered: message.Answered{Token: v.token}, Err: errLookupTimeout})
-		ctx.Send(v.node.Registry, &registry.Resolve{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: v.token}, Key: j.missing[0]})
+		v.resolve(ctx, j)
 	}
 }
 
-func (v *validator) resolved(ctx actor.Context, r *registry.ResolveReply) {
-	j := v.lookups[r.Token]
-	if j == nil {
-		return
-	}
-	delete(v.lookups, r.Token)
-	j.cancel()
-	v.held -= j.held
-	j.resolved(r, v.node.Budget.SchemaCache())
-	v.held += j.held
-	v.advance(ctx, j)
+// resolve looks up the first schema that a job lacks.
+func (v *validator) resolve(ctx actor.Context, j *job) {
+	v.lookups++
+	ask.For(v.box, v.node.Registry, lookupTimeout,
+		func(to message.ReplyTo) *registry.Resolve { return &registry.Resolve{ReplyTo: to, Key: j.missing[0]} },
+		func(r *registry.ResolveReply, err error) {
+			if err != nil {
+				r = &registry.ResolveReply{Err: errLookupTimeout}
+			}
+			v.lookups--
+			v.held -= j.held
+			j.resolved(r, v.node.Budget.SchemaCache())
+			v.held += j.held
+			v.advance(ctx, j)
+		})
 }
 
 func (v *validator) dispatch(ctx actor.Context) {
@@ -147,7 +134,7 @@ func (v *validator) mayStart(l lane) bool {
 			reporting++
 		}
 	}
-	return !l.reportOnly || reporting < max(v.workers-1, 1) && len(v.lookups) < maxReportLookups
+	return !l.reportOnly || reporting < max(v.workers-1, 1) && v.lookups < maxReportLookups
 }
 
 func (v *validator) finish(ctx actor.Context, j *job) {
