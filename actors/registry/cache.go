@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"chronik/protocol/must"
 )
 
 // cacheKey appends the key of a parsed schema. That of a response is its path, which is UTF-8, so the two never collide.
@@ -31,7 +33,7 @@ func cachedResult(r *result) *cached {
 
 func (c *cached) body() []byte {
 	if c.source != nil {
-		return encodeJSON(c.source.asSchema())
+		return must.JSON(c.source.asSchema())
 	}
 	return unpack(c.packed)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"chronik/protocol/must"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 )
@@ -96,7 +97,7 @@ func (x *execution) findUnnormalized(c *candidate, d schema.Definition, deleted 
 	if len(versions) == 0 {
 		return nil, nil
 	}
-	input = append(input, encodeJSON(c.config)...)
+	input = append(input, must.JSON(c.config)...)
 	out, err := x.offload(string(input), excerpt, cost, func() (outcome, error) {
 		v := versions[0]
 		versions = versions[1:]

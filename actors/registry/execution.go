@@ -8,6 +8,7 @@ import (
 
 	"chronik/actors/node/budget"
 	"chronik/actors/node/health"
+	"chronik/protocol/must"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 )
@@ -126,7 +127,7 @@ func asJSON[T any](serve func(*execution) (T, error)) handler {
 		if err != nil {
 			return nil, err
 		}
-		return encodeJSON(v), nil
+		return must.JSON(v), nil
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"chronik/actors/access/gate"
 	"chronik/protocol/kafka"
+	"chronik/protocol/must"
 	"chronik/protocol/schemaapi"
 	"chronik/wal"
 )
@@ -117,7 +118,7 @@ func inDoubt() *result {
 }
 
 func (f *frame) encode() []byte {
-	b := append(encodeJSON(f), '\n')
+	b := append(must.JSON(f), '\n')
 	if f.Query != nil {
 		return append(b, f.Query.body...)
 	} else if f.Result != nil {

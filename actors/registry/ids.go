@@ -8,6 +8,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/protocol/kafka"
+	"chronik/protocol/must"
 	"chronik/protocol/schemaapi"
 )
 
@@ -112,6 +113,6 @@ func raiseNextID(x *execution) (next schemaapi.NextID, err error) {
 		return next, schemaapi.Errorf(schemaapi.BadRequest, "invalid id %d; use 1 to %d", next.ID, math.MaxInt32)
 	}
 	x.useID(x.context, int32(next.ID-1))
-	x.detail = string(encodeJSON(next))
+	x.detail = string(must.JSON(next))
 	return getNextID(x)
 }

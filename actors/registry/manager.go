@@ -15,6 +15,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/access/audit"
 	"chronik/actors/access/gate"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/coordinator"
 	"chronik/actors/message"
@@ -33,6 +34,7 @@ var errNoLeader = schemaapi.Errorf(schemaapi.NoLeader, "the schema registry has 
 // manager takes a node's requests to the shard, wherever it is, and repeats them when the leader changes.
 type manager struct {
 	*Service
+	box    *ask.Box
 	shards *coordinator.Shards
 	parser *actor.PID // nil until it is needed
 
@@ -41,7 +43,7 @@ type manager struct {
 	active                  map[uint64]*pending // by the token of the attempt
 	memory                  budget.Pool
 	token                   uint64
-	ticking                 bool
+	ticking                 ask.Handle
 	refusal                 string // why the topic could not be created
 }
 
@@ -59,19 +61,21 @@ type pending struct {
 	leader *cluster.Leadership // whose answer it waits for, or nil
 }
 
-type tick struct{}
-
 func newManager(s *Service) *manager {
 	produce := func(_ *actors.Node, e *message.CoordinatorElected) func() actor.Actor {
 		return func() actor.Actor { return newShard(s, e) }
 	}
-	return &manager{Service: s, shards: coordinator.NewShards(s.node, actors.KindRegistry, produce),
+	return &manager{Service: s, box: s.node.NewBox(), shards: coordinator.NewShards(s.node, actors.KindRegistry, produce),
 		lookups: newLane(16, 0), changes: newLane(16, 4), scans: newLane(1, 0),
 		active: map[uint64]*pending{}, token: coordinator.FirstToken(s.node)}
 }
 
 // Receive implements actor.Actor.
 func (m *manager) Receive(ctx actor.Context) {
+	if m.box.Receive(ctx) {
+		m.dispatch(ctx)
+		return
+	}
 	switch msg := ctx.Message().(type) {
 	case *Call:
 		m.call(ctx, msg)
@@ -85,8 +89,6 @@ func (m *manager) Receive(ctx actor.Context) {
 		}
 	case *frame:
 		m.deliver(ctx, msg)
-	case *message.MetaCommandReply:
-		m.caughtUp(ctx, msg)
 	case *message.TopicRefused:
 		m.refusal = msg.Text
 	case *emptyJob:
@@ -97,8 +99,6 @@ func (m *manager) Receive(ctx actor.Context) {
 		} else if p := m.take(msg.answer.Token); p != nil {
 			m.finish(ctx, p, msg.answer.Result, msg.entry)
 		}
-	case *tick:
-		m.tick(ctx)
 	default:
 		return
 	}
@@ -150,10 +150,8 @@ func (m *manager) dispatch(ctx actor.Context) {
 			m.attempt(ctx, p)
 		}
 	}
-	if !m.ticking && len(m.active)+len(m.paused) > 0 {
-		m.ticking = true
-		root, self := ctx.ActorSystem().Root, ctx.Self()
-		m.node.Env.Clock.After(retryEvery, func() { root.Send(self, &tick{}) })
+	if !m.ticking.Pending() && len(m.active)+len(m.paused) > 0 {
+		m.ticking = m.box.After(retryEvery, func() { m.tick(ctx) })
 	}
 }
 
@@ -183,16 +181,16 @@ func (m *manager) attempt(ctx actor.Context, p *pending) {
 	case p.creates:
 		m.settle(ctx, m.token, m.createTopic(ctx))
 	default: // another node may just have created the topic
-		ctx.Send(m.node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: m.token},
-			Kind: message.CmdBarrier, Deadline: m.node.Env.Clock.Now().Add(requestTimeout / 3)})
+		token := m.token
+		m.box.CatchUp(requestTimeout/3, func(caught bool) { m.caughtUp(ctx, token, caught) })
 	}
 }
 
-func (m *manager) caughtUp(ctx actor.Context, r *message.MetaCommandReply) {
-	if l, _ := m.leader(); l != nil || !r.Caught() {
-		m.settle(ctx, r.Token, retry(errNoLeader))
-	} else if p := m.active[r.Token]; p != nil {
-		ctx.Send(m.startParser(ctx), &emptyJob{token: r.Token, query: p.query})
+func (m *manager) caughtUp(ctx actor.Context, token uint64, caught bool) {
+	if l, _ := m.leader(); l != nil || !caught {
+		m.settle(ctx, token, retry(errNoLeader))
+	} else if p := m.active[token]; p != nil {
+		ctx.Send(m.startParser(ctx), &emptyJob{token: token, query: p.query})
 	}
 }
 
@@ -280,7 +278,6 @@ func (m *manager) settle(ctx actor.Context, token uint64, r *result) {
 }
 
 func (m *manager) tick(ctx actor.Context) {
-	m.ticking = false
 	now := m.node.Env.Clock.Monotonic()
 	l, node := m.leader()
 	for _, token := range slices.Sorted(maps.Keys(m.active)) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"chronik/protocol/acl"
+	"chronik/protocol/must"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 )
@@ -155,5 +156,5 @@ func (x *execution) bundle(k Key) ([]byte, error) {
 		b.Referenced = append(b.Referenced, schemaapi.Schema{Subject: at.Subject, Version: at.Version, Definition: d})
 		todo = append(todo, d.References...)
 	}
-	return encodeJSON(b), nil
+	return must.JSON(b), nil
 }

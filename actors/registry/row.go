@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 
+	"chronik/protocol/must"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 )
@@ -67,7 +68,7 @@ func schemaRow(k key, d schema.Definition, guid, identity schema.GUID) *row {
 		details: &details{length: len(d.Text), format: d.Type, guid: guid, identity: identity, references: d.References}}
 	if len(d.References) > 0 || d.Metadata != nil || d.RuleSet != nil {
 		d.Type, d.Text = "", ""
-		r.extras = string(encodeJSON(d))
+		r.extras = string(must.JSON(d))
 	}
 	return r
 }
@@ -106,14 +107,6 @@ func (r *row) schemaKey() key { return key{kindSchema, r.id, contextOf(r.name)} 
 func contextOf(subject string) string {
 	context, _ := schemaapi.SplitSubject(subject)
 	return context
-}
-
-func encodeJSON(v any) []byte {
-	b, err := json.Marshal(v)
-	if err != nil {
-		panic("BUG: a value of the schema registry does not encode: " + err.Error())
-	}
-	return b
 }
 
 func (k key) encode() []byte {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"chronik/protocol/must"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 )
@@ -189,7 +190,7 @@ func listSchemas(x *execution) ([]byte, error) {
 		if i > 0 {
 			body = append(body, ',')
 		}
-		body = append(body, encodeJSON(s)...)
+		body = append(body, must.JSON(s)...)
 		if len(body) > schemaapi.MaxResponse {
 			return nil, errResponseTooLarge
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"chronik/protocol/must"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 )
@@ -114,12 +115,12 @@ func putConfig(x *execution) (c schemaapi.Config, err error) {
 		return c, schemaapi.Errorf(schemaapi.InvalidLevel, `the request sets no config; send one such as {"compatibility":"FULL"}`)
 	}
 	k := key{kind: kindConfig, name: x.subject}
-	text := string(encodeJSON(inherit(c, x.state.rows[k])))
+	text := string(must.JSON(inherit(c, x.state.rows[k])))
 	if len(text) > maxConfig {
 		return c, schemaapi.Errorf(schemaapi.TooLarge, "the config exceeds %d KiB", maxConfig>>10)
 	}
 	x.put(&row{key: k, text: text})
-	x.detail = string(encodeJSON(schemaapi.Config{Level: c.Level, Policy: c.Policy, Normalize: c.Normalize}))
+	x.detail = string(must.JSON(schemaapi.Config{Level: c.Level, Policy: c.Policy, Normalize: c.Normalize}))
 	c.Compatibility, c.Level = c.Level, ""
 	return c, nil
 }

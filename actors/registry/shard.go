@@ -11,6 +11,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/coordinator"
 	"chronik/actors/message"
@@ -40,6 +41,7 @@ var errLoading = schemaapi.Errorf(schemaapi.NoLeader, "the schema registry is lo
 type shard struct {
 	*Service
 	log      *coordinator.Log
+	box      *ask.Box
 	loader   coordinator.Loader
 	state    *state
 	revision revision
@@ -65,7 +67,7 @@ type round struct {
 }
 
 func newShard(service *Service, e *message.CoordinatorElected) *shard {
-	s := &shard{Service: service, log: coordinator.NewLog(service.node, cluster.SchemasTopic, e),
+	s := &shard{Service: service, box: service.node.NewBox(), log: coordinator.NewLog(service.node, cluster.SchemasTopic, e),
 		state: newState(&service.node.Usage.Schemas), revision: revision{Epoch: e.Epoch},
 		report: report{Service: service, subject: fmt.Sprint("epoch ", e.Epoch)}}
 	s.loader = coordinator.NewLoader(s.log, "schemas", s)
@@ -74,13 +76,13 @@ func newShard(service *Service, e *message.CoordinatorElected) *shard {
 
 // Receive implements actor.Actor.
 func (s *shard) Receive(ctx actor.Context) {
-	if s.loader.Receive(ctx) {
+	if s.box.Receive(ctx) || s.loader.Receive(ctx) {
 		return
 	}
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		s.loader.Load(ctx)
-		s.log.After(ctx, announceEvery, &tick{})
+		s.box.Every(announceEvery, func() { s.tick(ctx) })
 	case *frame:
 		s.enqueue(ctx, s.newTask(m))
 	case *job:
@@ -96,10 +98,9 @@ func (s *shard) Receive(ctx actor.Context) {
 			s.abandon(ctx)
 			s.loader.Load(ctx)
 		}
-	case *tick:
-		s.tick(ctx)
 	case *coordinator.Resign:
 		s.resigned = true
+		s.box.Close()
 		s.abandon(ctx)
 		s.loader.Stop()
 		s.Reset()
@@ -147,10 +148,6 @@ func (s *shard) Loaded(ctx actor.Context, took time.Duration) {
 }
 
 func (s *shard) tick(ctx actor.Context) {
-	if s.resigned {
-		return
-	}
-	s.log.After(ctx, announceEvery, &tick{})
 	if s.loader.Loaded() {
 		s.announce(ctx)
 		s.report.refresh(s.state)
