@@ -2,12 +2,12 @@
 // nothing of what they mean.
 //
 // A Store blocks. An actor therefore never calls one itself: it hands a job to the node's Client, and the job
-// sends its result as a message.
+// posts its result to the actor.
 //
-//	objects, root, self := node.Env.Objects, node.Runtime.System.Root, ctx.Self()
+//	objects := node.Env.Objects
 //	cancel := objects.Go(objectstore.Download, func(ctx context.Context) {
 //		err := objects.ReadAt(ctx, key, buffer, offset)
-//		root.Send(self, &downloaded{buffer, err})
+//		box.Post(func() { a.downloaded(buffer, err) })
 //	})
 //
 // In production a job is a goroutine. In a simulation it is a coroutine that is suspended in each request and in

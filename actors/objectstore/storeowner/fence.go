@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
@@ -25,14 +25,14 @@ const unnamedCopy = "unnamed"
 // listed is the result of a job of the fence.
 type listed struct {
 	listing
-	at  time.Duration
-	err error
+	at time.Duration
 }
 
 // fence is the actor that finds out whether this copy of the cluster owns the prefix. Each step lists the owner
 // directory and does one thing about it. One timer, metadata command or job is under way at a time.
 type fence struct {
 	node *actors.Node
+	box  *ask.Box
 	gate *gate
 	rand *rand.Rand
 	// founder says that the prefix was unused when this process started, so that no copy needs anything in it.
@@ -44,23 +44,14 @@ type fence struct {
 	due      time.Duration // of the next check
 	ownedAt  time.Duration // of the last listing that admitted writes
 	renewAt  time.Duration
-	retry    time.Duration
-	answered func(actor.Context, *message.MetaCommandReply) // continues after a metadata command
+	retry    ask.Backoff
 }
 
 // Receive implements actor.Actor.
 func (f *fence) Receive(ctx actor.Context) {
-	switch m := ctx.Message().(type) {
-	case *actor.Started, *stepDue:
-		f.poll(ctx)
-	case *listed:
-		f.listed(ctx, m)
-	case *message.MetaCommandReply:
-		if m.Reason != kerror.None {
-			f.failed(ctx)
-			return
-		}
-		f.answered(ctx, m)
+	f.box.Receive(ctx)
+	if _, ok := ctx.Message().(*actor.Started); ok {
+		f.poll()
 	}
 }
 
@@ -73,69 +64,51 @@ func (f *fence) interval() time.Duration {
 
 func (f *fence) publish() { f.gate.standing.Store(new(f.standing)) }
 
-func (f *fence) wait(ctx actor.Context, d time.Duration) {
-	root, self := f.node.Runtime.System.Root, ctx.Self()
-	f.node.Env.Clock.After(d, func() { root.Send(self, &stepDue{}) })
-}
-
-func (f *fence) failed(ctx actor.Context) {
-	f.due, f.retry = 0, min(max(2*f.retry, minRetry), maxRetry, f.interval())
-	f.wait(ctx, f.retry/2+time.Duration(f.rand.Int64N(int64(f.retry/2))))
+func (f *fence) failed() {
+	f.due = 0
+	f.box.After(jitter(f.rand, f.retry.Next(minRetry, min(maxRetry, f.interval()))), f.poll)
 }
 
 // poll starts a check if it is due, or an operator has changed something.
-func (f *fence) poll(ctx actor.Context) {
+func (f *fence) poll() {
 	im := f.node.View.Image()
 	state := im.Fence()
 	changed := state.TakenAt != f.judged.TakenAt || state.Detached != f.judged.Detached || im.FeatureLevel() != f.level
 	if f.node.Env.Objects.Owned() && (f.gate.doubted.Swap(false) || changed || f.now() >= f.due) {
-		f.list(ctx, nil)
+		f.list(nil)
 	} else {
-		f.wait(ctx, reportEvery)
+		f.box.After(reportEvery, f.poll)
 	}
 }
 
 // list lists the owner directory, after it has stored an entry if there is one.
-func (f *fence) list(ctx actor.Context, first *entry) {
-	root, self, dir, clock := f.node.Runtime.System.Root, ctx.Self(), f.gate.dir(), f.node.Env.Clock
+func (f *fence) list(first *entry) {
+	dir, clock := f.gate.dir(), f.node.Env.Clock
 	f.node.Env.Objects.Go(objectstore.Owner, func(ctx context.Context) {
-		m := &listed{}
+		var err error
+		l := &listed{}
 		if first != nil {
-			m.err = dir.put(ctx, *first)
+			err = dir.put(ctx, *first)
 		}
-		if m.err == nil {
-			m.at = clock.Monotonic()
-			m.listing, m.err = dir.list(ctx)
+		if err == nil {
+			l.at = clock.Monotonic()
+			l.listing, err = dir.list(ctx)
 		}
-		if m.err == nil && first != nil && !slices.Contains(m.listing, *first) {
-			m.err = errors.New("the entry is not listed") // superseded already, or the store is inconsistent
+		// If the entry is not listed, it is superseded already, or the store is inconsistent.
+		if err != nil || first != nil && !slices.Contains(l.listing, *first) {
+			f.box.Post(f.failed)
+		} else {
+			f.box.Post(func() { f.listed(l) })
 		}
-		root.Send(self, m)
 	})
 }
 
-func (f *fence) command(ctx actor.Context, kind message.CommandKind, body []byte,
-	then func(actor.Context, *message.MetaCommandReply)) {
-	metadata := f.node.Metadata()
-	if metadata == nil {
-		f.failed(ctx)
-		return
-	}
-	f.answered = then
-	ctx.Send(metadata, &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self()}, Kind: kind, Body: body,
-		Deadline: f.node.Env.Clock.Now().Add(commandTimeout)})
-}
-
 // change commits a change of the fence, and judges the listing again.
-func (f *fence) change(ctx actor.Context, c message.FenceChange, l *listed) {
-	body, err := json.Marshal(c)
-	if err != nil {
-		panic("BUG: a change of the fence does not encode: " + err.Error())
-	}
-	f.command(ctx, message.CmdFence, body, func(ctx actor.Context, m *message.MetaCommandReply) {
+func (f *fence) change(c message.FenceChange, l *listed) {
+	ask.Propose(f.box, message.CmdFence, c, commandTimeout, func(body json.RawMessage, err error) {
 		var state cluster.Fence
-		if json.Unmarshal(m.Body, &state) != nil {
-			f.failed(ctx)
+		if err != nil || json.Unmarshal(body, &state) != nil {
+			f.failed()
 			return
 		}
 		if c.Op == message.FenceClaim && !state.Detached {
@@ -143,25 +116,30 @@ func (f *fence) change(ctx actor.Context, c message.FenceChange, l *listed) {
 			f.publish()
 		}
 		if f.now()-l.at >= listingLasts { // a claim that is stored beside a rival's fences both copies
-			f.list(ctx, nil)
+			f.list(nil)
 			return
 		}
-		f.judge(ctx, l)
+		f.judge(l)
 	})
 }
 
-func (f *fence) listed(ctx actor.Context, l *listed) {
-	if l.err != nil {
-		f.failed(ctx)
-	} else if _, rival := l.epochs(f.node.View.Image().Fence()); rival == 0 {
-		f.judge(ctx, l)
-	} else { // a claim is committed before it is stored, so current metadata know it if it is this cluster's
-		f.gate.last.Store(nil)
-		f.command(ctx, message.CmdBarrier, nil, func(ctx actor.Context, _ *message.MetaCommandReply) { f.judge(ctx, l) })
+func (f *fence) listed(l *listed) {
+	if _, rival := l.epochs(f.node.View.Image().Fence()); rival == 0 {
+		f.judge(l)
+		return
 	}
+	// A claim is committed before it is stored, so current metadata know it if it is this cluster's.
+	f.gate.last.Store(nil)
+	f.box.Command(message.MetaCommand{Kind: message.CmdBarrier}, commandTimeout, func(m *message.MetaCommandReply) {
+		if m.Reason == kerror.None {
+			f.judge(l)
+		} else {
+			f.failed()
+		}
+	})
 }
 
-func (f *fence) judge(ctx actor.Context, l *listed) {
+func (f *fence) judge(l *listed) {
 	im := f.node.View.Image()
 	state, records := im.Fence(), im.AtLeast(cluster.Level4)
 	own, rival := l.epochs(state)
@@ -170,13 +148,13 @@ func (f *fence) judge(ctx actor.Context, l *listed) {
 		f.standing.owns = false
 		f.publish()
 		f.node.Env.Log.Warn("a copy of this running cluster has claimed the object store prefix; taking it back")
-		f.change(ctx, message.FenceChange{Op: message.FenceReclaim, Seen: rival}, l)
+		f.change(message.FenceChange{Op: message.FenceReclaim, Seen: rival}, l)
 	case rival > 0 || state.Detached:
-		f.yield(ctx, im, rival, l)
+		f.yield(im, rival, l)
 	case records && (f.standing.claimed == 0 || own == state.Newest().Epoch && f.renews()):
-		f.change(ctx, message.FenceChange{Op: message.FenceClaim, Seen: own}, l)
+		f.change(message.FenceChange{Op: message.FenceClaim, Seen: own}, l)
 	case own < state.Newest().Epoch:
-		f.list(ctx, &entry{claimEntry, state.Newest()})
+		f.list(&entry{claimEntry, state.Newest()})
 	default:
 		if !f.standing.owns || f.standing.takenAt != state.TakenAt {
 			f.standing.expiresAt = f.now()
@@ -188,7 +166,7 @@ func (f *fence) judge(ctx actor.Context, l *listed) {
 		f.founder, f.ownedAt = false, l.at
 		f.gate.note(l.listing, l.at)
 		f.publish()
-		f.finish(ctx, im, l.obsolete(state, own))
+		f.finish(im, l.obsolete(state, own))
 	}
 }
 
@@ -206,7 +184,7 @@ func (f *fence) renews() bool {
 }
 
 // yield stops writes, and keeps a notice in the prefix until the cluster is detached.
-func (f *fence) yield(ctx actor.Context, im *cluster.Image, rival uint64, l *listed) {
+func (f *fence) yield(im *cluster.Image, rival uint64, l *listed) {
 	f.standing.owns, f.standing.rival, f.founder = false, rival, false
 	f.gate.last.Store(nil)
 	f.publish()
@@ -217,22 +195,23 @@ func (f *fence) yield(ctx actor.Context, im *cluster.Image, rival uint64, l *lis
 	current := func(e entry) bool { return e.Token == name && e.Epoch+cluster.TakeoverEpochs/2 > rival }
 	switch {
 	case state.Detached:
-		f.finish(ctx, im, notices)
+		f.finish(im, notices)
 	case state.Copy == "" && im.AtLeast(cluster.Level4):
-		f.change(ctx, message.FenceChange{Op: message.FenceNameCopy}, l)
+		f.change(message.FenceChange{Op: message.FenceNameCopy}, l)
 	case !slices.ContainsFunc(notices, current):
-		f.list(ctx, &entry{copyEntry, cluster.Claim{Epoch: rival, Token: name}})
+		f.list(&entry{copyEntry, cluster.Claim{Epoch: rival, Token: name}})
 	default:
-		f.finish(ctx, im, nil)
+		f.finish(im, nil)
 	}
 }
 
 // finish ends a check, and deletes entries.
-func (f *fence) finish(ctx actor.Context, im *cluster.Image, obsolete listing) {
-	f.judged, f.level, f.due, f.retry = im.Fence(), im.FeatureLevel(), f.now()+f.interval(), 0
-	root, self, dir := f.node.Runtime.System.Root, ctx.Self(), f.gate.dir()
+func (f *fence) finish(im *cluster.Image, obsolete listing) {
+	f.judged, f.level, f.due = im.Fence(), im.FeatureLevel(), f.now()+f.interval()
+	f.retry.Reset()
+	dir := f.gate.dir()
 	f.node.Env.Objects.Go(objectstore.Owner, func(ctx context.Context) {
 		_ = dir.remove(ctx, obsolete) // the next check finds what is left
-		root.Send(self, &stepDue{})
+		f.box.Post(f.poll)
 	})
 }

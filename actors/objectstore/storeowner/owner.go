@@ -11,10 +11,10 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
-	"chronik/protocol/kerror"
 )
 
 const (
@@ -27,25 +27,16 @@ const (
 	commandTimeout = 5 * time.Second
 )
 
-type (
-	stepDue   struct{}
-	reportDue struct{}
-	claimed   struct {
-		marker objectstore.Marker
-		err    error
-	}
-	verified struct{ err error }
-)
-
 // owner has one step under way at a time: a timer, a metadata command or a job.
 type owner struct {
 	node     *actors.Node
+	box      *ask.Box
 	objects  *objectstore.Client
 	rand     *rand.Rand
 	reporter *reporter
 	gate     *gate
 
-	retry    time.Duration
+	retry    ask.Backoff
 	proposal string // the id of the marker that this node has put, if it may be recorded
 	fencing  bool   // the fence actor runs
 }
@@ -57,110 +48,104 @@ func Start(ctx actor.Context, node *actors.Node) {
 	}
 	g := newGate(node)
 	node.Env.Objects.SetFence(g)
-	o := &owner{node: node, objects: node.Env.Objects, rand: node.Env.NewRand(), reporter: newReporter(node, g), gate: g}
+	o := &owner{node: node, box: node.NewBox(), objects: node.Env.Objects, rand: node.Env.NewRand(),
+		reporter: newReporter(node, g), gate: g}
 	ctx.Spawn(node.Runtime.Props(actors.KindStoreOwner, func() actor.Actor { return o }))
 }
 
 // Receive implements actor.Actor.
 func (o *owner) Receive(ctx actor.Context) {
-	switch m := ctx.Message().(type) {
-	case *actor.Started:
-		o.step(ctx)
-		o.after(ctx, reportEvery, &reportDue{})
-	case *reportDue:
-		o.reporter.report()
-		o.after(ctx, reportEvery, &reportDue{})
-	case *stepDue:
-		o.step(ctx)
-	case *message.MetaCommandReply:
-		o.answered(ctx, m)
-	case *claimed:
-		o.reporter.checked(m.err)
-		if m.err != nil {
-			o.again(ctx, maxRetry)
-			return
-		}
-		o.proposal, o.retry = m.marker.ID, 0
-		o.step(ctx)
-	case *verified:
-		o.verified(ctx, m.err)
+	o.box.Receive(ctx)
+	if _, ok := ctx.Message().(*actor.Started); ok {
+		o.step()
+		o.box.Every(reportEvery, o.reporter.report)
 	}
 }
 
-func (o *owner) after(ctx actor.Context, d time.Duration, m any) {
-	root, self := o.node.Runtime.System.Root, ctx.Self()
-	o.node.Env.Clock.After(d, func() { root.Send(self, m) })
+// again repeats the step after a pause.
+func (o *owner) again(longest time.Duration) {
+	o.box.After(jitter(o.rand, o.retry.Next(minRetry, longest)), o.step)
 }
 
-// again repeats the step after a pause. Its jitter separates two clusters that claim one prefix.
-func (o *owner) again(ctx actor.Context, longest time.Duration) {
-	o.retry = min(max(2*o.retry, minRetry), longest)
-	o.after(ctx, o.retry/2+time.Duration(o.rand.Int64N(int64(o.retry/2))), &stepDue{})
+// jitter shortens a pause by up to half, which separates two clusters that claim one prefix.
+func jitter(r *rand.Rand, pause time.Duration) time.Duration {
+	return pause/2 + time.Duration(r.Int64N(int64(pause/2)))
 }
 
-// run runs a job, whose result is the actor's next step.
-func (o *owner) run(ctx actor.Context, job func(context.Context, objectstore.Store) any) {
-	root, self, store := o.node.Runtime.System.Root, ctx.Self(), o.objects.Unverified()
-	o.objects.Go(objectstore.Owner, func(ctx context.Context) { root.Send(self, job(ctx, store)) })
+// run runs a job, and continues with its result.
+func (o *owner) run(job func(context.Context, objectstore.Store) error, then func(error)) {
+	store := o.objects.Unverified()
+	o.objects.Go(objectstore.Owner, func(ctx context.Context) {
+		err := job(ctx, store)
+		o.box.Post(func() { then(err) })
+	})
 }
 
-func (o *owner) step(ctx actor.Context) {
+func (o *owner) step() {
 	im := o.node.View.Image()
 	if recorded := im.ObjectStore; recorded != nil {
 		marker, proposal := objectstore.Marker{Cluster: im.ClusterID, ID: recorded.Marker}, o.proposal
-		o.run(ctx, func(ctx context.Context, s objectstore.Store) any {
+		o.run(func(ctx context.Context, s objectstore.Store) error {
 			err := marker.Verify(ctx, s)
 			if err == nil && proposal != "" && proposal != marker.ID { // any other marker may be that of a copy
 				_ = s.Delete(ctx, objectstore.Marker{Cluster: marker.Cluster, ID: proposal}.Key()) // it does no harm
 			}
-			return &verified{err}
-		})
+			return err
+		}, o.verified)
 		return
 	}
 	if o.node.Metadata() == nil || im.ClusterID == "" {
-		o.again(ctx, maxPoll)
+		o.again(maxPoll)
 		return
 	}
 	if err := im.Require(cluster.Level3, "--object-store"); err != nil {
 		o.reporter.checked(err)
-		o.again(ctx, maxPoll)
+		o.again(maxPoll)
 		return
 	}
-	body, err := json.Marshal(cluster.ObjectStore{Marker: o.proposal, URL: o.objects.URL()})
-	if err != nil {
-		panic("BUG: an object store's identity does not encode: " + err.Error())
-	}
-	ctx.Send(o.node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self()},
-		Kind: message.CmdSetObjectStore, Body: body, Deadline: o.node.Env.Clock.Now().Add(commandTimeout)})
+	store := cluster.ObjectStore{Marker: o.proposal, URL: o.objects.URL()}
+	ask.Propose(o.box, message.CmdSetObjectStore, store, commandTimeout, o.answered)
 }
 
-func (o *owner) answered(ctx actor.Context, m *message.MetaCommandReply) {
+func (o *owner) answered(body json.RawMessage, err error) {
 	var recorded cluster.ObjectStore
 	switch im := o.node.View.Image(); {
 	case im.ObjectStore != nil:
-		o.retry = 0
-		o.step(ctx)
-	case m.Reason != kerror.None || json.Unmarshal(m.Body, &recorded) != nil || recorded.Marker != "":
-		o.again(ctx, maxPoll)
+		o.retry.Reset()
+		o.step()
+	case err != nil || json.Unmarshal(body, &recorded) != nil || recorded.Marker != "":
+		o.again(maxPoll)
 	default:
 		marker := objectstore.Marker{Cluster: im.ClusterID, ID: fmt.Sprintf("%016x", o.rand.Uint64())}
-		o.run(ctx, func(ctx context.Context, s objectstore.Store) any { return &claimed{marker, marker.Claim(ctx, s)} })
+		o.run(marker.Claim, func(err error) { o.claimed(marker, err) })
 	}
 }
 
-func (o *owner) verified(ctx actor.Context, err error) {
+func (o *owner) claimed(marker objectstore.Marker, err error) {
+	o.reporter.checked(err)
+	if err != nil {
+		o.again(maxRetry)
+		return
+	}
+	o.proposal = marker.ID
+	o.retry.Reset()
+	o.step()
+}
+
+func (o *owner) verified(err error) {
 	if err == nil || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrForeign) {
 		o.objects.SetOwned(err == nil)
 	}
 	o.reporter.checked(err)
 	if err != nil {
-		o.again(ctx, maxRetry)
+		o.again(maxRetry)
 		return
 	}
 	if !o.fencing {
-		f := &fence{node: o.node, gate: o.gate, rand: o.node.Env.NewRand(), founder: o.proposal != ""}
-		ctx.Spawn(o.node.Runtime.Props(actors.KindStoreFence, func() actor.Actor { return f }))
+		f := &fence{node: o.node, box: o.node.NewBox(), gate: o.gate, rand: o.node.Env.NewRand(), founder: o.proposal != ""}
+		o.box.Context().Spawn(o.node.Runtime.Props(actors.KindStoreFence, func() actor.Actor { return f }))
 	}
-	o.retry, o.proposal, o.fencing = 0, "", true
-	o.after(ctx, verifyEvery, &stepDue{})
+	o.proposal, o.fencing = "", true
+	o.retry.Reset()
+	o.box.After(verifyEvery, o.step)
 }
