@@ -7,9 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
@@ -22,6 +21,7 @@ import (
 // still names them after the listing, since they may have expired meanwhile. It is part of the sweeper.
 type missing struct {
 	node    *actors.Node
+	box     *ask.Box
 	of      map[wal.GroupID]*shortfall
 	raised  map[wal.GroupID]string // the subjects
 	probing bool
@@ -32,13 +32,8 @@ type missing struct {
 // probeEvery is the pause between probes, and perProbe what each partition adds to it.
 const probeEvery, perProbe = time.Second, 50 * time.Millisecond
 
-type probeDue struct{}
-
-// probed has the shortfalls whose last object is back.
-type probed struct{ back []*shortfall }
-
 // take replaces the findings with those of a census. A leader keeps those that it could not examine.
-func (m *missing) take(ctx actor.Context, found map[wal.GroupID]*shortfall) {
+func (m *missing) take(found map[wal.GroupID]*shortfall) {
 	for g := range m.of {
 		if s, examined := found[g]; (examined && s == nil) || !leads(m.node, g) {
 			m.withdraw(g)
@@ -47,10 +42,10 @@ func (m *missing) take(ctx actor.Context, found map[wal.GroupID]*shortfall) {
 	for _, g := range slices.Sorted(maps.Keys(found)) {
 		if s := found[g]; s != nil && (m.of[g] != nil || len(m.of) < maxIncomplete) {
 			m.of[g] = s
-			m.ask(ctx, g, s.repairable)
+			m.describe(g, s.repairable)
 		}
 	}
-	m.schedule(ctx)
+	m.schedule()
 }
 
 func (m *missing) withdraw(g wal.GroupID) {
@@ -59,8 +54,9 @@ func (m *missing) withdraw(g wal.GroupID) {
 	delete(m.raised, g)
 }
 
-func (m *missing) ask(ctx actor.Context, g wal.GroupID, lost []int64) {
+func (m *missing) describe(g wal.GroupID, lost []int64) {
 	if pid := m.node.View.Replica(g); pid != nil {
+		ctx := m.box.Context()
 		ctx.Send(pid, &message.DescribeTier{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(g)}, Lost: lost})
 	} else {
 		m.withdraw(g)
@@ -100,45 +96,45 @@ func (m *missing) described(d *message.TierDescribed) {
 	}
 }
 
-func (m *missing) schedule(ctx actor.Context) {
+func (m *missing) schedule() {
 	if m.probing || len(m.of) == 0 {
 		return
 	}
 	m.probing = true
-	root, self := m.node.Runtime.System.Root, ctx.Self()
-	m.node.Env.Clock.After(probeEvery+perProbe*time.Duration(len(m.of)), func() { root.Send(self, &probeDue{}) })
+	m.box.After(probeEvery+perProbe*time.Duration(len(m.of)), m.probe)
 }
 
 // probe looks between sweeps for the objects that a trim would have to pass, so that the advice ends with its cause.
-func (m *missing) probe(ctx actor.Context) {
+func (m *missing) probe() {
 	var all []*shortfall
 	for _, g := range slices.Sorted(maps.Keys(m.of)) {
 		all = append(all, m.of[g])
-		m.ask(ctx, g, nil)
+		m.describe(g, nil)
 	}
-	root, self, objects := m.node.Runtime.System.Root, ctx.Self(), m.node.Env.Objects
+	objects := m.node.Env.Objects
 	objects.Go(objectstore.Download, func(ctx context.Context) {
-		result := &probed{}
+		var back []*shortfall
 		for _, s := range all {
 			if err := lookUp(ctx, objects, s.last); err == nil {
-				result.back = append(result.back, s)
+				back = append(back, s)
 			} else if objectstore.Retriable(err) {
 				break
 			}
 		}
-		root.Send(self, result)
+		m.box.Post(func() { m.probed(back) })
 	})
 }
 
-func (m *missing) probed(ctx actor.Context, result *probed) {
+// probed withdraws the shortfalls whose last object is back.
+func (m *missing) probed(back []*shortfall) {
 	m.probing = false
-	for _, s := range result.back {
+	for _, s := range back {
 		if m.of[s.dir.Group] == s {
 			m.withdraw(s.dir.Group)
 			m.outdated = true
 		}
 	}
-	m.schedule(ctx)
+	m.schedule()
 }
 
 // lookUp returns nil if a census would find an object.

@@ -13,6 +13,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
@@ -39,6 +40,7 @@ const byFence, byFailure = "copy", ""
 // leader of the metadata those of deleted topics and restore points.
 type Sweeper struct {
 	node      *actors.Node
+	box       *ask.Box
 	sweep     *sweep
 	missing   missing
 	evidence  *evidence     // being gathered
@@ -53,22 +55,11 @@ type Sweeper struct {
 	deleted, sweeps, failures *metrics.Counter
 }
 
-// The sweeper's messages to itself; one is under way at a time.
-type (
-	check    struct{}
-	recorded struct{ topic string } // empty after a failure
-	gathered struct{}
-	swept    struct {
-		err   error
-		found map[wal.GroupID]*shortfall // nil without a listing
-	}
-)
-
 // NewSweeper returns the producer of the sweeper.
 func NewSweeper(node *actors.Node) func() actor.Actor {
-	m := node.Metrics
-	s := &Sweeper{node: node, sweep: newSweep(node.Env.Objects, node.Env.Clock),
-		missing:    missing{node: node, of: map[wal.GroupID]*shortfall{}, raised: map[wal.GroupID]string{}},
+	m, box := node.Metrics, node.NewBox()
+	s := &Sweeper{node: node, box: box, sweep: newSweep(node.Env.Objects, node.Env.Clock),
+		missing:    missing{node: node, box: box, of: map[wal.GroupID]*shortfall{}, raised: map[wal.GroupID]string{}},
 		lagObjects: m.GetOrCreateGauge("chronik_tier_delete_lag_objects", nil),
 		lagBytes:   m.GetOrCreateGauge("chronik_tier_delete_lag_bytes", nil),
 		deleted:    m.GetOrCreateCounter("chronik_tier_deleted_objects_total"),
@@ -79,34 +70,17 @@ func NewSweeper(node *actors.Node) func() actor.Actor {
 
 // Receive implements actor.Actor.
 func (s *Sweeper) Receive(ctx actor.Context) {
+	s.box.Receive(ctx)
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		s.began = s.node.Env.Clock.Monotonic()
 		s.succeeded = s.began
-		s.wait(ctx)
-	case *probed:
-		s.missing.probed(ctx, m)
-	case *probeDue:
-		s.missing.probe(ctx)
-	case *check:
-		s.recordDeletions(ctx)
-	case *recorded:
-		s.recorded = cmp.Or(m.topic, s.recorded)
-		s.check(ctx)
+		s.wait()
 	case *message.TierDescribed:
 		s.missing.described(m)
 		if g := wal.GroupID(m.Token); s.evidence != nil {
 			s.evidence.partitions[g] = partition{m.State, m.LogStart, s.leads(g), m.LogEnd}
 		}
-	case *gathered:
-		s.run(ctx, s.evidence)
-		s.evidence = nil
-	case *swept:
-		if m.found != nil {
-			s.missing.take(ctx, m.found)
-		}
-		s.record(m.err)
-		s.wait(ctx)
 	}
 }
 
@@ -128,33 +102,30 @@ func (s *Sweeper) interval() time.Duration {
 	}
 }
 
-func (s *Sweeper) after(ctx actor.Context, d time.Duration, m any) {
-	root, self := s.node.Runtime.System.Root, ctx.Self()
-	s.node.Env.Clock.After(d, func() { root.Send(self, m) })
-}
-
-func (s *Sweeper) wait(ctx actor.Context) {
-	s.after(ctx, min(checkEvery, s.node.Config().Tiering.Sweep), &check{})
+func (s *Sweeper) wait() {
+	s.box.After(min(checkEvery, s.node.Config().Tiering.Sweep), s.recordDeletions)
 }
 
 // recordDeletions writes tombstones without waiting for a sweep, and then continues the check.
-func (s *Sweeper) recordDeletions(ctx actor.Context) {
-	root, self, objects := s.node.Runtime.System.Root, ctx.Self(), s.node.Env.Objects
+func (s *Sweeper) recordDeletions() {
+	objects := s.node.Env.Objects
 	topics := recentDeletions(s.node.View.Image().DeletedTopics, s.recorded)
 	if len(topics) == 0 || !s.leads(wal.MetaGroup) || !objects.Owned() {
-		s.check(ctx)
+		s.check()
 		return
 	}
 	objects.Go(objectstore.Control, func(ctx context.Context) {
-		m := &recorded{}
-		if recordDeletions(ctx, objects, topics) == nil { // the sweep reports a lasting failure
-			m.topic = topics[len(topics)-1]
-		}
-		root.Send(self, m)
+		err := recordDeletions(ctx, objects, topics)
+		s.box.Post(func() {
+			if err == nil { // the sweep reports a lasting failure
+				s.recorded = topics[len(topics)-1]
+			}
+			s.check()
+		})
 	})
 }
 
-func (s *Sweeper) check(ctx actor.Context) {
+func (s *Sweeper) check() {
 	err := s.node.Env.Objects.MayExpire()
 	// A cluster that may not write at all has a finding of its own, and nothing to sweep.
 	if store := s.node.Health.ObjectStore.Load(); errors.Is(err, objectstore.ErrFenced) && store.Writable {
@@ -168,33 +139,36 @@ func (s *Sweeper) check(ctx actor.Context) {
 	}
 	switch now := s.node.Env.Clock.Monotonic(); {
 	case err != nil:
-		s.wait(ctx)
+		s.wait()
 	case now-s.began >= s.interval() && s.node.Env.Objects.Owned():
 		s.began, s.listed = now, true
 		s.missing.outdated = false
-		s.gather(ctx)
+		s.gather()
 	case s.heldUp:
-		s.run(ctx, nil)
+		s.run(nil)
 	default:
-		s.wait(ctx)
+		s.wait()
 	}
 }
 
 // gather asks all replicas of topics that may ever have been tiered.
-func (s *Sweeper) gather(ctx actor.Context) {
-	im := s.node.View.Image()
+func (s *Sweeper) gather() {
+	ctx, im := s.box.Context(), s.node.View.Image()
 	s.evidence = &evidence{image: im, partitions: map[wal.GroupID]partition{}, leadsMeta: s.leads(wal.MetaGroup)}
 	for _, g := range slices.Sorted(maps.Keys(im.ByGroup)) {
 		if pid := s.node.View.Replica(g); pid != nil && !im.ByGroup[g].Topic.Internal {
 			ctx.Send(pid, &message.DescribeTier{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(g)}})
 		}
 	}
-	s.after(ctx, answerTime, &gathered{})
+	s.box.After(answerTime, func() {
+		s.run(s.evidence)
+		s.evidence = nil
+	})
 }
 
 // run starts a job. Without evidence it only deletes what the last listing has found.
-func (s *Sweeper) run(ctx actor.Context, e *evidence) {
-	root, self, sweep := s.node.Runtime.System.Root, ctx.Self(), s.sweep
+func (s *Sweeper) run(e *evidence) {
+	sweep := s.sweep
 	delay, leadsMeta := s.node.Config().Tiering.DeleteDelay, s.leads(wal.MetaGroup)
 	s.node.Env.Objects.Go(objectstore.Control, func(ctx context.Context) {
 		var err, tombstoneErr, censusErr error
@@ -214,7 +188,13 @@ func (s *Sweeper) run(ctx actor.Context, e *evidence) {
 		if (err == nil || errors.Is(err, objectstore.ErrDenied)) && leadsMeta {
 			err = cmp.Or(err, sweep.removeBackups(ctx))
 		}
-		root.Send(self, &swept{cmp.Or(err, tombstoneErr, censusErr), found})
+		s.box.Post(func() {
+			if found != nil {
+				s.missing.take(found)
+			}
+			s.record(cmp.Or(err, tombstoneErr, censusErr))
+			s.wait()
+		})
 	})
 }
 
