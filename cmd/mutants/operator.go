@@ -30,7 +30,7 @@ var operatorMutants = []mutant{
 	{"OPERATOR", "a clone deletes the original's objects", "actors/objectstore/storeowner/listing.go",
 		"rival = max(rival, e.Epoch)", "rival = 0", operatorSeeds},
 	{"OPERATOR", "doctor is silent about an unreadable object", "actors/objectstore/remoteio/reader.go",
-		"r.broken.add(ctx, m.entry)", "_ = m.entry", operatorSeeds},
+		"r.broken.add(m.entry)", "_ = m.entry", operatorSeeds},
 	{"OPERATOR", "one node decides by its file", "actors/broker/image.go",
 		"agreed.Overrides(int32(b.node.View.NodeID))", "nil", operatorSeeds},
 	{"OPERATOR", "one node decides by its clock", "actors/broker/clocks.go",

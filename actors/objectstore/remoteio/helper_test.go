@@ -28,21 +28,14 @@ type fixture struct {
 	config  *config.RemoteFetch
 	stores  map[string]*objectstore.Memory
 	jobs    []func()
-	self    *actor.PID
-	results chan *downloaded
 	logged  bytes.Buffer
 	buffers int // bytes that were taken and not freed
 }
 
 func newFixture(t *testing.T) *fixture {
 	cfg := *config.Default()
-	f := &fixture{Stage: stage.New(t, 2), t: t, config: &cfg.RemoteFetch, results: make(chan *downloaded, 1),
+	f := &fixture{Stage: stage.New(t, 2), t: t, config: &cfg.RemoteFetch,
 		stores: map[string]*objectstore.Memory{"own": {}, "old": {}}}
-	f.self = f.ActorSystem().Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
-		if m, ok := c.Message().(*downloaded); ok {
-			f.results <- m
-		}
-	}))
 	n := f.Node
 	n.Runtime, n.Config = &actors.Runtime{System: f.ActorSystem()}, func() *config.Broker { return &cfg }
 	n.Env.Log = slog.New(slog.NewTextHandler(&f.logged, nil))
@@ -66,8 +59,6 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-func (f *fixture) Self() *actor.PID { return f.self }
-
 // Start and Sleep implement objectstore.Executor.
 func (f *fixture) Start(ctx context.Context, job func(context.Context)) {
 	f.jobs = append(f.jobs, func() { job(ctx) })
@@ -88,18 +79,17 @@ func (f *fixture) download() {
 	job := f.jobs[0]
 	f.jobs = f.jobs[1:]
 	job()
-	f.send(<-f.results)
+	f.pass(0)
 }
 
 func (f *fixture) pass(d time.Duration) {
-	f.Passed += d
-	f.send(&tick{})
+	f.Pass(f.reader, d)
 }
 
 var replyTo = message.ReplyTo{PID: actor.NewPID("here", "client"), Token: 1}
 
-// ask sends a request, and ends downloads until it is answered.
-func ask[T any](f *fixture, m any) *T {
+// request sends a request, and ends downloads until it is answered.
+func request[T any](f *fixture, m any) *T {
 	f.t.Helper()
 	for f.send(m); len(f.Mail) == 0; {
 		f.download()
@@ -113,7 +103,7 @@ func rangeOf(list []remote.Object, from int64) message.RemoteRange {
 
 func (f *fixture) await(c message.RemoteRange) *message.RemoteReady {
 	f.t.Helper()
-	return ask[message.RemoteReady](f, &message.AwaitRemote{ReplyTo: replyTo, Range: c, Wait: time.Second})
+	return request[message.RemoteReady](f, &message.AwaitRemote{ReplyTo: replyTo, Range: c, Wait: time.Second})
 }
 
 // fetch does what a Fetch does.
@@ -122,7 +112,7 @@ func (f *fixture) fetch(c message.RemoteRange, maxBytes int) *message.ColdRead {
 	if r := f.await(c); !r.Ready {
 		f.t.Fatalf("offset %d: %+v", c.From, r)
 	}
-	return ask[message.ColdRead](f, &message.ReadRemote{ReplyTo: replyTo, Range: c, MaxBytes: maxBytes, MinOne: true})
+	return request[message.ColdRead](f, &message.ReadRemote{ReplyTo: replyTo, Range: c, MaxBytes: maxBytes, MinOne: true})
 }
 
 // upload stores a log as objects that begin at random offsets, about every so many batches.

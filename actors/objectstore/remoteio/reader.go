@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/wal"
 )
@@ -25,12 +26,13 @@ const (
 // Reader is the actor that serves tiered data.
 type Reader struct {
 	node     *actors.Node
+	box      *ask.Box
 	now      time.Duration // monotonic, as of the current message
 	group    wal.GroupID   // of the request that is being tried
 	cache    cache
 	throttle throttle
 	waiters  []*waiter
-	stopTick func() // nil if no tick is due
+	ticking  ask.Handle
 	logs     actors.LogLimiter
 	broken   unreadable
 
@@ -46,12 +48,10 @@ type waiter struct {
 	try func(ctx actor.Context, last bool) (on *entry, done bool)
 }
 
-type tick struct{}
-
 // NewReader returns the producer of the Reader of a node that has an object store.
 func NewReader(node *actors.Node) func() actor.Actor {
-	counter := node.Metrics.GetOrCreateCounter
-	r := &Reader{node: node, logs: actors.LogLimiter{Burst: logBurst}, broken: unreadable{node: node},
+	counter, box := node.Metrics.GetOrCreateCounter, node.NewBox()
+	r := &Reader{node: node, box: box, logs: actors.LogLimiter{Burst: logBurst}, broken: unreadable{node: node, box: box},
 		served:        counter("chronik_remote_fetch_bytes_total"),
 		throttled:     counter("chronik_remote_fetch_throttled_total"),
 		downloads:     counter("chronik_remote_downloads_total"),
@@ -71,6 +71,7 @@ func NewReader(node *actors.Node) func() actor.Actor {
 func (r *Reader) Receive(ctx actor.Context) {
 	r.now = r.node.Env.Clock.Monotonic()
 	r.cache.age(r.now)
+	r.box.Receive(ctx)
 	switch m := ctx.Message().(type) {
 	case *message.AwaitRemote:
 		r.await(ctx, m)
@@ -81,27 +82,20 @@ func (r *Reader) Receive(ctx actor.Context) {
 	case *downloaded:
 		r.finish(m)
 		if m.err != nil {
-			r.broken.add(ctx, m.entry)
+			r.broken.add(m.entry)
 		}
 		r.retry(ctx, func(w *waiter) bool { return w.on == m.entry })
-	case *tick:
-		r.stopTick = nil
-		r.retry(ctx, func(w *waiter) bool {
-			return w.on == nil || w.on.state != loading || r.now >= w.deadline
-		})
+	case *message.TierDescribed:
+		r.broken.described(m)
 	case *actor.Stopped:
-		if r.stopTick != nil {
-			r.stopTick()
-		}
-		return
-	default:
-		r.broken.receive(ctx)
+		r.box.Close()
 		return
 	}
 	r.startDownloads(ctx)
-	if len(r.waiters) > 0 && r.stopTick == nil {
-		root, self := r.node.Runtime.System.Root, ctx.Self()
-		r.stopTick = r.node.Env.Clock.After(tickEvery, func() { root.Send(self, &tick{}) })
+	if len(r.waiters) > 0 && !r.ticking.Pending() {
+		r.ticking = r.box.After(tickEvery, func() {
+			r.retry(ctx, func(w *waiter) bool { return w.on == nil || w.on.state != loading || r.now >= w.deadline })
+		})
 	}
 }
 

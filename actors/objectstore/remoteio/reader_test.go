@@ -69,7 +69,7 @@ func checkSearches(f *fixture, random *rand.Rand, l *remotetest.Log, all remote.
 		if m.Largest {
 			offset, timestamp, _ = l.Search(m.From, largest)
 		}
-		got := ask[message.TimestampFound](f, m)
+		got := request[message.TimestampFound](f, m)
 		if got.Err != nil || got.Offset != offset || got.Timestamp != timestamp {
 			f.t.Fatalf("%+v: %+v, want offset %d at %d", m, got, offset, timestamp)
 		}
@@ -109,7 +109,7 @@ func TestBadObjects(t *testing.T) {
 		if r := f.fetch(rangeOf(list, 0), 1<<20); r.Err != nil || endOf(r) != bad.Base {
 			t.Errorf("%s: read to offset %d, the bad object begins at %d: %v", cause, endOf(r), bad.Base, r.Err)
 		}
-		if r := ask[message.TimestampFound](f, &message.FindRemoteTimestamp{ReplyTo: replyTo, Object: bad,
+		if r := request[message.TimestampFound](f, &message.FindRemoteTimestamp{ReplyTo: replyTo, Object: bad,
 			From: bad.Base}); r.Err == nil {
 			t.Errorf("%s: a search returns %+v", cause, r)
 		}
@@ -247,7 +247,7 @@ func TestRateLimit(t *testing.T) {
 	f.config.Rate, f.config.Window.Count, f.config.Window.Size = size, 3, 2*time.Second
 	read := func() (n int) {
 		m := &message.ReadRemote{ReplyTo: replyTo, Range: rangeOf(list, 0), MinOne: true}
-		for n < 100 && !ask[message.ColdRead](f, m).Pending {
+		for n < 100 && !request[message.ColdRead](f, m).Pending {
 			n++
 		}
 		return n
@@ -256,7 +256,7 @@ func TestRateLimit(t *testing.T) {
 	if n := read(); n != 5 {
 		t.Errorf("%d reads at once, want those of 4 seconds and one more", n)
 	}
-	if r := ask[message.RemoteReady](f, &message.AwaitRemote{ReplyTo: replyTo, Range: rangeOf(list, 0)}); !r.Throttled {
+	if r := request[message.RemoteReady](f, &message.AwaitRemote{ReplyTo: replyTo, Range: rangeOf(list, 0)}); !r.Throttled {
 		t.Errorf("over the limit: %+v", r)
 	}
 	f.send(&message.AwaitRemote{ReplyTo: replyTo, Range: rangeOf(list, 0), Wait: time.Minute})

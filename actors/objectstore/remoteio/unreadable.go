@@ -6,9 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
@@ -28,6 +27,7 @@ const (
 // part of a log. It probes one at a time, and often: advice to trim must not outlast its cause.
 type unreadable struct {
 	node    *actors.Node
+	box     *ask.Box
 	entries []suspect // the first is probed next
 }
 
@@ -38,12 +38,7 @@ type suspect struct {
 	expired bool
 }
 
-type (
-	recheckDue struct{}
-	rechecked  struct{ err error }
-)
-
-func (u *unreadable) add(ctx actor.Context, e *entry) {
+func (u *unreadable) add(e *entry) {
 	if objectstore.Retriable(e.err) || len(u.entries) == maxUnreadable {
 		return
 	}
@@ -55,9 +50,9 @@ func (u *unreadable) add(ctx actor.Context, e *entry) {
 		since: u.node.Env.Clock.Monotonic()}
 	u.entries = append(u.entries, s)
 	u.raise(&s, remedy.Advise("%s", remedy.PutObjectBack.With(e.object.Name())))
-	u.describe(ctx, e.group, e.object.Next-1)
+	u.describe(e.group, e.object.Next-1)
 	if len(u.entries) == 1 {
-		u.wait(ctx, retryAfter)
+		u.box.After(retryAfter, u.recheck)
 	}
 }
 
@@ -71,14 +66,23 @@ func (u *unreadable) raise(s *suspect, advice remedy.Advice) {
 	u.node.Health.Conditions.Raise(health.ObjectUnreadable, c.Advise("%s", advice))
 }
 
-func (u *unreadable) describe(ctx actor.Context, g wal.GroupID, lost ...int64) {
+func (u *unreadable) describe(g wal.GroupID, lost ...int64) {
 	if replica := u.node.View.Replica(g); replica != nil {
+		ctx := u.box.Context()
 		ctx.Send(replica, &message.DescribeTier{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(g)}, Lost: lost})
 	}
 }
 
-// described brings a condition up to date with its partition.
-func (u *unreadable) described(s *suspect, m *message.TierDescribed) {
+func (u *unreadable) described(m *message.TierDescribed) {
+	for i := range u.entries {
+		if e := &u.entries[i]; uint64(e.group) == m.Token && !e.expired {
+			u.update(e, m)
+		}
+	}
+}
+
+// update brings a condition up to date with its partition.
+func (u *unreadable) update(s *suspect, m *message.TierDescribed) {
 	if !m.State.StillNames(&s.object, m.LogStart) {
 		s.expired = true
 		u.node.Health.Conditions.Clear(health.ObjectUnreadable, s.object.Name())
@@ -91,39 +95,28 @@ func (u *unreadable) described(s *suspect, m *message.TierDescribed) {
 	}
 }
 
-func (u *unreadable) wait(ctx actor.Context, d time.Duration) {
-	if root, self := u.node.Runtime.System.Root, ctx.Self(); len(u.entries) > 0 {
-		u.node.Env.Clock.After(d, func() { root.Send(self, &recheckDue{}) })
-	}
+func (u *unreadable) recheck() {
+	e, environment := u.entries[0], u.node.Env
+	environment.Objects.Go(objectstore.Download, func(ctx context.Context) {
+		c := e.download(ctx, environment)
+		if c.free != nil {
+			c.free()
+		}
+		u.box.Post(func() { u.rechecked(c.err) })
+	})
 }
 
-func (u *unreadable) receive(ctx actor.Context) {
-	switch m := ctx.Message().(type) {
-	case *recheckDue:
-		e, root, self, environment := u.entries[0], u.node.Runtime.System.Root, ctx.Self(), u.node.Env
-		environment.Objects.Go(objectstore.Download, func(ctx context.Context) {
-			c := e.download(ctx, environment)
-			if c.free != nil {
-				c.free()
-			}
-			root.Send(self, &rechecked{c.err})
-		})
-	case *rechecked:
-		e, pause := u.entries[0], retryAfter
-		u.entries = u.entries[1:]
-		if m.err == nil || u.node.View.Replica(e.group) == nil {
-			u.node.Health.Conditions.Clear(health.ObjectUnreadable, e.object.Name())
-			pause = 0 // the others may be back too
-		} else if !e.expired {
-			u.entries = append(u.entries, e)
-			u.describe(ctx, e.group)
-		}
-		u.wait(ctx, pause)
-	case *message.TierDescribed:
-		for i := range u.entries {
-			if e := &u.entries[i]; uint64(e.group) == m.Token && !e.expired {
-				u.described(e, m)
-			}
-		}
+func (u *unreadable) rechecked(err error) {
+	e, pause := u.entries[0], retryAfter
+	u.entries = u.entries[1:]
+	if err == nil || u.node.View.Replica(e.group) == nil {
+		u.node.Health.Conditions.Clear(health.ObjectUnreadable, e.object.Name())
+		pause = 0 // the others may be back too
+	} else if !e.expired {
+		u.entries = append(u.entries, e)
+		u.describe(e.group)
+	}
+	if len(u.entries) > 0 {
+		u.box.After(pause, u.recheck)
 	}
 }
