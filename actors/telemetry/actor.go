@@ -15,6 +15,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
@@ -52,6 +53,7 @@ type instance struct {
 // receiver is the telemetry actor.
 type receiver struct {
 	node      *actors.Node
+	box       *ask.Box
 	rand      *rand.Rand
 	image     *cluster.Image // the one that subs were read from
 	configs   map[string]map[string]string
@@ -60,15 +62,13 @@ type receiver struct {
 	instances map[message.ClientInstance]*instance
 	perUser   map[string]int // the number of instances
 	order     *list.List     // instances, the one heard of most recently first
-	sweeping  bool           // a sweep is scheduled; while there are no instances, none is
+	sweeping  ask.Handle     // only while there are instances
 	board     board
 
 	known            *metrics.Gauge
 	pushes, refusals *metrics.Counter
 	dropped          *metrics.Counter // series beyond the limits
 }
-
-type sweep struct{}
 
 // New returns the function that creates the node's telemetry actor.
 func New(node *actors.Node) func() actor.Actor {
@@ -80,7 +80,8 @@ func newReceiver(node *actors.Node) *receiver {
 	if set == nil {
 		set = metrics.NewSet()
 	}
-	t := &receiver{node: node, rand: node.Env.NewRand(), instances: map[message.ClientInstance]*instance{}, order: list.New()}
+	t := &receiver{node: node, box: node.NewBox(), rand: node.Env.NewRand(),
+		instances: map[message.ClientInstance]*instance{}, order: list.New()}
 	t.perUser = map[string]int{}
 	t.known = set.GetOrCreateGauge("chronik_telemetry_clients", nil)
 	t.pushes = set.GetOrCreateCounter("chronik_telemetry_pushes_total")
@@ -93,6 +94,7 @@ func newReceiver(node *actors.Node) *receiver {
 
 // Receive implements actor.Actor.
 func (t *receiver) Receive(ctx actor.Context) {
+	t.box.Receive(ctx)
 	switch m := ctx.Message().(type) {
 	case *message.GetTelemetrySubscriptions:
 		m.Send(ctx, t.get(m))
@@ -103,14 +105,9 @@ func (t *receiver) Receive(ctx actor.Context) {
 			t.refusals.Inc()
 		}
 		m.Send(ctx, &message.PushTelemetryReply{Answered: message.Answered{Token: m.Token}, Reason: code})
-	case *sweep:
-		t.sweeping = false
-		t.sweep()
 	}
-	if !t.sweeping && t.order.Len() > 0 {
-		t.sweeping = true
-		root, self := t.node.Runtime.System.Root, ctx.Self()
-		t.node.Env.Clock.After(sweepEvery, func() { root.Send(self, &sweep{}) })
+	if !t.sweeping.Pending() && t.order.Len() > 0 {
+		t.sweeping = t.box.After(sweepEvery, t.sweep)
 	}
 }
 
