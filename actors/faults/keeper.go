@@ -13,6 +13,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/actors/node/metric"
 	"chronik/actors/peerlink"
@@ -40,6 +41,7 @@ func (in *Injection) Link(n kafka.NodeID) peerlink.Shape { return (*in.links.Loa
 // Keeper is the actor of the fault keeper.
 type Keeper struct {
 	node  *actors.Node
+	box   *ask.Box
 	in    *Injection
 	last  int
 	force []*inForce // by id
@@ -52,15 +54,14 @@ type Keeper struct {
 type inForce struct {
 	message.Fault
 	end    func(actor.Context)
-	cancel func() // of the timer
+	expiry ask.Handle
 }
-
-type expired struct{ id int }
 
 // Keeper returns the producer of the fault keeper.
 func (in *Injection) Keeper(node *actors.Node) func() actor.Actor {
 	return func() actor.Actor {
-		k := &Keeper{node: node, in: in, active: map[string]*metrics.Gauge{}, total: map[string]*metrics.Counter{}}
+		k := &Keeper{node: node, box: node.NewBox(), in: in,
+			active: map[string]*metrics.Gauge{}, total: map[string]*metrics.Counter{}}
 		for _, kind := range Kinds {
 			k.active[kind] = node.Metrics.NewGauge(metric.Name("chronik_faults_active", "kind", kind), nil)
 			k.total[kind] = node.Metrics.NewCounter(metric.Name("chronik_faults_injected_total", "kind", kind))
@@ -71,6 +72,7 @@ func (in *Injection) Keeper(node *actors.Node) func() actor.Actor {
 
 // Receive dispatches messages to their methods.
 func (k *Keeper) Receive(ctx actor.Context) {
+	k.box.Receive(ctx)
 	switch m := ctx.Message().(type) {
 	case *message.AddFault:
 		k.add(ctx, m)
@@ -82,10 +84,6 @@ func (k *Keeper) Receive(ctx actor.Context) {
 			out.Faults = append(out.Faults, f.Fault)
 		}
 		m.Send(ctx, out)
-	case *expired:
-		if at := k.find(m.id); at >= 0 {
-			k.finish(ctx, at, "expired")
-		}
 	}
 }
 
@@ -104,8 +102,7 @@ func (k *Keeper) add(ctx actor.Context, m *message.AddFault) {
 		k.shapeLinks()
 		k.active[f.Kind].Inc()
 		k.total[f.Kind].Inc()
-		id, root, self := f.ID, k.node.Runtime.System.Root, ctx.Self()
-		f.cancel = k.node.Env.Clock.After(time.Duration(f.For), func() { root.Send(self, &expired{id}) })
+		f.expiry = k.box.After(time.Duration(f.For), func() { k.finish(ctx, k.find(f.ID), "expired") })
 		k.node.Env.Log.Warn("FAULT INJECTION: fault started",
 			"fault", f.ID, "description", describe(&f.Fault), "duration", f.For.String())
 		out.Faults = []message.Fault{f.Fault}
@@ -130,7 +127,7 @@ func (k *Keeper) remove(ctx actor.Context, m *message.RemoveFaults) {
 func (k *Keeper) finish(ctx actor.Context, at int, why string) {
 	f := k.force[at]
 	k.force = slices.Delete(k.force, at, at+1)
-	f.cancel()
+	f.expiry.Cancel()
 	if f.end != nil {
 		f.end(ctx)
 	}
