@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/actors/node/budget"
 )
@@ -28,14 +29,13 @@ type line struct {
 	Dropped uint64 `json:"dropped,omitempty"`
 }
 
-type windowEnded struct{}
-
 // keeper is the actor.
 type keeper struct {
 	log     *Log
+	box     *ask.Box
 	insight insight
 
-	armed    bool
+	window   ask.Handle
 	merged   map[Event]*line
 	order    []*line
 	bytes    int64
@@ -46,23 +46,19 @@ type keeper struct {
 }
 
 func newKeeper(l *Log) *keeper {
-	return &keeper{log: l, merged: map[Event]*line{}, byUser: map[string]int64{}}
+	return &keeper{log: l, box: ask.New(l.env.Clock, nil), merged: map[Event]*line{}, byUser: map[string]int64{}}
 }
 
 // Receive dispatches messages to their methods.
 func (k *keeper) Receive(ctx actor.Context) {
+	k.box.Receive(ctx)
 	switch m := ctx.Message().(type) {
 	case *recorded:
 		k.log.queued(m.Kind).Add(m.Principal, -m.size())
 		k.record(m.Event, m.at)
-		if !k.armed {
-			k.armed = true
-			system, self := ctx.ActorSystem(), ctx.Self()
-			k.log.env.Clock.After(window, func() { system.Root.Send(self, &windowEnded{}) })
+		if !k.window.Pending() {
+			k.window = k.box.After(window, k.endWindow)
 		}
-	case *windowEnded:
-		k.armed = false
-		k.endWindow()
 	case *Query:
 		r := k.insight.report(m.Principal, m.Observation)
 		r.Incomplete = r.Incomplete || m.Observation != 0 && k.log.lost.Load() == m.Observation

@@ -14,6 +14,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/ask"
 	"chronik/actors/env"
 	"chronik/actors/node/health"
 	"chronik/protocol/config"
@@ -239,26 +240,27 @@ func (c *Certificates) warnOfExpiry() {
 
 // reloader is the blocking actor that looks for changed stores.
 type reloader struct {
-	clock  env.Clock
-	all    []*Certificates
-	cancel func()
+	box *ask.Box
+	all []*Certificates
 }
 
-type reload struct{}
-
 func (r *reloader) Receive(ctx actor.Context) {
+	r.box.Receive(ctx)
 	switch m := ctx.Message().(type) {
-	case *actor.Started, *reload:
-		for _, c := range r.all {
-			c.reload()
-		}
-		root, self := ctx.ActorSystem().Root, ctx.Self()
-		r.cancel = r.clock.After(reloadEvery, func() { root.Send(self, &reload{}) })
+	case *actor.Started:
+		r.reload()
 	case *Job:
 		m.reply(ctx, m.run())
 	case *actor.Stopped:
-		r.cancel()
+		r.box.Close()
 	}
+}
+
+func (r *reloader) reload() {
+	for _, c := range r.all {
+		c.reload()
+	}
+	r.box.After(reloadEvery, r.reload)
 }
 
 // ReloadStores returns a job that reloads the stores of some listeners at once, and the actor that runs it.

@@ -54,7 +54,7 @@ func (s *Service) Secure(ctx actor.Context, sec *cluster.Security) error {
 // secureHTTP lets the stored users log in on the HTTP port. Nothing reads what it adds before publish.
 func (s *Service) secureHTTP(ctx actor.Context) {
 	if s.workers[sasl.Plain] == nil {
-		w := &worker{clock: s.env.Clock, limit: s.pendingLimit}
+		w := newWorker(s.env.Clock, s.pendingLimit)
 		s.workers[sasl.Plain] = ctx.Spawn(s.node.Runtime.Props(actors.KindAuth, func() actor.Actor { return w }))
 	}
 	if s.http.successes == nil {

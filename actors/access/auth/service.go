@@ -11,6 +11,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/actors/node/health/remedy"
@@ -118,7 +119,7 @@ func (s *Service) Start(ctx actor.Context, node *actors.Node) {
 		}
 		for _, name := range slow {
 			if s.workers[name] == nil {
-				s.workers[name] = spawn(&worker{clock: s.env.Clock, limit: s.pendingLimit})
+				s.workers[name] = spawn(newWorker(s.env.Clock, s.pendingLimit))
 			}
 		}
 	}
@@ -132,7 +133,7 @@ func (s *Service) Start(ctx actor.Context, node *actors.Node) {
 			func() float64 { return float64(c.Expiry().Unix()) })
 	}
 	if len(s.certificates) > 0 {
-		s.reloader = spawn(&reloader{clock: s.env.Clock, all: s.certificates})
+		s.reloader = spawn(&reloader{box: ask.New(s.env.Clock, nil), all: s.certificates})
 	}
 }
 

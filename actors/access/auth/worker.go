@@ -8,6 +8,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/ask"
 	"chronik/actors/env"
 	"chronik/actors/message"
 )
@@ -87,39 +88,41 @@ func (q *fairQueue) shed() *Job {
 // worker is the blocking actor of one mechanism.
 type worker struct {
 	clock     env.Clock
+	box       *ask.Box
 	limit     int // of queue.size
 	queue     fairQueue
-	scheduled bool          // a work message is on its way
+	scheduled bool          // work is going to be called
 	worked    time.Duration // since the last pause
 }
 
-type work struct{}
+func newWorker(clock env.Clock, limit int) *worker {
+	return &worker{clock: clock, box: ask.New(clock, nil), limit: limit}
+}
 
 func (w *worker) Receive(ctx actor.Context) {
-	switch m := ctx.Message().(type) {
-	case *Job:
-		if w.queue.push(m); w.queue.size > w.limit {
+	w.box.Receive(ctx)
+	if j, ok := ctx.Message().(*Job); ok {
+		if w.queue.push(j); w.queue.size > w.limit {
 			w.queue.shed().reply(ctx, Outcome{Err: errOverloaded})
 		}
-	case *work:
-		w.scheduled = false
-		j, began := w.queue.pop(), w.clock.Monotonic()
-		j.reply(ctx, j.outcome())
-		w.worked += w.clock.Monotonic() - began
-	default:
-		return
 	}
 	if w.scheduled || w.queue.size == 0 {
 		return
 	}
 	w.scheduled = true
 	if w.worked < minPause {
-		ctx.Send(ctx.Self(), &work{}) // behind the jobs in the mailbox, so that they get their turn
+		w.box.Post(w.work) // behind the jobs in the mailbox, so that they get their turn
 		return
 	}
-	root, self := ctx.ActorSystem().Root, ctx.Self()
-	w.clock.After(min(w.worked, maxPause), func() { root.Send(self, &work{}) })
+	w.box.After(min(w.worked, maxPause), w.work)
 	w.worked = 0
+}
+
+func (w *worker) work() {
+	w.scheduled = false
+	j, began := w.queue.pop(), w.clock.Monotonic()
+	j.reply(w.box.Context(), j.outcome())
+	w.worked += w.clock.Monotonic() - began
 }
 
 func (j *Job) reply(ctx actor.Context, o Outcome) {
