@@ -8,9 +8,11 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
 	"chronik/protocol/kerror"
+	"chronik/protocol/must"
 )
 
 // admitEvery is the number of ticks between attempts to admit a waiting node.
@@ -23,9 +25,7 @@ type admissions struct {
 	life     *lifecycle
 	identity *identity
 	peers    *peers
-	commands *commands
-
-	pending map[uint64]*peer // blank nodes being admitted, by token of the command
+	box      *ask.Box
 }
 
 // retry repeats the admission of a peer, if it is still blank and an attempt is due.
@@ -53,11 +53,9 @@ func (a *admissions) admit(ctx actor.Context, p *peer) {
 			}
 		}
 	}
-	token := a.commands.nextToken()
-	a.pending[token] = p
 	n := a.node.View.Image().Nodes[m.Node]
 	if n != nil && n.Directory == m.Directory {
-		ctx.Send(a.node.Metadata(), &message.TakeSnapshot{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: token}})
+		a.sendSnapshot(ctx, p)
 		return
 	}
 	if n != nil && p.said != m.Directory {
@@ -72,46 +70,39 @@ func (a *admissions) admit(ctx actor.Context, p *peer) {
 	if addr := *p.addr.Load(); addr != "" && (!m.Joining || a.peers.addrByFlags(m.Node) != "") {
 		row.PeerAddr = addr
 	}
-	a.commands.command(ctx, message.CmdRegister, &row, 5*time.Second)
+	a.box.Command(message.MetaCommand{Kind: message.CmdRegister, Body: must.JSON(&row)}, 5*time.Second,
+		func(reply *message.MetaCommandReply) { a.registered(ctx, p, reply) })
 }
 
-// admissionAnswered continues the admission of a node that is registered now. It returns false if the reply
-// is to another command.
-func (a *admissions) admissionAnswered(ctx actor.Context, m *message.MetaCommandReply) bool {
-	p, ok := a.pending[m.Token]
-	if !ok {
-		return false
-	}
-	delete(a.pending, m.Token)
+// registered continues the admission of a node once its registration is decided.
+func (a *admissions) registered(ctx actor.Context, p *peer, m *message.MetaCommandReply) {
 	if p.up == nil || p.up.ClusterID != "" {
-		return true
+		return
 	}
 	if m.Reason == kerror.InvalidRegistration { // nothing changes until an operator acts
 		a.peers.linkRefused(&message.PeerRefused{Node: p.id, Why: m.Message, ByUs: true})
 		ctx.Send(p.pid, &message.Adopt{Why: m.Message})
-		return true
+		return
 	}
 	if m.Reason == kerror.DuplicateBrokerRegistration { // the node exits if this goes on
 		ctx.Send(p.pid, &message.Adopt{Why: m.Message})
 	}
 	if m.Reason != 0 {
 		a.log.Warn("cannot admit node", "peer", int32(p.id), "error", m.Message, "code", m.Reason.String())
-		return true
+		return
 	}
 	if n := a.node.View.Image().Nodes[p.id]; n != nil && n.Directory == p.up.Directory {
 		a.admit(ctx, p) // otherwise another directory was registered meanwhile
 	}
-	return true
 }
 
-// snapshotTaken sends the metadata snapshot to a node that was registered.
-func (a *admissions) snapshotTaken(ctx actor.Context, m *message.TakeSnapshotReply) {
-	p, ok := a.pending[m.Token]
-	if !ok {
-		return
-	}
-	delete(a.pending, m.Token)
-	if p.up != nil && p.up.ClusterID == "" {
-		ctx.Send(p.pid, &message.Adopt{Snapshot: m.Snapshot})
-	}
+// sendSnapshot sends the metadata snapshot to a node that is registered.
+func (a *admissions) sendSnapshot(ctx actor.Context, p *peer) {
+	ask.For(a.box, a.node.Metadata(), ask.NoDeadline,
+		func(to message.ReplyTo) *message.TakeSnapshot { return &message.TakeSnapshot{ReplyTo: to} },
+		func(m *message.TakeSnapshotReply, err error) {
+			if err == nil && p.up != nil && p.up.ClusterID == "" {
+				ctx.Send(p.pid, &message.Adopt{Snapshot: m.Snapshot})
+			}
+		})
 }

@@ -46,8 +46,7 @@ func TestStrangersLeaveNoLinks(t *testing.T) {
 
 func TestAdmissionRegistersBeforeItSendsASnapshot(t *testing.T) {
 	f := newFixture(t)
-	a := &admissions{node: f.Node, log: f.Node.Env.Log, life: &f.life, identity: &identity{}, peers: f.peers,
-		commands: &commands{node: f.Node}, pending: map[uint64]*peer{}}
+	a := &admissions{node: f.Node, log: f.Node.Env.Log, life: &f.life, identity: &identity{}, peers: f.peers, box: f.box}
 	p := f.connect(message.PeerUp{Node: 2})
 	answer := func(reason kerror.Code, registered wal.DirectoryID) {
 		t.Helper()
@@ -56,7 +55,10 @@ func TestAdmissionRegistersBeforeItSendsASnapshot(t *testing.T) {
 		f.Node.View.Publish(&cluster.Image{Nodes: map[kafka.NodeID]*cluster.Node{2: {ID: 2, Directory: registered}}})
 		reply := &message.MetaCommandReply{Message: "why"}
 		reply.Token, reply.Reason = c.Token, reason
-		if c.Kind != message.CmdRegister || !a.admissionAnswered(f, reply) || a.admissionAnswered(f, reply) {
+		f.receive(reply)
+		sent := len(f.Mail)
+		f.receive(reply)
+		if c.Kind != message.CmdRegister || len(f.Mail) != sent {
 			t.Fatalf("want a registration whose reply counts once, got %+v", c)
 		}
 	}
@@ -70,8 +72,8 @@ func TestAdmissionRegistersBeforeItSendsASnapshot(t *testing.T) {
 	}
 	answer(kerror.None, p.up.Directory)
 	token := stage.Sent[message.TakeSnapshot](f.Stage).Token
-	a.snapshotTaken(f, &message.TakeSnapshotReply{Answered: message.Answered{Token: token}, Snapshot: []byte("new")})
-	if m := stage.Sent[message.Adopt](f.Stage); m == nil || string(m.Snapshot) != "new" || len(a.pending) > 0 {
-		t.Errorf("a registered node got %+v; pending: %v", m, a.pending)
+	f.receive(&message.TakeSnapshotReply{Answered: message.Answered{Token: token}, Snapshot: []byte("new")})
+	if m := stage.Sent[message.Adopt](f.Stage); m == nil || string(m.Snapshot) != "new" || f.box.Len() > 0 {
+		t.Errorf("a registered node got %+v; pending: %v", m, f.box.Len())
 	}
 }

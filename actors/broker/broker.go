@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/autopilot"
 	"chronik/actors/cluster"
 	"chronik/actors/connection"
@@ -50,6 +51,7 @@ type Broker struct {
 	o      Options
 	st     *opened
 	node   *actors.Node
+	box    *ask.Box
 	log    *slog.Logger
 	config atomic.Pointer[config.Broker]
 	life   lifecycle
@@ -85,7 +87,7 @@ type Broker struct {
 // assemble creates the parts. Each is given only parts that were created before it.
 func (b *Broker) assemble() {
 	o, node, settings, log, life := &b.o, b.node, b.o.Settings, b.log, &b.life
-	commands := &commands{node: node}
+	b.box = node.NewBox()
 	b.identity = newIdentity(node, settings, b.st.dir, b.st.snapshot, endpoints(o.Auth.Listeners))
 	b.rollback = &rollback{env: o.Env, dir: node.DataDir, restartNode: o.Restart}
 	b.peers = newPeers(node, settings, life, b.identity.hello.Load)
@@ -97,11 +99,10 @@ func (b *Broker) assemble() {
 	b.restoring = &restoring{node: node, settings: settings, log: log}
 	b.formation = &formation{node: node, settings: settings, log: log, life: life, identity: b.identity,
 		peers: b.peers, restoring: b.restoring}
-	b.admissions = &admissions{node: node, log: log, life: life, identity: b.identity, peers: b.peers,
-		commands: commands, pending: map[uint64]*peer{}}
+	b.admissions = &admissions{node: node, log: log, life: life, identity: b.identity, peers: b.peers, box: b.box}
 	b.provisioning = &provisioning{node: node, settings: settings, log: log, life: life, auth: o.Auth, peers: b.peers}
 	b.leaders = newLeaders(node, b.peers)
-	b.renewals = &renewals{node: node, log: log, commands: commands}
+	b.renewals = &renewals{node: node, log: log, box: b.box}
 	b.replicas = &replicas{node: node, log: log, life: life, st: &b.st.onDisk, ignored: &b.ignored,
 		leaders: b.leaders, restoring: b.restoring, renewals: b.renewals, scheduler: scheduler{node: node},
 		flushBytes: o.FlushBytes, keepBytes: o.KeepBytes, spawner: node.Runtime.Spawner(actors.KindReplica),
@@ -114,7 +115,7 @@ func (b *Broker) assemble() {
 		settings: &sharedSettings{node: node, peers: b.peers, own: cluster.EncodeSettings(settings.Shared()),
 			heard: map[kafka.NodeID]cluster.Settings{}}}
 	node.SuspendExpiry()
-	b.topics = &topicCreator{node: node, log: log, commands: commands, creating: map[string]bool{}}
+	b.topics = &topicCreator{node: node, log: log, box: b.box, creating: map[string]bool{}}
 	b.clients = &clients{node: node, log: log, life: life, auth: o.Auth}
 }
 
@@ -133,6 +134,9 @@ func (b *Broker) spawn() *Handle {
 
 // Receive dispatches messages to their methods.
 func (b *Broker) Receive(ctx actor.Context) {
+	if b.box.Receive(ctx) {
+		return
+	}
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		b.started(ctx)
@@ -161,12 +165,6 @@ func (b *Broker) Receive(ctx actor.Context) {
 		}
 	case *message.EnsureTopic:
 		b.topics.ensureTopic(ctx, m)
-	case *message.MetaCommandReply:
-		if !b.renewals.renewed(m) && !b.admissions.admissionAnswered(ctx, m) {
-			b.topics.created(ctx, m)
-		}
-	case *message.TakeSnapshotReply:
-		b.admissions.snapshotTaken(ctx, m)
 	case *message.DiskState:
 		b.diskChanged(ctx, m)
 	case *message.ReplicaGone:
@@ -290,7 +288,7 @@ func (b *Broker) tick(ctx actor.Context) {
 	b.clients.tickOpen(ctx, b.peers.outcast(), b.peers.whyNotCurrent)
 	b.moving.tickLeaders(ctx)
 	b.catchUp.tick()
-	b.renewals.tickRenewals(ctx, b.life.ticks)
+	b.renewals.tickRenewals(b.life.ticks)
 	b.replicas.tickLeaderless()
 	b.replicas.tickOverfull(ctx)
 	b.usage.logRefusals(b.log, b.life.ticks)

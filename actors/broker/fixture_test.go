@@ -11,6 +11,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/actortest/stage"
+	"chronik/actors/ask"
 	"chronik/actors/env"
 	"chronik/actors/message"
 	"chronik/actors/peerlink"
@@ -25,6 +26,7 @@ type fixture struct {
 	settings config.Settings
 	life     lifecycle
 	peers    *peers
+	box      *ask.Box
 	logged   bytes.Buffer
 	fatal    string
 	spawned  []actors.Kind
@@ -42,7 +44,14 @@ func newFixture(t *testing.T) *fixture {
 	}}
 	f.peers = newPeers(n, &f.settings, &f.life, func() *peerlink.Hello { return &peerlink.Hello{Node: 1} })
 	f.peers.raftListener = struct{ env.Listener }{}
+	f.box = n.NewBox()
+	f.receive(&actor.Started{})
 	return f
+}
+
+func (f *fixture) receive(m any) {
+	f.With(m)
+	f.box.Receive(f)
 }
 
 // Spawn implements actor.Context.

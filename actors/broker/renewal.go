@@ -8,9 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/actors/node/health/remedy"
 	"chronik/protocol/kerror"
@@ -29,13 +28,11 @@ type unusable struct {
 
 // renewals has replicas that cannot start replaced by new ones.
 type renewals struct {
-	node     *actors.Node
-	log      *slog.Logger
-	commands *commands
+	node *actors.Node
+	log  *slog.Logger
+	box  *ask.Box
 
 	unusable map[wal.GroupID]*unusable
-	renewing []wal.GroupID // those that the last command named
-	renewal  uint64        // its token
 }
 
 // renew has a replica replaced by a new one.
@@ -47,13 +44,13 @@ func (rn *renewals) renew(g wal.GroupID, self wal.ReplicaID, name string) {
 }
 
 // tickRenewals asks the metadata leader for new replicas in place of those that cannot start.
-func (rn *renewals) tickRenewals(ctx actor.Context, tick uint64) {
+func (rn *renewals) tickRenewals(tick uint64) {
 	if len(rn.unusable) == 0 || tick%renewEvery != 0 || rn.node.Metadata() == nil {
 		return
 	}
 	im := rn.node.View.Image()
 	var c message.Reassign
-	rn.renewing = nil
+	var named []wal.GroupID
 	for _, g := range slices.Sorted(maps.Keys(rn.unusable)) {
 		ref, ok := im.ByGroup[g]
 		if !ok || ref.Partition.ReplicaOf(rn.node.Self()) != rn.unusable[g].self {
@@ -66,26 +63,25 @@ func (rn *renewals) tickRenewals(ctx actor.Context, tick uint64) {
 			x.Replicas = append(x.Replicas, int32(id))
 		}
 		c.Topics = append(c.Topics, message.ReassignTopic{Name: ref.Topic.Name, Partitions: []message.ReassignPartition{x}})
-		rn.renewing = append(rn.renewing, g)
+		named = append(named, g)
 	}
-	if len(rn.renewing) == 0 {
+	if len(named) == 0 {
 		return
 	}
-	rn.renewal = rn.commands.nextToken()
-	rn.commands.command(ctx, message.CmdReassign, &c, 4*time.Second)
+	ask.Propose(rn.box, message.CmdReassign, &c, 4*time.Second, func(body json.RawMessage, err error) {
+		if err == nil {
+			rn.renewed(named, body)
+		}
+	})
 }
 
-// renewed logs, once each, which replicas cannot be replaced. It returns false if the reply is to another
-// command.
-func (rn *renewals) renewed(m *message.MetaCommandReply) bool {
-	if m.Token != rn.renewal {
-		return false
-	}
+// renewed logs, once each, which replicas cannot be replaced.
+func (rn *renewals) renewed(named []wal.GroupID, body json.RawMessage) {
 	var res message.ReassignResults
-	if m.Reason != kerror.None || json.Unmarshal(m.Body, &res) != nil || len(res.Partitions) != len(rn.renewing) {
-		return true // there will be another attempt
+	if json.Unmarshal(body, &res) != nil || len(res.Partitions) != len(named) {
+		return // there will be another attempt
 	}
-	for i, g := range rn.renewing {
+	for i, g := range named {
 		if u, r := rn.unusable[g], res.Partitions[i]; u != nil && r.Code != kerror.None && r.Message != u.said {
 			u.said = r.Message
 			rn.log.Error(fmt.Sprintf("cannot replace failed replica; restore a backup, or export it with %s; %s continues "+
@@ -93,5 +89,4 @@ func (rn *renewals) renewed(m *message.MetaCommandReply) bool {
 				"partition", u.name, "error", r.Message)
 		}
 	}
-	return true
 }

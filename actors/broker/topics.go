@@ -8,33 +8,28 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/share"
 	"chronik/actors/transaction"
 	"chronik/protocol/config"
 	"chronik/protocol/kerror"
+	"chronik/protocol/must"
 	"chronik/protocol/quota"
 )
 
 // topicCreator creates topics on demand.
 type topicCreator struct {
-	node     *actors.Node
-	log      *slog.Logger
-	commands *commands
+	node *actors.Node
+	log  *slog.Logger
+	box  *ask.Box
 
 	creating map[string]bool
-	asked    map[uint64]*creation // topics being created, by token
 }
 
 // exists ends the creation of a topic that an image has brought.
 func (tc *topicCreator) exists(name string) { delete(tc.creating, name) }
-
-// creation is an automatic topic creation under way.
-type creation struct {
-	*message.EnsureTopic
-	charge quota.Charge
-}
 
 // ensureTopic creates a topic on behalf of a client, with at most one command per name at a time.
 func (tc *topicCreator) ensureTopic(ctx actor.Context, m *message.EnsureTopic) {
@@ -70,11 +65,9 @@ func (tc *topicCreator) ensureTopic(ctx actor.Context, m *message.EnsureTopic) {
 		partitions = tc.node.Config().NumPartitions
 	}
 	tc.creating[m.Name] = true
-	if tc.asked == nil {
-		tc.asked = map[uint64]*creation{}
-	}
-	tc.asked[tc.commands.nextToken()] = &creation{m, m.Mutations.Reserve(float64(partitions), now)}
-	tc.commands.command(ctx, message.CmdCreateTopics, message.CreateTopics{Topics: []message.CreateTopic{t}}, 5*time.Second)
+	charge, body := m.Mutations.Reserve(float64(partitions), now), must.JSON(message.CreateTopics{Topics: []message.CreateTopic{t}})
+	tc.box.Command(message.MetaCommand{Kind: message.CmdCreateTopics, Body: body}, 5*time.Second,
+		func(reply *message.MetaCommandReply) { tc.created(ctx, m, charge, reply) })
 }
 
 // internalTopic returns the command that creates an internal topic.
@@ -97,12 +90,7 @@ func internalTopic(name string, cfg *config.Broker) message.CreateTopic {
 	return t
 }
 
-func (tc *topicCreator) created(ctx actor.Context, m *message.MetaCommandReply) {
-	asked := tc.asked[m.Token]
-	delete(tc.asked, m.Token)
-	if asked == nil {
-		return
-	}
+func (tc *topicCreator) created(ctx actor.Context, asked *message.EnsureTopic, charge quota.Charge, m *message.MetaCommandReply) {
 	delete(tc.creating, asked.Name)
 	code, text := m.Reason, m.Message
 	var got message.TopicResults
@@ -110,7 +98,7 @@ func (tc *topicCreator) created(ctx actor.Context, m *message.MetaCommandReply) 
 		code, text = got.Topics[0].Code, got.Topics[0].Message
 	}
 	if code != kerror.None && code != kerror.RequestTimedOut {
-		asked.charge.Refund()
+		charge.Refund()
 	}
 	if code == kerror.None || code == kerror.TopicAlreadyExists {
 		return

@@ -10,7 +10,7 @@ import (
 
 func TestOneCreationPerTopicAtATime(t *testing.T) {
 	f := newFixture(t)
-	tc := &topicCreator{node: f.Node, log: f.Node.Env.Log, commands: &commands{node: f.Node}, creating: map[string]bool{}}
+	tc := &topicCreator{node: f.Node, log: f.Node.Env.Log, box: f.box, creating: map[string]bool{}}
 	m := &message.EnsureTopic{ReplyTo: message.ReplyTo{PID: f.Self()}, Name: "t"}
 	for range 2 {
 		tc.ensureTopic(f, m)
@@ -20,7 +20,7 @@ func TestOneCreationPerTopicAtATime(t *testing.T) {
 		}
 		reply := &message.MetaCommandReply{}
 		reply.Token, reply.Reason = stage.Sent[message.MetaCommand](f.Stage).Token, kerror.RequestTimedOut
-		tc.created(f, reply)
+		f.receive(reply)
 		if stage.Sent[message.TopicRefused](f.Stage) == nil {
 			t.Error("the client is not told of the failure")
 		}
