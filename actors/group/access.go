@@ -24,7 +24,7 @@ func (v visibleTopics) NamesSince(mark int64) []string {
 }
 
 // asClientOf makes a decision resolve regular expressions with the permissions of a call's client.
-func (g *machine) asClientOf(c *call, d *consumer.Draft) {
+func (g *consumerGroup) asClientOf(c *call, d *consumer.Draft) {
 	if c.MayUseTopic != nil {
 		d.UseTopics(visibleTopics{g.limits().topics, c})
 	}
@@ -32,9 +32,9 @@ func (g *machine) asClientOf(c *call, d *consumer.Draft) {
 
 // mayCreate reports whether an internal topic of a streams group may be created: the client of the last heartbeat
 // must be allowed to. If it is not, the members are told.
-func (g *machine) mayCreate(topic string) bool {
-	may := g.streaming.mayUseTopic
-	if !g.streaming.heard {
+func (g *streamsGroup) mayCreate(topic string) bool {
+	may := g.last.mayUseTopic
+	if !g.last.heard {
 		return false
 	}
 	if may != nil && !may(acl.Create, topic) {

@@ -136,7 +136,7 @@ func (a *groupActor) topicRefused(ctx actor.Context, m *message.TopicRefused) {
 	if a.lost {
 		return
 	}
-	a.m.topicRefused(m.Name, m.Text)
+	a.m.streams.topicRefused(m.Name, m.Text)
 	a.carryOut(ctx)
 }
 
@@ -186,8 +186,8 @@ func (a *groupActor) carryOut(ctx actor.Context) {
 	}
 	for i := range out.topics {
 		t := &out.topics[i]
-		ctx.Send(a.node.Broker(), &message.EnsureTopic{Name: t.Name, As: t, Mutations: a.m.streaming.mutations,
-			Creator: a.m.streaming.user, ReplyTo: message.ReplyTo{PID: ctx.Self()}})
+		ctx.Send(a.node.Broker(), &message.EnsureTopic{Name: t.Name, As: t, Mutations: a.m.streams.last.mutations,
+			Creator: a.m.streams.last.user, ReplyTo: message.ReplyTo{PID: ctx.Self()}})
 	}
 	a.report(ctx, out.offsets)
 	a.node.Usage.Groups.Hold(&a.held, a.m.footprint.user, a.m.bytes())
@@ -247,13 +247,15 @@ func (a *groupActor) announce(ctx actor.Context) {
 	if a.gone || a.lost {
 		return
 	}
-	if a.m.state == dead || a.m.vacant() {
+	if a.m.dead() || a.m.vacant() {
 		a.gone = true
-		a.m.state = dead
+		a.m.classic.state = dead
 		ctx.Send(a.shard, &groupGone{ID: a.m.id, PID: ctx.Self()})
 		return
 	}
-	c := groupChanged{ID: a.m.id, PID: ctx.Self(), State: a.m.stateName(), Type: a.m.groupType(), ProtocolType: a.m.kind()}
+	k := a.m.kind()
+	s := k.status()
+	c := groupChanged{ID: a.m.id, PID: ctx.Self(), State: s.state, Type: k.name(), ProtocolType: s.protocolType}
 	if c.State != a.announced.State || c.Type != a.announced.Type || c.ProtocolType != a.announced.ProtocolType {
 		a.announced = c
 		ctx.Send(a.shard, new(c))

@@ -134,7 +134,7 @@ func (a *anything) step() {
 		a.learn(a.replies[token])
 	}
 	kinds := 0
-	for _, is := range []bool{a.m.modern != nil, a.m.shared != nil, a.m.streams != nil, a.m.stored != nil || len(a.m.members) > 0} {
+	for _, is := range []bool{a.m.consumer.Group != nil, a.m.share.Group != nil, a.m.streams.Group != nil, a.m.classic.stored != nil || len(a.m.classic.members) > 0} {
 		if is {
 			kinds++
 		}
@@ -142,7 +142,7 @@ func (a *anything) step() {
 	if kinds > 1 {
 		a.t.Fatal("the group is of two kinds")
 	}
-	if a.m.state == dead {
+	if a.m.classic.state == dead {
 		a.restart()
 		if !a.m.bare() {
 			a.t.Fatal("the log still holds the group")
@@ -171,7 +171,7 @@ func TestAnything(t *testing.T) {
 				t.Fatalf("seed %d: call %d has no answer", seed, token)
 			}
 		}
-		if r.m.state != dead {
+		if r.m.classic.state != dead {
 			same(t, r.m, r.replayed())
 		}
 	}

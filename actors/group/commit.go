@@ -16,18 +16,16 @@ import (
 // ILLEGAL_GENERATION. 10 identifies topics by id (KIP-848).
 func (g *machine) commitOffsets(c *call, req *kmsg.OffsetCommitRequest) {
 	complete := false // every partition got a record
-	g.enqueue(&op{call: c, shared: true, decide: func() []record {
+	g.log.enqueue(&op{call: c, shared: true, decide: func() []record {
 		if code := g.mayCommit(req); code != kerror.None {
 			g.reply(c, refuse(req, code))
 			return nil
 		}
-		if m := g.byID[req.MemberID]; m != nil && (g.state == stable || g.state == preparing) {
-			g.alive(m)
-		}
-		records := g.commitRecords(req)
+		g.classic.committing(req.MemberID)
+		records := g.offsets.commitRecords(req)
 		complete = len(records) == partitionCount(req)
 		if len(records) == 0 {
-			g.reply(c, g.commitResponse(req, kerror.None))
+			g.reply(c, g.offsets.commitResponse(req, kerror.None))
 		}
 		return records
 	}, done: func(code kerror.Code) {
@@ -35,7 +33,7 @@ func (g *machine) commitOffsets(c *call, req *kmsg.OffsetCommitRequest) {
 		if complete {
 			g.reply(c, refuse(req, code))
 		} else {
-			g.reply(c, g.commitResponse(req, code))
+			g.reply(c, g.offsets.commitResponse(req, code))
 		}
 	}})
 }
@@ -47,52 +45,20 @@ func partitionCount(req *kmsg.OffsetCommitRequest) (n int) {
 	return n
 }
 
-// mayCommit returns the error with which a commit is fenced, or None. A member needs the current identity
-// and generation. A commit that names no member, by an assign-only consumer or an administrator, needs an
-// empty group.
+// mayCommit returns the error with which a commit is fenced, or None.
 func (g *machine) mayCommit(req *kmsg.OffsetCommitRequest) kerror.Code {
-	if g.shared != nil { // it became a share group after the commit arrived
-		return kerror.GroupIDNotFound
-	}
-	if g.modern != nil {
-		return g.memberMayCommit(req)
-	}
-	if g.streams != nil {
-		return g.streamerMayCommit(req)
-	}
-	anonymous := req.Generation < 0 && req.MemberID == "" && req.InstanceID == nil
 	switch {
-	case g.state == dead:
+	case g.dead():
 		return kerror.CoordinatorNotAvailable
 	case req.Generation >= 0 && g.absent():
 		return absentCommit(req.Version)
-	case req.Generation < 0 && g.state == empty:
-		return kerror.None
-	case anonymous:
-		return kerror.UnknownMemberID
 	}
-	m, code := g.known(req.MemberID, req.InstanceID)
-	switch {
-	case m == nil:
-		return code
-	case req.Generation != g.generation:
-		return kerror.IllegalGeneration
-	case g.state == completing:
-		// The member knows the generation but not yet its assignment. It may try again after the rebalance.
-		return kerror.RebalanceInProgress
-	}
-	return kerror.None
+	return g.kind().mayCommit(req)
 }
 
-// absent reports whether the group does not exist for clients: it has no members, and nothing of it is
-// stored.
-func (g *machine) absent() bool {
-	return g.state == empty && g.bare() && len(g.pending) == 0
-}
-
-func (g *machine) commitRecords(req *kmsg.OffsetCommitRequest) []record {
-	l := g.limits()
-	now := l.expiry.Stamp(g.now).UnixMilli()
+func (s *offsetStore) commitRecords(req *kmsg.OffsetCommitRequest) []record {
+	l := s.limits()
+	now := l.expiry.Stamp(s.now).UnixMilli()
 	expireAt := int64(noExpiry)
 	if req.Version <= 4 && req.RetentionTimeMillis != -1 {
 		expireAt = now + min(req.RetentionTimeMillis, math.MaxInt64-now) // the largest value means never
@@ -108,7 +74,7 @@ func (g *machine) commitRecords(req *kmsg.OffsetCommitRequest) []record {
 			if p.Metadata != nil {
 				v.Metadata = *p.Metadata
 			}
-			records = append(records, offsetRecord(g.id, t.Topic, p.Partition, v))
+			records = append(records, offsetRecord(s.id, t.Topic, p.Partition, v))
 		}
 	}
 	return records
@@ -117,12 +83,12 @@ func (g *machine) commitRecords(req *kmsg.OffsetCommitRequest) []record {
 // metadataTooLarge reports whether the metadata of a commit exceeds offset.metadata.max.bytes.
 func (l *limits) metadataTooLarge(s *string) bool { return s != nil && len(*s) > l.metadataMaxSize }
 
-func (g *machine) commitResponse(req *kmsg.OffsetCommitRequest, code kerror.Code) *kmsg.OffsetCommitResponse {
+func (s *offsetStore) commitResponse(req *kmsg.OffsetCommitRequest, code kerror.Code) *kmsg.OffsetCommitResponse {
 	r := refuse(req, code).(*kmsg.OffsetCommitResponse)
 	if code != kerror.None {
 		return r
 	}
-	l := g.limits()
+	l := s.limits()
 	for i, t := range req.Topics {
 		for j, p := range t.Partitions {
 			if l.metadataTooLarge(p.Metadata) {

@@ -11,77 +11,91 @@ import (
 // generation is the member epoch, none of them is the leader, and SyncGroup returns the assignment that the
 // coordinator has made.
 
-// consumerJoin handles JoinGroup of such a member.
-func (g *machine) consumerJoin(c *call, req *kmsg.JoinGroupRequest) {
-	if _, ok := g.replaceable(req); ok {
-		g.replaceByClassic(c, req)
-		return
+func (g *consumerGroup) serve(c *call) decider {
+	switch req := c.Request.(type) {
+	case *kmsg.JoinGroupRequest:
+		return g.consumerJoin(c, req)
+	case *kmsg.SyncGroupRequest:
+		g.consumerSync(c, req)
+	case *kmsg.HeartbeatRequest:
+		g.consumerBeat(c, req)
+	case *kmsg.LeaveGroupRequest:
+		return g.consumerLeave(req)
 	}
+	return nil
+}
+
+// yield makes way if the group has no members, or if all of them use the classic protocol except the static
+// member that the join replaces.
+func (g *consumerGroup) yield(req *kmsg.JoinGroupRequest) (decision, bool) {
+	replaces := req.InstanceID != nil && req.MemberID == "" && g.limits().consumer.Downgrade
+	if len(g.Members) > 0 && !replaces {
+		return decision{}, false
+	}
+	draft := g.draft()
+	if len(g.Members) > 0 {
+		id, only := draft.OnlyOther(*req.InstanceID)
+		if !only {
+			return decision{}, false
+		}
+		draft.Expel("a classic member replaced "+id, id)
+	}
+	if draft.Classic == nil {
+		draft.Tombstones()
+	}
+	return g.decision(draft, nil), true
+}
+
+// consumerJoin handles JoinGroup of such a member.
+func (g *consumerGroup) consumerJoin(c *call, req *kmsg.JoinGroupRequest) decider {
 	id := req.MemberID
 	if id == "" {
 		id = g.newMemberID(c.ClientID)
 	}
-	d := decision{draft: g.draft()}
-	if err := d.draft.MayJoin(req); err != nil {
+	if err := g.draft().MayJoin(req); err != nil {
 		g.refuseJoin(c, req.MemberID, refusalOf(err).Code)
-		return
+		return nil
 	}
 	if req.MemberID == "" && req.InstanceID == nil && req.Version >= 4 {
 		g.refuseJoin(c, id, kerror.MemberIDRequired)
-		return
+		return nil
 	}
-	g.decideConsumer(c, func() (decision, error) {
-		if g.modern == nil {
+	return func() (decision, error) {
+		if g.Group == nil {
 			return decision{}, &consumer.Refusal{Code: kerror.RebalanceInProgress, Text: ""}
 		}
-		d := decision{draft: g.draft()}
-		g.asClientOf(c, d.draft)
-		m, err := d.draft.Join(req, id, consumer.Client{ID: c.ClientID, Host: c.ClientHost})
+		draft := g.draft()
+		g.asClientOf(c, draft)
+		m, err := draft.Join(req, id, consumer.Client{ID: c.ClientID, Host: c.ClientHost})
 		if err != nil {
-			return d, err
+			return decision{}, err
 		}
 		r := kmsg.NewPtrJoinGroupResponse()
 		r.Version = req.Version
 		protocolType, name := consumerProtocolType, m.Classic.Protocols[0].Name
 		r.MemberID, r.Generation, r.ProtocolType, r.Protocol = m.ID, m.Epoch, &protocolType, &name
-		d.reply, d.stored = r, func() { g.joinedConsumers(m.ID) }
-		return d, nil
-	})
+		return g.decision(draft, r).then(func() { g.joined(m.ID) }), nil
+	}
 }
 
-// joinedConsumers gives a member that has joined its rebalance timeout to fetch its assignment.
-func (g *machine) joinedConsumers(id string) {
-	m := g.modern.Members[id]
-	g.watchMembers()
-	delete(g.watch.join, id)
-	g.watch.sync[id] = g.now.Add(millis(m.RebalanceTimeout))
-	g.due(g.watch.sync[id])
+// joined gives a member that has joined its rebalance timeout to fetch its assignment.
+func (g *consumerGroup) joined(id string) {
+	g.deadlines.stop(id, joinTimer)
+	g.deadlines.start(id, syncTimer, millis(g.Members[id].RebalanceTimeout))
 	g.heard(id)
 }
 
 // mustJoin gives a member its rebalance timeout to join again.
-func (g *machine) mustJoin(m *consumer.Member) {
-	if _, ok := g.watch.join[m.ID]; !ok {
-		g.watch.join[m.ID] = g.now.Add(millis(m.RebalanceTimeout))
-		g.due(g.watch.join[m.ID])
+func (g *consumerGroup) mustJoin(m *consumer.Member) {
+	if !g.deadlines.running(m.ID, joinTimer) {
+		g.deadlines.start(m.ID, joinTimer, millis(m.RebalanceTimeout))
 	}
-}
-
-// classicOverstayed is overstayed for a member that uses the classic protocol.
-func (g *machine) classicOverstayed(m *consumer.Member) string {
-	switch {
-	case reached(g.watch.join[m.ID], g.now):
-		return consumerName(m) + " did not rejoin within its rebalance timeout"
-	case reached(g.watch.sync[m.ID], g.now):
-		return consumerName(m) + " did not sync within its rebalance timeout"
-	}
-	return ""
 }
 
 // classicMember returns the member that sent a request, or an error if it is unknown or names another
 // generation.
-func (g *machine) classicMember(id string, instance *string, generation int32) (*consumer.Member, kerror.Code) {
-	m, err := g.modern.Find(id, instance, false)
+func (g *consumerGroup) classicMember(id string, instance *string, generation int32) (*consumer.Member, kerror.Code) {
+	m, err := g.Find(id, instance, false)
 	switch {
 	case err != nil:
 		return nil, refusalOf(err).Code
@@ -92,13 +106,13 @@ func (g *machine) classicMember(id string, instance *string, generation int32) (
 }
 
 // consumerSync handles SyncGroup of such a member. Its assignment is stored already, so it need not wait.
-func (g *machine) consumerSync(c *call, req *kmsg.SyncGroupRequest) {
+func (g *consumerGroup) consumerSync(c *call, req *kmsg.SyncGroupRequest) {
 	m, code := g.classicMember(req.MemberID, req.InstanceID, req.Generation)
 	switch {
 	case code != kerror.None:
 	case req.ProtocolType != nil && *req.ProtocolType != consumerProtocolType, req.Protocol != nil && *req.Protocol != m.Classic.Protocols[0].Name:
 		code = kerror.InconsistentGroupProtocol
-	case m.State != consumer.Unrevoked && g.modern.Outdated(m, g.now, g.limits().consumer.AssignmentInterval):
+	case m.State != consumer.Unrevoked && g.Outdated(m, g.now, g.limits().consumer.AssignmentInterval):
 		g.mustJoin(m)
 		code = kerror.RebalanceInProgress
 	}
@@ -106,7 +120,7 @@ func (g *machine) consumerSync(c *call, req *kmsg.SyncGroupRequest) {
 		g.reply(c, refuse(req, code))
 		return
 	}
-	delete(g.watch.sync, m.ID)
+	g.deadlines.stop(m.ID, syncTimer)
 	g.heard(m.ID)
 	r := kmsg.NewPtrSyncGroupResponse()
 	r.Version = req.Version
@@ -116,11 +130,11 @@ func (g *machine) consumerSync(c *call, req *kmsg.SyncGroupRequest) {
 }
 
 // consumerBeat handles Heartbeat of such a member.
-func (g *machine) consumerBeat(c *call, req *kmsg.HeartbeatRequest) {
+func (g *consumerGroup) consumerBeat(c *call, req *kmsg.HeartbeatRequest) {
 	m, code := g.classicMember(req.MemberID, req.InstanceID, req.Generation)
 	if code == kerror.None {
 		g.heard(m.ID)
-		if g.modern.Behind(m, g.now, g.limits().consumer.AssignmentInterval) {
+		if g.Behind(m, g.now, g.limits().consumer.AssignmentInterval) {
 			g.mustJoin(m)
 			code = kerror.RebalanceInProgress
 		}
@@ -129,18 +143,18 @@ func (g *machine) consumerBeat(c *call, req *kmsg.HeartbeatRequest) {
 }
 
 // consumerLeave handles LeaveGroup of such members.
-func (g *machine) consumerLeave(c *call, req *kmsg.LeaveGroupRequest) {
-	g.decideConsumer(c, func() (decision, error) {
-		if g.modern == nil {
+func (g *consumerGroup) consumerLeave(req *kmsg.LeaveGroupRequest) decider {
+	return func() (decision, error) {
+		if g.Group == nil {
 			return decision{}, &consumer.Refusal{Code: kerror.RebalanceInProgress, Text: ""}
 		}
 		r := kmsg.NewPtrLeaveGroupResponse()
 		r.Version = req.Version
-		d := decision{draft: g.draft(), reply: r}
+		draft := g.draft()
 		var ids []string
 		for _, l := range leaving(req) {
 			code := kerror.None
-			m, err := d.draft.Group().Find(l.MemberID, l.InstanceID, true)
+			m, err := draft.Group().Find(l.MemberID, l.InstanceID, true)
 			if err != nil {
 				code = refusalOf(err).Code
 			} else {
@@ -155,11 +169,10 @@ func (g *machine) consumerLeave(c *call, req *kmsg.LeaveGroupRequest) {
 			r.Members = append(r.Members, x)
 		}
 		if ids = unique(ids); len(ids) > 0 {
-			d.draft.Expel("member "+ids[0]+" left", ids...)
-			g.downgrade(&d)
+			draft.Expel("member "+ids[0]+" left", ids...)
 		}
-		return d, nil
-	})
+		return g.decision(draft, r), nil
+	}
 }
 
 func unique(ids []string) (out []string) {

@@ -38,7 +38,7 @@ func TestStaticMemberGoesAwayWhileItRevokes(t *testing.T) {
 	a.stubborn = true
 	b.beat()
 	a.beat()
-	if r.m.modern.Members["a"].State != consumer.Unrevoked {
+	if r.m.consumer.Members["a"].State != consumer.Unrevoked {
 		t.Fatal("nothing is to be given back")
 	}
 	away := a.request()
@@ -48,7 +48,7 @@ func TestStaticMemberGoesAwayWhileItRevokes(t *testing.T) {
 		r.wait(5 * time.Second)
 		b.beat()
 	}
-	if r.m.modern.Members["a"] == nil {
+	if r.m.consumer.Members["a"] == nil {
 		t.Fatal("its place is gone")
 	}
 }
@@ -62,7 +62,7 @@ func TestRemovalThatCannotBeStored(t *testing.T) {
 	cs[0].stubborn = true
 	cs[1].beat()
 	cs[0].beat()
-	for r.m.watch.revoke["a"].at.Sub(r.now) > time.Second {
+	for r.m.consumer.deadlines.at("a", revokeTimer).Sub(r.now) > time.Second {
 		r.wait(time.Second)
 		cs[0].beat()
 		cs[1].beat()
@@ -75,7 +75,7 @@ func TestRemovalThatCannotBeStored(t *testing.T) {
 	}
 	r.holdAppends = false
 	r.wait(2 * answerWithin)
-	if r.m.modern.Members["a"] != nil {
+	if r.m.consumer.Members["a"] != nil {
 		t.Fatal("the member was not removed")
 	}
 }
@@ -129,7 +129,7 @@ func TestDowngradeThatCannotBeStored(t *testing.T) {
 	generation := r.joined(r.ask("b", joinRequest(9, "b"))).Generation
 	r.ask("b", syncRequest("b", generation))
 	a.stubborn = true
-	for a.beat(); r.m.watch.revoke["a"].at.Sub(r.now) > time.Second; a.beat() {
+	for a.beat(); r.m.consumer.deadlines.at("a", revokeTimer).Sub(r.now) > time.Second; a.beat() {
 		r.wait(time.Second)
 		r.heartbeatCode("b", generation)
 	}
@@ -141,7 +141,7 @@ func TestDowngradeThatCannotBeStored(t *testing.T) {
 	}
 	r.holdAppends = false
 	r.wait(answerWithin)
-	if r.m.modern != nil {
+	if r.m.consumer.Group != nil {
 		t.Fatal("the member was not removed")
 	}
 }
@@ -157,14 +157,14 @@ func TestSecondRevocation(t *testing.T) {
 	b.beat()
 	a.stubborn = true
 	a.beat()
-	if r.m.modern.Members["a"].State != consumer.Unrevoked {
+	if r.m.consumer.Members["a"].State != consumer.Unrevoked {
 		t.Fatal("nothing is to be given back")
 	}
 	r.wait(20 * time.Second)
 	c.beat() // joins before a gives the first partitions back
 	b.beat()
-	a.owned = r.m.modern.Members["a"].Assigned.Set()
-	if code := a.beat(); code != kerror.None || r.m.modern.Members["a"].State != consumer.Unrevoked {
+	a.owned = r.m.consumer.Members["a"].Assigned.Set()
+	if code := a.beat(); code != kerror.None || r.m.consumer.Members["a"].State != consumer.Unrevoked {
 		t.Fatalf("%v, and nothing more is to be given back", code)
 	}
 	r.wait(15 * time.Second)
@@ -188,7 +188,7 @@ func TestHeartbeatsWhileTheLogStalls(t *testing.T) {
 	}
 	r.holdAppends = false
 	r.decide(kerror.None)
-	if r.m.modern.Members["a"] == nil {
+	if r.m.consumer.Members["a"] == nil {
 		t.Error("the member was removed")
 	}
 }

@@ -2,7 +2,9 @@ package group
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -11,76 +13,46 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// Types of groups, as ListGroups reports them (KIP-848).
-const (
-	typeClassic  = "classic"
-	typeConsumer = "consumer"
-	typeShare    = "share"
-	typeStreams  = "streams"
-)
+func (g *consumerGroup) name() string { return typeConsumer }
 
-func (g *machine) groupType() string {
-	switch {
-	case g.modern != nil:
-		return typeConsumer
-	case g.shared != nil:
-		return typeShare
-	case g.streams != nil:
-		return typeStreams
-	}
-	return typeClassic
+func (g *consumerGroup) status() status { return status{consumerProtocolType, g.State(), g.Epoch} }
+
+func (g *consumerGroup) size() int { return len(g.Members) }
+
+func (g *consumerGroup) settled() bool {
+	s := g.State()
+	return s == consumer.StateStable || s == consumer.StateEmpty
 }
 
-// kind returns the protocol type that ListGroups reports.
-func (g *machine) kind() string {
-	switch {
-	case g.modern != nil:
-		return consumerProtocolType
-	case g.shared != nil:
-		return typeShare
-	case g.streams != nil:
-		return typeStreams
+func (g *consumerGroup) waitingFor() (out []string) {
+	for _, id := range g.IDs() {
+		if m := g.Members[id]; !m.Reconciled(g.TargetEpoch) {
+			out = append(out, fmt.Sprintf("%s: epoch %d of %d, %s", consumerName(m), m.Epoch, g.TargetEpoch, m.State))
+		}
 	}
-	return g.protocolType
+	return out
 }
 
-// stateName returns the group's state as clients see it.
-func (g *machine) stateName() string {
-	if g.modern != nil && g.state != dead {
-		return g.modern.State()
-	}
-	if g.shared != nil && g.state != dead {
-		return g.shared.StateName()
-	}
-	if g.streams != nil && g.state != dead {
-		return g.streams.StateName()
-	}
-	return g.state.String()
-}
-
-// consumerDescription answers ConsumerGroupDescribe 0-1 for this group. Version 1 shows which members use
-// the classic protocol (KIP-1099).
-func (g *machine) consumerDescription(req *kmsg.ConsumerGroupDescribeRequest) *kmsg.ConsumerGroupDescribeResponse {
+// description answers ConsumerGroupDescribe 0-1 for this group, or with err if there is none. Version 1 shows
+// which members use the classic protocol (KIP-1099).
+func (g *consumerGroup) description(req *kmsg.ConsumerGroupDescribeRequest, err error) *kmsg.ConsumerGroupDescribeResponse {
 	r := kmsg.NewPtrConsumerGroupDescribeResponse()
 	r.Version = req.Version
 	x := kmsg.NewConsumerGroupDescribeResponseGroup()
 	x.Group = g.id
-	if g.modern == nil || g.state == dead {
-		text := g.noConsumerGroup().Error()
-		x.ErrorCode, x.ErrorMessage = int16(kerror.GroupIDNotFound), &text
-		g.attachFlight(req, &x)
+	if err != nil {
+		x.ErrorCode, x.ErrorMessage = failure(err)
 		r.Groups = append(r.Groups, x)
 		return r
 	}
 	l := g.limits()
-	x.State, x.Epoch, x.AssignmentEpoch = g.modern.State(), g.modern.Epoch, g.modern.TargetEpoch
-	if x.AssignorName = g.modern.Assignor(); x.AssignorName == "" {
+	x.State, x.Epoch, x.AssignmentEpoch = g.State(), g.Epoch, g.TargetEpoch
+	if x.AssignorName = g.Assignor(); x.AssignorName == "" {
 		x.AssignorName = l.consumer.Assignor
 	}
-	for _, id := range g.modern.IDs() {
-		x.Members = append(x.Members, describedMember(g.modern, g.modern.Members[id], l.topics))
+	for _, id := range g.IDs() {
+		x.Members = append(x.Members, describedMember(g.Group, g.Members[id], l.topics))
 	}
-	g.attachFlight(req, &x)
 	r.Groups = append(r.Groups, x)
 	return r
 }
@@ -114,16 +86,13 @@ func describedPartitions(s consumer.Set, topics consumer.Topics) kmsg.Assignment
 	return a
 }
 
-// memberMayCommit fences commits to a consumer group. A member must name its current epoch, or an earlier
-// one since which it has owned the partition without interruption.
-func (g *machine) memberMayCommit(req *kmsg.OffsetCommitRequest) kerror.Code {
-	if g.state == dead {
-		return kerror.CoordinatorNotAvailable
-	}
-	if req.Generation < 0 && len(g.modern.Members) == 0 {
+// mayCommit requires that a member names its current epoch, or an earlier one
+// since which it has owned the partition without interruption.
+func (g *consumerGroup) mayCommit(req *kmsg.OffsetCommitRequest) kerror.Code {
+	if req.Generation < 0 && len(g.Members) == 0 {
 		return kerror.None
 	}
-	m := g.modern.Members[req.MemberID]
+	m := g.Members[req.MemberID]
 	switch {
 	case m == nil:
 		return kerror.UnknownMemberID
@@ -143,34 +112,21 @@ func (g *machine) memberMayCommit(req *kmsg.OffsetCommitRequest) kerror.Code {
 	return kerror.None
 }
 
-// memberMayFetch fences OffsetFetch 9 and later if the request names a member of a consumer or streams
-// group (KIP-848).
-func (g *machine) memberMayFetch(req *kmsg.OffsetFetchRequest) kerror.Code {
-	x := &req.Groups[0]
-	nobody := x.MemberID == nil || *x.MemberID == "" && g.streams == nil
-	if g.modern == nil && g.streams == nil || nobody && x.MemberEpoch < 0 {
-		return kerror.None
-	}
-	epoch, ok := g.memberEpoch(x.MemberID)
+// mayFetch fences OffsetFetch 9 and later if the request names a member (KIP-848).
+func (g *consumerGroup) mayFetch(req *kmsg.OffsetFetchRequestGroup) kerror.Code {
 	switch {
-	case !ok:
+	case (req.MemberID == nil || *req.MemberID == "") && req.MemberEpoch < 0:
+		return kerror.None
+	case req.MemberID == nil || g.Members[*req.MemberID] == nil:
 		return kerror.UnknownMemberID
-	case x.MemberEpoch != epoch:
+	case req.MemberEpoch != g.Members[*req.MemberID].Epoch:
 		return kerror.StaleMemberEpoch
 	}
 	return kerror.None
 }
 
-func (g *machine) memberEpoch(id *string) (epoch int32, ok bool) {
-	if id == nil {
-		return 0, false
-	}
-	if g.streams != nil {
-		if m := g.streams.Members[*id]; m != nil {
-			return m.Epoch, true
-		}
-	} else if m := g.modern.Members[*id]; m != nil {
-		return m.Epoch, true
-	}
-	return 0, false
+func (g *consumerGroup) subscribedTo(topic string) bool { return g.Reads(topic) }
+
+func (g *consumerGroup) retainedSince(topic string, c committed, _ time.Duration) (time.Time, bool) {
+	return time.UnixMilli(c.CommittedAt), !g.Reads(topic)
 }

@@ -109,7 +109,7 @@ func TestConsumersShareATopic(t *testing.T) {
 	if a, b, c := cs[0].count(), cs[1].count(), cs[2].count(); a+b+c != 4 || max(a, b, c) > 2 {
 		t.Fatalf("%d %d %d", a, b, c)
 	}
-	if s := r.m.stateName(); s != "Stable" || r.m.groupType() != "consumer" {
+	if s := r.m.kind().status().state; s != "Stable" || r.m.kind().name() != "consumer" {
 		t.Fatal(s)
 	}
 	// A topic that grows is noticed at the next heartbeat.
@@ -185,7 +185,7 @@ func TestPatternsFollowTheTopics(t *testing.T) {
 	settleConsumers(t, c)
 	same(t, r.m, r.replayed())
 	quoted := &client{r: r, id: "b", pattern: str(`x?v|x\Qv`)} // a quotation may be left open
-	if code := quoted.beat(); code != kerror.None || !slices.Equal(r.m.modern.Patterns[*quoted.pattern].Topics, []string{"xv"}) {
+	if code := quoted.beat(); code != kerror.None || !slices.Equal(r.m.consumer.Patterns[*quoted.pattern].Topics, []string{"xv"}) {
 		t.Fatal(code)
 	}
 }
@@ -203,9 +203,9 @@ func TestStaticConsumerComesBack(t *testing.T) {
 	away := a.request()
 	away.MemberEpoch, away.Topics = consumer.Away, nil
 	r.ask("a", away)
-	epoch := r.m.modern.Epoch
-	if code := other.beat(); code != kerror.None || !maps.EqualFunc(other.owned, had, slices.Equal) || r.m.modern.Epoch != epoch {
-		t.Fatal(code, other.owned, had, r.m.modern.Epoch, epoch)
+	epoch := r.m.consumer.Epoch
+	if code := other.beat(); code != kerror.None || !maps.EqualFunc(other.owned, had, slices.Equal) || r.m.consumer.Epoch != epoch {
+		t.Fatal(code, other.owned, had, r.m.consumer.Epoch, epoch)
 	}
 	if code := a.beat(); code != kerror.FencedInstanceID {
 		t.Fatal(code)
@@ -218,7 +218,7 @@ func TestRefusedAppendOfAHeartbeat(t *testing.T) {
 	r := newRig(t)
 	c := consumers(r, "a")[0]
 	r.fails = kerror.NotEnoughReplicas
-	if code := c.beat(); code != kerror.CoordinatorNotAvailable || r.m.modern != nil || !r.m.vacant() {
+	if code := c.beat(); code != kerror.CoordinatorNotAvailable || r.m.consumer.Group != nil || !r.m.vacant() {
 		t.Fatal(code)
 	}
 	r.fails = kerror.KafkaStorageError // which consumers take for the end, but not that the coordinator is elsewhere
@@ -283,7 +283,7 @@ func TestUpgradeAndDowngrade(t *testing.T) {
 	r.ask("c", commitRequest(old, generation, "t", 0, 7))
 	n := &client{r: r, id: "new", topics: []string{"t"}}
 	n.beat()
-	if r.m.modern == nil || r.m.groupType() != "consumer" || r.m.stored != nil {
+	if r.m.consumer.Group == nil || r.m.kind().name() != "consumer" || r.m.classic.stored != nil {
 		t.Fatal("the group was not upgraded")
 	}
 	same(t, r.m, r.replayed())
@@ -306,7 +306,7 @@ func TestUpgradeAndDowngrade(t *testing.T) {
 	leave := n.request()
 	leave.MemberEpoch = consumer.Gone
 	r.ask("new", leave)
-	if r.m.modern != nil || r.m.stored == nil || r.m.state != preparing {
+	if r.m.consumer.Group != nil || r.m.classic.stored == nil || r.m.classic.state != preparing {
 		t.Fatal("the group was not downgraded")
 	}
 	same(t, r.m, r.replayed())
@@ -330,13 +330,13 @@ func TestStaticMemberGoesBackToClassic(t *testing.T) {
 			j := r.joined(r.ask("c", joinRequest(9, other)))
 			settleConsumers(t, s)
 			r.ask("c", syncRequest(other, j.Generation))
-			if r.m.modern == nil || len(r.m.modern.Members) != 2 {
+			if r.m.consumer.Group == nil || len(r.m.consumer.Members) != 2 {
 				t.Fatal("a classic member does not join a consumer group")
 			}
 		}
 		join := r.ask("c", staticJoin(9, "i", ""))
-		if r.m.modern != nil || len(r.m.members) != 1+others {
-			t.Fatalf("%d others: the group has %d classic members", others, len(r.m.members))
+		if r.m.consumer.Group != nil || len(r.m.classic.members) != 1+others {
+			t.Fatalf("%d others: the group has %d classic members", others, len(r.m.classic.members))
 		}
 		if others > 0 {
 			r.waiting(join)
@@ -361,7 +361,7 @@ func TestMigrationPolicy(t *testing.T) {
 	g := r.joined(join).Generation
 	r.ask("c", syncRequest(old, g, old, string(assigned("t", 0, 1, 2, 3))))
 	n := &client{r: r, id: "new", topics: []string{"t"}}
-	if code := n.beat(); code != kerror.GroupIDNotFound || r.m.modern != nil {
+	if code := n.beat(); code != kerror.GroupIDNotFound || r.m.consumer.Group != nil {
 		t.Fatal(code)
 	}
 	r.limits.consumer.Upgrade = true
@@ -369,7 +369,7 @@ func TestMigrationPolicy(t *testing.T) {
 	leave := n.request()
 	leave.MemberEpoch = consumer.Gone
 	r.ask("new", leave)
-	if r.m.modern == nil || len(r.m.modern.Members) != 1 {
+	if r.m.consumer.Group == nil || len(r.m.consumer.Members) != 1 {
 		t.Fatal("the group was downgraded")
 	}
 	// A group whose assignment says more than partitions uses an assignor that we cannot take over.

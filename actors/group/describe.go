@@ -9,13 +9,7 @@ import (
 // description answers DescribeGroups 0-6 for this group. Protocol and subscriptions are shown only if the
 // group is stable, as in Apache Kafka. From version 6 on, a group that does not exist is an error
 // (KIP-1043).
-func (g *machine) description(req *kmsg.DescribeGroupsRequest) *kmsg.DescribeGroupsResponse {
-	if g.state == dead || g.absent() {
-		return absentDescription(req, g.id, "Group "+g.id+" not found.")
-	}
-	if g.groupType() != typeClassic {
-		return absentDescription(req, g.id, "Group "+g.id+" is not a classic group.")
-	}
+func (g *classicGroup) description(req *kmsg.DescribeGroupsRequest) *kmsg.DescribeGroupsResponse {
 	r := kmsg.NewPtrDescribeGroupsResponse()
 	r.Version = req.Version
 	x := kmsg.NewDescribeGroupsResponseGroup()

@@ -23,16 +23,46 @@
 // Replicas, Raft and the WAL are reached only by message. How a shard loads and writes its log is in
 // package coordinator.
 //
-// # Groups of the classic protocol
+// # A group
 //
-// The type machine (machine.go, and the files named after a request) is one group as a pure value, without
-// clock, randomness or actor. Each input carries the time; replies, appends and read barriers come out as
-// an outbox that the actor carries out. Its state has two parts:
+// The type machine is one group as a pure value, without clock, randomness or actor. Each input carries the
+// time; replies, appends and read barriers come out as an outbox that the actor carries out. The machine
+// routes inputs to its parts, and decides only what concerns several of them: a change of kind, deletion,
+// expiry and admission. No part knows the machine. Each uses only the rows above it:
 //
-//   - Persistent: committed offsets and the stored group metadata. Only apply changes them, so replaying
-//     the log gives the same state.
-//   - Soft: parked requests of members, sessions, a rebalance under way. A new coordinator rebuilds it from
-//     the stored metadata and the members' next heartbeats.
+//	groupIO         io.go          the time and limits of the current input, the outbox, the next wake-up
+//	recorder        flight.go      why the group rebalanced
+//	logQueue        writes.go      what waits for an append or a read barrier
+//	deadlines       deadlines.go   the members' session and rebalance timers, for every kind
+//	offsetStore     offsets.go     committed offsets, those of open transactions, and their expiry
+//	shareStates     share_state.go the client of the share coordinator (chronik/actors/share)
+//	kind            kind.go        classicGroup, consumerGroup, shareGroup and streamsGroup
+//
+// State is either persistent or soft. Offsets and stored metadata are persistent: only machine.apply changes
+// them, so replaying the log gives the same state. Parked requests, timers and a rebalance under way are soft:
+// a new coordinator rebuilds them from the stored metadata and the members' next heartbeats.
+//
+// Offsets committed in a transaction (transaction.go) are pending until TransactionEnded reports that its
+// marker is committed in the partition. When the log is replayed, its markers have the same effect.
+//
+// # Kinds of groups
+//
+// A group is of one kind at a time, and classic if it is of no other. Consumer, share and streams groups store
+// every change before it takes effect. Their packages make a draft, the kind turns it into a decision (records,
+// what follows, a reply), and machine.storing takes that through the queue and the log.
+//
+// A group changes its kind in one append (convert.go). Until that is decided, classic requests wait and the
+// members' timers stand still.
+//
+//   - Classic and consumer groups replace each other when a member of the other protocol joins an empty
+//     group, or when one joins or leaves a group that may be upgraded or downgraded with its members.
+//
+//   - A streams group replaces an empty classic group, and the other way round. The broker is asked to create
+//     internal topics (EnsureTopic): success shows in the metadata image, failure is reported by TopicRefused.
+//
+//   - A share group never changes its kind, and has no committed offsets.
+//
+// # The classic protocol
 //
 // This table shows for each state what a message is answered, and what follows. "rebalance" means that
 // PreparingRebalance begins, "—" the same as Empty:
@@ -55,28 +85,6 @@
 //
 // The numbers are Kafka's error codes: 15 COORDINATOR_NOT_AVAILABLE, 25 UNKNOWN_MEMBER_ID, 27
 // REBALANCE_IN_PROGRESS, 68 NON_EMPTY_GROUP, 69 GROUP_ID_NOT_FOUND.
-//
-// Offsets committed in a transaction (transaction.go) are pending until TransactionEnded reports that its
-// marker is committed in the partition. When the log is replayed, its markers have the same effect.
-//
-// # Other kinds of groups
-//
-// A group is of one kind at a time.
-//
-//   - Consumer group: the field modern holds it, and the classic soft state is empty. A group changes
-//     between classic and consumer in one append (consumer_migrate.go): when a member of the other protocol
-//     joins an empty group, or when one joins or leaves a group that may be upgraded or downgraded with its
-//     members. Until the append is decided, classic requests wait and classic timers stand still
-//     (converting).
-//
-//   - Share group (share_*.go): never changes its kind. Package share below decides members and
-//     assignments. The state of its partitions belongs to the share coordinator (chronik/actors/share),
-//     which creates, reports and deletes it on request.
-//
-//   - Streams group (streams_*.go): decided by package streams below. An empty classic group becomes a
-//     streams group when such a member joins, and the other way round. The broker is asked to create
-//     internal topics (EnsureTopic): success shows in the metadata image, failure is reported by
-//     TopicRefused.
 //
 // # Invariants
 //
@@ -106,10 +114,7 @@
 //	records.go, */records.go   record formats; package records has what the kinds of groups share
 //	memory.go                  what a group costs, and what is refused when the node's share is used up
 //	offset_copies.go           which offsets of a cluster link a group accepts
-//	rebalance.go               what ends a rebalance
-//	timers.go                  when members expire
-//	writes.go                  what is written, and when
-//	consumer_heartbeat.go      consumer groups: from decisions to the log
-//	consumer_timers.go         consumer groups: missing members
+//	rebalance.go, timers.go    classic groups: what ends a rebalance, and when members expire
 //	consumer_classic.go        consumer groups: members that use the classic protocol
+//	*_heartbeat.go             the other kinds: from drafts to decisions, and which timers run
 package group

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"slices"
 	"time"
-
-	"chronik/protocol/kerror"
 )
 
 // expireOffsets deletes expired offsets, and the group itself if nothing else is left of it (KIP-211,
@@ -19,64 +17,37 @@ import (
 // An offset stays if an open transaction has written another one for its partition, and so does a group
 // with pending offsets: the transaction's marker must find them.
 func (g *machine) expireOffsets() {
-	g.enqueue(&op{decide: func() []record {
-		if g.state == dead {
-			return nil
+	g.log.enqueue(g.storing(nil, func() (decision, error) {
+		k := g.kind()
+		records, all := g.offsets.expired(k.retainedSince)
+		if !all || k == &g.share || g.peopled() || !g.classic.unused() || g.bare() {
+			return decision{records: records}, nil
 		}
-		var records []record
-		l := g.limits()
-		for topic, partitions := range g.offsets { // unsorted, since as a rule nothing has expired
-			for partition, c := range partitions {
-				if !l.expiry.Paused && g.expired(topic, c, l.expiry.Now, l.retention) && !g.undecided.unstable(topic, partition) {
-					records = append(records, offsetTombstone(g.id, topic, partition))
-				}
-			}
+		if g.described() {
+			records = append(records, k.tombstones()...)
 		}
-		slices.SortFunc(records, func(a, b record) int { return bytes.Compare(a.key, b.key) })
-		if g.shared == nil && !g.peopled() && len(records) == g.offsets.count() && len(g.pending) == 0 && len(g.undecided) == 0 {
-			if g.stored != nil || g.modern != nil || g.streams != nil {
-				records = append(records, g.groupTombstones()...)
-			}
-			if len(records) > 0 {
-				g.closing = true
-			}
-		}
-		return records
-	}, done: func(code kerror.Code) {
-		if g.closing {
-			g.closed(code)
-		}
-	}})
+		return g.classic.close(records), nil
+	}))
 }
 
-func (g *machine) expired(topic string, c committed, now time.Time, retention time.Duration) bool {
-	base := time.UnixMilli(c.CommittedAt)
-	switch {
-	case g.modern != nil:
-		if g.modern.Reads(topic) {
-			return false
+// expired returns tombstones for the offsets that have expired, and whether no others are left. See kind for
+// retainedSince.
+func (s *offsetStore) expired(retainedSince func(string, committed, time.Duration) (time.Time, bool)) (records []record, all bool) {
+	l := s.limits()
+	over := func(topic string, c committed) bool {
+		since, expires := retainedSince(topic, c, l.retention)
+		if c.ExpireAt != noExpiry {
+			return expires && l.expiry.Now.UnixMilli() >= c.ExpireAt
 		}
-	case g.streams != nil:
-		if g.streams.Reads(topic) {
-			return false
-		}
-	case g.protocolType == "":
-	case g.state == empty:
-		if c.ExpireAt == noExpiry && g.now.Sub(g.since) < retention { // by the monotonic clock
-			return false
-		}
-		if !g.stamp.IsZero() && (!c.Copied || g.stamp.After(base)) {
-			base = g.stamp
-		}
-	case g.state == stable && g.protocolType == consumerProtocolType && g.subscribed != nil:
-		if g.subscribed[topic] {
-			return false
-		}
-	default:
-		return false
+		return expires && l.expiry.Now.Sub(since) >= l.retention
 	}
-	if c.ExpireAt != noExpiry {
-		return now.UnixMilli() >= c.ExpireAt
+	for topic, partitions := range s.table { // unsorted, since as a rule nothing has expired
+		for partition, c := range partitions {
+			if !l.expiry.Paused && over(topic, c) && !s.pending.unstable(topic, partition) {
+				records = append(records, offsetTombstone(s.id, topic, partition))
+			}
+		}
 	}
-	return now.Sub(base) >= retention
+	slices.SortFunc(records, func(a, b record) int { return bytes.Compare(a.key, b.key) })
+	return records, len(records) == s.table.count() && len(s.pending) == 0
 }

@@ -5,55 +5,68 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 )
 
-// read parks a call until a read barrier has confirmed that this coordinator knows everything that was
-// acknowledged. A dead group refuses at once, since its actor stops before a barrier could be answered.
+// read has a call wait for a read barrier. A dead group refuses at once, since its actor stops before a barrier
+// could be answered.
 func (g *machine) read(c *call) {
-	if g.state == dead {
+	if g.dead() {
 		g.reply(c, refuse(c.Request, kerror.CoordinatorNotAvailable))
 		return
 	}
-	g.reads = append(g.reads, c)
-	g.park(c)
+	g.log.read(c)
 }
 
 // barrierPassed answers the reads that waited for this barrier. Replies to earlier barriers are ignored.
 func (g *machine) barrierPassed(now time.Time, number uint64, code kerror.Code) {
 	g.now = now
-	if number != g.barrier {
-		return
-	}
-	calls := g.confirmed
-	g.confirmed = nil
-	for _, c := range calls {
+	for _, c := range g.log.passed(number) {
 		if code != kerror.None {
 			g.reply(c, refuse(c.Request, kerror.NotCoordinator))
-			continue
-		}
-		switch req := c.Request.(type) {
-		case *kmsg.OffsetFetchRequest:
-			if code := g.memberMayFetch(req); code != kerror.None {
-				g.reply(c, refuse(req, code))
-				continue
-			}
-			g.reply(c, g.offsetsOf(req))
-		case *kmsg.ConsumerGroupDescribeRequest:
-			g.reply(c, g.consumerDescription(req))
-		case *kmsg.DescribeGroupsRequest:
-			g.reply(c, g.description(req))
-		case *kmsg.ShareGroupDescribeRequest:
-			g.reply(c, g.shareDescription(req))
-		case *kmsg.StreamsGroupDescribeRequest:
-			g.reply(c, g.streamsDescription(req))
-		case *kmsg.DescribeShareGroupOffsetsRequest:
-			g.describeShareOffsets(c, req)
-		default:
-			panic("BUG: a call that is no read waited for a barrier")
+		} else {
+			g.answerRead(c)
 		}
 	}
 	g.settle()
+}
+
+func (g *machine) answerRead(c *call) {
+	switch req := c.Request.(type) {
+	case *kmsg.OffsetFetchRequest:
+		if code := g.kind().mayFetch(&req.Groups[0]); code != kerror.None {
+			g.reply(c, refuse(req, code))
+			return
+		}
+		g.reply(c, g.offsets.offsetsOf(req))
+	case *kmsg.ConsumerGroupDescribeRequest:
+		r := g.consumer.description(req, g.require(&g.consumer, "Group"))
+		if extension.GroupWhy.In(req) && !g.dead() && !g.absent() {
+			r.Groups[0].UnknownTags.Set(extension.GroupWhy.Tag, g.flight.report(g.id, g.kind()))
+		}
+		g.reply(c, r)
+	case *kmsg.DescribeGroupsRequest:
+		if g.dead() || g.absent() {
+			g.reply(c, absentDescription(req, g.id, "Group "+g.id+" not found."))
+		} else if err := g.require(&g.classic, "Group"); err != nil {
+			g.reply(c, absentDescription(req, g.id, err.Error()))
+		} else {
+			g.reply(c, g.classic.description(req))
+		}
+	case *kmsg.ShareGroupDescribeRequest:
+		g.reply(c, g.share.description(req, g.require(&g.share, "Share group")))
+	case *kmsg.StreamsGroupDescribeRequest:
+		g.reply(c, g.streams.description(req, g.require(&g.streams, "Group")))
+	case *kmsg.DescribeShareGroupOffsetsRequest:
+		var err error
+		if !g.absent() {
+			err = g.require(&g.share, "Share group")
+		}
+		g.share.describeOffsets(c, req, err)
+	default:
+		panic("BUG: a call that is no read waited for a barrier")
+	}
 }
 
 // fetchOffsets handles OffsetFetch in the form of version 8 or later with exactly one group. The caller has
@@ -64,38 +77,38 @@ func (g *machine) fetchOffsets(c *call, req *kmsg.OffsetFetchRequest) {
 		g.read(c)
 		return
 	}
-	g.afterWrites(c, func() { g.read(c) })
+	g.log.afterWrites(c, func() { g.read(c) })
 }
 
 // offsetsOf returns the committed offsets that a request asks for, or all if it names no topics. An offset
 // of an earlier topic with the same name counts as none.
-func (g *machine) offsetsOf(req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
+func (s *offsetStore) offsetsOf(req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
 	r := kmsg.NewPtrOffsetFetchResponse()
 	r.Version = req.Version
 	out := kmsg.NewOffsetFetchResponseGroup()
-	out.Group = g.id
-	catalog := g.limits().topics
+	out.Group = s.id
+	catalog := s.limits().topics
 	if topics := req.Groups[0].Topics; topics != nil {
 		for _, t := range topics {
 			x := kmsg.NewOffsetFetchResponseGroupTopic()
 			x.Topic, x.TopicID = t.Topic, t.TopicID
 			for _, p := range t.Partitions {
-				v, ok := g.offsets.get(t.Topic, p)
+				v, ok := s.table.get(t.Topic, p)
 				if ok && otherTopic(v.TopicID, catalog.StoredAs(t.TopicID)) {
 					ok = false
 				}
-				x.Partitions = append(x.Partitions, g.stable(req, t.Topic, fetched(p, v, ok)))
+				x.Partitions = append(x.Partitions, s.stable(req, t.Topic, fetched(p, v, ok)))
 			}
 			out.Topics = append(out.Topics, x)
 		}
 	} else {
-		for _, topic := range g.offsets.topics() {
+		for _, topic := range s.table.topics() {
 			x := kmsg.NewOffsetFetchResponseGroupTopic()
 			id, _, _ := catalog.Topic(topic)
 			stored := catalog.StoredAs(id)
 			x.Topic = topic
-			for _, p := range g.offsets.partitions(topic) {
-				v, _ := g.offsets.get(topic, p)
+			for _, p := range s.table.partitions(topic) {
+				v, _ := s.table.get(topic, p)
 				if stored != id { // a client cannot tell a mirror from its predecessor by the id
 					if otherTopic(v.TopicID, stored) {
 						continue
@@ -103,7 +116,7 @@ func (g *machine) offsetsOf(req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchRespo
 					v.TopicID = id
 				}
 				x.TopicID = v.TopicID
-				x.Partitions = append(x.Partitions, g.stable(req, topic, fetched(p, v, true)))
+				x.Partitions = append(x.Partitions, s.stable(req, topic, fetched(p, v, true)))
 			}
 			if len(x.Partitions) > 0 {
 				out.Topics = append(out.Topics, x)
@@ -116,8 +129,8 @@ func (g *machine) offsetsOf(req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchRespo
 
 // stable replaces an offset with UNSTABLE_OFFSET_COMMIT if the client requires stable offsets and an open
 // transaction has written another one (KIP-447).
-func (g *machine) stable(req *kmsg.OffsetFetchRequest, topic string, x kmsg.OffsetFetchResponseGroupTopicPartition) kmsg.OffsetFetchResponseGroupTopicPartition {
-	if req.RequireStable && g.undecided.unstable(topic, x.Partition) {
+func (s *offsetStore) stable(req *kmsg.OffsetFetchRequest, topic string, x kmsg.OffsetFetchResponseGroupTopicPartition) kmsg.OffsetFetchResponseGroupTopicPartition {
+	if req.RequireStable && s.pending.unstable(topic, x.Partition) {
 		none := ""
 		x.Offset, x.LeaderEpoch, x.Metadata, x.ErrorCode = -1, -1, &none, int16(kerror.UnstableOffsetCommit)
 	}

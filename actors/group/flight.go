@@ -7,13 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"chronik/actors/group/consumer"
 	"chronik/actors/group/share"
 	"chronik/actors/group/streams"
 	"chronik/protocol/batch"
-	"chronik/protocol/extension"
 )
 
 // The flight recorder keeps the reasons for a group's last rebalances, for groups of any protocol. It is
@@ -75,13 +72,12 @@ type recorder struct {
 
 // note returns the header of a record of the group's metadata: the last episodes, including the one that
 // begins with this record. It is nil if there are none.
-func (g *machine) note() []byte {
-	r := &g.flight
+func (r *recorder) note(now time.Time, groupType string) []byte {
 	last := append([]Episode{}, r.episodes...)
 	switch open := r.open(); {
 	case r.deciding == "":
 	case open == nil:
-		last = append(last, Episode{Began: g.now, TookMs: underWay, Why: r.deciding, Type: g.groupType()})
+		last = append(last, Episode{Began: now, TookMs: underWay, Why: r.deciding, Type: groupType})
 	default:
 		e := &last[len(last)-1]
 		e.Also = append(slices.Clone(e.Also), r.deciding)
@@ -113,43 +109,11 @@ func noteHeaders(note []byte) []batch.RecordHeader {
 
 // recall restores the episodes from a record's header while the log is loaded. An unreadable header is
 // ignored.
-func (g *machine) recall(note []byte) {
+func (r *recorder) recall(note []byte) {
 	var last []Episode
 	if json.Unmarshal(note, &last) == nil && len(last) <= maxNoted {
-		g.flight.episodes = last
+		r.episodes = last
 	}
-}
-
-// recalled closes an episode that was under way when the coordinator changed, unless a consumer, share or
-// streams group is still rebalancing.
-func (g *machine) recalled() {
-	e := g.flight.open()
-	switch epoch, members, done := g.settled(); {
-	case e == nil:
-	case done:
-		e.TookMs, e.Epoch, e.Members = unknownTook, epoch, members
-	case g.groupType() != typeClassic:
-	case g.state == stable && g.stamp.After(e.Began):
-		e.TookMs, e.Epoch, e.Members = g.stamp.Sub(e.Began).Milliseconds(), g.generation, len(g.members)
-	default:
-		e.TookMs = unknownTook
-	}
-}
-
-// settled returns the epoch and the number of members of a consumer, share or streams group. done reports
-// whether all members have their target assignments, or nobody is left.
-func (g *machine) settled() (epoch int32, members int, done bool) {
-	switch {
-	case g.modern != nil:
-		s := g.modern.State()
-		return g.modern.Epoch, len(g.modern.Members), s == consumer.StateStable || s == consumer.StateEmpty
-	case g.shared != nil:
-		return g.shared.Epoch, len(g.shared.Members), g.shared.Settled()
-	case g.streams != nil:
-		s := g.streams.StateName()
-		return g.streams.Epoch, len(g.streams.Members), s == streams.StateStable || s == streams.StateEmpty
-	}
-	return 0, 0, false
 }
 
 // notable reports whether a record is a group's own metadata, of any protocol.
@@ -166,16 +130,15 @@ func (r *recorder) open() *Episode {
 }
 
 // because records why the current input may cause a rebalance. Only the first reason is kept.
-func (g *machine) because(format string, args ...any) {
-	if g.flight.cause == "" {
+func (r *recorder) because(format string, args ...any) {
+	if r.cause == "" {
 		text := fmt.Sprintf(format, args...)
-		g.flight.cause = text[:min(len(text), maxReason)]
+		r.cause = text[:min(len(text), maxReason)]
 	}
 }
 
 // rebalanceBegins starts an episode, or adds the reason to the one under way, which it prolongs.
-func (g *machine) rebalanceBegins() {
-	r := &g.flight
+func (r *recorder) rebalanceBegins(now time.Time, groupType string) {
 	why := r.cause
 	if r.cause = ""; why == "" {
 		why = "unknown"
@@ -192,76 +155,24 @@ func (g *machine) rebalanceBegins() {
 		r.episodes = append(r.episodes[:0], r.episodes[1:]...)
 		r.dropped++
 	}
-	r.episodes = append(r.episodes, Episode{Began: g.now, TookMs: underWay, Why: why, Type: g.groupType()})
+	r.episodes = append(r.episodes, Episode{Began: now, TookMs: underWay, Why: why, Type: groupType})
 }
 
 // rebalanceEnds closes the episode under way: all members have their assignments, or nobody is left.
-func (g *machine) rebalanceEnds(epoch int32, members int) {
-	if e := g.flight.open(); e != nil {
-		e.TookMs, e.Epoch, e.Members, e.Type = g.now.Sub(e.Began).Milliseconds(), epoch, members, g.groupType()
+func (r *recorder) rebalanceEnds(now time.Time, groupType string, epoch int32, members int) {
+	if e := r.open(); e != nil {
+		e.TookMs, e.Epoch, e.Members, e.Type = now.Sub(e.Began).Milliseconds(), epoch, members, groupType
 	}
 }
 
-// step records what a decision did to a consumer, share or streams group.
-func (g *machine) step(why string) {
-	if why != "" {
-		g.flight.cause = ""
-		g.because("%s", why)
-		g.rebalanceBegins()
+// report returns the flight record of a group, as clients get it.
+func (r *recorder) report(id string, k kind) []byte {
+	s, waiting := k.status(), k.waitingFor()
+	if len(waiting) > maxAlso {
+		waiting = append(waiting[:maxAlso:maxAlso], fmt.Sprintf("and %d more", len(waiting)-maxAlso))
 	}
-	if epoch, members, done := g.settled(); done {
-		g.rebalanceEnds(epoch, members)
-	}
-}
-
-// waitingFor describes the members for which a rebalance under way waits.
-func (g *machine) waitingFor() (out []string) {
-	if g.modern != nil {
-		for _, id := range g.modern.IDs() {
-			if m := g.modern.Members[id]; !m.Reconciled(g.modern.TargetEpoch) {
-				out = append(out, fmt.Sprintf("%s: epoch %d of %d, %s", consumerName(m), m.Epoch, g.modern.TargetEpoch, m.State))
-			}
-		}
-	}
-	if g.shared != nil {
-		for _, id := range g.shared.IDs() {
-			if m := g.shared.Members[id]; m.Epoch != g.shared.Epoch {
-				out = append(out, fmt.Sprintf("%v: epoch %d of %d", m, m.Epoch, g.shared.Epoch))
-			}
-		}
-	}
-	out = append(out, g.streamersAwaited()...)
-	for _, m := range g.members {
-		switch {
-		case g.state == preparing && m.join == nil:
-			out = append(out, m.String()+" has not rejoined")
-		case g.state == completing && g.unsynced[m.id]:
-			out = append(out, m.String()+" has not sent SyncGroup")
-		}
-	}
-	if len(out) > maxAlso {
-		out = append(out[:maxAlso:maxAlso], fmt.Sprintf("and %d more", len(out)-maxAlso))
-	}
-	return out
-}
-
-func (m *member) String() string {
-	if m.static() {
-		return fmt.Sprintf("member %s (%s, static %s)", m.id, m.clientID, *m.instance)
-	}
-	return fmt.Sprintf("member %s (%s)", m.id, m.clientID)
-}
-
-// attachFlight adds the flight record to a response if the request asks for it.
-func (g *machine) attachFlight(req *kmsg.ConsumerGroupDescribeRequest, x *kmsg.ConsumerGroupDescribeResponseGroup) {
-	if !extension.GroupWhy.In(req) || g.state == dead || g.absent() {
-		return
-	}
-	f := Flight{Group: g.id, Type: g.groupType(), State: g.stateName(), Epoch: g.generation, Since: g.flight.since.UTC(),
-		Waiting: g.waitingFor(), Episodes: append([]Episode{}, g.flight.episodes...), Dropped: g.flight.dropped}
-	if f.Type != typeClassic {
-		f.Epoch, _, _ = g.settled()
-	}
+	f := Flight{Group: id, Type: k.name(), State: s.state, Epoch: s.epoch, Since: r.since.UTC(),
+		Waiting: waiting, Episodes: append([]Episode{}, r.episodes...), Dropped: r.dropped}
 	for i := range f.Episodes {
 		f.Episodes[i].Began = f.Episodes[i].Began.UTC()
 	}
@@ -269,5 +180,5 @@ func (g *machine) attachFlight(req *kmsg.ConsumerGroupDescribeRequest, x *kmsg.C
 	if err != nil {
 		panic("BUG: a flight does not encode: " + err.Error())
 	}
-	x.UnknownTags.Set(extension.GroupWhy.Tag, b)
+	return b
 }

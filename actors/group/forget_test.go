@@ -13,7 +13,7 @@ func TestForgetWhatIsNotThere(t *testing.T) {
 	allocations := func(offsets int32) float64 {
 		r := newRig(t)
 		for p := range offsets {
-			r.m.offsets.set("t", p, committed{})
+			r.m.offsets.table.set("t", p, committed{})
 		}
 		deleted := map[string]kafka.TopicID{"u": grouptest.IDOf("u")}
 		return testing.AllocsPerRun(10, func() { r.m.forget(r.now, deleted) })

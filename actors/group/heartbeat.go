@@ -7,7 +7,7 @@ import (
 )
 
 // heartbeat handles Heartbeat 0-4. Version notes: 3 adds static members (KIP-345).
-func (g *machine) heartbeat(c *call, req *kmsg.HeartbeatRequest) {
+func (g *classicGroup) heartbeat(c *call, req *kmsg.HeartbeatRequest) {
 	m, code := g.member(req.MemberID, req.InstanceID, req.Generation)
 	switch {
 	case code != kerror.None:

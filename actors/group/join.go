@@ -14,13 +14,11 @@ import (
 // again with it (KIP-394). 5 adds static members (KIP-345). 8 adds a reason (KIP-800), which is only
 // recorded. From 9 on, a restarted static member that leads the group is told to skip the assignment
 // (KIP-814).
-func (g *machine) joinGroup(c *call, req *kmsg.JoinGroupRequest) {
+func (g *classicGroup) joinGroup(c *call, req *kmsg.JoinGroupRequest) {
 	fresh := req.MemberID == ""
 	switch {
 	case g.state == dead, g.closing:
 		g.refuseJoin(c, req.MemberID, kerror.CoordinatorNotAvailable)
-	case !fresh && g.vacant():
-		g.refuseJoin(c, req.MemberID, kerror.UnknownMemberID)
 	case !g.room(req.MemberID):
 		delete(g.pending, req.MemberID)
 		if m := g.byID[req.MemberID]; m != nil {
@@ -39,7 +37,7 @@ func (g *machine) joinGroup(c *call, req *kmsg.JoinGroupRequest) {
 
 // room reports whether group.max.size lets a member join. While a rebalance is being prepared, only members
 // that have already joined count, so that a group that was too large shrinks to the limit.
-func (g *machine) room(id string) bool {
+func (g *classicGroup) room(id string) bool {
 	limit := g.limits().maxSize
 	m := g.byID[id]
 	switch {
@@ -52,7 +50,7 @@ func (g *machine) room(id string) bool {
 	}
 }
 
-func (g *machine) joinNew(c *call, req *kmsg.JoinGroupRequest) {
+func (g *classicGroup) joinNew(c *call, req *kmsg.JoinGroupRequest) {
 	if req.InstanceID != nil {
 		id := g.newMemberID(*req.InstanceID)
 		if current, ok := g.static[*req.InstanceID]; ok {
@@ -73,7 +71,7 @@ func (g *machine) joinNew(c *call, req *kmsg.JoinGroupRequest) {
 	g.addMember(c, req, id)
 }
 
-func (g *machine) joinKnown(c *call, req *kmsg.JoinGroupRequest) {
+func (g *classicGroup) joinKnown(c *call, req *kmsg.JoinGroupRequest) {
 	if _, ok := g.pending[req.MemberID]; ok && req.InstanceID == nil {
 		g.addMember(c, req, req.MemberID)
 		return
@@ -102,7 +100,7 @@ func (g *machine) joinKnown(c *call, req *kmsg.JoinGroupRequest) {
 }
 
 // addMember adds a new member, which waits for the next generation.
-func (g *machine) addMember(c *call, req *kmsg.JoinGroupRequest, id string) {
+func (g *classicGroup) addMember(c *call, req *kmsg.JoinGroupRequest, id string) {
 	if len(g.members) == 0 {
 		g.protocolType = req.ProtocolType
 	}
@@ -112,23 +110,23 @@ func (g *machine) addMember(c *call, req *kmsg.JoinGroupRequest, id string) {
 		g.newcomers = true
 	}
 	g.add(m)
-	g.because("%v joined%s", m, said(req.Reason))
-	g.expect(m, newMemberJoinTimeout)
+	g.flight.because("%v joined%s", m, said(req.Reason))
+	g.deadlines.start(m.id, sessionTimer, newMemberJoinTimeout)
 	g.rebalance()
 }
 
 // rejoin makes a known member wait for the next generation.
-func (g *machine) rejoin(c *call, req *kmsg.JoinGroupRequest, m *member) {
+func (g *classicGroup) rejoin(c *call, req *kmsg.JoinGroupRequest, m *member) {
 	if m.id == g.leader {
-		g.because("%v (the leader) rejoined%s", m, said(req.Reason))
+		g.flight.because("%v (the leader) rejoined%s", m, said(req.Reason))
 	} else {
-		g.because("%v rejoined%s", m, said(req.Reason))
+		g.flight.because("%v rejoined%s", m, said(req.Reason))
 	}
 	g.supersede(m)
 	m.update(req)
 	m.join = c
 	if m.unknown {
-		g.expect(m, newMemberJoinTimeout)
+		g.deadlines.start(m.id, sessionTimer, newMemberJoinTimeout)
 	} else {
 		g.alive(m)
 	}
@@ -137,7 +135,7 @@ func (g *machine) rejoin(c *call, req *kmsg.JoinGroupRequest, m *member) {
 
 // supersede answers a member's parked requests with REBALANCE_IN_PROGRESS, for example because the member
 // has sent a new one on another connection.
-func (g *machine) supersede(m *member) {
+func (g *classicGroup) supersede(m *member) {
 	if m.join != nil {
 		g.refuseJoin(m.join, m.id, kerror.RebalanceInProgress)
 		m.join = nil
@@ -150,7 +148,7 @@ func (g *machine) supersede(m *member) {
 
 // replaceStatic gives the place of a static member to its new incarnation, under a new member id, and
 // fences the old one. This causes no rebalance if the group is stable and its protocol does not change.
-func (g *machine) replaceStatic(c *call, req *kmsg.JoinGroupRequest, m *member, id string) {
+func (g *classicGroup) replaceStatic(c *call, req *kmsg.JoinGroupRequest, m *member, id string) {
 	old := *m
 	oldLeader := g.leader
 	g.fence(m)
@@ -158,7 +156,7 @@ func (g *machine) replaceStatic(c *call, req *kmsg.JoinGroupRequest, m *member, 
 	m.clientID, m.clientHost = c.ClientID, c.ClientHost
 	m.update(req)
 	g.alive(m)
-	g.because("%v replaced %s%s", m, old.id, said(req.Reason))
+	g.flight.because("%v replaced %s%s", m, old.id, said(req.Reason))
 	switch {
 	case g.state == stable && g.elect() == g.protocolName():
 		g.storeReplacement(c, m, &old, oldLeader)
@@ -182,7 +180,7 @@ func said(reason *string) string {
 }
 
 // fence answers the parked requests of a static member's old incarnation with FENCED_INSTANCE_ID.
-func (g *machine) fence(m *member) {
+func (g *classicGroup) fence(m *member) {
 	if m.join != nil {
 		g.refuseJoin(m.join, m.id, kerror.FencedInstanceID)
 	}
@@ -193,15 +191,12 @@ func (g *machine) fence(m *member) {
 }
 
 // rename changes the id of a static member wherever it is used.
-func (g *machine) rename(m *member, id string) {
+func (g *classicGroup) rename(m *member, id string) {
 	delete(g.byID, m.id)
 	if g.leader == m.id {
 		g.leader = id
 	}
-	if g.unsynced[m.id] {
-		delete(g.unsynced, m.id)
-		g.unsynced[id] = true
-	}
+	g.deadlines.rename(m.id, id)
 	m.id = id
 	g.byID[id] = m
 	g.static[*m.instance] = id
@@ -209,9 +204,9 @@ func (g *machine) rename(m *member, id string) {
 
 // storeReplacement writes the group with the new member id and then answers the join. If the write fails,
 // the old incarnation gets its place back.
-func (g *machine) storeReplacement(c *call, m *member, old *member, oldLeader string) {
+func (g *classicGroup) storeReplacement(c *call, m *member, old *member, oldLeader string) {
 	id, generation := m.id, g.generation
-	g.enqueue(&op{call: c, decide: func() []record {
+	g.log.enqueue(&op{call: c, decide: func() []record {
 		if g.byID[id] != m || g.state != stable || g.generation != generation {
 			// A rebalance began while this waited for its turn: the member must join again.
 			g.refuseJoin(c, id, kerror.RebalanceInProgress)
@@ -248,11 +243,11 @@ func (g *machine) storeReplacement(c *call, m *member, old *member, oldLeader st
 
 // answerJoin tells a member its generation. withMembers adds the list of all members, for the leader; skip
 // tells it not to make an assignment.
-func (g *machine) answerJoin(c *call, id string, withMembers, skip bool) {
+func (g *classicGroup) answerJoin(c *call, id string, withMembers, skip bool) {
 	g.reply(c, g.joinResponse(c.Request.GetVersion(), id, withMembers, skip))
 }
 
-func (g *machine) joinResponse(version int16, id string, withMembers, skip bool) *kmsg.JoinGroupResponse {
+func (g *classicGroup) joinResponse(version int16, id string, withMembers, skip bool) *kmsg.JoinGroupResponse {
 	r := kmsg.NewPtrJoinGroupResponse()
 	r.Version = version
 	r.Generation, r.MemberID, r.LeaderID, r.SkipAssignment = g.generation, id, g.leader, skip
@@ -268,15 +263,9 @@ func (g *machine) joinResponse(version int16, id string, withMembers, skip bool)
 	return r
 }
 
-func (g *machine) refuseJoin(c *call, id string, code kerror.Code) {
-	r := refuse(c.Request, code).(*kmsg.JoinGroupResponse)
-	r.MemberID = id
-	g.reply(c, r)
-}
-
-// joinTimer ends the wait for members. The initial one, of a group that was empty, is extended while new
+// joinWait ends the wait for members. The initial one, of a group that was empty, is extended while new
 // members arrive, up to the group's rebalance timeout.
-type joinTimer struct {
+type joinWait struct {
 	at        time.Time // zero: not running
 	initial   bool
 	delay     time.Duration

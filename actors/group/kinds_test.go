@@ -66,7 +66,7 @@ func TestTwoKindsAtOnce(t *testing.T) {
 			if code := x.second(r); code != x.want {
 				t.Error(code)
 			}
-			if r.m.modern != nil || r.m.stored != nil || len(r.m.members) > 0 {
+			if r.m.consumer.Group != nil || r.m.classic.stored != nil || len(r.m.classic.members) > 0 {
 				t.Error("the group is of two kinds")
 			}
 		})
@@ -106,7 +106,7 @@ func TestAlteredTwice(t *testing.T) {
 	alter.GroupID = "g"
 	alter.Topics = []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: "t", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{}}}}
 	both := []uint64{r.ask("c", alter), r.ask("d", alter)}
-	for token := range r.m.sharing.token {
+	for token := range r.m.share.states.token {
 		made := kmsg.NewPtrInitializeShareGroupStateResponse()
 		made.Topics = []kmsg.InitializeShareGroupStateResponseTopic{{Partitions: []kmsg.InitializeShareGroupStateResponseTopicPartition{{}}}}
 		r.m.shareAnswered(r.now, token+1, &message.ShareReply{Response: made}, nil)
@@ -128,7 +128,7 @@ func TestTimerOfADeletedShareGroup(t *testing.T) {
 	leave := *beat
 	leave.MemberEpoch = share.Leaving
 	r.ask("s", &leave)
-	made := r.m.sharing.token
+	made := r.m.share.states.token
 	deletion := kmsg.NewPtrDeleteGroupsRequest()
 	deletion.Groups = []string{"g"}
 	r.ask("c", deletion)
@@ -157,7 +157,7 @@ func TestThreeKindsOneAfterTheOther(t *testing.T) {
 	join := r.ask("c", joinRequest(3, ""))
 	r.holdAppends = false
 	r.decide(kerror.None)
-	if j := at[*kmsg.JoinGroupResponse](r, join); r.m.shared == nil || kerror.Code(j.ErrorCode) != kerror.InconsistentGroupProtocol {
+	if j := at[*kmsg.JoinGroupResponse](r, join); r.m.share.Group == nil || kerror.Code(j.ErrorCode) != kerror.InconsistentGroupProtocol {
 		t.Fatalf("%+v", j)
 	}
 }

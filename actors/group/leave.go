@@ -9,7 +9,7 @@ import (
 // leaveGroup handles LeaveGroup 0-5, for one member up to version 2, and for several from 3 on (KIP-345).
 // An administrator may identify a static member by its instance id alone. Version 5 adds a reason
 // (KIP-800).
-func (g *machine) leaveGroup(c *call, req *kmsg.LeaveGroupRequest) {
+func (g *classicGroup) leaveGroup(c *call, req *kmsg.LeaveGroupRequest) {
 	if g.state == dead {
 		g.reply(c, refuse(req, kerror.CoordinatorNotAvailable))
 		return
@@ -33,7 +33,7 @@ func (g *machine) leaveGroup(c *call, req *kmsg.LeaveGroupRequest) {
 	}
 	// The members have left even if the record cannot be written. Still, the response waits for it, so that
 	// the next coordinator normally knows that they have left.
-	g.afterWrites(c, func() { g.reply(c, r) })
+	g.log.afterWrites(c, func() { g.reply(c, r) })
 }
 
 func leaving(req *kmsg.LeaveGroupRequest) []kmsg.LeaveGroupRequestMember {
@@ -46,7 +46,7 @@ func leaving(req *kmsg.LeaveGroupRequest) []kmsg.LeaveGroupRequestMember {
 }
 
 // leave removes one member. The caller must call afterRemoval.
-func (g *machine) leave(id string, instance *string, reason string) kerror.Code {
+func (g *classicGroup) leave(id string, instance *string, reason string) kerror.Code {
 	if id == "" && instance != nil {
 		current, ok := g.static[*instance]
 		if !ok {
@@ -60,14 +60,14 @@ func (g *machine) leave(id string, instance *string, reason string) kerror.Code 
 	}
 	m, code := g.known(id, instance)
 	if code == kerror.None {
-		g.because("%v left%s", m, reason)
+		g.flight.because("%v left%s", m, reason)
 		g.expel(m)
 	}
 	return code
 }
 
 // expel removes a member and answers its parked requests.
-func (g *machine) expel(m *member) {
+func (g *classicGroup) expel(m *member) {
 	if m.join != nil {
 		g.refuseJoin(m.join, "", kerror.UnknownMemberID)
 	}
@@ -79,7 +79,7 @@ func (g *machine) expel(m *member) {
 }
 
 // afterRemoval starts or continues a rebalance after members were removed.
-func (g *machine) afterRemoval() {
+func (g *classicGroup) afterRemoval() {
 	switch g.state {
 	case stable, completing:
 		g.rebalance()

@@ -38,7 +38,7 @@ func (s *shard) Replay(h *batch.Header, raw []byte, records iter.Seq2[batch.Reco
 			if known := s.txns[h.ProducerID]; known != nil {
 				for id := range known.groups {
 					if m := s.replayed.machines[id]; m != nil {
-						m.applyEnd(endedTxn{h.ProducerID, marker.Commit, h.BaseOffset})
+						m.offsets.applyEnd(endedTxn{h.ProducerID, marker.Commit, h.BaseOffset})
 						if m.bare() { // its only offsets were aborted
 							delete(s.replayed.machines, id)
 						}
@@ -67,7 +67,7 @@ func (s *shard) Replay(h *batch.Header, raw []byte, records iter.Seq2[batch.Reco
 			s.replayed.machines[f.Group] = m
 		}
 		if h.Transactional() {
-			m.applyPending(h.ProducerID, f, r.Offset)
+			m.offsets.applyPending(h.ProducerID, f, r.Offset)
 			s.note(h.ProducerID, f.Group)
 		} else {
 			m.apply(f, r.Offset)
@@ -75,7 +75,7 @@ func (s *shard) Replay(h *batch.Header, raw []byte, records iter.Seq2[batch.Reco
 		}
 		for i := range r.Headers {
 			if r.Headers[i].Key == noteHeader {
-				m.recall(r.Headers[i].Value)
+				m.flight.recall(r.Headers[i].Value)
 			}
 		}
 		if m.bare() {
@@ -94,8 +94,8 @@ func (s *shard) Loaded(ctx actor.Context, took time.Duration) {
 		m := machines[id]
 		m.restore(now)
 		var replaced map[string]kafka.TopicID // while this partition had no leader
-		if m.shared != nil {
-			replaced = catalog{s.node.View.Image()}.replaced(m.shared.State)
+		if m.share.Group != nil {
+			replaced = catalog{s.node.View.Image()}.replaced(m.share.State)
 		}
 		e := s.spawn(ctx, m, true)
 		if len(replaced) > 0 {

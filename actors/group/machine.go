@@ -1,127 +1,48 @@
 package group
 
 import (
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors"
-	"chronik/actors/group/consumer"
-	"chronik/actors/group/share"
-	"chronik/actors/group/streams"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
-	"chronik/wal"
 )
 
-// call is a request that waits for its response. It is answered exactly once (machine.reply).
-type call struct {
-	message.GroupCall
-	answered bool
-	reserved int64 // memory that it holds until it is answered
-	// late is when the call is answered with COORDINATOR_NOT_AVAILABLE at the latest; zero: it waits for other
-	// members.
-	late time.Time
-}
-
-// limits are the settings that apply to a group, and its view of the cluster, at the time of one input.
-type limits struct {
-	initialDelay    time.Duration // group.initial.rebalance.delay.ms
-	maxSize         int           // group.max.size; 0: none
-	retention       time.Duration // offsets.retention.minutes
-	retentionCheck  time.Duration // offsets.retention.check.interval.ms
-	metadataMaxSize int           // offset.metadata.max.bytes
-	expiry          actors.Expiry
-	consumer        consumer.Limits
-	share           share.Limits
-	streams         streams.Limits
-	topics          consumer.Topics
-	logOf           func(kafka.TopicID, int32) (wal.GroupID, bool) // the Raft group of a partition
-}
-
-// reply is a response to be sent.
-type reply struct {
-	to       message.ReplyTo
-	response kmsg.Response
-}
-
-// outbox is what an input asks the actor to do.
-type outbox struct {
-	append  []record   // one batch; answered by machine.appended
-	txn     *txnAppend // the transaction of that batch; nil: none
-	barrier uint64     // 0, or the number of a read barrier to ask for; answered by machine.barrierPassed
-	replies []reply
-	offsets []offsetChange       // for the lag monitor
-	shares  []*message.ShareCall // answered by machine.shareAnswered
-	ends    []*message.ShareEnd  // likewise
-	// topics are the internal topics of a streams group that must be created; machine.topicRefused is told of
-	// failures.
-	topics []message.CreateTopic
-}
-
-// machine is the state machine of one group. It has a single owner; see doc.go.
+// machine is the state machine of one group. It passes each input to the parts below, none of which knows it,
+// and decides what concerns several of them. It has a single owner; see doc.go.
 type machine struct {
-	id     string
-	limits func() limits
-	newID  func() string // unique part of a member id
-	now    time.Time     // of the input being handled
-	out    outbox
+	groupIO
+	log     logQueue
+	flight  recorder
+	offsets offsetStore
 
-	// Persistent: only apply changes these.
-	offsets    offsetTable
-	stored     *kmsg.GroupMetadataValue // last stored metadata of a classic group; nil: none
-	modern     *consumer.Group          // nil: not a consumer group
-	shared     *share.Group             // nil: not a share group
-	streams    *streams.Group           // nil: not a streams group
-	undecided  pendingOffsets           // offsets written in open transactions
-	endedSince []endedTxn               // markers that were reported while an append is under way
+	// See kind.
+	classic  classicGroup
+	consumer consumerGroup
+	share    shareGroup
+	streams  streamsGroup
 
-	// Soft.
-	state        state
-	previous     state
-	since        time.Time // when the state last changed; zero: unknown
-	stamp        time.Time // since, as it is stored; only this one outlasts a change of the coordinator
-	protocolType string
-	protocol     *string
-	generation   int32
-	leader       string             // member id, "" without members
-	members      []*member          // in order of arrival
-	byID         map[string]*member // the same
-	static       map[string]string  // group.instance.id -> member id
-	pending      map[string]time.Time
-	unsynced     map[string]bool // members that have not sent SyncGroup in this generation
-	newcomers    bool            // somebody joined since the initial rebalance was last delayed
-	subscribed   map[string]bool // topics of a consumer group's members; nil: not known
-	joinTimer    joinTimer
-	syncDeadline time.Time
-	expiryAt     time.Time
-	closing      bool // the group's tombstones are being written
-	converting   bool // a decision is being stored that changes the group's kind
-	reporting    bool // changes of offsets go into the outbox
-	watch        watch
-	sharing      sharing
-	streaming    streaming
-	flight       recorder
-	footprint    footprint
-	copies       offsetCopies
-
-	queue     []*op
-	inflight  []*op    // operations whose records are being appended
-	writing   []record // these records
-	barrier   uint64   // number of the newest read barrier
-	reads     []*call  // calls that wait for a barrier that is still to be requested
-	confirmed []*call  // calls that wait for the barrier that was requested
-	parked    []*call  // all calls that wait for the log, with their deadlines
-	soonest   time.Time
+	converting bool       // a decision is being stored that changes the group's kind
+	endedSince []endedTxn // markers that were reported while an append is under way
+	expiryAt   time.Time
+	footprint  footprint
+	copies     offsetCopies
 }
 
 // newMachine returns a group that does not exist yet: Empty, generation 0, nothing stored.
 func newMachine(id string, newID func() string, l func() limits) *machine {
-	return &machine{
-		id: id, limits: l, newID: newID,
-		offsets: offsetTable{}, byID: map[string]*member{}, static: map[string]string{}, pending: map[string]time.Time{}, unsynced: map[string]bool{},
-	}
+	g := &machine{groupIO: groupIO{id: id, limits: l, newID: newID}}
+	io := &g.groupIO
+	g.log = logQueue{groupIO: io}
+	g.offsets = offsetStore{groupIO: io, table: offsetTable{}}
+	g.classic = newClassicGroup(io, &g.log, &g.flight)
+	g.consumer = consumerGroup{groupIO: io, deadlines: deadlines{io: io}}
+	g.share = shareGroup{groupIO: io, deadlines: deadlines{io: io}, log: &g.log, states: shareStates{groupIO: io}}
+	g.streams = streamsGroup{groupIO: io, deadlines: deadlines{io: io}}
+	return g
 }
 
 // apply updates the persistent state with one record. It never fails, is deterministic, and does the same
@@ -130,39 +51,56 @@ func (g *machine) apply(f fact, at kafka.Offset) {
 	switch {
 	case f.Other:
 	case f.Consumer != nil:
-		g.applyConsumer(f)
+		g.consumer.apply(f.Consumer)
 	case f.Share != nil:
-		g.applyShare(f)
+		g.share.apply(f.Share)
 	case f.Streams != nil:
-		g.applyStreams(f)
+		g.streams.apply(f.Streams)
 	case f.IsGroup:
-		g.stored = f.Stored
+		g.classic.stored = f.Stored
 	default:
-		before := g.offsets.bytes(f.Topic, f.Partition)
-		defer func() { g.footprint.offsets += g.offsets.bytes(f.Topic, f.Partition) - before }()
-		if f.Offset == nil {
-			g.offsets.remove(f.Topic, f.Partition)
-			g.undecided.remove(f.Topic, f.Partition) // otherwise the transaction's marker would undo the deletion
-			g.offsetApplied(f.Topic, f.Partition)
-			return
-		}
-		c := *f.Offset
-		c.at = at
-		g.offsets.set(f.Topic, f.Partition, c)
-		g.offsetApplied(f.Topic, f.Partition)
+		g.offsets.apply(f, at)
 	}
 }
 
-// vacant reports whether nothing of the group is stored, nobody is in it, and nothing is under way.
-func (g *machine) vacant() bool {
-	return g.state == empty && g.bare() && len(g.members) == 0 && len(g.pending) == 0 &&
-		len(g.queue) == 0 && len(g.inflight) == 0 && len(g.reads) == 0 && len(g.confirmed) == 0 && len(g.sharing.asked) == 0
+// restore starts a new group, or derives the soft state from the persistent state after the log was replayed.
+func (g *machine) restore(now time.Time) {
+	g.now = now
+	if g.flight.since.IsZero() {
+		g.flight.since = now
+	}
+	g.expiryAt = now.Add(g.limits().retentionCheck)
+	g.due(g.expiryAt)
+	k := g.kind()
+	k.restore()
+	if e := g.flight.open(); e != nil && k.settled() { // it ended while the coordinator changed
+		e.TookMs, e.Epoch, e.Members = unknownTook, k.status().epoch, k.size()
+	}
 }
 
+// dead reports whether the group was deleted, so that its actor is about to stop.
+func (g *machine) dead() bool { return g.classic.state == dead }
+
+// described reports whether metadata of the group is stored.
+func (g *machine) described() bool { return g.classic.stored != nil || g.kind() != &g.classic }
+
 // bare reports whether nothing of the group is stored.
-func (g *machine) bare() bool {
-	return g.stored == nil && g.modern == nil && g.shared == nil && g.streams == nil && len(g.offsets) == 0 && len(g.undecided) == 0
+func (g *machine) bare() bool { return !g.described() && g.offsets.empty() }
+
+// absent reports whether the group does not exist for clients: it has no members, and nothing of it is
+// stored.
+func (g *machine) absent() bool { return g.classic.unused() && g.bare() }
+
+// vacant reports whether the group is absent and nothing is under way.
+func (g *machine) vacant() bool {
+	return g.absent() && g.log.idle() && len(g.log.reads) == 0 && len(g.log.confirmed) == 0 && len(g.share.states.asked) == 0
 }
+
+// peopled reports whether the group has members, of any protocol.
+func (g *machine) peopled() bool { return g.classic.state != empty || g.kind().size() > 0 }
+
+// note returns the header of a record of the group's metadata.
+func (g *machine) note() []byte { return g.flight.note(g.now, g.kind().name()) }
 
 // handle handles one request.
 func (g *machine) handle(now time.Time, c *call) {
@@ -171,27 +109,18 @@ func (g *machine) handle(now time.Time, c *call) {
 	g.settle()
 }
 
-// dispatch passes a request to the handler for this kind of group.
+// dispatch passes a request to its handler.
 func (g *machine) dispatch(c *call) {
-	if r := g.otherThanShare(c.Request); r != nil {
-		g.reply(c, r)
-		return
-	}
-	if g.otherThanStreams(c) {
+	if g.share.Group != nil && concernsOffsets(c.Request) { // a share group has none
+		g.reply(c, refuse(c.Request, kerror.GroupIDNotFound))
 		return
 	}
 	switch req := c.Request.(type) {
-	case *kmsg.JoinGroupRequest:
-		g.byProtocol(c, func() { g.joinGroup(c, req) }, func() { g.consumerJoin(c, req) })
-	case *kmsg.SyncGroupRequest:
-		g.byProtocol(c, func() { g.syncGroup(c, req) }, func() { g.consumerSync(c, req) })
-	case *kmsg.HeartbeatRequest:
-		g.byProtocol(c, func() { g.heartbeat(c, req) }, func() { g.consumerBeat(c, req) })
-	case *kmsg.LeaveGroupRequest:
-		g.byProtocol(c, func() { g.leaveGroup(c, req) }, func() { g.consumerLeave(c, req) })
+	case *kmsg.JoinGroupRequest, *kmsg.SyncGroupRequest, *kmsg.HeartbeatRequest, *kmsg.LeaveGroupRequest:
+		g.classicRequest(c)
 	case *kmsg.OffsetCommitRequest:
 		if c.Copy != nil {
-			g.enqueue(g.copies.commit(g, c, req))
+			g.commitCopies(c, req)
 			return
 		}
 		g.commitOffsets(c, req)
@@ -207,7 +136,7 @@ func (g *machine) dispatch(c *call) {
 	case *kmsg.StreamsGroupHeartbeatRequest:
 		g.streamsHeartbeat(c, req)
 	case *kmsg.StreamsGroupTopologyDescriptionUpdateRequest:
-		g.reply(c, g.describeTopology(req))
+		g.reply(c, g.streams.describeTopology(req, g.require(&g.streams, "Group")))
 	case *kmsg.ShareGroupHeartbeatRequest:
 		g.shareHeartbeat(c, req)
 	case *kmsg.AlterShareGroupOffsetsRequest:
@@ -217,10 +146,52 @@ func (g *machine) dispatch(c *call) {
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		g.consumerHeartbeat(c, req)
 	case *kmsg.DeleteGroupsRequest:
-		g.deleteGroup(c)
+		g.deleteGroup(c, false)
 	default:
 		g.reply(c, refuse(c.Request, kerror.InvalidRequest))
 	}
+}
+
+func concernsOffsets(req kmsg.Request) bool {
+	switch req.(type) {
+	case *kmsg.OffsetCommitRequest, *kmsg.TxnOffsetCommitRequest, *kmsg.OffsetFetchRequest, *kmsg.OffsetDeleteRequest:
+		return true
+	}
+	return false
+}
+
+// appended handles the outcome of the append that the outbox asked for. On success it applies the records,
+// the first of which has the offset at.
+func (g *machine) appended(now time.Time, code kerror.Code, at kafka.Offset) {
+	g.now, g.flight.cause = now, ""
+	ended := g.endedSince
+	g.endedSince = nil
+	g.log.finish(code, func(records []record, txn *txnAppend) {
+		g.out.offsets = slices.Grow(g.out.offsets, len(records))
+		for i, r := range records {
+			f, err := decode(r.key, r.value)
+			if err != nil {
+				panic("BUG: our own record cannot be read: " + err.Error())
+			}
+			if txn != nil {
+				g.offsets.applyPending(txn.producer.ID, f, at+kafka.Offset(i))
+			} else {
+				g.apply(f, at+kafka.Offset(i))
+				g.footprint.stored(&f, r.key, r.value)
+			}
+		}
+		for _, e := range ended {
+			g.offsets.applyEnd(e)
+		}
+	})
+	g.settle()
+}
+
+// shareAnswered handles a reply of the share coordinator, or one with the end of a partition.
+func (g *machine) shareAnswered(now time.Time, token uint64, r *message.ShareReply, end *message.ListOffsetsReply) {
+	g.now, g.flight.cause = now, ""
+	g.share.states.answered(token, r, end)
+	g.settle()
 }
 
 // tick handles the deadlines that have passed.
@@ -232,74 +203,36 @@ func (g *machine) tick(now time.Time) {
 // settle ends every input: it handles deadlines that have passed, and puts the next append and read barrier
 // into the outbox.
 func (g *machine) settle() {
-	if !g.soonest.IsZero() && !g.soonest.After(g.now) {
+	for rounds := 0; reached(g.soonest, g.now); rounds++ {
+		if rounds > 8 {
+			panic("BUG: the deadlines of group " + g.id + " do not settle")
+		}
 		g.overdue()
 	}
-	g.decide()
-	if len(g.reads) > 0 && len(g.confirmed) == 0 {
-		g.confirmed, g.reads = g.reads, nil
-		g.barrier++
-		g.out.barrier = g.barrier
+	g.log.decide()
+	g.log.askBarrier()
+}
+
+// overdue handles the deadlines that have passed, and determines the next one.
+func (g *machine) overdue() {
+	var members time.Time
+	if k := g.kind(); !g.converting { // otherwise the members' fate is being decided
+		for _, decide := range k.overdue() {
+			g.log.enqueue(g.storing(nil, decide))
+		}
+		members = k.next()
 	}
+	g.log.answerLate()
+	if reached(g.expiryAt, g.now) {
+		g.expiryAt = g.now.Add(g.limits().retentionCheck)
+		g.expireOffsets()
+	}
+	g.soonest = earlier(members, earlier(g.log.next(), g.expiryAt))
 }
 
 // resign answers everything that is parked with code, because this node no longer coordinates the group or
 // has to load it again.
 func (g *machine) resign(code kerror.Code) {
-	refused := func(c *call) {
-		if c != nil {
-			g.reply(c, refuse(c.Request, code))
-		}
-	}
-	for _, m := range g.members {
-		refused(m.join)
-		refused(m.sync)
-		m.join, m.sync = nil, nil
-	}
-	for _, ops := range [][]*op{g.inflight, g.queue} {
-		for _, o := range ops {
-			refused(o.call)
-		}
-	}
-	// Parked calls may wait for the share coordinator.
-	for _, calls := range [][]*call{g.confirmed, g.reads, g.parked} {
-		for _, c := range calls {
-			refused(c)
-		}
-	}
-	g.queue, g.inflight, g.reads, g.confirmed, g.parked = nil, nil, nil, nil, nil
-}
-
-// reply answers a call. A second answer is dropped, because the first may have been given at the call's
-// deadline.
-func (g *machine) reply(c *call, r kmsg.Response) {
-	if c.answered {
-		return
-	}
-	c.answered = true
-	g.footprint.reserved -= c.reserved
-	g.out.replies = append(g.out.replies, reply{to: c.ReplyTo, response: r})
-}
-
-// drain returns what the last input asked for, and empties the outbox.
-func (g *machine) drain() outbox {
-	o := g.out
-	g.out = outbox{}
-	return o
-}
-
-// enter changes the state. It panics if the change is illegal.
-func (g *machine) enter(s state) {
-	if !s.mayFollow(g.state) {
-		panic("BUG: group " + g.id + " goes from " + g.state.String() + " to " + s.String())
-	}
-	g.previous, g.state, g.since = g.state, s, g.now
-	g.stamp = g.limits().expiry.Stamp(g.now)
-}
-
-// due registers a deadline, for which the actor sets its timer.
-func (g *machine) due(t time.Time) {
-	if g.soonest.IsZero() || t.Before(g.soonest) {
-		g.soonest = t
-	}
+	g.classic.resign(code)
+	g.log.resign(code)
 }

@@ -2,6 +2,7 @@ package group
 
 import (
 	"bytes"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -31,8 +32,7 @@ type member struct {
 	join, sync       *call
 	// unknown is set from the first JoinGroup until one is answered. Until then the member does not know
 	// its generation, and maybe not even its id, and sends no heartbeats.
-	unknown  bool
-	deadline time.Time // without a sign of life until then, the member is removed
+	unknown bool
 }
 
 func (m *member) static() bool { return m.instance != nil }
@@ -88,3 +88,10 @@ func rebalanceTimeoutOf(req *kmsg.JoinGroupRequest) time.Duration {
 }
 
 func millis(ms int32) time.Duration { return time.Duration(ms) * time.Millisecond }
+
+func (m *member) String() string {
+	if m.static() {
+		return fmt.Sprintf("member %s (%s, static %s)", m.id, m.clientID, *m.instance)
+	}
+	return fmt.Sprintf("member %s (%s)", m.id, m.clientID)
+}

@@ -2,7 +2,6 @@ package group
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"chronik/actors/group/consumer"
@@ -13,19 +12,7 @@ import (
 // here.
 const consumerProtocolType = "consumer"
 
-// maxMemberName bounds the bytes of a client's name with which its member id begins, so that the id fits
-// into a record.
-const maxMemberName = 32000
-
-// newMemberID returns a new member id. It begins with a name, so that people can tell whose it is.
-func (g *machine) newMemberID(name string) string {
-	if len(name) > maxMemberName {
-		name = strings.ToValidUTF8(name[:maxMemberName], "")
-	}
-	return name + "-" + g.newID()
-}
-
-func (g *machine) add(m *member) {
+func (g *classicGroup) add(m *member) {
 	if len(g.members) == 0 {
 		g.leader = m.id
 	}
@@ -39,10 +26,10 @@ func (g *machine) add(m *member) {
 
 // remove removes a member. The caller answers its parked calls. If it was the leader, the member that has
 // been there longest takes its place.
-func (g *machine) remove(m *member) {
+func (g *classicGroup) remove(m *member) {
 	g.members = slices.DeleteFunc(g.members, func(x *member) bool { return x == m })
 	delete(g.byID, m.id)
-	delete(g.unsynced, m.id)
+	g.deadlines.forget(m.id)
 	if m.static() && g.static[*m.instance] == m.id {
 		delete(g.static, *m.instance)
 	}
@@ -55,7 +42,7 @@ func (g *machine) remove(m *member) {
 }
 
 // known looks up a member and checks its identity as Kafka does: first the instance id, then the member id.
-func (g *machine) known(id string, instance *string) (*member, kerror.Code) {
+func (g *classicGroup) known(id string, instance *string) (*member, kerror.Code) {
 	if instance != nil {
 		switch current, ok := g.static[*instance]; {
 		case !ok:
@@ -72,15 +59,10 @@ func (g *machine) known(id string, instance *string) (*member, kerror.Code) {
 }
 
 // alive restarts a member's session timeout.
-func (g *machine) alive(m *member) { g.expect(m, m.sessionTimeout) }
-
-func (g *machine) expect(m *member, within time.Duration) {
-	m.deadline = g.now.Add(within)
-	g.due(m.deadline)
-}
+func (g *classicGroup) alive(m *member) { g.deadlines.start(m.id, sessionTimer, m.sessionTimeout) }
 
 // rebalanceTimeout returns the longest rebalance timeout of all members.
-func (g *machine) rebalanceTimeout() time.Duration {
+func (g *classicGroup) rebalanceTimeout() time.Duration {
 	var longest time.Duration
 	for _, m := range g.members {
 		longest = max(longest, m.rebalanceTimeout)
@@ -90,7 +72,7 @@ func (g *machine) rebalanceTimeout() time.Duration {
 
 // supports reports whether a member with these protocols can join: one of them must be supported by all
 // members.
-func (g *machine) supports(protocolType string, ps []protocol) bool {
+func (g *classicGroup) supports(protocolType string, ps []protocol) bool {
 	if g.state == empty {
 		return protocolType != "" && len(ps) > 0
 	}
@@ -102,7 +84,7 @@ func (g *machine) supports(protocolType string, ps []protocol) bool {
 }
 
 // common returns a function that reports whether all members support a protocol.
-func (g *machine) common() func(name string) bool {
+func (g *classicGroup) common() func(name string) bool {
 	lists := make([][]protocol, len(g.members))
 	for i, m := range g.members {
 		lists[i] = m.protocols
@@ -113,7 +95,7 @@ func (g *machine) common() func(name string) bool {
 // elect returns the protocol for the next generation. Each member votes for the first of its protocols that
 // all members support. A tie goes to the one that got its first vote earlier, so that the choice does not
 // depend on map order.
-func (g *machine) elect() string {
+func (g *classicGroup) elect() string {
 	votes, common := map[string]int{}, g.common()
 	best := ""
 	var order []string
@@ -137,7 +119,7 @@ func (g *machine) elect() string {
 }
 
 // joined counts the members whose JoinGroup is parked.
-func (g *machine) joined() int {
+func (g *classicGroup) joined() int {
 	n := 0
 	for _, m := range g.members {
 		if m.join != nil {
@@ -147,10 +129,10 @@ func (g *machine) joined() int {
 	return n
 }
 
-func (g *machine) allJoined() bool { return g.joined() == len(g.members) && len(g.pending) == 0 }
+func (g *classicGroup) allJoined() bool { return g.joined() == len(g.members) && len(g.pending) == 0 }
 
 // protocolName returns the generation's protocol, or "" if there is none.
-func (g *machine) protocolName() string {
+func (g *classicGroup) protocolName() string {
 	if g.protocol == nil {
 		return ""
 	}

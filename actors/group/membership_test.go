@@ -47,8 +47,8 @@ func TestOneMemberFromJoinToLeave(t *testing.T) {
 		t.Fatalf("%+v", l)
 	}
 	r.inState(empty)
-	if r.m.stored == nil || r.m.stored.Generation != 2 || len(r.m.stored.Members) != 0 {
-		t.Fatalf("stored %+v", r.m.stored)
+	if r.m.classic.stored == nil || r.m.classic.stored.Generation != 2 || len(r.m.classic.stored.Members) != 0 {
+		t.Fatalf("stored %+v", r.m.classic.stored)
 	}
 	if r.offset("t", 0) != 7 {
 		t.Fatal("the offset went with the member")
@@ -143,8 +143,8 @@ func TestSessionTimeout(t *testing.T) {
 	r.ask("c", syncRequest(ids[0], generation+1, ids[0], "x"))
 	r.wait(11 * time.Second)
 	r.inState(empty)
-	if r.m.stored.Generation != generation+2 || len(r.m.stored.Members) != 0 {
-		t.Fatalf("%+v", r.m.stored)
+	if r.m.classic.stored.Generation != generation+2 || len(r.m.classic.stored.Members) != 0 {
+		t.Fatalf("%+v", r.m.classic.stored)
 	}
 }
 

@@ -38,16 +38,12 @@ const (
 	smallMetadata = 64
 )
 
-// footprint is the estimated memory of a group. Its parts are updated where they change, so that neither a
-// heartbeat nor a commit has to look at the whole group.
+// footprint is the estimated memory of a group's stored records, other than offsets. Like the other parts of the
+// estimate it is updated where it changes, so that neither a heartbeat nor a commit has to look at the whole group.
 type footprint struct {
-	user     string // whose share it counts against: the first to add to the group on this coordinator
-	offsets  int64
-	records  int64
-	byKey    map[uint64]int64 // the parts of records, by the hash of the key
-	members  int64
-	counted  int   // members and pending ids when members was computed; -1: it is out of date
-	reserved int64 // for admitted calls that have no answer yet
+	user    string // whose share the group counts against: the first to add to it on this coordinator
+	records int64
+	byKey   map[uint64]int64 // the parts of records, by the hash of the key
 }
 
 // stored accounts for a record that was applied.
@@ -87,25 +83,29 @@ func (t offsetTable) bytes(topic string, partition int32) (n int64) {
 
 // bytes returns the group's estimated memory.
 func (g *machine) bytes() int64 {
-	m := &g.footprint
-	if n := len(g.members) + len(g.pending); n != m.counted {
-		m.counted, m.members = n, 0
+	own := int64(groupBytes + len(g.id) + episodeBytes*len(g.flight.episodes))
+	return own + g.offsets.size + g.offsets.pendingBytes() + g.footprint.records + g.classic.bytes() + g.streams.reports.Bytes() + g.reserved
+}
+
+// bytes returns the memory of the members, and of the ids that were given to future ones.
+func (g *classicGroup) bytes() int64 {
+	if n := len(g.members) + len(g.pending); n != g.counted {
+		g.counted, g.memory = n, 0
 		for id := range g.pending {
-			m.members += int64(memberBytes + len(id))
+			g.memory += int64(memberBytes + len(id))
 		}
 		for _, x := range g.members {
-			m.members += int64(memberBytes + len(x.id) + len(x.clientID) + len(x.assignment))
+			g.memory += int64(memberBytes + len(x.id) + len(x.clientID) + len(x.assignment))
 			for _, p := range x.protocols {
-				m.members += int64(40 + len(p.name) + len(p.metadata))
+				g.memory += int64(40 + len(p.name) + len(p.metadata))
 			}
 		}
 	}
-	own := int64(groupBytes + len(g.id) + episodeBytes*len(g.flight.episodes))
-	return own + m.offsets + m.records + m.members + m.reserved + g.pendingBytes() + g.streaming.reports.Bytes()
+	return g.memory
 }
 
-func (g *machine) pendingBytes() (n int64) {
-	for _, facts := range g.undecided {
+func (s *offsetStore) pendingBytes() (n int64) {
+	for _, facts := range s.pending {
 		for i := range facts {
 			n += int64(pendingBytes + len(facts[i].Offset.Metadata))
 		}
@@ -123,16 +123,16 @@ type demand struct {
 func (g *machine) demandOf(c *call) demand {
 	switch req := c.Request.(type) {
 	case *kmsg.OffsetCommitRequest:
-		return g.commitDemand(req)
+		return g.offsets.commitDemand(req)
 	case *kmsg.TxnOffsetCommitRequest:
-		d := g.commitDemand(plainCommit(req))
-		if g.pendingBytes() > 16*g.footprint.offsets { // transactions repeat the same offsets, and do not end
+		d := g.offsets.commitDemand(plainCommit(req))
+		if g.offsets.pendingBytes() > 16*g.offsets.size { // transactions repeat the same offsets, and do not end
 			d.changed += pendingBytes
 		}
 		return d
 	case *kmsg.JoinGroupRequest:
-		g.footprint.counted = -1
-		_, pending := g.pending[req.MemberID]
+		g.classic.counted = -1
+		_, pending := g.classic.pending[req.MemberID]
 		static := req.InstanceID != nil && g.hasStatic(*req.InstanceID)
 		// A member that was given an id counts already, but its subscription does not.
 		d := memberDemand(c, req.MemberID == "" && !static)
@@ -142,28 +142,28 @@ func (g *machine) demandOf(c *call) demand {
 		return d
 	case *kmsg.SyncGroupRequest:
 		if len(req.GroupAssignment) > 0 {
-			g.footprint.counted = -1
+			g.classic.counted = -1
 			return memberDemand(c, false)
 		}
 	case *kmsg.ConsumerGroupHeartbeatRequest:
-		known := g.modern != nil && g.modern.Members[req.MemberID] != nil ||
+		known := g.consumer.member(req.MemberID) != nil ||
 			req.InstanceID != nil && g.hasStatic(*req.InstanceID)
 		return heartbeatDemand(c, req.MemberEpoch, known)
 	case *kmsg.ShareGroupHeartbeatRequest:
-		return heartbeatDemand(c, req.MemberEpoch, g.shared != nil && g.shared.Members[req.MemberID] != nil)
+		return heartbeatDemand(c, req.MemberEpoch, g.share.member(req.MemberID) != nil)
 	case *kmsg.StreamsGroupHeartbeatRequest:
-		known := g.streams != nil && (g.streams.Members[req.MemberID] != nil || g.streams.Static(req.InstanceID) != nil)
+		known := g.streams.Group != nil && (g.streams.Members[req.MemberID] != nil || g.streams.Static(req.InstanceID) != nil)
 		return heartbeatDemand(c, req.MemberEpoch, known)
 	case *kmsg.StreamsGroupTopologyDescriptionUpdateRequest:
 		return demand{added: streams.DescriptionBytes(&req.TopologyDescription)}
 	case *kmsg.AlterShareGroupOffsetsRequest:
-		return memberDemand(c, g.shared == nil)
+		return memberDemand(c, g.share.Group == nil)
 	}
 	return demand{}
 }
 
 func (g *machine) hasStatic(instance string) bool {
-	return g.static[instance] != "" || g.modern != nil && g.modern.Static[instance] != ""
+	return g.classic.static[instance] != "" || g.consumer.Group != nil && g.consumer.Static[instance] != ""
 }
 
 func heartbeatDemand(c *call, epoch int32, known bool) demand {
@@ -183,9 +183,9 @@ func memberDemand(c *call, isNew bool) demand {
 	return demand{}
 }
 
-func (g *machine) commitDemand(req *kmsg.OffsetCommitRequest) (d demand) {
+func (s *offsetStore) commitDemand(req *kmsg.OffsetCommitRequest) (d demand) {
 	for _, t := range req.Topics {
-		if g.offsets[t.Topic] == nil {
+		if s.table[t.Topic] == nil {
 			d.added += int64(topicBytes + len(t.Topic))
 		}
 		for _, p := range t.Partitions {
@@ -193,7 +193,7 @@ func (g *machine) commitDemand(req *kmsg.OffsetCommitRequest) (d demand) {
 			if p.Metadata != nil {
 				size = len(*p.Metadata)
 			}
-			if old, ok := g.offsets.get(t.Topic, p.Partition); !ok {
+			if old, ok := s.table.get(t.Topic, p.Partition); !ok {
 				d.added += int64(offsetBytes + size)
 			} else if size > max(len(old.Metadata), smallMetadata) {
 				d.changed += int64(size - len(old.Metadata))
@@ -222,7 +222,7 @@ func (g *machine) admit(c *call, meter *budget.Meter, limit int64) bool {
 	if user := cmp.Or(g.footprint.user, c.User); meter.AdmitFor(user, d.added+d.changed, upTo) {
 		g.footprint.user = user
 		c.reserved = d.added + d.changed
-		g.footprint.reserved += c.reserved
+		g.reserved += c.reserved
 		return true
 	}
 	code := kerror.GroupMaxSizeReached

@@ -56,7 +56,7 @@ func TestAdmissionByUsage(t *testing.T) {
 			}
 			c.in.m.reply(x, nil)
 		}
-		if n := c.in.m.footprint.reserved; n != 0 {
+		if n := c.in.m.reserved; n != 0 {
 			t.Errorf("%s: %d bytes stay reserved", name, n)
 		}
 	}
@@ -72,7 +72,7 @@ func TestFootprintFollowsTheGroup(t *testing.T) {
 			t.Fatal(code)
 		}
 	}
-	c, _ := r.m.offsets.get("t", 0)
+	c, _ := r.m.offsets.table.get("t", 0)
 	want := int64(topicBytes + len("t") + 2*(offsetBytes+len(c.Metadata)))
 	if got := r.m.bytes() - members; members < blank+2*memberBytes || got != want {
 		t.Errorf("%d bytes for two members, %d for two offsets", members-blank, got)

@@ -30,7 +30,7 @@ func (w *migrations) step() {
 	if r.held != nil && w.rnd.IntN(2) == 0 {
 		r.decide([]kerror.Code{kerror.None, kerror.None, kerror.NotEnoughReplicas}[w.rnd.IntN(3)])
 	}
-	if r.m.state == dead {
+	if r.m.classic.state == dead {
 		r.m = r.replayed()
 		r.m.restore(r.now)
 	}
@@ -72,31 +72,31 @@ func (w *migrations) step() {
 	default:
 		r.wait([]time.Duration{time.Millisecond, time.Second, 5 * time.Second, 20 * time.Second}[w.rnd.IntN(4)])
 	}
-	w.kinds[r.m.groupType()+" "+r.m.stateName()]++
+	w.kinds[r.m.kind().name()+" "+r.m.kind().status().state]++
 }
 
 func (w *migrations) old() string { return w.olds[len(w.olds)-1-w.rnd.IntN(min(3, len(w.olds)))] }
 
 // generation is what the member would know.
 func (w *migrations) generation(id string) int32 {
-	if w.m.modern != nil {
-		if m := w.m.modern.Members[id]; m != nil {
+	if w.m.consumer.Group != nil {
+		if m := w.m.consumer.Members[id]; m != nil {
 			return m.Epoch
 		}
 	}
-	return w.m.generation
+	return w.m.classic.generation
 }
 
 func (w *migrations) check() {
 	m := w.m
-	if m.modern != nil && (len(m.members) > 0 || m.stored != nil || m.state != empty) {
-		w.t.Fatalf("the group is of both kinds: %d classic members, %v", len(m.members), m.state)
+	if m.consumer.Group != nil && (len(m.classic.members) > 0 || m.classic.stored != nil || m.classic.state != empty) {
+		w.t.Fatalf("the group is of both kinds: %d classic members, %v", len(m.classic.members), m.classic.state)
 	}
-	if m.modern == nil {
+	if m.consumer.Group == nil {
 		return
 	}
 	held := map[kafka.TopicID]map[int32]string{}
-	for id, x := range m.modern.Members {
+	for id, x := range m.consumer.Members {
 		for t, ps := range x.Has() {
 			if held[t] == nil {
 				held[t] = map[int32]string{}
@@ -126,7 +126,7 @@ func TestRandomMigrations(t *testing.T) {
 			if r.held != nil {
 				r.decide(kerror.None)
 			}
-			if r.m.state != dead {
+			if r.m.classic.state != dead {
 				same(t, r.m, r.replayed())
 			}
 			// Nobody waits for ever.
@@ -159,8 +159,8 @@ func TestUpgradeOfAnOddAssignment(t *testing.T) {
 	if code := c.beat(); code != kerror.None {
 		t.Fatal(code)
 	}
-	for _, m := range r.m.modern.Members {
-		if ps := r.m.modern.Target[m.ID][grouptest.IDOf("t")]; len(ps) != 2 || ps[0] < 0 {
+	for _, m := range r.m.consumer.Members {
+		if ps := r.m.consumer.Target[m.ID][grouptest.IDOf("t")]; len(ps) != 2 || ps[0] < 0 {
 			t.Errorf("%s is to have %v", m.ID, ps)
 		}
 	}
@@ -207,7 +207,7 @@ func TestBothProtocolsJoinAnEmptyGroup(t *testing.T) {
 	r.decide(kerror.None)
 	next.take(at[*kmsg.ConsumerGroupHeartbeatResponse](r, first))
 	r.joined(join)
-	if code := next.beat(); code != kerror.None || len(r.m.modern.Members) != 2 {
+	if code := next.beat(); code != kerror.None || len(r.m.consumer.Members) != 2 {
 		t.Fatal(code)
 	}
 	same(t, r.m, r.replayed())
@@ -224,7 +224,7 @@ func TestLateJoinOfAnEmptyConsumerGroup(t *testing.T) {
 	at[*kmsg.JoinGroupResponse](r, join)
 	r.holdAppends = false
 	r.decide(kerror.None)
-	if len(r.m.members) != 0 {
+	if len(r.m.classic.members) != 0 {
 		t.Fatal("a member that nobody speaks for")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
+	"chronik/actors/group/share"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -39,40 +40,25 @@ func (o *offsetCopies) current(topic string, pass *message.OffsetCopy) bool {
 }
 
 // keepsOwn reports whether a group refuses the offsets of a topic, and whether it lacks one of them or has a lower one.
-func keepsOwn(g *machine, pass *message.OffsetCopy, t kmsg.OffsetCommitRequestTopic) (keeps, behind bool) {
-	stored := g.limits().topics.StoredAs(t.TopicID)
-	keeps = g.peopled() || len(g.undecided) > 0
-	for _, c := range g.offsets[t.Topic] {
+func (s *offsetStore) keepsOwn(peopled bool, pass *message.OffsetCopy, t kmsg.OffsetCommitRequestTopic) (keeps, behind bool) {
+	stored := s.limits().topics.StoredAs(t.TopicID)
+	keeps = peopled || len(s.pending) > 0
+	for _, c := range s.table[t.Topic] {
 		own := !c.Copied && !otherTopic(c.TopicID, stored)
 		keeps = keeps || own && !pass.Reversed
 	}
 	return keeps, keeps && slices.ContainsFunc(t.Partitions, func(p kmsg.OffsetCommitRequestTopicPartition) bool {
-		c, ok := g.offsets.get(t.Topic, p.Partition)
+		c, ok := s.table.get(t.Topic, p.Partition)
 		return !ok || otherTopic(c.TopicID, stored) || c.Offset < p.Offset
 	})
 }
 
-func (o *offsetCopies) admit(g *machine, pass *message.OffsetCopy, req *kmsg.OffsetCommitRequest) kerror.Code {
-	switch {
-	case g.state == dead:
-		return kerror.CoordinatorNotAvailable
-	case g.shared != nil:
-		return kerror.GroupIDNotFound
-	}
-	for _, t := range req.Topics {
-		if !o.current(t.Topic, pass) {
-			return kerror.StaleControllerEpoch
-		}
-	}
-	return kerror.None
-}
-
 // admitShare takes nil for a client's request.
-func (o *offsetCopies) admitShare(g *machine, pass *message.OffsetCopy, req *kmsg.AlterShareGroupOffsetsRequest) kerror.Code {
+func (o *offsetCopies) admitShare(g *share.Group, pass *message.OffsetCopy, req *kmsg.AlterShareGroupOffsetsRequest) kerror.Code {
 	if pass == nil {
 		return kerror.None
 	}
-	if !pass.Reversed && g.shared != nil && g.shared.HadMembers() {
+	if !pass.Reversed && g != nil && g.HadMembers() {
 		return kerror.NonEmptyGroup
 	}
 	for _, t := range req.Topics {
@@ -83,34 +69,53 @@ func (o *offsetCopies) admitShare(g *machine, pass *message.OffsetCopy, req *kms
 	return kerror.None
 }
 
-// commit returns an operation that shares no append, so that it sees every commit before it.
-func (o *offsetCopies) commit(g *machine, c *call, req *kmsg.OffsetCommitRequest) *op {
-	var kept kerror.Code
-	done := func(code kerror.Code) { g.reply(c, refuse(req, cmp.Or(commitWriteError(code, true), kept))) }
-	return &op{call: c, done: done, decide: func() []record {
-		if code := o.admit(g, c.Copy, req); code != kerror.None {
-			done(code)
-			return nil
+// admit records a pass for all topics of a commit, unless a later one has overtaken it.
+func (o *offsetCopies) admit(pass *message.OffsetCopy, req *kmsg.OffsetCommitRequest) bool {
+	return !slices.ContainsFunc(req.Topics, func(t kmsg.OffsetCommitRequestTopic) bool { return !o.current(t.Topic, pass) })
+}
+
+// commitCopies handles the commit of a cluster link. It shares no append, so that it sees every commit before it.
+func (g *machine) commitCopies(c *call, req *kmsg.OffsetCommitRequest) {
+	var refused kerror.Code
+	done := func(code kerror.Code) { g.reply(c, refuse(req, cmp.Or(commitWriteError(code, true), refused))) }
+	g.log.enqueue(&op{call: c, done: done, decide: func() (records []record) {
+		switch {
+		case g.dead():
+			refused = kerror.CoordinatorNotAvailable
+		case g.share.Group != nil:
+			refused = kerror.GroupIDNotFound
+		case !g.copies.admit(c.Copy, req):
+			refused = kerror.StaleControllerEpoch
+		default:
+			records, refused = g.offsets.copy(g.peopled(), c.Copy, req)
 		}
-		var taken []kmsg.OffsetCommitRequestTopic
-		for _, t := range req.Topics {
-			switch keeps, behind := keepsOwn(g, c.Copy, t); {
-			case behind:
-				kept = message.GroupBehind
-			case keeps:
-				kept = cmp.Or(kept, kerror.NonEmptyGroup)
-			default:
-				taken = append(taken, t)
-			}
+		if len(records) == 0 {
+			done(kerror.None)
 		}
-		return orAtOnce(copiedRecords(g, taken, c.Copy.Mirrors), done)
-	}}
+		return records
+	}})
+}
+
+// copy returns the records for the topics that the group accepts, and why it keeps its own offsets of the others.
+func (s *offsetStore) copy(peopled bool, pass *message.OffsetCopy, req *kmsg.OffsetCommitRequest) (_ []record, kept kerror.Code) {
+	var taken []kmsg.OffsetCommitRequestTopic
+	for _, t := range req.Topics {
+		switch keeps, behind := s.keepsOwn(peopled, pass, t); {
+		case behind:
+			kept = message.GroupBehind
+		case keeps:
+			kept = cmp.Or(kept, kerror.NonEmptyGroup)
+		default:
+			taken = append(taken, t)
+		}
+	}
+	return s.copiedRecords(taken, pass.Mirrors), kept
 }
 
 // copiedRecords rewrites an unchanged offset only to keep it from expiring.
-func copiedRecords(g *machine, topics []kmsg.OffsetCommitRequestTopic, mirrors map[string]*cluster.Mirror) (records []record) {
-	l := g.limits()
-	now, refresh := l.expiry.Stamp(g.now).UnixMilli(), l.retention.Milliseconds()/8
+func (s *offsetStore) copiedRecords(topics []kmsg.OffsetCommitRequestTopic, mirrors map[string]*cluster.Mirror) (records []record) {
+	l := s.limits()
+	now, refresh := l.expiry.Stamp(s.now).UnixMilli(), l.retention.Milliseconds()/8
 	for _, t := range topics {
 		stored := l.topics.StoredAs(t.TopicID)
 		for _, p := range t.Partitions {
@@ -118,7 +123,7 @@ func copiedRecords(g *machine, topics []kmsg.OffsetCommitRequestTopic, mirrors m
 			if p.Metadata != nil {
 				v.Metadata = *p.Metadata
 			}
-			if old, ok := g.offsets.get(t.Topic, p.Partition); ok && !otherTopic(old.TopicID, stored) {
+			if old, ok := s.table.get(t.Topic, p.Partition); ok && !otherTopic(old.TopicID, stored) {
 				overwrite := mirrors[t.Topic].MayBeDiverged(p.Partition, kafka.Offset(old.Offset))
 				rewinds := v.Offset < old.Offset && (!old.Copied && !overwrite || old.Copied && p.Metadata == nil)
 				same := old.Copied && old.Offset == v.Offset && old.LeaderEpoch == v.LeaderEpoch && old.Metadata == v.Metadata
@@ -126,7 +131,7 @@ func copiedRecords(g *machine, topics []kmsg.OffsetCommitRequestTopic, mirrors m
 					continue
 				}
 			}
-			records = append(records, offsetRecord(g.id, t.Topic, p.Partition, v))
+			records = append(records, offsetRecord(s.id, t.Topic, p.Partition, v))
 		}
 	}
 	return records

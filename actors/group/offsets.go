@@ -3,9 +3,51 @@ package group
 import (
 	"maps"
 	"slices"
+
+	"chronik/protocol/kafka"
 )
 
-// offsetTable holds a group's committed offsets: topic, then partition. Only machine.apply changes it.
+// offsetStore holds a group's offsets: those in force, and those of open transactions. Both are persistent. It
+// also makes the records that change them; whether a client may do that is not its concern.
+type offsetStore struct {
+	*groupIO
+	table     offsetTable
+	pending   pendingOffsets
+	size      int64 // estimated memory of table
+	reporting bool  // changes go into the outbox, for the lag monitor; not while the log is replayed
+}
+
+func (s *offsetStore) empty() bool { return len(s.table) == 0 && len(s.pending) == 0 }
+
+// apply applies an offset or its tombstone. at is the record's offset.
+func (s *offsetStore) apply(f fact, at kafka.Offset) {
+	s.size -= s.table.bytes(f.Topic, f.Partition)
+	if f.Offset == nil {
+		s.table.remove(f.Topic, f.Partition)
+		s.pending.remove(f.Topic, f.Partition) // otherwise the transaction's marker would undo the deletion
+	} else {
+		c := *f.Offset
+		c.at = at
+		s.table.set(f.Topic, f.Partition, c)
+	}
+	s.size += s.table.bytes(f.Topic, f.Partition)
+	if s.reporting {
+		c, ok := s.table.get(f.Topic, f.Partition)
+		s.out.offsets = append(s.out.offsets, offsetChange{topicPartition{f.Topic, f.Partition}, c.Offset, !ok})
+	}
+}
+
+// tombstones returns tombstones for the offsets that match, including those of open transactions.
+func (s *offsetStore) tombstones(match func(topic string, c committed) bool) (records []record) {
+	s.written().each(func(topic string, partition int32, c committed) {
+		if match(topic, c) {
+			records = append(records, offsetTombstone(s.id, topic, partition))
+		}
+	})
+	return records
+}
+
+// offsetTable holds a group's committed offsets: topic, then partition. Only offsetStore.apply changes it.
 type offsetTable map[string]map[int32]committed
 
 func (t offsetTable) get(topic string, partition int32) (committed, bool) {

@@ -114,7 +114,7 @@ func TestFailedCommits(t *testing.T) {
 		if got := r.commitCode(commitRequest("", -1, "t", 0, 1)); got != want {
 			t.Errorf("append %v: commit %v, want %v", code, got, want)
 		}
-		if there := r.m.offsets.count() > 0; there != (code == kerror.None) {
+		if there := r.m.offsets.table.count() > 0; there != (code == kerror.None) {
 			t.Errorf("append %v: offset known %v", code, there)
 		}
 	}
@@ -314,7 +314,7 @@ func TestDeleteGroup(t *testing.T) {
 		t.Fatalf("%+v", d)
 	}
 	r.inState(dead)
-	if m := r.replayed(); m.stored != nil || len(m.offsets) != 0 {
+	if m := r.replayed(); m.classic.stored != nil || len(m.offsets.table) != 0 {
 		t.Errorf("the log still holds %+v", m)
 	}
 	// What cannot be deleted stays, and can be joined again.
@@ -342,7 +342,7 @@ func TestExpiry(t *testing.T) {
 		}
 		r.wait(4 * day)
 		r.inState(dead)
-		if m := r.replayed(); m.stored != nil || len(m.offsets) != 0 {
+		if m := r.replayed(); m.classic.stored != nil || len(m.offsets.table) != 0 {
 			t.Fatal("the log still holds the group")
 		}
 	})
@@ -411,7 +411,7 @@ func TestExpiry(t *testing.T) {
 		r.ask("c", leaveRequest(ids[0]))
 		r.wait(11 * time.Minute)
 		r.inState(dead)
-		if r.replayed().stored != nil {
+		if r.replayed().classic.stored != nil {
 			t.Fatal("the log still holds the group")
 		}
 	})
@@ -421,7 +421,7 @@ func TestExpiry(t *testing.T) {
 		r.fails = kerror.NotEnoughReplicas
 		r.wait(8 * day)
 		r.inState(empty)
-		if r.m.closing {
+		if r.m.classic.closing {
 			t.Fatal("the group is closed for ever")
 		}
 		r.fails = kerror.None
@@ -478,7 +478,7 @@ func TestDeletedTopicWithSuccessor(t *testing.T) {
 	same(t, r.m, r.replayed())
 	for partition, want := range []int64{3, 3, -1, -1} {
 		got := int64(-1)
-		if c, ok := r.m.offsets.get("t", int32(partition)); ok {
+		if c, ok := r.m.offsets.table.get("t", int32(partition)); ok {
 			got = c.Offset
 		}
 		if got != want {
@@ -491,7 +491,7 @@ func TestDeletedTopicWithSuccessor(t *testing.T) {
 // answered at once: the actor stops before a read barrier could be answered.
 func TestReadOfGoneGroup(t *testing.T) {
 	r := newRig(t)
-	r.m.state = dead
+	r.m.classic.state = dead
 	for _, req := range []kmsg.Request{fetchRequest("t"), kmsg.NewPtrStreamsGroupDescribeRequest()} {
 		if r.holdBarriers = true; r.replies[r.ask("c", req)] == nil {
 			t.Errorf("%T waits", req)

@@ -11,7 +11,7 @@ import (
 
 // rebalance begins a rebalance if the state allows it. Otherwise it ends the one under way if all members
 // have joined.
-func (g *machine) rebalance() {
+func (g *classicGroup) rebalance() {
 	if preparing.mayFollow(g.state) {
 		g.prepare()
 	} else {
@@ -19,17 +19,19 @@ func (g *machine) rebalance() {
 	}
 }
 
-func (g *machine) prepare() {
-	g.rebalanceBegins()
+func (g *classicGroup) prepare() {
+	g.flight.rebalanceBegins(g.now, typeClassic)
 	if g.state == completing {
 		g.dropAssignments(kerror.RebalanceInProgress)
 	}
-	g.syncDeadline = time.Time{}
+	for _, m := range g.members {
+		g.deadlines.stop(m.id, syncTimer)
+	}
 	if g.state == empty {
 		delay := g.limits().initialDelay
 		g.enter(preparing)
 		g.newcomers = false
-		g.startJoinTimer(joinTimer{initial: true, delay: delay, remaining: max(g.rebalanceTimeout()-delay, 0)})
+		g.startJoinTimer(joinWait{initial: true, delay: delay, remaining: max(g.rebalanceTimeout()-delay, 0)})
 		return
 	}
 	g.enter(preparing)
@@ -37,26 +39,26 @@ func (g *machine) prepare() {
 		g.completeJoin()
 		return
 	}
-	g.startJoinTimer(joinTimer{delay: g.rebalanceTimeout()})
+	g.startJoinTimer(joinWait{delay: g.rebalanceTimeout()})
 }
 
-func (g *machine) startJoinTimer(t joinTimer) {
+func (g *classicGroup) startJoinTimer(t joinWait) {
 	t.at = g.now.Add(t.delay)
-	g.joinTimer = t
+	g.joinWait = t
 	g.due(t.at)
 }
 
 // joinTimeUp handles the expiry of the join timer.
-func (g *machine) joinTimeUp() {
-	t := g.joinTimer
-	g.joinTimer = joinTimer{}
+func (g *classicGroup) joinTimeUp() {
+	t := g.joinWait
+	g.joinWait = joinWait{}
 	if g.state != preparing {
 		return
 	}
 	if t.initial && g.newcomers && t.remaining > 0 {
 		g.newcomers = false
 		delay := min(g.limits().initialDelay, t.remaining)
-		g.startJoinTimer(joinTimer{initial: true, delay: delay, remaining: max(t.remaining-delay, 0)})
+		g.startJoinTimer(joinWait{initial: true, delay: delay, remaining: max(t.remaining-delay, 0)})
 		return
 	}
 	g.completeJoin()
@@ -64,7 +66,7 @@ func (g *machine) joinTimeUp() {
 
 // completeJoinIfReady ends a rebalance once all members have joined. The initial rebalance always waits for
 // its full delay.
-func (g *machine) completeJoinIfReady() {
+func (g *classicGroup) completeJoinIfReady() {
 	if g.state == preparing && g.previous != empty && g.allJoined() {
 		g.completeJoin()
 	}
@@ -72,28 +74,27 @@ func (g *machine) completeJoinIfReady() {
 
 // completeJoin begins the next generation with the members that have joined. Of the others, dynamic members
 // are removed, and static ones stay until their sessions time out.
-func (g *machine) completeJoin() {
-	g.joinTimer = joinTimer{}
+func (g *classicGroup) completeJoin() {
+	g.joinWait = joinWait{}
 	for _, m := range append([]*member(nil), g.members...) {
 		if m.join == nil && !m.static() {
 			g.flight.cause = ""
-			g.because("%v did not rejoin within the rebalance timeout of %v", m, g.rebalanceTimeout())
-			g.rebalanceBegins()
+			g.flight.because("%v did not rejoin within the rebalance timeout of %v", m, g.rebalanceTimeout())
+			g.flight.rebalanceBegins(g.now, typeClassic)
 			g.remove(m)
 		}
 	}
 	if len(g.members) > 0 && !g.electLeader() {
 		// Only static members are left, and none has joined: wait until one does or their sessions time
 		// out. A client may have set a rebalance timeout of 0.
-		g.startJoinTimer(joinTimer{delay: max(g.rebalanceTimeout(), time.Second)})
+		g.startJoinTimer(joinWait{delay: max(g.rebalanceTimeout(), time.Second)})
 		return
 	}
 	g.generation++
-	g.unsynced = map[string]bool{}
 	if len(g.members) == 0 {
 		g.protocol, g.subscribed = nil, map[string]bool{}
 		g.enter(empty)
-		g.rebalanceEnds(g.generation, 0)
+		g.flight.rebalanceEnds(g.now, typeClassic, g.generation, 0)
 		g.storeEmpty()
 		return
 	}
@@ -101,21 +102,20 @@ func (g *machine) completeJoin() {
 	g.protocol = &name
 	g.subscribed = g.subscriptions()
 	g.enter(completing)
+	timeout := g.rebalanceTimeout()
 	for _, m := range g.members {
 		if m.join != nil {
 			g.answerJoin(m.join, m.id, m.id == g.leader, false)
 		}
 		m.join, m.unknown = nil, false
 		g.alive(m)
-		g.unsynced[m.id] = true
+		g.deadlines.start(m.id, syncTimer, timeout)
 	}
-	g.syncDeadline = g.now.Add(g.rebalanceTimeout())
-	g.due(g.syncDeadline)
 }
 
 // electLeader keeps the leader if it has joined, else chooses the first member that has. It returns false
 // if nobody has joined.
-func (g *machine) electLeader() bool {
+func (g *classicGroup) electLeader() bool {
 	if l := g.byID[g.leader]; l != nil && l.join != nil {
 		return true
 	}
@@ -129,7 +129,7 @@ func (g *machine) electLeader() bool {
 }
 
 // dropAssignments clears the generation's assignments and answers the waiting SyncGroup requests with code.
-func (g *machine) dropAssignments(code kerror.Code) {
+func (g *classicGroup) dropAssignments(code kerror.Code) {
 	for _, m := range g.members {
 		m.assignment = nil
 		g.answerSync(m, code)
@@ -137,13 +137,13 @@ func (g *machine) dropAssignments(code kerror.Code) {
 }
 
 // giveAssignments answers the waiting SyncGroup requests, once the assignments are stored.
-func (g *machine) giveAssignments() {
+func (g *classicGroup) giveAssignments() {
 	for _, m := range g.members {
 		g.answerSync(m, kerror.None)
 	}
 }
 
-func (g *machine) answerSync(m *member, code kerror.Code) {
+func (g *classicGroup) answerSync(m *member, code kerror.Code) {
 	if m.sync == nil {
 		return
 	}
@@ -158,7 +158,7 @@ func (g *machine) answerSync(m *member, code kerror.Code) {
 
 // subscriptions returns the topics to which the members of a consumer group subscribe, or nil if that is
 // unknown.
-func (g *machine) subscriptions() map[string]bool {
+func (g *classicGroup) subscriptions() map[string]bool {
 	if g.protocolType != consumerProtocolType || g.protocol == nil {
 		return nil
 	}
@@ -181,9 +181,9 @@ func (g *machine) subscriptions() map[string]bool {
 
 // storeEmpty records that the group has no members. The group is Empty even if that fails: a coordinator
 // that loads the older record waits for the members' heartbeats, and removes them after a session timeout.
-func (g *machine) storeEmpty() {
+func (g *classicGroup) storeEmpty() {
 	generation := g.generation
-	g.enqueue(&op{decide: func() []record {
+	g.log.enqueue(&op{decide: func() []record {
 		if g.state != empty || g.generation != generation {
 			return nil
 		}
@@ -192,7 +192,7 @@ func (g *machine) storeEmpty() {
 }
 
 // metadataRecord returns the group's record as it is stored, without parked requests and timers.
-func (g *machine) metadataRecord() record {
+func (g *classicGroup) metadataRecord() record {
 	v := kmsg.NewGroupMetadataValue()
 	v.Version = groupValueVersion
 	v.ProtocolType, v.Generation, v.Protocol, v.CurrentStateTimestamp = g.protocolType, g.generation, g.protocol, -1

@@ -44,7 +44,7 @@ func TestOffsetsOfReplacedTopic(t *testing.T) {
 		t.Helper()
 		for _, topics := range [][]kmsg.OffsetFetchRequestGroupTopic{nil, {{Topic: "t", TopicID: mirror.ID, Partitions: []int32{0}}}} {
 			got, req := int64(-1), &kmsg.OffsetFetchRequest{Version: 10, Groups: []kmsg.OffsetFetchRequestGroup{{Topics: topics}}}
-			for _, x := range r.m.offsetsOf(req).Groups[0].Topics {
+			for _, x := range r.m.offsets.offsetsOf(req).Groups[0].Topics {
 				if x.TopicID == mirror.ID {
 					got = x.Partitions[0].Offset
 				}
@@ -73,7 +73,7 @@ func TestShareStateOfReplacedTopic(t *testing.T) {
 	now := catalogOf(diverged, mirror)
 	expect := func(what string, c catalog, want int) {
 		t.Helper()
-		if got := c.replaced(r.replayed().shared.State); len(got) != want {
+		if got := c.replaced(r.replayed().share.State); len(got) != want {
 			t.Errorf("%s: %v count as replaced", what, got)
 		}
 	}
@@ -82,14 +82,14 @@ func TestShareStateOfReplacedTopic(t *testing.T) {
 	expect("after a rename", now, 1)
 
 	r.limits.topics = now
-	r.m.forget(r.now, now.replaced(r.m.shared.State))
+	r.m.forget(r.now, now.replaced(r.m.share.State))
 	r.collect()
 	clear(states)
 	r.ask("a", shareHeartbeat(0))
 	r.answerShares(states, kerror.None)
 	r.forget("t") // late
-	if len(states) != 2 || len(r.m.shared.Known(mirror.ID)) != 2 {
-		t.Errorf("states %v were created for the mirror, and the group has %+v", states, r.m.shared.State)
+	if len(states) != 2 || len(r.m.share.Known(mirror.ID)) != 2 {
+		t.Errorf("states %v were created for the mirror, and the group has %+v", states, r.m.share.State)
 	}
 	expect("the mirror's own state", now, 0)
 	expect("stale metadata", catalogOf(original), 0)

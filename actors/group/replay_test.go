@@ -18,28 +18,28 @@ func same(t *testing.T, a, b *machine) {
 	t.Helper()
 	// As bytes: nil and empty slices are the same on disk.
 	bytesOf := func(m *machine) string {
-		if m.stored == nil {
+		if m.classic.stored == nil {
 			return "none"
 		}
-		return fmt.Sprintf("%x", groupRecord("g", m.stored).value)
+		return fmt.Sprintf("%x", groupRecord("g", m.classic.stored).value)
 	}
 	modern := func(m *machine) string {
-		if m.modern == nil {
+		if m.consumer.Group == nil {
 			return "none"
 		}
-		return fmt.Sprintf("%x", encoded("g", m.modern.All()))
+		return fmt.Sprintf("%x", encoded("g", m.consumer.All()))
 	}
 	if modern(a) != modern(b) {
 		t.Fatalf("consumer groups differ:\n%s\n%s", modern(a), modern(b))
 	}
-	if !reflect.DeepEqual(a.streams, b.streams) {
-		t.Fatalf("streams groups differ:\n%+v\n%+v", a.streams, b.streams)
+	if !reflect.DeepEqual(a.streams.Group, b.streams.Group) {
+		t.Fatalf("streams groups differ:\n%+v\n%+v", a.streams.Group, b.streams.Group)
 	}
-	if !reflect.DeepEqual(a.offsets, b.offsets) || bytesOf(a) != bytesOf(b) {
-		t.Fatalf("persistent states differ:\n%+v %s\n%+v %s", a.offsets, bytesOf(a), b.offsets, bytesOf(b))
+	if !reflect.DeepEqual(a.offsets.table, b.offsets.table) || bytesOf(a) != bytesOf(b) {
+		t.Fatalf("persistent states differ:\n%+v %s\n%+v %s", a.offsets.table, bytesOf(a), b.offsets.table, bytesOf(b))
 	}
-	if len(a.undecided)+len(b.undecided) > 0 && !reflect.DeepEqual(a.undecided, b.undecided) {
-		t.Fatalf("open transactions differ:\n%+v\n%+v", a.undecided, b.undecided)
+	if len(a.offsets.pending)+len(b.offsets.pending) > 0 && !reflect.DeepEqual(a.offsets.pending, b.offsets.pending) {
+		t.Fatalf("open transactions differ:\n%+v\n%+v", a.offsets.pending, b.offsets.pending)
 	}
 }
 
@@ -120,7 +120,7 @@ func TestAssignmentIsNotGivenOutBeforeItIsStored(t *testing.T) {
 		t.Fatalf("%+v", s)
 	}
 	r.inState(preparing)
-	if r.m.stored != nil {
+	if r.m.classic.stored != nil {
 		t.Fatal("what was refused counts as stored")
 	}
 	join = r.ask("c", joinRequest(3, id))
@@ -229,7 +229,7 @@ func (h *history) step() {
 		}
 		r.decide(code)
 	}
-	if r.m.state == dead {
+	if r.m.classic.state == dead {
 		if r.held != nil {
 			r.decide(kerror.None)
 		}
@@ -239,7 +239,7 @@ func (h *history) step() {
 		}
 		r.m.restore(r.now)
 	}
-	generation := r.m.generation
+	generation := r.m.classic.generation
 	if h.rnd.IntN(12) == 0 {
 		generation--
 	}
@@ -268,7 +268,7 @@ func (h *history) step() {
 		if h.rnd.IntN(3) == 0 {
 			h.compare()
 			r.restart()
-			h.last = r.m.generation // what was never stored may be counted again
+			h.last = r.m.classic.generation // what was never stored may be counted again
 			h.given = map[string]string{}
 		}
 	default:
@@ -278,12 +278,12 @@ func (h *history) step() {
 }
 
 func (h *history) check() {
-	if h.m.generation < h.last && h.m.stored != nil && h.m.state != dead {
-		h.t.Fatalf("generation %d after %d", h.m.generation, h.last)
+	if h.m.classic.generation < h.last && h.m.classic.stored != nil && h.m.classic.state != dead {
+		h.t.Fatalf("generation %d after %d", h.m.classic.generation, h.last)
 	}
-	h.last = h.m.generation
-	if n := len(h.m.members); n > 0 && (h.m.state == empty || h.m.state == dead) || n == 0 && (h.m.state == completing || h.m.state == stable) {
-		h.t.Fatalf("%d members in %v", n, h.m.state)
+	h.last = h.m.classic.generation
+	if n := len(h.m.classic.members); n > 0 && (h.m.classic.state == empty || h.m.classic.state == dead) || n == 0 && (h.m.classic.state == completing || h.m.classic.state == stable) {
+		h.t.Fatalf("%d members in %v", n, h.m.classic.state)
 	}
 	for ; h.seen < h.tokens; h.seen++ {
 		switch a := h.replies[h.seen+1].(type) {
@@ -292,17 +292,17 @@ func (h *history) check() {
 				h.ids = append(h.ids, a.MemberID)
 			}
 		case *kmsg.SyncGroupResponse:
-			if a.ErrorCode == 0 && (h.m.stored == nil || h.m.stored.Generation != h.m.generation) && h.m.state == stable {
+			if a.ErrorCode == 0 && (h.m.classic.stored == nil || h.m.classic.stored.Generation != h.m.classic.generation) && h.m.classic.state == stable {
 				h.t.Fatal("an assignment was given out that is not stored")
 			}
 		}
 	}
-	for _, m := range h.m.members {
-		if h.m.byID[m.id] != m || m.static() && h.m.static[*m.instance] != m.id {
+	for _, m := range h.m.classic.members {
+		if h.m.classic.byID[m.id] != m || m.static() && h.m.classic.static[*m.instance] != m.id {
 			h.t.Fatalf("the indexes of members are wrong: %+v", m)
 		}
 	}
-	if len(h.m.byID) != len(h.m.members) {
+	if len(h.m.classic.byID) != len(h.m.classic.members) {
 		h.t.Fatal("a member that is gone is still indexed")
 	}
 }

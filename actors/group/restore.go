@@ -6,28 +6,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// restore derives the soft state from the persistent state after the log was replayed. A group that was
-// stored with members is Stable, and each member has a session timeout to send a heartbeat.
-func (g *machine) restore(now time.Time) {
-	g.now = now
-	if g.flight.since.IsZero() {
-		g.flight.since = now
-	}
-	g.expiryAt = now.Add(g.limits().retentionCheck)
-	g.due(g.expiryAt)
+// restore makes a group that was stored with members Stable. Each member has a session timeout to send a
+// heartbeat.
+func (g *classicGroup) restore() {
 	defer g.recalled()
-	if g.modern != nil {
-		g.watchMembers()
-		return
-	}
-	if g.shared != nil {
-		g.watchSharers()
-		return
-	}
-	if g.streams != nil {
-		g.watchStreamers()
-		return
-	}
 	if g.stored == nil {
 		return
 	}
@@ -51,12 +33,12 @@ func (g *machine) restore(now time.Time) {
 	g.state = stable
 	g.subscribed = g.subscriptions()
 	if limit := g.limits().maxSize; limit > 0 && len(g.members) > limit {
-		g.because("the group has more members than group.max.size")
+		g.flight.because("the group has more members than group.max.size")
 		g.rebalance()
 	}
 }
 
-func (g *machine) restoreMember(x *kmsg.GroupMetadataValueMember) {
+func (g *classicGroup) restoreMember(x *kmsg.GroupMetadataValueMember) {
 	m := &member{
 		id: x.MemberID, instance: x.InstanceID, clientID: x.ClientID, clientHost: x.ClientHost,
 		rebalanceTimeout: millis(x.RebalanceTimeoutMillis), sessionTimeout: millis(x.SessionTimeoutMillis),
@@ -70,9 +52,13 @@ func (g *machine) restoreMember(x *kmsg.GroupMetadataValueMember) {
 	g.alive(m)
 }
 
-// begin starts the timers of a new group.
-func (g *machine) begin(now time.Time) {
-	g.now, g.flight.since = now, now
-	g.expiryAt = now.Add(g.limits().retentionCheck)
-	g.due(g.expiryAt)
+// recalled closes an episode of the flight recorder that was under way when the coordinator changed.
+func (g *classicGroup) recalled() {
+	switch e := g.flight.open(); {
+	case e == nil:
+	case g.state == stable && g.stamp.After(e.Began):
+		e.TookMs, e.Epoch, e.Members = g.stamp.Sub(e.Began).Milliseconds(), g.generation, len(g.members)
+	default:
+		e.TookMs = unknownTook
+	}
 }

@@ -48,7 +48,7 @@ func newRig(t *testing.T) *rig {
 			Assignor: consumer.Uniform, Upgrade: true, Downgrade: true},
 	}}
 	r.m = r.machine()
-	r.m.begin(r.now)
+	r.m.restore(r.now)
 	return r
 }
 
@@ -82,7 +82,7 @@ func (r *rig) replay(log []logged) *machine {
 	m := r.machine()
 	for _, x := range log {
 		if x.end != nil {
-			m.applyEnd(*x.end)
+			m.offsets.applyEnd(*x.end)
 			continue
 		}
 		f, err := decode(x.key, x.value)
@@ -90,12 +90,12 @@ func (r *rig) replay(log []logged) *machine {
 			r.t.Fatal(err)
 		}
 		if x.producer != 0 {
-			m.applyPending(x.producer, f, x.at)
+			m.offsets.applyPending(x.producer, f, x.at)
 		} else {
 			m.apply(f, x.at)
 		}
 	}
-	m.recall(r.note)
+	m.flight.recall(r.note)
 	return m
 }
 
@@ -197,8 +197,8 @@ func (r *rig) waiting(token uint64) {
 
 func (r *rig) inState(s state) {
 	r.t.Helper()
-	if r.m.state != s {
-		r.t.Fatalf("the group is in %v, not in %v", r.m.state, s)
+	if r.m.classic.state != s {
+		r.t.Fatalf("the group is in %v, not in %v", r.m.classic.state, s)
 	}
 }
 

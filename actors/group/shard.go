@@ -179,7 +179,7 @@ func (s *shard) call(ctx actor.Context, c *message.GroupCall) {
 			return
 		}
 		m := s.newMachine(c.Group)
-		m.begin(s.now())
+		m.restore(s.now())
 		e = s.spawn(ctx, m, false)
 	}
 	if transactional {
@@ -195,13 +195,13 @@ func (s *shard) newMachine(id string) *machine {
 }
 
 func (s *shard) spawn(ctx actor.Context, m *machine, exists bool) *entry {
-	self := ctx.Self()
-	pid := ctx.Spawn(s.node.Runtime.Props(actors.KindGroup, func() actor.Actor {
+	self, status := ctx.Self(), m.kind().status() // before the group's actor owns the machine
+	e := &entry{exists: exists, state: status.state, kind: m.kind().name(), protocolType: status.protocolType}
+	e.pid = ctx.Spawn(s.node.Runtime.Props(actors.KindGroup, func() actor.Actor {
 		a := newGroupActor(s.node, self, s.log.Group, s.log.Epoch, m)
 		a.lag = s.lag
 		return a
 	}))
-	e := &entry{pid: pid, exists: exists, state: m.stateName(), kind: m.groupType(), protocolType: m.kind()}
 	s.groups[m.id] = e
 	return e
 }

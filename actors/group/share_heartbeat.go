@@ -1,6 +1,7 @@
 package group
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -8,120 +9,99 @@ import (
 
 	"chronik/actors/group/consumer"
 	"chronik/actors/group/share"
-	"chronik/actors/message"
 	"chronik/protocol/kerror"
 )
 
-// Package share decides for share groups (KIP-932). This file connects it to the log, and to the share
-// coordinator, which keeps the state of a group's partitions.
-
-// sharing is the state of a share group that is not stored.
-type sharing struct {
-	memory  share.Memory
-	session map[string]time.Time          // a member without a heartbeat until then is removed
-	missing map[string]bool               // members whose removal is queued
-	making  map[share.Partition]time.Time // partitions whose state is being created, and when to try again
-	token   uint64
-	asked   map[uint64]func(*message.ShareReply, *message.ListOffsetsReply)
+// shareGroup is a share group (KIP-932). Package share decides for it; this type turns its drafts into
+// decisions, keeps the members' deadlines, and has the share coordinator keep the state of its partitions.
+type shareGroup struct {
+	*groupIO
+	*share.Group // persistent; nil: the group is of another kind
+	log          *logQueue
+	memory       share.Memory
+	deadlines    deadlines
+	states       shareStates
 }
 
-func (g *machine) applyShare(f fact) {
-	if g.shared == nil {
-		g.shared = share.NewGroup()
+func (g *shareGroup) apply(f *share.Fact) {
+	if g.Group == nil {
+		g.Group = share.NewGroup()
 	}
-	g.shared.Apply(f.Share)
-	if f.Share.Unsettles() {
-		g.sharing.memory = share.Memory{}
+	g.Apply(f)
+	if f.Unsettles() {
+		g.memory = share.Memory{}
 	}
-	if g.shared.Blank() {
-		g.shared = nil
+	if g.Blank() {
+		g.Group, g.deadlines.members = nil, nil
 	}
 }
 
-func (g *machine) shareDraft() *share.Draft {
+// member returns a member, or nil. There need not be a share group.
+func (g *shareGroup) member(id string) *share.Member {
+	if g.Group == nil {
+		return nil
+	}
+	return g.Members[id]
+}
+
+func (g *shareGroup) draft() *share.Draft {
 	l := g.limits()
-	group := g.shared
+	group := g.Group
 	if group == nil {
 		group = share.NewGroup()
 	}
-	return share.NewDraft(group, &g.sharing.memory, l.topics, l.share, g.now)
+	return share.NewDraft(group, &g.memory, l.topics, l.share, g.now)
 }
 
-// noShareGroup returns the refusal for a group that does not exist or is of another kind.
-func (g *machine) noShareGroup() error {
-	text := "Share group " + g.id + " not found."
-	if !g.absent() {
-		text = "Group " + g.id + " is not a share group."
+// decision ends a draft.
+func (g *shareGroup) decision(draft *share.Draft, reply kmsg.Response) decision {
+	d := decision{records: encoded(g.id, draft.Facts), why: draft.Why, converts: g.Group == nil, reply: reply}
+	if len(d.records) > 0 {
+		d.stored = g.restore
 	}
-	return &consumer.Refusal{Code: kerror.GroupIDNotFound, Text: text}
+	return d
 }
 
-// shareHeartbeat handles ShareGroupHeartbeat 1.
-func (g *machine) shareHeartbeat(c *call, req *kmsg.ShareGroupHeartbeatRequest) {
-	if err := share.Check(req); err != nil {
-		g.reply(c, refusal(req, err))
-		return
+// arrived is as for a consumer group.
+func (g *shareGroup) arrived(id string, epoch int32) {
+	if m := g.member(id); m != nil && m.Epoch == epoch {
+		g.heard(id)
 	}
-	if g.shared != nil && g.shared.Members[req.MemberID] != nil && g.shared.Members[req.MemberID].Epoch == req.MemberEpoch {
-		g.sharerHeard(req.MemberID) // now, as in consumerHeartbeat
-	}
-	var d *share.Draft
-	var answer kmsg.Response
-	var unmade []share.Partition
-	g.submit(&op{call: c, decide: func() []record {
-		var err error
-		d, answer, unmade, err = g.decideShare(c, req)
-		if err != nil {
-			g.reply(c, refusal(req, err))
-			return nil
-		}
-		if len(d.Facts) == 0 {
-			g.reply(c, answer)
-			g.makeState(unmade)
-		}
-		g.converting, g.flight.deciding = g.shared == nil && len(d.Facts) > 0, d.Why
-		return encoded(g.id, d.Facts)
-	}, done: func(code kerror.Code) {
-		g.decided()
-		if code != kerror.None {
-			g.reply(c, refuse(req, groupWriteError(code)))
-			return
-		}
-		g.settleSharers(d)
-		g.reply(c, answer)
-		g.makeState(unmade)
-	}})
 }
 
-func (g *machine) decideShare(c *call, req *kmsg.ShareGroupHeartbeatRequest) (d *share.Draft, r kmsg.Response, unmade []share.Partition, err error) {
-	if err := g.unavailable(); err != nil {
-		return nil, nil, nil, err
+// heard restarts a member's session timeout. That of a new member starts when the member is stored.
+func (g *shareGroup) heard(id string) {
+	if g.member(id) != nil {
+		g.deadlines.start(id, sessionTimer, g.limits().share.Session)
 	}
-	if g.shared == nil && (req.MemberEpoch != 0 || !g.absent()) {
-		return nil, nil, nil, g.noShareGroup()
-	}
-	d = g.shareDraft()
+}
+
+// heartbeat decides a ShareGroupHeartbeat.
+func (g *shareGroup) heartbeat(c *call, req *kmsg.ShareGroupHeartbeatRequest) (decision, error) {
+	draft := g.draft()
 	if req.MemberEpoch == share.Leaving {
-		r, err = d.Leave(req)
-		return d, r, nil, err
+		r, err := draft.Leave(req)
+		return g.decision(draft, r), err
 	}
-	if r, err = d.Heartbeat(req, consumer.Client{ID: c.ClientID, Host: c.ClientHost}); err != nil {
-		return nil, nil, nil, err
+	r, err := draft.Heartbeat(req, consumer.Client{ID: c.ClientID, Host: c.ClientHost})
+	if err != nil {
+		return decision{}, err
 	}
-	g.sharerHeard(req.MemberID)
-	if d.Rests() {
-		return d, r, nil, nil
+	g.heard(req.MemberID)
+	if draft.Rests() {
+		return g.decision(draft, r), nil
 	}
-	if unmade = g.toMake(d.Group()); len(unmade) > 0 {
-		d.Initializing(unmade)
+	unmade := g.toMake(draft.Group())
+	if len(unmade) > 0 {
+		draft.Initializing(unmade)
 	}
-	return d, r, unmade, nil
+	return g.decision(draft, r).then(func() { g.makeState(unmade) }), nil
 }
 
 // toMake returns the partitions whose state has to be requested now.
-func (g *machine) toMake(group *share.Group) (out []share.Partition) {
+func (g *shareGroup) toMake(group *share.Group) (out []share.Partition) {
 	for _, p := range group.Missing(g.limits().topics) {
-		if at, ok := g.sharing.making[p]; !ok || reached(at, g.now) {
+		if at, ok := g.states.making[p]; !ok || reached(at, g.now) {
 			out = append(out, p)
 		}
 	}
@@ -129,50 +109,46 @@ func (g *machine) toMake(group *share.Group) (out []share.Partition) {
 }
 
 // makeState asks the share coordinator to create the state of partitions.
-func (g *machine) makeState(list []share.Partition) {
-	if len(list) == 0 || g.shared == nil {
+func (g *shareGroup) makeState(list []share.Partition) {
+	if len(list) == 0 || g.Group == nil {
 		return
 	}
-	g.initialize(list, func(share.Partition) int64 { return -1 }, func(made []share.Partition, _ map[share.Partition]int16) {
+	g.states.initialize(list, g.Epoch, func(share.Partition) int64 { return -1 }, func(made []share.Partition, _ map[share.Partition]int16) {
 		g.noteMade(made, func(kerror.Code) {})
 	})
 }
 
-// makeAgain is how soon creating a state is tried again after the share coordinator could not do it. The
-// coordinator may be moving to another node, or its topic is being created.
-const makeAgain = 200 * time.Millisecond
-
 // remake asks again for states that could not be created.
-func (g *machine) remake() {
-	if g.shared == nil || len(g.sharing.making) == 0 {
+func (g *shareGroup) remake() {
+	if len(g.states.making) == 0 {
 		return
 	}
-	list := g.toMake(g.shared)
-	list = slices.DeleteFunc(list, func(p share.Partition) bool { return g.sharing.making[p].IsZero() })
-	for p, at := range g.sharing.making { // of partitions that nobody reads any more
+	list := g.toMake(g.Group)
+	list = slices.DeleteFunc(list, func(p share.Partition) bool { return g.states.making[p].IsZero() })
+	for p, at := range g.states.making { // of partitions that nobody reads any more
 		if reached(at, g.now) && !slices.Contains(list, p) {
-			delete(g.sharing.making, p)
+			delete(g.states.making, p)
 		}
 	}
 	g.makeState(list)
 }
 
 // noteMade stores which partitions have state. It leaves out those whose deletion has begun meanwhile.
-func (g *machine) noteMade(made []share.Partition, then func(kerror.Code)) {
+func (g *shareGroup) noteMade(made []share.Partition, then func(kerror.Code)) {
 	noted := func(code kerror.Code) {
 		for _, p := range made {
-			delete(g.sharing.making, p)
+			delete(g.states.making, p)
 		}
 		then(code)
 	}
-	g.enqueue(&op{decide: func() []record {
-		if g.shared == nil {
+	g.log.enqueue(&op{decide: func() []record {
+		if g.Group == nil {
 			noted(kerror.None)
 			return nil
 		}
-		d := g.shareDraft()
+		d := g.draft()
 		d.Initialized(slices.DeleteFunc(slices.Clone(made), func(p share.Partition) bool {
-			_, found := slices.BinarySearch(g.shared.State.Initializing[p.Topic].Partitions, p.Index)
+			_, found := slices.BinarySearch(g.State.Initializing[p.Topic].Partitions, p.Index)
 			return !found
 		}))
 		if len(d.Facts) == 0 {
@@ -182,103 +158,86 @@ func (g *machine) noteMade(made []share.Partition, then func(kerror.Code)) {
 	}, done: noted})
 }
 
-// sharerHeard restarts a member's session timeout. That of a new member starts when the member is stored.
-func (g *machine) sharerHeard(id string) {
-	if g.shared == nil || g.shared.Members[id] == nil {
-		return
-	}
-	if g.sharing.session == nil {
-		g.sharing.session, g.sharing.missing = map[string]time.Time{}, map[string]bool{}
-	}
-	g.sharing.session[id] = g.now.Add(g.limits().share.Session)
-	g.due(g.sharing.session[id])
-}
-
-// settleSharers finishes a decision whose records were applied.
-func (g *machine) settleSharers(d *share.Draft) {
-	g.watchSharers()
-	g.step(d.Why)
-}
-
-// watchSharers starts the session timeouts of new members, and drops those of members that have left.
-func (g *machine) watchSharers() {
-	if g.shared == nil {
-		g.sharing.session, g.sharing.missing = nil, nil
-		return
-	}
-	for id := range g.shared.Members {
-		if g.sharing.session[id].IsZero() {
-			g.sharerHeard(id)
-		}
-	}
-	for id := range g.sharing.session {
-		if g.shared.Members[id] == nil {
-			delete(g.sharing.session, id)
-			delete(g.sharing.missing, id)
+// restore starts the session timeouts of new members, and drops those of members that have left.
+func (g *shareGroup) restore() {
+	keepOnly(&g.deadlines, g.Members)
+	for id := range g.Members {
+		if !g.deadlines.running(id, sessionTimer) {
+			g.heard(id)
 		}
 	}
 }
 
-// missSharers removes members whose sessions have timed out.
-func (g *machine) missSharers() {
-	if g.shared == nil {
-		return
-	}
-	for _, id := range g.shared.IDs() {
-		if g.sharing.missing[id] || !reached(g.sharing.session[id], g.now) {
-			continue
-		}
-		g.sharing.missing[id] = true
-		var d *share.Draft
-		g.enqueue(&op{decide: func() []record {
-			if g.shared == nil || g.shared.Members[id] == nil || !reached(g.sharing.session[id], g.now) {
-				delete(g.sharing.missing, id)
-				return nil
-			}
-			d = g.shareDraft()
-			d.Expel(g.shared.Members[id].String()+" sent no heartbeat within its session timeout", id)
-			g.flight.deciding = d.Why
-			return encoded(g.id, d.Facts)
-		}, done: func(code kerror.Code) {
-			g.flight.deciding = ""
-			delete(g.sharing.missing, id)
-			if code != kerror.None { // not stored: try again later
-				g.sharing.session[id] = g.now.Add(answerWithin)
-				g.due(g.sharing.session[id])
-				return
-			}
-			g.settleSharers(d)
-		}})
-	}
+func (g *shareGroup) overdue() []decider {
+	g.remake()
+	return g.deadlines.removals(func(id string, missed timer) decision {
+		draft := g.draft()
+		draft.Expel(g.Members[id].String()+missed.overstayed("partitions"), id)
+		return g.decision(draft, nil)
+	})
 }
 
-func (s *sharing) soonest() (at time.Time) {
-	for id, t := range s.session {
-		if !s.missing[id] && (at.IsZero() || t.Before(at)) {
-			at = t
-		}
+func (g *shareGroup) next() time.Time {
+	soonest := g.deadlines.next()
+	for _, t := range g.states.making {
+		soonest = earlier(soonest, t)
 	}
-	for _, t := range s.making {
-		if at.IsZero() || t.Before(at) {
-			at = t
-		}
-	}
-	return at
+	return soonest
 }
 
-// shareDescription answers ShareGroupDescribe 1 for this group.
-func (g *machine) shareDescription(req *kmsg.ShareGroupDescribeRequest) *kmsg.ShareGroupDescribeResponse {
+func (g *shareGroup) serve(c *call) decider {
+	g.reply(c, refuseClassic(c.Request))
+	return nil
+}
+
+func (g *shareGroup) yield(*kmsg.JoinGroupRequest) (decision, bool) { return decision{}, false }
+
+func (g *shareGroup) tombstones() []record {
+	draft := g.draft()
+	draft.Tombstones()
+	return encoded(g.id, draft.Facts)
+}
+
+// mayCommit refuses a commit that arrived before the group became a share group.
+func (g *shareGroup) mayCommit(*kmsg.OffsetCommitRequest) kerror.Code { return kerror.GroupIDNotFound }
+
+func (g *shareGroup) mayFetch(*kmsg.OffsetFetchRequestGroup) kerror.Code { return kerror.None }
+
+func (g *shareGroup) subscribedTo(string) bool { return false }
+
+func (g *shareGroup) retainedSince(_ string, c committed, _ time.Duration) (time.Time, bool) {
+	return time.UnixMilli(c.CommittedAt), true
+}
+
+func (g *shareGroup) name() string { return typeShare }
+
+func (g *shareGroup) status() status { return status{typeShare, g.StateName(), g.Epoch} }
+
+func (g *shareGroup) size() int { return len(g.Members) }
+
+func (g *shareGroup) settled() bool { return g.Settled() }
+
+func (g *shareGroup) waitingFor() (out []string) {
+	for _, id := range g.IDs() {
+		if m := g.Members[id]; m.Epoch != g.Epoch {
+			out = append(out, fmt.Sprintf("%v: epoch %d of %d", m, m.Epoch, g.Epoch))
+		}
+	}
+	return out
+}
+
+// description answers ShareGroupDescribe 1 for this group, or with err if there is none.
+func (g *shareGroup) description(req *kmsg.ShareGroupDescribeRequest, err error) *kmsg.ShareGroupDescribeResponse {
 	r := refuse(req, kerror.None).(*kmsg.ShareGroupDescribeResponse)
 	x := &r.Groups[0]
-	if g.shared == nil || g.state == dead {
-		text := g.noShareGroup().Error()
-		x.ErrorCode, x.ErrorMessage = int16(kerror.GroupIDNotFound), &text
+	if err != nil {
+		x.ErrorCode, x.ErrorMessage = failure(err)
 		return r
 	}
 	topics := g.limits().topics
-	x.GroupState, x.GroupEpoch, x.AssignmentEpoch, x.Assignor = g.shared.StateName(), g.shared.Epoch, g.shared.TargetEpoch, share.Assignor
-	for _, id := range g.shared.IDs() {
-		m := g.shared.Members[id]
+	x.GroupState, x.GroupEpoch, x.AssignmentEpoch, x.Assignor = g.StateName(), g.Epoch, g.TargetEpoch, share.Assignor
+	for _, id := range g.IDs() {
+		m := g.Members[id]
 		y := kmsg.NewShareGroupDescribeResponseGroupMember()
 		y.MemberID, y.RackID, y.MemberEpoch, y.ClientID, y.ClientHost, y.SubscribedTopicNames = m.ID, m.Rack, m.Epoch, m.ClientID, m.ClientHost, m.Topics
 		for _, t := range consumer.TopicsOf(m.Assigned) {

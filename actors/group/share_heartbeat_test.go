@@ -38,8 +38,8 @@ func TestSharerThatIsNoMember(t *testing.T) {
 	r.wait(30 * time.Second)
 	lost("second")
 	r.wait(time.Minute)
-	if r.m.shared != nil && len(r.m.shared.Members) > 0 {
-		t.Errorf("after more than a session's time there are %v", r.m.shared.IDs())
+	if r.m.share.Group != nil && len(r.m.share.Members) > 0 {
+		t.Errorf("after more than a session's time there are %v", r.m.share.IDs())
 	}
 }
 
@@ -60,7 +60,7 @@ func TestSharersWhileTheLogStalls(t *testing.T) {
 	}
 	r.holdAppends = false
 	r.decide(kerror.None)
-	if r.m.shared.Members["a"] == nil {
+	if r.m.share.Members["a"] == nil {
 		t.Error("the member was removed")
 	}
 }

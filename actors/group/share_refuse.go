@@ -6,27 +6,6 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// otherThanShare refuses requests that a share group does not support, since it has neither generations nor
-// committed offsets. It returns nil for all others.
-func (g *machine) otherThanShare(request kmsg.Request) kmsg.Response {
-	if g.shared == nil {
-		return nil
-	}
-	switch req := request.(type) {
-	case *kmsg.JoinGroupRequest:
-		return refuse(req, kerror.InconsistentGroupProtocol)
-	case *kmsg.SyncGroupRequest, *kmsg.HeartbeatRequest:
-		return refuse(req, kerror.UnknownMemberID)
-	case *kmsg.LeaveGroupRequest:
-		return absentLeave(req)
-	case *kmsg.OffsetCommitRequest, *kmsg.TxnOffsetCommitRequest, *kmsg.OffsetFetchRequest, *kmsg.OffsetDeleteRequest:
-		return refuse(req, kerror.GroupIDNotFound)
-	case *kmsg.ConsumerGroupHeartbeatRequest:
-		return refusal(req, g.noConsumerGroup())
-	}
-	return nil
-}
-
 // refuseShare is refuse for the requests of share groups. It panics for all others.
 func refuseShare(request kmsg.Request, code kerror.Code) kmsg.Response {
 	e := int16(code)

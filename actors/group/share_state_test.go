@@ -156,8 +156,8 @@ func TestJoinsWhileAltered(t *testing.T) {
 		}
 	}
 	r.answerShares(map[int32]bool{}, kerror.None)
-	if a := at[*kmsg.AlterShareGroupOffsetsResponse](r, token); a.ErrorCode != 0 || len(r.m.shared.State.Initialized) != 1 {
-		t.Errorf("answered %+v, and there are states of %v", a, r.m.shared.State.Initialized)
+	if a := at[*kmsg.AlterShareGroupOffsetsResponse](r, token); a.ErrorCode != 0 || len(r.m.share.State.Initialized) != 1 {
+		t.Errorf("answered %+v, and there are states of %v", a, r.m.share.State.Initialized)
 	}
 }
 

@@ -55,7 +55,7 @@ func TestStaticMemberReturnsWithoutRebalance(t *testing.T) {
 	r.inState(stable)
 	r.restart()
 	r.inState(stable)
-	if m := r.m.byID[j.MemberID]; m == nil || r.m.leader != j.MemberID {
+	if m := r.m.classic.byID[j.MemberID]; m == nil || r.m.classic.leader != j.MemberID {
 		t.Fatal("the new member id was not stored")
 	}
 }
@@ -95,7 +95,7 @@ func TestStaticMemberReturnsDuringRebalance(t *testing.T) {
 		t.Fatalf("%+v", j)
 	}
 	joinA = r.ask("c", staticJoin(9, "a", a))
-	if r.joined(newest).Generation != 3 || r.joined(joinA).Generation != 3 || len(r.m.members) != 2 {
+	if r.joined(newest).Generation != 3 || r.joined(joinA).Generation != 3 || len(r.m.classic.members) != 2 {
 		t.Fatalf("%+v", r.joined(newest))
 	}
 }
@@ -111,7 +111,7 @@ func TestStaticMemberThatIsAwayIsKept(t *testing.T) {
 	join := r.ask("c", late)
 	for range 6 {
 		r.wait(9 * time.Second)
-		hb := heartbeatRequest(r.m.static["a"], 1)
+		hb := heartbeatRequest(r.m.classic.static["a"], 1)
 		hb.InstanceID = str("a")
 		r.ask("c", hb)
 	}
@@ -156,7 +156,7 @@ func TestAdminRemovesStaticMember(t *testing.T) {
 		}
 	}
 	r.inState(preparing)
-	if len(r.m.members) != 1 || r.m.members[0].id != b {
+	if len(r.m.classic.members) != 1 || r.m.classic.members[0].id != b {
 		t.Fatal("the wrong member was removed")
 	}
 }

@@ -1,6 +1,9 @@
 package group
 
 import (
+	"fmt"
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/group/streams"
@@ -8,43 +11,65 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// streamsDescription answers StreamsGroupDescribe 0-1 for this group.
-func (g *machine) streamsDescription(req *kmsg.StreamsGroupDescribeRequest) *kmsg.StreamsGroupDescribeResponse {
+func (g *streamsGroup) name() string { return typeStreams }
+
+func (g *streamsGroup) status() status { return status{typeStreams, g.StateName(), g.Epoch} }
+
+func (g *streamsGroup) size() int { return len(g.Members) }
+
+func (g *streamsGroup) settled() bool {
+	s := g.StateName()
+	return s == streams.StateStable || s == streams.StateEmpty
+}
+
+func (g *streamsGroup) waitingFor() (out []string) {
+	if g.StateName() == streams.StateNotReady {
+		return []string{"the topology is not ready: topics are missing or misconfigured"}
+	}
+	for _, id := range g.IDs() {
+		if m := g.Members[id]; !m.Reconciled(g.TargetEpoch) {
+			out = append(out, fmt.Sprintf("%s: epoch %d of %d, %s", streamerName(m), m.Epoch, g.TargetEpoch, m.State))
+		}
+	}
+	return out
+}
+
+// description answers StreamsGroupDescribe 0-1 for this group, or with err if there is none.
+func (g *streamsGroup) description(req *kmsg.StreamsGroupDescribeRequest, err error) *kmsg.StreamsGroupDescribeResponse {
 	r := refuse(req, kerror.None).(*kmsg.StreamsGroupDescribeResponse)
 	x := &r.Groups[0]
-	if g.streams == nil || g.state == dead {
-		text := g.noStreamsGroup("Group ").Error()
-		x.ErrorCode, x.ErrorMessage = int16(kerror.GroupIDNotFound), &text
+	if err != nil {
+		x.ErrorCode, x.ErrorMessage = failure(err)
 		return r
 	}
-	x.State, x.Epoch, x.AssignmentEpoch = g.streams.StateName(), g.streams.Epoch, g.streams.TargetEpoch
+	x.State, x.Epoch, x.AssignmentEpoch = g.StateName(), g.Epoch, g.TargetEpoch
 	x.AssignorName = new(config.StreamsAssignor)
 	if req.IncludeTopologyDescription {
-		g.streaming.reports.Describe(x)
+		g.reports.Describe(x)
 	}
-	x.Topology = g.streams.Described(&g.streaming.memory)
-	for _, id := range g.streams.IDs() {
-		x.Members = append(x.Members, g.describedStreamer(g.streams.Members[id]))
+	x.Topology = g.Described(&g.memory)
+	for _, id := range g.IDs() {
+		x.Members = append(x.Members, g.describedStreamer(g.Members[id]))
 	}
 	return r
 }
 
-// describeTopology answers StreamsGroupTopologyDescriptionUpdate 0.
-func (g *machine) describeTopology(req *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) kmsg.Response {
-	if g.streams == nil || g.state == dead {
-		return refusal(req, g.noStreamsGroup("Group "))
+// describeTopology answers StreamsGroupTopologyDescriptionUpdate 0, with err if there is no such group.
+func (g *streamsGroup) describeTopology(req *kmsg.StreamsGroupTopologyDescriptionUpdateRequest, err error) kmsg.Response {
+	if err == nil {
+		err = g.reports.SetDescription(g.Group, req)
 	}
-	if err := g.streaming.reports.SetDescription(g.streams, req); err != nil {
+	if err != nil {
 		return refusal(req, err)
 	}
 	return refuse(req, kerror.None)
 }
 
-func (g *machine) describedStreamer(m *streams.Member) kmsg.StreamsGroupDescribeResponseGroupMember {
+func (g *streamsGroup) describedStreamer(m *streams.Member) kmsg.StreamsGroupDescribeResponseGroupMember {
 	y := kmsg.NewStreamsGroupDescribeResponseGroupMember()
 	y.MemberID, y.MemberEpoch, y.InstanceID, y.RackID, y.ClientID, y.ClientHost = m.ID, m.Epoch, m.Instance, m.Rack, m.ClientID, m.ClientHost
 	y.TopologyEpoch, y.ProcessID = m.TopologyEpoch, m.Process
-	y.TaskOffsets, y.TaskEndOffsets = g.streaming.reports.Offsets(m.ID)
+	y.TaskOffsets, y.TaskEndOffsets = g.reports.Offsets(m.ID)
 	if m.Endpoint != nil {
 		e := kmsg.NewStreamsGroupDescribeResponseGroupMemberUserEndpoint()
 		e.Host, e.Port = m.Endpoint.Host, m.Endpoint.Port
@@ -57,47 +82,19 @@ func (g *machine) describedStreamer(m *streams.Member) kmsg.StreamsGroupDescribe
 	}
 	y.Assignment.ActiveTasks = streams.TaskIDs(m.Assigned.Active.Tasks())
 	y.Assignment.StandbyTasks, y.Assignment.WarmupTasks = streams.TaskIDs(m.Assigned.Standby), streams.TaskIDs(m.Assigned.Warmup)
-	if t := g.streams.Target[m.ID]; t != nil {
+	if t := g.Target[m.ID]; t != nil {
 		y.TargetAssignment.ActiveTasks, y.TargetAssignment.StandbyTasks, y.TargetAssignment.WarmupTasks = streams.TaskIDs(t.Active), streams.TaskIDs(t.Standby), streams.TaskIDs(t.Warmup)
 	}
 	return y
 }
 
-// otherThanStreams answers requests that a streams group does not support, since its members cannot use the
-// classic protocol. It returns false for all others.
-func (g *machine) otherThanStreams(c *call) bool {
-	if g.streams == nil {
-		return false
-	}
-	switch req := c.Request.(type) {
-	case *kmsg.JoinGroupRequest:
-		if len(g.streams.Members) == 0 {
-			g.replaceStreams(c, req)
-		} else {
-			g.reply(c, refuse(req, kerror.InconsistentGroupProtocol))
-		}
-	case *kmsg.SyncGroupRequest, *kmsg.HeartbeatRequest:
-		g.reply(c, refuse(req, kerror.UnknownMemberID))
-	case *kmsg.LeaveGroupRequest:
-		g.reply(c, absentLeave(req))
-	case *kmsg.ConsumerGroupHeartbeatRequest:
-		g.reply(c, refusal(req, g.noConsumerGroup()))
-	default:
-		return false
-	}
-	return true
-}
-
-// streamerMayCommit fences commits to a streams group. A member must name its current epoch, or an earlier
-// one since which it has owned the task without interruption.
-func (g *machine) streamerMayCommit(req *kmsg.OffsetCommitRequest) kerror.Code {
-	if g.state == dead {
-		return kerror.CoordinatorNotAvailable
-	}
-	if req.Generation < 0 && len(g.streams.Members) == 0 {
+// mayCommit requires that a member names its current epoch, or an earlier one
+// since which it has owned the task without interruption.
+func (g *streamsGroup) mayCommit(req *kmsg.OffsetCommitRequest) kerror.Code {
+	if req.Generation < 0 && len(g.Members) == 0 {
 		return kerror.None
 	}
-	m := g.streams.Members[req.MemberID]
+	m := g.Members[req.MemberID]
 	switch {
 	case m == nil:
 		return kerror.UnknownMemberID
@@ -106,12 +103,31 @@ func (g *machine) streamerMayCommit(req *kmsg.OffsetCommitRequest) kerror.Code {
 	}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			if g.streams.MayCommit(m, req.Generation, t.Topic, p.Partition) != nil {
+			if g.MayCommit(m, req.Generation, t.Topic, p.Partition) != nil {
 				return kerror.StaleMemberEpoch
 			}
 		}
 	}
 	return kerror.None
+}
+
+// mayFetch fences OffsetFetch 9 and later if the request has a member id, even an empty one.
+func (g *streamsGroup) mayFetch(req *kmsg.OffsetFetchRequestGroup) kerror.Code {
+	switch {
+	case req.MemberID == nil && req.MemberEpoch < 0:
+		return kerror.None
+	case req.MemberID == nil || g.Members[*req.MemberID] == nil:
+		return kerror.UnknownMemberID
+	case req.MemberEpoch != g.Members[*req.MemberID].Epoch:
+		return kerror.StaleMemberEpoch
+	}
+	return kerror.None
+}
+
+func (g *streamsGroup) subscribedTo(topic string) bool { return g.Reads(topic) }
+
+func (g *streamsGroup) retainedSince(topic string, c committed, _ time.Duration) (time.Time, bool) {
+	return time.UnixMilli(c.CommittedAt), !g.Reads(topic)
 }
 
 // refuseStreams is refuse for the requests of streams groups. It returns nil for all others.

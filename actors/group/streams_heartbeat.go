@@ -3,136 +3,109 @@ package group
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/group/consumer"
 	"chronik/actors/group/streams"
 	"chronik/actors/message"
-	"chronik/protocol/kerror"
+	"chronik/protocol/acl"
+	"chronik/protocol/quota"
 )
 
-// Package streams decides for streams groups (KIP-1071). This file connects it to the log, and requests the
-// groups' internal topics.
+// streamsGroup is a streams group (KIP-1071). Package streams decides for it; this type turns its drafts into
+// decisions, keeps the members' deadlines, and requests the group's internal topics.
+type streamsGroup struct {
+	*groupIO
+	*streams.Group // persistent; nil: the group is of another kind
+	memory         streams.Memory
+	reports        streams.Reports
+	deadlines      deadlines
+	begins         bool              // making the first target assignment is queued
+	refused        map[string]string // internal topics that could not be created, and why
+	last           topicCreator
+}
 
-func (g *machine) applyStreams(f fact) {
-	if g.streams == nil {
-		g.streams = streams.NewGroup()
+// topicCreator is the client of the last heartbeat, in whose name internal topics are created.
+type topicCreator struct {
+	heard       bool // a heartbeat has come since the group was loaded
+	mayUseTopic func(acl.Operation, string) bool
+	mutations   quota.Account
+	user        string
+}
+
+func (g *streamsGroup) apply(f *streams.Fact) {
+	if g.Group == nil {
+		g.Group = streams.NewGroup()
 	}
-	g.streams.Apply(f.Streams)
-	if g.streams.Blank() {
-		g.streams, g.streaming.memory, g.streaming.reports = nil, streams.Memory{}, streams.Reports{}
+	g.Apply(f)
+	if g.Blank() {
+		*g = streamsGroup{groupIO: g.groupIO, deadlines: deadlines{io: g.groupIO}}
 	}
 }
 
-func (g *machine) streamsDraft() *streams.Draft {
+// member returns a member, or nil. There need not be a streams group.
+func (g *streamsGroup) member(id string) *streams.Member {
+	if g.Group == nil {
+		return nil
+	}
+	return g.Members[id]
+}
+
+func (g *streamsGroup) draft() *streams.Draft {
 	l := g.limits()
-	group := g.streams
+	group := g.Group
 	if group == nil {
 		group = streams.NewGroup()
 	}
-	return streams.NewDraft(group, &g.streaming.memory, l.topics, l.streams, g.now)
+	return streams.NewDraft(group, &g.memory, l.topics, l.streams, g.now)
 }
 
-// noStreamsGroup returns the refusal for a group that does not exist or is of another kind. what begins the
-// text; it depends on the request.
-func (g *machine) noStreamsGroup(what string) error {
-	text := what + g.id + " not found."
-	if !g.absent() {
-		text = "Group " + g.id + " is not a streams group."
-	}
-	return &consumer.Refusal{Code: kerror.GroupIDNotFound, Text: text}
+// decision ends a draft.
+func (g *streamsGroup) decision(draft *streams.Draft) decision {
+	return decision{records: encoded(g.id, draft.Facts), why: draft.Why, stored: func() { g.settle(draft) }}
 }
 
-// streamsDecision is the outcome of one input: what is to be stored, and the response that follows.
-type streamsDecision struct {
-	draft *streams.Draft
-	fresh bool // there was no streams group; it may replace an empty classic one
-	reply *kmsg.StreamsGroupHeartbeatResponse
+// arrived is as for a consumer group.
+func (g *streamsGroup) arrived(id string, epoch int32) {
+	if m := g.member(id); m != nil && m.Epoch == epoch {
+		g.heard(id)
+	}
 }
 
-func (d *streamsDecision) records(g *machine) (out []record) {
-	if d.fresh && g.stored != nil {
-		out = append(out, groupTombstone(g.id))
+// heard restarts a member's session timeout. That of a new member starts when the member is stored.
+func (g *streamsGroup) heard(id string) {
+	if g.member(id) != nil {
+		g.deadlines.start(id, sessionTimer, g.limits().streams.Session)
 	}
-	return append(out, encoded(g.id, d.draft.Facts)...)
 }
 
-// streamsHeartbeat handles StreamsGroupHeartbeat 0-1.
-func (g *machine) streamsHeartbeat(c *call, req *kmsg.StreamsGroupHeartbeatRequest) {
-	if err := streams.Check(req); err != nil {
-		g.reply(c, refusal(req, err))
-		return
-	}
-	if g.streams != nil && g.streams.Members[req.MemberID] != nil && g.streams.Members[req.MemberID].Epoch == req.MemberEpoch {
-		g.streamerHeard(req.MemberID) // now, as in consumerHeartbeat
-	}
-	var d streamsDecision
-	respond := func() {
-		g.settleStreams(d.draft)
-		g.streaming.reports.Heartbeat(d.draft, req, d.reply)
-		g.reply(c, d.reply)
-	}
-	g.submit(&op{call: c, decide: func() []record {
-		var err error
-		if d, err = g.decideStreams(c, req); err != nil {
-			g.reply(c, refusal(req, err))
-			return nil
-		}
-		records := d.records(g)
-		if len(records) == 0 {
-			respond()
-		}
-		g.converting, g.flight.deciding = d.fresh, d.draft.Why
-		return records
-	}, done: func(code kerror.Code) {
-		g.decided()
-		if code != kerror.None {
-			g.reply(c, refuse(req, groupWriteError(code)))
-			return
-		}
-		if d.fresh {
-			g.forgetClassic()
-		}
-		respond()
-	}})
-}
-
-func (g *machine) decideStreams(c *call, req *kmsg.StreamsGroupHeartbeatRequest) (d streamsDecision, err error) {
-	if err := g.unavailable(); err != nil {
-		return d, err
-	}
-	switch {
-	case g.streams != nil:
-	case req.MemberEpoch != 0, g.modern != nil, g.shared != nil, g.state != empty, len(g.pending) > 0:
-		what := "Streams group "
-		if req.MemberEpoch <= streams.Leaving {
-			what = "Group "
-		}
-		return d, g.noStreamsGroup(what)
-	default:
-		d.fresh = true
-	}
-	d.draft = g.streamsDraft()
+// heartbeat decides a StreamsGroupHeartbeat.
+func (g *streamsGroup) heartbeat(c *call, req *kmsg.StreamsGroupHeartbeatRequest) (decision, error) {
+	draft := g.draft()
+	var r *kmsg.StreamsGroupHeartbeatResponse
+	var err error
 	if req.MemberEpoch <= streams.Leaving {
-		d.reply, err = d.draft.Leave(req)
-		return d, err
+		r, err = draft.Leave(req)
+	} else if r, err = draft.Heartbeat(req, consumer.Client{ID: c.ClientID, Host: c.ClientHost}); err == nil {
+		g.heard(req.MemberID)
+		g.last = topicCreator{true, c.MayUseTopic, c.Mutations, c.User}
+		g.tellRefused(r)
 	}
-	if d.reply, err = d.draft.Heartbeat(req, consumer.Client{ID: c.ClientID, Host: c.ClientHost}); err != nil {
-		return d, err
+	if err != nil {
+		return decision{}, err
 	}
-	g.streamerHeard(req.MemberID)
-	g.streaming.heard, g.streaming.mayUseTopic, g.streaming.mutations = true, c.MayUseTopic, c.Mutations
-	g.streaming.user = c.User
-	g.tellRefused(d.reply)
-	return d, nil
+	return decision{records: encoded(g.id, draft.Facts), why: draft.Why, reply: r, stored: func() {
+		g.settle(draft)
+		g.reports.Heartbeat(draft, req, r)
+	}}, nil
 }
 
-// settleStreams finishes a decision whose records were applied.
-func (g *machine) settleStreams(d *streams.Draft) {
+// settle finishes a draft whose records were applied.
+func (g *streamsGroup) settle(d *streams.Draft) {
 	d.Stored()
-	g.watchStreamers()
-	g.step(d.Why)
+	g.restore()
 	for _, t := range d.Missing() {
 		if !g.mayCreate(t.Name) {
 			continue
@@ -149,27 +122,27 @@ func (g *machine) settleStreams(d *streams.Draft) {
 }
 
 // topicRefused records why an internal topic could not be created, for the members that wait for it.
-func (g *machine) topicRefused(name, why string) {
-	if g.streams == nil {
+func (g *streamsGroup) topicRefused(name, why string) {
+	if g.Group == nil {
 		return
 	}
-	if g.streaming.refused == nil {
-		g.streaming.refused = map[string]string{}
+	if g.refused == nil {
+		g.refused = map[string]string{}
 	}
-	g.streaming.refused[name] = why
+	g.refused[name] = why
 }
 
 // tellRefused adds to the status of missing internal topics why they could not be created.
-func (g *machine) tellRefused(r *kmsg.StreamsGroupHeartbeatResponse) {
+func (g *streamsGroup) tellRefused(r *kmsg.StreamsGroupHeartbeatResponse) {
 	at := slices.IndexFunc(r.Status, func(s kmsg.StreamsGroupHeartbeatResponseStatus) bool {
 		return s.StatusCode == streams.MissingInternalTopics
 	})
 	if at < 0 {
-		g.streaming.refused = nil
+		g.refused = nil
 		return
 	}
 	var why []string
-	for name, text := range g.streaming.refused {
+	for name, text := range g.refused {
 		if _, _, ok := g.limits().topics.Topic(name); !ok {
 			why = append(why, name+" ("+text+")")
 		}
@@ -179,31 +152,76 @@ func (g *machine) tellRefused(r *kmsg.StreamsGroupHeartbeatResponse) {
 	}
 }
 
-// replaceStreams deletes a streams group without members, and has the classic group that follows handle a
-// JoinGroup.
-func (g *machine) replaceStreams(c *call, req *kmsg.JoinGroupRequest) {
-	var d *streams.Draft
-	g.enqueue(&op{call: c, decide: func() []record {
-		switch {
-		case g.streams == nil:
-			g.unpark(c)
-			g.dispatch(c)
-			return nil
-		case len(g.streams.Members) > 0:
-			g.refuseJoin(c, req.MemberID, kerror.InconsistentGroupProtocol)
-			return nil
+// restore sets the deadlines of members that are new or have to give tasks back, and drops those of members
+// that have left.
+func (g *streamsGroup) restore() {
+	for _, id := range keepOnly(&g.deadlines, g.Members) {
+		g.reports.Forget(id)
+	}
+	for id, m := range g.Members {
+		if !g.deadlines.running(id, sessionTimer) {
+			g.heard(id)
 		}
-		d = g.streamsDraft()
-		d.Tombstones()
-		g.converting = true
-		return encoded(g.id, d.Facts)
-	}, done: func(code kerror.Code) {
-		g.decided()
-		if code != kerror.None {
-			g.refuseJoin(c, req.MemberID, groupWriteError(code))
-			return
-		}
-		g.watchStreamers()
-		g.joinAfter(c, req)
-	}})
+		g.deadlines.revoking(id, m.State == streams.Unrevoked, m.Epoch, millis(m.RebalanceTimeout))
+	}
+	g.due(g.memory.DelayedUntil)
 }
+
+// overdue also makes the group's first target assignment when it is due.
+func (g *streamsGroup) overdue() []decider {
+	out := g.deadlines.removals(func(id string, missed timer) decision {
+		draft := g.draft()
+		draft.Expel(streamerName(g.Members[id])+missed.overstayed("tasks"), id)
+		return g.decision(draft)
+	})
+	if !g.begins && reached(g.memory.DelayedUntil, g.now) {
+		g.begins = true
+		out = append(out, g.begin)
+	}
+	return out
+}
+
+// begin decides the first target assignment of a group that has waited for members. If it stores none, the
+// next heartbeat does.
+func (g *streamsGroup) begin() (decision, error) {
+	g.begins = false
+	if g.Group == nil {
+		return decision{}, nil
+	}
+	draft := g.draft()
+	draft.Begin()
+	d, giveUp := g.decision(draft), func() { g.memory.DelayedUntil = time.Time{} }
+	d.failed = giveUp
+	if len(d.records) == 0 {
+		d = d.then(giveUp)
+	}
+	return d, nil
+}
+
+func (g *streamsGroup) next() time.Time {
+	if g.begins {
+		return g.deadlines.next()
+	}
+	return earlier(g.deadlines.next(), g.memory.DelayedUntil)
+}
+
+func (g *streamsGroup) serve(c *call) decider {
+	g.reply(c, refuseClassic(c.Request))
+	return nil
+}
+
+// yield makes way if the group has no members.
+func (g *streamsGroup) yield(*kmsg.JoinGroupRequest) (decision, bool) {
+	if len(g.Members) > 0 {
+		return decision{}, false
+	}
+	return decision{records: g.tombstones()}, true
+}
+
+func (g *streamsGroup) tombstones() []record {
+	draft := g.draft()
+	draft.Tombstones()
+	return encoded(g.id, draft.Facts)
+}
+
+func streamerName(m *streams.Member) string { return "member " + m.ID + " (" + m.ClientID + ")" }

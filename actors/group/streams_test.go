@@ -75,7 +75,7 @@ func TestStreamsInternalTopics(t *testing.T) {
 		r.topicsAsked[0].Name != "g-c" || r.topicsAsked[0].Partitions != 4 || r.topicsAsked[0].ReplicationFactor != -1 {
 		t.Fatalf("%+v, asked for %+v", a, r.topicsAsked)
 	}
-	r.m.topicRefused("g-c", "no room")
+	r.m.streams.topicRefused("g-c", "no room")
 	if a = r.beat("a", 2); !strings.HasSuffix(a.Status[0].StatusDetail, "Creation failed: g-c (no room).") || len(r.topicsAsked) != 2 {
 		t.Fatalf("%+v", a)
 	}
@@ -122,12 +122,12 @@ func TestStreamsTimeouts(t *testing.T) {
 		t.Fatalf("%+v", b)
 	}
 	r.restart()
-	if r.m.stateName() != streams.StateStable || r.m.groupType() != typeStreams {
-		t.Fatalf("after a restart it is %s, %s", r.m.groupType(), r.m.stateName())
+	if r.m.kind().status().state != streams.StateStable || r.m.kind().name() != typeStreams {
+		t.Fatalf("after a restart it is %s, %s", r.m.kind().name(), r.m.kind().status().state)
 	}
 	r.wait(46 * time.Second)
-	if len(r.m.streams.Members) != 0 || r.m.stateName() != streams.StateEmpty {
-		t.Fatalf("nobody was heard of: %+v", r.m.streams)
+	if len(r.m.streams.Members) != 0 || r.m.kind().status().state != streams.StateEmpty {
+		t.Fatalf("nobody was heard of: %+v", r.m.streams.Group)
 	}
 	f := r.flightOf()
 	why := ""
@@ -199,11 +199,11 @@ func TestStreamsOtherKinds(t *testing.T) {
 	}
 	r.beat("a", -1)
 	r.ask("c", join)
-	if r.m.streams != nil || r.m.groupType() != typeClassic {
-		t.Fatalf("it is %s", r.m.groupType())
+	if r.m.streams.Group != nil || r.m.kind().name() != typeClassic {
+		t.Fatalf("it is %s", r.m.kind().name())
 	}
-	if m := r.replayed(); m.streams != nil {
-		t.Fatalf("after a replay it is a streams group: %+v", m.streams)
+	if m := r.replayed(); m.streams.Group != nil {
+		t.Fatalf("after a replay it is a streams group: %+v", m.streams.Group)
 	}
 }
 
@@ -212,8 +212,8 @@ func TestStreamsReplay(t *testing.T) {
 	r := streamsRig(t)
 	r.running()
 	r.beat("b", 0)
-	if m := r.replayed(); !reflect.DeepEqual(m.streams, r.m.streams) {
-		t.Fatalf("%+v\n%+v", m.streams, r.m.streams)
+	if m := r.replayed(); !reflect.DeepEqual(m.streams.Group, r.m.streams.Group) {
+		t.Fatalf("%+v\n%+v", m.streams.Group, r.m.streams.Group)
 	}
 	if got := maps.Clone(r.m.streams.Members); len(got) != 2 {
 		t.Fatalf("%+v", got)

@@ -11,7 +11,7 @@ import (
 //
 // Version notes: 3 adds static members (KIP-345). 5 adds protocol type and name, which must match the
 // generation's if given.
-func (g *machine) syncGroup(c *call, req *kmsg.SyncGroupRequest) {
+func (g *classicGroup) syncGroup(c *call, req *kmsg.SyncGroupRequest) {
 	m, code := g.member(req.MemberID, req.InstanceID, req.Generation)
 	switch {
 	case code != kerror.None:
@@ -26,7 +26,7 @@ func (g *machine) syncGroup(c *call, req *kmsg.SyncGroupRequest) {
 		g.reply(c, refuse(req, code))
 		return
 	}
-	g.synced(m.id)
+	g.deadlines.stop(m.id, syncTimer)
 	g.alive(m)
 	if g.state == stable {
 		g.reply(c, g.syncResponse(req.Version, m))
@@ -43,7 +43,7 @@ func (g *machine) syncGroup(c *call, req *kmsg.SyncGroupRequest) {
 
 // member returns the member that sent a request, and an error unless its identity and generation are
 // current.
-func (g *machine) member(id string, instance *string, generation int32) (*member, kerror.Code) {
+func (g *classicGroup) member(id string, instance *string, generation int32) (*member, kerror.Code) {
 	if g.state == dead {
 		return nil, kerror.CoordinatorNotAvailable
 	}
@@ -54,20 +54,15 @@ func (g *machine) member(id string, instance *string, generation int32) (*member
 	return m, code
 }
 
-// synced records that a member has sent SyncGroup in this generation.
-func (g *machine) synced(id string) {
-	delete(g.unsynced, id)
-}
-
 // storeAssignment writes the leader's assignment. Members that it leaves out get an empty one.
-func (g *machine) storeAssignment(req *kmsg.SyncGroupRequest) {
+func (g *classicGroup) storeAssignment(req *kmsg.SyncGroupRequest) {
 	assigned := map[string][]byte{}
 	for _, a := range req.GroupAssignment {
 		assigned[a.MemberID] = a.MemberAssignment
 	}
 	generation := g.generation
 	current := func() bool { return g.state == completing && g.generation == generation }
-	g.enqueue(&op{decide: func() []record {
+	g.log.enqueue(&op{decide: func() []record {
 		if !current() {
 			return nil
 		}
@@ -83,17 +78,17 @@ func (g *machine) storeAssignment(req *kmsg.SyncGroupRequest) {
 			// Another rebalance has begun meanwhile, and has answered everybody.
 		case code == kerror.None:
 			g.enter(stable)
-			g.rebalanceEnds(g.generation, len(g.members))
+			g.flight.rebalanceEnds(g.now, typeClassic, g.generation, len(g.members))
 			g.giveAssignments()
 		default:
-			g.because("the assignment could not be stored: %v", code)
+			g.flight.because("the assignment could not be stored: %v", code)
 			g.dropAssignments(groupWriteError(code))
 			g.rebalance()
 		}
 	}})
 }
 
-func (g *machine) syncResponse(version int16, m *member) *kmsg.SyncGroupResponse {
+func (g *classicGroup) syncResponse(version int16, m *member) *kmsg.SyncGroupResponse {
 	r := kmsg.NewPtrSyncGroupResponse()
 	r.Version = version
 	protocolType, name := g.protocolType, g.protocolName()

@@ -63,8 +63,8 @@ func TestStateByMessage(t *testing.T) {
 				if a := r.replies[token]; a != nil {
 					got = codeOf(t, a)
 				}
-				if got != want.code || r.m.state != want.next {
-					t.Errorf("%v, then %v; want %v, then %v", got, r.m.state, want.code, want.next)
+				if got != want.code || r.m.classic.state != want.next {
+					t.Errorf("%v, then %v; want %v, then %v", got, r.m.classic.state, want.code, want.next)
 				}
 			})
 		}
@@ -173,7 +173,7 @@ func TestDeadlinesLieAhead(t *testing.T) {
 			r.now = r.m.soonest
 			r.m.tick(r.now)
 			r.collect()
-			if r.m.state == dead {
+			if r.m.classic.state == dead {
 				break
 			}
 		}

@@ -1,84 +1,42 @@
 package group
 
 import (
+	"slices"
 	"time"
-
-	"chronik/protocol/kerror"
 )
 
-// answerWithin is how long a call may wait for the log before it is answered with COORDINATOR_NOT_AVAILABLE
-// (Kafka's offsets.commit.timeout.ms). The client then does not know the outcome of what it wrote.
-const answerWithin = 5 * time.Second
-
-// overdue handles all deadlines that have passed, and determines the next one.
-func (g *machine) overdue() {
-	for rounds := 0; !g.soonest.IsZero() && !g.soonest.After(g.now); rounds++ {
-		if rounds > 8 {
-			panic("BUG: the deadlines of group " + g.id + " do not settle")
-		}
-		if !g.converting {
-			g.missMembers()
-			if reached(g.joinTimer.at, g.now) {
-				g.joinTimeUp()
-			}
-			if reached(g.syncDeadline, g.now) {
-				g.syncTimeUp()
-			}
-			g.missConsumers()
-			g.missSharers()
-			g.missStreamers()
-			g.remake()
-		}
-		g.answerLate()
-		if reached(g.expiryAt, g.now) {
-			g.expiryAt = g.now.Add(g.limits().retentionCheck)
-			g.expireOffsets()
-		}
-		g.soonest = g.next()
+// overdue removes members at once, so that there is nothing to decide later.
+func (g *classicGroup) overdue() []decider {
+	g.missMembers()
+	if reached(g.joinWait.at, g.now) {
+		g.joinTimeUp()
 	}
+	g.missSyncs()
+	return nil
 }
 
-func reached(t, now time.Time) bool { return !t.IsZero() && !t.After(now) }
-
-// next returns the earliest deadline, or zero if there is none.
-func (g *machine) next() time.Time {
-	var soonest time.Time
-	take := func(t time.Time) {
-		if !t.IsZero() && (soonest.IsZero() || t.Before(soonest)) {
-			soonest = t
-		}
+func (g *classicGroup) next() time.Time {
+	if g.state == dead {
+		return time.Time{}
 	}
-	for _, c := range g.parked {
-		if !c.answered {
-			take(c.late)
-		}
-	}
-	take(g.expiryAt)
-	if g.converting || g.state == dead { // the members' fate is being decided, or there are none any more
-		return soonest
-	}
+	soonest := g.joinWait.at
 	for _, m := range g.members {
 		if !m.waiting() {
-			take(m.deadline)
+			soonest = earlier(soonest, g.deadlines.of(m.id))
 		}
 	}
 	for _, t := range g.pending {
-		take(t)
+		soonest = earlier(soonest, t)
 	}
-	take(g.joinTimer.at)
-	take(g.syncDeadline)
-	take(g.watch.soonest())
-	take(g.sharing.soonest())
-	take(g.streaming.soonest())
 	return soonest
 }
 
 // missMembers removes members whose sessions have timed out, and new member ids that were not used in time.
-func (g *machine) missMembers() {
+func (g *classicGroup) missMembers() {
 	missed := false
 	for _, m := range append([]*member(nil), g.members...) {
-		if reached(m.deadline, g.now) && !m.waiting() {
-			g.because("%v sent no heartbeat within its session timeout of %v", m, m.sessionTimeout)
+		if g.deadlines.passed(m.id, sessionTimer) && !m.waiting() {
+			g.flight.because("%v sent no heartbeat within its session timeout of %v", m, m.sessionTimeout)
 			g.expel(m)
 			missed = true
 		}
@@ -94,55 +52,17 @@ func (g *machine) missMembers() {
 	}
 }
 
-// syncTimeUp removes the members that know the generation but have not asked for their assignment in time.
+// missSyncs removes the members that know the generation but have not asked for their assignment in time.
 // That includes a leader that never sends the assignments, so that it cannot block the group.
-func (g *machine) syncTimeUp() {
-	g.syncDeadline = time.Time{}
-	if g.state != completing && g.state != stable || len(g.unsynced) == 0 {
-		return
-	}
-	for _, m := range append([]*member(nil), g.members...) {
-		if g.unsynced[m.id] {
-			g.because("%v did not sync within the rebalance timeout", m)
+func (g *classicGroup) missSyncs() {
+	before := len(g.members)
+	for _, m := range slices.Clone(g.members) {
+		if g.deadlines.passed(m.id, syncTimer) {
+			g.flight.because("%v did not sync within the rebalance timeout", m)
 			g.expel(m)
 		}
 	}
-	g.rebalance()
-}
-
-// park gives a call that waits for the log a deadline.
-func (g *machine) park(c *call) {
-	if c.answered || !c.late.IsZero() {
-		return
+	if len(g.members) < before {
+		g.rebalance()
 	}
-	c.late = g.now.Add(answerWithin)
-	g.parked = append(g.parked, c)
-	g.due(c.late)
-}
-
-// answerLate answers parked calls whose deadline has passed. Writes that are still queued are given up; one
-// that is being appended goes on.
-func (g *machine) answerLate() {
-	kept := g.parked[:0]
-	for _, c := range g.parked {
-		if !c.answered && reached(c.late, g.now) {
-			g.reply(c, refuse(c.Request, kerror.CoordinatorNotAvailable))
-		}
-		if !c.answered {
-			kept = append(kept, c)
-		}
-	}
-	clear(g.parked[len(kept):])
-	g.parked = kept
-	g.reads, g.confirmed = unanswered(g.reads), unanswered(g.confirmed)
-}
-
-func unanswered(calls []*call) []*call {
-	var kept []*call
-	for _, c := range calls {
-		if !c.answered {
-			kept = append(kept, c)
-		}
-	}
-	return kept
 }

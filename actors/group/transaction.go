@@ -61,10 +61,10 @@ func (p pendingOffsets) remove(topic string, partition int32) {
 }
 
 // written returns the newest offset of each partition, whether committed or written by an open transaction.
-func (g *machine) written() offsetTable {
+func (s *offsetStore) written() offsetTable {
 	all := offsetTable{}
-	g.offsets.each(all.set)
-	for _, facts := range g.undecided {
+	s.table.each(all.set)
+	for _, facts := range s.pending {
 		for _, f := range facts {
 			c := *f.Offset
 			c.at = f.at
@@ -76,13 +76,13 @@ func (g *machine) written() offsetTable {
 
 // wrote reports whether offsets were written for any of the topics. Every group hears of every deleted
 // topic, and most have no offsets for it.
-func (g *machine) wrote(topics map[string]kafka.TopicID) bool {
+func (s *offsetStore) wrote(topics map[string]kafka.TopicID) bool {
 	for topic := range topics {
-		if g.offsets[topic] != nil {
+		if s.table[topic] != nil {
 			return true
 		}
 	}
-	for _, facts := range g.undecided {
+	for _, facts := range s.pending {
 		if slices.ContainsFunc(facts, func(f pendingOffset) bool { _, ok := topics[f.Topic]; return ok }) {
 			return true
 		}
@@ -91,39 +91,39 @@ func (g *machine) wrote(topics map[string]kafka.TopicID) bool {
 }
 
 // applyPending applies an offset record of an open transaction.
-func (g *machine) applyPending(id kafka.ProducerID, f fact, at kafka.Offset) {
+func (s *offsetStore) applyPending(id kafka.ProducerID, f fact, at kafka.Offset) {
 	if f.Topic == "" || f.Offset == nil {
 		return
 	}
-	if g.undecided == nil {
-		g.undecided = pendingOffsets{}
+	if s.pending == nil {
+		s.pending = pendingOffsets{}
 	}
-	g.undecided[id] = append(g.undecided[id], pendingOffset{f, at})
+	s.pending[id] = append(s.pending[id], pendingOffset{f, at})
 }
 
 // applyEnd applies a marker: the transaction's pending offsets before it take effect, or are dropped.
-func (g *machine) applyEnd(e endedTxn) {
+func (s *offsetStore) applyEnd(e endedTxn) {
 	var later []pendingOffset
-	for _, f := range g.undecided[e.producer] {
+	for _, f := range s.pending[e.producer] {
 		switch {
 		case f.at > e.at:
 			later = append(later, f)
 		case e.commit:
-			g.apply(f.fact, f.at)
+			s.apply(f.fact, f.at)
 		}
 	}
-	if delete(g.undecided, e.producer); len(later) > 0 {
-		g.undecided[e.producer] = later
+	if delete(s.pending, e.producer); len(later) > 0 {
+		s.pending[e.producer] = later
 	}
 }
 
 // transactionEnded handles the report that a marker is committed.
 func (g *machine) transactionEnded(now time.Time, e endedTxn) {
 	g.now = now
-	g.applyEnd(e)
+	g.offsets.applyEnd(e)
 	// The records under way may be before the marker in the log, although the reply to their append comes
 	// later.
-	if len(g.inflight) > 0 {
+	if len(g.log.inflight) > 0 {
 		g.endedSince = append(g.endedSince, e)
 	}
 	g.settle()
@@ -134,15 +134,15 @@ func (g *machine) transactionEnded(now time.Time, e endedTxn) {
 // the transaction (KIP-890).
 func (g *machine) commitTransaction(c *call, req *kmsg.TxnOffsetCommitRequest) {
 	plain := plainCommit(req)
-	answer := func(code kerror.Code) { g.reply(c, txnResponse(req, g.commitResponse(plain, code))) }
+	answer := func(code kerror.Code) { g.reply(c, txnResponse(req, g.offsets.commitResponse(plain, code))) }
 	txn := &txnAppend{Transaction: message.Transaction{ID: req.TransactionalID, Add: req.Version >= 5, Abortable: req.Version >= 4},
 		producer: batch.Producer{ID: kafka.ProducerID(req.ProducerID), Epoch: kafka.ProducerEpoch(req.ProducerEpoch), Sequence: -1}}
-	g.enqueue(&op{call: c, txn: txn, decide: func() []record {
+	g.log.enqueue(&op{call: c, txn: txn, decide: func() []record {
 		if code := g.mayCommitTransaction(plain); code != kerror.None {
 			answer(txnCommitCode(code, req.Version))
 			return nil
 		}
-		records := g.commitRecords(plain)
+		records := g.offsets.commitRecords(plain)
 		if len(records) == 0 {
 			answer(kerror.None)
 		}
@@ -153,14 +153,14 @@ func (g *machine) commitTransaction(c *call, req *kmsg.TxnOffsetCommitRequest) {
 // mayCommitTransaction is mayCommit for a transactional producer, which need not name a member. In a
 // consumer group (KIP-848), only epoch -1 means that it names none.
 func (g *machine) mayCommitTransaction(req *kmsg.OffsetCommitRequest) kerror.Code {
-	if g.state == dead { // its actor stops, and the pending offsets would be lost
+	if g.dead() { // its actor stops, and the pending offsets would be lost
 		return kerror.CoordinatorNotAvailable
 	}
-	if (req.Generation == -1 || req.Generation < 0 && g.modern == nil) && req.MemberID == "" && req.InstanceID == nil {
+	if (req.Generation == -1 || req.Generation < 0 && g.consumer.Group == nil) && req.MemberID == "" && req.InstanceID == nil {
 		return kerror.None
 	}
 	switch code := g.mayCommit(req); {
-	case code == kerror.RebalanceInProgress && g.modern == nil:
+	case code == kerror.RebalanceInProgress:
 		return kerror.None // a member that knows the generation may finish its transaction
 	default:
 		return code

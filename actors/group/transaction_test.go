@@ -41,7 +41,7 @@ func (r *rig) expect(topic string, want int64) {
 	same(r.t, r.m, next)
 	for who, m := range map[string]*machine{"the group": r.m, "the next coordinator": next} {
 		got := int64(-1)
-		if c, ok := m.offsets.get(topic, 0); ok {
+		if c, ok := m.offsets.table.get(topic, 0); ok {
 			got = c.Offset
 		}
 		if got != want {

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
 
@@ -23,34 +22,53 @@ type op struct {
 	done   func(kerror.Code)
 }
 
+// answerWithin is how long a call may wait for the log before it is answered with COORDINATOR_NOT_AVAILABLE
+// (Kafka's offsets.commit.timeout.ms). The client then does not know the outcome of what it wrote.
+const answerWithin = 5 * time.Second
+
+// logQueue holds what waits for a group's log: operations for their turn to append, and reads for a barrier.
+type logQueue struct {
+	*groupIO
+	queue     []*op
+	inflight  []*op    // operations whose records are being appended
+	writing   []record // these records
+	barrier   uint64   // number of the newest read barrier
+	reads     []*call  // calls that wait for a barrier that is still to be requested
+	confirmed []*call  // calls that wait for the barrier that was requested
+	parked    []*call  // all calls that wait for the log, with their deadlines
+}
+
+// idle reports whether no operation is queued or under way.
+func (q *logQueue) idle() bool { return len(q.queue) == 0 && len(q.inflight) == 0 }
+
 // enqueue adds an operation to the end of the queue.
-func (g *machine) enqueue(o *op) {
-	g.queue = append(g.queue, o)
+func (q *logQueue) enqueue(o *op) {
+	q.queue = append(q.queue, o)
 	if o.call != nil {
-		g.park(o.call)
+		q.park(o.call)
 	}
 }
 
 // submit is enqueue for operations that rarely write anything. If no other is waiting, it calls decide at
 // once, and parks the call only if there is something to write.
-func (g *machine) submit(o *op) {
-	if len(g.queue) == 0 && len(g.inflight) == 0 {
+func (q *logQueue) submit(o *op) {
+	if q.idle() {
 		records := o.decide()
 		if len(records) == 0 {
 			return
 		}
 		o.decide = func() []record { return records }
 	}
-	g.enqueue(o)
+	q.enqueue(o)
 }
 
 // afterWrites calls then once all operations that were queued before are over.
-func (g *machine) afterWrites(c *call, then func()) {
-	if len(g.queue) == 0 && len(g.inflight) == 0 {
+func (q *logQueue) afterWrites(c *call, then func()) {
+	if q.idle() {
 		then()
 		return
 	}
-	g.enqueue(&op{call: c, decide: func() []record {
+	q.enqueue(&op{call: c, decide: func() []record {
 		then()
 		return nil
 	}})
@@ -58,19 +76,19 @@ func (g *machine) afterWrites(c *call, then func()) {
 
 // decide takes the next operation, or the next run of offset commits, from the queue and puts its records
 // into the outbox.
-func (g *machine) decide() {
-	if len(g.inflight) > 0 {
+func (q *logQueue) decide() {
+	if len(q.inflight) > 0 {
 		return
 	}
 	var records []record
 	size := 0
-	for len(g.queue) > 0 {
-		o := g.queue[0]
-		if len(g.inflight) > 0 && (!o.shared || !g.inflight[0].shared || size >= maxAppendBytes) {
+	for len(q.queue) > 0 {
+		o := q.queue[0]
+		if len(q.inflight) > 0 && (!o.shared || !q.inflight[0].shared || size >= maxAppendBytes) {
 			break
 		}
-		g.queue[0] = nil
-		g.queue = g.queue[1:]
+		q.queue[0] = nil
+		q.queue = q.queue[1:]
 		if o.call != nil && o.call.answered {
 			continue // answered at its deadline: it must not be written any more
 		}
@@ -86,45 +104,112 @@ func (g *machine) decide() {
 		} else {
 			records = append(records, rs...)
 		}
-		g.inflight = append(g.inflight, o)
+		q.inflight = append(q.inflight, o)
 	}
 	if len(records) > 0 {
-		g.out.append, g.out.txn, g.writing = records, g.inflight[0].txn, records
+		q.out.append, q.out.txn, q.writing = records, q.inflight[0].txn, records
 	}
 }
 
-// appended handles the outcome of the append that the outbox asked for. On success it applies the records,
-// the first of which has the offset at.
-func (g *machine) appended(now time.Time, code kerror.Code, at kafka.Offset) {
-	g.now, g.flight.cause = now, ""
-	ops, records, ended := g.inflight, g.writing, g.endedSince
-	g.inflight, g.writing, g.endedSince = nil, nil, nil
+// finish ends the append under way. apply gets its records, before the operations get the outcome.
+func (q *logQueue) finish(code kerror.Code, apply func([]record, *txnAppend)) {
+	ops, records := q.inflight, q.writing
+	q.inflight, q.writing = nil, nil
 	if code == kerror.None {
-		g.out.offsets = slices.Grow(g.out.offsets, len(records))
-		for i, r := range records {
-			f, err := decode(r.key, r.value)
-			if err != nil {
-				panic("BUG: our own record cannot be read: " + err.Error())
-			}
-			if txn := ops[0].txn; txn != nil {
-				g.applyPending(txn.producer.ID, f, at+kafka.Offset(i))
-			} else {
-				g.apply(f, at+kafka.Offset(i))
-				g.footprint.stored(&f, r.key, r.value)
-			}
-		}
-	}
-	for _, e := range ended {
-		g.applyEnd(e)
+		apply(records, ops[0].txn)
 	}
 	for _, o := range ops {
 		o.done(code)
 	}
 	// Until their deadlines, answered calls would keep their requests in memory.
-	for len(g.parked) > 0 && g.parked[0].answered {
-		g.parked[0], g.parked = nil, g.parked[1:]
+	for len(q.parked) > 0 && q.parked[0].answered {
+		q.parked[0], q.parked = nil, q.parked[1:]
 	}
-	g.settle()
+}
+
+// read parks a call until a read barrier has confirmed that this coordinator knows everything that was
+// acknowledged.
+func (q *logQueue) read(c *call) {
+	q.reads = append(q.reads, c)
+	q.park(c)
+}
+
+// askBarrier puts a read barrier into the outbox if reads wait and none is under way.
+func (q *logQueue) askBarrier() {
+	if len(q.reads) > 0 && len(q.confirmed) == 0 {
+		q.confirmed, q.reads = q.reads, nil
+		q.barrier++
+		q.out.barrier = q.barrier
+	}
+}
+
+// passed returns the reads that waited for a barrier, or none if it is not the newest.
+func (q *logQueue) passed(barrier uint64) (calls []*call) {
+	if barrier == q.barrier {
+		calls, q.confirmed = q.confirmed, nil
+	}
+	return calls
+}
+
+// park gives a call that waits for the log a deadline.
+func (q *logQueue) park(c *call) {
+	if c.answered || !c.late.IsZero() {
+		return
+	}
+	c.late = q.now.Add(answerWithin)
+	q.parked = append(q.parked, c)
+	q.due(c.late)
+}
+
+// unpark removes the deadline of a call that no longer waits for the log.
+func (q *logQueue) unpark(c *call) {
+	for i, p := range q.parked {
+		if p == c {
+			q.parked = append(q.parked[:i:i], q.parked[i+1:]...)
+			break
+		}
+	}
+	c.late = time.Time{}
+}
+
+// next returns the earliest deadline of a parked call, or zero.
+func (q *logQueue) next() (soonest time.Time) {
+	for _, c := range q.parked {
+		if !c.answered {
+			soonest = earlier(soonest, c.late)
+		}
+	}
+	return soonest
+}
+
+// answerLate answers parked calls whose deadline has passed. Writes that are still queued are given up; one
+// that is being appended goes on.
+func (q *logQueue) answerLate() {
+	for _, c := range q.parked {
+		if !c.answered && reached(c.late, q.now) {
+			q.reply(c, refuse(c.Request, kerror.CoordinatorNotAvailable))
+		}
+	}
+	q.parked, q.reads, q.confirmed = unanswered(q.parked), unanswered(q.reads), unanswered(q.confirmed)
+}
+
+func unanswered(calls []*call) []*call {
+	return slices.DeleteFunc(calls, func(c *call) bool { return c.answered })
+}
+
+// resign answers all calls that wait with code, and gives up what is queued.
+func (q *logQueue) resign(code kerror.Code) {
+	var calls []*call
+	for _, o := range slices.Concat(q.inflight, q.queue) {
+		if o.call != nil {
+			calls = append(calls, o.call)
+		}
+	}
+	// Parked calls may wait for the share coordinator.
+	for _, c := range slices.Concat(calls, q.confirmed, q.reads, q.parked) {
+		q.reply(c, refuse(c.Request, code))
+	}
+	q.queue, q.inflight, q.reads, q.confirmed, q.parked = nil, nil, nil, nil, nil
 }
 
 // certain reports whether an append that failed with this code has certainly left nothing in the log. After

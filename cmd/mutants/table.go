@@ -123,7 +123,7 @@ var coreMutants = []mutant{
 		"if wal.Term(m.GetTerm()) >= now || g.Leading() {", "if now > 0 || g.Leading() {",
 		[]string{"-count=1 -run TestCopy ./actors/replica", simulation}},
 	{"P8", "a coordinator answers a commit before its record is committed", "actors/group/commit.go",
-		"		if len(records) == 0 {\n			g.reply(c, g.commitResponse(req, kerror.None))\n		}\n		return records", "		g.reply(c, g.commitResponse(req, kerror.None))\n		return records",
+		"		if len(records) == 0 {\n			g.reply(c, g.offsets.commitResponse(req, kerror.None))\n		}\n		return records", "		g.reply(c, g.offsets.commitResponse(req, kerror.None))\n		return records",
 		[]string{"-count=1 ./actors/group"}},
 	{"P8", "a partition is given out before its last owner has given it back", "actors/group/consumer/reconcile.go",
 		"			if held.has(t, p) {\n", "			if held.has(t, p) && p < 0 {\n",
