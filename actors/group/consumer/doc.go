@@ -34,5 +34,5 @@
 //	identity.go   who is let in
 //	classic.go    members that use the classic protocol
 //
-// Changing a group from one protocol to the other is in group/consumer_migrate.go.
+// Changing a group from one protocol to the other is in group/convert.go.
 package consumer
