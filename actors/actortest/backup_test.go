@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/suite"
+	"chronik/actors/api/admincall"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
-	"chronik/actors/objectstore/backup"
 	"chronik/actors/objectstore/restorepoint"
 	"chronik/actors/transaction"
 	"chronik/protocol"
@@ -91,7 +91,7 @@ func (b *backedUp) workload() (*Workload, *Backups) {
 	return w, checker
 }
 
-func (b *backedUp) call(r message.BackupRequest) (task backup.Task) {
+func (b *backedUp) call(r message.BackupRequest) (task admincall.BackupTask) {
 	b.t.Helper()
 	body, _ := json.Marshal(r)
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
@@ -104,7 +104,7 @@ func (b *backedUp) call(r message.BackupRequest) (task backup.Task) {
 }
 
 // follow returns a finished task, and why its attempts have failed.
-func (b *backedUp) follow(task backup.Task) (backup.Task, string) {
+func (b *backedUp) follow(task admincall.BackupTask) (admincall.BackupTask, string) {
 	b.t.Helper()
 	var failures []string
 	for !task.Finished {
@@ -118,7 +118,7 @@ func (b *backedUp) follow(task backup.Task) (backup.Task, string) {
 var createPoint = message.BackupRequest{Op: message.BackupCreate}
 
 // create takes a point, whose first attempt must succeed.
-func (b *backedUp) create() backup.Point {
+func (b *backedUp) create() admincall.RestorePoint {
 	b.t.Helper()
 	task, failures := b.follow(b.call(createPoint))
 	if task.Error+failures != "" {
@@ -274,7 +274,7 @@ func TestBackupPinsSegments(t *testing.T) {
 }
 
 // stalledCut starts a point whose first attempt holds back transactions and then waits for a node, for a while.
-func stalledCut(t *testing.T, seed uint64, hold string) (b *backedUp, w *Workload, checker *Backups, task backup.Task) {
+func stalledCut(t *testing.T, seed uint64, hold string) (b *backedUp, w *Workload, checker *Backups, task admincall.BackupTask) {
 	b = newBackedUp(t, seed, map[string]string{"backup.interval.ms": "0", "backup.max.hold.ms": hold})
 	w, checker = b.workload()
 	far := b.far
@@ -299,7 +299,7 @@ func stalledCut(t *testing.T, seed uint64, hold string) (b *backedUp, w *Workloa
 	return b, w, checker, task
 }
 
-func (b *backedUp) succeedsAfter(task backup.Task, checker *Backups, failure string) {
+func (b *backedUp) succeedsAfter(task admincall.BackupTask, checker *Backups, failure string) {
 	b.t.Helper()
 	task, failures := b.follow(task)
 	if task.Error != "" || !strings.Contains(failures, failure) || checker.Verify() != 1 {

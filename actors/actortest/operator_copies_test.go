@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"chronik/actors/api/admincall"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
-	"chronik/actors/objectstore/backup"
 	"chronik/protocol/config"
 	"chronik/wal/vfs"
 )
@@ -145,7 +145,7 @@ func (o *operator) removeClone() bool {
 }
 
 // backup repeats a command that a change of the metadata leader has ended.
-func (o *operator) backup(r message.BackupRequest) backup.Task {
+func (o *operator) backup(r message.BackupRequest) admincall.BackupTask {
 	for {
 		if task := o.owner().runBackupTask(r); !task.Deposed {
 			return task

@@ -13,10 +13,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
-	"chronik/actors/objectstore/backup"
 	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol"
 	"chronik/protocol/batch"
@@ -95,7 +95,7 @@ func runLostCluster(t *testing.T, seed uint64) *lostCluster {
 }
 
 // runBackupTask does what the backup command does: it hands a request to the metadata leader, and follows its task.
-func (w *lossClients) runBackupTask(r message.BackupRequest) (task backup.Task) {
+func (w *lossClients) runBackupTask(r message.BackupRequest) (task admincall.BackupTask) {
 	w.t.Helper()
 	leader := func() string {
 		addr, _ := w.leaderOf(&cluster.Partition{Group: wal.MetaGroup})

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"chronik/actors/access/audit"
+	"chronik/actors/api/admincall"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
@@ -13,7 +14,7 @@ import (
 const maxObservation = 24 * time.Hour
 
 // aclFindings answers `acl why`, and gives `acl learn` its result.
-func aclFindings(c *Call, ask *audit.Control, reply respond[audit.Answer]) {
+func aclFindings(c *Call, ask *admincall.ACLControl, reply respond[admincall.ACLAnswer]) {
 	if !c.Config().Access.Authorize {
 		reply(nil, extension.ErrorFor(kerror.SecurityDisabled, ""))
 		return
@@ -22,7 +23,7 @@ func aclFindings(c *Call, ask *audit.Control, reply respond[audit.Answer]) {
 		return &audit.Query{ReplyTo: r, Principal: ask.Principal, Observation: ask.Observation}
 	}, func(answer any) {
 		if r, ok := answer.(*audit.Report); ok {
-			reply(&audit.Answer{Findings: r.Findings}, nil)
+			reply(&admincall.ACLAnswer{ACLFindings: r.ACLFindings}, nil)
 		} else {
 			reply(nil, extension.Errorf(kerror.RequestTimedOut, "timed out; the disk of the audit log may be stalled"))
 		}
@@ -30,11 +31,11 @@ func aclFindings(c *Call, ask *audit.Control, reply respond[audit.Answer]) {
 }
 
 // aclObserve starts or ends the observation of `acl learn`.
-func aclObserve(c *Call, ask *audit.Control, reply respond[audit.Answer]) {
+func aclObserve(c *Call, ask *admincall.ACLControl, reply respond[admincall.ACLAnswer]) {
 	now := c.Now().UnixMilli()
 	o := &message.Observe{Principal: ask.Principal, Now: now, Until: now + *ask.ObserveMs}
 	done := func(code kerror.Code, text string) {
-		reply(&audit.Answer{Observation: o.Until}, extension.ErrorFor(code, code.String()+": "+text))
+		reply(&admincall.ACLAnswer{Observation: o.Until}, extension.ErrorFor(code, code.String()+": "+text))
 	}
 	switch err := requireAccessLevel(c.Image()); {
 	case !c.Config().Access.Authorize:

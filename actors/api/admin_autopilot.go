@@ -2,7 +2,6 @@ package api
 
 import (
 	"chronik/actors/api/admincall"
-	"chronik/actors/autopilot"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
@@ -10,22 +9,22 @@ import (
 	"chronik/protocol/kerror"
 )
 
-func autopilotStatus(c *Call, _ *extension.None, reply respond[autopilot.Status]) {
-	askAutopilot(c, nil, reply, func(d *autopilot.Described) *autopilot.Status { return d.Status })
+func autopilotStatus(c *Call, _ *extension.None, reply respond[message.AutopilotStatus]) {
+	askAutopilot(c, nil, reply, func(d *message.DescribeAutopilotReply) *message.AutopilotStatus { return d.Status })
 }
 
-func autopilotPartitions(c *Call, r *autopilot.PageRequest, reply respond[autopilot.Page]) {
-	askAutopilot(c, r, reply, func(d *autopilot.Described) *autopilot.Page { return d.Page })
+func autopilotPartitions(c *Call, r *message.PartitionPageRequest, reply respond[message.PartitionPage]) {
+	askAutopilot(c, r, reply, func(d *message.DescribeAutopilotReply) *message.PartitionPage { return d.Page })
 }
 
-func askAutopilot[T any](c *Call, page *autopilot.PageRequest, reply respond[T], part func(*autopilot.Described) *T) {
+func askAutopilot[T any](c *Call, page *message.PartitionPageRequest, reply respond[T], part func(*message.DescribeAutopilotReply) *T) {
 	if n := leadingController(c); n != nil {
 		callController(c, n, message.ControllerAutopilot, Patience, page, reply)
 		return
 	}
-	ask := func(to message.ReplyTo) any { return &autopilot.Describe{ReplyTo: to, Page: page} }
+	ask := func(to message.ReplyTo) any { return &message.DescribeAutopilot{ReplyTo: to, Page: page} }
 	c.Ask(c.Client.Node.Autopilot, ask, func(answer any) {
-		switch got, ok := answer.(*autopilot.Described); {
+		switch got, ok := answer.(*message.DescribeAutopilotReply); {
 		case !ok:
 			reply(nil, extension.Errorf(kerror.RequestTimedOut, "the autopilot is busy; try again"))
 		case part(got) == nil:

@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"encoding/json"
 
+	"chronik/actors/api/admincall"
 	"chronik/actors/message"
-	"chronik/actors/objectstore/backup"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 )
 
 // backupTask passes a command to the backup actor.
-func backupTask(c *Call, r *message.BackupRequest, reply respond[backup.Task]) {
+func backupTask(c *Call, r *message.BackupRequest, reply respond[admincall.BackupTask]) {
 	switch controller := leadingController(c); {
 	case r.Op == message.BackupRestoreTopic && internalName(r.As):
 		reply(nil, extension.Errorf(kerror.InvalidTopicException, "the new topic cannot have the name of an internal topic"))
@@ -29,7 +29,7 @@ func backupTask(c *Call, r *message.BackupRequest, reply respond[backup.Task]) {
 				reply(nil, extension.ErrorFor(got.Reason, got.Message))
 				return
 			}
-			var task backup.Task
+			var task admincall.BackupTask
 			if err := json.Unmarshal(got.Answer, &task); err != nil {
 				panic("BUG: a backup task does not decode: " + err.Error())
 			}

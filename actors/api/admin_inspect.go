@@ -3,7 +3,6 @@ package api
 import (
 	"encoding/json"
 
-	"chronik/actors/group"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
@@ -31,4 +30,4 @@ func releaseName(c *Call, _ *extension.None, reply respond[string]) {
 }
 
 // groupWhy leaves the response to the groups' coordinators, which get the Kafka request with its tag.
-func groupWhy(_ *Call, _ *[]string, reply respond[[]group.Flight]) { reply(nil, nil) }
+func groupWhy(_ *Call, _ *[]string, reply respond[[]message.Flight]) { reply(nil, nil) }

@@ -17,7 +17,7 @@ func bindLink[Req, Resp any](call *extension.Call[Req, Resp]) *adminRow {
 
 // linkStatus needs no metadata leader in a cluster without links, since commands such as `topic list` call it.
 func linkStatus(c *Call, req *admincall.LinkStatusRequest, reply respond[admincall.LinkStatusResponse]) {
-	if req.Name == "" && !link.Needed(c.Image()) {
+	if req.Name == "" && !c.Image().HasLinkWork() {
 		reply(&admincall.LinkStatusResponse{Links: []admincall.LinkInfo{}}, nil)
 		return
 	}

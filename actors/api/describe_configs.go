@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
-	meta "chronik/actors/metadata"
 	"chronik/protocol/config"
 	"chronik/protocol/kerror"
 )
@@ -35,7 +34,7 @@ func describeConfigs(c *Call) {
 func (c *Call) configsOf(im *cluster.Image, r *kmsg.DescribeConfigsRequestResource) ([]config.Described, kerror.Code, string) {
 	switch r.ResourceType {
 	case kmsg.ConfigResourceTypeTopic:
-		if why := meta.CheckName(r.ResourceName); why != "" {
+		if why := cluster.CheckTopicName(r.ResourceName); why != "" {
 			return nil, kerror.InvalidTopicException, why
 		}
 		t := im.Topics[r.ResourceName]

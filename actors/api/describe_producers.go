@@ -3,8 +3,8 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/cluster"
 	"chronik/actors/message"
-	meta "chronik/actors/metadata"
 	"chronik/protocol/kerror"
 )
 
@@ -30,7 +30,7 @@ func describeProducers(c *Call) {
 			t, part, pid, code := c.lookup(im, req.Topics[i].Topic, [16]byte{}, false, index)
 			if part == nil || code != kerror.None {
 				out.ErrorCode = int16(code)
-				if why := meta.CheckName(req.Topics[i].Topic); why != "" {
+				if why := cluster.CheckTopicName(req.Topics[i].Topic); why != "" {
 					out.ErrorCode, out.ErrorMessage = int16(kerror.InvalidTopicException), &why
 				} else if t == nil {
 					out.ErrorMessage = nullable(code.Text())

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
-	meta "chronik/actors/metadata"
 	"chronik/protocol/kerror"
 )
 
@@ -82,7 +81,7 @@ func nextCursor(topic string, partition int32) *kmsg.DescribeTopicPartitionsResp
 func unknownTopicPartitions(name string) kmsg.DescribeTopicPartitionsResponseTopic {
 	x := kmsg.NewDescribeTopicPartitionsResponseTopic()
 	x.Topic, x.ErrorCode, x.AuthorizedOperations = &name, int16(kerror.UnknownTopicOrPartition), topicOperations
-	if meta.CheckName(name) != "" {
+	if cluster.CheckTopicName(name) != "" {
 		x.ErrorCode = int16(kerror.InvalidTopicException)
 	}
 	return x

@@ -9,7 +9,6 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/group"
 	"chronik/actors/message"
-	meta "chronik/actors/metadata"
 	"chronik/actors/share"
 	"chronik/actors/transaction"
 	"chronik/protocol/kafka"
@@ -122,7 +121,7 @@ func (c *Call) metadataFor(im *cluster.Image, t *kmsg.MetadataRequestTopic, req 
 	}
 	x.IsInternal = internalName(name)
 	switch allowed := req.Version < 4 || req.AllowAutoTopicCreation; {
-	case meta.CheckName(name) != "":
+	case cluster.CheckTopicName(name) != "":
 		x.ErrorCode = int16(kerror.InvalidTopicException)
 	case allowed && c.mayCreate(name):
 		c.ensureTopic(name)

@@ -9,7 +9,6 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
-	meta "chronik/actors/metadata"
 	"chronik/actors/registry/validation"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -89,7 +88,7 @@ func (p *produceCall) partition(i, j int) {
 	}
 	topic, part, pid, code := p.lookup(p.im, t.Topic, t.TopicID, p.req.Version >= 13, rp.Partition)
 	switch {
-	case topic == nil && p.req.Version < 13 && meta.CheckName(t.Topic) == "" && p.mayCreate(t.Topic):
+	case topic == nil && p.req.Version < 13 && cluster.CheckTopicName(t.Topic) == "" && p.mayCreate(t.Topic):
 		// A Produce does not say whether its client wants topics created, and one that has not heard of a
 		// deletion yet must not undo it.
 		if _, deleted := p.im.DeletedNames[t.Topic]; !deleted {

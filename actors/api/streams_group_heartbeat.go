@@ -9,7 +9,6 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/group"
-	names "chronik/actors/metadata"
 	"chronik/protocol/kerror"
 )
 
@@ -30,7 +29,7 @@ func streamsGroupHeartbeat(c *Call) {
 		switch {
 		case internalName(name):
 			internal = append(internal, name)
-		case names.CheckName(name) != "":
+		case cluster.CheckTopicName(name) != "":
 			bad = append(bad, name)
 		}
 	}

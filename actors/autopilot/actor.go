@@ -59,8 +59,8 @@ func (s *service) Receive(ctx actor.Context) {
 		}
 	case *message.ControllerCall:
 		m.Send(ctx, s.forwarded(m))
-	case *Describe:
-		out := &Described{Answered: message.Answered{Token: m.Token}}
+	case *message.DescribeAutopilot:
+		out := &message.DescribeAutopilotReply{Answered: message.Answered{Token: m.Token}}
 		switch {
 		case !s.leads():
 		case m.Page != nil:
@@ -72,9 +72,9 @@ func (s *service) Receive(ctx actor.Context) {
 	}
 }
 
-// forwarded answers a Describe that a broker has passed to this controller.
+// forwarded answers a DescribeAutopilot that a broker has passed to this controller.
 func (s *service) forwarded(m *message.ControllerCall) *message.ControllerReply {
-	var r *PageRequest
+	var r *message.PartitionPageRequest
 	switch err := json.Unmarshal(m.Body, &r); {
 	case err != nil:
 		return m.Refusal(kerror.InvalidRequest, err.Error())

@@ -4,7 +4,7 @@
 //
 //   - Owns: the load reports and the plan. What must outlast a leader is in the metadata: dead nodes, removals, pins,
 //     and the moves under way with their reasons.
-//   - Receives: PeerAutopilot, MetaCommandReply, Describe, and its own timer.
+//   - Receives: PeerAutopilot, MetaCommandReply, DescribeAutopilot, and its own timer.
 //   - Sends: PeerAutopilot, CmdAutopilot, and leadership transfers after moves.
 //
 // The metadata actor changes the voters itself (metadata.PlanVoters); this one reports on them.
@@ -29,6 +29,6 @@
 //	round.go, survey.go     a round, and the state that it decides on
 //	plan.go                 the planner's input, and when to plan again
 //	dispatch.go             which moves start, wait or are cancelled
-//	status.go, describe.go  what `cluster autopilot` shows
+//	describe.go             what `cluster autopilot` shows
 //	journal.go              log, audit log, metrics and conditions
 package autopilot

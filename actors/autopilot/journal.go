@@ -12,6 +12,7 @@ import (
 	"chronik/actors/autopilot/availability"
 	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
+	"chronik/actors/message"
 	"chronik/actors/metadata"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
@@ -22,7 +23,7 @@ import (
 // journal tells operators what the autopilot does and finds.
 type journal struct {
 	node            *actors.Node
-	recent          []Action
+	recent          []message.AutopilotAction
 	voters          []kafka.NodeID
 	plans           *metrics.Counter
 	moving, planned atomic.Int64
@@ -37,7 +38,8 @@ func newJournal(node *actors.Node) *journal {
 
 func (j *journal) record(kind, subject, detail string) {
 	n := j.node
-	j.recent = append(j.recent[max(0, len(j.recent)+1-MaxListed):], Action{n.Env.Clock.Now(), kind, subject, detail})
+	j.recent = append(j.recent[max(0, len(j.recent)+1-MaxListed):],
+		message.AutopilotAction{Time: n.Env.Clock.Now(), Kind: kind, Subject: subject, Detail: detail})
 	n.Env.Log.Info("autopilot action", "kind", kind, "subject", subject, "detail", detail)
 	n.Metrics.GetOrCreateCounter(metric.Name("chronik_autopilot_actions_total", "kind", kind)).Inc()
 	n.Audit.Record(audit.Event{Kind: audit.Change, Action: "autopilot-" + kind, Name: subject, Detail: detail,

@@ -11,7 +11,7 @@ import (
 // startBackups must run before there is a link, since links deliver to the actor.
 func (b *Broker) startBackups(ctx actor.Context) {
 	if n := b.node; n.Env.Objects != nil {
-		n.Backups = ctx.Spawn(n.Runtime.Props(actors.KindBackup, backup.New(n, b.st.segments.Reader())))
+		n.Backups = ctx.Spawn(n.Runtime.Props(actors.KindBackup, backup.New(n, b.st.segments.Reader(), restore.PlanTopic)))
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"chronik/actors/link"
 	"chronik/actors/message"
 	"chronik/protocol/config"
 )
@@ -33,7 +32,7 @@ func (b *Broker) published(ctx actor.Context, m *message.ImagePublished) {
 	b.moving.followMaintenance()
 	b.peers.meetNodes(ctx)
 	b.replicas.reconcile(ctx, slices.Collect(maps.Values(m.Deleted))...)
-	if link.Needed(b.node.View.Image()) {
+	if b.node.View.Image().HasLinkWork() {
 		ctx.Send(b.node.ClusterLinks, &message.LinksChanged{})
 	}
 }

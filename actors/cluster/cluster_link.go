@@ -322,3 +322,16 @@ func (Secret) String() string { return "[hidden]" }
 
 // GoString hides it from %#v.
 func (s Secret) GoString() string { return s.String() }
+
+// HasLinkWork reports whether there is a link, or a mirror that is not promoted.
+func (im *Image) HasLinkWork() bool {
+	if len(im.Links) > 0 {
+		return true
+	}
+	for _, t := range im.Topics {
+		if t.Mirror != nil && t.Mirror.State != Promoted {
+			return true
+		}
+	}
+	return false
+}

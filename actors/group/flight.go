@@ -10,6 +10,7 @@ import (
 	"chronik/actors/group/consumer"
 	"chronik/actors/group/share"
 	"chronik/actors/group/streams"
+	"chronik/actors/message"
 	"chronik/protocol/batch"
 )
 
@@ -35,49 +36,23 @@ const (
 	unknownTook = -2
 )
 
-// Flight is what a coordinator remembers of a group's rebalances.
-type Flight struct {
-	Group    string    `json:"group" yaml:"group"`
-	Type     string    `json:"type" yaml:"type"`
-	State    string    `json:"state" yaml:"state"`
-	Epoch    int32     `json:"epoch" yaml:"epoch"` // or generation
-	Since    time.Time `json:"since" yaml:"since"` // when this coordinator took the group over
-	Waiting  []string  `json:"waiting,omitempty" yaml:"waiting,omitempty"`
-	Episodes []Episode `json:"rebalances" yaml:"rebalances"` // oldest first
-	Dropped  int       `json:"dropped,omitempty" yaml:"dropped,omitempty"`
-}
-
-// Episode is one rebalance.
-type Episode struct {
-	Began time.Time `json:"began" yaml:"began"`
-	// TookMs is -1 while the rebalance is under way, and -2 if the coordinator changed meanwhile, so that
-	// the time is unknown.
-	TookMs  int64    `json:"took_ms" yaml:"took_ms"`
-	Epoch   int32    `json:"epoch" yaml:"epoch"`
-	Members int      `json:"members" yaml:"members"`
-	Type    string   `json:"type" yaml:"type"`
-	Why     string   `json:"why" yaml:"why"`
-	Also    []string `json:"also,omitempty" yaml:"also,omitempty"` // what happened meanwhile and prolonged it
-	Left    int      `json:"left_out,omitempty" yaml:"left_out,omitempty"`
-}
-
 // recorder keeps the last episodes; the newest may be under way.
 type recorder struct {
 	since    time.Time
 	cause    string // why the input that is being handled may cause a rebalance
 	deciding string // why the group's epoch is raised by the decision that is being stored
-	episodes []Episode
+	episodes []message.Episode
 	dropped  int
 }
 
 // note returns the header of a record of the group's metadata: the last episodes, including the one that
 // begins with this record. It is nil if there are none.
 func (r *recorder) note(now time.Time, groupType string) []byte {
-	last := append([]Episode{}, r.episodes...)
+	last := append([]message.Episode{}, r.episodes...)
 	switch open := r.open(); {
 	case r.deciding == "":
 	case open == nil:
-		last = append(last, Episode{Began: now, TookMs: underWay, Why: r.deciding, Type: groupType})
+		last = append(last, message.Episode{Began: now, TookMs: underWay, Why: r.deciding, Type: groupType})
 	default:
 		e := &last[len(last)-1]
 		e.Also = append(slices.Clone(e.Also), r.deciding)
@@ -110,7 +85,7 @@ func noteHeaders(note []byte) []batch.RecordHeader {
 // recall restores the episodes from a record's header while the log is loaded. An unreadable header is
 // ignored.
 func (r *recorder) recall(note []byte) {
-	var last []Episode
+	var last []message.Episode
 	if json.Unmarshal(note, &last) == nil && len(last) <= maxNoted {
 		r.episodes = last
 	}
@@ -122,7 +97,7 @@ func notable(key []byte) bool {
 	return kind == groupKeyVersion || kind == uint16(consumer.KindGroup) || kind == uint16(share.KindGroup) || kind == uint16(streams.KindGroup)
 }
 
-func (r *recorder) open() *Episode {
+func (r *recorder) open() *message.Episode {
 	if n := len(r.episodes); n > 0 && r.episodes[n-1].TookMs == underWay {
 		return &r.episodes[n-1]
 	}
@@ -155,7 +130,7 @@ func (r *recorder) rebalanceBegins(now time.Time, groupType string) {
 		r.episodes = append(r.episodes[:0], r.episodes[1:]...)
 		r.dropped++
 	}
-	r.episodes = append(r.episodes, Episode{Began: now, TookMs: underWay, Why: why, Type: groupType})
+	r.episodes = append(r.episodes, message.Episode{Began: now, TookMs: underWay, Why: why, Type: groupType})
 }
 
 // rebalanceEnds closes the episode under way: all members have their assignments, or nobody is left.
@@ -171,8 +146,8 @@ func (r *recorder) report(id string, k kind) []byte {
 	if len(waiting) > maxAlso {
 		waiting = append(waiting[:maxAlso:maxAlso], fmt.Sprintf("and %d more", len(waiting)-maxAlso))
 	}
-	f := Flight{Group: id, Type: k.name(), State: s.state, Epoch: s.epoch, Since: r.since.UTC(),
-		Waiting: waiting, Episodes: append([]Episode{}, r.episodes...), Dropped: r.dropped}
+	f := message.Flight{Group: id, Type: k.name(), State: s.state, Epoch: s.epoch, Since: r.since.UTC(),
+		Waiting: waiting, Episodes: append([]message.Episode{}, r.episodes...), Dropped: r.dropped}
 	for i := range f.Episodes {
 		f.Episodes[i].Began = f.Episodes[i].Began.UTC()
 	}

@@ -9,10 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/group/share"
+	"chronik/actors/message"
 	"chronik/protocol/extension"
 )
 
-func (r *rig) flightOf() (f Flight) {
+func (r *rig) flightOf() (f rebalances) {
 	r.t.Helper()
 	req := kmsg.NewPtrConsumerGroupDescribeRequest()
 	req.Version, req.Groups = 1, []string{"g"}
@@ -31,7 +32,9 @@ func (r *rig) flightOf() (f Flight) {
 	return f
 }
 
-func (f Flight) last() Episode { return f.Episodes[len(f.Episodes)-1] }
+type rebalances struct{ message.Flight }
+
+func (f rebalances) last() message.Episode { return f.Episodes[len(f.Episodes)-1] }
 
 func TestFlightOfAClassicGroup(t *testing.T) {
 	r := newRig(t)

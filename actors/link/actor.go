@@ -46,19 +46,6 @@ func New(node *actors.Node) func() actor.Actor {
 	return func() actor.Actor { return s }
 }
 
-// Needed reports whether the actor has work with an image, and so must get LinksChanged.
-func Needed(im *cluster.Image) bool {
-	if len(im.Links) > 0 {
-		return true
-	}
-	for _, t := range im.Topics {
-		if t.Mirror != nil && t.Mirror.State != cluster.Promoted {
-			return true
-		}
-	}
-	return false
-}
-
 // Receive implements actor.Actor.
 func (s *service) Receive(ctx actor.Context) {
 	s.box.ctx = ctx
@@ -93,7 +80,7 @@ func (s *service) tick() {
 		}
 	}
 	s.monitor.update(runners)
-	if Needed(s.image()) {
+	if s.image().HasLinkWork() {
 		s.stopTick = s.post(next, s.tick)
 	}
 }

@@ -1,6 +1,8 @@
 package message
 
 import (
+	"time"
+
 	"chronik/protocol/acl"
 	"chronik/protocol/kerror"
 	"chronik/protocol/quota"
@@ -50,4 +52,23 @@ type AccessResult struct {
 	Code    kerror.Code `json:"Code,omitempty"`
 	Message string      `json:"Message,omitempty"`
 	Deleted []acl.ACL   `json:"Deleted,omitempty"`
+}
+
+// ACLFindings is what one node knows of a principal.
+type ACLFindings struct {
+	Denials []Denial      `json:"denials,omitempty"`
+	Needs   []acl.Request `json:"needs,omitempty"`
+	// Incomplete is set if needs were dropped.
+	Incomplete bool `json:"incomplete,omitempty"`
+}
+
+// Denial is a request that was denied, with the details of the last time.
+type Denial struct {
+	acl.Request
+	Count    int64      `json:"count"`
+	Last     time.Time  `json:"last"`
+	API      string     `json:"api"`
+	ClientID string     `json:"clientId"`
+	Reason   acl.Reason `json:"reason"`
+	Rule     acl.ACL    `json:"rule,omitzero"`
 }

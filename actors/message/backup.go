@@ -48,7 +48,7 @@ type BackupCall struct {
 	Request BackupRequest
 }
 
-// BackupReply answers BackupCall. Unless there is a Reason, Answer is a backup.Task in JSON.
+// BackupReply answers BackupCall. Unless there is a Reason, Answer is a admincall.BackupTask in JSON.
 type BackupReply struct {
 	Answered
 	Reason  kerror.Code

@@ -11,8 +11,8 @@ type ControllerService string
 
 // The services, with their requests and responses.
 const (
-	ControllerAutopilot ControllerService = "autopilot" // *autopilot.PageRequest; a Page, or for nil a Status
-	ControllerBackup    ControllerService = "backup"    // BackupRequest; backup.Task
+	ControllerAutopilot ControllerService = "autopilot" // *PartitionPageRequest; a Page, or for nil a Status
+	ControllerBackup    ControllerService = "backup"    // BackupRequest; admincall.BackupTask
 	ControllerHealth    ControllerService = "health"    // none; health.Report
 	ControllerLinks     ControllerService = "links"     // see package link; any node may ask any other
 	ControllerSecure    ControllerService = "secure"    // provision.Request; provision.Status; needs feature level 5

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"strconv"
 
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -36,7 +37,7 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 		if r.Name == "" {
 			return kerror.InvalidRequest, "Default topic resources are not allowed."
 		}
-		if why := CheckName(r.Name); why != "" {
+		if why := cluster.CheckTopicName(r.Name); why != "" {
 			return kerror.InvalidTopicException, why
 		}
 		if t := d.im.Topics[r.Name]; t != nil {

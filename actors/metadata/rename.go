@@ -78,7 +78,7 @@ func (d *decider) divergedName(topic string) (name string) {
 func (d *decider) unusedName(topic, infix string) string {
 	for n := 1; ; n++ {
 		suffix := fmt.Sprint(infix, n)
-		name := topic[:min(len(topic), maxTopicName-len(suffix))] + suffix
+		name := topic[:min(len(topic), cluster.MaxTopicName-len(suffix))] + suffix
 		if d.im.Topics[name] == nil && d.collides(name) == "" {
 			return name
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 func TestSetAsideKeepsDataAndACLs(t *testing.T) {
-	for _, name := range []string{"orders", strings.Repeat("x", maxTopicName)} {
+	for _, name := range []string{"orders", strings.Repeat("x", cluster.MaxTopicName)} {
 		l := newLeader(t, 1)
 		l.create(message.CreateTopic{Name: name, Partitions: 1, ReplicationFactor: 1,
 			Configs: map[string]string{"cleanup.policy": "compact"}},
@@ -30,7 +30,7 @@ func TestSetAsideKeepsDataAndACLs(t *testing.T) {
 		mirror := &cluster.Topic{Name: name, ID: old.ID, StorageID: kafka.TopicID{51},
 			Partitions: []*cluster.Partition{{Group: d.im.NextGroup}}}
 		putTopic(d.im, mirror)
-		if CheckName(aside.Name) != "" || name == "orders" && aside.Name != "orders.diverged-2" {
+		if cluster.CheckTopicName(aside.Name) != "" || name == "orders" && aside.Name != "orders.diverged-2" {
 			t.Errorf("renamed to %q", aside.Name)
 		}
 		deny.Name = aside.Name

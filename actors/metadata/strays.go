@@ -156,7 +156,7 @@ func (s strays) including(have *cluster.Partition, found []message.Stray) *clust
 
 // create adds the topic. Its configs are unknown, so nothing expires.
 func (s strays) create(c *message.ResolveStrays, ps []*cluster.Partition) error {
-	if why := CheckName(c.Name); why != "" {
+	if why := cluster.CheckTopicName(c.Name); why != "" {
 		return errors.New(why)
 	}
 	reserved := strings.HasPrefix(c.Name, "__") || c.Name == cluster.SchemasTopic

@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/env"
+	"chronik/actors/registry/registrycall"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 )
@@ -16,7 +17,7 @@ const (
 	// inlineBytes is how much a run of a query may parse on the shard.
 	inlineBytes = 16 << 10
 	// checkTimeout ends a query's jobs before its node stops waiting.
-	checkTimeout = requestTimeout - 2*time.Second
+	checkTimeout = registrycall.RequestTimeout - 2*time.Second
 	// timeSlice is how long a job runs before other clients get a turn. A step is not interrupted.
 	timeSlice = 50 * time.Millisecond
 )

@@ -22,6 +22,7 @@ import (
 	"chronik/actors/node/budget"
 	"chronik/actors/node/health"
 	"chronik/actors/node/metric"
+	"chronik/actors/registry/registrycall"
 	"chronik/protocol/acl"
 	"chronik/protocol/kafka"
 	"chronik/protocol/schemaapi"
@@ -77,7 +78,7 @@ func (m *manager) Receive(ctx actor.Context) {
 		return
 	}
 	switch msg := ctx.Message().(type) {
-	case *Call:
+	case *registrycall.Call:
 		m.call(ctx, msg)
 	case *Resolve:
 		m.admit(ctx, &pending{to: msg.ReplyTo, query: &query{Key: &msg.Key, Internal: true}})
@@ -105,12 +106,12 @@ func (m *manager) Receive(ctx actor.Context) {
 	m.dispatch(ctx)
 }
 
-func (m *manager) call(ctx actor.Context, c *Call) {
+func (m *manager) call(ctx actor.Context, c *registrycall.Call) {
 	p := &pending{to: c.ReplyTo,
 		query: &query{Method: c.Method, Path: c.Path, body: c.Body, Caller: caller(c.Caller), Internal: c.Internal}}
 	a := p.query.access(m.gate)
 	if response, ok := m.cachedResponse(a, c.Request); ok {
-		c.Send(ctx, &CallReply{message.Answered{Token: c.Token}, response})
+		c.Send(ctx, &registrycall.CallReply{Answered: message.Answered{Token: c.Token}, Response: response})
 		return
 	}
 	var err error
@@ -129,7 +130,7 @@ func (m *manager) admit(ctx actor.Context, p *pending) {
 		m.reply(ctx, p, failure(ErrBusy), nil)
 		return
 	}
-	p.deadline = m.node.Env.Clock.Monotonic() + requestTimeout
+	p.deadline = m.node.Env.Clock.Monotonic() + registrycall.RequestTimeout
 	switch {
 	case p.request != nil && p.request.scans():
 		p.lane = &m.scans
@@ -182,7 +183,7 @@ func (m *manager) attempt(ctx actor.Context, p *pending) {
 		m.settle(ctx, m.token, m.createTopic(ctx))
 	default: // another node may just have created the topic
 		token := m.token
-		m.box.CatchUp(requestTimeout/3, func(caught bool) { m.caughtUp(ctx, token, caught) })
+		m.box.CatchUp(registrycall.RequestTimeout/3, func(caught bool) { m.caughtUp(ctx, token, caught) })
 	}
 }
 
@@ -283,7 +284,7 @@ func (m *manager) tick(ctx actor.Context) {
 	for _, token := range slices.Sorted(maps.Keys(m.active)) {
 		switch p := m.active[token]; {
 		case now >= p.deadline:
-			m.expire(ctx, m.take(token), failure(ErrTimeout))
+			m.expire(ctx, m.take(token), failure(registrycall.ErrTimeout))
 		case p.leader != nil && (node == nil || l.Term != p.leader.Term):
 			m.settle(ctx, token, inDoubt())
 		}
@@ -336,6 +337,6 @@ func (m *manager) reply(ctx actor.Context, p *pending, r *result, e *Entry) {
 	if answered := (message.Answered{Token: p.to.Token}); p.query.Key != nil {
 		p.to.Send(ctx, &ResolveReply{answered, e, r.response().Err()})
 	} else {
-		p.to.Send(ctx, &CallReply{answered, r.response()})
+		p.to.Send(ctx, &registrycall.CallReply{Answered: answered, Response: r.response()})
 	}
 }

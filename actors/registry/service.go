@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/asynkron/protoactor-go/actor"
@@ -13,39 +12,17 @@ import (
 	"chronik/actors/access/gate"
 	"chronik/actors/message"
 	"chronik/actors/node/budget"
+	"chronik/actors/registry/registrycall"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 	"chronik/wal"
 )
 
-const (
-	// requestTimeout is how long a node tries to get an answer from the shard.
-	requestTimeout = 10 * time.Second
-	// ReplyTimeout is how long to wait for the reply to a Call or a Resolve.
-	ReplyTimeout = requestTimeout + 2*time.Second
-)
-
 // The errors that transports share with the registry.
 var (
 	ErrBusy            = schemaapi.Errorf(schemaapi.Unavailable, "the schema registry has too many requests; try again")
-	ErrTimeout         = schemaapi.Errorf(schemaapi.Timeout, "the schema registry did not answer in time; a change may still take effect")
 	ErrRequestTooLarge = schemaapi.Errorf(schemaapi.TooLarge, "the request body exceeds %d MiB", schemaapi.MaxRequest>>20)
 )
-
-// Call asks the manager, Node.Registry, for a request of the REST API.
-type Call struct {
-	message.ReplyTo
-	schemaapi.Request
-	Caller gate.Subject
-	// Internal marks a request of the broker itself, which ACLs do not apply to. Caller is still audited.
-	Internal bool
-}
-
-// CallReply answers Call. The body must not be changed.
-type CallReply struct {
-	message.Answered
-	schemaapi.Response
-}
 
 // Key names a schema by its GUID or, if that is zero, by its id in a context: "" or ":.name:".
 type Key struct {
@@ -137,13 +114,13 @@ func (s *Service) Do(caller gate.Subject, r schemaapi.Request) schemaapi.Respons
 	if manager == nil {
 		return errNoLeader.Response()
 	}
-	future := actor.NewFuture(system, ReplyTimeout)
-	system.Root.Send(manager, &Call{ReplyTo: message.ReplyTo{PID: future.PID()}, Request: r, Caller: caller})
+	future := actor.NewFuture(system, registrycall.ReplyTimeout)
+	system.Root.Send(manager, &registrycall.Call{ReplyTo: message.ReplyTo{PID: future.PID()}, Request: r, Caller: caller})
 	reply, err := future.Result()
 	if err != nil {
-		return ErrTimeout.Response()
+		return registrycall.ErrTimeout.Response()
 	}
-	return reply.(*CallReply).Response
+	return reply.(*registrycall.CallReply).Response
 }
 
 // HoldBuffer reserves memory for a body that is read from a client or written to it, and reports whether there was any.

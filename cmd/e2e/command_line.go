@@ -14,7 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"chronik/actors/objectstore/backup"
+	"chronik/actors/api/admincall"
 	"chronik/cmd/chronik-server/admin"
 )
 
@@ -104,7 +104,7 @@ func (c CommandLine) Must(err error) {
 	}
 }
 
-func (c CommandLine) CreateBackup() (p backup.Point, stderr string) {
+func (c CommandLine) CreateBackup() (p admincall.RestorePoint, stderr string) {
 	c.Helper()
 	r := c.Try("", "backup create -o json")
 	if err := json.Unmarshal([]byte(r.Stdout), &p); err != nil || r.Code != 0 {

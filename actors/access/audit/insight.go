@@ -10,42 +10,6 @@ import (
 	"chronik/protocol/acl"
 )
 
-// Control is what `acl why` and `acl learn` ask of a node.
-type Control struct {
-	Principal string `json:"principal"`
-	// ObserveMs, if set, starts an observation of that length, or ends it if it is 0.
-	ObserveMs *int64 `json:"observeMs,omitempty"`
-	// Observation, if set, asks for the needs of an observation instead of the denials.
-	Observation int64 `json:"observation,omitempty"`
-}
-
-// Answer answers a Control.
-type Answer struct {
-	Error string `json:"error,omitempty"`
-	// Observation identifies the observation that was started.
-	Observation int64 `json:"observation,omitempty"`
-	Findings
-}
-
-// Findings is what one node knows of a principal.
-type Findings struct {
-	Denials []Denied      `json:"denials,omitempty"`
-	Needs   []acl.Request `json:"needs,omitempty"`
-	// Incomplete is set if needs were dropped.
-	Incomplete bool `json:"incomplete,omitempty"`
-}
-
-// Denied is a request that was denied, with the details of the last time.
-type Denied struct {
-	acl.Request
-	Count    int64      `json:"count"`
-	Last     time.Time  `json:"last"`
-	API      string     `json:"api"`
-	ClientID string     `json:"clientId"`
-	Reason   acl.Reason `json:"reason"`
-	Rule     acl.ACL    `json:"rule,omitzero"`
-}
-
 // Query asks for the recent denials of a principal or, if Observation is set, for its needs. The principal may
 // be acl.Everyone.
 type Query struct {
@@ -57,7 +21,7 @@ type Query struct {
 // Report answers Query.
 type Report struct {
 	message.Answered
-	Findings
+	message.ACLFindings
 }
 
 const (
@@ -69,7 +33,7 @@ const (
 
 // insight has recent denials, and the needs of observations.
 type insight struct {
-	denied, older map[acl.Request]*Denied
+	denied, older map[acl.Request]*message.Denial
 	deniedBytes   int64
 	observations  map[int64]*observation
 	needBytes     int64
@@ -100,10 +64,11 @@ func (s *insight) deny(r acl.Request, e *Event, at time.Time) {
 	if s.denied[r] == nil {
 		delete(s.older, r)
 		if s.deniedBytes += e.size(); s.denied == nil || s.deniedBytes > maxDeniedBytes {
-			s.older, s.denied, s.deniedBytes = s.denied, map[acl.Request]*Denied{}, e.size()
+			s.older, s.denied, s.deniedBytes = s.denied, map[acl.Request]*message.Denial{}, e.size()
 		}
 	}
-	s.denied[r] = &Denied{r, count, at, e.Action, e.ClientID, acl.Reason(e.Outcome), e.Rule}
+	s.denied[r] = &message.Denial{Request: r, Count: count, Last: at, API: e.Action, ClientID: e.ClientID,
+		Reason: acl.Reason(e.Outcome), Rule: e.Rule}
 }
 
 func (s *insight) need(r acl.Request, e *Event, at time.Time) {
@@ -146,14 +111,14 @@ func (s *insight) report(principal string, until int64) *Report {
 		}
 		return out
 	}
-	for _, generation := range []map[acl.Request]*Denied{s.denied, s.older} {
+	for _, generation := range []map[acl.Request]*message.Denial{s.denied, s.older} {
 		for r, d := range generation {
 			if wanted(r) {
 				out.Denials = append(out.Denials, *d)
 			}
 		}
 	}
-	slices.SortFunc(out.Denials, func(a, b Denied) int { return compareRequests(a.Request, b.Request) })
+	slices.SortFunc(out.Denials, func(a, b message.Denial) int { return compareRequests(a.Request, b.Request) })
 	return out
 }
 

@@ -3,18 +3,17 @@ package admincall
 import (
 	"fmt"
 
-	"chronik/actors/autopilot"
 	"chronik/actors/message"
 	"chronik/protocol/acl"
 	"chronik/protocol/extension"
 )
 
 // AutopilotStatus asks the metadata leader what the autopilot does and plans.
-var AutopilotStatus = &extension.Call[extension.None, autopilot.Status]{Name: "autopilot-status",
+var AutopilotStatus = &extension.Call[extension.None, message.AutopilotStatus]{Name: "autopilot-status",
 	Via: extension.Shared, OnCluster: acl.Describe, Limit: small}
 
 // AutopilotPartitions asks the metadata leader for the pins and the traffic of partitions.
-var AutopilotPartitions = &extension.Call[autopilot.PageRequest, autopilot.Page]{Name: "autopilot-partitions",
+var AutopilotPartitions = &extension.Call[message.PartitionPageRequest, message.PartitionPage]{Name: "autopilot-partitions",
 	Via: extension.Shared, OnCluster: acl.Describe, Limit: small}
 
 // Pin keeps the autopilot from balancing partitions, or lets it again.

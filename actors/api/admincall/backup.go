@@ -2,15 +2,16 @@ package admincall
 
 import (
 	"cmp"
+	"time"
 
 	"chronik/actors/message"
-	"chronik/actors/objectstore/backup"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/acl"
 	"chronik/protocol/extension"
 )
 
 // BackupCall is the type of the calls in Backup.
-type BackupCall = extension.Call[message.BackupRequest, backup.Task]
+type BackupCall = extension.Call[message.BackupRequest, BackupTask]
 
 // Backup has the call for each backup operation.
 var Backup = map[message.BackupOp]*BackupCall{
@@ -31,4 +32,45 @@ func newTopic(r *message.BackupRequest) string { return r.As }
 
 func backupTarget(r *message.BackupRequest) extension.Target {
 	return extension.Target{Resource: acl.Cluster, Name: acl.ClusterName, Detail: cmp.Or(r.As, r.Point)}
+}
+
+// BackupTask is the state of an operator's command.
+type BackupTask struct {
+	ID       uint64 `json:"ID"`
+	Finished bool   `json:"Finished,omitempty"`
+	Error    string `json:"Error,omitempty"`
+	// Deposed says that the Error is a change of the metadata leader, so that the command can be repeated.
+	Deposed bool `json:"Deposed,omitempty"`
+
+	Phase string `json:"Phase,omitempty"`
+	// Done and Total count partitions for a restore point, and bytes for a verification.
+	Done     int64  `json:"Done,omitempty"`
+	Total    int64  `json:"Total,omitempty"`
+	Uploaded int64  `json:"Uploaded,omitempty"`
+	Retrying string `json:"Retrying,omitempty"` // why the last attempt failed
+
+	Points []RestorePoint       `json:"Points,omitempty"`
+	Report *restorepoint.Report `json:"Report,omitempty"`
+
+	// Of restore-topic: the new topic's configs, the limits that were lifted with their old values, and what it lacks.
+	Configs map[string]string `json:"Configs,omitempty"`
+	Lifted  map[string]string `json:"Lifted,omitempty"`
+	Missing []string          `json:"Missing,omitempty"`
+}
+
+// RestorePoint is a restore point as the commands show it.
+type RestorePoint struct {
+	ID            string    `json:"id"`
+	Time          time.Time `json:"time"`
+	ClusterID     string    `json:"cluster_id"`
+	Scheduled     bool      `json:"scheduled"`
+	Topics        int       `json:"topics"`
+	Partitions    int       `json:"partitions"`
+	Bytes         int64     `json:"bytes"`
+	UploadedBytes int64     `json:"uploaded_bytes"`
+	PauseMillis   int64     `json:"pause_ms"`
+	KeyID         string    `json:"key_id,omitempty"`
+	Omitted       []string  `json:"omitted_credentials,omitempty"`
+	Lacks         []string  `json:"lacks,omitempty"` // of a partial point
+	Error         string    `json:"error,omitempty"` // why its manifest cannot be read
 }

@@ -3,7 +3,7 @@ package admincall
 import (
 	"encoding/json"
 
-	"chronik/actors/group"
+	"chronik/actors/message"
 	"chronik/protocol/acl"
 	"chronik/protocol/extension"
 )
@@ -14,7 +14,7 @@ var Inspect = &extension.Call[json.RawMessage, json.RawMessage]{Name: "inspect",
 
 // GroupWhy takes the names of groups. Their assigned topics need Describe too. Needs only documents this: the access
 // rule of ConsumerGroupDescribe in package api enforces it.
-var GroupWhy = &extension.Call[[]string, []group.Flight]{Name: "group-why", Via: extension.GroupWhy,
+var GroupWhy = &extension.Call[[]string, []message.Flight]{Name: "group-why", Via: extension.GroupWhy,
 	Needs: []extension.Need[[]string]{
 		{Operation: acl.Describe, Resource: acl.Group}, {Operation: acl.Describe, Resource: acl.Topic}}}
 

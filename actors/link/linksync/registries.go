@@ -12,7 +12,7 @@ import (
 	"chronik/actors/env"
 	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
-	"chronik/actors/registry"
+	"chronik/actors/registry/registrycall"
 	"chronik/protocol/schemaapi"
 	"chronik/protocol/schemaclient"
 )
@@ -46,13 +46,13 @@ type registries struct {
 }
 
 func (r *registries) local(req schemaapi.Request, done func(schemaapi.Response, error)) {
-	r.Host.Ask(r.Node.Registry, registry.ReplyTimeout, func(to message.ReplyTo) any {
-		return &registry.Call{ReplyTo: to, Request: req, Internal: true, Caller: r.subject()}
+	r.Host.Ask(r.Node.Registry, registrycall.ReplyTimeout, func(to message.ReplyTo) any {
+		return &registrycall.Call{ReplyTo: to, Request: req, Internal: true, Caller: r.subject()}
 	}, func(reply any) {
-		if got, ok := reply.(*registry.CallReply); ok {
+		if got, ok := reply.(*registrycall.CallReply); ok {
 			done(got.Response, nil)
 		} else {
-			done(registry.ErrTimeout.Response(), nil)
+			done(registrycall.ErrTimeout.Response(), nil)
 		}
 	})
 }

@@ -1,5 +1,5 @@
 // Package linkverify is the node's side of `link verify`: an actor that reads from the source of a mirror, and returns
-// checksums or batches. The mirror manager spawns it for the first Read. The command reads the mirror as a consumer,
+// checksums or batches. The mirror manager spawns it for the first ReadSource. The command reads the mirror as a consumer,
 // and compares.
 //
 // # Invariants

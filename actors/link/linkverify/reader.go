@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors"
-	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/link/kafkaclient"
+	"chronik/actors/link/logdiff"
 	"chronik/actors/link/mirror/fetchsize"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
@@ -24,29 +24,14 @@ import (
 
 const (
 	maxQueued = 32
-	// Timeout is how long the sender of a Read waits. It is below that of the client's request.
-	Timeout = 8 * time.Second
 	// idleTimeout closes the connections. It is also the age at which metadata is fetched again.
 	idleTimeout = 5 * time.Second
 )
 
-// Read asks for a chunk of a source.
-type Read struct {
-	message.ReplyTo
-	admincall.LinkReadRequest
-}
-
-// ReadReply answers Read. After REQUEST_TIMED_OUT, another attempt may succeed.
-type ReadReply struct {
-	message.Answered
-	Chunk *admincall.LogChunk
-	Err   *extension.Error
-}
-
 var errBusy = fmt.Errorf("too many reads are waiting for it: %w", kerror.RequestTimedOut)
 
 type queuedRead struct {
-	*Read
+	*message.ReadSource
 	since time.Duration
 }
 
@@ -74,7 +59,7 @@ func (r *reader) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *kafkaclient.Event:
 		m.Run()
-	case *Read:
+	case *message.ReadSource:
 		if len(r.queue) == maxQueued {
 			r.reply(m, nil, errBusy)
 			return
@@ -95,8 +80,8 @@ func (r *reader) disconnect() {
 	r.link, r.client, r.topic = nil, nil, nil
 }
 
-func (r *reader) reply(m *Read, chunk *admincall.LogChunk, err error) {
-	reply := &ReadReply{Answered: message.Answered{Token: m.Token}}
+func (r *reader) reply(m *message.ReadSource, chunk *message.LogChunk, err error) {
+	reply := &message.ReadSourceReply{Answered: message.Answered{Token: m.Token}}
 	switch code, _ := errors.AsType[kerror.Code](err); {
 	case err == nil:
 		reply.Chunk = chunk
@@ -109,27 +94,27 @@ func (r *reader) reply(m *Read, chunk *admincall.LogChunk, err error) {
 	m.Send(r.ctx, reply)
 }
 
-func (r *reader) finish(chunk *admincall.LogChunk, err error) {
+func (r *reader) finish(chunk *message.LogChunk, err error) {
 	if err == nil {
 		chunk.Partitions = len(r.topic.Partitions)
 	} else {
 		r.topic = nil
 	}
-	r.reply(r.queue[0].Read, chunk, err)
+	r.reply(r.queue[0].ReadSource, chunk, err)
 	r.queue = slices.Delete(r.queue, 0, 1)
 	// With a slow source, retries would else fill the queue with reads whose senders give up before the answer.
-	for len(r.queue) > 0 && r.node.Env.Clock.Monotonic()-r.queue[0].since > Timeout/2 {
-		r.reply(r.queue[0].Read, nil, errBusy)
+	for len(r.queue) > 0 && r.node.Env.Clock.Monotonic()-r.queue[0].since > message.ReadSourceTimeout/2 {
+		r.reply(r.queue[0].ReadSource, nil, errBusy)
 		r.queue = slices.Delete(r.queue, 0, 1)
 	}
 	if len(r.queue) > 0 {
-		r.begin(r.queue[0].Read)
+		r.begin(r.queue[0].ReadSource)
 	} else if r.client != nil {
 		r.cancelIdle = r.client.After(idleTimeout, r.disconnect)
 	}
 }
 
-func (r *reader) begin(m *Read) {
+func (r *reader) begin(m *message.ReadSource) {
 	r.cancelIdle()
 	im := r.node.View.Image()
 	t := im.Topics[m.Topic]
@@ -141,7 +126,7 @@ func (r *reader) begin(m *Read) {
 		r.disconnect()
 		r.link = link
 		r.client = kafkaclient.New(r.ctx, r.node.Env, kafkaclient.Options{Source: link.Source, ClusterID: link.SourceID,
-			ClientID: "chronik-link-verify", MaxResponse: int(max(r.node.Budget.Mirrors()/2, 2*FetchBytes))})
+			ClientID: "chronik-link-verify", MaxResponse: int(max(r.node.Budget.Mirrors()/2, 2*logdiff.FetchBytes))})
 	}
 	now := r.node.Env.Clock.Monotonic()
 	if r.topic != nil && *r.topic.Topic == m.Topic && now-r.topicAt < idleTimeout {
@@ -162,11 +147,11 @@ func (r *reader) begin(m *Read) {
 	})
 }
 
-func refusal(code int16, m *Read) error {
+func refusal(code int16, m *message.ReadSource) error {
 	return kafkaclient.Refusal(code, "Read", fmt.Sprintf("topic %q", m.Topic))
 }
 
-func (r *reader) leader(m *Read, mirrored kafka.TopicID) (int32, error) {
+func (r *reader) leader(m *message.ReadSource, mirrored kafka.TopicID) (int32, error) {
 	t := r.topic
 	i := slices.IndexFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == m.Partition })
 	switch {
@@ -182,14 +167,14 @@ func (r *reader) leader(m *Read, mirrored kafka.TopicID) (int32, error) {
 	return t.Partitions[i].Leader, nil
 }
 
-func (r *reader) fetch(m *Read, mirrored kafka.TopicID) {
+func (r *reader) fetch(m *message.ReadSource, mirrored kafka.TopicID) {
 	leader, err := r.leader(m, mirrored)
 	if err != nil {
 		r.finish(nil, err)
 		return
 	}
 	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.PartitionMaxBytes = m.Partition, m.Offset, int32(r.ceiling.Limit(FetchBytes))
+	p.Partition, p.FetchOffset, p.PartitionMaxBytes = m.Partition, m.Offset, int32(r.ceiling.Limit(logdiff.FetchBytes))
 	body := kmsg.NewPtrFetchRequest()
 	body.MaxBytes, body.SessionEpoch = p.PartitionMaxBytes, -1
 	body.MaxWaitMillis = int32(fetchsize.SlowWait.Milliseconds()) // without MinBytes, only tiered reads wait
@@ -210,7 +195,7 @@ func (r *reader) fetch(m *Read, mirrored kafka.TopicID) {
 	})
 }
 
-func (r *reader) fetched(m *Read, resp *kmsg.FetchResponse) {
+func (r *reader) fetched(m *message.ReadSource, resp *kmsg.FetchResponse) {
 	throttled := fmt.Errorf("a quota there delays the link's user: %w", kerror.ThrottlingQuotaExceeded)
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		r.finish(nil, cmp.Or(refusal(resp.ErrorCode, m), throttled))
@@ -227,15 +212,15 @@ func (r *reader) fetched(m *Read, resp *kmsg.FetchResponse) {
 		if len(p.RecordBatches) > 0 {
 			r.ceiling.Served()
 		} else if m.Offset < p.LastStableOffset {
-			r.ceiling.Missed(r.ceiling.Limit(FetchBytes))
+			r.ceiling.Missed(r.ceiling.Limit(logdiff.FetchBytes))
 		}
-		chunk, err := ChunkOf(p, m.Offset, m.Records)
+		chunk, err := logdiff.ChunkOf(p, m.Offset, m.Records)
 		r.finish(&chunk, err)
 	}
 }
 
-func (r *reader) findBounds(m *Read) {
-	chunk := &admincall.LogChunk{Next: m.Offset}
+func (r *reader) findBounds(m *message.ReadSource) {
+	chunk := &message.LogChunk{Next: m.Offset}
 	left := 0
 	var failure error
 	ask := func(into *int64, timestamp int64, committed bool) {

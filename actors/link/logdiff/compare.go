@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 
-	"chronik/actors/api/admincall"
+	"chronik/actors/message"
 )
 
 // Log reads from an offset: checksums, or with records the stable batches. For an offset in the log, the chunk's Next
 // must be above it.
-type Log func(ctx context.Context, offset int64, records bool) (admincall.LogChunk, error)
+type Log func(ctx context.Context, offset int64, records bool) (message.LogChunk, error)
 
 // Options describe a partition.
 type Options struct {
@@ -133,7 +133,7 @@ func (c *comparison) run(ctx context.Context) error {
 	return err
 }
 
-func (c *comparison) compareBounds(theirs, ours admincall.LogChunk) error {
+func (c *comparison) compareBounds(theirs, ours message.LogChunk) error {
 	switch {
 	case theirs.End < c.To:
 		return differ("the source ends at offset %d, before the mirrored records end at %d", theirs.End, c.To)
@@ -151,7 +151,7 @@ func (c *comparison) compareBounds(theirs, ours admincall.LogChunk) error {
 }
 
 // compareStable finds a transaction whose marker only one side has.
-func compareStable(theirs, ours admincall.LogChunk) error {
+func compareStable(theirs, ours message.LogChunk) error {
 	if theirs.End == ours.End && theirs.Stable != max(ours.Stable, theirs.Start) {
 		return differ("the last stable offset is %d in the mirror, but %d in the source", ours.Stable, theirs.Stable)
 	}

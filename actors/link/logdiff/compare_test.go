@@ -12,8 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/api/admincall"
-	"chronik/actors/link/linkverify"
+	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 )
@@ -74,20 +73,20 @@ func (l *fakeLog) compact(below int64) {
 	l.filter(func(r *batch.Record) bool { return r.Offset >= newest[string(r.Key)] })
 }
 
-func (l *fakeLog) read(_ context.Context, offset int64, records bool) (admincall.LogChunk, error) {
+func (l *fakeLog) read(_ context.Context, offset int64, records bool) (message.LogChunk, error) {
 	l.beforeRead()
 	p := kmsg.FetchResponseTopicPartition{LogStartOffset: l.start, LastStableOffset: l.end, HighWatermark: l.end,
 		AbortedTransactions: l.aborted}
 	if offset < l.start {
-		return linkverify.ChunkOf(&p, offset, records)
+		return ChunkOf(&p, offset, records)
 	}
 	for _, raw := range l.batches {
 		if h, _ := batch.ParseHeader(raw); int64(h.LastOffset()) >= offset {
 			p.RecordBatches = slices.Concat(raw, raw[:20])
-			return linkverify.ChunkOf(&p, offset, records)
+			return ChunkOf(&p, offset, records)
 		}
 	}
-	return linkverify.ChunkOf(&p, max(offset, l.end), records)
+	return ChunkOf(&p, max(offset, l.end), records)
 }
 
 func TestCompare(t *testing.T) {
@@ -176,8 +175,8 @@ func TestUnreadableLogIsNotEqual(t *testing.T) {
 	if _, err := Compare(t.Context(), l.read, l.read, Options{Compacted: true}); err == nil {
 		t.Error("equally corrupt logs passed")
 	}
-	down := func(context.Context, int64, bool) (admincall.LogChunk, error) {
-		return admincall.LogChunk{}, context.DeadlineExceeded
+	down := func(context.Context, int64, bool) (message.LogChunk, error) {
+		return message.LogChunk{}, context.DeadlineExceeded
 	}
 	if _, err := Compare(t.Context(), down, parseLog("").read, Options{}); !errors.Is(err, context.DeadlineExceeded) {
 		t.Error(err)
@@ -220,7 +219,7 @@ func TestCompareWhileLogsChange(t *testing.T) {
 
 // A mirror that has missed a marker must not pass because only what precedes the transaction is compared.
 func TestMissedMarker(t *testing.T) {
-	stuck := func(ctx context.Context, offset int64, records bool) (admincall.LogChunk, error) {
+	stuck := func(ctx context.Context, offset int64, records bool) (message.LogChunk, error) {
 		c, err := parseLog("a1 b1 _ c1").read(ctx, offset, records)
 		c.Stable = 1
 		return c, err
@@ -266,7 +265,7 @@ func TestBusyKeyIsNoDifference(t *testing.T) {
 
 // After a forced promotion, the source may still have a transaction open.
 func TestUnstableOffsetsOfPromotedMirrorArePending(t *testing.T) {
-	open := func(ctx context.Context, offset int64, records bool) (admincall.LogChunk, error) {
+	open := func(ctx context.Context, offset int64, records bool) (message.LogChunk, error) {
 		c, err := parseLog("a1 b1 c1").read(ctx, offset, records)
 		c.Stable = 1
 		return c, err

@@ -4,24 +4,24 @@ import (
 	"context"
 	"math"
 
-	"chronik/actors/api/admincall"
+	"chronik/actors/message"
 )
 
 // entry is a batch or a record.
 type entry struct {
-	admincall.BatchSum
+	message.BatchSum
 	key       uint64 // 0 if there is none
 	tombstone bool
 }
 
-var endOfLog = entry{BatchSum: admincall.BatchSum{First: math.MaxInt64, Last: math.MaxInt64}}
+var endOfLog = entry{BatchSum: message.BatchSum{First: math.MaxInt64, Last: math.MaxInt64}}
 
 // cursor reads the batches or the committed records of a log.
 type cursor struct {
 	log     Log
 	records bool
-	largest int                // record; 0 for no limit
-	chunk   admincall.LogChunk // the latest
+	largest int              // record; 0 for no limit
+	chunk   message.LogChunk // the latest
 	entries []entry
 	rest    decoder // of the chunk's records, after entries
 }

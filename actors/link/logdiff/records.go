@@ -6,8 +6,8 @@ import (
 	"hash/maphash"
 	"slices"
 
-	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 )
@@ -25,7 +25,7 @@ type decoder struct {
 	largest int                          // record; 0 for no limit
 }
 
-func newDecoder(c *admincall.LogChunk, largest int) decoder {
+func newDecoder(c *message.LogChunk, largest int) decoder {
 	aborted := slices.SortedFunc(slices.Values(c.Aborted), func(a, b cluster.AbortedTransaction) int {
 		return cmp.Compare(a.First, b.First)
 	})
@@ -70,7 +70,7 @@ func (d *decoder) visible(h *batch.Header, raw []byte) bool {
 }
 
 func entryOf(r *batch.Record) entry {
-	e := entry{BatchSum: admincall.BatchSum{First: int64(r.Offset), Last: int64(r.Offset), Sum: recordSum(r)}, tombstone: r.Value == nil}
+	e := entry{BatchSum: message.BatchSum{First: int64(r.Offset), Last: int64(r.Offset), Sum: recordSum(r)}, tombstone: r.Value == nil}
 	if r.Key != nil {
 		e.key = max(maphash.Bytes(seed, r.Key), 1)
 	}

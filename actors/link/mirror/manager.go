@@ -11,6 +11,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/link/kafkaclient"
 	"chronik/actors/link/linkverify"
+	"chronik/actors/link/logdiff"
 	"chronik/actors/link/mirror/keycheck"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
@@ -77,7 +78,7 @@ func (m *manager) Receive(ctx actor.Context) {
 	case *message.DescribeMirrors:
 		m.followImage()
 		m.describe(x)
-	case *linkverify.Read:
+	case *message.ReadSource:
 		ctx.Send(m.sourceReader(), x)
 	case *compareDue:
 		m.keyChecks.timer = false
@@ -95,10 +96,10 @@ func (m *manager) Receive(ctx actor.Context) {
 func (m *manager) now() time.Time           { return m.node.Env.Clock.Now() }
 func (m *manager) monotonic() time.Duration { return m.node.Env.Clock.Monotonic() }
 
-// sourceReader returns the actor that answers linkverify.Read.
+// sourceReader returns the actor that answers message.ReadSource.
 func (m *manager) sourceReader() *actor.PID {
 	if m.verifier == nil {
-		m.memory.limit -= min(linkverify.FetchBytes, m.memory.limit/4)
+		m.memory.limit -= min(logdiff.FetchBytes, m.memory.limit/4)
 		m.verifier = m.ctx.Spawn(m.node.Runtime.Props(actors.KindMirror, linkverify.New(m.node)))
 	}
 	return m.verifier

@@ -11,6 +11,7 @@ import (
 
 	"chronik/actors/actortest"
 	"chronik/actors/api/admincall"
+	"chronik/actors/message"
 )
 
 // slowTier has the source answer like Kafka with a slow tier: a read that is not done in time returns nothing.
@@ -51,7 +52,7 @@ func TestCopiesSlowTier(t *testing.T) {
 			p.await("the copy", func() bool { return len(p.reports()) == 1 && p.reports()[0].Position.End == 30 })
 			p.pause(true)
 			for reads := 1; ; reads++ {
-				chunk, err := actortest.AwaitCall(p.here, admincall.LinkRead, admincall.LinkReadRequest{Topic: "t"})
+				chunk, err := actortest.AwaitCall(p.here, admincall.LinkRead, message.LinkReadRequest{Topic: "t"})
 				if err != nil || reads > 6 {
 					t.Fatalf("verification gets nothing in %d reads: %v", reads, err)
 				}

@@ -6,7 +6,7 @@ import (
 
 	"chronik/actors/actortest"
 	"chronik/actors/api/admincall"
-	"chronik/actors/link/linkverify"
+	"chronik/actors/message"
 )
 
 func TestVerifierDropsAbandonedReads(t *testing.T) {
@@ -15,11 +15,11 @@ func TestVerifierDropsAbandonedReads(t *testing.T) {
 	p.link(0)
 	p.awaitEqual(0)
 	p.source.SetDistance(p.target, 600*time.Millisecond)
-	node, req := p.target.Nodes[0].Handle.Node, admincall.LinkReadRequest{Topic: "t"}
+	node, req := p.target.Nodes[0].Handle.Node, message.LinkReadRequest{Topic: "t"}
 	for range 32 {
-		node.Runtime.System.Root.Send(node.Mirrors, &linkverify.Read{LinkReadRequest: req})
+		node.Runtime.System.Root.Send(node.Mirrors, &message.ReadSource{LinkReadRequest: req})
 	}
-	p.RunFor(linkverify.Timeout)
+	p.RunFor(message.ReadSourceTimeout)
 	if chunk, err := actortest.AwaitCall(p.here, admincall.LinkRead, req); err != nil || len(chunk.Sums) != 1 || chunk.Bytes == 0 {
 		t.Errorf("%+v, %v", chunk, err)
 	}

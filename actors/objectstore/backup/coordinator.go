@@ -26,9 +26,10 @@ const (
 // coordinatorState is the part of the actor that works while its node leads the metadata log.
 type coordinatorState struct {
 	*host
-	leading bool
-	run     *run
-	tasks   tasks
+	planTopic restorepoint.TopicPlanner
+	leading   bool
+	run       *run
+	tasks     tasks
 
 	restores  topicRestores
 	verifier  verifier

@@ -7,11 +7,12 @@ import (
 	"fmt"
 	"time"
 
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/background"
 	"chronik/actors/objectstore"
-	"chronik/actors/objectstore/restore"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -48,7 +49,7 @@ func (rs *topicRestores) answered(m *message.MetaCommandReply) bool {
 type topicRestore struct {
 	c        *coordinatorState
 	task     *task
-	request  restore.TopicRequest
+	request  restorepoint.TopicRequest
 	canceled bool
 }
 
@@ -61,7 +62,7 @@ func (c *coordinatorState) restoreTopic(t *task, r *message.BackupRequest) {
 		t.finish(err)
 		return
 	}
-	x := &topicRestore{c: c, task: t, request: restore.TopicRequest{Name: r.Topic, As: r.As, At: r.At,
+	x := &topicRestore{c: c, task: t, request: restorepoint.TopicRequest{Name: r.Topic, As: r.As, At: r.At,
 		Point: r.Point, Configs: r.Configs, Partial: r.Partial,
 		Progress: func(done, total int64) { t.done.Store(done); t.total.Store(total) }}}
 	t.Phase, t.cancel = "verifying", func() { x.canceled = true }
@@ -85,9 +86,9 @@ func (x *topicRestore) plan() {
 	}
 	x.request.Nodes, x.request.Broker = c.node.View.Image().Brokers(), c.node.Config()
 	x.request.Now, x.request.Known = c.node.Stamp(), c.history
-	var plan *restore.TopicPlan
+	var plan *restorepoint.TopicPlan
 	stop := c.job(objectstore.Backup, func(ctx context.Context) (err error) {
-		plan, err = restore.PlanTopic(c.node.PacedTransfers(ctx, background.Download), c.objects, &x.request)
+		plan, err = c.planTopic(c.node.PacedTransfers(ctx, background.Download), c.objects, &x.request)
 		return err
 	}, func(err error) {
 		if err == nil && !c.lead() { // the next leader may delete the point
@@ -101,7 +102,7 @@ func (x *topicRestore) plan() {
 		x.create(topic, false, func(id kafka.TopicID) {
 			c.restores.choosing--
 			c.node.Env.Log.Info("restoring topic", "topic", topic.Name, "original", x.request.Name, "point", point.ID)
-			x.task.Phase, x.task.Points = "restoring", []Point{pointOf(point)}
+			x.task.Phase, x.task.Points = "restoring", []admincall.RestorePoint{pointOf(point)}
 			x.task.Configs, x.task.Lifted, x.task.Missing = topic.Configs, plan.Lifted, plan.Missing
 			for _, what := range plan.Missing {
 				c.node.Env.Log.Error("records not restored", "topic", topic.Name, "missing", what)

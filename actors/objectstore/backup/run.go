@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/metadata"
 	"chronik/actors/objectstore"
@@ -248,7 +249,7 @@ func (r *run) finish(m *restorepoint.Manifest, outcome error) {
 }
 
 // progress describes how far the run is.
-func (r *run) progress(t *Task) {
+func (r *run) progress(t *admincall.BackupTask) {
 	t.Phase, t.Uploaded = "taking the cut", r.uploaded
 	if r.failure != nil {
 		t.Retrying = r.failure.Error()

@@ -91,10 +91,11 @@ type service struct {
 }
 
 // New returns the producer of a node's backup actor, which is to be spawned as Node.Backups.
-func New(node *actors.Node, segments *segment.SegmentReader) func() actor.Actor {
+func New(node *actors.Node, segments *segment.SegmentReader, planTopic restorepoint.TopicPlanner) func() actor.Actor {
 	h := &host{node: node, objects: node.Env.Objects, token: coordinator.FirstToken(node)}
 	s := &service{host: h, worker: worker{host: h, segments: segments}}
 	s.coordinator.init(h)
+	s.coordinator.planTopic = planTopic
 	return func() actor.Actor { return s }
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/background"
@@ -25,67 +26,26 @@ const (
 	taskTimeout = time.Minute
 )
 
-// Task is the state of an operator's command.
-type Task struct {
-	ID       uint64 `json:"ID"`
-	Finished bool   `json:"Finished,omitempty"`
-	Error    string `json:"Error,omitempty"`
-	// Deposed says that the Error is a change of the metadata leader, so that the command can be repeated.
-	Deposed bool `json:"Deposed,omitempty"`
-
-	Phase string `json:"Phase,omitempty"`
-	// Done and Total count partitions for a restore point, and bytes for a verification.
-	Done     int64  `json:"Done,omitempty"`
-	Total    int64  `json:"Total,omitempty"`
-	Uploaded int64  `json:"Uploaded,omitempty"`
-	Retrying string `json:"Retrying,omitempty"` // why the last attempt failed
-
-	Points []Point              `json:"Points,omitempty"`
-	Report *restorepoint.Report `json:"Report,omitempty"`
-
-	// Of restore-topic: the new topic's configs, the limits that were lifted with their old values, and what it lacks.
-	Configs map[string]string `json:"Configs,omitempty"`
-	Lifted  map[string]string `json:"Lifted,omitempty"`
-	Missing []string          `json:"Missing,omitempty"`
-}
-
-// Point is a restore point as the commands show it.
-type Point struct {
-	ID            string    `json:"id"`
-	Time          time.Time `json:"time"`
-	ClusterID     string    `json:"cluster_id"`
-	Scheduled     bool      `json:"scheduled"`
-	Topics        int       `json:"topics"`
-	Partitions    int       `json:"partitions"`
-	Bytes         int64     `json:"bytes"`
-	UploadedBytes int64     `json:"uploaded_bytes"`
-	PauseMillis   int64     `json:"pause_ms"`
-	KeyID         string    `json:"key_id,omitempty"`
-	Omitted       []string  `json:"omitted_credentials,omitempty"`
-	Lacks         []string  `json:"lacks,omitempty"` // of a partial point
-	Error         string    `json:"error,omitempty"` // why its manifest cannot be read
-}
-
-func pointOf(m *restorepoint.Manifest) Point {
-	return Point{ID: m.ID, Time: m.Time, ClusterID: m.ClusterID, Scheduled: m.Scheduled, Topics: m.Topics,
+func pointOf(m *restorepoint.Manifest) admincall.RestorePoint {
+	return admincall.RestorePoint{ID: m.ID, Time: m.Time, ClusterID: m.ClusterID, Scheduled: m.Scheduled, Topics: m.Topics,
 		Partitions: m.Partitions, Bytes: m.Bytes, UploadedBytes: m.Uploaded, PauseMillis: m.Pause.Milliseconds(),
 		KeyID: m.KeyID, Omitted: m.Omitted, Lacks: m.Lacking()}
 }
 
 // List returns the points of a store, oldest first.
-func List(ctx context.Context, s objectstore.Store) ([]Point, error) {
+func List(ctx context.Context, s objectstore.Store) ([]admincall.RestorePoint, error) {
 	return list(ctx, s, nil)
 }
 
-func list(ctx context.Context, s objectstore.Store, known restorepoint.History) ([]Point, error) {
+func list(ctx context.Context, s objectstore.Store, known restorepoint.History) ([]admincall.RestorePoint, error) {
 	history, err := restorepoint.ReadHistory(ctx, s, known)
 	if err != nil {
 		return nil, err
 	}
-	points := make([]Point, len(history))
+	points := make([]admincall.RestorePoint, len(history))
 	for i, e := range history {
 		if e.Err != nil {
-			points[i] = Point{ID: e.ID, Error: e.Err.Error()}
+			points[i] = admincall.RestorePoint{ID: e.ID, Error: e.Err.Error()}
 		} else {
 			points[i] = pointOf(e.Manifest)
 		}
@@ -114,7 +74,7 @@ func Verify(ctx context.Context, v restorepoint.Verifier, id string) (*restorepo
 }
 
 type task struct {
-	Task
+	admincall.BackupTask
 	asked  time.Duration
 	full   bool
 	run    *run
@@ -132,7 +92,7 @@ func (t *task) finish(err error) {
 // taken finishes `backup create`. A point that lacks records of an existing topic is not a success.
 func (t *task) taken(m *restorepoint.Manifest, err error) {
 	if err == nil {
-		t.Points = []Point{pointOf(m)}
+		t.Points = []admincall.RestorePoint{pointOf(m)}
 		if len(m.Lacks) > 0 {
 			err = partialError(m)
 		}
@@ -177,7 +137,7 @@ func (ts *tasks) add(id uint64, job bool) *task {
 	if job && jobs >= maxJobs || len(ts.all) >= maxTasks {
 		return nil
 	}
-	ts.all = append(ts.all, &task{Task: Task{ID: id}})
+	ts.all = append(ts.all, &task{BackupTask: admincall.BackupTask{ID: id}})
 	return ts.all[len(ts.all)-1]
 }
 
@@ -189,7 +149,7 @@ func (c *coordinatorState) call(m *message.BackupCall) *message.BackupReply {
 		return reply
 	}
 	t.asked = c.now()
-	state := t.Task
+	state := t.BackupTask
 	if state.Done, state.Total = t.done.Load(), t.total.Load(); t.run != nil {
 		t.run.progress(&state)
 	}
@@ -258,16 +218,16 @@ func (c *coordinatorState) create(t *task, r *message.BackupRequest) {
 }
 
 // find returns the id of a point if there is something of it to delete, even without a manifest.
-func find(ctx context.Context, s objectstore.Store, id string) ([]Point, error) {
+func find(ctx context.Context, s objectstore.Store, id string) ([]admincall.RestorePoint, error) {
 	err := restorepoint.Deletable(ctx, s, id)
 	if errors.Is(err, restorepoint.ErrNoPoint) {
 		return nil, nil
 	}
-	return []Point{{ID: id}}, err
+	return []admincall.RestorePoint{{ID: id}}, err
 }
 
 func (c *coordinatorState) list(t *task, r *message.BackupRequest) {
-	var points []Point
+	var points []admincall.RestorePoint
 	known := c.history
 	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) (err error) {
 		s, err := restorepoint.Retrying(c.objects)("")

@@ -20,31 +20,6 @@ import (
 // ErrNoTopic means that no restore point that was asked for has the topic.
 var ErrNoTopic = errors.New("no restore point has the topic")
 
-// TopicRequest asks for a copy of a topic from a restore point.
-type TopicRequest struct {
-	Name, As string
-	At       time.Time // zero: no limit
-	Point    string    // "": any
-	Nodes    int       // of the cluster
-	Broker   *config.Broker
-	Now      time.Time
-	Known    restorepoint.History // need not be read again
-	// Configs replace those of the point. Partial restores what is intact, instead of failing.
-	Configs map[string]string
-	Partial bool
-	// Progress is told how many bytes are verified.
-	Progress func(done, total int64)
-}
-
-// TopicPlan is how a topic is restored.
-type TopicPlan struct {
-	Create *message.CreateTopic
-	Point  *restorepoint.Manifest
-	// Lifted has the old values of the retention limits that would have deleted restored records.
-	Lifted  map[string]string
-	Missing []string
-}
-
 // maxTopicGaps bounds the record of a new topic, each of whose partitions has the seed with all gaps.
 const maxTopicGaps = 100_000
 
@@ -54,7 +29,7 @@ const retentionMargin = time.Hour
 // PlanTopic finds the newest restore point, not after r.At, that has a topic of the name, and returns the command that
 // creates its copy. It verifies what the replicas will download, so that a missing or corrupt object is named to the
 // operator, and leaves no topic behind. It blocks. The point must not be deleted until the command has been applied.
-func PlanTopic(ctx context.Context, objects *objectstore.Client, r *TopicRequest) (*TopicPlan, error) {
+func PlanTopic(ctx context.Context, objects *objectstore.Client, r *restorepoint.TopicRequest) (*restorepoint.TopicPlan, error) {
 	open := restorepoint.Retrying(objects)
 	store, err := open("")
 	if err != nil {
@@ -92,10 +67,10 @@ func PlanTopic(ctx context.Context, objects *objectstore.Client, r *TopicRequest
 		configs = config.Merge(catalog.Config.Overrides(r.Broker), configs)
 	}
 	configs = config.Merge(metadata.FitConfigs(configs, r.Nodes), r.Configs)
-	lifted := r.liftRetention(configs, size)
+	lifted := liftRetention(r, configs, size)
 	seed, err := newSeed("", m.ID, t.ID, rows.terms()[t.ID], configs, r.Broker)
 	seed.Gaps = s.gaps
-	return &TopicPlan{Point: m, Lifted: lifted, Missing: s.missing, Create: &message.CreateTopic{Name: r.As, Seed: seed,
+	return &restorepoint.TopicPlan{Point: m, Lifted: lifted, Missing: s.missing, Create: &message.CreateTopic{Name: r.As, Seed: seed,
 		Partitions: t.Partitions, Configs: configs, ReplicationFactor: int16(min(int(t.ReplicationFactor), r.Nodes))}}, err
 }
 
@@ -122,7 +97,7 @@ func measure(rows storedRows) extent {
 
 // liftRetention turns off the limits in configs that restored records have passed, unless the request sets them. It
 // returns their old values.
-func (r *TopicRequest) liftRetention(configs map[string]string, e extent) map[string]string {
+func liftRetention(r *restorepoint.TopicRequest, configs map[string]string, e extent) map[string]string {
 	t, _ := config.EffectiveTopic(configs, r.Broker) // the creation reports invalid configs
 	lifted := map[string]string{}
 	lift := func(name string, limit, local int64, passed bool) {
@@ -143,7 +118,7 @@ func (r *TopicRequest) liftRetention(configs map[string]string, e extent) map[st
 }
 
 // findTopic returns a point, and its catalog without the other topics.
-func findTopic(ctx context.Context, store objectstore.Store, r *TopicRequest,
+func findTopic(ctx context.Context, store objectstore.Store, r *restorepoint.TopicRequest,
 ) (*restorepoint.Manifest, *restorepoint.Catalog, error) {
 	history, err := restorepoint.ReadHistory(ctx, store, r.Known)
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/access/audit"
 	"chronik/actors/api/admincall"
+	"chronik/actors/message"
 	"chronik/actors/node/health/remedy"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
@@ -114,16 +114,16 @@ func (c *Client) DeleteACLs(ctx context.Context, filters ...acl.Filter) ([]acl.A
 
 // Findings returns what one node knows of a principal, which may be acl.Everyone: its needs during an observation
 // or, if that is 0, its recent denials.
-func (c *Client) Findings(ctx context.Context, node int32, principal string, observation int64) (audit.Findings, error) {
-	ask := audit.Control{Principal: principal, Observation: observation}
+func (c *Client) Findings(ctx context.Context, node int32, principal string, observation int64) (message.ACLFindings, error) {
+	ask := admincall.ACLControl{Principal: principal, Observation: observation}
 	answer, err := extension.Do(ctx, c.toNode(node), admincall.ACLFindings, ask)
-	return answer.Findings, err
+	return answer.ACLFindings, err
 }
 
 // Observe suspends a principal's ACLs and records its needs; a length of 0 ends that. It returns the observation's
 // id, which is its end in Unix milliseconds.
 func (c *Client) Observe(ctx context.Context, principal string, length time.Duration) (int64, error) {
-	ask := audit.Control{Principal: principal, ObserveMs: new(length.Milliseconds())}
+	ask := admincall.ACLControl{Principal: principal, ObserveMs: new(length.Milliseconds())}
 	answer, err := extension.Do(ctx, c.kafka, admincall.ACLObserve, ask)
 	return answer.Observation, err
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/actors/api/admincall"
-	"chronik/actors/autopilot"
 	"chronik/actors/autopilot/placement"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
@@ -29,7 +28,7 @@ func askController[Req, Resp any](ctx context.Context, c *Client, call *extensio
 }
 
 // Autopilot returns what the autopilot does and plans.
-func (c *Client) Autopilot(ctx context.Context) (*autopilot.Status, error) {
+func (c *Client) Autopilot(ctx context.Context) (*message.AutopilotStatus, error) {
 	s, err := askController(ctx, c, admincall.AutopilotStatus, extension.None{})
 	if err != nil {
 		return nil, err
@@ -38,9 +37,9 @@ func (c *Client) Autopilot(ctx context.Context) (*autopilot.Status, error) {
 }
 
 // AutopilotPartitions returns the partitions that are pinned or have traffic.
-func (c *Client) AutopilotPartitions(ctx context.Context) (map[placement.PartitionID]autopilot.PartitionStatus, error) {
-	all := map[placement.PartitionID]autopilot.PartitionStatus{}
-	var req autopilot.PageRequest
+func (c *Client) AutopilotPartitions(ctx context.Context) (map[placement.PartitionID]message.PartitionStatus, error) {
+	all := map[placement.PartitionID]message.PartitionStatus{}
+	var req message.PartitionPageRequest
 	for {
 		page, err := askController(ctx, c, admincall.AutopilotPartitions, req)
 		if err != nil {

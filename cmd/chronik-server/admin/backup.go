@@ -9,7 +9,6 @@ import (
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/message"
-	"chronik/actors/objectstore/backup"
 	"chronik/protocol/extension"
 )
 
@@ -21,7 +20,7 @@ const (
 
 // BackupTask is a backup command that the metadata leader has started.
 type BackupTask struct {
-	backup.Task
+	admincall.BackupTask
 	node    int32
 	request message.BackupRequest
 }
@@ -84,12 +83,12 @@ func (c *Client) pollBackupTask(ctx context.Context, t *BackupTask, timeout time
 }
 
 // Backup starts a task and follows it.
-func (c *Client) Backup(ctx context.Context, r message.BackupRequest) (*backup.Task, error) {
+func (c *Client) Backup(ctx context.Context, r message.BackupRequest) (*admincall.BackupTask, error) {
 	t, err := c.StartBackupTask(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	return &t.Task, c.FollowBackupTask(ctx, t, 2*detailTimeout, func() {})
+	return &t.BackupTask, c.FollowBackupTask(ctx, t, 2*detailTimeout, func() {})
 }
 
 // BackupIDs returns the ids of the restore points.
@@ -108,7 +107,7 @@ func (c *Client) askBackup(ctx context.Context, t *BackupTask, r message.BackupR
 	}
 	task, err := extension.Do(ctx, c.kafka.Broker(int(t.node)), call, r)
 	if err == nil {
-		t.Task = task
+		t.BackupTask = task
 	}
 	return err
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/autopilot/availability"
-	"chronik/actors/group"
+	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
 )
@@ -52,9 +52,9 @@ func (f *facts) alter(count int32, change func(*kadm.PartitionDetail)) {
 	}
 }
 
-func rebalances(n int, ago time.Duration, tookMs int64) []group.Flight {
-	return []group.Flight{{Group: "g",
-		Episodes: slices.Repeat([]group.Episode{{Began: now.Add(-ago), TookMs: tookMs}}, n)}}
+func rebalances(n int, ago time.Duration, tookMs int64) []message.Flight {
+	return []message.Flight{{Group: "g",
+		Episodes: slices.Repeat([]message.Episode{{Began: now.Add(-ago), TookMs: tookMs}}, n)}}
 }
 
 func reported(check string, severity health.Severity) []health.ActiveKind {

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/api/admincall"
-	"chronik/actors/group"
+	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
 	"chronik/protocol/extension"
@@ -75,7 +75,7 @@ type facts struct {
 	hanging         []HangingTransaction
 	ongoing         []Transaction
 	transactionsErr error
-	flights         []group.Flight
+	flights         []message.Flight
 	groupsErr       error
 	links           []admincall.LinkInfo
 }

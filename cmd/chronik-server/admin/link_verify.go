@@ -14,8 +14,8 @@ import (
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/link/linkverify"
 	"chronik/actors/link/logdiff"
+	"chronik/actors/message"
 	"chronik/protocol/extension"
 )
 
@@ -160,7 +160,7 @@ func (k *mirrorCheck) run(ctx context.Context) (result logdiff.Result, err error
 
 // retrying repeats a read after leader changes, and while it returns nothing from within the log.
 func (k *mirrorCheck) retrying(side string, read logdiff.Log) logdiff.Log {
-	return func(ctx context.Context, offset int64, records bool) (chunk admincall.LogChunk, err error) {
+	return func(ctx context.Context, offset int64, records bool) (chunk message.LogChunk, err error) {
 		ctx, cancel := context.WithTimeout(ctx, k.timeout)
 		defer cancel()
 		var cause error
@@ -190,14 +190,14 @@ func (k *mirrorCheck) retrying(side string, read logdiff.Log) logdiff.Log {
 	}
 }
 
-func stalled(c admincall.LogChunk, offset int64, records bool) bool {
+func stalled(c message.LogChunk, offset int64, records bool) bool {
 	return c.Next <= offset && c.Start <= offset && offset < c.End && (!records || offset < c.Stable)
 }
 
 func (k *mirrorCheck) leader() int32 { return k.topic.Partitions[k.Partition].Leader }
 
 // readSourcePaced waits outside the read's timeout, which a low rate limit would exceed.
-func (k *mirrorCheck) readSourcePaced(ctx context.Context, offset int64, records bool) (admincall.LogChunk, error) {
+func (k *mirrorCheck) readSourcePaced(ctx context.Context, offset int64, records bool) (message.LogChunk, error) {
 	began := time.Now()
 	chunk, err := k.retrying("source", k.readSource)(ctx, offset, records)
 	if err != nil {
@@ -210,9 +210,9 @@ func (k *mirrorCheck) readSourcePaced(ctx context.Context, offset int64, records
 	return chunk, ctx.Err()
 }
 
-func (k *mirrorCheck) readSource(ctx context.Context, offset int64, records bool) (admincall.LogChunk, error) {
+func (k *mirrorCheck) readSource(ctx context.Context, offset int64, records bool) (message.LogChunk, error) {
 	chunk, err := extension.Do(ctx, k.client.toNode(k.leader()), admincall.LinkRead,
-		admincall.LinkReadRequest{Topic: k.Topic, Partition: k.Partition, Offset: offset, Records: records})
+		message.LinkReadRequest{Topic: k.Topic, Partition: k.Partition, Offset: offset, Records: records})
 	if err != nil {
 		return chunk, err
 	}
@@ -227,13 +227,13 @@ func (k *mirrorCheck) readSource(ctx context.Context, offset int64, records bool
 	return chunk, nil
 }
 
-func (k *mirrorCheck) readMirror(ctx context.Context, offset int64, records bool) (chunk admincall.LogChunk, err error) {
+func (k *mirrorCheck) readMirror(ctx context.Context, offset int64, records bool) (chunk message.LogChunk, err error) {
 	if k.leader() < 0 {
 		return chunk, kerr.LeaderNotAvailable
 	}
 	fetched, err := k.client.FetchAt(ctx, k.leader(), Fetch{Topic: k.topic, Partitions: []int32{k.Partition},
-		Offsets: map[int32]int64{k.Partition: offset}, MaxBytes: linkverify.FetchBytes,
-		PartitionBytes: linkverify.FetchBytes, Committed: records})
+		Offsets: map[int32]int64{k.Partition: offset}, MaxBytes: logdiff.FetchBytes,
+		PartitionBytes: logdiff.FetchBytes, Committed: records})
 	switch {
 	case err != nil:
 	case len(fetched) != 1:
@@ -243,7 +243,7 @@ func (k *mirrorCheck) readMirror(ctx context.Context, offset int64, records bool
 	case fetched[0].ErrorCode != 0:
 		err = kerr.ErrorForCode(fetched[0].ErrorCode)
 	default:
-		if chunk, err = linkverify.ChunkOf(&fetched[0], offset, records); err != nil {
+		if chunk, err = logdiff.ChunkOf(&fetched[0], offset, records); err != nil {
 			return chunk, fail(ErrConflict, "%v", err)
 		}
 		if stalled(chunk, offset, records) {
@@ -254,13 +254,13 @@ func (k *mirrorCheck) readMirror(ctx context.Context, offset int64, records bool
 	return chunk, err
 }
 
-func (k *mirrorCheck) mirrorBounds(ctx context.Context, offset int64) (chunk admincall.LogChunk, err error) {
+func (k *mirrorCheck) mirrorBounds(ctx context.Context, offset int64) (chunk message.LogChunk, err error) {
 	at := func(timestamp int64, isolation int8) int64 {
 		found, failure := k.client.listOffsets(ctx, []TopicPartition{k.TopicPartition}, timestamp, isolation)
 		err = cmp.Or(err, failure)
 		return found[k.TopicPartition]
 	}
-	chunk = admincall.LogChunk{Next: offset, Start: at(earliest, readUncommitted), End: at(latest, readUncommitted),
+	chunk = message.LogChunk{Next: offset, Start: at(earliest, readUncommitted), End: at(latest, readUncommitted),
 		Stable: at(latest, readCommitted)}
 	return chunk, err
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/autopilot"
 	"chronik/actors/autopilot/placement"
+	"chronik/actors/message"
 	"chronik/protocol/config"
 )
 
@@ -23,8 +23,8 @@ const (
 // Planning is what a plan needs beyond DescribeCluster.
 type Planning struct {
 	// These are empty if the nodes have no autopilot, or the metadata log has no leader.
-	nodes      []autopilot.NodeStatus
-	partitions map[placement.PartitionID]autopilot.PartitionStatus
+	nodes      []message.NodeStatus
+	partitions map[placement.PartitionID]message.PartitionStatus
 
 	// These lack the topics whose configs the user may not read.
 	MinInSync   map[string]int

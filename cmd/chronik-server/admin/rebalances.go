@@ -9,14 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/actors/api/admincall"
-	"chronik/actors/group"
+	"chronik/actors/message"
 	"chronik/protocol/extension"
 )
 
 // Rebalances is a group's rebalance history.
 type Rebalances struct {
-	Coordinator  int32 `json:"coordinator" yaml:"coordinator"`
-	group.Flight `yaml:",inline"`
+	Coordinator    int32 `json:"coordinator" yaml:"coordinator"`
+	message.Flight `yaml:",inline"`
 }
 
 // Rebalances asks the group's coordinator. If the coordinator is changing, it retries.
@@ -41,8 +41,8 @@ func (c *Client) Rebalances(ctx context.Context, name string) (out *Rebalances, 
 }
 
 // flights returns the rebalance histories of all groups that have one which the user may see.
-func (c *Client) flights(ctx context.Context) ([]group.Flight, error) {
-	return askNodes(ctx, c, func(node int32) (out []group.Flight, err error) {
+func (c *Client) flights(ctx context.Context) ([]message.Flight, error) {
+	return askNodes(ctx, c, func(node int32) (out []message.Flight, err error) {
 		groups, err := c.groupsAt(ctx, node)
 		if err != nil {
 			return nil, err

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"chronik/actors/api/admincall"
+	"chronik/actors/message"
 	"chronik/actors/node/health/remedy"
 	"chronik/protocol/batch"
 )
@@ -126,7 +127,7 @@ func (r *Rescue) survey(ctx context.Context, t *RescueTopic, info *admincall.Lin
 	for _, p := range t.Partitions {
 		at := TopicPartition{t.Topic, p.Partition}
 		log := &mirrorCheck{TopicPartition: at, client: r.From, timeout: r.Timeout, topic: detail}
-		p.tail.read = func(ctx context.Context, offset int64) (admincall.LogChunk, error) {
+		p.tail.read = func(ctx context.Context, offset int64) (message.LogChunk, error) {
 			if r.Progress != nil {
 				r.Progress(at)
 			}

@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
-	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 )
@@ -24,7 +24,7 @@ const (
 // transactions that were open at it.
 type logTail struct {
 	// read returns batches with the list of aborted transactions, as a read_committed consumer gets them.
-	read            func(ctx context.Context, offset int64) (admincall.LogChunk, error)
+	read            func(ctx context.Context, offset int64) (message.LogChunk, error)
 	start, cut, end int64
 	// begins has the first offset of each transaction that was open at the cut, and committed behind it.
 	begins map[kafka.ProducerID]int64

@@ -9,6 +9,7 @@ import (
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 )
@@ -80,10 +81,10 @@ func newModelLog(rng *rand.Rand) *modelLog {
 	return l
 }
 
-func (l *modelLog) read(offset int64, batches int) admincall.LogChunk {
+func (l *modelLog) read(offset int64, batches int) message.LogChunk {
 	from, _ := slices.BinarySearch(l.bases, offset+1)
 	to := min(from-1+batches, len(l.batches))
-	c := admincall.LogChunk{Batches: slices.Concat(l.batches[from-1 : to]...), Next: append(l.bases, l.end)[to]}
+	c := message.LogChunk{Batches: slices.Concat(l.batches[from-1 : to]...), Next: append(l.bases, l.end)[to]}
 	for _, u := range l.units {
 		if u.aborted && len(u.offsets) > 0 && u.offsets[0] < c.Next && u.last >= offset {
 			c.Aborted = append(c.Aborted, cluster.AbortedTransaction{Producer: u.producer, First: kafka.Offset(u.offsets[0])})
@@ -100,7 +101,7 @@ func TestTailHasWhatWasCommittedFromTheCutOn(t *testing.T) {
 		if seed%10 == 0 {
 			tail.cut = 0
 		}
-		tail.read = func(_ context.Context, offset int64) (admincall.LogChunk, error) {
+		tail.read = func(_ context.Context, offset int64) (message.LogChunk, error) {
 			return l.read(offset, 1+rng.IntN(60)), nil
 		}
 		var want, surveyed, got []int64

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"chronik/actors/access/audit"
+	"chronik/actors/message"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/acl"
 	"chronik/protocol/quota"
@@ -84,7 +84,7 @@ func (c *call) listQuotas() (out list[quotaRow], err error) {
 
 type denialRow struct {
 	Node int32 `json:"node"`
-	audit.Denied
+	message.Denial
 }
 
 var errNoDenials = refuse(http.StatusForbidden, "reading denials needs Alter on the cluster")

@@ -1,9 +1,11 @@
 package console
 
-import "chronik/actors/autopilot"
+import (
+	"chronik/actors/message"
+)
 
 // autopilotStatus names the type in the OpenAPI file.
-type autopilotStatus autopilot.Status
+type autopilotStatus message.AutopilotStatus
 
 func (c *call) autopilot() (autopilotStatus, error) {
 	status, err := c.admin.Autopilot(c.ctx)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"chronik/actors/group"
+	"chronik/actors/message"
 	"chronik/cmd/chronik-server/admin"
 )
 
@@ -81,8 +81,8 @@ func (c *call) addLag(rows []groupRow) error {
 // groupView has one page of the members and of the offsets.
 type groupView struct {
 	admin.GroupDescription
-	MemberCount int           `json:"member_count"`
-	History     *group.Flight `json:"history"`
+	MemberCount int             `json:"member_count"`
+	History     *message.Flight `json:"history"`
 	paging
 	partial
 }
@@ -111,7 +111,7 @@ func (c *call) describeGroup() (out groupView, err error) {
 }
 
 // history returns nil if the coordinator keeps none for the group.
-func (c *call) history(ctx context.Context, g admin.Group) (*group.Flight, error) {
+func (c *call) history(ctx context.Context, g admin.Group) (*message.Flight, error) {
 	switch r, err := c.admin.Rebalances(ctx, g.Name); {
 	case errors.Is(err, admin.ErrNotFound), errors.Is(err, kerr.UnsupportedVersion):
 		return nil, nil

@@ -15,14 +15,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors/actortest/suite"
-	"chronik/actors/objectstore/backup"
+	"chronik/actors/api/admincall"
 	"chronik/cmd/e2e"
 	"chronik/cmd/history"
 )
 
 // takenPoint is a restore point, and when its command ran by the clock of a history.
 type takenPoint struct {
-	backup.Point
+	admincall.RestorePoint
 	began, ended int64
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/suite"
-	"chronik/actors/objectstore/backup"
+	"chronik/actors/api/admincall"
 	"chronik/cmd/e2e"
 )
 
@@ -40,7 +40,7 @@ func TestRestore(t *testing.T) {
 	if n := len(regexp.MustCompile(`(?m)^orders +0 +3 +3 +0 `).FindAllString(want, -1)); n != 3 {
 		t.Fatalf("%d groups have committed their offsets:\n%s", n, want)
 	}
-	point := e2e.Decoded[backup.Point](c, "backup create")
+	point := e2e.Decoded[admincall.RestorePoint](c, "backup create")
 	c.Pipe("later\n", "topic produce orders")
 	c.Run("backup create")
 	t.Run("Topic", func(t *testing.T) {
@@ -163,7 +163,7 @@ func listFiles(c e2e.CommandLine, dir string) (files []string) {
 	return files
 }
 
-func restoreOneTopic(c e2e.CommandLine, first backup.Point, store string) {
+func restoreOneTopic(c e2e.CommandLine, first admincall.RestorePoint, store string) {
 	at := first.Time.Add(time.Nanosecond).Format(time.RFC3339Nano)
 	c.Fails(2, "--as", "backup restore-topic orders")
 	c.Fails(2, "--at", "backup restore-topic orders --as x --at yesterday")

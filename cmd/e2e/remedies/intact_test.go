@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"chronik/actors/autopilot"
+	"chronik/actors/message"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/e2e"
 )
@@ -28,7 +28,7 @@ func decoded[T any](s *site, line string) (result T) {
 
 func (s *site) choices() choices {
 	kept := decoded[admin.TopicDescription](s, "topic describe kept")
-	c := choices{configs: kept.Configs, pins: decoded[autopilot.Status](s, "cluster autopilot").PinnedCount}
+	c := choices{configs: kept.Configs, pins: decoded[message.AutopilotStatus](s, "cluster autopilot").PinnedCount}
 	for _, p := range kept.Partitions {
 		c.replicas = append(c.replicas, p.Replicas)
 		c.factors = append(c.factors, len(p.Replicas))

@@ -8,7 +8,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/link/linkverify"
 	"chronik/actors/link/logdiff"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
@@ -24,7 +23,7 @@ type Job struct {
 	Epoch     kafka.LeaderEpoch
 	// UpTo must be stable on both sides, or else nothing is compared.
 	UpTo kafka.Offset
-	// Source answers linkverify.Read.
+	// Source answers message.ReadSource.
 	Source         *actor.PID
 	BytesPerSecond int64 // 0: no limit
 	Memory         int64
@@ -69,7 +68,7 @@ func (c *checker) Receive(ctx actor.Context) {
 		c.stop()
 	case *timedOut:
 		token = m.token
-	case *linkverify.ReadReply:
+	case *message.ReadSourceReply:
 		token = m.Token
 	case *message.FetchReply:
 		token = m.Token
@@ -125,7 +124,7 @@ func ask[Reply any](c *checker, to *actor.PID, request any) (*Reply, error) {
 	if to != nil {
 		c.ctx.Send(to, request)
 	}
-	if err := c.await(linkverify.Timeout); err != nil {
+	if err := c.await(message.ReadSourceTimeout); err != nil {
 		return nil, err
 	}
 	if reply, ok := c.ctx.Message().(*Reply); ok {

@@ -10,8 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/api/admincall"
-	"chronik/actors/link/linkverify"
 	"chronik/actors/link/logdiff"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
@@ -28,8 +26,8 @@ const (
 
 var errTimeout = errors.New("the request timed out")
 
-func (c *checker) retrying(side string, read func(offset int64) (admincall.LogChunk, error)) logdiff.Log {
-	return func(_ context.Context, offset int64, _ bool) (admincall.LogChunk, error) {
+func (c *checker) retrying(side string, read func(offset int64) (message.LogChunk, error)) logdiff.Log {
+	return func(_ context.Context, offset int64, _ bool) (message.LogChunk, error) {
 		for end := c.node.Env.Clock.Monotonic() + retryFor; ; {
 			chunk, err := read(offset)
 			if err == nil {
@@ -42,10 +40,10 @@ func (c *checker) retrying(side string, read func(offset int64) (admincall.LogCh
 	}
 }
 
-func (c *checker) readSource(offset int64) (chunk admincall.LogChunk, err error) {
+func (c *checker) readSource(offset int64) (chunk message.LogChunk, err error) {
 	for range emptyReads {
-		got, err := ask[linkverify.ReadReply](c, c.Source, &linkverify.Read{ReplyTo: c.next(),
-			LinkReadRequest: admincall.LinkReadRequest{Topic: c.Topic, Partition: c.Partition, Offset: offset, Records: true}})
+		got, err := ask[message.ReadSourceReply](c, c.Source, &message.ReadSource{ReplyTo: c.next(),
+			LinkReadRequest: message.LinkReadRequest{Topic: c.Topic, Partition: c.Partition, Offset: offset, Records: true}})
 		if err != nil {
 			return chunk, err
 		}
@@ -72,9 +70,9 @@ func (c *checker) pace(bytes int) error {
 	return c.sleep(time.Duration(bytes) * time.Second / time.Duration(c.BytesPerSecond))
 }
 
-func (c *checker) readMirror(offset int64) (chunk admincall.LogChunk, err error) {
+func (c *checker) readMirror(offset int64) (chunk message.LogChunk, err error) {
 	plan, err := ask[message.FetchReply](c, c.node.View.Replica(c.Group), &message.Fetch{ReplyTo: c.next(),
-		Offset: kafka.Offset(offset), MaxBytes: linkverify.FetchBytes, MinOne: true, ReadCommitted: true,
+		Offset: kafka.Offset(offset), MaxBytes: logdiff.FetchBytes, MinOne: true, ReadCommitted: true,
 		LeaderEpoch: c.Epoch, LastFetchedEpoch: kafka.NoLeaderEpoch})
 	if err != nil {
 		return chunk, err
@@ -106,7 +104,7 @@ func (c *checker) readMirror(offset int64) (chunk admincall.LogChunk, err error)
 		p.AbortedTransactions = append(p.AbortedTransactions,
 			kmsg.FetchResponseTopicPartitionAbortedTransaction{ProducerID: int64(a.ProducerID), FirstOffset: int64(a.FirstOffset)})
 	}
-	chunk, err = linkverify.ChunkOf(&p, offset, true)
+	chunk, err = logdiff.ChunkOf(&p, offset, true)
 	if len(p.RecordBatches) == 0 && plan.Reason == kerror.None {
 		chunk.Next = max(offset, searched)
 	}
@@ -115,7 +113,7 @@ func (c *checker) readMirror(offset int64) (chunk admincall.LogChunk, err error)
 
 func (c *checker) readRemote(r *message.RemoteRange) (*message.ColdRead, error) {
 	ready, err := ask[message.RemoteReady](c, c.node.RemoteReader,
-		&message.AwaitRemote{ReplyTo: c.next(), Range: *r, Wait: linkverify.Timeout / 2})
+		&message.AwaitRemote{ReplyTo: c.next(), Range: *r, Wait: message.ReadSourceTimeout / 2})
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +121,7 @@ func (c *checker) readRemote(r *message.RemoteRange) (*message.ColdRead, error) 
 		return nil, ready.Err
 	}
 	read, err := ask[message.ColdRead](c, c.node.RemoteReader,
-		&message.ReadRemote{ReplyTo: c.next(), Range: *r, MaxBytes: linkverify.FetchBytes, MinOne: true})
+		&message.ReadRemote{ReplyTo: c.next(), Range: *r, MaxBytes: logdiff.FetchBytes, MinOne: true})
 	if err == nil && read.Pending {
 		err = errTimeout
 	}

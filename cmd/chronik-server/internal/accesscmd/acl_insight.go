@@ -9,14 +9,14 @@ import (
 	"strings"
 	"time"
 
-	"chronik/actors/access/audit"
+	"chronik/actors/message"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/acl"
 )
 
 // findings reads what a node has observed. It works after Ctrl-C too, which ends an observation.
-func findings(r *command.Run, node int32, principal string, observation int64) (audit.Findings, error) {
+func findings(r *command.Run, node int32, principal string, observation int64) (message.ACLFindings, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Ctx), r.Timeout)
 	defer cancel()
 	return r.Client.Findings(ctx, node, principal, observation)
@@ -40,7 +40,7 @@ func observedNodes(r *command.Run, principal string) (ids []int32, err error) {
 // denialView is a denial in the output of `acl why`.
 type denialView struct {
 	Node int32 `json:"node"`
-	audit.Denied
+	message.Denial
 	// Commands would allow the request.
 	Commands []string `json:"commands"`
 }
@@ -70,7 +70,7 @@ func aclWhy(r *command.Run) error {
 }
 
 // cure returns the commands that would allow a request.
-func cure(r *command.Run, d audit.Denied) []string {
+func cure(r *command.Run, d message.Denial) []string {
 	commands := []string{}
 	if d.Reason == acl.ByACL {
 		commands = append(commands, aclCommandLine(r, "delete", d.Rule))

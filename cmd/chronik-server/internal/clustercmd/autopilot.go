@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"chronik/actors/autopilot"
+	"chronik/actors/message"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 )
@@ -49,7 +49,7 @@ func showAutopilot(r *command.Run) error {
 	})
 }
 
-func autopilotNodes(s *term.Sheet, nodes []autopilot.NodeStatus) {
+func autopilotNodes(s *term.Sheet, nodes []message.NodeStatus) {
 	s.Line("")
 	s.Row("NODE", "RACK", "STATE", "REPLICAS", "SIZE", "TRAFFIC", "DISK FREE")
 	for _, n := range nodes {
@@ -75,7 +75,7 @@ func autopilotNodes(s *term.Sheet, nodes []autopilot.NodeStatus) {
 	}
 }
 
-func autopilotMoves(s *term.Sheet, title string, moves []autopilot.Move, count int) {
+func autopilotMoves(s *term.Sheet, title string, moves []message.PartitionMove, count int) {
 	if count == 0 {
 		return
 	}
@@ -90,7 +90,7 @@ func autopilotMoves(s *term.Sheet, title string, moves []autopilot.Move, count i
 	}
 }
 
-func blockedText(b autopilot.Blocked) string {
+func blockedText(b message.BlockedMoves) string {
 	text := "blocked (" + b.Kind
 	if b.Node >= 0 {
 		text += ", node " + term.IDText([]int32{b.Node})

@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"chronik/actors/autopilot"
 	"chronik/actors/autopilot/placement"
+	"chronik/actors/message"
 	"chronik/cmd/chronik-server/internal/command"
 )
 
@@ -18,7 +18,7 @@ const pinsPerCall = 5000
 // pinKeeper undoes the pins that a reassignment sets, for commands in which the planner chooses the nodes.
 // A nil one leaves them.
 type pinKeeper struct {
-	before  map[placement.PartitionID]autopilot.PartitionStatus
+	before  map[placement.PartitionID]message.PartitionStatus
 	pending map[string][]int32
 }
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"chronik/actors/api/admincall"
-	"chronik/actors/autopilot"
 	"chronik/actors/autopilot/placement"
+	"chronik/actors/message"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
@@ -39,7 +39,7 @@ func (r *removal) skipRemoved() {
 
 // stillRemoving returns the members among ids, or nil unless all of them are being removed: a command with a mistyped
 // id must start nothing.
-func stillRemoving(a *autopilot.Status, ids []int32) (left []int32) {
+func stillRemoving(a *message.AutopilotStatus, ids []int32) (left []int32) {
 	for _, n := range a.Nodes {
 		switch {
 		case !slices.Contains(ids, n.ID):
@@ -71,7 +71,7 @@ func (r *removal) watch(v *admin.View, plan []placement.Change) error {
 		if err != nil {
 			return again(err), fmt.Errorf("cannot follow the removal, which continues: %w", err)
 		}
-		nodes := slices.DeleteFunc(a.Nodes, func(n autopilot.NodeStatus) bool { return !r.leaves(n.ID) })
+		nodes := slices.DeleteFunc(a.Nodes, func(n message.NodeStatus) bool { return !r.leaves(n.ID) })
 		if len(nodes) == 0 {
 			return false, nil
 		}
@@ -104,7 +104,7 @@ func (r *removal) watch(v *admin.View, plan []placement.Change) error {
 	return nil
 }
 
-func drainText(a *autopilot.Status, ids []int32, left int) string {
+func drainText(a *message.AutopilotStatus, ids []int32, left int) string {
 	if left == 0 {
 		return "waiting for the metadata quorum to change"
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"chronik/actors/api/admincall"
 	"chronik/actors/message"
 	"chronik/actors/node/health/remedy"
 	"chronik/actors/objectstore"
@@ -63,7 +64,7 @@ func directOptions() []command.Option {
 }
 
 // backupTask has the cluster do something, and waits for as long as it answers.
-func backupTask(r *command.Run, request message.BackupRequest, progress func(*backup.Task) string) (*backup.Task, error) {
+func backupTask(r *command.Run, request message.BackupRequest, progress func(*admincall.BackupTask) string) (*admincall.BackupTask, error) {
 	t, err := command.Query(r, func(ctx context.Context) (*admin.BackupTask, error) {
 		return r.Client.StartBackupTask(ctx, request)
 	})
@@ -72,13 +73,13 @@ func backupTask(r *command.Run, request message.BackupRequest, progress func(*ba
 	}
 	err = r.Client.FollowBackupTask(r.Ctx, t, r.Timeout, func() {
 		if progress != nil {
-			r.Progress.Update("%s", progress(&t.Task))
+			r.Progress.Update("%s", progress(&t.BackupTask))
 		}
 	})
 	if err != nil && r.Ctx.Err() != nil && request.Op == message.BackupCreate {
 		return nil, fmt.Errorf("%w; the cluster continues, see `backup list`", command.ErrInterrupted)
 	}
-	return &t.Task, err
+	return &t.BackupTask, err
 }
 
 // directStores returns the stores that --from stands for, as restorepoint.Verifier needs them, or nil.
@@ -119,7 +120,7 @@ func checkPointIDs(ids ...string) error {
 	return nil
 }
 
-func credentialsText(p *backup.Point) string {
+func credentialsText(p *admincall.RestorePoint) string {
 	switch {
 	case len(p.Omitted) > 0:
 		return "omitted"
@@ -131,7 +132,7 @@ func credentialsText(p *backup.Point) string {
 
 func createBackup(r *command.Run) error {
 	t, err := backupTask(r, message.BackupRequest{Op: message.BackupCreate, Full: r.CLI.Bool("full")},
-		func(t *backup.Task) string {
+		func(t *admincall.BackupTask) string {
 			text := t.Phase
 			if t.Total > 0 {
 				text += fmt.Sprintf(": %d of %s, %s", t.Done, term.Plural(int(t.Total), "partition"), term.SizeText(t.Uploaded))
@@ -164,7 +165,7 @@ func createBackup(r *command.Run) error {
 	})
 }
 
-func restorePoints(r *command.Run) ([]backup.Point, error) {
+func restorePoints(r *command.Run) ([]admincall.RestorePoint, error) {
 	open, err := directStores(r)
 	if err != nil {
 		return nil, err
@@ -174,7 +175,7 @@ func restorePoints(r *command.Run) ([]backup.Point, error) {
 		if err != nil {
 			return nil, err
 		}
-		return append([]backup.Point{}, t.Points...), nil
+		return append([]admincall.RestorePoint{}, t.Points...), nil
 	}
 	s, err := open("")
 	if err != nil {
@@ -217,7 +218,7 @@ func listBackups(r *command.Run) error {
 			}
 		}
 	})
-	if i := slices.IndexFunc(points, func(p backup.Point) bool { return p.Error != "" }); err == nil && i >= 0 {
+	if i := slices.IndexFunc(points, func(p admincall.RestorePoint) bool { return p.Error != "" }); err == nil && i >= 0 {
 		return fmt.Errorf("cannot read restore point %s: %s", points[i].ID, points[i].Error)
 	}
 	return err
@@ -238,7 +239,7 @@ func verification(r *command.Run) (*restorepoint.Report, error) {
 	}
 	if open == nil {
 		t, err := backupTask(r, message.BackupRequest{Op: message.BackupVerify, Point: id, Quick: quick},
-			func(t *backup.Task) string { return verifyProgress(t.Done, t.Total) })
+			func(t *admincall.BackupTask) string { return verifyProgress(t.Done, t.Total) })
 		if err != nil {
 			return nil, err
 		}
@@ -322,7 +323,7 @@ func deleteBackups(r *command.Run) error {
 		return err
 	}
 	for _, id := range ids {
-		matches := func(p backup.Point) bool { return p.ID == id }
+		matches := func(p admincall.RestorePoint) bool { return p.ID == id }
 		if slices.ContainsFunc(points, matches) {
 			continue
 		}
@@ -334,7 +335,7 @@ func deleteBackups(r *command.Run) error {
 		if !slices.ContainsFunc(t.Points, matches) {
 			return fmt.Errorf("restore point %s does not exist; nothing was deleted", id)
 		}
-		points = append(points, backup.Point{ID: id})
+		points = append(points, admincall.RestorePoint{ID: id})
 	}
 	question := fmt.Sprintf("delete %d of %s (%s)", len(ids), term.Plural(len(points), "restore point"),
 		strings.Join(ids, ", "))

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"chronik/actors/api/admincall"
 	"chronik/actors/message"
 	"chronik/actors/node/health/remedy"
 	"chronik/actors/objectstore/backup"
@@ -51,7 +52,7 @@ func restoreTopic(r *command.Run) (err error) {
 		}
 	}
 	created := false
-	t, err := backupTask(r, request, func(t *backup.Task) string {
+	t, err := backupTask(r, request, func(t *admincall.BackupTask) string {
 		if created = len(t.Points) > 0; created {
 			return fmt.Sprintf("restored %d of %s", t.Done, term.Plural(int(t.Total), "partition"))
 		}
@@ -70,11 +71,11 @@ func restoreTopic(r *command.Run) (err error) {
 	}
 	p := &t.Points[0]
 	return r.Show(struct {
-		Topic      string            `json:"topic"`
-		Partitions int64             `json:"partitions"`
-		Point      *backup.Point     `json:"point"`
-		Lifted     map[string]string `json:"lifted_limits,omitempty"`
-		Missing    []string          `json:"missing,omitempty"`
+		Topic      string                  `json:"topic"`
+		Partitions int64                   `json:"partitions"`
+		Point      *admincall.RestorePoint `json:"point"`
+		Lifted     map[string]string       `json:"lifted_limits,omitempty"`
+		Missing    []string                `json:"missing,omitempty"`
 	}{request.As, t.Total, p, t.Lifted, t.Missing}, func(s *term.Sheet) {
 		s.Line("restored topic %s as %s: %s, from restore point %s of %s", request.Topic, request.As,
 			term.Plural(int(t.Total), "partition"), p.ID, p.Time.Local().Format(time.DateTime))

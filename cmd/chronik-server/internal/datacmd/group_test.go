@@ -7,14 +7,14 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"chronik/actors/group"
+	"chronik/actors/message"
 	"chronik/cmd/chronik-server/internal/term"
 )
 
 func TestGroupWhyPrintsNoTerminalEscapes(t *testing.T) {
 	const text = "é\x1b[2J\r\n\t\x7f\u009b\u202e\U000e0001"
-	f := &groupFlight{Flight: group.Flight{Group: text, Waiting: []string{text + "\x9b"},
-		Episodes: []group.Episode{{Why: text, Also: []string{text}}}}}
+	f := &groupFlight{Flight: message.Flight{Group: text, Waiting: []string{text + "\x9b"},
+		Episodes: []message.Episode{{Why: text, Also: []string{text}}}}}
 	var table, encoded strings.Builder
 	if err := term.WriteSheet(&table, f.table); err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package linkverify
+package logdiff
 
 import (
 	"crypto/sha256"
@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 )
@@ -17,8 +17,8 @@ import (
 const FetchBytes = 2 << 20
 
 // ChunkOf turns the response to a fetch into a chunk, which shares its memory.
-func ChunkOf(p *kmsg.FetchResponseTopicPartition, offset int64, records bool) (admincall.LogChunk, error) {
-	c := admincall.LogChunk{Start: p.LogStartOffset, Stable: p.LastStableOffset, End: p.HighWatermark, Next: offset,
+func ChunkOf(p *kmsg.FetchResponseTopicPartition, offset int64, records bool) (message.LogChunk, error) {
+	c := message.LogChunk{Start: p.LogStartOffset, Stable: p.LastStableOffset, End: p.HighWatermark, Next: offset,
 		Bytes: len(p.RecordBatches)}
 	size := 0
 	for h, raw := range batch.Split(p.RecordBatches) {
@@ -28,7 +28,7 @@ func ChunkOf(p *kmsg.FetchResponseTopicPartition, offset int64, records bool) (a
 		size, c.Next = size+len(raw), max(c.Next, int64(h.NextOffset()))
 		if !records {
 			sum := sha256.Sum256(raw)
-			c.Sums = append(c.Sums, admincall.BatchSum{First: int64(h.BaseOffset), Last: int64(h.LastOffset()),
+			c.Sums = append(c.Sums, message.BatchSum{First: int64(h.BaseOffset), Last: int64(h.LastOffset()),
 				Sum: binary.BigEndian.Uint64(sum[:])})
 		}
 	}

@@ -1,21 +1,13 @@
-package autopilot
+package message
 
 import (
 	"time"
 
-	"chronik/actors/message"
 	"chronik/wal"
 )
 
-const (
-	// MaxListed bounds each list of a Status, except that of nodes.
-	MaxListed = 100
-	// pageSize bounds the partitions of a Page.
-	pageSize = 5000
-)
-
-// Status is what the autopilot does and plans. Its lists are never nil.
-type Status struct {
+// AutopilotStatus is what the autopilot does and plans. Its lists are never nil.
+type AutopilotStatus struct {
 	Mode   string `json:"mode"`
 	Leader int32  `json:"leader"` // the node on which it runs
 	// Paused says why it starts no moves, except for removals.
@@ -24,14 +16,14 @@ type Status struct {
 	// Voters is the change that the metadata quorum needs, if any.
 	Voters *VoterChange `json:"voters,omitempty"`
 
-	Moving       []Move    `json:"moving"`
-	MovingCount  int       `json:"moving_count"`
-	Planned      []Move    `json:"planned"` // most urgent first
-	PlannedCount int       `json:"planned_count"`
-	Blocked      []Blocked `json:"blocked"`
-	PinnedCount  int       `json:"pinned_count"`
+	Moving       []PartitionMove `json:"moving"`
+	MovingCount  int             `json:"moving_count"`
+	Planned      []PartitionMove `json:"planned"` // most urgent first
+	PlannedCount int             `json:"planned_count"`
+	Blocked      []BlockedMoves  `json:"blocked"`
+	PinnedCount  int             `json:"pinned_count"`
 	// Recent has the actions of this metadata leader, oldest first.
-	Recent []Action `json:"recent"`
+	Recent []AutopilotAction `json:"recent"`
 }
 
 // NodeStatus is a node's state and load. Zero sizes are unknown.
@@ -60,8 +52,8 @@ type VoterChange struct {
 	Reason string  `json:"reason"`
 }
 
-// Move is a reassignment of one partition.
-type Move struct {
+// PartitionMove is a reassignment of one partition.
+type PartitionMove struct {
 	Partition string  `json:"partition"`
 	From      []int32 `json:"from"`
 	To        []int32 `json:"to"`
@@ -72,8 +64,8 @@ type Move struct {
 	Waiting string `json:"waiting,omitempty"`
 }
 
-// Blocked is work that cannot be done.
-type Blocked struct {
+// BlockedMoves is work that cannot be done.
+type BlockedMoves struct {
 	Kind       string   `json:"kind"`
 	Node       int32    `json:"node"` // -1: no single node
 	Reason     string   `json:"reason"`
@@ -81,21 +73,21 @@ type Blocked struct {
 	Partitions []string `json:"partitions"` // the first few
 }
 
-// Action is something that the autopilot has done.
-type Action struct {
+// AutopilotAction is something that the autopilot has done.
+type AutopilotAction struct {
 	Time    time.Time `json:"time"`
 	Kind    string    `json:"kind"`
 	Subject string    `json:"subject"`
 	Detail  string    `json:"detail"`
 }
 
-// PageRequest asks for the Page that starts at From, which is 0 or the previous page's Next.
-type PageRequest struct {
+// PartitionPageRequest asks for the PartitionPage that starts at From, which is 0 or the previous page's Next.
+type PartitionPageRequest struct {
 	From wal.GroupID `json:"from"`
 }
 
-// Page lists partitions that are pinned or have traffic. Next is 0 on the last page.
-type Page struct {
+// PartitionPage lists partitions that are pinned or have traffic. Next is 0 on the last page.
+type PartitionPage struct {
 	Partitions []PartitionStatus `json:"partitions"`
 	Next       wal.GroupID       `json:"next"`
 }
@@ -109,15 +101,15 @@ type PartitionStatus struct {
 	Peak    int64  `json:"peak_bytes,omitempty"` // see placement.Placed
 }
 
-// Describe asks the actor for a Page, or if that is nil for its Status.
-type Describe struct {
-	message.ReplyTo
-	Page *PageRequest
+// DescribeAutopilot asks the autopilot for a PartitionPage, or if that is nil for its AutopilotStatus.
+type DescribeAutopilot struct {
+	ReplyTo
+	Page *PartitionPageRequest
 }
 
-// Described answers Describe. Both fields are nil unless this node is the metadata leader.
-type Described struct {
-	message.Answered
-	Status *Status
-	Page   *Page
+// DescribeAutopilotReply answers DescribeAutopilot. Both fields are nil unless this node is the metadata leader.
+type DescribeAutopilotReply struct {
+	Answered
+	Status *AutopilotStatus
+	Page   *PartitionPage
 }

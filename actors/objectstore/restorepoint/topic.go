@@ -1,0 +1,38 @@
+package restorepoint
+
+import (
+	"context"
+	"time"
+
+	"chronik/actors/message"
+	"chronik/actors/objectstore"
+	"chronik/protocol/config"
+)
+
+// TopicRequest asks for a copy of a topic from a restore point.
+type TopicRequest struct {
+	Name, As string
+	At       time.Time // zero: no limit
+	Point    string    // "": any
+	Nodes    int       // of the cluster
+	Broker   *config.Broker
+	Now      time.Time
+	Known    History // need not be read again
+	// Configs replace those of the point. Partial restores what is intact, instead of failing.
+	Configs map[string]string
+	Partial bool
+	// Progress is told how many bytes are verified.
+	Progress func(done, total int64)
+}
+
+// TopicPlan is how a topic is restored.
+type TopicPlan struct {
+	Create *message.CreateTopic
+	Point  *Manifest
+	// Lifted has the old values of the retention limits that would have deleted restored records.
+	Lifted  map[string]string
+	Missing []string
+}
+
+// TopicPlanner plans the restore of one topic. Package restore implements it, and package backup calls it.
+type TopicPlanner func(context.Context, *objectstore.Client, *TopicRequest) (*TopicPlan, error)
