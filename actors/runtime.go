@@ -13,7 +13,11 @@ import (
 	"chronik/actors/env"
 	"chronik/actors/node/background"
 	"chronik/actors/node/budget"
+	"chronik/actors/node/divergence"
+	"chronik/actors/node/expiry"
 	"chronik/actors/node/health"
+	"chronik/actors/node/metric"
+	"chronik/actors/node/replicaload"
 	"chronik/protocol/config"
 	"chronik/wal"
 )
@@ -53,6 +57,7 @@ func (s *Spawner) Spawn(ctx actor.Context, produce func() actor.Actor) *actor.PI
 // Node is what every actor of a broker gets when it is created.
 type Node struct {
 	Addresses
+	*expiry.Guard
 
 	Env     *env.Env
 	Runtime *Runtime
@@ -77,7 +82,7 @@ type Node struct {
 	// Audit takes security events. It is nil if the node has neither an authorizer nor an audit log.
 	Audit *audit.Log
 	// Sampler picks the batches whose traces go to Inspector.
-	Sampler Sampler
+	Sampler metric.Sampler
 	// Replicas is the number of partition replicas on this node, which share the limits on memory. Only the
 	// broker actor changes it.
 	Replicas atomic.Int64
@@ -87,14 +92,16 @@ type Node struct {
 	Usage budget.Usage
 	// Health is what `cluster doctor` is told about the disk and the process.
 	Health health.Gauges
+	// Divergences has the replicas that may have the last copy of committed entries.
+	Divergences *divergence.Set
 	// Backlog is what the replicas have waiting for segments.
 	Backlog Backlog
 	// Background paces the work that no producer waits for; see Pace.
 	Background background.Scheduler
 	// Loads is what the autopilot is told about replicas. It is nil on a standalone node.
-	Loads *Loads
+	Loads *replicaload.Changes
 	// Tiered is what the leaders of tiered partitions share.
-	Tiered Tiered
+	Tiered health.Tiered
 	// Rounds is twice the number of rounds of the log that have ended, plus one while any is under way. If
 	// it is odd and does not change, the disk does not answer.
 	Rounds atomic.Uint64
@@ -102,10 +109,15 @@ type Node struct {
 	// Applied. It is nil in production.
 	Probe func(event any)
 
-	expiry expiryState
-
 	delayedReads atomic.Int64 // the memory of replies that wait in SendPaced
-	divergences  atomic.Pointer[Divergences]
+}
+
+// NewNode returns a node with the parts that need its environment. The caller sets the others.
+func NewNode(e *env.Env, view *cluster.View, dataDir string) *Node {
+	n := &Node{Env: e, View: view, DataDir: dataDir}
+	n.Guard = expiry.NewGuard(e, &n.Health.Conditions)
+	n.Divergences = divergence.NewSet(e, dataDir, &n.Health.Conditions)
+	return n
 }
 
 // NewBox returns what an actor needs for requests, metadata commands and timers.

@@ -165,7 +165,7 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 	threads := runtime.GOMAXPROCS(0)
 	shared := newPool(2*threads, threads)
 	dispatchers := [...]actor.Dispatcher{pooled: shared, poolHub: hub{shared}, dedicated: own{},
-		frequent: &standby{work: make(chan func())}}
+		frequent: &warmDispatcher{work: make(chan func())}}
 	var kinds [kindCount]kindOf
 	var options [kindCount][]actor.PropsOption
 	stop := actor.NewOneForOneStrategy(0, 0, func(any) actor.Directive { return actor.StopDirective })

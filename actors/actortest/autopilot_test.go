@@ -294,7 +294,7 @@ func TestAutopilotRemovesNodes(t *testing.T) {
 func TestAutopilotKeepsDivergedReplica(t *testing.T) {
 	p := newPiloted(t, "----", 3, "heal")
 	p.grow(4)
-	diverged, g := p.Nodes[2].Handle.Node.Divergences(), p.image().Topics["t"].Partitions[7].Group
+	diverged, g := p.Nodes[2].Handle.Node.Divergences, p.image().Topics["t"].Partitions[7].Group
 	diverged.Add(g, "t-7", 1)
 	p.setState(message.SetNodeState{Nodes: []kafka.NodeID{3}, Removing: new(true)})
 	p.await("the rest has moved", func() bool { return p.holds(3) == 1 && p.reports(health.AutopilotBlocked) })

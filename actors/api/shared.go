@@ -5,9 +5,9 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"chronik/actors"
 	"chronik/actors/access/throttle"
 	"chronik/actors/node/budget"
+	"chronik/actors/node/loglimit"
 	"chronik/actors/registry/validation"
 )
 
@@ -25,7 +25,7 @@ type Shared struct {
 	shareNumbers  atomic.Uint64 // number of the newest share session
 	sessionIDs    atomic.Int32  // id of the newest fetch session
 	coldBytes     budget.Pool   // of responses that are being built or sent; see response_memory.go
-	noLeaderLog   actors.LogLimiter
+	noLeaderLog   loglimit.Limiter
 
 	throttle *throttle.Shared
 

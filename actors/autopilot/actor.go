@@ -8,6 +8,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/message"
+	"chronik/actors/node/replicaload"
 	"chronik/protocol/kerror"
 	"chronik/wal"
 )
@@ -110,12 +111,12 @@ func (s *service) answer(ctx actor.Context, to wal.ReplicaID, p *poll) {
 	total, errTotal := n.Env.FS.Total(n.DataDir)
 	free, errFree := n.Env.FS.Free(n.DataDir)
 	if errTotal == nil && errFree == nil {
-		r.Disk = actors.DiskSpace{Total: total, Free: max(free, 0)}
+		r.Disk = replicaload.DiskSpace{Total: total, Free: max(free, 0)}
 	}
 	if n.View.DiskFull() {
 		r.Disk.Free = 0
 	}
-	r.Diverged = n.Divergences().Names()
+	r.Diverged = n.Divergences.Names()
 	send(ctx, n, to, frame{Report: r})
 }
 

@@ -3,8 +3,8 @@ package autopilot
 import (
 	"maps"
 
-	"chronik/actors"
 	"chronik/actors/cluster"
+	"chronik/actors/node/replicaload"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -20,8 +20,8 @@ type nodeLoad struct {
 
 	rows     map[wal.GroupID]load
 	sum      load
-	disk     actors.DiskSpace
-	counted  actors.DiskSpace // disk, when it last counted as a change
+	disk     replicaload.DiskSpace
+	counted  replicaload.DiskSpace // disk, when it last counted as a change
 	diverged map[string]bool
 }
 
@@ -116,8 +116,8 @@ func (c *collector) partition(p *cluster.Partition) (most load, measured bool) {
 	return most, measured
 }
 
-func (c *collector) disks() map[kafka.NodeID]actors.DiskSpace {
-	all := map[kafka.NodeID]actors.DiskSpace{}
+func (c *collector) disks() map[kafka.NodeID]replicaload.DiskSpace {
+	all := map[kafka.NodeID]replicaload.DiskSpace{}
 	for id, n := range c.nodes {
 		all[id] = n.disk
 	}

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors"
 	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
+	"chronik/actors/node/replicaload"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -58,7 +58,7 @@ func newLoaded(seed uint64, load steadyLoad) *loaded {
 
 func (c *loaded) place(p *cluster.Partition, to []int32) {
 	for _, id := range placement.Missing(int32s(p.Replicas), to) {
-		c.reporters[id].record(p.Group, sized(actors.ReplicaGone))
+		c.reporters[id].record(p.Group, sized(replicaload.Gone))
 		c.copied += c.sizes[p.Index]
 	}
 	p.Replicas = nil
@@ -88,7 +88,7 @@ func (c *loaded) write(tick time.Duration) {
 		}
 		c.written += n
 		c.sizes[i] = c.keep*c.segment + (c.sizes[i]+n)%c.segment
-		c.reporters[p.Replicas[0]].record(p.Group, actors.LoadChange{Traffic: n / int64(tick/time.Second)})
+		c.reporters[p.Replicas[0]].record(p.Group, replicaload.Change{Traffic: n / int64(tick/time.Second)})
 		for _, id := range p.Replicas {
 			c.reporters[id].record(p.Group, sized(c.sizes[i]))
 		}
@@ -102,7 +102,7 @@ func (c *loaded) round() {
 	c.loads.round++
 	for id, r := range c.reporters {
 		answer := r.report(c.loads.poll(kafka.NodeID(id)))
-		answer.Disk = actors.DiskSpace{Total: 1 << 40, Free: 1 << 40}
+		answer.Disk = replicaload.DiskSpace{Total: 1 << 40, Free: 1 << 40}
 		c.loads.add(kafka.NodeID(id), answer)
 	}
 	maps.DeleteFunc(c.cooling, func(_ wal.GroupID, at time.Duration) bool { return c.now-at >= c.cfg.Settle })

@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors"
 	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
+	"chronik/actors/node/replicaload"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -19,7 +19,7 @@ func fixture(kind placement.Kind) (*state, *plan) {
 	s.im, s.cfg.Mode, s.cfg.MaxMoves, s.loads.round = s.view.Image(), config.AutopilotBalance, 6, 2
 	for id := kafka.NodeID(1); id <= 4; id++ {
 		s.im.Nodes[id] = &cluster.Node{ID: id}
-		s.loads.nodes[id] = &nodeLoad{freshIn: 2, rows: map[wal.GroupID]load{}, disk: actors.DiskSpace{Total: 2000, Free: 2000}}
+		s.loads.nodes[id] = &nodeLoad{freshIn: 2, rows: map[wal.GroupID]load{}, disk: replicaload.DiskSpace{Total: 2000, Free: 2000}}
 	}
 	p := &plan{}
 	for g := range wal.GroupID(10) {

@@ -4,9 +4,9 @@ import (
 	"runtime"
 	"testing"
 
-	"chronik/actors"
 	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
+	"chronik/actors/node/replicaload"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -18,7 +18,7 @@ func TestMemoryPerPartition(t *testing.T) {
 	topic := &cluster.Topic{Name: "t"}
 	s.im.Topics["t"], s.im.Nodes[3].Removing = topic, true
 	s.im.Levels = map[string]int16{cluster.ChronikVersion: int16(cluster.Level4)}
-	s.nodes, s.loads.of(4).disk = nodeStates(s.im, s.view), actors.DiskSpace{Total: 1 << 30, Free: 1 << 30}
+	s.nodes, s.loads.of(4).disk = nodeStates(s.im, s.view), replicaload.DiskSpace{Total: 1 << 30, Free: 1 << 30}
 	for g := range wal.GroupID(partitions) {
 		x := &cluster.Partition{Index: kafka.PartitionIndex(g), Group: g, Replicas: []kafka.NodeID{1, 2, 3}}
 		topic.Partitions = append(topic.Partitions, x)

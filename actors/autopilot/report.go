@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"chronik/actors"
+	"chronik/actors/node/replicaload"
 	"chronik/wal"
 )
 
@@ -38,16 +38,16 @@ type poll struct {
 type report struct {
 	ID pollID `json:"ID"`
 	// Reset discards the rows of earlier reports. More asks for another poll.
-	Reset    bool             `json:"Reset,omitempty"`
-	More     bool             `json:"More,omitempty"`
-	Rows     []row            `json:"Rows,omitempty"`
-	Disk     actors.DiskSpace `json:"Disk"`
-	Diverged []string         `json:"Diverged,omitempty"`
+	Reset    bool                  `json:"Reset,omitempty"`
+	More     bool                  `json:"More,omitempty"`
+	Rows     []row                 `json:"Rows,omitempty"`
+	Disk     replicaload.DiskSpace `json:"Disk"`
+	Diverged []string              `json:"Diverged,omitempty"`
 }
 
 type row struct {
 	Group   wal.GroupID `json:"G"`
-	Bytes   int64       `json:"B,omitempty"` // or actors.ReplicaGone
+	Bytes   int64       `json:"B,omitempty"` // or replicaload.Gone
 	Traffic int64       `json:"T,omitempty"`
 }
 
@@ -68,11 +68,11 @@ func newReporter() *reporter {
 // differs reports whether b is off a by more than 1/parts of it.
 func differs(a, b, parts int64) bool { return max(a-b, b-a) > a/parts }
 
-func (r *reporter) record(g wal.GroupID, c actors.LoadChange) {
+func (r *reporter) record(g wal.GroupID, c replicaload.Change) {
 	l, known := r.loads[g]
 	switch {
 	case !c.Sized:
-	case c.Size == actors.ReplicaGone:
+	case c.Size == replicaload.Gone:
 		delete(r.loads, g)
 		r.changed(g)
 	case !known || differs(l.bytes, c.Size, 64):
@@ -124,7 +124,7 @@ func (r *reporter) report(p *poll) *report {
 	for _, g := range groups[:min(len(groups), maxRows)] {
 		l, ok := r.loads[g]
 		if !ok {
-			l.bytes = actors.ReplicaGone
+			l.bytes = replicaload.Gone
 		}
 		out.Rows = append(out.Rows, row{g, l.bytes, l.traffic})
 		delete(r.dirty, g)

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"chronik/actors"
+	"chronik/actors/node/replicaload"
 	"chronik/wal"
 )
 
@@ -23,7 +23,7 @@ func exchange(t *testing.T, c *collector, r *reporter) (rows int) {
 	return rows
 }
 
-func sized(n int64) actors.LoadChange { return actors.LoadChange{Sized: true, Size: n} }
+func sized(n int64) replicaload.Change { return replicaload.Change{Sized: true, Size: n} }
 
 func TestIdleReplicasAreReportedOnce(t *testing.T) {
 	const replicas = 3 * maxRows
@@ -55,7 +55,7 @@ func TestReportsSurviveLossAndNewLeaders(t *testing.T) {
 		case 3:
 			r = newReporter()
 		case 4:
-			r.record(g, sized(actors.ReplicaGone))
+			r.record(g, sized(replicaload.Gone))
 		case 5, 6:
 			exchange(t, c, r)
 			if !maps.Equal(c.of(1).rows, r.loads) {
@@ -71,7 +71,7 @@ func TestTrafficIsAveraged(t *testing.T) {
 	r := newReporter()
 	r.record(1, sized(0))
 	for range 5 * trafficTicks {
-		r.record(1, actors.LoadChange{Traffic: 1000})
+		r.record(1, replicaload.Change{Traffic: 1000})
 		r.tick()
 	}
 	if got := r.loads[1].traffic; got < 900 || got > 1000 {

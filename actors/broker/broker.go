@@ -19,6 +19,7 @@ import (
 	"chronik/actors/metadata"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
+	"chronik/actors/node/loglimit"
 	"chronik/actors/objectstore/remoteio"
 	"chronik/actors/objectstore/restore"
 	"chronik/actors/objectstore/storeowner"
@@ -94,8 +95,8 @@ func (b *Broker) assemble() {
 	b.peers.faults = o.Faults
 	b.impairment = &impairment{node: node, mesh: &b.peers.mesh, links: map[kafka.NodeID]*linkHealth{}}
 	b.strangers = &strangers{node: node, settings: settings, log: log, life: life, peers: b.peers,
-		invalidLog: actors.LogLimiter{Every: sayEvery * tickEvery},
-		removedLog: actors.LogLimiter{Every: 6 * sayEvery * tickEvery}}
+		invalidLog: loglimit.Limiter{Every: sayEvery * tickEvery},
+		removedLog: loglimit.Limiter{Every: 6 * sayEvery * tickEvery}}
 	b.restoring = &restoring{node: node, settings: settings, log: log}
 	b.formation = &formation{node: node, settings: settings, log: log, life: life, identity: b.identity,
 		peers: b.peers, restoring: b.restoring}

@@ -103,7 +103,7 @@ func (rs *replicas) reconcilePartition(ctx actor.Context, im *cluster.Image, t *
 		return self == 0 && stored == 0 && rs.st.inSegments[p.Group] == nil
 	case c == nil && stored != 0 && !replaced(p, stored, rs.node.Self()):
 		rs.keepStray(ctx, im, p.Group)
-	case (c == nil || c.self != self) && rs.node.Divergences().Has(p.Group): // reassigned, but it may be the last copy
+	case (c == nil || c.self != self) && rs.node.Divergences.Has(p.Group): // reassigned, but it may be the last copy
 	case c == nil:
 		if stored != 0 || rs.st.inSegments[p.Group] != nil {
 			rs.log.Info("deleting stale replica data", "topic", t.Name, "partition", int32(p.Index))
@@ -163,7 +163,7 @@ func (rs *replicas) stored(g wal.GroupID) wal.ReplicaID {
 func (rs *replicas) dismiss(ctx actor.Context, g wal.GroupID) {
 	rs.node.Health.Conditions.Clear(health.DataCorrupt, groupSubject(g))
 	rs.strays.remove(rs.node, g)
-	rs.node.Divergences().Remove(g)
+	rs.node.Divergences.Remove(g)
 	delete(rs.st.recovery.Groups, g)
 	delete(rs.st.inSegments, g)
 	delete(rs.st.damaged, g)

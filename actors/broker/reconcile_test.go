@@ -34,7 +34,8 @@ func TestOldImageDismissesNothing(t *testing.T) {
 	}
 	v := cluster.NewView(3, nil)
 	rs := &replicas{life: &lifecycle{}, restoring: &restoring{}, st: &onDisk{}, metaLast: 5, again: map[kafka.TopicID]bool{}, leaving: map[wal.GroupID]bool{}, running: map[wal.GroupID]*child{}}
-	rs.node = &actors.Node{View: v, Self: func() wal.ReplicaID { return 3 }}
+	rs.node = actors.NewNode(nil, v, "")
+	rs.node.Self = func() wal.ReplicaID { return 3 }
 	rs.st.recovery = &wal.Recovery{Groups: map[wal.GroupID]*wal.GroupState{g: {Birth: &wal.Birth{Group: g, Topic: kafka.TopicID{1}, Self: now}}}}
 	old, topic := image(4, before)
 	newest, _ := image(5, now)
@@ -73,7 +74,8 @@ func TestRemovedReplicaStillRefuses(t *testing.T) {
 	runtime := actors.NewRuntime(metrics.NewSet(), silent, func(text string) { t.Error(text) })
 	clock := &later{}
 	rs := &replicas{life: &lifecycle{}, leaving: map[wal.GroupID]bool{}, order: []wal.GroupID{g}}
-	rs.node = &actors.Node{View: cluster.NewView(1, nil), Env: &env.Env{Clock: clock, Log: silent}, Runtime: runtime}
+	rs.node = actors.NewNode(&env.Env{Clock: clock, Log: silent}, cluster.NewView(1, nil), "")
+	rs.node.Runtime = runtime
 	rs.leaders = newLeaders(rs.node, nil)
 	heard := make(chan any, 10)
 	parent := runtime.System.Root.Spawn(runtime.Props(actors.KindBroker, func() actor.Actor {

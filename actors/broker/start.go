@@ -20,6 +20,7 @@ import (
 	"chronik/actors/faults"
 	"chronik/actors/metadata"
 	"chronik/actors/node/budget"
+	"chronik/actors/node/replicaload"
 	"chronik/actors/registry"
 	"chronik/actors/replica"
 	"chronik/protocol/config"
@@ -129,7 +130,7 @@ func Start(o Options) (*Handle, error) {
 	}
 	b, err := newBroker(o, st)
 	if err == nil {
-		err = b.node.Divergences().Load(st.recovery.Groups)
+		err = b.node.Divergences.Load(st.recovery.Groups)
 	}
 	if err == nil {
 		err = b.openPorts()
@@ -268,12 +269,13 @@ const backlogFlushes = 20
 
 func newBroker(o Options, st *opened) (*Broker, error) {
 	f := st.dir.Format
-	node := &actors.Node{Env: o.Env, Runtime: o.Runtime, View: cluster.NewView(kafka.NodeID(f.NodeID), o.Env.Meanwhile), DataDir: o.Settings.DataDir, Metrics: o.Metrics, Probe: o.Probe}
+	node := actors.NewNode(o.Env, cluster.NewView(kafka.NodeID(f.NodeID), o.Env.Meanwhile), o.Settings.DataDir)
+	node.Runtime, node.Metrics, node.Probe = o.Runtime, o.Metrics, o.Probe
 	b := &Broker{o: o, st: st, node: node, log: o.Env.Log}
 	node.Backlog.Limit = backlogFlushes * cmp.Or(o.FlushBytes, replica.UsualFlushBytes)
 	node.Release = o.Release
 	if o.Settings.Mode == config.RaftCluster {
-		node.Loads = &actors.Loads{}
+		node.Loads = &replicaload.Changes{}
 	}
 	b.assemble()
 	var err error

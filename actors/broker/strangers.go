@@ -13,6 +13,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/actors/node/health/remedy"
+	"chronik/actors/node/loglimit"
 	"chronik/actors/peerlink"
 	"chronik/protocol/config"
 )
@@ -32,7 +33,7 @@ type strangers struct {
 	peers    *peers
 
 	waiting                []stranger // oldest first
-	invalidLog, removedLog actors.LogLimiter
+	invalidLog, removedLog loglimit.Limiter
 }
 
 // stranger is a connection that has not sent its hello yet.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"chronik/actors"
 	"chronik/actors/api"
 	"chronik/actors/env"
+	"chronik/actors/node/loglimit"
 	"chronik/actors/node/metric"
 	"chronik/protocol"
 )
@@ -19,7 +19,7 @@ import (
 type incompatible struct {
 	set                *metrics.Set
 	tls                *metrics.Counter
-	tlsLog, versionLog actors.LogLimiter
+	tlsLog, versionLog loglimit.Limiter
 }
 
 func (i *incompatible) register(set *metrics.Set) {
@@ -54,7 +54,7 @@ func (c *Connection) reportBadLength(err error) {
 }
 
 // warn logs a warning about the client, unless the limiter suppresses it.
-func (c *Connection) warn(l *actors.LogLimiter, text, cause string) {
+func (c *Connection) warn(l *loglimit.Limiter, text, cause string) {
 	if skipped, ok := l.Allow(c.monotonic()); ok {
 		c.node.Env.Log.Warn(text, "remote", c.socket.RemoteAddr(), "software", c.client.Software, "error", cause,
 			"suppressed", skipped)

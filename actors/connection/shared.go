@@ -11,6 +11,7 @@ import (
 	"chronik/actors/api"
 	"chronik/actors/env"
 	"chronik/actors/node/budget"
+	"chronik/actors/node/loglimit"
 	"chronik/actors/node/metric"
 	"chronik/protocol"
 	"chronik/protocol/quota"
@@ -30,7 +31,7 @@ type Shared struct {
 	working  budget.Pool     // memory for decompression that handlers are using, in bytes
 	frames   env.FrameMemory // nil if the network cannot limit it
 	trickles quota.Meters    // see userTrickle
-	complain actors.LogLimiter
+	complain loglimit.Limiter
 
 	incompatible incompatible
 

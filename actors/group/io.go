@@ -6,11 +6,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors"
 	"chronik/actors/group/consumer"
 	"chronik/actors/group/share"
 	"chronik/actors/group/streams"
 	"chronik/actors/message"
+	"chronik/actors/node/expiry"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -33,7 +33,7 @@ type limits struct {
 	retention       time.Duration // offsets.retention.minutes
 	retentionCheck  time.Duration // offsets.retention.check.interval.ms
 	metadataMaxSize int           // offset.metadata.max.bytes
-	expiry          actors.Expiry
+	expiry          expiry.State
 	consumer        consumer.Limits
 	share           share.Limits
 	streams         streams.Limits

@@ -9,6 +9,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/cluster"
+	"chronik/actors/node/divergence"
 	"chronik/actors/raftgroup"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -38,7 +39,7 @@ type verdict struct {
 type assent struct {
 	node      *actors.Node
 	group     *raftgroup.Group
-	objectors actors.Objectors
+	objectors divergence.Objectors
 
 	running    map[wal.ReplicaID]bool // this node and the peers that have been connected since the last good verdict
 	doubtSince *time.Duration         // when the first verdict after that one arrived
@@ -53,7 +54,7 @@ type assent struct {
 }
 
 func newAssent(node *actors.Node, group *raftgroup.Group) *assent {
-	a := &assent{node: node, group: group, objectors: node.Divergences().Objectors(), running: map[wal.ReplicaID]bool{},
+	a := &assent{node: node, group: group, objectors: node.Divergences.Objectors(), running: map[wal.ReplicaID]bool{},
 		connected: map[wal.ReplicaID]bool{}}
 	a.roleChanged()
 	return a

@@ -90,7 +90,7 @@ func (g *guard) tick(n int, im *cluster.Image) {
 		}
 	}
 	slices.Sort(members)
-	diverged := g.node.Divergences().Has(wal.MetaGroup)
+	diverged := g.node.Divergences.Has(wal.MetaGroup)
 	if diverged {
 		g.node.View.LeaderOutdated.Store(true)
 	}

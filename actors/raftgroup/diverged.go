@@ -21,7 +21,7 @@ type divergence struct {
 
 // storedDivergence returns the state from before a restart, or nil.
 func storedDivergence(c *Config) *divergence {
-	if commit, ok := c.Node.Divergences().Commit(c.Group); ok {
+	if commit, ok := c.Node.Divergences.Commit(c.Group); ok {
 		return &divergence{commit: commit}
 	}
 	return nil
@@ -96,7 +96,7 @@ func (g *Group) otherFingerprints(m *pb.Message) bool {
 func (g *Group) diverge(leader wal.ReplicaID, term wal.Term) {
 	n := g.c.Node
 	g.diverged = &divergence{leader, term, g.rn.HardState().Commit}
-	n.Divergences().Add(g.c.Group, g.c.Name, g.diverged.commit)
+	n.Divergences.Add(g.c.Group, g.c.Name, g.diverged.commit)
 	if n.Probe != nil {
 		n.Probe(&actors.Diverged{Group: g.c.Group})
 	}
@@ -106,7 +106,7 @@ func (g *Group) diverge(leader wal.ReplicaID, term wal.Term) {
 func (g *Group) EndDivergence() {
 	if g.diverged != nil {
 		g.diverged = nil
-		g.c.Node.Divergences().Remove(g.c.Group)
+		g.c.Node.Divergences.Remove(g.c.Group)
 	}
 }
 

@@ -65,12 +65,16 @@ func newWorld(t *testing.T, n int, change func(*site, *raftgroup.Config)) *world
 		s := &site{world: w, id: wal.ReplicaID(i + 1), sent: map[wal.ReplicaID][]*message.RaftMessage{}, alone: map[wal.ReplicaID]bool{}, links: map[wal.ReplicaID]*actor.PID{}, inc: 5}
 		w.sites = append(w.sites, s)
 		node.Boot = func(e *env.Env, rt *actors.Runtime) error {
-			s.node = &actors.Node{Env: e, Runtime: rt, View: cluster.NewView(1, nil), Self: func() wal.ReplicaID { return s.id }, Link: func(to wal.ReplicaID) *actor.PID {
+			s.node = actors.NewNode(e, cluster.NewView(1, nil), "")
+			s.node.Runtime = rt
+			s.node.Self = func() wal.ReplicaID { return s.id }
+			s.node.Link = func(to wal.ReplicaID) *actor.PID {
 				if s.alone[to] {
 					return nil
 				}
 				return s.links[to]
-			}, Probe: node.Probe}
+			}
+			s.node.Probe = node.Probe
 			spawn := func(a actor.Actor) *actor.PID {
 				return rt.System.Root.Spawn(rt.Props(actors.KindReplica, func() actor.Actor { return a }))
 			}

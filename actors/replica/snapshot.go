@@ -25,7 +25,7 @@ func (r *Replica) Prepare(from wal.ReplicaID, data []byte, pos wal.Position, don
 	ctx := r.context()
 	retry := func(bool) { r.Prepare(from, data, pos, done) }
 	c, err := decodeCheckpoint(data)
-	if err == nil && pos.Index >= r.g.Applied() && !c.State.continues(r.log.end, r.log.high, r.o.Node.Divergences().Has(r.o.Group)) {
+	if err == nil && pos.Index >= r.g.Applied() && !c.State.continues(r.log.end, r.log.high, r.o.Node.Divergences.Has(r.o.Group)) {
 		r.g.Diverge()
 		done(false)
 		return

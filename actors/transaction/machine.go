@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors"
 	"chronik/actors/message"
+	"chronik/actors/node/expiry"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
@@ -29,7 +29,7 @@ type limits struct {
 	memory     memory
 
 	firstProducer kafka.ProducerID // lower ids belong to the cluster from which this one was restored
-	expiry        actors.Expiry
+	expiry        expiry.State
 }
 
 // record is a record of __transaction_state; a nil value is a tombstone.

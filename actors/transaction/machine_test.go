@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors"
 	"chronik/actors/actortest/stage"
 	"chronik/actors/message"
+	"chronik/actors/node/expiry"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
@@ -28,7 +28,7 @@ type bench struct {
 func newBench(t *testing.T) *bench {
 	b := &bench{t: t, now: time.UnixMilli(1_000_000), fresh: 100}
 	b.m = newMachine("t", func() limits {
-		return limits{15 * time.Minute, time.Hour, b.version, memory{}, b.first, actors.Expiry{Now: b.now, Steady: true}}
+		return limits{15 * time.Minute, time.Hour, b.version, memory{}, b.first, expiry.State{Now: b.now, Steady: true}}
 	})
 	return b
 }

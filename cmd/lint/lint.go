@@ -25,10 +25,11 @@ var free = []string{"actors/netio", "actors/objectstore", "wal/vfs", "cmd", "act
 	"actors/httpserver"}
 
 // freeFiles are single files in which they are allowed, too.
-var freeFiles = []string{"actors/loads.go", "actors/registry/cache.go",
-	"actors/mailbox.go", "actors/system.go", "actors/cluster/view.go", "actors/broker/peers.go",
-	"actors/divergence.go", "actors/standby.go", "actors/node/background/scheduler.go", "wal/segment/streams.go",
-	"wal/segment/catalog.go", "actors/node/health/condition.go", "actors/node/budget/pool.go", "actors/peerlink/mesh.go"}
+var freeFiles = []string{"actors/mailbox.go", "actors/system.go", "actors/warm_dispatcher.go",
+	"actors/node/background/scheduler.go", "actors/node/budget/pool.go", "actors/node/divergence/divergence.go",
+	"actors/node/health/condition.go", "actors/node/replicaload/replicaload.go",
+	"actors/broker/peers.go", "actors/cluster/view.go", "actors/peerlink/mesh.go", "actors/registry/cache.go",
+	"wal/segment/catalog.go", "wal/segment/streams.go"}
 
 // The mailbox and the workers are the runtime itself. View, the broker's table of links and the catalog of segments
 // are maps with many readers and one writer.

@@ -18,7 +18,7 @@ var expiryMutants = []mutant{
 		"slices.Contains(v.Unheard(), id)", "false", assentTests},
 	{"LOG", "a restarted voter vouches for its metadata", "actors/metadata/assent.go",
 		"!a.running[r] || ", "", assentTests},
-	{"LOG", "a restart forgets an objection", "actors/divergence.go",
+	{"LOG", "a restart forgets an objection", "actors/node/divergence/divergence.go",
 		"d.objectors.Store(r, true)", "", assentTests},
 	{"LOG", "a new leader forgets an objection", "actors/metadata/current.go",
 		"m.guard.assent.barrierBody()", "nil", assentTests},

@@ -15,6 +15,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/actors/node/health/remedy"
+	"chronik/actors/node/loglimit"
 	"chronik/actors/node/metric"
 	"chronik/protocol/config"
 	"chronik/protocol/provision"
@@ -52,7 +53,7 @@ type Service struct {
 	dataDir      string
 	enrollment   atomic.Pointer[Enrollment]
 	ca           atomic.Pointer[provision.CA] // of `cluster secure`
-	logLimit     actors.LogLimiter
+	logLimit     loglimit.Limiter
 
 	// Set by Start.
 	node     *actors.Node
@@ -77,7 +78,7 @@ func Open(e *env.Env, settings *config.Settings) (*Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Service{env: e, secret: settings.ClusterSecret, logLimit: actors.LogLimiter{Burst: logBurst}}
+	s := &Service{env: e, secret: settings.ClusterSecret, logLimit: loglimit.Limiter{Burst: logBurst}}
 	if err := s.loadEnrollment(settings); err != nil {
 		return nil, err
 	}

@@ -195,8 +195,11 @@ func (m *Machine) boot(e *env.Env, rt *actors.Runtime) error {
 	if o.Broker != nil {
 		o.Broker(&cfg)
 	}
-	node := &actors.Node{Env: e, Runtime: rt, View: cluster.NewView(kafka.NodeID(m.ID), e.Meanwhile), DataDir: DataDir, Metrics: metrics.NewSet(), Probe: m.Probe,
-		Config: func() *config.Broker { return &cfg }, Self: func() wal.ReplicaID { return m.Replica }, Link: m.link}
+	node := actors.NewNode(e, cluster.NewView(kafka.NodeID(m.ID), e.Meanwhile), DataDir)
+	node.Runtime, node.Metrics, node.Probe = rt, metrics.NewSet(), m.Probe
+	node.Config = func() *config.Broker { return &cfg }
+	node.Self = func() wal.ReplicaID { return m.Replica }
+	node.Link = m.link
 	m.Actors, m.Leaders, m.Full, m.Published, m.pids, m.rests = node, map[wal.GroupID]*message.LeadershipChanged{}, false, 0, nil, map[wal.GroupID]time.Duration{}
 	m.asker = &asker{answers: map[uint64]any{}, next: m.nextToken()}
 	spawn := func(k actors.Kind, p func() actor.Actor) *actor.PID { return rt.System.Root.Spawn(rt.Props(k, p)) }

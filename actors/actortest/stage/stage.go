@@ -43,7 +43,10 @@ func New(t testing.TB, replica wal.GroupID) *Stage {
 	})
 	view := cluster.NewView(1, nil)
 	view.SetReplica(replica, actor.NewPID("here", "replica"))
-	s.Node = &actors.Node{View: view, Metrics: metrics.NewSet(), Env: &env.Env{Clock: s, FS: vfs.NewMem(), Log: slog.New(slog.NewTextHandler(io.Discard, nil))}, Config: func() *config.Broker { return &config.Broker{} }}
+	e := &env.Env{Clock: s, FS: vfs.NewMem(), Log: slog.New(slog.NewTextHandler(io.Discard, nil))}
+	s.Node = actors.NewNode(e, view, "")
+	s.Node.Metrics = metrics.NewSet()
+	s.Node.Config = func() *config.Broker { return &config.Broker{} }
 	s.Node.SegmentReader = actor.NewPID("here", "reader")
 	s.Node.SetMetadata(actor.NewPID("here", "metadata"))
 	return s

@@ -11,6 +11,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/ask"
 	"chronik/actors/message"
+	"chronik/actors/node/loglimit"
 	"chronik/wal"
 )
 
@@ -33,7 +34,7 @@ type Reader struct {
 	throttle throttle
 	waiters  []*waiter
 	ticking  ask.Handle
-	logs     actors.LogLimiter
+	logs     loglimit.Limiter
 	broken   unreadable
 
 	memory                                                               atomic.Int64
@@ -51,7 +52,7 @@ type waiter struct {
 // NewReader returns the producer of the Reader of a node that has an object store.
 func NewReader(node *actors.Node) func() actor.Actor {
 	counter, box := node.Metrics.GetOrCreateCounter, node.NewBox()
-	r := &Reader{node: node, box: box, logs: actors.LogLimiter{Burst: logBurst}, broken: unreadable{node: node, box: box},
+	r := &Reader{node: node, box: box, logs: loglimit.Limiter{Burst: logBurst}, broken: unreadable{node: node, box: box},
 		served:        counter("chronik_remote_fetch_bytes_total"),
 		throttled:     counter("chronik_remote_fetch_throttled_total"),
 		downloads:     counter("chronik_remote_downloads_total"),

@@ -7,6 +7,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
 	"chronik/actors/replica/age"
 	"chronik/protocol/config"
@@ -39,7 +40,7 @@ type Leader struct {
 	lost []int64
 }
 
-// tierFigures is a partition's part of actors.Tiered.
+// tierFigures is a partition's part of health.Tiered.
 type tierFigures struct{ lagBytes, lagSegments, bytes int64 }
 
 // New returns the leader of a partition for one term.
@@ -360,7 +361,7 @@ func (t *Leader) figures(p *Plan, cfg *config.Topic) tierFigures {
 	return f
 }
 
-func (t *Leader) count(node *actors.Tiered, now tierFigures) {
+func (t *Leader) count(node *health.Tiered, now tierFigures) {
 	node.LagBytes.Add(now.lagBytes - t.counted.lagBytes)
 	node.LagSegments.Add(now.lagSegments - t.counted.lagSegments)
 	node.Bytes.Add(now.bytes - t.counted.bytes)

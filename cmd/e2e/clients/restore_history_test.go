@@ -171,7 +171,7 @@ func (l *ledger) takePoint() (p takenPoint) {
 		if p.ended = l.rec.Now(); r.Code != 0 {
 			return fmt.Errorf("%+v", r)
 		}
-		return json.Unmarshal([]byte(r.Stdout), &p.Point)
+		return json.Unmarshal([]byte(r.Stdout), &p.RestorePoint)
 	})
 	return p
 }

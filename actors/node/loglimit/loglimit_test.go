@@ -1,4 +1,4 @@
-package actors
+package loglimit
 
 import (
 	"math/rand/v2"
@@ -12,7 +12,7 @@ import (
 func TestLogLimiter(t *testing.T) {
 	for _, burst := range []int{0, 1, 2, 50} {
 		r := rand.New(rand.NewPCG(1, uint64(burst)))
-		l, model := LogLimiter{Burst: burst}, rate.NewLimiter(1, max(burst, 1))
+		l, model := Limiter{Burst: burst}, rate.NewLimiter(1, max(burst, 1))
 		var now time.Duration
 		var dropped int64
 		for range 5000 {

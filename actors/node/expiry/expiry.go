@@ -1,4 +1,6 @@
-package actors
+// Package expiry says whether a node may delete by age or size, and by which time. It protects data from a wrong clock
+// and from settings that are in doubt.
+package expiry
 
 import (
 	"fmt"
@@ -6,6 +8,7 @@ import (
 	"time"
 
 	"chronik/actors/cluster"
+	"chronik/actors/env"
 	"chronik/actors/node/health"
 )
 
@@ -16,15 +19,15 @@ const (
 	maxProbation = time.Hour
 )
 
-// expiryClock compares the wall clock with the monotonic one. Offsets are their difference in milliseconds.
-type expiryClock struct {
+// jumpDetector compares the wall clock with the monotonic one. Offsets are their difference in milliseconds.
+type jumpDetector struct {
 	set                bool
 	trusted, candidate int64
 	since              time.Duration // when candidate was first seen
 }
 
 // observe returns how far the wall clock is from the trusted one.
-func (c *expiryClock) observe(offset int64, now time.Duration) (jump int64) {
+func (c *jumpDetector) observe(offset int64, now time.Duration) (jump int64) {
 	if max(offset-c.candidate, c.candidate-offset) >= leastJump.Milliseconds() {
 		c.since = now
 	}
@@ -36,9 +39,12 @@ func (c *expiryClock) observe(offset int64, now time.Duration) (jump int64) {
 	return offset - c.trusted
 }
 
-// expiryState is what Expiry is computed from. With the zero value, a node goes by its own clock.
-type expiryState struct {
-	clock   atomic.Pointer[expiryClock]
+// Guard has what a node's State is computed from. It is safe for concurrent use.
+type Guard struct {
+	env        *env.Env
+	conditions *health.Conditions
+
+	clock   atomic.Pointer[jumpDetector]
 	cluster atomic.Pointer[cluster.Time] // nil on a single node
 	repairs atomic.Int32                 // see PauseRetention
 
@@ -46,8 +52,13 @@ type expiryState struct {
 	resumed   atomic.Pointer[time.Time]
 }
 
-// Expiry is what every deletion by age or size goes by, at one moment.
-type Expiry struct {
+// NewGuard returns a Guard that goes by the node's own clock until SetTime is called.
+func NewGuard(e *env.Env, conditions *health.Conditions) *Guard {
+	return &Guard{env: e, conditions: conditions}
+}
+
+// State is what every deletion by age or size goes by, at one moment.
+type State struct {
 	// Now is a time that a majority of the nodes has reached. It does not follow a recent jump of their clocks.
 	Now time.Time
 	// Steady says that Now is not far behind either, so that deadlines computed from it may be stored.
@@ -60,7 +71,7 @@ type Expiry struct {
 }
 
 // Stamp corrects the node's current time, if it is behind the cluster's. Store only such times with data that expires.
-func (e Expiry) Stamp(now time.Time) time.Time {
+func (e State) Stamp(now time.Time) time.Time {
 	if e.estimate.After(now.Add(time.Second)) {
 		return e.estimate
 	}
@@ -69,19 +80,18 @@ func (e Expiry) Stamp(now time.Time) time.Time {
 
 // Allows reports whether a replica may delete in the Tick of a time. One that was sent during a pause may be ahead of
 // the configs that have ended it.
-func (e Expiry) Allows(tick time.Time) bool { return !e.Paused && tick.After(e.resumed) }
+func (e State) Allows(tick time.Time) bool { return !e.Paused && tick.After(e.resumed) }
 
 // Expiry returns the current state. Read it before the settings that it is used with.
-func (n *Node) Expiry() Expiry {
-	s := &n.expiry
-	e := Expiry{Paused: s.suspended.Load() || n.PausesRetention()}
-	if at := s.resumed.Load(); at != nil {
+func (g *Guard) Expiry() State {
+	e := State{Paused: g.suspended.Load() || g.PausesRetention()}
+	if at := g.resumed.Load(); at != nil {
 		e.resumed = *at
 	}
-	monotonic := n.Env.Clock.Monotonic()
-	t := s.cluster.Load()
+	monotonic := g.env.Clock.Monotonic()
+	t := g.cluster.Load()
 	if t == nil {
-		own := n.readClock(monotonic)
+		own := g.readClock(monotonic)
 		e.Now, e.Steady = time.UnixMilli(own.Trusted()+monotonic.Milliseconds()), own.Jump == 0
 		return e
 	}
@@ -93,11 +103,11 @@ func (n *Node) Expiry() Expiry {
 }
 
 // Stamp returns the time to store with data that expires.
-func (n *Node) Stamp() time.Time { return n.Expiry().Stamp(n.Env.Clock.Now()) }
+func (g *Guard) Stamp() time.Time { return g.Expiry().Stamp(g.env.Clock.Now()) }
 
 // ClockAhead reports whether the node's clock is ahead of the majority's. Without a clear answer, the last one holds.
-func (n *Node) ClockAhead(last bool) bool {
-	t := n.expiry.cluster.Load()
+func (g *Guard) ClockAhead(last bool) bool {
+	t := g.cluster.Load()
 	if t == nil || !t.Confirmed {
 		return last
 	}
@@ -105,32 +115,32 @@ func (n *Node) ClockAhead(last bool) bool {
 	if last {
 		limit /= 2
 	}
-	return n.readClock(n.Env.Clock.Monotonic()).Wall-t.Reached >= limit.Milliseconds()
+	return g.readClock(g.env.Clock.Monotonic()).Wall-t.Reached >= limit.Milliseconds()
 }
 
 // SetTime publishes the cluster's time, or nil on a single node; only the broker actor calls it.
-func (n *Node) SetTime(t *cluster.Time) { n.expiry.cluster.Store(t) }
+func (g *Guard) SetTime(t *cluster.Time) { g.cluster.Store(t) }
 
 // SuspendExpiry begins a pause; only the broker actor calls it.
-func (n *Node) SuspendExpiry() { n.expiry.suspended.Store(true) }
+func (g *Guard) SuspendExpiry() { g.suspended.Store(true) }
 
 // ResumeExpiry ends that pause; only the broker actor calls it.
-func (n *Node) ResumeExpiry() {
-	n.expiry.resumed.Store(new(n.Env.Clock.Now()))
-	n.expiry.suspended.Store(false)
+func (g *Guard) ResumeExpiry() {
+	g.resumed.Store(new(g.env.Clock.Now()))
+	g.suspended.Store(false)
 }
 
 // ReadClock returns the node's own clock. A jump is timed from the first call that sees it.
-func (n *Node) ReadClock() cluster.ClockReading {
-	own := n.readClock(n.Env.Clock.Monotonic())
-	n.reportJump(own.Jump) // a slower actor may have reported a jump that is over
+func (g *Guard) ReadClock() cluster.ClockReading {
+	own := g.readClock(g.env.Clock.Monotonic())
+	g.reportJump(own.Jump) // a slower actor may have reported a jump that is over
 	return own
 }
 
-func (n *Node) readClock(monotonic time.Duration) cluster.ClockReading {
-	wall := n.Env.Clock.Now().UnixMilli() - monotonic.Milliseconds()
-	var c expiryClock
-	old := n.expiry.clock.Load()
+func (g *Guard) readClock(monotonic time.Duration) cluster.ClockReading {
+	wall := g.env.Clock.Now().UnixMilli() - monotonic.Milliseconds()
+	var c jumpDetector
+	old := g.clock.Load()
 	if old != nil {
 		c = *old
 	}
@@ -139,29 +149,29 @@ func (n *Node) readClock(monotonic time.Duration) cluster.ClockReading {
 		return cluster.ClockReading{Wall: wall}
 	}
 	jump := c.observe(wall, monotonic)
-	n.expiry.clock.CompareAndSwap(old, new(c)) // if another actor was faster, its observation is as good
-	n.reportJump(jump)
+	g.clock.CompareAndSwap(old, new(c)) // if another actor was faster, its observation is as good
+	g.reportJump(jump)
 	return cluster.ClockReading{Wall: wall, Jump: jump}
 }
 
 // reportJump raises a condition while expiry does not follow a jump of so many milliseconds.
-func (n *Node) reportJump(jump int64) {
+func (g *Guard) reportJump(jump int64) {
 	if jump == 0 {
-		n.Health.Conditions.Clear(health.ClockJumped, "")
+		g.conditions.Clear(health.ClockJumped, "")
 		return
 	}
-	if n.Health.Conditions.Raise(health.ClockJumped, health.Condition{
+	if g.conditions.Raise(health.ClockJumped, health.Condition{
 		Problem: fmt.Sprintf("the clock has jumped by %+d seconds; expiry does not follow it yet", jump/1000),
 		Advice:  "if the new time is wrong, correct it now: the node follows it within an hour, or when it restarts"}) {
-		n.Env.Log.Warn("clock jumped; delaying expiry", "seconds", jump/1000)
+		g.env.Log.Warn("clock jumped; delaying expiry", "seconds", jump/1000)
 	}
 }
 
 // PauseRetention keeps configs from deleting records until resume is called. The node registers that for its cluster.
-func (n *Node) PauseRetention() (resume func()) {
-	n.expiry.repairs.Add(1)
-	return func() { n.expiry.repairs.Add(-1) }
+func (g *Guard) PauseRetention() (resume func()) {
+	g.repairs.Add(1)
+	return func() { g.repairs.Add(-1) }
 }
 
 // PausesRetention reports whether this node has such a pause.
-func (n *Node) PausesRetention() bool { return n.expiry.repairs.Load() > 0 }
+func (g *Guard) PausesRetention() bool { return g.repairs.Load() > 0 }

@@ -1,4 +1,4 @@
-package actors
+package metric
 
 import (
 	"sync/atomic"

@@ -1,4 +1,5 @@
-package actors
+// Package loglimit keeps a repeated fault from flooding the log.
+package loglimit
 
 import (
 	"cmp"
@@ -6,9 +7,9 @@ import (
 	"time"
 )
 
-// LogLimiter lets one log line pass per interval and counts the rest. Its zero value is ready, and it is safe for
+// Limiter lets one log line pass per interval and counts the rest. Its zero value is ready, and it is safe for
 // concurrent use.
-type LogLimiter struct {
+type Limiter struct {
 	// Burst is how many lines may pass at once after a quiet time; 0 means 1.
 	Burst int
 	// Every is the interval; 0 means a second.
@@ -19,7 +20,7 @@ type LogLimiter struct {
 }
 
 // Allow reports whether a line may be logged at a monotonic time, and how many were suppressed since the last one.
-func (l *LogLimiter) Allow(now time.Duration) (suppressed int64, ok bool) {
+func (l *Limiter) Allow(now time.Duration) (suppressed int64, ok bool) {
 	every := cmp.Or(l.Every, time.Second)
 	credit := time.Duration(max(l.Burst-1, 0)) * every
 	for {

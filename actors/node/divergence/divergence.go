@@ -1,4 +1,6 @@
-package actors
+// Package divergence keeps a node's marks of replicas that have committed entries which their leader lacks, and of
+// members that object to a metadata leader. Each mark is an empty file in the data directory.
+package divergence
 
 import (
 	"errors"
@@ -9,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"chronik/actors/env"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
 	"chronik/wal"
@@ -23,33 +26,33 @@ const objectorFile = "objector-%d"
 // markRetry is the delay after a failure to write or remove a mark.
 const markRetry = 5 * time.Second
 
-// Divergences is the set of replicas that may have the last copy of committed entries. It outlasts restarts, because
+// Set is the set of replicas that may have the last copy of committed entries. It outlasts restarts, because
 // the evidence does not: the leader's retention deletes it, and a reassigned replica hears from no leader.
 // Any goroutine may use it.
-type Divergences struct {
-	node  *Node
-	marks sync.Map   // wal.GroupID -> divergenceMark
+type Set struct {
+	env        *env.Env
+	dir        string
+	conditions *health.Conditions
+
+	marks sync.Map   // wal.GroupID -> mark
 	disk  sync.Mutex // orders the changes of files
 
 	objectors sync.Map // of wal.ReplicaID
 }
 
-type divergenceMark struct {
+type mark struct {
 	name   string
 	commit wal.Index
 }
 
-// Divergences returns the node's set.
-func (n *Node) Divergences() *Divergences {
-	if n.divergences.Load() == nil {
-		n.divergences.CompareAndSwap(nil, &Divergences{node: n})
-	}
-	return n.divergences.Load()
+// NewSet returns an empty set for a data directory.
+func NewSet(e *env.Env, dir string, conditions *health.Conditions) *Set {
+	return &Set{env: e, dir: dir, conditions: conditions}
 }
 
 // Load reads the marks of the stored replicas, and removes the others.
-func (d *Divergences) Load(stored map[wal.GroupID]*wal.GroupState) error {
-	files, err := d.node.Env.FS.List(d.node.DataDir)
+func (d *Set) Load(stored map[wal.GroupID]*wal.GroupState) error {
+	files, err := d.env.FS.List(d.dir)
 	for _, file := range files {
 		var r wal.ReplicaID
 		if _, err := fmt.Sscanf(file, objectorFile, &r); err == nil && file == fmt.Sprintf(objectorFile, r) {
@@ -70,35 +73,34 @@ func (d *Divergences) Load(stored map[wal.GroupID]*wal.GroupState) error {
 }
 
 // Commit returns a replica's commit index at the time it diverged.
-func (d *Divergences) Commit(g wal.GroupID) (_ wal.Index, diverged bool) {
+func (d *Set) Commit(g wal.GroupID) (_ wal.Index, diverged bool) {
 	m, ok := d.marks.Load(g)
 	if !ok {
 		return 0, false
 	}
-	return m.(divergenceMark).commit, true
+	return m.(mark).commit, true
 }
 
 // Has reports whether a replica has diverged.
-func (d *Divergences) Has(g wal.GroupID) bool {
+func (d *Set) Has(g wal.GroupID) bool {
 	_, ok := d.marks.Load(g)
 	return ok
 }
 
 // Names returns the sorted names of the diverged replicas' partitions.
-func (d *Divergences) Names() (names []string) {
+func (d *Set) Names() (names []string) {
 	for _, m := range d.marks.Range {
-		names = append(names, m.(divergenceMark).name)
+		names = append(names, m.(mark).name)
 	}
 	slices.Sort(names)
 	return names
 }
 
 // Add marks and reports a replica.
-func (d *Divergences) Add(g wal.GroupID, name string, commit wal.Index) {
-	if _, known := d.marks.LoadOrStore(g, divergenceMark{name, commit}); known {
+func (d *Set) Add(g wal.GroupID, name string, commit wal.Index) {
+	if _, known := d.marks.LoadOrStore(g, mark{name, commit}); known {
 		return
 	}
-	n := d.node
 	d.store(g, commit)
 	if g == wal.MetaGroup { // package metadata reports it
 		return
@@ -107,21 +109,21 @@ func (d *Divergences) Add(g wal.GroupID, name string, commit wal.Index) {
 		Problem: name + " has committed entries that its leader lacks, because another node was rolled back; " +
 			"this replica keeps them and does not follow",
 	}.Advise("stop this node, move %s aside, and start the node with an empty directory; then export the missing "+
-		"records from the old one with %s", n.DataDir, remedy.Export.With())
-	n.Health.Conditions.Raise(health.ReplicaDiverged, c)
-	n.Env.Log.Error("replica has diverged from its leader", "partition", name, "advice", c.Advice)
+		"records from the old one with %s", d.dir, remedy.Export.With())
+	d.conditions.Raise(health.ReplicaDiverged, c)
+	d.env.Log.Error("replica has diverged from its leader", "partition", name, "advice", c.Advice)
 }
 
 // Remove is for a replica that commits further entries, or whose topic is deleted.
-func (d *Divergences) Remove(g wal.GroupID) {
+func (d *Set) Remove(g wal.GroupID) {
 	if found, ok := d.marks.LoadAndDelete(g); ok {
-		m := found.(divergenceMark)
-		d.node.Health.Conditions.Clear(health.ReplicaDiverged, m.name)
+		m := found.(mark)
+		d.conditions.Clear(health.ReplicaDiverged, m.name)
 		d.store(g, m.commit)
 	}
 }
 
-func (d *Divergences) store(g wal.GroupID, commit wal.Index) {
+func (d *Set) store(g wal.GroupID, commit wal.Index) {
 	d.storeMark(fmt.Sprintf(divergedFile, g, commit), func() bool {
 		marked, ok := d.Commit(g)
 		return ok && marked == commit
@@ -130,32 +132,31 @@ func (d *Divergences) store(g wal.GroupID, commit wal.Index) {
 
 // storeMark has an empty file in the data directory exist if, and only if, it is wanted. That happens on a timer, since
 // actors must not wait for the disk.
-func (d *Divergences) storeMark(file string, wanted func() bool) {
-	d.node.Env.Clock.After(0, func() { d.writeMark(file, wanted) })
+func (d *Set) storeMark(file string, wanted func() bool) {
+	d.env.Clock.After(0, func() { d.writeMark(file, wanted) })
 }
 
-func (d *Divergences) writeMark(file string, wanted func() bool) {
+func (d *Set) writeMark(file string, wanted func() bool) {
 	d.disk.Lock()
 	defer d.disk.Unlock()
-	n := d.node
 	var err error
 	if wanted() {
-		err = wal.ReplaceFile(n.Env.FS, n.DataDir, file, nil)
+		err = wal.ReplaceFile(d.env.FS, d.dir, file, nil)
 	} else {
-		err = n.Env.FS.Remove(path.Join(n.DataDir, file))
+		err = d.env.FS.Remove(path.Join(d.dir, file))
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		n.Env.Log.Warn("cannot update the mark of a divergence; retrying", "file", file, "error", err)
-		n.Env.Clock.After(markRetry, func() { d.writeMark(file, wanted) })
+		d.env.Log.Warn("cannot update the mark of a divergence; retrying", "file", file, "error", err)
+		d.env.Clock.After(markRetry, func() { d.writeMark(file, wanted) })
 	}
 }
 
 // Objectors is the stored set of members that have objected to a metadata leader, and have not agreed with one since.
 // It is not in the metadata log: an entry would be a change that the objector's side lacks.
-type Objectors struct{ d *Divergences }
+type Objectors struct{ d *Set }
 
 // Objectors returns the node's set.
-func (d *Divergences) Objectors() Objectors { return Objectors{d} }
+func (d *Set) Objectors() Objectors { return Objectors{d} }
 
 // List returns the sorted registration numbers.
 func (o Objectors) List() (sorted []wal.ReplicaID) {

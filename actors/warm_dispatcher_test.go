@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestStandbyNeverQueues would hang if an activation waited for a blocked one.
-func TestStandbyNeverQueues(t *testing.T) {
-	s := &standby{work: make(chan func())}
+// TestWarmDispatcherNeverQueues would hang if an activation waited for a blocked one.
+func TestWarmDispatcherNeverQueues(t *testing.T) {
+	s := &warmDispatcher{work: make(chan func())}
 	for range 10 {
 		var started sync.WaitGroup
 		started.Add(3 * keptGoroutines)

@@ -1,4 +1,5 @@
-package actors
+// Package replicaload carries the sizes and traffic of replicas, and the free space of disks, to the autopilot.
+package replicaload
 
 import (
 	"sync"
@@ -8,21 +9,21 @@ import (
 	"chronik/wal"
 )
 
-// ReplicaGone is the size of a replica that has stopped.
-const ReplicaGone = -1
+// Gone is the size of a replica that has stopped.
+const Gone = -1
 
-// Loads collects changes of the replicas' sizes and traffic until the autopilot takes them, so that idle replicas are
-// never asked. It is safe for concurrent use. A nil Loads, which a standalone node has, ignores them.
-type Loads struct {
+// Changes collects changes of the replicas' sizes and traffic until the autopilot takes them, so that idle replicas are
+// never asked. It is safe for concurrent use. A nil Changes, which a standalone node has, ignores them.
+type Changes struct {
 	shards [16]struct {
 		sync.Mutex
-		changes map[wal.GroupID]LoadChange
+		changes map[wal.GroupID]Change
 	}
 	disks atomic.Pointer[map[kafka.NodeID]DiskSpace]
 }
 
-// LoadChange is what happened to one replica.
-type LoadChange struct {
+// Change is what happened to one replica.
+type Change struct {
 	Sized   bool
 	Size    int64
 	Traffic int64 // bytes written and read
@@ -35,12 +36,12 @@ type DiskSpace struct {
 }
 
 // SetSize records a replica's size.
-func (l *Loads) SetSize(g wal.GroupID, bytes int64) { l.add(g, LoadChange{Sized: true, Size: bytes}) }
+func (l *Changes) SetSize(g wal.GroupID, bytes int64) { l.add(g, Change{Sized: true, Size: bytes}) }
 
 // AddTraffic counts bytes that were written to a replica or read from it.
-func (l *Loads) AddTraffic(g wal.GroupID, bytes int) { l.add(g, LoadChange{Traffic: int64(bytes)}) }
+func (l *Changes) AddTraffic(g wal.GroupID, bytes int) { l.add(g, Change{Traffic: int64(bytes)}) }
 
-func (l *Loads) add(g wal.GroupID, c LoadChange) {
+func (l *Changes) add(g wal.GroupID, c Change) {
 	if l == nil {
 		return
 	}
@@ -48,7 +49,7 @@ func (l *Loads) add(g wal.GroupID, c LoadChange) {
 	s.Lock()
 	defer s.Unlock()
 	if s.changes == nil {
-		s.changes = map[wal.GroupID]LoadChange{}
+		s.changes = map[wal.GroupID]Change{}
 	}
 	old := s.changes[g]
 	if !c.Sized {
@@ -59,7 +60,7 @@ func (l *Loads) add(g wal.GroupID, c LoadChange) {
 }
 
 // Take removes the changes and passes them to each, in no particular order.
-func (l *Loads) Take(each func(wal.GroupID, LoadChange)) {
+func (l *Changes) Take(each func(wal.GroupID, Change)) {
 	for i := range l.shards {
 		s := &l.shards[i]
 		s.Lock()
@@ -73,10 +74,10 @@ func (l *Loads) Take(each func(wal.GroupID, LoadChange)) {
 }
 
 // SetDisks publishes the nodes' disks. The caller must not change the map afterwards.
-func (l *Loads) SetDisks(all map[kafka.NodeID]DiskSpace) { l.disks.Store(&all) }
+func (l *Changes) SetDisks(all map[kafka.NodeID]DiskSpace) { l.disks.Store(&all) }
 
 // Disk returns what a node last reported. Only the metadata leader gets reports.
-func (l *Loads) Disk(id kafka.NodeID) DiskSpace {
+func (l *Changes) Disk(id kafka.NodeID) DiskSpace {
 	if l == nil || l.disks.Load() == nil {
 		return DiskSpace{}
 	}

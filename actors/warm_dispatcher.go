@@ -1,0 +1,35 @@
+package actors
+
+import "sync/atomic"
+
+// warmDispatcher is like own, but keeps some goroutines for later activations. The log's actors have thousands a
+// second, and a new goroutine would grow its stack for each.
+type warmDispatcher struct {
+	work    chan func()
+	waiting atomic.Int32
+}
+
+// keptGoroutines is enough for the WAL writer and its rounds.
+const keptGoroutines = 4
+
+// Schedule implements actor.Dispatcher.
+func (d *warmDispatcher) Schedule(f func()) {
+	select {
+	case d.work <- f:
+	default:
+		go d.serve(f)
+	}
+}
+
+func (d *warmDispatcher) serve(f func()) {
+	defer d.waiting.Add(-1)
+	f()
+	for d.waiting.Add(1) <= keptGoroutines {
+		f = <-d.work
+		d.waiting.Add(-1)
+		f()
+	}
+}
+
+// Throughput implements actor.Dispatcher.
+func (*warmDispatcher) Throughput() int { return untilEmpty }
