@@ -11,6 +11,9 @@ func (b *Backoff) Next(first, limit time.Duration) time.Duration {
 	return b.last
 }
 
+// Last returns the latest pause, or 0 after a success.
+func (b *Backoff) Last() time.Duration { return b.last }
+
 // Reset records a success.
 func (b *Backoff) Reset() { b.last = 0 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"chronik/actors/replica"
+	"chronik/protocol/must"
 	"chronik/wal"
 	"chronik/wal/segment"
 )
@@ -20,13 +21,7 @@ type position struct {
 // positionVersion differs from that of a copy from a peer, so that each discards what the other has left.
 const positionVersion = 0x81
 
-func (p *position) encode() []byte {
-	b, err := json.Marshal(p)
-	if err != nil {
-		panic("BUG: the position of a restore does not encode: " + err.Error())
-	}
-	return append([]byte{positionVersion}, b...)
-}
+func (p *position) encode() []byte { return append([]byte{positionVersion}, must.JSON(p)...) }
 
 // resume returns the position at which an unfinished copy can be continued, or the zero position. held may be nil.
 func resume(held *segment.SegmentState) position {

@@ -115,7 +115,7 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 	}
 	p.status.Store(s)
 	lasting := ""
-	if problem != nil && (!objectstore.Retriable(problem.err) || problem.retry == lastRetry) {
+	if problem != nil && (!objectstore.Retriable(problem.err) || problem.retry.Last() == lastRetry) {
 		lasting = fmt.Sprintf("cannot restore %s: %v", problem.birth.Name, problem.err)
 	}
 	reportFailure(&node.Health.Conditions, downloadSubject, lasting)

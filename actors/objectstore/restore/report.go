@@ -5,9 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
@@ -25,6 +24,7 @@ const (
 // leader was elected by a majority, and a replica votes only when it has the whole seed.
 type reporter struct {
 	node   *actors.Node
+	box    *ask.Box
 	ticks  int
 	image  *cluster.Image
 	groups []wal.GroupID // that have seeds in image
@@ -44,8 +44,8 @@ func seeded(im *cluster.Image) (groups []wal.GroupID) {
 }
 
 // tick reports whether seeds are left.
-func (r *reporter) tick(ctx actor.Context) bool {
-	v := r.node.View
+func (r *reporter) tick() bool {
+	ctx, v := r.box.Context(), r.node.View
 	if im := v.Image(); im != r.image {
 		r.follow(im)
 	}
@@ -59,12 +59,8 @@ func (r *reporter) tick(ctx actor.Context) bool {
 	}
 	reportFailure(&r.node.Health.Conditions, inheritSubject, problem)
 	if len(r.done) > 0 {
-		body, err := json.Marshal(&message.Restored{Groups: r.done[:min(len(r.done), maxReport)]})
-		if err != nil {
-			panic("BUG: a command does not encode: " + err.Error())
-		}
-		ctx.Send(r.node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self()},
-			Kind: message.CmdRestored, Body: body, Deadline: r.node.Env.Clock.Now().Add(5 * time.Second)})
+		restored := message.Restored{Groups: r.done[:min(len(r.done), maxReport)]}
+		ask.Propose(r.box, message.CmdRestored, &restored, 5*time.Second, func(json.RawMessage, error) {})
 		r.done = nil // what is lost or left is found again
 	}
 	if r.ticks++; r.ticks%reportTicks == 0 {

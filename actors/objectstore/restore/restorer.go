@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/background"
@@ -48,28 +49,15 @@ type task struct {
 	download
 	at      position // durable
 	writing *part
-	retry   time.Duration // the last pause
+	retry   ask.Backoff
 	due     time.Duration
 	err     error // of the last attempt
 }
 
-type (
-	ticked     struct{}
-	downloaded struct {
-		task *task
-		part *part
-		err  error
-	}
-	loaded struct {
-		point pointID
-		logs  storedLogs
-		err   error
-	}
-)
-
 // restorer is the actor.
 type restorer struct {
 	node     *actors.Node
+	box      *ask.Box
 	progress *Progress
 	tasks    map[wal.GroupID]*task
 	ready    []*task // in the order of their turns
@@ -77,59 +65,50 @@ type restorer struct {
 	active   int
 	points   map[pointID]storedLogs // nil while one is loaded
 	loading  map[pointID][]*task
-	ticking  bool
+	ticking  ask.Handle
 	report   reporter
 }
 
 // New returns the producer of a node's restorer, which keeps progress up to date.
 func New(node *actors.Node, progress *Progress) func() actor.Actor {
 	return func() actor.Actor {
-		return &restorer{node: node, progress: progress, tasks: map[wal.GroupID]*task{},
-			points: map[pointID]storedLogs{}, loading: map[pointID][]*task{}, report: reporter{node: node}}
+		box := node.NewBox()
+		return &restorer{node: node, box: box, progress: progress, tasks: map[wal.GroupID]*task{},
+			points: map[pointID]storedLogs{}, loading: map[pointID][]*task{}, report: reporter{node: node, box: box}}
 	}
 }
 
 // Receive implements actor.Actor.
 func (r *restorer) Receive(ctx actor.Context) {
+	r.box.Receive(ctx)
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		r.progress.register(r.node)
 	case *Wake:
-		r.keepTicking(ctx)
+		r.keepTicking()
 	case *Download:
 		seed := m.Seed.Of(kafka.PartitionIndex(m.Birth.Partition))
 		t := &task{download: download{birth: m.Birth, seed: seed, open: r.open}, at: resume(m.Held)}
 		r.tasks[m.Birth.Group], r.ready = t, append(r.ready, t)
 		r.progress.added()
-		r.keepTicking(ctx)
-	case *loaded:
-		r.loaded(m)
-	case *downloaded:
-		r.downloaded(ctx, m)
+		r.keepTicking()
 	case *message.SegmentWritten:
 		r.written(ctx, m)
 	case *message.DescribeReplicaReply:
 		r.report.described(m)
-	case *ticked:
-		r.tick(ctx)
-	default:
-		return
 	}
 	r.schedule(ctx)
 }
 
 func (r *restorer) open(url string) (objectstore.Store, error) { return r.node.Env.Objects.Open(url) }
 
-func (r *restorer) keepTicking(ctx actor.Context) {
-	if !r.ticking {
-		r.ticking = true
-		root, self := ctx.ActorSystem().Root, ctx.Self()
-		r.node.Env.Clock.After(tickEvery, func() { root.Send(self, &ticked{}) })
+func (r *restorer) keepTicking() {
+	if !r.ticking.Pending() {
+		r.ticking = r.box.After(tickEvery, r.tick)
 	}
 }
 
-func (r *restorer) tick(ctx actor.Context) {
-	r.ticking = false
+func (r *restorer) tick() {
 	now := r.node.Env.Clock.Monotonic()
 	r.failed = slices.DeleteFunc(r.failed, func(t *task) bool {
 		if p := r.partition(t); now < t.due && p != nil && p.Seed != nil {
@@ -139,8 +118,8 @@ func (r *restorer) tick(ctx actor.Context) {
 		return true
 	})
 	r.progress.publish(r.node, r.tasks)
-	if seeds := r.report.tick(ctx); seeds || len(r.tasks) > 0 {
-		r.keepTicking(ctx)
+	if seeds := r.report.tick(); seeds || len(r.tasks) > 0 {
+		r.keepTicking()
 	}
 }
 
@@ -172,8 +151,8 @@ func (r *restorer) schedule(ctx actor.Context) {
 			r.end(ctx, t, &segment.SegmentState{Copy: &segment.SegmentState{}})
 		} else if r.node.Env.Objects == nil {
 			r.fail(t, errNoStore)
-		} else if t.log != nil || r.findLog(ctx, t) {
-			r.start(ctx, t)
+		} else if t.log != nil || r.findLog(t) {
+			r.start(t)
 		}
 	}
 }
@@ -187,7 +166,7 @@ func lane(t *task) objectstore.Lane {
 }
 
 // findLog looks a task's log up in its point. If that is not loaded yet, the task waits for it.
-func (r *restorer) findLog(ctx actor.Context, t *task) bool {
+func (r *restorer) findLog(t *task) bool {
 	id := pointID{t.seed.Source, t.seed.Point}
 	if logs := r.points[id]; logs != nil {
 		log, err := logs.find(t.seed, t.birth.Partition)
@@ -197,59 +176,58 @@ func (r *restorer) findLog(ctx actor.Context, t *task) bool {
 		return err == nil
 	}
 	if r.loading[id] = append(r.loading[id], t); len(r.loading[id]) == 1 {
-		root, self, open := ctx.ActorSystem().Root, ctx.Self(), r.open
 		r.node.Env.Objects.Go(lane(t), func(job context.Context) {
-			logs, err := loadLogs(job, open, id)
-			root.Send(self, &loaded{id, logs, err})
+			logs, err := loadLogs(job, r.open, id)
+			r.box.Post(func() { r.loaded(id, logs, err) })
 		})
 	}
 	return false
 }
 
-func (r *restorer) loaded(m *loaded) {
-	waiting := r.loading[m.point]
-	delete(r.loading, m.point)
-	if m.err != nil {
+func (r *restorer) loaded(point pointID, logs storedLogs, err error) {
+	waiting := r.loading[point]
+	delete(r.loading, point)
+	if err != nil {
 		for _, t := range waiting {
-			if t.log, _ = m.logs.find(t.seed, t.birth.Partition); t.log != nil { // its own part is intact
+			if t.log, _ = logs.find(t.seed, t.birth.Partition); t.log != nil { // its own part is intact
 				r.ready = append(r.ready, t)
 			} else {
-				r.fail(t, m.err)
+				r.fail(t, err)
 			}
 		}
 		return
 	}
-	r.points[m.point], r.ready = m.logs, append(waiting, r.ready...)
+	r.points[point], r.ready = logs, append(waiting, r.ready...)
 	for _, t := range r.ready { // so that the total is known from the start
-		if t.log == nil && (pointID{t.seed.Source, t.seed.Point}) == m.point {
-			t.log, _ = m.logs.find(t.seed, t.birth.Partition) // findLog reports the error
+		if t.log == nil && (pointID{t.seed.Source, t.seed.Point}) == point {
+			t.log, _ = logs.find(t.seed, t.birth.Partition) // findLog reports the error
 		}
 	}
 }
 
-func (r *restorer) start(ctx actor.Context, t *task) {
+func (r *restorer) start(t *task) {
 	r.active++
 	t.readers = min(r.active+len(r.ready), r.width())
-	root, self, from := ctx.ActorSystem().Root, ctx.Self(), t.at
+	from := t.at
 	r.node.Env.Objects.Go(lane(t), func(job context.Context) {
 		if t.seed.Source == "" { // a topic in a running cluster
 			job = r.node.PacedTransfers(job, background.Download)
 		}
 		p, err := t.next(job, from)
-		root.Send(self, &downloaded{t, p, err})
+		r.box.Post(func() { r.downloaded(t, p, err) })
 	})
 }
 
-func (r *restorer) downloaded(ctx actor.Context, m *downloaded) {
-	t := m.task
-	if m.err != nil {
+func (r *restorer) downloaded(t *task, p *part, err error) {
+	if err != nil {
 		r.active--
-		r.fail(t, m.err)
+		r.fail(t, err)
 		return
 	}
-	t.writing = m.part
+	t.writing = p
+	ctx := r.box.Context()
 	ctx.Send(r.node.SegmentWriter, &message.WriteSegment{Owner: ctx.Self(), Token: uint64(t.birth.Group),
-		Append: m.part.SegmentAppend, Unpaced: t.seed.Source != ""})
+		Append: p.SegmentAppend, Unpaced: t.seed.Source != ""})
 }
 
 func (r *restorer) written(ctx actor.Context, m *message.SegmentWritten) {
@@ -262,7 +240,8 @@ func (r *restorer) written(ctx actor.Context, m *message.SegmentWritten) {
 		r.fail(t, m.Err)
 		return
 	}
-	t.at, t.err, t.retry = p.position, nil, 0
+	t.at, t.err = p.position, nil
+	t.retry.Reset()
 	if p.Hold {
 		r.ready = slices.Insert(r.ready, 0, t) // a partition that is whole can serve
 		return
@@ -274,8 +253,7 @@ func (r *restorer) written(ctx actor.Context, m *message.SegmentWritten) {
 
 func (r *restorer) fail(t *task, err error) {
 	t.stop()
-	t.err, t.retry = err, min(max(2*t.retry, firstRetry), lastRetry)
-	t.due = r.node.Env.Clock.Monotonic() + t.retry
+	t.err, t.due = err, r.node.Env.Clock.Monotonic()+t.retry.Next(firstRetry, lastRetry)
 	r.failed = append(r.failed, t)
 	r.progress.failed(r.node, t)
 }
