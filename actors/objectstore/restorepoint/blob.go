@@ -9,6 +9,7 @@ import (
 	"io"
 
 	"chronik/actors/objectstore"
+	"chronik/protocol/must"
 )
 
 const (
@@ -33,7 +34,7 @@ func (w *blobWriter) add(v any) {
 	if w.zip == nil {
 		w.zip, _ = gzip.NewWriterLevel(&w.buffer, gzip.BestSpeed)
 	}
-	_, _ = w.zip.Write(append(mustJSON(v), '\n'))
+	_, _ = w.zip.Write(append(must.JSON(v), '\n'))
 }
 
 func (w *blobWriter) store(ctx context.Context, s objectstore.Store, id, kind string) (Blob, error) {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"chronik/actors/objectstore"
+	"chronik/protocol/must"
 	"chronik/wal"
 	"chronik/wal/remote"
 )
@@ -142,14 +143,6 @@ func hashOf(b []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-func mustJSON(v any) []byte {
-	b, err := json.Marshal(v)
-	if err != nil {
-		panic("BUG: a restore point does not encode: " + err.Error())
-	}
-	return b
-}
-
 func corrupt(key, format string, args ...any) error {
 	return fmt.Errorf("object %s is %w: %s", key, ErrCorrupt, fmt.Sprintf(format, args...))
 }
@@ -176,8 +169,8 @@ func put(ctx context.Context, s objectstore.Store, key string, b []byte) error {
 
 // Commit writes the manifest, which makes the point exist. It may be repeated.
 func (m *Manifest) Commit(ctx context.Context, s objectstore.Store) error {
-	point := mustJSON(m)
-	b := mustJSON(envelope{version, hashOf(point), point})
+	point := must.JSON(m)
+	b := must.JSON(envelope{version, hashOf(point), point})
 	if err := put(ctx, s, PointsDir+m.ID, b); err != nil || m.Sequence == 0 {
 		return err
 	}

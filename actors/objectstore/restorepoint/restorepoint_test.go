@@ -14,6 +14,7 @@ import (
 	"chronik/actors/objectstore"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
+	"chronik/protocol/must"
 	"chronik/wal/remote"
 )
 
@@ -231,8 +232,8 @@ func TestSeal(t *testing.T) {
 }
 
 func FuzzManifest(f *testing.F) {
-	point := mustJSON(&Manifest{ID: "id"})
-	f.Add(mustJSON(envelope{version, hashOf(point), point}))
+	point := must.JSON(&Manifest{ID: "id"})
+	f.Add(must.JSON(envelope{version, hashOf(point), point}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if m, err := decodeManifest(PointsDir, "id", b); err == nil && m.ID != "id" {
 			t.Errorf("accepted %+v", m)

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"chronik/actors/ask"
 	"chronik/actors/objectstore"
 )
 
@@ -17,8 +18,9 @@ const (
 
 // Retry repeats requests while they fail for a reason that may pass.
 func Retry(ctx context.Context, c *objectstore.Client, outage time.Duration, requests func() error) error {
-	for pause := 250 * time.Millisecond; ; pause = min(2*pause, 4*time.Second) {
-		err := requests()
+	var backoff ask.Backoff
+	for {
+		err, pause := requests(), backoff.Next(250*time.Millisecond, 4*time.Second)
 		lasting := !objectstore.Retriable(err) || errors.Is(err, objectstore.ErrFenced)
 		if lasting || outage <= 0 || c.Sleep(ctx, pause) != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"chronik/actors/objectstore"
+	"chronik/protocol/must"
 )
 
 // maxVerdictPacks bounds a verdict's size.
@@ -51,7 +52,7 @@ func StoreVerdict(ctx context.Context, s objectstore.Store, r *Report, thorough 
 			v.Packs = slices.Compact(slices.Sorted(slices.Values(append(v.Packs, old.Packs...))))
 		}
 		v.Packs = v.Packs[max(0, len(v.Packs)-maxVerdictPacks):]
-		return put(ctx, s, CorruptDir+r.ID, mustJSON(v))
+		return put(ctx, s, CorruptDir+r.ID, must.JSON(v))
 	case err == nil && thorough:
 		return s.Delete(ctx, CorruptDir+r.ID)
 	}
