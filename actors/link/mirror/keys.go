@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/link/mirror/keycheck"
 	"chronik/actors/message"
@@ -55,24 +56,20 @@ func (p *partition) keyReport() *message.MirrorKeys {
 }
 
 func (d *keyDoubt) backOff(now time.Duration) {
-	d.backoff = min(max(2*d.backoff, minCompareBackoff), maxCompareBackoff)
-	d.retryAt = now + d.backoff
+	d.retryAt = now + d.backoff.Next(minCompareBackoff, maxCompareBackoff)
 }
 
 // keyChecks compares the keys of the node's doubted partitions with their sources, one at a time.
 type keyChecks struct {
 	manager *manager
 	waiting partitionSet
-	timer   bool
+	timer   ask.Handle
 
 	running *partition // nil if there is no comparison
 	checker *actor.PID
-	token   uint64
+	result  ask.Handle
 	upTo    kafka.Offset // of the job
 }
-
-// compareDue makes keyChecks look at the waiting partitions.
-type compareDue struct{}
 
 // request has a partition compared, if it needs that.
 func (c *keyChecks) request(p *partition) {
@@ -87,12 +84,10 @@ func (c *keyChecks) needs(p *partition) bool {
 }
 
 func (c *keyChecks) schedule() {
-	if c.timer || c.running != nil || len(c.waiting) == 0 {
+	if c.timer.Pending() || c.running != nil || len(c.waiting) == 0 {
 		return
 	}
-	c.timer = true
-	root, self := c.manager.node.Runtime.System.Root, c.manager.ctx.Self()
-	c.manager.node.Env.Clock.After(compareEvery, func() { root.Send(self, &compareDue{}) })
+	c.timer = c.manager.box.After(compareEvery, c.advance)
 }
 
 // advance begins the next comparison, if one can.
@@ -113,14 +108,17 @@ func (c *keyChecks) advance() {
 		return
 	}
 	m := c.manager
-	c.token++
 	c.upTo = next.keys.upTo
 	next.keys.unstable = next.position.Stable < c.upTo
-	job := keycheck.Job{ReplyTo: message.ReplyTo{PID: m.ctx.Self(), Token: c.token}, Topic: next.topic.Name,
+	job := keycheck.Job{Topic: next.topic.Name,
 		Partition: next.index, Group: next.group, Epoch: next.epoch, UpTo: c.upTo, Source: m.sourceReader(),
 		BytesPerSecond: next.source.link.BytesPerSecond, Memory: c.memory()}
 	m.memory.limit -= job.Memory
-	c.running, c.checker = next, m.ctx.Spawn(m.node.Runtime.Props(actors.KindMirror, keycheck.New(m.node, job)))
+	c.running, c.checker = next, m.ctx.Spawn(m.node.Runtime.Props(actors.KindMirror, keycheck.New(m.node)))
+	c.result = ask.For(m.box, c.checker, ask.NoDeadline, func(to message.ReplyTo) *keycheck.Job {
+		job.ReplyTo = to
+		return &job
+	}, func(r *keycheck.Result, _ error) { c.finished(next, r) })
 }
 
 func (c *keyChecks) memory() int64 { return c.manager.node.Budget.Mirrors() / 4 }
@@ -128,6 +126,7 @@ func (c *keyChecks) memory() int64 { return c.manager.node.Budget.Mirrors() / 4 
 // cancel ends a partition's comparison, if it has one.
 func (c *keyChecks) cancel(p *partition) {
 	if c.running == p {
+		c.result.Cancel()
 		c.manager.ctx.Stop(c.checker)
 		c.manager.memory.limit += c.memory()
 		c.running = nil
@@ -135,11 +134,7 @@ func (c *keyChecks) cancel(p *partition) {
 	}
 }
 
-func (c *keyChecks) finished(r *keycheck.Result) {
-	p := c.running
-	if p == nil || r.Token != c.token {
-		return
-	}
+func (c *keyChecks) finished(p *partition, r *keycheck.Result) {
 	c.cancel(p)
 	log := c.manager.node.Env.Log.With("link", p.source.link.Name, "topic", p.topic.Name, "partition", p.index)
 	p.keys.difference, p.keys.err = r.Difference, r.Err
@@ -149,7 +144,7 @@ func (c *keyChecks) finished(r *keycheck.Result) {
 	case r.Difference != "":
 		log.Error("compacted mirror differs from its source", "error", r.Difference)
 	case r.To < c.upTo:
-		if p.keys.backoff > 0 { // most transactions end before the second attempt
+		if p.keys.backoff.Failing() { // most transactions end before the second attempt
 			p.keys.err = fmt.Errorf("a transaction is open since offset %d", r.To)
 		}
 		p.keys.backOff(now)

@@ -8,11 +8,11 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/link/kafkaclient"
 	"chronik/actors/link/linkverify"
 	"chronik/actors/link/logdiff"
-	"chronik/actors/link/mirror/keycheck"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -20,6 +20,7 @@ import (
 
 type manager struct {
 	node  *actors.Node
+	box   *ask.Box
 	ctx   actor.Context
 	image *cluster.Image // the one that partitions and sources follow
 
@@ -46,8 +47,8 @@ type pendingAppend struct {
 // New returns the producer of a node's mirror manager.
 func New(node *actors.Node) func() actor.Actor {
 	return func() actor.Actor {
-		m := &manager{node: node, partitions: map[wal.GroupID]*partition{}, sources: map[string]*source{},
-			memory: memory{limit: node.Budget.Mirrors()}, appends: map[uint64]pendingAppend{}}
+		m := &manager{node: node, box: node.NewBox(), partitions: map[wal.GroupID]*partition{},
+			sources: map[string]*source{}, memory: memory{limit: node.Budget.Mirrors()}, appends: map[uint64]pendingAppend{}}
 		m.keyChecks = keyChecks{manager: m, waiting: partitionSet{}}
 		return m
 	}
@@ -56,6 +57,7 @@ func New(node *actors.Node) func() actor.Actor {
 // Receive implements actor.Actor.
 func (m *manager) Receive(ctx actor.Context) {
 	m.ctx = ctx
+	m.box.Receive(ctx)
 	switch x := ctx.Message().(type) {
 	case *kafkaclient.Event:
 		x.Run()
@@ -80,11 +82,6 @@ func (m *manager) Receive(ctx actor.Context) {
 		m.describe(x)
 	case *message.ReadSource:
 		ctx.Send(m.sourceReader(), x)
-	case *compareDue:
-		m.keyChecks.timer = false
-		m.keyChecks.advance()
-	case *keycheck.Result:
-		m.keyChecks.finished(x)
 	case *actor.Stopping:
 		for _, name := range slices.Sorted(maps.Keys(m.sources)) {
 			m.sources[name].client.Close()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 )
@@ -57,7 +58,7 @@ type keyDoubt struct {
 	difference string
 	err        error
 	unstable   bool // a transaction below upTo was open in the mirror; its end cuts the backoff short
-	backoff    time.Duration
+	backoff    ask.Backoff
 	retryAt    time.Duration
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/link/logdiff"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
@@ -37,48 +38,32 @@ type Result struct {
 	Err        error
 }
 
-// timedOut is the reply to a request that got none.
-type timedOut struct{ token uint64 }
-
 type checker struct {
 	Job
 	node *actors.Node
-	ctx  actor.Context
+	box  *ask.Box
 
 	resume  func() (struct{}, bool)
 	stop    func()
 	suspend func(struct{}) bool
-	request uint64 // the token that the coroutine waits for
 }
 
-// New returns the producer of the actor for a job.
-func New(node *actors.Node, job Job) func() actor.Actor {
-	return func() actor.Actor { return &checker{Job: job, node: node} }
+// New returns the producer of an actor that takes one Job.
+func New(node *actors.Node) func() actor.Actor {
+	return func() actor.Actor { return &checker{node: node, box: node.NewBox(), stop: func() {}} }
 }
 
 // Receive implements actor.Actor.
 func (c *checker) Receive(ctx actor.Context) {
-	c.ctx = ctx
-	var token uint64
+	c.box.Receive(ctx)
 	switch m := ctx.Message().(type) {
-	case *actor.Started:
+	case *Job:
+		c.Job = *m
 		c.resume, c.stop = iter.Pull(c.run)
 		c.resume()
 	case *actor.Stopping:
+		c.box.Close()
 		c.stop()
-	case *timedOut:
-		token = m.token
-	case *message.ReadSourceReply:
-		token = m.Token
-	case *message.FetchReply:
-		token = m.Token
-	case *message.ColdRead:
-		token = m.Token
-	case *message.RemoteReady:
-		token = m.Token
-	}
-	if token != 0 && token == c.request {
-		c.resume()
 	}
 }
 
@@ -94,20 +79,11 @@ func (c *checker) run(suspend func(struct{}) bool) {
 			break
 		}
 	}
-	c.Send(c.ctx, &Result{Answered: message.Answered{Token: c.Token}, To: kafka.Offset(got.To), Difference: got.Difference, Err: err})
+	c.Send(c.box.Context(), &Result{Answered: message.Answered{Token: c.Token}, To: kafka.Offset(got.To), Difference: got.Difference, Err: err})
 }
 
-// next returns the address for the reply to the next request.
-func (c *checker) next() message.ReplyTo {
-	c.request++
-	return message.ReplyTo{PID: c.ctx.Self(), Token: c.request}
-}
-
-// await suspends the coroutine until the latest request has a reply, which is then the actor's message.
-func (c *checker) await(timeout time.Duration) error {
-	root, self, token := c.node.Runtime.System.Root, c.ctx.Self(), c.request
-	cancel := c.node.Env.Clock.After(timeout, func() { root.Send(self, &timedOut{token}) })
-	defer cancel()
+// await suspends the coroutine until a callback resumes it.
+func (c *checker) await() error {
 	if !c.suspend(struct{}{}) {
 		return context.Canceled
 	}
@@ -115,20 +91,21 @@ func (c *checker) await(timeout time.Duration) error {
 }
 
 func (c *checker) sleep(d time.Duration) error {
-	c.next()
-	return c.await(d)
+	c.box.After(d, func() { c.resume() })
+	return c.await()
 }
 
-// ask sends a request that was addressed with next, and waits for the reply. to may be nil.
-func ask[Reply any](c *checker, to *actor.PID, request any) (*Reply, error) {
-	if to != nil {
-		c.ctx.Send(to, request)
+// request is ask.For that waits for the reply. to may be nil.
+func request[R message.Reply, Q any](c *checker, to *actor.PID, build func(message.ReplyTo) Q) (reply R, err error) {
+	ask.For(c.box, to, message.ReadSourceTimeout, build, func(r R, failure error) {
+		reply = r
+		if failure != nil {
+			err = errTimeout
+		}
+		c.resume()
+	})
+	if canceled := c.await(); canceled != nil {
+		return reply, canceled
 	}
-	if err := c.await(message.ReadSourceTimeout); err != nil {
-		return nil, err
-	}
-	if reply, ok := c.ctx.Message().(*Reply); ok {
-		return reply, nil
-	}
-	return nil, errTimeout
+	return reply, err
 }

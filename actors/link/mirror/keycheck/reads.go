@@ -42,8 +42,10 @@ func (c *checker) retrying(side string, read func(offset int64) (message.LogChun
 
 func (c *checker) readSource(offset int64) (chunk message.LogChunk, err error) {
 	for range emptyReads {
-		got, err := ask[message.ReadSourceReply](c, c.Source, &message.ReadSource{ReplyTo: c.next(),
-			LinkReadRequest: message.LinkReadRequest{Topic: c.Topic, Partition: c.Partition, Offset: offset, Records: true}})
+		got, err := request[*message.ReadSourceReply](c, c.Source, func(to message.ReplyTo) *message.ReadSource {
+			return &message.ReadSource{ReplyTo: to,
+				LinkReadRequest: message.LinkReadRequest{Topic: c.Topic, Partition: c.Partition, Offset: offset, Records: true}}
+		})
 		if err != nil {
 			return chunk, err
 		}
@@ -71,9 +73,11 @@ func (c *checker) pace(bytes int) error {
 }
 
 func (c *checker) readMirror(offset int64) (chunk message.LogChunk, err error) {
-	plan, err := ask[message.FetchReply](c, c.node.View.Replica(c.Group), &message.Fetch{ReplyTo: c.next(),
-		Offset: kafka.Offset(offset), MaxBytes: logdiff.FetchBytes, MinOne: true, ReadCommitted: true,
-		LeaderEpoch: c.Epoch, LastFetchedEpoch: kafka.NoLeaderEpoch})
+	plan, err := request[*message.FetchReply](c, c.node.View.Replica(c.Group), func(to message.ReplyTo) *message.Fetch {
+		return &message.Fetch{ReplyTo: to,
+			Offset: kafka.Offset(offset), MaxBytes: logdiff.FetchBytes, MinOne: true, ReadCommitted: true,
+			LeaderEpoch: c.Epoch, LastFetchedEpoch: kafka.NoLeaderEpoch}
+	})
 	if err != nil {
 		return chunk, err
 	}
@@ -84,7 +88,9 @@ func (c *checker) readMirror(offset int64) (chunk message.LogChunk, err error) {
 	switch {
 	case plan.Cold != nil:
 		searched = plan.Cold.To
-		read, err = ask[message.ColdRead](c, c.node.SegmentReader, &message.ReadCold{ReplyTo: c.next(), Range: *plan.Cold})
+		read, err = request[*message.ColdRead](c, c.node.SegmentReader, func(to message.ReplyTo) *message.ReadCold {
+			return &message.ReadCold{ReplyTo: to, Range: *plan.Cold}
+		})
 	case plan.Remote != nil:
 		searched = plan.Remote.To
 		read, err = c.readRemote(plan.Remote)
@@ -112,16 +118,18 @@ func (c *checker) readMirror(offset int64) (chunk message.LogChunk, err error) {
 }
 
 func (c *checker) readRemote(r *message.RemoteRange) (*message.ColdRead, error) {
-	ready, err := ask[message.RemoteReady](c, c.node.RemoteReader,
-		&message.AwaitRemote{ReplyTo: c.next(), Range: *r, Wait: message.ReadSourceTimeout / 2})
+	ready, err := request[*message.RemoteReady](c, c.node.RemoteReader, func(to message.ReplyTo) *message.AwaitRemote {
+		return &message.AwaitRemote{ReplyTo: to, Range: *r, Wait: message.ReadSourceTimeout / 2}
+	})
 	if err != nil {
 		return nil, err
 	}
 	if ready.Err != nil {
 		return nil, ready.Err
 	}
-	read, err := ask[message.ColdRead](c, c.node.RemoteReader,
-		&message.ReadRemote{ReplyTo: c.next(), Range: *r, MaxBytes: logdiff.FetchBytes, MinOne: true})
+	read, err := request[*message.ColdRead](c, c.node.RemoteReader, func(to message.ReplyTo) *message.ReadRemote {
+		return &message.ReadRemote{ReplyTo: to, Range: *r, MaxBytes: logdiff.FetchBytes, MinOne: true}
+	})
 	if err == nil && read.Pending {
 		err = errTimeout
 	}
