@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"chronik/actors/ask"
 	"chronik/protocol"
 )
 
@@ -27,7 +28,7 @@ type conn struct {
 	connecting bool // a session is about to be opened
 	closed     bool
 
-	backoff time.Duration
+	backoff ask.Backoff
 	retryAt time.Duration
 	turn    int      // for Any: which address comes first
 	untried []string // addresses that are left in this attempt
@@ -132,8 +133,8 @@ func (c *conn) endSession() []*call {
 }
 
 func (c *conn) failAll(written []*call, err error) {
-	c.backoff = min(max(2*c.backoff, minBackoff), maxBackoff)
-	c.retryAt = c.client.env.Clock.Monotonic() + c.backoff - time.Duration(c.client.rand.Int64N(int64(c.backoff/4)))
+	pause := c.backoff.Next(minBackoff, maxBackoff)
+	c.retryAt = c.client.env.Clock.Monotonic() + pause - time.Duration(c.client.rand.Int64N(int64(pause/4)))
 	all := slices.Concat(written, c.waiting)
 	c.waiting = nil
 	for _, r := range all {

@@ -127,7 +127,7 @@ func (s *session) read(f env.Frame) {
 		s.resetDeadline()
 	}
 	if s.ready {
-		s.conn.backoff = 0
+		s.conn.backoff.Reset()
 	}
 	if m, ok := r.response.(*kmsg.MetadataResponse); ok && s.verified {
 		s.client.learnBrokers(m)
