@@ -88,15 +88,17 @@ func rejoin(r *runner, found []*sourceTopic, done func(error)) {
 	var roles admincall.LinkRolesResponse
 	var c *message.AlterLink
 	var steps []step
+	var twins []*sourceTopic
 	if !r.link.Passive {
-		steps = append(steps, func(next func(error)) {
-			checkTwins(r.host, r.client, r.link, found, func(_ admincall.LinkRolesResponse, err error) { next(err) })
-		})
+		twins = writableTwins(r.image(), found)
 	}
-	if len(fenced) > 0 && r.link.Chronik {
+	if r.link.Chronik && len(twins)+len(fenced) > 0 {
 		steps = append(steps, func(next func(error)) {
 			r.roles(func(got admincall.LinkRolesResponse, err error) {
-				roles = got
+				if err == nil {
+					roles = got
+					judgeTwins(r.image(), r.link, twins, roles)
+				}
 				next(err)
 			})
 		})
