@@ -14,9 +14,15 @@ import (
 // demote is an operator's consent to follow the source with topics that are writable here. It only fences them;
 // rejoin does the rest.
 func (s *service) demote(req *admincall.LinkSelection, reply func(admincall.LinkOutcome, error)) {
-	s.withSource(req, reply, func(r *runner, _ *kafkaclient.Client, found []*sourceTopic, roles admincall.LinkRolesResponse,
-		done func(admincall.LinkOutcome, error)) {
-		im, out := s.image(), admincall.LinkOutcome{Topics: []string{}}
+	r, err := s.unpaused(req.Name)
+	if err != nil {
+		reply(admincall.LinkOutcome{}, err)
+		return
+	}
+	out := admincall.LinkOutcome{Topics: []string{}}
+	s.withSource(r, req.Topics, func(err error) { reply(out, err) }, func(_ *kafkaclient.Client, found []*sourceTopic,
+		roles admincall.LinkRolesResponse, done func(error)) {
+		im := s.image()
 		judgeTwins(im, r.link, writableTwins(im, found), roles)
 		var ts topics
 		for _, x := range found {
@@ -32,10 +38,10 @@ func (s *service) demote(req *admincall.LinkSelection, reply func(admincall.Link
 		}
 		out.Topics = append(out.Topics, ts.names()...)
 		if req.DryRun || len(ts) == 0 {
-			done(out, nil)
+			done(nil)
 			return
 		}
-		s.alter(planDemotion(r.link, ts, roles), func(err error) { done(out, err) })
+		s.alter(planDemotion(r.link, ts, roles), done)
 	})
 }
 
@@ -62,57 +68,44 @@ func planDemotion(l *cluster.ClusterLink, ts topics, roles admincall.LinkRolesRe
 	return c
 }
 
-// sourceUser gets the selected topics of the source, and on Chronik their roles.
-type sourceUser func(r *runner, c *kafkaclient.Client, found []*sourceTopic, roles admincall.LinkRolesResponse,
-	done func(admincall.LinkOutcome, error))
-
-// withSource serves a call from what the source says now.
-func (s *service) withSource(req *admincall.LinkSelection, reply func(admincall.LinkOutcome, error), use sourceUser) {
-	r := s.runners[req.Name]
-	pattern, err := cluster.TopicPattern(req.Topics)
-	switch {
+// unpaused returns the runner of a link that exists and is not paused.
+func (s *service) unpaused(name string) (*runner, error) {
+	switch r := s.runners[name]; {
 	case r == nil || r.link == nil:
-		err = errNoLink(req.Name)
+		return nil, errNoLink(name)
 	case r.link.Paused:
-		err = errPaused
+		return nil, errPaused
+	default:
+		return r, nil
 	}
-	if err != nil {
-		reply(admincall.LinkOutcome{}, err)
-		return
-	}
-	var out admincall.LinkOutcome
-	s.askSource(r.link, func(err error) { reply(out, err) },
-		func(c *kafkaclient.Client, found []*sourceTopic, roles admincall.LinkRolesResponse, next func(error)) {
-			if r.closed {
-				next(fmt.Errorf("link %s was changed meanwhile; try again", r.name))
-				return
-			}
-			found = slices.DeleteFunc(found, func(x *sourceTopic) bool { return !pattern.MatchString(x.Name) })
-			use(r, c, found, roles, func(result admincall.LinkOutcome, err error) {
-				out = result
-				next(err)
-			})
-		})
 }
 
-// askSource calls use with the source's present topics, and on Chronik their roles.
-func (s *service) askSource(l *cluster.ClusterLink, done func(error),
+// withSource calls use with the source's present topics that match a pattern, and on Chronik their roles.
+func (s *service) withSource(r *runner, topics string, done func(error),
 	use func(c *kafkaclient.Client, found []*sourceTopic, roles admincall.LinkRolesResponse, done func(error))) {
+	pattern, err := cluster.TopicPattern(topics)
+	if err != nil {
+		done(err)
+		return
+	}
+	l := r.link
 	s.withClient(l, done, func(c *kafkaclient.Client, finish func(error)) {
 		survey(s.host, c, l, func(found []*sourceTopic, _ []string, err error) {
-			switch {
-			case err != nil:
-				finish(err)
-			case !l.Chronik:
-				use(c, found, admincall.LinkRolesResponse{}, finish)
-			default:
-				askRoles(s.host, c, func(roles admincall.LinkRolesResponse, err error) {
-					if err != nil {
-						finish(err)
-						return
-					}
+			answered := func(roles admincall.LinkRolesResponse, err error) {
+				switch {
+				case err != nil:
+					finish(err)
+				case r.closed:
+					finish(fmt.Errorf("link %s was changed meanwhile; try again", r.name))
+				default:
+					found = slices.DeleteFunc(found, func(x *sourceTopic) bool { return !pattern.MatchString(x.Name) })
 					use(c, found, roles, finish)
-				})
+				}
+			}
+			if err == nil && l.Chronik {
+				askRoles(s.host, c, answered)
+			} else {
+				answered(admincall.LinkRolesResponse{}, err)
 			}
 		})
 	})

@@ -15,18 +15,23 @@ import (
 
 // endDrill replaces the topics that a drill has promoted with new mirrors.
 func (s *service) endDrill(req *admincall.LinkSelection, reply func(admincall.LinkOutcome, error)) {
-	s.withSource(req, reply, func(r *runner, c *kafkaclient.Client, found []*sourceTopic, roles admincall.LinkRolesResponse,
-		done func(admincall.LinkOutcome, error)) {
+	r, err := s.unpaused(req.Name)
+	if err != nil {
+		reply(admincall.LinkOutcome{}, err)
+		return
+	}
+	e := drillEnd{out: admincall.LinkOutcome{Topics: []string{}}}
+	s.withSource(r, req.Topics, func(err error) { reply(e.out, err) }, func(c *kafkaclient.Client, found []*sourceTopic,
+		roles admincall.LinkRolesResponse, done func(error)) {
 		drilled, err := r.linked.ofDrills().matching(req.Topics)
-		e := drillEnd{roles: roles, out: admincall.LinkOutcome{Topics: []string{}}}
 		if err != nil || len(drilled) == 0 {
-			done(e.out, err)
+			done(err)
 			return
 		}
 		indexes := drilled.indexes()
 		found = slices.DeleteFunc(found, func(x *sourceTopic) bool { return indexes[x.Name] == nil || x.relation != promoted })
-		e.source = byName(found)
-		sequence(func(err error) { done(e.out, err) },
+		e.source, e.roles = byName(found), roles
+		sequence(done,
 			func(next func(error)) { readConfigs(c, newConfigMapper(s.node.Config(), r.link), found, next) },
 			func(next func(error)) {
 				c.EpochEnds(indexes, lastEpochs(drilled), func(ends map[kafkaclient.Partition]kafkaclient.Offset) {

@@ -28,7 +28,7 @@ func (s *service) checkFenced(req *admincall.LinkPromoteRequest, r *runner, ts t
 		done(errNoLink(r.name))
 		return
 	}
-	s.askSource(l, done, func(c *kafkaclient.Client, found []*sourceTopic, roles admincall.LinkRolesResponse, next func(error)) {
+	s.withSource(r, "", done, func(c *kafkaclient.Client, found []*sourceTopic, roles admincall.LinkRolesResponse, next func(error)) {
 		judge := func(denials []acl.ACL, _ error) { // a failed read shows no denial
 			source := byName(found)
 			next(refuseUnfenced(l, req.Accept, slices.DeleteFunc(earlier, func(t *cluster.Topic) bool {
