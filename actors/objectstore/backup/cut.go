@@ -29,7 +29,6 @@ type cut struct {
 	nodes   map[wal.ReplicaID]kafka.NodeID
 	request *frame                          // the step under way
 	pending map[wal.ReplicaID]time.Duration // who has not finished it, and was last heard when
-	barrier uint64                          // the token of the metadata barrier under way
 	next    func()
 	holding bool
 	ended   bool
@@ -73,7 +72,7 @@ func (c *cut) start() {
 				return
 			}
 			if c.holding = first.Topics[transaction.TopicName] != nil; c.holding {
-				c.after(hold, func() { c.expired(hold) })
+				c.box.After(hold, func() { c.expired(hold) })
 			}
 			c.askLeaders(frame{Step: stepHold, Hold: hold}, first, transactionsTopic)
 		},
@@ -150,20 +149,15 @@ func (c *cut) awaited() string {
 
 // catchUp continues when this node's image has everything that is committed.
 func (c *cut) catchUp() {
-	c.barrier = c.tokens(1)
-	c.ctx.Send(c.node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: c.self, Token: c.barrier},
-		Kind: message.CmdBarrier, Deadline: c.node.Env.Clock.Now().Add(stepTimeout)})
-}
-
-func (c *cut) caughtUp(r *message.MetaCommandReply) {
-	switch {
-	case c.ended || r.Token != c.barrier:
-	case !r.Caught():
-		c.end(fmt.Errorf("the metadata quorum does not answer: %v", r.Reason))
-	default:
-		c.barrier = 0
-		c.next()
-	}
+	c.box.Command(message.MetaCommand{Kind: message.CmdBarrier}, stepTimeout, func(r *message.MetaCommandReply) {
+		switch {
+		case c.ended:
+		case !r.Caught():
+			c.end(fmt.Errorf("the metadata quorum does not answer: %v", r.Reason))
+		default:
+			c.next()
+		}
+	})
 }
 
 func (c *cut) begin(im *cluster.Image) {

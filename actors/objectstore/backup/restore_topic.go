@@ -16,6 +16,7 @@ import (
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
+	"chronik/protocol/must"
 )
 
 const (
@@ -32,17 +33,6 @@ var errUnwatched = errors.New("nobody waits for the command any more")
 // moment that the metadata name it.
 type topicRestores struct {
 	choosing, deleting int
-	commands           map[uint64]func(*message.MetaCommandReply)
-}
-
-// answered reports whether a reply is to the command of a restore.
-func (rs *topicRestores) answered(m *message.MetaCommandReply) bool {
-	then := rs.commands[m.Token]
-	if then != nil {
-		delete(rs.commands, m.Token)
-		then(m)
-	}
-	return then != nil
 }
 
 // topicRestore is one run of `backup restore-topic`.
@@ -81,7 +71,7 @@ func (x *topicRestore) fail(err error) {
 func (x *topicRestore) plan() {
 	c := x.c
 	if c.restores.deleting > 0 {
-		c.after(restorePoll, x.plan)
+		c.box.After(restorePoll, x.plan)
 		return
 	}
 	x.request.Nodes, x.request.Broker = c.node.View.Image().Brokers(), c.node.Config()
@@ -114,15 +104,9 @@ func (x *topicRestore) plan() {
 }
 
 func (x *topicRestore) create(topic *message.CreateTopic, validateOnly bool, then func(kafka.TopicID)) {
-	c, token := x.c, x.c.tokens(1)
-	body, err := json.Marshal(&message.CreateTopics{Topics: []message.CreateTopic{*topic}})
-	if err != nil {
-		panic("BUG: a command does not encode: " + err.Error())
-	}
-	if c.restores.commands == nil {
-		c.restores.commands = map[uint64]func(*message.MetaCommandReply){}
-	}
-	c.restores.commands[token] = func(m *message.MetaCommandReply) {
+	command := message.MetaCommand{Kind: message.CmdCreateTopics, ValidateOnly: validateOnly,
+		Body: must.JSON(&message.CreateTopics{Topics: []message.CreateTopic{*topic}})}
+	x.c.box.Command(command, commandTimeout, func(m *message.MetaCommandReply) {
 		var results message.TopicResults
 		switch {
 		case m.Reason != kerror.None || json.Unmarshal(m.Body, &results) != nil || len(results.Topics) != 1:
@@ -132,10 +116,7 @@ func (x *topicRestore) create(topic *message.CreateTopic, validateOnly bool, the
 		default:
 			then(results.Topics[0].ID)
 		}
-	}
-	c.ctx.Send(c.node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: c.self, Token: token},
-		Kind: message.CmdCreateTopics, Body: body, ValidateOnly: validateOnly,
-		Deadline: c.node.Env.Clock.Now().Add(commandTimeout)})
+	})
 }
 
 // watch finishes the task when all partitions serve.
@@ -162,6 +143,6 @@ func (x *topicRestore) watch(id kafka.TopicID) {
 	case x.canceled:
 		x.task.finish(errUnwatched)
 	default:
-		x.c.after(restorePoll, func() { x.watch(id) })
+		x.c.box.After(restorePoll, func() { x.watch(id) })
 	}
 }

@@ -48,7 +48,7 @@ type run struct {
 }
 
 func (r *run) start() {
-	r.id = restorepoint.NewID(r.node.Stamp(), uint16(r.tokens(1)>>10))
+	r.id = restorepoint.NewID(r.node.Stamp(), uint16(r.newID()>>10))
 	keyFile := r.node.Config().Backup.KeyFile
 	var key *restorepoint.Key
 	var base []restorepoint.Blob
@@ -96,7 +96,7 @@ func (r *run) attempt() {
 		return
 	}
 	r.attempts++
-	r.cut = &cut{host: r.host, id: r.tokens(1), point: r.id, base: r.base, lost: r.lost, done: r.attempted,
+	r.cut = &cut{host: r.host, id: r.newID(), point: r.id, base: r.base, lost: r.lost, done: r.attempted,
 		omitted: omissions{tolerance: toleranceOf(r.node.View.Image(), r.attempts)}}
 	r.cut.start()
 }
@@ -137,7 +137,7 @@ func (r *run) retry(m *restorepoint.Manifest, err error) {
 	default:
 		r.node.Env.Log.Info("restore point attempt failed; retrying", "point", r.id, "error", err)
 		r.base = slices.Concat(r.base, m.Parts)
-		r.after(time.Duration(r.attempts)*tickEvery, r.attempt)
+		r.box.After(time.Duration(r.attempts)*tickEvery, r.attempt)
 	}
 }
 

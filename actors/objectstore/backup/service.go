@@ -8,12 +8,14 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/coordinator"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
+	"chronik/protocol/must"
 	"chronik/wal"
 	"chronik/wal/segment"
 )
@@ -76,13 +78,9 @@ type answer struct {
 type host struct {
 	node    *actors.Node
 	objects *objectstore.Client
-	ctx     actor.Context
-	self    *actor.PID
-	token   uint64
+	box     *ask.Box
+	lastID  uint64
 }
-
-// resumed continues, within the actor, after a job or a timer.
-type resumed struct{ then func() }
 
 type service struct {
 	*host
@@ -92,7 +90,7 @@ type service struct {
 
 // New returns the producer of a node's backup actor, which is to be spawned as Node.Backups.
 func New(node *actors.Node, segments *segment.SegmentReader, planTopic restorepoint.TopicPlanner) func() actor.Actor {
-	h := &host{node: node, objects: node.Env.Objects, token: coordinator.FirstToken(node)}
+	h := &host{node: node, objects: node.Env.Objects, box: node.NewBox(), lastID: coordinator.FirstToken(node)}
 	s := &service{host: h, worker: worker{host: h, segments: segments}}
 	s.coordinator.init(h)
 	s.coordinator.planTopic = planTopic
@@ -101,13 +99,10 @@ func New(node *actors.Node, segments *segment.SegmentReader, planTopic restorepo
 
 // Receive implements actor.Actor.
 func (s *service) Receive(ctx actor.Context) {
-	s.ctx = ctx
+	s.box.Receive(ctx)
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
-		s.self = ctx.Self()
-		s.after(tickEvery, s.tick)
-	case *resumed:
-		m.then()
+		s.box.Every(tickEvery, s.tick)
 	case *message.BackupCall:
 		m.Send(ctx, s.coordinator.call(m))
 	case *message.ControllerCall:
@@ -123,12 +118,6 @@ func (s *service) Receive(ctx actor.Context) {
 		}
 	case *message.PeerChanged:
 		s.disconnected(m.Replica)
-	case *message.MetaCommandReply:
-		if r := s.coordinator.run; !s.coordinator.restores.answered(m) && r != nil && r.cut != nil {
-			r.cut.caughtUp(m)
-		}
-	case message.Reply:
-		s.worker.replied(m)
 	}
 }
 
@@ -143,29 +132,23 @@ func (s *service) disconnected(peer wal.ReplicaID) {
 }
 
 func (s *service) tick() {
-	s.after(tickEvery, s.tick)
 	s.worker.tick()
 	s.coordinator.tick()
 }
 
 func (h *host) now() time.Duration { return h.node.Env.Clock.Monotonic() }
 
-// tokens returns the first of n new numbers.
-func (h *host) tokens(n int) uint64 {
-	h.token += uint64(n)
-	return h.token - uint64(n) + 1
+// newID returns a number for a task, an attempt or its holds that no earlier process has used.
+func (h *host) newID() uint64 {
+	h.lastID++
+	return h.lastID
 }
-
-// post has f called within the actor. Any goroutine may call it.
-func (h *host) post(f func()) { h.node.Runtime.System.Root.Send(h.self, &resumed{f}) }
-
-func (h *host) after(d time.Duration, f func()) { h.node.Env.Clock.After(d, func() { h.post(f) }) }
 
 // job runs work outside the actor, and then calls then within it.
 func (h *host) job(lane objectstore.Lane, work func(context.Context) error, then func(error)) (cancel func()) {
 	return h.objects.Go(lane, func(ctx context.Context) {
 		err := work(ctx)
-		h.post(func() { then(err) })
+		h.box.Post(func() { then(err) })
 	})
 }
 
@@ -176,16 +159,13 @@ func persist(ctx context.Context, objects *objectstore.Client, requests func() e
 
 // send reports whether there is a link to the node.
 func (h *host) send(to wal.ReplicaID, f *frame) bool {
-	body, err := json.Marshal(f)
-	if err != nil {
-		panic("BUG: a backup message does not encode: " + err.Error())
-	}
-	pid := h.self
+	ctx := h.box.Context()
+	pid := ctx.Self()
 	if to != h.node.Self() {
 		pid = h.node.Link(to)
 	}
 	if pid != nil {
-		h.ctx.Send(pid, &message.PeerBackup{From: h.node.Self(), Body: body})
+		ctx.Send(pid, &message.PeerBackup{From: h.node.Self(), Body: must.JSON(f)})
 	}
 	return pid != nil
 }

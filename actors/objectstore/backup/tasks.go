@@ -194,7 +194,7 @@ func (c *coordinatorState) taskFor(r *message.BackupRequest) (*task, kerror.Code
 		t.full = t.full || r.Full
 		return t, kerror.None, nil
 	}
-	t := c.tasks.add(c.tokens(1), r.Op != message.BackupCreate)
+	t := c.tasks.add(c.newID(), r.Op != message.BackupCreate)
 	if t == nil {
 		return nil, kerror.ThrottlingQuotaExceeded, errors.New("too many backup commands are running; try again later")
 	}

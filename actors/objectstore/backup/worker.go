@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/actors/node/background"
 	"chronik/actors/objectstore"
@@ -35,11 +36,13 @@ type share struct {
 	seq     int // of the step that is to be answered
 	heard   time.Duration
 
-	held    []*partition
-	epochs  map[wal.GroupID]kafka.LeaderEpoch // of the holds
-	pinned  []*partition
-	waiting *replies
-	cancel  func() // of the job
+	held   []*partition
+	epochs map[wal.GroupID]kafka.LeaderEpoch // of the holds
+	pinned []*partition
+	box    *ask.Box      // closed when the share ends
+	left   int           // partitions that the step waits for
+	since  time.Duration // when that number last changed
+	cancel func()        // of the job
 
 	progress *upload // nil until stepUpload
 	outcome  *answer // of stepUpload
@@ -57,20 +60,10 @@ type partition struct {
 	continued bool
 }
 
-// replies are those that a step waits for: one for each token from first on.
-type replies struct {
-	first   uint64
-	n, left int
-	// each reports whether the reply is the last for its token.
-	each  func(i int, r message.Reply) bool
-	then  func()
-	since time.Duration
-}
-
 func (w *worker) handle(from wal.ReplicaID, f *frame) {
 	if f.Step == stepBegin {
 		w.end()
-		w.share = &share{from: from, attempt: f.Attempt, id: w.tokens(1), point: f.Point, cancel: func() {}}
+		w.share = &share{from: from, attempt: f.Attempt, id: w.newID(), point: f.Point, box: w.box.Scope(), cancel: func() {}}
 	}
 	s := w.share
 	if s == nil || s.from != from || s.attempt != f.Attempt {
@@ -116,13 +109,15 @@ func (w *worker) end() {
 		return
 	}
 	w.share = nil
+	s.box.Close()
 	s.cancel()
+	ctx := w.box.Context()
 	for _, p := range s.held {
-		w.ctx.Send(w.node.Transactions, &message.HoldDecisions{Partition: p.Index, ID: s.id})
+		ctx.Send(w.node.Transactions, &message.HoldDecisions{Partition: p.Index, ID: s.id})
 	}
 	for _, p := range s.pinned {
 		if pid := w.node.View.Replica(p.group); pid != nil {
-			w.ctx.Send(pid, &message.Capture{ID: s.id, Stage: message.CaptureRelease})
+			ctx.Send(pid, &message.Capture{ID: s.id, Stage: message.CaptureRelease})
 		}
 	}
 }
@@ -132,51 +127,44 @@ func (w *worker) tick() {
 	case s == nil:
 	case w.now()-s.heard > 2*stepTimeout:
 		w.end()
-	case s.waiting != nil && w.now()-s.waiting.since > stepTimeout:
-		w.fail(s, fmt.Errorf("%d replicas did not answer", s.waiting.left))
+	case s.left > 0 && w.now()-s.since > stepTimeout:
+		w.fail(s, fmt.Errorf("%d replicas did not answer", s.left))
 	}
 }
 
-// await waits for replies to the messages that send sends for each partition.
-func (w *worker) await(s *share, parts []*partition, send func(*partition, message.ReplyTo),
-	each func(*partition, message.Reply) bool, then func(),
-) {
+// await runs a step on each partition, and calls then when all are done. tick ends a step that makes no progress.
+func (w *worker) await(s *share, parts []*partition, step func(p *partition, done func()), then func()) {
 	if len(parts) == 0 {
 		then()
 		return
 	}
-	r := &replies{first: w.tokens(len(parts)), n: len(parts), left: len(parts), then: then, since: w.now(),
-		each: func(i int, r message.Reply) bool { return each(parts[i], r) }}
-	s.waiting = r
-	for i, p := range parts {
-		send(p, message.ReplyTo{PID: w.self, Token: r.first + uint64(i)})
+	s.left, s.since = len(parts), w.now()
+	for _, p := range parts {
+		step(p, func() {
+			s.left, s.since = s.left-1, w.now()
+			if s.left == 0 && w.share == s {
+				then()
+			}
+		})
 	}
 }
 
-func (w *worker) replied(m message.Reply) {
-	s := w.share
-	if s == nil || s.waiting == nil {
-		return
-	}
-	r := s.waiting
-	i := m.ReplyToken() - r.first
-	if i >= uint64(r.n) || !r.each(int(i), m) || w.share != s {
-		return
-	}
-	if r.left, r.since = r.left-1, w.now(); r.left == 0 {
-		s.waiting = nil
-		r.then()
-	}
+// askHold holds back the decisions of a partition's transactions for a time, or with 0 releases them.
+func (w *worker) askHold(s *share, p *partition, hold time.Duration, done func(*message.HoldDecisionsReply)) {
+	ask.For(s.box, w.node.Transactions, ask.NoDeadline, func(to message.ReplyTo) *message.HoldDecisions {
+		return &message.HoldDecisions{ReplyTo: to, Partition: p.Index, ID: s.id, For: hold}
+	}, func(r *message.HoldDecisionsReply, _ error) {
+		done(cmp.Or(r, &message.HoldDecisionsReply{Reason: kerror.CoordinatorNotAvailable}))
+	})
 }
 
-// toReplica sends a message to a partition's replica. If there is none, it refuses in its place.
-func (w *worker) toReplica(p *partition, to message.ReplyTo, m any) {
-	if pid := w.node.View.Replica(p.group); pid != nil {
-		w.ctx.Send(pid, m)
-	} else {
-		to.Send(w.ctx, &message.CaptureReply{Answered: message.Answered{Token: to.Token},
-			Reason: kerror.NotLeaderOrFollower})
-	}
+// askCapture takes a partition's capture to a stage. Without a replica, it refuses in its place.
+func (w *worker) askCapture(s *share, p *partition, stage message.CaptureStage, lost []int64, done func(*message.CaptureReply)) {
+	ask.For(s.box, w.node.View.Replica(p.group), ask.NoDeadline, func(to message.ReplyTo) *message.Capture {
+		return &message.Capture{ReplyTo: to, ID: s.id, Stage: stage, Lost: lost}
+	}, func(r *message.CaptureReply, _ error) {
+		done(cmp.Or(r, &message.CaptureReply{Reason: kerror.NotLeaderOrFollower}))
+	})
 }
 
 func (w *worker) partitions(f *frame) (out []*partition, err error) {
@@ -227,15 +215,13 @@ func (w *worker) hold(s *share, f *frame) {
 		return
 	}
 	s.epochs = map[wal.GroupID]kafka.LeaderEpoch{}
-	w.await(s, s.held, func(p *partition, to message.ReplyTo) {
-		w.ctx.Send(w.node.Transactions,
-			&message.HoldDecisions{ReplyTo: to, Partition: p.Index, ID: s.id, For: f.Hold})
-	}, func(p *partition, reply message.Reply) bool {
-		r := reply.(*message.HoldDecisionsReply)
-		if s.epochs[p.group] = r.Epoch; r.Reason != kerror.None {
-			w.fail(s, fmt.Errorf("the coordinator of %s cannot hold back transactions: %v", p.name, r.Reason))
-		}
-		return true
+	w.await(s, s.held, func(p *partition, done func()) {
+		w.askHold(s, p, f.Hold, func(r *message.HoldDecisionsReply) {
+			if s.epochs[p.group] = r.Epoch; r.Reason != kerror.None {
+				w.fail(s, fmt.Errorf("the coordinator of %s cannot hold back transactions: %v", p.name, r.Reason))
+			}
+			done()
+		})
 	}, func() { w.answer(s, &answer{}) })
 }
 
@@ -247,42 +233,48 @@ func (w *worker) capture(s *share, f *frame) {
 		return
 	}
 	s.pinned = append(s.pinned, parts...)
-	w.await(s, parts, func(p *partition, to message.ReplyTo) {
-		w.toReplica(p, to, &message.ReadBarrier{ReplyTo: to, LeaderEpoch: w.node.View.Leader(p.group).Epoch()})
-	}, func(p *partition, reply message.Reply) bool {
-		if b, ok := reply.(*message.ReadBarrierReply); ok && b.Reason == kerror.None {
-			to := message.ReplyTo{PID: w.self, Token: b.Token}
-			w.toReplica(p, to, &message.Capture{ReplyTo: to, ID: s.id, Stage: message.CaptureTake, Lost: f.Lost[p.name]})
-			return false
+	w.await(s, parts, func(p *partition, done func()) {
+		taken := func(r *message.CaptureReply) {
+			w.captured(s, f, p, r)
+			done()
 		}
-		r, ok := reply.(*message.CaptureReply)
-		if !ok || r.Reason != kerror.None {
-			p.err = cmp.Or(p.err, fmt.Errorf("the leader of %s has changed", p.name))
-			if !f.Partial {
-				w.fail(s, p.err)
+		ask.For(s.box, w.node.View.Replica(p.group), ask.NoDeadline, func(to message.ReplyTo) *message.ReadBarrier {
+			return &message.ReadBarrier{ReplyTo: to, LeaderEpoch: w.node.View.Leader(p.group).Epoch()}
+		}, func(b *message.ReadBarrierReply, err error) {
+			if err == nil && b.Reason == kerror.None {
+				w.askCapture(s, p, message.CaptureTake, f.Lost[p.name], taken)
+			} else {
+				taken(&message.CaptureReply{Reason: kerror.NotLeaderOrFollower})
 			}
-			return true
-		}
-		p.captured = r.Captured
-		epoch, held := s.epochs[p.group]
-		if f.Hold > 0 && (!held || epoch != kafka.LeaderEpoch(p.captured.Term)) {
-			w.fail(s, fmt.Errorf("the coordinator of %s changed while it held back transactions", p.name))
-		}
-		return true
+		})
 	}, func() { w.answer(s, &answer{}) })
+}
+
+func (w *worker) captured(s *share, f *frame, p *partition, r *message.CaptureReply) {
+	if r.Reason != kerror.None {
+		p.err = cmp.Or(p.err, fmt.Errorf("the leader of %s has changed", p.name))
+		if !f.Partial {
+			w.fail(s, p.err)
+		}
+		return
+	}
+	p.captured = r.Captured
+	epoch, held := s.epochs[p.group]
+	if f.Hold > 0 && (!held || epoch != kafka.LeaderEpoch(p.captured.Term)) {
+		w.fail(s, fmt.Errorf("the coordinator of %s changed while it held back transactions", p.name))
+	}
 }
 
 func (w *worker) release(s *share) {
 	out := &answer{}
-	w.await(s, s.held, func(p *partition, to message.ReplyTo) {
-		w.ctx.Send(w.node.Transactions, &message.HoldDecisions{ReplyTo: to, Partition: p.Index, ID: s.id})
-	}, func(p *partition, reply message.Reply) bool {
-		r := reply.(*message.HoldDecisionsReply)
-		if r.Reason != kerror.None {
-			w.fail(s, fmt.Errorf("the coordinator of %s has changed, or resumed after backup.max.hold.ms", p.name))
-		}
-		out.Held, out.Committing = max(out.Held, r.Held), append(out.Committing, r.Committing...)
-		return true
+	w.await(s, s.held, func(p *partition, done func()) {
+		w.askHold(s, p, 0, func(r *message.HoldDecisionsReply) {
+			if r.Reason != kerror.None {
+				w.fail(s, fmt.Errorf("the coordinator of %s has changed, or resumed after backup.max.hold.ms", p.name))
+			}
+			out.Held, out.Committing = max(out.Held, r.Held), append(out.Committing, r.Committing...)
+			done()
+		})
 	}, func() {
 		s.held = nil
 		w.answer(s, out)
@@ -291,13 +283,13 @@ func (w *worker) release(s *share) {
 
 // stage takes all captures to a stage.
 func (w *worker) stage(s *share, stage message.CaptureStage, then func()) {
-	w.await(s, s.pinned, func(p *partition, to message.ReplyTo) {
-		w.toReplica(p, to, &message.Capture{ReplyTo: to, ID: s.id, Stage: stage})
-	}, func(p *partition, reply message.Reply) bool {
-		if reply.(*message.CaptureReply).Reason != kerror.None && p.captured != nil {
-			p.row, p.err = nil, errors.New("the replica was removed or replaced, or its disk is full")
-		}
-		return true
+	w.await(s, s.pinned, func(p *partition, done func()) {
+		w.askCapture(s, p, stage, nil, func(r *message.CaptureReply) {
+			if r.Reason != kerror.None && p.captured != nil {
+				p.row, p.err = nil, errors.New("the replica was removed or replaced, or its disk is full")
+			}
+			done()
+		})
 	}, then)
 }
 
