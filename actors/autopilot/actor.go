@@ -7,18 +7,19 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/actors/node/replicaload"
 	"chronik/protocol/kerror"
+	"chronik/protocol/must"
 	"chronik/wal"
 )
 
 const tickEvery = time.Second
 
-type ticked struct{}
-
 type service struct {
 	node     *actors.Node
+	box      *ask.Box
 	reporter *reporter
 	outages  outages
 	journal  *journal
@@ -27,36 +28,24 @@ type service struct {
 
 // New returns the producer of a node's autopilot actor, which is to be spawned as Node.Autopilot.
 func New(node *actors.Node) func() actor.Actor {
-	s := &service{node: node, reporter: newReporter(), outages: outages{}, journal: newJournal(node)}
+	s := &service{node: node, box: node.NewBox(), reporter: newReporter(), outages: outages{}, journal: newJournal(node)}
 	return func() actor.Actor { return s }
 }
 
 // Receive implements actor.Actor.
 func (s *service) Receive(ctx actor.Context) {
+	s.box.Receive(ctx)
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		if s.node.Loads != nil {
-			s.scheduleTick(ctx.Self())
+			s.box.After(tickEvery, s.tick)
 		}
-	case *ticked:
-		s.node.Loads.Take(s.reporter.record)
-		s.reporter.tick()
-		s.outages.tick(s.node.View)
-		if s.leads() {
-			s.leader.tick(ctx)
-		}
-		s.journal.followVoters(s.leader != nil)
-		s.scheduleTick(ctx.Self())
 	case *message.PeerAutopilot:
 		switch f := decodeFrame(m.Body); {
 		case f.Poll != nil:
 			s.answer(ctx, m.From, f.Poll)
 		case f.Report != nil && s.leads():
 			s.leader.reported(ctx, m.From, f.Report)
-		}
-	case *message.MetaCommandReply:
-		if s.leader != nil {
-			s.leader.answered(m)
 		}
 	case *message.ControllerCall:
 		m.Send(ctx, s.forwarded(m))
@@ -87,8 +76,15 @@ func (s *service) forwarded(m *message.ControllerCall) *message.ControllerReply 
 	return m.Reply(s.leader.status())
 }
 
-func (s *service) scheduleTick(self *actor.PID) {
-	s.node.Env.Clock.After(tickEvery, func() { s.node.Runtime.System.Root.Send(self, &ticked{}) })
+func (s *service) tick() {
+	s.node.Loads.Take(s.reporter.record)
+	s.reporter.tick()
+	s.outages.tick(s.node.View)
+	if s.leads() {
+		s.leader.tick(s.box.Context())
+	}
+	s.journal.followVoters(s.leader != nil)
+	s.box.After(tickEvery, s.tick)
 }
 
 // leads reports whether this node leads the metadata log. Each term begins with fresh state.
@@ -96,11 +92,12 @@ func (s *service) leads() bool {
 	l := s.node.View.Leader(wal.MetaGroup)
 	leads := l.Leader == s.node.View.NodeID
 	if s.leader != nil && (!leads || s.leader.term != l.Term) {
+		s.leader.box.Close()
 		s.leader = nil
 		s.journal.publish(&findings{})
 	}
 	if leads && s.leader == nil {
-		s.leader = newLeader(s.node, l.Term, s.outages, s.journal)
+		s.leader = newLeader(s.node, s.box.Scope(), l.Term, s.outages, s.journal)
 	}
 	return leads
 }
@@ -127,7 +124,7 @@ func send(ctx actor.Context, n *actors.Node, to wal.ReplicaID, f frame) bool {
 		pid = n.Link(to)
 	}
 	if pid != nil {
-		ctx.Send(pid, &message.PeerAutopilot{From: n.Self(), Body: mustMarshal(f)})
+		ctx.Send(pid, &message.PeerAutopilot{From: n.Self(), Body: must.JSON(f)})
 	}
 	return pid != nil
 }
@@ -138,12 +135,4 @@ func decodeFrame(body []byte) (f frame) {
 		return frame{}
 	}
 	return f
-}
-
-func mustMarshal(v any) []byte {
-	body, err := json.Marshal(v)
-	if err != nil {
-		panic("BUG: an autopilot message does not encode: " + err.Error())
-	}
-	return body
 }

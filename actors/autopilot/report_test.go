@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"chronik/actors/node/replicaload"
+	"chronik/protocol/must"
 	"chronik/wal"
 )
 
@@ -86,7 +87,7 @@ func TestTrafficIsAveraged(t *testing.T) {
 }
 
 func FuzzFrame(f *testing.F) {
-	f.Add(mustMarshal(frame{Report: &report{ID: pollID{1, 1}, Rows: []row{{1, 5, 5}, {1, -7, 2}, {2, 3, 0}}}}))
+	f.Add(must.JSON(frame{Report: &report{ID: pollID{1, 1}, Rows: []row{{1, 5, 5}, {1, -7, 2}, {2, 3, 0}}}}))
 	f.Add([]byte(`{"Report":[]}`))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		c, sum := newCollector(1), int64(0)

@@ -10,12 +10,12 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
-	"chronik/protocol/kerror"
 	"chronik/wal"
 )
 
@@ -31,6 +31,7 @@ const (
 // leader runs the rounds of one term of the metadata log.
 type leader struct {
 	node    *actors.Node
+	box     *ask.Box // closed when the term ends
 	term    wal.Term
 	outages outages
 	journal *journal
@@ -52,8 +53,8 @@ type leader struct {
 	elect   map[wal.GroupID]int           // rounds left
 }
 
-func newLeader(node *actors.Node, term wal.Term, o outages, j *journal) *leader {
-	return &leader{node: node, term: term, outages: o, journal: j, loads: newCollector(term),
+func newLeader(node *actors.Node, box *ask.Box, term wal.Term, o outages, j *journal) *leader {
+	return &leader{node: node, box: box, term: term, outages: o, journal: j, loads: newCollector(term),
 		cooling: map[wal.GroupID]time.Duration{}, elect: map[wal.GroupID]int{}}
 }
 
@@ -147,8 +148,7 @@ func (l *leader) decide(ctx actor.Context) {
 	l.proposing = s.im.AtLeast(cluster.Level4) && len(step.Dead)+len(step.Alive)+len(step.Retire)+len(step.Moves) > 0
 	l.busy = l.proposing || len(l.elect) > 0
 	if l.proposing {
-		ctx.Send(l.node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(l.term)},
-			Kind: message.CmdAutopilot, Body: mustMarshal(step), Deadline: l.node.Env.Clock.Now().Add(stepTimeout)})
+		ask.Propose(l.box, message.CmdAutopilot, step, stepTimeout, l.answered)
 	}
 }
 
@@ -168,13 +168,10 @@ func nodeStep(s *state, grace bool) (step message.AutopilotStep) {
 	return step
 }
 
-func (l *leader) answered(m *message.MetaCommandReply) {
-	if m.Token != uint64(l.term) {
-		return
-	}
+func (l *leader) answered(body json.RawMessage, err error) {
 	l.proposing = false
 	var res message.AutopilotResult
-	if m.Reason != kerror.None || json.Unmarshal(m.Body, &res) != nil {
+	if err != nil || json.Unmarshal(body, &res) != nil {
 		l.plan.survey = nil // the plan lacks these moves now
 		return
 	}
