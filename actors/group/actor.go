@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/actors/node/budget"
 	"chronik/protocol/batch"
@@ -24,6 +25,9 @@ type groupActor struct {
 	log   wal.GroupID // of the partition of __consumer_offsets
 	epoch kafka.LeaderEpoch
 	m     *machine
+	// box is for the share manager. Appends, barriers and the timer allocate less without it, and are part of
+	// every commit or read.
+	box *ask.Box
 
 	token     uint64 // of the newest append
 	armed     time.Time
@@ -41,11 +45,14 @@ type groupActor struct {
 }
 
 func newGroupActor(node *actors.Node, shard *actor.PID, log wal.GroupID, epoch kafka.LeaderEpoch, m *machine) *groupActor {
-	return &groupActor{node: node, shard: shard, log: log, epoch: epoch, m: m}
+	return &groupActor{node: node, shard: shard, log: log, epoch: epoch, m: m, box: node.NewBox()}
 }
 
 // Receive implements actor.Actor.
 func (a *groupActor) Receive(ctx actor.Context) {
+	if a.box.Receive(ctx) {
+		return
+	}
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		a.started(ctx)
@@ -53,27 +60,28 @@ func (a *groupActor) Receive(ctx actor.Context) {
 		a.call(ctx, m)
 	case *message.AppendBatchReply:
 		a.appended(ctx, m)
-	case *message.ReadBarrierReply:
-		a.barrierPassed(ctx, m)
-	case *message.TransactionEnded:
-		if !a.lost {
-			a.m.transactionEnded(a.now(), endedTxn{m.Producer, m.Commit, m.Offset})
-			a.carryOut(ctx)
-		}
-	case *message.ShareReply:
-		a.shareAnswered(ctx, m.Token, m, nil)
-	case *message.ListOffsetsReply:
-		a.shareAnswered(ctx, m.Token, nil, m)
-	case *message.TopicRefused:
-		a.topicRefused(ctx, m)
-	case *message.TopicsDeleted:
-		a.topicsDeleted(ctx, m)
 	case *resignGroup:
 		a.resign(ctx, m)
 	case *wake:
 		a.woken(ctx, m)
 	case *actor.Stopped:
 		a.stopped(ctx)
+	case *message.ReadBarrierReply:
+		a.input(ctx, func() { a.m.barrierPassed(a.now(), m.Token, m.Reason) })
+	case *message.TransactionEnded:
+		a.input(ctx, func() { a.m.transactionEnded(a.now(), endedTxn{m.Producer, m.Commit, m.Offset}) })
+	case *message.TopicRefused:
+		a.input(ctx, func() { a.m.streams.topicRefused(m.Name, m.Text) })
+	case *message.TopicsDeleted:
+		a.input(ctx, func() { a.m.forget(a.now(), m.IDs) })
+	}
+}
+
+// input passes something to the machine, unless the group decides nothing more.
+func (a *groupActor) input(ctx actor.Context, pass func()) {
+	if !a.lost {
+		pass()
+		a.carryOut(ctx)
 	}
 }
 
@@ -116,38 +124,6 @@ func (a *groupActor) appended(ctx actor.Context, m *message.AppendBatchReply) {
 	a.carryOut(ctx)
 }
 
-func (a *groupActor) barrierPassed(ctx actor.Context, m *message.ReadBarrierReply) {
-	if a.lost {
-		return
-	}
-	a.m.barrierPassed(a.now(), m.Token, m.Reason)
-	a.carryOut(ctx)
-}
-
-func (a *groupActor) shareAnswered(ctx actor.Context, token uint64, r *message.ShareReply, end *message.ListOffsetsReply) {
-	if a.lost {
-		return
-	}
-	a.m.shareAnswered(a.now(), token, r, end)
-	a.carryOut(ctx)
-}
-
-func (a *groupActor) topicRefused(ctx actor.Context, m *message.TopicRefused) {
-	if a.lost {
-		return
-	}
-	a.m.streams.topicRefused(m.Name, m.Text)
-	a.carryOut(ctx)
-}
-
-func (a *groupActor) topicsDeleted(ctx actor.Context, m *message.TopicsDeleted) {
-	if a.lost {
-		return
-	}
-	a.m.forget(a.now(), m.IDs)
-	a.carryOut(ctx)
-}
-
 func (a *groupActor) resign(ctx actor.Context, m *resignGroup) {
 	a.lost = true
 	a.m.resign(m.Code)
@@ -159,11 +135,7 @@ func (a *groupActor) woken(ctx actor.Context, m *wake) {
 		return
 	}
 	a.armed = time.Time{}
-	if a.lost {
-		return
-	}
-	a.m.tick(a.now())
-	a.carryOut(ctx)
+	a.input(ctx, func() { a.m.tick(a.now()) })
 }
 
 // carryOut does what the machine asked for. It reports a changed state to the shard before it replies to
@@ -176,13 +148,11 @@ func (a *groupActor) carryOut(ctx actor.Context) {
 	if out.barrier != 0 {
 		a.askReplica(ctx, &message.ReadBarrier{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: out.barrier}, LeaderEpoch: a.epoch})
 	}
-	for _, c := range out.shares {
-		c.PID = ctx.Self()
-		ctx.Send(a.node.Shares, c)
+	for _, q := range out.shares {
+		askShares(a, q, &q.request.ReplyTo)
 	}
-	for _, e := range out.ends {
-		e.PID = ctx.Self()
-		ctx.Send(a.node.Shares, e)
+	for _, q := range out.ends {
+		askShares(a, q, &q.request.ReplyTo)
 	}
 	for i := range out.topics {
 		t := &out.topics[i]
@@ -194,6 +164,19 @@ func (a *groupActor) carryOut(ctx actor.Context) {
 	a.announce(ctx)
 	a.reply(ctx, out.replies)
 	a.arm(ctx)
+}
+
+// askShares sends a request to the share manager, which always replies, and resumes the machine with the reply.
+func askShares[Q any, R message.Reply](a *groupActor, q question[Q, R], replyTo *message.ReplyTo) {
+	build := func(to message.ReplyTo) Q {
+		*replyTo = to
+		return q.request
+	}
+	ask.For(a.box, a.node.Shares, ask.NoDeadline, build, func(r R, err error) {
+		if err == nil { // otherwise the node has no share manager, and the client is answered at its deadline
+			a.input(a.box.Context(), func() { a.m.resume(a.now(), func() { q.then(r) }) })
+		}
+	})
 }
 
 func (a *groupActor) reply(ctx actor.Context, list []reply) {

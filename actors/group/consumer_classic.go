@@ -148,26 +148,16 @@ func (g *consumerGroup) consumerLeave(req *kmsg.LeaveGroupRequest) decider {
 		if g.Group == nil {
 			return decision{}, &consumer.Refusal{Code: kerror.RebalanceInProgress, Text: ""}
 		}
-		r := kmsg.NewPtrLeaveGroupResponse()
-		r.Version = req.Version
 		draft := g.draft()
 		var ids []string
-		for _, l := range leaving(req) {
-			code := kerror.None
-			m, err := draft.Group().Find(l.MemberID, l.InstanceID, true)
+		r := leaveResponse(req, func(l kmsg.LeaveGroupRequestMember) kerror.Code {
+			m, err := g.Find(l.MemberID, l.InstanceID, true)
 			if err != nil {
-				code = refusalOf(err).Code
-			} else {
-				ids = append(ids, m.ID)
+				return refusalOf(err).Code
 			}
-			if req.Version < 3 {
-				r.ErrorCode = int16(code)
-				continue
-			}
-			x := kmsg.NewLeaveGroupResponseMember()
-			x.MemberID, x.InstanceID, x.ErrorCode = l.MemberID, l.InstanceID, int16(code)
-			r.Members = append(r.Members, x)
-		}
+			ids = append(ids, m.ID)
+			return kerror.None
+		})
 		if ids = unique(ids); len(ids) > 0 {
 			draft.Expel("member "+ids[0]+" left", ids...)
 		}

@@ -13,8 +13,7 @@
 // Their messages:
 //
 //   - The manager receives GroupCall, CoordinatorElected and TopicsDeleted; a shard what it asks for while
-//     loading; a group AppendBatchReply, ReadBarrierReply, ShareReply,
-//     ListOffsetsReply and TopicRefused.
+//     loading; a group AppendBatchReply, ReadBarrierReply, ShareReply, ListOffsetsReply and TopicRefused.
 //
 //   - They send GroupReply to whoever asked; ShareCall and ShareEnd to the share manager; EnsureTopic to
 //     the broker; DescribeReplica, Fetch, AppendBatch and ReadBarrier to the local replica; ReadCold to the

@@ -53,9 +53,9 @@ type outbox struct {
 	txn     *txnAppend // the transaction of that batch; nil: none
 	barrier uint64     // 0, or the number of a read barrier to ask for; answered by machine.barrierPassed
 	replies []reply
-	offsets []offsetChange       // for the lag monitor
-	shares  []*message.ShareCall // answered by machine.shareAnswered
-	ends    []*message.ShareEnd  // likewise
+	offsets []offsetChange // for the lag monitor
+	shares  []shareQuestion
+	ends    []endQuestion
 	// topics are the internal topics of a streams group that must be created; streamsGroup.topicRefused is told of
 	// failures.
 	topics []message.CreateTopic

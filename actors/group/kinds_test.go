@@ -106,11 +106,10 @@ func TestAlteredTwice(t *testing.T) {
 	alter.GroupID = "g"
 	alter.Topics = []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: "t", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{}}}}
 	both := []uint64{r.ask("c", alter), r.ask("d", alter)}
-	for token := range r.m.share.states.token {
+	for range len(r.shares) {
 		made := kmsg.NewPtrInitializeShareGroupStateResponse()
 		made.Topics = []kmsg.InitializeShareGroupStateResponseTopic{{Partitions: []kmsg.InitializeShareGroupStateResponseTopicPartition{{}}}}
-		r.m.shareAnswered(r.now, token+1, &message.ShareReply{Response: made}, nil)
-		r.collect()
+		r.answerShare(made)
 	}
 	for _, token := range both {
 		at[*kmsg.AlterShareGroupOffsetsResponse](r, token)
@@ -128,15 +127,14 @@ func TestTimerOfADeletedShareGroup(t *testing.T) {
 	leave := *beat
 	leave.MemberEpoch = share.Leaving
 	r.ask("s", &leave)
-	made := r.m.share.states.token
+	r.shares = nil // no reply comes
 	deletion := kmsg.NewPtrDeleteGroupsRequest()
 	deletion.Groups = []string{"g"}
 	r.ask("c", deletion)
-	for token := made + 1; token <= made+4; token++ {
+	for range 4 {
 		state := kmsg.NewPtrDeleteShareGroupStateResponse()
 		state.Topics = []kmsg.DeleteShareGroupStateResponseTopic{{Partitions: []kmsg.DeleteShareGroupStateResponseTopicPartition{{}}}}
-		r.m.shareAnswered(r.now, token, &message.ShareReply{Response: state}, nil)
-		r.collect()
+		r.answerShare(state)
 	}
 	r.inState(dead)
 	r.wait(time.Minute)

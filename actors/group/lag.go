@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -30,11 +31,11 @@ type lagMonitor struct {
 	// groups is keyed by the group's actor: for a moment, an old and a new actor of one group may both exist.
 	groups     map[string]*lagGroup
 	partitions map[topicPartition]*lagPartition
-	cancel     func() // of the timer; nil while there are no groups
 
+	box     *ask.Box
+	timer   ask.Handle // not pending while there are no groups
 	unasked []*lagPartition
-	asked   map[uint64]*lagPartition // by token
-	token   uint64
+	asked   int // partitions that have not replied
 
 	published atomic.Pointer[lagReport] // read by /metrics
 }
@@ -65,7 +66,7 @@ type lagPartition struct {
 
 func newLagMonitor(node *actors.Node) *lagMonitor {
 	l := &lagMonitor{node: node, groups: map[string]*lagGroup{}, partitions: map[topicPartition]*lagPartition{},
-		asked: map[uint64]*lagPartition{}}
+		box: node.NewBox()}
 	l.published.Store(&lagReport{})
 	node.Metrics.RegisterMetricsWriter(l.writeMetrics)
 	return l
@@ -73,31 +74,28 @@ func newLagMonitor(node *actors.Node) *lagMonitor {
 
 // Receive implements actor.Actor.
 func (l *lagMonitor) Receive(ctx actor.Context) {
+	if l.box.Receive(ctx) {
+		return
+	}
 	switch m := ctx.Message().(type) {
 	case *offsetsChanged:
 		l.update(m)
-		l.arm(ctx)
+		l.arm()
 	case *offsetsGone:
 		l.remove(m.Actor)
-	case *measureLag:
-		l.cancel = nil
-		l.measure(ctx)
-		l.arm(ctx)
-	case *message.DescribeReplicaReply:
-		l.described(ctx, m)
 	case *message.DescribeLag:
 		l.describeTrend(ctx, m)
 	case *actor.Stopped:
-		if l.cancel != nil {
-			l.cancel()
-		}
+		l.box.Close()
 	}
 }
 
-func (l *lagMonitor) arm(ctx actor.Context) {
-	if l.cancel == nil && len(l.groups) > 0 {
-		root, self := ctx.ActorSystem().Root, ctx.Self()
-		l.cancel = l.node.Env.Clock.After(lagEvery, func() { root.Send(self, &measureLag{}) })
+func (l *lagMonitor) arm() {
+	if !l.timer.Pending() && len(l.groups) > 0 {
+		l.timer = l.box.After(lagEvery, func() {
+			l.measure()
+			l.arm()
+		})
 	}
 }
 
@@ -152,17 +150,12 @@ func (l *lagMonitor) release(p *lagPartition) {
 }
 
 // measure begins a measurement. If the last one still waits for replies, it ends with what is known.
-func (l *lagMonitor) measure(ctx actor.Context) {
-	if len(l.asked) > 0 {
-		for _, p := range l.asked {
-			p.known = false
-		}
-		for _, p := range l.unasked {
-			p.known = false
-		}
-		clear(l.asked)
-		l.publish()
+func (l *lagMonitor) measure() {
+	for _, p := range l.unasked {
+		p.known = false
 	}
+	l.unasked = nil
+	l.box.Abort(ask.ErrTimeout)
 	image := l.node.View.Image()
 	l.unasked = make([]*lagPartition, 0, len(l.partitions))
 	for _, p := range l.partitions {
@@ -176,27 +169,38 @@ func (l *lagMonitor) measure(ctx actor.Context) {
 		}
 	}
 	slices.SortFunc(l.unasked, func(a, b *lagPartition) int { return cmp.Compare(a.log, b.log) })
-	l.askMore(ctx)
+	l.askMore()
 }
 
 // askMore asks the next partitions. After the last reply it publishes the result.
-func (l *lagMonitor) askMore(ctx actor.Context) {
-	for len(l.unasked) > 0 && len(l.asked) < maxProbed {
+func (l *lagMonitor) askMore() {
+	for len(l.unasked) > 0 && l.asked < maxProbed {
 		p := l.unasked[0]
 		l.unasked = l.unasked[1:]
-		l.token++
-		to := message.ReplyTo{PID: ctx.Self(), Token: l.token}
+		described := func(m *message.DescribeReplicaReply, err error) {
+			l.asked--
+			p.known = err == nil && m.Reason == kerror.None
+			if p.known {
+				p.start, p.end = m.LogStart, m.HighWatermark
+				p.history.add(p.end, l.node.Env.Clock.Monotonic())
+			}
+			l.askMore()
+		}
 		if replica := l.node.View.Replica(p.log); replica != nil && l.inSync(p.log) {
-			ctx.Send(replica, &message.DescribeReplica{ReplyTo: to})
+			ask.For(l.box, replica, ask.NoDeadline,
+				func(to message.ReplyTo) *message.DescribeReplica { return &message.DescribeReplica{ReplyTo: to} }, described)
 		} else if link := l.leaderLink(p.log); link != nil {
-			ctx.Send(link, &message.DescribeAway{ReplyTo: to, Group: p.log})
+			ask.For(l.box, link, ask.NoDeadline,
+				func(to message.ReplyTo) *message.DescribeAway {
+					return &message.DescribeAway{ReplyTo: to, Group: p.log}
+				}, described)
 		} else {
 			p.known = false
 			continue
 		}
-		l.asked[l.token] = p
+		l.asked++
 	}
-	if len(l.asked) == 0 {
+	if l.asked == 0 {
 		l.unasked = nil
 		l.publish()
 	}
@@ -217,17 +221,4 @@ func (l *lagMonitor) leaderLink(g wal.GroupID) *actor.PID {
 		return nil
 	}
 	return l.node.Link(n.Replica)
-}
-
-func (l *lagMonitor) described(ctx actor.Context, m *message.DescribeReplicaReply) {
-	p := l.asked[m.Token]
-	if p == nil {
-		return
-	}
-	delete(l.asked, m.Token)
-	p.known, p.start, p.end = m.Reason == kerror.None, m.LogStart, m.HighWatermark
-	if p.known {
-		p.history.add(p.end, l.node.Env.Clock.Monotonic())
-	}
-	l.askMore(ctx)
 }

@@ -44,7 +44,7 @@ func (l lagTest) commit(groupActor, group string, partitions int, offset int64) 
 // measure runs one measurement, and returns how many messages the monitor sent.
 func (l lagTest) measure() (sent int) {
 	l.Mail = nil
-	l.Hand(l.monitor, &measureLag{})
+	l.monitor.measure()
 	for ; len(l.Mail) > 0; sent++ {
 		if len(l.Mail) > maxProbed {
 			l.t.Fatalf("%d partitions are asked at a time", len(l.Mail))
@@ -139,9 +139,9 @@ func TestLagDoesNotWaitForASilentReplica(t *testing.T) {
 	l.commit("a", "g", 2, 3)
 	l.measure()
 	l.expect(14)
-	l.Hand(l.monitor, &measureLag{})
+	l.Pass(l.monitor, lagEvery)
 	token := stage.Sent[message.DescribeReplica](l.Stage).Token
 	l.Hand(l.monitor, &message.DescribeReplicaReply{Answered: message.Answered{Token: token}, HighWatermark: 10})
-	l.Hand(l.monitor, &measureLag{})
+	l.Pass(l.monitor, lagEvery)
 	l.expect(-1)
 }

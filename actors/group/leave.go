@@ -14,20 +14,12 @@ func (g *classicGroup) leaveGroup(c *call, req *kmsg.LeaveGroupRequest) {
 		g.reply(c, refuse(req, kerror.CoordinatorNotAvailable))
 		return
 	}
-	r := kmsg.NewPtrLeaveGroupResponse()
-	r.Version = req.Version
 	left := false
-	for _, l := range leaving(req) {
+	r := leaveResponse(req, func(l kmsg.LeaveGroupRequestMember) kerror.Code {
 		code := g.leave(l.MemberID, l.InstanceID, said(l.Reason))
 		left = left || code == kerror.None
-		if req.Version < 3 {
-			r.ErrorCode = int16(code)
-			continue
-		}
-		x := kmsg.NewLeaveGroupResponseMember()
-		x.MemberID, x.InstanceID, x.ErrorCode = l.MemberID, l.InstanceID, int16(code)
-		r.Members = append(r.Members, x)
-	}
+		return code
+	})
 	if left {
 		g.afterRemoval()
 	}
@@ -36,13 +28,20 @@ func (g *classicGroup) leaveGroup(c *call, req *kmsg.LeaveGroupRequest) {
 	g.log.afterWrites(c, func() { g.reply(c, r) })
 }
 
-func leaving(req *kmsg.LeaveGroupRequest) []kmsg.LeaveGroupRequestMember {
-	if req.Version >= 3 {
-		return req.Members
+// leaveResponse calls leave for each member that a request names, and returns the outcomes.
+func leaveResponse(req *kmsg.LeaveGroupRequest, leave func(kmsg.LeaveGroupRequestMember) kerror.Code) *kmsg.LeaveGroupResponse {
+	r := kmsg.NewPtrLeaveGroupResponse()
+	r.Version = req.Version
+	if req.Version < 3 {
+		r.ErrorCode = int16(leave(kmsg.LeaveGroupRequestMember{MemberID: req.MemberID}))
+		return r
 	}
-	m := kmsg.NewLeaveGroupRequestMember()
-	m.MemberID = req.MemberID
-	return []kmsg.LeaveGroupRequestMember{m}
+	for _, l := range req.Members {
+		x := kmsg.NewLeaveGroupResponseMember()
+		x.MemberID, x.InstanceID, x.ErrorCode = l.MemberID, l.InstanceID, int16(leave(l))
+		r.Members = append(r.Members, x)
+	}
+	return r
 }
 
 // leave removes one member. The caller must call afterRemoval.

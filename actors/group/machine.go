@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
@@ -93,7 +92,7 @@ func (g *machine) absent() bool { return g.classic.unused() && g.bare() }
 
 // vacant reports whether the group is absent and nothing is under way.
 func (g *machine) vacant() bool {
-	return g.absent() && g.log.idle() && len(g.log.reads) == 0 && len(g.log.confirmed) == 0 && len(g.share.states.asked) == 0
+	return g.absent() && g.log.idle() && len(g.log.reads) == 0 && len(g.log.confirmed) == 0 && g.share.states.open == 0
 }
 
 // peopled reports whether the group has members, of any protocol.
@@ -187,10 +186,11 @@ func (g *machine) appended(now time.Time, code kerror.Code, at kafka.Offset) {
 	g.settle()
 }
 
-// shareAnswered handles a reply of the share coordinator, or one with the end of a partition.
-func (g *machine) shareAnswered(now time.Time, token uint64, r *message.ShareReply, end *message.ListOffsetsReply) {
+// resume calls what follows the reply to a question.
+func (g *machine) resume(now time.Time, then func()) {
 	g.now, g.flight.cause = now, ""
-	g.share.states.answered(token, r, end)
+	g.share.states.open--
+	then()
 	g.settle()
 }
 

@@ -1,12 +1,14 @@
 package group
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/coordinator"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
@@ -16,17 +18,8 @@ import (
 type manager struct {
 	node   *actors.Node
 	shards *coordinator.Shards
-	lists  map[uint64]*listing
-	token  uint64
+	box    *ask.Box
 	lag    *actor.PID
-}
-
-// listing collects the shards' answers to one ListGroups.
-type listing struct {
-	call    *message.GroupCall
-	missing int
-	code    kerror.Code
-	groups  []kmsg.ListGroupsResponseGroup
 }
 
 // NewManager returns the producer of a node's group manager. The manager is spawned with KindGroup, and
@@ -41,7 +34,7 @@ type listing struct {
 // coordinator may keep byte slices of the request.
 func NewManager(node *actors.Node) func() actor.Actor {
 	return func() actor.Actor {
-		m := &manager{node: node, lists: map[uint64]*listing{}}
+		m := &manager{node: node, box: node.NewBox()}
 		m.shards = coordinator.NewShards(node, actors.KindGroup, func(n *actors.Node, e *message.CoordinatorElected) func() actor.Actor {
 			return newShard(n, e, m.lag)
 		})
@@ -51,13 +44,14 @@ func NewManager(node *actors.Node) func() actor.Actor {
 
 // Receive implements actor.Actor.
 func (m *manager) Receive(ctx actor.Context) {
+	if m.box.Receive(ctx) {
+		return
+	}
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
 		m.started(ctx)
 	case *message.GroupCall:
 		m.call(ctx, msg)
-	case *message.GroupReply:
-		m.listed(ctx, msg)
 	case *message.CoordinatorElected:
 		m.shards.Elected(ctx, msg)
 	case *message.TransactionEnded:
@@ -91,48 +85,35 @@ func (m *manager) call(ctx actor.Context, c *message.GroupCall) {
 	c.ReplyTo.Send(ctx, groupReply(c.Token, refuse(c.Request, kerror.NotCoordinator)))
 }
 
+// list merges the shards' answers to ListGroups.
 func (m *manager) list(ctx actor.Context, c *message.GroupCall) {
 	shards := m.shards.All()
-	if len(shards) == 0 {
-		c.ReplyTo.Send(ctx, groupReply(c.Token, refuse(c.Request, kerror.None)))
-		return
+	missing, code := len(shards), kerror.None
+	var groups []kmsg.ListGroupsResponseGroup
+	answer := func(ctx actor.Context) {
+		out := refuse(c.Request, code).(*kmsg.ListGroupsResponse)
+		if code == kerror.None {
+			slices.SortFunc(groups, func(a, b kmsg.ListGroupsResponseGroup) int { return cmp.Compare(a.Group, b.Group) })
+			out.Groups = groups
+		}
+		c.ReplyTo.Send(ctx, groupReply(c.Token, out))
 	}
-	m.token++
-	m.lists[m.token] = &listing{call: c, missing: len(shards)}
+	if missing == 0 {
+		answer(ctx)
+	}
+	build := func(to message.ReplyTo) *message.GroupCall {
+		return &message.GroupCall{ReplyTo: to, Request: c.Request}
+	}
 	for _, s := range shards {
-		ctx.Send(s, &message.GroupCall{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: m.token}, Request: c.Request})
-	}
-}
-
-func (m *manager) listed(ctx actor.Context, r *message.GroupReply) {
-	l := m.lists[r.Token]
-	if l == nil {
-		return
-	}
-	part := r.Response.(*kmsg.ListGroupsResponse)
-	if part.ErrorCode != 0 {
-		l.code = kerror.Code(part.ErrorCode)
-	}
-	l.groups = append(l.groups, part.Groups...)
-	l.missing--
-	if l.missing > 0 {
-		return
-	}
-	delete(m.lists, r.Token)
-	out := refuse(l.call.Request, l.code).(*kmsg.ListGroupsResponse)
-	if l.code == kerror.None {
-		out.Groups = l.groups
-		slices.SortFunc(out.Groups, func(a, b kmsg.ListGroupsResponseGroup) int {
-			switch {
-			case a.Group < b.Group:
-				return -1
-			case a.Group > b.Group:
-				return 1
+		ask.For(m.box, s, ask.NoDeadline, build, func(r *message.GroupReply, _ error) {
+			part := r.Response.(*kmsg.ListGroupsResponse)
+			code = cmp.Or(kerror.Code(part.ErrorCode), code)
+			groups = append(groups, part.Groups...)
+			if missing--; missing == 0 {
+				answer(m.box.Context())
 			}
-			return 0
 		})
 	}
-	l.call.ReplyTo.Send(ctx, groupReply(l.call.Token, out))
 }
 
 func (m *manager) topicsDeleted(ctx actor.Context, t *message.TopicsDeleted) {

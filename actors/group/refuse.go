@@ -173,14 +173,5 @@ func absentCommit(version int16) kerror.Code {
 }
 
 func absentLeave(req *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {
-	if req.Version < 3 {
-		return refuse(req, kerror.UnknownMemberID).(*kmsg.LeaveGroupResponse)
-	}
-	r := refuse(req, kerror.None).(*kmsg.LeaveGroupResponse)
-	for _, m := range req.Members {
-		x := kmsg.NewLeaveGroupResponseMember()
-		x.MemberID, x.InstanceID, x.ErrorCode = m.MemberID, m.InstanceID, int16(kerror.UnknownMemberID)
-		r.Members = append(r.Members, x)
-	}
-	return r
+	return leaveResponse(req, func(kmsg.LeaveGroupRequestMember) kerror.Code { return kerror.UnknownMemberID })
 }

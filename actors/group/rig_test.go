@@ -35,7 +35,7 @@ type rig struct {
 	fails                     kerror.Code // the outcome of appends
 	ids                       int
 	topicsAsked               []message.CreateTopic
-	shares                    []*message.ShareCall // what the share coordinator was asked, and has not answered
+	shares                    []shareQuestion // what the share coordinator was asked, and has not answered
 }
 
 var start = time.UnixMilli(1_700_000_000_000)
@@ -155,6 +155,14 @@ func (r *rig) decide(code kerror.Code) {
 	at := r.heldAt
 	r.held, r.written = nil, false
 	r.m.appended(r.now, code, at)
+	r.collect()
+}
+
+// answerShare gives the share coordinator's response to the oldest request.
+func (r *rig) answerShare(response kmsg.Response) {
+	q := r.shares[0]
+	r.shares = r.shares[1:]
+	r.m.resume(r.now, func() { q.then(&message.ShareReply{Response: response}) })
 	r.collect()
 }
 

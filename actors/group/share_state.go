@@ -20,47 +20,32 @@ const makeAgain = 200 * time.Millisecond
 type shareStates struct {
 	*groupIO
 	making map[share.Partition]time.Time // partitions whose state is being created, and when to try again
-	token  uint64
-	asked  map[uint64]func(*message.ShareReply, *message.ListOffsetsReply)
+	open   int                           // requests without a reply
 }
+
+// question is a request in the outbox, with what follows its reply. The actor fills in ReplyTo, and passes the
+// call of then to machine.resume.
+type question[Q, R any] struct {
+	request Q
+	then    func(R)
+}
+
+type (
+	shareQuestion = question[*message.ShareCall, *message.ShareReply]
+	endQuestion   = question[*message.ShareEnd, *message.ListOffsetsReply]
+)
 
 // askShare sends a request to the share coordinator, and calls then with the reply.
 func (g *shareStates) askShare(p share.Partition, req kmsg.Request, then func(*message.ShareReply)) {
 	c := &message.ShareCall{Key: message.ShareKey{Group: g.id, Topic: p.Topic, Index: p.Index}, Request: req, Anywhere: true}
-	c.Token = g.await(func(r *message.ShareReply, _ *message.ListOffsetsReply) {
-		if r != nil {
-			then(r)
-		}
-	})
-	g.out.shares = append(g.out.shares, c)
+	g.open++
+	g.out.shares = append(g.out.shares, shareQuestion{c, then})
 }
 
 // askEnd asks for the end offset of a partition, and calls then with the reply.
 func (g *shareStates) askEnd(log wal.GroupID, then func(*message.ListOffsetsReply)) {
-	e := &message.ShareEnd{Log: log}
-	e.Token = g.await(func(_ *message.ShareReply, r *message.ListOffsetsReply) {
-		if r != nil {
-			then(r)
-		}
-	})
-	g.out.ends = append(g.out.ends, e)
-}
-
-func (g *shareStates) await(then func(*message.ShareReply, *message.ListOffsetsReply)) uint64 {
-	if g.asked == nil {
-		g.asked = map[uint64]func(*message.ShareReply, *message.ListOffsetsReply){}
-	}
-	g.token++
-	g.asked[g.token] = then
-	return g.token
-}
-
-// answered handles the reply to askShare or askEnd.
-func (g *shareStates) answered(token uint64, r *message.ShareReply, end *message.ListOffsetsReply) {
-	if then := g.asked[token]; then != nil {
-		delete(g.asked, token)
-		then(r, end)
-	}
+	g.open++
+	g.out.ends = append(g.out.ends, endQuestion{&message.ShareEnd{Log: log}, then})
 }
 
 // initialize asks the share coordinator to create the state of partitions, and calls then with the outcome.

@@ -9,7 +9,6 @@ import (
 
 	"chronik/actors/group/grouptest"
 	"chronik/actors/group/share"
-	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -18,8 +17,7 @@ import (
 // answerShares has the share coordinator do what it was asked, but for partitions that it refuses with a code; states are those that it has.
 func (r *rig) answerShares(states map[int32]bool, no kerror.Code, refused ...int32) {
 	for len(r.shares) > 0 {
-		c := r.shares[0]
-		r.shares = r.shares[1:]
+		c := r.shares[0].request
 		code := kerror.None
 		if slices.Contains(refused, c.Key.Index) {
 			code = no
@@ -38,8 +36,7 @@ func (r *rig) answerShares(states map[int32]bool, no kerror.Code, refused ...int
 			answer = &kmsg.ReadShareGroupStateSummaryResponse{Topics: []kmsg.ReadShareGroupStateSummaryResponseTopic{{
 				Partitions: []kmsg.ReadShareGroupStateSummaryResponseTopicPartition{{Partition: c.Key.Index, StartOffset: -1, ErrorCode: int16(code)}}}}}
 		}
-		r.m.shareAnswered(r.now, c.Token, &message.ShareReply{Response: answer}, nil)
-		r.collect()
+		r.answerShare(answer)
 	}
 }
 
@@ -150,8 +147,8 @@ func TestJoinsWhileAltered(t *testing.T) {
 	req.GroupID, req.Topics = "g", []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: "t", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 5}}}}
 	token := r.ask("admin", req)
 	r.ask("a", shareHeartbeat(0))
-	for _, c := range r.shares[1:] {
-		if c.Key.Index == 0 {
+	for _, q := range r.shares[1:] {
+		if c := q.request; c.Key.Index == 0 {
 			t.Errorf("another state is asked for: %+v", c.Request)
 		}
 	}

@@ -185,7 +185,7 @@ func (d *Draft) Tombstones() {
 	for _, id := range d.g.IDs() {
 		d.put(&Fact{Kind: KindCurrent, Key: id, Gone: true})
 	}
-	for _, id := range Targets(d.g) {
+	for _, id := range slices.Sorted(maps.Keys(d.g.Target)) {
 		d.put(&Fact{Kind: KindTargetMember, Key: id, Gone: true})
 	}
 	d.put(&Fact{Kind: KindTarget, Gone: true})
@@ -196,14 +196,4 @@ func (d *Draft) Tombstones() {
 		d.put(&Fact{Kind: KindState, Gone: true})
 	}
 	d.put(&Fact{Kind: KindGroup, Gone: true})
-}
-
-// Targets returns, in order, the members that are in the target.
-func Targets(g *Group) []string {
-	out := make([]string, 0, len(g.Target))
-	for id := range g.Target {
-		out = append(out, id)
-	}
-	slices.Sort(out)
-	return out
 }
