@@ -25,7 +25,7 @@ func (c *Cluster) measureTraffic(during func()) traffic {
 	return x
 }
 
-// TestClusterSizeCost prints the table of performance.md, and checks that a node's cost is linear in its peers.
+// TestClusterSizeCost prints the table of benchmarks.md, and checks that a node's cost is linear in its peers.
 func TestClusterSizeCost(t *testing.T) {
 	const seconds = 2
 	t.Log("| Nodes | Links | Idle node, per second | Metadata leader, per second | The same with ACLs | " +

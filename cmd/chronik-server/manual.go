@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"embed"
 	"io"
 	"regexp"
@@ -16,6 +17,12 @@ var manual embed.FS
 // testHints matches the lines of a page that are only for its tests and generators.
 var testHints = regexp.MustCompile(`(?m)^(<!--(?s:.*?)-->|# not tested: .*)\n`)
 
+// mergedPages maps the former pages of a release, which its messages may name, to the pages that took them over.
+var mergedPages = map[string]string{
+	"partial-failures": "operations-reference",
+	"placement":        "autopilot",
+}
+
 func manualTopics() (names []string) {
 	files, _ := manual.ReadDir("docs") // embedded
 	for _, f := range files {
@@ -26,7 +33,7 @@ func manualTopics() (names []string) {
 
 // manualIndex is the end of --help.
 func manualIndex() string {
-	return "\nPages of the manual, for chronik-server help TOPIC\n  " +
+	return "\nPages of the manual, for chronik-server help TOPIC; begin with index\n  " +
 		strings.Join(term.Wrap(strings.Join(manualTopics(), ", "), 113), "\n  ") + "\n"
 }
 
@@ -38,6 +45,7 @@ func asksForPage(args []string) bool {
 // printPage prints a page of the manual. It also takes the file name, which is how pages link to each other.
 func printPage(out io.Writer, topic string) error {
 	name, _, _ := strings.Cut(strings.ToLower(topic), ".md")
+	name = cmp.Or(mergedPages[name], name)
 	if !slices.Contains(manualTopics(), name) {
 		return term.Usage("unknown help topic %q; available: %s", topic, strings.Join(manualTopics(), ", "))
 	}

@@ -61,3 +61,19 @@ func TestPagesHideTheirTests(t *testing.T) {
 		}
 	}
 }
+
+func TestReleasedPagesStillPrint(t *testing.T) {
+	const released = `apis authorization autopilot changelog cli cluster-links commands conditions configuration console
+		contributing dead-letters deletion deployment disaster-recovery guarantees inprocess kubernetes limits listeners
+		metrics moving-from-kafka object-store operations partial-failures performance placement quotas recovery remedies
+		schema-formats schemas security tiered-storage upgrades`
+	for _, topic := range strings.Fields(released) {
+		var page strings.Builder
+		if err := printPage(&page, topic); err != nil || page.Len() == 0 {
+			t.Errorf("%s: %v; add it to mergedPages", topic, err)
+		}
+		if mergedPages[topic] != "" && slices.Contains(manualTopics(), topic) {
+			t.Errorf("mergedPages hides the page %s", topic)
+		}
+	}
+}

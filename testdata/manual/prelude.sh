@@ -22,6 +22,20 @@ stop_all() {
 	done
 }
 
+# kill_node ID kills the node that was started with that --node-id.
+kill_node() {
+	await-nodes
+	local file pid
+	for file in "$MANUAL_STATE"/*.pid; do
+		grep -q -- "^chronik-server .*--node-id $1 " "${file%.pid}" || continue
+		pid=$(<"$file")
+		rm "$file"
+		kill -9 "$pid"
+		tail --pid "$pid" --sleep-interval 0.05 -f /dev/null
+	done
+	[ -n "$pid" ]
+}
+
 # reset stops every node and changes to a new, empty directory.
 reset() {
 	stop_all

@@ -22,7 +22,7 @@ const (
 )
 
 // TestBenchBackup measures restore points of many idle partitions. At the full size, it replaces its lines in
-// performance.md.
+// benchmarks.md.
 func TestBenchBackup(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
 	partitions := benchNumber(t, "CHRONIK_BENCH_PARTITIONS", backupPartitions)

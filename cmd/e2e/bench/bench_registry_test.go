@@ -25,7 +25,7 @@ const (
 )
 
 // TestBenchRegistry measures the memory, look-ups and failover of a large schema registry. It writes its table in
-// performance.md. With -artifacts, the leader's heap profile is kept.
+// benchmarks.md. With -artifacts, the leader's heap profile is kept.
 func TestBenchRegistry(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
 	r := &registryRun{t: t, cluster: e2e.StartRegistryCluster(t), all: samples{},

@@ -17,7 +17,7 @@ import (
 
 // experiment is a set of turns that alternate, and the lines that the manual shows of them.
 type experiment struct {
-	name   string // in CHRONIK_BENCH_ROWS and in the markers of performance.md
+	name   string // in CHRONIK_BENCH_ROWS and in the markers of benchmarks.md
 	method string
 	nodes  int // 0 is 1
 	turns  []benchTurn
@@ -153,7 +153,11 @@ func (e experiment) section(results []benchResult, setup string) string {
 	}
 	text := tableLine(header...) + strings.Repeat("|---", len(header)) + "|\n"
 	for _, r := range results {
-		text += tableLine(r.cells()[:len(header)]...)
+		cells := r.cells()
+		if r.unsteady() {
+			cells[len(cells)-1] = "" // the ratio would be noise
+		}
+		text += tableLine(cells[:len(header)]...)
 	}
 	return text + "\n" + pageLine.ReplaceAllString("Method: "+e.method+" Measured with "+setup+".", "$1\n")
 }
@@ -192,7 +196,7 @@ func (e experiment) report(t *testing.T, all samples, publish bool) string {
 		}
 	}
 	if publish {
-		file := e2e.ManualPage("performance.md")
+		file := e2e.ManualPage("benchmarks.md")
 		before, _, after := cutSection(t, e2e.ReadText(t, file), e.name)
 		if err := os.WriteFile(file, []byte(before+e.section(results, measuredSetup(t))+after), 0o644); err != nil {
 			t.Fatal(err)
@@ -217,7 +221,7 @@ func cutSection(t *testing.T, page, name string) (before, section, after string)
 	before, rest, _ := strings.Cut(page, begin)
 	section, after, ok := strings.Cut(rest, end)
 	if !ok {
-		t.Fatalf("performance.md lacks the markers %q and %q", begin, end)
+		t.Fatalf("benchmarks.md lacks the markers %q and %q", begin, end)
 	}
 	return before + begin, section, end + after
 }
@@ -277,6 +281,10 @@ func TestBenchBaselines(t *testing.T) {
 		if got := e.results(all)[0].verdict; got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
+		section := e.section(e.results(all), "X")
+		if unsteady := slices.Contains(c.baseline, 7); strings.Contains(section, ") |  |\n") != unsteady {
+			t.Errorf("%+v: only an unsteady baseline has no ratio:\n%s", c, section)
+		}
 	}
 }
 
@@ -288,13 +296,13 @@ const notMeasured = "Not measured with the current method.\n"
 func TestBenchPage(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	t.Parallel()
-	page := e2e.ReadText(t, e2e.ManualPage("performance.md"))
+	page := e2e.ReadText(t, e2e.ManualPage("benchmarks.md"))
 	for _, name := range []string{"backup", "registry", "restore", "security"} {
 		if before, section, after := cutSection(t, page, name); section == "" || before+section+after != page {
 			t.Errorf("%s: the section is empty, or its parts are not the page", name)
 		}
 	}
-	measured := regexp.MustCompile(`[\d.]+( \([\d.-]+\))? \||Measured\swith(?s:.*)`)
+	measured := regexp.MustCompile(`([\d.]+( \([\d.-]+\))?)? \||Measured\swith(?s:.*)`)
 	for _, e := range benchRows() {
 		all := samples{}
 		for _, l := range e.lines {

@@ -12,7 +12,7 @@ import (
 )
 
 // TestBenchRestore measures how long a restored cluster takes until it serves, with a tiered history and with a tenth
-// of it. At the full size, it replaces its lines in performance.md.
+// of it. At the full size, it replaces its lines in benchmarks.md.
 func TestBenchRestore(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
 	const partitions, rounds = 16, 5

@@ -38,7 +38,7 @@ const (
 
 // TestBenchSecurity compares throughput with Apache Kafka's over SASL_SSL, for a user whom two of 10,000 ACLs allow
 // to produce and consume. It also measures the CPU time of ACL checks, and plaintext allocations against the first
-// release's. It writes its table in performance.md. With -artifacts, the CPU profiles are kept.
+// release's. It writes its table in benchmarks.md. With -artifacts, the CPU profiles are kept.
 func TestBenchSecurity(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
 	if _, err := os.Stat(filepath.Join(e2e.Root(), gateFiles+".go")); err != nil {

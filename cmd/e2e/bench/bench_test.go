@@ -40,7 +40,7 @@ type benchOptions struct {
 }
 
 // TestBench measures the rows of benchRows that CHRONIK_BENCH_ROWS selects. Each row that is measured with the full
-// method replaces its lines in performance.md.
+// method replaces its lines in benchmarks.md.
 func TestBench(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
 	if os.Getenv("CHRONIK_BENCH_ROWS") == "" {

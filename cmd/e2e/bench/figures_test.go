@@ -147,7 +147,7 @@ func notedFigures(t *testing.T) (text string, missed []string) {
 // machines on which other things run.
 func TestFigures(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
-	page := e2e.ManualPage("performance.md")
+	page := e2e.ManualPage("benchmarks.md")
 	b, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
@@ -155,7 +155,7 @@ func TestFigures(t *testing.T) {
 	before, rest, ok := strings.Cut(string(b), figuresBegin)
 	was, after, ok2 := strings.Cut(rest, figuresEnd)
 	if !ok || !ok2 || !strings.HasPrefix(was, "Measured by") {
-		t.Fatalf("performance.md has no figures between %q and %q: write them with task figures", figuresBegin, figuresEnd)
+		t.Fatalf("benchmarks.md has no figures between %q and %q: write them with task figures", figuresBegin, figuresEnd)
 	}
 	switch os.Getenv("CHRONIK_FIGURES") {
 	case "show":

@@ -1,6 +1,7 @@
 package release
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -138,20 +139,20 @@ func TestParsePage(t *testing.T) {
 	}
 }
 
-// TestManualLinks checks that the README is short and lists every page, and that all links within the repository lead
-// to a file and a heading that exist.
+// TestManualLinks checks that the README is short, that the index lists every page, and that all links within the
+// repository lead to a file and a heading that exist.
 func TestManualLinks(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	pages := manualPages(t)
-	readme := e2e.ReadText(t, pages[0])
+	readme, index := e2e.ReadText(t, pages[0]), e2e.ReadText(t, e2e.ManualPage("index.md"))
 	if n := strings.Count(readme, "\n"); n > 130 {
 		t.Errorf("README.md has %d lines, more than 130; move details to the manual", n)
 	}
 	link := regexp.MustCompile(`\]\(([^):#]*)(?:#([^)]+))?\)`)
 	for i, page := range pages {
 		name := filepath.Base(page)
-		if i > 0 && !strings.Contains(readme, "](cmd/chronik-server/docs/"+name+") |") {
-			t.Errorf("the README's table of pages lacks %s", name)
+		if i > 0 && name != "index.md" && !strings.Contains(index, "]("+name+")") {
+			t.Errorf("index.md lacks %s", name)
 		}
 		_, prose, err := parsePage(e2e.ReadText(t, page))
 		if err != nil {
@@ -166,6 +167,31 @@ func TestManualLinks(t *testing.T) {
 				t.Errorf("%s: %v", name, err)
 			} else if m[2] != "" && !slices.Contains(anchors(e2e.ReadText(t, target)), m[2]) {
 				t.Errorf("%s: %s has no heading #%s", name, filepath.Base(target), m[2])
+			}
+		}
+	}
+}
+
+// TestQuotedFigures checks that a figure in the README or in performance.md is still that of the benchmark it links to.
+// The figures are in the link's text or, in a table, in the cells after the link.
+func TestQuotedFigures(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	sections := map[string]string{}
+	for _, section := range strings.Split(e2e.ReadText(t, e2e.ManualPage("benchmarks.md")), "\n#")[1:] {
+		sections[anchors("#" + section)[0]] = section
+	}
+	quote := regexp.MustCompile(`\[([^\]]*)\]\([\w/-]*benchmarks\.md#([\w-]+)\)( \|.*)?`)
+	number := regexp.MustCompile(` \d+(\.\d+)?\b`)
+	for _, page := range []string{manualPages(t)[0], e2e.ManualPage("performance.md")} {
+		quotes := quote.FindAllStringSubmatch(e2e.ReadText(t, page), -1)
+		if len(quotes) == 0 {
+			t.Errorf("%s quotes no figure", filepath.Base(page))
+		}
+		for _, m := range quotes {
+			for _, figure := range number.FindAllString(" "+cmp.Or(m[3], m[1]), -1) {
+				if !strings.Contains(sections[m[2]], figure+" ") {
+					t.Errorf("%s: benchmarks.md#%s no longer has%s", filepath.Base(page), m[2], figure)
+				}
 			}
 		}
 	}
