@@ -129,7 +129,7 @@ func TestDowngradeThatCannotBeStored(t *testing.T) {
 	generation := r.joined(r.ask("b", joinRequest(9, "b"))).Generation
 	r.ask("b", syncRequest("b", generation))
 	a.stubborn = true
-	for a.beat(); r.m.consumer.deadlines.at("a", revokeTimer).Sub(r.now) > time.Second; a.beat() {
+	for _ = a.beat(); r.m.consumer.deadlines.at("a", revokeTimer).Sub(r.now) > time.Second; _ = a.beat() {
 		r.wait(time.Second)
 		r.heartbeatCode("b", generation)
 	}

@@ -96,7 +96,7 @@ func (m *manager) list(ctx actor.Context, c *message.GroupCall) {
 			slices.SortFunc(groups, func(a, b kmsg.ListGroupsResponseGroup) int { return cmp.Compare(a.Group, b.Group) })
 			out.Groups = groups
 		}
-		c.ReplyTo.Send(ctx, groupReply(c.Token, out))
+		c.Send(ctx, groupReply(c.Token, out))
 	}
 	if missing == 0 {
 		answer(ctx)
