@@ -280,7 +280,7 @@ func adminTable() string {
 		}
 		needs := permissionList(row.needs)
 		if row.name == admincall.SchemaRegistry.Name {
-			needs = "[those of its route](schemas.md#access)"
+			needs = "[those of its route](#schema-registry)"
 		}
 		table += fmt.Sprintf("| %s | %s | %s | %s | %s |\n", row.name, needs, row.event, limit,
 			protocol.Name(int16(row.via.Key)))

@@ -30,8 +30,13 @@ func TestCommandReference(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	const end = "\n<!-- end of the generated part -->\n"
 	head, _, _ := strings.Cut(string(page), marker)
-	want := head + marker + commands().Reference()
+	_, tail, found := strings.Cut(string(page), end)
+	if !found {
+		t.Fatalf("%s lacks %q", name, end)
+	}
+	want := head + marker + commands().Reference() + end + tail
 	if *update {
 		err = os.WriteFile(name, []byte(want), 0o644)
 	} else if string(page) != want {

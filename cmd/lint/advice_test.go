@@ -67,7 +67,7 @@ var runbooks = []struct{ page, section string }{
 	{"upgrades.md", ""},
 	{"disaster-recovery.md", "When it fails"},
 	{"disaster-recovery.md", "Copying the files"},
-	{"cluster-links.md", "Stopped partitions"},
+	{"link-reference.md", "Stopped partitions"},
 	{"cluster-links.md", "A lost primary"},
 }
 

@@ -18,7 +18,7 @@ import (
 	"chronik/actors/node/health/remedy"
 )
 
-// Thresholds of the checks. docs/cli.md lists them.
+// Thresholds of the checks. docs/commands.md lists them.
 const (
 	slowSync, verySlowSync = 50 * time.Millisecond, 500 * time.Millisecond
 	lowDisk, veryLowDisk   = 0.10, 0.03

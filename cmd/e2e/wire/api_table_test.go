@@ -114,7 +114,7 @@ func TestAPITable(t *testing.T) {
 		recorded[x.Key]++
 	}
 	var table strings.Builder
-	table.WriteString("| API | versions | answers recorded from Apache Kafka | tests beside these |\n|---|---|---|---|\n")
+	table.WriteString("| Key | API | Versions |\n|---|---|---|\n")
 	for _, key := range api.Keys() {
 		row, _ := api.Find(key, 0)
 		names := strings.Fields(heldBy[row.Key])
@@ -126,7 +126,10 @@ func TestAPITable(t *testing.T) {
 				t.Errorf("%s is said to be held by %s, which is not there", row.Key.Name(), n)
 			}
 		}
-		fmt.Fprintf(&table, "| %d %s | %d-%d | %d | %s |\n", key, row.Key.Name(), row.Min, row.Max, recorded[key], strings.Join(names, ", "))
+		if recorded[key] == 0 {
+			t.Errorf("no response of Apache Kafka to %s is recorded", row.Key.Name())
+		}
+		fmt.Fprintf(&table, "| %d | %s | %d-%d |\n", key, row.Key.Name(), row.Min, row.Max)
 	}
 	const begin, end = "<!-- the APIs: written by CHRONIK_README=1 go test -run TestAPITable ./cmd/e2e/wire -->\n", "<!-- end of the APIs -->\n"
 	name := e2e.ManualPage("apis.md")
