@@ -40,6 +40,13 @@ type ActiveKind struct {
 	First    []Condition `json:"first"` // by subject
 }
 
+// Has reports whether a report lists a condition.
+func (r *Report) Has(k Kind, subject string) bool {
+	return slices.ContainsFunc(r.Conditions, func(a ActiveKind) bool {
+		return a.Kind == k.Info().Name && slices.ContainsFunc(a.First, func(c Condition) bool { return c.Subject == subject })
+	})
+}
+
 // Conditions is the set of a node's conditions. Each shows in `cluster doctor`, in chronik_conditions and in an alert.
 // The actor that raises one also clears it, at the latest when its subject is gone. The set is safe for concurrent
 // use, and its zero value is empty.

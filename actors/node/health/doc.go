@@ -3,4 +3,7 @@
 //
 // A Report holds measurements, which the doctor judges, and Conditions, which are faults that the node has found
 // itself. To report a new fault, add a row to kind.go. Fields of a Report are only ever added.
+//
+// A fault is judged in one place. Where nodes of a release send only the measurement, that place is a function of this
+// package, such as Backup.Overdue, which the doctor calls for them.
 package health

@@ -1,5 +1,9 @@
 package health
 
+import (
+	"chronik/actors/node/health/remedy"
+)
+
 // Downloads is what a node has left to download of a restore point. It is immutable.
 type Downloads struct {
 	Progress string `json:"progress"`
@@ -11,4 +15,22 @@ type InheritFailure struct {
 	Group     uint64 `json:"group"`
 	Partition string `json:"partition"`
 	Error     string `json:"error"`
+}
+
+// Subjects of RestoreIncomplete.
+const (
+	DownloadSubject = "downloads"
+	InheritSubject  = "tiered history"
+)
+
+// DownloadFailure returns the RestoreIncomplete condition of downloads that cannot go on.
+func DownloadFailure(problem string) Condition {
+	return Condition{Subject: DownloadSubject, Problem: problem}.Advise("put the object back, restore again with "+
+		"--restore-partial (a topic: --partial), or restore an earlier point with %s", remedy.RestoreTopic.With())
+}
+
+// Condition returns the failure as a RestoreIncomplete condition.
+func (f *InheritFailure) Condition() Condition {
+	return Condition{Subject: InheritSubject, Problem: "cannot restore " + f.Partition + ": " + f.Error,
+		Advice: "put the object back; if it is lost, see the object-store finding for that partition"}
 }

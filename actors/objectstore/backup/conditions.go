@@ -81,21 +81,6 @@ func partialError(m *restorepoint.Manifest) error {
 	return fmt.Errorf("restore point %s is partial: it lacks %s", m.ID, restorepoint.Summary(m.Lacking()))
 }
 
-// overdue returns the condition of a schedule that is behind. waited is how long the coordinator has had a schedule.
-func overdue(s *health.Backup, now time.Time, waited time.Duration) []health.Condition {
-	age, problem := waited, "there is none yet"
-	if s.Unknown {
-		problem = "the store cannot be listed"
-	} else if !s.Newest.IsZero() {
-		age = now.Sub(s.Newest)
-		problem = fmt.Sprintf("the newest is %v old", age.Round(time.Second))
-	}
-	late := age/2 > max(s.Interval, time.Minute) || s.Failures > 0 && waited > restorepoint.ShortOutage
-	return when(s.Interval > 0 && late, health.Condition{
-		Problem: fmt.Sprintf("a restore point is due every %v, but %s", s.Interval, problem),
-	}.Advise("run %s, which names the cause", remedy.CreateBackup.With()))
-}
-
 // unverified returns the conditions of scheduled verifications that the store has refused.
 func unverified(refused map[string]error) (all []health.Condition) {
 	for _, id := range slices.Sorted(maps.Keys(refused)) {

@@ -136,8 +136,11 @@ func (c *coordinatorState) publish() {
 		}
 	}
 	c.node.Health.Backup.Store(status)
-	conditions.Replace(health.BackupOverdue,
-		append(overdue(status, now, c.now()-c.scheduledAt), unverified(c.verifier.refused)...)...)
+	judged, waited := *status, c.now()-c.scheduledAt
+	if waited <= restorepoint.ShortOutage { // a new leader's first attempts may fail
+		judged.Failures = 0
+	}
+	conditions.Replace(health.BackupOverdue, append(judged.Overdue(now, waited), unverified(c.verifier.refused)...)...)
 	reportPoints(conditions, c.history, c.verifier.corrupt, now)
 }
 

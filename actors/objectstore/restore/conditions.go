@@ -12,10 +12,8 @@ import (
 
 // Subjects of conditions.
 const (
-	optionSubject   = "--restore-from"
-	partialSubject  = "--restore-partial"
-	downloadSubject = "downloads"
-	inheritSubject  = "tiered history"
+	optionSubject  = "--restore-from"
+	partialSubject = "--restore-partial"
 )
 
 // CheckOptions reports restore options that the node's cluster was not formed by, and what a partial restore lacks.
@@ -57,17 +55,4 @@ func reportSource(conditions *health.Conditions, im *cluster.Image, partitions i
 	conditions.Raise(health.RestoreNeedsSource, health.Condition{
 		Problem: fmt.Sprintf("restored partitions still need %s: %d", im.Origin.Source, partitions),
 	}.Advise("keep that prefix until this finding has gone and %s has succeeded", remedy.CreateBackup.With()))
-}
-
-// reportFailure raises the condition of a restore that cannot go on, or clears it if problem is "".
-func reportFailure(conditions *health.Conditions, subject, problem string) {
-	if problem == "" {
-		conditions.Clear(health.RestoreIncomplete, subject)
-		return
-	}
-	advice := "put the object back, or restore again with --restore-partial (a topic: --partial)"
-	if subject == inheritSubject {
-		advice = "put the object back; if it is lost, see the object-store finding for that partition"
-	}
-	conditions.Raise(health.RestoreIncomplete, health.Condition{Subject: subject, Problem: problem, Advice: advice})
 }

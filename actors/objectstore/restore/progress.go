@@ -91,7 +91,7 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 		node.Env.Log.Info("restore downloads ended", "replicas", p.total, "bytes", p.doneBytes)
 		p.status.Store(&status{})
 		node.Health.Downloads.Store(nil)
-		reportFailure(&node.Health.Conditions, downloadSubject, "")
+		node.Health.Conditions.Clear(health.RestoreIncomplete, health.DownloadSubject)
 		p.total, p.doneBytes, p.logged, p.errors = 0, 0, 0, 0
 		return
 	}
@@ -114,11 +114,12 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 		s.text += fmt.Sprintf("; %d failed, such as %s: %v", s.failed, problem.birth.Name, problem.err)
 	}
 	p.status.Store(s)
-	lasting := ""
 	if problem != nil && (!objectstore.Retriable(problem.err) || problem.retry.Last() == lastRetry) {
-		lasting = fmt.Sprintf("cannot restore %s: %v", problem.birth.Name, problem.err)
+		node.Health.Conditions.Raise(health.RestoreIncomplete,
+			health.DownloadFailure(fmt.Sprintf("cannot restore %s: %v", problem.birth.Name, problem.err)))
+	} else {
+		node.Health.Conditions.Clear(health.RestoreIncomplete, health.DownloadSubject)
 	}
-	reportFailure(&node.Health.Conditions, downloadSubject, lasting)
 	node.Health.Downloads.Store(
 		&health.Downloads{Progress: s.text, Failed: problem != nil && !objectstore.Retriable(problem.err)})
 	if p.logged == 0 || now-p.logged >= logEvery {

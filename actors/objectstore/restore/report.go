@@ -9,6 +9,7 @@ import (
 	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/protocol/kerror"
 	"chronik/wal"
 )
@@ -49,15 +50,7 @@ func (r *reporter) tick() bool {
 	if im := v.Image(); im != r.image {
 		r.follow(im)
 	}
-	problem := ""
-	if f := r.node.Health.Inherit.Load(); f != nil {
-		if g := wal.GroupID(f.Group); !slices.Contains(r.groups, g) || v.Leader(g).Leader != v.NodeID {
-			r.node.Health.Inherit.CompareAndSwap(f, nil)
-		} else {
-			problem = "cannot restore " + f.Partition + ": " + f.Error
-		}
-	}
-	reportFailure(&r.node.Health.Conditions, inheritSubject, problem)
+	r.reportInherit()
 	if len(r.done) > 0 {
 		restored := message.Restored{Groups: r.done[:min(len(r.done), maxReport)]}
 		ask.Propose(r.box, message.CmdRestored, &restored, 5*time.Second, func(json.RawMessage, error) {})
@@ -104,4 +97,17 @@ func (r *reporter) described(m *message.DescribeReplicaReply) {
 	if m.Reason == kerror.None && m.Leader && !m.Inherits {
 		r.done = append(r.done, wal.GroupID(m.Token))
 	}
+}
+
+// reportInherit keeps the condition of tiered history that cannot be copied, while this node leads its partition.
+func (r *reporter) reportInherit() {
+	v, gauges := r.node.View, &r.node.Health
+	if f := gauges.Inherit.Load(); f != nil {
+		if g := wal.GroupID(f.Group); slices.Contains(r.groups, g) && v.Leader(g).Leader == v.NodeID {
+			gauges.Conditions.Raise(health.RestoreIncomplete, f.Condition())
+			return
+		}
+		gauges.Inherit.CompareAndSwap(f, nil)
+	}
+	gauges.Conditions.Clear(health.RestoreIncomplete, health.InheritSubject)
 }

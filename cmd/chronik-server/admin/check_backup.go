@@ -2,42 +2,50 @@ package admin
 
 import (
 	"strings"
-	"time"
 
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
 )
 
-// A schedule is critical after this many failures in a row, or intervals without a restore point.
+// A schedule is critical after this many failures in a row.
 const missedBackups = 3
 
 func checkBackups(e *examination) {
-	e.skipped = !judgeRestores(e)
+	e.skipped = true
 	for _, n := range e.members() {
-		if n.health != nil && n.health.Backup != nil {
-			e.skipped = e.skipped && !judgeBackups(e, n.health.Backup)
+		if n.health != nil {
+			e.findRestores(n)
+			e.findBackups(n)
 		}
 	}
 }
 
-// judgeBackups reports whether the cluster uses restore points.
-func judgeBackups(e *examination, b *health.Backup) bool {
-	age, newest := e.now.Sub(b.Newest), "there is none yet"
-	if !b.Newest.IsZero() {
-		newest = "the newest is " + age.Round(time.Second).String() + " old"
+func (e *examination) findRestores(n nodeFacts) {
+	if d := n.health.Downloads; d != nil && d.Failed {
+		e.addUnreported(n, health.RestoreIncomplete, health.DownloadFailure("cannot finish a restore: "+d.Progress))
+	} else if d != nil {
+		e.find(Warning, "wait", "node %d is restoring: %s", n.id, d.Progress)
 	}
-	advice := remedy.Advise("try %s, and see the log of the metadata leader", remedy.CreateBackup.With())
-	switch {
-	case b.Interval == 0:
-	case b.Failures > 0:
-		e.advise(severity(b.Failures >= missedBackups), advice, "scheduled restore points fail (%d in a row; %s): %s",
-			b.Failures, newest, b.Error)
-	case !b.Newest.IsZero() && age/missedBackups > max(b.Interval, time.Minute):
-		e.advise(Warning, advice, "restore points are scheduled every %v, but %s", b.Interval, newest)
+	if f := n.health.Inherit; f != nil {
+		e.addUnreported(n, health.RestoreIncomplete, f.Condition())
+	}
+	e.skipped = e.skipped && n.health.Downloads == nil && n.health.Inherit == nil
+}
+
+func (e *examination) findBackups(n nodeFacts) {
+	b := n.health.Backup
+	if b == nil {
+		return
+	}
+	e.skipped = e.skipped && b.Interval == 0 && b.Newest.IsZero()
+	if b.Interval > 0 && b.Failures >= missedBackups {
+		e.advise(Critical, remedy.Advise("try %s, and see the log of the metadata leader", remedy.CreateBackup.With()),
+			"scheduled restore points fail (%d in a row): %s", b.Failures, b.Error)
+	} else {
+		e.addUnreported(n, health.BackupOverdue, b.Overdue(e.now, 0)...)
 	}
 	if len(b.Omitted) > 0 {
 		e.find(Warning, "set backup.encryption.key.file on every node; see `chronik-server help disaster-recovery`",
 			"the newest restore point lacks credentials: %s", strings.Join(b.Omitted, ", "))
 	}
-	return b.Interval > 0 || !b.Newest.IsZero()
 }

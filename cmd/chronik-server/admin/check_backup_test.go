@@ -39,3 +39,39 @@ func TestCheckBackups(t *testing.T) {
 		}
 	}
 }
+
+// TestLateBackupIsOneFinding compares a node that raises the condition with one of 0.2, which does not.
+func TestLateBackupIsOneFinding(t *testing.T) {
+	t.Parallel()
+	for age, want := range map[time.Duration]int{119 * time.Minute: 0, 121 * time.Minute: 1, 4 * time.Hour: 1} {
+		for _, raises := range []bool{true, false} {
+			b := &health.Backup{Interval: time.Hour, Newest: now.Add(-age)}
+			f := healthyFacts()
+			f.nodes[0].health.Backup = b
+			if raises {
+				f.nodes[0].health.Conditions = raised(health.BackupOverdue, b.Overdue(now, day)...)
+			}
+			got := diagnose(f).Findings
+			if len(got) != want || want > 0 && (got[0].Check != "backup" || got[0].Severity != Warning) {
+				t.Errorf("age %v, raised by the node: %t: got %+v", age, raises, got)
+			}
+		}
+	}
+}
+
+func TestBackupsAreCheckedDuringARestore(t *testing.T) {
+	t.Parallel()
+	f := healthyFacts()
+	f.nodes[0].health.Downloads = &health.Downloads{Progress: "1 of 2 replicas"}
+	f.nodes[1].health.Backup = &health.Backup{Interval: time.Hour, Failures: missedBackups}
+	if r := diagnose(f); r.Status != Critical || len(r.Findings) != 2 {
+		t.Errorf("got %+v", r.Findings)
+	}
+}
+
+// raised returns what a node with these conditions reports.
+func raised(k health.Kind, all ...health.Condition) []health.ActiveKind {
+	var g health.Gauges
+	g.Conditions.Replace(k, all...)
+	return g.Report(0).Conditions
+}

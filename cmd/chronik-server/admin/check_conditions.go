@@ -23,16 +23,27 @@ func (e *examination) addConditions(name string) {
 			if checkOf(kind) != name {
 				continue
 			}
-			severity := Warning
-			if kind.Severity == health.Critical {
-				severity = Critical
-			}
 			for _, c := range kind.First {
-				e.advise(severity, remedy.Advice{Text: c.Advice, Remedies: c.Remedies}, "node %d: %s", n.id, c.Problem)
+				e.addCondition(n.id, kind.Severity, c)
 			}
 			if more := kind.Count - len(kind.First); more > 0 {
-				e.find(severity, "see the node's log", "node %d: %d more of the kind %s", n.id, more, kind.Kind)
+				e.find(severity(kind.Severity == health.Critical), "see the node's log",
+					"node %d: %d more of the kind %s", n.id, more, kind.Kind)
 			}
+		}
+	}
+}
+
+func (e *examination) addCondition(node int32, s health.Severity, c health.Condition) {
+	e.advise(severity(s == health.Critical), remedy.Advice{Text: c.Advice, Remedies: c.Remedies}, "node %d: %s", node, c.Problem)
+}
+
+// addUnreported adds conditions that follow from a node's measurements, unless the node has raised them itself.
+// Nodes of 0.2 raise none.
+func (e *examination) addUnreported(n nodeFacts, k health.Kind, found ...health.Condition) {
+	for _, c := range found {
+		if !n.health.Has(k, c.Subject) {
+			e.addCondition(n.id, k.Info().Severity, c)
 		}
 	}
 }

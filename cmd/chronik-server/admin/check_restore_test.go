@@ -23,3 +23,18 @@ func TestDoctorNamesFailedRestores(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedRestoreIsOneFinding(t *testing.T) {
+	t.Parallel()
+	f := healthyFacts()
+	r := f.nodes[0].health
+	r.Downloads, r.Inherit = &health.Downloads{Failed: true}, &health.InheritFailure{Partition: "t-0"}
+	for _, known := range [][]health.Condition{
+		nil, {r.Inherit.Condition()}, {r.Inherit.Condition(), health.DownloadFailure("cannot restore t-1")},
+	} {
+		r.Conditions = raised(health.RestoreIncomplete, known...)
+		if got := diagnose(f).Findings; len(got) != 2 || got[1].Severity != Critical {
+			t.Errorf("with %d raised by the node: got %+v", len(known), got)
+		}
+	}
+}
