@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"chronik/actors/link/mirror/fetchsize"
+	"chronik/actors/node/background"
 	"chronik/raftnode"
 )
 
@@ -53,8 +54,8 @@ func (m *memory) admit() {
 
 // rateLimit spaces a link's fetches.
 type rateLimit struct {
-	bytesPerSecond int64         // 0: no limit
-	paidAt         time.Duration // when the bytes so far are within the rate
+	bytesPerSecond int64 // 0: no limit
+	bucket         background.Bucket
 }
 
 // rateBurst is for how long unused rate is kept.
@@ -65,8 +66,9 @@ func (r *rateLimit) charge(now time.Duration, bytes int64) time.Duration {
 	if r.bytesPerSecond <= 0 {
 		return 0
 	}
-	start := max(r.paidAt, now-rateBurst)
-	r.paidAt = start + time.Duration(float64(bytes)/float64(r.bytesPerSecond)*float64(time.Second))
+	burst := int(float64(r.bytesPerSecond) * rateBurst.Seconds())
+	start := now + r.bucket.Charge(now, 0, r.bytesPerSecond, burst)
+	r.bucket.Charge(now, int(bytes), r.bytesPerSecond, burst)
 	return start
 }
 

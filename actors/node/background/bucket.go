@@ -2,16 +2,17 @@ package background
 
 import "time"
 
-// bucket is a token bucket that is charged after the work, so a piece may exceed the burst. It starts full.
-type bucket struct {
+// Bucket is a token bucket that is charged after the work, so a piece may exceed the burst. It starts full.
+type Bucket struct {
 	debt float64 // bytes; negative after a rest
 	rate float64
 	at   time.Duration
 	used bool
 }
 
-// charge adds n bytes, and returns how long the debt takes at a rate, which applies from now on.
-func (b *bucket) charge(now time.Duration, n int, rate int64, burst int) time.Duration {
+// Charge adds n bytes, or takes them back if n is negative, and returns how long the debt takes at a rate,
+// which applies from now on.
+func (b *Bucket) Charge(now time.Duration, n int, rate int64, burst int) time.Duration {
 	if !b.used {
 		b.debt, b.used = -float64(burst), true
 	}
@@ -22,7 +23,7 @@ func (b *bucket) charge(now time.Duration, n int, rate int64, burst int) time.Du
 }
 
 // pause returns how long the debt takes from the last charge on.
-func (b *bucket) pause() time.Duration {
+func (b *Bucket) pause() time.Duration {
 	if b.debt <= 0 {
 		return 0
 	}

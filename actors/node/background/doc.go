@@ -17,5 +17,5 @@
 //	class.go      the classes, with their floors and ceilings
 //	feedback.go   the shared rate
 //	scheduler.go  pauses and sizes of pieces
-//	bucket.go     the token bucket, which also serves operators' throttles
+//	bucket.go     the token bucket, which also serves operators' throttles, tiered reads and links
 package background

@@ -26,7 +26,7 @@ type Scheduler struct {
 }
 
 type account struct {
-	bucket
+	Bucket
 	floor       int64
 	activeUntil time.Duration
 	probed      time.Duration // the last probeFrom that it has paused for
@@ -70,7 +70,7 @@ func (s *Scheduler) Charge(now time.Duration, c Class, n int, in Conditions) tim
 		// Enough that neither the time of the work nor a late timer lowers the rate.
 		p.burst = max(min(n, Burst), int(min(rate/256, Burst)))
 	}
-	pause := a.charge(now, n, rate, p.burst)
+	pause := a.Charge(now, n, rate, p.burst)
 	f.binding = f.binding || pause > 0 && rate < p.ceiling
 	if p.fetch {
 		a.debt, pause = min(a.debt, a.rate*maxFetchPause.Seconds()), min(pause, maxFetchPause)
@@ -119,12 +119,12 @@ func (s *Scheduler) Rest(now, took time.Duration) time.Duration {
 // is safe for concurrent use.
 type Throttle struct {
 	mu     sync.Mutex
-	bucket bucket
+	bucket Bucket
 }
 
 // Charge is like that of a Scheduler.
 func (t *Throttle) Charge(now time.Duration, n int, bytesPerSecond int64) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.bucket.charge(now, n, bytesPerSecond, Burst)
+	return t.bucket.Charge(now, n, bytesPerSecond, Burst)
 }

@@ -4,30 +4,25 @@ import (
 	"math"
 	"time"
 
-	"golang.org/x/time/rate"
-
+	"chronik/actors/node/background"
 	"chronik/protocol/config"
 )
 
 // throttle limits the rate of what readers get. As in Apache Kafka, a read is allowed while the rate is not exceeded,
 // whatever its size, and the following ones pay for it.
-type throttle struct{ limiter *rate.Limiter }
-
-func (t *throttle) limiterFor(c *config.RemoteFetch) *rate.Limiter {
-	if limit := rate.Limit(c.Rate); t.limiter == nil || t.limiter.Limit() != limit { // a new limit takes effect at once
-		t.limiter = rate.NewLimiter(limit, int(min(float64(c.Rate)*c.Window.Burst().Seconds(), math.MaxInt/2)))
-	}
-	return t.limiter
+type throttle struct {
+	rate   int64
+	bucket background.Bucket
 }
 
 func (t *throttle) exceeded(c *config.RemoteFetch, now time.Duration) bool {
-	return t.limiterFor(c).TokensAt(time.Unix(0, int64(now))) < 0
+	return t.charge(c, now, 0) > 0
 }
 
-func (t *throttle) charge(c *config.RemoteFetch, now time.Duration, bytes int) {
-	l, at := t.limiterFor(c), time.Unix(0, int64(now))
-	burst := l.Burst()
-	l.SetBurstAt(at, max(burst, bytes)) // the limiter would not charge a read that is larger than its burst
-	l.ReserveN(at, bytes)
-	l.SetBurstAt(at, burst)
+// charge returns how long the rate is exceeded.
+func (t *throttle) charge(c *config.RemoteFetch, now time.Duration, bytes int) time.Duration {
+	if t.rate != c.Rate { // a new limit takes effect at once
+		*t = throttle{rate: c.Rate}
+	}
+	return t.bucket.Charge(now, bytes, c.Rate, int(min(float64(c.Rate)*c.Window.Burst().Seconds(), math.MaxInt/2)))
 }
