@@ -28,11 +28,11 @@ func (rs reports) keyItems(link string, ts ...*cluster.Topic) (items checklist.L
 		switch {
 		case len(differences) > 0:
 			items.Add(checklist.Compaction.Of(t.Name, "%s differs from its source, which compacted it during the copy: %s",
-				t.Name, checklist.Sample(differences)).On(t.Name).Advise("%s; or write or delete those keys again at the source, "+
+				t.Name, health.SomeOf(differences)).On(t.Name).Advise("%s; or write or delete those keys again at the source, "+
 				"and compare them with %s", remedy.Recopy(t.Name), remedy.ResumeLink.With(link)))
 		case len(pending) > 0:
 			item := checklist.Compaction.Of(t.Name, "%s may still have keys that the source deleted, so the link compares them: %s",
-				t.Name, checklist.Sample(pending)).On(t.Name)
+				t.Name, health.SomeOf(pending)).On(t.Name)
 			item.Needs = checklist.Wait
 			if rs.failedComparison(topics{t}) != nil {
 				item = item.Advise("remove the cause, and retry at once with %s; or skip the comparison with --accept %s",

@@ -9,9 +9,9 @@ import (
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/link/checklist"
 	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
@@ -170,7 +170,7 @@ func checkWrite(c *kafkaclient.Client, ts topics, done func(error)) {
 			return
 		}
 		done(fmt.Errorf("the link's user lacks Write on %s at the source, so forwarded writes would fail; grant it, "+
-			"or select other topics with --topics", checklist.Sample(denied)))
+			"or select other topics with --topics", health.SomeOf(slices.Sorted(slices.Values(denied)))))
 	})
 }
 

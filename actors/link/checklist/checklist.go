@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
 )
 
@@ -65,18 +66,7 @@ func (i Item) Text() string {
 	if len(i.Details) == 0 {
 		return i.Problem
 	}
-	return i.Problem + ": " + Sample(i.Details)
-}
-
-// Sample names the first few of some things, and counts the rest.
-func Sample(names []string) string {
-	const most = 5
-	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	text := fmt.Sprintf("%.2000s", strings.Join(names[:min(len(names), most)], ", "))
-	if len(names) > most {
-		text += fmt.Sprintf(" and %d more", len(names)-most)
-	}
-	return text
+	return i.Problem + ": " + health.SomeOf(i.Details)
 }
 
 // List is a checklist, or a part of one.

@@ -19,6 +19,7 @@ import (
 	"chronik/actors/link/checklist"
 	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -305,7 +306,7 @@ func (p *offsetPass) checkTopics(groups []groupOffsets, done func(error)) {
 			}
 		}
 		if len(names) > 0 {
-			p.fail(fmt.Errorf("topics were deleted or recreated at the source: %s", checklist.Sample(slices.Collect(maps.Keys(names)))))
+			p.fail(fmt.Errorf("topics were deleted or recreated at the source: %s", health.SomeOf(slices.Sorted(maps.Keys(names)))))
 		}
 		for i := range groups {
 			groups[i].Offsets = slices.DeleteFunc(groups[i].Offsets, func(o offset) bool { return names[o.Topic] })

@@ -11,10 +11,12 @@ const MaxNamed = 5
 // SomeOf is FirstOf with MaxNamed.
 func SomeOf(names []string) string { return FirstOf(names, MaxNamed) }
 
-// FirstOf joins the first names of a list, and counts the others.
+// FirstOf joins the first names of a list, and counts the others. Users choose the names, so their text is cut at
+// 2,000 characters.
 func FirstOf(names []string, most int) string {
-	if len(names) <= most {
-		return strings.Join(names, ", ")
+	text := fmt.Sprintf("%.2000s", strings.Join(names[:min(len(names), most)], ", "))
+	if len(names) > most {
+		text += fmt.Sprintf(" and %d more", len(names)-most)
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	return text
 }

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -10,5 +11,12 @@ func TestSomeOf(t *testing.T) {
 		if got := SomeOf(strings.Split(names, "")); got != want {
 			t.Errorf("got %q, expected %q", got, want)
 		}
+	}
+}
+
+func TestSomeOfCutsLongNames(t *testing.T) {
+	got := SomeOf(slices.Repeat([]string{strings.Repeat("é", 30_000)}, 6))
+	if want := strings.Repeat("é", 2000) + " and 1 more"; got != want {
+		t.Errorf("got %d bytes, expected %d", len(got), len(want))
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"chronik/actors/api/admincall"
-	"chronik/actors/link/checklist"
+	"chronik/actors/node/health"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/extension"
@@ -103,7 +103,7 @@ func drillQuestion(r *command.Run, topics []string) (string, error) {
 		for i, name := range readers {
 			readers[i] = strconv.Quote(name)
 		}
-		return "", fmt.Errorf("nothing was changed: groups still read the drill's topics (%s); stop them", checklist.Sample(readers))
+		return "", fmt.Errorf("nothing was changed: groups still read the drill's topics (%s); stop them", health.SomeOf(readers))
 	}
 	var total int64
 	for _, count := range written {
