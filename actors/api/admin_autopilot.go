@@ -4,35 +4,18 @@ import (
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/peerlink"
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
 
-func autopilotStatus(c *Call, _ *extension.None, reply respond[message.AutopilotStatus]) {
-	askAutopilot(c, nil, reply, func(d *message.DescribeAutopilotReply) *message.AutopilotStatus { return d.Status })
+func autopilotStatus(c *Call, r *extension.None, reply respond[message.AutopilotStatus]) {
+	callManager(c, peerlink.AutopilotStatus, r, reply)
 }
 
 func autopilotPartitions(c *Call, r *message.PartitionPageRequest, reply respond[message.PartitionPage]) {
-	askAutopilot(c, r, reply, func(d *message.DescribeAutopilotReply) *message.PartitionPage { return d.Page })
-}
-
-func askAutopilot[T any](c *Call, page *message.PartitionPageRequest, reply respond[T], part func(*message.DescribeAutopilotReply) *T) {
-	if n := leadingController(c); n != nil {
-		callController(c, n, message.ControllerAutopilot, Patience, page, reply)
-		return
-	}
-	ask := func(to message.ReplyTo) any { return &message.DescribeAutopilot{ReplyTo: to, Page: page} }
-	c.Ask(c.Client.Node.Autopilot, ask, func(answer any) {
-		switch got, ok := answer.(*message.DescribeAutopilotReply); {
-		case !ok:
-			reply(nil, extension.Errorf(kerror.RequestTimedOut, "the autopilot is busy; try again"))
-		case part(got) == nil:
-			reply(nil, extension.Errorf(kerror.NotController, "this node is not the metadata leader"))
-		default:
-			reply(part(got), nil)
-		}
-	})
+	callManager(c, peerlink.AutopilotPartitions, r, reply)
 }
 
 func pinPartitions(c *Call, r *message.Pin, reply respond[message.PinResult]) {

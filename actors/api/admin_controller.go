@@ -1,14 +1,13 @@
 package api
 
 import (
-	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 	"time"
 
-	"chronik/actors/cluster"
-	"chronik/actors/message"
 	"chronik/actors/node/health"
+	"chronik/actors/peerlink"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -17,43 +16,42 @@ import (
 // controllerHealthTimeout is short, so that a hanging controller does not make this broker seem unreachable.
 const controllerHealthTimeout = 2 * time.Second
 
-// leadingController returns the metadata leader if it is a dedicated controller, which clients cannot reach.
-func leadingController(c *Call) *cluster.Node {
+// managingNode returns the metadata leader if it is a dedicated controller, which clients cannot reach, or else this node.
+func managingNode(c *Call) wal.ReplicaID {
 	if n := c.Image().Nodes[c.View().Leader(wal.MetaGroup).Leader]; n != nil && n.ControllerOnly {
-		return n
+		return n.Replica
 	}
-	return nil
+	return c.Client.Node.Self()
 }
 
-// callController passes an authorized admin call to a dedicated controller.
-func callController[Req, Resp any](c *Call, n *cluster.Node, service message.ControllerService, timeout time.Duration,
-	req *Req, reply respond[Resp]) {
-	body, err := json.Marshal(req)
-	if err != nil {
-		reply(nil, extension.ErrorFor(kerror.InvalidRequest, err.Error()))
-		return
-	}
-	call := func(to message.ReplyTo) any {
-		return &message.ControllerCall{ReplyTo: to, ControllerRequest: message.ControllerRequest{Service: service, Body: body}}
-	}
-	c.AskWithin(timeout, c.Client.Node.Link(n.Replica), call, controllerAnswer(n, reply))
+// callNode is peerlink.Call.Ask for a handler.
+func callNode[Req, Resp any](c *Call, call *peerlink.Call[Req, Resp], to wal.ReplicaID, timeout time.Duration, req Req,
+	done func(Resp, error)) {
+	pid, build := call.Route(c.host.Self(), c.Client.Node, to, timeout, req)
+	c.AskWithin(timeout, pid, build, func(reply any) { done(call.Outcome(reply)) })
 }
 
-// controllerAnswer returns the function that passes on the reply to a ControllerCall.
-func controllerAnswer[Resp any](n *cluster.Node, reply respond[Resp]) func(any) {
-	return func(answer any) {
-		var resp Resp
-		switch got, ok := answer.(*message.ControllerReply); {
-		case !ok:
-			reply(nil, extension.Errorf(kerror.RequestTimedOut, "controller %d does not answer", n.ID))
-		case got.Reason != kerror.None:
-			reply(nil, extension.ErrorFor(got.Reason, got.Message))
-		case json.Unmarshal(got.Body, &resp) != nil:
-			reply(nil, extension.Errorf(kerror.UnknownServerError, "malformed response from controller %d", n.ID))
-		default:
+// relayed returns the function that answers an authorized admin call with the outcome of a call to a node.
+func relayed[Resp any](c *Call, to wal.ReplicaID, reply respond[Resp]) func(Resp, error) {
+	return func(resp Resp, err error) {
+		var refusal *extension.Error
+		switch n := c.Image().NodeByReplica(to); {
+		case !errors.As(err, &refusal):
 			reply(&resp, nil)
+		case !peerlink.Unanswered(err) || n == nil:
+			reply(nil, refusal)
+		case n.ID == c.View().NodeID:
+			reply(nil, extension.Errorf(kerror.RequestTimedOut, "node %d is busy; try again", n.ID))
+		default:
+			reply(nil, extension.Errorf(kerror.RequestTimedOut, "controller %d does not answer", n.ID))
 		}
 	}
+}
+
+// callManager passes an authorized admin call to managingNode.
+func callManager[Req, Resp any](c *Call, call *peerlink.Call[Req, Resp], req *Req, reply respond[Resp]) {
+	to := managingNode(c)
+	callNode(c, call, to, Patience, *req, relayed(c, to, reply))
 }
 
 // replyWithControllers adds the reports of the dedicated controllers to this broker's.
@@ -69,9 +67,11 @@ func replyWithControllers(c *Call, r *health.Report, reply respond[health.Report
 		if !im.IsController(id) {
 			continue
 		}
-		callController(c, im.Nodes[id], message.ControllerHealth, controllerHealthTimeout, &extension.None{},
-			func(got *health.Report, _ *extension.Error) {
-				r.Controllers[int32(id)] = got
+		callNode(c, peerlink.Health, im.Nodes[id].Replica, controllerHealthTimeout, extension.None{},
+			func(got health.Report, err error) {
+				if r.Controllers[int32(id)] = nil; err == nil {
+					r.Controllers[int32(id)] = &got
+				}
 				if len(r.Controllers) == count {
 					reply(r, nil)
 				}

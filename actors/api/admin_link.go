@@ -1,12 +1,15 @@
 package api
 
 import (
+	"encoding/json"
+
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
-	"chronik/actors/link"
 	"chronik/actors/message"
+	"chronik/actors/peerlink"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
+	"chronik/protocol/must"
 	"chronik/wal"
 )
 
@@ -32,7 +35,14 @@ func callLinks[Req, Resp any](c *Call, name string, req *Req, reply respond[Resp
 	case err != nil:
 		reply(nil, extension.ErrorFor(kerror.UnsupportedVersion, err.Error()))
 	default:
-		build := func(to message.ReplyTo) any { return link.NewCall(to, name, req) }
-		c.AskWithin(link.CallTimeout, link.Address(c.Client.Node, leader.ID), build, controllerAnswer(leader, reply))
+		call := message.LinkCall{Name: name, Body: must.JSON(req)}
+		answer := relayed(c, leader.Replica, reply)
+		callNode(c, peerlink.ClusterLinks, leader.Replica, message.LinkCallTimeout, call, func(body json.RawMessage, err error) {
+			var resp Resp
+			if err == nil && json.Unmarshal(body, &resp) != nil {
+				err = extension.Errorf(kerror.UnknownServerError, "malformed response from controller %d", leader.ID)
+			}
+			answer(resp, err)
+		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/peerlink"
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -52,13 +53,14 @@ func provisionController(c *Call, r *provision.Request, reply respond[provision.
 		case st.Obstacle != "" && r.Step != provision.Describe:
 			reply(nil, extension.ErrorFor(kerror.InvalidRequest, st.Obstacle))
 		default:
-			callController(c, im.Nodes[id], message.ControllerSecure, forwardedStepTimeout, r,
-				func(st *provision.Status, err *extension.Error) {
-					if err == nil && st.Error != "" {
-						err = extension.ErrorFor(kerror.InvalidRequest, st.Error)
-					}
-					reply(st, err)
-				})
+			to := im.Nodes[id].Replica
+			answer := relayed(c, to, reply)
+			callNode(c, peerlink.Secure, to, forwardedStepTimeout, *r, func(st provision.Status, err error) {
+				if err == nil && st.Error != "" {
+					err = extension.ErrorFor(kerror.InvalidRequest, st.Error)
+				}
+				answer(st, err)
+			})
 		}
 	})
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/peerlink"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -72,19 +74,27 @@ func (c *Call) askLog(im *cluster.Image, e *uncleanElection, id wal.ReplicaID, t
 		then()
 		return
 	}
-	to := c.Client.Node.Link(id)
-	question := func(r message.ReplyTo) any { return &message.DescribeAway{ReplyTo: r, Group: group, Log: true} }
-	if node.ID == c.View().NodeID {
-		to = c.Client.Node.Broker()
-		question = func(r message.ReplyTo) any { return &message.DescribeLog{ReplyTo: r, Group: group} }
-	}
-	c.AskWithin(commandPatience, to, question, func(reply any) {
-		if r, ok := reply.(*message.DescribeLogReply); reply == nil && to != nil {
+	done := func(log *message.ReplicaLog, err error) {
+		switch {
+		case errors.Is(err, peerlink.ErrNotConnected), errors.Is(err, peerlink.ErrDisconnected):
+		case err != nil:
 			e.silent = append(e.silent, node.ID)
-		} else if ok && r.Log.Replica == id {
-			e.logs = append(e.logs, r.Log)
+		case log != nil && log.Replica == id:
+			e.logs = append(e.logs, log)
 		}
 		then()
+	}
+	if node.ID != c.View().NodeID {
+		callNode(c, peerlink.DescribeLog, id, commandPatience, group, done)
+		return
+	}
+	question := func(r message.ReplyTo) any { return &message.DescribeLog{ReplyTo: r, Group: group} }
+	c.AskWithin(commandPatience, c.Client.Node.Broker(), question, func(reply any) {
+		if r, ok := reply.(*message.DescribeLogReply); ok {
+			done(r.Log, nil)
+		} else {
+			done(nil, kerror.RequestTimedOut)
+		}
 	})
 }
 

@@ -10,6 +10,8 @@ import (
 	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/actors/node/replicaload"
+	"chronik/actors/peerlink"
+	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 	"chronik/protocol/must"
 	"chronik/wal"
@@ -47,33 +49,27 @@ func (s *service) Receive(ctx actor.Context) {
 		case f.Report != nil && s.leads():
 			s.leader.reported(ctx, m.From, f.Report)
 		}
-	case *message.ControllerCall:
-		m.Send(ctx, s.forwarded(m))
-	case *message.DescribeAutopilot:
-		out := &message.DescribeAutopilotReply{Answered: message.Answered{Token: m.Token}}
-		switch {
-		case !s.leads():
-		case m.Page != nil:
-			out.Page = page(s.node.View.Image(), s.leader.loads, m.Page.From)
-		default:
-			out.Status = s.leader.status()
-		}
-		m.Send(ctx, out)
+	case *peerlink.Request:
+		m.Serve(ctx, peerlink.AutopilotStatus.With(s.serveStatus), peerlink.AutopilotPartitions.With(s.servePage))
 	}
 }
 
-// forwarded answers a DescribeAutopilot that a broker has passed to this controller.
-func (s *service) forwarded(m *message.ControllerCall) *message.ControllerReply {
-	var r *message.PartitionPageRequest
-	switch err := json.Unmarshal(m.Body, &r); {
-	case err != nil:
-		return m.Refusal(kerror.InvalidRequest, err.Error())
-	case !s.leads():
-		return m.Refusal(kerror.NotController, "the metadata leader has changed")
-	case r != nil:
-		return m.Reply(page(s.node.View.Image(), s.leader.loads, r.From))
+var errNotLeader = extension.Errorf(kerror.NotController, "this node is not the metadata leader")
+
+func (s *service) serveStatus(_ extension.None, reply func(message.AutopilotStatus, error)) {
+	if !s.leads() {
+		reply(message.AutopilotStatus{}, errNotLeader)
+		return
 	}
-	return m.Reply(s.leader.status())
+	reply(*s.leader.status(), nil)
+}
+
+func (s *service) servePage(r message.PartitionPageRequest, reply func(message.PartitionPage, error)) {
+	if !s.leads() {
+		reply(message.PartitionPage{}, errNotLeader)
+		return
+	}
+	reply(*page(s.node.View.Image(), s.leader.loads, r.From), nil)
 }
 
 func (s *service) tick() {

@@ -23,6 +23,7 @@ import (
 	"chronik/actors/objectstore/remoteio"
 	"chronik/actors/objectstore/restore"
 	"chronik/actors/objectstore/storeowner"
+	"chronik/actors/peerlink"
 	"chronik/actors/producerid"
 	"chronik/actors/registry"
 	"chronik/actors/registry/validation"
@@ -33,6 +34,7 @@ import (
 	"chronik/actors/walwriter"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
+	"chronik/protocol/provision"
 	"chronik/wal"
 )
 
@@ -182,8 +184,10 @@ func (b *Broker) Receive(ctx actor.Context) {
 		b.replicas.scheduler.wake(ctx, b.replicas.running[m.Group])
 	case *message.Provision:
 		b.provisioning.provision(ctx, m, b.reconfigure)
-	case *message.ControllerCall:
-		b.provisioning.forwarded(ctx, m, b.reconfigure)
+	case *peerlink.Request:
+		m.Serve(ctx, peerlink.Secure.With(func(r provision.Request, reply func(provision.Status, error)) {
+			reply(b.provisioning.forwarded(ctx, r, b.reconfigure))
+		}))
 	case *message.NodeReady:
 		b.readiness(ctx, m)
 	case *message.ListStrays:

@@ -1,26 +1,23 @@
 package broker
 
 import (
-	"encoding/json"
+	"errors"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/config"
-	"chronik/protocol/kerror"
 	"chronik/protocol/provision"
 )
 
 // forwarded runs a step that a broker has authorized and passed on to this dedicated controller.
-func (p *provisioning) forwarded(ctx actor.Context, m *message.ControllerCall, reconfigure func(actor.Context)) {
-	var r provision.Request
-	err := json.Unmarshal(m.Body, &r)
-	if err != nil || !r.Step.OnEveryNode() || p.settings.Role != config.ControllerOnly {
-		m.Send(ctx, m.Refusal(kerror.InvalidRequest, "this step cannot be forwarded to this node"))
-		return
+func (p *provisioning) forwarded(ctx actor.Context, r provision.Request,
+	reconfigure func(actor.Context)) (provision.Status, error) {
+	if !r.Step.OnEveryNode() || p.settings.Role != config.ControllerOnly {
+		return provision.Status{}, errors.New("this step cannot be forwarded to this node")
 	}
-	m.Send(ctx, m.Reply(p.run(ctx, &message.Provision{Request: r}, reconfigure).Status))
+	return p.run(ctx, &message.Provision{Request: r}, reconfigure).Status, nil
 }
 
 // controllersObstacle returns why the command that sends a request cannot prepare the dedicated controllers, or "".

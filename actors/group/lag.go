@@ -11,6 +11,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/ask"
 	"chronik/actors/message"
+	"chronik/actors/peerlink"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -189,11 +190,8 @@ func (l *lagMonitor) askMore() {
 		if replica := l.node.View.Replica(p.log); replica != nil && l.inSync(p.log) {
 			ask.For(l.box, replica, ask.NoDeadline,
 				func(to message.ReplyTo) *message.DescribeReplica { return &message.DescribeReplica{ReplyTo: to} }, described)
-		} else if link := l.leaderLink(p.log); link != nil {
-			ask.For(l.box, link, ask.NoDeadline,
-				func(to message.ReplyTo) *message.DescribeAway {
-					return &message.DescribeAway{ReplyTo: to, Group: p.log}
-				}, described)
+		} else if leader := peerlink.LeaderOf(l.node, p.log); leader != 0 && l.node.Link(leader) != nil {
+			peerlink.DescribeReplica.Ask(l.box, l.node, leader, lagEvery, p.log, described)
 		} else {
 			p.known = false
 			continue
@@ -212,13 +210,4 @@ func (l *lagMonitor) inSync(g wal.GroupID) bool {
 	led := view.Leader(g)
 	return led.Leader == view.NodeID ||
 		led.Leader != kafka.NoNode && view.Online(led.Leader) && slices.Contains(led.InSync, view.NodeID)
-}
-
-// leaderLink returns the link to the node that leads a partition, or nil.
-func (l *lagMonitor) leaderLink(g wal.GroupID) *actor.PID {
-	n := l.node.View.Image().Nodes[l.node.View.Leader(g).Leader]
-	if n == nil || !l.node.View.Online(n.ID) {
-		return nil
-	}
-	return l.node.Link(n.Replica)
 }

@@ -13,6 +13,7 @@ import (
 	"chronik/actors/env"
 	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
+	"chronik/actors/peerlink"
 	"chronik/wal"
 )
 
@@ -56,8 +57,8 @@ func (s *service) Receive(ctx actor.Context) {
 		m.run()
 	case *kafkaclient.Event:
 		m.Run()
-	case *message.ControllerCall:
-		s.serve(m)
+	case *peerlink.Request:
+		m.Serve(ctx, peerlink.ClusterLinks.With(s.serve))
 	case message.Reply:
 		s.box.deliver(m.ReplyToken(), m)
 	case *actor.Stopping:

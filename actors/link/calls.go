@@ -1,27 +1,17 @@
 package link
 
 import (
-	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"strings"
-	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-
-	"chronik/actors"
 	"chronik/actors/api/admincall"
 	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
-	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
 
 const (
-	// CallTimeout is how long a caller should wait.
-	CallTimeout = 25 * time.Second
 	// maxCalls bounds the admin calls under way in the cluster.
 	maxCalls = 64
 	// conflictRetries is how often a call begins again because its topics changed meanwhile.
@@ -31,29 +21,6 @@ const (
 	pollCall = "poll"
 	syncCall = "sync"
 )
-
-// envelope is the body of a ControllerCall.
-type envelope struct {
-	Name string          `json:"Name"`
-	Body json.RawMessage `json:"Body"`
-}
-
-// NewCall returns the message for an authorized call.
-func NewCall[Req any](to message.ReplyTo, name string, req Req) *message.ControllerCall {
-	return &message.ControllerCall{ReplyTo: to, ControllerRequest: message.ControllerRequest{
-		Service: message.ControllerLinks, Body: mustMarshal(envelope{name, mustMarshal(req)})}}
-}
-
-// Address returns where to send calls for a node's link actor, or nil.
-func Address(from *actors.Node, id kafka.NodeID) *actor.PID {
-	if id == from.View.NodeID {
-		return from.ClusterLinks
-	}
-	if n := from.View.Image().Nodes[id]; n != nil {
-		return from.Link(n.Replica)
-	}
-	return nil
-}
 
 type handler func(body json.RawMessage, reply func(json.RawMessage, error))
 
@@ -98,30 +65,8 @@ func (s *service) handler(name string) handler {
 	return func(_ json.RawMessage, reply func(json.RawMessage, error)) { reply(nil, extension.Unsupported(name)) }
 }
 
-func (s *service) serve(m *message.ControllerCall) {
-	reply := func(body json.RawMessage, err error) {
-		if err != nil {
-			m.Send(s.box.ctx, m.Refusal(refusalOf(err)))
-			return
-		}
-		m.Send(s.box.ctx, &message.ControllerReply{Answered: message.Answered{Token: m.Token},
-			ControllerResult: message.ControllerResult{Body: body}})
-	}
-	var e envelope
-	if err := json.Unmarshal(m.Body, &e); err != nil {
-		reply(nil, err)
-		return
-	}
-	s.handler(e.Name)(e.Body, reply)
-}
-
-// refusalOf keeps the code of a refusal, so that callers know what to repeat.
-func refusalOf(err error) (kerror.Code, string) {
-	var refusal *extension.Error
-	if !errors.As(err, &refusal) {
-		return kerror.InvalidRequest, err.Error()
-	}
-	return refusal.Code, strings.Replace(err.Error(), refusal.Error(), cmp.Or(refusal.Message, refusal.Code.Text()), 1)
+func (s *service) serve(call message.LinkCall, reply func(json.RawMessage, error)) {
+	s.handler(call.Name)(call.Body, reply)
 }
 
 // onLeader runs a handler with current metadata and runners.

@@ -5,7 +5,7 @@
 // polls. A cluster without links and mirrors has no timer here.
 //
 //   - Owns: nothing durable. Links and the steps of promotions are in the metadata.
-//   - Receives: LinksChanged from the broker; ControllerCall with admin calls and the leader's polls.
+//   - Receives: LinksChanged from the broker; peerlink.Request with admin calls and the leader's polls.
 //   - Sends: CmdAlterLink; DescribeMirrors to the mirror managers; Kafka requests and admin calls to the source.
 //
 // A promotion takes these steps:

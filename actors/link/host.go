@@ -12,9 +12,11 @@ import (
 	"chronik/actors/env"
 	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
+	"chronik/actors/peerlink"
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
+	"chronik/wal"
 )
 
 const commandTimeout = 8 * time.Second
@@ -95,16 +97,17 @@ func (h *host) CallNode(node kafka.NodeID, body json.RawMessage, done func(json.
 
 func (h *host) call(node kafka.NodeID, timeout time.Duration, name string, body json.RawMessage,
 	done func(json.RawMessage, error)) {
-	build := func(to message.ReplyTo) any { return NewCall(to, name, body) }
-	h.Ask(Address(h.node, node), timeout, build, func(reply any) {
-		switch got, ok := reply.(*message.ControllerReply); {
-		case !ok:
-			done(nil, fmt.Errorf("request to node %d timed out", node))
-		case got.Reason != kerror.None:
-			done(nil, extension.ErrorFor(got.Reason, got.Message))
-		default:
-			done(got.Body, nil)
+	var to wal.ReplicaID
+	if n := h.image().Nodes[node]; n != nil {
+		to = n.Replica
+	}
+	pid, build := peerlink.ClusterLinks.Route(h.box.ctx.Self(), h.node, to, timeout, message.LinkCall{Name: name, Body: body})
+	h.Ask(pid, timeout, build, func(reply any) {
+		body, err := peerlink.ClusterLinks.Outcome(reply)
+		if peerlink.Unanswered(err) {
+			err = fmt.Errorf("request to node %d timed out", node)
 		}
+		done(body, err)
 	})
 }
 

@@ -100,16 +100,3 @@ type PartitionStatus struct {
 	Traffic int64  `json:"bytes_per_second,omitempty"`
 	Peak    int64  `json:"peak_bytes,omitempty"` // see placement.Placed
 }
-
-// DescribeAutopilot asks the autopilot for a PartitionPage, or if that is nil for its AutopilotStatus.
-type DescribeAutopilot struct {
-	ReplyTo
-	Page *PartitionPageRequest
-}
-
-// DescribeAutopilotReply answers DescribeAutopilot. Both fields are nil unless this node is the metadata leader.
-type DescribeAutopilotReply struct {
-	Answered
-	Status *AutopilotStatus
-	Page   *PartitionPage
-}

@@ -42,20 +42,6 @@ type BackupRequest struct {
 	Partial bool              `json:"Partial,omitempty"`
 }
 
-// BackupCall hands a request to the node's backup actor.
-type BackupCall struct {
-	ReplyTo
-	Request BackupRequest
-}
-
-// BackupReply answers BackupCall. Unless there is a Reason, Answer is a admincall.BackupTask in JSON.
-type BackupReply struct {
-	Answered
-	Reason  kerror.Code
-	Message string
-	Answer  []byte
-}
-
 // PeerBackup goes between the backup actors of two nodes. It needs feature level 3.
 type PeerBackup struct {
 	From wal.ReplicaID // set by the link

@@ -1,6 +1,9 @@
 package message
 
 import (
+	"encoding/json"
+	"time"
+
 	"chronik/actors/cluster"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -84,3 +87,12 @@ type OffsetCopy struct {
 
 // LinksChanged tells the node's link actor about a new image that has links or mirrors.
 type LinksChanged struct{}
+
+// LinkCall is a request to a node's link actor. Name is that of an admin call, or one of package link's own.
+type LinkCall struct {
+	Name string          `json:"Name"`
+	Body json.RawMessage `json:"Body"`
+}
+
+// LinkCallTimeout is how long to wait for an admin call about links.
+const LinkCallTimeout = 25 * time.Second

@@ -84,11 +84,3 @@ type SegmentChunk struct {
 
 // NoRest as the Rest of a SegmentChunk exempts it from the receiver's pacing too. Earlier releases treat it as 0.
 const NoRest time.Duration = -1
-
-// DescribeAway asks the link to a partition's leader for its high watermark and log start offset, since this node has
-// no replica. The link answers with DescribeReplicaReply in any case.
-type DescribeAway struct {
-	ReplyTo
-	Group wal.GroupID
-	Log   bool // ask any replica for its log instead; if it has one, the answer is DescribeLogReply. Feature level 2.
-}

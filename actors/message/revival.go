@@ -27,7 +27,7 @@ type RevivePartition struct {
 type Revived struct{ Revival *cluster.Revival }
 
 // DescribeLog asks for the log of this node's replica of a group. The broker passes it on; for a replica that
-// cannot start, it answers with a zero ReplicaLog. For another node's replica, see DescribeAway.
+// cannot start, it answers with a zero ReplicaLog. For another node's replica, see peerlink.DescribeLog.
 type DescribeLog struct {
 	ReplyTo
 	Group wal.GroupID

@@ -72,7 +72,7 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 			ctx.Send(to, &message.TransferLeadership{To: m.To})
 		}
 	case kindDescribe, kindDescribed:
-		return l.describe(ctx, kind, body)
+		return l.calls.Deliver(ctx, l.peer().Replica, kind, body)
 	case kindTransaction, kindShare:
 		return l.coordination(ctx, kind, body)
 	case kindBackup:

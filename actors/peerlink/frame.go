@@ -1,9 +1,10 @@
 package peerlink
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
+
+	"chronik/protocol/must"
 )
 
 // frameVersion is the version of the format of all frames. A node refuses other versions.
@@ -58,9 +59,5 @@ func open(frame []byte) (kind byte, body []byte, err error) {
 }
 
 func encodeJSON(kind byte, v any) []byte {
-	b, err := json.Marshal(v)
-	if err != nil {
-		panic("BUG: a peer message does not encode: " + err.Error())
-	}
-	return append([]byte{frameVersion, kind}, b...)
+	return append([]byte{frameVersion, kind}, must.JSON(v)...)
 }

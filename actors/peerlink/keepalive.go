@@ -40,6 +40,7 @@ func (l *Link) tick(ctx actor.Context) {
 		l.checkAlive(ctx, now)
 	}
 	l.tickRelay(ctx, now)
+	l.calls.sweep(now)
 	if own := l.o.Mesh.Own.Load(); own != nil && now >= l.probe.next && l.meshed() {
 		l.sendAs(urgent, [][]byte{l.probe.encode(now, own)})
 	}

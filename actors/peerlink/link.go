@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -98,7 +99,8 @@ type Link struct {
 	relayTries int
 	transit    map[kafka.NodeID]uint64 // the peer's sessions through this node, by their other end
 
-	asking // about replicas on the peer
+	box   *ask.Box
+	calls *Exchange
 }
 
 // New returns the producer of the link to one peer.
@@ -107,8 +109,10 @@ func New(o Options) func() actor.Actor {
 		o.Mesh = &Mesh{}
 	}
 	return func() actor.Actor {
-		return &Link{o: o, backoff: backoffFrom, outbox: &outbox{}, transit: map[kafka.NodeID]uint64{},
-			random: o.Node.Env.NewRand()}
+		l := &Link{o: o, outbox: &outbox{}, transit: map[kafka.NodeID]uint64{}, random: o.Node.Env.NewRand(),
+			box: o.Node.NewBox(), backoff: backoffFrom}
+		l.calls = NewExchange(o.Node, l.random.Uint64(), func(frame []byte) { l.send([][]byte{frame}) })
+		return l
 	}
 }
 
@@ -137,6 +141,9 @@ var flushMessage = &flush{}
 
 // Receive dispatches messages to their methods.
 func (l *Link) Receive(ctx actor.Context) {
+	if l.box.Receive(ctx) {
+		return
+	}
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		l.self, l.missed = ctx.Self(), l.now()-findWithin+firstFind
@@ -175,8 +182,8 @@ func (l *Link) Receive(ctx actor.Context) {
 		l.send([][]byte{encodeJSON(kindSegmentRequest, m)})
 	case *message.SegmentChunk:
 		l.sendAs(bulk, encodeChunk(m))
-	case *message.DescribeAway, *message.ControllerCall, message.Reply:
-		l.query(ctx)
+	case *Request:
+		l.serve(ctx, m)
 	case *message.Tick:
 		l.tick(ctx)
 	case *dialed:
@@ -202,6 +209,12 @@ func (l *Link) Receive(ctx actor.Context) {
 		l.retryAt = l.now()
 	case *Close:
 		l.close(ctx)
+	default:
+		var peer *Hello
+		if l.connected() {
+			peer = l.peer()
+		}
+		l.calls.Receive(ctx, peer)
 	}
 }
 
@@ -406,7 +419,7 @@ func (l *Link) down(ctx actor.Context) {
 
 // disconnected reports the end of a direct connection or a relayed session.
 func (l *Link) disconnected(ctx actor.Context, peer *Hello) {
-	l.forget(ctx)
+	l.calls.Disconnect(ctx)
 	l.discard()
 	l.clock = clockExchange{}
 	l.relayAt = l.now() + redialWithin
@@ -418,6 +431,8 @@ func (l *Link) close(ctx actor.Context) {
 	l.o.Mesh.remove(l.self)
 	l.drainTo(maxQueued) // a leadership transfer may be waiting
 	l.discard()
+	l.calls.Disconnect(ctx)
+	l.box.Close()
 	l.state, l.relay = closed, relaySession{}
 	if l.conn != nil {
 		l.conn.Socket.Close()

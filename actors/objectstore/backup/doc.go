@@ -2,7 +2,7 @@
 // each node has one actor. It is a worker for the partitions that its node leads, and on the metadata leader also the
 // coordinator. Requests to the store run as jobs.
 //
-//   - Receives: BackupCall, PeerBackup, PeerChanged, and the replies to what it sends.
+//   - Receives: peerlink.Request, PeerBackup, PeerChanged, and the replies to what it sends.
 //   - Sends: HoldDecisions to the transaction manager, ReadBarrier and Capture to replicas, MetaCommand (barriers) to
 //     the metadata replica, PeerBackup to links.
 //

@@ -13,6 +13,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
+	"chronik/actors/peerlink"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/must"
@@ -103,10 +104,8 @@ func (s *service) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		s.box.Every(tickEvery, s.tick)
-	case *message.BackupCall:
-		m.Send(ctx, s.coordinator.call(m))
-	case *message.ControllerCall:
-		m.Send(ctx, s.coordinator.forwarded(m))
+	case *peerlink.Request:
+		m.Serve(ctx, peerlink.Backup.With(s.coordinator.call))
 	case *message.PeerBackup:
 		var f frame
 		switch r := s.coordinator.run; {

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"chronik/actors/node/background"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
+	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 )
 
@@ -141,35 +141,18 @@ func (ts *tasks) add(id uint64, job bool) *task {
 	return ts.all[len(ts.all)-1]
 }
 
-func (c *coordinatorState) call(m *message.BackupCall) *message.BackupReply {
-	reply := &message.BackupReply{Answered: message.Answered{Token: m.Token}}
-	t, code, err := c.taskFor(&m.Request)
+func (c *coordinatorState) call(r message.BackupRequest, reply func(admincall.BackupTask, error)) {
+	t, code, err := c.taskFor(&r)
 	if err != nil {
-		reply.Reason, reply.Message = code, err.Error()
-		return reply
+		reply(admincall.BackupTask{}, extension.ErrorFor(code, err.Error()))
+		return
 	}
 	t.asked = c.now()
 	state := t.BackupTask
 	if state.Done, state.Total = t.done.Load(), t.total.Load(); t.run != nil {
 		t.run.progress(&state)
 	}
-	if reply.Answer, err = json.Marshal(&state); err != nil {
-		reply.Reason, reply.Message = kerror.UnknownServerError, err.Error()
-	}
-	return reply
-}
-
-// forwarded answers a BackupCall that a broker has passed to this controller.
-func (c *coordinatorState) forwarded(m *message.ControllerCall) *message.ControllerReply {
-	var call message.BackupCall
-	if err := json.Unmarshal(m.Body, &call.Request); err != nil {
-		return m.Refusal(kerror.InvalidRequest, err.Error())
-	}
-	r := c.call(&call)
-	if r.Reason != kerror.None {
-		return m.Refusal(r.Reason, r.Message)
-	}
-	return m.Reply(json.RawMessage(r.Answer))
+	reply(state, nil)
 }
 
 // taskFor finds or starts the task of a request.

@@ -1,0 +1,76 @@
+package peerlink
+
+import (
+	"encoding/json"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/protocol/extension"
+	"chronik/protocol/provision"
+	"chronik/wal"
+)
+
+// The limits of requests, in bytes. large is for those whose size a client determines.
+const (
+	small = 1 << 20
+	large = maxFrame
+)
+
+// The calls between nodes. A new one goes here, without a format.
+var (
+	// Health returns what a dedicated controller has to tell `cluster doctor`.
+	Health = add(Call[extension.None, health.Report]{Name: "health", Level: cluster.Level4, Limit: small})
+
+	// Secure has a dedicated controller take a step of `cluster secure`.
+	Secure = add(Call[provision.Request, provision.Status]{Name: "secure", Level: cluster.Level5, Limit: large,
+		Server: (*actors.Node).Broker})
+
+	// Backup passes an operator's command to the metadata leader.
+	Backup = add(Call[message.BackupRequest, admincall.BackupTask]{Name: "backup", Level: cluster.Level4, Limit: large,
+		Server: backups, Absent: "the controller has no object store; start every node with --object-store"})
+
+	// ClusterLinks passes an admin call to the metadata leader, or one of the leader's own to any node.
+	ClusterLinks = add(Call[message.LinkCall, json.RawMessage]{Name: "links", Level: cluster.Level4, Limit: large,
+		Server: clusterLinks})
+)
+
+// The released calls that have a format of their own.
+var (
+	// AutopilotStatus and AutopilotPartitions ask the metadata leader. The first has no body, and takes precedence.
+	AutopilotStatus = add(Call[extension.None, message.AutopilotStatus]{Name: "autopilot-status", Level: cluster.Level4,
+		Limit: small, Server: autopilot, format: withoutBody[message.AutopilotStatus]("autopilot")})
+	AutopilotPartitions = add(Call[message.PartitionPageRequest, message.PartitionPage]{Name: "autopilot",
+		Level: cluster.Level4, Limit: small, Server: autopilot})
+
+	// DescribeReplica returns the Reason, HighWatermark and LogStart of a partition's replica.
+	DescribeReplica = add(Call[wal.GroupID, *message.DescribeReplicaReply]{Name: "describe-replica",
+		Level: cluster.Level1, Limit: small, format: describeReplicaFormat})
+
+	// DescribeLog returns a replica's log for an unclean election, or nil. A replica that is starting does not answer.
+	DescribeLog = add(Call[wal.GroupID, *message.ReplicaLog]{Name: "describe-log", Level: cluster.Level2, Limit: small,
+		format: describeLogFormat})
+
+	// BackupStep has a node do its part in a restore point.
+	BackupStep = add(Call[BackupStepRequest, *BackupStepResult]{Name: "backup-step", Level: cluster.Level3, Limit: large,
+		Server: backups, format: backupStepFormat})
+)
+
+func autopilot(n *actors.Node) *actor.PID    { return n.Autopilot }
+func backups(n *actors.Node) *actor.PID      { return n.Backups }
+func clusterLinks(n *actors.Node) *actor.PID { return n.ClusterLinks }
+
+// table has the calls above, in that order.
+var table []row
+
+func add[Req, Resp any](c Call[Req, Resp]) *Call[Req, Resp] {
+	if c.format == nil {
+		c.format = envelope[Req, Resp](c.Name)
+	}
+	table = append(table, &c)
+	return &c
+}

@@ -1,0 +1,124 @@
+package peerlink
+
+import (
+	"time"
+
+	"chronik/actors/message"
+	"chronik/actors/objectstore/restorepoint"
+	"chronik/protocol/config"
+	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+	"chronik/wal"
+)
+
+// The formats of the calls that were released before there was one for all. They must not change.
+
+type describe struct {
+	Token uint64      `json:"Token"`
+	Group wal.GroupID `json:"Group"`
+	Log   bool        `json:"Log,omitempty"`
+
+	Call *message.ControllerRequest `json:"Call,omitempty"`
+}
+
+type described struct {
+	Token         uint64       `json:"Token"`
+	Reason        kerror.Code  `json:"Reason"`
+	HighWatermark kafka.Offset `json:"HighWatermark"`
+	LogStart      kafka.Offset `json:"LogStart"`
+
+	Log    *message.ReplicaLog       `json:"Log,omitempty"`
+	Result *message.ControllerResult `json:"Result,omitempty"`
+}
+
+var describeReplicaFormat = frames[wal.GroupID, *message.DescribeReplicaReply, describe, described]{
+	kind: kindDescribe, answerKind: kindDescribed,
+	is:    func(q *describe) bool { return q.Call == nil && !q.Log },
+	ask:   func(token uint64, g wal.GroupID) *describe { return &describe{Token: token, Group: g} },
+	asked: func(q *describe) (wal.GroupID, error) { return q.Group, nil },
+	answer: func(token uint64, _ wal.GroupID, r *message.DescribeReplicaReply, err *extension.Error) *described {
+		if err != nil {
+			return &described{Token: token, Reason: err.Code}
+		}
+		return &described{Token: token, Reason: r.Reason, HighWatermark: r.HighWatermark, LogStart: r.LogStart}
+	},
+	answered: func(a *described) (*message.DescribeReplicaReply, *extension.Error) {
+		return &message.DescribeReplicaReply{Reason: a.Reason, HighWatermark: a.HighWatermark, LogStart: a.LogStart}, nil
+	},
+}
+
+var describeLogFormat = frames[wal.GroupID, *message.ReplicaLog, describe, described]{
+	kind: kindDescribe, answerKind: kindDescribed,
+	is:    func(q *describe) bool { return q.Call == nil && q.Log },
+	ask:   func(token uint64, g wal.GroupID) *describe { return &describe{Token: token, Group: g, Log: true} },
+	asked: func(q *describe) (wal.GroupID, error) { return q.Group, nil },
+	answer: func(token uint64, _ wal.GroupID, log *message.ReplicaLog, err *extension.Error) *described {
+		if err != nil { // the election would take any answer for a replica without a log
+			return nil
+		}
+		return &described{Token: token, Log: log}
+	},
+	answered: func(a *described) (*message.ReplicaLog, *extension.Error) { return a.Log, nil },
+}
+
+// withoutBody is an envelope whose request is null.
+func withoutBody[Resp any](name string) frames[extension.None, Resp, describe, described] {
+	f, null := envelope[extension.None, Resp](name), envelope[*extension.None, Resp](name)
+	f.is = func(q *describe) bool { return null.is(q) && string(q.Call.Body) == "null" }
+	f.ask = func(token uint64, _ extension.None) *describe { return null.ask(token, nil) }
+	return f
+}
+
+// BackupStepRequest is what the coordinator of a restore point asks of a node. Package backup defines the steps.
+type BackupStepRequest struct {
+	Attempt uint64 `json:"Attempt"`
+	// Seq and Answer belong to the format, which uses this type in both directions.
+	Seq    int               `json:"Seq"`
+	Step   string            `json:"Step,omitempty"`
+	Answer *BackupStepResult `json:"Answer,omitempty"`
+
+	Point  string              `json:"Point,omitempty"`
+	Groups []wal.GroupID       `json:"Groups,omitempty"`
+	Hold   time.Duration       `json:"Hold,omitempty"`
+	Base   []restorepoint.Blob `json:"Base,omitempty"` // parts to build on; later rows replace earlier ones
+	// Partial lets a capture or an upload go on without the partitions that fail. It needs feature level 4.
+	Partial bool `json:"Partial,omitempty"`
+	// Lost is message.Capture.Lost by the name of the partition. Older releases ignore it.
+	Lost map[string][]int64 `json:"Lost,omitempty"`
+}
+
+// BackupStepResult is the outcome of a step.
+type BackupStepResult struct {
+	Error string `json:"Error,omitempty"`
+	// Of the first step, from a broker to a dedicated controller.
+	Config *config.Recorded `json:"Config,omitempty"`
+	// Of the release.
+	Held       time.Duration      `json:"Held,omitempty"`
+	Committing []kafka.ProducerID `json:"Committing,omitempty"`
+	// Of the upload. After an Error, Part has the partitions that succeeded.
+	Running    bool               `json:"Running,omitempty"`
+	Part       *restorepoint.Blob `json:"Part,omitempty"`
+	Partitions int                `json:"Partitions,omitempty"`
+	Bytes      int64              `json:"Bytes,omitempty"`
+	Uploaded   int64              `json:"Uploaded,omitempty"`
+	// Failed says why partitions have no row, if the upload was Partial.
+	Failed map[wal.GroupID]string `json:"Failed,omitempty"`
+}
+
+var backupStepFormat = frames[BackupStepRequest, *BackupStepResult, BackupStepRequest, BackupStepRequest]{
+	kind: kindBackup, answerKind: kindBackup,
+	is: func(*BackupStepRequest) bool { return true },
+	ask: func(token uint64, r BackupStepRequest) *BackupStepRequest {
+		r.Seq = int(token)
+		return &r
+	},
+	asked: func(q *BackupStepRequest) (BackupStepRequest, error) { return *q, nil },
+	answer: func(token uint64, q BackupStepRequest, r *BackupStepResult, err *extension.Error) *BackupStepRequest {
+		if err != nil {
+			r = &BackupStepResult{Error: err.Message}
+		}
+		return &BackupStepRequest{Attempt: q.Attempt, Seq: int(token), Answer: r}
+	},
+	answered: func(a *BackupStepRequest) (*BackupStepResult, *extension.Error) { return a.Answer, nil },
+}
