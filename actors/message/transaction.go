@@ -84,10 +84,8 @@ type WriteMarkerReply struct {
 	Reason kerror.Code
 }
 
-// PeerTransaction carries a VerifyTransaction, a WriteMarker or their replies between the managers of two
-// nodes.
+// PeerTransaction is the frame of a VerifyTransaction, a WriteMarker or their replies between two nodes.
 type PeerTransaction struct {
-	From   wal.ReplicaID      `json:"-"` // set by the link
 	Token  uint64             `json:"Token"`
 	Answer bool               `json:"Answer,omitempty"`
 	Reason kerror.Code        `json:"Reason,omitempty"`

@@ -11,6 +11,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/protocol/extension"
+	"chronik/protocol/kerror"
 	"chronik/protocol/provision"
 	"chronik/wal"
 )
@@ -55,6 +56,12 @@ var (
 	DescribeLog = add(Call[wal.GroupID, *message.ReplicaLog]{Name: "describe-log", Level: cluster.Level2, Limit: small,
 		format: describeLogFormat})
 
+	// VerifyTransaction asks a transaction's coordinator, and WriteMarker a partition's leader.
+	VerifyTransaction = add(Call[*message.VerifyTransaction, kerror.Code]{Name: "verify-transaction",
+		Level: cluster.Level1, Limit: large, Server: transactions, format: verifyFormat})
+	WriteMarker = add(Call[*message.WriteMarker, kerror.Code]{Name: "write-marker", Level: cluster.Level1, Limit: small,
+		Server: transactions, format: markerFormat})
+
 	// BackupStep has a node do its part in a restore point.
 	BackupStep = add(Call[BackupStepRequest, *BackupStepResult]{Name: "backup-step", Level: cluster.Level3, Limit: large,
 		Server: backups, format: backupStepFormat})
@@ -63,6 +70,7 @@ var (
 func autopilot(n *actors.Node) *actor.PID    { return n.Autopilot }
 func backups(n *actors.Node) *actor.PID      { return n.Backups }
 func clusterLinks(n *actors.Node) *actor.PID { return n.ClusterLinks }
+func transactions(n *actors.Node) *actor.PID { return n.Transactions }
 
 // table has the calls above, in that order.
 var table []row

@@ -40,7 +40,6 @@ func newPair(t *testing.T) *pair {
 	p.Peers(2)
 	p.setLevel(cluster.MaxLevel)
 	n, pid := p.Node, actor.NewPID("here", "server")
-	n.Self = func() wal.ReplicaID { return 1 }
 	n.SetBroker(pid)
 	n.Autopilot, n.Backups, n.ClusterLinks, n.Transactions, n.Shares = pid, pid, pid, pid, pid
 	send := func(frame []byte) { p.frames = append(p.frames, frame) }
@@ -173,6 +172,12 @@ func TestReleasedCalls(t *testing.T) {
 		roundTrip(t, DescribeLog, 7, &message.ReplicaLog{Replica: 2, Term: 3, Voters: []uint64{2}},
 			`16 {"Token":1,"Group":7,"Log":true}`, `17 {"Token":1,"Reason":0,"HighWatermark":0,"LogStart":0,`+
 				`"Log":{"Replica":2,"Term":3,"Last":{"Index":0,"Term":0},"Voters":[2]}}`),
+		roundTrip(t, VerifyTransaction, &message.VerifyTransaction{ID: "x", Producer: 9, Topic: "t", Add: true}, 48,
+			`14 {"Token":1,"Verify":{"ID":"x","Producer":9,"Epoch":0,"Topic":"t","Index":0,"Add":true}}`,
+			`14 {"Token":1,"Answer":true,"Reason":48}`),
+		roundTrip(t, WriteMarker, &message.WriteMarker{Group: 7, Producer: 9, Commit: true}, kerror.None,
+			`14 {"Token":1,"Marker":{"Group":7,"Producer":9,"Epoch":0,"CoordinatorEpoch":0,"Version":0,"Commit":true}}`,
+			`14 {"Token":1,"Answer":true}`),
 		roundTrip(t, BackupStep, BackupStepRequest{Attempt: 5, Seq: 1, Step: "hold", Hold: 8}, &BackupStepResult{Held: 4},
 			`18 {"Attempt":5,"Seq":1,"Step":"hold","Hold":8}`, `18 {"Attempt":5,"Seq":1,"Answer":{"Held":4}}`),
 	}

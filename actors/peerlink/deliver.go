@@ -71,9 +71,9 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 		if to := l.local(m.Group); to != nil && l.peer().Replica != 0 {
 			ctx.Send(to, &message.TransferLeadership{To: m.To})
 		}
-	case kindDescribe, kindDescribed:
+	case kindDescribe, kindDescribed, kindTransaction:
 		return l.calls.Deliver(ctx, l.peer().Replica, kind, body)
-	case kindTransaction, kindShare:
+	case kindShare:
 		return l.coordination(ctx, kind, body)
 	case kindBackup:
 		if n.Backups != nil && l.peer().Replica != 0 {
@@ -104,8 +104,6 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 // sendCoordination sends an actor's message to its counterpart on the peer.
 func (l *Link) sendCoordination(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
-	case *message.PeerTransaction:
-		l.send([][]byte{encodeJSON(kindTransaction, m)})
 	case *message.PeerShare:
 		l.send([][]byte{encodeJSON(kindShare, m)})
 	case *message.PeerBackup:
@@ -130,14 +128,6 @@ func (l *Link) coordination(ctx actor.Context, kind byte, body []byte) error {
 			ctx.Send(to, m)
 		}
 		return nil
-	}
-	m := &message.PeerTransaction{}
-	if json.Unmarshal(body, m) != nil {
-		return errMalformed
-	}
-	m.From = l.peer().Replica
-	if to := n.Transactions; to != nil && m.From != 0 {
-		ctx.Send(to, m)
 	}
 	return nil
 }

@@ -30,6 +30,9 @@ func decodeCall(kind byte, body []byte) (*callFrame, error) {
 		f.token = decodeAs[describe](f, body, &err).Token
 	case kindDescribed:
 		f.token, f.answer = decodeAs[described](f, body, &err).Token, true
+	case kindTransaction:
+		m := decodeAs[message.PeerTransaction](f, body, &err)
+		f.token, f.answer = m.Token, m.Answer
 	case kindBackup:
 		m := decodeAs[BackupStepRequest](f, body, &err)
 		f.token, f.answer = uint64(m.Seq), m.Answer != nil

@@ -70,6 +70,31 @@ func withoutBody[Resp any](name string) frames[extension.None, Resp, describe, d
 	return f
 }
 
+var verifyFormat = transactionFormat(func(q *message.PeerTransaction) **message.VerifyTransaction { return &q.Verify })
+
+var markerFormat = transactionFormat(func(q *message.PeerTransaction) **message.WriteMarker { return &q.Marker })
+
+// transactionFormat returns the format of the call whose request is in a field.
+func transactionFormat[T any](field func(*message.PeerTransaction) **T) format[*T, kerror.Code] {
+	type frame = message.PeerTransaction
+	return frames[*T, kerror.Code, frame, frame]{kind: kindTransaction, answerKind: kindTransaction,
+		is: func(q *frame) bool { return *field(q) != nil },
+		ask: func(token uint64, req *T) *frame {
+			q := &frame{Token: token}
+			*field(q) = req
+			return q
+		},
+		asked: func(q *frame) (*T, error) { return *field(q), nil },
+		answer: func(token uint64, _ *T, code kerror.Code, err *extension.Error) *frame {
+			if err != nil {
+				code = kerror.CoordinatorNotAvailable
+			}
+			return &frame{Token: token, Answer: true, Reason: code}
+		},
+		answered: func(a *frame) (kerror.Code, *extension.Error) { return a.Reason, nil },
+	}
+}
+
 // BackupStepRequest is what the coordinator of a restore point asks of a node. Package backup defines the steps.
 type BackupStepRequest struct {
 	Attempt uint64 `json:"Attempt"`

@@ -10,12 +10,12 @@
 //
 // Their messages:
 //
-//   - The manager receives TxnCall, VerifyTransaction, WriteMarker, PeerTransaction, PeerChanged and
+//   - The manager receives TxnCall, VerifyTransaction, WriteMarker, peerlink.Request and
 //     CoordinatorElected; a shard AppendBatchReply, AllocateProducerIDReply, WriteMarkerReply,
 //     ReadBarrierReply, MetaCommandReply and what it asks for while loading.
 //
 //   - They send TxnReply and the other replies; AppendBatch, ReadBarrier, DescribeReplica and Fetch to
-//     local replicas; TransactionEnded to the group manager; PeerTransaction to links; and MetaCommand to
+//     local replicas; TransactionEnded to the group manager; calls to other nodes; and MetaCommand to
 //     the metadata replica, to learn how far the metadata log is.
 //
 // The type machine (machine.go, requests.go) is one transactional id as a pure value: inputs carry the

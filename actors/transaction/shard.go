@@ -64,9 +64,9 @@ type sending struct {
 }
 
 type (
-	woken struct{}
-	again struct{}
-	ask   struct{}
+	woken  struct{}
+	again  struct{}
+	askNow struct{}
 )
 
 func newShard(node *actors.Node, e *message.CoordinatorElected) func() actor.Actor {
@@ -111,7 +111,7 @@ func (s *shard) Receive(ctx actor.Context) {
 	case *again:
 		s.retries = false
 		s.sendAll(ctx)
-	case *ask:
+	case *askNow:
 		s.ask(ctx)
 	case *coordinator.Resign:
 		s.stop(kerror.NotCoordinator, ctx)
@@ -303,7 +303,7 @@ func (s *shard) doubt(ctx actor.Context, x sentMarker) {
 	}
 	if s.doubted == nil {
 		s.doubted = map[sentMarker]bool{}
-		s.log.After(ctx, markerRetry, &ask{}) // one request for all markers in doubt
+		s.log.After(ctx, markerRetry, &askNow{}) // one request for all markers in doubt
 	}
 	s.doubted[x] = true
 }

@@ -40,7 +40,7 @@ func TestUnknownPartition(t *testing.T) {
 			t.Fatal("the marker of a partition that is not known is taken for written")
 		}
 
-		st.Hand(s, &ask{})
+		st.Hand(s, &askNow{})
 		asked := stage.Sent[message.MetaCommand](st)
 		if asked == nil || asked.Kind != message.CmdBarrier {
 			t.Fatalf("the cluster is not asked: %+v", asked)
@@ -50,7 +50,7 @@ func TestUnknownPartition(t *testing.T) {
 			t.Fatal("no answer is taken for one")
 		}
 		st.Hand(s, &again{})
-		st.Hand(s, &ask{})
+		st.Hand(s, &askNow{})
 		asked = stage.Sent[message.MetaCommand](st)
 		if !deleted {
 			topic := &cluster.Topic{Name: "new", Partitions: []*cluster.Partition{{Group: 8}}}

@@ -60,6 +60,9 @@ func (s *Stage) Peers(ids ...kafka.NodeID) {
 		im.Nodes[id] = &cluster.Node{ID: id, Replica: wal.ReplicaID(id)}
 	}
 	s.Node.View.Publish(&im)
+	if s.Node.Self == nil {
+		s.Node.Self = func() wal.ReplicaID { return 1 }
+	}
 	s.Node.Link = func(wal.ReplicaID) *actor.PID { return actor.NewPID("here", "link") }
 }
 
@@ -87,6 +90,13 @@ func Sent[T any](s *Stage) (found *T) {
 	}
 	s.Mail = nil
 	return found
+}
+
+// Last removes and returns the last message that was sent.
+func (s *Stage) Last() any {
+	m := s.Mail[len(s.Mail)-1]
+	s.Mail = s.Mail[:len(s.Mail)-1]
+	return m
 }
 
 // Message implements actor.Context.
