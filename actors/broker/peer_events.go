@@ -62,7 +62,6 @@ func (b *Broker) peerDown(ctx actor.Context, m *message.PeerDown) {
 	}
 	gone := &message.PeerChanged{Replica: m.Replica}
 	b.replicas.tellReplicas(ctx, gone)
-	ctx.Send(b.node.Shares, gone)
 	if pid := b.node.Backups; pid != nil {
 		ctx.Send(pid, gone)
 	}

@@ -47,18 +47,23 @@ type ShareEnd struct {
 	Log wal.GroupID
 }
 
-// PeerShare carries a ShareCall, a ShareEnd or their replies between the share managers of two nodes.
+// DeadLetterBatch is a batch for a partition of a dead-letter topic.
+type DeadLetterBatch struct {
+	To  wal.GroupID
+	Raw []byte
+}
+
+// PeerShare is the frame of the calls about share groups between two nodes. Actors send and get it only with Resume.
 type PeerShare struct {
-	From    wal.ReplicaID `json:"-"` // set by the link
-	Token   uint64        `json:"Token"`
-	Answer  bool          `json:"Answer,omitempty"`
-	Key     *ShareKey     `json:"Key,omitempty"`
-	API     int16         `json:"API,omitempty"`
-	Version int16         `json:"Version,omitempty"`
-	Body    []byte        `json:"Body,omitempty"` // the request or the response, as Kafka encodes it
-	End     wal.GroupID   `json:"End,omitempty"`  // the partition of a ShareEnd
-	Offset  int64         `json:"Offset,omitempty"`
-	Reason  kerror.Code   `json:"Reason,omitempty"`
+	Token   uint64      `json:"Token"`
+	Answer  bool        `json:"Answer,omitempty"`
+	Key     *ShareKey   `json:"Key,omitempty"`
+	API     int16       `json:"API,omitempty"`
+	Version int16       `json:"Version,omitempty"`
+	Body    []byte      `json:"Body,omitempty"` // the request or the response, as Kafka encodes it
+	End     wal.GroupID `json:"End,omitempty"`  // the partition of a ShareEnd
+	Offset  int64       `json:"Offset,omitempty"`
+	Reason  kerror.Code `json:"Reason,omitempty"`
 
 	// These need feature level 4.
 	DeadLetters wal.GroupID `json:"DeadLetters,omitempty"` // Body is a batch for this partition, or Reason the answer

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors"
 	"chronik/actors/api/admincall"
@@ -62,6 +63,16 @@ var (
 	WriteMarker = add(Call[*message.WriteMarker, kerror.Code]{Name: "write-marker", Level: cluster.Level1, Limit: small,
 		Server: transactions, format: markerFormat})
 
+	// ShareState asks the coordinator of a share-partition, and ShareEnd a partition's leader for its end offset.
+	ShareState = add(Call[*message.ShareCall, kmsg.Response]{Name: "share-state", Level: cluster.Level1, Limit: large,
+		Server: shares, format: shareStateFormat})
+	ShareEnd = add(Call[wal.GroupID, message.ListOffsetsReply]{Name: "share-end", Level: cluster.Level1, Limit: small,
+		Server: shares, format: shareEndFormat})
+
+	// DeadLetters has the leader of a dead-letter topic's partition append a batch.
+	DeadLetters = add(Call[message.DeadLetterBatch, kerror.Code]{Name: "dead-letters", Level: cluster.Level4, Limit: large,
+		Server: shares, format: deadLettersFormat})
+
 	// BackupStep has a node do its part in a restore point.
 	BackupStep = add(Call[BackupStepRequest, *BackupStepResult]{Name: "backup-step", Level: cluster.Level3, Limit: large,
 		Server: backups, format: backupStepFormat})
@@ -70,6 +81,7 @@ var (
 func autopilot(n *actors.Node) *actor.PID    { return n.Autopilot }
 func backups(n *actors.Node) *actor.PID      { return n.Backups }
 func clusterLinks(n *actors.Node) *actor.PID { return n.ClusterLinks }
+func shares(n *actors.Node) *actor.PID       { return n.Shares }
 func transactions(n *actors.Node) *actor.PID { return n.Transactions }
 
 // table has the calls above, in that order.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/stage"
 	"chronik/actors/api/admincall"
@@ -178,6 +179,15 @@ func TestReleasedCalls(t *testing.T) {
 		roundTrip(t, WriteMarker, &message.WriteMarker{Group: 7, Producer: 9, Commit: true}, kerror.None,
 			`14 {"Token":1,"Marker":{"Group":7,"Producer":9,"Epoch":0,"CoordinatorEpoch":0,"Version":0,"Commit":true}}`,
 			`14 {"Token":1,"Answer":true}`),
+		roundTrip(t, ShareState, &message.ShareCall{Key: message.ShareKey{Group: "g", Index: 3},
+			Request: &kmsg.DeleteShareGroupStateRequest{GroupID: "g"}}, kmsg.Response(&kmsg.DeleteShareGroupStateResponse{}),
+			`15 {"Token":1,"Key":{"Group":"g","Topic":[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0],"Index":3},`+
+				`"API":86,"Body":"AmcBAA=="}`,
+			`15 {"Token":1,"Answer":true,"API":86,"Body":"AQA="}`),
+		roundTrip(t, ShareEnd, 7, message.ListOffsetsReply{Offset: 1000},
+			`15 {"Token":1,"End":7}`, `15 {"Token":1,"Answer":true,"Offset":1000}`),
+		roundTrip(t, DeadLetters, message.DeadLetterBatch{To: 7, Raw: []byte("abc")}, 6,
+			`15 {"Token":1,"Body":"YWJj","DeadLetters":7}`, `15 {"Token":1,"Answer":true,"Reason":6,"DeadLetters":7}`),
 		roundTrip(t, BackupStep, BackupStepRequest{Attempt: 5, Seq: 1, Step: "hold", Hold: 8}, &BackupStepResult{Held: 4},
 			`18 {"Attempt":5,"Seq":1,"Step":"hold","Hold":8}`, `18 {"Attempt":5,"Seq":1,"Answer":{"Held":4}}`),
 	}

@@ -71,10 +71,8 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 		if to := l.local(m.Group); to != nil && l.peer().Replica != 0 {
 			ctx.Send(to, &message.TransferLeadership{To: m.To})
 		}
-	case kindDescribe, kindDescribed, kindTransaction:
+	case kindDescribe, kindDescribed, kindTransaction, kindShare:
 		return l.calls.Deliver(ctx, l.peer().Replica, kind, body)
-	case kindShare:
-		return l.coordination(ctx, kind, body)
 	case kindBackup:
 		if n.Backups != nil && l.peer().Replica != 0 {
 			ctx.Send(n.Backups, &message.PeerBackup{From: l.peer().Replica, Body: bytes.Clone(body)})
@@ -113,23 +111,6 @@ func (l *Link) sendCoordination(ctx actor.Context) {
 	case *message.PeerRegistry:
 		l.send([][]byte{{frameVersion, kindRegistry}, m.Body})
 	}
-}
-
-// coordination passes on messages between the coordinators of two nodes.
-func (l *Link) coordination(ctx actor.Context, kind byte, body []byte) error {
-	n := l.o.Node
-	if kind == kindShare {
-		m := &message.PeerShare{}
-		if json.Unmarshal(body, m) != nil {
-			return errMalformed
-		}
-		m.From = l.peer().Replica
-		if to := n.Shares; to != nil && m.From != 0 {
-			ctx.Send(to, m)
-		}
-		return nil
-	}
-	return nil
 }
 
 // raft passes messages to their groups. Those for groups that are not on this node are dropped: Raft repeats

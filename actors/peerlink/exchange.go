@@ -86,16 +86,21 @@ func (x *Exchange) Deliver(ctx actor.Context, from wal.ReplicaID, kind byte, bod
 				return nil
 			}
 		}
-		x.unknown(f)
+		x.other(ctx, f)
 	}
 	return err
 }
 
-// unknown refuses a call of a later release.
-func (x *Exchange) unknown(f *callFrame) {
-	if q, ok := f.body.(*describe); ok && q.Call != nil {
-		err := extension.Errorf(kerror.UnsupportedVersion, "the node does not know the call %.64q; upgrade it", q.Call.Service)
+// other refuses a call of a later release, or passes on a notice that shares its kind of frame with calls.
+func (x *Exchange) other(ctx actor.Context, f *callFrame) {
+	switch m := f.body.(type) {
+	case *describe:
+		err := extension.Errorf(kerror.UnsupportedVersion, "the node does not know the call %.64q; upgrade it", m.Call.Service)
 		x.send(encodeJSON(kindDescribed, refusedCall(f.token, err)))
+	case *message.PeerShare:
+		if m.Resume != nil && x.node.Shares != nil {
+			ctx.Send(x.node.Shares, m)
+		}
 	}
 }
 

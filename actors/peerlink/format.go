@@ -33,6 +33,9 @@ func decodeCall(kind byte, body []byte) (*callFrame, error) {
 	case kindTransaction:
 		m := decodeAs[message.PeerTransaction](f, body, &err)
 		f.token, f.answer = m.Token, m.Answer
+	case kindShare:
+		m := decodeAs[message.PeerShare](f, body, &err)
+		f.token, f.answer = m.Token, m.Answer
 	case kindBackup:
 		m := decodeAs[BackupStepRequest](f, body, &err)
 		f.token, f.answer = uint64(m.Seq), m.Answer != nil

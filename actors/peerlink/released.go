@@ -3,6 +3,8 @@ package peerlink
 import (
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"chronik/actors/message"
 	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/config"
@@ -93,6 +95,76 @@ func transactionFormat[T any](field func(*message.PeerTransaction) **T) format[*
 		},
 		answered: func(a *frame) (kerror.Code, *extension.Error) { return a.Reason, nil },
 	}
+}
+
+type shareFrame = message.PeerShare
+
+var shareStateFormat = frames[*message.ShareCall, kmsg.Response, shareFrame, shareFrame]{
+	kind: kindShare, answerKind: kindShare,
+	is: func(q *shareFrame) bool { return q.Key != nil },
+	ask: func(token uint64, c *message.ShareCall) *shareFrame {
+		r := c.Request
+		return &shareFrame{Token: token, Key: &c.Key, API: r.Key(), Version: r.GetVersion(), Body: r.AppendTo(nil)}
+	},
+	asked: func(q *shareFrame) (*message.ShareCall, error) {
+		r := kmsg.RequestForKey(q.API)
+		if r == nil {
+			return nil, errMalformed
+		}
+		r.SetVersion(q.Version)
+		return &message.ShareCall{Key: *q.Key, Request: r}, r.ReadFrom(q.Body)
+	},
+	answer: func(token uint64, _ *message.ShareCall, r kmsg.Response, err *extension.Error) *shareFrame {
+		if err != nil {
+			return nil
+		}
+		return &shareFrame{Token: token, Answer: true, API: r.Key(), Version: r.GetVersion(), Body: r.AppendTo(nil)}
+	},
+	answered: func(a *shareFrame) (kmsg.Response, *extension.Error) {
+		r := kmsg.ResponseForKey(a.API)
+		if r == nil {
+			return nil, errBadAnswer
+		}
+		r.SetVersion(a.Version)
+		if r.ReadFrom(a.Body) != nil {
+			return nil, errBadAnswer
+		}
+		return r, nil
+	},
+}
+
+var shareEndFormat = frames[wal.GroupID, message.ListOffsetsReply, shareFrame, shareFrame]{
+	kind: kindShare, answerKind: kindShare,
+	is:    func(q *shareFrame) bool { return q.End != 0 },
+	ask:   func(token uint64, g wal.GroupID) *shareFrame { return &shareFrame{Token: token, End: g} },
+	asked: func(q *shareFrame) (wal.GroupID, error) { return q.End, nil },
+	answer: func(token uint64, _ wal.GroupID, r message.ListOffsetsReply, err *extension.Error) *shareFrame {
+		if err != nil {
+			r.Offset, r.Reason = kafka.NoOffset, kerror.CoordinatorNotAvailable
+		}
+		return &shareFrame{Token: token, Answer: true, Offset: int64(r.Offset), Reason: r.Reason}
+	},
+	answered: func(a *shareFrame) (message.ListOffsetsReply, *extension.Error) {
+		return message.ListOffsetsReply{Offset: kafka.Offset(a.Offset), Reason: a.Reason}, nil
+	},
+}
+
+var deadLettersFormat = frames[message.DeadLetterBatch, kerror.Code, shareFrame, shareFrame]{
+	kind: kindShare, answerKind: kindShare,
+	is: func(q *shareFrame) bool { return q.DeadLetters != 0 },
+	ask: func(token uint64, b message.DeadLetterBatch) *shareFrame {
+		return &shareFrame{Token: token, DeadLetters: b.To, Body: b.Raw}
+	},
+	asked: func(q *shareFrame) (message.DeadLetterBatch, error) {
+		return message.DeadLetterBatch{To: q.DeadLetters, Raw: q.Body}, nil
+	},
+	answer: func(token uint64, b message.DeadLetterBatch, code kerror.Code, err *extension.Error) *shareFrame {
+		if err != nil {
+			code = err.Code
+		}
+		return &shareFrame{Token: token, Answer: true, DeadLetters: b.To, Reason: code}
+	},
+	answered: func(a *shareFrame) (kerror.Code, *extension.Error) { return a.Reason, nil },
 }
 
 // BackupStepRequest is what the coordinator of a restore point asks of a node. Package backup defines the steps.

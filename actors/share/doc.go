@@ -14,12 +14,12 @@
 // Their messages:
 //
 //   - The manager receives ShareCall, ShareEnd, ShareAcquire, ShareWatch, ShareUnwatch, ShareAcknowledge,
-//     ShareRelease, PeerShare, PeerChanged and CoordinatorElected; a shard AppendBatchReply,
+//     ShareRelease, PeerShare, peerlink.Request and CoordinatorElected; a shard AppendBatchReply,
 //     ReadBarrierReply, MetaCommandReply and what it asks for while loading; a partition FetchReply,
 //     ColdRead, ListOffsetsReply and ShareReply.
 //
 //   - They send replies; AppendBatch, ReadBarrier, DescribeReplica, Fetch and ListOffsets to local
-//     replicas; ReadCold to the segment reader; PeerShare to links; and MetaCommand to the metadata
+//     replicas; ReadCold to the segment reader; calls to other nodes; and MetaCommand to the metadata
 //     replica, to learn how far the metadata log is. For tiered data, ReadRemote and AwaitRemote to the remote reader.
 //
 // # How a group reads a partition

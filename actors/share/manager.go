@@ -1,23 +1,23 @@
 package share
 
 import (
-	"maps"
-	"slices"
-	"time"
+	"errors"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/coordinator"
 	"chronik/actors/message"
+	"chronik/actors/peerlink"
 	"chronik/actors/share/deadletter"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
 )
 
-// maxPending bounds the requests to and from other nodes that have no reply yet.
+// maxPending bounds the requests of other nodes that have no reply yet.
 const maxPending = 100_000
 
 // manager routes requests for the state of a share-partition to its coordinator, on whichever node that is,
@@ -26,9 +26,7 @@ type manager struct {
 	node    *actors.Node
 	shards  *coordinator.Shards
 	parts   map[message.ShareKey]*partRef
-	pending map[uint64]*pending
-	token   uint64
-	sweeps  bool
+	box     *ask.Box
 	letters *actor.PID // the writer of dead letters; nil until it is needed
 }
 
@@ -39,48 +37,38 @@ type partRef struct {
 	epoch kafka.LeaderEpoch
 }
 
-// pending is a request whose reply comes to the manager, which passes it on.
-type pending struct {
-	call     *message.ShareCall // the request; nil: it asks for the end offset of a partition
-	to       message.ReplyTo    // the actor of this node that sent it
-	peer     wal.ReplicaID      // or the peer that sent it, with its token
-	token    uint64
-	asked    wal.ReplicaID // the node that must reply, if it is another one
-	deadline time.Time
+// partGone (share-partition to manager) reports that nobody reads the share-partition any more, or that
+// this node no longer leads it.
+type partGone struct {
+	key message.ShareKey
+	pid *actor.PID
 }
-
-type (
-	sweepPending struct{}
-	// partGone (share-partition to manager) reports that nobody reads the share-partition any more, or that
-	// this node no longer leads it.
-	partGone struct {
-		key message.ShareKey
-		pid *actor.PID
-	}
-)
 
 // NewManager returns the producer of a node's share manager. The manager is spawned with KindShare, and
 // Node.Shares refers to it.
 func NewManager(node *actors.Node) func() actor.Actor {
 	return func() actor.Actor {
-		return &manager{node: node, shards: coordinator.NewShards(node, actors.KindShare, newShard), parts: map[message.ShareKey]*partRef{}, pending: map[uint64]*pending{},
-			token: coordinator.FirstToken(node)}
+		return &manager{node: node, shards: coordinator.NewShards(node, actors.KindShare, newShard), parts: map[message.ShareKey]*partRef{},
+			box: node.NewBox()}
 	}
 }
 
 // Receive implements actor.Actor.
 func (m *manager) Receive(ctx actor.Context) {
+	if m.box.Receive(ctx) {
+		return
+	}
 	switch msg := ctx.Message().(type) {
 	case *message.ShareCall:
 		m.call(ctx, msg)
-	case *message.ShareReply:
-		m.answered(ctx, msg.Token, msg.Response, nil)
 	case *message.ShareEnd:
 		m.end(ctx, msg)
-	case *message.ListOffsetsReply:
-		m.answered(ctx, msg.Token, nil, msg)
+	case *peerlink.Request:
+		if m.box.Len() < maxPending {
+			msg.Serve(ctx, peerlink.ShareState.With(m.stateHere), peerlink.ShareEnd.With(m.endHere), m.passToWriter)
+		}
 	case *message.PeerShare:
-		m.peer(ctx, msg)
+		m.resume(ctx, *msg.Resume, false)
 	case *message.CoordinatorElected:
 		m.shards.Elected(ctx, msg)
 	case *message.ShareAcquire:
@@ -105,10 +93,6 @@ func (m *manager) Receive(ctx actor.Context) {
 		m.resume(ctx, msg.key, true)
 	case *partGone:
 		m.gone(ctx, msg)
-	case *message.PeerChanged:
-		m.peerChanged(ctx, msg)
-	case *sweepPending:
-		m.sweep(ctx)
 	}
 }
 
@@ -141,6 +125,11 @@ func (m *manager) writer(ctx actor.Context) *actor.PID {
 	return m.letters
 }
 
+func (m *manager) passToWriter(ctx actor.Context, r *peerlink.Request) bool {
+	ctx.Send(m.writer(ctx), r)
+	return true
+}
+
 func (m *manager) existing(ctx actor.Context, k message.ShareKey, msg any) bool {
 	if ref := m.parts[k]; ref != nil {
 		ctx.Send(ref.pid, msg)
@@ -155,85 +144,6 @@ func (m *manager) gone(ctx actor.Context, g *partGone) {
 		delete(m.parts, g.key)
 	}
 	ctx.Poison(g.pid)
-}
-
-// await registers a request whose reply comes here, and returns its token. The request fails after
-// message.ShareWait.
-func (m *manager) await(ctx actor.Context, p *pending) (token uint64) {
-	m.token++
-	p.deadline = m.node.Env.Clock.Now().Add(message.ShareWait)
-	m.pending[m.token] = p
-	m.sweepSoon(ctx)
-	return m.token
-}
-
-func (m *manager) sweepSoon(ctx actor.Context) {
-	if m.sweeps || len(m.pending) == 0 {
-		return
-	}
-	m.sweeps = true
-	root, self := ctx.ActorSystem().Root, ctx.Self()
-	m.node.Env.Clock.After(time.Second, func() { root.Send(self, &sweepPending{}) })
-}
-
-// sweep fails requests whose deadlines have passed.
-func (m *manager) sweep(ctx actor.Context) {
-	m.sweeps = false
-	now := m.node.Env.Clock.Now()
-	for _, token := range slices.Sorted(maps.Keys(m.pending)) {
-		if now.After(m.pending[token].deadline) {
-			m.fail(ctx, token, kerror.CoordinatorNotAvailable)
-		}
-	}
-	m.sweepSoon(ctx)
-}
-
-// peerChanged fails the requests to a node that has gone down. Their senders try again, and another node
-// will soon lead.
-func (m *manager) peerChanged(ctx actor.Context, c *message.PeerChanged) {
-	if c.Up {
-		return
-	}
-	for _, token := range slices.Sorted(maps.Keys(m.pending)) {
-		if m.pending[token].asked == c.Replica {
-			m.fail(ctx, token, kerror.CoordinatorNotAvailable)
-		}
-	}
-}
-
-func (m *manager) fail(ctx actor.Context, token uint64, code kerror.Code) {
-	if p := m.pending[token]; p != nil && p.call != nil {
-		m.answered(ctx, token, Refuse(p.call.Request, p.call.Key, code), nil)
-		return
-	}
-	m.answered(ctx, token, nil, &message.ListOffsetsReply{Reason: code, Offset: kafka.NoOffset})
-}
-
-// answered passes a reply on to the sender of the request: a response, or the end offset of a partition.
-func (m *manager) answered(ctx actor.Context, token uint64, r kmsg.Response, end *message.ListOffsetsReply) {
-	p := m.pending[token]
-	if p == nil {
-		return
-	}
-	delete(m.pending, token)
-	switch {
-	case p.peer != 0:
-		out := &message.PeerShare{Token: p.token, Answer: true}
-		if r != nil {
-			out.API, out.Version, out.Body = r.Key(), r.GetVersion(), r.AppendTo(nil)
-		} else {
-			out.Offset, out.Reason = int64(end.Offset), end.Reason
-		}
-		if link := m.node.Link(p.peer); link != nil {
-			ctx.Send(link, out)
-		}
-	case r != nil:
-		p.to.Send(ctx, &message.ShareReply{Answered: message.Answered{Token: p.to.Token}, Response: r})
-	default:
-		out := *end
-		out.Answered = message.Answered{Token: p.to.Token}
-		p.to.Send(ctx, &out)
-	}
 }
 
 // coordinator returns the Raft group of the partition of __share_group_state that holds a key, and its
@@ -255,88 +165,68 @@ func (m *manager) call(ctx actor.Context, c *message.ShareCall) {
 	case !ok && c.Anywhere:
 		ctx.Send(m.node.Broker(), &message.EnsureTopic{Name: TopicName, Internal: true})
 		reply(ctx, c, Refuse(c.Request, c.Key, kerror.CoordinatorNotAvailable))
+	case c.Anywhere && m.node.View.Leader(g).Leader == m.node.View.NodeID: // the shard is about to start
+		reply(ctx, c, Refuse(c.Request, c.Key, kerror.CoordinatorNotAvailable))
 	case c.Anywhere:
-		p := &pending{call: c, to: c.ReplyTo}
-		key := c.Key
-		m.ask(ctx, g, p, &message.PeerShare{Key: &key, API: c.Request.Key(), Version: c.Request.GetVersion(), Body: c.Request.AppendTo(nil)})
+		peerlink.ShareState.Ask(m.box, m.node, peerlink.LeaderOf(m.node, g), message.ShareWait, c, func(r kmsg.Response, err error) {
+			if err != nil || r.Key() != c.Request.Key() {
+				r = Refuse(c.Request, c.Key, kerror.CoordinatorNotAvailable)
+			}
+			reply(ctx, c, r)
+		})
 	default:
 		reply(ctx, c, Refuse(c.Request, c.Key, kerror.NotCoordinator))
 	}
 }
 
-// ask sends a request to the node that leads a partition.
-func (m *manager) ask(ctx actor.Context, g wal.GroupID, p *pending, q *message.PeerShare) {
-	q.Token = m.await(ctx, p)
-	if n := m.node.View.Image().Nodes[m.node.View.Leader(g).Leader]; n != nil && n.ID != m.node.View.NodeID && len(m.pending) < maxPending {
-		if link := m.node.Link(n.Replica); link != nil {
-			p.asked = n.Replica.Registration()
-			ctx.Send(link, q)
-			return
-		}
+// stateHere serves the ShareCall of another node.
+func (m *manager) stateHere(c *message.ShareCall, reply func(kmsg.Response, error)) {
+	if !served(c.Request) || !about(c.Request, c.Key) {
+		reply(nil, kerror.InvalidRequest)
+		return
 	}
-	m.fail(ctx, q.Token, kerror.CoordinatorNotAvailable)
+	_, s, _ := m.coordinator(c.Key)
+	if s == nil {
+		reply(Refuse(c.Request, c.Key, kerror.NotCoordinator), nil)
+		return
+	}
+	build := func(to message.ReplyTo) *message.ShareCall {
+		return &message.ShareCall{ReplyTo: to, Key: c.Key, Request: c.Request}
+	}
+	ask.For(m.box, s, message.ShareWait, build, func(r *message.ShareReply, err error) {
+		if err != nil {
+			r = &message.ShareReply{Response: Refuse(c.Request, c.Key, kerror.CoordinatorNotAvailable)}
+		}
+		reply(r.Response, nil)
+	})
 }
 
-// end asks the leader of a partition for its end offset.
+// end asks the leader of a partition, which may be this node, for its end offset.
 func (m *manager) end(ctx actor.Context, e *message.ShareEnd) {
-	p := &pending{to: e.ReplyTo}
-	if m.node.View.Leader(e.Log).Leader == m.node.View.NodeID {
-		m.endHere(ctx, e.Log, p)
-		return
-	}
-	m.ask(ctx, e.Log, p, &message.PeerShare{End: e.Log})
+	leader := peerlink.LeaderOf(m.node, e.Log)
+	peerlink.ShareEnd.Ask(m.box, m.node, leader, message.ShareWait, e.Log, func(r message.ListOffsetsReply, err error) {
+		if err != nil {
+			r.Reason, r.Offset = kerror.CoordinatorNotAvailable, kafka.NoOffset
+		}
+		r.Token = e.Token
+		e.Send(ctx, &r)
+	})
 }
 
-func (m *manager) endHere(ctx actor.Context, g wal.GroupID, p *pending) {
-	token := m.await(ctx, p)
-	if pid := m.node.View.Replica(g); pid != nil {
-		ctx.Send(pid, &message.ListOffsets{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: token}, Timestamp: -1, LeaderEpoch: kafka.NoLeaderEpoch})
-		return
+func (m *manager) endHere(g wal.GroupID, reply func(message.ListOffsetsReply, error)) {
+	build := func(to message.ReplyTo) *message.ListOffsets {
+		return &message.ListOffsets{ReplyTo: to, Timestamp: -1, LeaderEpoch: kafka.NoLeaderEpoch}
 	}
-	m.fail(ctx, token, kerror.NotLeaderOrFollower)
-}
-
-// peer handles a request of another node, or its reply to a request of this one. Messages that cannot be
-// decoded are ignored, as if they had been lost.
-func (m *manager) peer(ctx actor.Context, q *message.PeerShare) {
-	switch {
-	case q.DeadLetters != 0:
-		ctx.Send(m.writer(ctx), q)
-	case q.Resume != nil:
-		m.resume(ctx, *q.Resume, false)
-	case q.Answer && q.Body != nil:
-		r := kmsg.ResponseForKey(q.API)
-		if p := m.pending[q.Token]; p == nil || p.peer != 0 || p.call == nil || p.call.Request.Key() != q.API || r == nil {
-			return
+	ask.For(m.box, m.node.View.Replica(g), message.ShareWait, build, func(r *message.ListOffsetsReply, err error) {
+		switch {
+		case errors.Is(err, ask.ErrNoActor):
+			reply(message.ListOffsetsReply{Reason: kerror.NotLeaderOrFollower, Offset: kafka.NoOffset}, nil)
+		case err != nil:
+			reply(message.ListOffsetsReply{}, err)
+		default:
+			reply(*r, nil)
 		}
-		r.SetVersion(q.Version)
-		if r.ReadFrom(q.Body) == nil {
-			m.answered(ctx, q.Token, r, nil)
-		}
-	case q.Answer:
-		if p := m.pending[q.Token]; p != nil && p.peer == 0 && p.call == nil {
-			m.answered(ctx, q.Token, nil, &message.ListOffsetsReply{Offset: kafka.Offset(q.Offset), Reason: q.Reason})
-		}
-	case len(m.pending) >= maxPending:
-	case q.Key != nil:
-		m.peerCall(ctx, q)
-	case q.End != 0:
-		m.endHere(ctx, q.End, &pending{peer: q.From, token: q.Token})
-	}
-}
-
-func (m *manager) peerCall(ctx actor.Context, q *message.PeerShare) {
-	req := kmsg.RequestForKey(q.API)
-	if req == nil || !served(req) {
-		return
-	}
-	req.SetVersion(q.Version)
-	if req.ReadFrom(q.Body) != nil || !about(req, *q.Key) {
-		return
-	}
-	c := &message.ShareCall{Key: *q.Key, Request: req}
-	c.ReplyTo = message.ReplyTo{PID: ctx.Self(), Token: m.await(ctx, &pending{call: c, peer: q.From, token: q.Token})}
-	m.call(ctx, c)
+	})
 }
 
 // served reports whether the share coordinator handles a request.

@@ -1,106 +1,85 @@
 package deadletter
 
 import (
-	"github.com/asynkron/protoactor-go/actor"
-
+	"chronik/actors/ask"
 	"chronik/actors/message"
+	"chronik/actors/peerlink"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
-	"chronik/wal"
 )
 
-// relay is an append for another node.
-type relay struct {
-	peer   wal.ReplicaID
-	token  uint64 // the peer's
-	to     wal.GroupID
-	bytes  int64
-	cancel func()
-}
-
 // send passes a task's batch to the leader of its destination, unless composing it has failed with err.
-func (w *writer) send(ctx actor.Context, t *task, err error) {
-	var raw []byte
+func (w *writer) send(t *task, err error) {
+	b := message.DeadLetterBatch{To: t.to}
 	if err == nil {
-		raw, err = t.letters.finish()
+		b.Raw, err = t.letters.finish()
 	}
-	if err != nil {
-		w.end(ctx, t, 0, err)
-		return
-	}
-	reply := w.await(ctx, t, stepTimeout)
-	switch n := w.node.View.Image().Nodes[w.node.View.Leader(t.to).Leader]; {
-	case n != nil && n.ID == w.node.View.NodeID:
-		w.append(ctx, reply, t.to, raw)
-	case n != nil && w.node.Link(n.Replica) != nil:
-		ctx.Send(w.node.Link(n.Replica), &message.PeerShare{Token: reply.Token, DeadLetters: t.to, Body: raw})
+	done := func(code kerror.Code, err error) { w.finish(t, code, err) }
+	switch {
+	case err != nil:
+		w.end(t, 0, err)
+	case w.node.View.Leader(t.to).Leader == w.node.View.NodeID:
+		w.append(b, done)
 	default:
-		w.appended(ctx, reply.Token, kerror.LeaderNotAvailable)
+		peerlink.DeadLetters.Ask(w.box, w.node, peerlink.LeaderOf(w.node, t.to), stepTimeout, b, done)
 	}
 }
 
 // append hands a batch to the local replica of a dead-letter topic.
-func (w *writer) append(ctx actor.Context, reply message.ReplyTo, to wal.GroupID, raw []byte) {
-	im, replica := w.node.View.Image(), w.node.View.Replica(to)
-	ref, known := im.ByGroup[to]
+func (w *writer) append(b message.DeadLetterBatch, done func(kerror.Code, error)) {
+	im, replica := w.node.View.Image(), w.node.View.Replica(b.To)
+	ref, known := im.ByGroup[b.To]
 	if !known || replica == nil {
-		w.appended(ctx, reply.Token, kerror.NotLeaderOrFollower)
+		done(kerror.NotLeaderOrFollower, nil)
 		return
 	}
-	h, ok := batch.ParseHeader(raw)
+	h, ok := batch.ParseHeader(b.Raw)
 	switch _, _, err := destination(im, w.node.Config(), ref.Topic.Name); {
 	case err != nil:
-		w.appended(ctx, reply.Token, kerror.InvalidConfig)
-	case !ok || h.Size != len(raw) || !batch.Intact(raw):
-		w.appended(ctx, reply.Token, kerror.CorruptMessage)
+		done(kerror.InvalidConfig, nil)
+	case !ok || h.Size != len(b.Raw) || !batch.Intact(b.Raw):
+		done(kerror.CorruptMessage, nil)
 	default:
-		ctx.Send(replica, &message.AppendBatch{ReplyTo: reply, Raw: raw, Header: h, Acks: -1,
-			Deadline: w.node.Env.Clock.Now().Add(message.ShareWait), LeaderEpoch: kafka.NoLeaderEpoch})
+		build := func(to message.ReplyTo) *message.AppendBatch {
+			return &message.AppendBatch{ReplyTo: to, Raw: b.Raw, Header: h, Acks: -1,
+				Deadline: w.node.Env.Clock.Now().Add(message.ShareWait), LeaderEpoch: kafka.NoLeaderEpoch}
+		}
+		ask.For(w.box, replica, stepTimeout, build, func(r *message.AppendBatchReply, err error) {
+			if err != nil {
+				done(kerror.RequestTimedOut, nil)
+				return
+			}
+			done(r.Reason, nil)
+		})
 	}
 }
 
-// peer handles a batch of another node, or its answer to a batch of this one.
-func (w *writer) peer(ctx actor.Context, m *message.PeerShare) {
-	if m.Answer {
-		w.resume(m.Token, func(t *task) { w.finish(ctx, t, m.Reason) })
+// relay appends the batch of another node.
+func (w *writer) relay(b message.DeadLetterBatch, reply func(kerror.Code, error)) {
+	if w.relayed >= w.node.Budget.DeadLetters() {
+		reply(kerror.ThrottlingQuotaExceeded, nil)
 		return
 	}
-	var held int64
-	for _, r := range w.relayed {
-		held += r.bytes
-	}
-	reply, cancel := w.expect(ctx, stepTimeout)
-	w.relayed[reply.Token] = relay{m.From, m.Token, m.DeadLetters, int64(len(m.Body)), cancel}
-	if held >= w.node.Budget.DeadLetters() {
-		w.appended(ctx, reply.Token, kerror.ThrottlingQuotaExceeded)
-		return
-	}
-	w.append(ctx, reply, m.DeadLetters, m.Body)
+	size := int64(len(b.Raw))
+	w.relayed += size
+	w.append(b, func(code kerror.Code, err error) {
+		w.relayed -= size
+		reply(code, err)
+	})
 }
 
-// appended passes on the outcome of an append, or the timeout of any step.
-func (w *writer) appended(ctx actor.Context, token uint64, code kerror.Code) {
-	r, relayed := w.relayed[token]
-	if !relayed {
-		w.resume(token, func(t *task) { w.finish(ctx, t, code) })
-		return
+func (w *writer) finish(t *task, code kerror.Code, err error) {
+	if err == nil && code != kerror.None {
+		err = code
 	}
-	r.cancel()
-	delete(w.relayed, token)
-	if link := w.node.Link(r.peer); link != nil {
-		ctx.Send(link, &message.PeerShare{Token: r.token, Answer: true, DeadLetters: r.to, Reason: code})
-	}
-}
-
-func (w *writer) finish(ctx actor.Context, t *task, code kerror.Code) {
-	if code != kerror.None {
-		w.end(ctx, t, 0, code)
+	if err != nil {
+		w.end(t, 0, err)
 		return
 	}
 	w.written.Add(t.letters.batch.Count())
 	if t.copies {
 		w.uncopied.Add(t.letters.batch.Count() - t.letters.copied)
 	}
-	w.end(ctx, t, t.letters.last, nil)
+	w.end(t, t.letters.last, nil)
 }

@@ -3,9 +3,9 @@
 // A node has one writer, a child of the share manager. It keeps nothing that matters: a record stays archiving in its
 // group's stored state until its share-partition gets a Result for it, so a crash repeats a letter and never loses it.
 //
-//   - Receives: Job from share-partitions, PeerShare from other writers, and the replies to what it sends.
+//   - Receives: Job from share-partitions, peerlink.Request from other writers, and the replies to what it sends.
 //   - Sends: Result; Fetch and AppendBatch to local replicas; ReadCold, AwaitRemote and ReadRemote to the readers;
-//     PeerShare to links; EnsureTopic to the broker; MetaCommand to the metadata replica.
+//     calls to other nodes; EnsureTopic to the broker; MetaCommand to the metadata replica.
 //
 // # Invariants
 //

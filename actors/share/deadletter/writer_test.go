@@ -2,12 +2,14 @@ package deadletter
 
 import (
 	"testing"
+	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
 	"chronik/actors/actortest/stage"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/peerlink"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -60,7 +62,10 @@ func TestLeaderChecksTheTopic(t *testing.T) {
 		appends       bool
 	}{{"dlq.a", "true", true}, {"dlq.a", "false", false}, {"__consumer_offsets", "true", false}} {
 		s, w := staged(t, &cluster.Topic{Name: c.name, Configs: map[string]string{config.DeadLetterEnable: c.enabled}})
-		s.Hand(w, &message.PeerShare{DeadLetters: 2, Body: batch.Build(batch.Params{}, []batch.Record{{}})})
+		s.Node.Shares = s.Self()
+		_, build := peerlink.DeadLetters.Route(s.Self(), s.Node, 1, time.Second,
+			message.DeadLetterBatch{To: 2, Raw: batch.Build(batch.Params{}, []batch.Record{{}})})
+		s.Hand(w, build(message.ReplyTo{}))
 		if got := stage.Sent[message.AppendBatch](s); (got != nil) != c.appends || c.appends && got.Acks != -1 {
 			t.Errorf("%+v: %+v", c, got)
 		}
