@@ -47,6 +47,7 @@ func New(t testing.TB, replica wal.GroupID) *Stage {
 	s.Node = actors.NewNode(e, view, "")
 	s.Node.Metrics = metrics.NewSet()
 	s.Node.Config = func() *config.Broker { return &config.Broker{} }
+	s.Node.Self = func() wal.ReplicaID { return 1 }
 	s.Node.SegmentReader = actor.NewPID("here", "reader")
 	s.Node.SetMetadata(actor.NewPID("here", "metadata"))
 	return s
@@ -60,9 +61,6 @@ func (s *Stage) Peers(ids ...kafka.NodeID) {
 		im.Nodes[id] = &cluster.Node{ID: id, Replica: wal.ReplicaID(id)}
 	}
 	s.Node.View.Publish(&im)
-	if s.Node.Self == nil {
-		s.Node.Self = func() wal.ReplicaID { return 1 }
-	}
 	s.Node.Link = func(wal.ReplicaID) *actor.PID { return actor.NewPID("here", "link") }
 }
 
