@@ -79,6 +79,7 @@ func rig(t *testing.T) (*theatre, *Log, *keys, *Loader) {
 	log := NewLog(s.Node, "topic", &message.CoordinatorElected{Partition: 3, Group: 5, Epoch: epoch, Leading: true})
 	k := &keys{}
 	l := NewLoader(log, "keys", k)
+	s.receive(&l, &actor.Started{})
 	return s, log, k, &l
 }
 
@@ -86,6 +87,11 @@ func (s *theatre) receive(l *Loader, m any) bool {
 	s.With(m)
 	return l.Receive(s)
 }
+
+// receiver lets a Loader play the actor.
+type receiver struct{ l *Loader }
+
+func (r receiver) Receive(ctx actor.Context) { r.l.Receive(ctx) }
 
 func (s *theatre) describe(t *testing.T, l *Loader, r message.DescribeReplicaReply) {
 	t.Helper()
@@ -118,7 +124,7 @@ func leading(start, end kafka.Offset) message.DescribeReplicaReply {
 // TestLoad: a log is read in several fetches. The first batch begins before the log start offset.
 func TestLoad(t *testing.T) {
 	s, _, k, l := rig(t)
-	l.Load(s)
+	l.Load()
 	s.describe(t, l, leading(2, 6))
 	if q := s.fetch(t, l, message.FetchReply{Batches: [][]byte{batchAt(1, "b", "c")}}); q.Offset != 2 || q.LeaderEpoch != epoch {
 		t.Fatalf("the first question is %+v", q)
@@ -142,7 +148,7 @@ func TestLoad(t *testing.T) {
 // TestLoadEmpty: an empty log is loaded without a fetch.
 func TestLoadEmpty(t *testing.T) {
 	s, _, k, l := rig(t)
-	l.Load(s)
+	l.Load()
 	s.describe(t, l, leading(4, 4))
 	if !l.Loaded() || k.loaded != 1 || len(s.Mail) != 1 {
 		t.Fatalf("loaded %d times after %d questions", k.loaded, len(s.Mail))
@@ -152,15 +158,15 @@ func TestLoadEmpty(t *testing.T) {
 // TestOldAnswers: replies to requests from before a restart of loading, or from before Stop, are ignored.
 func TestOldAnswers(t *testing.T) {
 	s, _, k, l := rig(t)
-	l.Load(s)
+	l.Load()
 	old := s.last(t).(*message.DescribeReplica).Token
-	l.Load(s)
+	l.Load()
 	r := leading(0, 0)
 	r.Token = old
 	if !s.receive(l, &r) || l.Loaded() {
 		t.Fatal("an old answer counts")
 	}
-	s.receive(l, &again{l.token})
+	s.Pass(receiver{l}, retry)
 	s.describe(t, l, leading(0, 1))
 	token := s.last(t).(*message.Fetch).Token
 	l.Stop()
@@ -181,29 +187,29 @@ func TestLoadAgain(t *testing.T) {
 	}{
 		"no replica": {func(t *testing.T, s *theatre, log *Log, l *Loader) {
 			log.Node.View.SetReplica(5, nil)
-			l.Load(s)
+			l.Load()
 			log.Node.View.SetReplica(5, actor.NewPID("here", "replica"))
 		}, retry},
 		"no leader": {func(t *testing.T, s *theatre, _ *Log, l *Loader) {
-			l.Load(s)
+			l.Load()
 			s.describe(t, l, message.DescribeReplicaReply{LeaderEpoch: epoch})
 		}, retry},
 		"another epoch": {func(t *testing.T, s *theatre, _ *Log, l *Loader) {
-			l.Load(s)
+			l.Load()
 			s.describe(t, l, message.DescribeReplicaReply{Leader: true, LeaderEpoch: epoch + 1})
 		}, retry},
 		"refused": {func(t *testing.T, s *theatre, _ *Log, l *Loader) {
-			l.Load(s)
+			l.Load()
 			s.describe(t, l, leading(0, 2))
 			s.fetch(t, l, message.FetchReply{Reason: kerror.NotLeaderOrFollower})
 		}, retry},
 		"the shard gave up its state": {func(t *testing.T, s *theatre, _ *Log, l *Loader) {
-			l.Load(s)
+			l.Load()
 			s.describe(t, l, leading(0, 0))
-			l.Load(s)
+			l.Load()
 		}, retry},
 		"damaged": {func(t *testing.T, s *theatre, _ *Log, l *Loader) {
-			l.Load(s)
+			l.Load()
 			s.describe(t, l, leading(0, 2))
 			s.fetch(t, l, message.FetchReply{Batches: [][]byte{batchAt(0, "a", "bad")}})
 		}, retryLong},
@@ -216,11 +222,11 @@ func TestLoadAgain(t *testing.T) {
 				t.Fatalf("waits %v, want %v", s.Pauses, c.wait)
 			}
 			n := k.resets
-			s.receive(l, &again{l.token - 1})
+			s.Pass(receiver{l}, c.wait-1)
 			if k.resets != n {
-				t.Fatal("an old pause counts")
+				t.Fatal("the pause is cut short")
 			}
-			s.receive(l, &again{l.token})
+			s.Pass(receiver{l}, 1)
 			if k.resets != n+1 || len(k.got) > 0 || len(s.Pauses) > 0 {
 				t.Fatalf("reset %d times, holds %v, waits %v", k.resets-n, k.got, s.Pauses)
 			}
@@ -244,7 +250,7 @@ func TestCold(t *testing.T) {
 		s.fetch(t, l, message.FetchReply{Cold: &segment.ColdRange{}})
 		return s.last(t).(*message.ReadCold).Token
 	}
-	l.Load(s)
+	l.Load()
 	token := ask()
 	read(token-1, nil)
 	if l.Loaded() || len(k.got) > 0 {
@@ -254,7 +260,7 @@ func TestCold(t *testing.T) {
 	if !slices.Equal(s.Pauses, []time.Duration{retryLong}) {
 		t.Fatalf("waits %v", s.Pauses)
 	}
-	s.receive(l, &again{l.token})
+	s.Pass(receiver{l}, retryLong)
 	read(ask(), nil)
 	if !l.Loaded() || !slices.Equal(k.got, []string{"a"}) {
 		t.Fatalf("holds %v", k.got)
@@ -265,14 +271,14 @@ func TestCold(t *testing.T) {
 func TestStoppedPause(t *testing.T) {
 	s, log, k, l := rig(t)
 	log.Node.View.SetReplica(5, nil)
-	l.Load(s)
+	l.Load()
 	if s.receive(l, &actor.Stopped{}) {
 		t.Fatal("kept from the shard that it ended")
 	}
 	if len(s.Pauses) > 0 {
 		t.Fatal("still waits")
 	}
-	s.receive(l, &again{l.token})
+	s.Pass(receiver{l}, retry)
 	if k.resets != 1 {
 		t.Fatal("loads again")
 	}
@@ -280,11 +286,15 @@ func TestStoppedPause(t *testing.T) {
 
 // TestReads: requests that arrive while a barrier is under way wait for the next one.
 func TestReads(t *testing.T) {
-	s, log, _, _ := rig(t)
-	r := NewReads(log)
+	s, log, _, l := rig(t)
+	var r Reads
+	r = NewReads(log, func() {
+		l.Stop()
+		r.Fail(kerror.NotCoordinator)
+	})
 	var got []string
 	add := func(name string) {
-		r.Add(s, func(code kerror.Code) { got = append(got, name+" "+code.String()) })
+		r.Add(func(code kerror.Code) { got = append(got, name+" "+code.String()) })
 	}
 	barrier := func() *message.ReadBarrierReply {
 		return &message.ReadBarrierReply{Answered: message.Answered{Token: s.last(t).(*message.ReadBarrier).Token}}
@@ -292,16 +302,19 @@ func TestReads(t *testing.T) {
 	add("a")
 	first := barrier()
 	add("b")
-	if len(s.Mail) != 1 || r.Len() != 2 || !r.Awaits(first) {
+	if len(s.Mail) != 1 || r.Len() != 2 || len(got) > 0 {
 		t.Fatalf("%d barriers, %d wait", len(s.Mail), r.Len())
 	}
-	r.Passed(s)
-	if !slices.Equal(got, []string{"a NONE"}) || len(s.Mail) != 2 || r.Awaits(first) || !r.Awaits(barrier()) {
+	s.receive(l, first)
+	s.receive(l, first)
+	if !slices.Equal(got, []string{"a NONE"}) || len(s.Mail) != 2 || barrier().Token == first.Token {
 		t.Fatalf("answered %v behind %d barriers", got, len(s.Mail))
 	}
 	add("c")
-	r.Fail(kerror.NotCoordinator)
-	if want := []string{"a NONE", "b NOT_COORDINATOR", "c NOT_COORDINATOR"}; !slices.Equal(got, want) || r.Len() != 0 || r.Awaits(barrier()) {
+	failed := barrier()
+	failed.Reason = kerror.NotLeaderOrFollower
+	s.receive(l, failed)
+	if want := []string{"a NONE", "b NOT_COORDINATOR", "c NOT_COORDINATOR"}; !slices.Equal(got, want) || r.Len() != 0 || log.Box.Len() != 0 {
 		t.Fatalf("answered %v, want %v", got, want)
 	}
 }

@@ -10,15 +10,13 @@
 //
 // A shard has
 //
-//   - Log: its partition's log in the shard's epoch, with appends, read barriers, and the numbers of all
-//     requests that the shard sends.
+//   - Log: its partition's log in the shard's epoch, with appends and read barriers, and the shard's ask.Box.
 //   - Loader: the progress of loading the log, with its requests, retries, chunks and reads from segments.
 //   - Reads: replies from memory that wait for a read barrier.
 //
 // None of these is an actor; each is used only by the actor that it is part of. Their messages:
 //
-//   - Receives: CoordinatorElected (Shards); DescribeReplicaReply, FetchReply and ColdRead (Loader);
-//     ReadBarrierReply (Reads).
+//   - Receives: CoordinatorElected (Shards), and the replies to what they send.
 //   - Sends: Resign to shards; DescribeReplica, Fetch, AppendBatch and ReadBarrier to the partition's local
 //     replica; ReadCold to the segment reader.
 //
@@ -36,7 +34,7 @@
 //
 //  4. Memory while loading is bounded by the state and one chunk.
 //
-//  5. A shard never uses a request number twice.
+//  5. No reply to a request of a state that was given up reaches the shard.
 //
 // # Where to change what
 //

@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -46,14 +47,9 @@ type Loader struct {
 	shard Shard
 
 	phase     phase
-	token     uint64 // of the newest request or pause; other replies are ignored
 	begun     time.Time
 	next, end kafka.Offset // next offset to fetch; end of the log when loading began
-	cancel    func()       // cancels the pause
 }
-
-// again ends the pause before a retry.
-type again struct{ token uint64 }
 
 // NewLoader returns an idle loader. what names the contents of the log in messages.
 func NewLoader(log *Log, what string, shard Shard) Loader {
@@ -66,12 +62,12 @@ func (l *Loader) Loaded() bool { return l.phase == loaded }
 // Load loads the log from its start, even if it is loaded or being loaded already. Every call but the first
 // pauses before it reads, since what made the shard give up its state may last: a leader that hands its
 // leadership over can be read, and drops every append.
-func (l *Loader) Load(ctx actor.Context) {
+func (l *Loader) Load() {
 	l.reset()
 	if l.begun.IsZero() {
-		l.describe(ctx)
+		l.describe()
 	} else {
-		l.later(ctx, retry)
+		l.later(retry)
 	}
 }
 
@@ -82,128 +78,106 @@ func (l *Loader) reset() {
 }
 
 // describe asks where the log starts and ends, which is the first step of loading.
-func (l *Loader) describe(ctx actor.Context) {
+func (l *Loader) describe() {
 	l.begun = l.log.Now()
-	l.ask(ctx, func(to message.ReplyTo) any { return &message.DescribeReplica{ReplyTo: to} })
+	step(l, l.log.replica(), func(to message.ReplyTo) *message.DescribeReplica {
+		return &message.DescribeReplica{ReplyTo: to}
+	}, l.described)
 }
 
-// Stop ends loading. The shard's state no longer counts as loaded.
+// Stop ends loading, and all that is open in Log.Scope. The shard's state no longer counts as loaded.
 func (l *Loader) Stop() {
 	l.phase = idle
-	if l.cancel != nil {
-		l.cancel()
-		l.cancel = nil
-	}
+	l.log.Scope.Close()
+	l.log.Scope = l.log.Box.Scope()
 }
 
-// Receive handles the replies that loading waits for. It returns false for messages that the shard must
-// handle.
+// Receive handles the messages for the shard's Box. It returns false for those that the shard must handle.
 func (l *Loader) Receive(ctx actor.Context) (taken bool) {
-	switch m := ctx.Message().(type) {
-	case *message.DescribeReplicaReply:
-		if l.awaits(m.Token) {
-			l.described(ctx, m)
-		}
-	case *message.FetchReply:
-		if l.awaits(m.Token) {
-			l.fetched(ctx, m)
-		}
-	case *message.ColdRead:
-		if l.awaits(m.Token) {
-			l.coldRead(ctx, m)
-		}
-	case *again:
-		if l.awaits(m.token) {
-			l.reset()
-			l.describe(ctx)
-		}
-	case *actor.Stopped:
+	if _, stopped := ctx.Message().(*actor.Stopped); stopped {
 		l.Stop()
-		return false
-	default:
-		return false
+		l.log.Box.Close()
 	}
-	return true
+	return l.log.Box.Receive(ctx)
 }
 
-func (l *Loader) awaits(token uint64) bool { return l.phase == loading && token == l.token }
-
-// ask sends a request to the local replica, or tries again later if there is none.
-func (l *Loader) ask(ctx actor.Context, build func(message.ReplyTo) any) {
-	l.token = l.log.Token()
-	pid := l.log.Node.View.Replica(l.log.Group)
-	if pid == nil {
-		l.later(ctx, retry)
+// step sends a request, or tries again later if there is no such actor.
+func step[Q any, R message.Reply](l *Loader, to *actor.PID, build func(message.ReplyTo) Q, next func(R)) {
+	if to == nil {
+		l.later(retry)
 		return
 	}
-	ctx.Send(pid, build(message.ReplyTo{PID: ctx.Self(), Token: l.token}))
+	ask.For(l.log.Scope, to, ask.NoDeadline, build, func(reply R, _ error) { next(reply) })
 }
 
-func (l *Loader) later(ctx actor.Context, d time.Duration) {
-	l.token = l.log.Token()
-	l.cancel = l.log.After(ctx, d, &again{l.token})
-}
-
-func (l *Loader) described(ctx actor.Context, m *message.DescribeReplicaReply) {
-	if m.Reason != kerror.None || !m.Leader || m.LeaderEpoch != l.log.Epoch {
-		l.later(ctx, retry)
-		return
-	}
-	l.next, l.end = m.LogStart, m.LogEnd
-	l.fetchOrFinish(ctx)
-}
-
-func (l *Loader) fetchOrFinish(ctx actor.Context) {
-	if l.next >= l.end {
-		l.phase = loaded
-		l.shard.Loaded(ctx, l.log.Now().Sub(l.begun))
-		return
-	}
-	l.ask(ctx, func(to message.ReplyTo) any {
-		return &message.Fetch{ReplyTo: to, Offset: l.next, MaxBytes: chunk, MinOne: true, Wait: fetchWait, LeaderEpoch: l.log.Epoch, LastFetchedEpoch: kafka.NoLeaderEpoch}
+func (l *Loader) later(d time.Duration) {
+	l.log.Scope.After(d, func() {
+		l.reset()
+		l.describe()
 	})
 }
 
-func (l *Loader) fetched(ctx actor.Context, m *message.FetchReply) {
-	switch {
-	case m.Reason != kerror.None:
-		l.later(ctx, retry)
-	case m.Cold != nil:
-		l.token = l.log.Token()
-		ctx.Send(l.log.Node.SegmentReader, &message.ReadCold{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: l.token}, Range: *m.Cold})
-	default:
-		l.replay(ctx, m.Batches)
-	}
-}
-
-func (l *Loader) coldRead(ctx actor.Context, m *message.ColdRead) {
-	if m.Err != nil {
-		l.damaged(ctx, "error", m.Err)
+func (l *Loader) described(m *message.DescribeReplicaReply) {
+	if m.Reason != kerror.None || !m.Leader || m.LeaderEpoch != l.log.Epoch {
+		l.later(retry)
 		return
 	}
-	l.replay(ctx, m.Batches)
+	l.next, l.end = m.LogStart, m.LogEnd
+	l.fetchOrFinish()
 }
 
-func (l *Loader) damaged(ctx actor.Context, attrs ...any) {
+func (l *Loader) fetchOrFinish() {
+	if l.next >= l.end {
+		l.phase = loaded
+		l.shard.Loaded(l.log.Box.Context(), l.log.Now().Sub(l.begun))
+		return
+	}
+	step(l, l.log.replica(), func(to message.ReplyTo) *message.Fetch {
+		return &message.Fetch{ReplyTo: to, Offset: l.next, MaxBytes: chunk, MinOne: true, Wait: fetchWait, LeaderEpoch: l.log.Epoch, LastFetchedEpoch: kafka.NoLeaderEpoch}
+	}, l.fetched)
+}
+
+func (l *Loader) fetched(m *message.FetchReply) {
+	switch {
+	case m.Reason != kerror.None:
+		l.later(retry)
+	case m.Cold != nil:
+		step(l, l.log.Node.SegmentReader, func(to message.ReplyTo) *message.ReadCold {
+			return &message.ReadCold{ReplyTo: to, Range: *m.Cold}
+		}, l.coldRead)
+	default:
+		l.replay(m.Batches)
+	}
+}
+
+func (l *Loader) coldRead(m *message.ColdRead) {
+	if m.Err != nil {
+		l.damaged("error", m.Err)
+		return
+	}
+	l.replay(m.Batches)
+}
+
+func (l *Loader) damaged(attrs ...any) {
 	l.log.Logger.Error(l.what+" cannot be loaded", attrs...)
-	l.later(ctx, retryLong)
+	l.later(retryLong)
 }
 
 // replay passes batches on to the shard, and then fetches the next ones.
-func (l *Loader) replay(ctx actor.Context, batches [][]byte) {
+func (l *Loader) replay(batches [][]byte) {
 	for _, raw := range batches {
 		for h, b := range batch.Split(raw) {
 			if h.NextOffset() <= l.next {
 				continue
 			}
 			if err := l.shard.Replay(&h, b, records(b, l.next)); err != nil {
-				l.damaged(ctx, "error", err, "offset", int64(h.BaseOffset))
+				l.damaged("error", err, "offset", int64(h.BaseOffset))
 				return
 			}
 			l.next = h.NextOffset()
 		}
 	}
-	l.fetchOrFinish(ctx)
+	l.fetchOrFinish()
 }
 
 // records returns the records of a batch from an offset on. The first batch that is fetched may begin

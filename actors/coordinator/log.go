@@ -7,6 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -22,52 +23,45 @@ type Log struct {
 	Epoch     kafka.LeaderEpoch
 	Logger    *slog.Logger
 
-	token uint64
+	// Box is the shard's. Scope is the part of it that belongs to the loaded state: Loader.Stop cancels all of that.
+	Box, Scope *ask.Box
 }
 
 // NewLog returns the log of a partition that this node was elected to lead.
 func NewLog(node *actors.Node, topic string, e *message.CoordinatorElected) *Log {
-	return &Log{Node: node, Partition: e.Partition, Group: e.Group, Epoch: e.Epoch,
+	box := node.NewBox()
+	return &Log{Node: node, Partition: e.Partition, Group: e.Group, Epoch: e.Epoch, Box: box, Scope: box.Scope(),
 		Logger: node.Env.Log.With("partition", topic, "index", int32(e.Partition), "epoch", int32(e.Epoch))}
-}
-
-// Token returns a new request number.
-func (l *Log) Token() uint64 {
-	l.token++
-	return l.token
 }
 
 // Now returns the wall-clock time.
 func (l *Log) Now() time.Time { return l.Node.Env.Clock.Now() }
 
-// After sends m to the shard, after d.
-func (l *Log) After(ctx actor.Context, d time.Duration, m any) (cancel func()) {
-	root, self := ctx.ActorSystem().Root, ctx.Self()
-	return l.Node.Env.Clock.After(d, func() { root.Send(self, m) })
-}
+func (l *Log) replica() *actor.PID { return l.Node.View.Replica(l.Group) }
 
-// Append appends a batch with acks=all. The AppendBatchReply has the returned token. If this node has no
-// replica, there is no reply; the shard will be told to resign.
-func (l *Log) Append(ctx actor.Context, b *batch.Builder) (token uint64) {
+// Append appends a batch with acks=all.
+func (l *Log) Append(b *batch.Builder, done func(*message.AppendBatchReply)) {
 	raw := b.Build()
 	h, _ := batch.ParseHeader(raw)
-	token = l.Token()
-	if pid := l.Node.View.Replica(l.Group); pid != nil {
-		ctx.Send(pid, &message.AppendBatch{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: token}, Raw: raw, Header: h, Acks: -1, LeaderEpoch: l.Epoch, Coordinator: true})
+	build := func(to message.ReplyTo) *message.AppendBatch {
+		return &message.AppendBatch{ReplyTo: to, Raw: raw, Header: h, Acks: -1, LeaderEpoch: l.Epoch, Coordinator: true}
 	}
-	return token
+	ask.For(l.Scope, l.replica(), ask.NoDeadline, build, func(r *message.AppendBatchReply, err error) {
+		if err != nil {
+			r = &message.AppendBatchReply{Reason: kerror.NotLeaderOrFollower}
+		}
+		done(r)
+	})
 }
 
-// Barrier asks for a read barrier, which confirms that this node still leads. The ReadBarrierReply has
-// the returned token. asked is false if this node has no replica.
-func (l *Log) Barrier(ctx actor.Context) (token uint64, asked bool) {
-	token = l.Token()
-	pid := l.Node.View.Replica(l.Group)
-	if pid == nil {
-		return token, false
+// Barrier asks for a read barrier, and reports whether that has confirmed that this node still leads.
+func (l *Log) Barrier(done func(leads bool)) {
+	build := func(to message.ReplyTo) *message.ReadBarrier {
+		return &message.ReadBarrier{ReplyTo: to, LeaderEpoch: l.Epoch}
 	}
-	ctx.Send(pid, &message.ReadBarrier{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: token}, LeaderEpoch: l.Epoch})
-	return token, true
+	ask.For(l.Scope, l.replica(), ask.NoDeadline, build, func(r *message.ReadBarrierReply, err error) {
+		done(err == nil && r.Reason == kerror.None)
+	})
 }
 
 // WriteError returns the error that Apache Kafka reports to clients after a failed write to the log of
@@ -84,17 +78,9 @@ func WriteError(code kerror.Code) kerror.Code {
 	return code
 }
 
-// AskMetadata asks how far the cluster's metadata log is. The MetaCommandReply has the returned token. If
-// it says Caught, this node has applied everything that was committed when it asked. What is missing in
-// its image then was deleted, and not just created a moment ago.
-func (l *Log) AskMetadata(ctx actor.Context) (token uint64) {
-	token = l.Token()
-	ctx.Send(l.Node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: token}, Kind: message.CmdBarrier, Deadline: l.Now().Add(metadataWait)})
-	return token
-}
-
-// metadataWait is the timeout of AskMetadata.
-const metadataWait = 3 * time.Second
+// CatchUp is ask.Box.CatchUp. What is missing in the image once it has caught up was deleted, and not just created a
+// moment ago.
+func (l *Log) CatchUp(done func(caught bool)) ask.Handle { return l.Scope.CatchUp(3*time.Second, done) }
 
 // Loaded logs that a partition was loaded with n entries of state. Most partitions have none, which is not worth a
 // line at the default level.

@@ -1,9 +1,6 @@
 package coordinator
 
 import (
-	"github.com/asynkron/protoactor-go/actor"
-
-	"chronik/actors/message"
 	"chronik/protocol/kerror"
 )
 
@@ -14,44 +11,40 @@ type Reads struct {
 	log     *Log
 	waiting []func(kerror.Code) // for the next barrier
 	asked   []func(kerror.Code) // for the barrier that is under way
-	token   uint64
+	deposed func()
 }
 
-// NewReads returns the Reads of a shard.
-func NewReads(log *Log) Reads { return Reads{log: log} }
+// NewReads returns the Reads of a shard. If a barrier fails, deposed is called, which must stop the Loader and call Fail.
+func NewReads(log *Log, deposed func()) Reads { return Reads{log: log, deposed: deposed} }
 
 // Len returns the number of replies that wait.
 func (r *Reads) Len() int { return len(r.waiting) + len(r.asked) }
 
 // Add has answer called once: with None when it is certain that this node leads, otherwise by Fail.
-func (r *Reads) Add(ctx actor.Context, answer func(kerror.Code)) {
+func (r *Reads) Add(answer func(kerror.Code)) {
 	r.waiting = append(r.waiting, answer)
-	r.ask(ctx)
+	r.ask()
 }
 
-func (r *Reads) ask(ctx actor.Context) {
-	if len(r.asked) > 0 || len(r.waiting) == 0 {
+func (r *Reads) ask() {
+	if len(r.asked) == 0 && len(r.waiting) > 0 {
+		r.asked, r.waiting = r.waiting, nil
+		r.log.Barrier(r.passed)
+	}
+}
+
+// passed sends the replies that waited for the barrier, and requests the next one if necessary.
+func (r *Reads) passed(leads bool) {
+	if !leads {
+		r.deposed()
 		return
 	}
-	if token, asked := r.log.Barrier(ctx); asked {
-		r.token = token
-		r.asked, r.waiting = r.waiting, nil
-	}
-}
-
-// Awaits reports whether m belongs to the barrier that is under way.
-func (r *Reads) Awaits(m *message.ReadBarrierReply) bool {
-	return len(r.asked) > 0 && m.Token == r.token
-}
-
-// Passed sends the replies that waited for the barrier, and requests the next one if necessary.
-func (r *Reads) Passed(ctx actor.Context) {
 	asked := r.asked
 	r.asked = nil
 	for _, answer := range asked {
 		answer(kerror.None)
 	}
-	r.ask(ctx)
+	r.ask()
 }
 
 // Fail answers everything that waits with an error.

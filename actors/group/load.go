@@ -22,7 +22,7 @@ type replayed struct {
 // load starts to read the log from its beginning.
 func (s *shard) load(ctx actor.Context) {
 	s.phase = loading
-	s.loader.Load(ctx)
+	s.loader.Load()
 }
 
 // Reset implements coordinator.Shard.

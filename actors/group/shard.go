@@ -302,7 +302,7 @@ func (s *shard) topicsDeleted(ctx actor.Context, t *message.TopicsDeleted) {
 
 func (s *shard) startTimer(ctx actor.Context, d time.Duration, m any) {
 	s.stopTimer()
-	s.cancel = s.log.After(ctx, d, m)
+	s.cancel = s.log.Box.After(d, func() { ctx.Send(ctx.Self(), m) }).Cancel
 }
 
 func (s *shard) stopTimer() {

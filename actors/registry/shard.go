@@ -11,7 +11,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
-	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/coordinator"
 	"chronik/actors/message"
@@ -41,7 +40,6 @@ var errLoading = schemaapi.Errorf(schemaapi.NoLeader, "the schema registry is lo
 type shard struct {
 	*Service
 	log      *coordinator.Log
-	box      *ask.Box
 	loader   coordinator.Loader
 	state    *state
 	revision revision
@@ -60,14 +58,13 @@ type shard struct {
 }
 
 type round struct {
-	token   uint64 // of its append or barrier
 	queries []*task
 	results []*result
 	changes []change
 }
 
 func newShard(service *Service, e *message.CoordinatorElected) *shard {
-	s := &shard{Service: service, box: service.node.NewBox(), log: coordinator.NewLog(service.node, cluster.SchemasTopic, e),
+	s := &shard{Service: service, log: coordinator.NewLog(service.node, cluster.SchemasTopic, e),
 		state: newState(&service.node.Usage.Schemas), revision: revision{Epoch: e.Epoch},
 		report: report{Service: service, subject: fmt.Sprint("epoch ", e.Epoch)}}
 	s.loader = coordinator.NewLoader(s.log, "schemas", s)
@@ -76,31 +73,20 @@ func newShard(service *Service, e *message.CoordinatorElected) *shard {
 
 // Receive implements actor.Actor.
 func (s *shard) Receive(ctx actor.Context) {
-	if s.box.Receive(ctx) || s.loader.Receive(ctx) {
+	if s.loader.Receive(ctx) {
 		return
 	}
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
-		s.loader.Load(ctx)
-		s.box.Every(announceEvery, func() { s.tick(ctx) })
+		s.loader.Load()
+		s.log.Box.Every(announceEvery, func() { s.tick(ctx) })
 	case *frame:
 		s.enqueue(ctx, s.newTask(m))
 	case *job:
 		s.checked(m)
-	case *message.AppendBatchReply:
-		if m.Token == s.round.token {
-			s.appended(ctx, m)
-		}
-	case *message.ReadBarrierReply:
-		if m.Token == s.round.token && m.Reason == kerror.None {
-			s.answer(ctx)
-		} else if m.Token == s.round.token {
-			s.abandon(ctx)
-			s.loader.Load(ctx)
-		}
 	case *coordinator.Resign:
 		s.resigned = true
-		s.box.Close()
+		s.log.Box.Close()
 		s.abandon(ctx)
 		s.loader.Stop()
 		s.Reset()
@@ -109,6 +95,10 @@ func (s *shard) Receive(ctx actor.Context) {
 	default:
 		return
 	}
+	s.advance(ctx)
+}
+
+func (s *shard) advance(ctx actor.Context) {
 	s.startRound(ctx)
 	s.startJob(ctx)
 }
@@ -190,7 +180,7 @@ func (s *shard) enqueue(ctx actor.Context, f *task) {
 }
 
 func (s *shard) startRound(ctx actor.Context) {
-	if s.round.token != 0 || len(s.queue) == 0 {
+	if len(s.round.queries) > 0 || len(s.queue) == 0 {
 		return
 	}
 	r, records := &s.round, batch.NewBuilder(batch.Params{})
@@ -224,10 +214,23 @@ func (s *shard) startRound(ctx actor.Context) {
 	}
 	s.queue = slices.Delete(s.queue, 0, taken)
 	if len(r.changes) > 0 {
-		r.token = s.log.Append(ctx, records)
+		s.log.Append(records, func(m *message.AppendBatchReply) {
+			s.appended(ctx, m)
+			s.advance(ctx)
+		})
 	} else if len(r.queries) > 0 {
-		r.token, _ = s.log.Barrier(ctx) // without a replica, the shard is about to resign
+		s.log.Barrier(func(leads bool) { s.confirmed(ctx, leads) })
 	}
+}
+
+func (s *shard) confirmed(ctx actor.Context, leads bool) {
+	if leads {
+		s.answer(ctx)
+	} else {
+		s.abandon(ctx)
+		s.loader.Load()
+	}
+	s.advance(ctx)
 }
 
 func (s *shard) checked(j *job) {
@@ -272,7 +275,7 @@ func (s *shard) appended(ctx actor.Context, m *message.AppendBatchReply) {
 	default:
 		s.log.Logger.Warn("append outcome unknown; reloading the coordinator partition", "error", m.Reason.String())
 		s.abandon(ctx)
-		s.loader.Load(ctx)
+		s.loader.Load()
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 type shardFixture struct {
 	*fixture
 	shard *shard
+	token *uint64 // of the last append or barrier
 }
 
 func loadShard(t *testing.T) shardFixture {
@@ -21,12 +22,20 @@ func loadShard(t *testing.T) shardFixture {
 	s := newShard(f.Service, &message.CoordinatorElected{Group: 7, Epoch: 3, Leading: true})
 	s.checker = f.stage.Self()
 	f.stage.Load(s, 3)
-	return shardFixture{f, s}
+	return shardFixture{f, s, new(uint64)}
 }
 
 // hand returns the last frame that a message makes the shard send.
 func (f shardFixture) hand(m any) *frame {
 	f.stage.Hand(f.shard, m)
+	for _, sent := range f.stage.Mail {
+		switch q := sent.(type) {
+		case *message.AppendBatch:
+			*f.token = q.Token
+		case *message.ReadBarrier:
+			*f.token = q.Token
+		}
+	}
 	return stage.Sent[frame](f.stage)
 }
 
@@ -35,11 +44,11 @@ func (f shardFixture) ask(line string) *frame {
 }
 
 func (f shardFixture) appended(code kerror.Code) *frame {
-	return f.hand(&message.AppendBatchReply{Answered: message.Answered{Token: f.shard.round.token}, Reason: code})
+	return f.hand(&message.AppendBatchReply{Answered: message.Answered{Token: *f.token}, Reason: code})
 }
 
 func (f shardFixture) barrier(code kerror.Code) *frame {
-	return f.hand(&message.ReadBarrierReply{Answered: message.Answered{Token: f.shard.round.token}, Reason: code})
+	return f.hand(&message.ReadBarrierReply{Answered: message.Answered{Token: *f.token}, Reason: code})
 }
 
 func TestDeposedShardDoesNotAnswer(t *testing.T) {

@@ -37,5 +37,5 @@ func (s *shard) Replay(h *batch.Header, _ []byte, records iter.Seq2[batch.Record
 func (s *shard) Loaded(ctx actor.Context, took time.Duration) {
 	s.log.Loaded(len(s.states), "share group state loaded", "partitions", len(s.states), "duration", took)
 	s.decide(ctx)
-	s.resumeAll(ctx)
+	s.resumeAll()
 }

@@ -17,25 +17,21 @@ import (
 
 const resumeEvery = 5 * time.Second
 
-type (
-	resumeTick struct{}
-	// resume (shard to manager to share-partition) starts a share-partition on its leader.
-	resume struct{ key message.ShareKey }
-)
+// resume (shard to manager to share-partition) starts a share-partition on its leader.
+type resume struct{ key message.ShareKey }
 
 // archiving reports whether a state has dead letters to write. f may be nil.
 func (f *facts) archiving() bool {
 	return f != nil && slices.ContainsFunc(f.batches, func(b window.Batch) bool { return b.State == window.Archiving })
 }
 
-func (s *shard) resumeLater(ctx actor.Context) {
-	if !s.resuming {
-		s.resuming = true
-		s.log.After(ctx, resumeEvery, &resumeTick{})
+func (s *shard) resumeLater() {
+	if !s.resuming.Pending() {
+		s.resuming = s.log.Scope.After(resumeEvery, s.resumeAll)
 	}
 }
 
-func (s *shard) resumeAll(ctx actor.Context) {
+func (s *shard) resumeAll() {
 	var keys []message.ShareKey
 	for k := range s.states {
 		if s.state(k).archiving() {
@@ -44,8 +40,8 @@ func (s *shard) resumeAll(ctx actor.Context) {
 	}
 	slices.SortFunc(keys, compareKeys)
 	for _, k := range keys {
-		ctx.Send(s.node.Shares, &resume{k})
-		s.resumeLater(ctx)
+		s.log.Box.Context().Send(s.node.Shares, &resume{k})
+		s.resumeLater()
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/coordinator"
 	"chronik/actors/group/records"
 	"chronik/actors/message"
@@ -32,14 +33,11 @@ type shard struct {
 	loader coordinator.Loader
 
 	resigned bool
-	resuming bool // a resumeTick is due
+	resuming ask.Handle
 	states   map[message.ShareKey]*facts
 	queue    []*message.ShareCall
 	inflight []decided
-	appendAt uint64 // token of the append under way; 0: none is needed
-	settleAt uint64 // token of the read barrier that takes its place
 	reads    coordinator.Reads
-	asked    uint64 // token of the request for the position of the cluster's metadata
 }
 
 // decided is a request that waits for its append. next is the state that it leaves.
@@ -51,15 +49,13 @@ type decided struct {
 	no   *refusal
 }
 
-type (
-	resign    struct{} // to a share-partition
-	sweepKeys struct{}
-)
+type resign struct{} // to a share-partition
 
 func newShard(node *actors.Node, e *message.CoordinatorElected) func() actor.Actor {
 	return func() actor.Actor {
 		log := coordinator.NewLog(node, TopicName, e)
-		s := &shard{node: node, log: log, reads: coordinator.NewReads(log)}
+		s := &shard{node: node, log: log}
+		s.reads = coordinator.NewReads(log, s.deposed)
 		s.loader = coordinator.NewLoader(log, "share group state", s)
 		return s
 	}
@@ -72,21 +68,10 @@ func (s *shard) Receive(ctx actor.Context) {
 	}
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
-		s.loader.Load(ctx)
-		s.log.After(ctx, sweepEvery, &sweepKeys{})
+		s.loader.Load()
+		s.log.Box.Every(sweepEvery, s.sweep)
 	case *message.ShareCall:
 		s.call(ctx, m)
-	case *message.AppendBatchReply:
-		s.appended(ctx, m)
-	case *message.ReadBarrierReply:
-		s.confirmed(ctx, m)
-	case *resumeTick:
-		s.resuming = false
-		s.resumeAll(ctx)
-	case *sweepKeys:
-		s.sweep(ctx)
-	case *message.MetaCommandReply:
-		s.deleted(ctx, m)
 	case *coordinator.Resign:
 		s.stop(ctx, kerror.NotCoordinator)
 		s.resigned = true
@@ -108,7 +93,7 @@ func (s *shard) call(ctx actor.Context, c *message.ShareCall) {
 		s.queue = append(s.queue, c)
 		s.decide(ctx)
 	default:
-		s.reads.Add(ctx, func(code kerror.Code) { s.read(ctx, c, code) })
+		s.reads.Add(func(code kerror.Code) { s.read(ctx, c, code) })
 	}
 }
 
@@ -157,11 +142,10 @@ func (s *shard) decide(ctx actor.Context) {
 	// Refusals and unchanged states need no append, but this node may have lost its leadership: a read
 	// barrier confirms it.
 	if b.Count() == 0 {
-		s.appendAt = 0
-		s.settleAt, _ = s.log.Barrier(ctx)
+		s.log.Barrier(s.confirmed)
 		return
 	}
-	s.appendAt = s.log.Append(ctx, b)
+	s.log.Append(b, s.appended)
 }
 
 // state returns a share-partition's state, or nil. That of a mirror's predecessor counts as none.
@@ -195,17 +179,15 @@ func add(b *batch.Builder, now int64, k message.ShareKey, f *facts) {
 	b.Add(kafka.Timestamp(now), keyOf(k), value)
 }
 
-func (s *shard) appended(ctx actor.Context, r *message.AppendBatchReply) {
-	if len(s.inflight) == 0 || r.Token != s.appendAt {
-		return
-	}
+func (s *shard) appended(r *message.AppendBatchReply) {
+	ctx := s.log.Box.Context()
 	switch r.Reason {
 	case kerror.None, kerror.NotEnoughReplicas, kerror.KafkaStorageError, kerror.MessageTooLarge:
 		s.settle(ctx, r.Reason)
 	default: // the records may or may not be in the log
 		s.log.Logger.Warn("append outcome unknown; reloading the coordinator partition", "error", r.Reason.String())
 		s.stop(ctx, coordinator.WriteError(r.Reason))
-		s.loader.Load(ctx)
+		s.loader.Load()
 	}
 }
 
@@ -216,7 +198,7 @@ func (s *shard) settle(ctx actor.Context, code kerror.Code) {
 	for _, d := range done {
 		if code == kerror.None && d.did {
 			if d.next.archiving() {
-				s.resumeLater(ctx)
+				s.resumeLater()
 			}
 			if s.states[d.key] = d.next; d.next == nil {
 				delete(s.states, d.key)
@@ -233,20 +215,17 @@ func (s *shard) settle(ctx actor.Context, code kerror.Code) {
 	s.decide(ctx)
 }
 
-func (s *shard) confirmed(ctx actor.Context, r *message.ReadBarrierReply) {
-	reads := s.reads.Awaits(r)
-	if !s.loader.Loaded() || !reads && (len(s.inflight) == 0 || s.appendAt != 0 || r.Token != s.settleAt) {
-		return
+func (s *shard) confirmed(leads bool) {
+	if leads {
+		s.settle(s.log.Box.Context(), kerror.None)
+	} else {
+		s.deposed()
 	}
-	switch {
-	case r.Reason != kerror.None:
-		s.stop(ctx, kerror.NotCoordinator)
-		s.loader.Load(ctx)
-	case reads:
-		s.reads.Passed(ctx)
-	default:
-		s.settle(ctx, kerror.None)
-	}
+}
+
+func (s *shard) deposed() {
+	s.stop(s.log.Box.Context(), kerror.NotCoordinator)
+	s.loader.Load()
 }
 
 // stop answers all requests with code and drops the loaded states.
@@ -265,13 +244,9 @@ func (s *shard) stop(ctx actor.Context, code kerror.Code) {
 }
 
 // sweep looks for the states of deleted topics, and catches up with the metadata log before it removes them.
-func (s *shard) sweep(ctx actor.Context) {
-	if s.resigned {
-		return
-	}
-	s.log.After(ctx, sweepEvery, &sweepKeys{})
+func (s *shard) sweep() {
 	if s.loader.Loaded() && len(s.orphans()) > 0 {
-		s.asked = s.log.AskMetadata(ctx)
+		s.log.CatchUp(s.deleted)
 	}
 }
 
@@ -289,12 +264,8 @@ func (s *shard) orphans() (found []message.ShareKey) {
 
 // deleted removes the states of topics that certainly do not exist, as many as fit into a batch. The next
 // sweep removes the rest.
-func (s *shard) deleted(ctx actor.Context, r *message.MetaCommandReply) {
-	if s.asked == 0 || r.Token != s.asked {
-		return
-	}
-	s.asked = 0
-	if !r.Caught() || !s.loader.Loaded() || len(s.inflight) > 0 {
+func (s *shard) deleted(caught bool) {
+	if !caught || len(s.inflight) > 0 {
 		return
 	}
 	b := batch.NewBuilder(batch.Params{})
@@ -306,6 +277,6 @@ func (s *shard) deleted(ctx actor.Context, r *message.MetaCommandReply) {
 		add(b, s.log.Now().UnixMilli(), k, nil)
 	}
 	if b.Count() > 0 {
-		s.appendAt = s.log.Append(ctx, b)
+		s.log.Append(b, s.appended)
 	}
 }

@@ -29,7 +29,7 @@ func TestUnknownTopic(t *testing.T) {
 		s.states[message.ShareKey{Group: "g", Topic: id}] = &facts{}
 	}
 
-	st.Hand(s, &sweepKeys{})
+	st.Pass(s, sweepEvery)
 	asked := stage.Sent[message.MetaCommand](st)
 	if asked == nil || asked.Kind != message.CmdBarrier {
 		t.Fatalf("the cluster is not asked: %+v", asked)
@@ -38,7 +38,7 @@ func TestUnknownTopic(t *testing.T) {
 	if stage.Sent[message.AppendBatch](st) != nil {
 		t.Fatal("states are removed without a word of the cluster")
 	}
-	st.Hand(s, &sweepKeys{})
+	st.Pass(s, sweepEvery)
 	asked = stage.Sent[message.MetaCommand](st)
 	st.Hand(s, &message.MetaCommandReply{Answered: message.Answered{Token: asked.Token}})
 	a := stage.Sent[message.AppendBatch](st)
@@ -49,7 +49,7 @@ func TestUnknownTopic(t *testing.T) {
 	if s.states[message.ShareKey{Group: "g", Topic: gone}] != nil || len(s.states) != 2 {
 		t.Errorf("left are %v", s.states)
 	}
-	st.Hand(s, &sweepKeys{})
+	st.Pass(s, sweepEvery)
 	if asked := stage.Sent[message.MetaCommand](st); asked != nil {
 		t.Errorf("the cluster is asked although no deleted topic has a state: %+v", asked)
 	}

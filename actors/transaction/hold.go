@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
 )
@@ -17,15 +18,13 @@ type hold struct {
 	since    time.Duration
 	asker    *message.ReplyTo // until no decision is under way
 	deferred []deferredAppend
-	cancel   func()
+	expiry   ask.Handle
 }
 
 type deferredAppend struct {
 	m *machine
 	r *record
 }
-
-type holdExpired struct{ id uint64 }
 
 // deciding reports whether the record that is being written decides or completes a transaction.
 func (m *machine) deciding() bool {
@@ -77,7 +76,8 @@ func (s *shard) holdDecisions(ctx actor.Context, m *message.HoldDecisions) {
 		if s.hold != nil {
 			s.endHold(ctx, s.hold.id)
 		}
-		s.hold = &hold{id: m.ID, since: now, asker: &m.ReplyTo, cancel: s.log.After(ctx, m.For, &holdExpired{m.ID})}
+		s.hold = &hold{id: m.ID, since: now, asker: &m.ReplyTo,
+			expiry: s.log.Scope.After(m.For, func() { s.endHold(ctx, m.ID) })}
 		s.confirmHold(ctx)
 	}
 }
@@ -87,7 +87,7 @@ func (s *shard) confirmHold(ctx actor.Context) {
 	if s.hold == nil || s.hold.asker == nil {
 		return
 	}
-	for _, m := range s.appends {
+	for m := range s.appends {
 		if m.deciding() {
 			return
 		}
@@ -111,7 +111,8 @@ func (s *shard) endHold(ctx actor.Context, id uint64) {
 func (s *shard) dropHold(ctx actor.Context, code kerror.Code) {
 	if h := s.hold; h != nil {
 		s.hold = nil
-		if h.cancel(); h.asker != nil {
+		h.expiry.Cancel()
+		if h.asker != nil {
 			refuseHold(ctx, *h.asker, code)
 		}
 	}

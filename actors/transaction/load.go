@@ -12,7 +12,7 @@ import (
 // Reset implements coordinator.Shard.
 func (s *shard) Reset() {
 	s.machines, s.ending = map[string]*machine{}, map[string]*machine{}
-	s.appends, s.ids, s.markers, s.sent = map[uint64]*machine{}, map[uint64]*call{}, map[uint64]sentMarker{}, map[sentMarker]sending{}
+	s.appends, s.sent = map[*machine]bool{}, map[sentMarker]sending{}
 	s.short = map[part]time.Duration{}
 }
 

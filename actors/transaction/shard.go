@@ -1,6 +1,7 @@
 package transaction
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/coordinator"
 	"chronik/actors/group"
@@ -37,18 +39,17 @@ type shard struct {
 	resigned bool
 	machines map[string]*machine
 	ending   map[string]*machine // the few with missing markers
-	appends  map[uint64]*machine
-	ids      map[uint64]*call // waiting for a producer id
-	markers  map[uint64]sentMarker
+	appends  map[*machine]bool
+	ids      *ask.Box // the requests for producer ids
+	idCalls  int
 	sent     map[sentMarker]sending // markers under way
 	reads    coordinator.Reads
-	retries  bool                   // missing markers are about to be sent again
+	retries  ask.Handle             // sends the missing markers again
 	short    map[part]time.Duration // partitions with too few in-sync replicas, and until when they get no markers
 	// doubted are markers for partitions that this node does not know: they were deleted, or the node is
-	// behind. asked is the token of the request to the metadata replica that finds out, 0 if there is
-	// none.
+	// behind. asked is the request to the metadata replica that finds out.
 	doubted map[sentMarker]bool
-	asked   uint64
+	asked   ask.Handle
 	hold    *hold // nil unless a restore point is being cut
 }
 
@@ -57,22 +58,18 @@ type sentMarker struct {
 	at part
 }
 
-// sending is the request for a marker: its token, and the monotonic time at which it was last sent.
+// sending is the request for a marker, and the monotonic time at which it was last sent.
 type sending struct {
-	token uint64
-	at    time.Duration
+	ask.Handle
+	to message.ReplyTo
+	at time.Duration
 }
-
-type (
-	woken  struct{}
-	again  struct{}
-	askNow struct{}
-)
 
 func newShard(node *actors.Node, e *message.CoordinatorElected) func() actor.Actor {
 	return func() actor.Actor {
 		log := coordinator.NewLog(node, TopicName, e)
-		s := &shard{node: node, log: log, reads: coordinator.NewReads(log)}
+		s := &shard{node: node, log: log, ids: log.Box.Scope()}
+		s.reads = coordinator.NewReads(log, s.deposed)
 		s.loader = coordinator.NewLoader(log, "transactions", s)
 		return s
 	}
@@ -85,34 +82,14 @@ func (s *shard) Receive(ctx actor.Context) {
 	}
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
-		s.loader.Load(ctx)
-		s.log.After(ctx, s.node.Config().Transactions.AbortCheck, &woken{})
+		s.loader.Load()
+		s.planTick(ctx)
 	case *message.TxnCall:
 		s.call(ctx, m)
 	case *message.VerifyTransaction:
 		s.verify(ctx, m)
-	case *message.AppendBatchReply:
-		s.appended(ctx, m)
-		s.confirmHold(ctx)
-	case *message.AllocateProducerIDReply:
-		s.allocated(ctx, m)
-	case *message.WriteMarkerReply:
-		s.marked(ctx, m)
-	case *message.ReadBarrierReply:
-		s.confirmed(ctx, m)
-	case *message.MetaCommandReply:
-		s.deleted(ctx, m)
 	case *message.HoldDecisions:
 		s.holdDecisions(ctx, m)
-	case *holdExpired:
-		s.endHold(ctx, m.id)
-	case *woken:
-		s.tick(ctx)
-	case *again:
-		s.retries = false
-		s.sendAll(ctx)
-	case *askNow:
-		s.ask(ctx)
 	case *coordinator.Resign:
 		s.stop(kerror.NotCoordinator, ctx)
 		s.resigned = true
@@ -133,7 +110,7 @@ func (s *shard) unavailable() kerror.Code {
 	switch {
 	case s.resigned:
 		return kerror.NotCoordinator
-	case !s.loader.Loaded(), s.reads.Len()+len(s.ids) >= maxCalls:
+	case !s.loader.Loaded(), s.reads.Len()+s.idCalls >= maxCalls:
 		return kerror.CoordinatorLoadInProgress
 	}
 	return kerror.None
@@ -158,9 +135,9 @@ func (s *shard) call(ctx actor.Context, c *message.TxnCall) {
 	}
 	switch req := c.Request.(type) {
 	case *kmsg.DescribeTransactionsRequest:
-		s.read(ctx, func() { s.answer(ctx, c, s.describe(req)) }, func(code kerror.Code) { s.answer(ctx, c, Refuse(req, code)) })
+		s.read(func() { s.answer(ctx, c, s.describe(req)) }, func(code kerror.Code) { s.answer(ctx, c, Refuse(req, code)) })
 	case *kmsg.ListTransactionsRequest:
-		s.read(ctx, func() { s.answer(ctx, c, s.list(req)) }, func(code kerror.Code) { s.answer(ctx, c, Refuse(req, code)) })
+		s.read(func() { s.answer(ctx, c, s.list(req)) }, func(code kerror.Code) { s.answer(ctx, c, Refuse(req, code)) })
 	default:
 		s.handle(ctx, &call{*c, s.given(c.Request)})
 	}
@@ -192,7 +169,7 @@ func (s *shard) handle(ctx actor.Context, c *call) {
 func (s *shard) carryOutOfMemory(ctx actor.Context, m *machine) {
 	if m.out.append == nil {
 		for _, r := range m.out.replies {
-			s.read(ctx, func() { r.to.Send(ctx, r.m) }, func(code kerror.Code) { r.to.Send(ctx, r.refused(code)) })
+			s.read(func() { r.to.Send(ctx, r.m) }, func(code kerror.Code) { r.to.Send(ctx, r.refused(code)) })
 		}
 		m.out.replies = nil
 	}
@@ -207,9 +184,7 @@ func (s *shard) carryOut(ctx actor.Context, m *machine) {
 		s.append(ctx, m, out.append)
 	}
 	if out.needID != nil {
-		token := s.log.Token()
-		s.ids[token] = out.needID
-		ctx.Send(s.node.ProducerIDs, &message.AllocateProducerID{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: token}})
+		s.allocate(ctx, out.needID)
 	}
 	for _, r := range out.replies {
 		r.to.Send(ctx, r.m)
@@ -226,33 +201,44 @@ func (s *shard) carryOut(ctx actor.Context, m *machine) {
 func (s *shard) append(ctx actor.Context, m *machine, r *record) {
 	b := batch.NewBuilder(batch.Params{})
 	b.Add(kafka.Timestamp(s.log.Now().UnixMilli()), r.key, r.value)
-	s.appends[s.log.Append(ctx, b)] = m
+	s.appends[m] = true
+	s.log.Append(b, func(r *message.AppendBatchReply) {
+		s.appended(ctx, m, r)
+		s.confirmHold(ctx)
+	})
 }
 
-func (s *shard) appended(ctx actor.Context, r *message.AppendBatchReply) {
-	m := s.appends[r.Token]
-	if m == nil {
-		return
-	}
-	delete(s.appends, r.Token)
+func (s *shard) appended(ctx actor.Context, m *machine, r *message.AppendBatchReply) {
+	delete(s.appends, m)
 	switch r.Reason {
 	case kerror.None, kerror.NotEnoughReplicas, kerror.KafkaStorageError, kerror.MessageTooLarge:
 	default: // the record may be in the log or not
 		s.log.Logger.Warn("append outcome unknown; reloading the coordinator partition", "error", r.Reason.String())
 		s.stop(coordinator.WriteError(r.Reason), ctx)
-		s.loader.Load(ctx)
+		s.loader.Load()
 		return
 	}
 	m.appended(s.log.Now(), r.Reason)
 	s.carryOut(ctx, m)
 }
 
-func (s *shard) allocated(ctx actor.Context, r *message.AllocateProducerIDReply) {
-	c := s.ids[r.Token]
-	if c == nil {
-		return
-	}
-	delete(s.ids, r.Token)
+// allocate gets a producer id for a call.
+func (s *shard) allocate(ctx actor.Context, c *call) {
+	s.idCalls++
+	build := func(to message.ReplyTo) *message.AllocateProducerID { return &message.AllocateProducerID{ReplyTo: to} }
+	ask.For(s.ids, s.node.ProducerIDs, ask.NoDeadline, build, func(r *message.AllocateProducerIDReply, err error) {
+		s.idCalls--
+		if err == nil {
+			s.allocated(ctx, c, r)
+			return
+		}
+		code := kerror.CoordinatorNotAvailable
+		errors.As(err, &code) // see stop
+		s.fail(ctx, c, code)
+	})
+}
+
+func (s *shard) allocated(ctx actor.Context, c *call, r *message.AllocateProducerIDReply) {
 	if r.Reason != kerror.None {
 		s.fail(ctx, c, r.Reason)
 		if m := s.machines[c.ID]; m != nil {
@@ -280,50 +266,47 @@ func (s *shard) sendMarkers(ctx actor.Context, m *machine) {
 			s.doubt(ctx, x)
 			continue
 		}
-		// A repeated request keeps its token, so that only the first reply counts, and none can be taken
-		// for one to the next transaction.
-		if !known {
-			way.token = s.log.Token()
-		}
-		way.at = now
-		s.markers[way.token], s.sent[x] = x, way
-		w := &message.WriteMarker{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: way.token}, Group: at.Group,
+		w := &message.WriteMarker{ReplyTo: way.to, Group: at.Group,
 			Producer: m.cur.producer, Epoch: m.cur.epoch, CoordinatorEpoch: int32(s.log.Epoch), Version: int8(m.cur.version), Commit: m.cur.state == prepareCommit}
 		m.identify(w)
-		ctx.Send(s.node.Transactions, w)
+		if known {
+			// A repeated request keeps its token, so that the first reply counts however slow the partition is, and
+			// none can be taken for one to the next transaction.
+			ctx.Send(s.node.Transactions, w)
+		} else {
+			build := func(to message.ReplyTo) *message.WriteMarker {
+				w.ReplyTo = to
+				return w
+			}
+			way.Handle = ask.For(s.log.Scope, s.node.Transactions, ask.NoDeadline, build,
+				func(r *message.WriteMarkerReply, _ error) { s.marked(ctx, x, r) })
+		}
+		s.sent[x] = sending{way.Handle, w.ReplyTo, now}
 	}
 }
 
 // doubt handles a marker for a partition that this node does not know. If the partition was deleted, it
 // needs no marker. If the node is behind, it does. The metadata replica is asked which is the case.
 func (s *shard) doubt(ctx actor.Context, x sentMarker) {
-	if s.asked != 0 {
+	if s.asked.Pending() {
 		s.retry(ctx) // the request under way does not cover this partition
 		return
 	}
 	if s.doubted == nil {
 		s.doubted = map[sentMarker]bool{}
-		s.log.After(ctx, markerRetry, &askNow{}) // one request for all markers in doubt
+		s.log.Scope.After(markerRetry, func() { // one request for all markers in doubt
+			s.asked = s.log.CatchUp(func(caught bool) { s.deleted(ctx, caught) })
+		})
 	}
 	s.doubted[x] = true
 }
 
-// ask sends the request to the metadata replica, unless the shard was stopped meanwhile.
-func (s *shard) ask(ctx actor.Context) {
-	if s.doubted != nil && s.asked == 0 {
-		s.asked = s.log.AskMetadata(ctx)
-	}
-}
-
 // deleted handles the reply of the metadata replica. Partitions that were certainly deleted need no
 // marker.
-func (s *shard) deleted(ctx actor.Context, r *message.MetaCommandReply) {
-	if s.asked == 0 || r.Token != s.asked {
-		return
-	}
+func (s *shard) deleted(ctx actor.Context, caught bool) {
 	doubted, im := s.doubted, s.node.View.Image()
-	s.doubted, s.asked = nil, 0
-	if !r.Caught() {
+	s.doubted = nil
+	if !caught {
 		s.retry(ctx)
 		return
 	}
@@ -331,7 +314,7 @@ func (s *shard) deleted(ctx actor.Context, r *message.MetaCommandReply) {
 		m := s.ending[id]
 		for _, p := range m.unmarked() {
 			if x := (sentMarker{m, p}); doubted[x] && im.Topics[p.topic].Partition(p.index) == nil {
-				delete(s.markers, s.sent[x].token) // may be under way since before the deletion
+				s.sent[x].Cancel() // may be under way since before the deletion
 				delete(s.sent, x)
 				m.marked(s.log.Now(), p)
 				s.carryOut(ctx, m)
@@ -343,18 +326,12 @@ func (s *shard) deleted(ctx actor.Context, r *message.MetaCommandReply) {
 
 // retry sends the missing markers again after markerRetry.
 func (s *shard) retry(ctx actor.Context) {
-	if !s.retries {
-		s.retries = true
-		s.log.After(ctx, markerRetry, &again{})
+	if !s.retries.Pending() {
+		s.retries = s.log.Scope.After(markerRetry, func() { s.sendAll(ctx) })
 	}
 }
 
-func (s *shard) marked(ctx actor.Context, r *message.WriteMarkerReply) {
-	x, ok := s.markers[r.Token]
-	if !ok {
-		return
-	}
-	delete(s.markers, r.Token)
+func (s *shard) marked(ctx actor.Context, x sentMarker, r *message.WriteMarkerReply) {
 	delete(s.sent, x)
 	switch r.Reason {
 	case kerror.None, kerror.InvalidProducerEpoch:
@@ -383,7 +360,7 @@ func (s *shard) tooFew(ctx actor.Context, p part) {
 			"topic", p.topic, "partition", p.index)
 	}
 	s.short[p] = now + markerPause
-	s.log.After(ctx, markerPause, &again{})
+	s.log.Scope.After(markerPause, func() { s.sendAll(ctx) })
 }
 
 // sendAll sends all missing markers that are not under way.
@@ -400,13 +377,14 @@ func (s *shard) sendAll(ctx actor.Context) {
 	}
 }
 
+func (s *shard) planTick(ctx actor.Context) {
+	s.log.Box.After(s.node.Config().Transactions.AbortCheck, func() { s.tick(ctx) })
+}
+
 // tick calls tick on the machines that may have something to do. Most ended their last transaction long
 // ago.
 func (s *shard) tick(ctx actor.Context) {
-	if s.resigned {
-		return
-	}
-	s.log.After(ctx, s.node.Config().Transactions.AbortCheck, &woken{})
+	s.planTick(ctx)
 	if !s.loader.Loaded() {
 		return
 	}
@@ -437,7 +415,7 @@ func (s *shard) verify(ctx actor.Context, v *message.VerifyTransaction) {
 		return
 	}
 	if !v.Add {
-		s.read(ctx, func() {
+		s.read(func() {
 			code := kerror.InvalidProducerIDMapping
 			if m := s.machines[v.ID]; m != nil {
 				code = m.verify(v.Producer, v.Epoch, part{v.Topic, int32(v.Index)})
@@ -448,7 +426,7 @@ func (s *shard) verify(ctx actor.Context, v *message.VerifyTransaction) {
 	}
 	m := s.machines[v.ID]
 	if m == nil {
-		s.read(ctx, func() { refuse(kerror.InvalidProducerIDMapping) }, refuse)
+		s.read(func() { refuse(kerror.InvalidProducerIDMapping) }, refuse)
 		return
 	}
 	m.now = s.log.Now()
@@ -457,8 +435,8 @@ func (s *shard) verify(ctx actor.Context, v *message.VerifyTransaction) {
 }
 
 // read calls then after a read barrier, or refuse if this node no longer leads.
-func (s *shard) read(ctx actor.Context, then func(), refuse func(kerror.Code)) {
-	s.reads.Add(ctx, func(code kerror.Code) {
+func (s *shard) read(then func(), refuse func(kerror.Code)) {
+	s.reads.Add(func(code kerror.Code) {
 		if code != kerror.None {
 			refuse(code)
 			return
@@ -467,15 +445,9 @@ func (s *shard) read(ctx actor.Context, then func(), refuse func(kerror.Code)) {
 	})
 }
 
-func (s *shard) confirmed(ctx actor.Context, r *message.ReadBarrierReply) {
-	switch {
-	case !s.reads.Awaits(r):
-	case r.Reason != kerror.None:
-		s.stop(kerror.NotCoordinator, ctx)
-		s.loader.Load(ctx)
-	default:
-		s.reads.Passed(ctx)
-	}
+func (s *shard) deposed() {
+	s.stop(kerror.NotCoordinator, s.log.Box.Context())
+	s.loader.Load()
 }
 
 // stop answers everything that is under way, and clears the state.
@@ -490,11 +462,8 @@ func (s *shard) stop(code kerror.Code, ctx actor.Context) {
 			r.to.Send(ctx, r.m)
 		}
 	}
-	for _, token := range slices.Sorted(maps.Keys(s.ids)) {
-		s.fail(ctx, s.ids[token], code)
-	}
+	s.ids.Abort(code)
 	// Reads change nothing, so clients may retry them, here or at another node.
 	s.reads.Fail(kerror.CoordinatorLoadInProgress)
-	s.machines, s.ending, s.ids, s.appends, s.markers, s.sent = nil, nil, nil, nil, nil, nil
-	s.doubted, s.asked = nil, 0
+	s.machines, s.ending, s.appends, s.sent, s.doubted = nil, nil, nil, nil, nil
 }

@@ -26,6 +26,9 @@ import (
 func TestUnknownPartition(t *testing.T) {
 	for _, deleted := range []bool{false, true} {
 		st := stage.New(t, 5)
+		cfg := &config.Broker{}
+		cfg.Transactions.AbortCheck = time.Hour
+		st.Node.Config = func() *config.Broker { return cfg }
 		s := newShard(st.Node, &message.CoordinatorElected{Group: 5, Epoch: 7, Leading: true})().(*shard)
 		st.Load(s, 7)
 		if !s.loader.Loaded() {
@@ -40,7 +43,7 @@ func TestUnknownPartition(t *testing.T) {
 			t.Fatal("the marker of a partition that is not known is taken for written")
 		}
 
-		st.Hand(s, &askNow{})
+		st.Pass(s, markerRetry)
 		asked := stage.Sent[message.MetaCommand](st)
 		if asked == nil || asked.Kind != message.CmdBarrier {
 			t.Fatalf("the cluster is not asked: %+v", asked)
@@ -49,8 +52,8 @@ func TestUnknownPartition(t *testing.T) {
 		if len(m.missing) != 1 {
 			t.Fatal("no answer is taken for one")
 		}
-		st.Hand(s, &again{})
-		st.Hand(s, &askNow{})
+		st.Pass(s, markerRetry)
+		st.Pass(s, markerRetry)
 		asked = stage.Sent[message.MetaCommand](st)
 		if !deleted {
 			topic := &cluster.Topic{Name: "new", Partitions: []*cluster.Partition{{Group: 8}}}
@@ -90,18 +93,18 @@ func TestLostMarker(t *testing.T) {
 	st := stage.New(t, 5)
 	s, m := committing(st)
 	lost := stage.Sent[message.WriteMarker](st)
-	st.Hand(s, &woken{})
+	s.tick(st)
 	if lost == nil || stage.Sent[message.WriteMarker](st) != nil {
 		t.Fatal("a marker that is on its way is asked for twice")
 	}
 	st.Passed = markerPatience
-	st.Hand(s, &woken{})
+	s.tick(st)
 	w := stage.Sent[message.WriteMarker](st)
 	if w == nil {
 		t.Fatal("the marker is not asked for again: the transaction never ends")
 	}
 	st.Hand(s, &message.WriteMarkerReply{Answered: message.Answered{Token: w.Token}})
-	if len(m.missing) != 0 || s.markers[lost.Token] != (sentMarker{}) || len(s.sent) != 0 {
+	if len(m.missing) != 0 || w.Token != lost.Token || len(s.sent) != 0 {
 		t.Errorf("missing %v, and still on their way %v", m.missing, s.sent)
 	}
 }
@@ -134,12 +137,12 @@ func TestMarkerWithoutReplicas(t *testing.T) {
 		}
 		st.Hand(s, &message.WriteMarkerReply{Answered: message.Answered{Token: w.Token}, Reason: kerror.NotEnoughReplicas})
 		st.Passed += markerRetry
-		st.Hand(s, &again{})
+		s.sendAll(st)
 		if stage.Sent[message.WriteMarker](st) != nil {
 			t.Fatal("the marker is asked for again at once")
 		}
 		st.Passed += markerPause
-		st.Hand(s, &again{})
+		s.sendAll(st)
 	}
 	if n := strings.Count(said.String(), "not enough in-sync replicas"); n != 1 {
 		t.Errorf("it was said %d times", n)
@@ -201,7 +204,7 @@ func TestManyIDs(t *testing.T) {
 	pace.Check(t, "sending a hundred markers again", 10_000, func() {
 		for range 100 {
 			st.Hand(s, &message.WriteMarkerReply{Answered: message.Answered{Token: asked.Token}, Reason: kerror.NotLeaderOrFollower})
-			st.Hand(s, &again{})
+			s.sendAll(st)
 			if asked = stage.Sent[message.WriteMarker](st); asked == nil {
 				t.Fatal("the marker is not asked for again")
 			}
@@ -209,7 +212,7 @@ func TestManyIDs(t *testing.T) {
 	})
 	pace.Check(t, "ten looks at the time", 3_000_000, func() {
 		for range 10 {
-			st.Hand(s, &woken{})
+			s.tick(st)
 		}
 	})
 }

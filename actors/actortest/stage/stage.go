@@ -49,6 +49,7 @@ func New(t testing.TB, replica wal.GroupID) *Stage {
 	s.Node.Config = func() *config.Broker { return &config.Broker{} }
 	s.Node.Self = func() wal.ReplicaID { return 1 }
 	s.Node.SegmentReader = actor.NewPID("here", "reader")
+	s.Node.Transactions = actor.NewPID("here", "transactions")
 	s.Node.SetMetadata(actor.NewPID("here", "metadata"))
 	return s
 }
