@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/message"
-	"chronik/actors/share/deadletter"
 	"chronik/actors/share/window"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -27,6 +27,7 @@ const (
 // epoch.
 type partition struct {
 	node    *actors.Node
+	box     *ask.Box
 	manager *actor.PID
 	at      message.SharePart
 	epoch   kafka.LeaderEpoch
@@ -37,27 +38,25 @@ type partition struct {
 	idle       bool              // it ended because it had no readers; the manager spawns a new one when needed
 	members    map[string]uint64 // members with their newest sessions
 	heard      time.Time         // when a member last asked for records
-	token      uint64
 
 	reading *reading // the acquisition under way
 	queue   []*message.ShareAcquire
 	watches []watch
-	probe   uint64 // token of the fetch that waits for new records; 0: none
-	// download is the token of the AwaitRemote under way; 0: none. Clients that watch are not woken meanwhile.
-	download uint64
+	probe   ask.Handle // the fetch that waits for new records
+	// download is the AwaitRemote under way. Clients that watch are not woken meanwhile.
+	download ask.Handle
 	// hole is an offset where a fetch finds no records but does not wait either: it is in a gap before an
 	// open transaction, or beyond the end of the log.
 	hole    int64
 	barren  time.Time      // until then nobody is told to read there
-	loading uint64         // token of the latest request on the way to a state
 	early   []early        // requests that came before the state
 	moved   bool           // the window's start must be written, if need be on its own
 	unsaved []window.Batch // changes to be written
 	acked   []window.Batch // acknowledgements to be written, which take effect after that
 	acks    []pendingAck   // clients that wait for the next write
 	writing *write         // under way
-	armed   time.Time      // when the timer fires
-	cancel  func()
+	timer   ask.Handle
+	armed   time.Time // when it fires
 	retryAt time.Time // when to repeat a write that failed
 	letters forwarding
 }
@@ -65,7 +64,6 @@ type partition struct {
 // reading is an acquisition that waits for records from the log.
 type reading struct {
 	ask     *message.ShareAcquire
-	token   uint64
 	from    int64
 	cold    bool                 // segments are being read
 	remote  *message.RemoteRange // or else this
@@ -83,13 +81,8 @@ type early struct {
 	until time.Time
 }
 
-type (
-	wakePart  struct{ at time.Time }
-	retryPart struct{ token uint64 }
-)
-
 func newPartition(node *actors.Node, manager *actor.PID, at message.SharePart, epoch kafka.LeaderEpoch) *partition {
-	return &partition{node: node, manager: manager, at: at, epoch: epoch, members: map[string]uint64{}}
+	return &partition{node: node, box: node.NewBox(), manager: manager, at: at, epoch: epoch, members: map[string]uint64{}}
 }
 
 // Receive implements actor.Actor.
@@ -97,6 +90,7 @@ func (p *partition) Receive(ctx actor.Context) {
 	if p.idle && p.handedBack(ctx) {
 		return
 	}
+	p.box.Receive(ctx)
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		p.load(ctx)
@@ -110,30 +104,10 @@ func (p *partition) Receive(ctx actor.Context) {
 		p.acknowledge(ctx, m)
 	case *message.ShareRelease:
 		p.release(ctx, m)
-	case *message.ShareReply:
-		p.answered(ctx, m)
-	case *message.ListOffsetsReply:
-		p.offsetFound(ctx, m)
-	case *message.FetchReply:
-		p.fetched(ctx, m)
-	case *message.ColdRead:
-		p.coldRead(ctx, m)
-	case *message.RemoteReady:
-		p.downloaded(ctx, m)
-	case *deadletter.Result:
-		p.forwarded(ctx, m)
-	case *retryLetters:
-		p.retryForward(ctx)
-	case *retryPart:
-		p.retry(ctx, m)
-	case *wakePart:
-		p.woken(ctx, m)
 	case *resign:
 		p.end(ctx, kerror.NotLeaderOrFollower)
 	case *actor.Stopped:
-		if p.cancel != nil {
-			p.cancel()
-		}
+		p.box.Close()
 		return
 	}
 	p.maybeIdle(ctx)
@@ -147,7 +121,13 @@ func (p *partition) config() config.ShareGroup {
 	return config.GroupOf(p.node.View.Image().GroupConfigs[p.at.Group], p.node.Config()).Share
 }
 
-func (p *partition) nextToken() uint64 { p.token++; return p.token }
+// callCoordinator sends a request about the state. The manager always replies.
+func (p *partition) callCoordinator(req kmsg.Request, done func(kmsg.Response)) {
+	build := func(to message.ReplyTo) *message.ShareCall {
+		return &message.ShareCall{ReplyTo: to, Key: p.at.ShareKey, Request: req, Anywhere: true}
+	}
+	ask.For(p.box, p.manager, ask.NoDeadline, build, func(r *message.ShareReply, _ error) { done(r.Response) })
+}
 
 // load requests the state from the share coordinator, which then fences older leaders.
 func (p *partition) load(ctx actor.Context) {
@@ -156,48 +136,20 @@ func (p *partition) load(ctx actor.Context) {
 	x.Partition, x.LeaderEpoch = p.at.Index, int32(p.epoch)
 	t.TopicID, t.Partitions = p.at.Topic, append(t.Partitions, x)
 	req.GroupID, req.Topics = p.at.Group, append(req.Topics, t)
-	p.loading = p.nextToken()
-	ctx.Send(p.manager, &message.ShareCall{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: p.loading}, Key: p.at.ShareKey, Request: req, Anywhere: true})
+	p.callCoordinator(req, func(r kmsg.Response) { p.loaded(ctx, r.(*kmsg.ReadShareGroupStateResponse)) })
 }
 
+// loadLater repeats the request for the state. It gives up when nobody waits for it any more: if the topic or the
+// group was deleted, there will never be one.
 func (p *partition) loadLater(ctx actor.Context) {
-	p.loading = p.nextToken()
-	p.later(ctx, p.loading)
-}
-
-// later repeats a request to the share coordinator after retryWait.
-func (p *partition) later(ctx actor.Context, token uint64) {
-	root, self, m := ctx.ActorSystem().Root, ctx.Self(), &retryPart{token}
-	p.node.Env.Clock.After(retryWait, func() { root.Send(self, m) })
-}
-
-// retry repeats a write, or the request for the state. It gives up on the state when nobody waits for it
-// any more: if the topic or the group was deleted, there will never be one.
-func (p *partition) retry(ctx actor.Context, m *retryPart) {
-	switch {
-	case p.writing != nil && m.token == p.writing.token:
-		p.send(ctx)
-	case m.token != p.loading || p.w != nil || p.gone != kerror.None:
-	case len(p.early)+len(p.watches) == 0 && (len(p.members) == 0 || !p.now().Before(p.silence())):
-		p.idle = true
-		p.end(ctx, kerror.NotLeaderOrFollower)
-	default:
+	p.box.After(retryWait, func() {
+		if len(p.early)+len(p.watches) == 0 && (len(p.members) == 0 || !p.now().Before(p.silence())) {
+			p.idle = true
+			p.end(ctx, kerror.NotLeaderOrFollower)
+			return
+		}
 		p.load(ctx)
-	}
-}
-
-// answered handles a reply of the share coordinator: the state, or the outcome of a write.
-func (p *partition) answered(ctx actor.Context, m *message.ShareReply) {
-	switch r := m.Response.(type) {
-	case *kmsg.ReadShareGroupStateResponse:
-		if m.Token == p.loading && p.w == nil && p.gone == kerror.None {
-			p.loaded(ctx, r)
-		}
-	case *kmsg.WriteShareGroupStateResponse:
-		if p.writing != nil && m.Token == p.writing.token {
-			p.written(ctx, kerror.Code(ErrorOf(r)))
-		}
-	}
+	})
 }
 
 func (p *partition) loaded(ctx actor.Context, r *kmsg.ReadShareGroupStateResponse) {
@@ -213,7 +165,7 @@ func (p *partition) loaded(ctx actor.Context, r *kmsg.ReadShareGroupStateRespons
 	x := &r.Topics[0].Partitions[0]
 	p.stateEpoch = x.StateEpoch
 	if x.StartOffset < 0 {
-		p.settleStart(ctx)
+		p.settleStart()
 		return
 	}
 	var stored []window.Batch
@@ -224,30 +176,30 @@ func (p *partition) loaded(ctx actor.Context, r *kmsg.ReadShareGroupStateRespons
 }
 
 // settleStart determines where the group begins to read.
-func (p *partition) settleStart(ctx actor.Context) {
-	ask := &message.ListOffsets{Timestamp: -1, LeaderEpoch: p.epoch}
-	c := p.config()
-	ask.ReadCommitted = c.ReadCommitted
-	if d, ok := config.ResetDuration(c.Reset); ok {
-		ask.Timestamp = p.now().Add(-d).UnixMilli()
-	} else if c.Reset == config.EarliestReset {
-		ask.Timestamp = -2
+func (p *partition) settleStart() {
+	reset, timestamp := p.config().Reset, int64(-1)
+	if d, ok := config.ResetDuration(reset); ok {
+		timestamp = p.now().Add(-d).UnixMilli()
+	} else if reset == config.EarliestReset {
+		timestamp = -2
 	}
-	p.loading = p.nextToken()
-	ask.ReplyTo = message.ReplyTo{PID: ctx.Self(), Token: p.loading}
-	p.askReplica(ctx, ask)
+	p.findOffset(timestamp)
+}
+
+func (p *partition) findOffset(timestamp int64) {
+	askLocal(p, p.replica(), func(to message.ReplyTo) *message.ListOffsets {
+		return &message.ListOffsets{ReplyTo: to, Timestamp: timestamp, LeaderEpoch: p.epoch, ReadCommitted: p.config().ReadCommitted}
+	}, p.offsetFound)
 }
 
 func (p *partition) offsetFound(ctx actor.Context, m *message.ListOffsetsReply) {
 	switch {
-	case m.Token != p.loading || p.w != nil || p.gone != kerror.None:
 	case m.Reason == kerror.NotLeaderOrFollower, m.Reason == kerror.FencedLeaderEpoch:
 		p.end(ctx, kerror.NotLeaderOrFollower)
 	case m.Reason != kerror.None:
 		p.loadLater(ctx)
 	case m.Offset < 0: // no record is that young: begin with the next one
-		p.loading = p.nextToken()
-		p.askReplica(ctx, &message.ListOffsets{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: p.loading}, Timestamp: -1, LeaderEpoch: p.epoch, ReadCommitted: p.config().ReadCommitted})
+		p.findOffset(-1)
 	default:
 		p.moved = true // other leaders must begin at the same record
 		p.begin(ctx, window.New(int64(m.Offset), nil, int16(p.config().Deliveries)))
@@ -258,7 +210,7 @@ func (p *partition) offsetFound(ctx actor.Context, m *message.ListOffsetsReply) 
 // begin takes the window into use, and handles the requests that have waited for it.
 func (p *partition) begin(ctx actor.Context, w *window.Window) {
 	p.w = w
-	p.forward(ctx)
+	p.forward()
 	waiting := p.early
 	p.early = nil
 	for _, e := range waiting {
@@ -272,14 +224,16 @@ func (p *partition) begin(ctx actor.Context, w *window.Window) {
 	p.look(ctx)
 }
 
-// askReplica sends a message to the partition's local replica. If there is none, this node does not lead
-// the partition, and the share-partition ends.
-func (p *partition) askReplica(ctx actor.Context, m any) {
-	if pid := p.node.View.Replica(p.at.Log); pid != nil {
-		ctx.Send(pid, m)
-		return
+func (p *partition) replica() *actor.PID { return p.node.View.Replica(p.at.Log) }
+
+// askLocal asks the partition's replica or a reader. Without a replica, this node does not lead the partition, and the
+// share-partition ends.
+func askLocal[Q any, R message.Reply](p *partition, to *actor.PID, build func(message.ReplyTo) Q,
+	done func(actor.Context, R)) ask.Handle {
+	if to == nil {
+		p.end(p.box.Context(), kerror.NotLeaderOrFollower)
 	}
-	p.end(ctx, kerror.NotLeaderOrFollower)
+	return ask.For(p.box, to, ask.NoDeadline, build, func(reply R, _ error) { done(p.box.Context(), reply) })
 }
 
 // ready reports whether a request can be handled now. If not, ready has answered it, or keeps it until the
@@ -294,8 +248,8 @@ func (p *partition) ready(ctx actor.Context, m any) bool {
 		p.fail(ctx, m, kerror.CoordinatorNotAvailable)
 	default:
 		patience := message.SharePatience
-		if ask, ok := m.(*message.ShareAcquire); ok {
-			patience = ask.Patience
+		if a, ok := m.(*message.ShareAcquire); ok {
+			patience = a.Patience
 		}
 		p.early = append(p.early, early{m, p.now().Add(patience)})
 	}
@@ -317,7 +271,8 @@ func (p *partition) end(ctx actor.Context, code kerror.Code) {
 	if p.gone != kerror.None {
 		return
 	}
-	p.gone, p.loading, p.w = code, 0, nil
+	p.gone, p.w = code, nil
+	p.box.Close()
 	p.letters.reset(p.node)
 	for _, e := range p.early {
 		p.fail(ctx, e.m, code)
@@ -392,10 +347,7 @@ func (p *partition) release(ctx actor.Context, m *message.ShareRelease) {
 }
 
 // woken does everything that is due.
-func (p *partition) woken(ctx actor.Context, m *wakePart) {
-	if !m.at.Equal(p.armed) {
-		return
-	}
+func (p *partition) woken(ctx actor.Context) {
 	p.armed = time.Time{}
 	now := p.now()
 	if p.unused() && !now.Before(p.silence()) {
@@ -462,10 +414,6 @@ func (p *partition) arm(ctx actor.Context) {
 	if at.IsZero() || !p.armed.IsZero() && !at.Before(p.armed) {
 		return
 	}
-	if p.cancel != nil {
-		p.cancel()
-	}
-	p.armed = at
-	root, self := ctx.ActorSystem().Root, ctx.Self()
-	p.cancel = p.node.Env.Clock.After(max(at.Sub(p.now()), 0), func() { root.Send(self, &wakePart{at}) })
+	p.timer.Cancel()
+	p.armed, p.timer = at, p.box.After(at.Sub(p.now()), func() { p.woken(ctx) })
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
@@ -26,20 +27,17 @@ const (
 // forwarding is a share-partition's progress with its dead letters.
 type forwarding struct {
 	job     []window.DeadLetters // under way, or failed and backing off
-	backoff time.Duration        // 0 unless the last job has failed
-	since   time.Duration        // of the first failure in a row, by the monotonic clock
-	subject string               // of the condition, if it is raised
+	backoff ask.Backoff
+	since   time.Duration // of the first failure in a row, by the monotonic clock
+	subject string        // of the condition, if it is raised
 }
 
-type retryLetters struct{}
-
-// failed lengthens the backoff, and raises a condition if the failure lasts.
+// failed raises a condition if the failure lasts.
 func (f *forwarding) failed(node *actors.Node, at message.ShareKey, queue string, err error) {
 	now := node.Env.Clock.Monotonic()
-	if f.backoff == 0 {
+	if !f.backoff.Failing() {
 		f.since = now
 	}
-	f.backoff = min(max(2*f.backoff, retryWait), maxLetterBackoff)
 	topic := node.View.Image().ByID[at.Topic]
 	if topic == nil || now-f.since < blockedAfter {
 		return
@@ -68,32 +66,31 @@ func (p *partition) configure(c config.ShareGroup) {
 }
 
 // forward has the dead letters written that are due, unless some are under way.
-func (p *partition) forward(ctx actor.Context) {
+func (p *partition) forward() {
 	if p.w == nil || p.letters.job != nil {
 		return
 	}
 	p.letters.job = p.w.DeadLetters()
 	if p.letters.job != nil {
-		ctx.Send(p.manager, &deadletter.Job{ReplyTo: message.ReplyTo{PID: ctx.Self()}, SharePart: p.at, Epoch: p.epoch,
-			Letters: p.letters.job})
+		askLocal(p, p.manager, func(to message.ReplyTo) *deadletter.Job {
+			return &deadletter.Job{ReplyTo: to, SharePart: p.at, Epoch: p.epoch, Letters: p.letters.job}
+		}, p.forwarded)
 	}
 }
 
 func (p *partition) forwarded(ctx actor.Context, r *deadletter.Result) {
 	switch l := p.node.View.Leader(p.at.Log); {
-	case p.w == nil:
 	case r.Err == nil:
 		p.unsaved = append(p.unsaved, p.w.Forwarded(p.letters.job, r.Last)...)
 		p.letters.reset(p.node)
 		p.save(ctx)
-		p.forward(ctx)
+		p.forward()
 		p.look(ctx)
 	case l.Leader != p.node.View.NodeID || l.Epoch() != p.epoch || p.node.View.Replica(p.at.Log) == nil:
 		p.end(ctx, kerror.NotLeaderOrFollower)
 	default:
 		p.letters.failed(p.node, p.at.ShareKey, p.config().DeadLetterTopic, r.Err)
-		root, self := ctx.ActorSystem().Root, ctx.Self()
-		p.node.Env.Clock.After(p.letters.backoff, func() { root.Send(self, &retryLetters{}) })
+		p.box.After(p.letters.backoff.Next(retryWait, maxLetterBackoff), func() { p.retryForward(ctx) })
 	}
 }
 

@@ -47,23 +47,16 @@ func (p *partition) read(ctx actor.Context) {
 			m.Send(ctx, &message.ShareAcquireReply{Answered: message.Answered{Token: m.Token}})
 			continue
 		}
-		r := &reading{ask: m, token: p.nextToken(), from: p.w.Next()}
+		r := &reading{ask: m, from: p.w.Next()}
 		p.reading = r
-		p.askReplica(ctx, &message.Fetch{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: r.token}, Offset: kafka.Offset(r.from), MaxBytes: max(m.MaxBytes, 1), MinOne: !m.MustFit,
-			LeaderEpoch: p.epoch, LastFetchedEpoch: kafka.NoLeaderEpoch, ReadCommitted: p.config().ReadCommitted})
+		askLocal(p, p.replica(), func(to message.ReplyTo) *message.Fetch {
+			return &message.Fetch{ReplyTo: to, Offset: kafka.Offset(r.from), MaxBytes: max(m.MaxBytes, 1), MinOne: !m.MustFit,
+				LeaderEpoch: p.epoch, LastFetchedEpoch: kafka.NoLeaderEpoch, ReadCommitted: p.config().ReadCommitted}
+		}, p.fetched)
 	}
 }
 
 func (p *partition) fetched(ctx actor.Context, m *message.FetchReply) {
-	switch {
-	case p.gone != kerror.None:
-		return
-	case m.Token == p.probe:
-		p.probed(ctx, m)
-		return
-	case p.reading == nil || m.Token != p.reading.token:
-		return
-	}
 	switch m.Reason {
 	case kerror.None:
 	case kerror.OffsetOutOfRange:
@@ -82,8 +75,10 @@ func (p *partition) fetched(ctx actor.Context, m *message.FetchReply) {
 		return
 	}
 	if m.Cold != nil {
-		p.reading.token, p.reading.cold = p.nextToken(), true
-		ctx.Send(p.node.SegmentReader, &message.ReadCold{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: p.reading.token}, Range: *m.Cold})
+		p.reading.cold = true
+		askLocal(p, p.node.SegmentReader, func(to message.ReplyTo) *message.ReadCold {
+			return &message.ReadCold{ReplyTo: to, Range: *m.Cold}
+		}, p.coldRead)
 		return
 	}
 	p.give(ctx, m.Batches)
@@ -107,9 +102,6 @@ func (p *partition) outOfRange(ctx actor.Context, m *message.FetchReply) {
 }
 
 func (p *partition) coldRead(ctx actor.Context, m *message.ColdRead) {
-	if p.gone != kerror.None || p.reading == nil || m.Token != p.reading.token {
-		return
-	}
 	if m.Pending {
 		p.awaitDownload(ctx)
 		return
@@ -266,7 +258,7 @@ func (p *partition) unwatch(m *message.ShareUnwatch) {
 
 // look tells the clients that watch when records can be acquired. If there are none, it watches the log.
 func (p *partition) look(ctx actor.Context) {
-	if p.w == nil || p.gone != kerror.None || len(p.watches) == 0 || !p.acquirable() || p.download != 0 {
+	if p.w == nil || p.gone != kerror.None || len(p.watches) == 0 || !p.acquirable() || p.download.Pending() {
 		return
 	}
 	if p.w.Next() == p.hole && p.now().Before(p.barren) {
@@ -276,17 +268,17 @@ func (p *partition) look(ctx actor.Context) {
 		p.wake(ctx)
 		return
 	}
-	if p.probe == 0 {
-		p.probe = p.nextToken()
-		p.askReplica(ctx, &message.Fetch{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: p.probe}, Offset: kafka.Offset(p.w.End()), MaxBytes: 1, MinOne: true, Wait: probeWait, Withdrawn: true,
-			LeaderEpoch: p.epoch, LastFetchedEpoch: kafka.NoLeaderEpoch, ReadCommitted: p.config().ReadCommitted})
+	if !p.probe.Pending() {
+		p.probe = askLocal(p, p.replica(), func(to message.ReplyTo) *message.Fetch {
+			return &message.Fetch{ReplyTo: to, Offset: kafka.Offset(p.w.End()), MaxBytes: 1, MinOne: true, Wait: probeWait, Withdrawn: true,
+				LeaderEpoch: p.epoch, LastFetchedEpoch: kafka.NoLeaderEpoch, ReadCommitted: p.config().ReadCommitted}
+		}, p.probed)
 	}
 }
 
 // probed handles the reply to the fetch that watches the log: there are new records, or none came for a
 // while.
 func (p *partition) probed(ctx actor.Context, m *message.FetchReply) {
-	p.probe = 0
 	switch {
 	case m.Reason == kerror.NotLeaderOrFollower, m.Reason == kerror.FencedLeaderEpoch, m.Reason == kerror.UnknownLeaderEpoch:
 		p.end(ctx, kerror.NotLeaderOrFollower)

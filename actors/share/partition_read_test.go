@@ -24,6 +24,7 @@ func reader(t *testing.T, start int64) (*stage.Stage, *partition) {
 		b.Groups.Defaults.Share = config.ShareGroup{Locks: 10, SessionTimeout: 45 * time.Second}
 		return b
 	}
+	s.Node.RemoteReader = actor.NewPID("here", "remote")
 	p := newPartition(s.Node, actor.NewPID("here", "manager"), message.SharePart{Log: 1}, 1)
 	p.w = window.New(start, nil, 5)
 	p.members["another"] = 1
@@ -118,8 +119,7 @@ func TestSilentMembers(t *testing.T) {
 	s.Hand(p, &message.ShareAcquire{ReplyTo: message.ReplyTo{PID: s.Self(), Token: 7}, Member: "m", MaxBytes: 1, MaxRecords: 1})
 	s.Hand(p, &message.FetchReply{Answered: message.Answered{Token: stage.Sent[message.Fetch](s).Token}})
 	for _, left := range []time.Duration{time.Second, 0} {
-		s.Passed = 45*time.Second - left
-		s.Hand(p, &wakePart{p.armed})
+		s.Pass(p, 45*time.Second-left-s.Passed)
 		if ended := stage.Sent[partGone](s) != nil; ended != (left == 0) {
 			t.Errorf("%v before its end: ended %v", left, ended)
 		}

@@ -16,26 +16,20 @@ func (p *partition) readRemote(ctx actor.Context, remote *message.RemoteRange) {
 		p.done(ctx, &message.ShareAcquireReply{})
 		return
 	}
-	r.token, r.cold, r.remote = p.nextToken(), true, remote
-	ctx.Send(p.node.RemoteReader, &message.ReadRemote{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: r.token},
-		Range: *remote, MaxBytes: max(r.ask.MaxBytes, 1), MinOne: !r.ask.MustFit})
+	r.cold, r.remote = true, remote
+	askLocal(p, p.node.RemoteReader, func(to message.ReplyTo) *message.ReadRemote {
+		return &message.ReadRemote{ReplyTo: to, Range: *remote, MaxBytes: max(r.ask.MaxBytes, 1), MinOne: !r.ask.MustFit}
+	}, p.coldRead)
 }
 
 // awaitDownload ends an acquisition whose records are not in the cache.
 func (p *partition) awaitDownload(ctx actor.Context) {
-	if p.download == 0 {
-		p.download = p.nextToken()
-		ctx.Send(p.node.RemoteReader, &message.AwaitRemote{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: p.download},
-			Range: *p.reading.remote, Wait: holeWait})
+	if !p.download.Pending() {
+		p.download = askLocal(p, p.node.RemoteReader, func(to message.ReplyTo) *message.AwaitRemote {
+			return &message.AwaitRemote{ReplyTo: to, Range: *p.reading.remote, Wait: holeWait}
+		}, func(ctx actor.Context, _ *message.RemoteReady) { p.look(ctx) })
 	}
 	p.done(ctx, &message.ShareAcquireReply{})
-}
-
-func (p *partition) downloaded(ctx actor.Context, m *message.RemoteReady) {
-	if m.Token == p.download {
-		p.download = 0
-		p.look(ctx)
-	}
 }
 
 // remoteFailed makes the next acquisitions wait after an error of the object store. Clients retry without a pause.

@@ -27,13 +27,14 @@ func TestAcquisitionDoesNotWaitForADownload(t *testing.T) {
 	s, p := reader(t, 0)
 	acquireRemote(s, p)
 	answerRemote(s, p, &message.ColdRead{Pending: true})
+	download := s.Mail[0].(*message.AwaitRemote)
 	if r := stage.Sent[message.ShareAcquireReply](s); r == nil || r.Reason != kerror.None || p.w.Next() != 0 {
 		t.Fatalf("answered %+v; next is offset %d", r, p.w.Next())
 	}
 	if s.Hand(p, &message.ShareWatch{ReplyTo: message.ReplyTo{PID: s.Self()}, Wait: time.Minute}); len(s.Mail) > 0 {
 		t.Fatalf("during the download: %T", s.Mail[0])
 	}
-	s.Hand(p, &message.RemoteReady{Answered: message.Answered{Token: p.download}, Ready: true})
+	s.Hand(p, &message.RemoteReady{Answered: message.Answered{Token: download.Token}, Ready: true})
 	to := message.Answered{Token: stage.Sent[message.Fetch](s).Token}
 	s.Hand(p, &message.FetchReply{Answered: to, Remote: &message.RemoteRange{To: 10}})
 	if stage.Sent[message.ShareWatchReply](s) == nil {

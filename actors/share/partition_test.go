@@ -31,7 +31,7 @@ func TestNobodyIsTurnedAway(t *testing.T) {
 			told <- m
 		}
 	}))
-	p := newPartition(nil, manager, message.SharePart{}, 1)
+	p := newPartition(stage.New(t, 1).Node, manager, message.SharePart{}, 1)
 	p.w = window.New(0, nil, 5)
 	pid := sys.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
 		if _, ok := c.Message().(actor.SystemMessage); !ok {
@@ -76,7 +76,7 @@ func TestNoStateForNobody(t *testing.T) {
 			p.early = nil // it was answered when its patience ended
 			refuse := func() {
 				s.Hand(p, &message.ShareReply{Answered: message.Answered{Token: read.Token}, Response: Refuse(read.Request, read.Key, kerror.InvalidRequest)})
-				s.Hand(p, &retryPart{p.loading})
+				s.Pass(p, retryWait)
 			}
 			refuse()
 			if read = stage.Sent[message.ShareCall](s); read == nil {
@@ -147,8 +147,7 @@ func TestHoleBeforeTransaction(t *testing.T) {
 			if told() {
 				t.Fatal("told at once that there may be something, where nothing was just now")
 			}
-			s.Passed = holeWait
-			s.Hand(p, &wakePart{p.armed})
+			s.Pass(p, holeWait)
 			if !told() {
 				t.Error("never told that there may be something by now")
 			}

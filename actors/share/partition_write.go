@@ -22,7 +22,6 @@ func (a *pendingAck) answer(ctx actor.Context, code kerror.Code) {
 
 // write is a WriteShareGroupState under way.
 type write struct {
-	token   uint64
 	request *kmsg.WriteShareGroupStateRequest
 	until   time.Time // it is repeated until then while the coordinator moves; zero: nobody waits for it
 	op      uint64    // number of the newest acknowledgement in it
@@ -103,15 +102,14 @@ func (p *partition) save(ctx actor.Context) {
 // send sends the write under way, for the first time or again. A repeated write does not change what is
 // already stored.
 func (p *partition) send(ctx actor.Context) {
-	p.writing.token = p.nextToken()
-	ctx.Send(p.manager, &message.ShareCall{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: p.writing.token}, Key: p.at.ShareKey, Request: p.writing.request, Anywhere: true})
+	p.callCoordinator(p.writing.request, func(r kmsg.Response) { p.written(ctx, kerror.Code(ErrorOf(r))) })
 }
 
 // written handles the outcome of a write.
 func (p *partition) written(ctx actor.Context, code kerror.Code) {
 	w := p.writing
 	if code.CoordinatorMoves() && p.now().Before(w.until) {
-		p.later(ctx, w.token)
+		p.box.After(retryWait, func() { p.send(ctx) })
 		return
 	}
 	switch code {
@@ -119,7 +117,7 @@ func (p *partition) written(ctx actor.Context, code kerror.Code) {
 		p.writing = nil
 		p.w.Commit(w.op)
 		p.w.Saved(w.batches)
-		p.forward(ctx)
+		p.forward()
 	case kerror.FencedLeaderEpoch, kerror.FencedStateEpoch, kerror.InvalidRequest, kerror.GroupIDNotFound:
 		// Another leader has taken over, or an administrator had the state created again or deleted.
 		p.end(ctx, kerror.NotLeaderOrFollower)

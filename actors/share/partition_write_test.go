@@ -23,8 +23,8 @@ func TestLateAcknowledgement(t *testing.T) {
 	p.w = window.New(0, nil, 1)
 	p.members["m"] = 1
 	p.w.Acquire(0, []int64{0}, window.Take{Member: "m", Until: s.Now(), Records: 1, Locks: 1})
-	p.armed = s.Now()
-	s.Hand(p, &wakePart{p.armed})
+	s.Hand(p, &resume{})
+	s.Pass(p, 0)
 	write := stage.Sent[message.ShareCall](s)
 	if write == nil || p.w.Start() != 1 {
 		t.Fatalf("the lock ended, and the window begins at %d", p.w.Start())
@@ -63,8 +63,7 @@ func TestStartIsWrittenAgain(t *testing.T) {
 	if p.armed.IsZero() || stage.Sent[message.ShareCall](s) != nil {
 		t.Fatal("the start that was not stored is forgotten, or written again at once")
 	}
-	s.Passed = writeRetry
-	s.Hand(p, &wakePart{p.armed})
+	s.Pass(p, writeRetry)
 	write = stage.Sent[message.ShareCall](s)
 	if write == nil || write.Request.(*kmsg.WriteShareGroupStateRequest).Topics[0].Partitions[0].StartOffset != 100 {
 		t.Fatalf("instead of the start: %+v", write)
@@ -94,7 +93,7 @@ func TestAcknowledgeWhileCoordinatorMoves(t *testing.T) {
 				if r := answer(code); r != nil {
 					t.Fatalf("answered at once: %+v", r)
 				}
-				s.Hand(p, &retryPart{p.writing.token})
+				s.Pass(p, retryWait)
 			}
 			want := kerror.None
 			if !comes {
