@@ -6,6 +6,7 @@ import (
 
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
+	"chronik/protocol/must"
 )
 
 // commandPatience is the timeout of commands whose request has none. It is shorter than the timeouts of
@@ -25,11 +26,7 @@ func (c *Call) command(kind message.CommandKind, body any, validateOnly bool, ti
 func (c *Call) propose(kind message.CommandKind, body any, validateOnly bool, timeout time.Duration, result any,
 	then func(code kerror.Code, text string),
 ) {
-	raw, err := json.Marshal(body)
-	if err != nil {
-		panic("BUG: a metadata command does not encode: " + err.Error())
-	}
-	ask := &message.MetaCommand{Kind: kind, Body: raw, ValidateOnly: validateOnly, Deadline: c.Now().Add(timeout)}
+	ask := &message.MetaCommand{Kind: kind, Body: must.JSON(body), ValidateOnly: validateOnly, Deadline: c.Now().Add(timeout)}
 	c.AskWithin(timeout+grace, c.Client.Node.Metadata(), func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
 		r, ok := reply.(*message.MetaCommandReply)
 		switch {

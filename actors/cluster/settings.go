@@ -7,6 +7,7 @@ import (
 
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
+	"chronik/protocol/must"
 )
 
 // Settings is a set of broker configs as a JSON object, or "" if they are unknown. It is a string so that nodes can be
@@ -15,11 +16,7 @@ type Settings string
 
 // EncodeSettings encodes a map that is not nil.
 func EncodeSettings(configs map[string]string) Settings {
-	b, err := json.Marshal(configs)
-	if err != nil {
-		panic("BUG: settings do not encode: " + err.Error())
-	}
-	return Settings(b)
+	return Settings(must.JSON(configs))
 }
 
 // Decode returns the configs, or nil if they are unknown or unusable.

@@ -9,6 +9,7 @@ import (
 	"chronik/actors/message"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
+	"chronik/protocol/must"
 )
 
 const (
@@ -31,7 +32,7 @@ func typed[Req, Resp any](handle func(*Req, func(Resp, error))) handler {
 			reply(nil, err)
 			return
 		}
-		handle(&req, func(resp Resp, err error) { reply(mustMarshal(resp), err) })
+		handle(&req, func(resp Resp, err error) { reply(must.JSON(resp), err) })
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
+	"chronik/protocol/must"
 	"chronik/wal"
 )
 
@@ -113,7 +114,7 @@ func (h *host) call(node kafka.NodeID, timeout time.Duration, name string, body 
 
 // Propose runs a metadata command.
 func (h *host) Propose(kind message.CommandKind, body any, done func(json.RawMessage, error)) {
-	h.command(&message.MetaCommand{Kind: kind, Body: mustMarshal(body)}, done)
+	h.command(&message.MetaCommand{Kind: kind, Body: must.JSON(body)}, done)
 }
 
 func (h *host) command(c *message.MetaCommand, done func(json.RawMessage, error)) {
@@ -144,7 +145,7 @@ func (h *host) alter(c *message.AlterLink, done func(error)) {
 
 // follow is alter with the results of c.Follow.
 func (h *host) follow(c *message.AlterLink, dryRun bool, done func([]message.TopicResult, error)) {
-	command := &message.MetaCommand{Kind: message.CmdAlterLink, Body: mustMarshal(c), ValidateOnly: dryRun}
+	command := &message.MetaCommand{Kind: message.CmdAlterLink, Body: must.JSON(c), ValidateOnly: dryRun}
 	h.command(command, func(body json.RawMessage, err error) {
 		var results message.TopicResults
 		if err == nil {
@@ -152,14 +153,6 @@ func (h *host) follow(c *message.AlterLink, dryRun bool, done func([]message.Top
 		}
 		done(results.Topics, err)
 	})
-}
-
-func mustMarshal[T any](v T) json.RawMessage {
-	body, err := json.Marshal(v)
-	if err != nil {
-		panic(fmt.Sprintf("BUG: %T does not encode: %v", v, err))
-	}
-	return body
 }
 
 func textOf(err error) string {

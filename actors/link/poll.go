@@ -11,6 +11,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
+	"chronik/protocol/must"
 	"chronik/wal"
 )
 
@@ -58,7 +59,7 @@ func poll(h *host, ts topics, index wal.Index, done func(reports)) {
 			h.describeMirrors(request, collect)
 			continue
 		}
-		h.call(id, pollTimeout, pollCall, mustMarshal(request), func(body json.RawMessage, err error) {
+		h.call(id, pollTimeout, pollCall, must.JSON(request), func(body json.RawMessage, err error) {
 			var list []message.MirrorReport
 			if json.Unmarshal(body, &list) != nil {
 				list = nil

@@ -12,6 +12,7 @@ import (
 	"chronik/actors/node/divergence"
 	"chronik/actors/raftgroup"
 	"chronik/protocol/kafka"
+	"chronik/protocol/must"
 	"chronik/wal"
 )
 
@@ -182,7 +183,7 @@ func (a *assent) unheard(im *cluster.Image) (ids []kafka.NodeID) {
 // barrierBody returns what this node tells the leader with its own barriers.
 func (a *assent) barrierBody() json.RawMessage {
 	if stored := a.objectors.List(); len(stored) > 0 {
-		return mustMarshal(stored)
+		return must.JSON(stored)
 	}
 	return nil
 }
@@ -197,7 +198,7 @@ func (a *assent) answer(im *cluster.Image, barrier json.RawMessage) json.RawMess
 	if !v.Outdated && len(v.Settled)+len(v.Unheard) == 0 {
 		return nil
 	}
-	return mustMarshal(v)
+	return must.JSON(v)
 }
 
 // accept publishes a leader's verdict, and reports whether it confirms the ACLs.

@@ -6,6 +6,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
+	"chronik/protocol/must"
 )
 
 // barrierEvery is the time between two barriers that a starting node sends to the metadata leader.
@@ -45,7 +46,7 @@ func (m *Metadata) warn(ctx actor.Context) {
 	if !v.Outdated {
 		return
 	}
-	body := mustMarshal(v)
+	body := must.JSON(v)
 	m.guard.assent.accept(body)
 	for _, p := range m.g.Node().Peers() {
 		if link := m.o.Node.Link(p.ID); link != nil {

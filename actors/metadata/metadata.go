@@ -16,6 +16,7 @@ import (
 	"chronik/actors/raftgroup"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
+	"chronik/protocol/must"
 	"chronik/raftnode"
 	"chronik/wal"
 )
@@ -285,7 +286,7 @@ func (m *Metadata) forwardAnswered(ctx actor.Context, r *message.ForwardMetaRepl
 // decide decides a command on the basis of the tip, and proposes its records.
 func (m *Metadata) decide(ctx actor.Context, kind message.CommandKind, body json.RawMessage, validateOnly bool, p *pending) {
 	if kind == message.CmdDescribeQuorum {
-		m.answer(ctx, p, kerror.None, "", mustMarshal(m.quorum()))
+		m.answer(ctx, p, kerror.None, "", must.JSON(m.quorum()))
 		return
 	}
 	if kind == message.CmdBarrier { // needs no draft of the image, and thousands may arrive at once
@@ -308,7 +309,7 @@ func (m *Metadata) decide(ctx actor.Context, kind message.CommandKind, body json
 		m.unchanged(ctx, p)
 		return
 	}
-	p.body = mustMarshal(out.body)
+	p.body = must.JSON(out.body)
 	if len(out.records) == 0 || validateOnly {
 		m.unchanged(ctx, p)
 		return
@@ -458,5 +459,5 @@ func (m *Metadata) tellReached(ctx actor.Context) {
 
 // own issues a command whose reply nobody waits for.
 func (m *Metadata) own(ctx actor.Context, kind message.CommandKind, what any, within time.Duration) {
-	m.command(ctx, &message.MetaCommand{Kind: kind, Body: mustMarshal(what), Deadline: m.now.Add(within)})
+	m.command(ctx, &message.MetaCommand{Kind: kind, Body: must.JSON(what), Deadline: m.now.Add(within)})
 }

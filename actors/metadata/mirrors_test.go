@@ -11,6 +11,7 @@ import (
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
+	"chronik/protocol/must"
 	"chronik/wal"
 )
 
@@ -24,7 +25,7 @@ func linkedDecider(t *testing.T) *decider {
 		newID: func() kafka.TopicID { return kafka.TopicID{15: 9} }}
 	d.im.Nodes[1], d.im.NextProducer = &cluster.Node{ID: 1, Replica: 1}, cluster.LossProducers
 	tls := &cluster.LinkTLS{Key: "s3cret"}
-	create := mustMarshal(message.AlterLink{Name: "l",
+	create := must.JSON(message.AlterLink{Name: "l",
 		Create: &cluster.ClusterLink{SourceID: "other", Registry: &cluster.LinkRegistry{URL: "http://r", Password: "s3cret", TLS: tls},
 			Source: cluster.LinkSource{Servers: []string{"k:1"}, TLS: tls, SASL: &cluster.LinkSASL{Password: "s3cret"}}},
 		Follow: []message.SourceTopic{{Name: "t", ID: kafka.TopicID{1}, Partitions: 1, Configs: map[string]string{"retention.ms": "5"}}}})
@@ -150,7 +151,7 @@ func TestTokenSettingsAreStoredFromLevel5On(t *testing.T) {
 	for level, want := range map[cluster.FeatureLevel]cluster.LinkSASL{cluster.Level4: {Password: "jwt"}, cluster.Level5: login} {
 		d := linkedDecider(t)
 		d.im.Levels[cluster.ChronikVersion] = int16(level)
-		out := d.decide(message.CmdAlterLink, mustMarshal(message.AlterLink{Name: "l",
+		out := d.decide(message.CmdAlterLink, must.JSON(message.AlterLink{Name: "l",
 			Update: &message.LinkUpdate{Source: &cluster.LinkSource{Servers: []string{"k:1"}, SASL: &login}}}))
 		if got := d.im.Links["l"].Source.SASL; got.Password != want.Password || got.TokenFile != want.TokenFile || got.URLEncode != want.URLEncode {
 			t.Errorf("level %d: %+v, %+v", level, got, out)

@@ -8,12 +8,13 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
+	"chronik/protocol/must"
 )
 
 func TestFirstObjectStoreIsRecordedAtLevel3(t *testing.T) {
 	d := &decider{im: draft(emptyImage())}
 	claim := func(marker string) decision {
-		return d.decide(message.CmdSetObjectStore, mustMarshal(cluster.ObjectStore{Marker: marker, URL: "s3://bucket"}))
+		return d.decide(message.CmdSetObjectStore, must.JSON(cluster.ObjectStore{Marker: marker, URL: "s3://bucket"}))
 	}
 	d.im.Levels[cluster.ChronikVersion] = int16(cluster.Level2)
 	if out := claim("early"); out.code != kerror.UnsupportedVersion {

@@ -9,6 +9,7 @@ import (
 	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/protocol/must"
 	"chronik/wal"
 )
 
@@ -69,7 +70,7 @@ func (m *Metadata) raise(ctx actor.Context) {
 			"topic", t.Name, "partitions", len(t.Partitions),
 			"replicas", len(t.Partitions[0].Replicas))
 	}
-	m.decide(ctx, message.CmdReassign, mustMarshal(message.Reassign{Topics: topics, Automatic: true}), false, &pending{})
+	m.decide(ctx, message.CmdReassign, must.JSON(message.Reassign{Topics: topics, Automatic: true}), false, &pending{})
 }
 
 // reassigning reports whether partitions of internal topics still get their replicas. Reassignments of other topics

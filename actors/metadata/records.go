@@ -6,6 +6,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/protocol/kafka"
+	"chronik/protocol/must"
 	"chronik/wal"
 )
 
@@ -82,16 +83,7 @@ type featureRecord struct {
 	Level int16  `json:"Level"`
 }
 
-func (e *entry) encode() []byte { return append([]byte{entryVersion}, mustMarshal(e)...) }
-
-// mustMarshal returns the JSON of a record, a command or a reply.
-func mustMarshal(v any) []byte {
-	b, err := json.Marshal(v)
-	if err != nil {
-		panic(fmt.Sprintf("BUG: %T does not encode: %v", v, err))
-	}
-	return b
-}
+func (e *entry) encode() []byte { return append([]byte{entryVersion}, must.JSON(e)...) }
 
 func decodeEntry(b []byte) (*entry, error) {
 	if len(b) == 0 || b[0] != entryVersion {

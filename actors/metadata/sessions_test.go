@@ -9,12 +9,13 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
+	"chronik/protocol/must"
 	"chronik/wal"
 )
 
 func TestSessionsAreOnlyInSnapshots(t *testing.T) {
 	d := &decider{im: emptyImage()}
-	begin := mustMarshal(cluster.SessionChange{ID: "id", Begin: &cluster.Session{User: "ann", Key: []byte("k"), Expiry: 9}})
+	begin := must.JSON(cluster.SessionChange{ID: "id", Begin: &cluster.Session{User: "ann", Key: []byte("k"), Expiry: 9}})
 	if out := d.decide(message.CmdAlterSessions, begin); out.code != kerror.UnsupportedVersion {
 		t.Fatalf("below level 4: %+v", out)
 	}

@@ -3,7 +3,6 @@ package peerlink
 import (
 	"crypto/hmac"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"net"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
+	"chronik/protocol/must"
 	"chronik/wal"
 )
 
@@ -98,10 +98,7 @@ func prove(secret, role string, dialer, acceptor *Hello) []byte {
 		return &x
 	}
 	for _, v := range []any{role, plain(dialer), plain(acceptor)} {
-		b, err := json.Marshal(v)
-		if err != nil {
-			panic("BUG: a hello does not encode: " + err.Error())
-		}
+		b := must.JSON(v)
 		fmt.Fprintf(mac, "%d:", len(b))
 		mac.Write(b)
 	}

@@ -16,7 +16,7 @@ const pinnedFormats = "../../testdata/formats/fields.txt"
 // TestFormats fails when a stored or transmitted field has no explicit name, or differs from the pinned one.
 func TestFormats(t *testing.T) {
 	t.Parallel()
-	found, err := FindFormats("../..", "./actors/...", "./wal/...", "./raftnode/...", "./protocol/provision")
+	found, err := FindFormats("../..", "./actors/...", "./wal/...", "./raftnode/...", "./protocol/provision", "./protocol/must")
 	if err != nil {
 		t.Fatal(err)
 	}
