@@ -43,7 +43,7 @@ var initFiles = []string{
 	"wal/segment/verify_test.go", // the package's own tests cannot import wal/verify
 }
 
-// apart lists forbidden imports: for each directory, prefixes of packages that it must not import.
+// apart lists forbidden direct imports (see also layers): for each directory, prefixes of packages that it must not import.
 var apart = map[string][]string{
 	"raftnode":           {"chronik/actors", "chronik/protocol", "chronik/cmd"},
 	"wal":                {"chronik/actors", "chronik/raftnode", "chronik/protocol/config", "chronik/cmd"},
@@ -67,6 +67,7 @@ func Check(root string) ([]string, error) {
 	var bad []string
 	documented := map[string]bool{}
 	all := &names{identifiers: map[string]bool{}, docs: map[string]string{}}
+	packages := &graph{imports: map[string][]string{}, actors: map[string]bool{}}
 	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -82,7 +83,7 @@ func Check(root string) ([]string, error) {
 		if !strings.HasSuffix(rel, ".go") {
 			return nil
 		}
-		found, doc, err := checkFile(name, rel, all)
+		found, doc, err := checkFile(name, rel, all, packages)
 		bad = append(bad, found...)
 		if dir := path.Dir(rel); !strings.HasSuffix(rel, "_test.go") {
 			documented[dir] = documented[dir] || doc
@@ -94,10 +95,10 @@ func Check(root string) ([]string, error) {
 			bad = append(bad, dir+": no package comment says what it is")
 		}
 	}
-	return append(bad, all.check()...), err
+	return slices.Concat(bad, all.check(), packages.check()), err
 }
 
-func checkFile(name, rel string, all *names) (bad []string, doc bool, err error) {
+func checkFile(name, rel string, all *names, packages *graph) (bad []string, doc bool, err error) {
 	fset := token.NewFileSet()
 	src, err := os.ReadFile(name)
 	if err != nil {
@@ -136,6 +137,9 @@ func checkFile(name, rel string, all *names) (bad []string, doc bool, err error)
 				}
 			}
 		}
+	}
+	if !test {
+		packages.add(rel, f)
 	}
 	all.files = append(all.files, rel)
 	if path.Base(rel) == "doc.go" {
